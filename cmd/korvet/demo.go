@@ -17,9 +17,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/korvet-io/korvet/internal/app"
+	"github.com/korvet-io/korvet/internal/cli/demo"
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/demo"
-	"github.com/korvet-io/korvet/internal/redisproc"
+	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 
 // demoBroker is the id of the demo's broker in somebody else's Redis: with that of a broker there it would end that one.

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 func (h home) demo(args ...string) []string {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/admin/migrate"
 )
 
 // migrateFlags are the flags of korvet migrate.

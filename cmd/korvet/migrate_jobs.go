@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/admin/migrate"
 )
 
 // migrateJob does what korvet migrate is asked for.

@@ -9,7 +9,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/admin/migrate"
 )
 
 // migratePrinter prints for people or, with json, for programs. Progress goes to err.

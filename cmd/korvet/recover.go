@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/korvet-io/korvet/internal/admin/recovery"
 	"github.com/korvet-io/korvet/internal/app"
-	"github.com/korvet-io/korvet/internal/recovery"
 )
 
 type recoverFlags struct {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/app"
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/redischeck"
+	"github.com/korvet-io/korvet/internal/redis/redischeck"
 )
 
 func newRedis(e *env) *cobra.Command {

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/app"
-	"github.com/korvet-io/korvet/internal/redischeck"
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redischeck"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 func TestRedisCheckTellsWhatIsWrongAndItsCure(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 // flags are those of a broker on loopback and free ports.

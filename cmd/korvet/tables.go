@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/korvet-io/korvet/internal/admin/inspect"
 	"github.com/korvet-io/korvet/internal/app"
-	"github.com/korvet-io/korvet/internal/inspect"
 )
 
 // tablesFlags are the flags that the subcommands of korvet tables share.

@@ -5,7 +5,7 @@ import (
 	"io"
 	"text/tabwriter"
 
-	"github.com/korvet-io/korvet/internal/topicstats"
+	"github.com/korvet-io/korvet/internal/admin/topicstats"
 )
 
 // topicStats is what korvet topics stats tells.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 // topicsOn starts a broker and returns a function that runs korvet topics on it.

@@ -14,12 +14,12 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/httpapi"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
-	"github.com/korvet-io/korvet/internal/iceberg/store"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/metrics"
-	"github.com/korvet-io/korvet/internal/redisproc"
+	"github.com/korvet-io/korvet/internal/redis/redisproc"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
+	"github.com/korvet-io/korvet/internal/web"
 )
 
 // Options are what a broker runs with.
@@ -41,12 +41,12 @@ type Broker struct {
 	log *slog.Logger
 
 	kafkaListener, httpListener net.Listener
-	http                        *httpapi.Server
+	http                        *web.Server
 	metrics                     *metrics.Metrics
 	child                       *redisproc.Process // nil: the Redis is somebody else's
 	state                       readiness
 	storeFails                  atomic.Bool    // the newest request to the store of the remote tier that tells
-	watchStore                  store.Store    // the store, if it was away at the start; else nil
+	watchStore                  objstore.Store // the store, if it was away at the start; else nil
 	turns                       datafile.Turns // of all that encodes and decodes data files
 
 	cancel  context.CancelFunc // ends what runs in the background
@@ -116,7 +116,7 @@ func (b *Broker) open(ctx context.Context) error {
 		Waiting:    b.waitingPartitions,
 		RedisUp:    func() bool { p := b.current(); return p != nil && p.shard.Available() },
 	})
-	b.http = httpapi.New(httpapi.Options{NotReady: b.notReady, Notes: b.notes, Metrics: b.metrics.Handler(), Profiles: b.cfg.HTTP.Pprof, Catalog: b.catalog()})
+	b.http = web.New(web.Options{NotReady: b.notReady, Notes: b.notes, Metrics: b.metrics.Handler(), Profiles: b.cfg.HTTP.Pprof, Catalog: b.catalog()})
 	if err := b.prepareRemote(ctx); err != nil {
 		return err
 	}

@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/korvet-io/korvet/internal/catalog"
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/remote"
+	"github.com/korvet-io/korvet/internal/storage/remote"
+	"github.com/korvet-io/korvet/internal/web/restcatalog"
 )
 
 // catalog makes the Iceberg REST catalog; nil: none is served.
@@ -16,12 +16,12 @@ func (b *Broker) catalog() http.Handler {
 	if r.Path == "" || !r.Catalog.Enabled {
 		return nil
 	}
-	s := catalog.Settings{
+	s := restcatalog.Settings{
 		Namespace: b.cfg.Namespace, Token: r.Catalog.Token, ReadOnly: r.Catalog.ReadOnly,
 		MaxRequestBytes: int64(r.Catalog.MaxRequestBytes), CompareBytes: int64(r.Catalog.CompareBytes), CommitTimeout: r.Catalog.CommitTimeout,
 		Vended: vended(r), Committed: b.tableChanged,
 	}
-	return catalog.Observe(catalog.New(s, b.tier, b.log.With(componentKey, "catalog")), b.metrics)
+	return restcatalog.Observe(restcatalog.New(s, b.tier, b.log.With(componentKey, "catalog")), b.metrics)
 }
 
 // tableChanged has the consumers of this broker be served by what an engine has made of a table.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/redischeck"
+	"github.com/korvet-io/korvet/internal/redis/redischeck"
 )
 
 // RedisReport is what is found of one Redis.

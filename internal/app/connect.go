@@ -14,19 +14,19 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/coordinator"
-	"github.com/korvet-io/korvet/internal/dictionary"
 	"github.com/korvet-io/korvet/internal/kafka/api"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
-	"github.com/korvet-io/korvet/internal/partition"
-	"github.com/korvet-io/korvet/internal/redisstream"
-	"github.com/korvet-io/korvet/internal/remote"
-	"github.com/korvet-io/korvet/internal/remotelog"
-	"github.com/korvet-io/korvet/internal/topicconfig"
-	"github.com/korvet-io/korvet/internal/worker"
-	"github.com/korvet-io/korvet/internal/worker/deletion"
+	"github.com/korvet-io/korvet/internal/storage/dictionary"
+	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/remote"
+	"github.com/korvet-io/korvet/internal/storage/segmentevents"
+	"github.com/korvet-io/korvet/internal/storage/worker"
+	"github.com/korvet-io/korvet/internal/storage/worker/deletion"
 )
 
 // parts is what runs once Redis was reached.
@@ -40,8 +40,8 @@ type parts struct {
 	dictionaries *dictionary.Registry
 	groups       *coordinator.Coordinator
 	deletions    *deletion.Finisher
-	announcer    *remotelog.Announcer // nil: there is no remote tier, or no storage worker here
-	storage      *worker.Storage      // nil: no storage worker runs in this process
+	announcer    *segmentevents.Announcer // nil: there is no remote tier, or no storage worker here
+	storage      *worker.Storage          // nil: no storage worker runs in this process
 	server       *server.Server
 	owner        *ownerLock
 	refusals     *refusals

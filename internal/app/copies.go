@@ -3,8 +3,8 @@ package app
 import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
-	"github.com/korvet-io/korvet/internal/remote"
-	"github.com/korvet-io/korvet/internal/worker/copying"
+	"github.com/korvet-io/korvet/internal/storage/remote"
+	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 )
 
 // copier copies sealed segments to the remote tier; nil: there is none.

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/metadata"
 )
 

@@ -10,10 +10,10 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/coordinator"
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
-	"github.com/korvet-io/korvet/internal/partition"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
 // loadParallel is how many groups are read from Redis at a time when the broker starts.

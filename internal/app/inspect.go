@@ -3,8 +3,8 @@ package app
 import (
 	"context"
 
+	"github.com/korvet-io/korvet/internal/admin/inspect"
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/inspect"
 )
 
 // Inspector opens what korvet tables looks at: the store, and Redis unless that is left out. close gives the connections up.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
-	"github.com/korvet-io/korvet/internal/worker/copying"
-	"github.com/korvet-io/korvet/internal/worker/upkeep"
+	"github.com/korvet-io/korvet/internal/storage/worker/copying"
+	"github.com/korvet-io/korvet/internal/storage/worker/upkeep"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/demo"
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/cli/demo"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 func TestTheLocalTierTellsSegmentsAndWhatValuesTake(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/korvet-io/korvet/internal/admin/recovery"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/recovery"
 )
 
 // refuseLost stops the start of a process whose namespace in a Redis is empty while the remote tier has tables of it: that Redis

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/topicconfig"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 )
 
 // korvet config and the start of a server check korvet.topics in two places: of a topic's settings the schema knows more

@@ -8,12 +8,12 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/korvet-io/korvet/internal/admin/recovery"
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/iceberg/store"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/recovery"
-	"github.com/korvet-io/korvet/internal/redisstream"
-	"github.com/korvet-io/korvet/internal/remote"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/remote"
 )
 
 // ErrNoTier is a command that needs a remote tier where none is set.
@@ -23,7 +23,7 @@ var ErrNoTier = errors.New(remotePathSetting + " is not set: give the broker's, 
 type Storage struct {
 	cfg      *config.Config
 	Settings remote.Settings
-	Store    store.Store
+	Store    objstore.Store
 	Messages *redisstream.Shard
 	metadata rueidis.Client
 }
@@ -35,7 +35,7 @@ func OpenTables(ctx context.Context, c *config.Config) (*Storage, error) {
 	}
 	s := &Storage{cfg: c, Settings: remoteSettings(c)}
 	var err error
-	if s.Store, err = store.Open(ctx, s.Settings.Path, s.Settings.S3); err != nil {
+	if s.Store, err = objstore.Open(ctx, s.Settings.Path, s.Settings.S3); err != nil {
 		return nil, fmt.Errorf("%s=%s: %w", remotePathSetting, s.Settings.Path, err)
 	}
 	if s.Settings.Catalog, err = externalCatalog(c, s.Store); err != nil {

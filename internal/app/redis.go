@@ -13,8 +13,8 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/redisproc"
-	"github.com/korvet-io/korvet/internal/redisstream"
+	"github.com/korvet-io/korvet/internal/redis/redisproc"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // probeTimeout bounds the look for a Redis on this machine that nobody named.

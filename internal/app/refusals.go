@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/partition"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
 // calm is how long Redis must have refused nothing to be called writable again, and the time between two lines that say

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/iceberg/store"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/remote"
-	"github.com/korvet-io/korvet/internal/worker/deletion"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
+	"github.com/korvet-io/korvet/internal/storage/remote"
+	"github.com/korvet-io/korvet/internal/storage/worker/deletion"
 )
 
 // remotePathSetting is named by messages about the place of the remote tier.
@@ -22,8 +22,8 @@ const remotePathSetting = "korvet.storage.remote.path"
 // remoteCheckTimeout bounds the look at the store when the broker starts.
 const remoteCheckTimeout = 5 * time.Second
 
-func storeOptions(c *config.S3) store.S3 {
-	return store.S3{Region: c.Region, Endpoint: c.Endpoint, PathStyle: c.PathStyle, AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey, Timeout: c.Timeout, Attempts: c.Attempts}
+func storeOptions(c *config.S3) objstore.S3 {
+	return objstore.S3{Region: c.Region, Endpoint: c.Endpoint, PathStyle: c.PathStyle, AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey, Timeout: c.Timeout, Attempts: c.Attempts}
 }
 
 func remoteSettings(c *config.Config) remote.Settings {
@@ -54,14 +54,14 @@ func (b *Broker) prepareRemote(ctx context.Context) error {
 	}
 	options := storeOptions(&r.S3)
 	options.Attempts, options.Timeout = 1, remoteCheckTimeout // who is away is asked again later
-	objects, err := store.Open(ctx, r.Path, options)
+	objects, err := objstore.Open(ctx, r.Path, options)
 	if err != nil {
 		return fmt.Errorf("%s=%s: %w", remotePathSetting, r.Path, err)
 	}
 	err = b.checkStore(ctx, objects)
 	switch {
 	case err == nil:
-	case store.Unusable(err):
+	case objstore.Unusable(err):
 		return fmt.Errorf("%s=%s: %w%s", remotePathSetting, r.Path, err, cure(err))
 	default:
 		b.log.Warn("the store of the remote tier cannot be used now; nothing is copied to it until it can", remotePathSetting, r.Path, "error", err)
@@ -72,10 +72,10 @@ func (b *Broker) prepareRemote(ctx context.Context) error {
 }
 
 // checkStore looks at the store with one request.
-func (b *Broker) checkStore(ctx context.Context, objects store.Store) error {
+func (b *Broker) checkStore(ctx context.Context, objects objstore.Store) error {
 	ctx, cancel := context.WithTimeout(ctx, remoteCheckTimeout)
 	defer cancel()
-	return store.Check(ctx, objects, tablesPlace(&b.cfg))
+	return objstore.Check(ctx, objects, tablesPlace(&b.cfg))
 }
 
 // awaitStore asks a store that was away at the start until it answers: nobody else may need it for long.
@@ -92,7 +92,7 @@ func (b *Broker) awaitStore(ctx context.Context) {
 			if b.storeFails.Swap(false) {
 				b.log.Info("the store of the remote tier answers")
 			}
-		case store.Unusable(err):
+		case objstore.Unusable(err):
 			b.log.Error("the store of the remote tier cannot be used with these settings"+cure(err), remotePathSetting, b.cfg.Storage.Remote.Path, "error", err)
 			return
 		}
@@ -105,9 +105,9 @@ const storePause = 2 * time.Second
 // cure says which settings are meant by what is wrong with a store.
 func cure(err error) string {
 	switch {
-	case errors.Is(err, store.ErrDirectory), errors.Is(err, store.ErrNoBucket):
+	case errors.Is(err, objstore.ErrDirectory), errors.Is(err, objstore.ErrNoBucket):
 		return ""
-	case errors.Is(err, store.ErrDenied):
+	case errors.Is(err, objstore.ErrDenied):
 		return "; see to korvet.storage.remote.s3.access-key-id and korvet.storage.remote.s3.secret-access-key, or to where the AWS SDK finds keys: they need GetObject, PutObject, DeleteObject, AbortMultipartUpload and ListBucket there"
 	}
 	return "; see to korvet.storage.remote.s3.region, korvet.storage.remote.s3.endpoint and korvet.storage.remote.s3.path-style-access"
@@ -122,7 +122,7 @@ func (b *Broker) openRemote(ctx context.Context, p *parts) (err error) {
 	if err != nil {
 		return err
 	}
-	p.tier.Store = store.Observe(p.tier.Store, &storeWatch{Observer: b.metrics, failing: &b.storeFails, log: b.log.With(componentKey, "remote")})
+	p.tier.Store = objstore.Observe(p.tier.Store, &storeWatch{Observer: b.metrics, failing: &b.storeFails, log: b.log.With(componentKey, "remote")})
 	p.tier.Catalog, err = externalCatalog(&b.cfg, p.tier.Store)
 	return err
 }
@@ -138,10 +138,10 @@ func (p *parts) objects() deletion.Objects {
 // storeWatch tells the log when the store begins to fail and when it answers again. One that is full, or may not be written, answers
 // reads all the while: only a write ends that.
 type storeWatch struct {
-	store.Observer // metrics
-	log            *slog.Logger
-	failing        *atomic.Bool
-	unwritable     atomic.Bool
+	objstore.Observer // metrics
+	log               *slog.Logger
+	failing           *atomic.Bool
+	unwritable        atomic.Bool
 }
 
 func (w *storeWatch) StoreRequest(operation string, bytes int64, took time.Duration, kind string) {

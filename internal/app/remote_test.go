@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 func TestAPlaceThatCannotBeUsedStopsTheStart(t *testing.T) {

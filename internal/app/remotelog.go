@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/remotelog"
+	"github.com/korvet-io/korvet/internal/storage/segmentevents"
 )
 
 // remoteLogConfigs are the settings that the topic of remote segments' changes is made with, as in Kafka: its records stay. The
@@ -15,24 +15,24 @@ func remoteLogConfigs() map[string]string {
 }
 
 // announcer tells what the storage worker of this process does to remote segments; nil: there is no remote tier.
-func (b *Broker) announcer(p *parts) *remotelog.Announcer {
+func (b *Broker) announcer(p *parts) *segmentevents.Announcer {
 	if p.tier == nil {
 		return nil
 	}
-	return &remotelog.Announcer{
+	return &segmentevents.Announcer{
 		Namespace: b.cfg.Namespace, Partitions: b.cfg.Storage.Remote.LogPartitions, Configs: remoteLogConfigs(), Topics: p.store, Outbox: p.shard,
-		Open:     func(t metadata.Table) remotelog.Table { return p.tier.Table(t) },
+		Open:     func(t metadata.Table) segmentevents.Table { return p.tier.Table(t) },
 		Objects:  p.tier.Store,
 		Observer: b.metrics, Log: b.log.With(componentKey, "worker"), Now: time.Now,
 	}
 }
 
 // publisher appends what announcers of all processes told to the partitions that this broker leads.
-func (b *Broker) publisher(p *parts) *remotelog.Publisher {
+func (b *Broker) publisher(p *parts) *segmentevents.Publisher {
 	self := p.store.Self().ID
-	return &remotelog.Publisher{
+	return &segmentevents.Publisher{
 		Namespace: b.cfg.Namespace, Queues: p.shard, Logs: p.logs, Observer: b.metrics, Log: b.log.With(componentKey, "remote"),
-		Topic: func() *metadata.Topic { return topicNamed(p.store, remotelog.Topic) },
+		Topic: func() *metadata.Topic { return topicNamed(p.store, segmentevents.Topic) },
 		Leads: func(t *metadata.Topic, partition int32) bool {
 			leader, ok := metadata.Leader(p.store.Nodes(), t.ID, partition)
 			return ok && leader == self

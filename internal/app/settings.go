@@ -4,12 +4,12 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/dictionary"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/kafka/api"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/partition"
-	"github.com/korvet-io/korvet/internal/topicconfig"
+	"github.com/korvet-io/korvet/internal/storage/dictionary"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
 // Limits that are no settings: they keep one request from costing the broker its memory.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/korvet-io/korvet/internal/partition"
-	"github.com/korvet-io/korvet/internal/worker"
-	"github.com/korvet-io/korvet/internal/worker/compaction"
+	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/worker"
+	"github.com/korvet-io/korvet/internal/storage/worker/compaction"
 )
 
 // openStorage makes the storage worker, unless this process is to run none. owner is that of the process's partitions.

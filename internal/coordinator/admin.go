@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 )
 
 // Coordinator is the id of the live broker that coordinates a group.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 )
 
 // state is what a cell does.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/group"
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 // failing has every call of one kind end in one way.

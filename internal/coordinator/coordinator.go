@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 )
 
 // Settings are a broker's settings that concern the groups that it coordinates.

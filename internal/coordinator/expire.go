@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 )
 
 // watchEvery is how often Run looks whether there are groups that have to be loaded.

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 )
 
 // load reads the group from Redis, claiming it if it is there, and serves the requests that wait.

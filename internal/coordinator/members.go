@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 )
 
 // Join takes a JoinGroup. done is called once: when the rebalance is complete, or given up. While the store takes nothing it

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/group"
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 // join, sync, beat and leave are one request each, answered or not.

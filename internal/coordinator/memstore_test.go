@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 )
 
 // errLost is an unknown outcome.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 )
 
 // Commit stores all offsets or none. done is called once: with nil when Redis has them, and within CommitTimeout in any

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/metadata"
 )
 

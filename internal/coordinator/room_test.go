@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 )
 
 func TestAJoinThatTheStoreCannotTakeIsRefusedAndDisturbsNobody(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 )
 
 // slowStore is a Store whose calls for one group do not return until they are let go.

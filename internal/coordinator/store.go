@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 )
 
 // The errors of a Store. With both nothing was changed; any other error leaves open what happened.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"github.com/korvet-io/korvet/internal/redischeck"
+	"github.com/korvet-io/korvet/internal/redis/redischeck"
 )
 
 // CheckServer refuses a Redis that would lose data, or that is too old, and warns of one that keeps nothing on disk. role

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 // TestMemoryAgreesWithRedisAfterAnyRace lets goroutines create, change, delete and look up a few topics through two

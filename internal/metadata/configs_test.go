@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 // set returns a change that sets one setting.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 func TestNamespaceOfAnotherKindStopsTheStart(t *testing.T) {

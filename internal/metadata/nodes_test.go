@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 func TestNewerBrokerWithTheSameIDStopsTheOlderOne(t *testing.T) {

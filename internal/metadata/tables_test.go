@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/korvet-io/korvet/internal/redistest"
-	"github.com/korvet-io/korvet/internal/topicconfig"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 func withTables(t testing.TB, broker int32) Options {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/korvet-io/korvet/internal/topicconfig"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 )
 
 // Topic is one life of a topic. It is immutable: a change makes a new one with a higher Version.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"
 	"github.com/twmb/franz-go/pkg/kerr"
 )

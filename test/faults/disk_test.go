@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 // disk is a directory of which a test decides whether it can be written to.

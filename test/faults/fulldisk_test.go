@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
-	"github.com/korvet-io/korvet/internal/iceberg/store"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -169,7 +169,7 @@ func (d *disk) requireNoOrphans(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	objects, err := store.Open(t.Context(), "file://"+d.dir, store.S3{})
+	objects, err := objstore.Open(t.Context(), "file://"+d.dir, objstore.S3{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,7 +20,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/faults/checker"
 	"github.com/korvet-io/korvet/test/faults/load"
 	"github.com/korvet-io/korvet/test/faults/probe"

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 // startTimeout bounds the wait for a process to become ready. It is generous because tests share few cores; it is no expectation.

@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 // Worker is a `korvet worker` process: the storage worker without a broker. Its methods are not safe for concurrent use.

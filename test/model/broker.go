@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/batch"
-	"github.com/korvet-io/korvet/internal/dictionary"
-	"github.com/korvet-io/korvet/internal/partition"
-	"github.com/korvet-io/korvet/internal/redisstream"
+	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/storage/dictionary"
+	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // broker is one broker's partitions on their own connections.

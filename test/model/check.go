@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/korvet-io/korvet/internal/batch"
-	"github.com/korvet-io/korvet/internal/partition"
+	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
 // settle reads the whole log through a broker, takes what the step left open as it is, and compares the rest.

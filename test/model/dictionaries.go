@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/compress"
-	"github.com/korvet-io/korvet/internal/redisstream"
+	"github.com/korvet-io/korvet/internal/record/compress"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // publishDictionary is what a broker does that has trained a dictionary: the others use it as soon as they find it.

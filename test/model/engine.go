@@ -18,9 +18,9 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/fileio"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
-	"github.com/korvet-io/korvet/internal/iceberg/store"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 // engine is one that has loaded the topic's table, and commits through what korvet's REST catalog calls.
@@ -28,7 +28,7 @@ type engine struct {
 	w        *world
 	ours     *tables.Table
 	location string
-	objects  store.Store
+	objects  objstore.Store
 	table    *table.Table
 	shredder *jsoncolumns.Shredder // of the table's typed columns
 	files    []tables.File         // of the step's partition

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/korvet-io/korvet/internal/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // inventory tells what Redis has of the partition: keys, the registry but for fencing numbers and times, and the offsets

@@ -11,13 +11,13 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/korvet-io/korvet/internal/dictionary"
-	"github.com/korvet-io/korvet/internal/redisstream"
-	"github.com/korvet-io/korvet/internal/remote"
-	"github.com/korvet-io/korvet/internal/worker"
-	"github.com/korvet-io/korvet/internal/worker/compaction"
-	"github.com/korvet-io/korvet/internal/worker/copying"
-	"github.com/korvet-io/korvet/internal/worker/upkeep"
+	"github.com/korvet-io/korvet/internal/storage/dictionary"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/remote"
+	"github.com/korvet-io/korvet/internal/storage/worker"
+	"github.com/korvet-io/korvet/internal/storage/worker/compaction"
+	"github.com/korvet-io/korvet/internal/storage/worker/copying"
+	"github.com/korvet-io/korvet/internal/storage/worker/upkeep"
 )
 
 // keeper is a life of the storage worker on its own connections.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 // slowPost is a way to Redis on which an append, and whatever a connection sends behind it, stays until the test lets it

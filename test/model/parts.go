@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/korvet-io/korvet/internal/compress"
-	"github.com/korvet-io/korvet/internal/partition"
-	"github.com/korvet-io/korvet/internal/redisstream"
+	"github.com/korvet-io/korvet/internal/record/compress"
+	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // part is one partition of the topic: what it should be, and what its producers remember.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/partition"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
 // options are what the broker's API passes on of the topic's settings.

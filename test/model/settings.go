@@ -6,9 +6,9 @@ import (
 	"maps"
 	"strconv"
 
-	"github.com/korvet-io/korvet/internal/compress"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/partition"
+	"github.com/korvet-io/korvet/internal/record/compress"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
 // choice is a topic setting and the values that programs give it; "" is its default.

@@ -6,13 +6,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/iceberg/store"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 // shelf is the store as a process of the program reaches it. It dates objects by the program's clock, and may fall asleep between
 // two operations.
 type shelf struct {
-	store.Store
+	objstore.Store
 	remote *remoteTier
 
 	mu         sync.Mutex
@@ -82,9 +82,9 @@ func (s *shelf) Delete(ctx context.Context, locations []string) error {
 	return s.Store.Delete(ctx, locations)
 }
 
-func (s *shelf) List(ctx context.Context, folder string, each func(store.Object) error) error {
+func (s *shelf) List(ctx context.Context, folder string, each func(objstore.Object) error) error {
 	s.pass()
-	return s.Store.List(ctx, folder, func(o store.Object) error {
+	return s.Store.List(ctx, folder, func(o objstore.Object) error {
 		if ahead, known := s.remote.born.Load(o.Location); known {
 			o.Modified = o.Modified.Add(time.Duration(ahead.(int64)))
 		}

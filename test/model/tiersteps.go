@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/iceberg/store"
-	"github.com/korvet-io/korvet/internal/iceberg/storetest"
-	"github.com/korvet-io/korvet/internal/worker/deletion"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
+	"github.com/korvet-io/korvet/internal/storage/objstore/storetest"
+	"github.com/korvet-io/korvet/internal/storage/worker/deletion"
 )
 
 // hoursPass puts the clock of the tables' upkeep forward, now and then.
@@ -99,7 +99,7 @@ func (w *world) clearTables() (Latitude, error) {
 		return Latitude{}, errors.New(log.String())
 	}
 	for _, d := range dropped {
-		err := t.Store.List(w.ctx, d.Location+"/", func(o store.Object) error { return fmt.Errorf("%s is left of a deleted table", o.Location) })
+		err := t.Store.List(w.ctx, d.Location+"/", func(o objstore.Object) error { return fmt.Errorf("%s is left of a deleted table", o.Location) })
 		if err != nil {
 			return Latitude{}, err
 		}

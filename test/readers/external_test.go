@@ -14,11 +14,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/korvet-io/korvet/internal/iceberg/catalogs"
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
-	"github.com/korvet-io/korvet/internal/iceberg/store"
-	"github.com/korvet-io/korvet/internal/iceberg/storetest"
+	"github.com/korvet-io/korvet/internal/iceberg/extcatalog"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
+	"github.com/korvet-io/korvet/internal/storage/objstore/storetest"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -38,7 +38,7 @@ type foreign struct {
 type place struct {
 	path string // of the tier
 	args []string
-	s3   store.S3
+	s3   objstore.S3
 }
 
 func port(t *testing.T) string {
@@ -98,9 +98,9 @@ func (f *foreign) down() {
 }
 
 // objects is the store of the tables.
-func (f *foreign) objects() store.Store {
+func (f *foreign) objects() objstore.Store {
 	f.t.Helper()
-	objects, err := store.Open(f.t.Context(), f.path, f.s3)
+	objects, err := objstore.Open(f.t.Context(), f.path, f.s3)
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -111,7 +111,7 @@ func (f *foreign) objects() store.Store {
 func (f *foreign) table(location string, skew *time.Duration) *tables.Table {
 	f.t.Helper()
 	objects := f.objects()
-	c, err := catalogs.Open(catalogs.Settings{Type: f.kind, URI: f.uri}, objects)
+	c, err := extcatalog.Open(extcatalog.Settings{Type: f.kind, URI: f.uri}, objects)
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -282,7 +282,7 @@ func (f *foreign) cleaned(t *testing.T, w *world, tb *tables.Table, skew *time.D
 		t.Errorf("swept %+v, %v", r, err)
 	}
 	*skew = 0
-	if _, err := f.objects().Size(t.Context(), left); !errors.Is(err, store.ErrNotFound) {
+	if _, err := f.objects().Size(t.Context(), left); !errors.Is(err, objstore.ErrNotFound) {
 		t.Errorf("a file that nothing names: %v", err)
 	}
 	w.awaitConsumed(t)

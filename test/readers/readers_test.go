@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/iceberg/storetest"
+	"github.com/korvet-io/korvet/internal/storage/objstore/storetest"
 )
 
 // short are the engines that run in every test.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/partition"
-	"github.com/korvet-io/korvet/internal/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // broker is one broker's own code on a simulated connection and clock.

@@ -7,9 +7,9 @@ import (
 	"hash/crc32"
 	"slices"
 
-	"github.com/korvet-io/korvet/internal/batch"
-	"github.com/korvet-io/korvet/internal/partition"
 	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
 // producer is what an idempotent producer puts into a batch's header.

@@ -8,8 +8,8 @@ import (
 	"net"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/redisstream"
-	"github.com/korvet-io/korvet/internal/redisstream/resp"
+	"github.com/korvet-io/korvet/internal/redis/resp"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // message is one request on its way to Redis.

@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/korvet-io/korvet/internal/redisstream"
-	"github.com/korvet-io/korvet/internal/redisstream/resp"
+	"github.com/korvet-io/korvet/internal/redis/resp"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // Rule is one rule of the append protocol, to be switched off.

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/korvet-io/korvet/internal/partition"
-	"github.com/korvet-io/korvet/internal/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // steps is how long a run is before everything comes to rest.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/redisstream"
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // seeds is how many seeds of each kind are played: KORVET_TEST_SIM_SEEDS, else 1,000 in the long form, else a few.

@@ -18,21 +18,21 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/fileio"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
-	"github.com/korvet-io/korvet/internal/iceberg/store"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 // engine is one that knows the catalog's URL and the store, and commits as engines do.
 type engine struct {
 	url     string // of the table
-	objects store.Store
+	objects objstore.Store
 }
 
 // engine makes one for the table of a topic.
 func (w *world) engine(table string) *engine {
 	w.Helper()
-	objects, err := store.Open(w.Context(), "file:///", store.S3{})
+	objects, err := objstore.Open(w.Context(), "file:///", objstore.S3{})
 	if w.place.store.Endpoint != "" {
-		objects, err = store.Open(w.Context(), w.place.location, w.place.store)
+		objects, err = objstore.Open(w.Context(), w.place.location, w.place.store)
 	}
 	if err != nil {
 		w.Fatal(err)
@@ -149,7 +149,7 @@ func (s *seen) put(ctx context.Context, content iceberg.ManifestEntryContent, pa
 
 // rangeOf reads a data file.
 type rangeOf struct {
-	objects  store.Store
+	objects  objstore.Store
 	location string
 }
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 // requests counts those that the broker has made to the store.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 func TestATopicIsOneLogOverBothTiers(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 // send sends a request as it is written, so that no client puts it right, and reads the answer.

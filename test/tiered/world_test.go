@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/korvet-io/korvet/internal/iceberg/store"
-	"github.com/korvet-io/korvet/internal/iceberg/storetest"
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
+	"github.com/korvet-io/korvet/internal/storage/objstore/storetest"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -28,7 +28,7 @@ type place struct {
 	folder string   // in which the objects are files
 	// location and store are how others reach an S3 store; none with file://.
 	location string
-	store    store.S3
+	store    objstore.S3
 }
 
 // places are those that tests run on.

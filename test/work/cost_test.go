@@ -12,7 +12,7 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 // What things cost, in microseconds: medians of Redis 7.0 on a shared core, rounded up. They only weigh the counts against

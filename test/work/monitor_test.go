@@ -14,7 +14,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 // command is one line of MONITOR.

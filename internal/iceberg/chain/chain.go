@@ -17,7 +17,7 @@ import (
 
 	"github.com/apache/iceberg-go/table"
 
-	"github.com/korvet-io/korvet/internal/iceberg/store"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 // Errors of a chain. A commit that ends with another error may have happened: read the current version and plan again.
@@ -53,7 +53,7 @@ func (NoHint) Store(context.Context, string, int64) error { return nil }
 
 // Chain is the metadata of one table. It is safe for concurrent use.
 type Chain struct {
-	Store    store.Store
+	Store    objstore.Store
 	Hint     Hint
 	Location string           // of the table, without a slash at its end
 	Now      func() time.Time // the clock that is compared with the store's times
@@ -102,7 +102,7 @@ func (c *Chain) Current(ctx context.Context) (*Version, error) {
 		known = c.readHintFile(ctx)
 	}
 	newest, err := c.climb(ctx, max(known, 1))
-	if errors.Is(err, store.ErrNotFound) { // the hint is wrong: a table that is gone, or numbers that are
+	if errors.Is(err, objstore.ErrNotFound) { // the hint is wrong: a table that is gone, or numbers that are
 		if known, err = c.listed(ctx); err == nil {
 			newest, err = c.climb(ctx, known)
 		}
@@ -129,7 +129,7 @@ func (c *Chain) climb(ctx context.Context, number int64) (*Version, error) {
 	var newest *Version
 	for ; ; number++ {
 		v, err := c.read(ctx, number)
-		if errors.Is(err, store.ErrNotFound) && newest != nil {
+		if errors.Is(err, objstore.ErrNotFound) && newest != nil {
 			return newest, nil
 		}
 		if err != nil {
@@ -169,7 +169,7 @@ func (c *Chain) readHintFile(ctx context.Context) int64 {
 // listed finds the highest number by listing the metadata folder.
 func (c *Chain) listed(ctx context.Context) (int64, error) {
 	highest := int64(0)
-	err := c.Store.List(ctx, c.folder(), func(o store.Object) error {
+	err := c.Store.List(ctx, c.folder(), func(o objstore.Object) error {
 		if n, ok := c.numberOf(o.Location); ok {
 			highest = max(highest, n)
 		}
@@ -208,7 +208,7 @@ func (c *Chain) commit(ctx context.Context, base *Version, m table.Metadata) (*V
 	}
 	if _, err := c.Store.Size(ctx, c.location(base.Number+1)); err == nil {
 		return nil, ErrConflict
-	} else if !errors.Is(err, store.ErrNotFound) {
+	} else if !errors.Is(err, objstore.ErrNotFound) {
 		return nil, fmt.Errorf("commit to table: %w: %w", ErrConflict, err) // nothing was sent
 	}
 	if c.Now().Sub(base.read) > maxAge {
@@ -227,7 +227,7 @@ func (c *Chain) put(ctx context.Context, number int64, m table.Metadata) (*Versi
 	}
 	v := &Version{Number: number, Location: c.location(number), Raw: raw, Metadata: m, read: began}
 	err = c.Store.PutIfAbsent(ctx, v.Location, raw)
-	if errors.Is(err, store.ErrExists) {
+	if errors.Is(err, objstore.ErrExists) {
 		there, readErr := c.Store.Read(ctx, v.Location)
 		switch {
 		case readErr != nil:

@@ -13,7 +13,7 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
-	"github.com/korvet-io/korvet/internal/iceberg/store"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 // noted is a hint in memory.
@@ -24,7 +24,7 @@ func (h *noted) Store(_ context.Context, _ string, n int64) error { h.n.Store(n)
 
 func newChain(t *testing.T) *Chain {
 	t.Helper()
-	s, err := store.Open(context.Background(), "file:///", store.S3{})
+	s, err := objstore.Open(context.Background(), "file:///", objstore.S3{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -126,7 +126,7 @@ func TestTheNewestIsFoundWhateverTheHintSays(t *testing.T) {
 
 // unanswered is a store whose next put succeeds but is not answered, and is then sent again.
 type unanswered struct {
-	store.Store
+	objstore.Store
 	once bool
 }
 

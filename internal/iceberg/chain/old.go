@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/iceberg/store"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 // Keep is how long a metadata file stays after another followed it: a committer that slept cannot write a number that was freed
@@ -28,7 +28,7 @@ func (c *Chain) Past(ctx context.Context, current *Version) ([]Past, error) {
 		return c.pastOf(ctx, current)
 	}
 	written := map[int64]time.Time{}
-	err := c.Store.List(ctx, c.folder(), func(o store.Object) error {
+	err := c.Store.List(ctx, c.folder(), func(o objstore.Object) error {
 		if n, ok := c.numberOf(o.Location); ok {
 			written[n] = o.Modified
 		}
@@ -72,7 +72,7 @@ func (c *Chain) gap(ctx context.Context, current *Version, written map[int64]tim
 		return nil
 	}
 	_, err := c.Store.Size(ctx, c.location(next)) // it may have come while the folder was listed
-	if errors.Is(err, store.ErrNotFound) {
+	if errors.Is(err, objstore.ErrNotFound) {
 		err = fmt.Errorf("%w: %s is missing, and later ones are there", ErrCorrupt, c.location(next))
 	}
 	return err
@@ -93,7 +93,7 @@ func (c *Chain) Numbered(ctx context.Context, number int64) (location string, er
 			return e.MetadataFile, nil
 		}
 	}
-	return "", fmt.Errorf("find version %d of the table: %w", number, store.ErrNotFound)
+	return "", fmt.Errorf("find version %d of the table: %w", number, objstore.ErrNotFound)
 }
 
 // At reads the version at a location, which is no base to commit on. store.ErrNotFound: it is gone.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/iceberg/store"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 // trust is how long a version counts as the newest without a question to the store, while the hint says so, too: a commit whose
@@ -72,7 +72,7 @@ func (c *Chain) seen(ctx context.Context, base *Version) error {
 	}
 	size, err := c.Store.Size(ctx, base.Location)
 	switch {
-	case errors.Is(err, store.ErrNotFound), err == nil && size != int64(len(base.Raw)):
+	case errors.Is(err, objstore.ErrNotFound), err == nil && size != int64(len(base.Raw)):
 		return ErrConflict
 	case err != nil:
 		return fmt.Errorf("commit to table: %w: %w", ErrConflict, err) // nothing was sent

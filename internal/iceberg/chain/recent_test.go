@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/iceberg/store"
-	"github.com/korvet-io/korvet/internal/iceberg/storetest"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
+	"github.com/korvet-io/korvet/internal/storage/objstore/storetest"
 )
 
 // watched is a chain with a cache, whose store counts and whose clock stands, and another process's chain of the same table and hint.
@@ -126,7 +126,7 @@ func TestACommitOnAVersionThatIsGoneIsRefused(t *testing.T) {
 	if _, err := w.Commit(t.Context(), v, with(t, v, "n", "y")); !errors.Is(err, ErrConflict) {
 		t.Errorf("a commit on a version that is gone: %v", err)
 	}
-	if _, err := w.Store.Size(t.Context(), w.location(4)); !errors.Is(err, store.ErrNotFound) {
+	if _, err := w.Store.Size(t.Context(), w.location(4)); !errors.Is(err, objstore.ErrNotFound) {
 		t.Errorf("a fourth version: %v", err)
 	}
 	if v, err := w.Recent(t.Context()); err != nil || v.Number != 2 {

@@ -12,7 +12,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
 
-	"github.com/korvet-io/korvet/internal/compress"
+	"github.com/korvet-io/korvet/internal/record/compress"
 )
 
 // Bounds of what one page may claim, whatever its header says.

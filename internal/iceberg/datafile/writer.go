@@ -9,7 +9,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/compress/zstd"
 
-	"github.com/korvet-io/korvet/internal/compress"
+	"github.com/korvet-io/korvet/internal/record/compress"
 )
 
 // Options of a writer.

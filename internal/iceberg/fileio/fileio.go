@@ -13,13 +13,13 @@ import (
 
 	iceio "github.com/apache/iceberg-go/io"
 
-	"github.com/korvet-io/korvet/internal/iceberg/store"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 // IO is a store for the length of one operation: its context ends what is read and written through it.
 type IO struct {
 	ctx   context.Context
-	store store.Store
+	store objstore.Store
 	check func(name string, data []byte) error // may be nil
 }
 
@@ -29,7 +29,7 @@ var (
 )
 
 // New makes the store's IO for an operation.
-func New(ctx context.Context, s store.Store) IO { return IO{ctx: ctx, store: s} }
+func New(ctx context.Context, s objstore.Store) IO { return IO{ctx: ctx, store: s} }
 
 // Checked has each file that is read be checked first. check is called by several goroutines at once.
 func (i IO) Checked(check func(name string, data []byte) error) IO {
@@ -49,7 +49,7 @@ func (i IO) Open(name string) (iceio.File, error) {
 // ReadFile reads a file whole.
 func (i IO) ReadFile(name string) ([]byte, error) {
 	data, err := i.store.Read(i.ctx, name)
-	if errors.Is(err, store.ErrNotFound) {
+	if errors.Is(err, objstore.ErrNotFound) {
 		err = errors.Join(fs.ErrNotExist, err)
 	}
 	if err == nil && i.check != nil {

@@ -15,31 +15,31 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
-	"github.com/korvet-io/korvet/internal/iceberg/catalogs"
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
-	"github.com/korvet-io/korvet/internal/iceberg/store"
+	"github.com/korvet-io/korvet/internal/iceberg/extcatalog"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 // openExternal is the table of another catalog, as one process sees it.
-func openExternal(t *testing.T, s catalogs.Settings, location string) *Table {
+func openExternal(t *testing.T, s extcatalog.Settings, location string) *Table {
 	t.Helper()
-	objects, err := store.Open(t.Context(), "file:///", store.S3{})
+	objects, err := objstore.Open(t.Context(), "file:///", objstore.S3{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := catalogs.Open(s, objects)
+	c, err := extcatalog.Open(s, objects)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return Open(&chain.Chain{Store: objects, Hint: chain.NoHint{}, Location: location, Now: time.Now, Catalog: c.Table("korvet", "events")}, "korvet", "events")
 }
 
-func sqlSettings(t *testing.T) catalogs.Settings {
-	return catalogs.Settings{Type: "sql", URI: "sqlite://" + t.TempDir() + "/catalog.db"}
+func sqlSettings(t *testing.T) extcatalog.Settings {
+	return extcatalog.Settings{Type: "sql", URI: "sqlite://" + t.TempDir() + "/catalog.db"}
 }
 
 // keeps has two workers use a table, of which one is not the newest.
-func keeps(t *testing.T, s catalogs.Settings) {
+func keeps(t *testing.T, s extcatalog.Settings) {
 	t.Helper()
 	location := "file://" + t.TempDir() + "/events"
 	tb, other := openExternal(t, s, location), openExternal(t, s, location)
@@ -83,7 +83,7 @@ func keeps(t *testing.T, s catalogs.Settings) {
 func TestATableInADatabase(t *testing.T) { keeps(t, sqlSettings(t)) }
 
 func TestATableInARESTCatalog(t *testing.T) {
-	keeps(t, catalogs.Settings{Type: "rest", URI: restCatalog(t, sqlSettings(t))})
+	keeps(t, extcatalog.Settings{Type: "rest", URI: restCatalog(t, sqlSettings(t))})
 }
 
 // A catalog that carries a commit out and answers 500, or nothing, is asked what there is before anything is written again: each
@@ -119,7 +119,7 @@ func TestACatalogThatCommitsWithoutAnAnswerIsAskedAgain(t *testing.T) {
 	}
 	server := httptest.NewServer(proxy)
 	t.Cleanup(server.Close)
-	tb := openExternal(t, catalogs.Settings{Type: "rest", URI: server.URL}, "file://"+t.TempDir()+"/events")
+	tb := openExternal(t, extcatalog.Settings{Type: "rest", URI: server.URL}, "file://"+t.TempDir()+"/events")
 	if err := tb.Create(t.Context(), Life{Topic: "events", ID: "1"}, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -148,12 +148,12 @@ func TestACatalogThatCommitsWithoutAnAnswerIsAskedAgain(t *testing.T) {
 }
 
 // restCatalog serves a catalog over HTTP, as far as this is needed.
-func restCatalog(t *testing.T, s catalogs.Settings) string {
-	objects, err := store.Open(t.Context(), "file:///", store.S3{})
+func restCatalog(t *testing.T, s extcatalog.Settings) string {
+	objects, err := objstore.Open(t.Context(), "file:///", objstore.S3{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	behind, err := catalogs.Open(s, objects)
+	behind, err := extcatalog.Open(s, objects)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,14 +8,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/iceberg/catalogs"
-	"github.com/korvet-io/korvet/internal/iceberg/store"
+	"github.com/korvet-io/korvet/internal/iceberg/extcatalog"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 // externalFiles lists those below a folder of the table.
 func externalFiles(t *testing.T, tb *Table, folder string) (names []string) {
 	t.Helper()
-	err := tb.store.List(t.Context(), tb.chain.Location+"/"+folder+"/", func(o store.Object) error {
+	err := tb.store.List(t.Context(), tb.chain.Location+"/"+folder+"/", func(o objstore.Object) error {
 		names = append(names, o.Location)
 		return nil
 	})
@@ -59,7 +59,7 @@ func reclaimed(t *testing.T, tb *Table, fence int64) (r Reclaimed) {
 }
 
 // cleans has a table of another catalog whose files were dropped, whose snapshots expired, and beside which others left files.
-func cleans(t *testing.T, s catalogs.Settings) {
+func cleans(t *testing.T, s extcatalog.Settings) {
 	t.Helper()
 	location := "file://" + t.TempDir() + "/a b/events"
 	tb, other := openExternal(t, s, location), openExternal(t, s, location)
@@ -150,7 +150,7 @@ func cleans(t *testing.T, s catalogs.Settings) {
 func TestFilesOfATableInADatabaseGo(t *testing.T) { cleans(t, sqlSettings(t)) }
 
 func TestFilesOfATableInARESTCatalogGo(t *testing.T) {
-	cleans(t, catalogs.Settings{Type: "rest", URI: restCatalog(t, sqlSettings(t))})
+	cleans(t, extcatalog.Settings{Type: "rest", URI: restCatalog(t, sqlSettings(t))})
 }
 
 // Where the catalog keeps metadata elsewhere nobody can tell what belongs to the table: nothing is deleted.

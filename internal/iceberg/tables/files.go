@@ -12,7 +12,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/fileio"
-	"github.com/korvet-io/korvet/internal/iceberg/store"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 // File is a data file of the table as its manifests have it.
@@ -50,7 +50,7 @@ func (d *Deletes) Concerns(f *File) bool {
 }
 
 // SameLocation compares locations: Java writes file:/dir for file:///dir, and has several schemes for one store.
-func SameLocation(a, b string) bool { return store.Plain(a) == store.Plain(b) }
+func SameLocation(a, b string) bool { return objstore.Plain(a) == objstore.Plain(b) }
 
 // fileCache keeps what was read of manifests, which never change.
 type fileCache struct {
@@ -169,7 +169,7 @@ func (t *Table) bounds(ctx context.Context, f *File) error {
 
 // object is one object of a store as data files read it.
 type object struct {
-	store    store.Store
+	store    objstore.Store
 	location string
 }
 

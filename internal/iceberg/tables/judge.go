@@ -11,7 +11,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/korvet-io/korvet/internal/iceberg/fileio"
-	"github.com/korvet-io/korvet/internal/iceberg/store"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 // ownProperties are those that engines may not change, beside all that begin with korvet.: their own commits, or the library's,
@@ -123,7 +123,7 @@ func (t *Table) judgeSnapshots(before, after table.Metadata, old, current *table
 // below tells whether a file lies in the table's folder and has the only name that it can have there: by a second one it would
 // be deleted with the first, and %2e%2e/ leads out of the folder.
 func (t *Table) below(location string) bool {
-	name, found := strings.CutPrefix(store.Plain(location), store.Plain(t.chain.Location)+"/")
+	name, found := strings.CutPrefix(objstore.Plain(location), objstore.Plain(t.chain.Location)+"/")
 	return found && !strings.Contains(name, "%") && path.Clean("/"+name) == "/"+name
 }
 
@@ -150,7 +150,7 @@ func (t *Table) live(ctx context.Context, s *table.Snapshot) (*live, error) {
 			return nil, err
 		}
 		for _, e := range entries {
-			location := store.Plain(e.DataFile().FilePath())
+			location := objstore.Plain(e.DataFile().FilePath())
 			if _, there := l.files[location]; there {
 				l.twice = append(l.twice, location)
 			}

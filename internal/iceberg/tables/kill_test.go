@@ -15,21 +15,21 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
-	"github.com/korvet-io/korvet/internal/iceberg/store"
-	"github.com/korvet-io/korvet/internal/iceberg/storetest"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
+	"github.com/korvet-io/korvet/internal/storage/objstore/storetest"
 )
 
 // mortals is a table that workers die at: each is killed with an operation of the store, before it or before its answer.
 type mortals struct {
 	*testing.T
-	plain    store.Store
+	plain    objstore.Store
 	location string
 	skew     time.Duration
 	lives    int
 }
 
 // open is the table as a process sees it that has read nothing yet.
-func (m *mortals) open(s store.Store) *Table {
+func (m *mortals) open(s objstore.Store) *Table {
 	return Open(&chain.Chain{Store: s, Hint: chain.NoHint{}, Location: m.location, Now: func() time.Time { return time.Now().Add(m.skew) }}, "korvet", "events")
 }
 
@@ -217,7 +217,7 @@ func (m *mortals) leavesNothing(tb *Table) {
 	kept, err := tb.namedByVersions(m.Context(), state(m.T, tb).version, time.Hour)
 	m.must(err)
 	for _, folder := range []string{"/data/", "/metadata/"} {
-		m.must(m.plain.List(m.Context(), m.location+folder, func(o store.Object) error {
+		m.must(m.plain.List(m.Context(), m.location+folder, func(o objstore.Object) error {
 			if !tb.chain.Own(o.Location) && !kept.names(o.Location) {
 				m.Errorf("%s is left", o.Location)
 			}
@@ -230,17 +230,17 @@ func (m *mortals) leavesNothing(tb *Table) {
 // whoever goes on makes it so, and nothing is left that is not swept.
 func TestWorkersMayDieBetweenAnyTwoOperationsOfUpkeep(t *testing.T) {
 	long := os.Getenv("KORVET_TEST_LONG") != ""
-	local, err := store.Open(t.Context(), "file:///", store.S3{})
+	local, err := objstore.Open(t.Context(), "file:///", objstore.S3{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	places := map[string]func(t *testing.T) (root string, s store.Store){
-		"file": func(t *testing.T) (string, store.Store) { return "file://" + t.TempDir(), local },
+	places := map[string]func(t *testing.T) (root string, s objstore.Store){
+		"file": func(t *testing.T) (string, objstore.Store) { return "file://" + t.TempDir(), local },
 	}
 	if long {
-		places["s3"] = func(t *testing.T) (string, store.Store) {
+		places["s3"] = func(t *testing.T) (string, objstore.Store) {
 			server := storetest.Start(t)
-			s, err := store.Open(t.Context(), server.Location(), server.Options(""))
+			s, err := objstore.Open(t.Context(), server.Location(), server.Options(""))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -13,7 +13,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
-	"github.com/korvet-io/korvet/internal/iceberg/store"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 func mergeRules(target int64) MergeRules {
@@ -188,7 +188,7 @@ func TestAMergeThatComesSecondChangesNothing(t *testing.T) {
 		t.Fatal("a merge on a state before rows were deleted")
 	}
 	left := 0
-	if err := tb.store.List(context.Background(), tb.chain.Location+"/data/partition=0/", func(store.Object) error { left++; return nil }); err != nil || left != 0 {
+	if err := tb.store.List(context.Background(), tb.chain.Location+"/data/partition=0/", func(objstore.Object) error { left++; return nil }); err != nil || left != 0 {
 		t.Errorf("%d files of the merge are left, %v", left, err)
 	}
 	if got := offsets(t, tb, state(t, tb), 0); len(got) != 399 {

@@ -8,7 +8,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/korvet-io/korvet/internal/iceberg/fileio"
-	"github.com/korvet-io/korvet/internal/iceberg/store"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 // named is which files some snapshots name, by plain location.
@@ -37,23 +37,23 @@ func (n *named) add(m table.Metadata, others *named) error {
 			continue
 		}
 		n.snapshots[s.SnapshotID] = true
-		n.lists[store.Plain(s.ManifestList)] = true
+		n.lists[objstore.Plain(s.ManifestList)] = true
 		manifests, err := readList(n.io, &s)
-		if n.lenient && errors.Is(err, store.ErrNotFound) {
+		if n.lenient && errors.Is(err, objstore.ErrNotFound) {
 			continue
 		}
 		if err != nil {
 			return err
 		}
 		for _, f := range manifests {
-			n.manifests[store.Plain(f.FilePath())] = f
+			n.manifests[objstore.Plain(f.FilePath())] = f
 		}
 	}
 	for f := range m.Statistics() {
-		n.files[store.Plain(f.StatisticsPath)] = true
+		n.files[objstore.Plain(f.StatisticsPath)] = true
 	}
 	for f := range m.PartitionStatistics() {
-		n.files[store.Plain(f.StatisticsPath)] = true
+		n.files[objstore.Plain(f.StatisticsPath)] = true
 	}
 	return nil
 }
@@ -65,7 +65,7 @@ func (n *named) readAll(others *named) error {
 			continue
 		}
 		entries, err := n.table.entries(n.io, m)
-		if n.lenient && errors.Is(err, store.ErrNotFound) {
+		if n.lenient && errors.Is(err, objstore.ErrNotFound) {
 			err = nil
 		}
 		if err != nil {
@@ -73,7 +73,7 @@ func (n *named) readAll(others *named) error {
 		}
 		n.read[location] = true
 		for _, e := range entries {
-			n.files[store.Plain(e.DataFile().FilePath())] = true
+			n.files[objstore.Plain(e.DataFile().FilePath())] = true
 		}
 	}
 	return nil

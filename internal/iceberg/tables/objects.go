@@ -9,7 +9,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
-	"github.com/korvet-io/korvet/internal/iceberg/store"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 // checkedAtOnce is how many files of a commit are looked at side by side.
@@ -66,7 +66,7 @@ func unreadable(err error) error {
 	switch {
 	case err == nil || errors.Is(err, ErrRefused) || errors.Is(err, ErrConflict):
 		return err
-	case errors.Is(err, store.ErrNotFound), errors.Is(err, store.ErrShort), errors.Is(err, store.ErrDenied), errors.Is(err, datafile.ErrCorrupt), errors.Is(err, chain.ErrCorrupt):
+	case errors.Is(err, objstore.ErrNotFound), errors.Is(err, objstore.ErrShort), errors.Is(err, objstore.ErrDenied), errors.Is(err, datafile.ErrCorrupt), errors.Is(err, chain.ErrCorrupt):
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	return fmt.Errorf("%w: its files cannot be read: %w", ErrConflict, err)

@@ -8,7 +8,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
-	"github.com/korvet-io/korvet/internal/iceberg/store"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 const (
@@ -91,7 +91,7 @@ func (t *Table) cleanable(ctx context.Context, fence int64) (*State, error) {
 	if s.Fence > fence {
 		return nil, fmt.Errorf("%w: %d above %d", ErrFenced, s.Fence, fence)
 	}
-	if t.chain.Catalog != nil && (!s.version.Metadata.Properties().GetBool(table.GCEnabledKey, true) || store.Plain(s.Location()) != store.Plain(t.chain.Location)) {
+	if t.chain.Catalog != nil && (!s.version.Metadata.Properties().GetBool(table.GCEnabledKey, true) || objstore.Plain(s.Location()) != objstore.Plain(t.chain.Location)) {
 		return nil, nil
 	}
 	return s, nil

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
-	"github.com/korvet-io/korvet/internal/iceberg/store"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 const (
@@ -50,9 +50,9 @@ func (t *Table) sweep(ctx context.Context, fence int64, age time.Duration) (swep
 	if err != nil {
 		return swept, err
 	}
-	var orphans []store.Object
+	var orphans []objstore.Object
 	for _, folder := range []string{"/data/", "/metadata/"} {
-		err := t.store.List(ctx, t.chain.Location+folder, func(o store.Object) error {
+		err := t.store.List(ctx, t.chain.Location+folder, func(o objstore.Object) error {
 			if t.chain.Now().Sub(o.Modified) > age && !t.chain.Own(o.Location) && !kept.names(o.Location) && len(orphans) < mostSwept {
 				orphans = append(orphans, o)
 			}
@@ -90,17 +90,17 @@ func (t *Table) namedByVersions(ctx context.Context, current *chain.Version, age
 	if err != nil {
 		return nil, err
 	}
-	kept.files[store.Plain(current.Location)] = true
+	kept.files[objstore.Plain(current.Location)] = true
 	read := past
 	if age >= 2*chain.Keep {
 		read = past[:min(len(past), len(t.chain.Old(past, 0, math.MaxInt))+1)]
 	}
 	for _, p := range past {
-		kept.files[store.Plain(p.Location)] = true
+		kept.files[objstore.Plain(p.Location)] = true
 	}
 	for _, p := range read {
 		v, err := t.chain.At(ctx, p.Location)
-		if errors.Is(err, store.ErrNotFound) {
+		if errors.Is(err, objstore.ErrNotFound) {
 			continue
 		}
 		if err != nil {
@@ -118,7 +118,7 @@ func (t *Table) namedByVersions(ctx context.Context, current *chain.Version, age
 
 // names tells whether a file is one of those, or the checksum that Hadoop's local file system keeps beside one.
 func (n *named) names(location string) bool {
-	l := store.Plain(location)
+	l := objstore.Plain(location)
 	if folder, name := path.Split(l); strings.HasPrefix(name, ".") && strings.HasSuffix(name, ".crc") {
 		l = folder + strings.TrimSuffix(name[1:], ".crc")
 	}

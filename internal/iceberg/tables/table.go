@@ -11,9 +11,9 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
-	"github.com/korvet-io/korvet/internal/epoch"
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
-	"github.com/korvet-io/korvet/internal/iceberg/store"
+	"github.com/korvet-io/korvet/internal/storage/epoch"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 // Properties of the table by which korvet knows what it is and how far it has come. They change in the same metadata file as
@@ -39,7 +39,7 @@ var (
 // Table is a topic's table. It is safe for concurrent use; of several that change it at once one succeeds.
 type Table struct {
 	chain    *chain.Chain
-	store    store.Store
+	store    objstore.Store
 	name     table.Identifier
 	files    fileCache
 	compared compared

@@ -12,8 +12,8 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
-	"github.com/korvet-io/korvet/internal/iceberg/store"
 	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 func newTable(t testing.TB) *Table {
@@ -24,7 +24,7 @@ func newTable(t testing.TB) *Table {
 // newTableAt makes a table in a folder.
 func newTableAt(t testing.TB, folder string) *Table {
 	t.Helper()
-	s, err := store.Open(context.Background(), "file:///", store.S3{})
+	s, err := objstore.Open(context.Background(), "file:///", objstore.S3{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,12 +11,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/iceberg/store"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
 // counting counts what is asked of a store, and may refuse deletions. What is written has the time of its clock.
 type counting struct {
-	store.Store
+	objstore.Store
 	now        func() time.Time
 	operations int
 	bytes      int64

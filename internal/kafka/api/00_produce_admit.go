@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/korvet-io/korvet/internal/batch"
-	"github.com/korvet-io/korvet/internal/compress"
 	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/record/compress"
 )
 
 // zstdProduce and zstdFetch are the first versions in which batches may be compressed with zstd (KIP-110).

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/partition"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
 // produceResponse encodes a finished Produce request's answer.

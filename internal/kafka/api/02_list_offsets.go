@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/korvet-io/korvet/internal/partition"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
 // ListOffsets (key 2), versions 1 to 11.

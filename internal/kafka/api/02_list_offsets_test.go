@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/korvet-io/korvet/internal/partition"
 	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
 func listOffsetsOf(topic string, timestamps ...int64) *kmsg.ListOffsetsRequest {

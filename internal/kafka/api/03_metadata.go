@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/partition"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
 // Metadata (key 3), versions 0 to 13.

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 )
 
 // JoinGroup (key 11), versions 0 to 9.

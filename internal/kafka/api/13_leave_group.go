@@ -3,7 +3,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 )
 
 // LeaveGroup (key 13), versions 0 to 5. v3 several members and static ones (KIP-345), each with its own error; v5 the reason

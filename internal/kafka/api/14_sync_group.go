@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 )
 
 // SyncGroup (key 14), versions 0 to 5. v3 static members (KIP-345); v5 protocol type and name, which it must name (KIP-559).

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/korvet-io/korvet/internal/partition"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
 // DeleteRecords (key 21), versions 0 to 2 (KIP-107). The log start moves exactly to the offset asked for. The request's

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/korvet-io/korvet/internal/partition"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
 // OffsetForLeaderEpoch (key 23), versions 2 to 4 (KIP-320): where the records of a leader epoch end, so that a consumer

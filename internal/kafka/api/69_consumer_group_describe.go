@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 )
 
 // ConsumerGroupDescribe (key 69), versions 0 and 1, for groups of the consumer protocol (KIP-848). v1 tells which members

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/batch"
 	"github.com/korvet-io/korvet/internal/kafka/server"
-	"github.com/korvet-io/korvet/internal/partition"
+	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
 // nowhere is a log that keeps nothing and has one answer to every read.

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/topicconfig"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 )
 
 // Deps is what an API needs of the rest of the broker. All fields are required.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/partition"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
 func TestNoErrorBecomesSuccessOrUnknownServerError(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/korvet-io/korvet/internal/coordinator"
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 )
 
 // fakeGroups is a coordinator that notes what it is asked and answers what the test says: at once, or when released.

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/topicconfig"
 )
 
 // groupSetting is a setting of a consumer, share or streams group (KIP-848, KIP-932, KIP-1071) with Kafka's default and

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/korvet-io/korvet/internal/partition"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
 // existingPartition finds the topic of a partition that a request names.

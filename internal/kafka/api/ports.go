@@ -3,8 +3,8 @@ package api
 import (
 	"context"
 
-	"github.com/korvet-io/korvet/internal/batch"
-	"github.com/korvet-io/korvet/internal/partition"
+	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
 // Logs is what the Kafka API needs of the partitions' logs. All methods are safe for concurrent use and return the error

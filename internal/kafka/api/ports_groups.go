@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/korvet-io/korvet/internal/coordinator"
-	"github.com/korvet-io/korvet/internal/group"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
 )
 
 // Groups is what the API needs of the group coordinator for members. All methods are safe for concurrent use, return the

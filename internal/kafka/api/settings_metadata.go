@@ -1,6 +1,6 @@
 package api
 
-import "github.com/korvet-io/korvet/internal/topicconfig"
+import "github.com/korvet-io/korvet/internal/config/topicconfig"
 
 // TopicSettings are the broker's settings that the topic and cluster APIs depend on.
 type TopicSettings struct {

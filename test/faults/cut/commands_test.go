@@ -6,7 +6,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/redistest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/faults/cut"
 )
 

@@ -1,0 +1,71 @@
+package redisstream
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/redis/resp"
+)
+
+// ends are the ends of a stream as XINFO tells them. It shows the first and the last entry whole, and Redis tells their ids in
+// no other way. So it is asked outside of scripts: a plain answer of two values of 1 MB takes Redis 0.2 ms, while the same in
+// Lua, which copies each value several times, takes 4 ms and more. A script gets what was seen, and looks whether entries came
+// since (XREVRANGE from there on, which is empty otherwise).
+type ends struct {
+	exists      bool
+	last        ID // last-generated-id: no entry has a higher one
+	length      int64
+	first, tail ID // of the first and the last entry; zero where there is none
+}
+
+func askEnds(dst []byte, stream string) []byte {
+	return resp.AppendCommand(dst, "XINFO", "STREAM", stream)
+}
+
+// parseEnds reads XINFO's answer. A stream that is not there is no error.
+func parseEnds(v resp.Value) (e ends, err error) {
+	if refused, ok := v.Err().(resp.Error); ok {
+		if strings.Contains(string(refused), "no such key") {
+			return ends{}, nil
+		}
+		return ends{}, refusal(refused)
+	}
+	e.exists = true
+	v.Pairs(func(field string, value resp.Value) {
+		id := value.Str
+		if len(value.Elems) > 0 {
+			id = value.Elems[0].Str
+		}
+		var bad error
+		switch {
+		case field == "length":
+			e.length = value.Int
+		case field == "last-generated-id":
+			e.last, bad = ParseID(id)
+		case field == "first-entry" && id != "":
+			e.first, bad = ParseID(id)
+		case field == "last-entry" && id != "":
+			e.tail, bad = ParseID(id)
+		}
+		if bad != nil {
+			err = fmt.Errorf("look at stream: %w", bad)
+		}
+	})
+	return e, err
+}
+
+// end is the last generated id as scripts take it: empty where there is no stream.
+func (e *ends) end() string {
+	if !e.exists {
+		return ""
+	}
+	return e.last.String()
+}
+
+// bounds are the ids of the first and the last entry as scripts take them: empty where there is none.
+func (e *ends) bounds() (first, tail string) {
+	if e.length == 0 {
+		return "", ""
+	}
+	return e.first.String(), e.tail.String()
+}

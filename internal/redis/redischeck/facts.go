@@ -13,7 +13,7 @@ import (
 	"github.com/redis/rueidis"
 )
 
-//go:embed trims.lua
+//go:embed scripts/trims.lua
 var trimsScript string
 
 // Facts are what a Redis tells of itself.

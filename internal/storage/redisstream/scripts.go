@@ -9,97 +9,97 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/resp"
 )
 
-//go:embed fence.lua
+//go:embed scripts/fence.lua
 var fenceLua string
 
-//go:embed release.lua
+//go:embed scripts/release.lua
 var releaseLua string
 
-//go:embed delete.lua
+//go:embed scripts/delete.lua
 var deleteLua string
 
-//go:embed roll.lua
+//go:embed scripts/roll.lua
 var rollLua string
 
-//go:embed times.lua
+//go:embed scripts/times.lua
 var timesLua string
 
-//go:embed trim.lua
+//go:embed scripts/trim.lua
 var trimLua string
 
-//go:embed dictionary.lua
+//go:embed scripts/dictionary.lua
 var dictionaryLua string
 
-//go:embed undictionary.lua
+//go:embed scripts/undictionary.lua
 var undictionaryLua string
 
-//go:embed dictionary_drop.lua
+//go:embed scripts/dictionary_drop.lua
 var dictionaryDropLua string
 
-//go:embed dictionary_forget.lua
+//go:embed scripts/dictionary_forget.lua
 var dictionaryForgetLua string
 
-//go:embed seek.lua
+//go:embed scripts/seek.lua
 var seekLua string
 
-//go:embed mirror.lua
+//go:embed scripts/mirror.lua
 var mirrorLua string
 
-//go:embed unmirror.lua
+//go:embed scripts/unmirror.lua
 var unmirrorLua string
 
-//go:embed lease.lua
+//go:embed scripts/lease.lua
 var leaseLua string
 
-//go:embed guard.lua
+//go:embed scripts/guard.lua
 var guardLua string
 
-//go:embed epochs.lua
+//go:embed scripts/epochs.lua
 var epochsLua string
 
-//go:embed start.lua
+//go:embed scripts/start.lua
 var startLua string
 
-//go:embed drop.lua
+//go:embed scripts/drop.lua
 var dropLua string
 
-//go:embed tiered.lua
+//go:embed scripts/tiered.lua
 var tieredLua string
 
-//go:embed tiered_back.lua
+//go:embed scripts/tiered_back.lua
 var tieredBackLua string
 
-//go:embed untier.lua
+//go:embed scripts/untier.lua
 var untierLua string
 
-//go:embed head.lua
+//go:embed scripts/head.lua
 var headLua string
 
-//go:embed shrunk.lua
+//go:embed scripts/shrunk.lua
 var shrunkLua string
 
-//go:embed compact_remove.lua
+//go:embed scripts/compact_remove.lua
 var compactRemoveLua string
 
-//go:embed compact_note.lua
+//go:embed scripts/compact_note.lua
 var compactNoteLua string
 
-//go:embed compact_settle.lua
+//go:embed scripts/compact_settle.lua
 var compactSettleLua string
 
-//go:embed compact_copy.lua
+//go:embed scripts/compact_copy.lua
 var compactCopyLua string
 
-//go:embed outbox_queue.lua
+//go:embed scripts/outbox_queue.lua
 var outboxQueueLua string
 
-//go:embed restore.lua
+//go:embed scripts/restore.lua
 var restoreLua string
 
-//go:embed restore_lease.lua
+//go:embed scripts/restore_lease.lua
 var restoreLeaseLua string
 
-//go:embed uncopy.lua
+//go:embed scripts/uncopy.lua
 var uncopyLua string
 
 // script is a Lua script and the name Redis caches it under.

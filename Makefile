@@ -52,7 +52,7 @@ lint: ## gofmt, go vet, staticcheck, import rules, shellcheck where it is instal
 	  else echo 'shellcheck is not installed: scripts were not checked'; fi
 
 .PHONY: bench
-bench: build ## measure the raw ceiling, korvet and, with KORVET_BENCH_KAFKA, Apache Kafka (docs/benchmarks.md)
+bench: build ## measure the raw ceiling, korvet and, with KORVET_BENCH_KAFKA, Apache Kafka (docs/reference/benchmarks.md)
 	go build -o bin/bench ./test/bench
 	bin/bench $(ARGS)
 

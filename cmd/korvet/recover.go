@@ -29,7 +29,7 @@ func newRecover(e *env) *cobra.Command {
 which table is whose, and where each partition's log begins and goes on. Records stay where they are. Stop all brokers and
 workers first; none starts before the recovery has ended. Nothing that Redis has is changed: where it has something else in
 the place of a topic or a partition, nothing is done at all. It may be ended at any moment and run again. Records that were
-acknowledged and not copied yet are lost with Redis, and so are consumer groups: docs/recovering.md. Exit code 1: something is
+acknowledged and not copied yet are lost with Redis, and so are consumer groups: docs/guides/recovering.md. Exit code 1: something is
 in the way.` + settingsHelp,
 		Example: `  korvet recover --config korvet.yml --dry-run
   korvet recover --config korvet.yml`,

@@ -102,4 +102,4 @@ var settingsAnnotation = map[string]string{takesSettings: "yes"}
 
 const settingsHelp = `
 
-Every setting of docs/settings.md is a flag, too: --korvet.broker.port=9093`
+Every setting of docs/reference/settings.md is a flag, too: --korvet.broker.port=9093`

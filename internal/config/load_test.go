@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write the golden files and docs/settings.md")
+var update = flag.Bool("update", false, "write the golden files and docs/reference/settings.md")
 
 // TestLoadGolden reads testdata/load/*.txt: sections korvet.yml, env and flags go in, section want comes out: the values
 // that are not defaults, or the error.

@@ -31,7 +31,7 @@ func catalogSettings() []setting {
 	const group = "korvet.storage.remote.catalog."
 	return []setting{
 		{name: group + "type", def: "korvet", field: func(c *Config) any { return &of(c).Type }, check: oneOf("korvet", "rest", "sql", "glue", "hive"),
-			doc: "What holds the tables: `korvet`, their own folders, or a catalog that you run. The same for every broker and worker, and not to be changed while there are tables. See [other catalogs](table-maintenance.md#other-catalogs)."},
+			doc: "What holds the tables: `korvet`, their own folders, or a catalog that you run. The same for every broker and worker, and not to be changed while there are tables. See [other catalogs](../guides/table-maintenance.md#other-catalogs)."},
 		{name: group + "uri", field: func(c *Config) any { return &of(c).URI }, secret: true,
 			doc: "Where that catalog is: `http://host:8181` (rest), `sqlite:///file`, `postgres://user:password@host/database` or `mysql://user:password@tcp(host:3306)/database` (sql), `thrift://host:9083` (hive)."},
 		{name: group + "properties", field: func(c *Config) any { return &of(c).Properties }, secret: true,
@@ -39,9 +39,9 @@ func catalogSettings() []setting {
 		{name: group + "request-timeout", def: "1m", field: func(c *Config) any { return &of(c).Timeout }, check: between(100, 3_600_000),
 			doc: "How long one request to another catalog may take. What needed it is then tried again, as when it refuses: copying at the next tick, a fetch with the consumer's next one."},
 		{name: group + "delete-files", def: "true", field: func(c *Config) any { return &of(c).DeleteFiles },
-			doc: "With another catalog, delete what expired snapshots and crashed commits leave in a table's folder, as in tables of korvet's own. `false` where files there may belong to what the catalog's newest version of the table does not tell: branches of the whole catalog, a table that another catalog has as well. `gc.enabled=false` says so of one table. See [other catalogs](table-maintenance.md#other-catalogs)."},
+			doc: "With another catalog, delete what expired snapshots and crashed commits leave in a table's folder, as in tables of korvet's own. `false` where files there may belong to what the catalog's newest version of the table does not tell: branches of the whole catalog, a table that another catalog has as well. `gc.enabled=false` says so of one table. See [other catalogs](../guides/table-maintenance.md#other-catalogs)."},
 		{name: group + "enabled", def: "true", field: func(c *Config) any { return &of(c).Enabled },
-			doc: "Serve the remote tier's tables as an Iceberg REST catalog on the HTTP port, below `/iceberg`. Only with `korvet.storage.remote.path`. See [querying](querying.md)."},
+			doc: "Serve the remote tier's tables as an Iceberg REST catalog on the HTTP port, below `/iceberg`. Only with `korvet.storage.remote.path`. See [querying](../guides/querying.md)."},
 		{name: group + "token", field: func(c *Config) any { return &of(c).Token }, secret: true,
 			doc: "Bearer token that engines have to send to the catalog. Unset: whoever reaches the HTTP port may use it."},
 		{name: group + "read-only", def: "false", field: func(c *Config) any { return &of(c).ReadOnly },

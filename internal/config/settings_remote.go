@@ -52,7 +52,7 @@ func remoteSettings() []setting {
 	const group = "korvet.storage.remote."
 	return []setting{
 		{name: group + "path", field: func(c *Config) any { return &of(c).Path }, check: remotePath,
-			doc: "Where sealed segments of topics with `remote.storage.enable=true` are copied to: `file:///directory`, `s3://bucket/prefix`, `gs://bucket/prefix` or `abfs://container@account.dfs.core.windows.net/prefix` ([object stores](object-stores.md) has which are tested). The same for every broker and worker. Unset: there is no remote tier. See [tiered storage](tiered-storage.md)."},
+			doc: "Where sealed segments of topics with `remote.storage.enable=true` are copied to: `file:///directory`, `s3://bucket/prefix`, `gs://bucket/prefix` or `abfs://container@account.dfs.core.windows.net/prefix` ([object stores](../guides/object-stores.md) has which are tested). The same for every broker and worker. Unset: there is no remote tier. See [tiered storage](../guides/tiered-storage.md)."},
 		{name: group + "s3.region", field: func(c *Config) any { return &of(c).S3.Region },
 			doc: "Region of the bucket. Unset: as the AWS SDK finds it, else us-east-1."},
 		{name: group + "s3.endpoint", field: func(c *Config) any { return &of(c).S3.Endpoint }, check: endpoint,
@@ -82,7 +82,7 @@ func remoteSettings() []setting {
 		{name: group + "metadata-max-age", def: "30s", field: func(c *Config) any { return &of(c).MetadataAge }, check: between(0, 86_400_000),
 			doc: "When a read finds that what the broker knows of a table is older than this, it is read anew beside the read: so long consumers may still be given records that an engine deleted through another broker or another catalog. Through this broker's own catalog it takes effect at once. 0: at each read."},
 		{name: group + "failover-max-wait", def: "2s", field: func(c *Config) any { return &of(c).EndWait }, check: between(0, 60_000),
-			doc: "How long a broker that finds another Redis than before waits for the store to tell where each topic's table ends, before it leads its partitions: records that Redis lost and the table has then stay in the log. When the store does not answer, the log goes on where Redis ends, unless Redis is known to have lost the log or its end: then it waits for the store, and this bounds each try (2 s at least). See [durability](durability.md)."},
+			doc: "How long a broker that finds another Redis than before waits for the store to tell where each topic's table ends, before it leads its partitions: records that Redis lost and the table has then stay in the log. When the store does not answer, the log goes on where Redis ends, unless Redis is known to have lost the log or its end: then it waits for the store, and this bounds each try (2 s at least). See [durability](../guides/durability.md)."},
 		{name: group + "iceberg.metadata-cache-bytes", def: "32MB", field: func(c *Config) any { return &of(c).Metadata }, check: atLeast(0),
 			doc: "Tables' newest metadata files that are kept in memory. Some engines ask for a table's at every query, and the storage worker needs it at every tick: those that have no room cost it requests to the store. What is kept is some times as large in memory."},
 	}

@@ -18,7 +18,7 @@ func upkeepSettings() []setting {
 	const hour, year = 3_600_000, 366 * 86_400_000
 	return []setting{
 		{name: group + "snapshot-max-age", def: "120h", field: func(c *Config) any { return &of(c).SnapshotMaxAge }, check: between(hour, year),
-			doc: "How long queries can go back to a snapshot of a table. A table's own property `history.expire.max-snapshot-age-ms` counts instead where it has one. See [table maintenance](table-maintenance.md)."},
+			doc: "How long queries can go back to a snapshot of a table. A table's own property `history.expire.max-snapshot-age-ms` counts instead where it has one. See [table maintenance](../guides/table-maintenance.md)."},
 		{name: group + "snapshot-min-count", def: "10", field: func(c *Config) any { return &of(c).SnapshotMinCount }, check: between(1, 1000),
 			doc: "Snapshots that stay however old they are. A table's property `history.expire.min-snapshots-to-keep` counts instead."},
 		{name: group + "snapshot-max-count", def: "200", field: func(c *Config) any { return &of(c).SnapshotMaxCount }, check: between(1, 10_000),

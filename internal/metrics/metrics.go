@@ -1,4 +1,4 @@
-// Package metrics holds the broker's Prometheus collectors: made once, passed down, with the names that docs/metrics.md
+// Package metrics holds the broker's Prometheus collectors: made once, passed down, with the names that docs/reference/metrics.md
 // lists. It implements the small observer interfaces of the rooms and imports none of them.
 package metrics
 
@@ -56,7 +56,7 @@ type Metrics struct {
 	applicationVersion *prometheus.GaugeVec
 }
 
-// definition is what docs/metrics.md says of one metric.
+// definition is what docs/reference/metrics.md says of one metric.
 type definition struct {
 	name, kind, help string
 	labels           []string

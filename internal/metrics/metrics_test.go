@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-var update = flag.Bool("update", false, "write docs/metrics.md")
+var update = flag.Bool("update", false, "write docs/reference/metrics.md")
 
 func scrape(t *testing.T, m *Metrics) string {
 	t.Helper()
@@ -178,7 +178,7 @@ func TestMetricsMayBeToldAndScrapedAtOnce(t *testing.T) {
 }
 
 func TestDocsListEveryMetric(t *testing.T) {
-	const path = "../../docs/metrics.md"
+	const path = "../../docs/reference/metrics.md"
 	var want strings.Builder
 	want.WriteString("# Metrics\n\nMade from the code by `go test ./internal/metrics -update`; do not edit.\n\n" +
 		"`/metrics` on `korvet.http.port` (8080), in Prometheus's text format or OpenMetrics. Times are in seconds, sizes in bytes.\n" +

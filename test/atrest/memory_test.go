@@ -82,7 +82,7 @@ func train(t *testing.T, client *kgo.Client, redis rueidis.Client, topic string,
 const records = 2000
 
 // What structured JSON takes in Redis, key and timestamp included, once the dictionary is trained: the bounds are those of
-// docs/compression.md.
+// docs/guides/compression.md.
 func TestMemoryPerRecordOfStructuredJSON(t *testing.T) {
 	_, client, redis := start(t)
 	for _, c := range []struct{ size, most int64 }{{240, 125}, {512, 173}, {1024, 270}, {2048, 424}, {4096, 768}, {6144, 1023}} {

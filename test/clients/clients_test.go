@@ -1,7 +1,7 @@
 // Package clients_test runs real Kafka clients, unchanged, against the broker and compares every byte of what was produced with what came back.
 //
 // KORVET_TEST_BOOTSTRAP names a broker that runs already, of any make; without it korvet is built and started. KORVET_TEST_LONG=1 sends the whole
-// data set. With -update the results become docs/clients.md.
+// data set. With -update the results become docs/reference/clients.md.
 package clients_test
 
 import (

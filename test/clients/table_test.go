@@ -15,7 +15,7 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-var update = flag.Bool("update", false, "write docs/clients.md from the results")
+var update = flag.Bool("update", false, "write docs/reference/clients.md from the results")
 
 // table holds one cell for each client and row: "ok", "failed", or why the client does not have it.
 type table struct {
@@ -75,18 +75,18 @@ func (s *suite) report(t *testing.T) {
 		return
 	}
 	if t.Failed() || long() {
-		t.Fatal("docs/clients.md is not written: there are failures, or not everything was tried (KORVET_TEST_LONG)")
+		t.Fatal("docs/reference/clients.md is not written: there are failures, or not everything was tried (KORVET_TEST_LONG)")
 	}
 	page, err := s.page(t.Context(), rows)
 	if err != nil {
-		t.Fatalf("make docs/clients.md: %v", err)
+		t.Fatalf("make docs/reference/clients.md: %v", err)
 	}
 	root, err := harness.ModuleRoot()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(root, "docs", "clients.md"), []byte(page), 0o644); err != nil {
-		t.Fatalf("write docs/clients.md: %v", err)
+	if err := os.WriteFile(filepath.Join(root, "docs", "reference", "clients.md"), []byte(page), 0o644); err != nil {
+		t.Fatalf("write docs/reference/clients.md: %v", err)
 	}
 }
 
@@ -122,7 +122,7 @@ func (s *suite) orderedRows() []string {
 	return rows
 }
 
-// page is docs/clients.md.
+// page is docs/reference/clients.md.
 func (s *suite) page(ctx context.Context, rows []string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

@@ -51,7 +51,7 @@ var topicDefaults = map[string]string{
 }
 
 // TestDefaultsThatDifferAreDocumented compares the settings of a fresh topic with Kafka's, and the differences with the
-// table of docs/compatibility.md.
+// table of docs/reference/compatibility.md.
 func TestDefaultsThatDifferAreDocumented(t *testing.T) {
 	to := start(t)
 	c := dial(t, to)
@@ -85,7 +85,7 @@ func TestDefaultsThatDifferAreDocumented(t *testing.T) {
 // documentedDefaults reads the table: by setting, Kafka's default and ours.
 func documentedDefaults(t *testing.T) map[string]string {
 	t.Helper()
-	doc, err := os.ReadFile("../../docs/compatibility.md")
+	doc, err := os.ReadFile("../../docs/reference/compatibility.md")
 	if err != nil {
 		t.Fatalf("read compatibility page: %v", err)
 	}
@@ -98,7 +98,7 @@ func documentedDefaults(t *testing.T) map[string]string {
 		table[strings.Trim(cells[1], " `")] = strings.TrimSpace(cells[2]) + ", here " + strings.TrimSpace(cells[3])
 	}
 	if len(table) == 0 {
-		t.Fatal("docs/compatibility.md has no table of defaults")
+		t.Fatal("docs/reference/compatibility.md has no table of defaults")
 	}
 	return table
 }

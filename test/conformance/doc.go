@@ -1,6 +1,6 @@
 // Package conformance holds black-box tests of the Kafka protocol: they send raw requests over TCP and check the answers
 // to the last byte. Every row states what Apache Kafka answers; a row in which korvet answers otherwise on purpose says so
-// (see differs) and points to the passage of docs/compatibility.md that tells users.
+// (see differs) and points to the passage of docs/reference/compatibility.md that tells users.
 //
 // Without environment variables the tests start korvet and a Redis of their own. With
 //

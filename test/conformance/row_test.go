@@ -24,7 +24,7 @@ type row struct {
 // difference is an answer of korvet's that differs from Kafka's on purpose.
 type difference struct {
 	want string
-	doc  string // the bold words that begin its passage in docs/compatibility.md
+	doc  string // the bold words that begin its passage in docs/reference/compatibility.md
 }
 
 func differs(want, doc string) *difference { return &difference{want: want, doc: doc} }
@@ -67,12 +67,12 @@ func (c *conn) expected(kafka string, korvet *difference) string {
 // checkDocumented demands that users are told of a difference.
 func checkDocumented(t *testing.T, words string) {
 	t.Helper()
-	doc, err := os.ReadFile("../../docs/compatibility.md")
+	doc, err := os.ReadFile("../../docs/reference/compatibility.md")
 	if err != nil {
 		t.Fatalf("read compatibility page: %v", err)
 	}
 	if !strings.Contains(string(doc), "**"+words+"**") {
-		t.Errorf("docs/compatibility.md has no passage **%s**", words)
+		t.Errorf("docs/reference/compatibility.md has no passage **%s**", words)
 	}
 }
 

@@ -17,9 +17,9 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-const nativePage = "../../docs/native-readers.md"
+const nativePage = "../../docs/guides/native-readers.md"
 
-// native is a Redis whose topic orders a test reads with the commands of docs/native-readers.md.
+// native is a Redis whose topic orders a test reads with the commands of docs/guides/native-readers.md.
 type native struct {
 	*harness.Broker
 	t      *testing.T

@@ -22,11 +22,11 @@ import (
 )
 
 const (
-	redisPage = "../../docs/redis.md"
+	redisPage = "../../docs/reference/redis.md"
 	stream    = "korvet:storage:local:orders:0"
 )
 
-// The users of docs/redis.md: the broker can do all it has to, a reader only read, another program nothing.
+// The users of docs/reference/redis.md: the broker can do all it has to, a reader only read, another program nothing.
 func TestTheRulesForUsersOfRedisHold(t *testing.T) {
 	redis := redistest.Start(t, "--appendonly", "yes")
 	for _, rule := range usersOf(t) {
@@ -151,7 +151,7 @@ func TestThePageShowsAnOffsetAsItIsStored(t *testing.T) {
 func mustBeNamed(t *testing.T, command, user string) {
 	t.Helper()
 	if !regexp.MustCompile("`" + command + `[ \x60]`).MatchString(read(t, redisPage)) {
-		t.Errorf("%s uses %s, of which docs/redis.md says nothing", user, command)
+		t.Errorf("%s uses %s, of which docs/reference/redis.md says nothing", user, command)
 	}
 }
 

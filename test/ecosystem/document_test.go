@@ -9,12 +9,12 @@ import (
 )
 
 func TestTheDocumentNamesTheVersionsThatAreTried(t *testing.T) {
-	document := readFile(t, filepath.Join("..", "..", "docs", "ecosystem.md"))
+	document := readFile(t, filepath.Join("..", "..", "docs", "reference", "ecosystem.md"))
 	for system, row := range map[string]string{"kafka": "| Kafka Streams | ", "spark": "| Spark Structured Streaming | "} {
 		pom := readFile(t, filepath.Join("java", system, "pom.xml"))
 		version := regexp.MustCompile("<" + system + ".version>(.*)<").FindStringSubmatch(pom)
 		if version == nil || !strings.Contains(document, row+version[1]+" |") {
-			t.Errorf("docs/ecosystem.md has no %q with the version of java/%s/pom.xml, %q", row, system, version)
+			t.Errorf("docs/reference/ecosystem.md has no %q with the version of java/%s/pom.xml, %q", row, system, version)
 		}
 	}
 }

@@ -121,7 +121,7 @@ func (g *groups) verdict() {
 	}
 }
 
-// requireStored compares the last look at each partition with what Redis has, as docs/redis.md describes it.
+// requireStored compares the last look at each partition with what Redis has, as docs/reference/redis.md describes it.
 func (g *groups) requireStored(run checker.GroupRun) {
 	g.t.Helper()
 	last := map[int32]int64{}

@@ -196,7 +196,7 @@ func TestReplicaFrozenUnderLoadLosesAndDoublesNothing(t *testing.T) {
 	r.verdict()
 }
 
-// A failover to a replica that had not received the tail loses it, as docs/durability.md says of acks without
+// A failover to a replica that had not received the tail loses it, as docs/guides/durability.md says of acks without
 // min.insync.replicas. What is promised all the same: clients can tell. The epoch rises, offsets beyond the new end are
 // out of range, and no offset holds two records under one epoch.
 func TestFailoverThatLosesTheTailRaisesTheEpoch(t *testing.T) {

@@ -241,14 +241,14 @@ func (w *world) onlyOpenSegments(topic string) error {
 	return nil
 }
 
-// requireDocumentedKeys fails the test for each key that docs/redis.md does not list, or that something unfinished left.
+// requireDocumentedKeys fails the test for each key that docs/reference/redis.md does not list, or that something unfinished left.
 func (w *world) requireDocumentedKeys() {
 	w.t.Helper()
 	root, err := harness.ModuleRoot()
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	doc, err := os.ReadFile(filepath.Join(root, "docs", "redis.md"))
+	doc, err := os.ReadFile(filepath.Join(root, "docs", "reference", "redis.md"))
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -274,7 +274,7 @@ func (w *world) requireDocumentedKeys() {
 	}
 	for _, key := range keys {
 		if !slices.ContainsFunc(listed, func(r *regexp.Regexp) bool { return r.MatchString(key) }) {
-			w.t.Errorf("docs/redis.md does not list key %s", key)
+			w.t.Errorf("docs/reference/redis.md does not list key %s", key)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 
 const module = "github.com/korvet-io/korvet/"
 
-// room is a row of the table in docs/architecture.md.
+// room is a row of the table in docs/internals/architecture.md.
 type room struct {
 	imports []string // as the table has them, below internal/
 	all     bool
@@ -26,7 +26,7 @@ func rooms(t *testing.T) map[string]room {
 	row := regexp.MustCompile("^\\| `([^`]+)` \\|.*\\|([^|]*)\\|$")
 	name := regexp.MustCompile("`([^`]+)`")
 	walk(t, func(path, content string) {
-		if path != "docs/architecture.md" {
+		if path != "docs/internals/architecture.md" {
 			return
 		}
 		for line := range strings.Lines(content) {
@@ -42,7 +42,7 @@ func rooms(t *testing.T) map[string]room {
 		}
 	})
 	if len(table) == 0 {
-		t.Fatal("docs/architecture.md has no table of rooms")
+		t.Fatal("docs/internals/architecture.md has no table of rooms")
 	}
 	return table
 }
@@ -67,13 +67,13 @@ func TestNothingImportsUpwards(t *testing.T) {
 		}
 		from, ok := roomOf(table, path.Dir(file))
 		if !ok {
-			t.Errorf("%s: docs/architecture.md names no room for it", file)
+			t.Errorf("%s: docs/internals/architecture.md names no room for it", file)
 			return
 		}
 		for _, imported := range importsOf(t, file, content) {
 			to, ok := roomOf(table, imported)
 			if !ok {
-				t.Errorf("%s imports %s: docs/architecture.md names no room for it", file, imported)
+				t.Errorf("%s imports %s: docs/internals/architecture.md names no room for it", file, imported)
 				continue
 			}
 			if to != from && !table[from].all && !slices.Contains(table[from].imports, to) {

@@ -87,7 +87,7 @@ func (w *world) grow() (Latitude, error) {
 	return Latitude{}, nil
 }
 
-// checkKeys looks for keys that a whole tick should have left nothing of: all that is there must be one that docs/redis.md
+// checkKeys looks for keys that a whole tick should have left nothing of: all that is there must be one that docs/reference/redis.md
 // lists, of a segment that the registry names.
 func (w *world) checkKeys() error {
 	view, err := w.hands.Look(w.ctx, w.keys)

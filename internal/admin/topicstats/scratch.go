@@ -79,7 +79,7 @@ func (s Scratch) write(ctx context.Context, step rueidis.Commands) error {
 	return nil
 }
 
-// fields are those of the record's entry, in the order of docs/redis.md.
+// fields are those of the record's entry, in the order of docs/reference/redis.md.
 func (r Record) fields(m Method) []string {
 	var fields []string
 	if r.Value != nil {

@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write docs/topic-settings.md")
+var update = flag.Bool("update", false, "write docs/reference/topic-settings.md")
 
-const page = "../../../docs/topic-settings.md"
+const page = "../../../docs/reference/topic-settings.md"
 
 // TestDocumentationMatchesTheTable keeps the users' page equal to the table; -update writes it.
 func TestDocumentationMatchesTheTable(t *testing.T) {

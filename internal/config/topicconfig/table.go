@@ -30,7 +30,7 @@ const (
 func table() []Setting {
 	return []Setting{
 		{Name: cleanupPolicy, Type: List, Default: "delete", BrokerName: "log.cleanup.policy", Effect: Active, check: listOf("compact", "delete"),
-			Doc: "What happens to old records: `delete` removes them by retention, `compact` keeps the last one of each key, both may be given. Compacted topics refuse records without a key. [retention.md](retention.md) and [compaction.md](compaction.md) tell how records go."},
+			Doc: "What happens to old records: `delete` removes them by retention, `compact` keeps the last one of each key, both may be given. Compacted topics refuse records without a key. [retention.md](../guides/retention.md) and [compaction.md](../guides/compaction.md) tell how records go."},
 		{Name: "compression.gzip.level", Type: Int, Default: "-1", BrokerName: "compression.gzip.level", Effect: Active, check: or("-1", between(1, 9)),
 			Doc: "Level for `compression.type=gzip`; -1 is the library's own."},
 		{Name: "compression.lz4.level", Type: Int, Default: "9", BrokerName: "compression.lz4.level", Effect: Active, check: between(1, 17),
@@ -90,9 +90,9 @@ func table() []Setting {
 		{Name: remoteDeleteOnOff, Type: Boolean, Default: "false", Effect: Active,
 			Doc: "Allows `remote.storage.enable` to be turned off, and deletes the remote data then."},
 		{Name: remoteStorageEnable, Type: Boolean, Default: "false", AtCreation: true, Effect: Active,
-			Doc: "Copies sealed segments to the remote tier. Needs `korvet.storage.remote.path`, and `cleanup.policy=delete` or an empty one. That of the first matching pattern (`remote-storage-enabled`) is stored as the topic's own when it is created, unless the topic is compacted. A topic without segments gets the default ones. See [tiered storage](tiered-storage.md)."},
+			Doc: "Copies sealed segments to the remote tier. Needs `korvet.storage.remote.path`, and `cleanup.policy=delete` or an empty one. That of the first matching pattern (`remote-storage-enabled`) is stored as the topic's own when it is created, unless the topic is compacted. A topic without segments gets the default ones. See [tiered storage](../guides/tiered-storage.md)."},
 		{Name: valueFormat, Type: String, Default: "raw", Effect: Active, check: valueFormats,
-			Doc: "What the remote tier's table has of values: `raw` the value as it is, in the column `value`; `json` beside it the fields of values that are JSON objects, in typed columns of their own. See [typed columns](tiered-storage.md#typed-columns). Altering it counts for what is copied from then on."},
+			Doc: "What the remote tier's table has of values: `raw` the value as it is, in the column `value`; `json` beside it the fields of values that are JSON objects, in typed columns of their own. See [typed columns](../guides/tiered-storage.md#typed-columns). Altering it counts for what is copied from then on."},
 		{Name: retentionBytes, Type: Long, Default: "-1", BrokerName: "log.retention.bytes", Effect: Active,
 			Doc: "Size above which the oldest records of a partition go, as measured in Redis's memory; -1 is no limit."},
 		{Name: retentionMs, Type: Long, Default: "604800000", BrokerName: "log.retention.ms", Effect: Active, check: atLeast(-1),
@@ -106,9 +106,9 @@ func table() []Setting {
 		{Name: segmentMs, Type: Long, Default: "86400000", KafkaDefault: "604800000", BrokerName: "log.roll.ms", Effect: Active, check: atLeast(1),
 			Doc: "Age of a segment's first record, by its append time, at which the segment is sealed. The default applies only where it fits inside `retention.ms`."},
 		{Name: storageDictionary, Type: Boolean, Default: "false", Product: true, CreationOnly: true, Effect: Active,
-			Doc: "Trains a zstd dictionary from the topic's values and compresses with it. Needs `storage.compression.type=zstd`, and is true there unless said otherwise. See [compression](compression.md)."},
+			Doc: "Trains a zstd dictionary from the topic's values and compresses with it. Needs `storage.compression.type=zstd`, and is true there unless said otherwise. See [compression](../guides/compression.md)."},
 		{Name: storageCompression, Type: String, Default: "none", Product: true, CreationOnly: true, Effect: Active, check: oneOf("none", "gzip", "snappy", "lz4", "zstd"),
-			Doc: "Codec of the values in Redis. That of the first matching pattern (`storage-compression-type`), else the server's (`korvet.storage.local.compression.codec`), is stored as the topic's own when it is created. See [compression](compression.md)."},
+			Doc: "Codec of the values in Redis. That of the first matching pattern (`storage-compression-type`), else the server's (`korvet.storage.local.compression.codec`), is stored as the topic's own when it is created. See [compression](../guides/compression.md)."},
 		{Name: "unclean.leader.election.enable", Type: Boolean, Default: "false", BrokerName: "unclean.leader.election.enable", Effect: Stored,
 			Doc: "Whether a replica that lags may become leader. Redis's failover decides here."},
 	}

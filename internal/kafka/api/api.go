@@ -1,5 +1,5 @@
 // Package api serves Kafka's API keys: one file per key, one route table that drives dispatch, ApiVersions and
-// docs/protocol.md, and one place (errors.go) that turns error kinds into Kafka's error codes.
+// docs/reference/protocol.md, and one place (errors.go) that turns error kinds into Kafka's error codes.
 package api
 
 import (

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-var update = flag.Bool("update", false, "write docs/protocol.md")
+var update = flag.Bool("update", false, "write docs/reference/protocol.md")
 
-const protocolPage = "../../../docs/protocol.md"
+const protocolPage = "../../../docs/reference/protocol.md"
 
 // advertised is an API as Apache Kafka advertises it.
 type advertised struct {

@@ -2,7 +2,7 @@ package redischeck
 
 import "fmt"
 
-// persistence tells what a stop of Redis loses (docs/durability.md).
+// persistence tells what a stop of Redis loses (docs/guides/durability.md).
 func persistence(f Facts, _ Use) []Finding {
 	aof, told := f.Info["aof_enabled"]
 	found := Finding{Check: "persistence", Level: OK}

@@ -49,7 +49,7 @@ func (f *Facts) readUsers(ctx context.Context, client rueidis.Client, namespace 
 // users tells who else may write to the streams.
 func users(f Facts, u Use) []Finding {
 	why := "an XADD of a stranger takes the offset that a record was to get; whoever may write may also delete"
-	cure := "give korvet a user of its own and others their own keys: the rules are in docs/redis.md"
+	cure := "give korvet a user of its own and others their own keys: the rules are in docs/reference/redis.md"
 	if !u.Messages {
 		return nil
 	}

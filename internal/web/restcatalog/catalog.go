@@ -1,5 +1,5 @@
 // Package restcatalog serves the tables of the remote tier as an Iceberg REST catalog, so that engines attach with a URL. What it
-// serves is in docs/querying.md; the paths are those of the Iceberg REST specification, below any base.
+// serves is in docs/guides/querying.md; the paths are those of the Iceberg REST specification, below any base.
 //
 // A request that wrote nothing is answered 4xx, never 500: engines keep the files of a commit that ended with a 500.
 package restcatalog

@@ -1,8 +1,12 @@
 // Korvet is a Kafka broker whose log is Redis Streams.
 package main
 
-import "os"
+import (
+	"os"
+
+	"github.com/korvet-io/korvet/internal/cli"
+)
 
 func main() {
-	os.Exit(run(os.Args[1:], os.Environ(), os.Stdin, os.Stdout, os.Stderr))
+	os.Exit(cli.Run(os.Args[1:], os.Environ(), os.Stdin, os.Stdout, os.Stderr))
 }

@@ -104,15 +104,15 @@ func TestRoomsFormNoCircle(t *testing.T) {
 	}
 }
 
-// Only cmd and internal/app know everything: nobody else may import them.
+// Only internal/cli and internal/app know everything: nobody else may import them.
 func TestNobodyImportsTheWiring(t *testing.T) {
 	for name, r := range rooms(t) {
-		if r.all && name != "cmd/korvet" && name != "internal/app" {
-			t.Errorf("%s may import all: only cmd/korvet and internal/app may", name)
+		if r.all && name != "internal/cli" && name != "internal/app" {
+			t.Errorf("%s may import all: only internal/cli and internal/app may", name)
 		}
 		for _, imported := range r.imports {
-			if imported == "internal/app" {
-				t.Errorf("%s may import internal/app: only cmd/korvet may", name)
+			if imported == "internal/app" || imported == "internal/cli" && name != "cmd/korvet" {
+				t.Errorf("%s must not be allowed to import %s", name, imported)
 			}
 		}
 	}

@@ -2,6 +2,7 @@
 -- ARGV: 1 layout format  2 cluster id  3 created by  4 '1' = a recovery begins: until it has ended no broker starts
 -- Returns {format, cluster id, '1' while a recovery has not ended} as they are now. A hash without a format is not ours: {'', '', ''}.
 if redis.call('EXISTS', KEYS[1]) == 0 then
+  redis.call('HDEL', KEYS[1], ':') -- after this write a full Redis accepts the next one
   redis.call('HSET', KEYS[1], 'format', ARGV[1], 'cluster_id', ARGV[2], 'created_by', ARGV[3])
 end
 local f = redis.call('HMGET', KEYS[1], 'format', 'cluster_id', 'recovering')

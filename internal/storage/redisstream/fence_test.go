@@ -422,7 +422,7 @@ func TestFenceKeepsOffsetsAboveTheRegistryWhenEverythingElseIsLost(t *testing.T)
 func TestRefusedFenceChangesNothing(t *testing.T) {
 	b, _, _ := filled(t, 3)
 	before := b.hash(b.keys.Leader)
-	for code, set := range map[string][2]string{"OOM": {"maxmemory", "1"}, "NOREPLICAS": {"min-replicas-to-write", "1"}} {
+	for code, set := range map[string][2]string{"NOREPLICAS": {"min-replicas-to-write", "1"}} {
 		old := b.Do("CONFIG", "GET", set[0])
 		b.Do("CONFIG", "SET", set[0], set[1])
 		_, _, err := b.fence(nil)
@@ -462,4 +462,24 @@ func TestHeldErrorTellsOwnerAndTime(t *testing.T) {
 	if !strings.Contains(e.Error(), "1/a for 3 ms") {
 		t.Error(e)
 	}
+}
+
+func TestFenceRollAndReleaseWorkOnAFullRedis(t *testing.T) {
+	b, token, ms := filled(t, 3)
+	a := appendAt(token, ms+1, 3, values(3))
+	b.mustSend(a)
+	b.Do("CONFIG", "SET", "maxmemory", "1")
+	if !b.roll(lifeOne, 0) {
+		t.Error("the segment was not sealed")
+	}
+	f, token := b.mustFence(func(q *FenceRequest) { q.Unknown, q.Stamped = a, a.Ms })
+	if !f.Landed || EndOffset(f.LastSeq) != 6 {
+		t.Errorf("got %+v, want the append found and the end at 6", f)
+	}
+	if !must(Await(t.Context(), func(done func(bool, error)) { Release(b.conn, b.keys, token, f.Floor, done) })) {
+		t.Error("the lease was not released")
+	}
+	b.mustFence(at("2/b", f.Floor+1))
+	b.keys = NewKeys("korvet", "unused", 0)
+	b.mustFence(nil)
 }

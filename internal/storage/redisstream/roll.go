@@ -28,7 +28,7 @@ type RollRequest struct {
 	seen    ends   // of the open segment's stream
 }
 
-// ErrNotOpen means that the segment is not the open one of this life any more, or that another fence or an append came in
+// ErrNotOpen means that the segment is not the open one of this life any more, or that another fence came in
 // between: nothing was done.
 var ErrNotOpen = errors.New("not the open segment as it was seen")
 
@@ -68,7 +68,7 @@ func (q *RollRequest) args() []string {
 	first, tail := q.seen.bounds()
 	return []string{
 		q.TopicID, strconv.FormatInt(q.Open, 10), q.Token, strconv.FormatInt(q.Bytes, 10), strconv.FormatInt(q.MaxTimestamp, 10),
-		closing, q.fence, q.claimed, q.seen.end(), first, tail,
+		closing, q.fence, q.claimed, q.seen.end(), first, tail, decimal(q.seen.length),
 	}
 }
 

@@ -67,18 +67,19 @@ func TestAWorkerBehindALaterOneRollsNothing(t *testing.T) {
 	}
 }
 
-// The worker looks before it rolls: what it saw holds no more when the owner wrote since.
-func TestAWorkersRollGivesWayToAnAppend(t *testing.T) {
+// A busy owner always appends between the worker's measurement and its roll.
+func TestWorkersRollIncludesAnAppendAfterItsMeasurement(t *testing.T) {
 	b, token, ms := filled(t, 5)
-	v := RollRequest{TopicID: lifeOne, Token: token, Bytes: -1, MaxTimestamp: -1, fence: "1", claimed: ID{ms, 4}.String()}
+	q := RollRequest{TopicID: lifeOne, Token: token, Bytes: 500, fence: "1"}
+	must(b.shard.openIndex(t.Context(), b.keys, &q))
+	q.MaxTimestamp = 1004
 	b.mustSend(appendAt(token, ms+1, 5, values(3)))
-	if _, _, err := b.owned(v); !errors.Is(err, ErrNotOpen) {
-		t.Errorf("after an append: %v", err)
+	sealed, _, err := parseRoll(must(b.shard.script(t.Context(), rollScript, q.keys(b.keys), q.args())), 0)
+	want := Segment{State: "sealed", Last: 7, FirstMs: ms, LastMs: ms + 1, MaxTimestamp: -1, Bytes: 800}
+	if err != nil || sealed != want {
+		t.Errorf("sealed %+v, %v, want %+v", sealed, err, want)
 	}
-	v.claimed = ID{ms + 1, 7}.String()
-	if _, rolled, err := b.owned(v); err != nil || !rolled {
-		t.Errorf("as it was seen: %v, %v", rolled, err)
-	}
+	b.mustSend(appendAt(token, ms+1, 8, values(1)))
 }
 
 func TestTheTimeIndexMovesWithItsSegmentUnlessThatIsGone(t *testing.T) {

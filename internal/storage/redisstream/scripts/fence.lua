@@ -47,6 +47,9 @@ if owner and not mine then -- boot ids are UUIDv7: a later start compares greate
   local own, this = string.match(ARGV[1], '^([^/]+)/(.+)$')
   if id and id == own and boot > this then return {'SUPERSEDED', owner} end
 end
+-- A full Redis refuses a script's first write if that can take memory, and none after it. Fencing must work then: only a
+-- fence tells whether an unanswered append landed.
+redis.call('HDEL', KEYS[2], ':')
 local s = redis.call('HMGET', KEYS[3], 'exp', 'last') -- the lease and the last id claimed live in the token's own state
 local exp, claim = tonumber(s[1] or '0'), s[2]
 if owner and not s[1] then -- somebody removed the state: nobody knows how long the lease was

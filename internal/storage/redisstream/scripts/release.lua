@@ -3,5 +3,6 @@
 -- KEYS: 1 leader  2 state of the token
 -- ARGV: 1 token  2 largest ms ever stamped
 if redis.call('HGET', KEYS[1], 'token') ~= ARGV[1] then return 0 end
+redis.call('HDEL', KEYS[1], ':') -- after this write a full Redis accepts the next one
 redis.call('HSET', KEYS[2], 'exp', string.format('%.0f', tonumber(ARGV[2]) + 1))
 return 1

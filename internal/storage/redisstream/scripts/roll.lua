@@ -6,8 +6,8 @@
 --       5 largest timestamp (-1 = unknown)  6 largest timestamp of the records after the time index's last entry, to close it
 --       ('' = leave it open)  7 the worker's fence number ('' = the owner rolls)  8 id of the last entry claimed, as the worker
 --       saw it ('' = any)  9 the stream's last generated id as it was seen before ('' = no stream)  10 id of its first entry and
---       11 of its last then ('' = none)
--- Answers {'OK', the registry's text}, {'OTHER'} (another life, number, token or claim), {'EMPTY'} (nothing to seal) or
+--       11 of its last then ('' = none)  12 its length then
+-- Answers {'OK', the registry's text}, {'OTHER'} (another life, number or token), {'EMPTY'} (nothing to seal) or
 -- {'FENCED'} (a later worker was here).
 local function after(a, b) -- numbers as strings: doubles end at 2^53
   if #a ~= #b then return #a > #b end
@@ -19,10 +19,17 @@ local open, before = r[1] or '0', r[2]
 if ARGV[7] ~= '' and r[3] and after(r[3], ARGV[7]) then return {'FENCED'} end
 if f[1] ~= ARGV[1] or open ~= ARGV[2] or f[2] ~= ARGV[3] then return {'OTHER'} end
 local noted = redis.call('HGET', KEYS[5], 'last')
-if ARGV[8] ~= '' and noted ~= ARGV[8] then return {'OTHER'} end
-if redis.call('XLEN', KEYS[1]) == 0 then return {'EMPTY'} end
+local length = redis.call('XLEN', KEYS[1])
+if length == 0 then return {'EMPTY'} end
 local last, oldest, newest = ARGV[9], ARGV[10], ARGV[11]
 if oldest == '' then return {'OTHER'} end -- all there is came since
+-- A busy owner always appends between the worker's measurement and this script. The segment is sealed anyway, with its size
+-- extrapolated and its largest timestamp unknown.
+local bytes, largest = ARGV[4], ARGV[5]
+if ARGV[8] ~= '' and noted ~= ARGV[8] then
+  largest = '-1'
+  if bytes ~= '-1' then bytes = string.format('%.0f', bytes * length / ARGV[12]) end
+end
 local since = redis.call('XREVRANGE', KEYS[1], '+', '(' .. last, 'COUNT', 1)[1]
 if since then last, newest = since[1], since[1] end
 
@@ -60,7 +67,7 @@ for _, g in ipairs(groups) do
 end
 
 if ARGV[6] ~= '' then redis.call('HSET', KEYS[6], lseq, ARGV[6]) end
-local text = table.concat({'sealed', fseq, lseq, fms, lms, ARGV[5], ARGV[4]}, ' ')
+local text = table.concat({'sealed', fseq, lseq, fms, lms, largest, bytes}, ' ')
 redis.call('HSET', KEYS[3], 'topic', ARGV[1], 'open', string.format('%.0f', tonumber(open) + 1), 'sealed', lseq, 's:' .. open, text)
 if ARGV[7] ~= '' then redis.call('HSET', KEYS[3], 'fence', ARGV[7]) end
 return {'OK', text}

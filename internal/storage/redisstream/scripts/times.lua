@@ -10,8 +10,8 @@ for k = 4, #ARGV do
   local field = 't:' .. ARGV[k]
   local largest = redis.call('HGET', KEYS[3], field)
   if largest then
+    redis.call('HDEL', KEYS[3], field) -- first, so that a full Redis accepts the HSET
     if kept then redis.call('HSET', KEYS[4], ARGV[k], largest) end
-    redis.call('HDEL', KEYS[3], field)
   end
 end
 return {'OK'}

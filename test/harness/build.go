@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 )
 
@@ -20,28 +21,40 @@ var build = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	dir := filepath.Join(root, ".cache", "bin")
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	return compile(root, filepath.Join(root, ".cache", "bin", "korvet"))
+})
+
+// compile builds the korvet of a source tree. The go command does not link again when the binary is up to date, so the
+// tests of all packages share one link.
+func compile(source, binary string) (string, error) {
+	if err := os.MkdirAll(filepath.Dir(binary), 0o755); err != nil {
 		return "", fmt.Errorf("create folder for the binary: %w", err)
 	}
-	// The tests of several packages run at the same time and may all build: each renames a whole file into place.
-	fresh, err := os.CreateTemp(dir, "korvet-*")
+	lock, err := os.Create(binary + ".lock")
 	if err != nil {
-		return "", fmt.Errorf("create file for the binary: %w", err)
+		return "", fmt.Errorf("open build lock: %w", err)
 	}
-	_ = fresh.Close()
-	defer func() { _ = os.Remove(fresh.Name()) }()
-	cmd := exec.Command("go", "build", "-ldflags=-w", "-o", fresh.Name(), "./cmd/korvet") // without what debuggers need: it halves the linker's work
-	cmd.Dir = root
+	defer func() { _ = lock.Close() }()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		return "", fmt.Errorf("take build lock: %w", err)
+	}
+	cmd := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-w", "-o", binary, "./cmd/korvet") // no DWARF: half the link time
+	cmd.Dir = source
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, out)
 	}
-	binary := filepath.Join(dir, "korvet")
-	if err := os.Rename(fresh.Name(), binary); err != nil {
-		return "", fmt.Errorf("put the binary in place: %w", err)
-	}
 	return binary, nil
-})
+}
+
+// Binary returns the path of the korvet under test.
+func Binary(t testing.TB) string {
+	t.Helper()
+	binary, err := build()
+	if err != nil {
+		t.Fatalf("build korvet: %v", err)
+	}
+	return binary
+}
 
 // ModuleRoot returns the folder of this checkout's go.mod, found upwards from the working directory.
 func ModuleRoot() (string, error) {
@@ -68,11 +81,7 @@ func ModuleRoot() (string, error) {
 // Command runs a subcommand of korvet to its end and returns what it printed. It fails the test when that fails.
 func Command(t testing.TB, args ...string) string {
 	t.Helper()
-	binary, err := build()
-	if err != nil {
-		t.Fatalf("build korvet: %v", err)
-	}
-	cmd := exec.CommandContext(t.Context(), binary, args...)
+	cmd := exec.CommandContext(t.Context(), Binary(t), args...)
 	var complaint strings.Builder
 	cmd.Stderr = &complaint
 	out, err := cmd.Output()

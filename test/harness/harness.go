@@ -38,6 +38,8 @@ type Options struct {
 	RedisArgs []string
 	// Own makes the test need a broker that it may kill: with KORVET_TEST_BOOTSTRAP set it is built and started all the same.
 	Own bool
+	// Binary is the korvet to run instead of the one under test.
+	Binary string
 }
 
 // Broker is a running korvet, or with KORVET_TEST_BOOTSTRAP a broker that somebody else runs. Its methods are not safe for concurrent use.
@@ -61,9 +63,9 @@ func Start(t testing.TB, o Options) *Broker {
 	if addr := os.Getenv("KORVET_TEST_BOOTSTRAP"); addr != "" && !o.Own {
 		return &Broker{Addr: addr, t: t}
 	}
-	binary, err := build()
-	if err != nil {
-		t.Fatalf("build korvet: %v", err)
+	binary := o.Binary
+	if binary == "" {
+		binary = Binary(t)
 	}
 	redis := o.Redis
 	if redis == nil {

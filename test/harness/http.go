@@ -3,6 +3,8 @@ package harness
 import (
 	"io"
 	"net/http"
+	"strconv"
+	"strings"
 )
 
 // Get asks the broker's HTTP port.
@@ -18,4 +20,21 @@ func (b *Broker) Get(path string) (status int, body string) {
 		b.t.Fatal(err)
 	}
 	return answer.StatusCode, string(all)
+}
+
+// Metric returns the sum of a metric's samples over all label values; 0 if it has none.
+func (b *Broker) Metric(name string) (sum float64) {
+	b.t.Helper()
+	_, body := b.Get("/metrics")
+	for line := range strings.Lines(body) {
+		if !strings.HasPrefix(line, name+" ") && !strings.HasPrefix(line, name+"{") {
+			continue
+		}
+		value, err := strconv.ParseFloat(strings.TrimSpace(line[strings.LastIndexByte(line, ' '):]), 64)
+		if err != nil {
+			b.t.Fatalf("parse metric %q: %v", line, err)
+		}
+		sum += value
+	}
+	return sum
 }

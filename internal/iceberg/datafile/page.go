@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"fmt"
 	"hash/crc32"
-	"io"
 	"sync"
 
+	"github.com/andybalholm/brotli"
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/snappy"
 	"github.com/klauspost/compress/zstd"
@@ -17,9 +17,10 @@ import (
 
 // Bounds of what one page may claim, whatever its header says.
 const (
-	mostPage   = 256 << 20 // bytes, uncompressed; a record is smaller by far
-	mostValues = 8 << 20
-	mostRatio  = 40_000 // of a page of more than 1 MiB to what it is compressed to: zstd's best
+	mostPage    = 256 << 20 // bytes, uncompressed; a record is smaller by far
+	mostValues  = 8 << 20
+	mostRatio   = 40_000  // of a page of more than 1 MiB to what it is compressed to: zstd's best
+	brotliRatio = 2 << 20 // Brotli stores a run of 16 MiB in about a dozen bytes
 )
 
 // Kinds of pages.
@@ -150,6 +151,8 @@ const (
 	codecNone   = 0
 	codecSnappy = 1
 	codecGzip   = 2
+	codecBrotli = 4
+	codecLZ4    = 5
 	codecZstd   = 6
 	codecLZ4Raw = 7
 )
@@ -163,7 +166,7 @@ func decompress(codec int64, room *[]byte, src []byte, size int64) (plain []byte
 	switch {
 	case codec == codecNone:
 		plain = src
-	case size > 1<<20+mostRatio*int64(len(src)):
+	case size > 1<<20+mostRatio*int64(len(src)) && (codec != codecBrotli || size > brotliRatio*int64(len(src))):
 		err = fmt.Errorf("%d bytes out of %d", size, len(src))
 	case size > 0: // of nothing there may be no frame
 		if most := int64(cap(*room)); most <= size || most > 2*size+pageSlack { // libzstd wants a byte more; what is too large may be kept
@@ -204,14 +207,14 @@ func uncompress(codec int64, room, src []byte) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		n, err := io.ReadFull(r, dst[:cap(dst)])
-		if err != nil {
-			return nil, err
+		return readStream(dst[:size], r)
+	case codecBrotli:
+		return readStream(dst[:size], brotli.NewReader(bytes.NewReader(src)))
+	case codecLZ4:
+		if readHadoopLZ4(dst[:size], src) {
+			return dst[:size], nil
 		}
-		if more, err := io.Copy(io.Discard, io.LimitReader(r, 1)); more > 0 || err != nil { // the checksum is at its end
-			return nil, fmt.Errorf("gzip of more than %d bytes: %w", n, err)
-		}
-		return dst[:n], nil
+		fallthrough // some writers put a bare block under this codec
 	case codecLZ4Raw:
 		n, err := lz4.UncompressBlock(src, dst[:cap(dst)])
 		return dst[:max(n, 0)], err

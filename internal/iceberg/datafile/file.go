@@ -27,6 +27,8 @@ type File struct {
 	rows   int64
 	groups []*group
 
+	falseIndex bool // see FalsePageIndex
+
 	// The order of its rows is known of files that we wrote: by rising offsets. Others are read through once.
 	ordering sync.Mutex
 	ordered  bool
@@ -88,6 +90,7 @@ func openFile(ctx context.Context, src Source, size int64, wants []want) (*File,
 		return nil, err
 	}
 	f := &File{size: size, rows: meta.rows, ordered: strings.HasPrefix(meta.createdBy, creator+" ")}
+	f.falseIndex = f.ordered && meta.hasBinaryIndex()
 	if err := f.readGroups(meta, wants); err != nil {
 		return nil, err
 	}

@@ -13,10 +13,11 @@ type Kind uint8
 
 // The kinds there are. Their columns are optional.
 const (
-	Bool   Kind = iota + 1
-	Long        // 64 bits
-	Double      // 64 bits
-	String      // UTF-8
+	Bool      Kind = iota + 1
+	Long           // 64 bits
+	Double         // 64 bits
+	String         // UTF-8
+	Timestamp      // microseconds since the epoch, UTC
 )
 
 // Column is one that a file has beside the fixed ones: something of the values, typed. Readers of records pass it over.
@@ -31,7 +32,7 @@ type Column struct {
 // Cell is a value of a typed column; the zero one is null.
 type Cell struct {
 	Valid bool
-	Int   int64 // of a Long; of a Bool 1 or 0
+	Int   int64 // of a Long or a Timestamp; of a Bool 1 or 0
 	Float float64
 	Bytes []byte // of a String: UTF-8
 }
@@ -83,6 +84,8 @@ func (k Kind) node() parquet.Node {
 		return parquet.Leaf(parquet.BooleanType)
 	case Long:
 		return parquet.Int(64)
+	case Timestamp:
+		return parquet.Timestamp(parquet.Microsecond)
 	case Double:
 		return parquet.Leaf(parquet.DoubleType)
 	default:
@@ -98,7 +101,7 @@ func (w *Writer) typed(k Kind, c *Cell) parquet.Value {
 		return parquet.Value{}
 	case k == Bool:
 		v = parquet.BooleanValue(c.Int != 0)
-	case k == Long:
+	case k == Long, k == Timestamp:
 		v = parquet.Int64Value(c.Int)
 	case k == Double:
 		v = parquet.DoubleValue(c.Float)

@@ -27,7 +27,7 @@ func (k Kind) stored() int64 {
 	switch k {
 	case Bool:
 		return kindBool
-	case Long:
+	case Long, Timestamp:
 		return kindInt64
 	case Double:
 		return kindDouble

@@ -27,6 +27,7 @@ type Summary struct {
 	Rows                       int64
 	FirstOffset, LastOffset    int64
 	MinTimestamp, MaxTimestamp int64 // of the records, ms
+	NullValues                 int64
 	MinAppendMs, MaxAppendMs   int64
 	RowGroups                  []int64 // the byte of the file that each begins at; once it is closed
 	Typed                      []Column
@@ -57,6 +58,7 @@ const batchRows = 512
 type Writer struct {
 	options   Options
 	partition int32
+	out       *tailWriter
 	file      *parquet.GenericWriter[any]
 	columns   []*parquet.ColumnWriter
 	values    [][]parquet.Value // by column
@@ -92,7 +94,8 @@ func NewWriter(dst io.Writer, partition int32, o Options) *Writer {
 	if o.KeyBloom {
 		options = append(options, parquet.BloomFilters(parquet.SplitBlockFilter(10, "key")))
 	}
-	w := &Writer{options: o, partition: partition, file: parquet.NewGenericWriter[any](dst, options...)}
+	w := &Writer{options: o, partition: partition, out: &tailWriter{dst: dst}}
+	w.file = parquet.NewGenericWriter[any](w.out, options...)
 	w.columns = w.file.ColumnWriters()
 	w.values = make([][]parquet.Value, len(w.columns))
 	w.summary.Typed, w.summary.TypedBounds = o.Typed, make([]Bounds, len(o.Typed))
@@ -120,7 +123,7 @@ func (w *Writer) Write(r *Row) error {
 	w.cells(r.Cells)
 	w.note(r)
 	w.waiting++
-	w.page += len(w.arena) - before + 8
+	w.page += len(w.arena) - before + 8 + len(w.options.Typed) // null cells take memory too
 	if w.page >= w.options.PageBytes {
 		return w.endPage()
 	}
@@ -191,6 +194,9 @@ func (w *Writer) note(r *Row) {
 		s.FirstOffset, s.MinTimestamp, s.MaxTimestamp, s.MinAppendMs, s.MaxAppendMs = r.Offset, r.Timestamp, r.Timestamp, r.AppendMs, r.AppendMs
 	}
 	s.Rows++
+	if r.Value == nil {
+		s.NullValues++
+	}
 	s.LastOffset = r.Offset
 	s.MinTimestamp, s.MaxTimestamp = min(s.MinTimestamp, r.Timestamp), max(s.MaxTimestamp, r.Timestamp)
 	s.MinAppendMs, s.MaxAppendMs = min(s.MinAppendMs, r.AppendMs), max(s.MaxAppendMs, r.AppendMs)
@@ -251,7 +257,14 @@ func (w *Writer) Close() (Summary, error) {
 	if err := w.endPage(); err != nil {
 		return w.summary, err
 	}
+	if err := w.file.Flush(); err != nil {
+		return w.summary, fmt.Errorf("write row group: %w", err)
+	}
+	w.out.hold = true
 	if err := w.file.Close(); err != nil {
+		return w.summary, fmt.Errorf("encode footer: %w", err)
+	}
+	if err := w.out.finish(w.file.File().Metadata()); err != nil {
 		return w.summary, fmt.Errorf("write footer: %w", err)
 	}
 	for i := range w.summary.TypedBounds {

@@ -31,6 +31,9 @@ func records(t testing.TB, raw []byte) []plainRecord {
 	if got := crc32.Checksum(raw[21:], castagnoli); uint32(rb.CRC) != got {
 		t.Fatalf("batch at %d has CRC %x, want %x", rb.FirstOffset, uint32(rb.CRC), got)
 	}
+	if rb.Attributes&0x20 != 0 { // consumers skip control batches
+		return nil
+	}
 	rest := rb.Records
 	var out []plainRecord
 	for range rb.NumRecords {

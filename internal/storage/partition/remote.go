@@ -86,10 +86,13 @@ func (p *Partition) readTiers(ctx context.Context, s logEnds, req ReadRequest, d
 				return out, RemoteTier, err
 			}
 			if req.Offset = next; next >= s.high { // all that was left was deleted
-				return out, RemoteTier, nil
+				return s.skipToEnd(req, out), RemoteTier, nil
 			}
 		}
 		out, err = p.readLocal(ctx, s, req, dst)
+		if err == nil && len(out) == len(dst) && req.AtLeastOne && p.deletedToEnd(ctx, s, req.Offset) {
+			out = s.skipToEnd(req, out)
+		}
 		if !s.newer(err) {
 			return out, localTier, err
 		}

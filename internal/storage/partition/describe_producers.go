@@ -13,7 +13,7 @@ type ProducerState struct {
 	ID           int64
 	Epoch        int16
 	LastSequence int32 // -1: none is remembered
-	LastMs       int64 // when it appended last, in ms of Redis's time
+	LastMs       int64 // largest record timestamp of its last batch
 }
 
 // Producers lists the producers that the partition remembers, by id. It makes this broker lead the partition if it can:
@@ -52,7 +52,7 @@ func (p *Partition) rememberedProducers() (list []ProducerState, led bool) {
 		return nil, false
 	}
 	for id, one := range p.producers.known {
-		state := ProducerState{ID: id, Epoch: one.epoch, LastSequence: -1, LastMs: one.usedMs}
+		state := ProducerState{ID: id, Epoch: one.epoch, LastSequence: -1, LastMs: one.timestamp}
 		if one.n > 0 {
 			state.LastSequence = one.window[one.n-1].last
 		}

@@ -15,7 +15,7 @@ func TestProducersAreToldByWhoeverLeads(t *testing.T) {
 	f.close()
 	f = newFixture(t, s, "1/a", nil) // has not used the partition yet
 	got, err := f.Producers(t.Context(), ref)
-	if err != nil || len(got) != 2 || got[0].ID != 41 || got[0].Epoch != 2 || got[0].LastSequence != 7 || got[1].ID != 42 || got[1].LastSequence != 3 || got[1].LastMs == 0 {
+	if err != nil || len(got) != 2 || got[0].ID != 41 || got[0].Epoch != 2 || got[0].LastSequence != 7 || got[1].ID != 42 || got[1].LastSequence != 3 || got[1].LastMs != 1000 {
 		t.Errorf("producers %+v, %v", got, err)
 	}
 	if got, err := f.Producers(t.Context(), newRef("empty")); err != nil || len(got) != 0 {

@@ -96,25 +96,29 @@ func (p *Partition) doubts(g *group, w *pending) bool {
 	if w.batch.ProducerID < 0 || w.number <= p.term.covers {
 		return false
 	}
-	return errors.Is(p.producers.check(w.batch, g.producers).err, ErrOutOfOrderSequence)
+	return errors.Is(p.producers.check(w, g.producers).err, ErrOutOfOrderSequence)
 }
 
 // admit adds a batch to the group, or answers it.
 func (p *Partition) admit(g *group, w *pending, base, ms int64, fx *effects) bool {
 	p.minReplicas = w.opt.MinReplicas
 	if n := p.replicas(); n > 0 && w.opt.AllReplicas && !p.env.replicas.Connected(n) {
-		p.producers.failed(w.batch)
+		p.producers.failed(w)
 		fx.answer(w, Appended{}, fmt.Errorf("%w: fewer than %d are connected", ErrNotEnoughReplicas, n))
 		return false
 	}
 	if err := p.foreign(w); err != nil {
-		p.producers.failed(w.batch)
+		p.producers.failed(w)
 		fx.answer(w, Appended{}, err)
 		return false
 	}
 	b := w.batch
+	maxMs := b.MaxTimestamp
+	if w.opt.LogAppendTime {
+		maxMs = ms
+	}
 	if b.ProducerID >= 0 {
-		v := p.producers.check(b, g.producers)
+		v := p.producers.check(w, g.producers)
 		switch {
 		case v.err != nil:
 			fx.answer(w, Appended{}, v.err)
@@ -123,26 +127,22 @@ func (p *Partition) admit(g *group, w *pending, base, ms int64, fx *effects) boo
 			p.repeat(g, w, v.of, fx)
 			return false
 		}
-		p.remember(g, b, base, ms)
+		p.remember(g, b, base, ms, maxMs)
 	}
 	g.items = append(g.items, item{first: w, base: base, cursor: w.cursor()})
-	maxMs := b.MaxTimestamp
-	if w.opt.LogAppendTime {
-		maxMs = ms
-	}
 	g.times.add(base+int64(b.Count)-1, int64(b.Count), maxMs)
 	return true
 }
 
 // remember notes an idempotent producer's batch in the group.
-func (p *Partition) remember(g *group, b *batch.Batch, base, ms int64) {
+func (p *Partition) remember(g *group, b *batch.Batch, base, ms, timestamp int64) {
 	state := g.producers[b.ProducerID]
 	if state == nil {
 		known := p.producers.known[b.ProducerID]
 		state = &known
 		g.producers[b.ProducerID] = state
 	}
-	state.add(b, base, ms)
+	state.add(b, base, ms, timestamp)
 }
 
 // expireProducers forgets idle producers, now and then.
@@ -185,7 +185,11 @@ func (p *Partition) describe(g *group) {
 		g.append.Fields = append(g.append.Fields, field{Name: highField, Value: strconv.FormatInt(p.ends.high, 10)})
 	}
 	for id, state := range g.producers {
-		g.append.Fields = append(g.append.Fields, field{Name: producerField(id), Value: state.encode()})
+		g.append.Fields = append(g.append.Fields, field{Name: producerField(id), Value: state.encode()},
+			field{Name: timestampField(id), Value: strconv.FormatInt(state.timestamp, 10)})
+	}
+	if len(g.producers) > 0 {
+		g.append.Fields = append(g.append.Fields, field{Name: failoverField, Value: p.producers.failover.encode()})
 	}
 }
 
@@ -281,7 +285,7 @@ func (p *Partition) acknowledgeItem(it *item, ms int64, fx *effects) {
 func (p *Partition) failGroup(g *group, err error, fx *effects) {
 	for i := range g.items {
 		it := &g.items[i]
-		p.producers.failed(it.first.batch)
+		p.producers.failed(it.first)
 		for _, w := range append([]*pending{it.first}, it.repeats...) {
 			fx.answer(w, Appended{}, err)
 		}
@@ -302,7 +306,7 @@ func (p *Partition) requeue(g *group) {
 			}
 		}
 		if waiting == 0 {
-			p.producers.failed(it.first.batch)
+			p.producers.failed(it.first)
 			it.first.release()
 		}
 	}

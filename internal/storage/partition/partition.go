@@ -330,7 +330,7 @@ func (p *Partition) expireQueue(now time.Duration, fx *effects) {
 	kept := p.queue[:0]
 	for _, w := range p.queue {
 		if w.deadline > 0 && w.deadline <= now {
-			p.producers.failed(w.batch)
+			p.producers.failed(w)
 			fx.answer(w, Appended{}, fmt.Errorf("%w: not sent to redis in time", ErrTimeout))
 			continue
 		}
@@ -343,7 +343,7 @@ func (p *Partition) expireQueue(now time.Duration, fx *effects) {
 // failQueue answers every batch that waits.
 func (p *Partition) failQueue(err error, fx *effects) {
 	for _, w := range p.queue {
-		p.producers.failed(w.batch)
+		p.producers.failed(w)
 		fx.answer(w, Appended{}, err)
 	}
 	clear(p.queue)

@@ -3,9 +3,11 @@ package partition
 import (
 	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -30,6 +32,8 @@ type producer struct {
 	n      uint8            // valid entries of window
 	window [windowSize]sent // oldest first
 	usedMs int64            // Redis's time of the last append
+	// timestamp is the largest record timestamp of the last batch.
+	timestamp int64
 }
 
 // verdict is what to do with a producer's batch.
@@ -64,8 +68,13 @@ func (p *producer) check(b *batch.Batch) verdict {
 	return verdict{}
 }
 
+// precedes reports whether the batch comes after everything this producer is known to have appended.
+func (p *producer) precedes(b *batch.Batch) bool {
+	return b.ProducerEpoch > p.epoch || b.ProducerEpoch == p.epoch && after(b.BaseSequence, p.window[p.n-1].last)
+}
+
 // add remembers an appended batch.
-func (p *producer) add(b *batch.Batch, base, nowMs int64) {
+func (p *producer) add(b *batch.Batch, base, nowMs, timestamp int64) {
 	if b.ProducerEpoch != p.epoch {
 		*p = producer{epoch: b.ProducerEpoch}
 	}
@@ -75,7 +84,7 @@ func (p *producer) add(b *batch.Batch, base, nowMs int64) {
 	}
 	p.window[p.n] = sent{b.BaseSequence, lastSequence(b), base, nowMs}
 	p.n++
-	p.usedMs = nowMs
+	p.usedMs, p.timestamp = nowMs, timestamp
 }
 
 // dropVoid forgets batches in a void. It tells whether any is left.
@@ -113,6 +122,12 @@ const producerPrefix = "p:"
 
 func producerField(id int64) string { return producerPrefix + strconv.FormatInt(id, 10) }
 
+// timestampPrefix begins the names of the state fields that hold producers' last timestamps. They are separate fields so that
+// earlier versions can still read the producer state during a rolling upgrade.
+const timestampPrefix = "pt:"
+
+func timestampField(id int64) string { return timestampPrefix + strconv.FormatInt(id, 10) }
+
 // encode gives the stored form, 12 bytes and 20 per batch: at most 112.
 func (p *producer) encode() string {
 	b := make([]byte, 0, 12+windowSize*20)
@@ -144,6 +159,7 @@ func decodeProducer(field, value string) (id int64, p producer, err error) {
 	p.n = b[1]
 	p.epoch = int16(binary.BigEndian.Uint16(b[2:]))
 	p.usedMs = int64(binary.BigEndian.Uint64(b[4:]))
+	p.timestamp = p.usedMs
 	for i := range p.window[:p.n] {
 		e := b[12+20*i:]
 		p.window[i] = sent{
@@ -157,45 +173,93 @@ func decodeProducer(field, value string) (id int64, p producer, err error) {
 	return id, p, nil
 }
 
-// producers are those of one partition.
+// producers is the idempotent producer state of one partition.
 type producers struct {
 	known map[int64]producer
-	// refused has, for ids that have nothing appended yet, the first sequence that failed: later ones wait until it was
-	// tried again, or the batches behind it would be taken as the first.
-	refused map[int64]int32
-	max     int
+	// refused holds each producer's first failed batch. Where any sequence would be accepted, the batches pipelined behind it
+	// must not overtake its retry.
+	refused  map[int64]failure
+	failover failover
+	max      int
+}
+
+// failure is a batch that was answered with a retriable error.
+type failure struct {
+	sequence int32
+	arrived  time.Duration
+}
+
+// failureTTL is how long a failure holds back later batches. After that its retry has gone to another broker.
+const failureTTL = 30 * time.Second
+
+// failoverField is the state field that holds a failover.
+const failoverField = "failover"
+
+// failover records where the log ended when the current Redis server took it over. Acknowledged batches may have been lost there.
+type failover struct {
+	server string // checksum of the server's identity; empty if unknown
+	offset int64
+}
+
+// observe records that the log, ending at end, was loaded from the given server.
+func (f *failover) observe(id redisstream.Identity, end int64) {
+	server := strconv.FormatUint(uint64(crc32.ChecksumIEEE(fmt.Append(nil, id))), 16)
+	if f.server != "" && f.server != server {
+		f.offset = end
+	}
+	f.server = server
+}
+
+func (f *failover) encode() string { return f.server + " " + strconv.FormatInt(f.offset, 10) }
+
+func decodeFailover(value string) (f failover, err error) {
+	if _, err := fmt.Sscan(value, &f.server, &f.offset); err != nil {
+		return failover{}, fmt.Errorf("failover field %q: %w", value, err)
+	}
+	return f, nil
 }
 
 func newProducers(limit int) producers {
-	return producers{known: map[int64]producer{}, refused: map[int64]int32{}, max: limit}
+	return producers{known: map[int64]producer{}, refused: map[int64]failure{}, max: limit}
 }
 
-// check compares a batch with what was appended and with what is in the group being built.
-func (ps *producers) check(b *batch.Batch, group map[int64]*producer) verdict {
+// check compares a batch with the log and with the group being built. An unknown producer may start at any sequence, as in
+// Kafka. A known one may skip ahead once after a failover, which may have lost the batches in between.
+func (ps *producers) check(w *pending, group map[int64]*producer) verdict {
+	b := w.batch
 	if p := group[b.ProducerID]; p != nil {
 		return p.check(b)
 	}
 	if p, ok := ps.known[b.ProducerID]; ok {
-		return p.check(b)
+		v := p.check(b)
+		if v.err == nil || !p.lastBefore(ps.failover.offset) || !p.precedes(b) {
+			return v
+		}
 	}
-	if first, ok := ps.refused[b.ProducerID]; ok && after(b.BaseSequence, first) {
+	if first, ok := ps.overtakes(w); ok {
 		return verdict{err: fmt.Errorf("%w: %d before %d, which failed, was tried again", ErrOutOfOrderSequence, b.BaseSequence, first)}
 	}
 	return verdict{}
 }
 
-// failed notes that a batch was not appended.
-func (ps *producers) failed(b *batch.Batch) {
-	if _, known := ps.known[b.ProducerID]; known || b.ProducerID < 0 {
-		return
-	}
-	if first, noted := ps.refused[b.ProducerID]; noted && !after(first, b.BaseSequence) {
+// lastBefore reports whether the producer's last batch lies below offset.
+func (p *producer) lastBefore(offset int64) bool { return p.n > 0 && p.window[p.n-1].base < offset }
+
+// overtakes reports whether an earlier batch of the same producer failed and has not been retried, and returns its sequence.
+func (ps *producers) overtakes(w *pending) (sequence int32, ok bool) {
+	f, ok := ps.refused[w.batch.ProducerID]
+	return f.sequence, ok && w.began-f.arrived < failureTTL && after(w.batch.BaseSequence, f.sequence)
+}
+
+// failed records that a batch was answered with a retriable error.
+func (ps *producers) failed(w *pending) {
+	if _, later := ps.overtakes(w); later || w.batch.ProducerID < 0 {
 		return
 	}
 	if len(ps.refused) >= ps.max {
 		clear(ps.refused)
 	}
-	ps.refused[b.ProducerID] = b.BaseSequence
+	ps.refused[w.batch.ProducerID] = failure{w.batch.BaseSequence, w.began}
 }
 
 // commit makes a group's producers the known ones.
@@ -212,7 +276,7 @@ func (ps *producers) expire(beforeMs int64) []string {
 	for id, p := range ps.known {
 		if p.usedMs < beforeMs {
 			delete(ps.known, id)
-			gone = append(gone, producerField(id))
+			gone = append(gone, producerField(id), timestampField(id))
 		}
 	}
 	excess := len(ps.known) - ps.max
@@ -227,7 +291,7 @@ func (ps *producers) expire(beforeMs int64) []string {
 	slices.SortFunc(all, func(a, b idle) int { return int(min(max(a.usedMs-b.usedMs, -1), 1)) })
 	for _, p := range all[:excess] {
 		delete(ps.known, p.id)
-		gone = append(gone, producerField(p.id))
+		gone = append(gone, producerField(p.id), timestampField(p.id))
 	}
 	return gone
 }

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -93,18 +94,20 @@ func (p *Partition) fenceOn(c redisstream.Conn, q redisstream.FenceRequest, unas
 
 // takeover is a fence that succeeded, while what it left is being read.
 type takeover struct {
-	conn      redisstream.Conn
-	fence     redisstream.FenceRequest
-	got       redisstream.Fenced
-	mine      bool // this process held the term before, on the same Redis: it knows what it sent
-	continues bool // and all it remembers still holds
-	view      redisstream.View
-	producers map[int64]producer
-	intervals []interval
-	tail      times
-	voids     []void
-	present   bool  // the state hash was there: no later fence has renamed it
-	high      int64 // the high watermark when somebody appended last; only with replicas
+	conn       redisstream.Conn
+	fence      redisstream.FenceRequest
+	got        redisstream.Fenced
+	mine       bool // this process held the term before, on the same Redis: it knows what it sent
+	continues  bool // and all it remembers still holds
+	view       redisstream.View
+	producers  map[int64]producer
+	timestamps map[string]int64 // of producers, by field name
+	failover   failover
+	intervals  []interval
+	tail       times
+	voids      []void
+	present    bool  // the state hash was there: no later fence has renamed it
+	high       int64 // the high watermark when somebody appended last; only with replicas
 }
 
 // fenced goes on from a fence: it reads what this process does not remember.
@@ -146,7 +149,7 @@ var errReplaced = errors.New("another fence replaced this one")
 // load reads registry, epochs, producers and the time index.
 func (p *Partition) load(t *takeover, tries int) {
 	t.producers, t.intervals, t.tail, t.voids, t.high = map[int64]producer{}, nil, times{}, nil, 0
-	t.present = false
+	t.present, t.timestamps = false, map[string]int64{}
 	redisstream.Registry(t.conn, p.keys, func(v redisstream.View, err error) {
 		if err != nil {
 			p.fenceFailed(err)
@@ -184,6 +187,10 @@ func (t *takeover) take(p *Partition, name, value string) {
 		if e, err = decodeInterval(name, value); err == nil {
 			t.intervals = append(t.intervals, e)
 		}
+	case strings.HasPrefix(name, timestampPrefix):
+		t.timestamps[name], err = strconv.ParseInt(value, 10, 64)
+	case name == failoverField:
+		t.failover, err = decodeFailover(value)
 	case name == expField:
 		t.present = true
 	case name == tailField:
@@ -287,9 +294,14 @@ func (p *Partition) deadTokens() []string {
 // adopt replaces what this process remembers by what Redis has.
 func (p *Partition) adopt(t *takeover, end int64) {
 	p.producers.known = t.producers // what failed here stays refused: only this process knows
-	for id := range t.producers {
-		delete(p.producers.refused, id)
+	for id, state := range t.producers {
+		if ms, ok := t.timestamps[timestampField(id)]; ok {
+			state.timestamp = ms
+			t.producers[id] = state
+		}
 	}
+	p.producers.failover = cmp.Or(t.failover, p.producers.failover)
+	p.producers.failover.observe(t.conn.Identity(), end)
 	for _, v := range t.voids {
 		p.producers.dropVoid(v)
 	}

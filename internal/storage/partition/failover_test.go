@@ -1,0 +1,44 @@
+package partition_test
+
+import (
+	"testing"
+
+	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/internal/storage/partition"
+)
+
+func TestProducersContinueAfterRedisLostTheirLastBatches(t *testing.T) {
+	for name, restart := range map[string]bool{"same broker": false, "restarted broker": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s, ref := redistest.Start(t), newRef("t")
+			f := newFixture(t, s, "1/a", nil)
+			for pid := range int64(3) {
+				f.play(t, ref, pid, step{seq: 0, want: pid})
+			}
+			s.Do("SAVE")
+			f.play(t, ref, 0, step{seq: 1, want: 3})
+			f.play(t, ref, 1, step{epoch: 1, seq: 0, want: 4})
+			f.play(t, ref, 2, step{seq: 1, want: 5})
+			s.Restart()
+			if restart {
+				f.crash()
+				f = newFixture(t, s, "1/a", nil)
+			}
+			if got := f.produceUntil(ref, func() *batch.Batch { return step{seq: 2}.batch(t, 0) }); got.BaseOffset != 3 {
+				t.Fatalf("the first batch after the loss is at %d, want 3", got.BaseOffset)
+			}
+			f.play(t, ref, 0, step{seq: 2, want: 3}, step{seq: 4, err: outOfOrder})
+
+			f.close()
+			f = newFixture(t, s, "1/a", nil) // the next leader allows the same gaps
+			f.play(t, ref, 1, step{epoch: 1, seq: 1, want: 4})
+
+			s.Do("CONFIG", "SET", "maxmemory", "1") // a gap left by a failed batch is not a loss
+			f.play(t, ref, 2, step{seq: 2, err: partition.ErrFull})
+			s.Do("CONFIG", "SET", "maxmemory", "0")
+			f.play(t, ref, 2, step{seq: 3, err: outOfOrder}, step{seq: 2, want: 5}, step{seq: 3, want: 6})
+		})
+	}
+}

@@ -68,6 +68,7 @@ func (p *Partition) buildGroup(now time.Duration, fx *effects) (built *group, do
 		if !p.admit(g, w, next, int64(ms), fx) {
 			continue
 		}
+		w.restartTimeout(now)
 		next += int64(w.batch.Count)
 		bytes += w.size()
 		heavy += w.weight()
@@ -208,6 +209,9 @@ func (p *Partition) appended(g *group, err error) {
 	notSent := errors.Is(err, redisstream.ErrNotSent)
 	isRefused = isRefused && !notSent && !errors.Is(err, redisstream.ErrUnknownOutcome) // whatever made the connection end
 	switch {
+	case p.phase == gone && err == nil && p.replicas() == 0 && errors.Is(p.reason, ErrClosed):
+		p.ends.high = g.end()
+		p.acknowledgeGroup(g, &fx)
 	case p.phase == gone:
 		p.failGroup(g, p.reason, &fx)
 	case err == nil:

@@ -111,6 +111,7 @@ type pending struct {
 	done     func(Appended, error) // nil once answered
 	deadline time.Duration         // 0: none
 	began    time.Duration
+	sent     bool   // it was sent to Redis at least once
 	number   uint64 // among the partition's arrivals
 }
 
@@ -391,6 +392,15 @@ func (p *Partition) expireGroup(g *group, now time.Duration, fx *effects) {
 			}
 		}
 	}
+}
+
+// restartTimeout gives a batch its full timeout again when it is first sent. Under overload batches leave the queue just before
+// their deadline: they would be written, answered as timed out, and written again by the producer's retry.
+func (w *pending) restartTimeout(now time.Duration) {
+	if w.deadline > 0 && !w.sent {
+		w.deadline += now - w.began
+	}
+	w.sent = true
 }
 
 // detach splits the one who waits from the batch, which is still in flight: answering must not release it.

@@ -1,0 +1,118 @@
+package partition_test
+
+import (
+	"context"
+	"io"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/internal/redis/resp"
+	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+// replyGate holds back replies once it is enabled: the test receives from arrived, then sends nil to deliver the reply or an
+// error to lose it with its connection.
+type replyGate struct {
+	enabled atomic.Bool
+	arrived chan struct{}
+	verdict chan error
+}
+
+type gatedReply struct {
+	redisstream.Reply
+	gate *replyGate
+}
+
+func (r gatedReply) Read(in *resp.Reader) error {
+	if r.gate.enabled.Load() {
+		r.gate.arrived <- struct{}{}
+		if err := <-r.gate.verdict; err != nil {
+			return err
+		}
+	}
+	return r.Reply.Read(in)
+}
+
+// releaseLast decides the reply that is held and opens the gate.
+func (g *replyGate) releaseLast(err error) {
+	g.enabled.Store(false)
+	g.verdict <- err
+}
+
+// appendInFlight returns a broker whose log holds "a", and "b" for which Redis's reply is held back.
+func appendInFlight(t *testing.T, s *redistest.Server, ref partition.Ref, d partition.Dependencies) (*fixture, *replyGate, <-chan outcome) {
+	g := &replyGate{arrived: make(chan struct{}), verdict: make(chan error)}
+	f := hooked(t, s, &hookedShard{wrap: func(c redisstream.Conn) redisstream.Conn {
+		return &tappedConn{Conn: c, write: io.Writer.Write, reply: func(r redisstream.Reply) redisstream.Reply { return gatedReply{r, g} }}
+	}}, func(s *partition.Settings) { s.Lease = time.Hour }, d)
+	f.mustAppend(ref, "a")
+	g.enabled.Store(true)
+	acked := f.appendAsync(ref, makeBatch(t, -1, -1, -1, 1000, "b"), all)
+	<-g.arrived
+	return f, g, acked
+}
+
+func wantOffset(t *testing.T, acked <-chan outcome, offset int64) {
+	t.Helper()
+	if o := <-acked; o.err != nil || o.got.BaseOffset != offset {
+		t.Errorf("got offset %d, %v, want %d", o.got.BaseOffset, o.err, offset)
+	}
+}
+
+// offload seals the open segment and drops it as the worker does after a copy.
+func (f *fixture) offload(ref partition.Ref) {
+	f.t.Helper()
+	v, keys := f.view(ref)
+	f.roll(ref, v.Open)
+	v, _ = f.view(ref)
+	claim := redisstream.Claim{TopicID: ref.TopicID(), Fence: 1}
+	for _, seg := range v.Segments {
+		if _, err := f.shard.SetTiered(f.t.Context(), keys, claim, seg.Last+1); err != nil {
+			f.t.Fatal(err)
+		}
+		if dropped, err := f.shard.DropSegment(f.t.Context(), keys, claim, seg); err != nil || !dropped {
+			f.t.Fatalf("drop segment %+v: %v", seg, err)
+		}
+	}
+}
+
+func TestAppendWithALostReplyIsAcknowledgedOnAFullRedis(t *testing.T) {
+	s, ref := redistest.Start(t), newRef("t")
+	f, gate, acked := appendInFlight(t, s, ref, partition.Dependencies{})
+	s.Do("CONFIG", "SET", "maxmemory", "1")
+	f.offload(ref)
+	gate.releaseLast(io.ErrUnexpectedEOF)
+	wantOffset(t, acked, 1)
+	if end := f.bounds(ref).LogEnd; end != 2 {
+		t.Errorf("the log ends at %d, want 2", end)
+	}
+}
+
+func TestBatchSentJustBeforeItsDeadlineIsAcknowledged(t *testing.T) {
+	clock, pass := handClock()
+	ref := newRef("t")
+	f, gate, first := appendInFlight(t, redistest.Start(t), ref, partition.Dependencies{Clock: clock})
+	queued := f.appendAsync(ref, makeBatch(t, -1, -1, -1, 1000, "c"), all)
+	pass(partition.DefaultSettings().ProduceTimeout - time.Millisecond)
+	gate.verdict <- nil
+	<-gate.arrived
+	pass(time.Second)
+	f.Tick()
+	gate.releaseLast(nil)
+	wantOffset(t, first, 1)
+	wantOffset(t, queued, 2)
+}
+
+func TestAppendThatLandsDuringShutdownIsAcknowledged(t *testing.T) {
+	f, gate, acked := appendInFlight(t, redistest.Start(t), newRef("t"), partition.Dependencies{})
+	expired, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := f.Close(expired); err == nil {
+		t.Error("Close did not report the append in flight")
+	}
+	gate.releaseLast(nil)
+	wantOffset(t, acked, 1)
+}

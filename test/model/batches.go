@@ -70,6 +70,9 @@ func decode(raw []byte) ([]Record, error) {
 		if got := crc32.Checksum(raw[atAttributes:size], castagnoli); got != uint32(b.CRC) {
 			return records, fmt.Errorf("decode batch at %d: its CRC is %x, that of its bytes %x", b.FirstOffset, uint32(b.CRC), got)
 		}
+		if b.Attributes&0x20 != 0 { // consumers skip control batches
+			b.NumRecords = 0
+		}
 		rest := b.Records
 		for range b.NumRecords {
 			var r kmsg.Record

@@ -117,7 +117,7 @@ func (b *Broker) openServer(p *parts, schema *topicconfig.Schema) {
 		Now: time.Now, Random: rand.Reader, Log: b.log.With(componentKey, "api"), Metrics: b.metrics,
 	}, b.apiSettings())
 	p.server = server.New(server.Options{
-		Handler: handler, Settings: serverSettings(&b.cfg.Broker), Log: b.log.With(componentKey, "server"), Metrics: b.metrics, Now: time.Now,
+		Handler: handler, Responses: handler.FetchMemory(), Settings: serverSettings(&b.cfg), Log: b.log.With(componentKey, "server"), Metrics: b.metrics, Now: time.Now,
 	})
 }
 

@@ -19,8 +19,10 @@ const (
 	maxConfigValueBytes = 32 << 10
 )
 
-func serverSettings(c *config.Broker) server.Settings {
+func serverSettings(all *config.Config) server.Settings {
+	c := &all.Broker
 	s := server.DefaultSettings()
+	s.MaxArrivingBytes = int(all.Memory.ArrivingRequests)
 	s.MaxRequestBytes = int(c.MaxRequestBytes)
 	s.MaxPendingBytes = int64(c.MaxPendingBytes)
 	s.ResumePendingBytes = int64(c.ResumePendingBytes)
@@ -42,6 +44,7 @@ func (b *Broker) apiSettings() api.Settings {
 	s.MaxBatchRecords = c.MaxBatchRecords
 	s.MaxBatchDecompressedBytes = int(c.MaxBatchDecompressedBytes)
 	s.FetchMaxBytes = int(c.FetchMaxBytes)
+	s.FetchMemoryBytes = int(b.cfg.Memory.FetchResponses)
 	s.FetchMaxWait = c.FetchMaxWait
 	s.RemoteTier = b.cfg.Storage.Remote.Path != ""
 	s.FetchPartitionMaxBytes = int(c.FetchPartitionMaxBytes)

@@ -64,6 +64,7 @@ func serve(ctx context.Context, o app.Options) error {
 		return unlessStopped(ctx, err)
 	}
 	defer broker.Stop()
+	go app.LimitRuntimeMemory(ctx, o.Config, o.Log)
 	select {
 	case <-ctx.Done():
 		o.Log.Info("stopping")

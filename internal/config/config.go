@@ -14,6 +14,7 @@ type Bytes int64
 // Config is what a broker runs with. Load fills and validates it.
 type Config struct {
 	Namespace string // prefix of every Redis key
+	Memory    Memory
 	Broker    Broker
 	Redis     Redis // metadata, and messages unless Messages differs
 	Messages  Redis // korvet.storage.local.redis: the Redis that holds the streams

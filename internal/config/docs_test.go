@@ -54,6 +54,9 @@ func document() string {
 			continue
 		}
 		def := code(row.def)
+		if _, share := memoryShares[row.name]; share {
+			def += ", scaled with " + code(memoryBudgetName)
+		}
 		if row.inherits != "" {
 			def = "that of " + code(row.inherits)
 		}

@@ -70,6 +70,7 @@ func Load(sources Sources) (*Config, *Values, error) {
 	c.Topics, wrong = topicPatterns(topics, values)
 	problems = append(problems, wrong...)
 	c.derive(chosen, values)
+	c.divideMemory(chosen, values)
 	problems = append(problems, c.Validate()...)
 	if len(problems) > 0 {
 		return nil, nil, problems

@@ -11,6 +11,7 @@ var settings = sync.OnceValue(func() []setting {
 		{name: "korvet.namespace", def: "korvet", field: func(c *Config) any { return &c.Namespace }, check: namespace,
 			doc: "Prefix of every Redis key."},
 	}
+	rows = append(rows, memorySettings()...)
 	rows = append(rows, brokerSettings()...)
 	rows = append(rows, groupSettings()...)
 	rows = append(rows, redisSettings("korvet.redis.", "", func(c *Config) *Redis { return &c.Redis })...)
@@ -42,7 +43,7 @@ func brokerSettings() []setting {
 			doc: "A connection that sends a larger request is closed."},
 		{name: "korvet.broker.max-control-request-bytes", def: "8MB", field: func(c *Config) any { return &c.Broker.MaxControlRequestBytes }, check: between(64<<10, 1<<30),
 			doc: "The same for requests other than Produce, which take many times their size when decoded; those above 64 KiB also share it."},
-		{name: "korvet.broker.max-decompressed-bytes", def: "256MB", field: func(c *Config) any { return &c.Broker.MaxDecompressedBytes }, check: between(1<<20, math.MaxInt32),
+		{name: "korvet.broker.max-decompressed-bytes", def: "96MB", field: func(c *Config) any { return &c.Broker.MaxDecompressedBytes }, check: between(1<<20, math.MaxInt32),
 			doc: "Decompressed records of all batches that are not yet appended: further compressed ones wait."},
 		{name: "korvet.broker.max-pending-bytes", def: "100MB", field: func(c *Config) any { return &c.Broker.MaxPendingBytes }, check: atLeast(1024),
 			doc: "Requests not yet answered, of all connections: above it sockets are no longer read."},
@@ -73,7 +74,7 @@ func brokerSettings() []setting {
 		{name: "korvet.broker.tail-cache-bytes", def: "64MB", field: func(c *Config) any { return &c.Broker.TailCacheBytes }, check: atLeast(0),
 			doc: "Recent appends that are kept in memory, of all partitions. Consumers within it cost Redis nothing."},
 		{name: "korvet.broker.read-ahead-answers", def: "16", field: func(c *Config) any { return &c.Broker.ReadAheadAnswers }, check: between(0, 10_000),
-			doc: "Fetch answers that are read from Redis before consumers of older records ask for them, each at most as large as the fetch before allowed. 0: none."},
+			doc: "Fetch answers that are read from Redis before consumers of older records ask for them, each at most as large as the fetch before allowed. A large one counts once for every 2 MiB. 0: none."},
 		{name: "korvet.broker.read-ahead-kept", def: "5s", field: func(c *Config) any { return &c.Broker.ReadAheadKept }, check: between(10, 3_600_000),
 			doc: "Such an answer that nobody asked for in so long is dropped."},
 		{name: "korvet.broker.produce-timeout", def: "5s", field: func(c *Config) any { return &c.Broker.ProduceTimeout }, check: atLeast(0),

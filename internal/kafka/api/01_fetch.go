@@ -58,7 +58,11 @@ type fetch struct {
 	began      time.Time
 	passBegan  time.Time // when the partitions that were due began to be read
 	partitions []fetchPartition
-	data       [][]byte // all records read: pooled buffers, the last of which takes more while it is short
+	data       [][]byte     // all records read: pooled buffers, the last of which takes more while it is short
+	filled     int          // capacity of all buffers of data but the last
+	lease      server.Lease // covers data
+	starved    bool         // no memory became free in time
+	prefetched int          // partitions before this index were prefetched in this pass
 	bytes      int
 	failed     bool // a partition has an error: answer at once
 	unknown    int  // partitions that do not exist
@@ -149,6 +153,7 @@ func (f *fetch) run() {
 func (f *fetch) recover() {
 	if r := recover(); r != nil {
 		f.end()
+		f.lease.Release()
 		f.call.log().Error("fetch panicked", "panic", fmt.Sprint(r), "stack", string(debug.Stack()))
 		f.reply(nil, errors.New("fetch panicked"))
 	}
@@ -195,7 +200,7 @@ func (f *fetch) goOnLocked() {
 
 // enough tells whether the answer is due: enough bytes, no room for more, an error, nothing to wait for, or no time left.
 func (f *fetch) enough() bool {
-	if f.bytes >= f.plan.minBytes || f.limited && f.bytes > 0 || f.failed || f.unknown == len(f.partitions) {
+	if f.bytes >= f.plan.minBytes || f.limited && f.bytes > 0 || f.failed || f.unknown == len(f.partitions) || f.shortOfMemory() {
 		return true
 	}
 	f.mu.Lock()
@@ -208,10 +213,6 @@ func (f *fetch) watch() {
 	if f.timer == nil {
 		f.timer = time.AfterFunc(max(f.plan.maxWait-f.api.now().Sub(f.began), 0), f.expire)
 		f.undrain = context.AfterFunc(f.call.req.Conn.Draining, f.expire)
-	}
-	if f.bytes == 0 {
-		giveFetchBuffers(f.data)
-		f.data = nil
 	}
 	for i := range f.partitions {
 		p := &f.partitions[i]

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
@@ -41,6 +42,7 @@ func giveFetchBuffers(data [][]byte) {
 type fetchResponse struct {
 	buffers net.Buffers
 	data    [][]byte
+	lease   server.Lease
 	failed  bool
 }
 
@@ -50,6 +52,7 @@ func (r *fetchResponse) Buffers() net.Buffers { return r.buffers }
 // Release implements server.Encoded.
 func (r *fetchResponse) Release() {
 	giveFetchBuffers(r.data)
+	r.lease.Release()
 	r.data, r.buffers = nil, nil
 }
 
@@ -97,8 +100,8 @@ func newFetchResponse(f *fetch, partitions []*fetchPartition) *fetchResponse {
 	if e.flexible {
 		e.out = e.leaders.appendEndpoints(e.out)
 	}
-	r := &fetchResponse{buffers: e.join(), data: f.data, failed: f.failed}
-	f.data = nil
+	r := &fetchResponse{buffers: e.join(), data: f.data, lease: f.lease, failed: f.failed}
+	f.data, f.lease = nil, server.Lease{}
 	return r
 }
 

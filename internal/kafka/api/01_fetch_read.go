@@ -23,10 +23,10 @@ func (f *fetch) takeDue(p *fetchPartition) bool {
 
 // readDue reads the partitions that are due, in order, within the limits of the request.
 func (f *fetch) readDue() {
-	f.passBegan = time.Now()
-	f.prepare()
+	f.passBegan, f.prefetched = time.Now(), 0
 	for i := range f.partitions {
 		p := &f.partitions[i]
+		f.prefetch(i)
 		if !f.takeDue(p) {
 			continue
 		}
@@ -44,22 +44,7 @@ func (f *fetch) readDue() {
 			f.fail(p.err)
 		}
 	}
-}
-
-// prepare has those partitions begin to read that have to wait for the remote tier, so that they do so at the same time.
-func (f *fetch) prepare() {
-	if !f.api.settings.RemoteTier || len(f.partitions) < 2 {
-		return
-	}
-	for i := range f.partitions {
-		p := &f.partitions[i]
-		f.mu.Lock()
-		due := p.due
-		f.mu.Unlock()
-		if due && f.locate(p) == nil && p.view.RemoteStorage {
-			f.api.logs.Prepare(p.view.ref(p.partition), p.next, f.partitionLimit(p))
-		}
-	}
+	f.settle()
 }
 
 // fail ends the wait, unless a partition was unknown from the start: its consumer would ask again at once, and again, so
@@ -81,12 +66,12 @@ func (f *fetch) read(p *fetchPartition) error {
 	if err := f.locate(p); err != nil {
 		return err
 	}
+	limit, atLeastOne := f.reserve(p)
 	buffer, from := f.room()
-	room := min(f.plan.maxBytes-f.bytes, f.partitionLimit(p)-p.bytes)
 	res, err := f.api.logs.Read(f.call.ctx, p.view.ref(p.partition), partition.ReadRequest{
 		Offset:     p.next,
-		MaxBytes:   max(room, 0),
-		AtLeastOne: f.bytes == 0,
+		MaxBytes:   limit,
+		AtLeastOne: atLeastOne,
 		Codec:      p.view.codec,
 		Level:      p.view.level,
 		NoZstd:     f.call.version() < zstdFetch,
@@ -117,6 +102,9 @@ func (f *fetch) read(p *fetchPartition) error {
 func (f *fetch) room() (buffer, from int) {
 	last := len(f.data) - 1
 	if last < 0 || len(f.data[last]) > shortFetchBuffer {
+		if last >= 0 {
+			f.filled += cap(f.data[last])
+		}
 		f.data = append(f.data, takeFetchBuffer())
 		last++
 	}

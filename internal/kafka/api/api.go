@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/kafka/server"
 )
 
 // Deps is what an API needs of the rest of the broker. All fields are required.
@@ -51,6 +52,8 @@ type API struct {
 	inflated   *sizeBudget // of records being produced
 	control    *sizeBudget // of decoded control requests
 	fetching   *sizeBudget // of fetches that are served
+
+	fetchMemory *server.Pool // of the records in Fetch responses
 }
 
 // New makes an API.
@@ -76,5 +79,7 @@ func New(d Deps, s Settings) *API {
 		inflated:   newSizeBudget(s.MaxDecompressedBytes, smallInflated),
 		control:    newSizeBudget(s.MaxControlRequestBytes, smallControl),
 		fetching:   newSizeBudget(maxFetchingBytes, smallFetching),
+
+		fetchMemory: server.NewPool(s.FetchMemoryBytes),
 	}
 }

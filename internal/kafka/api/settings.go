@@ -17,6 +17,8 @@ type Settings struct {
 	MaxBatchDecompressedBytes int
 	// FetchMaxBytes bounds the records of one answer (fetch.max.bytes).
 	FetchMaxBytes int
+	// FetchMemoryBytes bounds the records of all responses that are being built or sent.
+	FetchMemoryBytes int
 	// FetchMaxWait and FetchPartitionMaxBytes bound what a client asks for. 0: no bound.
 	FetchMaxWait           time.Duration
 	FetchPartitionMaxBytes int
@@ -35,11 +37,12 @@ type Settings struct {
 func DefaultSettings() Settings {
 	return Settings{
 		MaxControlRequestBytes:    8 << 20,
-		MaxDecompressedBytes:      256 << 20,
+		MaxDecompressedBytes:      96 << 20,
 		ProduceTimeout:            5 * time.Second,
 		MaxBatchRecords:           20_000,
 		MaxBatchDecompressedBytes: 16 << 20,
 		FetchMaxBytes:             55 << 20,
+		FetchMemoryBytes:          128 << 20,
 		MaxFetchSessions:          1000,
 		FetchSessionEvictAfter:    2 * time.Minute,
 		TopicSettings:             DefaultTopicSettings(),

@@ -18,7 +18,8 @@ type answer struct {
 	version       int16
 	correlationID int32
 	clientID      string
-	size          int // the request's bytes that count as pending
+	size          int   // the request's bytes that count as pending
+	lease         Lease // of a large request
 	began         time.Time
 
 	ready  bool
@@ -42,15 +43,18 @@ type answers struct {
 	gone    bool      // the connection is closed
 	waiting bool      // the reader waits for room
 	taken   []*answer // being written
+
+	delivered   bool  // an Encoded answer has been written
+	unsentSince int64 // when unsent last rose from zero or fell, in ns since the epoch
 }
 
 func (a *answers) inFlight() int { return len(a.queue) - a.head + len(a.taken) }
 
 // push appends a place for the answer to req, whose handler the reader calls next, and then flush.
-func (a *answers) push(req *Request, size int, now time.Time) *answer {
+func (a *answers) push(req *Request, size int, lease Lease, now time.Time) *answer {
 	p := &answer{
 		to: a, key: req.Key, version: req.Version, correlationID: req.CorrelationID, clientID: req.ClientID,
-		size: size, began: now,
+		size: size, lease: lease, began: now,
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -59,6 +63,7 @@ func (a *answers) push(req *Request, size int, now time.Time) *answer {
 		clear(a.queue[n:])
 		a.queue, a.head = a.queue[:n], 0
 	}
+	req.Responsive = a.delivered && a.head == len(a.queue)
 	a.queue = append(a.queue, p)
 	a.serving = p
 	return p
@@ -77,6 +82,9 @@ func (p *answer) reply(resp Response, err error) {
 	if e, ok := resp.(Encoded); ok {
 		for _, b := range e.Buffers() {
 			p.unsent += int64(len(b))
+		}
+		if a.unsent == 0 {
+			a.unsentSince = a.conn.srv.now().UnixNano()
 		}
 		a.unsent += p.unsent
 	}
@@ -98,11 +106,12 @@ func (p *answer) reply(resp Response, err error) {
 // free gives back what the request takes of the budgets, once.
 func (p *answer) free() {
 	p.to.mu.Lock()
-	size := p.size
-	p.size = 0
+	size, lease := p.size, p.lease
+	p.size, p.lease = 0, Lease{}
 	p.to.mu.Unlock()
 	if size > 0 {
-		p.to.conn.releaseRequest(size)
+		p.to.conn.srv.pending.release(size)
+		lease.Release()
 	}
 }
 
@@ -209,7 +218,10 @@ func (a *answers) write() {
 func (a *answers) take() (batch []*answer, failed *answer, more bool) {
 	a.mu.Lock()
 	for _, p := range a.taken {
-		a.unsent -= p.unsent
+		if p.unsent > 0 {
+			a.unsent -= p.unsent
+			a.delivered, a.unsentSince = true, a.conn.lastActive.Load()
+		}
 	}
 	clear(a.taken)
 	a.taken = a.taken[:0]

@@ -25,26 +25,9 @@ func (b *budget) pausedUntil() <-chan struct{} {
 	return b.paused
 }
 
-// tryAcquire takes n bytes unless reading is paused; then it returns a channel as pausedUntil does. The bytes may exceed
-// max by one request: a budget with room never refuses, so that a large request cannot starve.
-func (b *budget) tryAcquire(n int) <-chan struct{} {
-	b.mu.Lock()
-	if b.paused != nil {
-		defer b.mu.Unlock()
-		return b.paused
-	}
-	b.addLocked(n)
-	return nil
-}
-
 // add takes n bytes, paused or not: they are there already.
 func (b *budget) add(n int) {
 	b.mu.Lock()
-	b.addLocked(n)
-}
-
-// addLocked adds n bytes and unlocks.
-func (b *budget) addLocked(n int) {
 	b.used += int64(n)
 	pause := b.paused == nil && b.used >= b.max
 	if pause {

@@ -34,11 +34,16 @@ type conn struct {
 	in     *bufio.Reader
 	// clientID is the last one seen: clients send the same in every request.
 	clientID string
+	// completedFrame is set once the client has sent a whole frame that needed a lease.
+	completedFrame bool
 
 	// What the watchdog looks at, in ns since the epoch; 0: not now.
 	lastActive atomic.Int64
 	frameSince atomic.Int64 // a frame has begun and is not complete
 	writeSince atomic.Int64 // a write has begun and makes no progress
+
+	readPool     atomic.Pointer[Pool] // of the frame being read, if it has a lease
+	readProgress atomic.Int64         // when that frame last made progress
 
 	answers answers
 	closed  sync.Once
@@ -120,11 +125,11 @@ func (c *conn) readRequests() error {
 			}
 			return c.readError(err)
 		}
-		frame, err := c.readFrame(size)
+		frame, lease, err := c.readFrame(size)
 		if err != nil {
 			return c.readError(err)
 		}
-		if err := c.dispatch(frame); err != nil {
+		if err := c.dispatch(frame, lease); err != nil {
 			return err
 		}
 	}
@@ -138,56 +143,15 @@ func (c *conn) readError(err error) error {
 	return fmt.Errorf("read frame: %w", err)
 }
 
-// readFrame reads a frame's body once the broker has room for it. Its bytes are taken from the budgets until it is
-// answered.
-func (c *conn) readFrame(size int) ([]byte, error) {
-	if err := c.awaitBudget(size); err != nil {
-		return nil, err
-	}
-	c.frameSince.Store(c.srv.now().UnixNano())
-	frame, err := readBody(c.in, size)
-	c.frameSince.Store(0)
-	if err != nil {
-		if size >= largeFrame {
-			c.srv.large.release(size)
-		}
-		return nil, err
-	}
-	c.srv.pending.add(size)
-	return frame, nil
-}
-
-// awaitBudget waits while the broker has too much to do. A small frame is counted when it has arrived, so that a claim
-// alone costs others nothing. A large one is reserved at once, beside the other large ones only.
-func (c *conn) awaitBudget(size int) error {
-	for waited := false; ; waited = true {
-		wait := c.srv.pending.pausedUntil()
-		if wait == nil && size >= largeFrame {
-			wait = c.srv.large.tryAcquire(size)
-		}
-		if !waited && wait != nil {
-			c.srv.metrics.BackpressureConnections(1)
-			defer c.srv.metrics.BackpressureConnections(-1)
-		}
-		if wait == nil {
-			return nil
-		}
-		select {
-		case <-wait:
-		case <-c.info.Draining.Done():
-			return errDraining
-		}
-	}
-}
-
 // dispatch hands one frame to the handler.
-func (c *conn) dispatch(frame []byte) error {
+func (c *conn) dispatch(frame []byte, lease Lease) error {
 	size := len(frame)
 	now := c.srv.now()
 	c.lastActive.Store(now.UnixNano())
 	h, body, err := parseHeader(frame, c.srv.flexible)
 	if err != nil {
-		c.releaseRequest(size)
+		c.srv.pending.release(size)
+		lease.Release()
 		return &badFrame{fmt.Errorf("parse request header: %w", err)}
 	}
 	c.srv.metrics.Frame(DirectionIn, h.key, size+prefixLen)
@@ -195,7 +159,7 @@ func (c *conn) dispatch(frame []byte) error {
 		c.clientID = string(h.clientID)
 	}
 	req := &Request{Key: h.key, Version: h.version, CorrelationID: h.correlationID, ClientID: c.clientID, Body: body, Conn: &c.info}
-	p := c.answers.push(req, size, now)
+	p := c.answers.push(req, size, lease, now)
 	req.free = p.free
 	c.handle(req, p)
 	c.answers.flush()
@@ -214,13 +178,6 @@ func (c *conn) handle(req *Request, p *answer) {
 		}
 	}()
 	c.srv.handler.Serve(c.ctx, req, p.reply)
-}
-
-func (c *conn) releaseRequest(size int) {
-	c.srv.pending.release(size)
-	if size >= largeFrame {
-		c.srv.large.release(size)
-	}
 }
 
 // isIdle tells that no request is in flight.

@@ -75,12 +75,17 @@ type fixture struct {
 
 func start(t *testing.T, h Handler, change func(*Settings)) *fixture {
 	t.Helper()
+	return startWithPool(t, h, change, nil)
+}
+
+func startWithPool(t *testing.T, h Handler, change func(*Settings), responses *Pool) *fixture {
+	t.Helper()
 	set := DefaultSettings()
 	if change != nil {
 		change(&set)
 	}
 	f := &fixture{t: t, clock: newClock(), logs: &logBuffer{}}
-	f.srv = New(Options{Handler: h, Settings: set, Log: slog.New(slog.NewTextHandler(f.logs, nil)), Now: f.clock.now})
+	f.srv = New(Options{Handler: h, Settings: set, Log: slog.New(slog.NewTextHandler(f.logs, nil)), Now: f.clock.now, Responses: responses})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -115,22 +115,6 @@ func TestReadingPausesWhileTooMuchIsPending(t *testing.T) {
 	f.await("nothing pending", func() bool { return f.pendingBytes() == 0 })
 }
 
-func TestLargeFramesWaitForEachOtherOnly(t *testing.T) {
-	b := newBudget(100, 99)
-	if b.tryAcquire(150) != nil {
-		t.Fatal("an empty budget refused")
-	}
-	wait := b.tryAcquire(10)
-	if wait == nil {
-		t.Fatal("a budget that is used up gave more")
-	}
-	b.release(150)
-	<-wait
-	if b.tryAcquire(10) != nil {
-		t.Fatal("a free budget refused")
-	}
-}
-
 func TestBudgetResumesOnlyAtTheLowerMark(t *testing.T) {
 	b := newBudget(100, 50)
 	var actions []string

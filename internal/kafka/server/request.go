@@ -15,6 +15,8 @@ type Request struct {
 	ClientID      string // empty when null
 	Body          []byte // what follows the request header
 	Conn          *ConnInfo
+	// Responsive is set if the client has taken an Encoded response before and has no other request queued. See Pool.
+	Responsive bool
 
 	free func() // nil in a request that no server read
 }

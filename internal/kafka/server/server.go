@@ -18,21 +18,25 @@ type Options struct {
 	Log      *slog.Logger
 	Metrics  Metrics // nil: none
 	Now      func() time.Time
+	// Responses is the pool that the handler's Encoded responses hold memory of; nil: none.
+	Responses *Pool
 }
 
 // Server serves Kafka connections of one or more listeners.
 type Server struct {
-	handler  Handler
-	set      Settings
-	log      *slog.Logger
-	metrics  Metrics
-	now      func() time.Time
-	flexible flexibleFrom
-	pending  *budget // bytes of requests that are not answered yet
-	large    *budget // bytes of frames of largeFrame and more, from their size prefix on
-	quota    *quota
-	limitLog throttle
-	connID   atomic.Uint64
+	handler   Handler
+	set       Settings
+	log       *slog.Logger
+	metrics   Metrics
+	now       func() time.Time
+	flexible  flexibleFrom
+	pending   *budget // bytes of requests that are not answered yet
+	arriving  *Pool   // frames below largeFrame, while they are read
+	large     *Pool   // larger frames, until they are answered
+	responses *Pool
+	quota     *quota
+	limitLog  throttle
+	connID    atomic.Uint64
 
 	mu        sync.Mutex
 	closing   chan struct{} // closed by Shutdown
@@ -56,7 +60,9 @@ func New(o Options) *Server {
 		now:       o.Now,
 		flexible:  newFlexibleFrom(),
 		pending:   newBudget(o.Settings.MaxPendingBytes, o.Settings.ResumePendingBytes),
-		large:     newBudget(o.Settings.MaxPendingBytes, o.Settings.MaxPendingBytes-1),
+		large:     NewPool(int(o.Settings.MaxPendingBytes)),
+		arriving:  NewPool(o.Settings.MaxArrivingBytes),
+		responses: o.Responses,
 		quota:     newQuota(o.Settings.MaxConnections, o.Settings.MaxConnectionsPerIP),
 		closing:   make(chan struct{}),
 		listeners: make(map[net.Listener]struct{}),

@@ -9,6 +9,8 @@ type Settings struct {
 	MaxRequestBytes int
 	// MaxPendingBytes of requests that were read and not answered yet stop all reading, until ResumePendingBytes are left.
 	MaxPendingBytes, ResumePendingBytes int64
+	// MaxArrivingBytes bounds the requests below 1 MiB that are being read. MaxPendingBytes bounds the larger ones.
+	MaxArrivingBytes int
 	// MaxInFlight bounds the requests of one connection that were read and not answered yet.
 	MaxInFlight int
 	// MaxUnsentBytes of encoded answers that a connection's client has not taken yet stop reading from that connection.
@@ -30,6 +32,7 @@ func DefaultSettings() Settings {
 		MaxRequestBytes:    100 << 20,
 		MaxPendingBytes:    100 << 20,
 		ResumePendingBytes: 50 << 20,
+		MaxArrivingBytes:   60 << 20,
 		MaxInFlight:        64,
 		MaxUnsentBytes:     1 << 20,
 		IdleTimeout:        10 * time.Minute,

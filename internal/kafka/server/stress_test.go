@@ -46,8 +46,8 @@ func TestNothingIsLeftOfConnectionsThatEndAnyhow(t *testing.T) {
 	f.await("all answers to be released", func() bool { return taken.Load() == released.Load() })
 	f.srv.quota.mu.Lock()
 	defer f.srv.quota.mu.Unlock()
-	if f.srv.quota.total != 0 || f.srv.large.used != 0 {
-		t.Fatalf("%d connections, %d bytes of large frames are still counted", f.srv.quota.total, f.srv.large.used)
+	if f.srv.quota.total != 0 || f.srv.large.Used() != 0 {
+		t.Fatalf("%d connections, %d bytes of large frames are still counted", f.srv.quota.total, f.srv.large.Used())
 	}
 }
 

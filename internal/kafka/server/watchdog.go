@@ -9,6 +9,9 @@ import (
 // a second costs less than a timer for each read and write.
 const watchInterval = time.Second
 
+// stallTimeout replaces the frame and write timeouts for a connection that holds memory which others wait for.
+const stallTimeout = 2 * time.Second
+
 // watch closes connections that have timed out, until the last one ended after Shutdown.
 func (s *Server) watch() {
 	tick := time.NewTicker(watchInterval)
@@ -56,10 +59,29 @@ func (c *conn) timedOut(now int64) string {
 		return "response_not_read"
 	case after(c.frameSince.Load(), c.srv.set.FrameTimeout):
 		return "incomplete_frame"
+	case c.readPool.Load().Contended() && after(c.readProgress.Load(), stallTimeout):
+		return "stalled_sender"
+	case c.srv.responses.Contended() && after(c.blockedSince(), stallTimeout):
+		return "stalled_reader"
 	case after(c.lastActive.Load(), c.srv.set.IdleTimeout) && c.isIdle():
 		return "idle"
 	}
 	return ""
+}
+
+// blockedSince returns since when the connection's Encoded responses have made no progress, or 0 if it has none. They
+// wait either for the client to read, or behind an earlier request that is not answered yet.
+func (c *conn) blockedSince() int64 {
+	a := &c.answers
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	switch {
+	case a.unsent == 0:
+		return 0
+	case a.writing:
+		return c.writeSince.Load()
+	}
+	return a.unsentSince
 }
 
 // throttle allows one log line a second.

@@ -37,6 +37,11 @@ func (o *outBuffer) free() {
 func (a *answers) writeBatch(batch []*answer) bool {
 	out := outBuffers.Get().(*outBuffer)
 	defer out.free()
+	defer func() { // also when encoding panics, or the memory of the answers would stay leased
+		for _, p := range batch {
+			p.release()
+		}
+	}()
 	for _, p := range batch {
 		if p.resp != nil {
 			a.conn.srv.metrics.Frame(DirectionOut, p.key, out.add(p))
@@ -49,7 +54,6 @@ func (a *answers) writeBatch(batch []*answer) bool {
 		if err == nil {
 			a.conn.srv.metrics.Request(p.key, p.result(), now.Sub(p.began))
 		}
-		p.release()
 	}
 	if err != nil {
 		a.conn.log().Debug("connection lost", "error", err)

@@ -11,7 +11,10 @@ import (
 
 // A consumer that catches up asks for the next records as soon as it has these: they are read from Redis while it takes
 // what it got. Each partition of a broker may hold one such answer for each consumer, all together at most
-// Settings.ReadAhead; one that nobody asked for is dropped after Settings.ReadAheadKept.
+// Settings.ReadAhead slots; one that nobody asked for is dropped after Settings.ReadAheadKept.
+
+// aheadSlotBytes is the memory of one slot. A larger chunk takes several.
+const aheadSlotBytes = 2 << 20
 
 // ahead are answers read in advance.
 type ahead struct {
@@ -22,6 +25,7 @@ type ahead struct {
 // chunk is what a consumer will ask for next.
 type chunk struct {
 	req   ReadRequest
+	slots int
 	since time.Duration
 	ready chan struct{} // closed when what follows is there
 	raw   []byte
@@ -47,22 +51,44 @@ func (r *ReadRequest) sameBatches(q *ReadRequest) bool {
 	return r.Codec == q.Codec && r.Level == q.Level && r.NoZstd == q.NoZstd && r.LogAppendTime == q.LogAppendTime && r.AppendTimeHeader == q.AppendTimeHeader
 }
 
-// drop forgets the chunks that are older than since and tells how many.
+// drop forgets the chunks that are older than since and returns the number of their slots.
 func (a *ahead) drop(since time.Duration) (gone int, left bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	before := len(a.chunks)
-	a.chunks = slices.DeleteFunc(a.chunks, func(c *chunk) bool { return c.since <= since })
-	return before - len(a.chunks), len(a.chunks) > 0
+	a.chunks = slices.DeleteFunc(a.chunks, func(c *chunk) bool {
+		if c.since > since {
+			return false
+		}
+		gone += c.slots
+		return true
+	})
+	return gone, len(a.chunks) > 0
 }
 
 // dropAhead forgets chunks read before a time and gives their slots back.
 func (p *Partition) dropAhead(before time.Duration) (left bool) {
 	gone, left := p.ahead.drop(before)
-	for range gone {
-		<-p.env.aheadSlots
-	}
+	p.env.releaseAhead(gone)
 	return left
+}
+
+// reserveAhead takes n read-ahead slots, or none if fewer are free.
+func (e *env) reserveAhead(n int) bool {
+	for taken := range n {
+		select {
+		case e.aheadSlots <- struct{}{}:
+		default:
+			e.releaseAhead(taken)
+			return false
+		}
+	}
+	return true
+}
+
+func (e *env) releaseAhead(n int) {
+	for range n {
+		<-e.aheadSlots
+	}
 }
 
 // readChunk answers a request from what was read in advance, if that is there and fits: it must not pass the high watermark
@@ -72,7 +98,7 @@ func (p *Partition) readChunk(ctx context.Context, req ReadRequest, high int64, 
 	if c == nil {
 		return dst, nil, "", false
 	}
-	defer func() { <-p.env.aheadSlots }()
+	defer p.env.releaseAhead(c.slots)
 	select {
 	case <-c.ready:
 	case <-ctx.Done():
@@ -93,18 +119,17 @@ func (p *Partition) readOn(s logEnds, req ReadRequest, again bool, got, spare []
 	if next < 0 || next >= s.high || len(got) < req.MaxBytes/2 || s.led && !req.AppendTimeHeader && p.tail.holds(next) {
 		return
 	}
-	select {
-	case p.env.aheadSlots <- struct{}{}:
-	default:
+	slots := (max(req.MaxBytes, len(got)) + aheadSlotBytes - 1) / aheadSlotBytes
+	if !p.env.reserveAhead(slots) {
 		return
 	}
 	req.Offset, req.Began, req.readsOn = next, time.Time{}, again
-	c := &chunk{req: req, since: p.env.now(), ready: make(chan struct{})}
+	c := &chunk{req: req, slots: slots, since: p.env.now(), ready: make(chan struct{})}
 	p.ahead.mu.Lock()
 	p.ahead.chunks = append(p.ahead.chunks, c)
 	p.ahead.mu.Unlock()
 	p.env.busy(p)
-	if cap(spare) == 0 {
+	if cap(spare) == 0 || cap(spare) > slots*aheadSlotBytes {
 		spare = make([]byte, 0, len(got)+len(got)/8)
 	}
 	go func() {

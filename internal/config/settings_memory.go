@@ -1,0 +1,72 @@
+package config
+
+import "math"
+
+const (
+	memoryBudgetName    = "korvet.memory-budget"
+	defaultMemoryBudget = 1 << 30
+)
+
+// Memory is the memory budget and those shares of it that have no setting of their own.
+type Memory struct {
+	Budget           Bytes
+	FetchResponses   Bytes
+	ArrivingRequests Bytes // requests below 1 MiB while they are read
+	Copying          Bytes
+}
+
+func memorySettings() []setting {
+	return []setting{
+		{name: memoryBudgetName, def: formatBytes(defaultMemoryBudget), field: func(c *Config) any { return &c.Memory.Budget }, check: between(128<<20, 1<<40),
+			doc: "Memory for requests, fetch responses, caches, copying and compaction together. Each gets a fixed share; a setting that names a share replaces it. Under pressure fetch responses get shorter and requests wait. Also sets the Go runtime's soft memory limit, unless `GOMEMLIMIT` is set. See [the shares](../adr/memory-budget.md)."},
+	}
+}
+
+// memoryShares are the settings whose defaults scale with the budget, each with its largest value.
+var memoryShares = map[string]int64{
+	"korvet.broker.max-pending-bytes":                            math.MaxInt64,
+	"korvet.broker.resume-pending-bytes":                         math.MaxInt64,
+	"korvet.broker.max-decompressed-bytes":                       math.MaxInt32,
+	"korvet.broker.tail-cache-bytes":                             math.MaxInt64,
+	"korvet.broker.read-ahead-answers":                           10_000,
+	"korvet.broker.remote-log-index-file-cache-total-size-bytes": math.MaxInt64,
+	"korvet.storage.remote.read-cache-bytes":                     math.MaxInt64,
+	"korvet.storage.remote.iceberg.metadata-cache-bytes":         math.MaxInt64,
+	"korvet.storage.remote.catalog.compare-bytes":                64 << 30,
+	"korvet.storage.worker.compaction.memory-bytes":              1 << 40,
+}
+
+// divideMemory scales every share that was not set explicitly from the default budget to the chosen one.
+func (c *Config) divideMemory(chosen map[string]entry, values *Values) {
+	m := &c.Memory
+	scale := func(n int64) int64 { return n * int64(m.Budget>>20) / (defaultMemoryBudget >> 20) }
+	m.FetchResponses, m.ArrivingRequests, m.Copying = Bytes(scale(128<<20)), Bytes(scale(60<<20)), Bytes(scale(128<<20))
+	if m.Budget == defaultMemoryBudget {
+		return
+	}
+	for name, largest := range memoryShares {
+		if _, explicit := chosen[name]; explicit {
+			continue
+		}
+		field := find(name).field(c)
+		n, format := number(deref(field))
+		text := format(min(scale(n), largest))
+		_ = assign(field, text) // a formatted value always parses
+		values.put(Value{Name: name, Text: text, Origin: "from " + memoryBudgetName})
+	}
+}
+
+// MemoryTotal is the sum of all shares. It equals the budget unless shares were set explicitly.
+func (c *Config) MemoryTotal() Bytes {
+	const readAheadSlot = 2 << 20
+	m, b, r := &c.Memory, &c.Broker, &c.Storage.Remote
+	var total Bytes
+	for _, share := range []Bytes{
+		m.FetchResponses, m.ArrivingRequests, m.Copying,
+		b.MaxPendingBytes, b.MaxDecompressedBytes, b.TailCacheBytes, Bytes(b.ReadAheadAnswers) * readAheadSlot,
+		r.IndexCache, r.ReadCache, r.Metadata, r.Catalog.CompareBytes, c.Storage.Worker.CompactionBytes,
+	} {
+		total += min(share, 1<<50) // the sum of unlimited shares must not overflow
+	}
+	return total
+}

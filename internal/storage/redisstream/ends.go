@@ -15,7 +15,8 @@ type ends struct {
 	exists      bool
 	last        ID // last-generated-id: no entry has a higher one
 	length      int64
-	first, tail ID // of the first and the last entry; zero where there is none
+	added       int64 // entries ever added; 0 before Redis 7
+	first, tail ID    // of the first and the last entry; zero where there is none
 }
 
 func askEnds(dst []byte, stream string) []byte {
@@ -40,6 +41,8 @@ func parseEnds(v resp.Value) (e ends, err error) {
 		switch {
 		case field == "length":
 			e.length = value.Int
+		case field == "entries-added":
+			e.added = value.Int
 		case field == "last-generated-id":
 			e.last, bad = ParseID(id)
 		case field == "first-entry" && id != "":

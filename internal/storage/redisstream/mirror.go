@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/redis/resp"
 )
 
 // MirrorPrefix is what the names of native groups that show Kafka groups begin with.
@@ -57,6 +59,10 @@ func (f *fullStreams) remove(stream string) {
 // the log's end counts as the end. Nothing happens when this life of the partition is over, or when 500 others are shown, or
 // were within the last minute.
 func (s *Shard) Mirror(ctx context.Context, keys Keys, topicID, group string, offset int64) error {
+	open, read, err := s.entriesRead(ctx, keys, offset)
+	if err != nil {
+		return scriptError("mirror commit", err)
+	}
 	first, found, err := s.Seek(ctx, keys.Stream, offset)
 	if err != nil {
 		return scriptError("mirror commit", err)
@@ -74,8 +80,8 @@ func (s *Shard) Mirror(ctx context.Context, keys Keys, topicID, group string, of
 		at = before.String()
 	}
 	room := s.full.room(keys.Stream, s.now())
-	args := []string{topicID, MirrorPrefix + group, at, MirrorPrefix, strconv.Itoa(room), strconv.FormatUint(SeqBefore(offset), 10)}
-	v, err := s.script(ctx, mirrorScript, []string{keys.Stream, keys.Leader}, args)
+	args := []string{topicID, MirrorPrefix + group, at, MirrorPrefix, strconv.Itoa(room), strconv.FormatUint(SeqBefore(offset), 10), read, open}
+	v, err := s.script(ctx, mirrorScript, []string{keys.Stream, keys.Leader, keys.Segments}, args)
 	if err != nil {
 		return scriptError(fmt.Sprintf("mirror commit of group %q", group), err)
 	}
@@ -83,6 +89,21 @@ func (s *Shard) Mirror(ctx context.Context, keys Keys, topicID, group string, of
 		s.full.add(keys.Stream, s.now().Add(fullFor))
 	}
 	return nil
+}
+
+// entriesRead returns the number of the open segment, and how many of the entries ever added to it lie below offset. Redis
+// derives a group's lag from that count. It is empty before Redis 7, and where holes make it unknown.
+func (s *Shard) entriesRead(ctx context.Context, keys Keys, offset int64) (open, read string, err error) {
+	var replies [2]resp.Value
+	if err := s.readAll(ctx, askEnds(resp.AppendCommand(nil, "HGET", keys.Segments, "open"), keys.Stream), replies[:]); err != nil {
+		return "", "", err
+	}
+	e, err := parseEnds(replies[1])
+	first, end := int64(e.first.Seq), EndOffset(e.tail.Seq)
+	if err != nil || e.added == 0 || first < offset && offset < end && end-first != e.length {
+		return "", "", err
+	}
+	return replies[0].Str, decimal(e.added - min(max(end-offset, 0), e.length)), nil
 }
 
 // Unmirror removes the native group that shows a group on the open segment. Sealed ones keep theirs.

@@ -67,11 +67,21 @@ func (r *roll) end(missed, failed int, err error) {
 // listed tells whether the cells are all groups.
 func (c *Coordinator) listed() bool { return c.roll.complete(c.Cluster.Brokers()) }
 
-// catchUp loads the groups that may have been missed.
+// releaseMoved gives up the groups that are now placed on another broker, so that members waiting for a rebalance go there.
+func (c *Coordinator) releaseMoved() {
+	for _, l := range c.all() {
+		if err := c.mine(l.name); err != nil {
+			l.giveUp(err)
+		}
+	}
+}
+
+// catchUp releases the groups that have moved and loads those that may have been missed.
 func (c *Coordinator) catchUp(ctx context.Context) {
 	if c.listed() {
 		return
 	}
+	c.releaseMoved()
 	missed, due := c.roll.begin()
 	if !due {
 		return

@@ -86,3 +86,13 @@ func TestAGroupThatCannotBeReadDoesNotKeepTheOthersFromBeingListed(t *testing.T)
 		t.Errorf("groups %q", got)
 	}
 }
+
+func TestMovedGroupIsReleasedWithoutARequest(t *testing.T) {
+	w := newWorld(t, 2)
+	c := w.all[0]
+	c.catchUp(t.Context())
+	must(t, commit(c, "g", nobody, offset(0, 1)))
+	w.owner.Store(1)
+	c.catchUp(t.Context())
+	c.Known(func(name string, _ group.State, _ int, _ []Offset) { t.Errorf("group %s is still loaded", name) })
+}

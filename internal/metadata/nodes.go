@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/redis/rueidis"
+	"github.com/google/uuid"
 )
 
 // register makes the broker's boot id: in Redis's time, above that of any broker which ran under its id.
@@ -23,12 +23,30 @@ func (s *Store) register(ctx context.Context) error {
 			return fmt.Errorf("register broker %d: decode its entry in %s: %w", s.opt.BrokerID, s.nodesKey(), err)
 		}
 	}
-	boot, err := newID(integer(answer, 0), s.opt.Random, before.BootID)
+	boot, err := s.newBootID(ctx, integer(answer, 0), before.BootID)
 	if err != nil {
 		return fmt.Errorf("register broker %d: %w", s.opt.BrokerID, err)
 	}
 	s.self = Node{ID: s.opt.BrokerID, BootID: boot, Host: s.opt.Host, Port: s.opt.Port}
 	return nil
+}
+
+// newBootID returns a boot id above running and above all that this broker id has had. Partitions refuse a lower one, so the
+// highest is kept after the broker leaves: Redis's clock may be set back before the next start.
+func (s *Store) newBootID(ctx context.Context, nowMs int64, running uuid.UUID) (uuid.UUID, error) {
+	for highest := running; ; {
+		boot, err := newID(nowMs, s.opt.Random, highest)
+		if err != nil || s.opt.NoBroker {
+			return boot, err
+		}
+		answer, err := s.run(ctx, s.scripts.nodeBoot, s.key("broker:boots"), strconv.Itoa(int(s.opt.BrokerID)), boot.String())
+		if err != nil {
+			return boot, err
+		}
+		if highest, err = uuid.Parse(text(answer, 0)); err != nil || highest == boot {
+			return boot, err
+		}
+	}
 }
 
 // Run sends heartbeats until ctx ends, which it returns nothing for, or until a newer broker runs under this id:
@@ -77,6 +95,7 @@ func (s *Store) Heartbeat(ctx context.Context) error {
 		err = s.refreshTables(ctx)
 	}
 	s.healthy.Store(err == nil)
+	s.notify()
 	return err
 }
 
@@ -95,6 +114,7 @@ func (s *Store) beat(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("encode broker: %w", err)
 	}
+	asked := s.opt.Now()
 	answer, err := s.run(ctx, s.scripts.nodeHeartbeat, s.nodesKey(), strconv.Itoa(int(s.self.ID)), s.self.BootID.String(), string(me))
 	if err != nil {
 		return fmt.Errorf("send heartbeat: %w", err)
@@ -106,22 +126,8 @@ func (s *Store) beat(ctx context.Context) error {
 	if len(answer) < 3 {
 		return fmt.Errorf("send heartbeat: %w: answer of %d elements", ErrUnavailable, len(answer))
 	}
-	s.setNodes(integer(answer, 1), answer[2:])
+	s.setNodes(asked, integer(answer, 1), answer[2:])
 	return nil
-}
-
-// setNodes keeps the brokers that were heard of in time. Entries that are not ours are left out.
-func (s *Store) setNodes(now int64, entries []rueidis.RedisMessage) {
-	var live []Node
-	for i := range entries {
-		var n Node
-		if json.Unmarshal([]byte(text(entries, i)), &n) == nil && now-n.SeenMs <= s.opt.Stale.Milliseconds() {
-			live = append(live, n)
-		}
-	}
-	s.apply.Lock()
-	defer s.apply.Unlock()
-	s.snap.Store(s.snap.Load().withNodes(live))
 }
 
 // Leave takes this broker off the list, so that others need not wait until it is stale.
@@ -141,5 +147,5 @@ func (s *Store) Leave(ctx context.Context) error {
 // Self is this broker.
 func (s *Store) Self() Node { return s.self }
 
-// Nodes lists the brokers that lived at the last heartbeat, by id. It must not be changed.
+// Nodes lists the brokers that were alive at the last heartbeat or refresh, by id. It must not be changed.
 func (s *Store) Nodes() []Node { return s.snap.Load().nodes }

@@ -64,3 +64,10 @@ func mix(x uint64) uint64 {
 	x *= 0xc4ceb9fe1a85ec53
 	return x ^ x>>33
 }
+
+// Placement reports, from memory, whether a topic exists and whether one of its partitions is placed on this broker.
+func (s *Store) Placement(topic uuid.UUID, partition int32) (exists, here bool) {
+	snap := s.snap.Load()
+	id, ok := Leader(snap.nodes, topic, partition)
+	return snap.byID[topic] != nil, ok && id == s.self.ID
+}

@@ -36,6 +36,12 @@ var nodeLookLua string
 //go:embed scripts/node_heartbeat.lua
 var nodeHeartbeatLua string
 
+//go:embed scripts/node_boot.lua
+var nodeBootLua string
+
+//go:embed scripts/node_list.lua
+var nodeListLua string
+
 //go:embed scripts/node_leave.lua
 var nodeLeaveLua string
 
@@ -55,6 +61,7 @@ var tableForgetLua string
 // in one slot.
 type scripts struct {
 	layout, topicLook, topicCreate, topicAlter, topicRestore, topicRemove, deletionList, configAlter, nodeLook, nodeHeartbeat, nodeLeave *rueidis.Lua
+	nodeBoot, nodeList                                                                                                                   *rueidis.Lua
 	tableReserve, tableCover, tableDrop, tableForget                                                                                     *rueidis.Lua
 }
 
@@ -70,6 +77,8 @@ func newScripts() scripts {
 		configAlter:   rueidis.NewLuaScript(configAlterLua),
 		nodeLook:      rueidis.NewLuaScript(nodeLookLua),
 		nodeHeartbeat: rueidis.NewLuaScript(nodeHeartbeatLua),
+		nodeBoot:      rueidis.NewLuaScript(nodeBootLua),
+		nodeList:      rueidis.NewLuaScript(nodeListLua),
 		nodeLeave:     rueidis.NewLuaScript(nodeLeaveLua),
 		tableReserve:  rueidis.NewLuaScript(tableReserveLua),
 		tableCover:    rueidis.NewLuaScript(tableCoverLua),

@@ -37,7 +37,7 @@ type Options struct {
 	Schema *topicconfig.Schema
 	Log    *slog.Logger
 	Random io.Reader        // crypto/rand unless set
-	Now    func() time.Time // time.Now unless set; only for the rate of misses
+	Now    func() time.Time // time.Now unless set; only differences are used
 }
 
 // Store holds the cluster's metadata. Readers are served from memory; what they miss is read from Redis. All methods are
@@ -57,6 +57,9 @@ type Store struct {
 	tables  atomic.Pointer[tableSnapshot]
 	apply   sync.Mutex // held while a new snapshot is made
 	misses  misses
+	members membership // guarded by apply
+	cache   cacheAge
+	changes chan struct{} // capacity 1
 	deleted chan struct{} // capacity 1: something waits in korvet:topics:deleting
 
 	dynamic        topicconfig.Dynamic // of the settings in force; guarded by apply
@@ -67,7 +70,7 @@ type Store struct {
 // with data of another kind or of a newer layout. The client stays the caller's.
 func Open(ctx context.Context, client rueidis.Client, opt Options) (*Store, error) {
 	opt.setDefaults()
-	s := &Store{opt: opt, redis: client, scripts: newScripts(), deleted: make(chan struct{}, 1)}
+	s := &Store{opt: opt, redis: client, scripts: newScripts(), deleted: make(chan struct{}, 1), changes: make(chan struct{}, 1)}
 	s.misses.init(opt.MissInterval, opt.Now)
 	s.snap.Store(&snapshot{})
 	s.configs.Store(&configSnapshot{})

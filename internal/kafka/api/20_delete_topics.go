@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,9 +13,9 @@ import (
 
 // DeleteTopics (key 20), versions 0 to 6.
 //
-// v6 takes topics by name or by id (KIP-516). The answer comes when the deletion is committed; the records go in the
-// background, and a topic created again under the name never sees them. Version 0, which Kafka 4 dropped, is kept for old
-// clients.
+// v6 takes topics by name or by id (KIP-516). The answer comes when the deletion is committed and no broker serves the
+// topic any more; the records go in the background, and a topic created again under the name never sees them. Version 0,
+// which Kafka 4 dropped, is kept for old clients.
 
 func (a *API) deleteTopics(c *call, req *kmsg.DeleteTopicsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDeleteTopicsResponse()
@@ -56,6 +57,9 @@ func (a *API) deleteTopics(c *call, req *kmsg.DeleteTopicsRequest) kmsg.Response
 		}
 		r.ErrorCode, r.ErrorMessage = errorCode(errs[i]), errorMessage(errs[i])
 		resp.Topics = append(resp.Topics, r)
+	}
+	if slices.Contains(errs, nil) {
+		a.cluster.AwaitPropagation(c.ctx)
 	}
 	return resp
 }

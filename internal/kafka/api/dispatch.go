@@ -27,6 +27,7 @@ func (a *API) Serve(ctx context.Context, req *server.Request, reply func(server.
 		reply(nil, fmt.Errorf("serve request: unsupported version %d of %s", req.Version, r.name))
 		return
 	}
+	a.cluster.Revalidate(ctx)
 	r.serve(a, &call{ctx: ctx, req: req, route: r, base: a.log}, reply)
 }
 

@@ -33,3 +33,6 @@ func (r *racingTopics) Alter(ctx context.Context, t *metadata.Topic, partitions 
 	}
 	return r.fakeTopics.Alter(ctx, t, partitions, configs)
 }
+
+func (*fakeCluster) Revalidate(context.Context)       {}
+func (*fakeCluster) AwaitPropagation(context.Context) {}

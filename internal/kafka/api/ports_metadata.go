@@ -28,7 +28,7 @@ type Topics interface {
 	Delete(ctx context.Context, t *metadata.Topic) error
 }
 
-// Cluster is what the API needs of the brokers. All methods answer from memory and are safe for concurrent use.
+// Cluster is what the API needs of the brokers. All methods are safe for concurrent use.
 type Cluster interface {
 	// ID is the cluster's id: 16 bytes in URL-safe base64 without padding.
 	ID() string
@@ -36,6 +36,10 @@ type Cluster interface {
 	Self() metadata.Node
 	// Nodes lists the live brokers, this one among them, in the order of their ids. It must not be changed.
 	Nodes() []metadata.Node
+	// Revalidate bounds the age of the cached brokers and topics. It waits briefly for the store if they are too old.
+	Revalidate(ctx context.Context)
+	// AwaitPropagation returns once the other brokers see the changes made before the call.
+	AwaitPropagation(ctx context.Context)
 }
 
 // LeaderEpochs tells the leader epochs that Metadata hands to clients.

@@ -1,0 +1,57 @@
+package metadata
+
+import (
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/internal/redis/redistest"
+)
+
+func TestLivenessIgnoresJumpsOfRedisClock(t *testing.T) {
+	const start, day = 1_800_000_000_000, 86_400_000
+	for _, jump := range []int64{day, -day} {
+		var m membership
+		for _, step := range []struct {
+			seconds, redisMs, seenMs int64
+			live                     int
+		}{
+			{0, start, start, 1},
+			{2, start + 2000 + jump, start + 1000, 1}, // the last heartbeat came just before the jump
+			{4, start + 4000 + jump, start + 1000, 1},
+			{9, start + 9000 + jump, start + 1000, 0},
+		} {
+			got := m.live([]Node{{ID: 1, SeenMs: step.seenMs}}, time.Unix(step.seconds, 0), step.redisMs, 6*time.Second)
+			if len(got) != step.live {
+				t.Errorf("jump of %d ms, after %d s: %d live brokers, want %d", jump, step.seconds, len(got), step.live)
+			}
+		}
+	}
+}
+
+func TestBootIDRisesAfterAStartWithTheClockAhead(t *testing.T) {
+	redis := redistest.Start(t)
+	s := open(t, redis, options(t, 1))
+	ahead, err := s.newBootID(t.Context(), time.Now().Add(24*time.Hour).UnixMilli(), uuid.Nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Leave(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	redis.Do("CONFIG", "SET", "maxmemory", "1")
+	if next := open(t, redis, options(t, 1)).Self().BootID; next.String() <= ahead.String() {
+		t.Errorf("boot id %s is not above %s", next, ahead)
+	}
+}
+
+func TestRevalidateFindsAJoiningBrokerWithoutAHeartbeat(t *testing.T) {
+	redis := redistest.Start(t)
+	s := open(t, redis, options(t, 1))
+	open(t, redis, options(t, 2))
+	redistest.Eventually(t, "both brokers to be listed", func() bool {
+		s.Revalidate(t.Context())
+		return len(s.Nodes()) == 2
+	})
+}

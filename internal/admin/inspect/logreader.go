@@ -19,12 +19,10 @@ type logReader struct {
 	keys    redisstream.Keys
 	codec   compress.Codec
 	limit   int
-	from    int64 // the first offset that is wanted
-	end     int64 // and the one after the last
+	scan    redisstream.Scanner
 	streams []string
 	started bool
-	count   int            // entries of the next page
-	last    redisstream.ID // of the newest entry that was read of the first of streams
+	reading bool // scan is in the first of streams
 
 	page         []logRecord
 	dictionaries map[uint32]*compress.Dictionary
@@ -36,15 +34,8 @@ type logRecord struct {
 	appendMs uint64
 }
 
-const (
-	// firstPage and mostEntries are how many entries Redis is asked for at once, and pageBytes how many bytes they should have:
-	// longer answers hold up writers.
-	firstPage   = 16
-	mostEntries = 500
-	pageBytes   = 256 << 10
-	// mostDictionaries are kept; a partition seldom has more than two.
-	mostDictionaries = 16
-)
+// mostDictionaries are kept; a partition seldom has more than two.
+const mostDictionaries = 16
 
 // openLog makes the reader of what Redis has of a partition that is in the table, too; nil where there is nothing.
 func (s *Source) openLog(t *Table, p *Part) *logReader {
@@ -56,10 +47,12 @@ func (s *Source) openLog(t *Table, p *Part) *logReader {
 	if err != nil { // it has none of its own: the server's, which need not be known here
 		codec = compress.None
 	}
-	return &logReader{
+	r := &logReader{
 		shard: s.Messages, keys: redisstream.NewKeys(s.Namespace, t.Topic, p.Partition), codec: codec, limit: s.MaxValueBytes,
-		from: l.LocalStart, end: p.End, count: firstPage, dictionaries: map[uint32]*compress.Dictionary{},
+		dictionaries: map[uint32]*compress.Dictionary{},
 	}
+	r.scan = redisstream.Scanner{Keys: r.keys, Next: l.LocalStart, End: p.End, Take: r.take}
+	return r
 }
 
 // codecSetting is stored as the topic's own when it is created.
@@ -155,9 +148,6 @@ func (l *logReader) head(ctx context.Context) (*logRecord, error) {
 			return nil, err
 		}
 	}
-	if l.page[0].Offset >= l.end {
-		return nil, nil
-	}
 	return &l.page[0], nil
 }
 
@@ -169,49 +159,39 @@ func (l *logReader) read(ctx context.Context) (more bool, err error) {
 			return false, err
 		}
 		l.started = true
-		l.from = max(l.from, view.LocalStart)
-		for _, seg := range view.From(l.from) {
+		l.scan.Next = max(l.scan.Next, view.LocalStart)
+		for _, seg := range view.From(l.scan.Next) {
 			l.streams = append(l.streams, l.keys.Segment(seg.Number))
 		}
 		l.streams = append(l.streams, l.keys.Stream)
 	}
-	if len(l.streams) == 0 || l.from >= l.end {
+	if len(l.streams) == 0 || l.scan.Stopped || l.scan.Next >= l.scan.End {
 		return false, nil
 	}
-	stream, from, inclusive := l.streams[0], l.last, false
-	if from == (redisstream.ID{}) {
-		id, found, err := l.shard.Seek(ctx, stream, l.from)
+	if !l.reading {
+		id, found, err := l.shard.Seek(ctx, l.streams[0], l.scan.Next)
 		if err != nil {
 			return false, err
 		}
 		if !found { // dropped, or nothing of it is wanted
 			l.streams = l.streams[1:]
-			return len(l.streams) > 0, nil
+			return true, nil
 		}
-		from, inclusive = id, true
+		l.scan.Open(l.streams[0], id)
 	}
-	page, err := l.shard.Range(ctx, stream, from, inclusive, l.count, l)
-	if err != nil {
+	if l.reading, err = l.scan.Read(ctx, l.shard); err != nil {
 		return false, err
 	}
-	if page.Bytes > 0 {
-		l.count = min(max(pageBytes*page.Entries/page.Bytes, 1), mostEntries)
+	if !l.reading {
+		l.streams = l.streams[1:]
 	}
-	if page.Entries == 0 {
-		l.streams, l.last = l.streams[1:], redisstream.ID{}
-	}
-	return len(l.streams) > 0, nil
+	return true, nil
 }
 
-// PutEntry takes one entry of a page: what is in it is the connection's.
-func (l *logReader) PutEntry(e *redisstream.Entry) bool {
-	l.last = e.ID
-	if e.Foreign || e.Record.Offset < l.from {
-		return true
-	}
+// take copies an entry's record into the page.
+func (l *logReader) take(e *redisstream.Entry) bool {
 	r := logRecord{Record: e.Record, appendMs: e.ID.Ms}
 	r.Key, r.Value, r.Headers = slices.Clone(r.Key), slices.Clone(r.Value), slices.Clone(r.Headers)
 	l.page = append(l.page, r)
-	l.from = r.Offset + 1
 	return true
 }

@@ -17,7 +17,7 @@ type Shard interface {
 	// Identity is that of the Redis reached last. When it changes, nothing that a partition remembers holds any more.
 	Identity() redisstream.Identity
 	Look(ctx context.Context, keys redisstream.Keys) (redisstream.View, error)
-	Range(ctx context.Context, stream string, from redisstream.ID, inclusive bool, count int, sink redisstream.EntrySink) (redisstream.Page, error)
+	redisstream.PageReader
 	Seek(ctx context.Context, stream string, offset int64) (redisstream.ID, bool, error)
 	Trim(ctx context.Context, keys redisstream.Keys, topicID string, logStart int64) (int64, error)
 	Delete(ctx context.Context, keys redisstream.Keys, topicID string) error
@@ -60,7 +60,7 @@ type Settings struct {
 	RedisReplicas   int           // how many replicas Redis is run with
 	ProducerExpiry  time.Duration // an idempotent producer idle for longer is forgotten
 	MaxProducers    int           // idempotent producers remembered per partition
-	ReadReplyBytes  int           // largest answer asked of Redis at once
+	ReadReplyBytes  int           // size of the replies that reads aim at
 	ReadAhead       int           // fetch answers read in advance, of all partitions together
 	ReadAheadKept   time.Duration // such an answer that nobody asked for is dropped
 	MaxGroupRecords int           // records per MULTI; a producer's batch goes whole

@@ -30,11 +30,11 @@ func (h *hookedShard) Acquire(stream string, done func(redisstream.Conn, error))
 	})
 }
 
-func (h *hookedShard) Range(ctx context.Context, stream string, from redisstream.ID, inclusive bool, count int, sink redisstream.EntrySink) (redisstream.Page, error) {
+func (h *hookedShard) ReadPage(ctx context.Context, keys redisstream.Keys, sizes *redisstream.SizeCache, q redisstream.PageRequest, sink redisstream.EntrySink) (redisstream.Page, error) {
 	if h.onRange != nil {
 		h.onRange()
 	}
-	return h.Shard.Range(ctx, stream, from, inclusive, count, sink)
+	return h.Shard.ReadPage(ctx, keys, sizes, q, sink)
 }
 
 func (h *hookedShard) Look(ctx context.Context, keys redisstream.Keys) (redisstream.View, error) {

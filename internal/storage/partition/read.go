@@ -258,13 +258,14 @@ func (p *Partition) scanPage(ctx context.Context, view *redisstream.View, f *fil
 		}
 		from, inclusive = id, true
 	}
-	count := p.positions.count(bytes)
+	q := redisstream.PageRequest{Stream: stream, From: from, Inclusive: inclusive, Bytes: bytes}
 	if !inclusive && p.holes.Load() {
-		f.anchor, inclusive = from, true
-		count++
+		f.anchor, q.Overlap = from, true
 	}
-	page, err := p.env.shard.Range(ctx, stream, from, inclusive, count, f)
-	p.positions.measure(page)
+	page, err := p.env.shard.ReadPage(ctx, p.keys, &p.positions.sizes, q, f)
+	if f.err != nil {
+		return page, fmt.Errorf("%w: %w", ErrCorruptValue, f.err)
+	}
 	if f.anchored {
 		page.Entries--
 	}

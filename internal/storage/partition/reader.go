@@ -30,13 +30,16 @@ type filter struct {
 	holes     bool           // offsets were missing between entries
 	anchor    redisstream.ID // an entry dealt with before; seen again, it shows that the stream is still the same
 	anchored  bool           // it was
+	err       error          // an entry could not be decoded
 }
 
 // PutEntry takes one entry of an XRANGE.
 func (f *filter) PutEntry(e *redisstream.Entry) bool {
-	offset := e.Record.Offset
+	offset := e.FirstOffset
 	switch {
-	case offset < f.next || e.Foreign:
+	case f.full:
+		return false
+	case e.Skipped(f.next):
 		f.last = e.ID
 		if e.ID == f.anchor {
 			f.trusted, f.anchored = true, true
@@ -45,13 +48,16 @@ func (f *filter) PutEntry(e *redisstream.Entry) bool {
 	case offset > f.next && f.took == 0 && !f.trusted:
 		f.gap = true
 		return false
+	case offset < f.end && e.Err() != nil:
+		f.err = e.Err()
+		return false
 	case offset >= f.end || !f.sink.take(e):
 		f.full = true
 		return false
 	}
 	f.took++
 	f.holes = f.holes || offset > f.next
-	f.next = offset + 1
+	f.next = e.LastOffset + 1
 	f.last = e.ID
 	return true
 }
@@ -206,7 +212,7 @@ type positions struct {
 	mu    sync.Mutex
 	known [16]position
 	turn  int
-	size  float64 // mean bytes of an entry in an answer, newest reads count most
+	sizes redisstream.SizeCache
 }
 
 // position says that the entries from offset next on have ids above id.
@@ -245,32 +251,5 @@ func (p *positions) forget() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.known = [16]position{}
-}
-
-// fewEntries is how many are asked for while nobody knows how large they are.
-const fewEntries = 8
-
-// count is how many entries fit into so many bytes.
-func (p *positions) count(bytes int) int {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.size == 0 {
-		return fewEntries
-	}
-	return max(1, int(float64(bytes)/p.size))
-}
-
-// measure learns from an answer.
-func (p *positions) measure(page redisstream.Page) {
-	if page.Entries == 0 {
-		return
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	mean := float64(page.Bytes) / float64(page.Entries)
-	if p.size == 0 || mean > p.size { // larger entries at once: an answer must not grow beyond what was asked
-		p.size = mean
-	} else {
-		p.size += (mean - p.size) / 4
-	}
+	p.sizes.Reset()
 }

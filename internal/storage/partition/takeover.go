@@ -106,8 +106,9 @@ type takeover struct {
 	intervals  []interval
 	tail       times
 	voids      []void
-	present    bool  // the state hash was there: no later fence has renamed it
-	high       int64 // the high watermark when somebody appended last; only with replicas
+	present    bool   // the state hash was there: no later fence has renamed it
+	high       int64  // the high watermark when somebody appended last; only with replicas
+	sizes      string // the stored size profile
 }
 
 // fenced goes on from a fence: it reads what this process does not remember.
@@ -193,6 +194,8 @@ func (t *takeover) take(p *Partition, name, value string) {
 		t.failover, err = decodeFailover(value)
 	case name == expField:
 		t.present = true
+	case name == redisstream.SizesField:
+		t.sizes = value
 	case name == tailField:
 		t.tail, err = decodeTail(value)
 	case name == highField:
@@ -306,6 +309,7 @@ func (p *Partition) adopt(t *takeover, end int64) {
 		p.producers.dropVoid(v)
 	}
 	p.times.load(t.intervals, t.tail, end)
+	p.appender.RestoreSizes(t.sizes)
 	view := t.view
 	p.ends.epochs = view.Epochs
 	p.ends.logStart = min(max(view.LogStart, 0), end)

@@ -73,9 +73,10 @@ func (a *Append) Last() ID { return ID{a.Ms, uint64(a.Base) + uint64(a.Count()) 
 
 // Appender writes to one partition's stream. It is not safe for concurrent use, and has at most one append in flight.
 type Appender struct {
-	keys Keys
-	enc  encoder
-	buf  []byte
+	keys  Keys
+	enc   encoder
+	buf   []byte
+	sizes sizeTracker
 }
 
 // NewAppender returns an appender for the partition of keys.
@@ -104,6 +105,7 @@ func (p *Appender) encode(w io.Writer, a *Append) error {
 		dst = p.dictionary(dst, &a.Dictionaries[i])
 	}
 	p.enc.begin(a.Ms, a.Base)
+	p.sizes.begin(a.First())
 	var r record.Record
 	for i := range a.Sources {
 		s := &a.Sources[i]
@@ -111,7 +113,9 @@ func (p *Appender) encode(w io.Writer, a *Append) error {
 			if !s.Records.Next(&r) {
 				return errShort
 			}
+			before := len(dst)
 			dst = p.enc.record(dst, &r, s.WithTime)
+			p.sizes.add(p.enc.replySize(len(dst) - before))
 			if len(dst) >= pieceBytes {
 				if _, err := w.Write(dst); err != nil {
 					return err
@@ -144,13 +148,15 @@ const usedField = "d:"
 
 // state appends the HSET of the fields that go with the records.
 func (p *Appender) state(dst []byte, a *Append) []byte {
-	dst = resp.AppendArray(dst, 6+2*len(a.Fields)+2*len(a.Dictionaries))
+	dst = resp.AppendArray(dst, 8+2*len(a.Fields)+2*len(a.Dictionaries))
 	dst = resp.AppendBulk(dst, "HSET")
 	dst = resp.AppendBulk(dst, p.keys.State(a.Token))
 	dst = resp.AppendBulk(dst, "exp")
 	dst = resp.AppendBulk(dst, strconv.FormatUint(a.Expiry, 10))
 	dst = resp.AppendBulk(dst, "last")
 	dst = resp.AppendBulk(dst, a.Last().String())
+	dst = resp.AppendBulk(dst, SizesField)
+	dst = resp.AppendBulk(dst, p.sizes.encoded())
 	for _, f := range a.Fields {
 		dst = resp.AppendBulk(dst, f.Name)
 		dst = resp.AppendBulk(dst, f.Value)

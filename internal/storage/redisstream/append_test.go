@@ -84,7 +84,7 @@ func TestSeveralSourcesAreOneAppend(t *testing.T) {
 	if got[2].AppendTime || !got[3].AppendTime {
 		t.Error("the sources' kinds of timestamp are mixed up")
 	}
-	want := map[string]string{"exp": fmt.Sprint(a.Expiry), "last": a.Last().String(), "p:7": "\x01\x00binary\r\n", "tail": "0 5 9"}
+	want := map[string]string{"exp": fmt.Sprint(a.Expiry), "last": a.Last().String(), "p:7": "\x01\x00binary\r\n", "tail": "0 5 9", SizesField: "2-4 5 61 255"}
 	if state := b.hash(b.keys.State(token)); !reflect.DeepEqual(state, want) {
 		t.Errorf("state %v, want %v", state, want)
 	}

@@ -95,6 +95,9 @@ func (e *encoder) record(dst []byte, r *record.Record, withTime bool) []byte {
 	return dst
 }
 
+// replySize is the size in an XRANGE reply of an entry whose XADD took so many bytes.
+func (e *encoder) replySize(command int) int { return command - len(e.heads[1]) + len("*2\r\n*8\r\n") }
+
 // timestamp appends the timestamp field. Neighbours mostly share it, so its text is kept.
 func (e *encoder) timestamp(dst []byte, ts int64) []byte {
 	if ts != e.ts || len(e.stamp) == 0 {

@@ -1,19 +1,197 @@
 package redisstream
 
-import "testing"
+import (
+	"context"
+	"errors"
+	"math"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
 
-func TestPagesComeToTheirSize(t *testing.T) {
-	for _, c := range []struct {
-		page        Page
-		count, want int
-	}{
-		{Page{Entries: 8, Bytes: 800}, 8, 16},                 // small ones, little by little
-		{Page{Entries: 16, Bytes: 16 * PageBytes / 4}, 16, 4}, // large ones at once
-		{Page{Entries: 1, Bytes: 10 * PageBytes}, 1, 1},       // one is asked for at least
-		{Page{}, 5, 5},
-	} {
-		if got := c.page.Next(c.count); got != c.want {
-			t.Errorf("after %d entries of %d bytes in all %d are asked for, want %d", c.page.Entries, c.page.Bytes, got, c.want)
+	"github.com/korvet-io/korvet/internal/record"
+)
+
+// measuredPages records the replies of a shard.
+type measuredPages struct {
+	*Shard
+	pages, largest int
+}
+
+func (m *measuredPages) ReadPage(ctx context.Context, keys Keys, c *SizeCache, q PageRequest, sink EntrySink) (Page, error) {
+	page, err := m.Shard.ReadPage(ctx, keys, c, q, sink)
+	m.pages, m.largest = m.pages+1, max(m.largest, page.Bytes)
+	return page, err
+}
+
+// appendSizes appends values of these sizes from offset 0 on. Each append has a new appender, as after a takeover.
+func (b *bench) appendSizes(sizes []int) (token string, ms uint64) {
+	b.Helper()
+	f, token := b.mustFence(nil)
+	ms, base, value := f.Now+1, int64(0), make([]byte, slices.Max(sizes))
+	for some := range slices.Chunk(sizes, 500) {
+		var list []record.Record
+		for _, size := range some {
+			list = append(list, record.Record{Value: value[:size]})
 		}
+		appender, done := NewAppender(b.keys), make(chan error, 1)
+		appender.RestoreSizes(b.hash(b.keys.State(token))[SizesField])
+		appender.Send(b.conn, appendAt(token, ms, base, list), func(err error) { done <- err })
+		if err := <-done; err != nil {
+			b.Fatal(err)
+		}
+		base += int64(len(some))
+	}
+	return token, ms
+}
+
+func (b *bench) scanAll(pageBytes int) (entries int, m *measuredPages, err error) {
+	m = &measuredPages{Shard: b.shard}
+	s := Scanner{Keys: b.keys, End: math.MaxInt64, PageBytes: pageBytes, Take: func(*Entry) bool { entries++; return true }}
+	s.Open(b.keys.Stream, ID{})
+	for more := true; more; {
+		more, err = s.Read(b.Context(), m)
+	}
+	return entries, m, err
+}
+
+func repeat(size, n int) []int { return slices.Repeat([]int{size}, n) }
+
+func TestRepliesAreBoundedInBytes(t *testing.T) {
+	smallThenLarge := slices.Concat(repeat(5, 20_000), repeat(500_000, 20), repeat(5, 3000))
+	for name, c := range map[string]struct {
+		sizes   []int
+		change  func(b *bench, token string, ms uint64)
+		removed int
+	}{
+		"small, then large": {sizes: smallThenLarge},
+		"alternating":       {sizes: slices.Repeat(slices.Concat(repeat(5, 2000), repeat(400_000, 6)), 7)},
+		"without a profile": {sizes: smallThenLarge, change: func(b *bench, token string, _ uint64) {
+			b.Do("HDEL", b.keys.State(token), SizesField)
+		}},
+		"trimmed by hand": {sizes: smallThenLarge, removed: 20_000, change: func(b *bench, _ string, _ uint64) {
+			b.Do("XTRIM", b.keys.Stream, "MAXLEN", "3020")
+		}},
+		"compacted to its large entries": {sizes: slices.Repeat(append(repeat(5, 199), 600_000), 12), removed: 12 * 199,
+			change: func(b *bench, _ string, ms uint64) {
+				command := []string{"XDEL", b.keys.Stream}
+				for offset := range uint64(2400) {
+					if offset%200 != 199 {
+						command = append(command, ID{ms, offset}.String())
+					}
+				}
+				b.Do(command...)
+				b.Do("HSET", b.keys.Segments, "dense:0", "2400 36")
+			}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBench(t)
+			token, ms := b.appendSizes(c.sizes)
+			if c.change != nil {
+				c.change(b, token, ms)
+			}
+			entries, m, err := b.scanAll(1 << 20)
+			if want := len(c.sizes) - c.removed; err != nil || entries != want || m.largest > 2<<20 || m.pages > 100 {
+				t.Errorf("%d of %d entries in %d replies of up to %d bytes: %v", entries, want, m.pages, m.largest, err)
+			}
+		})
+	}
+}
+
+func TestEvenEntriesAreReadInFullPagesWithoutScripts(t *testing.T) {
+	b := newBench(t)
+	b.appendSizes(repeat(950, 8000)) // just under 8 MiB
+	b.Do("CONFIG", "RESETSTAT")
+	entries, m, err := b.scanAll(1 << 20)
+	if err != nil || entries != 8000 || m.pages > 10 {
+		t.Errorf("%d entries in %d replies: %v", entries, m.pages, err)
+	}
+	if stats := b.text("INFO", "commandstats"); !strings.Contains(stats, "cmdstat_evalsha:calls=1,") {
+		t.Errorf("want one script call, which finds the end of the stream:\n%s", stats)
+	}
+}
+
+func TestReadsProgressUnderASmallOutputBufferLimit(t *testing.T) {
+	b := newBench(t, "--client-output-buffer-limit", "normal", "512kb", "0", "0")
+	b.appendSizes(repeat(10_000, 300))
+	if entries, _, err := b.scanAll(1 << 20); err != nil || entries != 300 {
+		t.Errorf("%d entries: %v", entries, err)
+	}
+}
+
+func TestAnEntryOfANewerFormatIsAnErrorNotAHole(t *testing.T) {
+	b, _, ms := filled(t, 3)
+	b.Do("XADD", b.keys.Stream, ID{ms + 1, 0}.String(), "batch", "foreign: its offset does not rise")
+	b.Do("XADD", b.keys.Stream, ID{ms + 1, 3}.String(), "value", "v")
+	b.Do("XADD", b.keys.Stream, ID{ms + 1, 9}.String(), "batch", "x")
+	if entries, _, err := b.scanAll(0); entries != 4 || !errors.Is(err, ErrUnsupportedEntry) {
+		t.Errorf("%d entries: %v", entries, err)
+	}
+}
+
+func TestProfileBoundsEveryRead(t *testing.T) {
+	for seed := range uint64(50) {
+		rnd := rand.New(rand.NewPCG(seed, 0))
+		var tracker sizeTracker
+		sums := []int{0} // bytes before each offset
+		for range 40 {
+			base, scale, outcome := len(sums)-1, 1<<rnd.IntN(20), rnd.IntN(20)
+			refused, byOldBroker := outcome < 3, outcome == 3
+			if byOldBroker {
+				sums = append(sums, sums[base]+chunkBytes)
+				tracker.after = tracker.before // the takeover restores what was stored
+				continue
+			}
+			tracker.begin(ID{1, uint64(base)})
+			for range 1 + rnd.IntN(500) {
+				size := 50 + rnd.IntN(scale)
+				tracker.add(size)
+				if !refused {
+					sums = append(sums, sums[len(sums)-1]+size)
+				}
+			}
+		}
+		tracker.begin(ID{1, uint64(len(sums) - 1)})
+		tracker.add(50)
+		sums = append(sums, sums[len(sums)-1]+50)
+		profile := parseSizeProfile(string(tracker.encoded()))
+		for offset := range len(sums) - 1 {
+			l, ok := profile.limit(ID{1, uint64(offset)}, true, false)
+			if size := sums[min(offset+l.count, int(l.last.Seq)+1)] - sums[offset]; !ok || size > 2*chunkBytes {
+				t.Fatalf("seed %d, offset %d: %+v (%v) allows %d bytes", seed, offset, l, ok, size)
+			}
+		}
+	}
+}
+
+func FuzzSizeProfile(f *testing.F) {
+	for _, seed := range []string{"", "1-9 10 80 800", "1-4 0 0 2-900 300 5000 3-901 1 70 70", "1-1 1 0 1-2 1 1 1"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		p := parseSizeProfile(text)
+		if l, _ := p.limit(ID{}, true, true); l.count < 0 || len(p.runs) > maxRuns {
+			t.Fatalf("%+v gives %+v", p, l)
+		}
+		if again := parseSizeProfile(string(p.appendText(nil))); p.runs != nil && !reflect.DeepEqual(p, again) {
+			t.Fatalf("%+v was read back as %+v", p, again)
+		}
+	})
+}
+
+func BenchmarkScan(b *testing.B) {
+	log := newBench(b)
+	token, _ := log.appendSizes(repeat(300, 50_000))
+	for _, name := range []string{"profile", "script"} {
+		b.Run(name, func(b *testing.B) {
+			b.SetBytes(300 * 50_000)
+			for b.Loop() {
+				if _, _, err := log.scanAll(0); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+		log.Do("HDEL", log.keys.State(token), SizesField)
 	}
 }

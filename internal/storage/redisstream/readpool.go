@@ -13,8 +13,10 @@ import (
 // readPool bounds the reads in flight: each has a connection of its own, since a large answer holds up all behind it. The
 // reader's own goroutine reads the answer.
 type readPool struct {
-	shard *Shard
-	free  chan *readConn // one without a socket is to be connected
+	shard  *Shard
+	buffer int            // of each connection, in bytes
+	slots  chan struct{}  // one element for each request in flight
+	idle   chan *readConn // connected and unused
 }
 
 // readConn is a connection for one request at a time.
@@ -25,34 +27,36 @@ type readConn struct {
 	identity Identity
 }
 
-// readBuffer holds an answer of the usual size whole.
-const readBuffer = 256 << 10
+// Sizes of the pools for small commands and for background scans. Connections are opened when they are needed.
+const (
+	commandConnections = 8
+	scanConnections    = 4
+)
 
-func newReadPool(s *Shard, n int) *readPool {
-	p := &readPool{shard: s, free: make(chan *readConn, n)}
-	for range n {
-		p.free <- &readConn{}
-	}
-	return p
+func newReadPool(s *Shard, n, buffer int) *readPool {
+	return &readPool{shard: s, buffer: buffer, slots: make(chan struct{}, n), idle: make(chan *readConn, n)}
 }
 
 // errReadTimeout is a read that Redis did not answer within the time limit.
 var errReadTimeout = fmt.Errorf("%w: no answer in time", ErrUnavailable)
+
+// errReplyLost is a connection that ended during a read.
+var errReplyLost = fmt.Errorf("%w: connection lost", ErrUnavailable)
 
 // do sends one request and parses its answer with read, all before it returns. When ctx ends, or the time limit, which
 // includes the wait for a connection, the connection is given up.
 func (p *readPool) do(ctx context.Context, request []byte, read func(*resp.Reader) error) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, p.shard.opts.DialTimeout, errReadTimeout)
 	defer cancel()
-	var c *readConn
 	select {
-	case c = <-p.free:
+	case p.slots <- struct{}{}:
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	case <-p.shard.ctx.Done():
 		return ErrUnavailable
 	}
-	defer func() { p.free <- c }()
+	c := p.take()
+	defer p.release(c)
 	if id := p.shard.Identity(); c.raw != nil && c.identity != id && !id.Hidden() { // it leads to what was Redis before
 		c.drop()
 	}
@@ -62,6 +66,23 @@ func (p *readPool) do(ctx context.Context, request []byte, read func(*resp.Reade
 		err = p.try(ctx, c, request, read)
 	}
 	return err
+}
+
+// take returns an idle connection, or else one that is yet to be connected.
+func (p *readPool) take() *readConn {
+	select {
+	case c := <-p.idle:
+		return c
+	default:
+		return &readConn{}
+	}
+}
+
+func (p *readPool) release(c *readConn) {
+	if c.raw != nil {
+		p.idle <- c
+	}
+	<-p.slots
 }
 
 func (p *readPool) try(ctx context.Context, c *readConn, request []byte, read func(*resp.Reader) error) error {
@@ -89,7 +110,7 @@ func (p *readPool) try(ctx context.Context, c *readConn, request []byte, read fu
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	return fmt.Errorf("%w: %w", errReplyLost, err)
 }
 
 func (c *readConn) drop() {
@@ -105,7 +126,7 @@ func (p *readPool) connect(ctx context.Context, c *readConn) error {
 	if open || s.ctx.Err() != nil {
 		return ErrUnavailable
 	}
-	raw, in, identity, err := greet(ctx, &s.opts, readBuffer)
+	raw, in, identity, err := greet(ctx, &s.opts, p.buffer)
 	if err != nil {
 		return errors.Join(ErrUnavailable, err)
 	}
@@ -118,16 +139,14 @@ func (p *readPool) connect(ctx context.Context, c *readConn) error {
 
 // close waits for the reads under way, which end with the shard, and closes their connections.
 func (p *readPool) close() {
-	var all []*readConn
-	for range cap(p.free) {
-		c := <-p.free
-		if c.raw != nil {
-			c.drop()
-		}
-		all = append(all, c)
+	for range cap(p.slots) {
+		p.slots <- struct{}{}
 	}
-	for _, c := range all {
-		p.free <- c
+	for len(p.idle) > 0 {
+		(<-p.idle).drop()
+	}
+	for range cap(p.slots) {
+		<-p.slots
 	}
 }
 

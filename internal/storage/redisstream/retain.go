@@ -187,5 +187,6 @@ func (s *Shard) Memory(ctx context.Context) (used, limit int64, err error) {
 	}
 	used, _ = strconv.ParseInt(infoField(v.Str, "used_memory"), 10, 64) // where it is hidden, nothing is known
 	limit, _ = strconv.ParseInt(infoField(v.Str, "maxmemory"), 10, 64)
-	return used, limit, nil
+	exempt, _ := strconv.ParseInt(infoField(v.Str, "mem_not_counted_for_evict"), 10, 64) // AOF and replica buffers
+	return max(0, used-exempt), limit, nil
 }

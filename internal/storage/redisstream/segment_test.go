@@ -499,7 +499,7 @@ func TestStateGivesProducersAndEveryTimeIndex(t *testing.T) {
 	if err := read(view); err != nil {
 		t.Fatal(err)
 	}
-	if got["t:4"] != "1004" || got["t:7"] != "1002" || got["p:9"] != "state" || got["p:3999"] != "x" || len(got) != 3000+5 {
+	if got["t:4"] != "1004" || got["t:7"] != "1002" || got["p:9"] != "state" || got["p:3999"] != "x" || got[SizesField] == "" || len(got) != 3000+6 {
 		t.Errorf("%d fields", len(got))
 	}
 	b.roll(lifeOne, 1)

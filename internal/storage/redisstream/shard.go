@@ -21,7 +21,9 @@ type Shard struct {
 	seed  maphash.Seed
 	ctx   context.Context
 	stop  context.CancelCauseFunc
-	reads *readPool
+	reads *readPool // small commands
+	pages *readPool // entries for clients
+	scans *readPool // entries for copying and compaction
 	full  fullStreams
 
 	mu       sync.Mutex
@@ -49,7 +51,9 @@ func Open(o Options, log *slog.Logger) *Shard {
 		opts: o, log: log.With("redis", o.Address), now: time.Now, seed: maphash.MakeSeed(), ctx: ctx, stop: stop,
 		slots: make([]slot, o.WriteConnections),
 	}
-	s.reads = newReadPool(s, o.ReadConnections)
+	s.reads = newReadPool(s, commandConnections, pipelineBuffer)
+	s.pages = newReadPool(s, o.ReadConnections, PageBytes)
+	s.scans = newReadPool(s, scanConnections, PageBytes)
 	s.mu.Lock()
 	s.dialSlot(0)
 	s.mu.Unlock()
@@ -71,6 +75,8 @@ func (s *Shard) Close() {
 		c.Close(ErrConnClosed)
 	}
 	s.reads.close()
+	s.pages.close()
+	s.scans.close()
 	s.running.Wait()
 }
 

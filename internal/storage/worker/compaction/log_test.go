@@ -179,7 +179,7 @@ func (l *keyedLog) content() string {
 		l.Fatal(err)
 	}
 	for _, stream := range v.Streams(l.keys) {
-		w := walk{next: v.LogStart, end: l.next, take: func(e *redisstream.Entry) bool {
+		w := redisstream.Scanner{Next: v.LogStart, End: l.next, Take: func(e *redisstream.Entry) bool {
 			word := fmt.Sprintf("%d:%s", e.Record.Offset, e.Record.Key)
 			if e.Record.Value != nil {
 				word += "=" + string(e.Record.Value)

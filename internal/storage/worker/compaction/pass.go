@@ -67,11 +67,11 @@ func (p *pass) firstSince(ctx context.Context, ms uint64) (offset int64, at uint
 		if part.lastMs < ms {
 			continue
 		}
-		w := walk{next: p.state.clean, end: p.state.end, take: func(e *redisstream.Entry) bool {
+		w := redisstream.Scanner{Next: p.state.clean, End: p.state.end, PageBytes: 1 << 10, Take: func(e *redisstream.Entry) bool {
 			offset, at = e.Record.Offset, e.ID.Ms
 			return false
 		}}
-		if err := p.scan(ctx, part.number, redisstream.ID{Ms: ms}, redisstream.FewEntries, &w); err != nil || w.stopped {
+		if err := p.scan(ctx, part.number, redisstream.ID{Ms: ms}, &w); err != nil || w.Stopped {
 			return offset, at, err
 		}
 	}
@@ -125,8 +125,8 @@ func (p *pass) mapKeys(ctx context.Context) error {
 	}
 	p.newest = newNewest(p.to-p.state.clean, p.memory)
 	var part stretch
-	w := walk{next: p.state.clean, end: p.to}
-	w.take = func(e *redisstream.Entry) bool {
+	w := redisstream.Scanner{Next: p.state.clean, End: p.to}
+	w.Take = func(e *redisstream.Entry) bool {
 		p.scanned++
 		if e.Record.Key == nil {
 			p.gone = append(p.gone, e.ID)
@@ -142,12 +142,11 @@ func (p *pass) mapKeys(ctx context.Context) error {
 		}
 		return true
 	}
-	w.page = func() error { return p.remove(ctx, part.number) }
 	for _, part = range p.parts() {
-		if part.last < p.state.clean || w.stopped {
+		if part.last < p.state.clean || w.Stopped {
 			continue
 		}
-		if err := p.scan(ctx, part.number, redisstream.ID{Ms: p.state.since}, 0, &w); err != nil {
+		if err := p.scan(ctx, part.number, redisstream.ID{Ms: p.state.since}, &w); err != nil {
 			return err
 		}
 	}
@@ -183,8 +182,8 @@ func (p *pass) remove(ctx context.Context, number int64) error {
 
 // sweep removes from one stream what may go.
 func (p *pass) sweep(ctx context.Context, part stretch) error {
-	w := walk{next: p.state.start, end: p.to, page: func() error { return p.remove(ctx, part.number) }}
-	w.take = func(e *redisstream.Entry) bool {
+	w := redisstream.Scanner{Next: p.state.start, End: p.to}
+	w.Take = func(e *redisstream.Entry) bool {
 		if p.keeps(e) {
 			p.keep(e)
 		} else {
@@ -192,14 +191,14 @@ func (p *pass) sweep(ctx context.Context, part stretch) error {
 		}
 		return true
 	}
-	if err := p.scan(ctx, part.number, redisstream.ID{}, 0, &w); err != nil {
+	if err := p.scan(ctx, part.number, redisstream.ID{}, &w); err != nil {
 		return err
 	}
 	before, thinned := p.view.Clean.Dense[part.number] // maybe by a pass that did not come to its end
 	if !thinned {
 		before, thinned = p.thinned[part.number]
 	}
-	if empty := w.last == (redisstream.ID{}); !thinned && (!empty || part.number == p.redis.Open) {
+	if !thinned && (w.Seen || part.number == p.redis.Open) {
 		return nil
 	}
 	return p.settle(ctx, part.number, before)

@@ -1,7 +1,6 @@
 package compaction
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -28,51 +27,19 @@ func (p *pass) parts() []stretch {
 	return append(all, open)
 }
 
-// walk takes records in the order of their offsets.
-type walk struct {
-	next, end int64 // offsets still to take
-	take      func(e *redisstream.Entry) (more bool)
-	page      func() error // called between two answers of Redis, may be nil
-	stopped   bool         // at the end, or because take wanted no more
-	last      redisstream.ID
-}
-
-// PutEntry takes one entry of an XRANGE. A stranger's, whose offset does not rise, is passed over.
-func (w *walk) PutEntry(e *redisstream.Entry) bool {
-	w.last = e.ID
-	if e.Foreign || e.Record.Offset < w.next {
-		return true
-	}
-	if e.Record.Offset >= w.end || !w.take(e) {
-		w.stopped = true
-		return false
-	}
-	w.next = e.Record.Offset + 1
-	return true
-}
-
-// scan walks a stream from an id on. count is how many entries an answer has; 0: as many as fit into redisstream.PageBytes.
-func (p *pass) scan(ctx context.Context, number int64, from redisstream.ID, count int, w *walk) error {
-	first, size := true, cmp.Or(count, redisstream.FewEntries)
-	for !w.stopped {
-		page, err := p.shard.Range(ctx, p.redis.Stream(number), from, first, size, w)
+// scan reads a stream from an id on. After each page it removes the entries that were marked as gone.
+func (p *pass) scan(ctx context.Context, number int64, from redisstream.ID, s *redisstream.Scanner) error {
+	s.Keys = p.redis.Keys
+	s.Open(p.redis.Stream(number), from)
+	for {
+		more, err := s.Read(ctx, p.shard)
 		if err != nil {
 			return fmt.Errorf("scan stream: %w", err)
 		}
-		if w.page != nil {
-			if err := w.page(); err != nil {
-				return err
-			}
-		}
-		if page.Entries < size {
-			return nil
-		}
-		from, first = w.last, false
-		if count == 0 {
-			size = page.Next(size)
+		if err := p.remove(ctx, number); err != nil || !more {
+			return err
 		}
 	}
-	return nil
 }
 
 // mostTombstones bounds how many groups of tombstones the registry tells apart.

@@ -58,7 +58,7 @@ type Table interface {
 // Sources is what copying needs of the Redis that holds the messages: redisstream.Shard. It is safe for concurrent use.
 type Sources interface {
 	Glances(ctx context.Context, keys []redisstream.Keys) ([]redisstream.Glance, error)
-	Range(ctx context.Context, stream string, from redisstream.ID, inclusive bool, count int, sink redisstream.EntrySink) (redisstream.Page, error)
+	redisstream.PageReader
 	Seek(ctx context.Context, stream string, offset int64) (redisstream.ID, bool, error)
 	SetTiered(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, end int64) (int64, error)
 	SetTieredBack(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, end int64) (int64, error)

@@ -27,7 +27,7 @@ func (p *page) keep(b []byte) []byte {
 		return b[:0:0]
 	}
 	if cap(p.arena)-len(p.arena) < len(b) {
-		p.arena = make([]byte, 0, max(redisstream.PageBytes, len(b))) // rows before keep the old one alive
+		p.arena = make([]byte, 0, max(redisstream.PageBytes, min(4*cap(p.arena), replyBytes), len(b))) // rows before keep the old one alive
 	}
 	from := len(p.arena)
 	p.arena = append(p.arena, b...)
@@ -48,18 +48,18 @@ type reader struct {
 	page   *page
 	at     int
 	filled *page // by take, on the reading goroutine
-	next   int64 // offset of the next record to take
-	seen   bool  // the segment has entries
-	last   redisstream.ID
-	whole  bool // all of the segment was read
-	until  int64
+	scan   redisstream.Scanner
 }
+
+// replyBytes is the size of the replies that the copier asks for. With a remote Redis, round trips limit its speed.
+const replyBytes = 1 << 20
 
 // readAhead is how many pages wait.
 const readAhead = 2
 
 func newReader(ctx context.Context, redis Sources, t *tick.Target, plan stretchPlan) *reader {
-	r := &reader{redis: redis, target: t, plan: plan, next: plan.from, pages: make(chan *page, readAhead-1), free: make(chan *page, readAhead+1)}
+	r := &reader{redis: redis, target: t, plan: plan, pages: make(chan *page, readAhead-1), free: make(chan *page, readAhead+1)}
+	r.scan = redisstream.Scanner{Keys: t.Keys, Next: plan.from, Take: r.take, PageBytes: replyBytes}
 	for range cap(r.free) {
 		r.free <- &page{}
 	}
@@ -96,16 +96,12 @@ func (r *reader) give(p *page) bool {
 	}
 }
 
-// segment reads one segment's pages. The registry tells how large its entries are about.
+// segment reads one segment's pages.
 func (r *reader) segment(seg redisstream.Segment) error {
-	stream := r.target.Keys.Segment(seg.Number)
-	first, count := true, redisstream.FewEntries
-	if mean := seg.Bytes / (seg.Last - seg.Base + 1); mean > 0 {
-		count = int(max(1, min(redisstream.PageBytes/mean, redisstream.PageBytes/64)))
-	}
+	stream, scan := r.target.Keys.Segment(seg.Number), &r.scan
 	var from redisstream.ID
-	if r.next > seg.Base {
-		id, found, err := r.redis.Seek(r.ctx, stream, r.next)
+	if scan.Next > seg.Base {
+		id, found, err := r.redis.Seek(r.ctx, stream, scan.Next)
 		if err != nil {
 			return fmt.Errorf("read segment %d: %w", seg.Number, err)
 		}
@@ -113,47 +109,35 @@ func (r *reader) segment(seg redisstream.Segment) error {
 			from = id
 		}
 	}
-	r.seen, r.whole, r.until = false, false, seg.Last+1
-	for !r.whole {
+	scan.Open(stream, from)
+	scan.End = seg.Last + 1
+	for more := true; more; {
 		select {
 		case r.filled = <-r.free:
 		case <-r.ctx.Done():
 			return context.Cause(r.ctx)
 		}
 		r.filled.rows, r.filled.arena = r.filled.rows[:0], r.filled.arena[:0]
-		page, err := r.redis.Range(r.ctx, stream, from, first, count, r)
-		if err != nil {
+		var err error
+		if more, err = scan.Read(r.ctx, r.redis); err != nil {
 			return fmt.Errorf("read segment %d: %w", seg.Number, err)
 		}
-		r.whole = r.whole || page.Entries < count
-		if r.whole && !r.seen && r.next < r.until {
+		if !scan.Seen && scan.Next < scan.End {
 			return fmt.Errorf("read segment %d: %w", seg.Number, errGone)
 		}
-		if r.whole {
-			r.next = r.until
+		if !more {
+			scan.Next = scan.End
 		}
-		r.filled.next = r.next
+		r.filled.next = scan.Next
 		if !r.give(r.filled) {
 			return context.Cause(r.ctx)
 		}
-		from, first = r.last, false
-		count = page.Next(count)
 	}
 	return nil
 }
 
-// PutEntry takes one entry of an XRANGE. A stranger's, whose offset does not rise, is passed over, and so are those below the
-// offset that was asked for.
-func (r *reader) PutEntry(e *redisstream.Entry) bool {
-	r.last, r.seen = e.ID, true
-	if e.Foreign || e.Record.Offset < r.next {
-		return true
-	}
-	if e.Record.Offset >= r.until {
-		r.whole = true
-		return false
-	}
-	r.next = e.Record.Offset + 1
+// take adds an entry's record to the page that is being filled.
+func (r *reader) take(e *redisstream.Entry) bool {
 	row := datafile.Row{Record: e.Record, AppendMs: int64(e.ID.Ms)}
 	p := r.filled
 	row.Key, row.Value, row.Headers = p.keep(e.Record.Key), p.keep(e.Record.Value), p.keep(e.Record.Headers)
@@ -168,7 +152,7 @@ func (r *reader) row() (*datafile.Row, error) {
 			if r.page.err != nil {
 				return nil, r.page.err
 			}
-			if cap(r.page.arena) > 4*redisstream.PageBytes { // a large record's
+			if cap(r.page.arena) > replyBytes { // a large record's
 				r.page.arena = nil
 			}
 			r.free <- r.page

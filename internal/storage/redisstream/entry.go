@@ -2,69 +2,54 @@ package redisstream
 
 import (
 	"bytes"
-	"context"
+	"errors"
 	"fmt"
 	"math"
-	"strconv"
 
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/redis/resp"
 )
 
-// Entry is one stream entry. Its slices are valid while the sink that got it runs.
+// EntryKind is what a stream entry holds. It follows from the entry's fields, never from the topic's settings.
+type EntryKind uint8
+
+const (
+	// RecordEntry holds one record.
+	RecordEntry EntryKind = iota
+	// ForeignEntry has none of korvet's fields: another Redis client wrote it.
+	ForeignEntry
+	// UnsupportedEntry has a single field whose name is reserved for newer storage formats.
+	UnsupportedEntry
+)
+
+// ErrUnsupportedEntry means that the log holds an entry that this version cannot decode. Skipping it would lose records.
+var ErrUnsupportedEntry = errors.New("stream entry of a newer storage format: upgrade korvet")
+
+// Entry is one decoded stream entry. Its slices are valid while the sink that got it runs.
 type Entry struct {
-	ID     ID
-	Record record.Record
+	ID   ID
+	Kind EntryKind
+	// FirstOffset and LastOffset are the offsets that the entry covers. Its id ends with LastOffset.
+	FirstOffset, LastOffset int64
+	Record                  record.Record
 	// AppendTime is set where the entry has no timestamp of its own: the record's is that of its append.
 	AppendTime bool
-	// Foreign is set where no field is korvet's: a stranger wrote it.
-	Foreign bool
-	Size    int // bytes of the entry in Redis's answer
+	Size       int // bytes of the entry in Redis's reply
+}
+
+// Skipped reports whether a reader that wants offset next skips the entry: it is foreign, or its offset does not rise.
+func (e *Entry) Skipped(next int64) bool { return e.Kind == ForeignEntry || e.LastOffset < next }
+
+// Err returns ErrUnsupportedEntry if the entry's records cannot be decoded.
+func (e *Entry) Err() error {
+	if e.Kind == UnsupportedEntry {
+		return fmt.Errorf("entry %s: %w", e.ID, ErrUnsupportedEntry)
+	}
+	return nil
 }
 
 // EntrySink takes entries in id order and reports whether it wants more.
 type EntrySink interface{ PutEntry(e *Entry) bool }
-
-// Page is what one XRANGE gave.
-type Page struct {
-	Entries int // entries in the answer, also those that the sink did not want
-	Bytes   int
-}
-
-const (
-	// PageBytes is how large an answer of Redis is to be where a whole stream is walked: longer ones delay everybody's writes.
-	PageBytes = 256 << 10
-	// FewEntries is how many entries are asked for while nobody knows how large they are.
-	FewEntries = 8
-)
-
-// Next is how many entries to ask for after a page of which count were asked for, so that the answer has about PageBytes: larger
-// entries count at once, smaller ones little by little.
-func (p Page) Next(count int) int {
-	if p.Entries == 0 || p.Bytes == 0 {
-		return count
-	}
-	return max(1, min(2*count, PageBytes*p.Entries/p.Bytes))
-}
-
-// Range reads up to count entries of a stream after the id from (exclusive), or from it on (inclusive), into sink.
-func (s *Shard) Range(ctx context.Context, stream string, from ID, inclusive bool, count int, sink EntrySink) (Page, error) {
-	start := from.String()
-	if !inclusive {
-		start = "(" + start
-	}
-	var page Page
-	command := resp.AppendCommand(nil, "XRANGE", stream, start, "+", "COUNT", strconv.Itoa(count))
-	err := s.reads.do(ctx, command, func(r *resp.Reader) error {
-		var err error
-		page, err = readEntries(r, sink)
-		return err
-	})
-	if err != nil {
-		return page, fmt.Errorf("read stream: %w", err)
-	}
-	return page, nil
-}
 
 // readEntries parses XRANGE's answer in place.
 func readEntries(r *resp.Reader, sink EntrySink) (Page, error) {
@@ -139,33 +124,38 @@ func (p *entryParser) entry(e *Entry) {
 		return
 	}
 	e.Record = record.Record{Offset: int64(e.ID.Seq), Timestamp: int64(e.ID.Ms)}
-	e.AppendTime, e.Foreign = true, true
+	e.FirstOffset, e.LastOffset = e.Record.Offset, e.Record.Offset
+	e.AppendTime, e.Kind = true, ForeignEntry
 	for k := 0; k+1 < fields && !p.stopped(); k += 2 {
-		p.field(e)
+		p.field(e, fields == 2)
 	}
 }
 
 // field takes one field; one that korvet does not know is a stranger's and passed over.
-func (p *entryParser) field(e *Entry) {
+func (p *entryParser) field(e *Entry, only bool) {
 	name, value := p.bulk(), p.bulk()
 	if p.stopped() {
 		return
 	}
 	switch string(name) {
 	case "value":
-		e.Record.Value, e.Foreign = value, false
+		e.Record.Value, e.Kind = value, RecordEntry
 	case "key":
-		e.Record.Key, e.Foreign = value, false
+		e.Record.Key, e.Kind = value, RecordEntry
 	case "headers":
-		e.Foreign = false
+		e.Kind = RecordEntry
 		if len(value) > 0 && (len(value) > 1 || value[0] != 0) {
 			e.Record.Headers = value
 		}
 	case "timestamp":
-		e.Foreign = false
+		e.Kind = RecordEntry
 		if ts, ok := resp.ParseInt(value); ok {
 			e.Record.Timestamp = ts
 			e.AppendTime = false
+		}
+	case "batch", "ref", "control":
+		if only {
+			e.Kind = UnsupportedEntry
 		}
 	}
 }

@@ -1,0 +1,189 @@
+package redisstream
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/redis/resp"
+)
+
+//go:embed scripts/page.lua
+var pageLua string
+
+var pageScript = newScript(pageLua)
+
+const (
+	// PageBytes is the usual size of a reply. Larger ones delay all writers.
+	PageBytes = 256 << 10
+	// profileTTL is how long a reader uses a size profile. A profile stays true, but compaction may begin at any time.
+	profileTTL = time.Second
+	// scriptGain is how many plain replies one reply of the script must replace to be worth its cost in Redis. Plain
+	// replies of plainEntries entries are always preferred.
+	scriptGain   = 8
+	plainEntries = 128
+)
+
+// Page describes one reply.
+type Page struct {
+	Entries int // including those that the sink did not want
+	Bytes   int
+}
+
+// PageRequest asks for the next entries of one of a partition's streams.
+type PageRequest struct {
+	Stream    string
+	From      ID
+	Inclusive bool // the page begins at From, not after it
+	// Overlap repeats the entry From, if it still exists, before the entries that follow it. It excludes Inclusive.
+	Overlap bool
+	Bytes   int // the reply size to aim at
+	// Background reads on connections that fetches do not use, so that neither waits for the other.
+	Background bool
+}
+
+// SizeCache holds what readers know of the entry sizes of one partition. The zero value is ready. It is safe for
+// concurrent use.
+type SizeCache struct {
+	mu    sync.Mutex
+	sizes knownSizes
+}
+
+type knownSizes struct {
+	token     string // names the state hash
+	profile   sizeProfile
+	compacted bool
+	partial   bool // the stored profile ended before the read that loaded it: loading it again is pointless
+	loaded    time.Time
+	mean      int // bytes of an entry in the latest reply
+}
+
+// Reset forgets everything, for when the log was replaced.
+func (c *SizeCache) Reset() { c.store(knownSizes{}) }
+
+func (c *SizeCache) load() knownSizes {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.sizes
+}
+
+func (c *SizeCache) store(k knownSizes) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.sizes = k
+}
+
+// ReadPage gives sink the next entries of a stream. The reply has about q.Bytes. Whatever the mix of entry sizes, it
+// exceeds 2 MiB only for a single larger entry, or by the entry of q.Overlap. A page may be short: only an empty one means
+// the end of the stream. The sink may get entries twice.
+func (s *Shard) ReadPage(ctx context.Context, keys Keys, cache *SizeCache, q PageRequest, sink EntrySink) (Page, error) {
+	k := cache.load()
+	limit, covered := k.profile.limit(q.From, q.Inclusive, k.compacted)
+	if !covered && !k.partial || s.now().Sub(k.loaded) > profileTTL {
+		if err := s.loadSizes(ctx, keys, &k); err != nil {
+			return Page{}, err
+		}
+		limit, covered = k.profile.limit(q.From, q.Inclusive, k.compacted)
+		k.partial = !covered
+	}
+	pool := s.pages
+	if q.Background {
+		pool = s.scans
+	}
+	page, err := pool.readWithin(ctx, q, limit, cmp.Or(k.mean, limit.mean, 1), sink)
+	if page.Entries > 0 {
+		k.mean = page.Bytes / page.Entries
+	}
+	cache.store(k)
+	return page, err
+}
+
+// readWithin reads with plain XRANGE if the limit allows a useful page, and otherwise with the script.
+func (p *readPool) readWithin(ctx context.Context, q PageRequest, limit readLimit, mean int, sink EntrySink) (Page, error) {
+	inclusive, overlap := q.Inclusive || q.Overlap, 0
+	if q.Overlap {
+		overlap = 1
+	}
+	start, wanted := rangeStart(q.From, inclusive), max(1, q.Bytes/mean)
+	count := min(wanted, limit.count)
+	if count < plainEntries && !limit.whole && wanted > scriptGain*max(1, count) {
+		return p.readByScript(ctx, q, start, overlap+1, sink)
+	}
+	if count > 0 {
+		page, err := p.entries(ctx, rangeCommand(q.Stream, start, limit.last.String(), overlap+count), sink)
+		if errors.Is(err, errReplyLost) {
+			// Redis may have closed the connection over its output buffer limit.
+			return p.readByScript(ctx, q, start, overlap+1, sink)
+		}
+		if err != nil || page.Entries > overlap {
+			return page, err
+		}
+	}
+	return p.entries(ctx, rangeCommand(q.Stream, start, "+", overlap+1), sink)
+}
+
+func (p *readPool) readByScript(ctx context.Context, q PageRequest, start string, least int, sink EntrySink) (Page, error) {
+	keys, args := []string{q.Stream}, []string{start, strconv.Itoa(min(q.Bytes, PageBytes)), strconv.Itoa(least)}
+	page, err := p.entries(ctx, pageScript.command("EVALSHA", pageScript.sha, keys, args), sink)
+	if e, ok := errors.AsType[resp.Error](err); ok && e.Code() == "NOSCRIPT" {
+		return p.entries(ctx, pageScript.command("EVAL", pageScript.text, keys, args), sink)
+	}
+	return page, err
+}
+
+// loadSizes reads the size profile and whether compaction has removed entries: one round trip, or two after a fence.
+func (s *Shard) loadSizes(ctx context.Context, keys Keys, k *knownSizes) error {
+	for range 2 {
+		request := resp.AppendCommand(nil, "HGET", keys.Leader, "token")
+		request = resp.AppendCommand(request, "HGET", keys.State(k.token), SizesField)
+		request = resp.AppendCommand(request, "HSCAN", keys.Segments, "0", "MATCH", "dense:*", "COUNT", "1000") // during the first pass
+		request = resp.AppendCommand(request, "HEXISTS", keys.Segments, cleanField)
+		var v [4]resp.Value
+		if err := s.readAll(ctx, request, v[:]); err != nil {
+			return err
+		}
+		if err := cmp.Or(v[0].Err(), v[1].Err(), v[2].Err(), v[3].Err()); err != nil || len(v[2].Elems) != 2 {
+			return scriptError("read entry sizes", err)
+		}
+		k.profile, k.loaded = parseSizeProfile(v[1].Str), s.now()
+		k.compacted = len(v[2].Elems[1].Elems) > 0 || v[3].Int == 1
+		if k.token == v[0].Str {
+			break
+		}
+		k.token = v[0].Str
+	}
+	return nil
+}
+
+// Range reads up to count entries of a stream after the id from, or from it on (inclusive). The reply is not bounded in
+// bytes: use ReadPage for more than a few entries.
+func (s *Shard) Range(ctx context.Context, stream string, from ID, inclusive bool, count int, sink EntrySink) (Page, error) {
+	return s.pages.entries(ctx, rangeCommand(stream, rangeStart(from, inclusive), "+", count), sink)
+}
+
+func rangeStart(from ID, inclusive bool) string {
+	if inclusive {
+		return from.String()
+	}
+	return "(" + from.String()
+}
+
+func rangeCommand(stream, start, end string, count int) []byte {
+	return resp.AppendCommand(nil, "XRANGE", stream, start, end, "COUNT", strconv.Itoa(count))
+}
+
+func (p *readPool) entries(ctx context.Context, command []byte, sink EntrySink) (page Page, err error) {
+	err = p.do(ctx, command, func(r *resp.Reader) (err error) {
+		page, err = readEntries(r, sink)
+		return err
+	})
+	if err != nil {
+		return page, fmt.Errorf("read stream: %w", err)
+	}
+	return page, nil
+}

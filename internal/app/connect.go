@@ -22,6 +22,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/storage/segmentevents"
@@ -45,6 +46,8 @@ type parts struct {
 	server       *server.Server
 	owner        *ownerLock
 	refusals     *refusals
+	memory       *pressure.Monitor
+	tiering      tiering
 	reader       *remote.Reader                // nil: there is no remote tier
 	inForce      atomic.Pointer[config.Config] // with what tools changed
 }
@@ -113,7 +116,7 @@ func (b *Broker) connect(ctx context.Context) (p *parts, err error) {
 func (b *Broker) openServer(p *parts, schema *topicconfig.Schema) {
 	b.openGroups(p)
 	handler := api.New(api.Deps{
-		Logs: p.logs, Groups: p.groups, Offsets: p.groups, GroupAdmin: p.groups, Configs: p.store, Loggers: loggersOf(b.log), Topics: topics{p.store, p.full}, Cluster: p.store, Epochs: p.logs, Schema: schema,
+		Logs: p.logs, Tier: p.tiering, Groups: p.groups, Offsets: p.groups, GroupAdmin: p.groups, Configs: p.store, Loggers: loggersOf(b.log), Topics: topics{p.store, p.full}, Cluster: p.store, Epochs: p.logs, Schema: schema,
 		Now: time.Now, Random: rand.Reader, Log: b.log.With(componentKey, "api"), Metrics: b.metrics,
 	}, b.apiSettings())
 	p.server = server.New(server.Options{
@@ -159,6 +162,7 @@ func (b *Broker) openLogs(p *parts, options redisstream.Options) {
 	}
 	d.Tiered = func(ref partition.Ref) bool { return p.store.TableMayHave(ref.ID, ref.Partition) }
 	p.logs = partition.NewManager(b.partitionSettings(owner), d)
+	b.openTiering(p)
 	b.openStorage(p, owner)
 }
 

@@ -29,7 +29,7 @@ func (b *Broker) copySettings(c *config.Config) copying.Settings {
 	r := &c.Storage.Remote
 	return copying.Settings{
 		RowGroupBytes: int64(r.RowGroupSize), TargetFileBytes: int64(r.FileSize), KeyBloom: r.BloomFilter, Threads: r.CopyThreads,
-		MaxBytesPerSecond: r.CopyMaxBytes, MaxValueBytes: int(c.Broker.MaxBatchDecompressedBytes),
+		MemoryBytes: int64(c.Memory.Copying), MaxBytesPerSecond: r.CopyMaxBytes, MaxValueBytes: int(c.Broker.MaxBatchDecompressedBytes),
 		JSON: jsoncolumns.Limits{Columns: r.JSON.Columns, NameBytes: r.JSON.NameBytes},
 	}
 }

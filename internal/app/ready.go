@@ -13,6 +13,9 @@ const (
 	reasons
 )
 
+// fullPercent of maxmemory counts as full: Redis needs the rest to receive a large write.
+const fullPercent = 98
+
 // readiness keeps why the broker is not ready. It is safe for concurrent use.
 type readiness struct {
 	mu   sync.Mutex
@@ -51,7 +54,24 @@ func (b *Broker) notes() []string {
 	if b.storeFails.Load() {
 		list = append(list, "the store of the remote tier fails")
 	}
-	return list
+	p := b.current()
+	if p == nil {
+		return list
+	}
+	if u := p.memory.Usage(); u.Above(fullPercent) || p.refusals.recentlyFull() {
+		list = append(list, fmt.Sprintf("Redis is full (maxmemory) and refuses writes: %d of %d bytes are used", u.Used, u.Limit))
+	}
+	return append(list, p.workerFailure()...)
+}
+
+// workerFailure returns one line if this process's storage worker keeps failing.
+func (p *parts) workerFailure() []string {
+	if p.storage != nil {
+		if err := p.storage.Failing(); err != nil {
+			return []string{"the storage worker keeps failing: " + err.Error()}
+		}
+	}
+	return nil
 }
 
 // notReady lists why clients cannot be served at the moment.
@@ -66,6 +86,9 @@ func (b *Broker) notReady() []string {
 	}
 	if !p.store.Healthy() {
 		why = append(why, "the Redis of the metadata is away")
+	}
+	if p.server == nil { // a broker still serves its clients
+		why = append(why, p.workerFailure()...)
 	}
 	return why
 }

@@ -27,6 +27,7 @@ type refusals struct {
 	mu     sync.Mutex
 	since  time.Time // the first refusal of this spell
 	last   time.Time
+	fullAt time.Time // the last refusal for lack of memory
 	told   time.Time // when the log said so last
 	n      int64     // refusals of this spell
 }
@@ -44,7 +45,7 @@ func reasonOf(err error) string {
 
 // advice is what an operator can do about each reason.
 var advice = map[string]string{
-	"full":      "Redis is full (maxmemory) and refuses writes, which clients repeat: it takes them again when retention, deletions or a larger maxmemory make room",
+	"full":      "Redis is full (maxmemory) and refuses writes, which clients repeat: it takes them again when the remote tier, retention, deletions or a larger maxmemory make room",
 	"not_saved": "Redis cannot save its data to disk (MISCONF) and refuses writes, which clients repeat: its own log says why",
 }
 
@@ -70,11 +71,21 @@ func (r *refusals) note(err error) {
 	}
 	r.n++
 	r.last = now
+	if reason == "full" {
+		r.fullAt = now
+	}
 	r.active.Store(true)
 	if r.told.IsZero() || now.Sub(r.told) >= calm {
 		r.told = now
 		r.log.Warn(advice[reason], "refused", r.n, "since", r.since.UTC().Format(time.RFC3339))
 	}
+}
+
+// recentlyFull reports whether Redis refused a write for lack of memory within the time that clients take to retry.
+func (r *refusals) recentlyFull() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.now().Sub(r.fullAt) < 5*time.Second
 }
 
 // accepted ends the spell if the last refusal was long ago.

@@ -29,6 +29,9 @@ func (b *Broker) openStorage(p *parts, owner string) {
 		Topics: p.store, TableList: p.store, Redis: p.shard, Observer: b.metrics, Log: log, Gone: p.owner.isGone, Compactor: compactor,
 		Copier: copier,
 	}
+	if p.tier != nil {
+		d.Provisioner = p.tiering.provisioner
+	}
 	if p.announcer != nil {
 		d.Ticked = p.announcer.Ticked
 	}
@@ -36,7 +39,7 @@ func (b *Broker) openStorage(p *parts, owner string) {
 		d.Keeper = keeper
 	}
 	p.storage = worker.NewStorage(
-		worker.Settings{Namespace: b.cfg.Namespace, Owner: owner, Tick: w.Tick, Lease: w.Lease, Passes: w.CompactionThreads},
+		worker.Settings{Namespace: b.cfg.Namespace, Owner: owner, Tick: w.Tick, Lease: w.Lease, Passes: w.CompactionThreads, HighWater: w.HighWaterPercent},
 		d,
 	)
 }
@@ -66,6 +69,7 @@ func (b *Broker) runBackground(ctx context.Context, p *parts) {
 	if p.storage != nil {
 		b.running.Go(func() { p.storage.Run(ctx) })
 	}
+	b.running.Go(func() { p.memory.Run(ctx) })
 	b.runRemoteLog(ctx, p)
 	if p.groups != nil {
 		b.running.Go(func() { p.dictionaries.Run(ctx) })

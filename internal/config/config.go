@@ -130,6 +130,7 @@ type Worker struct {
 	// CompactionBytes bounds the memory of all compaction passes for keys.
 	CompactionBytes   Bytes
 	CompactionThreads int // passes at a time
+	HighWaterPercent  int // of maxmemory, above which tiered topics leave Redis early
 }
 
 // HTTP is the listener of /livez, /readyz and /metrics.

@@ -96,6 +96,8 @@ func remoteKafkaSettings() []setting {
 			doc: "Bytes that the storage worker writes to data files of the remote tier in a second at most, copying and merging together. The default is no limit."},
 		{name: "korvet.broker.remote-log-metadata-topic-num-partitions", def: "50", field: func(c *Config) any { return &of(c).LogPartitions }, check: between(1, 10_000),
 			doc: "Partitions of the internal topic `__remote_log_metadata`, when it is made: Kafka's `remote.log.metadata.topic.num.partitions`. See [remote segments as records](remote-log-metadata.md)."},
+		{name: "korvet.storage.worker.high-water-percent", def: "60", field: func(c *Config) any { return &c.Storage.Worker.HighWaterPercent }, check: between(5, 70),
+			doc: "Share of Redis's `maxmemory` above which tiered topics leave Redis ahead of their local retention: large open segments are sealed and copied, and copied segments are dropped, oldest first. It must not lie above 70, where producers begin to be throttled."},
 		{name: "korvet.broker.remote-log-manager-copier-thread-pool-size", kafka: "remote.log.manager.copier.thread.pool.size", dynamic: true, pool: true, def: "10", field: func(c *Config) any { return &of(c).CopyThreads }, check: between(1, 1000),
 			doc: "Partitions that are copied to the remote tier at a time. A change while the broker runs is to half of what it was at least and to twice as many at most, as in Kafka."},
 		{name: "korvet.broker.remote-fetch-max-wait-ms", kafka: "remote.fetch.max.wait.ms", dynamic: true, def: "500ms", field: func(c *Config) any { return &of(c).FetchMaxWait }, check: between(1, math.MaxInt32),

@@ -14,6 +14,7 @@ type worker struct {
 	tickSeconds                     prometheus.Histogram
 	failures                        *prometheus.CounterVec
 	sealed, dropped, trimmed, freed prometheus.Counter
+	evicted, throttled              prometheus.Counter
 	localBytes                      *prometheus.GaugeVec
 	maxTopics                       int
 }
@@ -24,6 +25,8 @@ func newWorker(m *Metrics, maxTopics int) worker {
 		failures:   m.counter("korvet_storage_worker_failures_total", "What the storage worker could not do and tries again; operation is tick, look or partition.", "operation"),
 		sealed:     m.counter("korvet_storage_worker_segments_sealed_total", "Open segments that the storage worker sealed; owners seal others as they write.").WithLabelValues(),
 		dropped:    m.counter("korvet_storage_worker_segments_dropped_total", "Sealed segments that were dropped from Redis.").WithLabelValues(),
+		evicted:    m.counter("korvet_storage_worker_segments_evicted_total", "Copied segments that were dropped from Redis ahead of local retention, because of memory pressure.").WithLabelValues(),
+		throttled:  m.counter("korvet_broker_produce_throttled_seconds_total", "Time that batches for tiered topics waited because Redis was close to its maxmemory.").WithLabelValues(),
 		trimmed:    m.counter("korvet_storage_worker_records_trimmed_total", "Records that were trimmed from streams; those of dropped segments are not among them.").WithLabelValues(),
 		freed:      m.counter("korvet_storage_worker_bytes_freed_total", "Bytes of Redis's memory that dropped segments and trimmed records had taken.").WithLabelValues(),
 		full:       m.gauge("korvet_storage_worker_redis_full", "1 while Redis is full and no topic's retention lets anything go: producers are refused.").WithLabelValues(),
@@ -58,6 +61,12 @@ func (m *Metrics) SegmentSealed() { m.worker.sealed.Inc() }
 
 // SegmentDropped counts a sealed segment that went.
 func (m *Metrics) SegmentDropped() { m.worker.dropped.Inc() }
+
+// SegmentEvicted counts a segment that was dropped because of memory pressure.
+func (m *Metrics) SegmentEvicted() { m.worker.evicted.Inc() }
+
+// ProduceThrottled adds the time that a batch waited for memory in Redis.
+func (m *Metrics) ProduceThrottled(delay time.Duration) { m.worker.throttled.Add(delay.Seconds()) }
 
 // RecordsTrimmed counts records that went from the head of a stream.
 func (m *Metrics) RecordsTrimmed(records int64) { m.worker.trimmed.Add(float64(records)) }

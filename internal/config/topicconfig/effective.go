@@ -48,6 +48,7 @@ type Effective struct {
 	RemoteCopyLagMs    int64
 	RemoteJSONColumns  bool // fields of JSON values are columns of the table, too
 	RemoteCopyLagBytes int64
+	RemoteTargetLagMs  int64 // how long a record may take to reach the table
 }
 
 // Effective resolves and parses a topic's settings. Own settings that this version does not know or accept (a newer
@@ -90,6 +91,7 @@ func (s *Schema) Effective(topic string, own map[string]string) Effective {
 		RemoteDeleteOnDisable:       flag(remoteDeleteOnOff),
 		RemoteCopyLagMs:             num(remoteCopyLagMs),
 		RemoteCopyLagBytes:          num(remoteCopyLagBytes),
+		RemoteTargetLagMs:           num(targetLagMs),
 		RemoteJSONColumns:           text(valueFormat) == "json",
 	}
 	if _, marked := own[storageDictionary]; !marked { // created by a version that stored values as they are, whatever this says

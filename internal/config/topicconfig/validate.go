@@ -23,7 +23,19 @@ func (s *Schema) Create(topic string, given map[string]string) (map[string]strin
 	if _, named := own[remoteStorageEnable]; !named && s.wantsRemote(topic, own) {
 		own[remoteStorageEnable] = "true"
 	}
+	s.defaultTargetLag(topic, own, nil)
 	return own, s.cross(topic, own, nil)
+}
+
+// defaultTargetLag stores the default target lag in a topic that becomes tiered, unless it chooses its own pace. Topics
+// that were tiered before the setting existed keep their segments. A change that does not name the setting restores the
+// default, because AlterConfigs replaces all of a topic's settings.
+func (s *Schema) defaultTargetLag(topic string, own, old map[string]string) {
+	_, had := old[targetLagMs]
+	if s.flag(topic, own, remoteStorageEnable) && (had || !s.flag(topic, old, remoteStorageEnable)) &&
+		!s.isSet(topic, own, segmentMs) && !s.isSet(topic, own, targetLagMs) {
+		own[targetLagMs] = defaultTargetLagMs
+	}
 }
 
 // wantsRemote tells whether a pattern turns the remote tier on for a new topic that can have it.
@@ -52,6 +64,7 @@ func (s *Schema) Alter(topic string, old, wanted map[string]string) (map[string]
 			own[setting.Name] = v
 		}
 	}
+	s.defaultTargetLag(topic, own, old)
 	return own, s.cross(topic, own, old)
 }
 

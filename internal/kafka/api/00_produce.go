@@ -13,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
 
 // Produce (key 0), versions 0 to 13.
@@ -32,7 +33,8 @@ type producePartition struct {
 	call     *produceCall
 	view     *topicView
 	count    int32
-	inflated int // bytes of the budget of decompressed records and of frames that are held until the outcome is known
+	inflated int   // bytes of the budget of decompressed records and of frames that are held until the outcome is known
+	cost     int64 // estimated Redis memory that the throttle admitted
 	result   partition.Appended
 	err      error
 }
@@ -141,6 +143,10 @@ func (p *produceCall) start(part *producePartition, refusal error) {
 		return
 	}
 	part.count = b.Count
+	if part.view.RemoteStorage && !part.view.RemoteCopyDisable { // for other topics, waiting frees no memory
+		part.cost = pressure.Cost(int(b.Count), b.UncompressedLen)
+		p.api.tier.Admit(p.call.req.Conn.Draining, p.began, part.cost)
+	}
 	p.api.logs.Append(part.view.ref(part.index), b, partition.AppendOptions{
 		AllReplicas:   p.acks == -1,
 		MinReplicas:   max(part.view.MinInsyncReplicas, 1),
@@ -203,6 +209,9 @@ func (p *produceCall) own(records []byte) []byte {
 func (part *producePartition) finish(result partition.Appended, err error) {
 	p := part.call
 	p.api.inflated.release(part.inflated)
+	if part.cost > 0 {
+		p.api.tier.Done(part.cost)
+	}
 	part.result, part.err = result, err
 	if err != nil {
 		part.result = partition.Appended{BaseOffset: -1, LogStartOffset: -1, AppendTime: -1}

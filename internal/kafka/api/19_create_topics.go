@@ -36,7 +36,26 @@ func (a *API) createTopics(c *call, req *kmsg.CreateTopicsRequest) kmsg.Response
 		}
 		resp.Topics = append(resp.Topics, r)
 	}
+	if !req.ValidateOnly {
+		a.createTables(c.ctx, resp.Topics)
+	}
 	return resp
+}
+
+// createTables creates the tables of the new tiered topics, so that a query may follow the response.
+func (a *API) createTables(ctx context.Context, results []kmsg.CreateTopicsResponseTopic) {
+	var tiered []*metadata.Topic
+	for i := range results {
+		if results[i].ErrorCode != 0 {
+			continue
+		}
+		if t, err := a.topics.TopicByID(ctx, results[i].TopicID); err == nil && t.Config.RemoteStorage {
+			tiered = append(tiered, t)
+		}
+	}
+	if len(tiered) > 0 {
+		a.tier.CreateTables(ctx, tiered)
+	}
 }
 
 func (a *API) createOne(c *call, t *kmsg.CreateTopicsRequestTopic, room int32, validateOnly bool) kmsg.CreateTopicsResponseTopic {

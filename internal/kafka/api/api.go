@@ -14,6 +14,7 @@ import (
 // Deps is what an API needs of the rest of the broker. All fields are required.
 type Deps struct {
 	Logs       Logs
+	Tier       Tier
 	Topics     Topics
 	Cluster    Cluster
 	Epochs     LeaderEpochs
@@ -32,6 +33,7 @@ type Deps struct {
 // API serves requests. It is safe for concurrent use.
 type API struct {
 	logs       Logs
+	tier       Tier
 	topics     Topics
 	cluster    Cluster
 	epochs     LeaderEpochs
@@ -60,6 +62,7 @@ type API struct {
 func New(d Deps, s Settings) *API {
 	return &API{
 		logs:       d.Logs,
+		tier:       d.Tier,
 		topics:     d.Topics,
 		cluster:    d.Cluster,
 		epochs:     d.Epochs,

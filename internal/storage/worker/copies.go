@@ -20,8 +20,13 @@ func (s *Storage) copy(ctx context.Context, targets []tick.Target) {
 	}
 	jobs := s.copyJobs(targets)
 	s.Copier.Lag(jobs)
+	s.startCopies(ctx, jobs)
+}
+
+// startCopies queues jobs for the copier and starts goroutines for them.
+func (s *Storage) startCopies(ctx context.Context, jobs []copying.Job) {
 	jobs = slices.DeleteFunc(jobs, func(j copying.Job) bool { return j.Topic.Config.RemoteCopyDisable && s.Copier.Settled(&j) })
-	for range s.copies.offer(jobs, max(1, s.Copier.Settings().Threads)) {
+	for range s.copies.enqueue(jobs, max(1, s.Copier.Settings().Threads)) {
 		go func() {
 			for {
 				j, passing, over := s.copies.take(ctx)
@@ -45,7 +50,7 @@ func (s *Storage) copyJobs(targets []tick.Target) []copying.Job {
 	var jobs []copying.Job
 	for _, topic := range s.Topics.All() {
 		if list := parts[topic.ID]; len(list) > 0 {
-			jobs = append(jobs, copying.Job{Topic: topic, Targets: list})
+			jobs = append(jobs, copying.Job{Topic: topic, Targets: list, Urgent: s.relief.pressed(s.now()), Verified: func() { notify(s.copied) }})
 		}
 	}
 	return jobs

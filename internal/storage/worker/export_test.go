@@ -23,3 +23,6 @@ func (s *Storage) Sizes(ref partition.Ref) (open int64, sealed map[int64]int64) 
 	z := s.sizes[ref]
 	return z.open, z.sealed
 }
+
+// Attempt runs a tick as Run does.
+func (s *Storage) Attempt(ctx context.Context) { s.attempt(ctx, nil) }

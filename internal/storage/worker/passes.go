@@ -15,17 +15,18 @@ type passes[J any] struct {
 	key     func(j J) partition.Ref // tells a job from others
 	running sync.WaitGroup
 
-	mu      sync.Mutex
-	offered []J // by the newest tick, the next first
-	current map[partition.Ref]context.CancelCauseFunc
-	threads int
-	last    partition.Ref // the newest that was taken
-	err     error         // the first since collect that no pass can be made with
+	mu        sync.Mutex
+	offered   []J // by the newest tick, the next first
+	current   map[partition.Ref]context.CancelCauseFunc
+	following map[partition.Ref]J // to be offered when the current pass of their key is over
+	threads   int
+	last      partition.Ref // the newest that was taken
+	err       error         // the first since collect that no pass can be made with
 }
 
 // newPasses makes those of jobs that a key tells from others.
 func newPasses[J any](key func(j J) partition.Ref) *passes[J] {
-	return &passes[J]{key: key, current: map[partition.Ref]context.CancelCauseFunc{}}
+	return &passes[J]{key: key, current: map[partition.Ref]context.CancelCauseFunc{}, following: map[partition.Ref]J{}}
 }
 
 // errUnwanted ends a pass that is not to be made any more.
@@ -38,7 +39,34 @@ func (p *passes[J]) offer(jobs []J, threads int) (start int) {
 	defer p.mu.Unlock()
 	first := 1 + slices.IndexFunc(jobs, func(j J) bool { return p.key(j) == p.last })
 	p.offered = slices.Concat(jobs[first:], jobs[:first])
-	start = max(0, min(threads, len(p.offered))-p.threads)
+	return p.addThreads(threads)
+}
+
+// enqueue adds jobs to those that wait, each in the place of an older one with its key. A job whose key has a running
+// pass follows that pass, which may have begun too early to see the new work. It returns what offer returns.
+func (p *passes[J]) enqueue(jobs []J, threads int) (start int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	waiting := make(map[partition.Ref]int, len(p.offered))
+	for i, j := range p.offered {
+		waiting[p.key(j)] = i
+	}
+	for _, j := range jobs {
+		switch i, waits := waiting[p.key(j)]; {
+		case p.current[p.key(j)] != nil:
+			p.following[p.key(j)] = j
+		case waits:
+			p.offered[i] = j
+		default:
+			p.offered = append(p.offered, j)
+		}
+	}
+	return p.addThreads(threads)
+}
+
+// addThreads counts the goroutines that the waiting jobs need, up to a total of threads. The lock is held.
+func (p *passes[J]) addThreads(threads int) (start int) {
+	start = max(0, min(threads, len(p.offered)+len(p.current))-p.threads)
 	p.threads += start
 	p.running.Add(start)
 	return start
@@ -60,12 +88,15 @@ func (p *passes[J]) take(ctx context.Context) (j *J, passing context.Context, ov
 		p.current[ref] = cancel
 		p.last = ref
 		return &next, passing, func(again bool) {
-			again = again && passing.Err() == nil
-			cancel(nil)
+			defer cancel(nil)
 			p.mu.Lock()
 			defer p.mu.Unlock()
+			if newer, ok := p.following[ref]; ok {
+				next, again = newer, true
+			}
+			delete(p.following, ref)
 			delete(p.current, ref)
-			if again && !slices.ContainsFunc(p.offered, func(j J) bool { return p.key(j) == ref }) {
+			if again && passing.Err() == nil && !slices.ContainsFunc(p.offered, func(j J) bool { return p.key(j) == ref }) {
 				p.offered = append(p.offered, next)
 			}
 		}
@@ -109,6 +140,7 @@ func (p *passes[J]) fail(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.offered = nil
+	clear(p.following)
 	if p.err == nil {
 		p.err = err
 	}

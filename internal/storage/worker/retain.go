@@ -2,7 +2,6 @@ package worker
 
 import (
 	"context"
-	"errors"
 	"math"
 
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -68,27 +67,20 @@ func (s *Storage) step(ctx context.Context, t *tick.Target) (more bool, err erro
 	return got > t.Glance.LogStart, err
 }
 
-// roll seals the open segment if that is due. An owner that rolls or appends at the same moment comes first.
+// roll seals the open segment if that is due.
 func (s *Storage) roll(ctx context.Context, t *tick.Target, z *size) (more bool, err error) {
 	if limit := t.Config.SegmentBytes; limit >= 0 && z.open > limit/2 {
 		if err := s.exactly(ctx, t); err != nil { // an estimate may be wrong by half
 			return false, err
 		}
 	}
-	if !rollDue(t, z.open) {
+	if !rollDue(t, z.open) && !lagDue(t, s.Tick) {
 		return false, nil
 	}
 	if err := s.hold(ctx); err != nil {
 		return false, err
 	}
-	_, rolled, err := s.Redis.Roll(ctx, t.Keys, t.Claim(), t.Glance.Open)
-	if rolled {
-		s.Observer.SegmentSealed()
-	}
-	if errors.Is(err, redisstream.ErrNotOpen) {
-		err = nil
-	}
-	return rolled, err
+	return s.seal(ctx, t)
 }
 
 // measureLocal measures the open segment where its size decides what local.retention.bytes lets go.
@@ -106,22 +98,18 @@ func (s *Storage) drop(ctx context.Context, t *tick.Target, z *size, segments []
 		if err := s.hold(ctx); err != nil {
 			return false, err
 		}
-		dropped, err := s.Redis.DropSegment(ctx, t.Keys, t.Claim(), seg)
+		dropped, err := s.dropSegment(ctx, t, z, seg)
 		if err != nil {
 			return false, err
 		}
-		if dropped {
-			more = true
-			s.Observer.SegmentDropped()
-			s.gained(z.sealed[seg.Number])
-		}
+		more = more || dropped
 	}
 	return more, nil
 }
 
 // gained counts memory that Redis has back.
 func (s *Storage) gained(bytes int64) {
-	s.freed += bytes
+	s.freed.Add(bytes)
 	s.Observer.BytesFreed(bytes)
 }
 

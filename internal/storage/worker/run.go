@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
@@ -14,6 +15,10 @@ const (
 	pauseAfter = time.Second
 	// watchEvery is how often the leader looks whether Redis is full: whoever was refused may be another process.
 	watchEvery = 5 * time.Second
+	// pollEvery is how often the list of topics, in memory, is checked for new tables and short target lags.
+	pollEvery = 250 * time.Millisecond
+	// retryAfter is the time until a failed tick is repeated.
+	retryAfter = 5 * time.Second
 	// releaseLimit bounds the giving back of the lease when the worker ends.
 	releaseLimit = time.Second
 )
@@ -26,61 +31,105 @@ func (s *Storage) Run(ctx context.Context) {
 		if s.Keeper != nil {
 			s.Keeper.Wait()
 		}
+		if s.Provisioner != nil {
+			s.Provisioner.Wait()
+		}
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseLimit)
 		defer cancel()
 		s.release(last)
 	}()
 	next := time.NewTimer(0)
 	defer next.Stop()
-	watch := time.NewTicker(watchEvery)
-	defer watch.Stop()
-	for {
-		var only map[partition.Ref]struct{}
+	watch, poll := time.Tick(watchEvery), time.Tick(pollEvery)
+	wake, paused := s.wake, (<-chan time.Time)(nil) // wake is nil during the pause after a tick
+	runTick := func(only map[partition.Ref]struct{}) {
+		if wait := s.attempt(ctx, only); only == nil {
+			next.Reset(max(wait, pauseAfter))
+		}
+		wake, paused = nil, time.After(pauseAfter)
+	}
+	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
-			return
 		case <-next.C:
-		case <-s.wake:
-			only = s.wanted()
-		case <-watch.C:
+			runTick(nil)
+		case <-wake:
+			runTick(s.wanted())
+		case <-paused:
+			wake = s.wake
+		case <-watch:
 			s.keepPasses()
 			s.keepCopies()
-			if !s.pressed(ctx) {
-				continue
+			if s.pressed(ctx) {
+				s.Wake()
 			}
-		}
-		wait := s.attempt(ctx, only)
-		if only == nil {
-			next.Reset(wait)
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(pauseAfter):
+		case <-poll:
+			s.betweenTicks(ctx, s.provision)
+			s.betweenTicks(ctx, s.checkLag)
+		case <-s.copied:
+			s.betweenTicks(ctx, s.relieve)
+		case u := <-s.readings:
+			s.onReading(ctx, u)
 		}
 	}
 }
 
-// attempt runs one tick, logs what made it fail and tells how long to wait for the next.
+// onReading relieves memory pressure when that is due. A worker without the lease asks for it: its holder may have
+// stopped, and producers cannot wait for the next tick.
+func (s *Storage) onReading(ctx context.Context, u pressure.Usage) {
+	if s.Copier == nil || !s.relief.observe(s.now(), u, s.HighWater) {
+		return
+	}
+	if s.lease.fence == 0 {
+		s.relief.passed(s.now(), u, true)
+		s.Wake()
+	}
+	s.betweenTicks(ctx, s.relieve)
+}
+
+// betweenTicks runs work for the remote tier if this process holds the lease. After a failure it asks for a tick, which
+// reports what is wrong and takes the lease again.
+func (s *Storage) betweenTicks(ctx context.Context, work func(context.Context) error) {
+	if s.Copier != nil && s.lease.fence != 0 && work(ctx) != nil {
+		s.Wake()
+	}
+}
+
+// provision has the missing tables of tiered topics created, in the background.
+func (s *Storage) provision(ctx context.Context) error {
+	if s.Provisioner != nil {
+		s.Provisioner.Sync(ctx, s.Topics.All())
+	}
+	return nil
+}
+
+// attempt runs one tick, logs what made it fail and returns how long to wait for the next.
 func (s *Storage) attempt(ctx context.Context, only map[partition.Ref]struct{}) time.Duration {
-	err := s.tick(ctx, only)
-	if err == nil || ctx.Err() != nil {
-		return s.Tick
-	}
-	if held, ok := errors.AsType[*redisstream.HeldError](err); ok {
+	err, wait := s.tick(ctx, only), s.Tick
+	switch held, isHeld := errors.AsType[*redisstream.HeldError](err); {
+	case ctx.Err() != nil:
+	case err == nil:
+		if s.Copier != nil {
+			s.health.fail(s.Copier.Failing())
+		}
+	case isHeld:
 		s.leave()
-		left := time.Duration(held.Expiry-held.Now) * time.Millisecond // a worker that died gave nothing back
-		return min(s.Tick, left+time.Millisecond)
-	}
-	s.Observer.WorkerFailed("tick")
-	if errors.Is(err, redisstream.ErrLeaseLost) || errors.Is(err, redisstream.ErrFenced) {
+		wait = min(wait, time.Duration(held.Expiry-held.Now+1)*time.Millisecond) // a worker that died did not release it
+	case errors.Is(err, redisstream.ErrLeaseLost), errors.Is(err, redisstream.ErrFenced):
+		s.Observer.WorkerFailed("tick")
 		s.leave()
 		s.Log.Warn("storage worker: another process took over", "error", err)
-		return s.Tick
+	default:
+		wait = min(wait, retryAfter)
+		s.health.fail(err)
+		s.Observer.WorkerFailed("tick")
+		s.Observer.WorkerLeads(false)
+		s.Log.Warn("storage worker: its tick failed and is repeated", "error", err, "in", wait)
 	}
-	s.Observer.WorkerLeads(false)
-	s.Log.Warn("storage worker: its tick failed and is repeated", "error", err, "in", s.Tick)
-	return s.Tick
+	if only == nil && s.health.endTick() == 1 { // find out soon whether the failure lasts
+		wait = min(wait, retryAfter)
+	}
+	return wait
 }
 
 // pressed tells whether this process leads and Redis is full. It renews the lease, which may be hardly longer than a tick;
@@ -97,13 +146,13 @@ func (s *Storage) pressed(ctx context.Context) bool {
 	return over(used, limit)
 }
 
-// relieve says so when Redis is full although all was done that retention allows, and looks again soon when more may go.
-func (s *Storage) relieve(ctx context.Context) error {
+// reportFull says so when Redis is full although all was done that retention allows, and looks again soon when more may go.
+func (s *Storage) reportFull(ctx context.Context) error {
 	used, limit, err := s.Redis.Memory(ctx)
 	if err != nil {
 		return err
 	}
-	nothingCanGo := s.freed == 0
+	nothingCanGo := s.freed.Load() == 0 && (!s.relief.waiting(s.now()) || s.Copier.Failing() != nil)
 	if over(used, limit) && !nothingCanGo {
 		s.Wake() // Redis frees in the background: what was done may not show yet
 	}
@@ -115,7 +164,7 @@ func (s *Storage) relieve(ctx context.Context) error {
 func (s *Storage) weighed(used, limit int64, nothingCanGo bool) {
 	switch changed := s.full.look(s.now(), used, limit, nothingCanGo); {
 	case changed && s.full.stuck:
-		s.Log.Error("Redis is full and no topic's retention lets anything go: producers are refused until maxmemory is raised, or retention.bytes or retention.ms lowered",
+		s.Log.Error("Redis is full and no topic's retention lets anything go: producers are refused. Raise maxmemory, set remote.storage.enable=true on large topics, check that copying to the remote tier works, or lower retention",
 			"used", used, "maxmemory", limit)
 	case changed:
 		s.Log.Info("Redis has memory again", "used", used, "maxmemory", limit)

@@ -10,12 +10,14 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
@@ -57,6 +59,7 @@ type Observer interface {
 	WorkerFailed(operation string)
 	SegmentSealed()
 	SegmentDropped()
+	SegmentEvicted() // a dropped segment that local retention would have kept
 	RecordsTrimmed(records int64)
 	BytesFreed(bytes int64)
 	LocalBytes(byTopic map[string]int64)
@@ -70,6 +73,7 @@ type Settings struct {
 	Tick      time.Duration // between two looks at all partitions
 	Lease     time.Duration // how long the others wait for a worker that died; above Tick
 	Passes    int           // of compaction at a time; 0: one
+	HighWater int           // percent of maxmemory above which tiered topics leave Redis early; 0: never
 }
 
 // Dependencies are what a storage worker is made of beside its settings.
@@ -91,6 +95,11 @@ type Dependencies struct {
 	}
 	// Copier copies sealed segments of topics with remote.storage.enable=true. It is nil without a remote tier.
 	Copier *copying.Copier
+	// Provisioner creates the tables of tiered topics in the background. It may be nil.
+	Provisioner interface {
+		Sync(ctx context.Context, all []*metadata.Topic)
+		Wait()
+	}
 	// Gone tells whether another worker's process is provably dead, so that its lease need not be waited for. It may be nil.
 	Gone func(owner string) bool
 	// Ticked is called after each look at all partitions, with the number of the lease. It must not block; it may be nil.
@@ -107,7 +116,14 @@ type Storage struct {
 	sizes   sizes
 	shelves shelves
 	full    fullness
-	freed   int64
+	freed   atomic.Int64 // bytes, since the tick began
+	health  health
+
+	relief     reliefSchedule
+	readings   chan pressure.Usage
+	copied     chan struct{}           // more segments have verified copies
+	lagChecked map[uuid.UUID]time.Time // by topic
+
 	// passes are those of compaction, copies those of the copier.
 	passes *passes[tick.Target]
 	copies *passes[copying.Job]
@@ -124,6 +140,7 @@ func NewStorage(s Settings, d Dependencies) *Storage {
 		Settings: s, Dependencies: d, now: time.Now, sizes: sizes{},
 		passes: newPasses(func(t tick.Target) partition.Ref { return t.Ref }), copies: newPasses(func(j copying.Job) partition.Ref { return topicRef(j.Topic) }),
 		wake: make(chan struct{}, 1), refs: map[partition.Ref]struct{}{},
+		readings: make(chan pressure.Usage, 1), copied: make(chan struct{}, 1),
 	}
 }
 
@@ -135,8 +152,13 @@ func (s *Storage) Wake(refs ...partition.Ref) {
 		s.refs[r] = struct{}{}
 	}
 	s.mu.Unlock()
+	notify(s.wake)
+}
+
+// notify signals on a channel of capacity 1, unless a signal is pending.
+func notify(c chan<- struct{}) {
 	select {
-	case s.wake <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }
@@ -166,7 +188,7 @@ func (s *Storage) RunOnce(ctx context.Context) error {
 // tick looks at the partitions named, or at all when only is nil.
 func (s *Storage) tick(ctx context.Context, only map[partition.Ref]struct{}) error {
 	began := s.now()
-	s.freed = 0
+	s.freed.Store(0)
 	if s.lease.fence != 0 && !began.Before(s.lease.ends) {
 		s.leave() // take it again
 	}
@@ -175,7 +197,7 @@ func (s *Storage) tick(ctx context.Context, only map[partition.Ref]struct{}) err
 	}
 	s.keepPasses()
 	s.keepCopies()
-	targets := s.targets(only)
+	targets := s.targets(s.Topics.All(), only)
 	if err := s.glance(ctx, targets); err != nil {
 		return err
 	}
@@ -193,13 +215,16 @@ func (s *Storage) tick(ctx context.Context, only map[partition.Ref]struct{}) err
 	if s.Ticked != nil {
 		s.Ticked(s.lease.fence)
 	}
-	return s.relieve(ctx)
+	if err := s.relieve(ctx); err != nil {
+		return err
+	}
+	return s.reportFull(ctx)
 }
 
 // targets lists the partitions by topic.
-func (s *Storage) targets(only map[partition.Ref]struct{}) []tick.Target {
+func (s *Storage) targets(topics []*metadata.Topic, only map[partition.Ref]struct{}) []tick.Target {
 	var list []tick.Target
-	for _, t := range s.Topics.All() {
+	for _, t := range topics {
 		for p := range t.Partitions {
 			ref := partition.Ref{Topic: t.Name, ID: t.ID, Partition: p}
 			if _, named := only[ref]; !named && only != nil {
@@ -265,6 +290,7 @@ func (s *Storage) settle(t *tick.Target, err error) error {
 	case tick.Ends(err):
 		return err
 	}
+	s.health.fail(t.Wrap(err))
 	s.Observer.WorkerFailed("partition")
 	s.Log.Warn("storage of a partition was not worked on: trying again at the next tick",
 		"topic", t.Ref.Topic, "partition", t.Ref.Partition, "error", err)
@@ -274,11 +300,11 @@ func (s *Storage) settle(t *tick.Target, err error) error {
 // alive tells whether the partition was written to in this life of its topic.
 func (s *Storage) alive(t *tick.Target) bool {
 	if err := t.Glance.Err; err != nil {
+		s.health.fail(t.Wrap(err))
 		s.Observer.WorkerFailed("look")
 		s.Log.Warn("a partition cannot be looked at", "topic", t.Ref.Topic, "partition", t.Ref.Partition, "error", err)
-		return false
 	}
-	return t.Glance.Exists && t.Glance.TopicID == t.TopicID
+	return t.Readable()
 }
 
 // compared tells, of a target that was looked at just now, whether what its table has may go from Redis.

@@ -71,7 +71,7 @@ func TestWorkerWhoseLeaseIsOverStopsAtOnce(t *testing.T) {
 	p.Add(10, 6*hour, 10)
 	start := time.Now()
 	r.storage.now = func() time.Time { return start.Add(time.Hour) } // it was paused
-	target := r.storage.targets(nil)
+	target := r.storage.targets(r.Topics.All(), nil)
 	if err := r.storage.glance(t.Context(), target); err != nil {
 		t.Fatal(err)
 	}

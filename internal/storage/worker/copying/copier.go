@@ -73,6 +73,8 @@ type Settings struct {
 	TargetFileBytes int64 // of a data file, about
 	KeyBloom        bool  // whether data files have a bloom filter of the keys
 	Threads         int   // partitions that are copied at a time
+	// MemoryBytes bounds the memory of all copies together; one copy always runs. 0: no bound.
+	MemoryBytes int64
 	// MaxBytesPerSecond bounds what is written to the store, all partitions together.
 	MaxBytesPerSecond int64
 	MaxValueBytes     int // of a value after decompression
@@ -146,6 +148,10 @@ func New(d Dependencies) *Copier {
 type Job struct {
 	Topic   *metadata.Topic
 	Targets []tick.Target // its partitions that are there
+	// Urgent is set under memory pressure: remote.copy.lag.ms and remote.copy.lag.bytes hold nothing back.
+	Urgent bool
+	// Verified is called when more segments may be dropped from Redis. It must not block, and may be nil.
+	Verified func()
 
 	identity redisstream.Identity // of the Redis that was looked at
 }

@@ -56,7 +56,7 @@ func (c *Copier) mend(ctx context.Context, j *Job, table Table, state *tables.St
 		at := epoch.Fork(t.Glance.Epochs, t.End(), told, end)
 		switch log := epoch.History(t.Glance.Epochs); {
 		case at < end && at == t.End() && (len(told) == 0 || log.Newest() <= told.Newest()):
-			problems = append(problems, problem(&t, fmt.Errorf("%w: the log ends at %d, the table at %d", errRewound, at, end)))
+			problems = append(problems, t.Wrap(fmt.Errorf("%w: the log ends at %d, the table at %d", errRewound, at, end)))
 			c.Observer.ArchiveFailed("table")
 			return true
 		case at < end:

@@ -16,6 +16,20 @@ type stretchPlan struct {
 // end is the offset after the last that is to be copied.
 func (p *stretchPlan) end() int64 { return p.segments[len(p.segments)-1].Last + 1 }
 
+// memory estimates the bytes that the copy needs: buffers for reading and encoding, and as much of one row group and
+// of the upload's parts as the segments can fill.
+func (p *stretchPlan) memory(rowGroupBytes int64) int64 {
+	const buffers, uploadParts = 8 << 20, 16 << 20
+	most, data := rowGroupBytes+uploadParts, int64(0)
+	for _, seg := range p.segments {
+		if seg.Bytes < 0 { // unknown
+			return buffers + most
+		}
+		data += seg.Bytes
+	}
+	return buffers + min(2*data, most)
+}
+
 // uncopied lists the sealed segments with records that are in the log and not in the table, whose end this is.
 func uncopied(t *tick.Target, end int64) []redisstream.Segment {
 	return t.Glance.From(max(end, t.Glance.LogStart))

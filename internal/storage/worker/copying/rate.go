@@ -74,18 +74,20 @@ func sleep(ctx context.Context, d time.Duration) error {
 // randomName tells two copies of the same records apart.
 func randomName() string { return strings.ToLower(rand.Text()[:13]) }
 
-// slots bound how many partitions are copied at a time. The bound may change.
+// slots bound how many partitions are copied at a time, and their memory. The bounds may change.
 type slots struct {
 	mu    sync.Mutex
 	taken int
+	bytes int64
 	freed chan struct{} // closed when one is given back
 }
 
-// take waits until fewer than so many are taken.
-func (s *slots) take(ctx context.Context, most int) error {
+// take waits until the settings allow another copy that needs so many bytes.
+func (s *slots) take(ctx context.Context, limits Settings, bytes int64) error {
 	for {
 		s.mu.Lock()
-		if s.taken < max(1, most) {
+		if s.taken == 0 || s.taken < limits.Threads && (limits.MemoryBytes == 0 || s.bytes+bytes <= limits.MemoryBytes) {
+			s.bytes += bytes
 			s.taken++
 			s.mu.Unlock()
 			return nil
@@ -100,10 +102,11 @@ func (s *slots) take(ctx context.Context, most int) error {
 	}
 }
 
-func (s *slots) give() {
+func (s *slots) give(bytes int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.taken--
+	s.bytes -= bytes
 	close(s.freed)
 	s.freed = make(chan struct{})
 }

@@ -1,6 +1,7 @@
 package copying
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -25,6 +26,17 @@ func (c *Copier) Report(topic *metadata.Topic, err error) {
 	default:
 		c.Log.Warn("not all that is due was copied to the remote tier: trying again at each tick", "topic", topic.Name, "error", err)
 	}
+}
+
+// Failing returns an error while the last round of some topic failed. It leaves the cause to the log, since its text is
+// served without authentication.
+func (c *Copier) Failing() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.told) == 0 {
+		return nil
+	}
+	return fmt.Errorf("copying to the remote tier fails for %d topic(s); the log has the cause", len(c.told))
 }
 
 // withoutNames makes texts of the same trouble the same, although each try has a new file and new ids of requests.

@@ -1,12 +1,15 @@
 package copying
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
@@ -44,6 +47,7 @@ func (c *Copier) Copy(ctx context.Context, j *Job) (more bool, err error) {
 		return false, fmt.Errorf("copy to table: %w: %d", redisstream.ErrFenced, state.Fence)
 	}
 	c.learn(j, state)
+	wasSettled := c.Settled(j)
 	state, rewound, err := c.mend(ctx, j, table, state)
 	if err != nil {
 		return false, err
@@ -56,6 +60,9 @@ func (c *Copier) Copy(ctx context.Context, j *Job) (more bool, err error) {
 	ahead, err := c.note(ctx, j, state)
 	if err != nil {
 		return false, err
+	}
+	if j.Verified != nil && (c.unnoted(j) || !wasSettled && rewound == nil) {
+		j.Verified()
 	}
 	if ahead = errors.Join(rewound, ahead); len(j.Targets) == 0 || j.Topic.Config.RemoteCopyDisable {
 		return false, ahead
@@ -117,9 +124,7 @@ func (c *Copier) look(ctx context.Context, j *Job) error {
 	for i := range j.Targets {
 		j.Targets[i].Glance = glances[i]
 	}
-	j.Targets = slices.DeleteFunc(j.Targets, func(t tick.Target) bool {
-		return t.Glance.Err != nil || !t.Glance.Exists || t.Glance.TopicID != t.TopicID
-	})
+	j.Targets = slices.DeleteFunc(j.Targets, func(t tick.Target) bool { return !t.Readable() })
 	return nil
 }
 
@@ -130,6 +135,10 @@ func (c *Copier) plans(ctx context.Context, j *Job, ends map[int32]int64) (plans
 		t := &j.Targets[i]
 		end, open := ends[t.Ref.Partition], int64(0)
 		if len(uncopied(t, end)) == 0 {
+			continue
+		}
+		if j.Urgent {
+			plans[t.Ref.Partition] = stretchPlan{from: max(end, t.Glance.LogStart), segments: uncopied(t, end)}
 			continue
 		}
 		if tellsBytes(t) {
@@ -162,33 +171,34 @@ var errBehind = errors.New("the table has less than it had")
 // note tells the registries what the table has. Where Redis has lost what the table has, or the other way round, nothing is
 // noted and nothing copied: the error says so.
 func (c *Copier) note(ctx context.Context, j *Job, state *tables.State) (ahead, err error) {
+	outcomes := make([]error, len(j.Targets))
+	var group errgroup.Group
+	group.SetLimit(tick.Parallelism)
+	for i := range j.Targets {
+		switch t, end := &j.Targets[i], state.Ends[j.Targets[i].Ref.Partition]; {
+		case end < t.Glance.TieredEnd:
+			outcomes[i] = errBehind
+		case end > t.Glance.TieredEnd:
+			group.Go(func() error {
+				_, outcomes[i] = c.Redis.SetTiered(ctx, t.Keys, t.Claim(), end)
+				return nil
+			})
+		}
+	}
+	_ = group.Wait() // errors are in outcomes
 	var problems []error
-	j.Targets = slices.DeleteFunc(j.Targets, func(t tick.Target) bool {
-		end := state.Ends[t.Ref.Partition]
-		if err != nil || end == t.Glance.TieredEnd {
-			return false
-		}
-		failed := errBehind
-		if end > t.Glance.TieredEnd {
-			_, failed = c.Redis.SetTiered(ctx, t.Keys, t.Claim(), end)
-		}
-		switch {
+	kept := j.Targets[:0]
+	for i, t := range j.Targets {
+		switch failed := outcomes[i]; {
 		case errors.Is(failed, redisstream.ErrAhead), errors.Is(failed, errBehind):
-			problems = append(problems, problem(&t, fmt.Errorf("%w: the table ends at %d, noted is %d", failed, end, t.Glance.TieredEnd)))
+			problems = append(problems, t.Wrap(fmt.Errorf("%w: the table ends at %d, noted is %d", failed, state.Ends[t.Ref.Partition], t.Glance.TieredEnd)))
 			c.Observer.ArchiveFailed("table")
-			return true
-		case errors.Is(failed, redisstream.ErrDeleted):
-			return true
+		case !errors.Is(failed, redisstream.ErrDeleted):
+			kept, err = append(kept, t), cmp.Or(err, failed)
 		}
-		err = failed
-		return false
-	})
+	}
+	j.Targets = kept
 	return errors.Join(problems...), err
-}
-
-// problem names the partition.
-func problem(t *tick.Target, err error) error {
-	return fmt.Errorf("topic %s partition %d: %w", t.Ref.Topic, t.Ref.Partition, err)
 }
 
 // copyAll copies what was planned, and returns the files that are whole, those of each partition in order. What fails at one
@@ -203,14 +213,16 @@ func (c *Copier) copyAll(ctx context.Context, j *Job, table Table, plans map[int
 		if !due {
 			continue
 		}
-		if err := c.slots.take(ctx, c.Settings().Threads); err != nil {
+		s := c.Settings()
+		memory := plan.memory(s.RowGroupBytes)
+		if err := c.slots.take(ctx, s, memory); err != nil {
 			break
 		}
 		all.Go(func() {
-			defer c.slots.give()
+			defer c.slots.give(memory)
 			var err error
 			if lists[i], err = c.copyPartition(ctx, table, t, plan, columns, until); err != nil {
-				problems[i] = problem(t, err)
+				problems[i] = t.Wrap(err)
 			}
 		})
 	}

@@ -4,11 +4,15 @@ package tick
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
+
+// Parallelism is how many partitions get commands at the same time where round trips to Redis would add up.
+const Parallelism = 8
 
 // Target is one partition as a tick finds it: what is due is decided from it alone.
 type Target struct {
@@ -24,6 +28,16 @@ type Target struct {
 
 // End is the offset after the log's last record.
 func (t *Target) End() int64 { return redisstream.EndOffset(t.Glance.LastSeq) }
+
+// Readable reports whether the partition could be read and belongs to this incarnation of its topic.
+func (t *Target) Readable() bool {
+	return t.Glance.Err == nil && t.Glance.Exists && t.Glance.TopicID == t.TopicID
+}
+
+// Wrap adds the topic and partition to an error.
+func (t *Target) Wrap(err error) error {
+	return fmt.Errorf("topic %s partition %d: %w", t.Ref.Topic, t.Ref.Partition, err)
+}
 
 // Claim is what changes of the target carry.
 func (t *Target) Claim() redisstream.Claim {

@@ -18,7 +18,7 @@ type Observer struct {
 	mu                       sync.Mutex
 	Leads, Full              bool
 	Ticks, Failures, Dropped int
-	Sealed                   int
+	Sealed, Evicted          int
 	Trimmed, Freed           int64
 	Bytes                    map[string]int64
 }
@@ -31,6 +31,7 @@ func (o *Observer) WorkerTicked(time.Duration)        { o.Change(func() { o.Tick
 func (o *Observer) WorkerFailed(string)               { o.Change(func() { o.Failures++ }) }
 func (o *Observer) SegmentSealed()                    { o.Change(func() { o.Sealed++ }) }
 func (o *Observer) SegmentDropped()                   { o.Change(func() { o.Dropped++ }) }
+func (o *Observer) SegmentEvicted()                   { o.Change(func() { o.Evicted++ }) }
 func (o *Observer) RecordsTrimmed(n int64)            { o.Change(func() { o.Trimmed += n }) }
 func (o *Observer) BytesFreed(n int64)                { o.Change(func() { o.Freed += n }) }
 func (o *Observer) LocalBytes(sizes map[string]int64) { o.Change(func() { o.Bytes = sizes }) }

@@ -1,0 +1,57 @@
+package worker
+
+import (
+	"context"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/storage/worker/tick"
+)
+
+// lagChecks is how often a topic is checked, at least, within its target lag.
+const lagChecks = 4
+
+// lagInterval is the time between two checks of a topic; ok is false if it has no target lag.
+func lagInterval(c *topicconfig.Effective, tickInterval time.Duration) (interval time.Duration, ok bool) {
+	ms := min(c.RemoteTargetLagMs/lagChecks, tickInterval.Milliseconds())
+	return time.Duration(ms) * time.Millisecond, c.RemoteStorage && !c.RemoteCopyDisable && c.RemoteTargetLagMs > 0
+}
+
+// lagDue reports whether the open segment must be sealed now for its first record to reach the table within the target
+// lag. Waiting for the next check must leave half an interval for the copy.
+func lagDue(t *tick.Target, tickInterval time.Duration) bool {
+	interval, ok := lagInterval(t.Config, tickInterval)
+	age := int64(t.Glance.Now) - int64(t.Glance.First.Ms)
+	return ok && t.Glance.Length > 0 && age+interval.Milliseconds()*3/2 >= t.Config.RemoteTargetLagMs
+}
+
+// checkLag seals and copies for the topics whose target lag is too short to be left to the ticks.
+func (s *Storage) checkLag(ctx context.Context) error {
+	now, checked, due := s.now(), map[uuid.UUID]time.Time{}, map[uuid.UUID]bool{}
+	for _, t := range s.Topics.All() {
+		interval, ok := lagInterval(&t.Config, s.Tick)
+		if !ok || interval >= s.Tick {
+			continue
+		}
+		if checked[t.ID] = s.lagChecked[t.ID]; now.Add(pollEvery).Sub(checked[t.ID]) > interval {
+			checked[t.ID], due[t.ID] = now, true
+		}
+	}
+	if s.lagChecked = checked; len(due) == 0 {
+		return nil
+	}
+	targets, err := s.tieredTargets(ctx, func(t *metadata.Topic) bool { return due[t.ID] })
+	if err != nil {
+		return err
+	}
+	plan := reliefPlan{seal: map[int]bool{}}
+	for i := range targets {
+		if lagDue(&targets[i], s.Tick) {
+			plan.seal[i] = true
+		}
+	}
+	return s.offload(ctx, targets, plan)
+}

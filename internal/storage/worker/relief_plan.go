@@ -1,0 +1,107 @@
+package worker
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/korvet-io/korvet/internal/storage/pressure"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/worker/tick"
+)
+
+const (
+	// openShare: open segments are sealed when they hold a third of the memory available to tiered topics. The other two
+	// thirds hold the segments being copied and the writes that arrive meanwhile.
+	openShare = 3
+	// leftOpenShare: the smallest open segments, up to a quarter of the open bytes, stay open to grow into larger files.
+	leftOpenShare = 4
+	// minSealShare is the part of maxmemory below which open segments are not worth a commit.
+	minSealShare = 256
+)
+
+// reliefPlan says how to free memory. Partitions are indexes into the planned targets.
+type reliefPlan struct {
+	drop    map[int][]redisstream.Segment // verified copies, oldest first
+	seal    map[int]bool
+	backlog bool // some sealed segment has no verified copy yet
+}
+
+func (p *reliefPlan) idle() bool { return len(p.drop) == 0 && len(p.seal) == 0 && !p.backlog }
+
+// planRelief plans for the partitions of all tiered topics. It asks Redis nothing.
+func planRelief(targets []tick.Target, all sizes, u pressure.Usage, highWater int) reliefPlan {
+	p := reliefPlan{
+		drop: oldestCopies(targets, all, u.Used-u.Limit*int64(highWater)/100),
+		seal: largestOpen(targets, all, u),
+	}
+	p.backlog = slices.ContainsFunc(targets, func(t tick.Target) bool {
+		return !t.Config.RemoteCopyDisable && len(verified(&t)) < len(t.Glance.Segments)
+	})
+	return p
+}
+
+// verified lists the sealed segments that the table is known to hold.
+func verified(t *tick.Target) []redisstream.Segment {
+	if !t.Compared {
+		return nil
+	}
+	return t.Glance.Segments[:len(t.Glance.Segments)-len(untiered(t))]
+}
+
+// oldestCopies picks verified segments of at least so many bytes, oldest first over all partitions.
+func oldestCopies(targets []tick.Target, all sizes, bytes int64) map[int][]redisstream.Segment {
+	type candidate struct {
+		target int
+		lastMs uint64
+	}
+	var candidates []candidate
+	for i := range targets {
+		for _, seg := range verified(&targets[i]) {
+			candidates = append(candidates, candidate{i, seg.LastMs})
+		}
+	}
+	slices.SortStableFunc(candidates, func(a, b candidate) int { return cmp.Compare(a.lastMs, b.lastMs) })
+	picked := map[int][]redisstream.Segment{}
+	for _, c := range candidates {
+		if bytes <= 0 {
+			break
+		}
+		t := &targets[c.target]
+		seg := t.Glance.Segments[len(picked[c.target])] // always a prefix of the log
+		picked[c.target] = append(picked[c.target], seg)
+		bytes -= all.of(t).sealed[seg.Number]
+	}
+	return picked
+}
+
+// largestOpen picks the open segments to seal. Memory that the tier cannot free, such as other topics, lowers the
+// threshold, but does not cause a seal by itself.
+func largestOpen(targets []tick.Target, all sizes, u pressure.Usage) map[int]bool {
+	var candidates []int
+	available, open := u.Ceiling()-u.Used, int64(0)
+	openBytes := func(i int) int64 { return all.of(&targets[i]).open }
+	for i := range targets {
+		t := &targets[i]
+		if t.Config.RemoteCopyDisable {
+			continue
+		}
+		available += all.of(t).total()
+		if t.Glance.Length > 0 {
+			open += openBytes(i)
+			candidates = append(candidates, i)
+		}
+	}
+	if open < max(available/openShare, u.Limit/minSealShare) {
+		return nil
+	}
+	slices.SortStableFunc(candidates, func(a, b int) int { return cmp.Compare(openBytes(b), openBytes(a)) })
+	picked, left := map[int]bool{}, open
+	for _, i := range candidates {
+		if left <= open/leftOpenShare {
+			break
+		}
+		picked[i] = true
+		left -= openBytes(i)
+	}
+	return picked
+}

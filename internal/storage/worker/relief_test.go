@@ -1,0 +1,120 @@
+package worker_test
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/storage/worker/tiertest"
+)
+
+// squeeze sets maxmemory so that usage exceeds a high-water mark of percent by excess bytes.
+func squeeze(c *tiertest.Rig, percent int, excess int64) {
+	c.Helper()
+	used, _, err := c.Shard.Memory(c.Context())
+	if err != nil {
+		c.Fatal(err)
+	}
+	c.Storage.HighWater = percent
+	c.Do("CONFIG", "SET", "maxmemory", strconv.FormatInt((used-excess)*100/int64(percent), 10))
+}
+
+func TestPressureDropsTheOldestCopiesAndNoMore(t *testing.T) {
+	c := tiertest.New(t)
+	a, b := c.Tiered("a", nil), c.Tiered("b", nil)
+	b.AddSealed(400, 4*time.Hour, 10_000)
+	a.AddSealed(400, 3*time.Hour, 10_000)
+	b.AddSealed(400, 2*time.Hour, 10_000)
+	a.AddSealed(400, time.Hour, 10_000)
+	c.Tick()
+	squeeze(c, 60, -4_000_000)
+	c.Tick()
+	a.Places(0, 0, 800)
+	b.Places(0, 0, 800)
+
+	squeeze(c, 60, 6_000_000)
+	c.Tick()
+	a.Places(0, 400, 800)
+	b.Places(0, 400, 800)
+	if c.Seen.Evicted != 2 {
+		t.Errorf("%d segments counted as evicted, want 2", c.Seen.Evicted)
+	}
+}
+
+func TestPressureSealsAndCopiesTheLargestOpenSegments(t *testing.T) {
+	c := tiertest.New(t)
+	large, small := c.Tiered("large", map[string]string{"remote.copy.lag.ms": "3600000"}), c.Tiered("small", nil)
+	readOnly, local := c.Tiered("read-only", map[string]string{"remote.log.copy.disable": "true"}), c.Create("local", nil)
+	large.Add(800, 0, 10_000)
+	small.Add(10, 0, 10_000)
+	readOnly.Add(900, 0, 10_000)
+	local.Add(900, 0, 10_000)
+	squeeze(c, 60, 15_000_000) // full
+	c.Tick()
+	small.Places(0, 0, 0)
+	c.Tick()
+	c.Holds(large, 0, 800)
+	large.Places(0, 800, 800)
+	if n := len(readOnly.View().Segments) + len(local.View().Segments); n != 0 {
+		t.Errorf("%d segments were sealed that cannot be copied", n)
+	}
+}
+
+func TestPressureFindsLargeRecordsBehindSmallOnes(t *testing.T) {
+	c := tiertest.New(t)
+	p := c.Tiered("t", nil)
+	p.Add(7000, time.Second, 1)
+	p.Add(60, 0, 500_000)
+	squeeze(c, 60, 8_000_000)
+	c.Tick()
+	c.Holds(p, 0, 7060)
+}
+
+func TestPressureNeverDropsUncopiedSegments(t *testing.T) {
+	c, p, release := caughtCopying(t)
+	before := len(p.View().Segments)
+	squeeze(c, 1, 500_000)
+	if err := c.Storage.BeginTick(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if got := len(p.View().Segments); got != before || got == 0 {
+		t.Errorf("%d of %d segments are left while their copy is under way", got, before)
+	}
+	close(release)
+	if err := c.Storage.EndCopies(); err != nil {
+		t.Fatal(err)
+	}
+	if c.Tick(); len(p.View().Segments) != 0 {
+		t.Error("copied segments stay in Redis")
+	}
+}
+
+func TestTargetLagSealsInTimeForTheCopy(t *testing.T) {
+	c := tiertest.New(t)
+	lag := map[string]string{"remote.storage.iceberg.target.lag.ms": "300000"}
+	young, due, unset := c.Tiered("young", lag), c.Tiered("due", lag), c.Tiered("unset", nil)
+	young.Add(10, 2*time.Minute, 10)
+	due.Add(10, 4*time.Minute, 10)
+	unset.Add(10, time.Hour, 10)
+	c.Tick()
+	young.Places(0, 0, 0)
+	due.Places(0, 0, 10)
+	unset.Places(0, 0, 0)
+}
+
+func TestWorkerIsFailingAfterTwoFailedTicksUntilOneSucceeds(t *testing.T) {
+	c := tiertest.New(t)
+	c.Do("ACL", "SETUSER", "default", "-eval", "-evalsha")
+	if c.Storage.Attempt(t.Context()); c.Storage.Failing() != nil {
+		t.Error("failing after one tick")
+	}
+	c.Storage.Attempt(t.Context())
+	if err := c.Storage.Failing(); err == nil || !strings.Contains(err.Error(), "NOPERM") {
+		t.Errorf("after two ticks: %v, want Redis's error", err)
+	}
+	c.Do("ACL", "SETUSER", "default", "+@all")
+	if c.Storage.Attempt(t.Context()); c.Storage.Failing() != nil {
+		t.Errorf("after a good tick: %v", c.Storage.Failing())
+	}
+}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/config/units"
 )
 
 // trimmer moves log starts through the Kafka port.
@@ -116,7 +116,7 @@ func parseMoment(text string, now time.Time) (int64, error) {
 	if ms, err := strconv.ParseInt(text, 10, 64); err == nil && ms >= 0 {
 		return ms, nil
 	}
-	if back, err := config.ParseDuration(text); err == nil && back >= 0 {
+	if back, err := units.ParseDuration(text); err == nil && back >= 0 {
 		return max(0, now.Add(-back).UnixMilli()), nil
 	}
 	for _, form := range []string{time.RFC3339, time.DateOnly} {

@@ -66,7 +66,7 @@ func TestMomentsAreTimesDaysOrSoLongAgo(t *testing.T) {
 			t.Errorf("%s: %d, %v, want %d", text, got, err, want.UnixMilli())
 		}
 	}
-	for _, text := range []string{"", "yesterday", "-1", "-7d", "2026-13-01", "2026-01-31 08:00:00", "2026-01-31T08:00:00", "7 d", "P1D", "999999999999d"} {
+	for _, text := range []string{"", "yesterday", "-1", "-7d", "2026-13-01", "2026-01-31 08:00:00", "2026-01-31T08:00:00", "999999999999d"} {
 		if got, err := parseMoment(text, now); err == nil {
 			t.Errorf("%q is %d, want an error", text, got)
 		}

@@ -33,7 +33,7 @@ A setting has one name in three places; of these a flag wins over a variable, a 
 - **Environment**: the name in capitals, dots and dashes as ` + "`_`" + `: ` + "`KORVET_BROKER_ADVERTISED_HOST`" + `. Lists by number: ` + "`KORVET_TOPICS_0_NAME`" + `; lists of words by commas. The variables that Kubernetes makes for services (` + "`KORVET_PORT=tcp://...`, `KORVET_SERVICE_HOST`" + ` ...) are not settings, and ` + "`KORVET_TEST_*`" + ` belong to korvet's own tests.
 - **Flags**: ` + "`--korvet.broker.port=9093`" + ` for ` + "`korvet server` and `korvet config`" + `.
 
-A size is a number of bytes or ` + "`512KB`, `100MB`, `10GB`" + ` (powers of 1024). A duration is ` + "`500ms`, `3s`, `1m`, `2h`, `7d`, `1h30m`" + ` or a number of milliseconds.
+A size is a number of bytes or ` + "`512KB`, `1.5GB`, `10Gi`" + ` (all powers of 1024). A duration is ` + "`500ms`, `3s`, `1m`, `2h`, `7d`, `1h30m`, `1.5 hours`, `PT1H`" + ` or a number of milliseconds. Units may be in any case, but 6M is refused: it could mean months.
 Unknown names and wrong values stop the start, all of them listed. ` + "`korvet config`" + ` prints what is in effect and where it was set, secrets masked.
 `
 
@@ -65,9 +65,7 @@ func document() string {
 	out.WriteString("\nOf a group `korvet.storage.local.redis.*` that names a uri, nothing of the address and no credentials are inherited; of one that names a host or a port, no uri is.\n")
 	out.WriteString("\n## Patterns of topics\n`korvet.topics` is an ordered list. Of the patterns that match a new topic's name, the first that sets a field decides it.\n\n| field | meaning |\n|---|---|\n")
 	for _, field := range topicFields {
-		if !field.later {
-			fmt.Fprintf(&out, "| `korvet.topics[n].%s` | %s |\n", field.name, field.doc)
-		}
+		fmt.Fprintf(&out, "| `korvet.topics[n].%s` | %s |\n", field.name, field.doc)
 	}
 	out.WriteString("\n## Not in this version\nThese are known, and refused unless they say what is so anyway (their default): nobody should believe to have what is not there.\n\n| setting | default | meaning |\n|---|---|---|\n")
 	for _, row := range settings() {
@@ -77,11 +75,6 @@ func document() string {
 	}
 	for _, group := range laterGroups {
 		fmt.Fprintf(&out, "| `%s*` | | |\n", group)
-	}
-	for _, field := range topicFields {
-		if field.later {
-			fmt.Fprintf(&out, "| `korvet.topics[n].%s` | | |\n", field.name)
-		}
 	}
 	return out.String()
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/korvet-io/korvet/internal/config/redact"
 )
 
 // parseFile reads a YAML file: nested names or names with dots, lists, no anchors, no name twice.
@@ -21,7 +23,12 @@ func parseFile(path string, data []byte) ([]entry, Problems) {
 	case err != nil:
 		return nil, Problems{{Name: path, Message: err.Error()}}
 	}
-	r.walk("", document.Content[0])
+	switch root := document.Content[0]; {
+	case root.Kind == yaml.MappingNode:
+		r.walk("", root)
+	case root.Tag != "!!null": // not quoted in the message: a properties file is one scalar, passwords included
+		return nil, Problems{{Name: path, Message: "must be YAML with lines like name: value, not name=value"}}
+	}
 	if err := decoder.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
 		r.problems = append(r.problems, Problem{Name: path, Message: "must hold one document"})
 	}
@@ -71,10 +78,10 @@ func (r *fileReader) add(name string, n *yaml.Node, text string) {
 
 func (r *fileReader) problem(name string, n *yaml.Node, message string) {
 	value := n.Value
-	if secretName(name) {
+	if redact.IsSecretName(name) {
 		value = mask
 	}
-	r.problems = append(r.problems, Problem{Name: name, Value: maskURI(value), Origin: r.origin(n), Message: message})
+	r.problems = append(r.problems, Problem{Name: name, Value: redact.URI(value), Origin: r.origin(n), Message: message})
 }
 
 func (r *fileReader) origin(n *yaml.Node) string { return fmt.Sprintf("%s:%d", r.path, n.Line) }

@@ -2,7 +2,10 @@ package config
 
 import (
 	"net"
+	"slices"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/config/redact"
 )
 
 const originDefault = "default"
@@ -46,6 +49,7 @@ func Load(sources Sources) (*Config, *Values, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	sources.warn(entries)
 	chosen := map[string]entry{}
 	var topics []entry
 	for _, e := range entries {
@@ -55,6 +59,7 @@ func Load(sources Sources) (*Config, *Values, error) {
 		case row == nil:
 			problems = append(problems, e.problem(unknown(e.shown, knownNames(e))))
 		default:
+			e.text = row.normalize(e.text)
 			if message := row.wrong(e.text); message != "" {
 				problems = append(problems, e.problem(message))
 				continue
@@ -108,6 +113,18 @@ func (s *setting) mayInherit(chosen map[string]entry) bool {
 	return true
 }
 
+// normalize drops padding and capitals from a value that is valid only without them. A value that is valid as it stands,
+// such as a password, is never changed.
+func (s *setting) normalize(text string) string {
+	trimmed := strings.TrimSpace(text)
+	for _, form := range []string{text, trimmed, strings.ToLower(trimmed)} {
+		if form != "" && s.wrong(form) == "" {
+			return form
+		}
+	}
+	return text
+}
+
 // wrong tells what is wrong with text as a value of the setting, or "".
 func (s *setting) wrong(text string) string {
 	if s.later {
@@ -144,13 +161,20 @@ func (c *Config) derive(chosen map[string]entry, values *Values) {
 }
 
 func (e entry) problem(message string) Problem {
-	text := maskURI(e.text)
+	text := redact.URI(e.text)
 	if row := find(e.name); row != nil {
 		text = row.text(e.text)
-	} else if secretName(strings.ReplaceAll(e.shown, "_", "-")) || secretName(nearest(e.shown, knownNames(e))) {
+	} else if redact.IsSecretName(e.shown) || e.resemblesSecret() {
 		text = mask // a misspelt secret is one, too
 	}
 	return Problem{Name: e.shown, Value: text, Origin: e.origin, Message: message}
+}
+
+// resemblesSecret reports whether the known name that is nearest to e's belongs to a secret.
+func (e entry) resemblesSecret() bool {
+	names := knownNames(e)
+	i := slices.Index(names, nearest(e.shown, names))
+	return i >= 0 && settings()[i].secret
 }
 
 func find(name string) *setting {

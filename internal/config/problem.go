@@ -3,7 +3,11 @@ package config
 import (
 	"fmt"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/config/redact"
 )
+
+const mask = redact.Mask
 
 // Problem is what is wrong with one setting.
 type Problem struct {

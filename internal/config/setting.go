@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"math"
 	"net"
-	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/korvet-io/korvet/internal/config/redact"
 )
 
 // setting is one row of the table: everything there is to know of one setting.
@@ -33,7 +35,7 @@ func (s *setting) text(value string) string {
 	if s.secret && value != "" {
 		return mask
 	}
-	return maskURI(value)
+	return redact.URI(value)
 }
 
 // kind names the type for users.
@@ -95,7 +97,7 @@ func listenHost(v any) string {
 	if strings.ContainsFunc(v.(string), unicode.IsSpace) || v.(string) == "" {
 		return "must be a host name or an address; 0.0.0.0 listens on all"
 	}
-	return ""
+	return bareHost(v.(string))
 }
 
 // advertisedHost refuses what clients cannot connect to.
@@ -105,7 +107,7 @@ func advertisedHost(v any) string {
 	if strings.TrimSpace(text) == "" || strings.ContainsFunc(text, unicode.IsSpace) || ip != nil && ip.IsUnspecified() {
 		return "must be a name or an address that clients can connect to, not blank, 0.0.0.0 or ::"
 	}
-	return ""
+	return bareHost(text)
 }
 
 func redisURI(v any) string {
@@ -113,15 +115,18 @@ func redisURI(v any) string {
 	if text == "" {
 		return ""
 	}
-	u, err := url.Parse(text)
-	if err != nil { // its text may hold the password
-		return "must be redis://[user:password@]host[:port][/database]"
+	u, valid := parseURI(text)
+	if !valid {
+		return "must be redis://[user:password@]host[:port][/database]" + escapeHint
 	}
 	if u.Scheme == "redis+unix" && u.Path != "" {
 		return ""
 	}
 	if u.Scheme != "redis" && u.Scheme != "rediss" || u.Hostname() == "" {
 		return "must be redis://[user:password@]host[:port][/database], rediss:// for TLS, or redis+unix:///path"
+	}
+	if n, err := strconv.ParseUint(u.Port(), 10, 16); u.Port() != "" && (err != nil || n == 0) {
+		return "must have a port of 1 to 65535"
 	}
 	if p := strings.Trim(u.Path, "/"); p != "" && strings.Trim(p, "0123456789") != "" {
 		return "must end with the number of a database, or with nothing, after the host"

@@ -3,6 +3,8 @@ package config
 import (
 	"math"
 	"sync"
+
+	"github.com/korvet-io/korvet/internal/config/redact"
 )
 
 // settings is the one table of settings, in the order in which they are shown.
@@ -182,7 +184,7 @@ func laterSettings() []setting {
 		{"korvet.broker.sasl.mechanisms", "SCRAM-SHA-256", "How they may."},
 		{"korvet.broker.acl.enabled", "false", "Access control."},
 	} {
-		rows = append(rows, setting{name: r.name, def: r.def, doc: r.doc, later: true, secret: secretName(r.name)})
+		rows = append(rows, setting{name: r.name, def: r.def, doc: r.doc, later: true, secret: redact.IsSecretName(r.name)})
 	}
 	return rows
 }

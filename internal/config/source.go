@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"regexp"
 	"slices"
@@ -18,6 +19,8 @@ type Sources struct {
 	Env []string
 	// Flags are --korvet.x.y=z flags as SplitFlags returns them.
 	Flags []string
+	// Warn receives warnings, such as about a file that is not read. It may be nil.
+	Warn func(message string)
 }
 
 // DefaultFile is read from the working directory when no file is named.
@@ -43,7 +46,7 @@ func (s Sources) read() ([]entry, Problems, error) {
 	var data []byte
 	var err error
 	if !s.NoFile {
-		data, err = os.ReadFile(path)
+		data, err = readFile(path)
 	}
 	switch {
 	case err == nil:
@@ -53,6 +56,22 @@ func (s Sources) read() ([]entry, Problems, error) {
 		return nil, nil, fmt.Errorf("read settings: %w", err)
 	}
 	return slices.Concat(entries, parseEnv(s.Env), parseFlags(s.Flags)), problems, nil
+}
+
+// maxFileBytes keeps a wrong path, such as that of a data file, from filling the memory.
+const maxFileBytes = 4 << 20
+
+func readFile(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	data, err := io.ReadAll(io.LimitReader(file, maxFileBytes+1))
+	if len(data) > maxFileBytes {
+		return nil, fmt.Errorf("%s is larger than %s", path, formatBytes(maxFileBytes))
+	}
+	return data, err
 }
 
 // envName is the variable of a setting, or of a group of them.
@@ -104,7 +123,7 @@ func SplitFlags(args []string) (flags, rest []string) {
 		}
 		if !strings.Contains(arg, "=") {
 			switch {
-			case isBool(arg[2:]):
+			case isBool(arg[2:]) && !startsWithBool(args[i+1:]):
 				arg += "=true"
 			case i+1 < len(args) && !strings.HasPrefix(args[i+1], "--"):
 				i++
@@ -114,6 +133,14 @@ func SplitFlags(args []string) (flags, rest []string) {
 		flags = append(flags, arg)
 	}
 	return flags, rest
+}
+
+func startsWithBool(args []string) bool {
+	if len(args) == 0 {
+		return false
+	}
+	_, err := parseBool(args[0])
+	return err == nil
 }
 
 func isBool(name string) bool {

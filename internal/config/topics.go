@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/config/units"
 )
 
 const (
@@ -19,10 +21,9 @@ var topicSetting = regexp.MustCompile(`^korvet\.topics\[(\d{1,9})\]\.(.+)$`)
 
 // topicField is one field of a pattern.
 type topicField struct {
-	name  string
-	doc   string
-	later bool
-	set   func(*TopicPattern, string) error
+	name string
+	doc  string
+	set  func(*TopicPattern, string) error
 }
 
 var topicFields = []topicField{
@@ -33,7 +34,7 @@ var topicFields = []topicField{
 		return err
 	}},
 	{name: "partitions", doc: "Partitions of such a topic when its creation names no number.", set: func(p *TopicPattern, text string) error {
-		n, err := parseInt(text, 32)
+		n, err := units.ParseInt(text, 32)
 		if err == nil && (n < 1 || n > 10_000) {
 			err = errors.New("must be 1 to 10000")
 		}
@@ -41,14 +42,9 @@ var topicFields = []topicField{
 		p.Partitions = &partitions
 		return err
 	}},
-	{name: "compression", later: true},
-	{name: "storage-compression-type", doc: "Codec of the values of such a topic in Redis when its creation names none: none, gzip, snappy, lz4 or zstd.", set: func(p *TopicPattern, text string) error {
-		if reason := storageCodecs(text); reason != "" {
-			return errors.New(reason)
-		}
-		p.put("storage.compression.type", text)
-		return nil
-	}},
+	{name: "compression", doc: "Its `compression.type`, the codec of fetched batches: producer, none, gzip, snappy, lz4 or zstd.",
+		set: patternWord("compression.type", oneOf("producer", "none", "uncompressed", "gzip", "snappy", "lz4", "zstd"))},
+	{name: "storage-compression-type", doc: "Codec of the values of such a topic in Redis when its creation names none: none, gzip, snappy, lz4 or zstd.", set: patternWord("storage.compression.type", storageCodecs)},
 	{name: "retention-time", doc: "The topic's `retention.ms`, as a duration; -1: for ever.", set: patternTime("retention.ms", -1)},
 	{name: "retention-bytes", doc: "Its `retention.bytes`; -1: no limit.", set: patternBytes("retention.bytes", -1, math.MaxInt64)},
 	{name: "local-retention-time", doc: "Its `local.retention.ms`, as a duration; -2: as long as `retention.ms`; -1: for ever.", set: patternLocalTime},
@@ -61,7 +57,7 @@ var topicFields = []topicField{
 		return err
 	}},
 	{name: "remote-value-format", doc: "Its `remote.storage.iceberg.value.format`: raw, or json for typed columns.", set: func(p *TopicPattern, text string) error {
-		if text != "raw" && text != "json" {
+		if text = strings.ToLower(text); text != "raw" && text != "json" {
 			return errors.New("must be raw or json")
 		}
 		p.put("remote.storage.iceberg.value.format", text)
@@ -69,10 +65,22 @@ var topicFields = []topicField{
 	}},
 }
 
+// patternWord sets a topic setting to one of the words that check accepts, given in any case.
+func patternWord(setting string, check func(any) string) func(*TopicPattern, string) error {
+	return func(p *TopicPattern, text string) error {
+		text = strings.ToLower(text)
+		if reason := check(text); reason != "" {
+			return errors.New(reason)
+		}
+		p.put(setting, text)
+		return nil
+	}
+}
+
 // patternTime sets a topic setting in ms, of at least so many.
 func patternTime(setting string, least int64) func(*TopicPattern, string) error {
 	return func(p *TopicPattern, text string) error {
-		d, err := ParseDuration(text)
+		d, err := units.ParseMillis(text)
 		if err == nil && d.Milliseconds() < least {
 			err = fmt.Errorf("must be at least %d ms", least)
 		}
@@ -84,11 +92,11 @@ func patternTime(setting string, least int64) func(*TopicPattern, string) error 
 // patternBytes sets a topic setting in bytes, within bounds; -1 is allowed always.
 func patternBytes(setting string, least, most int64) func(*TopicPattern, string) error {
 	return func(p *TopicPattern, text string) error {
-		n, err := ParseBytes(text)
-		if err == nil && n != -1 && (int64(n) < least || int64(n) > most) {
+		n, err := units.ParseSize(text)
+		if err == nil && n != -1 && (n < least || n > most) {
 			err = fmt.Errorf("must be -1, or %d to %d bytes", max(0, least), most)
 		}
-		p.put(setting, strconv.FormatInt(int64(n), 10))
+		p.put(setting, strconv.FormatInt(n, 10))
 		return err
 	}
 }
@@ -140,14 +148,11 @@ func topicPatterns(entries []entry, v *Values) ([]TopicPattern, Problems) {
 		case field == nil:
 			problems = append(problems, e.problem(unknown(m[2], topicFieldNames())))
 			continue
-		case field.later:
-			problems = append(problems, e.problem("not in this version"))
-			continue
 		}
 		for len(patterns) <= n {
 			patterns = append(patterns, TopicPattern{})
 		}
-		if err := field.set(&patterns[n], e.text); err != nil {
+		if err := field.set(&patterns[n], strings.TrimSpace(e.text)); err != nil {
 			problems = append(problems, e.problem(err.Error()))
 		}
 		v.put(Value{Name: e.name, Text: e.text, Origin: e.origin})

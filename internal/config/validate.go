@@ -33,6 +33,8 @@ func (c *Config) Validate() Problems {
 	add((r.S3.AccessKeyID == "") != (r.S3.SecretAccessKey == ""), "korvet.storage.remote.s3.access-key-id", mask, "must be set together with korvet.storage.remote.s3.secret-access-key")
 	k := &r.Catalog
 	add(k.Type != "korvet" && k.Type != "glue" && k.URI == "", "korvet.storage.remote.catalog.uri", "", "must be set with korvet.storage.remote.catalog.type="+k.Type)
+	uriProblem := catalogURIProblem(k.Type, k.URI)
+	add(uriProblem != "", "korvet.storage.remote.catalog.uri", mask, uriProblem)
 	add(k.Type == "korvet" && k.URI != "", "korvet.storage.remote.catalog.uri", mask, "is of another catalog, and korvet.storage.remote.catalog.type is korvet")
 	add(strings.ContainsFunc(k.Properties, isControl) || !properties(k.Properties), "korvet.storage.remote.catalog.properties", mask, "must be name=value,name=value")
 	v := &r.Catalog.Vended

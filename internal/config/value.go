@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/config/units"
 )
 
 // assign parses text into the place that field points to.
@@ -21,18 +21,20 @@ func assign(field any, text string) error {
 		*p, err = parseBool(text)
 	case *int:
 		var n int64
-		n, err = parseInt(text, strconv.IntSize)
+		n, err = units.ParseInt(text, strconv.IntSize)
 		*p = int(n)
 	case *int32:
 		var n int64
-		n, err = parseInt(text, 32)
+		n, err = units.ParseInt(text, 32)
 		*p = int32(n)
 	case *int64:
-		*p, err = parseInt(text, 64)
+		*p, err = units.ParseInt(text, 64)
 	case *Bytes:
-		*p, err = ParseBytes(text)
+		var n int64
+		n, err = units.ParseSize(text)
+		*p = Bytes(n)
 	case *time.Duration:
-		*p, err = ParseDuration(text)
+		*p, err = units.ParseMillis(text)
 	default:
 		panic(fmt.Sprintf("config: no settings of type %T", field)) // a mistake in the table, found by its test
 	}
@@ -79,77 +81,13 @@ func number(v any) (int64, func(int64) string) {
 }
 
 func parseBool(text string) (bool, error) {
-	switch strings.ToLower(text) {
+	switch strings.ToLower(strings.TrimSpace(text)) {
 	case "true":
 		return true, nil
 	case "false":
 		return false, nil
 	}
 	return false, errors.New("must be true or false")
-}
-
-func parseInt(text string, bits int) (int64, error) {
-	n, err := strconv.ParseInt(text, 10, bits)
-	if errors.Is(err, strconv.ErrRange) {
-		return 0, errors.New("is too large")
-	}
-	if err != nil {
-		return 0, errors.New("must be a whole number")
-	}
-	return n, nil
-}
-
-var (
-	bytesText    = regexp.MustCompile(`^(-?\d+) ?([kKmMgGtT]?)(?:[iI]?[bB])?$`)
-	durationText = regexp.MustCompile(`^(?:\d+(?:ms|s|m|h|d))+$`)
-	durationPart = regexp.MustCompile(`(\d+)(ms|s|m|h|d)`)
-)
-
-// ParseBytes reads 1048576, 512KB, 100MB, 10GB or -1.
-func ParseBytes(text string) (Bytes, error) {
-	m := bytesText.FindStringSubmatch(text)
-	if m == nil {
-		return 0, errors.New("must be a size like 1048576, 512KB, 100MB or 10GB")
-	}
-	n, err := strconv.ParseInt(m[1], 10, 64)
-	shift := map[string]int{"": 0, "k": 10, "m": 20, "g": 30, "t": 40}[strings.ToLower(m[2])]
-	if err != nil || n > math.MaxInt64>>shift || n < math.MinInt64>>shift {
-		return 0, errors.New("is too large")
-	}
-	return Bytes(n << shift), nil
-}
-
-// ParseDuration reads 500ms, 3s, 1m, 2h, 7d, several of these (1h30m), a plain number of milliseconds, or -1.
-func ParseDuration(text string) (time.Duration, error) {
-	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
-		return milliseconds(n, 1)
-	}
-	if !durationText.MatchString(text) {
-		return 0, errors.New("must be a duration like 500ms, 3s, 1m, 2h, 7d or a number of milliseconds")
-	}
-	units := map[string]int64{"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}
-	var sum time.Duration
-	for _, m := range durationPart.FindAllStringSubmatch(text, -1) {
-		n, err := strconv.ParseInt(m[1], 10, 64)
-		if err != nil {
-			return 0, errors.New("is too large")
-		}
-		d, err := milliseconds(n, units[m[2]])
-		if err != nil {
-			return 0, err
-		}
-		if sum += d; sum < 0 {
-			return 0, errors.New("is too large")
-		}
-	}
-	return sum, nil
-}
-
-func milliseconds(n, unit int64) (time.Duration, error) {
-	if most := int64(math.MaxInt64) / int64(time.Millisecond) / unit; n > most || n < -most {
-		return 0, errors.New("is too large")
-	}
-	return time.Duration(n*unit) * time.Millisecond, nil
 }
 
 // ParseLevels reads "info" or "info,server=debug,partition=warn": the level of all, and those of single components.

@@ -1,0 +1,57 @@
+package config
+
+import (
+	"net/netip"
+	"net/url"
+	"regexp"
+	"strings"
+)
+
+// The messages here never repeat the value or a parser's error: both may hold a password.
+
+const escapeHint = "; percent-encode /, ?, #, % and spaces in a password"
+
+var (
+	hostName = regexp.MustCompile(`^[\pL\pN_.-]+$`)
+	mysqlDSN = regexp.MustCompile(`^(?:.*@)?(?:\w+(?:\([^)]*\))?)?/[^/]*$`)
+)
+
+// bareHost refuses a URL, a host with a port, a list and an unexpanded variable.
+func bareHost(text string) string {
+	if _, err := netip.ParseAddr(strings.Trim(text, "[]")); err == nil || hostName.MatchString(text) {
+		return ""
+	}
+	return "must be one host name or IP address, without a scheme or a port"
+}
+
+// parseURI parses a URI that may hold a password. It fails if an unescaped # or ? has cut the password in two, which would
+// make its first part the host or the port.
+func parseURI(text string) (*url.URL, bool) {
+	u, err := url.Parse(text)
+	if err != nil {
+		return nil, false
+	}
+	firstKey, _, _ := strings.Cut(u.RawQuery, "=")
+	return u, !strings.Contains(u.Fragment+firstKey, "@")
+}
+
+// catalogURIProblem returns what is wrong with the URI of an external catalog of the given type, or "".
+func catalogURIProblem(kind, uri string) string {
+	scheme, rest, _ := strings.Cut(uri, "://")
+	u, valid := parseURI(uri)
+	switch {
+	case uri == "":
+	case kind == "rest" && (!valid || u.Scheme != "http" && u.Scheme != "https" || u.Host == ""):
+		return "must be http://host[:port] or https://host[:port]" + escapeHint
+	case kind == "hive" && (!valid || u.Host == ""):
+		return "must be thrift://host:port"
+	case kind != "sql", scheme == "sqlite" && rest != "":
+	case scheme == "postgres", scheme == "postgresql":
+		if !valid || strings.Contains(u.EscapedPath(), "@") {
+			return "must be postgres://user:password@host/database" + escapeHint
+		}
+	case scheme != "mysql" || !mysqlDSN.MatchString(rest):
+		return "must be sqlite:///file, postgres://user:password@host/database or mysql://user:password@tcp(host:port)/database"
+	}
+	return ""
+}

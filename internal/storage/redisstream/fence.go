@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/redis/resp"
 	"github.com/korvet-io/korvet/internal/storage/epoch"
@@ -24,6 +25,7 @@ type FenceRequest struct {
 	Unknown *Append
 	Force   func(owner string) bool
 	NowMs   uint64 // 0: Redis's own time
+	Clock   *Clock // filters Redis's own time; may be nil
 	// Led is the highest leader epoch that this process has had of the partition: a new one is above it.
 	Led int32
 	// Remote is what the remote tier has of the partition; nil: nothing, or it is not known.
@@ -102,7 +104,9 @@ func fenceWith(c Conn, keys Keys, q FenceRequest, tries int, done func(Fenced, e
 	request = resp.AppendCommand(request, "HMGET", keys.Segments, "open", "start", "sealed")
 	request = askEnds(request, keys.Stream) // behind the token: who fenced meanwhile has changed that
 	request = resp.AppendCommand(request, "HGETALL", keys.Epochs)
-	askEach(c, request, 4, func(v []resp.Value, err error) {
+	request = resp.AppendCommand(request, "TIME")
+	sent := q.Clock.now()
+	askEach(c, request, 5, func(v []resp.Value, err error) {
 		var end ends
 		for i := range v {
 			if err == nil && i < 2 {
@@ -122,6 +126,7 @@ func fenceWith(c Conn, keys Keys, q FenceRequest, tries int, done func(Fenced, e
 		}
 		seen, owner, open, start := v[0].Elems[0].Str, v[0].Elems[1].Str, v[1].Elems[0].Str, v[1].Elems[1].Str
 		asked := q // what the registry says now may be of a life that is over when the fence is tried again
+		asked.ignoreClockJump(v[4], sent)
 		asked.EndAtMin = laterEnd(q.EndAtMin, start, v[1].Elems[2].Str)
 		last := EndOffset(asked.EndAtMin)
 		if end.last != (ID{}) { // 0-0: nothing was ever written
@@ -155,6 +160,17 @@ func fenceWith(c Conn, keys Keys, q FenceRequest, tries int, done func(Fenced, e
 			done(f, err)
 		})
 	})
+}
+
+// ignoreClockJump gives the fence the time to use if the reply to TIME shows a jump.
+func (q *FenceRequest) ignoreClockJump(reply resp.Value, sent time.Time) {
+	ms, err := parseTime(reply)
+	if err != nil || q.Clock == nil || q.NowMs != 0 {
+		return
+	}
+	if filtered := q.Clock.Filter(ms, sent, q.Clock.now()); filtered != ms {
+		q.NowMs = filtered
+	}
 }
 
 func (q FenceRequest) args(seen, owner, open, start, end string) []string {

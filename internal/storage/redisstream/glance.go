@@ -16,7 +16,7 @@ type Glance struct {
 	View
 	First, Last ID     // of the open stream's first and last entry; zero when it has none
 	Length      int64  // entries of the open stream
-	Now         uint64 // Redis's time in ms
+	Now         uint64 // Redis's time in ms, without the jumps that Clock ignores
 	Copied      bool   // there is a copy of one of the streams that a rewrite makes, or left
 	// Dictionaries is how many zstd dictionaries the partition holds.
 	Dictionaries int64
@@ -66,6 +66,7 @@ func (s *Shard) looks(ctx context.Context, page []Keys, tokens []string, all []G
 		request = resp.AppendCommand(request, "HLEN", k.Dictionaries)
 		request = resp.AppendCommand(request, "HGETALL", k.Epochs) // after the stream: they are not older than its end
 	}
+	sent := s.clock.now()
 	replies := make([]resp.Value, looksCommands*len(page))
 	if err := s.readAll(ctx, request, replies); err != nil {
 		return nil, err
@@ -74,6 +75,9 @@ func (s *Shard) looks(ctx context.Context, page []Keys, tokens []string, all []G
 		g := parseGlance(replies[looksCommands*i:][:looksCommands])
 		if errors.Is(g.Err, ErrRolled) { // between two of these commands
 			return s.looks(ctx, page[i:], tokens[i:], all)
+		}
+		if g.Err == nil {
+			g.Now = s.clock.Filter(g.Now, sent, s.clock.now())
 		}
 		all = append(all, g)
 	}
@@ -130,15 +134,10 @@ func (g *Glance) parse(v []resp.Value) error {
 	if g.Length = end.length; g.Length > 0 {
 		g.First, g.Last = end.first, end.tail
 	}
-	var p numbers
-	if len(v[5].Elems) != 2 {
-		return resp.ErrProtocol
+	if g.Now, err = parseTime(v[5]); err != nil {
+		return err
 	}
-	g.Now = p.uint(v[5].Elems[0])*1000 + p.uint(v[5].Elems[1])/1000
 	g.Copied, g.Dictionaries = v[6].Int == 1, v[7].Int
-	if p.err != nil {
-		return p.err
-	}
 	if err := g.registry(v[4]); err != nil {
 		return err
 	}

@@ -25,6 +25,7 @@ type Shard struct {
 	pages *readPool // entries for clients
 	scans *readPool // entries for copying and compaction
 	full  fullStreams
+	clock Clock
 
 	mu       sync.Mutex
 	slots    []slot

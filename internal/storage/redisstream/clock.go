@@ -1,0 +1,90 @@
+package redisstream
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/redis/resp"
+)
+
+// ClockTolerance is how far Redis's clock may differ from its expected value before the difference counts as a jump.
+const ClockTolerance = 10 * time.Second
+
+// Clock follows Redis's time, except for jumps that this process's clock contradicts. Entry ids can only rise, so one append
+// stamped a day ahead would stop retention for a day; a retention cutoff a day ahead would delete records early.
+// The zero value is ready, and safe for concurrent use.
+type Clock struct {
+	mu      sync.Mutex
+	redisMs int64            // the last accepted reading
+	local   time.Time        // when it was taken
+	source  func() time.Time // the local clock; time.Now if nil
+}
+
+func (c *Clock) now() time.Time {
+	if c == nil || c.source == nil {
+		return time.Now()
+	}
+	return c.source()
+}
+
+// Filter takes a reading of Redis's clock, made between sent and received, and returns the time to use in its place.
+func (c *Clock) Filter(redisMs uint64, sent, received time.Time) uint64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	reading, delay := int64(redisMs), received.Sub(sent)
+	near := func(ms int64) bool {
+		return reading <= ms+ClockTolerance.Milliseconds() && reading >= ms-(ClockTolerance+delay).Milliseconds()
+	}
+	expected := c.redisMs + received.Sub(c.local).Milliseconds()
+	switch {
+	case c.local.IsZero(), near(expected):
+	case near(received.UnixMilli()): // Redis's clock was corrected
+	case near(c.redisMs + received.UnixMilli() - c.local.UnixMilli()): // both clocks jumped, as after a suspend
+	default:
+		return uint64(expected)
+	}
+	if delay < ClockTolerance/2 { // a slow reply does not say when the reading was taken
+		c.redisMs, c.local = reading, received
+	}
+	return redisMs
+}
+
+// Clock returns the filter for this Redis's time.
+func (s *Shard) Clock() *Clock { return &s.clock }
+
+// ClockStatus compares Redis's clock with this process's.
+type ClockStatus struct {
+	Skew    time.Duration // how far Redis is ahead of the local wall clock, at least
+	Ignored time.Duration // the jump that is not being followed; 0 if there is none
+}
+
+// CheckClock reads Redis's clock. Regular calls keep Clock's expectation current while nothing else reads the time.
+func (s *Shard) CheckClock(ctx context.Context) (ClockStatus, error) {
+	sent := s.clock.now()
+	v, err := s.reads.value(ctx, resp.AppendCommand(nil, "TIME"))
+	if err != nil {
+		return ClockStatus{}, fmt.Errorf("read time: %w", err)
+	}
+	received := s.clock.now()
+	ms, err := parseTime(v)
+	if err != nil {
+		return ClockStatus{}, err
+	}
+	redis := time.UnixMilli(int64(ms))
+	return ClockStatus{
+		Skew:    max(redis.Sub(received), 0) + min(redis.Sub(sent), 0),
+		Ignored: redis.Sub(time.UnixMilli(int64(s.clock.Filter(ms, sent, received)))),
+	}, nil
+}
+
+// parseTime converts the reply to TIME to milliseconds.
+func parseTime(v resp.Value) (uint64, error) {
+	if len(v.Elems) != 2 {
+		return 0, scriptError("read time", v.Err())
+	}
+	var p numbers
+	ms := p.uint(v.Elems[0])*1000 + p.uint(v.Elems[1])/1000
+	return ms, p.err
+}

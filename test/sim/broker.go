@@ -17,6 +17,7 @@ type broker struct {
 	clock time.Duration
 	pace  float64 // how fast its clock goes
 	life  int     // the newest life it has heard of
+	moved bool    // it believes that the partition is placed elsewhere
 	*partition.Manager
 }
 
@@ -26,7 +27,7 @@ func newBroker(w *world, i int) *broker {
 	s.Owner, s.Lease, s.ProduceTimeout = b.name, leaseMs*time.Millisecond, 0
 	s.RequestTimeout = time.Hour // chance gives connections up
 	d := partition.Dependencies{
-		Shard: shard{w.reads, b}, Replicas: replicas{w}, Observer: b, Log: w.log,
+		Shard: shard{w.reads, b}, Replicas: replicas{w}, Observer: b, Log: w.log, Placement: b.placement,
 		Clock: &partition.Clock{Now: func() time.Duration { return b.clock }, RedisTime: timeMark, Token: w.nextToken},
 	}
 	if w.opt.Replicas {
@@ -38,6 +39,13 @@ func newBroker(w *world, i int) *broker {
 	}
 	b.Manager = partition.NewManager(s, d)
 	return b
+}
+
+func (b *broker) placement(partition.Ref) error {
+	if b.moved {
+		return partition.ErrNotLeader
+	}
+	return nil
 }
 
 func (w *world) nextToken() string {

@@ -38,6 +38,10 @@ func (w *world) step(step int) {
 		w.failover()
 	}
 	b := w.brokers[w.rnd.IntN(len(w.brokers))]
+	if w.opt.Move && w.chance(0.1) {
+		b.moved = w.chance(0.4)
+		b.Rebalance()
+	}
 	switch x := w.rnd.Float64(); {
 	case x < 0.45:
 		w.deliver()
@@ -211,11 +215,21 @@ func (w *world) checkOrder(log []seenRecord) {
 		n, _ := strconv.Atoi(part[2])
 		if before, ok := last[part[1]]; ok && n <= before {
 			w.complain("an idempotent producer's records are out of order")
-		} else if ok && n != before+1 {
+		} else if ok && !w.allLost(part[0]+"."+part[1]+".", before+1, n) {
 			w.complain("an idempotent producer's records have a gap")
 		}
 		last[part[1]] = n
 	}
+}
+
+// allLost reports whether a producer's sequences in [from, to) were all acknowledged and then lost in a failover.
+func (w *world) allLost(producer string, from, to int) bool {
+	for n := from; n < to; n++ {
+		if !w.lost[producer+strconv.Itoa(n)] {
+			return false
+		}
+	}
+	return true
 }
 
 // readLog reads the streams of the partition, skipping entries whose offset does not rise and strangers'.

@@ -91,6 +91,8 @@ func TestNoSeedBreaksTheProtocol(t *testing.T) {
 	kinds := map[string]Options{
 		"calm":                         {},
 		"roll":                         {Roll: true},
+		"roll move refuse":             {Roll: true, Move: true, Refuse: true},
+		"replicas move":                {Replicas: true, Move: true},
 		"roll failover":                {Roll: true, Failover: true},
 		"roll foreign":                 {Roll: true, Foreign: true},
 		"roll recreate failover force": {Roll: true, Recreate: true, Failover: true, Force: true},

@@ -26,9 +26,9 @@ const (
 
 // Options say what happens in a run beside appends, takeovers and late messages.
 type Options struct {
-	Roll, Failover, Foreign, Recreate, Force, Refuse, Replicas bool
-	Without                                                    Rule
-	Trace                                                      func(string)
+	Roll, Failover, Foreign, Recreate, Force, Refuse, Replicas, Move bool
+	Without                                                          Rule
+	Trace                                                            func(string)
 }
 
 // world is one run.
@@ -50,6 +50,7 @@ type world struct {
 	plain      *plainClient
 	idempotent []*idempotentClient
 	readers    []*reader
+	lost       map[string]bool  // acknowledged values that a failover lost
 	acked      map[string]int64 // value -> offset, of the present life
 	seen       map[int64]string // what readers saw, of the present life
 	confirmed  int64            // log end that the replicas have
@@ -69,7 +70,7 @@ type Stats struct {
 func newWorld(seed uint64, opt Options, redis *redisConn, reads *redisstream.Shard) *world {
 	w := &world{
 		opt: opt, rnd: rand.New(rand.NewPCG(seed, 1)), redis: redis, reads: reads, log: slog.New(slog.DiscardHandler),
-		redisMs: firstMs, acked: map[string]int64{}, seen: map[int64]string{}, bad: map[string]bool{}, ends: map[*conn]string{},
+		redisMs: firstMs, lost: map[string]bool{}, acked: map[string]int64{}, seen: map[int64]string{}, bad: map[string]bool{}, ends: map[*conn]string{},
 	}
 	redis.do("FLUSHDB")
 	w.newIdentity()
@@ -200,6 +201,11 @@ func (w *world) failover() {
 	w.redis.do("FLUSHDB")
 	for k, v := range s.dump {
 		w.redis.do("RESTORE", k, "0", v)
+	}
+	for value := range w.acked {
+		if _, kept := s.acked[value]; !kept {
+			w.lost[value] = true
+		}
 	}
 	w.acked, w.seen, w.deletions = s.acked, s.seen, s.deletions
 	for _, r := range w.readers {

@@ -16,6 +16,9 @@ type Shard interface {
 	Acquire(stream string, done func(redisstream.Conn, error))
 	// Identity is that of the Redis reached last. When it changes, nothing that a partition remembers holds any more.
 	Identity() redisstream.Identity
+	Clock() *redisstream.Clock
+	Leaders(ctx context.Context, keys []redisstream.Keys) ([]redisstream.Leader, error)
+	Extents(ctx context.Context, keys []redisstream.Keys) ([]redisstream.Extent, error)
 	Look(ctx context.Context, keys redisstream.Keys) (redisstream.View, error)
 	redisstream.PageReader
 	Seek(ctx context.Context, stream string, offset int64) (redisstream.ID, bool, error)
@@ -90,8 +93,9 @@ type env struct {
 	replicas Replicator
 	remote   Remote // nil: none
 	// tiered tells whether the remote tier may have records of a partition, by what is known without asking it.
-	tiered   func(Ref) bool
-	observer Observer
+	tiered    func(Ref) bool
+	placement func(Ref) error
+	observer  Observer
 	// dictionaries are the topics' zstd dictionaries; nil: none are used.
 	dictionaries *dictionary.Registry
 	log          *slog.Logger

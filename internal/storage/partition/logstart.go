@@ -42,6 +42,9 @@ func (p *Partition) freshState(ctx context.Context) (logEnds, int32, error) {
 
 // readStart waits for the log start. Without an answer it is what is remembered.
 func (p *Partition) readStart(ctx context.Context, remembered int64) int64 {
+	p.mu.Lock()
+	token, end := p.term.token, p.ends.leo
+	p.mu.Unlock()
 	starts, err := p.env.shard.LogStart(ctx, p.keys, p.topicID)
 	var fx effects
 	p.mu.Lock()
@@ -49,6 +52,7 @@ func (p *Partition) readStart(ctx context.Context, remembered int64) int64 {
 	if err == nil && p.ends.known {
 		p.raise(starts, &fx)
 		remembered = max(remembered, p.ends.logStart)
+		p.checkCache(starts, token, end, &fx)
 	}
 	p.mu.Unlock()
 	p.run(&fx)
@@ -59,6 +63,7 @@ func (p *Partition) readStart(ctx context.Context, remembered int64) int64 {
 func (p *Partition) renewStart(ctx context.Context, remembered int64) int64 {
 	p.mu.Lock()
 	age, conn, token, flight := p.env.now()-p.start.seen, p.term.conn, p.term.token, p.start.flight
+	end := p.ends.leo
 	side := age >= startLasts && age < startStale && !p.start.asked
 	wait := age >= startStale && !p.start.asked
 	p.start.asked = p.start.asked || side
@@ -81,7 +86,7 @@ func (p *Partition) renewStart(ctx context.Context, remembered int64) int64 {
 			remembered = max(remembered, p.ends.logStart)
 		}
 	case side:
-		redisstream.LogStart(conn, p.keys, p.topicID, func(s redisstream.Starts, err error) { p.renewed(token, s, err) })
+		redisstream.LogStart(conn, p.keys, p.topicID, func(s redisstream.Starts, err error) { p.renewed(token, end, s, err) })
 	}
 	return remembered
 }
@@ -100,16 +105,26 @@ func (p *Partition) readForAll(ctx context.Context, remembered int64) int64 {
 }
 
 // renewed takes a log start that was asked for under a term.
-func (p *Partition) renewed(token string, starts redisstream.Starts, err error) {
+func (p *Partition) renewed(token string, end int64, starts redisstream.Starts, err error) {
 	var fx effects
 	p.mu.Lock()
 	p.start.asked = false
 	if err == nil && p.term.token == token && p.ends.known {
 		p.start.seen = p.env.now()
 		p.raise(starts, &fx)
+		p.checkCache(starts, token, end, &fx)
 	}
 	p.mu.Unlock()
 	p.run(&fx)
+}
+
+// checkCache drops what Redis no longer confirms. token and end are the term and the log end from before the request. The tail
+// cache keeps only as many records as the open segment has, which shows a manual XTRIM. The lock is held.
+func (p *Partition) checkCache(starts redisstream.Starts, token string, end int64, fx *effects) {
+	p.env.budget.dropBelow(&p.tail, end-starts.OpenEntries)
+	if starts.Token != token && p.term.token == token && p.phase == leading && p.flight == nil {
+		p.stepDown(fx) // another broker has fenced
+	}
 }
 
 // raise takes what the registry said a moment ago. The lock is held.

@@ -31,7 +31,7 @@ func (p *Partition) askRemote(q *redisstream.FenceRequest) error {
 	defer cancel()
 	held, err := p.env.remote.Holds(ctx, p.ref)
 	q.Remote, q.Asked = held, err == nil
-	q.NewEpoch = q.NewEpoch || held != nil || err != nil // an epoch that the remote tier has of another log may not come again
+	q.NewEpoch = q.NewEpoch || held != nil && (held.End > 0 || len(held.Epochs) > 0) || err != nil // an epoch that the remote tier has of another log may not come again
 	return err
 }
 

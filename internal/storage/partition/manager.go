@@ -27,6 +27,9 @@ type Dependencies struct {
 	// Dictionaries are the topics' zstd dictionaries; nil: none are used.
 	Dictionaries *dictionary.Registry
 	Log          *slog.Logger
+	// Placement returns nil for a partition that is placed on this broker, ErrNotLeader for one placed elsewhere, and
+	// ErrUnknownPartition if its topic is deleted. It must not block. Without it, every partition is placed here.
+	Placement func(Ref) error
 	// Gone tells whether an owner's process is provably dead, so that its lease need not be waited for.
 	Gone func(owner string) bool
 	// MinReplicas is a topic's min.insync.replicas.
@@ -85,6 +88,9 @@ func NewManager(s Settings, d Dependencies) *Manager {
 	}
 	if m.env.minReplicas == nil {
 		m.env.minReplicas = func(Ref) int { return 1 }
+	}
+	if m.env.placement = d.Placement; d.Placement == nil {
+		m.env.placement = func(Ref) error { return nil }
 	}
 	if m.env.tiered == nil {
 		m.env.tiered = func(Ref) bool { return d.Remote != nil }

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -14,9 +15,12 @@ type mirror interface {
 }
 
 // Mirror shows a group's committed offset as native group kafka:<group> of the open segment's stream, if this broker leads
-// the partition: else ErrNotLeader. An offset before the open segment shows as 0-0, one beyond the log's end not at all.
-// At most 500 groups of a partition are shown.
+// the partition or it is placed on another broker: else ErrNotLeader. An offset before the open segment shows as 0-0. The
+// leader ignores one beyond the log's end. At most 500 groups of a partition are shown.
 func (m *Manager) Mirror(ctx context.Context, ref Ref, group string, offset int64) error {
+	if offset >= 0 && errors.Is(m.env.placement(ref), ErrNotLeader) { // only the group's coordinator knows the commit
+		return m.mirror(ctx, ref, group, offset)
+	}
 	m.mu.RLock()
 	p := m.open[ref]
 	m.mu.RUnlock()
@@ -30,7 +34,12 @@ func (m *Manager) Mirror(ctx context.Context, ref Ref, group string, offset int6
 	if offset < 0 || offset > end {
 		return nil
 	}
-	if err := p.env.shard.Mirror(ctx, p.keys, p.topicID, group, offset); err != nil {
+	return m.mirror(ctx, ref, group, offset)
+}
+
+func (m *Manager) mirror(ctx context.Context, ref Ref, group string, offset int64) error {
+	keys := redisstream.NewKeys(m.env.Namespace, ref.Topic, ref.Partition)
+	if err := m.env.shard.Mirror(ctx, keys, ref.TopicID(), group, offset); err != nil {
 		return kindOf(err)
 	}
 	return nil

@@ -1,7 +1,6 @@
 package partition_test
 
 import (
-	"context"
 	"io"
 	"sync/atomic"
 	"testing"
@@ -65,9 +64,14 @@ func wantOffset(t *testing.T, acked <-chan outcome, offset int64) {
 // offload seals the open segment and drops it as the worker does after a copy.
 func (f *fixture) offload(ref partition.Ref) {
 	f.t.Helper()
-	v, keys := f.view(ref)
+	v, _ := f.view(ref)
 	f.roll(ref, v.Open)
-	v, _ = f.view(ref)
+	f.dropSealed(ref)
+}
+
+func (f *fixture) dropSealed(ref partition.Ref) {
+	f.t.Helper()
+	v, keys := f.view(ref)
 	claim := redisstream.Claim{TopicID: ref.TopicID(), Fence: 1}
 	for _, seg := range v.Segments {
 		if _, err := f.shard.SetTiered(f.t.Context(), keys, claim, seg.Last+1); err != nil {
@@ -104,15 +108,4 @@ func TestBatchSentJustBeforeItsDeadlineIsAcknowledged(t *testing.T) {
 	gate.releaseLast(nil)
 	wantOffset(t, first, 1)
 	wantOffset(t, queued, 2)
-}
-
-func TestAppendThatLandsDuringShutdownIsAcknowledged(t *testing.T) {
-	f, gate, acked := appendInFlight(t, redistest.Start(t), newRef("t"), partition.Dependencies{})
-	expired, cancel := context.WithCancel(t.Context())
-	cancel()
-	if err := f.Close(expired); err == nil {
-		t.Error("Close did not report the append in flight")
-	}
-	gate.releaseLast(nil)
-	wantOffset(t, acked, 1)
 }

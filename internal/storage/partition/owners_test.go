@@ -224,9 +224,7 @@ func TestCloseEndsWithItsContextWhenRedisIsFrozen(t *testing.T) {
 		t.Errorf("close: %v", err)
 	}
 	s.Resume()
-	if o := <-waiting; o.err == nil {
-		t.Errorf("got %+v", o)
-	}
+	wantOffset(t, waiting, 1) // it was written, so an error would make the producer write it again
 }
 
 func TestDeletedTopicIsOverAndItsNameBeginsAnew(t *testing.T) {

@@ -142,6 +142,7 @@ type effects struct {
 	moved    *moved           // parts of the time index
 	registry redisstream.Conn // where the registry is read, if it changed
 	fence    *redisstream.FenceRequest
+	release  *leaseRelease
 	confirm  bool
 	answers  []answer
 	wake     bool             // the high watermark moved
@@ -185,6 +186,9 @@ func (p *Partition) run(fx *effects) {
 	if fx.fence != nil {
 		p.startFence(*fx.fence)
 	}
+	if r := fx.release; r != nil { // if this fails, the lease runs out
+		redisstream.Release(r.conn, p.keys, r.token, r.stamped, func(bool, error) {})
+	}
 	if fx.drop != nil {
 		fx.drop.Close(fx.dropped)
 	}
@@ -223,8 +227,21 @@ func (a *answer) deliver(p *Partition) {
 	if done := a.to.done; done != nil {
 		a.to.done = nil
 		p.env.observer.AppendDone(int(a.to.batch.Count), len(a.to.batch.Raw), p.env.now()-a.to.began, a.err)
+		if a.err != nil {
+			a.got.LogStartOffset = p.knownLogStart()
+		}
 		done(a.got, a.err)
 	}
+}
+
+// knownLogStart returns the log start offset from memory, or -1.
+func (p *Partition) knownLogStart() int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.ends.known {
+		return -1
+	}
+	return p.ends.logStart
 }
 
 // Append queues a batch. See kafka/api's port Logs for the contract.
@@ -280,6 +297,10 @@ func (p *Partition) timeout(opt AppendOptions) time.Duration {
 // advance does what can be done now: fence, or send the next group. The lock is held.
 func (p *Partition) advance(now time.Duration, fx *effects) {
 	if p.flight != nil || p.phase == fencing || p.phase == gone {
+		return
+	}
+	if err := p.env.placement(p.ref); err != nil {
+		p.resign(err, now, fx)
 		return
 	}
 	if len(p.queue) == 0 && p.unknown == nil && !p.needsTerm() {

@@ -11,6 +11,9 @@ import (
 
 // state is what is known of the log now: from memory where this broker leads, else from Redis.
 func (p *Partition) state(ctx context.Context) (logEnds, int32, error) {
+	if err := p.env.placement(p.ref); err != nil {
+		return logEnds{}, 0, err
+	}
 	var fx effects
 	p.mu.Lock()
 	if p.phase == gone {
@@ -208,15 +211,13 @@ func (p *Partition) pageSize(want int) int {
 	return min(max(want, 1024), p.env.ReadReplyBytes)
 }
 
-// scan walks the entries with offsets in [offset, end), in order, until the sink has enough. A stranger's entry, whose
-// offset does not rise, is skipped. An entry after the one that is due, or none, means that a segment was rolled or dropped
-// since the registry was read, or a hole: the registry is read again before it is believed to be one. Where there are holes,
-// as in a compacted log, a page begins with the last entry of the page before: while that is there, the stream is the same,
-// and what is missing after it is a hole.
+// scan passes the entries with offsets in [offset, end) to the sink, in order, until it has enough. Foreign entries are skipped.
+//
+// Missing offsets are either a hole or a sign that the segment was sealed or dropped. They count as a hole only if the registry,
+// read after the page, still maps them to the same stream, or if the page began with the previous page's last entry.
 func (p *Partition) scan(ctx context.Context, s logEnds, offset, end int64, sink entrySink) error {
 	f := filter{next: offset, end: end, sink: sink}
-	view, fresh := s.view, false // fresh: the registry was read since entries came last
-	for f.next < end && !f.full {
+	for view := s.view; f.next < end && !f.full; {
 		if f.next < view.LocalStart {
 			return &tieredError{view}
 		}
@@ -224,21 +225,27 @@ func (p *Partition) scan(ctx context.Context, s logEnds, offset, end int64, sink
 		if err != nil {
 			return err
 		}
-		segment := view.SegmentOf(f.next)
 		if f.holes {
 			p.holes.Store(true)
 		}
-		switch {
-		case page.Entries > 0 && !f.gap:
+		if page.Entries > 0 && f.gapEnd == 0 {
 			p.positions.save(f.next, f.last)
-			f.trusted, fresh = f.trusted && f.took == 0, fresh && f.took == 0
-		case !f.trusted:
+			continue
+		}
+		if !f.anchored {
+			before := view
 			if view, err = p.reload(ctx); err != nil {
 				return err
 			}
-			f.trusted, fresh = true, true
-		case segment >= 0: // the rest of a sealed segment is gone: that its stream is the same tells nothing of the next
-			f.next, f.trusted = view.Segments[segment].Last+1, fresh
+			if !sameStream(before, view, f.next) {
+				continue
+			}
+		}
+		switch segment := view.SegmentOf(f.next); {
+		case f.gapEnd > 0:
+			f.holeEnd = f.gapEnd
+		case segment >= 0:
+			f.next = view.Segments[segment].Last + 1
 		default:
 			return nil
 		}
@@ -246,9 +253,21 @@ func (p *Partition) scan(ctx context.Context, s logEnds, offset, end int64, sink
 	return nil
 }
 
+// sameStream reports whether the stream that held offset in the earlier view was neither renamed nor dropped before the later one.
+func sameStream(earlier, later *redisstream.View, offset int64) bool {
+	i, j := earlier.SegmentOf(offset), later.SegmentOf(offset)
+	switch {
+	case offset < later.LocalStart:
+		return false
+	case i < 0:
+		return j < 0 && earlier.Open == later.Open
+	}
+	return j >= 0 && earlier.Segments[i].Number == later.Segments[j].Number
+}
+
 // scanPage gives the filter one XRANGE's entries from its next offset on.
 func (p *Partition) scanPage(ctx context.Context, view *redisstream.View, f *filter, bytes int) (redisstream.Page, error) {
-	f.took, f.gap, f.anchor, f.anchored = 0, false, redisstream.ID{}, false
+	f.took, f.gapEnd, f.anchor, f.anchored = 0, 0, redisstream.ID{}, false
 	stream := view.StreamOf(p.keys, f.next)
 	from, inclusive := p.positions.find(f.next), false
 	if from == (redisstream.ID{}) {

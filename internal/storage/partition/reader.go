@@ -22,8 +22,8 @@ type entrySink interface {
 type filter struct {
 	next, end int64 // offsets still to pass on
 	sink      entrySink
-	trusted   bool           // the registry was read just now: a gap is a hole
-	gap       bool           // the first entry came after the one that was due
+	holeEnd   int64          // missing offsets below it are known to be a hole
+	gapEnd    int64          // offset of the page's first entry if it lies behind an unexplained gap, else 0
 	took      int            // entries passed on of this page
 	full      bool           // the end, or all the sink wanted
 	last      redisstream.ID // newest entry dealt with
@@ -42,11 +42,11 @@ func (f *filter) PutEntry(e *redisstream.Entry) bool {
 	case e.Skipped(f.next):
 		f.last = e.ID
 		if e.ID == f.anchor {
-			f.trusted, f.anchored = true, true
+			f.anchored = true
 		}
 		return true
-	case offset > f.next && f.took == 0 && !f.trusted:
-		f.gap = true
+	case offset > max(f.next, f.holeEnd) && f.took == 0 && !f.anchored:
+		f.gapEnd = offset
 		return false
 	case offset < f.end && e.Err() != nil:
 		f.err = e.Err()

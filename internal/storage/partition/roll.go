@@ -246,6 +246,7 @@ func (p *Partition) readRegistry(c redisstream.Conn) {
 			p.ends.view = &v
 			p.ends.see(&v)
 			p.raiseStart(v.LogStart, &fx)
+			fx.remove = append(fx.remove, p.times.dropBefore(p.ends.local)...)
 		}
 		p.mu.Unlock()
 		p.run(&fx)

@@ -27,6 +27,7 @@ func (p *Partition) fence(now time.Duration, fx *effects) {
 	q := redisstream.FenceRequest{
 		Owner: p.env.Owner, Token: p.env.token(), TopicID: p.topicID, LeaseMs: p.env.Lease.Milliseconds(),
 		Stamped: p.stamped, EndAtMin: redisstream.BeforeFirst, Force: p.overdue(now), NowMs: p.env.redisTime,
+		Clock: p.env.shard.Clock(),
 	}
 	if p.unknown != nil && p.unknown.fate == undecided {
 		q.Unknown = &p.unknown.append
@@ -391,6 +392,9 @@ func (p *Partition) overdue(now time.Duration) func(owner string) bool {
 // few ms after the owner's last stamp.
 const brief = 20 * time.Millisecond
 
+// releasePoll is how often requests check whether another broker has released its lease early.
+const releasePoll = 200 * time.Millisecond
+
 // fenceFailed decides what follows from a fence that did not succeed.
 func (p *Partition) fenceFailed(err error) {
 	now := p.env.now()
@@ -413,6 +417,7 @@ func (p *Partition) fenceFailed(err error) {
 		p.retryAt = now + left
 		p.giveUnknownUp(err, &fx)
 		if !p.env.earlierSelf(held.Owner) && left > brief {
+			p.retryAt = now + min(left, releasePoll)
 			p.held = kindOf(err)
 			p.giveUp(p.held, &fx)
 		}

@@ -25,7 +25,7 @@ type Ref struct {
 // TopicID is how Redis knows this life of the topic.
 func (r Ref) TopicID() string { return fmt.Sprintf("%x", r.ID[:]) }
 
-// Appended is the outcome of one accepted batch.
+// Appended is the outcome of one batch. For a rejected batch only LogStartOffset is set.
 type Appended struct {
 	BaseOffset     int64
 	LogStartOffset int64

@@ -86,30 +86,46 @@ type Starts struct {
 	Local      int64 // not below Log
 	Tiered     int64
 	Largest    Stamp // of the records below Clean
+	// Token is the current fence's token, and OpenEntries the length of the open segment.
+	Token       string
+	OpenEntries int64
 }
 
 // LogStart reads the log start of one life of a partition; zero where another life is there.
 func (s *Shard) LogStart(ctx context.Context, keys Keys, topicID string) (Starts, error) {
-	v, err := s.reads.value(ctx, logStart(keys))
-	if err != nil {
+	var v [logStartCommands]resp.Value
+	if err := s.readAll(ctx, logStart(keys), v[:]); err != nil {
 		return Starts{}, fmt.Errorf("read log start: %w", err)
 	}
-	return parseLogStart(v, topicID)
+	return parseStarts(v[:], topicID)
 }
 
 // LogStart reads the log start on a connection of the caller's. done is called exactly once.
 func LogStart(c Conn, keys Keys, topicID string, done func(Starts, error)) {
-	ask(c, logStart(keys), func(v resp.Value, err error) {
+	askEach(c, logStart(keys), logStartCommands, func(v []resp.Value, err error) {
 		if err != nil {
 			done(Starts{}, fmt.Errorf("read log start: %w", err))
 			return
 		}
-		done(parseLogStart(v, topicID))
+		done(parseStarts(v, topicID))
 	})
 }
 
+const logStartCommands = 3
+
 func logStart(keys Keys) []byte {
-	return resp.AppendCommand(nil, "HMGET", keys.Segments, "topic", "start", cleanField, tieredField, localField)
+	request := resp.AppendCommand(nil, "HMGET", keys.Segments, "topic", "start", cleanField, tieredField, localField)
+	request = resp.AppendCommand(request, "HGET", keys.Leader, "token")
+	return resp.AppendCommand(request, "XLEN", keys.Stream)
+}
+
+func parseStarts(v []resp.Value, topicID string) (Starts, error) {
+	if err := cmp.Or(v[0].Err(), v[1].Err(), v[2].Err()); err != nil {
+		return Starts{}, fmt.Errorf("read log start: %w", err)
+	}
+	s, err := parseLogStart(v[0], topicID)
+	s.Token, s.OpenEntries = v[1].Str, v[2].Int
+	return s, err
 }
 
 func parseLogStart(v resp.Value, topicID string) (Starts, error) {

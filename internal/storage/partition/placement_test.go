@@ -1,0 +1,102 @@
+package partition_test
+
+import (
+	"errors"
+	"io"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/internal/storage/partition"
+)
+
+// movable places every partition on the broker while moved is false.
+func movable(moved *atomic.Bool) partition.Dependencies {
+	return partition.Dependencies{Placement: func(partition.Ref) error {
+		if moved.Load() {
+			return partition.ErrNotLeader
+		}
+		return nil
+	}}
+}
+
+func TestMovedPartitionIsDrainedAndReleased(t *testing.T) {
+	for name, reply := range map[string]error{"reply arrives": nil, "reply is lost": io.ErrUnexpectedEOF} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s, ref := redistest.Start(t), newRef("t")
+			var moved atomic.Bool
+			old, gate, inFlight := appendInFlight(t, s, ref, movable(&moved))
+			queued := old.appendAsync(ref, makeBatch(t, -1, -1, -1, 1000, "refused"), all)
+			woken := make(chan struct{})
+			old.Watch(ref, 100, func() { close(woken) })
+			moved.Store(true)
+			gate.releaseLast(reply)
+			wantOffset(t, inFlight, 1)
+			if o := <-queued; !errors.Is(o.err, partition.ErrNotLeader) {
+				t.Errorf("the queued batch: %+v", o)
+			}
+			<-woken
+			next := newFixture(t, s, "2/b", func(s *partition.Settings) { s.Lease = time.Hour }) // only a release lets it lead
+			next.produceUntil(ref, func() *batch.Batch { return makeBatch(t, -1, -1, -1, 1000, "c") })
+			if got := next.readAll(ref, 0, 1000); !same(got, dense(0, "a", "b", "c")) {
+				t.Errorf("the log is %v", got)
+			}
+		})
+	}
+}
+
+func TestPartitionPlacedElsewhereIsRefusedButDescribed(t *testing.T) {
+	s, ref, ctx := redistest.Start(t), newRef("t"), t.Context()
+	var moved atomic.Bool
+	f := newBroker(t, s, "1/a", func(s *partition.Settings) { s.Lease = time.Hour }, movable(&moved))
+	f.mustAppend(ref, "a")
+	moved.Store(true)
+	f.Rebalance()
+	leader := newFixture(t, s, "2/b", func(s *partition.Settings) { s.Lease = time.Hour })
+	leader.produceUntil(ref, func() *batch.Batch { return makeBatch(t, -1, -1, -1, 1000, "b") })
+
+	errs := map[string]error{"Read": f.readAt(ref, 0), "Append": f.produce(ref, timed(t, 1), all).err}
+	_, errs["Bounds"] = f.Bounds(ctx, ref)
+	_, errs["OffsetForTime"] = f.OffsetForTime(ctx, ref, 0)
+	_, errs["MaxTimestamp"] = f.MaxTimestamp(ctx, ref)
+	_, errs["DeleteBefore"] = f.DeleteBefore(ctx, ref, 1)
+	_, _, errs["EndOfEpoch"] = f.EndOfEpoch(ctx, ref, 0)
+	for method, err := range errs {
+		if !errors.Is(err, partition.ErrNotLeader) {
+			t.Errorf("%s: %v, want ErrNotLeader", method, err)
+		}
+	}
+
+	want := []int32{leader.bounds(ref).LeaderEpoch, 0, 0}
+	if got := f.LeaderEpochs(ctx, []partition.Ref{ref, newRef("t"), newRef("unused")}); !slices.Equal(got, want) {
+		t.Errorf("leader epochs %v, want %v", got, want)
+	}
+	if b := f.StoredBounds(ctx, []partition.Ref{ref})[ref]; b.LogEnd != 2 {
+		t.Errorf("stored bounds %+v", b)
+	}
+	if err := f.Mirror(ctx, ref, "g", 1); err != nil || mirrors(t, s, ref) != "map[kafka:g:0]" {
+		t.Errorf("mirrored groups %s, %v", mirrors(t, s, ref), err)
+	}
+}
+
+func TestBatchCannotOvertakeOneRefusedForPlacement(t *testing.T) {
+	var moved atomic.Bool
+	f, ref := newBroker(t, redistest.Start(t), "1/a", nil, movable(&moved)), newRef("t")
+	moved.Store(true)
+	f.play(t, ref, 7, step{seq: 0, err: partition.ErrNotLeader})
+	moved.Store(false)
+	f.play(t, ref, 7, step{seq: 1, err: outOfOrder}, step{seq: 0, want: 0}, step{seq: 1, want: 1})
+}
+
+func TestReplacedLeaderServesItsSuccessorsRecords(t *testing.T) {
+	s, ref := redistest.Start(t), newRef("t")
+	old, pass := byHand(t, s)
+	old.mustAppend(ref, "a")
+	newBroker(t, s, "2/b", nil, partition.Dependencies{Gone: func(string) bool { return true }}).mustAppend(ref, "b")
+	pass(time.Minute)
+	redistest.Eventually(t, "the new record to be served", func() bool { return same(old.readAll(ref, 1, 1000), dense(1, "b")) })
+}

@@ -1,0 +1,81 @@
+package redisstream
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+
+	"github.com/korvet-io/korvet/internal/redis/resp"
+)
+
+// Leader is a partition's stored leadership. It is zero for a partition that nobody has led.
+type Leader struct {
+	TopicID string
+	Epoch   int32
+	token   string
+}
+
+// leadersPerRequest bounds one pipeline of Leaders.
+const leadersPerRequest = 1000
+
+// Leaders reads the leadership of partitions, in order. After an error it returns those read so far.
+func (s *Shard) Leaders(ctx context.Context, keys []Keys) ([]Leader, error) {
+	leaders := make([]Leader, 0, len(keys))
+	for page := range slices.Chunk(keys, leadersPerRequest) {
+		var request []byte
+		for _, k := range page {
+			request = resp.AppendCommand(request, "HMGET", k.Leader, "topic", "owner", "epoch", "token")
+		}
+		replies := make([]resp.Value, len(page))
+		if err := s.readAll(ctx, request, replies); err != nil {
+			return leaders, err
+		}
+		for _, reply := range replies {
+			var v View
+			token, err := v.leader(reply)
+			if err != nil {
+				return leaders, err
+			}
+			leaders = append(leaders, Leader{v.TopicID, v.Epoch, token})
+		}
+	}
+	return leaders, nil
+}
+
+// Extent is where a log starts, and where its leader claims that it ends.
+type Extent struct {
+	TopicID    string
+	Start, End int64 // End is -1 if a fence came in between
+}
+
+// Extents reads the extents of logs, in order, without touching their streams. After an error it returns those read so far.
+func (s *Shard) Extents(ctx context.Context, keys []Keys) ([]Extent, error) {
+	extents := make([]Extent, 0, len(keys))
+	for page := range slices.Chunk(keys, leadersPerRequest) {
+		leaders, err := s.Leaders(ctx, page)
+		if err != nil {
+			return extents, err
+		}
+		var request []byte
+		for i, k := range page {
+			request = resp.AppendCommand(request, "HGET", k.Segments, "start")
+			request = resp.AppendCommand(request, "HGET", k.State(leaders[i].token), "last")
+		}
+		replies := make([]resp.Value, 2*len(page))
+		if err := s.readAll(ctx, request, replies); err != nil {
+			return extents, err
+		}
+		for i, leader := range leaders {
+			e := Extent{TopicID: leader.TopicID, End: -1}
+			if e.Start, err = strconv.ParseInt(cmp.Or(replies[2*i].Str, "0"), 10, 64); err != nil {
+				return extents, scriptError("read log start", err)
+			}
+			if last, err := ParseID(replies[2*i+1].Str); err == nil {
+				e.End = EndOffset(last.Seq)
+			}
+			extents = append(extents, e)
+		}
+	}
+	return extents, nil
+}

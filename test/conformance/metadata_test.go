@@ -28,7 +28,7 @@ func metadataRows() []row {
 		{name: "by id and name", do: metadataByIDAndName, want: "OK"},
 		{name: "name of 300 characters", do: metadataOf(12, strings.Repeat("x", 300)), want: "INVALID_TOPIC_EXCEPTION 0 partitions"},
 		{name: "two partitions", do: metadataPartitions, want: "0 and 1, leader in replicas and in sync"},
-		{name: "leader epoch of a partition not used yet", do: metadataEpoch, want: "0", korvet: differs("-1", "Leader epochs")},
+		{name: "leader epoch of a partition not used yet", do: metadataEpoch, want: "0"},
 		{name: "addresses can be dialled", do: metadataAddress, want: "alive"},
 		{name: "brokers are the same in DescribeCluster", do: metadataAgrees, want: "same"},
 		{name: "unknown topic with allow_auto_topic_creation, auto-creation off", do: metadataNoAutoCreate, want: "UNKNOWN_TOPIC_OR_PARTITION"},

@@ -39,6 +39,15 @@ func (a *API) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
 		resp.AuthorizedOperations = allClusterOperations
 	}
 	resp.Topics = a.metadataTopics(c, req, nodes)
+	var epochs epochFields
+	for _, t := range resp.Topics {
+		for i := range t.Partitions {
+			epochs.add(*t.Topic, t.TopicID, t.Partitions[i].Partition, &t.Partitions[i].LeaderEpoch)
+		}
+	}
+	if c.version() >= 7 {
+		epochs.fill(c.ctx, a.epochs)
+	}
 	if req.IncludeTopicAuthorizedOperations {
 		for i := range resp.Topics {
 			if resp.Topics[i].ErrorCode == 0 {
@@ -147,7 +156,7 @@ func (a *API) describeTopic(t *metadata.Topic, nodes []metadata.Node) kmsg.Metad
 		p := &r.Partitions[i]
 		p.Default()
 		p.Partition = int32(i)
-		p.Leader, p.LeaderEpoch, p.ErrorCode = a.leader(t, p.Partition, nodes)
+		p.Leader, p.ErrorCode = leaderOf(t, p.Partition, nodes)
 		if p.ErrorCode == 0 {
 			p.Replicas = []int32{p.Leader}
 			p.ISR = p.Replicas
@@ -156,13 +165,29 @@ func (a *API) describeTopic(t *metadata.Topic, nodes []metadata.Node) kmsg.Metad
 	return r
 }
 
-// leader returns a partition's leader and leader epoch, or why there is none.
-func (a *API) leader(t *metadata.Topic, p int32, nodes []metadata.Node) (id, epoch int32, code int16) {
+// leaderOf returns a partition's leader, or why there is none.
+func leaderOf(t *metadata.Topic, p int32, nodes []metadata.Node) (id int32, code int16) {
 	id, ok := metadata.Leader(nodes, t.ID, p)
 	if !ok {
-		return -1, -1, kerr.LeaderNotAvailable.Code
+		return -1, kerr.LeaderNotAvailable.Code
 	}
-	return id, a.epochs.LeaderEpoch(partition.Ref{Topic: t.Name, ID: t.ID, Partition: p}), 0
+	return id, 0
+}
+
+// epochFields collects the leader epoch fields of a response, so that one lookup fills them all.
+type epochFields struct {
+	refs   []partition.Ref
+	fields []*int32
+}
+
+func (e *epochFields) add(topic string, id uuid.UUID, p int32, field *int32) {
+	e.refs, e.fields = append(e.refs, partition.Ref{Topic: topic, ID: id, Partition: p}), append(e.fields, field)
+}
+
+func (e *epochFields) fill(ctx context.Context, from LeaderEpochs) {
+	for i, epoch := range from.LeaderEpochs(ctx, e.refs) {
+		*e.fields[i] = epoch
+	}
 }
 
 func controllerID(nodes []metadata.Node) int32 {

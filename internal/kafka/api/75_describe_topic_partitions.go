@@ -25,6 +25,8 @@ func (a *API) describeTopicPartitions(c *call, req *kmsg.DescribeTopicPartitions
 	}
 	room := int(max(1, min(req.ResponsePartitionLimit, maxDescribedPartitions)))
 	nodes := a.cluster.Nodes()
+	var epochs epochFields
+	defer epochs.fill(c.ctx, a.epochs)
 	for _, name := range a.describedNames(req) {
 		from := int32(0)
 		if req.Cursor != nil && name == req.Cursor.Topic {
@@ -40,7 +42,11 @@ func (a *API) describeTopicPartitions(c *call, req *kmsg.DescribeTopicPartitions
 			continue
 		}
 		end := min(int(t.Partitions), int(from)+room)
-		resp.Topics = append(resp.Topics, a.describePartitions(t, int(from), end, nodes))
+		described := a.describePartitions(t, int(from), end, nodes)
+		for i := range described.Partitions {
+			epochs.add(t.Name, t.ID, described.Partitions[i].Partition, &described.Partitions[i].LeaderEpoch)
+		}
+		resp.Topics = append(resp.Topics, described)
 		room -= max(0, end-int(from))
 		if end < int(t.Partitions) {
 			resp.NextCursor = nextCursor(name, int32(end))
@@ -75,7 +81,7 @@ func (a *API) describePartitions(t *metadata.Topic, from, end int, nodes []metad
 	for i := from; i < end; i++ {
 		p := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
 		p.Partition = int32(i)
-		p.LeaderID, p.LeaderEpoch, p.ErrorCode = a.leader(t, p.Partition, nodes)
+		p.LeaderID, p.ErrorCode = leaderOf(t, p.Partition, nodes)
 		if p.ErrorCode == 0 {
 			p.Replicas = []int32{p.LeaderID}
 			p.ISR = p.Replicas

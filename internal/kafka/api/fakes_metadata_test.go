@@ -2,8 +2,10 @@ package api
 
 import (
 	"context"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
 // awayTopics is a store that does not answer for topics which are not in memory.
@@ -36,3 +38,7 @@ func (r *racingTopics) Alter(ctx context.Context, t *metadata.Topic, partitions 
 
 func (*fakeCluster) Revalidate(context.Context)       {}
 func (*fakeCluster) AwaitPropagation(context.Context) {}
+
+func (c *fakeCluster) LeaderEpochs(_ context.Context, refs []partition.Ref) []int32 {
+	return slices.Repeat([]int32{c.epoch}, len(refs))
+}

@@ -47,4 +47,6 @@ type LeaderEpochs interface {
 	// LeaderEpoch returns the partition's leader epoch as far as this broker knows it, without waiting: -1 when it has
 	// not opened the partition yet, which clients take as unknown (KIP-320).
 	LeaderEpoch(p partition.Ref) int32
+	// LeaderEpochs returns each partition's leader epoch, asking the store where necessary; -1 if that fails.
+	LeaderEpochs(ctx context.Context, refs []partition.Ref) []int32
 }

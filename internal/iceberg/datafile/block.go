@@ -45,7 +45,11 @@ func (c *cells) at(k int) []byte {
 var blocks = sync.Pool{New: func() any { return new(Block) }}
 
 // Free has the memory be used for another block. Nobody may use this one any more.
-func (b *Block) Free() { blocks.Put(b) }
+func (b *Block) Free() {
+	if b.positions == nil { // a window is too large for the next stretch
+		blocks.Put(b)
+	}
+}
 
 // Len is how many rows there are.
 func (b *Block) Len() int { return len(b.Offsets) }
@@ -83,9 +87,8 @@ func (b *Block) Sort() {
 		order[i] = i
 	}
 	slices.SortStableFunc(order, func(i, j int) int { return cmp.Compare(b.Offsets[i], b.Offsets[j]) })
-	b.positions = make([]int64, b.Len())
-	for i := range b.positions {
-		b.positions[i] = b.first + int64(i)
+	for i := len(b.positions); i < b.Len(); i++ { // a window has them already
+		b.positions = append(b.positions, b.first+int64(i))
 	}
 	for _, numbers := range []*[]int64{&b.Offsets, &b.Timestamps, &b.AppendMs, &b.positions} {
 		*numbers = inOrder(*numbers, order)
@@ -223,7 +226,7 @@ func (c *column) giveData(to *cells, values []where, whole bool, all int) error 
 	if to.data == nil {
 		to.data = make([]byte, 0, min(all+all/8, mostBytesAtOnce))
 	}
-	if c.scattered {
+	if c.scattered && placedBytes(values) <= len(c.data) {
 		for i, p := range values {
 			at := len(to.data)
 			if at+int(p.to-p.from) > math.MaxUint32 {
@@ -235,6 +238,9 @@ func (c *column) giveData(to *cells, values []where, whole bool, all int) error 
 		return nil
 	}
 	from, end := values[0].from, values[len(values)-1].to
+	if c.scattered { // repeated values share one copy of the dictionary
+		from, end = 0, uint32(len(c.data))
+	}
 	at := len(to.data)
 	if at+int(end-from) > math.MaxUint32 {
 		return errLong
@@ -244,6 +250,16 @@ func (c *column) giveData(to *cells, values []where, whole bool, all int) error 
 		values[i] = where{p.from - from + uint32(at), p.to - from + uint32(at)}
 	}
 	return nil
+}
+
+// placedBytes is the total length of values.
+func placedBytes(places []where) (n int) {
+	for _, p := range places {
+		if p != null {
+			n += int(p.to - p.from)
+		}
+	}
+	return n
 }
 
 var errLong = fmt.Errorf("%w: more than 4 GiB at once", ErrCorrupt)

@@ -33,6 +33,7 @@ type File struct {
 	ordering sync.Mutex
 	ordered  bool
 	pieces   []piece // nil: the file is one
+	unsorted bool    // its runs of rising offsets overlap, or are too many
 }
 
 type group struct {

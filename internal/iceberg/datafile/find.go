@@ -173,8 +173,8 @@ type piece struct {
 	from, to    int64 // positions
 }
 
-// mostUnordered bounds the memory that it takes to find the order of a file's rows.
-const mostUnordered = 16 << 20
+// maxPieces is how many runs of rising offsets a file may have before it is read as unsorted.
+const maxPieces = 4096
 
 // order makes the order of a foreign file's rows known: engines that merge files do not sort.
 func (f *File) order(ctx context.Context, src Source) error {
@@ -182,9 +182,6 @@ func (f *File) order(ctx context.Context, src Source) error {
 	defer f.ordering.Unlock()
 	if f.ordered {
 		return nil
-	}
-	if f.rows > mostUnordered {
-		return fmt.Errorf("%w: %d rows of unknown order: at most %d", ErrCorrupt, f.rows, mostUnordered)
 	}
 	var pieces []piece
 	for _, g := range f.groups {
@@ -196,54 +193,23 @@ func (f *File) order(ctx context.Context, src Source) error {
 				pieces[n-1].last, pieces[n-1].to = offset, g.first+row+1
 				return
 			}
-			pieces = append(pieces, piece{offset, offset, g.first + row, g.first + row + 1})
+			if len(pieces) <= maxPieces {
+				pieces = append(pieces, piece{offset, offset, g.first + row, g.first + row + 1})
+			}
 		}); err != nil {
 			return err
 		}
 	}
-	if len(pieces) > 1 {
-		var err error
-		if f.pieces, err = f.arrange(ctx, src, pieces); err != nil {
-			return err
-		}
+	slices.SortFunc(pieces, func(a, b piece) int { return cmp.Compare(a.first, b.first) })
+	f.unsorted = len(pieces) > maxPieces
+	for i := 1; i < len(pieces); i++ {
+		f.unsorted = f.unsorted || pieces[i-1].last >= pieces[i].first
+	}
+	if len(pieces) > 1 && !f.unsorted {
+		f.pieces = pieces
 	}
 	f.ordered = true
 	return nil
-}
-
-// arrange puts pieces in order. Those that lie between each other are cut where they do.
-func (f *File) arrange(ctx context.Context, src Source, pieces []piece) ([]piece, error) {
-	byOffset := func(a, b piece) int { return cmp.Compare(a.first, b.first) }
-	slices.SortFunc(pieces, byOffset)
-	disjoint := true
-	for i := range pieces[1:] {
-		disjoint = disjoint && pieces[i].last < pieces[i+1].first
-	}
-	if disjoint {
-		return pieces, nil
-	}
-	all := make([]piece, 0, f.rows)
-	for _, g := range f.groups {
-		if err := g.eachOffset(ctx, src, func(row, offset int64) {
-			all = append(all, piece{offset, offset, g.first + row, g.first + row + 1})
-		}); err != nil {
-			return nil, err
-		}
-	}
-	slices.SortFunc(all, byOffset)
-	cut := all[:0]
-	for i, p := range all {
-		n := len(cut)
-		switch {
-		case i > 0 && p.first == cut[n-1].last:
-			return nil, fmt.Errorf("%w: offset %d is there twice", ErrCorrupt, p.first)
-		case i > 0 && p.from == cut[n-1].to:
-			cut[n-1].last, cut[n-1].to = p.last, p.to
-		default:
-			cut = append(cut, p)
-		}
-	}
-	return slices.Clone(cut), nil
 }
 
 // eachOffset reads the offsets of a row group, a window at a time.

@@ -17,6 +17,8 @@ type Request struct {
 	Offset int64 // rows with lower offsets are passed over
 	Bytes  int   // about how many bytes of the file to read at once: pages are read whole, one at least
 	Gap    int64 // bytes between two ranges that are read along rather than asked for apart
+	// SortBytes bounds the rows that one pass over an unsorted file holds; 0 means twice Bytes.
+	SortBytes int
 	// Deleted rows are passed over; nil: none.
 	Deleted *Positions
 }
@@ -27,6 +29,9 @@ type Request struct {
 func (f *File) Read(ctx context.Context, src Source, q Request, sink func(*Row) bool) (next int64, done bool, err error) {
 	if err := f.order(ctx, src); err != nil {
 		return q.Offset, false, fmt.Errorf("read data file: %w", err)
+	}
+	if f.unsorted {
+		return f.readUnsorted(ctx, src, q, sink)
 	}
 	pieces := f.inOrder()
 	next = q.Offset

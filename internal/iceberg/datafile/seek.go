@@ -36,6 +36,9 @@ func (f *File) seek(ctx context.Context, src Source, s Seek, by int) (*Place, er
 	if err := f.order(ctx, src); err != nil {
 		return nil, fmt.Errorf("seek in data file: %w", err)
 	}
+	if f.unsorted {
+		return f.seekUnsorted(ctx, src, s, by)
+	}
 	pieces := f.inOrder()
 	for i := sort.Search(len(pieces), func(i int) bool { return pieces[i].last >= s.Offset }); i < len(pieces); i++ {
 		for at := f.locate(&pieces[i], s.Offset); at < pieces[i].to; {
@@ -50,6 +53,19 @@ func (f *File) seek(ctx context.Context, src Source, s Seek, by int) (*Place, er
 		}
 	}
 	return nil, nil
+}
+
+func (f *File) seekUnsorted(ctx context.Context, src Source, s Seek, by int) (found *Place, err error) {
+	q := Request{Offset: s.Offset, Bytes: scanBytes, Deleted: s.Deleted}
+	for done := false; !done && found == nil && err == nil; {
+		q.Offset, done, err = f.readUnsorted(ctx, src, q, func(r *Row) bool {
+			if by == timestampColumn && r.Timestamp >= s.Ms || by == appendTimeColumn && r.AppendMs >= s.Ms {
+				found = &Place{Offset: r.Offset, Position: r.Position, Timestamp: r.Timestamp, AppendMs: r.AppendMs}
+			}
+			return found == nil
+		})
+	}
+	return found, err
 }
 
 // seekStretch looks at the rows of one page of the column, the next that may have the time, up to a position at most.

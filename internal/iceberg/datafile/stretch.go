@@ -17,6 +17,8 @@ type Stretch struct {
 	Bytes int64
 	// Row is the position of its first row in the file, Rows how many there are.
 	Row, Rows int64
+	// sources are the stretches that a window takes its rows from; see Windows.
+	sources []Stretch
 }
 
 // SameGroup tells whether two stretches are in one row group, so that they can be read at once.
@@ -84,6 +86,13 @@ func (g *group) mostTime(leaf int, s *Stretch) int64 {
 func (f *File) ReadBlocks(ctx context.Context, src Source, list []Stretch, gap int64, turns Turns, sink func(*Block) bool) error {
 	if len(list) == 0 {
 		return nil
+	}
+	if list[0].sources != nil {
+		b, err := f.readWindow(ctx, src, &list[0], gap, turns)
+		if err == nil {
+			sink(b)
+		}
+		return err
 	}
 	group := f.groups[list[0].group]
 	from, to := list[0].from, list[len(list)-1].to

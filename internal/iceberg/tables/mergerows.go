@@ -4,12 +4,16 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 )
 
 // mergeRead is how much of a data file is read at once: some pages.
 var mergeRead = datafile.Request{Bytes: 1 << 20, Gap: 256 << 10}
+
+// mergeMemory is shared by the files that a merge has open, for reading and sorting. Each holds a page of every column beside it.
+const mergeMemory = 32 << 20
 
 // mergedRows gives the rows of several files by rising offset. A row is the caller's until it asks for the next.
 type mergedRows struct {
@@ -32,11 +36,24 @@ type rowCursor struct {
 }
 
 func newMergedRows(ctx context.Context, t *Table, g *mergeGroup, deleted map[string]*datafile.Positions) *mergedRows {
-	m := &mergedRows{}
+	m, q := &mergedRows{}, mergeRead
+	q.SortBytes = mergeMemory / maxOverlapping(g.files)
+	q.Bytes = min(q.Bytes, q.SortBytes/4)
 	for _, f := range g.files {
-		m.wait(&f, t.rows(ctx, &f, deleted[f.Location], mergeRead, nil, &m.err))
+		m.wait(&f, t.rows(ctx, &f, deleted[f.Location], q, nil, &m.err))
 	}
 	return m
+}
+
+// maxOverlapping is how many files, given by rising first offset, are open at once at most; at least 1.
+func maxOverlapping(files []File) int {
+	most := 1
+	var lasts []int64
+	for _, f := range files {
+		lasts = append(slices.DeleteFunc(lasts, func(last int64) bool { return last < f.First }), f.Last)
+		most = max(most, len(lasts))
+	}
+	return most
 }
 
 // wait adds a file and its rows. Files are added by rising first offset.

@@ -43,6 +43,9 @@ func (s source) ReadRange(ctx context.Context, p []byte, off int64) error {
 // stretchWeight is about what a stretch takes in memory, in bytes.
 const stretchWeight = 112
 
+// windowsPerCache is how many windows of an unsorted file fit into the cache of records.
+const windowsPerCache = 8
+
 // open returns a data file's index, which is read once.
 func (r *Reader) open(ctx context.Context, f *tables.File) (*dataFile, error) {
 	e, fresh := r.files.begin(f.Location)
@@ -91,6 +94,10 @@ func (r *Reader) readEnd(ctx context.Context, location string, size int64) (inde
 		return indexed{}, 0, err
 	}
 	stretches, err := file.Stretches(ctx, source{r.tier.Store, location}, r.StretchBytes, r.StretchRows)
+	weight := int64(len(stretches)) * stretchWeight
+	if err == nil {
+		stretches, err = file.Windows(ctx, source{r.tier.Store, location}, stretches, r.CacheBytes/windowsPerCache)
+	}
 	if err != nil {
 		return indexed{}, 0, err
 	}
@@ -99,7 +106,7 @@ func (r *Reader) readEnd(ctx context.Context, location string, size int64) (inde
 		s := &d.stretches[i]
 		d.ordered = d.ordered && s.Least != math.MinInt64 && s.Most != math.MaxInt64 && (i == 0 || s.Least > d.stretches[i-1].Most)
 	}
-	return indexed{data: d}, file.Weight() + int64(len(d.stretches))*stretchWeight, nil
+	return indexed{data: d}, file.Weight() + weight, nil
 }
 
 // deleted are the rows of a data file that files of position deletes name; nil: none.

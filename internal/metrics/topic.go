@@ -17,7 +17,7 @@ type topicSeries struct {
 
 	produceSeconds, fetchSeconds             *prometheus.HistogramVec
 	produceRecords, produceBytes, fetchBytes *prometheus.CounterVec
-	valueBytes, storedValueBytes             *prometheus.CounterVec
+	valueBytes, storedValueBytes, unfit      *prometheus.CounterVec
 
 	mu    sync.RWMutex
 	known map[string]*oneTopic
@@ -28,7 +28,7 @@ type topicSeries struct {
 type oneTopic struct {
 	produceSeconds, fetchSeconds             prometheus.Observer
 	produceRecords, produceBytes, fetchBytes prometheus.Counter
-	valueBytes, storedValueBytes             prometheus.Counter
+	valueBytes, storedValueBytes, unfit      prometheus.Counter
 }
 
 func newTopicSeries(m *Metrics, max int, live func() []string) *topicSeries {
@@ -43,6 +43,7 @@ func newTopicSeries(m *Metrics, max int, live func() []string) *topicSeries {
 		fetchBytes:       m.counter("korvet_broker_fetch_bytes_total", "Bytes of batches sent to consumers.", "topic"),
 		valueBytes:       m.counter("korvet_storage_value_bytes_total", "Bytes of values that were compressed before they went to Redis.", "topic"),
 		storedValueBytes: m.counter("korvet_storage_compressed_value_bytes_total", "Bytes that they became.", "topic"),
+		unfit:            m.counter("korvet_storage_archive_unfit_values_total", "Copied JSON values that no typed column holds: NaN, invalid UTF-8, a mismatch with a declared type, a field beyond the limits, or a record that is not a JSON object. They remain in the value column.", "topic"),
 	}
 }
 
@@ -67,6 +68,9 @@ func (m *Metrics) ValuesCompressed(topic string, plain, stored int) {
 	t.valueBytes.Add(float64(plain))
 	t.storedValueBytes.Add(float64(stored))
 }
+
+// ValuesUnfit counts copied JSON values that no typed column holds.
+func (m *Metrics) ValuesUnfit(topic string, n int64) { m.topics.of(topic).unfit.Add(float64(n)) }
 
 func (s *topicSeries) of(topic string) *oneTopic {
 	s.mu.RLock()
@@ -101,6 +105,7 @@ func (s *topicSeries) series(topic string) *oneTopic {
 		fetchBytes:       s.fetchBytes.WithLabelValues(topic),
 		valueBytes:       s.valueBytes.WithLabelValues(topic),
 		storedValueBytes: s.storedValueBytes.WithLabelValues(topic),
+		unfit:            s.unfit.WithLabelValues(topic),
 	}
 }
 
@@ -120,7 +125,7 @@ func (s *topicSeries) prune() {
 			continue
 		}
 		delete(s.known, topic)
-		for _, v := range []interface{ DeleteLabelValues(...string) bool }{s.produceSeconds, s.fetchSeconds, s.produceRecords, s.produceBytes, s.fetchBytes, s.valueBytes, s.storedValueBytes} {
+		for _, v := range []interface{ DeleteLabelValues(...string) bool }{s.produceSeconds, s.fetchSeconds, s.produceRecords, s.produceBytes, s.fetchBytes, s.valueBytes, s.storedValueBytes, s.unfit} {
 			v.DeleteLabelValues(topic)
 		}
 	}

@@ -46,7 +46,8 @@ type Effective struct {
 	// A sealed segment is copied once one of these is reached: the time since its newest record, the bytes of what came after
 	// it. 0: at once; -1: this one is not looked at.
 	RemoteCopyLagMs    int64
-	RemoteJSONColumns  bool // fields of JSON values are columns of the table, too
+	RemoteJSONColumns  bool   // fields of JSON values are columns of the table, too
+	remoteColumns      string // see DeclaredColumns
 	RemoteCopyLagBytes int64
 	RemoteTargetLagMs  int64 // how long a record may take to reach the table
 }
@@ -92,7 +93,8 @@ func (s *Schema) Effective(topic string, own map[string]string) Effective {
 		RemoteCopyLagMs:             num(remoteCopyLagMs),
 		RemoteCopyLagBytes:          num(remoteCopyLagBytes),
 		RemoteTargetLagMs:           num(targetLagMs),
-		RemoteJSONColumns:           text(valueFormat) == "json",
+		RemoteJSONColumns:           text(valueFormat) == "json" || text(remoteColumns) != "",
+		remoteColumns:               text(remoteColumns),
 	}
 	if _, marked := own[storageDictionary]; !marked { // created by a version that stored values as they are, whatever this says
 		e.StorageCompression = "none"

@@ -15,6 +15,7 @@ const (
 	remoteStorageEnable  = "remote.storage.enable"
 	valueFormat          = "remote.storage.iceberg.value.format"
 	targetLagMs          = "remote.storage.iceberg.target.lag.ms"
+	remoteColumns        = "remote.storage.iceberg.columns"
 	remoteCopyDisable    = "remote.log.copy.disable"
 	remoteDeleteOnOff    = "remote.log.delete.on.disable"
 	remoteCopyLagMs      = "remote.copy.lag.ms"
@@ -93,10 +94,12 @@ func table() []Setting {
 			Doc: "Allows `remote.storage.enable` to be turned off, and deletes the remote data then."},
 		{Name: remoteStorageEnable, Type: Boolean, Default: "false", AtCreation: true, Effect: Active,
 			Doc: "Copies sealed segments to the remote tier. Needs `korvet.storage.remote.path`, and `cleanup.policy=delete` or an empty one. That of the first matching pattern (`remote-storage-enabled`) is stored as the topic's own when it is created, unless the topic is compacted. A topic without segments gets the default ones. See [tiered storage](../guides/tiered-storage.md)."},
+		{Name: remoteColumns, Type: List, Default: "", Effect: Active, check: checkColumns,
+			Doc: "Declares column types for JSON fields, as in `price:double,created:timestamp`, and turns typed columns on. Types are `boolean`, `long`, `double`, `string`, `json`, `timestamp` (ISO 8601 text or epoch milliseconds) and `timestamp_s` (the same with epoch seconds). A declared column is never widened: a value that does not convert is null. Changing a type backfills the table."},
 		{Name: targetLagMs, Type: Long, Default: "-1", Product: true, Effect: Active, check: or("-1", atLeast(1000)),
 			Doc: "How long a record may take to appear in the topic's table: the open segment is sealed and copied in time for that. With -1, only `segment.ms` and `segment.bytes` seal it. A topic that becomes tiered and has no `segment.ms` gets 300000 (five minutes). `remote.copy.lag.ms` still delays the copy."},
 		{Name: valueFormat, Type: String, Default: "raw", Effect: Active, check: valueFormats,
-			Doc: "What the remote tier's table has of values: `raw` the value as it is, in the column `value`; `json` beside it the fields of values that are JSON objects, in typed columns of their own. See [typed columns](../guides/tiered-storage.md#typed-columns). Altering it counts for what is copied from then on."},
+			Doc: "What the remote tier's table has of values: `raw` the value as it is, in the column `value`; `json` beside it the fields of values that are JSON objects, in typed columns of their own. See [typed columns](../guides/tiered-storage.md#typed-columns). After a change to `json`, rows copied earlier are backfilled."},
 		{Name: retentionBytes, Type: Long, Default: "-1", BrokerName: "log.retention.bytes", Effect: Active,
 			Doc: "Size above which the oldest records of a partition go, as measured in Redis's memory; -1 is no limit."},
 		{Name: retentionMs, Type: Long, Default: "604800000", BrokerName: "log.retention.ms", Effect: Active, check: atLeast(-1),

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // fetchAt reads partition 0 of topic t once, without waiting for more.
@@ -46,7 +48,21 @@ func earliest(t *testing.T, b *Broker) int64 {
 	return got.Offset
 }
 
-// deleteThrough sends DeleteRecords to a broker, whether it leads the partition or not.
+// trimFrom raises the log start through a broker's own connection to Redis, as a previous leader's late DeleteRecords does.
+func trimFrom(t *testing.T, b *Broker, offset int64) {
+	t.Helper()
+	p := b.current()
+	topic, err := p.store.Topic(t.Context(), "t")
+	if err != nil {
+		t.Fatal(err)
+	}
+	start, err := p.shard.Trim(t.Context(), redisstream.NewKeys("korvet", "t", 0), partition.Ref{ID: topic.ID}.TopicID(), offset)
+	if err != nil || start != offset {
+		t.Fatalf("delete records below %d: %d, %v", offset, start, err)
+	}
+}
+
+// deleteThrough sends DeleteRecords to a broker.
 func deleteThrough(t *testing.T, b *Broker, offset int64) {
 	t.Helper()
 	req := kmsg.NewPtrDeleteRecordsRequest()
@@ -99,6 +115,7 @@ func TestABrokerInUseSeesWhatOtherProcessesTrim(t *testing.T) {
 		brokers[id] = start(t, load(t, "--korvet.redis.uri="+redis.URI(), "--korvet.broker.id="+strconv.Itoa(int(id)),
 			"--korvet.storage.worker.enabled=false"))
 	}
+	redistest.Eventually(t, "the brokers to find each other", func() bool { return len(brokers[1].current().store.Nodes()) == 2 })
 	n := &numbered{client: client(t, brokers[1])}
 	createTopic(t, n.client, "t", map[string]*string{"segment.bytes": kadm.StringPtr("1048576")})
 	n.send(t, 3000) // three segments
@@ -107,9 +124,9 @@ func TestABrokerInUseSeesWhatOtherProcessesTrim(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	deleteThrough(t, other, 700) // inside the first segment
+	trimFrom(t, other, 700) // inside the first segment
 	seesTrim(t, leader, 700)
-	deleteThrough(t, other, 2500)
+	trimFrom(t, other, 2500)
 	if err := fetchAt(t, leader, 2600); err != nil {
 		t.Error(err)
 	}

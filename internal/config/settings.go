@@ -81,7 +81,7 @@ func brokerSettings() []setting {
 			doc: "Such an answer that nobody asked for in so long is dropped."},
 		{name: "korvet.broker.produce-timeout", def: "5s", field: func(c *Config) any { return &c.Broker.ProduceTimeout }, check: atLeast(0),
 			doc: "A write without outcome for so long is answered REQUEST_TIMED_OUT; the client's timeout counts if it is shorter. 0: the client's alone."},
-		{name: "korvet.broker.max-batch-records", def: "20000", field: func(c *Config) any { return &c.Broker.MaxBatchRecords }, check: between(1, 1_000_000),
+		{name: "korvet.broker.max-batch-records", def: "150000", field: func(c *Config) any { return &c.Broker.MaxBatchRecords }, check: between(1, 1_000_000),
 			doc: "A record batch with more records is refused with MESSAGE_TOO_LARGE."},
 		{name: "korvet.broker.max-batch-decompressed-bytes", def: "16MB", field: func(c *Config) any { return &c.Broker.MaxBatchDecompressedBytes }, check: between(1024, 1<<30),
 			doc: "A record batch that is larger when decompressed is refused with MESSAGE_TOO_LARGE. A value that Redis keeps compressed and that is larger counts as damaged."},

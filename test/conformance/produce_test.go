@@ -18,6 +18,7 @@ func produceRows() []row {
 		{name: "unknown topic id (v13)", do: producedToID, want: "UNKNOWN_TOPIC_ID"},
 		{name: "by topic id (v13)", do: producedByID, want: "OK @0"},
 		{name: "internal topic", do: producedInternal, want: "INVALID_TOPIC_EXCEPTION", korvet: differs("UNKNOWN_TOPIC_OR_PARTITION", "Internal topics")},
+		{name: "log start offset of rejected batches", do: rejectedLogStarts, want: "[OUT_OF_ORDER_SEQUENCE_NUMBER 2 INVALID_TIMESTAMP 2 CORRUPT_MESSAGE -1]"},
 		{name: "no topics", do: producedNothing, want: "0 topics"},
 		{name: "acks 2", do: producedAcks(2), want: "INVALID_REQUIRED_ACKS; INVALID_REQUIRED_ACKS; end 0"},
 		{name: "acks -2", do: producedAcks(-2), want: "INVALID_REQUIRED_ACKS; INVALID_REQUIRED_ACKS; end 0"},
@@ -55,6 +56,19 @@ func producedTo(t topic, partition int32) func(*conn) string {
 		p := ask[*kmsg.ProduceResponse](c, req).Topics[0].Partitions[0]
 		return fmt.Sprintf("%s log start %d", describeProduced(p), p.LogStartOffset)
 	}
+}
+
+func rejectedLogStarts(c *conn) string {
+	t, id := c.newTopic(), c.newProducer()
+	c.must(t, values("a", "b", "c").from(id, 0, 0))
+	c.deleted(t, 2)
+	const year2100 = 4102444800000
+	var got []any
+	for _, b := range [][]byte{values("v").from(id, 0, 9).bytes(), stamped(year2100).bytes(), flipped(values("v").bytes())} {
+		p := ask[*kmsg.ProduceResponse](c, produceTo(9, t, -1, b)).Topics[0].Partitions[0]
+		got = append(got, code(p.ErrorCode), p.LogStartOffset)
+	}
+	return fmt.Sprint(got)
 }
 
 func producedToPartition(partition int32) func(*conn) string {

@@ -139,7 +139,7 @@ func (p *produceCall) start(part *producePartition, refusal error) {
 	}
 	b, err := p.admit(part, refusal)
 	if err != nil {
-		part.finish(partition.Appended{BaseOffset: -1, LogStartOffset: -1, AppendTime: -1}, err)
+		part.finish(partition.Appended{LogStartOffset: p.logStartFor(part, err)}, err)
 		return
 	}
 	part.count = b.Count
@@ -215,6 +215,9 @@ func (part *producePartition) finish(result partition.Appended, err error) {
 	part.result, part.err = result, err
 	if err != nil {
 		part.result = partition.Appended{BaseOffset: -1, LogStartOffset: -1, AppendTime: -1}
+		if reportsLogStart(err) {
+			part.result.LogStartOffset = result.LogStartOffset
+		}
 		p.api.failed(p.call, "produce", err)
 	} else {
 		p.api.metrics.Produced(part.view.Name, int(part.count), len(part.records), p.api.now().Sub(p.began))

@@ -1,9 +1,11 @@
 package api
 
 import (
+	"context"
 	"encoding/binary"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -158,4 +160,33 @@ func dated(b *batch.Batch, indexes []int32) []int32 {
 		at++
 	}
 	return kept
+}
+
+// reportsLogStart reports whether Kafka sends the log start offset with this rejection: it does for invalid records and for
+// errors of the producer state or of replication, but not for size, corruption, storage or leadership.
+func reportsLogStart(err error) bool {
+	switch code, _ := classify(err); code {
+	case kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.OutOfOrderSequenceNumber, kerr.InvalidProducerEpoch,
+		kerr.NotEnoughReplicas, kerr.NotEnoughReplicasAfterAppend:
+		return true
+	}
+	return false
+}
+
+// logStartWait bounds how long a request waits for the log start offsets of its rejected batches.
+const logStartWait = time.Second
+
+// logStartFor returns the log start offset for a batch that was rejected before it reached the log, or -1.
+func (p *produceCall) logStartFor(part *producePartition, rejection error) int64 {
+	left := logStartWait - p.api.now().Sub(p.began)
+	if left <= 0 || !reportsLogStart(rejection) {
+		return -1
+	}
+	ctx, cancel := context.WithTimeout(p.call.ctx, left)
+	defer cancel()
+	bounds, err := p.api.logs.Bounds(ctx, part.view.ref(part.index))
+	if err != nil {
+		return -1
+	}
+	return bounds.LogStart
 }

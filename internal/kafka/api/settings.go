@@ -39,7 +39,7 @@ func DefaultSettings() Settings {
 		MaxControlRequestBytes:    8 << 20,
 		MaxDecompressedBytes:      96 << 20,
 		ProduceTimeout:            5 * time.Second,
-		MaxBatchRecords:           20_000,
+		MaxBatchRecords:           150_000,
 		MaxBatchDecompressedBytes: 16 << 20,
 		FetchMaxBytes:             55 << 20,
 		FetchMemoryBytes:          128 << 20,

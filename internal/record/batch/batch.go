@@ -25,7 +25,7 @@ type Batch struct {
 
 // Default limits of what a producer's batch may hold.
 const (
-	DefaultMaxRecords      = 20_000
+	DefaultMaxRecords      = 150_000 // more than fit into 1 MiB uncompressed
 	DefaultMaxDecompressed = 16 << 20
 )
 

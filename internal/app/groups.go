@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -91,7 +93,7 @@ type groupObserver struct {
 
 func (o groupObserver) Stored(err error) { o.refusals.note(err) }
 
-// boundsWait is how long a scrape waits for the log ends of partitions that this broker has not used yet.
+// boundsWait is how long a scrape waits for Redis to report the ends of logs.
 const boundsWait = time.Second
 
 // knownGroups lists the groups with their lag, for metrics.
@@ -102,32 +104,37 @@ func (b *Broker) knownGroups() []metrics.Group {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), boundsWait)
 	defer cancel()
-	ends := p.logEnds(ctx)
+	bounds := p.logBounds(ctx)
 	var list []metrics.Group
 	p.groups.Known(func(name string, state group.State, members int, offsets []coordinator.Offset) {
 		g := metrics.Group{Name: name, State: string(state), Members: members}
 		for _, o := range offsets {
-			g.Offsets = append(g.Offsets, metrics.GroupOffset{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset, LogEnd: ends(o)})
+			log := bounds(refOf(o))
+			g.Offsets = append(g.Offsets, metrics.GroupOffset{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset, LogStart: log.LogStart, LogEnd: log.LogEnd})
 		}
 		list = append(list, g)
 	})
 	return list
 }
 
-// logEnds returns a function that tells the log end offset of the partition of a committed offset, or -1.
-func (p *parts) logEnds(ctx context.Context) func(coordinator.Offset) int64 {
-	known := map[partition.Ref]int64{}
-	p.logs.Known(func(ref partition.Ref, ends partition.Bounds) { known[ref] = ends.LogEnd })
-	return func(o coordinator.Offset) int64 {
-		ref := refOf(o)
-		if end, ok := known[ref]; ok {
-			return end
+// logBounds reads the ends of every log that a group of this broker has committed to, and returns a lookup whose LogEnd is -1
+// where they are unknown. Redis is asked even for partitions led here, since retention moves their start unnoticed; what is in
+// memory is the fallback.
+func (p *parts) logBounds(ctx context.Context) func(partition.Ref) partition.Bounds {
+	known := map[partition.Ref]partition.Bounds{}
+	p.logs.Known(func(ref partition.Ref, b partition.Bounds) { known[ref] = b })
+	refs := map[partition.Ref]bool{}
+	p.groups.Known(func(_ string, _ group.State, _ int, offsets []coordinator.Offset) {
+		for _, o := range offsets {
+			refs[refOf(o)] = true
 		}
-		known[ref] = -1
-		if bounds, err := p.logs.Bounds(ctx, ref); err == nil {
-			known[ref] = bounds.LogEnd
+	})
+	maps.Copy(known, p.logs.StoredBounds(ctx, slices.Collect(maps.Keys(refs))))
+	return func(ref partition.Ref) partition.Bounds {
+		if b, ok := known[ref]; ok {
+			return b
 		}
-		return known[ref]
+		return partition.Bounds{LogEnd: -1}
 	}
 }
 

@@ -63,6 +63,7 @@ type GroupOffset struct {
 	Topic     string
 	Partition int32
 	Offset    int64
+	LogStart  int64
 	LogEnd    int64 // the partition's log end offset; -1: not known
 }
 
@@ -84,7 +85,7 @@ func (m *Metrics) addGroups(o Options) {
 		groups:   describe("korvet_groups", "Groups that this broker coordinates, by state.", "state"),
 		members:  describe("korvet_group_members", "Members of a group.", "group"),
 		offset:   describe("korvet_group_offset", "Committed offset.", "group", "topic", "partition"),
-		lag:      describe("korvet_group_lag", "Log end offset less committed offset, in records.", "group", "topic", "partition"),
+		lag:      describe("korvet_group_lag", "Log end offset less committed offset, in records. Records below the log start do not count.", "group", "topic", "partition"),
 		notShown: describe("korvet_groups_not_shown", "Groups without series of their own: korvet.metrics.max-groups is reached, or the name is no UTF-8 and looks like another's."),
 	})
 }
@@ -116,7 +117,7 @@ func (s *groupSeries) Collect(to chan<- prometheus.Metric) {
 			partition := strconv.Itoa(int(o.Partition))
 			gauge(s.offset, float64(o.Offset), name, o.Topic, partition)
 			if o.LogEnd >= 0 {
-				gauge(s.lag, float64(max(o.LogEnd-o.Offset, 0)), name, o.Topic, partition)
+				gauge(s.lag, float64(max(o.LogEnd-max(o.Offset, o.LogStart), 0)), name, o.Topic, partition)
 			}
 		}
 	}

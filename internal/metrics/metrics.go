@@ -41,6 +41,7 @@ type Metrics struct {
 	remote     remote
 	archive    archive
 	upkeep     upkeep
+	clock      clock
 	listed     []definition
 
 	requestSeconds     *prometheus.HistogramVec
@@ -83,6 +84,7 @@ func New(o Options) *Metrics {
 	m.applicationVersion = m.gauge("korvet_application_build", "Always 1.", "name", "version")
 	m.applicationVersion.WithLabelValues("korvet", o.Version).Set(1)
 	m.storage = newStorage(m)
+	m.clock = newClock(m)
 	m.groups = newGroups(m)
 	m.worker = newWorker(m, o.MaxTopics)
 	m.compaction = newCompaction(m)

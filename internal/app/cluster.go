@@ -1,0 +1,65 @@
+package app
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+var errPlacedElsewhere = fmt.Errorf("%w: it is placed on another broker", partition.ErrNotLeader)
+
+// placement implements partition.Dependencies.Placement.
+func (p *parts) placement(ref partition.Ref) error {
+	switch exists, here := p.store.Placement(ref.ID, ref.Partition); {
+	case !exists:
+		return partition.ErrUnknownPartition
+	case !here:
+		return errPlacedElsewhere
+	}
+	return nil
+}
+
+// followPlacement releases partitions as brokers join and topics are deleted, until ctx ends.
+func (p *parts) followPlacement(ctx context.Context) {
+	for {
+		select {
+		case <-p.store.Changes():
+			p.logs.Rebalance()
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// watchClock compares Redis's clock with the broker's once per heartbeat interval, until ctx ends.
+func (b *Broker) watchClock(ctx context.Context, shard *redisstream.Shard) {
+	var last redisstream.ClockStatus
+	for tick := time.Tick(b.cfg.Broker.HeartbeatInterval); ; {
+		if now, err := shard.CheckClock(ctx); err == nil { // the shard reports outages
+			b.metrics.RedisClock(now.Skew, now.Ignored)
+			logClockChange(b.log, last, now)
+			last = now
+		}
+		select {
+		case <-tick:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func logClockChange(log *slog.Logger, before, now redisstream.ClockStatus) {
+	switch {
+	case now.Ignored != 0 && before.Ignored == 0:
+		log.Error("Redis's clock jumped; appends and retention ignore the jump. Correct the clock before restarting a broker",
+			"jump", now.Ignored.Round(time.Second))
+	case now.Ignored == 0 && before.Ignored != 0:
+		log.Info("following Redis's clock again")
+	case now.Skew.Abs() > redisstream.ClockTolerance && before.Skew.Abs() <= redisstream.ClockTolerance:
+		log.Warn("Redis's clock differs from this machine's; appends and retention follow Redis's", "skew", now.Skew.Round(time.Second))
+	}
+}

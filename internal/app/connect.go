@@ -20,6 +20,7 @@ import (
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
@@ -66,7 +67,7 @@ func isAway(err error) bool {
 	if _, unknown := errors.AsType[*unknownLoss](err); unknown {
 		return true
 	}
-	return !isPermanent(err) && (errors.As(err, &away) || errors.Is(err, metadata.ErrUnavailable))
+	return !redisconn.Permanent(err) && (errors.As(err, &away) || errors.Is(err, metadata.ErrUnavailable))
 }
 
 // connect opens everything once. After an error nothing of it is left.
@@ -134,8 +135,7 @@ func (b *Broker) openLogs(p *parts, options redisstream.Options) {
 	log := b.log.With(componentKey, "redisstream")
 	p.shard = redisstream.Open(options, log)
 	if b.cfg.Messages.Replicas > 0 {
-		p.replicas = redisstream.NewReplicas(options, b.cfg.Namespace+":storage:wait", replicasWait, log)
-		p.replicas.Follow(p.shard)
+		p.replicas = redisstream.NewReplicas(p.shard, b.cfg.Namespace+":storage:wait", replicasWait)
 	}
 	if p.tier != nil {
 		p.reader = remote.NewReader(p.tier, b.readerSettings(), b.metrics.IndexCache)

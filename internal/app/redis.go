@@ -1,9 +1,8 @@
 package app
 
 import (
+	"cmp"
 	"context"
-	"crypto/tls"
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
@@ -95,15 +95,15 @@ func place(r config.Redis) string {
 
 // streamOptions are the options of the messages' Redis.
 func streamOptions(r config.Redis, s config.Storage) (redisstream.Options, error) {
-	o := redisstream.Options{Network: "tcp", Address: r.Address()}
+	o := redisstream.Options{Options: redisconn.Options{Network: "tcp", Address: r.Address()}}
 	if r.URI != "" {
 		var err error
 		if o, err = redisstream.ParseURI(r.URI); err != nil {
 			return o, err
 		}
 	}
-	if o.Username == "" && o.Password == "" {
-		o.Username, o.Password = r.Username, r.Password
+	if o.Password == "" { // a password in the uri belongs to the uri's user
+		o.Username, o.Password = cmp.Or(o.Username, r.Username), r.Password
 	}
 	o.WriteConnections = s.WriteConnections
 	o.ReadConnections = readConnections
@@ -122,48 +122,12 @@ func metadataClient(r config.Redis) (rueidis.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	option := rueidis.ClientOption{
-		InitAddress:         []string{o.Address},
-		Username:            o.Username,
-		Password:            o.Password,
-		SelectDB:            o.DB,
-		TLSConfig:           o.TLS,
-		ClientName:          "korvet",
-		Dialer:              net.Dialer{Timeout: o.DialTimeout, KeepAlive: 15 * time.Second},
-		ConnWriteTimeout:    r.Timeout,
-		DisableCache:        true,
-		ForceSingleClient:   true,
-		PipelineMultiplex:   -1, // one connection is enough
-		RingScaleEachConn:   8,
-		ReadBufferEachConn:  32 << 10,
-		WriteBufferEachConn: 32 << 10,
-		BlockingPoolSize:    4,
-	}
-	if o.Network == "unix" {
-		option.DialCtxFn = func(ctx context.Context, path string, d *net.Dialer, _ *tls.Config) (net.Conn, error) {
-			return d.DialContext(ctx, "unix", path)
-		}
-	}
-	client, err := rueidis.NewClient(option)
+	client, err := redisconn.NewClient(o.Options, r.Timeout)
 	switch {
 	case err == nil:
 		return client, nil
-	case isPermanent(err):
-		return nil, fmt.Errorf("Redis at %s refuses the connection, check user and password of its uri or settings: %w", o.Address, err)
+	case redisconn.Permanent(err):
+		return nil, fmt.Errorf("Redis at %s refuses the connection, check user and password, and the database, of its uri or settings: %w", o.Address, err)
 	}
 	return nil, awayError{fmt.Errorf("connect to Redis at %s: %w", o.Address, err)}
-}
-
-// isPermanent tells whether trying again cannot help: Redis answers, and refuses us.
-func isPermanent(err error) bool {
-	var refusal *rueidis.RedisError
-	if !errors.As(err, &refusal) {
-		return false
-	}
-	word, _, _ := strings.Cut(refusal.Error(), " ")
-	switch word {
-	case "NOAUTH", "WRONGPASS", "NOPERM", "ERR":
-		return true
-	}
-	return false
 }

@@ -3,6 +3,7 @@ package redisstream
 import (
 	"io"
 
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/resp"
 )
 
@@ -31,11 +32,8 @@ type Reply interface {
 	Lost(err error)
 }
 
-// Identity tells one life of a Redis from another. Where a provider hides it, every connection is its own identity.
-type Identity struct{ RunID, ReplID string }
-
-// Hidden tells that the provider hides it: the connection is known, not the Redis.
-func (id Identity) Hidden() bool { return id.ReplID == "" }
+// Identity changes when Redis restarts or fails over.
+type Identity = redisconn.Identity
 
 // valueReply hands one generic reply to a function.
 type valueReply struct{ done func(resp.Value, error) }

@@ -38,7 +38,7 @@ func (s *Shard) lease(ctx context.Context, q LeaseRequest, gone string) (int64, 
 		held = strconv.FormatInt(q.Held, 10)
 	}
 	args := []string{q.Owner, strconv.FormatInt(q.LengthMs, 10), held, gone}
-	v, err := s.script(ctx, leaseScript, []string{q.Key, q.Key + ":never"}, args)
+	v, err := s.script(ctx, leaseScript, []string{q.Key}, args)
 	if err != nil {
 		return 0, scriptError("lease", err)
 	}

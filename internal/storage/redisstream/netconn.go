@@ -2,14 +2,10 @@ package redisstream
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"net"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -38,93 +34,18 @@ type netConn struct {
 }
 
 // dial opens a pipelined connection.
-func dial(ctx context.Context, o *Options, onLost func(*netConn, error)) (*netConn, error) {
-	raw, in, identity, err := greet(ctx, o, pipelineBuffer)
+func (s *Shard) dial(ctx context.Context, onLost func(*netConn, error)) (*netConn, error) {
+	raw, err := s.endpoint.Dial(ctx)
 	if err != nil {
 		return nil, err
 	}
-	c := &netConn{raw: raw, identity: identity, limit: o.DialTimeout, onLost: onLost}
-	go c.readLoop(in)
+	c := &netConn{raw: raw, identity: raw.Identity, limit: s.opts.DialTimeout, onLost: onLost}
+	go c.readLoop(resp.NewReaderSize(raw, pipelineBuffer))
 	return c, nil
 }
 
 // pipelineBuffer is enough for many answers to appends at once.
 const pipelineBuffer = 32 << 10
-
-// greet connects, authenticates and learns Redis's identity, all within the options' time limit.
-func greet(ctx context.Context, o *Options, buffer int) (net.Conn, *resp.Reader, Identity, error) {
-	ctx, cancel := context.WithTimeout(ctx, o.DialTimeout)
-	defer cancel()
-	raw, err := (&net.Dialer{KeepAlive: 15 * time.Second}).DialContext(ctx, o.Network, o.Address)
-	if err != nil {
-		return nil, nil, Identity{}, fmt.Errorf("connect to redis: %w", err)
-	}
-	if o.TLS != nil {
-		raw = tls.Client(raw, o.TLS)
-	}
-	deadline, _ := ctx.Deadline()
-	_ = raw.SetDeadline(deadline)
-	in := resp.NewReaderSize(raw, buffer)
-	identity, err := handshake(raw, in, o)
-	if err != nil {
-		_ = raw.Close()
-		return nil, nil, Identity{}, fmt.Errorf("greet redis at %s: %w", o.Address, err)
-	}
-	_ = raw.SetDeadline(time.Time{})
-	return raw, in, identity, nil
-}
-
-func handshake(raw net.Conn, r *resp.Reader, o *Options) (Identity, error) {
-	var commands [][]string
-	if o.Password != "" {
-		auth := []string{"AUTH", o.Password}
-		if o.Username != "" {
-			auth = []string{"AUTH", o.Username, o.Password}
-		}
-		commands = append(commands, auth)
-	}
-	if o.DB != 0 {
-		commands = append(commands, []string{"SELECT", strconv.Itoa(o.DB)})
-	}
-	commands = append(commands, []string{"INFO", "server"}, []string{"INFO", "replication"})
-	var buf []byte
-	for _, c := range commands {
-		buf = resp.AppendCommand(buf, c...)
-	}
-	if _, err := raw.Write(buf); err != nil {
-		return Identity{}, fmt.Errorf("send greeting: %w", err)
-	}
-	var info string
-	for _, c := range commands {
-		v, err := r.Value()
-		if err == nil {
-			err = v.Err()
-		}
-		if err != nil {
-			return Identity{}, fmt.Errorf("%s: %w", strings.ToLower(c[0]), err)
-		}
-		info += v.Str + "\n"
-	}
-	return identityOf(info), nil
-}
-
-// identityOf reads INFO. Where a provider hides the fields, no two connections are the same Redis.
-func identityOf(info string) Identity {
-	id := Identity{RunID: infoField(info, "run_id"), ReplID: infoField(info, "master_replid")}
-	if id.RunID == "" || id.ReplID == "" {
-		return Identity{RunID: rand.Text()}
-	}
-	return id
-}
-
-func infoField(info, name string) string {
-	_, rest, ok := strings.Cut("\n"+info, "\n"+name+":")
-	if !ok {
-		return ""
-	}
-	value, _, _ := strings.Cut(rest, "\n")
-	return strings.TrimSpace(value)
-}
 
 func (c *netConn) Identity() Identity { return c.identity }
 

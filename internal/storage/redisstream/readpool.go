@@ -23,8 +23,6 @@ type readPool struct {
 type readConn struct {
 	raw net.Conn // nil: not connected
 	in  *resp.Reader
-	// identity is that of the Redis it leads to.
-	identity Identity
 }
 
 // Sizes of the pools for small commands and for background scans. Connections are opened when they are needed.
@@ -57,9 +55,6 @@ func (p *readPool) do(ctx context.Context, request []byte, read func(*resp.Reade
 	}
 	c := p.take()
 	defer p.release(c)
-	if id := p.shard.Identity(); c.raw != nil && c.identity != id && !id.Hidden() { // it leads to what was Redis before
-		c.drop()
-	}
 	reused := c.raw != nil
 	err := p.try(ctx, c, request, read)
 	if reused && c.raw == nil && ctx.Err() == nil { // it may have been dead for long: reading again is harmless
@@ -126,14 +121,14 @@ func (p *readPool) connect(ctx context.Context, c *readConn) error {
 	if open || s.ctx.Err() != nil {
 		return ErrUnavailable
 	}
-	raw, in, identity, err := greet(ctx, &s.opts, p.buffer)
+	raw, err := s.endpoint.Dial(ctx)
 	if err != nil {
 		return errors.Join(ErrUnavailable, err)
 	}
 	s.mu.Lock()
-	s.reached(identity)
+	s.reached()
 	s.mu.Unlock()
-	c.raw, c.in, c.identity = raw, in, identity
+	c.raw, c.in = raw, resp.NewReaderSize(raw, p.buffer)
 	return nil
 }
 

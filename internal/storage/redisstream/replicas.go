@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/resp"
 )
 
@@ -19,10 +19,9 @@ var ErrReplicasBehind = errors.New("replicas do not have it yet")
 // Replicas confirms what Redis's replicas have: on one connection of its own it writes a marker and WAITs, which covers
 // all that this Redis accepted before. It is safe for concurrent use.
 type Replicas struct {
-	opts   Options
+	shard  *Shard
 	marker string
 	wait   time.Duration
-	log    *slog.Logger
 	ctx    context.Context
 	stop   context.CancelCauseFunc
 	kick   chan struct{}
@@ -31,7 +30,6 @@ type Replicas struct {
 	mu        sync.Mutex
 	asked     []question
 	closed    bool
-	shard     *Shard // nil: nobody to tell which Redis was reached
 	connected int
 	known     time.Time // when connected was read
 }
@@ -46,23 +44,15 @@ type question struct {
 // connectedFor is how long a count of connected replicas is believed.
 const connectedFor = time.Second
 
-// NewReplicas starts a confirmer. wait is how long one WAIT lasts at most; marker is the key it writes.
-func NewReplicas(o Options, marker string, wait time.Duration, log *slog.Logger) *Replicas {
+// NewReplicas starts a confirmer for the Redis of a shard. wait is how long one WAIT lasts at most; marker is the key it writes.
+func NewReplicas(s *Shard, marker string, wait time.Duration) *Replicas {
 	ctx, stop := context.WithCancelCause(context.Background())
 	r := &Replicas{
-		opts: o, marker: marker, wait: wait, log: log, ctx: ctx, stop: stop,
+		shard: s, marker: marker, wait: wait, ctx: ctx, stop: stop,
 		kick: make(chan struct{}, 1), done: make(chan struct{}),
 	}
 	go r.run()
 	return r
-}
-
-// Follow makes the confirmer tell the shard which Redis it reaches. Without it a shard whose Redis gets another identity
-// while its connections last, as with the first replica, would ask about an earlier one for ever.
-func (r *Replicas) Follow(s *Shard) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.shard = s
 }
 
 // Close answers what waits with an error.
@@ -145,17 +135,7 @@ func (r *Replicas) connect(c *netConn, questions []question) (*netConn, error) {
 	if c != nil {
 		c.Close(ErrConnClosed)
 	}
-	fresh, err := dial(r.ctx, &r.opts, nil)
-	if err != nil {
-		return nil, err
-	}
-	r.mu.Lock()
-	shard := r.shard
-	r.mu.Unlock()
-	if shard != nil {
-		shard.Reached(fresh.identity)
-	}
-	return fresh, nil
+	return r.shard.dial(r.ctx, nil)
 }
 
 // serve looks at the replicas and answers all that was asked. It returns the connection to use next time.
@@ -212,11 +192,14 @@ func (r *Replicas) look(c *netConn) error {
 	if fresh {
 		return nil
 	}
-	v, err := r.call(c, resp.AppendCommand(nil, "INFO", "replication"), r.opts.DialTimeout)
+	v, err := r.call(c, resp.AppendCommand(nil, "INFO", "replication"), r.shard.opts.DialTimeout)
 	if err != nil {
 		return fmt.Errorf("count replicas: %w", err)
 	}
 	n := strings.Count(v.Str, "state=online")
+	if !strings.Contains(v.Str, "state=") { // a hosted service may not list them
+		n, _ = strconv.Atoi(redisconn.InfoField(v.Str, "connected_slaves"))
+	}
 	r.mu.Lock()
 	r.connected, r.known = n, time.Now()
 	r.mu.Unlock()
@@ -225,11 +208,11 @@ func (r *Replicas) look(c *netConn) error {
 
 // waitFor writes the marker and waits for n replicas. It tells how many have it.
 func (r *Replicas) waitFor(c *netConn, n int) (int, error) {
-	if _, err := r.call(c, resp.AppendCommand(nil, "SET", r.marker, "1", "EX", "60"), r.opts.DialTimeout); err != nil {
+	if _, err := r.call(c, resp.AppendCommand(nil, "SET", r.marker, "1", "EX", "60"), r.shard.opts.DialTimeout); err != nil {
 		return 0, fmt.Errorf("write replication marker: %w", err)
 	}
 	wait := resp.AppendCommand(nil, "WAIT", strconv.Itoa(n), strconv.FormatInt(r.wait.Milliseconds(), 10))
-	v, err := r.call(c, wait, r.wait+r.opts.DialTimeout)
+	v, err := r.call(c, wait, r.wait+r.shard.opts.DialTimeout)
 	if err != nil {
 		return 0, fmt.Errorf("wait for replicas: %w", err)
 	}

@@ -2,7 +2,6 @@ package redisstream
 
 import (
 	"errors"
-	"log/slog"
 	"testing"
 	"time"
 
@@ -11,7 +10,7 @@ import (
 
 func newReplicas(t *testing.T, s *redistest.Server, wait time.Duration) *Replicas {
 	t.Helper()
-	r := NewReplicas(testOptions(t, s), "korvet:storage:marker", wait, slog.New(slog.DiscardHandler))
+	r := NewReplicas(openShard(t, s), "korvet:storage:marker", wait)
 	t.Cleanup(r.Close)
 	return r
 }
@@ -71,8 +70,8 @@ func TestFirstReplicaGivesRedisAnotherIdentityAndEveryConnectionFollows(t *testi
 		},
 		"the confirmer notices": func(b *bench) *Replicas {
 			b.Replica()
-			r := newReplicas(t, b.Server, 100*time.Millisecond)
-			r.Follow(b.shard)
+			r := NewReplicas(b.shard, "korvet:storage:marker", 100*time.Millisecond)
+			b.Cleanup(r.Close)
 			return r
 		},
 	} {
@@ -93,7 +92,7 @@ func TestConfirmOfAnotherRedisFails(t *testing.T) {
 	s := redistest.Start(t)
 	s.Replica()
 	r := newReplicas(t, s, 100*time.Millisecond)
-	for _, id := range []Identity{{}, {"another", "life"}} {
+	for _, id := range []Identity{{}, {RunID: "another", ReplID: "life"}} {
 		if err := confirm(t, r, id, 1); !errors.Is(err, ErrReplicasBehind) {
 			t.Errorf("identity %v: %v", id, err)
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/resp"
 )
 
@@ -169,9 +170,13 @@ func (s *Shard) Weigh(ctx context.Context, streams []string, nodes int) ([]int64
 		if err := s.readAll(ctx, request, replies); err != nil {
 			return nil, err
 		}
-		for _, v := range replies {
-			if e, ok := errors.AsType[resp.Error](v.Err()); ok {
-				return nil, scriptError("measure stream", e)
+		for i, v := range replies {
+			err := v.Err()
+			if redisconn.Unsupported(err) {
+				v, err = s.script(ctx, estimateScript, page[i:i+1], nil)
+			}
+			if err != nil {
+				return nil, scriptError("measure stream", err)
 			}
 			weights = append(weights, v.Int)
 		}
@@ -185,8 +190,8 @@ func (s *Shard) Memory(ctx context.Context) (used, limit int64, err error) {
 	if err != nil {
 		return 0, 0, fmt.Errorf("read memory: %w", err)
 	}
-	used, _ = strconv.ParseInt(infoField(v.Str, "used_memory"), 10, 64) // where it is hidden, nothing is known
-	limit, _ = strconv.ParseInt(infoField(v.Str, "maxmemory"), 10, 64)
-	exempt, _ := strconv.ParseInt(infoField(v.Str, "mem_not_counted_for_evict"), 10, 64) // AOF and replica buffers
+	used, _ = strconv.ParseInt(redisconn.InfoField(v.Str, "used_memory"), 10, 64) // where it is hidden, nothing is known
+	limit, _ = strconv.ParseInt(redisconn.InfoField(v.Str, "maxmemory"), 10, 64)
+	exempt, _ := strconv.ParseInt(redisconn.InfoField(v.Str, "mem_not_counted_for_evict"), 10, 64) // AOF and replica buffers
 	return max(0, used-exempt), limit, nil
 }

@@ -105,7 +105,7 @@ func Weigh(c Conn, keys Keys, done func(Weight, error)) {
 	request := resp.AppendCommand(nil, "HMGET", keys.Segments, "open", "start") // first: of one that is rolled meanwhile Redis knows
 	request = resp.AppendCommand(request, "MEMORY", "USAGE", keys.Stream, "SAMPLES", strconv.Itoa(weighNodes))
 	request = resp.AppendCommand(request, "XRANGE", keys.Stream, "-", "+", "COUNT", "1")
-	askAll(c, request, 3, func(v []resp.Value, err error) {
+	askWithUsage(c, request, 3, 1, keys.Stream, func(v []resp.Value, err error) {
 		if err != nil || len(v[0].Elems) != 2 {
 			done(Weight{}, scriptError("weigh open segment", err))
 			return

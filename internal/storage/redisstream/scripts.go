@@ -127,7 +127,7 @@ var (
 	tieredBackScript = newScript(guardLua + tieredBackLua)
 	untierScript     = newScript(guardLua + epochsLua + untierLua)
 	headScript       = newScript(guardLua + headLua)
-	shrunkScript     = newScript(guardLua + shrunkLua)
+	shrunkScript     = newScript(guardLua + estimateLua + shrunkLua)
 	zdictScript      = newScript(dictionaryLua)
 	unzdictScript    = newScript(undictionaryLua)
 

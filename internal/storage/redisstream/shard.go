@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 // ErrUnavailable means that Redis cannot be reached now. Connecting goes on in the background.
@@ -15,6 +17,8 @@ var ErrUnavailable = errors.New("redis unavailable")
 // Shard is one Redis that holds messages: connections for appends, routed by stream, and for reads. It is safe for
 // concurrent use.
 type Shard struct {
+	endpoint *redisconn.Endpoint
+
 	opts  Options
 	log   *slog.Logger
 	now   func() time.Time
@@ -27,12 +31,11 @@ type Shard struct {
 	full  fullStreams
 	clock Clock
 
-	mu       sync.Mutex
-	slots    []slot
-	identity Identity
-	failing  time.Time // since when no attempt to connect has succeeded; zero while they do
-	told     bool      // whether the log says that Redis is away
-	running  sync.WaitGroup
+	mu      sync.Mutex
+	slots   []slot
+	failing time.Time // since when no attempt to connect has succeeded; zero while they do
+	told    bool      // whether the log says that Redis is away
+	running sync.WaitGroup
 }
 
 // slot is one write connection, or the attempt to get it.
@@ -52,6 +55,7 @@ func Open(o Options, log *slog.Logger) *Shard {
 		opts: o, log: log.With("redis", o.Address), now: time.Now, seed: maphash.MakeSeed(), ctx: ctx, stop: stop,
 		slots: make([]slot, o.WriteConnections),
 	}
+	s.endpoint = redisconn.Open(o.Options, s.log)
 	s.reads = newReadPool(s, commandConnections, pipelineBuffer)
 	s.pages = newReadPool(s, o.ReadConnections, PageBytes)
 	s.scans = newReadPool(s, scanConnections, PageBytes)
@@ -79,20 +83,17 @@ func (s *Shard) Close() {
 	s.pages.close()
 	s.scans.close()
 	s.running.Wait()
+	s.endpoint.Close()
 }
 
 // Identity is that of the Redis reached last.
-func (s *Shard) Identity() Identity {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.identity
-}
+func (s *Shard) Identity() Identity { return s.endpoint.Identity() }
 
 // Available tells whether Redis was reached by the newest attempt to connect.
 func (s *Shard) Available() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.failing.IsZero() && s.identity != Identity{}
+	return s.failing.IsZero() && s.Identity() != Identity{}
 }
 
 // Acquire hands done the write connection of a stream, once, maybe at once: a live one, or ErrUnavailable where the
@@ -138,7 +139,7 @@ func (s *Shard) dialSlot(i int) {
 func (s *Shard) connect(i int) {
 	defer s.running.Done()
 	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second, max(s.opts.OpenDuration, 20*time.Millisecond)) {
-		c, err := dial(s.ctx, &s.opts, s.connLost)
+		c, err := s.dial(s.ctx, s.connLost)
 		if err == nil {
 			s.connected(i, c)
 			return
@@ -160,7 +161,7 @@ func (s *Shard) connected(i int, c *netConn) {
 	sl.conn = c
 	waiting := sl.waiting
 	sl.waiting = nil
-	s.reached(c.identity)
+	s.reached()
 	stopped := s.ctx.Err() != nil
 	s.mu.Unlock()
 	if stopped {
@@ -172,42 +173,12 @@ func (s *Shard) connected(i int, c *netConn) {
 }
 
 // reached notes a successful connection. mu is held.
-func (s *Shard) reached(id Identity) {
+func (s *Shard) reached() {
 	s.failing = time.Time{}
 	if s.told {
 		s.told = false
 		s.log.Info("redis reached again")
 	}
-	if s.identity != id {
-		if (s.identity != Identity{}) {
-			s.log.Warn("redis is another one than before", "run_id", id.RunID, "before", s.identity.RunID)
-		}
-		s.identity = id
-		s.dropOthers(id)
-	}
-}
-
-// errAnotherRedis is the cause of a connection that was made before Redis got another identity.
-var errAnotherRedis = errors.New("redis is another one than before")
-
-// dropOthers gives up the connections that were made under another identity than Redis has now: a process keeps its
-// connections when it gets one, as with its first replica. Where the provider hides it, that is not known. mu is held.
-func (s *Shard) dropOthers(id Identity) {
-	if id.Hidden() || s.ctx.Err() != nil {
-		return
-	}
-	for i := range s.slots {
-		if c := s.slots[i].conn; c != nil && c.Identity() != id {
-			s.running.Go(func() { c.Close(errAnotherRedis) })
-		}
-	}
-}
-
-// Reached tells the shard which Redis somebody else's connection has reached.
-func (s *Shard) Reached(id Identity) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.reached(id)
 }
 
 // dialFailed notes a failed attempt and tells whether to go on.

@@ -272,11 +272,12 @@ func TestNonsenseFromAServerEndsTheConnection(t *testing.T) {
 			go serve(c)
 		}
 	}()
-	o := Options{Network: "tcp", Address: l.Addr().String(), WriteConnections: 1, ReadConnections: 1, DialTimeout: 5 * time.Second}
+	o := Options{WriteConnections: 1, ReadConnections: 1}
+	o.Network, o.Address, o.DialTimeout = "tcp", l.Addr().String(), 5*time.Second
 	sh := Open(o, slog.New(slog.DiscardHandler))
 	defer sh.Close()
 	c, err := Await(within(t), func(done func(Conn, error)) { sh.Acquire("s", done) })
-	if err != nil || c.Identity() != (Identity{"x", "y"}) {
+	if err != nil || c.Identity() != (Identity{RunID: "x", ReplID: "y"}) {
 		t.Fatalf("acquire: %v, %v", c, err)
 	}
 	_, err = Await(within(t), func(done func(resp.Value, error)) { ask(c, resp.AppendCommand(nil, "PING"), done) })
@@ -286,16 +287,5 @@ func TestNonsenseFromAServerEndsTheConnection(t *testing.T) {
 	redistest.Eventually(t, "the connection to be given up", func() bool { return !c.Alive() })
 	if _, err := sh.Look(within(t), NewKeys("korvet", "t", 0)); err == nil {
 		t.Error("a read took nonsense for an answer")
-	}
-}
-
-func TestIdentityOfAProviderThatHidesItIsNeverTheSame(t *testing.T) {
-	for _, info := range []string{"", "run_id:x\r\n", "master_replid:y\r\n", "run_id:\r\nmaster_replid:\r\n"} {
-		if a, b := identityOf(info), identityOf(info); a == b {
-			t.Errorf("%q gave %v twice", info, a)
-		}
-	}
-	if id := identityOf("# Server\r\nrun_id:x\r\n\nrole:master\r\nmaster_replid:y\r\nmaster_replid2:z\r\n"); id != (Identity{"x", "y"}) {
-		t.Errorf("identity %v", id)
 	}
 }

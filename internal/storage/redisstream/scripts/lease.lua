@@ -1,6 +1,6 @@
 -- The lease of the storage worker: one process acts at a time. With Redis full it works all the same: a script whose first
--- write is a DEL may write on.
--- KEYS: 1 lease  2 a key that is never there
+-- write is an HDEL, here of a field that never exists, may write on.
+-- KEYS: 1 lease
 -- ARGV: 1 owner  2 length in ms, 0 gives it back  3 fence number held ('' = none: take it)  4 the owner whose process is provably gone ('' = none)
 -- Answers {'OK', fence number, until, now}, {'HELD', owner, until, now} or {'LOST', owner} (what was held is another's).
 local function whole(n) return string.format('%.0f', n) end
@@ -16,7 +16,7 @@ else
     local most = now + tonumber(f[4] or ends)
     if ends > most then -- the clock was ahead when it was given: it lasts no longer from now than it was given for
       ends = most
-      redis.call('DEL', KEYS[2])
+      redis.call('HDEL', KEYS[1], 'never')
       redis.call('HSET', KEYS[1], 'until', whole(ends))
     end
     return {'HELD', owner, whole(ends), whole(now)}
@@ -24,6 +24,6 @@ else
   fence = whole(math.max(tonumber(fence or '0') + 1, now)) -- a counter alone would repeat after a failover
 end
 ends = now + tonumber(ARGV[2])
-redis.call('DEL', KEYS[2])
+redis.call('HDEL', KEYS[1], 'never')
 redis.call('HSET', KEYS[1], 'owner', ARGV[1], 'fence', fence, 'until', whole(ends), 'length', ARGV[2])
 return {'OK', fence, whole(ends), whole(now)}

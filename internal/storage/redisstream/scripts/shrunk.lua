@@ -6,7 +6,8 @@ local field = 's:' .. ARGV[3]
 local text = redis.call('HGET', KEYS[2], field)
 local last, lastMs, largest = string.match(text or '', '^sealed %d+ (%d+) %d+ (%d+) ?(%-?%d*)')
 if last then
-  local bytes = redis.call('MEMORY', 'USAGE', KEYS[4], 'SAMPLES', ARGV[6])
+  local bytes = redis.pcall('MEMORY', 'USAGE', KEYS[4], 'SAMPLES', ARGV[6])
+  if type(bytes) ~= 'number' then bytes = estimate(KEYS[4]) end
   redis.call('HSET', KEYS[2], field, table.concat({'sealed', ARGV[4], last, ARGV[5], lastMs, largest ~= '' and largest or '-1', string.format('%.0f', bytes)}, ' '))
 end
 return {'OK'}

@@ -1,7 +1,6 @@
 package compaction
 
 import (
-	"log/slog"
 	"testing"
 	"time"
 
@@ -55,12 +54,7 @@ func TestCopyIsRemovedThoughRedisHasNoRoomForANewOne(t *testing.T) {
 // waitingFor makes a compactor that waits for replicas of the log's Redis.
 func (l *keyedLog) waitingFor(replicas int) *Compactor {
 	l.Helper()
-	o, err := redisstream.ParseURI(l.URI())
-	if err != nil {
-		l.Fatal(err)
-	}
-	o.WriteConnections, o.ReadConnections, o.DialTimeout = 1, 1, 20*time.Second
-	r := redisstream.NewReplicas(o, "korvet:wait", 50*time.Millisecond, slog.New(slog.DiscardHandler))
+	r := redisstream.NewReplicas(l.shard, "korvet:wait", 50*time.Millisecond)
 	l.Cleanup(r.Close)
 	c := l.compactor(l.shard)
 	c.AwaitReplicas(r, replicas)

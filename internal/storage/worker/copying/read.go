@@ -122,8 +122,10 @@ func (r *reader) segment(seg redisstream.Segment) error {
 		if more, err = scan.Read(r.ctx, r.redis); err != nil {
 			return fmt.Errorf("read segment %d: %w", seg.Number, err)
 		}
-		if !scan.Seen && scan.Next < scan.End {
-			return fmt.Errorf("read segment %d: %w", seg.Number, errGone)
+		if !more && scan.Next < scan.End {
+			if err := r.stillExists(stream); err != nil {
+				return fmt.Errorf("read segment %d: %w", seg.Number, err)
+			}
 		}
 		if !more {
 			scan.Next = scan.End
@@ -134,6 +136,16 @@ func (r *reader) segment(seg redisstream.Segment) error {
 		}
 	}
 	return nil
+}
+
+// stillExists returns errGone unless a stream has entries. One that disappears while it is read must not pass for a
+// segment whose last records were removed.
+func (r *reader) stillExists(stream string) error {
+	_, found, err := r.redis.Seek(r.ctx, stream, 0)
+	if err == nil && !found {
+		return errGone
+	}
+	return err
 }
 
 // take adds an entry's record to the page that is being filled.

@@ -1,0 +1,138 @@
+package redisconn
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/redis/resp"
+)
+
+const keepAlive = 15 * time.Second
+
+// Identity distinguishes a Redis server and its replication history from all others. Whatever a client remembers of the
+// data is valid for one identity only.
+type Identity struct{ RunID, ReplID string }
+
+// Hidden reports that the provider hides run_id or master_replid. RunID is then a random value, which the Endpoint replaces
+// whenever it cannot rule out a restart or failover.
+func (id Identity) Hidden() bool { return id.ReplID == "" }
+
+// serverInfo is what INFO says about the server behind a connection.
+type serverInfo struct {
+	runID, replID string
+	replica       bool
+}
+
+func (s serverInfo) hidden() bool { return s.runID == "" || s.replID == "" }
+
+// InfoField returns a field of an INFO reply, or "" if it is absent.
+func InfoField(info, name string) string {
+	_, rest, _ := strings.Cut("\n"+info, "\n"+name+":")
+	value, _, _ := strings.Cut(rest, "\n")
+	return strings.TrimSpace(value)
+}
+
+// Conn is an authenticated connection with its database selected. Its Endpoint closes it after a failover.
+type Conn struct {
+	net.Conn
+	Identity Identity
+
+	endpoint   *Endpoint
+	socket     net.Conn // below TLS
+	server     serverInfo
+	generation int // of the endpoint when dialing began
+}
+
+// Close closes the socket. It sends no TLS alert, which could block on a frozen server.
+func (c *Conn) Close() error {
+	c.endpoint.forget(c)
+	return c.socket.Close()
+}
+
+// open connects, authenticates and identifies the server.
+func (e *Endpoint) open(ctx context.Context) (*Conn, error) {
+	e.mu.Lock()
+	c := &Conn{endpoint: e, generation: e.generation}
+	e.mu.Unlock()
+	raw, err := (&net.Dialer{KeepAlive: keepAlive}).DialContext(ctx, e.opts.Network, e.opts.Address)
+	if err != nil {
+		return nil, fmt.Errorf("connect to redis: %w", err)
+	}
+	c.Conn, c.socket = raw, raw
+	if e.opts.TLS != nil {
+		c.Conn = tls.Client(raw, e.opts.TLS)
+	}
+	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
+	c.server, err = handshake(c, &e.opts)
+	if !stop() {
+		err = errNoReply
+	}
+	if err != nil {
+		_ = raw.Close()
+		return nil, fmt.Errorf("greet redis at %s: %w", e.opts.Address, err)
+	}
+	return c, nil
+}
+
+var errNoReply = errors.New("no reply in time")
+
+func handshake(c net.Conn, o *Options) (serverInfo, error) {
+	var commands [][]string
+	switch {
+	case o.Username != "":
+		commands = append(commands, []string{"AUTH", o.Username, o.Password})
+	case o.Password != "":
+		commands = append(commands, []string{"AUTH", o.Password})
+	}
+	if o.DB != 0 {
+		commands = append(commands, []string{"SELECT", strconv.Itoa(o.DB)})
+	}
+	var request []byte
+	for _, command := range commands {
+		request = resp.AppendCommand(request, command...)
+	}
+	if _, err := c.Write(appendInfoRequest(request)); err != nil {
+		return serverInfo{}, fmt.Errorf("send greeting: %w", err)
+	}
+	r := resp.NewReaderSize(c, infoBuffer)
+	for _, command := range commands {
+		v, err := r.Value()
+		if err == nil && !strings.Contains(v.Str, "without any password configured") {
+			v.Str, _, _ = strings.Cut(v.Str, ", with args beginning with") // an unknown AUTH would echo the password
+			err = v.Err()
+		}
+		if err != nil {
+			return serverInfo{}, fmt.Errorf("%s: %w", strings.ToLower(command[0]), err)
+		}
+	}
+	return readInfo(r)
+}
+
+const infoBuffer = 4 << 10
+
+// appendInfoRequest asks for two sections separately, as Redis 6.2 requires.
+func appendInfoRequest(dst []byte) []byte {
+	return resp.AppendCommand(resp.AppendCommand(dst, "INFO", "server"), "INFO", "replication")
+}
+
+// readInfo reads the replies to appendInfoRequest. A server without INFO counts as hidden, so that checks can report it.
+func readInfo(r *resp.Reader) (serverInfo, error) {
+	var info string
+	for range 2 {
+		v, err := r.Value()
+		if err == nil && !Unsupported(v.Err()) {
+			err = v.Err()
+		}
+		if err != nil {
+			return serverInfo{}, fmt.Errorf("info: %w", err)
+		}
+		info += v.Str + "\n"
+	}
+	return serverInfo{InfoField(info, "run_id"), InfoField(info, "master_replid"), InfoField(info, "role") == "slave"}, nil
+}

@@ -1,0 +1,134 @@
+// Package redisconn opens the connections to a Redis address, for korvet's own client and for rueidis, and handles failover.
+//
+// A demoted or frozen primary keeps its connections open, so clients would not notice that the address leads elsewhere.
+// An Endpoint monitors the address and closes every connection once another primary answers there. Clients only need to
+// reconnect. See docs/adr/redis-failover.md.
+package redisconn
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"log/slog"
+	"sync"
+)
+
+var (
+	errReplica    = errors.New("the address leads to a replica, not to the primary")
+	errFailedOver = errors.New("redis failed over while connecting")
+)
+
+// Endpoint is one Redis address and the connections opened to it. It is safe for concurrent use.
+type Endpoint struct {
+	opts Options
+	log  *slog.Logger
+	stop context.CancelFunc
+	done chan struct{}
+
+	// probing is a lock that guards probe. It is taken before mu.
+	probing chan struct{}
+	probe   probe
+
+	mu         sync.Mutex
+	server     serverInfo // that the open connections lead to
+	identity   Identity
+	generation int // how often the server was replaced
+	conns      map[*Conn]struct{}
+}
+
+// Open starts monitoring an address and returns at once.
+func Open(o Options, log *slog.Logger) *Endpoint {
+	ctx, stop := context.WithCancel(context.Background())
+	e := &Endpoint{opts: o, log: log, stop: stop, done: make(chan struct{}), probing: make(chan struct{}, 1), conns: map[*Conn]struct{}{}}
+	go e.monitor(ctx)
+	return e
+}
+
+// Close stops monitoring and closes all connections.
+func (e *Endpoint) Close() {
+	e.stop()
+	<-e.done
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.closeAll()
+}
+
+// Identity is that of the server that all open connections lead to; zero before the first connection.
+func (e *Endpoint) Identity() Identity {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.identity
+}
+
+// Dial opens a connection within Options.DialTimeout. If it reaches another primary than before, all earlier connections
+// are closed.
+func (e *Endpoint) Dial(ctx context.Context) (*Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, e.opts.DialTimeout)
+	defer cancel()
+	for {
+		c, err := e.open(ctx)
+		if err != nil {
+			return nil, err
+		}
+		taken := false
+		if c.server.hidden() {
+			taken, err = e.compare(ctx, c)
+		}
+		if taken {
+			continue
+		}
+		if err == nil {
+			err = e.register(c, func(current serverInfo) bool {
+				return c.server.runID != current.runID || c.server.replID != current.replID
+			})
+		}
+		if err == nil {
+			return c, nil
+		}
+		_ = c.Close()
+		if !errors.Is(err, errFailedOver) {
+			return nil, err
+		}
+	}
+}
+
+// register tracks a new connection. If its server replaces the current one, all other connections are closed.
+func (e *Endpoint) register(c *Conn, replaces func(current serverInfo) bool) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	first, hidden := e.generation == 0, c.server.hidden()
+	replaced := first || replaces(e.server)
+	switch {
+	case c.generation != e.generation && (replaced || hidden): // it may lead to the previous server
+		return errFailedOver
+	case !first && c.server.replica && !e.server.replica && (hidden || c.server.runID != e.server.runID):
+		return errReplica // such as a stale DNS answer: reads there would miss records
+	case replaced:
+		if !first {
+			e.log.Warn("redis restarted, failed over or stopped answering: reconnecting", "run_id", c.server.runID, "before", e.server.runID)
+		}
+		e.closeAll()
+		e.generation++
+		e.server, e.identity = c.server, Identity{c.server.runID, c.server.replID}
+		if hidden {
+			e.identity = Identity{RunID: rand.Text()}
+		}
+	}
+	c.Identity = e.identity
+	e.conns[c] = struct{}{}
+	return nil
+}
+
+// closeAll closes every connection. mu is held.
+func (e *Endpoint) closeAll() {
+	for c := range e.conns {
+		_ = c.socket.Close()
+	}
+	clear(e.conns)
+}
+
+func (e *Endpoint) forget(c *Conn) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	delete(e.conns, c)
+}

@@ -1,0 +1,68 @@
+package redisstream
+
+import (
+	"log/slog"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/redis/redistest"
+)
+
+func TestStreamsAreEstimatedWithoutTheMemoryCommand(t *testing.T) {
+	for name, sizes := range map[string][]int{
+		"small": repeat(20, 5000), "medium": repeat(300, 5000), "large": repeat(100_000, 30),
+		"small, then large": slices.Concat(repeat(5, 5000), repeat(200_000, 40)),
+	} {
+		b := newBench(t, "--rename-command", "MEMORY", "HIDDEN")
+		b.appendSizes(sizes)
+		reply := b.Do("HIDDEN", "USAGE", b.keys.Stream, "SAMPLES", "0")
+		exact, _ := reply.AsInt64()
+		got, err := b.shard.Weigh(t.Context(), []string{b.keys.Stream, "absent"}, 0)
+		if err != nil || got[0] < exact*2/3 || got[0] > exact*3/2 || got[1] != 0 {
+			t.Fatalf("%s: estimated %v of %d bytes: %v", name, got, exact, err)
+		}
+		w, err := Await(t.Context(), func(done func(Weight, error)) { Weigh(b.conn, b.keys, done) })
+		if err != nil || w.Bytes != got[0] {
+			t.Errorf("%s: the owner estimated %+v, the worker %d: %v", name, w, got[0], err)
+		}
+	}
+}
+
+func TestSegmentsAreRolledAndTrimmedWithoutTheMemoryCommand(t *testing.T) {
+	b, _, ms := filled(t, 1000, "--rename-command", "MEMORY", "")
+	claim := Claim{TopicID: lifeOne, Fence: 1}
+	sealed, _, err := b.shard.Roll(t.Context(), b.keys, claim, 0)
+	if err == nil {
+		_, err = b.shard.RaiseStart(t.Context(), b.keys, claim, 900)
+	}
+	if err == nil {
+		_, _, err = b.shard.TrimHead(t.Context(), b.keys, claim, Head{Start: 900, Keep: ID{ms, 900}})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if left := b.look().Segments[0]; left.Base != 900 || left.Bytes < sealed.Bytes/12 || left.Bytes > sealed.Bytes/8 {
+		t.Errorf("%+v is left of %+v", left, sealed)
+	}
+}
+
+func TestReplicasConfirmWithoutAReplicationID(t *testing.T) {
+	t.Parallel()
+	s, log := redistest.Start(t), slog.New(slog.DiscardHandler)
+	s.Replica()
+	o, err := ParseURI(redistest.StartProxy(t, s, "master_replid").URI())
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.WriteConnections, o.ReadConnections, o.DialTimeout = 2, 2, 30*time.Second
+	b := &bench{TB: t, Server: s, shard: Open(o, log), keys: NewKeys("korvet", "t", 0)}
+	defer b.shard.Close()
+	r := NewReplicas(b.shard, "marker", 100*time.Millisecond)
+	defer r.Close()
+	id := b.acquire().Identity()
+	if !id.Hidden() {
+		t.Fatalf("identity %v is not hidden", id)
+	}
+	confirmed(t, r, id)
+}

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 // pollPause is the pause between two looks at a server that starts, stops or is not our own child.
@@ -135,20 +137,20 @@ func (c *child) terminate(ctx context.Context) {
 	<-c.exited
 }
 
+const commandTimeout = 2 * time.Second
+
+func connect(port int) (rueidis.Client, error) {
+	address := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
+	return redisconn.NewClient(redisconn.Options{Network: "tcp", Address: address, DialTimeout: commandTimeout}, commandTimeout)
+}
+
 // identify asks the server on a port who it is. An error: it does not answer, or still loads its data.
 func identify(ctx context.Context, port int) (pid int, dir string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	client, err := rueidis.NewClient(rueidis.ClientOption{
-		InitAddress:       []string{net.JoinHostPort("127.0.0.1", strconv.Itoa(port))},
-		DisableCache:      true,
-		DisableRetry:      true,
-		ForceSingleClient: true,
-		AlwaysRESP2:       true,
-		Dialer:            net.Dialer{Timeout: time.Second},
-	})
+	client, err := connect(port)
 	if err != nil {
-		return 0, "", fmt.Errorf("connect to redis: %w", err)
+		return 0, "", err
 	}
 	defer client.Close()
 	info, err := client.Do(ctx, client.B().Info().Build()).ToString()
@@ -158,11 +160,7 @@ func identify(ctx context.Context, port int) (pid int, dir string, err error) {
 	if strings.Contains(info, "\r\nloading:1") {
 		return 0, "", errors.New("redis loads its data")
 	}
-	for line := range strings.Lines(info) {
-		if text, ok := strings.CutPrefix(strings.TrimSpace(line), "process_id:"); ok {
-			pid, err = strconv.Atoi(text)
-		}
-	}
+	pid, err = strconv.Atoi(redisconn.InfoField(info, "process_id"))
 	if err != nil {
 		return 0, "", fmt.Errorf("read INFO: %w", err)
 	}

@@ -27,6 +27,9 @@ type Options struct {
 	Dir    string
 	Binary func(ctx context.Context) (string, error) // finds the server program; called only when one is to be started
 	Log    *slog.Logger
+	// MaxMemory is the server's maxmemory in bytes; 0 means half of what the machine or cgroup has. It is raised if the
+	// server already holds more.
+	MaxMemory int64
 }
 
 // Process is a running server that is started again, on the same port, when it ends. It is safe for concurrent use.
@@ -94,8 +97,19 @@ func (p *Process) Stop(ctx context.Context) {
 	}
 }
 
-// begin adopts or starts a server.
+// begin adopts or starts a server and limits its memory.
 func (p *Process) begin(ctx context.Context) (*child, error) {
+	c, err := p.adoptOrSpawn(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.limitMemory(ctx, c); err != nil {
+		p.opt.Log.Error("cannot limit the memory of the child Redis", "error", err)
+	}
+	return c, nil
+}
+
+func (p *Process) adoptOrSpawn(ctx context.Context) (*child, error) {
 	c, err := adopt(ctx, p.dir)
 	if c != nil || err != nil {
 		return c, err

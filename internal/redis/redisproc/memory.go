@@ -1,0 +1,79 @@
+package redisproc
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"math"
+	"os"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
+)
+
+// limitMemory sets maxmemory once the server has loaded its data. An adopted server keeps the limit that it has.
+func (p *Process) limitMemory(ctx context.Context, c *child) error {
+	client, err := connect(c.port)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	defer cancel()
+	info, err := client.Do(ctx, client.B().Info().Section("memory").Build()).ToString()
+	if err != nil {
+		return fmt.Errorf("read memory use: %w", err)
+	}
+	field := func(name string) int64 {
+		n, _ := strconv.ParseInt(redisconn.InfoField(info, name), 10, 64) // 0 if unknown
+		return n
+	}
+	wanted := p.opt.MaxMemory
+	if wanted == 0 {
+		// The other half is for the broker, and for the fork that rewrites the AOF.
+		wanted = min(field("total_system_memory"), cgroupLimit(os.DirFS("/"))) / 2
+		if wanted == 0 || field("maxmemory") > 0 {
+			return nil
+		}
+	}
+	limit := wanted
+	if used := field("used_memory"); used > wanted {
+		limit = used + used/10
+		p.opt.Log.Warn("the child Redis holds more data than its memory limit: raising the limit", "used", used, "limit", wanted)
+	}
+	set := client.B().ConfigSet().ParameterValue().ParameterValue("maxmemory", strconv.FormatInt(limit, 10)).Build()
+	if err := client.Do(ctx, set).Error(); err != nil {
+		return fmt.Errorf("set maxmemory: %w", err)
+	}
+	p.opt.Log.Info("limited the memory of the child Redis", "maxmemory", limit)
+	return nil
+}
+
+// cgroupLimit returns the lowest memory limit of this process's cgroup and its ancestors, v1 or v2, in bytes. It is
+// math.MaxInt64 if there is none. A container may see its own cgroup as the root, which is among the ancestors.
+func cgroupLimit(root fs.FS) int64 {
+	limit := int64(math.MaxInt64)
+	groups, _ := fs.ReadFile(root, "proc/self/cgroup") // absent outside Linux
+	for line := range strings.Lines(string(groups)) {
+		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
+		controllers, group, _ := strings.Cut(rest, ":")
+		mount, files := "sys/fs/cgroup", []string{"memory.max", "memory.high"}
+		if slices.Contains(strings.Split(controllers, ","), "memory") {
+			mount, files = "sys/fs/cgroup/memory", []string{"memory.limit_in_bytes"}
+		} else if controllers != "" {
+			continue
+		}
+		for dir := path.Join(mount, path.Clean("/"+group)); len(dir) >= len(mount); dir = path.Dir(dir) {
+			for _, file := range files {
+				text, _ := fs.ReadFile(root, path.Join(dir, file)) // absent or "max": no limit
+				if n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil && n > 0 {
+					limit = min(limit, n)
+				}
+			}
+		}
+	}
+	return limit
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -190,7 +191,7 @@ func (b *blobs) list(ctx context.Context, folder, delimiter string, each func(*b
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
-		if err != nil && gcerrors.Code(err) == gcerrors.NotFound && !strings.Contains(err.Error(), "no such host") { // a folder is always there
+		if err != nil && blobCode(err) == gcerrors.NotFound && !strings.Contains(err.Error(), "no such host") { // a folder is always there
 			err = fmt.Errorf("%w: %s", ErrNoBucket, err.Error())
 		}
 		if err != nil {
@@ -240,6 +241,18 @@ func isNoBucket(err error) bool {
 	return slices.ContainsFunc(noBucket, func(words string) bool { return strings.Contains(err.Error(), words) })
 }
 
+// blobCode classifies an error. The library reports Google's 403 as NotFound and its 429 as ResourceExhausted, which
+// here means a full store, and most of Azure's 403s as Unknown.
+func blobCode(err error) gcerrors.ErrorCode {
+	switch cloudStatus(err) {
+	case http.StatusUnauthorized, http.StatusForbidden:
+		return gcerrors.PermissionDenied
+	case http.StatusTooManyRequests:
+		return gcerrors.Unknown
+	}
+	return gcerrors.Code(err)
+}
+
 // wrapBlob names the object, and the kind of what happened.
 func wrapBlob(verb, location string, err error) error {
 	if err == nil {
@@ -249,7 +262,7 @@ func wrapBlob(verb, location string, err error) error {
 		gcerrors.NotFound: ErrNotFound, gcerrors.FailedPrecondition: ErrExists, gcerrors.AlreadyExists: ErrExists,
 		gcerrors.PermissionDenied: ErrDenied, gcerrors.ResourceExhausted: ErrFull,
 	}
-	code := gcerrors.Code(err)
+	code := blobCode(err)
 	if code == gcerrors.NotFound && isNoBucket(err) {
 		return fmt.Errorf("%s %s: the bucket cannot be reached: %w", verb, location, err)
 	}

@@ -4,13 +4,16 @@ package objstore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"gocloud.dev/blob"
 	"gocloud.dev/blob/azureblob"
 	"gocloud.dev/blob/gcsblob"
 	"gocloud.dev/gcp"
+	"google.golang.org/api/googleapi"
 )
 
 func init() {
@@ -50,4 +53,15 @@ func openAzure(_ context.Context, authority string) (*blob.Bucket, error) {
 		return nil, err
 	}
 	return azureblob.OpenBucket(context.Background(), client, nil)
+}
+
+// cloudStatus returns the HTTP status in an error of Google's or Azure's client, or 0.
+func cloudStatus(err error) int {
+	if google, ok := errors.AsType[*googleapi.Error](err); ok {
+		return google.Code
+	}
+	if azure, ok := errors.AsType[*azcore.ResponseError](err); ok {
+		return azure.StatusCode
+	}
+	return 0
 }

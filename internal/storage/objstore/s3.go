@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/md5"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -37,6 +39,18 @@ const (
 	DefaultBackoff  = 5 * time.Second // pauses are drawn by chance, from a range that doubles
 )
 
+// defaultRegion is used when none is configured: other servers than AWS ignore the region, but the signature needs one.
+const defaultRegion = "us-east-1"
+
+// EffectiveRegion returns the region that requests are signed for: Region, or that of the AWS environment and profile.
+func (s S3) EffectiveRegion(ctx context.Context) string {
+	if s.Region != "" {
+		return s.Region
+	}
+	c, _ := config.LoadDefaultConfig(ctx) // Open reports a broken configuration
+	return cmp.Or(c.Region, defaultRegion)
+}
+
 func openS3(ctx context.Context, s S3) (Store, error) {
 	timeout, attempts := cmp.Or(s.Timeout, DefaultTimeout), cmp.Or(s.Attempts, DefaultAttempts)
 	options := []func(*config.LoadOptions) error{
@@ -62,7 +76,7 @@ func openS3(ctx context.Context, s S3) (Store, error) {
 		c.Credentials = aws.NewCredentialsCache(&chain{c.Credentials})
 	}
 	if c.Region == "" {
-		c.Region = "us-east-1" // servers other than AWS's do not care, but the signature needs one
+		c.Region = defaultRegion
 	}
 	client := s3.NewFromConfig(c, func(o *s3.Options) {
 		o.UsePathStyle = s.PathStyle
@@ -94,7 +108,7 @@ func (b *bucket) Put(ctx context.Context, location string, body io.Reader) error
 func (b *bucket) PutIfAbsent(ctx context.Context, location string, body []byte) error {
 	name, key, err := object(location)
 	if err == nil {
-		_, err = b.client.PutObject(ctx, &s3.PutObjectInput{Bucket: name, Key: key, Body: bytes.NewReader(body), IfNoneMatch: aws.String("*")})
+		_, err = b.client.PutObject(ctx, &s3.PutObjectInput{Bucket: name, Key: key, Body: bytes.NewReader(body), ContentMD5: digest(body), IfNoneMatch: aws.String("*")})
 	}
 	return wrapS3("write", location, err)
 }
@@ -206,6 +220,12 @@ func (b *bucket) Delete(ctx context.Context, locations []string) error {
 		}
 	}
 	return errors.Join(failed...)
+}
+
+// digest returns the Content-MD5 header of a body. Buckets with Object Lock refuse uploads without a checksum.
+func digest(body []byte) *string {
+	sum := md5.Sum(body)
+	return aws.String(base64.StdEncoding.EncodeToString(sum[:]))
 }
 
 // contentMD5 gives DeleteObjects, which must have a checksum, the one that all servers know.

@@ -34,6 +34,8 @@ func wrapS3(verb, location string, err error) error {
 		err = fmt.Errorf("%w: %w", ErrDenied, err)
 	case status == http.StatusInsufficientStorage, code == "QuotaExceeded", code == "XMinioStorageFull":
 		err = fmt.Errorf("%w: %w", ErrFull, err)
+	case status == http.StatusNotImplemented, code == "NotImplemented":
+		err = fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
 	case status == http.StatusRequestedRangeNotSatisfiable:
 		err = fmt.Errorf("%w: %w", ErrShort, err)
 	}

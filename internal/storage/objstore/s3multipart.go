@@ -34,7 +34,7 @@ func (b *bucket) put(ctx context.Context, name, key *string, body io.Reader) err
 	switch {
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
 		defer buffers.Put(first)
-		_, err := b.client.PutObject(ctx, &s3.PutObjectInput{Bucket: name, Key: key, Body: bytes.NewReader(first[:n]), ContentLength: aws.Int64(int64(n))})
+		_, err := b.client.PutObject(ctx, &s3.PutObjectInput{Bucket: name, Key: key, Body: bytes.NewReader(first[:n]), ContentMD5: digest(first[:n]), ContentLength: aws.Int64(int64(n))})
 		return err
 	case err != nil:
 		buffers.Put(first)
@@ -98,6 +98,7 @@ func (u *upload) finish(ctx context.Context, part []byte, body io.Reader) error 
 func (u *upload) send(ctx context.Context, number int32, part []byte) error {
 	out, err := u.client.UploadPart(ctx, &s3.UploadPartInput{
 		Bucket: u.bucket, Key: u.key, UploadId: u.id, PartNumber: aws.Int32(number), Body: bytes.NewReader(part), ContentLength: aws.Int64(int64(len(part))),
+		ContentMD5: digest(part),
 	})
 	if err != nil {
 		return fmt.Errorf("write part %d: %w", number, err)

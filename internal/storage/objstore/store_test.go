@@ -22,7 +22,7 @@ import (
 // each runs a test on all stores, with a location that is empty. What reaches Google's and Microsoft's clouds runs on buckets in
 // memory and in a directory: the real ones cannot be had here.
 func each(t *testing.T, test func(t *testing.T, s objstore.Store, at string)) {
-	eachExclusive(t, test)
+	eachConditional(t, test)
 	t.Run("blob in files", func(t *testing.T) {
 		bucket, err := fileblob.OpenBucket(t.TempDir(), nil)
 		must(t, err)
@@ -34,6 +34,14 @@ func each(t *testing.T, test func(t *testing.T, s objstore.Store, at string)) {
 // eachExclusive is each with the stores of which one writer is the first. fileblob is none: it looks for the file and then renames
 // its own, under a lock that each writer has for itself.
 func eachExclusive(t *testing.T, test func(t *testing.T, s objstore.Store, at string)) {
+	eachConditional(t, test)
+	t.Run("no conditional writes", func(t *testing.T) {
+		test(t, exclusive(&unconditional{Store: inMemory(t)}), "gs://bucket/prefix")
+	})
+}
+
+// eachConditional runs a test on the stores that have conditional writes of their own.
+func eachConditional(t *testing.T, test func(t *testing.T, s objstore.Store, at string)) {
 	t.Run("file", func(t *testing.T) {
 		at := "file://" + t.TempDir()
 		test(t, open(t, at, objstore.S3{}), at)
@@ -44,10 +52,14 @@ func eachExclusive(t *testing.T, test func(t *testing.T, s objstore.Store, at st
 		test(t, open(t, at, server.Options("")), at)
 	})
 	t.Run("blob in memory", func(t *testing.T) {
-		bucket := memblob.OpenBucket(nil)
-		t.Cleanup(func() { must(t, bucket.Close()) })
-		test(t, objstore.OnBucket(bucket, "gs", "bucket"), "gs://bucket/prefix")
+		test(t, inMemory(t), "gs://bucket/prefix")
 	})
+}
+
+func inMemory(t *testing.T) objstore.Store {
+	bucket := memblob.OpenBucket(nil)
+	t.Cleanup(func() { must(t, bucket.Close()) })
+	return objstore.OnBucket(bucket, "gs", "bucket")
 }
 
 func open(t testing.TB, location string, o objstore.S3) objstore.Store {
@@ -132,7 +144,9 @@ func TestOfEightWritersOneIsFirst(t *testing.T) {
 }
 
 func TestListingsHaveAllObjects(t *testing.T) {
+	t.Parallel()
 	each(t, func(t *testing.T, s objstore.Store, at string) {
+		t.Parallel()
 		const n = 1203
 		var all []string
 		for i := range n {

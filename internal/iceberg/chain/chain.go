@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/apache/iceberg-go/table"
@@ -26,6 +27,16 @@ var (
 	ErrConflict = errors.New("the table was changed meanwhile") // nothing was written
 	ErrStale    = errors.New("the table was read too long ago") // nothing was written
 	ErrCorrupt  = errors.New("corrupt metadata of a table")     // a metadata file, a manifest or a manifest list
+	ErrForeign  = errors.New("the table is another topic's")
+	// ErrNotSent is a commit that never reached an external catalog.
+	ErrNotSent = fmt.Errorf("%w", ErrConflict)
+)
+
+const (
+	// TopicIDProperty is the table property that holds the id of the table's topic.
+	TopicIDProperty = "korvet.topic-id"
+	// HintFile is the file in the metadata folder that holds the newest version's number.
+	HintFile = "version-hint.text"
 )
 
 const (
@@ -56,6 +67,7 @@ type Chain struct {
 	Store    objstore.Store
 	Hint     Hint
 	Location string           // of the table, without a slash at its end
+	TopicID  string           // that every loaded version must have; "": any
 	Now      func() time.Time // the clock that is compared with the store's times
 	Catalog  Catalog          // that holds the table instead; nil: none
 	Cache    *Cache           // of metadata files; nil: none
@@ -71,6 +83,7 @@ type Version struct {
 	Metadata table.Metadata
 	read     time.Time
 	unseen   bool // the store was not asked for it then
+	checked  bool // CheckBase found no newer version
 }
 
 func (c *Chain) folder() string { return c.Location + "/metadata/" }
@@ -79,7 +92,7 @@ func (c *Chain) location(number int64) string {
 	return c.folder() + "v" + strconv.FormatInt(number, 10) + ".metadata.json"
 }
 
-func (c *Chain) hintFile() string { return c.folder() + "version-hint.text" }
+func (c *Chain) hintFile() string { return c.folder() + HintFile }
 
 // numberOf reads a metadata file's number from its location.
 func (c *Chain) numberOf(location string) (int64, bool) {
@@ -120,23 +133,45 @@ func (c *Chain) Current(ctx context.Context) (*Version, error) {
 		}
 		c.Cache.put(newest)
 	}
+	if err := c.verifyTopic(newest.Metadata); err != nil {
+		return nil, err
+	}
 	c.recent.saw(newest, began)
 	return newest, nil
 }
 
+// verifyTopic returns ErrForeign if the metadata belongs to another topic.
+func (c *Chain) verifyTopic(m table.Metadata) error {
+	if c.TopicID == "" {
+		return nil
+	}
+	if id := m.Properties()[TopicIDProperty]; id != c.TopicID {
+		return fmt.Errorf("%w: %s has topic id %q, not %s", ErrForeign, c.Location, id, c.TopicID)
+	}
+	return nil
+}
+
 // climb reads a version and those after it.
 func (c *Chain) climb(ctx context.Context, number int64) (*Version, error) {
-	var newest *Version
-	for ; ; number++ {
-		v, err := c.read(ctx, number)
-		if errors.Is(err, objstore.ErrNotFound) && newest != nil {
-			return newest, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		newest = v
+	readNext := sync.OnceValues(func() (*Version, error) { return c.read(ctx, number+1) })
+	var prefetch sync.WaitGroup
+	if c.Cache.get(c.location(number)) != nil { // it is known to exist, so both requests can share a round trip
+		prefetch.Go(func() { _, _ = readNext() })
 	}
+	newest, err := c.read(ctx, number)
+	prefetch.Wait()
+	if err != nil {
+		return nil, err
+	}
+	next, err := readNext()
+	for err == nil {
+		newest = next
+		next, err = c.read(ctx, newest.Number+1)
+	}
+	if !errors.Is(err, objstore.ErrNotFound) {
+		return nil, err
+	}
+	return newest, nil
 }
 
 // read reads a version, or sees that the one in the cache is still there. Its metadata may not be parsed.
@@ -184,11 +219,7 @@ func (c *Chain) listed(ctx context.Context) (int64, error) {
 // Create writes the first version of a table. ErrConflict: there is one.
 func (c *Chain) Create(ctx context.Context, m table.Metadata) (*Version, error) {
 	if c.Catalog != nil {
-		m, location, err := c.Catalog.Create(ctx, m)
-		if err != nil {
-			return nil, fmt.Errorf("create table in catalog: %w", err)
-		}
-		return external(m, location)
+		return c.createExternal(ctx, m)
 	}
 	return c.put(ctx, 1, m)
 }
@@ -202,7 +233,17 @@ func (c *Chain) Commit(ctx context.Context, base *Version, m table.Metadata) (*V
 	return v, err
 }
 
-func (c *Chain) commit(ctx context.Context, base *Version, m table.Metadata) (*Version, error) {
+// CheckBase returns ErrConflict unless base is the newest version. Commit does the same, except on the version that
+// CheckBase returns, so that a caller can overlap the check with other requests.
+func (c *Chain) CheckBase(ctx context.Context, base *Version) (_ *Version, err error) {
+	if c.Catalog != nil || base.checked {
+		return base, nil
+	}
+	defer func() {
+		if err != nil {
+			c.recent.forget()
+		}
+	}()
 	if err := c.seen(ctx, base); err != nil {
 		return nil, err
 	}
@@ -210,6 +251,15 @@ func (c *Chain) commit(ctx context.Context, base *Version, m table.Metadata) (*V
 		return nil, ErrConflict
 	} else if !errors.Is(err, objstore.ErrNotFound) {
 		return nil, fmt.Errorf("commit to table: %w: %w", ErrConflict, err) // nothing was sent
+	}
+	checked := *base
+	checked.checked = true
+	return &checked, nil
+}
+
+func (c *Chain) commit(ctx context.Context, base *Version, m table.Metadata) (*Version, error) {
+	if _, err := c.CheckBase(ctx, base); err != nil {
+		return nil, err
 	}
 	if c.Now().Sub(base.read) > maxAge {
 		return nil, ErrStale

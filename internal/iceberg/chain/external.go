@@ -8,6 +8,7 @@ import (
 	"path"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/apache/iceberg-go/table"
 
@@ -21,8 +22,8 @@ type Catalog interface {
 	Load(ctx context.Context) (m table.Metadata, location string, err error)
 	// Create makes the table. ErrConflict: it is there.
 	Create(ctx context.Context, m table.Metadata) (table.Metadata, string, error)
-	// Commit applies updates to the table if it is as the requirements say. ErrConflict: it is not, and nothing was changed. After
-	// another error they may have been applied.
+	// Commit applies updates to the table if it is as the requirements say. ErrConflict: the catalog reports a conflict.
+	// After any error but ErrNotSent they may have been applied.
 	Commit(ctx context.Context, required []table.Requirement, updates []table.Update) (table.Metadata, string, error)
 	// Drop forgets the table. Its files stay. It is no error when there is none.
 	Drop(ctx context.Context) error
@@ -34,8 +35,8 @@ func (c *Chain) Drop(ctx context.Context) error {
 	if c.Catalog == nil {
 		return nil
 	}
-	m, _, err := c.Catalog.Load(ctx)
-	if errors.Is(err, ErrNoTable) || err == nil && objstore.Plain(strings.TrimRight(m.Location(), "/")) != objstore.Plain(c.Location) {
+	_, err := c.currentOf(ctx)
+	if errors.Is(err, ErrNoTable) {
 		return nil
 	}
 	if err == nil {
@@ -55,46 +56,55 @@ func (c *Chain) CommitUpdates(ctx context.Context, base *Version, updates []tabl
 	if c.Now().Sub(base.read) > maxAge {
 		return nil, ErrStale
 	}
-	began := c.Now()
-	required := []table.Requirement{table.AssertTableUUID(base.Metadata.TableUUID())}
-	var current *int64
-	if s := base.Metadata.CurrentSnapshot(); s != nil {
-		current = &s.SnapshotID
-	}
-	required = append(required, table.AssertRefSnapshotID(table.MainBranch, current))
-	after, location, err := c.Catalog.Commit(ctx, required, updates)
+	v, err := c.commitExternal(ctx, base.Metadata, updates, m)
 	if err != nil {
 		return nil, fmt.Errorf("commit to catalog: %w", err)
 	}
-	v, err := external(after, location)
-	if err == nil {
-		v.read = began
-	}
-	return v, err
+	return v, nil
 }
 
-// currentOf reads the newest version from the catalog.
+// createExternal creates the table in the catalog. It loads first, because a failed creation leaves a metadata file behind.
+func (c *Chain) createExternal(ctx context.Context, m table.Metadata) (*Version, error) {
+	began := c.Now()
+	switch _, err := c.currentOf(ctx); {
+	case err == nil:
+		return nil, ErrConflict
+	case errors.Is(err, ErrForeign) || !errors.Is(err, ErrNoTable):
+		return nil, err
+	}
+	m, location, err := c.Catalog.Create(ctx, m)
+	if err != nil {
+		return nil, fmt.Errorf("create table in catalog: %w", err)
+	}
+	return external(m, location, began)
+}
+
+// currentOf reads the newest version from the catalog, which finds tables by name alone. If the name belongs to a table
+// at another location, this table does not exist: the error matches both ErrNoTable and ErrForeign.
 func (c *Chain) currentOf(ctx context.Context) (*Version, error) {
 	began := c.Now()
 	m, location, err := c.Catalog.Load(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("load table from catalog: %w", err)
 	}
-	v, err := external(m, location)
-	if err == nil {
-		v.read = began
+	if objstore.Plain(strings.TrimRight(m.Location(), "/")) != objstore.Plain(c.Location) {
+		return nil, fmt.Errorf("%w at %s: the catalog uses its name for %s (%w); clusters that share a catalog need different values of korvet.namespace",
+			ErrNoTable, c.Location, m.Location(), ErrForeign)
 	}
-	return v, err
+	if err := c.verifyTopic(m); err != nil {
+		return nil, err
+	}
+	return external(m, location, began)
 }
 
 // external is a version that a catalog has. Its number is that in front of the file's name; 0: there is none.
-func external(m table.Metadata, location string) (*Version, error) {
+func external(m table.Metadata, location string, read time.Time) (*Version, error) {
 	raw, err := json.Marshal(m)
 	if err != nil {
 		return nil, fmt.Errorf("encode table's metadata: %w", err)
 	}
 	n, _ := leadingNumber(location)
-	return &Version{Number: n, Location: location, Raw: raw, Metadata: m}, nil
+	return &Version{Number: n, Location: location, Raw: raw, Metadata: m, read: read}, nil
 }
 
 // leadingNumber is the one that most catalogs write in front of a metadata file's name.

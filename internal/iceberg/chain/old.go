@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/storage/objstore"
@@ -128,4 +129,9 @@ func (c *Chain) Remove(ctx context.Context, old []Past) error {
 func (c *Chain) Own(location string) bool {
 	_, ok := c.numberOf(location)
 	return c.Catalog == nil && ok || location == c.hintFile()
+}
+
+// IsPendingCommit reports whether a location is part of an unfinished commit on current, which the next commit may complete.
+func (c *Chain) IsPendingCommit(current *Version, location string) bool {
+	return strings.HasPrefix(location, objstore.BallotFolder(c.location(current.Number+1)))
 }

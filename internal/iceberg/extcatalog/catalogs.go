@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -44,7 +45,8 @@ type Settings struct {
 // Catalog is one that others run. It is safe for concurrent use, and reached when it is first needed.
 type Catalog struct {
 	settings Settings
-	opening  chan struct{} // held by who opens it
+	secrets  []*regexp.Regexp // removed from errors
+	opening  chan struct{}    // held by who opens it
 	opened   atomic.Pointer[catalog.Catalog]
 	calls    chan struct{} // to a metastore
 }
@@ -58,6 +60,7 @@ func Open(s Settings, objects objstore.Store) (*Catalog, error) {
 	if s.Properties == nil {
 		s.Properties = map[string]string{}
 	}
+	secrets := secretPatterns(&s)
 	if s.Type == "sql" {
 		if err := s.database(); err != nil {
 			return nil, fmt.Errorf("open catalog: %w", err)
@@ -67,7 +70,7 @@ func Open(s Settings, objects objstore.Store) (*Catalog, error) {
 		s.Timeout = DefaultTimeout
 	}
 	useStore(objects)
-	return &Catalog{settings: s, opening: make(chan struct{}, 1), calls: make(chan struct{}, callsAtOnce)}, nil
+	return &Catalog{settings: s, secrets: secrets, opening: make(chan struct{}, 1), calls: make(chan struct{}, callsAtOnce)}, nil
 }
 
 // database translates the URL of a database into driver and dialect.
@@ -82,7 +85,7 @@ func (s *Settings) database() error {
 	case "mysql":
 		driver, dialect, s.URI = "mysql", "mysql", rest
 	default:
-		return fmt.Errorf("%q is none of sqlite:///file, postgres://... and mysql://user:password@tcp(host:port)/database", scheme+"://")
+		return errors.New("the URI is none of sqlite:///file, postgres://... and mysql://user:password@tcp(host:port)/database")
 	}
 	s.Properties[icesql.DriverKey], s.Properties[icesql.DialectKey] = driver, dialect
 	return nil
@@ -160,7 +163,10 @@ func (h *held) create(ctx context.Context, cat catalog.Catalog, m table.Metadata
 	}
 	err := cat.CreateNamespace(ctx, h.name[:1], place)
 	if err != nil && !errors.Is(err, catalog.ErrNamespaceAlreadyExists) {
-		return loaded{}, fmt.Errorf("create namespace %s: %w", h.name[0], err)
+		// A caller that may not create namespaces is denied even if an administrator has created this one.
+		if exists, _ := cat.CheckNamespaceExists(ctx, h.name[:1]); !exists {
+			return loaded{}, fmt.Errorf("create namespace %s: %w", h.name[0], err)
+		}
 	}
 	spec, properties := m.PartitionSpec(), maps.Clone(m.Properties())
 	properties["format-version"] = "2"
@@ -174,7 +180,10 @@ func (h *held) Commit(ctx context.Context, required []table.Requirement, updates
 		m, location, err := cat.CommitTable(ctx, h.name, required, updates)
 		return loaded{m, location}, err
 	})
-	if errors.Is(err, table.ErrCommitFailed) || errors.Is(err, errUnreached) { // of the latter nothing was sent
+	switch {
+	case errors.Is(err, errUnreached):
+		err = fmt.Errorf("%w: %w", chain.ErrNotSent, err)
+	case errors.Is(err, table.ErrCommitFailed):
 		err = fmt.Errorf("%w: %w", chain.ErrConflict, err)
 	}
 	return l.metadata, l.location, err

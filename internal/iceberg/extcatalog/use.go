@@ -29,7 +29,7 @@ func use[T any](ctx context.Context, c *Catalog, ask func(context.Context, catal
 	if err != nil && ctx.Err() == nil && within.Err() != nil {
 		err = fmt.Errorf("the catalog has not answered within %v: %w", c.settings.Timeout, err)
 	}
-	return answer, err
+	return answer, c.redact(err)
 }
 
 func reach[T any](ctx context.Context, c *Catalog, ask func(context.Context, catalog.Catalog) (T, error)) (answer T, err error) {

@@ -52,9 +52,7 @@ func (t *Tier) markDeleting(ctx context.Context, e metadata.Table) (location str
 	table := t.Table(e)
 	var s *tables.State
 	for range markTries { // others may be changing the table still
-		if s, err = table.State(ctx); err == nil && t.Catalog != nil && objstore.Plain(s.Location()) != objstore.Plain(e.Location) { // another catalog has a later life's under the name
-			return "", nil
-		}
+		s, err = table.State(ctx)
 		if err == nil && !s.Deleting() {
 			s, err = table.SetProperties(ctx, s, map[string]string{tables.DeletingProperty: "true"})
 		}
@@ -65,7 +63,7 @@ func (t *Tier) markDeleting(ctx context.Context, e metadata.Table) (location str
 	switch {
 	case err == nil:
 		return s.MetadataLocation(), nil
-	case errors.Is(err, chain.ErrNoTable) || time.Since(time.UnixMilli(e.DroppedMs)) > unreadable:
+	case errors.Is(err, chain.ErrNoTable) || !errors.Is(err, chain.ErrForeign) && time.Since(time.UnixMilli(e.DroppedMs)) > unreadable:
 		return "", nil
 	}
 	return "", err

@@ -61,10 +61,6 @@ func discover(ctx context.Context, s Settings, objects objstore.Store, location 
 	if f.State, f.Err = f.Open.State(ctx); f.Err != nil {
 		return f
 	}
-	if s.Catalog != nil && objstore.Plain(f.State.Location()) != objstore.Plain(location) { // the catalog has the table of another life
-		f.Err = chain.ErrNoTable
-		return f
-	}
 	if f.About, f.Err = f.State.About(); f.Err == nil {
 		f.Topic, f.TopicID = f.About.Topic, f.About.TopicID
 	}

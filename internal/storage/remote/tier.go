@@ -59,7 +59,7 @@ func Open(ctx context.Context, s Settings, r Registry, h chain.Hint, log *slog.L
 	if err != nil {
 		return nil, fmt.Errorf("open remote tier: %w", err)
 	}
-	return &Tier{Settings: s, Store: objects, Registry: r, Log: log, Now: time.Now, hint: h, cache: chain.NewCache(s.MetadataCache), opened: map[string]*tables.Table{}}, nil
+	return &Tier{Settings: s, Store: objstore.Exclusive(objects, log), Registry: r, Log: log, Now: time.Now, hint: h, cache: chain.NewCache(s.MetadataCache), opened: map[string]*tables.Table{}}, nil
 }
 
 // Table is the one of an entry. What was read of it is kept while the tier is open or until Forget.
@@ -68,7 +68,7 @@ func (t *Tier) Table(e metadata.Table) *tables.Table {
 	defer t.mu.Unlock()
 	table, ok := t.opened[e.Location]
 	if !ok {
-		c := &chain.Chain{Store: t.Store, Hint: t.hint, Location: e.Location, Now: t.Now, Cache: t.cache}
+		c := &chain.Chain{Store: t.Store, Hint: t.hint, Location: e.Location, TopicID: e.TopicID.String(), Now: t.Now, Cache: t.cache}
 		if t.Catalog != nil {
 			c.Catalog = t.Catalog(t.Namespace, e.Name)
 		}

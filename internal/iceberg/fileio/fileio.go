@@ -20,7 +20,6 @@ import (
 type IO struct {
 	ctx   context.Context
 	store objstore.Store
-	check func(name string, data []byte) error // may be nil
 }
 
 var (
@@ -30,12 +29,6 @@ var (
 
 // New makes the store's IO for an operation.
 func New(ctx context.Context, s objstore.Store) IO { return IO{ctx: ctx, store: s} }
-
-// Checked has each file that is read be checked first. check is called by several goroutines at once.
-func (i IO) Checked(check func(name string, data []byte) error) IO {
-	i.check = check
-	return i
-}
 
 // Open reads a file whole.
 func (i IO) Open(name string) (iceio.File, error) {
@@ -51,9 +44,6 @@ func (i IO) ReadFile(name string) ([]byte, error) {
 	data, err := i.store.Read(i.ctx, name)
 	if errors.Is(err, objstore.ErrNotFound) {
 		err = errors.Join(fs.ErrNotExist, err)
-	}
-	if err == nil && i.check != nil {
-		err = i.check(name, data)
 	}
 	return data, err
 }

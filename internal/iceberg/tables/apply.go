@@ -2,6 +2,7 @@ package tables
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -28,7 +29,7 @@ const applyTries = 5
 const ApplyTimeout = 25 * time.Second
 
 // Apply commits what an engine asks for, if it keeps the log as it is: rows may go, and may move to other files, but none may
-// come or change. What the commit does is told from the files before and after it, not from what it is called. When ctx ends
+// come or change. What the commit does is told from the files before and after it, and must match its operation. When ctx ends
 // before the commit is written, as with a client that is gone, nothing is.
 func (t *Table) Apply(ctx context.Context, turns *Turns, requirements table.Requirements, updates table.Updates) (*State, error) {
 	var err error
@@ -58,6 +59,9 @@ func (t *Table) apply(ctx context.Context, turns *Turns, requirements table.Requ
 	before := base.version.Metadata
 	for _, r := range requirements {
 		if err := r.Validate(before); err != nil {
+			if isRepeat(before, updates) {
+				return base, nil
+			}
 			return nil, fmt.Errorf("%w: %w", ErrConflict, err)
 		}
 	}
@@ -71,7 +75,7 @@ func (t *Table) apply(ctx context.Context, turns *Turns, requirements table.Requ
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	if err := t.judge(ctx, turns, before, after); err != nil {
+	if err := t.validateCommit(ctx, turns, base, after); err != nil {
 		return nil, err
 	}
 	if ctx.Err() != nil {
@@ -87,6 +91,25 @@ func (t *Table) apply(ctx context.Context, turns *Turns, requirements table.Requ
 		return nil, err
 	}
 	return parseState(v)
+}
+
+// isRepeat reports whether the table already has the snapshots that the updates add. A client or proxy may repeat a
+// commit whose response was lost; after a conflict the engine would delete files that the table uses.
+func isRepeat(m table.Metadata, updates table.Updates) (repeat bool) {
+	for _, u := range updates {
+		if u.Action() != table.UpdateAddSnapshot {
+			continue
+		}
+		var add struct{ Snapshot table.Snapshot } // the library does not export the update's type
+		if raw, err := json.Marshal(u); err != nil || json.Unmarshal(raw, &add) != nil {
+			return false
+		}
+		if s := m.SnapshotByID(add.Snapshot.SnapshotID); s == nil || !s.Equals(add.Snapshot) {
+			return false
+		}
+		repeat = true
+	}
+	return repeat
 }
 
 // update changes metadata. The library trusts what updates hold.

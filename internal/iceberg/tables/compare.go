@@ -97,7 +97,13 @@ func sameEntry(was, is iceberg.ManifestEntry) bool {
 		return false
 	}
 	of, other := newFile(p, was), newFile(p, is)
-	if of.Rows != other.Rows || of.Bytes != other.Bytes {
+	if of.Rows != other.Rows || of.Bytes != other.Bytes || !strings.EqualFold(string(a.FileFormat()), string(b.FileFormat())) {
+		return false
+	}
+	if target := newDeletes(p, is).Of; target != "" && !SameLocation(target, newDeletes(p, was).Of) { // other files' rows would return
+		return false
+	}
+	if other.MinAppendMs > of.MinAppendMs || other.MaxAppendMs < of.MaxAppendMs { // retention would drop the file early
 		return false
 	}
 	bounded := of.Last >= of.First && other.Last >= other.First

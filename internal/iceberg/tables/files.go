@@ -56,7 +56,7 @@ func SameLocation(a, b string) bool { return objstore.Plain(a) == objstore.Plain
 type fileCache struct {
 	mu        sync.Mutex
 	manifests map[string][]iceberg.ManifestEntry
-	snapshot  int64
+	list      string // the manifest list that files was read from; a snapshot id can be reused after expiry
 	files     *Files
 }
 
@@ -68,7 +68,7 @@ func (t *Table) Files(ctx context.Context, s *State) (*Files, error) {
 	if current == nil {
 		return &Files{}, nil
 	}
-	if t.files.files != nil && t.files.snapshot == current.SnapshotID {
+	if t.files.files != nil && t.files.list == current.ManifestList {
 		return t.files.files, nil
 	}
 	io := fileio.New(ctx, t.store)
@@ -100,7 +100,7 @@ func (t *Table) Files(ctx context.Context, s *State) (*Files, error) {
 		}
 		slices.SortFunc(list, func(a, b File) int { return int(min(max(a.First-b.First, -1), 1)) })
 	}
-	t.files.manifests, t.files.snapshot, t.files.files = known, current.SnapshotID, files
+	t.files.manifests, t.files.list, t.files.files = known, current.ManifestList, files
 	return files, nil
 }
 

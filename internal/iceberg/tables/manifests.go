@@ -2,9 +2,7 @@ package tables
 
 import (
 	"bytes"
-	"context"
 	"fmt"
-	"sync"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
@@ -45,34 +43,4 @@ func parseManifest(m iceberg.ManifestFile, raw []byte) (entries []iceberg.Manife
 		entries = append(entries, e)
 	}
 	return entries, nil
-}
-
-// checkedIO makes the IO of a change on a state. The library decodes manifests in goroutines of its own, where a panic would end
-// the process: each one is decoded before the library has it.
-func (t *Table) checkedIO(base *State) func(context.Context) fileio.IO {
-	var mu sync.Mutex
-	manifests, list := map[string]iceberg.ManifestFile{}, ""
-	if s := base.version.Metadata.CurrentSnapshot(); s != nil {
-		list = s.ManifestList
-	}
-	check := func(name string, raw []byte) error {
-		mu.Lock()
-		m, known := manifests[name]
-		mu.Unlock()
-		if known {
-			_, err := parseManifest(m, raw)
-			return err
-		}
-		if name != list {
-			return nil
-		}
-		all, err := parseList(name, raw)
-		mu.Lock()
-		defer mu.Unlock()
-		for _, m := range all {
-			manifests[m.FilePath()] = m
-		}
-		return err
-	}
-	return func(ctx context.Context) fileio.IO { return fileio.New(ctx, t.store).Checked(check) }
 }

@@ -3,10 +3,13 @@ package tables
 import (
 	"context"
 	"errors"
+	"path"
+	"strings"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/fileio"
 	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
@@ -15,7 +18,6 @@ import (
 type named struct {
 	table     *Table
 	io        fileio.IO
-	snapshots map[int64]bool
 	lists     map[string]bool
 	manifests map[string]iceberg.ManifestFile
 	files     map[string]bool // data files and deletes, of the manifests that were read
@@ -25,7 +27,7 @@ type named struct {
 
 func (t *Table) namedBy(ctx context.Context, lenient bool) *named {
 	return &named{
-		table: t, io: fileio.New(ctx, t.store), lenient: lenient, snapshots: map[int64]bool{}, lists: map[string]bool{},
+		table: t, io: fileio.New(ctx, t.store), lenient: lenient, lists: map[string]bool{},
 		manifests: map[string]iceberg.ManifestFile{}, files: map[string]bool{}, read: map[string]bool{},
 	}
 }
@@ -33,11 +35,11 @@ func (t *Table) namedBy(ctx context.Context, lenient bool) *named {
 // add notes the manifest lists and manifests of snapshots, except those that others have.
 func (n *named) add(m table.Metadata, others *named) error {
 	for _, s := range m.Snapshots() {
-		if n.snapshots[s.SnapshotID] || others != nil && others.snapshots[s.SnapshotID] {
+		list := objstore.Plain(s.ManifestList)
+		if n.lists[list] || others != nil && others.lists[list] {
 			continue
 		}
-		n.snapshots[s.SnapshotID] = true
-		n.lists[objstore.Plain(s.ManifestList)] = true
+		n.lists[list] = true
 		manifests, err := readList(n.io, &s)
 		if n.lenient && errors.Is(err, objstore.ErrNotFound) {
 			continue
@@ -83,7 +85,8 @@ func (n *named) readAll(others *named) error {
 // deleted so that a part of it can be begun again.
 func (n *named) only(others *named) (files, manifests, lists []string) {
 	for f := range n.files {
-		if !others.files[f] && n.table.below(f) {
+		// An engine can register any file as statistics, including a live manifest or metadata file.
+		if !others.names(f) && n.table.below(f) && !strings.Contains(path.Base(f), ".metadata.json") && path.Base(f) != chain.HintFile {
 			files = append(files, f)
 		}
 	}

@@ -56,9 +56,9 @@ func (t *Table) reclaim(ctx context.Context, fence int64) (r Reclaimed, err erro
 		}
 	}
 	kept, gone := t.namedBy(ctx, false), t.namedBy(ctx, true)
-	stay := &named{snapshots: map[int64]bool{}}
+	stay := &named{lists: map[string]bool{}}
 	for _, s := range append(oldest.Metadata.Snapshots(), s.version.Metadata.Snapshots()...) {
-		stay.snapshots[s.SnapshotID] = true
+		stay.lists[objstore.Plain(s.ManifestList)] = true
 	}
 	for _, p := range old {
 		v, err := t.chain.At(ctx, p.Location)
@@ -69,7 +69,7 @@ func (t *Table) reclaim(ctx context.Context, fence int64) (r Reclaimed, err erro
 			return r, err
 		}
 	}
-	if len(gone.snapshots)+len(gone.files) > 0 {
+	if len(gone.lists)+len(gone.files) > 0 {
 		if err := kept.add(oldest.Metadata, nil); err != nil {
 			return r, err
 		}
@@ -91,7 +91,7 @@ func (t *Table) cleanable(ctx context.Context, fence int64) (*State, error) {
 	if s.Fence > fence {
 		return nil, fmt.Errorf("%w: %d above %d", ErrFenced, s.Fence, fence)
 	}
-	if t.chain.Catalog != nil && (!s.version.Metadata.Properties().GetBool(table.GCEnabledKey, true) || objstore.Plain(s.Location()) != objstore.Plain(t.chain.Location)) {
+	if t.chain.Catalog != nil && !s.version.Metadata.Properties().GetBool(table.GCEnabledKey, true) {
 		return nil, nil
 	}
 	return s, nil

@@ -51,8 +51,10 @@ func (t *Table) sweep(ctx context.Context, fence int64, age time.Duration) (swep
 		return swept, err
 	}
 	var orphans []objstore.Object
+	pending := false // an interrupted commit may still be completed, and needs its files
 	for _, folder := range []string{"/data/", "/metadata/"} {
 		err := t.store.List(ctx, t.chain.Location+folder, func(o objstore.Object) error {
+			pending = pending || t.chain.IsPendingCommit(s.version, o.Location)
 			if t.chain.Now().Sub(o.Modified) > age && !t.chain.Own(o.Location) && !kept.names(o.Location) && len(orphans) < mostSwept {
 				orphans = append(orphans, o)
 			}
@@ -62,7 +64,7 @@ func (t *Table) sweep(ctx context.Context, fence int64, age time.Duration) (swep
 			return swept, err
 		}
 	}
-	if len(orphans) == 0 {
+	if len(orphans) == 0 || pending {
 		return swept, nil
 	}
 	if err := t.addNewest(ctx, kept); err != nil { // it may have taken a while

@@ -19,7 +19,7 @@ import (
 // Properties of the table by which korvet knows what it is and how far it has come. They change in the same metadata file as
 // what they tell of, and stay when engines rewrite the table.
 const (
-	topicIDProperty = "korvet.topic-id"
+	topicIDProperty = chain.TopicIDProperty
 	topicProperty   = "korvet.topic"
 	fenceProperty   = "korvet.fence"
 	endProperty     = "korvet.end." // + partition: the offset after the last that was ever added
@@ -32,7 +32,7 @@ const (
 // Errors of tables. After one of another kind a change may have happened: look again and plan anew.
 var (
 	ErrFenced  = errors.New("a later storage worker has changed the table")
-	ErrForeign = errors.New("the table is another topic's")
+	ErrForeign = chain.ErrForeign
 	ErrOverlap = errors.New("the table has these offsets")
 )
 

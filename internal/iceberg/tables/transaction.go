@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,29 +11,26 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
+	"github.com/korvet-io/korvet/internal/iceberg/fileio"
 )
 
 // transaction begins a change on a state. It is committed on that state or not at all: nothing rebases it.
 func (t *Table) transaction(base *State) (*table.Transaction, *committer, error) {
-	m, err := withoutRetries(base.version.Metadata)
+	m, err := withoutEngineSettings(base.version.Metadata)
 	if err != nil {
 		return nil, nil, err
 	}
-	c := &committer{table: t, base: base}
-	io := t.checkedIO(base)
-	fs := func(ctx context.Context) (iceio.IO, error) { return io(ctx), nil }
+	c := &committer{table: t, base: base, files: newCommitStore(t.store, base)}
+	fs := func(ctx context.Context) (iceio.IO, error) { return fileio.New(ctx, c.files), nil }
 	return table.New(t.name, m, base.version.Location, fs, c).NewTransaction(), c, nil
 }
 
-// retryProperties are of engines, for their own commits. The library would follow them at ours, and fail for ever at those that it
-// does not like.
-const retryProperties = "commit.retry."
-
-// withoutRetries is metadata as a transaction is to see it.
-func withoutRetries(m table.Metadata) (table.Metadata, error) {
+// withoutEngineSettings hides the properties that only engines need. The library would apply them to korvet's commits,
+// and fail every one of them on a value that it cannot parse.
+func withoutEngineSettings(m table.Metadata) (table.Metadata, error) {
 	var names []string
 	for name := range m.Properties() {
-		if strings.HasPrefix(name, retryProperties) {
+		if strings.HasPrefix(name, "commit.retry.") || name == table.DefaultNameMappingKey {
 			names = append(names, name)
 		}
 	}
@@ -41,7 +39,7 @@ func withoutRetries(m table.Metadata) (table.Metadata, error) {
 	}
 	m, err := table.UpdateTableMetadata(m, []table.Update{table.NewRemovePropertiesUpdate(names)}, "")
 	if err != nil {
-		return nil, fmt.Errorf("leave out the retries of engines: %w", err)
+		return nil, fmt.Errorf("hide engine settings: %w", err)
 	}
 	return m, nil
 }
@@ -50,6 +48,7 @@ func withoutRetries(m table.Metadata) (table.Metadata, error) {
 type committer struct {
 	table *Table
 	base  *State
+	files *commitStore
 	// operation is what the snapshot is called instead of what the library calls it; "": as it does.
 	operation table.Operation
 	// still is asked before the commit, which its error ends; nil: nothing is.
@@ -78,6 +77,9 @@ func (c *committer) CommitTable(ctx context.Context, _ table.Identifier, require
 	if err != nil {
 		return nil, "", fmt.Errorf("change table's metadata: %w", err)
 	}
+	if base, err = c.prepare(ctx); err != nil {
+		return nil, "", err
+	}
 	if c.still != nil {
 		if err := c.still(ctx); err != nil {
 			return nil, "", err
@@ -87,6 +89,14 @@ func (c *committer) CommitTable(ctx context.Context, _ table.Identifier, require
 		return nil, "", err
 	}
 	return m, c.done.Location, nil
+}
+
+// prepare uploads the commit's manifests and meanwhile checks that its base is still the newest version.
+func (c *committer) prepare(ctx context.Context) (*chain.Version, error) {
+	uploaded := make(chan error, 1)
+	go func() { uploaded <- c.files.flush(ctx) }()
+	base, err := c.table.chain.CheckBase(ctx, c.base.version)
+	return base, cmp.Or(<-uploaded, err)
 }
 
 // renamed gives the snapshot that is added another operation.

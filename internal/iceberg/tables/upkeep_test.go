@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,13 +19,13 @@ import (
 type counting struct {
 	objstore.Store
 	now        func() time.Time
-	operations int
-	bytes      int64
+	operations atomic.Int64
+	bytes      atomic.Int64
 	refuse     error
 }
 
 func (c *counting) Put(ctx context.Context, location string, body io.Reader) error {
-	c.operations++
+	c.operations.Add(1)
 	return errors.Join(c.Store.Put(ctx, location, &countingReader{body, c}), c.stamp(location))
 }
 
@@ -43,13 +44,13 @@ type countingReader struct {
 
 func (r *countingReader) Read(p []byte) (int, error) {
 	n, err := r.Reader.Read(p)
-	r.c.bytes += int64(n)
+	r.c.bytes.Add(int64(n))
 	return n, err
 }
 
 func (c *counting) PutIfAbsent(ctx context.Context, location string, body []byte) error {
-	c.operations++
-	c.bytes += int64(len(body))
+	c.operations.Add(1)
+	c.bytes.Add(int64(len(body)))
 	err := c.Store.PutIfAbsent(ctx, location, body)
 	if err == nil {
 		err = c.stamp(location)
@@ -58,9 +59,9 @@ func (c *counting) PutIfAbsent(ctx context.Context, location string, body []byte
 }
 
 func (c *counting) Read(ctx context.Context, location string) ([]byte, error) {
-	c.operations++
+	c.operations.Add(1)
 	data, err := c.Store.Read(ctx, location)
-	c.bytes += int64(len(data))
+	c.bytes.Add(int64(len(data)))
 	return data, err
 }
 
@@ -187,11 +188,12 @@ func (a *aged) commits(t *testing.T, from, to int64) {
 func (a *aged) oneCommit(t *testing.T, i int64) (operations int, bytes int64) {
 	t.Helper()
 	f := put(t, a.Table, int32(i%4), i*10, i*10+10)
-	a.counts.operations, a.counts.bytes = 0, 0
+	a.counts.operations.Store(0)
+	a.counts.bytes.Store(0)
 	if _, err := a.Append(t.Context(), state(t, a.Table), 1, []Added{f}); err != nil {
 		t.Fatal(err)
 	}
-	return a.counts.operations, a.counts.bytes
+	return int(a.counts.operations.Load()), a.counts.bytes.Load()
 }
 
 func TestATableOfManyCommitsStaysSmall(t *testing.T) {
@@ -231,11 +233,11 @@ func TestATableOfManyCommitsStaysSmall(t *testing.T) {
 	a.readable(t, s, int(commits)+21)
 	fresh := Open(a.chain, "korvet", "events")
 	fresh.store = a.counts
-	a.counts.operations = 0
-	if _, err := fresh.Files(t.Context(), state(t, fresh)); err != nil || a.counts.operations > 100 {
-		t.Errorf("loading takes %d reads, %v", a.counts.operations, err)
+	a.counts.operations.Store(0)
+	if _, err := fresh.Files(t.Context(), state(t, fresh)); err != nil || a.counts.operations.Load() > 100 {
+		t.Errorf("loading takes %d reads, %v", a.counts.operations.Load(), err)
 	}
-	t.Logf("loading: %d reads; metadata.json %d bytes, %d snapshots, %d files in metadata/", a.counts.operations, len(s.version.Raw), len(m.Snapshots()), a.files(t, "metadata"))
+	t.Logf("loading: %d reads; metadata.json %d bytes, %d snapshots, %d files in metadata/", a.counts.operations.Load(), len(s.version.Raw), len(m.Snapshots()), a.files(t, "metadata"))
 }
 
 func TestDroppedFilesGoWhenNobodyCanReadThem(t *testing.T) {

@@ -10,114 +10,128 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
-	"github.com/korvet-io/korvet/internal/iceberg/fileio"
 	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
-// ownProperties are those that engines may not change, beside all that begin with korvet.: their own commits, or the library's,
-// would go elsewhere or take metadata files away that are still needed.
-var ownProperties = []string{
-	"format-version", "write.data.path", "write.metadata.path", "write.folder-storage.path", "write.object-storage.enabled",
-	"write.metadata.delete-after-commit.enabled",
+// validateCommit refuses a commit that would add or change a row, remove rows without saying so, or block later commits.
+// It compares the table before and after the commit, so the updates that led there do not matter.
+func (t *Table) validateCommit(ctx context.Context, turns *Turns, base *State, after table.Metadata) error {
+	before := base.version.Metadata
+	if err := validateProperties(before.Properties(), after.Properties()); err != nil {
+		return err
+	}
+	added, err := t.validateHistory(before, after)
+	if err != nil {
+		return err
+	}
+	if err := validateCounters(before, after, added); err != nil {
+		return err
+	}
+	if err := validateEncoding(base, after); err != nil || len(added) == 0 {
+		return err
+	}
+	return t.validateFiles(ctx, turns, before, added)
 }
 
-// judge refuses what would change the log.
-func (t *Table) judge(ctx context.Context, turns *Turns, before, after table.Metadata) error {
-	if err := sameProperties(before.Properties(), after.Properties()); err != nil {
-		return err
-	}
-	old, current := before.CurrentSnapshot(), after.CurrentSnapshot()
-	if err := t.judgeSnapshots(before, after, old, current); err != nil {
-		return err
-	}
-	if current == nil || old != nil && old.SnapshotID == current.SnapshotID {
-		return nil
-	}
-	was, err := t.live(ctx, old)
+// validateFiles checks every added snapshot, since tags and time travel expose them all. Rows are compared with the
+// table before the commit, not with the parent: PyIceberg rewrites by a delete followed by an append.
+func (t *Table) validateFiles(ctx context.Context, turns *Turns, before table.Metadata, added []*table.Snapshot) error {
+	original, err := t.readFileSet(ctx, before.CurrentSnapshot(), nil)
 	if err != nil {
 		return fmt.Errorf("%w: the table cannot be read: %w", ErrConflict, err)
 	}
-	is, err := t.live(ctx, current)
+	parent := original
+	for _, s := range added {
+		set, err := t.readFileSet(ctx, s, parent)
+		if err != nil {
+			return unreadable(err)
+		}
+		if err := set.validateManifests(s, parent, before.DefaultPartitionSpec()); err != nil {
+			return err
+		}
+		if err := newComparison(t, turns, before, original.files, set.files).check(ctx); err != nil {
+			return err
+		}
+		if err := t.validateOperation(ctx, s, parent, set); err != nil {
+			return err
+		}
+		if isRollback(before, parent, set, s) {
+			return refused("snapshot %d returns to the manifests of an earlier snapshot: consumers have read on", s.SnapshotID)
+		}
+		parent = set
+	}
+	return nil
+}
+
+// validateOperation checks that only a delete or an overwrite removes rows. Incremental readers rely on the operation.
+func (t *Table) validateOperation(ctx context.Context, s *table.Snapshot, parent, set *fileSet) error {
+	operation := table.OpAppend
+	if s.Summary != nil {
+		operation = s.Summary.Operation
+	}
+	if operation == table.OpDelete || operation == table.OpOverwrite {
+		return nil
+	}
+	removed := parent.without(set)
+	if operation != table.OpReplace && len(removed) > 0 {
+		return refused("snapshot %d claims to append but removes %s", s.SnapshotID, removed[0].FilePath())
+	}
+	changed := map[int32]bool{}
+	for _, f := range append(removed, set.without(parent)...) {
+		if operation != table.OpReplace && f.ContentType() != iceberg.EntryContentData {
+			return refused("snapshot %d claims to append but deletes rows with %s", s.SnapshotID, f.FilePath())
+		}
+		partition, _ := f.Partition()[partitionFieldID].(int32)
+		changed[partition] = true
+	}
+	if operation != table.OpReplace {
+		return nil
+	}
+	was, err := t.countRows(ctx, parent, changed)
 	if err != nil {
 		return unreadable(err)
 	}
-	if len(is.twice) > len(was.twice) {
-		return fmt.Errorf("%w: %s would be in the table twice", ErrRefused, is.twice[0])
+	is, err := t.countRows(ctx, set, changed)
+	if err == nil && is < was {
+		return refused("snapshot %d claims to replace files but removes %d rows", s.SnapshotID, was-is)
 	}
-	if err := t.judgeBetween(ctx, before, after, current); err != nil {
-		return err
-	}
-	return newComparison(t, turns, after, was.files, is.files).check(ctx)
+	return unreadable(err)
 }
 
-// judgeBetween wants snapshots that a commit adds below the newest to be readable: what maintenance cannot read stops it.
-func (t *Table) judgeBetween(ctx context.Context, before, after table.Metadata, current *table.Snapshot) error {
-	for _, s := range after.Snapshots() {
-		if s.SnapshotID == current.SnapshotID || before.SnapshotByID(s.SnapshotID) != nil {
-			continue
-		}
-		if _, err := t.live(ctx, &s); err != nil {
-			return unreadable(err)
+// countRows counts the rows that readers see in some partitions.
+func (t *Table) countRows(ctx context.Context, set *fileSet, partitions map[int32]bool) (rows int64, err error) {
+	files := &Files{Data: map[int32][]File{}}
+	for _, e := range set.files {
+		if err := files.add(e); err != nil {
+			return 0, err
 		}
 	}
-	return nil
+	for p := range partitions {
+		deleted, err := t.deletedRows(ctx, files, &mergeGroup{partition: p, files: files.Data[p]})
+		if err != nil {
+			return 0, err
+		}
+		for _, f := range files.Data[p] {
+			rows += f.Rows - deleted[f.Location].Count()
+		}
+	}
+	return rows, nil
 }
 
-func sameProperties(before, after iceberg.Properties) error {
-	own := func(name string) bool {
-		return strings.HasPrefix(name, "korvet.") || slices.Contains(ownProperties, name)
+// isRollback reports whether a snapshot drops files by reusing old manifests only. An engine that deletes files writes
+// a new manifest, or a new, empty manifest list; a caller without access to the store can do neither.
+func isRollback(before table.Metadata, parent, set *fileSet, s *table.Snapshot) bool {
+	if len(parent.without(set)) == 0 {
+		return false
 	}
-	for name, value := range after {
-		if was, known := before[name]; own(name) && (!known || was != value) {
-			return fmt.Errorf("%w: property %s is korvet's own", ErrRefused, name)
+	for _, m := range set.manifests {
+		if m.SequenceNum() > before.LastSequenceNumber() {
+			return false
 		}
 	}
-	for name := range before {
-		if _, still := after[name]; own(name) && !still {
-			return fmt.Errorf("%w: property %s is korvet's own", ErrRefused, name)
-		}
-	}
-	return nil
-}
-
-// judgeSnapshots wants every new snapshot to be on branch main, on top of what main was.
-func (t *Table) judgeSnapshots(before, after table.Metadata, old, current *table.Snapshot) error {
-	known := map[int64]bool{}
-	for _, s := range before.Snapshots() {
-		known[s.SnapshotID] = true
-	}
-	if old != nil && current == nil {
-		return fmt.Errorf("%w: branch main may not be removed", ErrRefused)
-	}
-	if current != nil && known[current.SnapshotID] && (old == nil || current.SnapshotID != old.SnapshotID) {
-		return fmt.Errorf("%w: branch main may not go back to an earlier snapshot: consumers have read on", ErrRefused)
-	}
-	onMain := map[int64]bool{}
-	for s := current; s != nil && !known[s.SnapshotID]; {
-		onMain[s.SnapshotID] = true
-		switch {
-		case s.ParentSnapshotID == nil && old != nil || s.ParentSnapshotID != nil && old == nil && after.SnapshotByID(*s.ParentSnapshotID) == nil:
-			return fmt.Errorf("%w: snapshot %d does not follow the current one", ErrRefused, s.SnapshotID)
-		case s.ParentSnapshotID == nil:
-			s = nil
-		case known[*s.ParentSnapshotID] && *s.ParentSnapshotID != old.SnapshotID:
-			return fmt.Errorf("%w: snapshot %d follows %d, the current one is %d", ErrConflict, s.SnapshotID, *s.ParentSnapshotID, old.SnapshotID)
-		default:
-			s = after.SnapshotByID(*s.ParentSnapshotID)
-		}
-	}
-	for _, s := range after.Snapshots() {
-		if known[s.SnapshotID] {
-			continue
-		}
-		if !onMain[s.SnapshotID] {
-			return fmt.Errorf("%w: snapshot %d is not on branch main", ErrRefused, s.SnapshotID)
-		}
-		if !t.below(s.ManifestList) {
-			return fmt.Errorf("%w: %s is outside the table's location", ErrRefused, s.ManifestList)
-		}
-	}
-	return nil
+	return len(set.manifests) > 0 || slices.ContainsFunc(before.Snapshots(), func(old table.Snapshot) bool {
+		return SameLocation(old.ManifestList, s.ManifestList)
+	})
 }
 
 // below tells whether a file lies in the table's folder and has the only name that it can have there: by a second one it would
@@ -125,51 +139,4 @@ func (t *Table) judgeSnapshots(before, after table.Metadata, old, current *table
 func (t *Table) below(location string) bool {
 	name, found := strings.CutPrefix(objstore.Plain(location), objstore.Plain(t.chain.Location)+"/")
 	return found && !strings.Contains(name, "%") && path.Clean("/"+name) == "/"+name
-}
-
-// live is the files that a snapshot has, by location.
-type live struct {
-	files map[string]iceberg.ManifestEntry
-	twice []string // those that it has more than once
-}
-
-// live reads which files a snapshot has. Manifests that were read for the newest state are not read again.
-func (t *Table) live(ctx context.Context, s *table.Snapshot) (*live, error) {
-	l := &live{files: map[string]iceberg.ManifestEntry{}}
-	if s == nil {
-		return l, nil
-	}
-	io := fileio.New(ctx, t.store)
-	manifests, err := readList(io, s)
-	if err != nil {
-		return nil, err
-	}
-	for _, m := range manifests {
-		entries, err := t.entries(io, m)
-		if err != nil {
-			return nil, err
-		}
-		for _, e := range entries {
-			location := objstore.Plain(e.DataFile().FilePath())
-			if _, there := l.files[location]; there {
-				l.twice = append(l.twice, location)
-			}
-			l.files[location] = e
-		}
-	}
-	return l, nil
-}
-
-// entries reads a manifest, unless it is known.
-func (t *Table) entries(io fileio.IO, m iceberg.ManifestFile) ([]iceberg.ManifestEntry, error) {
-	t.files.mu.Lock()
-	entries, ok := t.files.manifests[m.FilePath()]
-	t.files.mu.Unlock()
-	if ok {
-		return entries, nil
-	}
-	if !t.below(m.FilePath()) {
-		return nil, fmt.Errorf("%w: manifest %s is outside the table's location", ErrRefused, m.FilePath())
-	}
-	return readManifest(io, m)
 }

@@ -1,0 +1,98 @@
+package tables
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
+
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
+)
+
+const roundTrip = 30 * time.Millisecond
+
+// distantStore delays the requests of a commit. On synctest's fake clock, the time that passes counts round trips.
+type distantStore struct{ objstore.Store }
+
+func (d distantStore) Put(ctx context.Context, location string, body io.Reader) error {
+	time.Sleep(roundTrip)
+	return d.Store.Put(ctx, location, body)
+}
+
+func (d distantStore) PutIfAbsent(ctx context.Context, location string, body []byte) error {
+	time.Sleep(roundTrip)
+	return d.Store.PutIfAbsent(ctx, location, body)
+}
+
+func (d distantStore) Read(ctx context.Context, location string) ([]byte, error) {
+	time.Sleep(roundTrip)
+	return d.Store.Read(ctx, location)
+}
+
+func (d distantStore) Size(ctx context.Context, location string) (int64, error) {
+	time.Sleep(roundTrip)
+	return d.Store.Size(ctx, location)
+}
+
+func TestLoadAndAppendTakeFiveRoundTrips(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near := newTable(t)
+		tb := Open(&chain.Chain{Store: distantStore{near.store}, Hint: &memoryHint{}, Location: near.chain.Location, Now: time.Now, Cache: chain.NewCache(1 << 20)}, near.name...)
+		copyMore(t, tb)
+		var trips []int
+		for i := int64(1); i < 20; i++ {
+			file, began := put(t, near, 0, i*10, i*10+10), time.Now()
+			_, err := tb.Append(t.Context(), state(t, tb), 1, []Added{file})
+			requireOK(t, err)
+			trips = append(trips, int(time.Since(began)/roundTrip))
+		}
+		// The twentieth append also reads the manifests that it merges.
+		if want := append(slices.Repeat([]int{5}, 18), 6); !slices.Equal(trips, want) {
+			t.Errorf("round trips %v, want %v", trips, want)
+		}
+	})
+}
+
+// Engines may keep manifests that hold only deleted entries. The library cannot merge a group of those alone.
+func TestManifestsWithoutLiveFilesDoNotBlockCopying(t *testing.T) {
+	t.Parallel()
+	tb, s := appended(t)
+	var empty []iceberg.ManifestFile
+	for _, starts := range []map[int32]int64{{0: 300}, {1: 50}} {
+		var err error
+		s, _, err = tb.DropBefore(t.Context(), s, 1, starts)
+		requireOK(t, err)
+		set, err := tb.readFileSet(t.Context(), s.version.Metadata.CurrentSnapshot(), nil)
+		requireOK(t, err)
+		for _, m := range set.manifests {
+			if len(m.entries) == 0 && m.SnapshotID() == s.Snapshot() {
+				empty = append(empty, m.ManifestFile)
+			}
+		}
+	}
+	snapshot := nextSnapshot(s, 7)
+	snapshot["manifest-list"] = writeList(t, tb, s, empty)
+	groupBytes := fmt.Sprint(empty[0].Length() + empty[1].Length())
+	requireOK(t, commitJSON(t, tb, append(onMain(snapshot), setProperty(table.ManifestTargetSizeBytesKey, groupBytes))...))
+	if got := offsets(t, tb, copyMore(t, tb), 0); !slices.Equal(got, sequence(300, 310)) {
+		t.Errorf("offsets %v", got)
+	}
+}
+
+// writeList writes a manifest list for the snapshot after a state.
+func writeList(t *testing.T, tb *Table, s *State, list []iceberg.ManifestFile) string {
+	var raw bytes.Buffer
+	requireOK(t, iceberg.WriteManifestList(2, &raw, 1, nil, new(s.version.Metadata.LastSequenceNumber()+1), 0, list))
+	location := s.Location() + "/metadata/" + rand.Text() + ".avro"
+	requireOK(t, tb.store.Put(t.Context(), location, &raw))
+	return location
+}

@@ -1,0 +1,85 @@
+package tables
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/apache/iceberg-go/table"
+)
+
+// validateHistory checks that existing snapshots are unchanged, and that the new ones extend branch main in one line.
+// It returns the new snapshots, oldest first.
+func (t *Table) validateHistory(before, after table.Metadata) ([]*table.Snapshot, error) {
+	for name, ref := range after.Refs() {
+		if name == table.MainBranch && ref.SnapshotRefType != table.BranchRef {
+			return nil, refused("main must be a branch")
+		}
+	}
+	known, parents := map[int64]table.Snapshot{}, map[int64]bool{}
+	for _, s := range before.Snapshots() {
+		known[s.SnapshotID] = s
+		if s.ParentSnapshotID != nil {
+			parents[*s.ParentSnapshotID] = true
+		}
+	}
+	hadSchema, hasSchema := schemaIDs(before), schemaIDs(after)
+	added := map[int64]*table.Snapshot{}
+	for _, s := range after.Snapshots() {
+		was, existing := known[s.SnapshotID]
+		switch {
+		case existing && !was.Equals(s):
+			return nil, refused("snapshot %d exists and may not be replaced", s.SnapshotID)
+		case s.SchemaID != nil && !hasSchema[*s.SchemaID] && (!existing || hadSchema[*s.SchemaID]):
+			return nil, refused("schema %d of snapshot %d would not exist", *s.SchemaID, s.SnapshotID)
+		case existing:
+		case s.SnapshotID <= 0: // the library would take the table for empty, and drop all its files at the next copy
+			return nil, refused("snapshot id %d is not positive", s.SnapshotID)
+		case parents[s.SnapshotID]: // the history would become a cycle
+			return nil, refused("snapshot id %d belongs to an expired snapshot", s.SnapshotID)
+		case !t.below(s.ManifestList):
+			return nil, refused("%s is outside the table's location", s.ManifestList)
+		case len(s.ManifestLocations) > 0:
+			return nil, refused("snapshot %d lists manifests inline", s.SnapshotID)
+		default:
+			added[s.SnapshotID] = &s
+		}
+	}
+	return lineage(before, after, added)
+}
+
+func schemaIDs(m table.Metadata) map[int]bool {
+	ids := map[int]bool{}
+	for _, s := range m.Schemas() {
+		ids[s.ID] = true
+	}
+	return ids
+}
+
+// lineage orders the added snapshots from the old head of main to the new one. It empties added, so a cycle ends it.
+func lineage(before, after table.Metadata, added map[int64]*table.Snapshot) ([]*table.Snapshot, error) {
+	var line []*table.Snapshot
+	var root *int64 // what the line is built on
+	if current := after.CurrentSnapshot(); current != nil {
+		root = &current.SnapshotID
+	}
+	for root != nil && added[*root] != nil {
+		s := added[*root]
+		delete(added, *root)
+		line, root = append(line, s), s.ParentSnapshotID
+	}
+	for id := range added {
+		return nil, refused("snapshot %d is not on branch main", id)
+	}
+	slices.Reverse(line)
+	switch old := before.CurrentSnapshot(); {
+	case old == nil && root == nil, old != nil && root != nil && *root == old.SnapshotID:
+		return line, nil
+	case len(line) == 0 && root == nil:
+		return nil, refused("branch main may not be removed")
+	case len(line) == 0:
+		return nil, refused("branch main may not go back to an earlier snapshot: consumers have read on")
+	case old != nil && root != nil && before.SnapshotByID(*root) != nil:
+		return nil, fmt.Errorf("%w: snapshot %d follows %d, the current one is %d", ErrConflict, line[0].SnapshotID, *root, old.SnapshotID)
+	}
+	return nil, refused("snapshot %d does not follow the current one", line[0].SnapshotID)
+}

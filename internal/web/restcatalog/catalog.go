@@ -61,6 +61,10 @@ func New(s Settings, tier func() *remote.Tier, log *slog.Logger) *Catalog {
 // ServeHTTP answers a request whose path begins with /v1.
 func (c *Catalog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
+	if err := checkOrigin(r); err != nil {
+		c.fail(w, r, err)
+		return
+	}
 	if !c.admitted(r) {
 		w.Header().Set("WWW-Authenticate", "Bearer")
 		c.fail(w, r, problem{http.StatusUnauthorized, "NotAuthorizedException", "the catalog wants a bearer token: korvet.storage.remote.catalog.token"})

@@ -40,6 +40,9 @@ func decode(body []byte, into any) (err error) {
 
 // body reads what a request sends.
 func (q *call) body() ([]byte, error) {
+	if err := checkContentType(q.r); err != nil {
+		return nil, err
+	}
 	b, err := io.ReadAll(q.r.Body)
 	var tooLarge *http.MaxBytesError
 	if err != nil && !errors.As(err, &tooLarge) {

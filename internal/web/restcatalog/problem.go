@@ -43,6 +43,8 @@ func problemOf(err error) problem {
 		return p
 	case errors.As(err, &tooLarge):
 		return problem{http.StatusRequestEntityTooLarge, "BadRequestException", "the request is larger than korvet.storage.remote.catalog.max-request-bytes"}
+	case errors.Is(err, chain.ErrForeign):
+		return problem{http.StatusNotFound, "NoSuchTableException", "the table under this name belongs to another topic or cluster"}
 	case errors.Is(err, chain.ErrNoTable):
 		return problem{http.StatusNotFound, "NoSuchTableException", "the table has no metadata yet, or none any more"}
 	}

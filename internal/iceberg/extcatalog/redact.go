@@ -12,6 +12,7 @@ import (
 var (
 	secretName = regexp.MustCompile(`(?i)(password|passwd|pwd|secret|key|token|credential|authorization)$`)
 	parameter  = regexp.MustCompile(`[?&;]([^?&;=]+)=([^&;]+)`)
+	escape     = regexp.MustCompile(`%.{1,2}`) // url.Parse quotes an invalid one
 )
 
 // secretPatterns match the passwords and tokens of the settings, in the encodings that clients quote them in. The
@@ -42,6 +43,7 @@ func secrets(s *Settings) (list []string) {
 		password := rest[strings.IndexByte(rest[:at], ':')+1 : at]
 		// A parser splits an unescaped password at these characters, and quotes the pieces as host, port or path.
 		list = append(strings.FieldsFunc(password, func(r rune) bool { return strings.ContainsRune("/?#@", r) }), password)
+		list = append(list, escape.FindAllString(password, -1)...)
 	}
 	for _, match := range parameter.FindAllStringSubmatch(s.URI, -1) {
 		if secretName.MatchString(match[1]) {

@@ -56,6 +56,11 @@ func (b ballotBox) putIfAbsent(ctx context.Context, location string, body []byte
 		if err == nil || errors.Is(err, ErrExists) {
 			_ = b.store.Delete(ctx, v.listed) // leftovers are swept as orphans
 		}
+		if errors.Is(err, ErrExists) { // another writer may have completed this one's proposal
+			if there, readErr := b.store.Read(ctx, location); readErr == nil && bytes.Equal(there, body) {
+				return nil
+			}
+		}
 		if !errors.Is(err, errOutbid) {
 			return err
 		}

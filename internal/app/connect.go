@@ -150,6 +150,7 @@ func (b *Broker) openLogs(p *parts, options redisstream.Options) {
 		Shard:        p.shard,
 		Observer:     observer{b.metrics, p.refusals},
 		Deleted:      p.deleted,
+		Placement:    p.placement,
 		Log:          b.log.With(componentKey, "partition"),
 		Gone:         p.owner.isGone,
 		MinReplicas:  func(ref partition.Ref) int { return minReplicas(p.store, ref) },

@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/korvet-io/korvet/internal/app"
+	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/config"
 )
 
@@ -18,19 +20,28 @@ func newConfig(e *env) *cobra.Command {
 		Args:        noArgs,
 		Annotations: settingsAnnotation,
 		RunE: func(*cobra.Command, []string) error {
-			_, values, err := config.Load(config.Sources{File: file, Env: e.vars, Flags: e.settings})
+			_, values, err := e.loadConfig(file, e.settings)
 			if err != nil {
 				return err
 			}
 			w := tabwriter.NewWriter(e.out, 0, 0, 2, ' ', 0)
 			for _, v := range values.All() {
-				fmt.Fprintf(w, "%s\t%s\t# %s\n", v.Name, v.Text, v.Origin)
+				fmt.Fprintf(w, "%s\t%s\t# %s\n", v.Name, escape.Line(v.Text), escape.Line(v.Origin))
 			}
 			return w.Flush()
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "", "`file` of settings (YAML); else "+config.DefaultFile+" if there is one")
 	return cmd
+}
+
+// loadConfig loads the settings and applies every check of the server's start that needs no connection.
+func (e *env) loadConfig(file string, flags []string) (*config.Config, *config.Values, error) {
+	c, values, err := config.Load(config.Sources{File: file, Env: e.vars, Flags: flags, Warn: e.warn})
+	if err != nil {
+		return nil, nil, err
+	}
+	return c, values, app.ValidateSettings(c)
 }
 
 // noArgs refuses arguments that are no flags.

@@ -183,7 +183,7 @@ func (f *demoFlags) stream(ctx context.Context, e *env, broker *app.Broker, c *c
 		places.Catalog = "http://" + places.HTTP + "/iceberg"
 	}
 	var terminal *demo.Terminal
-	if screen, ok := e.out.(*os.File); ok && !f.verbose {
+	if screen, ok := e.rawOut.(*os.File); ok && !f.verbose {
 		terminal = demo.OpenTerminal(screen, variable(e.vars, "TERM"))
 	}
 	if terminal == nil {

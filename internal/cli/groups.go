@@ -2,10 +2,14 @@ package cli
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/korvet-io/korvet/internal/admin/groups"
 )
 
 // groupsFlags are the flags of korvet groups, named as kafka-consumer-groups has them.
@@ -55,7 +59,7 @@ func newGroups(e *env) *cobra.Command {
 			if err != nil {
 				return usageError{err}
 			}
-			return f.run(cmd.Context(), job, groupsPrinter{out: e.out, err: e.err, json: f.json, verbose: f.verbose})
+			return f.run(cmd.Context(), job, groupsPrinter{out: e.out, err: e.err, export: e.dataOut(), json: f.json, verbose: f.verbose})
 		},
 	}
 	f.define(cmd)
@@ -91,15 +95,15 @@ func (f *resetFlags) define(cmd *cobra.Command) {
 	flags.BoolVar(&f.toCurrent, "to-current", false, "reset to what is committed, or the log's end where nothing is")
 	flags.Int64Var(&f.toOffset, "to-offset", 0, "reset to an `offset`")
 	flags.Int64Var(&f.shiftBy, "shift-by", 0, "go `n` records forward, or back where it is negative")
-	flags.StringVar(&f.toDatetime, "to-datetime", "", "reset to the first record from a `time` on: YYYY-MM-DDThh:mm:ss.sss, UTC or with a zone as +01:00")
-	flags.StringVar(&f.byDuration, "by-duration", "", "reset to the first record of the last `PnDTnHnMnS`")
+	flags.StringVar(&f.toDatetime, "to-datetime", "", "reset to the first record from a `time` on: YYYY-MM-DD[Thh:mm[:ss.sss]], UTC or with a zone as +01:00")
+	flags.StringVar(&f.byDuration, "by-duration", "", "reset to the first record of the last `duration`: 36h, 7d or PT1H")
 	flags.StringVar(&f.fromFile, "from-file", "", "reset as a CSV `file` says, a partition a line: topic,partition,offset or group,topic,partition,offset")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "with --reset-offsets: only show, the default")
 	flags.BoolVar(&f.execute, "execute", false, "with --reset-offsets: do it")
 	flags.BoolVar(&f.export, "export", false, "with --reset-offsets: print CSV for --from-file")
 }
 
-func (f *groupsFlags) run(ctx context.Context, job groupsJob, p groupsPrinter) error {
+func (f *groupsFlags) run(ctx context.Context, job groups.ResetOptions, p groupsPrinter) error {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
 	client, err := openClient(ctx, f.bootstrap, "korvet-groups")
@@ -107,17 +111,42 @@ func (f *groupsFlags) run(ctx context.Context, job groupsJob, p groupsPrinter) e
 		return err
 	}
 	defer client.Close()
-	g := groupsAdmin{client: kadm.NewClient(client), flags: f, job: job, print: p}
-	switch {
-	case f.list:
-		return g.list(ctx)
-	case f.describe:
-		return g.describe(ctx)
-	case f.resetOffsets:
-		return g.reset(ctx)
-	case f.delete:
-		return g.delete(ctx)
-	default:
-		return g.deleteOffsets(ctx)
+	admin := kadm.NewClient(client)
+	names := slices.Compact(slices.Sorted(slices.Values(f.groups)))
+	if f.list || f.allGroups {
+		listed, err := groups.List(ctx, admin, f.kind.values, f.state.values)
+		if err != nil {
+			return err
+		}
+		if f.list {
+			return p.list(listed.Sorted(), f.kind.on, f.state.on)
+		}
+		names = listed.Groups()
 	}
+	return f.apply(ctx, admin, names, job, p)
+}
+
+// apply runs the chosen action on the named groups.
+func (f *groupsFlags) apply(ctx context.Context, admin *kadm.Client, names []string, job groups.ResetOptions, p groupsPrinter) error {
+	switch {
+	case f.describe:
+		described, err := groups.Describe(ctx, admin, names)
+		if !f.members && !f.state.on {
+			err = errors.Join(err, groups.AddOffsets(ctx, admin, described))
+		}
+		return errors.Join(err, p.describe(described, f.members, f.state.on))
+	case f.resetOffsets:
+		for _, warning := range job.Plan.Match(names) {
+			printWarning(p.err, warning)
+		}
+		offsets, err := groups.Reset(ctx, admin, names, job)
+		return errors.Join(err, p.reset(offsets, &f.reset, f.allGroups || len(names) > 1))
+	case f.delete:
+		return p.done(groups.Delete(ctx, admin, names))
+	}
+	deleted, err := groups.DeleteOffsets(ctx, admin, names[0], job.Selections)
+	if deleted == nil {
+		return err
+	}
+	return errors.Join(p.deletedOffsets(deleted), err)
 }

@@ -1,16 +1,16 @@
 package cli
 
 import (
-	"encoding/csv"
 	"errors"
 	"fmt"
-	"io"
 	"os"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/admin/groups"
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/config/units"
 )
 
 // filterOn is what a filter is set to when it is given without a value.
@@ -85,129 +85,52 @@ func spelled(text string, known []string) string {
 	return known[i]
 }
 
-// scope is a topic, or partitions of it.
-type scope struct {
-	topic      string
-	partitions []int32 // empty: all
-}
-
-// parseScope reads topic or topic:0,1. A topic's name has no colon.
-func parseScope(text string) (scope, error) {
+// parseSelection reads topic or topic:0,1. A topic's name has no colon.
+func parseSelection(text string) (kafkaadmin.Selection, error) {
 	topic, list, some := strings.Cut(text, ":")
 	if topic == "" {
-		return scope{}, errors.New("the topic's name is missing")
+		return kafkaadmin.Selection{}, errors.New("the topic's name is missing")
 	}
-	s := scope{topic: topic}
+	s := kafkaadmin.Selection{Topic: strings.TrimSpace(topic)}
 	if !some {
 		return s, nil
 	}
 	for number := range strings.SplitSeq(list, ",") {
-		p, err := strconv.ParseInt(number, 10, 32)
+		p, err := units.ParseInt(number, 32)
 		if err != nil || p < 0 {
-			return scope{}, fmt.Errorf("partition %q: want topic:0,1", number)
+			return kafkaadmin.Selection{}, fmt.Errorf("partition %q: want topic:0,1", number)
 		}
-		s.partitions = append(s.partitions, int32(p))
+		s.Partitions = append(s.Partitions, int32(p))
 	}
 	return s, nil
 }
 
-var (
-	datetimeForm = regexp.MustCompile(`^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{3})?(Z|[+-]\d\d(:?\d\d)?)?$`)
-	periodForm   = regexp.MustCompile(`^P(?:(\d+)D)?(?:T((?:\d+H)?(?:\d+M)?(?:\d+(?:\.\d{1,9})?S)?))?$`)
-)
-
-// parseDatetime reads a time as kafka-consumer-groups does and returns Unix milliseconds: UTC unless it has a zone, as Z,
-// +01, +0100 or +01:00. The milliseconds may be left away.
+// parseDatetime reads --to-datetime. A date or seconds taken for milliseconds would reset to the start of the log.
 func parseDatetime(text string) (int64, error) {
-	if datetimeForm.MatchString(text) {
-		for _, zone := range []string{"", "Z07:00", "Z0700", "Z07"} {
-			if t, err := time.Parse("2006-01-02T15:04:05"+zone, text); err == nil {
-				return max(0, t.UnixMilli()), nil // below 0 are ListOffsets' special values
-			}
-		}
+	if isShortTimestamp(text) {
+		return 0, fmt.Errorf("%q is too small for milliseconds since 1970: write a time like 2026-01-31T08:00:00Z", text)
 	}
-	return 0, fmt.Errorf("%q is no time: want YYYY-MM-DDThh:mm:ss.sss, UTC or with a zone as Z or +01:00", text)
+	ms, err := units.ParseTime(text, time.Now())
+	if err != nil {
+		return 0, fmt.Errorf("%q %w", text, err)
+	}
+	return ms, nil
 }
 
-// parsePeriod reads an ISO 8601 duration of days to seconds.
-func parsePeriod(text string) (time.Duration, error) {
-	bad := fmt.Errorf("%q is no duration: want PnDTnHnMnS, as P1D or PT1H30M, at most P100000D", text)
-	text = strings.ToUpper(text)
-	parts := periodForm.FindStringSubmatch(text)
-	if parts == nil || text == "P" || strings.HasSuffix(text, "T") {
-		return 0, bad
+// parseAge reads --by-duration and returns the time that long ago, in Unix milliseconds.
+func parseAge(text string) (int64, error) {
+	age, err := units.ParseDuration(text)
+	if err != nil {
+		return 0, fmt.Errorf("%q %w", text, err)
 	}
-	const mostDays = 100_000 // a Duration holds 106,751
-	days, err := int64(0), error(nil)
-	if parts[1] != "" {
-		if days, err = strconv.ParseInt(parts[1], 10, 64); err != nil || days > mostDays {
-			return 0, bad
-		}
-	}
-	var rest time.Duration
-	if parts[2] != "" {
-		if rest, err = time.ParseDuration(strings.ToLower(parts[2])); err != nil || rest > mostDays*24*time.Hour {
-			return 0, bad
-		}
-	}
-	total := time.Duration(days)*24*time.Hour + rest
-	if total < 0 || total > mostDays*24*time.Hour {
-		return 0, bad
-	}
-	return total, nil
+	return max(0, time.Now().Add(-age).UnixMilli()), nil
 }
 
-// planned is a line of a reset plan. An empty group stands for any.
-type planned struct {
-	group, topic string
-	partition    int32
-	offset       int64
-}
-
-// readPlan reads what --export prints.
-func readPlan(path string) ([]planned, error) {
+func readPlan(path string) (groups.Plan, error) {
 	file, err := os.Open(path)
 	if err != nil {
-		return nil, err
+		return groups.Plan{}, err
 	}
 	defer file.Close()
-	reader := csv.NewReader(file)
-	reader.FieldsPerRecord, reader.TrimLeadingSpace = -1, true
-	var plan []planned
-	for {
-		fields, err := reader.Read()
-		if errors.Is(err, io.EOF) {
-			return plan, nil
-		}
-		if err != nil {
-			return nil, fmt.Errorf("read %s: %w", path, err)
-		}
-		line, err := parsePlanned(fields)
-		if err != nil {
-			number, _ := reader.FieldPos(0)
-			return nil, fmt.Errorf("%s, line %d: %w", path, number, err)
-		}
-		plan = append(plan, line)
-	}
-}
-
-func parsePlanned(fields []string) (planned, error) {
-	var p planned
-	switch len(fields) {
-	case 3:
-	case 4:
-		p.group, fields = fields[0], fields[1:]
-	default:
-		return p, fmt.Errorf("%d fields, want topic,partition,offset or group,topic,partition,offset", len(fields))
-	}
-	p.topic = fields[0]
-	partition, err := strconv.ParseInt(fields[1], 10, 32)
-	if err != nil || partition < 0 {
-		return p, fmt.Errorf("partition %q: want a number", fields[1])
-	}
-	p.partition = int32(partition)
-	if p.offset, err = strconv.ParseInt(fields[2], 10, 64); err != nil {
-		return p, fmt.Errorf("offset %q: want a number", fields[2])
-	}
-	return p, nil
+	return groups.ReadPlan(path, file)
 }

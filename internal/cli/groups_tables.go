@@ -5,20 +5,23 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/admin/groups"
+	"github.com/korvet-io/korvet/internal/cli/escape"
 )
 
 // describe prints a table for each group: its members, its state, or else its offsets.
-func (p groupsPrinter) describe(groups []groupDescription, members, state bool) error {
+func (p groupsPrinter) describe(list []groups.Description, members, state bool) error {
 	if p.json {
-		if groups == nil {
-			groups = []groupDescription{}
+		if list == nil {
+			list = []groups.Description{}
 		}
-		return printJSON(p.out, groups)
+		return printJSON(p.out, list)
 	}
 	printed := false
-	for _, g := range groups {
+	for _, g := range list {
 		if len(g.Members) == 0 {
-			fmt.Fprintf(p.err, "group %s has no members\n", g.Group)
+			fmt.Fprintf(p.err, "group %s has no members\n", escape.Line(g.Group))
 		}
 		rows := p.offsetRows(g)
 		switch {
@@ -42,7 +45,7 @@ func (p groupsPrinter) describe(groups []groupDescription, members, state bool) 
 }
 
 // offsetRows has the partitions, and then the members that read none.
-func (p groupsPrinter) offsetRows(g groupDescription) [][]string {
+func (p groupsPrinter) offsetRows(g groups.Description) [][]string {
 	row := func(topic, partition, epoch string, rest ...string) []string {
 		cells := []string{g.Group, topic, partition}
 		if p.verbose {
@@ -58,7 +61,7 @@ func (p groupsPrinter) offsetRows(g groupDescription) [][]string {
 			orDash(o.ConsumerID), orDash(o.Host), orDash(o.ClientID)))
 	}
 	for _, m := range g.Members {
-		if m.partitions() == 0 {
+		if m.PartitionCount() == 0 {
 			rows = append(rows, row("-", "-", "-", "-", "-", "-", m.ConsumerID, m.Host, m.ClientID))
 		}
 	}
@@ -66,8 +69,8 @@ func (p groupsPrinter) offsetRows(g groupDescription) [][]string {
 }
 
 // memberRows has a column for instance ids only where a member has one.
-func (p groupsPrinter) memberRows(g groupDescription) [][]string {
-	static := slices.ContainsFunc(g.Members, func(m memberDescription) bool { return m.InstanceID != "" })
+func (p groupsPrinter) memberRows(g groups.Description) [][]string {
+	static := slices.ContainsFunc(g.Members, func(m groups.Member) bool { return m.InstanceID != "" })
 	row := func(group, id, instance string, rest ...string) []string {
 		cells := []string{group, id}
 		if static {
@@ -81,7 +84,7 @@ func (p groupsPrinter) memberRows(g groupDescription) [][]string {
 	}
 	rows := [][]string{head}
 	for _, m := range g.Members {
-		cells := row(g.Group, m.ConsumerID, orDash(m.InstanceID), m.Host, m.ClientID, fmt.Sprint(m.partitions()))
+		cells := row(g.Group, m.ConsumerID, orDash(m.InstanceID), m.Host, m.ClientID, fmt.Sprint(m.PartitionCount()))
 		if p.verbose {
 			cells = append(cells, number(m.Epoch), assignment(m.Assignment), number(g.AssignmentEpoch), assignment(m.Target))
 		}
@@ -90,7 +93,7 @@ func (p groupsPrinter) memberRows(g groupDescription) [][]string {
 	return rows
 }
 
-func (p groupsPrinter) stateRows(g groupDescription) [][]string {
+func (p groupsPrinter) stateRows(g groups.Description) [][]string {
 	head := []string{"GROUP", "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY", "STATE"}
 	cells := []string{g.Group, fmt.Sprintf("%s (%d)", g.Coordinator, g.CoordinatorID), orDash(g.Assignor), g.State}
 	if p.verbose {

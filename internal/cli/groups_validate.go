@@ -5,38 +5,30 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
+
+	"github.com/korvet-io/korvet/internal/admin/groups"
 )
 
-// groupsJob is what the texts of the flags mean.
-type groupsJob struct {
-	scopes []scope
-	way    string        // of resetting: one of resetWays
-	at     int64         // Unix milliseconds, of --to-datetime
-	back   time.Duration // of --by-duration
-	plan   []planned     // of --from-file
-}
-
 // validate checks the flags. changed tells whether a flag was given.
-func (f *groupsFlags) validate(changed func(string) bool) (groupsJob, error) {
+func (f *groupsFlags) validate(changed func(string) bool) (groups.ResetOptions, error) {
 	if err := f.validateAction(); err != nil {
-		return groupsJob{}, err
+		return groups.ResetOptions{}, err
 	}
 	if err := f.validateDetails(); err != nil {
-		return groupsJob{}, err
+		return groups.ResetOptions{}, err
 	}
-	var job groupsJob
+	job := groups.ResetOptions{AllTopics: f.allTopics, Execute: f.reset.execute, Offset: f.reset.toOffset, Shift: f.reset.shiftBy}
 	for _, text := range f.topics {
-		s, err := parseScope(text)
+		s, err := parseSelection(text)
 		if err != nil {
-			return groupsJob{}, fmt.Errorf("--topic %s: %w", text, err)
+			return groups.ResetOptions{}, fmt.Errorf("--topic %s: %w", text, err)
 		}
-		job.scopes = append(job.scopes, s)
+		job.Selections = append(job.Selections, s)
 	}
 	ways := slices.DeleteFunc(slices.Clone(resetWays), func(way string) bool { return !changed(way) })
 	if !f.resetOffsets {
 		if len(ways) > 0 || f.reset.dryRun || f.reset.execute || f.reset.export {
-			return groupsJob{}, errors.New("--to-..., --by-duration, --shift-by, --from-file, --dry-run, --execute and --export go with --reset-offsets")
+			return groups.ResetOptions{}, errors.New("--to-..., --by-duration, --shift-by, --from-file, --dry-run, --execute and --export go with --reset-offsets")
 		}
 		return job, nil
 	}
@@ -99,7 +91,7 @@ func (f *groupsFlags) validateDetails() error {
 }
 
 // validateReset checks where offsets are to be reset to, and reads it.
-func (f *groupsFlags) validateReset(ways []string, job *groupsJob) error {
+func (f *groupsFlags) validateReset(ways []string, job *groups.ResetOptions) error {
 	switch {
 	case len(ways) != 1:
 		return fmt.Errorf("--reset-offsets needs one of --%s", strings.Join(resetWays, ", --"))
@@ -110,18 +102,19 @@ func (f *groupsFlags) validateReset(ways []string, job *groupsJob) error {
 	case f.reset.fromFile == "" && len(f.topics) == 0 && !f.allTopics:
 		return errors.New("--reset-offsets needs --topic or --all-topics")
 	}
-	job.way = ways[0]
+	job.Strategy = groups.Strategy(ways[0])
 	var err error
-	switch job.way {
+	switch ways[0] {
 	case "to-datetime":
-		job.at, err = parseDatetime(f.reset.toDatetime)
+		job.Time, err = parseDatetime(f.reset.toDatetime)
 	case "by-duration":
-		job.back, err = parsePeriod(f.reset.byDuration)
+		job.Strategy = groups.ToDatetime
+		job.Time, err = parseAge(f.reset.byDuration)
 	case "from-file":
-		job.plan, err = readPlan(f.reset.fromFile)
+		job.Plan, err = readPlan(f.reset.fromFile)
 	}
 	if err != nil {
-		return fmt.Errorf("--%s: %w", job.way, err)
+		return fmt.Errorf("--%s: %w", ways[0], err)
 	}
 	return nil
 }

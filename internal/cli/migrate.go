@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -101,15 +100,7 @@ func (f *migrateFlags) validate(changed func(string) bool) (map[string]*string, 
 	case f.quiet < 0 || f.timeout < 0:
 		return nil, errors.New("--quiet and --timeout must not be negative")
 	}
-	configs := map[string]*string{}
-	for _, c := range f.configs {
-		name, value, ok := strings.Cut(c, "=")
-		if !ok || name == "" {
-			return nil, fmt.Errorf("--config %s: want name=value", c)
-		}
-		configs[name] = &value
-	}
-	return configs, nil
+	return parseTopicConfigs(f.configs)
 }
 
 // start connects and does what is asked for.

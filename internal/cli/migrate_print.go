@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/admin/migrate"
+	"github.com/korvet-io/korvet/internal/cli/escape"
 )
 
 // migratePrinter prints for people or, with json, for programs. Progress goes to err.
@@ -22,12 +23,12 @@ type migratePrinter struct {
 func (p migratePrinter) table(rows [][]string) error {
 	w := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	for _, row := range rows {
-		fmt.Fprintln(w, strings.Join(row, "\t")+"\t")
+		fmt.Fprintln(w, escape.Row(row)+"\t")
 	}
 	return w.Flush()
 }
 
-func (p migratePrinter) say(text string) { fmt.Fprintln(p.err, text) }
+func (p migratePrinter) say(text string) { fmt.Fprintln(p.err, escape.Line(text)) }
 
 func (p migratePrinter) progress(n migrate.Progress) {
 	p.say(fmt.Sprintf("copied %d records, %d bytes; %d to go", n.Records, n.Bytes, n.Behind))
@@ -71,22 +72,22 @@ func (p migratePrinter) plan(plan *migrate.Plan) error {
 		if slices.Contains(plan.Changed, name) {
 			changed = "  (not as in the source)"
 		}
-		fmt.Fprintf(p.out, "  %s=%s%s\n", name, plan.Configs[name], changed)
+		fmt.Fprintf(p.out, "  %s=%s%s\n", name, escape.Line(plan.Configs[name]), changed)
 	}
 	if len(plan.Groups) > 0 {
 		fmt.Fprintln(p.out)
 	}
 	for _, g := range plan.Groups {
-		fmt.Fprintf(p.out, "group %s (%s)\n", g.Name, orDash(g.State))
+		fmt.Fprintf(p.out, "group %s (%s)\n", escape.Line(g.Name), orDash(g.State))
 		for _, o := range g.Offsets {
 			fmt.Fprintf(p.out, "  partition %d at %d\n", o.Partition, o.Offset)
 		}
 	}
 	for _, note := range plan.Notes {
-		fmt.Fprintf(p.out, "\nnote: %s\n", note)
+		fmt.Fprintf(p.out, "\nnote: %s\n", escape.Line(note))
 	}
 	for _, problem := range plan.Problems {
-		fmt.Fprintf(p.out, "\nproblem: %s\n", problem)
+		fmt.Fprintf(p.out, "\nproblem: %s\n", escape.Line(problem))
 	}
 	return nil
 }
@@ -156,7 +157,7 @@ func (p migratePrinter) cutover(r *migrate.CutoverResult, from, to string) error
 	}
 	for _, g := range r.Groups {
 		if g.Done != "translated" {
-			fmt.Fprintf(p.out, "group %s: %s\n", g.Name, g.Done)
+			fmt.Fprintf(p.out, "group %s: %s\n", escape.Line(g.Name), g.Done)
 		}
 	}
 	source, target := r.Source, r.Target

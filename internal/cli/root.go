@@ -9,10 +9,12 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
+	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/config"
 )
 
@@ -28,7 +30,9 @@ type env struct {
 	vars     []string // environment variables
 	settings []string // --korvet.* flags
 	in       io.Reader
-	out, err io.Writer
+	out      io.Writer // standard output, with control characters escaped
+	rawOut   io.Writer // standard output as it is
+	err      io.Writer
 }
 
 // usageError is a command line that cannot be understood.
@@ -38,7 +42,7 @@ type usageError struct{ error }
 // context; further ones change nothing, so that what was started is stopped in order, child processes included.
 func Run(args, vars []string, in io.Reader, out, stderr io.Writer) int {
 	settings, args := config.SplitFlags(args)
-	root := newRoot(&env{vars: vars, settings: settings, in: in, out: out, err: stderr})
+	root := newRoot(&env{vars: vars, settings: settings, in: in, out: escape.Writer(out), rawOut: out, err: stderr})
 	root.SetArgs(args)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -56,7 +60,7 @@ func Run(args, vars []string, in io.Reader, out, stderr io.Writer) int {
 	if err == nil {
 		return exitOK
 	}
-	fmt.Fprintf(stderr, "korvet: %v\n", err)
+	printError(stderr, err)
 	var usage usageError
 	if errors.As(err, &usage) {
 		fmt.Fprintf(stderr, "%s --help tells more\n", command.CommandPath())
@@ -83,17 +87,19 @@ func newRoot(e *env) *cobra.Command {
 		Args:          noArgs,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			if len(e.settings) > 0 && cmd.Annotations[takesSettings] == "" {
-				return usageError{fmt.Errorf("%s takes no settings: %s", cmd.CommandPath(), e.settings[0])}
+				name, _, _ := strings.Cut(e.settings[0], "=") // the value may be a password
+				return usageError{fmt.Errorf("%s takes no settings: %s", cmd.CommandPath(), name)}
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	root.SetIn(e.in)
-	root.SetOut(e.out)
+	root.SetOut(e.rawOut)
 	root.SetErr(e.err)
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
 	root.AddCommand(newServer(e), newWorker(e), newDemo(e), newConfig(e), newTopics(e), newGroups(e), newMigrate(e), newRedis(e), newTables(e), newRecover(e), newVersion(e))
+	useCommonParsers(root)
 	return root
 }
 

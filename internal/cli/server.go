@@ -29,7 +29,7 @@ func newProcess(e *env, use, short, long string, fixed ...string) *cobra.Command
 			if err := contradiction(use, e.settings, fixed); err != nil {
 				return usageError{err}
 			}
-			c, values, err := config.Load(config.Sources{File: file, Env: e.vars, Flags: slices.Concat(e.settings, fixed)})
+			c, values, err := e.loadConfig(file, slices.Concat(e.settings, fixed))
 			if err != nil {
 				return err
 			}
@@ -49,7 +49,7 @@ func contradiction(use string, flags, fixed []string) error {
 	for _, set := range fixed {
 		name, value, _ := strings.Cut(set, "=")
 		for _, flag := range flags {
-			if n, v, _ := strings.Cut(flag, "="); n == name && v != value {
+			if n, v, _ := strings.Cut(flag, "="); n == name && !strings.EqualFold(v, value) {
 				return fmt.Errorf("%s contradicts korvet %s, which is korvet server with %s", flag, use, set)
 			}
 		}

@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/korvet-io/korvet/internal/admin/topics"
 )
 
 // topicsFlags are the flags of korvet topics, named as kafka-topics has them.
@@ -62,7 +65,8 @@ func newTopics(e *env) *cobra.Command {
 }
 
 // validate checks the flags and returns the settings to change.
-func (f *topicsFlags) validate(partitionsSet bool) ([]kadm.AlterConfig, error) {
+func (f *topicsFlags) validate(partitionsSet bool) (map[string]*string, error) {
+	f.topics = trimEach(f.topics)
 	actions := 0
 	for _, wanted := range []bool{f.create, f.list, f.describe, f.alter, f.delete} {
 		if wanted {
@@ -85,21 +89,10 @@ func (f *topicsFlags) validate(partitionsSet bool) ([]kadm.AlterConfig, error) {
 	case f.alter && !partitionsSet && len(f.configs)+len(f.deleteConfigs) == 0:
 		return nil, errors.New("--alter needs --partitions, --config or --delete-config")
 	}
-	var configs []kadm.AlterConfig
-	for _, c := range f.configs {
-		name, value, ok := strings.Cut(c, "=")
-		if !ok || name == "" {
-			return nil, fmt.Errorf("--config %s: want name=value", c)
-		}
-		configs = append(configs, kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: &value})
-	}
-	for _, name := range f.deleteConfigs {
-		configs = append(configs, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: name})
-	}
-	return configs, nil
+	return parseTopicConfigs(f.configs)
 }
 
-func (f *topicsFlags) run(ctx context.Context, configs []kadm.AlterConfig, p topicsPrinter) error {
+func (f *topicsFlags) run(ctx context.Context, configs map[string]*string, p topicsPrinter) error {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
 	client, err := openClient(ctx, f.bootstrap, "korvet-topics")
@@ -107,17 +100,36 @@ func (f *topicsFlags) run(ctx context.Context, configs []kadm.AlterConfig, p top
 		return err
 	}
 	defer client.Close()
-	t := topicsAdmin{client: kadm.NewClient(client), flags: f, print: p}
+	admin := kadm.NewClient(client)
 	switch {
 	case f.create:
-		return t.create(ctx, configs)
-	case f.list:
-		return t.list(ctx)
-	case f.describe:
-		return t.describe(ctx)
+		return p.done(topics.Create(ctx, admin, f.topics, topics.CreateOptions{Partitions: f.partitions, ReplicationFactor: f.replicas, Configs: configs, IfNotExists: f.ifNotExists}))
 	case f.alter:
-		return t.alter(ctx, configs)
-	default:
-		return t.delete(ctx)
+		return p.done(topics.Alter(ctx, admin, f.topics, topics.AlterOptions{Partitions: f.partitions, Configs: f.changes(configs), IfExists: f.ifExists}))
+	case f.delete:
+		return p.done(topics.Delete(ctx, admin, f.topics, f.ifExists))
+	case f.list:
+		list, err := topics.List(ctx, admin)
+		if err != nil {
+			return err
+		}
+		return p.list(list)
 	}
+	described, err := topics.Describe(ctx, admin, f.topics, f.ifExists)
+	if described == nil {
+		return err
+	}
+	return errors.Join(err, p.describe(described))
+}
+
+// changes combines --config and --delete-config.
+func (f *topicsFlags) changes(configs map[string]*string) []kadm.AlterConfig {
+	var changes []kadm.AlterConfig
+	for _, name := range slices.Sorted(maps.Keys(configs)) {
+		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: configs[name]})
+	}
+	for _, name := range trimEach(f.deleteConfigs) {
+		changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: name})
+	}
+	return changes
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -9,36 +8,9 @@ import (
 	"slices"
 	"text/tabwriter"
 
-	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/korvet-io/korvet/internal/admin/topics"
+	"github.com/korvet-io/korvet/internal/cli/escape"
 )
-
-// topicDone is what happened to one topic: something was done, or an error.
-type topicDone struct {
-	Topic      string `json:"topic"`
-	ID         string `json:"id,omitempty"`
-	Partitions int32  `json:"partitions,omitempty"`
-	Done       string `json:"done,omitempty"`
-	Error      string `json:"error,omitempty"`
-}
-
-type topicDescription struct {
-	Topic      string                 `json:"topic"`
-	ID         string                 `json:"id"`
-	Configs    map[string]string      `json:"configs"` // those set on the topic
-	Partitions []partitionDescription `json:"partitions"`
-}
-
-type partitionDescription struct {
-	Partition   int32  `json:"partition"`
-	Leader      int32  `json:"leader"`
-	LeaderEpoch int32  `json:"leader_epoch"`
-	LogStart    int64  `json:"log_start_offset"`
-	LogEnd      int64  `json:"log_end_offset"`
-	Error       string `json:"error,omitempty"`
-}
-
-// topicID writes an id as Kafka's own tools do: base64 for URLs, without padding.
-func topicID(id kadm.TopicID) string { return base64.RawURLEncoding.EncodeToString(id[:]) }
 
 // topicsPrinter prints for people or, with json, for programs.
 type topicsPrinter struct {
@@ -46,10 +18,13 @@ type topicsPrinter struct {
 	json bool
 }
 
-// done tells what was done, and gives back the errors, which are for programs here; people find them below.
-func (p topicsPrinter) done(all []topicDone, problems []error) error {
+// done prints the results of an operation and returns its failures.
+func (p topicsPrinter) done(all []topics.Result, failures error) error {
+	if all == nil {
+		return failures
+	}
 	if p.json {
-		return errors.Join(append(problems, printJSON(p.out, all))...)
+		return errors.Join(failures, printJSON(p.out, all))
 	}
 	for _, d := range all {
 		if d.Error != "" {
@@ -61,35 +36,30 @@ func (p topicsPrinter) done(all []topicDone, problems []error) error {
 		}
 		fmt.Fprintln(p.out)
 	}
-	return errors.Join(problems...)
+	return failures
 }
 
-func (p topicsPrinter) list(topics []kadm.TopicDetail) error {
-	list := []map[string]any{}
-	for _, t := range topics {
-		if !p.json {
-			fmt.Fprintln(p.out, t.Topic)
-			continue
-		}
-		list = append(list, map[string]any{"topic": t.Topic, "id": topicID(t.ID), "partitions": len(t.Partitions), "internal": t.IsInternal})
-	}
+func (p topicsPrinter) list(list []topics.Summary) error {
 	if p.json {
 		return printJSON(p.out, list)
+	}
+	for _, t := range list {
+		fmt.Fprintln(p.out, t.Topic)
 	}
 	return nil
 }
 
-func (p topicsPrinter) describe(topics []topicDescription) error {
+func (p topicsPrinter) describe(list []topics.Description) error {
 	if p.json {
-		return printJSON(p.out, topics)
+		return printJSON(p.out, list)
 	}
-	for i, t := range topics {
+	for i, t := range list {
 		if i > 0 {
 			fmt.Fprintln(p.out)
 		}
 		fmt.Fprintf(p.out, "topic %s, %s, id %s\n", t.Topic, count(len(t.Partitions), "partition"), t.ID)
 		for _, name := range slices.Sorted(maps.Keys(t.Configs)) {
-			fmt.Fprintf(p.out, "  %s=%s\n", name, t.Configs[name])
+			fmt.Fprintf(p.out, "  %s=%s\n", name, escape.Line(t.Configs[name]))
 		}
 		w := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', tabwriter.AlignRight)
 		fmt.Fprint(w, "  partition\tleader\tepoch\tlog start\tlog end\toffsets\t\n")

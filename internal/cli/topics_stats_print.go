@@ -8,36 +8,7 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/topicstats"
 )
 
-// topicStats is what korvet topics stats tells.
-type topicStats struct {
-	Topic           string                    `json:"topic"`
-	Partitions      int                       `json:"partitions"`
-	Offsets         int64                     `json:"offsets"` // from log starts to log ends: compaction leaves fewer records
-	Sampled         int                       `json:"sampled"`
-	Nulls           int                       `json:"nulls"` // of the sampled ones
-	ValueBytes      float64                   `json:"value_bytes"`
-	Codec           string                    `json:"codec"` // the topic's own
-	Dictionary      bool                      `json:"dictionary"`
-	Rows            []topicstats.Row          `json:"rows"`
-	DictionaryBytes int                       `json:"dictionary_bytes,omitempty"`
-	Redis           string                    `json:"redis,omitempty"` // where memory was measured
-	RedisProblem    string                    `json:"redis_problem,omitempty"`
-	Recommended     topicstats.Recommendation `json:"recommended"`
-}
-
-func (s *topicStats) count(records []topicstats.Record) {
-	bytes := 0
-	for _, r := range records {
-		s.Sampled++
-		bytes += len(r.Value)
-		if r.Value == nil {
-			s.Nulls++
-		}
-	}
-	s.ValueBytes = float64(bytes) / float64(max(1, s.Sampled-s.Nulls))
-}
-
-func (s *topicStats) print(out io.Writer, asJSON bool) error {
+func printStats(out io.Writer, s *topicstats.Report, asJSON bool) error {
 	if asJSON {
 		return printJSON(out, s)
 	}

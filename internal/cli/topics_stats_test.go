@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/admin/topicstats"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
@@ -44,7 +46,7 @@ func statsWorld(t *testing.T, n int) (stats func(args ...string) (int, string, s
 func TestTopicsStatsMeasuresEveryCodecAndTheMemoryInRedis(t *testing.T) {
 	stats, _, redis := statsWorld(t, 1000)
 	code, out, stderr := stats("orders", "--records", "600", "--redis-uri", redis.URI(), "--no-interactive", "--json")
-	var got topicStats
+	var got topicstats.Report
 	if err := json.Unmarshal([]byte(out), &got); err != nil || code != 0 {
 		t.Fatalf("exit %d, %v, said %s%s", code, err, out, stderr)
 	}
@@ -99,54 +101,24 @@ func TestSamplesLieOverTheWholeLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer consumer.Close()
-	partitions, err := sampledPartitions(t.Context(), kadm.NewClient(consumer), scope{topic: "orders", partitions: []int32{0}})
+	selection := kafkaadmin.Selection{Topic: "orders", Partitions: []int32{0}}
+	_, sample, err := topicstats.Sample(t.Context(), consumer, selection, 50)
 	if err != nil {
 		t.Fatal(err)
 	}
-	shares(partitions, 50)
-	s := sampler{client: consumer, topic: "orders"}
-	if err := s.read(t.Context(), partitions); err != nil {
-		t.Fatal(err)
-	}
 	var tenths [10]int
-	for _, r := range s.taken {
+	for _, r := range sample {
 		tenths[r.Offset/100]++
 	}
 	if tenths != [10]int{5, 5, 5, 5, 5, 5, 5, 5, 5, 5} {
 		t.Errorf("of each tenth of the log were read %v", tenths)
 	}
-	if got, want := string(s.taken[0].Headers), "\x04\x0atrace\x02x\x08null\x01"; got != want {
+	if got, want := string(sample[0].Headers), "\x04\x0atrace\x02x\x08null\x01"; got != want {
 		t.Errorf("headers %q, want %q", got, want)
 	}
 	cut, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := s.read(cut, partitions); err == nil {
+	if _, _, err := topicstats.Sample(cut, consumer, selection, 50); err == nil {
 		t.Error("it reads on after an interrupt")
-	}
-}
-
-func TestSharesGoByLengthAndWindowsCoverThePartition(t *testing.T) {
-	partitions := []sampledPartition{{number: 0, start: 10, end: 910}, {number: 1, start: 0, end: 100}, {number: 2, start: 5, end: 5}, {number: 3, start: 0, end: 1}}
-	shares(partitions, 100)
-	for i, want := range []int64{90, 10, 0, 1} {
-		if partitions[i].wanted != want {
-			t.Errorf("partition %d gives %d records, want %d", i, partitions[i].wanted, want)
-		}
-	}
-	for _, p := range partitions {
-		at, total := p.start, int64(0)
-		for i := range int64(sampleRanges) {
-			first, next, n := p.window(i)
-			if n == 0 {
-				continue
-			}
-			if first != at || n > next-first {
-				t.Errorf("partition %d: window %d is %d records of %d to %d after %d", p.number, i, n, first, next, at)
-			}
-			at, total = next, total+n
-		}
-		if at != p.end && p.wanted > 0 || total != p.wanted {
-			t.Errorf("partition %d: windows end at %d of %d with %d of %d records", p.number, at, p.end, total, p.wanted)
-		}
 	}
 }

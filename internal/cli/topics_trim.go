@@ -10,6 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/admin/topics"
+	"github.com/korvet-io/korvet/internal/config/units"
 )
 
 // trimFlags are the flags of korvet topics trim.
@@ -22,14 +26,6 @@ type trimFlags struct {
 	timeout      time.Duration
 }
 
-// trimJob is what the flags mean: which partitions, and where their logs are to start.
-type trimJob struct {
-	scope  scope
-	byTime bool
-	keep   int64 // records that stay, unless byTime
-	before int64 // Unix milliseconds: records before the first one of this time or later go
-}
-
 func newTopicsTrim(e *env) *cobra.Command {
 	var f trimFlags
 	cmd := &cobra.Command{
@@ -40,7 +36,7 @@ the first record that stays. --keep counts offsets back from the log's end. --be
 keeps all from the first one on that is not older. TIME is one of
   2026-01-31T08:00:00+01:00   a time as in RFC 3339
   2026-01-31                  the begin of a day in UTC
-  7d, 36h, 1d12h              so long ago
+  7d, 36h, 1d12h, PT1H        so long ago
   1769842800000               milliseconds since 1970`,
 		Example: `  korvet topics trim orders --keep 1000000
   korvet topics trim orders --before 7d --partition 0,1 --dry-run`,
@@ -49,6 +45,9 @@ keeps all from the first one on that is not older. TIME is one of
 			job, err := f.job(args[0], cmd.Flags().Changed, time.Now())
 			if err != nil {
 				return usageError{err}
+			}
+			if isShortTimestamp(f.before) {
+				e.warn("--before " + f.before + " counts milliseconds since 1970; write a date as 2026-01-31 and an age as 7d")
 			}
 			return f.run(cmd.Context(), job, e.out)
 		},
@@ -76,10 +75,10 @@ func oneTopic(_ *cobra.Command, args []string) error {
 }
 
 // job checks the flags. changed tells whether a flag was given.
-func (f *trimFlags) job(topic string, changed func(string) bool, now time.Time) (trimJob, error) {
-	job := trimJob{scope: scope{topic: topic, partitions: f.partitions}, byTime: changed("before"), keep: f.keep}
+func (f *trimFlags) job(topic string, changed func(string) bool, now time.Time) (topics.TrimOptions, error) {
+	job := topics.TrimOptions{Selection: kafkaadmin.Selection{Topic: topic, Partitions: f.partitions}, ByTime: changed("before"), Keep: f.keep, DryRun: f.dryRun}
 	switch {
-	case changed("keep") == job.byTime:
+	case changed("keep") == job.ByTime:
 		return job, errors.New("trim needs one of --keep and --before")
 	case f.keep < 0:
 		return job, fmt.Errorf("--keep must not be negative: %d", f.keep)
@@ -89,17 +88,17 @@ func (f *trimFlags) job(topic string, changed func(string) bool, now time.Time) 
 			return job, fmt.Errorf("--partition must not be negative: %d", p)
 		}
 	}
-	if !job.byTime {
+	if !job.ByTime {
 		return job, nil
 	}
 	var err error
-	if job.before, err = parseMoment(f.before, now); err != nil {
-		return job, fmt.Errorf("--before: %w", err)
+	if job.Before, err = units.ParseTime(f.before, now); err != nil {
+		return job, fmt.Errorf("--before: %q %w", f.before, err)
 	}
 	return job, nil
 }
 
-func (f *trimFlags) run(ctx context.Context, job trimJob, out io.Writer) error {
+func (f *trimFlags) run(ctx context.Context, job topics.TrimOptions, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
 	client, err := openClient(ctx, f.bootstrap, "korvet-topics")
@@ -107,37 +106,14 @@ func (f *trimFlags) run(ctx context.Context, job trimJob, out io.Writer) error {
 		return err
 	}
 	defer client.Close()
-	t := trimmer{client: kadm.NewClient(client), job: job}
-	plan, err := t.plan(ctx)
-	if err != nil {
+	result, err := topics.Trim(ctx, kadm.NewClient(client), job)
+	if result == nil {
 		return err
 	}
-	var refused error
-	if !f.dryRun {
-		refused = t.trim(ctx, plan)
-	}
-	outcome := trimOutcome{Topic: job.scope.topic, DryRun: f.dryRun, Partitions: plan}
-	return errors.Join(outcome.print(out, f.json), refused)
+	return errors.Join(printTrim(out, result, f.json), err)
 }
 
-// trimOutcome is what was removed, or would be.
-type trimOutcome struct {
-	Topic      string          `json:"topic"`
-	DryRun     bool            `json:"dry_run"`
-	Partitions []partitionTrim `json:"partitions"`
-}
-
-// partitionTrim is how one partition's log start moves. Removed counts offsets, of which some may have had no record.
-type partitionTrim struct {
-	Partition int32  `json:"partition"`
-	From      int64  `json:"from"`
-	To        int64  `json:"to"`
-	Removed   int64  `json:"removed"`
-	LogEnd    int64  `json:"log_end_offset"`
-	Error     string `json:"error,omitempty"`
-}
-
-func (o trimOutcome) print(out io.Writer, asJSON bool) error {
+func printTrim(out io.Writer, o *topics.TrimResult, asJSON bool) error {
 	if asJSON {
 		return printJSON(out, o)
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -45,30 +44,4 @@ func TestTopicsTrimRemovesTheOldestRecordsByCountAndByTime(t *testing.T) {
 
 func outOfRange(f kgo.Fetches) bool {
 	return slices.ContainsFunc(f.Errors(), func(e kgo.FetchError) bool { return errors.Is(e.Err, kerr.OffsetOutOfRange) })
-}
-
-func TestMomentsAreTimesDaysOrSoLongAgo(t *testing.T) {
-	now := time.Date(2026, 1, 31, 8, 0, 0, 0, time.UTC)
-	for text, want := range map[string]time.Time{
-		"2026-01-31T08:00:00Z":          now,
-		"2026-01-31T09:00:00.250+01:00": now.Add(250 * time.Millisecond),
-		"2026-01-31":                    now.Add(-8 * time.Hour),
-		"7d":                            now.Add(-7 * 24 * time.Hour),
-		"1d12h":                         now.Add(-36 * time.Hour),
-		"36h":                           now.Add(-36 * time.Hour),
-		"500ms":                         now.Add(-500 * time.Millisecond),
-		"1769846400000":                 now,
-		"0":                             time.UnixMilli(0),
-		"1960-01-01":                    time.UnixMilli(0),
-		"100000d":                       time.UnixMilli(0),
-	} {
-		if got, err := parseMoment(text, now); err != nil || got != want.UnixMilli() {
-			t.Errorf("%s: %d, %v, want %d", text, got, err, want.UnixMilli())
-		}
-	}
-	for _, text := range []string{"", "yesterday", "-1", "-7d", "2026-13-01", "2026-01-31 08:00:00", "2026-01-31T08:00:00", "999999999999d"} {
-		if got, err := parseMoment(text, now); err == nil {
-			t.Errorf("%q is %d, want an error", text, got)
-		}
-	}
 }

@@ -1,5 +1,4 @@
-// Package topicstats tells what each codec at rest would make of a topic's values: bytes, time and Redis memory. It
-// measures; where the records come from is its caller's business.
+// Package topicstats samples a topic and measures each storage codec on its values: size, time and Redis memory.
 package topicstats
 
 import (

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/korvet-io/korvet/internal/cli/escape"
 )
 
 // Terminal shows frames on a terminal without flicker: on its second screen, each frame in one write over the one
@@ -49,7 +51,7 @@ func frame(lines []string, width, height int) string {
 		if i > 0 {
 			out.WriteString("\r\n")
 		}
-		out.WriteString(cut(line, width))
+		out.WriteString(cut(escape.Line(line), width))
 		out.WriteString("\x1b[K")
 	}
 	out.WriteString("\x1b[J")

@@ -63,5 +63,10 @@ func Text(text string) string {
 	if !strings.ContainsAny(text, "@=") {
 		return text
 	}
-	return embeddedURI.ReplaceAllStringFunc(text, URI)
+	return embeddedURI.ReplaceAllStringFunc(text, func(uri string) string {
+		if strings.Contains(uri, "://[user:password@]") || strings.Contains(uri, "://user:password@") { // a usage hint
+			return uri
+		}
+		return URI(uri)
+	})
 }

@@ -69,3 +69,50 @@ func FuzzParsers(f *testing.F) {
 		}
 	})
 }
+
+func TestParseTime(t *testing.T) {
+	now := time.Date(2026, 1, 31, 8, 0, 0, 0, time.UTC)
+	for text, want := range map[string]time.Time{
+		"2026-01-31T08:00:00Z":          now,
+		"2026-01-31T09:00:00.250+01:00": now.Add(250 * time.Millisecond),
+		"2026-01-31":                    now.Add(-8 * time.Hour),
+		"2026-01-31 08:00:00":           now,
+		"2026-01-31T08:00:00":           now,
+		"2026-01-31 8:00 UTC":           now,
+		"P1D":                           now.Add(-day),
+		"7 d":                           now.Add(-7 * day),
+		"2 days ago":                    now.Add(-2 * day),
+		"7d":                            now.Add(-7 * 24 * time.Hour),
+		"1d12h":                         now.Add(-36 * time.Hour),
+		"36h":                           now.Add(-36 * time.Hour),
+		"500ms":                         now.Add(-500 * time.Millisecond),
+		"1769846400000":                 now,
+		"0":                             time.UnixMilli(0),
+		"1960-01-01":                    time.UnixMilli(0),
+		"100000d":                       time.UnixMilli(0),
+	} {
+		if got, err := ParseTime(text, now); err != nil || got != want.UnixMilli() {
+			t.Errorf("%s: %d, %v, want %d", text, got, err, want.UnixMilli())
+		}
+	}
+	for _, text := range []string{"", "yesterday", "-1", "-7d", "2026-13-01", "01/02/2026", "999999999999d"} {
+		if got, err := ParseTime(text, now); err == nil {
+			t.Errorf("%q is %d, want an error", text, got)
+		}
+	}
+}
+
+func TestParseISODuration(t *testing.T) {
+	for text, want := range map[string]time.Duration{
+		"P1D": day, "PT1.5H": 90 * time.Minute, "PT1H30M": 90 * time.Minute, "P2DT3H4M5.5S": 2*day + 3*time.Hour + 4*time.Minute + 5500*time.Millisecond, "pt10s": 10 * time.Second, "PT0S": 0, "P100000D": 100000 * day,
+	} {
+		if got, err := ParseDuration(text); err != nil || got != want {
+			t.Errorf("%s: %v, %v, want %v", text, got, err, want)
+		}
+	}
+	for _, text := range []string{"", "P", "PT", "P1DT", "30", "P1H", "P1M", "P1Y", "-PT1H", "PT1M1H", "P106752D", "P106751DT24H", "P99999999999999999999D", "PT9999999999999H"} {
+		if got, err := ParseDuration(text); err == nil {
+			t.Errorf("%q is %v, want an error", text, got)
+		}
+	}
+}

@@ -1,4 +1,4 @@
-package cli
+package groups
 
 import (
 	"cmp"
@@ -9,10 +9,12 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 )
 
-// offsetDescription is how far a group is in one partition.
-type offsetDescription struct {
+// Offset is a group's position and lag in one partition.
+type Offset struct {
 	Topic       string `json:"topic"`
 	Partition   int32  `json:"partition"`
 	LeaderEpoch *int32 `json:"leader_epoch"`
@@ -25,21 +27,21 @@ type offsetDescription struct {
 	ClientID    string `json:"client_id,omitempty"`
 }
 
-// addOffsets adds to each group the partitions it has committed or its members read, in order.
-func (g groupsAdmin) addOffsets(ctx context.Context, groups []groupDescription) error {
+// AddOffsets fills in each group's Offsets: the partitions that it has committed or that are assigned to its members.
+func AddOffsets(ctx context.Context, client *kadm.Client, groups []Description) error {
 	names := make([]string, len(groups))
 	for i, one := range groups {
 		names[i] = one.Group
 	}
 	var problems []error
 	topics := map[string]bool{}
-	fetched := g.client.FetchManyOffsets(ctx, names...)
+	fetched := client.FetchManyOffsets(ctx, names...)
 	for i := range groups {
 		committed, err := fetched.On(groups[i].Group, func(r *kadm.FetchOffsetsResponse) error { return r.Err })
 		if err != nil {
-			problems = append(problems, groupError("fetch offsets of", groups[i].Group, err, ""))
+			problems = append(problems, kafkaadmin.GroupError("fetch offsets of", groups[i].Group, err, ""))
 		}
-		groups[i].Offsets = progress(groups[i].Members, committed.Fetched)
+		groups[i].Offsets = mergeOffsets(groups[i].Members, committed.Fetched)
 		for _, o := range groups[i].Offsets {
 			topics[o.Topic] = true
 		}
@@ -47,29 +49,29 @@ func (g groupsAdmin) addOffsets(ctx context.Context, groups []groupDescription) 
 	if len(topics) == 0 {
 		return errors.Join(problems...)
 	}
-	ends, err := g.client.ListEndOffsets(ctx, slices.Sorted(maps.Keys(topics))...)
+	ends, err := client.ListEndOffsets(ctx, slices.Sorted(maps.Keys(topics))...)
 	if err != nil {
 		problems = append(problems, fmt.Errorf("list log end offsets: %w", err))
 	}
 	for _, one := range groups {
 		for i := range one.Offsets {
-			one.Offsets[i].measure(ends)
+			one.Offsets[i].setLag(ends)
 		}
 	}
 	return errors.Join(problems...)
 }
 
-// progress puts together what is committed and who reads it.
-func progress(members []memberDescription, committed kadm.OffsetResponses) []offsetDescription {
+// mergeOffsets joins committed offsets with assignments.
+func mergeOffsets(members []Member, committed kadm.OffsetResponses) []Offset {
 	type partition struct {
 		topic  string
 		number int32
 	}
-	all := map[partition]*offsetDescription{}
-	at := func(topic string, number int32) *offsetDescription {
+	all := map[partition]*Offset{}
+	at := func(topic string, number int32) *Offset {
 		key := partition{topic, number}
 		if all[key] == nil {
-			all[key] = &offsetDescription{Topic: topic, Partition: number}
+			all[key] = &Offset{Topic: topic, Partition: number}
 		}
 		return all[key]
 	}
@@ -91,18 +93,18 @@ func progress(members []memberDescription, committed kadm.OffsetResponses) []off
 			}
 		}
 	}
-	offsets := make([]offsetDescription, 0, len(all))
+	offsets := make([]Offset, 0, len(all))
 	for _, o := range all {
 		offsets = append(offsets, *o)
 	}
-	slices.SortFunc(offsets, func(a, b offsetDescription) int {
+	slices.SortFunc(offsets, func(a, b Offset) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	return offsets
 }
 
-// measure fills in the log's end, and the lag where something is committed.
-func (o *offsetDescription) measure(ends kadm.ListedOffsets) {
+// setLag fills in the log's end, and the lag where something is committed.
+func (o *Offset) setLag(ends kadm.ListedOffsets) {
 	end, ok := ends.Lookup(o.Topic, o.Partition)
 	if !ok || end.Err != nil {
 		return

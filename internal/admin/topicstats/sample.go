@@ -1,6 +1,7 @@
-package cli
+package topicstats
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -12,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/admin/topicstats"
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/record"
 )
 
@@ -26,7 +27,7 @@ const (
 type sampler struct {
 	client *kgo.Client // that consumes nothing yet
 	topic  string
-	taken  []topicstats.Record
+	taken  []Record
 	bytes  int
 }
 
@@ -99,8 +100,8 @@ type openWindow struct{ next, left int64 }
 // trimmed log, is over when nothing came for a while.
 func (s *sampler) fill(ctx context.Context, wanted map[int32]*openWindow) error {
 	for len(wanted) > 0 && s.bytes < sampleBytes {
-		patience, cancel := context.WithTimeout(ctx, sampleIdle)
-		fetches := s.client.PollFetches(patience)
+		pollCtx, cancel := context.WithTimeout(ctx, sampleIdle)
+		fetches := s.client.PollFetches(pollCtx)
 		cancel()
 		if err := ctx.Err(); err != nil {
 			return err
@@ -109,7 +110,7 @@ func (s *sampler) fill(ctx context.Context, wanted map[int32]*openWindow) error 
 			if errors.Is(e.Err, context.DeadlineExceeded) {
 				return nil
 			}
-			return topicError(fmt.Sprintf("read partition %d of", e.Partition), s.topic, e.Err, "")
+			return kafkaadmin.TopicError(fmt.Sprintf("read partition %d of", e.Partition), s.topic, e.Err, "")
 		}
 		fetches.EachRecord(func(r *kgo.Record) {
 			w := wanted[r.Partition]
@@ -131,7 +132,7 @@ func (s *sampler) fill(ctx context.Context, wanted map[int32]*openWindow) error 
 func (s *sampler) take(r *kgo.Record) {
 	headers := headerSection(r.Headers)
 	s.bytes += len(r.Key) + len(r.Value) + len(headers)
-	s.taken = append(s.taken, topicstats.Record{
+	s.taken = append(s.taken, Record{
 		Key: r.Key, Value: r.Value, Headers: headers, Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli(), Stamped: r.Attrs.TimestampType() == 1,
 	})
 }
@@ -148,22 +149,22 @@ func headerSection(headers []kgo.RecordHeader) []byte {
 	return b
 }
 
-// sampledPartitions are a topic's partitions, all or those of a scope, with their log's ends.
-func sampledPartitions(ctx context.Context, client *kadm.Client, s scope) ([]sampledPartition, error) {
-	set, err := partitionsIn(ctx, client, []scope{s})
+// sampledPartitions returns the selected partitions with their offset ranges.
+func sampledPartitions(ctx context.Context, client *kadm.Client, s kafkaadmin.Selection) ([]sampledPartition, error) {
+	set, err := kafkaadmin.ResolvePartitions(ctx, client, []kafkaadmin.Selection{s})
 	if err != nil {
 		return nil, err
 	}
-	l, err := listLogs(ctx, client, s.topic)
+	l, err := kafkaadmin.ListOffsets(ctx, client, s.Topic)
 	if err != nil {
 		return nil, err
 	}
 	var all []sampledPartition
-	for _, p := range slices.Sorted(maps.Keys(set[s.topic])) {
-		start, _ := l.starts.Lookup(s.topic, p)
-		end, _ := l.ends.Lookup(s.topic, p)
-		if err := firstError(start.Err, end.Err); err != nil {
-			return nil, topicError(fmt.Sprintf("list offsets of partition %d of", p), s.topic, err, "")
+	for _, p := range slices.Sorted(maps.Keys(set[s.Topic])) {
+		start, _ := l.Starts.Lookup(s.Topic, p)
+		end, _ := l.Ends.Lookup(s.Topic, p)
+		if err := cmp.Or(start.Err, end.Err); err != nil {
+			return nil, kafkaadmin.TopicError(fmt.Sprintf("list offsets of partition %d of", p), s.Topic, err, "")
 		}
 		all = append(all, sampledPartition{number: p, start: start.Offset, end: end.Offset})
 	}

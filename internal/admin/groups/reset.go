@@ -1,0 +1,192 @@
+package groups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+)
+
+// Reset computes new offsets for each group and, with Execute, commits them. A group that has members is left unchanged.
+func Reset(ctx context.Context, client *kadm.Client, names []string, o ResetOptions) ([]NewOffset, error) {
+	r := resetter{ResetOptions: o, client: client}
+	all := []NewOffset{}
+	var problems []error
+	for _, name := range names {
+		plan, err := r.planReset(ctx, name)
+		if err == nil && o.Execute {
+			err = commit(ctx, client, name, plan)
+		}
+		if err != nil {
+			problems = append(problems, err)
+			continue
+		}
+		all = append(all, plan...)
+	}
+	return all, errors.Join(problems...)
+}
+
+type resetter struct {
+	ResetOptions
+	client *kadm.Client
+}
+
+// planReset computes the new offsets of one group.
+func (r resetter) planReset(ctx context.Context, group string) ([]NewOffset, error) {
+	found, err := Describe(ctx, r.client, []string{group})
+	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) { // its first commit makes a group
+		return nil, err
+	}
+	for _, one := range found {
+		if one.State != "Empty" {
+			return nil, fmt.Errorf("reset offsets of group %s: it is %s with %s: stop its members first, offsets can only be reset while a group has none", kafkaadmin.Name(group), one.State, kafkaadmin.Count(len(one.Members), "member"))
+		}
+	}
+	committed, err := r.client.FetchOffsets(ctx, group)
+	if err != nil {
+		return nil, kafkaadmin.GroupError("fetch offsets of", group, err, "")
+	}
+	wanted, partitions, err := r.selectPartitions(ctx, group, committed)
+	if err != nil || len(partitions) == 0 {
+		return nil, err
+	}
+	logs, err := r.listOffsets(ctx, partitions.Topics())
+	if err != nil {
+		return nil, err
+	}
+	var plan []NewOffset
+	var problems []error
+	for _, t := range partitions.Sorted() {
+		for _, p := range t.Partitions {
+			one := NewOffset{Group: group, Topic: t.Topic, Partition: p}
+			if o, ok := committed.Lookup(t.Topic, p); ok && o.Err == nil && o.At >= 0 {
+				one.Committed = &o.At
+			}
+			if err := r.target(&one, wanted, logs); err != nil {
+				problems = append(problems, fmt.Errorf("reset offset of %s-%d of group %s: %w", t.Topic, p, kafkaadmin.Name(group), err))
+			}
+			plan = append(plan, one)
+		}
+	}
+	return plan, errors.Join(problems...)
+}
+
+// selectPartitions returns the partitions to reset and, for FromPlan, their planned offsets.
+func (r resetter) selectPartitions(ctx context.Context, group string, committed kadm.OffsetResponses) (kadm.Offsets, kadm.TopicsSet, error) {
+	if r.AllTopics {
+		return nil, committed.Partitions(), nil
+	}
+	if r.Strategy != FromPlan {
+		partitions, err := kafkaadmin.ResolvePartitions(ctx, r.client, r.Selections)
+		return nil, partitions, err
+	}
+	wanted := kadm.Offsets{}
+	var selections []kafkaadmin.Selection
+	for _, p := range r.Plan.Rows {
+		if p.Group == "" || p.Group == group {
+			wanted.AddOffset(p.Topic, p.Partition, p.Offset, -1)
+			selections = append(selections, kafkaadmin.Selection{Topic: p.Topic, Partitions: []int32{p.Partition}})
+		}
+	}
+	if len(selections) == 0 {
+		return nil, nil, fmt.Errorf("reset offsets of group %s: %s says nothing of it", kafkaadmin.Name(group), r.Plan.Name)
+	}
+	partitions, err := kafkaadmin.ResolvePartitions(ctx, r.client, selections)
+	return wanted, partitions, err
+}
+
+// listOffsets returns the log offsets that the strategy needs.
+func (r resetter) listOffsets(ctx context.Context, topics []string) (kafkaadmin.Offsets, error) {
+	if r.Strategy == ToDatetime {
+		return kafkaadmin.ListOffsetsAt(ctx, r.client, r.Time, topics...)
+	}
+	return kafkaadmin.ListOffsets(ctx, r.client, topics...)
+}
+
+// target sets the new offset of one partition, which is within its log.
+func (r resetter) target(one *NewOffset, wanted kadm.Offsets, l kafkaadmin.Offsets) error {
+	start, startKnown := l.Starts.Lookup(one.Topic, one.Partition)
+	end, endKnown := l.Ends.Lookup(one.Topic, one.Partition)
+	at, _ := l.At.Lookup(one.Topic, one.Partition)
+	if err := cmp.Or(start.Err, end.Err, at.Err); err != nil {
+		return err
+	}
+	if !startKnown || !endKnown {
+		return kerr.UnknownTopicOrPartition
+	}
+	switch r.Strategy {
+	case ToEarliest:
+		one.Offset = start.Offset
+	case ToLatest:
+		one.Offset = end.Offset
+	case ToDatetime:
+		if one.Offset = at.Offset; at.Offset >= end.Offset {
+			one.Note = "the log's end, for no record is that young"
+		}
+	case ToOffset:
+		one.Offset = r.Offset
+	case FromPlan:
+		o, _ := wanted.Lookup(one.Topic, one.Partition)
+		one.Offset = o.At
+	default:
+		if err := r.targetFromCommitted(one, end.Offset); err != nil {
+			return err
+		}
+	}
+	one.clamp(start.Offset, end.Offset)
+	return nil
+}
+
+// targetFromCommitted handles ShiftBy and ToCurrent.
+func (r resetter) targetFromCommitted(one *NewOffset, end int64) error {
+	switch {
+	case r.Strategy == ShiftBy && one.Committed == nil:
+		return errors.New("there is no committed offset to shift")
+	case r.Strategy == ShiftBy:
+		one.Offset = *one.Committed + r.Shift
+		if r.Shift > 0 && one.Offset < *one.Committed { // past the largest number
+			one.Offset = end + 1
+		}
+	case one.Committed == nil:
+		one.Offset, one.Note = end, "the log's end, for nothing is committed"
+	default:
+		one.Offset = *one.Committed
+	}
+	return nil
+}
+
+// clamp moves an offset outside of the log to its nearer end.
+func (o *NewOffset) clamp(start, end int64) {
+	if asked := o.Offset; asked < start {
+		o.Offset, o.Note = start, fmt.Sprintf("the log's start, for %d is below it", asked)
+	} else if asked > end {
+		o.Offset, o.Note = end, fmt.Sprintf("the log's end, for %d is beyond it", asked)
+	}
+}
+
+// commit stores the new offsets in one request, as a client outside the group.
+func commit(ctx context.Context, client *kadm.Client, group string, plan []NewOffset) error {
+	if len(plan) == 0 {
+		return nil
+	}
+	offsets := kadm.Offsets{}
+	for _, one := range plan {
+		offsets.AddOffset(one.Topic, one.Partition, one.Offset, -1)
+	}
+	responses, err := client.CommitOffsets(ctx, group, offsets)
+	if err != nil {
+		return kafkaadmin.GroupError("reset offsets of", group, err, "")
+	}
+	var problems []error
+	for _, r := range responses.Sorted() {
+		if r.Err != nil {
+			problems = append(problems, kafkaadmin.GroupError(fmt.Sprintf("reset offset of %s-%d of", r.Topic, r.Partition), group, r.Err, ""))
+		}
+	}
+	return errors.Join(problems...)
+}

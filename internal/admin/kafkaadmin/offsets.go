@@ -1,0 +1,39 @@
+// Package kafkaadmin holds what the admin operations on the Kafka port share: selecting partitions, listing their
+// offsets, and wording the broker's errors.
+package kafkaadmin
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+// Offsets are the log start and end offsets of partitions.
+type Offsets struct {
+	Starts, Ends kadm.ListedOffsets
+	At           kadm.ListedOffsets // set by ListOffsetsAt only
+}
+
+// ListOffsets returns the offsets of all partitions of the topics.
+func ListOffsets(ctx context.Context, client *kadm.Client, topics ...string) (l Offsets, err error) {
+	if l.Starts, err = client.ListStartOffsets(ctx, topics...); err != nil {
+		return l, fmt.Errorf("list log start offsets: %w", err)
+	}
+	if l.Ends, err = client.ListEndOffsets(ctx, topics...); err != nil {
+		return l, fmt.Errorf("list log end offsets: %w", err)
+	}
+	return l, nil
+}
+
+// ListOffsetsAt also returns the first offsets at or after a time in Unix milliseconds. They are listed last, so they
+// may exceed Ends if records are appended meanwhile.
+func ListOffsetsAt(ctx context.Context, client *kadm.Client, ms int64, topics ...string) (l Offsets, err error) {
+	if l, err = ListOffsets(ctx, client, topics...); err != nil {
+		return l, err
+	}
+	if l.At, err = client.ListOffsetsAfterMilli(ctx, ms, topics...); err != nil {
+		return l, fmt.Errorf("list offsets by time: %w", err)
+	}
+	return l, nil
+}

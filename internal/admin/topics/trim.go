@@ -1,0 +1,141 @@
+package topics
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+)
+
+// TrimOptions select partitions and their new log start.
+type TrimOptions struct {
+	kafkaadmin.Selection
+	ByTime bool
+	Keep   int64 // offsets to keep at the end of each partition, unless ByTime
+	Before int64 // with ByTime: the log starts at the first record at or after this time, in Unix milliseconds
+	DryRun bool
+}
+
+// TrimResult is what was removed, or would be.
+type TrimResult struct {
+	Topic      string             `json:"topic"`
+	DryRun     bool               `json:"dry_run"`
+	Partitions []TrimmedPartition `json:"partitions"`
+}
+
+// TrimmedPartition is how one partition's log start moves. Removed counts offsets, of which some may have had no record.
+type TrimmedPartition struct {
+	Partition int32  `json:"partition"`
+	From      int64  `json:"from"`
+	To        int64  `json:"to"`
+	Removed   int64  `json:"removed"`
+	LogEnd    int64  `json:"log_end_offset"`
+	Error     string `json:"error,omitempty"`
+}
+
+// Trim removes the oldest records of a topic.
+func Trim(ctx context.Context, client *kadm.Client, o TrimOptions) (*TrimResult, error) {
+	plan, err := planTrim(ctx, client, o)
+	if err != nil {
+		return nil, err
+	}
+	if !o.DryRun {
+		err = deleteRecords(ctx, client, o.Topic, plan)
+	}
+	return &TrimResult{Topic: o.Topic, DryRun: o.DryRun, Partitions: plan}, err
+}
+
+// planTrim computes the new log start of each partition without changing anything.
+func planTrim(ctx context.Context, client *kadm.Client, o TrimOptions) ([]TrimmedPartition, error) {
+	topic := o.Topic
+	partitions, err := kafkaadmin.ResolvePartitions(ctx, client, []kafkaadmin.Selection{o.Selection})
+	if err != nil {
+		return nil, err
+	}
+	if err := checkTrimmable(ctx, client, topic); err != nil {
+		return nil, err
+	}
+	l, err := o.listOffsets(ctx, client)
+	if err != nil {
+		return nil, err
+	}
+	var plan []TrimmedPartition
+	for _, p := range slices.Sorted(maps.Keys(partitions[topic])) {
+		start, _ := l.Starts.Lookup(topic, p)
+		end, _ := l.Ends.Lookup(topic, p)
+		first, _ := l.At.Lookup(topic, p)
+		if err := cmp.Or(start.Err, end.Err, first.Err); err != nil {
+			return nil, kafkaadmin.TopicError(fmt.Sprintf("list offsets of partition %d of", p), topic, err, "")
+		}
+		to := end.Offset - o.Keep
+		if o.ByTime {
+			to = min(first.Offset, end.Offset)
+		}
+		to = max(to, start.Offset)
+		plan = append(plan, TrimmedPartition{Partition: p, From: start.Offset, To: to, Removed: to - start.Offset, LogEnd: end.Offset})
+	}
+	return plan, nil
+}
+
+func (o TrimOptions) listOffsets(ctx context.Context, client *kadm.Client) (kafkaadmin.Offsets, error) {
+	if o.ByTime {
+		return kafkaadmin.ListOffsetsAt(ctx, client, o.Before, o.Topic)
+	}
+	return kafkaadmin.ListOffsets(ctx, client, o.Topic)
+}
+
+// checkTrimmable refuses what DeleteRecords would refuse, so that a dry run reports it too.
+func checkTrimmable(ctx context.Context, client *kadm.Client, topic string) error {
+	configs, err := client.DescribeTopicConfigs(ctx, topic)
+	if err != nil {
+		return fmt.Errorf("describe settings: %w", err)
+	}
+	resource, _ := configs.On(topic, nil)
+	for _, c := range resource.Configs {
+		if c.Key == "cleanup.policy" && c.MaybeValue() == "compact" {
+			return fmt.Errorf("trim topic %s: it is compacted (cleanup.policy=compact), its records stay until newer ones of the same key replace them; with compact,delete it can be trimmed", topic)
+		}
+	}
+	return nil
+}
+
+// deleteRecords executes a plan and records each partition's outcome in it.
+func deleteRecords(ctx context.Context, client *kadm.Client, topic string, plan []TrimmedPartition) error {
+	offsets := kadm.Offsets{}
+	for _, p := range plan {
+		if p.To > p.From {
+			offsets.AddOffset(topic, p.Partition, p.To, -1)
+		}
+	}
+	responses, err := client.DeleteRecords(ctx, offsets)
+	var some *kadm.ShardErrors
+	if err != nil && !errors.As(err, &some) {
+		return fmt.Errorf("trim topic %s: %w", topic, err)
+	}
+	var problems []error
+	for i := range plan {
+		p := &plan[i]
+		if _, asked := offsets.Lookup(topic, p.Partition); !asked {
+			continue
+		}
+		r, answered := responses.Lookup(topic, p.Partition)
+		refusal := r.Err
+		if !answered {
+			refusal = fmt.Errorf("outcome unknown: %w", cmp.Or(err, errors.New("missing from the response")))
+		}
+		if refusal != nil {
+			p.To, p.Removed, p.Error = p.From, 0, refusal.Error()
+			problems = append(problems, kafkaadmin.TopicError(fmt.Sprintf("trim partition %d of", p.Partition), topic, refusal, ""))
+			continue
+		}
+		p.To = r.LowWatermark
+		p.Removed = max(0, p.To-p.From)
+	}
+	return errors.Join(problems...)
+}

@@ -1,0 +1,125 @@
+package topicstats
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redis/rueidis"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+)
+
+// Report compares the codecs on a sample of a topic's records.
+type Report struct {
+	Topic           string         `json:"topic"`
+	Partitions      int            `json:"partitions"`
+	Offsets         int64          `json:"offsets"` // from log starts to log ends: compaction leaves fewer records
+	Sampled         int            `json:"sampled"`
+	Nulls           int            `json:"nulls"` // of the sampled ones
+	ValueBytes      float64        `json:"value_bytes"`
+	Codec           string         `json:"codec"` // the topic's own
+	Dictionary      bool           `json:"dictionary"`
+	Rows            []Row          `json:"rows"`
+	DictionaryBytes int            `json:"dictionary_bytes,omitempty"`
+	Redis           string         `json:"redis,omitempty"` // where memory was measured
+	RedisProblem    string         `json:"redis_problem,omitempty"`
+	Recommended     Recommendation `json:"recommended"`
+
+	methods  []Method // one for each row
+	measured []Record
+}
+
+func (s *Report) count(records []Record) {
+	bytes := 0
+	for _, r := range records {
+		s.Sampled++
+		bytes += len(r.Value)
+		if r.Value == nil {
+			s.Nulls++
+		}
+	}
+	s.ValueBytes = float64(bytes) / float64(max(1, s.Sampled-s.Nulls))
+}
+
+// Sample reads about the given number of records, spread over the selected partitions. It returns them with a report
+// that has no rows yet. The client must not be consuming anything else.
+func Sample(ctx context.Context, client *kgo.Client, s kafkaadmin.Selection, records int64) (*Report, []Record, error) {
+	admin := kadm.NewClient(client)
+	partitions, err := sampledPartitions(ctx, admin, s)
+	if err != nil {
+		return nil, nil, err
+	}
+	shares(partitions, records)
+	report := &Report{Topic: s.Topic, Partitions: len(partitions), Codec: "none"}
+	for _, p := range partitions {
+		report.Offsets += p.end - p.start
+	}
+	configs, err := admin.DescribeTopicConfigs(ctx, s.Topic)
+	if err != nil {
+		return nil, nil, fmt.Errorf("describe settings: %w", err)
+	}
+	resource, _ := configs.On(s.Topic, nil)
+	for _, c := range resource.Configs {
+		switch c.Key {
+		case "storage.compression.type":
+			report.Codec = c.MaybeValue()
+		case "storage.compression.dictionary.enabled":
+			report.Dictionary = c.MaybeValue() == "true"
+		}
+	}
+	reader := sampler{client: client, topic: s.Topic}
+	if err := reader.read(ctx, partitions); err != nil {
+		return nil, nil, err
+	}
+	report.count(reader.taken)
+	return report, reader.taken, nil
+}
+
+// MeasureCodecs adds a row for each codec and a recommendation.
+func (s *Report) MeasureCodecs(ctx context.Context, sample []Record) error {
+	if s.Sampled == s.Nulls {
+		return fmt.Errorf("measure topic %s: %s of %s were read: %w", s.Topic, kafkaadmin.Count(s.Sampled, "record"), kafkaadmin.Count(int(s.Offsets), "offset"), ErrNoValues)
+	}
+	training, measured := Split(sample)
+	methods, err := Methods(training)
+	if err != nil {
+		return err
+	}
+	for _, m := range methods {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		row, err := Measure(m, measured, time.Now)
+		if err != nil {
+			return fmt.Errorf("measure topic %s: %w", s.Topic, err)
+		}
+		row.Present = row.Codec == s.Codec && row.Dictionary == s.Dictionary
+		s.Rows = append(s.Rows, row)
+		if m.Dictionary != nil {
+			s.DictionaryBytes = len(m.Dictionary.Blob())
+		}
+	}
+	s.methods, s.measured, s.Recommended = methods, measured, Recommend(s.Rows)
+	return nil
+}
+
+// MeasureRedis adds the Redis memory of a record to the rows of MeasureCodecs and updates the recommendation. After an
+// error no row has it, since the rows are compared with each other.
+func (s *Report) MeasureRedis(ctx context.Context, client rueidis.Client, namespace string) (err error) {
+	rows := slices.Clone(s.Rows)
+	for i, m := range s.methods {
+		scratch := Scratch{Client: client, Key: namespace + ":storage:scratch:" + strings.ToLower(rand.Text()), Now: time.Now}
+		if rows[i].RedisBytes, err = scratch.Measure(ctx, m, s.measured); err != nil {
+			return errors.Join(ctx.Err(), err)
+		}
+	}
+	s.Rows, s.Recommended = rows, Recommend(rows)
+	return nil
+}

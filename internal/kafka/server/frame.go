@@ -57,7 +57,11 @@ const bodyGrowth = 8
 // readBody reads size bytes into memory of its own. What it allocates is at most bodyGrowth times what has arrived, or
 // largeFrame.
 func readBody(r io.Reader, size int) ([]byte, error) {
-	body := make([]byte, min(size, largeFrame))
+	first := size // chosen so that the last step, which holds two buffers, copies only a fraction of the frame
+	for first > largeFrame {
+		first = (first + bodyGrowth - 1) / bodyGrowth
+	}
+	body := make([]byte, first)
 	for have := 0; ; {
 		n, err := io.ReadFull(r, body[have:])
 		if err == io.EOF {

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/korvet-io/korvet/internal/admin/groups"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
@@ -73,7 +74,7 @@ func TestDemoReadsInAGroupThatGoesOnWhereTheRunBeforeEnded(t *testing.T) {
 	r := h.start(h.demo("--rate", "0.0001")...) // one record, and time to look
 	r.says("read_by=")
 	broker := brokerOf(r)
-	var groups []groupDescription
+	var groups []groups.Description
 	eventually(t, "both members, and 21 offsets committed:\n", r.out, func() bool {
 		code, out, _ := h.run("groups", "--bootstrap-server", broker, "--describe", "--group", "demo-consumers", "--json")
 		if code != 0 || json.Unmarshal([]byte(out), &groups) != nil || len(groups) != 1 || len(groups[0].Members) != 2 {

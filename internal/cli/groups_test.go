@@ -13,9 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/admin/groups"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 var update = flag.Bool("update", false, "write the golden files")
@@ -214,7 +216,7 @@ func TestGroupsExportsWhatItReadsFromAFile(t *testing.T) {
 	}
 	var reset struct {
 		Executed bool
-		Offsets  []resetOffset
+		Offsets  []groups.NewOffset
 	}
 	_, out, stderr := w.groups("--reset-offsets", "--all-groups", "--from-file", "saved.csv", "--execute", "--json")
 	if err := json.Unmarshal([]byte(out), &reset); err != nil || !reset.Executed || len(reset.Offsets) != 4 {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/korvet-io/korvet/internal/admin/topics"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
@@ -22,7 +23,7 @@ func topicsOn(t *testing.T) func(args ...string) (int, string, string) {
 }
 
 func TestTopicsAreCreatedChangedAndDeleted(t *testing.T) {
-	topics := topicsOn(t)
+	run := topicsOn(t)
 	steps := []struct {
 		line string
 		code int
@@ -47,7 +48,7 @@ func TestTopicsAreCreatedChangedAndDeleted(t *testing.T) {
 		{"--delete --topic orders --if-exists", 0, "does not exist"},
 	}
 	for _, s := range steps {
-		code, out, stderr := topics(strings.Fields(s.line)...)
+		code, out, stderr := run(strings.Fields(s.line)...)
 		if code != s.code || !strings.Contains(out+stderr, s.want) {
 			t.Errorf("%s: exit %d, said %s%s, want exit %d and %q", s.line, code, out, stderr, s.code, s.want)
 		}
@@ -55,13 +56,13 @@ func TestTopicsAreCreatedChangedAndDeleted(t *testing.T) {
 }
 
 func TestTopicsAnswersInJSON(t *testing.T) {
-	topics := topicsOn(t)
-	var created, altered, deleted []topicDone
+	run := topicsOn(t)
+	var created, altered, deleted []topics.Result
 	var listed []struct {
 		Topic      string
 		Partitions int
 	}
-	var described []topicDescription
+	var described []topics.Description
 	for _, step := range []struct {
 		line string
 		into any
@@ -69,7 +70,7 @@ func TestTopicsAnswersInJSON(t *testing.T) {
 		{"--create --topic a --partitions 2 --json", &created}, {"--list --json", &listed}, {"--describe --json", &described},
 		{"--alter --topic a --partitions 3 --json", &altered}, {"--delete --topic a --json", &deleted},
 	} {
-		code, out, stderr := topics(strings.Fields(step.line)...)
+		code, out, stderr := run(strings.Fields(step.line)...)
 		if err := json.Unmarshal([]byte(out), step.into); err != nil || code != 0 {
 			t.Fatalf("%s: exit %d, %v, said %s%s", step.line, code, err, out, stderr)
 		}
@@ -92,16 +93,16 @@ func TestTopicsAnswersInJSON(t *testing.T) {
 }
 
 func TestTopicsNamesErrorsInJSON(t *testing.T) {
-	topics := topicsOn(t)
-	topics("--create", "--topic", "a")
+	run := topicsOn(t)
+	run("--create", "--topic", "a")
 	for _, line := range []string{"--create --topic a", "--alter --topic b --partitions 3", "--delete --topic b"} {
-		code, out, stderr := topics(append(strings.Fields(line), "--json")...)
-		var done []topicDone
+		code, out, stderr := run(append(strings.Fields(line), "--json")...)
+		var done []topics.Result
 		if err := json.Unmarshal([]byte(out), &done); err != nil || code != exitError || len(done) != 1 || done[0].Done != "" || !strings.Contains(stderr, done[0].Error) || done[0].Error == "" {
 			t.Errorf("%s: exit %d, %v, said %s%s", line, code, err, out, stderr)
 		}
 	}
-	if _, out, _ := topics("--describe", "--topic", "b", "--json"); strings.TrimSpace(out) != "[]" {
+	if _, out, _ := run("--describe", "--topic", "b", "--json"); strings.TrimSpace(out) != "[]" {
 		t.Errorf("describe nothing: %s", out)
 	}
 }

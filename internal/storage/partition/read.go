@@ -146,7 +146,7 @@ func (p *Partition) Read(ctx context.Context, req ReadRequest, dst []byte) (Read
 	if req.Offset < s.logStart || req.Offset > s.leo {
 		return res, fmt.Errorf("%w: %d is not in [%d, %d]", ErrOffsetOutOfRange, req.Offset, s.logStart, s.leo)
 	}
-	if req.Offset >= s.high {
+	if req.Offset >= s.high || req.MaxBytes == 0 && !req.AtLeastOne { // a full response needs only the bounds
 		return res, nil
 	}
 	tier, out, hit := cacheTier, dst, false

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/config/redact"
 	"github.com/korvet-io/korvet/internal/kafka/api"
 )
 
@@ -25,7 +26,7 @@ func NewLogger(c config.Log, out io.Writer) (*slog.Logger, error) {
 	for name, level := range components {
 		loggers.component(name).set(level)
 	}
-	options := &slog.HandlerOptions{Level: slog.Level(math.MinInt), ReplaceAttr: nameLevel} // levelled lets through what it may
+	options := &slog.HandlerOptions{Level: slog.Level(math.MinInt), ReplaceAttr: rewriteAttr} // levelled lets through what it may
 	var handler slog.Handler = slog.NewTextHandler(out, options)
 	if c.Format == "json" {
 		handler = slog.NewJSONHandler(out, options)
@@ -60,6 +61,14 @@ func levelOf(name string) slog.Level {
 	return map[string]slog.Level{
 		"TRACE": levelTrace, "DEBUG": slog.LevelDebug, "INFO": slog.LevelInfo, "WARN": slog.LevelWarn, "ERROR": slog.LevelError, "FATAL": levelFatal,
 	}[name]
+}
+
+// rewriteAttr masks passwords in URIs, which the errors of libraries may quote.
+func rewriteAttr(groups []string, a slog.Attr) slog.Attr {
+	if _, isError := a.Value.Any().(error); isError || a.Value.Kind() == slog.KindString {
+		return slog.String(a.Key, redact.Text(a.Value.String()))
+	}
+	return nameLevel(groups, a)
 }
 
 // nameLevel writes TRACE and FATAL instead of DEBUG-4 and ERROR+4.

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"errors"
 	"log/slog"
 	"strings"
 	"testing"
@@ -73,5 +74,17 @@ func TestLevelsChangeWhileTheLoggerIsUsed(t *testing.T) {
 func TestAnotherKindOfLoggerHasNoLevelsToChange(t *testing.T) {
 	if got := loggersOf(slog.New(slog.DiscardHandler)).Levels(); len(got) != 1 {
 		t.Errorf("levels %v", got)
+	}
+}
+
+func TestLogMasksPasswordsInErrors(t *testing.T) {
+	var out strings.Builder
+	log, err := NewLogger(config.Log{Level: "info"}, &out)
+	if err != nil {
+		t.Fatal(err)
+	}
+	log.Warn("failed", "error", errors.New("dial postgres://u:Sesame@h/db: refused"))
+	if !strings.Contains(out.String(), "dial postgres://u:********@h/db: refused") {
+		t.Error(out.String())
 	}
 }

@@ -95,7 +95,7 @@ func (f *redisFlags) load(e *env) (*config.Config, error) {
 	if f.uri != "" {
 		flags = append(flags[:len(flags):len(flags)], "--korvet.redis.uri="+f.uri, "--korvet.storage.local.redis.uri="+f.uri)
 	}
-	c, _, err := config.Load(config.Sources{File: f.file, Env: e.vars, Flags: flags})
+	c, _, err := e.loadConfig(f.file, flags)
 	return c, err
 }
 

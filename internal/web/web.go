@@ -11,6 +11,8 @@ import (
 	"net/http/pprof"
 	"strings"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/config/redact"
 )
 
 // Options are what the server tells.
@@ -87,5 +89,5 @@ func answer(w http.ResponseWriter, status int, text string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
-	_, _ = io.WriteString(w, text+"\n") // the client may be gone
+	_, _ = io.WriteString(w, redact.Text(text)+"\n") // the client may be gone
 }

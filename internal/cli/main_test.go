@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -16,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 // asKorvet makes the test binary the korvet command.
@@ -148,15 +149,7 @@ func eventually(t *testing.T, what string, detail *output, condition func() bool
 	}
 }
 
-func freePort(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return strconv.Itoa(l.Addr().(*net.TCPAddr).Port)
-}
+func freePort(t *testing.T) string { return strconv.Itoa(redistest.FreePort(t)) }
 
 // get returns the status, 0 when nobody answers, and the body.
 func get(url string) (int, string) {

@@ -3,7 +3,6 @@ package documents
 import (
 	"net"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -57,10 +56,7 @@ func TestTheReadmesGroup(t *testing.T) {
 	if blocks == nil {
 		t.Fatal("README.md has no group with its outcome")
 	}
-	korvet := filepath.Join(t.TempDir(), "korvet")
-	if out, err := exec.Command("go", "build", "-o", korvet, "../../cmd/korvet").CombinedOutput(); err != nil {
-		t.Fatalf("build korvet: %v: %s", err, out)
-	}
+	korvet := harness.Binary(t)
 	commands := strings.NewReplacer("localhost:9092", b.Addr, "redis-cli", "redis-cli --no-raw -p "+redisPort,
 		"bin/korvet groups", korvet+" groups --bootstrap-server "+b.Addr).Replace(blocks[1])
 	out, err := exec.Command("bash", "-euo", "pipefail", "-c", `echo 'o-17:{"amount":42}' | kcat -P -b `+b.Addr+" -t orders -K :\n"+commands).Output()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -53,10 +52,7 @@ func runner(t *testing.T, b *harness.Broker) func(script string) (string, error)
 	if err != nil {
 		t.Fatal(err)
 	}
-	korvet := filepath.Join(t.TempDir(), "korvet")
-	if out, err := exec.Command("go", "build", "-o", korvet, "../../cmd/korvet").CombinedOutput(); err != nil {
-		t.Fatalf("build korvet: %v: %s", err, out)
-	}
+	korvet := harness.Binary(t)
 	tables := " --korvet.redis.uri=redis://" + b.RedisAddr
 	return func(script string) (string, error) {
 		script = strings.NewReplacer(

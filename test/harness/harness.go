@@ -71,7 +71,7 @@ func Start(t testing.TB, o Options) *Broker {
 	if redis == nil {
 		redis = redistest.Start(t, append([]string{"--appendonly", "yes", "--appendfsync", "always"}, o.RedisArgs...)...)
 	}
-	kafkaPort, httpPort := freePort(t), freePort(t)
+	kafkaPort, httpPort := redistest.FreePort(t), redistest.FreePort(t)
 	b := &Broker{
 		Addr:      loopback(kafkaPort),
 		HTTPAddr:  loopback(httpPort),
@@ -134,17 +134,6 @@ func (b *Broker) ready() error {
 		return fmt.Errorf("ask for readiness: status %s", resp.Status)
 	}
 	return nil
-}
-
-// freePort returns a port that was free a moment ago.
-func freePort(t testing.TB) int {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatalf("find a free port: %v", err)
-	}
-	defer func() { _ = l.Close() }()
-	return l.Addr().(*net.TCPAddr).Port
 }
 
 func loopback(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }

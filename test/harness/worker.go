@@ -17,7 +17,7 @@ type Worker struct {
 // StartWorker starts one on a Redis that a broker uses, with further arguments, and waits for nothing. It ends with the test.
 func StartWorker(t testing.TB, redis *redistest.Server, args ...string) *Worker {
 	t.Helper()
-	args = append([]string{"worker", "--korvet.http.host=127.0.0.1", "--korvet.http.port=" + strconv.Itoa(freePort(t)), "--korvet.redis.uri=" + redis.URI()}, args...)
+	args = append([]string{"worker", "--korvet.http.host=127.0.0.1", "--korvet.http.port=" + strconv.Itoa(redistest.FreePort(t)), "--korvet.redis.uri=" + redis.URI()}, args...)
 	w := &Worker{t: t, proc: newProcess(t, "worker", Binary(t), args, nil)}
 	w.Launch()
 	return w

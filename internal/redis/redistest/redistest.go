@@ -39,7 +39,7 @@ type Server struct {
 func Start(t testing.TB, args ...string) *Server {
 	t.Helper()
 	for range 10 {
-		s := &Server{Port: freePort(t), t: t, dir: t.TempDir(), args: args}
+		s := &Server{Port: FreePort(t), t: t, dir: t.TempDir(), args: args}
 		if s.run() {
 			t.Cleanup(s.Kill)
 			return s
@@ -248,14 +248,4 @@ func binary(t testing.TB) string {
 	}
 	t.Fatal("this test needs redis-server or valkey-server in PATH, or KORVET_TEST_REDIS_SERVER")
 	return ""
-}
-
-func freePort(t testing.TB) int {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatalf("find a free port: %v", err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
 }

@@ -62,9 +62,12 @@ func (s *Server) Options(endpoint string) objstore.S3 {
 // Location of the bucket.
 func (s *Server) Location() string { return "s3://" + s.Bucket }
 
-// Start starts a server with an empty bucket.
+// Start starts a server with an empty bucket. With -short it skips the test: the server is not part of a quick run.
 func Start(t testing.TB) *Server {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("needs an S3 server")
+	}
 	binary, err := install()
 	if err != nil {
 		t.Fatal(err)

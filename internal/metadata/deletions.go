@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"time"
 
+	"github.com/google/uuid"
 	"github.com/redis/rueidis"
 )
 
@@ -165,8 +167,27 @@ func (s *Store) Deletions(ctx context.Context) ([]*Topic, error) {
 	return topics, errors.Join(problems...)
 }
 
+// deletionRecordTTL is how long a finished deletion stays on record, for a table that a paused worker reserves late.
+const deletionRecordTTL = 24 * time.Hour
+
+func (s *Store) deletedKey(id uuid.UUID) string { return s.key("topics:deleted:" + id.String()) }
+
+// TopicDeleted reports whether a finished deletion of the topic is on record. ErrUnavailable.
+func (s *Store) TopicDeleted(ctx context.Context, id uuid.UUID) (bool, error) {
+	r, err := s.do(ctx, s.redis.B().Exists().Key(s.deletedKey(id)).Build())
+	if err != nil {
+		return false, fmt.Errorf("read deletion record of topic %s: %w", id, err)
+	}
+	return r.AsBool()
+}
+
 // DeletionDone takes a topic off the list of deletions once nothing of it is left.
 func (s *Store) DeletionDone(ctx context.Context, t *Topic) error {
+	if s.opt.Tables != "" || t.Config.RemoteStorage {
+		if _, err := s.run(ctx, s.scripts.deletionRecord, s.deletedKey(t.ID), strconv.FormatInt(deletionRecordTTL.Milliseconds(), 10)); err != nil {
+			return fmt.Errorf("record deletion of %s: %w", t.Name, err)
+		}
+	}
 	if _, err := s.do(ctx, s.redis.B().Hdel().Key(s.deletingKey()).Field(t.ID.String()).Build()); err != nil {
 		return fmt.Errorf("unlist deletion of %s: %w", t.Name, err)
 	}

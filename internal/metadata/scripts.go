@@ -27,6 +27,9 @@ var topicRemoveLua string
 //go:embed scripts/deletion_list.lua
 var deletionListLua string
 
+//go:embed scripts/deletion_record.lua
+var deletionRecordLua string
+
 //go:embed scripts/config_alter.lua
 var configAlterLua string
 
@@ -62,27 +65,28 @@ var tableForgetLua string
 type scripts struct {
 	layout, topicLook, topicCreate, topicAlter, topicRestore, topicRemove, deletionList, configAlter, nodeLook, nodeHeartbeat, nodeLeave *rueidis.Lua
 	nodeBoot, nodeList                                                                                                                   *rueidis.Lua
-	tableReserve, tableCover, tableDrop, tableForget                                                                                     *rueidis.Lua
+	tableReserve, tableCover, tableDrop, tableForget, deletionRecord                                                                     *rueidis.Lua
 }
 
 func newScripts() scripts {
 	return scripts{
-		layout:        rueidis.NewLuaScript(layoutLua),
-		topicLook:     rueidis.NewLuaScript(topicLookLua),
-		topicCreate:   rueidis.NewLuaScript(topicCreateLua),
-		topicAlter:    rueidis.NewLuaScript(topicAlterLua),
-		topicRestore:  rueidis.NewLuaScript(topicRestoreLua),
-		topicRemove:   rueidis.NewLuaScript(topicRemoveLua),
-		deletionList:  rueidis.NewLuaScript(deletionListLua),
-		configAlter:   rueidis.NewLuaScript(configAlterLua),
-		nodeLook:      rueidis.NewLuaScript(nodeLookLua),
-		nodeHeartbeat: rueidis.NewLuaScript(nodeHeartbeatLua),
-		nodeBoot:      rueidis.NewLuaScript(nodeBootLua),
-		nodeList:      rueidis.NewLuaScript(nodeListLua),
-		nodeLeave:     rueidis.NewLuaScript(nodeLeaveLua),
-		tableReserve:  rueidis.NewLuaScript(tableReserveLua),
-		tableCover:    rueidis.NewLuaScript(tableCoverLua),
-		tableDrop:     rueidis.NewLuaScript(tableDropLua),
-		tableForget:   rueidis.NewLuaScript(tableForgetLua),
+		layout:         rueidis.NewLuaScript(layoutLua),
+		topicLook:      rueidis.NewLuaScript(topicLookLua),
+		topicCreate:    rueidis.NewLuaScript(topicCreateLua),
+		topicAlter:     rueidis.NewLuaScript(topicAlterLua),
+		topicRestore:   rueidis.NewLuaScript(topicRestoreLua),
+		topicRemove:    rueidis.NewLuaScript(topicRemoveLua),
+		deletionList:   rueidis.NewLuaScript(deletionListLua),
+		deletionRecord: rueidis.NewLuaScript(deletionRecordLua),
+		configAlter:    rueidis.NewLuaScript(configAlterLua),
+		nodeLook:       rueidis.NewLuaScript(nodeLookLua),
+		nodeHeartbeat:  rueidis.NewLuaScript(nodeHeartbeatLua),
+		nodeBoot:       rueidis.NewLuaScript(nodeBootLua),
+		nodeList:       rueidis.NewLuaScript(nodeListLua),
+		nodeLeave:      rueidis.NewLuaScript(nodeLeaveLua),
+		tableReserve:   rueidis.NewLuaScript(tableReserveLua),
+		tableCover:     rueidis.NewLuaScript(tableCoverLua),
+		tableDrop:      rueidis.NewLuaScript(tableDropLua),
+		tableForget:    rueidis.NewLuaScript(tableForgetLua),
 	}
 }

@@ -27,6 +27,8 @@ type TableList interface {
 	Tables() []metadata.Table
 	// TopicGone tells whether the topic of a table is gone, and its deletion done. When in doubt it is not.
 	TopicGone(ctx context.Context, t metadata.Table) (bool, error)
+	// TopicDeleted reports whether the deletion of a topic is on record.
+	TopicDeleted(ctx context.Context, topic uuid.UUID) (bool, error)
 	// DropTable parts a table from its topic, and may be repeated.
 	DropTable(ctx context.Context, t metadata.Table) error
 	DroppedTables() []metadata.Table
@@ -107,7 +109,8 @@ func (f *Finisher) tellFailing(ctx context.Context, err error) {
 	}
 }
 
-// dropOrphans drops tables whose topic's deletion did not know of them: they were reserved while it went on.
+// dropOrphans drops tables whose topic's deletion did not know of them: they were reserved while it went on. A topic
+// that is merely missing keeps its table, because Redis may have lost its entry.
 func (f *Finisher) dropOrphans(ctx context.Context) error {
 	d := &f.dropped
 	before := d.gone
@@ -121,11 +124,20 @@ func (f *Finisher) dropOrphans(ctx context.Context) error {
 		if !gone {
 			continue
 		}
+		deleted, err := d.tables.TopicDeleted(ctx, t.TopicID)
+		if err != nil {
+			problems = append(problems, err)
+			continue
+		}
 		since, known := before[t.Location]
+		if !known && !deleted {
+			f.log.Warn("a table's topic is missing and no deletion is on record: the table is kept, and korvet recover restores the topic",
+				"topic", t.Topic, "id", t.TopicID, "location", t.Location)
+		}
 		if !known {
 			since = d.now()
 		}
-		if d.gone[t.Location] = since; d.now().Sub(since) < orphaned {
+		if d.gone[t.Location] = since; !deleted || d.now().Sub(since) < orphaned {
 			continue
 		}
 		if err := d.tables.DropTable(ctx, t); err != nil {

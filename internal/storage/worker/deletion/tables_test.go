@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
@@ -176,5 +178,20 @@ func TestATableIsKeptWhenItsTopicCannotBeRead(t *testing.T) {
 	look()
 	if len(r.objects.cleared) != 0 || len(r.store.Tables()) != 1 {
 		t.Errorf("cleared %v, tables %v", r.objects.cleared, r.store.Tables())
+	}
+}
+
+func TestTableIsKeptWithoutARecordOfDeletion(t *testing.T) {
+	r := newTableRig(t)
+	r.tiered("recreated")
+	for _, name := range []string{"lost", "recreated"} { // Redis has lost the creation of these topics
+		r.reserve(&metadata.Topic{Name: name, ID: uuid.New()})
+	}
+	for range 3 {
+		r.look()
+		r.clock = r.clock.Add(orphaned)
+	}
+	if len(r.objects.cleared) != 0 || len(r.store.Tables()) != 3 || strings.Count(r.log.String(), "no deletion is on record") != 2 {
+		t.Errorf("cleared %v, tables %v, log %s", r.objects.cleared, r.store.Tables(), r.log.String())
 	}
 }

@@ -2,7 +2,10 @@ package app
 
 import (
 	"cmp"
+	"context"
+	"net"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/config"
@@ -21,7 +24,15 @@ func (b *Broker) catalog() http.Handler {
 		MaxRequestBytes: int64(r.Catalog.MaxRequestBytes), CompareBytes: int64(r.Catalog.CompareBytes), CommitTimeout: r.Catalog.CommitTimeout,
 		Vended: vended(r), Committed: b.tableChanged,
 	}
+	if addr := b.httpListener.Addr().(*net.TCPAddr); catalogExposed(&s, addr.IP) {
+		b.log.Warn("the Iceberg catalog accepts commits without a token from anyone who can reach it: set korvet.storage.remote.catalog.token or korvet.storage.remote.catalog.read-only, or bind korvet.http.host to loopback", "address", addr.String())
+	}
 	return restcatalog.Observe(restcatalog.New(s, b.tier, b.log.With(componentKey, "catalog")), b.metrics)
+}
+
+// catalogExposed reports whether other machines can commit to a catalog that listens on ip without authenticating.
+func catalogExposed(s *restcatalog.Settings, ip net.IP) bool {
+	return s.Token == "" && !s.ReadOnly && !ip.IsLoopback()
 }
 
 // tableChanged has the consumers of this broker be served by what an engine has made of a table.
@@ -45,11 +56,15 @@ func vended(r *config.Remote) map[string]string {
 	if !v.Enabled || !strings.HasPrefix(r.Path, "s3:") {
 		return nil
 	}
-	all := map[string]string{"client.region": cmp.Or(r.S3.Region, "us-east-1"), "s3.path-style-access": "false"}
+	all := map[string]string{"client.region": storeOptions(&r.S3).EffectiveRegion(context.Background()), "s3.path-style-access": "false"}
 	if r.S3.PathStyle {
 		all["s3.path-style-access"] = "true"
 	}
 	if endpoint := cmp.Or(v.Endpoint, r.S3.Endpoint); endpoint != "" {
+		if u, err := url.Parse(endpoint); err == nil && u.User != nil { // never serve a password
+			u.User = nil
+			endpoint = u.String()
+		}
 		all["s3.endpoint"] = strings.TrimRight(endpoint, "/") + "/" // one engine puts the bucket right behind it
 	}
 	if v.AccessKeyID != "" {

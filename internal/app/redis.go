@@ -39,9 +39,10 @@ func (b *Broker) chooseRedis(ctx context.Context) error {
 		return nil
 	}
 	b.child, err = redisproc.Start(ctx, redisproc.Options{
-		Dir:    dir,
-		Binary: redisproc.System(b.opt.Out).Ensure,
-		Log:    b.log.With(componentKey, "redis"),
+		Dir:       dir,
+		MaxMemory: int64(r.ChildMaxMemory),
+		Binary:    redisproc.System(b.opt.Out).Ensure,
+		Log:       b.log.With(componentKey, "redis"),
 	})
 	if err != nil {
 		return fmt.Errorf("run a child Redis: %w", err)

@@ -109,6 +109,8 @@ type Redis struct {
 	Configured bool
 	// DataDir is where a child Redis keeps its data, when there is need of one.
 	DataDir string
+	// ChildMaxMemory is the maxmemory of a child Redis; 0: half of the available memory.
+	ChildMaxMemory Bytes
 }
 
 // Address is the host:port of a Redis without URI.

@@ -125,9 +125,11 @@ func redisSettings(group, parent string, of func(*Config) *Redis) []setting {
 			doc: "Upper bound of the pause between two probes of a Redis that is down."},
 		{name: "data-dir", field: func(c *Config) any { return &of(c).DataDir },
 			doc: "Where a child Redis keeps its data, which runs when no Redis is named and none answers on localhost:6379. Unset: `korvet/server` in the user's data directory."},
+		{name: "child-maxmemory", def: "0", field: func(c *Config) any { return &of(c).ChildMaxMemory }, check: atLeast(0),
+			doc: "`maxmemory` of a child Redis. 0: half of the memory of the machine or cgroup. If Redis holds more at start, the limit is a tenth above that."},
 	}
 	if parent != "" {
-		rows = rows[:len(rows)-1] // a child Redis holds both
+		rows = rows[:len(rows)-2] // a child Redis holds both
 	}
 	for i := range rows {
 		if parent != "" {

@@ -89,7 +89,7 @@ func untried(f Facts, _ Use) []Finding {
 		Why: "the trial writes to a stream of its own for a moment, and that was refused"})
 }
 
-// role wants a master outside of a cluster.
+// role wants a master that holds all keys.
 func role(f Facts, _ Use) []Finding {
 	mode := f.Info["redis_mode"]
 	if mode == "" {
@@ -98,8 +98,8 @@ func role(f Facts, _ Use) []Finding {
 	switch {
 	case mode == "sentinel":
 		return one(Finding{Check: "role", Level: Error, Seen: "it is a Sentinel", Why: "it holds no data", Cure: "name the master in korvet.redis.uri"})
-	case mode == "cluster" || f.Info["cluster_enabled"] == "1":
-		return one(Finding{Check: "role", Level: Error, Seen: "it is a node of a cluster", Why: "this version of korvet does not go by slots", Cure: "use a Redis without cluster-enabled"})
+	case (mode == "cluster" || f.Info["cluster_enabled"] == "1") && !f.SingleShard:
+		return one(Finding{Check: "role", Level: Error, Seen: "it is a node of a cluster", Why: "this version of korvet does not go by slots", Cure: "use a Redis without cluster-enabled, or a cluster of one shard"})
 	case f.Info["role"] == "slave":
 		return one(Finding{Check: "role", Level: Error, Seen: "it is a replica of " + f.Info["master_host"] + ":" + f.Info["master_port"], Why: "it refuses writes", Cure: "name the master in korvet.redis.uri, or a name that follows it"})
 	case f.Info["loading"] == "1":

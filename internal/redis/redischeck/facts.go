@@ -18,16 +18,18 @@ var trimsScript string
 
 // Facts are what a Redis tells of itself.
 type Facts struct {
-	Info       map[string]string
-	InfoErr    error             // INFO is refused
-	Config     map[string]string // what CONFIG GET tells of configNames
-	ConfigErr  error             // it is refused, as many managed Redis do
-	Trims      string            // how it trims a stream by id: trimsRight, or wrong
-	TrimsErr   error             // it could not be tried: the Redis is full, a replica, or its user may not
-	RoundTrips []time.Duration   // of some PINGs, one after the other
-	Self       string            // the user we are
-	Users      []User            // those that can log in
-	UsersErr   error             // ACL is refused
+	Info        map[string]string
+	InfoErr     error             // INFO is refused
+	Config      map[string]string // what CONFIG GET tells of configNames
+	ConfigErr   error             // it is refused, as many managed Redis do
+	Trims       string            // how it trims a stream by id: trimsRight, or wrong
+	TrimsErr    error             // it could not be tried: the Redis is full, a replica, or its user may not
+	RoundTrips  []time.Duration   // of some PINGs, one after the other
+	Self        string            // the user we are
+	Users       []User            // those that can log in
+	UsersErr    error             // ACL is refused
+	Worker      WorkerFacts
+	SingleShard bool // it is a cluster whose slots are all on one primary
 }
 
 // trimsRight is how many entries the trial trims and leaves.
@@ -78,6 +80,17 @@ func Read(ctx context.Context, client rueidis.Client, namespace string, now func
 	}
 	if err := f.readUsers(ctx, client, namespace); err != nil {
 		return f, fmt.Errorf("read users: %w", err)
+	}
+	if err := f.Worker.read(ctx, client, namespace); err != nil {
+		return f, fmt.Errorf("check the storage worker: %w", err)
+	}
+	if f.Info["cluster_enabled"] == "1" {
+		text, _, err := ask(ctx, client, client.B().ClusterInfo().Build())
+		if err != nil {
+			return f, fmt.Errorf("read CLUSTER INFO: %w", err)
+		}
+		cluster := parseInfo(text)
+		f.SingleShard = cluster["cluster_size"] == "1" && cluster["cluster_slots_ok"] == "16384"
 	}
 	for range roundTrips {
 		begin := now()

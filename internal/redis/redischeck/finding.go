@@ -48,7 +48,7 @@ func atStart() []check {
 
 // Judge returns all findings, the worst first.
 func Judge(f Facts, u Use) []Finding {
-	all := run(f, u, append(atStart(), untried, settings, disk, memory, fragmentation, nodes, role, replicas, latency, clients, forks, users))
+	all := run(f, u, append(atStart(), untried, settings, disk, memory, fragmentation, nodes, role, replicas, latency, clients, forks, users, workerCommands, workerHealth))
 	rank := map[Level]int{Error: 0, Warning: 1, OK: 2}
 	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(rank[a.Level], rank[b.Level]) })
 	return all

@@ -20,6 +20,8 @@ type LeaseRequest struct {
 	Held     int64  // fence number of the lease that is to be renewed; 0: take it
 	// Gone tells whether another owner's process is provably dead, so that its lease need not be waited for. It may be nil.
 	Gone func(owner string) bool
+	// Failure is why the worker keeps failing, stored for `korvet redis check`. Empty clears it.
+	Failure string
 }
 
 // Lease takes, renews or gives back the storage worker's lease, also with Redis full, and returns its fence number, above
@@ -37,7 +39,7 @@ func (s *Shard) lease(ctx context.Context, q LeaseRequest, gone string) (int64, 
 	if q.Held != 0 {
 		held = strconv.FormatInt(q.Held, 10)
 	}
-	args := []string{q.Owner, strconv.FormatInt(q.LengthMs, 10), held, gone}
+	args := []string{q.Owner, strconv.FormatInt(q.LengthMs, 10), held, gone, q.Failure}
 	v, err := s.script(ctx, leaseScript, []string{q.Key}, args)
 	if err != nil {
 		return 0, scriptError("lease", err)

@@ -11,8 +11,9 @@ import (
 
 // lease is the worker's lease as this process knows it.
 type lease struct {
-	fence int64     // 0: not held
-	ends  time.Time // by this process's clock, never later than in Redis
+	fence   int64     // 0: not held
+	ends    time.Time // by this process's clock, never later than in Redis
+	failing bool      // Redis has a failure on record
 }
 
 // hold takes the lease, or renews it once a third of it is over. Each step calls it first, so that nothing is done under
@@ -23,18 +24,22 @@ func (s *Storage) hold(ctx context.Context) error {
 		s.leave()
 		return fmt.Errorf("%w: it is over", redisstream.ErrLeaseLost)
 	}
-	if s.lease.fence != 0 && s.lease.ends.Sub(sent) > 2*s.Lease/3 {
+	if s.lease.fence != 0 && s.lease.ends.Sub(sent) > 2*s.Lease/3 && s.lease.failing == (s.Failing() != nil) {
 		return nil
 	}
 	was := s.lease.fence
-	fence, err := s.Redis.Lease(ctx, s.request(was, s.Lease))
+	request := s.request(was, s.Lease)
+	if failure := s.Failing(); failure != nil {
+		request.Failure = fmt.Sprintf("%.500s", failure.Error())
+	}
+	fence, err := s.Redis.Lease(ctx, request)
 	if errors.Is(err, redisstream.ErrLeaseLost) {
 		s.leave()
 	}
 	if err != nil {
 		return err
 	}
-	s.lease = lease{fence: fence, ends: sent.Add(s.Lease)}
+	s.lease = lease{fence: fence, ends: sent.Add(s.Lease), failing: request.Failure != ""}
 	if was == 0 {
 		s.Log.Info("storage worker: this process has the lease", "fence", fence)
 	}

@@ -1,7 +1,8 @@
 -- The lease of the storage worker: one process acts at a time. With Redis full it works all the same: a script whose first
--- write is an HDEL, here of a field that never exists, may write on.
+-- write is an HDEL, even of a missing field, may write on.
 -- KEYS: 1 lease
 -- ARGV: 1 owner  2 length in ms, 0 gives it back  3 fence number held ('' = none: take it)  4 the owner whose process is provably gone ('' = none)
+--       5 why the worker keeps failing ('' = it does not)
 -- Answers {'OK', fence number, until, now}, {'HELD', owner, until, now} or {'LOST', owner} (what was held is another's).
 local function whole(n) return string.format('%.0f', n) end
 local t = redis.call('TIME')
@@ -24,6 +25,7 @@ else
   fence = whole(math.max(tonumber(fence or '0') + 1, now)) -- a counter alone would repeat after a failover
 end
 ends = now + tonumber(ARGV[2])
-redis.call('HDEL', KEYS[1], 'never')
+redis.call('HDEL', KEYS[1], 'failure')
+if ARGV[5] ~= '' then redis.call('HSET', KEYS[1], 'failure', ARGV[5]) end
 redis.call('HSET', KEYS[1], 'owner', ARGV[1], 'fence', fence, 'until', whole(ends), 'length', ARGV[2])
 return {'OK', fence, whole(ends), whole(now)}

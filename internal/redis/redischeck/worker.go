@@ -1,0 +1,84 @@
+package redischeck
+
+import (
+	"context"
+	_ "embed"
+	"strconv"
+	"time"
+
+	"github.com/redis/rueidis"
+)
+
+//go:embed scripts/worker.lua
+var workerScript string
+
+// WorkerFacts say whether a storage worker can work on this Redis, and how the latest one fares.
+type WorkerFacts struct {
+	TrialErr  error             // its commands could not be tried
+	Refused   string            // those that Redis refuses
+	MemoryErr error             // MEMORY USAGE is refused
+	Lease     map[string]string // the fields of its lease; empty if no worker ever ran
+	LeaseErr  error             // the lease cannot be read
+}
+
+func (w *WorkerFacts) read(ctx context.Context, client rueidis.Client, namespace string) (err error) {
+	key := namespace + ":storage:check"
+	trial := client.B().Eval().Script(workerScript).Numkeys(2).Key(key, key+":{"+key+"}").Build()
+	if w.Refused, w.TrialErr, err = ask(ctx, client, trial); err != nil {
+		return err
+	}
+	if err = client.Do(ctx, client.B().MemoryUsage().Key(key).Build()).Error(); !rueidis.IsRedisNil(err) {
+		if w.MemoryErr, err = refusal(err); err != nil {
+			return err
+		}
+	}
+	w.Lease, err = client.Do(ctx, client.B().Hgetall().Key(namespace+":storage:worker").Build()).AsStrMap()
+	w.LeaseErr, err = refusal(err)
+	return err
+}
+
+const workerMatters = "retention, compaction and copying to the remote tier depend on the storage worker"
+
+// workerCommands reports commands that the storage worker needs and Redis refuses.
+func workerCommands(f Facts, u Use) []Finding {
+	found := Finding{Check: "commands", Level: OK, Seen: "it runs the storage worker's commands"}
+	switch w := f.Worker; {
+	case !u.Messages:
+		return nil
+	case w.TrialErr != nil:
+		found.Level, found.Seen, found.Why = Warning, "cannot try the storage worker's commands: "+w.TrialErr.Error(), workerMatters
+	case w.Refused != "":
+		found.Level, found.Seen, found.Why = Error, "it refuses "+w.Refused, workerMatters
+		found.Cure = "enable these commands for korvet's user"
+	case w.MemoryErr != nil:
+		found.Level, found.Seen = Warning, "it refuses MEMORY USAGE"
+		found.Why = "stream sizes are estimated from samples, so segment.bytes and retention.bytes are approximate"
+	}
+	return one(found)
+}
+
+// workerHealth reports the failure that the worker recorded in its lease, and a lease that nobody renews.
+func workerHealth(f Facts, u Use) []Finding {
+	lease := f.Worker.Lease
+	if !u.Messages || lease["owner"] == "" && f.Worker.LeaseErr == nil {
+		return nil
+	}
+	until, _ := strconv.ParseInt(lease["until"], 10, 64)
+	expired := time.UnixMicro(f.number("server_time_usec")).Sub(time.UnixMilli(until))
+	found := Finding{Check: "worker", Level: OK, Seen: "storage worker " + lease["owner"] + " reports no failure"}
+	switch {
+	case f.Worker.LeaseErr != nil:
+		found.Level, found.Why = Error, workerMatters
+		found.Seen = "cannot read the storage worker's lease: " + f.Worker.LeaseErr.Error()
+		found.Cure = u.Namespace + ":storage:worker must be a hash that korvet's user may access"
+	case expired > 0:
+		found.Level, found.Why = Warning, workerMatters
+		found.Seen = "no storage worker has held the lease for " + expired.Round(time.Second).String()
+		found.Cure = "if a broker with korvet.storage.worker.enabled is running, read its log"
+	case lease["failure"] != "":
+		found.Level, found.Why = Error, workerMatters
+		found.Seen = "storage worker " + lease["owner"] + " keeps failing: " + lease["failure"]
+		found.Cure = "read the log of that process"
+	}
+	return one(found)
+}

@@ -68,7 +68,13 @@ func (s *Shard) looks(ctx context.Context, page []Keys, tokens []string, all []G
 	}
 	sent := s.clock.now()
 	replies := make([]resp.Value, looksCommands*len(page))
-	if err := s.readAll(ctx, request, replies); err != nil {
+	err := s.readAll(ctx, request, replies)
+	if half := len(page) / 2; half > 0 && errors.Is(err, errReplyLost) { // large entries may exceed Redis's output buffer limit
+		if all, err = s.looks(ctx, page[:half], tokens[:half], all); err == nil {
+			return s.looks(ctx, page[half:], tokens[half:], all)
+		}
+	}
+	if err != nil {
 		return nil, err
 	}
 	for i := range page {

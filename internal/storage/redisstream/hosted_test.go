@@ -66,3 +66,12 @@ func TestReplicasConfirmWithoutAReplicationID(t *testing.T) {
 	}
 	confirmed(t, r, id)
 }
+
+func TestPartitionsWithLargeEntriesAreSeenUnderAnOutputBufferLimit(t *testing.T) {
+	b := newBench(t, "--client-output-buffer-limit", "normal", "4mb", "0", "0")
+	b.appendSizes(repeat(500_000, 2))
+	all, err := b.shard.Glances(t.Context(), slices.Repeat([]Keys{b.keys}, 20))
+	if err != nil || len(all) != 20 || all[19].Length != 2 {
+		t.Errorf("%d partitions: %v", len(all), err)
+	}
+}

@@ -218,6 +218,7 @@ func (p *Partition) appended(g *group, err error) {
 		p.term.expiry = max(p.term.expiry, g.append.Expiry)
 		p.dictionary = g.dictionary
 		p.commit(g, &fx)
+		p.checkPredecessor(&g.append, &fx)
 	case isRefused:
 		p.failGroup(g, kindOf(refused), &fx)
 		if fx.leaveDemoted(p.term.conn, refused) {
@@ -234,6 +235,21 @@ func (p *Partition) appended(g *group, err error) {
 	p.advance(now, &fx)
 	p.mu.Unlock()
 	p.run(&fx)
+}
+
+// checkPredecessor reloads the partition if an append landed on a server that lacks earlier ones. Their offsets stay a hole.
+// The lock is held.
+func (p *Partition) checkPredecessor(a *redisstream.Append, fx *effects) {
+	if a.FoundEnd >= a.Base {
+		return
+	}
+	if a.FoundEnd < 0 {
+		p.log.Error("redis lost the partition's state, and maybe acknowledged records", "below", a.Base)
+	} else {
+		fx.truncate = a.Base - a.FoundEnd
+		p.log.Error("redis lost acknowledged records: the log has a hole", "from", a.FoundEnd, "to", a.Base)
+	}
+	p.phase, p.ends.known, p.wanted = resting, false, true
 }
 
 // commit makes an appended group part of the log. The lock is held.

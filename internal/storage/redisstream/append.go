@@ -47,6 +47,10 @@ type Append struct {
 	// Dictionaries are zstd dictionaries that the values need and that may not be in Redis yet: they come with the records or
 	// before them, never after.
 	Dictionaries []Dictionary
+
+	// FoundEnd is set by a successful Send: where the log ended before the append, or -1 if the token's state was missing.
+	// It is below Base if Redis lost writes while the connection stayed open, as in a failover behind a proxy.
+	FoundEnd int64
 }
 
 // Dictionary is a zstd dictionary as the partition keeps it.
@@ -96,11 +100,12 @@ var errShort = errors.New("append source ended early")
 // Send sends a as one MULTI on c. done is called exactly once: nil, a *RefusedError or ErrNotSent (nothing was applied), or
 // ErrUnknownOutcome.
 func (p *Appender) Send(c Conn, a *Append, done func(error)) {
-	c.Send(func(w io.Writer) error { return p.encode(w, a) }, &appendReply{records: a.Count(), others: 1 + len(a.Dictionaries), done: done})
+	c.Send(func(w io.Writer) error { return p.encode(w, a) }, &appendReply{records: a.Count(), others: 2 + len(a.Dictionaries), foundEnd: &a.FoundEnd, done: done})
 }
 
 func (p *Appender) encode(w io.Writer, a *Append) error {
 	dst := append(p.buf[:0], "*1\r\n$5\r\nMULTI\r\n"...)
+	dst = resp.AppendCommand(dst, "HGET", p.keys.State(a.Token), "last")
 	for i := range a.Dictionaries {
 		dst = p.dictionary(dst, &a.Dictionaries[i])
 	}
@@ -171,9 +176,10 @@ func (p *Appender) state(dst []byte, a *Append) []byte {
 
 // appendReply parses +OK, +QUEUED for each command, and EXEC's answer.
 type appendReply struct {
-	records int
-	others  int // commands beside the records'
-	done    func(error)
+	records  int
+	others   int    // commands beside the records'
+	foundEnd *int64 // if set, the first result is the id of the previous append's last entry
+	done     func(error)
 }
 
 func (a *appendReply) Lost(err error) {
@@ -239,6 +245,12 @@ func (a *appendReply) exec(r *resp.Reader, multiErr, refusal string) (outcome, e
 	}
 	ids := 0
 	for i := range n {
+		if i == 0 && a.foundEnd != nil {
+			if *a.foundEnd, err = readEnd(r); err != nil {
+				return nil, err
+			}
+			continue
+		}
 		kind, err := skipResult(r)
 		if err != nil {
 			return nil, err
@@ -254,6 +266,15 @@ func (a *appendReply) exec(r *resp.Reader, multiErr, refusal string) (outcome, e
 		return fmt.Errorf("%w: %d of %d records have an id", ErrUnknownOutcome, ids, a.records), nil
 	}
 	return nil, nil
+}
+
+// readEnd reads an entry id and returns the offset after it, or -1 for any other reply.
+func readEnd(r *resp.Reader) (int64, error) {
+	v, err := r.Value()
+	if id, ok := parseIDBytes([]byte(v.Str)); ok {
+		return EndOffset(id.Seq), err
+	}
+	return -1, err
 }
 
 // drain takes the rest of EXEC's answers off the reader after one was an error.

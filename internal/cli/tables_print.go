@@ -20,8 +20,10 @@ type tablesPrinter struct {
 // tableDescription is a table with its snapshots and files.
 type tableDescription struct {
 	*inspect.Table
-	History []snapshotDescription `json:"history"`
-	Data    []inspect.File        `json:"data"`
+	History  []snapshotDescription `json:"history"`
+	Data     []inspect.File        `json:"data"`
+	Columns  []inspect.Column      `json:"columns"`
+	Backfill inspect.Backfill      `json:"backfill"`
 }
 
 type snapshotDescription struct {
@@ -96,7 +98,7 @@ func lagText(records, bytes, ms int64) string {
 func (p tablesPrinter) describe(list []*inspect.Table) error {
 	all := []tableDescription{}
 	for _, t := range list {
-		d := tableDescription{Table: t, History: []snapshotDescription{}, Data: t.DataFiles()}
+		d := tableDescription{Table: t, History: []snapshotDescription{}, Data: t.DataFiles(), Columns: t.Columns(), Backfill: t.Backfill()}
 		for _, s := range t.History() {
 			d.History = append(d.History, snapshotDescription{ID: s.ID, Parent: s.Parent, At: s.AtMs, Operation: s.Operation, Current: s.Current, Own: s.Own, Summary: s.Summary})
 		}
@@ -116,6 +118,24 @@ func (p tablesPrinter) describe(list []*inspect.Table) error {
 	return nil
 }
 
+// printColumns lists a table's columns and what is left of a backfill.
+func printColumns(w io.Writer, d *tableDescription) {
+	fmt.Fprintln(w, "\nCOLUMN\tTYPE\tJSON FIELD\tROLE")
+	for _, c := range d.Columns {
+		field, role := "-", orDash(c.Role)
+		if c.Field != "" {
+			field = fmt.Sprintf("%q", c.Field)
+		}
+		if c.Declared {
+			role += ", declared"
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", c.Name, c.Type, field, role)
+	}
+	if b := d.Backfill; b.Files > 0 {
+		fmt.Fprintf(w, "\nbackfill: %d of %s left (%d rows, %s); until it ends, queries can miss values\n", b.Files, count(d.Files, "data file"), b.Rows, sizeText(b.Bytes))
+	}
+}
+
 func (p tablesPrinter) one(d *tableDescription) error {
 	fmt.Fprintf(p.out, "table %s, %s: topic %s, id %s\n%s\n", orDash(d.Name), d.State, orDash(d.Topic), d.TopicID, orDash(d.Location))
 	fmt.Fprintf(p.out, "metadata v%d, %s, changed %s, %s, fence %d\n", d.Version, sizeText(int64(d.MetadataBytes)), when(d.UpdatedMs), count(d.Snapshots, "snapshot"), d.Fence)
@@ -125,6 +145,7 @@ func (p tablesPrinter) one(d *tableDescription) error {
 	for _, part := range d.Partitions {
 		fmt.Fprintf(w, "%d\t%d\t%d\t%s\t%s\t%d\t%s\n", part.Partition, part.Files, part.Rows, sizeText(part.Bytes), span(part.First, part.Last), part.End, logCells(part.Log))
 	}
+	printColumns(w, d)
 	fmt.Fprintln(w, "\nSNAPSHOT\tAT\tOPERATION\tBY\tADDED\tREMOVED\tOFFSETS\t")
 	for _, s := range d.History {
 		by := "engine"

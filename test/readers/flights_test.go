@@ -164,7 +164,7 @@ func TestAQueryOfFlightsIsAnsweredAsTheirSourceSays(t *testing.T) {
 	}
 	w.produceFlights(list)
 	eventually(t, func() error {
-		rows, err := w.query(home, "SELECT count(*) AS n FROM korvet.korvet.flights")
+		rows, err := w.query(home, "SELECT count(flight) AS n FROM korvet.korvet.flights")
 		if err == nil && rows[0]["n"] != float64(len(list)) {
 			err = fmt.Errorf("%v of %d flights are in the table", rows[0]["n"], len(list))
 		}
@@ -189,20 +189,19 @@ func (w *world) checkEngine(t *testing.T, home, name string, list []flight) {
 	add := func(column string, n float64) { want[column] = about{want[column].Count + 1, want[column].Sum + n} }
 	for i, f := range list {
 		add("carrier", 0)
+		add("flight", 0)
 		if d, left := f["dep_delay"].(int64); left {
 			add("dep_delay", float64(d))
 		}
 		distance := f["distance"].(int64)
 		switch {
 		case i < len(list)/2:
-			add("flight", float64(f["flight"].(int64)))
 		case distance > 1000:
 			add("speedy", 1)
 		default:
 			add("speedy", 0)
 		}
 		if i >= len(list)/2 {
-			add("flight_string", 0)
 			add("km", float64(distance)*1.609344+0.5)
 		}
 	}
@@ -275,12 +274,12 @@ func (w *world) checkOthers(home string, list []flight) {
 		km += float64(f["distance"].(int64))*1.609344 + 0.5
 	}
 	for sql, want := range map[string]float64{
-		"SELECT count(*)::DOUBLE AS n FROM korvet.korvet.flights WHERE time_hour >= '" + late + "' AND origin = 'JFK'":  atJFK,
-		"SELECT count(*)::DOUBLE AS n FROM korvet.korvet.flights WHERE speedy":                                          fast,
-		"SELECT sum(km) AS n FROM korvet.korvet.flights":                                                                km,
-		"SELECT sum(flight)::DOUBLE AS n FROM korvet.korvet.flights":                                                    whole,
-		"SELECT count(flight_string)::DOUBLE AS n FROM korvet.korvet.flights WHERE starts_with(flight_string, carrier)": float64(len(list) - len(list)/2),
-		"SELECT count(*)::DOUBLE AS n FROM korvet.korvet.flights WHERE value IS NOT NULL":                               float64(len(list)),
+		"SELECT count(*)::DOUBLE AS n FROM korvet.korvet.flights WHERE time_hour >= '" + late + "' AND origin = 'JFK'": atJFK,
+		"SELECT count(*)::DOUBLE AS n FROM korvet.korvet.flights WHERE speedy":                                         fast,
+		"SELECT sum(km) AS n FROM korvet.korvet.flights":                                                               km,
+		"SELECT sum(flight::BIGINT)::DOUBLE AS n FROM korvet.korvet.flights WHERE km IS NULL":                          whole,
+		"SELECT count(flight)::DOUBLE AS n FROM korvet.korvet.flights WHERE starts_with(flight, carrier)":              float64(len(list) - len(list)/2),
+		"SELECT count(*)::DOUBLE AS n FROM korvet.korvet.flights WHERE value IS NOT NULL":                              float64(len(list)),
 	} {
 		if got := w.one(home, sql)["n"].(float64); math.Abs(got-want) > 1e-6*math.Abs(want) {
 			w.t.Errorf("%s: %v, want %v", sql, got, want)

@@ -37,7 +37,7 @@ func TestTypedColumnsAreNotForEnginesToChange(t *testing.T) {
 					return err == nil && s.table.Metadata().Properties()["korvet.end.0"] == strconv.Itoa(len(values))
 				})
 			}
-			for column, to := range map[string]datafile.Cell{"city": {Valid: true, Bytes: []byte("x")}, "n": {}, "n_double": {Valid: true, Float: -1}, "list": {Valid: true, Bytes: []byte("[]")}} {
+			for column, to := range map[string]datafile.Cell{"city": {Valid: true, Bytes: []byte("x")}, "n": {Valid: true, Float: -1}, "list": {Valid: true, Bytes: []byte("[]")}} {
 				err := w.rewriteAll(e, func(s *seen, r *datafile.Row) {
 					i := slices.IndexFunc(s.typed, func(c datafile.Column) bool { return c.Name == column })
 					r.Cells[i] = to

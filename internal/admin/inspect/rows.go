@@ -3,7 +3,6 @@ package inspect
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
@@ -113,13 +112,4 @@ func (r *fileRows) tell(offset int64, what string) {
 		return
 	}
 	r.problem(r.file.Location, offset, what)
-}
-
-// ownName tells whether a data file was written by korvet: <first offset, 20 digits>-<last>-... below its partition's folder.
-func ownName(location string) bool {
-	name := location[strings.LastIndexByte(location, '/')+1:]
-	if len(name) < 21 || name[20] != '-' {
-		return false
-	}
-	return strings.Trim(name[:20], "0123456789") == ""
 }

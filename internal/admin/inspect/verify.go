@@ -219,6 +219,9 @@ func (v *verification) file(ctx context.Context, f *tables.File, alone bool) err
 	if err != nil {
 		return err
 	}
+	if d.FalsePageIndex() {
+		v.problem(f.Location, -1, "an earlier version wrote a false page index: filtered queries can miss rows until maintenance rewrites the file")
+	}
 	deletes, err := v.deletes(ctx, f)
 	if err != nil {
 		return err
@@ -232,7 +235,7 @@ func (v *verification) file(ctx context.Context, f *tables.File, alone bool) err
 		return nil
 	}
 	rows := &fileRows{verification: v, file: f, deletes: deletes, last: -1, inside: v.gap()}
-	switch own := ownName(f.Location); {
+	switch own := f.Own(); {
 	case own && v.removals:
 		rows.inside = CauseEither
 	case own:

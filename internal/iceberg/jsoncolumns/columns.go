@@ -3,11 +3,12 @@
 package jsoncolumns
 
 import (
-	"encoding/json"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/apache/iceberg-go"
 
@@ -16,62 +17,26 @@ import (
 
 // Limits bound what values can make of a table.
 type Limits struct {
-	Columns   int // typed columns of a table; fields beyond them have none
+	Columns   int // fields with typed columns; further ones have none
 	NameBytes int // of a field's name; fields with longer ones have none
 }
 
-// Set is the typed columns of one table: those it has and those that the next commit adds. Their number only rises and no column ever
-// changes. It is safe for concurrent use, so that the partitions of a topic agree on what is new.
+// Set is the typed columns of one table, with the changes that the next commit makes. It is safe for concurrent use, so that the
+// partitions of a topic agree on what is new.
 type Set struct {
+	// Unfit is where the writers that share the set add up Shredder.Unfit until their files are committed.
+	Unfit atomic.Int64
+
 	limits Limits
+	schema int
 
-	mu     sync.RWMutex
-	nextID int
-	list   []Column
-	fields map[string]*field
-	names  map[string]bool // in lower case: engines do not tell City from city
+	mu      sync.RWMutex
+	version int
+	nextID  int
+	list    []Column         // by id
+	fields  map[string][]int // positions in list
+	names   map[string]bool  // in lower case: engines do not tell City from city
 }
-
-// Column is a typed column and the field that it is of.
-type Column struct {
-	datafile.Column
-	Field string
-	kind  kind
-	New   bool // the table has it after the next commit only
-}
-
-// kind is what a column holds; datafile.String is two of them.
-type kind uint8
-
-const (
-	kindBool kind = iota
-	kindLong
-	kindDouble
-	kindString
-	kindJSON // objects and arrays, as JSON text
-	kinds
-)
-
-var kindOf = [kinds]struct {
-	suffix string
-	stored datafile.Kind
-	typ    iceberg.Type
-}{
-	kindBool:   {"boolean", datafile.Bool, iceberg.PrimitiveTypes.Bool},
-	kindLong:   {"long", datafile.Long, iceberg.PrimitiveTypes.Int64},
-	kindDouble: {"double", datafile.Double, iceberg.PrimitiveTypes.Float64},
-	kindString: {"string", datafile.String, iceberg.PrimitiveTypes.String},
-	kindJSON:   {"json", datafile.String, iceberg.PrimitiveTypes.String},
-}
-
-// field is what columns one field has, by kind: the place in the list and one; 0: none.
-type field [kinds]int
-
-// The comments of columns, by which they are known again: the field's name follows as a JSON string.
-const (
-	valueComment  = "of the value's field "
-	nestedComment = "JSON text of the value's field "
-)
 
 // reserved are the names of fixed columns, that of the partition field, which no column may have, and those that engines give to
 // columns of their own.
@@ -81,85 +46,79 @@ var reserved = []string{datafile.PartitionField, "partition", "offset", "timesta
 
 // NewSet reads the columns of a table's schema; lastID is the highest id that the table ever gave to a column.
 func NewSet(schema *iceberg.Schema, lastID int, limits Limits) *Set {
-	s := &Set{limits: limits, nextID: lastID + 1, fields: map[string]*field{}, names: map[string]bool{}}
+	s := &Set{limits: limits, schema: schema.ID, nextID: lastID + 1, fields: map[string][]int{}, names: map[string]bool{}}
 	byID := slices.SortedFunc(slices.Values(schema.Fields()), func(a, b iceberg.NestedField) int { return a.ID - b.ID })
 	for _, f := range byID {
 		s.names[strings.ToLower(f.Name)] = true
-		name, k, ok := known(f)
+		c, ok := parseColumn(f)
 		if !ok {
 			continue
 		}
-		if s.field(name)[k] == 0 { // else an engine has given the comment to another one
-			s.add(Column{Column: stored(f.ID, f.Name, k), Field: name, kind: k})
+		duplicate := func(i int) bool { return s.list[i].kind == c.kind && s.list[i].Comment() == f.Doc }
+		switch older := s.find(c.Field, Primary); {
+		case older == nil || c.Role != Primary:
+		case slices.ContainsFunc(s.fields[c.Field], duplicate): // an engine copied the comment
+			continue
+		case c.origin == inferred:
+			c.Role = Variant
+		default:
+			older.Role = Variant
 		}
+		s.insert(c)
 	}
 	return s
 }
 
-// known tells which field and kind a column of the table is of.
-func known(f iceberg.NestedField) (name string, k kind, ok bool) {
-	quoted, nested := strings.CutPrefix(f.Doc, nestedComment)
-	if !nested {
-		if quoted, ok = strings.CutPrefix(f.Doc, valueComment); !ok {
-			return "", 0, false
-		}
-	}
-	if f.Required || json.Unmarshal([]byte(quoted), &name) != nil {
-		return "", 0, false
-	}
-	for k := range kinds {
-		if (k == kindJSON) == nested && kindOf[k].typ.Equals(f.Type) {
-			return name, k, true
-		}
-	}
-	return "", 0, false
-}
-
-func stored(id int, name string, k kind) datafile.Column {
-	return datafile.Column{ID: id, Name: name, Kind: kindOf[k].stored, Unbounded: k == kindJSON}
-}
-
-func (s *Set) field(name string) *field {
-	f, ok := s.fields[name]
-	if !ok {
-		f = &field{}
-		s.fields[name] = f
-	}
-	return f
-}
-
-func (s *Set) add(c Column) {
+func (s *Set) insert(c Column) {
+	c.Schema = s.schema
+	s.fields[c.Field] = append(s.fields[c.Field], len(s.list))
 	s.list = append(s.list, c)
-	s.field(c.Field)[c.kind] = len(s.list)
 }
 
-// Columns lists those there are now; later ones come after them. A nil Set has none.
+// add creates a column.
+func (s *Set) add(field, name string, k kind, r Role, o origin) {
+	s.insert(Column{Column: stored(s.nextID, name, k), Field: field, Role: r, New: true, kind: k, origin: o})
+	s.nextID++
+	s.version++
+}
+
+// find returns a field's column with a role, or nil.
+func (s *Set) find(field string, r Role) *Column {
+	for _, i := range s.fields[field] {
+		if s.list[i].Role == r {
+			return &s.list[i]
+		}
+	}
+	return nil
+}
+
+// target returns the column that must hold every value of a field, or nil.
+func (s *Set) target(field string) *Column {
+	return cmp.Or(s.find(field, Pending), s.find(field, Primary))
+}
+
+// Columns lists the columns by id. A nil Set has none.
 func (s *Set) Columns() []Column {
 	if s == nil {
 		return nil
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return slices.Clip(s.list)
+	return slices.Clone(s.list)
 }
 
-// Comment is what the table says of a column.
-func (c Column) Comment() string {
-	quoted, _ := json.Marshal(c.Field)
-	if c.kind == kindJSON {
-		return nestedComment + string(quoted)
-	}
-	return valueComment + string(quoted)
+// Version counts the changes since the set was read from its schema.
+func (s *Set) Version() int {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.version
 }
-
-// Type is the column's type in the table.
-func (c Column) Type() iceberg.Type { return kindOf[c.kind].typ }
 
 // String lists the columns, for logs.
 func (s *Set) String() string {
 	var names []string
 	for _, c := range s.Columns() {
-		names = append(names, fmt.Sprintf("%s %s", c.Name, kindOf[c.kind].suffix))
+		names = append(names, fmt.Sprintf("%s %s", c.Name, kindOf[c.kind].name))
 	}
 	return strings.Join(names, ", ")
 }

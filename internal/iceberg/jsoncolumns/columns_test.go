@@ -81,24 +81,24 @@ func TestColumnsFollowTheValues(t *testing.T) {
 	}{
 		{"types", []string{`{"a":1,"b":true,"c":1.5,"d":"x","e":null}`}, "a long, b boolean, c double, d string", `{"d":"é\n","c":-0.5,"b":false,"a":-7}`, "a=-7 b=0 c=-0.5 d=é\n"},
 		{"whole and broken numbers in one look", []string{"{\"a\":1}\n{\"a\":2.5}"}, "a double", `{"a":3}`, "a=3"},
-		{"broken numbers later", []string{`{"a":1}`, `{"a":2.5}`}, "a long, a_double double", `{"a":2.5}`, "a_double=2.5"},
-		{"whole numbers stay where they were", []string{`{"a":1}`, `{"a":2.5}`}, "a long, a_double double", `{"a":3}`, "a=3"},
+		{"broken numbers later", []string{`{"a":1}`, `{"a":2.5}`}, "a double", `{"a":2.5}`, "a=2.5"},
+		{"whole numbers stay where they were", []string{`{"a":1}`, `{"a":2.5}`}, "a double", `{"a":3}`, "a=3"},
 		{"whole numbers after broken ones", []string{`{"a":2.5}`, `{"a":1}`}, "a double", `{"a":3}`, "a=3"},
-		{"whole numbers beyond a double", []string{`{"a":2.5}`, `{"a":9007199254740993}`}, "a double, a_long long", `{"a":9007199254740993}`, "a_long=9007199254740993"},
-		{"they do not take others along", []string{`{"a":2.5}`, `{"a":9007199254740993}`}, "a double, a_long long", `{"a":7}`, "a=7"},
-		{"numbers beyond all columns", []string{`{"a":18446744073709551616,"b":1e999,"c":1}`}, "c long", `{"a":18446744073709551616,"c":1e2}`, ""},
-		{"two kinds", []string{"{\"a\":\"x\"}\n{\"a\":1}"}, "a long, a_string string", `{"a":"y"}`, "a_string=y"},
-		{"all kinds in one look", []string{"{\"a\":{}}\n{\"a\":\"x\"}\n{\"a\":1.5}\n{\"a\":true}"}, "a boolean, a_double double, a_string string, a_json json", `{"a":[2]}`, "a_json=[2]"},
-		{"a later kind is never the plain one", []string{`{"a":"x"}`, `{"a":true}`}, "a string, a_boolean boolean", `{"a":false}`, "a_boolean=0"},
+		{"whole numbers beyond a double", []string{`{"a":2.5}`, `{"a":9007199254740993}`}, "a string", `{"a":9007199254740993}`, "a=9007199254740993"},
+		{"small numbers in a text column", []string{`{"a":2.5}`, `{"a":9007199254740993}`}, "a string", `{"a":7}`, "a=7"},
+		{"numbers beyond a long", []string{`{"a":18446744073709551616,"b":1e999,"c":1}`}, "a double, b string, c long", `{"a":18446744073709551616,"b":1e999,"c":1e2}`, "a=1.8446744073709552e+19 b=1e999 c=100"},
+		{"two kinds", []string{"{\"a\":\"x\"}\n{\"a\":1}"}, "a string", `{"a":"y"}`, "a=y"},
+		{"all kinds in one look", []string{"{\"a\":{}}\n{\"a\":\"x\"}\n{\"a\":1.5}\n{\"a\":true}"}, "a string", `{"a":[2]}`, "a=[2]"},
+		{"text holds booleans", []string{`{"a":"x"}`, `{"a":true}`}, "a string", `{"a":false}`, "a=false"},
 		{"nested values are JSON text", []string{`{"a":{"b":[1, "}"]},"c":["]\"",{}],"d":[]}`}, "a json, c json, d json", `{"a" : {"b":[1, "}"]} ,"c":["]\"",{}], "d":[]}`, `a={"b":[1, "}"]} c=["]\"",{}] d=[]`},
 		{"fixed columns keep their names", []string{`{"value":1,"Offset":2,"_file":"x","timestamp":"now","kafka_partition":0}`},
 			"value_value long, value_Offset long, value__file string, value_timestamp string, value_kafka_partition long", `{"Offset":9}`, "value_Offset=9"},
 		{"case", []string{`{"City":1,"city":"x"}`}, "City long, city_2 string", `{"City":2,"city":"Rome"}`, "City=2 city_2=Rome"},
 		{"unusual names", []string{`{"a.b":1,"a b":2,"":3,"größe":4,"日本":5,"a\u0000":6,"2fa":true}`}, "a_b long, a_b_2 long, größe long, 日本 long, a_ long, 2fa boolean", `{"a b":7,"":8}`, "a_b_2=7"},
-		{"a suffix that is a name already", []string{`{"a":1,"a_string":2}`, `{"a":"x"}`}, "a long, a_string long, a_string_2 string", `{"a":"y"}`, "a_string_2=y"},
+		{"a suffix that is a name already", []string{`{"a":1,"a_string":2}`, `{"a":"x"}`}, "a_string long, a string", `{"a":"y"}`, "a=y"},
 		{"escaped names", []string{`{"\u0061":1}`}, "a long", `{"a":7}`, "a=7"},
 		{"long names", []string{`{"` + strings.Repeat("n", 65) + `":1}`}, "", `{}`, ""},
-		{"the last of two", []string{`{"a":1,"a":"x"}`}, "a long, a_string string", `{"a":"x","a":2}`, "a=2"},
+		{"the last of two", []string{`{"a":1,"a":"x"}`}, "a string", `{"a":"x","a":2}`, "a=2"},
 		{"no object", []string{"1\n[{\"a\":1}]\n\n{\"a\":1\n{\"a\":1}}\n{\"a\":NaN}\n\"a\"\nnull"}, "", `{"a":1}`, ""},
 		{"blanks", []string{"  {\t\"a\" : 1 , \"b\":\r[ ] } "}, "a long, b json", `{ "b" : {} , "a" : 2 }`, "a=2 b={}"},
 		{"no UTF-8", []string{"{\"a\":\"\xff\",\"b\xff\":1,\"c\":[\"\xff\"],\"d\":\"\\ud800\",\"e\":\"\\ud83d\\ude00\"}"}, "e string", "{\"e\":\"\xff\"}", ""},
@@ -109,18 +109,20 @@ func TestColumnsFollowTheValues(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := NewSet(fixed(), datafile.HeaderValueID, usual)
 			for i, l := range c.learnt {
+				before := s.String()
 				grown := s.Learn(values(strings.Split(l, "\n")...))
-				if grown != (c.columns != "" && (i == 0 || strings.Contains(c.columns, ","))) && c.name != "whole numbers after broken ones" {
+				if grown != (s.String() != before) {
 					t.Errorf("look %d told %v of new columns", i, grown)
 				}
 				if s.Learn(values(strings.Split(l, "\n")...)) {
 					t.Errorf("look %d: the same again made new columns: %s", i, s)
 				}
 			}
+			s = backfilled(s)
 			if got := s.String(); got != c.columns {
 				t.Errorf("columns are\n%s, want\n%s", got, c.columns)
 			}
-			if _, fits := NewShredder(s.Columns()).Cells([]byte(c.value)); fits != (c.columns != "" && c.name != "numbers beyond all columns" && c.name != "unusual names") {
+			if _, fits := NewShredder(s.Columns()).Cells([]byte(c.value)); fits != (c.name != "no object" && c.name != "unusual names") {
 				t.Errorf("%s fits: %v", c.value, fits)
 			}
 			if got := shredded(s, c.value); got != c.answer {
@@ -155,7 +157,7 @@ func TestColumnsOfATableComeFirst(t *testing.T) {
 	for _, c := range s.Columns() {
 		got = append(got, fmt.Sprintf("%d %s %v", c.ID, c.Name, c.New))
 	}
-	if want := []string{"11 a false", "12 b false", "18 c true", "19 a_double true"}; !slices.Equal(got, want) {
+	if want := []string{"11 a false", "12 b false", "18 c true", "19 a_pending_double true"}; !slices.Equal(got, want) {
 		t.Errorf("columns %v, want %v", got, want)
 	}
 }
@@ -193,12 +195,20 @@ func TestDeepValuesAreNoRiskToTheStack(t *testing.T) {
 	}
 }
 
+// extended reports whether a value may use the words that encoding/json refuses.
+func extended(value []byte) bool {
+	return bytes.Contains(value, []byte("NaN")) || bytes.Contains(value, []byte("Infinity"))
+}
+
 // FuzzSkip compares what is JSON with what encoding/json says.
 func FuzzSkip(f *testing.F) {
 	for _, seed := range []string{`{"a":[1,-0.5e+7,{"c":"}\u00e9\n"}],"b":null}`, `01`, `-`, `1.`, `"\x"`, `[1,]`, `{"a" 1}`, "tru", `{"a":1,}`} {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, value []byte) {
+		if extended(value) {
+			return
+		}
 		end := skipValue(value, skipSpace(value, 0), 0)
 		if got := end >= 0 && skipSpace(value, end) == len(value); got != json.Valid(value) && bytes.Count(value, []byte("["))+bytes.Count(value, []byte("{")) < mostDepth {
 			t.Fatalf("%q is valid JSON: %v", value, !got)
@@ -214,8 +224,11 @@ func FuzzCells(f *testing.F) {
 	f.Fuzz(func(t *testing.T, value []byte) {
 		s := NewSet(fixed(), datafile.HeaderValueID, usual)
 		s.Learn(values(string(value)))
+		if extended(value) {
+			return
+		}
 		var want map[string]json.RawMessage
-		if json.Unmarshal(value, &want) != nil {
+		if json.Unmarshal(payload(value), &want) != nil {
 			want = nil
 		}
 		sh := NewShredder(s.Columns())
@@ -235,6 +248,12 @@ func FuzzCells(f *testing.F) {
 }
 
 func check(t *testing.T, raw []byte, column Column, c datafile.Cell) {
+	if column.Kind == datafile.String && raw[0] != '"' {
+		if !bytes.Equal(c.Bytes, raw) || !utf8.Valid(raw) {
+			t.Fatalf("%s: %q, want %q", column.Name, c.Bytes, raw)
+		}
+		return
+	}
 	var got any
 	if err := json.Unmarshal(raw, &got); err != nil {
 		t.Fatal(err)
@@ -244,7 +263,7 @@ func check(t *testing.T, raw []byte, column Column, c datafile.Cell) {
 	case datafile.Bool:
 		want = c.Int == 1
 	case datafile.Long:
-		if fmt.Sprint(c.Int) != string(raw) && string(raw) != "-0" {
+		if fmt.Sprint(c.Int) != string(raw) && string(raw) != "-0" && (!bytes.ContainsAny(raw, ".eE") || got != float64(c.Int)) {
 			t.Fatalf("%s: %d, want %s", column.Name, c.Int, raw)
 		}
 		return
@@ -258,9 +277,6 @@ func check(t *testing.T, raw []byte, column Column, c datafile.Cell) {
 			t.Fatalf("%s: %q is no UTF-8", column.Name, c.Bytes)
 		}
 		want = string(c.Bytes)
-		if column.Unbounded {
-			got = string(raw)
-		}
 	}
 	if got != want {
 		t.Fatalf("%s: %v, want %v", column.Name, want, got)

@@ -2,6 +2,7 @@ package jsoncolumns
 
 import (
 	"iter"
+	"math/bits"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,159 +10,106 @@ import (
 	"unicode/utf8"
 )
 
-// Learn gives columns to what some values have and no column can hold. It tells whether there are new ones. It keeps nothing of
-// a value.
+// Learn adds and widens columns so that they hold the values, and reports whether it changed any. It keeps nothing of a value.
 func (s *Set) Learn(values iter.Seq[[]byte]) bool {
-	if len(s.Columns()) >= s.limits.Columns {
-		return false
-	}
-	seen := seen{set: s}
+	var needs, found []need
+	positions := map[string]int{}
 	for v := range values {
-		seen.look(v)
+		found = s.unmet(found[:0], v)
+		for _, n := range found {
+			if i, ok := positions[n.field]; ok {
+				needs[i].holders &= n.holders
+				needs[i].fraction = needs[i].fraction || n.fraction
+			} else if n.known || len(needs) < s.limits.Columns {
+				positions[n.field], needs = len(needs), append(needs, n)
+			}
+		}
 	}
-	if len(seen.order) == 0 {
+	if len(needs) == 0 {
 		return false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	before := len(s.list)
-	for _, name := range seen.order {
-		for _, k := range s.fields[name].lacks(seen.shapes[name]) {
-			if len(s.list) < s.limits.Columns {
-				s.invent(name, k)
-			}
-		}
+	before := s.version
+	for _, n := range needs {
+		s.meet(n)
 	}
-	return len(s.list) > before
+	return s.version > before
 }
 
-// seen is what values have and no column can hold.
-type seen struct {
-	set    *Set
-	order  []string // fields, in the order that they came in
-	shapes map[string]*[shapes]bool
-	value  []missing // of the value that is looked at
+// need describes values of a field that its column does not hold.
+type need struct {
+	field    string
+	holders  kindSet // the kinds that hold all of them
+	fraction bool    // one is written with a fraction or an exponent
+	known    bool    // the field has a column, so limits do not apply
 }
 
-type missing struct {
-	name  string
-	shape shape
-}
-
-func (n *seen) look(value []byte) {
-	n.value = n.value[:0]
-	n.set.mu.RLock()
-	object := eachMember(value, n.member)
-	n.set.mu.RUnlock()
-	if !object || len(n.value) == 0 {
-		return
-	}
-	if n.shapes == nil {
-		n.shapes = map[string]*[shapes]bool{}
-	}
-	for _, m := range n.value {
-		known, ok := n.shapes[m.name]
-		if !ok {
-			if len(n.order) >= n.set.limits.Columns { // there cannot be columns for more
-				return
-			}
-			known = &[shapes]bool{}
-			n.shapes[m.name] = known
-			n.order = append(n.order, m.name)
-		}
-		known[m.shape] = true
-	}
-}
-
-func (n *seen) member(name, raw []byte) {
-	if len(name) == 0 || len(name) > n.set.limits.NameBytes || len(n.value) >= n.set.limits.Columns {
-		return
-	}
-	shape, _, _ := shapeOf(raw)
-	if shape == null || shape == untyped || n.set.fields[string(name)].place(shape) != 0 {
-		return
-	}
-	if shape == text {
-		if _, ok := decode(raw); !ok {
+// unmet appends the needs of one value to an empty list, one for each field.
+func (s *Set) unmet(list []need, value []byte) []need {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	object := eachMember(value, func(name, raw []byte) {
+		c := s.target(string(name))
+		if c == nil && (!s.hasRoom(len(name)) || len(list) >= s.limits.Columns) {
 			return
 		}
-	}
-	n.value = append(n.value, missing{name: string(name), shape: shape})
-}
-
-// place finds the column that holds a shape: its place in the list and one; 0: none does. A whole number that a double holds
-// exactly is in the older one of the field's two columns of numbers, so that it never moves from one to the other.
-func (f *field) place(s shape) int {
-	if f == nil {
-		return 0
-	}
-	switch s {
-	case boolean:
-		return f[kindBool]
-	case long:
-		if l, d := f[kindLong], f[kindDouble]; d != 0 && (l == 0 || d < l) {
-			return d
+		var m member
+		if m.parse(raw); m.holders == 0 || c != nil && (c.origin == declared || m.holders.has(c.kind)) {
+			return
 		}
-		return f[kindLong]
-	case bigLong:
-		return f[kindLong]
-	case double:
-		return f[kindDouble]
-	case text:
-		return f[kindString]
-	case nested:
-		return f[kindJSON]
-	}
-	return 0
-}
-
-// lacks lists the columns that a field needs for shapes. Another has made some of them meanwhile, maybe.
-func (f *field) lacks(shapes *[shapes]bool) []kind {
-	if f == nil {
-		f = &field{}
-	}
-	var list []kind
-	if shapes[boolean] && f[kindBool] == 0 {
-		list = append(list, kindBool)
-	}
-	if shapes[double] && f[kindDouble] == 0 {
-		list = append(list, kindDouble) // whole numbers may be there, too
-	}
-	if f[kindLong] == 0 && (shapes[bigLong] || shapes[long] && !shapes[double] && f[kindDouble] == 0) {
-		list = append(list, kindLong)
-	}
-	if shapes[text] && f[kindString] == 0 {
-		list = append(list, kindString)
-	}
-	if shapes[nested] && f[kindJSON] == 0 {
-		list = append(list, kindJSON)
+		n := need{field: string(name), holders: m.holders, fraction: m.kind == kindDouble, known: c != nil}
+		if i := slices.IndexFunc(list, func(o need) bool { return o.field == n.field }); i >= 0 {
+			list[i].holders &= n.holders
+		} else {
+			list = append(list, n)
+		}
+	})
+	if !object {
+		return list[:0]
 	}
 	return list
 }
 
-// invent makes a column.
-func (s *Set) invent(name string, k kind) {
-	column := s.free(name, k)
-	s.names[strings.ToLower(column)] = true
-	s.add(Column{Column: stored(s.nextID, column, k), Field: name, kind: k, New: true})
-	s.nextID++
+// hasRoom reports whether the limits allow a column for one more field.
+func (s *Set) hasRoom(nameBytes int) bool {
+	return nameBytes > 0 && nameBytes <= s.limits.NameBytes && len(s.fields) < s.limits.Columns
 }
 
-// free finds a name that no column has: the field's, where it has another column with the kind behind it, where that is a
-// fixed column's with value_ before it, at last with a number.
-func (s *Set) free(name string, k kind) string {
-	plain := columnName(name)
-	if slices.Contains(reserved, strings.ToLower(plain)) {
-		plain = "value_" + plain
+// meet adds or widens a column, unless another partition has done so meanwhile.
+func (s *Set) meet(n need) {
+	switch c := s.target(n.field); {
+	case c == nil && s.hasRoom(len(n.field)):
+		k := kind(bits.TrailingZeros8(uint8(n.holders))) // kinds are ordered from narrow to wide
+		if n.fraction && n.holders.has(kindDouble) {
+			k = kindDouble
+		}
+		s.add(n.field, s.plainName(n.field), k, Primary, inferred)
+	case c == nil || n.holders.has(c.kind):
+	case c.kind == kindLong && n.holders.has(kindDouble):
+		s.replace(n.field, kindDouble, widened)
+	default:
+		s.replace(n.field, kindString, widened)
 	}
-	if *s.field(name) != (field{}) {
-		plain += "_" + kindOf[k].suffix
+}
+
+// plainName takes the name for a field's primary column: the field's own, after value_ if that is reserved.
+func (s *Set) plainName(field string) string {
+	name := columnName(field)
+	if slices.Contains(reserved, strings.ToLower(name)) {
+		name = "value_" + name
 	}
-	column := plain
-	for n := 2; s.names[strings.ToLower(column)] || slices.Contains(reserved, strings.ToLower(column)); n++ {
-		column = plain + "_" + strconv.Itoa(n)
+	return s.freeName(name)
+}
+
+// freeName takes a name, with a number appended if it is in use.
+func (s *Set) freeName(wanted string) string {
+	name := wanted
+	for n := 2; s.names[strings.ToLower(name)] || slices.Contains(reserved, strings.ToLower(name)); n++ {
+		name = wanted + "_" + strconv.Itoa(n)
 	}
-	return column
+	s.names[strings.ToLower(name)] = true
+	return name
 }
 
 // columnName makes a name of letters, digits and _, which no engine has to quote in a special way.

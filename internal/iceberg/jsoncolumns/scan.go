@@ -7,26 +7,19 @@ import (
 	"unicode/utf8"
 )
 
-// shape is what a member's value is.
-type shape uint8
-
-const (
-	null shape = iota
-	boolean
-	long     // a whole number that a double holds exactly
-	bigLong  // one that only a long holds
-	double   // written with a fraction or an exponent
-	text     // a string
-	nested   // an object or an array
-	untyped  // what no column can hold: a number beyond its type, a string that is no UTF-8
-	shapes   // how many there are
-	exactInt = 1 << 53
-)
+// payload strips what serializers put before JSON: Confluent's zero byte and four-byte schema id, and a UTF-8 byte order mark.
+func payload(value []byte) []byte {
+	if len(value) > 5 && value[0] == 0 {
+		value = value[5:]
+	}
+	return bytes.TrimPrefix(value, []byte("\ufeff"))
+}
 
 // eachMember calls f for the members of a JSON object, in their order, and tells whether the value is one: if not, f may have
 // been called nevertheless. raw is the member's value as it stands there; both are valid as long as the value is. A name that
 // is no UTF-8 is left out.
 func eachMember(value []byte, f func(name, raw []byte)) bool {
+	value = payload(value)
 	at := skipSpace(value, 0)
 	if at == len(value) || value[at] != '{' {
 		return false
@@ -86,38 +79,4 @@ func halfSurrogate(b []byte) bool {
 func hex4(b []byte) int {
 	n, _ := strconv.ParseUint(string(b), 16, 16) // it was seen to be one
 	return int(n)
-}
-
-// shapeOf tells what a value is, and reads it where it is a number.
-func shapeOf(raw []byte) (s shape, whole int64, fraction float64) {
-	switch raw[0] {
-	case 'n':
-		return null, 0, 0
-	case 't':
-		return boolean, 1, 0
-	case 'f':
-		return boolean, 0, 0
-	case '"':
-		return text, 0, 0
-	case '{', '[':
-		if !utf8.Valid(raw) {
-			return untyped, 0, 0
-		}
-		return nested, 0, 0
-	}
-	if bytes.ContainsAny(raw, ".eE") {
-		f, err := strconv.ParseFloat(string(raw), 64)
-		if err != nil { // beyond its range
-			return untyped, 0, 0
-		}
-		return double, 0, f
-	}
-	n, err := strconv.ParseInt(string(raw), 10, 64)
-	switch {
-	case err != nil:
-		return untyped, 0, 0
-	case n > exactInt || n < -exactInt:
-		return bigLong, n, 0
-	}
-	return long, n, float64(n)
 }

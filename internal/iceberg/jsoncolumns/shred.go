@@ -7,26 +7,39 @@ import (
 // Shredder takes values apart into the columns of one data file. It is not safe for concurrent use.
 type Shredder struct {
 	columns []Column
-	fields  map[string]*field
+	fields  map[string]*fieldColumns
 	cells   []datafile.Cell
+	unfit   int
 }
 
-// NewShredder makes one for the columns of a file.
+// fieldColumns are the positions of one field's columns.
+type fieldColumns struct {
+	all    []int
+	target int // the column that must hold every value
+	// integers is the kind of variant that takes integers up to 2^53: that of the field's oldest numeric column.
+	integers kind
+}
+
+// NewShredder makes one for the columns of a file. It leaves out retired ones.
 func NewShredder(columns []Column) *Shredder {
-	s := &Shredder{columns: columns, fields: make(map[string]*field, len(columns)), cells: make([]datafile.Cell, len(columns))}
+	columns = Without(Retired, columns)
+	s := &Shredder{columns: columns, fields: make(map[string]*fieldColumns, len(columns)), cells: make([]datafile.Cell, len(columns))}
 	for i, c := range columns {
 		f, ok := s.fields[c.Field]
 		if !ok {
-			f = &field{}
+			f = &fieldColumns{target: i}
 			s.fields[c.Field] = f
 		}
-		f[c.kind] = i + 1
+		f.all = append(f.all, i)
+		if c.Role != Variant { // a pending column comes after the primary
+			f.target = i
+		}
+		if f.integers == 0 && (c.kind == kindLong || c.kind == kindDouble) {
+			f.integers = c.kind
+		}
 	}
 	return s
 }
-
-// Len is how many columns there are.
-func (s *Shredder) Len() int { return len(s.columns) }
 
 // Typed lists the columns as data files have them.
 func (s *Shredder) Typed() []datafile.Column {
@@ -37,46 +50,51 @@ func (s *Shredder) Typed() []datafile.Column {
 	return list
 }
 
-// Cells takes a value apart. What it returns is valid until the next call and as long as the value is. Of a field that is there
-// twice the last one counts, as with most readers of JSON. A value that is no JSON object has none. It tells whether there was
-// a column for all: where there was none, Learn may make one. Without columns it looks at nothing.
+// Cells takes a value apart. The result is valid until the next call and as long as the value is. Of a repeated field the last one
+// counts, as with most JSON readers. A value that is not a JSON object gives nulls. If fits is false, Learn may add or widen a column.
 func (s *Shredder) Cells(value []byte) (cells []datafile.Cell, fits bool) {
-	if len(s.columns) == 0 {
-		return nil, false
-	}
 	clear(s.cells)
-	fits = true
-	if !eachMember(value, func(name, raw []byte) { fits = s.cell(name, raw) && fits }) {
+	s.unfit, fits = 0, true
+	if !eachMember(value, func(name, raw []byte) { fits = s.put(name, raw) && fits }) {
 		clear(s.cells)
+		s.unfit = min(len(value), 1) // a tombstone lacks nothing
 		return s.cells, true
 	}
 	return s.cells, fits
 }
 
-// cell takes one member and tells whether there is a column for it.
-func (s *Shredder) cell(name, raw []byte) bool {
-	shape, whole, fraction := shapeOf(raw)
-	f, ok := s.fields[string(name)]
-	if !ok {
-		return shape == null
-	}
-	for _, at := range f {
-		if at > 0 {
-			s.cells[at-1] = datafile.Cell{} // what the field was before in this value
+// Unfit is how many non-null fields of the last value no column holds. A value that is not a JSON object counts as one.
+func (s *Shredder) Unfit() int { return s.unfit }
+
+// put fills the cells of one field. It returns false if the value needs a new or wider column.
+func (s *Shredder) put(name, raw []byte) bool {
+	var m member
+	m.parse(raw)
+	f := s.fields[string(name)]
+	if f != nil {
+		for _, i := range f.all {
+			s.cells[i] = f.cell(&s.columns[i], &m)
 		}
 	}
-	at := f.place(shape)
-	if at == 0 {
-		return shape == null
+	if m.null() || f != nil && s.cells[f.target].Valid {
+		return true
 	}
-	c := &s.cells[at-1]
-	switch shape {
-	case text:
-		c.Bytes, c.Valid = decode(raw)
-	case nested:
-		c.Bytes, c.Valid = raw, true
-	default:
-		*c = datafile.Cell{Valid: true, Int: whole, Float: fraction}
+	s.unfit++
+	return m.holders == 0 || f != nil && s.columns[f.target].origin == declared
+}
+
+func (f *fieldColumns) cell(c *Column, m *member) datafile.Cell {
+	if c.origin == declared {
+		return m.coerce(c.kind)
 	}
-	return true
+	if c.Role == Variant {
+		k := m.kind
+		if m.smallInteger() {
+			k = f.integers
+		}
+		if k != c.kind {
+			return datafile.Cell{}
+		}
+	}
+	return m.as(c.kind)
 }

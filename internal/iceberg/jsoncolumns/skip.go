@@ -4,7 +4,7 @@ package jsoncolumns
 const mostDepth = 1000
 
 // skipValue finds the byte after the JSON value (RFC 8259) that begins at a byte; -1: there is none. It looks at no byte beyond it, but for
-// the one that ends a number.
+// the one that ends a number. It also accepts NaN, Infinity and -Infinity, which Python writes.
 func skipValue(b []byte, at, depth int) int {
 	if at >= len(b) || depth > mostDepth {
 		return -1
@@ -22,6 +22,8 @@ func skipValue(b []byte, at, depth int) int {
 		return skipWord(b, at, "false")
 	case 'n':
 		return skipWord(b, at, "null")
+	case 'N':
+		return skipWord(b, at, "NaN")
 	}
 	return skipNumber(b, at)
 }
@@ -153,6 +155,9 @@ func skipDigits(b []byte, at int) int {
 func skipNumber(b []byte, at int) int {
 	if b[at] == '-' {
 		at++
+	}
+	if at < len(b) && b[at] == 'I' {
+		return skipWord(b, at, "Infinity")
 	}
 	first := at
 	if at = skipDigits(b, at); at < 0 || b[first] == '0' && at > first+1 {

@@ -52,7 +52,9 @@ func (t *Table) Append(ctx context.Context, base *State, fence int64, files []Ad
 		}
 		list[i] = d
 	}
-	tx, c, err := t.transaction(base)
+	t.committing.Lock()
+	defer t.committing.Unlock()
+	tx, c, err := t.transactionWith(base, columns)
 	if err != nil {
 		return nil, fmt.Errorf("append to table: %w", err)
 	}
@@ -65,9 +67,6 @@ func (t *Table) Append(ctx context.Context, base *State, fence int64, files []Ad
 			properties[epochsProperty+partition] = h.Text()
 		}
 		summary[rangeProperty+partition] = strconv.FormatInt(first, 10) + "-" + end
-	}
-	if err := addColumns(tx, base, columns); err != nil {
-		return nil, fmt.Errorf("append to table: %w", err)
 	}
 	if err := tx.SetProperties(properties); err != nil {
 		return nil, fmt.Errorf("append to table: %w", err)
@@ -101,6 +100,7 @@ func newDataFile(f *Added, m table.Metadata) (iceberg.DataFile, error) {
 	for _, id := range []int{datafile.PartitionID, datafile.OffsetID, datafile.TimestampID, datafile.AppendTimeID} {
 		counts[id], nulls[id] = f.Rows, 0
 	}
+	counts[datafile.ValueID], nulls[datafile.ValueID] = f.Rows, f.NullValues // File.Outdated depends on it
 	noteTyped(&f.Summary, low, high, counts, nulls)
 	return b.LowerBoundValues(low).UpperBoundValues(high).ValueCounts(counts).NullValueCounts(nulls).
 		SplitOffsets(f.RowGroups).SortOrderID(m.DefaultSortOrder()).Build(), nil

@@ -11,9 +11,9 @@ import (
 // other. With more of them the files are read again.
 const typedAtOnce = 64
 
-// typedOf are the typed columns that a table has.
+// typedOf are the typed columns that a table fills.
 func typedOf(m table.Metadata) []jsoncolumns.Column {
-	return jsoncolumns.NewSet(m.CurrentSchema(), m.LastColumnID(), jsoncolumns.Limits{}).Columns() // it learns none
+	return jsoncolumns.Without(jsoncolumns.Retired, jsoncolumns.NewSet(m.CurrentSchema(), m.LastColumnID(), jsoncolumns.Limits{}).Columns())
 }
 
 // typedPart is some of a table's typed columns, to be compared.

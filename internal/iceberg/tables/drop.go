@@ -9,6 +9,8 @@ import (
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
+
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
 )
 
 // DropBefore takes the data files out of the table that lie below their partition's start as a whole, for the storage worker
@@ -77,11 +79,12 @@ type replacement struct {
 	fence                int64
 	remove, add, deletes []iceberg.DataFile          // data files that go and come, files of position deletes that go
 	properties           iceberg.Properties          // of the table, that change with them; nil: none
+	columns              []jsoncolumns.Column        // of the table afterwards; nil keeps them
 	still                func(context.Context) error // asked right before the commit, which an error ends; nil: nothing is
 }
 
 func (t *Table) replace(ctx context.Context, base *State, r *replacement) (*State, error) {
-	tx, c, err := t.transaction(base)
+	tx, c, err := t.transactionWith(base, r.columns)
 	if err != nil {
 		return nil, err
 	}

@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
-	"github.com/apache/iceberg-go"
-	"github.com/apache/iceberg-go/table"
+	"golang.org/x/sync/errgroup"
 
-	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
 	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
@@ -24,7 +24,18 @@ type MergeRules struct {
 	Options     datafile.Options // of the files it writes; typed columns are those of the table
 	// Slow reads a data file that is being written no faster than it may be sent; nil: as fast as it goes.
 	Slow func(ctx context.Context, r io.Reader) io.Reader
+	// RepairOnly restricts Merge to files that give wrong answers: outdated ones, and those that need a backfill.
+	RepairOnly bool
+	// Typed says that the topic has typed columns, within Limits and with the Declared types by field.
+	Typed    bool
+	Limits   jsoncolumns.Limits
+	Declared map[string]string
+
+	backfill []jsoncolumns.Column // the columns that files are checked for
 }
+
+// maxMergeFiles bounds the files of one Merge, about: tiny files cost requests rather than bytes.
+const maxMergeFiles = 2000
 
 // Merged is what Merge did.
 type Merged struct {
@@ -33,9 +44,9 @@ type Merged struct {
 	More  bool  // is left to be done
 }
 
-// Merge rewrites small adjacent files of a partition, in offset order, and files of which rows were deleted without these, for
-// the storage worker of a fencing number: in one snapshot, which has the rows that it had before. With nothing to do it returns
-// base. It holds a few pages of each file in memory. After chain.ErrConflict, chain.ErrStale and ErrFenced nothing was changed.
+// Merge rewrites a bounded part of the files that need it, in one snapshot with the same records: small adjacent files, files with
+// deleted rows, outdated files, and files that need a backfill. Changes of typed columns are separate commits before and after it.
+// Appends may go on meanwhile. With nothing to do it returns base. It holds a few pages of each open file and one row group.
 func (t *Table) Merge(ctx context.Context, base *State, fence int64, r MergeRules) (*State, Merged, error) {
 	if base.Fence > fence {
 		return nil, Merged{}, fmt.Errorf("merge files of table: %w: %d above %d", ErrFenced, base.Fence, fence)
@@ -47,45 +58,83 @@ func (t *Table) Merge(ctx context.Context, base *State, fence int64, r MergeRule
 	return s, m, nil
 }
 
-func (t *Table) merge(ctx context.Context, base *State, fence int64, r *MergeRules) (_ *State, m Merged, err error) {
+func (t *Table) merge(ctx context.Context, s *State, fence int64, r *MergeRules) (_ *State, m Merged, err error) {
+	if !r.Typed {
+		return t.mergeStep(ctx, s, fence, fixedColumns(s), r)
+	}
+	set := s.Columns(r.Limits)
+	set.Declare(r.Declared)
+	for {
+		if s, err = t.evolve(ctx, s, fence, set, r.Options); err != nil || m.Files > 0 {
+			return s, m, err
+		}
+		set = s.Columns(r.Limits)
+		s, m, err = t.mergeStep(ctx, s, fence, learning(set), r)
+		if err != nil || m.Files == 0 && set.Version() == 0 {
+			return s, m, err
+		}
+		if m.Files > 0 {
+			set = s.Columns(r.Limits)
+		}
+	}
+}
+
+// mergeStep rewrites and commits a bounded part of the plan. It commits nothing if the values turn out to need other columns.
+func (t *Table) mergeStep(ctx context.Context, base *State, fence int64, columns fileColumns, r *MergeRules) (_ *State, m Merged, err error) {
 	files, err := t.Files(ctx, base)
 	if err != nil {
 		return nil, m, err
 	}
-	var written []Added
-	gone := map[string]bool{}
-	read := int64(0)
-	for _, g := range planMerge(files, r) {
-		if read > 0 && read+g.bytes > r.MaxBytes {
-			m.More = true
+	if r.Typed {
+		r.backfill = columns.list
+	}
+	change, groups, read := rewrite{read: files}, planMerge(files, r), int64(0)
+	for i, g := range groups {
+		if read += g.bytes; i > 0 && (read > r.MaxBytes || len(change.sources) >= maxMergeFiles) {
+			groups, m.More = groups[:i], true
 			break
 		}
-		read += g.bytes
-		added, err := t.mergeGroup(ctx, base, files, &g, r)
-		written = append(written, added...)
-		if err != nil {
-			t.discard(ctx, written)
-			return nil, Merged{}, err
-		}
-		for _, f := range g.files {
-			gone[f.Location] = true
-		}
+		change.sources = append(change.sources, g.files...)
 	}
-	if len(gone) == 0 {
+	if len(groups) == 0 {
 		return base, m, nil
 	}
-	s, err := t.commitMerge(ctx, base, fence, files, gone, written)
-	if errors.Is(err, chain.ErrConflict) || errors.Is(err, chain.ErrStale) {
-		t.discard(ctx, written)
+	if change.written, err = t.mergeGroups(ctx, columns, files, groups, r, 1); err != nil {
+		return nil, Merged{}, err
 	}
+	if columns.learn != nil && columns.learn.Version() > 0 {
+		t.discard(ctx, change.written)
+		return base, Merged{}, nil
+	}
+	s, err := t.commitRewrite(ctx, fence, &change)
 	if err != nil {
 		return nil, Merged{}, err
 	}
-	m.Files = len(gone)
-	for _, a := range written {
+	m.Files = len(change.sources)
+	for _, a := range change.written {
 		m.Bytes += a.Bytes
 	}
 	return s, m, nil
+}
+
+// mergeGroups rewrites groups and returns the new files in their order. After an error it deletes them.
+func (t *Table) mergeGroups(ctx context.Context, columns fileColumns, files *Files, groups []mergeGroup, r *MergeRules, threads int) ([]Added, error) {
+	written := make([][]Added, len(groups))
+	all, ctx := errgroup.WithContext(ctx)
+	all.SetLimit(threads)
+	for i := range groups {
+		all.Go(func() (err error) {
+			if err = ctx.Err(); err == nil {
+				written[i], err = t.mergeGroup(ctx, columns, files, &groups[i], r)
+			}
+			return err
+		})
+	}
+	if err := all.Wait(); err != nil {
+		t.discard(ctx, slices.Concat(written...))
+		return nil, err
+	}
+	return slices.Concat(written...), nil
 }
 
 // discard deletes files that are in no table. What of them stays is swept.
@@ -95,22 +144,8 @@ func (t *Table) discard(ctx context.Context, files []Added) {
 	}
 }
 
-func (t *Table) commitMerge(ctx context.Context, base *State, fence int64, files *Files, gone map[string]bool, written []Added) (*State, error) {
-	removed, left := files.split(func(f *File) bool { return gone[f.Location] })
-	change := replacement{operation: table.OpReplace, fence: fence, remove: entriesOf(removed), deletes: files.idle(left)}
-	change.add = make([]iceberg.DataFile, len(written))
-	for i := range written {
-		d, err := newDataFile(&written[i], base.version.Metadata)
-		if err != nil {
-			return nil, err
-		}
-		change.add[i] = d
-	}
-	return t.replace(ctx, base, &change)
-}
-
 // mergeGroup writes the rows of a group's files to new ones. With an error it returns those that may be there.
-func (t *Table) mergeGroup(ctx context.Context, base *State, files *Files, g *mergeGroup, r *MergeRules) (written []Added, err error) {
+func (t *Table) mergeGroup(ctx context.Context, columns fileColumns, files *Files, g *mergeGroup, r *MergeRules) (written []Added, err error) {
 	deleted, err := t.deletedRows(ctx, files, g)
 	if err != nil {
 		return nil, err
@@ -128,19 +163,19 @@ func (t *Table) mergeGroup(ctx context.Context, base *State, files *Files, g *me
 		a := Added{Partition: g.partition}
 		a.Location = fmt.Sprintf("%s/data/partition=%d/%020d-%d-%s.parquet", t.chain.Location, g.partition, row.Offset, g.files[len(g.files)-1].Last, strings.ToLower(rand.Text()[:13]))
 		written = append(written, a)
-		if err := t.mergeFile(ctx, base, &written[len(written)-1], rows, r); err != nil {
+		if err := t.mergeFile(ctx, columns, &written[len(written)-1], rows, r); err != nil {
 			return written, err
 		}
 	}
 }
 
 // mergeFile writes rows to one file: all there are, unless that would be twice the size that it is to have.
-func (t *Table) mergeFile(ctx context.Context, base *State, a *Added, rows *mergedRows, r *MergeRules) error {
+func (t *Table) mergeFile(ctx context.Context, columns fileColumns, a *Added, rows *mergedRows, r *MergeRules) error {
 	read, write := io.Pipe()
 	sized := &counter{w: write}
 	done := make(chan error, 1)
 	go func() {
-		f := newRowWriter(sized, base, a.Partition, r.Options)
+		f := newRowWriter(sized, columns, a.Partition, r.Options)
 		err := rows.copyTo(f, func() bool { return sized.n >= 2*r.TargetBytes })
 		if err == nil {
 			a.Summary, err = f.Close()

@@ -13,7 +13,8 @@ type mergeGroup struct {
 }
 
 // planMerge lists what is worth rewriting: adjacent small files that fill a file of the target's size, or that are many; files of
-// which rows were deleted; files that have offsets between those of others, as an engine's rewrite may leave them.
+// which rows were deleted; files that have offsets between those of others, as an engine's rewrite may leave them; files that
+// are outdated or need a backfill.
 func planMerge(files *Files, r *MergeRules) (groups []mergeGroup) {
 	partitions := make([]int32, 0, len(files.Data))
 	for p := range files.Data {
@@ -28,23 +29,25 @@ func planMerge(files *Files, r *MergeRules) (groups []mergeGroup) {
 
 func planPartition(p int32, files *Files, r *MergeRules) (groups []mergeGroup) {
 	var g mergeGroup
-	must, end := false, int64(-1)
+	must, repair, end := false, false, int64(-1)
 	flush := func() {
-		if must || len(g.files) >= 2 && g.bytes >= r.TargetBytes || len(g.files) >= max(2, r.MinFiles) {
+		worthwhile := must || len(g.files) >= 2 && g.bytes >= r.TargetBytes || len(g.files) >= max(2, r.MinFiles)
+		if repair || worthwhile && !r.RepairOnly {
 			groups = append(groups, g)
 		}
-		g, must = mergeGroup{partition: p}, false
+		g, must, repair = mergeGroup{partition: p}, false, false
 	}
 	g.partition = p
 	for _, f := range files.Data[p] {
 		among := len(g.files) > 0 && f.First <= end
 		deleted := slices.ContainsFunc(files.Deletes, func(d Deletes) bool { return d.Concerns(&f) })
 		small := f.Bytes < r.TargetBytes/4*3
-		if !among && (g.bytes >= r.TargetBytes || !small && !deleted) {
+		if !among && (g.bytes >= r.TargetBytes || len(g.files) >= max(maxMergeFiles, r.MinFiles) || !small && !deleted) {
 			flush()
 		}
 		g.files, g.bytes = append(g.files, f), g.bytes+f.Bytes
 		must = must || among || deleted
+		repair = repair || f.Outdated() || f.NeedsBackfill(r.backfill)
 		end = max(end, f.Last)
 	}
 	flush()

@@ -2,6 +2,7 @@ package tables
 
 import (
 	"io"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
@@ -13,25 +14,42 @@ type rowWriter interface {
 	Close() (datafile.Summary, error)
 }
 
-// newRowWriter begins a data file of a partition with the columns that a state has.
-func newRowWriter(dst io.Writer, base *State, partition int32, o datafile.Options) rowWriter {
-	columns := base.Columns(jsoncolumns.Limits{}).Columns() // it learns none
-	if len(columns) == 0 {
+// fileColumns are the typed columns of rewritten files.
+type fileColumns struct {
+	list  []jsoncolumns.Column
+	learn *jsoncolumns.Set // receives the values that do not fit; may be nil
+}
+
+// learning writes a set's present columns. If the set changes meanwhile, the files lack values and must be discarded.
+func learning(set *jsoncolumns.Set) fileColumns { return fileColumns{list: set.Columns(), learn: set} }
+
+// fixedColumns writes a state's columns, except pending ones: a file that has those is taken to have all their values.
+func fixedColumns(s *State) fileColumns {
+	return fileColumns{list: jsoncolumns.Without(jsoncolumns.Pending, typedOf(s.version.Metadata))}
+}
+
+// newRowWriter begins a data file of a partition.
+func newRowWriter(dst io.Writer, columns fileColumns, partition int32, o datafile.Options) rowWriter {
+	if len(columns.list) == 0 && columns.learn == nil {
 		return datafile.NewWriter(dst, partition, o)
 	}
-	s := jsoncolumns.NewShredder(columns)
+	s := jsoncolumns.NewShredder(columns.list)
 	o.Typed = s.Typed()
-	return &typedRows{Writer: datafile.NewWriter(dst, partition, o), shredder: s}
+	return &typedRows{Writer: datafile.NewWriter(dst, partition, o), shredder: s, learn: columns.learn}
 }
 
 // typedRows takes the values apart again: readers of records pass typed columns over.
 type typedRows struct {
 	*datafile.Writer
 	shredder *jsoncolumns.Shredder
+	learn    *jsoncolumns.Set
 }
 
 func (t *typedRows) Write(r *datafile.Row) error {
 	row := *r
-	row.Cells, _ = t.shredder.Cells(r.Value)
+	var fits bool
+	if row.Cells, fits = t.shredder.Cells(r.Value); !fits && t.learn != nil {
+		t.learn.Learn(slices.Values([][]byte{r.Value}))
+	}
 	return t.Writer.Write(&row)
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
@@ -43,6 +44,8 @@ type Table struct {
 	name     table.Identifier
 	files    fileCache
 	compared compared
+
+	committing sync.Mutex // held by Append and WithLatest
 }
 
 // Open makes the table of a name (namespace, table) below a chain. It reads nothing.

@@ -48,6 +48,7 @@ func withoutEngineSettings(m table.Metadata) (table.Metadata, error) {
 type committer struct {
 	table *Table
 	base  *State
+	first []table.Update // committed before the transaction's own
 	files *commitStore
 	// operation is what the snapshot is called instead of what the library calls it; "": as it does.
 	operation table.Operation
@@ -64,6 +65,7 @@ func (c *committer) LoadTable(context.Context, table.Identifier) (*table.Table, 
 // CommitTable writes the next version of the table.
 func (c *committer) CommitTable(ctx context.Context, _ table.Identifier, required []table.Requirement, updates []table.Update) (table.Metadata, string, error) {
 	base := c.base.version
+	updates = slices.Concat(c.first, updates)
 	for _, r := range required {
 		if err := r.Validate(base.Metadata); err != nil {
 			return nil, "", fmt.Errorf("%w: %w", chain.ErrConflict, err)

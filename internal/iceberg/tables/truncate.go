@@ -128,7 +128,7 @@ func (t *Table) headsOf(ctx context.Context, base *State, files *Files, gone []F
 		g.files = append(g.files, f)
 	}
 	for _, g := range groups {
-		added, err := t.mergeGroup(ctx, base, files, g, &MergeRules{TargetBytes: 1 << 60, Options: o})
+		added, err := t.mergeGroup(ctx, fixedColumns(base), files, g, &MergeRules{TargetBytes: 1 << 60, Options: o})
 		written = append(written, added...)
 		if err != nil {
 			return written, err

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
+	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
@@ -20,39 +22,43 @@ func (s *State) Columns(limits jsoncolumns.Limits) *jsoncolumns.Set {
 	return jsoncolumns.NewSet(s.version.Metadata.CurrentSchema(), s.version.Metadata.LastColumnID(), limits)
 }
 
-// addColumns adds those that are new, with the ids that data files have them under.
-func addColumns(tx *table.Transaction, base *State, columns []jsoncolumns.Column) error {
-	update, last := tx.UpdateSchema(true, false), base.version.Metadata.LastColumnID()
-	changed := false
-	for _, c := range columns {
-		if !c.New {
-			if f, ok := base.version.Metadata.CurrentSchema().FindFieldByID(c.ID); !ok || f.Name != c.Name || !f.Type.Equals(c.Type()) {
-				return fmt.Errorf("%w: %d is not %s", ErrColumns, c.ID, c.Name)
-			}
-			continue
-		}
-		if last++; c.ID != last {
-			return fmt.Errorf("%w: %d cannot be %s", ErrColumns, last, c.Name)
-		}
-		update.AddColumn([]string{c.Name}, c.Type(), c.Comment(), false, nil)
-		changed = true
+// Schema is the state's current schema. It must not be changed.
+func (s *State) Schema() *iceberg.Schema { return s.version.Metadata.CurrentSchema() }
+
+// owns reports whether columns are those of a Set that was read from the state's schema.
+func (s *State) owns(columns []jsoncolumns.Column) bool {
+	if len(columns) == 0 {
+		return true
 	}
-	if !changed {
-		return nil
+	taken := func(c jsoncolumns.Column) bool { return c.New && c.ID <= s.version.Metadata.LastColumnID() }
+	return columns[0].Schema == s.Schema().ID && !slices.ContainsFunc(columns, taken)
+}
+
+// transactionWith begins a change that also gives the table these typed columns; none keeps its schema. The library's schema
+// update cannot be used: it chooses the ids, and data files already have them.
+func (t *Table) transactionWith(base *State, columns []jsoncolumns.Column) (*table.Transaction, *committer, error) {
+	if len(columns) == 0 {
+		return t.transaction(base)
 	}
-	if err := update.Commit(); err != nil {
-		return fmt.Errorf("add columns: %w", err)
+	if !base.owns(columns) {
+		return nil, nil, ErrColumns
 	}
-	staged, err := tx.StagedTable()
-	if err != nil {
-		return fmt.Errorf("add columns: %w", err)
+	schema := jsoncolumns.Evolve(base.Schema(), columns)
+	if schema.Equals(base.Schema()) {
+		return t.transaction(base)
 	}
-	for _, c := range columns {
-		if f, ok := staged.Schema().FindFieldByID(c.ID); !ok || f.Name != c.Name {
-			return fmt.Errorf("%w: %s is not %d", ErrColumns, c.Name, c.ID)
-		}
+	updates := []table.Update{table.NewAddSchemaUpdate(schema), table.NewSetCurrentSchemaUpdate(-1)}
+	staged, version := *base, *base.version
+	var err error
+	if version.Metadata, err = table.UpdateTableMetadata(version.Metadata, updates, ""); err != nil {
+		return nil, nil, fmt.Errorf("change columns: %w", err)
 	}
-	return nil
+	staged.version = &version
+	tx, c, err := t.transaction(&staged)
+	if err == nil {
+		c.base, c.first = base, updates
+	}
+	return tx, c, err
 }
 
 // noteTyped adds what a data file's manifest entry has of its typed columns.
@@ -75,7 +81,7 @@ func bound(k datafile.Kind, c *datafile.Cell, zero float64) []byte {
 	switch k {
 	case datafile.Bool:
 		return []byte{byte(c.Int)}
-	case datafile.Long:
+	case datafile.Long, datafile.Timestamp:
 		return binary.LittleEndian.AppendUint64(nil, uint64(c.Int))
 	case datafile.Double:
 		f := c.Float

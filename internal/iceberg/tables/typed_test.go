@@ -20,7 +20,7 @@ var limits = jsoncolumns.Limits{Columns: 10, NameBytes: 50}
 // putValues writes a data file of values with the columns that a set has.
 func putValues(t *testing.T, table *Table, partition int32, from int64, set *jsoncolumns.Set, values ...string) Added {
 	t.Helper()
-	a := Added{Partition: partition, Location: fmt.Sprintf("%s/data/%d-%d.parquet", table.chain.Location, partition, from), End: from + int64(len(values))}
+	a := Added{Partition: partition, Location: fmt.Sprintf("%s/data/%020d-%d.parquet", table.chain.Location, from, partition), End: from + int64(len(values))}
 	shredder := jsoncolumns.NewShredder(set.Columns())
 	r, w := io.Pipe()
 	go func() {
@@ -66,7 +66,7 @@ func TestNewColumnsComeWithTheFilesThatHaveThem(t *testing.T) {
 		t.Fatal(err)
 	}
 	schema := s.version.Metadata.CurrentSchema()
-	for id, want := range map[int]string{11: "11: city: optional string (of the value's field \"city\")", 13: "13: n_double: optional double (of the value's field \"n\")"} {
+	for id, want := range map[int]string{11: "11: city: optional string (of the value's field \"city\")", 13: "13: n_pending_double: optional double (backfill in progress: widened: of the value's field \"n\")"} {
 		if f, _ := schema.FindFieldByID(id); f.String() != want {
 			t.Errorf("column %s, want %s", f, want)
 		}

@@ -77,6 +77,7 @@ type ignored struct{}
 
 func (ignored) FileArchived(time.Duration, error)                     {}
 func (ignored) ArchiveTruncated(int64)                                {}
+func (ignored) ValuesUnfit(string, int64)                             {}
 func (ignored) Archived(int, int64)                                   {}
 func (ignored) ArchiveFailed(string)                                  {}
 func (ignored) ArchiveLag(map[string]int64, map[string]time.Duration) {}

@@ -2,12 +2,15 @@ package copying
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"iter"
 	"slices"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // columns are the typed columns that a round works with; nil: the topic has its values as they are.
@@ -15,7 +18,35 @@ func (c *Copier) columns(j *Job, state *tables.State) *jsoncolumns.Set {
 	if !j.Topic.Config.RemoteJSONColumns {
 		return nil
 	}
-	return state.Columns(c.Settings().JSON)
+	set := state.Columns(c.Settings().JSON)
+	set.Declare(j.Topic.Config.DeclaredColumns())
+	return set
+}
+
+// widen backfills a small table before files that widen a column are appended, so that no query sees the column incomplete. It
+// returns the files and columns to go on with.
+func (c *Copier) widen(ctx context.Context, j *Job, table Table, state *tables.State, files []copied, set *jsoncolumns.Set) ([]copied, *jsoncolumns.Set, error) {
+	if set == nil || set.Version() == 0 {
+		return files, set, nil
+	}
+	list := make([]tables.Added, len(files))
+	for i := range files {
+		list[i] = files[i].Added
+	}
+	after, list, err := table.Widen(ctx, state, j.fence(), set, list, c.fileOptions())
+	if errors.Is(err, tables.ErrFenced) {
+		err = fmt.Errorf("%w: %w", redisstream.ErrFenced, err)
+	}
+	if after == nil {
+		return files, set, err
+	}
+	for i := range files {
+		files[i].Added = list[i]
+	}
+	widened := c.columns(j, after)
+	widened.Unfit.Store(set.Unfit.Load())
+	c.Log.Info("changed column types and backfilled the table", "topic", j.Topic.Name, "columns", widened.String())
+	return files, widened, nil
 }
 
 // columns takes the values of one partition apart. nil: they are not.
@@ -24,6 +55,7 @@ type columns struct {
 	ahead   *values               // decodes records before it is their turn
 	current *jsoncolumns.Shredder // into the columns of the file that is being written
 	next    *jsoncolumns.Shredder // into all
+	version int                   // of the set when next was made
 }
 
 func newColumns(set *jsoncolumns.Set, ahead *values) *columns {
@@ -39,7 +71,9 @@ func (c *columns) begin(ctx context.Context, v *values, rows []datafile.Row) []d
 		return nil
 	}
 	c.set.Learn(c.values(ctx, v, rows))
+	c.version = c.set.Version()
 	c.current = jsoncolumns.NewShredder(c.set.Columns())
+	c.next = c.current
 	return c.current.Typed()
 }
 
@@ -50,30 +84,28 @@ func (c *columns) split(ctx context.Context, v *values, row *datafile.Row, rows 
 		return false
 	}
 	var fits bool
-	if row.Cells, fits = c.current.Cells(row.Value); fits {
-		return false
+	if row.Cells, fits = c.current.Cells(row.Value); !fits && c.outgrown(ctx, v, row, rows) {
+		return true
 	}
+	if n := c.current.Unfit(); n > 0 {
+		c.set.Unfit.Add(int64(n))
+	}
+	return false
+}
+
+// outgrown learns from a row that does not fit the current file, and reports whether the next file would hold more of it.
+func (c *columns) outgrown(ctx context.Context, v *values, row *datafile.Row, rows []datafile.Row) bool {
 	if c.set.Learn(slices.Values([][]byte{row.Value})) {
 		c.set.Learn(c.values(ctx, v, rows))
 	}
-	all := c.set.Columns()
-	if len(all) == c.current.Len() {
+	if version := c.set.Version(); version != c.version {
+		c.version, c.next = version, jsoncolumns.NewShredder(c.set.Columns())
+	}
+	if c.next == c.current {
 		return false
 	}
-	if c.next == nil || len(all) > c.next.Len() {
-		c.next = jsoncolumns.NewShredder(all)
-	}
-	more, _ := c.next.Cells(row.Value)
-	return filled(more) > filled(row.Cells)
-}
-
-func filled(cells []datafile.Cell) (n int) {
-	for i := range cells {
-		if cells[i].Valid {
-			n++
-		}
-	}
-	return n
+	c.next.Cells(row.Value)
+	return c.next.Unfit() < c.current.Unfit()
 }
 
 // values are those of rows, of which v has decoded some. One that cannot be read ends them.

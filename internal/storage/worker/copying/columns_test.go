@@ -88,16 +88,16 @@ func TestFieldsOfValuesAreColumnsFromTheRecordOnThatHasThemFirst(t *testing.T) {
 	filler := strings.Repeat("x", 700)
 	for i := range values {
 		values[i] = fmt.Sprintf(`{"n":%d,"pad":["%s"]}`, i, filler)
-		want[i] = fmt.Sprintf(`n=%d pad=["%s"]`, i, filler)
+		want[i] = fmt.Sprintf(`pad=["%s"] n=%d`, filler, i)
 	}
-	values[n-500], want[n-500] = `{"n":0.5,"late":"a"}`, "n_double=0.5 late=a"
+	values[n-500], want[n-500] = `{"n":0.5,"late":"a"}`, "n=0.5 late=a"
 	values[n-100], want[n-100] = `no JSON`, ""
 	values[n-50], want[n-50] = `{"late":"b"}`, "late=b"
 	addValues(p, values...)
 	p.Seal()
 	c.Tick()
 	files, rows := typed(c, p)
-	if want := []string{"11 n, 12 pad", "11 n, 12 pad, 13 n_double, 14 late"}; !slices.Equal(files, want) {
+	if want := []string{"12 pad, 13 n, 14 late", "12 pad, 13 n, 14 late"}; !slices.Equal(files, want) {
 		t.Errorf("files with columns %q, want %q", files, want)
 	}
 	if list, _ := c.Files(p); len(list) == 2 && list[0].Last != n-501 {
@@ -126,7 +126,10 @@ func TestColumnsStayOverTicksAndWhenTheFormatIsRawAgain(t *testing.T) {
 	if want := []string{"11 city", "", "11 city, 12 a, 13 b, 14 c, 15 d, 16 e"}; !slices.Equal(files, want) {
 		t.Errorf("files with columns %q, want %q", files, want)
 	}
-	if want := []string{"city=Rome", "", "city=Bern a=1 b=2 c=3 d=4 e=5", ""}; !slices.Equal(rows, want) {
+	if want := []string{"city=Rome", "", "city=Bern a=1 b=2 c=3 d=4 e=5", "city=1"}; !slices.Equal(rows, want) {
 		t.Errorf("rows %q, want %q", rows, want)
+	}
+	if c.Copied.Unfit != 3 {
+		t.Errorf("%d unfit values, want the 3 beyond the column limit", c.Copied.Unfit)
 	}
 }

@@ -22,6 +22,10 @@ func (c *Copier) commit(ctx context.Context, j *Job, table Table, planned *table
 	if err := replicas.Wait(ctx, c.Replicas, j.identity, j.Topic.Config.MinInsyncReplicas, c.Run); err != nil {
 		return err
 	}
+	files, columns, err := c.widen(ctx, j, table, planned, files, columns)
+	if err != nil {
+		return err
+	}
 	for try := 0; ; try++ {
 		state, err := table.State(ctx)
 		if err != nil {
@@ -47,6 +51,11 @@ func (c *Copier) commit(ctx context.Context, j *Job, table Table, planned *table
 		case err == nil:
 			c.learn(j, state)
 			c.archived(ctx, j, list)
+			if columns != nil {
+				c.Observer.ValuesUnfit(j.Topic.Name, columns.Unfit.Load())
+			}
+			return nil
+		case errors.Is(err, tables.ErrColumns): // maintenance changed the columns meanwhile: the next round copies again at once
 			return nil
 		case errors.Is(err, tables.ErrFenced):
 			return fmt.Errorf("%w: %w", redisstream.ErrFenced, err)

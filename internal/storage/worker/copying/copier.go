@@ -41,6 +41,8 @@ type Table interface {
 	// Append adds files that were put, on a state that was read: all or none. After chain.ErrConflict, chain.ErrStale and
 	// tables.ErrFenced it did nothing; after another error it may have.
 	Append(ctx context.Context, base *tables.State, fence int64, files []tables.Added, columns ...jsoncolumns.Column) (*tables.State, error)
+	// Widen backfills a small table and the files that are about to be appended; a nil state means that it did not.
+	Widen(ctx context.Context, base *tables.State, fence int64, set *jsoncolumns.Set, incoming []tables.Added, o datafile.Options) (*tables.State, []tables.Added, error)
 	// Covers notes that the table may have records of a partition, before a file is written.
 	Covers(ctx context.Context, partition int32) error
 	// Truncate takes the rows from offsets on out of the table, if that is still wanted in the end, and tells which files went;
@@ -89,6 +91,8 @@ type Observer interface {
 	Archived(segments int, bytes int64)
 	// ArchiveTruncated counts a table of which rows from an offset on were taken out: so many offsets.
 	ArchiveTruncated(offsets int64)
+	// ValuesUnfit counts committed JSON values that no typed column holds.
+	ValuesUnfit(topic string, n int64)
 	// ArchiveFailed counts what could not be done and is tried again; operation is table, copy, decode or commit.
 	ArchiveFailed(operation string)
 	// ArchiveLag tells of each topic how many of its sealed segments are not in its table, and how old the oldest of them is: the time

@@ -26,6 +26,7 @@ type Observer struct {
 	Files    int
 	Segments int
 	Bytes    int64
+	Unfit    int64
 	Cut      int64
 	Failures map[string]int
 	Lag      map[string]int64
@@ -39,6 +40,7 @@ func (o *Observer) Archived(n int, bytes int64) {
 	o.change(func() { o.Segments += n; o.Bytes += bytes })
 }
 func (o *Observer) ArchiveFailed(operation string) { o.change(func() { o.Failures[operation]++ }) }
+func (o *Observer) ValuesUnfit(_ string, n int64)  { o.change(func() { o.Unfit += n }) }
 func (o *Observer) ArchiveTruncated(n int64)       { o.change(func() { o.Cut += n }) }
 func (o *Observer) ArchiveLag(segments map[string]int64, oldest map[string]time.Duration) {
 	o.change(func() { o.Lag, o.Oldest = segments, oldest })

@@ -24,6 +24,7 @@ type Table interface {
 	State(ctx context.Context) (*tables.State, error)
 	// Recent is the state as it is known here, without a request where nothing tells of a newer one. A commit on it looks first.
 	Recent(ctx context.Context) (*tables.State, error)
+	WithLatest(ctx context.Context, commit func(*tables.State) error) error
 	Describe(ctx context.Context, base *tables.State, partitions int32, configs map[string]string) (*tables.State, error)
 	Files(ctx context.Context, s *tables.State) (*tables.Files, error)
 	DropBefore(ctx context.Context, base *tables.State, fence int64, starts map[int32]int64) (*tables.State, []tables.File, error)
@@ -50,7 +51,7 @@ type Starts interface {
 type Settings struct {
 	Snapshots tables.Rules
 	Merge     tables.MergeRules
-	NoMerge   bool
+	NoMerge   bool          // files that give wrong answers are rewritten nevertheless
 	NoDelete  bool          // neither reclaims nor sweeps
 	OrphanAge time.Duration // of files that no version of a table names, before they are deleted
 }
@@ -97,6 +98,7 @@ type Keeper struct {
 type keptTopic struct {
 	starts                map[int32]int64 // log starts as the round before saw them
 	reclaim, sweep, merge time.Time       // when these are due
+	repair                time.Time       // before it, a failed rewrite is not tried again
 	failed                string          // what was logged last
 	// What the table held when it was seen last.
 	snapshots, files, deletes, bytes int64

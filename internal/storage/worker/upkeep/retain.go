@@ -39,9 +39,13 @@ func (k *Keeper) retain(ctx context.Context, table Table, s *tables.State, job *
 			topic.starts[p.Ref.Partition] = raised
 		}
 	}
-	after, gone, err := table.DropBefore(ctx, s, job.Partitions[0].Fence, before)
+	var gone []tables.File
+	after, err := commit(ctx, table, s, func(s *tables.State) (after *tables.State, err error) {
+		after, gone, err = table.DropBefore(ctx, s, job.Partitions[0].Fence, before)
+		return after, err
+	})
 	if err != nil {
-		return s, ignoreConflict(err)
+		return s, err
 	}
 	if len(gone) > 0 {
 		k.Observer.UpkeepDone("drop", len(gone))

@@ -33,12 +33,10 @@ func (k *Keeper) keep(ctx context.Context, table Table, job *Job, topic *keptTop
 	if err != nil {
 		return "table", err
 	}
-	described, err := table.Describe(ctx, s, job.Topic.Partitions, job.Topic.Configs)
-	if err = ignoreConflict(err); err != nil {
+	if s, err = commit(ctx, table, s, func(s *tables.State) (*tables.State, error) {
+		return table.Describe(ctx, s, job.Topic.Partitions, job.Topic.Configs)
+	}); err != nil {
 		return "describe", err
-	}
-	if described != nil {
-		s = described
 	}
 	if s, err = k.retain(ctx, table, s, job, topic); err != nil {
 		return "drop", err
@@ -47,14 +45,16 @@ func (k *Keeper) keep(ctx context.Context, table Table, job *Job, topic *keptTop
 		return "table", err
 	}
 	settings, fence := k.Settings(), job.Partitions[0].Fence
-	after, n, err := table.Expire(ctx, s, fence, settings.Snapshots)
-	if err = ignoreConflict(err); err != nil {
+	if s, err = commit(ctx, table, s, func(s *tables.State) (*tables.State, error) {
+		after, n, err := table.Expire(ctx, s, fence, settings.Snapshots)
+		if err == nil && n > 0 {
+			k.Observer.UpkeepDone("expire", n)
+		}
+		return after, err
+	}); err != nil {
 		return "expire", err
 	}
-	if n > 0 {
-		s = after
-		k.Observer.UpkeepDone("expire", n)
-	}
+	settings.Merge.Typed, settings.Merge.Declared = job.Topic.Config.RemoteJSONColumns, job.Topic.Config.DeclaredColumns()
 	if err := k.merge(ctx, table, s, fence, settings, topic); err != nil {
 		return "merge", err
 	}
@@ -65,6 +65,21 @@ func (k *Keeper) keep(ctx context.Context, table Table, job *Job, topic *keptTop
 		return "reclaim", err
 	}
 	return "sweep", k.sweep(ctx, table, fence, settings, topic, job.Topic)
+}
+
+// commit makes a change on a state, and on the newest if another commit came first. If that fails too, it returns s.
+func commit(ctx context.Context, table Table, s *tables.State, change func(*tables.State) (*tables.State, error)) (*tables.State, error) {
+	after, err := change(s)
+	if errors.Is(err, chain.ErrConflict) {
+		err = table.WithLatest(ctx, func(latest *tables.State) (err error) {
+			after, err = change(latest)
+			return err
+		})
+	}
+	if err != nil {
+		return s, ignoreConflict(err)
+	}
+	return after, nil
 }
 
 // measure notes how large the table is.
@@ -83,19 +98,19 @@ func (t *keptTopic) measure(ctx context.Context, table Table, s *tables.State) e
 	return nil
 }
 
-// merge rewrites small files, a bounded part at a time.
+// merge rewrites a bounded part of the files: those that give wrong answers at every tick, small ones when that is due.
 func (k *Keeper) merge(ctx context.Context, table Table, s *tables.State, fence int64, settings Settings, topic *keptTopic) error {
-	if settings.NoMerge || k.now().Before(topic.merge) {
+	if k.now().Before(topic.repair) {
 		return nil
 	}
+	due := !settings.NoMerge && !k.now().Before(topic.merge)
+	settings.Merge.RepairOnly = !due
 	_, merged, err := table.Merge(ctx, s, fence, settings.Merge)
 	if err = ignoreConflict(err); err != nil {
-		topic.merge = k.now().Add(mergeEvery)
+		topic.repair = k.now().Add(mergeEvery)
 		return err
 	}
-	if merged.More { // at the next tick
-		topic.merge = k.now()
-	} else {
+	if due && !merged.More { // the rest follows at the next tick
 		topic.merge = k.now().Add(mergeEvery)
 	}
 	if merged.Files > 0 {

@@ -1,0 +1,54 @@
+package inspect
+
+import "github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+
+// Column is a column of a table's current schema.
+type Column struct {
+	ID       int    `json:"id"`
+	Name     string `json:"name"`
+	Type     string `json:"type"`
+	Field    string `json:"field,omitempty"` // the JSON field that fills a typed column
+	Role     string `json:"role,omitempty"`  // of a typed column: primary, variant, pending or retired
+	Declared bool   `json:"declared,omitempty"`
+}
+
+// Backfill counts the data files that maintenance still has to rewrite before all queries are complete.
+type Backfill struct {
+	Files int   `json:"files"`
+	Rows  int64 `json:"rows"`
+	Bytes int64 `json:"bytes"`
+}
+
+// Columns lists the table's columns in the schema's order.
+func (t *Table) Columns() []Column {
+	list := []Column{}
+	if t.files == nil {
+		return list
+	}
+	typed := map[int]Column{}
+	for _, c := range t.found.State.Columns(jsoncolumns.Limits{}).Columns() {
+		typed[c.ID] = Column{Field: c.Field, Role: c.Role.String(), Declared: c.Declared()}
+	}
+	for _, f := range t.found.State.Schema().Fields() {
+		c := typed[f.ID]
+		c.ID, c.Name, c.Type = f.ID, f.Name, f.Type.Type()
+		list = append(list, c)
+	}
+	return list
+}
+
+// Backfill reports what is left to rewrite.
+func (t *Table) Backfill() (b Backfill) {
+	if t.files == nil {
+		return b
+	}
+	columns := t.found.State.Columns(jsoncolumns.Limits{}).Columns()
+	for _, list := range t.files.Data {
+		for _, f := range list {
+			if f.Outdated() || f.NeedsBackfill(columns) {
+				b.Files, b.Rows, b.Bytes = b.Files+1, b.Rows+f.Rows, b.Bytes+f.Bytes
+			}
+		}
+	}
+	return b
+}

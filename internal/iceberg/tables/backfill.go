@@ -1,0 +1,74 @@
+package tables
+
+import (
+	"context"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+)
+
+// Which files need rewriting follows from the schema and the manifests alone, so any worker can resume a backfill.
+
+// Own reports whether korvet wrote the file: its name begins with its first offset in 20 digits.
+func (f *File) Own() bool {
+	name := path.Base(f.Location)
+	return len(name) > 20 && name[20] == '-' && strings.Trim(name[:20], "0123456789") == ""
+}
+
+// Outdated reports whether an earlier version wrote the file, with a false page index and possibly incomplete typed columns. Those
+// versions did not count the value column in the manifest.
+func (f *File) Outdated() bool { return f.Own() && !f.counts(datafile.ValueID) }
+
+// counts reports whether the manifest counts a column's values. For own files that means that the file has the column.
+func (f *File) counts(id int) bool {
+	_, ok := f.entry.ValueCounts()[id]
+	return ok
+}
+
+// NeedsBackfill reports whether the file lacks a pending column, or was copied before the topic had typed columns. An engine's file
+// counts as lacking every pending column, because the engine may have copied nulls from a file that did.
+func (f *File) NeedsBackfill(columns []jsoncolumns.Column) bool {
+	if len(columns) == 0 {
+		return false
+	}
+	counts, own, typed := f.entry.ValueCounts(), f.Own(), false
+	for i := range columns {
+		_, has := counts[columns[i].ID]
+		if columns[i].Role == jsoncolumns.Pending && (!has || !own) {
+			return true
+		}
+		typed = typed || has
+	}
+	return own && !typed
+}
+
+func pending(c jsoncolumns.Column) bool { return c.Role == jsoncolumns.Pending }
+
+// evolve commits what is due for a state's columns: changes that set holds, the promotion of pending columns that every file has,
+// and the removal of retired ones that none has. With nothing due it returns base.
+func (t *Table) evolve(ctx context.Context, base *State, fence int64, set *jsoncolumns.Set, o datafile.Options) (*State, error) {
+	if s, _, err := t.Widen(ctx, base, fence, set, nil, o); s != nil || err != nil {
+		return s, err
+	}
+	files, err := t.Files(ctx, base)
+	if err != nil {
+		return nil, err
+	}
+	change, columns := rewrite{read: files}, set.Columns()
+	lacking := func(f *File) bool { return f.NeedsBackfill(columns) }
+	if slices.ContainsFunc(columns, pending) && !anyFile(files.Data, lacking) {
+		set, change.blocks = set.Promoted(), lacking
+	} else {
+		set = set.Pruned(func(id int) bool {
+			return anyFile(files.Data, func(f *File) bool { return !f.Own() || f.counts(id) })
+		})
+	}
+	if set.Version() == 0 {
+		return base, nil
+	}
+	change.columns = set.Columns()
+	return t.commitRewrite(ctx, fence, &change)
+}

@@ -1,0 +1,111 @@
+package tables
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/apache/iceberg-go/table"
+
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+)
+
+// latestTries bounds how often WithLatest starts again because another process committed first.
+const latestTries = 3
+
+// errObsolete marks a conflict that another try cannot resolve.
+var errObsolete = fmt.Errorf("%w: the files or columns have changed", chain.ErrConflict)
+
+// WithLatest calls commit with the newest state while this process's appends wait. Without that, maintenance would lose every race
+// against a copier that commits several times a second. commit must write metadata only, and must not call Append.
+func (t *Table) WithLatest(ctx context.Context, commit func(*State) error) error {
+	t.committing.Lock()
+	defer t.committing.Unlock()
+	for try := 1; ; try++ {
+		s, err := t.State(ctx)
+		if err == nil {
+			err = commit(s)
+		}
+		if try == latestTries || !errors.Is(err, chain.ErrConflict) || errors.Is(err, errObsolete) {
+			return err
+		}
+	}
+}
+
+// rewrite is a change of data files or typed columns that leaves the table's records as they are.
+type rewrite struct {
+	read    *Files // the table's files when the sources were read
+	sources []File
+	written []Added
+	columns []jsoncolumns.Column // nil keeps the schema
+	blocks  func(*File) bool     // optional: reports a remaining file that makes the change obsolete
+}
+
+// commitRewrite commits on the newest state, provided that the sources are still there with the same rows deleted.
+func (t *Table) commitRewrite(ctx context.Context, fence int64, r *rewrite) (after *State, err error) {
+	attempted := false
+	err = t.WithLatest(ctx, func(s *State) error {
+		if s.Fence > fence {
+			return fmt.Errorf("%w: %d above %d", ErrFenced, s.Fence, fence)
+		}
+		files, err := t.Files(ctx, s)
+		if err != nil {
+			return err
+		}
+		change, err := r.rebase(s, files)
+		if err != nil {
+			return err
+		}
+		change.fence, attempted = fence, true
+		after, err = t.replace(ctx, s, change)
+		return err
+	})
+	if !attempted || errors.Is(err, chain.ErrConflict) { // after another error the table may name the files; if not, they are swept
+		t.discard(ctx, r.written)
+	}
+	return after, err
+}
+
+func (r *rewrite) rebase(s *State, files *Files) (*replacement, error) {
+	read := map[string]bool{}
+	for _, f := range r.sources {
+		read[f.Location] = true
+	}
+	for _, d := range r.read.Deletes {
+		read[d.Location] = true
+	}
+	removed, left := files.split(func(f *File) bool { return read[f.Location] })
+	if len(removed) != len(r.sources) || !s.owns(r.columns) || r.blocks != nil && anyFile(left, r.blocks) {
+		return nil, errObsolete
+	}
+	for _, d := range files.Deletes {
+		if !read[d.Location] && slices.ContainsFunc(removed, func(f File) bool { return d.Concerns(&f) }) {
+			return nil, errObsolete
+		}
+	}
+	change := &replacement{operation: table.OpReplace, remove: entriesOf(removed), columns: r.columns}
+	if len(removed) > 0 {
+		change.deletes = files.idle(left)
+	}
+	for i := range r.written {
+		d, err := newDataFile(&r.written[i], s.version.Metadata)
+		if err != nil {
+			return nil, err
+		}
+		change.add = append(change.add, d)
+	}
+	return change, nil
+}
+
+func anyFile(data map[int32][]File, match func(*File) bool) bool {
+	for _, list := range data {
+		for i := range list {
+			if match(&list[i]) {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,94 @@
+package tables
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+)
+
+// A table within these limits is widened in one commit. Copying waits for that, so it is given up after widenTimeout.
+const (
+	widenMaxBytes = 8 << 20
+	widenMaxRows  = 250_000
+	widenMaxFiles = 256
+	widenTimeout  = 5 * time.Second
+	widenThreads  = 8
+)
+
+// Widen changes the types of a small table's columns and backfills them in one commit, if set has new pending columns. incoming are
+// files that were written with set and are about to be appended: Widen deletes them and returns replacements with the columns of the
+// new state. A nil state without an error means that nothing was changed, and that the backfill is left to Merge.
+func (t *Table) Widen(ctx context.Context, base *State, fence int64, set *jsoncolumns.Set, incoming []Added, o datafile.Options) (*State, []Added, error) {
+	if !slices.ContainsFunc(set.Columns(), func(c jsoncolumns.Column) bool { return c.New && pending(c) }) {
+		return nil, nil, nil
+	}
+	files, err := t.Files(ctx, base)
+	if err != nil {
+		return nil, nil, nil // appending does not depend on the old files; Merge reports the failure
+	}
+	change := rewrite{read: files, blocks: func(*File) bool { return true }}
+	var groups []mergeGroup
+	for _, a := range incoming {
+		f := File{Location: a.Location, Partition: a.Partition, Rows: a.Rows, Bytes: a.Bytes, First: a.FirstOffset, Last: a.LastOffset}
+		groups = append(groups, mergeGroup{partition: a.Partition, files: []File{f}})
+	}
+	for p, list := range files.Data {
+		groups, change.sources = append(groups, mergeGroup{partition: p, files: list}), append(change.sources, list...)
+	}
+	if !small(groups) {
+		return nil, nil, nil
+	}
+	written, set := t.rewritePromoted(ctx, files, groups, set, o)
+	if set == nil {
+		return nil, nil, nil
+	}
+	replacements := written[:len(incoming)]
+	for i, a := range incoming {
+		replacements[i].End, replacements[i].Epochs = a.End, a.Epochs
+	}
+	change.written, change.columns = written[len(incoming):], set.Columns()
+	s, err := t.commitRewrite(ctx, fence, &change)
+	if err != nil {
+		t.discard(ctx, replacements)
+		if errors.Is(err, errObsolete) {
+			return nil, nil, nil
+		}
+		return nil, nil, fmt.Errorf("widen columns: %w", err)
+	}
+	t.discard(ctx, incoming)
+	return s, replacements, nil
+}
+
+func small(groups []mergeGroup) bool {
+	var files, rows, bytes int64
+	for _, g := range groups {
+		for _, f := range g.files {
+			files, rows, bytes = files+1, rows+f.Rows, bytes+f.Bytes
+		}
+	}
+	return files <= widenMaxFiles && rows <= widenMaxRows && bytes <= widenMaxBytes
+}
+
+// rewritePromoted writes one file for each group that has rows, with the final columns, which it returns. It starts again when old
+// values need still wider ones. On failure it returns nil; the background backfill meets and reports a lasting cause.
+func (t *Table) rewritePromoted(ctx context.Context, files *Files, groups []mergeGroup, set *jsoncolumns.Set, o datafile.Options) ([]Added, *jsoncolumns.Set) {
+	ctx, cancel := context.WithTimeout(ctx, widenTimeout)
+	defer cancel()
+	for {
+		set = set.Promoted().Pruned(func(int) bool { return false })
+		version := set.Version()
+		written, err := t.mergeGroups(ctx, learning(set), files, groups, &MergeRules{TargetBytes: 1 << 60, Options: o}, widenThreads)
+		if err != nil {
+			return nil, nil
+		}
+		if set.Version() == version {
+			return written, set
+		}
+		t.discard(ctx, written)
+	}
+}

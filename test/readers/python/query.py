@@ -1,10 +1,10 @@
-"""query.py CATALOG-URI SQL: DuckDB's answer, as a JSON list of objects."""
+"""query.py CATALOG-URI SQL [ENGINE SETTINGS]: an engine's result, by default DuckDB's, as a JSON list of objects."""
 
+import importlib
 import json
 import sys
 
-import use_duckdb
-
-uri, sql = sys.argv[1:]
-engine = use_duckdb.Engine({"uri": uri, "token": "", "s3": None})
+uri, sql = sys.argv[1:3]
+name, settings = sys.argv[3:] or ["duckdb", "{}"]
+engine = importlib.import_module(f"use_{name}").Engine({"uri": uri, "token": "", "s3": None} | json.loads(settings))
 print(json.dumps(engine.query(sql).to_pylist()))

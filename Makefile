@@ -6,7 +6,16 @@ SHELL := bash
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 FUZZTIME ?= 30s
 # Options of the benchmark, for instance: make bench ARGS='-systems raw,korvet -sizes 100 -rounds 3'
+# or: make bench PROFILE=production ARGS='-brokers 3 -megabytes 1000'
 ARGS ?=
+
+# Most tests wait for servers, so more of them run at once than there are cores. `make lint` runs vet.
+GO_TEST := go test -vet=off -timeout 25m -p 3
+QUICK := ./internal/... ./test/layout ./test/production
+# The quick packages in which -short skips something.
+SHORTENED = $(sort $(dir $(shell grep -rlE --include='*_test.go' 'testing\.Short|storetest\.Start|StartProduction' $(QUICK:/...=))))
+CONCURRENT := $(addprefix ./internal/,kafka/... coordinator metadata redis/redisconn \
+  $(addprefix storage/,partition redisstream dictionary pressure remote worker))
 
 .PHONY: help
 help: ## list the targets
@@ -20,13 +29,28 @@ build: ## compile bin/korvet
 demo: build ## start a Redis, the broker and a stream of events, with a live view (ARGS='--rate 500')
 	bin/korvet demo $(ARGS)
 
+.PHONY: redis
+redis:
+	@source scripts/packages.sh && need "$${KORVET_TEST_REDIS_SERVER:-redis-server}" redis-server
+
 .PHONY: deps
-deps: ## install what the tests need and this machine lacks
+deps: ## install the clients, engines and servers that test-all needs
 	scripts/test-deps.sh
 
 .PHONY: test
-test: deps ## run every test but the long ones
-	go test -timeout 12m -p 2 ./...
+test: redis ## unit tests, Redis integration tests and an end-to-end pass through both tiers
+	$(GO_TEST) -short $(QUICK)
+
+.PHONY: test-rest
+test-rest: deps ## what test-all adds to test: foreign clients, S3, engines, ecosystem and faults
+	$(GO_TEST) $(filter-out $(shell go list $(QUICK)),$(shell go list ./...)) $(SHORTENED)
+
+.PHONY: test-all
+test-all: test test-rest ## every test but the long forms
+
+.PHONY: test-race
+test-race: redis ## the race detector on the concurrent packages
+	$(GO_TEST) -short -race $(CONCURRENT)
 
 .PHONY: test-long
 test-long: deps ## the long runs: more simulator seeds, more crashes, two minutes of each fuzz test
@@ -42,9 +66,10 @@ fuzz: ## run each fuzz test for FUZZTIME (30s)
 	scripts/fuzz.sh $(FUZZTIME)
 
 .PHONY: lint
-lint: ## gofmt, go vet, staticcheck, import rules, shellcheck where it is installed
+lint: ## gofmt, go mod tidy, go vet, staticcheck, import rules, shellcheck where it is installed
 	@unformatted=$$(gofmt -l cmd internal test); \
 	  if [ -n "$$unformatted" ]; then echo "not gofmt'ed:"; echo "$$unformatted"; exit 1; fi
+	go mod tidy -diff
 	go vet ./...
 	go run $(STATICCHECK) ./...
 	go test ./test/layout
@@ -53,10 +78,14 @@ lint: ## gofmt, go vet, staticcheck, import rules, shellcheck where it is instal
 
 .PHONY: bench
 bench: build ## measure the raw ceiling, korvet and, with KORVET_BENCH_KAFKA, Apache Kafka (docs/reference/benchmarks.md)
+ifeq ($(PROFILE),production)
+	KORVET_TEST_BINARY=$(CURDIR)/bin/korvet go test ./test/production -run '^$$' -bench MainJob -benchtime 1x -timeout 1h $(ARGS)
+else
 	go build -o bin/bench ./test/bench
 	bin/bench $(ARGS)
+endif
 
 .PHONY: clean
 clean: ## remove what the build and the tests made
-	rm -rf bin test/*/out
+	rm -rf bin .cache test/*/out
 	go clean -testcache

@@ -215,7 +215,10 @@ func (b *Broker) lockOwner(cluster string, id int32, owner string) *ownerLock {
 // drain answers what is in flight and gives the partitions back.
 func (p *parts) drain(ctx context.Context, log *slog.Logger) {
 	if p.server != nil {
-		p.groups.Close(ctx) // first: members that wait for a rebalance are in flight for as long as that takes
+		if err := p.store.Resign(ctx); err != nil {
+			log.Warn("stopping: clients were not redirected", "error", err)
+		}
+		p.groups.Close(ctx) // before the server: members that wait for a rebalance are in flight for as long as that takes
 		if err := p.server.Shutdown(ctx); err != nil {
 			log.Warn("stopping: some requests were not answered in time", "error", err)
 		}

@@ -39,8 +39,8 @@ func (m *membership) live(nodes []Node, asked time.Time, redisMs int64, stale ti
 	return slices.DeleteFunc(nodes, func(n Node) bool { return asked.Sub(beats[n.ID].local) > stale })
 }
 
-// setNodes stores the live brokers, always including this one, unless a later list has arrived first. Entries that do not
-// decode are ignored.
+// setNodes stores the live brokers, unless a later list has arrived first. This broker counts until it resigns. Entries that
+// do not decode are ignored.
 func (s *Store) setNodes(asked time.Time, redisMs int64, entries []rueidis.RedisMessage) {
 	var nodes []Node
 	for i := range entries {
@@ -55,7 +55,7 @@ func (s *Store) setNodes(asked time.Time, redisMs int64, entries []rueidis.Redis
 		return
 	}
 	nodes = s.members.live(nodes, asked, redisMs, s.opt.Stale)
-	if !slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == s.self.ID }) {
+	if len(nodes) == 0 || !s.resigned.Load() && !slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == s.self.ID }) {
 		nodes = append(nodes, s.self)
 	}
 	s.snap.Store(s.snap.Load().withNodes(nodes))

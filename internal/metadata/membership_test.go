@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -53,5 +54,20 @@ func TestRevalidateFindsAJoiningBrokerWithoutAHeartbeat(t *testing.T) {
 	redistest.Eventually(t, "both brokers to be listed", func() bool {
 		s.Revalidate(t.Context())
 		return len(s.Nodes()) == 2
+	})
+}
+
+func TestResignedBrokerPlacesNothingOnItself(t *testing.T) {
+	t.Parallel()
+	redis := redistest.Start(t)
+	open(t, redis, options(t, 1))
+	s := open(t, redis, options(t, 2))
+	if err := errors.Join(s.Resign(t.Context()), s.Heartbeat(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	redistest.Eventually(t, "only the other broker to be listed", func() bool {
+		s.Revalidate(t.Context())
+		nodes := s.Nodes()
+		return len(nodes) == 1 && nodes[0].ID == 1
 	})
 }

@@ -79,7 +79,7 @@ func (s *Store) Run(ctx context.Context) error {
 // ErrUnavailable.
 func (s *Store) Heartbeat(ctx context.Context) error {
 	var err error
-	if !s.opt.NoBroker {
+	if !s.opt.NoBroker && !s.resigned.Load() {
 		err = s.beat(ctx)
 	}
 	if err == nil {
@@ -140,6 +140,23 @@ func (s *Store) Leave(ctx context.Context) error {
 	err := s.scripts.nodeLeave.Exec(ctx, s.redis, []string{s.nodesKey()}, []string{strconv.Itoa(int(s.self.ID)), s.self.BootID.String()}).Error()
 	if err != nil {
 		return fmt.Errorf("leave the cluster: %w: %w", ErrUnavailable, err)
+	}
+	return nil
+}
+
+// Resign takes this broker off the list for good while it still serves requests, so that clients are redirected before their
+// connections close. It does nothing on a broker that is alone, or whose Redis is not responding.
+func (s *Store) Resign(ctx context.Context) error {
+	if s.alone() || !s.healthy.Load() {
+		return nil
+	}
+	s.resigned.Store(true)
+	if err := s.Leave(ctx); err != nil {
+		return err
+	}
+	select {
+	case <-time.After(2 * maxAge): // for the brokers to notice, and then the clients
+	case <-ctx.Done():
 	}
 	return nil
 }

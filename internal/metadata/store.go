@@ -51,6 +51,7 @@ type Store struct {
 	self       Node
 	healthy    atomic.Bool // the last heartbeat succeeded
 	superseded atomic.Bool
+	resigned   atomic.Bool
 
 	snap    atomic.Pointer[snapshot]
 	configs atomic.Pointer[configSnapshot]

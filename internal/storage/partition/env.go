@@ -112,5 +112,5 @@ type env struct {
 	expiryMs     atomic.Int64 // ProducerExpiry, which may change
 	remoteWait   atomic.Int64 // RemoteMaxWait and RemoteSearch, which may change
 	remoteSearch atomic.Int64
-	busy         func(*Partition) // tells the sweeper that a partition has something to wait for
+	schedule     func(*Partition) // tells the sweeper that a partition has something to wait for
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
-	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // Dependencies are what a manager is made of beside its settings.
@@ -79,7 +78,7 @@ func NewManager(s Settings, d Dependencies) *Manager {
 	m.env = &env{
 		Settings: s, shard: d.Shard, replicas: d.Replicas, remote: d.Remote, tiered: d.Tiered, observer: d.Observer, dictionaries: d.Dictionaries, log: d.Log, gone: d.Gone,
 		minReplicas: d.MinReplicas, budget: &budget{max: s.TailCacheBytes}, aheadSlots: make(chan struct{}, s.ReadAhead),
-		now: func() time.Duration { return time.Since(start) }, token: rand.Text, busy: m.busy,
+		now: func() time.Duration { return time.Since(start) }, token: rand.Text, schedule: m.schedule,
 	}
 	m.SetProducerExpiry(s.ProducerExpiry)
 	m.SetRemoteWaits(s.RemoteMaxWait, s.RemoteSearch)
@@ -112,9 +111,9 @@ func (m *Manager) SetRemoteWaits(read, search time.Duration) {
 	m.env.remoteSearch.Store(int64(search))
 }
 
-// busy puts a partition on the list of those to which time matters.
-func (m *Manager) busy(p *Partition) {
-	if p.swept.Swap(true) {
+// schedule puts a partition on the list of those to which time matters.
+func (m *Manager) schedule(p *Partition) {
+	if p.scheduled.Swap(true) {
 		return
 	}
 	m.activity.Lock()
@@ -161,9 +160,9 @@ func (m *Manager) Tick() bool {
 		m.activity.Lock()
 		delete(m.active, p)
 		m.activity.Unlock()
-		p.swept.Store(false)
-		if p.Tick() {
-			m.busy(p)
+		p.scheduled.Store(false)
+		if p.tick() {
+			m.schedule(p)
 		}
 	}
 	m.activity.Lock()
@@ -201,7 +200,7 @@ func (m *Manager) Append(ref Ref, b *batch.Batch, opt AppendOptions, done func(A
 		done(Appended{}, err)
 		return
 	}
-	p.Append(b, opt, done)
+	p.append(b, opt, done)
 }
 
 // Read appends record batches to dst.
@@ -210,7 +209,7 @@ func (m *Manager) Read(ctx context.Context, ref Ref, req ReadRequest, dst []byte
 	if err != nil {
 		return ReadResult{Batches: dst}, err
 	}
-	return p.Read(ctx, req, dst)
+	return p.reader.read(ctx, req, dst)
 }
 
 // Watch waits for the high watermark.
@@ -220,7 +219,7 @@ func (m *Manager) Watch(ref Ref, offset int64, wake func()) (cancel func()) {
 		wake()
 		return func() {}
 	}
-	return p.Watch(offset, wake)
+	return p.watch(offset, wake)
 }
 
 // Bounds tells the ends of the log.
@@ -229,36 +228,25 @@ func (m *Manager) Bounds(ctx context.Context, ref Ref) (Bounds, error) {
 	if err != nil {
 		return Bounds{}, err
 	}
-	return p.Bounds(ctx)
-}
-
-// LeaderEpoch is the leader epoch as far as it is known without asking Redis, else -1.
-func (m *Manager) LeaderEpoch(ref Ref) int32 {
-	m.mu.RLock()
-	p := m.open[ref]
-	m.mu.RUnlock()
-	if p == nil {
-		return -1
-	}
-	return p.LeaderEpoch()
+	return p.reader.bounds(ctx)
 }
 
 // OffsetForTime finds the first record at or after a time.
 func (m *Manager) OffsetForTime(ctx context.Context, ref Ref, ms int64) (TimeOffset, error) {
 	p, err := m.get(ref)
 	if err != nil {
-		return nothing, err
+		return notFound, err
 	}
-	return p.OffsetForTime(ctx, ms)
+	return p.reader.offsetForTime(ctx, ms)
 }
 
 // MaxTimestamp finds the first record of the largest timestamp.
 func (m *Manager) MaxTimestamp(ctx context.Context, ref Ref) (TimeOffset, error) {
 	p, err := m.get(ref)
 	if err != nil {
-		return nothing, err
+		return notFound, err
 	}
-	return p.MaxTimestamp(ctx)
+	return p.reader.maxTimestamp(ctx)
 }
 
 // EndOfEpoch tells where a leader epoch ends.
@@ -267,7 +255,7 @@ func (m *Manager) EndOfEpoch(ctx context.Context, ref Ref, epoch int32) (int32, 
 	if err != nil {
 		return -1, -1, err
 	}
-	return p.EndOfEpoch(ctx, epoch)
+	return p.reader.endOfEpoch(ctx, epoch)
 }
 
 // DeleteBefore raises the log start.
@@ -276,7 +264,7 @@ func (m *Manager) DeleteBefore(ctx context.Context, ref Ref, offset int64) (int6
 	if err != nil {
 		return -1, err
 	}
-	start, err := p.DeleteBefore(ctx, offset)
+	start, err := p.deleteBefore(ctx, offset)
 	if err == nil && m.deleted != nil {
 		m.deleted(ref)
 	}
@@ -289,7 +277,7 @@ func (m *Manager) Size(ctx context.Context, ref Ref) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return p.Size(ctx)
+	return p.reader.size(ctx)
 }
 
 // DeletePartition ends one life of a partition, in memory and in Redis. It may be repeated.
@@ -301,14 +289,9 @@ func (m *Manager) DeletePartition(ctx context.Context, ref Ref) error {
 		m.open[ref] = p // refuses whoever comes meanwhile
 	}
 	m.mu.Unlock()
-	p.Close(ErrUnknownPartition)
-	if err := p.await(ctx, p.silent); err != nil { // what is in flight would write to the state of a token again
-		return readError(err)
-	}
-	if err := p.env.shard.Delete(ctx, p.keys, p.topicID); err != nil {
+	if err := p.delete(ctx); err != nil {
 		return err
 	}
-	p.tidy(&effects{sweep: p.deadTokens()})
 	m.mu.Lock()
 	delete(m.open, ref)
 	m.mu.Unlock()
@@ -339,61 +322,16 @@ func (m *Manager) Close(ctx context.Context) error {
 	m.mu.Unlock()
 	var errs []error
 	for _, p := range all {
-		errs = append(errs, p.release(ctx))
+		errs = append(errs, p.shutdown(ctx))
 	}
 	close(m.stop)
 	<-m.done
 	return errors.Join(errs...)
 }
 
-// release waits until nothing is in flight, ends the partition and its lease.
-func (p *Partition) release(ctx context.Context) error {
-	if err := p.await(ctx, p.quiet); err != nil {
-		p.Close(ErrClosed)
-		return err
-	}
-	p.mu.Lock()
-	t, leads, stamped := p.term, p.phase == leading, p.stamped
-	p.mu.Unlock()
-	p.Close(ErrClosed)
-	if !leads || !t.conn.Alive() {
-		return nil
-	}
-	_, err := redisstream.Await(ctx, func(done func(bool, error)) {
-		redisstream.Release(t.conn, p.keys, t.token, max(stamped, t.floor), done)
-	})
-	return err
-}
-
-// await looks every ms whether the partition has come to that state.
-func (p *Partition) await(ctx context.Context, state func() bool) error {
-	for !state() {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(time.Millisecond):
-		}
-	}
-	return nil
-}
-
-// silent tells whether no append is on its way to Redis.
-func (p *Partition) silent() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.flight == nil
-}
-
-// quiet tells whether nothing is on its way to Redis or waits to be.
-func (p *Partition) quiet() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.flight == nil && p.unknown == nil && p.phase != fencing && len(p.queue) == 0 && len(p.confirm.waiting) == 0
-}
-
 // Prepare begins to read what is at an offset of the remote tier, so that several such reads wait at the same time.
 func (m *Manager) Prepare(ref Ref, offset int64, bytes int) {
 	if p, err := m.get(ref); err == nil {
-		p.Prepare(offset, bytes)
+		p.reader.prefetch(offset, bytes)
 	}
 }

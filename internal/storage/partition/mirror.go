@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,17 +22,11 @@ func (m *Manager) Mirror(ctx context.Context, ref Ref, group string, offset int6
 	if offset >= 0 && errors.Is(m.env.placement(ref), ErrNotLeader) { // only the group's coordinator knows the commit
 		return m.mirror(ctx, ref, group, offset)
 	}
-	m.mu.RLock()
-	p := m.open[ref]
-	m.mu.RUnlock()
-	if p == nil {
-		return fmt.Errorf("mirror commit of group %q: %w", group, ErrNotLeader)
+	s := m.status(ref)
+	if !s.current {
+		return fmt.Errorf("mirror commit of group %q: %w", group, cmp.Or(s.closeErr, ErrNotLeader))
 	}
-	end, err := p.ledEnd()
-	if err != nil {
-		return fmt.Errorf("mirror commit of group %q: %w", group, err)
-	}
-	if offset < 0 || offset > end {
+	if offset < 0 || offset > s.LogEnd {
 		return nil
 	}
 	return m.mirror(ctx, ref, group, offset)
@@ -52,17 +47,4 @@ func (m *Manager) Unmirror(ctx context.Context, ref Ref, group string) error {
 		return kindOf(err)
 	}
 	return nil
-}
-
-// ledEnd is the log end offset, if this broker leads.
-func (p *Partition) ledEnd() (int64, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	switch {
-	case p.phase == gone:
-		return 0, p.reason
-	case !p.current():
-		return 0, ErrNotLeader
-	}
-	return p.ends.leo, nil
 }

@@ -113,7 +113,7 @@ func (t *tail) begins() int64 {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	if t.head == len(t.batches) {
-		return everybody
+		return maxOffset
 	}
 	return t.batches[t.head].base
 }

@@ -121,7 +121,7 @@ func TestTailForgetsWhatRedisNoLongerHas(t *testing.T) {
 	if tl.begins() != 20 || !tl.holds(49) || b.used != tl.cost() {
 		t.Errorf("the tail begins at %d, the budget counts %d of %d bytes", tl.begins(), b.used, tl.cost())
 	}
-	if b.dropBelow(&tl, 50); tl.begins() != everybody || b.used != 0 {
+	if b.dropBelow(&tl, 50); tl.begins() != maxOffset || b.used != 0 {
 		t.Errorf("the tail begins at %d, the budget counts %d", tl.begins(), b.used)
 	}
 }

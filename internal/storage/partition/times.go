@@ -96,6 +96,26 @@ func (t *times) largest(from int64) (ms int64, known bool) {
 	return ms, ms != unread
 }
 
+// summarize returns what a roll records of the segment that starts at offset from: its largest timestamp, or -1, and that of
+// the index's tail, or nil.
+func (t *times) summarize(from int64) (largest int64, tail *int64) {
+	ms, _ := t.largest(from)
+	if t.count > 0 && t.maxMs != unread {
+		tail = new(t.maxMs)
+	}
+	return redisstream.KnownTimestamp(ms), tail
+}
+
+// offsets returns the offsets of the entries in [first, last].
+func (t *times) offsets(first, last int64) (offsets []int64) {
+	for _, e := range t.entries {
+		if first <= e.last && e.last <= last {
+			offsets = append(offsets, e.last)
+		}
+	}
+	return offsets
+}
+
 // claim is what the index says of the records in [first, end): none is above maxMs. An end of 0 is that of the log.
 type claim struct {
 	first, end int64

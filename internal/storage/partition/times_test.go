@@ -110,7 +110,7 @@ func readTimes(t *testing.T, stored map[string]string) (entries []interval, tail
 
 func FuzzDecodeProducer(f *testing.F) {
 	known := producer{epoch: 3, n: 2, usedMs: 1 << 40}
-	known.window[0], known.window[1] = sent{0, 4, 100, 1<<40 - 7}, sent{5, 5, 105, 1 << 40}
+	known.window[0], known.window[1] = batchMeta{0, 4, 100, 1<<40 - 7}, batchMeta{5, 5, 105, 1 << 40}
 	f.Add("p:7", known.encode())
 	f.Add("p:7", "\x01"+known.encode()[1:])
 	f.Add("p:x", "")
@@ -123,7 +123,7 @@ func FuzzDecodeProducer(f *testing.F) {
 		if _, again, err := decodeProducer(name, p.encode()); err != nil || again != p {
 			t.Fatalf("%q was read as %+v, which after it was written is %+v, %v", value, p, again, err)
 		}
-		ps := newProducers(10)
+		ps := newProducerState(10)
 		ps.known[id] = p
 		ps.dropVoid(void{0, 10})
 		ps.expire(5)

@@ -1,11 +1,6 @@
-// Package partition is a partition's log over all tiers: append (group commit, fencing, idempotent producers),
-// read (tail cache, Redis, later the remote tier), offsets by time and by leader epoch, ownership.
-//
-// It knows records and offsets, never Kafka requests. What it needs of the local tier is the port Local.
 package partition
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
@@ -106,30 +101,3 @@ type TimeOffset struct {
 	Timestamp   int64
 	LeaderEpoch int32
 }
-
-// Why Redis refuses writes; both are ErrStorage.
-var (
-	ErrFull     = fmt.Errorf("%w: it is full (maxmemory)", ErrStorage)
-	ErrNotSaved = fmt.Errorf("%w: it cannot save its data to disk (MISCONF), its log says why", ErrStorage)
-)
-
-// The few error kinds a caller acts on. kafka/api turns them into error codes, in one place.
-var (
-	ErrNotLeader              = errors.New("not the leader of this partition") // retry elsewhere or later: fenced, lease held by another, Redis away, read-only or loading
-	ErrTimeout                = errors.New("timed out")                        // the outcome is unknown
-	ErrStorage                = errors.New("redis refuses writes")             // one of the two below
-	ErrNotEnoughReplicas      = errors.New("not enough replicas")              // nothing was appended
-	ErrNotEnoughReplicasAfter = errors.New("not enough replicas after append") // appended, not replicated in time
-	ErrOffsetOutOfRange       = errors.New("offset out of range")              //
-	ErrOutOfOrderSequence     = errors.New("out of order sequence number")     //
-	ErrInvalidProducerEpoch   = errors.New("invalid producer epoch")           //
-	ErrInvalidRecord          = errors.New("invalid record")                   // a record that storage cannot hold
-	ErrCorruptValue           = errors.New("corrupt value")                    // its frame does not decode
-	ErrTooLarge               = errors.New("batch too large")                  //
-	ErrUnknownPartition       = errors.New("unknown topic or partition")       // this life of the topic is over
-	ErrFencedLeaderEpoch      = errors.New("fenced leader epoch")              //
-	ErrUnknownLeaderEpoch     = errors.New("unknown leader epoch")             //
-	ErrRemote                 = errors.New("remote storage failed")            // a data file is gone or damaged, or no table is known
-	ErrRemoteAway             = errors.New("remote storage is away")           // it does not answer, or not in time
-	ErrClosed                 = errors.New("broker is shutting down")          // retry on another broker
-)

@@ -35,15 +35,15 @@ func (f *frames) release() {
 
 // compress makes the frames of a batch's values; nil when they are stored as they are. It runs in the producer's own
 // goroutine, before the partition's lock is taken.
-func (p *Partition) compress(b *batch.Batch, v Values) *frames {
+func (s *scope) compress(b *batch.Batch, v Values) *frames {
 	if v.Codec == compress.None {
 		return nil
 	}
 	f := framesPool.Get().(*frames)
-	topic := p.topicDictionaries(v)
+	topic := s.topicDictionaries(v)
 	sampling := topic != nil && topic.Sampling()
 	if topic != nil {
-		f.identity = p.env.shard.Identity()
+		f.identity = s.env.shard.Identity()
 		f.dictionary = topic.Current(f.identity)
 	}
 	c, r := b.Cursor(), record.Record{}
@@ -58,16 +58,16 @@ func (p *Partition) compress(b *batch.Batch, v Values) *frames {
 	if f.dictionary != nil {
 		topic.Wrote(len(f.ends), f.plain, len(f.bytes))
 	}
-	p.env.observer.ValuesCompressed(p.ref, f.plain, len(f.bytes))
+	s.env.observer.ValuesCompressed(s.ref, f.plain, len(f.bytes))
 	return f
 }
 
 // topicDictionaries are the topic's; nil where it uses none.
-func (p *Partition) topicDictionaries(v Values) *dictionary.Topic {
-	if !v.Dictionary || v.Codec != compress.Zstd || p.env.dictionaries == nil {
+func (s *scope) topicDictionaries(v Values) *dictionary.Topic {
+	if !v.Dictionary || v.Codec != compress.Zstd || s.env.dictionaries == nil {
 		return nil
 	}
-	return p.env.dictionaries.Topic(p.ref.Topic, p.topicID)
+	return s.env.dictionaries.Topic(s.ref.Topic, s.topicID)
 }
 
 // cursor walks a batch's records with their values as they are stored.
@@ -113,11 +113,11 @@ func (w *pending) release() {
 	}
 }
 
-// foreign tells why a batch must not be written: the Redis that knows its dictionary is gone, and the one that is there may
-// have given the id to another one. Sent again, it is compressed anew. The lock is held.
-func (p *Partition) foreign(w *pending) error {
+// checkDictionary refuses a batch that was compressed for another Redis server, where its dictionary's id may mean a different
+// dictionary. The producer's retry is compressed again.
+func (w *pending) checkDictionary(server redisstream.Identity) error {
 	f := w.frames
-	if f == nil || f.dictionary == nil || f.identity == p.term.identity || f.identity.Hidden() && p.term.identity.Hidden() {
+	if f == nil || f.dictionary == nil || f.identity == server || f.identity.Hidden() && server.Hidden() {
 		return nil
 	}
 	return fmt.Errorf("%w: the values were compressed for another redis", ErrNotLeader)
@@ -126,7 +126,7 @@ func (p *Partition) foreign(w *pending) error {
 // carry has a group carry the dictionaries that it uses instead of the one before, and notes from which offset on: that
 // tells the storage worker when an older one may go. lastDictionary is the one that the log used last for sure, noted by an
 // append that was accepted in this term or in one that it continues; whoever is not sure carries it once more.
-func (g *group) carry(lastDictionary uint32) {
+func (g *appendGroup) carry(lastDictionary uint32) {
 	g.dictionary = lastDictionary
 	for i := range g.items {
 		f := g.items[i].first.frames
@@ -145,7 +145,7 @@ func (g *group) carry(lastDictionary uint32) {
 }
 
 // carried is a dictionary that the group carries.
-func (g *group) carried(id uint32) *redisstream.Dictionary {
+func (g *appendGroup) carried(id uint32) *redisstream.Dictionary {
 	for i := range g.append.Dictionaries {
 		if g.append.Dictionaries[i].ID == id {
 			return &g.append.Dictionaries[i]

@@ -103,12 +103,12 @@ func (d *decoder) ratio() float64 {
 }
 
 // scanValues is scan for a reader that decodes values.
-func (p *Partition) scanValues(ctx context.Context, s logEnds, offset int64, r *reader) error {
-	r.values.packed = math.Float64frombits(p.packed.Load())
-	defer func() { p.packed.Store(math.Float64bits(r.values.ratio())) }()
+func (r *logReader) scanValues(ctx context.Context, s snapshot, offset int64, a *assembler) error {
+	a.values.packed = math.Float64frombits(r.packed.Load())
+	defer func() { r.packed.Store(math.Float64bits(a.values.ratio())) }()
 	for {
-		err := p.scan(ctx, s, offset, s.high, r)
-		d := &r.values
+		err := r.scan(ctx, s, offset, s.high, a)
+		d := &a.values
 		switch {
 		case err != nil:
 			return err
@@ -118,7 +118,7 @@ func (p *Partition) scanValues(ctx context.Context, s logEnds, offset int64, r *
 			return nil
 		}
 		offset = d.at
-		if d.dictionary, err = p.findDictionary(ctx, d); err != nil {
+		if d.dictionary, err = r.findDictionary(ctx, d); err != nil {
 			return err
 		}
 		d.missing = 0
@@ -126,9 +126,9 @@ func (p *Partition) scanValues(ctx context.Context, s logEnds, offset int64, r *
 }
 
 // findDictionary fetches the dictionary that a reader needs.
-func (p *Partition) findDictionary(ctx context.Context, d *decoder) (*compress.Dictionary, error) {
+func (r *logReader) findDictionary(ctx context.Context, d *decoder) (*compress.Dictionary, error) {
 	own := func(ctx context.Context) ([]byte, error) {
-		return p.env.shard.PartitionDictionary(ctx, p.keys, d.missing)
+		return r.env.shard.PartitionDictionary(ctx, r.keys, d.missing)
 	}
 	var found *compress.Dictionary
 	var err error
@@ -140,7 +140,7 @@ func (p *Partition) findDictionary(ctx context.Context, d *decoder) (*compress.D
 	switch {
 	case err == nil:
 		return found, nil
-	case errors.Is(err, dictionary.ErrMissing) && p.outlived(ctx, d.at):
+	case errors.Is(err, dictionary.ErrMissing) && r.belowLogStart(ctx, d.at):
 		return nil, fmt.Errorf("%w: the log starts above %d now", ErrOffsetOutOfRange, d.at)
 	case errors.Is(err, dictionary.ErrMissing), errors.Is(err, dictionary.ErrUnusable):
 		return nil, fmt.Errorf("%w: offset %d: zstd dictionary %d: %w", ErrCorruptValue, d.at, d.missing, err)
@@ -148,27 +148,22 @@ func (p *Partition) findDictionary(ctx context.Context, d *decoder) (*compress.D
 	return nil, readError(err)
 }
 
-// outlived tells whether the log has come to start above an offset since it was asked for: then its dictionary may be gone
-// with the records that needed it.
-func (p *Partition) outlived(ctx context.Context, offset int64) bool {
-	starts, err := p.env.shard.LogStart(ctx, p.keys, p.topicID)
+// belowLogStart reports whether retention has removed an offset, and so possibly its dictionary, during the read.
+func (r *logReader) belowLogStart(ctx context.Context, offset int64) bool {
+	starts, err := r.env.shard.LogStart(ctx, r.keys, r.topicID)
 	return err == nil && offset < starts.Log
 }
 
-// corrupt tells once, of each value, that readers cannot be given it.
-func (p *Partition) corrupt(ctx context.Context, d *decoder, err error) {
-	p.env.observer.ValueCorrupt(p.ref)
-	p.mu.Lock()
-	told := p.corruptTold == d.at+1
-	p.corruptTold = d.at + 1
-	p.mu.Unlock()
-	if told {
+// reportCorrupt counts a value that cannot be decoded, and logs it once.
+func (r *logReader) reportCorrupt(ctx context.Context, d *decoder, err error) {
+	r.env.observer.ValueCorrupt(r.ref)
+	if r.lastCorrupt.Swap(d.at+1) == d.at+1 {
 		return
 	}
-	stream := p.keys.Stream
-	if view, err := p.reload(ctx); err == nil { // it may have been sealed since it was read
-		stream = view.StreamOf(p.keys, d.at)
+	stream := r.keys.Stream
+	if view, err := r.reload(ctx); err == nil { // it may have been sealed since it was read
+		stream = view.StreamOf(r.keys, d.at)
 	}
-	p.log.Error("a value cannot be decoded: consumers are answered CORRUPT_MESSAGE there", "offset", d.at, "stream", stream,
+	r.logger.Error("a value cannot be decoded: consumers are answered CORRUPT_MESSAGE there", "offset", d.at, "stream", stream,
 		"entry", d.entry.String(), "err", err)
 }

@@ -39,14 +39,6 @@ type RemoteRead struct {
 // record refers to is valid until it returns.
 type RemoteSink func(r *record.Record, appendMs int64) bool
 
-// see takes what the registry says of the tiers.
-func (s *logEnds) see(v *redisstream.View) {
-	s.local, s.tiered = max(s.local, v.LocalStart), v.TieredEnd
-}
-
-// localStart is the first offset that Redis has, as far as is known.
-func (s *logEnds) localStart() int64 { return max(s.local, s.logStart) }
-
 // The tiers that a read is answered from, as Observer.ReadDone tells.
 const (
 	cacheTier  = "cache"
@@ -54,33 +46,30 @@ const (
 	RemoteTier = "remote"
 )
 
-// tieredError says that Redis has no more what is due, as a newer view of the registry tells: it is in the remote tier only, or
-// below the log start by now.
+// tieredError ends a scan whose next offset has left Redis: it is now in the remote tier only, or below the log start.
 type tieredError struct{ view *redisstream.View }
 
 func (e *tieredError) Error() string {
 	return fmt.Sprintf("redis has offsets from %d on only", e.view.LocalStart)
 }
 
-// newer takes the view of a scan that ended because Redis has no more what was due.
-func (s *logEnds) newer(err error) bool {
+// followMove reports whether err is a tieredError, and if so updates the snapshot so that the read can be repeated.
+func (s *snapshot) followMove(err error) bool {
 	tiered, ok := errors.AsType[*tieredError](err)
 	if ok {
-		s.view = tiered.view
 		s.logStart = max(s.logStart, min(tiered.view.LogStart, s.high))
-		s.see(tiered.view)
+		s.setView(tiered.view)
 	}
 	return ok
 }
 
-// readTiers reads from the tier that has the offset. Segments may go from Redis meanwhile: then the remote tier has them, or the log
-// begins behind them.
-func (p *Partition) readTiers(ctx context.Context, s logEnds, req ReadRequest, dst []byte) (out []byte, tier string, err error) {
+// readTiers reads from the tier that has the offset, and follows segments that leave Redis during the read.
+func (r *logReader) readTiers(ctx context.Context, s snapshot, req ReadRequest, dst []byte) (out []byte, tier string, err error) {
 	for {
 		if local := min(s.localStart(), s.high); req.Offset < local {
-			out, next, err := p.readRemote(ctx, s, req, local, dst)
+			out, next, err := r.readRemote(ctx, s, req, local, dst)
 			if errors.Is(err, ErrRemote) {
-				err = p.stillThere(ctx, req.Offset, err)
+				err = r.remoteReadError(ctx, req.Offset, err)
 			}
 			if err != nil || len(out) > len(dst) || next < local {
 				return out, RemoteTier, err
@@ -89,11 +78,11 @@ func (p *Partition) readTiers(ctx context.Context, s logEnds, req ReadRequest, d
 				return s.skipToEnd(req, out), RemoteTier, nil
 			}
 		}
-		out, err = p.readLocal(ctx, s, req, dst)
-		if err == nil && len(out) == len(dst) && req.AtLeastOne && p.deletedToEnd(ctx, s, req.Offset) {
+		out, err = r.readLocal(ctx, s, req, dst)
+		if err == nil && len(out) == len(dst) && req.AtLeastOne && r.deletedToEnd(ctx, s, req.Offset) {
 			out = s.skipToEnd(req, out)
 		}
-		if !s.newer(err) {
+		if !s.followMove(err) {
 			return out, localTier, err
 		}
 		if req.Offset < s.logStart {
@@ -102,10 +91,9 @@ func (p *Partition) readTiers(ctx context.Context, s logEnds, req ReadRequest, d
 	}
 }
 
-// stillThere gives the failure of a read of the remote tier, unless the offset is below the log start by now: then its data file, or
-// the whole table, may rightly be gone.
-func (p *Partition) stillThere(ctx context.Context, offset int64, err error) error {
-	if s, _, failed := p.look(ctx); failed == nil && offset < s.logStart {
+// remoteReadError turns a failed remote read into ErrOffsetOutOfRange if retention has removed the offset meanwhile.
+func (r *logReader) remoteReadError(ctx context.Context, offset int64, err error) error {
+	if s, failed := r.loadSnapshot(ctx); failed == nil && offset < s.logStart {
 		return fmt.Errorf("%w: %d is below the log start, %d by now", ErrOffsetOutOfRange, offset, s.logStart)
 	}
 	return err
@@ -114,26 +102,25 @@ func (p *Partition) stillThere(ctx context.Context, offset int64, err error) err
 // remotePause is how long after a failure the remote tier is asked again.
 const remotePause = 50 * time.Millisecond
 
-// readRemote rebuilds batches from records of the remote tier below end. next is the offset to go on with: end where there is
-// nothing more. When the remote tier does not answer in time nothing is read, and that is no error: the consumer asks again,
-// and what it waited for is being read.
-func (p *Partition) readRemote(ctx context.Context, s logEnds, req ReadRequest, end int64, dst []byte) (out []byte, next int64, err error) {
-	if p.env.remote == nil {
+// readRemote rebuilds batches from remote records below end, and returns the offset to continue at. A timeout gives an empty
+// result, not an error: the download continues, and the consumer fetches again.
+func (r *logReader) readRemote(ctx context.Context, s snapshot, req ReadRequest, end int64, dst []byte) (out []byte, next int64, err error) {
+	if r.env.remote == nil {
 		return dst, req.Offset, fmt.Errorf("%w: offset %d is there, and this broker has none", ErrRemote, req.Offset)
 	}
 	began := req.Began
 	if began.IsZero() {
 		began = time.Now()
 	}
-	waiting, cancel := context.WithDeadline(ctx, began.Add(time.Duration(p.env.remoteWait.Load())))
+	waiting, cancel := context.WithDeadline(ctx, began.Add(time.Duration(r.env.remoteWait.Load())))
 	defer cancel()
-	r := readers.Get().(*reader)
-	defer readers.Put(r)
+	a := assemblers.Get().(*assembler)
+	defer assemblers.Put(a)
 	for {
-		r.begin(s.epochs, req, dst, p.env.MaxValueBytes)
-		next, err = p.env.remote.Read(waiting, p.ref, RemoteRead{From: req.Offset, End: end, Bytes: req.MaxBytes, Ahead: req.readsOn, Epochs: s.epochs}, r.takeRemote)
-		out = r.finish()
-		if gone := p.over(); gone != nil {
+		a.begin(s.epochs, req, dst, r.env.MaxValueBytes)
+		next, err = r.env.remote.Read(waiting, r.ref, RemoteRead{From: req.Offset, End: end, Bytes: req.MaxBytes, Ahead: req.readsOn, Epochs: s.epochs}, a.takeRemote)
+		out = a.finish()
+		if gone := r.closed(); gone != nil {
 			return dst, req.Offset, gone
 		}
 		if err == nil || len(out) > len(dst) || !errors.Is(err, ErrRemoteAway) {
@@ -151,61 +138,58 @@ func (p *Partition) readRemote(ctx context.Context, s logEnds, req ReadRequest, 
 	return out, next, err
 }
 
-// Prepare begins to read what is at an offset when that takes a while: it is in the remote tier. It does not wait.
-func (p *Partition) Prepare(offset int64, bytes int) {
-	if p.env.remote == nil {
+// prefetch starts reading an offset in the background if only the remote tier has it.
+func (r *logReader) prefetch(offset int64, bytes int) {
+	if r.env.remote == nil {
 		return
 	}
-	p.mu.Lock()
-	known, local, epochs := p.ends.known, p.ends.localStart(), p.ends.epochs
-	p.mu.Unlock()
-	if known && offset < local {
-		p.env.remote.Prepare(p.ref, RemoteRead{From: offset, End: local, Bytes: bytes, Epochs: epochs})
+	if s := r.source.status(); s.known && offset < s.LocalStart {
+		r.env.remote.Prepare(r.ref, RemoteRead{From: offset, End: s.LocalStart, Bytes: bytes, Epochs: s.epochs})
 	}
 }
 
 // seekRemote finds the first record by time in the remote tier's part [from, end).
-func (p *Partition) seekRemote(ctx context.Context, s *logEnds, ms, from, end int64) (TimeOffset, error) {
-	if p.env.remote == nil {
-		return nothing, fmt.Errorf("%w: offset %d is there, and this broker has none", ErrRemote, from)
+func (r *logReader) seekRemote(ctx context.Context, s *snapshot, ms, from, end int64) (TimeOffset, error) {
+	if r.env.remote == nil {
+		return notFound, fmt.Errorf("%w: offset %d is there, and this broker has none", ErrRemote, from)
 	}
-	ctx, cancel := p.boundSearch(ctx)
+	ctx, cancel := r.boundSearch(ctx)
 	defer cancel()
-	found, err := p.env.remote.SeekTime(ctx, p.ref, ms, RemoteRead{From: from, End: end, Epochs: s.epochs})
-	return s.answer(found, p.searched(ctx, err))
+	found, err := r.env.remote.SeekTime(ctx, r.ref, ms, RemoteRead{From: from, End: end, Epochs: s.epochs})
+	return s.withEpoch(found, r.searchError(ctx, err))
 }
 
 // largestRemote finds the first record of the largest timestamp in the remote tier's part below end.
-func (p *Partition) largestRemote(ctx context.Context, s *logEnds, end int64) (TimeOffset, error) {
-	if p.env.remote == nil {
-		return nothing, fmt.Errorf("%w: offset %d is there, and this broker has none", ErrRemote, s.logStart)
+func (r *logReader) largestRemote(ctx context.Context, s *snapshot, end int64) (TimeOffset, error) {
+	if r.env.remote == nil {
+		return notFound, fmt.Errorf("%w: offset %d is there, and this broker has none", ErrRemote, s.logStart)
 	}
-	ctx, cancel := p.boundSearch(ctx)
+	ctx, cancel := r.boundSearch(ctx)
 	defer cancel()
-	found, err := p.env.remote.Largest(ctx, p.ref, RemoteRead{From: s.logStart, End: end, Epochs: s.epochs})
-	return s.answer(found, p.searched(ctx, err))
+	found, err := r.env.remote.Largest(ctx, r.ref, RemoteRead{From: s.logStart, End: end, Epochs: s.epochs})
+	return s.withEpoch(found, r.searchError(ctx, err))
 }
 
-// boundSearch bounds a search of the remote tier unless whoever asks has.
-func (p *Partition) boundSearch(ctx context.Context) (context.Context, context.CancelFunc) {
+// boundSearch applies the broker's timeout for remote searches, unless the caller has set a deadline.
+func (r *logReader) boundSearch(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); ok {
 		return ctx, func() {}
 	}
-	return context.WithTimeout(ctx, time.Duration(p.env.remoteSearch.Load()))
+	return context.WithTimeout(ctx, time.Duration(r.env.remoteSearch.Load()))
 }
 
-// searched is how a search of the remote tier ended.
-func (p *Partition) searched(ctx context.Context, err error) error {
+// searchError classifies the error of a remote search.
+func (r *logReader) searchError(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() != nil {
 		err = fmt.Errorf("%w: %w", ErrTimeout, err)
 	}
-	return errors.Join(err, p.over())
+	return errors.Join(err, r.closed())
 }
 
-// answer adds the leader epoch to what was found.
-func (s *logEnds) answer(found TimeOffset, err error) (TimeOffset, error) {
+// withEpoch adds the leader epoch to what was found.
+func (s *snapshot) withEpoch(found TimeOffset, err error) (TimeOffset, error) {
 	if err != nil || found.Offset < 0 {
-		return nothing, err
+		return notFound, err
 	}
 	found.LeaderEpoch, _ = epochOf(s.epochs, found.Offset)
 	return found, nil

@@ -65,13 +65,6 @@ func (a *ahead) drop(since time.Duration) (gone int, left bool) {
 	return gone, len(a.chunks) > 0
 }
 
-// dropAhead forgets chunks read before a time and gives their slots back.
-func (p *Partition) dropAhead(before time.Duration) (left bool) {
-	gone, left := p.ahead.drop(before)
-	p.env.releaseAhead(gone)
-	return left
-}
-
 // reserveAhead takes n read-ahead slots, or none if fewer are free.
 func (e *env) reserveAhead(n int) bool {
 	for taken := range n {
@@ -91,20 +84,20 @@ func (e *env) releaseAhead(n int) {
 	}
 }
 
-// readChunk answers a request from what was read in advance, if that is there and fits: it must not pass the high watermark
-// that the answer tells. spare is a buffer for the next one.
-func (p *Partition) readChunk(ctx context.Context, req ReadRequest, high int64, dst []byte) (out, spare []byte, tier string, hit bool) {
-	c := p.ahead.take(req)
+// readChunk serves a request from a chunk that was read ahead, if one fits its size and high watermark. spare is a buffer for
+// the next chunk.
+func (r *logReader) readChunk(ctx context.Context, req ReadRequest, high int64, dst []byte) (out, spare []byte, tier string, hit bool) {
+	c := r.cache.ahead.take(req)
 	if c == nil {
 		return dst, nil, "", false
 	}
-	defer p.env.releaseAhead(c.slots)
+	defer r.env.releaseAhead(c.slots)
 	select {
 	case <-c.ready:
 	case <-ctx.Done():
 		return dst, nil, "", false
 	}
-	if c.err != nil || len(c.raw) == 0 || len(c.raw) > req.MaxBytes || nextOffset(c.raw) > high || p.over() != nil {
+	if c.err != nil || len(c.raw) == 0 || len(c.raw) > req.MaxBytes || nextOffset(c.raw) > high || r.closed() != nil {
 		return dst, nil, "", false
 	}
 	if len(dst) == 0 {
@@ -113,28 +106,29 @@ func (p *Partition) readChunk(ctx context.Context, req ReadRequest, high int64, 
 	return append(dst, c.raw...), c.raw, c.tier, true
 }
 
-// readOn reads what the consumer will ask for next, if it is not in the tail cache and there is room. again: it has read on before.
-func (p *Partition) readOn(s logEnds, req ReadRequest, again bool, got, spare []byte) {
+// readAhead reads the consumer's next response in the background, if it is not in the tail cache and slots are free. again
+// means that the current response was read ahead too.
+func (r *logReader) readAhead(s snapshot, req ReadRequest, again bool, got, spare []byte) {
 	next := nextOffset(got)
-	if next < 0 || next >= s.high || len(got) < req.MaxBytes/2 || s.led && !req.AppendTimeHeader && p.tail.holds(next) {
+	if next < 0 || next >= s.high || len(got) < req.MaxBytes/2 || s.leading && !req.AppendTimeHeader && r.cache.tail.holds(next) {
 		return
 	}
 	slots := (max(req.MaxBytes, len(got)) + aheadSlotBytes - 1) / aheadSlotBytes
-	if !p.env.reserveAhead(slots) {
+	if !r.env.reserveAhead(slots) {
 		return
 	}
 	req.Offset, req.Began, req.readsOn = next, time.Time{}, again
-	c := &chunk{req: req, slots: slots, since: p.env.now(), ready: make(chan struct{})}
-	p.ahead.mu.Lock()
-	p.ahead.chunks = append(p.ahead.chunks, c)
-	p.ahead.mu.Unlock()
-	p.env.busy(p)
+	c := &chunk{req: req, slots: slots, since: r.env.now(), ready: make(chan struct{})}
+	r.cache.ahead.mu.Lock()
+	r.cache.ahead.chunks = append(r.cache.ahead.chunks, c)
+	r.cache.ahead.mu.Unlock()
+	r.schedule()
 	if cap(spare) == 0 || cap(spare) > slots*aheadSlotBytes {
 		spare = make([]byte, 0, len(got)+len(got)/8)
 	}
 	go func() {
 		defer close(c.ready)
-		c.raw, c.tier, c.err = p.readTiers(context.Background(), s, req, spare[:0])
+		c.raw, c.tier, c.err = r.readTiers(context.Background(), s, req, spare[:0])
 	}()
 }
 

@@ -9,7 +9,7 @@ import (
 
 // skipToEnd answers a read that has only deleted records left below the high watermark. A consumer advances only by the batches it
 // receives, so without a marker it would never reach the end.
-func (s *logEnds) skipToEnd(req ReadRequest, dst []byte) []byte {
+func (s *snapshot) skipToEnd(req ReadRequest, dst []byte) []byte {
 	epoch, _ := epochOf(s.epochs, s.high-1)
 	out := batch.AppendSkipMarker(dst, s.high-1, epoch)
 	if len(out)-len(dst) > req.MaxBytes && !req.AtLeastOne {
@@ -20,19 +20,19 @@ func (s *logEnds) skipToEnd(req ReadRequest, dst []byte) []byte {
 
 // deletedToEnd reports whether Redis certainly has no record from offset to the high watermark. An empty read does not prove that:
 // a roll or a failover during the read gives one too. So the scan is repeated between two equal views of the registry.
-func (p *Partition) deletedToEnd(ctx context.Context, s logEnds, offset int64) bool {
-	identity := p.env.shard.Identity()
-	before, err := p.reload(ctx)
+func (r *logReader) deletedToEnd(ctx context.Context, s snapshot, offset int64) bool {
+	identity := r.env.shard.Identity()
+	before, err := r.reload(ctx)
 	if err != nil || redisstream.EndOffset(before.LastSeq) < s.high {
 		return false
 	}
 	s.view = before
 	var probe entryProbe
-	if err := p.scan(ctx, s, offset, s.high, &probe); err != nil || probe.found {
+	if err := r.scan(ctx, s, offset, s.high, &probe); err != nil || probe.found {
 		return false
 	}
-	after, err := p.reload(ctx)
-	return err == nil && p.env.shard.Identity() == identity && after.TopicID == p.topicID &&
+	after, err := r.reload(ctx)
+	return err == nil && r.env.shard.Identity() == identity && after.TopicID == r.topicID &&
 		after.Open == before.Open && after.LastSeq == before.LastSeq && max(after.LocalStart, after.LogStart) <= offset
 }
 

@@ -1,0 +1,121 @@
+package partition
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+// readCache is what a partition keeps in memory to speed up reads. The partition fills and invalidates it; readers use it
+// without the partition's lock.
+type readCache struct {
+	env       *env
+	tail      tail
+	ahead     ahead
+	positions positions
+	holes     atomic.Bool // the log has missing offsets, from compaction or a manual trim
+
+	// Guarded by Partition.mu.
+	server   redisstream.Identity // whose log is cached
+	cleanEnd int64
+}
+
+// bindTo empties the cache if it was filled from another Redis server.
+func (c *readCache) bindTo(server redisstream.Identity) {
+	if c.server != server {
+		c.server = server
+		c.dropRecords()
+		c.positions.forget()
+	}
+}
+
+// add stamps a committed group's batches with offset, epoch and time, and puts them in the tail cache.
+func (c *readCache) add(g *appendGroup, epoch int32) {
+	for i := range g.items {
+		it := &g.items[i]
+		b := it.first.batch
+		if it.first.opt.LogAppendTime {
+			b.StampAppendTime(int64(g.append.Ms))
+		}
+		b.Stamp(it.base, epoch)
+		c.env.budget.add(&c.tail, cached{base: it.base, last: it.base + int64(b.Count) - 1, codec: b.Codec, raw: b.Raw})
+	}
+}
+
+// compacted drops the records that compaction up to offset end may have removed.
+func (c *readCache) compacted(end int64) {
+	if end <= c.cleanEnd {
+		return
+	}
+	c.cleanEnd = end
+	c.holes.Store(true)
+	if c.tail.begins() < end {
+		c.dropTail()
+	}
+	c.dropAhead(c.env.now())
+}
+
+func (c *readCache) dropRecords() {
+	c.dropTail()
+	c.dropAhead(c.env.now())
+}
+
+func (c *readCache) dropTail() { c.env.budget.reset(&c.tail) }
+
+func (c *readCache) dropTailBelow(offset int64) { c.env.budget.dropBelow(&c.tail, offset) }
+
+// dropAhead drops what was read ahead up to a time, and reports whether anything is left.
+func (c *readCache) dropAhead(until time.Duration) (left bool) {
+	slots, left := c.ahead.drop(until)
+	c.env.releaseAhead(slots)
+	return left
+}
+
+// positions remembers where reads ended, so that the next one knows its id, and how large entries are.
+type positions struct {
+	mu    sync.Mutex
+	known [16]position
+	turn  int
+	sizes redisstream.SizeCache
+}
+
+// position says that the entries from offset next on have ids above id.
+type position struct {
+	next int64
+	id   redisstream.ID
+}
+
+// find returns the id after which the entry of an offset is, or the zero one.
+func (p *positions) find(offset int64) redisstream.ID {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, k := range p.known {
+		if k.next == offset {
+			return k.id
+		}
+	}
+	return redisstream.ID{}
+}
+
+func (p *positions) save(next int64, id redisstream.ID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i := range p.known {
+		if p.known[i].next == next {
+			p.known[i].id = id
+			return
+		}
+	}
+	p.known[p.turn] = position{next, id}
+	p.turn = (p.turn + 1) % len(p.known)
+}
+
+// forget drops all positions: the log is another one.
+func (p *positions) forget() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.known = [16]position{}
+	p.sizes.Reset()
+}

@@ -1,0 +1,140 @@
+package partition
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+// status returns a partition's status without opening it.
+func (m *Manager) status(ref Ref) status {
+	m.mu.RLock()
+	p := m.open[ref]
+	m.mu.RUnlock()
+	if p == nil {
+		return status{}
+	}
+	return p.status()
+}
+
+// LeaderEpoch returns the leader epoch if it is known without asking Redis, otherwise -1.
+func (m *Manager) LeaderEpoch(ref Ref) int32 {
+	if s := m.status(ref); s.known {
+		return s.LeaderEpoch
+	}
+	return -1
+}
+
+// epochsWait bounds how long LeaderEpochs waits for Redis: clients need metadata most when Redis is away.
+const epochsWait = 500 * time.Millisecond
+
+// LeaderEpochs returns the leader epoch of each partition, wherever it is placed: from memory if this broker leads it, otherwise
+// from Redis. A partition that nobody has led has epoch 0. An epoch that cannot be read is -1.
+func (m *Manager) LeaderEpochs(ctx context.Context, refs []Ref) []int32 {
+	epochs := make([]int32, len(refs))
+	var unknown []int
+	var keys []redisstream.Keys
+	for i, ref := range refs {
+		if epochs[i] = m.LeaderEpoch(ref); epochs[i] < 0 {
+			unknown, keys = append(unknown, i), append(keys, redisstream.NewKeys(m.env.Namespace, ref.Topic, ref.Partition))
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, epochsWait)
+	defer cancel()
+	leaders, err := m.env.shard.Leaders(ctx, keys)
+	if err != nil {
+		m.env.log.Debug("cannot read leader epochs", "error", err)
+	}
+	for n, leader := range leaders {
+		i := unknown[n]
+		if epochs[i] = 0; leader.TopicID == refs[i].TopicID() {
+			epochs[i] = leader.Epoch
+		}
+	}
+	return epochs
+}
+
+// StoredBounds reads LogStart and LogEnd from Redis, wherever the partitions are placed and without taking their leases.
+// Partitions that cannot be read are left out.
+func (m *Manager) StoredBounds(ctx context.Context, refs []Ref) map[Ref]Bounds {
+	keys := make([]redisstream.Keys, len(refs))
+	for i, ref := range refs {
+		keys[i] = redisstream.NewKeys(m.env.Namespace, ref.Topic, ref.Partition)
+	}
+	extents, err := m.env.shard.Extents(ctx, keys)
+	if err != nil {
+		m.env.log.Debug("cannot read the ends of logs", "error", err)
+	}
+	bounds := make(map[Ref]Bounds, len(extents))
+	for i, e := range extents {
+		switch {
+		case e.TopicID != refs[i].TopicID(): // never written
+			bounds[refs[i]] = Bounds{}
+		case e.End >= 0:
+			bounds[refs[i]] = Bounds{LogStart: e.Start, LogEnd: e.End}
+		}
+	}
+	return bounds
+}
+
+// Known calls f, in order of topic and partition, with the bounds of each log that are known without asking Redis.
+func (m *Manager) Known(f func(Ref, Bounds)) {
+	all := m.partitions()
+	slices.SortFunc(all, func(a, b *Partition) int {
+		return cmp.Or(strings.Compare(a.ref.Topic, b.ref.Topic), cmp.Compare(a.ref.Partition, b.ref.Partition))
+	})
+	for _, p := range all {
+		if s := p.status(); s.known {
+			f(p.ref, s.Bounds)
+		}
+	}
+}
+
+// Waiting counts the partitions that wait for the remote tier because Redis has lost them.
+func (m *Manager) Waiting() (n int) {
+	for _, p := range m.partitions() {
+		if s := p.status(); s.logLost && s.closeErr == nil {
+			n++
+		}
+	}
+	return n
+}
+
+// ProducerState describes an idempotent producer of a partition.
+type ProducerState struct {
+	ID           int64
+	Epoch        int16
+	LastSequence int32 // -1 if unknown
+	LastMs       int64 // largest record timestamp of its last batch
+}
+
+// Producers lists a partition's producers by id. Only the leader knows them, so it starts a takeover if necessary, and returns
+// ErrNotLeader if that does not succeed within the request timeout.
+func (m *Manager) Producers(ctx context.Context, ref Ref) (list []ProducerState, err error) {
+	p, err := m.get(ref)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := p.snapshot(ctx, anyStart); err != nil && !errors.Is(err, ErrNotLeader) {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, m.env.RequestTimeout)
+	defer cancel()
+	err = p.await(ctx, func() bool {
+		current := p.currentLocked()
+		if current {
+			list = p.producers.describe()
+		}
+		return current
+	})
+	if err != nil {
+		return nil, fmt.Errorf("%w: it does not lead yet: %w", ErrNotLeader, err)
+	}
+	return list, nil
+}

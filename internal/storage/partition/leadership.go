@@ -1,0 +1,217 @@
+package partition
+
+import (
+	"strings"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+// phase is the state of this broker's leadership of a partition.
+type phase int
+
+const (
+	standby phase = iota // a fence must precede the next append
+	fencing              // a fence is in progress
+	leading              // appends are allowed while the term is writable
+	closed               // the topic is deleted, or the broker is stopping
+)
+
+const (
+	// fenceRetry is the pause after a fence that failed for a transient reason.
+	fenceRetry = 10 * time.Millisecond
+	// shortLease is the longest remaining lease of another broker that batches wait for. A released lease ends within a few ms.
+	shortLease = 20 * time.Millisecond
+	// releasePoll is how often requests check whether another broker has released its lease early.
+	releasePoll = 200 * time.Millisecond
+	// maxLeaseWaits bounds, in lease durations on the local clock, the wait for a lease that is not being renewed. If Redis's
+	// clock was set back it could run for hours. One duration is too few: each forced takeover moves the expiry ahead by one.
+	maxLeaseWaits = 4
+	// sweepAfter is how long after a token was replaced its state hash is deleted again.
+	sweepAfter = time.Minute
+)
+
+// leadership decides when this broker may append and when it must fence. It is guarded by Partition.mu.
+type leadership struct {
+	*scope
+	phase    phase
+	closeErr error // why the phase is closed
+	term     term
+	attempt  fenceAttempt
+	stamped  uint64 // largest ms this process has ever sent; the next fence's floor lies above it
+
+	wanted  bool          // a reader wants a term, so that reads need not ask Redis for the log's end
+	retryAt time.Duration // no fence before this
+	refusal error         // what batches get until retryAt; if nil they wait
+	logLost bool          // Redis lost the log's end, and the remote tier has not yet reported what it holds
+	foreign foreignLease
+	retired []retiredToken // oldest first
+}
+
+// fenceAttempt is the fence in progress.
+type fenceAttempt struct {
+	conn     redisstream.Conn // nil while nothing is expected from Redis
+	sentAt   time.Duration
+	arrivals uint64
+}
+
+// foreignLease is another owner's lease that this broker is waiting for.
+type foreignLease struct {
+	owner  string
+	expiry uint64
+	since  time.Duration
+}
+
+// retiredToken is a replaced token. A late append can re-create its state hash.
+type retiredToken struct {
+	token string
+	since time.Duration
+}
+
+func (l *leadership) mayWrite(now time.Duration) bool {
+	return l.phase == leading && l.term.writable(now)
+}
+
+// current reports whether this broker leads on the Redis server that is in use now.
+func (l *leadership) current() bool {
+	if l.phase != leading {
+		return false
+	}
+	if l.term.identity.Hidden() {
+		return l.term.conn.Alive()
+	}
+	return l.term.identity == l.env.shard.Identity()
+}
+
+// holds reports whether the term of a token is still running.
+func (l *leadership) holds(token string) bool { return l.phase == leading && l.term.token == token }
+
+// needsTerm reports whether to fence although there is nothing to append.
+func (l *leadership) needsTerm(acksWaiting bool) bool {
+	return l.phase == standby && (l.wanted || acksWaiting)
+}
+
+// stamp records an append's time before it is sent, whatever becomes of it.
+func (l *leadership) stamp(ms uint64) { l.stamped = max(l.stamped, ms) }
+
+// beginFence enters the fencing phase. arrivals counts the batches received so far.
+func (l *leadership) beginFence(now time.Duration, arrivals uint64) *redisstream.FenceRequest {
+	l.phase, l.refusal, l.attempt = fencing, nil, fenceAttempt{arrivals: arrivals}
+	e, overdue := l.env, ""
+	if now-l.foreign.since >= maxLeaseWaits*e.Lease {
+		overdue = l.foreign.owner
+	}
+	return &redisstream.FenceRequest{
+		Owner: e.Owner, Token: e.token(), TopicID: l.topicID, LeaseMs: e.Lease.Milliseconds(),
+		Stamped: l.stamped, EndAtMin: redisstream.BeforeFirst, NowMs: e.redisTime, Clock: e.shard.Clock(),
+		// Forcing is always safe: an owner that is still alive is merely replaced.
+		Force: func(owner string) bool { return owner == overdue || e.gone != nil && e.gone(owner) },
+	}
+}
+
+// expectReply starts the fence's timeout on a connection; nil suspends it.
+func (l *leadership) expectReply(c redisstream.Conn) {
+	l.attempt.conn, l.attempt.sentAt = c, l.env.now()
+}
+
+func (l *leadership) stalled(now, timeout time.Duration) bool {
+	return l.phase == fencing && l.attempt.conn != nil && now-l.attempt.sentAt > timeout
+}
+
+// acceptToken records a successful fence at once, so that the next one recognises it even if loading the state fails.
+// successive means that it replaced this process's own token on the same server.
+func (l *leadership) acceptToken(token string, server redisstream.Identity, f redisstream.Fenced) (sameServer, successive bool) {
+	sameServer = l.term.identity == server
+	successive = sameServer && f.WasMine && f.Replaced == l.term.token
+	l.term.token, l.term.identity = token, server
+	return sameServer, successive
+}
+
+// beginTerm enters the leading phase.
+func (l *leadership) beginTerm(c redisstream.Conn, token string, f redisstream.Fenced, now time.Duration, fx *effects) {
+	l.term = term{
+		conn: c, token: token, identity: c.Identity(), epoch: f.Epoch, floor: f.Floor, expiry: f.Expiry,
+		beganMs: f.Now, began: now, arrivals: l.attempt.arrivals,
+	}
+	if l.logLost {
+		l.logger.Info("the remote tier has told what it has of the log, which goes on", "next_offset", redisstream.EndOffset(f.LastSeq))
+	}
+	l.phase, l.attempt, l.foreign = leading, fenceAttempt{}, foreignLease{}
+	l.wanted, l.logLost, l.retryAt = false, false, 0
+	for len(l.retired) > 0 && now-l.retired[0].since > sweepAfter {
+		fx.staleTokens, l.retired = append(fx.staleTokens, l.retired[0].token), l.retired[1:]
+	}
+	if f.Replaced != "" {
+		l.retired = append(l.retired, retiredToken{f.Replaced, now})
+	}
+}
+
+// endTerm requires a fence before the next append.
+func (l *leadership) endTerm() { l.phase = standby }
+
+// abortFence leaves the fencing phase, to try again shortly, and returns the connection that was used.
+func (l *leadership) abortFence(now time.Duration) redisstream.Conn {
+	conn := l.attempt.conn
+	l.phase, l.attempt, l.retryAt = standby, fenceAttempt{}, now+fenceRetry
+	return conn
+}
+
+// refuseUntil puts off the next fence. Batches fail with err until then.
+func (l *leadership) refuseUntil(at time.Duration, err error) { l.retryAt, l.refusal = at, err }
+
+// awaitLease puts off the next fence because another owner holds the lease, and reports whether batches are refused meanwhile.
+// They wait if the lease is nearly over or belongs to an earlier run of this broker.
+func (l *leadership) awaitLease(held *redisstream.HeldError, now time.Duration) (refuse bool) {
+	if l.foreign.owner != held.Owner || l.foreign.expiry != held.Expiry {
+		l.foreign = foreignLease{held.Owner, held.Expiry, now}
+	}
+	left := time.Duration(min(held.Expiry-held.Now, uint64(time.Hour.Milliseconds()))) * time.Millisecond
+	left = min(left, max(l.foreign.since+maxLeaseWaits*l.env.Lease-now, 0)) + time.Millisecond
+	if left <= shortLease || brokerID(held.Owner) == brokerID(l.env.Owner) {
+		l.retryAt = now + left
+		return false
+	}
+	l.refuseUntil(now+min(left, releasePoll), kindOf(held))
+	return true
+}
+
+func brokerID(owner string) string {
+	id, _, _ := strings.Cut(owner, "/")
+	return id
+}
+
+// awaitRemote refuses the partition until the remote tier responds. Fences are retried even if no client asks.
+func (l *leadership) awaitRemote(err error, now time.Duration) {
+	if !l.logLost {
+		l.logger.Error("redis lost the log or its end, and the remote tier, which may have it, does not tell: nobody can read or write the partition until it does", "error", err)
+	}
+	l.logLost, l.wanted = true, true
+	l.refuseUntil(now+l.env.RemoteRetry, err)
+}
+
+// withdraw stops trying to lead.
+func (l *leadership) withdraw() { l.wanted, l.logLost = false, false }
+
+// release returns the request that ends the lease early, or nil if this broker does not lead.
+func (l *leadership) release() *leaseRelease {
+	if l.phase != leading {
+		return nil
+	}
+	return &leaseRelease{l.term.conn, l.term.token, max(l.stamped, l.term.floor)}
+}
+
+// close enters the final phase. It reports false if that has happened before.
+func (l *leadership) close(err error) bool {
+	if l.phase == closed {
+		return false
+	}
+	l.phase, l.closeErr = closed, err
+	return true
+}
+
+func (l *leadership) retiredTokens() (tokens []string) {
+	for _, r := range l.retired {
+		tokens = append(tokens, r.token)
+	}
+	return tokens
+}

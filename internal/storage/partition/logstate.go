@@ -1,0 +1,145 @@
+package partition
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+// logState describes where a log's records are. The partition's own is guarded by Partition.mu. Readers get a copy, which is
+// safe because epochs and view are replaced, never modified.
+type logState struct {
+	known    bool // loaded by a fence and still valid
+	logStart int64
+	local    int64 // first offset in Redis
+	tiered   int64 // the remote tier has every record below this
+	high     int64 // high watermark
+	leo      int64 // log end offset
+	epochs   []redisstream.Epoch
+	view     *redisstream.View // the segment registry as last read
+
+	cleanEnd     int64             // compaction has processed the records below this
+	cleanLargest redisstream.Stamp // the largest timestamp among them
+}
+
+// snapshot is the state of a log that one read works from.
+type snapshot struct {
+	logState
+	epoch   int32
+	leading bool // it comes from memory, so the tail cache belongs to it
+}
+
+// restore takes the registry of a log that ends at end.
+func (s *logState) restore(v *redisstream.View, end int64) {
+	s.epochs, s.logStart, s.local = v.Epochs, min(max(v.LogStart, 0), end), 0
+	s.setView(v)
+}
+
+// resume takes the log end that a fence found. With replicas, the high watermark stays at what they have confirmed.
+func (s *logState) resume(end, confirmed int64, replicated bool) {
+	s.known, s.leo, s.high = true, end, end
+	if replicated {
+		s.high = max(min(confirmed, end), s.logStart)
+	}
+}
+
+func (s *logState) setView(v *redisstream.View) {
+	s.view, s.local, s.tiered = v, max(s.local, v.LocalStart), v.TieredEnd
+}
+
+// isOpen reports whether the registry as last read has this open segment.
+func (s *logState) isOpen(segment int64) bool { return s.view != nil && s.view.Open == segment }
+
+// addSegment records that the open segment was sealed.
+func (s *logState) addSegment(sealed redisstream.Segment) {
+	next := *s.view
+	next.Segments, next.Open = append(slices.Clone(next.From(s.logStart)), sealed), sealed.Number+1
+	s.view = &next
+}
+
+// sealedEnd returns the offset after the last sealed segment.
+func (s *logState) sealedEnd() int64 {
+	if v := s.view; v != nil && len(v.Segments) > 0 {
+		return v.Segments[len(v.Segments)-1].Last + 1
+	}
+	return 0
+}
+
+// localStart returns the first offset that can be read from Redis.
+func (s *logState) localStart() int64 { return max(s.local, s.logStart) }
+
+// setStart moves the log start and returns the leader epochs that have no records left.
+func (s *logState) setStart(start int64) (ended []int32) {
+	s.logStart = start
+	for len(s.epochs) > 1 && s.epochs[1].Start <= start {
+		ended, s.epochs = append(ended, s.epochs[0].Epoch), s.epochs[1:]
+	}
+	return ended
+}
+
+func (s *logState) bounds(epoch int32) Bounds {
+	return Bounds{
+		LogStart: s.logStart, HighWatermark: s.high, LogEnd: s.leo, LeaderEpoch: epoch, LocalStart: s.localStart(), TieredEnd: s.tiered,
+	}
+}
+
+// status summarises a partition's state in memory.
+type status struct {
+	Bounds        // as last known
+	known    bool // Bounds still hold
+	current  bool // and this broker leads
+	logLost  bool
+	closeErr error
+	server   redisstream.Identity // of the last term
+	epochs   []redisstream.Epoch
+}
+
+// minEnd returns an offset that the log is known to have reached.
+func (s status) minEnd() int64 { return max(s.LogEnd, s.TieredEnd) }
+
+// logStart returns the log start offset, or -1.
+func (s status) logStart() int64 {
+	if !s.known {
+		return -1
+	}
+	return s.LogStart
+}
+
+// wakeBelow returns the offset below which watchers are woken: all of them if the high watermark is unknown.
+func (s status) wakeBelow() int64 {
+	if !s.known {
+		return maxOffset
+	}
+	return s.HighWatermark
+}
+
+// epochOf finds the leader epoch that the record at offset was written under, and the offset at which it ends.
+func epochOf(epochs []redisstream.Epoch, offset int64) (epoch int32, until int64) {
+	until = maxOffset
+	for i := len(epochs) - 1; i >= 0; i-- {
+		if epochs[i].Start <= offset {
+			return epochs[i].Epoch, until
+		}
+		until = epochs[i].Start
+	}
+	return 0, until
+}
+
+// endOfEpoch answers OffsetForLeaderEpoch (KIP-320): the largest epoch not above the one asked for, and where it ends.
+func endOfEpoch(epochs []redisstream.Epoch, current, asked int32, end int64) (epoch int32, offset int64) {
+	if asked == current {
+		return asked, end
+	}
+	i, found := slices.BinarySearchFunc(epochs, asked, func(e redisstream.Epoch, a int32) int { return cmp.Compare(e.Epoch, a) })
+	if found {
+		i++
+	}
+	switch {
+	case i == len(epochs) || asked < 0:
+		return -1, -1
+	case i == 0:
+		return asked, epochs[0].Start
+	}
+	return epochs[i-1].Epoch, epochs[i].Start
+}

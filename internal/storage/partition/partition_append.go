@@ -1,0 +1,189 @@
+package partition
+
+import (
+	"cmp"
+	"errors"
+	"strconv"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+// append queues a batch. The Logs interface of kafka/api has the contract.
+func (p *Partition) append(b *batch.Batch, opt AppendOptions, done func(Appended, error)) {
+	now := p.env.now()
+	w := &pending{batch: b, opt: opt, done: done, began: now, frames: p.compress(b, opt.Values)}
+	w.setDeadline(p.env.ProduceTimeout)
+	var fx effects
+	p.mu.Lock()
+	if p.leader.phase == closed {
+		fx.reject(w, p.leader.closeErr)
+	} else {
+		p.queue.push(w)
+		p.advance(now, &fx)
+	}
+	p.mu.Unlock()
+	p.env.schedule(p)
+	p.run(&fx)
+}
+
+// buildGroup takes batches off the queue, in order, until the group is full. It returns nil if there is nothing to send.
+//
+// It stops, with needsFence, at a batch that looks out of order and arrived after the last fence. Another broker may have taken
+// over and appended its predecessors, and a wrong OUT_OF_ORDER_SEQUENCE_NUMBER is fatal to some producers.
+func (p *Partition) buildGroup(now time.Duration, fx *effects) (g *appendGroup, needsFence bool) {
+	term := &p.leader.term
+	g = &appendGroup{
+		conn: term.conn, append: term.newAppend(p.log.leo, now, p.env.Lease), end: p.log.leo, sentAt: now,
+		producers: map[int64]*producer{}, times: p.times,
+	}
+	fx.staleFields = append(fx.staleFields, p.producers.expireIfDue(int64(g.append.Ms), p.env.expiryMs.Load())...)
+	taken, maxWeight := 0, p.roller.capacity(p.queue.waiting[0].opt.Segment)
+	for _, w := range p.queue.waiting {
+		if !g.fits(w, &p.env.Settings, maxWeight) {
+			break
+		}
+		v := p.producers.check(w, g.producers)
+		if needsFence = w.number > term.arrivals && errors.Is(v.err, ErrOutOfOrderSequence); needsFence {
+			break
+		}
+		p.admit(g, w, v, fx)
+		taken++
+	}
+	p.queue.pop(taken)
+	if len(g.items) == 0 {
+		return nil, needsFence
+	}
+	fields := g.times.fields(len(p.times.entries))
+	if p.replication.required() > 0 {
+		fields = append(fields, field{Name: highField, Value: strconv.FormatInt(p.log.high, 10)})
+	}
+	g.finish(p.queue.dictionary, p.producers.appendFields(fields, g.producers))
+	p.roller.sent(g.weight, g.append.Ms)
+	p.leader.stamp(g.append.Ms)
+	return g, false
+}
+
+// admit adds a batch to the group, or answers it.
+func (p *Partition) admit(g *appendGroup, w *pending, v verdict, fx *effects) {
+	err := cmp.Or(p.replication.admit(w.opt, p.env.replicas), w.checkDictionary(p.leader.term.identity))
+	switch {
+	case err != nil:
+		p.queue.fail(w, err, fx)
+	case v.err != nil:
+		fx.reject(w, v.err)
+	case !v.duplicate:
+		g.add(w, &p.producers)
+	case !g.addRetry(w, v.of.base):
+		result := w.result(v.of.base, v.of.ms, p.log.logStart)
+		result.Duplicate = true
+		p.replication.acknowledge(w, result, p.log.high, fx)
+	}
+}
+
+// onAppended handles Redis's reply to the group in flight.
+func (p *Partition) onAppended(g *appendGroup, err error) {
+	now := p.env.now()
+	var fx effects
+	p.mu.Lock()
+	p.queue.inFlight = nil
+	refused, isRefused := errors.AsType[*redisstream.RefusedError](err)
+	switch {
+	case err == nil && errors.Is(p.leader.closeErr, ErrClosed) && p.replication.required() == 0: // it landed during shutdown
+		p.log.high = g.end
+		p.replication.acknowledgeGroup(g, &p.log, &fx)
+	case p.leader.phase == closed:
+		p.queue.failGroup(g, p.leader.closeErr, &fx)
+	case err == nil:
+		p.leader.term.renew(&g.append)
+		p.queue.dictionary = g.dictionary
+		p.commit(g, &fx)
+		p.checkPredecessor(&g.append, &fx)
+	case errors.Is(err, redisstream.ErrNotSent):
+		p.queue.requeue(g)
+		p.leader.endTerm()
+	case isRefused && !errors.Is(err, redisstream.ErrUnknownOutcome): // a lost connection may wrap another request's refusal
+		p.queue.failGroup(g, kindOf(refused), &fx)
+		if fx.disconnectIfDemoted(g.conn, refused) {
+			p.leader.endTerm()
+		}
+	default:
+		p.queue.markUnresolved(g)
+		p.leader.endTerm()
+	}
+	p.advance(now, &fx)
+	p.mu.Unlock()
+	p.run(&fx)
+}
+
+// checkPredecessor reloads the partition if an append landed on a server that lacks earlier ones. Their offsets stay a hole.
+func (p *Partition) checkPredecessor(a *redisstream.Append, fx *effects) {
+	if a.FoundEnd >= a.Base {
+		return
+	}
+	if a.FoundEnd < 0 {
+		p.logger.Error("redis lost the partition's state, and maybe acknowledged records", "below", a.Base)
+	} else {
+		fx.truncated = a.Base - a.FoundEnd
+		p.logger.Error("redis lost acknowledged records: the log has a hole", "from", a.FoundEnd, "to", a.Base)
+	}
+	p.leader.endTerm()
+	p.log.known, p.leader.wanted = false, true
+}
+
+// commit applies a group that is in the log to the state in memory, and acknowledges it.
+func (p *Partition) commit(g *appendGroup, fx *effects) {
+	p.leader.term.committed(&g.append)
+	p.producers.commit(g.producers)
+	p.log.leo, p.times = g.end, g.times
+	p.cache.bindTo(p.leader.term.identity)
+	p.cache.add(g, p.leader.term.epoch)
+	if p.replication.required() == 0 {
+		p.log.high = g.end
+		p.replication.complete(p.log.high, fx)
+		fx.wake = true
+	}
+	p.replication.acknowledgeGroup(g, &p.log, fx)
+	p.checkReplication(fx)
+}
+
+// checkReplication reports whether records are waiting for the replicas, and asks for a confirmation if one is due.
+func (p *Partition) checkReplication(fx *effects) (unreplicated bool) {
+	unreplicated = p.leader.phase == leading && p.log.high < p.log.leo
+	fx.awaitReplicas = unreplicated && p.replication.due(p.env.now())
+	return unreplicated
+}
+
+// awaitReplicas asks whether the replicas have the whole log, unless another goroutine has done so meanwhile.
+func (p *Partition) awaitReplicas() {
+	var fx effects
+	p.mu.Lock()
+	if p.checkReplication(&fx); !fx.awaitReplicas {
+		p.mu.Unlock()
+		return
+	}
+	p.replication.confirming = true
+	end, term, n := p.log.leo, p.leader.term, p.replication.required()
+	p.mu.Unlock()
+	p.env.replicas.Confirm(term.identity, n, func(err error) { p.onReplicated(end, term.token, err) })
+}
+
+// onReplicated handles the replicas' confirmation of the log up to end.
+func (p *Partition) onReplicated(end int64, token string, err error) {
+	var fx effects
+	p.mu.Lock()
+	p.replication.confirming = false
+	switch {
+	case !p.leader.holds(token): // the log may have changed: ask again in the new term
+	case err != nil:
+		p.replication.backOff(err, p.env.now(), &fx)
+	default:
+		p.log.high = max(p.log.high, end)
+		p.replication.complete(p.log.high, &fx)
+		fx.wake = true
+	}
+	p.checkReplication(&fx)
+	p.mu.Unlock()
+	p.run(&fx)
+}

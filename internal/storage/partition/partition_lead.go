@@ -1,0 +1,176 @@
+package partition
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+// fence starts a fence, unless the next one has been put off.
+func (p *Partition) fence(now time.Duration, fx *effects) {
+	if now < p.leader.retryAt {
+		if err := p.leader.refusal; err != nil {
+			p.queue.failWaiting(err, fx)
+		}
+		return
+	}
+	p.roller.abandon()
+	fx.fence = p.leader.beginFence(now, p.queue.arrivals)
+	fx.fence.Unknown = p.queue.undecidedAppend()
+}
+
+// seekLeadership makes this broker lead although nobody is producing: only a leader knows the log's end without asking Redis.
+func (p *Partition) seekLeadership(fx *effects) {
+	if p.leader.phase == closed || p.currentLocked() {
+		return
+	}
+	if p.leader.phase == leading { // on a Redis server that has been replaced
+		p.leader.endTerm()
+		p.log.known = false
+	}
+	p.leader.wanted = true
+	p.advance(p.env.now(), fx)
+}
+
+// onFenced begins the term that a takeover has won.
+func (p *Partition) onFenced(t *takeover) {
+	now, end := p.env.now(), redisstream.EndOffset(t.result.LastSeq)
+	var fx effects
+	p.mu.Lock()
+	if p.leader.phase == closed {
+		p.mu.Unlock()
+		return
+	}
+	before, storedHigh := p.log, int64(0)
+	fx.wake, fx.wakeAll = true, before.known && p.leader.term.epoch != t.result.Epoch
+	p.leader.beginTerm(t.conn, t.request.Token, t.result, now, &fx)
+	p.roller.beginTerm(t.stored == nil)
+	if t.stored != nil {
+		p.restoreLocked(t.stored, end)
+		storedHigh = t.stored.high
+	}
+	if !t.successive {
+		p.replication.fail(fmt.Errorf("%w: another broker led meanwhile", ErrNotEnoughReplicasAfter), &fx)
+	}
+	p.resolve(t.successive, &fx)
+	if end < before.leo {
+		fx.truncated = before.leo - end
+		p.logger.Error("redis lost acknowledged records: the log ends earlier than before", "end", end, "before", before.leo)
+	}
+	if p.log.leo != end || !before.known {
+		p.cache.dropTail()
+	}
+	p.log.resume(end, max(before.high, storedHigh), p.replication.required() > 0)
+	p.replication.complete(p.log.high, &fx)
+	p.checkReplication(&fx)
+	p.advance(now, &fx)
+	p.mu.Unlock()
+	t.report()
+	p.run(&fx)
+}
+
+// restoreLocked replaces the state in memory with what Redis has stored.
+func (p *Partition) restoreLocked(s *storedState, end int64) {
+	p.producers.restore(&s.producers, p.leader.term.identity, end)
+	p.times.load(s.intervals, s.tail, end)
+	p.queue.restore(s.sizes)
+	p.log.restore(s.view, end)
+	p.refresh.invalidate(p.env.now())
+	p.cache.dropTail()
+	p.cache.positions.forget()
+}
+
+// resolve acts on what the fence found out about the append of unknown outcome.
+func (p *Partition) resolve(successive bool, fx *effects) {
+	switch g := p.queue.takeUnresolved(); {
+	case g == nil:
+	case g.outcome == landed && successive:
+		p.commit(g, fx)
+	case g.outcome == landed: // the state just loaded already includes it
+		p.replication.acknowledgeGroup(g, &p.log, fx)
+	case g.outcome == absent:
+		p.queue.requeue(g)
+	default:
+		p.queue.failGroup(g, fmt.Errorf("%w: the outcome of an append is not known", ErrNotLeader), fx)
+	}
+}
+
+// onFenceFailed decides when to fence again, and whether producers wait for that. An append of unknown outcome keeps waiting
+// as long as a later fence can still resolve it.
+func (p *Partition) onFenceFailed(err error) {
+	now := p.env.now()
+	var fx effects
+	p.mu.Lock()
+	if p.leader.phase != fencing {
+		p.mu.Unlock()
+		return
+	}
+	conn := p.leader.abortFence(now)
+	p.log.known = false
+	held, isHeld := errors.AsType[*redisstream.HeldError](err)
+	refused, isRefused := errors.AsType[*redisstream.RefusedError](err)
+	result, kind := "failed", kindOf(err)
+	switch {
+	case isHeld:
+		result = "held"
+		p.queue.failUnresolved(kind, &fx)
+		if p.leader.awaitLease(held, now) {
+			p.failWaiters(kind, &fx)
+		}
+	case errors.Is(err, redisstream.ErrSuperseded): // the next heartbeat stops this process
+		result = "superseded"
+		p.queue.failUnresolved(kind, &fx)
+		p.failWaiters(kind, &fx)
+		p.leader.refuseUntil(now+p.env.Lease, kind)
+	case errors.Is(err, redisstream.ErrLost):
+		result = "lost"
+		p.failWaiters(err, &fx)
+		p.queue.failUnresolved(kind, &fx)
+		p.leader.awaitRemote(err, now)
+		fx.wakeAll = true
+	case errors.Is(err, redisstream.ErrDeleted):
+		result = "deleted"
+		p.closeLocked(kind, &fx)
+	case isRefused, errors.Is(err, redisstream.ErrUnavailable):
+		p.failWaiters(kind, &fx)
+		fx.disconnectIfDemoted(conn, refused)
+	default: // the connection was lost, or the topic's previous incarnation is still being deleted
+	}
+	p.mu.Unlock()
+	p.env.observer.Fenced(result)
+	p.run(&fx)
+}
+
+// failWaiters fails everything that is waiting for this broker to lead.
+func (p *Partition) failWaiters(err error, fx *effects) {
+	p.queue.failWaiting(err, fx)
+	p.replication.fail(fmt.Errorf("%w: %w", ErrNotEnoughReplicasAfter, err), fx)
+	p.leader.wanted = false
+}
+
+// resign hands over a partition that is placed elsewhere: it refuses what is queued, waits for the outcome of what was sent,
+// and then releases the lease. No append or fence may be in flight.
+func (p *Partition) resign(reason error, now time.Duration, fx *effects) {
+	p.queue.failWaiting(reason, fx)
+	p.leader.withdraw()
+	if p.queue.unresolved != nil {
+		p.fence(now, fx)
+		return
+	}
+	if p.leader.phase == leading && (p.replication.hasWaiters() || p.roller.busy) {
+		return
+	}
+	fx.release = p.leader.release()
+	p.replication.fail(ErrNotEnoughReplicasAfter, fx)
+	p.stepDown(fx)
+}
+
+// stepDown stops serving the log from memory until the next fence.
+func (p *Partition) stepDown(fx *effects) {
+	p.leader.endTerm()
+	p.log.known = false
+	p.cache.dropRecords()
+	fx.wakeAll = true
+}

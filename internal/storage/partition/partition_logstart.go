@@ -1,0 +1,151 @@
+package partition
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+// The storage worker, possibly in another process, raises the log start and compacts without the leader's knowledge. A
+// partition that is being read finds out within a second.
+const (
+	// startRefreshAge is the age of the log start at which a read refreshes it in the background.
+	startRefreshAge = time.Second
+	// startMaxAge is the age at which reads wait for the refresh.
+	startMaxAge = 2 * startRefreshAge
+)
+
+// startRefresh lets concurrent reads share one refresh of the log start. It is guarded by Partition.mu.
+type startRefresh struct {
+	at         time.Duration
+	background bool          // a refresh that nobody waits for is in flight
+	done       chan struct{} // closed when the refresh that reads wait for ends; nil if there is none
+}
+
+// invalidate makes the next read wait for a refresh.
+func (r *startRefresh) invalidate(now time.Duration) { r.at = now - startMaxAge }
+
+// join reports whether the caller must start a refresh, and returns the channel that reads wait on, if they have to.
+func (r *startRefresh) join(now time.Duration) (start bool, done chan struct{}) {
+	switch age := now - r.at; {
+	case r.background || age < startRefreshAge:
+		return false, nil
+	case age < startMaxAge:
+		r.background = true
+		return true, nil
+	case r.done != nil:
+		return false, r.done
+	}
+	r.done = make(chan struct{})
+	return true, r.done
+}
+
+// refreshStartIfDue bounds the age of a snapshot's log start.
+func (p *Partition) refreshStartIfDue(ctx context.Context, s *snapshot) {
+	p.mu.Lock()
+	start, done := p.refresh.join(p.env.now())
+	conn, token, end := p.leader.term.conn, p.leader.term.token, p.log.leo
+	p.mu.Unlock()
+	switch {
+	case start && done == nil:
+		redisstream.LogStart(conn, p.keys, p.topicID, func(starts redisstream.Starts, err error) {
+			var fx effects
+			p.mu.Lock()
+			p.refresh.background = false
+			if err == nil && p.leader.term.token == token && p.log.known {
+				p.refresh.at = p.env.now()
+				p.applyStarts(starts, token, end, &fx)
+			}
+			p.mu.Unlock()
+			p.run(&fx)
+		})
+	case start:
+		shared, cancel := context.WithTimeout(context.WithoutCancel(ctx), startRefreshAge)
+		defer cancel()
+		p.refreshStart(shared, s)
+		p.mu.Lock()
+		p.refresh.done = nil
+		p.mu.Unlock()
+		close(done)
+	case done != nil:
+		select {
+		case <-done:
+			s.logStart = max(s.logStart, p.status().logStart())
+		case <-ctx.Done():
+		}
+	}
+}
+
+// refreshStart reads the log start from Redis into a snapshot. If Redis does not respond, the one in memory stands.
+func (p *Partition) refreshStart(ctx context.Context, s *snapshot) {
+	p.mu.Lock()
+	token, end := p.leader.term.token, p.log.leo
+	p.mu.Unlock()
+	starts, err := p.env.shard.LogStart(ctx, p.keys, p.topicID)
+	var fx effects
+	p.mu.Lock()
+	p.refresh.at = p.env.now() // also after a failure, so that not every read waits
+	if err == nil && p.log.known {
+		p.applyStarts(starts, token, end, &fx)
+		s.logStart = max(s.logStart, p.log.logStart)
+	}
+	s.local, s.tiered, s.cleanEnd, s.cleanLargest = p.log.local, p.log.tiered, p.log.cleanEnd, p.log.cleanLargest
+	p.mu.Unlock()
+	p.run(&fx)
+}
+
+// applyStarts drops from memory what Redis no longer has. token and end are the term and the log end from before the request.
+func (p *Partition) applyStarts(starts redisstream.Starts, token string, end int64, fx *effects) {
+	before := p.log.localStart()
+	p.raiseStart(starts.Log, fx)
+	p.log.tiered, p.log.cleanEnd, p.log.cleanLargest = starts.Tiered, starts.Clean, starts.Largest
+	if starts.Local > p.log.localStart() {
+		p.log.local = starts.Local
+		fx.staleFields = append(fx.staleFields, p.times.dropBefore(starts.Local)...)
+	}
+	if p.log.localStart() > before { // engines may delete records that only the remote tier has
+		p.cache.dropTailBelow(p.log.localStart())
+		p.cache.dropAhead(p.env.now())
+	}
+	p.cache.compacted(starts.Clean)
+	p.cache.dropTailBelow(end - starts.OpenEntries) // a manual XTRIM shows only in the stream's length
+	if starts.Token != token && p.leader.holds(token) && p.queue.inFlight == nil {
+		p.stepDown(fx) // another broker has fenced
+	}
+}
+
+func (p *Partition) raiseStart(start int64, fx *effects) {
+	if start > p.log.logStart {
+		fx.staleFields = append(fx.staleFields, p.times.dropBefore(start)...)
+		fx.staleEpochs = append(fx.staleEpochs, p.log.setStart(start)...)
+	}
+}
+
+// deleteBefore raises the log start to offset, or to the high watermark for -1, and returns it.
+func (p *Partition) deleteBefore(ctx context.Context, offset int64) (int64, error) {
+	s, err := p.snapshot(ctx, exactStart)
+	if err != nil {
+		return -1, err
+	}
+	if offset == -1 {
+		offset = s.high
+	}
+	if offset < 0 || offset > s.high {
+		return -1, fmt.Errorf("%w: cannot delete to %d of [%d, %d]", ErrOffsetOutOfRange, offset, s.logStart, s.high)
+	}
+	if offset <= s.logStart {
+		return s.logStart, nil
+	}
+	start, err := p.env.shard.Trim(ctx, p.keys, p.topicID, offset)
+	if err != nil {
+		return -1, kindOf(err)
+	}
+	var fx effects
+	p.mu.Lock()
+	p.raiseStart(start, &fx)
+	p.mu.Unlock()
+	p.run(&fx)
+	return start, nil
+}

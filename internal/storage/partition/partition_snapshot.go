@@ -1,0 +1,103 @@
+package partition
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+var errUnconfirmed = fmt.Errorf("%w: what the replicas have is not known yet", ErrNotLeader)
+
+// currentLocked reports whether the state in memory describes the log.
+func (p *Partition) currentLocked() bool { return p.log.known && p.leader.current() }
+
+func (p *Partition) status() status {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	l := &p.leader
+	return status{
+		Bounds: p.log.bounds(l.term.epoch), known: p.log.known, current: p.currentLocked(),
+		logLost: l.logLost, closeErr: l.closeErr, server: l.term.identity, epochs: p.log.epochs,
+	}
+}
+
+// snapshot implements logSource.
+func (p *Partition) snapshot(ctx context.Context, start freshness) (snapshot, error) {
+	if err := p.env.placement(p.ref); err != nil {
+		return snapshot{}, err
+	}
+	p.mu.Lock()
+	if err := p.leader.closeErr; err != nil {
+		p.mu.Unlock()
+		return snapshot{}, err
+	}
+	current, replicated := p.currentLocked(), p.replication.required() > 0
+	if current && (p.log.high == p.log.leo || replicated) {
+		s := snapshot{p.log, p.leader.term.epoch, true}
+		p.mu.Unlock()
+		switch start {
+		case recentStart:
+			p.refreshStartIfDue(ctx, &s)
+		case exactStart:
+			p.refreshStart(ctx, &s)
+		}
+		return s, nil
+	}
+	if !current {
+		p.cache.bindTo(p.env.shard.Identity())
+	}
+	var fx effects
+	p.seekLeadership(&fx)
+	p.mu.Unlock()
+	p.run(&fx)
+	p.env.schedule(p)
+	if replicated {
+		return snapshot{}, errUnconfirmed
+	}
+	return p.reader.loadSnapshot(ctx)
+}
+
+// overtaken implements logSource.
+func (p *Partition) overtaken(end int64) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.leader.phase == leading && p.queue.inFlight == nil && p.log.leo == end { // another broker appended
+		p.leader.endTerm()
+		p.log.known = false
+	}
+	if p.replication.required() > 0 {
+		return errUnconfirmed
+	}
+	return nil
+}
+
+// setView implements logSource.
+func (p *Partition) setView(v *redisstream.View) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.log.setView(v)
+}
+
+// timeIndex implements logSource.
+func (p *Partition) timeIndex() times {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.currentLocked() {
+		return times{count: 1, maxMs: unread}
+	}
+	return p.times
+}
+
+// watch calls wake once when the high watermark passes offset. The Logs interface of kafka/api has the contract.
+func (p *Partition) watch(offset int64, wake func()) (cancel func()) {
+	w := p.watchers.add(offset, wake)
+	var fx effects
+	p.mu.Lock()
+	fx.wake, fx.wakeAll = p.log.known && p.log.high > offset, p.leader.phase == closed // before the watcher was added
+	p.seekLeadership(&fx)
+	p.mu.Unlock()
+	p.run(&fx)
+	p.env.schedule(p)
+	return func() { p.watchers.remove(w) }
+}

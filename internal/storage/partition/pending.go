@@ -1,0 +1,65 @@
+package partition
+
+import (
+	"time"
+
+	"github.com/korvet-io/korvet/internal/record/batch"
+)
+
+// pending is a batch whose producer is waiting.
+type pending struct {
+	batch    *batch.Batch
+	frames   *frames // its compressed values; nil if they are stored as they are
+	opt      AppendOptions
+	done     func(Appended, error) // nil once answered
+	began    time.Duration
+	deadline time.Duration // 0 for none
+	number   uint64        // position among the partition's arrivals
+	sent     bool          // to Redis, at least once
+}
+
+// setDeadline applies the shorter of the client's and the broker's timeout; 0 means none.
+func (w *pending) setDeadline(timeout time.Duration) {
+	if client := time.Duration(w.opt.TimeoutMs) * time.Millisecond; client > 0 && (timeout == 0 || client < timeout) {
+		timeout = client
+	}
+	if timeout > 0 {
+		w.deadline = w.began + timeout
+	}
+}
+
+func (w *pending) expired(now time.Duration) bool { return w.deadline > 0 && w.deadline <= now }
+
+// restartTimeout gives a batch its full timeout again when it is first sent. Under overload batches leave the queue just before
+// their deadline: they would be written, answered as timed out, and written again by the producer's retry.
+func (w *pending) restartTimeout(now time.Duration) {
+	if w.deadline > 0 && !w.sent {
+		w.deadline += now - w.began
+	}
+	w.sent = true
+}
+
+// detach separates the producer from a batch that is still in flight, so that responding does not free the records.
+func (w *pending) detach() *pending {
+	d := &pending{batch: &batch.Batch{Count: w.batch.Count}, done: w.done, began: w.began}
+	w.done = nil
+	return d
+}
+
+// result describes the batch as appended at offset base and time ms.
+func (w *pending) result(base, ms, logStart int64) Appended {
+	if !w.opt.LogAppendTime {
+		ms = -1
+	}
+	return Appended{BaseOffset: base, LogStartOffset: logStart, AppendTime: ms}
+}
+
+// finish frees the records and responds, unless the producer has had its response.
+func (w *pending) finish(e *env, result Appended, err error) {
+	w.release()
+	if done := w.done; done != nil {
+		w.done = nil
+		e.observer.AppendDone(int(w.batch.Count), len(w.batch.Raw), e.now()-w.began, err)
+		done(result, err)
+	}
+}

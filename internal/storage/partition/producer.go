@@ -1,0 +1,104 @@
+package partition
+
+import (
+	"fmt"
+
+	"github.com/korvet-io/korvet/internal/record/batch"
+)
+
+// windowSize is how many batches of a producer are remembered, as in Kafka: a client has at most five in flight.
+const windowSize = 5
+
+// batchMeta is one batch an idempotent producer got appended.
+type batchMeta struct {
+	first, last int32 // sequence numbers
+	base        int64 // offset of the first record
+	ms          int64 // Redis's time of the append; -1: not known
+}
+
+// count is the number of the batch's records: sequences wrap at 2^31.
+func (s *batchMeta) count() int64 { return int64((s.last-s.first)&0x7fffffff) + 1 }
+
+// producer is what is remembered of one producer id.
+type producer struct {
+	epoch  int16
+	n      uint8                 // valid entries of window
+	window [windowSize]batchMeta // oldest first
+	usedMs int64                 // Redis's time of the last append
+	// timestamp is the largest record timestamp of the last batch.
+	timestamp int64
+}
+
+// verdict is what to do with a producer's batch.
+type verdict struct {
+	duplicate bool
+	of        batchMeta // the batch it repeats
+	err       error
+}
+
+// check compares a batch with what was appended before it.
+func (p *producer) check(b *batch.Batch) verdict {
+	last := lastSequence(b)
+	switch {
+	case b.ProducerEpoch < p.epoch:
+		return verdict{err: fmt.Errorf("%w: epoch %d after %d", ErrInvalidProducerEpoch, b.ProducerEpoch, p.epoch)}
+	case b.ProducerEpoch > p.epoch:
+		if b.BaseSequence != 0 {
+			return verdict{err: fmt.Errorf("%w: %d begins a new epoch", ErrOutOfOrderSequence, b.BaseSequence)}
+		}
+		return verdict{}
+	}
+	for _, s := range p.window[:p.n] {
+		if s.first == b.BaseSequence && s.last == last {
+			return verdict{duplicate: true, of: s}
+		}
+	}
+	if p.n > 0 {
+		if next := nextSequence(p.window[p.n-1].last); b.BaseSequence != next {
+			return verdict{err: fmt.Errorf("%w: %d where %d is next", ErrOutOfOrderSequence, b.BaseSequence, next)}
+		}
+	}
+	return verdict{}
+}
+
+// precedes reports whether the batch comes after everything this producer is known to have appended.
+func (p *producer) precedes(b *batch.Batch) bool {
+	return b.ProducerEpoch > p.epoch || b.ProducerEpoch == p.epoch && after(b.BaseSequence, p.window[p.n-1].last)
+}
+
+// add remembers an appended batch.
+func (p *producer) add(b *batch.Batch, base, nowMs, timestamp int64) {
+	if b.ProducerEpoch != p.epoch {
+		*p = producer{epoch: b.ProducerEpoch}
+	}
+	if p.n == windowSize {
+		copy(p.window[:], p.window[1:])
+		p.n--
+	}
+	p.window[p.n] = batchMeta{b.BaseSequence, lastSequence(b), base, nowMs}
+	p.n++
+	p.usedMs, p.timestamp = nowMs, timestamp
+}
+
+// dropVoid forgets batches in a void. It tells whether any is left.
+func (p *producer) dropVoid(v void) bool {
+	kept := uint8(0)
+	for _, s := range p.window[:p.n] {
+		if s.base < v.from || s.base >= v.to {
+			p.window[kept] = s
+			kept++
+		}
+	}
+	p.n = kept
+	return kept > 0
+}
+
+func lastSequence(b *batch.Batch) int32 { return (b.BaseSequence + b.Count - 1) & 0x7fffffff }
+
+// after tells whether sequence a comes after b; sequences wrap at 2^31.
+func after(a, b int32) bool { return a != b && uint32(a-b)&0x7fffffff < 1<<30 }
+
+func nextSequence(last int32) int32 { return (last + 1) & 0x7fffffff }
+
+// lastBefore reports whether the producer's last batch lies below offset.
+func (p *producer) lastBefore(offset int64) bool { return p.n > 0 && p.window[p.n-1].base < offset }

@@ -1,0 +1,150 @@
+package partition
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+// appendQueue holds a partition's batches from their arrival until their outcome is known. It is guarded by Partition.mu.
+type appendQueue struct {
+	waiting    []*pending
+	inFlight   *appendGroup // sent and not yet answered
+	unresolved *appendGroup // its reply was lost; the next fence finds the outcome
+	arrivals   uint64
+
+	appender   *redisstream.Appender // used without the lock, by whoever sends inFlight
+	dictionary uint32                // the zstd dictionary that Redis has recorded as last used; 0 if none or unsure
+	producers  *producerState        // learns of every failed batch
+}
+
+func (q *appendQueue) push(w *pending) {
+	q.arrivals++
+	w.number = q.arrivals
+	q.waiting = append(q.waiting, w)
+}
+
+// pop removes the first n waiting batches.
+func (q *appendQueue) pop(n int) { q.waiting = slices.Delete(q.waiting, 0, n) }
+
+func (q *appendQueue) idle() bool {
+	return len(q.waiting) == 0 && q.inFlight == nil && q.unresolved == nil
+}
+
+func (q *appendQueue) stalled(now, timeout time.Duration) bool {
+	return q.inFlight != nil && now-q.inFlight.sentAt > timeout
+}
+
+// restore resets what the queue assumes about Redis, given the stored profile of entry sizes.
+func (q *appendQueue) restore(sizes string) {
+	q.dictionary = 0
+	q.appender.RestoreSizes(sizes)
+}
+
+// markUnresolved keeps a group of unknown outcome for the next fence.
+func (q *appendQueue) markUnresolved(g *appendGroup) {
+	q.unresolved = g
+	q.dictionary = 0 // Redis may have recorded the group's dictionary without its records
+}
+
+// undecidedAppend returns the append that the next fence must look for, or nil.
+func (q *appendQueue) undecidedAppend() *redisstream.Append {
+	if g := q.unresolved; g != nil && g.outcome == undecided {
+		return &g.append
+	}
+	return nil
+}
+
+// decide records a fence's finding about the unresolved group. The first finding stands, unless the server changes.
+func (q *appendQueue) decide(found, sameServer, successive bool) {
+	switch g := q.unresolved; {
+	case g == nil, g.outcome != undecided && sameServer:
+	case !successive:
+		g.outcome = unknowable
+	case found:
+		g.outcome = landed
+	default:
+		g.outcome = absent
+	}
+}
+
+func (q *appendQueue) takeUnresolved() *appendGroup {
+	g := q.unresolved
+	q.unresolved = nil
+	return g
+}
+
+// requeue puts a group that is not in the log back at the head of the queue. Batches that have timed out are dropped, since
+// their producers will send them again.
+func (q *appendQueue) requeue(g *appendGroup) {
+	var again []*pending
+	for i := range g.items {
+		it, before := &g.items[i], len(again)
+		for w := range it.waiters {
+			if w.done != nil {
+				again = append(again, w)
+			}
+		}
+		if len(again) == before {
+			q.producers.failed(it.first)
+			it.first.release()
+		}
+	}
+	q.waiting = append(again, q.waiting...)
+}
+
+// fail answers a batch with a retriable error.
+func (q *appendQueue) fail(w *pending, err error, fx *effects) {
+	q.producers.failed(w)
+	fx.reject(w, err)
+}
+
+func (q *appendQueue) failWaiting(err error, fx *effects) {
+	for _, w := range q.waiting {
+		q.fail(w, err, fx)
+	}
+	q.pop(len(q.waiting))
+}
+
+func (q *appendQueue) failGroup(g *appendGroup, err error, fx *effects) {
+	for i := range g.items {
+		q.producers.failed(g.items[i].first)
+		for w := range g.items[i].waiters {
+			fx.reject(w, err)
+		}
+	}
+}
+
+func (q *appendQueue) failUnresolved(err error, fx *effects) {
+	if g := q.takeUnresolved(); g != nil {
+		q.failGroup(g, err, fx)
+	}
+}
+
+// expireWaiting fails the batches that timed out before they were sent.
+func (q *appendQueue) expireWaiting(now time.Duration, fx *effects) {
+	q.waiting = slices.DeleteFunc(q.waiting, func(w *pending) bool {
+		if w.expired(now) {
+			q.fail(w, fmt.Errorf("%w: not sent to redis in time", ErrTimeout), fx)
+		}
+		return w.expired(now)
+	})
+}
+
+// expireSent answers the producers that timed out after their batch was sent. The group stays until its outcome is known.
+func (q *appendQueue) expireSent(now time.Duration, fx *effects) {
+	g := cmp.Or(q.inFlight, q.unresolved) // never both: nothing is sent while a group is unresolved
+	if g == nil {
+		return
+	}
+	for i := range g.items {
+		for w := range g.items[i].waiters {
+			if w.done != nil && w.expired(now) {
+				fx.reject(w.detach(), fmt.Errorf("%w: redis has not answered", ErrTimeout))
+			}
+		}
+	}
+}

@@ -1,0 +1,166 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+// readLocal rebuilds batches from Redis's entries.
+func (r *logReader) readLocal(ctx context.Context, s snapshot, req ReadRequest, dst []byte) ([]byte, error) {
+	a := assemblers.Get().(*assembler)
+	defer assemblers.Put(a)
+	a.begin(s.epochs, req, dst, r.env.MaxValueBytes)
+	a.values.topic = r.topicDictionaries(req.Values)
+	err := r.scanValues(ctx, s, req.Offset, a)
+	out := a.finish()
+	if gone := r.closed(); gone != nil { // what was read may be of the topic's next life
+		return dst, gone
+	}
+	switch {
+	case err != nil && len(out) > len(dst): // what was read is whole
+		err = nil
+	case errors.Is(err, ErrCorruptValue):
+		r.reportCorrupt(ctx, &a.values, err)
+	}
+	return out, err
+}
+
+// pageSize is how many bytes to ask Redis for at once.
+func (r *logReader) pageSize(want int) int {
+	return min(max(want, 1024), r.env.ReadReplyBytes)
+}
+
+// scan passes the entries with offsets in [offset, end) to the sink, in order, until it has enough. Foreign entries are skipped.
+//
+// Missing offsets are either a hole or a sign that the segment was sealed or dropped. They count as a hole only if the registry,
+// read after the page, still maps them to the same stream, or if the page began with the previous page's last entry.
+func (r *logReader) scan(ctx context.Context, s snapshot, offset, end int64, sink entrySink) error {
+	f := filter{next: offset, end: end, sink: sink}
+	for view := s.view; f.next < end && !f.full; {
+		if f.next < view.LocalStart {
+			return &tieredError{view}
+		}
+		page, err := r.scanPage(ctx, view, &f, r.pageSize(sink.room()))
+		if err != nil {
+			return err
+		}
+		if f.holes {
+			r.cache.holes.Store(true)
+		}
+		if page.Entries > 0 && f.gapEnd == 0 {
+			r.cache.positions.save(f.next, f.last)
+			continue
+		}
+		if !f.anchored {
+			before := view
+			if view, err = r.reload(ctx); err != nil {
+				return err
+			}
+			if !sameStream(before, view, f.next) {
+				continue
+			}
+		}
+		switch segment := view.SegmentOf(f.next); {
+		case f.gapEnd > 0:
+			f.holeEnd = f.gapEnd
+		case segment >= 0:
+			f.next = view.Segments[segment].Last + 1
+		default:
+			return nil
+		}
+	}
+	return nil
+}
+
+// sameStream reports whether the stream that held offset in the earlier view was neither renamed nor dropped before the later one.
+func sameStream(earlier, later *redisstream.View, offset int64) bool {
+	i, j := earlier.SegmentOf(offset), later.SegmentOf(offset)
+	switch {
+	case offset < later.LocalStart:
+		return false
+	case i < 0:
+		return j < 0 && earlier.Open == later.Open
+	}
+	return j >= 0 && earlier.Segments[i].Number == later.Segments[j].Number
+}
+
+// scanPage gives the filter one XRANGE's entries from its next offset on.
+func (r *logReader) scanPage(ctx context.Context, view *redisstream.View, f *filter, bytes int) (redisstream.Page, error) {
+	f.took, f.gapEnd, f.anchor, f.anchored = 0, 0, redisstream.ID{}, false
+	stream := view.StreamOf(r.keys, f.next)
+	from, inclusive := r.cache.positions.find(f.next), false
+	if from == (redisstream.ID{}) {
+		id, found, err := r.env.shard.Seek(ctx, stream, f.next)
+		if err != nil || !found {
+			return redisstream.Page{}, wrapRead(err)
+		}
+		from, inclusive = id, true
+	}
+	q := redisstream.PageRequest{Stream: stream, From: from, Inclusive: inclusive, Bytes: bytes}
+	if !inclusive && r.cache.holes.Load() {
+		f.anchor, q.Overlap = from, true
+	}
+	page, err := r.env.shard.ReadPage(ctx, r.keys, &r.cache.positions.sizes, q, f)
+	if f.err != nil {
+		return page, fmt.Errorf("%w: %w", ErrCorruptValue, f.err)
+	}
+	if f.anchored {
+		page.Entries--
+	}
+	return page, wrapRead(err)
+}
+
+// entrySink takes the log's entries in offset order.
+type entrySink interface {
+	// take reports whether it took the entry and wants more.
+	take(e *redisstream.Entry) bool
+	// room is how many more bytes it would take.
+	room() int
+}
+
+// filter passes on the entries that belong to the log.
+type filter struct {
+	next, end int64 // offsets still to pass on
+	sink      entrySink
+	holeEnd   int64          // missing offsets below it are known to be a hole
+	gapEnd    int64          // offset of the page's first entry if it lies behind an unexplained gap, else 0
+	took      int            // entries passed on of this page
+	full      bool           // the end, or all the sink wanted
+	last      redisstream.ID // newest entry dealt with
+	holes     bool           // offsets were missing between entries
+	anchor    redisstream.ID // an entry dealt with before; seen again, it shows that the stream is still the same
+	anchored  bool           // it was
+	err       error          // an entry could not be decoded
+}
+
+// PutEntry takes one entry of an XRANGE.
+func (f *filter) PutEntry(e *redisstream.Entry) bool {
+	offset := e.FirstOffset
+	switch {
+	case f.full:
+		return false
+	case e.Skipped(f.next):
+		f.last = e.ID
+		if e.ID == f.anchor {
+			f.anchored = true
+		}
+		return true
+	case offset > max(f.next, f.holeEnd) && f.took == 0 && !f.anchored:
+		f.gapEnd = offset
+		return false
+	case offset < f.end && e.Err() != nil:
+		f.err = e.Err()
+		return false
+	case offset >= f.end || !f.sink.take(e):
+		f.full = true
+		return false
+	}
+	f.took++
+	f.holes = f.holes || offset > f.next
+	f.next = e.LastOffset + 1
+	f.last = e.ID
+	return true
+}

@@ -1,0 +1,214 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"math"
+
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+// timeSearch finds the first entry with a timestamp at or after ms. At the first entry at or after offset end it gives up: the
+// index knows where to go on.
+type timeSearch struct {
+	ms, end int64
+	found   TimeOffset
+	ok      bool
+	next    int64 // offset to go on from; 0: there is no entry
+}
+
+func (t *timeSearch) take(e *redisstream.Entry) bool {
+	if e.Record.Timestamp < t.ms {
+		t.next = e.Record.Offset
+		return t.next < t.end
+	}
+	t.found = TimeOffset{Offset: e.Record.Offset, Timestamp: e.Record.Timestamp}
+	t.ok = true
+	return false
+}
+
+// room is without bound: a search reads pages of the largest size.
+func (t *timeSearch) room() int { return math.MaxInt }
+
+// maxSearch finds the first entry of the largest timestamp, and ends at one that has all that is claimed.
+type maxSearch struct {
+	claimed int64
+	found   TimeOffset
+	ok      bool
+}
+
+func (m *maxSearch) take(e *redisstream.Entry) bool {
+	if r := &e.Record; !m.ok || r.Timestamp > m.found.Timestamp {
+		m.found = TimeOffset{Offset: r.Offset, Timestamp: r.Timestamp}
+		m.ok = true
+	}
+	return m.found.Timestamp < m.claimed
+}
+
+func (m *maxSearch) room() int { return math.MaxInt }
+
+// notFound is the answer of a search that found none.
+var notFound = TimeOffset{Offset: -1, Timestamp: -1, LeaderEpoch: -1}
+
+// offsetForTime finds the first record, in offset order, whose timestamp is at or after ms: with the time index where this
+// broker leads, else by reading the log.
+func (r *logReader) offsetForTime(ctx context.Context, ms int64) (TimeOffset, error) {
+	s, err := r.source.snapshot(ctx, exactStart)
+	if err != nil {
+		return notFound, err
+	}
+	for from := s.logStart; from < s.high; {
+		if local := min(s.localStart(), s.high); from < local {
+			found, err := r.seekRemote(ctx, &s, ms, from, local)
+			if err != nil || found.Offset >= 0 {
+				return found, err
+			}
+			from = local
+			continue
+		}
+		index := r.source.timeIndex()
+		first, end, ok := index.after(from, ms)
+		if !ok {
+			return notFound, nil
+		}
+		if end == 0 || end > s.high {
+			end = s.high
+		}
+		search := timeSearch{ms: ms, end: end}
+		err := r.scan(ctx, s, first, s.high, &search)
+		if s.followMove(err) { // it went on to the remote tier, or was deleted, while it was looked through
+			from = max(from, s.logStart)
+			continue
+		}
+		if err = errors.Join(err, r.closed()); err != nil {
+			return notFound, err
+		}
+		if search.ok {
+			search.found.LeaderEpoch, _ = epochOf(s.epochs, search.found.Offset)
+			return search.found, nil
+		}
+		if search.next < end { // that was the last entry
+			break
+		}
+		from = search.next
+	}
+	return notFound, nil
+}
+
+// maxTimestamp finds the first record with the largest timestamp. The time index gives only upper bounds, since records may
+// have been deleted, so intervals are read in descending order of their bound until none can beat the best record found.
+func (r *logReader) maxTimestamp(ctx context.Context) (TimeOffset, error) {
+	s, err := r.source.snapshot(ctx, exactStart)
+	if err != nil || s.logStart >= s.high {
+		return notFound, err
+	}
+	for {
+		best, err := r.largest(ctx, &s)
+		if s.followMove(err) { // some of it went to the remote tier meanwhile
+			continue
+		}
+		if err = errors.Join(err, r.closed()); err != nil || !best.ok {
+			return notFound, err
+		}
+		best.found.LeaderEpoch, _ = epochOf(s.epochs, best.found.Offset)
+		return best.found, nil
+	}
+}
+
+// largest finds it over both tiers.
+func (r *logReader) largest(ctx context.Context, s *snapshot) (best maxSearch, err error) {
+	remote := maxSearch{}
+	if local := min(s.localStart(), s.high); s.logStart < local {
+		remote.found, err = r.largestRemote(ctx, s, local)
+		if remote.ok = remote.found.Offset >= 0; err != nil {
+			return best, err
+		}
+	}
+	of := *s
+	of.logStart = s.localStart()
+	if best, err = r.largestLocal(ctx, of); err == nil && remote.ok && (!best.ok || remote.found.above(best.found)) {
+		best = remote
+	}
+	return best, err
+}
+
+// largestLocal finds it among the records from the log start on, which Redis has.
+func (r *logReader) largestLocal(ctx context.Context, s snapshot) (best maxSearch, err error) {
+	best, from, err := r.largestCompacted(ctx, s)
+	if err != nil {
+		return best, err
+	}
+	index := r.source.timeIndex()
+	for _, c := range index.claims(from) {
+		if best.ok && c.maxMs < best.found.Timestamp {
+			break
+		}
+		if best.ok && c.maxMs == best.found.Timestamp && c.first > best.found.Offset {
+			continue
+		}
+		search := maxSearch{claimed: c.maxMs}
+		if c.end == 0 || c.end > s.high {
+			c.end = s.high
+		}
+		if err := r.scan(ctx, s, c.first, c.end, &search); err != nil {
+			return best, err
+		}
+		if search.ok && (!best.ok || search.found.above(best.found)) {
+			best = search
+		}
+	}
+	return best, nil
+}
+
+// above tells whether it is rather the first record of the largest timestamp.
+func (t TimeOffset) above(o TimeOffset) bool {
+	return t.Timestamp > o.Timestamp || t.Timestamp == o.Timestamp && t.Offset < o.Offset
+}
+
+// largestCompacted returns the largest timestamp that the last compaction recorded, if its record still exists, and the offset
+// from which the log must still be searched.
+func (r *logReader) largestCompacted(ctx context.Context, s snapshot) (best maxSearch, from int64, err error) {
+	clean, kept := s.cleanEnd, s.cleanLargest
+	if !kept.Known || clean <= s.logStart {
+		return best, s.logStart, nil
+	}
+	if kept.Offset < 0 {
+		return best, clean, nil
+	}
+	best.claimed = kept.Ms
+	if kept.Offset >= s.logStart {
+		err = r.scan(ctx, s, kept.Offset, kept.Offset+1, &best)
+	}
+	if !best.ok {
+		return best, s.logStart, err
+	}
+	return best, clean, err
+}
+
+// endOfEpoch answers OffsetForLeaderEpoch.
+func (r *logReader) endOfEpoch(ctx context.Context, epoch int32) (int32, int64, error) {
+	s, err := r.source.snapshot(ctx, anyStart)
+	if err != nil {
+		return -1, -1, err
+	}
+	e, end := endOfEpoch(s.epochs, s.epoch, epoch, s.leo)
+	return e, end, nil
+}
+
+// size returns the partition's memory in Redis. Sealed segments count with their recorded size, so their keys are not touched.
+func (r *logReader) size(ctx context.Context) (int64, error) {
+	v, err := r.env.shard.Look(ctx, r.keys)
+	if err != nil {
+		return 0, readError(err)
+	}
+	known, streams := int64(0), []string{r.keys.Stream}
+	for _, s := range v.Segments {
+		if s.Bytes >= 0 {
+			known += s.Bytes
+		} else {
+			streams = append(streams, r.keys.Segment(s.Number))
+		}
+	}
+	size, err := r.env.shard.Size(ctx, streams)
+	return known + size, wrapRead(err)
+}

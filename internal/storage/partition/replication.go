@@ -1,0 +1,104 @@
+package partition
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+// confirmRetry is the pause after the replicas failed to confirm.
+const confirmRetry = 200 * time.Millisecond
+
+// replication delays acknowledgements for acks=all until the high watermark has passed their batch. It is guarded by
+// Partition.mu.
+type replication struct {
+	configured int // replicas that Redis is run with
+	minInSync  int // the topic's min.insync.replicas, as of the last batch
+	confirming bool
+	retryAt    time.Duration
+	waiting    []delayedAck
+}
+
+// delayedAck is a batch that is in the log but not yet on the replicas.
+type delayedAck struct {
+	*pending
+	appended Appended
+}
+
+func (a delayedAck) end() int64 { return a.appended.BaseOffset + int64(a.batch.Count) }
+
+// required returns how many replicas, not counting the primary, must have a record before consumers see it.
+func (r *replication) required() int { return max(0, min(r.minInSync-1, r.configured)) }
+
+func (r *replication) hasWaiters() bool { return len(r.waiting) > 0 }
+
+// due reports whether a confirmation may be requested now.
+func (r *replication) due(now time.Duration) bool { return !r.confirming && now >= r.retryAt }
+
+// admit adopts a batch's min.insync.replicas, and refuses the batch if too few replicas are connected.
+func (r *replication) admit(opt AppendOptions, replicas Replicator) error {
+	r.minInSync = opt.MinReplicas
+	if n := r.required(); n > 0 && opt.AllReplicas && !replicas.Connected(n) {
+		return fmt.Errorf("%w: fewer than %d are connected", ErrNotEnoughReplicas, n)
+	}
+	return nil
+}
+
+// acknowledge answers a batch that is in the log, now or once the high watermark has passed it.
+func (r *replication) acknowledge(w *pending, result Appended, high int64, fx *effects) {
+	if a := (delayedAck{w, result}); w.opt.AllReplicas && a.end() > high {
+		r.waiting = append(r.waiting, a)
+		return
+	}
+	fx.acknowledge(w, result)
+}
+
+func (r *replication) acknowledgeGroup(g *appendGroup, log *logState, fx *effects) {
+	for i := range g.items {
+		it := &g.items[i]
+		result := it.first.result(it.base, int64(g.append.Ms), log.logStart)
+		r.acknowledge(it.first, result, log.high, fx)
+		result.Duplicate = true
+		for _, w := range it.retries {
+			r.acknowledge(w, result, log.high, fx)
+		}
+	}
+}
+
+// complete acknowledges the batches below the high watermark.
+func (r *replication) complete(high int64, fx *effects) {
+	r.waiting = slices.DeleteFunc(r.waiting, func(a delayedAck) bool {
+		if a.end() <= high {
+			fx.acknowledge(a.pending, a.appended)
+		}
+		return a.end() <= high
+	})
+}
+
+// backOff handles a failed confirmation. Replicas that are only behind may still catch up before the producers time out.
+func (r *replication) backOff(err error, now time.Duration, fx *effects) {
+	r.retryAt = now + confirmRetry
+	if !errors.Is(err, redisstream.ErrReplicasBehind) {
+		r.fail(fmt.Errorf("%w: %w", ErrNotEnoughReplicasAfter, err), fx)
+	}
+}
+
+func (r *replication) fail(err error, fx *effects) {
+	for _, a := range r.waiting {
+		fx.reject(a.pending, err)
+	}
+	r.waiting = nil
+}
+
+// expire fails the batches that timed out. Their records stay in the log.
+func (r *replication) expire(now time.Duration, fx *effects) {
+	r.waiting = slices.DeleteFunc(r.waiting, func(a delayedAck) bool {
+		if a.expired(now) {
+			fx.reject(a.pending, fmt.Errorf("%w: not on the replicas in time", ErrNotEnoughReplicasAfter))
+		}
+		return a.expired(now)
+	})
+}

@@ -2,6 +2,7 @@ package redisstream
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"strconv"
@@ -206,9 +207,16 @@ func (r *Replicas) look(c *netConn) error {
 	return nil
 }
 
+//go:embed scripts/marker.lua
+var markerLua string
+
 // waitFor writes the marker and waits for n replicas. It tells how many have it.
 func (r *Replicas) waitFor(c *netConn, n int) (int, error) {
-	if _, err := r.call(c, resp.AppendCommand(nil, "SET", r.marker, "1", "EX", "60"), r.shard.opts.DialTimeout); err != nil {
+	_, err := r.call(c, resp.AppendCommand(nil, "SET", r.marker, "1", "EX", "60"), r.shard.opts.DialTimeout)
+	if e, ok := errors.AsType[resp.Error](err); ok && e.Code() == "OOM" {
+		_, err = r.call(c, resp.AppendCommand(nil, "EVAL", markerLua, "1", r.marker), r.shard.opts.DialTimeout)
+	}
+	if err != nil {
 		return 0, fmt.Errorf("write replication marker: %w", err)
 	}
 	wait := resp.AppendCommand(nil, "WAIT", strconv.Itoa(n), strconv.FormatInt(r.wait.Milliseconds(), 10))

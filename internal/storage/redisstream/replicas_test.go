@@ -115,11 +115,13 @@ func TestRefusedMarkerConfirmsNothing(t *testing.T) {
 	r := newReplicas(t, s, 100*time.Millisecond)
 	b := &bench{TB: t, Server: s, shard: openShard(t, s), keys: NewKeys("korvet", "t", 0)}
 	id := b.acquire().Identity()
-	s.Do("CONFIG", "SET", "maxmemory", "1")
+	s.Do("CONFIG", "SET", "min-replicas-to-write", "2")
 	if err := confirm(t, r, id, 1); err == nil {
 		t.Error("confirmed although the marker was refused")
 	}
-	s.Do("CONFIG", "SET", "maxmemory", "0")
+	s.Do("CONFIG", "SET", "min-replicas-to-write", "0")
+	confirmed(t, r, id)
+	s.Do("CONFIG", "SET", "maxmemory", "1") // a full Redis does not refuse it
 	confirmed(t, r, id)
 }
 

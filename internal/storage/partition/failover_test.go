@@ -42,3 +42,14 @@ func TestProducersContinueAfterRedisLostTheirLastBatches(t *testing.T) {
 		})
 	}
 }
+
+func TestProducerContinuesAfterALossUnderAnOpenConnection(t *testing.T) {
+	s, ref := redistest.Start(t), newRef("t")
+	f, _ := byHand(t, s)
+	f.play(t, ref, 7, step{seq: 0, want: 0})
+	s.Do("EVAL", "for _, k in ipairs(redis.call('KEYS', '*')) do redis.call('COPY', k, k, 'DB', 1) end return 1", "0")
+	f.play(t, ref, 7, step{seq: 1, want: 1})
+	s.Do("SWAPDB", "0", "1")
+	f.mustAppend(ref, "finds the loss")
+	f.play(t, ref, 7, step{seq: 2, want: 3}, step{seq: 4, err: outOfOrder})
+}

@@ -129,7 +129,7 @@ func (p *Partition) checkPredecessor(a *redisstream.Append, fx *effects) {
 		p.logger.Error("redis lost acknowledged records: the log has a hole", "from", a.FoundEnd, "to", a.Base)
 	}
 	p.leader.endTerm()
-	p.log.known, p.leader.wanted = false, true
+	p.log.known, p.leader.wanted, p.producers.rewound = false, true, true
 }
 
 // commit applies a group that is in the log to the state in memory, and acknowledges it.

@@ -73,6 +73,7 @@ func (p *Partition) onFenced(t *takeover) {
 
 // restoreLocked replaces the state in memory with what Redis has stored.
 func (p *Partition) restoreLocked(s *storedState, end int64) {
+	p.producers.rewound = p.producers.rewound || end < p.log.leo
 	p.producers.restore(&s.producers, p.leader.term.identity, end)
 	p.times.load(s.intervals, s.tail, end)
 	p.queue.restore(s.sizes)

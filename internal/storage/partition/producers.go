@@ -18,6 +18,7 @@ type producerState struct {
 	// must not overtake its retry.
 	refused   map[int64]failure
 	failover  failover
+	rewound   bool // records were lost although the server seemed the same, as behind a proxy
 	max       int
 	expiredMs int64 // when idle producers were last expired
 }
@@ -86,7 +87,7 @@ func (ps *producerState) failed(w *pending) {
 	if len(ps.refused) >= ps.max {
 		clear(ps.refused)
 	}
-	ps.refused[w.batch.ProducerID] = failure{w.batch.BaseSequence, w.began}
+	ps.refused[w.batch.ProducerID] = failure{w.batch.BaseSequence, max(w.began, ps.refused[w.batch.ProducerID].arrived)}
 }
 
 // stage returns a producer's working copy among a group's staged producers.

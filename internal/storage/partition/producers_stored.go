@@ -174,4 +174,7 @@ func (ps *producerState) restore(s *storedProducers, server redisstream.Identity
 	}
 	ps.failover = cmp.Or(s.failover, ps.failover)
 	ps.failover.observe(server, end)
+	if ps.rewound {
+		ps.failover.offset, ps.rewound = end, false
+	}
 }

@@ -21,7 +21,7 @@ func parseFile(path string, data []byte) ([]entry, Problems) {
 	case errors.Is(err, io.EOF): // nothing but comments
 		return nil, nil
 	case err != nil:
-		return nil, Problems{{Name: path, Message: err.Error()}}
+		return nil, Problems{{Name: path, Message: err.Error() + syntaxHint(data)}}
 	}
 	switch root := document.Content[0]; {
 	case root.Kind == yaml.MappingNode:
@@ -33,6 +33,21 @@ func parseFile(path string, data []byte) ([]entry, Problems) {
 		r.problems = append(r.problems, Problem{Name: path, Message: "must hold one document"})
 	}
 	return r.entries, r.problems
+}
+
+// syntaxHint names the common causes of a YAML error that are invisible in an editor or come from pasting.
+func syntaxHint(data []byte) string {
+	for i, line := range strings.Split(string(data), "\n") {
+		switch line = strings.TrimLeft(line, " "); {
+		case strings.HasPrefix(line, "\t"):
+			return fmt.Sprintf(" (line %d is indented with a tab: use spaces)", i+1)
+		case strings.Contains(line, "\u00a0"):
+			return fmt.Sprintf(" (line %d has a non-breaking space: use a plain one)", i+1)
+		case strings.HasPrefix(line, "```"):
+			return fmt.Sprintf(" (line %d is a Markdown fence: remove it)", i+1)
+		}
+	}
+	return ""
 }
 
 type fileReader struct {

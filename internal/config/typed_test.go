@@ -59,3 +59,14 @@ func TestUnreadFilesAndPlaceholdersAreReported(t *testing.T) {
 		t.Errorf("%q", warnings)
 	}
 }
+
+func TestYAMLErrorsNameTheirCause(t *testing.T) {
+	for text, want := range map[string]string{
+		"a:\n\tb: 1": "line 2 is indented with a tab", "a:\u00a01\nb: 2": "line 1 has a non-breaking space", "```\na: 1": "Markdown fence",
+		"korvet.redis.password=Sesame": "not name=value",
+	} {
+		if _, problems := parseFile("f", []byte(text)); !strings.Contains(problems.Error(), want) || strings.Contains(problems.Error(), "Sesame") {
+			t.Errorf("%q: %v", text, problems)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/korvet-io/korvet/internal/config/redact"
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 )
@@ -66,7 +67,7 @@ func commitProblem(err error) problem {
 }
 
 func writeProblem(w http.ResponseWriter, p problem) {
-	body, err := json.Marshal(map[string]any{"error": map[string]any{"message": p.message, "type": p.kind, "code": p.status}})
+	body, err := json.Marshal(map[string]any{"error": map[string]any{"message": redact.Text(p.message), "type": p.kind, "code": p.status}})
 	if err != nil {
 		panic("catalog: " + err.Error()) // no map of texts and numbers fails
 	}

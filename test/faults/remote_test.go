@@ -16,7 +16,7 @@ import (
 )
 
 // Brokers, storage workers and Redis are killed at any moment while segments are copied to tables and dropped from Redis, and workers
-// sleep longer than their lease and go on with what they were about (pitfall C81): each record that was acknowledged is in the log
+// sleep longer than their lease and go on with what they were about: each record that was acknowledged is in the log
 // once, at its offset, for whoever reads it from the start, and in the table once.
 func TestTiersUnderKills(t *testing.T) {
 	lake := "--korvet.storage.remote.path=file://" + t.TempDir()

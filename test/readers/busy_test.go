@@ -50,7 +50,7 @@ type busy struct {
 // busyCommits is how many commits each engine makes in the long form, which is the only one: it starts Spark.
 const busyCommits = 4
 
-// Engines that commit all the time take nothing from copying and consumers, and copying nothing from them (pitfall C80): on a
+// Engines that commit all the time take nothing from copying and consumers, and copying nothing from them: on a
 // directory and on a store. Copies are two seconds apart: engines try a
 // commit a few times only, and where copies come faster than that they may all be in vain.
 func TestEnginesCommitAllTheTimeWhileKorvetCopies(t *testing.T) {

@@ -72,7 +72,7 @@ func (v *vandal) step(ctx context.Context) error {
 	return err
 }
 
-// Engines that commit all the time take nothing from copying and consumers, and copying nothing from them (pitfall C80).
+// Engines that commit all the time take nothing from copying and consumers, and copying nothing from them.
 func TestEnginesCommitWhileKorvetCopies(t *testing.T) {
 	commits := 16
 	if os.Getenv("KORVET_TEST_LONG") == "1" {

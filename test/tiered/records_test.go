@@ -33,7 +33,7 @@ func text(r *kgo.Record) string {
 }
 
 // Null is not empty, headers stay in their order with those that are there twice, and times are what they were: from Redis, and
-// from a table (pitfalls C25 and C85).
+// from a table.
 func TestOddRecordsComeBackFromATableAsTheyWere(t *testing.T) {
 	t.Parallel()
 	w := start(t, places["file"](t), noCache)
@@ -71,7 +71,7 @@ func TestOddRecordsComeBackFromATableAsTheyWere(t *testing.T) {
 }
 
 // Lookups by time answer alike in whichever tier a record is, also while it moves; the largest timestamp and the ends of the tiers
-// count what the table has; a time to come is found without a look at a file (pitfalls C42 and C43).
+// count what the table has; a time to come is found without a look at a file.
 func TestTimesAreFoundInAllTiersWhileRecordsMove(t *testing.T) {
 	t.Parallel()
 	w := start(t, places["s3"](t), noCache)
@@ -140,7 +140,7 @@ func (w *world) metric(series string) string {
 	return ""
 }
 
-// Series of a topic's tiers are there while it has them, and go with the topic (pitfall C97).
+// Series of a topic's tiers are there while it has them, and go with the topic.
 func TestMetricsTellOfTheTiers(t *testing.T) {
 	t.Parallel()
 	w := start(t, places["file"](t))

@@ -61,7 +61,7 @@ func engineFiles(t testing.TB, pattern string) map[string]*memory {
 	return files
 }
 
-// Engines find columns by their field ids, those of nested ones, too: where they are missing all is null (pitfall C82).
+// Engines find columns by their field ids, those of nested ones, too: where they are missing all is null.
 func TestEveryColumnHasItsFieldID(t *testing.T) {
 	m := write(t, usual, some(10, 1))
 	f, err := parquet.OpenFile(bytes.NewReader(m.data), int64(len(m.data)))

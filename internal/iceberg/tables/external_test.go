@@ -87,7 +87,7 @@ func TestATableInARESTCatalog(t *testing.T) {
 }
 
 // A catalog that carries a commit out and answers 500, or nothing, is asked what there is before anything is written again: each
-// file is in the table once (pitfall C79).
+// file is in the table once.
 func TestACatalogThatCommitsWithoutAnAnswerIsAskedAgain(t *testing.T) {
 	upstream, err := url.Parse(restCatalog(t, sqlSettings(t)))
 	if err != nil {

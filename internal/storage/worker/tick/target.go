@@ -1,4 +1,4 @@
-// Package tick has what all rooms of the worker see of a tick: a partition as it finds it, and which errors end it.
+// Package tick defines what the worker's tasks share: a partition's status at a tick, and the errors that end a tick.
 package tick
 
 import (

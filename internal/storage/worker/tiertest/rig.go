@@ -1,4 +1,4 @@
-// Package tiertest is a storage worker with a remote tier for tests of what rooms of the worker do together.
+// Package tiertest provides a storage worker with a remote tier, for tests that span the worker's packages.
 package tiertest
 
 import (

@@ -1,4 +1,4 @@
-// Package workertest is a Redis with partitions for tests of the worker and of its rooms. It imports none of them.
+// Package workertest is a Redis with partitions for tests of the worker and its subpackages. It imports none of them.
 package workertest
 
 import (

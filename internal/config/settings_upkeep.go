@@ -18,16 +18,16 @@ func upkeepSettings() []setting {
 	const hour, year = 3_600_000, 366 * 86_400_000
 	return []setting{
 		{name: group + "snapshot-max-age", def: "120h", field: func(c *Config) any { return &of(c).SnapshotMaxAge }, check: between(hour, year),
-			doc: "How long queries can go back to a snapshot of a table. A table's own property `history.expire.max-snapshot-age-ms` counts instead where it has one. See [table maintenance](../guides/table-maintenance.md)."},
+			doc: "How long snapshots are kept. The table property `history.expire.max-snapshot-age-ms` overrides it. See [table maintenance](../guides/table-maintenance.md)."},
 		{name: group + "snapshot-min-count", def: "10", field: func(c *Config) any { return &of(c).SnapshotMinCount }, check: between(1, 1000),
-			doc: "Snapshots that stay however old they are. A table's property `history.expire.min-snapshots-to-keep` counts instead."},
+			doc: "Number of snapshots kept regardless of age. The table property `history.expire.min-snapshots-to-keep` overrides it."},
 		{name: group + "snapshot-max-count", def: "200", field: func(c *Config) any { return &of(c).SnapshotMaxCount }, check: between(1, 10_000),
-			doc: "More snapshots than these do not stay, however young they are: every commit writes a list of all. The oldest also go while a table's metadata file is above 512 KiB."},
+			doc: "Maximum snapshots per table; every commit rewrites their list. The oldest also expire while the metadata file exceeds 512 KiB."},
 		{name: group + "orphan-max-age", def: "72h", field: func(c *Config) any { return &of(c).OrphanMaxAge }, check: between(hour, year),
-			doc: "Files in a table's folders that no version of the table names are deleted once they are so old. It must exceed the longest time that an engine takes from its first file to its commit."},
+			doc: "Age at which unreferenced files in a table's directory are deleted. It must exceed the longest time an engine takes between writing a file and committing it."},
 		{name: group + "merge.enabled", def: "true", field: func(c *Config) any { return &of(c).MergeEnabled },
-			doc: "Rewrite small adjacent data files of a partition into one, and files of which engines deleted rows without these."},
+			doc: "Merges small adjacent data files and rewrites files that have deleted rows."},
 		{name: group + "merge.min-files", def: "16", field: func(c *Config) any { return &of(c).MergeMinFiles }, check: between(2, 1000),
-			doc: "So many adjacent small files are merged although they do not fill one of `target-file-size` yet. Fewer: queries open fewer files, and the same records are rewritten more often."},
+			doc: "Number of adjacent small files that are merged even below `target-file-size`. A lower value means fewer files but more rewriting."},
 	}
 }

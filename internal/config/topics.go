@@ -28,12 +28,12 @@ type topicField struct {
 
 var topicFields = []topicField{
 	{name: "name", doc: "Glob of topic names: `*` is any text, `?` any character.", set: setPatternName},
-	{name: "auto-create", doc: "Whether a topic of such a name is created when a client asks for it.", set: func(p *TopicPattern, text string) error {
+	{name: "auto-create", doc: "Whether a matching topic is created when a client requests it.", set: func(p *TopicPattern, text string) error {
 		b, err := parseBool(text)
 		p.AutoCreate = &b
 		return err
 	}},
-	{name: "partitions", doc: "Partitions of such a topic when its creation names no number.", set: func(p *TopicPattern, text string) error {
+	{name: "partitions", doc: "Default partition count of matching topics.", set: func(p *TopicPattern, text string) error {
 		n, err := units.ParseInt(text, 32)
 		if err == nil && (n < 1 || n > 10_000) {
 			err = errors.New("must be 1 to 10000")
@@ -44,14 +44,14 @@ var topicFields = []topicField{
 	}},
 	{name: "compression", doc: "Its `compression.type`, the codec of fetched batches: producer, none, gzip, snappy, lz4 or zstd.",
 		set: patternWord("compression.type", oneOf("producer", "none", "uncompressed", "gzip", "snappy", "lz4", "zstd"))},
-	{name: "storage-compression-type", doc: "Codec of the values of such a topic in Redis when its creation names none: none, gzip, snappy, lz4 or zstd.", set: patternWord("storage.compression.type", storageCodecs)},
+	{name: "storage-compression-type", doc: "Default codec of their values in Redis: none, gzip, snappy, lz4 or zstd.", set: patternWord("storage.compression.type", storageCodecs)},
 	{name: "retention-time", doc: "The topic's `retention.ms`, as a duration; -1: for ever.", set: patternTime("retention.ms", -1)},
 	{name: "retention-bytes", doc: "Its `retention.bytes`; -1: no limit.", set: patternBytes("retention.bytes", -1, math.MaxInt64)},
 	{name: "local-retention-time", doc: "Its `local.retention.ms`, as a duration; -2: as long as `retention.ms`; -1: for ever.", set: patternLocalTime},
 	{name: "local-retention-bytes", doc: "Its `local.retention.bytes`; -2: as much as `retention.bytes`; -1: no limit.", set: patternLocalBytes},
 	{name: "segment-time", doc: "Its `segment.ms`, as a duration.", set: patternTime("segment.ms", 1)},
 	{name: "segment-bytes", doc: "Its `segment.bytes`; -1: one stream.", set: patternBytes("segment.bytes", 1<<20, math.MaxInt32)},
-	{name: "remote-storage-enabled", doc: "Whether such a topic is copied to the remote tier (`remote.storage.enable`), unless its creation says otherwise, it is compacted or one of Kafka's own. Stored as the topic's own when it is created: topics that exist keep theirs. true needs `korvet.storage.remote.path`.", set: func(p *TopicPattern, text string) error {
+	{name: "remote-storage-enabled", doc: "Default `remote.storage.enable` for new topics that are neither compacted nor internal. Existing topics keep their value. It requires `korvet.storage.remote.path`.", set: func(p *TopicPattern, text string) error {
 		b, err := parseBool(text)
 		p.put("remote.storage.enable", strconv.FormatBool(b))
 		return err

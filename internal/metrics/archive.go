@@ -26,11 +26,11 @@ func newArchive(m *Metrics, maxTopics int) archive {
 		seconds:     m.histogram("korvet_storage_archive_seconds", "Time to copy the records of one data file from Redis to the store; result is ok or error.", copySeconds, "result"),
 		segments:    m.counter("korvet_storage_archive_segments_total", "Sealed segments that are in their topic's table.").WithLabelValues(),
 		bytes:       m.counter("korvet_storage_archive_bytes_total", "Bytes of the data files that were put into tables.").WithLabelValues(),
-		truncations: m.counter("korvet_storage_archive_truncations_total", "Times that rows were taken out of a table because Redis had lost the records and given their offsets to others.").WithLabelValues(),
-		truncated:   m.counter("korvet_storage_archive_truncated_offsets_total", "Offsets from which they were taken.").WithLabelValues(),
-		failures:    m.counter("korvet_storage_archive_failures_total", "What could not be copied and is tried again; operation is table (it cannot be read, or does not fit its log), copy, decode (a record cannot be read) or commit.", "operation"),
-		lagSegments: m.gauge("korvet_storage_archive_lag_segments", "Sealed segments of a topic that are not in its table yet; told by the process that has the storage worker's lease.", "topic"),
-		lagOldest:   m.gauge("korvet_storage_archive_lag_oldest_seconds", "Time since the last append to the oldest of them; 0 where there is none.", "topic"),
+		truncations: m.counter("korvet_storage_archive_truncations_total", "Table truncations after Redis lost records and their offsets were reused.").WithLabelValues(),
+		truncated:   m.counter("korvet_storage_archive_truncated_offsets_total", "Offsets removed by table truncations.").WithLabelValues(),
+		failures:    m.counter("korvet_storage_archive_failures_total", "Failed copies, which are retried; operation is table (unreadable or inconsistent with its log), copy, decode (an unreadable record) or commit.", "operation"),
+		lagSegments: m.gauge("korvet_storage_archive_lag_segments", "Sealed segments that are not yet in the topic's table. Reported by the active storage worker.", "topic"),
+		lagOldest:   m.gauge("korvet_storage_archive_lag_oldest_seconds", "Time since the last append to the oldest uncopied sealed segment, or 0 if there is none.", "topic"),
 		maxTopics:   maxTopics,
 	}
 	for _, operation := range []string{"table", "copy", "decode", "commit"} {

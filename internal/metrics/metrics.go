@@ -1,5 +1,5 @@
 // Package metrics holds the broker's Prometheus collectors: made once, passed down, with the names that docs/reference/metrics.md
-// lists. It implements the small observer interfaces of the rooms and imports none of them.
+// lists. It implements the small observer interfaces of other packages and imports none of them.
 package metrics
 
 import (
@@ -70,16 +70,16 @@ var seconds = []float64{.00005, .0001, .00025, .0005, .001, .0025, .005, .01, .0
 func New(o Options) *Metrics {
 	m := &Metrics{registry: prometheus.NewRegistry(), redisUpNow: o.RedisUp, waiting: o.Waiting}
 	m.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	m.requestSeconds = m.histogram("korvet_broker_request_seconds", "From a request's last byte read to its answer written; result is ok, error, none (no answer asked for) or closed.", seconds, "api_key", "result")
+	m.requestSeconds = m.histogram("korvet_broker_request_seconds", "Time from reading a request to writing its response; result is ok, error, none (no response expected) or closed.", seconds, "api_key", "result")
 	m.frameBytes = m.histogram("korvet_broker_frame_size_bytes", "Size of whole frames; direction is in or out.", prometheus.ExponentialBuckets(64, 8, 8), "direction", "api_key")
 	m.connections = m.gauge("korvet_broker_connections", "Open connections of Kafka clients.").WithLabelValues()
 	m.pendingBytes = m.gauge("korvet_broker_pending_bytes", "Bytes of requests that were read and not answered yet.").WithLabelValues()
 	m.backpressureConns = m.gauge("korvet_broker_backpressure_connections", "Connections that are not read because too many bytes are pending.").WithLabelValues()
-	m.backpressureTotal = m.counter("korvet_broker_backpressure_transitions_total", "Times that reading stopped (pause) or went on (resume).", "action")
-	m.failures = m.counter("korvet_broker_failures_total", "Errors answered to clients, and connections closed by the broker, by what was being done and why.", "operation", "error_type")
+	m.backpressureTotal = m.counter("korvet_broker_backpressure_transitions_total", "Changes of backpressure; action is pause or resume.", "action")
+	m.failures = m.counter("korvet_broker_failures_total", "Errors returned to clients and connections closed by the broker, by operation and cause.", "operation", "error_type")
 	m.brokerUp = m.gauge("korvet_broker_up", "1 while the broker serves requests.").WithLabelValues()
 	if o.RedisUp != nil {
-		m.redisUp = m.gauge("korvet_redis_up", "1 while the messages' Redis answers.").WithLabelValues()
+		m.redisUp = m.gauge("korvet_redis_up", "1 while the Redis that holds the records responds.").WithLabelValues()
 	}
 	m.applicationVersion = m.gauge("korvet_application_build", "Always 1.", "name", "version")
 	m.applicationVersion.WithLabelValues("korvet", o.Version).Set(1)

@@ -18,14 +18,14 @@ type storage struct {
 
 func newStorage(m *Metrics) storage {
 	s := storage{
-		writeSeconds:     m.histogram("korvet_storage_write_seconds", "Time of one batch in the log, from its queueing to its outcome; result is ok or error.", seconds, "result"),
+		writeSeconds:     m.histogram("korvet_storage_write_seconds", "Time from queueing a batch to its outcome; result is ok or error.", seconds, "result"),
 		writeMessages:    m.counter("korvet_storage_write_messages_total", "Records appended in Redis.").WithLabelValues(),
 		writeBytes:       m.counter("korvet_storage_write_bytes_total", "Bytes appended in Redis.").WithLabelValues(),
 		readSeconds:      m.histogram("korvet_storage_read_seconds", "Time of one read of a log; tier is cache, local (Redis) or remote, result is ok or error.", seconds, "tier", "result"),
 		readBytes:        m.counter("korvet_storage_read_bytes_total", "Bytes of record batches read, by tier.", "tier"),
 		fences:           m.counter("korvet_storage_fences_total", "Takeovers of partitions, by outcome.", "result"),
 		truncations:      m.counter("korvet_storage_truncations_total", "Times that a log was found shorter than it had been: Redis lost its tail.").WithLabelValues(),
-		truncatedRecords: m.counter("korvet_storage_truncated_records_total", "Records that were lost so.").WithLabelValues(),
+		truncatedRecords: m.counter("korvet_storage_truncated_records_total", "Records that Redis lost from the ends of logs.").WithLabelValues(),
 		corruptValues:    m.counter("korvet_storage_corrupt_values_total", "Reads that ended at a value which does not decode, or whose zstd dictionary is gone.").WithLabelValues(),
 		trainings:        m.counter("korvet_storage_dictionary_trainings_total", "Trainings of zstd dictionaries; result is published, other (another broker was first), useless (values do not become smaller) or failed.", "result"),
 		refusals:         m.counter("korvet_redis_refused_writes_total", "Batches and changes of groups that Redis refused; reason is full (maxmemory) or not_saved (it cannot write its disk).", "reason"),

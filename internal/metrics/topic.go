@@ -37,12 +37,12 @@ func newTopicSeries(m *Metrics, max int, live func() []string) *topicSeries {
 		live:             live,
 		known:            map[string]*oneTopic{},
 		produceSeconds:   m.histogram("korvet_broker_produce_seconds", "Time of an append, from a Produce request's batch to its outcome.", seconds, "topic"),
-		fetchSeconds:     m.histogram("korvet_broker_fetch_seconds", "Time of a Fetch that had records of the topic, its wait for them included.", seconds, "topic"),
+		fetchSeconds:     m.histogram("korvet_broker_fetch_seconds", "Duration of a Fetch that returned records of the topic, including its wait.", seconds, "topic"),
 		produceRecords:   m.counter("korvet_broker_produce_records_total", "Records accepted.", "topic"),
 		produceBytes:     m.counter("korvet_broker_produce_bytes_total", "Bytes of batches accepted, as sent.", "topic"),
 		fetchBytes:       m.counter("korvet_broker_fetch_bytes_total", "Bytes of batches sent to consumers.", "topic"),
-		valueBytes:       m.counter("korvet_storage_value_bytes_total", "Bytes of values that were compressed before they went to Redis.", "topic"),
-		storedValueBytes: m.counter("korvet_storage_compressed_value_bytes_total", "Bytes that they became.", "topic"),
+		valueBytes:       m.counter("korvet_storage_value_bytes_total", "Size of values before compression for Redis.", "topic"),
+		storedValueBytes: m.counter("korvet_storage_compressed_value_bytes_total", "Size of values after compression for Redis.", "topic"),
 		unfit:            m.counter("korvet_storage_archive_unfit_values_total", "Copied JSON values that no typed column holds: NaN, invalid UTF-8, a mismatch with a declared type, a field beyond the limits, or a record that is not a JSON object. They remain in the value column.", "topic"),
 	}
 }

@@ -10,11 +10,11 @@ type upkeep struct {
 
 func newUpkeep(m *Metrics) upkeep {
 	u := upkeep{
-		snapshots: m.gauge("korvet_storage_remote_snapshots", "Snapshots in the history of a topic's table; this and the next two are told by the process that has the storage worker's lease.", "topic"),
+		snapshots: m.gauge("korvet_storage_remote_snapshots", "Snapshots of a topic's table. Like the file counts, it is reported by the active storage worker.", "topic"),
 		files:     m.gauge("korvet_storage_remote_files", "Data files of a topic's table.", "topic"),
-		deletes:   m.gauge("korvet_storage_remote_delete_files", "Files of position deletes of a topic's table: rows that engines deleted and that are still in data files.", "topic"),
-		done:      m.counter("korvet_storage_remote_upkeep_total", "What was done to keep tables in order; operation is drop (data files that retention took from a table), expire (snapshots), reclaim (files of earlier versions deleted), sweep (orphans deleted) or merge (data files rewritten into larger ones).", "operation"),
-		failures:  m.counter("korvet_storage_remote_upkeep_failures_total", "What failed of that and is tried again; operation is one of those, table or describe (the topic's settings noted in its table).", "operation"),
+		deletes:   m.gauge("korvet_storage_remote_delete_files", "Position delete files in a topic's table.", "topic"),
+		done:      m.counter("korvet_storage_remote_upkeep_total", "Table maintenance work; operation is drop (files removed by retention), expire (snapshots), reclaim (expired files deleted), sweep (orphans deleted) or merge (files rewritten).", "operation"),
+		failures:  m.counter("korvet_storage_remote_upkeep_failures_total", "Failed table maintenance, which is retried; operation is as in korvet_storage_remote_upkeep_total, or table, or describe (storing topic settings in the table).", "operation"),
 	}
 	for _, operation := range []string{"drop", "expire", "reclaim", "sweep", "merge"} {
 		u.done.WithLabelValues(operation).Add(0)

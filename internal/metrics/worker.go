@@ -21,19 +21,19 @@ type worker struct {
 
 func newWorker(m *Metrics, maxTopics int) worker {
 	w := worker{
-		up:         m.gauge("korvet_storage_worker_up", "1 while this process has the storage worker's lease and its last tick succeeded; of all processes one shows 1.").WithLabelValues(),
-		failures:   m.counter("korvet_storage_worker_failures_total", "What the storage worker could not do and tries again; operation is tick, look or partition.", "operation"),
+		up:         m.gauge("korvet_storage_worker_up", "1 while this process holds the storage worker's lease and its last tick succeeded.").WithLabelValues(),
+		failures:   m.counter("korvet_storage_worker_failures_total", "Failed storage worker operations, which are retried; operation is tick, look (reading partition status) or partition.", "operation"),
 		sealed:     m.counter("korvet_storage_worker_segments_sealed_total", "Open segments that the storage worker sealed; owners seal others as they write.").WithLabelValues(),
 		dropped:    m.counter("korvet_storage_worker_segments_dropped_total", "Sealed segments that were dropped from Redis.").WithLabelValues(),
 		evicted:    m.counter("korvet_storage_worker_segments_evicted_total", "Copied segments that were dropped from Redis ahead of local retention, because of memory pressure.").WithLabelValues(),
 		throttled:  m.counter("korvet_broker_produce_throttled_seconds_total", "Time that batches for tiered topics waited because Redis was close to its maxmemory.").WithLabelValues(),
-		trimmed:    m.counter("korvet_storage_worker_records_trimmed_total", "Records that were trimmed from streams; those of dropped segments are not among them.").WithLabelValues(),
+		trimmed:    m.counter("korvet_storage_worker_records_trimmed_total", "Records trimmed from streams, excluding dropped segments.").WithLabelValues(),
 		freed:      m.counter("korvet_storage_worker_bytes_freed_total", "Bytes of Redis's memory that dropped segments and trimmed records had taken.").WithLabelValues(),
-		full:       m.gauge("korvet_storage_worker_redis_full", "1 while Redis is full and no topic's retention lets anything go: producers are refused.").WithLabelValues(),
-		localBytes: m.gauge("korvet_storage_local_bytes", "Bytes of Redis's memory that a topic's records take; told by the process that has the storage worker's lease.", "topic"),
+		full:       m.gauge("korvet_storage_worker_redis_full", "1 while Redis is full and retention cannot free memory, so producers are refused.").WithLabelValues(),
+		localBytes: m.gauge("korvet_storage_local_bytes", "Redis memory used by a topic's records. Reported by the active storage worker.", "topic"),
 		maxTopics:  maxTopics,
 	}
-	w.tickSeconds = m.histogram("korvet_storage_worker_tick_seconds", "Time of one look of the storage worker at all partitions, or at those that it was woken for, and of what was due.", seconds).WithLabelValues().(prometheus.Histogram)
+	w.tickSeconds = m.histogram("korvet_storage_worker_tick_seconds", "Duration of a storage worker tick.", seconds).WithLabelValues().(prometheus.Histogram)
 	return w
 }
 

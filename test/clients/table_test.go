@@ -158,7 +158,7 @@ func (s *suite) page(ctx context.Context, rows []string) (string, error) {
 	for i, why := range notes {
 		fmt.Fprintf(&b, "%d. %s\n", i+1, why)
 	}
-	b.WriteString("\nReaders that do not show all of a record are compared in what they show:\n\n")
+	b.WriteString("\nSome clients expose only part of a record, and only that part is compared:\n\n")
 	for _, c := range s.clients {
 		if c.shows != "" {
 			fmt.Fprintf(&b, "- %s %s\n", c.name, c.shows)
@@ -169,14 +169,14 @@ func (s *suite) page(ctx context.Context, rows []string) (string, error) {
 
 const pageHead = `# Clients
 
-Real clients, unchanged, run against korvet by ` + "`go test ./test/clients`" + `, which writes this page with ` + "`-update`" + `. "ok" says that every byte came back: keys,
-values, headers, offsets, timestamps. A number says that the client itself cannot do it, and why. Each feature is produced with the cases of the rows
-below it (nulls, empties, headers ...) and read back; the last rows are what one client produced in all its features, read by another.
+` + "`go test ./test/clients`" + ` runs unmodified clients against korvet, and generates this page with ` + "`-update`" + `. "ok" means that
+keys, values, headers, offsets and timestamps came back unchanged. A number refers to a limitation of the client itself.
+Each produce feature is tested with all record shapes, such as nulls and headers, and every client reads every other's output.
 
-Reading is by assigned partition, and in a group where a client has nothing else. In the rows of groups each member is a process of its own, beside a producer
-that never stops: a join, a leave and a kill -9 each end in an even share, every newest record read by one member alone, and none lost. "consumer protocol"
-is group.protocol=consumer (KIP-848); the rows without it are the classic protocol. What an admin row has done is looked up with another client.
+Clients read assigned partitions where they can. Group tests run each member in its own process while records are produced.
+After a join, leave or kill, the assignment must be even, with no record lost and each new record read by one member.
+Rows marked "consumer protocol" use KIP-848. Admin operations are verified with a second client.
 
-franz-go's own suites of kgo and kadm run, too: ` + "`go test ./test/suites`" + `, which lists in its testdata what does not run, and why.
+` + "`go test ./test/suites`" + ` also runs franz-go's kgo and kadm suites. Its testdata lists the excluded tests and the reasons.
 
 `

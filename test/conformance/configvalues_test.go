@@ -79,8 +79,8 @@ func configValueRows() []row {
 	}
 	for _, own := range []string{"segment.bytes=-1", "compression.type=none"} {
 		rows = append(rows,
-			row{name: "create with " + own, want: "INVALID_CONFIG", korvet: differs("OK", "Values of its own"), do: valueAtCreation(own)},
-			row{name: "SET " + own, want: "INVALID_CONFIG", korvet: differs("OK", "Values of its own"), do: valueSet(own)},
+			row{name: "create with " + own, want: "INVALID_CONFIG", korvet: differs("OK", "Additional values"), do: valueAtCreation(own)},
+			row{name: "SET " + own, want: "INVALID_CONFIG", korvet: differs("OK", "Additional values"), do: valueSet(own)},
 		)
 	}
 	return append(rows,

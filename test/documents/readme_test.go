@@ -11,15 +11,17 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-// What README.md tells newcomers to type, on a broker of the test's own, prints what it says.
-func TestTheReadmesFirstTopic(t *testing.T) {
+const gettingStarted = "../../docs/getting-started.md"
+
+// The commands of the first example print the output that the page shows.
+func TestGettingStartedTopic(t *testing.T) {
 	b := harness.Start(t, harness.Options{Own: true})
 	_, redisPort, err := net.SplitHostPort(b.RedisAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
-	readme := read(t, "../../README.md")
-	blocks := regexp.MustCompile("(?s)```(?:sh)?\n(.*?)```").FindAllStringSubmatch(readme, -1)
+	page := read(t, gettingStarted)
+	blocks := regexp.MustCompile("(?s)```(?:sh)?\n(.*?)```").FindAllStringSubmatch(page, -1)
 	var commands, want string
 	for _, block := range blocks {
 		switch {
@@ -31,7 +33,7 @@ func TestTheReadmesFirstTopic(t *testing.T) {
 	}
 	_, commands, found := strings.Cut(commands, "localhost:8080/readyz\n")
 	if !found || want == "" {
-		t.Fatal("README.md has no first topic with its outcome")
+		t.Fatal("the page has no first topic with its outcome")
 	}
 	commands = strings.ReplaceAll(commands, "localhost:9092", b.Addr)
 	commands = strings.ReplaceAll(commands, "redis-cli", "redis-cli --no-raw -p "+redisPort)
@@ -45,16 +47,16 @@ func TestTheReadmesFirstTopic(t *testing.T) {
 	}
 }
 
-func TestTheReadmesGroup(t *testing.T) {
+func TestGettingStartedGroup(t *testing.T) {
 	b := harness.Start(t, harness.Options{Own: true, Args: []string{"--korvet.broker.rebalance-delay=0"}})
 	_, redisPort, err := net.SplitHostPort(b.RedisAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
-	readme := read(t, "../../README.md")
-	blocks := regexp.MustCompile("(?s)```sh\n(kcat -G .*?)```\n\n```\n(.*?)```").FindStringSubmatch(readme)
+	page := read(t, gettingStarted)
+	blocks := regexp.MustCompile("(?s)```sh\n(kcat -G .*?)```\n\n```\n(.*?)```").FindStringSubmatch(page)
 	if blocks == nil {
-		t.Fatal("README.md has no group with its outcome")
+		t.Fatal("the page has no group with its outcome")
 	}
 	korvet := harness.Binary(t)
 	commands := strings.NewReplacer("localhost:9092", b.Addr, "redis-cli", "redis-cli --no-raw -p "+redisPort,
@@ -72,9 +74,9 @@ func TestTheReadmesGroup(t *testing.T) {
 // The README's topic becomes a table. What DuckDB says of tables is shown by test/readers.
 func TestTheReadmesTable(t *testing.T) {
 	t.Setenv("KORVET_STORAGE_REMOTE_PATH", "file://"+t.TempDir())
-	b := harness.Start(t, harness.Options{Own: true, Args: []string{"--korvet.storage.worker.tick-interval=1s", "--korvet.storage.worker.lease-duration=5s"}})
+	b := harness.Start(t, harness.Options{Own: true})
 	run := runner(t, b)
-	block := regexp.MustCompile("(?s)```sh\nexport KORVET_STORAGE_REMOTE_PATH=[^\n]*\nbin/korvet server [^\n]*\ncurl [^\n]*\n(.*?)duckdb ").FindStringSubmatch(read(t, "../../README.md"))
+	block := regexp.MustCompile("(?s)```sh\nexport KORVET_STORAGE_REMOTE_PATH=[^\n]*\nbin/korvet server [^\n]*\ncurl [^\n]*\n(.*?)sleep [^\n]*\nduckdb ").FindStringSubmatch(read(t, "../../README.md"))
 	if block == nil {
 		t.Fatal("README.md has no table")
 	}

@@ -42,6 +42,25 @@ func TestEveryCommandOfTheStoragePageShowsWhatItSays(t *testing.T) {
 		n, err := reply.ToInt64()
 		return err == nil && n == 1
 	})
+	// These check what the page's text says about the same topics.
+	registry := "korvet:storage:segments:{" + stream + "}"
+	checkOutputs(t, run, []typed{
+		{"redis-cli XLEN " + stream, ""},
+		{"redis-cli EXISTS " + stream + " " + sealedStream, "2"},
+		{"redis-cli HGET " + registry + " open", ""},
+		{"redis-cli HGET " + registry + " s:0", "sealed 0 "},
+		{"redis-cli HMGET " + registry + " open tiered local", ""},
+		{"redis-cli TYPE " + sealedStream, "stream"},
+		{"redis-cli OBJECT IDLETIME " + sealedStream, ""},
+		{"redis-cli INFO commandstats", "cmdstat_xadd"},
+		{"redis-cli XRANGE korvet:storage:local:payments:0 - + COUNT 1", "timestamp"},
+		{"redis-cli XRANGE korvet:storage:local:events:0 - + COUNT 1", "value"},
+		{"redis-cli XREVRANGE korvet:storage:local:events:0 + - COUNT 1", "value"},
+		{"redis-cli MEMORY USAGE korvet:storage:local:events:0 SAMPLES 0", ""},
+		{"redis-cli STRLEN korvet:storage:zdict:events", ""},
+		{"bin/korvet topics --alter --topic payments --config compression.type=lz4", "altered"},
+		{"bin/korvet topics --describe --topic payments", "compression.type=lz4"},
+	})
 	try(t, page, 20, run)
 }
 
@@ -90,6 +109,12 @@ func try(t *testing.T, page string, atLeast int, run func(string) (string, error
 	if len(commands) < atLeast {
 		t.Fatalf("found only %d commands", len(commands))
 	}
+	checkOutputs(t, run, commands)
+}
+
+// checkOutputs runs each command and requires its output to contain the expected text.
+func checkOutputs(t *testing.T, run func(string) (string, error), commands []typed) {
+	t.Helper()
 	for _, c := range commands {
 		out, err := run(c.command)
 		if c.answer == "" && err != nil || strings.TrimSpace(out) == "" || !strings.Contains(out, c.answer) {

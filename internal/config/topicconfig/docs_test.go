@@ -35,12 +35,11 @@ func renderPage() string {
 
 <!-- Written by go test ./internal/config/topicconfig -update from the table in internal/config/topicconfig/table.go. -->
 
-A setting's value is the topic's own, else that of the first matching pattern of ` + "`korvet.topics`" + ` that gives one, else the
-server's, else the default below. Every setting of Apache Kafka 4.4 is accepted and validated as there. Times are in
+A value set on the topic overrides the first matching pattern in ` + "`korvet.topics`" + `, which overrides the
+broker's default. Every setting of Apache Kafka 4.4 is accepted and validated as in Kafka. Times are in
 milliseconds, sizes in bytes.
 
-Effect: **now** has the effect described.
-**none** is validated, stored and shown, so that tools which set it work, and has no meaning here.
+Settings whose effect is **none** are only validated and stored, so that tools which set them keep working.
 
 | setting | type | default | Kafka's default | effect | meaning |
 |---|---|---|---|---|---|
@@ -73,14 +72,14 @@ func kafkaDefault(s Setting) string {
 
 func effectWord(e Effect) string {
 	if e == Active {
-		return "now"
+		return "active"
 	}
 	return "none"
 }
 
 func creationOnly(s Setting) string {
 	if s.CreationOnly {
-		return " Only when the topic is created."
+		return " It can be set only at creation."
 	}
 	return ""
 }

@@ -34,7 +34,7 @@ type Summary struct {
 	TypedBounds                []Bounds // of the columns of Typed; once it is closed
 }
 
-// DefaultPageBytes is the size of pages, before they are encoded, at which a file is small and its index too (docs/adr/row-groups.md).
+// DefaultPageBytes is the size of pages, before they are encoded, at which a file is small and its index too (docs/adr/data-files.md).
 const DefaultPageBytes = 512 << 10
 
 // creator is the application that our files name as the one that wrote them.

@@ -66,9 +66,8 @@ func renderProtocolPage(kafka []advertised) string {
 
 <!-- Written by go test ./internal/kafka/api -update from the route table in internal/kafka/api/routes.go. -->
 
-The APIs and versions that korvet serves, beside those that Apache Kafka 4.4 advertises. The same table drives dispatch
-and the answer to ApiVersions. Where an API's behaviour differs, the head of its file in internal/kafka/api and
-[compatibility.md](compatibility.md) say so.
+This table compares korvet's API versions with those that Apache Kafka 4.4 advertises. Some APIs, such as those for
+transactions and ACLs, only return errors; see the [differences from Kafka](compatibility.md).
 
 | key | API | korvet | Kafka 4.4 | difference |
 |---|---|---|---|---|
@@ -84,9 +83,8 @@ and the answer to ApiVersions. Where an API's behaviour differs, the head of its
 		fmt.Fprintf(&b, "| %d | %s | %s | %s | %s |\n", r.key, r.name, span(r.min, r.max), span(k.min, k.max), difference(r, k))
 	}
 	b.WriteString(`
-A request in another version, or of another API, closes the connection with one log line, as in Kafka. ApiVersions alone
-is answered in every version: one that is not served gets UNSUPPORTED_VERSION in the layout of version 0, with the range
-that is.
+As in Kafka, any other API or version is logged and closes the connection. The exception is ApiVersions, which returns
+UNSUPPORTED_VERSION and the supported range in a version 0 response.
 
 `)
 	fmt.Fprintf(&b, "Not served in this version of korvet: %s.\n", strings.Join(missing, ", "))

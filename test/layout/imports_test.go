@@ -13,16 +13,16 @@ import (
 
 const module = "github.com/korvet-io/korvet/"
 
-// room is a row of the table in docs/internals/architecture.md.
-type room struct {
+// packageRule is a row of the package table in docs/internals/architecture.md.
+type packageRule struct {
 	imports []string // as the table has them, below internal/
 	all     bool
 }
 
-// rooms reads the table: it is the rule, this test only enforces it.
-func rooms(t *testing.T) map[string]room {
+// packageRules reads the table: it is the rule, this test only enforces it.
+func packageRules(t *testing.T) map[string]packageRule {
 	t.Helper()
-	table := map[string]room{}
+	table := map[string]packageRule{}
 	row := regexp.MustCompile("^\\| `([^`]+)` \\|.*\\|([^|]*)\\|$")
 	name := regexp.MustCompile("`([^`]+)`")
 	walk(t, func(path, content string) {
@@ -34,7 +34,7 @@ func rooms(t *testing.T) map[string]room {
 			if cells == nil {
 				continue
 			}
-			r := room{all: strings.HasPrefix(strings.TrimSpace(cells[2]), "all")}
+			r := packageRule{all: strings.HasPrefix(strings.TrimSpace(cells[2]), "all")}
 			for _, found := range name.FindAllStringSubmatch(cells[2], -1) {
 				r.imports = append(r.imports, "internal/"+found[1])
 			}
@@ -42,13 +42,13 @@ func rooms(t *testing.T) map[string]room {
 		}
 	})
 	if len(table) == 0 {
-		t.Fatal("docs/internals/architecture.md has no table of rooms")
+		t.Fatal("docs/internals/architecture.md has no package table")
 	}
 	return table
 }
 
-// roomOf is the room that a folder belongs to: itself, or the nearest folder above that the table names.
-func roomOf(table map[string]room, dir string) (string, bool) {
+// listedPackage returns dir, or its nearest parent, that has a row in the table.
+func listedPackage(table map[string]packageRule, dir string) (string, bool) {
 	for ; dir != "."; dir = path.Dir(dir) {
 		if _, ok := table[dir]; ok {
 			return dir, true
@@ -59,37 +59,37 @@ func roomOf(table map[string]room, dir string) (string, bool) {
 
 // Test files are free: an integration test may start what it needs.
 func TestNothingImportsUpwards(t *testing.T) {
-	table := rooms(t)
+	table := packageRules(t)
 	walk(t, func(file, content string) {
-		inRoom := strings.HasPrefix(file, "cmd/") || strings.HasPrefix(file, "internal/")
-		if !inRoom || !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go") {
+		inProgram := strings.HasPrefix(file, "cmd/") || strings.HasPrefix(file, "internal/")
+		if !inProgram || !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go") {
 			return
 		}
-		from, ok := roomOf(table, path.Dir(file))
+		from, ok := listedPackage(table, path.Dir(file))
 		if !ok {
-			t.Errorf("%s: docs/internals/architecture.md names no room for it", file)
+			t.Errorf("%s: docs/internals/architecture.md does not list its package", file)
 			return
 		}
 		for _, imported := range importsOf(t, file, content) {
-			to, ok := roomOf(table, imported)
+			to, ok := listedPackage(table, imported)
 			if !ok {
-				t.Errorf("%s imports %s: docs/internals/architecture.md names no room for it", file, imported)
+				t.Errorf("%s imports %s: docs/internals/architecture.md does not list its package", file, imported)
 				continue
 			}
 			if to != from && !table[from].all && !slices.Contains(table[from].imports, to) {
-				t.Errorf("%s (room %s) must not import %s", file, from, to)
+				t.Errorf("%s (package %s) must not import %s", file, from, to)
 			}
 		}
 	})
 }
 
-// The table itself must not have a circle, or "upwards" would mean nothing.
-func TestRoomsFormNoCircle(t *testing.T) {
-	table := rooms(t)
+// The table itself must not have a cycle, or "upwards" would mean nothing.
+func TestImportRulesHaveNoCycle(t *testing.T) {
+	table := packageRules(t)
 	var visit func(name string, above []string)
 	visit = func(name string, above []string) {
 		if slices.Contains(above, name) {
-			t.Fatalf("a circle: %s", strings.Join(append(above, name), " -> "))
+			t.Fatalf("a cycle: %s", strings.Join(append(above, name), " -> "))
 		}
 		r, ok := table[name]
 		if !ok {
@@ -106,7 +106,7 @@ func TestRoomsFormNoCircle(t *testing.T) {
 
 // Only internal/cli and internal/app know everything: nobody else may import them.
 func TestNobodyImportsTheWiring(t *testing.T) {
-	for name, r := range rooms(t) {
+	for name, r := range packageRules(t) {
 		if r.all && name != "internal/cli" && name != "internal/app" {
 			t.Errorf("%s may import all: only internal/cli and internal/app may", name)
 		}

@@ -425,6 +425,9 @@ func TestRefusedFenceChangesNothing(t *testing.T) {
 	for code, set := range map[string][2]string{"NOREPLICAS": {"min-replicas-to-write", "1"}} {
 		old := b.Do("CONFIG", "GET", set[0])
 		b.Do("CONFIG", "SET", set[0], set[1])
+		if b.text("EVAL", "return type(redis.pcall('DEL', KEYS[1]))", "1", "absent") == "number" {
+			t.Skipf("this Redis, like 6.2.6, does not apply %s to scripts", set[0])
+		}
 		_, _, err := b.fence(nil)
 		if refused, ok := errors.AsType[*RefusedError](err); !ok || refused.Code != code {
 			t.Errorf("fence: %v, want refused with %s", err, code)

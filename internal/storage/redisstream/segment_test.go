@@ -545,6 +545,9 @@ func TestSizeOfALongStreamDoesNotLookAtAllOfIt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if b.text("MEMORY", "USAGE", b.keys.Stream, "SAMPLES", "1") == decimal(exact) {
+		t.Skip("this Redis, like 8.8, knows a stream's size without sampling")
+	}
 	if size := must(b.shard.Size(t.Context(), []string{b.keys.Stream})); size > exact-1<<20 || size < exact/2 {
 		t.Errorf("%d bytes, exactly they are %d: the entry behind %d others was looked at, or they were not", size, exact, weighNodes)
 	}

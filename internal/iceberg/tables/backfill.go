@@ -60,7 +60,7 @@ func (t *Table) evolve(ctx context.Context, base *State, fence int64, set *jsonc
 	change, columns := rewrite{read: files}, set.Columns()
 	lacking := func(f *File) bool { return f.NeedsBackfill(columns) }
 	if slices.ContainsFunc(columns, pending) && !anyFile(files.Data, lacking) {
-		set, change.blocks = set.Promoted(), lacking
+		set, change.blocks, change.promote = set.Promoted(), lacking, true
 	} else {
 		set = set.Pruned(func(id int) bool {
 			return anyFile(files.Data, func(f *File) bool { return !f.Own() || f.counts(id) })

@@ -40,6 +40,7 @@ type rewrite struct {
 	sources []File
 	written []Added
 	columns []jsoncolumns.Column // nil keeps the schema
+	promote bool                 // columns take over the names of others, while all files stay
 	blocks  func(*File) bool     // optional: reports a remaining file that makes the change obsolete
 }
 
@@ -59,7 +60,11 @@ func (t *Table) commitRewrite(ctx context.Context, fence int64, r *rewrite) (aft
 			return err
 		}
 		change.fence, attempted = fence, true
-		after, err = t.replace(ctx, s, change)
+		if r.promote {
+			after, err = t.promote(ctx, s, fence, r.columns)
+		} else {
+			after, err = t.replace(ctx, s, change)
+		}
 		return err
 	})
 	if !attempted || errors.Is(err, chain.ErrConflict) { // after another error the table may name the files; if not, they are swept

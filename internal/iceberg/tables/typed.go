@@ -47,18 +47,27 @@ func (t *Table) transactionWith(base *State, columns []jsoncolumns.Column) (*tab
 	if schema.Equals(base.Schema()) {
 		return t.transaction(base)
 	}
-	updates := []table.Update{table.NewAddSchemaUpdate(schema), table.NewSetCurrentSchemaUpdate(-1)}
-	staged, version := *base, *base.version
-	var err error
-	if version.Metadata, err = table.UpdateTableMetadata(version.Metadata, updates, ""); err != nil {
-		return nil, nil, fmt.Errorf("change columns: %w", err)
+	m, updates, err := base.withSchema(schema)
+	if err != nil {
+		return nil, nil, err
 	}
-	staged.version = &version
+	staged, version := *base, *base.version
+	staged.version, version.Metadata = &version, m
 	tx, c, err := t.transaction(&staged)
 	if err == nil {
 		c.base, c.first = base, updates
 	}
 	return tx, c, err
+}
+
+// withSchema returns the state's metadata with another current schema, and the updates that lead there.
+func (s *State) withSchema(schema *iceberg.Schema) (table.Metadata, []table.Update, error) {
+	updates := []table.Update{table.NewAddSchemaUpdate(schema), table.NewSetCurrentSchemaUpdate(-1)}
+	m, err := table.UpdateTableMetadata(s.version.Metadata, updates, "")
+	if err != nil {
+		return nil, nil, fmt.Errorf("change columns: %w", err)
+	}
+	return m, updates, nil
 }
 
 // noteTyped adds what a data file's manifest entry has of its typed columns.

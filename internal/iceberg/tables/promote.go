@@ -1,0 +1,99 @@
+package tables
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
+	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/internal/iceberg/fileio"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+)
+
+// promote commits columns whose names moved to other field ids, with a snapshot that takes over every data file.
+//
+// Iceberg needs only the schema change. ClickHouse, however, resolves a filter by name in the schema of the snapshot that a file's
+// manifest entry names, and would apply it to the retired column. Sequence numbers stay, so deletes apply as before.
+func (t *Table) promote(ctx context.Context, base *State, fence int64, columns []jsoncolumns.Column) (*State, error) {
+	m, updates, err := base.withSchema(jsoncolumns.Evolve(base.Schema(), columns))
+	if err != nil {
+		return nil, err
+	}
+	number := strconv.FormatInt(fence, 10)
+	updates = append(updates, table.NewSetPropertiesUpdate(iceberg.Properties{fenceProperty: number}))
+	parent := m.CurrentSnapshot()
+	if parent == nil {
+		return t.change(ctx, base, updates)
+	}
+	s := &table.Snapshot{
+		SnapshotID: 1 + rand.Int64N(math.MaxInt64), ParentSnapshotID: &parent.SnapshotID, SequenceNumber: m.LastSequenceNumber() + 1,
+		TimestampMs: m.LastUpdatedMillis(), SchemaID: &m.CurrentSchema().ID,
+		Summary: &table.Summary{Operation: table.OpReplace, Properties: iceberg.Properties{fenceProperty: number}},
+	}
+	s.ManifestList = fmt.Sprintf("%s/metadata/snap-%d-0-%s.avro", base.Location(), s.SnapshotID, uuid.New())
+	if parent.Summary != nil {
+		for name, value := range parent.Summary.Properties {
+			if strings.HasPrefix(name, "total-") {
+				s.Summary.Properties[name] = value
+			}
+		}
+	}
+	if err := t.takeOverFiles(ctx, m, s); err != nil {
+		return nil, fmt.Errorf("rewrite manifests: %w", err)
+	}
+	return t.change(ctx, base, append(updates, table.NewAddSnapshotUpdate(s),
+		table.NewSetSnapshotRefUpdate(table.MainBranch, s.SnapshotID, table.BranchRef, 0, 0, 0)))
+}
+
+// takeOverFiles writes the manifests of a new snapshot: the current files, with the data files attributed to it.
+func (t *Table) takeOverFiles(ctx context.Context, m table.Metadata, s *table.Snapshot) error {
+	io := fileio.New(ctx, t.store)
+	current, err := readList(io, m.CurrentSnapshot())
+	if err != nil {
+		return err
+	}
+	var manifests []iceberg.ManifestFile
+	bySpec := map[int32][]iceberg.ManifestEntry{}
+	for _, manifest := range current {
+		if manifest.ManifestContent() != iceberg.ManifestContentData {
+			manifests = append(manifests, manifest)
+			continue
+		}
+		entries, err := t.entries(io, manifest)
+		if err != nil {
+			return err
+		}
+		for _, e := range entries {
+			taken := iceberg.NewManifestEntry(iceberg.EntryStatusEXISTING, &s.SnapshotID, new(e.SequenceNum()), e.FileSequenceNum(), e.DataFile())
+			bySpec[manifest.PartitionSpecID()] = append(bySpec[manifest.PartitionSpecID()], taken)
+		}
+	}
+	for id, entries := range bySpec {
+		spec := m.PartitionSpecByID(int(id))
+		if spec == nil {
+			return fmt.Errorf("unknown partition spec %d", id)
+		}
+		var body bytes.Buffer
+		location := fmt.Sprintf("%s/metadata/%s-m0.avro", t.chain.Location, uuid.New())
+		manifest, err := iceberg.WriteManifest(location, &body, m.Version(), *spec, m.CurrentSchema(), s.SnapshotID, entries)
+		if err == nil {
+			err = t.store.Put(ctx, location, &body)
+		}
+		if err != nil {
+			return err
+		}
+		manifests = append(manifests, manifest)
+	}
+	var list bytes.Buffer
+	if err := iceberg.WriteManifestList(m.Version(), &list, s.SnapshotID, s.ParentSnapshotID, &s.SequenceNumber, 0, manifests); err != nil {
+		return err
+	}
+	return t.store.Put(ctx, s.ManifestList, &list)
+}

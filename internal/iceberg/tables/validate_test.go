@@ -93,6 +93,7 @@ func TestHarmfulMetadataIsRefused(t *testing.T) {
 		"properties would take": {setProperty("a", strings.Repeat("x", maxPropertyBytes))},
 		"tags and branches":     {setRef(strings.Repeat("x", maxPinnedBytes), "tag", previous)},
 		"metadata file would":   with("summary", jsonObject{"operation": "append", "a": strings.Repeat("x", maxMetadataBytes)}),
+		"never expire":          {setStatistics(99, strings.Repeat("x", maxPinnedBytes))},
 		"may be at most":        {setProperty(table.MetadataPreviousVersionsMaxKey, "1000000")},
 	} {
 		if err := commitJSON(t, tb, updates...); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), reason) {

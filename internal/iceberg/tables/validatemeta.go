@@ -23,7 +23,7 @@ const (
 
 	// maxPropertyBytes bounds the properties that engines set.
 	maxPropertyBytes = 128 << 10
-	// maxPinnedBytes bounds tags and branches with their snapshots, which expiry cannot remove.
+	// maxPinnedBytes bounds what expiry cannot remove: tags and branches with their snapshots, and statistics of no snapshot.
 	maxPinnedBytes = 512 << 10
 	// maxMetadataBytes bounds the metadata file. Copying can exceed it until snapshots are next expired, so a file
 	// above it may still grow by one ordinary commit, smallCommitBytes.
@@ -69,7 +69,7 @@ func validateEncoding(base *State, after table.Metadata) error {
 		return refused("table properties would take %d bytes; the limit is %d", n, maxPropertyBytes)
 	}
 	if n := pinnedBytes(after); n > max(maxPinnedBytes, pinnedBytes(before)) {
-		return refused("tags and branches would take %d bytes of metadata; the limit is %d", n, maxPinnedBytes)
+		return refused("tags and branches, with statistics that never expire, would take %d bytes of metadata; the limit is %d", n, maxPinnedBytes)
 	}
 	raw, err := json.Marshal(after)
 	if err != nil {
@@ -105,7 +105,12 @@ func pinnedBytes(m table.Metadata) (n int) {
 		n += encodedSize(m.SnapshotByID(id))
 	}
 	for s := range m.Statistics() {
-		if pinned[s.SnapshotID] {
+		if pinned[s.SnapshotID] || m.SnapshotByID(s.SnapshotID) == nil {
+			n += encodedSize(s)
+		}
+	}
+	for s := range m.PartitionStatistics() {
+		if pinned[s.SnapshotID] || m.SnapshotByID(s.SnapshotID) == nil {
 			n += encodedSize(s)
 		}
 	}

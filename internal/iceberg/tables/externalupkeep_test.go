@@ -147,9 +147,13 @@ func cleans(t *testing.T, s extcatalog.Settings) {
 	}
 }
 
-func TestFilesOfATableInADatabaseGo(t *testing.T) { cleans(t, sqlSettings(t)) }
+func TestFilesOfATableInADatabaseGo(t *testing.T) {
+	t.Parallel()
+	cleans(t, sqlSettings(t))
+}
 
 func TestFilesOfATableInARESTCatalogGo(t *testing.T) {
+	t.Parallel()
 	cleans(t, extcatalog.Settings{Type: "rest", URI: restCatalog(t, sqlSettings(t))})
 }
 

@@ -229,13 +229,14 @@ func (m *mortals) leavesNothing(tb *Table) {
 // A worker may die between any two operations of the store, whatever it does to a table: the table is as before or as it is to be,
 // whoever goes on makes it so, and nothing is left that is not swept.
 func TestWorkersMayDieBetweenAnyTwoOperationsOfUpkeep(t *testing.T) {
+	t.Parallel()
 	long := os.Getenv("KORVET_TEST_LONG") != ""
 	local, err := objstore.Open(t.Context(), "file:///", objstore.S3{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	places := map[string]func(t *testing.T) (root string, s objstore.Store){
-		"file": func(t *testing.T) (string, objstore.Store) { return "file://" + t.TempDir(), local },
+		"file": func(t *testing.T) (string, objstore.Store) { return "file://" + t.TempDir(), unsynced{local} },
 	}
 	if long {
 		places["s3"] = func(t *testing.T) (string, objstore.Store) {
@@ -254,6 +255,7 @@ func TestWorkersMayDieBetweenAnyTwoOperationsOfUpkeep(t *testing.T) {
 				continue
 			}
 			t.Run(name+" "+u.name, func(t *testing.T) {
+				t.Parallel()
 				root, plain := place(t)
 				m := &mortals{T: t, plain: plain}
 				step := 1

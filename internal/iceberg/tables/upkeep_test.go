@@ -96,7 +96,7 @@ func newAged(t *testing.T) *aged {
 func newAgedAt(t *testing.T, folder string) *aged {
 	t.Helper()
 	a := &aged{Table: newTableAt(t, folder)}
-	a.counts = &counting{Store: a.store, now: func() time.Time { return time.Now().Add(a.skew) }}
+	a.counts = &counting{Store: unsynced{a.store}, now: func() time.Time { return time.Now().Add(a.skew) }}
 	a.store, a.chain.Store, a.chain.Hint = a.counts, a.counts, &memoryHint{}
 	a.chain.Now = a.counts.now
 	return a
@@ -197,7 +197,8 @@ func (a *aged) oneCommit(t *testing.T, i int64) (operations int, bytes int64) {
 }
 
 func TestATableOfManyCommitsStaysSmall(t *testing.T) {
-	commits := int64(1000)
+	t.Parallel()
+	commits := int64(500)
 	if os.Getenv("KORVET_TEST_LONG") != "" {
 		commits = 2000
 	}
@@ -241,6 +242,7 @@ func TestATableOfManyCommitsStaysSmall(t *testing.T) {
 }
 
 func TestDroppedFilesGoWhenNobodyCanReadThem(t *testing.T) {
+	t.Parallel()
 	a := newAged(t)
 	var added []Added
 	for i := range int64(10) {

@@ -41,6 +41,7 @@ func (d *done) WorkerTicked(time.Duration)  {}
 func (d *done) WorkerFailed(string)         {} // the log tells more
 func (d *done) SegmentSealed()              { d.sealed.Add(1) }
 func (d *done) SegmentDropped()             { d.dropped.Add(1) }
+func (d *done) SegmentEvicted()             {}
 func (d *done) RecordsTrimmed(n int64)      { d.trimmed.Add(n) }
 func (d *done) BytesFreed(int64)            {}
 func (d *done) LocalBytes(map[string]int64) {}

@@ -112,6 +112,11 @@ func TestDemoMovesSegmentsToItsTable(t *testing.T) {
 	if code != 0 {
 		t.Fatalf("exit %d, said %s%s", code, out, stderr)
 	}
+	redis := regexp.MustCompile(`redis (\S+),`).FindStringSubmatch(r.out.String())[1]
+	eventually(t, "the old table to be dropped:\n", r.out, func() bool { // until then the tier cannot be turned on again
+		code, out, _ := h.run("tables", "list", "--json", "--redis-uri=redis://"+redis, "--korvet.storage.remote.path=file://"+filepath.Join(h.dir, "demo", "tier"))
+		return code == exitOK && !strings.Contains(out, `"events"`)
+	})
 	r.interrupt(syscall.SIGINT)
 	r = h.start(h.demo("--rate", "5000")...)
 	eventually(t, "segments that only the table has:\n", r.out, func() bool {

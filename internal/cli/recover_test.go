@@ -242,8 +242,9 @@ func TestChangesOfRemoteSegmentsCanBeRead(t *testing.T) {
 	w := newTiered(t)
 	r := w.server()
 	w.create("orders", 1)
-	if code, _, stderr := w.korvet("tables", "verify", "orders"); code != exitError || !strings.Contains(stderr, "orders has no table yet") {
-		t.Errorf("a topic of which nothing was copied: exit %d, said %s", code, stderr)
+	w.copied(r, "orders", 0)
+	if code, out, stderr := w.korvet("tables", "verify", "orders"); code != exitOK || !strings.Contains(out, "0 files and 0 rows read") {
+		t.Errorf("the empty table of a new topic: exit %d, said %s%s", code, out, stderr)
 	}
 	w.produce("orders", 0, 100)
 	w.copied(r, "orders", 100)

@@ -1,6 +1,7 @@
 package partition_test
 
 import (
+	"errors"
 	"io"
 	"sync/atomic"
 	"testing"
@@ -108,4 +109,26 @@ func TestBatchSentJustBeforeItsDeadlineIsAcknowledged(t *testing.T) {
 	gate.releaseLast(nil)
 	wantOffset(t, first, 1)
 	wantOffset(t, queued, 2)
+}
+
+// A sequence error here would make librdkafka send the first batch again under a new epoch.
+func TestBatchBehindTimedOutOnesGetsARetriableError(t *testing.T) {
+	clock, pass := handClock()
+	ref := newRef("t")
+	f, gate, _ := appendInFlight(t, redistest.Start(t), ref, partition.Dependencies{Clock: clock})
+	impatient := partition.AppendOptions{TimeoutMs: 1000}
+	sent := f.appendAsync(ref, step{seq: 0}.batch(t, 7), impatient)
+	gate.verdict <- nil
+	<-gate.arrived
+	queued := f.appendAsync(ref, step{seq: 1}.batch(t, 7), impatient)
+	pass(time.Second)
+	f.Tick()
+	gate.releaseLast(nil)
+	for _, o := range []outcome{<-sent, <-queued} {
+		if !errors.Is(o.err, partition.ErrTimeout) {
+			t.Fatalf("got %+v, want a timeout", o)
+		}
+	}
+	f.play(t, ref, 7, step{seq: 2, err: partition.ErrTimeout},
+		step{seq: 0, want: 2}, step{seq: 1, want: 3}, step{seq: 2, want: 4}, step{seq: 9, err: outOfOrder})
 }

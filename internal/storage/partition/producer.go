@@ -61,9 +61,9 @@ func (p *producer) check(b *batch.Batch) verdict {
 	return verdict{}
 }
 
-// precedes reports whether the batch comes after everything this producer is known to have appended.
-func (p *producer) precedes(b *batch.Batch) bool {
-	return b.ProducerEpoch > p.epoch || b.ProducerEpoch == p.epoch && after(b.BaseSequence, p.window[p.n-1].last)
+// precedes reports whether a sequence comes after everything this producer is known to have appended.
+func (p *producer) precedes(epoch int16, sequence int32) bool {
+	return epoch > p.epoch || epoch == p.epoch && after(sequence, p.window[p.n-1].last)
 }
 
 // add remembers an appended batch.

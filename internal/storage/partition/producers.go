@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"maps"
@@ -25,8 +26,10 @@ type producerState struct {
 
 // failure is a batch that was answered with a retriable error.
 type failure struct {
+	epoch    int16
 	sequence int32
 	arrived  time.Duration
+	err      error
 }
 
 // failureTTL is how long a failure holds back later batches. After that its retry has gone to another broker.
@@ -58,36 +61,45 @@ func (ps *producerState) check(w *pending, staged map[int64]*producer) verdict {
 	if b.ProducerID < 0 {
 		return verdict{}
 	}
-	if p := staged[b.ProducerID]; p != nil {
-		return p.check(b)
+	p, known := ps.known[b.ProducerID]
+	if s := staged[b.ProducerID]; s != nil {
+		p, known = *s, true
 	}
-	if p, ok := ps.known[b.ProducerID]; ok {
-		v := p.check(b)
-		if v.err == nil || !p.lastBefore(ps.failover.offset) || !p.precedes(b) {
+	var v verdict
+	if known {
+		if v = p.check(b); !errors.Is(v.err, ErrOutOfOrderSequence) {
 			return v
 		}
 	}
-	if first, ok := ps.overtakes(w); ok {
-		return verdict{err: fmt.Errorf("%w: %d before %d, which failed, was tried again", ErrOutOfOrderSequence, b.BaseSequence, first)}
+	switch f, overtakes := ps.overtakes(w); {
+	case overtakes && known && !errors.Is(f.err, ErrStorage):
+		// After a timeout or a change of leader, an earlier batch may be in the log without the producer knowing. A sequence
+		// error would make librdkafka start a new epoch and write that batch again.
+		return verdict{err: fmt.Errorf("sequence %d must be retried first: %w", f.sequence, f.err)}
+	case overtakes:
+		return verdict{err: fmt.Errorf("%w: %d before %d, which failed, was tried again", ErrOutOfOrderSequence, b.BaseSequence, f.sequence)}
+	case p.lastBefore(ps.failover.offset) && p.precedes(b.ProducerEpoch, b.BaseSequence):
+		return verdict{}
 	}
-	return verdict{}
+	return v
 }
 
-// overtakes reports whether an earlier batch of the same producer failed and has not been retried, and returns its sequence.
-func (ps *producerState) overtakes(w *pending) (sequence int32, ok bool) {
-	f, ok := ps.refused[w.batch.ProducerID]
-	return f.sequence, ok && w.began-f.arrived < failureTTL && after(w.batch.BaseSequence, f.sequence)
+// overtakes returns the failure of an earlier batch of the same producer that has not been retried, if there is one.
+func (ps *producerState) overtakes(w *pending) (failure, bool) {
+	b := w.batch
+	f, ok := ps.refused[b.ProducerID]
+	return f, ok && w.began-f.arrived < failureTTL && b.ProducerEpoch == f.epoch && after(b.BaseSequence, f.sequence)
 }
 
 // failed records that a batch was answered with a retriable error.
-func (ps *producerState) failed(w *pending) {
+func (ps *producerState) failed(w *pending, err error) {
 	if _, later := ps.overtakes(w); later || w.batch.ProducerID < 0 {
 		return
 	}
 	if len(ps.refused) >= ps.max {
 		clear(ps.refused)
 	}
-	ps.refused[w.batch.ProducerID] = failure{w.batch.BaseSequence, max(w.began, ps.refused[w.batch.ProducerID].arrived)}
+	ps.refused[w.batch.ProducerID] = failure{w.batch.ProducerEpoch, w.batch.BaseSequence, max(w.began, ps.refused[w.batch.ProducerID].arrived), err}
 }
 
 // stage returns a producer's working copy among a group's staged producers.
@@ -102,7 +114,9 @@ func (ps *producerState) stage(staged map[int64]*producer, id int64) *producer {
 func (ps *producerState) commit(staged map[int64]*producer) {
 	for id, p := range staged {
 		ps.known[id] = *p
-		delete(ps.refused, id)
+		if f, ok := ps.refused[id]; ok && !p.precedes(f.epoch, f.sequence) {
+			delete(ps.refused, id)
+		}
 	}
 }
 

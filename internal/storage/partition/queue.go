@@ -89,7 +89,7 @@ func (q *appendQueue) requeue(g *appendGroup) {
 			}
 		}
 		if len(again) == before {
-			q.producers.failed(it.first)
+			q.producers.failed(it.first, ErrTimeout)
 			it.first.release()
 		}
 	}
@@ -98,7 +98,7 @@ func (q *appendQueue) requeue(g *appendGroup) {
 
 // fail answers a batch with a retriable error.
 func (q *appendQueue) fail(w *pending, err error, fx *effects) {
-	q.producers.failed(w)
+	q.producers.failed(w, err)
 	fx.reject(w, err)
 }
 
@@ -111,7 +111,7 @@ func (q *appendQueue) failWaiting(err error, fx *effects) {
 
 func (q *appendQueue) failGroup(g *appendGroup, err error, fx *effects) {
 	for i := range g.items {
-		q.producers.failed(g.items[i].first)
+		q.producers.failed(g.items[i].first, err)
 		for w := range g.items[i].waiters {
 			fx.reject(w, err)
 		}

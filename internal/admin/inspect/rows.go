@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -20,10 +21,10 @@ type fileRows struct {
 	told    int
 }
 
-// stretchBytes and stretchRows bound what is decoded at once.
+// stretchBytes and sortBytes bound what is decoded at once.
 const (
 	stretchBytes = 1 << 20
-	stretchRows  = 16 << 10
+	sortBytes    = 64 << 20
 	gapBytes     = 8 << 20
 	// mostOfFile bounds the problems that are told of one file: it may have as many as rows.
 	mostOfFile = 10
@@ -31,24 +32,14 @@ const (
 
 // read takes all rows and compares what they are with what the table says.
 func (r *fileRows) read(ctx context.Context, d *datafile.File, src datafile.Source) error {
-	stretches, err := d.Stretches(ctx, src, stretchBytes, stretchRows)
-	if err != nil {
-		return err
-	}
-	for _, stretch := range stretches {
-		err := d.ReadBlocks(ctx, src, []datafile.Stretch{stretch}, gapBytes, nil, func(b *datafile.Block) bool {
-			var row datafile.Row
-			for k := 0; k < b.Len() && r.err == nil; k++ {
-				b.Record(k, &row.Record)
-				row.AppendMs, row.Position = b.AppendMs[k], b.Position(k)
-				r.err = r.row(ctx, &row)
-			}
+	q := datafile.Request{Bytes: stretchBytes, Gap: gapBytes, SortBytes: sortBytes}
+	for done := false; !done; {
+		var err error
+		q.Offset, done, err = d.Read(ctx, src, q, func(row *datafile.Row) bool {
+			r.err = r.row(ctx, row)
 			return r.err == nil
 		})
-		if err == nil {
-			err = r.err
-		}
-		if err != nil {
+		if err = cmp.Or(err, r.err); err != nil {
 			return err
 		}
 	}
@@ -61,9 +52,6 @@ func (r *fileRows) read(ctx context.Context, d *datafile.File, src datafile.Sour
 func (r *fileRows) row(ctx context.Context, row *datafile.Row) error {
 	r.rows++
 	switch {
-	case row.Offset <= r.last:
-		r.tell(row.Offset, fmt.Sprintf("its offsets do not rise: %d after %d", row.Offset, r.last))
-		return nil
 	case row.Offset < r.file.First || row.Offset > r.file.Last:
 		r.tell(row.Offset, fmt.Sprintf("offset %d is not within %d and %d, as the table has it", row.Offset, r.file.First, r.file.Last))
 		return nil

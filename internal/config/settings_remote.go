@@ -74,7 +74,7 @@ func remoteSettings() []setting {
 		{name: group + "iceberg.key-bloom-filter", def: "false", field: func(c *Config) any { return &of(c).BloomFilter },
 			doc: "Write a bloom filter of the keys into data files, so that engines that look for one key read fewer of them."},
 		{name: group + "iceberg.json.max-columns", def: "256", field: func(c *Config) any { return &of(c).JSON.Columns }, check: between(0, 2000),
-			doc: "Maximum typed columns per table. Further fields are only in `value`."},
+			doc: "Maximum JSON fields with typed columns per table. Further fields are only in `value`."},
 		{name: group + "iceberg.json.max-name-bytes", def: "128", field: func(c *Config) any { return &of(c).JSON.NameBytes }, check: between(1, 1024),
 			doc: "Maximum length of a typed column's field name. Fields with longer names are only in `value`."},
 		{name: group + "read-cache-bytes", def: "128MB", field: func(c *Config) any { return &of(c).ReadCache }, check: atLeast(0),

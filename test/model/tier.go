@@ -116,6 +116,7 @@ func (w *world) leaving() bool {
 func (d *done) FileArchived(time.Duration, error)                     {}
 func (d *done) Archived(segments int, _ int64)                        { d.archived.Add(int64(segments)) }
 func (d *done) ArchiveTruncated(int64)                                {}
+func (d *done) ValuesUnfit(string, int64)                             {}
 func (d *done) ArchiveFailed(string)                                  {}
 func (d *done) ArchiveLag(map[string]int64, map[string]time.Duration) {}
 func (d *done) ArchiveLagOffsets(map[string]int64)                    {}

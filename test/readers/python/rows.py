@@ -53,3 +53,8 @@ def text(value):
 def listed(headers):
     """No headers are an empty list or null: Kafka does not tell them apart, nor do all engines."""
     return ",".join(f"{text(h['key'])}:{text(h['value'])}" for h in headers or [])
+
+
+def positions(table: pa.Table) -> list[tuple[int, int]]:
+    """Partition and offset of each row."""
+    return list(zip(table["partition"].to_pylist(), table["offset"].to_pylist()))

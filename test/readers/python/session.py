@@ -8,6 +8,7 @@ For each ENGINE there is a module use_ENGINE beside this file with a class Engin
   read_partition(table, partition) -> the same of one partition
   by_path(location, metadata)    -> the same without a catalog: the table's folder, and its newest metadata file
   find(table, time)              -> (partition, offset) of the rows with that timestamp, a text in UTC with milliseconds
+  where(table, condition)        -> the same of the rows that a filters.Filter selects
   delete(table, partition, low, high), insert(table), update(table), overwrite(table, changed), maintain(table), run(statement)
 """
 
@@ -16,6 +17,7 @@ import json
 import os
 import sys
 
+import filters
 import rows
 
 
@@ -24,11 +26,13 @@ def run(engine, command):
     if do == "version":
         return {"version": engine.version}
     dump = arguments.pop("dump", None)
+    if do == "where":
+        arguments = {"table": arguments.pop("table"), "condition": filters.Filter(**arguments)}
     answer = getattr(engine, do)(**arguments)
     if do in ("read", "read_partition", "by_path"):
         with open(dump or os.devnull, "w", encoding="ascii") as lines:
             return rows.summary(answer, dump and lines)
-    if do == "find":
+    if do in ("find", "where"):
         return {"found": sorted([int(p), int(o)] for p, o in answer)}
     return {}
 

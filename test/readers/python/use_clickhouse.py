@@ -7,6 +7,7 @@ import chdb
 import pyarrow as pa
 from chdb import session
 
+import filters
 import rows
 
 ALL = ", ".join(f"`{c}`" for c in rows.COLUMNS)
@@ -45,6 +46,10 @@ class Engine:
             source = f"icebergLocal('{location.removeprefix('file://')}', {pick})"
         return self.query(f"SELECT {ALL} FROM {source}")
 
+    def where(self, table: str, condition: filters.Filter) -> list[tuple[int, int]]:
+        sql = condition.sql(f"korvet.`korvet.{table}`", timestamptz="toDateTime64('{}', 6, 'UTC')")
+        return [tuple(map(int, line.split())) for line in self.session.query(sql, "TSV").bytes().splitlines()]
+
     def find(self, table, time):
         found = self.query(f"SELECT `partition`, `offset` FROM korvet.`korvet.{table}` WHERE timestamp = toDateTime64('{time}', 6, 'UTC')")
-        return zip(*(found[name].to_pylist() for name in ("partition", "offset")))
+        return rows.positions(found)

@@ -3,6 +3,7 @@
 import datafusion
 from pyiceberg_core.datafusion import IcebergDataFusionTable
 
+import filters
 import rows
 import use_pyiceberg
 
@@ -32,7 +33,10 @@ class Engine:
     def by_path(self, location, metadata):
         return self.query(f"SELECT {ALL} FROM records", metadata, use_pyiceberg.s3_properties(self.settings))
 
+    def where(self, table: str, condition: filters.Filter) -> list[tuple[int, int]]:
+        return rows.positions(self.query(condition.sql("records"), *self.known(table)))
+
     def find(self, table, time):
         sql = f"""SELECT "partition", "offset" FROM records WHERE "timestamp" = CAST('{time}+00:00' AS TIMESTAMP WITH TIME ZONE)"""
         found = self.query(sql, *self.known(table))
-        return zip(*(found[name].to_pylist() for name in ("partition", "offset")))
+        return rows.positions(found)

@@ -4,6 +4,7 @@ import importlib.resources
 
 import duckdb
 
+import filters
 import rows
 
 ALL = ", ".join(f'"{c}"' for c in rows.COLUMNS)
@@ -44,6 +45,9 @@ class Engine:
 
     def by_path(self, location, metadata):
         return self.query(f"SELECT {ALL} FROM iceberg_scan('{location}')")
+
+    def where(self, table: str, condition: filters.Filter) -> list[tuple[int, int]]:
+        return rows.positions(self.query(condition.sql(f"korvet.korvet.{table}", binary="unhex('{}')")))
 
     def find(self, table, time):
         return self.connection.execute(f"""SELECT "partition", "offset" FROM korvet.korvet.{table} WHERE "timestamp" = TIMESTAMPTZ '{time}'""").fetchall()

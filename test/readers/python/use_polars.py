@@ -5,6 +5,7 @@ import warnings
 
 import polars
 
+import filters
 import rows
 import use_pyiceberg
 
@@ -31,6 +32,11 @@ class Engine:
 
     def by_path(self, location, metadata):
         return self.scan(metadata, use_pyiceberg.s3_properties(self.settings)).select(rows.COLUMNS).collect().to_arrow()
+
+    def where(self, table: str, condition: filters.Filter) -> list[tuple[int, int]]:
+        column = polars.col(condition.column)
+        test = column.is_null() if condition.op == "IS NULL" else filters.OPERATORS[condition.op](column, condition.value())
+        return self.scan(*self.known(table)).filter(test).select("partition", "offset").collect().rows()
 
     def find(self, table, time):
         at = datetime.datetime.fromisoformat(time + "+00:00")

@@ -3,9 +3,10 @@
 import pyarrow as pa
 import pyiceberg
 from pyiceberg.catalog import load_catalog
-from pyiceberg.expressions import And, EqualTo, GreaterThanOrEqual, LessThan
+from pyiceberg.expressions import And, EqualTo, GreaterThanOrEqual, IsNull, LessThan
 from pyiceberg.table import StaticTable
 
+import filters
 import rows
 
 
@@ -43,9 +44,14 @@ class Engine:
     def by_path(self, location, metadata):
         return StaticTable.from_metadata(metadata, s3_properties(self.settings)).scan(selected_fields=rows.COLUMNS).to_arrow()
 
+    def where(self, table: str, condition: filters.Filter) -> list[tuple[int, int]]:
+        compare = {"=": EqualTo, "<": LessThan, ">=": GreaterThanOrEqual}.get(condition.op)
+        test = compare(condition.column, condition.value()) if compare else IsNull(condition.column)
+        return rows.positions(self.table(table).scan(test, selected_fields=("partition", "offset")).to_arrow())
+
     def find(self, table, time):
         found = self.table(table).scan(EqualTo("timestamp", time.replace(" ", "T") + "+00:00"), selected_fields=("partition", "offset")).to_arrow()
-        return zip(*(found[name].to_pylist() for name in ("partition", "offset")))
+        return rows.positions(found)
 
     def delete(self, table, partition, low, high):
         self.table(table).delete(And(EqualTo("partition", partition), And(GreaterThanOrEqual("offset", low), LessThan("offset", high))))

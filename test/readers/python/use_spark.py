@@ -5,6 +5,7 @@ import os
 import pyspark
 from pyspark.sql import SparkSession
 
+import filters
 import rows
 
 ALL = ", ".join(f"`{c}`" for c in rows.COLUMNS)
@@ -49,6 +50,9 @@ class Engine:
 
     def by_path(self, location, metadata):
         return self.session.read.format("iceberg").load(location).select(*rows.COLUMNS).toArrow()
+
+    def where(self, table: str, condition: filters.Filter) -> list[tuple[int, int]]:
+        return self.session.sql(condition.sql(f"korvet.korvet.{table}", "`", timestamptz="TIMESTAMP '{}'")).collect()
 
     def find(self, table, time):
         found = self.session.sql(f"SELECT `partition`, `offset` FROM korvet.korvet.{table} WHERE timestamp = TIMESTAMP '{time}'")

@@ -14,6 +14,7 @@ import time
 import pyarrow as pa
 import trino
 
+import filters
 import rows
 
 MICROS = "CAST(to_unixtime(date_trunc('second', {0})) AS bigint) * 1000000 + CAST(date_format({0}, '%f') AS bigint)"
@@ -128,6 +129,9 @@ class Engine:
         for i in (2, 3):
             columns[i] = pa.array(columns[i], pa.int64()).cast(pa.timestamp("us", "UTC"))
         return pa.table(columns, schema=SCHEMA)
+
+    def where(self, table: str, condition: filters.Filter) -> list[tuple[int, int]]:
+        return self.query(condition.sql(table, timestamptz="TIMESTAMP '{} UTC'"))
 
     def find(self, table, time):
         return self.query(f'SELECT partition, "offset" FROM {table} WHERE timestamp = TIMESTAMP \'{time} UTC\'')

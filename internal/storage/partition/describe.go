@@ -34,14 +34,15 @@ func (m *Manager) LeaderEpoch(ref Ref) int32 {
 // epochsWait bounds how long LeaderEpochs waits for Redis: clients need metadata most when Redis is away.
 const epochsWait = 500 * time.Millisecond
 
-// LeaderEpochs returns the leader epoch of each partition, wherever it is placed: from memory if this broker leads it, otherwise
-// from Redis. A partition that nobody has led has epoch 0. An epoch that cannot be read is -1.
+// LeaderEpochs returns the leader epoch of each partition, wherever it is placed: from memory while this broker holds the
+// lease, otherwise from Redis, since clients discard metadata with an outdated epoch. A partition that nobody has led has
+// epoch 0. If Redis does not respond, the result is that of LeaderEpoch.
 func (m *Manager) LeaderEpochs(ctx context.Context, refs []Ref) []int32 {
 	epochs := make([]int32, len(refs))
 	var unknown []int
 	var keys []redisstream.Keys
 	for i, ref := range refs {
-		if epochs[i] = m.LeaderEpoch(ref); epochs[i] < 0 {
+		if epochs[i] = m.LeaderEpoch(ref); epochs[i] < 0 || !m.status(ref).leased {
 			unknown, keys = append(unknown, i), append(keys, redisstream.NewKeys(m.env.Namespace, ref.Topic, ref.Partition))
 		}
 	}

@@ -89,6 +89,7 @@ type status struct {
 	Bounds        // as last known
 	known    bool // Bounds still hold
 	current  bool // and this broker leads
+	leased   bool // and its lease has not run out, so nobody has replaced it
 	logLost  bool
 	closeErr error
 	server   redisstream.Identity // of the last term

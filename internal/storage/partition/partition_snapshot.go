@@ -15,9 +15,9 @@ func (p *Partition) currentLocked() bool { return p.log.known && p.leader.curren
 func (p *Partition) status() status {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	l := &p.leader
+	l, current := &p.leader, p.currentLocked()
 	return status{
-		Bounds: p.log.bounds(l.term.epoch), known: p.log.known, current: p.currentLocked(),
+		Bounds: p.log.bounds(l.term.epoch), known: p.log.known, current: current, leased: current && l.term.leased(p.env.now()),
 		logLost: l.logLost, closeErr: l.closeErr, server: l.term.identity, epochs: p.log.epochs,
 	}
 }

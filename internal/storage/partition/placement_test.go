@@ -98,5 +98,9 @@ func TestReplacedLeaderServesItsSuccessorsRecords(t *testing.T) {
 	old.mustAppend(ref, "a")
 	newBroker(t, s, "2/b", nil, partition.Dependencies{Gone: func(string) bool { return true }}).mustAppend(ref, "b")
 	pass(time.Minute)
+	stored, _ := old.view(ref)
+	if got := old.LeaderEpochs(t.Context(), []partition.Ref{ref})[0]; got != stored.Epoch {
+		t.Errorf("leader epoch %d, want the successor's %d", got, stored.Epoch)
+	}
 	redistest.Eventually(t, "the new record to be served", func() bool { return same(old.readAll(ref, 1, 1000), dense(1, "b")) })
 }

@@ -33,9 +33,11 @@ func (t *term) redisNow(now time.Duration) uint64 {
 // nextMs returns the stamp of the next append.
 func (t *term) nextMs(now time.Duration) uint64 { return max(t.redisNow(now), t.floor+1, t.lastMs) }
 
+func (t *term) leased(now time.Duration) bool { return t.nextMs(now) < t.expiry }
+
 // writable reports whether an append sent now would be within the term.
 func (t *term) writable(now time.Duration) bool {
-	return t.conn.Alive() && t.nextMs(now) < t.expiry && now-t.began < maxTermAge
+	return t.conn.Alive() && t.leased(now) && now-t.began < maxTermAge
 }
 
 // newAppend starts an append at offset base. Each append also asks to renew the lease.

@@ -111,9 +111,6 @@ func (s *Store) reserve(ctx context.Context, topic *Topic, number int) (t Table,
 	if number > 1 {
 		name += "_" + strconv.Itoa(number)
 	}
-	if s.tables.Load().has(name) {
-		return t, true, nil
-	}
 	var random [4]byte
 	if _, err := io.ReadFull(s.opt.Random, random[:]); err != nil {
 		return t, false, fmt.Errorf("make location: %w", err)
@@ -138,7 +135,27 @@ func (s *Store) reserve(ctx context.Context, topic *Topic, number int) (t Table,
 		}
 		return t, false, err
 	}
-	return t, true, nil
+	if freed, err := s.freeName(ctx, name, text(answer, 1)); err != nil || !freed {
+		return t, true, err
+	}
+	return s.reserve(ctx, topic, number)
+}
+
+// freeName drops the table that holds a name if the deletion of its topic is on record. Deletions finish in the background,
+// and a topic that is re-created before that would otherwise keep a numbered table name for good.
+func (s *Store) freeName(ctx context.Context, name, encoded string) (bool, error) {
+	holder, err := decodeTable(encoded)
+	if err != nil || holder.Name != name { // a newer version may have written it
+		return false, nil
+	}
+	deleted, err := s.deletionPending(ctx, holder.TopicID)
+	if err == nil && !deleted {
+		deleted, err = s.TopicDeleted(ctx, holder.TopicID)
+	}
+	if err != nil || !deleted {
+		return false, err
+	}
+	return true, s.DropTable(ctx, holder)
 }
 
 // DropTable parts a table from its topic, for good: what is left to be done is to delete its objects and to forget it. Its name
@@ -193,12 +210,20 @@ func (s *Store) TopicGone(ctx context.Context, t Table) (bool, error) {
 			return false, nil
 		}
 	}
-	deleting, err := s.do(ctx, s.redis.B().Hexists().Key(s.deletingKey()).Field(t.TopicID.String()).Build())
+	pending, err := s.deletionPending(ctx, t.TopicID)
 	if err != nil {
 		return false, fmt.Errorf("look for topic of table %s: %w", t.Name, err)
 	}
-	listed, err := deleting.AsBool()
-	return !listed, err
+	return !pending, nil
+}
+
+// deletionPending reports whether a topic is on the list of unfinished deletions.
+func (s *Store) deletionPending(ctx context.Context, id uuid.UUID) (bool, error) {
+	r, err := s.do(ctx, s.redis.B().Hexists().Key(s.deletingKey()).Field(id.String()).Build())
+	if err != nil {
+		return false, err
+	}
+	return r.AsBool()
 }
 
 // folder is the last one of the location: no other table's.

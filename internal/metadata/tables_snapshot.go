@@ -30,11 +30,6 @@ func newTableSnapshot(tables, dropped []Table, revision string) *tableSnapshot {
 
 func byName(a, b Table) int { return cmp.Compare(a.Name, b.Name) }
 
-func (s *tableSnapshot) has(name string) bool {
-	_, found := slices.BinarySearchFunc(s.all, Table{Name: name}, byName)
-	return found
-}
-
 // putTable adds a table to memory. When there was another change in between the next heartbeat reloads, as in put.
 func (s *Store) putTable(t Table, before, revision string) {
 	s.apply.Lock()

@@ -109,6 +109,33 @@ func TestATopicGetsANewTableOnceItsOldOneIsDropped(t *testing.T) {
 	}
 }
 
+func TestARecreatedTopicKeepsItsTableName(t *testing.T) {
+	redis := redistest.Start(t)
+	s, other := open(t, redis, withTables(t, 1)), open(t, redis, withTables(t, 2))
+	for name, progress := range map[string]func(*Topic, Table) error{
+		"deletion_pending":  func(*Topic, Table) error { return nil },
+		"dropped_elsewhere": func(_ *Topic, old Table) error { return other.DropTable(t.Context(), old) },
+		"reserved_late":     func(topic *Topic, _ Table) error { return other.DeletionDone(t.Context(), topic) },
+	} {
+		topic := create(t, s, name)
+		old := ensure(t, s, topic)
+		if err := errors.Join(s.Delete(t.Context(), topic), progress(topic, old)); err != nil {
+			t.Fatal(err)
+		}
+		if next := ensure(t, s, create(t, s, name)); next.Name != name || next.Location == old.Location {
+			t.Errorf("the new table is %+v, the old one was %+v", next, old)
+		}
+	}
+	if err := s.Heartbeat(t.Context()); err != nil || len(s.Tables()) != 3 || len(s.DroppedTables()) != 3 {
+		t.Errorf("tables %+v, dropped %+v, %v", s.Tables(), s.DroppedTables(), err)
+	}
+	lost := ensure(t, s, &Topic{Name: "lost", ID: uuid.New()})
+	ensure(t, s, create(t, s, "lost"))
+	if got, _ := s.TableOf(lost.TopicID); got != lost {
+		t.Errorf("without a deletion on record the table became %+v", got)
+	}
+}
+
 func TestWithoutAPlaceForTablesNoneIsReserved(t *testing.T) {
 	s := open(t, redistest.Start(t), options(t, 1))
 	if _, err := s.EnsureTable(t.Context(), create(t, s, "t")); !errors.Is(err, ErrNoTables) {

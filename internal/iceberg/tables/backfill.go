@@ -28,7 +28,7 @@ func (f *File) counts(id int) bool {
 	return ok
 }
 
-// NeedsBackfill reports whether the file lacks a pending column, or was copied before the topic had typed columns. An engine's file
+// NeedsBackfill reports whether the file lacks a pending column, or was written before the topic had typed columns. An engine's file
 // counts as lacking every pending column, because the engine may have copied nulls from a file that did.
 func (f *File) NeedsBackfill(columns []jsoncolumns.Column) bool {
 	if len(columns) == 0 {
@@ -42,7 +42,8 @@ func (f *File) NeedsBackfill(columns []jsoncolumns.Column) bool {
 		}
 		typed = typed || has
 	}
-	return own && !typed
+	_, counted := counts[datafile.ValueID] // an engine may leave out all counts
+	return (own || counted) && !typed
 }
 
 func pending(c jsoncolumns.Column) bool { return c.Role == jsoncolumns.Pending }

@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -154,6 +155,23 @@ func TestBackfillDoesNotRestoreRowsThatWereRemovedMeanwhile(t *testing.T) {
 	}
 	mustMerge(t, tb, repairRules())
 	expectColumn(t, tb, "price", "double 0.5")
+}
+
+func TestAnEnginesFileFromBeforeTypedColumnsIsBackfilled(t *testing.T) {
+	tb := newTable(t)
+	s := state(t, tb)
+	a := putValues(t, tb, 0, 0, nil, `{"price":10}`)
+	content, err := tb.store.Read(t.Context(), a.Location)
+	a.Location = tb.chain.Location + "/data/00000-0-rewritten.parquet"
+	if err := errors.Join(err, tb.store.Put(t.Context(), a.Location, bytes.NewReader(content))); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := tb.Append(t.Context(), s, 1, []Added{a}); err != nil {
+		t.Fatal(err)
+	}
+	appendValues(t, tb, 0, `{"price":20}`)
+	mustMerge(t, tb, repairRules())
+	expectColumn(t, tb, "price", "long 10 20")
 }
 
 func TestOutdatedFilesAreRewrittenWithTheColumnsTheyLacked(t *testing.T) {

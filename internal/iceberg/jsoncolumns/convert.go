@@ -119,7 +119,7 @@ func coerceText(text []byte, k kind) datafile.Cell {
 	if kindOf[k].stored != datafile.Timestamp {
 		return datafile.Cell{}
 	}
-	iso := strings.ToUpper(strings.Replace(string(text), " ", "T", 1))
+	iso := toISO(string(text))
 	for _, layout := range timeLayouts {
 		if t, err := time.Parse(layout, iso); err == nil {
 			return datafile.Cell{Valid: t.Unix() >= minSeconds && t.Unix() < endSeconds, Int: t.UnixMicro()}
@@ -127,6 +127,13 @@ func coerceText(text []byte, k kind) datafile.Cell {
 	}
 	return datafile.Cell{}
 }
+
+// toISO rewrites the forms that databases and exports print: 2026/01/31 08:00, 2026-01-31 08:00:00 +0100, 2026-01-31 08:00:00 UTC.
+func toISO(text string) string {
+	return isoSeparators.Replace(strings.TrimSuffix(strings.ToUpper(text), " UTC"))
+}
+
+var isoSeparators = strings.NewReplacer(" +", "+", " -", "-", " ", "T", "/", "-")
 
 // timeLayouts are the accepted forms of ISO 8601. Seconds may have a fraction; a time without an offset is UTC.
 var timeLayouts = []string{

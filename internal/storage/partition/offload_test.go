@@ -1,6 +1,8 @@
 package partition_test
 
 import (
+	"context"
+	"log/slog"
 	"testing"
 	"time"
 
@@ -62,5 +64,41 @@ func TestRecordsTrimmedByHandLeaveTheTailCache(t *testing.T) {
 	pass(time.Minute)
 	if got := f.readAll(ref, 10, 10_000); !same(got, dense(18, "18", "19")) {
 		t.Errorf("after a trim of a sealed segment: %v", got)
+	}
+}
+
+// interruptedShard delivers the beginning of a reply, runs a hook and repeats the read, as ReadPage does when a connection
+// breaks.
+type interruptedShard struct {
+	*redisstream.Shard
+	beforeRetry func() // nil: reads are not interrupted
+}
+
+func (s *interruptedShard) ReadPage(ctx context.Context, keys redisstream.Keys, sizes *redisstream.SizeCache, q redisstream.PageRequest, sink redisstream.EntrySink) (redisstream.Page, error) {
+	if hook := s.beforeRetry; hook != nil {
+		s.beforeRetry = nil
+		if page, err := s.Range(ctx, q.Stream, q.From, q.Inclusive || q.Overlap, 3, sink); err != nil {
+			return page, err
+		}
+		hook()
+	}
+	return s.Shard.ReadPage(ctx, keys, sizes, q, sink)
+}
+
+// In a log with holes, a page that begins with the previous page's last entry needs no reload of the registry.
+func TestReadSkipsNothingWhenItsSegmentIsDroppedBeforeARetry(t *testing.T) {
+	server, ref := redistest.Start(t), newRef("t")
+	s := &interruptedShard{Shard: redisstream.Open(options(t, server), slog.New(slog.DiscardHandler))}
+	f := newBrokerOn(t, s.Shard, "1/a", func(s *partition.Settings) { s.TailCacheBytes = 1 }, partition.Dependencies{Shard: s, Remote: &fakeRemote{}})
+	f.mustAppend(ref, numbers(0, 10)...)
+	server.Do("XTRIM", redisstream.NewKeys("korvet", "t", 0).Stream, "MAXLEN", "9")
+	f.readAll(ref, 0, 1<<20) // finds the hole, and remembers the entry before offset 10
+	f.mustAppend(ref, numbers(10, 20)...)
+	f.roll(ref, 0)
+	f.mustAppend(ref, numbers(20, 30)...)
+	f.readAll(ref, 10, 1<<20) // finds the sealed segment
+	s.beforeRetry = func() { f.dropSealed(ref) }
+	if got := f.readAll(ref, 10, 1<<20); !same(got, dense(10, numbers(10, 30)...)) {
+		t.Errorf("read %v", got)
 	}
 }

@@ -107,7 +107,8 @@ func (r *logReader) scanPage(ctx context.Context, view *redisstream.View, f *fil
 	if f.err != nil {
 		return page, fmt.Errorf("%w: %w", ErrCorruptValue, f.err)
 	}
-	if f.anchored {
+	// ReadPage may send several commands. If the last reply is empty, the stream may be gone since the anchor was seen.
+	if f.anchored = f.anchored && page.Entries > 0; f.anchored {
 		page.Entries--
 	}
 	return page, wrapRead(err)

@@ -25,7 +25,7 @@ func (s *Storage) copy(ctx context.Context, targets []tick.Target) {
 
 // startCopies queues jobs for the copier and starts goroutines for them.
 func (s *Storage) startCopies(ctx context.Context, jobs []copying.Job) {
-	jobs = slices.DeleteFunc(jobs, func(j copying.Job) bool { return j.Topic.Config.RemoteCopyDisable && s.Copier.Settled(&j) })
+	jobs = slices.DeleteFunc(jobs, func(j copying.Job) bool { return s.Copier.Disabled(&j) })
 	for range s.copies.enqueue(jobs, max(1, s.Copier.Settings().Threads)) {
 		go func() {
 			for {

@@ -92,6 +92,19 @@ func TestFullDiskIsToldOnceAndCaughtUpWith(t *testing.T) {
 	}
 }
 
+func TestDisablingCopyingEndsItsFailure(t *testing.T) {
+	c := tiertest.New(t)
+	c.Storage.Copier.Tables = c.TablesOn(&full{Store: c.Plain, full: true})
+	c.Tiered("events", nil).AddSealed(10, time.Hour, 10)
+	if c.Tick(); c.Storage.Copier.Failing() == nil {
+		t.Fatal("not failing with a full disk")
+	}
+	c.Topics.List[0].Config.RemoteCopyDisable = true
+	if c.Tick(); c.Storage.Copier.Failing() != nil {
+		t.Errorf("with copying disabled: %v", c.Storage.Copier.Failing())
+	}
+}
+
 func TestTotalRetentionLetsGoWhatCouldNotBeCopied(t *testing.T) {
 	c := tiertest.New(t)
 	c.Store.Limit(0, storetest.Before, nil)

@@ -50,10 +50,10 @@ func (c *Copier) unnoted(j *Job) bool {
 // Lag tells how far the tables are behind their logs, and forgets what is no topic's any more.
 func (c *Copier) Lag(jobs []Job) {
 	segments, oldest, offsets := map[string]int64{}, map[string]time.Duration{}, map[string]int64{}
-	there := map[uuid.UUID]bool{}
+	there, active := map[uuid.UUID]bool{}, map[uuid.UUID]bool{}
 	for i := range jobs {
 		j := &jobs[i]
-		there[j.Topic.ID] = true
+		there[j.Topic.ID], active[j.Topic.ID] = true, !c.Disabled(j)
 		ends := c.known(j)
 		segments[j.Topic.Name], oldest[j.Topic.Name], offsets[j.Topic.Name] = 0, 0, 0
 		for k := range j.Targets {
@@ -73,5 +73,8 @@ func (c *Copier) Lag(jobs []Job) {
 	defer c.mu.Unlock()
 	maps.DeleteFunc(c.ends, func(id uuid.UUID, _ map[int32]int64) bool { return !there[id] })
 	maps.DeleteFunc(c.compared, func(ref partition.Ref, _ redisstream.Identity) bool { return !there[ref.ID] })
-	maps.DeleteFunc(c.told, func(id uuid.UUID, _ string) bool { return !there[id] })
+	maps.DeleteFunc(c.told, func(id uuid.UUID, _ string) bool { return !active[id] }) // no round would clear the failure
 }
+
+// Disabled reports whether a topic gets no more rounds: its copying is turned off, and its table has been compared with its logs.
+func (c *Copier) Disabled(j *Job) bool { return j.Topic.Config.RemoteCopyDisable && c.Settled(j) }

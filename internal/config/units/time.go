@@ -95,6 +95,9 @@ func ParseMillis(text string) (time.Duration, error) {
 func ParseTime(text string, now time.Time) (int64, error) {
 	text = strings.TrimSpace(text)
 	if ms, err := ParseInt(text, 64); err == nil && ms >= 0 {
+		if isOtherUnit(ms, now) {
+			return 0, errors.New("is centuries ahead as milliseconds since 1970: write a time like 2026-01-31T08:00:00Z")
+		}
 		return ms, nil
 	}
 	if ago, err := ParseDuration(strings.TrimSuffix(text, " ago")); err == nil {
@@ -107,4 +110,12 @@ func ParseTime(text string, now time.Time) (int64, error) {
 		}
 	}
 	return 0, errors.New("must be a time like 2026-01-31T08:00:00Z, a day like 2026-01-31, an age like 7d, or milliseconds since 1970")
+}
+
+// isOtherUnit reports whether a number is a time near now in microseconds, in nanoseconds or as 20260131080000. Read as
+// milliseconds it lies after every record, so trimming by it would empty a topic.
+func isOtherUnit(n int64, now time.Time) bool {
+	near := func(t time.Time) bool { return t.After(now.AddDate(-20, 0, 0)) && t.Before(now.AddDate(1, 0, 0)) }
+	compact, _ := time.Parse("20060102150405", strconv.FormatInt(n, 10)) // the zero time is not near
+	return near(compact) || near(time.UnixMicro(n)) || near(time.Unix(0, n))
 }

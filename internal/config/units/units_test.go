@@ -86,6 +86,7 @@ func TestParseTime(t *testing.T) {
 		"1d12h":                         now.Add(-36 * time.Hour),
 		"36h":                           now.Add(-36 * time.Hour),
 		"500ms":                         now.Add(-500 * time.Millisecond),
+		"99999999999999":                time.UnixMilli(99999999999999),
 		"1769846400000":                 now,
 		"0":                             time.UnixMilli(0),
 		"1960-01-01":                    time.UnixMilli(0),
@@ -95,7 +96,7 @@ func TestParseTime(t *testing.T) {
 			t.Errorf("%s: %d, %v, want %d", text, got, err, want.UnixMilli())
 		}
 	}
-	for _, text := range []string{"", "yesterday", "-1", "-7d", "2026-13-01", "01/02/2026", "999999999999d"} {
+	for _, text := range []string{"", "yesterday", "-1", "-7d", "2026-13-01", "01/02/2026", "999999999999d", "20260131080000", "1769846400000000", "1769846400000000000"} {
 		if got, err := ParseTime(text, now); err == nil {
 			t.Errorf("%q is %d, want an error", text, got)
 		}

@@ -58,6 +58,21 @@ func TestTypedColumnsAreNotForEnginesToChange(t *testing.T) {
 	}
 }
 
+func TestAnUnusedTopicsTableGetsItsDeclaredColumns(t *testing.T) {
+	for name, at := range places {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := start(t, at(t), noCache)
+			w.create("orders", 1, tiered("remote.storage.iceberg.columns=price:double"))
+			e := w.engine("orders")
+			redistest.Eventually(t, "the declared column", func() bool {
+				s, err := e.load(t.Context())
+				return err == nil && len(s.typed) == 1 && s.typed[0].Name == "price" && s.typed[0].Kind == datafile.Double
+			})
+		})
+	}
+}
+
 // rewriteAll puts all data files of a table anew, with rows that are changed.
 func (w *world) rewriteAll(e *engine, change func(*seen, *datafile.Row)) error {
 	w.Helper()

@@ -17,13 +17,13 @@ func (s *Storage) keepTables(ctx context.Context, targets []tick.Target) {
 		if topic.Config.Compact || !topic.Config.RemoteStorage && topic.Config.RemoteDeleteOnDisable { // its table is about to go
 			continue
 		}
-		job := upkeep.Job{Topic: topic}
+		job := upkeep.Job{Topic: topic, Fence: s.lease.fence}
 		for i := range targets {
 			if t := &targets[i]; t.Ref.ID == topic.ID {
 				job.Partitions = append(job.Partitions, s.keepPartition(t))
 			}
 		}
-		if len(job.Partitions) > 0 {
+		if len(job.Partitions) > 0 || topic.Config.RemoteStorage {
 			jobs = append(jobs, job)
 		}
 	}

@@ -116,7 +116,8 @@ func New(d Dependencies) *Keeper {
 // Job is a topic with a table, as a tick finds it.
 type Job struct {
 	Topic      *metadata.Topic
-	Partitions []Partition
+	Fence      int64       // of the worker's lease
+	Partitions []Partition // none before the topic is first used
 }
 
 // Partition is a partition of it that is there.
@@ -153,11 +154,11 @@ func (k *Keeper) round(ctx context.Context, jobs []Job) {
 	for i := range jobs {
 		job := &jobs[i]
 		table, ok := k.Tables(job.Topic.ID)
-		if !ok || len(job.Partitions) == 0 {
+		if !ok {
 			continue
 		}
 		there[job.Topic.ID] = true
-		k.settle(job.Partitions[0].Fence)
+		k.settle(job.Fence)
 		topic := k.topics[job.Topic.ID]
 		if topic == nil {
 			topic = &keptTopic{starts: map[int32]int64{}, merge: k.now().Add(mergeEvery)}

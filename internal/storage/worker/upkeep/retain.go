@@ -41,7 +41,7 @@ func (k *Keeper) retain(ctx context.Context, table Table, s *tables.State, job *
 	}
 	var gone []tables.File
 	after, err := commit(ctx, table, s, func(s *tables.State) (after *tables.State, err error) {
-		after, gone, err = table.DropBefore(ctx, s, job.Partitions[0].Fence, before)
+		after, gone, err = table.DropBefore(ctx, s, job.Fence, before)
 		return after, err
 	})
 	if err != nil {
@@ -50,7 +50,7 @@ func (k *Keeper) retain(ctx context.Context, table Table, s *tables.State, job *
 	if len(gone) > 0 {
 		k.Observer.UpkeepDone("drop", len(gone))
 		if k.Events != nil {
-			k.Events.RemoteSegments(ctx, job.Partitions[0].Fence, lifecycle.TakenOut(job.Topic, gone))
+			k.Events.RemoteSegments(ctx, job.Fence, lifecycle.TakenOut(job.Topic, gone))
 		}
 	}
 	return after, nil

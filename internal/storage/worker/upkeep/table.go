@@ -33,6 +33,9 @@ func (k *Keeper) keep(ctx context.Context, table Table, job *Job, topic *keptTop
 	if err != nil {
 		return "table", err
 	}
+	if len(job.Partitions) == 0 && len(s.Ends) > 0 { // Redis has lost the logs: leave the table as it is for recovery
+		return "table", topic.measure(ctx, table, s)
+	}
 	if s, err = commit(ctx, table, s, func(s *tables.State) (*tables.State, error) {
 		return table.Describe(ctx, s, job.Topic.Partitions, job.Topic.Configs)
 	}); err != nil {
@@ -44,7 +47,7 @@ func (k *Keeper) keep(ctx context.Context, table Table, job *Job, topic *keptTop
 	if err := topic.measure(ctx, table, s); err != nil {
 		return "table", err
 	}
-	settings, fence := k.Settings(), job.Partitions[0].Fence
+	settings, fence := k.Settings(), job.Fence
 	if s, err = commit(ctx, table, s, func(s *tables.State) (*tables.State, error) {
 		after, n, err := table.Expire(ctx, s, fence, settings.Snapshots)
 		if err == nil && n > 0 {

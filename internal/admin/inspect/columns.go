@@ -42,10 +42,10 @@ func (t *Table) Backfill() (b Backfill) {
 	if t.files == nil {
 		return b
 	}
-	columns := t.found.State.Columns(jsoncolumns.Limits{}).Columns()
+	columns, untypedUntil := t.found.State.Columns(jsoncolumns.Limits{}).Columns(), t.found.State.UntypedUntil()
 	for _, list := range t.files.Data {
 		for _, f := range list {
-			if f.Outdated() || f.NeedsBackfill(columns) {
+			if f.Outdated() || f.NeedsBackfill(columns, untypedUntil) {
 				b.Files, b.Rows, b.Bytes = b.Files+1, b.Rows+f.Rows, b.Bytes+f.Bytes
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
 )
 
-// Which files need rewriting follows from the schema and the manifests alone, so any worker can resume a backfill.
+// Which files need rewriting follows from the metadata and the manifests alone, so any worker can resume a backfill.
 
 // Own reports whether korvet wrote the file: its name begins with its first offset in 20 digits.
 func (f *File) Own() bool {
@@ -28,9 +28,17 @@ func (f *File) counts(id int) bool {
 	return ok
 }
 
+const untypedUntilProperty = "korvet.untyped-until"
+
+// UntypedUntil is the last sequence number before the table got its first typed column, or 0. Engines do not count typed columns
+// in manifests, so only this shows which of their files have none.
+func (s *State) UntypedUntil() int64 {
+	return s.version.Metadata.Properties().GetInt64(untypedUntilProperty, 0)
+}
+
 // NeedsBackfill reports whether the file lacks a pending column, or was written before the topic had typed columns. An engine's file
 // counts as lacking every pending column, because the engine may have copied nulls from a file that did.
-func (f *File) NeedsBackfill(columns []jsoncolumns.Column) bool {
+func (f *File) NeedsBackfill(columns []jsoncolumns.Column, untypedUntil int64) bool {
 	if len(columns) == 0 {
 		return false
 	}
@@ -42,8 +50,7 @@ func (f *File) NeedsBackfill(columns []jsoncolumns.Column) bool {
 		}
 		typed = typed || has
 	}
-	_, counted := counts[datafile.ValueID] // an engine may leave out all counts
-	return (own || counted) && !typed
+	return !typed && (own || f.Sequence <= untypedUntil)
 }
 
 func pending(c jsoncolumns.Column) bool { return c.Role == jsoncolumns.Pending }
@@ -59,7 +66,8 @@ func (t *Table) evolve(ctx context.Context, base *State, fence int64, set *jsonc
 		return nil, err
 	}
 	change, columns := rewrite{read: files}, set.Columns()
-	lacking := func(f *File) bool { return f.NeedsBackfill(columns) }
+	untypedUntil := base.UntypedUntil()
+	lacking := func(f *File) bool { return f.NeedsBackfill(columns, untypedUntil) }
 	if slices.ContainsFunc(columns, pending) && !anyFile(files.Data, lacking) {
 		set, change.blocks, change.promote = set.Promoted(), lacking, true
 	} else {

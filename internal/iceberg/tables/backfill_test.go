@@ -29,6 +29,18 @@ func appendValues(t *testing.T, tb *Table, partition int32, values ...string) {
 	}
 }
 
+// appendWithoutCounts adds a file as engines and earlier versions do: its manifest entry does not count the value column.
+func appendWithoutCounts(t *testing.T, tb *Table, a Added) {
+	t.Helper()
+	entry, err := iceberg.NewDataFileBuilder(newSpec(), iceberg.EntryContentData, a.Location, iceberg.ParquetFile, map[int]any{partitionFieldID: a.Partition}, nil, nil, a.Rows, a.Bytes)
+	if err == nil {
+		_, err = tb.replace(t.Context(), state(t, tb), &replacement{operation: table.OpAppend, add: []iceberg.DataFile{entry.Build()}})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 func currentFiles(t *testing.T, tb *Table) *Files {
 	t.Helper()
 	files, err := tb.Files(t.Context(), state(t, tb))
@@ -159,32 +171,31 @@ func TestBackfillDoesNotRestoreRowsThatWereRemovedMeanwhile(t *testing.T) {
 
 func TestAnEnginesFileFromBeforeTypedColumnsIsBackfilled(t *testing.T) {
 	tb := newTable(t)
-	s := state(t, tb)
-	a := putValues(t, tb, 0, 0, nil, `{"price":10}`)
-	content, err := tb.store.Read(t.Context(), a.Location)
-	a.Location = tb.chain.Location + "/data/00000-0-rewritten.parquet"
-	if err := errors.Join(err, tb.store.Put(t.Context(), a.Location, bytes.NewReader(content))); err != nil {
-		t.Fatal(err)
+	engineWrites := func(partition int32) {
+		a := putValues(t, tb, partition, 0, state(t, tb).Columns(limits), `{"price":10}`)
+		content, err := tb.store.Read(t.Context(), a.Location)
+		a.Location = fmt.Sprintf("%s/data/00000-%d-engine.parquet", tb.chain.Location, partition)
+		if err := errors.Join(err, tb.store.Put(t.Context(), a.Location, bytes.NewReader(content))); err != nil {
+			t.Fatal(err)
+		}
+		appendWithoutCounts(t, tb, a)
 	}
-	if _, err := tb.Append(t.Context(), s, 1, []Added{a}); err != nil {
-		t.Fatal(err)
-	}
-	appendValues(t, tb, 0, `{"price":20}`)
+	engineWrites(0)
+	appendValues(t, tb, 1, `{"price":20}`)
 	mustMerge(t, tb, repairRules())
 	expectColumn(t, tb, "price", "long 10 20")
+	engineWrites(2)
+	if m := mustMerge(t, tb, repairRules()); m.Files != 0 {
+		t.Errorf("an engine's later file was rewritten: %+v", m)
+	}
 }
 
 func TestOutdatedFilesAreRewrittenWithTheColumnsTheyLacked(t *testing.T) {
 	for typed, want := range map[bool]string{true: "string Rome", false: ""} {
 		tb := newTable(t)
-		s := state(t, tb)
 		a := putValues(t, tb, 0, 0, nil, "\ufeff"+`{"city":"Rome"}`)
-		entry, err := iceberg.NewDataFileBuilder(newSpec(), iceberg.EntryContentData, a.Location, iceberg.ParquetFile, map[int]any{partitionFieldID: a.Partition}, nil, nil, a.Rows, a.Bytes)
-		if err == nil {
-			_, err = tb.replace(t.Context(), s, &replacement{operation: table.OpAppend, add: []iceberg.DataFile{entry.Build()}})
-		}
-		if err != nil || !currentFiles(t, tb).Data[0][0].Outdated() {
-			t.Fatalf("no outdated file: %v", err)
+		if appendWithoutCounts(t, tb, a); !currentFiles(t, tb).Data[0][0].Outdated() {
+			t.Fatal("no outdated file")
 		}
 		r := repairRules()
 		r.Typed = typed

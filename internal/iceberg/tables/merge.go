@@ -31,7 +31,8 @@ type MergeRules struct {
 	Limits   jsoncolumns.Limits
 	Declared map[string]string
 
-	backfill []jsoncolumns.Column // the columns that files are checked for
+	backfill     []jsoncolumns.Column // the columns that files are checked for
+	untypedUntil int64                // see State.UntypedUntil
 }
 
 // maxMergeFiles bounds the files of one Merge, about: tiny files cost requests rather than bytes.
@@ -86,7 +87,7 @@ func (t *Table) mergeStep(ctx context.Context, base *State, fence int64, columns
 		return nil, m, err
 	}
 	if r.Typed {
-		r.backfill = columns.list
+		r.backfill, r.untypedUntil = columns.list, base.UntypedUntil()
 	}
 	change, groups, read := rewrite{read: files}, planMerge(files, r), int64(0)
 	for i, g := range groups {

@@ -47,7 +47,7 @@ func planPartition(p int32, files *Files, r *MergeRules) (groups []mergeGroup) {
 		}
 		g.files, g.bytes = append(g.files, f), g.bytes+f.Bytes
 		must = must || among || deleted
-		repair = repair || f.Outdated() || f.NeedsBackfill(r.backfill)
+		repair = repair || f.Outdated() || f.NeedsBackfill(r.backfill, r.untypedUntil)
 		end = max(end, f.Last)
 	}
 	flush()

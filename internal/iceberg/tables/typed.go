@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
@@ -63,6 +64,9 @@ func (t *Table) transactionWith(base *State, columns []jsoncolumns.Column) (*tab
 // withSchema returns the state's metadata with another current schema, and the updates that lead there.
 func (s *State) withSchema(schema *iceberg.Schema) (table.Metadata, []table.Update, error) {
 	updates := []table.Update{table.NewAddSchemaUpdate(schema), table.NewSetCurrentSchemaUpdate(-1)}
+	if last := s.version.Metadata.LastSequenceNumber(); last > 0 && len(typedOf(s.version.Metadata)) == 0 {
+		updates = append(updates, table.NewSetPropertiesUpdate(iceberg.Properties{untypedUntilProperty: strconv.FormatInt(last, 10)}))
+	}
 	m, err := table.UpdateTableMetadata(s.version.Metadata, updates, "")
 	if err != nil {
 		return nil, nil, fmt.Errorf("change columns: %w", err)

@@ -48,13 +48,14 @@ type group struct {
 
 // chunk is one column of a row group.
 type chunk struct {
-	leaf        leaf
-	codec       int64
-	start, end  int64
-	dictionary  int64 // the end of the dictionary page at start; start where there is none
-	pages       []page
-	least, most int64 // the bounds of all; of columns of int64
-	bounded     bool
+	leaf         leaf
+	codec        int64
+	start, end   int64
+	uncompressed int64 // bytes, as the footer claims
+	dictionary   int64 // the end of the dictionary page at start; start where there is none
+	pages        []page
+	least, most  int64 // the bounds of all; of columns of int64
+	bounded      bool
 }
 
 // page is where a page of a column is and which rows it has.
@@ -202,7 +203,7 @@ func (f *File) chunk(rg *rowGroup, l leaf) (*chunk, error) {
 		return nil, fmt.Errorf("%w: there are %d", ErrCorrupt, len(rg.chunks))
 	}
 	m := &rg.chunks[l.column]
-	k := &chunk{leaf: l, codec: m.codec, start: m.data, least: math.MinInt64, most: math.MaxInt64}
+	k := &chunk{leaf: l, codec: m.codec, uncompressed: m.uncompressed, start: m.data, least: math.MinInt64, most: math.MaxInt64}
 	if m.dictionary > 0 {
 		k.start = min(k.start, m.dictionary)
 	}

@@ -39,6 +39,7 @@ type rowGroup struct {
 type chunkMeta struct {
 	kind, codec, values        int64
 	data, dictionary, stored   int64 // offsets of the file; bytes
+	uncompressed               int64 // bytes
 	offsetIndex, columnIndex   area
 	least, most                []byte
 	elsewhere, encrypted, read bool
@@ -153,6 +154,8 @@ func (t *thrift) columnMeta(kind byte, m *chunkMeta) {
 			m.codec = t.int(kind)
 		case 5:
 			m.values = t.int(kind)
+		case 6:
+			m.uncompressed = t.int(kind)
 		case 7:
 			m.stored = t.int(kind)
 		case 9:

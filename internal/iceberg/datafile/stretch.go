@@ -62,6 +62,16 @@ func (f *File) Stretches(ctx context.Context, src Source, bytes, rows int64) ([]
 	return list, nil
 }
 
+// CompressionRatio estimates how many bytes a byte of the file becomes when it is decoded; at least 1.
+func (f *File) CompressionRatio() float64 {
+	stored, uncompressed := 1.0, 0.0
+	for _, g := range f.groups {
+		stored += float64(g.heavy.end - g.heavy.start)
+		uncompressed += float64(g.heavy.uncompressed)
+	}
+	return max(1, uncompressed/stored)
+}
+
 // bounds tells between what a column's values in rows are.
 func (g *group) bounds(leaf int, from, to int64) (least, most int64) {
 	pages := g.chunks[leaf].pages

@@ -88,11 +88,11 @@ func (r *Reader) fail(run []*pieceEntry, err error) {
 
 // ahead sees to it that the stretches from one on, of so many bytes of the file, are there soon. It reports whether that goes
 // beyond the file's end.
-func (r *Reader) ahead(d *dataFile, stretch int) (beyond bool) {
-	bytes := r.AheadBytes
+func (r *Reader) ahead(d *dataFile, stretch int, window int64) (beyond bool) {
+	bytes := window
 	for i := stretch; i < len(d.stretches) && bytes > 0; i++ {
 		if !r.pieces.has(pieceKey{d.location, i}) {
-			if bytes <= r.AheadBytes/2 && i+1 < len(d.stretches) { // soon it is more at once
+			if bytes <= window/2 && i+1 < len(d.stretches) { // soon it is more at once
 				return false
 			}
 			r.pieces.release(r.piece(d, i, bytes))

@@ -21,7 +21,7 @@ type ReaderSettings struct {
 	Loads        int            // files read side by side
 	StretchBytes int64          // of a data file, which are decoded and kept together
 	StretchRows  int64          // the same in rows: whichever comes first
-	AheadBytes   int64          // of a data file, which are read in advance for a consumer that reads on
+	AheadBytes   int64          // of decoded records, read ahead for one consumer at most
 	Turns        datafile.Turns // of decoding; nil: as many at once as there are files
 }
 
@@ -29,7 +29,7 @@ type ReaderSettings struct {
 func DefaultReaderSettings() ReaderSettings {
 	return ReaderSettings{
 		IndexBytes: 1 << 30, CacheBytes: 128 << 20, Stale: 30 * time.Second, Loads: 8,
-		StretchBytes: 256 << 10, StretchRows: 1000, AheadBytes: 1 << 20,
+		StretchBytes: 256 << 10, StretchRows: 1000, AheadBytes: 32 << 20,
 	}
 }
 
@@ -59,6 +59,7 @@ type Reader struct {
 	begun   string // the file that was begun last because the one before was nearly read
 	slots   chan struct{}
 	prepare chan struct{}
+	cursors cursors
 }
 
 var _ partition.Remote = (*Reader)(nil)
@@ -96,6 +97,13 @@ func (r *Reader) read(ctx context.Context, ref partition.Ref, q partition.Remote
 		return q.From, r.failed(ref, err)
 	}
 	w := walk{Reader: r, ref: ref, q: q, filter: filter, sink: sink, next: q.From}
+	progress, consumers := r.cursors.find(cursor{ref, q.From}, r.now())
+	w.window = r.aheadWindow(int64(q.Bytes), progress, consumers)
+	defer func() {
+		if w.moved && filter == nil {
+			r.cursors.move(cursor{ref, q.From}, w.next, progress+int64(q.Bytes))
+		}
+	}()
 	var gone *snapshot
 	for w.next < q.End && !w.enough {
 		s, end, err := x.ofLog(ctx, ref.Partition, &q, w.next, r.Stale)

@@ -43,7 +43,7 @@ type rig struct {
 // small settings have a file of some thousand records divided into many stretches.
 func small() ReaderSettings {
 	s := DefaultReaderSettings()
-	s.StretchRows, s.AheadBytes = 100, 4<<10
+	s.StretchRows, s.AheadBytes = 100, 16<<10
 	return s
 }
 

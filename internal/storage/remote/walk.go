@@ -24,6 +24,7 @@ type walk struct {
 	next     int64 // offset to go on with
 	enough   bool  // the sink wants no more
 	moved    bool  // records were passed on: the reader reads on
+	window   int64 // decoded bytes to read ahead
 	rec      record.Record
 }
 
@@ -51,13 +52,15 @@ func (w *walk) file(ctx context.Context, f *tables.File, d *dataFile) error {
 	if err != nil {
 		return err
 	}
+	ratio := d.file.CompressionRatio()
+	wanted, ahead := int64(float64(w.q.Bytes)/ratio), int64(float64(w.window)/ratio)
 	i := sort.Search(len(d.stretches), func(i int) bool { return d.stretches[i].Most >= w.next })
 	for ; i < len(d.stretches) && d.stretches[i].Least < w.q.End; i++ {
 		if !w.filter.wantsStretch(&d.stretches[i]) {
 			continue
 		}
-		err := w.use(ctx, d, i, int64(w.q.Bytes)/packedGuess, func(p *piece) {
-			if w.filter == nil && (w.q.Ahead || w.moved) && w.ahead(d, i+1) { // not for one who only looks at a place
+		err := w.use(ctx, d, i, wanted, func(p *piece) {
+			if w.filter == nil && (w.q.Ahead || w.moved) && w.ahead(d, i+1, ahead) { // not for one who only looks at a place
 				w.nextFile(f)
 			}
 			for k := find(p, w.next); k < p.Len() && !w.enough; k++ {
@@ -83,12 +86,9 @@ func (w *walk) nextFile(f *tables.File) {
 	w.begun = location
 	w.mu.Unlock()
 	if !begun {
-		w.Prepare(w.ref, partition.RemoteRead{From: list[0].first, End: w.q.End, Bytes: int(w.AheadBytes) * packedGuess, Epochs: w.q.Epochs})
+		w.Prepare(w.ref, partition.RemoteRead{From: list[0].first, End: w.q.End, Bytes: int(w.window / 2), Epochs: w.q.Epochs})
 	}
 }
-
-// packedGuess is about how many times smaller records are in a data file.
-const packedGuess = 4
 
 // pass gives the sink one row, unless a row with its offset came before: clients do not get over offsets that stand still.
 func (w *walk) pass(p *piece, k int, deleted *datafile.Positions) {

@@ -40,7 +40,6 @@ func (b *Broker) apiSettings() api.Settings {
 	s := api.DefaultSettings()
 	s.MaxControlRequestBytes = int(c.MaxControlRequestBytes)
 	s.MaxDecompressedBytes = int(c.MaxDecompressedBytes)
-	s.ProduceTimeout = c.ProduceTimeout
 	s.MaxBatchRecords = c.MaxBatchRecords
 	s.MaxBatchDecompressedBytes = int(c.MaxBatchDecompressedBytes)
 	s.FetchMaxBytes = int(c.FetchMaxBytes)

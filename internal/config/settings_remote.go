@@ -96,8 +96,6 @@ func remoteKafkaSettings() []setting {
 			doc: "Maximum bytes per second that copying and merging write together. The default is no limit."},
 		{name: "korvet.broker.remote-log-metadata-topic-num-partitions", def: "50", field: func(c *Config) any { return &of(c).LogPartitions }, check: between(1, 10_000),
 			doc: "Partition count with which [`__remote_log_metadata`](remote-log-metadata.md) is created."},
-		{name: "korvet.storage.worker.high-water-percent", def: "60", field: func(c *Config) any { return &c.Storage.Worker.HighWaterPercent }, check: between(5, 70),
-			doc: "Share of Redis's `maxmemory` above which tiered topics leave Redis ahead of their local retention: large open segments are sealed and copied, and copied segments are dropped, oldest first. It must not lie above 70, where producers begin to be throttled."},
 		{name: "korvet.broker.remote-log-manager-copier-thread-pool-size", kafka: "remote.log.manager.copier.thread.pool.size", dynamic: true, pool: true, def: "10", field: func(c *Config) any { return &of(c).CopyThreads }, check: between(1, 1000),
 			doc: "Maximum partitions copied concurrently. As in Kafka, a dynamic change can at most halve or double it."},
 		{name: "korvet.broker.remote-fetch-max-wait-ms", kafka: "remote.fetch.max.wait.ms", dynamic: true, def: "500ms", field: func(c *Config) any { return &of(c).FetchMaxWait }, check: between(1, math.MaxInt32),

@@ -151,19 +151,10 @@ func (p *produceCall) start(part *producePartition, refusal error) {
 		AllReplicas:   p.acks == -1,
 		MinReplicas:   max(part.view.MinInsyncReplicas, 1),
 		LogAppendTime: part.view.LogAppendTime,
-		TimeoutMs:     p.timeout(),
+		TimeoutMs:     int64(max(p.timeoutMs, 0)),
 		Values:        part.view.values,
 		Segment:       part.view.segment(),
 	}, part.finish)
-}
-
-// timeout is the smaller of the client's limit and ours, in ms; 0 stands for none.
-func (p *produceCall) timeout() int64 {
-	ours, theirs := p.api.settings.ProduceTimeout.Milliseconds(), int64(max(p.timeoutMs, 0))
-	if ours == 0 || theirs == 0 {
-		return max(ours, theirs)
-	}
-	return min(ours, theirs)
 }
 
 // admit validates one partition's records.

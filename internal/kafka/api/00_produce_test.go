@@ -185,9 +185,9 @@ func TestProducePassesItsWishesToTheLog(t *testing.T) {
 		timeoutMs int32
 		want      partition.AppendOptions
 	}{
-		{-1, 30_000, partition.AppendOptions{AllReplicas: true, MinReplicas: 2, LogAppendTime: true, TimeoutMs: 5000, Segment: segments}},
+		{-1, 30_000, partition.AppendOptions{AllReplicas: true, MinReplicas: 2, LogAppendTime: true, TimeoutMs: 30_000, Segment: segments}},
 		{1, 100, partition.AppendOptions{MinReplicas: 2, LogAppendTime: true, TimeoutMs: 100, Segment: segments}},
-		{-1, 0, partition.AppendOptions{AllReplicas: true, MinReplicas: 2, LogAppendTime: true, TimeoutMs: 5000, Segment: segments}},
+		{-1, 0, partition.AppendOptions{AllReplicas: true, MinReplicas: 2, LogAppendTime: true, Segment: segments}},
 	} {
 		req := produceOf("safe", valuesOf("a"))
 		req.Acks, req.TimeoutMillis = c.acks, c.timeoutMs

@@ -10,8 +10,6 @@ type Settings struct {
 	MaxControlRequestBytes int
 	// MaxDecompressedBytes bounds the decompressed records of all batches that wait to be appended.
 	MaxDecompressedBytes int
-	// ProduceTimeout bounds the wait for an append's outcome, beside the client's own limit. 0: only the client's.
-	ProduceTimeout time.Duration
 	// MaxBatchRecords and MaxBatchDecompressedBytes bound one batch; above, it is refused with MESSAGE_TOO_LARGE.
 	MaxBatchRecords           int
 	MaxBatchDecompressedBytes int
@@ -38,7 +36,6 @@ func DefaultSettings() Settings {
 	return Settings{
 		MaxControlRequestBytes:    8 << 20,
 		MaxDecompressedBytes:      96 << 20,
-		ProduceTimeout:            5 * time.Second,
 		MaxBatchRecords:           150_000,
 		MaxBatchDecompressedBytes: 16 << 20,
 		FetchMaxBytes:             55 << 20,

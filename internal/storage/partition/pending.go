@@ -32,9 +32,16 @@ func (w *pending) expired(now time.Duration) bool { return w.deadline > 0 && w.d
 
 // restartTimeout gives a batch its full timeout again when it is first sent. Under overload batches leave the queue just before
 // their deadline: they would be written, answered as timed out, and written again by the producer's retry.
+//
+// Only idempotence makes that retry harmless. Other batches wait longer, within the client's own timeout, so that a Redis that
+// pauses for a fork or a slow disk does not duplicate them.
 func (w *pending) restartTimeout(now time.Duration) {
-	if w.deadline > 0 && !w.sent {
-		w.deadline += now - w.began
+	const longerWithoutIdempotence = 4 // by default 25 s in all, below a client's request timeout of 30 s
+	if timeout := w.deadline - w.began; w.deadline > 0 && !w.sent {
+		if w.batch.ProducerID < 0 {
+			timeout = max(timeout, min(longerWithoutIdempotence*timeout, time.Duration(w.opt.TimeoutMs)*time.Millisecond))
+		}
+		w.deadline = now + timeout
 	}
 	w.sent = true
 }

@@ -128,7 +128,7 @@ func (b *Broker) openServer(p *parts, schema *topicconfig.Schema) {
 // openLogs opens the partitions' side. It asks Redis nothing yet.
 func (b *Broker) openLogs(p *parts, options redisstream.Options) {
 	self := p.store.Self()
-	owner := fmt.Sprintf("%d/%s", self.ID, self.BootID)
+	owner := ownerName(self)
 	if b.cfg.Broker.Enabled {
 		p.owner = b.lockOwner(p.store.ID(), self.ID, owner)
 	}

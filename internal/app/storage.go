@@ -3,7 +3,10 @@ package app
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/worker"
 	"github.com/korvet-io/korvet/internal/storage/worker/compaction"
@@ -16,7 +19,7 @@ func (b *Broker) openStorage(p *parts, owner string) {
 		return
 	}
 	if !b.cfg.Broker.Enabled {
-		owner = fmt.Sprintf("worker/%s", p.store.Self().BootID)
+		owner = workerOwner + p.store.Self().BootID.String()
 	}
 	log := b.log.With(componentKey, "worker")
 	compactor := compaction.New(p.shard, int64(w.CompactionBytes)/int64(w.CompactionThreads), b.metrics, log)
@@ -27,7 +30,7 @@ func (b *Broker) openStorage(p *parts, owner string) {
 	copier := b.copier(p)
 	d := worker.Dependencies{
 		Topics: p.store, TableList: p.store, Redis: p.shard, Observer: b.metrics, Log: log, Gone: p.owner.isGone, Compactor: compactor,
-		Copier: copier,
+		Copier: copier, Absent: p.absent,
 	}
 	if p.tier != nil {
 		d.Provisioner = p.tiering.provisioner
@@ -42,6 +45,18 @@ func (b *Broker) openStorage(p *parts, owner string) {
 		worker.Settings{Namespace: b.cfg.Namespace, Owner: owner, Tick: w.Tick, Lease: w.Lease, Passes: w.CompactionThreads, HighWater: w.HighWaterPercent},
 		d,
 	)
+}
+
+// workerOwner begins the owner name of a worker without a broker, which sends no heartbeats.
+const workerOwner = "worker/"
+
+// ownerName names one start of a broker in leases.
+func ownerName(n metadata.Node) string { return fmt.Sprintf("%d/%s", n.ID, n.BootID) }
+
+// absent reports whether an owner is a broker that is no longer in the cluster.
+func (p *parts) absent(owner string) bool {
+	return !strings.HasPrefix(owner, workerOwner) && p.store.Healthy() &&
+		!slices.ContainsFunc(p.store.Nodes(), func(n metadata.Node) bool { return ownerName(n) == owner })
 }
 
 // full wakes the storage worker: Redis refused a write.

@@ -5,7 +5,9 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -60,15 +62,20 @@ func TestBrokerRestartedOnAFullRedisRecovers(t *testing.T) {
 	job.Verify(t)
 }
 
-func TestAnotherBrokerRelievesRedisWhenTheWorkerStops(t *testing.T) {
+func TestAnotherBrokerRelievesRedisWhenTheWorkerEnds(t *testing.T) {
 	t.Parallel()
-	p := harness.StartProduction(t, harness.Profile{FileTier: true, MaxMemory: "64mb"})
-	job := tieredJob(t, p, 6)
-	job.Produce(t, 80e6)
-	job.Seeds = []string{p.AddBroker().Addr}
-	p.Brokers[0].Stop()
-	job.Produce(t, 100e6)
-	job.Verify(t)
+	for name, end := range map[string]func(*harness.Broker){"stopped": (*harness.Broker).Stop, "killed": (*harness.Broker).Kill9} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := harness.StartProduction(t, harness.Profile{FileTier: true, MaxMemory: "64mb"})
+			job := tieredJob(t, p, 6)
+			job.Produce(t, 60e6)
+			job.Seeds = []string{p.AddBroker().Addr}
+			end(p.Brokers[0])
+			job.Produce(t, 80e6)
+			job.Verify(t)
+		})
+	}
 }
 
 func TestReadyzReportsAFullRedis(t *testing.T) {
@@ -109,4 +116,25 @@ func TestTopicTieredLaterGetsAnEmptyTable(t *testing.T) {
 	harness.Command(t, "topics", "--bootstrap-server", b.Addr, "--create", "--topic", "late")
 	harness.Command(t, "topics", "--bootstrap-server", b.Addr, "--alter", "--topic", "late", "--config", "remote.storage.enable=true")
 	awaitPage(t, b, "/iceberg/v1/namespaces/korvet/tables/late", "metadata-location", true)
+}
+
+// A write that lands after it was answered as timed out would be written again by the producer.
+func TestPausedRedisDuplicatesNothingWithoutIdempotence(t *testing.T) {
+	t.Parallel()
+	p := harness.StartProduction(t, harness.Profile{FileTier: true})
+	job := tieredJob(t, p, 1)
+	job.Options = []kgo.Opt{kgo.DisableIdempotentWrite(), kgo.MaxBufferedRecords(10), kgo.ProducerLinger(0), kgo.ProduceRequestTimeout(30 * time.Second)}
+	pause := sync.OnceFunc(func() {
+		p.Redis.Pause()
+		time.AfterFunc(7*time.Second, p.Redis.Resume) // longer than korvet.broker.produce-timeout
+	})
+	value := job.Value
+	job.Value = func(i int) []byte {
+		if i == 500 { // beyond the producer's buffer, so writes are in flight
+			pause()
+		}
+		return value(i)
+	}
+	job.Produce(t, 1e6)
+	job.Verify(t)
 }

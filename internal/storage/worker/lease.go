@@ -48,8 +48,14 @@ func (s *Storage) hold(ctx context.Context) error {
 
 func (s *Storage) request(held int64, length time.Duration) redisstream.LeaseRequest {
 	return redisstream.LeaseRequest{
-		Key: s.Namespace + ":storage:worker", Owner: s.Owner, LengthMs: length.Milliseconds(), Held: held, Gone: s.Gone,
+		Key: s.Namespace + ":storage:worker", Owner: s.Owner, LengthMs: length.Milliseconds(), Held: held, Gone: s.mayReplace,
 	}
+}
+
+// mayReplace reports whether another worker's lease need not be waited for. Under memory pressure producers would stop
+// for that time, so missing heartbeats are reason enough. If the worker still runs, its fence number keeps it harmless.
+func (s *Storage) mayReplace(owner string) bool {
+	return s.Gone != nil && s.Gone(owner) || s.Absent != nil && s.relief.pressed(s.now()) && s.Absent(owner)
 }
 
 // leave forgets a lease that is no longer this process's. Passes made under it end.

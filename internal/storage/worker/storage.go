@@ -102,6 +102,8 @@ type Dependencies struct {
 	}
 	// Gone tells whether another worker's process is provably dead, so that its lease need not be waited for. It may be nil.
 	Gone func(owner string) bool
+	// Absent reports whether another worker belongs to a broker whose heartbeats have stopped. It may be nil.
+	Absent func(owner string) bool
 	// Ticked is called after each look at all partitions, with the number of the lease. It must not block; it may be nil.
 	Ticked func(fence int64)
 }

@@ -60,6 +60,20 @@ func TestReadyzGivesTheReasonsWhyTheBrokerIsNotReady(t *testing.T) {
 	}
 }
 
+func TestReadyzShowsNoPassword(t *testing.T) {
+	failure := func() []string { return []string{`open "postgres://korvet:Sesame@db/lake": refused`} }
+	const masked = `open "postgres://korvet:********@db/lake": refused` + "\n"
+	for want, o := range map[string]Options{
+		masked:          {NotReady: failure},
+		"ok\n" + masked: {NotReady: func() []string { return nil }, Notes: failure},
+	} {
+		o.Metrics = http.NotFoundHandler()
+		if _, body := get(t, serve(t, o)+"/readyz"); body != want {
+			t.Errorf("got %q, want %q", body, want)
+		}
+	}
+}
+
 func TestLivezAnswersAlsoWhenTheBrokerIsNotReady(t *testing.T) {
 	url := serve(t, Options{NotReady: func() []string { return []string{"no"} }, Metrics: http.NotFoundHandler()})
 	if code, body := get(t, url+"/livez"); code != 200 || body != "ok\n" {

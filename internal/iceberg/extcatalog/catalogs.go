@@ -79,7 +79,7 @@ func (s *Settings) database() error {
 	driver, dialect := "", ""
 	switch scheme {
 	case "sqlite":
-		driver, dialect, s.URI = "sqlite", "sqlite", rest
+		driver, dialect, s.URI = "sqlite", "sqlite", sqliteSource(rest)
 	case "postgres", "postgresql":
 		driver, dialect, s.URI = "pg", "postgres", "postgres://"+rest
 	case "mysql":
@@ -89,6 +89,19 @@ func (s *Settings) database() error {
 	}
 	s.Properties[icesql.DriverKey], s.Properties[icesql.DialectKey] = driver, dialect
 	return nil
+}
+
+// sqliteSource makes connections wait up to 10 s for a locked database, unless the URI says otherwise. Write transactions lock at
+// their start, because SQLite does not wait when one that has already read needs the lock.
+func sqliteSource(source string) string {
+	file, query, _ := strings.Cut(source, "?")
+	if !strings.Contains(query, "_timeout") {
+		query += "&_busy_timeout=10000"
+	}
+	if !strings.Contains(query, "_txlock") {
+		query += "&_txlock=immediate"
+	}
+	return file + "?" + strings.TrimPrefix(query, "&")
 }
 
 var usedStore sync.Once

@@ -205,3 +205,34 @@ func TestOutdatedFilesAreRewrittenWithTheColumnsTheyLacked(t *testing.T) {
 		expectColumn(t, tb, "city", want)
 	}
 }
+
+func TestFilesMergedWhileRawAreBackfilledLater(t *testing.T) {
+	tb := newTable(t)
+	appendValues(t, tb, 0, `{"price":10}`)
+	for i := range int64(4) {
+		if _, err := tb.Append(t.Context(), state(t, tb), 1, []Added{putValues(t, tb, 0, 1+i, nil, `{"price":0.5}`)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if m := mustMerge(t, tb, mergeRules(1<<20)); m.Files != 4 {
+		t.Errorf("merged %+v, want the four raw files", m)
+	}
+	expectColumn(t, tb, "price", "long 10 null null null null")
+	mustMerge(t, tb, repairRules())
+	expectColumn(t, tb, "price", "double 10 0.5 0.5 0.5 0.5")
+}
+
+func TestAMergeThatYieldsCommitsWhatItHasRead(t *testing.T) {
+	tb := newTable(t)
+	for i := range int32(8) {
+		appendValues(t, tb, i/4, fmt.Sprintf(`{"n":%d}`, i))
+	}
+	r := mergeRules(1 << 20)
+	r.MinFiles, r.Yield = 2, func() bool { return true }
+	for step := range 6 {
+		if m := mustMerge(t, tb, r); m.Files != 2 || m.More != (step < 5) {
+			t.Fatalf("step %d: %+v", step, m)
+		}
+		expectColumn(t, tb, "n", "long 0 1 2 3 4 5 6 7")
+	}
+}

@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -24,6 +25,10 @@ type MergeRules struct {
 	Options     datafile.Options // of the files it writes; typed columns are those of the table
 	// Slow reads a data file that is being written no faster than it may be sent; nil: as fast as it goes.
 	Slow func(ctx context.Context, r io.Reader) io.Reader
+	// Yield is asked between files. When it is true, Merge commits what it has rewritten and leaves the rest. It may be nil.
+	Yield func() bool
+	// Skip holds the locations of files that are left as they are: see UnreadableError.
+	Skip map[string]bool
 	// RepairOnly restricts Merge to files that give wrong answers: outdated ones, and those that need a backfill.
 	RepairOnly bool
 	// Typed says that the topic has typed columns, within Limits and with the Declared types by field.
@@ -33,7 +38,10 @@ type MergeRules struct {
 
 	backfill     []jsoncolumns.Column // the columns that files are checked for
 	untypedUntil int64                // see State.UntypedUntil
+	columns      fileColumns          // of the new files
 }
+
+func (r *MergeRules) yields() bool { return r.Yield != nil && r.Yield() }
 
 // maxMergeFiles bounds the files of one Merge, about: tiny files cost requests rather than bytes.
 const maxMergeFiles = 2000
@@ -89,13 +97,14 @@ func (t *Table) mergeStep(ctx context.Context, base *State, fence int64, columns
 	if r.Typed {
 		r.backfill, r.untypedUntil = columns.list, base.UntypedUntil()
 	}
-	change, groups, read := rewrite{read: files}, planMerge(files, r), int64(0)
+	r.columns = columns
+	change, groups, read, count := rewrite{read: files}, planMerge(files, r), int64(0), 0
 	for i, g := range groups {
-		if read += g.bytes; i > 0 && (read > r.MaxBytes || len(change.sources) >= maxMergeFiles) {
+		if read += g.bytes; i > 0 && (read > r.MaxBytes || count >= maxMergeFiles) {
 			groups, m.More = groups[:i], true
 			break
 		}
-		change.sources = append(change.sources, g.files...)
+		count += len(g.files)
 	}
 	if len(groups) == 0 {
 		return base, m, nil
@@ -107,11 +116,14 @@ func (t *Table) mergeStep(ctx context.Context, base *State, fence int64, columns
 		t.discard(ctx, change.written)
 		return base, Merged{}, nil
 	}
+	for _, g := range groups {
+		change.sources = append(change.sources, g.files...)
+	}
 	s, err := t.commitRewrite(ctx, fence, &change)
 	if err != nil {
 		return nil, Merged{}, err
 	}
-	m.Files = len(change.sources)
+	m.Files, m.More = len(change.sources), m.More || len(change.sources) < count
 	for _, a := range change.written {
 		m.Bytes += a.Bytes
 	}
@@ -119,13 +131,16 @@ func (t *Table) mergeStep(ctx context.Context, base *State, fence int64, columns
 }
 
 // mergeGroups rewrites groups and returns the new files in their order. After an error it deletes them.
+// If it yields, it shortens the groups to the files that it has read.
 func (t *Table) mergeGroups(ctx context.Context, columns fileColumns, files *Files, groups []mergeGroup, r *MergeRules, threads int) ([]Added, error) {
 	written := make([][]Added, len(groups))
 	all, ctx := errgroup.WithContext(ctx)
 	all.SetLimit(threads)
 	for i := range groups {
 		all.Go(func() (err error) {
-			if err = ctx.Err(); err == nil {
+			if i > 0 && r.yields() {
+				groups[i].files = nil
+			} else if err = ctx.Err(); err == nil {
 				written[i], err = t.mergeGroup(ctx, columns, files, &groups[i], r)
 			}
 			return err
@@ -155,17 +170,24 @@ func (t *Table) mergeGroup(ctx context.Context, columns fileColumns, files *File
 	defer cancel()
 	rows := newMergedRows(ctx, t, g, deleted)
 	rows.until = g.until
+	rows.yield = func() bool { return len(g.files)-len(rows.waiting) >= 2 && r.yields() } // fewer files would be no progress
 	defer rows.stop()
+	if !slices.ContainsFunc(g.files, func(f File) bool { return !columns.staysUntyped(&f) }) {
+		columns = fileColumns{}
+	}
 	for {
 		row, err := rows.peek()
 		if err != nil || row == nil {
+			if rows.yielded {
+				g.files = g.files[:len(g.files)-len(rows.waiting)]
+			}
 			return written, err
 		}
 		a := Added{Partition: g.partition}
 		a.Location = fmt.Sprintf("%s/data/partition=%d/%020d-%d-%s.parquet", t.chain.Location, g.partition, row.Offset, g.files[len(g.files)-1].Last, strings.ToLower(rand.Text()[:13]))
 		written = append(written, a)
 		if err := t.mergeFile(ctx, columns, &written[len(written)-1], rows, r); err != nil {
-			return written, err
+			return written, cmp.Or(rows.err, err)
 		}
 	}
 }

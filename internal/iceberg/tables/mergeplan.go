@@ -39,10 +39,15 @@ func planPartition(p int32, files *Files, r *MergeRules) (groups []mergeGroup) {
 	}
 	g.partition = p
 	for _, f := range files.Data[p] {
+		if r.Skip[f.Location] {
+			flush()
+			continue
+		}
 		among := len(g.files) > 0 && f.First <= end
 		deleted := slices.ContainsFunc(files.Deletes, func(d Deletes) bool { return d.Concerns(&f) })
 		small := f.Bytes < r.TargetBytes/4*3
-		if !among && (g.bytes >= r.TargetBytes || len(g.files) >= max(maxMergeFiles, r.MinFiles) || !small && !deleted) {
+		mixed := len(g.files) > 0 && r.columns.staysUntyped(&f) != r.columns.staysUntyped(&g.files[0])
+		if !among && (mixed || g.bytes >= r.TargetBytes || len(g.files) >= max(maxMergeFiles, r.MinFiles) || !small && !deleted) {
 			flush()
 		}
 		g.files, g.bytes = append(g.files, f), g.bytes+f.Bytes

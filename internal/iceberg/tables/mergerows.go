@@ -2,6 +2,7 @@ package tables
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -25,7 +26,18 @@ type mergedRows struct {
 	twice   bool       // rows of one offset are all given, not the first alone
 	head    *rowCursor // whose row was given
 	err     error
+	yield   func() bool // optional: ends the rows early, at a point where no file is partly read
+	yielded bool
 }
+
+// UnreadableError names a data file that is missing, damaged or denied, as opposed to a store that does not answer.
+type UnreadableError struct {
+	Location string
+	Err      error
+}
+
+func (e *UnreadableError) Error() string { return e.Location + ": " + e.Err.Error() }
+func (e *UnreadableError) Unwrap() error { return e.Err }
 
 // rowCursor reads one file.
 type rowCursor struct {
@@ -108,7 +120,11 @@ func (t *Table) rows(ctx context.Context, f *File, deleted *datafile.Positions, 
 		if err == nil && !stopped && read+deleted.Count() != d.Rows() { // none may be lost, whatever an engine has written
 			err = fmt.Errorf("%w: %d rows by offset, %d deleted, of %d", datafile.ErrCorrupt, read, deleted.Count(), d.Rows())
 		}
-		if err != nil && *failed == nil {
+		switch {
+		case err == nil || *failed != nil:
+		case errors.Is(unreadable(err), ErrRefused):
+			*failed = &UnreadableError{Location: location, Err: err}
+		default:
 			*failed = fmt.Errorf("%s: %w", location, err)
 		}
 	}
@@ -117,6 +133,10 @@ func (t *Table) rows(ctx context.Context, f *File, deleted *datafile.Positions, 
 // peek is the next row; nil: there is none.
 func (m *mergedRows) peek() (*datafile.Row, error) {
 	for m.head == nil && m.err == nil {
+		if m.yielded || len(m.open) == 0 && m.yield != nil && m.yield() {
+			m.yielded = true
+			return nil, nil
+		}
 		if len(m.waiting) > 0 && (len(m.open) == 0 || m.waiting[0].file.First <= m.least().row.Offset) {
 			c := m.waiting[0]
 			m.waiting = m.waiting[1:]

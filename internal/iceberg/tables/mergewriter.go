@@ -18,6 +18,14 @@ type rowWriter interface {
 type fileColumns struct {
 	list  []jsoncolumns.Column
 	learn *jsoncolumns.Set // receives the values that do not fit; may be nil
+
+	untypedUntil int64 // see State.UntypedUntil
+}
+
+// staysUntyped reports whether a file has no typed columns and must be rewritten without them. Fixed columns cannot widen for its
+// values, and a file that has them would not be backfilled later.
+func (c fileColumns) staysUntyped(f *File) bool {
+	return c.learn == nil && f.NeedsBackfill(c.list, c.untypedUntil)
 }
 
 // learning writes a set's present columns. If the set changes meanwhile, the files lack values and must be discarded.
@@ -25,7 +33,7 @@ func learning(set *jsoncolumns.Set) fileColumns { return fileColumns{list: set.C
 
 // fixedColumns writes a state's columns, except pending ones: a file that has those is taken to have all their values.
 func fixedColumns(s *State) fileColumns {
-	return fileColumns{list: jsoncolumns.Without(jsoncolumns.Pending, typedOf(s.version.Metadata))}
+	return fileColumns{list: jsoncolumns.Without(jsoncolumns.Pending, typedOf(s.version.Metadata)), untypedUntil: s.UntypedUntil()}
 }
 
 // newRowWriter begins a data file of a partition.

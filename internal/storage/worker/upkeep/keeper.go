@@ -87,6 +87,7 @@ type Keeper struct {
 	running sync.WaitGroup
 	mu      sync.Mutex
 	busy    bool
+	next    func() // the round of the latest tick, until it starts
 	// The rest is the running round's.
 	topics   map[uuid.UUID]*keptTopic
 	fence    int64
@@ -99,7 +100,10 @@ type keptTopic struct {
 	starts                map[int32]int64 // log starts as the round before saw them
 	reclaim, sweep, merge time.Time       // when these are due
 	repair                time.Time       // before it, a failed rewrite is not tried again
-	failed                string          // what was logged last
+	turn                  time.Time       // when its files were last maintained
+	unreadable            map[string]bool // locations of the files that merges skip
+	reread                time.Time       // when those are tried again
+	failed, filesFailed   string          // what was logged last for keep and for maintainFiles
 	// What the table held when it was seen last.
 	snapshots, files, deletes, bytes int64
 }
@@ -128,27 +132,43 @@ type Partition struct {
 	SealedBytes map[int64]int64
 }
 
-// Keep begins a round over all topics with tables, unless one is running: the store may be slow, and the ticks do not wait.
+// Keep begins a round over all topics with tables, and does not wait: the store may be slow. A round that is still running cuts its
+// file maintenance short, and the new one follows it.
 func (k *Keeper) Keep(ctx context.Context, jobs []Job) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	k.next = func() { k.round(ctx, jobs) }
 	if k.busy {
 		return
 	}
 	k.busy = true
 	k.running.Go(func() {
-		k.round(ctx, jobs)
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		k.busy = false
+		for round := k.takeNext(); round != nil; round = k.takeNext() {
+			round()
+		}
 	})
+}
+
+func (k *Keeper) takeNext() func() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	round := k.next
+	k.next, k.busy = nil, round != nil
+	return round
+}
+
+func (k *Keeper) roundWaits() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.next != nil
 }
 
 // Wait returns when no round is running.
 func (k *Keeper) Wait() { k.running.Wait() }
 
-// round keeps one table after another. What fails at one does not hold up the others.
+// round applies retention and expiry to all tables, then maintains their files. What fails at one does not hold up the others.
 func (k *Keeper) round(ctx context.Context, jobs []Job) {
+	var ready []*Job
 	there := map[uuid.UUID]bool{}
 	snapshots, files, deletes, bytes := map[string]int64{}, map[string]int64{}, map[string]int64{}, map[string]int64{}
 	for i := range jobs {
@@ -161,14 +181,17 @@ func (k *Keeper) round(ctx context.Context, jobs []Job) {
 		k.settle(job.Fence)
 		topic := k.topics[job.Topic.ID]
 		if topic == nil {
-			topic = &keptTopic{starts: map[int32]int64{}, merge: k.now().Add(mergeEvery)}
+			topic = &keptTopic{starts: map[int32]int64{}, unreadable: map[string]bool{}, merge: k.now().Add(mergeEvery)}
 			k.topics[job.Topic.ID] = topic
 		}
 		operation, err := k.keep(ctx, table, job, topic)
-		if ctx.Err() != nil || errors.Is(err, tables.ErrFenced) || errors.Is(err, redisstream.ErrFenced) {
+		if endsRound(ctx, err) {
 			return
 		}
-		k.tell(job.Topic.Name, topic, operation, err)
+		k.tell(job.Topic.Name, &topic.failed, operation, err)
+		if err == nil {
+			ready = append(ready, job)
+		}
 		name := job.Topic.Name
 		snapshots[name], files[name], deletes[name], bytes[name] = topic.snapshots, topic.files, topic.deletes, topic.bytes
 	}
@@ -178,6 +201,11 @@ func (k *Keeper) round(ctx context.Context, jobs []Job) {
 		}
 	}
 	k.Observer.TablesKept(snapshots, files, deletes, bytes)
+	k.maintainInTurn(ctx, ready)
+}
+
+func endsRound(ctx context.Context, err error) bool {
+	return ctx.Err() != nil || errors.Is(err, tables.ErrFenced) || errors.Is(err, redisstream.ErrFenced)
 }
 
 // settle notes since when this process leads, and Redis is the one it is.
@@ -188,18 +216,18 @@ func (k *Keeper) settle(fence int64) {
 }
 
 // tell logs what failed at a topic once, until something else fails or nothing does.
-func (k *Keeper) tell(name string, topic *keptTopic, operation string, err error) {
+func (k *Keeper) tell(name string, logged *string, operation string, err error) {
 	said := ""
 	if err != nil {
 		said = operation + ": " + err.Error()
 		k.Observer.UpkeepFailed(operation)
 	}
 	switch {
-	case said == topic.failed:
+	case said == *logged:
 	case said != "":
 		k.Log.Warn("a topic's table was not kept in order: trying again at a later tick", "topic", name, "operation", operation, "error", err)
 	default:
 		k.Log.Info("a topic's table is in order again", "topic", name)
 	}
-	topic.failed = said
+	*logged = said
 }

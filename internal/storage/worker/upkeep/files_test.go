@@ -1,0 +1,95 @@
+package upkeep_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/storage/worker/upkeep"
+)
+
+// stopClock replaces the keeper by one whose clock moves only through the returned function.
+func (p *tieredPart) stopClock() (advance func(time.Duration)) {
+	now, d := time.Now(), p.keeper.Dependencies
+	d.Now = func() time.Time { return now }
+	p.keeper = upkeep.New(d)
+	p.storage.Keeper = p.keeper
+	return func(by time.Duration) { now = now.Add(by) }
+}
+
+// hooked is a table that only reports expiries and merges.
+type hooked struct {
+	*tables.Table
+	expire func()
+	merge  func(tables.MergeRules)
+}
+
+func (h hooked) Expire(_ context.Context, s *tables.State, _ int64, _ tables.Rules) (*tables.State, int, error) {
+	h.expire()
+	return s, 0, nil
+}
+
+func (h hooked) Merge(_ context.Context, s *tables.State, _ int64, r tables.MergeRules) (*tables.State, tables.Merged, error) {
+	h.merge(r)
+	return s, tables.Merged{}, nil
+}
+
+func TestALongMergeYieldsToTheNextTickAndToOtherTables(t *testing.T) {
+	p := newTieredPart(t, nil)
+	advance := p.stopClock()
+	jobs := []upkeep.Job{{Topic: &metadata.Topic{ID: uuid.UUID{'a'}}}, {Topic: &metadata.Topic{ID: uuid.UUID{'b'}}}}
+	var steps []string
+	p.keeper.Tables = func(id uuid.UUID) (upkeep.Table, bool) {
+		note := func(step string) { steps = append(steps, step+" "+string(id[:1])) }
+		return hooked{p.table, func() { note("expire") }, func(r tables.MergeRules) {
+			note("merge")
+			if advance(time.Minute); len(steps) == 3 {
+				p.keeper.Keep(t.Context(), jobs)
+			}
+			if r.Yield() {
+				note("yield")
+			}
+		}}, true
+	}
+	p.keeper.Keep(t.Context(), jobs)
+	p.keeper.Wait()
+	if got, want := strings.Join(steps, ", "), "expire a, expire b, merge a, yield a, expire a, expire b, merge b, merge a"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestMergesSkipAnUnreadableFileAndTryItAgainLater(t *testing.T) {
+	p := newTieredPart(t, nil)
+	advance, settings := p.stopClock(), p.keeper.Settings()
+	settings.Merge.MinFiles = 2
+	p.keeper.Settings = func() upkeep.Settings { return settings }
+	for range 5 {
+		p.copied(10, time.Hour)
+	}
+	location := p.folder + "/data/20.parquet"
+	intact, err := p.store.Read(t.Context(), location)
+	if err != nil {
+		t.Fatal(err)
+	}
+	tickWith := func(content string, interval time.Duration) {
+		if err := p.store.Put(t.Context(), location, strings.NewReader(content)); err != nil {
+			t.Fatal(err)
+		}
+		for range 3 {
+			p.Tick()
+			advance(interval)
+		}
+	}
+	tickWith(strings.Repeat("x", len(intact)), 10*time.Minute)
+	p.expectRemote(0, 0, 20, 30)
+	if log := p.Logged.String(); p.failed != 1 || !strings.Contains(log, location) || strings.Contains(log, "in order again") {
+		t.Errorf("%d failures, log: %s", p.failed, log)
+	}
+	tickWith(string(intact), time.Hour)
+	p.expectRemote(0, 0)
+}

@@ -1,6 +1,7 @@
 package partition_test
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/record/batch"
@@ -52,4 +53,20 @@ func TestProducerContinuesAfterALossUnderAnOpenConnection(t *testing.T) {
 	s.Do("SWAPDB", "0", "1")
 	f.mustAppend(ref, "finds the loss")
 	f.play(t, ref, 7, step{seq: 2, want: 3}, step{seq: 4, err: outOfOrder})
+}
+
+func TestBatchDoesNotOvertakeAnUnreplicatedOneThatRedisLost(t *testing.T) {
+	s, ref, g := redistest.Start(t), newRef("t"), &gate{connected: 1}
+	f := replicated(t, s, g, nil)
+	f.play(t, ref, 7, step{seq: 0, want: 0})
+	s.Do("SAVE")
+	impatient := both
+	impatient.TimeoutMs = 1000
+	if o := f.produce(ref, step{seq: 1}.batch(t, 7), impatient); !errors.Is(o.err, partition.ErrNotEnoughReplicasAfter) {
+		t.Fatalf("got %+v, want too few replicas after the append", o)
+	}
+	s.Restart()
+	g.open(ok)
+	f.produceUntil(ref, func() *batch.Batch { return step{seq: 0}.batch(t, 8) })
+	f.play(t, ref, 7, step{seq: 2, err: partition.ErrNotEnoughReplicasAfter}, step{seq: 1, want: 2}, step{seq: 2, want: 3})
 }

@@ -46,12 +46,12 @@ func newPartition(ref Ref, e *env) *Partition {
 		logger: e.log.With("topic", ref.Topic, "partition", ref.Partition),
 	}
 	p := &Partition{
-		scope:       s,
-		leader:      leadership{scope: s},
-		producers:   newProducerState(e.MaxProducers),
-		replication: replication{configured: e.RedisReplicas, minInSync: e.minReplicas(ref)},
-		cache:       readCache{env: e},
+		scope:     s,
+		leader:    leadership{scope: s},
+		producers: newProducerState(e.MaxProducers),
+		cache:     readCache{env: e},
 	}
+	p.replication = replication{configured: e.RedisReplicas, minInSync: e.minReplicas(ref), producers: &p.producers}
 	p.queue = appendQueue{appender: redisstream.NewAppender(s.keys), producers: &p.producers}
 	p.reader = logReader{scope: s, source: p, cache: &p.cache, schedule: func() { e.schedule(p) }}
 	return p

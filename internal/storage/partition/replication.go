@@ -20,6 +20,7 @@ type replication struct {
 	confirming bool
 	retryAt    time.Duration
 	waiting    []delayedAck
+	producers  *producerState // learns of every failed batch
 }
 
 // delayedAck is a batch that is in the log but not yet on the replicas.
@@ -88,16 +89,23 @@ func (r *replication) backOff(err error, now time.Duration, fx *effects) {
 
 func (r *replication) fail(err error, fx *effects) {
 	for _, a := range r.waiting {
-		fx.reject(a.pending, err)
+		r.reject(a, err, fx)
 	}
 	r.waiting = nil
+}
+
+// reject answers a batch with a retriable error. A failover may still lose the batch, and then the ones behind it must wait
+// for its retry.
+func (r *replication) reject(a delayedAck, err error, fx *effects) {
+	r.producers.failed(a.pending, err)
+	fx.reject(a.pending, err)
 }
 
 // expire fails the batches that timed out. Their records stay in the log.
 func (r *replication) expire(now time.Duration, fx *effects) {
 	r.waiting = slices.DeleteFunc(r.waiting, func(a delayedAck) bool {
 		if a.expired(now) {
-			fx.reject(a.pending, fmt.Errorf("%w: not on the replicas in time", ErrNotEnoughReplicasAfter))
+			r.reject(a, fmt.Errorf("%w: not on the replicas in time", ErrNotEnoughReplicasAfter), fx)
 		}
 		return a.expired(now)
 	})

@@ -9,14 +9,6 @@ FUZZTIME ?= 30s
 # or: make bench PROFILE=production ARGS='-brokers 3 -megabytes 1000'
 ARGS ?=
 
-# Most tests wait for servers, so more of them run at once than there are cores. `make lint` runs vet.
-GO_TEST := go test -vet=off -timeout 25m -p 3
-QUICK := ./internal/... ./test/layout ./test/production
-# The quick packages in which -short skips something.
-SHORTENED = $(sort $(dir $(shell grep -rlE --include='*_test.go' 'testing\.Short|storetest\.Start|StartProduction' $(QUICK:/...=))))
-CONCURRENT := $(addprefix ./internal/,kafka/... coordinator metadata redis/redisconn \
-  $(addprefix storage/,partition redisstream dictionary pressure remote worker))
-
 .PHONY: help
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -39,18 +31,18 @@ deps: ## install the clients, engines and servers that test-all needs
 
 .PHONY: test
 test: redis ## unit tests, Redis integration tests and an end-to-end pass through both tiers
-	$(GO_TEST) -short $(QUICK)
+	scripts/test.sh quick
 
 .PHONY: test-rest
 test-rest: deps ## what test-all adds to test: foreign clients, S3, engines, ecosystem and faults
-	$(GO_TEST) $(filter-out $(shell go list $(QUICK)),$(shell go list ./...)) $(SHORTENED)
+	scripts/test.sh rest
 
 .PHONY: test-all
 test-all: test test-rest ## every test but the long forms
 
 .PHONY: test-race
 test-race: redis ## the race detector on the concurrent packages
-	$(GO_TEST) -short -race $(CONCURRENT)
+	scripts/test.sh race
 
 .PHONY: test-long
 test-long: deps ## the long runs: more simulator seeds, more crashes, two minutes of each fuzz test

@@ -91,6 +91,9 @@ func idle(t *testing.T, redis *redistest.Server, key string) int64 {
 // A Redis that puts cold keys on flash can do so with sealed segments only if nothing touches them: neither the worker at any
 // of its ticks nor what a broker does with the end of the log, nor its restart.
 func TestNothingTouchesASealedSegmentUntilItIsReadOrDropped(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	redis := redistest.Start(t)
 	flags := []string{
 		"--korvet.redis.uri=" + redis.URI(), "--korvet.broker.id=1", "--korvet.storage.worker.tick-interval=100ms",

@@ -104,6 +104,9 @@ func TestDemoSealsSegmentsWhileOneLooksOn(t *testing.T) {
 
 // Also of a topic that a version without tables has left.
 func TestDemoMovesSegmentsToItsTable(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	h := newHome(t)
 	r := h.start(h.demo("--rate", "0.0001")...)
 	r.says("log_end=")

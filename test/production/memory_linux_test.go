@@ -53,6 +53,9 @@ func checkPeakMemory(t *testing.T, b *harness.Broker) {
 }
 
 func TestStalledClientsNeitherExhaustMemoryNorStarveOthers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	p := harness.StartProduction(t, harness.Profile{FileTier: true})
 	b, job := p.Brokers[0], tieredJob(t, p, 60)
 	job.Produce(t, 70e6)

@@ -63,6 +63,9 @@ func TestBrokerRestartedOnAFullRedisRecovers(t *testing.T) {
 }
 
 func TestAnotherBrokerRelievesRedisWhenTheWorkerEnds(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	t.Parallel()
 	for name, end := range map[string]func(*harness.Broker){"stopped": (*harness.Broker).Stop, "killed": (*harness.Broker).Kill9} {
 		t.Run(name, func(t *testing.T) {

@@ -48,7 +48,8 @@ func newStage(t *testing.T) stage {
 	return stage{redis, shard}
 }
 
-// play runs n seeds and counts those that broke, by what was found.
+// play runs n seeds and counts those that broke, by what was found. With a rule switched off, one broken seed is the
+// proof, and it stops there.
 func (s stage) play(n int, opt Options) (broken int, kinds map[string][]uint64, total Stats) {
 	kinds = map[string][]uint64{}
 	for seed := range uint64(n) {
@@ -61,6 +62,9 @@ func (s stage) play(n int, opt Options) (broken int, kinds map[string][]uint64, 
 			kinds[b] = append(kinds[b], seed)
 		}
 		total.add(stats)
+		if broken > 0 && opt.Without != "" {
+			break
+		}
 	}
 	return broken, kinds, total
 }
@@ -102,6 +106,7 @@ func TestNoSeedBreaksTheProtocol(t *testing.T) {
 	}
 	for name, opt := range kinds {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			n := seeds(t, 40)
 			broken, found, stats := newStage(t).play(n, opt)
 			t.Logf("%d seeds, %d broken: %+v", n, broken, stats)
@@ -125,7 +130,7 @@ func TestEachRuleIsNeeded(t *testing.T) {
 			}
 			n := seeds(t, enough)
 			broken, found, stats := newStage(t).play(n, opt)
-			t.Logf("%d of %d seeds broken: %v; %+v", broken, n, summary(found), stats)
+			t.Logf("broken: %v; %+v", summary(found), stats)
 			if broken == 0 {
 				t.Error("no seed broke without this rule")
 			}

@@ -15,6 +15,9 @@ import (
 // Two brokers on two Redis: the topic keeps its name, gets another codec and more partitions, a run is killed, the
 // producers go on until the cutover is ready, and a group goes on in the other cluster.
 func TestATopicMovesToAnotherClusterWhileItIsWritten(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	from, to := newWorld(t), newWorld(t)
 	from.create("orders", 2, "retention.ms", "123456789")
 	from.fill("orders", 2, 400)

@@ -42,6 +42,9 @@ func TestATopicIsCopiedAsItIs(t *testing.T) {
 // The migration is cut after every number of writes, with the last one arriving or not, and each run begins while the last
 // write of the one before may still be on its way.
 func TestNoCrashLosesOrDuplicatesARecord(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	w := newWorld(t)
 	w.create("orders", 2)
 	w.fill("orders", 2, 300)

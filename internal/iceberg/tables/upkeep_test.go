@@ -197,8 +197,11 @@ func (a *aged) oneCommit(t *testing.T, i int64) (operations int, bytes int64) {
 }
 
 func TestATableOfManyCommitsStaysSmall(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	t.Parallel()
-	commits := int64(500)
+	commits := int64(1000)
 	if os.Getenv("KORVET_TEST_LONG") != "" {
 		commits = 2000
 	}

@@ -22,6 +22,9 @@ func longLog(t *testing.T) *keyedLog {
 }
 
 func TestWorkerThatDiesAfterAnyCommandOfAPassLosesNothing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	whole := longLog(t)
 	whole.compact()
 	want := whole.content()

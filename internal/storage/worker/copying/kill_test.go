@@ -55,6 +55,9 @@ func (o *offsets) PutEntry(e *redisstream.Entry) bool {
 }
 
 func TestWorkerThatDiesBetweenAnyTwoOperationsCopiesAllOnce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	tiertest.OnEachPlace(t, func(t *testing.T, c *tiertest.Rig) {
 		c.Set.TargetFileBytes, c.Set.RowGroupBytes, c.Set.Threads = 4000, 2000, 1
 		number := 0

@@ -219,6 +219,9 @@ func TestCopiesKeepTheRate(t *testing.T) {
 }
 
 func TestMemoryOfACopyIsBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const total = 256 << 20
 	for _, bytes := range []int{1 << 10, 1 << 20} {
 		t.Run(fmt.Sprint(bytes), func(t *testing.T) {

@@ -316,6 +316,9 @@ func (w *rewound) check(what string) {
 }
 
 func TestRewindsLoseNothingThatWasAcknowledgedSince(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for _, how := range []string{"a broker leads first", "the worker looks first", "a new broker", "the store is away", "a new broker, the store is away"} {
 		w := &rewound{Rig: tiertest.New(t)}
 		w.open()

@@ -40,8 +40,8 @@ func (s *Store) checkTable(ctx context.Context, t *Topic, configs map[string]str
 	if _, has := s.TableOf(t.ID); !has {
 		return nil
 	}
-	_, has, err := s.FindTable(ctx, t.ID)
-	if err == nil && has {
+	table, has, err := s.FindTable(ctx, t.ID)
+	if err == nil && has && table.MayHave(0) { // a table that never had records can stay
 		err = ErrTableLeaving
 	}
 	return err

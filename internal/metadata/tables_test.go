@@ -222,6 +222,12 @@ func TestRemoteStorageIsTurnedOnAgainOnceTheOldTableIsDropped(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if err := s.checkTable(t.Context(), off, on); err != nil {
+		t.Errorf("turned on while the old table never had records: %v", err)
+	}
+	if err := s.CoverTable(t.Context(), table, 0); err != nil {
+		t.Fatal(err)
+	}
 	if _, err := s.Alter(t.Context(), off, 1, on); !errors.Is(err, ErrTableLeaving) {
 		t.Errorf("turned on while the old table is there: %v", err)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -164,7 +165,7 @@ func (a *Announcer) Sync(ctx context.Context) error {
 	all := a.Topics.Tables()
 	topic, err := a.Topics.Topic(ctx, Topic)
 	if errors.Is(err, metadata.ErrUnknownTopic) {
-		if len(all) == 0 {
+		if !slices.ContainsFunc(all, func(t metadata.Table) bool { return t.MayHave(0) }) { // nothing was copied yet
 			return nil
 		}
 		topic, err = a.topic(ctx)

@@ -16,9 +16,6 @@ type batchMeta struct {
 	ms          int64 // Redis's time of the append; -1: not known
 }
 
-// count is the number of the batch's records: sequences wrap at 2^31.
-func (s *batchMeta) count() int64 { return int64((s.last-s.first)&0x7fffffff) + 1 }
-
 // producer is what is remembered of one producer id.
 type producer struct {
 	epoch  int16

@@ -234,7 +234,7 @@ func TestReplicasAndServersThatLoadRefuse(t *testing.T) {
 	}
 	redis.Do("REPLICAOF", "NO", "ONE")
 	var filler []rueidis.Completed // what takes a while to load
-	for range 3000 {
+	for range 20_000 {
 		filler = append(filler, s.client.B().Set().Key("filler").Value("x").Build())
 	}
 	s.client.DoMulti(t.Context(), filler...)

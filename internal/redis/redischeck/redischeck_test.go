@@ -156,7 +156,7 @@ func TestATrialThatIsRefusedSaysNothingOfTrims(t *testing.T) {
 			t.Errorf("a user who may not: %+v", found)
 		}
 	}
-	redis.Do("EVAL", "for i = 1, 5000 do redis.call('SET', KEYS[1] .. i, 'x') end", "1", "key")
+	redis.Do("EVAL", "for i = 1, 50000 do redis.call('SET', KEYS[1] .. i, 'x') end", "1", "key")
 	client := redis.Client()
 	redis.RestartLoading()
 	if f, err := ReadStart(t.Context(), client, "korvet"); err == nil {

@@ -9,7 +9,7 @@ import (
 )
 
 // RestartLoading kills the process and starts it again so that it stays in the state in which Redis answers LOADING,
-// until FinishLoading. The server needs an AOF of at least a few thousand commands.
+// until FinishLoading. Redis serves clients once per 1,024 commands of its AOF, so that needs as many for each round trip.
 func (s *Server) RestartLoading() {
 	s.t.Helper()
 	s.Kill()

@@ -37,7 +37,7 @@ func TestTiersUnderFaultsOfTheStoreAndCommitsOfAnEngine(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(proxy.Stop)
-	lake := append(lakeAt(server, "http://"+proxy.Listen), "--korvet.storage.worker.enabled=false")
+	lake := append(harness.S3Settings(server, "http://"+proxy.Listen), "--korvet.storage.worker.enabled=false")
 	w := newWorld(t, harness.Options{Args: append(lake, "--korvet.broker.id=1")})
 	second := harness.Start(t, harness.Options{Own: true, Redis: w.redis, Args: append(lake, "--korvet.broker.id=2")})
 	w.keepLog("second", second.Logs)
@@ -50,7 +50,7 @@ func TestTiersUnderFaultsOfTheStoreAndCommitsOfAnEngine(t *testing.T) {
 	}
 	var workers []*harness.Worker
 	for i := range 2 {
-		worker := harness.StartWorker(t, w.redis, append(lakeAt(server, "http://"+proxy.Listen), "--korvet.storage.worker.tick-interval=100ms", "--korvet.storage.worker.lease-duration=300ms")...)
+		worker := harness.StartWorker(t, w.redis, append(harness.S3Settings(server, "http://"+proxy.Listen), "--korvet.storage.worker.tick-interval=100ms", "--korvet.storage.worker.lease-duration=300ms")...)
 		w.keepLog(fmt.Sprint("worker", i), worker.Logs)
 		workers = append(workers, worker)
 	}
@@ -97,19 +97,10 @@ func TestTiersUnderFaultsOfTheStoreAndCommitsOfAnEngine(t *testing.T) {
 	eventually(t, "all records to be in the remote tier alone", func() error { return w.onlyOpenSegments("tiered") })
 	l.checkAll(t, seen(t, w.broker.Addr, "tiered"))
 	w.requireDocumentedKeys()
-	requireWholeTable(t, w, len(l.kept), lakeAt(server, "")...)
+	requireWholeTable(t, w, len(l.kept), harness.S3Settings(server, "")...)
 	t.Logf("the engine committed %d times and was refused %d times: %v", engine.done, engine.refused, engine.codes)
 	if engine.done == 0 {
 		t.Error("the engine never committed")
-	}
-}
-
-// lakeAt are the settings of brokers and workers whose tables are on a server, at its own endpoint or a proxy's.
-func lakeAt(s *storetest.Server, endpoint string) []string {
-	o := s.Options(endpoint)
-	return []string{
-		"--korvet.storage.remote.path=" + s.Location() + "/tier", "--korvet.storage.remote.s3.endpoint=" + o.Endpoint, "--korvet.storage.remote.s3.path-style-access=true",
-		"--korvet.storage.remote.s3.access-key-id=" + o.AccessKeyID, "--korvet.storage.remote.s3.secret-access-key=" + o.SecretAccessKey, "--korvet.storage.remote.s3.region=" + o.Region,
 	}
 }
 

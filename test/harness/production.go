@@ -77,12 +77,13 @@ func (p *Production) Seeds() []string {
 	return seeds
 }
 
-// S3Settings returns the flags that put the remote tier on a test server, reached at endpoint.
+// S3Settings returns the flags that put the remote tier on a test server, reached at a proxy's endpoint or, if that is
+// empty, directly.
 func S3Settings(s *storetest.Server, endpoint string) []string {
 	const prefix = "--korvet.storage.remote."
 	return []string{
 		prefix + "path=" + s.Location() + "/tier",
-		prefix + "s3.endpoint=" + endpoint,
+		prefix + "s3.endpoint=" + cmp.Or(endpoint, s.Endpoint),
 		prefix + "s3.region=" + storetest.Region,
 		prefix + "s3.path-style-access=true",
 		prefix + "s3.access-key-id=" + storetest.AccessKeyID,

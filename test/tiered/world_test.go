@@ -42,11 +42,7 @@ var places = map[string]func(t *testing.T) place{
 
 // onS3 is the place on a server, at its own endpoint or a proxy's.
 func onS3(s *storetest.Server, endpoint string) place {
-	o := s.Options(endpoint)
-	return place{args: []string{
-		"--korvet.storage.remote.path=" + s.Location() + "/tier", "--korvet.storage.remote.s3.endpoint=" + o.Endpoint, "--korvet.storage.remote.s3.path-style-access=true",
-		"--korvet.storage.remote.s3.access-key-id=" + o.AccessKeyID, "--korvet.storage.remote.s3.secret-access-key=" + o.SecretAccessKey, "--korvet.storage.remote.s3.region=" + o.Region,
-	}, folder: filepath.Join(s.Folder, "tier"), location: s.Location(), store: o}
+	return place{args: harness.S3Settings(s, endpoint), folder: filepath.Join(s.Folder, "tier"), location: s.Location(), store: s.Options(endpoint)}
 }
 
 // quick has the storage worker look often.

@@ -53,6 +53,7 @@ func newConn(s *Server, nc net.Conn, ip netip.Addr) *conn {
 	c := &conn{srv: s, nc: nc, ip: ip, in: bufio.NewReaderSize(nc, readBuffer)}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.info = ConnInfo{ID: s.connID.Add(1), Local: nc.LocalAddr(), Remote: nc.RemoteAddr()}
+	c.info.Caller.Address = ip
 	c.info.Draining, c.undo = context.WithCancel(c.ctx)
 	c.answers.conn = c
 	c.answers.room = make(chan struct{}, 1)

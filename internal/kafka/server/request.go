@@ -5,6 +5,8 @@ package server
 import (
 	"context"
 	"net"
+
+	"github.com/korvet-io/korvet/internal/security"
 )
 
 // Request is one frame whose header was decoded. Body belongs to the handler: the server neither reuses nor reads it again.
@@ -35,6 +37,10 @@ type ConnInfo struct {
 	ID     uint64
 	Local  net.Addr
 	Remote net.Addr
+	// Caller is final before the handler sees any request other than ApiVersions.
+	Caller security.Caller
+	// Listener names the listener that accepted the connection. It is empty for the default listener.
+	Listener string
 	// Draining is done when the server wants requests that merely wait (long polls) to answer with what they have, and
 	// when the connection ends. The server sets it always.
 	Draining context.Context

@@ -1,0 +1,71 @@
+package metadata
+
+import (
+	"context"
+	"crypto/rand"
+	_ "embed"
+	"fmt"
+	"maps"
+)
+
+//go:embed scripts/hash_update.lua
+var hashUpdateLua string
+
+// Update changes fields atomically. change gets the current fields, which it must not modify, and returns those to write; an empty
+// value deletes its field. It is called again if one of those changed meanwhile, and its error is returned as it is.
+// When Update returns, Get has the change. After ErrUnavailable the change may have been made.
+func (h *CachedHash[T]) Update(ctx context.Context, change func(fields map[string]string) (map[string]string, error)) error {
+	ctx, cancel := context.WithTimeout(ctx, h.opt.Timeout)
+	defer cancel()
+	if err := h.Refresh(ctx); err != nil {
+		return err
+	}
+	for {
+		current := h.state.Load()
+		if current.fields == nil {
+			return current.invalid
+		}
+		writes, err := change(current.fields)
+		if err != nil || len(writes) == 0 {
+			return err
+		}
+		if _, ok := writes[revisionField]; ok {
+			return fmt.Errorf("update %s: the name %s is reserved", h.opt.Key, revisionField)
+		}
+		done, err := h.swap(ctx, current.fields, writes)
+		if err != nil {
+			return fmt.Errorf("update %s: %w: %w", h.opt.Key, ErrUnavailable, err)
+		}
+		if done {
+			return nil
+		}
+	}
+}
+
+// swap writes fields if they still have their expected values, and brings the copy up to date either way.
+func (h *CachedHash[T]) swap(ctx context.Context, expected, writes map[string]string) (done bool, err error) {
+	revision := rand.Text()
+	args := []string{revision}
+	for field, value := range writes {
+		args = append(args, field, expected[field], value)
+	}
+	reply, err := h.script.Exec(ctx, h.redis, []string{h.opt.Key}, args).ToArray()
+	if err != nil {
+		return false, err
+	}
+	done = text(reply, 0) == "OK"
+	return done, h.replace(ctx, func(s *hashState[T]) error {
+		if !done || s.revision == "" || s.revision != text(reply, 1) {
+			return h.load(ctx, s)
+		}
+		fields := maps.Clone(s.fields)
+		for field, value := range writes {
+			if fields[field] = value; value == "" {
+				delete(fields, field)
+			}
+		}
+		s.revision = revision
+		h.setFields(s, fields)
+		return nil
+	})
+}

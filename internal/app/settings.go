@@ -8,6 +8,7 @@ import (
 	"github.com/korvet-io/korvet/internal/kafka/api"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
@@ -107,6 +108,9 @@ func (b *Broker) metadataOptions(schema *topicconfig.Schema) metadata.Options {
 
 func topicOptions(c *config.Config) topicconfig.Options {
 	o := topicconfig.Options{RemoteStorage: c.Storage.Remote.Path != "", Defaults: map[string]string{"storage.compression.type": c.Storage.Compression.Codec}}
+	if record.LayoutNamed(c.Storage.Layout) != record.RecordLayout {
+		o.Defaults["storage.layout"] = c.Storage.Layout
+	}
 	for _, p := range c.Topics {
 		o.Patterns = append(o.Patterns, topicconfig.Pattern{Name: p.Name, AutoCreate: p.AutoCreate, Partitions: p.Partitions, Configs: p.Configs})
 	}

@@ -119,6 +119,7 @@ func (r Redis) Address() string { return net.JoinHostPort(r.Host, strconv.Itoa(r
 // Storage is where records are kept.
 type Storage struct {
 	WriteConnections int
+	Layout           string // default of topics
 	Compression      Compression
 	Worker           Worker
 	Remote           Remote

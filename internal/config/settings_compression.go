@@ -19,6 +19,7 @@ func compressionSettings() []setting {
 	of := func(c *Config) *Compression { return &c.Storage.Compression }
 	const group = "korvet.storage.local.compression."
 	return []setting{
+		layoutSetting(),
 		{name: group + "codec", def: "none", field: func(c *Config) any { return &of(c).Codec }, check: storageCodecs,
 			doc: "Default codec for the values of new topics in Redis: none, gzip, snappy, lz4 or zstd. Existing topics keep theirs."},
 		{name: group + "dictionary.sample-records", def: "1000", field: func(c *Config) any { return &of(c).SampleRecords }, check: between(100, 100_000),

@@ -45,6 +45,7 @@ var topicFields = []topicField{
 	{name: "compression", doc: "Its `compression.type`, the codec of fetched batches: producer, none, gzip, snappy, lz4 or zstd.",
 		set: patternWord("compression.type", oneOf("producer", "none", "uncompressed", "gzip", "snappy", "lz4", "zstd"))},
 	{name: "storage-compression-type", doc: "Default codec of their values in Redis: none, gzip, snappy, lz4 or zstd.", set: patternWord("storage.compression.type", storageCodecs)},
+	{name: "storage-layout", doc: "Its `storage.layout`: record, batch or shared.", set: patternWord("storage.layout", storageLayouts)},
 	{name: "retention-time", doc: "The topic's `retention.ms`, as a duration; -1: for ever.", set: patternTime("retention.ms", -1)},
 	{name: "retention-bytes", doc: "Its `retention.bytes`; -1: no limit.", set: patternBytes("retention.bytes", -1, math.MaxInt64)},
 	{name: "local-retention-time", doc: "Its `local.retention.ms`, as a duration; -2: as long as `retention.ms`; -1: for ever.", set: patternLocalTime},

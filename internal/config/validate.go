@@ -40,6 +40,9 @@ func (c *Config) Validate() Problems {
 	v := &r.Catalog.Vended
 	add((v.AccessKeyID == "") != (v.SecretAccessKey == ""), "korvet.storage.remote.catalog.vended.access-key-id", mask, "must be set together with korvet.storage.remote.catalog.vended.secret-access-key")
 	add(v.AccessKeyID != "" && v.AccessKeyID == r.S3.AccessKeyID, "korvet.storage.remote.catalog.vended.access-key-id", mask, "must not be the broker's own key, korvet.storage.remote.s3.access-key-id: whoever reads tables could change and delete them")
+	for name, layout := range c.DefaultLayouts {
+		add(r.Path == "" && layout == "shared", name, layout, "needs korvet.storage.remote.path")
+	}
 	for n, p := range c.Topics {
 		add(r.Path == "" && p.Configs["remote.storage.enable"] == "true", fmt.Sprintf("%s[%d].remote-storage-enabled", topicsName, n), true, "needs korvet.storage.remote.path")
 	}

@@ -3,6 +3,8 @@ package topicconfig
 import (
 	"slices"
 	"strconv"
+
+	"github.com/korvet-io/korvet/internal/record"
 )
 
 // Effective holds a topic's settings in force, parsed once per version of the topic, for the paths of data to read.
@@ -37,7 +39,8 @@ type Effective struct {
 	MaxCompactionLagMs     int64
 	MinCleanableDirtyRatio float64
 
-	StorageCompression string // none, gzip, snappy, lz4 or zstd
+	Layout             record.Layout // of new entries
+	StorageCompression string        // none, gzip, snappy, lz4 or zstd
 	StorageDictionary  bool
 
 	RemoteStorage         bool // false also where the topic cannot be tiered
@@ -101,6 +104,7 @@ func (s *Schema) Effective(topic string, own map[string]string) Effective {
 	}
 	// A topic that became one of these by a default is not tiered, as in Kafka.
 	e.RemoteStorage = e.RemoteStorage && !e.Compact && !Internal(topic)
+	e.Layout, _ = s.layout(topic, own)
 	e.resolveRetention(s.isSet(topic, own, segmentMs))
 	return e
 }

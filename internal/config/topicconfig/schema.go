@@ -27,7 +27,7 @@ type Pattern struct {
 }
 
 // Schema validates and resolves topic settings for one server. It is safe for concurrent use; only the dynamic defaults
-// change.
+// and the storage format change.
 type Schema struct {
 	settings []Setting
 	byName   map[string]*Setting
@@ -36,6 +36,8 @@ type Schema struct {
 	defaults map[string]string
 	patterns []Pattern
 	remote   bool
+
+	recordOnly atomic.Bool
 }
 
 // New checks the server's defaults and patterns and returns every problem, each as an error of the list.
@@ -172,6 +174,11 @@ func (s *Schema) Resolve(topic string, own map[string]string, setting *Setting) 
 // one stream has the default segments (resolveRetention), and what it asks for comes second.
 func (s *Schema) Shown(topic string, own map[string]string, setting *Setting) []Value {
 	values := s.Resolve(topic, own, setting)
+	if setting.Name == storageLayout {
+		if layout, reason := s.layout(topic, own); reason != "" {
+			return append([]Value{{layout.String(), FromDefault}}, values...)
+		}
+	}
 	if setting.Name != segmentBytes && setting.Name != segmentMs {
 		return values
 	}

@@ -22,6 +22,7 @@ const (
 	remoteCopyLagBytes   = "remote.copy.lag.bytes"
 	storageCompression   = "storage.compression.type"
 	storageDictionary    = "storage.compression.dictionary.enabled"
+	storageLayout        = "storage.layout"
 	defaultSegmentBytes  = 128 << 20
 	defaultSegmentMs     = 24 * 60 * 60 * 1000
 	defaultTargetLagMs   = "300000"
@@ -39,7 +40,7 @@ func table() []Setting {
 		{Name: "compression.lz4.level", Type: Int, Default: "9", BrokerName: "compression.lz4.level", Effect: Active, check: between(1, 17),
 			Doc: "Level for `compression.type=lz4`."},
 		{Name: compressionType, Type: String, Default: "producer", BrokerName: "compression.type", Effect: Active, check: oneOf("uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"),
-			Doc: "Codec of the batches sent to consumers. `producer` keeps the producer's codec for batches in the tail cache and sends others uncompressed. `none` is an alias of `uncompressed`."},
+			Doc: "Codec of the batches sent to consumers. `producer` keeps the producer's codec in the batch and shared layouts and in the tail cache, and sends other records uncompressed. `none` is an alias of `uncompressed`."},
 		{Name: "compression.zstd.level", Type: Int, Default: "3", BrokerName: "compression.zstd.level", Effect: Active, check: between(-131072, 22),
 			Doc: "Level for `compression.type=zstd`."},
 		{Name: "delete.retention.ms", Type: Long, Default: "86400000", BrokerName: "log.cleaner.delete.retention.ms", Effect: Active, check: atLeast(0),
@@ -116,6 +117,8 @@ func table() []Setting {
 			Doc: "Trains a [zstd dictionary](../guides/compression.md) on the topic's values. Requires `storage.compression.type=zstd`, for which it defaults to true."},
 		{Name: storageCompression, Type: String, Default: "none", Product: true, CreationOnly: true, Effect: Active, check: oneOf("none", "gzip", "snappy", "lz4", "zstd"),
 			Doc: "[Codec](../guides/compression.md) of the values in Redis. The default is a pattern's `storage-compression-type`, or `korvet.storage.local.compression.codec`."},
+		{Name: storageLayout, Type: String, Default: "record", Product: true, Effect: Active, check: oneOf("record", "batch", "shared"),
+			Doc: "How new records are stored: `record` as one Redis entry each, `batch` as one entry per producer batch, `shared` in the object store with a reference in Redis. A change leaves existing entries as they are. Compaction requires `record`. `shared` turns `remote.storage.enable` on and requires copying. The default is a pattern's `storage-layout`, or `korvet.storage.layout`."},
 		{Name: "unclean.leader.election.enable", Type: Boolean, Default: "false", BrokerName: "unclean.leader.election.enable", Effect: Stored,
 			Doc: "Whether a replica that lags may become leader. Redis's failover decides here."},
 	}

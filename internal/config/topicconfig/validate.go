@@ -23,6 +23,7 @@ func (s *Schema) Create(topic string, given map[string]string) (map[string]strin
 	if _, named := own[remoteStorageEnable]; !named && s.wantsRemote(topic, own) {
 		own[remoteStorageEnable] = "true"
 	}
+	s.enableTierIfShared(topic, own, s.value(topic, own, storageLayout))
 	s.defaultTargetLag(topic, own, nil)
 	return own, s.cross(topic, own, nil)
 }
@@ -64,6 +65,11 @@ func (s *Schema) Alter(topic string, old, wanted map[string]string) (map[string]
 			own[setting.Name] = v
 		}
 	}
+	asked := own[storageLayout]
+	if s.flag(topic, old, remoteStorageEnable) { // an inherited layout keeps the tier on, but does not turn it on
+		asked = s.value(topic, own, storageLayout)
+	}
+	s.enableTierIfShared(topic, own, asked)
 	s.defaultTargetLag(topic, own, old)
 	return own, s.cross(topic, own, old)
 }
@@ -76,6 +82,9 @@ func (s *Schema) cross(topic string, own, old map[string]string) error {
 	}
 	if s.flag(topic, own, storageDictionary) && s.value(topic, own, storageCompression) != "zstd" {
 		return fmt.Errorf("%s needs %s=zstd", storageDictionary, storageCompression)
+	}
+	if err := s.checkLayout(topic, own); err != nil {
+		return err
 	}
 	if s.flag(topic, own, remoteStorageEnable) {
 		return s.crossRemote(topic, own)

@@ -106,7 +106,7 @@ func (f *File) ReadBlocks(ctx context.Context, src Source, list []Stretch, gap i
 	}
 	group := f.groups[list[0].group]
 	from, to := list[0].from, list[len(list)-1].to
-	parts, err := fetch(ctx, src, group.ranges(from, to), gap)
+	parts, err := fetch(ctx, src, coalesce(group.ranges(from, to), gap), 0)
 	if err != nil {
 		return fmt.Errorf("read data file: %w", err)
 	}

@@ -1,0 +1,39 @@
+package datafile
+
+import (
+	"cmp"
+	"slices"
+)
+
+// A read may include unneeded bytes to save requests: this part of the needed ones, or minOverread.
+const (
+	overreadPart = 12
+	minOverread  = 16 << 10
+)
+
+// coalesce merges sorted ranges across the narrowest gaps, none wider than maxGap, as far as the allowed overread goes.
+func coalesce(list []span, maxGap int64) []span {
+	var needed int64
+	var gaps []int // each by the index of the range after it
+	for i, s := range list {
+		if needed += s.to - s.from; i > 0 {
+			gaps = append(gaps, i)
+		}
+	}
+	width := func(i int) int64 { return max(list[i].from-list[i-1].to, 0) }
+	slices.SortFunc(gaps, func(a, b int) int { return cmp.Compare(width(a), width(b)) })
+	bridged, allowed := make([]bool, len(list)), max(needed/overreadPart, minOverread)
+	for _, i := range gaps {
+		allowed -= width(i)
+		bridged[i] = allowed >= 0 && width(i) <= maxGap
+	}
+	var merged []span
+	for i, s := range list {
+		if !bridged[i] {
+			merged = append(merged, s)
+		}
+		last := &merged[len(merged)-1]
+		last.to = max(last.to, s.to)
+	}
+	return merged
+}

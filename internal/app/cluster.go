@@ -25,9 +25,13 @@ func (p *parts) placement(ref partition.Ref) error {
 
 // followPlacement releases partitions as brokers join and topics are deleted, until ctx ends.
 func (p *parts) followPlacement(ctx context.Context) {
-	for {
+	for seen := p.store.MembershipGeneration(); ; {
 		select {
 		case <-p.store.Changes():
+			if generation := p.store.MembershipGeneration(); generation != seen {
+				seen = generation
+				p.logs.RecheckLeadership()
+			}
 			p.logs.Rebalance()
 		case <-ctx.Done():
 			return

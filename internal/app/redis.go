@@ -115,7 +115,7 @@ func streamOptions(r config.Redis, s config.Storage) (redisstream.Options, error
 }
 
 // readConnections is how many reads beyond the tail cache are in flight at once: more would hold up writers.
-const readConnections = 2
+const readConnections = 8
 
 // metadataClient connects to a Redis for commands that are few and small.
 func metadataClient(r config.Redis) (rueidis.Client, error) {

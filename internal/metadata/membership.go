@@ -3,6 +3,7 @@ package metadata
 import (
 	"encoding/json"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/rueidis"
@@ -13,7 +14,13 @@ import (
 type membership struct {
 	read  time.Time // when the broker list was last requested
 	beats map[int32]heartbeat
+
+	generation atomic.Uint64
 }
+
+// MembershipGeneration rises when the set of live brokers changes, and when this broker's heartbeat was so late that the others
+// may have taken it for dead.
+func (s *Store) MembershipGeneration() uint64 { return s.members.generation.Load() }
 
 // heartbeat is a broker's last heartbeat.
 type heartbeat struct {
@@ -54,9 +61,16 @@ func (s *Store) setNodes(asked time.Time, redisMs int64, entries []rueidis.Redis
 	if asked.Before(s.members.read) {
 		return
 	}
+	previous, beating := s.members.beats[s.self.ID]
+	late := beating && s.opt.Now().Sub(previous.local) > (s.opt.Heartbeat+s.opt.Stale)/2
 	nodes = s.members.live(nodes, asked, redisMs, s.opt.Stale)
 	if len(nodes) == 0 || !s.resigned.Load() && !slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == s.self.ID }) {
 		nodes = append(nodes, s.self)
 	}
-	s.snap.Store(s.snap.Load().withNodes(nodes))
+	before := s.snap.Load()
+	s.snap.Store(before.withNodes(nodes))
+	sameBoot := func(a, b Node) bool { return a.BootID == b.BootID }
+	if late || !slices.EqualFunc(before.nodes, s.Nodes(), sameBoot) {
+		s.members.generation.Add(1)
+	}
 }

@@ -58,11 +58,12 @@ type fetch struct {
 	began      time.Time
 	passBegan  time.Time // when the partitions that were due began to be read
 	partitions []fetchPartition
-	data       [][]byte     // all records read: pooled buffers, the last of which takes more while it is short
-	filled     int          // capacity of all buffers of data but the last
-	lease      server.Lease // covers data
-	starved    bool         // no memory became free in time
-	prefetched int          // partitions before this index were prefetched in this pass
+	data       [][]byte          // all records read: pooled buffers, the last of which takes more while it is short
+	filled     int               // capacity of all buffers of data but the last
+	lease      server.Lease      // covers data
+	starved    bool              // no memory became free in time
+	reading    []*backgroundRead // in the order of partitions
+	reserved   int               // the sum of their byte limits
 	bytes      int
 	failed     bool // a partition has an error: answer at once
 	unknown    int  // partitions that do not exist

@@ -31,9 +31,13 @@ func takeFetchBuffer() []byte {
 
 func giveFetchBuffers(data [][]byte) {
 	for _, b := range data {
-		if cap(b) <= keepFetchBuffer {
-			fetchBuffers.Put(&b)
-		}
+		giveFetchBuffer(b)
+	}
+}
+
+func giveFetchBuffer(b []byte) {
+	if b != nil && cap(b) <= keepFetchBuffer {
+		fetchBuffers.Put(&b)
 	}
 }
 

@@ -30,17 +30,24 @@ func (f *fetch) reserve(p *fetchPartition) (limit int, atLeastOne bool) {
 		return 0, false
 	}
 	wanted := max(f.partitionLimit(p)-p.bytes, 0)
-	limit = min(wanted, max(f.plan.maxBytes-f.bytes, 0))
-	used := f.filled
+	for limit = f.grow(wanted); limit < wanted && f.reserved > 0; limit = f.grow(wanted) {
+		f.collect() // it may have used less than it reserved
+	}
+	if limit < min(wanted, minPartialRead) && f.bytes > typicalRead/2 {
+		limit = 0
+	}
+	return limit, f.bytes == 0 && len(f.reading) == 0
+}
+
+// grow extends the lease for a read of the wanted bytes, and returns how many of them fit the lease and the response.
+func (f *fetch) grow(wanted int) int {
+	limit := min(wanted, max(f.plan.maxBytes-f.bytes-f.reserved, 0))
+	used := f.filled + f.reserved
 	if len(f.data) > 0 {
 		used += len(f.data[len(f.data)-1])
 	}
 	f.lease.Grow(used + limit)
-	limit = min(limit, max(f.lease.Size()-used, 0))
-	if limit < min(wanted, minPartialRead) && f.bytes > typicalRead/2 {
-		limit = 0
-	}
-	return limit, f.bytes == 0
+	return min(limit, max(f.lease.Size()-used, 0))
 }
 
 // acquire waits for the memory of one batch, and reports whether it got it.
@@ -70,26 +77,4 @@ func (f *fetch) settle() {
 // shortOfMemory reports whether the fetch must not wait for min_bytes: it got no memory, or holds some that others need.
 func (f *fetch) shortOfMemory() bool {
 	return f.starved || f.bytes > 0 && f.api.fetchMemory.Spare() < f.lease.Size()
-}
-
-// prefetch starts the remote reads of the partitions from index i on, so that they run in parallel. It stays as far ahead
-// as the response can still grow: what is loaded beyond that would only evict records that other consumers need.
-func (f *fetch) prefetch(i int) {
-	if !f.api.settings.RemoteTier || len(f.partitions) < 2 || f.prefetched == len(f.partitions) {
-		return
-	}
-	window := min(f.plan.maxBytes-f.bytes, f.api.fetchMemory.Spare())
-	for f.prefetched = max(f.prefetched, i); f.prefetched < len(f.partitions); f.prefetched++ {
-		p := &f.partitions[f.prefetched]
-		limit := min(f.partitionLimit(p), window)
-		if window < minPartialRead || (f.prefetched-i)*min(f.partitionLimit(p), typicalRead) > window {
-			return
-		}
-		f.mu.Lock()
-		due := p.due
-		f.mu.Unlock()
-		if due && f.locate(p) == nil && p.view.RemoteStorage {
-			f.api.logs.Prepare(p.view.ref(p.partition), p.next, limit)
-		}
-	}
 }

@@ -21,12 +21,12 @@ func (f *fetch) takeDue(p *fetchPartition) bool {
 	return due
 }
 
-// readDue reads the partitions that are due, in order, within the limits of the request.
+// readDue reads the partitions that are due, within the limits of the request. Reads that wait for storage overlap, but their
+// results are added in order.
 func (f *fetch) readDue() {
-	f.passBegan, f.prefetched = time.Now(), 0
+	f.passBegan = time.Now()
 	for i := range f.partitions {
 		p := &f.partitions[i]
-		f.prefetch(i)
 		if !f.takeDue(p) {
 			continue
 		}
@@ -34,17 +34,31 @@ func (f *fetch) readDue() {
 			p.cancel()
 			p.cancel = nil
 		}
-		before := p.bytes
-		p.err = f.read(p)
-		f.bytes += p.bytes - before
-		f.limited = f.limited || p.next < p.bounds.HighWatermark
-		if p.err != nil || p.diverged != nil {
-			f.bytes -= p.bytes
-			p.chunks, p.bytes = nil, 0
-			f.fail(p.err)
+		switch err := f.locate(p); {
+		case err != nil:
+			f.conclude(p, err)
+		case len(f.reading) > 0 || i+1 < len(f.partitions) && !f.api.logs.InMemory(p.view.ref(p.partition), p.next):
+			f.readInBackground(p)
+		default:
+			limit, atLeastOne := f.reserve(p)
+			f.read(p, f.request(p, limit, atLeastOne))
 		}
 	}
+	for len(f.reading) > 0 {
+		f.collect()
+	}
 	f.settle()
+}
+
+// conclude records the outcome of a partition's read.
+func (f *fetch) conclude(p *fetchPartition, err error) {
+	p.err = err
+	f.limited = f.limited || p.next < p.bounds.HighWatermark
+	if p.err != nil || p.diverged != nil {
+		f.bytes -= p.bytes
+		p.chunks, p.bytes = nil, 0
+		f.fail(p.err)
+	}
 }
 
 // fail ends the wait, unless a partition was unknown from the start: its consumer would ask again at once, and again, so
@@ -61,14 +75,9 @@ func isUnknown(err error) bool {
 	return errors.Is(err, metadata.ErrUnknownTopic) || errors.Is(err, metadata.ErrUnknownTopicID) || errors.Is(err, partition.ErrUnknownPartition)
 }
 
-// read appends what one partition has from p.next on.
-func (f *fetch) read(p *fetchPartition) error {
-	if err := f.locate(p); err != nil {
-		return err
-	}
-	limit, atLeastOne := f.reserve(p)
-	buffer, from := f.room()
-	res, err := f.api.logs.Read(f.call.ctx, p.view.ref(p.partition), partition.ReadRequest{
+// request returns the read of a partition's records from p.next on.
+func (f *fetch) request(p *fetchPartition, limit int, atLeastOne bool) partition.ReadRequest {
+	return partition.ReadRequest{
 		Offset:     p.next,
 		MaxBytes:   limit,
 		AtLeastOne: atLeastOne,
@@ -80,7 +89,18 @@ func (f *fetch) read(p *fetchPartition) error {
 		LogAppendTime:    p.view.LogAppendTime,
 		AppendTimeHeader: p.view.AppendTimestampHeader,
 		Began:            f.passBegan,
-	}, f.data[buffer])
+	}
+}
+
+// read reads a partition straight into the response.
+func (f *fetch) read(p *fetchPartition, req partition.ReadRequest) {
+	buffer, from := f.room()
+	res, err := f.api.logs.Read(f.call.ctx, p.view.ref(p.partition), req, f.data[buffer])
+	f.conclude(p, f.add(p, res, err, buffer, from))
+}
+
+// add puts the result of a read into the response. res.Batches replaces f.data[buffer], and its new records begin at from.
+func (f *fetch) add(p *fetchPartition, res partition.ReadResult, err error, buffer, from int) error {
 	if err != nil {
 		return f.readError(p, err)
 	}
@@ -95,20 +115,29 @@ func (f *fetch) read(p *fetchPartition) error {
 		}
 	}
 	f.data[buffer] = res.Batches
-	return p.took(res.Batches, buffer, from)
+	if err := p.took(res.Batches, buffer, from); err != nil {
+		return err
+	}
+	f.bytes += len(res.Batches) - from
+	return nil
 }
 
 // room is the buffer to read to, and where in it what is read begins.
 func (f *fetch) room() (buffer, from int) {
 	last := len(f.data) - 1
 	if last < 0 || len(f.data[last]) > shortFetchBuffer {
-		if last >= 0 {
-			f.filled += cap(f.data[last])
-		}
-		f.data = append(f.data, takeFetchBuffer())
-		last++
+		last = f.addBuffer(takeFetchBuffer())
 	}
 	return last, len(f.data[last])
+}
+
+// addBuffer appends a buffer to f.data and returns its index.
+func (f *fetch) addBuffer(b []byte) int {
+	if len(f.data) > 0 {
+		f.filled += cap(f.data[len(f.data)-1])
+	}
+	f.data = append(f.data, b)
+	return len(f.data) - 1
 }
 
 // readError prefers what is wrong with the client's leader epoch to what came of reading under it.

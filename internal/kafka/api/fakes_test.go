@@ -167,7 +167,7 @@ func (l *fakeLogs) Read(_ context.Context, p partition.Ref, req partition.ReadRe
 	return res, nil
 }
 
-func (l *fakeLogs) Prepare(partition.Ref, int64, int) {}
+func (l *fakeLogs) InMemory(partition.Ref, int64) bool { return true }
 
 func (l *fakeLogs) Watch(p partition.Ref, offset int64, wake func()) func() {
 	l.mu.Lock()

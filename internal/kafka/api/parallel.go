@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 )
 
-// maxParallel is how many partitions of one control request are asked at a time.
-const maxParallel = 8
+// maxParallel is how many partitions of one request are asked at a time.
+const maxParallel = 64
 
 // inParallel does all the work and returns when it is done. A panic in one of them is raised here.
 func inParallel(work []func()) {

@@ -79,7 +79,7 @@ type Settings struct {
 func DefaultSettings() Settings {
 	return Settings{
 		Namespace: "korvet", Lease: 3 * time.Second, ProduceTimeout: 5 * time.Second, RequestTimeout: 5 * time.Second,
-		TailCacheBytes: 64 << 20, ProducerExpiry: 24 * time.Hour, MaxProducers: 10_000, ReadReplyBytes: 256 << 10,
+		TailCacheBytes: 64 << 20, ProducerExpiry: 24 * time.Hour, MaxProducers: 10_000, ReadReplyBytes: 1 << 20,
 		ReadAhead: 16, ReadAheadKept: 5 * time.Second,
 		MaxGroupRecords: 1000, MaxGroupBytes: 1 << 20, MaxValueBytes: 16 << 20,
 		RemoteMaxWait: 500 * time.Millisecond, RemoteEndWait: 2 * time.Second, RemoteRetry: time.Second, RemoteSearch: 30 * time.Second,
@@ -101,7 +101,8 @@ type env struct {
 	log          *slog.Logger
 	budget       *budget
 	// aheadSlots bounds what is read in advance.
-	aheadSlots chan struct{}
+	aheadSlots  chan struct{}
+	tailRefresh tailRefreshPolicy
 
 	now       func() time.Duration // monotonic
 	redisTime uint64               // 0: Redis's own

@@ -189,6 +189,7 @@ func (m *Manager) get(ref Ref) (*Partition, error) {
 	if p = m.open[ref]; p == nil {
 		p = newPartition(ref, m.env)
 		m.open[ref] = p
+		m.env.tailRefresh.partitions.Store(int64(len(m.open)))
 	}
 	return p, nil
 }
@@ -329,9 +330,8 @@ func (m *Manager) Close(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// Prepare begins to read what is at an offset of the remote tier, so that several such reads wait at the same time.
-func (m *Manager) Prepare(ref Ref, offset int64, bytes int) {
-	if p, err := m.get(ref); err == nil {
-		p.reader.prefetch(offset, bytes)
-	}
+// InMemory reports whether a Read at offset would probably not wait for storage.
+func (m *Manager) InMemory(ref Ref, offset int64) bool {
+	p, err := m.get(ref)
+	return err != nil || p.inMemory(offset)
 }

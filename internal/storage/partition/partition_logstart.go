@@ -3,36 +3,66 @@ package partition
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // The storage worker, possibly in another process, raises the log start and compacts without the leader's knowledge. A
-// partition that is being read finds out within a second.
+// consumer that is behind finds out within a second. One at the end of the log is not affected, so its reads refresh rarely.
 const (
 	// startRefreshAge is the age of the log start at which a read refreshes it in the background.
 	startRefreshAge = time.Second
 	// startMaxAge is the age at which reads wait for the refresh.
 	startMaxAge = 2 * startRefreshAge
+	// tailRefreshPace is the mean interval between the refreshes that tailing consumers cause on one broker.
+	tailRefreshPace = 250 * time.Millisecond
+	// placementSettles is how long brokers may disagree on placement after one has joined, left or been cut off.
+	placementSettles = 5 * time.Second
 )
+
+// tailRefreshPolicy paces the refreshes of partitions that are read only at their end. These matter because they reveal a fence
+// by another broker, which can happen only while placement changes. It is safe for concurrent use.
+type tailRefreshPolicy struct {
+	partitions atomic.Int64 // open on this broker
+	changed    atomic.Int64 // when placement last changed
+}
+
+// due reports whether a partition that was last refreshed at the given time needs a refresh now.
+func (t *tailRefreshPolicy) due(last, now time.Duration) bool {
+	changed := time.Duration(t.changed.Load())
+	settled := changed + placementSettles
+	return now-last >= time.Duration(t.partitions.Load())*tailRefreshPace ||
+		changed > 0 && (last < changed || last < settled && settled <= now)
+}
 
 // startRefresh lets concurrent reads share one refresh of the log start. It is guarded by Partition.mu.
 type startRefresh struct {
 	at         time.Duration
 	background bool          // a refresh that nobody waits for is in flight
 	done       chan struct{} // closed when the refresh that reads wait for ends; nil if there is none
+
+	end   int64 // the high watermark when a read last reached it
+	endAt time.Duration
+}
+
+// tailing reports whether the record at offset was appended within startMaxAge, so that the known log start is good enough for it.
+func (r *startRefresh) tailing(now time.Duration, offset int64) bool {
+	return offset >= r.end && now-r.endAt < startMaxAge
 }
 
 // invalidate makes the next read wait for a refresh.
-func (r *startRefresh) invalidate(now time.Duration) { r.at = now - startMaxAge }
+func (r *startRefresh) invalidate(now time.Duration) {
+	r.at, r.endAt = now-startMaxAge, now-startMaxAge
+}
 
 // join reports whether the caller must start a refresh, and returns the channel that reads wait on, if they have to.
-func (r *startRefresh) join(now time.Duration) (start bool, done chan struct{}) {
+func (r *startRefresh) join(now time.Duration, tailing bool) (start bool, done chan struct{}) {
 	switch age := now - r.at; {
-	case r.background || age < startRefreshAge:
+	case age < startRefreshAge, r.background && (age < startMaxAge || tailing):
 		return false, nil
-	case age < startMaxAge:
+	case age < startMaxAge || tailing:
 		r.background = true
 		return true, nil
 	case r.done != nil:
@@ -42,10 +72,19 @@ func (r *startRefresh) join(now time.Duration) (start bool, done chan struct{}) 
 	return true, r.done
 }
 
-// refreshStartIfDue bounds the age of a snapshot's log start.
-func (p *Partition) refreshStartIfDue(ctx context.Context, s *snapshot) {
+// refreshForRead implements logSource.
+func (p *Partition) refreshForRead(ctx context.Context, offset int64, s *snapshot) {
+	now := p.env.now()
 	p.mu.Lock()
-	start, done := p.refresh.join(p.env.now())
+	if offset == s.high {
+		p.refresh.end, p.refresh.endAt = offset, now
+	}
+	tailing := p.refresh.tailing(now, offset)
+	if tailing && !p.env.tailRefresh.due(p.refresh.at, now) {
+		p.mu.Unlock()
+		return
+	}
+	start, done := p.refresh.join(now, tailing && p.leader.term.conn.Alive())
 	conn, token, end := p.leader.term.conn, p.leader.term.token, p.log.leo
 	p.mu.Unlock()
 	switch {

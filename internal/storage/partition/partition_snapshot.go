@@ -36,10 +36,7 @@ func (p *Partition) snapshot(ctx context.Context, start freshness) (snapshot, er
 	if current && (p.log.high == p.log.leo || replicated) {
 		s := snapshot{p.log, p.leader.term.epoch, true}
 		p.mu.Unlock()
-		switch start {
-		case recentStart:
-			p.refreshStartIfDue(ctx, &s)
-		case exactStart:
+		if start == exactStart {
 			p.refreshStart(ctx, &s)
 		}
 		return s, nil
@@ -56,6 +53,17 @@ func (p *Partition) snapshot(ctx context.Context, start freshness) (snapshot, er
 		return snapshot{}, errUnconfirmed
 	}
 	return p.reader.loadSnapshot(ctx)
+}
+
+// inMemory reports whether a read at offset would be served without I/O.
+func (p *Partition) inMemory(offset int64) bool {
+	now := p.env.now()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.currentLocked() {
+		return false
+	}
+	return offset == p.log.high || p.cache.tail.holds(offset) && (p.refresh.tailing(now, offset) || now-p.refresh.at < startMaxAge)
 }
 
 // overtaken implements logSource.

@@ -22,6 +22,10 @@ func (m *Manager) Rebalance() {
 	}
 }
 
+// RecheckLeadership makes the partitions that are being read check whether another broker has fenced them. Call it when the set
+// of brokers has changed, or when the others may have taken this one for dead.
+func (m *Manager) RecheckLeadership() { m.env.tailRefresh.changed.Store(int64(m.env.now())) }
+
 // partitions returns the open partitions.
 func (m *Manager) partitions() []*Partition {
 	m.mu.RLock()

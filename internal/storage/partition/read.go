@@ -12,6 +12,8 @@ import (
 type logSource interface {
 	// snapshot returns the log's state from memory if this broker leads. Otherwise it asks Redis and starts a takeover.
 	snapshot(ctx context.Context, start freshness) (snapshot, error)
+	// refreshForRead bounds the age of the log start in a leader's snapshot, as far as a read at offset depends on it.
+	refreshForRead(ctx context.Context, offset int64, s *snapshot)
 	// status never waits.
 	status() status
 	// timeIndex returns a copy of the time index. If this broker does not lead, the index rules out no record.
@@ -26,9 +28,8 @@ type logSource interface {
 type freshness int
 
 const (
-	anyStart    freshness = iota
-	recentStart           // no older than startMaxAge
-	exactStart            // read from Redis now
+	anyStart   freshness = iota
+	exactStart           // read from Redis now
 )
 
 // logReader serves reads and searches over the tail cache, Redis and the remote tier. It is safe for concurrent use.
@@ -45,7 +46,10 @@ type logReader struct {
 // read appends whole record batches below the high watermark to dst. The Logs interface of kafka/api has the contract.
 func (r *logReader) read(ctx context.Context, req ReadRequest, dst []byte) (ReadResult, error) {
 	began := r.env.now()
-	s, err := r.source.snapshot(ctx, recentStart)
+	s, err := r.source.snapshot(ctx, anyStart)
+	if err == nil && s.leading {
+		r.source.refreshForRead(ctx, req.Offset, &s)
+	}
 	if err == nil && req.Offset > s.leo {
 		s, err = r.recheckEnd(ctx, s)
 	}

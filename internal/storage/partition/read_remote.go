@@ -22,8 +22,6 @@ type Remote interface {
 	Largest(ctx context.Context, p Ref, q RemoteRead) (TimeOffset, error)
 	// Holds tells what the remote tier has of a partition, as it is now; nil: there is no table of it.
 	Holds(ctx context.Context, p Ref) (*redisstream.Remote, error)
-	// Prepare begins to read what is at an offset, for a Read that follows. It does not wait.
-	Prepare(p Ref, q RemoteRead)
 }
 
 // RemoteRead asks for records of the remote tier.
@@ -136,16 +134,6 @@ func (r *logReader) readRemote(ctx context.Context, s snapshot, req ReadRequest,
 		err = nil
 	}
 	return out, next, err
-}
-
-// prefetch starts reading an offset in the background if only the remote tier has it.
-func (r *logReader) prefetch(offset int64, bytes int) {
-	if r.env.remote == nil {
-		return
-	}
-	if s := r.source.status(); s.known && offset < s.LocalStart {
-		r.env.remote.Prepare(r.ref, RemoteRead{From: offset, End: s.LocalStart, Bytes: bytes, Epochs: s.epochs})
-	}
 }
 
 // seekRemote finds the first record by time in the remote tier's part [from, end).

@@ -17,11 +17,10 @@ import (
 
 // fakeRemote is a remote tier in memory. Record n is "n" at time 1000 + n, unless hole says that it was deleted.
 type fakeRemote struct {
-	mu       sync.Mutex
-	fail     error
-	held     *redisstream.Remote
-	hole     func(int64) bool
-	prepared []partition.RemoteRead
+	mu   sync.Mutex
+	fail error
+	held *redisstream.Remote
+	hole func(int64) bool
 }
 
 func (f *fakeRemote) set(fail error, hole func(int64) bool) {
@@ -69,12 +68,6 @@ func (f *fakeRemote) Holds(context.Context, partition.Ref) (*redisstream.Remote,
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.held, f.fail
-}
-
-func (f *fakeRemote) Prepare(_ partition.Ref, q partition.RemoteRead) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.prepared = append(f.prepared, q)
 }
 
 // tiers is a log of 60 records in segments of ten. Redis has those from 40 on, the remote tier those below 50. The last ten were
@@ -254,11 +247,6 @@ func TestARemoteTierThatIsAwayHoldsUpNothingElse(t *testing.T) {
 	remote.set(nil, nil)
 	if got := f.readAll(ref, 3, 1000); len(got) != 57 {
 		t.Errorf("back: %v", got)
-	}
-	f.Prepare(ref, 3, 500)
-	f.Prepare(ref, 40, 500)
-	if len(remote.prepared) != 1 || remote.prepared[0].From != 3 || remote.prepared[0].End != 40 || remote.prepared[0].Bytes != 500 || len(remote.prepared[0].Epochs) != 2 {
-		t.Errorf("prepared %+v", remote.prepared)
 	}
 }
 

@@ -27,7 +27,7 @@ type readConn struct {
 
 // Sizes of the pools for small commands and for background scans. Connections are opened when they are needed.
 const (
-	commandConnections = 8
+	commandConnections = 32
 	scanConnections    = 4
 )
 

@@ -28,7 +28,7 @@ type ReaderSettings struct {
 // DefaultReaderSettings are the documented defaults.
 func DefaultReaderSettings() ReaderSettings {
 	return ReaderSettings{
-		IndexBytes: 1 << 30, CacheBytes: 128 << 20, Stale: 30 * time.Second, Loads: 8,
+		IndexBytes: 1 << 30, CacheBytes: 128 << 20, Stale: 30 * time.Second, Loads: 32,
 		StretchBytes: 256 << 10, StretchRows: 1000, AheadBytes: 32 << 20,
 	}
 }
@@ -36,8 +36,7 @@ func DefaultReaderSettings() ReaderSettings {
 const (
 	// loadTimeout bounds each reading of the store, which goes on when whoever began it waits no longer.
 	loadTimeout = time.Minute
-	// fileGap and objectGap are how many bytes that nobody needs are read along rather than two ranges: a request to an object
-	// store takes as long as some megabytes.
+	// fileGap and objectGap are the widest gaps between two ranges that one request may cover.
 	fileGap   = 64 << 10
 	objectGap = 8 << 20
 	// prepared is how many readings may be begun in advance of requests at once.
@@ -133,8 +132,8 @@ func (r *Reader) read(ctx context.Context, ref partition.Ref, q partition.Remote
 	return w.next, nil
 }
 
-// Prepare implements partition.Remote.
-func (r *Reader) Prepare(ref partition.Ref, q partition.RemoteRead) {
+// prefetch starts loading the records at an offset, and does not wait.
+func (r *Reader) prefetch(ref partition.Ref, q partition.RemoteRead) {
 	select {
 	case r.prepare <- struct{}{}:
 	default:

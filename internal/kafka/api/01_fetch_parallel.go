@@ -1,0 +1,79 @@
+package api
+
+import (
+	"fmt"
+	"runtime/debug"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/storage/partition"
+)
+
+// longPass is when a fetch that already has records stops reading further partitions from storage, and only asks for their
+// bounds. A consumer of very many partitions then gets its records in several responses, each within its request timeout.
+const longPass = 2 * time.Second
+
+// backgroundRead is the read of one partition into a buffer of its own.
+type backgroundRead struct {
+	partition *fetchPartition
+	req       partition.ReadRequest
+	done      chan struct{} // closed when the fields below are set
+
+	res      partition.ReadResult
+	err      error
+	panicked string
+}
+
+// readInBackground starts a read for collect to finish.
+func (f *fetch) readInBackground(p *fetchPartition) {
+	if len(f.reading) == maxParallel {
+		f.collect()
+	}
+	limit, atLeastOne := f.reserve(p)
+	if f.bytes > 0 && time.Since(f.passBegan) > longPass {
+		limit = 0
+	}
+	r := &backgroundRead{partition: p, req: f.request(p, limit, atLeastOne), done: make(chan struct{})}
+	f.reading, f.reserved = append(f.reading, r), f.reserved+limit
+	var buffer []byte
+	if limit > 0 {
+		buffer = takeFetchBuffer()
+	}
+	go func() {
+		defer close(r.done)
+		defer func() {
+			if cause := recover(); cause != nil {
+				r.panicked = fmt.Sprintf("%v\n%s", cause, debug.Stack())
+			}
+		}()
+		r.res, r.err = f.api.logs.Read(f.call.ctx, p.view.ref(p.partition), r.req, buffer)
+	}()
+}
+
+// collect waits for the oldest background read and adds its result to the response.
+func (f *fetch) collect() {
+	r := f.reading[0]
+	f.reading, f.reserved = f.reading[1:], f.reserved-r.req.MaxBytes
+	if <-r.done; r.panicked != "" {
+		panic(r.panicked)
+	}
+	p, records := r.partition, r.res.Batches
+	switch {
+	case r.err != nil, f.bytes > 0 && f.bytes+len(records) > f.plan.maxBytes: // the first batch was larger than its limit
+		records = records[:0]
+	case f.bytes+len(records) == 0 && p.next < r.res.HighWatermark && !r.req.AtLeastOne && !f.starved:
+		// All partitions before it were empty, so its first batch is returned whatever its size (KIP-74).
+		giveFetchBuffer(records)
+		r.req.AtLeastOne = true
+		f.read(p, r.req)
+		return
+	}
+	var buffer, from int
+	if len(records) > shortFetchBuffer {
+		buffer = f.addBuffer(records)
+	} else {
+		buffer, from = f.room()
+		r.res.Batches = append(f.data[buffer], records...)
+		giveFetchBuffer(records)
+	}
+	f.conclude(p, f.add(p, r.res, r.err, buffer, from))
+}

@@ -2,9 +2,12 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -16,9 +19,21 @@ func openClient(ctx context.Context, bootstrap, id string, more ...kgo.Opt) (*kg
 	}
 	if err := client.Ping(ctx); err != nil {
 		client.Close()
-		return nil, fmt.Errorf("no broker answers on %s: %w", bootstrap, err)
+		return nil, connectError(bootstrap, err)
 	}
 	return client, nil
+}
+
+func connectError(bootstrap string, err error) error {
+	switch {
+	case errors.Is(err, kerr.SaslAuthenticationFailed), errors.Is(err, kerr.UnsupportedSaslMechanism):
+		return fmt.Errorf("log in to %s: %w", bootstrap, err)
+	case errors.Is(err, kerr.IllegalSaslState):
+		return fmt.Errorf("the listener on %s does not use SASL: %w", bootstrap, err)
+	case errors.Is(err, io.EOF):
+		return fmt.Errorf("no broker answers on %s (check --command-config and the --tls and --sasl flags): %w", bootstrap, err)
+	}
+	return fmt.Errorf("no broker answers on %s: %w", bootstrap, err)
 }
 
 // seedBrokers splits a list of brokers. Like Kafka's tools it ignores spaces and listener names (PLAINTEXT://host:port).

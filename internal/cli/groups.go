@@ -14,7 +14,7 @@ import (
 
 // groupsFlags are the flags of korvet groups, named as kafka-consumer-groups has them.
 type groupsFlags struct {
-	bootstrap                                           string
+	connectionFlags
 	list, describe, resetOffsets, delete, deleteOffsets bool
 	groups                                              []string
 	allGroups                                           bool
@@ -69,7 +69,7 @@ func newGroups(e *env) *cobra.Command {
 
 func (f *groupsFlags) define(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.bootstrap, "bootstrap-server", "localhost:9092", "brokers to connect to, `host:port` by commas")
+	f.connectionFlags.define(flags)
 	flags.BoolVar(&f.list, "list", false, "list all groups")
 	flags.BoolVar(&f.describe, "describe", false, "describe groups: offsets and lag, --members or --state")
 	flags.BoolVar(&f.resetOffsets, "reset-offsets", false, "set the committed offsets of groups without members")
@@ -106,7 +106,7 @@ func (f *resetFlags) define(cmd *cobra.Command) {
 func (f *groupsFlags) run(ctx context.Context, job groups.ResetOptions, p groupsPrinter) error {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
-	client, err := openClient(ctx, f.bootstrap, "korvet-groups")
+	client, err := f.connect(ctx, "korvet-groups")
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,8 @@ import (
 
 // migrateFlags are the flags of korvet migrate.
 type migrateFlags struct {
-	bootstrap, toBootstrap             string
+	connectionFlags
+	target                             connectionFlags
 	plan, run, cutover, status, verify bool
 	topic, to                          string
 	partitions                         int32
@@ -51,8 +52,9 @@ func newMigrate(e *env) *cobra.Command {
 
 func (f *migrateFlags) define(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.bootstrap, "bootstrap-server", "localhost:9092", "brokers to connect to, `host:port` by commas")
-	flags.StringVar(&f.toBootstrap, "to-bootstrap-server", "", "brokers of the target where they are others, `host:port` by commas")
+	f.connectionFlags.define(flags)
+	flags.StringVar(&f.target.bootstrap, "to-bootstrap-server", "", "brokers of the target where they are others, `host:port` by commas")
+	f.target.defineSecurity(flags, "to-", "for the target: ")
 	flags.BoolVar(&f.plan, "plan", false, "tell what --run would do, and what keeps it from it; reads the source unless --quick")
 	flags.BoolVar(&f.run, "run", false, "create the target, copy, and follow until --cutover is called elsewhere; repeated, it goes on")
 	flags.BoolVar(&f.cutover, "cutover", false, "copy the rest, verify, and commit the groups' offsets in the target; producers must stop")
@@ -87,7 +89,9 @@ func (f *migrateFlags) validate(changed func(string) bool) (map[string]*string, 
 		return nil, errors.New("--to is missing")
 	case f.topic == "" && (creating || f.cutover):
 		return nil, errors.New("--topic is missing")
-	case f.topic == f.to && f.toBootstrap == "":
+	case f.target.hasSecurity() && f.target.bootstrap == "":
+		return nil, errors.New("--to-command-config, --to-tls and --to-sasl flags need --to-bootstrap-server")
+	case f.topic == f.to && f.target.bootstrap == "":
 		return nil, errors.New("--to must be another topic")
 	case (changed("partitions") || len(f.configs) > 0) && !creating:
 		return nil, errors.New("--partitions and --config go with --plan and --run")
@@ -105,7 +109,7 @@ func (f *migrateFlags) validate(changed func(string) bool) (map[string]*string, 
 
 // start connects and does what is asked for.
 func (f *migrateFlags) start(ctx context.Context, configs map[string]*string, p migratePrinter) error {
-	from, err := openClient(ctx, f.bootstrap, "korvet-migrate")
+	from, err := f.connect(ctx, "korvet-migrate")
 	if err != nil {
 		return err
 	}
@@ -113,14 +117,14 @@ func (f *migrateFlags) start(ctx context.Context, configs map[string]*string, p 
 	source := migrate.NewCluster(from)
 	source.Name = f.bootstrap
 	target := source
-	if f.toBootstrap != "" {
-		to, err := openClient(ctx, f.toBootstrap, "korvet-migrate")
+	if f.target.bootstrap != "" {
+		to, err := f.target.connect(ctx, "korvet-migrate")
 		if err != nil {
 			return err
 		}
 		defer to.Close()
 		target = migrate.NewCluster(to)
-		target.Name = f.toBootstrap
+		target.Name = f.target.bootstrap
 	}
 	job := migrateJob{flags: f, print: p, options: migrate.Options{
 		From: source, To: target, Source: f.topic, Target: f.to, Partitions: f.partitions, Configs: configs, AppendTime: f.appendTime,

@@ -16,7 +16,7 @@ import (
 
 // topicsFlags are the flags of korvet topics, named as kafka-topics has them.
 type topicsFlags struct {
-	bootstrap                             string
+	connectionFlags
 	create, list, describe, alter, delete bool
 	topics                                []string
 	partitions                            int32
@@ -45,7 +45,7 @@ func newTopics(e *env) *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.bootstrap, "bootstrap-server", "localhost:9092", "brokers to connect to, `host:port` by commas")
+	f.connectionFlags.define(flags)
 	flags.BoolVar(&f.create, "create", false, "create topics")
 	flags.BoolVar(&f.list, "list", false, "list the names of all topics")
 	flags.BoolVar(&f.describe, "describe", false, "describe topics: all without --topic")
@@ -95,7 +95,7 @@ func (f *topicsFlags) validate(partitionsSet bool) (map[string]*string, error) {
 func (f *topicsFlags) run(ctx context.Context, configs map[string]*string, p topicsPrinter) error {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
-	client, err := openClient(ctx, f.bootstrap, "korvet-topics")
+	client, err := f.connect(ctx, "korvet-topics")
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 // statsFlags are the flags of korvet topics stats.
 type statsFlags struct {
 	redisFlags
-	bootstrap  string
+	connectionFlags
 	partitions []int32
 	records    int64
 	noRedis    bool
@@ -49,7 +49,7 @@ measured in that Redis, in a stream of its own that is removed at once; --no-red
 	}
 	flags := cmd.Flags()
 	f.define(flags)
-	flags.StringVar(&f.bootstrap, "bootstrap-server", "localhost:9092", "brokers to connect to, `host:port` by commas")
+	f.connectionFlags.define(flags)
 	flags.Int32SliceVar(&f.partitions, "partition", nil, "`numbers` of partitions, by commas or repeated; all without it")
 	flags.Int64Var(&f.records, "records", 1000, "how many `records` are read")
 	flags.BoolVar(&f.noRedis, "no-redis", false, "measure no memory in Redis")
@@ -62,7 +62,7 @@ measured in that Redis, in a stream of its own that is removed at once; --no-red
 func (f *statsFlags) run(ctx context.Context, e *env, s kafkaadmin.Selection) error {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
-	client, err := openClient(ctx, f.bootstrap, "korvet-topics", kgo.FetchMaxPartitionBytes(1<<20), kgo.FetchMaxWait(time.Second))
+	client, err := f.connect(ctx, "korvet-topics", kgo.FetchMaxPartitionBytes(1<<20), kgo.FetchMaxWait(time.Second))
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ import (
 
 // trimFlags are the flags of korvet topics trim.
 type trimFlags struct {
-	bootstrap    string
+	connectionFlags
 	keep         int64
 	before       string
 	partitions   []int32
@@ -53,7 +53,7 @@ keeps all from the first one on that is not older. TIME is one of
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.bootstrap, "bootstrap-server", "localhost:9092", "brokers to connect to, `host:port` by commas")
+	f.connectionFlags.define(flags)
 	flags.Int64Var(&f.keep, "keep", 0, "how many `records` of each partition stay")
 	flags.StringVar(&f.before, "before", "", "remove what is older than this `time`")
 	flags.Int32SliceVar(&f.partitions, "partition", nil, "`numbers` of partitions, by commas or repeated; all without it")
@@ -101,7 +101,7 @@ func (f *trimFlags) job(topic string, changed func(string) bool, now time.Time) 
 func (f *trimFlags) run(ctx context.Context, job topics.TrimOptions, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
-	client, err := openClient(ctx, f.bootstrap, "korvet-topics")
+	client, err := f.connect(ctx, "korvet-topics")
 	if err != nil {
 		return err
 	}

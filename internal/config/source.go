@@ -2,11 +2,12 @@ package config
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/config/secretfile"
 )
 
 // Sources are the places that settings are read from, weakest first.
@@ -46,7 +47,7 @@ func (s Sources) read() ([]entry, Problems, error) {
 	var data []byte
 	var err error
 	if !s.NoFile {
-		data, err = readFile(path)
+		data, err = secretfile.Read(path)
 	}
 	switch {
 	case err == nil:
@@ -56,22 +57,6 @@ func (s Sources) read() ([]entry, Problems, error) {
 		return nil, nil, fmt.Errorf("read settings: %w", err)
 	}
 	return slices.Concat(entries, parseEnv(s.Env), parseFlags(s.Flags)), problems, nil
-}
-
-// maxFileBytes keeps a wrong path, such as that of a data file, from filling the memory.
-const maxFileBytes = 4 << 20
-
-func readFile(path string) ([]byte, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	data, err := io.ReadAll(io.LimitReader(file, maxFileBytes+1))
-	if len(data) > maxFileBytes {
-		return nil, fmt.Errorf("%s is larger than %s", path, formatBytes(maxFileBytes))
-	}
-	return data, err
 }
 
 // envName is the variable of a setting, or of a group of them.

@@ -1,0 +1,96 @@
+package clientconfig
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/clientcredentials"
+
+	"github.com/korvet-io/korvet/internal/config/secretfile"
+)
+
+// TokenEndpoint is the property that names an OAuth provider, or with "file:" a file that holds a token.
+const TokenEndpoint = "sasl.oauthbearer.token.endpoint.url"
+
+const tokenTimeout = 10 * time.Second
+
+func (p Properties) mechanism(ctx context.Context) (sasl.Mechanism, error) {
+	jaas := jaasOptions(p["sasl.jaas.config"])
+	name := strings.ToUpper(cmp.Or(p["sasl.mechanism"], p["sasl.mechanisms"]))
+	if name == "OAUTHBEARER" || name == "" && p[TokenEndpoint] != "" {
+		return p.oauthBearer(ctx, jaas)
+	}
+	user, password := cmp.Or(p["sasl.username"], jaas["username"]), cmp.Or(p["sasl.password"], jaas["password"])
+	var mechanism sasl.Mechanism
+	switch name {
+	case "", "SCRAM-SHA-256":
+		mechanism = scram.Auth{User: user, Pass: password}.AsSha256Mechanism()
+	case "SCRAM-SHA-512":
+		mechanism = scram.Auth{User: user, Pass: password}.AsSha512Mechanism()
+	case "PLAIN":
+		mechanism = plain.Auth{User: user, Pass: password}.AsMechanism()
+	default:
+		return nil, fmt.Errorf("the SASL mechanism is %q: want SCRAM-SHA-256, SCRAM-SHA-512, PLAIN or OAUTHBEARER", name)
+	}
+	if user == "" || password == "" {
+		return nil, fmt.Errorf("%s needs a user name and a password", mechanism.Name())
+	}
+	return mechanism, nil
+}
+
+// oauthBearer obtains a token for every login, so that a long command survives the expiry of the first.
+func (p Properties) oauthBearer(ctx context.Context, jaas map[string]string) (sasl.Mechanism, error) {
+	if p[TokenEndpoint] == "" {
+		return nil, errors.New("OAUTHBEARER needs a token file or " + TokenEndpoint)
+	}
+	const java, librdkafka = "sasl.oauthbearer.client.credentials.", "sasl.oauthbearer."
+	provider := clientcredentials.Config{
+		TokenURL:     p[TokenEndpoint],
+		ClientID:     cmp.Or(p[java+"client.id"], p[librdkafka+"client.id"], jaas["clientId"]),
+		ClientSecret: cmp.Or(p[java+"client.secret"], p[librdkafka+"client.secret"], jaas["clientSecret"]),
+		Scopes:       strings.Fields(cmp.Or(p["sasl.oauthbearer.scope"], jaas["scope"])),
+	}
+	tokens := provider.TokenSource(context.WithValue(ctx, oauth2.HTTPClient, &http.Client{Timeout: tokenTimeout}))
+	extensions := map[string]string{}
+	for name, value := range jaas {
+		if name, ok := strings.CutPrefix(name, "extension_"); ok {
+			extensions[name] = value
+		}
+	}
+	return oauth.Oauth(func(context.Context) (oauth.Auth, error) {
+		if path, ok := strings.CutPrefix(provider.TokenURL, "file:"); ok {
+			token, err := secretfile.ReadText(path)
+			return oauth.Auth{Token: token, Extensions: extensions}, err
+		}
+		token, err := tokens.Token()
+		if err != nil {
+			return oauth.Auth{}, err
+		}
+		return oauth.Auth{Token: token.AccessToken, Extensions: extensions}, nil
+	}), nil
+}
+
+var (
+	jaasOption = regexp.MustCompile(`([\w.-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s;"']+))`)
+	jaasEscape = regexp.MustCompile(`\\(.)`)
+)
+
+// jaasOptions returns the name="value" options of a JAAS login module entry.
+func jaasOptions(entry string) map[string]string {
+	options := map[string]string{}
+	for _, m := range jaasOption.FindAllStringSubmatch(entry, -1) {
+		options[m[1]] = jaasEscape.ReplaceAllString(m[2]+m[3], "$1") + m[4]
+	}
+	return options
+}

@@ -1,0 +1,49 @@
+package security
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// Identity is the result of a login.
+type Identity struct {
+	Principal Principal
+	// Expires is when the credential ends; zero if it does not.
+	Expires time.Time
+	// Revoked reports, from memory, whether the user was deleted since the login. It is nil if that cannot happen.
+	Revoked func() bool
+}
+
+// LoginError rejects credentials. It holds no secret. It is meant for the log: clients must not learn the reason.
+type LoginError struct {
+	User   string // as the client claimed; may be empty
+	Reason string
+}
+
+func (e *LoginError) Error() string { return e.Reason }
+
+// ErrUnavailable means that credentials cannot be checked at the moment. The client should try again.
+var ErrUnavailable = errors.New("credentials cannot be checked")
+
+// Attempt describes a finished login for the log and the metrics.
+type Attempt struct {
+	Listener  string
+	Mechanism string // from a fixed set, never a client's text
+	Remote    string
+	Principal Principal
+	Err       error // nil if the login succeeded
+}
+
+// Exchange is the server's side of one SASL login.
+type Exchange interface {
+	// Step processes a client message and returns the reply. The login is complete when it returns an identity. Its errors
+	// are *LoginError and ErrUnavailable. It sends no Redis command and does not keep message.
+	Step(ctx context.Context, message []byte) (reply []byte, id *Identity, err error)
+}
+
+// Mechanism is a SASL mechanism.
+type Mechanism struct {
+	Name  string
+	Start func() Exchange
+}

@@ -48,7 +48,7 @@ measured in that Redis, in a stream of its own that is removed at once; --no-red
 		},
 	}
 	flags := cmd.Flags()
-	f.define(flags)
+	f.redisFlags.define(flags)
 	f.connectionFlags.define(flags)
 	flags.Int32SliceVar(&f.partitions, "partition", nil, "`numbers` of partitions, by commas or repeated; all without it")
 	flags.Int64Var(&f.records, "records", 1000, "how many `records` are read")

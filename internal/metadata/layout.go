@@ -83,6 +83,10 @@ func Claimed(ctx context.Context, client rueidis.Client, namespace string) (bool
 // metaKey is the layout's marker.
 func metaKey(namespace string) string { return namespace + ":meta" }
 
+// UsersKey is the hash of users. It may exist before the namespace is claimed: if creating the first user claimed it, a broker
+// would not notice that Redis was lost and needs a recovery.
+func UsersKey(namespace string) string { return namespace + ":users" }
+
 func keyType(ctx context.Context, client rueidis.Client, key string) (string, error) {
 	kind, err := client.Do(ctx, client.B().Type().Key(key).Build()).ToString()
 	if err != nil {
@@ -91,7 +95,7 @@ func keyType(ctx context.Context, client rueidis.Client, key string) (string, er
 	return kind, nil
 }
 
-// anyKey finds a key of a namespace. It reads the names of all keys of the Redis, once in a cluster's life.
+// anyKey finds a key of a namespace other than UsersKey. It reads the names of all keys of the Redis, once in a cluster's life.
 func anyKey(ctx context.Context, client rueidis.Client, namespace string) (string, error) {
 	for _, node := range client.Nodes() {
 		for cursor := uint64(0); ; {
@@ -99,8 +103,10 @@ func anyKey(ctx context.Context, client rueidis.Client, namespace string) (strin
 			if err != nil {
 				return "", fmt.Errorf("scan namespace %s: %w: %w", namespace, ErrUnavailable, err)
 			}
-			if len(entry.Elements) > 0 {
-				return entry.Elements[0], nil
+			for _, key := range entry.Elements {
+				if key != UsersKey(namespace) {
+					return key, nil
+				}
 			}
 			if cursor = entry.Cursor; cursor == 0 {
 				break

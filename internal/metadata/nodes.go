@@ -27,7 +27,7 @@ func (s *Store) register(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("register broker %d: %w", s.opt.BrokerID, err)
 	}
-	s.self = Node{ID: s.opt.BrokerID, BootID: boot, Host: s.opt.Host, Port: s.opt.Port}
+	s.self = Node{ID: s.opt.BrokerID, BootID: boot, Host: s.opt.Host, Port: s.opt.Port, Listeners: s.opt.Listeners}
 	return nil
 }
 

@@ -21,6 +21,7 @@ type Options struct {
 	BrokerID  int32
 	Host      string // what clients are told to connect to
 	Port      int32
+	Listeners map[string]Endpoint
 	// Tables is where new tables of the remote tier are put: korvet.storage.remote.path and the namespace, without a slash at its
 	// end. Empty: this process makes none.
 	Tables    string

@@ -36,6 +36,8 @@ type Node struct {
 	Host   string    `json:"host"`
 	Port   int32     `json:"port"`
 	SeenMs int64     `json:"seen"` // ms in Redis's time
+	// Listeners are the additional listeners by name. Host and Port belong to the default one.
+	Listeners map[string]Endpoint `json:"listeners,omitempty"`
 }
 
 // The error kinds a caller acts on.

@@ -98,7 +98,7 @@ func (p *produceResponse) appendPartition(dst []byte, part *producePartition, ve
 		return dst
 	}
 	if version >= 10 && errors.Is(part.err, partition.ErrNotLeader) {
-		if h, ok := p.api.leaderHint(part.view, part.index); ok {
+		if h, ok := p.api.leaderHint(p.call, part.view, part.index); ok {
 			dst = appendUvarint(dst, 1)
 			return leaders.append(dst, 0, h)
 		}
@@ -125,7 +125,7 @@ type leaderHint struct {
 
 // leaderHint returns the partition's leader when it is another broker whose epoch is known: otherwise the client learns
 // nothing from it.
-func (a *API) leaderHint(v *topicView, p int32) (leaderHint, bool) {
+func (a *API) leaderHint(c *call, v *topicView, p int32) (leaderHint, bool) {
 	nodes := a.cluster.Nodes()
 	id, ok := metadata.Leader(nodes, v.ID, p)
 	epoch := a.epochs.LeaderEpoch(v.ref(p))
@@ -133,7 +133,7 @@ func (a *API) leaderHint(v *topicView, p int32) (leaderHint, bool) {
 		return leaderHint{}, false
 	}
 	for _, n := range nodes {
-		if n.ID == id {
+		if n, ok := n.On(c.req.Conn.Listener); ok && n.ID == id {
 			return leaderHint{node: n, epoch: epoch}, true
 		}
 	}

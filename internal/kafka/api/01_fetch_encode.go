@@ -201,7 +201,7 @@ func (e *fetchEncoder) appendTags(p *fetchPartition) {
 	var hint leaderHint
 	hinted := false
 	if e.version >= 16 && p.view != nil && (errors.Is(p.err, partition.ErrNotLeader) || errors.Is(p.err, partition.ErrFencedLeaderEpoch)) {
-		hint, hinted = e.fetch.api.leaderHint(p.view, p.partition)
+		hint, hinted = e.fetch.api.leaderHint(e.fetch.call, p.view, p.partition)
 	}
 	tags := 0
 	if p.diverged != nil {

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,18 +28,22 @@ const (
 func (a *API) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
 	resp := kmsg.NewPtrMetadataResponse()
 	nodes := a.cluster.Nodes()
-	for _, n := range nodes {
+	reachable := metadata.NodesOn(nodes, c.req.Conn.Listener)
+	for _, n := range reachable {
 		b := kmsg.NewMetadataResponseBroker()
 		b.NodeID, b.Host, b.Port = n.ID, n.Host, n.Port
 		resp.Brokers = append(resp.Brokers, b)
 	}
 	id := a.cluster.ID()
 	resp.ClusterID = &id
-	resp.ControllerID = controllerID(nodes)
+	resp.ControllerID = controllerID(reachable)
 	if req.IncludeClusterAuthorizedOperations {
 		resp.AuthorizedOperations = allClusterOperations
 	}
 	resp.Topics = a.metadataTopics(c, req, nodes)
+	if len(reachable) < len(nodes) {
+		hideUnreachableLeaders(c, resp.Topics, reachable)
+	}
 	var epochs epochFields
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
@@ -172,6 +177,21 @@ func leaderOf(t *metadata.Topic, p int32, nodes []metadata.Node) (id int32, code
 		return -1, kerr.LeaderNotAvailable.Code
 	}
 	return id, 0
+}
+
+// hideUnreachableLeaders reports the partitions whose leader lacks the client's listener, as happens while one is rolled out.
+func hideUnreachableLeaders(c *call, topics []kmsg.MetadataResponseTopic, reachable []metadata.Node) {
+	code := kerr.ListenerNotFound.Code
+	if c.version() < 6 {
+		code = kerr.LeaderNotAvailable.Code
+	}
+	for _, t := range topics {
+		for i := range t.Partitions {
+			if p := &t.Partitions[i]; !slices.ContainsFunc(reachable, func(n metadata.Node) bool { return n.ID == p.Leader }) {
+				p.Leader, p.ErrorCode = -1, code
+			}
+		}
+	}
 }
 
 // epochFields collects the leader epoch fields of a response, so that one lookup fills them all.

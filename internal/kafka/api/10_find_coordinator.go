@@ -37,7 +37,7 @@ func (a *API) findCoordinator(c *call, req *kmsg.FindCoordinatorRequest) kmsg.Re
 func (a *API) findOneCoordinator(c *call, kind int8, key string) kmsg.FindCoordinatorResponseCoordinator {
 	r := kmsg.NewFindCoordinatorResponseCoordinator()
 	r.Key = key
-	if err := a.fillCoordinator(&r, kind, key); err != nil {
+	if err := a.fillCoordinator(c, &r, kind, key); err != nil {
 		a.groupFailed(c, "find_coordinator", err)
 		r.NodeID, r.Host, r.Port = -1, "", -1
 		r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
@@ -45,7 +45,7 @@ func (a *API) findOneCoordinator(c *call, kind int8, key string) kmsg.FindCoordi
 	return r
 }
 
-func (a *API) fillCoordinator(r *kmsg.FindCoordinatorResponseCoordinator, kind int8, key string) error {
+func (a *API) fillCoordinator(c *call, r *kmsg.FindCoordinatorResponseCoordinator, kind int8, key string) error {
 	switch kind {
 	case groupKey:
 	case transactionKey:
@@ -58,7 +58,7 @@ func (a *API) fillCoordinator(r *kmsg.FindCoordinatorResponseCoordinator, kind i
 		return err
 	}
 	for _, n := range a.cluster.Nodes() {
-		if n.ID == id {
+		if n, ok := n.On(c.req.Conn.Listener); ok && n.ID == id {
 			r.NodeID, r.Host, r.Port = n.ID, n.Host, n.Port
 			return nil
 		}

@@ -3,6 +3,8 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/metadata"
 )
 
 // DescribeCluster (key 60), versions 0 to 2 (KIP-700). v1 asks for brokers or controllers (KIP-919), v2 may ask for fenced
@@ -10,7 +12,7 @@ import (
 
 const brokerEndpoints, controllerEndpoints = 1, 2
 
-func (a *API) describeCluster(_ *call, req *kmsg.DescribeClusterRequest) kmsg.Response {
+func (a *API) describeCluster(c *call, req *kmsg.DescribeClusterRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeClusterResponse()
 	resp.EndpointType = req.EndpointType
 	if err := checkEndpointType(req.EndpointType); err != nil {
@@ -18,7 +20,7 @@ func (a *API) describeCluster(_ *call, req *kmsg.DescribeClusterRequest) kmsg.Re
 		resp.EndpointType = brokerEndpoints
 		return resp
 	}
-	nodes := a.cluster.Nodes()
+	nodes := metadata.NodesOn(a.cluster.Nodes(), c.req.Conn.Listener)
 	resp.ClusterID, resp.ControllerID = a.cluster.ID(), controllerID(nodes)
 	for _, n := range nodes {
 		b := kmsg.NewDescribeClusterResponseBroker()

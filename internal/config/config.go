@@ -123,6 +123,7 @@ type Storage struct {
 	Compression      Compression
 	Worker           Worker
 	Remote           Remote
+	Shared           Shared
 }
 
 // Worker is the storage worker. Of all processes that run one, the one that holds the lease works.

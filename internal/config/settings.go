@@ -21,6 +21,7 @@ var settings = sync.OnceValue(func() []setting {
 	rows = append(rows, otherSettings()...)
 	rows = append(rows, compressionSettings()...)
 	rows = append(rows, remoteSettings()...)
+	rows = append(rows, sharedSettings()...)
 	rows = append(rows, upkeepSettings()...)
 	rows = append(rows, catalogSettings()...)
 	rows = append(rows, remoteKafkaSettings()...)
@@ -45,7 +46,7 @@ func brokerSettings() []setting {
 			doc: "A connection that sends a larger request is closed."},
 		{name: "korvet.broker.max-control-request-bytes", def: "8MB", field: func(c *Config) any { return &c.Broker.MaxControlRequestBytes }, check: between(64<<10, 1<<30),
 			doc: "Size limit for requests other than Produce, which grow many times when decoded. It also limits the total of those above 64 KiB."},
-		{name: "korvet.broker.max-decompressed-bytes", def: "96MB", field: func(c *Config) any { return &c.Broker.MaxDecompressedBytes }, check: between(1<<20, math.MaxInt32),
+		{name: "korvet.broker.max-decompressed-bytes", def: "64MB", field: func(c *Config) any { return &c.Broker.MaxDecompressedBytes }, check: between(1<<20, math.MaxInt32),
 			doc: "Memory for decompressed batches that are not yet appended. Further compressed batches wait."},
 		{name: "korvet.broker.max-pending-bytes", def: "100MB", field: func(c *Config) any { return &c.Broker.MaxPendingBytes }, check: atLeast(1024),
 			doc: "Total size of pending requests above which the broker stops reading sockets."},

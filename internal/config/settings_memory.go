@@ -13,6 +13,7 @@ type Memory struct {
 	FetchResponses   Bytes
 	ArrivingRequests Bytes // requests below 1 MiB while they are read
 	Copying          Bytes
+	L0Uploads        Bytes
 }
 
 func memorySettings() []setting {
@@ -33,6 +34,7 @@ var memoryShares = map[string]int64{
 	"korvet.storage.remote.read-cache-bytes":                     math.MaxInt64,
 	"korvet.storage.remote.iceberg.metadata-cache-bytes":         math.MaxInt64,
 	"korvet.storage.remote.catalog.compare-bytes":                64 << 30,
+	"korvet.storage.shared.cache-bytes":                          1 << 40,
 	"korvet.storage.worker.compaction.memory-bytes":              1 << 40,
 }
 
@@ -40,7 +42,8 @@ var memoryShares = map[string]int64{
 func (c *Config) divideMemory(chosen map[string]entry, values *Values) {
 	m := &c.Memory
 	scale := func(n int64) int64 { return n * int64(m.Budget>>20) / (defaultMemoryBudget >> 20) }
-	m.FetchResponses, m.ArrivingRequests, m.Copying = Bytes(scale(128<<20)), Bytes(scale(60<<20)), Bytes(scale(128<<20))
+	m.FetchResponses, m.ArrivingRequests, m.Copying = Bytes(scale(128<<20)), Bytes(scale(44<<20)), Bytes(scale(128<<20))
+	m.L0Uploads = Bytes(scale(32 << 20))
 	if m.Budget == defaultMemoryBudget {
 		return
 	}
@@ -62,7 +65,7 @@ func (c *Config) MemoryTotal() Bytes {
 	m, b, r := &c.Memory, &c.Broker, &c.Storage.Remote
 	var total Bytes
 	for _, share := range []Bytes{
-		m.FetchResponses, m.ArrivingRequests, m.Copying,
+		m.FetchResponses, m.ArrivingRequests, m.Copying, m.L0Uploads, c.Storage.Shared.CacheBytes,
 		b.MaxPendingBytes, b.MaxDecompressedBytes, b.TailCacheBytes, Bytes(b.ReadAheadAnswers) * readAheadSlot,
 		r.IndexCache, r.ReadCache, r.Metadata, r.Catalog.CompareBytes, c.Storage.Worker.CompactionBytes,
 	} {

@@ -77,7 +77,7 @@ func remoteSettings() []setting {
 			doc: "Maximum JSON fields with typed columns per table. Further fields are only in `value`."},
 		{name: group + "iceberg.json.max-name-bytes", def: "128", field: func(c *Config) any { return &of(c).JSON.NameBytes }, check: between(1, 1024),
 			doc: "Maximum length of a typed column's field name. Fields with longer names are only in `value`."},
-		{name: group + "read-cache-bytes", def: "128MB", field: func(c *Config) any { return &of(c).ReadCache }, check: atLeast(0),
+		{name: group + "read-cache-bytes", def: "96MB", field: func(c *Config) any { return &of(c).ReadCache }, check: atLeast(0),
 			doc: "Memory for decoded remote records, shared by all consumers."},
 		{name: group + "metadata-max-age", def: "30s", field: func(c *Config) any { return &of(c).MetadataAge }, check: between(0, 86_400_000),
 			doc: "Age at which a read refreshes cached table metadata in the background; 0 refreshes on every read. Consumers may see deleted rows for this long, unless the delete went through this broker's catalog."},

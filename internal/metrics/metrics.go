@@ -39,6 +39,7 @@ type Metrics struct {
 	worker     worker
 	compaction compaction
 	remote     remote
+	l0         l0
 	archive    archive
 	upkeep     upkeep
 	clock      clock
@@ -88,6 +89,7 @@ func New(o Options) *Metrics {
 	m.groups = newGroups(m)
 	m.worker = newWorker(m, o.MaxTopics)
 	m.compaction = newCompaction(m)
+	m.l0 = newL0(m)
 	m.remote = newRemote(m, o.MaxTopics)
 	m.archive = newArchive(m, o.MaxTopics)
 	m.upkeep = newUpkeep(m)

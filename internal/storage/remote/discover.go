@@ -10,6 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/storage/l0"
 	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
@@ -37,6 +38,9 @@ func Discover(ctx context.Context, s Settings, objects objstore.Store, each func
 		return fmt.Errorf("look for tables: %w", err)
 	}
 	for _, name := range names {
+		if name == l0.Folder {
+			continue
+		}
 		f := discover(ctx, s, objects, folder+name)
 		if errors.Is(f.Err, chain.ErrNoTable) {
 			continue

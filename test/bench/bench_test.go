@@ -2,6 +2,8 @@ package main
 
 import (
 	"bytes"
+	"encoding/xml"
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -117,5 +119,23 @@ func TestStreamsAreSharedOutToConnections(t *testing.T) {
 	}
 	if len(shares) != 4 || total != 6 || len(rawStreams(1, 4)) != 1 {
 		t.Fatalf("got %v", shares)
+	}
+}
+
+func TestTheChartScalesBarsToTheLargestFigure(t *testing.T) {
+	o, err := parseOptions(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, shape := &runner{options: o, samples: newSamples()}, scenario{Size: 100, Partitions: 1, Producers: 1}
+	r.samples.add(subject{"produce.rate", "batch", shape}, 2e6)
+	r.samples.add(subject{"produce.rate", "kafka", shape}, 1e6)
+	var chart struct {
+		Bars []struct {
+			Width int `xml:"width,attr"`
+		} `xml:"g>rect"`
+	}
+	if err := xml.Unmarshal(r.chart(shape), &chart); err != nil || fmt.Sprint(chart.Bars) != "[{220} {110}]" {
+		t.Errorf("bars %v, error %v", chart.Bars, err)
 	}
 }

@@ -38,7 +38,7 @@ func (r *runner) runGroups(ctx context.Context) error {
 			if !r.wanted[measure.name] {
 				continue
 			}
-			for _, s := range rotated(r.systems, round+r.Warmup) {
+			for _, s := range rotated(r.brokers(), round+r.Warmup) {
 				if err := r.visitGroups(ctx, s, round >= 0, measure.do); err != nil {
 					return fmt.Errorf("round %d, %s, %s: %w", round, s.Name(), measure.name, err)
 				}

@@ -11,15 +11,16 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/korvet-io/korvet/test/bench/system"
 )
 
-func (m *measurement) isKorvet() bool { return m.system != nil && m.system.Name() == m.korvetName() }
+func (m *measurement) isKorvet() bool { return m.broker() != nil }
 
-func (m *measurement) korvetName() string {
-	if m.korvet == nil {
-		return ""
-	}
-	return m.korvet.Name()
+// broker returns the system being measured if it is korvet, in any layout.
+func (m *measurement) broker() *system.Korvet {
+	k, _ := m.system.(*system.Korvet)
+	return k
 }
 
 // allocations returns how many objects korvet's broker has allocated since its start, 0 where that is not to be known.
@@ -38,7 +39,7 @@ var errNoMetric = errors.New("korvet's /metrics has no")
 
 // counter reads one of korvet's metrics, over all labels. errNoMetric: one with labels is not there before something counted.
 func (m *measurement) counter(ctx context.Context, name string) (float64, error) {
-	answer, err := get(ctx, m.korvet.URL("/metrics"))
+	answer, err := get(ctx, m.broker().URL("/metrics"))
 	if err != nil {
 		return 0, err
 	}
@@ -72,13 +73,13 @@ func (m *measurement) startProfile(ctx context.Context, measure, load string) (w
 	path := filepath.Join(m.out, name)
 	done := make(chan error, 1)
 	go func() {
-		done <- saveProfile(ctx, m.korvet.URL(fmt.Sprintf("/debug/pprof/profile?seconds=%d", int(m.ProfileFor.Seconds()))), path)
+		done <- saveProfile(ctx, m.broker().URL(fmt.Sprintf("/debug/pprof/profile?seconds=%d", int(m.ProfileFor.Seconds()))), path)
 	}()
 	return func() error {
 		if err := <-done; err != nil {
 			return fmt.Errorf("profile: %w", err)
 		}
-		m.note("profile: go tool pprof -top %s %s", m.korvet.Program, path)
+		m.note("profile: go tool pprof -top %s %s", m.broker().Program, path)
 		return nil
 	}
 }

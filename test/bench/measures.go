@@ -41,6 +41,11 @@ func (r *runner) visit(ctx context.Context, s system.System, shape scenario, cou
 			return err
 		}
 	}
+	if r.wanted["half"] && first {
+		if err := m.halfCapacity(ctx); err != nil {
+			return err
+		}
+	}
 	if r.wanted["latency"] && first && shape.Partitions == r.Partitions[0] {
 		if err := m.latency(ctx); err != nil {
 			return err
@@ -69,8 +74,12 @@ func (m *measurement) add(metric string, value float64) {
 }
 
 func (m *measurement) spec(role, topic string) load.Spec {
+	var buffered int
+	if m.name == "shared" { // its acknowledgements take long, so producers must have more in flight
+		buffered = 32 << 20 / m.shape.Size
+	}
 	return load.Spec{
-		Role: role, Address: m.system.Address(), Topic: topic,
+		Role: role, Address: m.system.LoadAddress(), Certificate: m.certificate, Buffered: buffered, Topic: topic,
 		Partitions: int32(m.shape.Partitions), Producers: m.shape.Producers,
 		Records: m.Records[m.shape.Size], RecordSize: m.shape.Size,
 		Compressible: m.Compressible, Codec: m.Codec, Acks: m.Acks, Linger: 10 * time.Millisecond,
@@ -117,6 +126,9 @@ func (m *measurement) tail(ctx context.Context) error {
 	return m.withTopic(ctx, func(topic string) error {
 		result, err := m.observe(ctx, "tail", kafkaJob(m.spec("tail", topic)))
 		m.add("tail.rate", result.ConsumedPerSecond)
+		if m.name == "kafka" && !m.counted {
+			m.kafkaCapacity[m.shape] = result.ConsumedPerSecond
+		}
 		return err
 	})
 }
@@ -128,13 +140,30 @@ func (m *measurement) paced(ctx context.Context) error {
 		m.note("no paced tail measure for records of %d B: -tail-rate has none", m.shape.Size)
 		return nil
 	}
+	return m.atRate(ctx, "paced", rate, m.Records[m.shape.Size])
+}
+
+// halfCapacity takes latencies for three seconds at half the rate that Kafka reached with a consumer beside its producers.
+func (m *measurement) halfCapacity(ctx context.Context) error {
+	rate := int(m.kafkaCapacity[m.shape] / 2)
+	switch {
+	case !m.counted || m.name != "kafka" && m.name != "batch": // the other layouts do not sustain that rate
+		return nil
+	case rate == 0:
+		m.note("the half measure needs Kafka and a warm-up round")
+		return nil
+	}
+	return m.atRate(ctx, "half", rate, 3*rate)
+}
+
+func (m *measurement) atRate(ctx context.Context, measure string, rate, records int) error {
 	return m.withTopic(ctx, func(topic string) error {
 		spec := m.spec("tail", topic)
-		spec.Rate, spec.Linger, spec.StampEvery = float64(rate), time.Millisecond, sampleEvery
+		spec.Records, spec.Rate, spec.Linger, spec.StampEvery = records, float64(rate), time.Millisecond, sampleEvery
 		spec.Unmeasured = rate / sampleEvery / spec.Producers / 2 // half a second's
-		result, err := m.observe(ctx, "paced", kafkaJob(spec))
-		m.add("paced.rate", result.ConsumedPerSecond)
-		m.addQuantiles("paced", result)
+		result, err := m.observe(ctx, measure, kafkaJob(spec))
+		m.add(measure+".rate", result.ConsumedPerSecond)
+		m.addQuantiles(measure, result)
 		return err
 	})
 }

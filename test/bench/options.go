@@ -38,6 +38,7 @@ type options struct {
 	Compressible     float64         `json:"compressible"`
 	Acks             string          `json:"acks"`
 	AOF              string          `json:"aof"`
+	TLS              bool            `json:"tls"`
 	Profile          string          `json:"profile,omitempty"`
 	ProfileFor       time.Duration   `json:"profile_for,omitempty"`
 	KorvetSettings   []string        `json:"korvet_settings,omitempty"`
@@ -50,8 +51,8 @@ type options struct {
 }
 
 var (
-	allSystems  = []string{"raw", "korvet", "kafka"}
-	allMeasures = []string{"start", "joins", "idle", "commits", "produce", "catchup", "tail", "paced", "latency", "stock", "storage", "tier"}
+	allSystems  = []string{"raw", "korvet", "batch", "shared", "kafka"}
+	allMeasures = []string{"start", "joins", "idle", "commits", "produce", "catchup", "tail", "paced", "half", "latency", "stock", "storage", "tier"}
 	// onceMeasures have no sizes of records and numbers of producers.
 	onceMeasures = []string{"start", "joins", "idle", "commits", "storage", "tier"}
 )
@@ -97,10 +98,10 @@ func parseOptions(args []string) (*options, error) {
 
 func defineFlags(o *options, l *lists) *flag.FlagSet {
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
-	flags.StringVar(&l.systems, "systems", strings.Join(allSystems, ","), "what to measure; kafka needs KORVET_BENCH_KAFKA")
+	flags.StringVar(&l.systems, "systems", strings.Join(allSystems, ","), "what to measure: korvet uses the record layout, batch and shared the others; kafka needs KORVET_BENCH_KAFKA")
 	flags.StringVar(&l.measures, "measures", strings.Join(allMeasures, ","), "what to measure of each")
 	flags.StringVar(&l.sizes, "sizes", "100,1024", "bytes of a record's value")
-	flags.StringVar(&l.partitions, "partitions", "1,6", "numbers of partitions")
+	flags.StringVar(&l.partitions, "partitions", "1,12", "numbers of partitions")
 	flags.StringVar(&l.producers, "producers", "1,4", "numbers of producers")
 	flags.StringVar(&l.records, "records", "", "records a load, by size: 100=2000000,1024=500000 (default 200 MiB of values)")
 	flags.StringVar(&l.tailRate, "tail-rate", "100=200000,1024=50000", "records a second of the paced measure, by size")
@@ -124,6 +125,7 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 	flags.StringVar(&o.AOF, "aof", "off", "append-only file of each Redis: off, everysec, always")
 	flags.StringVar(&o.Profile, "profile", "", "take a CPU profile of korvet's broker during this measure, and measure nothing else: produce, catchup, tail, paced, latency, joins, idle, commits")
 	flags.DurationVar(&o.ProfileFor, "profile-for", 3*time.Second, "how long the profile is taken; the load must last longer (-records)")
+	flags.BoolVar(&o.TLS, "tls", false, "producers and consumers connect over TLS")
 	flags.BoolVar(&o.details, "details", false, "print every metric; the JSON file has them in any case")
 	flags.StringVar(&o.out, "out", "test/bench/out", "folder for results and profiles")
 	flags.StringVar(&o.korvet, "korvet-program", "bin/korvet", "korvet's binary")
@@ -135,7 +137,10 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 // complete checks the options and fills in what depends on others.
 func (o *options) complete() error {
 	if o.Profile != "" {
-		o.Systems, o.Measures, o.Rounds, o.Warmup = []string{"korvet"}, []string{o.Profile}, 1, 0
+		if len(o.Systems) > 1 {
+			o.Systems = []string{"korvet"}
+		}
+		o.Measures, o.Rounds, o.Warmup = []string{o.Profile}, 1, 0
 		o.KorvetSettings = append(o.KorvetSettings, "--korvet.http.pprof=true")
 	}
 	if err := onlyKnown("system", o.Systems, allSystems); err != nil {
@@ -157,6 +162,7 @@ func (o *options) complete() error {
 	for _, measure := range o.Measures {
 		o.wanted[measure] = true
 	}
+	o.wanted["tail"] = o.wanted["tail"] || o.wanted["half"]
 	for _, size := range o.Sizes {
 		if o.Records[size] == 0 {
 			o.Records[size] = defaultVolume / size

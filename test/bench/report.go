@@ -54,7 +54,10 @@ func (r *runner) report(out io.Writer) error {
 	for _, note := range r.notes {
 		fmt.Fprintln(out, "note:", note)
 	}
-	return r.writeJSON(out, res)
+	if err := r.writeJSON(out, res); err != nil {
+		return err
+	}
+	return r.writeChart(out)
 }
 
 func (r *runner) printFigures(out io.Writer) {
@@ -69,7 +72,7 @@ func (r *runner) printFigures(out io.Writer) {
 		for _, shape := range shapes {
 			if row := r.row(metric, shape); row != "" {
 				if !printed {
-					fmt.Fprintf(table, "\n%s\t%s\tkorvet/raw\tkorvet/kafka\t\n", metric.label, strings.Join(allSystems, "\t"))
+					fmt.Fprintf(table, "\n%s\t%s\tkorvet/raw\tkorvet/kafka\tbatch/kafka\t\n", metric.label, strings.Join(allSystems, "\t"))
 					printed = true
 				}
 				fmt.Fprintln(table, row)
@@ -94,9 +97,9 @@ func (r *runner) row(metric metric, shape scenario) string {
 	if len(medians) == 0 {
 		return ""
 	}
-	for _, other := range []string{"raw", "kafka"} {
-		if ours, ok := medians["korvet"]; ok && medians[other] > 0 {
-			cells = append(cells, fmt.Sprintf("%.2f", ours/medians[other]))
+	for _, pair := range [][2]string{{"korvet", "raw"}, {"korvet", "kafka"}, {"batch", "kafka"}} {
+		if ours, ok := medians[pair[0]]; ok && medians[pair[1]] > 0 {
+			cells = append(cells, fmt.Sprintf("%.2f", ours/medians[pair[1]]))
 		} else {
 			cells = append(cells, "-")
 		}

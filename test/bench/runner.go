@@ -20,9 +20,13 @@ type runner struct {
 	redis   *system.Redis // under the bare client
 	korvet  *system.Korvet
 	samples *samples
-	notes   []string // what was left out, and why
-	topics  int
-	began   time.Time
+	// certificate is a PEM file with the brokers' key and self-signed certificate; empty without -tls.
+	certificate string
+	// kafkaCapacity is Kafka's rate in the tail measure of the last warm-up round.
+	kafkaCapacity map[scenario]float64
+	notes         []string // what was left out, and why
+	topics        int
+	began         time.Time
 }
 
 func newRunner(o *options) (*runner, error) {
@@ -30,9 +34,14 @@ func newRunner(o *options) (*runner, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make scratch folder: %w", err)
 	}
-	r := &runner{options: o, dir: dir, samples: newSamples(), began: time.Now()}
+	r := &runner{options: o, dir: dir, samples: newSamples(), began: time.Now(), kafkaCapacity: map[scenario]float64{}}
+	if o.TLS {
+		if r.certificate, err = system.WriteCertificate(dir); err != nil {
+			return nil, err
+		}
+	}
 	ports := system.NewPorts(o.ports)
-	first, err := ports.Take(6)
+	first, err := ports.Take(8)
 	if err != nil {
 		return nil, err
 	}
@@ -43,18 +52,26 @@ func newRunner(o *options) (*runner, error) {
 		switch name {
 		case "raw":
 			r.redis = newRedis("raw", first)
-		case "korvet":
-			r.korvet = &system.Korvet{
+		case "korvet", "batch", "shared": // they take turns on the same ports
+			k := &system.Korvet{
 				Program: o.korvet, Dir: filepath.Join(dir, "korvet"), Port: first + 1, HTTPPort: first + 2,
 				Redis: newRedis("redis", first+3), Settings: o.KorvetSettings,
+				TLS: system.TLS{Certificate: r.certificate, Port: first + 6},
 			}
-			r.systems = append(r.systems, r.korvet)
+			if name == "korvet" {
+				r.korvet = k
+			} else {
+				k.Layout = name
+			}
+			r.systems = append(r.systems, k)
 		case "kafka":
 			if o.kafka == "" {
 				r.note("Apache Kafka is left out: KORVET_BENCH_KAFKA names no script that runs it")
 				continue
 			}
-			r.systems = append(r.systems, &system.Kafka{Script: o.kafka, Dir: filepath.Join(dir, "kafka"), Port: first + 4})
+			r.systems = append(r.systems, &system.Kafka{
+				Script: o.kafka, Dir: filepath.Join(dir, "kafka"), Port: first + 4, TLS: system.TLS{Certificate: r.certificate, Port: first + 7},
+			})
 		}
 	}
 	return r, nil
@@ -91,6 +108,14 @@ func (r *runner) close() error {
 	return err
 }
 
+// brokers returns the systems for the measures that do not depend on the layout.
+func (r *runner) brokers() []system.System {
+	return slices.DeleteFunc(slices.Clone(r.systems), func(s system.System) bool {
+		k, ok := s.(*system.Korvet)
+		return ok && k.Layout != ""
+	})
+}
+
 // scenarios are all combinations of sizes, partitions and producers.
 func (r *runner) scenarios() []scenario {
 	var all []scenario
@@ -107,7 +132,7 @@ func (r *runner) scenarios() []scenario {
 func (r *runner) runAll(ctx context.Context) error {
 	if r.wanted["start"] { // first, because it stops brokers that should stay warm later
 		for round := -r.Warmup; round < r.Rounds; round++ {
-			for _, s := range rotated(r.systems, round+r.Warmup) {
+			for _, s := range rotated(r.brokers(), round+r.Warmup) {
 				if err := r.measureStart(ctx, s, round >= 0); err != nil {
 					return fmt.Errorf("%s, start: %w", s.Name(), err)
 				}

@@ -132,6 +132,7 @@ var metrics = slices.Concat(
 	rateMetrics("tail", "tail consume beside unbounded producers, records read"),
 	rateMetrics("paced", "tail consume beside producers at an equal rate, records read"),
 	latencyMetrics("paced", "the same", true),
+	latencyMetrics("half", "at half of Kafka's capacity", false),
 	latencyMetrics("latency", "at a low rate", false),
 	costMetrics("latency", "at a low rate", true),
 	[]metric{

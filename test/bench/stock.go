@@ -22,12 +22,17 @@ func (m *measurement) stock(ctx context.Context) error {
 		m.note("Kafka's perf tools are left out: KORVET_BENCH_KAFKA names no script that runs them")
 		return nil
 	}
+	if m.TLS || m.name == "shared" {
+		m.note("Kafka's perf tools are not run over TLS, nor on the shared layout, which needs larger batches than their default")
+		return nil
+	}
 	return m.withTopic(ctx, func(topic string) error {
 		m.progress("%-7s %-8s %s", m.name, "stock", m.shape)
 		size := m.shape.Size
 		out, err := exec.CommandContext(ctx, m.kafka, "tool", "kafka-producer-perf-test",
 			"--bootstrap-server", m.system.Address(), "--topic", topic,
-			"--num-records", strconv.Itoa(m.Records[size]), "--record-size", strconv.Itoa(size), "--throughput", "-1").CombinedOutput()
+			"--num-records", strconv.Itoa(m.Records[size]), "--record-size", strconv.Itoa(size), "--throughput", "-1",
+			"--command-property", "compression.type="+m.Codec).CombinedOutput()
 		if err != nil {
 			return fmt.Errorf("kafka-producer-perf-test: %w: %s", err, out)
 		}

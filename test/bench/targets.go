@@ -1,8 +1,11 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
-// target is a figure that the record layout is meant to reach, and what was measured of it.
+// target is a figure that korvet is meant to reach, and what was measured of it.
 type target struct {
 	Name     string  `json:"name"`
 	Wanted   float64 `json:"wanted"`
@@ -83,12 +86,25 @@ func judge(s *samples) []target {
 		j.atMost("tail read p50 at a low rate, from the producer's call"+at, "latency.e2e.p50", shape, 1, 1, "ms")
 		j.ratio("end-to-end p99 at a low rate"+at, "latency.e2e.p99", "kafka", shape, 0.5, false)
 	}
+	j.batch()
 	j.groups()
 	j.storage()
 	j.tier()
 	j.atMost("resident memory, idle", "start.resident.broker", scenario{}, 1e-6, 40, "MB")
 	j.atMost("start to first accepted produce", "start.first", scenario{}, 1, 0.2, "s")
 	return j.targets
+}
+
+// batch compares the batch layout with Kafka in every scenario.
+func (j *judged) batch() {
+	for _, metric := range []string{"produce.rate", "tail.rate", "catchup.rate", "stock.rate", "stock.consume.rate", "half.e2e.p99"} {
+		for _, of := range j.samples.order {
+			if kafka, _ := j.of("kafka", metric, of.Scenario); of.Metric == metric && of.System == "batch" && kafka > 0 {
+				ours, _ := j.of("batch", metric, of.Scenario)
+				j.add(fmt.Sprintf("batch layout: %s, %s", metric, of.Scenario), ours/kafka, 1, strings.HasSuffix(metric, "rate"), "of kafka")
+			}
+		}
+	}
 }
 
 // groups judges what is wanted of consumer groups: 500 members join in one rebalance, 2,000 groups cost nothing while idle,

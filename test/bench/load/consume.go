@@ -24,8 +24,7 @@ func newConsuming(spec Spec) (*consuming, error) {
 		from[partition] = kgo.NewOffset().At(spec.From)
 		next[partition] = spec.From
 	}
-	client, err := kgo.NewClient(
-		kgo.SeedBrokers(spec.Address),
+	client, err := spec.newClient(
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{spec.Topic: from}),
 		kgo.WithPools(&recordPool{}),
 	)

@@ -83,7 +83,7 @@ func newProducer(spec Spec, number int) (*producer, error) {
 	if err != nil {
 		return nil, err
 	}
-	client, err := kgo.NewClient(opts...)
+	client, err := spec.newClient(opts...)
 	if err != nil {
 		return nil, fmt.Errorf("make producer: %w", err)
 	}

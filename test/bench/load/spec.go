@@ -4,7 +4,10 @@ package load
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
+	"os"
 	"strconv"
 	"time"
 
@@ -17,6 +20,8 @@ import (
 type Spec struct {
 	Role         string        `json:"role"` // produce, consume or tail (a consumer beside the producers)
 	Address      string        `json:"address"`
+	Certificate  string        `json:"certificate"` // PEM file to trust; empty without TLS
+	Buffered     int           `json:"buffered"`    // records that a producer may hold; 0: franz-go's default
 	Topic        string        `json:"topic"`
 	Partitions   int32         `json:"partitions"`
 	Producers    int           `json:"producers"`
@@ -128,11 +133,25 @@ func (s Spec) key(i int) []byte {
 	return strconv.AppendInt(nil, int64(i%s.Keys), 10)
 }
 
+// newClient connects to the spec's broker.
+func (s Spec) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
+	opts = append(opts, kgo.SeedBrokers(s.Address))
+	if s.Certificate != "" {
+		trusted, err := os.ReadFile(s.Certificate)
+		if err != nil {
+			return nil, err
+		}
+		roots := x509.NewCertPool()
+		roots.AppendCertsFromPEM(trusted)
+		opts = append(opts, kgo.DialTLSConfig(&tls.Config{RootCAs: roots}))
+	}
+	return kgo.NewClient(opts...)
+}
+
 func (s Spec) producerOptions() ([]kgo.Opt, error) {
-	opts := []kgo.Opt{
-		kgo.SeedBrokers(s.Address),
-		kgo.DefaultProduceTopic(s.Topic),
-		kgo.ProducerLinger(s.Linger),
+	opts := []kgo.Opt{kgo.DefaultProduceTopic(s.Topic), kgo.ProducerLinger(s.Linger)}
+	if s.Buffered > 0 {
+		opts = append(opts, kgo.MaxBufferedRecords(s.Buffered))
 	}
 	codecs := map[string]kgo.CompressionCodec{
 		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),

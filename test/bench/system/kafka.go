@@ -9,12 +9,13 @@ import (
 	"strconv"
 )
 
-// Kafka is Apache Kafka as a script runs it: `start PORT DIR` returns when it is ready and prints its pid, `stop PORT`
+// Kafka is Apache Kafka as a script runs it: `start PORT DIR [KEY=VALUE...]` returns when it is ready and prints its pid, `stop PORT`
 // stops it, `tool NAME ARGS` runs one of its tools. It runs on between scenarios, so that its code stays compiled.
 type Kafka struct {
 	Script string
 	Dir    string
 	Port   int // the controller takes the next one
+	TLS    TLS
 	pid    int
 }
 
@@ -28,7 +29,8 @@ func (k *Kafka) Open(ctx context.Context) error {
 	if k.pid != 0 {
 		return nil
 	}
-	out, err := exec.CommandContext(ctx, k.Script, "start", strconv.Itoa(k.Port), k.Dir).CombinedOutput()
+	args := append([]string{"start", strconv.Itoa(k.Port), k.Dir}, k.TLS.kafkaSettings(k.Port)...)
+	out, err := exec.CommandContext(ctx, k.Script, args...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("start kafka: %w: %s", err, out)
 	}
@@ -76,6 +78,9 @@ func (k *Kafka) Shutdown() error {
 
 // Address implements System.
 func (k *Kafka) Address() string { return local(k.Port) }
+
+// LoadAddress implements System.
+func (k *Kafka) LoadAddress() string { return k.TLS.addressOr(k.Port) }
 
 // Processes implements System.
 func (k *Kafka) Processes() map[string]int { return map[string]int{"broker": k.pid} }

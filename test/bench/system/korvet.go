@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,11 +19,13 @@ type Korvet struct {
 	HTTPPort int
 	Redis    *Redis
 	Settings []string // more --korvet.x=y
+	Layout   string   // of its topics; empty for the default
+	TLS      TLS
 	broker   *process
 }
 
 // Name implements System.
-func (k *Korvet) Name() string { return "korvet" }
+func (k *Korvet) Name() string { return cmp.Or(k.Layout, "korvet") }
 
 // Open implements System.
 func (k *Korvet) Open(ctx context.Context) error {
@@ -43,7 +46,11 @@ func (k *Korvet) start(ctx context.Context) error {
 		"--korvet.http.host=127.0.0.1",
 		fmt.Sprintf("--korvet.http.port=%d", k.HTTPPort),
 		"--korvet.redis.uri=redis://" + k.Redis.Address(),
-	}, k.Settings...)
+	}, k.TLS.korvetSettings()...)
+	if k.Layout == "shared" {
+		args = append(args, "--korvet.storage.remote.path=file://"+k.Dir)
+	}
+	args = append(args, k.Settings...)
 	started, err := startProcess(k.Log(), k.Program, args...)
 	if err != nil {
 		return err
@@ -102,10 +109,18 @@ func (k *Korvet) Shutdown() error { return k.Close() }
 // Address implements System.
 func (k *Korvet) Address() string { return local(k.Port) }
 
+// LoadAddress implements System.
+func (k *Korvet) LoadAddress() string { return k.TLS.addressOr(k.Port) }
+
 // Processes implements System.
 func (k *Korvet) Processes() map[string]int {
 	return map[string]int{"broker": k.broker.pid(), "redis": k.Redis.PID()}
 }
 
 // TopicSettings implements System.
-func (k *Korvet) TopicSettings() map[string]*string { return nil }
+func (k *Korvet) TopicSettings() map[string]*string {
+	if k.Layout == "" {
+		return nil
+	}
+	return map[string]*string{"storage.layout": &k.Layout}
+}

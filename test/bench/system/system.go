@@ -19,6 +19,8 @@ type System interface {
 	Shutdown() error
 	// Address is the bootstrap server.
 	Address() string
+	// LoadAddress is the bootstrap server of producers and consumers: the TLS listener if there is one.
+	LoadAddress() string
 	// Processes are those whose resources are measured, by their part: broker, redis.
 	Processes() map[string]int
 	// TopicSettings are what a topic needs to leave nothing behind when it is deleted.

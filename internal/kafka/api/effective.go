@@ -56,6 +56,7 @@ func (a *API) view(t *metadata.Topic) *topicView {
 	}
 	if codec, err := compress.Parse(v.StorageCompression); err == nil { // likewise
 		v.values = partition.Values{Codec: codec, Dictionary: v.StorageDictionary}
+		v.values.FetchUncompressed = codec != compress.None && v.recompress && v.codec == batch.None
 	}
 	a.effective.mu.Lock()
 	defer a.effective.mu.Unlock()

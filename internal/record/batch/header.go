@@ -59,6 +59,8 @@ type Header struct {
 	MaxTimestamp int64 // ms
 	LeaderEpoch  int32
 	Codec        Codec
+	// LogAppendTime means that MaxTimestamp is the timestamp of every record.
+	LogAppendTime bool
 }
 
 // Peek reads the header of the batch that b starts with, without validating it, to walk a run of batches that this
@@ -71,29 +73,44 @@ func Peek(b []byte) (Header, bool) {
 	if size < HeaderSize || size > len(b) {
 		return Header{}, false
 	}
-	base := int64At(b, atBaseOffset)
+	base, last := Offsets(b)
 	return Header{
-		BaseOffset:   base,
-		LastOffset:   base + int64(int32At(b, atLastOffsetDelta)),
-		Size:         size,
-		Count:        int32At(b, atCount),
-		MaxTimestamp: int64At(b, atMaxTimestamp),
-		LeaderEpoch:  int32At(b, atLeaderEpoch),
-		Codec:        Codec(int16At(b, atAttributes) & codecMask),
+		BaseOffset:    base,
+		LastOffset:    last,
+		Size:          size,
+		Count:         int32At(b, atCount),
+		MaxTimestamp:  int64At(b, atMaxTimestamp),
+		LeaderEpoch:   int32At(b, atLeaderEpoch),
+		Codec:         Codec(int16At(b, atAttributes) & codecMask),
+		LogAppendTime: int16At(b, atAttributes)&appendTimeBit != 0,
 	}, true
 }
 
+// Offsets returns the first and last offset of a batch, given at least its first HeaderSize bytes.
+func Offsets(header []byte) (first, last int64) {
+	first = int64At(header, atBaseOffset)
+	return first, first + int64(int32At(header, atLastOffsetDelta))
+}
+
 // Stamp gives the batch its place in the log: Raw is changed in place. The CRC does not cover these fields.
-func (b *Batch) Stamp(baseOffset int64, leaderEpoch int32) {
-	putInt64(b.Raw, atBaseOffset, baseOffset)
-	putInt32(b.Raw, atLeaderEpoch, leaderEpoch)
+func (b *Batch) Stamp(baseOffset int64, leaderEpoch int32) { Stamp(b.Raw, baseOffset, leaderEpoch) }
+
+// Stamp is Batch.Stamp for the bytes of a batch.
+func Stamp(raw []byte, baseOffset int64, leaderEpoch int32) {
+	putInt64(raw, atBaseOffset, baseOffset)
+	putInt32(raw, atLeaderEpoch, leaderEpoch)
 }
 
 // StampAppendTime makes ms the timestamp of every record (message.timestamp.type=LogAppendTime): Raw is changed in
 // place and its CRC computed anew.
 func (b *Batch) StampAppendTime(ms int64) {
 	b.MinTimestamp, b.MaxTimestamp, b.appended = ms, ms, true
-	putInt16(b.Raw, atAttributes, int16At(b.Raw, atAttributes)|appendTimeBit)
-	putInt64(b.Raw, atMaxTimestamp, ms)
-	sealCRC(b.Raw)
+	StampAppendTime(b.Raw, ms)
+}
+
+// StampAppendTime is Batch.StampAppendTime for the bytes of a batch.
+func StampAppendTime(raw []byte, ms int64) {
+	putInt16(raw, atAttributes, int16At(raw, atAttributes)|appendTimeBit)
+	putInt64(raw, atMaxTimestamp, ms)
+	sealCRC(raw)
 }

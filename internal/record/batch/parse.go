@@ -12,15 +12,7 @@ func Parse(raw []byte, lim Limits) (*Batch, error) {
 	if err := checkFrame(raw); err != nil {
 		return nil, err
 	}
-	b := &Batch{
-		Raw:           raw,
-		BaseTimestamp: int64At(raw, atBaseTimestamp),
-		ProducerID:    max(int64At(raw, atProducerID), -1),
-		ProducerEpoch: int16At(raw, atProducerEpoch),
-		BaseSequence:  int32At(raw, atBaseSequence),
-		Count:         int32At(raw, atCount),
-		Transactional: int16At(raw, atAttributes)&transactionalBit != 0,
-	}
+	b := newBatch(raw)
 	if err := b.checkHeader(lim); err != nil {
 		return nil, err
 	}
@@ -33,6 +25,18 @@ func Parse(raw []byte, lim Limits) (*Batch, error) {
 	}
 	b.correctHeader()
 	return b, nil
+}
+
+func newBatch(raw []byte) *Batch {
+	return &Batch{
+		Raw:           raw,
+		BaseTimestamp: int64At(raw, atBaseTimestamp),
+		ProducerID:    max(int64At(raw, atProducerID), -1),
+		ProducerEpoch: int16At(raw, atProducerEpoch),
+		BaseSequence:  int32At(raw, atBaseSequence),
+		Count:         int32At(raw, atCount),
+		Transactional: int16At(raw, atAttributes)&transactionalBit != 0,
+	}
 }
 
 // checkFrame tells whether raw is one whole, undamaged batch of magic 2.
@@ -108,7 +112,7 @@ func (b *Batch) openRecords(lim Limits) error {
 }
 
 func (b *Batch) checkRecords(lim Limits) error {
-	if err := b.validateRecords(); err != nil {
+	if err := b.validateRecords(0); err != nil {
 		return err
 	}
 	if lim.AnyTimestamp {

@@ -11,9 +11,10 @@ const (
 	maxTimestamp = math.MaxInt64 / 1000
 )
 
-// validateRecords walks every record of b.records once. It fills what Batch says about its records.
-func (b *Batch) validateRecords() error {
-	recs, at := b.records, 0
+// validateRecords walks every record of b.records once. It fills what Batch says about its records. Up to gaps offsets
+// may be missing between them.
+func (b *Batch) validateRecords(gaps int) error {
+	recs, at, previous := b.records, 0, -1
 	b.MinTimestamp, b.MaxTimestamp, b.NullKeyCount = math.MaxInt64, math.MinInt64, 0
 	for index := range b.Count {
 		size, start := readVarint32(recs, at)
@@ -21,10 +22,14 @@ func (b *Batch) validateRecords() error {
 			return invalidRecord(index, "its length does not fit the batch")
 		}
 		at = start + size
-		delta, nullKey, problem := checkRecord(recs[start:at], int(index))
+		delta, offset, nullKey, problem := checkRecord(recs[start:at])
+		if problem == "" && (offset <= previous || offset > int(index)+gaps) {
+			problem = "its offset delta is not its index"
+		}
 		if problem != "" {
 			return invalidRecord(index, problem)
 		}
+		previous = offset
 		timestamp := addSaturating(b.BaseTimestamp, delta)
 		b.MinTimestamp = min(b.MinTimestamp, timestamp)
 		b.MaxTimestamp = max(b.MaxTimestamp, timestamp)
@@ -39,9 +44,9 @@ func (b *Batch) validateRecords() error {
 }
 
 // checkRecord validates one record without its length. It returns what is wrong with it, "" for nothing.
-func checkRecord(rec []byte, index int) (timestampDelta int64, nullKey bool, problem string) {
+func checkRecord(rec []byte) (timestampDelta int64, offsetDelta int, nullKey bool, problem string) {
 	timestampDelta, at := readVarint64(rec, 1) // after the attributes, which have no bits in use
-	offsetDelta, at := readVarint32(rec, at)
+	offsetDelta, at = readVarint32(rec, at)
 	keySize, at := readVarint32(rec, at)
 	at = skip(rec, at, keySize)
 	valueSize, at := readVarint32(rec, at)
@@ -49,21 +54,19 @@ func checkRecord(rec []byte, index int) (timestampDelta int64, nullKey bool, pro
 	headers, at := readVarint32(rec, at)
 	switch {
 	case at < 0:
-		return 0, false, "a field does not fit the record"
-	case offsetDelta != index:
-		return 0, false, "its offset delta is not its index"
+		return 0, 0, false, "a field does not fit the record"
 	case headers < 0 || headers > len(rec)-at:
-		return 0, false, "its number of headers is wrong"
+		return 0, 0, false, "its number of headers is wrong"
 	}
 	for ; headers > 0; headers-- {
 		if at, problem = checkHeader(rec, at); problem != "" {
-			return 0, false, problem
+			return 0, 0, false, problem
 		}
 	}
 	if at != len(rec) {
-		return 0, false, "bytes follow its last header"
+		return 0, 0, false, "bytes follow its last header"
 	}
-	return timestampDelta, keySize < 0, ""
+	return timestampDelta, offsetDelta, keySize < 0, ""
 }
 
 func checkHeader(rec []byte, at int) (next int, problem string) {

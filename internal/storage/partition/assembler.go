@@ -29,6 +29,9 @@ type assembler struct {
 	opt     batch.BuildOptions
 	until   int64 // offset at which the epoch of opt ends
 	values  decoder
+
+	request   ReadRequest
+	lastBatch int // size of the latest batch that was copied whole
 }
 
 func (a *assembler) begin(epochs []redisstream.Epoch, req ReadRequest, dst []byte, maxValue int) {
@@ -38,10 +41,14 @@ func (a *assembler) begin(epochs []redisstream.Epoch, req ReadRequest, dst []byt
 		a.codec = batch.None
 	}
 	a.open, a.until, a.stamped, a.header = false, 0, req.LogAppendTime, req.AppendTimeHeader
+	a.request, a.lastBatch = req, 0
 	a.values.begin(req.Values, maxValue)
 }
 
 func (a *assembler) take(e *redisstream.Entry) bool {
+	if e.Kind != redisstream.RecordEntry {
+		return a.takeBatch(e)
+	}
 	a.due(e.Record.Offset, e.AppendTime)
 	if !a.values.decode(e) {
 		return false
@@ -52,7 +59,11 @@ func (a *assembler) take(e *redisstream.Entry) bool {
 
 // takeRemote takes a record of the remote tier.
 func (a *assembler) takeRemote(rec *record.Record, appendMs int64) bool {
-	appendTime := a.stamped && rec.Timestamp == appendMs
+	return a.takePlain(rec, appendMs, a.stamped && rec.Timestamp == appendMs)
+}
+
+// takePlain takes a record whose value is not compressed.
+func (a *assembler) takePlain(rec *record.Record, appendMs int64, appendTime bool) bool {
 	a.due(rec.Offset, appendTime)
 	rec = a.withTime(rec, appendMs)
 	return a.put(rec, len(rec.Key)+len(rec.Value)+len(rec.Headers)+recordOverhead, appendTime)
@@ -96,7 +107,13 @@ func (a *assembler) put(rec *record.Record, bytes int, appendTime bool) bool {
 	return a.builder.Put(rec)
 }
 
-func (a *assembler) room() int { return a.values.stored(max(0, a.limit-a.size())) }
+func (a *assembler) room() int {
+	left := max(0, a.limit-a.size())
+	if left < a.lastBatch { // the next batch would probably be read only to be refused
+		return -1
+	}
+	return a.values.stored(left)
+}
 
 // size is what this read has so far.
 func (a *assembler) size() int {

@@ -39,7 +39,7 @@ func (r *logReader) pageSize(want int) int {
 // read after the page, still maps them to the same stream, or if the page began with the previous page's last entry.
 func (r *logReader) scan(ctx context.Context, s snapshot, offset, end int64, sink entrySink) error {
 	f := filter{next: offset, end: end, sink: sink}
-	for view := s.view; f.next < end && !f.full; {
+	for view := s.view; f.next < end && !f.full && sink.room() >= 0; {
 		if f.next < view.LocalStart {
 			return &tieredError{view}
 		}
@@ -118,7 +118,7 @@ func (r *logReader) scanPage(ctx context.Context, view *redisstream.View, f *fil
 type entrySink interface {
 	// take reports whether it took the entry and wants more.
 	take(e *redisstream.Entry) bool
-	// room is how many more bytes it would take.
+	// room is how many more bytes it would take. If it is negative, no further page is read.
 	room() int
 }
 

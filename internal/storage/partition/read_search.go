@@ -3,8 +3,10 @@ package partition
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
@@ -12,19 +14,22 @@ import (
 // index knows where to go on.
 type timeSearch struct {
 	ms, end int64
+	from    int64 // a batch may begin below this offset
+	err     error
 	found   TimeOffset
 	ok      bool
 	next    int64 // offset to go on from; 0: there is no entry
 }
 
 func (t *timeSearch) take(e *redisstream.Entry) bool {
-	if e.Record.Timestamp < t.ms {
-		t.next = e.Record.Offset
-		return t.next < t.end
+	if e.MaxTimestamp() >= t.ms {
+		_, t.err = e.EachRecord(t.from, func(r *record.Record) bool {
+			t.found, t.ok = TimeOffset{Offset: r.Offset, Timestamp: r.Timestamp}, r.Timestamp >= t.ms
+			return !t.ok
+		})
 	}
-	t.found = TimeOffset{Offset: e.Record.Offset, Timestamp: e.Record.Timestamp}
-	t.ok = true
-	return false
+	t.next = e.FirstOffset
+	return !t.ok && t.err == nil && t.next < t.end
 }
 
 // room is without bound: a search reads pages of the largest size.
@@ -33,16 +38,31 @@ func (t *timeSearch) room() int { return math.MaxInt }
 // maxSearch finds the first entry of the largest timestamp, and ends at one that has all that is claimed.
 type maxSearch struct {
 	claimed int64
+	from    int64 // a batch may begin below this offset
+	err     error
 	found   TimeOffset
 	ok      bool
 }
 
-func (m *maxSearch) take(e *redisstream.Entry) bool {
-	if r := &e.Record; !m.ok || r.Timestamp > m.found.Timestamp {
-		m.found = TimeOffset{Offset: r.Offset, Timestamp: r.Timestamp}
-		m.ok = true
+func (m *maxSearch) take(e *redisstream.Entry) (more bool) {
+	if m.ok && e.MaxTimestamp() <= m.found.Timestamp {
+		return true
 	}
-	return m.found.Timestamp < m.claimed
+	more, m.err = e.EachRecord(m.from, func(r *record.Record) bool {
+		if !m.ok || r.Timestamp > m.found.Timestamp {
+			m.found, m.ok = TimeOffset{Offset: r.Offset, Timestamp: r.Timestamp}, true
+		}
+		return m.found.Timestamp < m.claimed
+	})
+	return more
+}
+
+// searchError combines the error of a scan with that of decoding a batch.
+func searchError(scan, decode error) error {
+	if scan == nil && decode != nil {
+		return fmt.Errorf("%w: %w", ErrCorruptValue, decode)
+	}
+	return scan
 }
 
 func (m *maxSearch) room() int { return math.MaxInt }
@@ -74,13 +94,13 @@ func (r *logReader) offsetForTime(ctx context.Context, ms int64) (TimeOffset, er
 		if end == 0 || end > s.high {
 			end = s.high
 		}
-		search := timeSearch{ms: ms, end: end}
+		search := timeSearch{ms: ms, from: first, end: end}
 		err := r.scan(ctx, s, first, s.high, &search)
 		if s.followMove(err) { // it went on to the remote tier, or was deleted, while it was looked through
 			from = max(from, s.logStart)
 			continue
 		}
-		if err = errors.Join(err, r.closed()); err != nil {
+		if err = errors.Join(searchError(err, search.err), r.closed()); err != nil {
 			return notFound, err
 		}
 		if search.ok {
@@ -146,12 +166,12 @@ func (r *logReader) largestLocal(ctx context.Context, s snapshot) (best maxSearc
 		if best.ok && c.maxMs == best.found.Timestamp && c.first > best.found.Offset {
 			continue
 		}
-		search := maxSearch{claimed: c.maxMs}
+		search := maxSearch{claimed: c.maxMs, from: c.first}
 		if c.end == 0 || c.end > s.high {
 			c.end = s.high
 		}
-		if err := r.scan(ctx, s, c.first, c.end, &search); err != nil {
-			return best, err
+		if err := r.scan(ctx, s, c.first, c.end, &search); err != nil || search.err != nil {
+			return best, searchError(err, search.err)
 		}
 		if search.ok && (!best.ok || search.found.above(best.found)) {
 			best = search
@@ -175,12 +195,12 @@ func (r *logReader) largestCompacted(ctx context.Context, s snapshot) (best maxS
 	if kept.Offset < 0 {
 		return best, clean, nil
 	}
-	best.claimed = kept.Ms
+	best.claimed, best.from = kept.Ms, kept.Offset
 	if kept.Offset >= s.logStart {
 		err = r.scan(ctx, s, kept.Offset, kept.Offset+1, &best)
 	}
-	if !best.ok {
-		return best, s.logStart, err
+	if !best.ok || best.found.Offset != kept.Offset {
+		return maxSearch{}, s.logStart, err
 	}
 	return best, clean, err
 }

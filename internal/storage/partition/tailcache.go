@@ -11,6 +11,7 @@ import (
 type cached struct {
 	base, last int64
 	codec      batch.Codec
+	whole      bool // it is one stream entry
 	raw        []byte
 }
 
@@ -95,11 +96,11 @@ func (t *tail) read(dst []byte, req ReadRequest, high int64) (out []byte, hit bo
 		}
 		return 0
 	})
-	if i == len(live) || live[i].base > req.Offset || !req.takes(&live[i]) {
+	if i == len(live) || live[i].base > req.Offset || !req.accepts(live[i].codec) {
 		return dst, false
 	}
 	start := len(dst)
-	for ; i < len(live) && live[i].last < high && req.takes(&live[i]); i++ {
+	for ; i < len(live) && live[i].last < high && req.accepts(live[i].codec); i++ {
 		if len(dst)-start+len(live[i].raw) > req.MaxBytes && (len(dst) > start || !req.AtLeastOne) {
 			break
 		}
@@ -125,9 +126,17 @@ func (t *tail) holds(offset int64) bool {
 	return t.head < len(t.batches) && t.batches[t.head].base <= offset && offset <= t.batches[len(t.batches)-1].last
 }
 
-// takes tells whether the reader can read a batch as it is.
-func (r *ReadRequest) takes(c *cached) bool {
-	return !r.AppendTimeHeader && (!r.NoZstd || c.codec != batch.Zstd)
+// offsetBefore returns the offset that lies so many stream entries before end, as far as the tail shows their sizes.
+func (t *tail) offsetBefore(end, entries int64) int64 {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	offset := end - entries
+	for i := len(t.batches) - 1; i >= t.head && t.batches[i].last >= offset; i-- {
+		if c := &t.batches[i]; c.whole && c.last < end {
+			offset -= c.last - c.base
+		}
+	}
+	return offset
 }
 
 // budget bounds the tail caches of all partitions together: the oldest batch of any goes first.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/record/compress"
 )
@@ -42,13 +43,17 @@ type AppendOptions struct {
 	Values Values
 	// Segment says when the partition's open segment is sealed.
 	Segment SegmentPolicy
+	// Layout is how the batch is stored.
+	Layout record.Layout
 }
 
-// Values says how a topic's values are stored in the local tier. It is the same for all of a topic's life.
+// Values says how a topic's values are stored in the local tier. Codec and Dictionary never change.
 type Values struct {
 	Codec compress.Codec
 	// Dictionary compresses with the topic's zstd dictionary once there is one.
 	Dictionary bool
+	// FetchUncompressed undoes Codec, where it has compressed whole batches, before they go to consumers.
+	FetchUncompressed bool
 }
 
 // Bounds are the ends of a partition's log.

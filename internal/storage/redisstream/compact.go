@@ -111,26 +111,53 @@ const (
 // Rewrite writes a stream anew, so that the holes that removed entries left give their memory back. The copy takes the
 // stream's place in one script, in which nothing of the stream changes but its memory. It returns the entries copied.
 func (c *Compaction) Rewrite(ctx context.Context, number int64) (int64, error) {
-	more := []string{c.Stream(number), c.Keys.Copy}
-	var copied int64
-	for last := ""; ; {
-		token, end, err := c.end(ctx, number)
-		if err != nil {
-			return 0, err
+	return c.NewCopy(number).Finish(ctx)
+}
+
+// StreamCopy is a rewrite in progress. A partition has at most one.
+type StreamCopy struct {
+	of     *Compaction
+	number int64
+	last   string // id of the last entry copied
+	copied int64
+}
+
+// NewCopy begins a rewrite of a stream.
+func (c *Compaction) NewCopy(number int64) *StreamCopy { return &StreamCopy{of: c, number: number} }
+
+// Replace copies the entries before id, and then gives that entry another batch. Ids must rise from call to call.
+func (s *StreamCopy) Replace(ctx context.Context, id ID, batch []byte) (err error) {
+	for word := "MORE"; word == "MORE"; {
+		if word, err = s.step(ctx, "", "", id.String()); err != nil {
+			return err
 		}
-		word, v, err := c.run(ctx, "rewrite stream", compactCopyScript, more, decimal(c.Open), decimal(number), last,
-			strconv.Itoa(rewriteEntries), strconv.Itoa(rewriteBytes), decimal(copied), token, end)
-		if err != nil {
-			return 0, err
-		}
-		if word == "DONE" {
-			return v[0].Int, nil
-		}
-		if len(v) != 2 {
-			return 0, scriptError("rewrite stream", nil)
-		}
-		last, copied = v[0].Str, v[1].Int
 	}
+	_, err = s.step(ctx, "", "", id.String(), string(batch))
+	return err
+}
+
+// Finish copies the remaining entries, puts the copy in the stream's place and returns its length.
+func (s *StreamCopy) Finish(ctx context.Context) (int64, error) {
+	for {
+		token, end, err := s.of.end(ctx, s.number)
+		if err != nil {
+			return 0, err
+		}
+		if word, err := s.step(ctx, token, end); err != nil || word == "DONE" {
+			return s.copied, err
+		}
+	}
+}
+
+// step runs the script once, with its arguments from the token on.
+func (s *StreamCopy) step(ctx context.Context, rest ...string) (word string, err error) {
+	c := s.of
+	args := []string{decimal(c.Open), decimal(s.number), s.last, strconv.Itoa(rewriteEntries), strconv.Itoa(rewriteBytes), decimal(s.copied)}
+	word, v, err := c.run(ctx, "rewrite stream", compactCopyScript, []string{c.Stream(s.number), c.Keys.Copy}, append(args, rest...)...)
+	if err == nil {
+		s.last, s.copied = v[0].Str, v[len(v)-1].Int
+	}
+	return word, err
 }
 
 // end reads the token of the partition's fence, and after it the last generated id of a stream.

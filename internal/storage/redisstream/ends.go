@@ -17,6 +17,7 @@ type ends struct {
 	length      int64
 	added       int64 // entries ever added; 0 before Redis 7
 	first, tail ID    // of the first and the last entry; zero where there is none
+	firstOffset int64 // of the first entry
 }
 
 func askEnds(dst []byte, stream string) []byte {
@@ -47,6 +48,7 @@ func parseEnds(v resp.Value) (e ends, err error) {
 			e.last, bad = ParseID(id)
 		case field == "first-entry" && id != "":
 			e.first, bad = ParseID(id)
+			e.firstOffset = firstOffset(e.first, value)
 		case field == "last-entry" && id != "":
 			e.tail, bad = ParseID(id)
 		}

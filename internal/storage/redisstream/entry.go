@@ -8,6 +8,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/redis/resp"
+	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 )
 
 // EntryKind is what a stream entry holds. It follows from the entry's fields, never from the topic's settings.
@@ -18,12 +19,16 @@ const (
 	RecordEntry EntryKind = iota
 	// ForeignEntry has none of korvet's fields: another Redis client wrote it.
 	ForeignEntry
-	// UnsupportedEntry has a single field whose name is reserved for newer storage formats.
+	// UnsupportedEntry is damaged, or of a newer storage format.
 	UnsupportedEntry
+	// BatchEntry holds one record batch.
+	BatchEntry
+	// RefEntry refers to one record batch in an L0 object.
+	RefEntry
 )
 
 // ErrUnsupportedEntry means that the log holds an entry that this version cannot decode. Skipping it would lose records.
-var ErrUnsupportedEntry = errors.New("stream entry of a newer storage format: upgrade korvet")
+var ErrUnsupportedEntry = errors.New("stream entry is damaged or of a newer storage format")
 
 // Entry is one decoded stream entry. Its slices are valid while the sink that got it runs.
 type Entry struct {
@@ -31,10 +36,14 @@ type Entry struct {
 	Kind EntryKind
 	// FirstOffset and LastOffset are the offsets that the entry covers. Its id ends with LastOffset.
 	FirstOffset, LastOffset int64
-	Record                  record.Record
+	Record                  record.Record // of a RecordEntry
+	Batch                   []byte        // of a BatchEntry: stamped, with a verified CRC
+	Ref                     l0ref.Ref     // of a RefEntry
 	// AppendTime is set where the entry has no timestamp of its own: the record's is that of its append.
 	AppendTime bool
 	Size       int // bytes of the entry in Redis's reply
+
+	damage error // why it is an UnsupportedEntry
 }
 
 // Skipped reports whether a reader that wants offset next skips the entry: it is foreign, or its offset does not rise.
@@ -43,7 +52,7 @@ func (e *Entry) Skipped(next int64) bool { return e.Kind == ForeignEntry || e.La
 // Err returns ErrUnsupportedEntry if the entry's records cannot be decoded.
 func (e *Entry) Err() error {
 	if e.Kind == UnsupportedEntry {
-		return fmt.Errorf("entry %s: %w", e.ID, ErrUnsupportedEntry)
+		return fmt.Errorf("entry %s: %w: %w", e.ID, ErrUnsupportedEntry, e.damage)
 	}
 	return nil
 }
@@ -125,7 +134,7 @@ func (p *entryParser) entry(e *Entry) {
 	}
 	e.Record = record.Record{Offset: int64(e.ID.Seq), Timestamp: int64(e.ID.Ms)}
 	e.FirstOffset, e.LastOffset = e.Record.Offset, e.Record.Offset
-	e.AppendTime, e.Kind = true, ForeignEntry
+	e.AppendTime, e.Kind, e.Batch = true, ForeignEntry, nil
 	for k := 0; k+1 < fields && !p.stopped(); k += 2 {
 		p.field(e, fields == 2)
 	}
@@ -153,9 +162,17 @@ func (p *entryParser) field(e *Entry, only bool) {
 			e.Record.Timestamp = ts
 			e.AppendTime = false
 		}
-	case "batch", "ref", "control":
+	case batchField:
 		if only {
-			e.Kind = UnsupportedEntry
+			e.decodeBatch(value)
+		}
+	case refField:
+		if only {
+			e.decodeRef(value)
+		}
+	case controlField:
+		if only {
+			e.Kind, e.damage = UnsupportedEntry, errors.ErrUnsupported
 		}
 	}
 }

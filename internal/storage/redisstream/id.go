@@ -1,5 +1,5 @@
 // Package redisstream is the local tier: a partition's log as Redis Streams. It speaks records and offsets, ids and keys,
-// and knows nothing of Kafka requests, batches or ownership policy. Every rule of the append protocol that Redis
+// and knows nothing of Kafka requests or ownership policy. Every rule of the append protocol that Redis
 // enforces is in a script beside the code that calls it.
 package redisstream
 
@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// ID is a stream entry's id: the time of its append and its offset. The sequence before offset 0 is 2^64 - 1.
+// ID is a stream entry's id: the time of its append and its last offset. The sequence before offset 0 is 2^64 - 1.
 type ID struct {
 	Ms  uint64
 	Seq uint64

@@ -92,14 +92,14 @@ func (s *Shard) Mirror(ctx context.Context, keys Keys, topicID, group string, of
 }
 
 // entriesRead returns the number of the open segment, and how many of the entries ever added to it lie below offset. Redis
-// derives a group's lag from that count. It is empty before Redis 7, and where holes make it unknown.
+// derives a group's lag from that count. It is empty before Redis 7, and where holes or batches make it unknown.
 func (s *Shard) entriesRead(ctx context.Context, keys Keys, offset int64) (open, read string, err error) {
 	var replies [2]resp.Value
 	if err := s.readAll(ctx, askEnds(resp.AppendCommand(nil, "HGET", keys.Segments, "open"), keys.Stream), replies[:]); err != nil {
 		return "", "", err
 	}
 	e, err := parseEnds(replies[1])
-	first, end := int64(e.first.Seq), EndOffset(e.tail.Seq)
+	first, end := e.firstOffset, EndOffset(e.tail.Seq)
 	if err != nil || e.added == 0 || first < offset && offset < end && end-first != e.length {
 		return "", "", err
 	}

@@ -123,9 +123,9 @@ func (s *Shard) TrimHead(ctx context.Context, keys Keys, c Claim, h Head) (remov
 		return 0, ID{}, scriptError("trim stream", nil)
 	}
 	removed = rest[0].Int
-	first, found, err := s.entry(ctx, "XRANGE", stream, "-", "+")
+	first, offset, found, err := s.entryStart(ctx, "XRANGE", stream, "-", "+")
 	if err == nil && found && removed > 0 && h.Segment >= 0 {
-		args := []string{decimal(h.Segment), strconv.FormatUint(first.Seq, 10), strconv.FormatUint(first.Ms, 10), strconv.Itoa(weighNodes)}
+		args := []string{decimal(h.Segment), strconv.FormatUint(uint64(offset), 10), strconv.FormatUint(first.Ms, 10), strconv.Itoa(weighNodes)}
 		_, _, err = s.act(ctx, shrunkScript, keys, c, []string{stream}, args)
 	}
 	if err != nil {
@@ -134,23 +134,30 @@ func (s *Shard) TrimHead(ctx context.Context, keys Keys, c Claim, h Head) (remov
 	return removed, first, nil
 }
 
-// FirstAt finds the first entry of a stream that was appended at a time, in ms, or later.
+// FirstAt finds the first record of a stream that was appended at a time, in ms, or later, and returns its time and offset.
 func (s *Shard) FirstAt(ctx context.Context, stream string, ms uint64) (id ID, found bool, err error) {
-	return s.entry(ctx, "XRANGE", stream, ID{Ms: ms}.String(), "+")
+	id, offset, found, err := s.entryStart(ctx, "XRANGE", stream, ID{Ms: ms}.String(), "+")
+	return ID{id.Ms, uint64(offset)}, found, err
 }
 
 // entry finds the first entry between two ids in a command's direction. Its values come along; from a script they would not,
 // but that takes Redis many times as long.
 func (s *Shard) entry(ctx context.Context, command, stream, from, to string) (id ID, found bool, err error) {
+	id, _, found, err = s.entryStart(ctx, command, stream, from, to)
+	return id, found, err
+}
+
+// entryStart is entry, and also returns the entry's first offset.
+func (s *Shard) entryStart(ctx context.Context, command, stream, from, to string) (id ID, offset int64, found bool, err error) {
 	v, err := s.reads.value(ctx, resp.AppendCommand(nil, command, stream, from, to, "COUNT", "1"))
 	if err != nil {
-		return ID{}, false, scriptError("find entry", err)
+		return ID{}, 0, false, scriptError("find entry", err)
 	}
 	if len(v.Elems) == 0 || len(v.Elems[0].Elems) == 0 {
-		return ID{}, false, nil
+		return ID{}, 0, false, nil
 	}
 	id, err = ParseID(v.Elems[0].Elems[0].Str)
-	return id, err == nil, err
+	return id, firstOffset(id, v.Elems[0]), err == nil, err
 }
 
 // Weigh tells the bytes that each stream uses in Redis, from at most so many of its nodes, which are 4 KiB or 100 entries

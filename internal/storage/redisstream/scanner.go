@@ -11,7 +11,8 @@ type PageReader interface {
 }
 
 // Scanner passes the entries with offsets in [Next, End) to Take, in order and once each, one stream of a partition after
-// the other. It skips foreign entries. It is not safe for concurrent use.
+// the other. It skips foreign entries. A batch that straddles Next or End is passed whole.
+// It is not safe for concurrent use.
 type Scanner struct {
 	Keys      Keys
 	Next, End int64

@@ -18,6 +18,9 @@ var releaseLua string
 //go:embed scripts/delete.lua
 var deleteLua string
 
+//go:embed scripts/first_offset.lua
+var firstOffsetLua string
+
 //go:embed scripts/roll.lua
 var rollLua string
 
@@ -114,10 +117,10 @@ var (
 	fenceScript      = newScript(fenceLua)
 	releaseScript    = newScript(releaseLua)
 	deleteScript     = newScript(deleteLua)
-	rollScript       = newScript(rollLua)
+	rollScript       = newScript(firstOffsetLua + rollLua)
 	timesScript      = newScript(timesLua)
 	trimScript       = newScript(trimLua)
-	seekScript       = newScript(seekLua)
+	seekScript       = newScript(firstOffsetLua + seekLua)
 	mirrorScript     = newScript(mirrorLua)
 	unmirrorScript   = newScript(unmirrorLua)
 	leaseScript      = newScript(leaseLua)

@@ -16,7 +16,7 @@ const (
 	maxRuns = 8
 )
 
-// sizeRun describes consecutive chunks with entries of similar size. Any count consecutive offsets of a run touch at most
+// sizeRun describes consecutive chunks with entries of similar size. Any count consecutive entries of a run touch at most
 // two chunks, so they take at most 2*chunkBytes.
 type sizeRun struct {
 	last    ID  // of its last entry; it begins after the previous run

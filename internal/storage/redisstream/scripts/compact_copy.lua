@@ -4,6 +4,7 @@
 -- ARGV: after the guard's 3 number of the open segment  4 the stream's own number
 --       5 id of the last entry copied ('' = begin anew)  6 entries and 7 bytes of values to copy  8 entries copied
 --       9 token of the partition's fence  10 the stream's last generated id as it was seen after that
+--       optional: 11 id before which to stop, answering like MORE with 'REACHED'  12 batch to add under that id
 -- Answers {'MORE', id of the last entry copied, entries copied} (also where all were and the token is another one by now),
 -- {'DONE', entries}, {'PENDING'} (native readers have entries of it pending, which would be lost), {'CHANGED'} (entries that
 -- were copied are gone, or the copy is not as it was left: begin anew), {'ROLLED'} (another open segment) or the guard's.
@@ -38,7 +39,7 @@ end
 local most, bytes = tonumber(ARGV[6]), tonumber(ARGV[7])
 local copied, size, finished = 0, 0, false
 repeat -- one by one: nobody knows how large the next one is
-  local e = redis.call('XRANGE', KEYS[4], last == '' and '-' or '(' .. last, '+', 'COUNT', 1)[1]
+  local e = redis.call('XRANGE', KEYS[4], last == '' and '-' or '(' .. last, ARGV[11] and '(' .. ARGV[11] or '+', 'COUNT', 1)[1]
   if e then
     for _, field in ipairs(e[2]) do size = size + #field end
     redis.call('XADD', KEYS[5], e[1], unpack(e[2]))
@@ -46,6 +47,10 @@ repeat -- one by one: nobody knows how large the next one is
   end
   finished = not e
 until finished or copied >= most or size >= bytes
+if finished and ARGV[11] then
+  if ARGV[12] then last = redis.call('XADD', KEYS[5], ARGV[11], 'batch', ARGV[12]) end
+  return {'REACHED', last, redis.call('XLEN', KEYS[5])}
+end
 if not finished or (redis.call('HGET', KEYS[1], 'token') or '') ~= ARGV[9] then return {'MORE', last, redis.call('XLEN', KEYS[5])} end
 
 -- The copy has every entry of the stream. Has it others, which were trimmed or deleted meanwhile?

@@ -67,6 +67,7 @@ local function walk(command, from, to, wanted)
     probes = probes + 1
     for _, raw in ipairs(page) do
       local e = split(raw[1])
+      if below(target, e.seq) and not below(target, firstOffset(raw, e.seq)) then e.seq = target end -- a batch that holds it
       if wanted(e) then return e end
     end
     if #page < count then return nil end

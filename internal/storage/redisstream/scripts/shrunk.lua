@@ -8,6 +8,7 @@ local last, lastMs, largest = string.match(text or '', '^sealed %d+ (%d+) %d+ (%
 if last then
   local bytes = redis.pcall('MEMORY', 'USAGE', KEYS[4], 'SAMPLES', ARGV[6])
   if type(bytes) ~= 'number' then bytes = estimate(KEYS[4]) end
-  redis.call('HSET', KEYS[2], field, table.concat({'sealed', ARGV[4], last, ARGV[5], lastMs, largest ~= '' and largest or '-1', string.format('%.0f', bytes)}, ' '))
+  local referenced = string.match(text, '^' .. string.rep('%S+ ', 7) .. '(%d+)')
+  redis.call('HSET', KEYS[2], field, table.concat({'sealed', ARGV[4], last, ARGV[5], lastMs, largest ~= '' and largest or '-1', string.format('%.0f', bytes), referenced}, ' '))
 end
 return {'OK'}

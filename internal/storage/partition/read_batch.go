@@ -1,0 +1,42 @@
+package partition
+
+import (
+	"fmt"
+
+	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+// accepts reports whether the consumer may get a stored batch with this codec unchanged.
+func (r *ReadRequest) accepts(codec batch.Codec) bool {
+	return !r.AppendTimeHeader && (!r.NoZstd || codec != batch.Zstd) && (!r.Values.FetchUncompressed || codec == batch.None)
+}
+
+// takeBatch appends a stored batch whole, even if it begins below the requested offset: consumers skip those records. It
+// rebuilds the batch only for a consumer that cannot take it as it is.
+func (a *assembler) takeBatch(e *redisstream.Entry) bool {
+	if h, _ := batch.Peek(e.Batch); e.Kind != redisstream.BatchEntry || !a.request.accepts(h.Codec) {
+		return a.rebuildBatch(e)
+	}
+	a.flush()
+	if size := a.size(); size+len(e.Batch) > a.limit && (size > 0 || !a.whole) {
+		return false
+	}
+	a.out = append(a.out, e.Batch...)
+	a.lastBatch = len(e.Batch)
+	a.values.wire, a.values.size = a.values.wire+e.Size, a.values.size+e.Size
+	return true
+}
+
+func (a *assembler) rebuildBatch(e *redisstream.Entry) bool {
+	before := a.size()
+	all, err := e.EachRecord(a.request.Offset, func(rec *record.Record) bool { return a.takePlain(rec, int64(e.ID.Ms), e.AppendTime) })
+	if err != nil {
+		a.values.at, a.values.entry, a.values.err = e.FirstOffset, e.ID, fmt.Errorf("%w: %w", ErrCorruptValue, err)
+	}
+	if all {
+		a.values.wire, a.values.size = a.values.wire+e.Size, a.values.size+max(a.size()-before, 1)
+	}
+	return all
+}

@@ -47,7 +47,7 @@ type parts struct {
 	server       *server.Server
 	owner        *ownerLock
 	refusals     *refusals
-	memory       *pressure.Monitor
+	memory       *pressure.Shards
 	tiering      tiering
 	reader       *remote.Reader                // nil: there is no remote tier
 	inForce      atomic.Pointer[config.Config] // with what tools changed

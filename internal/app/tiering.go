@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
 
@@ -14,7 +16,8 @@ const createTablesTimeout = 2 * time.Second
 
 // tiering implements api.Tier.
 type tiering struct {
-	*pressure.Throttle
+	namespace   string
+	memory      *pressure.Shards
 	provisioner *remote.Provisioner // nil without a remote tier
 }
 
@@ -24,14 +27,18 @@ func (t tiering) CreateTables(ctx context.Context, topics []*metadata.Topic) {
 	_ = t.provisioner.Create(ctx, topics) // the storage worker tries again and logs a failure
 }
 
+func (t tiering) Admit(ctx context.Context, ref partition.Ref, received time.Time, cost int64) (done func()) {
+	return t.memory.Admit(ctx, redisstream.StreamKey(t.namespace, ref.Topic, ref.Partition), received, cost)
+}
+
 // openTiering connects Redis's memory usage to the producers' throttle and to the storage worker.
 func (b *Broker) openTiering(p *parts) {
-	p.memory = pressure.NewMonitor(p.shard, func(u pressure.Usage) {
+	p.memory = pressure.NewShards(p.shard, func(u pressure.Usage) {
 		if p.storage != nil {
 			p.storage.ObserveMemory(u)
 		}
-	})
-	p.tiering.Throttle = pressure.NewThrottle(p.memory, b.metrics.ProduceThrottled)
+	}, b.metrics.ProduceThrottled)
+	p.tiering.namespace, p.tiering.memory = b.cfg.Namespace, p.memory
 	if p.tier != nil {
 		p.tiering.provisioner = remote.NewProvisioner(p.tier, p.store, b.log.With(componentKey, "worker"))
 	}

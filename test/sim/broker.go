@@ -85,6 +85,8 @@ func (s shard) Acquire(_ string, done func(redisstream.Conn, error)) {
 
 func (s shard) Identity() redisstream.Identity { return s.b.w.identity }
 
+func (s shard) IdentityOf(string) redisstream.Identity { return s.Identity() }
+
 // Delete is carried out at once, too, however little time its caller gives it.
 func (s shard) Delete(_ context.Context, keys redisstream.Keys, topicID string) error {
 	if w := s.b.w; w.opt.Without == RuleEarlier {
@@ -114,7 +116,7 @@ type question struct {
 	done     func(error)
 }
 
-func (r replicas) Connected(int) bool { return r.w.rnd.Float64() < 0.95 }
+func (r replicas) Connected(redisstream.Identity, int) bool { return r.w.rnd.Float64() < 0.95 }
 
 func (r replicas) Confirm(id redisstream.Identity, _ int, done func(error)) {
 	end := int64(0)

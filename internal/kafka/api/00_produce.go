@@ -33,8 +33,8 @@ type producePartition struct {
 	call     *produceCall
 	view     *topicView
 	count    int32
-	inflated int   // bytes of the budget of decompressed records and of frames that are held until the outcome is known
-	cost     int64 // estimated Redis memory that the throttle admitted
+	inflated int    // bytes of the budget of decompressed records and of frames that are held until the outcome is known
+	written  func() // reports the end of the write to the throttle; may be nil
 	result   partition.Appended
 	err      error
 }
@@ -144,8 +144,8 @@ func (p *produceCall) start(part *producePartition, refusal error) {
 	}
 	part.count = b.Count
 	if part.view.RemoteStorage && !part.view.RemoteCopyDisable { // for other topics, waiting frees no memory
-		part.cost = pressure.Cost(int(b.Count), b.UncompressedLen)
-		p.api.tier.Admit(p.call.req.Conn.Draining, p.began, part.cost)
+		cost := pressure.Cost(int(b.Count), b.UncompressedLen)
+		part.written = p.api.tier.Admit(p.call.req.Conn.Draining, part.view.ref(part.index), p.began, cost)
 	}
 	p.api.logs.Append(part.view.ref(part.index), b, partition.AppendOptions{
 		AllReplicas:   p.acks == -1,
@@ -200,8 +200,8 @@ func (p *produceCall) own(records []byte) []byte {
 func (part *producePartition) finish(result partition.Appended, err error) {
 	p := part.call
 	p.api.inflated.release(part.inflated)
-	if part.cost > 0 {
-		p.api.tier.Done(part.cost)
+	if part.written != nil {
+		part.written()
 	}
 	part.result, part.err = result, err
 	if err != nil {

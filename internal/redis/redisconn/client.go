@@ -4,55 +4,141 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"time"
 
 	"github.com/redis/rueidis"
 )
 
-// client closes its endpoint with it.
+// client is a rueidis client whose connections are opened, and closed after a failover, by a Topology.
 type client struct {
 	rueidis.Client
-	endpoint *Endpoint
+	topology *Topology
+	replicas *Replicas // nil if writes wait for nothing
 }
 
-func (c client) Close() {
+func (c *client) Close() {
+	if c.replicas != nil {
+		c.replicas.Close()
+	}
 	c.Client.Close()
-	c.endpoint.Close()
+	c.topology.Close()
+}
+
+// Nodes returns a client for each primary, by address.
+func (c *client) Nodes() map[string]rueidis.Client {
+	nodes := map[string]rueidis.Client{}
+	for address, node := range c.Client.Nodes() {
+		if e := c.topology.Owner(""); e != nil && !c.topology.opts.Cluster {
+			address = e.Address()
+		}
+		if !c.topology.opts.Cluster || c.topology.Primary(address) != nil {
+			nodes[address] = node
+		}
+	}
+	return nodes
+}
+
+// KeyOn returns a key named after prefix that one of c.Nodes() holds. Without Cluster that is prefix itself.
+func KeyOn(c rueidis.Client, address, prefix string) string {
+	if own, ok := c.(*client); ok {
+		return own.topology.keyOn(own.topology.Primary(address), prefix, -1)
+	}
+	return prefix
 }
 
 // NewClient connects a rueidis client for commands that are few and small. timeout bounds one command.
 func NewClient(o Options, timeout time.Duration) (rueidis.Client, error) {
-	e := Open(o, slog.New(slog.DiscardHandler))
+	o.dropSilent = o.Cluster // callers such as the heartbeat go from shard to shard, and must not be held up by one
+	t, err := Discover(o, slog.New(slog.DiscardHandler))
+	c := &client{topology: t}
+	if err == nil {
+		option := t.clientOption(timeout)
+		c.Client, err = openClient(option)
+		if _, refused := errors.AsType[*rueidis.RedisError](err); refused { // a proxy without RESP3, and maybe without CLIENT
+			option.AlwaysRESP2, option.ClientName = true, ""
+			c.Client, err = openClient(option)
+		}
+	}
+	if err != nil {
+		t.Close()
+		return nil, err
+	}
+	if o.Durability.Replicas > 0 || o.WaitAOF {
+		c.replicas = NewReplicas(t, o.Durability.Marker, durableWait)
+	}
+	return c, nil
+}
+
+// openClient closes the client that rueidis may return together with an error.
+func openClient(option rueidis.ClientOption) (rueidis.Client, error) {
+	c, err := rueidis.NewClient(option)
+	if err != nil && c != nil {
+		c.Close()
+	}
+	return c, err
+}
+
+func (t *Topology) clientOption(timeout time.Duration) rueidis.ClientOption {
+	o := &t.opts
 	option := rueidis.ClientOption{
-		InitAddress: []string{o.Address},
-		DialCtxFn: func(ctx context.Context, _ string, _ *net.Dialer, _ *tls.Config) (net.Conn, error) {
-			c, err := e.Dial(ctx)
-			if err != nil {
-				return nil, err
-			}
-			return c, nil
-		},
+		InitAddress:         []string{o.String()},
+		DialCtxFn:           t.dialForClient,
 		ClientName:          "korvet",
 		Dialer:              net.Dialer{Timeout: o.DialTimeout, KeepAlive: keepAlive}, // for rueidis's own HELLO and PING
 		ConnWriteTimeout:    timeout,
 		DisableCache:        true,
-		ForceSingleClient:   true,
+		ForceSingleClient:   !o.Cluster,
 		PipelineMultiplex:   -1, // one connection is enough
 		RingScaleEachConn:   8,
 		ReadBufferEachConn:  32 << 10,
 		WriteBufferEachConn: 32 << 10,
 		BlockingPoolSize:    4,
 	}
-	c, err := rueidis.NewClient(option)
-	if _, refused := errors.AsType[*rueidis.RedisError](err); refused { // a proxy without RESP3, and maybe without CLIENT
-		option.AlwaysRESP2, option.ClientName = true, ""
-		c, err = rueidis.NewClient(option)
+	if !o.Cluster {
+		return option
 	}
+	option.InitAddress = []string{t.anyPrimary()}
+	for _, e := range t.Primaries() {
+		option.InitAddress = append(option.InitAddress, e.Address())
+	}
+	option.TLSConfig = o.TLS       // selects the nodes' TLS ports
+	option.AlwaysPipelining = true // so that a closed connection triggers a refresh of rueidis's slot map
+	option.ClusterOption.MaxMovedRedirections = 16
+	option.RetryDelay = func(attempts int, _ rueidis.Completed, _ error) time.Duration {
+		if attempts > 2 { // by default, reads from a dead shard are retried until their deadline
+			return -1
+		}
+		return minPoll
+	}
+	return option
+}
+
+// anyPrimary is a placeholder address, by which rueidis finds the cluster again after all nodes it knew are gone.
+func (t *Topology) anyPrimary() string {
+	host, _, _ := net.SplitHostPort(t.opts.Address)
+	return net.JoinHostPort(host, "0")
+}
+
+func (t *Topology) dialForClient(ctx context.Context, address string, _ *net.Dialer, _ *tls.Config) (net.Conn, error) {
+	e := t.Primary(address)
+	if all := t.Primaries(); len(all) > 0 && (!t.opts.Cluster || address == t.anyPrimary()) {
+		e = all[rand.IntN(len(all))]
+	}
+	if e == nil { // rueidis may have learned of a change first
+		t.refresh(address)
+		sleep(ctx, stragglerWait)
+		e = t.Primary(address)
+	}
+	if e == nil {
+		return nil, fmt.Errorf("%w at %s", ErrNoPrimary, address)
+	}
+	c, err := e.Dial(ctx)
 	if err != nil {
-		e.Close()
 		return nil, err
 	}
-	return client{c, e}, nil
+	return c, nil
 }

@@ -1,6 +1,7 @@
 package redisconn
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -23,10 +24,16 @@ type Identity struct{ RunID, ReplID string }
 // whenever it cannot rule out a restart or failover.
 func (id Identity) Hidden() bool { return id.ReplID == "" }
 
+const clusterRunID = "cluster"
+
+// Combined reports that the identity stands for all primaries of a Cluster.
+func (id Identity) Combined() bool { return id.RunID == clusterRunID }
+
 // serverInfo is what INFO says about the server behind a connection.
 type serverInfo struct {
 	runID, replID string
 	replica       bool
+	mode          string
 }
 
 func (s serverInfo) hidden() bool { return s.runID == "" || s.replID == "" }
@@ -55,27 +62,47 @@ func (c *Conn) Close() error {
 	return c.socket.Close()
 }
 
-// open connects, authenticates and identifies the server.
+// open connects to the endpoint's address, and checks that the server is of the right kind.
 func (e *Endpoint) open(ctx context.Context) (*Conn, error) {
 	e.mu.Lock()
-	c := &Conn{endpoint: e, generation: e.generation}
+	generation := e.generation
 	e.mu.Unlock()
-	raw, err := (&net.Dialer{KeepAlive: keepAlive}).DialContext(ctx, e.opts.Network, e.opts.Address)
+	c, err := connect(ctx, &e.opts)
+	if err == nil {
+		e.silent.Store(false)
+		c.endpoint, c.generation = e, generation
+		if err = c.server.expect(modeStandalone, e.opts.Address); err == nil && c.server.replica && e.opts.discovered() {
+			err = errReplica
+		}
+		if err != nil {
+			_ = c.Close()
+		}
+	}
+	e.failing.Store(err != nil)
+	return c, err
+}
+
+// connect dials, authenticates and identifies a server. The connection belongs to no Endpoint yet.
+func connect(ctx context.Context, o *Options) (*Conn, error) {
+	raw, err := (&net.Dialer{KeepAlive: keepAlive}).DialContext(ctx, o.Network, o.Address)
 	if err != nil {
 		return nil, fmt.Errorf("connect to redis: %w", err)
 	}
-	c.Conn, c.socket = raw, raw
-	if e.opts.TLS != nil {
-		c.Conn = tls.Client(raw, e.opts.TLS)
+	c := &Conn{Conn: raw, socket: raw}
+	if o.TLS != nil {
+		config := o.TLS.Clone()
+		host, _, _ := net.SplitHostPort(o.Address)
+		config.ServerName = cmp.Or(config.ServerName, host)
+		c.Conn = tls.Client(raw, config)
 	}
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	c.server, err = handshake(c, &e.opts)
+	c.server, err = handshake(c, o)
 	if !stop() {
 		err = errNoReply
 	}
 	if err != nil {
 		_ = raw.Close()
-		return nil, fmt.Errorf("greet redis at %s: %w", e.opts.Address, err)
+		return nil, fmt.Errorf("greet redis at %s: %w", o.Address, err)
 	}
 	return c, nil
 }
@@ -134,5 +161,6 @@ func readInfo(r *resp.Reader) (serverInfo, error) {
 		}
 		info += v.Str + "\n"
 	}
-	return serverInfo{InfoField(info, "run_id"), InfoField(info, "master_replid"), InfoField(info, "role") == "slave"}, nil
+	mode := cmp.Or(InfoField(info, "redis_mode"), InfoField(info, "server_mode"))
+	return serverInfo{InfoField(info, "run_id"), InfoField(info, "master_replid"), InfoField(info, "role") == "slave", mode}, nil
 }

@@ -2,16 +2,21 @@
 //
 // A demoted or frozen primary keeps its connections open, so clients would not notice that the address leads elsewhere.
 // An Endpoint monitors the address and closes every connection once another primary answers there. Clients only need to
-// reconnect. See docs/adr/redis-failover.md.
+// reconnect. A Topology has an Endpoint for each primary that Sentinel or Cluster names. See docs/adr/redis-failover.md.
 package redisconn
 
 import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 )
+
+// ErrClosed is the cause of a connection that was closed on purpose.
+var ErrClosed = errors.New("redis connection closed")
 
 var (
 	errReplica    = errors.New("the address leads to a replica, not to the primary")
@@ -22,8 +27,12 @@ var (
 type Endpoint struct {
 	opts Options
 	log  *slog.Logger
+	ctx  context.Context
 	stop context.CancelFunc
 	done chan struct{}
+
+	failing atomic.Bool // the last attempt to connect failed
+	silent  atomic.Bool
 
 	// probing is a lock that guards probe. It is taken before mu.
 	probing chan struct{}
@@ -39,7 +48,7 @@ type Endpoint struct {
 // Open starts monitoring an address and returns at once.
 func Open(o Options, log *slog.Logger) *Endpoint {
 	ctx, stop := context.WithCancel(context.Background())
-	e := &Endpoint{opts: o, log: log, stop: stop, done: make(chan struct{}), probing: make(chan struct{}, 1), conns: map[*Conn]struct{}{}}
+	e := &Endpoint{opts: o, log: log, ctx: ctx, stop: stop, done: make(chan struct{}), probing: make(chan struct{}, 1), conns: map[*Conn]struct{}{}}
 	go e.monitor(ctx)
 	return e
 }
@@ -53,6 +62,15 @@ func (e *Endpoint) Close() {
 	e.closeAll()
 }
 
+// Closed is closed when Close is called.
+func (e *Endpoint) Closed() <-chan struct{} { return e.ctx.Done() }
+
+// Address is the host:port or socket path.
+func (e *Endpoint) Address() string { return e.opts.Address }
+
+// Silent reports that the server has not responded for two seconds.
+func (e *Endpoint) Silent() bool { return e.silent.Load() }
+
 // Identity is that of the server that all open connections lead to; zero before the first connection.
 func (e *Endpoint) Identity() Identity {
 	e.mu.Lock()
@@ -63,8 +81,12 @@ func (e *Endpoint) Identity() Identity {
 // Dial opens a connection within Options.DialTimeout. If it reaches another primary than before, all earlier connections
 // are closed.
 func (e *Endpoint) Dial(ctx context.Context) (*Conn, error) {
+	if e.opts.dropSilent && e.Silent() {
+		return nil, fmt.Errorf("connect to redis at %s: %w", e.opts.Address, errNoReply)
+	}
 	ctx, cancel := context.WithTimeout(ctx, e.opts.DialTimeout)
 	defer cancel()
+	defer context.AfterFunc(e.ctx, cancel)()
 	for {
 		c, err := e.open(ctx)
 		if err != nil {
@@ -99,6 +121,8 @@ func (e *Endpoint) register(c *Conn, replaces func(current serverInfo) bool) err
 	first, hidden := e.generation == 0, c.server.hidden()
 	replaced := first || replaces(e.server)
 	switch {
+	case e.ctx.Err() != nil:
+		return ErrClosed
 	case c.generation != e.generation && (replaced || hidden): // it may lead to the previous server
 		return errFailedOver
 	case !first && c.server.replica && !e.server.replica && (hidden || c.server.runID != e.server.runID):
@@ -112,6 +136,9 @@ func (e *Endpoint) register(c *Conn, replaces func(current serverInfo) bool) err
 		e.server, e.identity = c.server, Identity{c.server.runID, c.server.replID}
 		if hidden {
 			e.identity = Identity{RunID: rand.Text()}
+		}
+		if e.opts.onReplaced != nil {
+			e.opts.onReplaced()
 		}
 	}
 	c.Identity = e.identity

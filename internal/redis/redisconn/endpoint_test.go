@@ -135,7 +135,7 @@ func TestAStaleAddressDoesNotLeadAwayFromThePrimary(t *testing.T) {
 
 func TestInfoGivesIdentityAndRole(t *testing.T) {
 	replies := resp.AppendBulk(resp.AppendBulk(nil, "# Server\r\nrun_id:x\r\n"), "role:slave\r\nmaster_replid:y\r\nmaster_replid2:z\r\n")
-	if s, err := readInfo(resp.NewReader(strings.NewReader(string(replies)))); err != nil || s != (serverInfo{"x", "y", true}) {
+	if s, err := readInfo(resp.NewReader(strings.NewReader(string(replies)))); err != nil || s != (serverInfo{"x", "y", true, ""}) {
 		t.Errorf("%+v, %v", s, err)
 	}
 }

@@ -17,6 +17,9 @@ func Unsupported(err error) bool {
 
 // Permanent reports whether err is a reply that trying again cannot change, such as to a wrong password or database.
 func Permanent(err error) bool {
+	if _, wrong := errors.AsType[SettingError](err); wrong {
+		return true
+	}
 	code := errorReply(err).Code()
 	return code == "NOAUTH" || code == "WRONGPASS" || Unsupported(err)
 }

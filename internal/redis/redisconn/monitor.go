@@ -82,7 +82,21 @@ func (e *Endpoint) healthy(ctx context.Context) bool {
 		return false
 	}
 	s, err := e.probe.ask(ctx)
+	if err == nil {
+		e.silent.Store(false)
+	} else if errors.Is(err, errNoReply) {
+		e.noteSilence()
+	}
 	return err == nil && !s.replica && s.runID == e.probe.conn.server.runID
+}
+
+func (e *Endpoint) noteSilence() {
+	e.silent.Store(true)
+	if e.opts.dropSilent {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.closeAll()
+	}
 }
 
 // redial finds out where the address leads now. Clients report their own failures to connect.
@@ -91,6 +105,9 @@ func (e *Endpoint) redial(ctx context.Context) {
 	defer cancel()
 	c, err := e.open(dialing)
 	if err != nil {
+		if errors.Is(err, errNoReply) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) {
+			e.noteSilence()
+		}
 		return
 	}
 	if taken, _ := e.compare(ctx, c); !taken {

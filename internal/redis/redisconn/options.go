@@ -18,9 +18,40 @@ type Options struct {
 	Username string
 	Password string
 	DB       int
-	TLS      *tls.Config // nil: plain
+	TLS      *tls.Config // nil: plain; without a ServerName, each server's own host is verified
+
+	Cluster  bool
+	Seeds    []string // addresses of some Cluster nodes; Address is the first
+	Sentinel Sentinel // if it names a master, Address is not used
+
+	WaitAOF    bool // confirm writes with WAITAOF in place of WAIT
+	Durability Durability
 
 	DialTimeout time.Duration // for one attempt to connect, authenticate and identify the server
+
+	onReplaced func() // called when an Endpoint's identity changes
+	dropSilent bool   // close and refuse connections while the server does not respond
+}
+
+// Sentinel says how to find a primary through Redis Sentinel.
+type Sentinel struct {
+	Master             string
+	Nodes              []string // distinct addresses
+	Username, Password string
+}
+
+// discovered reports whether the primaries are named by Sentinel or Cluster.
+func (o *Options) discovered() bool { return o.Cluster || o.Sentinel.Master != "" }
+
+// String names the Redis in messages, without credentials.
+func (o Options) String() string {
+	switch {
+	case o.Cluster:
+		return strings.Join(o.Seeds, ",")
+	case o.Sentinel.Master != "":
+		return strings.Join(o.Sentinel.Nodes, ",") + "/" + o.Sentinel.Master
+	}
+	return o.Address
 }
 
 // ParseURI reads redis://[user:password@]host[:port][/db], rediss:// for TLS and redis+unix:///path[?db=n].

@@ -26,6 +26,9 @@ var errLine = fmt.Errorf("%w: a line of over %d bytes", ErrProtocol, maxLine)
 
 // Reader buffers a connection's replies. Slices it returns are valid until the next call that may read.
 type Reader struct {
+	// OnError, if set, sees each error reply.
+	OnError func(Error)
+
 	src   io.Reader
 	buf   []byte
 	r, w  int
@@ -101,6 +104,9 @@ func (r *Reader) Line() ([]byte, error) {
 			}
 			line := b[:end-1]
 			r.r += end + 1 // not Discard: it may reuse the buffer while line is in use
+			if r.OnError != nil && b[0] == '-' {
+				r.OnError(Error(line[1:]))
+			}
 			return line, nil
 		}
 		seen = len(b)

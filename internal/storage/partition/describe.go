@@ -53,6 +53,9 @@ func (m *Manager) LeaderEpochs(ctx context.Context, refs []Ref) []int32 {
 		m.env.log.Debug("cannot read leader epochs", "error", err)
 	}
 	for n, leader := range leaders {
+		if leader.Unknown {
+			continue
+		}
 		i := unknown[n]
 		if epochs[i] = 0; leader.TopicID == refs[i].TopicID() {
 			epochs[i] = leader.Epoch
@@ -75,6 +78,7 @@ func (m *Manager) StoredBounds(ctx context.Context, refs []Ref) map[Ref]Bounds {
 	bounds := make(map[Ref]Bounds, len(extents))
 	for i, e := range extents {
 		switch {
+		case e.Unknown:
 		case e.TopicID != refs[i].TopicID(): // never written
 			bounds[refs[i]] = Bounds{}
 		case e.End >= 0:

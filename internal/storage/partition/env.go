@@ -14,9 +14,11 @@ import (
 type Shard interface {
 	// Acquire hands over the connection that appends to stream go to, once, maybe later.
 	Acquire(stream string, done func(redisstream.Conn, error))
-	// Identity is that of the Redis reached last. When it changes, nothing that a partition remembers holds any more.
+	// IdentityOf is that of the primary that holds a stream. When it changes, nothing that the partition remembers holds.
+	IdentityOf(stream string) redisstream.Identity
+	// Identity is that of all primaries together, under which dictionaries are known.
 	Identity() redisstream.Identity
-	Clock() *redisstream.Clock
+	ClockOf(stream string) *redisstream.Clock
 	Leaders(ctx context.Context, keys []redisstream.Keys) ([]redisstream.Leader, error)
 	Extents(ctx context.Context, keys []redisstream.Keys) ([]redisstream.Extent, error)
 	Look(ctx context.Context, keys redisstream.Keys) (redisstream.View, error)
@@ -33,8 +35,8 @@ type Shard interface {
 
 // Replicator knows how far Redis's replicas are. It is safe for concurrent use and does not block.
 type Replicator interface {
-	// Connected tells whether at least n replicas are connected, as far as is known.
-	Connected(n int) bool
+	// Connected tells whether at least n replicas of a primary are connected, as far as is known.
+	Connected(id redisstream.Identity, n int) bool
 	// Confirm calls done once: with nil when n replicas of the Redis of this identity have all that it had accepted
 	// before the call.
 	Confirm(id redisstream.Identity, n int, done func(error))
@@ -61,6 +63,7 @@ type Settings struct {
 	RequestTimeout  time.Duration // a request to Redis without an answer for this long loses its connection
 	TailCacheBytes  int64         // for all partitions together
 	RedisReplicas   int           // how many replicas Redis is run with
+	WaitAOF         bool          // the Replicator also confirms the AOF, so it is asked even if no replica is required
 	ProducerExpiry  time.Duration // an idempotent producer idle for longer is forgotten
 	MaxProducers    int           // idempotent producers remembered per partition
 	ReadReplyBytes  int           // size of the replies that reads aim at

@@ -52,6 +52,8 @@ func (h *hookedShard) LogStart(ctx context.Context, keys redisstream.Keys, topic
 	return h.Shard.LogStart(ctx, keys, topicID)
 }
 
+func (h *hookedShard) IdentityOf(string) redisstream.Identity { return h.Identity() }
+
 func (h *hookedShard) Identity() redisstream.Identity {
 	if h.identity != nil {
 		return h.identity()

@@ -80,7 +80,7 @@ func (l *leadership) current() bool {
 	if l.term.identity.Hidden() {
 		return l.term.conn.Alive()
 	}
-	return l.term.identity == l.env.shard.Identity()
+	return l.term.identity == l.env.shard.IdentityOf(l.keys.Stream)
 }
 
 // holds reports whether the term of a token is still running.
@@ -103,7 +103,7 @@ func (l *leadership) beginFence(now time.Duration, arrivals uint64) *redisstream
 	}
 	return &redisstream.FenceRequest{
 		Owner: e.Owner, Token: e.token(), TopicID: l.topicID, LeaseMs: e.Lease.Milliseconds(),
-		Stamped: l.stamped, EndAtMin: redisstream.BeforeFirst, NowMs: e.redisTime, Clock: e.shard.Clock(),
+		Stamped: l.stamped, EndAtMin: redisstream.BeforeFirst, NowMs: e.redisTime, Clock: e.shard.ClockOf(l.keys.Stream),
 		// Forcing is always safe: an owner that is still alive is merely replaced.
 		Force: func(owner string) bool { return owner == overdue || e.gone != nil && e.gone(owner) },
 	}

@@ -56,7 +56,7 @@ func (p *Partition) buildGroup(now time.Duration, fx *effects) (g *appendGroup, 
 		return nil, needsFence
 	}
 	fields := g.times.fields(len(p.times.entries))
-	if p.replication.required() > 0 {
+	if p.replication.awaited() {
 		fields = append(fields, field{Name: highField, Value: strconv.FormatInt(p.log.high, 10)})
 	}
 	g.finish(p.queue.dictionary, p.producers.appendFields(fields, g.producers))
@@ -67,7 +67,7 @@ func (p *Partition) buildGroup(now time.Duration, fx *effects) (g *appendGroup, 
 
 // admit adds a batch to the group, or answers it.
 func (p *Partition) admit(g *appendGroup, w *pending, v verdict, fx *effects) {
-	err := cmp.Or(p.replication.admit(w.opt, p.env.replicas), w.checkDictionary(p.leader.term.identity))
+	err := cmp.Or(p.replication.admit(w.opt, p.env.replicas, p.leader.term.identity), w.checkDictionary(p.leader.term.identity))
 	switch {
 	case err != nil:
 		p.queue.fail(w, err, fx)
@@ -90,7 +90,7 @@ func (p *Partition) onAppended(g *appendGroup, err error) {
 	p.queue.inFlight = nil
 	refused, isRefused := errors.AsType[*redisstream.RefusedError](err)
 	switch {
-	case err == nil && errors.Is(p.leader.closeErr, ErrClosed) && p.replication.required() == 0: // it landed during shutdown
+	case err == nil && errors.Is(p.leader.closeErr, ErrClosed) && !p.replication.awaited(): // it landed during shutdown
 		p.log.high = g.end
 		p.replication.acknowledgeGroup(g, &p.log, &fx)
 	case p.leader.phase == closed:
@@ -100,7 +100,7 @@ func (p *Partition) onAppended(g *appendGroup, err error) {
 		p.queue.dictionary = g.dictionary
 		p.commit(g, &fx)
 		p.checkPredecessor(&g.append, &fx)
-	case errors.Is(err, redisstream.ErrNotSent):
+	case errors.Is(err, redisstream.ErrNotSent), isRefused && refused.Redirected() && !errors.Is(err, redisstream.ErrUnknownOutcome):
 		p.queue.requeue(g)
 		p.leader.endTerm()
 	case isRefused && !errors.Is(err, redisstream.ErrUnknownOutcome): // a lost connection may wrap another request's refusal
@@ -139,7 +139,7 @@ func (p *Partition) commit(g *appendGroup, fx *effects) {
 	p.log.leo, p.times = g.end, g.times
 	p.cache.bindTo(p.leader.term.identity)
 	p.cache.add(g, p.leader.term.epoch)
-	if p.replication.required() == 0 {
+	if !p.replication.awaited() {
 		p.log.high = g.end
 		p.replication.complete(p.log.high, fx)
 		fx.wake = true

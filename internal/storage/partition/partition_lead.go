@@ -62,7 +62,7 @@ func (p *Partition) onFenced(t *takeover) {
 	if p.log.leo != end || !before.known {
 		p.cache.dropTail()
 	}
-	p.log.resume(end, max(before.high, storedHigh), p.replication.required() > 0)
+	p.log.resume(end, max(before.high, storedHigh), p.replication.awaited())
 	p.replication.complete(p.log.high, &fx)
 	p.checkReplication(&fx)
 	p.advance(now, &fx)
@@ -134,6 +134,7 @@ func (p *Partition) onFenceFailed(err error) {
 	case errors.Is(err, redisstream.ErrDeleted):
 		result = "deleted"
 		p.closeLocked(kind, &fx)
+	case isRefused && refused.Redirected(): // batches wait until the slot has settled
 	case isRefused, errors.Is(err, redisstream.ErrUnavailable):
 		p.failWaiters(kind, &fx)
 		fx.disconnectIfDemoted(conn, refused)

@@ -32,7 +32,7 @@ func (p *Partition) snapshot(ctx context.Context, start freshness) (snapshot, er
 		p.mu.Unlock()
 		return snapshot{}, err
 	}
-	current, replicated := p.currentLocked(), p.replication.required() > 0
+	current, replicated := p.currentLocked(), p.replication.awaited()
 	if current && (p.log.high == p.log.leo || replicated) {
 		s := snapshot{p.log, p.leader.term.epoch, true}
 		p.mu.Unlock()
@@ -42,7 +42,7 @@ func (p *Partition) snapshot(ctx context.Context, start freshness) (snapshot, er
 		return s, nil
 	}
 	if !current {
-		p.cache.bindTo(p.env.shard.Identity())
+		p.cache.bindTo(p.env.shard.IdentityOf(p.keys.Stream))
 	}
 	var fx effects
 	p.seekLeadership(&fx)
@@ -74,7 +74,7 @@ func (p *Partition) overtaken(end int64) error {
 		p.leader.endTerm()
 		p.log.known = false
 	}
-	if p.replication.required() > 0 {
+	if p.replication.awaited() {
 		return errUnconfirmed
 	}
 	return nil

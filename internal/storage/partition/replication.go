@@ -15,8 +15,9 @@ const confirmRetry = 200 * time.Millisecond
 // replication delays acknowledgements for acks=all until the high watermark has passed their batch. It is guarded by
 // Partition.mu.
 type replication struct {
-	configured int // replicas that Redis is run with
-	minInSync  int // the topic's min.insync.replicas, as of the last batch
+	configured int  // replicas that Redis is run with
+	minInSync  int  // the topic's min.insync.replicas, as of the last batch
+	aof        bool // records must also be in the AOF
 	confirming bool
 	retryAt    time.Duration
 	waiting    []delayedAck
@@ -34,15 +35,18 @@ func (a delayedAck) end() int64 { return a.appended.BaseOffset + int64(a.batch.C
 // required returns how many replicas, not counting the primary, must have a record before consumers see it.
 func (r *replication) required() int { return max(0, min(r.minInSync-1, r.configured)) }
 
+// awaited reports whether records need a confirmation before consumers see them.
+func (r *replication) awaited() bool { return r.aof || r.required() > 0 }
+
 func (r *replication) hasWaiters() bool { return len(r.waiting) > 0 }
 
 // due reports whether a confirmation may be requested now.
 func (r *replication) due(now time.Duration) bool { return !r.confirming && now >= r.retryAt }
 
 // admit adopts a batch's min.insync.replicas, and refuses the batch if too few replicas are connected.
-func (r *replication) admit(opt AppendOptions, replicas Replicator) error {
+func (r *replication) admit(opt AppendOptions, replicas Replicator, server redisstream.Identity) error {
 	r.minInSync = opt.MinReplicas
-	if n := r.required(); n > 0 && opt.AllReplicas && !replicas.Connected(n) {
+	if n := r.required(); n > 0 && opt.AllReplicas && !replicas.Connected(server, n) {
 		return fmt.Errorf("%w: fewer than %d are connected", ErrNotEnoughReplicas, n)
 	}
 	return nil

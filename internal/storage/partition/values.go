@@ -114,10 +114,10 @@ func (w *pending) release() {
 }
 
 // checkDictionary refuses a batch that was compressed for another Redis server, where its dictionary's id may mean a different
-// dictionary. The producer's retry is compressed again.
+// dictionary. The producer's retry is compressed again. In a Cluster, ids are never reused.
 func (w *pending) checkDictionary(server redisstream.Identity) error {
 	f := w.frames
-	if f == nil || f.dictionary == nil || f.identity == server || f.identity.Hidden() && server.Hidden() {
+	if f == nil || f.dictionary == nil || f.identity == server || f.identity.Combined() || f.identity.Hidden() && server.Hidden() {
 		return nil
 	}
 	return fmt.Errorf("%w: the values were compressed for another redis", ErrNotLeader)

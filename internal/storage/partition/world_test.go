@@ -166,7 +166,7 @@ type gate struct {
 	answer    func() error // nil: whoever asks waits
 }
 
-func (g *gate) Connected(n int) bool {
+func (g *gate) Connected(_ redisstream.Identity, n int) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.connected >= n

@@ -21,7 +21,7 @@ func TestRateFallsAsMemoryRunsOut(t *testing.T) {
 		{1100, 1000, 1},
 		{63_000, 64_000, math.Inf(1)},
 	} {
-		if got := (Usage{int64(c.used * mib), int64(c.limit * mib)}).rate() / mib; got != c.want {
+		if got := (Usage{Used: int64(c.used * mib), Limit: int64(c.limit * mib)}).rate() / mib; got != c.want {
 			t.Errorf("%v of %v MiB used: %v MiB/s, want %v", c.used, c.limit, got, c.want)
 		}
 	}

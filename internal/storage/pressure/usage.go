@@ -16,7 +16,10 @@ const (
 )
 
 // Usage is one reading of Redis's memory, in bytes. A Limit of 0 means no maxmemory.
-type Usage struct{ Used, Limit int64 }
+type Usage struct {
+	Used, Limit int64
+	Shard       string // the address of the primary
+}
 
 // Above reports whether more than percent of maxmemory is in use.
 func (u Usage) Above(percent int) bool { return u.Limit > 0 && u.Used*100 > u.Limit*int64(percent) }

@@ -236,6 +236,8 @@ func (a *appendReply) exec(r *resp.Reader, multiErr, refusal string) (outcome, e
 		return nil, fmt.Errorf("%w: MULTI answered %q", resp.ErrProtocol, multiErr)
 	case bytes.HasPrefix(line, []byte("-EXECABORT")):
 		return refused(string(line[1:]), refusal), nil
+	case len(line) > 0 && line[0] == '-' && notServed(resp.Error(line[1:])): // Cluster discards the transaction
+		return refused(string(line[1:]), ""), nil
 	case len(line) == 0 || line[0] != '*':
 		return fmt.Errorf("%w: EXEC answered %q", ErrUnknownOutcome, line), nil
 	}

@@ -1,8 +1,10 @@
 package redisstream
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -51,8 +53,8 @@ func (c *Clock) Filter(redisMs uint64, sent, received time.Time) uint64 {
 	return redisMs
 }
 
-// Clock returns the filter for this Redis's time.
-func (s *Shard) Clock() *Clock { return &s.clock }
+// ClockOf returns the filter for the time of the primary that holds a key.
+func (s *Shard) ClockOf(key string) *Clock { return &s.nodeOf(key).clock }
 
 // ClockStatus compares Redis's clock with this process's.
 type ClockStatus struct {
@@ -60,14 +62,25 @@ type ClockStatus struct {
 	Ignored time.Duration // the jump that is not being followed; 0 if there is none
 }
 
-// CheckClock reads Redis's clock. Regular calls keep Clock's expectation current while nothing else reads the time.
+// CheckClock reads each primary's clock and returns the worst status. Regular calls keep
+// Clock's expectation current while nothing else reads the time.
 func (s *Shard) CheckClock(ctx context.Context) (ClockStatus, error) {
-	sent := s.clock.now()
-	v, err := s.reads.value(ctx, resp.AppendCommand(nil, "TIME"))
+	all, err := askNodes(ctx, s, (*node).checkClock)
+	if err != nil {
+		return ClockStatus{}, err
+	}
+	return slices.MaxFunc(all, func(a, b ClockStatus) int {
+		return cmp.Or(cmp.Compare(a.Ignored.Abs(), b.Ignored.Abs()), cmp.Compare(a.Skew.Abs(), b.Skew.Abs()))
+	}), nil
+}
+
+func (n *node) checkClock(ctx context.Context) (ClockStatus, error) {
+	sent := n.clock.now()
+	v, err := n.reads.value(ctx, resp.AppendCommand(nil, "TIME"))
 	if err != nil {
 		return ClockStatus{}, fmt.Errorf("read time: %w", err)
 	}
-	received := s.clock.now()
+	received := n.clock.now()
 	ms, err := parseTime(v)
 	if err != nil {
 		return ClockStatus{}, err
@@ -75,7 +88,7 @@ func (s *Shard) CheckClock(ctx context.Context) (ClockStatus, error) {
 	redis := time.UnixMilli(int64(ms))
 	return ClockStatus{
 		Skew:    max(redis.Sub(received), 0) + min(redis.Sub(sent), 0),
-		Ignored: redis.Sub(time.UnixMilli(int64(s.clock.Filter(ms, sent, received)))),
+		Ignored: redis.Sub(time.UnixMilli(int64(n.clock.Filter(ms, sent, received)))),
 	}, nil
 }
 

@@ -29,7 +29,7 @@ func TestClockIgnoresOnlyJumpsThatTheLocalClockContradicts(t *testing.T) {
 func TestFenceAndWorkerIgnoreAClockThatJumpedADayAhead(t *testing.T) {
 	b := newBench(t)
 	local := time.Now().Add(-24 * time.Hour)
-	want, clock := uint64(local.UnixMilli()), b.shard.Clock()
+	want, clock := uint64(local.UnixMilli()), b.shard.ClockOf(b.keys.Stream)
 	clock.source = func() time.Time { return local }
 	clock.Filter(want, local, local) // the reading before the jump
 

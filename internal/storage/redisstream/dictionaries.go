@@ -34,18 +34,11 @@ func (s *Shard) NewestDictionaries(ctx context.Context, keys []DictionaryKeys) (
 		request = resp.AppendCommand(request, "HMGET", k.All, "newest", "sum", "ratio")
 	}
 	list := make([]NewestDictionary, len(keys))
-	err := s.reads.do(ctx, request, func(r *resp.Reader) error {
-		for i := range list {
-			v, err := r.Value()
-			if err != nil {
-				return err
-			}
-			if err := list[i].parse(v); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	replies := make([]resp.Value, len(keys))
+	err := s.readAll(ctx, request, replies)
+	for i := 0; err == nil && i < len(list); i++ {
+		err = list[i].parse(replies[i])
+	}
 	if err != nil {
 		return nil, fmt.Errorf("look for dictionaries: %w", err)
 	}

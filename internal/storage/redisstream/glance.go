@@ -34,8 +34,13 @@ const looksPage = 32
 const looksCommands = 9
 
 // Glances looks at partitions, a few in a round trip. An error is one of the connection; what is wrong
-// with a single partition is in its Glance.
+// with a single partition, or with one of several shards, is in its Glance.
 func (s *Shard) Glances(ctx context.Context, keys []Keys) ([]Glance, error) {
+	return perPartition(ctx, s, keys, s.nodeGlances, func(err error) Glance { return Glance{Err: err} })
+}
+
+// nodeGlances is Glances for partitions of one node.
+func (s *Shard) nodeGlances(ctx context.Context, keys []Keys) ([]Glance, error) {
 	all := make([]Glance, 0, len(keys))
 	for page := range slices.Chunk(keys, glancePage) {
 		tokens, err := s.tokens(ctx, page)
@@ -66,7 +71,8 @@ func (s *Shard) looks(ctx context.Context, page []Keys, tokens []string, all []G
 		request = resp.AppendCommand(request, "HLEN", k.Dictionaries)
 		request = resp.AppendCommand(request, "HGETALL", k.Epochs) // after the stream: they are not older than its end
 	}
-	sent := s.clock.now()
+	clock := s.ClockOf(page[0].Stream)
+	sent := clock.now()
 	replies := make([]resp.Value, looksCommands*len(page))
 	err := s.readAll(ctx, request, replies)
 	if half := len(page) / 2; half > 0 && errors.Is(err, errReplyLost) { // large entries may exceed Redis's output buffer limit
@@ -83,7 +89,7 @@ func (s *Shard) looks(ctx context.Context, page []Keys, tokens []string, all []G
 			return s.looks(ctx, page[i:], tokens[i:], all)
 		}
 		if g.Err == nil {
-			g.Now = s.clock.Filter(g.Now, sent, s.clock.now())
+			g.Now = clock.Filter(g.Now, sent, clock.now())
 		}
 		all = append(all, g)
 	}

@@ -14,9 +14,14 @@ type Keys struct {
 	prefix       string
 }
 
+// StreamKey is the Stream of NewKeys.
+func StreamKey(namespace, topic string, partition int32) string {
+	return namespace + ":storage:local:" + topic + ":" + strconv.Itoa(int(partition))
+}
+
 // NewKeys names the keys of a topic's partition. Topic names have neither colons nor braces.
 func NewKeys(namespace, topic string, partition int32) Keys {
-	stream := namespace + ":storage:local:" + topic + ":" + strconv.Itoa(int(partition))
+	stream := StreamKey(namespace, topic, partition)
 	tag := "{" + stream + "}"
 	prefix := namespace + ":storage:"
 	return Keys{

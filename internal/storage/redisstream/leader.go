@@ -13,6 +13,7 @@ import (
 type Leader struct {
 	TopicID string
 	Epoch   int32
+	Unknown bool // its shard cannot be read
 	token   string
 }
 
@@ -21,6 +22,10 @@ const leadersPerRequest = 1000
 
 // Leaders reads the leadership of partitions, in order. After an error it returns those read so far.
 func (s *Shard) Leaders(ctx context.Context, keys []Keys) ([]Leader, error) {
+	return perPartition(ctx, s, keys, s.leaders, func(error) Leader { return Leader{Unknown: true} })
+}
+
+func (s *Shard) leaders(ctx context.Context, keys []Keys) ([]Leader, error) {
 	leaders := make([]Leader, 0, len(keys))
 	for page := range slices.Chunk(keys, leadersPerRequest) {
 		var request []byte
@@ -37,7 +42,7 @@ func (s *Shard) Leaders(ctx context.Context, keys []Keys) ([]Leader, error) {
 			if err != nil {
 				return leaders, err
 			}
-			leaders = append(leaders, Leader{v.TopicID, v.Epoch, token})
+			leaders = append(leaders, Leader{TopicID: v.TopicID, Epoch: v.Epoch, token: token})
 		}
 	}
 	return leaders, nil
@@ -47,13 +52,18 @@ func (s *Shard) Leaders(ctx context.Context, keys []Keys) ([]Leader, error) {
 type Extent struct {
 	TopicID    string
 	Start, End int64 // End is -1 if a fence came in between
+	Unknown    bool  // its shard cannot be read
 }
 
 // Extents reads the extents of logs, in order, without touching their streams. After an error it returns those read so far.
 func (s *Shard) Extents(ctx context.Context, keys []Keys) ([]Extent, error) {
+	return perPartition(ctx, s, keys, s.extents, func(error) Extent { return Extent{Unknown: true} })
+}
+
+func (s *Shard) extents(ctx context.Context, keys []Keys) ([]Extent, error) {
 	extents := make([]Extent, 0, len(keys))
 	for page := range slices.Chunk(keys, leadersPerRequest) {
-		leaders, err := s.Leaders(ctx, page)
+		leaders, err := s.leaders(ctx, page)
 		if err != nil {
 			return extents, err
 		}

@@ -2,18 +2,18 @@ package redisstream
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
 	"sync"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/resp"
 )
 
 // ErrConnClosed is the cause of a connection that was closed on purpose.
-var ErrConnClosed = errors.New("redis connection closed")
+var ErrConnClosed = redisconn.ErrClosed
 
 // netConn is a pipelined connection: senders write under a lock, one goroutine reads answers in order.
 type netConn struct {
@@ -34,13 +34,15 @@ type netConn struct {
 }
 
 // dial opens a pipelined connection.
-func (s *Shard) dial(ctx context.Context, onLost func(*netConn, error)) (*netConn, error) {
-	raw, err := s.endpoint.Dial(ctx)
+func (n *node) dial(ctx context.Context, onLost func(*netConn, error)) (*netConn, error) {
+	raw, err := n.endpoint.Dial(ctx)
 	if err != nil {
 		return nil, err
 	}
-	c := &netConn{raw: raw, identity: raw.Identity, limit: s.opts.DialTimeout, onLost: onLost}
-	go c.readLoop(resp.NewReaderSize(raw, pipelineBuffer))
+	c := &netConn{raw: raw, identity: raw.Identity, limit: n.opts.DialTimeout, onLost: onLost}
+	in := resp.NewReaderSize(raw, pipelineBuffer)
+	in.OnError = n.topology.Observe
+	go c.readLoop(in)
 	return c, nil
 }
 

@@ -91,11 +91,16 @@ func (s *Shard) ReadPage(ctx context.Context, keys Keys, cache *SizeCache, q Pag
 		limit, covered = k.profile.limit(q.From, q.Inclusive, k.compacted)
 		k.partial = !covered
 	}
-	pool := s.pages
-	if q.Background {
-		pool = s.scans
-	}
-	page, err := pool.readWithin(ctx, q, limit, cmp.Or(k.mean, limit.mean, 1), sink)
+	var page Page
+	err := s.follow(ctx, func() (err error) {
+		n := s.nodeOf(q.Stream)
+		pool := n.pages
+		if q.Background {
+			pool = n.scans
+		}
+		page, err = pool.readWithin(ctx, q, limit, cmp.Or(k.mean, limit.mean, 1), sink)
+		return err
+	})
 	if page.Entries > 0 {
 		k.mean = page.Bytes / page.Entries
 	}
@@ -163,7 +168,12 @@ func (s *Shard) loadSizes(ctx context.Context, keys Keys, k *knownSizes) error {
 // Range reads up to count entries of a stream after the id from, or from it on (inclusive). The reply is not bounded in
 // bytes: use ReadPage for more than a few entries.
 func (s *Shard) Range(ctx context.Context, stream string, from ID, inclusive bool, count int, sink EntrySink) (Page, error) {
-	return s.pages.entries(ctx, rangeCommand(stream, rangeStart(from, inclusive), "+", count), sink)
+	var page Page
+	err := s.follow(ctx, func() (err error) {
+		page, err = s.nodeOf(stream).pages.entries(ctx, rangeCommand(stream, rangeStart(from, inclusive), "+", count), sink)
+		return err
+	})
+	return page, err
 }
 
 func rangeStart(from ID, inclusive bool) string {

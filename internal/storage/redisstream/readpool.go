@@ -13,7 +13,7 @@ import (
 // readPool bounds the reads in flight: each has a connection of its own, since a large answer holds up all behind it. The
 // reader's own goroutine reads the answer.
 type readPool struct {
-	shard  *Shard
+	shard  *node
 	buffer int            // of each connection, in bytes
 	slots  chan struct{}  // one element for each request in flight
 	idle   chan *readConn // connected and unused
@@ -31,7 +31,7 @@ const (
 	scanConnections    = 4
 )
 
-func newReadPool(s *Shard, n, buffer int) *readPool {
+func newReadPool(s *node, n, buffer int) *readPool {
 	return &readPool{shard: s, buffer: buffer, slots: make(chan struct{}, n), idle: make(chan *readConn, n)}
 }
 
@@ -44,6 +44,9 @@ var errReplyLost = fmt.Errorf("%w: connection lost", ErrUnavailable)
 // do sends one request and parses its answer with read, all before it returns. When ctx ends, or the time limit, which
 // includes the wait for a connection, the connection is given up.
 func (p *readPool) do(ctx context.Context, request []byte, read func(*resp.Reader) error) error {
+	if p.shard.frozen() {
+		return errReadTimeout
+	}
 	ctx, cancel := context.WithTimeoutCause(ctx, p.shard.opts.DialTimeout, errReadTimeout)
 	defer cancel()
 	select {

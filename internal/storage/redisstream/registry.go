@@ -148,24 +148,6 @@ func parseLogStart(v resp.Value, topicID string) (Starts, error) {
 	return s, p.err
 }
 
-// readAll sends commands on a read connection and takes their answers.
-func (s *Shard) readAll(ctx context.Context, request []byte, replies []resp.Value) error {
-	err := s.reads.do(ctx, request, func(r *resp.Reader) error {
-		for i := range replies {
-			v, err := r.Value()
-			if err != nil {
-				return err
-			}
-			replies[i] = v
-		}
-		return nil
-	})
-	if err != nil {
-		return fmt.Errorf("look at partition: %w", err)
-	}
-	return nil
-}
-
 // parseView reads the answers after the leader's.
 func parseView(v View, replies [4]resp.Value) (View, error) {
 	for _, reply := range []resp.Value{replies[0], replies[2], replies[3]} {

@@ -151,9 +151,11 @@ func TestManyQuestionsAreAnsweredOnceEach(t *testing.T) {
 func TestConnectedCountsReplicas(t *testing.T) {
 	s := redistest.Start(t)
 	r := newReplicas(t, s, 100*time.Millisecond)
-	redistest.Eventually(t, "no replica to be counted", func() bool { return !r.Connected(1) })
+	b := &bench{TB: t, Server: s, shard: openShard(t, s), keys: NewKeys("korvet", "t", 0)}
+	id := b.acquire().Identity()
+	redistest.Eventually(t, "no replica to be counted", func() bool { return !r.Connected(id, 1) })
 	s.Replica()
-	redistest.Eventually(t, "one replica to be counted", func() bool { return r.Connected(1) && !r.Connected(2) })
+	redistest.Eventually(t, "one replica to be counted", func() bool { return r.Connected(id, 1) && !r.Connected(id, 2) })
 }
 
 func TestClosedConfirmerAnswersWhatWaits(t *testing.T) {

@@ -190,15 +190,3 @@ func (s *Shard) Weigh(ctx context.Context, streams []string, nodes int) ([]int64
 	}
 	return weights, nil
 }
-
-// Memory tells the bytes that Redis uses and may use; 0: no limit.
-func (s *Shard) Memory(ctx context.Context) (used, limit int64, err error) {
-	v, err := s.reads.value(ctx, resp.AppendCommand(nil, "INFO", "memory"))
-	if err != nil {
-		return 0, 0, fmt.Errorf("read memory: %w", err)
-	}
-	used, _ = strconv.ParseInt(redisconn.InfoField(v.Str, "used_memory"), 10, 64) // where it is hidden, nothing is known
-	limit, _ = strconv.ParseInt(redisconn.InfoField(v.Str, "maxmemory"), 10, 64)
-	exempt, _ := strconv.ParseInt(redisconn.InfoField(v.Str, "mem_not_counted_for_evict"), 10, 64) // AOF and replica buffers
-	return max(0, used-exempt), limit, nil
-}

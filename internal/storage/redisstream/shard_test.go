@@ -25,9 +25,10 @@ func TestAcquireWaitsWhileTheBreakerIsClosed(t *testing.T) {
 	acquired := make(chan error, 1)
 	sh.Acquire("s", func(_ Conn, err error) { acquired <- err })
 	redistest.Eventually(t, "an attempt to fail", func() bool {
-		sh.mu.Lock()
-		defer sh.mu.Unlock()
-		return !sh.failing.IsZero()
+		n := sh.nodeOf("")
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		return !n.failing.IsZero()
 	})
 	select {
 	case err := <-acquired:
@@ -54,9 +55,10 @@ func TestBreakerOpensAndClosesByItself(t *testing.T) {
 		return errors.Is(err, ErrUnavailable)
 	}
 	redistest.Eventually(t, "the breaker to open", func() bool {
-		sh.mu.Lock()
-		defer sh.mu.Unlock()
-		return sh.open()
+		n := sh.nodeOf("")
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		return n.open()
 	})
 	if !refused() || sh.Available() {
 		t.Error("an open breaker refuses nobody")

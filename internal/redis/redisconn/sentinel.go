@@ -1,0 +1,191 @@
+package redisconn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/redis/resp"
+)
+
+const (
+	// sentinelPoll is the interval of the queries that make up for missed events.
+	sentinelPoll = time.Second
+	// reportTTL is how long the report of an unreachable Sentinel outranks those with a lower epoch.
+	reportTTL = 30 * time.Second
+	// promotionPause bounds how long the primary is left alone after Sentinel has chosen its successor.
+	promotionPause = 3 * time.Second
+)
+
+// sentinelReport is what one Sentinel says about the primary.
+type sentinelReport struct {
+	sentinel string
+	at       time.Time
+	primary  string
+	epoch    int64
+	err      error
+}
+
+// sentinelWatcher follows the primary with the highest configuration epoch that any Sentinel reports.
+type sentinelWatcher struct {
+	topology  *Topology
+	reports   chan sentinelReport
+	promoting chan string // the address of a primary whose successor has been chosen
+
+	// The rest belongs to one goroutine.
+	latest      map[string]sentinelReport
+	primary     string
+	pausedUntil time.Time
+}
+
+func (t *Topology) followSentinels(ctx context.Context) error {
+	w := &sentinelWatcher{topology: t, reports: make(chan sentinelReport), promoting: make(chan string), latest: map[string]sentinelReport{}}
+	s := &t.opts.Sentinel
+	for _, address := range s.Nodes {
+		o := Options{Network: "tcp", Address: address, Username: s.Username, Password: s.Password, TLS: t.opts.TLS, DialTimeout: t.opts.DialTimeout}
+		changed := make(chan struct{}, 1)
+		t.running.Go(func() { w.poll(ctx, &informant{opts: o, mode: modeSentinel}, changed) })
+		t.running.Go(func() {
+			for ok := true; ok; ok = sleep(ctx, sentinelPoll) {
+				w.listen(ctx, &informant{opts: o, mode: modeSentinel}, changed)
+			}
+		})
+	}
+	err := w.awaitFirstReports(len(s.Nodes))
+	w.choose(time.Now())
+	t.running.Go(func() { w.run(ctx) })
+	return err
+}
+
+func (w *sentinelWatcher) awaitFirstReports(sentinels int) error {
+	var failures []error
+	var enough <-chan time.Time
+	for heard := map[string]bool{}; len(heard) < sentinels; {
+		select {
+		case <-enough:
+			return nil
+		case r := <-w.reports:
+			if r.err == nil {
+				w.latest[r.sentinel], enough = r, time.After(stragglerWait)
+			} else if !heard[r.sentinel] {
+				failures = append(failures, r.err)
+			}
+			heard[r.sentinel] = true
+		}
+	}
+	if len(w.latest) > 0 {
+		return nil
+	}
+	return errors.Join(failures...)
+}
+
+func (w *sentinelWatcher) run(ctx context.Context) {
+	failing := map[string]bool{}
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case r := <-w.reports:
+			if r.err == nil {
+				w.latest[r.sentinel] = r
+			} else if !failing[r.sentinel] && ctx.Err() == nil {
+				w.topology.log.Warn("a Sentinel does not name the primary", "error", r.err)
+			}
+			failing[r.sentinel] = r.err != nil
+		case deposed := <-w.promoting:
+			// Sentinel takes up to a second to announce a promotion. What the old primary accepted meanwhile would be lost.
+			if deposed == w.primary {
+				w.pausedUntil = time.Now().Add(promotionPause)
+			}
+		}
+		w.choose(time.Now())
+	}
+}
+
+// choose routes to the best reported primary. If no Sentinel responds, the current one stays.
+func (w *sentinelWatcher) choose(now time.Time) {
+	best := sentinelReport{primary: w.primary, epoch: -1}
+	for _, r := range w.latest {
+		if now.Sub(r.at) < reportTTL && (r.epoch > best.epoch || r.epoch == best.epoch && r.primary == w.primary) {
+			best = r
+		}
+	}
+	t := w.topology
+	if best.primary != w.primary {
+		t.log.Info("Sentinel names a primary", "redis", best.primary, "epoch", best.epoch)
+		w.primary, w.pausedUntil = best.primary, time.Time{}
+	}
+	if now.Before(w.pausedUntil) {
+		t.setPrimaries(nil, nil)
+	} else if w.primary != "" && t.Primary(w.primary) == nil {
+		t.setPrimaries([]string{w.primary}, nil)
+	}
+}
+
+// poll reports what one Sentinel says, regularly and after each of its events.
+func (w *sentinelWatcher) poll(ctx context.Context, n *informant, changed <-chan struct{}) {
+	defer n.close()
+	for ctx.Err() == nil {
+		select {
+		case w.reports <- askSentinel(ctx, n, w.topology.opts.Sentinel.Master):
+		case <-ctx.Done():
+		}
+		select {
+		case <-changed:
+		case <-time.After(sentinelPoll):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// askSentinel needs two commands: only the first has the epoch, and only the second names a promoted replica before all
+// other replicas have been reconfigured.
+func askSentinel(ctx context.Context, n *informant, master string) sentinelReport {
+	replies, err := n.ask(ctx, []string{"SENTINEL", "MASTER", master}, []string{"SENTINEL", "GET-MASTER-ADDR-BY-NAME", master})
+	r := sentinelReport{sentinel: n.opts.Address, at: time.Now()}
+	switch reply := errorReply(err); {
+	case strings.Contains(string(reply), "No such master"):
+		r.err = settingErrorf("the Sentinel at %s monitors no primary named %q: correct korvet.redis.sentinel.master", r.sentinel, master)
+	case reply != "" && Permanent(err):
+		r.err = settingErrorf("the Sentinel at %s refuses the connection (%s): check korvet.redis.sentinel.username and korvet.redis.sentinel.password", r.sentinel, string(reply))
+	case err != nil:
+		r.err = fmt.Errorf("ask the Sentinel at %s: %w", r.sentinel, err)
+	case len(replies[1].Elems) != 2:
+		r.err = fmt.Errorf("ask the Sentinel at %s: %w", r.sentinel, ErrNoPrimary)
+	default:
+		r.primary = net.JoinHostPort(replies[1].Elems[0].Str, replies[1].Elems[1].Text())
+		replies[0].Pairs(func(field string, value resp.Value) {
+			if field == "config-epoch" {
+				r.epoch, _ = strconv.ParseInt(value.Text(), 10, 64)
+			}
+		})
+	}
+	return r
+}
+
+// listen passes on one Sentinel's failover events until the connection ends. poll reports failures.
+func (w *sentinelWatcher) listen(ctx context.Context, n *informant, changed chan<- struct{}) {
+	if _, err := n.ask(ctx, []string{"SUBSCRIBE", "+selected-slave", "+promoted-slave", "+switch-master"}); err != nil {
+		return
+	}
+	defer n.close()
+	defer context.AfterFunc(ctx, n.session.close)()
+	_ = n.session.conn.SetDeadline(time.Time{})
+	for event, err := n.session.in.Value(); err == nil && len(event.Elems) == 3; event, err = n.session.in.Value() {
+		_, primary, _ := strings.Cut(event.Elems[2].Str, " @ ") // name, host and port
+		if f := strings.Fields(primary); event.Elems[1].Str == "+selected-slave" && len(f) == 3 && f[0] == w.topology.opts.Sentinel.Master {
+			select {
+			case w.promoting <- net.JoinHostPort(f[1], f[2]):
+			case <-ctx.Done():
+			}
+		}
+		select {
+		case changed <- struct{}{}:
+		default:
+		}
+	}
+}

@@ -1,0 +1,93 @@
+package redisconn
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/redis/resp"
+)
+
+// session sends one pipeline at a time on a connection. It is not safe for concurrent use.
+type session struct {
+	conn   net.Conn
+	socket net.Conn // closing it never blocks
+	in     *resp.Reader
+}
+
+func newSession(conn, socket net.Conn) *session {
+	return &session{conn: conn, socket: socket, in: resp.NewReaderSize(conn, infoBuffer)}
+}
+
+// call returns one reply per command, error replies included. After an error the session is closed.
+func (s *session) call(ctx context.Context, limit time.Duration, commands ...[]string) ([]resp.Value, error) {
+	var request []byte
+	for _, command := range commands {
+		request = resp.AppendCommand(request, command...)
+	}
+	_ = s.conn.SetDeadline(time.Now().Add(limit))
+	defer context.AfterFunc(ctx, s.close)()
+	_, err := s.conn.Write(request)
+	replies := make([]resp.Value, len(commands))
+	for i := 0; err == nil && i < len(replies); i++ {
+		replies[i], err = s.in.Value()
+	}
+	if err != nil {
+		s.close()
+		return nil, err
+	}
+	return replies, nil
+}
+
+func (s *session) close() {
+	if s != nil {
+		_ = s.socket.Close()
+	}
+}
+
+// informant is a Sentinel or Cluster node that is asked about the topology. It is not safe for concurrent use.
+type informant struct {
+	opts    Options
+	mode    string   // that the server must run in
+	session *session // nil until it is needed
+}
+
+// ask connects if necessary and sends commands. Error replies are errors.
+func (n *informant) ask(ctx context.Context, commands ...[]string) ([]resp.Value, error) {
+	if n.session == nil {
+		dialing, cancel := context.WithTimeout(ctx, n.opts.DialTimeout)
+		defer cancel()
+		c, err := connect(dialing, &n.opts)
+		if err != nil {
+			return nil, err
+		}
+		if err := c.server.expect(n.mode, n.opts.Address); err != nil {
+			_ = c.socket.Close()
+			return nil, err
+		}
+		n.session = newSession(c.Conn, c.socket)
+	}
+	replies, err := n.session.call(ctx, probeTimeout, commands...)
+	for i := 0; err == nil && i < len(replies); i++ {
+		err = replies[i].Err()
+	}
+	if err != nil {
+		n.close()
+	}
+	return replies, err
+}
+
+func (n *informant) close() {
+	n.session.close()
+	n.session = nil
+}
+
+// sleep reports whether ctx is still alive after d.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

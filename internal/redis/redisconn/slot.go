@@ -1,0 +1,41 @@
+package redisconn
+
+import (
+	"strconv"
+	"strings"
+)
+
+// Slots is the number of hash slots of a Redis Cluster.
+const Slots = 16384
+
+// Slot returns a key's hash slot: CRC-16/XMODEM of its hash tag, or of the whole key if it has none.
+func Slot(key string) int {
+	if _, rest, opened := strings.Cut(key, "{"); opened {
+		if tag, _, closed := strings.Cut(rest, "}"); closed && tag != "" {
+			key = tag
+		}
+	}
+	var crc uint16
+	for i := range len(key) {
+		x := crc>>8 ^ uint16(key[i])
+		x ^= x >> 4
+		crc = crc<<8 ^ x<<12 ^ x<<5 ^ x
+	}
+	return int(crc) % Slots
+}
+
+// keySearch is how many numeric hash tags it takes to reach every slot.
+const keySearch = 110_000
+
+// keyOn returns a key named after prefix that a primary holds, outside the slot avoid. Without Cluster, or if the primary
+// has no such slot, that is prefix itself.
+func (t *Topology) keyOn(e *Endpoint, prefix string, avoid int) string {
+	owners := t.routes.Load().owners
+	for n := 0; owners != nil && n < keySearch; n++ {
+		tag := strconv.Itoa(n)
+		if slot := Slot(tag); owners[slot] == e && slot != avoid {
+			return prefix + ":{" + tag + "}"
+		}
+	}
+	return prefix
+}

@@ -1,0 +1,142 @@
+package redisconn
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+)
+
+// ErrNoPrimary means that no primary is known for a key, as during a failover.
+var ErrNoPrimary = errors.New("no redis primary is known")
+
+// Topology knows which primary holds each key: the configured address, the primary that Sentinel names, or the owner of the
+// key's slot in a Cluster. When a server stops being a primary, its Endpoint is closed. It is safe for concurrent use.
+type Topology struct {
+	opts    Options
+	log     *slog.Logger
+	stop    context.CancelFunc
+	running sync.WaitGroup
+	stale   chan string // asks for a new slot map, with the address of a node to consult or ""
+
+	routes   atomic.Pointer[routes]
+	combined atomic.Pointer[Identity]
+}
+
+// routes is an immutable map from keys to primaries.
+type routes struct {
+	primaries []*Endpoint // by address
+	owners    []*Endpoint // by slot; nil without Cluster
+}
+
+// Discover starts following a topology. With Sentinel or Cluster it waits for the first response, and returns an error if
+// there is none. The Topology keeps trying in that case, and must always be closed.
+func Discover(o Options, log *slog.Logger) (*Topology, error) {
+	ctx, stop := context.WithCancel(context.Background())
+	t := &Topology{opts: o, log: log, stop: stop, stale: make(chan string, 1)}
+	t.routes.Store(&routes{})
+	t.renewIdentity()
+	switch {
+	case o.Cluster:
+		return t, t.followCluster(ctx)
+	case o.Sentinel.Master != "":
+		return t, t.followSentinels(ctx)
+	}
+	t.routes.Store(&routes{primaries: []*Endpoint{Open(o, log.With("redis", o.Address))}})
+	return t, nil
+}
+
+// Close closes all connections.
+func (t *Topology) Close() {
+	t.stop()
+	t.running.Wait()
+	for _, e := range t.Primaries() {
+		e.Close()
+	}
+}
+
+// Primaries lists the primaries that hold keys, by address. The result must not be changed.
+func (t *Topology) Primaries() []*Endpoint { return t.routes.Load().primaries }
+
+// Owner returns the primary that holds a key, or nil if none is known.
+func (t *Topology) Owner(key string) *Endpoint {
+	switch r := t.routes.Load(); {
+	case r.owners != nil:
+		return r.owners[Slot(key)]
+	case len(r.primaries) > 0:
+		return r.primaries[0]
+	}
+	return nil
+}
+
+// Primary returns the primary at an address, or nil.
+func (t *Topology) Primary(address string) *Endpoint {
+	return t.find(func(e *Endpoint) bool { return e.Address() == address })
+}
+
+func (t *Topology) find(match func(*Endpoint) bool) *Endpoint {
+	all := t.Primaries()
+	if i := slices.IndexFunc(all, match); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+// Identity changes when any primary restarts or fails over, or a slot moves. Without Cluster it is the primary's own.
+func (t *Topology) Identity() Identity {
+	if t.opts.Cluster {
+		return *t.combined.Load()
+	}
+	return t.IdentityOf("")
+}
+
+// IdentityOf returns the identity of the primary that holds a key; zero until one has been reached.
+func (t *Topology) IdentityOf(key string) Identity {
+	if e := t.Owner(key); e != nil {
+		return e.Identity()
+	}
+	return Identity{}
+}
+
+func (t *Topology) renewIdentity() {
+	t.combined.Store(&Identity{RunID: clusterRunID, ReplID: rand.Text()})
+}
+
+// setPrimaries replaces the routes; slots is nil without Cluster. Only one goroutine calls it at a time.
+func (t *Topology) setPrimaries(addresses []string, slots []slotRange) {
+	next, byAddress := &routes{}, map[string]*Endpoint{}
+	for _, address := range slices.Compact(slices.Sorted(slices.Values(addresses))) {
+		e := t.Primary(address)
+		if e == nil {
+			o := t.opts
+			o.Address, o.onReplaced = address, t.renewIdentity
+			e = Open(o, t.log.With("redis", address))
+		}
+		next.primaries, byAddress[address] = append(next.primaries, e), e
+	}
+	if slots != nil {
+		next.owners = make([]*Endpoint, Slots)
+	}
+	for _, r := range slots {
+		for slot := r.first; slot <= r.last; slot++ {
+			next.owners[slot] = byAddress[r.primary]
+		}
+	}
+	for _, e := range t.Primaries() { // first, so that no write reaches a deposed primary once its successor is in use
+		if byAddress[e.Address()] == nil {
+			t.log.Warn("redis server is no longer used as a primary: closing its connections", "redis", e.Address())
+			e.Close()
+		}
+	}
+	t.renewIdentity()
+	t.routes.Store(next)
+	t.renewIdentity() // a reader may have paired the previous value with the old routes
+}
+
+// troubled reports whether a failover may be under way.
+func (t *Topology) troubled() bool {
+	return len(t.Primaries()) == 0 || t.find(func(e *Endpoint) bool { return e.failing.Load() || e.Silent() }) != nil
+}

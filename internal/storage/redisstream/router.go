@@ -1,0 +1,184 @@
+package redisstream
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
+	"github.com/korvet-io/korvet/internal/redis/resp"
+)
+
+// Pauses before a redirected request is sent again. They double, and add up to 310 ms.
+const (
+	firstRedirectPause = 10 * time.Millisecond
+	lastRedirectPause  = 160 * time.Millisecond
+)
+
+// Redirected reports whether the request was refused because its slot has moved or is migrating.
+func (e *RefusedError) Redirected() bool { return redisconn.Redirected(resp.Error(e.Code)) }
+
+// notServed reports whether a Cluster node refused a command without running it.
+func notServed(reply resp.Error) bool {
+	return redisconn.Redirected(reply) || reply.Code() == "CLUSTERDOWN"
+}
+
+// follow repeats a request while Redis redirects it. It never follows ASK: during a migration a partition's keys are split
+// between two nodes, and neither has a consistent view.
+func (s *Shard) follow(ctx context.Context, request func() error) error {
+	for pause := firstRedirectPause; ; pause *= 2 {
+		err := request()
+		if err == nil || !s.opts.Cluster {
+			return err
+		}
+		reply, _ := errors.AsType[resp.Error](err)
+		s.topology.Observe(reply)
+		if !redisconn.Redirected(reply) || pause > lastRedirectPause {
+			return err
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return err
+		}
+	}
+}
+
+// router sends small commands to the nodes that hold their keys.
+type router struct{ shard *Shard }
+
+// value sends one command and returns its reply; error replies are errors.
+func (r router) value(ctx context.Context, request []byte) (v resp.Value, err error) {
+	key := ""
+	if r.shard.opts.Cluster {
+		key, _ = resp.CommandKey(request)
+	}
+	err = r.shard.follow(ctx, func() (err error) {
+		v, err = r.shard.nodeOf(key).reads.value(ctx, request)
+		return err
+	})
+	return v, err
+}
+
+// readAll sends commands that only read, and takes their replies. Commands for one node run in order, and one without a key
+// goes where its predecessor went. If a key's slot is not served, that is an error of the whole.
+func (s *Shard) readAll(ctx context.Context, request []byte, replies []resp.Value) (err error) {
+	if s.opts.Cluster {
+		err = s.follow(ctx, func() error { return s.scatter(ctx, request, replies) })
+	} else {
+		err = s.nodeOf("").pipeline(ctx, request, replies)
+	}
+	if err != nil {
+		return fmt.Errorf("look at partition: %w", err)
+	}
+	return nil
+}
+
+func (n *node) pipeline(ctx context.Context, request []byte, replies []resp.Value) error {
+	return n.reads.do(ctx, request, func(r *resp.Reader) (err error) {
+		for i := 0; err == nil && i < len(replies); i++ {
+			replies[i], err = r.Value()
+		}
+		return err
+	})
+}
+
+// scatter splits a pipeline by node.
+func (s *Shard) scatter(ctx context.Context, request []byte, replies []resp.Value) error {
+	commands, nodes := make([][]byte, len(replies)), make([]*node, len(replies))
+	last := ""
+	for i := range replies {
+		key, size := resp.CommandKey(request)
+		last = cmp.Or(key, last)
+		commands[i], nodes[i], request = request[:size], s.nodeOf(last), request[size:]
+	}
+	return cmp.Or(byNode(nodes, commands, replies, func(n *node, commands [][]byte) ([]resp.Value, error) {
+		values := make([]resp.Value, len(commands))
+		if err := n.pipeline(ctx, slices.Concat(commands...), values); err != nil {
+			return nil, err
+		}
+		for _, v := range values {
+			if reply, ok := v.Err().(resp.Error); ok && notServed(reply) {
+				return nil, reply
+			}
+		}
+		return values, nil
+	})...)
+}
+
+// byNode calls read once for each distinct node, concurrently, with the inputs at that node's positions, and stores the
+// results at the same positions of out. It returns one error per input.
+func byNode[In, Out any](nodes []*node, in []In, out []Out, read func(*node, []In) ([]Out, error)) []error {
+	positions := map[*node][]int{}
+	for i, n := range nodes {
+		positions[n] = append(positions[n], i)
+	}
+	errs := make([]error, len(in))
+	var wg sync.WaitGroup
+	for n, at := range positions {
+		wg.Go(func() {
+			inputs := make([]In, len(at))
+			for k, i := range at {
+				inputs[k] = in[i]
+			}
+			results, err := read(n, inputs)
+			for k, i := range at {
+				if k < len(results) {
+					out[i] = results[k]
+				} else {
+					errs[i] = err
+				}
+			}
+		})
+	}
+	wg.Wait()
+	return errs
+}
+
+// perPartition reads something of many partitions, so that in a Cluster a dead shard or a migrating slot affects only its
+// own: their results are made by failed. It returns an error if nothing could be read.
+func perPartition[T any](ctx context.Context, s *Shard, keys []Keys, read func(context.Context, []Keys) ([]T, error), failed func(error) T) ([]T, error) {
+	if !s.opts.Cluster || len(keys) == 0 {
+		return read(ctx, keys)
+	}
+	nodes, results := make([]*node, len(keys)), make([]T, len(keys))
+	for i, k := range keys {
+		nodes[i] = s.nodeOf(k.Stream)
+	}
+	errs := byNode(nodes, keys, results, func(_ *node, keys []Keys) ([]T, error) { return skipMigrating(ctx, keys, read, failed) })
+	if !slices.Contains(errs, nil) {
+		return nil, errs[0]
+	}
+	for i, err := range errs {
+		if err != nil {
+			results[i] = failed(err)
+		}
+	}
+	return results, nil
+}
+
+// skipMigrating calls read, and again without the partitions of a slot that it was redirected for.
+func skipMigrating[T any](ctx context.Context, keys []Keys, read func(context.Context, []Keys) ([]T, error), failed func(error) T) ([]T, error) {
+	results, err := read(ctx, keys)
+	reply, _ := errors.AsType[resp.Error](err)
+	slot := -1
+	_, _ = fmt.Sscanf(string(reply), "ASK %d", &slot)
+	migrating := func(k Keys) bool { return redisconn.Slot(k.Stream) == slot }
+	if slot < 0 || !slices.ContainsFunc(keys, migrating) {
+		return results, err
+	}
+	results, restErr := skipMigrating(ctx, slices.DeleteFunc(slices.Clone(keys), migrating), read, failed)
+	if restErr != nil {
+		return nil, restErr
+	}
+	for i, k := range keys {
+		if migrating(k) {
+			results = slices.Insert(results, i, failed(err))
+		}
+	}
+	return results, nil
+}

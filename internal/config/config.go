@@ -20,6 +20,7 @@ type Config struct {
 	Messages  Redis // korvet.storage.local.redis: the Redis that holds the streams
 	Storage   Storage
 	Groups    Groups
+	ACL       ACL
 	HTTP      HTTP
 	Log       Log
 	Metrics   Metrics

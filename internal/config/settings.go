@@ -16,6 +16,7 @@ var settings = sync.OnceValue(func() []setting {
 	rows = append(rows, memorySettings()...)
 	rows = append(rows, brokerSettings()...)
 	rows = append(rows, groupSettings()...)
+	rows = append(rows, aclSettings()...)
 	rows = append(rows, redisSettings("korvet.redis.", "", func(c *Config) *Redis { return &c.Redis })...)
 	rows = append(rows, redisSettings("korvet.storage.local.redis.", "korvet.redis.", func(c *Config) *Redis { return &c.Messages })...)
 	rows = append(rows, otherSettings()...)
@@ -187,7 +188,6 @@ func laterSettings() []setting {
 		{"korvet.broker.client-auth-required", "false", "Clients need a certificate."},
 		{"korvet.broker.sasl.enabled", "false", "Clients log in."},
 		{"korvet.broker.sasl.mechanisms", "SCRAM-SHA-256", "Allowed SASL mechanisms."},
-		{"korvet.broker.acl.enabled", "false", "Access control."},
 	} {
 		rows = append(rows, setting{name: r.name, def: r.def, doc: r.doc, later: true, secret: redact.IsSecretName(r.name)})
 	}

@@ -28,6 +28,14 @@ var (
 	ErrInvalidHash = errors.New("invalid content")
 )
 
+// HashAge is the maxAge for Fresh and Await at which AwaitPropagation also covers a cached hash.
+func (s *Store) HashAge() time.Duration {
+	if s.alone() {
+		return hashMaxAge * 9 / 10 // callers wait for a refresh before Get fails
+	}
+	return maxAge
+}
+
 // HashOptions configure a CachedHash.
 type HashOptions struct {
 	Key     string        // including the namespace
@@ -81,19 +89,30 @@ func (h *CachedHash[T]) Get() (T, error) {
 	return s.value, s.invalid
 }
 
-// Await returns once the copy has every change older than maxAge, or with ErrStale when ctx ends. It asks Run to refresh early,
-// so that a steady stream of callers does not wait.
+// Last returns the last known value, however old.
+func (h *CachedHash[T]) Last() T { return h.state.Load().value }
+
+// Fresh reports whether the copy has every change older than maxAge. It asks Run to refresh ahead of that age, so that a
+// steady stream of callers always finds it fresh.
+func (h *CachedHash[T]) Fresh(maxAge time.Duration) bool {
+	return h.accept(h.opt.Now().Sub(h.state.Load().checked), maxAge)
+}
+
+func (h *CachedHash[T]) accept(age, maxAge time.Duration) bool {
+	if age > maxAge*3/5 && len(h.loading) == 0 || age > maxAge {
+		select {
+		case h.wake <- struct{}{}:
+		default:
+		}
+	}
+	return age <= maxAge
+}
+
+// Await returns once the copy has every change made more than maxAge before the call, or with ErrStale when ctx ends.
 func (h *CachedHash[T]) Await(ctx context.Context, maxAge time.Duration) error {
 	for start := h.opt.Now(); ; {
 		s := h.state.Load()
-		age := start.Sub(s.checked)
-		if age > maxAge/2 {
-			select {
-			case h.wake <- struct{}{}:
-			default:
-			}
-		}
-		if age <= maxAge {
+		if h.accept(start.Sub(s.checked), maxAge) {
 			return nil
 		}
 		select {

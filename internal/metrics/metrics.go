@@ -36,6 +36,7 @@ type Metrics struct {
 	topics     *topicSeries
 	storage    storage
 	groups     groups
+	access     access
 	worker     worker
 	compaction compaction
 	remote     remote
@@ -87,6 +88,7 @@ func New(o Options) *Metrics {
 	m.storage = newStorage(m)
 	m.clock = newClock(m)
 	m.groups = newGroups(m)
+	m.access = newAccess(m)
 	m.worker = newWorker(m, o.MaxTopics)
 	m.compaction = newCompaction(m)
 	m.l0 = newL0(m)

@@ -27,6 +27,7 @@ type consumerMemberLine struct {
 	RebalanceMs   int64            `json:"rebalance_ms"`
 	Topics        []string         `json:"topics,omitempty"`
 	Regexp        string           `json:"regexp,omitempty"`
+	Restricted    bool             `json:"restricted,omitempty"`
 	Assignor      string           `json:"assignor,omitempty"`
 	Classic       *consumerClassic `json:"classic,omitempty"`
 	Epoch         int32            `json:"epoch"`
@@ -45,7 +46,7 @@ type consumerClassic struct {
 func (m *consumerMember) encode() []byte {
 	l := consumerMemberLine{
 		InstanceID: m.instance, ClientID: m.client.ID, ClientHost: m.client.Host, Rack: m.rack,
-		RebalanceMs: m.rebalance.Milliseconds(), Topics: m.topics, Regexp: m.regexp, Assignor: m.assignor,
+		RebalanceMs: m.rebalance.Milliseconds(), Topics: m.topics, Regexp: m.regexp, Restricted: m.access.restricted, Assignor: m.assignor,
 		Epoch: m.epoch, PreviousEpoch: m.previousEpoch, State: m.state,
 		Target: linesOf(m.target), Assigned: linesOf(m.assigned), Revoking: linesOf(m.revoking),
 	}
@@ -105,7 +106,7 @@ func decodeConsumerMember(id string, text []byte) (m *consumerMember, assigned, 
 	m = &consumerMember{
 		id: id, instance: l.InstanceID, client: Client{ID: l.ClientID, Host: l.ClientHost}, rack: l.Rack,
 		rebalance: time.Duration(l.RebalanceMs) * time.Millisecond,
-		regexp:    l.Regexp, assignor: l.Assignor,
+		regexp:    l.Regexp, access: topicAccess{restricted: l.Restricted}, assignor: l.Assignor,
 		epoch: l.Epoch, previousEpoch: l.PreviousEpoch, state: l.State,
 	}
 	m.setTopics(l.Topics)

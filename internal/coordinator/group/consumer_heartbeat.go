@@ -65,6 +65,9 @@ func (c *consumerGroup) beat(now time.Time, img Image, req *HeartbeatRequest) He
 	}
 	assigned := m.assigned
 	changed, subscription := m.update(req)
+	if c.setFilter(m, req.Filter) {
+		changed, subscription = true, true
+	}
 	if changed || c.epoch == 0 {
 		c.memberChanged(m, subscription)
 	}

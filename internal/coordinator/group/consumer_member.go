@@ -29,6 +29,7 @@ type consumerMember struct {
 	rebalance    time.Duration // how long it may take to give up partitions
 	topics       []string      // subscribed by name: in order, each once
 	regexp       string        // subscribed by regular expression; empty: none
+	access       topicAccess   // limits the matches of regexp
 	assignor     string        // the one it prefers; empty: any
 	classic      *classicPart  // nil: speaks the consumer protocol
 

@@ -89,7 +89,7 @@ func (c *consumerGroup) subscribes(m *consumerMember, id uuid.UUID) bool {
 	if !exists {
 		return false
 	}
-	for _, names := range [][]string{m.topics, c.matched(m.regexp)} {
+	for _, names := range [][]string{m.topics, c.matchedFor(m)} {
 		if _, found := slices.BinarySearch(names, t.Name); found {
 			return true
 		}

@@ -105,7 +105,7 @@ func (c *consumerGroup) subscribers() ([]*consumerMember, []subscriber, []Topic)
 // topicIndexes lists a member's topics by their index, ascending.
 func (c *consumerGroup) topicIndexes(m *consumerMember, index map[string]int) []int {
 	list := make([]int, 0, len(m.topics))
-	for _, names := range [][]string{m.topics, c.matched(m.regexp)} {
+	for _, names := range [][]string{m.topics, c.matchedFor(m)} {
 		for _, name := range names {
 			if i, exists := index[name]; exists {
 				list = append(list, i)
@@ -129,10 +129,16 @@ func (c *consumerGroup) subscribedTopics() map[string]Topic {
 			}
 		}
 	}
+	unrestricted := make(map[string]bool)
 	for _, m := range c.members {
 		add(m.topics)
+		if m.access.restricted {
+			add(c.matchedFor(m))
+		} else {
+			unrestricted[m.regexp] = true
+		}
 	}
-	for re := range c.regexps {
+	for re := range unrestricted {
 		add(c.matched(re))
 	}
 	return topics

@@ -181,6 +181,8 @@ type HeartbeatRequest struct {
 	Assignor   *string
 	Owned      *[]TopicPartitions
 	Client     Client
+	// Filter limits the topics that the member's regular expression matches. Nil allows all.
+	Filter TopicFilter
 	// MintMemberID tells that a joining member without an id is given one (v0); v1 clients make their own.
 	MintMemberID bool
 }

@@ -1,0 +1,56 @@
+package config
+
+import (
+	"regexp"
+	"strings"
+)
+
+// ACL configures authorization.
+type ACL struct {
+	Enabled      bool
+	SuperUsers   string // as in Kafka: User:a;User:b
+	AllowIfNoACL bool
+}
+
+const userPrefix = "User:"
+
+func aclSettings() []setting {
+	return []setting{
+		{name: "korvet.broker.acl.enabled", def: "false", field: func(c *Config) any { return &c.ACL.Enabled },
+			doc: "Enforces [ACLs](acls.md) on the Kafka and HTTP ports. Set it on every broker and worker."},
+		{name: "korvet.broker.super-users", field: func(c *Config) any { return &c.ACL.SuperUsers }, check: superUsers,
+			doc: "Principals that ACLs do not apply to, separated by semicolons: `User:admin;User:CN=ops,O=Example`."},
+		{name: "korvet.broker.allow-everyone-if-no-acl-found", def: "false", field: func(c *Config) any { return &c.ACL.AllowIfNoACL },
+			doc: "Allows everyone to use a resource that has no ACL. That includes the cluster, and so the changing of ACLs and users."},
+	}
+}
+
+// SuperUserNames returns the super users without the prefix "User:".
+func (a *ACL) SuperUserNames() []string {
+	names, _ := parseSuperUsers(a.SuperUsers) // Load has checked them
+	return names
+}
+
+// commaBeforeUser also separates principals. Other commas belong to the subject of a certificate.
+var commaBeforeUser = regexp.MustCompile(`,\s*` + userPrefix)
+
+func parseSuperUsers(list string) (names []string, ok bool) {
+	for principal := range strings.SplitSeq(commaBeforeUser.ReplaceAllString(list, ";"+userPrefix), ";") {
+		if principal = strings.TrimSpace(principal); principal == "" {
+			continue
+		}
+		name, ok := strings.CutPrefix(principal, userPrefix)
+		if !ok || name == "" || name == "*" {
+			return nil, false
+		}
+		names = append(names, name)
+	}
+	return names, true
+}
+
+func superUsers(v any) string {
+	if _, ok := parseSuperUsers(v.(string)); !ok {
+		return "must be principals of the form User:name, without wildcards, separated by semicolons"
+	}
+	return ""
+}

@@ -1,0 +1,67 @@
+package quota
+
+import (
+	"hash/maphash"
+	"math"
+	"sync"
+	"time"
+)
+
+const (
+	// Window is how much unused quota a client can save up. It equals Kafka's default measuring window.
+	Window = 10 * time.Second
+	// initialCredit is small, so that a new client id does not bring a whole window with it.
+	initialCredit = time.Second
+	// maxRequestThrottle is Kafka's bound for request_percentage: one slow request must not stall a client for long.
+	maxRequestThrottle = time.Second
+	// generationSize bounds the buckets to twice this number, about 4 MB.
+	generationSize = 25_000
+)
+
+// bucketKey names the clients that share a limit. A part that the limit's entity lacks is empty.
+type bucketKey struct {
+	Client
+	kind Kind
+}
+
+// bucket is a token bucket whose balance is negative while its clients are throttled.
+type bucket struct {
+	balance float64
+	updated time.Time
+}
+
+// buckets keeps the most recently used buckets in two generations. Keys are hashed, because clients choose their ids.
+type buckets struct {
+	seed maphash.Seed
+
+	mu                sync.Mutex
+	current, previous map[uint64]bucket
+}
+
+func newBuckets() *buckets { return &buckets{seed: maphash.MakeSeed(), current: map[uint64]bucket{}} }
+
+// take removes amount from a bucket that refills by rate a second, and returns the time until its debt is repaid.
+func (s *buckets) take(k bucketKey, rate, amount float64, now time.Time) time.Duration {
+	id := maphash.Comparable(s.seed, k)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	b, ok := s.current[id]
+	if !ok {
+		if b, ok = s.previous[id]; !ok {
+			b = bucket{rate * initialCredit.Seconds(), now}
+		}
+		if len(s.current) == generationSize {
+			s.current, s.previous = map[uint64]bucket{}, s.current
+		}
+	}
+	if now.After(b.updated) {
+		b = bucket{b.balance + rate*now.Sub(b.updated).Seconds(), now}
+	}
+	capacity, longest := rate*Window.Seconds(), float64(math.MaxInt32)
+	b.balance = min(b.balance, capacity) - amount
+	if k.kind == Request {
+		b.balance, longest = max(b.balance, -capacity), float64(maxRequestThrottle.Milliseconds())
+	}
+	s.current[id] = b
+	return time.Duration(min(max(-b.balance, 0)*1000/rate, longest)) * time.Millisecond
+}

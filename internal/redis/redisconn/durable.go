@@ -58,7 +58,7 @@ func (c *client) admit(ctx context.Context, key string) error {
 		return ErrNoPrimary
 	}
 	if n := w.lastCount(); !n.fresh() || n.identity != e.Identity() || n.online < least {
-		if err := c.await(ctx, e, request{countOnly: true}); err != nil {
+		if err := c.await(ctx, e, request{identity: e.Identity(), countOnly: true}); err != nil {
 			return err
 		}
 	}

@@ -102,7 +102,8 @@ func (w *waiter) disconnect() {
 
 // serve completes all requests, or none if it returns an error.
 func (w *waiter) serve(ctx context.Context, batch []request) error {
-	if w.session == nil || w.identity != w.endpoint.Identity() {
+	// A primary gets a new identity with its first replica, which only a new connection shows.
+	if w.session == nil || slices.ContainsFunc(batch, func(q request) bool { return q.identity != w.identity }) {
 		w.disconnect()
 		c, err := w.endpoint.Dial(ctx)
 		if err != nil {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/google/uuid"
 	"github.com/redis/rueidis"
@@ -246,26 +245,13 @@ func (s *Store) refresh(ctx context.Context) error {
 func (s *Store) reload(ctx context.Context) error {
 	s.apply.Lock()
 	defer s.apply.Unlock()
-	r, err := s.do(ctx, s.redis.B().Hgetall().Key(s.topicsKey()).Build())
+	topics, revision, invalid, err := s.readTopics(ctx)
 	if err != nil {
-		return fmt.Errorf("read topics: %w", err)
+		return err
 	}
-	entries, err := r.AsStrMap()
-	if err != nil {
-		return fmt.Errorf("read topics: %w", err)
+	for _, err := range invalid {
+		s.opt.Log.Warn("leaving out an entry that is no topic", "key", s.topicsKey(), "error", err)
 	}
-	topics := make([]*Topic, 0, len(entries))
-	for name, encoded := range entries {
-		if strings.HasPrefix(name, ":") {
-			continue
-		}
-		t, err := s.decode(name, encoded)
-		if err != nil {
-			s.opt.Log.Warn("leaving out an entry that is no topic", "key", s.topicsKey(), "error", err)
-			continue
-		}
-		topics = append(topics, t)
-	}
-	s.snap.Store(s.snap.Load().withTopics(topics, entries[":rev"]))
+	s.snap.Store(s.snap.Load().withTopics(topics, revision))
 	return nil
 }

@@ -62,6 +62,9 @@ func (c *plainClient) send(b *broker) {
 // appendOptions are the topic's. Where segments are rolled, brokers roll them, too: by age or when there is more than a little.
 func (b *broker) appendOptions() partition.AppendOptions {
 	opt := partition.AppendOptions{AllReplicas: true, MinReplicas: 1}
+	if b.w.opt.Layout != record.RecordLayout && b.w.chance(0.75) {
+		opt.Layout = b.w.opt.Layout
+	}
 	if b.w.opt.Replicas {
 		opt.MinReplicas = 2
 	}

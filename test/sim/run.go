@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
@@ -246,14 +247,20 @@ func (w *world) readLog() []seenRecord {
 		for _, e := range w.redis.do("XRANGE", stream, "-", "+").Elems {
 			id, err := redisstream.ParseID(e.Elems[0].Str)
 			if err != nil || int64(id.Seq) <= last {
-				if err == nil && e.Elems[1].Elems[0].Str == "value" {
+				if err == nil && e.Elems[1].Elems[1].Str != "stranger" {
 					w.complain("a record's offset does not rise")
 				}
 				continue
 			}
 			last = int64(id.Seq)
-			if f := e.Elems[1].Elems; f[0].Str == "value" {
+			switch f := e.Elems[1].Elems; f[0].Str {
+			case "value":
 				log = append(log, seenRecord{last, f[1].Str})
+			case "batch":
+				log = append(log, decode([]byte(f[1].Str))...)
+				if view.Layout < record.BatchLayout {
+					w.complain("a batch entry in a partition without its mark")
+				}
 			}
 		}
 	}

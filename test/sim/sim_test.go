@@ -10,6 +10,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/test/harness"
 )
 
 // seeds is how many seeds of each kind are played: KORVET_TEST_SIM_SEEDS, else 1,000 in the long form, else a few.
@@ -54,6 +55,9 @@ func (s stage) play(n int, opt Options) (broken int, kinds map[string][]uint64, 
 	kinds = map[string][]uint64{}
 	for seed := range uint64(n) {
 		opt.Trace = tracer(seed)
+		if opt.Without == RuleNone {
+			opt.Layout = harness.Layout(seed)
+		}
 		bad, stats := Run(seed, opt, s.redis, s.reads)
 		if len(bad) > 0 {
 			broken++

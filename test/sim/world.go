@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/redis/resp"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -29,6 +30,8 @@ type Options struct {
 	Roll, Failover, Foreign, Recreate, Force, Refuse, Replicas, Move bool
 	Without                                                          Rule
 	Trace                                                            func(string)
+	// Layout is the highest that appends use. One in four uses the record layout, as after a change of the setting.
+	Layout record.Layout
 }
 
 // world is one run.

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/korvet-io/korvet/internal/kafka/server"
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/partition"
-	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
 
 // Produce (key 0), versions 0 to 13.
@@ -144,7 +144,7 @@ func (p *produceCall) start(part *producePartition, refusal error) {
 	}
 	part.count = b.Count
 	if part.view.RemoteStorage && !part.view.RemoteCopyDisable { // for other topics, waiting frees no memory
-		cost := pressure.Cost(int(b.Count), b.UncompressedLen)
+		cost := part.view.redisCost(b)
 		part.written = p.api.tier.Admit(p.call.req.Conn.Draining, part.view.ref(part.index), p.began, cost)
 	}
 	p.api.logs.Append(part.view.ref(part.index), b, partition.AppendOptions{
@@ -154,6 +154,7 @@ func (p *produceCall) start(part *producePartition, refusal error) {
 		TimeoutMs:     int64(max(p.timeoutMs, 0)),
 		Values:        part.view.values,
 		Segment:       part.view.segment(),
+		Layout:        part.view.Layout,
 	}, part.finish)
 }
 
@@ -177,7 +178,10 @@ func (p *produceCall) admit(part *producePartition, refusal error) (*batch.Batch
 		p.api.inflated.release(room)
 		return nil, err
 	}
-	if room > 0 {
+	if part.view.Layout != record.RecordLayout && b.Codec != batch.None { // its records were decompressed only to validate them
+		b.Release()
+		p.api.inflated.release(room)
+	} else if room > 0 {
 		part.inflated = min(part.view.held(b), room)
 		p.api.inflated.shrink(room, part.inflated)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/record/compress"
+	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
 
 // zstdProduce and zstdFetch are the first versions in which batches may be compressed with zstd (KIP-110).
@@ -89,6 +90,14 @@ func (v *topicView) held(b *batch.Batch) int {
 		return 2 * b.UncompressedLen
 	}
 	return b.UncompressedLen
+}
+
+// redisCost estimates the Redis memory that a batch will take.
+func (v *topicView) redisCost(b *batch.Batch) int64 {
+	if v.Layout == record.RecordLayout {
+		return pressure.Cost(int(b.Count), b.UncompressedLen)
+	}
+	return pressure.Cost(1, len(b.Raw))
 }
 
 // batchSize returns the size of a record batch by its own length field, and whether raw is exactly that.

@@ -36,11 +36,10 @@ func (c *readCache) add(g *appendGroup, epoch int32) {
 	for i := range g.items {
 		it := &g.items[i]
 		b := it.first.batch
-		if it.first.opt.LogAppendTime {
-			b.StampAppendTime(int64(g.append.Ms))
+		if !it.first.whole() { // otherwise it was stamped before it was sent
+			it.first.stamp(it.base, epoch, g.append.Ms)
 		}
-		b.Stamp(it.base, epoch)
-		c.env.budget.add(&c.tail, cached{base: it.base, last: it.base + int64(b.Count) - 1, codec: b.Codec, raw: b.Raw})
+		c.env.budget.add(&c.tail, cached{base: it.base, last: it.base + int64(b.Count) - 1, codec: b.Codec, whole: it.first.whole(), raw: b.Raw})
 	}
 }
 

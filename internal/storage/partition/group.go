@@ -13,6 +13,8 @@ type appendGroup struct {
 	append  redisstream.Append
 	items   []groupItem
 	end     int64 // offset after the last record
+	epoch   int32
+	entries int
 	bytes   int
 	weight  int64
 	sentAt  time.Duration
@@ -50,9 +52,8 @@ func (it *groupItem) waiters(yield func(*pending) bool) {
 
 // fits reports whether the group can take another batch. The first one always fits.
 func (g *appendGroup) fits(w *pending, limits *Settings, maxWeight int64) bool {
-	records := int(g.end-g.append.Base) + int(w.batch.Count)
 	return len(g.items) == 0 ||
-		records <= limits.MaxGroupRecords && g.bytes+w.size() <= limits.MaxGroupBytes && g.weight+w.weight() <= maxWeight
+		g.entries+w.entries() <= limits.MaxGroupRecords && g.bytes+w.size() <= limits.MaxGroupBytes && g.weight+w.weight() <= maxWeight
 }
 
 // add assigns the next offsets to a batch.
@@ -68,6 +69,7 @@ func (g *appendGroup) add(w *pending, producers *producerState) {
 	w.restartTimeout(g.sentAt)
 	g.items = append(g.items, groupItem{first: w, base: g.end, cursor: w.cursor()})
 	g.end += int64(b.Count)
+	g.entries += w.entries()
 	g.bytes += w.size()
 	g.weight += w.weight()
 	g.times.add(g.end-1, int64(b.Count), timestamp)
@@ -87,10 +89,7 @@ func (g *appendGroup) addRetry(w *pending, base int64) bool {
 // finish completes the append with the records, their dictionaries and the state fields.
 func (g *appendGroup) finish(lastDictionary uint32, fields []field) {
 	for i := range g.items {
-		it := &g.items[i]
-		g.append.Sources = append(g.append.Sources, redisstream.Source{
-			Records: &it.cursor, Count: int(it.first.batch.Count), WithTime: !it.first.opt.LogAppendTime,
-		})
+		g.append.Sources = append(g.append.Sources, g.source(&g.items[i]))
 	}
 	g.carry(lastDictionary)
 	g.append.Fields = fields

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
@@ -38,7 +39,8 @@ type leadership struct {
 	closeErr error // why the phase is closed
 	term     term
 	attempt  fenceAttempt
-	stamped  uint64 // largest ms this process has ever sent; the next fence's floor lies above it
+	stamped  uint64        // largest ms this process has ever sent; the next fence's floor lies above it
+	layout   record.Layout // highest of any batch so far; a fence must mark the partition for it
 
 	wanted  bool          // a reader wants a term, so that reads need not ask Redis for the log's end
 	retryAt time.Duration // no fence before this
@@ -53,6 +55,7 @@ type fenceAttempt struct {
 	conn     redisstream.Conn // nil while nothing is expected from Redis
 	sentAt   time.Duration
 	arrivals uint64
+	layout   record.Layout
 }
 
 // foreignLease is another owner's lease that this broker is waiting for.
@@ -69,7 +72,7 @@ type retiredToken struct {
 }
 
 func (l *leadership) mayWrite(now time.Duration) bool {
-	return l.phase == leading && l.term.writable(now)
+	return l.phase == leading && l.term.writable(now) && l.term.layout >= l.layout
 }
 
 // current reports whether this broker leads on the Redis server that is in use now.
@@ -96,13 +99,13 @@ func (l *leadership) stamp(ms uint64) { l.stamped = max(l.stamped, ms) }
 
 // beginFence enters the fencing phase. arrivals counts the batches received so far.
 func (l *leadership) beginFence(now time.Duration, arrivals uint64) *redisstream.FenceRequest {
-	l.phase, l.refusal, l.attempt = fencing, nil, fenceAttempt{arrivals: arrivals}
+	l.phase, l.refusal, l.attempt = fencing, nil, fenceAttempt{arrivals: arrivals, layout: l.layout}
 	e, overdue := l.env, ""
 	if now-l.foreign.since >= maxLeaseWaits*e.Lease {
 		overdue = l.foreign.owner
 	}
 	return &redisstream.FenceRequest{
-		Owner: e.Owner, Token: e.token(), TopicID: l.topicID, LeaseMs: e.Lease.Milliseconds(),
+		Owner: e.Owner, Token: e.token(), TopicID: l.topicID, LeaseMs: e.Lease.Milliseconds(), Layout: l.layout,
 		Stamped: l.stamped, EndAtMin: redisstream.BeforeFirst, NowMs: e.redisTime, Clock: e.shard.ClockOf(l.keys.Stream),
 		// Forcing is always safe: an owner that is still alive is merely replaced.
 		Force: func(owner string) bool { return owner == overdue || e.gone != nil && e.gone(owner) },
@@ -131,7 +134,7 @@ func (l *leadership) acceptToken(token string, server redisstream.Identity, f re
 func (l *leadership) beginTerm(c redisstream.Conn, token string, f redisstream.Fenced, now time.Duration, fx *effects) {
 	l.term = term{
 		conn: c, token: token, identity: c.Identity(), epoch: f.Epoch, floor: f.Floor, expiry: f.Expiry,
-		beganMs: f.Now, began: now, arrivals: l.attempt.arrivals,
+		beganMs: f.Now, began: now, arrivals: l.attempt.arrivals, layout: l.attempt.layout,
 	}
 	if l.logLost {
 		l.logger.Info("the remote tier has told what it has of the log, which goes on", "next_offset", redisstream.EndOffset(f.LastSeq))

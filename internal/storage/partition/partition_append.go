@@ -13,13 +13,15 @@ import (
 // append queues a batch. The Logs interface of kafka/api has the contract.
 func (p *Partition) append(b *batch.Batch, opt AppendOptions, done func(Appended, error)) {
 	now := p.env.now()
-	w := &pending{batch: b, opt: opt, done: done, began: now, frames: p.compress(b, opt.Values)}
+	w := &pending{batch: b, opt: opt, done: done, began: now}
+	p.prepare(w)
 	w.setDeadline(p.env.ProduceTimeout)
 	var fx effects
 	p.mu.Lock()
 	if p.leader.phase == closed {
 		fx.reject(w, p.leader.closeErr)
 	} else {
+		p.leader.layout = max(p.leader.layout, opt.Layout)
 		p.queue.push(w)
 		p.advance(now, &fx)
 	}
@@ -36,7 +38,7 @@ func (p *Partition) buildGroup(now time.Duration, fx *effects) (g *appendGroup, 
 	term := &p.leader.term
 	g = &appendGroup{
 		conn: term.conn, append: term.newAppend(p.log.leo, now, p.env.Lease), end: p.log.leo, sentAt: now,
-		producers: map[int64]*producer{}, times: p.times,
+		producers: map[int64]*producer{}, times: p.times, epoch: term.epoch,
 	}
 	fx.staleFields = append(fx.staleFields, p.producers.expireIfDue(int64(g.append.Ms), p.env.expiryMs.Load())...)
 	taken, maxWeight := 0, p.roller.capacity(p.queue.waiting[0].opt.Segment)

@@ -26,7 +26,7 @@ func (p *Partition) rollFirst(now time.Duration, fx *effects) bool {
 	term := &p.leader.term
 	step := p.roller.next(p.queue.waiting[0], term.nextMs(now), now)
 	if step == rollMeasure || step == rollSeal {
-		q := redisstream.RollRequest{TopicID: p.topicID, Token: term.token, Open: p.roller.number, Bytes: p.roller.bytes}
+		q := redisstream.RollRequest{TopicID: p.topicID, Token: term.token, Open: p.roller.number, Bytes: p.roller.memory}
 		q.MaxTimestamp, q.Closing = p.times.summarize(p.log.sealedEnd())
 		fx.roll = &rollRequest{q, term.conn, step}
 	}

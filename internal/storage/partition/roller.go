@@ -11,7 +11,7 @@ import (
 
 // SegmentPolicy says when a partition's open segment is sealed. A value that is not positive sets no limit.
 type SegmentPolicy struct {
-	Bytes int64 // memory in Redis
+	Bytes int64 // memory in Redis, plus referenced bytes
 	Ms    int64 // age of the first record
 }
 
@@ -19,7 +19,7 @@ const (
 	// bytesPerWeight bounds Redis's memory per unit of weight. The highest measured with default node sizes is 1.38, for
 	// records of 2 KiB. A higher measurement at run time overrides it.
 	bytesPerWeight = 1.5
-	// recordWeight is a record's weight beyond its bytes: id, field names and timestamp.
+	// recordWeight is an entry's weight beyond its bytes: id, field names and timestamp.
 	recordWeight = 40
 	// refusedRollPause is the pause after Redis refused to measure or seal the segment.
 	refusedRollPause = time.Second
@@ -28,14 +28,15 @@ const (
 )
 
 // weight estimates what a batch adds to a segment.
-func (w *pending) weight() int64 { return int64(w.size()) + recordWeight*int64(w.batch.Count) }
+func (w *pending) weight() int64 { return int64(w.size()) + recordWeight*int64(w.entries()) }
 
 // segmentRoller decides when the leader seals the open segment. What was sent gives an upper bound of the segment's size; only
 // when that exceeds the policy is the segment measured, and sealed if it really is full. It is guarded by Partition.mu.
 type segmentRoller struct {
 	known   bool // if false, measure before the next append
 	number  int64
-	bytes   int64   // at the last measurement
+	bytes   int64   // at the last measurement, including referenced bytes
+	memory  int64   // Redis's part of that
 	added   int64   // weight sent since then
 	rate    float64 // measured bytes per weight
 	firstMs uint64  // append time of the first entry; 0 if empty
@@ -99,6 +100,8 @@ func (r *segmentRoller) sent(weight int64, ms uint64) {
 }
 
 func (r *segmentRoller) measured(w redisstream.Weight) {
+	r.memory = w.Bytes
+	w.Bytes += w.Referenced
 	if r.known && w.Open == r.number && r.added > 0 && w.Bytes > r.bytes {
 		r.rate = float64(w.Bytes-r.bytes) / float64(r.added)
 	}

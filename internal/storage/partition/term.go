@@ -3,6 +3,7 @@ package partition
 import (
 	"time"
 
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
@@ -15,6 +16,7 @@ type term struct {
 	token    string
 	identity redisstream.Identity
 	epoch    int32
+	layout   record.Layout // that the fence marked the partition for
 
 	floor  uint64 // entries are stamped above this
 	expiry uint64 // and below this, the end of the lease

@@ -98,6 +98,9 @@ func (w *pending) cursor() cursor { return cursor{Cursor: w.batch.Cursor(), fram
 
 // size is how many bytes the batch's records take as they are stored, about.
 func (w *pending) size() int {
+	if w.whole() {
+		return len(w.batch.Raw)
+	}
 	if w.frames == nil {
 		return w.batch.UncompressedLen
 	}

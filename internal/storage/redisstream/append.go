@@ -10,6 +10,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/redis/resp"
+	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 )
 
 // ErrUnknownOutcome means that nobody knows what Redis made of an append. Only a fence tells.
@@ -31,6 +32,9 @@ type Source struct {
 	Count   int
 	// WithTime stores each record's timestamp. It is false on a topic that stamps the append time.
 	WithTime bool
+	// Batch, stamped with its offsets, or Ref replaces Records and is stored as one entry. The fence must have had that layout.
+	Batch []byte
+	Ref   *l0ref.Ref
 }
 
 // Field is one field of the state hash, written beside the records.
@@ -69,10 +73,15 @@ func (a *Append) Count() int {
 	return n
 }
 
-// First and Last are the ids of the first and the last record.
-func (a *Append) First() ID { return ID{a.Ms, uint64(a.Base)} }
+// First is the id of the first entry.
+func (a *Append) First() ID {
+	if len(a.Sources) > 0 && a.Sources[0].whole() {
+		return ID{a.Ms, uint64(a.Base) + uint64(a.Sources[0].Count) - 1}
+	}
+	return ID{a.Ms, uint64(a.Base)}
+}
 
-// Last is the id of the last record.
+// Last is the id of the last entry.
 func (a *Append) Last() ID { return ID{a.Ms, uint64(a.Base) + uint64(a.Count()) - 1} }
 
 // Appender writes to one partition's stream. It is not safe for concurrent use, and has at most one append in flight.
@@ -100,41 +109,59 @@ var errShort = errors.New("append source ended early")
 // Send sends a as one MULTI on c. done is called exactly once: nil, a *RefusedError or ErrNotSent (nothing was applied), or
 // ErrUnknownOutcome.
 func (p *Appender) Send(c Conn, a *Append, done func(error)) {
-	c.Send(func(w io.Writer) error { return p.encode(w, a) }, &appendReply{records: a.Count(), others: 2 + len(a.Dictionaries), foundEnd: &a.FoundEnd, done: done})
+	others := 2 + len(a.Dictionaries)
+	if a.referenced() > 0 {
+		others++
+	}
+	c.Send(func(w io.Writer) error { return p.encode(w, a) }, &appendReply{entries: a.entries(), others: others, foundEnd: &a.FoundEnd, done: done})
 }
 
-func (p *Appender) encode(w io.Writer, a *Append) error {
+func (p *Appender) encode(w io.Writer, a *Append) (err error) {
 	dst := append(p.buf[:0], "*1\r\n$5\r\nMULTI\r\n"...)
 	dst = resp.AppendCommand(dst, "HGET", p.keys.State(a.Token), "last")
 	for i := range a.Dictionaries {
 		dst = p.dictionary(dst, &a.Dictionaries[i])
 	}
 	p.enc.begin(a.Ms, a.Base)
-	p.sizes.begin(a.First())
+	p.sizes.begin(ID{a.Ms, uint64(a.Base)})
 	var r record.Record
+	end := a.Base
 	for i := range a.Sources {
 		s := &a.Sources[i]
-		for range s.Count {
-			if !s.Records.Next(&r) {
-				return errShort
-			}
-			before := len(dst)
-			dst = p.enc.record(dst, &r, s.WithTime)
-			p.sizes.add(p.enc.replySize(len(dst) - before))
-			if len(dst) >= pieceBytes {
-				if _, err := w.Write(dst); err != nil {
-					return err
-				}
-				dst = dst[:0]
-			}
+		if end += int64(s.Count); s.whole() {
+			dst, err = p.encodeWhole(w, dst, s, ID{a.Ms, SeqBefore(end)})
+		} else {
+			dst, err = p.encodeRecords(w, dst, s, &r)
+		}
+		if err != nil {
+			return err
 		}
 	}
+	if bytes := a.referenced(); bytes > 0 {
+		dst = resp.AppendCommand(dst, "HINCRBY", p.keys.Segments, referencedField, decimal(bytes))
+	}
 	dst = p.state(dst, a)
-	_, err := w.Write(append(dst, "*1\r\n$4\r\nEXEC\r\n"...))
+	_, err = w.Write(append(dst, "*1\r\n$4\r\nEXEC\r\n"...))
 	if p.buf = dst; cap(dst) > keepAppendBuffer {
 		p.buf = nil
 	}
 	return err
+}
+
+// encodeRecords appends one XADD per record to dst, which it may flush to w.
+func (p *Appender) encodeRecords(w io.Writer, dst []byte, s *Source, r *record.Record) (_ []byte, err error) {
+	for range s.Count {
+		if !s.Records.Next(r) {
+			return nil, errShort
+		}
+		before := len(dst)
+		dst = p.enc.record(dst, r, s.WithTime)
+		p.sizes.add(p.enc.replySize(len(dst) - before))
+		if dst, err = flushPiece(w, dst); err != nil {
+			return nil, err
+		}
+	}
+	return dst, nil
 }
 
 // dictionary appends the HSET of one dictionary. Late, it writes what is there: an id is of one blob for a topic's life.
@@ -176,8 +203,8 @@ func (p *Appender) state(dst []byte, a *Append) []byte {
 
 // appendReply parses +OK, +QUEUED for each command, and EXEC's answer.
 type appendReply struct {
-	records  int
-	others   int    // commands beside the records'
+	entries  int
+	others   int    // commands beside the entries'
 	foundEnd *int64 // if set, the first result is the id of the previous append's last entry
 	done     func(error)
 }
@@ -210,7 +237,7 @@ func (a *appendReply) read(r *resp.Reader) (outcome, err error) {
 		multiErr = string(multi)
 	}
 	refusal := ""
-	for range a.records + a.others {
+	for range a.entries + a.others {
 		if bytes.HasPrefix(r.Buffered(), queued) {
 			r.Discard(len(queued))
 			continue
@@ -242,7 +269,7 @@ func (a *appendReply) exec(r *resp.Reader, multiErr, refusal string) (outcome, e
 		return fmt.Errorf("%w: EXEC answered %q", ErrUnknownOutcome, line), nil
 	}
 	n, ok := resp.ParseInt(line[1:])
-	if !ok || n > int64(a.records+a.others) {
+	if !ok || n > int64(a.entries+a.others) {
 		return nil, fmt.Errorf("%w: EXEC answered %q", resp.ErrProtocol, line)
 	}
 	ids := 0
@@ -264,8 +291,8 @@ func (a *appendReply) exec(r *resp.Reader, multiErr, refusal string) (outcome, e
 			return a.drain(r, n-1-i)
 		}
 	}
-	if ids != a.records || n != int64(a.records+a.others) {
-		return fmt.Errorf("%w: %d of %d records have an id", ErrUnknownOutcome, ids, a.records), nil
+	if ids != a.entries || n != int64(a.entries+a.others) {
+		return fmt.Errorf("%w: %d of %d entries have an id", ErrUnknownOutcome, ids, a.entries), nil
 	}
 	return nil, nil
 }

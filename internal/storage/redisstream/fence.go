@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/redis/resp"
 	"github.com/korvet-io/korvet/internal/storage/epoch"
 )
@@ -34,6 +35,8 @@ type FenceRequest struct {
 	Tiered, Asked bool
 	// Least is where the log ended at least when the caller knew it last.
 	Least int64
+	// Layout is the highest layout that will be appended under this fence, which marks the partition for it.
+	Layout record.Layout
 }
 
 // lost tells whether the fence must wait until it is known what the remote tier has: Redis knows nothing of the partition, or less
@@ -188,13 +191,13 @@ func (q FenceRequest) args(seen, owner, open, start, end string) []string {
 	}
 }
 
-// remoteArgs say where the remote tier ends that has more than the log, and which leader epochs are missing here.
+// remoteArgs say where the remote tier ends that has more than the log, and which marks and leader epochs are missing here.
 func (q FenceRequest) remoteArgs(log epoch.History) []string {
 	if q.Remote == nil {
-		return []string{"", "", strconv.Itoa(int(q.Led) + 1)}
+		return []string{"", "", strconv.Itoa(int(q.Led) + 1), marksFor(q.Layout)}
 	}
 	least := max(q.Remote.Epochs.Newest(), q.Led) + 1
-	args := []string{decimal(q.Remote.End), decimal(q.Remote.End - 1), strconv.Itoa(int(least))}
+	args := []string{decimal(q.Remote.End), decimal(q.Remote.End - 1), strconv.Itoa(int(least)), marksFor(q.Layout)}
 	for _, e := range q.Remote.Epochs {
 		if e.Epoch > log.Newest() {
 			args = append(args, strconv.Itoa(int(e.Epoch)), strconv.FormatUint(SeqBefore(e.Start), 10))

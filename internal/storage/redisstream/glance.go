@@ -16,6 +16,7 @@ type Glance struct {
 	View
 	First, Last ID     // of the open stream's first and last entry; zero when it has none
 	Length      int64  // entries of the open stream
+	FirstOffset int64  // of the entry First
 	Now         uint64 // Redis's time in ms, without the jumps that Clock ignores
 	Copied      bool   // there is a copy of one of the streams that a rewrite makes, or left
 	// Dictionaries is how many zstd dictionaries the partition holds.
@@ -144,7 +145,7 @@ func (g *Glance) parse(v []resp.Value) error {
 	}
 	g.stream(&end, v[2])
 	if g.Length = end.length; g.Length > 0 {
-		g.First, g.Last = end.first, end.tail
+		g.First, g.Last, g.FirstOffset = end.first, end.tail, end.firstOffset
 	}
 	if g.Now, err = parseTime(v[5]); err != nil {
 		return err

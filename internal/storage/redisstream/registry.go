@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/redis/resp"
 	"github.com/korvet-io/korvet/internal/storage/epoch"
 )
@@ -23,6 +24,8 @@ type Segment struct {
 	// MaxTimestamp is the largest timestamp, Bytes what the stream used in Redis when it was measured last; -1: not known.
 	MaxTimestamp int64
 	Bytes        int64
+	// Referenced is the size of the batches in L0 objects that its entries refer to.
+	Referenced int64
 }
 
 // Fields of the registry about the remote tier.
@@ -50,6 +53,10 @@ type View struct {
 	Segments   []Segment // by rising number, and so by rising offsets
 	Epochs     []Epoch
 	Clean      Clean // how far compaction has come
+	// Layout is the highest layout that the partition has ever been marked for.
+	Layout record.Layout
+	// Referenced is Segment.Referenced of the open segment.
+	Referenced int64
 
 	end ID // the open stream's last generated id
 }
@@ -208,6 +215,8 @@ func (v *View) registry(f resp.Value) error {
 			v.LocalStart = int64(p.uint(value))
 		case field == tieredField:
 			v.TieredEnd = int64(p.uint(value))
+		case field == referencedField:
+			v.Referenced = int64(p.uint(value))
 		case field == "open":
 			v.Open = int64(p.uint(value))
 		case strings.HasPrefix(field, "s:"):
@@ -241,7 +250,7 @@ func ParseSegment(number, text string) (Segment, error) {
 		return seg, fmt.Errorf("segment number %q: %w", number, err)
 	}
 	seg.Number = n
-	words := []any{&seg.State, &seg.Base, &seg.Last, &seg.FirstMs, &seg.LastMs, &seg.MaxTimestamp, &seg.Bytes}
+	words := []any{&seg.State, &seg.Base, &seg.Last, &seg.FirstMs, &seg.LastMs, &seg.MaxTimestamp, &seg.Bytes, &seg.Referenced}
 	if n, err := fmt.Sscan(text, words...); err != nil && (n < 5 || n < len(strings.Fields(text))) {
 		return seg, fmt.Errorf("segment %s %q: %w", number, text, err)
 	}
@@ -251,9 +260,13 @@ func ParseSegment(number, text string) (Segment, error) {
 func (v *View) epochs(f resp.Value) error {
 	var p numbers
 	f.Pairs(func(field string, value resp.Value) {
+		if layout := slices.Index(layoutMarks[:], field); layout > 0 {
+			v.Layout = max(v.Layout, record.Layout(layout))
+			return
+		}
 		epoch, err := strconv.ParseInt(field, 10, 32)
 		if err != nil {
-			p.err = err
+			p.err = fmt.Errorf("unknown mark %q: the partition needs a newer version of korvet", field)
 		}
 		v.Epochs = append(v.Epochs, Epoch{Epoch: int32(epoch), Start: EndOffset(p.uint(value))})
 	})

@@ -68,7 +68,7 @@ func (q *RollRequest) args() []string {
 	first, tail := q.seen.bounds()
 	return []string{
 		q.TopicID, strconv.FormatInt(q.Open, 10), q.Token, strconv.FormatInt(q.Bytes, 10), strconv.FormatInt(q.MaxTimestamp, 10),
-		closing, q.fence, q.claimed, q.seen.end(), first, tail, decimal(q.seen.length),
+		closing, q.fence, q.claimed, q.seen.end(), first, tail, decimal(q.seen.length), strconv.FormatUint(uint64(q.seen.firstOffset), 10),
 	}
 }
 
@@ -94,19 +94,20 @@ func parseRoll(v resp.Value, open int64) (sealed Segment, rolled bool, err error
 
 // Weight is what Redis says of an open segment, and of the log it ends.
 type Weight struct {
-	Bytes    int64
-	First    ID // of its first entry; zero when it has none
-	Open     int64
-	LogStart int64
+	Bytes      int64
+	Referenced int64 // as in Segment
+	First      ID    // of its first entry; zero when it has none
+	Open       int64
+	LogStart   int64
 }
 
 // Weigh measures the open segment.
 func Weigh(c Conn, keys Keys, done func(Weight, error)) {
-	request := resp.AppendCommand(nil, "HMGET", keys.Segments, "open", "start") // first: of one that is rolled meanwhile Redis knows
+	request := resp.AppendCommand(nil, "HMGET", keys.Segments, "open", "start", referencedField) // first: of one that is rolled meanwhile Redis knows
 	request = resp.AppendCommand(request, "MEMORY", "USAGE", keys.Stream, "SAMPLES", strconv.Itoa(weighNodes))
 	request = resp.AppendCommand(request, "XRANGE", keys.Stream, "-", "+", "COUNT", "1")
 	askWithUsage(c, request, 3, 1, keys.Stream, func(v []resp.Value, err error) {
-		if err != nil || len(v[0].Elems) != 2 {
+		if err != nil || len(v[0].Elems) != 3 {
 			done(Weight{}, scriptError("weigh open segment", err))
 			return
 		}
@@ -115,7 +116,7 @@ func Weigh(c Conn, keys Keys, done func(Weight, error)) {
 			w.First, err = ParseID(page[0].Elems[0].Str)
 		}
 		var p numbers
-		for i, into := range []*int64{&w.Open, &w.LogStart} {
+		for i, into := range []*int64{&w.Open, &w.LogStart, &w.Referenced} {
 			if !v[0].Elems[i].Null { // else never rolled, never trimmed
 				*into = int64(p.uint(v[0].Elems[i]))
 			}

@@ -9,7 +9,8 @@
 --      12, 13 first and last id of this owner's append of unknown outcome ('' = none)  14 log start ('' = none yet)
 --      15 the stream's last generated id as it was seen after the token ('' = no stream)
 --      16 the end of the remote tier, if the log ends below it and is the beginning of what that has ('' = it does not), 17 the
---      offset before, 18 least leader epoch; and the leader epochs that the log has not: epoch and the sequence before it, in turn
+--      offset before, 18 least leader epoch, 19 layout marks, separated by spaces;
+--      and the leader epochs that the log has not: epoch and the sequence before it, in turn
 -- Answers {'OK', floor, last sequence, expiry, was mine, now, leader epoch, last id found, alarm, landed, restored},
 -- {'HELD', owner, expiry, now}, {'SUPERSEDED', owner} (a later start of the same broker), {'STALE'},
 -- {'DELETED'} (this life of the topic is over), {'UNFINISHED', topic id} (an earlier life must be deleted first).
@@ -135,7 +136,7 @@ if alarm == 1 then redis.call('HSET', KEYS[4], 'void:' .. seq, borne) end
 
 if restored then
   redis.call('HSET', KEYS[6], 'topic', ARGV[4], 'tiered', ARGV[16], 'local', ARGV[16])
-  for k = 19, #ARGV, 2 do redis.call('HSETNX', KEYS[5], ARGV[k], ARGV[k + 1]) end
+  for k = 20, #ARGV, 2 do redis.call('HSETNX', KEYS[5], ARGV[k], ARGV[k + 1]) end
 end
 if not epoch and ARGV[8] ~= '1' and not restored then
   epoch = 0
@@ -143,6 +144,9 @@ elseif not mine or ARGV[8] == '1' or restored then -- seconds since 2024: a rewo
   epoch = math.max(tonumber(epoch or '0') + 1, math.floor(now / 1000) - 1704067200, tonumber(ARGV[18]))
 else
   epoch = tonumber(epoch)
+end
+for mark in string.gmatch(ARGV[19], '%S+') do -- the value lies above every log start, so no version forgets the mark
+  redis.call('HSET', KEYS[5], mark, '18446744073709551614')
 end
 redis.call('HSETNX', KEYS[5], whole(epoch), seq) -- this epoch starts at seq + 1
 redis.call('HSET', KEYS[2], 'owner', ARGV[1], 'token', ARGV[3], 'topic', ARGV[4], 'epoch', whole(epoch))

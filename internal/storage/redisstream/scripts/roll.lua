@@ -6,7 +6,7 @@
 --       5 largest timestamp (-1 = unknown)  6 largest timestamp of the records after the time index's last entry, to close it
 --       ('' = leave it open)  7 the worker's fence number ('' = the owner rolls)  8 id of the last entry claimed, as the worker
 --       saw it ('' = any)  9 the stream's last generated id as it was seen before ('' = no stream)  10 id of its first entry and
---       11 of its last then ('' = none)  12 its length then
+--       11 of its last then ('' = none)  12 its length then  13 first offset of its first entry
 -- Answers {'OK', the registry's text}, {'OTHER'} (another life, number or token), {'EMPTY'} (nothing to seal) or
 -- {'FENCED'} (a later worker was here).
 local function after(a, b) -- numbers as strings: doubles end at 2^53
@@ -14,8 +14,8 @@ local function after(a, b) -- numbers as strings: doubles end at 2^53
   return a > b
 end
 local f = redis.call('HMGET', KEYS[2], 'topic', 'token')
-local r = redis.call('HMGET', KEYS[3], 'open', 'sealed', 'fence')
-local open, before = r[1] or '0', r[2]
+local r = redis.call('HMGET', KEYS[3], 'open', 'sealed', 'fence', 'referenced')
+local open, before, referenced = r[1] or '0', r[2], r[4]
 if ARGV[7] ~= '' and r[3] and after(r[3], ARGV[7]) then return {'FENCED'} end
 if f[1] ~= ARGV[1] or open ~= ARGV[2] or f[2] ~= ARGV[3] then return {'OTHER'} end
 local noted = redis.call('HGET', KEYS[5], 'last')
@@ -40,12 +40,15 @@ local function mine(id)
   if not before or after(seq, before) then fms, fseq = ms, seq end
   return fseq
 end
-mine(oldest)
+if mine(oldest) then fseq = ARGV[13] end
 local from, pages, all = '(' .. oldest, 0, false
 while not fseq and not all and pages < 250 do
   local page = redis.call('XRANGE', KEYS[1], from, '+', 'COUNT', 4)
   for _, e in ipairs(page) do
-    if mine(e[1]) then break end
+    if mine(e[1]) then
+      fseq = firstOffset(e, fseq)
+      break
+    end
     from = '(' .. e[1]
   end
   pages, all = pages + 1, #page < 4
@@ -68,6 +71,10 @@ end
 
 if ARGV[6] ~= '' then redis.call('HSET', KEYS[6], lseq, ARGV[6]) end
 local text = table.concat({'sealed', fseq, lseq, fms, lms, largest, bytes}, ' ')
+if referenced then
+  text = text .. ' ' .. referenced
+  redis.call('HDEL', KEYS[3], 'referenced')
+end
 redis.call('HSET', KEYS[3], 'topic', ARGV[1], 'open', string.format('%.0f', tonumber(open) + 1), 'sealed', lseq, 's:' .. open, text)
 if ARGV[7] ~= '' then redis.call('HSET', KEYS[3], 'fence', ARGV[7]) end
 return {'OK', text}

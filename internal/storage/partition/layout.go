@@ -1,0 +1,52 @@
+package partition
+
+import (
+	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+// whole reports whether the batch is stored as one entry.
+func (w *pending) whole() bool { return w.opt.Layout != record.RecordLayout }
+
+// entries returns the number of stream entries that the batch becomes.
+func (w *pending) entries() int {
+	if w.whole() {
+		return 1
+	}
+	return int(w.batch.Count)
+}
+
+// prepare compresses a batch for its layout. It runs in the producer's goroutine, without the partition's lock.
+func (s *scope) prepare(w *pending) {
+	if !w.whole() {
+		w.frames = s.compress(w.batch, w.opt.Values)
+		return
+	}
+	if codec, _ := batch.ParseCodec(w.opt.Values.Codec.String()); codec != batch.None && w.batch.Codec == batch.None {
+		plain := len(w.batch.Raw)
+		if packed, err := batch.Recompress(w.batch, codec, batch.DefaultLevel); err == nil && len(packed.Raw) < plain {
+			w.batch = packed
+		}
+		s.env.observer.ValuesCompressed(s.ref, plain, len(w.batch.Raw))
+	}
+	w.batch.Release() // only Raw is needed from here on
+}
+
+// stamp writes offset, leader epoch and append time into the batch.
+func (w *pending) stamp(base int64, epoch int32, ms uint64) {
+	if w.opt.LogAppendTime {
+		w.batch.StampAppendTime(int64(ms))
+	}
+	w.batch.Stamp(base, epoch)
+}
+
+// source describes an item to the appender. A whole batch is stamped before each send, since a retry may get another place.
+func (g *appendGroup) source(it *groupItem) redisstream.Source {
+	w := it.first
+	if !w.whole() {
+		return redisstream.Source{Records: &it.cursor, Count: int(w.batch.Count), WithTime: !w.opt.LogAppendTime}
+	}
+	w.stamp(it.base, g.epoch, g.append.Ms)
+	return redisstream.Source{Batch: w.batch.Raw, Count: int(w.batch.Count)}
+}

@@ -1,0 +1,73 @@
+package redisstream
+
+import (
+	"io"
+	"strconv"
+
+	"github.com/korvet-io/korvet/internal/redis/resp"
+	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
+)
+
+// directBytes is the size from which a batch is written from its own memory: a system call then costs less than a copy.
+const directBytes = 64 << 10
+
+// referencedField is the field of the registry that sums the lengths of the open segment's references. It can be too high,
+// after a trim or a fenced append, but never too low.
+const referencedField = "referenced"
+
+// whole reports whether the source becomes a single entry.
+func (s *Source) whole() bool { return s.Batch != nil || s.Ref != nil }
+
+// entries returns the number of stream entries.
+func (a *Append) entries() (n int) {
+	for i := range a.Sources {
+		if s := &a.Sources[i]; s.whole() {
+			n++
+		} else {
+			n += s.Count
+		}
+	}
+	return n
+}
+
+// referenced returns the bytes that the append's references point to.
+func (a *Append) referenced() (bytes int64) {
+	for i := range a.Sources {
+		if ref := a.Sources[i].Ref; ref != nil {
+			bytes += ref.Length
+		}
+	}
+	return bytes
+}
+
+// encodeWhole appends the XADD of a batch or a reference to dst, which it may flush to w.
+func (p *Appender) encodeWhole(w io.Writer, dst []byte, s *Source, id ID) ([]byte, error) {
+	name, value := batchField, s.Batch
+	if s.Ref != nil {
+		name, value = refField, s.Ref.Append(make([]byte, 0, l0ref.MaxSize))
+	}
+	before := len(dst)
+	p.enc.begin(id.Ms, int64(id.Seq))
+	dst = resp.AppendBulk(appendField(append(dst, p.enc.heads[1]...), p.enc.id), name)
+	dst = append(strconv.AppendInt(append(dst, '$'), int64(len(value)), 10), "\r\n"...)
+	p.enc.next()
+	p.sizes.next = id
+	p.sizes.add(p.enc.replySize(len(dst) - before + len(value) + len("\r\n")))
+	if len(value) < directBytes {
+		return flushPiece(w, append(append(dst, value...), "\r\n"...))
+	}
+	_, err := w.Write(dst)
+	if err == nil {
+		_, err = w.Write(value)
+	}
+	return append(dst[:0], "\r\n"...), err
+}
+
+// flushPiece writes dst once it is large enough, and returns the buffer to continue with.
+func flushPiece(w io.Writer, dst []byte) ([]byte, error) {
+	if len(dst) < pieceBytes {
+		return dst, nil
+	}
+	_, err := w.Write(dst)
+	return dst[:0], err
+}

@@ -21,6 +21,8 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
+	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/security/quota"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
@@ -45,6 +47,8 @@ type parts struct {
 	announcer    *segmentevents.Announcer // nil: there is no remote tier, or no storage worker here
 	storage      *worker.Storage          // nil: no storage worker runs in this process
 	server       *server.Server
+	acls         *acl.Authorizer // nil: ACLs are off
+	quotas       *quota.Manager  // nil without a broker
 	owner        *ownerLock
 	refusals     *refusals
 	memory       *pressure.Shards
@@ -106,6 +110,7 @@ func (b *Broker) connect(ctx context.Context) (p *parts, err error) {
 	b.openLogs(p, options)
 	p.deletions = deletion.New(p.store, p.logs, b.log.With(componentKey, "worker"))
 	p.deletions.AfterTables(p.store, p.objects())
+	b.openAccess(p)
 	if b.cfg.Broker.Enabled {
 		b.openServer(p, schema)
 	}
@@ -118,6 +123,7 @@ func (b *Broker) openServer(p *parts, schema *topicconfig.Schema) {
 	b.openGroups(p)
 	handler := api.New(api.Deps{
 		Logs: p.logs, Tier: p.tiering, Groups: p.groups, Offsets: p.groups, GroupAdmin: p.groups, Configs: p.store, Loggers: loggersOf(b.log), Topics: topics{p.store, p.full}, Cluster: p.store, Epochs: p.logs, Schema: schema,
+		ACLs: p.acls, Quotas: p.quotas,
 		Now: time.Now, Random: rand.Reader, Log: b.log.With(componentKey, "api"), Metrics: b.metrics,
 	}, b.apiSettings())
 	p.server = server.New(server.Options{

@@ -61,7 +61,7 @@ func (b *Broker) notes() []string {
 	if u := p.memory.Usage(); u.Above(fullPercent) || p.refusals.recentlyFull() {
 		list = append(list, fmt.Sprintf("Redis is full (maxmemory) and refuses writes: %d of %d bytes are used", u.Used, u.Limit))
 	}
-	return append(list, p.workerFailure()...)
+	return slices.Concat(list, p.aclFailure(), p.workerFailure())
 }
 
 // workerFailure returns one line if this process's storage worker keeps failing.

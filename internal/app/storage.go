@@ -80,6 +80,7 @@ func (b *Broker) runBackground(ctx context.Context, p *parts) {
 			b.fail(fmt.Errorf("this broker ends: another one was started with the same korvet.broker.id: %w", err))
 		}
 	})
+	b.runAccess(ctx, p)
 	b.running.Go(func() { p.followPlacement(ctx) })
 	b.running.Go(func() { b.watchClock(ctx, p.shard) })
 	b.running.Go(func() { p.deletions.Run(ctx, workerTick) })

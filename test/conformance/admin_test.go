@@ -30,7 +30,7 @@ func administrationRows() []row {
 		{name: "AlterUserScramCredentials", do: answered(alterSCRAM(4096), 0), want: "OK", korvet: differs("UNSUPPORTED_SASL_MECHANISM", "SASL")},
 		{name: "DescribeClientQuotas, nothing set", do: describedQuotas("user"), want: "OK, 0 entries"},
 		{name: "DescribeClientQuotas, unknown kind of entity", do: describedQuotas("no-such"), want: "UNSUPPORTED_VERSION, 0 entries"},
-		{name: "AlterClientQuotas", do: answered(alterQuotas("client-id", "producer_byte_rate", false), 1), want: "OK", korvet: differs("UNSUPPORTED_VERSION", "Client quotas")},
+		{name: "AlterClientQuotas", do: answered(alterQuotas("client-id", "producer_byte_rate", false), 1), want: "OK"},
 		{name: "AlterClientQuotas, removal of none", do: answered(alterQuotas("client-id", "consumer_byte_rate", true), 1), want: "OK"},
 		{name: "AlterClientQuotas, unknown key", do: answered(alterQuotas("client-id", "no.such", false), 1), want: "INVALID_REQUEST"},
 		{name: "AlterClientQuotas, unknown kind of entity", do: answered(alterQuotas("no-such", "producer_byte_rate", false), 1), want: "INVALID_REQUEST"},

@@ -11,7 +11,8 @@ import (
 // target is the broker under test.
 type target struct {
 	addr   string
-	korvet bool // answers as korvet does, where that differs from Apache Kafka
+	user   string // connections log in as this user, if set
+	korvet bool   // answers as korvet does, where that differs from Apache Kafka
 	// uncached is a korvet that keeps no batches in memory, so that each is rebuilt from its records in Redis.
 	uncached bool
 	own      *harness.Broker

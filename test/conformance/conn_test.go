@@ -39,7 +39,11 @@ func dial(t *testing.T, to *target) *conn {
 		t.Fatalf("dial broker: %v", err)
 	}
 	t.Cleanup(func() { nc.Close() })
-	return &conn{t: t, to: to, nc: nc, next: 1}
+	c := &conn{t: t, to: to, nc: nc, next: 1}
+	if to.user != "" {
+		c.login(to.user)
+	}
+	return c
 }
 
 // another opens one more connection to the same broker.

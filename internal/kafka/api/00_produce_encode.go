@@ -49,7 +49,7 @@ func (p *produceResponse) AppendTo(dst []byte) []byte {
 		dst = noTags(dst, flexible)
 	}
 	if version >= 1 {
-		dst = appendInt32(dst, 0) // throttle time in ms
+		dst = appendInt32(dst, p.call.throttleMs())
 	}
 	if flexible {
 		dst = leaders.appendEndpoints(dst)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/kafka/server"
+	"github.com/korvet-io/korvet/internal/security/quota"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
@@ -53,6 +54,7 @@ type fetch struct {
 	call       *call
 	plan       *fetchPlan
 	reply      func(server.Response, error)
+	meter      *quota.Meter // nil without a fetch quota
 	replica    int32
 	committed  bool // isolation level read_committed
 	began      time.Time
@@ -85,6 +87,10 @@ func (a *API) fetch(c *call, reply func(server.Response, error)) {
 		return
 	}
 	if f == nil {
+		return
+	}
+	if !f.applyQuota() {
+		f.replyThrottled()
 		return
 	}
 	if err := a.fetching.acquire(c.ctx, f.weight()); err != nil {
@@ -138,7 +144,7 @@ func (f *fetch) weight() int { return min(fetchPartitionBytes*len(f.partitions),
 func (f *fetch) run() {
 	defer f.recover()
 	for {
-		f.readDue()
+		f.api.timed(f.call, f.readDue)
 		if f.enough() {
 			f.finish()
 			return
@@ -226,6 +232,8 @@ func (f *fetch) watch() {
 // finish answers.
 func (f *fetch) finish() {
 	f.end()
+	f.reauthorize()
+	f.api.charge(f.call, f.meter, f.bytes)
 	f.measure()
 	f.reply(newFetchResponse(f, f.answered()), nil)
 }

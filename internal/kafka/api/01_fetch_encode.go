@@ -91,7 +91,7 @@ func newFetchResponse(f *fetch, partitions []*fetchPartition) *fetchResponse {
 	e := fetchEncoder{fetch: f, version: f.call.version(), out: make([]byte, 0, 64+64*len(partitions))}
 	e.flexible = e.version >= 12
 	e.out = noTags(e.out, e.flexible) // the response header's
-	e.out = appendInt32(e.out, 0)     // throttle time in ms
+	e.out = appendInt32(e.out, f.call.throttleMs())
 	if e.version >= 7 {
 		e.out = appendInt16(e.out, 0)
 		session := int32(0)

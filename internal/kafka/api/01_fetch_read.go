@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -61,10 +59,10 @@ func (f *fetch) conclude(p *fetchPartition, err error) {
 	}
 }
 
-// fail ends the wait, unless a partition was unknown from the start: its consumer would ask again at once, and again, so
+// fail ends the wait, unless a partition was unknown or denied from the start: its consumer would ask again at once, and again, so
 // the error waits for the other partitions, as in Kafka.
 func (f *fetch) fail(err error) {
-	if begun := f.timer != nil; !begun && isUnknown(err) {
+	if begun := f.timer != nil; !begun && (isUnknown(err) || isDenied(err)) {
 		f.unknown++
 		return
 	}
@@ -186,12 +184,12 @@ func (f *fetch) partitionLimit(p *fetchPartition) int {
 // locate finds the partition.
 func (f *fetch) locate(p *fetchPartition) (err error) {
 	if f.replica >= 0 {
-		return refuse(kerr.NotLeaderForPartition, "replica %d fetches, but there is no replication between brokers", f.replica)
+		return f.replicaError()
 	}
 	if f.call.version() >= 13 {
-		p.view, err = f.api.topicByID(f.call.ctx, p.id)
+		p.view, err = f.api.viewByID(f.call, p.id)
 	} else {
-		p.view, err = f.api.topicByName(f.call.ctx, p.topic)
+		p.view, err = f.api.viewByName(f.call, p.topic)
 	}
 	if err != nil {
 		return err

@@ -36,7 +36,7 @@ func (a *API) listOffsets(c *call, req *kmsg.ListOffsetsRequest) kmsg.Response {
 	var work []func()
 	for i := range req.Topics {
 		t := &req.Topics[i]
-		view, terr := a.topicByName(c.ctx, t.Topic)
+		view, terr := a.viewByName(c, t.Topic)
 		out := &resp.Topics[i]
 		out.Topic = t.Topic
 		out.Partitions = make([]kmsg.ListOffsetsResponseTopicPartition, len(t.Partitions))

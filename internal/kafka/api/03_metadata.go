@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security/acl"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
@@ -18,12 +20,6 @@ import (
 // v1 takes null for all topics, v4 lets the client refuse auto-creation, v7 tells leader epochs (KIP-320), v8 authorized
 // operations (KIP-430), v10 topic ids, v12 topics by id (KIP-516). A topic created on demand is answered at once, where
 // Kafka first answers UNKNOWN_TOPIC_OR_PARTITION.
-
-// What clients may do where no ACLs are configured, as bits of the operations' numbers.
-const (
-	allTopicOperations   = 1<<3 | 1<<4 | 1<<5 | 1<<6 | 1<<7 | 1<<8 | 1<<10 | 1<<11
-	allClusterOperations = 1<<5 | 1<<7 | 1<<8 | 1<<9 | 1<<10 | 1<<11 | 1<<12
-)
 
 func (a *API) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
 	resp := kmsg.NewPtrMetadataResponse()
@@ -38,7 +34,7 @@ func (a *API) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
 	resp.ClusterID = &id
 	resp.ControllerID = controllerID(reachable)
 	if req.IncludeClusterAuthorizedOperations {
-		resp.AuthorizedOperations = allClusterOperations
+		resp.AuthorizedOperations = c.clusterOperations()
 	}
 	resp.Topics = a.metadataTopics(c, req, nodes)
 	if len(reachable) < len(nodes) {
@@ -56,7 +52,7 @@ func (a *API) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
 	if req.IncludeTopicAuthorizedOperations {
 		for i := range resp.Topics {
 			if resp.Topics[i].ErrorCode == 0 {
-				resp.Topics[i].AuthorizedOperations = allTopicOperations
+				resp.Topics[i].AuthorizedOperations = c.access.Operations(acl.Topic, *resp.Topics[i].Topic)
 			}
 		}
 	}
@@ -68,7 +64,9 @@ func (a *API) metadataTopics(c *call, req *kmsg.MetadataRequest, nodes []metadat
 		all := a.topics.All()
 		list := make([]kmsg.MetadataResponseTopic, 0, len(all))
 		for _, t := range all {
-			list = append(list, a.describeTopic(t, nodes))
+			if c.allowed(acl.Topic, t.Name) {
+				list = append(list, a.describeTopic(t, nodes))
+			}
 		}
 		return list
 	}
@@ -112,11 +110,11 @@ func (a *API) metadataFind(c *call, asked *kmsg.MetadataRequestTopic, create boo
 	case c.version() < 12 && (byID || asked.Topic == nil):
 		return nil, refuse(kerr.InvalidRequest, "Topic IDs are not supported in requests for version %d.", c.version())
 	case byID:
-		return a.topics.TopicByID(c.ctx, asked.TopicID)
+		return a.authorizedTopic(c, true, "", asked.TopicID)
 	case asked.Topic == nil:
 		return nil, refuse(kerr.UnknownTopicID, "Neither topic name nor id were specified.")
 	}
-	if err := checkTopicName(*asked.Topic); err != nil {
+	if err := cmp.Or(c.authorize(acl.Topic, *asked.Topic), checkTopicName(*asked.Topic)); err != nil {
 		return nil, err
 	}
 	t, err := a.topics.Topic(c.ctx, *asked.Topic)
@@ -138,6 +136,9 @@ func (a *API) mayCreate(name string) bool {
 }
 
 func (a *API) autoCreate(c *call, name string) (*metadata.Topic, error) {
+	if err := c.authorizeCreation(name); err != nil {
+		return nil, err
+	}
 	plan, err := a.planTopic(c.ctx, name, -1, nil)
 	if err == nil {
 		var t *metadata.Topic

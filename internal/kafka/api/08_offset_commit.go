@@ -1,8 +1,6 @@
 package api
 
 import (
-	"context"
-	"fmt"
 	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -11,6 +9,7 @@ import (
 	"github.com/korvet-io/korvet/internal/coordinator"
 	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // OffsetCommit (key 8), versions 2 to 10.
@@ -25,6 +24,7 @@ type commitCall struct {
 	call   *call
 	resp   *kmsg.OffsetCommitResponse
 	commit coordinator.CommitRequest
+	denied error // of the group
 	now    int64 // ms
 	keepMs int64 // how long the client wants the offsets kept; -1: as the broker has it
 	// The partitions that the group decides on, and those of them whose metadata is too large.
@@ -35,6 +35,7 @@ func (a *API) offsetCommit(c *call, req *kmsg.OffsetCommitRequest, answer func(k
 	o := &commitCall{api: a, call: c, resp: kmsg.NewPtrOffsetCommitResponse(), now: a.now().UnixMilli(), keepMs: req.RetentionTimeMillis}
 	o.commit.Member = group.MemberRef{MemberID: req.MemberID, InstanceID: text(req.InstanceID), Generation: req.Generation}
 	o.commit.MemberEpochs = c.version() >= 9
+	o.denied = c.authorize(acl.Group, req.Group)
 	o.expect(req)
 	o.resp.Topics = make([]kmsg.OffsetCommitResponseTopic, len(req.Topics))
 	for i := range req.Topics {
@@ -64,7 +65,11 @@ func (o *commitCall) expect(req *kmsg.OffsetCommitRequest) {
 func (o *commitCall) topic(in *kmsg.OffsetCommitRequestTopic, out *kmsg.OffsetCommitResponseTopic) {
 	out.Topic, out.TopicID = in.Topic, in.TopicID
 	out.Partitions = make([]kmsg.OffsetCommitResponseTopicPartition, len(in.Partitions))
-	t, err := o.api.namedTopic(o.call.ctx, o.call.version() >= 10, in.Topic, in.TopicID)
+	var t *metadata.Topic
+	err := o.denied
+	if err == nil {
+		t, err = o.api.authorizedTopic(o.call, o.call.version() >= 10, in.Topic, in.TopicID)
+	}
 	for i := range in.Partitions {
 		p := &in.Partitions[i]
 		to := &out.Partitions[i]
@@ -135,20 +140,4 @@ func longerThan(s string, n int) bool {
 		}
 	}
 	return false
-}
-
-// namedTopic finds the topic that a request names by name or by id.
-func (a *API) namedTopic(ctx context.Context, byID bool, name string, id [16]byte) (*metadata.Topic, error) {
-	if byID {
-		t, err := a.topics.TopicByID(ctx, id)
-		if err != nil {
-			return nil, fmt.Errorf("find topic id %x: %w", id, err)
-		}
-		return t, nil
-	}
-	t, err := a.topics.Topic(ctx, name)
-	if err != nil {
-		return nil, fmt.Errorf("find topic %q: %w", name, err)
-	}
-	return t, nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/coordinator"
 	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // OffsetFetch (key 9), versions 1 to 10.
@@ -75,10 +76,12 @@ func (a *API) fetchOffsets(c *call, in *kmsg.OffsetFetchRequestGroup) kmsg.Offse
 	out := kmsg.NewOffsetFetchResponseGroup()
 	out.Group = in.Group
 	member := group.MemberRef{MemberID: text(in.MemberID), Generation: in.MemberEpoch}
-	var err error
-	if in.Topics == nil {
+	err := c.authorize(acl.Group, in.Group)
+	switch {
+	case err != nil:
+	case in.Topics == nil:
 		out.Topics, err = a.fetchAllOffsets(c, in.Group, member)
-	} else {
+	default:
 		out.Topics, err = a.fetchSomeOffsets(c, in, member)
 	}
 	if err != nil {
@@ -94,10 +97,10 @@ func (a *API) fetchSomeOffsets(c *call, in *kmsg.OffsetFetchRequestGroup, member
 	topics := make([]*metadata.Topic, len(in.Topics))
 	out := noOffsets(in.Topics, 0)
 	for i := range in.Topics {
-		t, err := a.namedTopic(c.ctx, c.version() >= 10, in.Topics[i].Topic, in.Topics[i].TopicID)
+		t, err := a.authorizedTopic(c, c.version() >= 10, in.Topics[i].Topic, in.Topics[i].TopicID)
 		switch {
-		case errors.Is(err, metadata.ErrUnknownTopicID):
-			failOffsets(&out[i], kerr.UnknownTopicID.Code)
+		case errors.Is(err, metadata.ErrUnknownTopicID), isDenied(err):
+			failOffsets(&out[i], errorCode(err))
 		case errors.Is(err, metadata.ErrUnknownTopic): // nothing can be committed for it
 		case err != nil:
 			return nil, err
@@ -158,7 +161,7 @@ func (a *API) fetchAllOffsets(c *call, name string, member group.MemberRef) ([]k
 				r.Partitions = append(r.Partitions, fetchedOffset(&found[i]))
 			}
 		}
-		if len(r.Partitions) > 0 {
+		if len(r.Partitions) > 0 && c.allowed(acl.Topic, topic) {
 			out = append(out, r)
 		}
 	}

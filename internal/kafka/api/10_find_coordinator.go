@@ -5,6 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // FindCoordinator (key 10), versions 0 to 6.
@@ -48,8 +49,11 @@ func (a *API) findOneCoordinator(c *call, kind int8, key string) kmsg.FindCoordi
 func (a *API) fillCoordinator(c *call, r *kmsg.FindCoordinatorResponseCoordinator, kind int8, key string) error {
 	switch kind {
 	case groupKey:
+		if err := c.authorize(acl.Group, key); err != nil {
+			return err
+		}
 	case transactionKey:
-		return errTransactions
+		return c.authorizeTransaction(key)
 	default:
 		return refuse(kerr.InvalidRequest, "coordinators of key type %d are not supported by this broker", kind)
 	}

@@ -19,7 +19,7 @@ import (
 func (a *API) joinGroup(c *call, req *kmsg.JoinGroupRequest, answer func(kmsg.Response)) {
 	done := orDraining(c, group.JoinResponse{Err: group.ErrCoordinatorUnavailable, MemberID: req.MemberID},
 		func(r group.JoinResponse) { answer(a.joined(c, r)) })
-	err := checkGroupID(req.Group)
+	err := c.authorizeMember(req.Group)
 	if err == nil {
 		err = a.checkMemberMetadata(req)
 	}

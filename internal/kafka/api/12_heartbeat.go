@@ -17,7 +17,7 @@ func (a *API) heartbeat(c *call, req *kmsg.HeartbeatRequest, answer func(kmsg.Re
 		}
 		answer(resp)
 	}
-	if err := checkGroupID(req.Group); err != nil {
+	if err := c.authorizeMember(req.Group); err != nil {
 		done(err)
 		return
 	}

@@ -11,7 +11,7 @@ import (
 
 func (a *API) leaveGroup(c *call, req *kmsg.LeaveGroupRequest, answer func(kmsg.Response)) {
 	done := func(left []group.LeftMember, err error) { answer(a.left(c, req, left, err)) }
-	if err := checkGroupID(req.Group); err != nil {
+	if err := c.authorizeMember(req.Group); err != nil {
 		done(nil, err)
 		return
 	}

@@ -14,7 +14,7 @@ import (
 func (a *API) syncGroup(c *call, req *kmsg.SyncGroupRequest, answer func(kmsg.Response)) {
 	done := orDraining(c, group.SyncResponse{Err: group.ErrCoordinatorUnavailable},
 		func(r group.SyncResponse) { answer(a.synced(c, r)) })
-	err := checkGroupID(req.Group)
+	err := c.authorizeMember(req.Group)
 	if err == nil && c.version() >= 5 && (req.ProtocolType == nil || req.Protocol == nil) {
 		err = fmt.Errorf("protocol type or name is null: %w", group.ErrInconsistentProtocol)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // DescribeGroups (key 15), versions 0 to 6, for groups of the classic protocol.
@@ -21,7 +22,7 @@ func (a *API) describeGroups(c *call, req *kmsg.DescribeGroupsRequest) kmsg.Resp
 	eachInParallel(names, func(i int, name string) {
 		resp.Groups[i] = a.describeGroup(c, name)
 		if req.IncludeAuthorizedOperations && resp.Groups[i].ErrorCode == 0 {
-			resp.Groups[i].AuthorizedOperations = allGroupOperations
+			resp.Groups[i].AuthorizedOperations = c.access.Operations(acl.Group, name)
 		}
 	})
 	return resp
@@ -30,7 +31,7 @@ func (a *API) describeGroups(c *call, req *kmsg.DescribeGroupsRequest) kmsg.Resp
 func (a *API) describeGroup(c *call, name string) kmsg.DescribeGroupsResponseGroup {
 	r := kmsg.NewDescribeGroupsResponseGroup()
 	r.Group = name
-	d, err := a.groupAdmin.Describe(c.ctx, name)
+	d, err := a.authorizedGroup(c, name)
 	if err == nil && d.Type != group.Classic {
 		err = fmt.Errorf("group %q is not a classic group: %w", name, group.ErrNotFound)
 	}

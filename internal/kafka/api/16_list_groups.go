@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // ListGroups (key 16), versions 0 to 5: the groups that this broker coordinates. v4 filters by state (KIP-518), v5 by type
@@ -18,8 +20,12 @@ func (a *API) listGroups(c *call, req *kmsg.ListGroupsRequest) kmsg.Response {
 		resp.ErrorCode = groupErrorCode(err)
 		return resp
 	}
+	seesAll := c.allowed(acl.Cluster, acl.ClusterName)
 	for i := range all {
 		d := &all[i]
+		if !seesAll && !c.allowed(acl.Group, d.ID) {
+			continue
+		}
 		if !passes(req.StatesFilter, string(d.State)) || !passes(req.TypesFilter, string(d.Type)) {
 			continue
 		}

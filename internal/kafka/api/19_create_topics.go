@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // CreateTopics (key 19), versions 0 to 7.
@@ -33,6 +34,10 @@ func (a *API) createTopics(c *call, req *kmsg.CreateTopicsRequest) kmsg.Response
 		r := a.createOne(c, t, room, req.ValidateOnly)
 		if r.ErrorCode == 0 {
 			room -= r.NumPartitions
+			if !c.access.Allows(acl.DescribeConfigs, acl.Topic, t.Topic) {
+				r.ConfigErrorCode, r.NumPartitions, r.ReplicationFactor = kerr.TopicAuthorizationFailed.Code, -1, -1
+				r.Configs = r.Configs[:0]
+			}
 		}
 		resp.Topics = append(resp.Topics, r)
 	}
@@ -59,6 +64,9 @@ func (a *API) createTables(ctx context.Context, results []kmsg.CreateTopicsRespo
 }
 
 func (a *API) createOne(c *call, t *kmsg.CreateTopicsRequestTopic, room int32, validateOnly bool) kmsg.CreateTopicsResponseTopic {
+	if err := c.authorizeCreation(t.Topic); err != nil {
+		return createTopicFailed(t.Topic, err)
+	}
 	plan, err := a.planRequested(c.ctx, t)
 	if err == nil && plan.partitions > room {
 		err = refuse(kerr.PolicyViolation, "Excessively large number of partitions per request.")

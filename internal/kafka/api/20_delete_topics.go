@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"slices"
 
 	"github.com/google/uuid"
@@ -9,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // DeleteTopics (key 20), versions 0 to 6.
@@ -29,7 +29,7 @@ func (a *API) deleteTopics(c *call, req *kmsg.DeleteTopicsRequest) kmsg.Response
 	times := map[uuid.UUID]int{}
 	twice := repeated(asked, deletionKey)
 	for i := range asked {
-		if found[i], errs[i] = a.findForDeletion(c.ctx, &asked[i]); errs[i] == nil {
+		if found[i], errs[i] = a.findForDeletion(c, &asked[i]); errs[i] == nil {
 			times[found[i].ID]++
 		} else if named(&asked[i]) && twice[deletionKey(&asked[i])] {
 			errs[i] = errDeletedTwice()
@@ -51,7 +51,7 @@ func (a *API) deleteTopics(c *call, req *kmsg.DeleteTopicsRequest) kmsg.Response
 			r.Topic, r.TopicID = &t.Name, t.ID
 			if times[t.ID] > 1 {
 				errs[i] = errDeletedTwice()
-			} else {
+			} else if errs[i] = authorizeDeletion(c, acl.Delete, t.Name); errs[i] == nil {
 				errs[i] = a.topics.Delete(c.ctx, t)
 			}
 		}
@@ -68,7 +68,7 @@ func errDeletedTwice() error {
 	return refuse(kerr.InvalidRequest, "The topic was named more than once, by its name or its id.")
 }
 
-func (a *API) findForDeletion(ctx context.Context, t *kmsg.DeleteTopicsRequestTopic) (*metadata.Topic, error) {
+func (a *API) findForDeletion(c *call, t *kmsg.DeleteTopicsRequestTopic) (*metadata.Topic, error) {
 	byID := t.TopicID != [16]byte{}
 	switch {
 	case t.Topic == nil && !byID:
@@ -76,9 +76,28 @@ func (a *API) findForDeletion(ctx context.Context, t *kmsg.DeleteTopicsRequestTo
 	case t.Topic != nil && byID:
 		return nil, refuse(kerr.InvalidRequest, "You may not specify both topic name and topic id.")
 	case byID:
-		return a.topics.TopicByID(ctx, t.TopicID)
+		found, err := a.topics.TopicByID(c.ctx, t.TopicID)
+		if err == nil && !c.allowed(acl.Topic, found.Name) {
+			err = authorizeDeletion(c, acl.Describe, found.Name)
+		}
+		if err != nil {
+			return nil, err
+		}
+		return found, nil
 	}
-	return a.topics.Topic(ctx, *t.Topic)
+	if err := authorizeDeletion(c, acl.Describe, *t.Topic); err != nil {
+		return nil, err
+	}
+	return a.topics.Topic(c.ctx, *t.Topic)
+}
+
+// authorizeDeletion checks one step of a deletion: DESCRIBE to learn whether the topic exists, then DELETE. DELETE on the
+// cluster replaces both.
+func authorizeDeletion(c *call, op acl.Operation, topic string) error {
+	if c.allowed(acl.Cluster, acl.ClusterName) {
+		return nil
+	}
+	return c.require(op, acl.Topic, topic)
 }
 
 func named(t *kmsg.DeleteTopicsRequestTopic) bool { return t.Topic != nil || t.TopicID != [16]byte{} }

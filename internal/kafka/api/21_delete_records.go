@@ -23,7 +23,7 @@ func (a *API) deleteRecords(c *call, req *kmsg.DeleteRecordsRequest) kmsg.Respon
 		t, out := &req.Topics[i], &resp.Topics[i]
 		out.Topic = t.Topic
 		out.Partitions = make([]kmsg.DeleteRecordsResponseTopicPartition, len(t.Partitions))
-		view, err := a.topicByName(c.ctx, t.Topic)
+		view, err := a.viewByName(c, t.Topic)
 		if err == nil && view.Compact && !view.Delete {
 			err = refuse(kerr.PolicyViolation, "topic %q is compacted only", t.Topic)
 		}

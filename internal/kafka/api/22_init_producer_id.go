@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // InitProducerId (key 22), versions 0 to 5, for idempotent producers (KIP-98). v3 may name an id and epoch to go on from
@@ -19,8 +21,9 @@ func (a *API) initProducerID(c *call, req *kmsg.InitProducerIDRequest) kmsg.Resp
 	id, err := a.newProducerID(c, req)
 	if err != nil {
 		a.failed(c, "init_producer_id", err)
-		// The answer has no place for the reason.
-		c.log().Warn("refusing a producer", "error", err)
+		if !isDenied(err) { // the response has no place for the reason, and denials are logged already
+			c.log().Warn("refusing a producer", "error", err)
+		}
 		resp.ErrorCode = errorCode(err)
 		return resp
 	}
@@ -29,6 +32,9 @@ func (a *API) initProducerID(c *call, req *kmsg.InitProducerIDRequest) kmsg.Resp
 }
 
 func (a *API) newProducerID(c *call, req *kmsg.InitProducerIDRequest) (int64, error) {
+	if err := authorizeProducer(c, req.TransactionalID); err != nil {
+		return 0, err
+	}
 	switch {
 	case req.TransactionalID != nil && *req.TransactionalID == "":
 		return 0, refuse(kerr.InvalidRequest, "transactional id is empty")
@@ -45,4 +51,15 @@ func (a *API) newProducerID(c *call, req *kmsg.InitProducerIDRequest) (int64, er
 	// set back. Two brokers would have to draw the same bits in the same ms.
 	bits := uint64(a.now().UnixMilli())<<24 | uint64(binary.BigEndian.Uint16(random[:]))<<8 | uint64(random[2])
 	return int64(bits & (1<<63 - 1)), nil
+}
+
+// authorizeProducer lets whoever may write to any topic be an idempotent producer (KIP-679).
+func authorizeProducer(c *call, transactionalID *string) error {
+	switch {
+	case transactionalID != nil:
+		return c.authorize(acl.TransactionalID, *transactionalID)
+	case c.access.AllowsAny(c.route.needs.on(acl.Topic), acl.Topic):
+		return nil
+	}
+	return c.authorize(acl.Cluster, acl.ClusterName)
 }

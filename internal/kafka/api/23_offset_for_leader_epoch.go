@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/security/acl"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
@@ -14,12 +15,15 @@ import (
 func (a *API) offsetForLeaderEpoch(c *call, req *kmsg.OffsetForLeaderEpochRequest) kmsg.Response {
 	resp := kmsg.NewPtrOffsetForLeaderEpochResponse()
 	resp.Topics = make([]kmsg.OffsetForLeaderEpochResponseTopic, len(req.Topics))
+	if c.allowed(acl.Cluster, acl.ClusterName) { // followers need no ACLs on topics
+		c.access = acl.Access{}
+	}
 	var work []func()
 	for i := range req.Topics {
 		t, out := &req.Topics[i], &resp.Topics[i]
 		out.Topic = t.Topic
 		out.Partitions = make([]kmsg.OffsetForLeaderEpochResponseTopicPartition, len(t.Partitions))
-		view, err := a.topicByName(c.ctx, t.Topic)
+		view, err := a.viewByName(c, t.Topic)
 		for j := range t.Partitions {
 			in, to := &t.Partitions[j], &out.Partitions[j]
 			work = append(work, func() { *to = a.endOfEpoch(c, view, in, err) })

@@ -9,16 +9,22 @@ import (
 // has one.
 
 func (a *API) writeTxnMarkers(c *call, req *kmsg.WriteTxnMarkersRequest) kmsg.Response {
+	return markerResults(req, func(topic string, p int32) error {
+		if _, err := a.existingPartition(c.ctx, topic, p); err != nil {
+			return err
+		}
+		return kerr.InvalidTxnState
+	})
+}
+
+func markerResults(req *kmsg.WriteTxnMarkersRequest, write func(topic string, p int32) error) kmsg.Response {
 	resp := kmsg.NewPtrWriteTxnMarkersResponse()
 	for _, m := range req.Markers {
 		marker := kmsg.WriteTxnMarkersResponseMarker{ProducerID: m.ProducerID}
 		for _, t := range m.Topics {
 			topic := kmsg.WriteTxnMarkersResponseMarkerTopic{Topic: t.Topic}
 			for _, p := range t.Partitions {
-				_, err := a.existingPartition(c.ctx, t.Topic, p)
-				if err == nil {
-					err = kerr.InvalidTxnState
-				}
+				err := write(t.Topic, p)
 				topic.Partitions = append(topic.Partitions, kmsg.WriteTxnMarkersResponseMarkerTopicPartition{Partition: p, ErrorCode: errorCode(err)})
 			}
 			marker.Topics = append(marker.Topics, topic)

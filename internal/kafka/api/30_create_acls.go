@@ -1,14 +1,49 @@
 package api
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"cmp"
+	"fmt"
 
-// CreateAcls (key 30), versions 1 to 3. There is no access control in this version: answered as Kafka does without an
-// authorizer.
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-func (a *API) createACLs(_ *call, req *kmsg.CreateACLsRequest) kmsg.Response {
+	"github.com/korvet-io/korvet/internal/security/acl"
+)
+
+// CreateAcls (key 30), versions 1 to 3. The valid ACLs of a request are stored together, and all brokers apply them before the
+// response.
+
+func (a *API) createACLs(c *call, req *kmsg.CreateACLsRequest) kmsg.Response {
+	if a.acls == nil {
+		return failedEntries(req, errorCode(errNoAuthorizer), errorMessage(errNoAuthorizer))
+	}
+	var valid []acl.Binding
+	invalid := make([]error, len(req.Creations))
+	for i, in := range req.Creations {
+		b := acl.Binding{
+			Pattern:   acl.Pattern{Resource: in.ResourceType, Type: in.ResourcePatternType, Name: in.ResourceName},
+			Principal: in.Principal, Host: in.Host, Operation: in.Operation, Permission: in.PermissionType,
+		}
+		if invalid[i] = b.Validate(); invalid[i] == nil {
+			valid = append(valid, b)
+		}
+	}
+	stored := a.acls.Create(c.ctx, valid)
+	if stored == nil {
+		a.aclsChanged(c, "created ACLs", valid)
+	}
 	resp := kmsg.NewPtrCreateACLsResponse()
-	for range req.Creations {
-		resp.Results = append(resp.Results, kmsg.CreateACLsResponseResult{ErrorCode: errorCode(errNoAuthorizer), ErrorMessage: errorMessage(errNoAuthorizer)})
+	for _, err := range invalid {
+		err = cmp.Or(err, stored)
+		resp.Results = append(resp.Results, kmsg.CreateACLsResponseResult{ErrorCode: errorCode(err), ErrorMessage: errorMessage(err)})
 	}
 	return resp
+}
+
+// aclsChanged logs a change with its first ACLs and waits for the other brokers.
+func (a *API) aclsChanged(c *call, what string, changed []acl.Binding) {
+	const logged = 10
+	if n := len(changed); n > 0 {
+		c.log().Info(what, "principal", c.req.Conn.Caller.Principal.String(), "count", n, "acls", fmt.Sprint(changed[:min(n, logged)]))
+		a.cluster.AwaitPropagation(c.ctx)
+	}
 }

@@ -30,7 +30,7 @@ func (a *API) describeConfigs(c *call, req *kmsg.DescribeConfigsRequest) kmsg.Re
 		asked := &req.Resources[i]
 		r := kmsg.NewDescribeConfigsResponseResource()
 		r.ResourceType, r.ResourceName = asked.ResourceType, asked.ResourceName
-		list, err := a.describeOnce(c.ctx, asked, seen)
+		list, err := a.describeOnce(c, asked, seen)
 		r.ErrorCode, r.ErrorMessage = errorCode(err), errorMessage(err)
 		r.Configs = list.only(asked.ConfigNames)
 		if !req.IncludeSynonyms {
@@ -61,7 +61,7 @@ func (l configs) without(drop func(*kmsg.DescribeConfigsResponseResourceConfig))
 
 // describeOnce describes a resource unless the request named it before, which only a request made to cost memory does, or
 // names too many.
-func (a *API) describeOnce(ctx context.Context, r *kmsg.DescribeConfigsRequestResource, seen map[string]bool) (configs, error) {
+func (a *API) describeOnce(c *call, r *kmsg.DescribeConfigsRequestResource, seen map[string]bool) (configs, error) {
 	key := resourceKey(r.ResourceType, r.ResourceName)
 	if seen[key] {
 		return nil, errResourceTwice()
@@ -70,7 +70,10 @@ func (a *API) describeOnce(ctx context.Context, r *kmsg.DescribeConfigsRequestRe
 		return nil, refuse(kerr.InvalidRequest, "More than %d resources in one request.", maxDescribedResources)
 	}
 	seen[key] = true
-	return a.describeResource(ctx, r)
+	if err := c.authorizeConfigs(r.ResourceType, r.ResourceName); err != nil {
+		return nil, err
+	}
+	return a.describeResource(c.ctx, r)
 }
 
 func (a *API) describeResource(ctx context.Context, r *kmsg.DescribeConfigsRequestResource) (configs, error) {

@@ -19,7 +19,7 @@ func (a *API) alterConfigs(c *call, req *kmsg.AlterConfigsRequest) kmsg.Response
 		var err error
 		if twice[resourceKey(change.kind, change.name)] {
 			err = errResourceTwice()
-		} else {
+		} else if err = c.authorizeConfigs(change.kind, change.name); err == nil {
 			err = a.changeConfigs(c.ctx, change, req.ValidateOnly)
 		}
 		r := kmsg.NewAlterConfigsResponseResource()

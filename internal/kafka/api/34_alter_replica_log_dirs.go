@@ -13,12 +13,16 @@ import (
 // any other one does not exist.
 
 func (a *API) alterReplicaLogDirs(c *call, req *kmsg.AlterReplicaLogDirsRequest) kmsg.Response {
+	return moveResults(req, func(dir, topic string, p int32) error { return a.moveToDir(c.ctx, dir, topic, p) })
+}
+
+func moveResults(req *kmsg.AlterReplicaLogDirsRequest, move func(dir, topic string, p int32) error) kmsg.Response {
 	resp := kmsg.NewPtrAlterReplicaLogDirsResponse()
 	for _, d := range req.Dirs {
 		for _, t := range d.Topics {
 			topic := kmsg.AlterReplicaLogDirsResponseTopic{Topic: t.Topic}
 			for _, p := range t.Partitions {
-				err := a.moveToDir(c.ctx, d.Dir, t.Topic, p)
+				err := move(d.Dir, t.Topic, p)
 				topic.Partitions = append(topic.Partitions, kmsg.AlterReplicaLogDirsResponseTopicPartition{Partition: p, ErrorCode: errorCode(err)})
 			}
 			resp.Topics = append(resp.Topics, topic)

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // CreatePartitions (key 37), versions 0 to 3 (KIP-195).
@@ -24,7 +25,7 @@ func (a *API) createPartitions(c *call, req *kmsg.CreatePartitionsRequest) kmsg.
 			}
 			answered[t.Topic] = true
 			err = refuse(kerr.InvalidRequest, "Duplicate topic name.")
-		} else {
+		} else if err = c.authorize(acl.Topic, t.Topic); err == nil {
 			err = a.addPartitions(c.ctx, t, req.ValidateOnly)
 		}
 		r := kmsg.NewCreatePartitionsResponseTopic()

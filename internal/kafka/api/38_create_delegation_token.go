@@ -5,17 +5,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// CreateDelegationToken (key 38), versions 1 to 3 (KIP-48). Tokens are for clients that have logged in, which they cannot
-// in this version: answered as Kafka does on a listener without SASL.
+// CreateDelegationToken (key 38), versions 1 to 3 (KIP-48). There are no tokens: answered as Kafka does without a secret key
+// for them.
 
-func (a *API) createDelegationToken(_ *call, _ *kmsg.CreateDelegationTokenRequest) kmsg.Response {
+func (a *API) createDelegationToken(c *call, _ *kmsg.CreateDelegationTokenRequest) kmsg.Response {
 	resp := kmsg.NewPtrCreateDelegationTokenResponse()
-	resp.ErrorCode = kerr.DelegationTokenRequestNotAllowed.Code
-	resp.PrincipalType, resp.PrincipalName = anonymousType, anonymousName
-	resp.TokenRequesterPrincipalType, resp.TokenRequesterPrincipalName = anonymousType, anonymousName
+	resp.ErrorCode = noTokensCode(c)
+	resp.PrincipalType, resp.PrincipalName = "User", c.req.Conn.Caller.Principal.Name()
+	resp.TokenRequesterPrincipalType, resp.TokenRequesterPrincipalName = resp.PrincipalType, resp.PrincipalName
 	resp.IssueTimestamp, resp.ExpiryTimestamp, resp.MaxTimestamp = -1, -1, -1
 	return resp
 }
 
-// The principal of clients that did not log in.
-const anonymousType, anonymousName = "User", "ANONYMOUS"
+func noTokensCode(c *call) int16 {
+	if c.req.Conn.Caller.Principal.IsAnonymous() {
+		return kerr.DelegationTokenRequestNotAllowed.Code
+	}
+	return kerr.DelegationTokenAuthDisabled.Code
+}

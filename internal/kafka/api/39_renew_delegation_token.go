@@ -1,14 +1,13 @@
 package api
 
 import (
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// RenewDelegationToken (key 39), versions 1 to 2: answered as Kafka does on a listener without SASL.
+// RenewDelegationToken (key 39), versions 1 to 2: answered as Kafka does without a secret key for tokens.
 
-func (a *API) renewDelegationToken(_ *call, _ *kmsg.RenewDelegationTokenRequest) kmsg.Response {
+func (a *API) renewDelegationToken(c *call, _ *kmsg.RenewDelegationTokenRequest) kmsg.Response {
 	resp := kmsg.NewPtrRenewDelegationTokenResponse()
-	resp.ErrorCode, resp.ExpiryTimestamp = kerr.DelegationTokenRequestNotAllowed.Code, -1
+	resp.ErrorCode, resp.ExpiryTimestamp = noTokensCode(c), -1
 	return resp
 }

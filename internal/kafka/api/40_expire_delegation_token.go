@@ -1,14 +1,13 @@
 package api
 
 import (
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ExpireDelegationToken (key 40), versions 1 to 2: answered as Kafka does on a listener without SASL.
+// ExpireDelegationToken (key 40), versions 1 to 2: answered as Kafka does without a secret key for tokens.
 
-func (a *API) expireDelegationToken(_ *call, _ *kmsg.ExpireDelegationTokenRequest) kmsg.Response {
+func (a *API) expireDelegationToken(c *call, _ *kmsg.ExpireDelegationTokenRequest) kmsg.Response {
 	resp := kmsg.NewPtrExpireDelegationTokenResponse()
-	resp.ErrorCode, resp.ExpiryTimestamp = kerr.DelegationTokenRequestNotAllowed.Code, -1
+	resp.ErrorCode, resp.ExpiryTimestamp = noTokensCode(c), -1
 	return resp
 }

@@ -1,6 +1,10 @@
 package api
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/security/acl"
+)
 
 // DeleteGroups (key 42), versions 0 to 3 (KIP-229): groups without members, with their offsets. v3 messages (KIP-1043).
 
@@ -11,7 +15,11 @@ func (a *API) deleteGroups(c *call, req *kmsg.DeleteGroupsRequest) kmsg.Response
 	eachInParallel(names, func(i int, name string) {
 		r := kmsg.NewDeleteGroupsResponseGroup()
 		r.Group = name
-		if err := a.groupAdmin.Delete(c.ctx, name); err != nil {
+		err := c.authorize(acl.Group, name)
+		if err == nil {
+			err = a.groupAdmin.Delete(c.ctx, name)
+		}
+		if err != nil {
 			a.groupFailed(c, "delete_groups", err)
 			r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 		} else {

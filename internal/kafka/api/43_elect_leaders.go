@@ -14,19 +14,19 @@ import (
 const preferredElection, uncleanElection = 0, 1
 
 func (a *API) electLeaders(c *call, req *kmsg.ElectLeadersRequest) kmsg.Response {
-	resp := kmsg.NewPtrElectLeadersResponse()
-	var invalid error
 	if req.ElectionType != preferredElection && req.ElectionType != uncleanElection {
-		invalid = refuse(kerr.InvalidRequest, "Unknown election type %d", req.ElectionType)
-		resp.ErrorCode = errorCode(invalid)
+		invalid := refuse(kerr.InvalidRequest, "Unknown election type %d", req.ElectionType)
+		return electionResults(req, errorCode(invalid), func(string, int32) error { return invalid })
 	}
+	return electionResults(req, 0, func(topic string, p int32) error { return a.electionNeeded(c.ctx, topic, p) })
+}
+
+func electionResults(req *kmsg.ElectLeadersRequest, code int16, elect func(topic string, p int32) error) kmsg.Response {
+	resp := &kmsg.ElectLeadersResponse{ErrorCode: code}
 	for _, t := range req.Topics {
 		topic := kmsg.ElectLeadersResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
-			err := invalid
-			if err == nil {
-				err = a.electionNeeded(c.ctx, t.Topic, p)
-			}
+			err := elect(t.Topic, p)
 			topic.Partitions = append(topic.Partitions, kmsg.ElectLeadersResponseTopicPartition{
 				Partition: p, ErrorCode: errorCode(err), ErrorMessage: errorMessage(err),
 			})

@@ -13,12 +13,16 @@ import (
 // copies are Redis's business: only what is the case already is accepted, and what Kafka refuses is refused as there.
 
 func (a *API) alterPartitionReassignments(c *call, req *kmsg.AlterPartitionAssignmentsRequest) kmsg.Response {
+	return reassignmentResults(req, func(topic string, p int32, replicas []int32) error { return a.reassign(c.ctx, topic, p, replicas) })
+}
+
+func reassignmentResults(req *kmsg.AlterPartitionAssignmentsRequest, reassign func(topic string, p int32, replicas []int32) error) *kmsg.AlterPartitionAssignmentsResponse {
 	resp := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	resp.AllowReplicationFactorChange = req.AllowReplicationFactorChange
 	for _, t := range req.Topics {
 		topic := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
-			err := a.reassign(c.ctx, t.Topic, p.Partition, p.Replicas)
+			err := reassign(t.Topic, p.Partition, p.Replicas)
 			topic.Partitions = append(topic.Partitions, kmsg.AlterPartitionAssignmentsResponseTopicPartition{
 				Partition: p.Partition, ErrorCode: errorCode(err), ErrorMessage: errorMessage(err),
 			})

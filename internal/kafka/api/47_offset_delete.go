@@ -5,12 +5,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/coordinator"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // OffsetDelete (key 47), version 0 (KIP-496): offsets of topics that no member is subscribed to.
 
 func (a *API) offsetDelete(c *call, req *kmsg.OffsetDeleteRequest) kmsg.Response {
 	resp := kmsg.NewPtrOffsetDeleteResponse()
+	if err := c.authorize(acl.Group, req.Group); err != nil {
+		resp.ErrorCode = errorCode(err)
+		return resp
+	}
 	resp.Topics = make([]kmsg.OffsetDeleteResponseTopic, len(req.Topics))
 	var partitions []coordinator.TopicPartition
 	var asked []*kmsg.OffsetDeleteResponseTopicPartition
@@ -18,7 +23,7 @@ func (a *API) offsetDelete(c *call, req *kmsg.OffsetDeleteRequest) kmsg.Response
 		in, out := &req.Topics[i], &resp.Topics[i]
 		out.Topic = in.Topic
 		out.Partitions = make([]kmsg.OffsetDeleteResponseTopicPartition, len(in.Partitions))
-		t, err := a.namedTopic(c.ctx, false, in.Topic, [16]byte{})
+		t, err := a.authorizedTopic(c, false, in.Topic, [16]byte{})
 		for j := range in.Partitions {
 			p, to := in.Partitions[j].Partition, &out.Partitions[j]
 			to.Partition = p

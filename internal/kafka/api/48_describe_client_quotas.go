@@ -1,21 +1,67 @@
 package api
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/security/quota"
 )
 
-// DescribeClientQuotas (key 48), versions 0 to 1 (KIP-546). There are no quotas in this version: none is set. Filters are
-// checked as Kafka checks them.
+// DescribeClientQuotas (key 48), versions 0 to 1 (KIP-546).
 
-func (a *API) describeClientQuotas(_ *call, req *kmsg.DescribeClientQuotasRequest) kmsg.Response {
-	resp := kmsg.NewPtrDescribeClientQuotasResponse()
+// The types of quota entities.
+const userEntity, clientEntity, ipEntity = "user", "client-id", "ip"
+
+func (a *API) describeClientQuotas(c *call, req *kmsg.DescribeClientQuotasRequest) kmsg.Response {
+	var all map[quota.Entity]map[quota.Kind]float64
 	err := checkQuotaFilter(req.Components)
-	resp.ErrorCode, resp.ErrorMessage = errorCode(err), errorMessage(err)
 	if err == nil {
-		resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{} // null goes with an error
+		all, err = a.quotas.List(c.ctx)
+	}
+	if err != nil {
+		return failedWhole(req, errorCode(err), errorMessage(err))
+	}
+	resp := kmsg.NewPtrDescribeClientQuotasResponse()
+	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{} // null goes with an error
+	for entity, values := range all {
+		entry := kmsg.DescribeClientQuotasResponseEntry{Entity: entityParts(entity)}
+		if !matchesQuotaFilter(entry.Entity, req) {
+			continue
+		}
+		for _, kind := range slices.Sorted(maps.Keys(values)) {
+			entry.Values = append(entry.Values, kmsg.DescribeClientQuotasResponseEntryValue{Key: string(kind), Value: values[kind]})
+		}
+		resp.Entries = append(resp.Entries, entry)
 	}
 	return resp
+}
+
+type entityPart = kmsg.DescribeClientQuotasResponseEntryEntity
+
+// entityParts encodes an entity. A null name is the default.
+func entityParts(e quota.Entity) (parts []entityPart) {
+	if e.User.Present() {
+		parts = append(parts, entityPart{Type: userEntity, Name: given(e.User.Name)})
+	}
+	if e.Client.Present() {
+		parts = append(parts, entityPart{Type: clientEntity, Name: given(e.Client.Name)})
+	}
+	return parts
+}
+
+func matchesQuotaFilter(parts []entityPart, req *kmsg.DescribeClientQuotasRequest) bool {
+	for _, c := range req.Components {
+		if !slices.ContainsFunc(parts, func(p entityPart) bool {
+			sameName := (p.Name == nil) == (c.MatchType == kmsg.QuotasMatchTypeDefault) && text(p.Name) == text(c.Match)
+			return p.Type == c.EntityType && (c.MatchType == kmsg.QuotasMatchTypeAny || sameName)
+		}) {
+			return false
+		}
+	}
+	return !req.Strict || len(parts) == len(req.Components)
 }
 
 func checkQuotaFilter(components []kmsg.DescribeClientQuotasRequestComponent) error {
@@ -30,11 +76,18 @@ func checkQuotaFilter(components []kmsg.DescribeClientQuotasRequestComponent) er
 			return refuse(kerr.UnsupportedVersion, "Custom entity type '%s' not supported", c.EntityType)
 		case c.MatchType < kmsg.QuotasMatchTypeExact || c.MatchType > kmsg.QuotasMatchTypeAny:
 			return refuse(kerr.InvalidRequest, "Unexpected match type: %d", c.MatchType)
+		case (c.Match != nil) != (c.MatchType == kmsg.QuotasMatchTypeExact):
+			return refuse(kerr.InvalidRequest, "A match string is needed for an exact match, and only for that")
 		}
 		seen[c.EntityType] = true
+	}
+	if seen[ipEntity] && len(seen) > 1 {
+		return errIPCombined
 	}
 	return nil
 }
 
 // isQuotaEntity tells the kinds of clients that quotas may be for.
-func isQuotaEntity(kind string) bool { return kind == "user" || kind == "client-id" || kind == "ip" }
+func isQuotaEntity(kind string) bool {
+	return kind == userEntity || kind == clientEntity || kind == ipEntity
+}

@@ -1,61 +1,91 @@
 package api
 
 import (
-	"slices"
+	"cmp"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/security/quota"
 )
 
-// AlterClientQuotas (key 49), versions 0 to 1 (KIP-546). A quota that is stored and not enforced would be a lie, so setting
-// one is refused. Removing one that is not set succeeds, as in Kafka.
+// AlterClientQuotas (key 49), versions 0 to 1 (KIP-546). The valid entries of a request are stored together. Quotas on
+// connections and controller mutations are not enforced, so setting one is refused. Removing an unset quota succeeds.
 
-func (a *API) alterClientQuotas(_ *call, req *kmsg.AlterClientQuotasRequest) kmsg.Response {
+var errIPCombined = refuse(kerr.InvalidRequest, "Invalid quota entity combination, IP entity should not be combined with User or ClientId")
+
+func (a *API) alterClientQuotas(c *call, req *kmsg.AlterClientQuotasRequest) kmsg.Response {
+	var valid []quota.Change
+	invalid := make([]error, len(req.Entries))
+	for i := range req.Entries {
+		changes, err := quotaChanges(&req.Entries[i])
+		valid, invalid[i] = append(valid, changes...), err
+	}
+	var stored error
+	if len(valid) > 0 && !req.ValidateOnly {
+		stored = a.quotas.Alter(c.ctx, valid)
+	}
 	resp := kmsg.NewPtrAlterClientQuotasResponse()
-	for _, asked := range req.Entries {
-		err := alterQuota(&asked)
-		entry := kmsg.AlterClientQuotasResponseEntry{ErrorCode: errorCode(err), ErrorMessage: errorMessage(err)}
-		for _, e := range asked.Entity {
-			entry.Entity = append(entry.Entity, kmsg.AlterClientQuotasResponseEntryEntity{Type: e.Type, Name: e.Name})
-		}
-		resp.Entries = append(resp.Entries, entry)
+	for i, err := range invalid {
+		err = cmp.Or(err, stored)
+		resp.Entries = append(resp.Entries, alteredQuota(&req.Entries[i], errorCode(err), errorMessage(err)))
 	}
 	return resp
 }
 
-func alterQuota(asked *kmsg.AlterClientQuotasRequestEntry) error {
-	if len(asked.Entity) == 0 {
-		return refuse(kerr.InvalidRequest, "Invalid empty client quota entity")
-	}
-	ip := false
+func alteredQuota(asked *kmsg.AlterClientQuotasRequestEntry, code int16, message *string) kmsg.AlterClientQuotasResponseEntry {
+	entry := kmsg.AlterClientQuotasResponseEntry{ErrorCode: code, ErrorMessage: message}
 	for _, e := range asked.Entity {
-		if !isQuotaEntity(e.Type) {
-			return refuse(kerr.InvalidRequest, "Unhandled client quota entity type: %s", e.Type)
-		}
-		if e.Name != nil && *e.Name == "" {
-			return refuse(kerr.InvalidRequest, "Empty %s not supported", e.Type)
-		}
-		ip = ip || e.Type == "ip"
+		entry.Entity = append(entry.Entity, kmsg.AlterClientQuotasResponseEntryEntity{Type: e.Type, Name: e.Name})
 	}
-	if ip && len(asked.Entity) > 1 {
-		return refuse(kerr.InvalidRequest, "Invalid quota entity combination, IP entity should not be combined with User or ClientId")
-	}
-	for _, op := range asked.Ops {
-		if !slices.Contains(quotaKeys(ip), op.Key) {
-			return refuse(kerr.InvalidRequest, "Invalid configuration key %s", op.Key)
-		}
-	}
-	for _, op := range asked.Ops {
-		if !op.Remove {
-			return notSupported("Client quotas are not enforced in this version, so none can be set: " + op.Key)
-		}
-	}
-	return nil
+	return entry
 }
 
-func quotaKeys(ip bool) []string {
-	if ip {
-		return []string{"connection_creation_rate"}
+func quotaChanges(asked *kmsg.AlterClientQuotasRequestEntry) (changes []quota.Change, err error) {
+	entity, ip, err := quotaEntity(asked.Entity)
+	if err != nil {
+		return nil, err
 	}
-	return []string{"producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate"}
+	twice := repeated(asked.Ops, func(op *kmsg.AlterClientQuotasRequestEntryOp) string { return op.Key })
+	for _, op := range asked.Ops {
+		switch kind := quota.Kind(op.Key); {
+		case twice[op.Key]:
+			return nil, refuse(kerr.InvalidRequest, "Duplicate quota key %s", op.Key)
+		case ip && op.Key == "connection_creation_rate", !ip && op.Key == "controller_mutation_rate":
+			if !op.Remove {
+				return nil, notSupported("This quota is not enforced, so it cannot be set: " + op.Key)
+			}
+		case ip || !kind.Known():
+			return nil, refuse(kerr.InvalidRequest, "Invalid configuration key %s", op.Key)
+		case op.Remove:
+			changes = append(changes, quota.Change{Entity: entity, Kind: kind})
+		default:
+			if err := kind.Validate(op.Value); err != nil {
+				return nil, err
+			}
+			changes = append(changes, quota.Change{Entity: entity, Kind: kind, Value: op.Value})
+		}
+	}
+	return changes, nil
+}
+
+// quotaEntity decodes an entity. ip reports one for an address, which leaves e empty.
+func quotaEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) (e quota.Entity, ip bool, err error) {
+	for _, part := range parts {
+		switch s := (quota.Selector{Name: text(part.Name), Default: part.Name == nil}); {
+		case !isQuotaEntity(part.Type):
+			return e, false, refuse(kerr.InvalidRequest, "Unhandled client quota entity type: %s", part.Type)
+		case !s.Present():
+			return e, false, refuse(kerr.InvalidRequest, "Empty %s not supported", part.Type)
+		case part.Type == userEntity:
+			e.User = s
+		case part.Type == clientEntity:
+			e.Client = s
+		case len(parts) > 1:
+			return e, false, errIPCombined
+		default:
+			return e, true, nil
+		}
+	}
+	return e, false, e.Validate()
 }

@@ -1,12 +1,11 @@
 package api
 
 import (
-	"context"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security/acl"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
@@ -26,7 +25,7 @@ func (a *API) describeProducers(c *call, req *kmsg.DescribeProducersRequest) kms
 			var list []partition.ProducerState
 			err := refuse(kerr.InvalidRequest, "More than %d partitions in one request.", maxProducerPartitions)
 			if asked++; asked <= maxProducerPartitions {
-				list, err = a.producersOf(c.ctx, t.Topic, p)
+				list, err = a.producersOf(c, t.Topic, p)
 			}
 			out.ErrorCode, out.ErrorMessage = errorCode(err), errorMessage(err)
 			for _, s := range list {
@@ -42,13 +41,16 @@ func (a *API) describeProducers(c *call, req *kmsg.DescribeProducersRequest) kms
 	return resp
 }
 
-func (a *API) producersOf(ctx context.Context, topic string, p int32) ([]partition.ProducerState, error) {
-	view, err := a.existingPartition(ctx, topic, p)
+func (a *API) producersOf(c *call, topic string, p int32) ([]partition.ProducerState, error) {
+	if err := c.authorize(acl.Topic, topic); err != nil {
+		return nil, err
+	}
+	view, err := a.existingPartition(c.ctx, topic, p)
 	if err != nil {
 		return nil, err
 	}
 	if id, ok := metadata.Leader(a.cluster.Nodes(), view.ID, p); !ok || id != a.cluster.Self().ID {
 		return nil, kerr.NotLeaderForPartition
 	}
-	return a.logs.Producers(ctx, view.ref(p))
+	return a.logs.Producers(c.ctx, view.ref(p))
 }

@@ -1,12 +1,14 @@
 package api
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // ConsumerGroupHeartbeat (key 68), versions 0 and 1 (KIP-848). v0 members may let the broker make their id; v1 members bring
@@ -21,9 +23,9 @@ const (
 
 func (a *API) consumerGroupHeartbeat(c *call, req *kmsg.ConsumerGroupHeartbeatRequest, answer func(kmsg.Response)) {
 	done := func(r group.HeartbeatResponse) { answer(a.consumerBeaten(c, r)) }
-	err := checkConsumerHeartbeat(c.version(), req)
+	err := c.authorize(acl.Group, req.Group)
 	if err == nil {
-		err = a.checkMemberSize(subscriptionSize(req))
+		err = cmp.Or(c.authorizeTopics(req.SubscribedTopicNames), checkConsumerHeartbeat(c.version(), req), a.checkMemberSize(subscriptionSize(req)))
 	}
 	if err != nil {
 		done(group.HeartbeatResponse{Err: err})
@@ -90,6 +92,9 @@ func consumerHeartbeatRequest(c *call, req *kmsg.ConsumerGroupHeartbeatRequest) 
 		Assignor:     req.ServerAssignor,
 		Client:       clientOf(c),
 		MintMemberID: c.version() == 0,
+	}
+	if !c.access.Unrestricted() {
+		beat.Filter = c.access
 	}
 	if req.SubscribedTopicNames != nil {
 		beat.Topics = &req.SubscribedTopicNames

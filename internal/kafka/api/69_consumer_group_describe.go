@@ -2,10 +2,12 @@ package api
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // ConsumerGroupDescribe (key 69), versions 0 and 1, for groups of the consumer protocol (KIP-848). v1 tells which members
@@ -25,7 +27,7 @@ func (a *API) consumerGroupDescribe(c *call, req *kmsg.ConsumerGroupDescribeRequ
 	eachInParallel(names, func(i int, name string) {
 		resp.Groups[i] = a.describeConsumerGroup(c, name)
 		if req.IncludeAuthorizedOperations && resp.Groups[i].ErrorCode == 0 {
-			resp.Groups[i].AuthorizedOperations = allGroupOperations
+			resp.Groups[i].AuthorizedOperations = c.access.Operations(acl.Group, name)
 		}
 	})
 	return resp
@@ -34,7 +36,7 @@ func (a *API) consumerGroupDescribe(c *call, req *kmsg.ConsumerGroupDescribeRequ
 func (a *API) describeConsumerGroup(c *call, name string) kmsg.ConsumerGroupDescribeResponseGroup {
 	r := kmsg.NewConsumerGroupDescribeResponseGroup()
 	r.Group = name
-	d, err := a.groupAdmin.Describe(c.ctx, name)
+	d, err := a.authorizedGroup(c, name)
 	if err == nil && d.Type != group.Consumer {
 		err = fmt.Errorf("group %q is not a consumer group: %w", name, group.ErrNotFound)
 	}
@@ -47,8 +49,22 @@ func (a *API) describeConsumerGroup(c *call, name string) kmsg.ConsumerGroupDesc
 	r.Members = make([]kmsg.ConsumerGroupDescribeResponseGroupMember, len(d.Members))
 	for i := range d.Members {
 		r.Members[i] = a.describeConsumer(c, &d.Members[i])
+		if err := authorizeAssignments(c, &r.Members[i]); err != nil {
+			r = kmsg.NewConsumerGroupDescribeResponseGroup()
+			r.Group, r.ErrorCode, r.ErrorMessage = name, errorCode(err), errorMessage(err)
+			break
+		}
 	}
 	return r
+}
+
+// authorizeAssignments checks the topics that a member has or is about to get.
+func authorizeAssignments(c *call, m *kmsg.ConsumerGroupDescribeResponseGroupMember) error {
+	var names []string
+	for _, t := range slices.Concat(m.Assignment.TopicPartitions, m.TargetAssignment.TopicPartitions) {
+		names = append(names, t.Topic)
+	}
+	return c.authorizeTopics(names)
 }
 
 func (a *API) describeConsumer(c *call, m *group.MemberDescription) kmsg.ConsumerGroupDescribeResponseGroupMember {

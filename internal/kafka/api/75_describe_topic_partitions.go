@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // DescribeTopicPartitions (key 75), version 0 (KIP-966): the partitions of topics in the order of their names, in pages.
@@ -18,7 +19,7 @@ const maxDescribedPartitions = 2000
 func (a *API) describeTopicPartitions(c *call, req *kmsg.DescribeTopicPartitionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeTopicPartitionsResponse()
 	if req.Cursor != nil && req.Cursor.Partition < 0 {
-		for _, name := range a.describedNames(req) {
+		for _, name := range a.describedNames(c, req) {
 			resp.Topics = append(resp.Topics, describedTopicFailed(name, refuse(kerr.InvalidRequest, "cursor partition must be valid")))
 		}
 		return resp
@@ -27,7 +28,7 @@ func (a *API) describeTopicPartitions(c *call, req *kmsg.DescribeTopicPartitions
 	nodes := a.cluster.Nodes()
 	var epochs epochFields
 	defer epochs.fill(c.ctx, a.epochs)
-	for _, name := range a.describedNames(req) {
+	for _, name := range a.describedNames(c, req) {
 		from := int32(0)
 		if req.Cursor != nil && name == req.Cursor.Topic {
 			from = req.Cursor.Partition
@@ -36,13 +37,18 @@ func (a *API) describeTopicPartitions(c *call, req *kmsg.DescribeTopicPartitions
 			resp.NextCursor = nextCursor(name, from)
 			return resp
 		}
-		t, err := a.existingTopic(c.ctx, name)
+		var t *metadata.Topic
+		err := c.authorize(acl.Topic, name)
+		if err == nil {
+			t, err = a.existingTopic(c.ctx, name)
+		}
 		if err != nil {
 			resp.Topics = append(resp.Topics, describedTopicFailed(name, err))
 			continue
 		}
 		end := min(int(t.Partitions), int(from)+room)
 		described := a.describePartitions(t, int(from), end, nodes)
+		described.AuthorizedOperations = c.access.Operations(acl.Topic, name)
 		for i := range described.Partitions {
 			epochs.add(t.Name, t.ID, described.Partitions[i].Partition, &described.Partitions[i].LeaderEpoch)
 		}
@@ -57,14 +63,16 @@ func (a *API) describeTopicPartitions(c *call, req *kmsg.DescribeTopicPartitions
 }
 
 // describedNames lists the topics asked for from the cursor on, by name, each once. None asked for are all.
-func (a *API) describedNames(req *kmsg.DescribeTopicPartitionsRequest) []string {
+func (a *API) describedNames(c *call, req *kmsg.DescribeTopicPartitionsRequest) []string {
 	var names []string
 	for i := range req.Topics {
 		names = append(names, req.Topics[i].Topic)
 	}
 	if len(req.Topics) == 0 {
 		for _, t := range a.topics.All() {
-			names = append(names, t.Name)
+			if c.allowed(acl.Topic, t.Name) {
+				names = append(names, t.Name)
+			}
 		}
 	}
 	slices.Sort(names)
@@ -77,7 +85,7 @@ func (a *API) describedNames(req *kmsg.DescribeTopicPartitionsRequest) []string 
 
 func (a *API) describePartitions(t *metadata.Topic, from, end int, nodes []metadata.Node) kmsg.DescribeTopicPartitionsResponseTopic {
 	r := kmsg.NewDescribeTopicPartitionsResponseTopic()
-	r.Topic, r.TopicID, r.IsInternal, r.AuthorizedOperations = &t.Name, t.ID, t.Internal(), allTopicOperations
+	r.Topic, r.TopicID, r.IsInternal = &t.Name, t.ID, t.Internal()
 	for i := from; i < end; i++ {
 		p := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
 		p.Partition = int32(i)

@@ -9,9 +9,10 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/kafka/server"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
-// Deps is what an API needs of the rest of the broker. All fields are required.
+// Deps is what an API needs of the rest of the broker. All fields but ACLs are required.
 type Deps struct {
 	Logs       Logs
 	Tier       Tier
@@ -23,6 +24,8 @@ type Deps struct {
 	GroupAdmin GroupAdmin
 	Configs    DynamicConfigs
 	Loggers    Loggers
+	ACLs       *acl.Authorizer // nil allows everything
+	Quotas     Quotas
 	Schema     *topicconfig.Schema
 	Now        func() time.Time
 	Random     io.Reader // of session and producer ids; safe for concurrent use, as crypto/rand.Reader is
@@ -42,6 +45,8 @@ type API struct {
 	groupAdmin GroupAdmin
 	configs    DynamicConfigs
 	loggers    Loggers
+	acls       *acl.Authorizer
+	quotas     Quotas
 	schema     *topicconfig.Schema
 	now        func() time.Time
 	random     io.Reader
@@ -71,6 +76,8 @@ func New(d Deps, s Settings) *API {
 		groupAdmin: d.GroupAdmin,
 		configs:    d.Configs,
 		loggers:    d.Loggers,
+		acls:       d.ACLs,
+		quotas:     d.Quotas,
 		schema:     d.Schema,
 		now:        d.Now,
 		random:     d.Random,

@@ -3,8 +3,11 @@ package api
 import (
 	"context"
 	"log/slog"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/kafka/server"
+	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/security/quota"
 )
 
 // call is one request on its way: what every handler may know of it beside its body.
@@ -14,6 +17,10 @@ type call struct {
 	req   *server.Request
 	route *route
 	base  *slog.Logger
+
+	access    acl.Access
+	timeMeter *quota.Meter  // of request_percentage; nil without that quota
+	throttle  time.Duration // reported in the response
 }
 
 func (c *call) version() int16 { return c.req.Version }

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/kafka/server"
+	"github.com/korvet-io/korvet/internal/security/quota"
 )
 
 const keyApiVersions = 18
@@ -15,7 +16,7 @@ const keyApiVersions = 18
 // its answer's layout is unknown; only ApiVersions answers every version.
 func (a *API) Serve(ctx context.Context, req *server.Request, reply func(server.Response, error)) {
 	r := a.routes[req.Key]
-	if r == nil {
+	if r == nil || !r.needs.declared() {
 		reply(nil, fmt.Errorf("serve request: unsupported api key %d version %d", req.Key, req.Version))
 		return
 	}
@@ -27,8 +28,26 @@ func (a *API) Serve(ctx context.Context, req *server.Request, reply func(server.
 		reply(nil, fmt.Errorf("serve request: unsupported version %d of %s", req.Version, r.name))
 		return
 	}
-	a.cluster.Revalidate(ctx)
-	r.serve(a, &call{ctx: ctx, req: req, route: r, base: a.log}, reply)
+	c := &call{ctx: ctx, req: req, route: r, base: a.log}
+	if req.Key != keyApiVersions { // it is served before login, when a client must not cause Redis commands
+		if err := a.begin(c); err != nil {
+			reply(nil, err)
+			return
+		}
+	}
+	a.timed(c, func() { r.serve(a, c, reply) })
+}
+
+// begin looks up the caller's rights and quota. Without current ACLs it fails, which closes the connection: clients retry
+// after that, but give up after an authorization error.
+func (a *API) begin(c *call) (err error) {
+	a.cluster.Revalidate(c.ctx)
+	if c.access, err = a.acls.Access(c.ctx, c.req.Conn.Caller); err != nil {
+		return err
+	}
+	c.timeMeter = a.meter(c, quota.Request)
+	a.charge(c, c.timeMeter, 0)
+	return nil
 }
 
 // decode reads a control request's body into req, which aliases the body. The caller has checked its size.

@@ -13,6 +13,8 @@ import (
 	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/security/quota"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
@@ -62,6 +64,13 @@ var errorCodes = []errorKind{
 	{metadata.ErrTooManyConfigs, kerr.PolicyViolation, false},
 	{metadata.ErrSuperseded, kerr.NotLeaderForPartition, true},
 
+	{metadata.ErrStale, kerr.RequestTimedOut, true},
+	{metadata.ErrInvalidHash, kerr.KafkaStorageError, false},
+	{acl.ErrInvalid, kerr.InvalidRequest, false},
+	{acl.ErrTooMany, kerr.PolicyViolation, false},
+	{quota.ErrInvalid, kerr.InvalidRequest, false},
+	{quota.ErrTooMany, kerr.PolicyViolation, false},
+
 	{group.ErrUnknownMember, kerr.UnknownMemberID, false},
 	{group.ErrIllegalGeneration, kerr.IllegalGeneration, false},
 	{group.ErrRebalanceInProgress, kerr.RebalanceInProgress, false},
@@ -96,6 +105,13 @@ var errorCodes = []errorKind{
 	{context.Canceled, kerr.RequestTimedOut, true},
 }
 
+var deniedCodes = map[acl.ResourceType]*kerr.Error{
+	acl.Topic:           kerr.TopicAuthorizationFailed,
+	acl.Group:           kerr.GroupAuthorizationFailed,
+	acl.Cluster:         kerr.ClusterAuthorizationFailed,
+	acl.TransactionalID: kerr.TransactionalIDAuthorizationFailed,
+}
+
 // refusal is an error that names its code itself, with a text for the client.
 type refusal struct {
 	code *kerr.Error
@@ -115,6 +131,9 @@ func classify(err error) (code *kerr.Error, kind *errorKind) {
 	var invalid *topicconfig.InvalidError
 	if errors.As(err, &invalid) {
 		return kerr.InvalidConfig, nil
+	}
+	if denied, ok := errors.AsType[*acl.DeniedError](err); ok {
+		return deniedCodes[denied.Resource], nil
 	}
 	var coded *kerr.Error
 	if errors.As(err, &coded) {

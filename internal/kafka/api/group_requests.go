@@ -8,10 +8,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
-// allGroupOperations is what clients may do with groups where no ACLs are configured, as bits of the operations' numbers.
-const allGroupOperations = 1<<3 | 1<<6 | 1<<8 | 1<<10 | 1<<11
+// authorizedGroup describes a group if the caller may.
+func (a *API) authorizedGroup(c *call, name string) (group.Description, error) {
+	if err := c.authorize(acl.Group, name); err != nil {
+		return group.Description{}, err
+	}
+	return a.groupAdmin.Describe(c.ctx, name)
+}
 
 // text is a string that may be null.
 func text(s *string) string {

@@ -10,4 +10,6 @@ type Metrics interface {
 	Fetched(topic string, bytes int, took time.Duration)
 	// Failed counts an error that a client was answered, by operation (produce, fetch ...) and Kafka's name of the error.
 	Failed(operation, errorType string)
+	// Throttled counts the time for which a client that exceeded a quota is throttled.
+	Throttled(quota string, wait time.Duration)
 }

@@ -7,11 +7,11 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
-// existingPartition finds the topic of a partition that a request names.
+// existingPartition finds the topic of a partition that a request names. The caller has authorized the request.
 func (a *API) existingPartition(ctx context.Context, topic string, p int32) (*topicView, error) {
-	view, err := a.topicByName(ctx, topic)
+	view, err := a.viewOf(a.topics.Topic(ctx, topic))
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("find topic %q: %w", topic, err)
 	}
 	if !view.has(p) {
 		return nil, fmt.Errorf("partition %d of %s, which has %d: %w", p, topic, view.Partitions, partition.ErrUnknownPartition)

@@ -1,9 +1,12 @@
 package api
 
 import (
+	"cmp"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/kafka/server"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // route is one API key: the versions that are served and what serves them.
@@ -12,6 +15,7 @@ type route struct {
 	min, max int16
 	name     string
 	serve    serveFunc
+	needs    needs
 	silent   bool // served and not advertised, as Kafka does with some
 }
 
@@ -29,36 +33,36 @@ type routes map[int16]*route
 // for the coordinator to store something (later), and those that wait for other members (parked).
 func newRoutes() routes {
 	table := []route{
-		{key: 0, min: 0, max: 13, name: "Produce", serve: (*API).produce},
-		{key: 1, min: 4, max: 18, name: "Fetch", serve: (*API).fetch},
-		{key: 2, min: 1, max: 11, name: "ListOffsets", serve: inline((*API).listOffsets)},
-		{key: 3, min: 0, max: 13, name: "Metadata", serve: inline((*API).metadata)},
-		{key: 8, min: 2, max: 10, name: "OffsetCommit", serve: later((*API).offsetCommit)},
-		{key: 9, min: 1, max: 10, name: "OffsetFetch", serve: inline((*API).offsetFetch)},
-		{key: 10, min: 0, max: 6, name: "FindCoordinator", serve: inline((*API).findCoordinator)},
-		{key: 11, min: 0, max: 9, name: "JoinGroup", serve: parked((*API).joinGroup)},
-		{key: 12, min: 0, max: 4, name: "Heartbeat", serve: later((*API).heartbeat)},
-		{key: 13, min: 0, max: 5, name: "LeaveGroup", serve: later((*API).leaveGroup)},
-		{key: 14, min: 0, max: 5, name: "SyncGroup", serve: parked((*API).syncGroup)},
-		{key: 15, min: 0, max: 6, name: "DescribeGroups", serve: inline((*API).describeGroups)},
-		{key: 16, min: 0, max: 5, name: "ListGroups", serve: inline((*API).listGroups)},
-		{key: 18, min: 0, max: 5, name: "ApiVersions", serve: inline((*API).apiVersions)},
-		{key: 19, min: 0, max: 7, name: "CreateTopics", serve: inline((*API).createTopics)},
-		{key: 20, min: 0, max: 6, name: "DeleteTopics", serve: inline((*API).deleteTopics)},
-		{key: 21, min: 0, max: 2, name: "DeleteRecords", serve: inline((*API).deleteRecords)},
-		{key: 22, min: 0, max: 5, name: "InitProducerId", serve: inline((*API).initProducerID)},
-		{key: 23, min: 2, max: 4, name: "OffsetForLeaderEpoch", serve: inline((*API).offsetForLeaderEpoch)},
-		{key: 32, min: 0, max: 4, name: "DescribeConfigs", serve: inline((*API).describeConfigs)},
-		{key: 33, min: 0, max: 2, name: "AlterConfigs", serve: inline((*API).alterConfigs)},
-		{key: 35, min: 0, max: 5, name: "DescribeLogDirs", serve: inline((*API).describeLogDirs)},
-		{key: 37, min: 0, max: 3, name: "CreatePartitions", serve: inline((*API).createPartitions)},
-		{key: 42, min: 0, max: 3, name: "DeleteGroups", serve: inline((*API).deleteGroups)},
-		{key: 44, min: 0, max: 1, name: "IncrementalAlterConfigs", serve: inline((*API).incrementalAlterConfigs)},
-		{key: 47, min: 0, max: 0, name: "OffsetDelete", serve: inline((*API).offsetDelete)},
-		{key: 60, min: 0, max: 2, name: "DescribeCluster", serve: inline((*API).describeCluster)},
-		{key: 68, min: 0, max: 1, name: "ConsumerGroupHeartbeat", serve: later((*API).consumerGroupHeartbeat)},
-		{key: 69, min: 0, max: 1, name: "ConsumerGroupDescribe", serve: inline((*API).consumerGroupDescribe)},
-		{key: 75, min: 0, max: 0, name: "DescribeTopicPartitions", serve: inline((*API).describeTopicPartitions)},
+		{key: 0, min: 0, max: 13, name: "Produce", serve: (*API).produce, needs: needs{topic: acl.Write}},
+		{key: 1, min: 4, max: 18, name: "Fetch", serve: (*API).fetch, needs: needs{topic: acl.Read}},
+		{key: 2, min: 1, max: 11, name: "ListOffsets", serve: inline((*API).listOffsets), needs: needs{topic: acl.Describe}},
+		{key: 3, min: 0, max: 13, name: "Metadata", serve: inline((*API).metadata), needs: needs{topic: acl.Describe}},
+		{key: 8, min: 2, max: 10, name: "OffsetCommit", serve: later((*API).offsetCommit), needs: needs{group: acl.Read, topic: acl.Read}},
+		{key: 9, min: 1, max: 10, name: "OffsetFetch", serve: inline((*API).offsetFetch), needs: needs{group: acl.Describe, topic: acl.Describe}},
+		{key: 10, min: 0, max: 6, name: "FindCoordinator", serve: inline((*API).findCoordinator), needs: needs{group: acl.Describe, txn: acl.Describe}},
+		{key: 11, min: 0, max: 9, name: "JoinGroup", serve: parked((*API).joinGroup), needs: needs{group: acl.Read}},
+		{key: 12, min: 0, max: 4, name: "Heartbeat", serve: later((*API).heartbeat), needs: needs{group: acl.Read}},
+		{key: 13, min: 0, max: 5, name: "LeaveGroup", serve: later((*API).leaveGroup), needs: needs{group: acl.Read}},
+		{key: 14, min: 0, max: 5, name: "SyncGroup", serve: parked((*API).syncGroup), needs: needs{group: acl.Read}},
+		{key: 15, min: 0, max: 6, name: "DescribeGroups", serve: inline((*API).describeGroups), needs: needs{group: acl.Describe}},
+		{key: 16, min: 0, max: 5, name: "ListGroups", serve: inline((*API).listGroups), needs: needs{group: acl.Describe, cluster: acl.Describe}},
+		{key: 18, min: 0, max: 5, name: "ApiVersions", serve: inline((*API).apiVersions), needs: needs{public: true}},
+		{key: 19, min: 0, max: 7, name: "CreateTopics", serve: inline((*API).createTopics), needs: needs{topic: acl.Create, cluster: acl.Create}},
+		{key: 20, min: 0, max: 6, name: "DeleteTopics", serve: inline((*API).deleteTopics), needs: needs{topic: acl.Delete, cluster: acl.Delete}},
+		{key: 21, min: 0, max: 2, name: "DeleteRecords", serve: inline((*API).deleteRecords), needs: needs{topic: acl.Delete}},
+		{key: 22, min: 0, max: 5, name: "InitProducerId", serve: inline((*API).initProducerID), needs: needs{topic: acl.Write, txn: acl.Write, cluster: acl.IdempotentWrite}},
+		{key: 23, min: 2, max: 4, name: "OffsetForLeaderEpoch", serve: inline((*API).offsetForLeaderEpoch), needs: needs{topic: acl.Describe, cluster: acl.ClusterAction}},
+		{key: 32, min: 0, max: 4, name: "DescribeConfigs", serve: inline((*API).describeConfigs), needs: onConfigs(acl.DescribeConfigs)},
+		{key: 33, min: 0, max: 2, name: "AlterConfigs", serve: inline((*API).alterConfigs), needs: onConfigs(acl.AlterConfigs)},
+		{key: 35, min: 0, max: 5, name: "DescribeLogDirs", serve: inline((*API).describeLogDirs), needs: admin(acl.Describe)},
+		{key: 37, min: 0, max: 3, name: "CreatePartitions", serve: inline((*API).createPartitions), needs: needs{topic: acl.Alter}},
+		{key: 42, min: 0, max: 3, name: "DeleteGroups", serve: inline((*API).deleteGroups), needs: needs{group: acl.Delete}},
+		{key: 44, min: 0, max: 1, name: "IncrementalAlterConfigs", serve: inline((*API).incrementalAlterConfigs), needs: onConfigs(acl.AlterConfigs)},
+		{key: 47, min: 0, max: 0, name: "OffsetDelete", serve: inline((*API).offsetDelete), needs: needs{group: acl.Delete, topic: acl.Read}},
+		{key: 60, min: 0, max: 2, name: "DescribeCluster", serve: inline((*API).describeCluster), needs: needs{public: true}},
+		{key: 68, min: 0, max: 1, name: "ConsumerGroupHeartbeat", serve: later((*API).consumerGroupHeartbeat), needs: needs{group: acl.Read, topic: acl.Describe}},
+		{key: 69, min: 0, max: 1, name: "ConsumerGroupDescribe", serve: inline((*API).consumerGroupDescribe), needs: needs{group: acl.Describe, topic: acl.Describe}},
+		{key: 75, min: 0, max: 0, name: "DescribeTopicPartitions", serve: inline((*API).describeTopicPartitions), needs: needs{topic: acl.Describe}},
 	}
 	table = append(table, adminRoutes()...)
 	byKey := make(routes, len(table))
@@ -91,6 +95,10 @@ func inline[T any, P request[T]](handle func(*API, *call, P) kmsg.Response) serv
 		req := P(new(T))
 		if err := a.decode(c, req); err != nil {
 			reply(nil, err)
+			return
+		}
+		if err := c.authorizeAdmin(); err != nil {
+			denyAdmin(c, req, err, reply)
 			return
 		}
 		answerWith(c, reply, handle(a, c, req))
@@ -134,7 +142,7 @@ func parked[T any, P request[T]](handle func(*API, *call, P, func(kmsg.Response)
 // decodeCopy decodes a control request once there is room for it, which the caller gives back unless there is an error.
 func decodeCopy[T any, P request[T]](a *API, c *call) (P, error) {
 	size := len(c.req.Body)
-	if err := a.checkSize(c); err != nil {
+	if err := cmp.Or(a.checkSize(c), c.authorizeAdmin()); err != nil {
 		return nil, err
 	}
 	if err := a.control.acquire(c.ctx, size); err != nil {
@@ -151,5 +159,8 @@ func decodeCopy[T any, P request[T]](a *API, c *call) (P, error) {
 
 func answerWith(c *call, reply func(server.Response, error), resp kmsg.Response) {
 	resp.SetVersion(c.version())
+	if r, ok := resp.(kmsg.SetThrottleResponse); ok {
+		r.SetThrottle(c.throttleMs())
+	}
 	reply(kmsgResponse{resp}, nil)
 }

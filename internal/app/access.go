@@ -1,0 +1,53 @@
+package app
+
+import (
+	"context"
+
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/security/quota"
+)
+
+// openAccess sets up ACLs and quotas. A process without a broker needs the ACLs for its HTTP port.
+func (b *Broker) openAccess(p *parts) {
+	log := b.log.With(componentKey, "api")
+	hash := func(key string) metadata.HashOptions {
+		return metadata.HashOptions{Key: b.cfg.Namespace + key, Timeout: b.metadataOptions(nil).Timeout, Log: log}
+	}
+	if b.cfg.Broker.Enabled {
+		p.quotas = quota.New(p.redis, hash(":quotas"))
+	}
+	c := &b.cfg.ACL
+	if !c.Enabled {
+		if c.SuperUsers != "" {
+			log.Warn("korvet.broker.super-users has no effect without korvet.broker.acl.enabled: everyone may do everything")
+		}
+		return
+	}
+	opt := acl.Options{Hash: hash(":acls"), AllowIfNoACL: c.AllowIfNoACL, MaxAge: p.store.HashAge, Denied: b.metrics.Denied}
+	for _, name := range c.SuperUserNames() {
+		opt.SuperUsers = append(opt.SuperUsers, security.User(name))
+	}
+	if len(opt.SuperUsers) == 0 {
+		log.Warn("ACLs are enabled without korvet.broker.super-users: only a principal with ALTER on the cluster can change them")
+	}
+	p.acls = acl.New(p.redis, opt)
+}
+
+func (b *Broker) runAccess(ctx context.Context, p *parts) {
+	if p.quotas != nil {
+		b.running.Go(func() { p.quotas.Run(ctx) })
+	}
+	if p.acls != nil {
+		b.running.Go(func() { p.acls.Run(ctx) })
+	}
+}
+
+// aclFailure returns one line if the ACLs cannot be used.
+func (p *parts) aclFailure() []string {
+	if p.acls == nil || p.acls.Err() == nil {
+		return nil
+	}
+	return []string{"the ACLs cannot be loaded: only super users are served"}
+}

@@ -1,0 +1,53 @@
+package api
+
+import (
+	"context"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/security/quota"
+)
+
+// Quotas is what the API needs of client quotas. All methods are safe for concurrent use.
+type Quotas interface {
+	// Meter returns nil if the client has no such quota. It does not block.
+	Meter(c quota.Client, kind quota.Kind) *quota.Meter
+	// List returns all quotas. metadata.ErrUnavailable.
+	List(ctx context.Context) (map[quota.Entity]map[quota.Kind]float64, error)
+	// Alter applies all changes or none. quota.ErrTooMany, metadata.ErrUnavailable (then they may have been applied).
+	Alter(ctx context.Context, changes []quota.Change) error
+}
+
+// maxChargedTime bounds what one step of a request counts against request_percentage. Anything longer is a wait for storage
+// or memory, which is not the client's doing.
+const maxChargedTime = 100 * time.Millisecond
+
+func (a *API) meter(c *call, kind quota.Kind) *quota.Meter {
+	return a.quotas.Meter(quota.Client{User: c.req.Conn.Caller.Principal.Name(), ID: c.req.ClientID}, kind)
+}
+
+// charge records usage with a meter, which may be nil. A client above its quota is throttled as in KIP-219: the response
+// reports the time without being delayed, and the connection is not read for that long.
+func (a *API) charge(c *call, m *quota.Meter, amount int) {
+	if m == nil {
+		return
+	}
+	now := a.now()
+	if wait := m.Record(float64(amount), now); wait > c.throttle {
+		a.metrics.Throttled(string(m.Kind()), wait-c.throttle)
+		c.throttle = wait
+	}
+}
+
+// timed runs work and counts its duration against request_percentage. The client's next request is throttled for it.
+func (a *API) timed(c *call, work func()) {
+	if c.timeMeter == nil {
+		work()
+		return
+	}
+	began := a.now()
+	work()
+	now := a.now()
+	c.timeMeter.Record(min(now.Sub(began), maxChargedTime).Seconds(), now)
+}
+
+func (c *call) throttleMs() int32 { return int32(c.throttle.Milliseconds()) }

@@ -47,3 +47,9 @@ type Mechanism struct {
 	Name  string
 	Start func() Exchange
 }
+
+// The mechanisms of attempts that involve no SASL mechanism or HTTP scheme.
+const (
+	TLSMechanism = "TLS"
+	NoMechanism  = "none" // the client chose no enabled mechanism
+)

@@ -1,0 +1,104 @@
+package sasl
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/subtle"
+	"encoding/base64"
+	"errors"
+	"strings"
+
+	"github.com/xdg-go/scram"
+
+	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/users"
+)
+
+// maxSCRAMBytes bounds a message, which is kept until the login ends.
+const maxSCRAMBytes = 4 << 10
+
+// SCRAM returns the mechanism of RFC 5802, without channel binding.
+func SCRAM(m users.Mechanism, store *users.Store) security.Mechanism {
+	return security.Mechanism{Name: m.String(), Start: func() security.Exchange { return &scramExchange{mechanism: m, store: store} }}
+}
+
+type scramExchange struct {
+	mechanism users.Mechanism
+	store     *users.Store
+
+	// Set by the first step.
+	conversation             *scram.ServerConversation
+	credential               users.Credential
+	clientFirst, serverFirst string
+}
+
+func (e *scramExchange) Step(_ context.Context, message []byte) ([]byte, *security.Identity, error) {
+	if len(message) > maxSCRAMBytes {
+		return nil, nil, errMalformed
+	}
+	if e.conversation == nil {
+		if err := e.start(string(message)); err != nil {
+			return nil, nil, err
+		}
+		return []byte(e.serverFirst), nil, nil
+	}
+	reply, err := e.conversation.Step(string(message))
+	proven := err == nil && e.conversation.Valid()
+	if !proven {
+		reply, proven = e.verifyRepeatedNonce(string(message))
+	}
+	id, err := e.store.Finish(e.conversation.Username(), e.credential, proven)
+	if err != nil {
+		return nil, nil, err
+	}
+	return []byte(reply), id, nil
+}
+
+func (e *scramExchange) start(clientFirst string) error {
+	server, err := e.mechanism.Hash().NewServer(e.lookup)
+	if err != nil {
+		return err
+	}
+	conversation := server.NewConversation()
+	serverFirst, err := conversation.Step(clientFirst)
+	switch {
+	case errors.Is(err, security.ErrUnavailable):
+		return err
+	case err != nil:
+		return errMalformed
+	}
+	e.conversation, e.clientFirst, e.serverFirst = conversation, clientFirst, serverFirst
+	return checkAuthorizationID(conversation.AuthzID(), conversation.Username())
+}
+
+func (e *scramExchange) lookup(name string) (scram.StoredCredentials, error) {
+	c, err := e.store.Credential(name, e.mechanism)
+	e.credential = c
+	return scram.StoredCredentials{
+		KeyFactors: scram.KeyFactors{Salt: string(c.Salt), Iters: int(c.Iterations)}, StoredKey: c.StoredKey, ServerKey: c.ServerKey,
+	}, err
+}
+
+// verifyRepeatedNonce checks the final message of older librdkafka versions, such as the one in Debian 12's kcat. They put
+// their nonce in front of the combined nonce again, which xdg-go/scram rejects. Only that exact message is accepted, with the
+// proof of RFC 5802, section 3. The proof still covers the server's nonce, so it cannot be replayed.
+func (e *scramExchange) verifyRepeatedNonce(clientFinal string) (serverFinal string, proven bool) {
+	bare, ok := strings.CutPrefix(e.clientFirst, "n,,")
+	_, clientNonce, _ := strings.Cut(bare, ",r=")
+	nonce, _, _ := strings.Cut(strings.TrimPrefix(e.serverFirst, "r="), ",")
+	withoutProof := "c=biws,r=" + clientNonce + nonce
+	encoded, repeated := strings.CutPrefix(clientFinal, withoutProof+",p=")
+	proof, err := base64.StdEncoding.DecodeString(encoded)
+	if !ok || !repeated || err != nil || len(proof) != len(e.credential.StoredKey) {
+		return "", false
+	}
+	authMessage := bare + "," + e.serverFirst + "," + withoutProof
+	clientKey := e.mechanism.HMAC(e.credential.StoredKey, authMessage)
+	subtle.XORBytes(clientKey, clientKey, proof)
+	storedKey := e.mechanism.Hash()()
+	storedKey.Write(clientKey)
+	if !hmac.Equal(storedKey.Sum(nil), e.credential.StoredKey) {
+		return "", false
+	}
+	return "v=" + base64.StdEncoding.EncodeToString(e.mechanism.HMAC(e.credential.ServerKey, authMessage)), true
+}

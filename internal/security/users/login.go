@@ -1,0 +1,86 @@
+package users
+
+import (
+	"bytes"
+	"context"
+	"crypto/hmac"
+	"fmt"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/security"
+)
+
+// current returns the users unless the copy is out of date.
+func (s *Store) current() (*snapshot, error) {
+	snap, err := s.hash.Get()
+	if err != nil {
+		return nil, fmt.Errorf("%w: load users: %w", security.ErrUnavailable, err)
+	}
+	return snap, nil
+}
+
+// Credential returns what a login is checked against, which is a decoy for an unknown user. Finish ends the login.
+func (s *Store) Credential(name string, m Mechanism) (Credential, error) {
+	snap, err := s.current()
+	if err != nil {
+		return Credential{}, err
+	}
+	_, c := snap.lookup(name, m)
+	return c, nil
+}
+
+// Finish returns the user's identity if the client has proven that it knows the password of c, and c is still in force.
+func (s *Store) Finish(name string, c Credential, proven bool) (*security.Identity, error) {
+	snap, err := s.current()
+	if err != nil {
+		return nil, err
+	}
+	switch u, current := snap.lookup(name, c.Mechanism); {
+	case snap.users[name] == nil:
+		return nil, &security.LoginError{User: name, Reason: "unknown user"}
+	case u == nil:
+		return nil, &security.LoginError{User: name, Reason: "the user has no credential for this mechanism"}
+	case !proven || !bytes.Equal(c.StoredKey, current.StoredKey):
+		return nil, &security.LoginError{User: name, Reason: "wrong password"}
+	default:
+		return s.identity(name, u.ID), nil
+	}
+}
+
+func (s *Store) identity(name, id string) *security.Identity {
+	return &security.Identity{Principal: security.User(name), Revoked: func() bool {
+		snap, _ := s.hash.Get() // a Redis outage does not end sessions
+		if snap == nil {
+			return true
+		}
+		u := snap.users[name]
+		return u == nil || u.ID != id
+	}}
+}
+
+// CheckPassword compares a password with the user's most recently set credential. A correct one is cached, because HTTP
+// clients send it with every request. The errors are *security.LoginError and security.ErrUnavailable.
+func (s *Store) CheckPassword(ctx context.Context, name, password string) (*security.Identity, error) {
+	snap, err := s.current()
+	if err != nil {
+		return nil, err
+	}
+	u, c := snap.lookup(name, anyMechanism)
+	digest := SHA256.HMAC(c.ServerKey, password)
+	if u != nil {
+		if cached := u.verified.Load(); cached != nil && hmac.Equal(*cached, digest) {
+			return s.identity(name, u.ID), nil
+		}
+	}
+	select {
+	case s.hashing <- struct{}{}:
+	case <-ctx.Done():
+		return nil, fmt.Errorf("%w: wait for other logins: %w", security.ErrUnavailable, ctx.Err())
+	}
+	proven := c.matches(password) && !strings.Contains(password, "\x00") // HMAC ignores a key's trailing zeros
+	<-s.hashing
+	if proven && u != nil {
+		u.verified.Store(&digest)
+	}
+	return s.Finish(name, c, proven)
+}

@@ -1,0 +1,103 @@
+package users
+
+import (
+	"bytes"
+	"crypto/rand"
+	"crypto/sha3"
+	"encoding/binary"
+	"encoding/json"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+)
+
+// The fields of the Redis hash.
+const (
+	userPrefix  = "user:"
+	secretField = "secret" // keys access tokens and decoy salts
+)
+
+// anyMechanism selects a user's most recently set credential.
+const anyMechanism Mechanism = 0
+
+type user struct {
+	ID          string       `json:"id"`          // distinguishes a user from a deleted one of the same name
+	Credentials []Credential `json:"credentials"` // newest first
+
+	verified atomic.Pointer[[]byte] // keyed hash of the last correct password
+}
+
+// decodeUser returns nil unless value is a usable record.
+func decodeUser(value string) *user {
+	var u user
+	unusable := func(c Credential) bool { return c.validate() != nil || len(c.StoredKey) != c.Mechanism.Hash()().Size() }
+	if json.Unmarshal([]byte(value), &u) != nil || len(u.Credentials) == 0 || slices.ContainsFunc(u.Credentials, unusable) {
+		return nil
+	}
+	return &u
+}
+
+// snapshot is the decoded hash.
+type snapshot struct {
+	secret      []byte
+	users       map[string]*user
+	byMechanism map[Mechanism][]Credential // in the order of the users' names
+}
+
+// newSnapshot skips damaged records, so that one of them locks out only its own user.
+func newSnapshot(fields map[string]string, log *slog.Logger) *snapshot {
+	s := &snapshot{secret: []byte(fields[secretField]), users: map[string]*user{}, byMechanism: map[Mechanism][]Credential{}}
+	if len(s.secret) == 0 {
+		s.secret = []byte(rand.Text())
+	}
+	for _, field := range slices.Sorted(maps.Keys(fields)) {
+		name, ok := strings.CutPrefix(field, userPrefix)
+		if !ok {
+			continue
+		}
+		u := decodeUser(fields[field])
+		if u == nil {
+			log.Error("ignoring a damaged user record: create the user again", "user", name)
+			continue
+		}
+		s.users[name] = u
+		s.byMechanism[anyMechanism] = append(s.byMechanism[anyMechanism], u.Credentials[0])
+		for _, c := range u.Credentials {
+			s.byMechanism[c.Mechanism] = append(s.byMechanism[c.Mechanism], c)
+		}
+	}
+	return s
+}
+
+// lookup returns a user's credential, or nil and a decoy. Both cases do the same work.
+func (s *snapshot) lookup(name string, m Mechanism) (*user, Credential) {
+	decoy := s.decoy(name, m)
+	if u := s.users[name]; u != nil {
+		for _, c := range u.Credentials {
+			if c.Mechanism == m || m == anyMechanism {
+				return u, c
+			}
+		}
+	}
+	return nil, decoy
+}
+
+// decoy makes up a credential that no password matches. SCRAM shows the salt and iterations to anybody, so they imitate those
+// of a real user and are the same on every broker.
+func (s *snapshot) decoy(name string, m Mechanism) Credential {
+	seed := SHA256.HMAC(s.secret, "decoy\x00"+m.String()+"\x00"+name)
+	model := Credential{Parameters: Parameters{max(m, SHA256), MinIterations}}
+	if all := s.byMechanism[m]; len(all) > 0 {
+		model = all[binary.BigEndian.Uint32(seed)%uint32(len(all))]
+	}
+	salt := sha3.SumSHAKE256(seed, max(len(model.Salt), saltEntropy))
+	if bytes.ContainsFunc(model.Salt, func(r rune) bool { return (r < '0' || r > '9') && (r < 'a' || r > 'z') }) {
+		salt = salt[:len(model.Salt)]
+	} else {
+		salt = textSalt(salt)
+	}
+	key := make([]byte, model.Mechanism.Hash()().Size())
+	return Credential{Parameters: model.Parameters, Salt: salt, StoredKey: key, ServerKey: key}
+}

@@ -1,0 +1,133 @@
+package users
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"time"
+
+	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/metadata"
+)
+
+const (
+	// maxUsers bounds the hash, which every broker reloads after a change.
+	maxUsers = 10_000
+	// propagationDelay is a little more than the interval at which brokers poll the hash.
+	propagationDelay = 1100 * time.Millisecond
+)
+
+// Reasons for which Apply rejects a change, besides those of Change.Validate.
+var (
+	ErrNotFound = errors.New("no such credential")
+	ErrTooMany  = fmt.Errorf("there may be at most %d users", maxUsers)
+)
+
+// Store holds the users of a cluster. It is safe for concurrent use. Logins use only its in-memory copy.
+type Store struct {
+	hash *metadata.CachedHash[*snapshot]
+	now  func() time.Time
+	// hashing limits concurrent password derivations, so that anonymous clients cannot occupy every processor.
+	hashing chan struct{}
+}
+
+// NewStore returns a store for the hash that o names. Logins are unavailable unless Run keeps it current.
+func NewStore(client rueidis.Client, o metadata.HashOptions) *Store {
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	decode := func(fields map[string]string) (*snapshot, error) { return newSnapshot(fields, o.Log), nil }
+	return &Store{hash: metadata.NewCachedHash(client, o, decode), now: o.Now, hashing: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/4))}
+}
+
+// Run keeps the in-memory copy current until ctx ends.
+func (s *Store) Run(ctx context.Context) { s.hash.Run(ctx) }
+
+// List reads from Redis each user's credentials, ordered by mechanism.
+func (s *Store) List(ctx context.Context) (map[string][]Parameters, error) {
+	if err := s.hash.Refresh(ctx); err != nil {
+		return nil, err
+	}
+	snap, err := s.hash.Get()
+	if snap == nil {
+		return nil, fmt.Errorf("list users: %w", err)
+	}
+	all := make(map[string][]Parameters, len(snap.users))
+	for name, u := range snap.users {
+		for _, c := range u.Credentials {
+			all[name] = append(all[name], c.Parameters)
+		}
+		slices.SortFunc(all[name], func(a, b Parameters) int { return cmp.Compare(a.Mechanism, b.Mechanism) })
+	}
+	return all, nil
+}
+
+// Apply stores changes in one atomic write. If it rejects a change, it skips all changes of that user and returns the reason
+// under the user's name. After an error the outcome is unknown.
+func (s *Store) Apply(ctx context.Context, changes []Change) (rejected map[string]error, err error) {
+	byUser := map[string][]Change{}
+	for _, c := range changes {
+		byUser[c.User] = append(byUser[c.User], c)
+	}
+	err = s.hash.Update(ctx, func(fields map[string]string) (map[string]string, error) {
+		rejected = map[string]error{}
+		writes := map[string]string{}
+		count := max(0, len(fields)-1) // one field is the secret
+		for name, changes := range byUser {
+			before := fields[userPrefix+name]
+			after, err := changeRecord(before, changes)
+			if err == nil && before == "" {
+				if count++; count > maxUsers {
+					err = ErrTooMany
+				}
+			}
+			if err != nil {
+				rejected[name] = err
+				continue
+			}
+			writes[userPrefix+name] = after
+		}
+		if len(writes) > 0 && fields[secretField] == "" {
+			writes[secretField] = rand.Text() + rand.Text()
+		}
+		return writes, nil
+	})
+	return rejected, err
+}
+
+// changeRecord returns a user's new record, which is empty if no credential is left.
+func changeRecord(record string, changes []Change) (string, error) {
+	u := cmp.Or(decodeUser(record), &user{ID: rand.Text()})
+	for _, c := range changes {
+		if err := c.Validate(); err != nil {
+			return "", err
+		}
+		before := len(u.Credentials)
+		u.Credentials = slices.DeleteFunc(u.Credentials, func(old Credential) bool { return old.Mechanism == c.Mechanism })
+		if !c.Delete {
+			u.Credentials = slices.Insert(u.Credentials, 0, c.credential())
+		} else if len(u.Credentials) == before {
+			return "", ErrNotFound
+		}
+	}
+	if len(u.Credentials) == 0 {
+		return "", nil
+	}
+	encoded, err := json.Marshal(u)
+	return string(encoded), err
+}
+
+// AwaitPropagation waits until other processes have normally seen earlier changes. A login cannot ask Redis for a new user,
+// and clients treat a failed one as fatal.
+func (s *Store) AwaitPropagation(ctx context.Context) {
+	select {
+	case <-time.After(propagationDelay):
+	case <-ctx.Done():
+	}
+}

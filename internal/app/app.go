@@ -4,7 +4,6 @@ package app
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -15,9 +14,11 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
-	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
+	"github.com/korvet-io/korvet/internal/security/oauth"
+	"github.com/korvet-io/korvet/internal/security/tlsconfig"
+	"github.com/korvet-io/korvet/internal/security/users"
 	"github.com/korvet-io/korvet/internal/storage/objstore"
 	"github.com/korvet-io/korvet/internal/web"
 )
@@ -40,14 +41,19 @@ type Broker struct {
 	cfg config.Config
 	log *slog.Logger
 
-	kafkaListener, httpListener net.Listener
-	http                        *web.Server
-	metrics                     *metrics.Metrics
-	child                       *redisproc.Process // nil: the Redis is somebody else's
-	state                       readiness
-	storeFails                  atomic.Bool    // the newest request to the store of the remote tier that tells
-	watchStore                  objstore.Store // the store, if it was away at the start; else nil
-	turns                       datafile.Turns // of all that encodes and decodes data files
+	kafka        []kafkaListener // the default listener first; empty in a standalone worker
+	httpListener net.Listener
+	certificates map[string]*tlsconfig.Server // by listener name
+	provider     *oauth.Verifier              // nil: no OAuth provider is configured
+	logins       *loginRecorder
+	users        atomic.Pointer[users.Store] // nil until Redis was reached
+	http         *web.Server
+	metrics      *metrics.Metrics
+	child        *redisproc.Process // nil: the Redis is somebody else's
+	state        readiness
+	storeFails   atomic.Bool    // the newest request to the store of the remote tier that tells
+	watchStore   objstore.Store // the store, if it was away at the start; else nil
+	turns        datafile.Turns // of all that encodes and decodes data files
 
 	cancel  context.CancelFunc // ends what runs in the background
 	running sync.WaitGroup
@@ -78,6 +84,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	}
 	background, cancel := context.WithCancel(context.Background())
 	b.cancel = cancel
+	b.watchKeys(background)
 	b.running.Go(func() {
 		if err := b.http.Serve(b.httpListener); err != nil {
 			b.fail(err)
@@ -94,17 +101,8 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 
 // open does what must succeed before anything runs.
 func (b *Broker) open(ctx context.Context) error {
-	var err error
-	if b.cfg.Broker.Enabled {
-		if b.kafkaListener, err = listen("korvet.broker.port", b.cfg.Broker.Host, b.cfg.Broker.Port); err != nil {
-			return err
-		}
-	}
-	if b.httpListener, err = listen("korvet.http.port", b.cfg.HTTP.Host, b.cfg.HTTP.Port); err != nil {
+	if err := b.openListeners(); err != nil {
 		return err
-	}
-	if b.kafkaListener != nil && b.cfg.Broker.AdvertisedPort == 0 {
-		b.cfg.Broker.AdvertisedPort = portOf(b.kafkaListener)
 	}
 	b.metrics = metrics.New(metrics.Options{
 		Version:    b.opt.Version,
@@ -116,7 +114,13 @@ func (b *Broker) open(ctx context.Context) error {
 		Waiting:    b.waitingPartitions,
 		RedisUp:    func() bool { p := b.current(); return p != nil && p.shard.Available() },
 	})
-	b.http = web.New(web.Options{NotReady: b.notReady, Notes: b.notes, Metrics: b.metrics.Handler(), Profiles: b.cfg.HTTP.Pprof, Catalog: b.catalog()})
+	if err := b.prepareAuthentication(); err != nil {
+		return err
+	}
+	b.http = web.New(web.Options{
+		NotReady: b.notReady, Notes: b.notes, Metrics: b.metrics.Handler(), Profiles: b.cfg.HTTP.Pprof, Catalog: b.catalog(),
+		Auth: b.httpAuth(), ErrorLog: b.logins.httpErrorLog(),
+	})
 	if err := b.prepareRemote(ctx); err != nil {
 		return err
 	}
@@ -124,7 +128,7 @@ func (b *Broker) open(ctx context.Context) error {
 }
 
 // KafkaAddr is the host:port that clients of this machine connect to.
-func (b *Broker) KafkaAddr() string { return reachable(b.kafkaListener) }
+func (b *Broker) KafkaAddr() string { return reachable(b.kafka[0].socket) }
 
 // HTTPAddr is the host:port of /livez, /readyz and /metrics for clients of this machine.
 func (b *Broker) HTTPAddr() string { return reachable(b.httpListener) }
@@ -173,14 +177,6 @@ func (b *Broker) stopChild() {
 	b.log.Info("the child Redis has ended", "dir", b.child.Dir())
 }
 
-func (b *Broker) closeListeners() {
-	for _, l := range []net.Listener{b.kafkaListener, b.httpListener} {
-		if l != nil {
-			_ = l.Close() // its server may have closed it
-		}
-	}
-}
-
 // fail tells the caller, once, why the broker cannot go on.
 func (b *Broker) fail(err error) {
 	select {
@@ -189,7 +185,7 @@ func (b *Broker) fail(err error) {
 	}
 }
 
-// serve reaches Redis, however long that takes, and serves clients until ctx ends.
+// serve reaches Redis, however long that takes, and starts to serve clients.
 func (b *Broker) serve(ctx context.Context) error {
 	p, err := b.reach(ctx)
 	if err != nil {
@@ -199,21 +195,17 @@ func (b *Broker) serve(ctx context.Context) error {
 	b.parts = p
 	b.mu.Unlock()
 	b.runBackground(ctx, p)
+	b.users.Store(newUserStore(p.redis, &b.cfg, b.log.With(componentKey, "metadata")))
+	b.followUsers(ctx, b.users.Load())
 	b.state.set(reasonStarting, "")
 	if p.server == nil {
 		return b.work(ctx)
 	}
 	b.metrics.Up(true)
-	b.log.Info("serving Kafka clients", "listen", b.kafkaListener.Addr().String(),
-		"advertised", net.JoinHostPort(b.cfg.Broker.AdvertisedHost, fmt.Sprint(b.cfg.Broker.AdvertisedPort)),
-		"http", b.httpListener.Addr().String(), "redis", place(b.cfg.Messages), "version", b.opt.Version)
-	if b.cfg.Broker.AdvertisedHost == "localhost" && b.kafkaListener.Addr().(*net.TCPAddr).IP.IsUnspecified() {
-		b.log.Info("clients of other machines and containers cannot connect: they are told localhost; korvet.broker.advertised-host changes that")
+	for _, l := range b.kafka {
+		b.serveKafka(ctx, p, l)
 	}
 	close(b.ready)
-	if err := p.server.Serve(b.kafkaListener); !errors.Is(err, server.ErrServerClosed) {
-		return err
-	}
 	return nil
 }
 

@@ -24,7 +24,9 @@ func (b *Broker) catalog() http.Handler {
 		MaxRequestBytes: int64(r.Catalog.MaxRequestBytes), CompareBytes: int64(r.Catalog.CompareBytes), CommitTimeout: r.Catalog.CommitTimeout,
 		Vended: vended(r), Committed: b.tableChanged,
 	}
-	if addr := b.httpListener.Addr().(*net.TCPAddr); catalogExposed(&s, addr.IP) {
+	if b.cfg.AuthenticatesHTTP() {
+		s.Token = "" // web.Auth accepts it among the other credentials
+	} else if addr := b.httpListener.Addr().(*net.TCPAddr); catalogExposed(&s, addr.IP) {
 		b.log.Warn("the Iceberg catalog accepts commits without a token from anyone who can reach it: set korvet.storage.remote.catalog.token or korvet.storage.remote.catalog.read-only, or bind korvet.http.host to loopback", "address", addr.String())
 	}
 	return restcatalog.Observe(restcatalog.New(s, b.tier, b.log.With(componentKey, "catalog")), b.metrics)
@@ -66,6 +68,12 @@ func vended(r *config.Remote) map[string]string {
 			endpoint = u.String()
 		}
 		all["s3.endpoint"] = strings.TrimRight(endpoint, "/") + "/" // one engine puts the bucket right behind it
+	}
+	if r.S3.Encryption == "s3" || r.S3.Encryption == "kms" {
+		all["s3.sse.type"] = r.S3.Encryption
+	}
+	if r.S3.KMSKey != "" {
+		all["s3.sse.key"] = r.S3.KMSKey
 	}
 	if v.AccessKeyID != "" {
 		all["s3.access-key-id"], all["s3.secret-access-key"] = v.AccessKeyID, v.SecretAccessKey

@@ -23,7 +23,10 @@ const remotePathSetting = "korvet.storage.remote.path"
 const remoteCheckTimeout = 5 * time.Second
 
 func storeOptions(c *config.S3) objstore.S3 {
-	return objstore.S3{Region: c.Region, Endpoint: c.Endpoint, PathStyle: c.PathStyle, AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey, Timeout: c.Timeout, Attempts: c.Attempts}
+	return objstore.S3{
+		Region: c.Region, Endpoint: c.Endpoint, PathStyle: c.PathStyle, AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey,
+		Encryption: c.Encryption, KMSKey: c.KMSKey, Timeout: c.Timeout, Attempts: c.Attempts,
+	}
 }
 
 func remoteSettings(c *config.Config) remote.Settings {

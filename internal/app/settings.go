@@ -33,6 +33,7 @@ func serverSettings(all *config.Config) server.Settings {
 	s.IdleTimeout = c.ConnectionsMaxIdle
 	s.FrameTimeout = c.FrameTimeout
 	s.WriteTimeout = c.ResponseQueueTimeout
+	s.MaxSession, s.FailedLoginDelay = all.Login.MaxSession, all.Login.FailureDelay
 	return s
 }
 
@@ -95,6 +96,7 @@ func (b *Broker) metadataOptions(schema *topicconfig.Schema) metadata.Options {
 		BrokerID:  c.ID,
 		Host:      c.AdvertisedHost,
 		Port:      int32(c.AdvertisedPort),
+		Listeners: b.endpoints(),
 		Tables:    tablesPlace(&b.cfg),
 		CreatedBy: "korvet " + b.opt.Version,
 		Timeout:   min(b.cfg.Redis.Timeout, max(c.StaleAfter, time.Second)), // a heartbeat that takes longer is worth nothing

@@ -22,6 +22,7 @@ type Config struct {
 	Groups    Groups
 	ACL       ACL
 	HTTP      HTTP
+	Login     Login
 	Log       Log
 	Metrics   Metrics
 	Topics    []TopicPattern // in the order that they are tried
@@ -35,6 +36,9 @@ type Broker struct {
 	Port           int // 0 picks a free one
 	AdvertisedHost string
 	AdvertisedPort int // 0: the port that is listened on
+	TLS            TLS
+	SASL           SASL
+	ExtraListeners []Listener
 
 	MaxRequestBytes        Bytes
 	MaxControlRequestBytes Bytes // of requests other than Produce
@@ -143,6 +147,7 @@ type HTTP struct {
 	Host  string
 	Port  int // 0 picks a free one
 	Pprof bool
+	TLS   TLS
 }
 
 // Log is how the broker logs.

@@ -65,6 +65,13 @@ func document() string {
 		fmt.Fprintf(&out, "| `%s` | %s | %s | %s |\n", row.name, def, row.kind(), row.doc+changeable(row))
 	}
 	out.WriteString("\n`korvet.storage.local.redis.*` selects a separate Redis for records. If it sets a URI, it inherits no address or credentials. If it sets a host or port, it does not inherit the URI.\n")
+	fmt.Fprintf(&out, "\n## Additional listeners\n`%s` is a list of further [Kafka listeners](authentication.md#several-listeners) with the fields `%s`. `name` and `port` are required, and `advertised-port` defaults to `port`. The others default to the `korvet.broker` setting of the same name.\n", listenersName, strings.Join(listenerFields, "`, `"))
+	out.WriteString("\n## Secrets in files\nThese settings name a file that holds the value of the setting without `-file`. The file is read at startup, without its final line break.\n\n")
+	for _, row := range settings() {
+		if row.fromFile() {
+			fmt.Fprintf(&out, "- `%s`\n", row.name+fileSuffix)
+		}
+	}
 	out.WriteString("\n## Topic patterns\n`korvet.topics` is an ordered list. Each field comes from the first matching pattern that sets it.\n\n| field | meaning |\n|---|---|\n")
 	for _, field := range topicFields {
 		fmt.Fprintf(&out, "| `korvet.topics[n].%s` | %s |\n", field.name, field.doc)

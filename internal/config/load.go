@@ -1,7 +1,6 @@
 package config
 
 import (
-	"net"
 	"slices"
 	"strings"
 
@@ -50,12 +49,16 @@ func Load(sources Sources) (*Config, *Values, error) {
 		return nil, nil, err
 	}
 	sources.warn(entries)
+	entries, unreadable := readSecrets(entries)
+	problems = append(problems, unreadable...)
 	chosen := map[string]entry{}
-	var topics []entry
+	var topics, listeners []entry
 	for _, e := range entries {
 		switch row := find(e.name); {
 		case topicSetting.MatchString(e.name):
 			topics = append(topics, e)
+		case listenerSetting.MatchString(e.name):
+			listeners = append(listeners, e)
 		case row == nil:
 			problems = append(problems, e.problem(unknown(e.shown, knownNames(e))))
 		default:
@@ -74,6 +77,7 @@ func Load(sources Sources) (*Config, *Values, error) {
 	var wrong Problems
 	c.Topics, wrong = topicPatterns(topics, values)
 	problems = append(problems, wrong...)
+	problems = append(problems, c.addListeners(listeners, values)...)
 	c.derive(chosen, values)
 	c.divideMemory(chosen, values)
 	problems = append(problems, c.Validate()...)
@@ -146,10 +150,7 @@ func (s *setting) wrong(text string) string {
 // derive fills what follows from other settings.
 func (c *Config) derive(chosen map[string]entry, values *Values) {
 	if c.Broker.AdvertisedHost == "" {
-		c.Broker.AdvertisedHost = c.Broker.Host
-		if ip := net.ParseIP(strings.Trim(c.Broker.Host, "[]")); ip != nil && ip.IsUnspecified() {
-			c.Broker.AdvertisedHost = "localhost"
-		}
+		c.Broker.AdvertisedHost = defaultAdvertisedHost(c.Broker.Host)
 		values.put(Value{Name: "korvet.broker.advertised-host", Text: c.Broker.AdvertisedHost, Origin: "from korvet.broker.host"})
 	}
 	for _, place := range []string{"uri", "host", "port"} {

@@ -15,6 +15,7 @@ var settings = sync.OnceValue(func() []setting {
 	}
 	rows = append(rows, memorySettings()...)
 	rows = append(rows, brokerSettings()...)
+	rows = append(rows, securitySettings()...)
 	rows = append(rows, groupSettings()...)
 	rows = append(rows, aclSettings()...)
 	rows = append(rows, redisSettings("korvet.redis.", "", func(c *Config) *Redis { return &c.Redis })...)
@@ -179,16 +180,7 @@ func otherSettings() []setting {
 // that nobody believes to have what is not there.
 func laterSettings() []setting {
 	var rows []setting
-	for _, r := range []struct{ name, def, doc string }{
-		{"korvet.broker.tls", "false", "TLS for Kafka clients."},
-		{"korvet.broker.cert-file", "", "Certificate of the Kafka listener."},
-		{"korvet.broker.key-file", "", "Its key."},
-		{"korvet.broker.key-password", "", "Password of the key."},
-		{"korvet.broker.trust-cert-file", "", "Certificates that clients are checked against."},
-		{"korvet.broker.client-auth-required", "false", "Clients need a certificate."},
-		{"korvet.broker.sasl.enabled", "false", "Clients log in."},
-		{"korvet.broker.sasl.mechanisms", "SCRAM-SHA-256", "Allowed SASL mechanisms."},
-	} {
+	for _, r := range []struct{ name, def, doc string }{} {
 		rows = append(rows, setting{name: r.name, def: r.def, doc: r.doc, later: true, secret: redact.IsSecretName(r.name)})
 	}
 	return rows

@@ -42,8 +42,16 @@ type S3 struct {
 	PathStyle       bool
 	AccessKeyID     string
 	SecretAccessKey string
+	Encryption      string // none, s3 or kms
+	KMSKey          string
 	Timeout         time.Duration // of one request, with its body
 	Attempts        int           // of one request before it fails
+}
+
+func (r *Remote) validateEncryption(add problemFunc) {
+	const group = "korvet.storage.remote.s3.sse."
+	add(r.S3.KMSKey != "" && r.S3.Encryption != "kms", group+"key", r.S3.KMSKey, "needs "+group+"type=kms")
+	add(r.S3.Encryption != "none" && r.Path != "" && !strings.HasPrefix(r.Path, "s3:"), group+"type", r.S3.Encryption, "needs an s3:// korvet.storage.remote.path")
 }
 
 // remoteSettings are the rows of the remote tier.
@@ -63,6 +71,10 @@ func remoteSettings() []setting {
 			doc: "Access key id, which also needs the secret key. The default is the AWS SDK's credential chain."},
 		{name: group + "s3.secret-access-key", field: func(c *Config) any { return &of(c).S3.SecretAccessKey }, secret: true,
 			doc: "Secret access key."},
+		{name: group + "s3.sse.type", def: "none", field: func(c *Config) any { return &of(c).S3.Encryption }, check: oneOf("none", "s3", "kms"),
+			doc: "Server-side encryption to request for every object: kms (SSE-KMS), s3 (SSE-S3), or none for the bucket's default."},
+		{name: group + "s3.sse.key", field: func(c *Config) any { return &of(c).S3.KMSKey },
+			doc: "Id, ARN or alias of the KMS key. The default is the AWS managed key."},
 		{name: group + "s3.request-timeout", def: "30s", field: func(c *Config) any { return &of(c).S3.Timeout }, check: between(100, 3_600_000),
 			doc: "Timeout of one request, including its body, before it is retried. Uploads are sent in parts of 8 MiB. It also applies to small Google Cloud and Azure requests."},
 		{name: group + "s3.max-attempts", def: "5", field: func(c *Config) any { return &of(c).S3.Attempts }, check: between(1, 100),

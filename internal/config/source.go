@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"regexp"
@@ -77,6 +78,9 @@ func parseEnv(env []string) []entry {
 	names := map[string]string{}
 	for _, row := range settings() {
 		names[row.envName()] = row.name
+		if row.fromFile() {
+			names[envName(row.name+fileSuffix)] = row.name + fileSuffix
+		}
 	}
 	var entries []entry
 	for _, variable := range slices.Sorted(slices.Values(env)) {
@@ -85,7 +89,7 @@ func parseEnv(env []string) []entry {
 			serviceLink.MatchString(name) || strings.HasSuffix(name, "_PORT") && serviceValue.MatchString(text) {
 			continue
 		}
-		e := entry{name: names[name], shown: name, text: text, origin: "environment", env: true}
+		e := entry{name: cmp.Or(names[name], listenerSettingOf(name)), shown: name, text: text, origin: "environment", env: true}
 		if m := topicEnv.FindStringSubmatch(name); m != nil {
 			e.name = fmt.Sprintf("korvet.topics[%s].%s", m[1], strings.ToLower(strings.ReplaceAll(m[2], "_", "-")))
 		}
@@ -129,7 +133,7 @@ func startsWithBool(args []string) bool {
 }
 
 func isBool(name string) bool {
-	row := find(name)
+	row := rowOf(name)
 	return row != nil && row.def != "" && (row.def == "true" || row.def == "false")
 }
 

@@ -46,6 +46,9 @@ func (c *Config) Validate() Problems {
 	for n, p := range c.Topics {
 		add(r.Path == "" && p.Configs["remote.storage.enable"] == "true", fmt.Sprintf("%s[%d].remote-storage-enabled", topicsName, n), true, "needs korvet.storage.remote.path")
 	}
+	r.validateEncryption(add)
+	c.validateListeners(add)
+	c.validateSecurity(add)
 	return problems
 }
 

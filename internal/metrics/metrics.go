@@ -44,6 +44,7 @@ type Metrics struct {
 	archive    archive
 	upkeep     upkeep
 	clock      clock
+	logins     logins
 	listed     []definition
 
 	requestSeconds     *prometheus.HistogramVec
@@ -86,6 +87,7 @@ func New(o Options) *Metrics {
 	m.applicationVersion = m.gauge("korvet_application_build", "Always 1.", "name", "version")
 	m.applicationVersion.WithLabelValues("korvet", o.Version).Set(1)
 	m.storage = newStorage(m)
+	m.logins = newLogins(m)
 	m.clock = newClock(m)
 	m.groups = newGroups(m)
 	m.access = newAccess(m)

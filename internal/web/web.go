@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net"
 	"net/http"
 	"net/http/pprof"
@@ -28,6 +29,10 @@ type Options struct {
 	Profiles bool
 	// Catalog serves what is below /iceberg, which is cut off; nil: nothing is there.
 	Catalog http.Handler
+	// Auth protects everything except the health checks; nil: all requests are anonymous.
+	Auth *Auth
+	// ErrorLog receives the errors of net/http, such as failed TLS handshakes; nil: the standard logger.
+	ErrorLog *log.Logger
 }
 
 // Server serves one listener.
@@ -61,7 +66,8 @@ func New(o Options) *Server {
 		mux.Handle("/iceberg/", http.StripPrefix("/iceberg", o.Catalog))
 	}
 	return &Server{http: &http.Server{
-		Handler:           mux,
+		Handler:           o.Auth.protect(mux),
+		ErrorLog:          o.ErrorLog,
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       10 * time.Second,
 		WriteTimeout:      30 * time.Second,

@@ -5,7 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// SaslAuthenticate (key 36), versions 0 to 2: answered as Kafka does on a listener without SASL.
+// SaslAuthenticate (key 36), versions 0 to 2. Package server handles logins. A request gets here only outside of one.
 
 func (a *API) saslAuthenticate(_ *call, _ *kmsg.SASLAuthenticateRequest) kmsg.Response {
 	resp := kmsg.NewPtrSASLAuthenticateResponse()

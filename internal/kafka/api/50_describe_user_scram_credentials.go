@@ -1,15 +1,30 @@
 package api
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/security/users"
 )
 
-// DescribeUserScramCredentials (key 50), version 0 (KIP-554). Clients cannot log in in this version: no user has
-// credentials. Null asks for all users.
+// DescribeUserScramCredentials (key 50), version 0 (KIP-554). A null or empty list asks for all users.
 
-func (a *API) describeUserSCRAMCredentials(_ *call, req *kmsg.DescribeUserSCRAMCredentialsRequest) kmsg.Response {
+func (a *API) describeUserSCRAMCredentials(c *call, req *kmsg.DescribeUserSCRAMCredentialsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeUserSCRAMCredentialsResponse()
+	all, err := a.users.List(c.ctx)
+	if err != nil {
+		a.failed(c, "describe_user_scram_credentials", err)
+		resp.ErrorCode, resp.ErrorMessage = errorCode(err), errorMessage(err)
+		return resp
+	}
+	if len(req.Users) == 0 {
+		for _, name := range slices.Sorted(maps.Keys(all)) {
+			req.Users = append(req.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: name})
+		}
+	}
 	twice := repeated(req.Users, func(u *kmsg.DescribeUserSCRAMCredentialsRequestUser) string { return u.Name })
 	answered := map[string]bool{}
 	for _, u := range req.Users {
@@ -17,13 +32,24 @@ func (a *API) describeUserSCRAMCredentials(_ *call, req *kmsg.DescribeUserSCRAMC
 			continue
 		}
 		answered[u.Name] = true
-		err := refuse(kerr.ResourceNotFound, "Attempt to describe a user credential that does not exist: %s", u.Name)
-		if twice[u.Name] {
-			err = refuse(kerr.DuplicateResource, "Cannot describe SCRAM credentials for the same user twice in a single request: %s", u.Name)
-		}
-		resp.Results = append(resp.Results, kmsg.DescribeUserSCRAMCredentialsResponseResult{
-			User: u.Name, ErrorCode: errorCode(err), ErrorMessage: errorMessage(err),
-		})
+		resp.Results = append(resp.Results, describeUser(u.Name, all[u.Name], twice[u.Name]))
 	}
 	return resp
+}
+
+func describeUser(name string, credentials []users.Parameters, duplicate bool) kmsg.DescribeUserSCRAMCredentialsResponseResult {
+	r := kmsg.DescribeUserSCRAMCredentialsResponseResult{User: name}
+	var err error
+	switch {
+	case duplicate:
+		err = refuse(kerr.DuplicateResource, "Cannot describe SCRAM credentials for the same user twice in a single request: %s", name)
+	case len(credentials) == 0:
+		err = refuse(kerr.ResourceNotFound, "Attempt to describe a user credential that does not exist: %s", name)
+	default:
+		for _, p := range credentials {
+			r.CredentialInfos = append(r.CredentialInfos, kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo{Mechanism: int8(p.Mechanism), Iterations: p.Iterations})
+		}
+	}
+	r.ErrorCode, r.ErrorMessage = errorCode(err), errorMessage(err)
+	return r
 }

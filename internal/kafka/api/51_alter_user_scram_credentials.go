@@ -1,31 +1,30 @@
 package api
 
 import (
+	"errors"
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/security/users"
 )
 
-// AlterUserScramCredentials (key 51), version 0 (KIP-554). Clients cannot log in in this version: what Kafka refuses is
-// refused as there, and credentials that nobody could use are not stored.
+// AlterUserScramCredentials (key 51), version 0 (KIP-554). As in Kafka, a request may name a user only once.
 
-func (a *API) alterUserSCRAMCredentials(_ *call, req *kmsg.AlterUserSCRAMCredentialsRequest) kmsg.Response {
-	resp := kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
+func (a *API) alterUserSCRAMCredentials(c *call, req *kmsg.AlterUserSCRAMCredentialsRequest) kmsg.Response {
+	changes := scramChanges(req)
 	var order []string
-	outcome := map[string]error{} // a user's first error counts
-	note := func(user string, err error) {
-		if _, known := outcome[user]; known {
-			err = refuse(kerr.DuplicateResource, "A user credential cannot be altered twice in the same request")
-		} else {
-			order = append(order, user)
+	outcome := map[string]error{}
+	for _, change := range changes {
+		if _, seen := outcome[change.User]; seen {
+			outcome[change.User] = refuse(kerr.DuplicateResource, "A user credential cannot be altered twice in the same request")
+			continue
 		}
-		outcome[user] = err
+		order, outcome[change.User] = append(order, change.User), checkSCRAMChange(&change)
 	}
-	for i := range req.Deletions {
-		note(req.Deletions[i].Name, checkSCRAMDeletion(&req.Deletions[i]))
-	}
-	for i := range req.Upsertions {
-		note(req.Upsertions[i].Name, checkSCRAMUpsertion(&req.Upsertions[i]))
-	}
+	a.storeSCRAMChanges(c, slices.DeleteFunc(changes, func(change users.Change) bool { return outcome[change.User] != nil }), outcome)
+	resp := kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
 	for _, user := range order {
 		resp.Results = append(resp.Results, kmsg.AlterUserSCRAMCredentialsResponseResult{
 			User: user, ErrorCode: errorCode(outcome[user]), ErrorMessage: errorMessage(outcome[user]),
@@ -34,39 +33,54 @@ func (a *API) alterUserSCRAMCredentials(_ *call, req *kmsg.AlterUserSCRAMCredent
 	return resp
 }
 
-// SCRAM's mechanisms as the protocol numbers them, and the iterations that Kafka allows.
-const (
-	scramSHA256, scramSHA512 = 1, 2
-	minSCRAMIterations       = 4096
-	maxSCRAMIterations       = 16384
-)
-
-func checkSCRAMDeletion(d *kmsg.AlterUserSCRAMCredentialsRequestDeletion) error {
-	if err := checkSCRAM(d.Name, d.Mechanism); err != nil {
-		return err
+func scramChanges(req *kmsg.AlterUserSCRAMCredentialsRequest) (changes []users.Change) {
+	for _, d := range req.Deletions {
+		changes = append(changes, users.Change{User: d.Name, Parameters: users.Parameters{Mechanism: users.Mechanism(d.Mechanism)}, Delete: true})
 	}
-	return refuse(kerr.ResourceNotFound, "Attempt to delete a user credential that does not exist")
+	for _, u := range req.Upsertions {
+		parameters := users.Parameters{Mechanism: users.Mechanism(u.Mechanism), Iterations: u.Iterations}
+		changes = append(changes, users.Change{User: u.Name, Parameters: parameters, Salt: u.Salt, SaltedPassword: u.SaltedPassword})
+	}
+	return changes
 }
 
-func checkSCRAMUpsertion(u *kmsg.AlterUserSCRAMCredentialsRequestUpsertion) error {
-	if err := checkSCRAM(u.Name, u.Mechanism); err != nil {
-		return err
-	}
-	if u.Iterations < minSCRAMIterations {
+// checkSCRAMChange applies Kafka's checks, with its messages. The store has further ones.
+func checkSCRAMChange(c *users.Change) error {
+	switch {
+	case c.User == "":
+		return refuse(kerr.UnacceptableCredential, "Username must not be empty")
+	case !c.Mechanism.Valid():
+		return refuse(kerr.UnsupportedSaslMechanism, "Unknown SCRAM mechanism")
+	case !c.Delete && c.Iterations < users.MinIterations:
 		return refuse(kerr.UnacceptableCredential, "Too few iterations")
-	}
-	if u.Iterations > maxSCRAMIterations {
+	case c.Iterations > users.MaxIterations:
 		return refuse(kerr.UnacceptableCredential, "Too many iterations")
 	}
-	return refuse(kerr.UnsupportedSaslMechanism, "SASL is not in this version: the credentials are not stored, since nobody could log in with them.")
+	return nil
 }
 
-func checkSCRAM(user string, mechanism int8) error {
-	if user == "" {
-		return refuse(kerr.UnacceptableCredential, "Username must not be empty")
+// storeSCRAMChanges records each failure in outcome.
+func (a *API) storeSCRAMChanges(c *call, changes []users.Change, outcome map[string]error) {
+	rejected, err := a.users.Apply(c.ctx, changes)
+	if err != nil {
+		a.failed(c, "alter_user_scram_credentials", err)
 	}
-	if mechanism != scramSHA256 && mechanism != scramSHA512 {
-		return refuse(kerr.UnsupportedSaslMechanism, "Unknown SCRAM mechanism")
+	added := false
+	for _, change := range changes {
+		switch reason := rejected[change.User]; {
+		case err != nil:
+			outcome[change.User] = err
+		case errors.Is(reason, users.ErrNotFound):
+			outcome[change.User] = refuse(kerr.ResourceNotFound, "Attempt to delete a user credential that does not exist")
+		case reason != nil:
+			outcome[change.User] = refuse(kerr.UnacceptableCredential, "%v", reason)
+		default:
+			added = added || !change.Delete
+			c.log().Info("changed a credential", "user", change.User, "mechanism", change.Mechanism.String(), "deleted", change.Delete,
+				"by", c.req.Conn.Caller.Principal.String())
+		}
 	}
-	return nil
+	if added && len(a.cluster.Nodes()) > 1 {
+		a.users.AwaitPropagation(c.ctx)
+	}
 }

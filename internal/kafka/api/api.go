@@ -26,6 +26,7 @@ type Deps struct {
 	Loggers    Loggers
 	ACLs       *acl.Authorizer // nil allows everything
 	Quotas     Quotas
+	Users      Users
 	Schema     *topicconfig.Schema
 	Now        func() time.Time
 	Random     io.Reader // of session and producer ids; safe for concurrent use, as crypto/rand.Reader is
@@ -47,6 +48,7 @@ type API struct {
 	loggers    Loggers
 	acls       *acl.Authorizer
 	quotas     Quotas
+	users      Users
 	schema     *topicconfig.Schema
 	now        func() time.Time
 	random     io.Reader
@@ -78,6 +80,7 @@ func New(d Deps, s Settings) *API {
 		loggers:    d.Loggers,
 		acls:       d.ACLs,
 		quotas:     d.Quotas,
+		users:      d.Users,
 		schema:     d.Schema,
 		now:        d.Now,
 		random:     d.Random,

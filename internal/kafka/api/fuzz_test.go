@@ -119,7 +119,7 @@ func fuzzedAPI(t *testing.T) (*API, *server.ConnInfo) {
 	set.FetchMaxWait = time.Millisecond
 	groups := newFakeGroups()
 	api := New(Deps{
-		Groups: groups, Offsets: fakeOffsets{groups}, GroupAdmin: fakeGroupAdmin{groups}, Configs: newFakeConfigs(), Loggers: newFakeLoggers(), Quotas: noQuotas{},
+		Groups: groups, Offsets: fakeOffsets{groups}, GroupAdmin: fakeGroupAdmin{groups}, Configs: newFakeConfigs(), Loggers: newFakeLoggers(), Users: noUsers{}, Quotas: noQuotas{},
 		Logs: newFakeLogs(), Topics: topics, Cluster: cluster, Epochs: cluster, Schema: schema, Metrics: cluster,
 		Now: time.Now, Random: &lockedRandom{r: rand.New(rand.NewSource(1))}, Log: slog.New(slog.DiscardHandler),
 	}, set)

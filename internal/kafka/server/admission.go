@@ -24,6 +24,9 @@ func (c *conn) readFrame(size int) ([]byte, Lease, error) {
 		return nil, Lease{}, err
 	}
 	c.srv.pending.add(size)
+	if c.login.pending {
+		c.login.received += size
+	}
 	if size < largeFrame {
 		lease.Release()
 	}
@@ -44,14 +47,16 @@ func (c *conn) awaitBytes(n int) error {
 	return err
 }
 
-// reserve leases memory for a frame that exceeds the read buffer. Large frames have a pool of their own, so that
-// ordinary requests never queue behind them.
+// reserve leases memory for a frame that exceeds the read buffer. Large frames and logins have pools of their own, so
+// that ordinary requests never queue behind them.
 func (c *conn) reserve(size int) (Lease, error) {
 	if size <= readBuffer {
 		return Lease{}, nil
 	}
 	pool := c.srv.arriving
-	if size >= largeFrame {
+	if c.login.pending {
+		pool = c.srv.logins
+	} else if size >= largeFrame {
 		pool = c.srv.large
 	}
 	if lease, ok := pool.TryAcquire(size, c.completedFrame); ok {

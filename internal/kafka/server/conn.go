@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/security"
 )
 
 // readBuffer holds prefixes, headers and small frames; larger bodies are read past it.
@@ -37,6 +39,10 @@ type conn struct {
 	// completedFrame is set once the client has sent a whole frame that needed a lease.
 	completedFrame bool
 
+	listener *Listener
+	login    login
+	session  atomic.Pointer[security.Identity] // nil until a SASL login has succeeded
+
 	// What the watchdog looks at, in ns since the epoch; 0: not now.
 	lastActive atomic.Int64
 	frameSince atomic.Int64 // a frame has begun and is not complete
@@ -49,10 +55,14 @@ type conn struct {
 	closed  sync.Once
 }
 
-func newConn(s *Server, nc net.Conn, ip netip.Addr) *conn {
-	c := &conn{srv: s, nc: nc, ip: ip, in: bufio.NewReaderSize(nc, readBuffer)}
+func newConn(s *Server, l *Listener, nc net.Conn, ip netip.Addr) *conn {
+	c := &conn{srv: s, nc: nc, ip: ip, listener: l}
+	if l.TLS != nil {
+		c.nc = newTLSConn(nc, l.TLS)
+	}
+	c.in = bufio.NewReaderSize(c.nc, readBuffer)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
-	c.info = ConnInfo{ID: s.connID.Add(1), Local: nc.LocalAddr(), Remote: nc.RemoteAddr()}
+	c.info = ConnInfo{ID: s.connID.Add(1), Local: nc.LocalAddr(), Remote: nc.RemoteAddr(), Listener: l.Name}
 	c.info.Caller.Address = ip
 	c.info.Draining, c.undo = context.WithCancel(c.ctx)
 	c.answers.conn = c
@@ -76,7 +86,7 @@ func (c *conn) log() *slog.Logger {
 func (c *conn) serve() {
 	err := c.readRequests()
 	switch {
-	case errors.Is(err, errDraining):
+	case errors.Is(err, errDraining), errors.Is(err, errLoginEnded):
 		c.answers.closeAfterLast()
 		return
 	case err == nil, errors.Is(err, io.EOF), errors.Is(err, net.ErrClosed), errors.Is(err, context.Canceled):
@@ -111,6 +121,11 @@ var errPanicked = errors.New("handler panicked")
 var errDraining = errors.New("connection is draining")
 
 func (c *conn) readRequests() error {
+	stop := c.startLogin()
+	defer stop()
+	if err := c.handshake(); err != nil {
+		return err
+	}
 	for {
 		if err := c.answers.awaitRoom(); err != nil {
 			return err
@@ -118,7 +133,7 @@ func (c *conn) readRequests() error {
 		if c.info.Draining.Err() != nil {
 			return errDraining
 		}
-		size, err := readSize(c.in, c.srv.set.MaxRequestBytes)
+		size, err := readSize(c.in, c.maxFrameBytes())
 		if err != nil {
 			var bad *sizeError
 			if errors.As(err, &bad) {
@@ -162,13 +177,13 @@ func (c *conn) dispatch(frame []byte, lease Lease) error {
 	req := &Request{Key: h.key, Version: h.version, CorrelationID: h.correlationID, ClientID: c.clientID, Body: body, Conn: &c.info}
 	p := c.answers.push(req, size, lease, now)
 	req.free = p.free
-	c.handle(req, p)
+	err = c.handle(req, p)
 	c.answers.flush()
-	return nil
+	return err
 }
 
 // handle calls the handler; a panic ends the connection, never the process.
-func (c *conn) handle(req *Request, p *answer) {
+func (c *conn) handle(req *Request, p *answer) error {
 	defer func() {
 		if r := recover(); r != nil {
 			c.srv.metrics.Failure("request", "panic")
@@ -178,7 +193,11 @@ func (c *conn) handle(req *Request, p *answer) {
 			p.reply(nil, errPanicked)
 		}
 	}()
+	if c.listener.usesSASL() {
+		return c.serveSASL(req, p)
+	}
 	c.srv.handler.Serve(c.ctx, req, p.reply)
+	return nil
 }
 
 // isIdle tells that no request is in flight.

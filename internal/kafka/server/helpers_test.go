@@ -92,7 +92,7 @@ func startWithPool(t *testing.T, h Handler, change func(*Settings), responses *P
 	}
 	f.addr = l.Addr().String()
 	done := make(chan error, 1)
-	go func() { done <- f.srv.Serve(l) }()
+	go func() { done <- f.srv.Serve(&Listener{Listener: l}) }()
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 0)
 		defer cancel()

@@ -1,5 +1,5 @@
-// Package server is the Kafka listener: connections, frames, backpressure, answers in request order. It knows a
-// request's header and nothing of what the APIs mean.
+// Package server is the Kafka listener: connections, frames, backpressure, answers in request order. It
+// also handles TLS and the SASL requests. Of other requests it knows only the header.
 package server
 
 import (

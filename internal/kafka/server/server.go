@@ -33,6 +33,7 @@ type Server struct {
 	pending   *budget // bytes of requests that are not answered yet
 	arriving  *Pool   // frames below largeFrame, while they are read
 	large     *Pool   // larger frames, until they are answered
+	logins    *Pool   // frames of connections that have not logged in, while they are read
 	responses *Pool
 	quota     *quota
 	limitLog  throttle
@@ -62,6 +63,7 @@ func New(o Options) *Server {
 		pending:   newBudget(o.Settings.MaxPendingBytes, o.Settings.ResumePendingBytes),
 		large:     NewPool(int(o.Settings.MaxPendingBytes)),
 		arriving:  NewPool(o.Settings.MaxArrivingBytes),
+		logins:    NewPool(o.Settings.MaxArrivingBytes / loginShare),
 		responses: o.Responses,
 		quota:     newQuota(o.Settings.MaxConnections, o.Settings.MaxConnectionsPerIP),
 		closing:   make(chan struct{}),
@@ -82,7 +84,7 @@ var ErrServerClosed = errors.New("kafka server closed")
 
 // Serve accepts connections on l until Shutdown or until accepting fails for good, and closes l. It may be called for
 // several listeners.
-func (s *Server) Serve(l net.Listener) error {
+func (s *Server) Serve(l *Listener) error {
 	if !s.addListener(l) {
 		return errors.Join(ErrServerClosed, l.Close())
 	}
@@ -91,7 +93,7 @@ func (s *Server) Serve(l net.Listener) error {
 		nc, err := l.Accept()
 		if err == nil {
 			delay = 0
-			s.admit(nc)
+			s.admit(l, nc)
 			continue
 		}
 		if s.isClosing() {
@@ -119,7 +121,7 @@ func isTemporary(err error) bool {
 }
 
 // admit starts to serve a connection, waiting first for its turn when the broker is full.
-func (s *Server) admit(nc net.Conn) {
+func (s *Server) admit(l *Listener, nc net.Conn) {
 	ip := addrOf(nc.RemoteAddr())
 	for {
 		wait, err := s.quota.acquire(ip)
@@ -146,7 +148,7 @@ func (s *Server) admit(nc net.Conn) {
 			return
 		}
 	}
-	c := newConn(s, nc, ip)
+	c := newConn(s, l, nc, ip)
 	if !s.addConn(c) {
 		c.close()
 		return

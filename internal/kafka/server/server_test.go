@@ -256,7 +256,7 @@ func TestServeAfterShutdownRefuses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Serve(l); !errors.Is(err, ErrServerClosed) {
+	if err := s.Serve(&Listener{Listener: l}); !errors.Is(err, ErrServerClosed) {
 		t.Fatalf("Serve returned %v", err)
 	}
 }

@@ -24,6 +24,12 @@ type Settings struct {
 	FrameTimeout time.Duration
 	// WriteTimeout closes a connection whose client takes no part of an answer for so long.
 	WriteTimeout time.Duration
+	// LoginTimeout closes a connection that has not completed its TLS handshake and SASL login.
+	LoginTimeout time.Duration
+	// FailedLoginDelay delays the response to a failed login (connection.failed.authentication.delay.ms).
+	FailedLoginDelay time.Duration
+	// MaxSession is how soon a SASL client must re-authenticate (connections.max.reauth.ms). 0: no limit.
+	MaxSession time.Duration
 }
 
 // DefaultSettings returns the defaults.
@@ -38,5 +44,7 @@ func DefaultSettings() Settings {
 		IdleTimeout:        10 * time.Minute,
 		FrameTimeout:       30 * time.Second,
 		WriteTimeout:       10 * time.Second,
+		LoginTimeout:       10 * time.Second,
+		FailedLoginDelay:   100 * time.Millisecond,
 	}
 }

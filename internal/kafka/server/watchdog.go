@@ -55,6 +55,8 @@ func (c *conn) timedOut(now int64) string {
 		return since != 0 && limit > 0 && now-since > int64(limit)
 	}
 	switch {
+	case c.revoked():
+		return "user_deleted"
 	case after(c.writeSince.Load(), c.srv.set.WriteTimeout):
 		return "response_not_read"
 	case after(c.frameSince.Load(), c.srv.set.FrameTimeout):

@@ -76,7 +76,9 @@ func (p *answer) result() string {
 func (o *outBuffer) add(p *answer) int {
 	start := len(o.bytes)
 	o.bytes = append(o.bytes, 0, 0, 0, 0)
-	o.bytes = binary.BigEndian.AppendUint32(o.bytes, uint32(p.correlationID))
+	if _, raw := p.resp.(rawToken); !raw {
+		o.bytes = binary.BigEndian.AppendUint32(o.bytes, uint32(p.correlationID))
+	}
 	e, encoded := p.resp.(Encoded)
 	if !encoded {
 		o.bytes = p.resp.AppendTo(o.bytes)
@@ -105,20 +107,25 @@ func (o *outBuffer) writeTo(c *conn) error {
 	for parts := o.parts; len(parts) > 0; {
 		o.vec, parts = nextChunk(o.vec[:0], parts)
 		c.writeSince.Store(c.srv.now().UnixNano())
-		vec := o.vec
-		if len(vec) == 1 {
-			if _, err := c.nc.Write(vec[0]); err != nil {
-				return err
-			}
-			continue
-		}
-		_, err := o.vec.WriteTo(c.nc)
-		o.vec = vec // WriteTo moves it on
-		if err != nil {
+		if err := o.writeVec(c.nc); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (o *outBuffer) writeVec(nc net.Conn) error {
+	if t, ok := nc.(*tlsConn); ok {
+		return t.writeBuffers(o.vec)
+	}
+	vec := o.vec
+	if len(vec) == 1 {
+		_, err := nc.Write(vec[0])
+		return err
+	}
+	_, err := o.vec.WriteTo(nc)
+	o.vec = vec // WriteTo moves it on
+	return err
 }
 
 // nextChunk moves up to writeChunk bytes from parts to vec. It shortens a part that it splits.

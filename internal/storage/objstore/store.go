@@ -61,6 +61,8 @@ type S3 struct {
 	Region, Endpoint             string
 	PathStyle                    bool
 	AccessKeyID, SecretAccessKey string
+	Encryption                   string // "s3" or "kms"; anything else leaves it to the bucket
+	KMSKey                       string
 
 	Timeout  time.Duration // of one request, with its body; 0: DefaultTimeout. What is larger than 8 MiB goes in parts
 	Attempts int           // of one request before it fails; 0: DefaultAttempts

@@ -1,0 +1,113 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/korvet-io/korvet/internal/admin/useradmin"
+	"github.com/korvet-io/korvet/internal/app"
+	"github.com/korvet-io/korvet/internal/cli/escape"
+)
+
+func newUsers(e *env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "users create|set-password|delete|list",
+		Short: "Manage the users that log in with a password",
+		Long: `Manage the users that log in with a password.
+
+With --redis-uri, --config or a --korvet.* setting, the commands change Redis directly, which needs neither a broker nor a
+login. With --bootstrap-server or a TLS or SASL flag they go through a broker. Without any of these they use the Redis that
+korvet.yml or the environment names, or else the broker on localhost:9092.`,
+		Example: `  korvet users create admin --password-stdin --redis-uri redis://localhost:6379 < admin.password
+  korvet users list --bootstrap-server broker:9092 --command-config admin.properties`,
+		Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(newUsersList(e),
+		userAction{verb: "create", short: "Create a user", done: "Created user", run: useradmin.Create, password: true,
+			skipFlag: "if-not-exists", skipError: useradmin.ErrExists}.command(e),
+		userAction{verb: "set-password", short: "Replace a user's password", done: "Changed the password of user", run: useradmin.Replace, password: true,
+			skipFlag: "if-exists", skipError: useradmin.ErrUnknown}.command(e),
+		userAction{verb: "delete", short: "Delete a user and close its connections; its ACLs stay", done: "Deleted user", run: useradmin.Replace,
+			skipFlag: "if-exists", skipError: useradmin.ErrUnknown}.command(e))
+	return cmd
+}
+
+// usersFlags select where the users are.
+type usersFlags struct {
+	redis   redisFlags
+	broker  connectionFlags
+	json    bool
+	timeout time.Duration
+}
+
+func (f *usersFlags) define(cmd *cobra.Command) {
+	cmd.Annotations = settingsAnnotation
+	f.redis.define(cmd.Flags())
+	f.broker.define(cmd.Flags())
+	cmd.Flags().BoolVar(&f.json, "json", false, "print JSON")
+	cmd.Flags().DurationVar(&f.timeout, "timeout", 15*time.Second, "time limit of the command")
+}
+
+// withDirectory connects to Redis or to a broker for the duration of use.
+func (f *usersFlags) withDirectory(cmd *cobra.Command, e *env, use func(context.Context, useradmin.Directory) error) error {
+	ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
+	defer cancel()
+	direct, viaBroker := f.redis != redisFlags{} || len(e.settings) > 0, cmd.Flags().Changed("bootstrap-server") || f.broker.hasSecurity()
+	if direct && viaBroker {
+		return usageError{errors.New("name either Redis (--redis-uri, --config) or a broker (--bootstrap-server, TLS and SASL flags), not both")}
+	}
+	if !viaBroker {
+		c, err := f.redis.load(e)
+		if err != nil {
+			return err
+		}
+		if direct || c.Redis.Configured {
+			store, disconnect, err := app.OpenUsers(c, slog.New(slog.NewTextHandler(e.err, nil)))
+			if err != nil {
+				return err
+			}
+			defer disconnect()
+			return use(ctx, store)
+		}
+	}
+	client, err := f.broker.connect(ctx, "korvet-users")
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	return use(ctx, useradmin.Broker{Client: client})
+}
+
+func newUsersList(e *env) *cobra.Command {
+	var f usersFlags
+	list := func(ctx context.Context, d useradmin.Directory) error {
+		all, err := useradmin.List(ctx, d)
+		if err != nil {
+			return err
+		}
+		if f.json {
+			return printJSON(e.out, all)
+		}
+		w := tabwriter.NewWriter(e.out, 0, 0, 2, ' ', 0)
+		fmt.Fprintln(w, "USER\tMECHANISM\tITERATIONS")
+		for _, u := range all {
+			for _, c := range u.Credentials {
+				fmt.Fprintf(w, "%s\t%s\t%d\n", escape.Line(u.Name), c.Mechanism, c.Iterations)
+			}
+		}
+		return w.Flush()
+	}
+	cmd := &cobra.Command{
+		Use: "list", Short: "List users and their mechanisms", Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return f.withDirectory(cmd, e, list) },
+	}
+	f.define(cmd)
+	return cmd
+}

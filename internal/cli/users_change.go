@@ -1,0 +1,124 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/korvet-io/korvet/internal/admin/useradmin"
+	"github.com/korvet-io/korvet/internal/config/secretfile"
+	"github.com/korvet-io/korvet/internal/security/users"
+)
+
+// userAction is a subcommand that changes one user.
+type userAction struct {
+	verb, short, done string
+	run               func(context.Context, useradmin.Directory, string, []users.Change) error
+	password          bool   // it reads one
+	skipFlag          string // makes skipError a success
+	skipError         error
+}
+
+func (a userAction) command(e *env) *cobra.Command {
+	var f usersFlags
+	var password passwordFlags
+	cmd := &cobra.Command{Use: a.verb + " NAME", Short: a.short}
+	f.define(cmd)
+	skip := cmd.Flags().Bool(a.skipFlag, false, "do nothing if "+a.skipError.Error())
+	if a.password {
+		password.define(cmd.Flags())
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if len(args) != 1 { // not quoted: the second might be a password
+			return usageError{fmt.Errorf("%s takes one user name", cmd.CommandPath())}
+		}
+		name, credentials := args[0], []users.Change(nil)
+		if a.password {
+			if credentials, err = password.credentials(cmd.Context(), e, name); err != nil {
+				return usageError{err}
+			}
+		}
+		err = f.withDirectory(cmd, e, func(ctx context.Context, d useradmin.Directory) error {
+			err := a.run(ctx, d, name, credentials)
+			if store, direct := d.(*users.Store); direct && err == nil {
+				store.AwaitPropagation(ctx)
+			}
+			return err
+		})
+		switch {
+		case err != nil && !(*skip && errors.Is(err, a.skipError)):
+			return fmt.Errorf("%s %s: %w", a.verb, name, err)
+		case f.json:
+			return printJSON(e.out, map[string]any{"name": name, "changed": err == nil})
+		case err == nil:
+			fmt.Fprintf(e.out, "%s %s.\n", a.done, name)
+		}
+		return nil
+	}
+	return cmd
+}
+
+// passwordFlags describe a new password.
+type passwordFlags struct {
+	stdin      bool
+	file       string
+	mechanisms []string
+	iterations int32
+}
+
+func (f *passwordFlags) define(flags *pflag.FlagSet) {
+	flags.BoolVar(&f.stdin, "password-stdin", false, "read the new password from standard input")
+	flags.StringVar(&f.file, "password-file", "", "read the new password from a `file`")
+	flags.StringSliceVar(&f.mechanisms, "mechanism", []string{users.SHA256.String(), users.SHA512.String()}, "`mechanisms` to store a verifier for")
+	flags.Int32Var(&f.iterations, "iterations", users.MinIterations, fmt.Sprintf("PBKDF2 iterations, at most %d", users.MaxIterations))
+}
+
+func (f *passwordFlags) credentials(ctx context.Context, e *env, name string) ([]users.Change, error) {
+	switch {
+	case f.stdin == (f.file != ""):
+		return nil, errors.New("give either --password-stdin or --password-file")
+	case len(f.mechanisms) == 0:
+		return nil, errors.New("--mechanism must not be empty")
+	}
+	password, err := f.read(ctx, e)
+	if err != nil {
+		return nil, fmt.Errorf("read password: %w", err)
+	}
+	changes := make([]users.Change, len(f.mechanisms))
+	for i, text := range trimEach(f.mechanisms) {
+		m, err := users.ParseMechanism(text)
+		if err != nil {
+			return nil, err
+		}
+		if changes[i], err = users.SetPassword(name, password, users.Parameters{Mechanism: m, Iterations: f.iterations}); err != nil {
+			return nil, err
+		}
+	}
+	return changes, nil
+}
+
+// read returns when ctx ends, so that Ctrl-C works while standard input is open.
+func (f *passwordFlags) read(ctx context.Context, e *env) (string, error) {
+	if !f.stdin {
+		return secretfile.ReadText(f.file)
+	}
+	var data []byte
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		data, err = secretfile.ReadAll("standard input", e.in)
+		done <- err
+	}()
+	select {
+	case <-ctx.Done():
+		return "", ctx.Err()
+	case err := <-done:
+		if err != nil {
+			return "", err
+		}
+		return secretfile.Text(data)
+	}
+}

@@ -1,0 +1,30 @@
+package config
+
+import (
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/config/secretfile"
+)
+
+// fileSuffix turns the name of a secret setting into that of the file that holds its value.
+const fileSuffix = "-file"
+
+// fromFile reports whether the value may come from a file. URIs can hold passwords.
+func (s *setting) fromFile() bool { return s.secret || strings.HasSuffix(s.name, ".uri") }
+
+// readSecrets replaces each entry that names a secret's file with one that holds the secret.
+func readSecrets(entries []entry) (resolved []entry, problems Problems) {
+	for _, e := range entries {
+		name, isFile := strings.CutSuffix(e.name, fileSuffix)
+		if row := rowOf(name); isFile && row != nil && row.fromFile() {
+			text, err := secretfile.ReadText(e.text)
+			if err != nil {
+				problems = append(problems, e.problem(err.Error()))
+				continue
+			}
+			e.name, e.text, e.origin = name, text, "file "+e.text
+		}
+		resolved = append(resolved, e)
+	}
+	return resolved, problems
+}

@@ -1,0 +1,17 @@
+package api
+
+import (
+	"context"
+
+	"github.com/korvet-io/korvet/internal/security/users"
+)
+
+// Users is what the API needs of the SCRAM credentials. All methods are safe for concurrent use.
+type Users interface {
+	// List returns each user's credentials. metadata.ErrUnavailable.
+	List(ctx context.Context) (map[string][]users.Parameters, error)
+	// Apply stores changes and returns, by user, why some were rejected. After an error the outcome is unknown.
+	Apply(ctx context.Context, changes []users.Change) (rejected map[string]error, err error)
+	// AwaitPropagation returns once other brokers accept the credentials stored before the call.
+	AwaitPropagation(ctx context.Context)
+}

@@ -1,0 +1,26 @@
+package server
+
+import (
+	"crypto/tls"
+	"net"
+
+	"github.com/korvet-io/korvet/internal/security"
+)
+
+// Listener is a port with its security.
+type Listener struct {
+	net.Listener
+	Name       string               // empty for the default listener
+	TLS        *tls.Config          // nil: plaintext
+	Mechanisms []security.Mechanism // if there are any, clients must log in with one
+	// OnLogin receives every login and failed TLS handshake. It is required with TLS or Mechanisms and must not block.
+	OnLogin func(security.Attempt)
+}
+
+func (l *Listener) usesSASL() bool { return len(l.Mechanisms) > 0 }
+
+func (c *conn) reportLogin(mechanism string, err error) {
+	c.listener.OnLogin(security.Attempt{
+		Listener: c.listener.Name, Mechanism: mechanism, Remote: c.info.Remote.String(), Principal: c.info.Caller.Principal, Err: err,
+	})
+}

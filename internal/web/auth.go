@@ -1,0 +1,172 @@
+package web
+
+import (
+	"context"
+	"crypto/sha256"
+	"crypto/subtle"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/oauth"
+	"github.com/korvet-io/korvet/internal/security/users"
+)
+
+const (
+	// SharedTokenUser is the user that Auth.SharedToken logs in as.
+	SharedTokenUser = "catalog-token"
+	// ListenerName names the HTTP port in logs and metrics.
+	ListenerName = "http"
+
+	loginTimeout = 10 * time.Second
+)
+
+var (
+	errNoCredentials = errors.New("no credentials")
+	errNoCertificate = &security.LoginError{Reason: "the client sent no certificate"}
+)
+
+// Auth authenticates HTTP requests by password, bearer token or client certificate.
+type Auth struct {
+	Users              func() *users.Store // returns nil until Redis was reached
+	Provider           *oauth.Verifier     // nil: no OAuth provider is trusted
+	SharedToken        string              // empty: there is none
+	RequireCertificate bool                // in addition to any other credentials
+	AnonymousMetrics   bool
+	TokenLifetime      time.Duration
+	FailureDelay       time.Duration
+	OnLogin            func(security.Attempt) // must not block
+}
+
+// protect requires a login for every path that is not listed here, so a new route is protected by default.
+func (a *Auth) protect(routes http.Handler) http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("/", a.require(routes))
+	if a != nil {
+		mux.Handle("/livez", routes)
+		mux.Handle("/readyz", routes)
+		mux.HandleFunc("POST /iceberg/v1/oauth/tokens", a.serveToken)
+		if a.AnonymousMetrics {
+			mux.Handle("/metrics", routes)
+		}
+	}
+	return mux
+}
+
+// require passes authenticated requests to next, with their security.Caller. A nil Auth passes all as anonymous.
+func (a *Auth) require(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		remote, _ := netip.ParseAddrPort(r.RemoteAddr)
+		caller := security.Caller{Address: remote.Addr().Unmap().WithZone("")}
+		if a != nil {
+			var err error
+			if caller.Principal, err = a.login(r, a.checkRequest); err != nil {
+				rejectRequest(w, err)
+				return
+			}
+		}
+		next.ServeHTTP(w, r.WithContext(security.WithCaller(r.Context(), caller)))
+	})
+}
+
+// checkFunc verifies the credentials of a request and names their mechanism.
+type checkFunc func(ctx context.Context, r *http.Request) (mechanism string, id *security.Identity, err error)
+
+// login runs a check, reports the outcome and delays a failure.
+func (a *Auth) login(r *http.Request, check checkFunc) (security.Principal, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), loginTimeout)
+	defer cancel()
+	attempt := security.Attempt{Listener: ListenerName, Remote: r.RemoteAddr}
+	var id *security.Identity
+	if a.RequireCertificate && !hasCertificate(r) {
+		attempt.Mechanism, attempt.Err = security.TLSMechanism, errNoCertificate
+	} else if attempt.Mechanism, id, attempt.Err = check(ctx, r); attempt.Err == nil {
+		attempt.Principal = id.Principal
+	}
+	if errors.Is(attempt.Err, errNoCredentials) { // not a failed login: many clients wait for the challenge
+		return security.Principal{}, attempt.Err
+	}
+	if a.OnLogin(attempt); attempt.Err != nil {
+		time.Sleep(a.FailureDelay) // not cancellable: a client can end the context by half-closing, and still read
+	}
+	return attempt.Principal, attempt.Err
+}
+
+func hasCertificate(r *http.Request) bool { return r.TLS != nil && len(r.TLS.VerifiedChains) > 0 }
+
+func (a *Auth) checkRequest(ctx context.Context, r *http.Request) (mechanism string, id *security.Identity, err error) {
+	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	switch token = strings.TrimSpace(token); {
+	case strings.EqualFold(scheme, "Basic"):
+		name, password, _ := r.BasicAuth()
+		id, err = a.checkPassword(ctx, name, password)
+		return "Basic", id, err
+	case strings.EqualFold(scheme, "Bearer") && token != "" && token != "None": // PyIceberg without a token sends "None"
+		id, err = a.checkBearer(ctx, token)
+		return "Bearer", id, err
+	case hasCertificate(r):
+		principal, err := security.FromCertificate(r.TLS.VerifiedChains[0][0])
+		return security.TLSMechanism, &security.Identity{Principal: principal}, err
+	}
+	return "", nil, errNoCredentials
+}
+
+var errStarting = fmt.Errorf("%w: Redis has not been reached yet", security.ErrUnavailable)
+
+func (a *Auth) checkPassword(ctx context.Context, name, password string) (*security.Identity, error) {
+	if store := a.Users(); store != nil {
+		return store.CheckPassword(ctx, name, password)
+	}
+	return nil, errStarting
+}
+
+func (a *Auth) checkOwnToken(token string) (*security.Identity, error) {
+	if store := a.Users(); store != nil {
+		return store.CheckToken(token)
+	}
+	return nil, errStarting
+}
+
+func (a *Auth) checkBearer(ctx context.Context, token string) (*security.Identity, error) {
+	given, shared := sha256.Sum256([]byte(token)), sha256.Sum256([]byte(a.SharedToken))
+	if a.SharedToken != "" && subtle.ConstantTimeCompare(given[:], shared[:]) == 1 {
+		return &security.Identity{Principal: security.User(SharedTokenUser)}, nil
+	}
+	id, err := a.checkOwnToken(token)
+	if errors.Is(err, users.ErrForeignToken) && a.Provider != nil {
+		return a.Provider.Verify(ctx, token)
+	}
+	return id, err
+}
+
+// rejectRequest responds in the error format of the Iceberg REST specification.
+func rejectRequest(w http.ResponseWriter, err error) {
+	status, kind, message := http.StatusUnauthorized, "NotAuthorizedException", "authentication failed: send a valid user name and password, or a bearer token"
+	switch {
+	case errors.Is(err, security.ErrUnavailable):
+		status, kind, message = http.StatusServiceUnavailable, "ServiceUnavailableException", security.ErrUnavailable.Error()
+	case errors.Is(err, errNoCertificate):
+		message = "authentication failed: a client certificate is required"
+	}
+	writeJSON(w, status, map[string]any{"error": map[string]any{"message": message, "type": kind, "code": status}})
+}
+
+func writeJSON(w http.ResponseWriter, status int, body map[string]any) {
+	h := w.Header()
+	h.Set("Content-Type", "application/json")
+	h.Set("Cache-Control", "no-store")
+	switch status {
+	case http.StatusUnauthorized:
+		h.Add("WWW-Authenticate", `Bearer realm="korvet"`)
+		h.Add("WWW-Authenticate", `Basic realm="korvet", charset="UTF-8"`)
+	case http.StatusServiceUnavailable:
+		h.Set("Retry-After", "1")
+	}
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(body) // the client may be gone
+}

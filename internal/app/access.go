@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"errors"
 
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security"
@@ -50,4 +51,16 @@ func (p *parts) aclFailure() []string {
 		return nil
 	}
 	return []string{"the ACLs cannot be loaded: only super users are served"}
+}
+
+// httpAccess returns the rights of an HTTP request's caller.
+func (b *Broker) httpAccess(ctx context.Context) (acl.Access, error) {
+	if !b.cfg.ACL.Enabled {
+		return acl.Access{}, nil
+	}
+	p := b.current()
+	if p == nil {
+		return acl.Access{}, errors.New("the broker is starting: the ACLs are not loaded yet")
+	}
+	return p.acls.Access(ctx, security.CallerFrom(ctx))
 }

@@ -118,7 +118,7 @@ func (b *Broker) open(ctx context.Context) error {
 		return err
 	}
 	b.http = web.New(web.Options{
-		NotReady: b.notReady, Notes: b.notes, Metrics: b.metrics.Handler(), Profiles: b.cfg.HTTP.Pprof, Catalog: b.catalog(),
+		NotReady: b.notReady, Notes: b.notes, Metrics: b.metrics.Handler(), Profiles: b.cfg.HTTP.Pprof, Catalog: b.catalog(), Access: b.httpAccess,
 		Auth: b.httpAuth(), ErrorLog: b.logins.httpErrorLog(),
 	})
 	if err := b.prepareRemote(ctx); err != nil {

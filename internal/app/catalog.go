@@ -22,7 +22,7 @@ func (b *Broker) catalog() http.Handler {
 	s := restcatalog.Settings{
 		Namespace: b.cfg.Namespace, Token: r.Catalog.Token, ReadOnly: r.Catalog.ReadOnly,
 		MaxRequestBytes: int64(r.Catalog.MaxRequestBytes), CompareBytes: int64(r.Catalog.CompareBytes), CommitTimeout: r.Catalog.CommitTimeout,
-		Vended: vended(r), Committed: b.tableChanged,
+		Vended: vended(r), Committed: b.tableChanged, Access: b.httpAccess,
 	}
 	if b.cfg.AuthenticatesHTTP() {
 		s.Token = "" // web.Auth accepts it among the other credentials

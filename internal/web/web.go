@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config/redact"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // Options are what the server tells.
@@ -31,6 +32,8 @@ type Options struct {
 	Catalog http.Handler
 	// Auth protects everything except the health checks; nil: all requests are anonymous.
 	Auth *Auth
+	// Access returns the rights of the caller in a request's context. Nil allows everything.
+	Access func(context.Context) (acl.Access, error)
 	// ErrorLog receives the errors of net/http, such as failed TLS handshakes; nil: the standard logger.
 	ErrorLog *log.Logger
 }
@@ -55,12 +58,12 @@ func New(o Options) *Server {
 		}
 		answer(w, http.StatusOK, strings.Join(lines, "\n"))
 	})
-	mux.Handle("GET /metrics", o.Metrics)
+	mux.Handle("GET /metrics", o.metrics())
 	if o.Profiles {
-		mux.HandleFunc("GET /debug/pprof/", pprof.Index)
-		mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
-		mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
-		mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
+		mux.HandleFunc("GET /debug/pprof/", o.onCluster(acl.Alter, pprof.Index))
+		mux.HandleFunc("GET /debug/pprof/profile", o.onCluster(acl.Alter, pprof.Profile))
+		mux.HandleFunc("GET /debug/pprof/trace", o.onCluster(acl.Alter, pprof.Trace))
+		mux.HandleFunc("GET /debug/pprof/symbol", o.onCluster(acl.Alter, pprof.Symbol))
 	}
 	if o.Catalog != nil {
 		mux.Handle("/iceberg/", http.StripPrefix("/iceberg", o.Catalog))

@@ -67,10 +67,11 @@ func renderProtocolPage(kafka []advertised) string {
 <!-- Written by go test ./internal/kafka/api -update from the route table in internal/kafka/api/routes.go. -->
 
 This table compares korvet's API versions with those that Apache Kafka 4.4 advertises. Some APIs, such as those for
-transactions and ACLs, only return errors; see the [differences from Kafka](compatibility.md).
+transactions, only return errors; see the [differences from Kafka](compatibility.md). The last column has the operations
+that an API checks; [ACLs](acls.md#operations) explains how they combine.
 
-| key | API | korvet | Kafka 4.4 | difference |
-|---|---|---|---|---|
+| key | API | korvet | Kafka 4.4 | difference | ACLs |
+|---|---|---|---|---|---|
 `)
 	served := newRoutes()
 	var missing []string
@@ -80,7 +81,7 @@ transactions and ACLs, only return errors; see the [differences from Kafka](comp
 			missing = append(missing, fmt.Sprintf("%s (%d)", k.name, k.key))
 			continue
 		}
-		fmt.Fprintf(&b, "| %d | %s | %s | %s | %s |\n", r.key, r.name, span(r.min, r.max), span(k.min, k.max), difference(r, k))
+		fmt.Fprintf(&b, "| %d | %s | %s | %s | %s | %s |\n", r.key, r.name, span(r.min, r.max), span(k.min, k.max), difference(r, k), describeNeeds(r.needs))
 	}
 	b.WriteString(`
 As in Kafka, any other API or version is logged and closes the connection. The exception is ApiVersions, which returns

@@ -35,6 +35,7 @@ func (a *API) charge(c *call, m *quota.Meter, amount int) {
 	if wait := m.Record(float64(amount), now); wait > c.throttle {
 		a.metrics.Throttled(string(m.Kind()), wait-c.throttle)
 		c.throttle = wait
+		c.req.Conn.MuteUntil(now.Add(wait))
 	}
 }
 

@@ -11,6 +11,9 @@ import (
 // Nothing is allocated or reserved before the frame has filled the connection's read buffer, so a size prefix alone
 // costs other clients nothing.
 func (c *conn) readFrame(size int) ([]byte, Lease, error) {
+	if err := c.awaitUnmute(); err != nil {
+		return nil, Lease{}, err
+	}
 	if err := c.awaitBytes(min(size, readBuffer)); err != nil {
 		return nil, Lease{}, err
 	}

@@ -5,6 +5,8 @@ package server
 import (
 	"context"
 	"net"
+	"sync/atomic"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/security"
 )
@@ -44,6 +46,8 @@ type ConnInfo struct {
 	// Draining is done when the server wants requests that merely wait (long polls) to answer with what they have, and
 	// when the connection ends. The server sets it always.
 	Draining context.Context
+
+	mutedUntil atomic.Pointer[time.Time]
 }
 
 // Response is an answer's body with its response header's tag section where the version has one.

@@ -5,6 +5,7 @@
 package restcatalog
 
 import (
+	"context"
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/json"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/security/acl"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
 
@@ -34,6 +36,8 @@ type Settings struct {
 	Vended map[string]string
 	// Committed is told the location of a table that an engine has changed. It may be nil.
 	Committed func(location string)
+	// Access returns the rights of the caller in a request's context. Nil allows everything.
+	Access func(context.Context) (acl.Access, error)
 }
 
 // Catalog is an http.Handler. It is safe for concurrent use.

@@ -12,6 +12,8 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // change is what a commit asks for.
@@ -98,7 +100,7 @@ func (c *Catalog) commitTransaction(q *call) error {
 
 // commit makes a change. One whose client goes away before it is written is not made: nobody would hear of it.
 func (c *Catalog) commit(q *call, namespace, name string, ch *change) (*tables.State, error) {
-	tier, entry, err := c.find(namespace, name)
+	tier, entry, err := c.findAuthorized(q, acl.Delete, namespace, name)
 	if p := (problem{}); errors.As(err, &p) && p.status >= http.StatusInternalServerError { // nothing was written
 		return nil, problem{http.StatusConflict, "CommitFailedException", p.message}
 	}
@@ -123,7 +125,7 @@ func (c *Catalog) commit(q *call, namespace, name string, ch *change) (*tables.S
 	if c.settings.Committed != nil {
 		c.settings.Committed(entry.Location)
 	}
-	c.log.Info("an engine has changed a table", "table", entry.Name, "topic", entry.Topic, "client", q.r.UserAgent(), "metadata", s.MetadataLocation(), "took", time.Since(began).Round(time.Millisecond))
+	c.log.Info("an engine has changed a table", "table", entry.Name, "topic", entry.Topic, "principal", security.CallerFrom(ctx).Principal.String(), "client", q.r.UserAgent(), "metadata", s.MetadataLocation(), "took", time.Since(began).Round(time.Millisecond))
 	return s, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // getConfig tells clients what they may ask for. Any warehouse will do.
@@ -58,7 +59,7 @@ func (c *Catalog) listTables(q *call) error {
 	if err := c.inNamespace(q.names[0]); err != nil {
 		return err
 	}
-	_, list, err := c.list()
+	list, err := c.readable(q)
 	if err != nil {
 		return err
 	}
@@ -86,7 +87,7 @@ func (c *Catalog) listTables(q *call) error {
 
 // state reads the newest state of the table that a request names.
 func (c *Catalog) state(q *call) (*tables.State, error) {
-	tier, entry, err := c.find(q.names[0], q.names[1])
+	tier, entry, err := c.findAuthorized(q, acl.Read, q.names[0], q.names[1])
 	if err != nil {
 		return nil, err
 	}

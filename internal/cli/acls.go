@@ -1,0 +1,163 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/admin/acladmin"
+	"github.com/korvet-io/korvet/internal/cli/escape"
+	"github.com/korvet-io/korvet/internal/security/acl"
+)
+
+// aclsFlags are the flags of korvet acls, named as kafka-acls has them.
+type aclsFlags struct {
+	connectionFlags
+	aclSelection
+	add, remove, list, force, json bool
+	timeout                        time.Duration
+}
+
+// aclJob is a validated command. It returns the ACLs that it listed or changed.
+type aclJob func(context.Context, kmsg.Requestor) ([]acl.Binding, error)
+
+func newACLs(e *env) *cobra.Command {
+	var f aclsFlags
+	cmd := &cobra.Command{
+		Use:   "acls add|remove|list",
+		Short: "Add, remove and list access control rules",
+		Example: `  korvet acls add --allow-principal User:shop --producer --topic orders
+  korvet acls add --allow-principal User:billing --consumer --topic orders --group billing
+  korvet acls list --principal User:shop
+  korvet acls remove --allow-principal User:shop --operation write --topic orders`,
+		Args: func(_ *cobra.Command, args []string) error { return f.takeAction(args) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			job, err := f.job()
+			if err != nil {
+				return usageError{err}
+			}
+			return f.run(cmd.Context(), job, e.out)
+		},
+	}
+	flags := cmd.Flags()
+	f.connectionFlags.define(flags)
+	f.aclSelection.define(flags)
+	flags.BoolVar(&f.add, "add", false, "the same as add")
+	flags.BoolVar(&f.remove, "remove", false, "the same as remove")
+	flags.BoolVar(&f.list, "list", false, "the same as list")
+	flags.BoolVar(&f.force, "force", false, "without a principal, remove all ACLs of the resources")
+	flags.BoolVar(&f.json, "json", false, "print JSON")
+	flags.DurationVar(&f.timeout, "timeout", 30*time.Second, "time limit of the command")
+	return cmd
+}
+
+// takeAction accepts the action as an argument or as a flag.
+func (f *aclsFlags) takeAction(args []string) error {
+	actions, given := map[string]*bool{"add": &f.add, "remove": &f.remove, "list": &f.list}, 0
+	for _, arg := range args {
+		if actions[arg] == nil {
+			return usageError{fmt.Errorf("unknown action %q: use add, remove or list", arg)}
+		}
+		*actions[arg] = true
+	}
+	for _, set := range actions {
+		if *set {
+			given++
+		}
+	}
+	if given != 1 {
+		return usageError{errors.New("acls needs one of add, remove and list")}
+	}
+	return nil
+}
+
+func (f *aclsFlags) job() (aclJob, error) {
+	patterns, err := f.patterns()
+	switch {
+	case err != nil:
+		return nil, err
+	case f.list && f.namesRules():
+		return nil, errors.New("list selects by resource and --principal only")
+	case f.list:
+		return filterJob(acladmin.List, f.resourceFilters(patterns)), nil
+	case len(f.principals) > 0:
+		return nil, errors.New("--principal is for list: use --allow-principal or --deny-principal")
+	case len(patterns) == 0:
+		return nil, errors.New("name a resource with --topic, --group, --cluster or --transactional-id")
+	case f.remove && !f.namesRules() && !f.force:
+		return nil, errors.New("name a principal, or remove all ACLs of the resources with --force")
+	case f.remove && !f.namesRules():
+		return filterJob(acladmin.Delete, f.resourceFilters(patterns)), nil
+	}
+	bindings, err := f.bindings(patterns)
+	if err != nil {
+		return nil, err
+	}
+	if f.remove {
+		return filterJob(acladmin.Delete, exactFilters(bindings)), nil
+	}
+	return func(ctx context.Context, broker kmsg.Requestor) ([]acl.Binding, error) {
+		return acladmin.Create(ctx, broker, bindings)
+	}, checkNewACLs(bindings)
+}
+
+func filterJob(do func(context.Context, kmsg.Requestor, []acl.Filter) ([]acl.Binding, error), filters []acl.Filter) aclJob {
+	return func(ctx context.Context, broker kmsg.Requestor) ([]acl.Binding, error) {
+		return do(ctx, broker, filters)
+	}
+}
+
+func (f *aclsFlags) run(ctx context.Context, job aclJob, out io.Writer) error {
+	ctx, cancel := context.WithTimeout(ctx, f.timeout)
+	defer cancel()
+	client, err := f.connect(ctx, "korvet-acls")
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	bindings, err := job(ctx, client)
+	if err != nil && len(bindings) == 0 {
+		return err
+	}
+	return errors.Join(f.print(out, bindings), err)
+}
+
+type aclRow struct {
+	ResourceType string `json:"resource_type"`
+	PatternType  string `json:"pattern_type"`
+	Name         string `json:"name"`
+	Principal    string `json:"principal"`
+	Host         string `json:"host"`
+	Operation    string `json:"operation"`
+	Permission   string `json:"permission"`
+}
+
+func (f *aclsFlags) print(out io.Writer, bindings []acl.Binding) error {
+	rows := make([]aclRow, len(bindings))
+	for i, b := range bindings {
+		rows[i] = aclRow{b.Resource.String(), b.Type.String(), b.Name, b.Principal, b.Host, acl.OperationName(b.Operation), b.Permission.String()}
+	}
+	switch {
+	case f.json:
+		return printJSON(out, rows)
+	case len(rows) == 0:
+		_, err := fmt.Fprintln(out, "No ACLs match.")
+		return err
+	case f.add:
+		fmt.Fprintln(out, "Added:")
+	case f.remove:
+		fmt.Fprintln(out, "Removed:")
+	}
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "RESOURCE\tPATTERN\tNAME\tPRINCIPAL\tHOST\tOPERATION\tPERMISSION")
+	for _, r := range rows {
+		fmt.Fprintln(w, escape.Row([]string{r.ResourceType, r.PatternType, r.Name, r.Principal, r.Host, r.Operation, r.Permission}))
+	}
+	return w.Flush()
+}

@@ -1,0 +1,26 @@
+package server
+
+import "time"
+
+// MuteUntil stops reading the connection's requests until a time (KIP-219). Responses are still written. It never shortens an
+// earlier call's time, and may be called from any goroutine.
+func (c *ConnInfo) MuteUntil(t time.Time) {
+	for {
+		old := c.mutedUntil.Load()
+		if old != nil && old.After(t) || c.mutedUntil.CompareAndSwap(old, &t) {
+			return
+		}
+	}
+}
+
+// awaitUnmute runs before a frame takes any memory, so that throttled clients cannot exhaust the listener's budgets.
+func (c *conn) awaitUnmute() error {
+	for c.info.mutedUntil.Load() != nil {
+		select {
+		case <-time.After(c.info.mutedUntil.Swap(nil).Sub(c.srv.now())):
+		case <-c.info.Draining.Done():
+			return errDraining
+		}
+	}
+	return nil
+}

@@ -13,6 +13,8 @@ type Identity struct {
 	Expires time.Time
 	// Revoked reports, from memory, whether the user was deleted since the login. It is nil if that cannot happen.
 	Revoked func() bool
+	// IssueToken returns an access token for the HTTP port. It is set after a login by plain password or by such a token.
+	IssueToken func(lifetime time.Duration) (string, error)
 }
 
 // LoginError rejects credentials. It holds no secret. It is meant for the log: clients must not learn the reason.

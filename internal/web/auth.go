@@ -64,11 +64,12 @@ func (a *Auth) require(next http.Handler) http.Handler {
 		remote, _ := netip.ParseAddrPort(r.RemoteAddr)
 		caller := security.Caller{Address: remote.Addr().Unmap().WithZone("")}
 		if a != nil {
-			var err error
-			if caller.Principal, err = a.login(r, a.checkRequest); err != nil {
+			id, err := a.login(r, a.checkRequest)
+			if err != nil {
 				rejectRequest(w, err)
 				return
 			}
+			caller.Principal = id.Principal
 		}
 		next.ServeHTTP(w, r.WithContext(security.WithCaller(r.Context(), caller)))
 	})
@@ -78,7 +79,7 @@ func (a *Auth) require(next http.Handler) http.Handler {
 type checkFunc func(ctx context.Context, r *http.Request) (mechanism string, id *security.Identity, err error)
 
 // login runs a check, reports the outcome and delays a failure.
-func (a *Auth) login(r *http.Request, check checkFunc) (security.Principal, error) {
+func (a *Auth) login(r *http.Request, check checkFunc) (*security.Identity, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), loginTimeout)
 	defer cancel()
 	attempt := security.Attempt{Listener: ListenerName, Remote: r.RemoteAddr}
@@ -89,12 +90,12 @@ func (a *Auth) login(r *http.Request, check checkFunc) (security.Principal, erro
 		attempt.Principal = id.Principal
 	}
 	if errors.Is(attempt.Err, errNoCredentials) { // not a failed login: many clients wait for the challenge
-		return security.Principal{}, attempt.Err
+		return nil, attempt.Err
 	}
 	if a.OnLogin(attempt); attempt.Err != nil {
 		time.Sleep(a.FailureDelay) // not cancellable: a client can end the context by half-closing, and still read
 	}
-	return attempt.Principal, attempt.Err
+	return id, attempt.Err
 }
 
 func hasCertificate(r *http.Request) bool { return r.TLS != nil && len(r.TLS.VerifiedChains) > 0 }

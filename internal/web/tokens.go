@@ -32,9 +32,9 @@ func (a *Auth) serveToken(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var token string
-	principal, err := a.login(r, a.checkGrant)
+	id, err := a.login(r, a.checkGrant)
 	if err == nil {
-		token, err = a.Users().IssueToken(principal.Name(), a.TokenLifetime)
+		token, err = id.IssueToken(a.TokenLifetime)
 	}
 	switch {
 	case errors.Is(err, security.ErrUnavailable):

@@ -27,7 +27,7 @@ func administrationRows() []row {
 		{name: "AlterUserScramCredentials, deletion of an unknown user", do: answered(alterSCRAM(0), 0), want: "RESOURCE_NOT_FOUND"},
 		{name: "AlterUserScramCredentials, 4095 iterations", do: answered(alterSCRAM(4095), 0), want: "UNACCEPTABLE_CREDENTIAL"},
 		{name: "AlterUserScramCredentials, 16385 iterations", do: answered(alterSCRAM(16385), 0), want: "UNACCEPTABLE_CREDENTIAL"},
-		{name: "AlterUserScramCredentials", do: answered(alterSCRAM(4096), 0), want: "OK", korvet: differs("UNSUPPORTED_SASL_MECHANISM", "SASL")},
+		{name: "AlterUserScramCredentials", do: answered(alterSCRAM(4096), 0), want: "OK"},
 		{name: "DescribeClientQuotas, nothing set", do: describedQuotas("user"), want: "OK, 0 entries"},
 		{name: "DescribeClientQuotas, unknown kind of entity", do: describedQuotas("no-such"), want: "UNSUPPORTED_VERSION, 0 entries"},
 		{name: "AlterClientQuotas", do: answered(alterQuotas("client-id", "producer_byte_rate", false), 1), want: "OK"},

@@ -9,6 +9,7 @@
 package harness
 
 import (
+	"crypto/tls"
 	"fmt"
 	"net"
 	"net/http"
@@ -40,6 +41,8 @@ type Options struct {
 	Own bool
 	// Binary is the korvet to run instead of the one under test.
 	Binary string
+	// HTTPS is the client configuration for a broker whose Args enable korvet.http.tls.
+	HTTPS *tls.Config
 }
 
 // Broker is a running korvet, or with KORVET_TEST_BOOTSTRAP a broker that somebody else runs. Its methods are not safe for concurrent use.
@@ -53,8 +56,9 @@ type Broker struct {
 	// Redis is that server, to be killed, paused and restarted. Nil for an external broker.
 	Redis *redistest.Server
 
-	t    testing.TB
-	proc *process
+	t     testing.TB
+	proc  *process
+	https *tls.Config
 }
 
 // Start returns a ready broker that ends with the test. It fails the test when there is none.
@@ -78,6 +82,7 @@ func Start(t testing.TB, o Options) *Broker {
 		RedisAddr: redis.Addr(),
 		Redis:     redis,
 		t:         t,
+		https:     o.HTTPS,
 	}
 	args := append([]string{
 		"server",
@@ -124,8 +129,9 @@ func (b *Broker) own(verb string) *process {
 
 // ready asks the broker itself: it serves requests when /readyz says so.
 func (b *Broker) ready() error {
-	client := http.Client{Timeout: time.Second}
-	resp, err := client.Get("http://" + b.HTTPAddr + "/readyz")
+	client := b.HTTPClient()
+	client.Timeout = time.Second
+	resp, err := client.Get(b.URL("/readyz"))
 	if err != nil {
 		return fmt.Errorf("ask for readiness: %w", err)
 	}

@@ -7,10 +7,26 @@ import (
 	"strings"
 )
 
+// URL returns the URL of a path on the broker's HTTP port.
+func (b *Broker) URL(path string) string {
+	if b.https != nil {
+		return "https://" + b.HTTPAddr + path
+	}
+	return "http://" + b.HTTPAddr + path
+}
+
+// HTTPClient returns a client that trusts the broker's HTTP port.
+func (b *Broker) HTTPClient() *http.Client {
+	if b.https == nil {
+		return &http.Client{}
+	}
+	return &http.Client{Transport: &http.Transport{TLSClientConfig: b.https, DisableKeepAlives: true}}
+}
+
 // Get asks the broker's HTTP port.
 func (b *Broker) Get(path string) (status int, body string) {
 	b.t.Helper()
-	answer, err := http.Get("http://" + b.HTTPAddr + path)
+	answer, err := b.HTTPClient().Get(b.URL(path))
 	if err != nil {
 		b.t.Fatal(err)
 	}

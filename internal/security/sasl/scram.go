@@ -2,7 +2,6 @@ package sasl
 
 import (
 	"context"
-	"crypto/hmac"
 	"crypto/subtle"
 	"encoding/base64"
 	"errors"
@@ -95,9 +94,7 @@ func (e *scramExchange) verifyRepeatedNonce(clientFinal string) (serverFinal str
 	authMessage := bare + "," + e.serverFirst + "," + withoutProof
 	clientKey := e.mechanism.HMAC(e.credential.StoredKey, authMessage)
 	subtle.XORBytes(clientKey, clientKey, proof)
-	storedKey := e.mechanism.Hash()()
-	storedKey.Write(clientKey)
-	if !hmac.Equal(storedKey.Sum(nil), e.credential.StoredKey) {
+	if !e.credential.Accepts(clientKey) {
 		return "", false
 	}
 	return "v=" + base64.StdEncoding.EncodeToString(e.mechanism.HMAC(e.credential.ServerKey, authMessage)), true

@@ -60,6 +60,12 @@ func (m Mechanism) HMAC(key []byte, message string) []byte {
 	return h.Sum(nil)
 }
 
+func (m Mechanism) sum(data []byte) []byte {
+	h := m.Hash()()
+	h.Write(data)
+	return h.Sum(nil)
+}
+
 // ParseMechanism accepts a mechanism's name in any case.
 func ParseMechanism(name string) (Mechanism, error) {
 	for _, m := range []Mechanism{SHA256, SHA512} {
@@ -142,20 +148,23 @@ func (c *Change) Validate() error {
 		return fmt.Errorf("the user name %s is reserved", c.User)
 	case len(c.Salt) == 0 || len(c.Salt) > maxSaltBytes:
 		return fmt.Errorf("a salt must have 1 to %d bytes", maxSaltBytes)
-	case len(c.SaltedPassword) != c.Mechanism.Hash()().Size():
-		return fmt.Errorf("the salted password has the wrong length for %s", c.Mechanism)
+	case len(c.SaltedPassword) == 0:
+		return errors.New("the salted password is empty")
 	}
 	return c.Parameters.validate()
 }
 
 // credential derives the verifier. xdg-go/scram does this only from a plain password, which Kafka's protocol does not send.
 func (c *Change) credential() Credential {
-	stored := c.Mechanism.Hash()()
-	stored.Write(c.Mechanism.HMAC(c.SaltedPassword, "Client Key"))
-	return Credential{Parameters: c.Parameters, Salt: c.Salt, StoredKey: stored.Sum(nil), ServerKey: c.Mechanism.HMAC(c.SaltedPassword, "Server Key")}
+	return Credential{
+		Parameters: c.Parameters, Salt: c.Salt,
+		StoredKey: c.Mechanism.sum(c.clientKey()), ServerKey: c.Mechanism.HMAC(c.SaltedPassword, "Server Key"),
+	}
 }
 
-func (c *Credential) matches(password string) bool {
-	attempt := Change{Parameters: c.Parameters, Salt: c.Salt}
-	return attempt.derive(password) == nil && hmac.Equal(attempt.credential().StoredKey, c.StoredKey)
+func (c *Change) clientKey() []byte { return c.Mechanism.HMAC(c.SaltedPassword, "Client Key") }
+
+// Accepts reports whether a SCRAM client key belongs to the credential.
+func (c *Credential) Accepts(clientKey []byte) bool {
+	return hmac.Equal(c.Mechanism.sum(clientKey), c.StoredKey)
 }

@@ -66,21 +66,39 @@ func (s *Store) CheckPassword(ctx context.Context, name, password string) (*secu
 		return nil, err
 	}
 	u, c := snap.lookup(name, anyMechanism)
+	clientKey, err := s.clientKey(ctx, u, c, password)
+	if err != nil {
+		return nil, fmt.Errorf("%w: hash password: %w", security.ErrUnavailable, err)
+	}
+	proven := c.Accepts(clientKey) && !strings.Contains(password, "\x00") // HMAC ignores a key's trailing zeros
+	id, err := s.Finish(name, c, proven)
+	if err == nil {
+		id.IssueToken = s.tokenIssuer(name, clientKey)
+	}
+	return id, err
+}
+
+// clientKey derives a password's key with the salt of c. u is nil for a decoy.
+func (s *Store) clientKey(ctx context.Context, u *user, c Credential, password string) ([]byte, error) {
 	digest := SHA256.HMAC(c.ServerKey, password)
 	if u != nil {
-		if cached := u.verified.Load(); cached != nil && hmac.Equal(*cached, digest) {
-			return s.identity(name, u.ID), nil
+		if cached := u.verified.Load(); cached != nil && hmac.Equal(cached.digest, digest) {
+			return cached.clientKey, nil
 		}
 	}
 	select {
 	case s.hashing <- struct{}{}:
+		defer func() { <-s.hashing }()
 	case <-ctx.Done():
-		return nil, fmt.Errorf("%w: wait for other logins: %w", security.ErrUnavailable, ctx.Err())
+		return nil, ctx.Err()
 	}
-	proven := c.matches(password) && !strings.Contains(password, "\x00") // HMAC ignores a key's trailing zeros
-	<-s.hashing
-	if proven && u != nil {
-		u.verified.Store(&digest)
+	attempt := Change{Parameters: c.Parameters, Salt: c.Salt}
+	if err := attempt.derive(password); err != nil {
+		return nil, err
 	}
-	return s.Finish(name, c, proven)
+	key := attempt.clientKey()
+	if c.Accepts(key) && u != nil {
+		u.verified.Store(&verifiedPassword{digest, key})
+	}
+	return key, nil
 }

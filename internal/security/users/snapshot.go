@@ -26,8 +26,11 @@ type user struct {
 	ID          string       `json:"id"`          // distinguishes a user from a deleted one of the same name
 	Credentials []Credential `json:"credentials"` // newest first
 
-	verified atomic.Pointer[[]byte] // keyed hash of the last correct password
+	verified atomic.Pointer[verifiedPassword]
 }
+
+// verifiedPassword caches the derivation of a correct password, which a keyed hash identifies.
+type verifiedPassword struct{ digest, clientKey []byte }
 
 // decodeUser returns nil unless value is a usable record.
 func decodeUser(value string) *user {

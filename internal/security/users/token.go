@@ -10,54 +10,57 @@ import (
 	"github.com/korvet-io/korvet/internal/security"
 )
 
-// ErrForeignToken rejects a token that does not have the form of IssueToken's.
+// ErrForeignToken rejects a token that does not have the form of korvet's own.
 var ErrForeignToken error = &security.LoginError{Reason: "the token was not issued by korvet"}
 
-// tokenKey depends on the user's credentials, so that any change to them revokes the user's tokens.
-func (s *snapshot) tokenKey(name string) []byte {
-	material := "token\x00" + name + "\x00"
-	if u := s.users[name]; u != nil {
-		material += u.ID
-		for _, c := range u.Credentials {
-			material += string(c.StoredKey)
+// tokenClaims are the content of an access token, which is an encrypted JWT. The SCRAM client key follows only from the
+// password. So a copy of Redis is not enough to forge a token, and a new password revokes the old tokens.
+type tokenClaims struct {
+	jwt.Claims
+	ClientKey []byte `json:"client_key"`
+}
+
+func (s *snapshot) tokenKey() []byte { return SHA256.HMAC(s.secret, "token") }
+
+// tokenIssuer implements security.Identity.IssueToken.
+func (s *Store) tokenIssuer(name string, clientKey []byte) func(time.Duration) (string, error) {
+	return func(lifetime time.Duration) (string, error) {
+		snap, err := s.current()
+		if err != nil {
+			return "", err
 		}
+		encrypter, err := jose.NewEncrypter(jose.A256GCM, jose.Recipient{Algorithm: jose.DIRECT, Key: snap.tokenKey()}, nil)
+		if err != nil {
+			return "", fmt.Errorf("encrypt token: %w", err)
+		}
+		claims := jwt.Claims{Subject: name, Expiry: jwt.NewNumericDate(s.now().Add(lifetime))}
+		return jwt.Encrypted(encrypter).Claims(tokenClaims{claims, clientKey}).Serialize()
 	}
-	return SHA256.HMAC(s.secret, material)
 }
 
-// IssueToken returns a JWT for a user who has logged in. Every process of the cluster accepts it.
-func (s *Store) IssueToken(name string, lifetime time.Duration) (string, error) {
-	snap, err := s.current()
-	if err != nil {
-		return "", err
-	}
-	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.HS256, Key: snap.tokenKey(name)}, nil)
-	if err != nil {
-		return "", fmt.Errorf("sign token: %w", err)
-	}
-	now := s.now()
-	return jwt.Signed(signer).Claims(jwt.Claims{Subject: name, IssuedAt: jwt.NewNumericDate(now), Expiry: jwt.NewNumericDate(now.Add(lifetime))}).Serialize()
-}
-
-// CheckToken verifies a token of IssueToken. The errors are *security.LoginError and security.ErrUnavailable.
+// CheckToken verifies a token that any process of the cluster issued. The errors are *security.LoginError and
+// security.ErrUnavailable.
 func (s *Store) CheckToken(token string) (*security.Identity, error) {
-	var claims jwt.Claims
-	parsed, err := jwt.ParseSigned(token, []jose.SignatureAlgorithm{jose.HS256})
-	if err != nil || parsed.UnsafeClaimsWithoutVerification(&claims) != nil { // the subject selects the key
+	parsed, err := jwt.ParseEncrypted(token, []jose.KeyAlgorithm{jose.DIRECT}, []jose.ContentEncryption{jose.A256GCM})
+	if err != nil {
 		return nil, ErrForeignToken
 	}
 	snap, err := s.current()
 	if err != nil {
 		return nil, err
 	}
+	var claims tokenClaims
+	if parsed.Claims(snap.tokenKey(), &claims) != nil {
+		return nil, &security.LoginError{Reason: "the token is invalid"}
+	}
 	u := snap.users[claims.Subject]
 	switch {
-	case parsed.Claims(snap.tokenKey(claims.Subject)) != nil || u == nil:
-		return nil, &security.LoginError{User: claims.Subject, Reason: "the token is invalid or revoked"}
+	case u == nil || !u.Credentials[0].Accepts(claims.ClientKey):
+		return nil, &security.LoginError{User: claims.Subject, Reason: "the token is revoked"}
 	case !s.now().Before(claims.Expiry.Time()):
 		return nil, &security.LoginError{User: claims.Subject, Reason: "the token has expired"}
 	}
 	id := s.identity(claims.Subject, u.ID)
-	id.Expires = claims.Expiry.Time()
+	id.Expires, id.IssueToken = claims.Expiry.Time(), s.tokenIssuer(claims.Subject, claims.ClientKey)
 	return id, nil
 }

@@ -18,7 +18,7 @@ func aclSettings() []setting {
 	return []setting{
 		{name: "korvet.broker.acl.enabled", def: "false", field: func(c *Config) any { return &c.ACL.Enabled },
 			doc: "Enforces [ACLs](acls.md) on the Kafka and HTTP ports. Set it on every broker and worker."},
-		{name: "korvet.broker.super-users", field: func(c *Config) any { return &c.ACL.SuperUsers }, check: superUsers,
+		{name: "korvet.broker.super-users", field: func(c *Config) any { return &c.ACL.SuperUsers },
 			doc: "Principals that ACLs do not apply to, separated by semicolons: `User:admin;User:CN=ops,O=Example`."},
 		{name: "korvet.broker.allow-everyone-if-no-acl-found", def: "false", field: func(c *Config) any { return &c.ACL.AllowIfNoACL },
 			doc: "Allows everyone to use a resource that has no ACL. That includes the cluster, and so the changing of ACLs and users."},
@@ -48,9 +48,7 @@ func parseSuperUsers(list string) (names []string, ok bool) {
 	return names, true
 }
 
-func superUsers(v any) string {
-	if _, ok := parseSuperUsers(v.(string)); !ok {
-		return "must be principals of the form User:name, without wildcards, separated by semicolons"
-	}
-	return ""
+func (a *ACL) validate(add problemFunc) {
+	_, ok := parseSuperUsers(a.SuperUsers)
+	add(!ok, "korvet.broker.super-users", a.SuperUsers, "must be principals of the form User:name, without wildcards, separated by semicolons")
 }

@@ -49,6 +49,7 @@ func (c *Config) Validate() Problems {
 	r.validateEncryption(add)
 	c.validateListeners(add)
 	c.validateSecurity(add)
+	c.ACL.validate(add)
 	return problems
 }
 

@@ -147,6 +147,9 @@ func (p *produceCall) start(part *producePartition, refusal error) {
 		cost := part.view.redisCost(b)
 		part.written = p.api.tier.Admit(p.call.req.Conn.Draining, part.view.ref(part.index), p.began, cost)
 	}
+	if part.view.Layout == record.SharedLayout {
+		p.call.req.Park()
+	}
 	p.api.logs.Append(part.view.ref(part.index), b, partition.AppendOptions{
 		AllReplicas:   p.acks == -1,
 		MinReplicas:   max(part.view.MinInsyncReplicas, 1),

@@ -12,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/record/compress"
+	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
 
@@ -96,6 +97,9 @@ func (v *topicView) held(b *batch.Batch) int {
 func (v *topicView) redisCost(b *batch.Batch) int64 {
 	if v.Layout == record.RecordLayout {
 		return pressure.Cost(int(b.Count), b.UncompressedLen)
+	}
+	if v.Layout == record.SharedLayout {
+		return pressure.Cost(1, l0ref.MaxSize)
 	}
 	return pressure.Cost(1, len(b.Raw))
 }

@@ -22,6 +22,7 @@ type answer struct {
 	lease         Lease // of a large request
 	began         time.Time
 
+	parked bool
 	ready  bool
 	resp   Response
 	err    error
@@ -36,6 +37,7 @@ type answers struct {
 	mu      sync.Mutex
 	queue   []*answer // in request order, from head on
 	head    int
+	parked  int     // unanswered requests that do not count towards MaxInFlight
 	unsent  int64   // bytes of Encoded answers that are ready and not written
 	serving *answer // its handler is being called; the reader flushes afterwards
 	writing bool
@@ -79,6 +81,9 @@ func (p *answer) reply(resp Response, err error) {
 		return
 	}
 	p.ready, p.resp, p.err = true, resp, err
+	if p.parked {
+		a.parked--
+	}
 	if e, ok := resp.(Encoded); ok {
 		for _, b := range e.Buffers() {
 			p.unsent += int64(len(b))
@@ -142,7 +147,7 @@ func (a *answers) awaitRoom() error {
 	set := &a.conn.srv.set
 	for {
 		a.mu.Lock()
-		full := a.inFlight() >= set.MaxInFlight || a.unsent > set.MaxUnsentBytes
+		full := a.inFlight()-a.parked >= set.MaxInFlight || a.unsent > set.MaxUnsentBytes
 		a.waiting = full
 		a.mu.Unlock()
 		if !full {

@@ -176,7 +176,7 @@ func (c *conn) dispatch(frame []byte, lease Lease) error {
 	}
 	req := &Request{Key: h.key, Version: h.version, CorrelationID: h.correlationID, ClientID: c.clientID, Body: body, Conn: &c.info}
 	p := c.answers.push(req, size, lease, now)
-	req.free = p.free
+	req.answer = p
 	err = c.handle(req, p)
 	c.answers.flush()
 	return err

@@ -22,15 +22,15 @@ type Request struct {
 	// Responsive is set if the client has taken an Encoded response before and has no other request queued. See Pool.
 	Responsive bool
 
-	free func() // nil in a request that no server read
+	answer *answer // nil in a request that no server read
 }
 
 // Free gives the body up before the request is answered, and what it takes of the listener's budgets back. It is for
 // requests that wait for other clients, whose requests might not be read otherwise.
 func (r *Request) Free() {
 	r.Body = nil
-	if r.free != nil {
-		r.free()
+	if r.answer != nil {
+		r.answer.free()
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 )
 
 // layouts are those that seeded tests take turns with.
-var layouts = []record.Layout{record.RecordLayout, record.BatchLayout}
+var layouts = []record.Layout{record.RecordLayout, record.BatchLayout, record.SharedLayout}
 
 // Layout returns the storage layout that a seed tests. KORVET_TEST_LAYOUT overrides it, so three runs give the full matrix.
 func Layout(seed uint64) record.Layout {

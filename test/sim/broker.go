@@ -27,7 +27,7 @@ func newBroker(w *world, i int) *broker {
 	s.Owner, s.Lease, s.ProduceTimeout = b.name, leaseMs*time.Millisecond, 0
 	s.RequestTimeout = time.Hour // chance gives connections up
 	d := partition.Dependencies{
-		Shard: shard{w.reads, b}, Replicas: replicas{w}, Observer: b, Log: w.log, Placement: b.placement,
+		Shard: shard{w.reads, b}, Replicas: replicas{w}, L0: &w.store, Observer: b, Log: w.log, Placement: b.placement,
 		Clock: &partition.Clock{Now: func() time.Duration { return b.clock }, RedisTime: timeMark, Token: w.nextToken},
 	}
 	if w.opt.Replicas {

@@ -43,6 +43,9 @@ func (w *world) step(step int) {
 		b.moved = w.chance(0.4)
 		b.Rebalance()
 	}
+	if len(w.store.uploads) > 0 && w.chance(0.3) {
+		w.finishUpload()
+	}
 	switch x := w.rnd.Float64(); {
 	case x < 0.45:
 		w.deliver()
@@ -156,7 +159,7 @@ func (w *world) rest() {
 	w.opt.Refuse = false
 	for range 20_000 {
 		w.delete(always)
-		if !w.deliver() && !w.confirm() && !w.stir() && len(w.deletions) == 0 {
+		if !w.deliver() && !w.confirm() && !w.finishUpload() && !w.stir() && len(w.deletions) == 0 {
 			return
 		}
 	}
@@ -256,6 +259,11 @@ func (w *world) readLog() []seenRecord {
 			switch f := e.Elems[1].Elems; f[0].Str {
 			case "value":
 				log = append(log, seenRecord{last, f[1].Str})
+			case "ref":
+				log = append(log, w.referencedRecords(id, f[1].Str)...)
+				if view.Layout != record.SharedLayout {
+					w.complain("a reference in a partition without its mark")
+				}
 			case "batch":
 				log = append(log, decode([]byte(f[1].Str))...)
 				if view.Layout < record.BatchLayout {

@@ -49,6 +49,7 @@ type world struct {
 	lives     []partition.Ref
 	snap      *snapshot
 	deletions []deletion
+	store     objectStore
 
 	plain      *plainClient
 	idempotent []*idempotentClient

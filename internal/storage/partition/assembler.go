@@ -29,6 +29,7 @@ type assembler struct {
 	opt     batch.BuildOptions
 	until   int64 // offset at which the epoch of opt ends
 	values  decoder
+	refs    resolver
 
 	request   ReadRequest
 	lastBatch int // size of the latest batch that was copied whole

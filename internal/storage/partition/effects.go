@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/korvet-io/korvet/internal/storage/l0"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
@@ -20,6 +21,7 @@ type effects struct {
 	staleTokens []string // replaced tokens whose state hash a late append may have re-created
 
 	send         *appendGroup // before the responses, so that Redis works meanwhile
+	uploads      []l0.Upload
 	roll         *rollRequest
 	moveIndex    *indexMove
 	readRegistry redisstream.Conn
@@ -71,6 +73,9 @@ func (p *Partition) run(fx *effects) {
 	}
 	if g := fx.send; g != nil {
 		p.queue.appender.Send(g.conn, &g.append, func(err error) { p.onAppended(g, err) })
+	}
+	for _, u := range fx.uploads {
+		p.env.l0.Upload(u)
 	}
 	if fx.roll != nil {
 		p.sendRoll(fx.roll)

@@ -95,6 +95,7 @@ type env struct {
 	shard    Shard
 	replicas Replicator
 	remote   Remote // nil: none
+	l0       L0
 	// tiered tells whether the remote tier may have records of a partition, by what is known without asking it.
 	tiered    func(Ref) bool
 	placement func(Ref) error

@@ -31,6 +31,9 @@ func (s *scope) prepare(w *pending) {
 		s.env.observer.ValuesCompressed(s.ref, plain, len(w.batch.Raw))
 	}
 	w.batch.Release() // only Raw is needed from here on
+	if w.opt.Layout == record.SharedLayout {
+		w.upload = &upload{}
+	}
 }
 
 // stamp writes offset, leader epoch and append time into the batch.
@@ -48,5 +51,8 @@ func (g *appendGroup) source(it *groupItem) redisstream.Source {
 		return redisstream.Source{Records: &it.cursor, Count: int(w.batch.Count), WithTime: !w.opt.LogAppendTime}
 	}
 	w.stamp(it.base, g.epoch, g.append.Ms)
+	if w.upload != nil { // the stamp is only for the tail cache
+		return redisstream.Source{Ref: &w.upload.ref, Count: int(w.batch.Count)}
+	}
 	return redisstream.Source{Batch: w.batch.Raw, Count: int(w.batch.Count)}
 }

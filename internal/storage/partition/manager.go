@@ -19,6 +19,7 @@ type Dependencies struct {
 	Shard    Shard
 	Replicas Replicator // may be nil when Settings.RedisReplicas is 0
 	Remote   Remote     // nil: there is no remote tier
+	L0       L0         // nil without a remote tier
 	// Tiered tells whether the remote tier may have records of a partition, by what is known without asking it; nil: it may, where
 	// there is one.
 	Tiered   func(Ref) bool
@@ -90,6 +91,9 @@ func NewManager(s Settings, d Dependencies) *Manager {
 	}
 	if m.env.placement = d.Placement; d.Placement == nil {
 		m.env.placement = func(Ref) error { return nil }
+	}
+	if m.env.l0 = d.L0; d.L0 == nil {
+		m.env.l0 = noL0{}
 	}
 	if m.env.tiered == nil {
 		m.env.tiered = func(Ref) bool { return d.Remote != nil }

@@ -73,7 +73,7 @@ func (p *Partition) advance(now time.Duration, fx *effects) {
 		p.fence(now, fx)
 		return
 	}
-	if len(p.queue.waiting) == 0 || p.rollFirst(now, fx) {
+	if len(p.queue.waiting) == 0 || p.awaitsUpload(now, fx) || p.rollFirst(now, fx) {
 		return
 	}
 	switch g, needsFence := p.buildGroup(now, fx); {

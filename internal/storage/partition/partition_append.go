@@ -24,6 +24,9 @@ func (p *Partition) append(b *batch.Batch, opt AppendOptions, done func(Appended
 		p.leader.layout = max(p.leader.layout, opt.Layout)
 		p.queue.push(w)
 		p.advance(now, &fx)
+		if w.uploading() && len(p.queue.waiting) > 0 { // otherwise it has been refused
+			p.startUpload(w, now, &fx)
+		}
 	}
 	p.mu.Unlock()
 	p.env.schedule(p)
@@ -43,7 +46,7 @@ func (p *Partition) buildGroup(now time.Duration, fx *effects) (g *appendGroup, 
 	fx.staleFields = append(fx.staleFields, p.producers.expireIfDue(int64(g.append.Ms), p.env.expiryMs.Load())...)
 	taken, maxWeight := 0, p.roller.capacity(p.queue.waiting[0].opt.Segment)
 	for _, w := range p.queue.waiting {
-		if !g.fits(w, &p.env.Settings, maxWeight) {
+		if g.waitsFor(w) || !g.fits(w, &p.env.Settings, maxWeight) {
 			break
 		}
 		v := p.producers.check(w, g.producers)
@@ -69,7 +72,7 @@ func (p *Partition) buildGroup(now time.Duration, fx *effects) (g *appendGroup, 
 
 // admit adds a batch to the group, or answers it.
 func (p *Partition) admit(g *appendGroup, w *pending, v verdict, fx *effects) {
-	err := cmp.Or(p.replication.admit(w.opt, p.env.replicas, p.leader.term.identity), w.checkDictionary(p.leader.term.identity))
+	err := cmp.Or(w.uploadError(), p.replication.admit(w.opt, p.env.replicas, p.leader.term.identity), w.checkDictionary(p.leader.term.identity))
 	switch {
 	case err != nil:
 		p.queue.fail(w, err, fx)

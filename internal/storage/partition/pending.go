@@ -10,6 +10,7 @@ import (
 type pending struct {
 	batch    *batch.Batch
 	frames   *frames // its compressed values; nil if they are stored as they are
+	upload   *upload // nil unless its layout is shared
 	opt      AppendOptions
 	done     func(Appended, error) // nil once answered
 	began    time.Duration
@@ -28,7 +29,9 @@ func (w *pending) setDeadline(timeout time.Duration) {
 	}
 }
 
-func (w *pending) expired(now time.Duration) bool { return w.deadline > 0 && w.deadline <= now }
+func (w *pending) expired(now time.Duration) bool {
+	return w.deadline > 0 && w.deadline <= now && !w.uploading()
+}
 
 // restartTimeout gives a batch its full timeout again when it is first sent. Under overload batches leave the queue just before
 // their deadline: they would be written, answered as timed out, and written again by the producer's retry.

@@ -40,6 +40,7 @@ type logReader struct {
 	schedule func() // requests ticks, which expire what was read ahead
 
 	packed      atomic.Uint64 // stored bytes per decompressed byte, as float64 bits
+	sawRefs     atomic.Bool   // the entry read last was a reference
 	lastCorrupt atomic.Int64  // one past the offset of the corrupt value logged last
 }
 

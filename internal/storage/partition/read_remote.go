@@ -77,6 +77,9 @@ func (r *logReader) readTiers(ctx context.Context, s snapshot, req ReadRequest, 
 			}
 		}
 		out, err = r.readLocal(ctx, s, req, dst)
+		if errors.Is(err, errL0Pending) {
+			return dst, localTier, nil
+		}
 		if err == nil && len(out) == len(dst) && req.AtLeastOne && r.deletedToEnd(ctx, s, req.Offset) {
 			out = s.skipToEnd(req, out)
 		}
@@ -97,6 +100,15 @@ func (r *logReader) remoteReadError(ctx context.Context, offset int64, err error
 	return err
 }
 
+// remoteDeadline returns when a read stops waiting for the object store.
+func (r *logReader) remoteDeadline(req ReadRequest) time.Time {
+	began := req.Began
+	if began.IsZero() {
+		began = time.Now()
+	}
+	return began.Add(time.Duration(r.env.remoteWait.Load()))
+}
+
 // remotePause is how long after a failure the remote tier is asked again.
 const remotePause = 50 * time.Millisecond
 
@@ -106,11 +118,7 @@ func (r *logReader) readRemote(ctx context.Context, s snapshot, req ReadRequest,
 	if r.env.remote == nil {
 		return dst, req.Offset, fmt.Errorf("%w: offset %d is there, and this broker has none", ErrRemote, req.Offset)
 	}
-	began := req.Began
-	if began.IsZero() {
-		began = time.Now()
-	}
-	waiting, cancel := context.WithDeadline(ctx, began.Add(time.Duration(r.env.remoteWait.Load())))
+	waiting, cancel := context.WithDeadline(ctx, r.remoteDeadline(req))
 	defer cancel()
 	a := assemblers.Get().(*assembler)
 	defer assemblers.Put(a)

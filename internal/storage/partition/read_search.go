@@ -21,8 +21,10 @@ type timeSearch struct {
 	next    int64 // offset to go on from; 0: there is no entry
 }
 
+func (t *timeSearch) skips(e *redisstream.Entry) bool { return e.MaxTimestamp() < t.ms }
+
 func (t *timeSearch) take(e *redisstream.Entry) bool {
-	if e.MaxTimestamp() >= t.ms {
+	if !t.skips(e) {
 		_, t.err = e.EachRecord(t.from, func(r *record.Record) bool {
 			t.found, t.ok = TimeOffset{Offset: r.Offset, Timestamp: r.Timestamp}, r.Timestamp >= t.ms
 			return !t.ok
@@ -44,8 +46,12 @@ type maxSearch struct {
 	ok      bool
 }
 
+func (m *maxSearch) skips(e *redisstream.Entry) bool {
+	return m.ok && e.MaxTimestamp() <= m.found.Timestamp
+}
+
 func (m *maxSearch) take(e *redisstream.Entry) (more bool) {
-	if m.ok && e.MaxTimestamp() <= m.found.Timestamp {
+	if m.skips(e) {
 		return true
 	}
 	more, m.err = e.EachRecord(m.from, func(r *record.Record) bool {
@@ -95,7 +101,7 @@ func (r *logReader) offsetForTime(ctx context.Context, ms int64) (TimeOffset, er
 			end = s.high
 		}
 		search := timeSearch{ms: ms, from: first, end: end}
-		err := r.scan(ctx, s, first, s.high, &search)
+		err := r.search(ctx, s, first, s.high, resolver{sink: &search, skip: search.skips})
 		if s.followMove(err) { // it went on to the remote tier, or was deleted, while it was looked through
 			from = max(from, s.logStart)
 			continue
@@ -170,7 +176,7 @@ func (r *logReader) largestLocal(ctx context.Context, s snapshot) (best maxSearc
 		if c.end == 0 || c.end > s.high {
 			c.end = s.high
 		}
-		if err := r.scan(ctx, s, c.first, c.end, &search); err != nil || search.err != nil {
+		if err := r.search(ctx, s, c.first, c.end, resolver{sink: &search, skip: search.skips, maxBytes: maxRefBytes}); err != nil || search.err != nil {
 			return best, searchError(err, search.err)
 		}
 		if search.ok && (!best.ok || search.found.above(best.found)) {
@@ -197,7 +203,7 @@ func (r *logReader) largestCompacted(ctx context.Context, s snapshot) (best maxS
 	}
 	best.claimed, best.from = kept.Ms, kept.Offset
 	if kept.Offset >= s.logStart {
-		err = r.scan(ctx, s, kept.Offset, kept.Offset+1, &best)
+		err = r.search(ctx, s, kept.Offset, kept.Offset+1, resolver{sink: &best})
 	}
 	if !best.ok || best.found.Offset != kept.Offset {
 		return maxSearch{}, s.logStart, err

@@ -107,7 +107,7 @@ func (r *logReader) scanValues(ctx context.Context, s snapshot, offset int64, a 
 	a.values.packed = math.Float64frombits(r.packed.Load())
 	defer func() { r.packed.Store(math.Float64bits(a.values.ratio())) }()
 	for {
-		err := r.scan(ctx, s, offset, s.high, a)
+		err := r.scanBatches(ctx, s, offset, a)
 		d := &a.values
 		switch {
 		case err != nil:

@@ -1,0 +1,150 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/storage/epoch"
+	"github.com/korvet-io/korvet/internal/storage/l0"
+	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+const (
+	// maxRefs bounds the references that are resolved together, and refPageBytes is about their size in a reply.
+	maxRefs      = 256
+	refPageBytes = 20 << 10
+	// maxRefBytes bounds their batches, unless the first is larger.
+	maxRefBytes = 4 << 20
+)
+
+// errL0Pending ends a read whose downloads did not finish in time. They continue, and a later read finds them cached.
+var errL0Pending = fmt.Errorf("%w: an L0 object is still being downloaded", ErrTimeout)
+
+// resolver stands before a sink and holds back a run of references. Their batches are downloaded after the scan, which holds
+// a connection to Redis.
+type resolver struct {
+	sink entrySink
+	// skip reports that the sink can deal with a reference without its batch. It may be nil.
+	skip       func(*redisstream.Entry) bool
+	maxBytes   int64
+	atLeastOne bool
+	expectRefs bool // ask Redis for small pages
+
+	held  []redisstream.Entry
+	bytes int64
+}
+
+func (q *resolver) take(e *redisstream.Entry) bool {
+	q.expectRefs = e.Kind == redisstream.RefEntry
+	if !q.expectRefs || q.skip != nil && q.skip(e) {
+		return len(q.held) == 0 && q.sink.take(e)
+	}
+	if len(q.held) == maxRefs || q.bytes+e.Ref.Length > q.maxBytes && (len(q.held) > 0 || !q.atLeastOne) {
+		return false
+	}
+	q.held, q.bytes = append(q.held, *e), q.bytes+e.Ref.Length
+	return true
+}
+
+func (q *resolver) room() int {
+	switch {
+	case len(q.held) >= maxRefs/2:
+		return -1
+	case q.expectRefs:
+		return min(q.sink.room(), refPageBytes)
+	}
+	return q.sink.room()
+}
+
+// scanBatches is scan for a fetch. It ends with the first run of references.
+func (r *logReader) scanBatches(ctx context.Context, s snapshot, offset int64, a *assembler) error {
+	q := &a.refs
+	*q = resolver{sink: a, maxBytes: int64(min(a.limit, maxRefBytes)), atLeastOne: a.whole, expectRefs: r.sawRefs.Load(), held: q.held[:0]}
+	defer func() { clear(q.held) }()
+	err := r.scan(ctx, s, offset, s.high, q)
+	r.sawRefs.Store(q.expectRefs)
+	if len(q.held) == 0 {
+		return err
+	}
+	deadline := r.remoteDeadline(a.request)
+	if q.bytes > maxRefBytes { // the cache may be too small to carry this batch over to the next fetch
+		deadline = time.Now().Add(time.Duration(r.env.remoteSearch.Load()))
+	}
+	_, _, err = r.resolve(ctx, s, offset, q, deadline)
+	return err
+}
+
+// search is scan for a search by time, which needs the batches of only some references.
+func (r *logReader) search(ctx context.Context, s snapshot, offset, end int64, q resolver) error {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		deadline = time.Now().Add(time.Duration(r.env.remoteSearch.Load()))
+	}
+	for more := true; more; {
+		q.held, q.bytes, q.atLeastOne = nil, 0, true
+		err := r.scan(ctx, s, offset, end, &q)
+		if err != nil || len(q.held) == 0 {
+			return err
+		}
+		if offset, more, err = r.resolve(ctx, s, offset, &q, deadline); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// resolve passes the batches of some held references to the sink. It returns the next offset, and whether the sink wants more.
+func (r *logReader) resolve(ctx context.Context, s snapshot, offset int64, q *resolver, deadline time.Time) (next int64, more bool, _ error) {
+	refs := make([]l0ref.Ref, len(q.held))
+	for i := range refs {
+		refs[i] = q.held[i].Ref
+	}
+	waiting, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	batches, err := r.env.l0.Read(waiting, refs)
+	switch {
+	case errors.Is(err, l0.ErrMissing), errors.Is(err, l0.ErrDamaged):
+		return 0, false, r.fallBackToTable(ctx, s, max(offset, q.held[0].FirstOffset), err)
+	case err != nil && waiting.Err() != nil:
+		return 0, false, errL0Pending
+	case err != nil:
+		return 0, false, fmt.Errorf("%w: %w", ErrRemoteAway, err)
+	}
+	for i, raw := range batches {
+		e := &q.held[i]
+		leaderEpoch, _ := epochOf(s.epochs, e.FirstOffset)
+		if e.Resolve(raw, leaderEpoch); !q.sink.take(e) {
+			return e.FirstOffset, false, nil
+		}
+	}
+	last := &q.held[len(batches)-1]
+	r.cache.positions.save(last.LastOffset+1, last.ID)
+	return last.LastOffset + 1, true, nil
+}
+
+// fallBackToTable redirects a read whose object is unusable, if the table has the offset. Redis may not know that: a failover
+// can bring back references whose objects were collected. Otherwise the read fails; records are never skipped.
+func (r *logReader) fallBackToTable(ctx context.Context, s snapshot, offset int64, cause error) error {
+	current, err := r.reload(ctx)
+	if err != nil {
+		return err
+	}
+	view := *current
+	if view.LocalStart <= offset && r.env.remote != nil {
+		ctx, cancel := r.boundSearch(ctx)
+		defer cancel()
+		if held, err := r.env.remote.Holds(ctx, r.ref); err == nil && held != nil {
+			view.LocalStart = epoch.Fork(s.epochs, s.high, held.Epochs, held.End)
+		}
+	}
+	if view.LocalStart > offset {
+		return &tieredError{&view}
+	}
+	if r.lastCorrupt.Swap(offset+1) != offset+1 {
+		r.logger.Error("cannot read a batch of a shared topic: consumers get KAFKA_STORAGE_ERROR at this offset", "offset", offset, "error", cause)
+	}
+	return fmt.Errorf("%w: offset %d: %w", ErrRemote, offset, cause)
+}

@@ -1,0 +1,101 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/storage/l0"
+	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
+)
+
+// L0 stores and reads the batches of shared topics. It is safe for concurrent use.
+type L0 interface {
+	// Upload does not block. It calls Done exactly once, within a bounded time, and in any order.
+	Upload(l0.Upload)
+	// Read returns copies of the batches of the first references: at least one, or else an error.
+	Read(ctx context.Context, refs []l0ref.Ref) ([][]byte, error)
+}
+
+var errNoL0 = errors.New("the shared layout needs korvet.storage.remote.path on every broker")
+
+// noL0 is the L0 of a broker without a remote tier.
+type noL0 struct{}
+
+func (noL0) Upload(u l0.Upload)                                  { u.Done(l0ref.Ref{}, errNoL0) }
+func (noL0) Read(context.Context, []l0ref.Ref) ([][]byte, error) { return nil, errNoL0 }
+
+// upload is the state of a batch of the shared layout. The batch joins the queue on arrival and waits there for its PUT, so
+// references keep the order of arrival although uploads finish in any order. It is guarded by Partition.mu.
+type upload struct {
+	done bool
+	ref  l0ref.Ref
+	err  error
+}
+
+func (w *pending) uploading() bool { return w.upload != nil && !w.upload.done }
+
+func (w *pending) uploadError() error {
+	if w.upload == nil {
+		return nil
+	}
+	return w.upload.err
+}
+
+// startUpload sends a waiting batch to L0.
+func (p *Partition) startUpload(w *pending, now time.Duration, fx *effects) {
+	*w.upload = upload{}
+	u := l0.Upload{
+		Topic: p.ref.Topic, Partition: p.ref.Partition, Raw: w.batch.Raw,
+		Done: func(ref l0ref.Ref, err error) { p.onUploaded(w, now, ref, err) },
+	}
+	if p.leader.phase == leading { // a second upload may take as long as the batch has waited so far
+		u.AppendMs = p.leader.term.nextMs(now) + uint64((now - w.began).Milliseconds())
+	}
+	fx.uploads = append(fx.uploads, u)
+}
+
+// onUploaded records the outcome of a PUT. A failure is reported when the batch reaches the head of the queue.
+func (p *Partition) onUploaded(w *pending, began time.Duration, ref l0ref.Ref, err error) {
+	if err != nil {
+		err = fmt.Errorf("%w: %w", ErrRemoteAway, err)
+	}
+	now := p.env.now()
+	var fx effects
+	p.mu.Lock()
+	ref.MaxTimestamp, ref.LogAppendTime = w.batch.MaxTimestamp, w.opt.LogAppendTime
+	*w.upload = upload{done: true, ref: ref, err: err}
+	if w.deadline > 0 { // uploads have their own timeout
+		w.deadline += now - began
+	}
+	p.advance(now, &fx)
+	p.mu.Unlock()
+	p.env.schedule(p)
+	p.run(&fx)
+}
+
+// awaitsUpload reports whether the queue's head cannot be appended yet. Batches whose epoch has passed its deadline are
+// uploaded again, since the collector may delete their object.
+func (p *Partition) awaitsUpload(now time.Duration, fx *effects) bool {
+	head, ms := p.queue.waiting[0], p.leader.term.nextMs(now)
+	if head.pastEpoch(ms) {
+		for _, w := range p.queue.waiting {
+			if w.pastEpoch(ms) {
+				p.startUpload(w, now, fx)
+			}
+		}
+	}
+	return head.uploading()
+}
+
+// pastEpoch reports whether the batch has a reference that must not be appended at time ms.
+func (w *pending) pastEpoch(ms uint64) bool {
+	u := w.upload
+	return u != nil && u.done && u.err == nil && ms >= u.ref.Object.Epoch.Deadline()
+}
+
+// waitsFor reports whether a batch must be left for a later group. A failed upload waits for the outcome of earlier batches.
+func (g *appendGroup) waitsFor(w *pending) bool {
+	return w.uploading() || w.pastEpoch(g.append.Ms) || w.uploadError() != nil && len(g.items) > 0
+}

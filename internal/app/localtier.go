@@ -84,8 +84,9 @@ func readRegistry(l *demo.Log, registry rueidis.RedisResult, now time.Time) erro
 		l.Open.First = last + 1
 	}
 	l.Open.Next = l.Open.First
-	l.Start, _ = strconv.ParseInt(fields["start"], 10, 64)   // absent: 0
-	l.Tiered, _ = strconv.ParseInt(fields["tiered"], 10, 64) // absent: 0
+	l.Open.Referenced, _ = strconv.ParseInt(fields["referenced"], 10, 64) // absent: 0
+	l.Start, _ = strconv.ParseInt(fields["start"], 10, 64)                // absent: 0
+	l.Tiered, _ = strconv.ParseInt(fields["tiered"], 10, 64)              // absent: 0
 	for field, text := range fields {
 		number, ok := strings.CutPrefix(field, "s:")
 		if !ok {
@@ -96,7 +97,7 @@ func readRegistry(l *demo.Log, registry rueidis.RedisResult, now time.Time) erro
 			return err
 		}
 		age := now.Sub(time.UnixMilli(int64(s.FirstMs)))
-		l.Sealed = append(l.Sealed, demo.Segment{Number: s.Number, First: s.Base, Next: s.Last + 1, Bytes: max(0, s.Bytes), Age: max(0, age)})
+		l.Sealed = append(l.Sealed, demo.Segment{Number: s.Number, First: s.Base, Next: s.Last + 1, Bytes: max(0, s.Bytes), Referenced: s.Referenced, Age: max(0, age)})
 	}
 	slices.SortFunc(l.Sealed, func(a, b demo.Segment) int { return cmp.Compare(a.Number, b.Number) })
 	return nil

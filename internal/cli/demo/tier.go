@@ -13,6 +13,7 @@ type Segment struct {
 	Values      int64         // bytes of its records' values as they were produced, about; 0: not known
 	Stored      int64         // bytes of them as they are in Redis
 	Bytes       int64         // of Redis's memory, with keys, headers and all that Redis needs
+	Referenced  int64         // bytes of its batches in L0 objects
 	Age         time.Duration // of its first record
 }
 
@@ -47,6 +48,7 @@ func (l Log) dropped() int64 {
 type Tier struct {
 	Codec      string // of the values
 	Dictionary bool   // whether there is one
+	L0Bytes    int64  // of all L0 objects, including those that wait for collection
 	Logs       []Log  // by partition; nil: not known
 }
 
@@ -54,7 +56,8 @@ type Tier struct {
 type tierSums struct {
 	sealed, gone          int64 // segments; gone from Redis
 	table, remote         int64 // records that the table has, and that it alone has
-	values, stored, bytes int64 // as in Segment, of the segments whose values are known
+	referenced            int64
+	values, stored, bytes int64 // as in Segment; the first two only where the values are known
 }
 
 func (t Tier) sums() (s tierSums) {
@@ -64,10 +67,11 @@ func (t Tier) sums() (s tierSums) {
 		s.table += max(0, l.Tiered-l.Start)
 		s.remote += l.remote()
 		for _, one := range append(slices.Clone(l.Sealed), l.Open) {
+			s.referenced += one.Referenced
+			s.bytes += one.Bytes
 			if one.Values > 0 {
 				s.values += one.Values
 				s.stored += one.Stored
-				s.bytes += one.Bytes
 			}
 		}
 	}
@@ -133,6 +137,9 @@ func (t Tier) heading() string {
 	if all.stored > 0 {
 		text += fmt.Sprintf(" %.1fx", float64(all.values)/float64(all.stored))
 	}
+	if t.L0Bytes > 0 {
+		text += "  L0 " + memory(t.L0Bytes)
+	}
 	if all.table > 0 {
 		text += fmt.Sprintf("  table %s", grouped(all.table))
 	}
@@ -143,6 +150,9 @@ func (s Segment) line(name string) string {
 	values, stored := "-", "-"
 	if s.Values > 0 {
 		values, stored = memory(s.Values), memory(s.Stored)
+	}
+	if s.Referenced > 0 {
+		values, stored = "in L0", memory(s.Referenced)
 	}
 	return fmt.Sprintf(tierFormat, name, span(s.First, s.Next), grouped(s.Next-s.First), values, stored, memory(s.Bytes), age(s.Age))
 }
@@ -156,6 +166,7 @@ func together(segments []Segment) Segment {
 		all.Values += s.Values
 		all.Stored += s.Stored
 		all.Bytes += s.Bytes
+		all.Referenced += s.Referenced
 	}
 	if !known {
 		all.Values = 0
@@ -186,6 +197,10 @@ func age(d time.Duration) string {
 // plain renders the sums of the topic's segments as words of a line.
 func (t Tier) plain() string {
 	s := t.sums()
-	return fmt.Sprintf("codec=%s sealed=%d gone=%d values=%s stored_as=%s in_redis=%s in_table=%d only_in_table=%d",
+	line := fmt.Sprintf("codec=%s sealed=%d gone=%d values=%s stored_as=%s in_redis=%s in_table=%d only_in_table=%d",
 		word(t.codec()), s.sealed, s.gone, word(memory(s.values)), word(memory(s.stored)), word(memory(s.bytes)), s.table, s.remote)
+	if t.L0Bytes > 0 {
+		line += fmt.Sprintf(" l0=%s unreconciled=%s", word(memory(t.L0Bytes)), word(memory(s.referenced)))
+	}
+	return line
 }

@@ -127,6 +127,13 @@ func (b *Backlog) listFolders(ctx context.Context) error {
 	return nil
 }
 
+// Stored returns the size of all L0 objects, in bytes.
+func (b *Backlog) Stored() int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.stored + b.added
+}
+
 func (b *Backlog) add(bytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -35,7 +35,7 @@ if not now then
   now = t[1] * 1000 + math.floor(t[2] / 1000)
 end
 local lease = tonumber(ARGV[5])
-local f = redis.call('HMGET', KEYS[2], 'owner', 'token', 'topic', 'deleted', 'floor', 'epoch')
+local f = redis.call('HMGET', KEYS[2], 'owner', 'token', 'topic', 'deleted', 'floor', 'epoch', 'closed')
 local owner, token, topic, deleted, tombstone, epoch = f[1], f[2] or '', f[3], f[4], f[5], f[6]
 if (deleted and ARGV[4] <= deleted) or (topic and ARGV[4] < topic) then return {'DELETED'} end
 if topic and ARGV[4] > topic then return {'UNFINISHED', topic} end
@@ -79,6 +79,8 @@ if after(ARGV[7], seq) then seq = ARGV[7] end
 -- token: nobody has fenced since, so nobody has appended.
 local restored = ARGV[16] ~= '' and after(ARGV[17], seq)
 if restored then seq = ARGV[17] end
+-- close_lease.lua raised the floor, and nothing was claimed since.
+if claim and found == f[7] and string.match(claim, '-%d+') == string.match(found, '-%d+') then found = claim end
 local alarm, borne = 0, ''
 if claim and claim ~= found then -- a foreign XADD, DEL or eviction: offsets keep rising, and somebody is told
   alarm = 1
@@ -150,6 +152,6 @@ for mark in string.gmatch(ARGV[19], '%S+') do -- the value lies above every log 
 end
 redis.call('HSETNX', KEYS[5], whole(epoch), seq) -- this epoch starts at seq + 1
 redis.call('HSET', KEYS[2], 'owner', ARGV[1], 'token', ARGV[3], 'topic', ARGV[4], 'epoch', whole(epoch))
-redis.call('HDEL', KEYS[2], 'floor')
+redis.call('HDEL', KEYS[2], 'floor', 'closed')
 redis.call('PERSIST', KEYS[2]) -- a tombstone's time to live must not end the new life
 return {'OK', whole(floor), seq, whole(expiry), mine and 1 or 0, whole(now), whole(epoch), found, alarm, landed, restored and 1 or 0}

@@ -1,0 +1,86 @@
+package redisstream
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/redis/resp"
+)
+
+//go:embed scripts/close_lease.lua
+var closeLeaseLua string
+
+var closeLeaseScript = newScript(closeLeaseLua)
+
+// closeLeaseAfterMs is how long a lease must have been over before it is closed, so that an append in flight still lands.
+const closeLeaseAfterMs = 2000
+
+// ErrStaleStatus means that a fence or a roll happened while a partition was being read.
+var ErrStaleStatus = errors.New("the partition was fenced or rolled while it was read")
+
+// ReferenceBound says which L0 objects a partition may need.
+type ReferenceBound struct {
+	// Ms is at or below the append time of every live reference, and of any that a delayed append can still add.
+	Ms uint64
+	// Live reports that the partition has references.
+	Live bool
+	// None reports that it has none and cannot get any until its token changes. Ms is not set then.
+	None bool
+}
+
+// Tokens reads the current fence tokens with one command each. A partition that was never led has an empty token.
+func (s *Shard) Tokens(ctx context.Context, keys []Keys) ([]string, error) {
+	tokens := make([]string, 0, len(keys))
+	for page := range slices.Chunk(keys, glancePage) {
+		var request []byte
+		for _, k := range page {
+			request = resp.AppendCommand(request, "HGET", k.Leader, "token")
+		}
+		replies := make([]resp.Value, len(page))
+		if err := s.readAll(ctx, request, replies); err != nil {
+			return nil, err
+		}
+		for i, v := range replies {
+			if err := v.Err(); err != nil {
+				return nil, fmt.Errorf("read %s: %w", page[i].Leader, err)
+			}
+			tokens = append(tokens, v.Str)
+		}
+	}
+	return tokens, nil
+}
+
+// ReferenceBound computes a partition's bound from its token and a status that was read after the token. It closes the
+// expired lease of a partition without references. After ErrStaleStatus the caller reads both again.
+func (s *Shard) ReferenceBound(ctx context.Context, keys Keys, token string, g *Glance) (ReferenceBound, error) {
+	if g.Err != nil {
+		return ReferenceBound{}, g.Err
+	}
+	for _, segment := range g.From(g.LocalStart) {
+		if segment.Referenced > 0 {
+			return ReferenceBound{Ms: segment.FirstMs, Live: true}, nil
+		}
+	}
+	if g.Referenced > 0 && g.Length > 0 && g.LocalStart < EndOffset(g.LastSeq) {
+		return ReferenceBound{Ms: g.First.Ms, Live: true}, nil
+	}
+	if g.Layout != record.SharedLayout { // a fence precedes the first reference
+		return ReferenceBound{None: true}, nil
+	}
+	v, err := s.script(ctx, closeLeaseScript, []string{keys.Stream, keys.Leader, keys.State(token), keys.Segments},
+		[]string{token, decimal(g.Open), g.end.String(), strconv.FormatUint(g.Now-closeLeaseAfterMs, 10)})
+	switch {
+	case err != nil:
+		return ReferenceBound{}, scriptError("close lease", err)
+	case v.Str == "CLOSED":
+		return ReferenceBound{None: true}, nil
+	case v.Str == "OPEN":
+		return ReferenceBound{Ms: g.end.Ms}, nil
+	}
+	return ReferenceBound{}, ErrStaleStatus
+}

@@ -1,0 +1,152 @@
+// Package collection deletes the L0 objects that no partition refers to any more. docs/adr/l0-collection.md has the rules.
+package collection
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/storage/l0"
+	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+const (
+	// stuckAfter is the age at which a reference is reported. Shared topics are reconciled several times within it.
+	stuckAfter = time.Hour
+	// scansPerGrace bounds how many scans are stored when epochs are much shorter than the grace period.
+	scansPerGrace = 16
+	// roundTimeout ends a round that waits for an unresponsive server.
+	roundTimeout = 10 * time.Minute
+)
+
+// Redis reads the partitions on all shards.
+type Redis interface {
+	// Identity changes when any shard restarts or fails over.
+	Identity() redisstream.Identity
+	CheckClock(ctx context.Context) (redisstream.ClockStatus, error)
+	Tokens(ctx context.Context, keys []redisstream.Keys) ([]string, error)
+	Glances(ctx context.Context, keys []redisstream.Keys) ([]redisstream.Glance, error)
+	ReferenceBound(ctx context.Context, keys redisstream.Keys, token string, g *redisstream.Glance) (redisstream.ReferenceBound, error)
+}
+
+// Observer receives measurements. Its methods must not block.
+type Observer interface {
+	L0Collected(epochs int, err error)
+	L0OldestReference(age time.Duration)
+}
+
+// Collector deletes folders of L0 objects. It is not safe for concurrent use, but several collectors may run at once.
+type Collector struct {
+	Namespace    string
+	Epoch, Grace time.Duration
+	Objects      *l0.Objects
+	Backlog      *l0.Backlog // measured after each round
+	Redis        Redis
+	// Topics returns every topic that exists now, or an error.
+	Topics   func(ctx context.Context) ([]*metadata.Topic, error)
+	Observer Observer
+	Log      *slog.Logger
+	Now      func() time.Time
+
+	// idle maps the streams of partitions without references to the token under which they cannot get any.
+	idle     map[string]string
+	identity redisstream.Identity // for which idle is valid
+}
+
+// Run collects once per epoch while responsible reports true, until ctx ends. It checks that, and retries a failed round,
+// at the given interval.
+func (c *Collector) Run(ctx context.Context, every time.Duration, responsible func() bool) {
+	var last time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(every):
+		}
+		if !responsible() {
+			c.Observer.L0OldestReference(0)
+			continue
+		}
+		if time.Since(last) < c.Epoch {
+			continue
+		}
+		deleted, err := c.Collect(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		if c.Observer.L0Collected(deleted, err); err != nil {
+			c.Log.Warn("cannot collect L0 objects: trying again", "error", err)
+		} else {
+			last = time.Now()
+		}
+	}
+}
+
+// Collect runs one round and returns how many epochs it deleted. Without L0 objects it sends Redis no command.
+func (c *Collector) Collect(ctx context.Context) (deleted int, err error) {
+	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
+	defer cancel()
+	epochs, err := c.Objects.Epochs(ctx)
+	if err != nil || len(epochs) == 0 {
+		return 0, err
+	}
+	progress, err := c.Objects.Progress(ctx)
+	if err != nil {
+		return 0, err
+	}
+	began, scan, err := c.scan(ctx)
+	if err != nil {
+		return 0, fmt.Errorf("scan partitions: %w", err)
+	}
+	c.report(scan)
+	if identity := c.identity.RunID + "/" + c.identity.ReplID; progress.Redis != identity {
+		progress = l0.Progress{Redis: identity}
+	}
+	bound := c.advance(&progress, began, scan)
+	due := slices.DeleteFunc(slices.Clone(epochs), func(e l0ref.Epoch) bool { return e.Deadline() >= bound })
+	if len(due) == len(epochs) { // before the folders, since no round would delete it afterwards
+		progress = l0.Progress{}
+	}
+	err = c.Objects.SaveProgress(ctx, progress) // a full store must not prevent the deletions
+	for _, epoch := range due {
+		if failed := c.Objects.DeleteEpoch(ctx, epoch); failed != nil {
+			return deleted, errors.Join(err, failed)
+		}
+		deleted++
+	}
+	return deleted, errors.Join(err, c.Backlog.Measure(ctx))
+}
+
+// advance adds a scan to the progress. It returns the bound on which that scan agrees with one that ended at least a grace
+// period before it began, or 0.
+func (c *Collector) advance(p *l0.Progress, began uint64, scan l0.Scan) (bound uint64) {
+	grace := uint64(c.Grace.Milliseconds())
+	p.Scans = slices.DeleteFunc(p.Scans, func(s l0.Scan) bool { return s.Ended > scan.Ended }) // the clock was set back
+	for i, earlier := range slices.Backward(p.Scans) {
+		if earlier.Ended+grace <= began {
+			p.Scans, bound = p.Scans[i:], min(earlier.Bound, scan.Bound)
+			break
+		}
+	}
+	if n := len(p.Scans); n > 1 && p.Scans[n-1].Ended-p.Scans[n-2].Ended < grace/scansPerGrace {
+		p.Scans = p.Scans[:n-1]
+	}
+	p.Scans = append(p.Scans, scan)
+	return bound
+}
+
+func (c *Collector) report(scan l0.Scan) {
+	var age time.Duration
+	if scan.Holder != "" {
+		age = time.Duration(int64(scan.Ended)-int64(scan.Bound)) * time.Millisecond
+	}
+	c.Observer.L0OldestReference(age)
+	if age > stuckAfter {
+		c.Log.Warn("a partition is not being reconciled, which keeps all newer L0 objects from being collected", "partition", scan.Holder, "age", age.Round(time.Second))
+	}
+}

@@ -2,7 +2,6 @@ package api
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -13,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/security/quota"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
@@ -59,6 +59,7 @@ func (a *API) produce(c *call, reply func(server.Response, error)) {
 		return
 	}
 	p := &produceCall{produceRequest: req, api: a, call: c, reply: reply, began: a.now()}
+	a.charge(c, a.meter(c, quota.Produce), len(c.req.Body))
 	p.dropRepeated()
 	refusal := p.refusal()
 	p.open.Store(int32(len(req.partitions)) + 1)
@@ -89,9 +90,9 @@ func (p *produceCall) refusal() error {
 // produceTopic finds a topic by name, or by id from version 13 on.
 func (a *API) produceTopic(c *call, t *produceTopic) (*topicView, error) {
 	if c.version() >= 13 {
-		return a.topicByID(c.ctx, t.id)
+		return a.viewByID(c, t.id)
 	}
-	return a.topicByName(c.ctx, string(t.name))
+	return a.viewByName(c, string(t.name))
 }
 
 // fewPartitions is up to how many partitions looking for repeated ones pair by pair is cheaper than a map.
@@ -240,23 +241,6 @@ func (p *produceCall) done() {
 		}
 	}
 	p.reply(nil, nil)
-}
-
-// topicByName and topicByID find a topic with its settings in force.
-func (a *API) topicByName(ctx context.Context, name string) (*topicView, error) {
-	t, err := a.topics.Topic(ctx, name)
-	if err != nil {
-		return nil, fmt.Errorf("find topic %q: %w", name, err)
-	}
-	return a.view(t), nil
-}
-
-func (a *API) topicByID(ctx context.Context, id [16]byte) (*topicView, error) {
-	t, err := a.topics.TopicByID(ctx, id)
-	if err != nil {
-		return nil, fmt.Errorf("find topic id %x: %w", id, err)
-	}
-	return a.view(t), nil
 }
 
 // recordErrors returns the batch indexes of the records that err refuses, and why (KIP-467).

@@ -33,8 +33,8 @@ func (f *fetch) reserve(p *fetchPartition) (limit int, atLeastOne bool) {
 	for limit = f.grow(wanted); limit < wanted && f.reserved > 0; limit = f.grow(wanted) {
 		f.collect() // it may have used less than it reserved
 	}
-	if limit < min(wanted, minPartialRead) && f.bytes > typicalRead/2 {
-		limit = 0
+	if limit < min(wanted, minPartialRead) && f.bytes > typicalRead/2 || limit < min(wanted, typicalRead) && f.bytes > 4*typicalRead {
+		limit = 0 // a partial read would waste what was read ahead
 	}
 	return limit, f.bytes == 0 && len(f.reading) == 0
 }

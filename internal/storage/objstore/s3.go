@@ -59,7 +59,7 @@ func openS3(ctx context.Context, s S3) (Store, error) {
 		config.WithResponseChecksumValidation(aws.ResponseChecksumValidationWhenRequired),
 		config.WithRetryer(func() aws.Retryer { return retryer(attempts, cmp.Or(s.Backoff, DefaultBackoff)) }),
 		config.WithHTTPClient(awshttp.NewBuildableClient().WithTimeout(timeout).WithTransportOptions(func(t *http.Transport) {
-			t.MaxIdleConnsPerHost = 64
+			t.MaxIdleConns, t.MaxIdleConnsPerHost = 256, 256
 		})),
 	}
 	if s.Region != "" {

@@ -13,6 +13,7 @@ type cache[K comparable, V any] struct {
 	used    int64
 	entries map[K]*list.Element // of *entry[K, V]
 	order   *list.List          // the one used last is in front
+	spent   *list.List          // values that a reader has passed, which go before all of order
 	changed func(used int64)    // may be nil
 	unused  func(V)             // is told of a value that was let go of and that nobody uses; may be nil
 }
@@ -24,12 +25,13 @@ type entry[K comparable, V any] struct {
 	value  V
 	err    error
 	weight int64
-	users  int  // who began it and has not released it; guarded by the cache's lock
-	gone   bool // it is in the cache no more; guarded likewise
+	users  int        // who began it and has not released it; guarded by the cache's lock
+	in     *list.List // guarded likewise
+	gone   bool       // it is in the cache no more; guarded likewise
 }
 
 func newCache[K comparable, V any](max int64) *cache[K, V] {
-	return &cache[K, V]{max: max, entries: map[K]*list.Element{}, order: list.New()}
+	return &cache[K, V]{max: max, entries: map[K]*list.Element{}, order: list.New(), spent: list.New()}
 }
 
 // begin returns the entry of a key, to be released; fresh: it is new, and whoever called has to end it, too.
@@ -37,14 +39,30 @@ func (c *cache[K, V]) begin(k K) (e *entry[K, V], fresh bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if at, ok := c.entries[k]; ok {
-		c.order.MoveToFront(at)
 		e = at.Value.(*entry[K, V])
+		c.moveTo(c.order, e)
 		e.users++
 		return e, false
 	}
-	e = &entry[K, V]{key: k, ready: make(chan struct{}), users: 1}
+	e = &entry[K, V]{key: k, ready: make(chan struct{}), users: 1, in: c.order}
 	c.entries[k] = c.order.PushFront(e)
 	return e, true
+}
+
+// moveTo makes a cached entry the newest of a list. The lock is held.
+func (c *cache[K, V]) moveTo(l *list.List, e *entry[K, V]) {
+	e.in.Remove(c.entries[e.key])
+	c.entries[e.key], e.in = l.PushFront(e), l
+}
+
+// markSpent makes a value one of the first to be evicted, unless it is used again. Under plain LRU, sequential readers would
+// keep what they have passed and evict what was read ahead for them.
+func (c *cache[K, V]) markSpent(k K) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if at, ok := c.entries[k]; ok {
+		c.moveTo(c.spent, at.Value.(*entry[K, V]))
+	}
 }
 
 // release says that whoever began an entry uses its value no more.
@@ -94,11 +112,13 @@ func (c *cache[K, V]) limit(max int64) {
 
 // shrink drops what was not used for longest, but not the newest. The lock is held.
 func (c *cache[K, V]) shrink(newest *entry[K, V]) {
-	for at := c.order.Back(); c.used > c.max && at != nil && at.Value != any(newest); {
-		old := at.Value.(*entry[K, V])
-		at = at.Prev()
-		if old.weight > 0 {
-			c.drop(old)
+	for _, l := range []*list.List{c.spent, c.order} {
+		for at := l.Back(); c.used > c.max && at != nil && at.Value != any(newest); {
+			old := at.Value.(*entry[K, V])
+			at = at.Prev()
+			if old.weight > 0 {
+				c.drop(old)
+			}
 		}
 	}
 	if c.changed != nil {
@@ -110,7 +130,7 @@ func (c *cache[K, V]) shrink(newest *entry[K, V]) {
 func (c *cache[K, V]) drop(e *entry[K, V]) {
 	if at, ok := c.entries[e.key]; ok && at.Value == any(e) {
 		delete(c.entries, e.key)
-		c.order.Remove(at)
+		e.in.Remove(at)
 		c.used -= e.weight
 		e.gone = true
 		c.tell(e)

@@ -35,3 +35,19 @@ func TestWhatIsInUseIsNotGivenToOthers(t *testing.T) {
 		t.Error("the newest alone is kept")
 	}
 }
+
+func TestSpentValuesAreEvictedBeforeUnreadOnes(t *testing.T) {
+	c := newCache[string, int](3)
+	for _, key := range []string{"unread", "reused", "spent", "new"} {
+		if key == "new" {
+			c.markSpent("reused")
+			c.markSpent("spent")
+			c.begin("reused")
+		}
+		e, _ := c.begin(key)
+		c.end(e, 0, 1, nil)
+	}
+	if !c.has("unread") || !c.has("reused") || c.has("spent") {
+		t.Errorf("cached: %v", c.entries)
+	}
+}

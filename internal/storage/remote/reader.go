@@ -98,6 +98,7 @@ func (r *Reader) read(ctx context.Context, ref partition.Ref, q partition.Remote
 	w := walk{Reader: r, ref: ref, q: q, filter: filter, sink: sink, next: q.From}
 	progress, consumers := r.cursors.find(cursor{ref, q.From}, r.now())
 	w.window = r.aheadWindow(int64(q.Bytes), progress, consumers)
+	w.crowded = consumers > 1 && w.window < min(int64(q.Bytes), 2*datafile.DefaultPageBytes)
 	defer func() {
 		if w.moved && filter == nil {
 			r.cursors.move(cursor{ref, q.From}, w.next, progress+int64(q.Bytes))

@@ -25,6 +25,7 @@ type walk struct {
 	enough   bool  // the sink wants no more
 	moved    bool  // records were passed on: the reader reads on
 	window   int64 // decoded bytes to read ahead
+	crowded  bool  // that is less than a typical response
 	rec      record.Record
 }
 
@@ -54,8 +55,13 @@ func (w *walk) file(ctx context.Context, f *tables.File, d *dataFile) error {
 	}
 	ratio := d.file.CompressionRatio()
 	wanted, ahead := int64(float64(w.q.Bytes)/ratio), int64(float64(w.window)/ratio)
+	// When the cache cannot hold a response for each consumer, none reads ahead, and responses end with a block.
+	crowded := w.filter == nil && w.crowded
+	if crowded {
+		wanted, ahead = wanted*2/5, 0
+	}
 	i := sort.Search(len(d.stretches), func(i int) bool { return d.stretches[i].Most >= w.next })
-	for ; i < len(d.stretches) && d.stretches[i].Least < w.q.End; i++ {
+	for passed := int64(0); i < len(d.stretches) && d.stretches[i].Least < w.q.End; i++ {
 		if !w.filter.wantsStretch(&d.stretches[i]) {
 			continue
 		}
@@ -69,6 +75,11 @@ func (w *walk) file(ctx context.Context, f *tables.File, d *dataFile) error {
 		})
 		if err != nil || w.enough {
 			return err
+		}
+		w.pieces.markSpent(pieceKey{d.location, i})
+		if passed += d.stretches[i].Bytes; crowded && w.moved && passed >= wanted {
+			w.enough = true
+			return nil
 		}
 	}
 	return nil

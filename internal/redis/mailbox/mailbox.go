@@ -1,0 +1,146 @@
+// Package mailbox carries requests and responses between brokers through Redis lists. Whoever has the Redis credentials is
+// trusted. A message can be lost, or after a failover delivered twice, so requests must be safe to repeat.
+package mailbox
+
+import (
+	"context"
+	"crypto/rand"
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/redis/rueidis"
+)
+
+//go:embed send.lua
+var sendLua string
+
+const (
+	capacity    = 10_000           // messages in a mailbox, and requests being served
+	lifetime    = 10 * time.Second // of the mailbox of a broker that does not read it
+	blockFor    = 10 * time.Second // of one read of an empty mailbox
+	readBatch   = 128
+	retryPause  = 250 * time.Millisecond
+	sendTimeout = 5 * time.Second
+)
+
+// Mailbox is one broker's endpoint for requests of type Q with responses of type R, both sent as JSON. It is safe for
+// concurrent use.
+type Mailbox[Q, R any] struct {
+	client rueidis.Client
+	prefix string
+	self   int32
+	log    *slog.Logger
+	script *rueidis.Lua
+	calls  sync.Map // call id → chan R
+}
+
+type message[Q, R any] struct {
+	Call     string        `json:"call"`
+	From     int32         `json:"from"`
+	Timeout  time.Duration `json:"timeout,omitzero"`
+	Request  *Q            `json:"request,omitzero"`
+	Response *R            `json:"response,omitzero"`
+}
+
+// New returns the mailbox of broker self. A mailbox's key is prefix followed by the broker id.
+func New[Q, R any](client rueidis.Client, prefix string, self int32, log *slog.Logger) *Mailbox[Q, R] {
+	return &Mailbox[Q, R]{client: client, prefix: prefix, self: self, log: log, script: rueidis.NewLuaScript(sendLua)}
+}
+
+// Call sends a request and waits for the response, which arrives only while Serve runs. After an error the request may still
+// be served.
+func (m *Mailbox[Q, R]) Call(ctx context.Context, broker int32, timeout time.Duration, request Q) (response R, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	id, responses := rand.Text(), make(chan R, 1)
+	m.calls.Store(id, responses)
+	defer m.calls.Delete(id)
+	// The handler's deadline is earlier, so that it can still report a partial result.
+	if err := m.send(ctx, broker, message[Q, R]{Call: id, Timeout: timeout * 3 / 4, Request: &request}); err != nil {
+		return response, fmt.Errorf("call broker %d: %w", broker, err)
+	}
+	select {
+	case response = <-responses:
+		return response, nil
+	case <-ctx.Done():
+		return response, fmt.Errorf("wait for broker %d: %w", broker, ctx.Err())
+	}
+}
+
+// Serve reads the mailbox until ctx ends. It calls handle concurrently, and waits for those calls before it returns.
+func (m *Mailbox[Q, R]) Serve(ctx context.Context, handle func(context.Context, Q) R) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	slots := make(chan struct{}, capacity)
+	for ctx.Err() == nil {
+		for _, text := range m.receive(ctx) {
+			var in message[Q, R]
+			switch err := json.Unmarshal([]byte(text), &in); {
+			case err != nil:
+				m.log.Warn("dropping a malformed message from another broker", "key", m.key(m.self), "error", err)
+			case in.Response != nil:
+				if responses, ok := m.calls.LoadAndDelete(in.Call); ok {
+					responses.(chan R) <- *in.Response
+				}
+			case in.Request != nil && len(slots) < capacity: // waiting for a slot would hold up responses
+				slots <- struct{}{}
+				running.Go(func() {
+					m.respond(ctx, &in, handle)
+					<-slots
+				})
+			}
+		}
+	}
+}
+
+func (m *Mailbox[Q, R]) respond(ctx context.Context, in *message[Q, R], handle func(context.Context, Q) R) {
+	limited, cancel := context.WithTimeout(ctx, in.Timeout)
+	defer cancel()
+	response := handle(limited, *in.Request)
+	if err := m.send(ctx, in.From, message[Q, R]{Call: in.Call, Response: &response}); err != nil {
+		m.log.Debug("cannot respond to another broker", "broker", in.From, "error", err) // the caller times out
+	}
+}
+
+func (m *Mailbox[Q, R]) send(ctx context.Context, broker int32, out message[Q, R]) error {
+	out.From = m.self
+	text, err := json.Marshal(out)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	defer cancel()
+	args := []string{string(text), strconv.Itoa(capacity), strconv.FormatInt(lifetime.Milliseconds(), 10)}
+	return m.script.Exec(ctx, m.client, []string{m.key(broker)}, args).Error()
+}
+
+// receive waits for a message, and takes those behind it in the same round trip. It pauses after an error.
+func (m *Mailbox[Q, R]) receive(ctx context.Context) (messages []string) {
+	// A timer instead of a deadline: rueidis may ignore the cancellation of a context that has one.
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer time.AfterFunc(blockFor+sendTimeout, cancel).Stop()
+	key := m.key(m.self)
+	replies := m.client.DoMulti(ctx,
+		m.client.B().Blpop().Key(key).Timeout(blockFor.Seconds()).Build(),
+		m.client.B().Lpop().Key(key).Count(readBatch).Build())
+	switch pair, err := replies[0].AsStrSlice(); {
+	case len(pair) == 2:
+		messages = pair[1:]
+	case !rueidis.IsRedisNil(err):
+		m.log.Debug("cannot read messages from other brokers", "error", err) // the heartbeat reports outages
+		select {
+		case <-time.After(retryPause):
+		case <-ctx.Done():
+		}
+	}
+	more, _ := replies[1].AsStrSlice() // nil if there are none; the next read reports a failure
+	return append(messages, more...)
+}
+
+func (m *Mailbox[Q, R]) key(broker int32) string { return m.prefix + strconv.Itoa(int(broker)) }

@@ -35,6 +35,9 @@ type cell struct {
 	tickets map[group.Ticket]any // what a ticket's answer is given to
 	last    group.Ticket
 
+	pending   map[TopicPartition][]PendingOffset // at most one for each producer
+	enlisting map[*enlistment]bool
+
 	claimed bool // token is the newest claim's
 	token   Token
 	queue   []*op
@@ -52,7 +55,7 @@ type cell struct {
 }
 
 func newCell(c *Coordinator, name string) *cell {
-	return &cell{c: c, name: name, tickets: map[group.Ticket]any{}}
+	return &cell{c: c, name: name, tickets: map[group.Ticket]any{}, pending: map[TopicPartition][]PendingOffset{}, enlisting: map[*enlistment]bool{}}
 }
 
 // enter calls f with the cell locked, once it is loaded. false: the cell was given up.

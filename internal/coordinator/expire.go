@@ -58,7 +58,7 @@ func (c *Coordinator) Expire() {
 // expire queues what is to be removed of one group.
 func (l *cell) expire(image group.Image) {
 	gone := l.expired(l.c.Now(), image)
-	left := len(l.offsets) - len(gone)
+	left := len(l.offsets) - len(gone) + len(l.pending)
 	if left == 0 && l.group.Size() == 0 && l.claimed && len(l.queue) == 0 && !l.writing && l.idle() {
 		l.remove(func(error) {})
 	} else if len(gone) > 0 {
@@ -80,7 +80,7 @@ func (l *cell) expired(now time.Time, image group.Image) []TopicPartition {
 	d := l.group.Summary()
 	var gone []TopicPartition
 	for p, o := range l.offsets {
-		if t, ok := image.Topic(p.Topic); !ok || t.ID != o.TopicID || l.over(o, d, now) {
+		if t, ok := image.Topic(p.Topic); !ok || t.ID != o.TopicID || l.over(o, d, now) && len(l.pending[p]) == 0 {
 			gone = append(gone, p)
 		}
 	}

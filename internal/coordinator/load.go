@@ -23,6 +23,7 @@ func (l *cell) load() {
 	if l.state == loading {
 		l.state = loaded
 		l.group, l.offsets, l.token, l.claimed = r.group, r.offsets, r.token, r.claimed
+		l.applyPending(PendingChanges{Added: r.pending})
 		if r.unreadable != nil {
 			l.push(&op{save: r.unreadable, done: func(*cell, error) {}})
 		}
@@ -52,6 +53,7 @@ func (l *cell) serve(f access) {
 type reading struct {
 	group   *group.Group
 	offsets map[TopicPartition]Offset
+	pending []PendingOffset
 	claimed bool
 	token   Token
 	// unreadable are members to be removed, as nobody can read them; nil: there are none.
@@ -82,7 +84,7 @@ func (l *cell) read() (reading, error) {
 			return r, fmt.Errorf("restore group %q: %w", l.name, err)
 		}
 	}
-	r.token, r.claimed = token, true
+	r.token, r.claimed, r.pending = token, true, found.Pending
 	for _, o := range found.Offsets {
 		r.offsets[o.TopicPartition] = o
 	}

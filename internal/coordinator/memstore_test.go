@@ -163,3 +163,8 @@ func (s *memStore) Save(_ context.Context, name string, t Token, c *group.Change
 func (s *memStore) Delete(_ context.Context, name string, t Token) error {
 	return s.owned("delete", name, t, func(*memGroup) { delete(s.groups, name) })
 }
+
+// ChangePending is not modeled: the tests of pending offsets use Redis.
+func (s *memStore) ChangePending(context.Context, string, Token, PendingChanges) error {
+	return errors.ErrUnsupported
+}

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -65,11 +66,8 @@ func (l *cell) inTime(done func(error)) func(*cell, error) {
 // asked whether the group is still this broker's: what another one stored meanwhile must not be missed. That may take no
 // longer than a commit.
 func (c *Coordinator) Committed(ctx context.Context, name string, req CommittedRequest) ([]Offset, error) {
-	if c.set.CommitTimeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.set.CommitTimeout)
-		defer cancel()
-	}
+	ctx, cancel := c.withCommitTimeout(ctx)
+	defer cancel()
 	return await(ctx, func(done func([]Offset, error)) {
 		c.with(name, func(l *cell, err error) {
 			if err == nil {
@@ -84,10 +82,21 @@ func (c *Coordinator) Committed(ctx context.Context, name string, req CommittedR
 					done(nil, err)
 					return
 				}
-				done(l.committed(req.Partitions), nil)
+				offsets := l.committed(req.Partitions)
+				if req.RequireStable {
+					offsets = l.flagUnstable(offsets, req.Partitions)
+				}
+				done(offsets, nil)
 			}})
 		})
 	})
+}
+
+func (c *Coordinator) withCommitTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	if c.set.CommitTimeout == 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, c.set.CommitTimeout)
 }
 
 func (l *cell) committed(partitions []TopicPartition) []Offset {
@@ -124,18 +133,24 @@ func (c *Coordinator) DeleteOffsets(ctx context.Context, name string, partitions
 			}
 			results := make([]error, len(partitions))
 			var gone []TopicPartition
+			var pending pendingWrite
 			for i, p := range partitions {
 				if l.group.Subscribed(p.Topic) {
 					results[i] = group.ErrSubscribed
-				} else if _, ok := l.offsets[p]; ok {
+				} else if _, ok := l.offsets[p]; ok || len(l.pending[p]) > 0 {
 					gone = append(gone, p)
+					pending.Removed = append(pending.Removed, l.pending[p]...)
 				}
 			}
 			if len(gone) == 0 {
 				done(results, nil)
 				return
 			}
-			l.push(&op{gone: gone, done: func(l *cell, err error) { done(results, err) }})
+			var pendingErr error
+			if len(pending.Removed) > 0 {
+				l.push(&op{pending: &pending, done: func(_ *cell, err error) { pendingErr = err }})
+			}
+			l.push(&op{gone: gone, done: func(l *cell, err error) { done(results, cmp.Or(pendingErr, err)) }})
 		})
 	})
 }

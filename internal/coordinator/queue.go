@@ -12,16 +12,17 @@ import (
 
 // op is something of a group that is to be stored, or answers that wait for what was queued before.
 type op struct {
-	set    []Offset         // a commit
-	gone   []TopicPartition // offsets to remove
-	save   *group.Changes
-	remove bool                     // the whole group
-	check  bool                     // nothing is stored: only that the claim is still the newest
-	done   func(l *cell, err error) // called once, with the lock held
+	set     []Offset         // a commit
+	gone    []TopicPartition // offsets to remove
+	save    *group.Changes
+	pending *pendingWrite
+	remove  bool                     // the whole group
+	check   bool                     // nothing is stored: only that the claim is still the newest
+	done    func(l *cell, err error) // called once, with the lock held
 }
 
 func (o *op) commits() bool { return len(o.set) > 0 || len(o.gone) > 0 }
-func (o *op) writes() bool  { return o.commits() || o.save != nil || o.remove }
+func (o *op) writes() bool  { return o.commits() || o.save != nil || o.remove || o.pending != nil }
 
 // most offsets that are stored at once; a larger commit goes alone.
 const maxBatch = 10_000
@@ -49,6 +50,9 @@ func (l *cell) write() {
 			l.writing = false
 			l.mu.Unlock()
 			return
+		}
+		for _, o := range batch {
+			l.preparePending(o)
 		}
 		l.began = l.c.Now()
 		claimed, token := l.claimed, l.token
@@ -86,7 +90,7 @@ func (l *cell) take() []*op {
 
 func together(a, b *op) bool {
 	switch {
-	case a.remove || b.remove:
+	case a.remove || b.remove || a.pending != nil || b.pending != nil:
 		return false
 	case a.commits():
 		return b.commits()
@@ -98,6 +102,9 @@ func together(a, b *op) bool {
 // store stores a batch, claiming the group before if it is new.
 func (l *cell) store(claimed bool, token Token, batch []*op) error {
 	c := l.c
+	if w := batch[0].pending; w != nil {
+		return l.storePending(claimed, token, w)
+	}
 	if !batch[0].commits() && !batch[0].remove && changesOf(batch) == nil {
 		return l.check(claimed, token, batch)
 	}
@@ -145,7 +152,7 @@ func (l *cell) claimNew() (Token, error) {
 	if err != nil {
 		return 0, err
 	}
-	if found.Group.Group != nil || len(found.Offsets) > 0 {
+	if found.Group.Group != nil || len(found.Offsets) > 0 || len(found.Pending) > 0 {
 		return 0, ErrStale
 	}
 	l.mu.Lock()
@@ -259,6 +266,9 @@ func asBefore(batch []*op, err error) bool {
 
 // apply takes over what was stored.
 func (l *cell) apply(o *op) {
+	if o.pending != nil {
+		l.applyPending(o.pending.PendingChanges)
+	}
 	for _, off := range o.set {
 		l.offsets[off.TopicPartition] = off
 		l.show(off, false)

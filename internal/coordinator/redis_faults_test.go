@@ -167,7 +167,7 @@ func TestFullRedisRefusesWhatGrowsAndTakesWhatFreesMemory(t *testing.T) {
 	mustStore(t, s.Commit(t.Context(), "g", token, nil, []TopicPartition{{"orders", 0}}))
 	mustStore(t, s.Save(t.Context(), "g", token, &group.Changes{Generation: 2, Group: []byte("empty"), Gone: []string{"m", "n"}}))
 	token, l = claimed(t, s, "g")
-	want := Loaded{group.Stored{Generation: 2, Group: []byte("empty")}, []Offset{someOffset(1, 1)}}
+	want := Loaded{group.Stored{Generation: 2, Group: []byte("empty")}, []Offset{someOffset(1, 1)}, nil}
 	if !reflect.DeepEqual(l, want) {
 		t.Errorf("found %+v, want %+v", l, want)
 	}

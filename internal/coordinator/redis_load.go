@@ -65,6 +65,9 @@ type loader struct {
 }
 
 func (l *loader) offset(field, value string) {
+	if strings.HasPrefix(field, pendingPrefix) {
+		l.pending(field, value)
+	}
 	if strings.HasPrefix(field, ":") {
 		return
 	}

@@ -109,6 +109,7 @@ func TestClaimFindsWhatAnEarlierOneStored(t *testing.T) {
 			Generation: math.MaxInt32, Group: []byte(`{"x":1}`), Members: map[string][]byte{"m-2": {}, ":gen": {0, 255}, "m-3": []byte("three")},
 		},
 		[]Offset{someOffset(0, 7), extreme},
+		nil,
 	}
 	if !reflect.DeepEqual(l, want) {
 		t.Errorf("found %+v, want %+v", l, want)
@@ -247,6 +248,7 @@ func TestGroupsMayHaveAnyName(t *testing.T) {
 		want := Loaded{
 			group.Stored{Generation: int32(i), Group: []byte(name), Members: map[string][]byte{name: []byte("1")}},
 			[]Offset{someOffset(0, int64(i))},
+			nil,
 		}
 		if !reflect.DeepEqual(l, want) {
 			t.Errorf("group %q: %+v, want %+v", name, l, want)

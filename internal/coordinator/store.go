@@ -33,6 +33,8 @@ type Store interface {
 	Room(ctx context.Context, name string) error
 	// Commit sets and removes offsets, all or none.
 	Commit(ctx context.Context, name string, t Token, set []Offset, gone []TopicPartition) error
+	// ChangePending adds and removes pending offsets and sets committed ones, all or none.
+	ChangePending(ctx context.Context, name string, t Token, c PendingChanges) error
 	// Save stores changes of the group's members. From then on a claim finds them, whatever happens.
 	Save(ctx context.Context, name string, t Token, c *group.Changes) error
 	// Delete removes the group and its offsets.
@@ -44,4 +46,5 @@ type Store interface {
 type Loaded struct {
 	Group   group.Stored
 	Offsets []Offset
+	Pending []PendingOffset // may contain duplicates
 }

@@ -32,6 +32,7 @@ type Offset struct {
 	Metadata    string
 	CommitMs    int64 // when, in ms since 1970
 	ExpireMs    int64 // when it expires, if the client asked for a retention of its own (v2 to v4); 0: by the settings
+	Unstable    bool  // only in response to RequireStable: a transaction may yet change the offset
 }
 
 // CommitRequest is an OffsetCommit whose topics are known.
@@ -44,8 +45,9 @@ type CommitRequest struct {
 
 // CommittedRequest is one group of an OffsetFetch.
 type CommittedRequest struct {
-	Member     group.MemberRef  // no member id: not a member's
-	Partitions []TopicPartition // nil: all
+	Member        group.MemberRef  // no member id: not a member's
+	Partitions    []TopicPartition // nil: all
+	RequireStable bool             // flag partitions with pending offsets (KIP-447)
 }
 
 func (p TopicPartition) compare(o TopicPartition) int {

@@ -7,16 +7,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/bits"
 )
 
 // Limits of a reply. Redis itself bounds a bulk string to 512 MB; nothing korvet asks for comes near these.
 const (
 	maxBulk     = 64 << 20
+	maxItem     = maxBulk + 1024
 	maxElements = 1 << 20
 	maxDepth    = 8
 	maxLine     = 64 << 10
 	firstBuffer = 32 << 10
-	keepBuffer  = 1 << 20 // a larger buffer is given up once it is empty
+	keepBuffer  = 2 << 20 // a larger buffer is given up once it is empty; this one holds a batch of the default limit
 )
 
 // ErrProtocol is a reply that is not RESP2, or beyond the limits. The connection cannot be used any more.
@@ -62,7 +64,7 @@ func (r *Reader) More(n int) error {
 	if n <= r.w-r.r {
 		n = r.w - r.r + 1
 	}
-	if n > maxBulk+1024 {
+	if n > maxItem {
 		return fmt.Errorf("%w: an item of %d bytes", ErrProtocol, n)
 	}
 	r.makeRoom(n)
@@ -80,12 +82,12 @@ func (r *Reader) makeRoom(n int) {
 	if r.r+n <= len(r.buf) && r.w < len(r.buf) {
 		return
 	}
-	if n <= len(r.buf)/2 {
+	if n <= len(r.buf) {
 		r.w = copy(r.buf, r.buf[r.r:r.w])
 		r.r = 0
 		return
 	}
-	grown := make([]byte, max(2*len(r.buf), n))
+	grown := make([]byte, min(1<<bits.Len(uint(n-1)), maxItem))
 	r.w = copy(grown, r.buf[r.r:r.w])
 	r.buf, r.r = grown, 0
 }

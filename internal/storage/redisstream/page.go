@@ -27,6 +27,8 @@ const (
 	// replies of plainEntries entries are always preferred.
 	scriptGain   = 8
 	plainEntries = 128
+	// fetchEntries bounds the entries of a reply to a fetch: about a millisecond of Redis's time.
+	fetchEntries = 2048
 )
 
 // Page describes one reply.
@@ -115,6 +117,9 @@ func (p *readPool) readWithin(ctx context.Context, q PageRequest, limit readLimi
 		overlap = 1
 	}
 	start, wanted := rangeStart(q.From, inclusive), max(1, q.Bytes/mean)
+	if !q.Background {
+		wanted = min(wanted, fetchEntries)
+	}
 	count := min(wanted, limit.count)
 	if count < plainEntries && !limit.whole && wanted > scriptGain*max(1, count) {
 		return p.readByScript(ctx, q, start, overlap+1, sink)

@@ -2,7 +2,11 @@ package app
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config"
@@ -23,30 +27,42 @@ func CheckRedis(ctx context.Context, c *config.Config) ([]RedisReport, error) {
 		return nil, err
 	}
 	if same {
-		r, err := checkOne(ctx, c.Redis, "metadata and messages", redischeck.Use{Namespace: c.Namespace, Replicas: c.Messages.Replicas, Messages: true})
-		return []RedisReport{r}, err
+		return checkPrimaries(ctx, c.Redis, "metadata and messages", redischeck.Use{Namespace: c.Namespace, Replicas: c.Messages.Replicas, Messages: true})
 	}
-	metadata, err := checkOne(ctx, c.Redis, "metadata", redischeck.Use{Namespace: c.Namespace, Replicas: c.Redis.Replicas})
+	metadata, err := checkPrimaries(ctx, c.Redis, "metadata", redischeck.Use{Namespace: c.Namespace, Replicas: c.Redis.Replicas})
 	if err != nil {
 		return nil, err
 	}
-	messages, err := checkOne(ctx, c.Messages, "messages", redischeck.Use{Namespace: c.Namespace, Replicas: c.Messages.Replicas, Messages: true})
-	return []RedisReport{metadata, messages}, err
+	messages, err := checkPrimaries(ctx, c.Messages, "messages", redischeck.Use{Namespace: c.Namespace, Replicas: c.Messages.Replicas, Messages: true})
+	return append(metadata, messages...), messagesError(err)
 }
 
-func checkOne(ctx context.Context, r config.Redis, usedFor string, use redischeck.Use) (RedisReport, error) {
-	report := RedisReport{Address: place(r), UsedFor: usedFor}
+// checkPrimaries returns a report for each primary. In a Cluster, one that does not respond is a finding.
+func checkPrimaries(ctx context.Context, r config.Redis, usedFor string, use redischeck.Use) ([]RedisReport, error) {
 	client, err := metadataClient(r)
 	if err != nil {
-		return report, err
+		return nil, err
 	}
 	defer client.Close()
-	facts, err := redischeck.Read(ctx, client, use.Namespace, time.Now)
-	if err != nil {
-		return report, fmt.Errorf("check Redis at %s: %w", report.Address, err)
+	nodes := client.Nodes()
+	reports, failures := make([]RedisReport, len(nodes)), make([]error, len(nodes))
+	var wg sync.WaitGroup
+	for i, address := range slices.Sorted(maps.Keys(nodes)) {
+		report := &reports[i]
+		report.Address, report.UsedFor = address, usedFor
+		wg.Go(func() {
+			switch facts, err := redischeck.Read(ctx, nodes[address], use.Namespace, time.Now); {
+			case err == nil:
+				report.Findings = redischeck.Judge(facts, use)
+			case r.Cluster:
+				report.Findings = []redischeck.Finding{{Check: "shard", Level: redischeck.Error, Seen: "it does not respond: " + err.Error(), Why: "its partitions and groups are unavailable"}}
+			default:
+				failures[i] = fmt.Errorf("check Redis at %s: %w", address, err)
+			}
+		})
 	}
-	report.Findings = redischeck.Judge(facts, use)
-	return report, nil
+	wg.Wait()
+	return reports, errors.Join(failures...)
 }
 
 // sameRedis tells whether metadata and messages are in one database.
@@ -56,5 +72,5 @@ func sameRedis(c *config.Config) (bool, error) {
 		return false, err
 	}
 	metadata, err := streamOptions(c.Redis, c.Storage)
-	return err == nil && messages.Address == metadata.Address && messages.DB == metadata.DB, err
+	return err == nil && messages.String() == metadata.String() && messages.DB == metadata.DB, err
 }

@@ -38,7 +38,7 @@ type parts struct {
 	redis        rueidis.Client // metadata
 	store        *metadata.Store
 	shard        *redisstream.Shard
-	replicas     *redisstream.Replicas // nil: Redis is run without
+	replicas     *redisstream.Replicas // nil: appends wait for neither replicas nor the AOF
 	logs         *partition.Manager
 	tier         *remote.Tier // nil: there is no remote tier
 	dictionaries *dictionary.Registry
@@ -98,7 +98,7 @@ func (b *Broker) connect(ctx context.Context) (p *parts, err error) {
 		return nil, fmt.Errorf("open metadata: %w", err)
 	}
 	if err = b.checkMessages(ctx, p.store.ID()); err != nil {
-		return nil, err
+		return nil, messagesError(err)
 	}
 	options, err := streamOptions(b.cfg.Messages, b.cfg.Storage)
 	if err != nil {
@@ -140,8 +140,8 @@ func (b *Broker) openLogs(p *parts, options redisstream.Options) {
 	}
 	log := b.log.With(componentKey, "redisstream")
 	p.shard = redisstream.Open(options, log)
-	if b.cfg.Messages.Replicas > 0 {
-		p.replicas = redisstream.NewReplicas(p.shard, b.cfg.Namespace+":storage:wait", replicasWait)
+	if b.cfg.Messages.Replicas > 0 || options.WaitAOF {
+		p.replicas = redisstream.NewReplicas(p.shard, options.Durability.Marker, replicasWait)
 	}
 	if p.tier != nil {
 		p.reader = remote.NewReader(p.tier, b.readerSettings(), b.metrics.IndexCache)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/cli/demo"
 	"github.com/korvet-io/korvet/internal/record/compress"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
@@ -44,7 +45,7 @@ func (m *RedisMemory) Tier(namespace, topic string, partitions int) *LocalTier {
 func (t *LocalTier) Look(ctx context.Context) (demo.Tier, error) {
 	const first, each = 2, 4
 	b := t.client.B
-	commands := rueidis.Commands{b().Time().Build(), b().Exists().Key(t.newest).Build()}
+	commands := rueidis.Commands{redisconn.Time(t.client, t.newest), b().Exists().Key(t.newest).Build()}
 	for _, k := range t.keys {
 		commands = append(commands,
 			b().Hgetall().Key(k.Segments).Build(),

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 // RedisMemory asks a Redis how much memory it uses.
@@ -26,18 +26,20 @@ func NewRedisMemory(r config.Redis) (*RedisMemory, error) {
 	return &RedisMemory{client: client}, nil
 }
 
-// Used is the memory in use, in bytes.
-func (m *RedisMemory) Used(ctx context.Context) (int64, error) {
-	info, err := m.client.Do(ctx, m.client.B().Info().Section("memory").Build()).ToString()
-	if err != nil {
-		return 0, fmt.Errorf("ask Redis for its memory: %w", err)
-	}
-	for line := range strings.Lines(info) {
-		if text, ok := strings.CutPrefix(line, "used_memory:"); ok {
-			return strconv.ParseInt(strings.TrimSpace(text), 10, 64)
+// Used is the memory in use on all primaries, in bytes.
+func (m *RedisMemory) Used(ctx context.Context) (total int64, err error) {
+	for _, node := range m.client.Nodes() {
+		info, err := node.Do(ctx, node.B().Info().Section("memory").Build()).ToString()
+		if err != nil {
+			return 0, fmt.Errorf("ask Redis for its memory: %w", err)
 		}
+		used, err := strconv.ParseInt(redisconn.InfoField(info, "used_memory"), 10, 64)
+		if err != nil {
+			return 0, errors.New("ask Redis for its memory: no used_memory in its answer")
+		}
+		total += used
 	}
-	return 0, errors.New("ask Redis for its memory: no used_memory in its answer")
+	return total, nil
 }
 
 // Close ends the connection.

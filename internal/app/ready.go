@@ -3,6 +3,7 @@ package app
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 )
 
@@ -57,6 +58,9 @@ func (b *Broker) notes() []string {
 	p := b.current()
 	if p == nil {
 		return list
+	}
+	if down := p.shard.Unavailable(); len(down) > 0 && b.cfg.Messages.Cluster {
+		list = append(list, "Redis shards are unavailable, and so are their partitions: "+strings.Join(down, ", "))
 	}
 	if u := p.memory.Usage(); u.Above(fullPercent) || p.refusals.recentlyFull() {
 		list = append(list, fmt.Sprintf("Redis is full (maxmemory) and refuses writes: %d of %d bytes are used", u.Used, u.Limit))

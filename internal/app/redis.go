@@ -1,7 +1,6 @@
 package app
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -91,27 +90,18 @@ func place(r config.Redis) string {
 	if err != nil {
 		return "?"
 	}
-	return o.Address
+	return o.String()
 }
 
 // streamOptions are the options of the messages' Redis.
 func streamOptions(r config.Redis, s config.Storage) (redisstream.Options, error) {
-	o := redisstream.Options{Options: redisconn.Options{Network: "tcp", Address: r.Address()}}
-	if r.URI != "" {
-		var err error
-		if o, err = redisstream.ParseURI(r.URI); err != nil {
-			return o, err
-		}
-	}
-	if o.Password == "" { // a password in the uri belongs to the uri's user
-		o.Username, o.Password = cmp.Or(o.Username, r.Username), r.Password
-	}
+	conn, err := connOptions(r)
+	o := redisstream.Options{Options: conn}
 	o.WriteConnections = s.WriteConnections
 	o.ReadConnections = readConnections
-	o.DialTimeout = min(r.Timeout, 5*time.Second)
 	o.Breaker = r.CircuitBreaker
 	o.OpenDuration = r.CircuitOpenDuration
-	return o, nil
+	return o, err
 }
 
 // readConnections is how many reads beyond the tail cache are in flight at once: more would hold up writers.
@@ -124,11 +114,8 @@ func metadataClient(r config.Redis) (rueidis.Client, error) {
 		return nil, err
 	}
 	client, err := redisconn.NewClient(o.Options, r.Timeout)
-	switch {
-	case err == nil:
-		return client, nil
-	case redisconn.Permanent(err):
-		return nil, fmt.Errorf("Redis at %s refuses the connection, check user and password, and the database, of its uri or settings: %w", o.Address, err)
+	if err != nil {
+		return nil, connectError(o.Options, err)
 	}
-	return nil, awayError{fmt.Errorf("connect to Redis at %s: %w", o.Address, err)}
+	return client, nil
 }

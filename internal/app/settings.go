@@ -70,6 +70,7 @@ func (b *Broker) partitionSettings(owner string) partition.Settings {
 	s.Owner = owner
 	s.Lease = c.LeaseDuration
 	s.ProduceTimeout = c.ProduceTimeout
+	s.WaitAOF = b.cfg.Messages.WaitAOF
 	s.RequestTimeout = min(b.cfg.Messages.Timeout, s.RequestTimeout)
 	s.TailCacheBytes = int64(c.TailCacheBytes)
 	s.ReadAhead = c.ReadAheadAnswers
@@ -85,6 +86,7 @@ func (b *Broker) dictionarySettings() dictionary.Settings {
 	c := &b.cfg.Storage.Compression
 	s := dictionary.DefaultSettings()
 	s.Namespace = b.cfg.Namespace
+	s.ClockIDs = b.cfg.Messages.Cluster
 	s.SampleRecords, s.SampleBytes, s.MaxBytes, s.Retrain = c.SampleRecords, int(c.SampleBytes), int(c.MaxBytes), c.Retrain
 	return s
 }

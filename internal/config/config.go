@@ -107,6 +107,12 @@ type Redis struct {
 	Timeout  time.Duration
 	Replicas int // how many replicas it is run with
 
+	Sentinel    RedisSentinel
+	TLS         RedisTLS
+	MinReplicas int // see RequiredReplicas
+	WaitAOF     bool
+	Namespace   string // a copy of Config.Namespace
+
 	CircuitBreaker      bool
 	CircuitOpenDuration time.Duration
 

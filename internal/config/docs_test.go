@@ -64,7 +64,7 @@ func document() string {
 		}
 		fmt.Fprintf(&out, "| `%s` | %s | %s | %s |\n", row.name, def, row.kind(), row.doc+changeable(row))
 	}
-	out.WriteString("\n`korvet.storage.local.redis.*` selects a separate Redis for records. If it sets a URI, it inherits no address or credentials. If it sets a host or port, it does not inherit the URI.\n")
+	out.WriteString("\n`korvet.storage.local.redis.*` selects a separate Redis for records. If it sets a different URI, it inherits no address, topology, credentials or TLS settings. If it sets a host or port, it inherits neither the URI nor the topology.\n")
 	fmt.Fprintf(&out, "\n## Additional listeners\n`%s` is a list of further [Kafka listeners](authentication.md#several-listeners) with the fields `%s`. `name` and `port` are required, and `advertised-port` defaults to `port`. The others default to the `korvet.broker` setting of the same name.\n", listenersName, strings.Join(listenerFields, "`, `"))
 	out.WriteString("\n## Secrets in files\nThese settings name a file that holds the value of the setting without `-file`. The file is read at startup, without its final line break.\n\n")
 	for _, row := range settings() {

@@ -101,22 +101,6 @@ func (c *Config) set(row *setting, chosen map[string]entry, values *Values) {
 	values.put(Value{Name: row.name, Text: row.text(text), Origin: origin})
 }
 
-// mayInherit is false for the parts of an address whose group names another server itself: its uri must not be that of
-// the parent, nor may the parent's credentials go to a server that was given with its own uri.
-func (s *setting) mayInherit(chosen map[string]entry) bool {
-	group := s.name[:strings.LastIndex(s.name, ".")+1]
-	_, ownURI := chosen[group+"uri"]
-	_, ownHost := chosen[group+"host"]
-	_, ownPort := chosen[group+"port"]
-	switch strings.TrimPrefix(s.name, group) {
-	case "uri":
-		return !ownHost && !ownPort
-	case "host", "port", "username", "password":
-		return !ownURI
-	}
-	return true
-}
-
 // normalize drops padding and capitals from a value that is valid only without them. A value that is valid as it stands,
 // such as a password, is never changed.
 func (s *setting) normalize(text string) string {
@@ -153,6 +137,9 @@ func (c *Config) derive(chosen map[string]entry, values *Values) {
 		c.Broker.AdvertisedHost = defaultAdvertisedHost(c.Broker.Host)
 		values.put(Value{Name: "korvet.broker.advertised-host", Text: c.Broker.AdvertisedHost, Origin: "from korvet.broker.host"})
 	}
+	c.Redis.Namespace, c.Messages.Namespace = c.Namespace, c.Namespace
+	c.Redis.Configured = c.Redis.Cluster || c.Redis.Sentinel.Master != ""
+	c.Messages.Configured = c.Messages.Cluster != c.Redis.Cluster || c.Messages.Sentinel != c.Redis.Sentinel
 	for _, place := range []string{"uri", "host", "port"} {
 		_, named := chosen["korvet.redis."+place]
 		c.Redis.Configured = c.Redis.Configured || named

@@ -106,7 +106,7 @@ func brokerSettings() []setting {
 // redisSettings are the rows of one Redis. parent, when not empty, is the group whose values are the defaults.
 func redisSettings(group, parent string, of func(*Config) *Redis) []setting {
 	rows := []setting{
-		{name: "uri", field: func(c *Config) any { return &of(c).URI }, check: redisURI,
+		{name: "uri", field: func(c *Config) any { return &of(c).URI }, check: redisURIs,
 			doc: "`redis://[user:password@]host[:port][/database]`; `rediss://` for TLS; `redis+unix:///path` for a socket."},
 		{name: "host", def: "localhost", field: func(c *Config) any { return &of(c).Host }, check: listenHost,
 			doc: "Host, when there is no uri."},
@@ -116,12 +116,10 @@ func redisSettings(group, parent string, of func(*Config) *Redis) []setting {
 			doc: "User, when the uri has none."},
 		{name: "password", field: func(c *Config) any { return &of(c).Password }, secret: true,
 			doc: "Password, when the uri has none."},
-		{name: "cluster", def: "false", later: true, field: func(c *Config) any { return &of(c).Cluster },
-			doc: "Redis Cluster; uri is then a list."},
 		{name: "timeout", def: "1m", field: func(c *Config) any { return &of(c).Timeout }, check: atLeast(10),
 			doc: "How long a command may take before its connection is closed."},
 		{name: "replicas", def: "0", field: func(c *Config) any { return &of(c).Replicas }, check: between(0, 100),
-			doc: "Number of Redis replicas. `min.insync.replicas` is capped at this number plus one."},
+			doc: "Number of replicas of each primary. `min.insync.replicas` is capped at this number plus one."},
 		{name: "circuit-breaker.enabled", def: "true", field: func(c *Config) any { return &of(c).CircuitBreaker },
 			doc: "Fail fast while Redis is down."},
 		{name: "circuit-breaker.open-duration", def: "30s", field: func(c *Config) any { return &of(c).CircuitOpenDuration }, check: atLeast(10),
@@ -134,6 +132,7 @@ func redisSettings(group, parent string, of func(*Config) *Redis) []setting {
 	if parent != "" {
 		rows = rows[:len(rows)-2] // a child Redis holds both
 	}
+	rows = append(rows, redisTopologySettings(of)...)
 	for i := range rows {
 		if parent != "" {
 			rows[i].inherits = parent + rows[i].name

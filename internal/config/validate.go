@@ -22,6 +22,7 @@ func (c *Config) Validate() Problems {
 	w := &c.Storage.Worker
 	add(w.Lease <= w.Tick, "korvet.storage.worker.lease-duration", w.Lease, fmt.Sprintf("must exceed korvet.storage.worker.tick-interval, %v", w.Tick))
 	add(!b.Enabled && !w.Enabled, "korvet.storage.worker.enabled", w.Enabled, "must not be false with korvet.broker.enabled=false: nothing would run")
+	c.validateRedis(add)
 	g := &c.Groups
 	add(g.MinSession > g.MaxSession, "korvet.broker.group-min-session-timeout-ms", g.MinSession,
 		fmt.Sprintf("must not exceed korvet.broker.group-max-session-timeout-ms, %v", g.MaxSession))

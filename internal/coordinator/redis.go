@@ -12,6 +12,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 // Fields of both keys of a group that are no offsets and no members.
@@ -116,6 +117,15 @@ func (s *RedisStore) run(ctx context.Context, script *rueidis.Lua, key string, a
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	return script.Exec(ctx, s.client, []string{key}, args).ToArray()
+}
+
+// runDurably is run for a change that must survive a failover.
+func (s *RedisStore) runDurably(ctx context.Context, script *rueidis.Lua, key string, args ...string) (answer []rueidis.RedisMessage, err error) {
+	err = redisconn.Durably(ctx, s.client, key, func() (err error) {
+		answer, err = s.run(ctx, script, key, args...)
+		return err
+	})
+	return answer, err
 }
 
 // do executes a command.

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 // claim is what claiming a group's offsets gave.
@@ -73,7 +75,11 @@ func (s *RedisStore) addName(ctx context.Context, name string) error {
 	if there, err := r.AsBool(); err != nil || there {
 		return err
 	}
-	if _, err := s.do(ctx, s.client.B().Sadd().Key(s.namesKey()).Member(name).Build()); err != nil {
+	err = redisconn.Durably(ctx, s.client, s.namesKey(), func() error {
+		_, err := s.do(ctx, s.client.B().Sadd().Key(s.namesKey()).Member(name).Build())
+		return err
+	})
+	if err != nil {
 		return fmt.Errorf("add its name: %w", err)
 	}
 	return nil

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 
@@ -15,6 +16,13 @@ import (
 func CheckServer(ctx context.Context, client rueidis.Client, namespace, role string, log *slog.Logger) error {
 	for addr, node := range client.Nodes() {
 		facts, err := redischeck.ReadStart(ctx, node, namespace)
+		if err != nil && facts.Routed { // the other shards can serve
+			log.Warn("Redis: a shard does not respond and was not checked", "role", role, "redis", addr, "error", err)
+			continue
+		}
+		if err == nil && facts.Info["role"] == "slave" && facts.Shards <= 1 { // a failover may be under way
+			err = errors.New("it is a replica: " + redischeck.ReplicaCure)
+		}
 		if err != nil {
 			return fmt.Errorf("check the Redis for %s at %s: %w: %w", role, addr, ErrUnavailable, err)
 		}

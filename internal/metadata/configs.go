@@ -106,7 +106,7 @@ func (s *Store) swapConfig(ctx context.Context, resource, before string, wanted 
 	if err != nil {
 		return false, err
 	}
-	answer, err := s.run(ctx, s.scripts.configAlter, s.configsKey(), resource, before, next, revision)
+	answer, err := s.write(ctx, s.scripts.configAlter, s.configsKey(), resource, before, next, revision)
 	if err != nil {
 		return false, fmt.Errorf("alter settings of %s: %w", resource, err)
 	}

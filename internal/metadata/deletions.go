@@ -101,7 +101,7 @@ func (s *Store) commitDeletion(ctx context.Context, t *Topic) (final *Topic, by 
 		if err != nil {
 			return nil, by, err
 		}
-		answer, err := s.run(ctx, s.scripts.topicRemove, s.topicsKey(), t.Name, t.ID.String(), strconv.FormatInt(t.Version, 10), revision)
+		answer, err := s.write(ctx, s.scripts.topicRemove, s.topicsKey(), t.Name, t.ID.String(), strconv.FormatInt(t.Version, 10), revision)
 		if err != nil {
 			return nil, by, err
 		}
@@ -128,7 +128,7 @@ func (s *Store) list(ctx context.Context, t *Topic) (listed *Topic, first bool, 
 	if err != nil {
 		return nil, false, err
 	}
-	answer, err := s.run(ctx, s.scripts.deletionList, s.deletingKey(), t.ID.String(), strconv.FormatInt(t.Version, 10), encoded)
+	answer, err := s.write(ctx, s.scripts.deletionList, s.deletingKey(), t.ID.String(), strconv.FormatInt(t.Version, 10), encoded)
 	if err != nil {
 		return nil, false, err
 	}
@@ -184,7 +184,7 @@ func (s *Store) TopicDeleted(ctx context.Context, id uuid.UUID) (bool, error) {
 // DeletionDone takes a topic off the list of deletions once nothing of it is left.
 func (s *Store) DeletionDone(ctx context.Context, t *Topic) error {
 	if s.opt.Tables != "" || t.Config.RemoteStorage {
-		if _, err := s.run(ctx, s.scripts.deletionRecord, s.deletedKey(t.ID), strconv.FormatInt(deletionRecordTTL.Milliseconds(), 10)); err != nil {
+		if _, err := s.write(ctx, s.scripts.deletionRecord, s.deletedKey(t.ID), strconv.FormatInt(deletionRecordTTL.Milliseconds(), 10)); err != nil {
 			return fmt.Errorf("record deletion of %s: %w", t.Name, err)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 // layoutFormat is the version of the keys' layout. A broker refuses a namespace with a newer one.
@@ -95,7 +97,8 @@ func keyType(ctx context.Context, client rueidis.Client, key string) (string, er
 	return kind, nil
 }
 
-// anyKey finds a key of a namespace other than UsersKey. It reads the names of all keys of the Redis, once in a cluster's life.
+// anyKey finds a key of a namespace other than those that creating a user writes.
+// It reads the names of all keys of the Redis, once in a cluster's life.
 func anyKey(ctx context.Context, client rueidis.Client, namespace string) (string, error) {
 	for _, node := range client.Nodes() {
 		for cursor := uint64(0); ; {
@@ -104,7 +107,7 @@ func anyKey(ctx context.Context, client rueidis.Client, namespace string) (strin
 				return "", fmt.Errorf("scan namespace %s: %w: %w", namespace, ErrUnavailable, err)
 			}
 			for _, key := range entry.Elements {
-				if key != UsersKey(namespace) {
+				if key != UsersKey(namespace) && !strings.HasPrefix(key, redisconn.MarkerKey(namespace)) {
 					return key, nil
 				}
 			}

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/redis/rueidis"
 )
 
 // register makes the broker's boot id: in Redis's time, above that of any broker which ran under its id.
@@ -54,13 +56,12 @@ func (s *Store) newBootID(ctx context.Context, nowMs int64, running uuid.UUID) (
 func (s *Store) Run(ctx context.Context) error {
 	tick := time.NewTicker(s.opt.Heartbeat)
 	defer tick.Stop()
-	for {
+	for was := s.healthy.Load(); ; {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
 		}
-		was := s.healthy.Load()
 		err := s.Heartbeat(ctx)
 		switch {
 		case errors.Is(err, ErrSuperseded):
@@ -72,29 +73,29 @@ func (s *Store) Run(ctx context.Context) error {
 		case err == nil && !was:
 			s.opt.Log.Info("metadata store answers again")
 		}
+		was = err == nil
 	}
 }
 
 // Heartbeat tells the others that this broker lives, and takes over what changed since the last one. ErrSuperseded,
 // ErrUnavailable.
 func (s *Store) Heartbeat(ctx context.Context) error {
+	steps := []func(context.Context) error{s.beat, s.mark, s.refreshConfigs, s.refresh, s.refreshTables}
+	if s.opt.NoBroker || s.resigned.Load() {
+		steps = steps[1:]
+	}
 	var err error
-	if !s.opt.NoBroker && !s.resigned.Load() {
-		err = s.beat(ctx)
+	healthy := false
+	for _, step := range steps {
+		failure := step(ctx)
+		// In a Cluster each step has its own shard, and one that is down must not stop the others.
+		if failure != nil && (s.redis.Mode() != rueidis.ClientModeCluster || !errors.Is(failure, ErrUnavailable)) {
+			err, healthy = failure, false
+			break
+		}
+		err, healthy = cmp.Or(err, failure), healthy || failure == nil
 	}
-	if err == nil {
-		err = s.mark(ctx)
-	}
-	if err == nil {
-		err = s.refreshConfigs(ctx)
-	}
-	if err == nil {
-		err = s.refresh(ctx)
-	}
-	if err == nil {
-		err = s.refreshTables(ctx)
-	}
-	s.healthy.Store(err == nil)
+	s.healthy.Store(healthy)
 	s.notify()
 	return err
 }

@@ -12,6 +12,8 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 // Restorer puts topics and tables back into a Redis that lost them. It registers no broker, and none may run meanwhile: brokers
@@ -43,7 +45,7 @@ func (r *Restorer) Look(ctx context.Context) (*Remains, error) {
 	replies := r.Redis.DoMulti(ctx,
 		b().Hget().Key(metaKey(r.Namespace)).Field("cluster_id").Build(), b().Hgetall().Key(key("topics")).Build(),
 		b().Hkeys().Key(key("topics:deleting")).Build(), b().Hgetall().Key(key("storage:tables")).Build(),
-		b().Hvals().Key(key("broker:nodes")).Build(), b().Time().Build())
+		b().Hvals().Key(key("broker:nodes")).Build(), redisconn.Time(r.Redis, key("broker:nodes")))
 	for _, reply := range replies {
 		if err := reply.Error(); err != nil && !rueidis.IsRedisNil(err) {
 			return nil, fmt.Errorf("look at metadata: %w: %w", ErrUnavailable, err)

@@ -3,6 +3,7 @@ package metadata
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -13,6 +14,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 // Options are a store's settings and surroundings.
@@ -138,6 +140,19 @@ func (s *Store) run(ctx context.Context, script *rueidis.Lua, key string, args .
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
 	return answer, nil
+}
+
+// write is run for a change that must survive a failover.
+func (s *Store) write(ctx context.Context, script *rueidis.Lua, key string, args ...string) (answer []rueidis.RedisMessage, err error) {
+	err = redisconn.Durably(ctx, s.redis, key, func() (err error) {
+		answer, err = s.run(ctx, script, key, args...)
+		return err
+	})
+	if errors.Is(err, redisconn.ErrNotDurable) {
+		s.opt.Log.Warn("a metadata change failed", "key", key, "error", err)
+		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	return answer, err
 }
 
 // do executes a command. Failures are ErrUnavailable.

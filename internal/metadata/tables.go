@@ -121,7 +121,7 @@ func (s *Store) reserve(ctx context.Context, topic *Topic, number int) (t Table,
 	if err != nil {
 		return t, false, err
 	}
-	answer, err := s.run(ctx, s.scripts.tableReserve, s.tablesKey(), name, topic.ID.String(), encoded, revision)
+	answer, err := s.write(ctx, s.scripts.tableReserve, s.tablesKey(), name, topic.ID.String(), encoded, revision)
 	if err != nil {
 		return t, false, err
 	}
@@ -234,7 +234,7 @@ func (s *Store) changeTable(ctx context.Context, script *rueidis.Lua, args ...st
 	if err := s.ready(); err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, script, s.tablesKey(), args...); err != nil {
+	if _, err := s.write(ctx, script, s.tablesKey(), args...); err != nil {
 		return err
 	}
 	return s.reloadTables(ctx)

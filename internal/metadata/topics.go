@@ -41,7 +41,7 @@ func (s *Store) create(ctx context.Context, name string, partitions int32, confi
 		if err != nil {
 			return nil, err
 		}
-		answer, err := s.run(ctx, s.scripts.topicCreate, s.topicsKey(), name, id.String(), encoded, revision)
+		answer, err := s.write(ctx, s.scripts.topicCreate, s.topicsKey(), name, id.String(), encoded, revision)
 		if err != nil {
 			return nil, err
 		}
@@ -109,7 +109,7 @@ func (s *Store) alter(ctx context.Context, t *Topic, partitions int32, configs m
 	if err != nil {
 		return nil, err
 	}
-	answer, err := s.run(ctx, s.scripts.topicAlter, s.topicsKey(), t.Name, t.ID.String(), strconv.FormatInt(t.Version, 10), encoded, revision)
+	answer, err := s.write(ctx, s.scripts.topicAlter, s.topicsKey(), t.Name, t.ID.String(), strconv.FormatInt(t.Version, 10), encoded, revision)
 	if err != nil {
 		return nil, err
 	}

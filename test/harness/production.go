@@ -26,13 +26,21 @@ type Profile struct {
 	MaxMemory string   // of Redis; default RedisMaxMemory
 	FileTier  bool     // keep tables in a directory instead of S3
 	Args      []string // further arguments of `korvet server`
+
+	Topology Topology
+	Shards   int // of a Cluster; default 3
+	Replicas int // of each primary; default 2 with Sentinel and 1 in a Cluster, or NoReplicas
+	// RedisProxy, if set, returns a loopback address that forwards to a Redis server, to inject network faults.
+	RedisProxy func(address string) string
 }
 
 // Production is a running cluster on the production profile. It ends with the test.
 type Production struct {
 	Brokers []*Broker         // by broker id
-	Redis   *redistest.Server // reached without delay
-	S3      *storetest.Server // reached without delay; nil with Profile.FileTier
+	Redis   *redistest.Server // reached without delay; the first server of a Deployment
+	// Deployment is a *redistest.Sentinel or a *redistest.Cluster; nil with a single server.
+	Deployment redistest.Deployment
+	S3         *storetest.Server // reached without delay; nil with Profile.FileTier
 	// Settings are the --korvet.* flags that name Redis and the tier, for commands such as `korvet tables`.
 	Settings []string
 
@@ -44,8 +52,7 @@ type Production struct {
 func StartProduction(t testing.TB, profile Profile) *Production {
 	t.Helper()
 	p := &Production{t: t}
-	p.Redis = redistest.Start(t, "--maxmemory", cmp.Or(profile.MaxMemory, RedisMaxMemory), "--maxmemory-policy", "noeviction")
-	p.Settings = []string{"--korvet.redis.uri=redis://" + delayed(t, p.Redis.Addr(), RedisDelay)}
+	p.startRedis(profile)
 	if profile.FileTier {
 		p.Settings = append(p.Settings, "--korvet.storage.remote.path=file://"+t.TempDir())
 	} else {

@@ -89,6 +89,9 @@ func untried(f Facts, _ Use) []Finding {
 		Why: "the trial writes to a stream of its own for a moment, and that was refused"})
 }
 
+// ReplicaCure says what to change if the settings lead to a replica.
+const ReplicaCure = "name the master in korvet.redis.uri, or follow it with korvet.redis.sentinel.master and korvet.redis.sentinel.nodes"
+
 // role wants a master that holds all keys.
 func role(f Facts, _ Use) []Finding {
 	mode := f.Info["redis_mode"]
@@ -97,11 +100,11 @@ func role(f Facts, _ Use) []Finding {
 	}
 	switch {
 	case mode == "sentinel":
-		return one(Finding{Check: "role", Level: Error, Seen: "it is a Sentinel", Why: "it holds no data", Cure: "name the master in korvet.redis.uri"})
-	case (mode == "cluster" || f.Info["cluster_enabled"] == "1") && !f.SingleShard:
-		return one(Finding{Check: "role", Level: Error, Seen: "it is a node of a cluster", Why: "this version of korvet does not go by slots", Cure: "use a Redis without cluster-enabled, or a cluster of one shard"})
+		return one(Finding{Check: "role", Level: Error, Seen: "it is a Sentinel", Why: "it holds no data", Cure: "set korvet.redis.sentinel.nodes and korvet.redis.sentinel.master"})
+	case (mode == "cluster" || f.Info["cluster_enabled"] == "1") && !f.SingleShard && !f.Routed && f.Shards <= 1: // sharded reports the rest
+		return one(Finding{Check: "role", Level: Error, Seen: "it is a node of a cluster", Why: "it does not serve all slots", Cure: "set korvet.redis.cluster=true, or use a Redis without cluster-enabled"})
 	case f.Info["role"] == "slave":
-		return one(Finding{Check: "role", Level: Error, Seen: "it is a replica of " + f.Info["master_host"] + ":" + f.Info["master_port"], Why: "it refuses writes", Cure: "name the master in korvet.redis.uri, or a name that follows it"})
+		return one(Finding{Check: "role", Level: Error, Seen: "it is a replica of " + f.Info["master_host"] + ":" + f.Info["master_port"], Why: "it refuses writes", Cure: ReplicaCure})
 	case f.Info["loading"] == "1":
 		return one(Finding{Check: "role", Level: Warning, Seen: "it is loading its data", Why: "until it is done nothing can be read or written"})
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 //go:embed scripts/trims.lua
@@ -30,6 +32,9 @@ type Facts struct {
 	UsersErr    error             // ACL is refused
 	Worker      WorkerFacts
 	SingleShard bool // it is a cluster whose slots are all on one primary
+	Shards      int  // of its cluster; 0 if it has none
+	Routed      bool // korvet.redis.cluster is set
+	WaitAOF     bool // korvet.redis.wait-aof is set
 }
 
 // trimsRight is how many entries the trial trims and leaves.
@@ -41,22 +46,34 @@ const roundTrips = 50
 // configNames are the settings that checks look at. None is a secret.
 var configNames = [...]string{
 	"save", "appendfsync", "no-appendfsync-on-rewrite", "stream-node-max-bytes", "stream-node-max-entries",
-	"min-replicas-to-write", "timeout", "tcp-keepalive", "disable-thp",
+	"min-replicas-to-write", "timeout", "tcp-keepalive", "disable-thp", "cluster-require-full-coverage",
 }
 
 // ReadStart looks at what JudgeStart judges. An error: the Redis does not answer.
 func ReadStart(ctx context.Context, client rueidis.Client, namespace string) (Facts, error) {
-	var f Facts
+	o := redisconn.OptionsOf(client)
+	f := Facts{Routed: o.Cluster, WaitAOF: o.WaitAOF}
 	text, refused, err := ask(ctx, client, client.B().Info().Build())
 	if err != nil {
 		return f, fmt.Errorf("read INFO: %w", err)
 	}
 	f.Info, f.InfoErr = parseInfo(text), refused
-	trial := client.B().Eval().Script(trimsScript).Numkeys(1).Key(namespace + ":storage:check").Build()
+	trial := client.B().Eval().Script(trimsScript).Numkeys(1).Key(redisconn.KeyOn(client, namespace+":storage:check")).Build()
 	if f.Trims, f.TrimsErr, err = ask(ctx, client, trial); err != nil {
 		return f, fmt.Errorf("try to trim a stream: %w", err)
 	}
-	return f, nil
+	if f.Info["cluster_enabled"] == "1" {
+		if text, _, err = ask(ctx, client, client.B().ClusterInfo().Build()); err != nil {
+			return f, fmt.Errorf("read CLUSTER INFO: %w", err)
+		}
+		cluster := parseInfo(text)
+		f.Shards, _ = strconv.Atoi(cluster["cluster_size"])
+		f.SingleShard = f.Shards == 1 && cluster["cluster_slots_ok"] == "16384"
+	}
+	if f.WaitAOF {
+		err = f.readConfig(ctx, client)
+	}
+	return f, err
 }
 
 // ask runs a command whose answer is text, "" where it is refused: the client gives the error's text then, too.
@@ -83,14 +100,6 @@ func Read(ctx context.Context, client rueidis.Client, namespace string, now func
 	}
 	if err := f.Worker.read(ctx, client, namespace); err != nil {
 		return f, fmt.Errorf("check the storage worker: %w", err)
-	}
-	if f.Info["cluster_enabled"] == "1" {
-		text, _, err := ask(ctx, client, client.B().ClusterInfo().Build())
-		if err != nil {
-			return f, fmt.Errorf("read CLUSTER INFO: %w", err)
-		}
-		cluster := parseInfo(text)
-		f.SingleShard = cluster["cluster_size"] == "1" && cluster["cluster_slots_ok"] == "16384"
 	}
 	for range roundTrips {
 		begin := now()

@@ -43,12 +43,12 @@ type check func(Facts, Use) []Finding
 
 // atStart are the checks whose errors keep a broker from starting.
 func atStart() []check {
-	return []check{visible, version, trims, eviction, persistence}
+	return []check{visible, version, trims, eviction, persistence, sharded, waitAOF}
 }
 
 // Judge returns all findings, the worst first.
 func Judge(f Facts, u Use) []Finding {
-	all := run(f, u, append(atStart(), untried, settings, disk, memory, fragmentation, nodes, role, replicas, latency, clients, forks, users, workerCommands, workerHealth))
+	all := run(f, u, append(atStart(), untried, settings, disk, memory, fragmentation, nodes, role, coverage, replicas, latency, clients, forks, users, workerCommands, workerHealth))
 	rank := map[Level]int{Error: 0, Warning: 1, OK: 2}
 	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(rank[a.Level], rank[b.Level]) })
 	return all

@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
+	"github.com/korvet-io/korvet/internal/redis/resp"
 )
 
 //go:embed scripts/worker.lua
@@ -22,7 +25,7 @@ type WorkerFacts struct {
 }
 
 func (w *WorkerFacts) read(ctx context.Context, client rueidis.Client, namespace string) (err error) {
-	key := namespace + ":storage:check"
+	key := redisconn.KeyOn(client, namespace+":storage:check")
 	trial := client.B().Eval().Script(workerScript).Numkeys(2).Key(key, key+":{"+key+"}").Build()
 	if w.Refused, w.TrialErr, err = ask(ctx, client, trial); err != nil {
 		return err
@@ -33,6 +36,9 @@ func (w *WorkerFacts) read(ctx context.Context, client rueidis.Client, namespace
 		}
 	}
 	w.Lease, err = client.Do(ctx, client.B().Hgetall().Key(namespace+":storage:worker").Build()).AsStrMap()
+	if reply, ok := rueidis.IsRedisErr(err); ok && redisconn.Redirected(resp.Error(reply.Error())) { // another shard holds it
+		return nil
+	}
 	w.LeaseErr, err = refusal(err)
 	return err
 }

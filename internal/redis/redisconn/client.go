@@ -36,19 +36,37 @@ func (c *client) Nodes() map[string]rueidis.Client {
 			address = e.Address()
 		}
 		if !c.topology.opts.Cluster || c.topology.Primary(address) != nil {
-			nodes[address] = node
+			nodes[address] = primaryClient{node, c.topology, address}
 		}
 	}
 	return nodes
 }
 
-// KeyOn returns a key named after prefix that one of c.Nodes() holds. Without Cluster that is prefix itself.
-func KeyOn(c rueidis.Client, address, prefix string) string {
-	if own, ok := c.(*client); ok {
-		return own.topology.keyOn(own.topology.Primary(address), prefix, -1)
+// primaryClient is one of a client's Nodes.
+type primaryClient struct {
+	rueidis.Client
+	topology *Topology
+	address  string
+}
+
+// KeyOn returns a key named after prefix that one of a client's Nodes holds. Without Cluster that is prefix itself.
+func KeyOn(node rueidis.Client, prefix string) string {
+	if p, ok := node.(primaryClient); ok {
+		return p.topology.keyOn(p.topology.Primary(p.address), prefix, -1)
 	}
 	return prefix
 }
+
+// OptionsOf returns the options that one of a client's Nodes was opened with; zero for any other client.
+func OptionsOf(node rueidis.Client) Options {
+	if p, ok := node.(primaryClient); ok {
+		return p.topology.opts
+	}
+	return Options{}
+}
+
+// Time builds a TIME command for the primary that holds a key.
+func Time(c rueidis.Client, key string) rueidis.Completed { return c.B().Time().Build().SetSlot(key) }
 
 // NewClient connects a rueidis client for commands that are few and small. timeout bounds one command.
 func NewClient(o Options, timeout time.Duration) (rueidis.Client, error) {

@@ -148,7 +148,9 @@ func (w *clusterWatcher) ask(ctx context.Context, address string, results chan<-
 		if err == nil {
 			view, err = parseClusterView(address, replies[0].Str, replies[1])
 		}
-		if err != nil {
+		if strings.Contains(string(errorReply(err)), "cluster support disabled") {
+			err = settingErrorf("%s is not a Redis Cluster node: set korvet.redis.cluster=false", address)
+		} else if err != nil {
 			err = fmt.Errorf("read the slot map from %s: %w", address, err)
 		}
 		results <- surveyed{view, err}

@@ -26,6 +26,9 @@ type Durability struct {
 	MinReplicas int    // and for at least this many
 }
 
+// MarkerKey is the Durability.Marker of a namespace. In a Cluster it is the prefix of one key per primary.
+func MarkerKey(namespace string) string { return namespace + ":storage:wait" }
+
 // Durably calls write, which changes key through c, and waits until the change is as durable as the options of NewClient
 // demand. With any other client it only calls write. An error of write is returned unchanged.
 func Durably(ctx context.Context, c rueidis.Client, key string, write func() error) error {

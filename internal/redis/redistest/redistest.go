@@ -27,19 +27,34 @@ const patience = 30 * time.Second
 type Server struct {
 	Port int
 
-	t    testing.TB
-	dir  string
-	args []string
-	cmd  *exec.Cmd     // nil when killed
-	done chan struct{} // closed when cmd has ended
+	t         testing.TB
+	dir       string
+	args      []string
+	config    string // path of its configuration file, or ""
+	announced string
+	paused    bool
+	cmd       *exec.Cmd     // nil when killed
+	done      chan struct{} // closed when cmd has ended
 }
 
 // Start runs a server without persistence unless args, which are settings as on redis-server's command line
 // ("--appendonly", "yes"), say otherwise, and returns when it answers.
 func Start(t testing.TB, args ...string) *Server {
 	t.Helper()
+	return startWithConfig(t, args, nil)
+}
+
+// startWithConfig is Start with a configuration file, which the server may rewrite.
+func startWithConfig(t testing.TB, args []string, config func(*Server) string) *Server {
+	t.Helper()
 	for range 10 {
 		s := &Server{Port: FreePort(t), t: t, dir: t.TempDir(), args: args}
+		if config != nil {
+			s.config = filepath.Join(s.dir, "redis.conf")
+			if err := os.WriteFile(s.config, []byte(config(s)), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
 		if s.run() {
 			t.Cleanup(s.Kill)
 			return s
@@ -90,12 +105,14 @@ func (s *Server) Restart() {
 func (s *Server) Pause() {
 	s.t.Helper()
 	s.signal(syscall.SIGSTOP)
+	s.paused = true
 }
 
 // Resume ends a Pause.
 func (s *Server) Resume() {
 	s.t.Helper()
 	s.signal(syscall.SIGCONT)
+	s.paused = false
 }
 
 // Replica starts a replica of s and returns when both see the link.
@@ -153,7 +170,10 @@ func (s *Server) launch(more ...string) {
 	}
 	defer out.Close()
 	args := append([]string{"--port", strconv.Itoa(s.Port), "--bind", "127.0.0.1", "--dir", s.dir, "--save", "", "--appendonly", "no"}, append(slices.Clone(s.args), more...)...)
-	s.cmd = exec.Command(binary(s.t), args...)
+	if s.config != "" {
+		args = slices.Insert(args, 0, s.config)
+	}
+	s.cmd, s.paused = exec.Command(binary(s.t), args...), false
 	s.cmd.Stdout, s.cmd.Stderr = out, out
 	s.cmd.SysProcAttr = dieWithParent()
 	if err := s.cmd.Start(); err != nil {
@@ -206,7 +226,7 @@ func (s *Server) answers() bool {
 		info.Write(buf[:n])
 	}
 	text := info.String()
-	return strings.Contains(text, fmt.Sprintf("process_id:%d\r\n", s.cmd.Process.Pid)) && strings.Contains(text, "\r\nloading:0\r\n")
+	return strings.Contains(text, fmt.Sprintf("process_id:%d\r\n", s.cmd.Process.Pid)) && !strings.Contains(text, "\r\nloading:1\r\n")
 }
 
 func (s *Server) onlineReplicas() int {

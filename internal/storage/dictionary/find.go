@@ -29,8 +29,11 @@ func (t *Topic) Cached(id uint32) *compress.Dictionary {
 func (t *Topic) Find(ctx context.Context, id uint32, own func(context.Context) ([]byte, error)) (*compress.Dictionary, error) {
 	identity := t.registry.Store.Identity()
 	blob, err := t.registry.Store.LoadDictionary(ctx, t.keys, id)
-	if err == nil && blob == nil {
-		blob, err = own(ctx)
+	if blob == nil { // also after an error: the partition may be on another shard
+		var ownErr error
+		if blob, ownErr = own(ctx); blob != nil || err == nil {
+			err = ownErr
+		}
 	}
 	if err != nil {
 		return nil, err

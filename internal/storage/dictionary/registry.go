@@ -43,6 +43,9 @@ type Settings struct {
 	MaxBytes      int           // size of a dictionary
 	Retrain       time.Duration // between two trainings of a topic at least
 	Poll          time.Duration // how often topics in use are looked at for what others published
+	// ClockIDs derives ids from the time. In a Cluster, a failover can lose a topic's newest dictionary while partitions on
+	// other shards keep using it, so counting would give its id to a different one.
+	ClockIDs bool
 }
 
 // DefaultSettings are the documented defaults.

@@ -76,6 +76,9 @@ func (t *Topic) trainOn(ctx context.Context, values [][]byte) (result string, er
 		}
 	}
 	id := before.newest.ID + 1
+	if t.registry.ClockIDs {
+		id = max(id, uint32(max(0, t.registry.Now().Unix()-clockIDOrigin)))
+	}
 	blob, err := compress.Train(learn, t.registry.MaxBytes, id)
 	if errors.Is(err, compress.ErrUntrainable) {
 		return useless, nil
@@ -97,6 +100,9 @@ func (t *Topic) trainOn(ctx context.Context, values [][]byte) (result string, er
 	}
 	return t.publish(ctx, before, d, is)
 }
+
+// clockIDOrigin is the start of 2025 in Unix seconds. It keeps ids below 2^31, where zstd's reserved range begins.
+const clockIDOrigin = 1_735_689_600
 
 // publish makes a dictionary the topic's newest, unless another broker published one meanwhile or the topic is gone. A
 // topic that ends at this very moment is looked at again afterwards, so that nothing of it stays.

@@ -1,0 +1,80 @@
+package app
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
+	"github.com/korvet-io/korvet/internal/security/tlsconfig"
+)
+
+// connOptions converts the settings of one Redis.
+func connOptions(r config.Redis) (o redisconn.Options, err error) {
+	o = redisconn.Options{Network: "tcp", Address: r.Address(), Seeds: []string{r.Address()}}
+	for i, uri := range r.URIs() {
+		seed, err := redisconn.ParseURI(uri)
+		if err != nil {
+			return o, err
+		}
+		if i == 0 {
+			o = seed
+		}
+		o.Seeds = append(o.Seeds, seed.Address)
+	}
+	if o.Password == "" { // a password in the uri belongs to the uri's user
+		o.Username, o.Password = cmp.Or(o.Username, r.Username), r.Password
+	}
+	s := &r.Sentinel
+	o.Cluster, o.Sentinel = r.Cluster, redisconn.Sentinel{Master: s.Master, Nodes: s.Addresses(), Username: s.Username, Password: s.Password}
+	o.DialTimeout, o.WaitAOF = min(r.Timeout, 5*time.Second), r.WaitAOF
+	o.Durability = redisconn.Durability{Marker: redisconn.MarkerKey(r.Namespace), Replicas: r.Replicas, MinReplicas: r.RequiredReplicas()}
+	if o.TLS != nil || r.TLS.Enabled {
+		o.TLS, err = redisTLS(r.TLS)
+	}
+	return o, err
+}
+
+func redisTLS(t config.RedisTLS) (*tls.Config, error) {
+	files := tlsconfig.Files{Cert: t.CertFile, Key: t.KeyFile, KeyPassword: t.KeyPassword, Trust: t.TrustCertFile}
+	c, err := files.Client()
+	if err != nil {
+		return nil, fmt.Errorf("load the TLS files for Redis: %w", err)
+	}
+	c.ServerName = t.ServerName
+	if t.CertFile != "" {
+		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			if renewed, err := files.Client(); err == nil { // certificate and key do not match in the middle of a renewal
+				return &renewed.Certificates[0], nil
+			}
+			return &c.Certificates[0], nil
+		}
+	}
+	return c, nil
+}
+
+// connectError explains a failure to connect, and marks it as an awayError if waiting may help.
+func connectError(o redisconn.Options, err error) error {
+	if wrong, ok := errors.AsType[redisconn.SettingError](err); ok {
+		return wrong
+	}
+	if redisconn.Permanent(err) {
+		return fmt.Errorf("Redis at %s refuses the connection, check user and password, and the database, of its uri or settings: %w", o, err)
+	}
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		err = fmt.Errorf("%w: check korvet.redis.trust-cert-file and korvet.redis.tls-server-name", err)
+	}
+	return awayError{fmt.Errorf("connect to Redis at %s: %w", o, err)}
+}
+
+// messagesError points to the right group of settings in an error about a separate Redis for messages.
+func messagesError(err error) error {
+	if err != nil && strings.Contains(err.Error(), config.MetadataRedisGroup) {
+		return fmt.Errorf("%w (for this Redis, the settings begin with %s)", err, strings.TrimSuffix(config.MessagesRedisGroup, "."))
+	}
+	return err
+}

@@ -1,0 +1,176 @@
+package config
+
+import (
+	"net"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The groups of settings that name a Redis.
+const (
+	MetadataRedisGroup = "korvet.redis."
+	MessagesRedisGroup = "korvet.storage.local.redis."
+)
+
+// RedisSentinel says how to find the primary through Redis Sentinel.
+type RedisSentinel struct {
+	Master             string // empty: Sentinel is not used
+	Nodes              string
+	Username, Password string
+}
+
+// RedisTLS secures the connections to Redis and its Sentinels.
+type RedisTLS struct {
+	Enabled                        bool // also implied by a rediss:// URI
+	TrustCertFile                  string
+	CertFile, KeyFile, KeyPassword string
+	ServerName                     string
+}
+
+// redisTopologySettings are the rows of one Redis for Cluster, Sentinel, durability and TLS, without their group.
+func redisTopologySettings(of func(*Config) *Redis) []setting {
+	return []setting{
+		{name: "cluster", def: "false", field: func(c *Config) any { return &of(c).Cluster },
+			doc: "Uses [Redis Cluster](../guides/cluster.md). `uri` may then list several nodes, separated by commas."},
+		{name: "sentinel.master", field: func(c *Config) any { return &of(c).Sentinel.Master },
+			doc: "Name under which Sentinel monitors the primary. `uri` then supplies only credentials, database and TLS."},
+		{name: "sentinel.nodes", field: func(c *Config) any { return &of(c).Sentinel.Nodes },
+			doc: "All Sentinels as `host[:port]`, separated by commas. The default port is 26379."},
+		{name: "sentinel.username", field: func(c *Config) any { return &of(c).Sentinel.Username },
+			doc: "User on the Sentinels."},
+		{name: "sentinel.password", field: func(c *Config) any { return &of(c).Sentinel.Password }, secret: true,
+			doc: "Password on the Sentinels."},
+		{name: "min-replicas", def: "-1", field: func(c *Config) any { return &of(c).MinReplicas }, check: between(-1, 100),
+			doc: "Fewest replicas that must confirm a change of topics, groups, offsets, users or ACLs. -1 means half of `replicas`, rounded up."},
+		{name: "wait-aof", def: "false", field: func(c *Config) any { return &of(c).WaitAOF },
+			doc: "Acknowledges `acks=all` and metadata changes only when they are [synced to the AOF](../guides/durability.md#waiting-for-the-disk). It requires Redis 7.2."},
+		{name: "tls", def: "false", field: func(c *Config) any { return &of(c).TLS.Enabled },
+			doc: "Connects to Redis and its Sentinels with TLS, as a `rediss://` URI does."},
+		{name: "trust-cert-file", field: func(c *Config) any { return &of(c).TLS.TrustCertFile },
+			doc: "PEM file of the authorities that Redis's certificate is verified against, in place of the system's."},
+		{name: "cert-file", field: func(c *Config) any { return &of(c).TLS.CertFile },
+			doc: "PEM file of the client certificate. It is read again for each connection."},
+		{name: "key-file", field: func(c *Config) any { return &of(c).TLS.KeyFile },
+			doc: "PEM file of the client certificate's key."},
+		{name: "key-password", field: func(c *Config) any { return &of(c).TLS.KeyPassword }, secret: true,
+			doc: "Password of that key, if it is encrypted."},
+		{name: "tls-server-name", field: func(c *Config) any { return &of(c).TLS.ServerName },
+			doc: "Name that every server's certificate must have. The default is the host that is dialed."},
+	}
+}
+
+// nextRedisURI finds the commas between URIs. Others may belong to a password.
+var nextRedisURI = regexp.MustCompile(`\s*(,\s*)redis[\w+]*://`)
+
+// URIs splits the uri setting into its entries.
+func (r Redis) URIs() (uris []string) {
+	if r.URI == "" {
+		return nil
+	}
+	from := 0
+	for _, at := range nextRedisURI.FindAllStringSubmatchIndex(r.URI, -1) {
+		uris, from = append(uris, r.URI[from:at[0]]), at[3]
+	}
+	return append(uris, r.URI[from:])
+}
+
+func redisURIs(v any) string {
+	for _, uri := range (Redis{URI: v.(string)}).URIs() {
+		if _, last, _ := strings.Cut(uri[strings.LastIndex(uri, "@")+1:], ","); last != "" && !strings.HasPrefix(uri, "redis+unix") {
+			return "must give each node its own scheme: redis://host:port,redis://host:port"
+		}
+		if problem := redisURI(uri); problem != "" {
+			return problem
+		}
+	}
+	return ""
+}
+
+// Addresses lists the distinct Sentinels as host:port.
+func (s RedisSentinel) Addresses() (addresses []string) {
+	for _, node := range strings.Fields(strings.ReplaceAll(s.Nodes, ",", " ")) {
+		node = strings.TrimPrefix(node, "redis://")
+		if _, _, err := net.SplitHostPort(node); err != nil {
+			node = net.JoinHostPort(strings.Trim(node, "[]"), "26379")
+		}
+		if !slices.Contains(addresses, node) {
+			addresses = append(addresses, node)
+		}
+	}
+	return addresses
+}
+
+func (s RedisSentinel) valid() bool {
+	for _, address := range s.Addresses() {
+		host, port, _ := net.SplitHostPort(address)
+		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || bareHost(host) != "" {
+			return false
+		}
+	}
+	return true
+}
+
+// RequiredReplicas is the effective min-replicas. The default makes a majority together with the primary.
+func (r Redis) RequiredReplicas() int {
+	if r.MinReplicas < 0 {
+		return (r.Replicas + 1) / 2
+	}
+	return min(r.MinReplicas, r.Replicas)
+}
+
+// mayInherit is false for what describes the metadata's Redis when the messages' group names another one. In particular,
+// credentials do not go to a server that was given with its own uri.
+func (s *setting) mayInherit(chosen map[string]entry) bool {
+	own := func(name string) bool {
+		_, ok := chosen[MessagesRedisGroup+name]
+		return ok
+	}
+	ownURI := own("uri") && chosen[MessagesRedisGroup+"uri"].text != chosen[MetadataRedisGroup+"uri"].text
+	ownHost, ownMaster := own("host") || own("port"), own("sentinel.master")
+	switch strings.TrimPrefix(s.name, MessagesRedisGroup) {
+	case "uri":
+		return !ownHost
+	case "host", "port", "username", "password", "tls", "trust-cert-file", "cert-file", "key-file", "key-password", "tls-server-name":
+		return !ownURI
+	case "cluster", "sentinel.master":
+		return !ownURI && !ownHost && !ownMaster
+	case "sentinel.nodes", "sentinel.username", "sentinel.password":
+		return ownMaster || !ownURI && !ownHost
+	}
+	return true
+}
+
+// validateRedis checks the settings of each Redis against each other.
+func (c *Config) validateRedis(add func(wrong bool, name string, value any, message string)) {
+	c.Redis.validate(MetadataRedisGroup, add)
+	if c.Messages.Configured {
+		c.Messages.validate(MessagesRedisGroup, add)
+	}
+}
+
+func (r Redis) validate(group string, add func(wrong bool, name string, value any, message string)) {
+	s, t, uris := &r.Sentinel, &r.TLS, r.URIs()
+	sentinel := s.Master != ""
+	add(sentinel && len(s.Addresses()) == 0, group+"sentinel.nodes", "", "must be set with "+group+"sentinel.master")
+	add(!s.valid(), group+"sentinel.nodes", mask, "must be host:port,host:port; credentials and TLS have their own settings")
+	add(!sentinel && s.Nodes != "", group+"sentinel.master", "", "must be set with "+group+"sentinel.nodes")
+	add(sentinel && r.Cluster, group+"cluster", true, "must not be set with "+group+"sentinel.master: a Redis Cluster fails over without Sentinel")
+	add(len(uris) > 1 && !r.Cluster, group+"cluster", false, "must be true if "+group+"uri lists several nodes; Sentinels belong in "+group+"sentinel.nodes")
+	add((t.CertFile == "") != (t.KeyFile == ""), group+"cert-file", t.CertFile, "must be set together with "+group+"key-file")
+	encrypted := t.Enabled || strings.HasPrefix(strings.ToLower(r.URI), "rediss:")
+	add(!encrypted && t.TrustCertFile+t.CertFile+t.ServerName != "", group+"tls", false, "must be true, or the uri rediss://, if certificates are set")
+	for _, uri := range uris {
+		u, valid := parseURI(uri)
+		first, _ := parseURI(uris[0])
+		if !valid || first == nil {
+			continue
+		}
+		socket := u.Scheme == "redis+unix"
+		add(socket && (r.Cluster || sentinel), group+"uri", mask, "must not name a socket with Cluster or Sentinel")
+		add(r.Cluster && !socket && strings.Trim(u.Path, "/0") != "", group+"uri", mask, "must not name a database with "+group+"cluster")
+		add(u.Scheme != first.Scheme || u.User != nil && u.User.String() != first.User.String(), group+"uri", mask,
+			"must not differ in scheme or credentials from its first entry, which applies to all nodes")
+	}
+}

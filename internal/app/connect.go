@@ -41,6 +41,7 @@ type parts struct {
 	replicas     *redisstream.Replicas // nil: appends wait for neither replicas nor the AOF
 	logs         *partition.Manager
 	tier         *remote.Tier // nil: there is no remote tier
+	shared       *sharedStore // nil without a remote tier
 	dictionaries *dictionary.Registry
 	groups       *coordinator.Coordinator
 	deletions    *deletion.Finisher
@@ -165,7 +166,8 @@ func (b *Broker) openLogs(p *parts, options redisstream.Options) {
 		d.Replicas = p.replicas
 	}
 	if p.tier != nil {
-		d.Remote = p.reader
+		p.shared = b.openShared(p)
+		d.Remote, d.L0 = p.reader, p.shared
 	}
 	d.Tiered = func(ref partition.Ref) bool { return p.store.TableMayHave(ref.ID, ref.Partition) }
 	p.logs = partition.NewManager(b.partitionSettings(owner), d)
@@ -239,6 +241,9 @@ func (p *parts) drain(ctx context.Context, log *slog.Logger) {
 
 // close gives up all connections, after drain.
 func (p *parts) close() {
+	if p.shared != nil {
+		p.shared.Close()
+	}
 	if p.replicas != nil {
 		p.replicas.Close()
 	}

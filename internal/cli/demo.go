@@ -19,6 +19,7 @@ import (
 	"github.com/korvet-io/korvet/internal/app"
 	"github.com/korvet-io/korvet/internal/cli/demo"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 
@@ -31,6 +32,7 @@ type demoFlags struct {
 	timeout             time.Duration
 	kafkaPort, httpPort int
 	redisURI, dataDir   string
+	layout              string
 	verbose             bool
 }
 
@@ -45,7 +47,8 @@ segments of a few seconds, their values compressed with a dictionary, which are 
 directory and leave Redis soon after: consumers read one log over both, and DuckDB and others query the table. Not on a
 terminal, and with --verbose, it prints one line a second. Ctrl-C stops everything; the data stays and the next run goes on
 from there. With --redis-uri there is no table, for other brokers on that Redis would not know where it is, and records go
-after a minute.`,
+after a minute. With --layout shared, batches go to L0 objects in the data directory and Redis holds only references;
+the view shows them being reconciled into the table and collected.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), e) },
 	}
@@ -57,6 +60,7 @@ after a minute.`,
 	flags.IntVar(&f.httpPort, "http-port", 8080, "port of /livez, /readyz and /metrics; 0: any free one")
 	flags.StringVar(&f.redisURI, "redis-uri", "", "use this Redis instead of one of the demo's own, as broker "+demoBroker+" beside those that are there")
 	flags.StringVar(&f.dataDir, "data-dir", "", "`folder` for the data of the demo's own Redis and for the table (default: korvet/demo in the user's data directory)")
+	flags.StringVar(&f.layout, "layout", "record", "storage layout of new records: record, batch or shared")
 	flags.BoolVar(&f.verbose, "verbose", false, "print the broker's log, and no live view")
 	return cmd
 }
@@ -64,6 +68,12 @@ after a minute.`,
 func (f *demoFlags) run(ctx context.Context, e *env) error {
 	if f.records < 0 || f.rate < 0 || f.timeout < 0 {
 		return usageError{errors.New("--records, --rate and --timeout must not be negative")}
+	}
+	if record.LayoutNamed(f.layout).String() != f.layout {
+		return usageError{fmt.Errorf("--layout must be record, batch or shared, not %q", f.layout)}
+	}
+	if f.layout == record.SharedLayout.String() && f.redisURI != "" {
+		return usageError{errors.New("--layout shared needs the demo's table, so it cannot be used with --redis-uri")}
 	}
 	if f.timeout > 0 {
 		var cancel context.CancelFunc
@@ -113,6 +123,7 @@ func (f *demoFlags) options(e *env) (app.Options, error) {
 		"korvet.broker.rebalance-delay=100ms",                            // both members start at once
 		"korvet.storage.worker.tick-interval=1s",                         // what retention drops goes while one looks on
 		"korvet.storage.local.compression.dictionary.sample-records=500", // and values get smaller
+		"korvet.storage.shared.epoch=3s", "korvet.storage.shared.collection-grace=3s",
 	}
 	if f.redisURI != "" {
 		settings = append(settings, "korvet.redis.uri="+f.redisURI, "korvet.broker.id="+demoBroker)
@@ -193,7 +204,7 @@ func (f *demoFlags) stream(ctx context.Context, e *env, broker *app.Broker, c *c
 		}
 	}
 	acked, err := demo.Run(ctx, demo.Options{
-		Places: places, Rate: f.rate, Records: f.records,
+		Places: places, Rate: f.rate, Records: f.records, Layout: f.layout, L0Bytes: broker.L0Bytes,
 		Memory: memory.Used, Tier: memory.Tier(c.Namespace, demo.Topic, demo.Partitions).Look, Terminal: terminal, Out: e.out,
 		Random: rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 0)), Now: time.Now,
 	})

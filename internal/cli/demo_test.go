@@ -244,3 +244,24 @@ func sum(t *testing.T, numbers []string) int {
 	}
 	return total
 }
+
+func TestDemoReconcilesASharedTopic(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	h := newHome(t)
+	r := h.start(h.demo("--layout", "shared", "--rate", "20000")...)
+	eventually(t, "L0 objects and reconciled records:\n", r.out, func() bool {
+		return regexp.MustCompile(`only_in_table=[1-9]\d* l0=[1-9]\S* unreconciled=[1-9]`).MatchString(r.out.String())
+	})
+	r.interrupt(syscall.SIGINT)
+}
+
+func TestDemoRefusesLayoutsThatCannotWork(t *testing.T) {
+	h := newHome(t)
+	for _, args := range [][]string{{"--layout", "columnar"}, {"--layout", "shared", "--redis-uri", redistest.Start(t).URI()}} {
+		if code, _, stderr := h.run(h.demo(args...)...); code != 2 || !strings.Contains(stderr, "--layout") {
+			t.Errorf("%v: exit %d, said %s", args, code, stderr)
+		}
+	}
+}

@@ -2,6 +2,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,7 @@ const Partitions = 3
 
 const (
 	codecSetting  = "storage.compression.type"
+	layoutSetting = "storage.layout"
 	remoteSetting = "remote.storage.enable"
 )
 
@@ -51,6 +53,10 @@ type Options struct {
 	Rate   float64 // records a second; 0: as fast as possible
 	// Records ends the demo when so many were acknowledged and read back; 0: it goes on.
 	Records int64
+	// Layout is the topic's storage.layout from this run on.
+	Layout string
+	// L0Bytes returns the size of all L0 objects.
+	L0Bytes func() int64
 	// Memory tells Redis's used memory in bytes.
 	Memory func(context.Context) (int64, error)
 	// Tier tells how Redis keeps the topic, but for the codec.
@@ -133,7 +139,11 @@ func (r *run) connect(ctx context.Context) error {
 	if err := r.prepare(ctx, admin); err != nil {
 		return err
 	}
-	r.client, err = kgo.NewClient(seed, kgo.ClientID("korvet-demo"), kgo.ProducerLinger(0))
+	var linger time.Duration
+	if r.opt.Layout == "shared" {
+		linger = 100 * time.Millisecond // so that five requests in flight cover a flush interval
+	}
+	r.client, err = kgo.NewClient(seed, kgo.ClientID("korvet-demo"), kgo.ProducerLinger(linger))
 	if err != nil {
 		return fmt.Errorf("connect to the broker: %w", err)
 	}
@@ -146,6 +156,11 @@ func (r *run) prepare(ctx context.Context, admin *kadm.Client) error {
 	has, err := topic(ctx, admin, r.opt.Places.Catalog != "")
 	if err != nil {
 		return err
+	}
+	if cmp.Or(has[layoutSetting], "record") != r.opt.Layout { // an older broker on the same Redis lacks the setting
+		if err := alter(ctx, admin, kadm.AlterConfig{Op: kadm.SetConfig, Name: layoutSetting, Value: &r.opt.Layout}); err != nil {
+			return fmt.Errorf("set the layout of topic %s: %w", Topic, err)
+		}
 	}
 	r.codec = has[codecSetting]
 	ends, err := admin.ListEndOffsets(ctx, Topic)
@@ -184,14 +199,18 @@ func topic(ctx context.Context, admin *kadm.Client, remote bool) (map[string]str
 		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: value})
 		has[name] = *value
 	}
-	answers, err := admin.AlterTopicConfigs(ctx, changes, Topic)
-	if err == nil {
-		err = answers[0].Err
-	}
-	if err != nil {
+	if err := alter(ctx, admin, changes...); err != nil {
 		return nil, fmt.Errorf("turn on the tables of topic %s: %w", Topic, err)
 	}
 	return has, nil
+}
+
+func alter(ctx context.Context, admin *kadm.Client, changes ...kadm.AlterConfig) error {
+	responses, err := admin.AlterTopicConfigs(ctx, changes, Topic)
+	if err == nil && responses[0].Err != nil {
+		err = fmt.Errorf("%w %s", responses[0].Err, responses[0].ErrMessage)
+	}
+	return err
 }
 
 // produce sends events at the rate that is asked for.

@@ -72,7 +72,7 @@ func (r *run) sample(ctx context.Context, before Sample) Sample {
 	if s.Tier, err = r.opt.Tier(ctx); err != nil {
 		s.Tier = before.Tier
 	}
-	s.Tier.Codec = r.codec
+	s.Tier.Codec, s.Tier.L0Bytes = r.codec, r.opt.L0Bytes()
 	r.mu.Lock()
 	s.LastEvent, s.LastProblem = r.lastEvent, r.lastProblem
 	r.mu.Unlock()

@@ -74,7 +74,7 @@ func (s *RedisStore) Save(ctx context.Context, name string, t Token, c *group.Ch
 // of the name removes, and the name: that is logged and no error.
 func (s *RedisStore) Delete(ctx context.Context, name string, t Token) error {
 	token := strconv.FormatUint(uint64(t), 10)
-	answer, err := s.run(ctx, s.scripts.remove, s.commitsKey(name), token)
+	answer, err := s.runDurably(ctx, s.scripts.remove, s.commitsKey(name), token)
 	if err == nil && word(answer, 0) != "OK" {
 		err = ErrStale
 	}
@@ -137,6 +137,6 @@ func (s *RedisStore) write(ctx context.Context, key string, w *write) (stale boo
 	if w.frees {
 		w.args[1] = "1"
 	}
-	answer, err := s.run(ctx, s.scripts.write, key, w.args...)
+	answer, err := s.runDurably(ctx, s.scripts.write, key, w.args...)
 	return err == nil && word(answer, 0) != "OK", err
 }

@@ -6,6 +6,10 @@ import (
 	_ "embed"
 	"fmt"
 	"maps"
+
+	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 //go:embed scripts/hash_update.lua
@@ -49,7 +53,11 @@ func (h *CachedHash[T]) swap(ctx context.Context, expected, writes map[string]st
 	for field, value := range writes {
 		args = append(args, field, expected[field], value)
 	}
-	reply, err := h.script.Exec(ctx, h.redis, []string{h.opt.Key}, args).ToArray()
+	var reply []rueidis.RedisMessage
+	err = redisconn.Durably(ctx, h.redis, h.opt.Key, func() (err error) {
+		reply, err = h.script.Exec(ctx, h.redis, []string{h.opt.Key}, args).ToArray()
+		return err
+	})
 	if err != nil {
 		return false, err
 	}

@@ -35,7 +35,8 @@ var ErrRecovering = errors.New("a recovery was begun here and has not ended: run
 func claim(ctx context.Context, client rueidis.Client, namespace, clusterID, createdBy, mark string) (id string, recovering bool, err error) {
 	key := metaKey(namespace)
 	kind, err := keyType(ctx, client, key)
-	if err == nil && kind == "none" {
+	partial := mark != "" && client.Mode() == rueidis.ClientModeCluster // a recovery after the loss of only the marker's shard
+	if err == nil && kind == "none" && !partial {
 		var found string
 		if found, err = anyKey(ctx, client, namespace); err == nil && found != "" {
 			// Another broker may have claimed the namespace meanwhile.

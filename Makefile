@@ -8,6 +8,8 @@ FUZZTIME ?= 30s
 # Options of the benchmark, for instance: make bench ARGS='-systems raw,korvet -sizes 100 -rounds 3'
 # or: make bench PROFILE=production ARGS='-brokers 3 -megabytes 1000'
 ARGS ?=
+# Which benchmarks of test/production PROFILE=production runs.
+BENCH ?= MainJob
 
 .PHONY: help
 help: ## list the targets
@@ -16,6 +18,10 @@ help: ## list the targets
 .PHONY: build
 build: ## compile bin/korvet
 	go build -o bin/korvet ./cmd/korvet
+
+.PHONY: dist
+dist: ## build archives and packages in dist/ (ARGS=linux/amd64 for one platform)
+	scripts/dist.sh $(ARGS)
 
 .PHONY: demo
 demo: build ## start a Redis, the broker and a stream of events, with a live view (ARGS='--rate 500')
@@ -71,7 +77,7 @@ lint: ## gofmt, go mod tidy, go vet, staticcheck, import rules, shellcheck where
 .PHONY: bench
 bench: build ## measure the raw ceiling, korvet and, with KORVET_BENCH_KAFKA, Apache Kafka (docs/reference/benchmarks.md)
 ifeq ($(PROFILE),production)
-	KORVET_TEST_BINARY=$(CURDIR)/bin/korvet go test ./test/production -run '^$$' -bench MainJob -benchtime 1x -timeout 1h $(ARGS)
+	KORVET_TEST_BINARY=$(CURDIR)/bin/korvet go test ./test/production -run '^$$' -bench '$(BENCH)' -benchtime 1x -timeout 1h $(ARGS)
 else
 	go build -o bin/bench ./test/bench
 	bin/bench $(ARGS)
@@ -79,5 +85,5 @@ endif
 
 .PHONY: clean
 clean: ## remove what the build and the tests made
-	rm -rf bin .cache test/*/out
+	rm -rf bin dist .cache test/*/out
 	go clean -testcache

@@ -12,7 +12,7 @@ import (
 const root = "../.."
 
 // made are folders that builds, tests and package managers make; what is in them is nobody's source.
-var made = map[string]bool{".git": true, "bin": true, "out": true, "node_modules": true, "target": true, "__pycache__": true, ".korvet": true}
+var made = map[string]bool{".git": true, "bin": true, "dist": true, ".cache": true, "out": true, "node_modules": true, "target": true, "__pycache__": true, ".korvet": true}
 
 // walk calls visit with each source file's path below the module's folder and its content.
 func walk(t *testing.T, visit func(path, content string)) {

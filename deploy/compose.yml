@@ -1,0 +1,35 @@
+# For trying korvet: no authentication, and ports open on this machine only.
+# Clients on the host use localhost:9092, and other containers korvet:19092.
+name: korvet
+services:
+  korvet:
+    build: {context: .., dockerfile: deploy/Dockerfile}
+    depends_on: [redis, s3]
+    restart: on-failure
+    ports: ["127.0.0.1:9092:9092", "127.0.0.1:8080:8080"]
+    environment:
+      KORVET_BROKER_ADVERTISED_HOST: localhost
+      KORVET_BROKER_LISTENERS_0_NAME: containers
+      KORVET_BROKER_LISTENERS_0_PORT: "19092"
+      KORVET_BROKER_LISTENERS_0_ADVERTISED_HOST: korvet
+      KORVET_REDIS_URI: redis://redis:6379
+      KORVET_STORAGE_REMOTE_PATH: s3://korvet/tables
+      KORVET_STORAGE_REMOTE_S3_ENDPOINT: http://s3:7070
+      KORVET_STORAGE_REMOTE_S3_PATH_STYLE_ACCESS: "true"
+      KORVET_STORAGE_REMOTE_S3_ACCESS_KEY_ID: korvet
+      KORVET_STORAGE_REMOTE_S3_SECRET_ACCESS_KEY: for-local-use-only
+  redis:
+    image: redis:7.2
+    command: redis-server --appendonly yes --maxmemory 512mb --maxmemory-policy noeviction
+    volumes: ["redis:/data"]
+  s3:
+    image: versity/versitygw:v1.8.0
+    command: posix /buckets
+    ports: ["127.0.0.1:7070:7070"]
+    environment:
+      ROOT_ACCESS_KEY: korvet
+      ROOT_SECRET_KEY: for-local-use-only
+    volumes: ["bucket:/buckets/korvet"] # each directory is a bucket
+volumes:
+  redis:
+  bucket:

@@ -1,0 +1,22 @@
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{- include "korvet.labels" . | nindent 4 }}
+spec:
+  selector: {{- include "korvet.labels" . | nindent 4 }}
+  ports:
+    - {name: kafka, port: {{ .Values.korvet.broker.port }}}
+    - {name: http, port: {{ .Values.korvet.http.port }}}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-brokers
+  labels: {{- include "korvet.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true # a broker leads partitions before its first probe
+  selector: {{- include "korvet.labels" . | nindent 4 }}
+  ports:
+    - {name: kafka, port: {{ .Values.korvet.broker.port }}}

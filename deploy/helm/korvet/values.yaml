@@ -1,0 +1,35 @@
+replicas: 3
+
+# Build deploy/Dockerfile and push it to your registry.
+image:
+  repository: korvet
+  tag: "" # the default is the chart's appVersion
+  pullSecrets: []
+
+# The contents of korvet.yml, written nested. The chart sets each broker's id and advertised host.
+# It installs neither Redis nor an object store: add storage.remote.path for tiered topics.
+korvet:
+  memory-budget: 1GB
+  broker:
+    port: 9092
+  http:
+    port: 8080
+    tls: false
+  redis:
+    uri: redis://redis:6379
+  log:
+    format: json
+
+# A Secret whose keys become environment variables, such as KORVET_REDIS_PASSWORD.
+environmentSecret: ""
+# Secrets to mount at /etc/korvet-secrets/NAME, for certificates and password files.
+mountedSecrets: []
+
+serviceAccountName: default
+clusterDomain: cluster.local
+resources:
+  requests: {cpu: "1", memory: 1536Mi}
+  limits: {memory: 1536Mi}
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []

@@ -1,0 +1,93 @@
+# For one korvet cluster. With several, add a label matcher for each to the absent() rules.
+groups:
+  - name: korvet
+    rules:
+      - alert: KorvetNoBroker
+        expr: absent(korvet_broker_up == 1)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No broker serves requests."
+          description: Read /readyz and the brokers' logs.
+      - alert: KorvetRedisDown
+        expr: korvet_redis_up == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach Redis."
+          description: Run korvet doctor.
+      - alert: KorvetRedisRefusesWrites
+        expr: rate(korvet_redis_refused_writes_total[2m]) > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "Redis refuses writes: {{ $labels.reason }}."
+          description: Raise maxmemory, lower retention, or free Redis's disk.
+      - alert: KorvetRecordsLost
+        expr: increase(korvet_storage_truncations_total[15m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Redis lost acknowledged records."
+          description: The log names the partitions. Check persistence and min.insync.replicas.
+      - alert: KorvetCorruptValues
+        expr: increase(korvet_storage_corrupt_values_total[15m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A stored value cannot be read."
+          description: The log names the partition and offset.
+      - alert: KorvetNoWorker
+        expr: absent(korvet_storage_worker_up == 1)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "No storage worker is healthy."
+          description: Retention and copying have stopped. Run korvet cluster info.
+      - alert: KorvetWorkerFailing
+        expr: increase(korvet_storage_worker_failures_total[5m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The worker on {{ $labels.instance }} keeps failing."
+          description: Its log has the reason.
+      - alert: KorvetStoreFailing
+        expr: rate(korvet_storage_remote_failures_total{error_type!="canceled"}[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Object store requests fail: {{ $labels.error_type }}."
+          description: Run korvet doctor.
+      - alert: KorvetCopyingBehind
+        expr: korvet_storage_archive_lag_oldest_seconds > 1800
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Topic {{ $labels.topic }} has old segments that are not in its table."
+          description: Check the store, or add workers.
+      - alert: KorvetL0Backlog
+        expr: rate(korvet_storage_l0_throttled_seconds_total[5m]) > 0 or rate(korvet_storage_l0_refused_uploads_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The L0 backlog slows producers."
+          description: Find the stuck partition with korvet tables describe.
+      - alert: KorvetGroupStalled
+        expr: korvet_group_lag > 0 and changes(korvet_group_offset[10m]) == 0 and on (group) korvet_group_members > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} makes no progress on {{ $labels.topic }}."
+          description: Check its consumers, and look for an open transaction.
+      - alert: KorvetClockSkew
+        expr: abs(korvet_redis_clock_skew_seconds) > 30
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clocks of Redis and {{ $labels.instance }} differ."
+          description: Correct them before restarting a broker.
+      - alert: KorvetCertificateExpiring
+        expr: korvet_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400 or korvet_tls_reload_failed == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} expires soon or cannot be reloaded."
+          description: Replace its files.

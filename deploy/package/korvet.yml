@@ -1,0 +1,13 @@
+# All settings: /usr/share/doc/korvet/docs/reference/settings.md
+# Set up TLS and users (docs/guides/security.md) before you listen on other addresses.
+korvet:
+  broker:
+    host: 127.0.0.1
+  http:
+    host: 127.0.0.1
+  redis:
+    # Records are as durable as this Redis: turn on appendonly there, and set maxmemory.
+    uri: redis://localhost:6379
+  storage:
+    remote:
+      path: file:///var/lib/korvet/tables

@@ -1,0 +1,34 @@
+name: korvet
+version: ${VERSION}
+arch: ${ARCH}
+section: net
+maintainer: The korvet authors
+license: Apache-2.0
+description: Kafka broker on Redis Streams and Apache Iceberg
+overrides:
+  deb:
+    depends: [passwd]
+    recommends: [redis-server | valkey-server, ca-certificates]
+  rpm:
+    depends: [shadow-utils]
+    recommends: ["(valkey or redis)", ca-certificates]
+scripts:
+  preinstall: deploy/package/preinstall.sh
+  postinstall: deploy/package/postinstall.sh
+  preremove: deploy/package/preremove.sh
+contents:
+  - {src: dist/stage/korvet, dst: /usr/bin/korvet}
+  - {src: deploy/package/korvet.service, dst: /usr/lib/systemd/system/korvet.service}
+  - src: deploy/package/korvet.yml
+    dst: /etc/korvet/korvet.yml
+    type: config|noreplace
+    file_info: {group: korvet, mode: 0640}
+  - dst: /var/lib/korvet
+    type: dir
+    file_info: {owner: korvet, group: korvet, mode: 0750}
+  - {src: dist/stage/completions/korvet.bash, dst: /usr/share/bash-completion/completions/korvet}
+  - {src: dist/stage/completions/korvet.fish, dst: /usr/share/fish/vendor_completions.d/korvet.fish}
+  - {src: dist/stage/completions/korvet.zsh, dst: /usr/share/zsh/vendor-completions/_korvet, packager: deb}
+  - {src: dist/stage/completions/korvet.zsh, dst: /usr/share/zsh/site-functions/_korvet, packager: rpm}
+  - {src: LICENSE, dst: /usr/share/doc/korvet/copyright}
+  - {src: docs, dst: /usr/share/doc/korvet/docs, type: tree}

@@ -1,0 +1,6 @@
+#!/bin/sh
+# dpkg passes "remove" and rpm passes 0, unless this is an upgrade. Data and the user are kept.
+set -e
+case $1 in
+  remove | 0) if [ -d /run/systemd/system ]; then systemctl disable --now korvet; fi ;;
+esac

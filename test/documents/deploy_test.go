@@ -1,0 +1,148 @@
+package documents
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/korvet-io/korvet/internal/config"
+)
+
+const deployDir = "../../deploy/"
+
+// deployTool runs a program that `make deps` installs, and returns its output.
+func deployTool(t *testing.T, name string, args ...string) []byte {
+	t.Helper()
+	path, err := exec.LookPath(name)
+	if err != nil {
+		if path, err = exec.LookPath("../../.cache/tools/bin/" + name); err != nil {
+			t.Skipf("%s is not installed", name)
+		}
+	}
+	out, err := exec.Command(path, args...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s %v: %v\n%s", name, args, err, out)
+	}
+	return out
+}
+
+func mustLoad(t *testing.T, sources config.Sources) *config.Config {
+	t.Helper()
+	c, _, err := config.Load(sources)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func tempFile(t *testing.T, content string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "file.yml")
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestThePackageListensOnLoopback(t *testing.T) {
+	c := mustLoad(t, config.Sources{File: deployDir + "package/korvet.yml"})
+	if c.Broker.Host != "127.0.0.1" || c.HTTP.Host != "127.0.0.1" {
+		t.Errorf("Kafka on %s, HTTP on %s", c.Broker.Host, c.HTTP.Host)
+	}
+}
+
+func TestTheComposeFileHasValidSettings(t *testing.T) {
+	var compose struct {
+		Services map[string]struct{ Environment map[string]string }
+	}
+	if err := yaml.Unmarshal([]byte(read(t, deployDir+"compose.yml")), &compose); err != nil {
+		t.Fatal(err)
+	}
+	var env []string
+	for name, value := range compose.Services["korvet"].Environment {
+		env = append(env, name+"="+value)
+	}
+	if c := mustLoad(t, config.Sources{NoFile: true, Env: env}); c.Storage.Remote.Path != "s3://korvet/tables" {
+		t.Errorf("tables in %q", c.Storage.Remote.Path)
+	}
+}
+
+func TestTheChartRendersValidSettings(t *testing.T) {
+	deployTool(t, "helm", "lint", "--strict", deployDir+"helm/korvet")
+	manifests := yaml.NewDecoder(bytes.NewReader(deployTool(t, "helm", "template", "k", deployDir+"helm/korvet", "--namespace", "n",
+		"--set", "environmentSecret=e,mountedSecrets={tls},podAnnotations.a=b,korvet.storage.remote.path=s3://bucket")))
+	var sources config.Sources
+	for {
+		var manifest struct {
+			Data map[string]string
+			Spec struct {
+				Template struct {
+					Spec struct {
+						Containers []struct {
+							Env []struct{ Name, Value string }
+						}
+					}
+				}
+			}
+		}
+		if err := manifests.Decode(&manifest); err == io.EOF {
+			break
+		} else if err != nil {
+			t.Fatal(err)
+		}
+		if text, ok := manifest.Data["korvet.yml"]; ok {
+			sources.File = tempFile(t, text)
+		}
+		for _, container := range manifest.Spec.Template.Spec.Containers {
+			for _, v := range container.Env { // as Kubernetes fills them in for the pod with index 2
+				sources.Env = append(sources.Env, v.Name+"="+cmp.Or(strings.ReplaceAll(v.Value, "$(KORVET_BROKER_ID)", "2"), "2"))
+			}
+		}
+	}
+	c := mustLoad(t, sources)
+	if c.Broker.ID != 2 || c.Broker.AdvertisedHost != "k-2.k-brokers.n.svc.cluster.local" || c.Storage.Remote.Path != "s3://bucket" {
+		t.Errorf("broker %d at %s, tables in %q", c.Broker.ID, c.Broker.AdvertisedHost, c.Storage.Remote.Path)
+	}
+}
+
+func TestAlertsAndDashboardUseExistingMetrics(t *testing.T) {
+	reference := read(t, "../../docs/reference/metrics.md") // generated from the collectors
+	for _, file := range []string{"alerts.yml", "dashboard.json"} {
+		uses := regexp.MustCompile(`(korvet_\w+?)(_bucket|_count)?\b`).FindAllStringSubmatch(read(t, deployDir+"monitoring/"+file), -1)
+		if len(uses) == 0 {
+			t.Errorf("%s uses no metric", file)
+		}
+		for _, use := range uses {
+			if !strings.Contains(reference, "| `"+use[1]+"` |") {
+				t.Errorf("%s uses the unknown metric %s", file, use[0])
+			}
+		}
+	}
+}
+
+func TestPromtoolAcceptsAlertsAndDashboardQueries(t *testing.T) {
+	var dashboard struct {
+		Panels []struct{ Targets []struct{ Expr string } }
+	}
+	if err := json.Unmarshal([]byte(read(t, deployDir+"monitoring/dashboard.json")), &dashboard); err != nil {
+		t.Fatal(err)
+	}
+	queries := "groups:\n- name: dashboard\n  rules:\n"
+	for i, panel := range dashboard.Panels {
+		for k, target := range panel.Targets {
+			queries += fmt.Sprintf("  - {record: panel%d_%d, expr: %q}\n", i, k, strings.ReplaceAll(target.Expr, "$__rate_interval", "1m"))
+		}
+	}
+	deployTool(t, "promtool", "check", "rules", deployDir+"monitoring/alerts.yml", tempFile(t, queries))
+	deployTool(t, "promtool", "test", "rules", deployDir+"monitoring/alerts_test.yml")
+}

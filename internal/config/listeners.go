@@ -105,6 +105,7 @@ func (c *Config) readListener(group string, entries []entry, values *Values) (_ 
 			name = strings.ToLower(strings.TrimSpace(e.text))
 			values.put(Value{Name: e.name, Text: name, Origin: e.origin})
 		case row == nil:
+			e.text = mask // it may be a misspelt secret
 			problems = append(problems, e.problem(unknown(field, listenerFields)))
 		default:
 			text := row.normalize(e.text)

@@ -25,8 +25,10 @@ import (
 
 // bucket is the store of s3:// locations; the bucket is in the location.
 type bucket struct {
-	client   *s3.Client
-	attempts int
+	client     *s3.Client
+	attempts   int
+	encryption types.ServerSideEncryption
+	kmsKey     *string
 }
 
 // deleteAtOnce is S3's limit of one DeleteObjects.
@@ -84,7 +86,21 @@ func openS3(ctx context.Context, s S3) (Store, error) {
 			o.BaseEndpoint = aws.String(s.Endpoint)
 		}
 	})
-	return &bucket{client: client, attempts: attempts}, nil
+	b := &bucket{client: client, attempts: attempts, encryption: encryptionTypes[s.Encryption]}
+	if s.KMSKey != "" {
+		b.kmsKey = &s.KMSKey
+	}
+	return b, nil
+}
+
+var encryptionTypes = map[string]types.ServerSideEncryption{"s3": types.ServerSideEncryptionAes256, "kms": types.ServerSideEncryptionAwsKms}
+
+// putInput describes the upload of a whole object.
+func (b *bucket) putInput(name, key *string, body []byte) *s3.PutObjectInput {
+	return &s3.PutObjectInput{
+		Bucket: name, Key: key, Body: bytes.NewReader(body), ContentMD5: digest(body), ContentLength: aws.Int64(int64(len(body))),
+		ServerSideEncryption: b.encryption, SSEKMSKeyId: b.kmsKey,
+	}
 }
 
 // object splits s3://bucket/key; s3a and s3n are what Hadoop's writers call it. A key is as it is: nothing of it is encoded.
@@ -108,7 +124,9 @@ func (b *bucket) Put(ctx context.Context, location string, body io.Reader) error
 func (b *bucket) PutIfAbsent(ctx context.Context, location string, body []byte) error {
 	name, key, err := object(location)
 	if err == nil {
-		_, err = b.client.PutObject(ctx, &s3.PutObjectInput{Bucket: name, Key: key, Body: bytes.NewReader(body), ContentMD5: digest(body), IfNoneMatch: aws.String("*")})
+		input := b.putInput(name, key, body)
+		input.IfNoneMatch = aws.String("*")
+		_, err = b.client.PutObject(ctx, input)
 	}
 	return wrapS3("write", location, err)
 }

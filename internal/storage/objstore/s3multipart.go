@@ -34,13 +34,13 @@ func (b *bucket) put(ctx context.Context, name, key *string, body io.Reader) err
 	switch {
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
 		defer buffers.Put(first)
-		_, err := b.client.PutObject(ctx, &s3.PutObjectInput{Bucket: name, Key: key, Body: bytes.NewReader(first[:n]), ContentMD5: digest(first[:n]), ContentLength: aws.Int64(int64(n))})
+		_, err := b.client.PutObject(ctx, b.putInput(name, key, first[:n]))
 		return err
 	case err != nil:
 		buffers.Put(first)
 		return fmt.Errorf("read what is to be written: %w", err)
 	}
-	begun, err := b.client.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: name, Key: key})
+	begun, err := b.client.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: name, Key: key, ServerSideEncryption: b.encryption, SSEKMSKeyId: b.kmsKey})
 	if err != nil {
 		return fmt.Errorf("begin upload in parts: %w", err)
 	}

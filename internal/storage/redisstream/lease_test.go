@@ -11,7 +11,14 @@ const leaseKey = "korvet:storage:worker"
 
 func (b *bench) lease(owner string, length, held int64) (int64, error) {
 	b.Helper()
-	return b.shard.Lease(b.Context(), LeaseRequest{Key: leaseKey, Owner: owner, LengthMs: length, Held: held})
+	return onlyBucket(b.shard.Lease(b.Context(), LeaseRequest{Key: leaseKey, Owner: owner, LengthMs: length, Held: []int64{held}}))
+}
+
+func onlyBucket(fences []int64, err error) (int64, error) {
+	if err != nil {
+		return 0, err
+	}
+	return fences[0], nil
 }
 
 func (b *bench) mustLease(owner string, length, held int64) int64 {
@@ -32,8 +39,8 @@ func TestLeaseIsHeldByOneUntilItIsGivenBack(t *testing.T) {
 	if got := b.mustLease("a", 60_000, first); got != first {
 		t.Errorf("renewed with fence %d, want %d", got, first)
 	}
-	if got := b.mustLease("a", 0, first); got != first {
-		t.Errorf("given back with fence %d, want %d", got, first)
+	if got := b.mustLease("a", 0, first); got != 0 {
+		t.Errorf("fence %d after giving it back", got)
 	}
 	if second := b.mustLease("b", 60_000, 0); second <= first {
 		t.Errorf("fence %d after %d", second, first)
@@ -64,7 +71,7 @@ func TestLeaseThatRanOutIsTakenAndItsHolderNoticesThat(t *testing.T) {
 func TestLeaseThatAClockAheadGaveIsWaitedForNoLongerThanItWasGivenFor(t *testing.T) {
 	b := newBench(t)
 	first := b.mustLease("a", 50, 0)
-	b.Do("HSET", leaseKey, "until", "99999999999999")
+	b.Do("HSET", leaseKey, "until", "99999999999999", "w:a", "99999999999999 50 ")
 	_, err := b.lease("b", 60_000, 0)
 	held, ok := errors.AsType[*HeldError](err)
 	if !ok || held.Expiry != held.Now+50 {
@@ -80,7 +87,7 @@ func TestLeaseOfADeadProcessIsNotWaitedFor(t *testing.T) {
 	b := newBench(t)
 	first := b.mustLease("a", 60_000, 0)
 	gone := func(owner string) bool { return owner == "a" }
-	second, err := b.shard.Lease(t.Context(), LeaseRequest{Key: leaseKey, Owner: "b", LengthMs: 60_000, Gone: gone})
+	second, err := onlyBucket(b.shard.Lease(t.Context(), LeaseRequest{Key: leaseKey, Owner: "b", LengthMs: 60_000, Held: []int64{0}, Gone: gone}))
 	if err != nil || second <= first {
 		t.Errorf("fence %d after %d, %v", second, first, err)
 	}
@@ -93,7 +100,7 @@ func TestLeaseThatPassedFromADeadProcessToALivingOneIsHeld(t *testing.T) {
 		b.Do("HSET", leaseKey, "owner", "c") // took it between the answer and what follows from it
 		return owner == "a"
 	}
-	_, err := b.shard.Lease(t.Context(), LeaseRequest{Key: leaseKey, Owner: "b", LengthMs: 60_000, Gone: gone})
+	_, err := onlyBucket(b.shard.Lease(t.Context(), LeaseRequest{Key: leaseKey, Owner: "b", LengthMs: 60_000, Held: []int64{0}, Gone: gone}))
 	if heldBy(err) != "c" {
 		t.Errorf("b got %v, want that c holds it", err)
 	}
@@ -101,13 +108,13 @@ func TestLeaseThatPassedFromADeadProcessToALivingOneIsHeld(t *testing.T) {
 
 func TestFenceNumbersRiseAlsoAfterRedisLostThem(t *testing.T) {
 	b := newBench(t)
-	first := b.mustLease("a", 0, 0)
+	first := b.mustLease("a", 60_000, 0)
 	b.Do("DEL", leaseKey)
-	if second := b.mustLease("b", 0, 0); second < first {
+	if second := b.mustLease("b", 60_000, 0); second < first {
 		t.Errorf("fence %d after %d", second, first)
 	}
-	b.Do("HSET", leaseKey, "fence", "99999999999999") // of a clock that was ahead
-	if got := b.mustLease("c", 0, 0); got != 100_000_000_000_000 {
+	b.Do("HSET", leaseKey, "fence", "99999999999999", "until", "1") // of a clock that was ahead
+	if got := b.mustLease("c", 60_000, 0); got != 100_000_000_000_000 {
 		t.Errorf("fence %d, want one more", got)
 	}
 }

@@ -102,7 +102,7 @@ func TestRestoredLeaseGivesHigherFences(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	got, err := b.shard.Lease(t.Context(), LeaseRequest{Key: "korvet:storage:worker", Owner: "1/a", LengthMs: 1000})
+	got, err := b.lease("1/a", 1000, 0)
 	if err != nil || got != seen+1 {
 		t.Errorf("fence %s, %v; want %d", strconv.FormatInt(got, 10), err, seen+1)
 	}

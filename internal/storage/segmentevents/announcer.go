@@ -66,6 +66,10 @@ type Announcer struct {
 	Observer   Observer
 	Log        *slog.Logger
 	Now        func() time.Time
+	// Owns reports whether this process's worker holds a topic; others announce the rest. If nil, it holds all.
+	Owns func(topic string) bool
+	// Queued is called after events were queued. It must not block, and may be nil.
+	Queued func()
 
 	once   sync.Once
 	wake   chan struct{}
@@ -88,6 +92,8 @@ const (
 )
 
 func (a *Announcer) init() { a.once.Do(func() { a.wake = make(chan struct{}, 1) }) }
+
+func (a *Announcer) owns(topic string) bool { return a.Owns == nil || a.Owns(topic) }
 
 // Wake asks for a look at the tables. It does not block.
 func (a *Announcer) Wake() {
@@ -156,6 +162,9 @@ func (a *Announcer) queue(ctx context.Context, topic *metadata.Topic, key string
 			return err
 		}
 		a.Observer.EventsQueued(n)
+		if a.Queued != nil && n > 0 {
+			a.Queued()
+		}
 	}
 	return nil
 }
@@ -187,6 +196,10 @@ func (a *Announcer) Sync(ctx context.Context) error {
 	}
 	var problems []error
 	for _, entry := range all {
+		if !a.owns(entry.Topic) {
+			delete(begun, entry.Location)
+			continue
+		}
 		s := &round{a: a, topic: topic, entry: entry, table: a.Open(entry), marks: marks, begun: begun[entry.Location], files: map[int64]*tables.Files{}}
 		delete(begun, entry.Location)
 		if err := s.run(ctx); err != nil && !errors.Is(err, chain.ErrNoTable) {

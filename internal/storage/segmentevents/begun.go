@@ -80,7 +80,7 @@ func (a *Announcer) begun(ctx context.Context, keys []redisstream.OutboxKeys) (m
 			if json.Unmarshal([]byte(text), e) != nil || e.State != lifecycle.CopySegmentStarted {
 				continue
 			}
-			if _, copying := a.copying[e.TopicID]; copying || e.Fence > a.fence {
+			if _, copying := a.copying[e.TopicID]; copying || e.Fence > a.fence || !a.owns(e.Topic) {
 				continue
 			}
 			begun[e.Table] = append(begun[e.Table], e)

@@ -18,7 +18,7 @@ func (a *Announcer) forget(ctx context.Context, topic *metadata.Topic, all []met
 	live, going := locations(all), locations(dropped)
 	for of, text := range marks {
 		m, ok := parseMark(text)
-		if !ok || live[m.table] || m.version == forgotten && going[m.table] {
+		if !ok || !a.owns(m.topic) || live[m.table] || m.version == forgotten && going[m.table] {
 			continue
 		}
 		told := redisstream.Told{Of: of, Before: text}
@@ -53,7 +53,7 @@ func (a *Announcer) forgetDropped(ctx context.Context, topic *metadata.Topic, al
 		has[t.TopicID] = true
 	}
 	for _, t := range dropped {
-		if has[t.TopicID] { // the list of the topic's new table says it
+		if !a.owns(t.Topic) || has[t.TopicID] { // the list of the topic's new table says it
 			continue
 		}
 		for p := range max(t.Copied-1, 0) {

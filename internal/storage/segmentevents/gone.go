@@ -31,7 +31,7 @@ func (a *Announcer) tellGone(ctx context.Context, topic *metadata.Topic, keys []
 	for _, going := range list {
 		for _, text := range going {
 			var e Event
-			if json.Unmarshal([]byte(text), &e) != nil || e.State != DeletePartition && (!due || e.State != lifecycle.DeleteSegmentStarted) {
+			if json.Unmarshal([]byte(text), &e) != nil || !a.owns(e.Topic) || e.State != DeletePartition && (!due || e.State != lifecycle.DeleteSegmentStarted) {
 				continue
 			}
 			if left--; left < 0 {

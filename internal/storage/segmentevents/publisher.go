@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -45,11 +46,17 @@ type Publisher struct {
 	Log      *slog.Logger
 
 	failed bool
+	busy   atomic.Bool // events were seen since the last poll
 }
 
+// Expect makes the publisher poll soon. It is safe for concurrent use.
+func (p *Publisher) Expect() { p.busy.Store(true) }
+
 const (
-	// publishEvery is how long an event waits at most, when nothing fails.
+	// publishEvery is the time between polls while there are events.
 	publishEvery = time.Second
+	// idlePolls: after so many polls without events, only one in so many is made. Each costs a command per partition.
+	idlePolls = 10
 	// mostInBatch is how many become records at once.
 	mostInBatch = 200
 	// appendTimeout bounds an append, in ms.
@@ -60,11 +67,17 @@ const (
 func (p *Publisher) Run(ctx context.Context) {
 	ticker := time.NewTicker(publishEvery)
 	defer ticker.Stop()
-	for {
+	for idle := 0; ; idle++ {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
+		}
+		if p.busy.Swap(false) || p.failed {
+			idle = 0
+		}
+		if idle > idlePolls && idle%idlePolls != 0 {
+			continue
 		}
 		err := p.Publish(ctx)
 		if err != nil && !p.failed && ctx.Err() == nil {
@@ -109,6 +122,7 @@ func (p *Publisher) Publish(ctx context.Context) error {
 				break
 			}
 			published += len(events)
+			p.Expect()
 			more = more || len(events) == mostInBatch
 		}
 		p.Observer.EventsPublished(published, left)

@@ -5,6 +5,11 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/worker/compaction"
+
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
@@ -15,7 +20,7 @@ func (s *Storage) compact(ctx context.Context, targets []tick.Target) {
 	if s.Compactor == nil {
 		return
 	}
-	targets = slices.DeleteFunc(slices.Clone(targets), func(t tick.Target) bool { return !t.Config.Compact })
+	targets = slices.DeleteFunc(slices.Clone(targets), func(t tick.Target) bool { return !t.Config.Compact || t.Idle && !compaction.Pending(&t) })
 	for range s.passes.offer(targets, max(1, s.Passes)) {
 		go func() {
 			for {
@@ -35,6 +40,9 @@ func (s *Storage) pass(ctx context.Context, t *tick.Target) {
 	err := s.again(ctx, t)
 	if err == nil {
 		err = s.Compactor.Compact(ctx, t)
+		if compaction.Pending(t) {
+			s.changed(t.Ref)
+		}
 	}
 	switch cause := context.Cause(ctx); {
 	case errors.Is(cause, errUnwanted):
@@ -43,6 +51,9 @@ func (s *Storage) pass(ctx context.Context, t *tick.Target) {
 		err = cause
 	}
 	if err := s.settle(t, err); err != nil {
+		if errors.Is(err, redisstream.ErrFenced) {
+			s.fenced(t.Ref.Topic, t.Fence)
+		}
 		s.passes.fail(err)
 		s.Log.Info("compaction stops until the next tick", "topic", t.Ref.Topic, "partition", t.Ref.Partition, "error", err)
 	}
@@ -50,10 +61,18 @@ func (s *Storage) pass(ctx context.Context, t *tick.Target) {
 
 // keepPasses ends the passes over partitions whose topic was deleted, or left compaction.
 func (s *Storage) keepPasses() {
-	topics := s.Topics.All()
+	topics := s.topicsByID()
 	s.passes.keep(func(ref partition.Ref) bool {
-		return slices.ContainsFunc(topics, func(t *metadata.Topic) bool {
-			return t.Name == ref.Topic && t.ID == ref.ID && t.Config.Compact && ref.Partition < t.Partitions
-		})
+		t := topics[ref.ID]
+		return t != nil && t.Config.Compact && ref.Partition < t.Partitions
 	})
+}
+
+// topicsByID indexes the topics in this worker's buckets.
+func (s *Storage) topicsByID() map[uuid.UUID]*metadata.Topic {
+	topics := map[uuid.UUID]*metadata.Topic{}
+	for _, t := range s.ownTopics() {
+		topics[t.ID] = t
+	}
+	return topics
 }

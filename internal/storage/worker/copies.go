@@ -9,6 +9,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
@@ -25,7 +26,10 @@ func (s *Storage) copy(ctx context.Context, targets []tick.Target) {
 
 // startCopies queues jobs for the copier and starts goroutines for them.
 func (s *Storage) startCopies(ctx context.Context, jobs []copying.Job) {
-	jobs = slices.DeleteFunc(jobs, func(j copying.Job) bool { return s.Copier.Disabled(&j) })
+	for i := range jobs {
+		jobs[i].Targets = s.Copier.Pending(&jobs[i])
+	}
+	jobs = slices.DeleteFunc(jobs, func(j copying.Job) bool { return len(j.Targets) == 0 })
 	for range s.copies.enqueue(jobs, max(1, s.Copier.Settings().Threads)) {
 		go func() {
 			for {
@@ -50,7 +54,7 @@ func (s *Storage) copyJobs(targets []tick.Target) []copying.Job {
 	var jobs []copying.Job
 	for _, topic := range s.Topics.All() {
 		if list := parts[topic.ID]; len(list) > 0 {
-			jobs = append(jobs, copying.Job{Topic: topic, Targets: list, Urgent: s.relief.pressed(s.now()), Verified: func() { notify(s.copied) }})
+			jobs = append(jobs, copying.Job{Topic: topic, Targets: list, Urgent: s.underPressure(), Changed: s.changed, Verified: func() { notify(s.copied) }})
 		}
 	}
 	return jobs
@@ -67,7 +71,10 @@ func (s *Storage) copyRound(ctx context.Context, j *copying.Job) (more bool) {
 	case cause != nil:
 		err = cause
 	}
-	if err != nil && tick.Ends(err) {
+	if errors.Is(err, redisstream.ErrFenced) {
+		s.fenced(j.Topic.Name, j.Targets[0].Fence)
+	}
+	if err != nil && s.ends(err) {
 		s.copies.fail(err)
 		s.Log.Info("copying to the remote tier stops until the next tick", "topic", j.Topic.Name, "error", err)
 		return false
@@ -78,11 +85,10 @@ func (s *Storage) copyRound(ctx context.Context, j *copying.Job) (more bool) {
 
 // keepCopies ends the copies of topics that were deleted, or are not to be copied any more.
 func (s *Storage) keepCopies() {
-	topics := s.Topics.All()
+	topics := s.topicsByID()
 	s.copies.keep(func(ref partition.Ref) bool {
-		return slices.ContainsFunc(topics, func(t *metadata.Topic) bool {
-			return topicRef(t) == ref && t.Config.RemoteStorage && !t.Config.RemoteCopyDisable
-		})
+		t := topics[ref.ID]
+		return t != nil && t.Config.RemoteStorage && !t.Config.RemoteCopyDisable
 	})
 }
 

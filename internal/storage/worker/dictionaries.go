@@ -43,7 +43,7 @@ type shelf struct {
 // dropDictionaries drops those that no record needs.
 func (s *Storage) dropDictionaries(ctx context.Context, targets []tick.Target) error {
 	kept := shelves{map[partition.Ref]shelf{}, map[uuid.UUID]shelf{}}
-	held := map[uuid.UUID]int64{}
+	held, active := map[uuid.UUID]int64{}, map[uuid.UUID]bool{}
 	for i := range targets {
 		t := &targets[i]
 		if t.Glance.Dictionaries > 1 {
@@ -56,12 +56,14 @@ func (s *Storage) dropDictionaries(ctx context.Context, targets []tick.Target) e
 			}
 			if found.held < t.Glance.Dictionaries {
 				delete(s.shelves.topics, t.Ref.ID)
+				s.changed(t.Ref)
 			}
 			t.Glance.Dictionaries = found.held
 		}
 		held[t.Ref.ID] += t.Glance.Dictionaries
+		active[t.Ref.ID] = active[t.Ref.ID] || !t.Idle
 	}
-	err := s.forgetDictionaries(ctx, held, kept.topics)
+	err := s.forgetDictionaries(ctx, held, active, kept.topics)
 	s.shelves = kept
 	return err
 }
@@ -154,18 +156,28 @@ func nextDue(from map[uint32]int64) int64 {
 const topicFields = 3
 
 // forgetDictionaries drops the topics' dictionaries that no partition holds. held is how many the partitions of each have.
-func (s *Storage) forgetDictionaries(ctx context.Context, held map[uuid.UUID]int64, kept map[uuid.UUID]shelf) error {
-	topics := slices.DeleteFunc(slices.Clone(s.Topics.All()), func(t *metadata.Topic) bool { return !t.Config.StorageDictionary })
+func (s *Storage) forgetDictionaries(ctx context.Context, held map[uuid.UUID]int64, active map[uuid.UUID]bool, kept map[uuid.UUID]shelf) error {
+	topics := slices.DeleteFunc(s.ownTopics(), func(t *metadata.Topic) bool {
+		known, ok := s.shelves.topics[t.ID]
+		if ok && !active[t.ID] && known.due == held[t.ID] {
+			kept[t.ID] = known
+			return true
+		}
+		return !t.Config.StorageDictionary
+	})
 	keys := make([]redisstream.DictionaryKeys, len(topics))
 	for i, t := range topics {
 		keys[i] = redisstream.NewDictionaryKeys(s.Namespace, t.Name, partition.Ref{ID: t.ID}.TopicID())
 	}
 	counts, err := s.Redis.CountDictionaries(ctx, keys)
-	if err != nil {
+	if err != nil && s.sharded() { // unused dictionaries can wait for a failed shard
+		s.Observer.WorkerFailed("dictionaries")
+		return ctx.Err()
+	} else if err != nil {
 		return err
 	}
 	for i, t := range topics {
-		now := shelf{topic: t.ID, fence: s.lease.fence, held: counts[i], due: held[t.ID]}
+		now := shelf{topic: t.ID, fence: s.fence(t.Name), held: counts[i], due: held[t.ID]}
 		if counts[i] <= topicFields+1 || s.shelves.topics[t.ID] == now {
 			kept[t.ID] = now
 			continue
@@ -175,7 +187,7 @@ func (s *Storage) forgetDictionaries(ctx context.Context, held map[uuid.UUID]int
 		switch {
 		case err == nil:
 			kept[t.ID] = now
-		case tick.Ends(err):
+		case s.ends(err):
 			return err
 		default:
 			s.Observer.WorkerFailed("dictionaries")
@@ -199,7 +211,7 @@ func (s *Storage) forgetOf(ctx context.Context, t *metadata.Topic, keys redisstr
 		if err := s.hold(ctx); err != nil {
 			return dropped, err
 		}
-		n, err := s.Redis.ForgetDictionaries(ctx, keys, s.lease.fence, page)
+		n, err := s.Redis.ForgetDictionaries(ctx, keys, s.fence(t.Name), page)
 		if err != nil {
 			return dropped, fmt.Errorf("topic %s: %w", t.Name, err)
 		}

@@ -2,9 +2,8 @@ package worker
 
 import (
 	"context"
+	"slices"
 	"time"
-
-	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -30,20 +29,16 @@ func lagDue(t *tick.Target, tickInterval time.Duration) bool {
 
 // checkLag seals and copies for the topics whose target lag is too short to be left to the ticks.
 func (s *Storage) checkLag(ctx context.Context) error {
-	now, checked, due := s.now(), map[uuid.UUID]time.Time{}, map[uuid.UUID]bool{}
-	for _, t := range s.Topics.All() {
+	now, before := s.now(), s.lagChecked
+	s.lagChecked = now
+	due := slices.DeleteFunc(s.ownTopics(), func(t *metadata.Topic) bool { // topics with the same lag are checked together
 		interval, ok := lagInterval(&t.Config, s.Tick)
-		if !ok || interval >= s.Tick {
-			continue
-		}
-		if checked[t.ID] = s.lagChecked[t.ID]; now.Add(pollEvery).Sub(checked[t.ID]) > interval {
-			checked[t.ID], due[t.ID] = now, true
-		}
-	}
-	if s.lagChecked = checked; len(due) == 0 {
+		return !ok || interval >= s.Tick || now.Truncate(interval).Equal(before.Truncate(interval))
+	})
+	if len(due) == 0 {
 		return nil
 	}
-	targets, err := s.tieredTargets(ctx, func(t *metadata.Topic) bool { return due[t.ID] })
+	targets, err := s.tieredTargets(ctx, due, 0, func(tick.Target) bool { return false })
 	if err != nil {
 		return err
 	}

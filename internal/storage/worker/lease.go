@@ -1,77 +1,183 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
+	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
-// lease is the worker's lease as this process knows it.
+const (
+	// heartbeats is how many a worker sends within its session timeout.
+	heartbeats = 5
+	// minHeartbeatTimeout is how long a heartbeat may take, however short the session is.
+	minHeartbeatTimeout = 2 * time.Second
+)
+
+// lease is this worker's share of the buckets. A value is never changed once it is stored.
 type lease struct {
-	fence   int64     // 0: not held
-	ends    time.Time // by this process's clock, never later than in Redis
-	failing bool      // Redis has a failure on record
+	fences  [l0ref.Buckets]int64 // 0: not held
+	ends    time.Time            // by this process's clock
+	failing bool                 // Redis has a failure on record
 }
 
-// hold takes the lease, or renews it once a third of it is over. Each step calls it first, so that nothing is done under
-// a lease that is over: redisstream.ErrLeaseLost, a *redisstream.HeldError.
+// newest returns the highest fencing number, which rises whenever a bucket is taken; 0 if none is held.
+func (l *lease) newest() int64 { return slices.Max(l.fences[:]) }
+
+func (l *lease) buckets() (n int) {
+	for _, fence := range l.fences {
+		if fence != 0 {
+			n++
+		}
+	}
+	return n
+}
+
+// Holds reports whether this worker holds a bucket. It is safe for concurrent use.
+func (s *Storage) Holds(bucket int) bool {
+	l := s.lease.Load()
+	return l.fences[bucket] != 0 && s.now().Before(l.ends)
+}
+
+// Owns reports whether this worker holds a topic's bucket. It is safe for concurrent use.
+func (s *Storage) Owns(topic string) bool { return s.fence(topic) != 0 }
+
+// Buckets returns how many buckets this worker holds. It is safe for concurrent use.
+func (s *Storage) Buckets() int { return s.lease.Load().buckets() }
+
+func (s *Storage) fence(topic string) int64 { return s.lease.Load().fences[l0ref.Bucket(topic)] }
+
+// ownTopics returns a new list of the topics in this worker's buckets.
+func (s *Storage) ownTopics() []*metadata.Topic {
+	return slices.DeleteFunc(slices.Clone(s.Topics.All()), func(t *metadata.Topic) bool { return !s.Owns(t.Name) })
+}
+
+// session is how long buckets stay with a worker that sends no heartbeat.
+func (s *Storage) session() time.Duration { return min(s.Lease, cmp.Or(s.Session, s.Lease)) }
+
+// hold takes buckets, or renews them once a third of the session is over. Each step calls it first, so that nothing is done
+// under a lease that is over: redisstream.ErrLeaseLost, a *redisstream.HeldError.
 func (s *Storage) hold(ctx context.Context) error {
-	sent := s.now()
-	if s.lease.fence != 0 && !sent.Before(s.lease.ends) {
+	now, l := s.now(), s.lease.Load()
+	s.progress.Store(&now)
+	switch {
+	case l.newest() == 0:
+		s.renewing.Lock()
+	case !now.Before(l.ends):
 		s.leave()
 		return fmt.Errorf("%w: it is over", redisstream.ErrLeaseLost)
-	}
-	if s.lease.fence != 0 && s.lease.ends.Sub(sent) > 2*s.Lease/3 && s.lease.failing == (s.Failing() != nil) {
+	case l.ends.Sub(now) > 2*s.session()/3 && l.failing == (s.Failing() != nil), !s.renewing.TryLock():
 		return nil
 	}
-	was := s.lease.fence
-	request := s.request(was, s.Lease)
+	defer s.renewing.Unlock()
+	return s.renew(ctx)
+}
+
+// heartbeat renews the lease until ctx ends, so that a long tick does not lose it. It pauses while the worker is stuck.
+func (s *Storage) heartbeat(ctx context.Context) {
+	for beat := time.Tick(s.session() / heartbeats); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-beat:
+		}
+		if last := s.progress.Load(); last == nil || s.now().Sub(*last) > s.Lease+pollEvery {
+			continue
+		}
+		s.renewing.Lock()
+		err := s.renew(ctx)
+		s.renewing.Unlock()
+		if errors.Is(err, redisstream.ErrLeaseLost) { // ticks report other failures
+			s.Log.Warn("storage worker: another process took over", "error", err)
+		}
+	}
+}
+
+// renew sends one heartbeat. The caller holds s.renewing.
+func (s *Storage) renew(ctx context.Context) error {
+	before := s.lease.Load()
+	after, request := *before, s.request(before, s.session())
 	if failure := s.Failing(); failure != nil {
 		request.Failure = fmt.Sprintf("%.500s", failure.Error())
 	}
-	fence, err := s.Redis.Lease(ctx, request)
-	if errors.Is(err, redisstream.ErrLeaseLost) {
+	after.ends, after.failing = s.now().Add(s.session()), request.Failure != ""
+	limited, cancel := context.WithTimeout(ctx, max(s.session()/heartbeats, minHeartbeatTimeout))
+	defer cancel()
+	fences, err := s.Redis.Lease(limited, request)
+	switch _, held := errors.AsType[*redisstream.HeldError](err); {
+	case err == nil:
+		copy(after.fences[:], fences)
+	case held, errors.Is(err, redisstream.ErrLeaseLost):
 		s.leave()
-	}
-	if err != nil {
+		return err
+	case before.newest() == 0, ctx.Err() != nil, misconfigured(err):
 		return err
 	}
-	s.lease = lease{fence: fence, ends: sent.Add(s.Lease), failing: request.Failure != ""}
-	if was == 0 {
-		s.Log.Info("storage worker: this process has the lease", "fence", fence)
+	// While the shard of the leases is unreachable the buckets are kept, so that work on other shards goes on. Should
+	// another worker reach it and take them, the fencing numbers keep this one harmless.
+	if s.lease.CompareAndSwap(before, &after) && after.fences != before.fences {
+		s.endMoved(before, &after)
+		s.Log.Info("storage worker: this process has the lease", "buckets", after.buckets(), "of", l0ref.Buckets, "fence", after.newest())
 	}
 	return nil
 }
 
-func (s *Storage) request(held int64, length time.Duration) redisstream.LeaseRequest {
+// misconfigured reports whether Redis refuses heartbeats for a reason that no failover or resharding will end.
+func misconfigured(err error) bool {
+	refused, ok := errors.AsType[*redisstream.RefusedError](err)
+	return ok && slices.Contains([]string{"WRONGTYPE", "NOPERM", "ERR"}, refused.Code)
+}
+
+// endMoved ends the copies and compaction of buckets that were lost, or taken again under another number.
+func (s *Storage) endMoved(before, after *lease) {
+	kept := func(ref partition.Ref) bool {
+		bucket := l0ref.Bucket(ref.Topic)
+		return before.fences[bucket] == 0 || before.fences[bucket] == after.fences[bucket]
+	}
+	s.passes.keep(kept)
+	s.copies.keep(kept)
+}
+
+func (s *Storage) request(held *lease, length time.Duration) redisstream.LeaseRequest {
 	return redisstream.LeaseRequest{
-		Key: s.Namespace + ":storage:worker", Owner: s.Owner, LengthMs: length.Milliseconds(), Held: held, Gone: s.mayReplace,
+		Key: s.Namespace + ":storage:worker", Owner: s.Owner, LengthMs: length.Milliseconds(), Held: held.fences[:], Gone: s.mayReplace,
 	}
 }
 
 // mayReplace reports whether another worker's lease need not be waited for. Under memory pressure producers would stop
 // for that time, so missing heartbeats are reason enough. If the worker still runs, its fence number keeps it harmless.
 func (s *Storage) mayReplace(owner string) bool {
-	return s.Gone != nil && s.Gone(owner) || s.Absent != nil && s.relief.pressed(s.now()) && s.Absent(owner)
+	return s.Gone != nil && s.Gone(owner) || s.Absent != nil && s.underPressure() && s.Absent(owner)
+}
+
+// fenced forgets a bucket whose fencing number was refused. If Redis still lists it as this worker's, as after a failover
+// that lost a handover, the next heartbeat gets a higher number.
+func (s *Storage) fenced(topic string, fence int64) {
+	before, bucket := s.lease.Load(), l0ref.Bucket(topic)
+	if after := *before; after.fences[bucket] == fence {
+		after.fences[bucket] = 0
+		s.lease.CompareAndSwap(before, &after) // otherwise the next refusal tries again
+	}
 }
 
 // leave forgets a lease that is no longer this process's. Passes made under it end.
 func (s *Storage) leave() {
+	s.lease.Store(&lease{})
 	s.passes.end(redisstream.ErrLeaseLost)
 	s.copies.end(redisstream.ErrLeaseLost)
 	s.Observer.WorkerLeads(false)
-	s.lease = lease{}
 }
 
-// release gives the lease back, so that the next worker need not wait for its end. No pass is running.
+// release gives the buckets back, so that other workers need not wait for the session to end. No pass is running.
 func (s *Storage) release(ctx context.Context) {
-	if s.lease.fence == 0 {
-		return
-	}
-	if _, err := s.Redis.Lease(ctx, s.request(s.lease.fence, 0)); err != nil && !errors.Is(err, redisstream.ErrLeaseLost) {
+	if _, err := s.Redis.Lease(ctx, s.request(&lease{}, 0)); err != nil && s.Buckets() > 0 {
 		s.Log.Info("storage worker: its lease could not be given back and runs out", "error", err)
 	}
 	s.leave()

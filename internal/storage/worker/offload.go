@@ -13,14 +13,14 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
 
-// tieredTargets reads the partitions of the tiered topics that wanted selects.
-func (s *Storage) tieredTargets(ctx context.Context, wanted func(*metadata.Topic) bool) ([]tick.Target, error) {
+// tieredTargets reads the partitions of the tiered ones among topics, except those to skip. audit is that of glance.
+func (s *Storage) tieredTargets(ctx context.Context, topics []*metadata.Topic, audit int, skip func(tick.Target) bool) ([]tick.Target, error) {
 	if err := s.hold(ctx); err != nil {
 		return nil, err
 	}
-	topics := slices.DeleteFunc(slices.Clone(s.Topics.All()), func(t *metadata.Topic) bool { return !t.Config.RemoteStorage || !wanted(t) })
-	targets := s.targets(topics, nil)
-	if err := s.glance(ctx, targets); err != nil {
+	topics = slices.DeleteFunc(slices.Clone(topics), func(t *metadata.Topic) bool { return !t.Config.RemoteStorage })
+	targets := slices.DeleteFunc(s.targets(topics, nil), skip)
+	if err := s.glance(ctx, targets, audit); err != nil {
 		return nil, err
 	}
 	return slices.DeleteFunc(targets, func(t tick.Target) bool { return !t.Readable() }), nil // ticks report unreadable ones
@@ -60,6 +60,7 @@ func (s *Storage) offload(ctx context.Context, targets []tick.Target, plan relie
 
 // seal seals a target's open segment and adds it to the target. An owner that rolls at the same moment comes first.
 func (s *Storage) seal(ctx context.Context, t *tick.Target) (bool, error) {
+	defer s.changed(t.Ref)
 	seg, sealed, err := s.Redis.Roll(ctx, t.Keys, t.Claim(), t.Glance.Open)
 	if sealed {
 		t.Glance.Segments = append(slices.Clip(t.Glance.Segments), seg)
@@ -73,6 +74,7 @@ func (s *Storage) seal(ctx context.Context, t *tick.Target) (bool, error) {
 
 // dropSegment removes a sealed segment from Redis. The script keeps one that is neither copied nor below the log start.
 func (s *Storage) dropSegment(ctx context.Context, t *tick.Target, z *size, seg redisstream.Segment) (bool, error) {
+	defer s.changed(t.Ref)
 	dropped, err := s.Redis.DropSegment(ctx, t.Keys, t.Claim(), seg)
 	if dropped {
 		s.Observer.SegmentDropped()

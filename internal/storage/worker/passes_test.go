@@ -161,7 +161,7 @@ func TestPassEndsWithTheLease(t *testing.T) {
 	r := newRig(t)
 	h := holdUp(r, t.Context())
 	r.Do("HSET", "korvet:storage:worker", "owner", "2/b", "fence", "9000000000000")
-	ends := r.storage.lease.ends
+	ends := r.storage.lease.Load().ends
 	r.storage.now = func() time.Time { return ends }
 	var other *redisstream.HeldError
 	if err := r.storage.tick(t.Context(), nil); !errors.As(err, &other) {

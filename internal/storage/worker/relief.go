@@ -2,9 +2,11 @@ package worker
 
 import (
 	"context"
+	"maps"
+	"math"
+	"slices"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
@@ -52,46 +54,101 @@ func (r *reliefSchedule) passed(now time.Time, u pressure.Usage, retry bool) {
 	}
 }
 
-// ObserveMemory gives the worker a reading of Redis's memory. It does not block.
+// ObserveMemory gives the worker a reading of a shard's memory. It does not block.
 func (s *Storage) ObserveMemory(u pressure.Usage) {
-	select {
-	case s.readings <- u:
-	default:
-	}
+	s.mu.Lock()
+	s.usages[u.Shard] = u
+	s.mu.Unlock()
+	notify(s.readings)
 }
 
-// relieve makes one pass over all tiered topics, if Redis is under memory pressure.
+func (s *Storage) takeReadings() []pressure.Usage {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	defer clear(s.usages)
+	return slices.Collect(maps.Values(s.usages))
+}
+
+func (s *Storage) reliefOf(shard string) *reliefSchedule {
+	if s.relief[shard] == nil {
+		s.relief[shard] = &reliefSchedule{}
+	}
+	return s.relief[shard]
+}
+
+// observe takes a reading and reports whether a pass over its shard is due.
+func (s *Storage) observe(u pressure.Usage) bool {
+	r := s.reliefOf(u.Shard)
+	due := r.observe(s.now(), u, s.HighWater)
+	if until, latest := r.pressedUntil, s.pressedUntil.Load(); latest == nil || until.After(*latest) {
+		s.pressedUntil.Store(&until)
+	}
+	return due
+}
+
+// underPressure reports whether any shard is under memory pressure. It is safe for concurrent use.
+func (s *Storage) underPressure() bool {
+	until := s.pressedUntil.Load()
+	return until != nil && s.now().Before(*until)
+}
+
+// reliefWaits reports whether the last pass over some shard left work in progress.
+func (s *Storage) reliefWaits() bool {
+	for _, r := range s.relief {
+		if r.waiting(s.now()) {
+			return true
+		}
+	}
+	return false
+}
+
+// relieve makes a pass over each shard that is under memory pressure.
 func (s *Storage) relieve(ctx context.Context) error {
 	if s.Copier == nil {
 		return nil
 	}
-	u, err := s.usage(ctx)
-	if s.relief.observe(s.now(), u, s.HighWater); err != nil || !s.relief.pressed(s.now()) {
+	for _, shard := range s.Redis.Shards() {
+		if err := s.relieveShard(ctx, shard); err != nil && (!s.sharded() || s.ends(err)) { // ticks report a failed shard
+			return err
+		}
+	}
+	return nil
+}
+
+// relieveShard makes one pass over the tiered partitions of a shard, if it is under memory pressure.
+func (s *Storage) relieveShard(ctx context.Context, shard string) error {
+	u, err := s.usage(ctx, shard)
+	r := s.reliefOf(shard)
+	if s.observe(u); err != nil || !r.pressed(s.now()) {
 		return err
 	}
-	s.relief.passed(s.now(), u, true) // stands if this pass fails
-	targets, err := s.tieredTargets(ctx, func(*metadata.Topic) bool { return true })
+	r.passed(s.now(), u, true) // stands if this pass fails
+	audit := auditSize
+	if u.Throttled() { // producers cannot wait for a report
+		audit = math.MaxInt
+	}
+	targets, err := s.tieredTargets(ctx, s.Topics.All(), audit, func(t tick.Target) bool { return s.Redis.ShardOf(t.Keys.Stream) != shard })
 	if err != nil {
 		return err
 	}
-	plan, err := s.planRelief(ctx, targets)
+	plan, err := s.planRelief(ctx, shard, targets)
 	if err != nil {
 		return err
 	}
-	s.relief.passed(s.now(), u, !plan.idle())
+	r.passed(s.now(), u, !plan.idle())
 	return s.offload(ctx, targets, plan)
 }
 
 // planRelief measures the targets and plans a pass.
-func (s *Storage) planRelief(ctx context.Context, targets []tick.Target) (reliefPlan, error) {
+func (s *Storage) planRelief(ctx context.Context, shard string, targets []tick.Target) (reliefPlan, error) {
 	if err := s.weigh(ctx, targets); err != nil {
 		return reliefPlan{}, err
 	}
-	u, err := s.usage(ctx) // as recent as the sizes
+	u, err := s.usage(ctx, shard) // as recent as the sizes
 	if err != nil || u.Limit == 0 {
 		return reliefPlan{}, err
 	}
-	if plan := planRelief(targets, s.sizes, u, s.HighWater); !plan.idle() || !u.Throttled() {
+	if plan := planRelief(targets, s.sizes, u, s.HighWater, s.Buckets()); !plan.idle() || !u.Throttled() {
 		return plan, nil
 	}
 	for i := range targets { // an estimate from a stream's first entries misses large records behind small ones
@@ -99,10 +156,11 @@ func (s *Storage) planRelief(ctx context.Context, targets []tick.Target) (relief
 			return reliefPlan{}, err
 		}
 	}
-	return planRelief(targets, s.sizes, u, s.HighWater), nil
+	return planRelief(targets, s.sizes, u, s.HighWater, s.Buckets()), nil
 }
 
-func (s *Storage) usage(ctx context.Context) (u pressure.Usage, err error) {
-	u.Used, u.Limit, err = s.Redis.Memory(ctx)
+func (s *Storage) usage(ctx context.Context, shard string) (u pressure.Usage, err error) {
+	u.Shard = shard
+	u.Used, u.Limit, err = s.Redis.MemoryOf(ctx, shard)
 	return u, err
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
+
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
@@ -28,11 +30,11 @@ type reliefPlan struct {
 
 func (p *reliefPlan) idle() bool { return len(p.drop) == 0 && len(p.seal) == 0 && !p.backlog }
 
-// planRelief plans for the partitions of all tiered topics. It asks Redis nothing.
-func planRelief(targets []tick.Target, all sizes, u pressure.Usage, highWater int) reliefPlan {
+// planRelief plans for one shard's tiered partitions in so many buckets. It asks Redis nothing.
+func planRelief(targets []tick.Target, all sizes, u pressure.Usage, highWater, buckets int) reliefPlan {
 	p := reliefPlan{
 		drop: oldestCopies(targets, all, u.Used-u.Limit*int64(highWater)/100),
-		seal: largestOpen(targets, all, u),
+		seal: largestOpen(targets, all, u, buckets),
 	}
 	p.backlog = slices.ContainsFunc(targets, func(t tick.Target) bool {
 		return !t.Config.RemoteCopyDisable && len(verified(&t)) < len(t.Glance.Segments)
@@ -76,9 +78,9 @@ func oldestCopies(targets []tick.Target, all sizes, bytes int64) map[int][]redis
 
 // largestOpen picks the open segments to seal. Memory that the tier cannot free, such as other topics, lowers the
 // threshold, but does not cause a seal by itself.
-func largestOpen(targets []tick.Target, all sizes, u pressure.Usage) map[int]bool {
+func largestOpen(targets []tick.Target, all sizes, u pressure.Usage, buckets int) map[int]bool {
 	var candidates []int
-	available, open := u.Ceiling()-u.Used, int64(0)
+	available, open := (u.Ceiling()-u.Used)*int64(buckets)/l0ref.Buckets, int64(0) // other workers count on the rest
 	openBytes := func(i int) int64 { return all.of(&targets[i]).open }
 	for i := range targets {
 		t := &targets[i]

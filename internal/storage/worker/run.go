@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -25,7 +26,10 @@ const (
 
 // Run works until ctx ends: at once, at every tick and when it is woken. Then it ends copies and compaction and gives its lease back.
 func (s *Storage) Run(ctx context.Context) {
+	var beating sync.WaitGroup
+	beating.Go(func() { s.heartbeat(ctx) })
 	defer func() {
+		beating.Wait()
 		_ = s.copies.collect()
 		_ = s.passes.collect() // they end with ctx, and have said what failed
 		if s.Keeper != nil {
@@ -49,6 +53,8 @@ func (s *Storage) Run(ctx context.Context) {
 		wake, paused = nil, time.After(pauseAfter)
 	}
 	for ctx.Err() == nil {
+		now := s.now()
+		s.progress.Store(&now)
 		select {
 		case <-ctx.Done():
 		case <-next.C:
@@ -60,16 +66,25 @@ func (s *Storage) Run(ctx context.Context) {
 		case <-watch:
 			s.keepPasses()
 			s.keepCopies()
+			if s.Buckets() > 0 {
+				s.pollActivity(ctx)
+			}
 			if s.pressed(ctx) {
 				s.Wake()
 			}
 		case <-poll:
+			if l := s.lease.Load(); l.newest() != 0 && l.fences != s.ticked {
+				s.ticked = l.fences
+				s.Wake()
+			}
 			s.betweenTicks(ctx, s.provision)
 			s.betweenTicks(ctx, s.checkLag)
 		case <-s.copied:
 			s.betweenTicks(ctx, s.relieve)
-		case u := <-s.readings:
-			s.onReading(ctx, u)
+		case <-s.readings:
+			for _, u := range s.takeReadings() {
+				s.onReading(ctx, u)
+			}
 		}
 	}
 }
@@ -77,20 +92,20 @@ func (s *Storage) Run(ctx context.Context) {
 // onReading relieves memory pressure when that is due. A worker without the lease asks for it: its holder may have
 // stopped, and producers cannot wait for the next tick.
 func (s *Storage) onReading(ctx context.Context, u pressure.Usage) {
-	if s.Copier == nil || !s.relief.observe(s.now(), u, s.HighWater) {
+	if s.Copier == nil || !s.observe(u) {
 		return
 	}
-	if s.lease.fence == 0 {
-		s.relief.passed(s.now(), u, true)
+	if s.Buckets() == 0 {
+		s.reliefOf(u.Shard).passed(s.now(), u, true)
 		s.Wake()
 	}
-	s.betweenTicks(ctx, s.relieve)
+	s.betweenTicks(ctx, func(ctx context.Context) error { return s.relieveShard(ctx, u.Shard) })
 }
 
 // betweenTicks runs work for the remote tier if this process holds the lease. After a failure it asks for a tick, which
 // reports what is wrong and takes the lease again.
 func (s *Storage) betweenTicks(ctx context.Context, work func(context.Context) error) {
-	if s.Copier != nil && s.lease.fence != 0 && work(ctx) != nil {
+	if s.Copier != nil && s.Buckets() > 0 && work(ctx) != nil {
 		s.Wake()
 	}
 }
@@ -98,7 +113,7 @@ func (s *Storage) betweenTicks(ctx context.Context, work func(context.Context) e
 // provision has the missing tables of tiered topics created, in the background.
 func (s *Storage) provision(ctx context.Context) error {
 	if s.Provisioner != nil {
-		s.Provisioner.Sync(ctx, s.Topics.All())
+		s.Provisioner.Sync(ctx, s.ownTopics())
 	}
 	return nil
 }
@@ -106,15 +121,13 @@ func (s *Storage) provision(ctx context.Context) error {
 // attempt runs one tick, logs what made it fail and returns how long to wait for the next.
 func (s *Storage) attempt(ctx context.Context, only map[partition.Ref]struct{}) time.Duration {
 	err, wait := s.tick(ctx, only), s.Tick
-	switch held, isHeld := errors.AsType[*redisstream.HeldError](err); {
+	switch _, isHeld := errors.AsType[*redisstream.HeldError](err); {
 	case ctx.Err() != nil:
 	case err == nil:
 		if s.Copier != nil {
 			s.health.fail(s.Copier.Failing())
 		}
-	case isHeld:
-		s.leave()
-		wait = min(wait, time.Duration(held.Expiry-held.Now+1)*time.Millisecond) // a worker that died did not release it
+	case isHeld: // heartbeats keep asking for buckets
 	case errors.Is(err, redisstream.ErrLeaseLost), errors.Is(err, redisstream.ErrFenced):
 		s.Observer.WorkerFailed("tick")
 		s.leave()
@@ -132,10 +145,9 @@ func (s *Storage) attempt(ctx context.Context, only map[partition.Ref]struct{}) 
 	return wait
 }
 
-// pressed tells whether this process leads and Redis is full. It renews the lease, which may be hardly longer than a tick;
-// the next tick notices when it is lost.
+// pressed tells whether this process leads and Redis is full.
 func (s *Storage) pressed(ctx context.Context) bool {
-	if s.lease.fence == 0 || s.hold(ctx) != nil {
+	if s.Buckets() == 0 {
 		return false
 	}
 	used, limit, err := s.Redis.Memory(ctx)
@@ -152,7 +164,7 @@ func (s *Storage) reportFull(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	nothingCanGo := s.freed.Load() == 0 && (!s.relief.waiting(s.now()) || s.Copier.Failing() != nil)
+	nothingCanGo := s.freed.Load() == 0 && (!s.reliefWaits() || s.Copier.Failing() != nil)
 	if over(used, limit) && !nothingCanGo {
 		s.Wake() // Redis frees in the background: what was done may not show yet
 	}

@@ -1,6 +1,6 @@
-// Package worker keeps the storage of all partitions in order. At each tick the one process that holds the lease looks at them and
-// does what is due: it seals segments, applies retention to what is in Redis, and drops what nothing needs any more. Beside the ticks
-// it has topics copied to the remote tier, partitions compacted, and the tier's tables kept in order, each by a room of its own.
+// Package worker keeps the storage of all partitions in order. Workers share the topics by leased buckets. At each tick a worker
+// does what is due in its buckets: it seals segments, applies retention to what is in Redis, and drops what nothing needs any more.
+// Copying to the remote tier, compaction and table maintenance run beside the ticks, each in a package of its own.
 package worker
 
 import (
@@ -16,9 +16,11 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/worker/activity"
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 	"github.com/korvet-io/korvet/internal/storage/worker/upkeep"
@@ -30,7 +32,7 @@ type Topics interface{ All() []*metadata.Topic }
 // Redis is what the storage worker needs of the Redis that holds the messages: each change is one script that carries a
 // Claim, takes a bounded step and may be repeated. Safe for concurrent use.
 type Redis interface {
-	Lease(ctx context.Context, q redisstream.LeaseRequest) (fence int64, err error)
+	Lease(ctx context.Context, q redisstream.LeaseRequest) (fences []int64, err error)
 	Glances(ctx context.Context, keys []redisstream.Keys) ([]redisstream.Glance, error)
 	Roll(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, open int64) (redisstream.Segment, bool, error)
 	RaiseStart(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, start int64) (int64, error)
@@ -41,7 +43,7 @@ type Redis interface {
 	FirstAt(ctx context.Context, stream string, ms uint64) (redisstream.ID, bool, error)
 	Seek(ctx context.Context, stream string, offset int64) (redisstream.ID, bool, error)
 	Weigh(ctx context.Context, streams []string, nodes int) ([]int64, error)
-	Memory(ctx context.Context) (used, limit int64, err error)
+	Shards
 	Dictionaries
 }
 
@@ -71,7 +73,8 @@ type Settings struct {
 	Namespace string
 	Owner     string        // unique to this start of the process
 	Tick      time.Duration // between two looks at all partitions
-	Lease     time.Duration // how long the others wait for a worker that died; above Tick
+	Lease     time.Duration // how long a worker that is stuck keeps its buckets; above Tick
+	Session   time.Duration // how long one without heartbeats keeps them; at most Lease, which 0 stands for
 	Passes    int           // of compaction at a time; 0: one
 	HighWater int           // percent of maxmemory above which tiered topics leave Redis early; 0: never
 }
@@ -100,50 +103,63 @@ type Dependencies struct {
 		Sync(ctx context.Context, all []*metadata.Topic)
 		Wait()
 	}
+	// Activity names the partitions that brokers change: an activity.Feed. Without it every tick reads all partitions.
+	Activity interface {
+		Poll(ctx context.Context) (active []activity.ID, complete bool)
+	}
 	// Gone tells whether another worker's process is provably dead, so that its lease need not be waited for. It may be nil.
 	Gone func(owner string) bool
 	// Absent reports whether another worker belongs to a broker whose heartbeats have stopped. It may be nil.
 	Absent func(owner string) bool
-	// Ticked is called after each look at all partitions, with the number of the lease. It must not block; it may be nil.
+	// Ticked is called after each look at all partitions, with the highest fencing number held. It must not block; it may be nil.
 	Ticked func(fence int64)
 }
 
-// Storage is the storage worker of one process. Of all processes the one that holds the lease acts: it drops and trims what
+// Storage is the storage worker of one process. In the buckets that it holds, it drops and trims what
 // retention and DeleteRecords put below the log start, seals idle segments and compacts, by scripts on Redis alone.
 type Storage struct {
 	Settings
 	Dependencies
-	now     func() time.Time
-	lease   lease
-	sizes   sizes
-	shelves shelves
-	full    fullness
-	freed   atomic.Int64 // bytes, since the tick began
-	health  health
+	now      func() time.Time
+	statuses *statusCache
+	sizes    sizes
+	shelves  shelves
+	full     fullness
+	freed    atomic.Int64 // bytes, since the tick began
+	health   health
 
-	relief     reliefSchedule
-	readings   chan pressure.Usage
-	copied     chan struct{}           // more segments have verified copies
-	lagChecked map[uuid.UUID]time.Time // by topic
+	lease    atomic.Pointer[lease]
+	renewing sync.Mutex                // held during a heartbeat
+	progress atomic.Pointer[time.Time] // when the worker was last seen not to be stuck
+	ticked   [l0ref.Buckets]int64      // the fencing numbers at the last tick over all partitions
+
+	relief       map[string]*reliefSchedule // by shard
+	pressedUntil atomic.Pointer[time.Time]  // the latest of all shards
+	readings     chan struct{}              // usages has new elements
+	copied       chan struct{}              // more segments have verified copies
+	lagChecked   time.Time
 
 	// passes are those of compaction, copies those of the copier.
 	passes *passes[tick.Target]
 	copies *passes[copying.Job]
 
-	wake chan struct{}
-	mu   sync.Mutex
-	refs map[partition.Ref]struct{} // to look at before the next tick
-	all  bool
+	wake   chan struct{}
+	mu     sync.Mutex
+	refs   map[partition.Ref]struct{} // to look at before the next tick
+	all    bool
+	usages map[string]pressure.Usage // the latest unhandled reading of each shard
 }
 
 // NewStorage makes a storage worker.
 func NewStorage(s Settings, d Dependencies) *Storage {
-	return &Storage{
-		Settings: s, Dependencies: d, now: time.Now, sizes: sizes{},
+	w := &Storage{
+		Settings: s, Dependencies: d, now: time.Now, sizes: sizes{}, statuses: newStatusCache(), relief: map[string]*reliefSchedule{},
 		passes: newPasses(func(t tick.Target) partition.Ref { return t.Ref }), copies: newPasses(func(j copying.Job) partition.Ref { return topicRef(j.Topic) }),
 		wake: make(chan struct{}, 1), refs: map[partition.Ref]struct{}{},
-		readings: make(chan pressure.Usage, 1), copied: make(chan struct{}, 1),
+		readings: make(chan struct{}, 1), usages: map[string]pressure.Usage{}, copied: make(chan struct{}, 1),
 	}
+	w.lease.Store(&lease{})
+	return w
 }
 
 // Wake asks for a look at some partitions before the next tick, or at all when none is named. It does not block.
@@ -152,6 +168,7 @@ func (s *Storage) Wake(refs ...partition.Ref) {
 	s.all = s.all || len(refs) == 0
 	for _, r := range refs {
 		s.refs[r] = struct{}{}
+		s.changed(r)
 	}
 	s.mu.Unlock()
 	notify(s.wake)
@@ -177,8 +194,8 @@ func (s *Storage) wanted() map[partition.Ref]struct{} {
 	return refs
 }
 
-// RunOnce takes or renews the lease and does what is due, at all partitions, copies and compaction last. While another process holds
-// the lease it does nothing: the error is then a *redisstream.HeldError.
+// RunOnce takes or renews the lease and does what is due, at all partitions, copies and compaction last. While other processes hold
+// all buckets it does nothing: the error is then a *redisstream.HeldError.
 func (s *Storage) RunOnce(ctx context.Context) error {
 	err := s.tick(ctx, nil)
 	if s.Keeper != nil {
@@ -191,7 +208,7 @@ func (s *Storage) RunOnce(ctx context.Context) error {
 func (s *Storage) tick(ctx context.Context, only map[partition.Ref]struct{}) error {
 	began := s.now()
 	s.freed.Store(0)
-	if s.lease.fence != 0 && !began.Before(s.lease.ends) {
+	if l := s.lease.Load(); l.newest() != 0 && !began.Before(l.ends) {
 		s.leave() // take it again
 	}
 	if err := s.hold(ctx); err != nil {
@@ -199,8 +216,13 @@ func (s *Storage) tick(ctx context.Context, only map[partition.Ref]struct{}) err
 	}
 	s.keepPasses()
 	s.keepCopies()
+	held := s.lease.Load()
 	targets := s.targets(s.Topics.All(), only)
-	if err := s.glance(ctx, targets); err != nil {
+	if only == nil {
+		s.ticked = held.fences
+		s.statuses.keepOnly(targets, began)
+	}
+	if err := s.glance(ctx, targets, max(1, auditSize*held.buckets()/l0ref.Buckets)); err != nil {
 		return err
 	}
 	if err := s.visit(ctx, targets, only == nil); err != nil {
@@ -215,7 +237,7 @@ func (s *Storage) tick(ctx context.Context, only map[partition.Ref]struct{}) err
 		return nil
 	}
 	if s.Ticked != nil {
-		s.Ticked(s.lease.fence)
+		s.Ticked(held.newest())
 	}
 	if err := s.relieve(ctx); err != nil {
 		return err
@@ -223,10 +245,14 @@ func (s *Storage) tick(ctx context.Context, only map[partition.Ref]struct{}) err
 	return s.reportFull(ctx)
 }
 
-// targets lists the partitions by topic.
+// targets lists the partitions in this worker's buckets, by topic.
 func (s *Storage) targets(topics []*metadata.Topic, only map[partition.Ref]struct{}) []tick.Target {
 	var list []tick.Target
 	for _, t := range topics {
+		fence := s.fence(t.Name)
+		if fence == 0 {
+			continue
+		}
 		for p := range t.Partitions {
 			ref := partition.Ref{Topic: t.Name, ID: t.ID, Partition: p}
 			if _, named := only[ref]; !named && only != nil {
@@ -234,38 +260,27 @@ func (s *Storage) targets(topics []*metadata.Topic, only map[partition.Ref]struc
 			}
 			list = append(list, tick.Target{
 				Ref: ref, Keys: redisstream.NewKeys(s.Namespace, t.Name, p), TopicID: ref.TopicID(),
-				Config: &t.Config, Fence: s.lease.fence,
+				Config: &t.Config, Fence: fence,
 			})
 		}
 	}
 	return list
 }
 
-// glance looks at the targets.
-func (s *Storage) glance(ctx context.Context, targets []tick.Target) error {
-	keys := make([]redisstream.Keys, len(targets))
-	for i := range targets {
-		keys[i] = targets[i].Keys
-	}
-	glances, err := s.Redis.Glances(ctx, keys)
-	if err != nil {
-		return err
-	}
-	for i := range targets {
-		targets[i].Glance = glances[i]
-		targets[i].Compared = s.compared(&targets[i])
-	}
-	return nil
-}
+// moved reports whether a target's bucket has been given up since the target was listed.
+func (s *Storage) moved(t *tick.Target) bool { return s.fence(t.Ref.Topic) != t.Fence }
 
 // visit weighs the targets that changed and does what is due at each. What fails at one does not hold up the others,
 // unless Redis is away or the lease is lost.
 func (s *Storage) visit(ctx context.Context, targets []tick.Target, everything bool) error {
-	targets = slices.DeleteFunc(targets, func(t tick.Target) bool { return !s.alive(&t) })
-	if err := s.weigh(ctx, targets); err != nil {
+	if err := s.weighShards(ctx, targets); err != nil {
 		return err
 	}
+	targets = s.readable(targets)
 	for i := range targets {
+		if s.moved(&targets[i]) {
+			continue
+		}
 		if err := s.settle(&targets[i], s.work(ctx, &targets[i])); err != nil {
 			return err
 		}
@@ -273,6 +288,7 @@ func (s *Storage) visit(ctx context.Context, targets []tick.Target, everything b
 	if !everything {
 		return nil
 	}
+	targets = slices.DeleteFunc(targets, func(t tick.Target) bool { return s.moved(&t) || !t.Readable() })
 	s.sizes.keepOnly(targets)
 	s.Observer.LocalBytes(s.sizes.byTopic())
 	if err := s.dropDictionaries(ctx, targets); err != nil {
@@ -286,10 +302,15 @@ func (s *Storage) visit(ctx context.Context, targets []tick.Target, everything b
 
 // settle logs what failed at one partition. The error is one that ends the tick.
 func (s *Storage) settle(t *tick.Target, err error) error {
+	if err != nil {
+		s.changed(t.Ref)
+	}
 	switch {
+	case errors.Is(err, redisstream.ErrFenced) && s.moved(t):
+		return nil
 	case err == nil, errors.Is(err, redisstream.ErrDeleted): // the deletion's own worker takes what is left
 		return nil
-	case tick.Ends(err):
+	case s.ends(err):
 		return err
 	}
 	s.health.fail(t.Wrap(err))
@@ -299,31 +320,20 @@ func (s *Storage) settle(t *tick.Target, err error) error {
 	return nil
 }
 
-// alive tells whether the partition was written to in this life of its topic.
-func (s *Storage) alive(t *tick.Target) bool {
-	if err := t.Glance.Err; err != nil {
-		s.health.fail(t.Wrap(err))
-		s.Observer.WorkerFailed("look")
-		s.Log.Warn("a partition cannot be looked at", "topic", t.Ref.Topic, "partition", t.Ref.Partition, "error", err)
-	}
-	return t.Readable()
-}
+// loggedFailures bounds the unreadable partitions that a tick logs: a failed shard can hold thousands.
+const loggedFailures = 10
 
-// compared tells, of a target that was looked at just now, whether what its table has may go from Redis.
-func (s *Storage) compared(t *tick.Target) bool { return s.Copier == nil || s.Copier.Compared(t.Ref) }
-
-// again looks at one target anew.
-func (s *Storage) again(ctx context.Context, t *tick.Target) error {
-	glances, err := s.Redis.Glances(ctx, []redisstream.Keys{t.Keys})
-	if err != nil {
-		return err
-	}
-	t.Compared = s.compared(t)
-	if t.Glance = glances[0]; t.Glance.Err != nil {
-		return t.Glance.Err
-	}
-	if t.Glance.TopicID != t.TopicID {
-		return redisstream.ErrDeleted
-	}
-	return nil
+// readable removes the targets that were never written to or cannot be read, and reports the latter.
+func (s *Storage) readable(targets []tick.Target) []tick.Target {
+	failures := 0
+	return slices.DeleteFunc(targets, func(t tick.Target) bool {
+		if err := t.Glance.Err; err != nil {
+			s.health.fail(t.Wrap(err))
+			s.Observer.WorkerFailed("look")
+			if failures++; failures <= loggedFailures {
+				s.Log.Warn("a partition cannot be looked at", "topic", t.Ref.Topic, "partition", t.Ref.Partition, "error", err)
+			}
+		}
+		return !t.Readable()
+	})
 }

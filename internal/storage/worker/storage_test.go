@@ -72,7 +72,7 @@ func TestWorkerWhoseLeaseIsOverStopsAtOnce(t *testing.T) {
 	start := time.Now()
 	r.storage.now = func() time.Time { return start.Add(time.Hour) } // it was paused
 	target := r.storage.targets(r.Topics.All(), nil)
-	if err := r.storage.glance(t.Context(), target); err != nil {
+	if err := r.storage.glance(t.Context(), target, 0); err != nil {
 		t.Fatal(err)
 	}
 	if err := r.storage.visit(t.Context(), target, true); !errors.Is(err, redisstream.ErrLeaseLost) {
@@ -84,11 +84,11 @@ func TestWorkerWhoseLeaseIsOverStopsAtOnce(t *testing.T) {
 func TestLeaseIsRenewedBeforeItEnds(t *testing.T) {
 	r := newRig(t)
 	r.Tick()
-	first := r.storage.lease
+	first := r.storage.lease.Load()
 	start := time.Now()
 	r.storage.now = func() time.Time { return start.Add(time.Minute) }
 	r.Tick()
-	if second := r.storage.lease; second.fence != first.fence || !second.ends.After(first.ends) {
+	if second := r.storage.lease.Load(); second.fences != first.fences || !second.ends.After(first.ends) {
 		t.Errorf("lease %+v after %+v", second, first)
 	}
 }

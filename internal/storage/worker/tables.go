@@ -3,6 +3,8 @@ package worker
 import (
 	"context"
 
+	"github.com/google/uuid"
+
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 	"github.com/korvet-io/korvet/internal/storage/worker/upkeep"
 )
@@ -12,18 +14,18 @@ func (s *Storage) keepTables(ctx context.Context, targets []tick.Target) {
 	if s.Keeper == nil {
 		return
 	}
+	partitions := map[uuid.UUID][]upkeep.Partition{}
+	for i := range targets {
+		partitions[targets[i].Ref.ID] = append(partitions[targets[i].Ref.ID], s.keepPartition(&targets[i]))
+	}
 	var jobs []upkeep.Job
 	for _, topic := range s.Topics.All() {
 		if topic.Config.Compact || !topic.Config.RemoteStorage && topic.Config.RemoteDeleteOnDisable { // its table is about to go
 			continue
 		}
-		job := upkeep.Job{Topic: topic, Fence: s.lease.fence}
-		for i := range targets {
-			if t := &targets[i]; t.Ref.ID == topic.ID {
-				job.Partitions = append(job.Partitions, s.keepPartition(t))
-			}
-		}
-		if len(job.Partitions) > 0 || topic.Config.RemoteStorage {
+		job := upkeep.Job{Topic: topic, Fence: s.fence(topic.Name), Partitions: partitions[topic.ID], Changed: s.changed}
+		job.Fenced = func() { s.fenced(topic.Name, job.Fence) }
+		if job.Fence != 0 && (len(job.Partitions) > 0 || topic.Config.RemoteStorage) {
 			jobs = append(jobs, job)
 		}
 	}

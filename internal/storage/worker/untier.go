@@ -8,7 +8,6 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
-	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
 
 // untierOff lets go of the tables of topics whose remote tier was turned off: the logs start at what Redis has of them, then the
@@ -17,7 +16,7 @@ func (s *Storage) untierOff(ctx context.Context) error {
 	if s.TableList == nil {
 		return nil
 	}
-	topics := s.Topics.All()
+	topics := s.ownTopics()
 	s.keepCopies() // this tick may have offered what was turned off since, and nobody may have begun it yet
 	for _, t := range topics {
 		if t.Config.RemoteStorage || !t.Config.RemoteDeleteOnDisable || s.copies.busy(topicRef(t)) {
@@ -27,7 +26,7 @@ func (s *Storage) untierOff(ctx context.Context) error {
 		if !has {
 			continue
 		}
-		if err := s.untier(ctx, t, table); tick.Ends(err) {
+		if err := s.untier(ctx, t, table); s.ends(err) {
 			return err
 		} else if err != nil {
 			s.Observer.WorkerFailed("untier")
@@ -42,13 +41,18 @@ func (s *Storage) untierOff(ctx context.Context) error {
 
 // untier lets go of one topic's table.
 func (s *Storage) untier(ctx context.Context, t *metadata.Topic, table metadata.Table) error {
+	fence := s.fence(t.Name)
+	if fence == 0 { // its bucket has just moved
+		return nil
+	}
 	for p := range t.Partitions {
 		if err := s.hold(ctx); err != nil {
 			return err
 		}
 		ref := partition.Ref{Topic: t.Name, ID: t.ID, Partition: p}
-		claim := redisstream.Claim{TopicID: ref.TopicID(), Fence: s.lease.fence}
+		claim := redisstream.Claim{TopicID: ref.TopicID(), Fence: fence}
 		_, err := s.Redis.Untier(ctx, redisstream.NewKeys(s.Namespace, t.Name, p), claim)
+		s.changed(ref)
 		if err != nil && !errors.Is(err, redisstream.ErrDeleted) { // this life of the topic has nothing there
 			return fmt.Errorf("partition %d: %w", p, err)
 		}

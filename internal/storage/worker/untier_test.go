@@ -47,7 +47,7 @@ func (r *rig) half(configs map[string]string) (*workertest.Part, *tableList) {
 	}
 	p.Add(5, 0, 10)
 	r.Tick()
-	claim := redisstream.Claim{TopicID: p.View().TopicID, Fence: r.storage.lease.fence}
+	claim := redisstream.Claim{TopicID: p.View().TopicID, Fence: r.storage.fence(p.Topic.Name)}
 	if _, err := r.Shard.SetTiered(r.Context(), p.Keys, claim, 20); err != nil {
 		r.Fatal(err)
 	}

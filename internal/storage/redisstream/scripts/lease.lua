@@ -1,31 +1,96 @@
--- The lease of the storage worker: one process acts at a time. With Redis full it works all the same: a script whose first
--- write is an HDEL, even of a missing field, may write on.
--- KEYS: 1 lease
--- ARGV: 1 owner  2 length in ms, 0 gives it back  3 fence number held ('' = none: take it)  4 the owner whose process is provably gone ('' = none)
---       5 why the worker keeps failing ('' = it does not)
--- Answers {'OK', fence number, until, now}, {'HELD', owner, until, now} or {'LOST', owner} (what was held is another's).
+-- The heartbeat of a storage worker. It removes expired workers, then takes or frees buckets until the caller has its share.
+-- Releases without buckets see `owner`, `fence`, `until` and `length` as one lease, which lasts while any worker here lives.
+-- It works with Redis full, because its first write is an HDEL.
+-- KEYS: 1 leases
+-- ARGV: 1 owner  2 length in ms, 0 to leave  3 an owner that is known to be dead, or ''  4 why the worker keeps failing, or ''
+--       5... for each bucket, the fencing number that the caller holds, or 0
+-- Returns {'OK', owner, until, now, {fencing numbers}, {other workers}}, or {'LOST', owner} if the caller has been replaced.
 local function whole(n) return string.format('%.0f', n) end
+local me, length, gone, buckets = ARGV[1], tonumber(ARGV[2]), ARGV[3], #ARGV - 4
 local t = redis.call('TIME')
 local now = t[1] * 1000 + math.floor(t[2] / 1000)
-local f = redis.call('HMGET', KEYS[1], 'owner', 'fence', 'until', 'length')
-local owner, fence, ends = f[1], f[2], tonumber(f[3] or '0')
-local mine = owner == ARGV[1]
-if ARGV[3] ~= '' then
-  if not mine or fence ~= ARGV[3] then return {'LOST', owner or ''} end
-else
-  if owner and not mine and ends > now and owner ~= ARGV[4] then
-    local most = now + tonumber(f[4] or ends)
-    if ends > most then -- the clock was ahead when it was given: it lasts no longer from now than it was given for
-      ends = most
-      redis.call('HDEL', KEYS[1], 'never')
-      redis.call('HSET', KEYS[1], 'until', whole(ends))
-    end
-    return {'HELD', owner, whole(ends), whole(now)}
-  end
-  fence = whole(math.max(tonumber(fence or '0') + 1, now)) -- a counter alone would repeat after a failover
+local old, new, all = {}, {}, redis.call('HGETALL', KEYS[1])
+for i = 1, #all, 2 do old[all[i]] = all[i + 1] end
+
+local exclusive = old.owner and not old['w:' .. old.owner] -- a release without buckets took it last
+for b = 1, buckets do
+  if ARGV[4 + b] ~= '0' and (exclusive or not old['w:' .. me]) then return {'LOST', old.owner or ''} end
 end
-ends = now + tonumber(ARGV[2])
-redis.call('HDEL', KEYS[1], 'failure')
-if ARGV[5] ~= '' then redis.call('HSET', KEYS[1], 'failure', ARGV[5]) end
-redis.call('HSET', KEYS[1], 'owner', ARGV[1], 'fence', fence, 'until', whole(ends), 'length', ARGV[2])
-return {'OK', fence, whole(ends), whole(now)}
+-- If the clock was ahead when a lease was granted, it lasts no longer from now than it was granted for.
+local ends = math.min(tonumber(old['until'] or '0'), now + tonumber(old.length or old['until'] or '0'))
+if exclusive and ends > now and old.owner ~= gone then
+  if whole(ends) ~= old['until'] then
+    redis.call('HDEL', KEYS[1], 'never')
+    redis.call('HSET', KEYS[1], 'until', whole(ends))
+  end
+  return {'OK', old.owner, whole(ends), whole(now), {}, {old.owner}}
+end
+
+local workers, named, others = {}, {}, {}
+local function add(name, expiry, granted, failure)
+  named[name] = {name = name, expiry = expiry, length = granted, failure = failure, count = 0}
+  table.insert(workers, named[name])
+end
+for field, value in pairs(old) do
+  local name = string.match(field, '^w:(.*)')
+  local expiry, granted, failure = string.match(value, '^(%d+) (%d+) (.*)')
+  if name and expiry and not exclusive and name ~= me and name ~= gone then
+    expiry = math.min(tonumber(expiry), now + granted, ends)
+    if expiry > now then
+      add(name, expiry, tonumber(granted), failure)
+      table.insert(others, name)
+    end
+  end
+end
+if length > 0 then add(me, now + length, length, ARGV[4]) end
+
+local holders, fences = {}, {}
+for b = 1, buckets do
+  local fence, name = string.match(old['b:' .. b - 1] or '', '^(%d+) (.*)')
+  if name and named[name] then
+    holders[b], fences[b], named[name].count = name, fence, named[name].count + 1
+  end
+end
+
+-- The remainder goes to the workers that hold the most, so that as few buckets as possible move.
+table.sort(workers, function(a, b) return a.count > b.count or a.count == b.count and a.name < b.name end)
+local surplus = 0
+for rank, w in ipairs(workers) do
+  if w.name == me then surplus = w.count - math.floor(buckets / #workers) - (rank <= buckets % #workers and 1 or 0) end
+end
+local fresh = whole(math.max(tonumber(old.fence or '0') + 1, now)) -- a counter alone would repeat after a failover
+local mine = {}
+new.fence = old.fence
+for b = 1, buckets do
+  if holders[b] == me and surplus > 0 then
+    holders[b], surplus = nil, surplus - 1
+  elseif not holders[b] and surplus < 0 then
+    holders[b], surplus = me, surplus + 1
+  end
+  if holders[b] == me and fences[b] ~= ARGV[4 + b] then fences[b], new.fence = fresh, fresh end
+  if holders[b] then new['b:' .. b - 1] = fences[b] .. ' ' .. holders[b] end
+  mine[b] = holders[b] == me and fences[b] or '0'
+end
+
+local latest, longest = now, 0
+new.owner = workers[1] and workers[1].name or me
+for _, w in ipairs(workers) do
+  new['w:' .. w.name] = whole(w.expiry) .. ' ' .. whole(w.length) .. ' ' .. w.failure
+  latest, longest = math.max(latest, w.expiry), math.max(longest, w.length)
+  if w.failure ~= '' then new.owner, new.failure = w.name, w.failure end
+end
+new['until'], new.length = whole(latest), whole(longest)
+
+local removed, changed = {'never'}, {}
+for field in pairs(old) do
+  if not new[field] then table.insert(removed, field) end
+end
+for field, value in pairs(new) do
+  if old[field] ~= value then
+    table.insert(changed, field)
+    table.insert(changed, value)
+  end
+end
+redis.call('HDEL', KEYS[1], unpack(removed))
+if #changed > 0 then redis.call('HSET', KEYS[1], unpack(changed)) end
+return {'OK', new.owner, whole(named[new.owner] and named[new.owner].expiry or now), whole(now), mine, others}

@@ -54,7 +54,7 @@ func (c *Compactor) Compact(ctx context.Context, t *tick.Target) error {
 		return nil
 	}
 	p := &pass{
-		Compactor: c, began: c.now(), view: &g.View, state: newState(t), identity: c.shard.Identity(),
+		Compactor: c, began: c.now(), view: &g.View, state: newState(t), identity: c.shard.IdentityOf(t.Keys.Stream),
 		redis: redisstream.Compaction{Shard: c.shard, Keys: t.Keys, Claim: t.Claim(), Open: g.Open},
 	}
 	err := p.tidy(ctx, g.Copied)
@@ -137,7 +137,7 @@ func (p *pass) rewriteStream(ctx context.Context, number int64) (freed int64, er
 	if err != nil {
 		return 0, err
 	}
-	used, limit, err := p.shard.Memory(ctx)
+	used, limit, err := p.shard.MemoryOf(ctx, p.shard.ShardOf(p.redis.Keys.Stream))
 	if err != nil {
 		return 0, err
 	}

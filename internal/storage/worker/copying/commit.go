@@ -19,7 +19,7 @@ const commitTries = 5
 // commit puts the files into the table, all in one snapshot. While others change the table it looks again: files stay good as
 // long as their partition ends where they begin; else another worker has copied the same.
 func (c *Copier) commit(ctx context.Context, j *Job, table Table, planned *tables.State, files []copied, columns *jsoncolumns.Set) error {
-	if err := replicas.Wait(ctx, c.Replicas, j.identity, j.Topic.Config.MinInsyncReplicas, c.Run); err != nil {
+	if err := c.awaitReplicas(ctx, j, files); err != nil {
 		return err
 	}
 	files, columns, err := c.widen(ctx, j, table, planned, files, columns)
@@ -63,6 +63,23 @@ func (c *Copier) commit(ctx context.Context, j *Job, table Table, planned *table
 			return err
 		}
 	}
+}
+
+// awaitReplicas waits for the replicas of each shard that files were read from.
+func (c *Copier) awaitReplicas(ctx context.Context, j *Job, files []copied) error {
+	read, confirmed := map[int32]bool{}, map[redisstream.Identity]bool{}
+	for i := range files {
+		read[files[i].Partition] = true
+	}
+	for i := range j.Targets {
+		if t := &j.Targets[i]; read[t.Ref.Partition] && !confirmed[t.Identity] {
+			if err := replicas.Wait(ctx, c.Replicas, t.Identity, j.Topic.Config.MinInsyncReplicas, c.Run); err != nil {
+				return err
+			}
+			confirmed[t.Identity] = true
+		}
+	}
+	return nil
 }
 
 // archived tells of what is in the table for good.

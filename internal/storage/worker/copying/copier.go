@@ -66,7 +66,7 @@ type Sources interface {
 	SetTieredBack(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, end int64) (int64, error)
 	PartitionDictionary(ctx context.Context, keys redisstream.Keys, id uint32) ([]byte, error)
 	Weigh(ctx context.Context, streams []string, nodes int) ([]int64, error)
-	Identity() redisstream.Identity
+	IdentityOf(stream string) redisstream.Identity
 }
 
 // Settings are those of copying.
@@ -133,7 +133,7 @@ type Copier struct {
 	mu   sync.Mutex
 	ends map[uuid.UUID]map[int32]int64 // of tables as they were read last
 	// compared are the partitions whose table was seen to be the log's, and in which Redis.
-	compared map[partition.Ref]redisstream.Identity
+	compared map[partition.Ref]comparison
 	told     map[uuid.UUID]string // what was logged last of a topic
 }
 
@@ -142,7 +142,7 @@ func New(d Dependencies) *Copier {
 	c := &Copier{
 		Dependencies: d, now: time.Now, wait: sleep, random: randomName,
 		ends: map[uuid.UUID]map[int32]int64{}, told: map[uuid.UUID]string{},
-		compared: map[partition.Ref]redisstream.Identity{},
+		compared: map[partition.Ref]comparison{},
 	}
 	c.slots.freed = make(chan struct{})
 	return c
@@ -156,8 +156,14 @@ type Job struct {
 	Urgent bool
 	// Verified is called when more segments may be dropped from Redis. It must not block, and may be nil.
 	Verified func()
+	// Changed is called after a write to a partition's registry. It must not block, and may be nil.
+	Changed func(partition.Ref)
+}
 
-	identity redisstream.Identity // of the Redis that was looked at
+func (j *Job) changed(t *tick.Target) {
+	if j.Changed != nil {
+		j.Changed(t.Ref)
+	}
 }
 
 // fence is the number of the lease under which the job was made.

@@ -2,13 +2,14 @@ package copying
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/storage/partition"
-	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
 
 // What the copier remembers of tables spares the store requests while there is nothing to do, and tells how far they are
@@ -72,9 +73,32 @@ func (c *Copier) Lag(jobs []Job) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	maps.DeleteFunc(c.ends, func(id uuid.UUID, _ map[int32]int64) bool { return !there[id] })
-	maps.DeleteFunc(c.compared, func(ref partition.Ref, _ redisstream.Identity) bool { return !there[ref.ID] })
+	maps.DeleteFunc(c.compared, func(ref partition.Ref, _ comparison) bool { return !there[ref.ID] })
 	maps.DeleteFunc(c.told, func(id uuid.UUID, _ string) bool { return !active[id] }) // no round would clear the failure
 }
 
 // Disabled reports whether a topic gets no more rounds: its copying is turned off, and its table has been compared with its logs.
 func (c *Copier) Disabled(j *Job) bool { return j.Topic.Config.RemoteCopyDisable && c.Settled(j) }
+
+// Pending returns the targets that a round over a topic must read, or none if it would have nothing to do.
+func (c *Copier) Pending(j *Job) []tick.Target {
+	if c.Disabled(j) {
+		return nil
+	}
+	ends := c.known(j)
+	pending := func(t tick.Target) bool {
+		end := ends[t.Ref.Partition]
+		_, due := planCopy(&t, end, 0)
+		return due || end > t.Glance.TieredEnd || len(uncopied(&t, end)) > 0 && (j.Urgent || tellsBytes(&t))
+	}
+	c.mu.Lock()
+	_, failing := c.told[j.Topic.ID]
+	c.mu.Unlock()
+	switch {
+	case failing:
+		return j.Targets
+	case c.Settled(j) && !slices.ContainsFunc(j.Targets, pending):
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(j.Targets), func(t tick.Target) bool { return t.Idle && t.Compared && !pending(t) })
+}

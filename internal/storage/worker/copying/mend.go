@@ -25,7 +25,7 @@ var errOtherRedis = errors.New("redis is another one than at the beginning")
 
 // sameRedis tells whether a job is still about the Redis that was looked at.
 func (c *Copier) sameRedis(j *Job) error {
-	if c.Redis.Identity() != j.identity {
+	if slices.ContainsFunc(j.Targets, func(t tick.Target) bool { return c.Redis.IdentityOf(t.Keys.Stream) != t.Identity }) {
 		return errOtherRedis
 	}
 	return nil
@@ -41,8 +41,14 @@ func (c *Copier) Settled(j *Job) bool {
 func (c *Copier) Compared(ref partition.Ref) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	identity, ok := c.compared[ref]
-	return ok && identity == c.Redis.Identity()
+	last, ok := c.compared[ref]
+	return ok && last.identity == c.Redis.IdentityOf(last.stream)
+}
+
+// comparison names the Redis shard on which a partition's log matched its table.
+type comparison struct {
+	stream   string
+	identity redisstream.Identity
 }
 
 // mend compares the table with the logs, and takes out of it what is not the log's. The job goes on without partitions of which
@@ -82,7 +88,7 @@ func (c *Copier) mend(ctx context.Context, j *Job, table Table, state *tables.St
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i := range j.Targets {
-		c.compared[j.Targets[i].Ref] = j.identity
+		c.compared[j.Targets[i].Ref] = comparison{j.Targets[i].Keys.Stream, j.Targets[i].Identity}
 	}
 	return state, rewound, nil
 }
@@ -99,6 +105,7 @@ func (c *Copier) cut(ctx context.Context, j *Job, table Table, state *tables.Sta
 			continue
 		}
 		noted, err := c.Redis.SetTieredBack(ctx, t.Keys, t.Claim(), cut.End)
+		j.changed(t)
 		if err != nil {
 			return nil, err
 		}

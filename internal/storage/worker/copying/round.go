@@ -112,10 +112,10 @@ func (c *Copier) failed(ctx context.Context, operation string, err error) error 
 
 // look looks at the job's partitions anew: it may have waited. Those that are gone are left out.
 func (c *Copier) look(ctx context.Context, j *Job) error {
-	j.identity = c.Redis.Identity()
 	keys := make([]redisstream.Keys, len(j.Targets))
 	for i := range j.Targets {
 		keys[i] = j.Targets[i].Keys
+		j.Targets[i].Identity = c.Redis.IdentityOf(keys[i].Stream)
 	}
 	glances, err := c.Redis.Glances(ctx, keys)
 	if err != nil {
@@ -181,6 +181,7 @@ func (c *Copier) note(ctx context.Context, j *Job, state *tables.State) (ahead, 
 		case end > t.Glance.TieredEnd:
 			group.Go(func() error {
 				_, outcomes[i] = c.Redis.SetTiered(ctx, t.Keys, t.Claim(), end)
+				j.changed(t)
 				return nil
 			})
 		}

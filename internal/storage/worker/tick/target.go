@@ -21,9 +21,13 @@ type Target struct {
 	TopicID string // as Redis knows it, 32 hex digits
 	Config  *topicconfig.Effective
 	Glance  redisstream.Glance
-	Fence   int64 // number of the lease that the tick holds
+	Fence   int64 // number of the lease on the topic's bucket
 	// Compared: the remote tier was seen to have the same log as Redis.
 	Compared bool
+	// Identity is that of the partition's Redis shard before Glance was read.
+	Identity redisstream.Identity
+	// Idle means that no change of the partition is known since it was last read. Glance may then come from memory.
+	Idle bool
 }
 
 // End is the offset after the log's last record.

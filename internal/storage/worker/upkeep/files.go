@@ -38,8 +38,11 @@ func (k *Keeper) maintainInTurn(ctx context.Context, jobs []*Job) {
 		topic := k.topics[job.Topic.ID]
 		topic.turn = k.now()
 		operation, err := k.maintainFiles(ctx, table, job, topic, yield)
-		if endsRound(ctx, err) {
+		if ctx.Err() != nil {
 			return
+		}
+		if job.fenced(err) {
+			continue
 		}
 		if err != nil || len(topic.unreadable) == 0 { // skipping files is no recovery
 			k.tell(job.Topic.Name, &topic.filesFailed, operation, err)
@@ -65,7 +68,7 @@ func (k *Keeper) maintainFiles(ctx context.Context, table Table, job *Job, topic
 	if err := k.merge(ctx, table, s, fence, settings, topic); err != nil {
 		return "merge", err
 	}
-	if settings.NoDelete || k.now().Sub(k.settled) < settledFor {
+	if settings.NoDelete || k.now().Sub(topic.settled) < settledFor {
 		return "", nil
 	}
 	if err := k.reclaim(ctx, table, fence, topic, job.Topic); err != nil {

@@ -89,14 +89,15 @@ type Keeper struct {
 	busy    bool
 	next    func() // the round of the latest tick, until it starts
 	// The rest is the running round's.
-	topics   map[uuid.UUID]*keptTopic
-	fence    int64
-	identity redisstream.Identity
-	settled  time.Time // since when fence and identity are these
+	topics map[uuid.UUID]*keptTopic
 }
 
 // keptTopic is what a keeper remembers of a topic.
 type keptTopic struct {
+	fence    int64
+	identity redisstream.Identity
+	settled  time.Time // since when fence and identity are these
+
 	starts                map[int32]int64 // log starts as the round before saw them
 	reclaim, sweep, merge time.Time       // when these are due
 	repair                time.Time       // before it, a failed rewrite is not tried again
@@ -122,6 +123,9 @@ type Job struct {
 	Topic      *metadata.Topic
 	Fence      int64       // of the worker's lease
 	Partitions []Partition // none before the topic is first used
+	// Changed is called after a write to a partition's registry, and Fenced when Fence was refused. Both may be nil.
+	Changed func(partition.Ref)
+	Fenced  func()
 }
 
 // Partition is a partition of it that is there.
@@ -178,15 +182,18 @@ func (k *Keeper) round(ctx context.Context, jobs []Job) {
 			continue
 		}
 		there[job.Topic.ID] = true
-		k.settle(job.Fence)
 		topic := k.topics[job.Topic.ID]
 		if topic == nil {
 			topic = &keptTopic{starts: map[int32]int64{}, unreadable: map[string]bool{}, merge: k.now().Add(mergeEvery)}
 			k.topics[job.Topic.ID] = topic
 		}
+		k.settle(topic, job.Fence)
 		operation, err := k.keep(ctx, table, job, topic)
-		if endsRound(ctx, err) {
+		if ctx.Err() != nil {
 			return
+		}
+		if job.fenced(err) {
+			continue
 		}
 		k.tell(job.Topic.Name, &topic.failed, operation, err)
 		if err == nil {
@@ -204,14 +211,19 @@ func (k *Keeper) round(ctx context.Context, jobs []Job) {
 	k.maintainInTurn(ctx, ready)
 }
 
-func endsRound(ctx context.Context, err error) bool {
-	return ctx.Err() != nil || errors.Is(err, tables.ErrFenced) || errors.Is(err, redisstream.ErrFenced)
+// fenced reports whether an error means that another worker has taken over the topic.
+func (j *Job) fenced(err error) bool {
+	fenced := errors.Is(err, tables.ErrFenced) || errors.Is(err, redisstream.ErrFenced)
+	if fenced && j.Fenced != nil {
+		j.Fenced()
+	}
+	return fenced
 }
 
-// settle notes since when this process leads, and Redis is the one it is.
-func (k *Keeper) settle(fence int64) {
-	if identity := k.Redis.Identity(); fence != k.fence || identity != k.identity {
-		k.fence, k.identity, k.settled = fence, identity, k.now()
+// settle notes since when this process has held a topic, and Redis has not failed over.
+func (k *Keeper) settle(t *keptTopic, fence int64) {
+	if identity := k.Redis.Identity(); fence != t.fence || identity != t.identity {
+		t.fence, t.identity, t.settled = fence, identity, k.now()
 	}
 }
 

@@ -30,6 +30,9 @@ func (k *Keeper) retain(ctx context.Context, table Table, s *tables.State, job *
 		}
 		if start > p.Glance.LogStart {
 			raised, err := k.Redis.RaiseStart(ctx, p.Keys, p.Claim(), start)
+			if job.Changed != nil {
+				job.Changed(p.Ref)
+			}
 			if errors.Is(err, redisstream.ErrDeleted) {
 				continue
 			}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/record"
+
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -20,6 +22,9 @@ type Log struct {
 	LagMs      int64  `json:"lag_ms"`    // age of the oldest of them
 	Sealed     int    `json:"sealed"`    // segments that wait to be copied
 	Problem    string `json:"problem,omitempty"`
+	// These are set for a partition that has used the shared layout.
+	LastReconciled *int64 `json:"last_reconciled_offset,omitempty"` // -1: none
+	L0Bytes        *int64 `json:"l0_bytes,omitempty"`               // of the unreconciled batches
 }
 
 // logs looks at the logs of tables' topics.
@@ -46,16 +51,22 @@ func (s *Source) logs(ctx context.Context, list []*Table) error {
 	if err != nil {
 		return err
 	}
-	open := make([]string, len(keys))
+	var open []string
 	for i := range keys {
-		open[i] = keys[i].Stream
+		if glances[i].Err == nil { // one failed shard would fail the measurement of all
+			open = append(open, keys[i].Stream)
+		}
 	}
 	weights, err := s.Messages.Weigh(ctx, open, openNodes)
 	if err != nil {
 		return err
 	}
 	for i := range parts {
-		parts[i].Log = logOf(&glances[i], parts[i].End, weights[i], ids[i])
+		var weight int64
+		if glances[i].Err == nil {
+			weight, weights = weights[0], weights[1:]
+		}
+		parts[i].Log = logOf(&glances[i], parts[i].End, weight, ids[i])
 	}
 	return nil
 }
@@ -78,27 +89,17 @@ func logOf(g *redisstream.Glance, tableEnd, openBytes int64, topicID string) *Lo
 	if l.Lag = l.End - max(tableEnd, l.Start); l.Lag < 0 {
 		l.Problem = "the table is ahead of the log: Redis lost the end of it"
 	}
-	l.Lag = max(l.Lag, 0)
-	oldest := uint64(0)
-	age := func(ms uint64) {
-		if oldest == 0 || ms < oldest {
-			oldest = ms
-		}
-	}
-	for _, seg := range g.Segments {
-		if seg.Last < max(tableEnd, l.Start) {
-			continue
-		}
+	backlog := g.Backlog(tableEnd)
+	l.Lag, l.LagMs = backlog.Offsets, backlog.Age.Milliseconds()
+	for _, seg := range g.From(max(tableEnd, l.Start)) {
 		l.Sealed++
 		l.LagBytes += max(seg.Bytes, 0)
-		age(seg.FirstMs)
 	}
 	if g.Length > 0 && l.Lag > 0 {
 		l.LagBytes += openBytes
-		age(g.First.Ms)
 	}
-	if oldest > 0 && l.Lag > 0 {
-		l.LagMs = max(int64(g.Now)-int64(oldest), 0)
+	if g.Layout == record.SharedLayout {
+		l.LastReconciled, l.L0Bytes = &backlog.LastReconciled, &backlog.L0Bytes
 	}
 	return l
 }

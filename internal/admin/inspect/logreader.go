@@ -5,7 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+
+	"github.com/korvet-io/korvet/internal/storage/l0"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/record"
@@ -24,6 +25,9 @@ type logReader struct {
 	started bool
 	reading bool // scan is in the first of streams
 
+	objects      *l0.Objects
+	from         int64               // the first offset that Redis serves
+	entries      []redisstream.Entry // not yet decoded
 	page         []logRecord
 	dictionaries map[uint32]*compress.Dictionary
 }
@@ -32,6 +36,7 @@ type logReader struct {
 type logRecord struct {
 	record.Record
 	appendMs uint64
+	plain    bool // it comes from a batch, whose values are not compressed at rest
 }
 
 // mostDictionaries are kept; a partition seldom has more than two.
@@ -49,7 +54,7 @@ func (s *Source) openLog(t *Table, p *Part) *logReader {
 	}
 	r := &logReader{
 		shard: s.Messages, keys: redisstream.NewKeys(s.Namespace, t.Topic, p.Partition), codec: codec, limit: s.MaxValueBytes,
-		dictionaries: map[uint32]*compress.Dictionary{},
+		dictionaries: map[uint32]*compress.Dictionary{}, objects: l0.NewObjects(s.Store, s.NamespaceFolder()),
 	}
 	r.scan = redisstream.Scanner{Keys: r.keys, Next: l.LocalStart, End: p.End, Take: r.take}
 	return r
@@ -101,7 +106,7 @@ func same(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == ni
 
 // value is a record's value as it was produced. One that does not decode is nobody's: it is like no other.
 func (l *logReader) value(ctx context.Context, r *logRecord) ([]byte, error) {
-	if l.codec == compress.None || len(r.Value) == 0 {
+	if l.codec == compress.None || len(r.Value) == 0 || r.plain {
 		return r.Value, nil
 	}
 	value, err := l.codec.Decode(nil, r.Value, l.limit, nil)
@@ -153,6 +158,9 @@ func (l *logReader) head(ctx context.Context) (*logRecord, error) {
 
 // read takes the next page of the stream that is due, or goes on with the next stream. more is false after the last.
 func (l *logReader) read(ctx context.Context) (more bool, err error) {
+	if len(l.entries) > 0 {
+		return true, l.decodeNext(ctx)
+	}
 	if !l.started {
 		view, err := l.shard.Look(ctx, l.keys)
 		if err != nil {
@@ -160,6 +168,7 @@ func (l *logReader) read(ctx context.Context) (more bool, err error) {
 		}
 		l.started = true
 		l.scan.Next = max(l.scan.Next, view.LocalStart)
+		l.from = l.scan.Next
 		for _, seg := range view.From(l.scan.Next) {
 			l.streams = append(l.streams, l.keys.Segment(seg.Number))
 		}
@@ -186,12 +195,4 @@ func (l *logReader) read(ctx context.Context) (more bool, err error) {
 		l.streams = l.streams[1:]
 	}
 	return true, nil
-}
-
-// take copies an entry's record into the page.
-func (l *logReader) take(e *redisstream.Entry) bool {
-	r := logRecord{Record: e.Record, appendMs: e.ID.Ms}
-	r.Key, r.Value, r.Headers = slices.Clone(r.Key), slices.Clone(r.Value), slices.Clone(r.Headers)
-	l.page = append(l.page, r)
-	return true
 }

@@ -12,7 +12,18 @@ type mergeGroup struct {
 	until     int64 // offset of the first row that is left out; 0: none is
 }
 
-// planMerge lists what is worth rewriting: adjacent small files that fill a file of the target's size, or that are many; files of
+// classRatio: a file is in a larger size class than its group if it has more than four times their mean size.
+const classRatio = 4
+
+// skipLargerClasses leaves out the results of earlier merges until enough of their size have gathered. A row is then
+// rewritten a logarithmic number of times, and not with every few new files.
+func (g *mergeGroup) skipLargerClasses() {
+	for len(g.files) > 0 && g.files[0].Bytes*int64(len(g.files)) > classRatio*g.bytes {
+		g.files, g.bytes = g.files[1:], g.bytes-g.files[0].Bytes
+	}
+}
+
+// planMerge lists what is worth rewriting: adjacent small files that fill a file of the target's size, or many of one size class; files of
 // which rows were deleted; files that have offsets between those of others, as an engine's rewrite may leave them; files that
 // are outdated or need a backfill.
 func planMerge(files *Files, r *MergeRules) (groups []mergeGroup) {
@@ -31,6 +42,9 @@ func planPartition(p int32, files *Files, r *MergeRules) (groups []mergeGroup) {
 	var g mergeGroup
 	must, repair, end := false, false, int64(-1)
 	flush := func() {
+		if !must && !repair && g.bytes < r.TargetBytes {
+			g.skipLargerClasses()
+		}
 		worthwhile := must || len(g.files) >= 2 && g.bytes >= r.TargetBytes || len(g.files) >= max(2, r.MinFiles)
 		if repair || worthwhile && !r.RepairOnly {
 			groups = append(groups, g)

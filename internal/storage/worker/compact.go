@@ -23,13 +23,9 @@ func (s *Storage) compact(ctx context.Context, targets []tick.Target) {
 	targets = slices.DeleteFunc(slices.Clone(targets), func(t tick.Target) bool { return !t.Config.Compact || t.Idle && !compaction.Pending(&t) })
 	for range s.passes.offer(targets, max(1, s.Passes)) {
 		go func() {
-			for {
-				t, passing, over := s.passes.take(ctx)
-				if t == nil {
-					return
-				}
-				s.pass(passing, t)
-				over(false)
+			for taken := s.passes.take(ctx); taken != nil; taken = s.passes.take(ctx) {
+				s.pass(taken[0].ctx, &taken[0].job)
+				taken[0].over(false)
 			}
 		}()
 	}

@@ -3,7 +3,10 @@ package worker
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
+
+	"github.com/korvet-io/korvet/internal/record"
 
 	"github.com/google/uuid"
 
@@ -27,17 +30,19 @@ func (s *Storage) copy(ctx context.Context, targets []tick.Target) {
 // startCopies queues jobs for the copier and starts goroutines for them.
 func (s *Storage) startCopies(ctx context.Context, jobs []copying.Job) {
 	for i := range jobs {
-		jobs[i].Targets = s.Copier.Pending(&jobs[i])
+		j := &jobs[i]
+		j.Targets = s.Copier.Pending(j)
+		j.Shared = slices.ContainsFunc(j.Targets, func(t tick.Target) bool { return t.Glance.Layout == record.SharedLayout })
+		if j.Shared {
+			j.Changed = func(ref partition.Ref) { s.Wake(ref) } // reconciled references are dropped at once
+			s.reconciling[j.Topic.ID] = true
+		}
 	}
 	jobs = slices.DeleteFunc(jobs, func(j copying.Job) bool { return len(j.Targets) == 0 })
-	for range s.copies.enqueue(jobs, max(1, s.Copier.Settings().Threads)) {
+	for range s.copies.enqueue(jobs, s.Copier.Settings().Topics()) {
 		go func() {
-			for {
-				j, passing, over := s.copies.take(ctx)
-				if j == nil {
-					return
-				}
-				over(s.copyRound(passing, j))
+			for taken := s.copies.take(ctx); taken != nil; taken = s.copies.take(ctx) {
+				s.copyRound(ctx, taken)
 			}
 		}()
 	}
@@ -60,11 +65,25 @@ func (s *Storage) copyJobs(targets []tick.Target) []copying.Job {
 	return jobs
 }
 
-// copyRound makes a round over one topic. It reports whether there is more to be done.
-func (s *Storage) copyRound(ctx context.Context, j *copying.Job) (more bool) {
-	round := *j // a later one begins with all targets
-	round.Targets = slices.Clone(j.Targets)
-	more, err := s.Copier.Copy(ctx, &round)
+// copyRound makes a round over one topic, or over all with references, and ends their passes.
+func (s *Storage) copyRound(ctx context.Context, taken []pass[copying.Job]) {
+	tasks := make([]*copying.Task, len(taken))
+	for i, p := range taken {
+		p.job.Targets = slices.Clone(p.job.Targets) // a later round begins with all of them
+		tasks[i] = &copying.Task{Context: p.ctx, Job: &p.job}
+	}
+	if t := tasks[0]; t.Job.Shared {
+		s.Copier.Reconcile(ctx, tasks)
+	} else {
+		t.More, t.Err = s.Copier.Copy(t.Context, t.Job)
+	}
+	for i, p := range taken {
+		p.over(s.reportRound(p.ctx, &p.job, tasks[i].Err) && tasks[i].More)
+	}
+}
+
+// reportRound reports the outcome of a topic's round, and whether another may follow.
+func (s *Storage) reportRound(ctx context.Context, j *copying.Job, err error) bool {
 	switch cause := context.Cause(ctx); {
 	case errors.Is(cause, errUnwanted):
 		return false
@@ -80,15 +99,16 @@ func (s *Storage) copyRound(ctx context.Context, j *copying.Job) (more bool) {
 		return false
 	}
 	s.Copier.Report(j.Topic, err)
-	return more
+	return true
 }
 
 // keepCopies ends the copies of topics that were deleted, or are not to be copied any more.
 func (s *Storage) keepCopies() {
 	topics := s.topicsByID()
+	maps.DeleteFunc(s.reconciling, func(id uuid.UUID, _ bool) bool { return topics[id] == nil })
 	s.copies.keep(func(ref partition.Ref) bool {
 		t := topics[ref.ID]
-		return t != nil && t.Config.RemoteStorage && !t.Config.RemoteCopyDisable
+		return t != nil && t.Config.RemoteStorage && (!t.Config.RemoteCopyDisable || s.reconciling[t.ID])
 	})
 }
 

@@ -42,7 +42,7 @@ func (s *Storage) checkLag(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	plan := reliefPlan{seal: map[int]bool{}}
+	plan := reliefPlan{seal: planSharedSeals(targets, s.sizes, s.Tick)}
 	for i := range targets {
 		if lagDue(&targets[i], s.Tick) {
 			plan.seal[i] = true

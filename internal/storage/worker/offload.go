@@ -26,9 +26,19 @@ func (s *Storage) tieredTargets(ctx context.Context, topics []*metadata.Topic, a
 	return slices.DeleteFunc(targets, func(t tick.Target) bool { return !t.Readable() }), nil // ticks report unreadable ones
 }
 
-// offload carries out a plan between ticks and starts the copies that are due. Partitions are worked on in parallel,
-// since each takes several round trips.
+// offload carries out a plan between ticks and starts the copies that are due.
 func (s *Storage) offload(ctx context.Context, targets []tick.Target, plan reliefPlan) error {
+	if err := s.carryOut(ctx, targets, plan); err != nil {
+		return err
+	}
+	s.startCopies(ctx, slices.DeleteFunc(s.copyJobs(targets), func(j copying.Job) bool {
+		return !slices.ContainsFunc(j.Targets, func(t tick.Target) bool { return len(verified(&t)) < len(t.Glance.Segments) })
+	}))
+	return nil
+}
+
+// carryOut drops and seals segments. Partitions are worked on in parallel, since each takes several round trips.
+func (s *Storage) carryOut(ctx context.Context, targets []tick.Target, plan reliefPlan) error {
 	var group errgroup.Group
 	group.SetLimit(tick.Parallelism)
 	for i, segments := range plan.drop {
@@ -49,13 +59,7 @@ func (s *Storage) offload(ctx context.Context, targets []tick.Target, plan relie
 			return s.settle(&targets[i], err)
 		})
 	}
-	if err := group.Wait(); err != nil {
-		return err
-	}
-	s.startCopies(ctx, slices.DeleteFunc(s.copyJobs(targets), func(j copying.Job) bool {
-		return !slices.ContainsFunc(j.Targets, func(t tick.Target) bool { return len(verified(&t)) < len(t.Glance.Segments) })
-	}))
-	return nil
+	return group.Wait()
 }
 
 // seal seals a target's open segment and adds it to the target. An owner that rolls at the same moment comes first.

@@ -12,14 +12,17 @@ import (
 // passes is work beside the ticks: compaction of partitions, copies of topics. Each tick offers what there is and never waits for
 // a pass, however long one takes. Its methods are safe for concurrent use.
 type passes[J any] struct {
-	key     func(j J) partition.Ref // tells a job from others
-	running sync.WaitGroup
+	key func(j J) partition.Ref // tells a job from others
+	// together selects jobs that are taken all at once, by one goroutine at a time. It may be nil.
+	together func(j J) bool
+	running  sync.WaitGroup
 
 	mu        sync.Mutex
 	offered   []J // by the newest tick, the next first
 	current   map[partition.Ref]context.CancelCauseFunc
 	following map[partition.Ref]J // to be offered when the current pass of their key is over
 	threads   int
+	joint     int           // running passes of jobs that were taken together
 	last      partition.Ref // the newest that was taken
 	err       error         // the first since collect that no pass can be made with
 }
@@ -72,38 +75,64 @@ func (p *passes[J]) addThreads(threads int) (start int) {
 	return start
 }
 
-// take returns the next job, with a context that ends with its pass, and what tells that the pass is over; again tells that there
-// is more to be done of it once the others had their turn. Without a job the caller's goroutine is no longer counted.
-func (p *passes[J]) take(ctx context.Context) (j *J, passing context.Context, over func(again bool)) {
+// pass is a job that has been taken.
+type pass[J any] struct {
+	job J
+	ctx context.Context // ends with the pass
+	// over ends the pass; again means that there is more to do once the others have had their turn.
+	over func(again bool)
+}
+
+// take begins the next job, or all that go together. Without a job the caller's goroutine is no longer counted.
+func (p *passes[J]) take(ctx context.Context) (taken []pass[J]) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for len(p.offered) > 0 && ctx.Err() == nil {
+	var skipped []J
+	wasJoint := p.joint > 0
+	for len(p.offered) > 0 && ctx.Err() == nil && (taken == nil || !wasJoint && p.joint > 0) {
 		next := p.offered[0]
 		p.offered = p.offered[1:]
-		ref := p.key(next)
-		if p.current[ref] != nil {
-			continue
-		}
-		passing, cancel := context.WithCancelCause(ctx)
-		p.current[ref] = cancel
-		p.last = ref
-		return &next, passing, func(again bool) {
-			defer cancel(nil)
-			p.mu.Lock()
-			defer p.mu.Unlock()
-			if newer, ok := p.following[ref]; ok {
-				next, again = newer, true
-			}
-			delete(p.following, ref)
-			delete(p.current, ref)
-			if again && passing.Err() == nil && !slices.ContainsFunc(p.offered, func(j J) bool { return p.key(j) == ref }) {
-				p.offered = append(p.offered, next)
-			}
+		switch joint := p.together != nil && p.together(next); {
+		case p.current[p.key(next)] != nil:
+		case joint && wasJoint, !joint && taken != nil:
+			skipped = append(skipped, next)
+		default:
+			taken = append(taken, p.begin(ctx, next, joint))
 		}
 	}
-	p.threads--
-	p.running.Done()
-	return nil, nil, nil
+	if skipped != nil {
+		p.offered = append(skipped, p.offered...)
+	}
+	if taken == nil {
+		p.threads--
+		p.running.Done()
+	}
+	return taken
+}
+
+// begin registers a pass. The lock is held.
+func (p *passes[J]) begin(ctx context.Context, next J, joint bool) pass[J] {
+	ref := p.key(next)
+	passing, cancel := context.WithCancelCause(ctx)
+	if p.current[ref], p.last = cancel, ref; joint {
+		p.joint++
+	}
+	return pass[J]{next, passing, func(again bool) {
+		defer cancel(nil)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if joint {
+			p.joint--
+		}
+		if newer, ok := p.following[ref]; ok {
+			next, again = newer, true
+		}
+		delete(p.following, ref)
+		delete(p.current, ref)
+		if again && passing.Err() == nil && !slices.ContainsFunc(p.offered, func(j J) bool { return p.key(j) == ref }) {
+			p.offered = append(p.offered, next)
+		}
+	}}
 }
 
 // keep ends the passes that are not wanted any more, and begins none.

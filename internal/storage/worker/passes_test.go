@@ -219,8 +219,9 @@ func TestEachPartitionHasItsTurn(t *testing.T) {
 	}
 	for i := range int32(7) { // a tick comes during each pass
 		p.offer(offered, 1)
-		next, _, over := p.take(t.Context())
-		if over(false); next.Ref.Partition != i%3 {
+		taken := p.take(t.Context())[0]
+		next := taken.job
+		if taken.over(false); next.Ref.Partition != i%3 {
 			t.Fatalf("pass %d is over partition %d", i, next.Ref.Partition)
 		}
 	}

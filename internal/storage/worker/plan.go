@@ -79,14 +79,19 @@ func segmentBytes(t *tick.Target) int64 {
 }
 
 // droppable lists the sealed segments that lie below the log start, and those that the remote tier has and local retention lets
-// go: the oldest, while they are too old or the rest has at least local.retention.bytes.
+// go: the oldest, while they are too old or the rest has at least local.retention.bytes. Reconciled references always go, since
+// they keep L0 objects from being collected.
 func droppable(t *tick.Target, z *size) []redisstream.Segment {
 	list := t.Glance.Segments
 	n, rest := 0, z.total()
+	reconciled := 0
+	if t.Config.RemoteStorage {
+		reconciled = len(tick.ThroughReferences(verified(t)))
+	}
 	for ; n < len(list); n++ {
 		seg := list[n]
 		rest -= z.sealed[seg.Number]
-		if seg.Last >= t.Glance.LogStart && !localEnds(t, seg, rest) {
+		if n >= reconciled && seg.Last >= t.Glance.LogStart && !localEnds(t, seg, rest) {
 			break
 		}
 	}

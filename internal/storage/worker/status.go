@@ -30,6 +30,13 @@ type status struct {
 	fence    int64
 }
 
+// at returns the status with its clock advanced to a local time.
+func (st *status) at(now time.Time) redisstream.Glance {
+	g := st.glance
+	g.Now += uint64(max(0, now.Sub(st.doneAt).Milliseconds()))
+	return g
+}
+
 // statusCache holds the statuses of this worker's partitions. It is safe for concurrent use.
 type statusCache struct {
 	mu         sync.Mutex
@@ -51,8 +58,7 @@ func (c *statusCache) load(t *tick.Target, now time.Time) (readAt time.Time, ok 
 		!st.readAt.After(c.allChanged) || !st.readAt.After(c.changing[activity.IDOf(t.Ref)]) {
 		return time.Time{}, false
 	}
-	t.Glance = st.glance
-	t.Glance.Now += uint64(max(0, now.Sub(st.doneAt).Milliseconds()))
+	t.Glance = st.at(now)
 	return st.readAt, true
 }
 

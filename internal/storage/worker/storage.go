@@ -137,6 +137,7 @@ type Storage struct {
 	pressedUntil atomic.Pointer[time.Time]  // the latest of all shards
 	readings     chan struct{}              // usages has new elements
 	copied       chan struct{}              // more segments have verified copies
+	reconciling  map[uuid.UUID]bool         // topics with references, which are copied even with copying turned off
 	lagChecked   time.Time
 
 	// passes are those of compaction, copies those of the copier.
@@ -153,11 +154,12 @@ type Storage struct {
 // NewStorage makes a storage worker.
 func NewStorage(s Settings, d Dependencies) *Storage {
 	w := &Storage{
-		Settings: s, Dependencies: d, now: time.Now, sizes: sizes{}, statuses: newStatusCache(), relief: map[string]*reliefSchedule{},
+		Settings: s, Dependencies: d, now: time.Now, sizes: sizes{}, reconciling: map[uuid.UUID]bool{}, statuses: newStatusCache(), relief: map[string]*reliefSchedule{},
 		passes: newPasses(func(t tick.Target) partition.Ref { return t.Ref }), copies: newPasses(func(j copying.Job) partition.Ref { return topicRef(j.Topic) }),
 		wake: make(chan struct{}, 1), refs: map[partition.Ref]struct{}{},
 		readings: make(chan struct{}, 1), usages: map[string]pressure.Usage{}, copied: make(chan struct{}, 1),
 	}
+	w.copies.together = func(j copying.Job) bool { return j.Shared }
 	w.lease.Store(&lease{})
 	return w
 }
@@ -277,8 +279,11 @@ func (s *Storage) visit(ctx context.Context, targets []tick.Target, everything b
 		return err
 	}
 	targets = s.readable(targets)
+	if err := s.sealShared(ctx, targets); err != nil {
+		return err
+	}
 	for i := range targets {
-		if s.moved(&targets[i]) {
+		if s.moved(&targets[i]) || !targets[i].Readable() {
 			continue
 		}
 		if err := s.settle(&targets[i], s.work(ctx, &targets[i])); err != nil {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
@@ -41,18 +40,20 @@ func (s *Storage) untierOff(ctx context.Context) error {
 
 // untier lets go of one topic's table.
 func (s *Storage) untier(ctx context.Context, t *metadata.Topic, table metadata.Table) error {
-	fence := s.fence(t.Name)
-	if fence == 0 { // its bucket has just moved
+	targets := s.targets([]*metadata.Topic{t}, nil)
+	if len(targets) == 0 { // its bucket has just moved
 		return nil
 	}
-	for p := range t.Partitions {
+	for p := range targets {
 		if err := s.hold(ctx); err != nil {
 			return err
 		}
-		ref := partition.Ref{Topic: t.Name, ID: t.ID, Partition: p}
-		claim := redisstream.Claim{TopicID: ref.TopicID(), Fence: fence}
-		_, err := s.Redis.Untier(ctx, redisstream.NewKeys(s.Namespace, t.Name, p), claim)
-		s.changed(ref)
+		target := &targets[p]
+		err := s.dropReferences(ctx, target)
+		if err == nil {
+			_, err = s.Redis.Untier(ctx, target.Keys, target.Claim())
+		}
+		s.changed(target.Ref)
 		if err != nil && !errors.Is(err, redisstream.ErrDeleted) { // this life of the topic has nothing there
 			return fmt.Errorf("partition %d: %w", p, err)
 		}

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/storage/l0"
+
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
@@ -81,7 +83,17 @@ type Settings struct {
 	MaxBytesPerSecond int64
 	MaxValueBytes     int // of a value after decompression
 	JSON              jsoncolumns.Limits
+	// SpillBytes bounds the L0 data of one round, which always has one object. It is kept in SpillDir, or if that is
+	// empty in the system's temporary directory.
+	SpillBytes int64
+	SpillDir   string
 }
+
+// topicsPerThread reflects that a small topic spends most of its round on requests for metadata, without a thread.
+const topicsPerThread = 4
+
+// Topics is how many topics have a round at a time.
+func (s Settings) Topics() int { return topicsPerThread*max(0, s.Threads-1) + 1 }
 
 // Observer is told of copying, for metrics. Its methods must not block.
 type Observer interface {
@@ -106,6 +118,7 @@ type Observer interface {
 type Dependencies struct {
 	Redis    Sources
 	Tables   Tables
+	Objects  *l0.Objects     // needed only for references
 	Settings func() Settings // those in force now
 	Observer Observer
 	Events   lifecycle.Events // may be nil
@@ -134,7 +147,8 @@ type Copier struct {
 	ends map[uuid.UUID]map[int32]int64 // of tables as they were read last
 	// compared are the partitions whose table was seen to be the log's, and in which Redis.
 	compared map[partition.Ref]comparison
-	told     map[uuid.UUID]string // what was logged last of a topic
+	stuck    map[partition.Ref]bool // their last copy failed
+	told     map[uuid.UUID]string   // what was logged last of a topic
 }
 
 // New makes a copier.
@@ -142,7 +156,7 @@ func New(d Dependencies) *Copier {
 	c := &Copier{
 		Dependencies: d, now: time.Now, wait: sleep, random: randomName,
 		ends: map[uuid.UUID]map[int32]int64{}, told: map[uuid.UUID]string{},
-		compared: map[partition.Ref]comparison{},
+		compared: map[partition.Ref]comparison{}, stuck: map[partition.Ref]bool{},
 	}
 	c.slots.freed = make(chan struct{})
 	return c
@@ -152,6 +166,8 @@ func New(d Dependencies) *Copier {
 type Job struct {
 	Topic   *metadata.Topic
 	Targets []tick.Target // its partitions that are there
+	// Shared is set if the logs may hold references, which only Reconcile copies.
+	Shared bool
 	// Urgent is set under memory pressure: remote.copy.lag.ms and remote.copy.lag.bytes hold nothing back.
 	Urgent bool
 	// Verified is called when more segments may be dropped from Redis. It must not block, and may be nil.

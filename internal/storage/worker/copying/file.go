@@ -104,11 +104,15 @@ type fileWriter struct {
 func (f *fileWriter) write(ctx context.Context) (err error) {
 	for f.unreadable == nil && !f.split && !f.full() {
 		row, err := f.reader.row()
+		if errors.Is(err, errUnreadable) {
+			f.unreadable = err
+			break
+		}
 		if err != nil {
 			return err
 		}
 		if row == nil {
-			f.end = f.reader.plan.end()
+			f.end = f.reader.end
 			break
 		}
 		if err := f.put(ctx, row); err != nil {

@@ -74,11 +74,17 @@ func (c *Copier) Lag(jobs []Job) {
 	defer c.mu.Unlock()
 	maps.DeleteFunc(c.ends, func(id uuid.UUID, _ map[int32]int64) bool { return !there[id] })
 	maps.DeleteFunc(c.compared, func(ref partition.Ref, _ comparison) bool { return !there[ref.ID] })
+	maps.DeleteFunc(c.stuck, func(ref partition.Ref, _ bool) bool { return !there[ref.ID] })
 	maps.DeleteFunc(c.told, func(id uuid.UUID, _ string) bool { return !active[id] }) // no round would clear the failure
 }
 
-// Disabled reports whether a topic gets no more rounds: its copying is turned off, and its table has been compared with its logs.
-func (c *Copier) Disabled(j *Job) bool { return j.Topic.Config.RemoteCopyDisable && c.Settled(j) }
+// Disabled reports whether a topic gets no more rounds: its copying is turned off, its table has been compared with its logs,
+// and no references are left to reconcile.
+func (c *Copier) Disabled(j *Job) bool {
+	return j.Topic.Config.RemoteCopyDisable && c.Settled(j) && !slices.ContainsFunc(j.Targets, func(t tick.Target) bool {
+		return len(tick.ThroughReferences(uncopied(&t, t.Glance.TieredEnd))) > 0
+	})
+}
 
 // Pending returns the targets that a round over a topic must read, or none if it would have nothing to do.
 func (c *Copier) Pending(j *Job) []tick.Target {

@@ -1,6 +1,7 @@
 package copying
 
 import (
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
@@ -11,6 +12,7 @@ import (
 type stretchPlan struct {
 	from     int64
 	segments []redisstream.Segment
+	spill    *spill // resolves references; may be nil
 }
 
 // end is the offset after the last that is to be copied.
@@ -18,14 +20,18 @@ func (p *stretchPlan) end() int64 { return p.segments[len(p.segments)-1].Last + 
 
 // memory estimates the bytes that the copy needs: buffers for reading and encoding, and as much of one row group and
 // of the upload's parts as the segments can fill.
-func (p *stretchPlan) memory(rowGroupBytes int64) int64 {
+func (p *stretchPlan) memory(rowGroupBytes int64, layout record.Layout) int64 {
 	const buffers, uploadParts = 8 << 20, 16 << 20
 	most, data := rowGroupBytes+uploadParts, int64(0)
 	for _, seg := range p.segments {
 		if seg.Bytes < 0 { // unknown
 			return buffers + most
 		}
-		data += seg.Bytes
+		data += seg.Bytes + seg.Referenced
+	}
+	if layout != record.RecordLayout { // the producer may have compressed its batches
+		const ratio = 4
+		data *= ratio
 	}
 	return buffers + min(2*data, most)
 }
@@ -36,7 +42,8 @@ func uncopied(t *tick.Target, end int64) []redisstream.Segment {
 }
 
 // planCopy tells what to copy of a partition whose table ends at an offset: segments that remote.copy.lag.ms or
-// remote.copy.lag.bytes no longer holds back, oldest first. openBytes is what the open segment takes in Redis.
+// remote.copy.lag.bytes no longer holds back, oldest first. openBytes is what the open segment takes in Redis. No setting
+// holds references back, because they keep the L0 objects of all topics from being collected.
 func planCopy(t *tick.Target, end, openBytes int64) (p stretchPlan, due bool) {
 	p.from = max(end, t.Glance.LogStart)
 	list := uncopied(t, end)
@@ -44,9 +51,10 @@ func planCopy(t *tick.Target, end, openBytes int64) (p stretchPlan, due bool) {
 	for _, seg := range list {
 		behind += max(0, seg.Bytes)
 	}
-	for _, seg := range list {
+	forced := len(tick.ThroughReferences(list))
+	for i, seg := range list {
 		behind -= max(0, seg.Bytes)
-		if !oldEnough(t, seg) && !farEnough(t, behind) {
+		if i >= forced && (t.Config.RemoteCopyDisable || !oldEnough(t, seg) && !farEnough(t, behind)) {
 			break
 		}
 		p.segments = append(p.segments, seg)

@@ -110,3 +110,14 @@ func (s *slots) give(bytes int64) {
 	close(s.freed)
 	s.freed = make(chan struct{})
 }
+
+// reserve counts memory that is used beside the copies, until release is called.
+func (s *slots) reserve(bytes int64) (release func()) {
+	add := func(n int64) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.bytes += n
+	}
+	add(bytes)
+	return func() { add(-bytes) }
+}

@@ -1,9 +1,13 @@
 package copying
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
+
+	"github.com/korvet-io/korvet/internal/record"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -17,7 +21,8 @@ var errGone = errors.New("the registry names a sealed segment that has no record
 type page struct {
 	rows  []datafile.Row
 	arena []byte
-	next  int64 // offset after the last entry that was looked at
+	bytes int   // of the rows
+	plain bool  // the rows come from batches, so their values are not compressed at rest
 	err   error // why there is no page after this one
 }
 
@@ -34,6 +39,13 @@ func (p *page) keep(b []byte) []byte {
 	return p.arena[from:len(p.arena):len(p.arena)]
 }
 
+// add copies a record into the page.
+func (p *page) add(r *record.Record, appendMs uint64) {
+	row := datafile.Row{Record: *r, AppendMs: int64(appendMs)}
+	row.Key, row.Value, row.Headers = p.keep(r.Key), p.keep(r.Value), p.keep(r.Headers)
+	p.rows, p.bytes = append(p.rows, row), p.bytes+len(r.Key)+len(r.Value)+len(r.Headers)
+}
+
 // reader reads a stretch of sealed segments, a page ahead of who takes them: so Redis, the reading and the encoding go on
 // side by side. Two pages are in memory, and a third that is being read.
 type reader struct {
@@ -42,13 +54,21 @@ type reader struct {
 	target *tick.Target
 	plan   stretchPlan
 
-	pages  chan *page
-	free   chan *page
-	stop   context.CancelFunc
-	page   *page
-	at     int
-	filled *page // by take, on the reading goroutine
-	scan   redisstream.Scanner
+	pages chan *page
+	free  chan *page
+	stop  context.CancelFunc
+	page  *page
+	at    int
+	// end is the offset up to which the partition was read. It is valid once row has returned no record and no error.
+	end      int64
+	resolved atomic.Bool // a reference has been read
+
+	// These belong to the reading goroutine.
+	filled   *page
+	scan     redisstream.Scanner
+	deferred []redisstream.Entry // of the last reply, from its first batch or reference on
+	raw      page                // holds their bytes
+	batch    []byte              // of the last reference
 }
 
 // replyBytes is the size of the replies that the copier asks for. With a remote Redis, round trips limit its speed.
@@ -58,8 +78,8 @@ const replyBytes = 1 << 20
 const readAhead = 2
 
 func newReader(ctx context.Context, redis Sources, t *tick.Target, plan stretchPlan) *reader {
-	r := &reader{redis: redis, target: t, plan: plan, pages: make(chan *page, readAhead-1), free: make(chan *page, readAhead+1)}
-	r.scan = redisstream.Scanner{Keys: t.Keys, Next: plan.from, Take: r.take, PageBytes: replyBytes}
+	r := &reader{redis: redis, target: t, plan: plan, end: plan.end(), pages: make(chan *page, readAhead-1), free: make(chan *page, readAhead+1)}
+	r.scan = redisstream.Scanner{Keys: t.Keys, Next: plan.from, Take: r.take}
 	for range cap(r.free) {
 		r.free <- &page{}
 	}
@@ -78,11 +98,32 @@ func (r *reader) close() {
 // run reads all pages.
 func (r *reader) run() {
 	defer close(r.pages)
+	if !r.nextPage() {
+		return
+	}
 	for _, seg := range r.plan.segments {
-		if err := r.segment(seg); err != nil {
-			r.give(&page{err: err})
-			return
+		err := r.segment(seg)
+		if err == nil {
+			continue
 		}
+		if r.ctx.Err() == nil && r.give(r.filled) && !errors.Is(err, errWindowEnds) {
+			r.give(&page{err: fmt.Errorf("read segment %d: %w", seg.Number, err)})
+		}
+		return
+	}
+}
+
+// nextPage hands the filled page over and takes an empty one. It returns false once the reader is closed.
+func (r *reader) nextPage() bool {
+	if r.filled != nil && !r.give(r.filled) {
+		return false
+	}
+	select {
+	case r.filled = <-r.free:
+		*r.filled = page{rows: r.filled.rows[:0], arena: r.filled.arena[:0]}
+		return true
+	case <-r.ctx.Done():
+		return false
 	}
 }
 
@@ -96,46 +137,44 @@ func (r *reader) give(p *page) bool {
 	}
 }
 
-// segment reads one segment's pages.
-func (r *reader) segment(seg redisstream.Segment) error {
-	stream, scan := r.target.Keys.Segment(seg.Number), &r.scan
+// openSegment positions a scanner at its next offset in a segment.
+func openSegment(ctx context.Context, redis Sources, scan *redisstream.Scanner, seg redisstream.Segment) error {
+	stream := scan.Keys.Segment(seg.Number)
 	var from redisstream.ID
 	if scan.Next > seg.Base {
-		id, found, err := r.redis.Seek(r.ctx, stream, scan.Next)
+		id, found, err := redis.Seek(ctx, stream, scan.Next)
 		if err != nil {
-			return fmt.Errorf("read segment %d: %w", seg.Number, err)
+			return err
 		}
 		if found { // else its last ones were removed, or all of it
 			from = id
 		}
 	}
 	scan.Open(stream, from)
-	scan.End = seg.Last + 1
-	for more := true; more; {
-		select {
-		case r.filled = <-r.free:
-		case <-r.ctx.Done():
-			return context.Cause(r.ctx)
+	if scan.End, scan.PageBytes = seg.Last+1, replyBytes; seg.Referenced > 0 {
+		scan.PageBytes = redisstream.PageBytes // a decoded reference is several times its size in the reply
+	}
+	return nil
+}
+
+// segment reads one segment's pages.
+func (r *reader) segment(seg redisstream.Segment) error {
+	scan := &r.scan
+	err := openSegment(r.ctx, r.redis, scan, seg)
+	for more := true; more && err == nil; {
+		more, err = scan.Read(r.ctx, r.redis)
+		if errors.Is(err, redisstream.ErrUnsupportedEntry) {
+			err = fmt.Errorf("%w: %w", errUnreadable, err)
 		}
-		r.filled.rows, r.filled.arena = r.filled.rows[:0], r.filled.arena[:0]
-		var err error
-		if more, err = scan.Read(r.ctx, r.redis); err != nil {
-			return fmt.Errorf("read segment %d: %w", seg.Number, err)
-		}
-		if !more && scan.Next < scan.End {
-			if err := r.stillExists(stream); err != nil {
-				return fmt.Errorf("read segment %d: %w", seg.Number, err)
-			}
-		}
-		if !more {
-			scan.Next = scan.End
-		}
-		r.filled.next = scan.Next
-		if !r.give(r.filled) {
+		if err = cmp.Or(r.decodeDeferred(), err); err == nil && !r.nextPage() {
 			return context.Cause(r.ctx)
 		}
 	}
-	return nil
+	if err == nil && scan.Next < scan.End {
+		err = r.stillExists(scan.Keys.Segment(seg.Number))
+	}
+	scan.Next = scan.End
+	return err
 }
 
 // stillExists returns errGone unless a stream has entries. One that disappears while it is read must not pass for a
@@ -150,10 +189,11 @@ func (r *reader) stillExists(stream string) error {
 
 // take adds an entry's record to the page that is being filled.
 func (r *reader) take(e *redisstream.Entry) bool {
-	row := datafile.Row{Record: e.Record, AppendMs: int64(e.ID.Ms)}
-	p := r.filled
-	row.Key, row.Value, row.Headers = p.keep(e.Record.Key), p.keep(e.Record.Value), p.keep(e.Record.Headers)
-	p.rows = append(p.rows, row)
+	if e.Kind == redisstream.RecordEntry && len(r.deferred) == 0 {
+		r.filled.add(&e.Record, e.ID.Ms)
+	} else {
+		r.deferEntry(e)
+	}
 	return true
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -28,64 +29,92 @@ const roundLength = time.Minute
 // The table alone says how far it has come: it is read first, and what is copied goes on from there. So a round that died, or
 // whose commit was not answered, needs no repair. What a round commits is noted by a later one, which has read it.
 func (c *Copier) Copy(ctx context.Context, j *Job) (more bool, err error) {
+	r, skipped := c.prepare(ctx, j)
+	if r == nil {
+		return false, skipped
+	}
+	more, err = c.execute(ctx, j, r)
+	return more, errors.Join(skipped, err)
+}
+
+// round is what is to be copied of one topic.
+type round struct {
+	table Table
+	state *tables.State
+	ends  map[int32]int64 // of the table that was planned from
+	plans map[int32]stretchPlan
+}
+
+// prepare brings the registries up to date and plans a round; nil if nothing is due. An error beside a round names
+// partitions that are left out.
+func (c *Copier) prepare(ctx context.Context, j *Job) (*round, error) {
 	if err := c.look(ctx, j); err != nil || len(j.Targets) == 0 {
-		return false, err
+		return nil, err
 	}
 	_, due, err := c.plans(ctx, j, c.known(j))
 	if err != nil || !due && !c.unnoted(j) && c.Settled(j) {
-		return false, err
+		return nil, err
 	}
 	table, err := c.Tables.Table(ctx, j.Topic)
 	if err != nil {
-		return false, c.failed(ctx, "table", fmt.Errorf("find table: %w", err))
+		return nil, c.failed(ctx, "table", fmt.Errorf("find table: %w", err))
 	}
 	state, err := c.state(ctx, j, table)
 	if err != nil {
-		return false, c.failed(ctx, "table", fmt.Errorf("read table: %w", err))
+		return nil, c.failed(ctx, "table", fmt.Errorf("read table: %w", err))
 	}
 	if state.Fence > j.fence() {
-		return false, fmt.Errorf("copy to table: %w: %d", redisstream.ErrFenced, state.Fence)
+		return nil, fmt.Errorf("copy to table: %w: %d", redisstream.ErrFenced, state.Fence)
 	}
 	c.learn(j, state)
 	wasSettled := c.Settled(j)
 	state, rewound, err := c.mend(ctx, j, table, state)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	if c.unnoted(j) {
 		if err := table.Seen(ctx, state); err != nil {
-			return false, c.failed(ctx, "table", fmt.Errorf("read table: %w", err))
+			return nil, c.failed(ctx, "table", fmt.Errorf("read table: %w", err))
 		}
 	}
 	ahead, err := c.note(ctx, j, state)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	if j.Verified != nil && (c.unnoted(j) || !wasSettled && rewound == nil) {
 		j.Verified()
 	}
-	if ahead = errors.Join(rewound, ahead); len(j.Targets) == 0 || j.Topic.Config.RemoteCopyDisable {
-		return false, ahead
+	if ahead = errors.Join(rewound, ahead); len(j.Targets) == 0 {
+		return nil, ahead
 	}
 	plans, due, err := c.plans(ctx, j, state.Ends)
 	if err != nil || !due {
-		return false, errors.Join(ahead, err)
+		return nil, errors.Join(ahead, err)
 	}
 	if err := cover(ctx, table, plans); err != nil {
-		return false, errors.Join(ahead, c.failed(ctx, "table", err))
+		return nil, errors.Join(ahead, c.failed(ctx, "table", err))
 	}
-	columns := c.columns(j, state)
+	return &round{table, state, state.Ends, plans}, ahead
+}
+
+// execute writes a round's files and commits them.
+func (c *Copier) execute(ctx context.Context, j *Job, r *round) (more bool, err error) {
+	columns := c.columns(j, r.state)
 	defer c.tell(ctx, j.fence(), lifecycle.Event{State: lifecycle.CopiesEnded, Topic: j.Topic.Name, TopicID: j.Topic.ID})
-	files, failed := c.copyAll(ctx, j, table, plans, columns)
+	files, failed := c.copyAll(ctx, j, r.table, r.plans, columns)
 	if ctx.Err() != nil {
 		return false, context.Cause(ctx)
 	}
-	if len(files) > 0 {
-		if err := c.commit(ctx, j, table, state, files, columns); err != nil {
-			return false, errors.Join(ahead, failed, c.failed(ctx, "commit", err))
-		}
+	if len(files) == 0 {
+		return false, failed
 	}
-	return len(files) > 0, errors.Join(ahead, failed)
+	if err := c.commit(ctx, j, r.table, r.state, files, columns); err != nil {
+		for i := range j.Targets {
+			c.setStuck(j.Targets[i].Ref, true)
+		}
+		return false, errors.Join(failed, c.failed(ctx, "commit", err))
+	}
+	return true, failed
 }
 
 // state reads what the topic's table is, which is made where nothing was copied yet.
@@ -137,7 +166,7 @@ func (c *Copier) plans(ctx context.Context, j *Job, ends map[int32]int64) (plans
 		if len(uncopied(t, end)) == 0 {
 			continue
 		}
-		if j.Urgent {
+		if j.Urgent && !t.Config.RemoteCopyDisable {
 			plans[t.Ref.Partition] = stretchPlan{from: max(end, t.Glance.LogStart), segments: uncopied(t, end)}
 			continue
 		}
@@ -157,7 +186,7 @@ func (c *Copier) plans(ctx context.Context, j *Job, ends map[int32]int64) (plans
 
 // cover notes that the table may have records of the partitions that are to be copied.
 func cover(ctx context.Context, table Table, plans map[int32]stretchPlan) error {
-	for p := range plans {
+	for _, p := range slices.Backward(slices.Sorted(maps.Keys(plans))) { // the note for the highest includes the others
 		if err := table.Covers(ctx, p); err != nil {
 			return err
 		}
@@ -215,7 +244,7 @@ func (c *Copier) copyAll(ctx context.Context, j *Job, table Table, plans map[int
 			continue
 		}
 		s := c.Settings()
-		memory := plan.memory(s.RowGroupBytes)
+		memory := plan.memory(s.RowGroupBytes, t.Glance.Layout)
 		if err := c.slots.take(ctx, s, memory); err != nil {
 			break
 		}
@@ -225,6 +254,7 @@ func (c *Copier) copyAll(ctx context.Context, j *Job, table Table, plans map[int
 			if lists[i], err = c.copyPartition(ctx, table, t, plan, columns, until); err != nil {
 				problems[i] = t.Wrap(err)
 			}
+			c.setStuck(t.Ref, err != nil)
 		})
 	}
 	all.Wait()
@@ -233,13 +263,13 @@ func (c *Copier) copyAll(ctx context.Context, j *Job, table Table, plans map[int
 
 // copyPartition copies files of one partition until a time. With an error the files before are whole.
 func (c *Copier) copyPartition(ctx context.Context, table Table, t *tick.Target, plan stretchPlan, columns *jsoncolumns.Set, until time.Time) (files []copied, err error) {
-	v, err := c.values(t, columns)
+	r := newReader(ctx, c.Redis, t, plan)
+	defer r.close()
+	v, err := c.values(r, columns)
 	if err != nil {
 		return nil, err
 	}
-	r := newReader(ctx, c.Redis, t, plan)
-	defer r.close()
-	for len(files) == 0 || c.now().Before(until) {
+	for len(files) == 0 || c.now().Before(until) || r.resolved.Load() { // downloaded objects are used up
 		f, err := c.copyFile(ctx, table, r, v)
 		if f != nil {
 			files = append(files, *f)

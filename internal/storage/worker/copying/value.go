@@ -18,6 +18,7 @@ var errUnreadable = errors.New("a record cannot be read")
 // values decodes the values of one partition.
 type values struct {
 	copier     *Copier
+	reader     *reader // the rows are of its current page
 	target     *tick.Target
 	codec      compress.Codec
 	limit      int
@@ -28,12 +29,13 @@ type values struct {
 	columns    *columns
 }
 
-func (c *Copier) values(t *tick.Target, columns *jsoncolumns.Set) (*values, error) {
+func (c *Copier) values(r *reader, columns *jsoncolumns.Set) (*values, error) {
+	t := r.target
 	codec, err := compress.Parse(t.Config.StorageCompression)
 	if err != nil {
 		return nil, err
 	}
-	v := &values{copier: c, target: t, codec: codec, limit: c.Settings().MaxValueBytes}
+	v := &values{copier: c, reader: r, target: t, codec: codec, limit: c.Settings().MaxValueBytes}
 	if codec == compress.Zstd && c.Dictionaries != nil {
 		v.topic = c.Dictionaries.Topic(t.Ref.Topic, t.TopicID)
 	}
@@ -60,7 +62,7 @@ func (v *values) read(ctx context.Context, row *datafile.Row) error {
 
 // decode puts a record's value in the place of its frame.
 func (v *values) decode(ctx context.Context, row *datafile.Row) error {
-	if v.codec == compress.None || len(row.Value) == 0 {
+	if v.codec == compress.None || len(row.Value) == 0 || v.reader.page.plain {
 		return nil
 	}
 	value, err := v.codec.Decode(v.buf[:0], row.Value, v.limit, v.dictionary)

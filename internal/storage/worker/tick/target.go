@@ -63,6 +63,14 @@ func (t *Target) Living(seg redisstream.Segment, bytes int64) int64 {
 	return bytes - int64(float64(below)/float64(seg.Last-seg.Base+1)*float64(bytes))
 }
 
+// ThroughReferences returns the segments up to the last one that refers to L0 objects.
+func ThroughReferences(segments []redisstream.Segment) []redisstream.Segment {
+	for len(segments) > 0 && segments[len(segments)-1].Referenced <= 0 {
+		segments = segments[:len(segments)-1]
+	}
+	return segments
+}
+
 // Ends tells whether an error ends the tick: nothing more can or may be done in it.
 func Ends(err error) bool {
 	return errors.Is(err, redisstream.ErrFenced) || errors.Is(err, redisstream.ErrLeaseLost) || errors.Is(err, redisstream.ErrUnavailable) ||

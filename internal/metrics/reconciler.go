@@ -1,0 +1,87 @@
+package metrics
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// WorkerShare is the work that this process's storage worker holds.
+type WorkerShare struct {
+	Buckets  int
+	Backlogs []Backlog
+}
+
+// Backlog is what the table lacks of a partition with the shared layout.
+type Backlog struct {
+	Topic                            string
+	Partition                        int32
+	LastReconciled, Offsets, L0Bytes int64
+	Age                              time.Duration
+}
+
+// WatchWorker sets the source of the worker's share, which is called at each scrape.
+func (m *Metrics) WatchWorker(source func() WorkerShare) { m.worker.share.source.Store(&source) }
+
+// shareCollector asks at each scrape, so that no series stays for a topic that has moved to another worker.
+type shareCollector struct {
+	source                                 atomic.Pointer[func() WorkerShare]
+	maxTopics                              int
+	buckets, last, offsets, bytes, seconds *prometheus.Desc
+}
+
+func newShareCollector(m *Metrics, maxTopics int) *shareCollector {
+	describe := func(name, help string, labels ...string) *prometheus.Desc {
+		m.define("gauge", name, help, labels)
+		return prometheus.NewDesc(name, help, labels, nil)
+	}
+	c := &shareCollector{
+		maxTopics: maxTopics,
+		buckets:   describe("korvet_storage_worker_buckets", "Buckets of topics that this process's storage worker holds. All workers together should hold 64."),
+		last:      describe("korvet_storage_last_reconciled_offset", "The last offset of a shared partition that is in its table, or -1. Like the reconciler's other gauges, it is reported by the topic's storage worker and updated at each tick and round.", "topic", "partition"),
+		offsets:   describe("korvet_storage_reconciler_lag_offsets", "Offsets of a shared topic above the last reconciled ones.", "topic"),
+		seconds:   describe("korvet_storage_reconciler_lag_seconds", "Age of a shared topic's oldest unreconciled record, or 0 if there is none.", "topic"),
+		bytes:     describe("korvet_storage_reconciler_l0_bytes", "Bytes of a topic's unreconciled batches in L0 objects.", "topic"),
+	}
+	m.registry.MustRegister(c)
+	return c
+}
+
+// Describe implements prometheus.Collector.
+func (c *shareCollector) Describe(to chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{c.buckets, c.last, c.offsets, c.seconds, c.bytes} {
+		to <- d
+	}
+}
+
+// Collect implements prometheus.Collector. Topics beyond the bound share one series, and have none per partition.
+func (c *shareCollector) Collect(to chan<- prometheus.Metric) {
+	var share WorkerShare
+	if source := c.source.Load(); source != nil {
+		share = (*source)()
+	}
+	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
+		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
+	}
+	gauge(c.buckets, float64(share.Buckets))
+	slices.SortFunc(share.Backlogs, func(a, b Backlog) int { return cmp.Compare(a.Topic, b.Topic) })
+	sums := map[string]Backlog{}
+	for _, b := range share.Backlogs {
+		if _, shown := sums[b.Topic]; shown || len(sums) < c.maxTopics {
+			gauge(c.last, float64(b.LastReconciled), b.Topic, strconv.Itoa(int(b.Partition)))
+		} else {
+			b.Topic = OtherTopics
+		}
+		sum := sums[b.Topic]
+		sums[b.Topic] = Backlog{Offsets: sum.Offsets + b.Offsets, L0Bytes: sum.L0Bytes + b.L0Bytes, Age: max(sum.Age, b.Age)}
+	}
+	for topic, sum := range sums {
+		gauge(c.offsets, float64(sum.Offsets), topic)
+		gauge(c.seconds, sum.Age.Seconds(), topic)
+		gauge(c.bytes, float64(sum.L0Bytes), topic)
+	}
+}

@@ -1,0 +1,31 @@
+package redisstream
+
+import "time"
+
+// Backlog is the part of a partition that its table does not have yet.
+type Backlog struct {
+	LastReconciled int64 // the table's last offset; -1 if it has none
+	Offsets        int64
+	L0Bytes        int64         // of the batches that references point to
+	Age            time.Duration // since the oldest record was appended
+}
+
+// Backlog measures what lies beyond a table that ends at an offset. A segment that is partly reconciled counts in proportion.
+func (g *Glance) Backlog(tableEnd int64) Backlog {
+	from := max(tableEnd, g.LogStart)
+	b := Backlog{LastReconciled: tableEnd - 1, Offsets: max(0, EndOffset(g.LastSeq)-from)}
+	if b.Offsets == 0 {
+		return b
+	}
+	oldest := g.Now
+	if g.Length > 0 {
+		b.L0Bytes, oldest = g.Referenced, min(oldest, g.First.Ms)
+	}
+	for _, seg := range g.From(from) {
+		done := float64(max(0, from-seg.Base)) / float64(seg.Last-seg.Base+1)
+		b.L0Bytes += seg.Referenced - int64(done*float64(seg.Referenced))
+		oldest = min(oldest, seg.FirstMs+uint64(done*float64(seg.LastMs-seg.FirstMs)))
+	}
+	b.Age = time.Duration(g.Now-oldest) * time.Millisecond
+	return b
+}

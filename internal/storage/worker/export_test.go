@@ -26,3 +26,10 @@ func (s *Storage) Sizes(ref partition.Ref) (open int64, sealed map[int64]int64) 
 
 // Attempt runs a tick as Run does.
 func (s *Storage) Attempt(ctx context.Context) { s.attempt(ctx, nil) }
+
+// Advance moves the worker's clock ahead, as if heartbeats had gone on meanwhile.
+func (s *Storage) Advance(d time.Duration) {
+	now, l := s.now, *s.lease.Load()
+	s.now, l.ends = func() time.Time { return now().Add(d) }, l.ends.Add(d)
+	s.lease.Store(&l)
+}

@@ -85,6 +85,7 @@ func (c *Rig) Mortal(commands, operations int, how storetest.How) *Mortal {
 	m.Storage.Gone = func(string) bool { return true }
 	m.Storage.Copier = c.Copier(shard)
 	m.Storage.Copier.Tables = c.TablesOn(m.Store)
+	m.Storage.Copier.Objects = c.ObjectsOn(m.Store)
 	return m
 }
 

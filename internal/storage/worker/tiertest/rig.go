@@ -42,7 +42,7 @@ func New(t *testing.T, args ...string) *Rig {
 func On(r *workertest.Rig, root string, plain objectstore.Store) *Rig {
 	c := &Rig{
 		Rig: r, Root: root, Plain: plain, Events: &Events{}, Copied: &Observer{Failures: map[string]int{}},
-		Set: copying.Settings{RowGroupBytes: 1 << 20, TargetFileBytes: 8 << 20, Threads: 2, MaxValueBytes: 100 << 20},
+		Set: copying.Settings{RowGroupBytes: 1 << 20, TargetFileBytes: 8 << 20, Threads: 2, MaxValueBytes: 100 << 20, SpillBytes: 1 << 30},
 	}
 	c.Tables = &Registry{Root: root}
 	c.Store = storetest.NewCut(plain)
@@ -67,7 +67,7 @@ func Worker(r *workertest.Rig, owner string) *worker.Storage {
 func (c *Rig) Copier(redis *redisstream.Shard) *copying.Copier {
 	return copying.New(copying.Dependencies{
 		Redis: redis, Tables: c.TablesOn(c.Store), Settings: func() copying.Settings { return c.Set }, Observer: c.Copied, Events: c.Events,
-		Log: c.Logger(), Version: "test",
+		Log: c.Logger(), Version: "test", Objects: c.ObjectsOn(c.Store),
 	})
 }
 

@@ -42,6 +42,15 @@ func (p *Part) Add(n int, age time.Duration, bytes int) {
 	p.Do("HSET", p.Keys.State("T"), "last", fmt.Sprintf("%d-%d", ms, p.Next-1))
 }
 
+// AddEntry appends an entry of one field that covers n offsets.
+func (p *Part) AddEntry(n int, age time.Duration, field string, value []byte) {
+	p.Helper()
+	p.Next += int64(n)
+	id := fmt.Sprintf("%d-%d", p.Now()-age.Milliseconds(), p.Next-1)
+	p.Do("XADD", p.Keys.Stream, id, field, string(value))
+	p.Do("HSET", p.Keys.State("T"), "last", id)
+}
+
 // Seal seals the open segment as a roll does.
 func (p *Part) Seal() {
 	p.Helper()

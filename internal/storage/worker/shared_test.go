@@ -1,0 +1,45 @@
+package worker_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/worker/tiertest"
+)
+
+func TestSharedTopicIsSealedWholeAndTakesHalfDueOnesAlong(t *testing.T) {
+	c := tiertest.New(t)
+	tenMinutes := map[string]string{"segment.ms": "600000"}
+	due, half, young := c.Shared("due", 2, tenMinutes), c.Shared("half", 1, tenMinutes), c.Shared("young", 1, tenMinutes)
+	c.AddObject(10, 6*time.Minute, half[0])
+	c.AddObject(10, time.Minute, due[1], young[0])
+	c.Tick()
+	half[0].Places(0, 0, 0)
+
+	c.AddObject(10, 11*time.Minute, due[0])
+	c.Tick()
+	c.Tick()
+	c.Reconciled(due[0], due[1], half[0])
+	backlogs := map[string]redisstream.Backlog{}
+	c.Storage.Backlogs(func(ref partition.Ref, b redisstream.Backlog) { backlogs[ref.Topic] = b })
+	if b := backlogs["half"]; b != (redisstream.Backlog{LastReconciled: 9}) {
+		t.Errorf("a reconciled topic has the backlog %+v", b)
+	}
+	if b := backlogs["young"]; b.LastReconciled != -1 || b.Offsets != 10 || b.L0Bytes == 0 || b.L0Bytes != young[0].View().Referenced || b.Age < time.Minute {
+		t.Errorf("an unreconciled topic has the backlog %+v", b)
+	}
+}
+
+func TestRollOfOneSharedPartitionSealsTheOthers(t *testing.T) {
+	c := tiertest.New(t)
+	parts := c.Shared("t", 2, nil)
+	c.AddObject(10, time.Minute, parts...)
+	c.AddObject(10, 0, parts...)
+	if _, _, err := c.Shard.Roll(t.Context(), parts[0].Keys, redisstream.Claim{TopicID: parts[0].View().TopicID, Fence: 1}, 0); err != nil {
+		t.Fatal(err)
+	}
+	c.Tick()
+	c.Reconciled(parts...)
+}

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )

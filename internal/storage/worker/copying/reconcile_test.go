@@ -48,7 +48,7 @@ func TestEntriesOfAllKindsAreCopiedFromTheLogStart(t *testing.T) {
 	p := c.Shared("t", 1, map[string]string{"storage.compression.type": "gzip"})[0]
 	for range 2 {
 		c.AddObject(5000, time.Hour, p)
-		frame := compress.Gzip.Encode(nil, []byte(tiertest.Value(p, p.Next)), 0, nil)
+		frame := compress.Gzip.Append(nil, []byte(tiertest.Value(p, p.Next)), nil)
 		p.AddEntry(1, time.Hour, "value", frame)
 		raw := tiertest.Batch(p, 7)
 		batch.Stamp(raw, p.Next, 0)

@@ -30,6 +30,7 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/storage/segmentevents"
 	"github.com/korvet-io/korvet/internal/storage/worker"
+	"github.com/korvet-io/korvet/internal/storage/worker/activity"
 	"github.com/korvet-io/korvet/internal/storage/worker/deletion"
 )
 
@@ -44,6 +45,8 @@ type parts struct {
 	shared       *sharedStore // nil without a remote tier
 	dictionaries *dictionary.Registry
 	groups       *coordinator.Coordinator
+	activity     *activity.Reporter
+	publisher    *segmentevents.Publisher
 	deletions    *deletion.Finisher
 	announcer    *segmentevents.Announcer // nil: there is no remote tier, or no storage worker here
 	storage      *worker.Storage          // nil: no storage worker runs in this process
@@ -123,7 +126,7 @@ func (b *Broker) connect(ctx context.Context) (p *parts, err error) {
 func (b *Broker) openServer(p *parts, schema *topicconfig.Schema) {
 	b.openGroups(p)
 	handler := api.New(api.Deps{
-		Logs: p.logs, Tier: p.tiering, Groups: p.groups, Offsets: p.groups, GroupAdmin: p.groups, Configs: p.store, Loggers: loggersOf(b.log), Topics: topics{p.store, p.full}, Cluster: p.store, Epochs: p.logs, Schema: schema,
+		Logs: reportedLogs{p.logs, p.activity}, Tier: p.tiering, Groups: p.groups, Offsets: p.groups, GroupAdmin: p.groups, Configs: p.store, Loggers: loggersOf(b.log), Topics: topics{p.store, p.full}, Cluster: p.store, Epochs: p.logs, Schema: schema,
 		ACLs: p.acls, Quotas: p.quotas,
 		Now: time.Now, Random: rand.Reader, Log: b.log.With(componentKey, "api"), Metrics: b.metrics,
 	}, b.apiSettings())

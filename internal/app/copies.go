@@ -3,6 +3,7 @@ package app
 import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+	"github.com/korvet-io/korvet/internal/storage/l0"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 )
@@ -15,6 +16,7 @@ func (b *Broker) copier(p *parts) *copying.Copier {
 	d := copying.Dependencies{
 		Redis: p.shard, Tables: copying.NewTables(p.tier, p.store, remote.CreateTable), Settings: func() copying.Settings { return b.copySettings(p.inForce.Load()) },
 		Observer: b.metrics, Log: b.log.With(componentKey, "worker"), Dictionaries: p.dictionaries, Version: b.opt.Version, Turns: b.turns,
+		Objects: l0.NewObjects(p.tier.Store, p.tier.NamespaceFolder()),
 	}
 	if p.replicas != nil {
 		d.Replicas, d.Run = p.replicas, b.cfg.Messages.Replicas
@@ -30,6 +32,7 @@ func (b *Broker) copySettings(c *config.Config) copying.Settings {
 	return copying.Settings{
 		RowGroupBytes: int64(r.RowGroupSize), TargetFileBytes: int64(r.FileSize), KeyBloom: r.BloomFilter, Threads: r.CopyThreads,
 		MemoryBytes: int64(c.Memory.Copying), MaxBytesPerSecond: r.CopyMaxBytes, MaxValueBytes: int(c.Broker.MaxBatchDecompressedBytes),
+		SpillBytes: int64(c.Storage.Worker.SpillBytes), SpillDir: c.Storage.Worker.SpillDir,
 		JSON: jsoncolumns.Limits{Columns: r.JSON.Columns, NameBytes: r.JSON.NameBytes},
 	}
 }

@@ -22,6 +22,8 @@ func (b *Broker) announcer(p *parts) *segmentevents.Announcer {
 	return &segmentevents.Announcer{
 		Namespace: b.cfg.Namespace, Partitions: b.cfg.Storage.Remote.LogPartitions, Configs: remoteLogConfigs(), Topics: p.store, Outbox: p.shard,
 		Open:     func(t metadata.Table) segmentevents.Table { return p.tier.Table(t) },
+		Owns:     func(topic string) bool { return p.storage.Owns(topic) },
+		Queued:   p.publisher.Expect,
 		Objects:  p.tier.Store,
 		Observer: b.metrics, Log: b.log.With(componentKey, "worker"), Now: time.Now,
 	}
@@ -31,7 +33,7 @@ func (b *Broker) announcer(p *parts) *segmentevents.Announcer {
 func (b *Broker) publisher(p *parts) *segmentevents.Publisher {
 	self := p.store.Self().ID
 	return &segmentevents.Publisher{
-		Namespace: b.cfg.Namespace, Queues: p.shard, Logs: p.logs, Observer: b.metrics, Log: b.log.With(componentKey, "remote"),
+		Namespace: b.cfg.Namespace, Queues: p.shard, Logs: reportedLogs{p.logs, p.activity}, Observer: b.metrics, Log: b.log.With(componentKey, "remote"),
 		Topic: func() *metadata.Topic { return topicNamed(p.store, segmentevents.Topic) },
 		Leads: func(t *metadata.Topic, partition int32) bool {
 			leader, ok := metadata.Leader(p.store.Nodes(), t.ID, partition)
@@ -46,6 +48,6 @@ func (b *Broker) runRemoteLog(ctx context.Context, p *parts) {
 		b.running.Go(func() { p.announcer.Run(ctx) })
 	}
 	if p.server != nil {
-		b.running.Go(func() { b.publisher(p).Run(ctx) })
+		b.running.Go(func() { p.publisher.Run(ctx) })
 	}
 }

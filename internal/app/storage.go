@@ -9,11 +9,14 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/worker"
+	"github.com/korvet-io/korvet/internal/storage/worker/activity"
 	"github.com/korvet-io/korvet/internal/storage/worker/compaction"
 )
 
 // openStorage makes the storage worker, unless this process is to run none. owner is that of the process's partitions.
 func (b *Broker) openStorage(p *parts, owner string) {
+	p.activity = activity.NewReporter(p.shard, b.cfg.Namespace, owner)
+	p.publisher = b.publisher(p)
 	w := &b.cfg.Storage.Worker
 	if !w.Enabled {
 		return
@@ -30,7 +33,7 @@ func (b *Broker) openStorage(p *parts, owner string) {
 	copier := b.copier(p)
 	d := worker.Dependencies{
 		Topics: p.store, TableList: p.store, Redis: p.shard, Observer: b.metrics, Log: log, Gone: p.owner.isGone, Compactor: compactor,
-		Copier: copier, Absent: p.absent,
+		Copier: copier, Absent: p.absent, Activity: b.activityFeed(p),
 	}
 	if p.tier != nil {
 		d.Provisioner = p.tiering.provisioner
@@ -42,9 +45,10 @@ func (b *Broker) openStorage(p *parts, owner string) {
 		d.Keeper = keeper
 	}
 	p.storage = worker.NewStorage(
-		worker.Settings{Namespace: b.cfg.Namespace, Owner: owner, Tick: w.Tick, Lease: w.Lease, Passes: w.CompactionThreads, HighWater: w.HighWaterPercent},
+		worker.Settings{Namespace: b.cfg.Namespace, Owner: owner, Tick: w.Tick, Lease: w.Lease, Session: w.Session, Passes: w.CompactionThreads, HighWater: w.HighWaterPercent},
 		d,
 	)
+	b.metrics.WatchWorker(p.workerShare)
 }
 
 // workerOwner begins the owner name of a worker without a broker, which sends no heartbeats.
@@ -68,6 +72,7 @@ func (p *parts) full() {
 
 // deleted wakes the storage worker for a partition whose log start DeleteRecords has raised.
 func (p *parts) deleted(ref partition.Ref) {
+	p.activity.Touch(ref)
 	if p.storage != nil {
 		p.storage.Wake(ref)
 	}
@@ -90,6 +95,7 @@ func (b *Broker) runBackground(ctx context.Context, p *parts) {
 	b.running.Go(func() { p.memory.Run(ctx) })
 	b.runRemoteLog(ctx, p)
 	if p.groups != nil {
+		b.running.Go(func() { p.activity.Run(ctx) })
 		b.running.Go(func() { p.dictionaries.Run(ctx) })
 		b.running.Go(func() { p.groups.Run(ctx) })
 	}

@@ -118,6 +118,18 @@ func (p tablesPrinter) describe(list []*inspect.Table) error {
 	return nil
 }
 
+// printReconciled lists the reconciler's progress at the partitions that have used the shared layout.
+func printReconciled(w io.Writer, d *tableDescription) {
+	header := "\nPARTITION\tLAST RECONCILED OFFSET\tLAG\tOLDEST\tL0 BYTES\n"
+	for _, part := range d.Partitions {
+		if l := part.Log; l != nil && l.LastReconciled != nil {
+			age := (time.Duration(l.LagMs) * time.Millisecond).Round(time.Second)
+			fmt.Fprintf(w, "%s%d\t%d\t%d\t%v\t%s\n", header, part.Partition, *l.LastReconciled, l.Lag, age, sizeText(*l.L0Bytes))
+			header = ""
+		}
+	}
+}
+
 // printColumns lists a table's columns and what is left of a backfill.
 func printColumns(w io.Writer, d *tableDescription) {
 	fmt.Fprintln(w, "\nCOLUMN\tTYPE\tJSON FIELD\tROLE")
@@ -145,6 +157,7 @@ func (p tablesPrinter) one(d *tableDescription) error {
 	for _, part := range d.Partitions {
 		fmt.Fprintf(w, "%d\t%d\t%d\t%s\t%s\t%d\t%s\n", part.Partition, part.Files, part.Rows, sizeText(part.Bytes), span(part.First, part.Last), part.End, logCells(part.Log))
 	}
+	printReconciled(w, d)
 	printColumns(w, d)
 	fmt.Fprintln(w, "\nSNAPSHOT\tAT\tOPERATION\tBY\tADDED\tREMOVED\tOFFSETS\t")
 	for _, s := range d.History {

@@ -137,11 +137,14 @@ type Storage struct {
 	Shared           Shared
 }
 
-// Worker is the storage worker. Of all processes that run one, the one that holds the lease works.
+// Worker is the storage worker. The processes that run one share the topics.
 type Worker struct {
-	Enabled bool
-	Tick    time.Duration // between two looks at all partitions
-	Lease   time.Duration // how long the others wait for one that died
+	Enabled    bool
+	Tick       time.Duration // between two looks at all partitions
+	Lease      time.Duration // how long the others wait for one that is stuck
+	Session    time.Duration // how long they wait for one that died
+	SpillDir   string
+	SpillBytes Bytes // of L0 objects in one round of the reconciler
 	// CompactionBytes bounds the memory of all compaction passes for keys.
 	CompactionBytes   Bytes
 	CompactionThreads int // passes at a time

@@ -16,12 +16,13 @@ type worker struct {
 	sealed, dropped, trimmed, freed prometheus.Counter
 	evicted, throttled              prometheus.Counter
 	localBytes                      *prometheus.GaugeVec
+	share                           *shareCollector
 	maxTopics                       int
 }
 
 func newWorker(m *Metrics, maxTopics int) worker {
 	w := worker{
-		up:         m.gauge("korvet_storage_worker_up", "1 while this process holds the storage worker's lease and its last tick succeeded.").WithLabelValues(),
+		up:         m.gauge("korvet_storage_worker_up", "1 while this process holds buckets of topics as a storage worker and its last tick succeeded.").WithLabelValues(),
 		failures:   m.counter("korvet_storage_worker_failures_total", "Failed storage worker operations, which are retried; operation is tick, look (reading partition status) or partition.", "operation"),
 		sealed:     m.counter("korvet_storage_worker_segments_sealed_total", "Open segments that the storage worker sealed; owners seal others as they write.").WithLabelValues(),
 		dropped:    m.counter("korvet_storage_worker_segments_dropped_total", "Sealed segments that were dropped from Redis.").WithLabelValues(),
@@ -31,6 +32,7 @@ func newWorker(m *Metrics, maxTopics int) worker {
 		freed:      m.counter("korvet_storage_worker_bytes_freed_total", "Bytes of Redis's memory that dropped segments and trimmed records had taken.").WithLabelValues(),
 		full:       m.gauge("korvet_storage_worker_redis_full", "1 while Redis is full and retention cannot free memory, so producers are refused.").WithLabelValues(),
 		localBytes: m.gauge("korvet_storage_local_bytes", "Redis memory used by a topic's records. Reported by the active storage worker.", "topic"),
+		share:      newShareCollector(m, maxTopics),
 		maxTopics:  maxTopics,
 	}
 	w.tickSeconds = m.histogram("korvet_storage_worker_tick_seconds", "Duration of a storage worker tick.", seconds).WithLabelValues().(prometheus.Histogram)

@@ -49,3 +49,6 @@ func (w *Worker) Kill9() { w.proc.kill(w.t) }
 
 // Logs returns what the process has written in all its lives.
 func (w *Worker) Logs() string { return w.proc.logs() }
+
+// Pid returns the id of the running process.
+func (w *Worker) Pid() int { return w.proc.pid() }

@@ -113,7 +113,7 @@ func TestIdlePartitionIsReadWhenItMayHaveChanged(t *testing.T) {
 
 func TestIdlePartitionIsSealedCopiedAndDroppedWhenDue(t *testing.T) {
 	s := newScheduled(t)
-	p := s.Tiered("t", map[string]string{"local.retention.ms": "1000"})
+	p := s.Tiered("t", map[string]string{"local.retention.ms": "1000", "segment.ms": "180000"})
 	p.Add(10, time.Minute, 10)
 	s.Tick()
 	p.Places(0, 0, 0)

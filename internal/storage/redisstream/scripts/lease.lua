@@ -61,7 +61,7 @@ end
 local fresh = whole(math.max(tonumber(old.fence or '0') + 1, now)) -- a counter alone would repeat after a failover
 local mine = {}
 new.fence = old.fence
-for b = 1, buckets do
+for b = buckets, 1, -1 do -- bucket 0, whose holder collects L0 objects, is freed last
   if holders[b] == me and surplus > 0 then
     holders[b], surplus = nil, surplus - 1
   elseif not holders[b] and surplus < 0 then

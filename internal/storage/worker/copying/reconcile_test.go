@@ -45,7 +45,7 @@ func TestReconcilerDownloadsEachObjectOnce(t *testing.T) {
 
 func TestEntriesOfAllKindsAreCopiedFromTheLogStart(t *testing.T) {
 	c := tiertest.New(t)
-	p := c.Shared("t", 1, map[string]string{"storage.compression.type": "gzip"})[0]
+	p := c.Shared("t", 1, map[string]string{"storage.compression.type": "gzip", "storage.compression.dictionary.enabled": "false"})[0]
 	for range 2 {
 		c.AddObject(5000, time.Hour, p)
 		frame := compress.Gzip.Append(nil, []byte(tiertest.Value(p, p.Next)), nil)

@@ -196,7 +196,6 @@ func (b *Broker) serve(ctx context.Context) error {
 	b.mu.Unlock()
 	b.runBackground(ctx, p)
 	b.runShared(ctx, p)
-	b.users.Store(newUserStore(p.redis, &b.cfg, b.log.With(componentKey, "metadata")))
 	b.followUsers(ctx, b.users.Load())
 	b.state.set(reasonStarting, "")
 	if p.server == nil {

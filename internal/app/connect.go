@@ -112,6 +112,7 @@ func (b *Broker) connect(ctx context.Context) (p *parts, err error) {
 		return nil, err
 	}
 	b.openLogs(p, options)
+	b.users.Store(newUserStore(p.redis, &b.cfg, b.log.With(componentKey, "metadata")))
 	p.deletions = deletion.New(p.store, p.logs, b.log.With(componentKey, "worker"))
 	p.deletions.AfterTables(p.store, p.objects())
 	b.openAccess(p)
@@ -128,7 +129,7 @@ func (b *Broker) openServer(p *parts, schema *topicconfig.Schema) {
 	handler := api.New(api.Deps{
 		Logs: reportedLogs{p.logs, p.activity}, Tier: p.tiering, Groups: p.groups, Offsets: p.groups, GroupAdmin: p.groups, Configs: p.store, Loggers: loggersOf(b.log), Topics: topics{p.store, p.full}, Cluster: p.store, Epochs: p.logs, Schema: schema,
 		ACLs: p.acls, Quotas: p.quotas,
-		Now: time.Now, Random: rand.Reader, Log: b.log.With(componentKey, "api"), Metrics: b.metrics,
+		Users: b.users.Load(), Now: time.Now, Random: rand.Reader, Log: b.log.With(componentKey, "api"), Metrics: b.metrics,
 	}, b.apiSettings())
 	p.server = server.New(server.Options{
 		Handler: handler, Responses: handler.FetchMemory(), Settings: serverSettings(&b.cfg), Log: b.log.With(componentKey, "server"), Metrics: b.metrics, Now: time.Now,

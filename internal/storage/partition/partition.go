@@ -101,7 +101,7 @@ func (p *Partition) tick() (busy bool) {
 	p.queue.expireWaiting(now, &fx)
 	p.advance(now, &fx)
 	unreplicated := p.checkReplication(&fx)
-	busy = !p.queue.idle() || p.leader.phase == fencing || p.leader.needsTerm(false) || p.roller.busy ||
+	busy = !p.queue.idle() && !p.queue.onlyUploading() || p.leader.phase == fencing || p.leader.needsTerm(false) || p.roller.busy ||
 		p.replication.hasWaiters() || unreplicated
 	p.mu.Unlock()
 	p.run(&fx)

@@ -43,6 +43,11 @@ func (w *pending) uploadError() error {
 	return w.upload.err
 }
 
+// onlyUploading reports that nothing can happen until a PUT ends, so the queue needs no ticks meanwhile.
+func (q *appendQueue) onlyUploading() bool {
+	return q.inFlight == nil && q.unresolved == nil && len(q.waiting) > 0 && q.waiting[0].uploading()
+}
+
 // startUpload sends a waiting batch to L0.
 func (p *Partition) startUpload(w *pending, now time.Duration, fx *effects) {
 	*w.upload = upload{}

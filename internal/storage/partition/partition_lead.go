@@ -51,7 +51,7 @@ func (p *Partition) onFenced(t *takeover) {
 		p.restoreLocked(t.stored, end)
 		storedHigh = t.stored.high
 	}
-	if !t.successive {
+	if !t.successive && !t.intact {
 		p.replication.fail(fmt.Errorf("%w: another broker led meanwhile", ErrNotEnoughReplicasAfter), &fx)
 	}
 	p.resolve(t.successive, &fx)

@@ -32,6 +32,7 @@ type takeover struct {
 
 	result     redisstream.Fenced
 	successive bool         // the previous term was this process's, on the same server
+	intact     bool         // the previous term was this process's, and its whole log is here, as after a slot migration
 	stored     *storedState // nil if the state in memory is still valid
 }
 
@@ -108,6 +109,7 @@ func (t *takeover) accept(f redisstream.Fenced) {
 	}
 	p := t.partition
 	p.mu.Lock()
+	t.intact = f.WasMine && f.Replaced == p.leader.term.token && !f.Alarm && !f.Restored && redisstream.EndOffset(f.LastSeq) == p.log.leo
 	sameServer, successive := p.leader.acceptToken(t.request.Token, t.conn.Identity(), f)
 	p.queue.decide(f.Landed, sameServer, successive)
 	valid := successive && p.log.known && !f.Alarm

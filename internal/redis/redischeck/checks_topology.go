@@ -26,7 +26,7 @@ func waitAOF(f Facts, _ Use) []Finding {
 	switch version := f.Info["redis_version"]; {
 	case !f.WaitAOF:
 		return nil
-	case older(version, 7, 2):
+	case older(version, 7, 2, 0):
 		found.Seen, found.Cure = "Redis "+version+" has no WAITAOF", "use Redis 7.2 or later, or appendfsync always in place of the setting"
 	case f.Info["aof_enabled"] == "0":
 		found.Seen, found.Settings = "it has no AOF", []string{"appendonly yes"}

@@ -239,3 +239,19 @@ func TestTheCacheIsBounded(t *testing.T) {
 		t.Errorf("%d are kept", len(c.known))
 	}
 }
+
+func TestClockIDsAreNotReusedAfterRedisLosesADictionary(t *testing.T) {
+	var ids []uint32
+	for i := range time.Duration(2) {
+		r := newRig(t, newStore())
+		r.ClockIDs, r.now = true, r.now.Add(i*time.Second)
+		topic := r.Topic("t", "01")
+		r.look(topic)
+		r.sample(topic, event)
+		r.look(topic)
+		ids = append(ids, topic.Current(r.store.identity).ID())
+	}
+	if ids[1] <= ids[0] {
+		t.Errorf("ids %v", ids)
+	}
+}

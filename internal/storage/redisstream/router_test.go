@@ -1,0 +1,51 @@
+package redisstream
+
+import (
+	"log/slog"
+	"testing"
+
+	"github.com/korvet-io/korvet/internal/redis/redistest"
+)
+
+func TestMigratingSlotsAndDeadShardsAffectOnlyTheirPartitions(t *testing.T) {
+	t.Parallel()
+	cluster := redistest.StartShards(t, redistest.Spec{Shards: 2})
+	added := cluster.AddShard()
+	o := testOptions(t, cluster.Servers()[0])
+	o.Cluster, o.Seeds = true, []string{o.Address}
+	s := Open(o, slog.New(slog.DiscardHandler))
+	defer s.Close()
+	var keys []Keys
+	for i := range int32(8) {
+		k := NewKeys("korvet", "t", i)
+		cluster.Primary(k.Stream).Do("XADD", k.Stream, ID{1, uint64(i)}.String(), "value", "v")
+		keys = append(keys, k)
+	}
+	check := func(when string, firstFails bool) {
+		t.Helper()
+		leaders := must(s.Leaders(t.Context(), keys))
+		for i, g := range must(s.Glances(t.Context(), keys)) {
+			if fails := i == 0 && firstFails; (g.Err != nil) != fails || leaders[i].Unknown != fails || !fails && g.First.Seq != uint64(i) {
+				t.Errorf("%s, partition %d: first entry %v, error %v, leader %+v", when, i, g.First, g.Err, leaders[i])
+			}
+		}
+	}
+	check("at first", false)
+	moved := keys[0].Stream
+	all, own, other := s.Identity(), s.IdentityOf(moved), s.IdentityOf(keys[1].Stream)
+
+	migration := cluster.BeginMigration(moved, added)
+	migration.MoveKey(moved)
+	check("during a migration", true)
+	if v, err := s.Look(t.Context(), keys[0]); err == nil {
+		t.Errorf("a migrating partition reads as %+v", v)
+	}
+	migration.Finish()
+	redistest.Eventually(t, "the slot to be followed", func() bool { _, err := s.Look(t.Context(), keys[0]); return err == nil })
+	check("after it", false)
+	if s.ShardOf(moved) != added.Addr() || len(s.Shards()) != 3 || s.Identity() == all || s.IdentityOf(moved) == own || s.IdentityOf(keys[1].Stream) != other {
+		t.Errorf("the partition is on %s of %v, or the wrong identities changed", s.ShardOf(moved), s.Shards())
+	}
+	added.Kill()
+	check("with a dead shard", true)
+}

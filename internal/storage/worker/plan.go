@@ -18,7 +18,7 @@ func rollDue(t *tick.Target, openBytes int64) bool {
 		return false
 	}
 	old := c.SegmentMs >= 0 && g.Now >= g.First.Ms+uint64(c.SegmentMs)
-	return old || c.SegmentBytes >= 0 && openBytes >= c.SegmentBytes
+	return old || c.SegmentBytes >= 0 && openBytes+g.Referenced >= c.SegmentBytes
 }
 
 // expired tells where the log is to start by time: at start, or, when a segment holds records on both sides of the cutoff,
@@ -50,12 +50,12 @@ func oversize(t *tick.Target, z *size) (start int64, excess int64, number int64)
 	if !t.Config.Delete || limit < 0 {
 		return start, 0, -1
 	}
-	rest, segments := z.open, untiered(t) // what the remote tier has, too, is the keeper's to weigh
+	rest, segments := z.open+g.Referenced, untiered(t) // what the remote tier has, too, is the keeper's to weigh
 	for _, seg := range segments {
-		rest += t.Living(seg, z.sealed[seg.Number])
+		rest += t.Living(seg, z.sealed[seg.Number]+seg.Referenced)
 	}
 	for _, seg := range segments {
-		bytes := t.Living(seg, z.sealed[seg.Number])
+		bytes := t.Living(seg, z.sealed[seg.Number]+seg.Referenced)
 		if rest-bytes < limit {
 			if !huge(t, bytes) {
 				return start, 0, -1

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
@@ -121,7 +122,7 @@ func (s *Storage) retained(ctx context.Context, t *tick.Target, z *size) (start 
 			return 0, err
 		}
 	}
-	if limit := t.Config.RetentionBytes; limit >= 0 && t.Config.Delete && z.total() > limit/2 {
+	if limit := t.Config.RetentionBytes; limit >= 0 && t.Config.Delete && (z.total() > limit/2 || t.Glance.Layout == record.SharedLayout) {
 		if err := s.exactly(ctx, t); err != nil { // an estimate may be wrong by half
 			return 0, err
 		}
@@ -163,6 +164,9 @@ func (s *Storage) bySize(ctx context.Context, t *tick.Target, z *size) (int64, e
 	start, excess, number := oversize(t, z)
 	if start > t.Glance.LogStart || float64(excess) <= slack*float64(t.Config.RetentionBytes) {
 		return start, nil
+	}
+	if t.Glance.Layout != record.RecordLayout {
+		return s.offsetAfterBytes(ctx, t, number, excess)
 	}
 	first, entries := extent(t, number)
 	weights, err := s.Redis.Weigh(ctx, []string{streamOf(t, number)}, int(min(excess/nodeBytes+1, math.MaxInt32)))
@@ -207,6 +211,9 @@ func (s *Storage) trim(ctx context.Context, t *tick.Target, z *size, number int6
 	_, entries := extent(t, number)
 	mean := max(1, weights[0]/max(1, entries))
 	head := redisstream.Head{Segment: number, Start: t.Glance.LogStart, Keep: keep, Step: redisstream.TrimStep(mean)}
+	if number >= 0 && t.Glance.Layout != record.RecordLayout {
+		head.Step = min(head.Step, batchTrimStep)
+	}
 	for {
 		if err := s.hold(ctx); err != nil {
 			return more, err

@@ -40,6 +40,7 @@ type Redis interface {
 	DropCopy(ctx context.Context, keys redisstream.Keys, c redisstream.Claim) error
 	DropSegment(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, seg redisstream.Segment) (bool, error)
 	TrimHead(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, h redisstream.Head) (int64, redisstream.ID, error)
+	redisstream.PageReader
 	FirstAt(ctx context.Context, stream string, ms uint64) (redisstream.ID, bool, error)
 	Seek(ctx context.Context, stream string, offset int64) (redisstream.ID, bool, error)
 	Weigh(ctx context.Context, streams []string, nodes int) ([]int64, error)

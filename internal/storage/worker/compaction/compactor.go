@@ -137,13 +137,9 @@ func (p *pass) rewriteStream(ctx context.Context, number int64) (freed int64, er
 	if err != nil {
 		return 0, err
 	}
-	used, limit, err := p.shard.MemoryOf(ctx, p.shard.ShardOf(p.redis.Keys.Stream))
-	if err != nil {
-		return 0, err
-	}
 	percent, _ := strconv.ParseInt(p.holes[number], 10, 64)
-	if need := before / 100 * percent; limit > 0 && need > max(limit-used, smallCopy) {
-		return 0, errNoRoom
+	if err := p.checkRoom(ctx, before/100*percent); err != nil {
+		return 0, err
 	}
 	for range rewriteTries {
 		if _, err = p.redis.Rewrite(ctx, number); !errors.Is(err, redisstream.ErrChanged) {
@@ -167,4 +163,13 @@ func (p *pass) weigh(ctx context.Context, number int64) (int64, error) {
 		return 0, err
 	}
 	return weights[0], nil
+}
+
+// checkRoom returns errNoRoom unless Redis can hold a copy of so many bytes.
+func (p *pass) checkRoom(ctx context.Context, need int64) error {
+	used, limit, err := p.shard.MemoryOf(ctx, p.shard.ShardOf(p.redis.Keys.Stream))
+	if err == nil && limit > 0 && need > max(limit-used, smallCopy) {
+		return errNoRoom
+	}
+	return err
 }

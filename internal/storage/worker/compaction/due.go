@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
@@ -31,7 +32,7 @@ func newState(t *tick.Target) state {
 	switch {
 	case g.Clean.To < g.LogStart: // all of the clean part was trimmed
 		s.kept = 0
-	case len(g.Segments) == 0: // some of it may have been
+	case len(g.Segments) == 0 && g.Layout == record.RecordLayout: // some of it may have been
 		s.kept = max(0, g.Length-(s.end-s.clean))
 	}
 	// The newest append is left alone, whole: a fence must find it. Its records share their ms, with others maybe.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/replicas"
 )
@@ -34,6 +35,10 @@ type pass struct {
 	kept    int64
 	largest redisstream.Stamp // of the records kept
 	removed int64
+
+	replaced []replacement           // of the stream that is walked, not yet in its copy
+	copy     *redisstream.StreamCopy // nil unless a batch of that stream was replaced
+	err      error                   // an entry could not be decoded
 }
 
 // plan finds out whether a pass is due, and up to where.
@@ -68,7 +73,7 @@ func (p *pass) firstSince(ctx context.Context, ms uint64) (offset int64, at uint
 			continue
 		}
 		w := redisstream.Scanner{Next: p.state.clean, End: p.state.end, PageBytes: 1 << 10, Take: func(e *redisstream.Entry) bool {
-			offset, at = e.Record.Offset, e.ID.Ms
+			offset, at = max(e.FirstOffset, p.state.clean), e.ID.Ms
 			return false
 		}}
 		if err := p.scan(ctx, part.number, redisstream.ID{Ms: ms}, &w); err != nil || w.Stopped {
@@ -126,21 +131,25 @@ func (p *pass) mapKeys(ctx context.Context) error {
 	p.newest = newNewest(p.to-p.state.clean, p.memory)
 	var part stretch
 	w := redisstream.Scanner{Next: p.state.clean, End: p.to}
-	w.Take = func(e *redisstream.Entry) bool {
+	var ms uint64
+	early := p.view.Layout == record.RecordLayout // otherwise a record's id may be that of a whole batch
+	put := func(r *record.Record) bool {
 		p.scanned++
-		if e.Record.Key == nil {
-			p.gone = append(p.gone, e.ID)
-			return true
+		obsolete, ok := redisstream.ID{Ms: ms, Seq: uint64(r.Offset)}, true
+		if r.Key != nil {
+			obsolete, ok = p.newest.put(r.Key, obsolete)
 		}
-		old, ok := p.newest.put(e.Record.Key, e.ID)
 		if !ok {
-			p.to, p.toMs = e.Record.Offset, e.ID.Ms
-			return false
+			p.to, p.toMs = r.Offset, ms
+		} else if early && obsolete != (redisstream.ID{}) && int64(obsolete.Seq) >= part.base { // the others go with the sweep
+			p.gone = append(p.gone, obsolete)
 		}
-		if old != (redisstream.ID{}) && int64(old.Seq) >= part.base { // those of other streams go with the sweep
-			p.gone = append(p.gone, old)
-		}
-		return true
+		return ok
+	}
+	w.Take = func(e *redisstream.Entry) (all bool) {
+		ms = e.ID.Ms
+		all, p.err = e.EachRecord(w.Next, put)
+		return all
 	}
 	for _, part = range p.parts() {
 		if part.last < p.state.clean || w.Stopped {
@@ -153,13 +162,21 @@ func (p *pass) mapKeys(ctx context.Context) error {
 	return nil
 }
 
+// checkServer refuses to remove records after a failover.
+func (p *pass) checkServer() error {
+	if p.replicas != nil && p.shard.Identity() != p.identity { // what its replicas have is not known
+		return fmt.Errorf("%w: redis is another one now", redisstream.ErrReplicasBehind)
+	}
+	return nil
+}
+
 // remove takes what is gone out of a stream.
 func (p *pass) remove(ctx context.Context, number int64) error {
 	if len(p.gone) == 0 {
 		return nil
 	}
-	if p.replicas != nil && p.shard.Identity() != p.identity { // what its replicas have is not known
-		return fmt.Errorf("%w: redis is another one now", redisstream.ErrReplicasBehind)
+	if err := p.checkServer(); err != nil {
+		return err
 	}
 	before, known := p.thinned[number]
 	if !known {
@@ -184,15 +201,19 @@ func (p *pass) remove(ctx context.Context, number int64) error {
 func (p *pass) sweep(ctx context.Context, part stretch) error {
 	w := redisstream.Scanner{Next: p.state.start, End: p.to}
 	w.Take = func(e *redisstream.Entry) bool {
-		if p.keeps(e) {
-			p.keep(e)
-		} else {
+		if e.Kind != redisstream.RecordEntry {
+			return p.sweepBatch(e)
+		}
+		if !p.sweepRecord(&e.Record) {
 			p.gone = append(p.gone, e.ID)
 		}
 		return true
 	}
 	if err := p.scan(ctx, part.number, redisstream.ID{}, &w); err != nil {
 		return err
+	}
+	if p.copy != nil {
+		return p.finishCopy(ctx, part.number)
 	}
 	before, thinned := p.view.Clean.Dense[part.number] // maybe by a pass that did not come to its end
 	if !thinned {
@@ -224,22 +245,26 @@ func (p *pass) settle(ctx context.Context, number int64, before redisstream.Dens
 	return err
 }
 
-// keep counts a record that stays.
-func (p *pass) keep(e *redisstream.Entry) {
-	p.kept++
-	if p.largest.Offset < 0 || e.Record.Timestamp > p.largest.Ms {
-		p.largest.Ms, p.largest.Offset = e.Record.Timestamp, e.Record.Offset
+// sweepRecord reports whether a record stays, and counts it if so.
+func (p *pass) sweepRecord(r *record.Record) bool {
+	if !p.keeps(r) {
+		return false
 	}
+	p.kept++
+	if p.largest.Offset < 0 || r.Timestamp > p.largest.Ms {
+		p.largest.Ms, p.largest.Offset = r.Timestamp, r.Offset
+	}
+	return true
 }
 
 // keeps tells whether a record stays, and counts tombstones that do.
-func (p *pass) keeps(e *redisstream.Entry) bool {
+func (p *pass) keeps(r *record.Record) bool {
 	p.scanned++
-	offset := e.Record.Offset
-	if e.Record.Key == nil || p.newest.supersedes(e.Record.Key, offset) {
+	offset := r.Offset
+	if r.Key == nil || p.newest.supersedes(r.Key, offset) {
 		return false
 	}
-	if e.Record.Value != nil {
+	if r.Value != nil {
 		return true
 	}
 	i := slices.IndexFunc(p.stones, func(t redisstream.Tombstones) bool { return offset < t.To })

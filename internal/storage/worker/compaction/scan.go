@@ -1,6 +1,7 @@
 package compaction
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -33,10 +34,13 @@ func (p *pass) scan(ctx context.Context, number int64, from redisstream.ID, s *r
 	s.Open(p.redis.Stream(number), from)
 	for {
 		more, err := s.Read(ctx, p.shard)
-		if err != nil {
+		if err = cmp.Or(err, p.err); err != nil {
 			return fmt.Errorf("scan stream: %w", err)
 		}
-		if err := p.remove(ctx, number); err != nil || !more {
+		if err := p.remove(ctx, number); err != nil {
+			return err
+		}
+		if err := p.replace(ctx, number); err != nil || !more {
 			return err
 		}
 	}

@@ -1,0 +1,31 @@
+package worker
+
+import (
+	"context"
+	"slices"
+
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/worker/tick"
+)
+
+// batchTrimStep bounds a trim step in a sealed segment that may hold batches, whose number the registry does not record.
+const batchTrimStep = 16
+
+// offsetAfterBytes returns the offset after the oldest entries of a stream that use at most so much memory. It reads them,
+// because an entry may hold any number of offsets. Streams with references are only dropped whole.
+func (s *Storage) offsetAfterBytes(ctx context.Context, t *tick.Target, number, bytes int64) (int64, error) {
+	hasReferences := func(seg redisstream.Segment) bool { return seg.Number == number && seg.Referenced > 0 }
+	if number < 0 && t.Glance.Referenced > 0 || slices.ContainsFunc(t.Glance.Segments, hasReferences) {
+		return t.Glance.LogStart, nil
+	}
+	from, found, err := s.Redis.Seek(ctx, streamOf(t, number), t.Glance.LogStart)
+	scan := redisstream.Scanner{Keys: t.Keys, Next: t.Glance.LogStart, End: t.End(), Take: func(e *redisstream.Entry) bool {
+		bytes -= int64(e.Size + e.Size/4) // Redis's allocator rounds up by at most a quarter
+		return bytes >= 0
+	}}
+	scan.Open(streamOf(t, number), from)
+	for more := found; more && err == nil; {
+		more, err = scan.Read(ctx, s.Redis)
+	}
+	return scan.Next, err
+}

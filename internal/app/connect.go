@@ -101,6 +101,9 @@ func (b *Broker) connect(ctx context.Context) (p *parts, err error) {
 	if p.store, err = metadata.Open(ctx, p.redis, b.metadataOptions(schema)); err != nil {
 		return nil, fmt.Errorf("open metadata: %w", err)
 	}
+	if err = b.checkDefaultLayouts(ctx, p.store); err != nil {
+		return nil, err
+	}
 	if err = b.checkMessages(ctx, p.store.ID()); err != nil {
 		return nil, messagesError(err)
 	}

@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -81,7 +82,9 @@ func (p *parts) deleted(ref partition.Ref) {
 // runBackground runs what works beside the listener until ctx ends.
 func (b *Broker) runBackground(ctx context.Context, p *parts) {
 	b.running.Go(func() {
-		if err := p.store.Run(ctx); err != nil {
+		if err := p.store.Run(ctx); errors.Is(err, metadata.ErrNewerFormat) {
+			b.fail(err)
+		} else if err != nil {
 			b.fail(fmt.Errorf("this broker ends: another one was started with the same korvet.broker.id: %w", err))
 		}
 	})

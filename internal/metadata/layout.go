@@ -12,9 +12,6 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
-// layoutFormat is the version of the keys' layout. A broker refuses a namespace with a newer one.
-const layoutFormat = 1
-
 // Claim makes a namespace of a Redis this cluster's, unless it is already, and returns the id of the cluster that has it.
 // It writes only into a namespace without any key. The error names the key that is in the way, and the cure.
 func Claim(ctx context.Context, client rueidis.Client, namespace, clusterID, createdBy string) (string, error) {
@@ -51,7 +48,7 @@ func claim(ctx context.Context, client rueidis.Client, namespace, clusterID, cre
 	if kind != "none" && kind != "hash" {
 		return "", false, foreign(namespace, key, "is a "+kind)
 	}
-	answer, err := newScripts().layout.Exec(ctx, client, []string{key}, []string{strconv.Itoa(layoutFormat), clusterID, createdBy, mark}).AsStrSlice()
+	answer, err := newScripts().layout.Exec(ctx, client, []string{key}, []string{strconv.Itoa(NewestFormat), clusterID, createdBy, mark}).AsStrSlice()
 	if err != nil {
 		return "", false, fmt.Errorf("claim layout marker %s: %w: %w", key, ErrUnavailable, err)
 	}
@@ -59,8 +56,8 @@ func claim(ctx context.Context, client rueidis.Client, namespace, clusterID, cre
 	if err != nil || answer[1] == "" {
 		return "", false, foreign(namespace, key, "has no layout format and cluster id")
 	}
-	if format > layoutFormat {
-		return "", false, fmt.Errorf("check layout marker %s: its format %d is newer than %d, the newest that this version knows: run the version that wrote it, or choose another korvet.namespace", key, format, layoutFormat)
+	if err := checkFormat(namespace, format); err != nil {
+		return "", false, err
 	}
 	return answer[1], answer[2] == "1", nil
 }

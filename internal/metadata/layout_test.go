@@ -20,7 +20,7 @@ func TestNamespaceOfAnotherKindStopsTheStart(t *testing.T) {
 		{"the product's streams", []string{"XADD", "korvet:storage:local:orders:0", "*", "value", "x"}, []string{"korvet:storage:local:orders:0", "choose another korvet.namespace"}},
 		{"a marker that is no hash", []string{"SET", "korvet:meta", "x"}, []string{"korvet:meta is a string"}},
 		{"a marker without format", []string{"HSET", "korvet:meta", "a", "b"}, []string{"korvet:meta has no layout format"}},
-		{"a newer layout", []string{"HSET", "korvet:meta", "format", "2", "cluster_id", "c"}, []string{"korvet:meta", "format 2 is newer than 1"}},
+		{"a newer layout", []string{"HSET", "korvet:meta", "format", "3", "cluster_id", "c"}, []string{"korvet:meta", "format 3 is newer than 2"}},
 	} {
 		redis.Do("FLUSHALL")
 		redis.Do(c.setup...)

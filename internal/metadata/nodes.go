@@ -52,7 +52,8 @@ func (s *Store) newBootID(ctx context.Context, nowMs int64, running uuid.UUID) (
 }
 
 // Run sends heartbeats until ctx ends, which it returns nothing for, or until a newer broker runs under this id:
-// ErrSuperseded, with that broker in its text. Failed heartbeats are logged when they begin and when they end.
+// ErrSuperseded, with that broker in its text. ErrNewerFormat ends it too.
+// Failed heartbeats are logged when they begin and when they end.
 func (s *Store) Run(ctx context.Context) error {
 	tick := time.NewTicker(s.opt.Heartbeat)
 	defer tick.Stop()
@@ -64,7 +65,7 @@ func (s *Store) Run(ctx context.Context) error {
 		}
 		err := s.Heartbeat(ctx)
 		switch {
-		case errors.Is(err, ErrSuperseded):
+		case errors.Is(err, ErrSuperseded), errors.Is(err, ErrNewerFormat):
 			return err
 		case ctx.Err() != nil:
 			return nil
@@ -100,18 +101,10 @@ func (s *Store) Heartbeat(ctx context.Context) error {
 	return err
 }
 
-// mark sees that the namespace is marked as this cluster's. Redis may have lost everything under running brokers: what they
-// store from then on, in a namespace without a marker, would keep them from being started again.
-func (s *Store) mark(ctx context.Context) error {
-	_, err := s.run(ctx, s.scripts.layout, metaKey(s.opt.Namespace), strconv.Itoa(layoutFormat), s.clusterID, s.opt.CreatedBy)
-	if err != nil {
-		return fmt.Errorf("mark namespace: %w", err)
-	}
-	return nil
-}
-
 func (s *Store) beat(ctx context.Context) error {
-	me, err := json.Marshal(s.self)
+	self := s.self
+	self.Format, self.MaxFormat = s.Format(), NewestFormat
+	me, err := json.Marshal(self)
 	if err != nil {
 		return fmt.Errorf("encode broker: %w", err)
 	}

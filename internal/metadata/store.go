@@ -54,6 +54,7 @@ type Store struct {
 	self       Node
 	healthy    atomic.Bool // the last heartbeat succeeded
 	superseded atomic.Bool
+	format     atomic.Int32
 	resigned   atomic.Bool
 
 	snap    atomic.Pointer[snapshot]

@@ -36,6 +36,9 @@ type Node struct {
 	Host   string    `json:"host"`
 	Port   int32     `json:"port"`
 	SeenMs int64     `json:"seen"` // ms in Redis's time
+	// Format is the storage format that the broker uses, MaxFormat the newest that it supports. Version 0.1.0 sends neither.
+	Format    int `json:"format,omitempty"`
+	MaxFormat int `json:"max_format,omitempty"`
 	// Listeners are the additional listeners by name. Host and Port belong to the default one.
 	Listeners map[string]Endpoint `json:"listeners,omitempty"`
 }

@@ -1,0 +1,131 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+// Upgraded is the result of Upgrade.
+type Upgraded struct {
+	From   int  `json:"from"`
+	To     int  `json:"to"`
+	DryRun bool `json:"dry_run"`
+}
+
+// upgradePoll is how often Upgrade checks whether the brokers have noticed the new format.
+const upgradePoll = 100 * time.Millisecond
+
+// upgrade holds the connections of one Upgrade.
+type upgrade struct {
+	cfg            *config.Config
+	meta, messages rueidis.Client
+}
+
+// Upgrade raises the storage format in both Redis servers, unless a broker or worker is too old, and waits until all
+// brokers use it. It may be repeated.
+func Upgrade(ctx context.Context, c *config.Config, dryRun bool) (result Upgraded, err error) {
+	u := upgrade{cfg: c}
+	if u.meta, err = metadataClient(c.Redis); err != nil {
+		return result, err
+	}
+	defer u.meta.Close()
+	if u.messages, err = metadataClient(c.Messages); err != nil {
+		return result, err
+	}
+	defer u.messages.Close()
+	marker, err := u.readMarkers(ctx)
+	if err != nil {
+		return result, err
+	}
+	result = Upgraded{From: marker.Format, To: metadata.NewestFormat, DryRun: dryRun}
+	if _, err := u.checkProcesses(ctx); err != nil || dryRun {
+		return result, err
+	}
+	for _, client := range []rueidis.Client{u.messages, u.meta} { // brokers act on the latter
+		if err := metadata.RaiseFormat(ctx, client, c.Namespace, marker.ClusterID); err != nil {
+			return result, err
+		}
+	}
+	if err := u.awaitBrokers(ctx); err != nil {
+		return result, fmt.Errorf("the storage format is %d now, but: %w", result.To, err)
+	}
+	return result, nil
+}
+
+// readMarkers returns the cluster's id and the lower of the two servers' formats.
+func (u *upgrade) readMarkers(ctx context.Context) (metadata.Marker, error) {
+	marker, err := metadata.ReadMarker(ctx, u.meta, u.cfg.Namespace)
+	if err != nil {
+		return marker, err
+	}
+	other, err := metadata.ReadMarker(ctx, u.messages, u.cfg.Namespace)
+	if err == nil && other.ClusterID != marker.ClusterID {
+		err = fmt.Errorf("the Redis for messages belongs to cluster %s, not to %s", other.ClusterID, marker.ClusterID)
+	}
+	marker.Format = min(marker.Format, other.Format)
+	return marker, err
+}
+
+// checkProcesses names every live broker and worker that does not support the newest format.
+func (u *upgrade) checkProcesses(ctx context.Context) (metadata.Brokers, error) {
+	brokers, err := metadata.ReadBrokers(ctx, u.meta, u.cfg.Namespace, u.cfg.Broker.StaleAfter)
+	if err != nil {
+		return brokers, err
+	}
+	leases, err := u.messages.Do(ctx, u.messages.B().Hgetall().Key(u.cfg.Namespace+":storage:worker").Build()).AsStrMap()
+	if err != nil {
+		return brokers, fmt.Errorf("list workers: %w", err)
+	}
+	for _, n := range brokers.Live {
+		if n.MaxFormat < metadata.NewestFormat {
+			err = errors.Join(err, fmt.Errorf("broker %d at %s:%d does not support storage format %d: update or stop it", n.ID, n.Host, n.Port, metadata.NewestFormat))
+		}
+	}
+	for _, w := range redisstream.ParseWorkers(leases) {
+		if left := w.UntilMs - brokers.NowMs; w.Buckets < 0 && left > 0 {
+			err = errors.Join(err, fmt.Errorf("worker %s does not support storage format %d: update or stop it (if it has died, its lease ends in %d s)", w.Owner, metadata.NewestFormat, left/1000+1))
+		}
+	}
+	return brokers, err
+}
+
+// awaitBrokers waits until every live broker uses the newest format. Old brokers that are silent are superseded: if one
+// woke up, it would be given partitions that it cannot open.
+func (u *upgrade) awaitBrokers(ctx context.Context) error {
+	for {
+		brokers, err := u.checkProcesses(ctx)
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(brokers.Live, func(n metadata.Node) bool { return n.Format < metadata.NewestFormat }) {
+			time.Sleep(upgradePoll) // the next check fails once ctx has ended
+			continue
+		}
+		for _, n := range brokers.Silent {
+			if n.MaxFormat < metadata.NewestFormat {
+				err = errors.Join(err, metadata.Supersede(ctx, u.meta, u.cfg.Namespace, n))
+			}
+		}
+		return err
+	}
+}
+
+// checkDefaultLayouts refuses to start with a default layout that the installation's format does not support.
+func (b *Broker) checkDefaultLayouts(ctx context.Context, store *metadata.Store) error {
+	for name, layout := range b.cfg.DefaultLayouts {
+		if store.Format() < metadata.LayoutsFormat {
+			return errors.Join(fmt.Errorf("%s=%s cannot be set yet: %s", name, layout, topicconfig.UpgradeNeeded), store.Leave(ctx))
+		}
+	}
+	return nil
+}

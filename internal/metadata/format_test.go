@@ -1,0 +1,40 @@
+package metadata
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/redis/redistest"
+)
+
+func TestHeartbeatsFollowTheFormat(t *testing.T) {
+	redis := redistest.Start(t)
+	redis.Do("HSET", "korvet:meta", "format", "1", "cluster_id", "c")
+	opt := options(t, 1)
+	opt.Heartbeat = time.Millisecond
+	s, err := Open(t.Context(), redis.Client(), opt)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range []struct {
+		command []string
+		want    int
+	}{
+		{[]string{"DEL", "korvet:meta"}, 1}, // losing the marker is no upgrade
+		{[]string{"HSET", "korvet:meta", "format", "2"}, 2},
+		{[]string{"HSET", "korvet:meta", "format", "1"}, 2}, // a failover lost the upgrade
+	} {
+		redis.Do(step.command...)
+		beat := s.Heartbeat(t.Context())
+		marker, err := ReadMarker(t.Context(), redis.Client(), "korvet")
+		_, refused := opt.Schema.Create("t", map[string]string{"storage.layout": "batch"})
+		if beat != nil || err != nil || marker.Format != step.want || (refused == nil) != (step.want == 2) {
+			t.Errorf("after %v: marker %+v, errors %v, %v; batch layout: %v", step.command, marker, beat, err, refused)
+		}
+	}
+	redis.Do("HSET", "korvet:meta", "format", "3")
+	if err := s.Run(t.Context()); !errors.Is(err, ErrNewerFormat) {
+		t.Errorf("heartbeats ended with %v, want ErrNewerFormat", err)
+	}
+}

@@ -34,7 +34,11 @@ func TestToolsPrintWhatTheScriptsSay(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got := play(t, tools, broker.Addr, string(raw))
+			addr := broker.Addr
+			if filepath.Base(path) == "acls.txt" {
+				addr = harness.Start(t, harness.Options{Args: []string{"--korvet.broker.acl.enabled=true", "--korvet.broker.super-users=User:ANONYMOUS"}}).Addr
+			}
+			got := play(t, tools, addr, string(raw))
 			if *update {
 				if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
 					t.Fatal(err)

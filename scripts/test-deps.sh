@@ -13,8 +13,4 @@ need kcat kcat
 test/clients/install.sh >/dev/null
 for system in kafka spark rsyslog; do test/ecosystem/install.sh "$system" >/dev/null; done
 test/readers/install.sh engines >/dev/null
-need promtool promtool
-# Debian has no Helm. Without it, the chart's test is skipped.
-if ! command -v helm >/dev/null && [[ ! -x .cache/tools/bin/helm ]] && command -v micromamba >/dev/null; then
-  micromamba create -q -y -p "$PWD/.cache/tools" -c conda-forge kubernetes-helm
-fi
+scripts/deploy-tools.sh

@@ -1,0 +1,18 @@
+#!/usr/bin/env bash
+# Puts helm and promtool in .cache/tools/bin, where a package manager has them. Tests that lack one are skipped.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+tools=$PWD/.cache/tools
+PATH=$PATH:$tools/bin
+mkdir -p "$tools/bin"
+cd "$tools"
+
+if ! command -v helm >/dev/null && command -v micromamba >/dev/null; then
+  micromamba create -q -y -p "$tools/helm" -c conda-forge kubernetes-helm
+  ln -sf ../helm/bin/helm bin/helm
+fi
+# The package is only unpacked, because installing it would start a server.
+if ! command -v promtool >/dev/null && { apt-get download -q promtool || apt-get download -q prometheus; } 2>/dev/null; then
+  dpkg-deb --fsys-tarfile prom*.deb | tar -x --strip-components=2 ./usr/bin/promtool
+  rm prom*.deb
+fi

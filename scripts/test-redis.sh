@@ -12,7 +12,8 @@ failed=()
 for version in "${versions[@]}"; do
   echo "== Redis $version"
   server=$(scripts/redis-versions.sh install "$version")
-  KORVET_TEST_REDIS_SERVER=$server go test -count=1 -timeout 30m -p 2 "${packages[@]}" || failed+=("$version")
+  KORVET_TEST_REDIS_SERVER=$server go test -count=1 -timeout 30m -p 2 "${packages[@]}" &&
+    KORVET_TEST_REDIS_SERVER=$server go test -count=1 -parallel 4 -run 'WaitAOF|Resharding|ShardFailovers|Sentinel' ./test/production || failed+=("$version")
 done
 if ((${#failed[@]})); then echo "failed on: ${failed[*]}" >&2; exit 1; fi
 echo "== passed on: ${versions[*]}"

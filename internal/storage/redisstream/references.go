@@ -72,14 +72,17 @@ func (s *Shard) ReferenceBound(ctx context.Context, keys Keys, token string, g *
 	if g.Layout != record.SharedLayout { // a fence precedes the first reference
 		return ReferenceBound{None: true}, nil
 	}
+	floor := g.Now - closeLeaseAfterMs - uint64(ClockTolerance.Milliseconds()) // below the owner's estimate of the time
 	v, err := s.script(ctx, closeLeaseScript, []string{keys.Stream, keys.Leader, keys.State(token), keys.Segments},
-		[]string{token, decimal(g.Open), g.end.String(), strconv.FormatUint(g.Now-closeLeaseAfterMs, 10)})
+		[]string{token, decimal(g.Open), g.end.String(), strconv.FormatUint(g.Now-closeLeaseAfterMs, 10), strconv.FormatUint(floor, 10)})
 	switch {
 	case err != nil:
 		return ReferenceBound{}, scriptError("close lease", err)
 	case v.Str == "CLOSED":
 		return ReferenceBound{None: true}, nil
 	case v.Str == "OPEN":
+		return ReferenceBound{Ms: max(g.end.Ms, floor)}, nil
+	case v.Str == "BUSY":
 		return ReferenceBound{Ms: g.end.Ms}, nil
 	}
 	return ReferenceBound{}, ErrStaleStatus

@@ -104,6 +104,16 @@ func TestIdlePartitionRejectsDelayedAppendsAndCostsOneCommand(t *testing.T) {
 	r.expectFiles(3)
 }
 
+func TestLeaseWithoutAppendsKeepsNoObject(t *testing.T) {
+	r := newRig(t, redistest.Start(t))
+	ref, keys := r.create("t"), redisstream.NewKeys("korvet", "t", 0)
+	r.must(r.write(ref).DeleteBefore(t.Context(), ref, 1))
+	tokens, _ := r.shard.Tokens(t.Context(), []redisstream.Keys{keys})
+	r.redis.Do("HSET", keys.State(tokens[0]), "exp", fmt.Sprint(time.Now().Add(3*grace).UnixMilli()))
+	r.collectAfter(grace, grace)
+	r.expectFiles(0)
+}
+
 // process is the connections of a process that is killed at a counted operation. Its context ends then.
 type process struct {
 	ctx   context.Context

@@ -24,6 +24,14 @@ func (l reportedLogs) Append(ref partition.Ref, b *batch.Batch, opt partition.Ap
 	})
 }
 
+// WriteMarker reports markers, which let copying and compaction continue.
+func (l reportedLogs) WriteMarker(ref partition.Ref, m partition.Marker, opt partition.AppendOptions, done func(error)) {
+	l.Manager.WriteMarker(ref, m, opt, func(err error) {
+		done(err)
+		l.activity.Touch(ref)
+	})
+}
+
 // activityFeed returns the brokers' reports for this process's worker.
 func (b *Broker) activityFeed(p *parts) *activity.Feed {
 	return activity.NewFeed(p.shard, b.cfg.Namespace, func(ctx context.Context) (names []string) {

@@ -17,7 +17,7 @@ import (
 
 // Fetch (key 1), versions 4 to 18.
 //
-// v4 isolation levels (KIP-98; there are no transactions, so both read the same); v5 log start offsets (KIP-107); v7
+// v4 isolation levels (KIP-98); v5 log start offsets (KIP-107); v7
 // sessions (KIP-227); v9 leader epochs (KIP-320); v10 zstd (KIP-110): before, batches that are
 // zstd are sent uncompressed, where Kafka 4 sends them as they are; v12 diverging epochs (KIP-595); v13 topic ids
 // (KIP-516); v16 the current leader (KIP-951). A negative max_bytes or unknown isolation level is INVALID_REQUEST,
@@ -34,6 +34,7 @@ type fetchPartition struct {
 	// diverged is where the client's log leaves ours (KIP-595).
 	diverged *divergence
 	chunks   []chunk // its records, as parts of fetch.data
+	aborted  []partition.Abort
 	bytes    int
 	due      bool // to be read in the next pass; guarded by fetch.mu once the fetch waits
 	cancel   func()
@@ -223,8 +224,9 @@ func (f *fetch) watch() {
 	}
 	for i := range f.partitions {
 		p := &f.partitions[i]
-		if p.cancel == nil && p.err == nil && p.next >= p.bounds.HighWatermark {
-			p.cancel = f.api.logs.Watch(p.view.ref(p.partition), p.next, func() { f.wake(i) })
+		if p.cancel == nil && p.err == nil && p.next >= p.bounds.End(f.committed) {
+			// The last stable offset moves when the high watermark passes a marker.
+			p.cancel = f.api.logs.Watch(p.view.ref(p.partition), max(p.next, p.bounds.HighWatermark), func() { f.wake(i) })
 		}
 	}
 }
@@ -292,8 +294,8 @@ func (p *fetchPartition) news() bool {
 		sent.highWatermark, sent.logStart = -1, -1
 		return true
 	}
-	changed := sent.highWatermark != p.bounds.HighWatermark || sent.logStart != p.bounds.LogStart
-	sent.highWatermark, sent.logStart = p.bounds.HighWatermark, p.bounds.LogStart
+	changed := sent.highWatermark != p.bounds.HighWatermark || sent.logStart != p.bounds.LogStart || sent.lastStable != p.bounds.LastStable
+	sent.highWatermark, sent.logStart, sent.lastStable = p.bounds.HighWatermark, p.bounds.LogStart, p.bounds.LastStable
 	return changed || p.bytes > 0
 }
 

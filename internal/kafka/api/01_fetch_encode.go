@@ -162,16 +162,16 @@ func (e *fetchEncoder) appendTopic(partitions []*fetchPartition) {
 func (e *fetchEncoder) appendPartition(p *fetchPartition) {
 	bounds := p.bounds
 	if p.err != nil {
-		bounds.HighWatermark, bounds.LogStart = -1, -1
+		bounds.HighWatermark, bounds.LastStable, bounds.LogStart, p.aborted = -1, -1, -1, nil
 	}
 	e.out = appendInt32(e.out, p.partition)
 	e.out = appendInt16(e.out, fetchErrorCode(p.err))
 	e.out = appendInt64(e.out, bounds.HighWatermark)
-	e.out = appendInt64(e.out, bounds.HighWatermark) // the last stable offset: there are no transactions
+	e.out = appendInt64(e.out, bounds.LastStable)
 	if e.version >= 5 {
 		e.out = appendInt64(e.out, bounds.LogStart)
 	}
-	e.appendAborted()
+	e.appendAborted(p.aborted)
 	if e.version >= 11 {
 		e.out = appendInt32(e.out, -1) // no preferred read replica
 	}
@@ -184,11 +184,14 @@ func (e *fetchEncoder) appendPartition(p *fetchPartition) {
 	}
 }
 
-// appendAborted appends the aborted transactions: none for read committed, null otherwise, as Kafka does.
-func (e *fetchEncoder) appendAborted() {
+// appendAborted appends the aborted transactions for read_committed, and null otherwise, as Kafka does.
+func (e *fetchEncoder) appendAborted(aborted []partition.Abort) {
 	switch {
 	case e.fetch.committed:
-		e.out = appendArrayLen(e.out, 0, e.flexible)
+		e.out = appendArrayLen(e.out, len(aborted), e.flexible)
+		for _, a := range aborted {
+			e.out = noTags(appendInt64(appendInt64(e.out, a.ProducerID), a.First), e.flexible)
+		}
 	case e.flexible:
 		e.out = append(e.out, 0)
 	default:

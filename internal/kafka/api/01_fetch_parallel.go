@@ -60,7 +60,7 @@ func (f *fetch) collect() {
 	switch {
 	case r.err != nil, f.bytes > 0 && f.bytes+len(records) > f.plan.maxBytes: // the first batch was larger than its limit
 		records = records[:0]
-	case f.bytes+len(records) == 0 && p.next < r.res.HighWatermark && !r.req.AtLeastOne && !f.starved:
+	case f.bytes+len(records) == 0 && p.next < r.res.End(f.committed) && !r.req.AtLeastOne && !f.starved:
 		// All partitions before it were empty, so its first batch is returned whatever its size (KIP-74).
 		giveFetchBuffer(records)
 		r.req.AtLeastOne = true

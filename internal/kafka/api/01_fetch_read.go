@@ -51,7 +51,8 @@ func (f *fetch) readDue() {
 // conclude records the outcome of a partition's read.
 func (f *fetch) conclude(p *fetchPartition, err error) {
 	p.err = err
-	f.limited = f.limited || p.next < p.bounds.HighWatermark
+	// No second read may follow one with aborts. Their markers might have left Redis, and the client would drop committed records.
+	f.limited = f.limited || p.next < p.bounds.End(f.committed) || len(p.aborted) > 0
 	if p.err != nil || p.diverged != nil {
 		f.bytes -= p.bytes
 		p.chunks, p.bytes = nil, 0
@@ -79,6 +80,7 @@ func (f *fetch) request(p *fetchPartition, limit int, atLeastOne bool) partition
 		Offset:     p.next,
 		MaxBytes:   limit,
 		AtLeastOne: atLeastOne,
+		Committed:  f.committed,
 		Codec:      p.view.codec,
 		Level:      p.view.level,
 		NoZstd:     f.call.version() < zstdFetch,
@@ -116,7 +118,9 @@ func (f *fetch) add(p *fetchPartition, res partition.ReadResult, err error, buff
 	if err := p.took(res.Batches, buffer, from); err != nil {
 		return err
 	}
-	f.bytes += len(res.Batches) - from
+	if len(res.Batches) > from {
+		f.bytes, p.aborted = f.bytes+len(res.Batches)-from, res.Aborted
+	}
 	return nil
 }
 

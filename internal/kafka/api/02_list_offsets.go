@@ -15,7 +15,7 @@ import (
 //
 // v4 leader epochs (KIP-320); v7 the largest timestamp (KIP-734); v8 the earliest local offset (KIP-405); v9 the latest
 // tiered one (KIP-1005); v10 a timeout for reads of remote storage (KIP-1075), which before is the broker's; v11 the
-// earliest offset that is not tiered yet (KIP-1023). Isolation levels read the same: there are no transactions.
+// earliest offset that is not tiered yet (KIP-1023). read_committed (v2) finds nothing beyond the last stable offset.
 
 // The timestamps that stand for a place.
 const (
@@ -46,7 +46,7 @@ func (a *API) listOffsets(c *call, req *kmsg.ListOffsetsRequest) kmsg.Response {
 			if repeated[placeOf(t.Topic, in.Partition)] > 1 {
 				err = refuse(kerr.InvalidRequest, "partition %d comes twice", in.Partition)
 			}
-			work = append(work, func() { *to = a.listOffset(c, view, in, err) })
+			work = append(work, func() { *to = a.listOffset(c, view, in, req.IsolationLevel == 1, err) })
 		}
 	}
 	inParallel(work)
@@ -84,12 +84,12 @@ func repeatedPartitions(req *kmsg.ListOffsetsRequest) map[place]int {
 }
 
 // listOffset answers for one partition.
-func (a *API) listOffset(c *call, view *topicView, in *kmsg.ListOffsetsRequestTopicPartition, err error) kmsg.ListOffsetsResponseTopicPartition {
+func (a *API) listOffset(c *call, view *topicView, in *kmsg.ListOffsetsRequestTopicPartition, committed bool, err error) kmsg.ListOffsetsResponseTopicPartition {
 	out := kmsg.NewListOffsetsResponseTopicPartition()
 	out.Partition = in.Partition
 	var found partition.TimeOffset
 	if err == nil {
-		found, err = a.findOffset(c.ctx, c.version(), view, in)
+		found, err = a.findOffset(c.ctx, c.version(), view, in, committed)
 	}
 	if err != nil {
 		a.failed(c, "list_offsets", err)
@@ -101,7 +101,7 @@ func (a *API) listOffset(c *call, view *topicView, in *kmsg.ListOffsetsRequestTo
 }
 
 // findOffset finds the place that the request's timestamp stands for. Offset -1: there is none.
-func (a *API) findOffset(ctx context.Context, version int16, view *topicView, in *kmsg.ListOffsetsRequestTopicPartition) (partition.TimeOffset, error) {
+func (a *API) findOffset(ctx context.Context, version int16, view *topicView, in *kmsg.ListOffsetsRequestTopicPartition, committed bool) (partition.TimeOffset, error) {
 	none := partition.TimeOffset{Offset: -1, Timestamp: -1, LeaderEpoch: -1}
 	if !view.has(in.Partition) {
 		return none, fmt.Errorf("partition %d of %d: %w", in.Partition, view.Partitions, partition.ErrUnknownPartition)
@@ -120,7 +120,7 @@ func (a *API) findOffset(ctx context.Context, version int16, view *topicView, in
 	var found partition.TimeOffset
 	switch in.Timestamp {
 	case latestTimestamp:
-		return partition.TimeOffset{Offset: bounds.HighWatermark, Timestamp: -1, LeaderEpoch: bounds.LeaderEpoch}, nil
+		return partition.TimeOffset{Offset: bounds.End(committed), Timestamp: -1, LeaderEpoch: bounds.LeaderEpoch}, nil
 	case earliestTimestamp:
 		return partition.TimeOffset{Offset: bounds.LogStart, Timestamp: -1, LeaderEpoch: bounds.StartEpoch}, nil
 	case earliestLocalTimestamp:
@@ -147,7 +147,7 @@ func (a *API) findOffset(ctx context.Context, version int16, view *topicView, in
 	if err != nil {
 		return none, fmt.Errorf("find offset of timestamp %d: %w", in.Timestamp, err)
 	}
-	if found.Offset < 0 {
+	if found.Offset < 0 || committed && found.Offset >= bounds.LastStable {
 		return none, nil
 	}
 	return found, nil

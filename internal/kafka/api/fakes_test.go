@@ -72,7 +72,7 @@ func (g *fakeLog) end() int64 {
 
 func (g *fakeLog) bounds() partition.Bounds {
 	return partition.Bounds{
-		LogStart: g.logStart, HighWatermark: g.end(), LogEnd: g.end(), LeaderEpoch: g.epoch, LocalStart: max(g.logStart, g.local), TieredEnd: g.tiered,
+		LogStart: g.logStart, HighWatermark: g.end(), LastStable: g.end(), LogEnd: g.end(), LeaderEpoch: g.epoch, LocalStart: max(g.logStart, g.local), TieredEnd: g.tiered,
 		StartEpoch: g.epoch, LocalEpoch: g.epoch, TieredEpoch: g.epoch, PendingEpoch: g.epoch,
 	}
 }

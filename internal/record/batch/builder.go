@@ -17,9 +17,11 @@ type BuildOptions struct {
 	// MaxBytes bounds the batch, header included and before compression; 0 means only the format's own bound.
 	// One record always fits.
 	MaxBytes int
+	// Txn is the producer of a transactional batch. Other batches have no producer id.
+	Txn record.Txn
 }
 
-// Builder writes records into one record batch (magic 2) without producer id. Offsets may leave holes between records;
+// Builder writes records into one record batch (magic 2). Offsets may leave holes between records;
 // they must rise. The zero Builder must be Reset first. It allocates nothing once dst is large enough.
 type Builder struct {
 	opt           BuildOptions
@@ -125,6 +127,10 @@ func (b *Builder) Finish() []byte {
 	if b.opt.LogAppendTime {
 		attributes |= appendTimeBit
 	}
+	producer := record.Txn{ProducerID: -1, ProducerEpoch: -1}
+	if b.opt.Txn.Transactional {
+		producer, attributes = b.opt.Txn, attributes|transactionalBit
+	}
 	putInt64(raw, atBaseOffset, b.baseOffset)
 	putInt32(raw, atLength, int32(len(raw)-lengthOverhead))
 	putInt32(raw, atLeaderEpoch, b.opt.LeaderEpoch)
@@ -133,8 +139,8 @@ func (b *Builder) Finish() []byte {
 	putInt32(raw, atLastOffsetDelta, int32(b.lastDelta))
 	putInt64(raw, atBaseTimestamp, b.baseTimestamp)
 	putInt64(raw, atMaxTimestamp, b.maxTimestamp)
-	putInt64(raw, atProducerID, -1)
-	putInt16(raw, atProducerEpoch, -1)
+	putInt64(raw, atProducerID, producer.ProducerID)
+	putInt16(raw, atProducerEpoch, producer.ProducerEpoch)
 	putInt32(raw, atBaseSequence, -1)
 	putInt32(raw, atCount, b.count)
 	sealCRC(raw)

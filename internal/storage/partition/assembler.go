@@ -11,7 +11,8 @@ import (
 // maxBatchBytes bounds a rebuilt batch: clients read a batch whole.
 const maxBatchBytes = 1 << 20
 
-// assembler rebuilds record batches from entries. A batch ends where the leader epoch or the kind of timestamp changes.
+// assembler rebuilds record batches from entries. A batch ends where the leader epoch, the kind of timestamp or the
+// transaction changes.
 type assembler struct {
 	builder batch.Builder
 	epochs  []redisstream.Epoch
@@ -27,7 +28,8 @@ type assembler struct {
 	headed  record.Record
 	headers []byte // of headed
 	opt     batch.BuildOptions
-	until   int64 // offset at which the epoch of opt ends
+	txn     record.Txn // of the entry being taken
+	until   int64      // offset at which the epoch of opt ends
 	values  decoder
 	refs    resolver
 
@@ -42,12 +44,15 @@ func (a *assembler) begin(epochs []redisstream.Epoch, req ReadRequest, dst []byt
 		a.codec = batch.None
 	}
 	a.open, a.until, a.stamped, a.header = false, 0, req.LogAppendTime, req.AppendTimeHeader
-	a.request, a.lastBatch = req, 0
+	a.request, a.lastBatch, a.txn = req, 0, record.Txn{}
 	a.values.begin(req.Values, maxValue)
 }
 
 func (a *assembler) take(e *redisstream.Entry) bool {
-	if e.Kind != redisstream.RecordEntry {
+	if e.Kind == redisstream.ControlEntry {
+		return a.takeMarker(e)
+	}
+	if a.txn = e.Txn; e.Kind != redisstream.RecordEntry {
 		return a.takeBatch(e)
 	}
 	a.due(e.Record.Offset, e.AppendTime)
@@ -86,7 +91,7 @@ const recordOverhead = 12
 
 // due ends the batch where the record at an offset cannot be in it.
 func (a *assembler) due(offset int64, appendTime bool) {
-	if a.open && (appendTime != a.opt.LogAppendTime || offset >= a.until) {
+	if a.open && (appendTime != a.opt.LogAppendTime || offset >= a.until || a.txn != a.opt.Txn) {
 		a.flush()
 	}
 }
@@ -94,6 +99,9 @@ func (a *assembler) due(offset int64, appendTime bool) {
 // put adds a record of about so many bytes, unless that is more than was asked for.
 func (a *assembler) put(rec *record.Record, bytes int, appendTime bool) bool {
 	size := a.size()
+	if size > 0 && !a.open {
+		size += batch.HeaderSize
+	}
 	if size > 0 && size+bytes > a.limit || size == 0 && !a.whole && batch.HeaderSize+bytes > a.limit {
 		return false
 	}
@@ -101,7 +109,7 @@ func (a *assembler) put(rec *record.Record, bytes int, appendTime bool) bool {
 		return true
 	}
 	a.flush()
-	a.opt = batch.BuildOptions{Codec: a.codec, Level: a.level, LogAppendTime: appendTime, MaxBytes: maxBatchBytes}
+	a.opt = batch.BuildOptions{Codec: a.codec, Level: a.level, LogAppendTime: appendTime, MaxBytes: maxBatchBytes, Txn: a.txn}
 	a.opt.LeaderEpoch, a.until = epochOf(a.epochs, rec.Offset)
 	a.builder.Reset(a.out, a.opt)
 	a.open = true

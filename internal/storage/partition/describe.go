@@ -117,6 +117,9 @@ type ProducerState struct {
 	Epoch        int16
 	LastSequence int32 // -1 if unknown
 	LastMs       int64 // largest record timestamp of its last batch
+
+	TxnStartOffset   int64 // of its open transaction, or -1
+	CoordinatorEpoch int32 // of its last marker, or -1
 }
 
 // Producers lists a partition's producers by id. Only the leader knows them, so it starts a takeover if necessary, and returns

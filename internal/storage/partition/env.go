@@ -24,6 +24,7 @@ type Shard interface {
 	Look(ctx context.Context, keys redisstream.Keys) (redisstream.View, error)
 	redisstream.PageReader
 	Seek(ctx context.Context, stream string, offset int64) (redisstream.ID, bool, error)
+	Aborts(ctx context.Context, keys redisstream.Keys, from, end int64) (list []Abort, covered int64, err error)
 	Trim(ctx context.Context, keys redisstream.Keys, topicID string, logStart int64) (int64, error)
 	Delete(ctx context.Context, keys redisstream.Keys, topicID string) error
 	LogStart(ctx context.Context, keys redisstream.Keys, topicID string) (redisstream.Starts, error)

@@ -24,6 +24,8 @@ var (
 	ErrOffsetOutOfRange       = errors.New("offset out of range")              //
 	ErrOutOfOrderSequence     = errors.New("out of order sequence number")     //
 	ErrInvalidProducerEpoch   = errors.New("invalid producer epoch")           //
+	ErrInvalidTxnState        = errors.New("invalid transaction state")        // the batch does not fit its producer's transaction
+	ErrCoordinatorFenced      = errors.New("transaction coordinator fenced")   // a later coordinator has written a marker
 	ErrInvalidRecord          = errors.New("invalid record")                   // a record that storage cannot hold
 	ErrCorruptValue           = errors.New("corrupt value")                    // its frame does not decode
 	ErrTooLarge               = errors.New("batch too large")                  //

@@ -23,6 +23,9 @@ type appendGroup struct {
 	producers  map[int64]*producer
 	times      times
 	dictionary uint32 // of the last values that use one
+
+	open          openTxns
+	transactional bool // the partition has had a transaction
 }
 
 // outcome is what a fence found out about a group whose reply was lost.
@@ -41,6 +44,7 @@ type groupItem struct {
 	retries []*pending
 	base    int64
 	cursor  cursor
+	marker  *redisstream.Marker
 }
 
 // waiters iterates over the batch and its retries.
@@ -52,7 +56,7 @@ func (it *groupItem) waiters(yield func(*pending) bool) {
 
 // fits reports whether the group can take another batch. The first one always fits.
 func (g *appendGroup) fits(w *pending, limits *Settings, maxWeight int64) bool {
-	return len(g.items) == 0 ||
+	return len(g.items) == 0 || g.combines(w) &&
 		g.entries+w.entries() <= limits.MaxGroupRecords && g.bytes+w.size() <= limits.MaxGroupBytes && g.weight+w.weight() <= maxWeight
 }
 
@@ -63,11 +67,17 @@ func (g *appendGroup) add(w *pending, producers *producerState) {
 	if w.opt.LogAppendTime {
 		timestamp = ms
 	}
-	if b.ProducerID >= 0 {
-		producers.stage(g.producers, b.ProducerID).add(b, g.end, ms, timestamp)
+	item := groupItem{first: w, base: g.end, cursor: w.cursor()}
+	if w.marker != nil {
+		item.marker = g.endTxn(producers.stage(g.producers, w.marker.ProducerID), w.marker)
+	} else if b.ProducerID >= 0 {
+		p := producers.stage(g.producers, b.ProducerID)
+		if p.add(b, g.end, ms, timestamp); b.Transactional {
+			g.joinTxn(&p.txn, w.opt.TxnSerial)
+		}
 	}
 	w.restartTimeout(g.sentAt)
-	g.items = append(g.items, groupItem{first: w, base: g.end, cursor: w.cursor()})
+	g.items = append(g.items, item)
 	g.end += int64(b.Count)
 	g.entries += w.entries()
 	g.bytes += w.size()

@@ -9,6 +9,14 @@ import (
 // whole reports whether the batch is stored as one entry.
 func (w *pending) whole() bool { return w.opt.Layout != record.RecordLayout }
 
+// mark returns the layout that the partition must be marked for. Transactions need format 2, like the batch layout.
+func (w *pending) mark() record.Layout {
+	if w.batch.Transactional {
+		return max(w.opt.Layout, record.BatchLayout)
+	}
+	return w.opt.Layout
+}
+
 // entries returns the number of stream entries that the batch becomes.
 func (w *pending) entries() int {
 	if w.whole() {
@@ -31,7 +39,7 @@ func (s *scope) prepare(w *pending) {
 		s.env.observer.ValuesCompressed(s.ref, plain, len(w.batch.Raw))
 	}
 	w.batch.Release() // only Raw is needed from here on
-	if w.opt.Layout == record.SharedLayout {
+	if w.opt.Layout == record.SharedLayout && w.opt.TxnErr == nil {
 		w.upload = &upload{}
 	}
 }
@@ -47,8 +55,12 @@ func (w *pending) stamp(base int64, epoch int32, ms uint64) {
 // source describes an item to the appender. A whole batch is stamped before each send, since a retry may get another place.
 func (g *appendGroup) source(it *groupItem) redisstream.Source {
 	w := it.first
+	if it.marker != nil { // the control batch is only for the tail cache
+		w.batch.Raw = batch.AppendMarker(w.batch.Raw[:0], it.marker.Control, it.base, int64(g.append.Ms), g.epoch)
+		return redisstream.Source{Marker: it.marker, Count: 1}
+	}
 	if !w.whole() {
-		return redisstream.Source{Records: &it.cursor, Count: int(w.batch.Count), WithTime: !w.opt.LogAppendTime}
+		return redisstream.Source{Records: &it.cursor, Count: int(w.batch.Count), WithTime: !w.opt.LogAppendTime, Txn: batch.TxnOf(w.batch.Raw)}
 	}
 	w.stamp(it.base, g.epoch, g.append.Ms)
 	if w.upload != nil { // the stamp is only for the tail cache

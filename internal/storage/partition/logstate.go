@@ -14,13 +14,24 @@ type logState struct {
 	logStart int64
 	local    int64 // first offset in Redis
 	tiered   int64 // the remote tier has every record below this
-	high     int64 // high watermark
-	leo      int64 // log end offset
-	epochs   []redisstream.Epoch
-	view     *redisstream.View // the segment registry as last read
+	watermarks
+	leo    int64 // log end offset
+	aborts recentAborts
+	epochs []redisstream.Epoch
+	view   *redisstream.View // the segment registry as last read
 
 	cleanEnd     int64             // compaction has processed the records below this
 	cleanLargest redisstream.Stamp // the largest timestamp among them
+}
+
+// watermarks bound what consumers may see.
+type watermarks struct {
+	high   int64 // high watermark
+	stable int64 // the last stable offset, counting only markers below high; it may lie below the log start
+}
+
+func (w watermarks) max(o watermarks) watermarks {
+	return watermarks{max(w.high, o.high), max(w.stable, o.stable)}
 }
 
 // snapshot is the state of a log that one read works from.
@@ -34,13 +45,16 @@ type snapshot struct {
 func (s *logState) restore(v *redisstream.View, end int64) {
 	s.epochs, s.logStart, s.local = v.Epochs, min(max(v.LogStart, 0), end), 0
 	s.setView(v)
+	if s.aborts = (recentAborts{}); v.OldestAbort > 0 {
+		s.aborts.from = end
+	}
 }
 
 // resume takes the log end that a fence found. With replicas, the high watermark stays at what they have confirmed.
-func (s *logState) resume(end, confirmed int64, replicated bool) {
-	s.known, s.leo, s.high = true, end, end
-	if replicated {
-		s.high = max(min(confirmed, end), s.logStart)
+func (s *logState) resume(end, confirmed watermarks, replicated bool) {
+	s.known, s.leo, s.watermarks = true, end.high, end
+	if high := max(confirmed.high, s.logStart); replicated && high < end.high {
+		s.watermarks = watermarks{high, min(confirmed.stable, end.stable)}
 	}
 }
 
@@ -81,6 +95,7 @@ func (s *logState) setStart(start int64) (ended []int32) {
 func (s *logState) bounds(epoch int32) Bounds {
 	return Bounds{
 		LogStart: s.logStart, HighWatermark: s.high, LogEnd: s.leo, LeaderEpoch: epoch, LocalStart: s.localStart(), TieredEnd: s.tiered,
+		LastStable: min(max(s.stable, s.logStart), s.high),
 	}
 }
 

@@ -12,16 +12,20 @@ import (
 
 // append queues a batch. The Logs interface of kafka/api has the contract.
 func (p *Partition) append(b *batch.Batch, opt AppendOptions, done func(Appended, error)) {
-	now := p.env.now()
-	w := &pending{batch: b, opt: opt, done: done, began: now}
+	w := &pending{batch: b, opt: opt, done: done, began: p.env.now()}
 	p.prepare(w)
+	p.enqueue(w)
+}
+
+func (p *Partition) enqueue(w *pending) {
+	now := w.began
 	w.setDeadline(p.env.ProduceTimeout)
 	var fx effects
 	p.mu.Lock()
 	if p.leader.phase == closed {
 		fx.reject(w, p.leader.closeErr)
 	} else {
-		p.leader.layout = max(p.leader.layout, opt.Layout)
+		p.leader.layout = max(p.leader.layout, w.mark())
 		p.queue.push(w)
 		p.advance(now, &fx)
 		if w.uploading() && len(p.queue.waiting) > 0 { // otherwise it has been refused
@@ -41,7 +45,7 @@ func (p *Partition) buildGroup(now time.Duration, fx *effects) (g *appendGroup, 
 	term := &p.leader.term
 	g = &appendGroup{
 		conn: term.conn, append: term.newAppend(p.log.leo, now, p.env.Lease), end: p.log.leo, sentAt: now,
-		producers: map[int64]*producer{}, times: p.times, epoch: term.epoch,
+		producers: map[int64]*producer{}, times: p.times, epoch: term.epoch, open: p.producers.open, transactional: p.producers.transactional,
 	}
 	fx.staleFields = append(fx.staleFields, p.producers.expireIfDue(int64(g.append.Ms), p.env.expiryMs.Load())...)
 	taken, maxWeight := 0, p.roller.capacity(p.queue.waiting[0].opt.Segment)
@@ -50,7 +54,7 @@ func (p *Partition) buildGroup(now time.Duration, fx *effects) (g *appendGroup, 
 			break
 		}
 		v := p.producers.check(w, g.producers)
-		if needsFence = w.number > term.arrivals && errors.Is(v.err, ErrOutOfOrderSequence); needsFence {
+		if needsFence = w.number > term.arrivals && w.opt.TxnErr == nil && v.needsCurrentState(); needsFence {
 			break
 		}
 		p.admit(g, w, v, fx)
@@ -60,7 +64,7 @@ func (p *Partition) buildGroup(now time.Duration, fx *effects) (g *appendGroup, 
 	if len(g.items) == 0 {
 		return nil, needsFence
 	}
-	fields := g.times.fields(len(p.times.entries))
+	fields := p.appendStableFields(g.times.fields(len(p.times.entries)), g)
 	if p.replication.awaited() {
 		fields = append(fields, field{Name: highField, Value: strconv.FormatInt(p.log.high, 10)})
 	}
@@ -72,7 +76,7 @@ func (p *Partition) buildGroup(now time.Duration, fx *effects) (g *appendGroup, 
 
 // admit adds a batch to the group, or answers it.
 func (p *Partition) admit(g *appendGroup, w *pending, v verdict, fx *effects) {
-	err := cmp.Or(w.uploadError(), p.replication.admit(w.opt, p.env.replicas, p.leader.term.identity), w.checkDictionary(p.leader.term.identity))
+	err := cmp.Or(w.failure(), p.replication.admit(w.opt, p.env.replicas, p.leader.term.identity), w.checkDictionary(p.leader.term.identity))
 	switch {
 	case err != nil:
 		p.queue.fail(w, err, fx)
@@ -80,6 +84,8 @@ func (p *Partition) admit(g *appendGroup, w *pending, v verdict, fx *effects) {
 		fx.reject(w, v.err)
 	case !v.duplicate:
 		g.add(w, &p.producers)
+	case w.marker != nil: // the original lies somewhere below the log end
+		p.replication.acknowledge(w, Appended{BaseOffset: p.log.leo - 1, Duplicate: true}, p.log.high, fx)
 	case !g.addRetry(w, v.of.base):
 		result := w.result(v.of.base, v.of.ms, p.log.logStart)
 		result.Duplicate = true
@@ -96,7 +102,7 @@ func (p *Partition) onAppended(g *appendGroup, err error) {
 	refused, isRefused := errors.AsType[*redisstream.RefusedError](err)
 	switch {
 	case err == nil && errors.Is(p.leader.closeErr, ErrClosed) && !p.replication.awaited(): // it landed during shutdown
-		p.log.high = g.end
+		p.log.watermarks = g.open.watermarks(g.end)
 		p.replication.acknowledgeGroup(g, &p.log, &fx)
 	case p.leader.phase == closed:
 		p.queue.failGroup(g, p.leader.closeErr, &fx)
@@ -141,11 +147,13 @@ func (p *Partition) checkPredecessor(a *redisstream.Append, fx *effects) {
 func (p *Partition) commit(g *appendGroup, fx *effects) {
 	p.leader.term.committed(&g.append)
 	p.producers.commit(g.producers)
+	p.producers.open, p.producers.transactional = g.open, g.transactional
 	p.log.leo, p.times = g.end, g.times
+	p.log.aborts.add(g)
 	p.cache.bindTo(p.leader.term.identity)
 	p.cache.add(g, p.leader.term.epoch)
 	if !p.replication.awaited() {
-		p.log.high = g.end
+		p.log.watermarks = g.open.watermarks(g.end)
 		p.replication.complete(p.log.high, fx)
 		fx.wake = true
 	}
@@ -169,13 +177,13 @@ func (p *Partition) awaitReplicas() {
 		return
 	}
 	p.replication.confirming = true
-	end, term, n := p.log.leo, p.leader.term, p.replication.required()
+	end, term, n := p.producers.open.watermarks(p.log.leo), p.leader.term, p.replication.required()
 	p.mu.Unlock()
 	p.env.replicas.Confirm(term.identity, n, func(err error) { p.onReplicated(end, term.token, err) })
 }
 
 // onReplicated handles the replicas' confirmation of the log up to end.
-func (p *Partition) onReplicated(end int64, token string, err error) {
+func (p *Partition) onReplicated(end watermarks, token string, err error) {
 	var fx effects
 	p.mu.Lock()
 	p.replication.confirming = false
@@ -184,7 +192,7 @@ func (p *Partition) onReplicated(end int64, token string, err error) {
 	case err != nil:
 		p.replication.backOff(err, p.env.now(), &fx)
 	default:
-		p.log.high = max(p.log.high, end)
+		p.log.watermarks = p.log.watermarks.max(end)
 		p.replication.complete(p.log.high, &fx)
 		fx.wake = true
 	}

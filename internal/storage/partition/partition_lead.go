@@ -43,13 +43,13 @@ func (p *Partition) onFenced(t *takeover) {
 		p.mu.Unlock()
 		return
 	}
-	before, storedHigh := p.log, int64(0)
+	before, confirmed := p.log, p.log.watermarks
 	fx.wake, fx.wakeAll = true, before.known && p.leader.term.epoch != t.result.Epoch
 	p.leader.beginTerm(t.conn, t.request.Token, t.result, now, &fx)
 	p.roller.beginTerm(t.stored == nil)
 	if t.stored != nil {
 		p.restoreLocked(t.stored, end)
-		storedHigh = t.stored.high
+		confirmed = confirmed.max(t.stored.confirmed())
 	}
 	if !t.successive && !t.intact {
 		p.replication.fail(fmt.Errorf("%w: another broker led meanwhile", ErrNotEnoughReplicasAfter), &fx)
@@ -62,7 +62,7 @@ func (p *Partition) onFenced(t *takeover) {
 	if p.log.leo != end || !before.known {
 		p.cache.dropTail()
 	}
-	p.log.resume(end, max(before.high, storedHigh), p.replication.awaited())
+	p.log.resume(p.producers.open.watermarks(end), confirmed, p.replication.awaited())
 	p.replication.complete(p.log.high, &fx)
 	p.checkReplication(&fx)
 	p.advance(now, &fx)
@@ -122,6 +122,11 @@ func (p *Partition) onFenceFailed(err error) {
 		}
 	case errors.Is(err, redisstream.ErrSuperseded): // the next heartbeat stops this process
 		result = "superseded"
+		p.queue.failUnresolved(kind, &fx)
+		p.failWaiters(kind, &fx)
+		p.leader.refuseUntil(now+p.env.Lease, kind)
+	case errors.Is(err, errTxnUnreadable):
+		p.logger.Error("cannot lead the partition", "error", err)
 		p.queue.failUnresolved(kind, &fx)
 		p.failWaiters(kind, &fx)
 		p.leader.refuseUntil(now+p.env.Lease, kind)

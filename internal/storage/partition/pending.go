@@ -11,6 +11,7 @@ type pending struct {
 	batch    *batch.Batch
 	frames   *frames // its compressed values; nil if they are stored as they are
 	upload   *upload // nil unless its layout is shared
+	marker   *Marker // if set, batch becomes its control batch
 	opt      AppendOptions
 	done     func(Appended, error) // nil once answered
 	began    time.Duration

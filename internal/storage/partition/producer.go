@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/korvet-io/korvet/internal/record/batch"
@@ -24,6 +25,7 @@ type producer struct {
 	usedMs int64                 // Redis's time of the last append
 	// timestamp is the largest record timestamp of the last batch.
 	timestamp int64
+	txn       txnState
 }
 
 // verdict is what to do with a producer's batch.
@@ -33,13 +35,18 @@ type verdict struct {
 	err       error
 }
 
+// needsCurrentState reports whether the batch may be refused only because another leader's appends are unknown here.
+func (v verdict) needsCurrentState() bool {
+	return errors.Is(v.err, ErrOutOfOrderSequence) || errors.Is(v.err, ErrInvalidTxnState)
+}
+
 // check compares a batch with what was appended before it.
 func (p *producer) check(b *batch.Batch) verdict {
 	last := lastSequence(b)
 	switch {
 	case b.ProducerEpoch < p.epoch:
 		return verdict{err: fmt.Errorf("%w: epoch %d after %d", ErrInvalidProducerEpoch, b.ProducerEpoch, p.epoch)}
-	case b.ProducerEpoch > p.epoch:
+	case b.ProducerEpoch > p.epoch, p.n == 0 && p.txn.marked:
 		if b.BaseSequence != 0 {
 			return verdict{err: fmt.Errorf("%w: %d begins a new epoch", ErrOutOfOrderSequence, b.BaseSequence)}
 		}
@@ -60,13 +67,13 @@ func (p *producer) check(b *batch.Batch) verdict {
 
 // precedes reports whether a sequence comes after everything this producer is known to have appended.
 func (p *producer) precedes(epoch int16, sequence int32) bool {
-	return epoch > p.epoch || epoch == p.epoch && after(sequence, p.window[p.n-1].last)
+	return epoch > p.epoch || epoch == p.epoch && (p.n == 0 || after(sequence, p.window[p.n-1].last))
 }
 
 // add remembers an appended batch.
 func (p *producer) add(b *batch.Batch, base, nowMs, timestamp int64) {
 	if b.ProducerEpoch != p.epoch {
-		*p = producer{epoch: b.ProducerEpoch}
+		*p = producer{epoch: b.ProducerEpoch, txn: p.txn}
 	}
 	if p.n == windowSize {
 		copy(p.window[:], p.window[1:])
@@ -77,7 +84,7 @@ func (p *producer) add(b *batch.Batch, base, nowMs, timestamp int64) {
 	p.usedMs, p.timestamp = nowMs, timestamp
 }
 
-// dropVoid forgets batches in a void. It tells whether any is left.
+// dropVoid forgets batches in a void. It reports whether any state is left.
 func (p *producer) dropVoid(v void) bool {
 	kept := uint8(0)
 	for _, s := range p.window[:p.n] {
@@ -87,7 +94,7 @@ func (p *producer) dropVoid(v void) bool {
 		}
 	}
 	p.n = kept
-	return kept > 0
+	return kept > 0 || p.txn != txnState{}
 }
 
 func lastSequence(b *batch.Batch) int32 { return (b.BaseSequence + b.Count - 1) & 0x7fffffff }

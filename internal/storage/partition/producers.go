@@ -22,6 +22,9 @@ type producerState struct {
 	rewound   bool // records were lost although the server seemed the same, as behind a proxy
 	max       int
 	expiredMs int64 // when idle producers were last expired
+
+	open          openTxns
+	transactional bool // the state hash has fields about transactions
 }
 
 // failure is a batch that was answered with a retriable error.
@@ -54,17 +57,32 @@ func newProducerState(limit int) producerState {
 	return producerState{known: map[int64]producer{}, refused: map[int64]failure{}, max: limit}
 }
 
-// check compares a batch with the log and with the group being built. An unknown producer may start at any sequence, as in
-// Kafka. A known one may skip ahead once after a failover, which may have lost the batches in between.
+// check compares a batch or marker with the log and with the group being built.
 func (ps *producerState) check(w *pending, staged map[int64]*producer) verdict {
-	b := w.batch
-	if b.ProducerID < 0 {
+	id := w.batch.ProducerID
+	if w.marker != nil {
+		id = w.marker.ProducerID
+	} else if id < 0 && !w.batch.Transactional {
 		return verdict{}
 	}
-	p, known := ps.known[b.ProducerID]
-	if s := staged[b.ProducerID]; s != nil {
+	p, known := ps.known[id]
+	if s := staged[id]; s != nil {
 		p, known = *s, true
 	}
+	if w.marker != nil {
+		return p.checkMarker(w.marker)
+	}
+	v := ps.checkSequence(w, &p, known)
+	if v.err == nil && !v.duplicate {
+		v.err = p.txn.checkBatch(w)
+	}
+	return v
+}
+
+// checkSequence lets an unknown producer start at any sequence, as in Kafka. A known one may skip ahead once after a failover,
+// which may have lost the batches in between, but not in a transaction: that must abort instead.
+func (ps *producerState) checkSequence(w *pending, p *producer, known bool) verdict {
+	b := w.batch
 	var v verdict
 	if known {
 		if v = p.check(b); !errors.Is(v.err, ErrOutOfOrderSequence) {
@@ -78,7 +96,9 @@ func (ps *producerState) check(w *pending, staged map[int64]*producer) verdict {
 		return verdict{err: fmt.Errorf("sequence %d must be retried first: %w", f.sequence, f.err)}
 	case overtakes:
 		return verdict{err: fmt.Errorf("%w: %d before %d, which failed, was tried again", ErrOutOfOrderSequence, b.BaseSequence, f.sequence)}
-	case p.lastBefore(ps.failover.offset) && p.precedes(b.ProducerEpoch, b.BaseSequence):
+	case !known && b.Transactional && w.opt.TxnNewEpoch && b.BaseSequence != 0:
+		return verdict{err: fmt.Errorf("%w: %d begins a transaction", ErrOutOfOrderSequence, b.BaseSequence)}
+	case !b.Transactional && p.lastBefore(ps.failover.offset) && p.precedes(b.ProducerEpoch, b.BaseSequence):
 		return verdict{}
 	}
 	return v
@@ -122,7 +142,7 @@ func (ps *producerState) commit(staged map[int64]*producer) {
 
 // expireIfDue runs expire at intervals, or when there are clearly too many producers.
 func (ps *producerState) expireIfDue(nowMs, maxIdleMs int64) []string {
-	if nowMs-ps.expiredMs < min(maxIdleMs/2, time.Minute.Milliseconds()) && len(ps.known) <= ps.max+ps.max/10 {
+	if nowMs-ps.expiredMs < min(maxIdleMs/2, time.Minute.Milliseconds()) && len(ps.known)-len(ps.open) <= ps.max+ps.max/10 {
 		return nil
 	}
 	ps.expiredMs = nowMs
@@ -130,29 +150,39 @@ func (ps *producerState) expireIfDue(nowMs, maxIdleMs int64) []string {
 }
 
 // expire forgets producers not used since before, and the longest idle beyond the limit. It returns their fields.
+// Producers with an open transaction are neither counted nor forgotten.
 func (ps *producerState) expire(beforeMs int64) []string {
 	var gone []string
 	for id, p := range ps.known {
-		if p.usedMs < beforeMs {
-			delete(ps.known, id)
-			gone = append(gone, producerField(id), timestampField(id))
+		if p.usedMs < beforeMs && !p.txn.open {
+			gone = ps.forget(id, gone)
 		}
 	}
-	excess := len(ps.known) - ps.max
+	excess := len(ps.known) - len(ps.open) - ps.max
 	if excess <= 0 {
 		return gone
 	}
 	type idle struct{ id, usedMs int64 }
 	all := make([]idle, 0, len(ps.known))
 	for id, p := range ps.known {
-		all = append(all, idle{id, p.usedMs})
+		if !p.txn.open {
+			all = append(all, idle{id, p.usedMs})
+		}
 	}
 	slices.SortFunc(all, func(a, b idle) int { return int(min(max(a.usedMs-b.usedMs, -1), 1)) })
 	for _, p := range all[:excess] {
-		delete(ps.known, p.id)
-		gone = append(gone, producerField(p.id), timestampField(p.id))
+		gone = ps.forget(p.id, gone)
 	}
 	return gone
+}
+
+// forget removes a producer and appends the names of its state fields.
+func (ps *producerState) forget(id int64, fields []string) []string {
+	if ps.known[id].txn != (txnState{}) {
+		fields = append(fields, txnField(id))
+	}
+	delete(ps.known, id)
+	return append(fields, producerField(id), timestampField(id))
 }
 
 // dropVoid forgets batches in a void.
@@ -170,7 +200,13 @@ func (ps *producerState) dropVoid(v void) {
 func (ps *producerState) describe() (list []ProducerState) {
 	for _, id := range slices.Sorted(maps.Keys(ps.known)) {
 		p := ps.known[id]
-		state := ProducerState{ID: id, Epoch: p.epoch, LastSequence: -1, LastMs: p.timestamp}
+		state := ProducerState{ID: id, Epoch: p.epoch, LastSequence: -1, LastMs: p.timestamp, TxnStartOffset: -1, CoordinatorEpoch: -1}
+		if p.txn.open {
+			state.TxnStartOffset = p.txn.first
+		}
+		if p.txn.marked {
+			state.CoordinatorEpoch = p.txn.coordinatorEpoch
+		}
 		if p.n > 0 {
 			state.LastSequence = p.window[p.n-1].last
 		}

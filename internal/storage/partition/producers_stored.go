@@ -120,6 +120,9 @@ func (ps *producerState) appendFields(fields []field, staged map[int64]*producer
 	for id, p := range staged {
 		fields = append(fields, field{Name: producerField(id), Value: p.encode()},
 			field{Name: timestampField(id), Value: strconv.FormatInt(p.timestamp, 10)})
+		if p.txn != (txnState{}) {
+			fields = append(fields, field{Name: txnField(id), Value: p.txn.encode()})
+		}
 	}
 	return append(fields, field{Name: failoverField, Value: ps.failover.encode()})
 }
@@ -130,6 +133,7 @@ type storedProducers struct {
 	timestamps map[string]int64 // by field name
 	voids      []void
 	failover   failover
+	txns       storedTxns
 }
 
 func newStoredProducers() storedProducers {
@@ -139,6 +143,7 @@ func newStoredProducers() storedProducers {
 // decode takes one field. Unknown fields are ignored.
 func (s *storedProducers) decode(name, value string) (err error) {
 	switch {
+	case s.txns.decode(name, value):
 	case strings.HasPrefix(name, producerPrefix):
 		id, p, err := decodeProducer(name, value)
 		if err != nil {
@@ -163,6 +168,7 @@ func (s *storedProducers) decode(name, value string) (err error) {
 // only this process knows of them.
 func (ps *producerState) restore(s *storedProducers, server redisstream.Identity, end int64) {
 	ps.known = s.known
+	ps.restoreTxns(&s.txns)
 	for id, p := range ps.known {
 		if ms, ok := s.timestamps[timestampField(id)]; ok {
 			p.timestamp = ms

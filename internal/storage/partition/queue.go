@@ -24,7 +24,23 @@ type appendQueue struct {
 func (q *appendQueue) push(w *pending) {
 	q.arrivals++
 	w.number = q.arrivals
-	q.waiting = append(q.waiting, w)
+	at := len(q.waiting)
+	for at > 0 && w.passes(q.waiting[at-1]) {
+		at--
+	}
+	q.waiting = slices.Insert(q.waiting, at, w)
+}
+
+// all iterates over the batches in flight and those that wait.
+func (q *appendQueue) all(yield func(*pending) bool) {
+	if g := q.inFlight; g != nil {
+		for i := range g.items {
+			if !yield(g.items[i].first) {
+				return
+			}
+		}
+	}
+	slices.Values(q.waiting)(yield)
 }
 
 // pop removes the first n waiting batches.

@@ -55,6 +55,7 @@ func (r *logReader) read(ctx context.Context, req ReadRequest, dst []byte) (Read
 		s, err = r.recheckEnd(ctx, s)
 	}
 	res := ReadResult{Bounds: s.bounds(s.epoch), Batches: dst}
+	s.high = res.End(req.Committed) // every tier and cache stops there
 	switch {
 	case err != nil:
 		return res, err
@@ -63,27 +64,35 @@ func (r *logReader) read(ctx context.Context, req ReadRequest, dst []byte) (Read
 	case req.Offset >= s.high, req.MaxBytes == 0 && !req.AtLeastOne: // a full response needs only the bounds
 		return res, nil
 	}
-	tier, hit := cacheTier, false
-	if s.leading {
+	aborts, complete := s.aborts.find(&req)
+	from, hit := origin{cacheTier, aborts}, false
+	if s.leading && complete {
 		res.Batches, hit = r.cache.tail.read(dst, req, s.high)
 	}
 	if !hit {
-		res.Batches, tier, err = r.catchUp(ctx, s, req, dst)
+		res.Batches, from, err = r.catchUp(ctx, s, req, dst)
 	}
-	r.env.observer.ReadDone(tier, len(res.Batches)-len(dst), r.env.now()-began, err)
+	res.Aborted = abortsIn(res.Batches[len(dst):], from.aborts)
+	r.env.observer.ReadDone(from.tier, len(res.Batches)-len(dst), r.env.now()-began, err)
 	return res, err
 }
 
+// origin is the tier that batches came from, and the aborts that they may belong to.
+type origin struct {
+	tier   string
+	aborts []Abort
+}
+
 // catchUp reads from Redis or the remote tier, and starts reading ahead for the consumer's next request.
-func (r *logReader) catchUp(ctx context.Context, s snapshot, req ReadRequest, dst []byte) (out []byte, tier string, err error) {
-	out, spare, tier, hit := r.readChunk(ctx, req, s.high, dst)
+func (r *logReader) catchUp(ctx context.Context, s snapshot, req ReadRequest, dst []byte) (out []byte, from origin, err error) {
+	out, spare, from, hit := r.readChunk(ctx, req, s.high, dst)
 	if !hit {
-		if out, tier, err = r.readTiers(ctx, s, req, dst); err != nil {
-			return out, tier, err
+		if out, from, err = r.readTiers(ctx, s, req, dst); err != nil {
+			return out, from, err
 		}
 	}
 	r.readAhead(s, req, hit, out[len(dst):], spare)
-	return out, tier, nil
+	return out, from, nil
 }
 
 // closed returns why the partition is closed, or nil. Reads check it when they finish: a re-created topic uses the same keys.
@@ -105,6 +114,9 @@ func (r *logReader) recheckEnd(ctx context.Context, s snapshot) (snapshot, error
 func (r *logReader) loadSnapshot(ctx context.Context) (s snapshot, err error) {
 	before := r.source.status() // first, since the log may grow while Redis is asked
 	v, err := r.env.shard.Look(ctx, r.keys)
+	if _, known := v.LastStable(); !known { // a fence, probably this broker's, renamed the state hash meanwhile
+		v, err = r.env.shard.Look(ctx, r.keys)
+	}
 	switch {
 	case err != nil:
 		return s, readError(err)
@@ -116,8 +128,12 @@ func (r *logReader) loadSnapshot(ctx context.Context) (s snapshot, err error) {
 		return s, fmt.Errorf("%w: redis has lost the log or its end, and it is not known yet what the remote tier has", ErrRemoteAway)
 	}
 	end := redisstream.EndOffset(v.LastSeq)
+	stable, known := v.LastStable()
+	if !known {
+		return s, fmt.Errorf("%w: the last stable offset is not known yet", ErrNotLeader)
+	}
 	s.restore(&v, end)
-	s.resume(end, end, false)
+	s.resume(watermarks{end, stable}, watermarks{}, false)
 	s.epoch, s.cleanEnd, s.cleanLargest = v.Epoch, v.Clean.To, v.Clean.Largest
 	return s, nil
 }

@@ -29,7 +29,7 @@ type chunk struct {
 	since time.Duration
 	ready chan struct{} // closed when what follows is there
 	raw   []byte
-	tier  string
+	from  origin
 	err   error
 }
 
@@ -48,7 +48,8 @@ func (a *ahead) take(req ReadRequest) *chunk {
 
 // sameBatches tells whether both want records in the same form.
 func (r *ReadRequest) sameBatches(q *ReadRequest) bool {
-	return r.Codec == q.Codec && r.Level == q.Level && r.NoZstd == q.NoZstd && r.LogAppendTime == q.LogAppendTime && r.AppendTimeHeader == q.AppendTimeHeader
+	return r.Committed == q.Committed && r.Codec == q.Codec && r.Level == q.Level && r.NoZstd == q.NoZstd &&
+		r.LogAppendTime == q.LogAppendTime && r.AppendTimeHeader == q.AppendTimeHeader
 }
 
 // drop forgets the chunks that are older than since and returns the number of their slots.
@@ -86,24 +87,24 @@ func (e *env) releaseAhead(n int) {
 
 // readChunk serves a request from a chunk that was read ahead, if one fits its size and high watermark. spare is a buffer for
 // the next chunk.
-func (r *logReader) readChunk(ctx context.Context, req ReadRequest, high int64, dst []byte) (out, spare []byte, tier string, hit bool) {
+func (r *logReader) readChunk(ctx context.Context, req ReadRequest, high int64, dst []byte) (out, spare []byte, from origin, hit bool) {
 	c := r.cache.ahead.take(req)
 	if c == nil {
-		return dst, nil, "", false
+		return dst, nil, origin{}, false
 	}
 	defer r.env.releaseAhead(c.slots)
 	select {
 	case <-c.ready:
 	case <-ctx.Done():
-		return dst, nil, "", false
+		return dst, nil, origin{}, false
 	}
 	if c.err != nil || len(c.raw) == 0 || len(c.raw) > req.MaxBytes || nextOffset(c.raw) > high || r.closed() != nil {
-		return dst, nil, "", false
+		return dst, nil, origin{}, false
 	}
 	if len(dst) == 0 {
-		return c.raw, dst, c.tier, true
+		return c.raw, dst, c.from, true
 	}
-	return append(dst, c.raw...), c.raw, c.tier, true
+	return append(dst, c.raw...), c.raw, c.from, true
 }
 
 // readAhead reads the consumer's next response in the background, if it is not in the tail cache and slots are free. again
@@ -128,7 +129,7 @@ func (r *logReader) readAhead(s snapshot, req ReadRequest, again bool, got, spar
 	}
 	go func() {
 		defer close(c.ready)
-		c.raw, c.tier, c.err = r.readTiers(context.Background(), s, req, spare[:0])
+		c.raw, c.from, c.err = r.readTiers(context.Background(), s, req, spare[:0])
 	}()
 }
 

@@ -19,14 +19,30 @@ func (a *assembler) takeBatch(e *redisstream.Entry) bool {
 	if h, _ := batch.Peek(e.Batch); e.Kind != redisstream.BatchEntry || !a.request.accepts(h.Codec) {
 		return a.rebuildBatch(e)
 	}
-	a.flush()
-	if size := a.size(); size+len(e.Batch) > a.limit && (size > 0 || !a.whole) {
+	if !a.beginWhole(len(e.Batch)) {
 		return false
 	}
 	a.out = append(a.out, e.Batch...)
 	a.lastBatch = len(e.Batch)
 	a.values.wire, a.values.size = a.values.wire+e.Size, a.values.size+e.Size
 	return true
+}
+
+// takeMarker appends a marker's control batch.
+func (a *assembler) takeMarker(e *redisstream.Entry) bool {
+	if !a.beginWhole(batch.MarkerSize) {
+		return false
+	}
+	epoch, _ := epochOf(a.epochs, e.LastOffset)
+	a.out = batch.AppendMarker(a.out, e.Control, e.LastOffset, int64(e.ID.Ms), epoch)
+	return true
+}
+
+// beginWhole ends the batch being rebuilt, and reports whether another of so many bytes fits.
+func (a *assembler) beginWhole(bytes int) bool {
+	a.flush()
+	size := a.size()
+	return size+bytes <= a.limit || size == 0 && a.whole
 }
 
 func (a *assembler) rebuildBatch(e *redisstream.Entry) bool {

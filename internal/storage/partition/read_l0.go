@@ -23,8 +23,8 @@ const (
 // errL0Pending ends a read whose downloads did not finish in time. They continue, and a later read finds them cached.
 var errL0Pending = fmt.Errorf("%w: an L0 object is still being downloaded", ErrTimeout)
 
-// resolver stands before a sink and holds back a run of references. Their batches are downloaded after the scan, which holds
-// a connection to Redis.
+// resolver stands before a sink and holds back a run of references, with the markers among them. Their batches are downloaded
+// after the scan, which holds a connection to Redis.
 type resolver struct {
 	sink entrySink
 	// skip reports that the sink can deal with a reference without its batch. It may be nil.
@@ -38,6 +38,9 @@ type resolver struct {
 }
 
 func (q *resolver) take(e *redisstream.Entry) bool {
+	if e.Kind == redisstream.ControlEntry {
+		return q.takeMarker(e)
+	}
 	q.expectRefs = e.Kind == redisstream.RefEntry
 	if !q.expectRefs || q.skip != nil && q.skip(e) {
 		return len(q.held) == 0 && q.sink.take(e)
@@ -46,6 +49,17 @@ func (q *resolver) take(e *redisstream.Entry) bool {
 		return false
 	}
 	q.held, q.bytes = append(q.held, *e), q.bytes+e.Ref.Length
+	return true
+}
+
+func (q *resolver) takeMarker(e *redisstream.Entry) bool {
+	switch len(q.held) {
+	case 0:
+		return q.sink.take(e)
+	case maxRefs:
+		return false
+	}
+	q.held = append(q.held, *e)
 	return true
 }
 
@@ -98,9 +112,11 @@ func (r *logReader) search(ctx context.Context, s snapshot, offset, end int64, q
 
 // resolve passes the batches of some held references to the sink. It returns the next offset, and whether the sink wants more.
 func (r *logReader) resolve(ctx context.Context, s snapshot, offset int64, q *resolver, deadline time.Time) (next int64, more bool, _ error) {
-	refs := make([]l0ref.Ref, len(q.held))
-	for i := range refs {
-		refs[i] = q.held[i].Ref
+	refs := make([]l0ref.Ref, 0, len(q.held))
+	for i := range q.held {
+		if q.held[i].Kind == redisstream.RefEntry {
+			refs = append(refs, q.held[i].Ref)
+		}
 	}
 	waiting, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
@@ -113,14 +129,21 @@ func (r *logReader) resolve(ctx context.Context, s snapshot, offset int64, q *re
 	case err != nil:
 		return 0, false, fmt.Errorf("%w: %w", ErrRemoteAway, err)
 	}
-	for i, raw := range batches {
+	var last *redisstream.Entry
+	for i := range q.held {
 		e := &q.held[i]
-		leaderEpoch, _ := epochOf(s.epochs, e.FirstOffset)
-		if e.Resolve(raw, leaderEpoch); !q.sink.take(e) {
+		if e.Kind == redisstream.RefEntry {
+			if len(batches) == 0 {
+				break
+			}
+			leaderEpoch, _ := epochOf(s.epochs, e.FirstOffset)
+			e.Resolve(batches[0], leaderEpoch)
+			batches = batches[1:]
+		}
+		if last = e; !q.sink.take(e) {
 			return e.FirstOffset, false, nil
 		}
 	}
-	last := &q.held[len(batches)-1]
 	r.cache.positions.save(last.LastOffset+1, last.ID)
 	return last.LastOffset + 1, true, nil
 }

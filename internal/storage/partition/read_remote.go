@@ -62,7 +62,7 @@ func (s *snapshot) followMove(err error) bool {
 }
 
 // readTiers reads from the tier that has the offset, and follows segments that leave Redis during the read.
-func (r *logReader) readTiers(ctx context.Context, s snapshot, req ReadRequest, dst []byte) (out []byte, tier string, err error) {
+func (r *logReader) readTiers(ctx context.Context, s snapshot, req ReadRequest, dst []byte) (out []byte, from origin, err error) {
 	for {
 		if local := min(s.localStart(), s.high); req.Offset < local {
 			out, next, err := r.readRemote(ctx, s, req, local, dst)
@@ -70,24 +70,27 @@ func (r *logReader) readTiers(ctx context.Context, s snapshot, req ReadRequest, 
 				err = r.remoteReadError(ctx, req.Offset, err)
 			}
 			if err != nil || len(out) > len(dst) || next < local {
-				return out, RemoteTier, err
+				return out, origin{tier: RemoteTier}, err
 			}
 			if req.Offset = next; next >= s.high { // all that was left was deleted
-				return s.skipToEnd(req, out), RemoteTier, nil
+				return s.skipToEnd(req, out), origin{tier: RemoteTier}, nil
 			}
 		}
-		out, err = r.readLocal(ctx, s, req, dst)
+		out, from.tier = dst, localTier
+		if from.aborts, err = r.findAborts(ctx, &s, &req); err == nil {
+			out, err = r.readLocal(ctx, s, req, dst)
+		}
 		if errors.Is(err, errL0Pending) {
-			return dst, localTier, nil
+			return dst, from, nil
 		}
 		if err == nil && len(out) == len(dst) && req.AtLeastOne && r.deletedToEnd(ctx, s, req.Offset) {
 			out = s.skipToEnd(req, out)
 		}
 		if !s.followMove(err) {
-			return out, localTier, err
+			return out, from, err
 		}
 		if req.Offset < s.logStart {
-			return dst, localTier, fmt.Errorf("%w: %d is below the log start, %d by now", ErrOffsetOutOfRange, req.Offset, s.logStart)
+			return dst, from, fmt.Errorf("%w: %d is below the log start, %d by now", ErrOffsetOutOfRange, req.Offset, s.logStart)
 		}
 	}
 }

@@ -138,6 +138,8 @@ func (t *takeover) load(attempts int) {
 				t.partition.onFenceFailed(err)
 			case !t.stored.present:
 				t.partition.onFenceFailed(errReplaced)
+			case t.stored.producers.txns.err != nil:
+				t.partition.onFenceFailed(t.stored.producers.txns.err)
 			default:
 				t.partition.onFenced(t)
 			}

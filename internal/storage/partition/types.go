@@ -45,6 +45,12 @@ type AppendOptions struct {
 	Segment SegmentPolicy
 	// Layout is how the batch is stored.
 	Layout record.Layout
+	// TxnSerial is the Marker.Serial of a transactional batch's transaction, as its coordinator has verified it.
+	TxnSerial int64
+	// TxnErr is a retriable failure of that verification. The batch fails with it in its turn, so later ones cannot overtake it.
+	TxnErr error
+	// TxnNewEpoch means that each transaction has its own epoch (KIP-890), so an unknown producer must begin at sequence 0.
+	TxnNewEpoch bool
 }
 
 // Values says how a topic's values are stored in the local tier. Codec and Dictionary never change.
@@ -60,6 +66,7 @@ type Values struct {
 type Bounds struct {
 	LogStart      int64 // log start offset: the first offset that may be read
 	HighWatermark int64 // one after the last offset that consumers may see
+	LastStable    int64 // the same for read_committed: every transaction that began below it has ended
 	LogEnd        int64 // one after the last offset appended
 	LeaderEpoch   int32
 	// LocalStart is the first offset that Redis has, TieredEnd one after the last that the remote tier has for sure; 0: none.
@@ -68,12 +75,22 @@ type Bounds struct {
 	StartEpoch, LocalEpoch, TieredEpoch, PendingEpoch int32
 }
 
+// End returns the offset up to which a consumer of an isolation level may read.
+func (b Bounds) End(committed bool) int64 {
+	if committed {
+		return b.LastStable
+	}
+	return b.HighWatermark
+}
+
 // ReadRequest asks for record batches from Offset on.
 type ReadRequest struct {
 	Offset   int64
 	MaxBytes int // a soft limit: the first batch is returned whole if AtLeastOne
 	// AtLeastOne returns one batch even if it exceeds MaxBytes (KIP-74).
 	AtLeastOne bool
+	// Committed stops at the last stable offset and lists aborted transactions.
+	Committed bool
 	// Codec and Level are how batches that are rebuilt from the local tier are compressed. Those in the tail cache are as
 	// they were appended.
 	Codec batch.Codec
@@ -98,6 +115,8 @@ type ReadResult struct {
 	Bounds
 	// Batches are appended to the buffer given to Read. They must not be changed.
 	Batches []byte
+	// Aborted lists the transactions whose batches the consumer must drop. It must not be applied to those of a later read.
+	Aborted []Abort
 }
 
 // TimeOffset answers a search by time. Offset is -1 when there is none.

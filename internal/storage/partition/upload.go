@@ -36,9 +36,10 @@ type upload struct {
 
 func (w *pending) uploading() bool { return w.upload != nil && !w.upload.done }
 
-func (w *pending) uploadError() error {
+// failure returns the error of the batch's verification or upload.
+func (w *pending) failure() error {
 	if w.upload == nil {
-		return nil
+		return w.opt.TxnErr
 	}
 	return w.upload.err
 }
@@ -100,7 +101,7 @@ func (w *pending) pastEpoch(ms uint64) bool {
 	return u != nil && u.done && u.err == nil && ms >= u.ref.Object.Epoch.Deadline()
 }
 
-// waitsFor reports whether a batch must be left for a later group. A failed upload waits for the outcome of earlier batches.
+// waitsFor reports whether a batch must be left for a later group. A failed one waits for the outcome of earlier batches.
 func (g *appendGroup) waitsFor(w *pending) bool {
-	return w.uploading() || w.pastEpoch(g.append.Ms) || w.uploadError() != nil && len(g.items) > 0
+	return w.uploading() || w.pastEpoch(g.append.Ms) || w.failure() != nil && len(g.items) > 0
 }

@@ -35,6 +35,10 @@ type Source struct {
 	// Batch, stamped with its offsets, or Ref replaces Records and is stored as one entry. The fence must have had that layout.
 	Batch []byte
 	Ref   *l0ref.Ref
+	// Txn is stored with each of Records. Marker replaces Records; an append has only markers or none. For both, the fence
+	// must have had at least the batch layout.
+	Txn    record.Txn
+	Marker *Marker
 }
 
 // Field is one field of the state hash, written beside the records.
@@ -109,6 +113,10 @@ var errShort = errors.New("append source ended early")
 // Send sends a as one MULTI on c. done is called exactly once: nil, a *RefusedError or ErrNotSent (nothing was applied), or
 // ErrUnknownOutcome.
 func (p *Appender) Send(c Conn, a *Append, done func(error)) {
+	if len(a.Sources) > 0 && a.Sources[0].Marker != nil {
+		p.sendMarkers(c, a, done)
+		return
+	}
 	others := 2 + len(a.Dictionaries)
 	if a.referenced() > 0 {
 		others++
@@ -150,6 +158,7 @@ func (p *Appender) encode(w io.Writer, a *Append) (err error) {
 
 // encodeRecords appends one XADD per record to dst, which it may flush to w.
 func (p *Appender) encodeRecords(w io.Writer, dst []byte, s *Source, r *record.Record) (_ []byte, err error) {
+	p.enc.setTxn(s.Txn)
 	for range s.Count {
 		if !s.Records.Next(r) {
 			return nil, errShort

@@ -12,11 +12,12 @@ const noHeaders = "\x00"
 
 // encoder writes appends to one stream as RESP. It allocates nothing per record.
 type encoder struct {
-	heads [5][]byte // XADD <stream> NOMKSTREAM with room for this many fields
+	heads [6][]byte // XADD <stream> NOMKSTREAM with room for this many fields
 	id    []byte    // text of the next id; the sequence is counted up in place
 	msLen int
 	stamp []byte // the timestamp field as last written
 	ts    int64  // what stamp says
+	txn   []byte // the txn field of the current source, if it has one
 }
 
 func newEncoder(stream string) encoder {
@@ -36,6 +37,13 @@ func (e *encoder) begin(ms uint64, offset int64) {
 	e.msLen = len(e.id) + 1
 	e.id = append(e.id, '-')
 	e.id = strconv.AppendUint(e.id, uint64(offset), 10)
+}
+
+// setTxn sets the transaction of the next records.
+func (e *encoder) setTxn(t record.Txn) {
+	if e.txn = e.txn[:0]; t.Transactional {
+		e.txn = resp.AppendBulk(resp.AppendBulk(e.txn, txnField), txnText(t))
+	}
 }
 
 // next counts the id's sequence up by one.
@@ -66,15 +74,16 @@ func (e *encoder) record(dst []byte, r *record.Record, withTime bool) []byte {
 	if withTime {
 		fields++
 	}
+	extra := min(len(e.txn), 1)
 	if fields == 0 {
-		dst = append(dst, e.heads[1]...)
+		dst = append(dst, e.heads[1+extra]...)
 		dst = resp.AppendBulk(dst, e.id)
 		dst = append(dst, "$7\r\nheaders\r\n"...)
 		dst = resp.AppendBulk(dst, noHeaders)
 		e.next()
-		return dst
+		return append(dst, e.txn...)
 	}
-	dst = append(dst, e.heads[fields]...)
+	dst = append(dst, e.heads[fields+extra]...)
 	dst = appendField(dst, e.id)
 	if r.Value != nil {
 		dst = append(dst, "$5\r\nvalue\r\n"...)
@@ -90,6 +99,9 @@ func (e *encoder) record(dst []byte, r *record.Record, withTime bool) []byte {
 	}
 	if withTime {
 		dst = e.timestamp(dst, r.Timestamp)
+	}
+	if extra > 0 {
+		dst = append(dst, e.txn...)
 	}
 	e.next()
 	return dst

@@ -25,6 +25,8 @@ const (
 	BatchEntry
 	// RefEntry refers to one record batch in an L0 object.
 	RefEntry
+	// ControlEntry is a transaction marker. It takes one offset and has no record.
+	ControlEntry
 )
 
 // ErrUnsupportedEntry means that the log holds an entry that this version cannot decode. Skipping it would lose records.
@@ -36,9 +38,11 @@ type Entry struct {
 	Kind EntryKind
 	// FirstOffset and LastOffset are the offsets that the entry covers. Its id ends with LastOffset.
 	FirstOffset, LastOffset int64
-	Record                  record.Record // of a RecordEntry
-	Batch                   []byte        // of a BatchEntry: stamped, with a verified CRC
-	Ref                     l0ref.Ref     // of a RefEntry
+	Record                  record.Record  // of a RecordEntry
+	Batch                   []byte         // of a BatchEntry: stamped, with a verified CRC
+	Ref                     l0ref.Ref      // of a RefEntry
+	Control                 record.Control // of a ControlEntry
+	Txn                     record.Txn     // of a RecordEntry or BatchEntry
 	// AppendTime is set where the entry has no timestamp of its own: the record's is that of its append.
 	AppendTime bool
 	Size       int // bytes of the entry in Redis's reply
@@ -134,7 +138,7 @@ func (p *entryParser) entry(e *Entry) {
 	}
 	e.Record = record.Record{Offset: int64(e.ID.Seq), Timestamp: int64(e.ID.Ms)}
 	e.FirstOffset, e.LastOffset = e.Record.Offset, e.Record.Offset
-	e.AppendTime, e.Kind, e.Batch = true, ForeignEntry, nil
+	e.AppendTime, e.Kind, e.Batch, e.Txn = true, ForeignEntry, nil, record.Txn{}
 	for k := 0; k+1 < fields && !p.stopped(); k += 2 {
 		p.field(e, fields == 2)
 	}
@@ -162,6 +166,10 @@ func (p *entryParser) field(e *Entry, only bool) {
 			e.Record.Timestamp = ts
 			e.AppendTime = false
 		}
+	case txnField:
+		if e.Kind == RecordEntry { // it comes last
+			e.decodeTxn(value)
+		}
 	case batchField:
 		if only {
 			e.decodeBatch(value)
@@ -172,7 +180,7 @@ func (p *entryParser) field(e *Entry, only bool) {
 		}
 	case controlField:
 		if only {
-			e.Kind, e.damage = UnsupportedEntry, errors.ErrUnsupported
+			e.decodeControl(value)
 		}
 	}
 }

@@ -12,9 +12,8 @@ import (
 
 // Entries of storage format 2 have a single field, whose name is their kind.
 const (
-	batchField   = "batch"
-	refField     = "ref"
-	controlField = "control" // reserved for transaction markers
+	batchField = "batch"
+	refField   = "ref"
 )
 
 // ErrUnresolved means that a reference's records were requested without its batch.
@@ -31,6 +30,7 @@ func (e *Entry) decodeBatch(raw []byte) {
 		return
 	}
 	e.Kind, e.Batch, e.FirstOffset, e.AppendTime = BatchEntry, raw, h.BaseOffset, h.LogAppendTime
+	e.Txn = batch.TxnOf(raw)
 }
 
 // decodeRef fills in an entry from its ref field.
@@ -52,7 +52,7 @@ func (e *Entry) Resolve(raw []byte, leaderEpoch int32) {
 	if e.AppendTime {
 		batch.StampAppendTime(raw, int64(e.ID.Ms))
 	}
-	e.Kind, e.Batch = BatchEntry, raw
+	e.Kind, e.Batch, e.Txn = BatchEntry, raw, batch.TxnOf(raw)
 }
 
 // MaxTimestamp returns the largest timestamp of the entry's records without decoding them.
@@ -72,6 +72,9 @@ func (e *Entry) MaxTimestamp() int64 {
 func (e *Entry) EachRecord(from int64, visit func(*record.Record) bool) (all bool, err error) {
 	if e.Kind == RecordEntry {
 		return e.LastOffset < from || visit(&e.Record), nil
+	}
+	if e.Kind == ControlEntry {
+		return true, nil
 	}
 	b, err := e.OpenBatch()
 	if err != nil {

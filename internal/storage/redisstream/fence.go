@@ -129,6 +129,7 @@ func fenceWith(c Conn, keys Keys, q FenceRequest, tries int, done func(Fenced, e
 		}
 		seen, owner, open, start := v[0].Elems[0].Str, v[0].Elems[1].Str, v[1].Elems[0].Str, v[1].Elems[1].Str
 		asked := q // what the registry says now may be of a life that is over when the fence is tried again
+		asked.Layout = max(q.Layout, log.Layout)
 		asked.ignoreClockJump(v[4], sent)
 		asked.EndAtMin = laterEnd(q.EndAtMin, start, v[1].Elems[2].Str)
 		last := EndOffset(asked.EndAtMin)

@@ -132,7 +132,7 @@ func FuzzParseView(f *testing.F) {
 			t.Fatalf("token %q instead of %q", token, noted)
 		}
 		v, err := parseView(v, [4]resp.Value{
-			str(noted), list("length", "1", "last-generated-id", last),
+			list(noted, value, "1"), list("length", "1", "last-generated-id", last),
 			list(field, value, "s:"+number, segment), list(leaderEpoch, before),
 		})
 		if err != nil {

@@ -64,7 +64,7 @@ func (s *Shard) looks(ctx context.Context, page []Keys, tokens []string, all []G
 	for i, k := range page {
 		request = resp.AppendCommand(request, "HGET", k.Segments, "open")
 		request = resp.AppendCommand(request, "HMGET", k.Leader, "topic", "owner", "epoch")
-		request = resp.AppendCommand(request, "HGET", k.State(tokens[i]), "last")
+		request = askState(request, k, tokens[i])
 		request = askEnds(request, k.Stream) // after the leader's note: it is not older than that
 		request = resp.AppendCommand(request, "HGETALL", k.Segments)
 		request = resp.AppendCommand(request, "TIME")

@@ -40,6 +40,9 @@ func (k Keys) State(token string) string {
 	return k.prefix + "state:{" + k.Stream + "}:" + token
 }
 
+// Aborts is the stream that indexes aborted transactions by the offset of their marker.
+func (k Keys) Aborts() string { return k.prefix + "aborts:{" + k.Stream + "}" }
+
 // Segment is the stream of sealed segment n.
 func (k Keys) Segment(n int64) string {
 	return k.prefix + "segment:{" + k.Stream + "}:" + strconv.FormatInt(n, 10)

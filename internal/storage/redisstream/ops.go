@@ -84,7 +84,7 @@ const deleteStep = 256
 
 // deleteSeen runs the deletion of what was seen of a partition, or a step of it where that is much.
 func (s *Shard) deleteSeen(ctx context.Context, keys Keys, topicID, token string, view *View) (resp.Value, error) {
-	k := []string{keys.Stream, keys.Leader, keys.State(token), keys.Epochs, keys.Segments, keys.Copy, keys.Dictionaries}
+	k := []string{keys.Stream, keys.Leader, keys.State(token), keys.Epochs, keys.Segments, keys.Copy, keys.Dictionaries, keys.Aborts()}
 	end := ""
 	if view.Exists {
 		end = view.end.String()

@@ -57,8 +57,12 @@ type View struct {
 	Layout record.Layout
 	// Referenced is Segment.Referenced of the open segment.
 	Referenced int64
+	// OldestAbort is the offset of the first marker in the abort index; 0 if it is empty.
+	OldestAbort int64
 
-	end ID // the open stream's last generated id
+	stable      int64 // see LastStable
+	stableKnown bool
+	end         ID // the open stream's last generated id
 }
 
 // Look reads a partition's view in two round trips. The log ends at the last entry that its leaders noted: those above are
@@ -75,7 +79,7 @@ func (s *Shard) Look(ctx context.Context, keys Keys) (View, error) {
 		return View{}, err
 	}
 	var request []byte
-	request = resp.AppendCommand(request, "HGET", keys.State(token), "last")
+	request = askState(request, keys, token)
 	request = askEnds(request, keys.Stream) // after the leader's note: it is not older than that
 	request = resp.AppendCommand(request, "HGETALL", keys.Segments)
 	request = resp.AppendCommand(request, "HGETALL", keys.Epochs)
@@ -175,12 +179,14 @@ func parseView(v View, replies [4]resp.Value) (View, error) {
 
 // stream finds the end of the log: the entry that its leaders noted as the last, or, if that is lost or there is none, the
 // stream's own.
-func (v *View) stream(end *ends, noted resp.Value) {
+func (v *View) stream(end *ends, state resp.Value) {
+	var noted string
+	noted, v.stable, v.stableKnown = parseState(state)
 	last := end.last
 	if v.Exists, v.end = end.exists, last; last == (ID{}) { // 0-0: nothing was ever written
 		return
 	}
-	if id, err := ParseID(noted.Str); err == nil && !id.After(last) {
+	if id, err := ParseID(noted); err == nil && !id.After(last) {
 		last = id
 	}
 	v.LastSeq = last.Seq
@@ -217,6 +223,8 @@ func (v *View) registry(f resp.Value) error {
 			v.TieredEnd = int64(p.uint(value))
 		case field == referencedField:
 			v.Referenced = int64(p.uint(value))
+		case field == abortsField:
+			v.OldestAbort = int64(p.uint(value))
 		case field == "open":
 			v.Open = int64(p.uint(value))
 		case strings.HasPrefix(field, "s:"):

@@ -2,8 +2,8 @@
 -- life would wait for it for ever. The leader hash stays for an hour as a tombstone with a floor above all that the last
 -- owner may still send, so that nothing late lands in the next life.
 -- Many sealed segments go in steps before that: the caller repeats until all are gone.
--- KEYS: 1 stream  2 leader  3 state of the token  4 epochs  5 segments  6, 7 more keys of the partition
---       8... of each sealed segment the stream and the time index
+-- KEYS: 1 stream  2 leader  3 state of the token  4 epochs  5 segments  6 to 8 more keys of the partition
+--       9... of each sealed segment the stream and the time index
 -- ARGV: 1 token seen in leader ('' = none)  2 topic id  3 number of the open segment  4 the stream's last generated id as it
 --       was seen after the token ('' = no stream)  5... numbers of sealed segments, where there are others than these: only they go
 -- Answers {'OK'}, {'MORE'}, {'OTHER', topic id} (a later life is there or was deleted: nothing to do) or {'STALE', token} (of the keys
@@ -13,7 +13,7 @@ if f[3] and f[3] > ARGV[2] then return {'OTHER', f[3]} end
 if f[5] and ARGV[2] < f[5] then return {'OTHER', f[5]} end -- a late deletion of an earlier life
 if (f[2] or '') ~= ARGV[1] or (redis.call('HGET', KEYS[5], 'open') or '0') ~= ARGV[3] then return {'STALE', f[2] or ''} end
 if ARGV[5] then
-  for k = 8, #KEYS do redis.call('UNLINK', KEYS[k]) end
+  for k = 9, #KEYS do redis.call('UNLINK', KEYS[k]) end
   for k = 5, #ARGV do redis.call('HDEL', KEYS[5], 's:' .. ARGV[k]) end
   return {'MORE'}
 end

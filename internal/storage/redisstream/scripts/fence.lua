@@ -132,11 +132,14 @@ redis.call('XSETID', KEYS[1], id)
 if redis.call('EXISTS', KEYS[3]) == 1 then redis.call('RENAME', KEYS[3], KEYS[4]) end
 local expiry = math.max(now, floor) + lease
 if mine then expiry = math.max(expiry, exp) end
-redis.call('HSET', KEYS[4], 'exp', whole(expiry), 'last', id)
+-- Readers of a partition that may have transactions trust only a state hash with the field 'fenced'.
+redis.call('HSET', KEYS[4], 'exp', whole(expiry), 'last', id, unpack(ARGV[19] ~= '' and {'fenced', 1} or {}))
 -- Whoever reads the state from now on must not believe what was claimed between the stream's own end and the new one.
 if alarm == 1 then redis.call('HSET', KEYS[4], 'void:' .. seq, borne) end
 
 if restored then
+  -- The table ends below the lost last stable offset, so the transactions that are open here have ended.
+  if redis.call('HEXISTS', KEYS[4], 'stable') == 1 then redis.call('HSET', KEYS[4], 'stable', ARGV[16], 'decided', ARGV[16]) end
   redis.call('HSET', KEYS[6], 'topic', ARGV[4], 'tiered', ARGV[16], 'local', ARGV[16])
   for k = 20, #ARGV, 2 do redis.call('HSETNX', KEYS[5], ARGV[k], ARGV[k + 1]) end
 end

@@ -26,6 +26,7 @@ func (c *Rig) Shared(name string, partitions int, more map[string]string) []*wor
 		parts = append(parts, c.Another(parts[0].Topic))
 	}
 	for _, p := range parts {
+		c.Do("HSET", p.Keys.State("T"), "fenced", "1")
 		c.Do("HSET", p.Keys.Epochs, "entry-format-2", "18446744073709551614", "entry-references", "18446744073709551614")
 	}
 	return parts

@@ -1,0 +1,88 @@
+package partition
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+// Abort is an aborted transaction.
+type Abort = redisstream.Abort
+
+// maxRecentAborts bounds the aborts that a partition keeps in memory.
+const maxRecentAborts = 128
+
+// recentAborts is the end of the abort index, so that tailing consumers need no command. Snapshots share the array, so its
+// elements never change.
+type recentAborts struct {
+	from int64 // list has every abort with a marker at or after this offset
+	list []Abort
+}
+
+// add takes the aborts of a group that is in the log.
+func (r *recentAborts) add(g *appendGroup) {
+	for i := range g.items {
+		if m := g.items[i].marker; m != nil && m.Abort != nil {
+			r.list = append(r.list, *m.Abort)
+		}
+	}
+	if excess := len(r.list) - maxRecentAborts; excess > 0 {
+		r.from, r.list = max(r.from, r.list[excess-1].Marker+1), r.list[excess:]
+	}
+}
+
+// find returns the aborts that a read may meet, and whether memory has all that it needs.
+func (r *recentAborts) find(req *ReadRequest) (list []Abort, complete bool) {
+	if !req.Committed {
+		return nil, true
+	}
+	i, _ := slices.BinarySearchFunc(r.list, req.Offset, func(a Abort, o int64) int { return cmp.Compare(a.Marker, o) })
+	return r.list[i:], req.Offset >= r.from
+}
+
+// findAborts returns the aborts that a read from Redis may meet. If there are very many, it lowers the snapshot's end.
+func (r *logReader) findAborts(ctx context.Context, s *snapshot, req *ReadRequest) ([]Abort, error) {
+	if list, complete := s.aborts.find(req); complete {
+		return list, nil
+	}
+	list, covered, err := r.env.shard.Aborts(ctx, r.keys, req.Offset, s.high)
+	switch {
+	case err == nil:
+		s.high = covered
+		return list, nil
+	case errors.Is(err, redisstream.ErrNotLocal):
+		view, err := r.reload(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return nil, &tieredError{view}
+	case errors.Is(err, redisstream.ErrUnsupportedEntry):
+		if r.lastCorrupt.Swap(req.Offset+1) != req.Offset+1 {
+			r.logger.Error("cannot read the abort index: read_committed consumers get CORRUPT_MESSAGE", "offset", req.Offset, "error", err)
+		}
+		return nil, fmt.Errorf("%w: %w", ErrCorruptValue, err)
+	}
+	return nil, readError(err)
+}
+
+// abortsIn returns the candidates that have records or their marker among the batches. No other may be listed: a client that
+// never sees an abort's marker drops the producer's later transactions too.
+func abortsIn(batches []byte, candidates []Abort) (found []Abort) {
+	if len(candidates) == 0 {
+		return nil
+	}
+	set, listed := redisstream.NewAbortSet(candidates), map[int64]bool{}
+	for h, ok := batch.Peek(batches); ok; h, ok = batch.Peek(batches) {
+		txn := batch.TxnOf(batches)
+		if a, aborted := set.Find(txn.ProducerID, h.BaseOffset); txn.Transactional && aborted && !listed[a.Marker] {
+			found, listed[a.Marker] = append(found, a), true
+		}
+		batches = batches[h.Size:]
+	}
+	return found
+}

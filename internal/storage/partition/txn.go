@@ -1,0 +1,157 @@
+package partition
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+// Marker ends a producer's transaction on one partition.
+type Marker struct {
+	ProducerID       int64
+	ProducerEpoch    int16
+	Commit           bool
+	CoordinatorEpoch int32
+	// Serial numbers a producer's transactions, so that a marker may be repeated at any time. An administrator's marker has
+	// serial 0 and is checked by its epochs.
+	Serial int64
+	// BumpsEpoch means that a marker with serial 0 closes a transaction only with a higher epoch (KIP-1228).
+	BumpsEpoch bool
+}
+
+// WriteMarker appends a marker behind the producer's queued batches, even if Redis is full. done is called exactly once, with
+// nil when the high watermark has passed the marker or the one that it repeats.
+func (m *Manager) WriteMarker(ref Ref, marker Marker, opt AppendOptions, done func(error)) {
+	p, err := m.get(ref)
+	if err != nil {
+		done(err)
+		return
+	}
+	p.enqueue(&pending{
+		marker: &marker, batch: &batch.Batch{Count: 1, ProducerID: -1, MaxTimestamp: -1, Raw: make([]byte, batch.MarkerSize)},
+		// Without a segment policy it causes no roll, which would cost round trips.
+		opt:  AppendOptions{AllReplicas: true, MinReplicas: opt.MinReplicas, TimeoutMs: opt.TimeoutMs, Layout: record.BatchLayout},
+		done: func(_ Appended, err error) { done(err) }, began: p.env.now(),
+	})
+}
+
+// OpenTransaction returns the serial of the producer's open or queued transaction at this epoch, or 0 if memory has none.
+func (m *Manager) OpenTransaction(ref Ref, producerID int64, epoch int16) (serial int64) {
+	p, err := m.get(ref)
+	if err != nil {
+		return 0
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.currentLocked() || !p.leader.term.leased(p.env.now()) { // another leader may have ended it
+		return 0
+	}
+	known := p.producers.known[producerID]
+	if known.txn.open && known.epoch == epoch {
+		serial = known.txn.serial
+	}
+	for w := range p.queue.all {
+		switch {
+		case w.marker != nil && w.marker.ProducerID == producerID:
+			return 0
+		case w.batch.ProducerID == producerID && w.batch.ProducerEpoch == epoch && w.opt.TxnSerial > known.txn.serial:
+			serial = max(serial, w.opt.TxnSerial)
+		}
+	}
+	return serial
+}
+
+// txnState is a producer's latest transaction on a partition. It is zero for a producer that has had none.
+type txnState struct {
+	serial           int64 // the highest of any batch or marker
+	first            int64 // offset of the open transaction's first record
+	coordinatorEpoch int32 // of the last marker
+	open             bool
+	marked           bool // there has been a marker
+}
+
+// ended reports whether the transaction with this serial can have no more entries.
+func (t *txnState) ended(serial int64) bool {
+	return serial < t.serial || serial == t.serial && !t.open
+}
+
+// checkBatch refuses a batch that no marker would follow, and a plain batch inside a transaction.
+func (t *txnState) checkBatch(w *pending) error {
+	switch b := w.batch; {
+	case b.Transactional && (b.ProducerID < 0 || t.ended(w.opt.TxnSerial)):
+		return fmt.Errorf("%w: the transaction of producer %d has ended on this partition", ErrInvalidTxnState, b.ProducerID)
+	case !b.Transactional && t.open:
+		return fmt.Errorf("%w: producer %d sent a non-transactional batch during a transaction", ErrInvalidTxnState, b.ProducerID)
+	}
+	return nil
+}
+
+func (p *producer) checkMarker(m *Marker) verdict {
+	switch {
+	case m.ProducerID < 0:
+		return verdict{err: fmt.Errorf("%w: marker of producer %d", ErrInvalidRecord, m.ProducerID)}
+	case m.Serial > 0:
+		return verdict{duplicate: p.txn.ended(m.Serial)}
+	case m.ProducerEpoch < p.epoch, m.BumpsEpoch && p.txn.open && m.ProducerEpoch == p.epoch:
+		return verdict{err: fmt.Errorf("%w: marker with epoch %d after %d", ErrInvalidProducerEpoch, m.ProducerEpoch, p.epoch)}
+	case p.txn.marked && m.CoordinatorEpoch < p.txn.coordinatorEpoch:
+		return verdict{err: fmt.Errorf("%w: epoch %d after %d", ErrCoordinatorFenced, m.CoordinatorEpoch, p.txn.coordinatorEpoch)}
+	}
+	return verdict{}
+}
+
+// openTxns holds the first offsets of the open transactions, in order. An appendGroup shares the array, so elements never change.
+type openTxns []int64
+
+// stable returns the last stable offset of a log that ends at end, if all its markers are replicated.
+func (o openTxns) stable(end int64) int64 {
+	if len(o) == 0 {
+		return end
+	}
+	return min(o[0], end)
+}
+
+func (o openTxns) watermarks(end int64) watermarks { return watermarks{end, o.stable(end)} }
+
+// joinTxn makes the batch at the group's end part of its producer's transaction.
+func (g *appendGroup) joinTxn(t *txnState, serial int64) {
+	if t.serial, g.transactional = serial, true; !t.open {
+		t.open, t.first, g.open = true, g.end, append(g.open, g.end)
+	}
+}
+
+// endTxn applies the marker at the group's end, and returns it as it is stored.
+func (g *appendGroup) endTxn(p *producer, m *Marker) *redisstream.Marker {
+	stored := &redisstream.Marker{Control: record.Control{
+		ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch,
+	}}
+	if p.txn.open {
+		g.open = slices.DeleteFunc(slices.Clone(g.open), func(first int64) bool { return first == p.txn.first })
+		if !m.Commit {
+			stored.Abort = &redisstream.Abort{ProducerID: m.ProducerID, First: p.txn.first, Marker: g.end, Stable: g.open.stable(g.end + 1)}
+		}
+	}
+	if m.ProducerEpoch > p.epoch {
+		p.epoch, p.n = m.ProducerEpoch, 0
+	}
+	p.txn = txnState{serial: max(p.txn.serial, m.Serial), coordinatorEpoch: m.CoordinatorEpoch, marked: true}
+	p.usedMs, p.timestamp, g.transactional = int64(g.append.Ms), int64(g.append.Ms), true
+	return stored
+}
+
+// combines reports whether w may join a group that is not empty. Markers are written by a script, batches by a MULTI. A
+// repeated marker waits for the outcome of the original.
+func (g *appendGroup) combines(w *pending) bool {
+	if w.marker == nil {
+		return g.items[0].marker == nil
+	}
+	return g.items[0].marker != nil && len(g.items) < redisstream.MaxMarkers && g.producers[w.marker.ProducerID] == nil
+}
+
+// passes reports whether w is a marker that need not wait for the upload of an earlier batch.
+func (w *pending) passes(earlier *pending) bool {
+	return w.marker != nil && earlier.uploading() && earlier.batch.ProducerID != w.marker.ProducerID
+}

@@ -1,0 +1,137 @@
+package redisstream
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/korvet-io/korvet/internal/redis/resp"
+)
+
+//go:embed scripts/aborts_trim.lua
+var abortsTrimLua string
+
+var abortsTrimScript = newScript(guardLua + abortsTrimLua)
+
+const (
+	// abortsField is the registry's field with the offset of the oldest marker in the abort index.
+	abortsField = "aborts"
+	// abortsPage is how many entries of the index are read at once.
+	abortsPage = 512
+)
+
+// ErrNotLocal means that an offset is below the first one that Redis serves, so its aborts may be gone.
+var ErrNotLocal = errors.New("the offset has left redis")
+
+// Abort is an aborted transaction: the producer's transactional records from offset First up to the marker.
+type Abort struct {
+	ProducerID int64
+	First      int64
+	Marker     int64
+	// Stable is the last stable offset after the marker. No later abort begins below it.
+	Stable int64
+}
+
+func (a *Abort) text() string {
+	return decimal(a.ProducerID) + " " + decimal(a.First) + " " + decimal(a.Stable)
+}
+
+// parseAbort decodes an entry of the index, whose id begins with the marker's offset.
+func parseAbort(entry resp.Value) (Abort, error) {
+	if e := entry.Elems; len(e) == 2 && len(e[1].Elems) == 2 {
+		var n [3]int64
+		if id, err := ParseID(e[0].Str); err == nil && parseInts([]byte(e[1].Elems[1].Str), n[:]) {
+			return Abort{ProducerID: n[0], First: n[1], Marker: int64(id.Ms), Stable: n[2]}, nil
+		}
+	}
+	return Abort{}, fmt.Errorf("abort index: %w", ErrUnsupportedEntry)
+}
+
+// Aborts returns the aborted transactions that overlap the offsets [from, covered), in the order of their markers. covered is
+// end, or lower if there are very many, but above from. end must not exceed the last stable offset.
+//
+// Records must be read after their aborts: the index is trimmed once the records are gone.
+func (s *Shard) Aborts(ctx context.Context, keys Keys, from, end int64) (list []Abort, covered int64, err error) {
+	for next := from; ; {
+		page, err := s.abortsAt(ctx, keys, from, next, end)
+		if err != nil {
+			return nil, from, err
+		}
+		for _, entry := range page {
+			a, err := parseAbort(entry)
+			if err != nil {
+				return nil, from, err
+			}
+			if next = a.Marker + 1; a.First < end {
+				list = append(list, a)
+			}
+			if len(list) == abortsPage {
+				end = min(end, next)
+			}
+			if a.Stable >= end {
+				return list, end, nil
+			}
+		}
+		if len(page) < abortsPage {
+			return list, end, nil
+		}
+	}
+}
+
+// abortsAt reads a page of the index from a marker's offset on, and then checks that the index still covers offset from.
+func (s *Shard) abortsAt(ctx context.Context, keys Keys, from, marker, end int64) ([]resp.Value, error) {
+	request := resp.AppendCommand(nil, "XRANGE", keys.Aborts(), decimal(marker), "+", "COUNT", strconv.Itoa(abortsPage))
+	request = resp.AppendCommand(request, "EXISTS", keys.Aborts())
+	request = resp.AppendCommand(request, "HMGET", keys.Segments, abortsField, "start", localField)
+	var v [3]resp.Value
+	if err := s.readAll(ctx, request, v[:]); err != nil {
+		return nil, fmt.Errorf("read abort index: %w", err)
+	}
+	if err := cmp.Or(v[0].Err(), v[1].Err(), v[2].Err()); err != nil || len(v[2].Elems) != 3 {
+		return nil, scriptError("read abort index", err)
+	}
+	var p numbers
+	for _, start := range v[2].Elems[1:] {
+		if !start.Null && int64(p.uint(start)) > from {
+			return nil, ErrNotLocal
+		}
+	}
+	if oldest := v[2].Elems[0]; v[1].Int == 0 && !oldest.Null && int64(p.uint(oldest)) < end { // a later one may be just arriving
+		return nil, fmt.Errorf("%w: the abort index %s is missing", ErrUnsupportedEntry, keys.Aborts())
+	}
+	return v[0].Elems, p.err
+}
+
+// TrimAborts removes the aborts whose markers lie below an offset. Redis must no longer serve any of their records.
+func (s *Shard) TrimAborts(ctx context.Context, keys Keys, c Claim, below int64) error {
+	if _, _, err := s.act(ctx, abortsTrimScript, keys, c, []string{keys.Aborts()}, []string{decimal(below)}); err != nil {
+		return fmt.Errorf("trim abort index: %w", err)
+	}
+	return nil
+}
+
+// AbortSet finds aborts by producer and offset.
+type AbortSet map[int64][]Abort
+
+// NewAbortSet indexes aborts that are in the order of their markers.
+func NewAbortSet(list []Abort) AbortSet {
+	set := AbortSet{}
+	for _, a := range list {
+		set[a.ProducerID] = append(set[a.ProducerID], a)
+	}
+	return set
+}
+
+// Find returns the abort that a producer's transactional record or marker belongs to.
+func (s AbortSet) Find(producerID, offset int64) (Abort, bool) {
+	list := s[producerID]
+	i, _ := slices.BinarySearchFunc(list, offset, func(a Abort, o int64) int { return cmp.Compare(a.Marker, o) })
+	if i == len(list) || list[i].First > offset {
+		return Abort{}, false
+	}
+	return list[i], true
+}

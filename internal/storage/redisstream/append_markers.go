@@ -1,0 +1,69 @@
+package redisstream
+
+import (
+	_ "embed"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/redis/resp"
+)
+
+//go:embed scripts/marker.lua
+var markerLua string
+
+var markerScript = newScript(markerLua)
+
+const (
+	// MaxMarkers bounds the markers of one append.
+	MaxMarkers = 100
+	// markerReplyBytes is about what a marker takes in an XRANGE reply beside its value.
+	markerReplyBytes = 56
+)
+
+// Marker is a transaction marker to append.
+type Marker struct {
+	record.Control
+	Abort *Abort // for the index; nil unless the marker aborts records
+}
+
+// sendMarkers is Send for an append of markers. It works on a full Redis.
+func (p *Appender) sendMarkers(c Conn, a *Append, done func(error)) {
+	args := []string{a.Token, strconv.Itoa(len(a.Sources))}
+	p.sizes.begin(a.First())
+	for i := range a.Sources {
+		m, abort := a.Sources[i].Marker, ""
+		if m.Abort != nil {
+			abort = m.Abort.text()
+		}
+		value := controlText(m.Control)
+		args = append(args, ID{a.Ms, uint64(a.Base) + uint64(i)}.String(), value, abort)
+		p.sizes.add(markerReplyBytes + len(value))
+	}
+	args = append(args, "exp", strconv.FormatUint(a.Expiry, 10), "last", a.Last().String(), SizesField, string(p.sizes.encoded()))
+	for _, f := range a.Fields {
+		args = append(args, f.Name, f.Value)
+	}
+	keys := []string{p.keys.Stream, p.keys.Leader, p.keys.State(a.Token), p.keys.Segments, p.keys.Aborts()}
+	markerScript.run(c, keys, args, func(v resp.Value, err error) { done(a.markersOutcome(v, err)) })
+}
+
+func (a *Append) markersOutcome(v resp.Value, lost error) error {
+	reply, failed := errors.AsType[resp.Error](v.Err())
+	switch {
+	case errors.Is(lost, ErrNotSent):
+		return lost
+	case lost != nil:
+		return fmt.Errorf("%w: %w", ErrUnknownOutcome, lost)
+	case failed && refusal(reply).Code != "ERR":
+		return refusal(reply)
+	case len(v.Elems) != 2: // the token or the id was rejected, which calls for a fence
+		return fmt.Errorf("%w: redis rejected a marker: %q", ErrUnknownOutcome, reply)
+	}
+	a.FoundEnd = -1
+	if id, err := ParseID(v.Elems[1].Str); err == nil {
+		a.FoundEnd = EndOffset(id.Seq)
+	}
+	return nil
+}

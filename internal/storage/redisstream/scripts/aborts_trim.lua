@@ -1,0 +1,13 @@
+-- Removes the aborts whose markers lie below an offset from the abort index.
+-- KEYS: after the guard's 4 abort index
+-- ARGV: after the guard's 3 the offset
+-- Returns {'OK'} or the guard's reply.
+redis.call('XTRIM', KEYS[4], 'MINID', ARGV[3])
+local oldest = redis.call('XRANGE', KEYS[4], '-', '+', 'COUNT', 1)[1]
+if oldest then
+  redis.call('HSET', KEYS[2], 'aborts', string.match(oldest[1], '%d+'))
+else
+  redis.call('HDEL', KEYS[2], 'aborts')
+  redis.call('UNLINK', KEYS[4])
+end
+return {'OK'}

@@ -1,0 +1,50 @@
+package redisstream
+
+import (
+	"strconv"
+
+	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/redis/resp"
+)
+
+// Fields of the state hash about transactions.
+const (
+	// StableField is the first offset of the oldest open transaction, or else the log end. Once a partition has it, every
+	// append must write it.
+	StableField = "stable"
+	// DecidedField is written by a fence that continues a lost log behind its table. Transactions that began below it have ended.
+	DecidedField = "decided"
+	// fencedField is written only by fences. It tells the current token's hash from one that a late append has re-created.
+	fencedField = "fenced"
+)
+
+// askState appends the command that reads the log end and the last stable offset at one moment.
+func askState(dst []byte, keys Keys, token string) []byte {
+	return resp.AppendCommand(dst, "HMGET", keys.State(token), "last", StableField, fencedField)
+}
+
+// parseState reads the reply to askState. last is the id of the last entry, or empty.
+func parseState(v resp.Value) (last string, stable int64, known bool) {
+	if len(v.Elems) != 3 {
+		return "", 0, false
+	}
+	last = v.Elems[0].Str
+	id, err := ParseID(last)
+	if stable = EndOffset(id.Seq); err == nil && !v.Elems[1].Null {
+		stable, err = strconv.ParseInt(v.Elems[1].Str, 10, 64)
+	}
+	if err != nil || v.Elems[2].Null {
+		return last, 0, false
+	}
+	return last, stable, true
+}
+
+// LastStable returns the offset below which every transaction has its marker on the primary. If a fence came in between the
+// reads of the view, known is false and the offset is the log start.
+func (v *View) LastStable() (offset int64, known bool) {
+	end := EndOffset(v.LastSeq)
+	if v.Layout == record.RecordLayout { // transactions need the mark of format 2
+		return end, true
+	}
+	return min(max(v.stable, v.LogStart), end), v.stableKnown
+}

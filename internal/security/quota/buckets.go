@@ -12,6 +12,8 @@ const (
 	Window = 10 * time.Second
 	// initialCredit is small, so that a new client id does not bring a whole window with it.
 	initialCredit = time.Second
+	// minThrottle lets small debts add up, because Java clients log a warning for every throttled response.
+	minThrottle = 250 * time.Millisecond
 	// maxRequestThrottle is Kafka's bound for request_percentage: one slow request must not stall a client for long.
 	maxRequestThrottle = time.Second
 	// generationSize bounds the buckets to twice this number, about 4 MB.
@@ -63,5 +65,8 @@ func (s *buckets) take(k bucketKey, rate, amount float64, now time.Time) time.Du
 		b.balance, longest = max(b.balance, -capacity), float64(maxRequestThrottle.Milliseconds())
 	}
 	s.current[id] = b
-	return time.Duration(min(max(-b.balance, 0)*1000/rate, longest)) * time.Millisecond
+	if wait := time.Duration(min(-b.balance*1000/rate, longest)) * time.Millisecond; wait >= minThrottle {
+		return wait
+	}
+	return 0
 }

@@ -54,7 +54,8 @@ func TestThrottleTimeRepaysTheExcess(t *testing.T) {
 		want   time.Duration
 	}{
 		{Produce, 0, 1000, 0},
-		{Produce, 0, 2500, 2500 * time.Millisecond},
+		{Produce, 0, 100, 0},
+		{Produce, 0, 2400, 2500 * time.Millisecond},
 		{Produce, 2 * time.Second, 0, 500 * time.Millisecond},
 		{Produce, time.Hour, 11_000, time.Second},
 		{Fetch, 0, 1e18, math.MaxInt32 * time.Millisecond},

@@ -24,6 +24,9 @@ type engineSettings struct {
 	S3     *keys  `json:"s3"`     // of a store that is read without a catalog
 	Server string `json:"server"` // endpoint of the S3 store, for Trino, which takes none from a catalog
 	Home   string `json:"home"`   // where install.sh put what engines need
+
+	Credential string `json:"credential"` // user:password, for the OAuth2 client-credentials flow
+	CA         string `json:"ca"`         // file of the authority behind an https URI
 }
 
 // keys are how an engine reaches a store by itself.

@@ -25,6 +25,10 @@ class Engine:
         if settings["s3"]:
             self.keep_keys(**settings["s3"])
         login = f"TOKEN '{settings['token']}'" if settings["token"] else "AUTHORIZATION_TYPE 'none'"
+        if settings.get("credential"):
+            user, password = settings["credential"].split(":", 1)
+            login = f"CLIENT_ID '{user}', CLIENT_SECRET '{password}'"
+            self.connection.execute(f"SET ca_cert_file = '{settings['ca']}'")
         if settings["uri"]:
             self.connection.execute(f"ATTACH '' AS korvet (TYPE iceberg, ENDPOINT '{settings['uri']}', {login})")
 

@@ -33,6 +33,8 @@ class Engine:
         properties = {"type": "rest", "uri": self.settings["uri"]}
         if self.settings["token"]:
             properties["token"] = self.settings["token"]
+        if self.settings.get("credential"):
+            properties["credential"] = self.settings["credential"]
         return load_catalog("korvet", **properties).load_table(f"korvet.{name}")
 
     def read(self, table, snapshot):

@@ -30,6 +30,8 @@ def options(settings):
     }.items()
     if settings["token"]:
         yield "spark.sql.catalog.korvet.token", settings["token"]
+    if settings.get("credential"):
+        yield "spark.sql.catalog.korvet.credential", settings["credential"]
 
 
 class Engine:

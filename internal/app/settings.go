@@ -24,6 +24,10 @@ func serverSettings(all *config.Config) server.Settings {
 	c := &all.Broker
 	s := server.DefaultSettings()
 	s.MaxArrivingBytes = int(all.Memory.ArrivingRequests)
+	if all.Authenticates() {
+		s.LoginPoolBytes = s.MaxArrivingBytes / 8
+		s.MaxArrivingBytes -= s.LoginPoolBytes
+	}
 	s.MaxRequestBytes = int(c.MaxRequestBytes)
 	s.MaxPendingBytes = int64(c.MaxPendingBytes)
 	s.ResumePendingBytes = int64(c.ResumePendingBytes)

@@ -20,7 +20,9 @@ type Listener struct {
 func (l *Listener) usesSASL() bool { return len(l.Mechanisms) > 0 }
 
 func (c *conn) reportLogin(mechanism string, err error) {
-	c.listener.OnLogin(security.Attempt{
-		Listener: c.listener.Name, Mechanism: mechanism, Remote: c.info.Remote.String(), Principal: c.info.Caller.Principal, Err: err,
-	})
+	attempt := security.Attempt{Listener: c.listener.Name, Mechanism: mechanism, Remote: c.info.Remote.String(), Err: err}
+	if err == nil { // the login timer reports its failure while the reader may be setting the principal
+		attempt.Principal = c.info.Caller.Principal
+	}
+	c.listener.OnLogin(attempt)
 }

@@ -63,7 +63,7 @@ func New(o Options) *Server {
 		pending:   newBudget(o.Settings.MaxPendingBytes, o.Settings.ResumePendingBytes),
 		large:     NewPool(int(o.Settings.MaxPendingBytes)),
 		arriving:  NewPool(o.Settings.MaxArrivingBytes),
-		logins:    NewPool(o.Settings.MaxArrivingBytes / loginShare),
+		logins:    NewPool(o.Settings.LoginPoolBytes),
 		responses: o.Responses,
 		quota:     newQuota(o.Settings.MaxConnections, o.Settings.MaxConnectionsPerIP),
 		closing:   make(chan struct{}),

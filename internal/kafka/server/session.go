@@ -13,8 +13,6 @@ const (
 	maxLoginBytes = 512 << 10
 	// maxTokenBytes bounds one SASL message.
 	maxTokenBytes = 64 << 10
-	// loginShare is the fraction of Settings.MaxArrivingBytes that connections may hold in addition before they have logged in.
-	loginShare = 8
 )
 
 // errLoginEnded closes a connection after its remaining responses. The reason has been reported.

@@ -11,6 +11,8 @@ type Settings struct {
 	MaxPendingBytes, ResumePendingBytes int64
 	// MaxArrivingBytes bounds the requests below 1 MiB that are being read. MaxPendingBytes bounds the larger ones.
 	MaxArrivingBytes int
+	// LoginPoolBytes replaces MaxArrivingBytes for connections that have not logged in.
+	LoginPoolBytes int
 	// MaxInFlight bounds the requests of one connection that were read and not answered yet.
 	MaxInFlight int
 	// MaxUnsentBytes of encoded answers that a connection's client has not taken yet stop reading from that connection.
@@ -39,6 +41,7 @@ func DefaultSettings() Settings {
 		MaxPendingBytes:    100 << 20,
 		ResumePendingBytes: 50 << 20,
 		MaxArrivingBytes:   60 << 20,
+		LoginPoolBytes:     8 << 20,
 		MaxInFlight:        64,
 		MaxUnsentBytes:     1 << 20,
 		IdleTimeout:        10 * time.Minute,

@@ -1,6 +1,7 @@
 rule_files: [alerts.yml]
 tests:
   - name: a worker that stops and a group that is stuck
+    interval: 1m
     input_series:
       - {series: 'korvet_storage_worker_up{instance="a"}', values: 1x10 0x20}
       - {series: 'korvet_storage_worker_up{instance="b"}', values: 0x30}

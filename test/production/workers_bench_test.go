@@ -22,6 +22,9 @@ func workOff(b *testing.B, p *harness.Production, jobs []*harness.Job) time.Dura
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(took.Seconds(), "s")
 	b.ReportMetric(float64(peak())/1e6, "worker-MB")
+	if cpu, err := proc.CPU(worker.Pid()); err == nil {
+		b.ReportMetric(cpu, "worker-CPU-s")
+	}
 	return took
 }
 

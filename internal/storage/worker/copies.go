@@ -48,6 +48,23 @@ func (s *Storage) startCopies(ctx context.Context, jobs []copying.Job) {
 	}
 }
 
+// mergeJobs adds an older job's partitions to a newer one: a job from memory relief has those of one shard only.
+func mergeJobs(older, newer copying.Job) copying.Job {
+	has := map[int32]bool{}
+	for i := range newer.Targets {
+		has[newer.Targets[i].Ref.Partition] = true
+	}
+	newer.Targets = slices.Clip(newer.Targets)
+	for _, t := range older.Targets {
+		if !has[t.Ref.Partition] {
+			t.Config, t.Fence = newer.Targets[0].Config, newer.Targets[0].Fence
+			newer.Targets = append(newer.Targets, t)
+		}
+	}
+	newer.Shared = newer.Shared || older.Shared
+	return newer
+}
+
 // copyJobs puts the targets of each tiered topic together.
 func (s *Storage) copyJobs(targets []tick.Target) []copying.Job {
 	parts := map[uuid.UUID][]tick.Target{}

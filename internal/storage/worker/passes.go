@@ -15,7 +15,9 @@ type passes[J any] struct {
 	key func(j J) partition.Ref // tells a job from others
 	// together selects jobs that are taken all at once, by one goroutine at a time. It may be nil.
 	together func(j J) bool
-	running  sync.WaitGroup
+	// merge combines two jobs of one key, for enqueue.
+	merge   func(older, newer J) J
+	running sync.WaitGroup
 
 	mu        sync.Mutex
 	offered   []J // by the newest tick, the next first
@@ -45,7 +47,7 @@ func (p *passes[J]) offer(jobs []J, threads int) (start int) {
 	return p.addThreads(threads)
 }
 
-// enqueue adds jobs to those that wait, each in the place of an older one with its key. A job whose key has a running
+// enqueue adds jobs to those that wait, each merged with an older one of its key. A job whose key has a running
 // pass follows that pass, which may have begun too early to see the new work. It returns what offer returns.
 func (p *passes[J]) enqueue(jobs []J, threads int) (start int) {
 	p.mu.Lock()
@@ -57,9 +59,12 @@ func (p *passes[J]) enqueue(jobs []J, threads int) (start int) {
 	for _, j := range jobs {
 		switch i, waits := waiting[p.key(j)]; {
 		case p.current[p.key(j)] != nil:
+			if older, ok := p.following[p.key(j)]; ok {
+				j = p.merge(older, j)
+			}
 			p.following[p.key(j)] = j
 		case waits:
-			p.offered[i] = j
+			p.offered[i] = p.merge(p.offered[i], j)
 		default:
 			p.offered = append(p.offered, j)
 		}
@@ -124,7 +129,9 @@ func (p *passes[J]) begin(ctx context.Context, next J, joint bool) pass[J] {
 		if joint {
 			p.joint--
 		}
-		if newer, ok := p.following[ref]; ok {
+		if newer, ok := p.following[ref]; ok && again {
+			next = p.merge(next, newer)
+		} else if ok {
 			next, again = newer, true
 		}
 		delete(p.following, ref)

@@ -9,9 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
 
@@ -236,5 +238,21 @@ func TestErrorThatAllPassesWouldMeetEndsThem(t *testing.T) {
 	}
 	if err := r.storage.RunOnce(t.Context()); !errors.Is(err, redisstream.ErrFenced) || len(c.topics) != 1 {
 		t.Errorf("passes over %v, %v", c.topics, err)
+	}
+}
+
+func TestJobsForPartsOfATopicAreMerged(t *testing.T) {
+	copies, topic := NewStorage(Settings{}, Dependencies{}).copies, &metadata.Topic{Name: "t"}
+	enqueue := func(partitions ...int32) {
+		for _, p := range partitions {
+			copies.enqueue([]copying.Job{{Topic: topic, Targets: []tick.Target{{Ref: partition.Ref{Partition: p}}}}}, 1)
+		}
+	}
+	enqueue(0, 1, 0)
+	first := copies.take(t.Context())[0]
+	enqueue(2, 3)
+	first.over(true)
+	if second := copies.take(t.Context())[0]; len(first.job.Targets) != 2 || len(second.job.Targets) != 4 {
+		t.Errorf("jobs of %d and %d partitions, want 2 and 4", len(first.job.Targets), len(second.job.Targets))
 	}
 }

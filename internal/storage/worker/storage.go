@@ -161,6 +161,7 @@ func NewStorage(s Settings, d Dependencies) *Storage {
 		readings: make(chan struct{}, 1), usages: map[string]pressure.Usage{}, copied: make(chan struct{}, 1),
 	}
 	w.copies.together = func(j copying.Job) bool { return j.Shared }
+	w.copies.merge = mergeJobs
 	w.lease.Store(&lease{})
 	return w
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 	"github.com/korvet-io/korvet/internal/storage/worker/workertest"
@@ -99,4 +100,14 @@ func TestACopyThatWasOfferedIsNotBegunOnceTheTierIsOff(t *testing.T) {
 	if left := len(r.storage.copies.offered); left != 0 || len(tables.dropped) != 1 {
 		t.Errorf("%d copies wait to begin, %d tables are let go of", left, len(tables.dropped))
 	}
+}
+
+func TestReferencesAreDeletedWithTheRemoteTier(t *testing.T) {
+	r := newRig(t)
+	p, _ := r.half(map[string]string{"remote.log.delete.on.disable": "true"})
+	p.AddEntry(5, 0, "ref", l0ref.Ref{Object: l0ref.Object{Size: 100}, Length: 100, Count: 5}.Append(nil))
+	r.Do("HSET", p.Keys.Segments, "referenced", "100")
+	r.Tick()
+	r.Tick()
+	p.Expect(30, -1)
 }

@@ -29,6 +29,11 @@ func (c *Copier) widen(ctx context.Context, j *Job, table Table, state *tables.S
 	if set == nil || set.Version() == 0 {
 		return files, set, nil
 	}
+	s := c.Settings()
+	if err := c.slots.take(ctx, s, s.RowGroupBytes); err != nil { // a backfill encodes files, as a copy does
+		return nil, nil, err
+	}
+	defer c.slots.give(s.RowGroupBytes)
 	list := make([]tables.Added, len(files))
 	for i := range files {
 		list[i] = files[i].Added

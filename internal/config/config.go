@@ -13,19 +13,20 @@ type Bytes int64
 
 // Config is what a broker runs with. Load fills and validates it.
 type Config struct {
-	Namespace string // prefix of every Redis key
-	Memory    Memory
-	Broker    Broker
-	Redis     Redis // metadata, and messages unless Messages differs
-	Messages  Redis // korvet.storage.local.redis: the Redis that holds the streams
-	Storage   Storage
-	Groups    Groups
-	ACL       ACL
-	HTTP      HTTP
-	Login     Login
-	Log       Log
-	Metrics   Metrics
-	Topics    []TopicPattern // in the order that they are tried
+	Namespace    string // prefix of every Redis key
+	Memory       Memory
+	Broker       Broker
+	Redis        Redis // metadata, and messages unless Messages differs
+	Messages     Redis // korvet.storage.local.redis: the Redis that holds the streams
+	Storage      Storage
+	Groups       Groups
+	Transactions Transactions
+	ACL          ACL
+	HTTP         HTTP
+	Login        Login
+	Log          Log
+	Metrics      Metrics
+	Topics       []TopicPattern // in the order that they are tried
 }
 
 // Broker is the Kafka side.

@@ -17,6 +17,7 @@ var settings = sync.OnceValue(func() []setting {
 	rows = append(rows, brokerSettings()...)
 	rows = append(rows, securitySettings()...)
 	rows = append(rows, groupSettings()...)
+	rows = append(rows, transactionSettings()...)
 	rows = append(rows, aclSettings()...)
 	rows = append(rows, redisSettings("korvet.redis.", "", func(c *Config) *Redis { return &c.Redis })...)
 	rows = append(rows, redisSettings("korvet.storage.local.redis.", "korvet.redis.", func(c *Config) *Redis { return &c.Messages })...)

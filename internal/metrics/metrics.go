@@ -32,20 +32,21 @@ type Options struct {
 
 // Metrics is what the broker measures. All methods are safe for concurrent use and do not block.
 type Metrics struct {
-	registry   *prometheus.Registry
-	topics     *topicSeries
-	storage    storage
-	groups     groups
-	access     access
-	worker     worker
-	compaction compaction
-	remote     remote
-	l0         l0
-	archive    archive
-	upkeep     upkeep
-	clock      clock
-	logins     logins
-	listed     []definition
+	registry     *prometheus.Registry
+	topics       *topicSeries
+	storage      storage
+	groups       groups
+	transactions transactions
+	access       access
+	worker       worker
+	compaction   compaction
+	remote       remote
+	l0           l0
+	archive      archive
+	upkeep       upkeep
+	clock        clock
+	logins       logins
+	listed       []definition
 
 	requestSeconds     *prometheus.HistogramVec
 	frameBytes         *prometheus.HistogramVec
@@ -90,6 +91,7 @@ func New(o Options) *Metrics {
 	m.logins = newLogins(m)
 	m.clock = newClock(m)
 	m.groups = newGroups(m)
+	m.transactions = newTransactions(m)
 	m.access = newAccess(m)
 	m.worker = newWorker(m, o.MaxTopics)
 	m.compaction = newCompaction(m)

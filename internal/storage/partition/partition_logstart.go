@@ -128,8 +128,8 @@ func (p *Partition) refreshStart(ctx context.Context, s *snapshot) {
 	p.refresh.at = p.env.now() // also after a failure, so that not every read waits
 	if err == nil && p.log.known {
 		p.applyStarts(starts, token, end, &fx)
-		s.logStart = max(s.logStart, p.log.logStart)
 	}
+	s.logStart = max(s.logStart, p.log.logStart, starts.Log) // also if a concurrent refresh has made this broker step down
 	s.local, s.tiered, s.cleanEnd, s.cleanLargest = p.log.local, p.log.tiered, p.log.cleanEnd, p.log.cleanLargest
 	p.mu.Unlock()
 	p.run(&fx)

@@ -16,7 +16,10 @@ func (r *ReadRequest) accepts(codec batch.Codec) bool {
 // takeBatch appends a stored batch whole, even if it begins below the requested offset: consumers skip those records. It
 // rebuilds the batch only for a consumer that cannot take it as it is.
 func (a *assembler) takeBatch(e *redisstream.Entry) bool {
-	if h, _ := batch.Peek(e.Batch); e.Kind != redisstream.BatchEntry || !a.request.accepts(h.Codec) {
+	h, _ := batch.Peek(e.Batch)
+	// A compacted batch may have no record left from the requested offset on, and some clients stall on such a response.
+	inGaps := h.BaseOffset < a.request.Offset && int64(h.Count) <= h.LastOffset-h.BaseOffset
+	if inGaps || e.Kind != redisstream.BatchEntry || !a.request.accepts(h.Codec) {
 		return a.rebuildBatch(e)
 	}
 	if !a.beginWhole(len(e.Batch)) {

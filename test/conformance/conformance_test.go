@@ -65,7 +65,20 @@ func TestConformanceWithoutTailCache(t *testing.T) {
 	runAll(t, to)
 }
 
-func runAll(t *testing.T, to *target) {
+// TestConformanceOfLayouts runs the tables that write and read records against the other layouts, without the tail cache.
+func TestConformanceOfLayouts(t *testing.T) {
+	for _, layout := range harness.Layouts[1:] {
+		t.Run(layout.String(), func(t *testing.T) {
+			t.Parallel()
+			to := startOwn(t, slices.Concat(tableSettings, harness.LayoutArgs(t, layout), []string{"--korvet.broker.tail-cache-bytes=0"})...)
+			runAll(t, to, "Produce", "ProduceRecords", "ProduceSettings", "ProduceOld", "IdempotentProducers", "Fetch", "FetchSessions",
+				"OffsetForLeaderEpoch", "ListOffsets", "DeleteRecords")
+		})
+	}
+}
+
+// runAll runs the named tables, or all of them.
+func runAll(t *testing.T, to *target, only ...string) {
 	t.Helper()
 	for _, f := range []struct {
 		name string
@@ -101,6 +114,8 @@ func runAll(t *testing.T, to *target) {
 		{"Commits", commitRows()},
 		{"ConsumerGroups", consumerGroupRows()},
 	} {
-		t.Run(f.name, func(t *testing.T) { run(t, to, f.rows) })
+		if len(only) == 0 || slices.Contains(only, f.name) {
+			t.Run(f.name, func(t *testing.T) { run(t, to, f.rows) })
+		}
 	}
 }

@@ -21,7 +21,7 @@ func listOffsetsRows() []row {
 		{name: "-5 (v11), no remote storage", do: listed(11, latestTiered), want: "OK -1 at -1 epoch -1"},
 		{name: "-5 in v9, no remote storage", do: listed(9, latestTiered), want: "OK -1 at -1 epoch -1"},
 		{name: "-5 in v8", do: listed(8, latestTiered), want: "UNSUPPORTED_VERSION -1 at -1 epoch -1"},
-		{name: "-6 (v11), no remote storage", do: listed(11, -6), want: "OK -1 at -1 epoch -1"},
+		{name: "-6 (v11), no remote storage", do: listed(11, -6, "remote.storage.enable=false"), want: "OK -1 at -1 epoch -1"},
 		{name: "-7", do: listed(9, -7), want: "UNSUPPORTED_VERSION -1 at -1 epoch -1"},
 		{name: "-3 in v6", do: listed(6, maxTimestamp), want: "UNSUPPORTED_VERSION -1 at -1 epoch -1"},
 		{name: "-4 in v7", do: listed(7, earliestLocal), want: "UNSUPPORTED_VERSION -1 at -1 epoch -1"},
@@ -68,16 +68,16 @@ func listOffsetsRows() []row {
 }
 
 // clock makes the topic that the rows are about.
-func (c *conn) clock() topic {
+func (c *conn) clock(settings ...string) topic {
 	c.t.Helper()
-	t := c.newTopic("retention.ms=-1")
+	t := c.newTopic(append(settings, "retention.ms=-1")...)
 	c.must(t, stamped(1000), stamped(3000), stamped(2000), stamped(3000))
 	return t
 }
 
-func listed(version int16, timestamp int64) func(*conn) string {
+func listed(version int16, timestamp int64, settings ...string) func(*conn) string {
 	return func(c *conn) string {
-		t := c.clock()
+		t := c.clock(settings...)
 		p := c.listOffset(version, t, timestamp)
 		epoch := fmt.Sprint(p.LeaderEpoch)
 		if p.LeaderEpoch == c.metadata(12, t.name).Topics[0].Partitions[0].LeaderEpoch {

@@ -5,13 +5,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 func TestBrokerKilledAtRandomMoments(t *testing.T) {
-	w := newWorld(t, harness.Options{})
+	w := newWorld(t, harness.Options{Args: layoutArgs(t, 0)})
 	w.start(nil)
 	killBroker(w)
 	w.verdict()
@@ -19,7 +20,7 @@ func TestBrokerKilledAtRandomMoments(t *testing.T) {
 
 func TestBrokerKilledWithMetadataAndMessagesInTwoRedisServers(t *testing.T) {
 	messages := redistest.Start(t, always...)
-	w := newWorld(t, harness.Options{Args: []string{"--korvet.storage.local.redis.uri=" + messages.URI()}})
+	w := newWorld(t, harness.Options{Args: append(layoutArgs(t, 1), "--korvet.storage.local.redis.uri="+messages.URI())})
 	w.messages = messages
 	w.keepRedisLog("messages", messages)
 	w.start(nil)
@@ -29,6 +30,11 @@ func TestBrokerKilledWithMetadataAndMessagesInTwoRedisServers(t *testing.T) {
 	requireKeys(t, messages, "korvet:topics", false)
 	requireKeys(t, w.redis, "korvet:topics", true)
 	requireKeys(t, w.redis, "korvet:storage:local:*", false)
+}
+
+// layoutArgs picks a layout by the seed. Tests take different turns, so that each run covers every layout.
+func layoutArgs(t *testing.T, turn uint64) []string {
+	return harness.LayoutArgs(t, harness.Layout(seed()+turn))
 }
 
 func killBroker(w *world) {
@@ -56,7 +62,7 @@ func requireKeys(t *testing.T, s *redistest.Server, pattern string, want bool) {
 }
 
 func TestRedisKilledAtRandomMoments(t *testing.T) {
-	w := newWorld(t, harness.Options{})
+	w := newWorld(t, harness.Options{Args: layoutArgs(t, 2)})
 	w.start(nil)
 	w.progress(20)
 	for range rounds(5) {
@@ -98,7 +104,7 @@ func TestKilledBrokerServesReadsAtOnceAndWritesWhenTheLeaseIsOver(t *testing.T) 
 // SIGTERM answers what is in flight and gives up the lease: nothing is in the log that its producer was not told of, and
 // the next broker writes at once.
 func TestStoppedBrokerLeavesNoOutcomeUnknownAndNoLease(t *testing.T) {
-	w := newWorld(t, harness.Options{})
+	w := newWorld(t, harness.Options{Args: layoutArgs(t, 0)})
 	w.start(nil)
 	w.topic("direct", nil)
 	eventually(t, "first write", func() error { _, err := w.probe().Produce("direct", "first", -1); return err })

@@ -9,11 +9,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/rueidis"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/faults/checker"
 	"github.com/korvet-io/korvet/test/faults/load"
-	"github.com/redis/rueidis"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // stored reads a partition's stream from Redis itself, as docs/reference/redis.md describes it, and not through the broker.
@@ -28,17 +30,33 @@ func stored(t *testing.T, s *redistest.Server, topic string, partition int32) ch
 			t.Fatalf("read %s: %v", key, err)
 		}
 		for _, e := range entries {
-			r, err := storedRecord(e)
+			if e.FieldValues[0].Field == "ref" { // its records are not in Redis; the reader after the restart checks them
+				v.Complete = false
+				return v
+			}
+			records, err := storedRecords(e)
 			if err != nil {
 				t.Fatalf("read entry %s of %s: %v", e.ID, key, err)
 			}
-			v.Entries = append(v.Entries, load.Entry(r))
+			for _, r := range records {
+				v.Entries = append(v.Entries, load.Entry(r))
+			}
 			from = "(" + e.ID
 		}
 		if len(entries) == 0 {
 			return v
 		}
 	}
+}
+
+func storedRecords(e rueidis.XRangeSlice) ([]*kgo.Record, error) {
+	if f := e.FieldValues[0]; f.Field == "batch" {
+		fetched := &kmsg.FetchResponseTopicPartition{RecordBatches: []byte(f.Value)}
+		p, _ := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{}, fetched, kgo.DefaultDecompressor(), nil)
+		return p.Records, p.Err
+	}
+	r, err := storedRecord(e)
+	return []*kgo.Record{r}, err
 }
 
 func storedRecord(e rueidis.XRangeSlice) (*kgo.Record, error) {

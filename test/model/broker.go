@@ -83,6 +83,7 @@ func (w *world) startBrokerAt(id int, ms uint64) *broker {
 		Shard: b.shard, Remote: w.openTier(log).reader(w), Tiered: func(ref partition.Ref) bool { return w.store.TableMayHave(ref.ID, ref.Partition) },
 		Dictionaries: b.dictionaries, Observer: silent{}, Log: log, Gone: w.isDead,
 	}
+	d.L0 = w.openL0(ctx, log)
 	if ms > 0 {
 		start := time.Now()
 		d.Clock = &partition.Clock{Now: func() time.Duration { return time.Since(start) }, RedisTime: ms, Token: rand.Text}

@@ -30,15 +30,14 @@ func (w *world) inventory() (string, error) {
 	}
 	lines = append(lines, fmt.Sprintf("log from %d to %d, open segment %d", view.LogStart, redisstream.EndOffset(view.LastSeq), view.Open))
 	for _, stream := range view.Streams(w.keys) {
-		ids, err := w.newestIDs(stream, 1<<30)
+		entries, err := w.entries(stream)
 		if err != nil {
 			return "", err
 		}
-		offsets := make([]uint64, len(ids))
-		for i, id := range ids {
-			offsets[i] = id.Seq
+		offsets := make([]uint64, len(entries))
+		for i, e := range entries {
+			offsets[i] = e.ID.Seq
 		}
-		slices.Reverse(offsets)
 		lines = append(lines, fmt.Sprint("offsets in ", stream, " ", offsets))
 	}
 	dictionaries, err := w.dictionaryIDs()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/remote"
@@ -68,7 +69,7 @@ func (w *world) startKeeper(address string) *keeper {
 	k.tier = w.openTier(log)
 	k.copier = copying.New(copying.Dependencies{
 		Redis: k.shard, Tables: copying.NewTables(k.tier.Tier, w.store, remote.CreateTable), Settings: func() copying.Settings { return w.remote.copies },
-		Observer: &w.done, Log: log, Version: "model",
+		Observer: &w.done, Log: log, Version: "model", Objects: k.tier.objects(),
 		Dictionaries: dictionary.New(dictionarySettings(), dictionary.Dependencies{
 			Store: k.shard, Observer: silent{}, Log: log, Now: time.Now, Alive: func(string, string) bool { return true },
 		}),
@@ -218,6 +219,7 @@ func (w *world) retained(was *tierView, before, after uint64) (open Latitude, er
 		err = w.retainingBytes(&open, was, c.RetentionBytes)
 	}
 	if was.table != "" && !c.RemoteStorage && c.RemoteDeleteOnDisable { // the log is to start where Redis has it
+		open.StartMax = max(open.StartMax, referencesEnd(&was.view))
 		open.StartMin, open.StartMax = max(open.StartMin, was.view.LocalStart), max(open.StartMax, was.view.LocalStart)
 	}
 	w.compacting(&open, before, after)
@@ -252,6 +254,9 @@ func (w *world) checkBytes() error {
 		return err
 	}
 	least, rest := c.RetentionBytes+w.grain(c.RetentionBytes), sum(bytes)
+	if view, err := w.hands.Look(w.ctx, w.keys); err != nil || referencesEnd(&view) > 0 { // such segments only go whole
+		return err
+	}
 	if len(bytes) == 1 && rest > least || len(bytes) > 1 && rest-bytes[0] >= least {
 		return fmt.Errorf("%d bytes are left, of which %d in the oldest segment: retention.bytes is %d", rest, bytes[0], c.RetentionBytes)
 	}
@@ -267,7 +272,7 @@ func sum(list []int64) (total int64) {
 
 // grain is how exactly bytes can be kept: Redis has many records in a node, and counts them by their mean.
 func (w *world) grain(limit int64) int64 {
-	largest := 0
+	largest := w.largestBatch
 	for _, r := range w.log.Records {
 		largest = max(largest, len(r.Value))
 	}
@@ -280,7 +285,7 @@ func (w *world) livingBytes() ([]int64, error) {
 	if err != nil {
 		return nil, err
 	}
-	bytes, err := w.hands.Weigh(w.ctx, view.Streams(w.keys), 0)
+	bytes, err := w.weigh(&view)
 	if err != nil {
 		return nil, err
 	}
@@ -298,7 +303,7 @@ func (w *world) checkKept() error {
 		return err
 	}
 	start := view.LogStart
-	if w.topic.Config.RemoteStorage { // what the table has decided about the log start after Redis was looked at
+	if w.topic.Config.RemoteStorage || w.off() && view.Layout == record.SharedLayout { // what the table has decided about the log start after Redis was looked at
 		start = min(start, w.log.Start)
 	}
 	for _, s := range view.Segments {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/korvet-io/korvet/test/harness"
 )
 
 // scene is a partition in a state in which the storage worker's next tick has much to do.
@@ -55,6 +57,7 @@ var scenes = map[string]scene{
 	"dictionaries": {
 		settings: map[string]string{
 			"retention.ms": "1800000", "segment.ms": "600000", "storage.compression.type": "zstd", "storage.compression.dictionary.enabled": "true",
+			"storage.layout": "record",
 		},
 		set: func(w *world) error {
 			return errors.Join(
@@ -68,6 +71,16 @@ var scenes = map[string]scene{
 		settings: map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0"},
 		set: func(w *world) error {
 			return w.present(w.fillWith(200, 0), w.seal, w.fill(900), w.seal, w.fill(900), w.seal, w.fill(900), w.later, w.fill(10))
+		},
+	},
+	// Batches of two streams lose some of their records, and those of a third all.
+	"compaction of batches": {
+		settings: map[string]string{"storage.layout": "batch"},
+		set: func(w *world) error {
+			compact := func() error {
+				return w.alterTo(map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0"})
+			}
+			return w.present(w.fillWith(100, 0), w.seal, w.fill(200), w.seal, w.fill(200), compact, w.fill(100), w.later, w.fill(10))
 		},
 	},
 	// The topic leaves compaction behind a worker that died in it: nobody goes on where that was.
@@ -95,6 +108,9 @@ func TestStorageWorkerMayDieAfterAnyCommand(t *testing.T) {
 			if os.Getenv("KORVET_TEST_LONG") == "" {
 				step, phase = 3, rand.IntN(3)
 			}
+			n, _ := seed(t)
+			s.layout = harness.Layout(n + uint64(len(name)))
+			t.Logf("KORVET_TEST_LAYOUT=%s", s.layout)
 			commands, whole, err := s.kill(t, scene, 1<<30)
 			if err != nil {
 				t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // options are what the broker's API passes on of the topic's settings.
@@ -16,6 +17,7 @@ func (w *world) options() partition.AppendOptions {
 	c := &w.topic.Config
 	return partition.AppendOptions{
 		AllReplicas: w.rnd.IntN(2) == 0, MinReplicas: c.MinInsyncReplicas, LogAppendTime: c.LogAppendTime, Values: w.values(), Segment: w.segment(),
+		Layout: c.Layout,
 	}
 }
 
@@ -107,17 +109,18 @@ func (w *world) learnAppendTimes() error {
 		if len(unknown) == 0 {
 			break
 		}
-		ids, err := w.newestIDs(stream, len(unknown))
+		entries, err := w.entries(stream)
 		if err != nil {
 			return err
 		}
-		for _, id := range ids {
-			n := len(unknown)
-			if n == 0 || unknown[n-1].Offset != int64(id.Seq) {
-				break
+		for _, e := range slices.Backward(entries) {
+			for n := len(unknown); n > 0 && e.FirstOffset <= unknown[n-1].Offset && unknown[n-1].Offset <= e.LastOffset; n-- {
+				unknown[n-1].learn(e.ID.Ms)
+				unknown = unknown[:n-1]
 			}
-			unknown[n-1].learn(id.Ms)
-			unknown = unknown[:n-1]
+			if e.Kind != redisstream.RecordEntry {
+				w.largestBatch = max(w.largestBatch, e.Size+int(e.Ref.Length))
+			}
 		}
 	}
 	if len(unknown) > 0 {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/korvet-io/korvet/test/harness"
 )
 
 // step is one kind of step. It carries it out, tells the model, and returns what it leaves open.
@@ -52,6 +54,7 @@ func (f *Failure) Error() string {
 // play runs the program of a seed. It compares everything after each step, so that the first difference ends the shortest
 // program that shows it.
 func (s *stage) play(ctx context.Context, seed uint64, length int) error {
+	s.layout = harness.Layout(seed)
 	w, err := s.open(ctx, seed, nil)
 	if err != nil {
 		return fmt.Errorf("prepare program: %w", err)

@@ -22,6 +22,7 @@ var choices = []choice{
 	{"retention.ms", []string{"", "-1", "30", "200", "1000"}},
 	{"retention.bytes", []string{"", "", "0", "20000", "200000"}},
 	{"segment.bytes", []string{"", "-1", "1048576"}},
+	{"storage.layout", []string{"", "", "record"}},
 	{"segment.ms", []string{"", "10", "20", "100"}},
 	{"cleanup.policy", []string{"", "", "", "compact", "compact,delete"}},
 	{"min.cleanable.dirty.ratio", []string{"", "0", "0"}},
@@ -42,6 +43,7 @@ var remoteChoices = []choice{
 	{"remote.copy.lag.ms", []string{"", "", "", "-1", "1"}},
 	{"remote.copy.lag.bytes", []string{"", "", "1000"}},
 	{"remote.storage.iceberg.value.format", []string{"", "json"}},
+	{"storage.layout", []string{"", "", "record"}},
 	{"segment.ms", []string{"", "10", "20", "100"}},
 	{"message.timestamp.type", []string{"", "CreateTime", "LogAppendTime"}},
 	{"message.timestamp.type", []string{"CreateTime", "LogAppendTime"}}, // more often: both kinds of records side by side
@@ -97,7 +99,7 @@ func (w *world) values() partition.Values {
 	if err != nil {
 		panic(err) // the schema accepts no other
 	}
-	return partition.Values{Codec: codec, Dictionary: w.topic.Config.StorageDictionary}
+	return partition.Values{Codec: codec, Dictionary: w.topic.Config.StorageDictionary, FetchUncompressed: true}
 }
 
 // segment is when the owner seals the open segment, likewise.

@@ -3,11 +3,14 @@ package model
 import (
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/redis/rueidis"
 
+	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
@@ -91,7 +94,7 @@ func (w *world) restartRedis() (Latitude, error) {
 	for deadline := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
 		_, err := w.now()
 		for _, p := range w.parts { // the client has several connections
-			_, failed := w.newestIDs(p.keys.Stream, 1)
+			failed := w.redis.Do(w.ctx, w.redis.B().Xlen().Key(p.keys.Stream).Build()).Error()
 			err = errors.Join(err, failed)
 		}
 		for _, shard := range []*redisstream.Shard{w.hands, w.keeper.shard} {
@@ -150,6 +153,11 @@ func (w *world) roll() (Latitude, error) {
 
 // fence is the newest worker's fence number; 0: none has run yet.
 func (w *world) fence() (int64, error) {
+	field := fmt.Sprint("b:", l0ref.Bucket(w.ref.Topic)) // one worker's buckets can have different numbers
+	if held, err := w.redis.Do(w.ctx, w.redis.B().Hget().Key("korvet:storage:worker").Field(field).Build()).ToString(); err == nil {
+		number, _, _ := strings.Cut(held, " ")
+		return strconv.ParseInt(number, 10, 64)
+	}
 	fence, err := w.redis.Do(w.ctx, w.redis.B().Hget().Key("korvet:storage:worker").Field("fence").Build()).AsInt64()
 	if rueidis.IsRedisNil(err) {
 		return 0, nil
@@ -193,21 +201,19 @@ func (w *world) trimByHand() (Latitude, error) {
 		return Latitude{}, err
 	}
 	count := min(w.rnd.Int64N(length+1), 1+w.rnd.Int64N(30))
-	entries, err := w.redis.Do(w.ctx, w.redis.B().Xrange().Key(w.keys.Stream).Start("-").End("+").Count(count+1).Build()).AsXRange()
+	entries, err := w.entries(w.keys.Stream)
 	if err != nil {
 		return Latitude{}, err
 	}
 	gone := map[int64]bool{}
 	for _, e := range entries[:count] {
-		id, err := redisstream.ParseID(e.ID)
-		if err != nil {
-			return Latitude{}, err
+		for offset := e.FirstOffset; offset <= e.LastOffset; offset++ {
+			gone[offset] = true
 		}
-		gone[int64(id.Seq)] = true
 	}
 	trim := []string{"XTRIM", w.keys.Stream, "MAXLEN", strconv.FormatInt(length-count, 10)}
 	if count < length && w.rnd.IntN(2) == 0 {
-		trim = []string{"XTRIM", w.keys.Stream, "MINID", entries[count].ID}
+		trim = []string{"XTRIM", w.keys.Stream, "MINID", entries[count].ID.String()}
 	}
 	w.say("by hand: %v", trim)
 	if err := w.redis.Do(w.ctx, w.redis.B().Arbitrary(trim...).Build()).Error(); err != nil {
@@ -217,22 +223,16 @@ func (w *world) trimByHand() (Latitude, error) {
 	return Latitude{StartMax: w.log.First()}, nil // it need not rise, and never passes a record that is there
 }
 
-// newestIDs are the ids of a stream's newest entries, newest first.
-func (w *world) newestIDs(stream string, count int) ([]redisstream.ID, error) {
-	texts, err := idsScript.Exec(w.ctx, w.redis, []string{stream}, []string{strconv.Itoa(count)}).AsStrSlice()
-	if err != nil {
-		return nil, fmt.Errorf("read ids of %s: %w", stream, err)
-	}
-	ids := make([]redisstream.ID, len(texts))
-	for i, text := range texts {
-		if ids[i], err = redisstream.ParseID(text); err != nil {
-			return nil, err
-		}
-	}
-	return ids, nil
+// entryList collects entries. Their ids, offsets and sizes stay valid.
+type entryList []redisstream.Entry
+
+func (l *entryList) PutEntry(e *redisstream.Entry) bool {
+	*l = append(*l, *e)
+	return true
 }
 
-// idsScript leaves the values in Redis.
-var idsScript = rueidis.NewLuaScript(`local ids = {}
-for k, e in ipairs(redis.call('XREVRANGE', KEYS[1], '+', '-', 'COUNT', ARGV[1])) do ids[k] = e[1] end
-return ids`)
+// entries lists a stream's entries, oldest first.
+func (w *world) entries(stream string) (list entryList, err error) {
+	_, err = w.hands.Range(w.ctx, stream, redisstream.ID{}, true, math.MaxInt32, &list)
+	return list, err
+}

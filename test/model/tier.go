@@ -49,6 +49,7 @@ func (w *world) prepareTier() {
 	group := [...]int64{1 << 10, 16 << 10, 1 << 20}[w.rnd.IntN(3)]
 	target := [...]int64{4 << 10, 32 << 10, 1 << 20}[w.rnd.IntN(3)]
 	t.copies = copying.Settings{RowGroupBytes: group, TargetFileBytes: target, KeyBloom: w.rnd.IntN(2) == 0, Threads: 1 + w.rnd.IntN(3), MaxValueBytes: 16 << 20}
+	t.copies.SpillBytes = 64 << 20
 	t.copies.JSON.Columns, t.copies.JSON.NameBytes = 8, 64
 	t.upkeep = upkeep.Settings{
 		OrphanAge: time.Hour, Snapshots: tables.Rules{MaxAge: time.Hour, MinCount: 1 + w.rnd.IntN(3), MaxCount: 20, MaxBytes: 512 << 10},

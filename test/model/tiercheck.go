@@ -47,9 +47,9 @@ func (v *tierView) above(offset int64) (total int64) {
 	}
 	from := max(offset, v.end)
 	for i, s := range v.view.Segments {
-		total += part1(v.bytes[i], s.Base, s.Last, from, s.Last < v.end)
+		total += part1(v.bytes[i]+s.Referenced, s.Base, s.Last, from, s.Last < v.end)
 	}
-	open := v.bytes[len(v.bytes)-1]
+	open := v.bytes[len(v.bytes)-1] + v.view.Referenced
 	first, last := v.view.LocalStart, redisstream.EndOffset(v.view.LastSeq)-1
 	if n := len(v.view.Segments); n > 0 {
 		first = max(first, v.view.Segments[n-1].Last+1)
@@ -141,6 +141,7 @@ func (w *world) checkDropped(was, is *tierView, before, after uint64, whole bool
 		tiered := c.RemoteStorage && s.Last < is.view.TieredEnd
 		ms, bytes := c.LocalRetentionMs, c.LocalRetentionBytes
 		may := s.Last < is.view.LogStart || tiered && (ms >= 0 && after > s.LastMs+uint64(ms) || bytes >= 0 && left >= bytes-w.grain(bytes))
+		may = may || tiered && s.Last < max(referencesEnd(&was.view), referencesEnd(&is.view)) // reconciled references leave at once
 		must := oldest && was.compared && c.RemoteStorage && s.Last < was.view.TieredEnd &&
 			(ms >= 0 && ms != c.RetentionMs && before > s.LastMs+uint64(ms) || bytes >= 0 && bytes != c.RetentionBytes && rest >= bytes+w.grain(bytes))
 		switch {

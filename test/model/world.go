@@ -13,6 +13,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
@@ -22,7 +23,7 @@ type stage struct {
 	server *redistest.Server
 	redis  rueidis.Client
 	uri    redisstream.Options
-	schema *topicconfig.Schema
+	layout record.Layout // the default of the next program
 	done   done
 	dir    string // of the remote tier
 	opened int    // programs
@@ -34,30 +35,28 @@ func newStage(t *testing.T) *stage {
 	if err != nil {
 		t.Fatal(err)
 	}
-	schema, problems := topicconfig.New(topicconfig.Options{RemoteStorage: true})
-	if len(problems) > 0 {
-		t.Fatal(problems)
-	}
-	return &stage{server: server, redis: server.Client(), uri: uri, schema: schema, dir: t.TempDir()}
+	return &stage{server: server, redis: server.Client(), uri: uri, dir: t.TempDir()}
 }
 
 // world is what one program runs in: a topic's partitions, the brokers that may lead them, and the logs they should be.
 type world struct {
 	*stage
-	*part      // the one that the step is about
-	parts      []*part
-	ctx        context.Context
-	rnd        *rand.Rand
-	store      *metadata.Store
-	topic      *metadata.Topic
-	brokers    [2]*broker
-	lives      int   // of brokers so far
-	cacheBytes int64 // of a broker's tail cache
-	dead       sync.Map
-	keeper     *keeper
-	hands      *redisstream.Shard // nobody's: what is done to the partition from outside goes this way
-	said       []string           // what the program did
-	remote     remoteTier
+	*part        // the one that the step is about
+	schema       *topicconfig.Schema
+	parts        []*part
+	ctx          context.Context
+	rnd          *rand.Rand
+	store        *metadata.Store
+	topic        *metadata.Topic
+	brokers      [2]*broker
+	lives        int   // of brokers so far
+	cacheBytes   int64 // of a broker's tail cache
+	dead         sync.Map
+	keeper       *keeper
+	hands        *redisstream.Shard // nobody's: what is done to the partition from outside goes this way
+	said         []string           // what the program did
+	remote       remoteTier
+	largestBatch int // bytes of the largest batch that was stored as one entry
 }
 
 // producer is one producer's memory of what it sent.
@@ -77,6 +76,11 @@ type sentBatch struct {
 func (s *stage) open(ctx context.Context, seed uint64, settings map[string]string) (*world, error) {
 	w := &world{stage: s, ctx: ctx, rnd: rand.New(rand.NewPCG(seed, 1))}
 	w.cacheBytes = [...]int64{1, 16 << 10, 64 << 20}[w.rnd.IntN(3)]
+	var problems []error
+	w.schema, problems = topicconfig.New(topicconfig.Options{RemoteStorage: true, Defaults: map[string]string{"storage.layout": s.layout.String()}})
+	if len(problems) > 0 {
+		return nil, problems[0]
+	}
 	w.prepareTier()
 	partitions := 1
 	if settings == nil {
@@ -87,7 +91,7 @@ func (s *stage) open(ctx context.Context, seed uint64, settings map[string]strin
 	}
 	var err error
 	w.store, err = metadata.Open(ctx, s.redis, metadata.Options{
-		Namespace: "korvet", BrokerID: 1, Host: "localhost", Port: 1, Timeout: 20 * time.Second, Schema: s.schema, Log: slog.New(slog.DiscardHandler),
+		Namespace: "korvet", BrokerID: 1, Host: "localhost", Port: 1, Timeout: 20 * time.Second, Schema: w.schema, Log: slog.New(slog.DiscardHandler),
 		Tables: w.remote.path + "/korvet",
 	})
 	if err != nil {
@@ -96,7 +100,7 @@ func (s *stage) open(ctx context.Context, seed uint64, settings map[string]strin
 	if w.topic, err = w.store.Create(ctx, "t", int32(partitions), settings); err != nil {
 		return nil, err
 	}
-	w.said = append(w.said, fmt.Sprintf("create the topic with %d partitions and %v, tail cache %d B, %v", partitions, settings, w.cacheBytes, &w.remote))
+	w.said = append(w.said, fmt.Sprintf("create the topic with %d partitions and %v, default layout %v, tail cache %d B, %v", partitions, settings, s.layout, w.cacheBytes, &w.remote))
 	for range partitions {
 		w.addPart()
 	}

@@ -1,0 +1,58 @@
+package model
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/storage/l0"
+	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+func (silent) L0Uploaded(int, int64, time.Duration, error) {}
+func (silent) L0BlockRead(string)                          {}
+func (silent) L0Usage(int64, int64)                        {}
+func (silent) L0Throttled(time.Duration, bool)             {}
+
+func (t *tier) objects() *l0.Objects { return l0.NewObjects(t.Store, t.NamespaceFolder()) }
+
+// openL0 gives a broker access to L0 objects until ctx ends.
+func (w *world) openL0(ctx context.Context, log *slog.Logger) partition.L0 {
+	objects := w.openTier(log).objects()
+	settings := l0.WriterSettings{
+		FlushInterval: time.Millisecond, ObjectBytes: 256 << 10, Epoch: 10 * time.Minute, Uploads: 2, UploadTimeout: patience, QueuedBytes: 1 << 30,
+	}
+	writer := l0.NewWriter(settings, objects, l0.NewBacklog(objects, 1<<40, silent{}, log), silent{})
+	context.AfterFunc(ctx, writer.Close)
+	return struct {
+		*l0.Writer
+		*l0.Cache
+	}{writer, l0.NewCache(objects, 8<<20, silent{})}
+}
+
+// weigh returns the bytes of each of a partition's streams as retention.bytes counts them, the open one last.
+func (w *world) weigh(view *redisstream.View) ([]int64, error) {
+	bytes, err := w.hands.Weigh(w.ctx, view.Streams(w.keys), 0)
+	if err != nil {
+		return nil, err
+	}
+	for i, s := range view.Segments {
+		bytes[i] += s.Referenced
+	}
+	bytes[len(view.Segments)] += view.Referenced
+	return bytes, nil
+}
+
+// referencesEnd returns the offset after the last segment with references. They are deleted with the remote tier.
+func referencesEnd(view *redisstream.View) (end int64) {
+	if view.Referenced > 0 {
+		return redisstream.EndOffset(view.LastSeq)
+	}
+	for _, s := range view.Segments {
+		if s.Referenced > 0 {
+			end = s.Last + 1
+		}
+	}
+	return end
+}

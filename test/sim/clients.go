@@ -14,21 +14,23 @@ import (
 
 // producer is what an idempotent producer puts into a batch's header.
 type producer struct {
-	id  int64 // -1: none
-	seq int32
+	id            int64 // -1: none
+	seq           int32
+	epoch         int16
+	transactional bool
 }
 
 // newBatch builds what a client sends.
 func newBatch(values []string, p producer) *batch.Batch {
 	var b batch.Builder
-	b.Reset(nil, batch.BuildOptions{})
+	b.Reset(nil, batch.BuildOptions{Txn: record.Txn{Transactional: p.transactional}})
 	for i, v := range values {
 		b.Put(&record.Record{Offset: int64(i), Timestamp: 1, Value: []byte(v)})
 	}
 	raw := b.Finish()
 	if p.id >= 0 { // producer id, epoch and base sequence are at 43, 51 and 53; the CRC at 17 covers all from 21 on
 		binary.BigEndian.PutUint64(raw[43:], uint64(p.id))
-		binary.BigEndian.PutUint16(raw[51:], 0)
+		binary.BigEndian.PutUint16(raw[51:], uint16(p.epoch))
 		binary.BigEndian.PutUint32(raw[53:], uint32(p.seq))
 		binary.BigEndian.PutUint32(raw[17:], crc32.Checksum(raw[21:], crc32.MakeTable(crc32.Castagnoli)))
 	}
@@ -153,7 +155,7 @@ func (c *idempotentClient) send(s *sentBatch) {
 	c.inFlight++
 	id, life := c.id, c.life
 	opt := c.at.appendOptions()
-	b := newBatch(s.values, producer{id, s.seq})
+	b := newBatch(s.values, producer{id: id, seq: s.seq})
 	c.w.trace("send", c.at.name, s.values)
 	c.at.Append(c.w.lives[life], b, opt, func(a partition.Appended, err error) {
 		c.inFlight--

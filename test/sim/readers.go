@@ -79,6 +79,9 @@ func decode(raw []byte) []seenRecord {
 	if err := b.ReadFrom(raw); err != nil {
 		panic(err)
 	}
+	if b.Attributes&0x20 != 0 && b.ProducerID >= 0 {
+		return []seenRecord{markerRecord(b.FirstOffset)}
+	}
 	if b.Attributes&0x20 != 0 { // consumers skip control batches
 		return nil
 	}

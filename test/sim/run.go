@@ -17,10 +17,17 @@ const steps = 400
 // Run plays one seed and returns what was found wrong.
 func Run(seed uint64, opt Options, redis *redisConn, reads *redisstream.Shard) ([]string, Stats) {
 	w := newWorld(seed, opt, redis, reads)
+	txns := newTransactions(w)
 	for step := range steps {
-		w.step(step)
+		if w.step(step); opt.Transactions && w.chance(0.5) {
+			txns.step(w.brokers[w.rnd.IntN(len(w.brokers))])
+			w.deliver()
+			w.confirm()
+		}
 	}
-	w.rest()
+	if w.rest(); opt.Transactions {
+		txns.finish()
+	}
 	w.verdict()
 	bad := make([]string, 0, len(w.bad))
 	for b := range w.bad {
@@ -259,6 +266,11 @@ func (w *world) readLog() []seenRecord {
 			switch f := e.Elems[1].Elems; f[0].Str {
 			case "value":
 				log = append(log, seenRecord{last, f[1].Str})
+			case "control":
+				log = append(log, markerRecord(last))
+				if view.Layout < record.BatchLayout {
+					w.complain("a marker in a partition without its mark")
+				}
 			case "ref":
 				log = append(log, w.referencedRecords(id, f[1].Str)...)
 				if view.Layout != record.SharedLayout {

@@ -92,6 +92,7 @@ func (s *Stats) add(o Stats) {
 	s.Reads += o.Reads
 	s.Retries += o.Retries
 	s.Duplicates += o.Duplicates
+	s.Aborts += o.Aborts
 	s.Delivered += o.Delivered
 }
 
@@ -100,6 +101,8 @@ func TestNoSeedBreaksTheProtocol(t *testing.T) {
 		"calm":                         {},
 		"roll":                         {Roll: true},
 		"roll move refuse":             {Roll: true, Move: true, Refuse: true},
+		"transactions roll foreign":    {Transactions: true, Roll: true, Foreign: true, Force: true},
+		"transactions replicas move":   {Transactions: true, Replicas: true, Move: true, Refuse: true},
 		"replicas move":                {Replicas: true, Move: true},
 		"roll failover":                {Roll: true, Failover: true},
 		"roll foreign":                 {Roll: true, Foreign: true},
@@ -112,12 +115,15 @@ func TestNoSeedBreaksTheProtocol(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := seeds(t, 40)
+			if opt.Transactions {
+				n = seeds(t, 15)
+			}
 			broken, found, stats := newStage(t).play(n, opt)
 			t.Logf("%d seeds, %d broken: %+v", n, broken, stats)
 			for what, which := range found {
 				t.Errorf("%s: %d seeds, such as %v", what, len(which), which[:min(4, len(which))])
 			}
-			if stats.Acked == 0 || stats.Reads == 0 {
+			if stats.Acked == 0 || stats.Reads == 0 || opt.Transactions && stats.Aborts == 0 {
 				t.Error("nothing happened")
 			}
 		})

@@ -32,6 +32,8 @@ type Options struct {
 	Trace                                                            func(string)
 	// Layout is the highest that appends use. One in four uses the record layout, as after a change of the setting.
 	Layout record.Layout
+	// Transactions excludes Failover and Recreate, which lose acknowledged writes.
+	Transactions bool
 }
 
 // world is one run.
@@ -68,7 +70,7 @@ type world struct {
 
 // Stats count what happened, to show that a run exercised what it should.
 type Stats struct {
-	Acked, Failed, Strangers, Failovers, Rolls, Lives, Refusals, Reads, Retries, Duplicates, Delivered int
+	Acked, Failed, Strangers, Failovers, Rolls, Lives, Refusals, Reads, Retries, Duplicates, Delivered, Aborts int
 }
 
 func newWorld(seed uint64, opt Options, redis *redisConn, reads *redisstream.Shard) *world {

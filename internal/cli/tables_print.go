@@ -257,6 +257,9 @@ func (p tablesPrinter) verified(reports []*inspect.Report) error {
 	}
 	var err error
 	for _, r := range reports {
+		if r.Omitted > 0 {
+			fmt.Fprintf(p.out, "%s: %d offsets are transaction markers or aborted records\n", r.Table, r.Omitted)
+		}
 		for _, h := range r.Holes {
 			fmt.Fprintf(p.out, "%s, partition %d: no records at offsets %d to %d: %s\n", r.Table, h.Partition, h.From, h.To-1, h.Cause)
 		}

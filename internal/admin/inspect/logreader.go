@@ -37,6 +37,7 @@ type logRecord struct {
 	record.Record
 	appendMs uint64
 	plain    bool // it comes from a batch, whose values are not compressed at rest
+	aborted  bool
 }
 
 // mostDictionaries are kept; a partition seldom has more than two.
@@ -70,7 +71,7 @@ func (l *logReader) skip(ctx context.Context, to int64) (some bool, err error) {
 		if err != nil || head == nil || head.Offset >= to {
 			return some, err
 		}
-		some = true
+		some = some || !head.aborted
 		l.page = l.page[1:]
 	}
 }
@@ -82,6 +83,9 @@ func (l *logReader) compare(ctx context.Context, row *datafile.Row) (what string
 		return "", false, err
 	}
 	l.page = l.page[1:]
+	if head.aborted {
+		return "belongs to an aborted transaction", true, nil
+	}
 	value, err := l.value(ctx, head)
 	if err != nil {
 		return "", false, err
@@ -97,8 +101,10 @@ func (l *logReader) compare(ctx context.Context, row *datafile.Row) (what string
 		what = "value"
 	case !datafile.SameHeaders(head.Headers, row.Headers):
 		what = "headers"
+	default:
+		return "", true, nil
 	}
-	return what, true, nil
+	return "is another one in Redis: its " + what + " differs", true, nil
 }
 
 // same compares what may be null.
@@ -167,6 +173,7 @@ func (l *logReader) read(ctx context.Context) (more bool, err error) {
 			return false, err
 		}
 		l.started = true
+		l.scan.TrackAborts(l.shard, &view)
 		l.scan.Next = max(l.scan.Next, view.LocalStart)
 		l.from = l.scan.Next
 		for _, seg := range view.From(l.scan.Next) {

@@ -38,7 +38,7 @@ func (l *logReader) decodeNext(ctx context.Context) error {
 	}
 	_, err := e.EachRecord(l.from, func(r *record.Record) bool {
 		if r.Offset < l.scan.End {
-			l.page = append(l.page, logRecord{cloneRecord(*r), e.ID.Ms, e.Kind != redisstream.RecordEntry})
+			l.page = append(l.page, logRecord{cloneRecord(*r), e.ID.Ms, e.Kind != redisstream.RecordEntry, l.scan.Aborted(&e)})
 		}
 		return true
 	})

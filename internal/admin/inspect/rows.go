@@ -88,7 +88,7 @@ func (r *fileRows) row(ctx context.Context, row *datafile.Row) error {
 		r.report.Compared++
 	}
 	if what != "" {
-		r.tell(row.Offset, fmt.Sprintf("the record at offset %d is another one in Redis: its %s differs", row.Offset, what))
+		r.tell(row.Offset, fmt.Sprintf("the record at offset %d %s", row.Offset, what))
 	}
 	return nil
 }

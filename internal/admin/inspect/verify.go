@@ -23,6 +23,8 @@ type Report struct {
 	Compared int64     `json:"compared"` // records that Redis has, too, and that were compared
 	Holes    []Hole    `json:"holes"`
 	Problems []Problem `json:"problems"`
+	// Omitted counts the offsets of transaction markers and aborted records, which are not listed as holes.
+	Omitted int64 `json:"omitted,omitempty"`
 	// More counts problems and holes beyond those that are listed.
 	More int64 `json:"more,omitempty"`
 }
@@ -50,6 +52,8 @@ const (
 	CauseEither  = "deleted by an engine, or not in the log when it was copied"
 	CauseMissing = "missing: the log has records there"
 	CauseUnknown = "unknown: no snapshot is left that tells"
+	// CauseTransaction is a hole between two files of a table with transactions, at offsets that Redis no longer has.
+	CauseTransaction = "presumably transaction markers or aborted records"
 )
 
 // mostListed bounds the problems and holes of a report.
@@ -295,6 +299,13 @@ func (v *verification) passed(ctx context.Context, to int64, cause string, told 
 			cause = CauseMissing
 			v.problem("", from, fmt.Sprintf("offsets %d to %d: the log has records there, the table has not", from, to-1))
 		}
+	}
+	if told && v.table.found.State.Transactional() && (cause == CauseNever || cause == CauseUnknown) {
+		if cause == CauseNever || v.log != nil && from >= v.log.from {
+			v.report.Omitted += to - from
+			return nil
+		}
+		cause = CauseTransaction
 	}
 	if told || cause == CauseMissing {
 		v.report.hole(Hole{Partition: v.part.Partition, From: from, To: to, Cause: cause})

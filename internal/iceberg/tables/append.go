@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 
 	"github.com/apache/iceberg-go"
@@ -26,7 +27,12 @@ type Added struct {
 	End int64
 	// Epochs are the leader epochs that the log tells of up to there; none where it is not known.
 	Epochs epoch.History
+	// Transactional means that markers or aborted records were omitted.
+	Transactional bool
 }
+
+// Empty reports whether there is no file, because no offset up to End has a row. Appending it only moves the partition's end.
+func (a *Added) Empty() bool { return a.Location == "" }
 
 // Append adds files in one snapshot on a state, for the storage worker of a fencing number. Those of one partition are given
 // by rising offsets, above all that the table ever had of it. Files with typed columns need all columns of the Set that theirs
@@ -36,8 +42,11 @@ func (t *Table) Append(ctx context.Context, base *State, fence int64, files []Ad
 		return nil, fmt.Errorf("append to table: %w: %d above %d", ErrFenced, base.Fence, fence)
 	}
 	ends, firsts, epochs := maps.Clone(base.Ends), map[int32]int64{}, map[int32]epoch.History{}
-	list := make([]iceberg.DataFile, len(files))
-	for i, f := range files {
+	list := make([]iceberg.DataFile, 0, len(files))
+	for _, f := range files {
+		if f.Empty() {
+			f.FirstOffset, f.LastOffset = ends[f.Partition], ends[f.Partition]
+		}
 		if f.FirstOffset < ends[f.Partition] || f.LastOffset < f.FirstOffset || f.End <= f.LastOffset {
 			return nil, fmt.Errorf("append to table: %w: partition %d, %d to %d, table's end %d", ErrOverlap, f.Partition, f.FirstOffset, f.LastOffset, ends[f.Partition])
 		}
@@ -46,17 +55,14 @@ func (t *Table) Append(ctx context.Context, base *State, fence int64, files []Ad
 		}
 		ends[f.Partition] = f.End
 		epochs[f.Partition] = f.Epochs
+		if f.Empty() {
+			continue
+		}
 		d, err := newDataFile(&f, base.version.Metadata)
 		if err != nil {
 			return nil, fmt.Errorf("append to table: %w", err)
 		}
-		list[i] = d
-	}
-	t.committing.Lock()
-	defer t.committing.Unlock()
-	tx, c, err := t.transactionWith(base, columns)
-	if err != nil {
-		return nil, fmt.Errorf("append to table: %w", err)
+		list = append(list, d)
 	}
 	number := strconv.FormatInt(fence, 10)
 	properties, summary := iceberg.Properties{fenceProperty: number}, iceberg.Properties{fenceProperty: number}
@@ -67,6 +73,23 @@ func (t *Table) Append(ctx context.Context, base *State, fence int64, files []Ad
 			properties[epochsProperty+partition] = h.Text()
 		}
 		summary[rangeProperty+partition] = strconv.FormatInt(first, 10) + "-" + end
+	}
+	if slices.ContainsFunc(files, func(f Added) bool { return f.Transactional }) {
+		properties[transactionalProperty] = "true"
+	}
+	t.committing.Lock()
+	defer t.committing.Unlock()
+	if len(list) == 0 {
+		return t.SetProperties(ctx, base, properties)
+	}
+	return t.addFiles(ctx, base, list, properties, summary, columns)
+}
+
+// addFiles commits the snapshot of an append together with the table's properties.
+func (t *Table) addFiles(ctx context.Context, base *State, list []iceberg.DataFile, properties, summary iceberg.Properties, columns []jsoncolumns.Column) (*State, error) {
+	tx, c, err := t.transactionWith(base, columns)
+	if err != nil {
+		return nil, fmt.Errorf("append to table: %w", err)
 	}
 	if err := tx.SetProperties(properties); err != nil {
 		return nil, fmt.Errorf("append to table: %w", err)

@@ -28,6 +28,8 @@ const (
 	epochsProperty = "korvet.epochs."
 	// rangeProperty + partition is of a snapshot: the first offset that it added and the one after the last.
 	rangeProperty = "korvet.range."
+	// transactionalProperty is set once a transaction marker or an aborted record has been omitted.
+	transactionalProperty = "korvet.transactional"
 )
 
 // Errors of tables. After one of another kind a change may have happened: look again and plan anew.
@@ -174,6 +176,11 @@ func (s *State) property(name, text string) (err error) {
 	return nil
 }
 
+// Transactional reports whether offsets without rows may be transaction markers or aborted records.
+func (s *State) Transactional() bool {
+	return s.version.Metadata.Properties()[transactionalProperty] == "true"
+}
+
 // change commits updates that need no new manifests.
 func (t *Table) change(ctx context.Context, base *State, updates []table.Update) (*State, error) {
 	m, err := table.UpdateTableMetadata(base.version.Metadata, updates, base.version.Location)
@@ -188,7 +195,7 @@ func (t *Table) change(ctx context.Context, base *State, updates []table.Update)
 }
 
 // SetProperties sets properties of the table on a state, in one commit and no snapshot. Those that say how far the table has
-// come are not to be set by it.
+// come are left to Append.
 func (t *Table) SetProperties(ctx context.Context, base *State, properties map[string]string) (*State, error) {
 	s, err := t.change(ctx, base, []table.Update{table.NewSetPropertiesUpdate(properties)})
 	if err != nil {

@@ -49,7 +49,7 @@ func (t *Table) Widen(ctx context.Context, base *State, fence int64, set *jsonco
 	}
 	replacements := written[:len(incoming)]
 	for i, a := range incoming {
-		replacements[i].End, replacements[i].Epochs = a.End, a.Epochs
+		replacements[i].End, replacements[i].Epochs, replacements[i].Transactional = a.End, a.Epochs, a.Transactional
 	}
 	change.written, change.columns = written[len(incoming):], set.Columns()
 	s, err := t.commitRewrite(ctx, fence, &change)

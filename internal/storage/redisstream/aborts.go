@@ -52,14 +52,15 @@ func parseAbort(entry resp.Value) (Abort, error) {
 }
 
 // Aborts returns the aborted transactions that overlap the offsets [from, covered), in the order of their markers. covered is
-// end, or lower if there are very many, but above from. end must not exceed the last stable offset.
+// end, or lower if there are very many, but above from. end must not exceed the last stable offset. With ErrNotLocal,
+// covered is the first offset that Redis serves.
 //
 // Records must be read after their aborts: the index is trimmed once the records are gone.
 func (s *Shard) Aborts(ctx context.Context, keys Keys, from, end int64) (list []Abort, covered int64, err error) {
 	for next := from; ; {
-		page, err := s.abortsAt(ctx, keys, from, next, end)
-		if err != nil {
-			return nil, from, err
+		page, local, err := s.abortsAt(ctx, keys, next, end)
+		if err != nil || local > from {
+			return nil, local, cmp.Or(err, ErrNotLocal)
 		}
 		for _, entry := range page {
 			a, err := parseAbort(entry)
@@ -82,28 +83,28 @@ func (s *Shard) Aborts(ctx context.Context, keys Keys, from, end int64) (list []
 	}
 }
 
-// abortsAt reads a page of the index from a marker's offset on, and then checks that the index still covers offset from.
-func (s *Shard) abortsAt(ctx context.Context, keys Keys, from, marker, end int64) ([]resp.Value, error) {
+// abortsAt reads a page of the index from a marker's offset on, and then the first offset that Redis serves.
+func (s *Shard) abortsAt(ctx context.Context, keys Keys, marker, end int64) (page []resp.Value, local int64, _ error) {
 	request := resp.AppendCommand(nil, "XRANGE", keys.Aborts(), decimal(marker), "+", "COUNT", strconv.Itoa(abortsPage))
 	request = resp.AppendCommand(request, "EXISTS", keys.Aborts())
 	request = resp.AppendCommand(request, "HMGET", keys.Segments, abortsField, "start", localField)
 	var v [3]resp.Value
 	if err := s.readAll(ctx, request, v[:]); err != nil {
-		return nil, fmt.Errorf("read abort index: %w", err)
+		return nil, 0, fmt.Errorf("read abort index: %w", err)
 	}
 	if err := cmp.Or(v[0].Err(), v[1].Err(), v[2].Err()); err != nil || len(v[2].Elems) != 3 {
-		return nil, scriptError("read abort index", err)
+		return nil, 0, scriptError("read abort index", err)
 	}
 	var p numbers
 	for _, start := range v[2].Elems[1:] {
-		if !start.Null && int64(p.uint(start)) > from {
-			return nil, ErrNotLocal
+		if !start.Null {
+			local = max(local, int64(p.uint(start)))
 		}
 	}
 	if oldest := v[2].Elems[0]; v[1].Int == 0 && !oldest.Null && int64(p.uint(oldest)) < end { // a later one may be just arriving
-		return nil, fmt.Errorf("%w: the abort index %s is missing", ErrUnsupportedEntry, keys.Aborts())
+		return nil, 0, fmt.Errorf("%w: the abort index %s is missing", ErrUnsupportedEntry, keys.Aborts())
 	}
-	return v[0].Elems, p.err
+	return v[0].Elems, local, p.err
 }
 
 // TrimAborts removes the aborts whose markers lie below an offset. Redis must no longer serve any of their records.

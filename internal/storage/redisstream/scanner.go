@@ -30,6 +30,7 @@ type Scanner struct {
 	stream string
 	from   ID
 	err    error
+	aborts abortWindow
 }
 
 // Open positions the scanner at the first entry of a stream with an id of at least from.
@@ -39,17 +40,24 @@ func (s *Scanner) Open(stream string, from ID) {
 
 // Read reads one page and reports whether the stream may have more to take.
 func (s *Scanner) Read(ctx context.Context, r PageReader) (more bool, err error) {
+	if err := s.loadAborts(ctx); err != nil {
+		return false, err
+	}
 	q := PageRequest{Stream: s.stream, From: s.from, Inclusive: !s.Seen, Bytes: cmp.Or(s.PageBytes, PageBytes), Background: true}
 	page, err := r.ReadPage(ctx, s.Keys, &s.sizes, q, s)
 	if err = cmp.Or(err, s.err); err != nil {
 		return false, err
 	}
-	return page.Entries > 0 && !s.Stopped && s.Next < s.End, nil
+	return (page.Entries > 0 || s.aborts.paused) && !s.Stopped && s.Next < s.End, nil
 }
 
 // PutEntry implements EntrySink.
 func (s *Scanner) PutEntry(e *Entry) bool {
-	if s.Stopped {
+	if s.Stopped || s.aborts.paused {
+		return false
+	}
+	if next := max(s.Next, e.FirstOffset); s.aborts.lacks(next) && e.FirstOffset < s.End && !e.Skipped(s.Next) {
+		s.Next, s.aborts.paused = next, true
 		return false
 	}
 	s.from, s.Seen = e.ID, true

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
@@ -12,6 +14,9 @@ import (
 
 // lagChecks is how often a topic is checked, at least, within its target lag.
 const lagChecks = 4
+
+// heldRetry is how often a segment is checked again while an open transaction keeps it from being copied.
+const heldRetry = 5 * time.Second
 
 // lagInterval is the time between two checks of a topic; ok is false if it has no target lag.
 func lagInterval(c *topicconfig.Effective, tickInterval time.Duration) (interval time.Duration, ok bool) {
@@ -27,13 +32,18 @@ func lagDue(t *tick.Target, tickInterval time.Duration) bool {
 	return ok && t.Glance.Length > 0 && age+interval.Milliseconds()*3/2 >= t.Config.RemoteTargetLagMs
 }
 
-// checkLag seals and copies for the topics whose target lag is too short to be left to the ticks.
+// checkLag seals and copies for the topics whose target lag is too short to be left to the ticks, and for those whose
+// copies wait for a transaction.
 func (s *Storage) checkLag(ctx context.Context) error {
 	now, before := s.now(), s.lagChecked
 	s.lagChecked = now
+	var held map[uuid.UUID]bool
+	if !now.Truncate(heldRetry).Equal(before.Truncate(heldRetry)) {
+		held = s.Copier.TakeHeld()
+	}
 	due := slices.DeleteFunc(s.ownTopics(), func(t *metadata.Topic) bool { // topics with the same lag are checked together
 		interval, ok := lagInterval(&t.Config, s.Tick)
-		return !ok || interval >= s.Tick || now.Truncate(interval).Equal(before.Truncate(interval))
+		return !held[t.ID] && (!ok || interval >= s.Tick || now.Truncate(interval).Equal(before.Truncate(interval)))
 	})
 	if len(due) == 0 {
 		return nil

@@ -49,6 +49,12 @@ func (s *Storage) step(ctx context.Context, t *tick.Target) (more bool, err erro
 	if below := droppable(t, z); len(below) > 0 {
 		return s.drop(ctx, t, z, below)
 	}
+	if oldest := t.Glance.OldestAbort; oldest > 0 && oldest < t.Glance.LocalStart {
+		if err := s.hold(ctx); err != nil {
+			return false, err
+		}
+		return true, s.Redis.TrimAborts(ctx, t.Keys, t.Claim(), t.Glance.LocalStart)
+	}
 	if number, due := headDue(t, z); due { // in a hole there may be nothing to trim, and then what follows is due
 		if more, err := s.trim(ctx, t, z, number); err != nil || more {
 			return more, err

@@ -41,6 +41,7 @@ type Redis interface {
 	DropSegment(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, seg redisstream.Segment) (bool, error)
 	TrimHead(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, h redisstream.Head) (int64, redisstream.ID, error)
 	redisstream.PageReader
+	TrimAborts(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, below int64) error
 	FirstAt(ctx context.Context, stream string, ms uint64) (redisstream.ID, bool, error)
 	Seek(ctx context.Context, stream string, offset int64) (redisstream.ID, bool, error)
 	Weigh(ctx context.Context, streams []string, nodes int) ([]int64, error)

@@ -1,7 +1,12 @@
 -- Removes the aborts whose markers lie below an offset from the abort index.
 -- KEYS: after the guard's 4 abort index
 -- ARGV: after the guard's 3 the offset
--- Returns {'OK'} or the guard's reply.
+-- Returns {'OK'}, {'KEPT'} or the guard's reply.
+-- A failover may have rewound what the caller saw: the records must be gone from this server.
+local registry = redis.call('HMGET', KEYS[2], 'local', 'clean')
+if after(ARGV[3], start) and after(ARGV[3], registry[1] or '0') and after(ARGV[3], string.match(registry[2] or '', '^%d+') or '0') then
+  return {'KEPT'}
+end
 redis.call('XTRIM', KEYS[4], 'MINID', ARGV[3])
 local oldest = redis.call('XRANGE', KEYS[4], '-', '+', 'COUNT', 1)[1]
 if oldest then

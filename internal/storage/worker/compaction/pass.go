@@ -39,6 +39,10 @@ type pass struct {
 	replaced []replacement           // of the stream that is walked, not yet in its copy
 	copy     *redisstream.StreamCopy // nil unless a batch of that stream was replaced
 	err      error                   // an entry could not be decoded
+
+	unstable   bool           // the pass ends at an open transaction
+	unmarked   map[int64]bool // producers with a kept record since their last marker
+	firstAbort int64          // offset of the first abort marker that stays, or to
 }
 
 // plan finds out whether a pass is due, and up to where.
@@ -51,6 +55,8 @@ func (p *pass) plan(ctx context.Context) (due bool, err error) {
 		if err != nil {
 			return false, err
 		}
+		stable, _ := p.view.LastStable()
+		p.unstable, to = stable < to, min(to, stable)
 		if p.dirty = s.dirtyEnough(to); !p.dirty && to > s.clean {
 			_, ms, err := p.firstSince(ctx, s.since)
 			if err != nil {
@@ -59,7 +65,10 @@ func (p *pass) plan(ctx context.Context) (due bool, err error) {
 			p.dirty = s.overdue(ms)
 		}
 		if p.dirty {
-			p.to, p.toMs = to, s.cutoff
+			p.to = to
+		}
+		if p.dirty && !p.unstable { // otherwise mapKeys finds the time
+			p.toMs = s.cutoff
 		}
 	}
 	return p.dirty || s.tombstonesDue(), nil
@@ -92,6 +101,7 @@ func (p *pass) make(ctx context.Context) error {
 		return err
 	}
 	p.largest = redisstream.Stamp{Known: true, Offset: -1}
+	p.unmarked, p.firstAbort = map[int64]bool{}, p.to
 	p.stones = append(slices.Clone(p.state.stones), redisstream.Tombstones{To: p.to})
 	for i := range p.stones {
 		p.stones[i].Count = 0
@@ -109,7 +119,10 @@ func (p *pass) make(ctx context.Context) error {
 	now := p.state.now + uint64(max(0, p.now().Sub(p.began))/time.Millisecond)
 	p.stones[len(p.stones)-1].Ms = now
 	clean := redisstream.Clean{To: p.to, Ms: p.toMs, Kept: p.kept, Passed: now, Largest: p.largest, Tombstones: fewTombstones(p.stones), Holes: p.holes}
-	return p.redis.Note(ctx, p.view, &clean)
+	if err := p.redis.Note(ctx, p.view, &clean); err != nil {
+		return err
+	}
+	return p.trimAborts(ctx)
 }
 
 // replicated waits until the replicas have all that is dirty: a record goes only once the one that supersedes it is below
@@ -131,6 +144,7 @@ func (p *pass) mapKeys(ctx context.Context) error {
 	p.newest = newNewest(p.to-p.state.clean, p.memory)
 	var part stretch
 	w := redisstream.Scanner{Next: p.state.clean, End: p.to}
+	w.TrackAborts(p.shard, p.view)
 	var ms uint64
 	early := p.view.Layout == record.RecordLayout // otherwise a record's id may be that of a whole batch
 	put := func(r *record.Record) bool {
@@ -147,7 +161,12 @@ func (p *pass) mapKeys(ctx context.Context) error {
 		return ok
 	}
 	w.Take = func(e *redisstream.Entry) (all bool) {
-		ms = e.ID.Ms
+		if ms = e.ID.Ms; p.unstable {
+			p.toMs = ms
+		}
+		if w.Aborted(e) {
+			return true
+		}
 		all, p.err = e.EachRecord(w.Next, put)
 		return all
 	}
@@ -164,7 +183,7 @@ func (p *pass) mapKeys(ctx context.Context) error {
 
 // checkServer refuses to remove records after a failover.
 func (p *pass) checkServer() error {
-	if p.replicas != nil && p.shard.Identity() != p.identity { // what its replicas have is not known
+	if p.replicas != nil && p.shard.IdentityOf(p.redis.Keys.Stream) != p.identity { // what its replicas have is not known
 		return fmt.Errorf("%w: redis is another one now", redisstream.ErrReplicasBehind)
 	}
 	return nil
@@ -200,15 +219,8 @@ func (p *pass) remove(ctx context.Context, number int64) error {
 // sweep removes from one stream what may go.
 func (p *pass) sweep(ctx context.Context, part stretch) error {
 	w := redisstream.Scanner{Next: p.state.start, End: p.to}
-	w.Take = func(e *redisstream.Entry) bool {
-		if e.Kind != redisstream.RecordEntry {
-			return p.sweepBatch(e)
-		}
-		if !p.sweepRecord(&e.Record) {
-			p.gone = append(p.gone, e.ID)
-		}
-		return true
-	}
+	w.TrackAborts(p.shard, p.view)
+	w.Take = func(e *redisstream.Entry) bool { return p.sweepEntry(e, w.Aborted(e)) }
 	if err := p.scan(ctx, part.number, redisstream.ID{}, &w); err != nil {
 		return err
 	}
@@ -264,9 +276,11 @@ func (p *pass) keeps(r *record.Record) bool {
 	if r.Key == nil || p.newest.supersedes(r.Key, offset) {
 		return false
 	}
-	if r.Value != nil {
-		return true
-	}
+	return r.Value != nil || p.keepsTombstone(offset)
+}
+
+// keepsTombstone reports whether a tombstone or marker is still within delete.retention.ms, and counts it if so.
+func (p *pass) keepsTombstone(offset int64) bool {
 	i := slices.IndexFunc(p.stones, func(t redisstream.Tombstones) bool { return offset < t.To })
 	if i < len(p.stones)-1 && p.state.expired(p.stones[i].Ms) {
 		return false

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
@@ -22,10 +23,12 @@ func (c *Copier) commit(ctx context.Context, j *Job, table Table, planned *table
 	if err := c.awaitReplicas(ctx, j, files); err != nil {
 		return err
 	}
-	files, columns, err := c.widen(ctx, j, table, planned, files, columns)
+	empty := slices.DeleteFunc(slices.Clone(files), func(f copied) bool { return !f.Empty() })
+	files, columns, err := c.widen(ctx, j, table, planned, slices.DeleteFunc(files, func(f copied) bool { return f.Empty() }), columns)
 	if err != nil {
 		return err
 	}
+	files = append(files, empty...)
 	for try := 0; ; try++ {
 		state, err := table.State(ctx)
 		if err != nil {
@@ -88,6 +91,9 @@ func (c *Copier) archived(ctx context.Context, j *Job, files []tables.Added) {
 	segments := 0
 	events := make([]lifecycle.Event, 0, len(files))
 	for _, f := range files {
+		if f.Empty() {
+			continue
+		}
 		bytes += f.Bytes
 		events = append(events, lifecycle.Event{
 			State: lifecycle.CopySegmentFinished, Topic: j.Topic.Name, TopicID: j.Topic.ID, Partition: f.Partition,

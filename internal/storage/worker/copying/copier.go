@@ -63,6 +63,7 @@ type Table interface {
 type Sources interface {
 	Glances(ctx context.Context, keys []redisstream.Keys) ([]redisstream.Glance, error)
 	redisstream.PageReader
+	redisstream.AbortReader
 	Seek(ctx context.Context, stream string, offset int64) (redisstream.ID, bool, error)
 	SetTiered(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, end int64) (int64, error)
 	SetTieredBack(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, end int64) (int64, error)
@@ -148,6 +149,7 @@ type Copier struct {
 	// compared are the partitions whose table was seen to be the log's, and in which Redis.
 	compared map[partition.Ref]comparison
 	stuck    map[partition.Ref]bool // their last copy failed
+	held     map[uuid.UUID]bool     // see TakeHeld
 	told     map[uuid.UUID]string   // what was logged last of a topic
 }
 
@@ -155,7 +157,7 @@ type Copier struct {
 func New(d Dependencies) *Copier {
 	c := &Copier{
 		Dependencies: d, now: time.Now, wait: sleep, random: randomName,
-		ends: map[uuid.UUID]map[int32]int64{}, told: map[uuid.UUID]string{},
+		ends: map[uuid.UUID]map[int32]int64{}, told: map[uuid.UUID]string{}, held: map[uuid.UUID]bool{},
 		compared: map[partition.Ref]comparison{}, stuck: map[partition.Ref]bool{},
 	}
 	c.slots.freed = make(chan struct{})

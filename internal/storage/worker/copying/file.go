@@ -65,6 +65,7 @@ func (c *Copier) copyFile(ctx context.Context, table Table, r *reader, v *values
 	}
 	return &copied{Added: tables.Added{
 		Partition: t.Ref.Partition, Location: f.event.Location, Bytes: body.bytes, Summary: f.summary, End: f.end, Epochs: t.Glance.Epochs,
+		Transactional: r.omitted.Load(),
 	}}, f.unreadable
 }
 

@@ -62,6 +62,7 @@ type reader struct {
 	// end is the offset up to which the partition was read. It is valid once row has returned no record and no error.
 	end      int64
 	resolved atomic.Bool // a reference has been read
+	omitted  atomic.Bool // a marker or an aborted record has been read
 
 	// These belong to the reading goroutine.
 	filled   *page
@@ -80,6 +81,7 @@ const readAhead = 2
 func newReader(ctx context.Context, redis Sources, t *tick.Target, plan stretchPlan) *reader {
 	r := &reader{redis: redis, target: t, plan: plan, end: plan.end(), pages: make(chan *page, readAhead-1), free: make(chan *page, readAhead+1)}
 	r.scan = redisstream.Scanner{Keys: t.Keys, Next: plan.from, Take: r.take}
+	r.scan.TrackAborts(redis, &t.Glance.View)
 	for range cap(r.free) {
 		r.free <- &page{}
 	}
@@ -189,6 +191,9 @@ func (r *reader) stillExists(stream string) error {
 
 // take adds an entry's record to the page that is being filled.
 func (r *reader) take(e *redisstream.Entry) bool {
+	if r.omits(e) {
+		return true
+	}
 	if e.Kind == redisstream.RecordEntry && len(r.deferred) == 0 {
 		r.filled.add(&e.Record, e.ID.Ms)
 	} else {

@@ -54,6 +54,9 @@ func (r *reader) decode(e *redisstream.Entry) (err error) {
 		}
 		r.resolved.Store(true)
 		e.Resolve(r.batch, 0) // rows have no leader epoch
+		if r.omits(e) {
+			return nil
+		}
 	}
 	plain := e.Kind != redisstream.RecordEntry
 	all, err := e.EachRecord(r.plan.from, func(rec *record.Record) bool {

@@ -48,7 +48,10 @@ type round struct {
 // prepare brings the registries up to date and plans a round; nil if nothing is due. An error beside a round names
 // partitions that are left out.
 func (c *Copier) prepare(ctx context.Context, j *Job) (*round, error) {
-	if err := c.look(ctx, j); err != nil || len(j.Targets) == 0 {
+	if err := c.look(ctx, j); err != nil {
+		return nil, err
+	}
+	if err := c.awaitMarkers(ctx, j); err != nil || len(j.Targets) == 0 {
 		return nil, err
 	}
 	_, due, err := c.plans(ctx, j, c.known(j))
@@ -181,6 +184,7 @@ func (c *Copier) plans(ctx context.Context, j *Job, ends map[int32]int64) (plans
 			plans[t.Ref.Partition] = p
 		}
 	}
+	c.limitToStable(j, plans)
 	return plans, len(plans) > 0, nil
 }
 
@@ -281,7 +285,9 @@ func (c *Copier) copyPartition(ctx context.Context, table Table, t *tick.Target,
 			return files, nil
 		case err != nil:
 			return files, c.failed(ctx, "copy", err)
-		case f == nil || f.End == plan.end():
+		case f == nil:
+			return r.coverRest(files), nil
+		case f.End == plan.end():
 			return files, nil
 		}
 	}

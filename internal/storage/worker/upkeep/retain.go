@@ -24,7 +24,7 @@ func (k *Keeper) retain(ctx context.Context, table Table, s *tables.State, job *
 			before[p.Ref.Partition] = min(seen, p.Glance.LogStart)
 		}
 		topic.starts[p.Ref.Partition] = p.Glance.LogStart
-		start, err := k.start(ctx, p, files.Data[p.Ref.Partition], s.Ends[p.Ref.Partition])
+		start, err := k.start(ctx, p, files.Data[p.Ref.Partition], s)
 		if err != nil {
 			return s, err
 		}
@@ -67,22 +67,36 @@ func ignoreConflict(err error) error {
 	return err
 }
 
-// start is where a partition's log is to start by retention, looking at its data files, which rise by offset, of a table that ends at
-// an offset. What Redis has is looked at by the tick itself: no further than to its first record.
-func (k *Keeper) start(ctx context.Context, p *Partition, files []tables.File, end int64) (int64, error) {
+// start is where a partition's log is to start by retention, looking at its data files, which rise by offset.
+// What Redis has is looked at by the tick itself: no further than to its first record.
+func (k *Keeper) start(ctx context.Context, p *Partition, files []tables.File, s *tables.State) (int64, error) {
 	g := &p.Glance
 	for len(files) > 0 && files[0].Last < g.LogStart {
 		files = files[1:]
 	}
-	start := max(g.LogStart, p.remoteExcess(files, end))
+	start := max(g.LogStart, p.remoteExcess(files, s.Ends[p.Ref.Partition]))
 	if cutoff, ok := p.Cutoff(); ok && g.LogStart < g.LocalStart {
 		byTime, err := k.byTime(ctx, p, files, int64(cutoff))
 		if err != nil {
 			return 0, err
 		}
+		if s.Transactional() {
+			byTime = min(byTime, afterRows(files, byTime))
+		}
 		start = max(start, byTime)
 	}
 	return min(start, max(g.LocalStart, g.TieredEnd), p.End()), nil
+}
+
+// afterRows returns the offset after the last file that begins below offset. The markers and aborted records that follow it may
+// be young, and a consumer that stands among them must not be reset.
+func afterRows(files []tables.File, offset int64) (end int64) {
+	for _, f := range files {
+		if f.First < offset {
+			end = max(end, f.Last+1)
+		}
+	}
+	return end
 }
 
 // byTime finds the first offset of the files that was appended at the cutoff or later.

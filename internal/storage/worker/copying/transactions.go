@@ -1,0 +1,91 @@
+package copying
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/worker/tick"
+)
+
+// Under continuous transactions, a segment is always sealed in the middle of one. A round waits briefly for those to end, so
+// that partitions that were sealed together share one commit and one download of their L0 objects.
+const (
+	markerPause  = 150 * time.Millisecond
+	markerPauses = 3
+	justSealedMs = 1000
+)
+
+// stable returns the leading segments that lie wholly below the last stable offset. The commit waits for the replicas of the
+// markers that this relies on.
+func stable(t *tick.Target, segments []redisstream.Segment) []redisstream.Segment {
+	offset, _ := t.Glance.LastStable()
+	for len(segments) > 0 && segments[len(segments)-1].Last >= offset {
+		segments = segments[:len(segments)-1]
+	}
+	return segments
+}
+
+// awaitMarkers reads the job's partitions again while a transaction holds back a segment that has just been sealed.
+func (c *Copier) awaitMarkers(ctx context.Context, j *Job) (err error) {
+	ends := c.known(j)
+	held := func(t tick.Target) bool {
+		list := uncopied(&t, ends[t.Ref.Partition])
+		return len(list) > 0 && len(stable(&t, list)) == 0 && t.Glance.Now < list[0].LastMs+justSealedMs
+	}
+	for n := 0; err == nil && n < markerPauses && slices.ContainsFunc(j.Targets, held); n++ {
+		if err = c.wait(ctx, markerPause); err == nil {
+			err = c.look(ctx, j)
+		}
+	}
+	return err
+}
+
+// limitToStable removes the segments with open transactions from the plans.
+func (c *Copier) limitToStable(j *Job, plans map[int32]stretchPlan) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i := range j.Targets {
+		t := &j.Targets[i]
+		plan := plans[t.Ref.Partition]
+		if ready := stable(t, plan.segments); len(ready) < len(plan.segments) {
+			plan.segments, c.held[j.Topic.ID] = ready, true
+			if plans[t.Ref.Partition] = plan; len(ready) == 0 {
+				delete(plans, t.Ref.Partition)
+			}
+		}
+	}
+}
+
+// TakeHeld returns the topics of which an open transaction has held back a due segment since the last call.
+func (c *Copier) TakeHeld() map[uuid.UUID]bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	held := c.held
+	c.held = map[uuid.UUID]bool{}
+	return held
+}
+
+// omits reports whether an entry gives no rows because it is a marker or aborted.
+func (r *reader) omits(e *redisstream.Entry) bool {
+	omit := e.Kind == redisstream.ControlEntry || r.scan.Aborted(e)
+	if omit {
+		r.omitted.Store(true)
+	}
+	return omit
+}
+
+// coverRest extends the copied files over the last offsets that were read, which gave no rows.
+func (r *reader) coverRest(files []copied) []copied {
+	if len(files) == 0 && r.end > r.plan.from {
+		files = append(files, copied{tables.Added{Partition: r.target.Ref.Partition, Epochs: r.target.Glance.Epochs}})
+	}
+	if n := len(files); n > 0 {
+		files[n-1].End, files[n-1].Transactional = r.end, r.omitted.Load()
+	}
+	return files
+}

@@ -1,0 +1,29 @@
+package upkeep_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/storage/worker/workertest"
+)
+
+// A consumer among these offsets would be reset, and could skip the rows that follow.
+func TestRetentionKeepsOmittedOffsetsBeforeYoungRows(t *testing.T) {
+	p := newTieredPart(t, map[string]string{"retention.ms": workertest.Hours(2)})
+	p.copied(10, 3*time.Hour)
+	p.Next += 5
+	s, err := p.table.State(t.Context())
+	if err == nil {
+		_, err = p.table.Append(t.Context(), s, 0, []tables.Added{{End: p.Next, Transactional: true}})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.copied(10, time.Minute)
+	for range 2 {
+		p.Tick()
+		p.keeper.Wait()
+		p.Places(10, 25, 25)
+	}
+}

@@ -52,9 +52,6 @@ func document() string {
 	out.WriteString(settingsHead)
 	out.WriteString("\n## Supported settings\n| setting | default | type | meaning |\n|---|---|---|---|\n")
 	for _, row := range settings() {
-		if row.later {
-			continue
-		}
 		def := code(row.def)
 		if _, share := memoryShares[row.name]; share {
 			def += ", scaled with " + code(memoryBudgetName)
@@ -77,11 +74,6 @@ func document() string {
 		fmt.Fprintf(&out, "| `korvet.topics[n].%s` | %s |\n", field.name, field.doc)
 	}
 	out.WriteString("\n## Unsupported settings\nThese features are not implemented. Any value other than the default is refused, so that none appears to be enabled.\n\n| setting | default | meaning |\n|---|---|---|\n")
-	for _, row := range settings() {
-		if row.later {
-			fmt.Fprintf(&out, "| `%s` | %s | %s |\n", row.name, code(row.def), row.doc)
-		}
-	}
 	for _, group := range laterGroups {
 		fmt.Fprintf(&out, "| `%s*` | | |\n", group)
 	}

@@ -115,12 +115,6 @@ func (s *setting) normalize(text string) string {
 
 // wrong tells what is wrong with text as a value of the setting, or "".
 func (s *setting) wrong(text string) string {
-	if s.later {
-		if text == s.def {
-			return ""
-		}
-		return "not in this version"
-	}
 	field := s.field(&Config{})
 	if err := assign(field, text); err != nil {
 		return err.Error()

@@ -21,7 +21,6 @@ type setting struct {
 	check    func(any) string  // what is wrong with a parsed value, or ""
 	doc      string
 	secret   bool
-	later    bool   // not in this version: only the default is accepted
 	inherits string // the setting whose value is the default
 	kafka    string // Kafka's name of it, under which DescribeConfigs shows it; or ""
 	dynamic  bool   // tools may change it, under Kafka's name, while the broker runs

@@ -3,8 +3,6 @@ package config
 import (
 	"math"
 	"sync"
-
-	"github.com/korvet-io/korvet/internal/config/redact"
 )
 
 // settings is the one table of settings, in the order in which they are shown.
@@ -28,7 +26,7 @@ var settings = sync.OnceValue(func() []setting {
 	rows = append(rows, upkeepSettings()...)
 	rows = append(rows, catalogSettings()...)
 	rows = append(rows, remoteKafkaSettings()...)
-	return append(rows, laterSettings()...)
+	return rows
 })
 
 func brokerSettings() []setting {
@@ -180,16 +178,6 @@ func otherSettings() []setting {
 		{name: "korvet.metrics.max-topics", def: "1000", field: func(c *Config) any { return &c.Metrics.MaxTopics }, check: between(0, 1_000_000),
 			doc: "Maximum topics with their own series in /metrics. The others share the label `_other`."},
 	}
-}
-
-// laterSettings are the settings of the product that this version does not have. Each accepts its default only, so
-// that nobody believes to have what is not there.
-func laterSettings() []setting {
-	var rows []setting
-	for _, r := range []struct{ name, def, doc string }{} {
-		rows = append(rows, setting{name: r.name, def: r.def, doc: r.doc, later: true, secret: redact.IsSecretName(r.name)})
-	}
-	return rows
 }
 
 // laterGroups are groups of settings of which this version has none.

@@ -1,0 +1,81 @@
+package messages
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// Position is where a read starts in each partition. The zero value is the beginning. A position outside the log moves
+// to its nearer end.
+type Position struct {
+	kind    positionKind
+	value   int64
+	offsets map[int32]int64
+}
+
+type positionKind int
+
+const (
+	byOffset positionKind = iota
+	byTime
+	fromEnd
+	byPartition
+)
+
+// AtOffset starts at an offset.
+func AtOffset(offset int64) Position { return Position{kind: byOffset, value: offset} }
+
+// AtTime starts at the first record whose timestamp is at least ms.
+func AtTime(ms int64) Position { return Position{kind: byTime, value: ms} }
+
+// BeforeEnd starts n offsets before the end.
+func BeforeEnd(n int64) Position { return Position{kind: fromEnd, value: n} }
+
+// Resume continues at the Progress.Next of an earlier read.
+func Resume(next map[int32]int64) Position { return Position{kind: byPartition, offsets: next} }
+
+// Query selects records. A limit of 0 means none.
+type Query struct {
+	Topic       string
+	Partitions  []int32 // empty: all
+	From        Position
+	Follow      bool // wait for new records instead of stopping at the current end
+	Uncommitted bool // include open and aborted transactions
+	Filter      Filter
+
+	Limit      int64 // matching records
+	MaxScanned int64 // records examined
+	MaxBytes   int64 // their Size
+
+	OnProgress func(Progress) // optional; called before each round of fetches, without Next
+}
+
+// Filter matches the records that contain all of its texts. Case matters.
+type Filter struct {
+	Key, Value string
+	Header     string // searched in each "name=value"
+}
+
+func (f Filter) matches(r *kgo.Record) bool {
+	return bytes.Contains(r.Key, []byte(f.Key)) && bytes.Contains(r.Value, []byte(f.Value)) &&
+		(f.Header == "" || slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool {
+			return strings.Contains(h.Key+"="+string(h.Value), f.Header)
+		}))
+}
+
+// Progress reports how far a read has come.
+type Progress struct {
+	Matched int64           `json:"matched"`
+	Scanned int64           `json:"scanned"`
+	Bytes   int64           `json:"scanned_bytes"`
+	AtEnd   bool            `json:"at_end"` // no records remain
+	Next    map[int32]int64 `json:"-"`      // the first unexamined offset of each partition
+}
+
+func (q *Query) exhausted(p *Progress) bool {
+	reached := func(n, limit int64) bool { return limit > 0 && n >= limit }
+	return reached(p.Matched, q.Limit) || reached(p.Scanned, q.MaxScanned) || reached(p.Bytes, q.MaxBytes)
+}

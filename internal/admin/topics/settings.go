@@ -1,0 +1,44 @@
+package topics
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+)
+
+// Setting is the effective value of a topic setting.
+type Setting struct {
+	Name   string `json:"name"`
+	Value  string `json:"value"`
+	Source string `json:"source"` // topic, server or default
+}
+
+// Settings returns all effective settings of a topic, sorted by name.
+func Settings(ctx context.Context, client *kadm.Client, topic string) ([]Setting, error) {
+	described, err := client.DescribeTopicConfigs(ctx, topic)
+	var resource kadm.ResourceConfig
+	if err == nil {
+		resource, err = described.On(topic, func(r *kadm.ResourceConfig) error { return r.Err })
+	}
+	if err != nil {
+		return nil, kafkaadmin.TopicError("describe settings of", topic, err, resource.ErrMessage)
+	}
+	var all []Setting
+	for _, c := range resource.Configs {
+		s := Setting{Name: c.Key, Value: c.MaybeValue(), Source: "server"}
+		switch c.Source {
+		case kmsg.ConfigSourceDynamicTopicConfig:
+			s.Source = "topic"
+		case kmsg.ConfigSourceDefaultConfig:
+			s.Source = "default"
+		}
+		all = append(all, s)
+	}
+	slices.SortFunc(all, func(a, b Setting) int { return strings.Compare(a.Name, b.Name) })
+	return all, nil
+}

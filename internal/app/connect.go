@@ -16,6 +16,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/coordinator"
+	"github.com/korvet-io/korvet/internal/coordinator/transactions"
 	"github.com/korvet-io/korvet/internal/kafka/api"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -45,6 +46,8 @@ type parts struct {
 	shared       *sharedStore // nil without a remote tier
 	dictionaries *dictionary.Registry
 	groups       *coordinator.Coordinator
+	transactions *transactions.Coordinator
+	handler      *api.API
 	activity     *activity.Reporter
 	publisher    *segmentevents.Publisher
 	deletions    *deletion.Finisher
@@ -129,13 +132,13 @@ func (b *Broker) connect(ctx context.Context) (p *parts, err error) {
 // openServer opens what serves Kafka clients.
 func (b *Broker) openServer(p *parts, schema *topicconfig.Schema) {
 	b.openGroups(p)
-	handler := api.New(api.Deps{
+	p.handler = api.New(api.Deps{
 		Logs: reportedLogs{p.logs, p.activity}, Tier: p.tiering, Groups: p.groups, Offsets: p.groups, GroupAdmin: p.groups, Configs: p.store, Loggers: loggersOf(b.log), Topics: topics{p.store, p.full}, Cluster: p.store, Epochs: p.logs, Schema: schema,
-		ACLs: p.acls, Quotas: p.quotas,
+		ACLs: p.acls, Quotas: p.quotas, Txns: b.openTransactions(p),
 		Users: b.users.Load(), Now: time.Now, Random: rand.Reader, Log: b.log.With(componentKey, "api"), Metrics: b.metrics,
 	}, b.apiSettings())
 	p.server = server.New(server.Options{
-		Handler: handler, Responses: handler.FetchMemory(), Settings: serverSettings(&b.cfg), Log: b.log.With(componentKey, "server"), Metrics: b.metrics, Now: time.Now,
+		Handler: p.handler, Responses: p.handler.FetchMemory(), Settings: serverSettings(&b.cfg), Log: b.log.With(componentKey, "server"), Metrics: b.metrics, Now: time.Now,
 	})
 }
 

@@ -101,6 +101,7 @@ func (b *Broker) runBackground(ctx context.Context, p *parts) {
 		b.running.Go(func() { p.activity.Run(ctx) })
 		b.running.Go(func() { p.dictionaries.Run(ctx) })
 		b.running.Go(func() { p.groups.Run(ctx) })
+		b.running.Go(func() { p.transactions.Run(ctx) })
 	}
 }
 

@@ -53,15 +53,13 @@ func administrationRows() []row {
 		{name: "ApiVersions tells group.version", do: toldFeature("group.version"), want: "0 to 1, finalized 1"},
 		{name: "GetTelemetrySubscriptions", do: telemetrySubscriptions, want: "OK, metrics []"},
 		{name: "PushTelemetry of an unknown client", do: answered(pushTelemetry(), 0), want: "UNKNOWN_SUBSCRIPTION_ID"},
-		{name: "AddPartitionsToTxn, unknown transactional id", do: addedToTxn, want: "INVALID_PRODUCER_ID_MAPPING", korvet: noTransactions},
-		{name: "AddOffsetsToTxn, unknown transactional id", do: inCoordinator(addOffsetsToTxn("no-such"), 3), want: "INVALID_PRODUCER_ID_MAPPING", korvet: noTransactions},
-		{name: "EndTxn, unknown transactional id", do: inCoordinator(endTxn("no-such"), 3), want: "INVALID_PRODUCER_ID_MAPPING", korvet: noTransactions},
+		{name: "AddPartitionsToTxn, unknown transactional id", do: addedToTxn, want: "INVALID_PRODUCER_ID_MAPPING"},
+		{name: "AddOffsetsToTxn, unknown transactional id", do: inCoordinator(addOffsetsToTxn("no-such"), 3), want: "INVALID_PRODUCER_ID_MAPPING"},
+		{name: "EndTxn, unknown transactional id", do: inCoordinator(endTxn("no-such"), 3), want: "INVALID_PRODUCER_ID_MAPPING"},
 		{name: "ListConfigResources of an unknown kind", do: answered(listConfigResources(99), 1), want: "UNSUPPORTED_VERSION"},
 		{name: "ListConfigResources of topics", do: listedTopic, want: "OK, the topic is listed"},
 	}
 }
-
-var noTransactions = differs("TRANSACTIONAL_ID_AUTHORIZATION_FAILED", "Transactions")
 
 // answered tells the code of the first thing that a request asks for.
 func answered(req kmsg.Request, version int16) func(*conn) string {

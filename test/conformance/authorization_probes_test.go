@@ -86,7 +86,7 @@ func groupProbes() map[string]probe {
 		"DescribeGroups with operations": detailed(6, func(c *conn, _ int16, t topic) kmsg.Request {
 			return &kmsg.DescribeGroupsRequest{Groups: []string{committed(c, t.name, t)}, IncludeAuthorizedOperations: true}
 		}),
-		"FindCoordinator of a transaction": {version: 4, korvet: noTransactions, request: inTransaction(func(topic) kmsg.Request {
+		"FindCoordinator of a transaction": {version: 4, request: inTransaction(func(topic) kmsg.Request {
 			return findCoordinator(4, 1, "no-such")
 		})},
 	}

@@ -54,7 +54,7 @@ func TestAuthorizationMatchesKafka(t *testing.T) {
 			}
 			if p.korvet != nil && s.admin.korvet {
 				checkDocumented(t, p.korvet.doc)
-				want[name].adjust(p.korvet)
+				want[name][everything] = p.korvet.want
 			}
 			if !maps.Equal(got, want[name]) {
 				t.Errorf("got\n%swant\n%s", got, want[name])
@@ -164,21 +164,6 @@ func (o outcomes) String() string {
 		fmt.Fprintf(&b, "  %s: %s\n", result, strings.Join(roles[result], " "))
 	}
 	return b.String()
-}
-
-// adjust turns Kafka's outcomes into korvet's, which refuses transactions with an authorization error whatever the ACLs say.
-func (o outcomes) adjust(d *difference) {
-	for role, result := range o {
-		switch {
-		case role == everything:
-			o[role] = d.want
-		case d != noTransactions || role == beforeLogin || strings.Contains(result, "CLUSTER"):
-		case strings.Contains(o[nothing], d.want):
-			o[role] = o[nothing]
-		default:
-			o[role] = "Transactions.Topics.Partitions.ErrorCode=" + d.want
-		}
-	}
 }
 
 func readAuthorizationTable(t *testing.T) map[string]outcomes {

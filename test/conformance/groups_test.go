@@ -68,8 +68,8 @@ func findCoordinatorRows() []row {
 		{name: "FindCoordinator, empty group id", do: found(4, groupCoordinator, ""), want: "OK"},
 		{name: "FindCoordinator, key type 9", do: found(4, 9, "g"), want: "INVALID_REQUEST"},
 		{name: "FindCoordinator, no keys", do: foundNothing, want: "0 coordinators"},
-		{name: "FindCoordinator of a transactional id", do: found(4, transactionCoordinator, "tx"), want: "OK", korvet: differs("TRANSACTIONAL_ID_AUTHORIZATION_FAILED", "Transactions")},
-		{name: "FindCoordinator of a transactional id in v1", do: found(1, transactionCoordinator, "tx"), want: "OK", korvet: differs("TRANSACTIONAL_ID_AUTHORIZATION_FAILED", "Transactions")},
+		{name: "FindCoordinator of a transactional id", do: found(4, transactionCoordinator, "tx"), want: "OK"},
+		{name: "FindCoordinator of a transactional id in v1", do: found(1, transactionCoordinator, "tx"), want: "OK"},
 	}
 	for version := int16(0); version <= 6; version++ {
 		rows = append(rows, row{name: fmt.Sprintf("FindCoordinator v%d", version), do: found(version, groupCoordinator, "g"), want: "OK"})

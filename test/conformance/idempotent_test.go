@@ -142,7 +142,7 @@ func initProducerRows() []row {
 	for version := int16(0); version <= 5; version++ {
 		rows = append(rows,
 			row{name: fmt.Sprintf("v%d", version), do: initialised(version, nil, -1, -1), want: "OK epoch 0"},
-			row{name: fmt.Sprintf("transactional id in v%d", version), do: initialised(version, kmsg.StringPtr("tx-"+newName()), -1, -1), want: "OK epoch 0", korvet: differs("TRANSACTIONAL_ID_AUTHORIZATION_FAILED", "Transactions")},
+			row{name: fmt.Sprintf("transactional id in v%d", version), do: initialised(version, kmsg.StringPtr("tx-"+newName()), -1, -1), want: "OK epoch 0"},
 		)
 	}
 	return rows

@@ -44,7 +44,7 @@ func produceRows() []row {
 		{name: "batch of 2000 bytes, limit 1024", do: producedSized(2000, "max.message.bytes=1024"), want: "MESSAGE_TOO_LARGE, end 0"},
 		{name: "compressed batch below the limit whose records are above it", do: producedCompressedBelow, want: "OK @0"},
 		{name: "transactional bit, no transactional id in the request", do: producedBatch(func(b *recordBatch) { b.from(1, 0, 0).Attributes |= transactional }), want: "TRANSACTIONAL_ID_AUTHORIZATION_FAILED, end 0"},
-		{name: "transactional id", do: producedTransactional, want: "INVALID_PRODUCER_ID_MAPPING", korvet: differs("TRANSACTIONAL_ID_AUTHORIZATION_FAILED", "Transactions")},
+		{name: "transactional id", do: producedTransactional, want: "INVALID_PRODUCER_ID_MAPPING"},
 		{name: "pipelined to one partition", do: producedPipelined, want: "0 1 2 3 4 5 6 7 8 9"},
 	}
 }

@@ -25,25 +25,25 @@ var adminSweeps = map[kmsg.Key]sweep{
 	kmsg.SASLHandshake:    {gives: "ILLEGAL_SASL_STATE", good: fixed(func() kmsg.Request { return kmsg.NewPtrSASLHandshakeRequest() })},
 	kmsg.SASLAuthenticate: {gives: "ILLEGAL_SASL_STATE", good: fixed(func() kmsg.Request { return kmsg.NewPtrSASLAuthenticateRequest() })},
 	kmsg.AddPartitionsToTxn: {
-		gives: "INVALID_PRODUCER_ID_MAPPING", korvet: noTransactions,
-		good: inTransaction(func(t topic) kmsg.Request { return addPartitionsToTxn("no-such", t.name) }),
+		gives: "INVALID_PRODUCER_ID_MAPPING",
+		good:  inTransaction(func(t topic) kmsg.Request { return addPartitionsToTxn("no-such", t.name) }),
 	},
 	kmsg.AddOffsetsToTxn: {
-		gives: "INVALID_PRODUCER_ID_MAPPING", korvet: noTransactions,
-		good: inTransaction(func(topic) kmsg.Request { return addOffsetsToTxn("no-such") }),
+		gives: "INVALID_PRODUCER_ID_MAPPING",
+		good:  inTransaction(func(topic) kmsg.Request { return addOffsetsToTxn("no-such") }),
 	},
 	kmsg.EndTxn: {
-		gives: "INVALID_PRODUCER_ID_MAPPING", korvet: noTransactions,
-		good: inTransaction(func(topic) kmsg.Request { return endTxn("no-such") }),
+		gives: "INVALID_PRODUCER_ID_MAPPING",
+		good:  inTransaction(func(topic) kmsg.Request { return endTxn("no-such") }),
 	},
 	kmsg.WriteTxnMarkers: {
-		gives: "OK", korvet: differs("INVALID_TXN_STATE", "Transactions"),
-		good: func(_ *conn, _ int16, t topic) kmsg.Request { return writeTxnMarkers(t.name) },
-		bad:  func(*conn, int16) kmsg.Request { return writeTxnMarkers(newName()) },
-		want: "UNKNOWN_TOPIC_OR_PARTITION",
+		gives: "OK",
+		good:  func(_ *conn, _ int16, t topic) kmsg.Request { return writeTxnMarkers(t.name) },
+		bad:   func(*conn, int16) kmsg.Request { return writeTxnMarkers(newName()) },
+		want:  "UNKNOWN_TOPIC_OR_PARTITION",
 	},
 	kmsg.TxnOffsetCommit: {
-		gives: "INVALID_PRODUCER_ID_MAPPING", korvet: noTransactions,
+		gives: "INVALID_PRODUCER_ID_MAPPING",
 		good: func(c *conn, _ int16, t topic) kmsg.Request {
 			c.awaitTransactions()
 			return txnOffsetCommit("no-such", c.newGroup(), t)

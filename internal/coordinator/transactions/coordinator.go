@@ -70,7 +70,7 @@ type Coordinator struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 	rescan  atomic.Bool  // an entry was dropped after a failure, and may have had an open transaction
-	warned  atomic.Int64 // the second of the last warning
+	warned  atomic.Int64 // the period of the last warning
 
 	mu           sync.Mutex
 	entries      map[string]*entry
@@ -114,9 +114,9 @@ func (c *Coordinator) background(f func()) {
 	}
 }
 
-// warn logs at most one warning a second, since an outage affects all ids at once.
+// warn logs at most one warning in each period of ten seconds, since an outage affects all ids at once.
 func (c *Coordinator) warn(message string, args ...any) {
-	if second := c.deps.Now().Unix(); c.work.Err() == nil && c.warned.Swap(second) != second {
+	if period := c.deps.Now().Unix() / 10; c.work.Err() == nil && c.warned.Swap(period) != period {
 		c.deps.Log.Warn(message, args...)
 	}
 }

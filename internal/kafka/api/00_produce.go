@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -20,8 +21,8 @@ import (
 //
 // v0 to v2 carry message sets (magic 0 and 1), which become record batches; Kafka 4 only advertises them. v3 and later
 // carry one record batch per partition (KIP-98); v7 zstd (KIP-110); v8 errors of single records (KIP-467); v10 the
-// current leader with NOT_LEADER_OR_FOLLOWER (KIP-951); v13 topic ids (KIP-516). Transactions are refused (v11 and v12
-// differ from v10 only for them). Records null are answered with INVALID_RECORD; Kafka never answers them.
+// current leader with NOT_LEADER_OR_FOLLOWER (KIP-951); v11 and v12 change transactions (KIP-890); v13 topic ids
+// (KIP-516). Records null are answered with INVALID_RECORD; Kafka never answers them.
 
 // producePartition is one partition's records on their way, and the answer to them.
 type producePartition struct {
@@ -37,6 +38,9 @@ type producePartition struct {
 	written  func() // reports the end of the write to the throttle; may be nil
 	result   partition.Appended
 	err      error
+
+	txnSerial int64 // of the verified transaction
+	txnErr    error // a retriable failure to verify it
 }
 
 // produceCall is one Produce request. Its partitions are appended in parallel; the last one that is done replies.
@@ -49,9 +53,6 @@ type produceCall struct {
 	open  atomic.Int32 // partitions that are not done yet, and 1 while produce runs
 }
 
-// errTransactions says why transactional producers are refused: nothing of theirs is stored and hidden.
-var errTransactions = refuse(kerr.TransactionalIDAuthorizationFailed, "transactions are not supported by this broker")
-
 func (a *API) produce(c *call, reply func(server.Response, error)) {
 	req, err := decodeProduce(c.req.Body, c.version())
 	if err != nil {
@@ -61,7 +62,8 @@ func (a *API) produce(c *call, reply func(server.Response, error)) {
 	p := &produceCall{produceRequest: req, api: a, call: c, reply: reply, began: a.now()}
 	a.charge(c, a.meter(c, quota.Produce), len(c.req.Body))
 	p.dropRepeated()
-	refusal := p.refusal()
+	producer, refusal := p.checkTransaction()
+	refusal = cmp.Or(refusal, p.refusal())
 	p.open.Store(int32(len(req.partitions)) + 1)
 	for i, at := 0, 0; i < len(req.topics); i++ {
 		t := &req.topics[i]
@@ -72,9 +74,14 @@ func (a *API) produce(c *call, reply func(server.Response, error)) {
 		}
 		for end := at + t.count; at < end; at++ {
 			part := &req.partitions[at]
-			part.call, part.view = p, view
-			p.start(part, err)
+			part.call, part.view, part.err = p, view, err
 		}
+	}
+	if producer != nil {
+		p.enlist(*producer)
+	}
+	for i := range req.partitions {
+		p.start(&req.partitions[i], req.partitions[i].err)
 	}
 	p.done()
 }
@@ -151,15 +158,21 @@ func (p *produceCall) start(part *producePartition, refusal error) {
 	if part.view.Layout == record.SharedLayout {
 		p.call.req.Park()
 	}
-	p.api.logs.Append(part.view.ref(part.index), b, partition.AppendOptions{
-		AllReplicas:   p.acks == -1,
-		MinReplicas:   max(part.view.MinInsyncReplicas, 1),
-		LogAppendTime: part.view.LogAppendTime,
-		TimeoutMs:     int64(max(p.timeoutMs, 0)),
-		Values:        part.view.values,
-		Segment:       part.view.segment(),
-		Layout:        part.view.Layout,
-	}, part.finish)
+	opt := part.view.appendOptions()
+	opt.AllReplicas, opt.TimeoutMs = p.acks == -1, int64(max(p.timeoutMs, 0))
+	opt.TxnSerial, opt.TxnErr, opt.TxnNewEpoch = part.txnSerial, part.txnErr, p.call.version() >= addingProduce
+	p.api.logs.Append(part.view.ref(part.index), b, opt, part.finish)
+}
+
+// appendOptions returns the options that follow from the topic's settings.
+func (v *topicView) appendOptions() partition.AppendOptions {
+	return partition.AppendOptions{
+		MinReplicas:   max(v.MinInsyncReplicas, 1),
+		LogAppendTime: v.LogAppendTime,
+		Values:        v.values,
+		Segment:       v.segment(),
+		Layout:        v.Layout,
+	}
 }
 
 // admit validates one partition's records.

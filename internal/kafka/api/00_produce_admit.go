@@ -119,10 +119,7 @@ func tooLarge(size int, v *topicView) error {
 
 // checkBatch applies the topic's rules to a batch that is sound in itself.
 func (a *API) checkBatch(v *topicView, b *batch.Batch, version int16) error {
-	switch {
-	case b.Transactional:
-		return errTransactions
-	case b.Codec == batch.Zstd && version < zstdProduce:
+	if b.Codec == batch.Zstd && version < zstdProduce {
 		return fmt.Errorf("%w: zstd in Produce version %d", batch.ErrUnsupportedCompression, version)
 	}
 	if v.Compact {

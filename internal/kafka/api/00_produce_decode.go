@@ -15,6 +15,8 @@ type produceRequest struct {
 	timeoutMs  int32
 	topics     []produceTopic
 	partitions []producePartition // of all topics, in the request's order
+
+	transactionalID []byte // counts only for transactional batches
 }
 
 type produceTopic struct {
@@ -28,7 +30,7 @@ func decodeProduce(body []byte, version int16) (*produceRequest, error) {
 	r := wireReader{src: body, flexible: version >= 9}
 	req := &produceRequest{}
 	if version >= 3 {
-		r.string() // the transactional id: what counts is whether a batch is transactional
+		req.transactionalID, _ = r.string()
 	}
 	req.acks = r.int16()
 	req.timeoutMs = r.int32()

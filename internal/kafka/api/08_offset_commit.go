@@ -18,7 +18,7 @@ import (
 // static members (KIP-345); v9 member epochs (KIP-848); v10 topic ids (KIP-848). What is committed for partitions that
 // exist is stored together; the others get their own error, as in Kafka.
 
-// commitCall is one OffsetCommit on its way.
+// commitCall is one OffsetCommit or TxnOffsetCommit on its way.
 type commitCall struct {
 	api    *API
 	call   *call
@@ -27,12 +27,16 @@ type commitCall struct {
 	denied error // of the group
 	now    int64 // ms
 	keepMs int64 // how long the client wants the offsets kept; -1: as the broker has it
+
+	operation          string // for metrics
+	byID, leaderEpochs bool   // what the version has
 	// The partitions that the group decides on, and those of them whose metadata is too large.
 	asked, oversized []*kmsg.OffsetCommitResponseTopicPartition
 }
 
 func (a *API) offsetCommit(c *call, req *kmsg.OffsetCommitRequest, answer func(kmsg.Response)) {
 	o := &commitCall{api: a, call: c, resp: kmsg.NewPtrOffsetCommitResponse(), now: a.now().UnixMilli(), keepMs: req.RetentionTimeMillis}
+	o.operation, o.byID, o.leaderEpochs = "offset_commit", c.version() >= 10, c.version() >= 6
 	o.commit.Member = group.MemberRef{MemberID: req.MemberID, InstanceID: text(req.InstanceID), Generation: req.Generation}
 	o.commit.MemberEpochs = c.version() >= 9
 	o.denied = c.authorize(acl.Group, req.Group)
@@ -68,7 +72,7 @@ func (o *commitCall) topic(in *kmsg.OffsetCommitRequestTopic, out *kmsg.OffsetCo
 	var t *metadata.Topic
 	err := o.denied
 	if err == nil {
-		t, err = o.api.authorizedTopic(o.call, o.call.version() >= 10, in.Topic, in.TopicID)
+		t, err = o.api.authorizedTopic(o.call, o.byID, in.Topic, in.TopicID)
 	}
 	for i := range in.Partitions {
 		p := &in.Partitions[i]
@@ -76,7 +80,7 @@ func (o *commitCall) topic(in *kmsg.OffsetCommitRequestTopic, out *kmsg.OffsetCo
 		to.Partition = p.Partition
 		switch {
 		case err != nil:
-			o.api.groupFailed(o.call, "offset_commit", err)
+			o.api.groupFailed(o.call, o.operation, err)
 			to.ErrorCode = groupErrorCode(err)
 		case p.Partition < 0 || p.Partition >= t.Partitions:
 			to.ErrorCode = kerr.UnknownTopicOrPartition.Code
@@ -101,7 +105,7 @@ func (o *commitCall) partition(t *metadata.Topic, in *kmsg.OffsetCommitRequestTo
 		Metadata:       said,
 		CommitMs:       o.now,
 	}
-	if o.call.version() < 6 {
+	if !o.leaderEpochs {
 		offset.LeaderEpoch = -1
 	}
 	if o.keepMs >= 0 {
@@ -113,7 +117,7 @@ func (o *commitCall) partition(t *metadata.Topic, in *kmsg.OffsetCommitRequestTo
 // finish tells the outcome to every partition that was asked for. An error of the group is all of theirs.
 func (o *commitCall) finish(err error) {
 	if err != nil {
-		o.api.groupFailed(o.call, "offset_commit", err)
+		o.api.groupFailed(o.call, o.operation, err)
 	}
 	code := groupErrorCode(err)
 	for _, p := range o.asked {

@@ -17,8 +17,8 @@ import (
 
 // OffsetFetch (key 9), versions 1 to 10.
 //
-// v2 errors of the whole group and null for all topics; v5 leader epochs (KIP-320); v7 require_stable (KIP-447), which has
-// nothing to wait for without transactions; v8 several groups (KIP-709); v9 member epochs (KIP-848); v10 topic ids. What was
+// v2 errors of the whole group and null for all topics; v5 leader epochs (KIP-320); v7 require_stable (KIP-447);
+// v8 several groups (KIP-709); v9 member epochs (KIP-848); v10 topic ids. What was
 // committed for an earlier life of a topic is not handed out.
 
 func (a *API) offsetFetch(c *call, req *kmsg.OffsetFetchRequest) kmsg.Response {
@@ -37,7 +37,7 @@ func (a *API) offsetFetch(c *call, req *kmsg.OffsetFetchRequest) kmsg.Response {
 			continue
 		}
 		seen[in.Group] = true
-		work = append(work, func() { *out = a.fetchOffsets(c, in) })
+		work = append(work, func() { *out = a.fetchOffsets(c, in, req.RequireStable) })
 	}
 	if len(work) > 0 {
 		inParallel(work)
@@ -55,7 +55,7 @@ func (a *API) offsetFetchOne(c *call, req *kmsg.OffsetFetchRequest, resp *kmsg.O
 			in.Topics[i].Topic, in.Topics[i].Partitions = req.Topics[i].Topic, req.Topics[i].Partitions
 		}
 	}
-	got := a.fetchOffsets(c, &in)
+	got := a.fetchOffsets(c, &in, req.RequireStable)
 	resp.ErrorCode = got.ErrorCode
 	if got.ErrorCode != 0 && c.version() < 2 {
 		got.Topics = noOffsets(in.Topics, got.ErrorCode)
@@ -72,17 +72,17 @@ func (a *API) offsetFetchOne(c *call, req *kmsg.OffsetFetchRequest, resp *kmsg.O
 }
 
 // fetchOffsets answers for one group.
-func (a *API) fetchOffsets(c *call, in *kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
+func (a *API) fetchOffsets(c *call, in *kmsg.OffsetFetchRequestGroup, stable bool) kmsg.OffsetFetchResponseGroup {
 	out := kmsg.NewOffsetFetchResponseGroup()
 	out.Group = in.Group
-	member := group.MemberRef{MemberID: text(in.MemberID), Generation: in.MemberEpoch}
+	asked := coordinator.CommittedRequest{Member: group.MemberRef{MemberID: text(in.MemberID), Generation: in.MemberEpoch}, RequireStable: stable}
 	err := c.authorize(acl.Group, in.Group)
 	switch {
 	case err != nil:
 	case in.Topics == nil:
-		out.Topics, err = a.fetchAllOffsets(c, in.Group, member)
+		out.Topics, err = a.fetchAllOffsets(c, in.Group, asked)
 	default:
-		out.Topics, err = a.fetchSomeOffsets(c, in, member)
+		out.Topics, err = a.fetchSomeOffsets(c, in, asked)
 	}
 	if err != nil {
 		a.groupFailed(c, "offset_fetch", err)
@@ -92,8 +92,8 @@ func (a *API) fetchOffsets(c *call, in *kmsg.OffsetFetchRequestGroup) kmsg.Offse
 }
 
 // fetchSomeOffsets answers for the partitions that are named: in their order, and -1 for those without an offset.
-func (a *API) fetchSomeOffsets(c *call, in *kmsg.OffsetFetchRequestGroup, member group.MemberRef) ([]kmsg.OffsetFetchResponseGroupTopic, error) {
-	asked := coordinator.CommittedRequest{Member: member, Partitions: []coordinator.TopicPartition{}}
+func (a *API) fetchSomeOffsets(c *call, in *kmsg.OffsetFetchRequestGroup, asked coordinator.CommittedRequest) ([]kmsg.OffsetFetchResponseGroupTopic, error) {
+	asked.Partitions = []coordinator.TopicPartition{}
 	topics := make([]*metadata.Topic, len(in.Topics))
 	out := noOffsets(in.Topics, 0)
 	for i := range in.Topics {
@@ -125,7 +125,7 @@ func (a *API) fetchSomeOffsets(c *call, in *kmsg.OffsetFetchRequestGroup, member
 		}
 		for j := range out[i].Partitions {
 			p := &out[i].Partitions[j]
-			if o := byPartition[coordinator.TopicPartition{Topic: t.Name, Partition: p.Partition}]; o != nil && o.TopicID == t.ID {
+			if o := byPartition[coordinator.TopicPartition{Topic: t.Name, Partition: p.Partition}]; o != nil && (o.TopicID == t.ID || o.Unstable) {
 				*p = fetchedOffset(o)
 			}
 		}
@@ -134,8 +134,8 @@ func (a *API) fetchSomeOffsets(c *call, in *kmsg.OffsetFetchRequestGroup, member
 }
 
 // fetchAllOffsets answers with all offsets of a group whose topics are the ones that they were committed for.
-func (a *API) fetchAllOffsets(c *call, name string, member group.MemberRef) ([]kmsg.OffsetFetchResponseGroupTopic, error) {
-	found, err := a.offsets.Committed(c.ctx, name, coordinator.CommittedRequest{Member: member})
+func (a *API) fetchAllOffsets(c *call, name string, asked coordinator.CommittedRequest) ([]kmsg.OffsetFetchResponseGroupTopic, error) {
+	found, err := a.offsets.Committed(c.ctx, name, asked)
 	if err != nil {
 		return nil, err
 	}
@@ -171,6 +171,9 @@ func (a *API) fetchAllOffsets(c *call, name string, member group.MemberRef) ([]k
 func fetchedOffset(o *coordinator.Offset) kmsg.OffsetFetchResponseGroupTopicPartition {
 	p := kmsg.NewOffsetFetchResponseGroupTopicPartition()
 	p.Partition, p.Offset, p.LeaderEpoch, p.Metadata = o.Partition, o.Offset, o.LeaderEpoch, &o.Metadata
+	if o.Unstable {
+		p.Offset, p.LeaderEpoch, p.Metadata, p.ErrorCode = -1, -1, new(""), kerr.UnstableOffsetCommit.Code
+	}
 	return p
 }
 

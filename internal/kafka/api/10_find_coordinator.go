@@ -10,9 +10,8 @@ import (
 
 // FindCoordinator (key 10), versions 0 to 6.
 //
-// v1 key types and messages; v4 several keys (KIP-699). v5 and v6 differ only for transactions and share groups (KIP-890,
-// KIP-932), of which there are none. Of a transactional id the client is told here already that it gets no further: after
-// COORDINATOR_NOT_AVAILABLE it would ask again until its time is over, and never learn why.
+// v1 key types and messages; v4 several keys (KIP-699). v5 changes nothing here, and v6 adds share groups (KIP-932), which
+// are not supported.
 
 // The kinds of keys.
 const (
@@ -47,17 +46,21 @@ func (a *API) findOneCoordinator(c *call, kind int8, key string) kmsg.FindCoordi
 }
 
 func (a *API) fillCoordinator(c *call, r *kmsg.FindCoordinatorResponseCoordinator, kind int8, key string) error {
+	place := a.groupAdmin.Coordinator
 	switch kind {
 	case groupKey:
 		if err := c.authorize(acl.Group, key); err != nil {
 			return err
 		}
 	case transactionKey:
-		return c.authorizeTransaction(key)
+		if err := a.admitTransaction(c, key); err != nil {
+			return err
+		}
+		place = a.txns.Coordinator.Coordinator
 	default:
 		return refuse(kerr.InvalidRequest, "coordinators of key type %d are not supported by this broker", kind)
 	}
-	id, err := a.groupAdmin.Coordinator(key)
+	id, err := place(key)
 	if err != nil {
 		return err
 	}

@@ -35,9 +35,9 @@ func advertisedRoutes(b *broker) (n int) {
 // Clients before v4 cannot read a feature whose minimum is 0.
 func TestApiVersionsTellsFeatures(t *testing.T) {
 	b := newBroker(t, nil)
-	for version, supported := range map[int16]int{3: 0, 4: 1, 5: 1} {
+	for version, supported := range map[int16]int{3: 0, 4: 2, 5: 2} {
 		resp := do[*kmsg.ApiVersionsResponse](b, apiVersionsRequest(), version)
-		if len(resp.SupportedFeatures) != supported || len(resp.FinalizedFeatures) != 1 || resp.FinalizedFeatures[0].MaxVersionLevel != 1 {
+		if len(resp.SupportedFeatures) != supported || len(resp.FinalizedFeatures) != 2 || resp.FinalizedFeatures[0].MaxVersionLevel != 1 || resp.FinalizedFeatures[1].MaxVersionLevel != 2 {
 			t.Errorf("version %d: %+v, %+v", version, resp.SupportedFeatures, resp.FinalizedFeatures)
 		}
 	}

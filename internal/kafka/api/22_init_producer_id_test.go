@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/coordinator/txn"
 )
 
 func TestInitProducerIdGivesNewIds(t *testing.T) {
@@ -22,11 +24,12 @@ func TestInitProducerIdGivesNewIds(t *testing.T) {
 
 func TestInitProducerIdErrors(t *testing.T) {
 	b := newBroker(t, nil)
+	b.api.txns = transactionsFailing(txn.ErrFenced)
 	for name, c := range map[string]struct {
 		change func(*kmsg.InitProducerIDRequest)
 		want   string
 	}{
-		"transactional id":       {func(r *kmsg.InitProducerIDRequest) { r.TransactionalID = kmsg.StringPtr("tx") }, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"},
+		"transactional id":       {func(r *kmsg.InitProducerIDRequest) { r.TransactionalID = kmsg.StringPtr("tx") }, "PRODUCER_FENCED"},
 		"empty transactional id": {func(r *kmsg.InitProducerIDRequest) { r.TransactionalID = kmsg.StringPtr("") }, "INVALID_REQUEST"},
 		"epoch without id":       {func(r *kmsg.InitProducerIDRequest) { r.ProducerEpoch = 1 }, "INVALID_REQUEST"},
 		"known id":               {func(r *kmsg.InitProducerIDRequest) { r.ProducerID, r.ProducerEpoch = 17, 3 }, "OK"},

@@ -1,40 +1,98 @@
 package api
 
 import (
+	"cmp"
+
+	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/coordinator/transactions"
+	"github.com/korvet-io/korvet/internal/coordinator/txn"
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
-// AddPartitionsToTxn (key 24), versions 0 to 5. There are no transactions: each partition is refused with an error that
-// ends a transactional producer. Brokers send batches of transactions since v4 (KIP-890).
+// AddPartitionsToTxn (key 24), versions 0 to 5. All partitions are added or none. v2 has PRODUCER_FENCED. v4 and later are
+// Kafka's calls between brokers, with several transactions and verification (KIP-890), and need CLUSTER_ACTION.
 
 func (a *API) addPartitionsToTxn(c *call, req *kmsg.AddPartitionsToTxnRequest) kmsg.Response {
 	resp := kmsg.NewPtrAddPartitionsToTxnResponse()
-	refused := errorCode(errTransactions)
 	if c.version() < 4 {
-		refused = errorCode(c.authorizeTransaction(req.TransactionalID))
-	} else if err := c.authorize(acl.Cluster, acl.ClusterName); err != nil {
+		resp.Topics = a.addClientPartitions(c, req)
+		return resp
+	}
+	if err := c.authorize(acl.Cluster, acl.ClusterName); err != nil {
 		resp.ErrorCode = errorCode(err)
 		return resp
 	}
-	for _, t := range req.Topics {
-		topic := kmsg.AddPartitionsToTxnResponseTopic{Topic: t.Topic}
-		for _, p := range t.Partitions {
-			topic.Partitions = append(topic.Partitions, kmsg.AddPartitionsToTxnResponseTopicPartition{Partition: p, ErrorCode: refused})
-		}
-		resp.Topics = append(resp.Topics, topic)
-	}
 	for _, x := range req.Transactions {
-		transaction := kmsg.AddPartitionsToTxnResponseTransaction{TransactionalID: x.TransactionalID}
-		for _, t := range x.Topics {
-			topic := kmsg.AddPartitionsToTxnResponseTransactionTopic{Topic: t.Topic}
-			for _, p := range t.Partitions {
-				topic.Partitions = append(topic.Partitions, kmsg.AddPartitionsToTxnResponseTransactionTopicPartition{Partition: p, ErrorCode: refused})
-			}
-			transaction.Topics = append(transaction.Topics, topic)
-		}
-		resp.Transactions = append(resp.Transactions, transaction)
+		resp.Transactions = append(resp.Transactions, kmsg.AddPartitionsToTxnResponseTransaction{TransactionalID: x.TransactionalID, Topics: a.addTxnPartitions(c, &x, nil)})
 	}
 	return resp
+}
+
+// addClientPartitions serves the versions with one transaction.
+func (a *API) addClientPartitions(c *call, req *kmsg.AddPartitionsToTxnRequest) (topics []kmsg.AddPartitionsToTxnResponseTopic) {
+	x := kmsg.AddPartitionsToTxnRequestTransaction{TransactionalID: req.TransactionalID, ProducerID: req.ProducerID, ProducerEpoch: req.ProducerEpoch}
+	for _, t := range req.Topics {
+		x.Topics = append(x.Topics, kmsg.AddPartitionsToTxnRequestTransactionTopic(t))
+	}
+	for _, t := range a.addTxnPartitions(c, &x, a.admitTransaction(c, req.TransactionalID)) {
+		topic := kmsg.AddPartitionsToTxnResponseTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			topic.Partitions = append(topic.Partitions, kmsg.AddPartitionsToTxnResponseTopicPartition(p))
+		}
+		topics = append(topics, topic)
+	}
+	return topics
+}
+
+func (a *API) addTxnPartitions(c *call, x *kmsg.AddPartitionsToTxnRequestTransaction, refused error) []kmsg.AddPartitionsToTxnResponseTransactionTopic {
+	req := transactions.AddRequest{ID: txn.Name(x.TransactionalID), Producer: txn.Producer{ID: x.ProducerID, Epoch: x.ProducerEpoch}, VerifyOnly: x.VerifyOnly}
+	topics, ids := make([]kmsg.AddPartitionsToTxnResponseTransactionTopic, len(x.Topics)), make([]uuid.UUID, len(x.Topics))
+	outcome := refused
+	for i, t := range x.Topics {
+		topics[i].Topic = t.Topic
+		view, topicErr := a.topicToAdd(c, t.Topic, refused)
+		for _, p := range t.Partitions {
+			err := topicErr
+			if err == nil && !view.has(p) {
+				err = kerr.UnknownTopicOrPartition
+			}
+			if err == nil {
+				ids[i] = view.ID
+				req.Participants.AddPartition(view.ID, p)
+			} else if outcome == nil {
+				outcome = kerr.OperationNotAttempted
+			}
+			topics[i].Partitions = append(topics[i].Partitions, kmsg.AddPartitionsToTxnResponseTransactionTopicPartition{Partition: p, ErrorCode: groupErrorCode(err)})
+		}
+	}
+	var result transactions.AddResult
+	if outcome == nil {
+		result, outcome = a.txns.Coordinator.Add(c.ctx, req)
+	}
+	code := a.txnErrorCode(c, "add_partitions_to_txn", 2, outcome)
+	for i := range topics {
+		for j := range topics[i].Partitions {
+			p := &topics[i].Partitions[j]
+			if p.ErrorCode = cmp.Or(p.ErrorCode, code); p.ErrorCode == 0 && result.Missing.HasPartition(ids[i], p.Partition) {
+				p.ErrorCode = errorCode(txn.ErrNotAdded)
+			}
+		}
+	}
+	return topics
+}
+
+func (a *API) topicToAdd(c *call, name string, refused error) (*topicView, error) {
+	switch {
+	case refused != nil:
+		return nil, refused
+	case metadata.IsInternal(name):
+		return nil, kerr.TopicAuthorizationFailed
+	case c.version() >= 4:
+		return a.viewOf(a.topics.Topic(c.ctx, name))
+	}
+	return a.viewByName(c, name)
 }

@@ -1,11 +1,18 @@
 package api
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-// EndTxn (key 26), versions 0 to 5. There are no transactions: refused with an error that ends a transactional producer.
+	"github.com/korvet-io/korvet/internal/coordinator/txn"
+)
+
+// EndTxn (key 26), versions 0 to 5. v2 has PRODUCER_FENCED. v5 returns a new epoch for the next transaction (KIP-890).
 
 func (a *API) endTxn(c *call, req *kmsg.EndTxnRequest) kmsg.Response {
-	resp := kmsg.NewPtrEndTxnResponse()
-	resp.ErrorCode, resp.ProducerID, resp.ProducerEpoch = errorCode(c.authorizeTransaction(req.TransactionalID)), -1, -1
-	return resp
+	next, err := txn.NoProducer(), a.admitTransaction(c, req.TransactionalID)
+	if err == nil {
+		producer := txn.Producer{ID: req.ProducerID, Epoch: req.ProducerEpoch}
+		next, err = a.txns.Coordinator.End(c.ctx, req.TransactionalID, producer, req.Commit, c.version() >= 5)
+	}
+	return &kmsg.EndTxnResponse{ErrorCode: a.txnErrorCode(c, "end_txn", 2, err), ProducerID: next.ID, ProducerEpoch: next.Epoch}
 }

@@ -1,19 +1,71 @@
 package api
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"context"
+	"errors"
+	"strings"
 
-// TxnOffsetCommit (key 28), versions 0 to 6. There are no transactions: each partition is refused with an error that ends a
-// transactional producer.
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/coordinator"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/coordinator/transactions"
+	"github.com/korvet-io/korvet/internal/coordinator/txn"
+)
+
+// TxnOffsetCommit (key 28), versions 0 to 6. Partitions are checked as in OffsetCommit.
+//
+// v2 leader epochs; v3 the member and its generation (KIP-447); v4 TRANSACTION_ABORTABLE; v5 adds the group to the transaction
+// (KIP-890); v6 topic ids, GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH.
 
 func (a *API) txnOffsetCommit(c *call, req *kmsg.TxnOffsetCommitRequest) kmsg.Response {
+	o := &commitCall{api: a, call: c, operation: "txn_offset_commit", byID: c.version() >= 6, leaderEpochs: c.version() >= 2, keepMs: -1}
+	o.denied = a.admitTxnGroup(c, req.TransactionalID, req.Group)
+	results := make([]kmsg.OffsetCommitResponseTopic, len(req.Topics))
+	for i, t := range req.Topics {
+		plain := kmsg.OffsetCommitRequestTopic{Topic: t.Topic, TopicID: t.TopicID}
+		for _, p := range t.Partitions {
+			plain.Partitions = append(plain.Partitions, kmsg.OffsetCommitRequestTopicPartition{
+				Partition: p.Partition, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Metadata: new(strings.Clone(text(p.Metadata))),
+			})
+		}
+		o.topic(&plain, &results[i])
+	}
+	if len(o.asked) > 0 {
+		o.finish(a.commitPending(c, req, o.commit.Offsets))
+	}
 	resp := kmsg.NewPtrTxnOffsetCommitResponse()
-	refused := errorCode(c.authorizeTransaction(req.TransactionalID))
-	for _, t := range req.Topics {
+	for _, t := range results {
 		topic := kmsg.TxnOffsetCommitResponseTopic{Topic: t.Topic, TopicID: t.TopicID}
 		for _, p := range t.Partitions {
-			topic.Partitions = append(topic.Partitions, kmsg.TxnOffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: refused})
+			topic.Partitions = append(topic.Partitions, kmsg.TxnOffsetCommitResponseTopicPartition(p))
 		}
 		resp.Topics = append(resp.Topics, topic)
 	}
 	return resp
+}
+
+func (a *API) commitPending(c *call, req *kmsg.TxnOffsetCommitRequest, offsets []coordinator.Offset) error {
+	name := strings.Clone(req.Group) // it outlives the request's frame
+	add := transactions.AddRequest{
+		ID: txn.Name(req.TransactionalID), Producer: txn.Producer{ID: req.ProducerID, Epoch: req.ProducerEpoch},
+		Participants: txn.Group(name), VerifyOnly: c.version() < 5,
+	}
+	err := a.txns.Offsets.CommitPending(c.ctx, name, coordinator.TxnCommitRequest{
+		Member:     group.MemberRef{MemberID: req.MemberID, InstanceID: text(req.InstanceID), Generation: req.Generation},
+		ProducerID: req.ProducerID,
+		Offsets:    offsets,
+		Enlist: func(ctx context.Context) (int64, error) {
+			result, err := a.txns.Coordinator.Enlist(ctx, add)
+			if err == nil && result.Missing.Len() > 0 {
+				err = txn.ErrNotAdded
+			}
+			return result.Serial, err
+		},
+	})
+	if c.version() < 6 && (errors.Is(err, group.ErrNotFound) || errors.Is(err, group.ErrStaleMemberEpoch)) {
+		return group.ErrIllegalGeneration
+	}
+	return enlistError(err, kerr.CoordinatorNotAvailable, c.version() >= 4)
 }

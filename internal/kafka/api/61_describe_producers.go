@@ -9,29 +9,32 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
-// DescribeProducers (key 61), version 0 (KIP-664): the idempotent producers that the leader of a partition remembers. None
-// is in a transaction.
+// DescribeProducers (key 61), version 0 (KIP-664): the producers that the leader of a partition remembers.
 
-// maxProducerPartitions bounds the partitions of one request: each may remember thousands of producers.
-const maxProducerPartitions = 100
+// The limits of one request. kafka-transactions find-hanging asks for 500 partitions, and each may have thousands of producers.
+const (
+	maxProducerPartitions = 1000
+	maxDescribedProducers = 1_000_000
+)
 
 func (a *API) describeProducers(c *call, req *kmsg.DescribeProducersRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeProducersResponse()
-	asked := 0
+	asked, described := 0, 0
 	for _, t := range req.Topics {
 		topic := kmsg.DescribeProducersResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
 			out := kmsg.DescribeProducersResponseTopicPartition{Partition: p}
 			var list []partition.ProducerState
-			err := refuse(kerr.InvalidRequest, "More than %d partitions in one request.", maxProducerPartitions)
-			if asked++; asked <= maxProducerPartitions {
+			err := refuse(kerr.InvalidRequest, "More than %d partitions or %d producers in one request.", maxProducerPartitions, maxDescribedProducers)
+			if asked++; asked <= maxProducerPartitions && described < maxDescribedProducers {
 				list, err = a.producersOf(c, t.Topic, p)
+				described += len(list)
 			}
 			out.ErrorCode, out.ErrorMessage = errorCode(err), errorMessage(err)
 			for _, s := range list {
 				out.ActiveProducers = append(out.ActiveProducers, kmsg.DescribeProducersResponseTopicPartitionActiveProducer{
 					ProducerID: s.ID, ProducerEpoch: int32(s.Epoch), LastSequence: s.LastSequence, LastTimestamp: s.LastMs,
-					CoordinatorEpoch: -1, CurrentTxnStartOffset: -1,
+					CoordinatorEpoch: s.CoordinatorEpoch, CurrentTxnStartOffset: s.TxnStartOffset,
 				})
 			}
 			topic.Partitions = append(topic.Partitions, out)

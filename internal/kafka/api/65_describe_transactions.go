@@ -1,23 +1,50 @@
 package api
 
 import (
-	"github.com/twmb/franz-go/pkg/kerr"
+	"cmp"
+	"errors"
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
-// DescribeTransactions (key 65), version 0 (KIP-664). There are no transactions: no id is known.
+// DescribeTransactions (key 65), version 0 (KIP-664). Topics that are deleted or that the caller may not describe are left out.
 
 func (a *API) describeTransactions(c *call, req *kmsg.DescribeTransactionsRequest) kmsg.Response {
-	resp := kmsg.NewPtrDescribeTransactionsResponse()
-	for _, id := range req.TransactionalIDs {
-		s := kmsg.NewDescribeTransactionsResponseTransactionState()
-		s.TransactionalID, s.ErrorCode = id, kerr.TransactionalIDNotFound.Code
-		if err := c.authorize(acl.TransactionalID, id); err != nil {
-			s.ErrorCode = errorCode(err)
-		}
-		resp.TransactionStates = append(resp.TransactionStates, s)
-	}
+	ids := distinct(req.TransactionalIDs)
+	resp := &kmsg.DescribeTransactionsResponse{TransactionStates: make([]kmsg.DescribeTransactionsResponseTransactionState, len(ids))}
+	eachInParallel(ids, func(i int, id string) {
+		out := &resp.TransactionStates[i]
+		out.TransactionalID = id
+		out.ErrorCode = a.txnErrorCode(c, "describe_transactions", 0, a.describeTransaction(c, out))
+	})
 	return resp
+}
+
+func (a *API) describeTransaction(c *call, out *kmsg.DescribeTransactionsResponseTransactionState) error {
+	if err := c.authorize(acl.TransactionalID, out.TransactionalID); err != nil {
+		return err
+	}
+	s, err := a.txns.Coordinator.Describe(c.ctx, out.TransactionalID)
+	if err != nil {
+		return err
+	}
+	out.State, out.TimeoutMillis, out.StartTimestamp = string(s.Phase), s.TimeoutMs, s.StartMs
+	out.ProducerID, out.ProducerEpoch = s.Producer.ID, s.Producer.Epoch
+	for id, partitions := range s.Participants.Partitions {
+		switch t, err := a.topics.TopicByID(c.ctx, id); {
+		case errors.Is(err, metadata.ErrUnknownTopicID):
+		case err != nil:
+			return err
+		case c.allowed(acl.Topic, t.Name):
+			out.Topics = append(out.Topics, kmsg.DescribeTransactionsResponseTransactionStateTopic{Topic: t.Name, Partitions: partitions})
+		}
+	}
+	slices.SortFunc(out.Topics, func(a, b kmsg.DescribeTransactionsResponseTransactionStateTopic) int {
+		return cmp.Compare(a.Topic, b.Topic)
+	})
+	return nil
 }

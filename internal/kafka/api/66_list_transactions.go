@@ -6,25 +6,57 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
-// ListTransactions (key 66), versions 0 to 2 (KIP-664). There are no transactions: the list is empty, and the filters are
-// checked as Kafka checks them. v2 filters by a pattern of ids (KIP-1152).
+// ListTransactions (key 66), versions 0 to 2 (KIP-664). v1 filters by duration (KIP-994), and v2 by a pattern of ids (KIP-1152).
 
-func (a *API) listTransactions(_ *call, req *kmsg.ListTransactionsRequest) kmsg.Response {
+// maxIDPattern bounds the bytes of a pattern, which is matched against every id.
+const maxIDPattern = 4096
+
+func (a *API) listTransactions(c *call, req *kmsg.ListTransactionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrListTransactionsResponse()
-	if p := req.TransactionalIDPattern; p != nil {
-		if _, err := regexp.Compile(*p); err != nil {
-			resp.ErrorCode = kerr.InvalidRegularExpression.Code
-			return resp
-		}
+	matches, err := idMatcher(text(req.TransactionalIDPattern))
+	if err != nil {
+		resp.ErrorCode = errorCode(err)
+		return resp
 	}
-	for _, state := range req.StateFilters {
-		if !slices.Contains(transactionStates(), state) {
+	states := map[string]bool{}
+	for _, state := range distinct(req.StateFilters) {
+		if states[state] = true; !slices.Contains(transactionStates(), state) {
 			resp.UnknownStateFilters = append(resp.UnknownStateFilters, state)
 		}
 	}
+	list, err := a.txns.Coordinator.List(c.ctx, func(id string) bool { return c.allowed(acl.TransactionalID, id) && matches(id) })
+	resp.ErrorCode = a.txnErrorCode(c, "list_transactions", 0, err)
+	slices.Sort(req.ProducerIDFilters)
+	nowMs := a.now().UnixMilli()
+	for _, l := range list {
+		switch _, named := slices.BinarySearch(req.ProducerIDFilters, l.ProducerID); {
+		case len(req.ProducerIDFilters) > 0 && !named:
+		case len(states) > 0 && !states[string(l.Phase)]:
+		case req.DurationFilterMillis >= 0 && nowMs-l.StartMs <= req.DurationFilterMillis:
+		default:
+			resp.TransactionStates = append(resp.TransactionStates, kmsg.ListTransactionsResponseTransactionState{
+				TransactionalID: l.ID, ProducerID: l.ProducerID, TransactionState: string(l.Phase),
+			})
+		}
+	}
 	return resp
+}
+
+// idMatcher returns a test of whether a pattern matches a whole id. The empty pattern matches all.
+func idMatcher(pattern string) (func(id string) bool, error) {
+	if len(pattern) > maxIDPattern {
+		return nil, kerr.InvalidRegularExpression
+	}
+	re, err := regexp.Compile(pattern)
+	if err != nil {
+		return nil, kerr.InvalidRegularExpression
+	}
+	re.Longest()
+	return func(id string) bool { return pattern == "" || re.FindString(id) == id }, nil
 }
 
 // transactionStates are the states that Kafka knows.

@@ -22,6 +22,7 @@ type Deps struct {
 	Groups     Groups
 	Offsets    GroupOffsets
 	GroupAdmin GroupAdmin
+	Txns       Transactions
 	Configs    DynamicConfigs
 	Loggers    Loggers
 	ACLs       *acl.Authorizer // nil allows everything
@@ -44,6 +45,7 @@ type API struct {
 	groups     Groups
 	offsets    GroupOffsets
 	groupAdmin GroupAdmin
+	txns       Transactions
 	configs    DynamicConfigs
 	loggers    Loggers
 	acls       *acl.Authorizer
@@ -76,6 +78,7 @@ func New(d Deps, s Settings) *API {
 		groups:     d.Groups,
 		offsets:    d.Offsets,
 		groupAdmin: d.GroupAdmin,
+		txns:       d.Txns,
 		configs:    d.Configs,
 		loggers:    d.Loggers,
 		acls:       d.ACLs,

@@ -104,14 +104,6 @@ func (c *call) authorizeMember(group string) error {
 	return checkGroupID(group)
 }
 
-// authorizeTransaction checks a request of a transactional producer. There are no transactions, so it always fails.
-func (c *call) authorizeTransaction(id string) error {
-	if err := c.authorize(acl.TransactionalID, id); err != nil {
-		return err
-	}
-	return errTransactions
-}
-
 // clusterOperations is the authorized-operations field of the cluster, which is empty without DESCRIBE.
 func (c *call) clusterOperations() int32 {
 	if !c.allowedOnCluster(acl.Describe) {

@@ -88,7 +88,7 @@ func failedPartitions(req kmsg.Request, code int16, message *string) kmsg.Respon
 	err := kerr.ErrorForCode(code)
 	switch req := req.(type) {
 	case *kmsg.WriteTxnMarkersRequest:
-		return markerResults(req, func(string, int32) error { return err })
+		return markerResults(req, func(*kmsg.WriteTxnMarkersRequestMarker, string, int32) error { return err })
 	case *kmsg.AlterReplicaLogDirsRequest:
 		return moveResults(req, func(string, string, int32) error { return err })
 	case *kmsg.ElectLeadersRequest:

@@ -11,6 +11,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/coordinator/txn"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/security/acl"
@@ -43,6 +44,8 @@ var errorCodes = []errorKind{
 	{partition.ErrOffsetOutOfRange, kerr.OffsetOutOfRange, false},
 	{partition.ErrOutOfOrderSequence, kerr.OutOfOrderSequenceNumber, false},
 	{partition.ErrInvalidProducerEpoch, kerr.InvalidProducerEpoch, false},
+	{partition.ErrInvalidTxnState, kerr.InvalidTxnState, false},
+	{partition.ErrCoordinatorFenced, kerr.TransactionCoordinatorFenced, false},
 	{partition.ErrInvalidRecord, kerr.InvalidRecord, false},
 	{partition.ErrCorruptValue, kerr.CorruptMessage, false},
 	{partition.ErrTooLarge, kerr.MessageTooLarge, false},
@@ -95,6 +98,20 @@ var errorCodes = []errorKind{
 	{group.ErrNotCoordinator, kerr.NotCoordinator, true},
 	{group.ErrCoordinatorUnavailable, kerr.CoordinatorNotAvailable, true},
 	{group.ErrLoading, kerr.CoordinatorLoadInProgress, true},
+
+	{txn.ErrConcurrent, kerr.ConcurrentTransactions, true},
+	{txn.ErrNotCoordinator, kerr.NotCoordinator, true},
+	{txn.ErrUnavailable, kerr.CoordinatorNotAvailable, true},
+	{txn.ErrUnknownProducer, kerr.InvalidProducerIDMapping, false},
+	{txn.ErrFenced, kerr.ProducerFenced, false},
+	{txn.ErrInvalidState, kerr.InvalidTxnState, false},
+	{txn.ErrNotAdded, kerr.TransactionAbortable, false},
+	{txn.ErrNotFound, kerr.TransactionalIDNotFound, false},
+	{txn.ErrInvalidID, kerr.InvalidRequest, false},
+	{txn.ErrInvalidTimeout, kerr.InvalidTransactionTimeout, false},
+	{txn.ErrTooLarge, kerr.PolicyViolation, false},
+	{txn.ErrTooManyIDs, kerr.PolicyViolation, false},
+	{txn.ErrTooManyOpen, kerr.PolicyViolation, false},
 
 	// Behind those of groups, which have codes of their own for it, and before the last, which may have happened.
 	{metadata.ErrFull, kerr.KafkaStorageError, true},

@@ -8,9 +8,11 @@ type feature struct {
 	min, max, level int16
 }
 
-// features lists those of Kafka's that are served: group.version 1 is the consumer protocol (KIP-848). Kafka's others are
-// about its own quorum, transactions, share groups and streams groups.
-func features() []feature { return []feature{{name: "group.version", min: 0, max: 1, level: 1}} }
+// features lists those of Kafka's that are served: group.version 1 is the consumer protocol (KIP-848), and
+// transaction.version 2 has an epoch per transaction (KIP-890).
+func features() []feature {
+	return []feature{{name: "group.version", min: 0, max: 1, level: 1}, {name: "transaction.version", min: 0, max: 2, level: 2}}
+}
 
 // featuresEpoch is the version of the list of features. It does not change while brokers run.
 const featuresEpoch = 0

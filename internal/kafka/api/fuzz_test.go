@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/coordinator/txn"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/metadata"
 )
@@ -119,7 +120,7 @@ func fuzzedAPI(t *testing.T) (*API, *server.ConnInfo) {
 	set.FetchMaxWait = time.Millisecond
 	groups := newFakeGroups()
 	api := New(Deps{
-		Groups: groups, Offsets: fakeOffsets{groups}, GroupAdmin: fakeGroupAdmin{groups}, Configs: newFakeConfigs(), Loggers: newFakeLoggers(), Users: noUsers{}, Quotas: noQuotas{},
+		Groups: groups, Offsets: fakeOffsets{groups}, GroupAdmin: fakeGroupAdmin{groups}, Configs: newFakeConfigs(), Loggers: newFakeLoggers(), Users: noUsers{}, Quotas: noQuotas{}, Txns: transactionsFailing(txn.ErrUnknownProducer),
 		Logs: newFakeLogs(), Topics: topics, Cluster: cluster, Epochs: cluster, Schema: schema, Metrics: cluster,
 		Now: time.Now, Random: &lockedRandom{r: rand.New(rand.NewSource(1))}, Log: slog.New(slog.DiscardHandler),
 	}, set)

@@ -42,7 +42,7 @@ func TestFindCoordinatorErrors(t *testing.T) {
 		node int32
 		want string
 	}{
-		"transactions":         {1, 1, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"},
+		"transactions":         {1, 1, "OK"},
 		"share groups":         {2, 1, "INVALID_REQUEST"},
 		"unknown kind":         {9, 1, "INVALID_REQUEST"},
 		"broker that is gone":  {0, 5, "COORDINATOR_NOT_AVAILABLE"},
@@ -56,9 +56,6 @@ func TestFindCoordinatorErrors(t *testing.T) {
 		got := do[*kmsg.FindCoordinatorResponse](b, req, 6).Coordinators[0]
 		if codeName(got.ErrorCode) != c.want || old.ErrorCode != got.ErrorCode || c.want != "OK" && (got.NodeID != -1 || got.Port != -1 || text(got.ErrorMessage) == "") {
 			t.Errorf("%s: %+v, before v4 %+v", name, got, old)
-		}
-		if c.kind == 1 && !strings.Contains(text(got.ErrorMessage), "transactions are not supported") {
-			t.Errorf("%s: told %q", name, text(got.ErrorMessage))
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/coordinator/txn"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/record"
@@ -54,7 +55,7 @@ func newBroker(t *testing.T, change func(*Settings)) *broker {
 	b.api = New(Deps{
 		Logs: b.logs, Topics: b.topics, Cluster: b.cluster, Epochs: b.cluster, Schema: schema, Metrics: b.cluster,
 		Groups: b.groups, Offsets: fakeOffsets{b.groups}, GroupAdmin: fakeGroupAdmin{b.groups},
-		Configs: newFakeConfigs(), Loggers: newFakeLoggers(), Users: noUsers{}, Quotas: noQuotas{},
+		Configs: newFakeConfigs(), Loggers: newFakeLoggers(), Users: noUsers{}, Quotas: noQuotas{}, Txns: transactionsFailing(txn.ErrUnknownProducer),
 		Now:    func() time.Time { return time.UnixMilli(b.now.Load()) },
 		Random: &lockedRandom{r: rand.New(rand.NewSource(1))},
 		Log:    b.lines.logger(),

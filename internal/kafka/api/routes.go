@@ -33,7 +33,7 @@ type routes map[int16]*route
 // for the coordinator to store something (later), and those that wait for other members (parked).
 func newRoutes() routes {
 	table := []route{
-		{key: 0, min: 0, max: 13, name: "Produce", serve: (*API).produce, needs: needs{topic: acl.Write}},
+		{key: 0, min: 0, max: 13, name: "Produce", serve: (*API).produce, needs: needs{topic: acl.Write, txn: acl.Write}},
 		{key: 1, min: 4, max: 18, name: "Fetch", serve: (*API).fetch, needs: needs{topic: acl.Read}},
 		{key: 2, min: 1, max: 11, name: "ListOffsets", serve: inline((*API).listOffsets), needs: needs{topic: acl.Describe}},
 		{key: 3, min: 0, max: 13, name: "Metadata", serve: inline((*API).metadata), needs: needs{topic: acl.Describe}},
@@ -52,6 +52,10 @@ func newRoutes() routes {
 		{key: 21, min: 0, max: 2, name: "DeleteRecords", serve: inline((*API).deleteRecords), needs: needs{topic: acl.Delete}},
 		{key: 22, min: 0, max: 5, name: "InitProducerId", serve: inline((*API).initProducerID), needs: needs{topic: acl.Write, txn: acl.Write, cluster: acl.IdempotentWrite}},
 		{key: 23, min: 2, max: 4, name: "OffsetForLeaderEpoch", serve: inline((*API).offsetForLeaderEpoch), needs: needs{topic: acl.Describe, cluster: acl.ClusterAction}},
+		{key: 24, min: 0, max: 5, name: "AddPartitionsToTxn", serve: inline((*API).addPartitionsToTxn), needs: needs{topic: acl.Write, txn: acl.Write, cluster: acl.ClusterAction}},
+		{key: 25, min: 0, max: 4, name: "AddOffsetsToTxn", serve: inline((*API).addOffsetsToTxn), needs: needs{group: acl.Read, txn: acl.Write}},
+		{key: 26, min: 0, max: 5, name: "EndTxn", serve: inline((*API).endTxn), needs: needs{txn: acl.Write}},
+		{key: 28, min: 0, max: 6, name: "TxnOffsetCommit", serve: inline((*API).txnOffsetCommit), needs: needs{topic: acl.Read, group: acl.Read, txn: acl.Write}},
 		{key: 32, min: 0, max: 4, name: "DescribeConfigs", serve: inline((*API).describeConfigs), needs: onConfigs(acl.DescribeConfigs)},
 		{key: 33, min: 0, max: 2, name: "AlterConfigs", serve: inline((*API).alterConfigs), needs: onConfigs(acl.AlterConfigs)},
 		{key: 35, min: 0, max: 5, name: "DescribeLogDirs", serve: inline((*API).describeLogDirs), needs: admin(acl.Describe)},

@@ -7,11 +7,7 @@ import "github.com/korvet-io/korvet/internal/security/acl"
 func adminRoutes() []route {
 	return []route{
 		{key: 17, min: 0, max: 1, name: "SaslHandshake", serve: inline((*API).saslHandshake), needs: needs{public: true}},
-		{key: 24, min: 0, max: 5, name: "AddPartitionsToTxn", serve: inline((*API).addPartitionsToTxn), needs: needs{txn: acl.Write, cluster: acl.ClusterAction}},
-		{key: 25, min: 0, max: 4, name: "AddOffsetsToTxn", serve: inline((*API).addOffsetsToTxn), needs: needs{txn: acl.Write}},
-		{key: 26, min: 0, max: 5, name: "EndTxn", serve: inline((*API).endTxn), needs: needs{txn: acl.Write}},
 		{key: 27, min: 1, max: 2, name: "WriteTxnMarkers", serve: inline((*API).writeTxnMarkers), needs: admin(acl.ClusterAction, acl.Alter)},
-		{key: 28, min: 0, max: 6, name: "TxnOffsetCommit", serve: inline((*API).txnOffsetCommit), needs: needs{txn: acl.Write}},
 		{key: 29, min: 1, max: 3, name: "DescribeAcls", serve: inline((*API).describeACLs), needs: admin(acl.Describe)},
 		{key: 30, min: 1, max: 3, name: "CreateAcls", serve: inline((*API).createACLs), needs: admin(acl.Alter)},
 		{key: 31, min: 1, max: 3, name: "DeleteAcls", serve: inline((*API).deleteACLs), needs: admin(acl.Alter)},
@@ -32,7 +28,7 @@ func adminRoutes() []route {
 		{key: 57, min: 0, max: 2, name: "UpdateFeatures", serve: inline((*API).updateFeatures), needs: admin(acl.Alter)},
 		{key: 61, min: 0, max: 0, name: "DescribeProducers", serve: inline((*API).describeProducers), needs: needs{topic: acl.Read}},
 		{key: 64, min: 0, max: 0, name: "UnregisterBroker", serve: inline((*API).unregisterBroker), needs: admin(acl.Alter)},
-		{key: 65, min: 0, max: 0, name: "DescribeTransactions", serve: inline((*API).describeTransactions), needs: needs{txn: acl.Describe}},
+		{key: 65, min: 0, max: 0, name: "DescribeTransactions", serve: inline((*API).describeTransactions), needs: needs{topic: acl.Describe, txn: acl.Describe}},
 		{key: 66, min: 0, max: 2, name: "ListTransactions", serve: inline((*API).listTransactions), needs: needs{txn: acl.Describe}},
 		{key: 71, min: 0, max: 0, name: "GetTelemetrySubscriptions", serve: inline((*API).getTelemetrySubscriptions), silent: true, needs: needs{public: true}},
 		{key: 72, min: 0, max: 0, name: "PushTelemetry", serve: inline((*API).pushTelemetry), silent: true, needs: needs{public: true}},

@@ -67,7 +67,7 @@ func renderProtocolPage(kafka []advertised) string {
 <!-- Written by go test ./internal/kafka/api -update from the route table in internal/kafka/api/routes.go. -->
 
 This table compares korvet's API versions with those that Apache Kafka 4.4 advertises. Some APIs, such as those for
-transactions, only return errors; see the [differences from Kafka](compatibility.md). The last column has the operations
+delegation tokens, only return errors; see the [differences from Kafka](compatibility.md). The last column has the operations
 that an API checks; [ACLs](acls.md#operations) explains how they combine.
 
 | key | API | korvet | Kafka 4.4 | difference | ACLs |

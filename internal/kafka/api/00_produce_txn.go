@@ -1,0 +1,82 @@
+package api
+
+import (
+	"encoding/binary"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/korvet-io/korvet/internal/coordinator/transactions"
+	"github.com/korvet-io/korvet/internal/coordinator/txn"
+)
+
+// The first Produce versions that know TRANSACTION_ABORTABLE, and that add their partitions to the transaction (KIP-890).
+const (
+	abortableProduce = 11
+	addingProduce    = 12
+)
+
+// transactionalProducer reads the producer of a transactional batch that has not been validated yet.
+func (part *producePartition) transactionalProducer() (p txn.Producer, ok bool) {
+	const magic, attributes, transactionalBit, producerID, producerEpoch, headerSize = 16, 22, 0x10, 43, 51, 61
+	raw := part.records
+	if part.dropped || len(raw) < headerSize || raw[magic] != 2 || raw[attributes]&transactionalBit == 0 {
+		return p, false
+	}
+	return txn.Producer{ID: int64(binary.BigEndian.Uint64(raw[producerID:])), Epoch: int16(binary.BigEndian.Uint16(raw[producerEpoch:]))}, true
+}
+
+// checkTransaction returns the one producer of the request's transactional batches, or nil if it has none.
+func (p *produceCall) checkTransaction() (*txn.Producer, error) {
+	var producer *txn.Producer
+	for i := range p.partitions {
+		switch next, ok := p.partitions[i].transactionalProducer(); {
+		case !ok:
+		case producer == nil:
+			producer = new(next)
+		case next != *producer:
+			return nil, refuse(kerr.InvalidProducerIDMapping, "the request has transactional batches of several producers")
+		}
+	}
+	switch {
+	case producer == nil:
+		return nil, nil
+	case len(p.transactionalID) == 0:
+		return nil, refuse(kerr.TransactionalIDAuthorizationFailed, "a transactional batch needs a transactional id")
+	}
+	return producer, p.api.admitTransaction(p.call, string(p.transactionalID))
+}
+
+// enlist finds the transaction of each transactional batch, with one call to the coordinator for the partitions where it is
+// not open yet. It blocks the connection meanwhile, which keeps the producer's batches in order.
+func (p *produceCall) enlist(producer txn.Producer) {
+	req := transactions.AddRequest{ID: txn.Name(p.transactionalID), Producer: producer, VerifyOnly: p.call.version() < addingProduce}
+	var first []*producePartition
+	for i := range p.partitions {
+		part := &p.partitions[i]
+		if _, ok := part.transactionalProducer(); !ok || part.err != nil || part.view.Internal() || !part.view.has(part.index) {
+			continue
+		}
+		if part.txnSerial = p.api.txns.Logs.OpenTransaction(part.view.ref(part.index), producer.ID, producer.Epoch); part.txnSerial == 0 {
+			req.Participants.AddPartition(part.view.ID, part.index)
+			first = append(first, part)
+		}
+	}
+	if len(first) == 0 {
+		return
+	}
+	result, err := p.api.txns.Coordinator.Enlist(p.call.ctx, req)
+	for _, part := range first {
+		err := err
+		if err == nil && result.Missing.HasPartition(part.view.ID, part.index) {
+			err = txn.ErrNotAdded
+		}
+		switch err = enlistError(err, kerr.NotEnoughReplicas, p.call.version() >= abortableProduce); {
+		case err == nil:
+			part.txnSerial = result.Serial
+		case kerr.IsRetriable(err):
+			part.txnErr = err
+		default:
+			part.err = err
+		}
+	}
+}

@@ -1,0 +1,51 @@
+package api
+
+import (
+	"context"
+
+	"github.com/korvet-io/korvet/internal/coordinator"
+	"github.com/korvet-io/korvet/internal/coordinator/transactions"
+	"github.com/korvet-io/korvet/internal/coordinator/txn"
+	"github.com/korvet-io/korvet/internal/storage/partition"
+)
+
+// Transactions is what the API needs for transactional producers. Everything in it is safe for concurrent use.
+type Transactions struct {
+	Coordinator TxnCoordinator
+	Logs        TxnLogs
+	Offsets     TxnOffsets
+	// CheckFormat returns why the installation cannot store transactions, or nil. The text is meant for clients.
+	CheckFormat func() error
+}
+
+// TxnCoordinator returns the error kinds of package txn. Its changes are durable when a method returns.
+type TxnCoordinator interface {
+	// Coordinator returns the broker that an id is placed on.
+	Coordinator(id string) (int32, error)
+	// Init fences earlier producers and returns the caller's identity.
+	Init(ctx context.Context, id string, current txn.Producer, timeoutMs int32) (txn.Producer, error)
+	// Add adds or verifies participants.
+	Add(ctx context.Context, req transactions.AddRequest) (transactions.AddResult, error)
+	// Enlist is Add for an id that may be placed on another broker.
+	Enlist(ctx context.Context, req transactions.AddRequest) (transactions.AddResult, error)
+	// End decides a transaction and returns the identity for the next one.
+	End(ctx context.Context, id string, p txn.Producer, commit, bumpEpoch bool) (txn.Producer, error)
+	// Describe returns an id's state.
+	Describe(ctx context.Context, id string) (txn.State, error)
+	// List returns the wanted ids of this broker, in order.
+	List(ctx context.Context, wanted func(id string) bool) ([]transactions.Listing, error)
+}
+
+// TxnLogs is the partitions' part in transactions, on the terms of Logs.
+type TxnLogs interface {
+	// OpenTransaction returns the serial of a producer's open transaction from memory, or 0.
+	OpenTransaction(p partition.Ref, producerID int64, epoch int16) int64
+	// WriteMarker queues a marker like a batch, and calls done once.
+	WriteMarker(p partition.Ref, m partition.Marker, opt partition.AppendOptions, done func(error))
+}
+
+// TxnOffsets is the groups' part in transactions, on the terms of GroupOffsets.
+type TxnOffsets interface {
+	// CommitPending stores all offsets or none, to take effect when the transaction commits.
+	CommitPending(ctx context.Context, group string, req coordinator.TxnCommitRequest) error
+}

@@ -1,0 +1,56 @@
+package api
+
+import (
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/coordinator/txn"
+	"github.com/korvet-io/korvet/internal/security/acl"
+)
+
+// admitTransaction checks that the caller may use a transactional id, and that the installation can store transactions.
+func (a *API) admitTransaction(c *call, id string) error {
+	if err := c.authorize(acl.TransactionalID, id); err != nil {
+		return err
+	}
+	err := a.txns.CheckFormat()
+	if err == nil {
+		return nil
+	}
+	// Clients give up after an authorization error. Java drops its message, but also gives up after the other code and shows
+	// that one's. librdkafka, which would retry the other code, sends older versions.
+	code := kerr.TransactionalIDAuthorizationFailed
+	if c.req.Key == int16(kmsg.FindCoordinator) && c.version() >= 3 {
+		code = kerr.UnsupportedForMessageFormat
+	}
+	return refuse(code, "%v", err)
+}
+
+// txnErrorCode counts an error of a request to the transaction coordinator and returns its code. fencedFrom is the request's
+// first version that has PRODUCER_FENCED (KIP-588).
+func (a *API) txnErrorCode(c *call, operation string, fencedFrom int16, err error) int16 {
+	if err == nil {
+		return 0
+	}
+	a.groupFailed(c, operation, err)
+	if c.version() < fencedFrom {
+		return instead(groupErrorCode(err), kerr.ProducerFenced, kerr.InvalidProducerEpoch)
+	}
+	return groupErrorCode(err)
+}
+
+// enlistError translates the coordinator's error for a client that wrote to a participant. retry is the code after which that
+// client repeats its request, and abortable reports whether it knows TRANSACTION_ABORTABLE.
+func enlistError(err error, retry *kerr.Error, abortable bool) error {
+	switch kind, _ := errors.AsType[txn.Error](err); {
+	case kind == txn.ErrConcurrent, kind == txn.ErrNotCoordinator, kind == txn.ErrUnavailable:
+		return refuse(retry, "cannot verify the transaction: %v", kind)
+	case kind == txn.ErrFenced:
+		return refuse(kerr.InvalidProducerEpoch, "%v", kind)
+	case kind == txn.ErrNotAdded && !abortable:
+		return refuse(kerr.InvalidTxnState, "%v", kind)
+	}
+	return err
+}

@@ -1,0 +1,43 @@
+package api
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/coordinator/txn"
+)
+
+// onOldFormat makes the broker one whose installation has not been upgraded.
+func (b *broker) onOldFormat() *broker {
+	b.api.txns.CheckFormat = func() error { return errors.New("run korvet upgrade") }
+	return b
+}
+
+func TestFindCoordinatorNamesTheUpgradeInAnErrorThatClientsShow(t *testing.T) {
+	b := newBroker(t, nil).onOldFormat()
+	for version, want := range map[int16]string{2: "TRANSACTIONAL_ID_AUTHORIZATION_FAILED", 3: "UNSUPPORTED_FOR_MESSAGE_FORMAT"} {
+		got := do[*kmsg.FindCoordinatorResponse](b, &kmsg.FindCoordinatorRequest{CoordinatorKey: "x", CoordinatorType: transactionKey}, version)
+		if codeName(got.ErrorCode) != want || !strings.Contains(text(got.ErrorMessage), "korvet upgrade") {
+			t.Errorf("version %d: %+v", version, got)
+		}
+	}
+}
+
+func TestUnreachableTransactionCoordinatorIsNeverAnAbort(t *testing.T) {
+	for cause, want := range map[error]string{
+		txn.ErrUnavailable: "COORDINATOR_NOT_AVAILABLE", txn.ErrNotCoordinator: "NOT_COORDINATOR", txn.ErrConcurrent: "CONCURRENT_TRANSACTIONS",
+	} {
+		b := newBroker(t, nil)
+		b.api.txns = transactionsFailing(cause)
+		if got := codeName(do[*kmsg.EndTxnResponse](b, &kmsg.EndTxnRequest{TransactionalID: "x", Commit: true}, 5).ErrorCode); got != want {
+			t.Errorf("EndTxn: %s, want %s", got, want)
+		}
+		commit := &kmsg.TxnOffsetCommitRequest{Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: "t", Partitions: make([]kmsg.TxnOffsetCommitRequestTopicPartition, 1)}}}
+		if got := codeName(do[*kmsg.TxnOffsetCommitResponse](b, commit, 5).Topics[0].Partitions[0].ErrorCode); got != "COORDINATOR_NOT_AVAILABLE" {
+			t.Errorf("TxnOffsetCommit after %q: %s", cause, got)
+		}
+	}
+}

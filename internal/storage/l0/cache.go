@@ -1,6 +1,7 @@
 package l0
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -8,125 +9,79 @@ import (
 	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 )
 
 const (
-	// blockSize is the unit of downloads. It trades the requests of a consumer of large batches against the bytes that a
-	// consumer of a few small batches downloads in vain.
-	blockSize = 512 << 10
 	// blockOverhead is counted for each cached block beside its bytes.
-	blockOverhead = 256
+	blockOverhead = 512
 	// downloadTimeout bounds a GET, which continues after its readers have stopped waiting.
 	downloadTimeout = 30 * time.Second
-	// maxReadBlocks bounds the downloads for one Read, however large the cache is.
-	maxReadBlocks = 64
 )
 
-// block is the part of an object that starts at a multiple of blockSize.
-type block struct {
-	object l0ref.Object
-	start  int64
-}
-
-func (b block) end() int64 { return min(b.start+blockSize, b.object.Size) }
-
-// download is a GET in progress. Its other fields are set before done is closed.
+// download is the GET of a block, and then its cache entry. data and err are set before done is closed.
 type download struct {
-	done chan struct{}
-	data []byte
-	err  error
+	block
+	done  chan struct{}
+	data  []byte
+	err   error
+	reads int // guarded by Cache.mu
 }
 
 // Cache reads batches through a bounded cache of blocks. Concurrent readers of a block share one GET. It is safe for
 // concurrent use.
 type Cache struct {
-	objects  *Objects
-	observer Observer
-	maxBytes int64         // of cached blocks
-	slots    chan struct{} // one for each download
+	objects   *Objects
+	observer  Observer
+	maxBytes  int64 // of cached blocks
+	maxBlocks int   // of one Read
+	inFlight  *semaphore.Weighted
 
 	mu        sync.Mutex
-	blocks    *simplelru.LRU[block, []byte]
+	blocks    *simplelru.LRU[block, *download]
 	bytes     int64
 	downloads map[block]*download
+	reuse     reuse
 }
 
 // NewCache returns a cache that uses at most the given memory, a quarter of it for downloads in progress.
 func NewCache(objects *Objects, bytes int64, observer Observer) *Cache {
+	inFlight := max(bytes/4, blockSize)
 	c := &Cache{
-		objects: objects, observer: observer, maxBytes: bytes - bytes/4,
-		slots: make(chan struct{}, max(bytes/4/blockSize, 1)), downloads: map[block]*download{},
+		objects: objects, observer: observer, maxBytes: max(bytes-inFlight, 0), maxBlocks: int(min(inFlight/blockSize, maxReadBlocks)),
+		inFlight: semaphore.NewWeighted(inFlight), downloads: map[block]*download{},
 	}
-	c.blocks, _ = simplelru.NewLRU(math.MaxInt, func(_ block, data []byte) { c.bytes -= int64(len(data)) + blockOverhead }) // fails only for size 0
+	c.blocks, _ = simplelru.NewLRU(math.MaxInt, func(_ block, d *download) { // fails only for size 0
+		c.bytes -= int64(len(d.data)) + blockOverhead
+		c.reuse.evicted(d)
+	})
 	return c
-}
-
-// blockRead is what one Read needs of a block: its part of some consecutive references.
-type blockRead struct {
-	block
-	first, last int // indexes of the references
-	err         error
-}
-
-// plan lists the blocks of the first n references. It stops at as many blocks as can be downloaded at once. Otherwise
-// reading one partition would evict the blocks that the consumer's next partition shares with it.
-func (c *Cache) plan(refs []l0ref.Ref) (reads []blockRead, n int) {
-	for i, ref := range refs {
-		for start := ref.Position / blockSize * blockSize; start < ref.End(); start += blockSize {
-			b := block{ref.Object, start}
-			switch last := len(reads) - 1; {
-			case last >= 0 && reads[last].block == b:
-				reads[last].last = i
-			case start <= ref.Position && len(reads) >= min(cap(c.slots), maxReadBlocks):
-				return reads, i
-			default:
-				reads = append(reads, blockRead{block: b, first: i, last: i})
-			}
-		}
-	}
-	return reads, len(refs)
 }
 
 // Read returns verified copies of the batches of the first references: at least one, or else an error. Cached batches are
 // returned even if ctx has ended.
 func (c *Cache) Read(ctx context.Context, refs []l0ref.Ref) ([][]byte, error) {
-	reads, n := c.plan(refs)
+	c.mu.Lock()
+	exact, maxSpan := c.reuse.exact(), c.maxBytes/2
+	c.mu.Unlock()
+	if exact {
+		maxSpan = math.MaxInt64
+	}
+	reads, n := plan(refs, c.maxBlocks, maxSpan)
 	batches := make([][]byte, n)
 	for i := range batches {
 		batches[i] = make([]byte, refs[i].Length)
 	}
-	var wg sync.WaitGroup
-	for i := range reads {
-		r := &reads[i]
-		if data, ok := c.cached(r.block); ok {
-			r.copy(data, refs, batches)
-			continue
-		}
-		d, err := c.start(ctx, r.block)
-		if r.err = err; err != nil {
-			break
-		}
-		wg.Go(func() { // copies on arrival, so that a slow block keeps no other in memory
-			select {
-			case <-d.done:
-				if r.err = d.err; r.err == nil {
-					r.copy(d.data, refs, batches)
-				}
-			case <-ctx.Done():
-				r.err = ctx.Err()
-			}
-		})
-	}
-	wg.Wait()
+	c.fill(ctx, reads, exact, refs, batches)
 	var err error
 	if i := slices.IndexFunc(reads, func(r blockRead) bool { return r.err != nil }); i >= 0 {
 		n, err = reads[i].first, reads[i].err
 	}
 	for i := range n {
 		if damaged := c.objects.Verify(refs[i], batches[i]); damaged != nil {
-			c.evict(refs[i])
+			c.evict(reads, i)
 			n, err = i, damaged
 			break
 		}
@@ -137,90 +92,102 @@ func (c *Cache) Read(ctx context.Context, refs []l0ref.Ref) ([][]byte, error) {
 	return batches[:n], nil
 }
 
-func (r *blockRead) copy(data []byte, refs []l0ref.Ref, batches [][]byte) {
-	for i := r.first; i <= r.last; i++ {
-		from := max(refs[i].Position, r.start)
-		copy(batches[i][from-refs[i].Position:], data[from-r.start:])
+// fill carries out reads side by side. Each is copied on arrival, so that a slow block keeps no other in memory.
+func (c *Cache) fill(ctx context.Context, reads []blockRead, exact bool, refs []l0ref.Ref, batches [][]byte) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for i := range reads {
+		r := &reads[i]
+		d, err := c.start(ctx, r.block, exact)
+		if r.err = err; err != nil {
+			return
+		}
+		select {
+		case <-d.done:
+			r.copyFrom(d, refs, batches)
+			continue
+		default:
+		}
+		wg.Go(func() {
+			select {
+			case <-d.done:
+				r.copyFrom(d, refs, batches)
+			case <-ctx.Done():
+				r.err = ctx.Err()
+			}
+		})
 	}
-}
-
-func (c *Cache) cached(b block) ([]byte, bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	data, ok := c.blocks.Get(b)
-	if ok {
-		c.observer.L0BlockRead("hit")
-	}
-	return data, ok
 }
 
 // evict drops the blocks of a damaged batch, so that a repaired object is read again.
-func (c *Cache) evict(ref l0ref.Ref) {
-	reads, _ := c.plan([]l0ref.Ref{ref})
+func (c *Cache) evict(reads []blockRead, batch int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, r := range reads {
-		c.blocks.Remove(r.block)
+		if r.first <= batch && batch <= r.last {
+			c.blocks.Remove(r.block)
+			c.blocks.Remove(r.whole())
+		}
 	}
 }
 
-// start joins the download of a block, or begins it once a slot is free.
-func (c *Cache) start(ctx context.Context, b block) (*download, error) {
+// start finds a download that contains a range, or begins one once there is memory for it.
+func (c *Cache) start(ctx context.Context, b block, exact bool) (*download, error) {
 	c.mu.Lock()
-	d := c.joinLocked(b)
+	d := c.findLocked(b)
 	c.mu.Unlock()
 	if d != nil {
 		return d, nil
 	}
-	select {
-	case c.slots <- struct{}{}: // even if ctx has ended: the reader will come back
-	default:
-		select {
-		case c.slots <- struct{}{}:
-		case <-ctx.Done():
-			return nil, ctx.Err()
+	if !exact || b.object.Size <= blockSize {
+		b = b.whole()
+	}
+	if !c.inFlight.TryAcquire(b.weight()) { // succeeds even if ctx has ended: the reader will come back
+		if err := c.inFlight.Acquire(ctx, b.weight()); err != nil {
+			return nil, err
 		}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if d = c.joinLocked(b); d != nil {
-		<-c.slots
+	if d = c.findLocked(b); d != nil {
+		c.inFlight.Release(b.weight())
 		return d, nil
 	}
 	c.observer.L0BlockRead("miss")
-	d = &download{done: make(chan struct{})}
+	d = &download{block: b, done: make(chan struct{}), reads: 1}
 	c.downloads[b] = d
-	go c.download(b, d)
+	go c.download(d)
 	return d, nil
 }
 
-// joinLocked returns another reader's download of a block, which may have just finished, or nil.
-func (c *Cache) joinLocked(b block) *download {
-	d := c.downloads[b]
-	if data, ok := c.blocks.Get(b); ok {
-		d = &download{done: make(chan struct{}), data: data}
-		close(d.done)
+func (c *Cache) findLocked(b block) *download {
+	whole, _ := c.blocks.Get(b.whole())
+	part, _ := c.blocks.Get(b)
+	d, result := cmp.Or(whole, part), "hit"
+	if d == nil {
+		d, result = cmp.Or(c.downloads[b.whole()], c.downloads[b]), "shared"
 	}
 	if d != nil {
-		c.observer.L0BlockRead("shared")
+		d.reads++
+		c.observer.L0BlockRead(result)
 	}
 	return d
 }
 
-func (c *Cache) download(b block, d *download) {
+func (c *Cache) download(d *download) {
+	defer c.inFlight.Release(d.weight())
 	ctx, cancel := context.WithTimeout(context.Background(), downloadTimeout)
 	defer cancel()
-	d.data = make([]byte, b.end()-b.start)
-	d.err = c.objects.ReadRange(ctx, b.object, d.data, b.start)
+	d.data = make([]byte, d.end-d.start)
+	d.err = c.objects.ReadRange(ctx, d.object, d.data, d.start)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.downloads, b)
+	delete(c.downloads, d.block)
 	if d.err == nil {
-		c.blocks.Add(b, d.data)
+		c.blocks.Add(d.block, d)
 		for c.bytes += int64(len(d.data)) + blockOverhead; c.bytes > c.maxBytes; {
 			c.blocks.RemoveOldest()
 		}
 	}
 	close(d.done)
-	<-c.slots
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"strings"
 	"sync"
 	"testing"
@@ -50,10 +51,44 @@ func TestCacheStaysWithinItsSize(t *testing.T) {
 		uploads := append(batches(10, 300_000), batches(1, 3<<20)...)
 		cache := NewCache(r.objects, 2<<20, noObserver{})
 		r.expectBatches(cache, r.upload(uploads), uploads)
-		if held := len(bytes.Join(cache.blocks.Values(), nil)); held == 0 || held > 2<<20 {
+		held := 0
+		for _, d := range cache.blocks.Values() {
+			held += len(d.data)
+		}
+		if held == 0 || held > 2<<20 {
 			r.Errorf("the cache holds %d bytes", held)
 		}
 	})
+}
+
+func TestScatteredReadsFallBackToExactRanges(t *testing.T) {
+	simulate(t, func(r *rig) {
+		const n, size = 400, 20_000
+		uploads := batches(n, size)
+		refs, cache := r.upload(uploads), NewCache(r.objects, 2<<20, noObserver{})
+		for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(n) {
+			r.expectBatches(cache, refs[i:i+1], uploads[i:])
+		}
+		downloaded := 0
+		for _, request := range r.store.Take() {
+			downloaded += request.Bytes
+		}
+		if downloaded > n*size+(reuseSample+5)*blockSize {
+			r.Errorf("downloaded %d bytes of %d", downloaded, n*size)
+		}
+	})
+}
+
+func TestPlanStopsAtItsSpanOrBlockLimit(t *testing.T) {
+	var refs []l0ref.Ref
+	for id := range uint64(10) {
+		refs = append(refs, l0ref.Ref{Object: l0ref.Object{ID: id, Size: 8 << 20}, Length: 100})
+	}
+	for span, want := range map[int64]int{1: 1, 18 << 20: 2, 1 << 40: 6} {
+		if _, n := plan(refs, 6, span); n != want {
+			t.Errorf("span %d: %d references, want %d", span, n, want)
+		}
+	}
 }
 
 func TestDownloadOutlivesAnImpatientReader(t *testing.T) {

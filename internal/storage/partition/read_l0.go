@@ -18,6 +18,8 @@ const (
 	refPageBytes = 20 << 10
 	// maxRefBytes bounds their batches, unless the first is larger.
 	maxRefBytes = 4 << 20
+	// widePassTime is for how long a fetch keeps starting reads of further partitions.
+	widePassTime = 2 * time.Second
 )
 
 // errL0Pending ends a read whose downloads did not finish in time. They continue, and a later read finds them cached.
@@ -83,12 +85,21 @@ func (r *logReader) scanBatches(ctx context.Context, s snapshot, offset int64, a
 	if len(q.held) == 0 {
 		return err
 	}
-	deadline := r.remoteDeadline(a.request)
-	if q.bytes > maxRefBytes { // the cache may be too small to carry this batch over to the next fetch
-		deadline = time.Now().Add(time.Duration(r.env.remoteSearch.Load()))
-	}
-	_, _, err = r.resolve(ctx, s, offset, q, deadline)
+	_, _, err = r.resolve(ctx, s, offset, q, r.l0Deadline(a.request, q.bytes))
 	return err
+}
+
+// l0Deadline returns when a fetch stops waiting for downloads of so many bytes.
+func (r *logReader) l0Deadline(req ReadRequest, bytes int64) time.Time {
+	if bytes > maxRefBytes { // the cache may be too small to carry this batch over to the next fetch
+		return time.Now().Add(time.Duration(r.env.remoteSearch.Load()))
+	}
+	// An abandoned download may be evicted unused, so the later partitions of a wide fetch get their own wait, up to a limit.
+	own := r.remoteDeadline(ReadRequest{})
+	if last := r.remoteDeadline(req).Add(widePassTime); last.Before(own) {
+		return last
+	}
+	return own
 }
 
 // search is scan for a search by time, which needs the batches of only some references.

@@ -10,6 +10,9 @@ import (
 	"github.com/korvet-io/korvet/internal/security/quota"
 )
 
+// aclsSuffix follows the namespace in the key of the ACLs.
+const aclsSuffix = ":acls"
+
 // openAccess sets up ACLs and quotas. A process without a broker needs the ACLs for its HTTP port.
 func (b *Broker) openAccess(p *parts) {
 	log := b.log.With(componentKey, "api")
@@ -26,7 +29,7 @@ func (b *Broker) openAccess(p *parts) {
 		}
 		return
 	}
-	opt := acl.Options{Hash: hash(":acls"), AllowIfNoACL: c.AllowIfNoACL, MaxAge: p.store.HashAge, Denied: b.metrics.Denied}
+	opt := acl.Options{Hash: hash(aclsSuffix), AllowIfNoACL: c.AllowIfNoACL, MaxAge: p.store.HashAge, Denied: b.metrics.Denied}
 	for _, name := range c.SuperUserNames() {
 		opt.SuperUsers = append(opt.SuperUsers, security.User(name))
 	}
@@ -42,6 +45,10 @@ func (b *Broker) runAccess(ctx context.Context, p *parts) {
 	}
 	if p.acls != nil {
 		b.running.Go(func() { p.acls.Run(ctx) })
+	}
+	if g := b.catalogGuard; g != nil {
+		g.check(ctx, p.redis) // before the worker reports that it is ready
+		b.running.Go(func() { g.run(ctx, p.redis) })
 	}
 }
 

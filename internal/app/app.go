@@ -47,6 +47,7 @@ type Broker struct {
 	provider     *oauth.Verifier              // nil: no OAuth provider is configured
 	logins       *loginRecorder
 	users        atomic.Pointer[users.Store] // nil until Redis was reached
+	catalogGuard *catalogGuard               // nil unless a standalone worker serves the catalog to anybody
 	http         *web.Server
 	metrics      *metrics.Metrics
 	child        *redisproc.Process // nil: the Redis is somebody else's

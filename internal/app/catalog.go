@@ -24,6 +24,10 @@ func (b *Broker) catalog() http.Handler {
 		MaxRequestBytes: int64(r.Catalog.MaxRequestBytes), CompareBytes: int64(r.Catalog.CompareBytes), CommitTimeout: r.Catalog.CommitTimeout,
 		Vended: vended(r), Committed: b.tableChanged, Access: b.httpAccess,
 	}
+	if needsCatalogGuard(&b.cfg) {
+		b.catalogGuard = &catalogGuard{namespace: b.cfg.Namespace, log: b.log.With(componentKey, "catalog")}
+		s.Access = b.catalogGuard.access
+	}
 	if b.cfg.AuthenticatesHTTP() {
 		s.Token = "" // web.Auth accepts it among the other credentials
 	} else if addr := b.httpListener.Addr().(*net.TCPAddr); catalogExposed(&s, addr.IP) {

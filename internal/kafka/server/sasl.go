@@ -22,7 +22,8 @@ func (c *conn) serveSASL(req *Request, p *answer) error {
 		resp, err = c.saslHandshake(req)
 	case key == kmsg.SASLAuthenticate && c.login.exchange != nil:
 		resp, err = c.saslAuthenticate(req)
-	case key == kmsg.ApiVersions && c.login.exchange == nil && c.login.pending:
+	case key == kmsg.ApiVersions && c.login.exchange == nil && c.login.pending && c.login.versions < maxVersionRequests:
+		c.login.versions++
 		c.srv.handler.Serve(c.ctx, req, p.reply)
 		return nil
 	case c.login.pending:

@@ -184,6 +184,22 @@ func TestLoginIsLimitedInBytes(t *testing.T) {
 	c.expect(2, "alice")
 }
 
+func TestApiVersionsRequestsAreLimitedUntilTheLogin(t *testing.T) {
+	s, req := startSASL(t, nil), encode(&kmsg.ApiVersionsRequest{})
+	anonymous, user := s.dial(), s.dial()
+	for _, c := range []*client{anonymous, user} {
+		for range 8 {
+			c.write(req)
+			c.expect(1, security.AnonymousName)
+		}
+	}
+	anonymous.write(req)
+	anonymous.expectClosed()
+	user.logIn("alice")
+	user.write(req)
+	user.expect(1, "alice")
+}
+
 func TestLoginIsLimitedInTime(t *testing.T) {
 	s := startSASL(t, func(set *Settings) { set.LoginTimeout = time.Millisecond })
 	s.dial().expectClosed()

@@ -13,6 +13,9 @@ const (
 	maxLoginBytes = 512 << 10
 	// maxTokenBytes bounds one SASL message.
 	maxTokenBytes = 64 << 10
+	// maxVersionRequests bounds the ApiVersions requests before a login, whose responses are many times their size. A client
+	// needs more than one only to find a version that is served.
+	maxVersionRequests = 8
 )
 
 // errLoginEnded closes a connection after its remaining responses. The reason has been reported.
@@ -23,6 +26,7 @@ type login struct {
 	timer     *time.Timer       // closes the connection unless the first login completes
 	pending   bool              // a SASL login or re-authentication must complete before other requests
 	received  int               // bytes of frames while pending
+	versions  int               // ApiVersions requests while pending
 	mechanism string            // chosen by the first SaslHandshake
 	exchange  security.Exchange // not nil between SaslHandshake and the outcome
 }

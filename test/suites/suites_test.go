@@ -22,6 +22,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -44,6 +45,11 @@ func TestFranzGo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if broker.External() {
+		listed["kgo.TestSCRAMAuth"], listed["kgo.TestSCRAMAuthBadCredentials"] = "needs a SCRAM listener", "needs a SCRAM listener"
+	} else {
+		env = append(env, startSCRAMBroker(t)...)
+	}
 	t.Run("suite", func(t *testing.T) {
 		r, err := runTests(t.Context(), env, timeout, "-skip", listed.pattern())
 		if err != nil {
@@ -65,6 +71,14 @@ func TestFranzGo(t *testing.T) {
 			}
 		}
 	})
+}
+
+// startSCRAMBroker returns the variables that direct the SCRAM tests to a broker of their own.
+func startSCRAMBroker(t *testing.T) []string {
+	redis := redistest.Start(t)
+	harness.CreateUser(t, redis, "alice", "secret")
+	broker := harness.Start(t, harness.Options{Redis: redis, Args: []string{"--korvet.broker.sasl.enabled=true"}})
+	return []string{"KGO_TEST_SCRAM_SEEDS=" + broker.Addr, "KGO_TEST_SCRAM=alice:secret"}
 }
 
 // results are what a run of tests came to.

@@ -73,9 +73,9 @@ func document() string {
 	for _, field := range topicFields {
 		fmt.Fprintf(&out, "| `korvet.topics[n].%s` | %s |\n", field.name, field.doc)
 	}
-	out.WriteString("\n## Unsupported settings\nThese features are not implemented. Any value other than the default is refused, so that none appears to be enabled.\n\n| setting | default | meaning |\n|---|---|---|\n")
+	out.WriteString("\n## Unsupported settings\nThese features are not implemented. Their settings are refused, so that none appears to be enabled.\n\n")
 	for _, group := range laterGroups {
-		fmt.Fprintf(&out, "| `%s*` | | |\n", group)
+		fmt.Fprintf(&out, "- `%s*`\n", group)
 	}
 	return out.String()
 }

@@ -95,7 +95,7 @@ func (c *Config) set(row *setting, chosen map[string]entry, values *Values) {
 	} else if e, ok := chosen[row.inherits]; ok && row.mayInherit(chosen) {
 		text, origin = e.text, "inherited from "+row.inherits
 	}
-	if row.field != nil && text != "" {
+	if text != "" {
 		_ = assign(row.field(c), text) // wrong reported what cannot be parsed, and it was not chosen
 	}
 	values.put(Value{Name: row.name, Text: row.text(text), Origin: origin})

@@ -114,9 +114,6 @@ func TestEverySettingFillsAPlaceOfItsOwn(t *testing.T) {
 	c := &Config{}
 	places := map[any]string{}
 	for _, row := range settings() {
-		if row.field == nil {
-			continue
-		}
 		if other, ok := places[row.field(c)]; ok {
 			t.Errorf("%s and %s fill one place", row.name, other)
 		}

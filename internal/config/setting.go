@@ -39,9 +39,6 @@ func (s *setting) text(value string) string {
 
 // kind names the type for users.
 func (s *setting) kind() string {
-	if s.field == nil {
-		return ""
-	}
 	switch s.field(&Config{}).(type) {
 	case *string:
 		return "text"

@@ -38,7 +38,7 @@ func FuzzValues(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		for i := range settings() {
 			row := &settings()[i]
-			if row.wrong(text) == "" && row.field != nil {
+			if row.wrong(text) == "" {
 				if err := assign(row.field(&Config{}), text); err != nil {
 					t.Errorf("%s=%q is not wrong, yet: %v", row.name, text, err)
 				}

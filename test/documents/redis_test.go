@@ -53,6 +53,9 @@ func TestTheRulesForUsersOfRedisHold(t *testing.T) {
 			}
 		}
 	}
+	if err := reader("HGETALL", "korvet:users"); err == nil || !strings.HasPrefix(err.Error(), "NOPERM") {
+		t.Errorf("reader: reading the users: got %v, not NOPERM", err)
+	}
 	if err := app("SET", "app:key", "x"); err != nil {
 		t.Errorf("app cannot use its own keys: %v", err)
 	}

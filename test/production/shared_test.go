@@ -51,13 +51,6 @@ func produceDuring(t *testing.T, job *harness.Job, b *harness.Broker, fault func
 	fault()
 }
 
-func parallelUnlessShort(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts several processes")
-	}
-	t.Parallel()
-}
-
 func TestSharedTopicIsServedFromMemoryThenFromL0(t *testing.T) {
 	parallelUnlessShort(t)
 	for name, files := range map[string]bool{"file": true, "s3": false} {

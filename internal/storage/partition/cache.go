@@ -8,6 +8,10 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
+// sharedTailAge is how long a batch of the shared layout stays in the tail cache despite a roll, so that tailing consumers
+// need no GET.
+const sharedTailAge = 30 * time.Second
+
 // readCache is what a partition keeps in memory to speed up reads. The partition fills and invalidates it; readers use it
 // without the partition's lock.
 type readCache struct {
@@ -39,7 +43,11 @@ func (c *readCache) add(g *appendGroup, epoch int32) {
 		if !it.first.whole() { // otherwise it was stamped before it was sent
 			it.first.stamp(it.base, epoch, g.append.Ms)
 		}
-		c.env.budget.add(&c.tail, cached{base: it.base, last: it.base + int64(b.Count) - 1, codec: b.Codec, whole: it.first.whole(), raw: b.Raw})
+		entry := cached{base: it.base, last: it.base + int64(b.Count) - 1, codec: b.Codec, whole: it.first.whole(), raw: b.Raw}
+		if it.first.upload != nil {
+			entry.keepUntil = g.sentAt + sharedTailAge
+		}
+		c.env.budget.add(&c.tail, entry)
 	}
 }
 

@@ -149,7 +149,8 @@ func (p *Partition) applyStarts(starts redisstream.Starts, token string, end int
 		p.cache.dropAhead(p.env.now())
 	}
 	p.cache.compacted(starts.Clean)
-	p.cache.dropTailBelow(p.cache.tail.offsetBefore(end, starts.OpenEntries)) // a manual XTRIM shows only in the stream's length
+	openStart := p.cache.tail.offsetBefore(end, starts.OpenEntries) // a manual XTRIM shows only in the stream's length
+	p.cache.dropTailBelow(p.cache.tail.firstKept(openStart, p.env.now()))
 	if starts.Token != token && p.leader.holds(token) && p.queue.inFlight == nil {
 		p.stepDown(fx) // another broker has fenced
 	}

@@ -215,3 +215,14 @@ func TestSlowDownloadGivesAnEmptyRead(t *testing.T) {
 		t.Errorf("%d bytes, %v", len(raw), err)
 	}
 }
+
+func TestTailOfASharedTopicStaysInMemoryAfterARoll(t *testing.T) {
+	f := newShared(t, 1<<20)
+	f.write(0, asShared)
+	f.roll(f.ref, 0)
+	f.write(10, asShared)
+	f.bounds(f.ref) // refreshes the log start
+	if got := f.readAll(f.ref, 0, 1<<20); !same(got, dense(0, numbers(0, 20)...)) || f.store.read != 0 {
+		t.Errorf("the tail is %v, with %d batches read from L0", got, f.store.read)
+	}
+}

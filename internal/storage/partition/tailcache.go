@@ -3,6 +3,7 @@ package partition
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/record/batch"
 )
@@ -13,6 +14,7 @@ type cached struct {
 	codec      batch.Codec
 	whole      bool // it is one stream entry
 	raw        []byte
+	keepUntil  time.Duration // until then it stays cached although it has left the open segment
 }
 
 // cachedOverhead is counted for each batch beside its bytes.
@@ -137,6 +139,18 @@ func (t *tail) offsetBefore(end, entries int64) int64 {
 		}
 	}
 	return offset
+}
+
+// firstKept returns the offset of the first batch below end whose keepUntil has not passed, or else end.
+func (t *tail) firstKept(end int64, now time.Duration) int64 {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for i := t.head; i < len(t.batches) && t.batches[i].base < end; i++ {
+		if now < t.batches[i].keepUntil {
+			return t.batches[i].base
+		}
+	}
+	return end
 }
 
 // budget bounds the tail caches of all partitions together: the oldest batch of any goes first.

@@ -51,7 +51,6 @@ func (b *Broker) apiSettings() api.Settings {
 	s.FetchMaxBytes = int(c.FetchMaxBytes)
 	s.FetchMemoryBytes = int(b.cfg.Memory.FetchResponses)
 	s.FetchMaxWait = c.FetchMaxWait
-	s.RemoteTier = b.cfg.Storage.Remote.Path != ""
 	s.FetchPartitionMaxBytes = int(c.FetchPartitionMaxBytes)
 	s.MaxFetchSessions = c.FetchSessions
 	s.OffsetMetadataMax = b.cfg.Groups.OffsetMetadataMaxBytes

@@ -55,7 +55,7 @@ func (b *Broker) runShared(ctx context.Context, p *parts) {
 		Namespace: b.cfg.Namespace, Epoch: c.Epoch, Grace: c.Grace, Objects: p.shared.objects, Backlog: p.shared.backlog,
 		Redis: p.shard, Topics: p.store.ReadAll, Observer: b.metrics, Log: b.log.With(componentKey, "worker"), Now: time.Now,
 	}
-	b.running.Go(func() { collector.Run(ctx, every, func() bool { return p.storage.Holds(0) }) })
+	b.running.Go(func() { collector.Run(ctx, every, func() bool { return p.storage.Holds(collectorBucket) }) })
 }
 
 // L0Bytes returns the size of all L0 objects.

@@ -123,8 +123,8 @@ func (c *Copier) scanReferences(ctx context.Context, t *tick.Target, plan stretc
 	}}
 	for _, seg := range plan.segments {
 		if seg.Referenced == 0 {
- continue
-}
+			continue
+		}
 		err := openSegment(ctx, c.Redis, &scan, seg)
 		for more := true; more && err == nil; {
 			more, err = scan.Read(ctx, c.Redis)

@@ -15,7 +15,13 @@ import (
 //go:embed scripts/close_lease.lua
 var closeLeaseLua string
 
-var closeLeaseScript = newScript(closeLeaseLua)
+//go:embed scripts/forget_references.lua
+var forgetReferencesLua string
+
+var (
+	closeLeaseScript       = newScript(closeLeaseLua)
+	forgetReferencesScript = newScript(guardLua + forgetReferencesLua)
+)
 
 // closeLeaseAfterMs is how long a lease must have been over before it is closed, so that an append in flight still lands.
 const closeLeaseAfterMs = 2000
@@ -86,4 +92,13 @@ func (s *Shard) ReferenceBound(ctx context.Context, keys Keys, token string, g *
 		return ReferenceBound{Ms: g.end.Ms}, nil
 	}
 	return ReferenceBound{}, ErrStaleStatus
+}
+
+// ForgetReferences stops a sealed segment from keeping L0 objects. It changes nothing unless the log start has reached end,
+// the offset after the segment's last reference.
+func (s *Shard) ForgetReferences(ctx context.Context, keys Keys, c Claim, seg Segment, end int64) error {
+	if _, _, err := s.act(ctx, forgetReferencesScript, keys, c, nil, []string{decimal(seg.Number), decimal(seg.Last), decimal(end)}); err != nil {
+		return fmt.Errorf("forget references of segment %d: %w", seg.Number, err)
+	}
+	return nil
 }

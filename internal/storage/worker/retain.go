@@ -49,6 +49,9 @@ func (s *Storage) step(ctx context.Context, t *tick.Target) (more bool, err erro
 	if below := droppable(t, z); len(below) > 0 {
 		return s.drop(ctx, t, z, below)
 	}
+	if seg, ok := strandedReferences(t); ok {
+		return true, s.dropReferences(ctx, t, seg)
+	}
 	if oldest := t.Glance.OldestAbort; oldest > 0 && oldest < t.Glance.LocalStart {
 		if err := s.hold(ctx); err != nil {
 			return false, err

@@ -74,18 +74,6 @@ func (s *Storage) sealShared(ctx context.Context, targets []tick.Target) error {
 	return s.weighShards(ctx, targets)
 }
 
-// dropReferences raises a partition's log start past its references, whose records are deleted with the remote tier.
-func (s *Storage) dropReferences(ctx context.Context, t *tick.Target) error {
-	err := s.again(ctx, t)
-	if err == nil && openReferences(t) {
-		_, err = s.seal(ctx, t)
-	}
-	if list := tick.ThroughReferences(t.Glance.Segments); err == nil && len(list) > 0 {
-		_, err = s.Redis.RaiseStart(ctx, t.Keys, t.Claim(), list[len(list)-1].Last+1)
-	}
-	return err
-}
-
 // Backlogs calls visit for each of this worker's partitions that has used the shared layout, as it was last read. It is
 // safe for concurrent use.
 func (s *Storage) Backlogs(visit func(partition.Ref, redisstream.Backlog)) {

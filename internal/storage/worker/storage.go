@@ -37,6 +37,7 @@ type Redis interface {
 	Roll(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, open int64) (redisstream.Segment, bool, error)
 	RaiseStart(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, start int64) (int64, error)
 	Untier(ctx context.Context, keys redisstream.Keys, c redisstream.Claim) (int64, error)
+	ForgetReferences(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, seg redisstream.Segment, end int64) error
 	DropCopy(ctx context.Context, keys redisstream.Keys, c redisstream.Claim) error
 	DropSegment(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, seg redisstream.Segment) (bool, error)
 	TrimHead(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, h redisstream.Head) (int64, redisstream.ID, error)

@@ -49,7 +49,7 @@ func (s *Storage) untier(ctx context.Context, t *metadata.Topic, table metadata.
 			return err
 		}
 		target := &targets[p]
-		err := s.dropReferences(ctx, target)
+		err := s.dropAllReferences(ctx, target)
 		if err == nil {
 			_, err = s.Redis.Untier(ctx, target.Keys, target.Claim())
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -105,9 +106,49 @@ func TestACopyThatWasOfferedIsNotBegunOnceTheTierIsOff(t *testing.T) {
 func TestReferencesAreDeletedWithTheRemoteTier(t *testing.T) {
 	r := newRig(t)
 	p, _ := r.half(map[string]string{"remote.log.delete.on.disable": "true"})
-	p.AddEntry(5, 0, "ref", l0ref.Ref{Object: l0ref.Object{Size: 100}, Length: 100, Count: 5}.Append(nil))
-	r.Do("HSET", p.Keys.Segments, "referenced", "100")
+	addReference(p, 0)
 	r.Tick()
 	r.Tick()
 	p.Expect(30, -1)
+}
+
+// addReference appends a reference to five records.
+func addReference(p *workertest.Part, age time.Duration) {
+	p.AddEntry(5, age, "ref", l0ref.Ref{Object: l0ref.Object{Size: 100}, Length: 100, Count: 5}.Append(nil))
+	p.Do("HINCRBY", p.Keys.Segments, "referenced", "100")
+}
+
+func TestRecordsAfterTheLastReferenceOutliveTheRemoteTier(t *testing.T) {
+	r := newRig(t)
+	p, _ := r.half(map[string]string{"remote.log.delete.on.disable": "true"})
+	addReference(p, 0)
+	p.Add(5, 0, 10)
+	r.Tick()
+	r.Tick()
+	p.Expect(30, 20, -1)
+	if got := p.View().Segments[0].Referenced; got != 0 {
+		t.Errorf("the segment still refers to %d bytes of L0", got)
+	}
+}
+
+func TestReferencesAppendedAfterTheTierWasTurnedOffExpire(t *testing.T) {
+	r := newRig(t)
+	for _, c := range []struct {
+		topic, delete     string
+		age               time.Duration
+		start, referenced int64
+	}{
+		{"old", "true", time.Hour, 5, 0},
+		{"young", "true", time.Minute, 0, 100},
+		{"kept", "false", time.Hour, 0, 100},
+	} {
+		p := r.Create(c.topic, map[string]string{"remote.log.delete.on.disable": c.delete})
+		addReference(p, time.Hour)
+		p.Add(5, c.age, 10)
+		r.Tick()
+		p.Expect(c.start, 0, -1)
+		if got := p.View().Segments[0].Referenced; got != c.referenced {
+			t.Errorf("%s refers to %d bytes of L0, want %d", c.topic, got, c.referenced)
+		}
+	}
 }

@@ -223,6 +223,8 @@ func (s *Storage) trim(ctx context.Context, t *tick.Target, z *size, number int6
 	if number >= 0 && t.Glance.Layout != record.RecordLayout {
 		head.Step = min(head.Step, batchTrimStep)
 	}
+	var trimmed int64
+	defer func() { s.Observer.RecordsTrimmed(s.trimmedRecords(ctx, t, number, trimmed)) }()
 	for {
 		if err := s.hold(ctx); err != nil {
 			return more, err
@@ -233,7 +235,7 @@ func (s *Storage) trim(ctx context.Context, t *tick.Target, z *size, number int6
 		}
 		if removed > 0 {
 			more = true
-			s.Observer.RecordsTrimmed(removed)
+			trimmed += removed
 			s.gained(removed * mean)
 		}
 		if (first == redisstream.ID{}) || !keep.After(first) || head.Step == 0 {

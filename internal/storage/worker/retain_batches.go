@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
@@ -28,4 +29,24 @@ func (s *Storage) offsetAfterBytes(ctx context.Context, t *tick.Target, number, 
 		more, err = scan.Read(ctx, s.Redis)
 	}
 	return scan.Next, err
+}
+
+// trimmedRecords returns how many records were in the entries just trimmed from a stream. It counts an entry as one record
+// where compaction leaves gaps, or if Redis does not respond.
+func (s *Storage) trimmedRecords(ctx context.Context, t *tick.Target, number, entries int64) int64 {
+	if entries == 0 || t.Glance.Layout == record.RecordLayout || t.Config.Compact {
+		return entries
+	}
+	before, after := t.Glance.FirstOffset, t.Glance.LogStart
+	if number >= 0 {
+		before, _ = extent(t, number)
+	}
+	first, found, err := s.Redis.FirstAt(ctx, streamOf(t, number), 0)
+	if err != nil {
+		return entries
+	}
+	if found {
+		after = min(after, int64(first.Seq))
+	}
+	return max(entries, after-before)
 }

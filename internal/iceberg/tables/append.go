@@ -80,7 +80,7 @@ func (t *Table) Append(ctx context.Context, base *State, fence int64, files []Ad
 	t.committing.Lock()
 	defer t.committing.Unlock()
 	if len(list) == 0 {
-		return t.SetProperties(ctx, base, properties)
+		return t.appendWithoutRows(ctx, base, properties, summary)
 	}
 	return t.addFiles(ctx, base, list, properties, summary, columns)
 }

@@ -4,10 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"math"
-	"math/rand/v2"
 	"strconv"
-	"strings"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
@@ -28,28 +25,14 @@ func (t *Table) promote(ctx context.Context, base *State, fence int64, columns [
 	}
 	number := strconv.FormatInt(fence, 10)
 	updates = append(updates, table.NewSetPropertiesUpdate(iceberg.Properties{fenceProperty: number}))
-	parent := m.CurrentSnapshot()
-	if parent == nil {
+	if m.CurrentSnapshot() == nil {
 		return t.change(ctx, base, updates)
 	}
-	s := &table.Snapshot{
-		SnapshotID: 1 + rand.Int64N(math.MaxInt64), ParentSnapshotID: &parent.SnapshotID, SequenceNumber: m.LastSequenceNumber() + 1,
-		TimestampMs: m.LastUpdatedMillis(), SchemaID: &m.CurrentSchema().ID,
-		Summary: &table.Summary{Operation: table.OpReplace, Properties: iceberg.Properties{fenceProperty: number}},
-	}
-	s.ManifestList = fmt.Sprintf("%s/metadata/snap-%d-0-%s.avro", base.Location(), s.SnapshotID, uuid.New())
-	if parent.Summary != nil {
-		for name, value := range parent.Summary.Properties {
-			if strings.HasPrefix(name, "total-") {
-				s.Summary.Properties[name] = value
-			}
-		}
-	}
+	s := snapshotWithSameFiles(m, base.Location(), table.Summary{Operation: table.OpReplace, Properties: iceberg.Properties{fenceProperty: number}})
 	if err := t.takeOverFiles(ctx, m, s); err != nil {
 		return nil, fmt.Errorf("rewrite manifests: %w", err)
 	}
-	return t.change(ctx, base, append(updates, table.NewAddSnapshotUpdate(s),
-		table.NewSetSnapshotRefUpdate(table.MainBranch, s.SnapshotID, table.BranchRef, 0, 0, 0)))
+	return t.commitSnapshot(ctx, base, s, updates...)
 }
 
 // takeOverFiles writes the manifests of a new snapshot: the current files, with the data files attributed to it.
@@ -91,9 +74,5 @@ func (t *Table) takeOverFiles(ctx context.Context, m table.Metadata, s *table.Sn
 		}
 		manifests = append(manifests, manifest)
 	}
-	var list bytes.Buffer
-	if err := iceberg.WriteManifestList(m.Version(), &list, s.SnapshotID, s.ParentSnapshotID, &s.SequenceNumber, 0, manifests); err != nil {
-		return err
-	}
-	return t.store.Put(ctx, s.ManifestList, &list)
+	return t.writeList(ctx, m, s, manifests)
 }

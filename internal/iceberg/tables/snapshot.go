@@ -1,0 +1,74 @@
+package tables
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
+	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/internal/iceberg/fileio"
+)
+
+// snapshotWithSameFiles describes a successor of the current snapshot with the same files, which the library cannot make.
+func snapshotWithSameFiles(m table.Metadata, location string, summary table.Summary) *table.Snapshot {
+	s := &table.Snapshot{
+		SnapshotID: 1 + rand.Int64N(math.MaxInt64), SequenceNumber: m.LastSequenceNumber() + 1,
+		TimestampMs: m.LastUpdatedMillis(), SchemaID: &m.CurrentSchema().ID, Summary: &summary,
+	}
+	s.ManifestList = fmt.Sprintf("%s/metadata/snap-%d-0-%s.avro", location, s.SnapshotID, uuid.New())
+	parent := m.CurrentSnapshot()
+	if parent == nil {
+		return s
+	}
+	if s.ParentSnapshotID = &parent.SnapshotID; parent.Summary != nil {
+		for name, value := range parent.Summary.Properties {
+			if strings.HasPrefix(name, "total-") {
+				summary.Properties[name] = value
+			}
+		}
+	}
+	return s
+}
+
+// writeList stores a snapshot's manifest list.
+func (t *Table) writeList(ctx context.Context, m table.Metadata, s *table.Snapshot, manifests []iceberg.ManifestFile) error {
+	var list bytes.Buffer
+	if err := iceberg.WriteManifestList(m.Version(), &list, s.SnapshotID, s.ParentSnapshotID, &s.SequenceNumber, 0, manifests); err != nil {
+		return err
+	}
+	return t.store.Put(ctx, s.ManifestList, &list)
+}
+
+// commitSnapshot applies updates and makes a snapshot the current one.
+func (t *Table) commitSnapshot(ctx context.Context, base *State, s *table.Snapshot, updates ...table.Update) (*State, error) {
+	return t.change(ctx, base, append(updates, table.NewAddSnapshotUpdate(s),
+		table.NewSetSnapshotRefUpdate(table.MainBranch, s.SnapshotID, table.BranchRef, 0, 0, 0)))
+}
+
+// appendWithoutRows commits the properties of an append that has no file. An external catalog compares only snapshots, so it
+// gets an empty one. Otherwise a delayed commit on the same base could lower the ends again.
+func (t *Table) appendWithoutRows(ctx context.Context, base *State, properties, summary iceberg.Properties) (_ *State, err error) {
+	if t.chain.Catalog == nil {
+		return t.SetProperties(ctx, base, properties)
+	}
+	m := base.version.Metadata
+	s := snapshotWithSameFiles(m, base.Location(), table.Summary{Operation: table.OpAppend, Properties: summary})
+	s.TimestampMs = max(s.TimestampMs, t.chain.Now().UnixMilli())
+	var manifests []iceberg.ManifestFile
+	if parent := m.CurrentSnapshot(); parent != nil {
+		manifests, err = readList(fileio.New(ctx, t.store), parent)
+	}
+	if err == nil {
+		err = t.writeList(ctx, m, s, manifests)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("append to table: %w", err)
+	}
+	return t.commitSnapshot(ctx, base, s, table.NewSetPropertiesUpdate(properties))
+}

@@ -1,0 +1,35 @@
+package tables
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
+)
+
+func TestDelayedAppendWithoutRowsCannotLowerTheEndInAnExternalCatalog(t *testing.T) {
+	settings, location := sqlSettings(t), "file://"+t.TempDir()+"/events"
+	tb, stale := openExternal(t, settings, location), openExternal(t, settings, location)
+	if err := tb.Create(t.Context(), Life{Topic: "events", ID: "1"}, nil); err != nil {
+		t.Fatal(err)
+	}
+	for round := range int64(2) { // on an empty table, then on one with rows
+		end, base := 100*round, state(t, stale)
+		if _, err := tb.Append(t.Context(), state(t, tb), round+2, []Added{{End: end + 90}}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := stale.Append(t.Context(), base, round+1, []Added{{End: end + 50}}); !errors.Is(err, chain.ErrConflict) {
+			t.Errorf("the delayed append returned %v, want ErrConflict", err)
+		}
+		s := state(t, tb)
+		if rows := int64(len(offsets(t, tb, s, 0))); s.Ends[0] != end+90 || s.Fence != round+2 || rows != 10*round {
+			t.Errorf("round %d: the table ends at %d with fence %d and %d rows", round, s.Ends[0], s.Fence, rows)
+		}
+		if _, err := tb.Append(t.Context(), s, round+2, []Added{put(t, tb, 0, end+90, end+100)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if rows := len(offsets(t, stale, state(t, stale), 0)); rows != 20 {
+		t.Errorf("the table has %d rows, want 20", rows)
+	}
+}

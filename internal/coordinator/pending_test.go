@@ -3,6 +3,7 @@ package coordinator
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -116,6 +117,11 @@ func TestOffsetsOfATransactionCommitOnAFullRedis(t *testing.T) {
 	w.redis.Do("CONFIG", "SET", "maxmemory", "1")
 	w.owner.Store(1)
 	w.stage(7, 1, 11)
+	large := TxnCommitRequest{Member: nobody, ProducerID: 7, Offsets: []Offset{offset(0, 12)}, Enlist: func(context.Context) (int64, error) { return 1, nil }}
+	large.Offsets[0].Metadata = strings.Repeat("x", 4096)
+	if err := w.now().CommitPending(t.Context(), "g", large); !errors.Is(err, ErrRefused) {
+		t.Errorf("large metadata: %v", err)
+	}
 	w.mark(7, 1, true)
 	w.expect(11, false)
 	w.must(w.now().WriteMarker(t.Context(), "unused", txn.Marker{Serial: 1}))

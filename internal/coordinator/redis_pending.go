@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -12,11 +13,14 @@ import (
 // serial, followed by the value of a committed offset.
 const pendingPrefix = ":txn:"
 
-// ChangePending applies all changes or none. A full Redis takes them too: clients cannot end a transaction while its offsets
-// are being refused.
+// maxMetadataWhenFull is the most metadata, in bytes, that a pending offset may add to a full Redis.
+const maxMetadataWhenFull = 256
+
+// ChangePending applies all changes or none. A full Redis refuses only large metadata, because clients cannot end a
+// transaction while its offsets are being refused.
 func (s *RedisStore) ChangePending(ctx context.Context, name string, t Token, c PendingChanges) error {
 	w := newWrite(t, len(c.Added)+len(c.Committed), len(c.Removed))
-	w.frees = true
+	w.frees = !slices.ContainsFunc(c.Added, func(p PendingOffset) bool { return len(p.Metadata) > maxMetadataWhenFull })
 	for _, p := range c.Added {
 		w.set(pendingField(&p), pendingValue(&p))
 	}

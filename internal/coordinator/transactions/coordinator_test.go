@@ -191,6 +191,10 @@ func TestSuccessorCompletesACommitOnAFullRedis(t *testing.T) {
 	w.redis.Do("CONFIG", "SET", "maxmemory", "1")
 	w.init("new", minute, metadata.ErrFull)
 	serial := w.add(testID, p, nil)
+	w.expect(metadata.ErrFull, func(ctx context.Context) error {
+		_, err := w.of(testID).Add(ctx, AddRequest{ID: testID, Producer: p, Participants: participants(5000)})
+		return err
+	})
 	w.failing.Store(true)
 	w.add(testID, w.commit(testID, p, nil), txn.ErrConcurrent)
 	w.kill(w.of(testID))

@@ -52,6 +52,9 @@ func (c *Coordinator) call(ctx context.Context, broker int32, timeout time.Durat
 	resp, err := c.peers.Call(ctx, broker, timeout, req)
 	switch {
 	case err != nil:
+		if !errors.Is(err, context.Canceled) {
+			c.warn("a call to another broker failed; its transactions are delayed", "broker", broker, "error", err)
+		}
 		return resp, unavailable(err)
 	case resp.Error != "":
 		return resp, resp.Error

@@ -31,12 +31,13 @@ const (
 // Mailbox is one broker's endpoint for requests of type Q with responses of type R, both sent as JSON. It is safe for
 // concurrent use.
 type Mailbox[Q, R any] struct {
-	client rueidis.Client
-	prefix string
-	self   int32
-	log    *slog.Logger
-	script *rueidis.Lua
-	calls  sync.Map // call id → chan R
+	client  rueidis.Client
+	prefix  string
+	self    int32
+	log     *slog.Logger
+	script  *rueidis.Lua
+	calls   sync.Map // call id → chan R
+	failing bool     // the last read failed; used only by Serve
 }
 
 type message[Q, R any] struct {
@@ -131,9 +132,14 @@ func (m *Mailbox[Q, R]) receive(ctx context.Context) (messages []string) {
 		m.client.B().Lpop().Key(key).Count(readBatch).Build())
 	switch pair, err := replies[0].AsStrSlice(); {
 	case len(pair) == 2:
-		messages = pair[1:]
-	case !rueidis.IsRedisNil(err):
-		m.log.Debug("cannot read messages from other brokers", "error", err) // the heartbeat reports outages
+		messages, m.failing = pair[1:], false
+	case rueidis.IsRedisNil(err), ctx.Err() != nil:
+		m.failing = false
+	default:
+		if !m.failing {
+			m.log.Warn("cannot read messages from other brokers; transactions wait for this", "error", err)
+		}
+		m.failing = true
 		select {
 		case <-time.After(retryPause):
 		case <-ctx.Done():

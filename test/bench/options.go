@@ -52,9 +52,9 @@ type options struct {
 
 var (
 	allSystems  = []string{"raw", "korvet", "batch", "shared", "kafka"}
-	allMeasures = []string{"start", "joins", "idle", "commits", "produce", "catchup", "tail", "paced", "half", "latency", "stock", "storage", "tier"}
+	allMeasures = []string{"start", "joins", "idle", "commits", "transactions", "produce", "catchup", "tail", "paced", "half", "latency", "stock", "storage", "tier"}
 	// onceMeasures have no sizes of records and numbers of producers.
-	onceMeasures = []string{"start", "joins", "idle", "commits", "storage", "tier"}
+	onceMeasures = []string{"start", "joins", "idle", "commits", "transactions", "storage", "tier"}
 )
 
 // defaultVolume is how many bytes of values one load moves where no number of records is given.

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -62,6 +63,7 @@ func (r *runner) report(out io.Writer) error {
 
 func (r *runner) printFigures(out io.Writer) {
 	shapes := append(append([]scenario{{}}, r.groupScenarios()...), r.scenarios()...)
+	shapes = append(shapes, slices.DeleteFunc(r.transactionScenarios(), func(s scenario) bool { return slices.Contains(shapes, s) })...)
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight|tabwriter.Debug)
 	defer table.Flush()
 	for _, metric := range metrics {

@@ -142,6 +142,9 @@ func (r *runner) runAll(ctx context.Context) error {
 	if err := r.runGroups(ctx); err != nil {
 		return err
 	}
+	if err := r.runTransactions(ctx); err != nil {
+		return err
+	}
 	if err := r.runStorage(ctx); err != nil {
 		return err
 	}

@@ -142,6 +142,7 @@ var metrics = slices.Concat(
 		{"stock.p99", "kafka-producer-perf-test, acknowledgement p99 at full load", milliseconds, true},
 	},
 	groupMetrics(),
+	transactionMetrics(),
 	storageMetrics(),
 	tierMetrics(),
 )

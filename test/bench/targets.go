@@ -88,6 +88,7 @@ func judge(s *samples) []target {
 	}
 	j.batch()
 	j.groups()
+	j.transactions()
 	j.storage()
 	j.tier()
 	j.atMost("resident memory, idle", "start.resident.broker", scenario{}, 1e-6, 40, "MB")

@@ -2,6 +2,7 @@ package load
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -36,6 +37,9 @@ func (p *producing) run(ctx context.Context) error {
 			return err
 		}
 		defer one.client.Close()
+		if err := one.commitAndBegin(ctx); err != nil {
+			return err
+		}
 		if err := one.client.ProduceSync(ctx, &kgo.Record{Key: p.spec.key(0), Value: one.content.Next()}).FirstErr(); err != nil {
 			return fmt.Errorf("produce first record: %w", err)
 		}
@@ -73,6 +77,8 @@ type producer struct {
 	records int // that this one sends after its first
 	free    sync.Pool
 
+	commitAt time.Time
+
 	mu        sync.Mutex // of what acknowledgements change
 	err       error
 	latencies []int64
@@ -82,6 +88,9 @@ func newProducer(spec Spec, number int) (*producer, error) {
 	opts, err := spec.producerOptions()
 	if err != nil {
 		return nil, err
+	}
+	if spec.CommitEvery > 0 {
+		opts = append(opts, kgo.TransactionalID(fmt.Sprint(spec.Topic, "-", number)))
 	}
 	client, err := spec.newClient(opts...)
 	if err != nil {
@@ -107,6 +116,9 @@ func (p *producer) run(ctx context.Context) error {
 			break
 		}
 		pace.wait(i)
+		if err := p.commitIfDue(ctx, i); err != nil {
+			return err
+		}
 		if p.spec.StampEvery > 0 && i%p.spec.StampEvery == 0 {
 			stamped++
 			p.sendStamped(ctx, stamped > p.spec.Unmeasured)
@@ -116,7 +128,7 @@ func (p *producer) run(ctx context.Context) error {
 		*record = kgo.Record{Key: p.spec.key(i), Value: p.content.Next()}
 		p.client.Produce(ctx, record, p.acknowledged)
 	}
-	if err := p.client.Flush(ctx); err != nil {
+	if err := errors.Join(p.client.Flush(ctx), p.commitAndBegin(ctx)); err != nil {
 		return fmt.Errorf("flush: %w", err)
 	}
 	p.mu.Lock()

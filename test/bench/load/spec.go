@@ -18,7 +18,7 @@ import (
 
 // Spec is what one client process does with a topic that was just created.
 type Spec struct {
-	Role         string        `json:"role"` // produce, consume or tail (a consumer beside the producers)
+	Role         string        `json:"role"` // produce, commit, consume or tail (a consumer beside the producers)
 	Address      string        `json:"address"`
 	Certificate  string        `json:"certificate"` // PEM file to trust; empty without TLS
 	Buffered     int           `json:"buffered"`    // records that a producer may hold; 0: franz-go's default
@@ -37,6 +37,7 @@ type Spec struct {
 	Rate         float64       `json:"rate"`         // records a second over all producers, or of a consumer alone; 0: as fast as it goes
 	StampEvery   int           `json:"stamp_every"`  // the latency of one in so many records is taken; 0: of none
 	Unmeasured   int           `json:"unmeasured"`   // stamped records that each producer sends before latencies count
+	CommitEvery  time.Duration `json:"commit_every"` // makes producers transactional
 }
 
 // Result is what a client process measured.
@@ -56,6 +57,8 @@ func Run(ctx context.Context, spec Spec) (Result, error) {
 	switch spec.Role {
 	case "produce":
 		result, err = runProduce(ctx, spec)
+	case "commit":
+		result, err = runCommits(ctx, spec)
 	case "consume":
 		result, err = runConsume(ctx, spec)
 	case "tail":

@@ -27,7 +27,7 @@ type wordCount struct {
 
 func TestKafkaStreamsCountsEveryWordOnce(t *testing.T) {
 	t.Parallel()
-	w := newWordCount(t)
+	w := newWordCount(newWorld(t))
 	first := w.run(filepath.Join(t.TempDir(), "first"))
 	w.write(scaled(500))
 	w.check()
@@ -57,18 +57,18 @@ func TestKafkaStreamsCountsEveryWordOnce(t *testing.T) {
 	second.stop()
 }
 
-func newWordCount(t *testing.T) *wordCount {
-	t.Helper()
-	w := &wordCount{world: newWorld(t), classpath: install(t, "kafka"), random: rand.New(rand.NewPCG(1, 2)), counts: map[string]int{}}
+func newWordCount(in *world, outputSettings ...string) *wordCount {
+	in.t.Helper()
+	w := &wordCount{world: in, classpath: install(in.t, "kafka"), random: rand.New(rand.NewPCG(1, 2)), counts: map[string]int{}}
 	w.app = w.prefix + "wordcount"
-	w.input, w.output = w.createTopic("lines", 3), w.createTopic("counts", 3)
+	w.input, w.output = w.createTopic("lines", 3), w.createTopic("counts", 3, outputSettings...)
 	return w
 }
 
 // run starts an instance of the application.
-func (w *wordCount) run(state string) *child {
+func (w *wordCount) run(state string, properties ...string) *child {
 	w.t.Helper()
-	args := append(jvm("256m"), "-cp", w.classpath, "WordCount", w.broker.Addr, w.app, state, w.input, w.output)
+	args := append(append(jvm("256m"), properties...), "-cp", w.classpath, "WordCount", w.broker.Addr, w.app, state, w.input, w.output)
 	return start(w.t, "word count "+filepath.Base(state), "java", args...)
 }
 
@@ -91,8 +91,13 @@ func (w *wordCount) write(lines int) {
 // check waits for all updates and compares them: the counts of a word come out as 1, 2, 3 ... to the number of times it was written.
 func (w *wordCount) check() {
 	w.t.Helper()
+	w.compare(w.read(w.output, w.updates))
+}
+
+func (w *wordCount) compare(updates []*kgo.Record) {
+	w.t.Helper()
 	got := map[string]int{}
-	for _, r := range w.read(w.output, w.updates) {
+	for _, r := range updates {
 		word := string(r.Key)
 		got[word]++
 		if string(r.Value) != strconv.Itoa(got[word]) {

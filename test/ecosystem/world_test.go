@@ -45,7 +45,11 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
-	broker := harness.Start(t, harness.Options{})
+	return worldOf(t, harness.Start(t, harness.Options{}))
+}
+
+func worldOf(t *testing.T, broker *harness.Broker) *world {
+	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(broker.Addr), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
 		t.Fatalf("make client: %v", err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
@@ -36,13 +37,18 @@ func startLedger(t *testing.T, profile harness.Profile) *ledger {
 	return &ledger{fleet: &fleet{Production: harness.StartProduction(t, profile), t: t, ctx: ctx}}
 }
 
-func (l *ledger) connect(options ...kgo.Opt) {
+func (l *ledger) connect(layout string, options ...kgo.Opt) {
 	// By default, the client waits 20 s for a frozen broker.
 	l.options = append(options, kgo.ProduceRequestTimeout(2*time.Second), kgo.RequestTimeoutOverhead(4*time.Second),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }))
 	l.admin = kadm.NewClient(l.client(l.options...))
-	l.await("a login", func() bool { _, err := l.admin.ListBrokers(l.ctx); return err == nil })
-	l.must(l.admin.CreateTopic(l.ctx, fleetPartitions, 1, map[string]*string{"min.insync.replicas": new("2")}, "t"))
+	for _, b := range l.client(l.options...).SeedBrokers() {
+		l.await("a login on every broker", func() bool {
+			resp, err := kmsg.NewPtrMetadataRequest().RequestWith(l.ctx, b)
+			return err == nil && len(resp.Brokers) == len(l.Brokers)
+		})
+	}
+	l.must(l.admin.CreateTopic(l.ctx, fleetPartitions, 1, map[string]*string{"min.insync.replicas": new("2"), "storage.layout": &layout}, "t"))
 }
 
 func (l *ledger) await(what string, condition func() bool) {
@@ -143,7 +149,7 @@ func (l *ledger) verify() {
 
 func TestTransactionsSurviveKilledAndFrozenBrokers(t *testing.T) {
 	l := startLedger(t, harness.Profile{})
-	l.connect()
+	l.connect("record")
 	var victim *harness.Broker
 	l.underLoad(
 		func() {
@@ -161,7 +167,7 @@ func TestTransactionsSurviveKilledAndFrozenBrokers(t *testing.T) {
 
 func TestTransactionsSurviveAFailoverOfTheCoordinatorsShard(t *testing.T) {
 	l := startLedger(t, harness.Profile{Topology: harness.Cluster})
-	l.connect()
+	l.connect("batch")
 	l.underLoad(func() {
 		old := l.Deployment.Primary("{txn}")
 		old.Kill()
@@ -177,7 +183,7 @@ func TestTransactionsEndOnAFullRedisBehindTLSAndACLs(t *testing.T) {
 		"--korvet.broker.sasl.enabled=true", "--korvet.broker.acl.enabled=true", "--korvet.broker.super-users=User:admin")})
 	harness.CreateUser(t, l.Redis, "admin", "a long secret")
 	options := []kgo.Opt{kgo.DialTLSConfig(ca.ClientConfig()), kgo.SASL(scram.Auth{User: "admin", Pass: "a long secret"}.AsSha256Mechanism())}
-	l.connect(options...)
+	l.connect("shared", options...)
 	kept, dropped := l.producer("kept"), l.producer("dropped")
 	l.must(nil, l.begin(kept, "kept"))
 	l.must(nil, l.begin(dropped, "dropped"))

@@ -15,7 +15,7 @@ import org.apache.kafka.streams.kstream.Produced;
 import org.apache.kafka.streams.state.KeyValueStore;
 
 /**
- * Counts words, at least once: lines in, a running count of each word out, through a repartition topic and a store with a changelog.
+ * Counts words: lines in, a running count of each word out, through a repartition topic and a store with a changelog.
  * {@code java WordCount HOST:PORT APPLICATION STATE_FOLDER INPUT_TOPIC OUTPUT_TOPIC}; prints its states and ends on SIGTERM.
  */
 public final class WordCount {
@@ -53,7 +53,7 @@ public final class WordCount {
         p.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, bootstrap);
         p.put(StreamsConfig.APPLICATION_ID_CONFIG, application);
         p.put(StreamsConfig.STATE_DIR_CONFIG, state);
-        p.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, StreamsConfig.AT_LEAST_ONCE);
+        p.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, System.getProperty("processing.guarantee", StreamsConfig.AT_LEAST_ONCE));
         // Every update of a count is to come out, so that the test sees each exactly once.
         p.put(StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, 0);
         p.put(StreamsConfig.COMMIT_INTERVAL_MS_CONFIG, 100);

@@ -6,13 +6,33 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/bench/proc"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
+// makeDue gives the topics the default target lag, and has the next tick seal their segments.
+func makeDue(b *testing.B, p *harness.Production, jobs []*harness.Job) {
+	client, err := kgo.NewClient(kgo.SeedBrokers(p.Seeds()...))
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer client.Close()
+	settings := []kadm.AlterConfig{{Name: "segment.ms", Value: kadm.StringPtr("1000")}, {Name: "remote.storage.iceberg.target.lag.ms", Value: kadm.StringPtr("300000")}}
+	for _, job := range jobs {
+		if altered, err := kadm.NewClient(client).AlterTopicConfigs(b.Context(), settings, job.Topic); err != nil || altered[0].Err != nil {
+			b.Fatalf("alter %s: %v %v", job.Topic, altered, err)
+		}
+	}
+	time.Sleep(time.Second) // segment.ms
+}
+
 // workOff starts a worker with default settings, and returns how long it takes to copy the jobs' records.
 func workOff(b *testing.B, p *harness.Production, jobs []*harness.Job) time.Duration {
+	makeDue(b, p, jobs)
 	worker := harness.StartWorker(b, p.Redis, p.Settings...)
 	peak := proc.Peak(worker.Pid(), 50*time.Millisecond)
 	awaitShares(b, p.Redis, 64)
@@ -55,12 +75,14 @@ func BenchmarkManyTopics(b *testing.B) {
 // BenchmarkIdlePartitions counts all commands of an installation with 10,000 idle partitions, over one default tick.
 func BenchmarkIdlePartitions(b *testing.B) {
 	p := harness.StartProduction(b, harness.Profile{Brokers: *benchBrokers, FileTier: true})
-	produceAndCopy(b, p, []*harness.Job{tieredJob(b, p, 1, shortLag)})
+	copied := tieredJobs(b, p, 1, 1) // its events create __remote_log_metadata
+	produceAndCopy(b, p, copied)
+	makeDue(b, p, copied)
 	values := hexValues(100)
-	for i := range 10 {
-		job := &harness.Job{Seeds: p.Seeds(), Topic: fmt.Sprint("idle-", i), Partitions: 1000, Value: values}
-		job.Create(b)
-		job.Produce(b, 100_000)
+	for i := range 100 {
+		job := &harness.Job{Seeds: p.Seeds(), Topic: fmt.Sprint("idle-", i), Partitions: 100, Value: values}
+		job.Create(b, "remote.storage.enable=true", "segment.ms=3600000")
+		job.Produce(b, 10_000)
 	}
 	time.Sleep(80 * time.Second) // a tick reads each partition once more after its last append
 	before := commandCount(b, p.Redis)

@@ -49,20 +49,27 @@ func (r *recent) known(now time.Time) int64 {
 // Recent is the newest version as far as the hint tells, without a request to the store where that is the one which was read or
 // written here last. There may be a newer one: a commit on it looks first, as Current does.
 func (c *Chain) Recent(ctx context.Context) (*Version, error) {
-	began := c.Now()
-	number := c.recent.known(began)
-	if c.Catalog != nil || number == 0 {
-		return c.Current(ctx)
+	if v := c.Remembered(); v != nil {
+		if hint, err := c.Hint.Load(ctx, c.Location); err == nil && hint == v.Number {
+			return v, nil
+		}
 	}
-	if hint, err := c.Hint.Load(ctx, c.Location); err != nil || hint != number {
-		return c.Current(ctx)
+	return c.Current(ctx)
+}
+
+// Remembered is the version that was read or written here last, without any request; nil if that was long ago. It lacks
+// the commits of other processes since then.
+func (c *Chain) Remembered() *Version {
+	now := c.Now()
+	number := c.recent.known(now)
+	if c.Catalog != nil || number == 0 {
+		return nil
 	}
 	v := c.Cache.get(c.location(number))
-	if v == nil {
-		return c.Current(ctx)
+	if v != nil {
+		v.read, v.unseen = now, true
 	}
-	v.read, v.unseen = began, true
-	return v, nil
+	return v
 }
 
 // seen makes sure that a base which nobody asked the store for is there.

@@ -141,6 +141,14 @@ func (t *Table) Recent(ctx context.Context) (*State, error) {
 	return parseState(v)
 }
 
+// Remembered is Recent without the request for the hint, so it can lack an hour of other processes' commits.
+func (t *Table) Remembered(ctx context.Context) (*State, error) {
+	if v := t.chain.Remembered(); v != nil {
+		return parseState(v)
+	}
+	return t.State(ctx)
+}
+
 func parseState(v *chain.Version) (*State, error) {
 	s := &State{version: v, Ends: map[int32]int64{}, Epochs: map[int32]epoch.History{}}
 	for name, text := range v.Metadata.Properties() {

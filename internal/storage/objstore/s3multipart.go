@@ -29,8 +29,17 @@ var buffers = sync.Pool{New: func() any { return new([partBytes]byte) }}
 // put writes an object: in one request what fits into a part, in parts what does not. Parts of an upload that failed are removed,
 // as far as the store answers.
 func (b *bucket) put(ctx context.Context, name, key *string, body io.Reader) error {
+	head := smallBuffers.Get().(*[smallBytes]byte)
+	defer smallBuffers.Put(head)
+	n, err := io.ReadFull(body, head[:])
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		_, err := b.client.PutObject(ctx, b.putInput(name, key, head[:n]))
+		return err
+	} else if err != nil {
+		return fmt.Errorf("read what is to be written: %w", err)
+	}
 	first := buffers.Get().(*[partBytes]byte)
-	n, err := io.ReadFull(body, first[:])
+	n, err = io.ReadFull(io.MultiReader(bytes.NewReader(head[:]), body), first[:])
 	switch {
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
 		defer buffers.Put(first)
@@ -50,6 +59,11 @@ func (b *bucket) put(ctx context.Context, name, key *string, body io.Reader) err
 	}
 	return nil
 }
+
+// smallBytes is the size below which an object needs no buffer of a whole part. Many manifests are written at a time.
+const smallBytes = 256 << 10
+
+var smallBuffers = sync.Pool{New: func() any { return new([smallBytes]byte) }}
 
 // upload is one in parts.
 type upload struct {

@@ -40,6 +40,7 @@ type Outbox interface {
 type Table interface {
 	State(ctx context.Context) (*tables.State, error)
 	Recent(ctx context.Context) (*tables.State, error)
+	Remembered(ctx context.Context) (*tables.State, error)
 	At(ctx context.Context, version int64) (*tables.State, error)
 	Files(ctx context.Context, s *tables.State) (*tables.Files, error)
 }
@@ -89,6 +90,8 @@ const (
 	mostAtOnce = 100
 	// behind is how many versions of a table a mark may be behind while nothing changes that it tells of.
 	behind = 20
+	// polledTables: with more tables, commits by other processes are announced once table maintenance has seen them.
+	polledTables = 32
 )
 
 func (a *Announcer) init() { a.once.Do(func() { a.wake = make(chan struct{}, 1) }) }
@@ -202,6 +205,7 @@ func (a *Announcer) Sync(ctx context.Context) error {
 		}
 		s := &round{a: a, topic: topic, entry: entry, table: a.Open(entry), marks: marks, begun: begun[entry.Location], files: map[int64]*tables.Files{}}
 		delete(begun, entry.Location)
+		s.poll = len(all) <= polledTables
 		if err := s.run(ctx); err != nil && !errors.Is(err, chain.ErrNoTable) {
 			problems = append(problems, fmt.Errorf("table %s: %w", entry.Name, err))
 		}

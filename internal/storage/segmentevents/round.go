@@ -41,6 +41,7 @@ type round struct {
 	table Table
 	marks map[string]string
 	begun []*Event // copies to it that are over
+	poll  bool     // check for commits of other processes
 	state *tables.State
 	files map[int64]*tables.Files // by version
 }
@@ -49,6 +50,8 @@ func (s *round) run(ctx context.Context) error {
 	look := s.table.Recent // a table that nothing was committed to for long costs no request
 	if len(s.begun) > 0 {
 		look = s.table.State
+	} else if !s.poll {
+		look = s.remembered
 	}
 	var err error
 	if s.state, err = look(ctx); err != nil {
@@ -71,6 +74,24 @@ func (s *round) run(ctx context.Context) error {
 		return err
 	}
 	return s.a.ended(ctx, s.topic, s.begun, files)
+}
+
+// remembered reads the table from memory, unless another worker has announced a later version.
+func (s *round) remembered(ctx context.Context) (*tables.State, error) {
+	state, err := s.table.Remembered(ctx)
+	if err != nil {
+		return nil, err
+	}
+	about, err := state.About()
+	if err != nil {
+		return nil, err
+	}
+	for partition := range about.Partitions {
+		if m, _ := parseMark(s.marks[Key(s.entry.TopicID, partition)]); m.version > state.Version() {
+			return s.table.Recent(ctx)
+		}
+	}
+	return state, nil
 }
 
 // partition queues what changed since its mark.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 
 	"github.com/korvet-io/korvet/internal/record"
@@ -25,6 +26,9 @@ type page struct {
 	plain bool  // the rows come from batches, so their values are not compressed at rest
 	err   error // why there is no page after this one
 }
+
+// pagePool spares a round over many small partitions from growing pages for each.
+var pagePool = sync.Pool{New: func() any { return &page{} }}
 
 // keep copies b; nil stays nil, and empty empty.
 func (p *page) keep(b []byte) []byte {
@@ -54,6 +58,7 @@ type reader struct {
 	target *tick.Target
 	plan   stretchPlan
 
+	own   [readAhead + 1]*page
 	pages chan *page
 	free  chan *page
 	stop  context.CancelFunc
@@ -82,8 +87,9 @@ func newReader(ctx context.Context, redis Sources, t *tick.Target, plan stretchP
 	r := &reader{redis: redis, target: t, plan: plan, end: plan.end(), pages: make(chan *page, readAhead-1), free: make(chan *page, readAhead+1)}
 	r.scan = redisstream.Scanner{Keys: t.Keys, Next: plan.from, Take: r.take}
 	r.scan.TrackAborts(redis, &t.Glance.View)
-	for range cap(r.free) {
-		r.free <- &page{}
+	for i := range r.own {
+		r.own[i] = pagePool.Get().(*page)
+		r.free <- r.own[i]
 	}
 	r.ctx, r.stop = context.WithCancel(ctx)
 	go r.run()
@@ -94,6 +100,12 @@ func newReader(ctx context.Context, redis Sources, t *tick.Target, plan stretchP
 func (r *reader) close() {
 	r.stop()
 	for range r.pages { // until run has ended
+	}
+	for _, p := range r.own {
+		if cap(p.arena) <= replyBytes {
+			clear(p.rows[:cap(p.rows)]) // they may point into earlier arenas
+			pagePool.Put(p)
+		}
 	}
 }
 

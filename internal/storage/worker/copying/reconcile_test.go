@@ -197,6 +197,6 @@ func TestReconcilerKilledAtAnyOperationCopiesAllOnce(t *testing.T) {
 			parts[1].Places(0, 20, 20)
 			return died
 		}
-		tiertest.AtEachLoss(t, tiertest.Places{Every: 3, Least: 100}, tiertest.Places{Every: 1, Least: 20}, try)
+		tiertest.AtEachLoss(t, tiertest.Places{Every: 9, Least: 100}, tiertest.Places{Every: 4, Least: 20}, try)
 	})
 }

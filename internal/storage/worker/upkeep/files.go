@@ -55,7 +55,7 @@ func (k *Keeper) maintainInTurn(ctx context.Context, jobs []*Job) {
 
 // maintainFiles rewrites and deletes the files of one table, as far as that is due. It names the operation that failed.
 func (k *Keeper) maintainFiles(ctx context.Context, table Table, job *Job, topic *keptTopic, yield func() bool) (operation string, err error) {
-	s, err := table.Recent(ctx)
+	s, err := table.Remembered(ctx)
 	if errors.Is(err, chain.ErrNoTable) {
 		return "", nil
 	}

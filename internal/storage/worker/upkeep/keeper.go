@@ -24,6 +24,8 @@ type Table interface {
 	State(ctx context.Context) (*tables.State, error)
 	// Recent is the state as it is known here, without a request where nothing tells of a newer one. A commit on it looks first.
 	Recent(ctx context.Context) (*tables.State, error)
+	// Remembered is Recent without a command to Redis: it can lack the commits of other processes.
+	Remembered(ctx context.Context) (*tables.State, error)
 	WithLatest(ctx context.Context, commit func(*tables.State) error) error
 	Describe(ctx context.Context, base *tables.State, partitions int32, configs map[string]string) (*tables.State, error)
 	Files(ctx context.Context, s *tables.State) (*tables.Files, error)
@@ -89,6 +91,7 @@ type Keeper struct {
 	busy    bool
 	next    func() // the round of the latest tick, until it starts
 	// The rest is the running round's.
+	rounds int
 	topics map[uuid.UUID]*keptTopic
 }
 
@@ -97,6 +100,7 @@ type keptTopic struct {
 	fence    int64
 	identity redisstream.Identity
 	settled  time.Time // since when fence and identity are these
+	poll     bool      // this round checks for commits of other processes
 
 	starts                map[int32]int64 // log starts as the round before saw them
 	reclaim, sweep, merge time.Time       // when these are due
@@ -170,8 +174,12 @@ func (k *Keeper) roundWaits() bool {
 // Wait returns when no round is running.
 func (k *Keeper) Wait() { k.running.Wait() }
 
+// polledTables is how many idle tables a round checks for commits by engines, in turn. Each check is a command to Redis.
+const polledTables = 32
+
 // round applies retention and expiry to all tables, then maintains their files. What fails at one does not hold up the others.
 func (k *Keeper) round(ctx context.Context, jobs []Job) {
+	k.rounds++
 	var ready []*Job
 	there := map[uuid.UUID]bool{}
 	snapshots, files, deletes, bytes := map[string]int64{}, map[string]int64{}, map[string]int64{}, map[string]int64{}
@@ -187,6 +195,7 @@ func (k *Keeper) round(ctx context.Context, jobs []Job) {
 			topic = &keptTopic{starts: map[int32]int64{}, unreadable: map[string]bool{}, merge: k.now().Add(mergeEvery)}
 			k.topics[job.Topic.ID] = topic
 		}
+		topic.poll = (i+k.rounds)%((len(jobs)-1)/polledTables+1) == 0
 		k.settle(topic, job.Fence)
 		operation, err := k.keep(ctx, table, job, topic)
 		if ctx.Err() != nil {
@@ -223,7 +232,7 @@ func (j *Job) fenced(err error) bool {
 // settle notes since when this process has held a topic, and Redis has not failed over.
 func (k *Keeper) settle(t *keptTopic, fence int64) {
 	if identity := k.Redis.Identity(); fence != t.fence || identity != t.identity {
-		t.fence, t.identity, t.settled = fence, identity, k.now()
+		t.fence, t.identity, t.settled, t.poll = fence, identity, k.now(), true
 	}
 }
 

@@ -3,6 +3,7 @@ package upkeep
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
@@ -10,7 +11,10 @@ import (
 
 // keep applies settings, retention and snapshot expiry to one table. It names the operation that failed.
 func (k *Keeper) keep(ctx context.Context, table Table, job *Job, topic *keptTopic) (operation string, err error) {
-	look := table.Recent // a table that nothing was committed to for long costs no request
+	look := table.Remembered // a table that nothing was committed to for long costs no request
+	if topic.poll || slices.ContainsFunc(job.Partitions, func(p Partition) bool { return !p.Idle }) {
+		look = table.Recent
+	}
 	if topic.failed != "" || topic.filesFailed != "" {
 		look = table.State
 	}

@@ -46,6 +46,7 @@ type Metrics struct {
 	upkeep       upkeep
 	clock        clock
 	logins       logins
+	traffic      trafficHistory
 	listed       []definition
 
 	requestSeconds     *prometheus.HistogramVec

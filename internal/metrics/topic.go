@@ -50,6 +50,7 @@ func newTopicSeries(m *Metrics, max int, live func() []string) *topicSeries {
 // Produced tells what one partition of a Produce request brought, and how long its append took.
 func (m *Metrics) Produced(topic string, records, bytes int, took time.Duration) {
 	t := m.topics.of(topic)
+	m.traffic.produced(records, bytes, took)
 	observe(t.produceSeconds, took)
 	t.produceRecords.Add(float64(records))
 	t.produceBytes.Add(float64(bytes))
@@ -58,6 +59,7 @@ func (m *Metrics) Produced(topic string, records, bytes int, took time.Duration)
 // Fetched tells how long a Fetch request took that had records of the topic, and their bytes.
 func (m *Metrics) Fetched(topic string, bytes int, took time.Duration) {
 	t := m.topics.of(topic)
+	m.traffic.out.Add(int64(bytes))
 	observe(t.fetchSeconds, took)
 	t.fetchBytes.Add(float64(bytes))
 }

@@ -44,12 +44,24 @@ func (s *Source) logs(ctx context.Context, list []*Table) error {
 			parts, ids = append(parts, &t.Partitions[i]), append(ids, hexID(t.TopicID))
 		}
 	}
-	if len(keys) == 0 {
-		return nil
-	}
-	glances, err := s.Messages.Glances(ctx, keys)
+	glances, weights, err := measure(ctx, s.Messages, keys, openNodes)
 	if err != nil {
 		return err
+	}
+	for i := range parts {
+		parts[i].Log = logOf(&glances[i], parts[i].End, weights[i], ids[i])
+	}
+	return nil
+}
+
+// measure returns the status of each partition and the size of its open segment, estimated from so many nodes.
+func measure(ctx context.Context, shard *redisstream.Shard, keys []redisstream.Keys, nodes int) ([]redisstream.Glance, []int64, error) {
+	if len(keys) == 0 {
+		return nil, nil, nil
+	}
+	glances, err := shard.Glances(ctx, keys)
+	if err != nil {
+		return nil, nil, err
 	}
 	var open []string
 	for i := range keys {
@@ -57,18 +69,17 @@ func (s *Source) logs(ctx context.Context, list []*Table) error {
 			open = append(open, keys[i].Stream)
 		}
 	}
-	weights, err := s.Messages.Weigh(ctx, open, openNodes)
+	weights, err := shard.Weigh(ctx, open, nodes)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	for i := range parts {
-		var weight int64
+	sizes := make([]int64, len(keys))
+	for i := range keys {
 		if glances[i].Err == nil {
-			weight, weights = weights[0], weights[1:]
+			sizes[i], weights = weights[0], weights[1:]
 		}
-		parts[i].Log = logOf(&glances[i], parts[i].End, weight, ids[i])
 	}
-	return nil
+	return glances, sizes, nil
 }
 
 // openNodes is how many nodes of an open segment are measured: the others are taken to be like them.

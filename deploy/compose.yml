@@ -12,6 +12,7 @@ services:
       KORVET_BROKER_LISTENERS_0_NAME: containers
       KORVET_BROKER_LISTENERS_0_PORT: "19092"
       KORVET_BROKER_LISTENERS_0_ADVERTISED_HOST: korvet
+      KORVET_CONSOLE_ALLOW_REMOTE: "true" # a published port does not connect from loopback
       KORVET_REDIS_URI: redis://redis:6379
       KORVET_STORAGE_REMOTE_PATH: s3://korvet/tables
       KORVET_STORAGE_REMOTE_S3_ENDPOINT: http://s3:7070

@@ -57,7 +57,7 @@ the view shows them being reconciled into the table and collected.`,
 	flags.Float64Var(&f.rate, "rate", 50, "records a second; 0: as fast as possible")
 	flags.DurationVar(&f.timeout, "timeout", 0, "stop after this time, with an error if --records were not reached; 0: never")
 	flags.IntVar(&f.kafkaPort, "kafka-port", 9092, "port for Kafka clients; 0: any free one")
-	flags.IntVar(&f.httpPort, "http-port", 8080, "port of /livez, /readyz and /metrics; 0: any free one")
+	flags.IntVar(&f.httpPort, "http-port", 8080, "port of the console, /livez, /readyz and /metrics; 0: any free one")
 	flags.StringVar(&f.redisURI, "redis-uri", "", "use this Redis instead of one of the demo's own, as broker "+demoBroker+" beside those that are there")
 	flags.StringVar(&f.dataDir, "data-dir", "", "`folder` for the data of the demo's own Redis and for the table (default: korvet/demo in the user's data directory)")
 	flags.StringVar(&f.layout, "layout", "record", "storage layout of new records: record, batch or shared")
@@ -199,6 +199,7 @@ func (f *demoFlags) stream(ctx context.Context, e *env, broker *app.Broker, c *c
 	}
 	if terminal == nil {
 		fmt.Fprintf(e.out, "kafka %s, http %s, redis %s, topic %s\n", places.Kafka, places.HTTP, places.Redis, demo.Topic)
+		fmt.Fprintf(e.out, "console at http://%s/\n", places.HTTP)
 		if places.Catalog != "" {
 			fmt.Fprintf(e.out, "tables at %s (Iceberg REST catalog), in DuckDB: %s\n", places.Catalog, strings.Join(strings.Fields(strings.Join(places.SQL(), " ")), " "))
 		}

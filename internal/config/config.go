@@ -23,6 +23,7 @@ type Config struct {
 	Transactions Transactions
 	ACL          ACL
 	HTTP         HTTP
+	Console      Console
 	Login        Login
 	Log          Log
 	Metrics      Metrics

@@ -20,6 +20,7 @@ var settings = sync.OnceValue(func() []setting {
 	rows = append(rows, redisSettings("korvet.redis.", "", func(c *Config) *Redis { return &c.Redis })...)
 	rows = append(rows, redisSettings("korvet.storage.local.redis.", "korvet.redis.", func(c *Config) *Redis { return &c.Messages })...)
 	rows = append(rows, otherSettings()...)
+	rows = append(rows, consoleSettings()...)
 	rows = append(rows, compressionSettings()...)
 	rows = append(rows, remoteSettings()...)
 	rows = append(rows, sharedSettings()...)
@@ -164,7 +165,7 @@ func otherSettings() []setting {
 		{name: "korvet.storage.worker.compaction.threads", kafka: "log.cleaner.threads", def: "1", field: func(c *Config) any { return &c.Storage.Worker.CompactionThreads }, check: between(1, 64),
 			doc: "Number of partitions compacted concurrently."},
 		{name: "korvet.http.host", def: "0.0.0.0", field: func(c *Config) any { return &c.HTTP.Host }, check: listenHost,
-			doc: "Address that the HTTP listener (/livez, /readyz, /metrics) binds."},
+			doc: "Address that the HTTP listener (console, /livez, /readyz, /metrics) binds."},
 		{name: "korvet.http.port", def: "8080", field: func(c *Config) any { return &c.HTTP.Port }, check: port,
 			doc: "Port of the HTTP listener; 0 picks a free one."},
 		{name: "korvet.http.pprof", def: "false", field: func(c *Config) any { return &c.HTTP.Pprof },

@@ -48,7 +48,7 @@ func (p Partition) lag() int64 { return max(0, p.End-max(p.Committed, p.Start)) 
 func lines(p Places, s Sample, rows int) []string {
 	top := []string{
 		fmt.Sprintf("korvet demo  kafka %s  http %s  redis %s", p.Kafka, p.HTTP, p.Redis),
-		"",
+		"  console at http://" + p.HTTP + "/",
 		fmt.Sprintf("  in     %10s records/s   %14s records   %s", grouped(int64(s.InRate+0.5)), grouped(s.In), sparkline(s.ratesHistory)),
 		fmt.Sprintf("  out    %10s records/s   %14s records", grouped(int64(s.OutRate+0.5)), grouped(s.Out)),
 		fmt.Sprintf("  acknowledged  p50 %-9s p99 %-9s redis memory  %s", latency(s.P50), latency(s.P99), memory(s.RedisMemory)),

@@ -98,7 +98,7 @@ func newRoot(e *env) *cobra.Command {
 	root.SetOut(e.rawOut)
 	root.SetErr(e.err)
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
-	root.AddCommand(newServer(e), newWorker(e), newDemo(e), newConfig(e), newTopics(e), newGroups(e), newACLs(e), newUsers(e), newMigrate(e), newRedis(e), newTables(e), newRecover(e), newUpgrade(e), newVersion(e))
+	root.AddCommand(newServer(e), newWorker(e), newDemo(e), newConfig(e), newTopics(e), newGroups(e), newACLs(e), newUsers(e), newMigrate(e), newRedis(e), newCluster(e), newTables(e), newRecover(e), newUpgrade(e), newVersion(e))
 	useCommonParsers(root)
 	return root
 }

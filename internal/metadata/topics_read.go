@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"strings"
+
+	"github.com/redis/rueidis"
 )
 
 // ReadAll reads all topics from Redis. Unlike All it is never stale, and fails if it cannot decode an entry, so a caller may
@@ -37,4 +39,14 @@ func (s *Store) readTopics(ctx context.Context) (topics []*Topic, revision strin
 		}
 	}
 	return topics, entries[":rev"], invalid, nil
+}
+
+// ReadTopics reads the topics by name without a Store. Their Config is not set.
+func ReadTopics(ctx context.Context, client rueidis.Client, namespace string) (map[string]*Topic, error) {
+	entries, err := client.Do(ctx, client.B().Hgetall().Key(namespace+":topics").Build()).AsStrMap()
+	if err != nil {
+		return nil, fmt.Errorf("read topics: %w", err)
+	}
+	found := Remains{Topics: map[string]*Topic{}}
+	return found.Topics, found.topics(entries)
 }

@@ -1,0 +1,31 @@
+package app
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/admin/clusterinfo"
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+)
+
+// ClusterInfo connects to Redis with a broker's settings and describes the installation. What takes longer than timeout
+// to read is left out.
+func ClusterInfo(ctx context.Context, c *config.Config, timeout time.Duration) (*clusterinfo.Info, error) {
+	c = withRunningChild(*c)
+	options, err := streamOptions(c.Messages, c.Storage)
+	if err != nil {
+		return nil, err
+	}
+	client, err := metadataClient(c.Redis)
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	messages := redisstream.Open(options, slog.New(slog.DiscardHandler))
+	defer messages.Close()
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return clusterinfo.Source{Namespace: c.Namespace, Stale: c.Broker.StaleAfter, Metadata: client, Messages: messages}.Read(ctx), nil
+}

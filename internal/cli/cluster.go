@@ -1,0 +1,134 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/korvet-io/korvet/internal/admin/clusterinfo"
+	"github.com/korvet-io/korvet/internal/app"
+	"github.com/korvet-io/korvet/internal/cli/escape"
+)
+
+type clusterFlags struct {
+	redisFlags
+	partitions, json bool
+	timeout          time.Duration
+}
+
+func newCluster(e *env) *cobra.Command {
+	var f clusterFlags
+	info := &cobra.Command{
+		Use:   "info",
+		Short: "Show brokers, Redis shards, partition leaders and storage workers",
+		Long: `Show brokers, Redis shards, partition leaders and storage workers. It reads Redis with a broker's settings, changes
+nothing, and needs no running broker. Exit code 1: something could not be read; the rest is still shown.` + settingsHelp,
+		Example: `  korvet cluster info --config korvet.yml
+  korvet cluster info --redis-uri redis://localhost:6379 --partitions`,
+		Args:        noArgs,
+		Annotations: settingsAnnotation,
+		RunE:        func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), e) },
+	}
+	flags := info.Flags()
+	f.define(flags)
+	flags.BoolVar(&f.partitions, "partitions", false, "list each partition's leader and shard")
+	flags.BoolVar(&f.json, "json", false, "print JSON, with all partitions")
+	flags.DurationVar(&f.timeout, "timeout", 10*time.Second, "time limit for reading, once connected")
+	cmd := &cobra.Command{Use: "cluster info", Short: info.Short, Args: noArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
+	cmd.AddCommand(info)
+	return cmd
+}
+
+func (f *clusterFlags) run(ctx context.Context, e *env) error {
+	c, err := f.load(e)
+	if err != nil {
+		return err
+	}
+	info, err := app.ClusterInfo(ctx, c, f.timeout)
+	switch {
+	case err != nil:
+	case f.json:
+		err = printJSON(e.out, info)
+	default:
+		err = f.print(e.out, info)
+	}
+	if err == nil && len(info.Problems) > 0 {
+		err = errors.New(strings.Join(info.Problems, "; "))
+	}
+	return err
+}
+
+func (f *clusterFlags) print(out io.Writer, info *clusterinfo.Info) error {
+	state := map[bool]string{true: "up", false: "down"}
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	if info.ClusterID != "" {
+		fmt.Fprintf(w, "Cluster %s, storage format %d\n\n", escape.Line(info.ClusterID), info.Format)
+	}
+	fmt.Fprintln(w, "BROKER\tADDRESS\tSTATE\tHEARTBEAT\tLEADERS")
+	for _, b := range info.Brokers {
+		age := (time.Duration(b.HeartbeatAgeMs) * time.Millisecond).Round(time.Second)
+		fmt.Fprintf(w, "%d\t%s\t%s\t%v ago\t%d\n", b.ID, escape.Line(b.Address), state[b.Live], age, b.Partitions)
+	}
+	fmt.Fprintln(w, "\nSHARD\tSTATE\tMEMORY\tMAXMEMORY\tPARTITIONS")
+	for _, s := range info.Shards {
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\n", s.Address, state[s.Reachable], sizeOrDash(s.UsedBytes), sizeOrDash(s.MaxBytes), s.Partitions)
+	}
+	fmt.Fprintln(w, "\nWORKER\tSTATE\tBUCKETS\tFAILURE")
+	for _, k := range info.Workers {
+		fmt.Fprintf(w, "%s\t%s\t%d\t%s\n", escape.Line(k.Name), state[k.Live], k.Buckets, escape.Line(cmp.Or(k.Failure, "-")))
+	}
+	if f.partitions {
+		printPartitionPlacement(w, info.Topics)
+	} else {
+		printLeaderCounts(w, info.Topics)
+	}
+	return w.Flush()
+}
+
+func sizeOrDash(bytes int64) string {
+	if bytes == 0 {
+		return "-"
+	}
+	return sizeText(bytes)
+}
+
+func printPartitionPlacement(w io.Writer, topics []clusterinfo.Topic) {
+	fmt.Fprintln(w, "\nTOPIC\tPARTITION\tLEADER\tSHARD")
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			fmt.Fprintf(w, "%s\t%d\t%s\t%s\n", escape.Line(t.Name), p.Partition, leaderName(p.Leader), cmp.Or(p.Shard, "-"))
+		}
+	}
+}
+
+func printLeaderCounts(w io.Writer, topics []clusterinfo.Topic) {
+	fmt.Fprintln(w, "\nTOPIC\tPARTITIONS\tLEADERS (BROKER:COUNT)")
+	for _, t := range topics {
+		counts := map[int32]int{}
+		for _, p := range t.Partitions {
+			counts[p.Leader]++
+		}
+		var leaders []string
+		for _, id := range slices.Sorted(maps.Keys(counts)) {
+			leaders = append(leaders, fmt.Sprintf("%s:%d", leaderName(id), counts[id]))
+		}
+		fmt.Fprintf(w, "%s\t%d\t%s\n", escape.Line(t.Name), len(t.Partitions), strings.Join(leaders, " "))
+	}
+}
+
+func leaderName(id int32) string {
+	if id < 0 {
+		return "none"
+	}
+	return strconv.Itoa(int(id))
+}

@@ -15,7 +15,8 @@ type membership struct {
 	read  time.Time // when the broker list was last requested
 	beats map[int32]heartbeat
 
-	generation atomic.Uint64
+	generation  atomic.Uint64
+	interrupted atomic.Bool // a heartbeat of this broker has failed since the list was read
 }
 
 // MembershipGeneration rises when the set of live brokers changes, and when this broker's heartbeat was so late that the others
@@ -26,19 +27,26 @@ func (s *Store) MembershipGeneration() uint64 { return s.members.generation.Load
 type heartbeat struct {
 	redisMs int64
 	local   time.Time
+	excused bool // local was moved ahead because Redis was unreachable
 }
 
-// live returns the brokers with a heartbeat within stale, given a list requested at asked and read at redisMs.
+// live returns the brokers with a heartbeat within stale, given a list requested at asked and read at redisMs. After an
+// outage of Redis the others get half of stale to return, or the first broker to reconnect would take all partitions.
 func (m *membership) live(nodes []Node, asked time.Time, redisMs int64, stale time.Duration) []Node {
+	interrupted := m.interrupted.Swap(false)
 	beats := make(map[int32]heartbeat, len(nodes))
 	for _, n := range nodes {
 		beat, known := m.beats[n.ID]
+		wasLive := known && m.read.Sub(beat.local) <= stale
 		if !known || beat.redisMs != n.SeenMs {
 			age := time.Duration(max(redisMs-n.SeenMs, 0)) * time.Millisecond
 			if known {
 				age = min(age, asked.Sub(m.read))
 			}
-			beat = heartbeat{n.SeenMs, asked.Add(-age)}
+			beat = heartbeat{redisMs: n.SeenMs, local: asked.Add(-age)}
+		}
+		if interrupted && wasLive && !beat.excused && asked.Sub(beat.local) > stale/2 {
+			beat.local, beat.excused = asked.Add(-stale/2), true
 		}
 		beats[n.ID] = beat
 	}
@@ -46,7 +54,7 @@ func (m *membership) live(nodes []Node, asked time.Time, redisMs int64, stale ti
 	return slices.DeleteFunc(nodes, func(n Node) bool { return asked.Sub(beats[n.ID].local) > stale })
 }
 
-// setNodes stores the live brokers, unless a later list has arrived first. This broker counts until it resigns. Entries that
+// setNodes stores the live brokers, unless a later list has arrived first. This broker counts until it hands over. Entries that
 // do not decode are ignored.
 func (s *Store) setNodes(asked time.Time, redisMs int64, entries []rueidis.RedisMessage) {
 	var nodes []Node
@@ -64,7 +72,7 @@ func (s *Store) setNodes(asked time.Time, redisMs int64, entries []rueidis.Redis
 	previous, beating := s.members.beats[s.self.ID]
 	late := beating && s.opt.Now().Sub(previous.local) > (s.opt.Heartbeat+s.opt.Stale)/2
 	nodes = s.members.live(nodes, asked, redisMs, s.opt.Stale)
-	if len(nodes) == 0 || !s.resigned.Load() && !slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == s.self.ID }) {
+	if len(nodes) == 0 || !s.handedOver.Load() && !slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == s.self.ID }) {
 		nodes = append(nodes, s.self)
 	}
 	before := s.snap.Load()

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -28,6 +29,31 @@ func TestLivenessIgnoresJumpsOfRedisClock(t *testing.T) {
 				t.Errorf("jump of %d ms, after %d s: %d live brokers, want %d", jump, step.seconds, len(got), step.live)
 			}
 		}
+	}
+}
+
+func TestBrokersGetTimeToReturnAfterARedisOutage(t *testing.T) {
+	var m membership
+	nodes := []Node{{ID: 1, SeenMs: 100_000}, {ID: 2, SeenMs: 50_000}} // 2 died before the outage
+	for _, step := range []struct {
+		seconds int64
+		live    int
+	}{{100, 1}, {130, 1}, {132, 1}, {134, 0}} {
+		if got := m.live(slices.Clone(nodes), time.Unix(step.seconds, 0), step.seconds*1000, 6*time.Second); len(got) != step.live {
+			t.Errorf("at %d s: %d live brokers, want %d", step.seconds, len(got), step.live)
+		}
+		m.interrupted.Store(true) // further failures must not keep a dead broker alive
+	}
+}
+
+func TestIdleBrokerHandsOverWhenItResigns(t *testing.T) {
+	t.Parallel()
+	redis := redistest.Start(t)
+	open(t, redis, options(t, 1))
+	s := open(t, redis, options(t, 2))
+	<-s.Changes()
+	if err := s.Resign(t.Context()); err != nil || len(s.Nodes()) != 1 || len(s.Changes()) != 1 {
+		t.Errorf("brokers %v, %d notifications, error %v; want broker 1 and a notification", s.Nodes(), len(s.Changes()), err)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -111,6 +112,7 @@ func (s *Store) beat(ctx context.Context) error {
 	asked := s.opt.Now()
 	answer, err := s.run(ctx, s.scripts.nodeHeartbeat, s.nodesKey(), strconv.Itoa(int(s.self.ID)), s.self.BootID.String(), string(me))
 	if err != nil {
+		s.members.interrupted.Store(true)
 		return fmt.Errorf("send heartbeat: %w", err)
 	}
 	if text(answer, 0) == "SUPERSEDED" {
@@ -148,11 +150,25 @@ func (s *Store) Resign(ctx context.Context) error {
 	if err := s.Leave(ctx); err != nil {
 		return err
 	}
+	s.AwaitPropagation(ctx) // or the others would send redirected clients back here
+	s.handOver()
 	select {
-	case <-time.After(2 * maxAge): // for the brokers to notice, and then the clients
+	case <-time.After(2 * maxAge): // for the clients to notice
 	case <-ctx.Done():
 	}
 	return nil
+}
+
+// handOver places this broker's partitions and groups on the others, if any are left.
+func (s *Store) handOver() {
+	s.apply.Lock()
+	defer s.apply.Unlock()
+	s.handedOver.Store(true)
+	if others := slices.DeleteFunc(slices.Clone(s.Nodes()), func(n Node) bool { return n.ID == s.self.ID }); len(others) > 0 {
+		s.snap.Store(s.snap.Load().withNodes(others))
+		s.members.generation.Add(1)
+		s.notify()
+	}
 }
 
 // Self is this broker.

@@ -55,7 +55,8 @@ type Store struct {
 	healthy    atomic.Bool // the last heartbeat succeeded
 	superseded atomic.Bool
 	format     atomic.Int32
-	resigned   atomic.Bool
+	resigned   atomic.Bool // it sends no more heartbeats
+	handedOver atomic.Bool // it places nothing on itself any more
 
 	snap    atomic.Pointer[snapshot]
 	configs atomic.Pointer[configSnapshot]

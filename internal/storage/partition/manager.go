@@ -3,12 +3,12 @@ package partition
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/google/uuid"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
@@ -311,6 +311,9 @@ func (m *Manager) DeleteTopic(ctx context.Context, topic string, id uuid.UUID) e
 	return m.env.dictionaries.Remove(ctx, topic, Ref{ID: id}.TopicID())
 }
 
+// concurrentShutdowns is how many partitions share a round trip to Redis when they release their leases.
+const concurrentShutdowns = 512
+
 // Close stops taking batches, waits for those in flight until ctx ends, and gives the leases back, so that another broker
 // need not wait for them. Closing again does nothing.
 func (m *Manager) Close(ctx context.Context) error {
@@ -325,13 +328,15 @@ func (m *Manager) Close(ctx context.Context) error {
 		all = append(all, p)
 	}
 	m.mu.Unlock()
-	var errs []error
+	var closing errgroup.Group
+	closing.SetLimit(concurrentShutdowns)
 	for _, p := range all {
-		errs = append(errs, p.shutdown(ctx))
+		closing.Go(func() error { return p.shutdown(ctx) })
 	}
+	err := closing.Wait()
 	close(m.stop)
 	<-m.done
-	return errors.Join(errs...)
+	return err
 }
 
 // InMemory reports whether a Read at offset would probably not wait for storage.

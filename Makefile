@@ -10,6 +10,9 @@ FUZZTIME ?= 30s
 ARGS ?=
 # Which benchmarks of test/production PROFILE=production runs.
 BENCH ?= MainJob
+# The length of each run of the soak test, and the number of runs.
+SOAK ?= 10m
+RUNS ?= 3
 
 .PHONY: help
 help: ## list the targets
@@ -54,6 +57,10 @@ test-race: redis ## the race detector on the concurrent packages
 test-long: deps ## the long runs: more simulator seeds, more crashes, two minutes of each fuzz test
 	KORVET_TEST_LONG=1 go test -timeout 180m -p 2 ./...
 	scripts/fuzz.sh 2m
+
+.PHONY: soak
+soak: deps ## seeded faults over Sentinel and Redis Cluster side by side, RUNS (3) times for SOAK (10m)
+	for _ in $$(seq $(RUNS)); do KORVET_TEST_SOAK=$(SOAK) go test ./test/faults -run '^TestSoak$$' -v -count 1 -timeout 0 $(ARGS); done
 
 .PHONY: test-redis
 test-redis: deps ## the storage tests on each supported Redis and Valkey

@@ -32,6 +32,10 @@ type Profile struct {
 	Replicas int // of each primary; default 2 with Sentinel and 1 in a Cluster, or NoReplicas
 	// RedisProxy, if set, returns a loopback address that forwards to a Redis server, to inject network faults.
 	RedisProxy func(address string) string
+	// S3Proxy does the same for the S3 server.
+	S3Proxy func(address string) string
+	// BrokerArgs, if set, returns further arguments for one broker.
+	BrokerArgs func(id int) []string
 }
 
 // Production is a running cluster on the production profile. It ends with the test.
@@ -44,20 +48,25 @@ type Production struct {
 	// Settings are the --korvet.* flags that name Redis and the tier, for commands such as `korvet tables`.
 	Settings []string
 
-	t    testing.TB
-	args []string
+	t          testing.TB
+	args       []string
+	brokerArgs func(id int) []string
 }
 
 // StartProduction starts a cluster and returns when every broker is ready.
 func StartProduction(t testing.TB, profile Profile) *Production {
 	t.Helper()
-	p := &Production{t: t}
+	p := &Production{t: t, brokerArgs: profile.BrokerArgs}
 	p.startRedis(profile)
 	if profile.FileTier {
 		p.Settings = append(p.Settings, "--korvet.storage.remote.path=file://"+t.TempDir())
 	} else {
 		p.S3 = storetest.Start(t)
-		p.Settings = append(p.Settings, S3Settings(p.S3, "http://"+delayed(t, strings.TrimPrefix(p.S3.Endpoint, "http://"), S3Delay))...)
+		address := strings.TrimPrefix(p.S3.Endpoint, "http://")
+		if profile.S3Proxy != nil {
+			address = profile.S3Proxy(address)
+		}
+		p.Settings = append(p.Settings, S3Settings(p.S3, "http://"+delayed(t, address, S3Delay))...)
 	}
 	p.args = append(append(p.args, p.Settings...), profile.Args...)
 	for range max(1, profile.Brokers) {
@@ -70,6 +79,9 @@ func StartProduction(t testing.TB, profile Profile) *Production {
 func (p *Production) AddBroker() *Broker {
 	p.t.Helper()
 	args := append([]string{"--korvet.broker.id=" + strconv.Itoa(len(p.Brokers))}, p.args...)
+	if p.brokerArgs != nil {
+		args = append(args, p.brokerArgs(len(p.Brokers))...)
+	}
 	b := Start(p.t, Options{Own: true, Redis: p.Redis, Args: args})
 	p.Brokers = append(p.Brokers, b)
 	return b

@@ -11,7 +11,7 @@ import (
 func good() Run {
 	digest := func(id ID) uint64 { return uint64(id.Producer)*1000 + uint64(id.Seq) }
 	sent := func(producer int32, partition int32, seq int64, o Outcome, offset int64) Sent {
-		return Sent{partition, seq, digest(ID{producer, seq}), o, offset}
+		return Sent{partition, seq, "", digest(ID{producer, seq}), o, offset}
 	}
 	log := func(ids ...ID) []Entry {
 		var es []Entry

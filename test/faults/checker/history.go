@@ -24,6 +24,7 @@ const (
 type Sent struct {
 	Partition int32
 	Seq       int64
+	Key       string // only on a compacted topic
 	Digest    uint64 // over everything a consumer gets to see of it: key, value, headers, timestamp
 	Outcome   Outcome
 	Offset    int64 // as acknowledged; only with Acked

@@ -139,7 +139,7 @@ func (c *Commands) serve(client net.Conn) {
 		return
 	}
 	defer upstream.Close()
-	l := &link{client, upstream}
+	l := &link{client: client, upstream: upstream}
 	c.mu.Lock()
 	if c.dead {
 		l.hangUp()

@@ -34,10 +34,14 @@ type Proxy struct {
 	armed    int // the largest number of bytes between two cuts; 0 while disarmed
 	left     int // bytes that still pass in dir before the next cut, over all connections
 	dir      direction
+	held     *hold // nil: both directions flow
 }
 
 // link is a client's connection and its counterpart.
-type link struct{ client, upstream net.Conn }
+type link struct {
+	client, upstream net.Conn
+	greeting         []byte // the first bytes from the client; guarded by Proxy.mu
+}
 
 // Start listens on a free loopback port and forwards to upstream, host:port.
 func Start(upstream string, seed uint64) (*Proxy, error) {
@@ -96,6 +100,7 @@ func (p *Proxy) Close() {
 	p.mu.Unlock()
 	_ = p.listener.Close() // it may be closed already
 	p.CutAll()
+	p.Release()
 	p.wg.Wait()
 }
 
@@ -124,7 +129,7 @@ func (p *Proxy) serve(c net.Conn) {
 		_ = c.Close() // refused upstream shows as a connection that ends at once
 		return
 	}
-	l := &link{c, u}
+	l := &link{client: c, upstream: u}
 	if !p.add(l) {
 		l.close(false)
 		return
@@ -155,6 +160,7 @@ func (p *Proxy) pump(l *link, dst, src net.Conn, dir direction) {
 	buf := make([]byte, 32<<10)
 	for {
 		n, err := src.Read(buf)
+		p.awaitRelease(l, dir, buf[:n])
 		pass, cut, hard := p.take(dir, n)
 		if _, werr := dst.Write(buf[:pass]); werr != nil {
 			err = werr

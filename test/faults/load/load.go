@@ -7,10 +7,11 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/korvet-io/korvet/test/faults/checker"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/test/faults/checker"
 )
 
 // Config describes a load.
@@ -26,6 +27,8 @@ type Config struct {
 	Acks        kgo.Acks
 	Seed        uint64
 	Timeout     time.Duration // of a produce request; 0 means 10 s
+	Interval    time.Duration // see ProducerConfig
+	Keys        int           // see ProducerConfig
 }
 
 // Load is producers and consumers at work on one topic.
@@ -55,7 +58,7 @@ func Start(ctx context.Context, cfg Config) (*Load, error) {
 	for i := range cfg.Idempotent + cfg.Plain {
 		p, err := StartProducer(ProducerConfig{
 			Brokers: cfg.Brokers, Topic: cfg.Topic, Partitions: cfg.Partitions, ID: int32(i), Idempotent: i < cfg.Idempotent,
-			Rate: cfg.Rate, Acks: cfg.Acks, Seed: cfg.Seed, Timeout: cfg.Timeout,
+			Rate: cfg.Rate, Acks: cfg.Acks, Seed: cfg.Seed, Timeout: cfg.Timeout, Interval: cfg.Interval, Keys: cfg.Keys,
 		})
 		if err != nil {
 			l.Abort()

@@ -1,14 +1,16 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
 	"sync"
 	"time"
 
-	"github.com/korvet-io/korvet/test/faults/checker"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/test/faults/checker"
 )
 
 // ProducerConfig describes one producer.
@@ -22,6 +24,8 @@ type ProducerConfig struct {
 	Acks       kgo.Acks
 	Seed       uint64
 	Timeout    time.Duration // of a produce request
+	Interval   time.Duration // between bursts of records; 0 means 5 ms
+	Keys       int           // if not 0, every record has a value and one of so many keys
 }
 
 // plainPatience is how long a plain record is tried again before its outcome counts as unknown.
@@ -84,7 +88,7 @@ func codec(id int32) kgo.CompressionCodec {
 func (p *Producer) run() {
 	defer close(p.done)
 	rnd := rand.New(rand.NewPCG(p.cfg.Seed, uint64(p.cfg.ID)))
-	const tick = 5 * time.Millisecond
+	tick := cmp.Or(p.cfg.Interval, 5*time.Millisecond)
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
 	due := 0.0
@@ -109,8 +113,16 @@ func (p *Producer) run() {
 func (p *Producer) send(seq int64, rnd *rand.Rand) {
 	r := newRecord(checker.ID{Producer: p.cfg.ID, Seq: seq}, time.Now(), rnd)
 	r.Topic, r.Partition = p.cfg.Topic, int32(rnd.IntN(p.cfg.Partitions))
+	key := ""
+	if p.cfg.Keys > 0 {
+		if r.Value == nil {
+			r.Value = r.Key
+		}
+		key = fmt.Sprint("key-", rnd.IntN(p.cfg.Keys))
+		r.Key = []byte(key)
+	}
 	p.mu.Lock()
-	p.history = append(p.history, checker.Sent{Partition: r.Partition, Seq: seq, Digest: digest(r)})
+	p.history = append(p.history, checker.Sent{Partition: r.Partition, Seq: seq, Key: key, Digest: digest(r)})
 	p.mu.Unlock()
 	p.client.Produce(context.Background(), r, func(r *kgo.Record, err error) {
 		p.heard(seq, r.Offset, err)

@@ -1,14 +1,16 @@
 package members
 
 import (
+	"cmp"
 	"context"
 	"time"
 
-	"github.com/korvet-io/korvet/test/faults/checker"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/test/faults/checker"
 )
 
 // far is beyond all offsets that members commit, so that it is seen where one of these was accepted.
@@ -41,7 +43,7 @@ func (g *Group) haunt(ctx context.Context) {
 		g.mu.Unlock()
 		select {
 		case <-ctx.Done():
-		case <-time.After(poll):
+		case <-time.After(cmp.Or(g.cfg.Interval, poll)):
 		}
 	}
 }

@@ -3,18 +3,21 @@
 package members
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/korvet-io/korvet/test/faults/checker"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/test/faults/checker"
 )
 
 const (
@@ -29,8 +32,9 @@ type Config struct {
 	Topic      string
 	Partitions int
 	Group      string
-	Consumer   bool      // of the consumer protocol (KIP-848), else classic
-	Log        io.Writer // where clients say what they do; nil: nowhere. Safe for concurrent use
+	Consumer   bool          // of the consumer protocol (KIP-848), else classic
+	Log        io.Writer     // where clients say what they do; nil: nowhere. Safe for concurrent use
+	Interval   time.Duration // between offset fetches, and between stale commits; 0 means 10 ms
 }
 
 // Group is two members at work, a ghost that commits as nobody may any more, and somebody who looks at the commits.
@@ -86,8 +90,12 @@ func Start(ctx context.Context, cfg Config) (*Group, error) {
 // which is no fault of the broker's: where no broker can be dialled for some milliseconds, and where one is killed before
 // it answered a connection's first request, which clients take for a missing login.
 func patient(brokers []string) []kgo.Opt {
+	dialer := dial
+	if len(brokers) > 1 { // a failed dial makes the client look for the new coordinator
+		dialer = new(net.Dialer).DialContext
+	}
 	return []kgo.Opt{
-		kgo.SeedBrokers(brokers...), kgo.Dialer(dial), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(retryWait),
+		kgo.SeedBrokers(brokers...), kgo.Dialer(dialer), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(retryWait),
 		kgo.RetryBackoffFn(func(int) time.Duration { return retryWait }),
 	}
 }
@@ -169,6 +177,23 @@ func (g *Group) AwaitCommits(ctx context.Context, n int64) error {
 	return nil
 }
 
+// Watch returns a function that lists the partitions for which no commit sent after this call has been acknowledged.
+func (g *Group) Watch() func() []string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	since, first := g.tick(), len(g.run.Commits)
+	return func() (stalled []string) {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		for p := range int32(g.cfg.Partitions) {
+			if !slices.ContainsFunc(g.run.Commits[first:], func(c checker.Commit) bool { return c.Partition == p && c.Sent > since && c.Outcome == checker.Acked }) {
+				stalled = append(stalled, fmt.Sprintf("group %s on %s/%d", g.cfg.Group, g.cfg.Topic, p))
+			}
+		}
+		return stalled
+	}
+}
+
 // Quietly does something while members commit nothing; a commit on its way is given up. So what is looked at meanwhile is
 // exactly what was acknowledged before, or was given up.
 func (g *Group) Quietly(do func()) {
@@ -204,7 +229,7 @@ func (g *Group) look(ctx context.Context) {
 		_ = g.Look(ctx) // while things are broken there is nothing to see
 		select {
 		case <-ctx.Done():
-		case <-time.After(poll):
+		case <-time.After(cmp.Or(g.cfg.Interval, poll)):
 		}
 	}
 }

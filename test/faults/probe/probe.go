@@ -42,7 +42,7 @@ func (b Broker) CreateTopic(topic string, partitions int, settings map[string]st
 
 // Produce sends one record in a plain batch to partition 0 and returns the offset it was acknowledged at.
 func (b Broker) Produce(topic, value string, acks int16) (int64, error) {
-	return b.produce(topic, acks, batch(value, -1, -1, -1))
+	return b.produce(topic, acks, Batch(value, -1, -1, -1))
 }
 
 // Sequence is an idempotent producer's place: its id, epoch and the sequence number of the next record.
@@ -66,7 +66,7 @@ func (b Broker) NewSequence() (Sequence, error) {
 
 // ProduceSequenced sends one record of an idempotent producer to partition 0, with acks=all.
 func (b Broker) ProduceSequenced(topic, value string, s Sequence) (int64, error) {
-	return b.produce(topic, -1, batch(value, s.ID, s.Epoch, s.Next))
+	return b.produce(topic, -1, Batch(value, s.ID, s.Epoch, s.Next))
 }
 
 func (b Broker) produce(topic string, acks int16, records []byte) (int64, error) {
@@ -143,8 +143,8 @@ func (b Broker) EndOfEpoch(topic string, epoch int32) (int32, int64, error) {
 	return got.LeaderEpoch, got.EndOffset, kerr.ErrorForCode(got.ErrorCode)
 }
 
-// batch encodes a record batch of one record.
-func batch(value string, producer int64, epoch int16, sequence int32) []byte {
+// Batch encodes a record batch of one record.
+func Batch(value string, producer int64, epoch int16, sequence int32) []byte {
 	now := time.Now().UnixMilli()
 	r := kmsg.Record{Value: []byte(value)}
 	r.Length = int32(len(r.AppendTo(nil))) - 1 // less the one byte of this very length, 0

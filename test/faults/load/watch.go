@@ -1,0 +1,57 @@
+package load
+
+import (
+	"fmt"
+
+	"github.com/korvet-io/korvet/test/faults/checker"
+)
+
+// Watch returns a function that lists the partitions without progress since this call. A partition has made progress when
+// each producer has had a new record acknowledged there, and every consumer has read it.
+func (l *Load) Watch() func() []string {
+	sent := make([]int, len(l.producers))
+	for i, p := range l.producers {
+		p.mu.Lock()
+		sent[i] = len(p.history)
+		p.mu.Unlock()
+	}
+	return func() (stalled []string) {
+		for partition := range int32(l.cfg.Partitions) {
+			if who := l.stalled(partition, sent); who != "" {
+				stalled = append(stalled, fmt.Sprintf("%s on %s/%d", who, l.cfg.Topic, partition))
+			}
+		}
+		return stalled
+	}
+}
+
+// stalled names a client without progress in a partition, or returns "".
+func (l *Load) stalled(partition int32, sent []int) string {
+	for i, p := range l.producers {
+		offset, ok := p.firstAcked(partition, sent[i])
+		if !ok {
+			return fmt.Sprint("producer-", i)
+		}
+		for _, c := range l.consumers {
+			c.mu.Lock()
+			position := c.positions()[partition]
+			c.mu.Unlock()
+			if position <= offset {
+				return c.name
+			}
+		}
+	}
+	return ""
+}
+
+// firstAcked returns the offset of a partition's first acknowledged record from a sequence number on.
+func (p *Producer) firstAcked(partition int32, from int) (offset int64, ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, s := range p.history[from:] {
+		if s.Partition == partition && s.Outcome == checker.Acked {
+			return s.Offset, true
+		}
+	}
+	return 0, false
+}

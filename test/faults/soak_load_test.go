@@ -1,0 +1,129 @@
+package faults
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/test/faults/bank"
+	"github.com/korvet-io/korvet/test/faults/checker"
+	"github.com/korvet-io/korvet/test/faults/load"
+	"github.com/korvet-io/korvet/test/faults/members"
+	"github.com/korvet-io/korvet/test/faults/probe"
+)
+
+const (
+	soakPartitions    = 3
+	accountPartitions = 2
+	soakInterval      = 700 * time.Millisecond // between a client's writes
+)
+
+// accountTopics hold the accounts. Each is named after its layout.
+var accountTopics = []string{"accounts-record", "accounts-batch", "accounts-shared"}
+
+// soakTopic is a topic with idempotent producers. It is either compacted or tiered.
+type soakTopic struct {
+	name      string
+	compacted bool
+	load      *load.Load
+	run       checker.Run
+	replays   []checker.View
+}
+
+// soakBank is the transactional workload.
+type soakBank struct {
+	*bank.Bank
+	cfg  bank.Config
+	live *bank.Reader
+}
+
+// tieredSettings move records to the table and out of Redis within seconds.
+func tieredSettings(layout string) map[string]string {
+	return map[string]string{
+		"storage.layout": layout, "remote.storage.enable": "true", "remote.storage.iceberg.target.lag.ms": "15000", "local.retention.ms": "5000",
+	}
+}
+
+func (s *soak) createTopic(name string, partitions int, settings map[string]string) {
+	settings["min.insync.replicas"] = "3"
+	s.must(probe.Broker(s.Brokers[0].Addr).CreateTopic(name, partitions, settings))
+}
+
+func (s *soak) startTopics() {
+	for i, name := range []string{"record", "batch", "shared", "compacted"} {
+		topic := &soakTopic{name: name, compacted: name == "compacted"}
+		cfg := load.Config{
+			Brokers: s.Seeds(), Topic: name, Partitions: soakPartitions, Idempotent: 2, Consumers: 1,
+			Rate: 12, Interval: soakInterval + time.Duration(i)*37*time.Millisecond, Acks: kgo.AllISRAcks(), Seed: s.rnd.Uint64(),
+		}
+		settings := tieredSettings(name)
+		if topic.compacted {
+			cfg.Keys, settings = 100, map[string]string{"cleanup.policy": "compact", "max.compaction.lag.ms": "5000"}
+		}
+		s.createTopic(name, soakPartitions, settings)
+		var err error
+		topic.load, err = load.Start(s.t.Context(), cfg)
+		s.must(err)
+		s.t.Cleanup(topic.load.Abort)
+		s.topics, s.watches = append(s.topics, topic), append(s.watches, topic.load.Watch)
+	}
+}
+
+func (s *soak) startGroups() {
+	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
+	defer cancel()
+	configs := []members.Config{{Group: "classic", Topic: "record"}, {Group: "consumer", Topic: "shared", Consumer: true}}
+	s.groups = make([]*members.Group, len(configs))
+	errs := make([]error, len(configs))
+	var joining sync.WaitGroup
+	for i, cfg := range configs {
+		log := &clientLog{}
+		s.keepLog("clients-"+cfg.Group, log.String)
+		cfg.Brokers, cfg.Partitions, cfg.Interval, cfg.Log = s.Seeds(), soakPartitions, soakInterval/2, log
+		joining.Go(func() {
+			if s.groups[i], errs[i] = members.Start(ctx, cfg); errs[i] == nil {
+				s.t.Cleanup(s.groups[i].Abort)
+				s.keepLog("group-"+cfg.Group, func() string { return history(s.groups[i].Run()) })
+			}
+		})
+	}
+	joining.Wait()
+	s.must(errors.Join(errs...))
+	for _, g := range s.groups {
+		s.watches = append(s.watches, g.Watch)
+	}
+}
+
+func (s *soak) startBank() *soakBank {
+	for _, name := range accountTopics {
+		s.createTopic(name, accountPartitions, tieredSettings(strings.TrimPrefix(name, "accounts-")))
+	}
+	cfg := bank.Config{Brokers: s.Seeds(), Topics: accountTopics, Partitions: accountPartitions, Interval: soakInterval / 2, Seed: s.rnd.Uint64()}
+	live, err := bank.StartReader(s.t.Context(), cfg, kgo.ReadCommitted())
+	s.must(err)
+	b := &soakBank{bank.Start(cfg), cfg, live}
+	s.t.Cleanup(b.Abort)
+	s.watches = append(s.watches, func() func() []string { return b.Watch(live) })
+	return b
+}
+
+// replay reads a topic from its start, through all tiers, until stop is called.
+func (s *soak) replay(topic *soakTopic) (stop func()) {
+	consumer, err := load.StartConsumer(fmt.Sprint("replay-", s.faults), s.Seeds(), topic.name, soakPartitions)
+	s.must(err)
+	return func() {
+		if err := consumer.AwaitEnds(s.t.Context(), nil); err != nil {
+			s.t.Errorf("topic %s: %v", topic.name, err)
+		}
+		views, _ := consumer.Stop()
+		for _, v := range views {
+			v.Complete = false
+			topic.replays = append(topic.replays, v)
+		}
+	}
+}

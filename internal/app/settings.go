@@ -79,6 +79,7 @@ func (b *Broker) partitionSettings(owner string) partition.Settings {
 	s.ReadAhead = c.ReadAheadAnswers
 	s.ReadAheadKept = c.ReadAheadKept
 	s.RedisReplicas = b.cfg.Messages.Replicas
+	s.TxnReplicas = b.cfg.Messages.RequiredReplicas()
 	s.ProducerExpiry = c.ProducerIDExpiration
 	s.RemoteEndWait = b.cfg.Storage.Remote.EndWait
 	s.RemoteMaxWait, s.RemoteSearch = b.cfg.Storage.Remote.FetchMaxWait, b.cfg.Storage.Remote.ListTimeout

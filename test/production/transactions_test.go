@@ -48,7 +48,7 @@ func (l *ledger) connect(layout string, options ...kgo.Opt) {
 			return err == nil && len(resp.Brokers) == len(l.Brokers)
 		})
 	}
-	l.must(l.admin.CreateTopic(l.ctx, fleetPartitions, 1, map[string]*string{"min.insync.replicas": new("2"), "storage.layout": &layout}, "t"))
+	l.must(l.admin.CreateTopic(l.ctx, fleetPartitions, 1, map[string]*string{"storage.layout": &layout}, "t"))
 }
 
 func (l *ledger) await(what string, condition func() bool) {

@@ -159,7 +159,7 @@ func (p *produceCall) start(part *producePartition, refusal error) {
 		p.call.req.Park()
 	}
 	opt := part.view.appendOptions()
-	opt.AllReplicas, opt.TimeoutMs = p.acks == -1, int64(max(p.timeoutMs, 0))
+	opt.AllReplicas, opt.TimeoutMs = p.acks == -1 || b.Transactional, int64(max(p.timeoutMs, 0))
 	opt.TxnSerial, opt.TxnErr, opt.TxnNewEpoch = part.txnSerial, part.txnErr, p.call.version() >= addingProduce
 	p.api.logs.Append(part.view.ref(part.index), b, opt, part.finish)
 }

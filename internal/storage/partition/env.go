@@ -64,6 +64,7 @@ type Settings struct {
 	RequestTimeout  time.Duration // a request to Redis without an answer for this long loses its connection
 	TailCacheBytes  int64         // for all partitions together
 	RedisReplicas   int           // how many replicas Redis is run with
+	TxnReplicas     int           // the fewest replicas that a partition with transactions waits for
 	WaitAOF         bool          // the Replicator also confirms the AOF, so it is asked even if no replica is required
 	ProducerExpiry  time.Duration // an idempotent producer idle for longer is forgotten
 	MaxProducers    int           // idempotent producers remembered per partition

@@ -51,7 +51,7 @@ func newPartition(ref Ref, e *env) *Partition {
 		producers: newProducerState(e.MaxProducers),
 		cache:     readCache{env: e},
 	}
-	p.replication = replication{configured: e.RedisReplicas, aof: e.WaitAOF, minInSync: e.minReplicas(ref), producers: &p.producers}
+	p.replication = replication{configured: e.RedisReplicas, txnReplicas: e.TxnReplicas, aof: e.WaitAOF, minInSync: e.minReplicas(ref), producers: &p.producers}
 	p.queue = appendQueue{appender: redisstream.NewAppender(s.keys), producers: &p.producers}
 	p.reader = logReader{scope: s, source: p, cache: &p.cache, schedule: func() { e.schedule(p) }}
 	return p

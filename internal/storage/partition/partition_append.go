@@ -76,7 +76,7 @@ func (p *Partition) buildGroup(now time.Duration, fx *effects) (g *appendGroup, 
 
 // admit adds a batch to the group, or answers it.
 func (p *Partition) admit(g *appendGroup, w *pending, v verdict, fx *effects) {
-	err := cmp.Or(w.failure(), p.replication.admit(w.opt, p.env.replicas, p.leader.term.identity), w.checkDictionary(p.leader.term.identity))
+	err := cmp.Or(w.failure(), p.replication.admit(w, p.env.replicas, p.leader.term.identity), w.checkDictionary(p.leader.term.identity))
 	switch {
 	case err != nil:
 		p.queue.fail(w, err, fx)

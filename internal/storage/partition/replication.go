@@ -15,13 +15,15 @@ const confirmRetry = 200 * time.Millisecond
 // replication delays acknowledgements for acks=all until the high watermark has passed their batch. It is guarded by
 // Partition.mu.
 type replication struct {
-	configured int  // replicas that Redis is run with
-	minInSync  int  // the topic's min.insync.replicas, as of the last batch
-	aof        bool // records must also be in the AOF
-	confirming bool
-	retryAt    time.Duration
-	waiting    []delayedAck
-	producers  *producerState // learns of every failed batch
+	configured  int  // replicas that Redis is run with
+	minInSync   int  // the topic's min.insync.replicas, as of the last batch
+	aof         bool // records must also be in the AOF
+	txnReplicas int  // the minimum once the partition has had a transaction
+	txnAdmitted bool // it has had one, which may not be in the log yet
+	confirming  bool
+	retryAt     time.Duration
+	waiting     []delayedAck
+	producers   *producerState // learns of every failed batch
 }
 
 // delayedAck is a batch that is in the log but not yet on the replicas.
@@ -33,7 +35,19 @@ type delayedAck struct {
 func (a delayedAck) end() int64 { return a.appended.BaseOffset + int64(a.batch.Count) }
 
 // required returns how many replicas, not counting the primary, must have a record before consumers see it.
-func (r *replication) required() int { return max(0, min(r.minInSync-1, r.configured)) }
+func (r *replication) required() int {
+	return r.requiredFor(r.txnAdmitted || r.producers.transactional)
+}
+
+// requiredFor applies the minimum of transactions, which would tear if a failover lost a batch or marker. It holds for the
+// partition's plain batches too, since they share the high watermark.
+func (r *replication) requiredFor(transactional bool) int {
+	n := r.minInSync - 1
+	if transactional {
+		n = max(n, r.txnReplicas)
+	}
+	return max(0, min(n, r.configured))
+}
 
 // awaited reports whether records need a confirmation before consumers see them.
 func (r *replication) awaited() bool { return r.aof || r.required() > 0 }
@@ -44,11 +58,13 @@ func (r *replication) hasWaiters() bool { return len(r.waiting) > 0 }
 func (r *replication) due(now time.Duration) bool { return !r.confirming && now >= r.retryAt }
 
 // admit adopts a batch's min.insync.replicas, and refuses the batch if too few replicas are connected.
-func (r *replication) admit(opt AppendOptions, replicas Replicator, server redisstream.Identity) error {
-	r.minInSync = opt.MinReplicas
-	if n := r.required(); n > 0 && opt.AllReplicas && !replicas.Connected(server, n) {
+func (r *replication) admit(w *pending, replicas Replicator, server redisstream.Identity) error {
+	r.minInSync = w.opt.MinReplicas
+	transactional := w.marker != nil || w.batch.Transactional
+	if n := max(r.required(), r.requiredFor(transactional)); n > 0 && w.opt.AllReplicas && !replicas.Connected(server, n) {
 		return fmt.Errorf("%w: fewer than %d are connected", ErrNotEnoughReplicas, n)
 	}
+	r.txnAdmitted = r.txnAdmitted || transactional
 	return nil
 }
 

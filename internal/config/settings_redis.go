@@ -43,7 +43,7 @@ func redisTopologySettings(of func(*Config) *Redis) []setting {
 		{name: "sentinel.password", field: func(c *Config) any { return &of(c).Sentinel.Password }, secret: true,
 			doc: "Password on the Sentinels."},
 		{name: "min-replicas", def: "-1", field: func(c *Config) any { return &of(c).MinReplicas }, check: between(-1, 100),
-			doc: "Fewest replicas that must confirm a change of topics, groups, offsets, users or ACLs. -1 means half of `replicas`, rounded up."},
+			doc: "Fewest replicas that must confirm each step of a transaction, or a change of topics, groups, offsets, users or ACLs. -1 means half of `replicas`, rounded up."},
 		{name: "wait-aof", def: "false", field: func(c *Config) any { return &of(c).WaitAOF },
 			doc: "Acknowledges `acks=all` and metadata changes only when they are [synced to the AOF](../guides/durability.md#waiting-for-the-disk). It requires Redis 7.2."},
 		{name: "tls", def: "false", field: func(c *Config) any { return &of(c).TLS.Enabled },

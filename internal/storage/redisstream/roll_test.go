@@ -156,10 +156,10 @@ func TestARollIsNotRefusedByAFullRedis(t *testing.T) {
 
 func TestRegistryTextsOfEarlierVersionsAreRead(t *testing.T) {
 	for text, want := range map[string]Segment{
-		"sealed 5 9 1000 1001":           {Number: 3, State: "sealed", Base: 5, Last: 9, FirstMs: 1000, LastMs: 1001, MaxTimestamp: -1, Bytes: -1},
-		"sealed 5 9 1000 1001 -1 -1":     {Number: 3, State: "sealed", Base: 5, Last: 9, FirstMs: 1000, LastMs: 1001, MaxTimestamp: -1, Bytes: -1},
-		"sealed 5 9 1000 1001 999 4096":  {Number: 3, State: "sealed", Base: 5, Last: 9, FirstMs: 1000, LastMs: 1001, MaxTimestamp: 999, Bytes: 4096},
-		"sealed 5 9 1000 1001 999 9 new": {Number: 3, State: "sealed", Base: 5, Last: 9, FirstMs: 1000, LastMs: 1001, MaxTimestamp: 999, Bytes: 9},
+		"sealed 5 9 1000 1001":             {Number: 3, State: "sealed", Base: 5, Last: 9, FirstMs: 1000, LastMs: 1001, MaxTimestamp: -1, Bytes: -1},
+		"sealed 5 9 1000 1001 -1 -1":       {Number: 3, State: "sealed", Base: 5, Last: 9, FirstMs: 1000, LastMs: 1001, MaxTimestamp: -1, Bytes: -1},
+		"sealed 5 9 1000 1001 999 4096":    {Number: 3, State: "sealed", Base: 5, Last: 9, FirstMs: 1000, LastMs: 1001, MaxTimestamp: 999, Bytes: 4096},
+		"sealed 5 9 1000 1001 999 9 0 new": {Number: 3, State: "sealed", Base: 5, Last: 9, FirstMs: 1000, LastMs: 1001, MaxTimestamp: 999, Bytes: 9},
 	} {
 		if got, err := ParseSegment("3", text); err != nil || got != want {
 			t.Errorf("%q: %+v, %v, want %+v", text, got, err, want)

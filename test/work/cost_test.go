@@ -173,7 +173,7 @@ func (l *ledger) measured(c command) float64 {
 		l.answer(c.args...)
 		return perWord * float64(len(c.args))
 	case "XRANGE", "XREVRANGE", "XINFO", "XLEN", "XPENDING", "GET", "HGET", "HMGET", "HGETALL", "HKEYS", "HVALS", "HLEN", "HEXISTS", "HSCAN",
-		"SISMEMBER", "SMEMBERS", "TYPE", "STRLEN":
+		"SISMEMBER", "SMEMBERS", "TYPE", "STRLEN", "ZRANGEBYSCORE":
 		elements, bytes := weigh(l.answer(c.args...))
 		if c.lua {
 			return perWord*elements + perByteLua*bytes

@@ -1,0 +1,63 @@
+package doctor
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+)
+
+const httpFix = "check korvet.http.host, korvet.http.port and korvet.http.tls, or run this check on the broker's machine"
+
+// Readiness asks the broker at the URL in Subject for its own view of its health, and compares its clock with ours.
+func (c Check) Readiness(ctx context.Context) []Finding {
+	before := time.Now()
+	resp, body, err := get(ctx, c.Subject+"/readyz")
+	if err != nil {
+		return []Finding{c.Warn("cannot check the broker's readiness and clock: "+err.Error(), httpFix)}
+	}
+	const fix = "resolve the other findings, then read the broker's log"
+	findings := []Finding{c.Pass("the broker is ready")}
+	switch _, problems, _ := strings.Cut(body, "\n"); {
+	case resp.StatusCode == http.StatusServiceUnavailable:
+		findings[0] = c.Fail("the broker is not ready: "+body, fix)
+	case resp.StatusCode != http.StatusOK:
+		return []Finding{c.Warn("/readyz returns "+resp.Status, httpFix)}
+	case problems != "":
+		findings[0] = c.Warn("the broker reports: "+problems, fix)
+	}
+	if date, err := http.ParseTime(resp.Header.Get("Date")); err == nil {
+		findings = append(findings, c.clock(date, before, time.Now()))
+	}
+	return findings
+}
+
+// RESTCatalog checks korvet's own Iceberg REST catalog at the URL in Subject.
+func (c Check) RESTCatalog(ctx context.Context) []Finding {
+	switch resp, _, err := get(ctx, c.Subject+"/v1/namespaces"); {
+	case err != nil:
+		return []Finding{c.Warn("cannot reach the catalog: "+err.Error(), httpFix)}
+	case resp.StatusCode == http.StatusUnauthorized:
+		return []Finding{c.Pass("the catalog responds and requires a login")}
+	case resp.StatusCode != http.StatusOK:
+		return []Finding{c.Fail("the catalog returns "+resp.Status, "make sure that the broker runs with the same korvet.storage.remote.* settings, and read its log")}
+	}
+	return []Finding{c.Pass("the catalog responds")}
+}
+
+// get returns a response, already closed, and the start of its body. It follows no redirects.
+func get(ctx context.Context, url string) (*http.Response, string, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, "", err
+	}
+	transport := http.Transport{TLSClientConfig: new(tlsPeer).config(), DisableKeepAlives: true}
+	resp, err := transport.RoundTrip(req)
+	if err != nil {
+		return nil, "", err
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(resp.Body, 2<<10))
+	return resp, strings.TrimSpace(string(body)), err
+}

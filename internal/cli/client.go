@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -13,7 +14,7 @@ import (
 
 // openClient connects to the first broker of a list, host:port by commas, that answers.
 func openClient(ctx context.Context, bootstrap, id string, more ...kgo.Opt) (*kgo.Client, error) {
-	client, err := kgo.NewClient(append(more, kgo.SeedBrokers(seedBrokers(bootstrap)...), kgo.ClientID(id), kgo.RequestRetries(3))...)
+	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(seedBrokers(bootstrap)...), kgo.ClientID(id), kgo.RequestRetries(3)}, more...)...)
 	if err != nil {
 		return nil, usageError{fmt.Errorf("--bootstrap-server %s: %w", bootstrap, err)}
 	}
@@ -29,11 +30,13 @@ func connectError(bootstrap string, err error) error {
 	case errors.Is(err, kerr.SaslAuthenticationFailed), errors.Is(err, kerr.UnsupportedSaslMechanism):
 		return fmt.Errorf("log in to %s: %w", bootstrap, err)
 	case errors.Is(err, kerr.IllegalSaslState):
-		return fmt.Errorf("the listener on %s does not use SASL: %w", bootstrap, err)
+		return fmt.Errorf("the listener on %s does not use SASL, so connect without a login: %w", bootstrap, err)
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return fmt.Errorf("cannot verify the certificate of %s (check the host name and --tls-ca-file): %w", bootstrap, err)
 	case errors.Is(err, io.EOF):
-		return fmt.Errorf("no broker answers on %s (check --command-config and the --tls and --sasl flags): %w", bootstrap, err)
+		return fmt.Errorf("no broker answers on %s: %w", bootstrap, err)
 	}
-	return fmt.Errorf("no broker answers on %s: %w", bootstrap, err)
+	return unreachableError{fmt.Errorf("no broker answers on %s: %w", bootstrap, err)}
 }
 
 // seedBrokers splits a list of brokers. Like Kafka's tools it ignores spaces and listener names (PLAINTEXT://host:port).

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -15,8 +16,8 @@ func newConfig(e *env) *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use:         "config",
-		Short:       "Print the effective settings and where each was set, secrets masked",
-		Long:        "Print the effective settings and where each was set, secrets masked." + settingsHelp,
+		Short:       "Print the effective settings and their sources, with secrets masked",
+		Long:        "Print the effective settings and their sources, with secrets masked." + settingsHelp,
 		Args:        noArgs,
 		Annotations: settingsAnnotation,
 		RunE: func(*cobra.Command, []string) error {
@@ -31,7 +32,7 @@ func newConfig(e *env) *cobra.Command {
 			return w.Flush()
 		},
 	}
-	cmd.Flags().StringVar(&file, "config", "", "`file` of settings (YAML); else "+config.DefaultFile+" if there is one")
+	cmd.Flags().StringVar(&file, "config", "", "YAML settings `file` (default "+config.DefaultFile+", if it exists)")
 	return cmd
 }
 
@@ -47,6 +48,10 @@ func (e *env) loadConfig(file string, flags []string) (*config.Config, *config.V
 // noArgs refuses arguments that are no flags.
 func noArgs(cmd *cobra.Command, args []string) error {
 	if err := cobra.NoArgs(cmd, args); err != nil {
+		cmd.SuggestionsMinimumDistance = 2
+		if similar := cmd.SuggestionsFor(args[0]); len(similar) > 0 {
+			err = fmt.Errorf("%w; did you mean %s?", err, strings.Join(similar, " or "))
+		}
 		return usageError{err}
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/cli/clientconfig"
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/secretfile"
 )
 
@@ -38,8 +39,17 @@ var securityFlags = [...]struct {
 }
 
 func (f *connectionFlags) define(flags *pflag.FlagSet) {
-	flags.StringVar(&f.bootstrap, "bootstrap-server", "localhost:9092", "brokers to connect to, `host:port` by commas")
+	flags.StringVarP(&f.bootstrap, "bootstrap-server", "b", "localhost:9092", "comma-separated `host:port` list of brokers; overrides $"+config.BootstrapVariable)
 	f.defineSecurity(flags, "", "")
+}
+
+// useBootstrapVariable makes the environment's address the default of a command's --bootstrap-server.
+func (e *env) useBootstrapVariable(flags *pflag.FlagSet) error {
+	flag, address := flags.Lookup("bootstrap-server"), variable(e.vars, config.BootstrapVariable)
+	if flag == nil || flag.Changed || address == "" {
+		return nil
+	}
+	return flag.Value.Set(address)
 }
 
 // defineSecurity adds the TLS and SASL flags, with a prefix for their names and one for their descriptions.

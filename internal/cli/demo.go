@@ -40,28 +40,27 @@ func newDemo(e *env) *cobra.Command {
 	var f demoFlags
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Start a Redis and a broker and stream made-up shop events through them, with a live view",
-		Long: `Start a Redis and a broker, both on this machine's loopback address, and stream made-up shop events through the
-topic "events", where a group of two consumers reads them, with a live view of how they come and go: Redis keeps them in
-segments of a few seconds, their values compressed with a dictionary, which are copied to an Iceberg table in the data
-directory and leave Redis soon after: consumers read one log over both, and DuckDB and others query the table. Not on a
-terminal, and with --verbose, it prints one line a second. Ctrl-C stops everything; the data stays and the next run goes on
-from there. With --redis-uri there is no table, for other brokers on that Redis would not know where it is, and records go
-after a minute. With --layout shared, batches go to L0 objects in the data directory and Redis holds only references;
+		Short: "Run Redis, a broker and sample traffic, with a live view",
+		Long: `Start Redis and a broker on loopback, produce sample shop events to the topic "events", and read them with two consumers.
+A live view shows segments being compressed, copied to an Iceberg table and dropped from Redis. Without a terminal, or
+with --verbose, it prints one line per second. Ctrl-C stops everything, and the next run resumes with the same data.
+
+With --redis-uri there is no table, and records expire after a minute.
+With --layout shared, batches go to L0 objects in the data directory and Redis holds only references;
 the view shows them being reconciled into the table and collected.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), e) },
 	}
 	flags := cmd.Flags()
-	flags.Int64Var(&f.records, "records", 0, "stop after so many records; 0: go on until stopped")
-	flags.Float64Var(&f.rate, "rate", 50, "records a second; 0: as fast as possible")
-	flags.DurationVar(&f.timeout, "timeout", 0, "stop after this time, with an error if --records were not reached; 0: never")
-	flags.IntVar(&f.kafkaPort, "kafka-port", 9092, "port for Kafka clients; 0: any free one")
-	flags.IntVar(&f.httpPort, "http-port", 8080, "port of the console, /livez, /readyz and /metrics; 0: any free one")
-	flags.StringVar(&f.redisURI, "redis-uri", "", "use this Redis instead of one of the demo's own, as broker "+demoBroker+" beside those that are there")
-	flags.StringVar(&f.dataDir, "data-dir", "", "`folder` for the data of the demo's own Redis and for the table (default: korvet/demo in the user's data directory)")
+	flags.Int64Var(&f.records, "records", 0, "stop after this many records; 0 means no limit")
+	flags.Float64Var(&f.rate, "rate", 50, "records per second; 0 means no limit")
+	flags.DurationVar(&f.timeout, "timeout", 0, "stop after this time, with an error if --records was not reached; 0 means no limit")
+	flags.IntVar(&f.kafkaPort, "kafka-port", 9092, "port for Kafka clients; 0 picks a free one")
+	flags.IntVar(&f.httpPort, "http-port", 8080, "port of the console, /livez, /readyz and /metrics; 0 picks a free one")
+	flags.StringVar(&f.redisURI, "redis-uri", "", "use this Redis instead of starting one, and join its cluster as broker "+demoBroker)
+	flags.StringVar(&f.dataDir, "data-dir", "", "`directory` for Redis's data and the table (default: korvet/demo in the user's data directory)")
 	flags.StringVar(&f.layout, "layout", "record", "storage layout of new records: record, batch or shared")
-	flags.BoolVar(&f.verbose, "verbose", false, "print the broker's log, and no live view")
+	flags.BoolVar(&f.verbose, "verbose", false, "print the broker's log instead of the live view")
 	return cmd
 }
 
@@ -233,7 +232,7 @@ func (f *demoFlags) summary(out io.Writer, acked int64) {
 // outcome is an error when the time was over before the records were.
 func (f *demoFlags) outcome(ctx context.Context, acked int64) error {
 	if acked < f.records && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return fmt.Errorf("--timeout %v is over after %d of %d records", f.timeout, acked, f.records)
+		return fmt.Errorf("--timeout %v expired after %d of %d records", f.timeout, acked, f.records)
 	}
 	return nil
 }

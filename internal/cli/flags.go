@@ -91,7 +91,7 @@ func parseTopicConfigs(flags []string) (map[string]*string, error) {
 	for _, flag := range flags {
 		name, value, ok := strings.Cut(flag, "=")
 		if name = strings.TrimSpace(name); !ok || name == "" {
-			return nil, fmt.Errorf("--config %s: want name=value", flag)
+			return nil, fmt.Errorf("--config %s: write it as name=value", flag)
 		}
 		value = toKafkaValue(name, value)
 		configs[name] = &value

@@ -16,6 +16,7 @@ import (
 type groupsFlags struct {
 	connectionFlags
 	list, describe, resetOffsets, delete, deleteOffsets bool
+	create                                              bool // with resetOffsets: the groups must be new
 	groups                                              []string
 	allGroups                                           bool
 	topics                                              []string
@@ -42,12 +43,12 @@ var resetWays = []string{"to-earliest", "to-latest", "to-current", "to-offset", 
 func newGroups(e *env) *cobra.Command {
 	var f groupsFlags
 	cmd := &cobra.Command{
-		Use:   "groups --list|--describe|--reset-offsets|--delete|--delete-offsets",
-		Short: "List, describe, reset and delete consumer groups",
-		Example: `  korvet groups --list --state
-  korvet groups --describe --group billing
-  korvet groups --reset-offsets --group billing --topic orders:0,1 --to-datetime 2026-01-31T08:00:00.000+01:00 --execute
-  korvet groups --delete --group billing`,
+		Use:     "groups",
+		Aliases: []string{"group"},
+		Short:   "List, create, describe, alter and delete consumer groups",
+		Long:    "Manage consumer groups. The flag form of kafka-consumer-groups also works: korvet groups --describe --group billing.",
+		Example: `  korvet groups describe billing
+  korvet groups alter billing --topic orders --to-earliest --execute`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if err := f.takeFilters(args); err != nil {
 				return usageError{err}
@@ -64,43 +65,44 @@ func newGroups(e *env) *cobra.Command {
 	}
 	f.define(cmd)
 	f.reset.define(cmd)
+	f.addActions(cmd)
 	return cmd
 }
 
 func (f *groupsFlags) define(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	f.connectionFlags.define(flags)
-	flags.BoolVar(&f.list, "list", false, "list all groups")
-	flags.BoolVar(&f.describe, "describe", false, "describe groups: offsets and lag, --members or --state")
-	flags.BoolVar(&f.resetOffsets, "reset-offsets", false, "set the committed offsets of groups without members")
-	flags.BoolVar(&f.delete, "delete", false, "delete groups without members, with their offsets")
-	flags.BoolVar(&f.deleteOffsets, "delete-offsets", false, "delete a group's committed offsets of topics nobody in it subscribes to")
-	flags.StringArrayVar(&f.groups, "group", nil, "`name` of a group; repeated for several")
-	flags.BoolVar(&f.allGroups, "all-groups", false, "all groups")
-	flags.StringArrayVar(&f.topics, "topic", nil, "`topic[:0,1]`, all partitions or those; repeated for several")
-	flags.BoolVar(&f.allTopics, "all-topics", false, "with --reset-offsets: all partitions the group has committed")
-	flags.VarPF(&f.state, "state", "", "with --list the groups' states, or only groups in these: --state stable,empty; with --describe the group's state").NoOptDefVal = filterOn
-	flags.VarPF(&f.kind, "type", "", "with --list the groups' types, or only groups of these: --type classic,consumer").NoOptDefVal = filterOn
-	flags.BoolVar(&f.members, "members", false, "with --describe: the members")
-	flags.BoolVar(&f.offsets, "offsets", false, "with --describe: offsets and lag, as without it")
-	flags.BoolVar(&f.verbose, "verbose", false, "with --describe: epochs, and the members' partitions")
+	flags.BoolVar(&f.list, "list", false, "same as 'groups list'")
+	flags.BoolVar(&f.describe, "describe", false, "same as 'groups describe'")
+	flags.BoolVar(&f.resetOffsets, "reset-offsets", false, "same as 'groups alter'")
+	flags.BoolVar(&f.delete, "delete", false, "same as 'groups delete'")
+	flags.BoolVar(&f.deleteOffsets, "delete-offsets", false, "same as 'groups delete-offsets'")
+	flags.StringArrayVar(&f.groups, "group", nil, "group `name`; repeatable")
+	flags.BoolVar(&f.allGroups, "all-groups", false, "select every group")
+	flags.StringArrayVar(&f.topics, "topic", nil, "a topic or some of its partitions, as `topic[:0,1]`; repeatable")
+	flags.BoolVar(&f.allTopics, "all-topics", false, "reset every partition for which the group has an offset")
+	flags.VarPF(&f.state, "state", "", "show each group's state; list can also filter by it: --state stable,empty").NoOptDefVal = filterOn
+	flags.VarPF(&f.kind, "type", "", "list each group's type, or filter by it: --type classic,consumer").NoOptDefVal = filterOn
+	flags.BoolVar(&f.members, "members", false, "describe the members")
+	flags.BoolVar(&f.offsets, "offsets", false, "describe offsets and lag (the default)")
+	flags.BoolVar(&f.verbose, "verbose", false, "also describe epochs and assignments")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
-	flags.DurationVar(&f.timeout, "timeout", 15*time.Second, "how long all may take")
+	flags.DurationVar(&f.timeout, "timeout", 15*time.Second, "time limit of the command")
 }
 
 func (f *resetFlags) define(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.BoolVar(&f.toEarliest, "to-earliest", false, "reset to the log's start")
-	flags.BoolVar(&f.toLatest, "to-latest", false, "reset to the log's end")
-	flags.BoolVar(&f.toCurrent, "to-current", false, "reset to what is committed, or the log's end where nothing is")
-	flags.Int64Var(&f.toOffset, "to-offset", 0, "reset to an `offset`")
-	flags.Int64Var(&f.shiftBy, "shift-by", 0, "go `n` records forward, or back where it is negative")
-	flags.StringVar(&f.toDatetime, "to-datetime", "", "reset to the first record from a `time` on: YYYY-MM-DD[Thh:mm[:ss.sss]], UTC or with a zone as +01:00")
-	flags.StringVar(&f.byDuration, "by-duration", "", "reset to the first record of the last `duration`: 36h, 7d or PT1H")
-	flags.StringVar(&f.fromFile, "from-file", "", "reset as a CSV `file` says, a partition a line: topic,partition,offset or group,topic,partition,offset")
-	flags.BoolVar(&f.dryRun, "dry-run", false, "with --reset-offsets: only show, the default")
-	flags.BoolVar(&f.execute, "execute", false, "with --reset-offsets: do it")
-	flags.BoolVar(&f.export, "export", false, "with --reset-offsets: print CSV for --from-file")
+	flags.BoolVar(&f.toEarliest, "to-earliest", false, "move to the start of the log")
+	flags.BoolVar(&f.toLatest, "to-latest", false, "move to the end of the log")
+	flags.BoolVar(&f.toCurrent, "to-current", false, "keep the committed offset, or move to the end if there is none")
+	flags.Int64Var(&f.toOffset, "to-offset", 0, "move to this `offset`")
+	flags.Int64Var(&f.shiftBy, "shift-by", 0, "move `n` offsets forward, or back if n is negative")
+	flags.StringVar(&f.toDatetime, "to-datetime", "", "move to this `time`: YYYY-MM-DD[Thh:mm[:ss.sss]], in UTC unless a zone such as +01:00 follows")
+	flags.StringVar(&f.byDuration, "by-duration", "", "move to the first record within the last `duration`: 36h, 7d or PT1H")
+	flags.StringVar(&f.fromFile, "from-file", "", "read the new offsets from a CSV `file` of [group,]topic,partition,offset")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "only print the new offsets")
+	flags.BoolVar(&f.execute, "execute", false, "commit the new offsets; without it, a reset is a dry run")
+	flags.BoolVar(&f.export, "export", false, "print the new offsets as CSV for --from-file")
 }
 
 func (f *groupsFlags) run(ctx context.Context, job groups.ResetOptions, p groupsPrinter) error {
@@ -122,6 +124,11 @@ func (f *groupsFlags) run(ctx context.Context, job groups.ResetOptions, p groups
 			return p.list(listed.Sorted(), f.kind.on, f.state.on)
 		}
 		names = listed.Groups()
+	}
+	if f.create {
+		if err := groups.CheckNew(ctx, admin, names); err != nil {
+			return err
+		}
 	}
 	return f.apply(ctx, admin, names, job, p)
 }

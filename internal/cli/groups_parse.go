@@ -54,9 +54,9 @@ func (f *groupsFlags) takeFilters(args []string) error {
 		case f.list && f.kind.on && spelled(word, groupTypes) != "":
 			f.kind.values = append(f.kind.values, strings.Split(arg, ",")...)
 		case f.list && f.state.on:
-			return fmt.Errorf("--state %s: want some of %s", arg, strings.Join(groupStates, ", "))
+			return fmt.Errorf("--state %s: choose from %s", arg, strings.Join(groupStates, ", "))
 		case f.list && f.kind.on:
-			return fmt.Errorf("--type %s: want some of %s", arg, strings.Join(groupTypes, ", "))
+			return fmt.Errorf("--type %s: choose from %s", arg, strings.Join(groupTypes, ", "))
 		default:
 			return fmt.Errorf("unknown argument %q", arg)
 		}
@@ -70,7 +70,7 @@ func (f *groupsFlags) takeFilters(args []string) error {
 func respell(flag string, values, known []string) error {
 	for i, v := range values {
 		if values[i] = spelled(v, known); values[i] == "" {
-			return fmt.Errorf("--%s %s: want some of %s", flag, v, strings.Join(known, ", "))
+			return fmt.Errorf("--%s %s: choose from %s", flag, v, strings.Join(known, ", "))
 		}
 	}
 	return nil
@@ -98,7 +98,7 @@ func parseSelection(text string) (kafkaadmin.Selection, error) {
 	for number := range strings.SplitSeq(list, ",") {
 		p, err := units.ParseInt(number, 32)
 		if err != nil || p < 0 {
-			return kafkaadmin.Selection{}, fmt.Errorf("partition %q: want topic:0,1", number)
+			return kafkaadmin.Selection{}, fmt.Errorf("%q is not a partition number; write topic:0,1", number)
 		}
 		s.Partitions = append(s.Partitions, int32(p))
 	}

@@ -28,7 +28,7 @@ func (f *groupsFlags) validate(changed func(string) bool) (groups.ResetOptions, 
 	ways := slices.DeleteFunc(slices.Clone(resetWays), func(way string) bool { return !changed(way) })
 	if !f.resetOffsets {
 		if len(ways) > 0 || f.reset.dryRun || f.reset.execute || f.reset.export {
-			return groups.ResetOptions{}, errors.New("--to-..., --by-duration, --shift-by, --from-file, --dry-run, --execute and --export go with --reset-offsets")
+			return groups.ResetOptions{}, errors.New("--to-..., --by-duration, --shift-by, --from-file, --dry-run, --execute and --export apply only to --reset-offsets")
 		}
 		return job, nil
 	}
@@ -46,17 +46,17 @@ func (f *groupsFlags) validateAction() error {
 	}
 	switch {
 	case actions != 1:
-		return errors.New("groups needs one of --list, --describe, --reset-offsets, --delete and --delete-offsets")
+		return errors.New("groups needs exactly one action: list, create, describe, alter, delete or delete-offsets")
 	case len(f.groups) > 0 && f.allGroups:
-		return errors.New("--group and --all-groups exclude each other")
+		return errors.New("--group and --all-groups cannot be combined")
 	case f.list && (len(f.groups) > 0 || f.allGroups):
-		return errors.New("--list takes no groups; --describe does")
+		return errors.New("list takes no groups; use 'korvet groups describe GROUP'")
 	case f.deleteOffsets && (len(f.groups) != 1 || f.allGroups):
-		return errors.New("--delete-offsets needs one --group")
+		return errors.New("delete-offsets needs exactly one group")
 	case !f.list && len(f.groups) == 0 && !f.allGroups:
-		return errors.New("--group or --all-groups is missing")
+		return errors.New("name a group, or use --all-groups")
 	case slices.Contains(f.groups, "") && !f.deleteOffsets:
-		return errors.New("--group must not be empty")
+		return errors.New("a group's name must not be empty")
 	}
 	return nil
 }
@@ -71,21 +71,21 @@ func (f *groupsFlags) validateDetails() error {
 	}
 	switch {
 	case f.state.on && !f.list && !f.describe:
-		return errors.New("--state goes with --list and --describe")
+		return errors.New("--state applies only to --list and --describe")
 	case f.kind.on && !f.list:
-		return errors.New("--type goes with --list")
+		return errors.New("--type applies only to --list")
 	case len(f.state.values) > 0 && !f.list:
-		return errors.New("--state takes values with --list only")
+		return errors.New("--state takes values only when listing groups")
 	case (f.members || f.offsets || f.verbose) && !f.describe:
-		return errors.New("--members, --offsets and --verbose go with --describe")
+		return errors.New("--members, --offsets and --verbose apply only to --describe")
 	case f.describe && sections > 1:
-		return errors.New("--members, --offsets and --state exclude each other")
+		return errors.New("--members, --offsets and --state cannot be combined")
 	case (len(f.topics) > 0 || f.allTopics) && !f.resetOffsets && !f.deleteOffsets:
-		return errors.New("--topic and --all-topics go with --reset-offsets and --delete-offsets")
+		return errors.New("--topic and --all-topics apply only to --reset-offsets and --delete-offsets")
 	case len(f.topics) > 0 && f.allTopics:
-		return errors.New("--topic and --all-topics exclude each other")
+		return errors.New("--topic and --all-topics cannot be combined")
 	case f.deleteOffsets && len(f.topics) == 0:
-		return errors.New("--delete-offsets needs --topic")
+		return errors.New("delete-offsets needs --topic")
 	}
 	return nil
 }
@@ -94,13 +94,13 @@ func (f *groupsFlags) validateDetails() error {
 func (f *groupsFlags) validateReset(ways []string, job *groups.ResetOptions) error {
 	switch {
 	case len(ways) != 1:
-		return fmt.Errorf("--reset-offsets needs one of --%s", strings.Join(resetWays, ", --"))
+		return fmt.Errorf("choose the new offsets with exactly one of --%s", strings.Join(resetWays, ", --"))
 	case f.reset.dryRun && f.reset.execute:
-		return errors.New("--dry-run and --execute exclude each other")
+		return errors.New("--dry-run and --execute cannot be combined")
 	case f.reset.fromFile != "" && (len(f.topics) > 0 || f.allTopics):
-		return errors.New("--from-file names the topics itself: it goes without --topic and --all-topics")
+		return errors.New("--from-file cannot be combined with --topic or --all-topics, because the file names the topics")
 	case f.reset.fromFile == "" && len(f.topics) == 0 && !f.allTopics:
-		return errors.New("--reset-offsets needs --topic or --all-topics")
+		return errors.New("choose the partitions with --topic or --all-topics")
 	}
 	job.Strategy = groups.Strategy(ways[0])
 	var err error

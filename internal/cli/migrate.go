@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/migrate"
 )
@@ -32,7 +33,7 @@ func newMigrate(e *env) *cobra.Command {
 	var f migrateFlags
 	cmd := &cobra.Command{
 		Use:   "migrate --plan|--run|--cutover|--status|--verify",
-		Short: "Copy a topic to one with other settings or partitions, and take consumer groups along",
+		Short: "Copy a topic and its group offsets to another topic or cluster",
 		Example: `  korvet migrate --plan --topic orders --to orders-v2 --partitions 12 --config storage.compression.type=zstd
   korvet migrate --run --topic orders --to orders-v2 --partitions 12 --config storage.compression.type=zstd
   korvet migrate --status --to orders-v2
@@ -43,7 +44,9 @@ func newMigrate(e *env) *cobra.Command {
 			if err != nil {
 				return usageError{err}
 			}
-			return f.start(cmd.Context(), configs, migratePrinter{out: e.out, err: e.err, json: f.json})
+			line := e.startProgress("migration to " + f.to)
+			defer line.stop()
+			return f.start(cmd.Context(), configs, migratePrinter{out: e.out, err: e.err, json: f.json, line: line})
 		},
 	}
 	f.define(cmd)
@@ -53,22 +56,22 @@ func newMigrate(e *env) *cobra.Command {
 func (f *migrateFlags) define(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	f.connectionFlags.define(flags)
-	flags.StringVar(&f.target.bootstrap, "to-bootstrap-server", "", "brokers of the target where they are others, `host:port` by commas")
+	flags.StringVar(&f.target.bootstrap, "to-bootstrap-server", "", "comma-separated `host:port` list of the target's brokers, if it is in another cluster")
 	f.target.defineSecurity(flags, "to-", "for the target: ")
-	flags.BoolVar(&f.plan, "plan", false, "tell what --run would do, and what keeps it from it; reads the source unless --quick")
-	flags.BoolVar(&f.run, "run", false, "create the target, copy, and follow until --cutover is called elsewhere; repeated, it goes on")
+	flags.BoolVar(&f.plan, "plan", false, "show what --run would do and any problems; reads the whole source unless --quick is set")
+	flags.BoolVar(&f.run, "run", false, "create the target and keep copying until --cutover; run it again to resume")
 	flags.BoolVar(&f.cutover, "cutover", false, "copy the rest, verify, and commit the groups' offsets in the target; producers must stop")
-	flags.BoolVar(&f.status, "status", false, "tell how far a migration is")
+	flags.BoolVar(&f.status, "status", false, "show a migration's progress")
 	flags.BoolVar(&f.verify, "verify", false, "compare what was copied with the source")
-	flags.StringVar(&f.topic, "topic", "", "`name` of the topic that is copied; it stays as it is")
+	flags.StringVar(&f.topic, "topic", "", "`name` of the source topic, which is not changed")
 	flags.StringVar(&f.to, "to", "", "`name` of the topic to copy to")
-	flags.Int32Var(&f.partitions, "partitions", 0, "`number` of partitions of the target; without it that of the source")
-	flags.StringArrayVar(&f.configs, "config", nil, "a setting of the target, `name=value`; repeated for several; the others are the source's own")
+	flags.Int32Var(&f.partitions, "partitions", 0, "`number` of partitions of the target (default the source's)")
+	flags.StringArrayVar(&f.configs, "config", nil, "target setting as `name=value`, overriding the source's; repeatable")
 	flags.BoolVar(&f.appendTime, "allow-log-append-time", false, "allow a target with message.timestamp.type=LogAppendTime, which loses the timestamps")
 	flags.BoolVar(&f.quick, "quick", false, "with --plan: do not read the source")
-	flags.BoolVar(&f.stopWhenCaughtUp, "stop-when-caught-up", false, "with --run: end when everything is copied")
-	flags.DurationVar(&f.quiet, "quiet", 5*time.Second, "with --cutover: how long nothing may be written to the source")
-	flags.BoolVar(&f.skipActive, "skip-active-groups", false, "with --cutover: leave groups that have members as they are")
+	flags.BoolVar(&f.stopWhenCaughtUp, "stop-when-caught-up", false, "with --run: exit when everything is copied")
+	flags.DurationVar(&f.quiet, "quiet", 5*time.Second, "with --cutover: how long the source must be idle")
+	flags.BoolVar(&f.skipActive, "skip-active-groups", false, "with --cutover: skip groups that have members")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.DurationVar(&f.timeout, "timeout", 5*time.Minute, "with --cutover: how long to wait until the producers have stopped")
 }
@@ -94,13 +97,13 @@ func (f *migrateFlags) validate(changed func(string) bool) (map[string]*string, 
 	case f.topic == f.to && f.target.bootstrap == "":
 		return nil, errors.New("--to must be another topic")
 	case (changed("partitions") || len(f.configs) > 0) && !creating:
-		return nil, errors.New("--partitions and --config go with --plan and --run")
+		return nil, errors.New("--partitions and --config apply only to --plan and --run")
 	case changed("partitions") && f.partitions < 1:
 		return nil, fmt.Errorf("--partitions must be at least 1, not %d", f.partitions)
 	case f.quick && !f.plan, f.stopWhenCaughtUp && !f.run:
-		return nil, errors.New("--quick goes with --plan, --stop-when-caught-up with --run")
+		return nil, errors.New("--quick applies only to --plan, and --stop-when-caught-up only to --run")
 	case (changed("quiet") || changed("timeout") || f.skipActive) && !f.cutover:
-		return nil, errors.New("--quiet, --timeout and --skip-active-groups go with --cutover")
+		return nil, errors.New("--quiet, --timeout and --skip-active-groups apply only to --cutover")
 	case f.quiet < 0 || f.timeout < 0:
 		return nil, errors.New("--quiet and --timeout must not be negative")
 	}
@@ -109,7 +112,7 @@ func (f *migrateFlags) validate(changed func(string) bool) (map[string]*string, 
 
 // start connects and does what is asked for.
 func (f *migrateFlags) start(ctx context.Context, configs map[string]*string, p migratePrinter) error {
-	from, err := f.connect(ctx, "korvet-migrate")
+	from, err := f.connect(ctx, "korvet-migrate", kgo.WithHooks(p.line))
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ func (j migrateJob) plan(ctx context.Context) error {
 		return err
 	}
 	if len(plan.Problems) > 0 {
-		return fmt.Errorf("%s in the way of migrating %s to %s", count(len(plan.Problems), "problem"), plan.Source, plan.Target)
+		return fmt.Errorf("found %s in the plan to migrate %s to %s: resolve each before --run", count(len(plan.Problems), "problem"), plan.Source, plan.Target)
 	}
 	return nil
 }
@@ -40,7 +40,7 @@ func (j migrateJob) run(ctx context.Context) error {
 	case err == nil:
 		j.print.say("everything is copied; --cutover ends the migration, --run follows the source")
 	case ctx.Err() != nil:
-		j.print.say("stopped; --run goes on from here")
+		j.print.say("stopped; repeat --run to resume")
 	case errors.Is(err, migrate.ErrTakenOver):
 		j.print.say("stopped: another run of this migration, or its cutover, has taken over")
 	default:
@@ -60,7 +60,7 @@ func (j migrateJob) cutover(ctx context.Context) error {
 	result, err := m.Cutover(ctx, migrate.CutoverOptions{
 		Quiet: j.flags.quiet, Timeout: j.flags.timeout, SkipActive: j.flags.skipActive,
 		Ready: func() {
-			j.print.say(fmt.Sprintf("all that is there is copied and verified; waiting up to %v until nothing is written to %s for %v", j.flags.timeout, j.flags.topic, j.flags.quiet))
+			j.print.say(fmt.Sprintf("all records so far are copied and verified; waiting up to %v until nothing is written to %s for %v", j.flags.timeout, j.flags.topic, j.flags.quiet))
 		},
 	})
 	if result == nil {

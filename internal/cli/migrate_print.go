@@ -17,6 +17,7 @@ import (
 type migratePrinter struct {
 	out, err io.Writer
 	json     bool
+	line     *progress
 }
 
 // table prints lines of cells below each other, the numbers at the right.

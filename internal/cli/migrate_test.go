@@ -69,10 +69,10 @@ func TestMigrateRefusesWhatDoesNotGoTogether(t *testing.T) {
 		"--run --topic a":                    "--to is missing",
 		"--run --to b":                       "--topic is missing",
 		"--run --topic a --to a":             "must be another topic",
-		"--status --to b --partitions 2":     "go with --plan and --run",
-		"--run --topic a --to b --quiet 1s":  "go with --cutover",
-		"--run --topic a --to b --config x":  "want name=value",
-		"--cutover --topic a --to b --quick": "goes with --plan",
+		"--status --to b --partitions 2":     "apply only to --plan and --run",
+		"--run --topic a --to b --quiet 1s":  "apply only to --cutover",
+		"--run --topic a --to b --config x":  "write it as name=value",
+		"--cutover --topic a --to b --quick": "applies only to --plan",
 	} {
 		code, _, stderr := h.run(append([]string{"migrate"}, strings.Fields(line)...)...)
 		if code != exitUsage || !strings.Contains(stderr, want) {

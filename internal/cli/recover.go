@@ -25,12 +25,11 @@ func newRecover(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recover",
 		Short: "Rebuild topics and logs from the tables after Redis was lost",
-		Long: `Read the tables of the remote tier and put back into an empty Redis what they know: topics with their ids and settings,
-which table is whose, and where each partition's log begins and goes on. Records stay where they are. Stop all brokers and
-workers first; none starts before the recovery has ended. Nothing that Redis has is changed: where it has something else in
-the place of a topic or a partition, nothing is done at all. It may be ended at any moment and run again. Records that were
-acknowledged and not copied yet are lost with Redis, and so are consumer groups: docs/guides/recovering.md. Exit code 1: something is
-in the way.` + settingsHelp,
+		Long: `Restore topics, their settings and their offset ranges from the Iceberg tables into an empty Redis. The records stay
+in the tables. Stop all brokers and workers first. The command can be interrupted and run again. If Redis has conflicting
+data, it changes nothing and exits with 1.
+
+Consumer groups and records that were not yet copied to a table cannot be restored. See docs/guides/recovering.md.` + settingsHelp,
 		Example: `  korvet recover --config korvet.yml --dry-run
   korvet recover --config korvet.yml`,
 		Args:        noArgs,
@@ -41,7 +40,7 @@ in the way.` + settingsHelp,
 	f.define(flags)
 	flags.BoolVar(&f.dryRun, "dry-run", false, "only show what would be done")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
-	flags.DurationVar(&f.timeout, "timeout", 10*time.Minute, "how long all may take")
+	flags.DurationVar(&f.timeout, "timeout", 10*time.Minute, "time limit of the command")
 	return cmd
 }
 
@@ -52,6 +51,7 @@ func (f *recoverFlags) run(ctx context.Context, e *env) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
+	defer e.startProgress("recovering topics from their tables").stop()
 	plan, err := app.Recover(ctx, c, version(), f.dryRun)
 	if plan == nil || err != nil && !errors.Is(err, recovery.ErrRefused) {
 		return err

@@ -210,7 +210,7 @@ func TestTablesAreListedDescribedAndVerified(t *testing.T) {
 			t.Errorf("exit %d, said %s", code, out)
 		}
 	}
-	if code, _, stderr := w.korvet("tables", "describe", "none"); code != exitError || !strings.Contains(stderr, "no table and no topic with a table is called none") {
+	if code, _, stderr := w.korvet("tables", "describe", "none"); code != exitError || !strings.Contains(stderr, "no table or tiered topic named none") {
 		t.Errorf("exit %d, said %s", code, stderr)
 	}
 	if code, _, stderr := w.run("tables", "list", "--korvet.redis.uri="+w.redis.URI()); code != exitError || !strings.Contains(stderr, "korvet.storage.remote.path is not set") {

@@ -18,7 +18,7 @@ import (
 func newRedis(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "redis check",
-		Short: "Look at the Redis that holds, or is to hold, the log",
+		Short: "Check the Redis that stores the records",
 		Args:  noArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -36,10 +36,10 @@ func newRedisCheck(e *env) *cobra.Command {
 	var f redisCheckFlags
 	cmd := &cobra.Command{
 		Use:   "check",
-		Short: "Tell what is wrong with a Redis, why it matters and what cures it",
-		Long: `Look at the Redis that a broker with these settings would use: eviction, memory, persistence, version, replicas,
-latency, users and more. Each finding has what was seen, why it matters and the cure: lines of redis.conf, which
-CONFIG SET takes, too. It changes nothing; a stream of its own is there for a moment. Exit code 1: there is an error.` + settingsHelp,
+		Short: "Check Redis's configuration and health, and suggest fixes",
+		Long: `Check the Redis that a broker with these settings would use: eviction, memory, persistence, version, replicas, latency
+and users. Each finding says why it matters and how to fix it. The command writes only temporary keys.
+The exit code is 1 if it finds an error.` + settingsHelp,
 		Example: `  korvet redis check --redis-uri redis://user:secret@redis.internal:6379
   korvet redis check --config korvet.yml --json`,
 		Args:        noArgs,
@@ -49,7 +49,7 @@ CONFIG SET takes, too. It changes nothing; a stream of its own is there for a mo
 	flags := cmd.Flags()
 	f.define(flags)
 	flags.BoolVar(&f.json, "json", false, "print JSON")
-	flags.DurationVar(&f.timeout, "timeout", 15*time.Second, "how long all may take")
+	flags.DurationVar(&f.timeout, "timeout", 15*time.Second, "time limit of the command")
 	return cmd
 }
 
@@ -72,7 +72,7 @@ func (f *redisCheckFlags) run(ctx context.Context, e *env) error {
 		return err
 	}
 	if n := redischeck.Count(all, redischeck.Error); n > 0 {
-		return fmt.Errorf("%s: this Redis must not hold a log as it is", count(n, "error"))
+		return fmt.Errorf("found %s: apply the fixes before storing records in this Redis", count(n, "error"))
 	}
 	return nil
 }
@@ -85,8 +85,8 @@ type redisFlags struct {
 func (f *redisFlags) define(flags interface {
 	StringVar(p *string, name, value, usage string)
 }) {
-	flags.StringVar(&f.file, "config", "", "`file` of settings (YAML); else "+config.DefaultFile+" if there is one")
-	flags.StringVar(&f.uri, "redis-uri", "", "the Redis, instead of korvet.redis.uri: redis://[user:password@]host[:port][/database]")
+	flags.StringVar(&f.file, "config", "", "YAML settings `file` (default "+config.DefaultFile+", if it exists)")
+	flags.StringVar(&f.uri, "redis-uri", "", "Redis `uri` to use instead of korvet.redis.uri: redis://[user:password@]host[:port][/database]")
 }
 
 // load reads the settings. A Redis that is named is used for everything.

@@ -61,9 +61,10 @@ func Run(args, vars []string, in io.Reader, out, stderr io.Writer) int {
 		return exitOK
 	}
 	printError(stderr, err)
-	var usage usageError
-	if errors.As(err, &usage) {
-		fmt.Fprintf(stderr, "%s --help tells more\n", command.CommandPath())
+	if advice := nextStep(command, err); advice != "" {
+		fmt.Fprintln(stderr, advice)
+	}
+	if errors.As(err, new(usageError)) {
 		return exitUsage
 	}
 	return exitError
@@ -80,17 +81,21 @@ func wanted() []os.Signal {
 
 func newRoot(e *env) *cobra.Command {
 	root := &cobra.Command{
-		Use:           "korvet",
-		Short:         "A Kafka broker whose log is Redis Streams",
+		Use:   "korvet",
+		Short: "A Kafka broker that stores records in Redis Streams and Iceberg tables",
+		Example: `  korvet server &
+  echo hello | korvet produce greetings
+  korvet consume greetings --from-beginning`,
+		Version:       version(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          noArgs,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			if len(e.settings) > 0 && cmd.Annotations[takesSettings] == "" {
 				name, _, _ := strings.Cut(e.settings[0], "=") // the value may be a password
-				return usageError{fmt.Errorf("%s takes no settings: %s", cmd.CommandPath(), name)}
+				return usageError{fmt.Errorf("%s takes no settings: remove %s", cmd.CommandPath(), name)}
 			}
-			return nil
+			return e.useBootstrapVariable(cmd.Flags())
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -99,6 +104,8 @@ func newRoot(e *env) *cobra.Command {
 	root.SetErr(e.err)
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
 	root.AddCommand(newServer(e), newWorker(e), newDemo(e), newConfig(e), newTopics(e), newGroups(e), newACLs(e), newUsers(e), newMigrate(e), newRedis(e), newCluster(e), newTables(e), newRecover(e), newUpgrade(e), newVersion(e))
+	root.AddCommand(newProduce(e), newConsume(e), newDoctor(e))
+	root.SetVersionTemplate(versionLine())
 	useCommonParsers(root)
 	return root
 }
@@ -110,4 +117,5 @@ var settingsAnnotation = map[string]string{takesSettings: "yes"}
 
 const settingsHelp = `
 
-Every setting of docs/reference/settings.md is a flag, too: --korvet.broker.port=9093`
+Every setting can also be given as a flag, such as --korvet.broker.port=9093. 'korvet config' lists them, and
+docs/reference/settings.md explains them.`

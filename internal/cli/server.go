@@ -13,8 +13,8 @@ import (
 )
 
 func newServer(e *env) *cobra.Command {
-	return newProcess(e, "server", "Run a broker", `Run a broker on the Redis that korvet.redis.uri names. When none is named it uses the one that answers on
-localhost:6379, else it runs a Redis of its own and says so.`)
+	return newProcess(e, "server", "Run a broker", `Run a broker on the Redis in korvet.redis.uri. Without that setting, it uses the Redis on localhost:6379, or starts
+its own if none is running.`)
 }
 
 // newProcess is a command that runs until it is stopped, with the settings given and those that it fixes: over a file and
@@ -40,7 +40,7 @@ func newProcess(e *env, use, short, long string, fixed ...string) *cobra.Command
 			return serve(cmd.Context(), app.Options{Config: c, Kafka: c.Kafka(values), Version: version(), Log: log, Out: e.err})
 		},
 	}
-	cmd.Flags().StringVar(&file, "config", "", "`file` of settings (YAML); else "+config.DefaultFile+" if there is one")
+	cmd.Flags().StringVar(&file, "config", "", "YAML settings `file` (default "+config.DefaultFile+", if it exists)")
 	return cmd
 }
 
@@ -50,7 +50,7 @@ func contradiction(use string, flags, fixed []string) error {
 		name, value, _ := strings.Cut(set, "=")
 		for _, flag := range flags {
 			if n, v, _ := strings.Cut(flag, "="); n == name && !strings.EqualFold(v, value) {
-				return fmt.Errorf("%s contradicts korvet %s, which is korvet server with %s", flag, use, set)
+				return fmt.Errorf("%s contradicts korvet %s, which is korvet server with %s: remove the flag", flag, use, set)
 			}
 		}
 	}

@@ -2,10 +2,7 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,12 +16,13 @@ type tablesFlags struct {
 	redisFlags
 	noRedis, json bool
 	timeout       time.Duration
+	status        *progress
 }
 
 func newTables(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "tables list|describe|verify",
-		Short: "Look at the tables of the remote tier, and verify them",
+		Short: "List, describe and verify Iceberg tables",
 		Args:  noArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -34,8 +32,7 @@ func newTables(e *env) *cobra.Command {
 
 const tablesHelp = `
 
-It asks the object store and Redis, which it finds by the settings of a broker, and no broker: it works while none runs. With
---no-redis it asks the store alone.` + settingsHelp
+The command reads the object store and Redis directly, with a broker's settings. No broker has to be running.` + settingsHelp
 
 // subcommand adds what all have in common.
 func (f *tablesFlags) subcommand(cmd *cobra.Command, timeout time.Duration) *cobra.Command {
@@ -43,9 +40,9 @@ func (f *tablesFlags) subcommand(cmd *cobra.Command, timeout time.Duration) *cob
 	cmd.Annotations = settingsAnnotation
 	flags := cmd.Flags()
 	f.define(flags)
-	flags.BoolVar(&f.noRedis, "no-redis", false, "look at what the store has, without Redis")
+	flags.BoolVar(&f.noRedis, "no-redis", false, "read only the object store")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
-	flags.DurationVar(&f.timeout, "timeout", timeout, "how long all may take; 0: as long as it takes")
+	flags.DurationVar(&f.timeout, "timeout", timeout, "time limit of the command; 0 means none")
 	return cmd
 }
 
@@ -53,8 +50,8 @@ func newTablesList(e *env) *cobra.Command {
 	var f tablesFlags
 	return f.subcommand(&cobra.Command{
 		Use:   "list",
-		Short: "List tables: where each is, what it has, how far it is behind its log",
-		Long:  "List tables: where each is, what it has, and how far it is behind its log.",
+		Short: "List tables with their location, size and backlog",
+		Long:  "List tables with their location, their size and the records that are not yet copied.",
 		Example: `  korvet tables list --config korvet.yml
   korvet tables list --korvet.storage.remote.path=s3://bucket/prefix --no-redis --json`,
 		Args: noArgs,
@@ -75,7 +72,7 @@ func newTablesDescribe(e *env) *cobra.Command {
 	return f.subcommand(&cobra.Command{
 		Use:     "describe TOPIC",
 		Short:   "Describe a topic's table: partitions, snapshots and files",
-		Long:    "Describe the table of a topic, or the one of a table's name: its partitions beside their logs, its snapshots and its files.",
+		Long:    "Show a table's columns, offsets, snapshots and files. Give the name of the topic or of the table.",
 		Example: `  korvet tables describe orders --config korvet.yml`,
 		Args:    oneTopic,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -94,10 +91,9 @@ func newTablesVerify(e *env) *cobra.Command {
 	var f tablesFlags
 	return f.subcommand(&cobra.Command{
 		Use:   "verify TOPIC",
-		Short: "Read everything of a topic's table and tell what is not as it must be",
-		Long: `Read everything of a topic's table: every page of every data file, and compare it with what the table says of it (sizes,
-counts, offsets, times, partition), with the log (no offset between its start and the table's end may be missing, unless an
-engine deleted it), and, where Redis still has the same records, each of them byte by byte. Exit code 1: there is a problem.`,
+		Short: "Check a topic's table for damaged or missing records",
+		Long: `Read every data file of a topic's table. Check it against the table's metadata, look for missing offsets, and compare
+the records that are still in Redis byte for byte. The exit code is 1 if it finds a problem.`,
 		Example: `  korvet tables verify orders --config korvet.yml --json`,
 		Args:    oneTopic,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -119,6 +115,8 @@ func (f *tablesFlags) with(ctx context.Context, e *env, do func(context.Context,
 		ctx, cancel = context.WithTimeout(ctx, f.timeout)
 		defer cancel()
 	}
+	f.status = e.startProgress("reading tables")
+	defer f.status.stop()
 	source, closeAll, err := app.Inspector(ctx, c, version(), !f.noRedis)
 	if err != nil {
 		return err
@@ -135,11 +133,11 @@ func (f *tablesFlags) verify(ctx context.Context, e *env, s *inspect.Source, nam
 	reports, problems := []*inspect.Report{}, 0
 	for _, t := range list {
 		if t.State == inspect.StateNone {
-			return fmt.Errorf("topic %s has no table yet: nothing of it was copied", t.Topic)
+			return fmt.Errorf("topic %s has no table yet: check that a storage worker is running, and try again later", t.Topic)
 		}
-		show, end := progressOf(e.err, t)
-		report, err := s.Verify(ctx, t, show)
-		end()
+		report, err := s.Verify(ctx, t, func(files, of int, bytes int64) {
+			f.status.set(fmt.Sprintf("%s: %d of %s, %s", t.Name, files, count(of, "file"), sizeText(bytes)))
+		})
 		if err != nil {
 			return fmt.Errorf("verify table %s: %w", t.Name, err)
 		}
@@ -150,28 +148,7 @@ func (f *tablesFlags) verify(ctx context.Context, e *env, s *inspect.Source, nam
 		return err
 	}
 	if problems > 0 {
-		return errors.New(count(problems, "problem"))
+		return fmt.Errorf("found %s: see the report, and restore damaged or missing files from a backup", count(problems, "problem"))
 	}
 	return nil
-}
-
-// progressOf tells on a terminal how far it is, in one line that goes when it ends.
-func progressOf(out io.Writer, t *inspect.Table) (show inspect.Progress, end func()) {
-	if !isTerminal(out) {
-		return nil, func() {}
-	}
-	show = func(files, of int, bytes int64) {
-		fmt.Fprintf(out, "\r\x1b[K%s: %d of %s, %s", t.Name, files, count(of, "file"), sizeText(bytes))
-	}
-	return show, func() { fmt.Fprint(out, "\r\x1b[K") }
-}
-
-// isTerminal tells whether somebody is looking.
-func isTerminal(out io.Writer) bool {
-	f, ok := out.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }

@@ -2,12 +2,15 @@ package cli
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"strings"
 	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 // openTerminal returns both ends of a terminal of a size.
@@ -74,4 +77,23 @@ func TestDemoShowsALiveViewOnATerminalAndGivesTheScreenBack(t *testing.T) {
 	if !gone(child) {
 		t.Error("its Redis lives")
 	}
+}
+
+func TestProgressAndRecordsOnATerminal(t *testing.T) {
+	t.Parallel()
+	s, _ := startShell(t, "--korvet.redis.uri="+redistest.Start(t).URI())
+	ours, theirs := openTerminal(t, 100, 40)
+	screen := &output{}
+	go func() { _, _ = io.Copy(screen, ours) }()
+	shows := func(want string) {
+		eventually(t, fmt.Sprintf("%q in:\n", want), screen, func() bool { return strings.Contains(screen.String(), want) })
+	}
+	in, feed := io.Pipe()
+	go Run([]string{"produce", "t", "-b", s.address}, nil, in, theirs, theirs)
+	fmt.Fprint(feed, "\x1b\n")
+	shows(wrapOff + "produced 1 record (1 B) to t (")
+	_ = feed.Close()
+	shows(eraseLine + "produced 1 record (1 B) to t\r\n")
+	Run([]string{"consume", "t", "-e", "-b", s.address}, nil, nil, theirs, theirs)
+	shows(`\u001b`)
 }

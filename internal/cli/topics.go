@@ -23,18 +23,19 @@ type topicsFlags struct {
 	replicas                              int16
 	configs, deleteConfigs                []string
 	ifExists, ifNotExists                 bool
-	json                                  bool
+	all, json                             bool
 	timeout                               time.Duration
 }
 
 func newTopics(e *env) *cobra.Command {
 	var f topicsFlags
 	cmd := &cobra.Command{
-		Use:   "topics --create|--list|--describe|--alter|--delete",
-		Short: "Create, list, describe, alter and delete topics",
-		Example: `  korvet topics --create --topic orders --partitions 3 --config retention.ms=86400000
-  korvet topics --describe --topic orders
-  korvet topics --alter --topic orders --partitions 6 --config max.message.bytes=2000000 --delete-config retention.ms`,
+		Use:     "topics",
+		Aliases: []string{"topic"},
+		Short:   "List, create, describe, alter and delete topics",
+		Long:    "Manage topics. The flag form of kafka-topics also works: korvet topics --create --topic orders.",
+		Example: `  korvet topics create orders --partitions 3 --config retention.ms=1d
+  korvet topics describe orders --all`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			configs, err := f.validate(cmd.Flags().Changed("partitions"))
@@ -46,20 +47,22 @@ func newTopics(e *env) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	f.connectionFlags.define(flags)
-	flags.BoolVar(&f.create, "create", false, "create topics")
-	flags.BoolVar(&f.list, "list", false, "list the names of all topics")
-	flags.BoolVar(&f.describe, "describe", false, "describe topics: all without --topic")
-	flags.BoolVar(&f.alter, "alter", false, "change the number of partitions or settings")
-	flags.BoolVar(&f.delete, "delete", false, "delete topics")
-	flags.StringSliceVar(&f.topics, "topic", nil, "`names` of topics, by commas or repeated")
-	flags.Int32Var(&f.partitions, "partitions", 0, "`number` of partitions; without it the broker's default")
-	flags.Int16Var(&f.replicas, "replication-factor", -1, "accepted for scripts; the broker's Redis decides on replicas")
-	flags.StringArrayVar(&f.configs, "config", nil, "a setting, `name=value`; repeated for several")
-	flags.StringArrayVar(&f.deleteConfigs, "delete-config", nil, "a setting's `name` to set back to the default; repeated for several")
-	flags.BoolVar(&f.ifExists, "if-exists", false, "with --alter, --delete and --describe: a topic that does not exist is no error")
-	flags.BoolVar(&f.ifNotExists, "if-not-exists", false, "with --create: a topic that exists is no error")
+	flags.BoolVar(&f.create, "create", false, "same as 'topics create'")
+	flags.BoolVar(&f.list, "list", false, "same as 'topics list'")
+	flags.BoolVar(&f.describe, "describe", false, "same as 'topics describe'")
+	flags.BoolVar(&f.alter, "alter", false, "same as 'topics alter'")
+	flags.BoolVar(&f.delete, "delete", false, "same as 'topics delete'")
+	flags.StringSliceVar(&f.topics, "topic", nil, "comma-separated topic `names`; repeatable")
+	flags.Int32VarP(&f.partitions, "partitions", "p", 0, "total `number` of partitions; a new topic defaults to the broker's num.partitions")
+	flags.Int16VarP(&f.replicas, "replication-factor", "r", -1, "accepted for compatibility; replication is configured in Redis")
+	flags.StringArrayVarP(&f.configs, "config", "c", nil, "topic setting as `name=value`; repeatable")
+	flags.StringArrayVar(&f.deleteConfigs, "delete-config", nil, "`name` of a setting to reset to its default; repeatable")
+	flags.BoolVar(&f.ifExists, "if-exists", false, "do not fail if a topic does not exist")
+	flags.BoolVar(&f.ifNotExists, "if-not-exists", false, "do not fail if a topic already exists")
+	flags.BoolVarP(&f.all, "all", "a", false, "describe every effective setting and its source")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
-	flags.DurationVar(&f.timeout, "timeout", 15*time.Second, "how long all may take")
+	flags.DurationVar(&f.timeout, "timeout", 15*time.Second, "time limit of the command")
+	f.addActions(cmd)
 	cmd.AddCommand(newTopicsTrim(e), newTopicsStats(e))
 	return cmd
 }
@@ -75,19 +78,21 @@ func (f *topicsFlags) validate(partitionsSet bool) (map[string]*string, error) {
 	}
 	switch {
 	case actions != 1:
-		return nil, errors.New("topics needs one of --create, --list, --describe, --alter and --delete")
+		return nil, errors.New("topics needs exactly one action: list, create, describe, alter, delete, trim or stats")
 	case (f.create || f.alter || f.delete) && len(f.topics) == 0:
-		return nil, errors.New("--topic is missing")
+		return nil, errors.New("the topic's name is missing: give it after the subcommand or with --topic")
+	case f.all && !f.describe:
+		return nil, errors.New("--all applies only to describe")
 	case f.list && len(f.topics) > 0:
-		return nil, errors.New("--list takes no --topic; --describe --topic does")
+		return nil, errors.New("list takes no topics; use 'korvet topics describe TOPIC'")
 	case partitionsSet && !f.create && !f.alter, len(f.configs) > 0 && !f.create && !f.alter:
-		return nil, errors.New("--partitions and --config go with --create and --alter")
+		return nil, errors.New("--partitions and --config apply only to create and alter")
 	case len(f.deleteConfigs) > 0 && !f.alter:
-		return nil, errors.New("--delete-config goes with --alter")
+		return nil, errors.New("--delete-config applies only to alter")
 	case partitionsSet && f.partitions < 1:
 		return nil, fmt.Errorf("--partitions must be at least 1, not %d", f.partitions)
 	case f.alter && !partitionsSet && len(f.configs)+len(f.deleteConfigs) == 0:
-		return nil, errors.New("--alter needs --partitions, --config or --delete-config")
+		return nil, errors.New("alter needs --partitions, --config or --delete-config")
 	}
 	return parseTopicConfigs(f.configs)
 }
@@ -119,7 +124,15 @@ func (f *topicsFlags) run(ctx context.Context, configs map[string]*string, p top
 	if described == nil {
 		return err
 	}
-	return errors.Join(err, p.describe(described))
+	list := make([]describedTopic, len(described))
+	for i, d := range described {
+		if list[i].Description = d; f.all {
+			var failure error
+			list[i].Settings, failure = topics.Settings(ctx, admin, d.Topic)
+			err = errors.Join(err, failure)
+		}
+	}
+	return errors.Join(err, p.describe(list))
 }
 
 // changes combines --config and --delete-config.

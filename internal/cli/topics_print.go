@@ -49,7 +49,23 @@ func (p topicsPrinter) list(list []topics.Summary) error {
 	return nil
 }
 
-func (p topicsPrinter) describe(list []topics.Description) error {
+type describedTopic struct {
+	topics.Description
+	Settings []topics.Setting `json:"settings,omitempty"` // with --all
+}
+
+func (p topicsPrinter) settings(t describedTopic) {
+	for _, s := range t.Settings {
+		fmt.Fprintf(p.out, "  %-64s # %s\n", escape.Line(s.Name+"="+s.Value), s.Source)
+	}
+	if t.Settings == nil {
+		for _, name := range slices.Sorted(maps.Keys(t.Configs)) {
+			fmt.Fprintf(p.out, "  %s=%s\n", name, escape.Line(t.Configs[name]))
+		}
+	}
+}
+
+func (p topicsPrinter) describe(list []describedTopic) error {
 	if p.json {
 		return printJSON(p.out, list)
 	}
@@ -58,9 +74,7 @@ func (p topicsPrinter) describe(list []topics.Description) error {
 			fmt.Fprintln(p.out)
 		}
 		fmt.Fprintf(p.out, "topic %s, %s, id %s\n", t.Topic, count(len(t.Partitions), "partition"), t.ID)
-		for _, name := range slices.Sorted(maps.Keys(t.Configs)) {
-			fmt.Fprintf(p.out, "  %s=%s\n", name, escape.Line(t.Configs[name]))
-		}
+		p.settings(t)
 		w := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', tabwriter.AlignRight)
 		fmt.Fprint(w, "  partition\tleader\tepoch\tlog start\tlog end\toffsets\t\n")
 		for _, one := range t.Partitions {

@@ -31,11 +31,10 @@ func newTopicsStats(e *env) *cobra.Command {
 	var f statsFlags
 	cmd := &cobra.Command{
 		Use:   "stats TOPIC",
-		Short: "Tell what each codec at rest would make of a topic's values",
-		Long: `Read records from all over a topic's log and tell, for each codec of storage.compression.type and for zstd with a
-dictionary, the bytes of a value, the time to compress and decompress it, and how much memory a record then takes in
-Redis. A dictionary is trained on one half of the records, and everything is measured on the other. The memory is
-measured in that Redis, in a stream of its own that is removed at once; --no-redis leaves it out.` + settingsHelp,
+		Short: "Compare storage codecs on a sample of a topic's records",
+		Long: `Sample a topic's records and report the value size, the CPU time and the Redis memory for each storage.compression.type,
+and for zstd with a dictionary. Half of the sample trains the dictionary, and the other half is measured. Memory is
+measured in a temporary Redis stream unless --no-redis is set.` + settingsHelp,
 		Example: `  korvet topics stats orders
   korvet topics stats orders --records 5000 --partition 0,1 --redis-uri redis://localhost:6379 --json`,
 		Args:        oneTopic,
@@ -50,19 +49,21 @@ measured in that Redis, in a stream of its own that is removed at once; --no-red
 	flags := cmd.Flags()
 	f.redisFlags.define(flags)
 	f.connectionFlags.define(flags)
-	flags.Int32SliceVar(&f.partitions, "partition", nil, "`numbers` of partitions, by commas or repeated; all without it")
-	flags.Int64Var(&f.records, "records", 1000, "how many `records` are read")
-	flags.BoolVar(&f.noRedis, "no-redis", false, "measure no memory in Redis")
+	flags.Int32SliceVar(&f.partitions, "partition", nil, "comma-separated partition `numbers` (default all)")
+	flags.Int64Var(&f.records, "records", 1000, "number of `records` to sample")
+	flags.BoolVar(&f.noRedis, "no-redis", false, "do not measure memory use in Redis")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
-	flags.Bool("no-interactive", true, "accepted for scripts: it never asks")
-	flags.DurationVar(&f.timeout, "timeout", 2*time.Minute, "how long all may take")
+	flags.Bool("no-interactive", true, "accepted for compatibility; the command never prompts")
+	flags.DurationVar(&f.timeout, "timeout", 2*time.Minute, "time limit of the command")
 	return cmd
 }
 
 func (f *statsFlags) run(ctx context.Context, e *env, s kafkaadmin.Selection) error {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
-	client, err := f.connect(ctx, "korvet-topics", kgo.FetchMaxPartitionBytes(1<<20), kgo.FetchMaxWait(time.Second))
+	status := e.startProgress("sampling " + s.Topic)
+	defer status.stop()
+	client, err := f.connect(ctx, "korvet-topics", kgo.WithHooks(status), kgo.FetchMaxPartitionBytes(1<<20), kgo.FetchMaxWait(time.Second))
 	if err != nil {
 		return err
 	}
@@ -71,13 +72,14 @@ func (f *statsFlags) run(ctx context.Context, e *env, s kafkaadmin.Selection) er
 	if err != nil {
 		return err
 	}
+	status.set("comparing codecs")
 	if err := report.MeasureCodecs(ctx, sample); err != nil {
 		return err
 	}
 	if !f.noRedis {
 		if err = f.measureRedis(ctx, e, report); err != nil {
 			report.RedisProblem = err.Error()
-			err = fmt.Errorf("no memory was measured in Redis, --no-redis leaves it out: %w", err)
+			err = fmt.Errorf("cannot measure memory in Redis (set --redis-uri, or skip this with --no-redis): %w", err)
 		}
 	}
 	return errors.Join(printStats(e.out, report, f.json), err)

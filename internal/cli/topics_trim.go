@@ -31,12 +31,11 @@ func newTopicsTrim(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "trim TOPIC --keep N|--before TIME",
 		Short: "Remove a topic's oldest records, by count or by time",
-		Long: `Remove a topic's oldest records, as DeleteRecords of Kafka's protocol does: in each partition the log then starts at
-the first record that stays. --keep counts offsets back from the log's end. --before looks at records' timestamps, and
-keeps all from the first one on that is not older. TIME is one of
+		Long: `Remove a topic's oldest records by raising the log start offset of each partition. --keep counts offsets back from
+the end. --before keeps everything from the first record whose timestamp is at or after TIME. TIME is one of
   2026-01-31T08:00:00+01:00   a time as in RFC 3339
-  2026-01-31                  the begin of a day in UTC
-  7d, 36h, 1d12h, PT1H        so long ago
+  2026-01-31                  the start of a day in UTC
+  7d, 36h, 1d12h, PT1H        an age
   1769842800000               milliseconds since 1970`,
 		Example: `  korvet topics trim orders --keep 1000000
   korvet topics trim orders --before 7d --partition 0,1 --dry-run`,
@@ -49,17 +48,18 @@ keeps all from the first one on that is not older. TIME is one of
 			if isShortTimestamp(f.before) {
 				e.warn("--before " + f.before + " counts milliseconds since 1970; write a date as 2026-01-31 and an age as 7d")
 			}
+			defer e.startProgress("trimming " + args[0]).stop()
 			return f.run(cmd.Context(), job, e.out)
 		},
 	}
 	flags := cmd.Flags()
 	f.connectionFlags.define(flags)
-	flags.Int64Var(&f.keep, "keep", 0, "how many `records` of each partition stay")
-	flags.StringVar(&f.before, "before", "", "remove what is older than this `time`")
-	flags.Int32SliceVar(&f.partitions, "partition", nil, "`numbers` of partitions, by commas or repeated; all without it")
-	flags.BoolVar(&f.dryRun, "dry-run", false, "only show what would go")
+	flags.Int64Var(&f.keep, "keep", 0, "number of `records` to keep in each partition")
+	flags.StringVar(&f.before, "before", "", "remove records older than this `time`")
+	flags.Int32SliceVar(&f.partitions, "partition", nil, "comma-separated partition `numbers` (default all)")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "only show what would be removed")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
-	flags.DurationVar(&f.timeout, "timeout", time.Minute, "how long all may take")
+	flags.DurationVar(&f.timeout, "timeout", time.Minute, "time limit of the command")
 	return cmd
 }
 
@@ -69,7 +69,7 @@ func oneTopic(_ *cobra.Command, args []string) error {
 	case len(args) == 0 || args[0] == "":
 		return usageError{errors.New("the topic's name is missing")}
 	case len(args) > 1:
-		return usageError{fmt.Errorf("one topic at a time, not also %q", args[1])}
+		return usageError{fmt.Errorf("unexpected argument %q: give exactly one topic", args[1])}
 	}
 	return nil
 }

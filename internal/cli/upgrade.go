@@ -45,6 +45,7 @@ func (f *upgradeFlags) run(ctx context.Context, e *env) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
+	defer e.startProgress("waiting for brokers and workers").stop()
 	result, err := app.Upgrade(ctx, c, f.dryRun)
 	switch {
 	case err != nil:

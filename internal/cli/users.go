@@ -23,7 +23,7 @@ func newUsers(e *env) *cobra.Command {
 
 With --redis-uri, --config or a --korvet.* setting, the commands change Redis directly, which needs neither a broker nor a
 login. With --bootstrap-server or a TLS or SASL flag they go through a broker. Without any of these they use the Redis that
-korvet.yml or the environment names, or else the broker on localhost:9092.`,
+korvet.yml or the environment names, or else the broker in KORVET_BOOTSTRAP_SERVER or on localhost:9092.`,
 		Example: `  korvet users create admin --password-stdin --redis-uri redis://localhost:6379 < admin.password
   korvet users list --bootstrap-server broker:9092 --command-config admin.properties`,
 		Args: noArgs,

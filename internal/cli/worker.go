@@ -4,7 +4,7 @@ import "github.com/spf13/cobra"
 
 func newWorker(e *env) *cobra.Command {
 	return newProcess(e, "worker", "Run the storage worker without a broker",
-		`Run the storage worker alone: retention, compaction and rolling of idle segments of all topics on the Redis that
-korvet.redis.uri names. Brokers run one, too, unless korvet.storage.worker.enabled=false; of all processes one works at a
-time. It is the same as korvet server with korvet.broker.enabled=false.`, "--korvet.broker.enabled=false")
+		`Run only the storage worker, which applies retention, compacts topics and copies records to their tables. Every broker
+also runs one unless korvet.storage.worker.enabled=false, and all workers share the topics. This is the same as
+korvet server with korvet.broker.enabled=false.`, "--korvet.broker.enabled=false")
 }

@@ -28,6 +28,9 @@ type Sources struct {
 // DefaultFile is read from the working directory when no file is named.
 const DefaultFile = "korvet.yml"
 
+// BootstrapVariable holds the brokers' address for client commands. It is not a setting.
+const BootstrapVariable = "KORVET_BOOTSTRAP_SERVER"
+
 // entry is one setting as one source has it.
 type entry struct {
 	name   string // the setting's own name
@@ -85,7 +88,7 @@ func parseEnv(env []string) []entry {
 	var entries []entry
 	for _, variable := range slices.Sorted(slices.Values(env)) {
 		name, text, _ := strings.Cut(variable, "=")
-		if !strings.HasPrefix(name, "KORVET_") || strings.HasPrefix(name, "KORVET_TEST_") ||
+		if !strings.HasPrefix(name, "KORVET_") || strings.HasPrefix(name, "KORVET_TEST_") || name == BootstrapVariable ||
 			serviceLink.MatchString(name) || strings.HasSuffix(name, "_PORT") && serviceValue.MatchString(text) {
 			continue
 		}

@@ -39,6 +39,17 @@ func List(ctx context.Context, client *kadm.Client, types, states []string) (kad
 	return listed, nil
 }
 
+// CheckNew fails if one of the groups exists. Reset then creates them.
+func CheckNew(ctx context.Context, client *kadm.Client, names []string) error {
+	listed, err := List(ctx, client, nil, nil)
+	for _, name := range names {
+		if _, exists := listed[name]; exists {
+			return fmt.Errorf("group %s already exists: change its offsets with 'korvet groups alter'", kafkaadmin.Name(name))
+		}
+	}
+	return err
+}
+
 // Delete deletes groups that have no members. The results are nil if the request failed as a whole.
 func Delete(ctx context.Context, client *kadm.Client, names []string) (all []Result, err error) {
 	all = []Result{}

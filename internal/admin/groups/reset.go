@@ -94,7 +94,7 @@ func (r resetter) selectPartitions(ctx context.Context, group string, committed 
 		}
 	}
 	if len(selections) == 0 {
-		return nil, nil, fmt.Errorf("reset offsets of group %s: %s says nothing of it", kafkaadmin.Name(group), r.Plan.Name)
+		return nil, nil, fmt.Errorf("reset offsets of group %s: %s has no rows for it", kafkaadmin.Name(group), r.Plan.Name)
 	}
 	partitions, err := kafkaadmin.ResolvePartitions(ctx, r.client, selections)
 	return wanted, partitions, err

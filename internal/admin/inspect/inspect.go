@@ -228,7 +228,7 @@ func partOf(partition int32, end int64, files []tables.File) Part {
 func (s *Source) Find(ctx context.Context, name string) ([]*Table, error) {
 	list, err := s.Tables(ctx, func(table, topic string) bool { return table == name || topic == name })
 	if err == nil && len(list) == 0 {
-		err = fmt.Errorf("no table and no topic with a table is called %s below %s", name, s.NamespaceFolder())
+		err = fmt.Errorf("there is no table or tiered topic named %s in %s: 'korvet tables list' shows the names", name, s.NamespaceFolder())
 	}
 	return list, err
 }

@@ -46,7 +46,7 @@ func GroupError(verb, group string, err error, message string) error {
 	case errors.Is(err, kerr.NonEmptyGroup), errors.Is(err, kerr.UnknownMemberID): // the latter for commits from outside
 		message = "it has members, stop them first"
 	case errors.Is(err, kerr.CoordinatorNotAvailable):
-		message = "its coordinator is not available: Redis may be full or away, the broker's log says so"
+		message = "its coordinator is not available: Redis may be full or unreachable"
 	}
 	return &brokerError{operation: verb + " group " + Name(group), message: message, err: err}
 }

@@ -94,7 +94,7 @@ func (m *Migration) checkTimestamps(ctx context.Context) error {
 		return err
 	}
 	if configs["message.timestamp.type"] == logAppendTime && !m.o.AppendTime {
-		return fmt.Errorf("topic %s has message.timestamp.type=%s: all records would get the time of the migration; set CreateTime, or allow it", m.o.Target, logAppendTime)
+		return fmt.Errorf("topic %s has message.timestamp.type=%s: all records would get the time of the migration; set CreateTime, or pass --allow-log-append-time", m.o.Target, logAppendTime)
 	}
 	return m.checkAppendHeader(ctx, configs)
 }

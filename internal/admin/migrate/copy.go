@@ -113,7 +113,7 @@ func (m *Migration) deliver(ctx context.Context, parts []Part, batches map[int32
 	}
 	for _, p := range parts {
 		if bases[p.Target] != p.Base {
-			return fmt.Errorf("partition %d of %s: records are at offset %d, not at %d: somebody else writes to it; delete it and %s, and begin again", p.Target, m.target.name, bases[p.Target], p.Base, JournalName(m.o.Target))
+			return fmt.Errorf("partition %d of %s: records are at offset %d, not at %d: another producer writes to it; delete it and %s, and start again", p.Target, m.target.name, bases[p.Target], p.Base, JournalName(m.o.Target))
 		}
 		m.ends[p.Target] = p.Base + p.Count
 	}
@@ -135,7 +135,7 @@ func (m *Migration) resume(ctx context.Context) error {
 			continue
 		}
 		if err := m.state.resolver.explains(int32(t), end); err != nil {
-			return fmt.Errorf("topic %s: %w; delete it and %s, and begin again", m.target.name, err, JournalName(m.o.Target))
+			return fmt.Errorf("topic %s: %w; delete it and %s, and start again", m.target.name, err, JournalName(m.o.Target))
 		}
 	}
 	for round, parts := range missing {

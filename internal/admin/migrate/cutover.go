@@ -11,9 +11,9 @@ import (
 
 // CutoverOptions say how a cutover goes.
 type CutoverOptions struct {
-	Quiet      time.Duration // how long nothing may be written to the source
+	Quiet      time.Duration // how long the source must be idle
 	Timeout    time.Duration // how long to wait for that
-	SkipActive bool          // leave groups that have members as they are
+	SkipActive bool          // skip groups that have members
 	Ready      func()        // called when all that there was is copied and verified: the producers may stop now
 }
 
@@ -78,7 +78,7 @@ func (m *Migration) refuseActive(ctx context.Context, o CutoverOptions) error {
 		}
 	}
 	if len(active) > 0 {
-		return fmt.Errorf("groups %s have members, and offsets can only be committed for groups without: stop them, or leave them out", strings.Join(active, ", "))
+		return fmt.Errorf("groups %s have members, so their offsets cannot be committed: stop them, or pass --skip-active-groups", strings.Join(active, ", "))
 	}
 	return nil
 }
@@ -159,7 +159,7 @@ func (m *Migration) quiet(ctx context.Context, o CutoverOptions) error {
 }
 
 func (m *Migration) stillWritten(moving []int32) error {
-	return fmt.Errorf("partitions %v of %s are still written to, or have a transaction open: nothing was cut over, all can go on", moving, m.source.name)
+	return fmt.Errorf("partitions %v of %s are still written to, or have a transaction open: nothing was cut over; stop the producers and repeat --cutover", moving, m.source.name)
 }
 
 // moving lists the partitions of the source that have more than was copied.

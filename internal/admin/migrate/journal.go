@@ -90,7 +90,7 @@ func (j *journal) takeOver(ctx context.Context, run Run, each func(offset int64,
 			return err
 		}
 	}
-	return errors.New("take over the migration: others do so again and again")
+	return errors.New("take over the migration: other runs keep taking it over; stop them first")
 }
 
 // claim reads the journal and takes the epoch after the last one.

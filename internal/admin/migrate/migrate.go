@@ -153,7 +153,7 @@ func (m *Migration) checkSource() error {
 	case b.SourceID != m.source.idText():
 		return fmt.Errorf("topic %s was deleted and created again since the migration began: its id is %s, not %s", b.Source, m.source.idText(), b.SourceID)
 	case len(m.source.leaders) != len(b.Starts):
-		return fmt.Errorf("topic %s has %d partitions now, and had %d when the migration began: delete %s and %s, and begin again", b.Source, len(m.source.leaders), len(b.Starts), b.Target, JournalName(b.Target))
+		return fmt.Errorf("topic %s has %d partitions now, and had %d when the migration began: delete %s and %s, and start again", b.Source, len(m.source.leaders), len(b.Starts), b.Target, JournalName(b.Target))
 	case m.o.Partitions != 0 && m.o.Partitions != b.Partitions:
 		return fmt.Errorf("the migration has begun with %d partitions, not %d", b.Partitions, m.o.Partitions)
 	}
@@ -192,14 +192,14 @@ func (m *Migration) checkCreation(ctx context.Context) error {
 // checkEmpty tells whether a topic that is there already can be the target.
 func (m *Migration) checkEmpty(ctx context.Context, t *topic, partitions int32) error {
 	if int32(len(t.leaders)) != partitions {
-		return fmt.Errorf("topic %s exists with %d partitions, not %d: delete it, or say --partitions %d", t.name, len(t.leaders), partitions, len(t.leaders))
+		return fmt.Errorf("topic %s exists with %d partitions, not %d: delete it, or pass --partitions %d", t.name, len(t.leaders), partitions, len(t.leaders))
 	}
 	ends, err := m.o.To.offsets(ctx, t, logEnd)
 	if err != nil {
 		return err
 	}
 	if slices.Max(ends) > 0 {
-		return fmt.Errorf("topic %s holds records, or has held some, and no migration has written them: delete it or take another name", t.name)
+		return fmt.Errorf("topic %s holds records, or once did, that are not from a migration: delete it or choose another name", t.name)
 	}
 	return nil
 }
@@ -213,9 +213,9 @@ func (m *Migration) openTarget(ctx context.Context) error {
 	case err != nil && !missing:
 		return err
 	case missing && known != "":
-		return fmt.Errorf("topic %s was deleted: delete %s, too, and begin again", m.o.Target, JournalName(m.o.Target))
+		return fmt.Errorf("topic %s was deleted: delete %s, too, and start again", m.o.Target, JournalName(m.o.Target))
 	case known != "" && known != t.idText():
-		return fmt.Errorf("topic %s was deleted and created again: delete it and %s, and begin again", m.o.Target, JournalName(m.o.Target))
+		return fmt.Errorf("topic %s was deleted and created again: delete it and %s, and start again", m.o.Target, JournalName(m.o.Target))
 	case known == "":
 		if t, err = m.makeTarget(ctx, t); err != nil {
 			return err

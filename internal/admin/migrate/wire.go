@@ -66,7 +66,7 @@ func (c *Cluster) lookUp(ctx context.Context, name string) (*topic, error) {
 	req.Topics = append(req.Topics, one)
 	resp, err := req.RequestWith(ctx, c.Client)
 	if err == nil && len(resp.Topics) != 1 {
-		err = errors.New("the broker does not say")
+		err = errors.New("the broker's response is incomplete")
 	}
 	if err == nil {
 		err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
@@ -170,7 +170,7 @@ func (c *Cluster) offsetsFrom(ctx context.Context, t *topic, leader int32, parti
 		}
 	}
 	if len(offsets) != len(partitions) {
-		return nil, errors.New("the broker does not tell all offsets")
+		return nil, errors.New("the broker's response lacks some offsets")
 	}
 	return offsets, nil
 }

@@ -117,9 +117,9 @@ func (l *Log) rewound(v *redisstream.View, end int64) string {
 	fork := epoch.Fork(v.Epochs, end, l.epochs, l.End)
 	switch {
 	case table.Extends(v.Epochs, end):
-		return fmt.Sprintf("its log in Redis ends at %d, below the table's end %d: the broker that leads it next goes on behind the table", end, l.End)
+		return fmt.Sprintf("its log in Redis ends at %d, below the table's end %d: its next leader continues at the table's end", end, l.End)
 	case fork < l.End:
-		return fmt.Sprintf("its log in Redis is another one than the table's from offset %d on: the storage worker takes what the table has from there to %d out of it", fork, l.End)
+		return fmt.Sprintf("its log in Redis differs from the table from offset %d on: the storage worker will remove the table's rows from there to %d", fork, l.End)
 	}
 	return ""
 }

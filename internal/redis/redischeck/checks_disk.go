@@ -10,13 +10,13 @@ func persistence(f Facts, _ Use) []Finding {
 	switch {
 	case !told:
 		found.Level, found.Seen = Warning, "cannot see whether there is an append-only file"
-		found.Why = "without one, what it acknowledged since its last snapshot is lost when it stops"
+		found.Why = "without one, a crash loses the records acknowledged since the last snapshot"
 	case aof == "0":
 		found.Level, found.Seen = Warning, "no append-only file"
 		if save, known := f.Config["save"]; known && save == "" {
 			found.Seen = "neither an append-only file nor snapshots"
 		}
-		found.Why = "what it acknowledged since its last snapshot is lost when it stops"
+		found.Why = "a crash loses the records acknowledged since the last snapshot"
 		found.Settings = []string{"appendonly yes", "appendfsync everysec"}
 	case fsync == "no":
 		found.Level, found.Seen = Warning, "append-only file, appendfsync no"

@@ -16,11 +16,11 @@ func eviction(f Facts, _ Use) []Finding {
 	switch {
 	case policy == "":
 		found.Level, found.Seen = Warning, "cannot see maxmemory-policy"
-		found.Why = "allkeys-* would evict whole streams when memory ends"
+		found.Why = "allkeys-* would evict whole streams when memory runs out"
 		found.Cure = "make sure that it is noeviction"
 	case strings.HasPrefix(policy, "allkeys-"):
 		found.Level = Error
-		found.Why = "when memory ends it evicts whole streams: acknowledged records"
+		found.Why = "when memory runs out it evicts whole streams: acknowledged records"
 		found.Settings = []string{"maxmemory-policy noeviction"}
 	case evicted > 0:
 		found.Level, found.Seen = Warning, fmt.Sprintf("maxmemory-policy is %s now, %d keys were evicted since it started", policy, evicted)
@@ -33,7 +33,7 @@ func eviction(f Facts, _ Use) []Finding {
 func memory(f Facts, _ Use) []Finding {
 	limit, used, total := f.number("maxmemory"), f.number("used_memory"), f.number("total_system_memory")
 	if _, told := f.Info["maxmemory"]; !told {
-		return one(Finding{Check: "maxmemory", Level: Warning, Seen: "cannot see maxmemory", Why: "at the limit appends are refused; without one the system kills Redis when memory ends"})
+		return one(Finding{Check: "maxmemory", Level: Warning, Seen: "cannot see maxmemory", Why: "at the limit appends are refused; without one the system kills Redis when memory runs out"})
 	}
 	found := Finding{Check: "maxmemory", Level: OK, Seen: fmt.Sprintf("%s of %s are used", size(used), size(limit))}
 	suggested := "maxmemory 4gb"
@@ -74,7 +74,7 @@ func fragmentation(f Facts, _ Use) []Finding {
 		found.Cure = "where Redis was built with jemalloc"
 		found.Settings = []string{"activedefrag yes"}
 	case ratio < 0.9:
-		found.Level, found.Why = Warning, "a part is swapped out: reading it stops everybody"
+		found.Level, found.Why = Warning, "a part is swapped out: reading it blocks all clients"
 		found.Cure = "give it more memory, or lower maxmemory"
 	}
 	return one(found)

@@ -40,7 +40,7 @@ func version(f Facts, _ Use) []Finding {
 		found.Why = "6.2 or later is needed"
 	case f.Info["dragonfly_version"] != "":
 		found.Level, found.Seen = Error, "Dragonfly "+f.Info["dragonfly_version"]
-		found.Why = "a batch must be appended whole or not at all, and its EXEC was reported to stop halfway when memory ends"
+		found.Why = "a batch must be appended whole or not at all, and its EXEC was reported to stop halfway when memory runs out"
 		found.Cure = "use Redis 6.2.14 or later, or Valkey"
 	case product == "Redis" && older(number, 6, 2, 0):
 		found.Level = Error

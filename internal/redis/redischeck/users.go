@@ -48,7 +48,7 @@ func (f *Facts) readUsers(ctx context.Context, client rueidis.Client, namespace 
 
 // users tells who else may write to the streams.
 func users(f Facts, u Use) []Finding {
-	why := "an XADD of a stranger takes the offset that a record was to get; whoever may write may also delete"
+	why := "other Redis clients can insert or delete records"
 	cure := "give korvet a user of its own and others their own keys: the rules are in docs/reference/redis.md"
 	if !u.Messages {
 		return nil
@@ -66,7 +66,7 @@ func users(f Facts, u Use) []Finding {
 		}
 	}
 	if len(others) > 0 {
-		return one(Finding{Check: "users", Level: Warning, Seen: fmt.Sprintf("beside %s may write to %s:*: %s", f.Self, u.Namespace, strings.Join(others, ", ")), Why: why, Cure: cure})
+		return one(Finding{Check: "users", Level: Warning, Seen: fmt.Sprintf("users other than %s may write to %s:*: %s", f.Self, u.Namespace, strings.Join(others, ", ")), Why: why, Cure: cure})
 	}
 	return one(Finding{Check: "users", Level: OK, Seen: fmt.Sprintf("only user %s may write to %s:*", f.Self, u.Namespace)})
 }

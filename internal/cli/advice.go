@@ -1,0 +1,55 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/korvet-io/korvet/internal/config"
+)
+
+// unreachableError is a failure to connect to any of the bootstrap brokers.
+type unreachableError struct{ error }
+
+func (e unreachableError) Unwrap() error { return e.error }
+
+// nextStep returns what to do about a command's error, or "" if there is nothing to add to the error's own text.
+func nextStep(cmd *cobra.Command, err error) string {
+	is := func(targets ...error) bool {
+		return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
+	}
+	switch {
+	case errors.As(err, new(usageError)):
+		return fmt.Sprintf("Run '%s --help' for usage.", cmd.CommandPath())
+	case errors.As(err, new(unreachableError)):
+		return "Start a broker with 'korvet server', or give its address with -b or " + config.BootstrapVariable + "."
+	case is(kerr.UnknownTopicOrPartition):
+		return "List the topics with 'korvet topics list', or add one with 'korvet topics create'."
+	case is(kerr.TopicAlreadyExists):
+		return "Choose another name, or change the topic with 'korvet topics alter'."
+	case is(kerr.GroupIDNotFound):
+		return "List the groups with 'korvet groups list'."
+	case is(kerr.InvalidConfig):
+		return "See docs/reference/topic-settings.md for the settings and their values."
+	case is(kerr.MessageTooLarge, kerr.RecordListTooLarge):
+		return "Raise the limit with 'korvet topics alter TOPIC --config max.message.bytes=SIZE'."
+	case is(kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed):
+		return "Log in as another user, or have an administrator grant access with 'korvet acls add'."
+	case is(kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism):
+		return "Check the user, the password and the mechanism in --command-config or the --sasl flags."
+	case is(context.DeadlineExceeded) && cmd.Flags().Lookup("timeout") != nil:
+		return "Raise --timeout, or run 'korvet doctor' to find out what does not respond."
+	case is(io.EOF) && cmd.Flags().Lookup("tls") != nil:
+		return "The broker closed the connection. It may have stopped, or it requires TLS or a login: use --command-config or the --tls and --sasl flags."
+	}
+	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" || kerr.IsRetriable(err) {
+		return "Run 'korvet doctor' with the broker's settings to check Redis, the store and the advertised addresses."
+	}
+	return ""
+}

@@ -1,0 +1,135 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/admin/messages"
+)
+
+const (
+	groupPollWait = 500 * time.Millisecond
+	commitTimeout = 30 * time.Second
+)
+
+func (f *consumeFlags) groupOptions() []kgo.Opt {
+	if f.group == "" {
+		return nil
+	}
+	isolation := kgo.ReadCommitted()
+	if f.query.Uncommitted {
+		isolation = kgo.ReadUncommitted()
+	}
+	return []kgo.Opt{
+		kgo.ConsumerGroup(f.group), kgo.ConsumeTopics(f.query.Topic), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
+		kgo.Balancers(kgo.RangeBalancer(), kgo.RoundRobinBalancer(), kgo.CooperativeStickyBalancer()), // to join any client's group
+		kgo.ConsumeStartOffset(f.groupStart), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RequestRetries(20),
+		kgo.FetchIsolationLevel(isolation), kgo.FetchMaxBytes(8 << 20), kgo.FetchMaxWait(groupPollWait),
+	}
+}
+
+func (f *consumeFlags) readGroup(ctx context.Context, client *kgo.Client, out *recordPrinter, warn func(string)) error {
+	// kgo would wait silently for a topic that does not exist.
+	if _, err := f.hasRecords(ctx, client, nil, messages.BeforeEnd(0)); err != nil {
+		return err
+	}
+	for limit := f.query.Limit; limit == 0 || out.printed.Load() < limit; {
+		records, err := f.poll(ctx, client, max(0, limit-out.printed.Load()), warn)
+		if err == nil && len(records) > 0 {
+			err = f.printAndCommit(ctx, client, records, out, warn)
+		}
+		client.AllowRebalance()
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+		if len(records) == 0 && f.exitAtEnd {
+			if behind, err := f.groupIsBehind(ctx, client); err != nil || !behind {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// poll returns at most limit records, or any number for 0. Errors that the client recovers from become warnings.
+func (f *consumeFlags) poll(ctx context.Context, client *kgo.Client, limit int64, warn func(string)) ([]*kgo.Record, error) {
+	ctx, cancel := context.WithTimeout(ctx, groupPollWait)
+	defer cancel()
+	fetches := client.PollRecords(ctx, int(limit))
+	for _, failure := range fetches.Errors() {
+		if errors.Is(failure.Err, ctx.Err()) {
+			continue
+		}
+		err := fmt.Errorf("consume as group %s: %w", kafkaadmin.Name(f.group), failure.Err)
+		if code, ok := errors.AsType[*kerr.Error](err); ok && (!code.Retriable && !isRebalance(err) || code == kerr.UnknownTopicID) {
+			return nil, err
+		}
+		warn(err.Error() + "; retrying")
+	}
+	return fetches.Records(), nil
+}
+
+func isRebalance(err error) bool {
+	return errors.Is(err, kerr.RebalanceInProgress) || errors.Is(err, kerr.IllegalGeneration) || errors.Is(err, kerr.UnknownMemberID)
+}
+
+// printAndCommit commits records only after they were written, and does so even if ctx has ended.
+func (f *consumeFlags) printAndCommit(ctx context.Context, client *kgo.Client, records []*kgo.Record, out *recordPrinter, warn func(string)) error {
+	for _, r := range records {
+		if err := out.print(r); err != nil {
+			return err
+		}
+	}
+	if err := out.buffer.Flush(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), commitTimeout)
+	defer cancel()
+	err := client.CommitRecords(ctx, records...)
+	if err == nil {
+		return nil
+	}
+	message := fmt.Sprintf("group %s may read %s again, because the commit failed: %v", kafkaadmin.Name(f.group), count(len(records), "record"), err)
+	if !isRebalance(err) {
+		return errors.New(message)
+	}
+	warn(message)
+	return nil
+}
+
+// groupIsBehind looks for a record after the group's position. Comparing offsets is not enough, because a log may end
+// with transaction markers or compacted offsets.
+func (f *consumeFlags) groupIsBehind(ctx context.Context, client *kgo.Client) (bool, error) {
+	offsets, err := kadm.NewClient(client).FetchOffsetsForTopics(ctx, f.group, f.query.Topic)
+	if errors.Is(err, kerr.GroupIDNotFound) { // the client has not joined yet
+		return true, nil
+	} else if err != nil {
+		return false, kafkaadmin.GroupError("read offsets of", f.group, err, "")
+	}
+	committed := map[int32]int64{}
+	var unread []int32
+	for partition, offset := range offsets[f.query.Topic] {
+		if committed[partition] = offset.At; offset.At < 0 {
+			committed[partition], unread = math.MaxInt64, append(unread, partition)
+		}
+	}
+	if behind, err := f.hasRecords(ctx, client, nil, messages.Resume(committed)); err != nil || behind || len(unread) == 0 {
+		return behind, err
+	}
+	return f.hasRecords(ctx, client, unread, f.query.From)
+}
+
+func (f *consumeFlags) hasRecords(ctx context.Context, client *kgo.Client, partitions []int32, from messages.Position) (bool, error) {
+	q := messages.Query{Topic: f.query.Topic, Partitions: partitions, From: from, Uncommitted: f.query.Uncommitted, Limit: 1}
+	read, err := messages.Read(ctx, client, q, func(*kgo.Record) error { return nil })
+	return read.Matched > 0, err
+}

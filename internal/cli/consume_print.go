@@ -1,0 +1,82 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/admin/messages"
+	"github.com/korvet-io/korvet/internal/cli/escape"
+)
+
+// recordPrinter writes records byte for byte, except that it escapes control characters on a terminal.
+type recordPrinter struct {
+	buffer    *bufio.Writer
+	out       io.Writer
+	json      *json.Encoder // nil for text
+	separator string        // empty: no keys
+	printed   atomic.Int64
+}
+
+func newRecordPrinter(out io.Writer, asJSON bool, separator string) *recordPrinter {
+	p := &recordPrinter{buffer: bufio.NewWriterSize(out, 64<<10), separator: separator}
+	if p.out = p.buffer; isTerminal(out) {
+		p.out = escape.Writer(p.buffer)
+	}
+	if asJSON {
+		p.json = json.NewEncoder(p.out)
+		p.json.SetEscapeHTML(false)
+	}
+	return p
+}
+
+func (p *recordPrinter) print(r *kgo.Record) (err error) {
+	p.printed.Add(1)
+	switch {
+	case p.json != nil:
+		err = p.json.Encode(messages.FromKafka(r))
+	case p.separator != "":
+		_, err = fmt.Fprintf(p.out, "%s%s%s\n", r.Key, p.separator, r.Value)
+	default:
+		_, err = fmt.Fprintf(p.out, "%s\n", r.Value)
+	}
+	return err
+}
+
+func isRegularFile(out io.Writer) bool {
+	f, ok := out.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode().IsRegular()
+}
+
+// outageWarning warns once per outage of a broker, which would otherwise look like a topic without new records.
+type outageWarning struct {
+	warn    func(string)
+	enabled atomic.Bool
+	down    sync.Map // by address
+}
+
+// OnBrokerConnect implements kgo.HookBrokerConnect.
+func (w *outageWarning) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	address := net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port)))
+	failed, ok := errors.AsType[*net.OpError](err)
+	if !ok || failed.Op != "dial" || errors.Is(err, context.Canceled) || !w.enabled.Load() {
+		w.down.Delete(address)
+	} else if _, known := w.down.Swap(address, true); !known {
+		w.warn(fmt.Sprintf("cannot reach the broker at %s, retrying: %v", address, failed.Err))
+	}
+}

@@ -1,0 +1,145 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/admin/doctor"
+	"github.com/korvet-io/korvet/internal/redis/redischeck"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/internal/security/securitytest"
+	"github.com/korvet-io/korvet/internal/storage/objstore"
+	"github.com/korvet-io/korvet/internal/storage/objstore/storetest"
+)
+
+func expectDoctor(t *testing.T, settings []string, more string, code int, patterns ...string) string {
+	t.Helper()
+	return shell{t: t}.expect("", "doctor "+strings.Join(settings, " ")+" "+more, code, patterns...)
+}
+
+func TestDoctorFindsFaultsAndGivesFixes(t *testing.T) {
+	t.Parallel()
+	redis := redistest.Start(t)
+	base := []string{"--korvet.redis.uri=" + redis.URI(), "--korvet.storage.remote.path=file://" + t.TempDir()}
+	expectDoctor(t, base, "", exitOK, "no broker is running")
+	s, settings := startShell(t, base...)
+	expectDoctor(t, settings, "", exitOK, "clock agrees", "can write", "broker 0 is reachable", "the broker is ready", "the catalog responds")
+	expectDoctor(t, settings, "--korvet.broker.host=0.0.0.0", exitOK, "advertises a loopback address")
+	s.expect("", "doctor", exitOK, "connected to broker 0")
+
+	foreign, _ := startShell(t, base[0], "--korvet.namespace=other")
+	closed := "127.0.0.1:" + freePort(t)
+	for i, address := range []string{closed, s.address, foreign.address} {
+		_, port, _ := strings.Cut(address, ":")
+		startShell(t, base[0], base[1], fmt.Sprint("--korvet.broker.id=", i+1), "--korvet.broker.advertised-port="+port)
+	}
+	redis.Do("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+	out := expectDoctor(t, settings, "--json --korvet.storage.remote.catalog.type=rest --korvet.storage.remote.catalog.uri=http://"+closed, exitError,
+		"noeviction", "broker 1 .*does not respond", "brokers 0 and 2 advertise the same", "broker 3 .*another cluster", "catalog is running")
+	var findings []doctor.Finding
+	if err := json.Unmarshal([]byte(out), &findings); err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range findings {
+		if (f.Fix == "") != (f.Level == redischeck.OK) {
+			t.Errorf("only problems have a fix, and all do: %+v", f)
+		}
+	}
+	if out := expectDoctor(t, base, "--redis-uri redis://u:hunter2@"+closed, exitError, "connect to Redis", "can write"); strings.Contains(out, "hunter2") {
+		t.Errorf("the password is shown: %s", out)
+	}
+}
+
+func TestDoctorWithClusterAndSentinel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts several Redis servers")
+	}
+	t.Parallel()
+	cluster := redistest.StartShards(t, redistest.Spec{Shards: 3})
+	for primaries, redis := range map[int][]string{3: cluster.Settings(), 1: redistest.StartSentinel(t, redistest.Spec{Replicas: 1}).Settings()} {
+		_, settings := startShell(t, redis...)
+		out := expectDoctor(t, settings, "", exitOK, "broker 0 is reachable")
+		if strings.Count(out, "checks passed") != primaries || strings.Count(out, "clock agrees") != primaries+1 {
+			t.Errorf("want %d primaries:\n%s", primaries, out)
+		}
+	}
+	cluster.Primaries()[1].Kill()
+	expectDoctor(t, cluster.Settings(), "--timeout 2s", exitError, "it does not respond")
+}
+
+func TestDoctorWithTLSAndSASL(t *testing.T) {
+	t.Parallel()
+	ca, redis, password := securitytest.NewCA(t), "--korvet.redis.uri="+redistest.Start(t).URI(), securitytest.WriteFile(t, "a-long-password")
+	cert, key := ca.Issue("broker")
+	shell{t: t}.expect("", "users create admin --password-file "+password+" "+redis, exitOK)
+	const mutual = "--korvet.broker.listeners[0]."
+	s, settings := startShell(t, redis, "--korvet.storage.remote.path=file://"+t.TempDir(), "--korvet.http.tls",
+		"--korvet.broker.tls", "--korvet.broker.cert-file="+cert, "--korvet.broker.key-file="+key, "--korvet.broker.sasl.enabled",
+		mutual+"name=mutual", mutual+"port="+freePort(t), mutual+"trust-cert-file="+ca.File, mutual+"client-auth-required=true")
+	expectDoctor(t, settings, "", exitOK, "(?s)is reachable.*is reachable", "its certificate", "the broker is ready", "requires a login")
+	expectDoctor(t, settings[:5], "", exitOK, "(?s)is reachable.*is reachable") // without the security settings
+	login := "--tls-ca-file " + ca.File + " --sasl-password-file " + password + " --sasl-username "
+	expectDoctor(t, settings, login+"admin", exitOK, "connected to broker 0")
+	expectDoctor(t, settings, login+"nobody", exitError, "SASL_AUTHENTICATION_FAILED")
+	s.expect("", "topics list --tls", exitError, "--tls-ca-file")
+	s.expect("", "topics list --tls-ca-file "+ca.File, exitError, "--sasl")
+	s.expect("", "topics list", exitError, "--tls")
+}
+
+func TestDoctorProbesS3(t *testing.T) {
+	t.Parallel()
+	s3 := storetest.Start(t)
+	check, options := doctor.Check{Subject: s3.Location()}, s3.Options(s3.Endpoint)
+	store, findings := check.Store(t.Context(), options)
+	if len(findings) != 2 || findings[0].Level != redischeck.OK || findings[1].Level != redischeck.OK {
+		t.Fatalf("%+v", findings)
+	}
+	if err := store.List(t.Context(), s3.Location()+"/", func(o objstore.Object) error { return errors.New(o.Location) }); err != nil {
+		t.Errorf("left behind: %v", err)
+	}
+	options.AccessKeyID, options.SecretAccessKey = storetest.ReaderKeyID, storetest.ReaderSecret
+	if _, findings = check.Store(t.Context(), options); !strings.Contains(findings[0].Fix, "credentials") {
+		t.Errorf("read-only credentials: %+v", findings)
+	}
+}
+
+func TestDoctorComparesClocks(t *testing.T) {
+	for skew, want := range map[time.Duration]string{0: "ok.*agrees", 40 * time.Second: "warning.*ahead", -time.Hour: "error.*behind.*NTP"} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Date", time.Now().Add(skew).UTC().Format(http.TimeFormat))
+		}))
+		findings := doctor.Check{Subject: server.URL}.Readiness(t.Context())
+		server.Close()
+		if !regexp.MustCompile(want).MatchString(fmt.Sprint(findings[1:])) {
+			t.Errorf("skew %v: %v", skew, findings)
+		}
+	}
+}
+
+func TestDoctorReadsThePackagedSettings(t *testing.T) {
+	dir := t.TempDir()
+	tables := filepath.Join(dir, "tables")
+	for name, text := range map[string]string{"korvet.yml": "korvet.storage.remote.path: file://" + tables, "environment": "# a=b\nKORVET_REDIS_PASSWORD='a b'\nKORVET_BROKER_ID=9\n"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c, findings := new(doctorFlags).loadSettings(&env{vars: []string{"KORVET_BROKER_ID=2"}, err: io.Discard}, dir)
+	if c == nil || c.Storage.Remote.Path != "file://"+tables || c.Redis.Password != "a b" || c.Broker.ID != 2 {
+		t.Fatalf("%+v, %+v", c, findings)
+	}
+	_, findings = doctor.Check{Subject: c.Storage.Remote.Path}.Store(t.Context(), objstore.S3{})
+	if _, err := os.Stat(tables); err == nil || findings[0].Level != redischeck.Warning {
+		t.Errorf("the service's directory must be reported, not created: %+v", findings)
+	}
+}

@@ -1,0 +1,108 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/cli/escape"
+)
+
+type produceFlags struct {
+	connectionFlags
+	input             recordInput
+	file, compression string
+	json              bool
+	timeout           time.Duration
+}
+
+var producerCodecs = map[string]kgo.CompressionCodec{
+	"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+}
+
+func newProduce(e *env) *cobra.Command {
+	var f produceFlags
+	cmd := &cobra.Command{
+		Use:   "produce TOPIC",
+		Short: "Send records from standard input or a file",
+		Long: `Send each line of standard input or a file as a record. Empty lines are skipped. A missing topic is created if the
+broker allows that. The command stops at the first error, and exits with 0 only if every record was acknowledged.`,
+		Example: `  echo hello | korvet produce greetings
+  korvet produce orders --file orders.txt --key-separator : --header source=import
+  korvet consume orders --exit-at-end --json | korvet produce orders-copy --format json`,
+		Args: oneTopic,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := f.validate(cmd.Flags().Changed); err != nil {
+				return usageError{err}
+			}
+			return f.run(cmd.Context(), e, args[0])
+		},
+	}
+	flags := cmd.Flags()
+	f.connectionFlags.define(flags)
+	f.input.define(flags)
+	flags.StringVarP(&f.file, "file", "f", "-", "`file` to read; - is standard input")
+	flags.StringVarP(&f.compression, "compression", "z", "none", "`codec`: none, gzip, snappy, lz4 or zstd")
+	flags.BoolVar(&f.json, "json", false, "print the summary as JSON")
+	flags.DurationVar(&f.timeout, "timeout", time.Minute, "fail after waiting this long for an acknowledgement; 0 means no limit")
+	return cmd
+}
+
+func (f *produceFlags) validate(changed func(string) bool) error {
+	f.compression = strings.ToLower(f.compression)
+	if _, ok := producerCodecs[f.compression]; !ok {
+		return fmt.Errorf("--compression must be none, gzip, snappy, lz4 or zstd, not %q", f.compression)
+	}
+	return f.input.validate(changed)
+}
+
+func (f *produceFlags) run(ctx context.Context, e *env, topic string) (err error) {
+	in := e.in
+	if f.file != "-" {
+		file, err := os.Open(f.file)
+		if err != nil {
+			return fmt.Errorf("--file: %w", err)
+		}
+		defer file.Close()
+		in = file
+	}
+	p := newProducer(topic, f.timeout)
+	if p.client, err = f.awaitBroker(ctx, p.options(producerCodecs[f.compression])); err != nil {
+		return err
+	}
+	defer p.client.Close()
+	p.readLimit(ctx)
+	if isTerminal(in) {
+		fmt.Fprintln(e.err, "Type one record per line. Ctrl-D ends the input.")
+	} else {
+		status := e.startProgress("producing")
+		defer status.stop()
+		status.follow(p.summary)
+	}
+	err = p.run(ctx, func(send func(line int, r *kgo.Record) error) error { return f.input.read(in, send) })
+	if err == nil && ctx.Err() != nil && !isTerminal(in) {
+		err = errors.New("interrupted: the rest of the input was not sent")
+	}
+	if f.json {
+		return errors.Join(err, printJSON(e.out, map[string]any{"topic": topic, "records": p.acked.Load(), "bytes": p.bytes.Load()}))
+	}
+	fmt.Fprintln(e.err, escape.Line(p.summary()))
+	return err
+}
+
+// awaitBroker retries a refused connection for two seconds, so that the command can directly follow `korvet server &`.
+func (f *produceFlags) awaitBroker(ctx context.Context, options []kgo.Opt) (*kgo.Client, error) {
+	for deadline := time.Now().Add(2 * time.Second); ; time.Sleep(100 * time.Millisecond) {
+		client, err := f.connect(ctx, "korvet-produce", options...)
+		if !errors.Is(err, syscall.ECONNREFUSED) || time.Now().After(deadline) {
+			return client, err
+		}
+	}
+}

@@ -1,0 +1,61 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func TestRecordInput(t *testing.T) {
+	keyed, asJSON := recordInput{separator: ":"}, recordInput{format: "json"}
+	for _, c := range []struct {
+		flags                recordInput
+		input, want, problem string
+	}{
+		{keyed, "a:1\n\n  \nb:2:3", "a=1;b=2:3;", ""},
+		{keyed, "\xef\xbb\xbfa:1\r\nb:2\r\n", "a=1;b=2;", ""},
+		{keyed, "a:1\rb:2\r", "a=1;b=2;", ""},
+		{keyed, "a: 1 \nb:\r\xe9", "a= 1 ;b=\r\xe9;", ""},
+		{keyed, "\xff\xfea\x00:\x00\xe9\x00\r\x00\n\x00", "a=é;", ""},
+		{keyed, "a\x00:\x001\x00\n\x00", "", "UTF-16"},
+		{keyed, "\x1f\x8b\x08:", "", "compressed"},
+		{keyed, "a:1\n\nb\nc:3", "a=1;", `line 3: "b" has no ":"`},
+		{keyed, "a:1\nb:" + strings.Repeat("x", maxRecordBytes), "a=1;", "line 2: the record is longer"},
+		{recordInput{hasKey: true, key: "k", tombstones: true}, "\n", "k=;", ""},
+		{recordInput{format: "raw"}, "\xff\xfe\r\n\n", "=\xff\xfe\r\n\n;", ""},
+		{asJSON, `{"key":"a","value":"/w==","value_encoding":"base64"}` + "\n \n", "a=\xff;", ""},
+		{asJSON, `{"amount":42}`, "", `unknown field "amount"`},
+		{asJSON, `{"value":{}}`, "", `"value" cannot be a JSON object`},
+		{asJSON, `{"value":"a"}{"value":"b"}`, "", "not a JSON object"},
+		{asJSON, "{\"value\":\"\xe9\"}", "", "not UTF-8"},
+	} {
+		got := ""
+		err := c.flags.read(strings.NewReader(c.input), func(_ int, r *kgo.Record) error {
+			got += fmt.Sprintf("%s=%s;", r.Key, r.Value)
+			return nil
+		})
+		if got != c.want || (err == nil) != (c.problem == "") || !strings.Contains(fmt.Sprint(err), c.problem) {
+			t.Errorf("%.50q: got %.50q and %v, want %q and %q", c.input, got, err, c.want, c.problem)
+		}
+	}
+}
+
+// The records do not depend on how the input is split into reads.
+func FuzzRecordInput(f *testing.F) {
+	f.Add("a\r\n\nb\r", false)
+	f.Add("\xef\xbb\xbf"+`{"value":"a"}`, true)
+	f.Fuzz(func(t *testing.T, input string, asJSON bool) {
+		read := func(in io.Reader) (got string) {
+			flags := recordInput{format: map[bool]string{false: "lines", true: "json"}[asJSON]}
+			err := flags.read(in, func(line int, r *kgo.Record) error { got += fmt.Sprintln(line, r.Key, r.Value); return nil })
+			return got + fmt.Sprint(err)
+		}
+		if whole, split := read(strings.NewReader(input)), read(iotest.OneByteReader(strings.NewReader(input))); whole != split {
+			t.Errorf("%s, but byte by byte %s", whole, split)
+		}
+	})
+}

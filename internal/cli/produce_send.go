@@ -1,0 +1,148 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/admin/messages"
+	"github.com/korvet-io/korvet/internal/admin/topics"
+)
+
+const (
+	defaultBatchBytes = 1_048_588       // Kafka's default max.message.bytes
+	interruptGrace    = 3 * time.Second // for records in flight
+)
+
+// producer sends a stream of records to one topic, with idempotence and acks=all.
+type producer struct {
+	client             *kgo.Client
+	topic              string
+	timeout            time.Duration
+	batchBytes         atomic.Int32
+	sent, acked, bytes atomic.Int64
+}
+
+func newProducer(topic string, timeout time.Duration) *producer {
+	p := &producer{topic: topic, timeout: timeout}
+	p.batchBytes.Store(defaultBatchBytes)
+	return p
+}
+
+func (p *producer) options(codec kgo.CompressionCodec) []kgo.Opt {
+	return []kgo.Opt{
+		messages.Partitioner(), kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(250 * time.Millisecond),
+		kgo.StopProducerOnDataLossDetected(), kgo.MaxBufferedBytes(2 * maxRecordBytes), kgo.ProducerBatchCompression(codec),
+		kgo.ProducerBatchMaxBytesFn(func(string) int32 { return p.batchBytes.Load() }),
+	}
+}
+
+// readLimit sizes batches by the topic's max.message.bytes. The default stays if the topic is new or the user may not
+// read its settings.
+func (p *producer) readLimit(ctx context.Context) {
+	settings, _ := topics.Settings(ctx, kadm.NewClient(p.client), p.topic)
+	for _, s := range settings {
+		if n, err := strconv.Atoi(s.Value); err == nil && s.Name == "max.message.bytes" {
+			p.batchBytes.Store(int32(min(n, maxRecordBytes)))
+		}
+	}
+}
+
+func (p *producer) summary() string {
+	return fmt.Sprintf("produced %s (%s) to %s", count(int(p.acked.Load()), "record"), sizeText(p.bytes.Load()), p.topic)
+}
+
+// run sends what read yields until the input ends, a record fails or ctx ends, and then waits for the records in flight.
+// read may outlive it, because reading standard input cannot be interrupted.
+func (p *producer) run(ctx context.Context, read func(send func(line int, r *kgo.Record) error) error) error {
+	waiting, giveUp := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer giveUp(nil)
+	go func() { giveUp(p.watch(waiting)) }()
+	reading, stopReading := context.WithCancelCause(waiting)
+	defer context.AfterFunc(ctx, func() {
+		stopReading(io.EOF)
+		time.AfterFunc(interruptGrace, func() { giveUp(errors.New("interrupted")) })
+	})()
+	rejected, reject := context.WithCancelCause(context.Background()) // keeps the first failure of a record
+	defer reject(nil)
+	fail := func(err error) { reject(err); stopReading(io.EOF) }
+	go func() {
+		stopReading(cmp.Or(read(func(line int, r *kgo.Record) error {
+			if reading.Err() == nil {
+				p.send(line, r, fail)
+			}
+			return reading.Err()
+		}), io.EOF))
+	}()
+	<-reading.Done()
+	if p.client.Flush(waiting) != nil {
+		return fmt.Errorf("%s may or may not be stored: %w", count(int(p.sent.Load()-p.acked.Load()), "record"), context.Cause(waiting))
+	}
+	if err := cmp.Or(context.Cause(rejected), context.Cause(reading)); err != io.EOF {
+		return err
+	}
+	if p.sent.Load() > p.acked.Load() && ctx.Err() == nil { // Flush does not wait for a record that was never buffered
+		select {
+		case <-rejected.Done():
+		case <-waiting.Done():
+		}
+		return cmp.Or(context.Cause(rejected), context.Cause(waiting))
+	}
+	return nil
+}
+
+func (p *producer) send(line int, r *kgo.Record, fail func(error)) {
+	size := messages.Size(r)
+	if limit := int(p.batchBytes.Load()); size > limit {
+		fail(p.explain(line, kerr.MessageTooLarge, fmt.Sprintf("the record has %d bytes, and the limit is %d", size, limit)))
+		return
+	}
+	r.Topic = p.topic
+	p.sent.Add(1)
+	p.client.Produce(context.Background(), r, func(_ *kgo.Record, err error) {
+		if err != nil {
+			fail(p.explain(line, err, ""))
+			return
+		}
+		p.bytes.Add(int64(size))
+		p.acked.Add(1)
+	})
+}
+
+func (p *producer) explain(line int, err error, message string) error {
+	switch {
+	case errors.Is(err, kerr.InvalidRecord):
+		message = "the broker rejected the record's batch; a compacted topic needs keys, from --key or --key-separator"
+	case strings.Contains(err.Error(), "invalid record partitioning choice"): // kgo has no error value for it
+		err = errors.New("there is no such partition; --partition -1 chooses one by the key")
+	}
+	return fmt.Errorf("line %d: %w", line, kafkaadmin.TopicError("produce to", p.topic, err, message))
+}
+
+// watch returns an error once records have waited for the timeout without any acknowledgement. An idempotent kgo client
+// would retry them forever.
+func (p *producer) watch(ctx context.Context) error {
+	acked, since := int64(0), time.Now()
+	for now := range time.Tick(100 * time.Millisecond) {
+		switch n := p.acked.Load(); {
+		case ctx.Err() != nil:
+			return nil
+		case n != acked || n == p.sent.Load():
+			acked, since = n, now
+		case p.timeout > 0 && now.Sub(since) > p.timeout:
+			return fmt.Errorf("the broker acknowledged nothing for %v: %w", p.timeout, context.DeadlineExceeded)
+		}
+	}
+	return nil
+}

@@ -25,7 +25,7 @@ func TestGettingStartedTopic(t *testing.T) {
 	var commands, want string
 	for _, block := range blocks {
 		switch {
-		case strings.Contains(block[1], "kcat -P") && strings.Contains(block[1], "XRANGE"):
+		case strings.Contains(block[1], "korvet produce") && strings.Contains(block[1], "XRANGE"):
 			commands = block[1]
 		case strings.Contains(block[1], `1) "`):
 			want = block[1]
@@ -35,13 +35,12 @@ func TestGettingStartedTopic(t *testing.T) {
 	if !found || want == "" {
 		t.Fatal("the page has no first topic with its outcome")
 	}
-	commands = strings.ReplaceAll(commands, "localhost:9092", b.Addr)
+	commands = strings.ReplaceAll(commands, "bin/korvet", korvetAt(t, b))
 	commands = strings.ReplaceAll(commands, "redis-cli", "redis-cli --no-raw -p "+redisPort)
 	out, err := exec.Command("bash", "-euo", "pipefail", "-c", commands).Output()
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	// kcat tells on stderr that it reached the end; times differ.
 	if got, want := plain(string(out)), plain(want); got != want {
 		t.Errorf("got\n%s\nwhere the page has\n%s", got, want)
 	}
@@ -54,14 +53,13 @@ func TestGettingStartedGroup(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := read(t, gettingStarted)
-	blocks := regexp.MustCompile("(?s)```sh\n(kcat -G .*?)```\n\n```\n(.*?)```").FindStringSubmatch(page)
+	blocks := regexp.MustCompile("(?s)```sh\n(bin/korvet consume .*?)```\n\n```\n(.*?)```").FindStringSubmatch(page)
 	if blocks == nil {
 		t.Fatal("the page has no group with its outcome")
 	}
-	korvet := harness.Binary(t)
-	commands := strings.NewReplacer("localhost:9092", b.Addr, "redis-cli", "redis-cli --no-raw -p "+redisPort,
-		"bin/korvet groups", korvet+" groups --bootstrap-server "+b.Addr).Replace(blocks[1])
-	out, err := exec.Command("bash", "-euo", "pipefail", "-c", `echo 'o-17:{"amount":42}' | kcat -P -b `+b.Addr+" -t orders -K :\n"+commands).Output()
+	korvet := korvetAt(t, b)
+	commands := strings.NewReplacer("redis-cli", "redis-cli --no-raw -p "+redisPort, "bin/korvet", korvet).Replace(blocks[1])
+	out, err := exec.Command("bash", "-euo", "pipefail", "-c", `echo 'o-17:{"amount":42}' | `+korvet+" produce orders -K :\n"+commands).Output()
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -87,6 +85,11 @@ func TestTheReadmesTable(t *testing.T) {
 		out, err := run("bin/korvet tables list")
 		return err == nil && regexp.MustCompile(`trips +trips +live +1 +1 +3 `).MatchString(out)
 	})
+}
+
+// korvetAt is the shell command that runs korvet against a broker.
+func korvetAt(t *testing.T, b *harness.Broker) string {
+	return "KORVET_BOOTSTRAP_SERVER=" + b.Addr + " " + harness.Binary(t)
 }
 
 // plain leaves out empty lines and makes every time in ms the same.

@@ -71,12 +71,10 @@ func runner(t *testing.T, b *harness.Broker) func(script string) (string, error)
 	if err != nil {
 		t.Fatal(err)
 	}
-	korvet := harness.Binary(t)
+	korvet := korvetAt(t, b)
 	tables := " --korvet.redis.uri=redis://" + b.RedisAddr
 	return func(script string) (string, error) {
 		script = strings.NewReplacer(
-			"bin/korvet topics trim", korvet+" topics trim --bootstrap-server "+b.Addr, "bin/korvet topics stats", korvet+" topics stats --bootstrap-server "+b.Addr,
-			"bin/korvet topics", korvet+" topics --bootstrap-server "+b.Addr, "bin/korvet migrate", korvet+" migrate --bootstrap-server "+b.Addr,
 			"bin/korvet tables list", korvet+" tables list"+tables, "bin/korvet tables describe", korvet+" tables describe"+tables,
 			"bin/korvet tables verify", korvet+" tables verify"+tables, "bin/korvet", korvet,
 			"redis://localhost:6379", "redis://"+b.RedisAddr, "localhost:9092", b.Addr, "localhost:8080", b.HTTPAddr, "redis-cli", "redis-cli -e -p "+redisPort,

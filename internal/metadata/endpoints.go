@@ -1,10 +1,16 @@
 package metadata
 
+import "strconv"
+
 // Endpoint is the advertised address of a listener.
 type Endpoint struct {
 	Host string `json:"host"`
 	Port int32  `json:"port"`
 }
+
+// RelayListener names the listener of relayed requests, on which a broker's host is its id. It is not a valid name for a
+// configured listener.
+const RelayListener = "<relay>"
 
 // On returns the broker as clients of a listener see it, or false if it has no such listener. The default listener's name is
 // empty.
@@ -13,6 +19,9 @@ func (n Node) On(listener string) (Node, bool) {
 		return n, true
 	}
 	e, ok := n.Listeners[listener]
+	if listener == RelayListener {
+		e, ok = Endpoint{Host: strconv.Itoa(int(n.ID)), Port: n.Port}, true
+	}
 	n.Host, n.Port = e.Host, e.Port
 	return n, ok
 }

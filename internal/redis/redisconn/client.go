@@ -114,7 +114,7 @@ func (t *Topology) clientOption(timeout time.Duration) rueidis.ClientOption {
 		RingScaleEachConn:   8,
 		ReadBufferEachConn:  32 << 10,
 		WriteBufferEachConn: 32 << 10,
-		BlockingPoolSize:    4,
+		BlockingPoolSize:    6, // up to three wait for calls from other brokers
 	}
 	if !o.Cluster {
 		return option

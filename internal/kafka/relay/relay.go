@@ -1,0 +1,92 @@
+// Package relay gives code inside a broker a Kafka client that acts as an already authenticated caller. Its requests reach
+// this broker's handlers directly and other brokers' through Redis, so it needs no listener and no credentials.
+package relay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/netip"
+	"strconv"
+	"time"
+
+	"github.com/redis/rueidis"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/kafka/server"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/redis/mailbox"
+	"github.com/korvet-io/korvet/internal/security"
+)
+
+const callTimeout = 15 * time.Second
+
+// Relay is one broker's endpoint. It is safe for concurrent use.
+type Relay struct {
+	self  int32
+	local *server.Server
+	peers *mailbox.Mailbox[request, response]
+}
+
+type request struct {
+	User    []byte     `json:"user"` // JSON would alter a string that is not UTF-8
+	Address netip.Addr `json:"address"`
+	Frame   []byte     `json:"frame"`
+}
+
+type response struct {
+	Frame []byte `json:"frame"`
+	Error string `json:"error,omitempty"`
+}
+
+// New returns the relay of broker self.
+func New(local *server.Server, redis rueidis.Client, namespace string, self int32, log *slog.Logger) *Relay {
+	return &Relay{self, local, mailbox.New[request, response](redis, namespace+":broker:relay:", self, log)}
+}
+
+// Serve exchanges requests with other brokers until ctx ends. Without it, clients reach only this broker.
+func (r *Relay) Serve(ctx context.Context) { r.peers.Serve(ctx, r.handle) }
+
+func (r *Relay) handle(ctx context.Context, q request) response {
+	caller := security.Caller{Principal: security.User(string(q.User)), Address: q.Address}
+	frame, err := r.local.Exchange(ctx, metadata.RelayListener, caller, q.Frame)
+	if err != nil {
+		return response{Error: err.Error()}
+	}
+	return response{Frame: frame}
+}
+
+func (r *Relay) exchange(ctx context.Context, broker int32, q request) (_ []byte, err error) {
+	var resp response
+	if broker == r.self {
+		resp = r.handle(ctx, q)
+	} else if resp, err = r.peers.Call(ctx, broker, callTimeout, q); err != nil {
+		return nil, err
+	}
+	if resp.Error != "" {
+		return nil, errors.New(resp.Error)
+	}
+	return resp.Frame, nil
+}
+
+// Client returns a client with the rights and quotas of caller. It must be closed. The broker addresses that it reports are
+// placeholders. A Redis failover can repeat a request, so producers must stay idempotent.
+func (r *Relay) Client(caller security.Caller, options ...kgo.Opt) (*kgo.Client, error) {
+	dial := func(_ context.Context, _, address string) (net.Conn, error) {
+		host, _, _ := net.SplitHostPort(address)
+		broker, err := strconv.ParseInt(host, 10, 32)
+		if err != nil {
+			return nil, fmt.Errorf("relay to %q: %w", address, err)
+		}
+		return newConn(func(ctx context.Context, frame []byte) ([]byte, error) {
+			frame, err := r.exchange(ctx, int32(broker), request{[]byte(caller.Principal.Name()), caller.Address, frame})
+			if err != nil {
+				return nil, fmt.Errorf("broker %d is unavailable: %w", broker, err)
+			}
+			return frame, nil
+		}), nil
+	}
+	return kgo.NewClient(append(options, kgo.SeedBrokers(strconv.Itoa(int(r.self))), kgo.Dialer(dial), kgo.DisableClientMetrics())...)
+}

@@ -71,13 +71,14 @@ fuzz: ## run each fuzz test for FUZZTIME (30s)
 	scripts/fuzz.sh $(FUZZTIME)
 
 .PHONY: lint
-lint: ## gofmt, go mod tidy, go vet, staticcheck, import rules, shellcheck where it is installed
+lint: ## gofmt, go mod tidy, go vet, staticcheck, import rules; Biome, tsc and shellcheck where npm and shellcheck are installed
 	@unformatted=$$(gofmt -l cmd internal test); \
 	  if [ -n "$$unformatted" ]; then echo "not gofmt'ed:"; echo "$$unformatted"; exit 1; fi
 	go mod tidy -diff
 	go vet ./...
 	go run $(STATICCHECK) ./...
 	go test ./test/layout
+	scripts/lint-console.sh
 	@if command -v shellcheck >/dev/null; then shellcheck -x $$(git ls-files '*.sh' .ci/run); \
 	  else echo 'shellcheck is not installed: scripts were not checked'; fi
 

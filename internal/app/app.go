@@ -21,6 +21,7 @@ import (
 	"github.com/korvet-io/korvet/internal/security/users"
 	"github.com/korvet-io/korvet/internal/storage/objstore"
 	"github.com/korvet-io/korvet/internal/web"
+	"github.com/korvet-io/korvet/internal/web/console"
 )
 
 // Options are what a broker runs with.
@@ -46,8 +47,9 @@ type Broker struct {
 	certificates map[string]*tlsconfig.Server // by listener name
 	provider     *oauth.Verifier              // nil: no OAuth provider is configured
 	logins       *loginRecorder
-	users        atomic.Pointer[users.Store] // nil until Redis was reached
-	catalogGuard *catalogGuard               // nil unless a standalone worker serves the catalog to anybody
+	users        atomic.Pointer[users.Store]     // nil until Redis was reached
+	catalogGuard *catalogGuard                   // nil unless a standalone worker serves the catalog to anybody
+	console      atomic.Pointer[console.Cluster] // nil until Redis was reached
 	http         *web.Server
 	metrics      *metrics.Metrics
 	child        *redisproc.Process // nil: the Redis is somebody else's
@@ -120,7 +122,7 @@ func (b *Broker) open(ctx context.Context) error {
 	}
 	b.http = web.New(web.Options{
 		NotReady: b.notReady, Notes: b.notes, Metrics: b.metrics.Handler(), Profiles: b.cfg.HTTP.Pprof, Catalog: b.catalog(), Access: b.httpAccess,
-		Auth: b.httpAuth(), ErrorLog: b.logins.httpErrorLog(),
+		Auth: b.httpAuth(), ErrorLog: b.logins.httpErrorLog(), Console: b.consoleRoutes(),
 	})
 	if err := b.prepareRemote(ctx); err != nil {
 		return err
@@ -197,6 +199,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	b.mu.Unlock()
 	b.runBackground(ctx, p)
 	b.runShared(ctx, p)
+	b.runConsole(ctx, p)
 	b.followUsers(ctx, b.users.Load())
 	b.state.set(reasonStarting, "")
 	if p.server == nil {

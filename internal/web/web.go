@@ -30,6 +30,8 @@ type Options struct {
 	Profiles bool
 	// Catalog serves what is below /iceberg, which is cut off; nil: nothing is there.
 	Catalog http.Handler
+	// Console adds the routes of the web console; nil: there is none.
+	Console func(*http.ServeMux)
 	// Auth protects everything except the health checks; nil: all requests are anonymous.
 	Auth *Auth
 	// Access returns the rights of the caller in a request's context. Nil allows everything.
@@ -67,6 +69,9 @@ func New(o Options) *Server {
 	}
 	if o.Catalog != nil {
 		mux.Handle("/iceberg/", http.StripPrefix("/iceberg", o.Catalog))
+	}
+	if o.Console != nil {
+		o.Console(mux)
 	}
 	return &Server{http: &http.Server{
 		Handler:           o.Auth.protect(mux),

@@ -1,0 +1,74 @@
+package app
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/admin/inspect"
+	"github.com/korvet-io/korvet/internal/kafka/relay"
+	"github.com/korvet-io/korvet/internal/redis/mailbox"
+	"github.com/korvet-io/korvet/internal/web/console"
+)
+
+const (
+	brokerStatusTimeout = time.Second
+	// budgetPerConsoleRead of korvet.memory-budget allows one read of records at a time.
+	budgetPerConsoleRead = 128 << 20
+)
+
+// consoleRoutes returns nil if this process serves no console.
+func (b *Broker) consoleRoutes() func(*http.ServeMux) {
+	c := &b.cfg
+	if !c.Console.Enabled || !c.Broker.Enabled {
+		return nil
+	}
+	o := console.Options{
+		Version: b.opt.Version, Authenticated: c.AuthenticatesHTTP(), AllowRemote: c.Console.AllowRemote, Hosts: c.Console.Hosts(),
+		Catalog: c.Storage.Remote.Catalog.Enabled, CatalogToken: c.Storage.Remote.Catalog.Token != "",
+		MaxReads: max(2, int(c.Memory.Budget/budgetPerConsoleRead)), Access: b.httpAccess, Cluster: b.console.Load, Log: b.log.With(componentKey, "server"),
+	}
+	for _, l := range b.kafka {
+		o.Hosts = append(o.Hosts, l.AdvertisedHost)
+	}
+	if o.AllowRemote && !o.Authenticated {
+		b.log.Warn("korvet.console.allow-remote is set without authentication: anyone who reaches the HTTP port can read and delete topics")
+	}
+	return console.New(o).Register
+}
+
+// runConsole connects the console to the cluster. A broker without a console still serves those of the others.
+func (b *Broker) runConsole(ctx context.Context, p *parts) {
+	if p.server == nil {
+		return
+	}
+	self, log := p.store.Self().ID, b.log.With(componentKey, "server")
+	kafka := relay.New(p.server, p.redis, b.cfg.Namespace, self, log)
+	peers := mailbox.New[string, console.BrokerStatus](p.redis, b.cfg.Namespace+":broker:status:", self, log)
+	status := func(_ context.Context, topic string) console.BrokerStatus {
+		return console.BrokerStatus{Version: b.opt.Version, Problems: slices.Concat(b.notReady(), b.notes()), Report: b.metrics.Report(topic)}
+	}
+	b.console.Store(&console.Cluster{
+		Running: ctx, Metadata: p.store, Client: kafka.Client,
+		Storage: inspect.Live{Namespace: b.cfg.Namespace, Messages: p.shard, Tier: p.tier},
+		Status: func(ctx context.Context, broker int32, topic string) (console.BrokerStatus, error) {
+			if broker == self {
+				return status(ctx, topic), nil
+			}
+			return peers.Call(ctx, broker, brokerStatusTimeout, topic)
+		},
+	})
+	b.running.Go(func() { b.metrics.RecordTraffic(ctx) })
+	b.running.Go(func() {
+		for tick := time.Tick(250 * time.Millisecond); len(p.store.Nodes()) < 2; { // a single broker reads no mailbox
+			select {
+			case <-tick:
+			case <-ctx.Done():
+				return
+			}
+		}
+		b.running.Go(func() { kafka.Serve(ctx) })
+		peers.Serve(ctx, status)
+	})
+}

@@ -1,0 +1,106 @@
+package console
+
+import (
+	"fmt"
+	"math"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/admin/inspect"
+	"github.com/korvet-io/korvet/internal/metrics"
+)
+
+// chart is drawn in an SVG whose x is the sample's position and whose y runs from 0 at the top to 100.
+type chart struct {
+	Title, Top, Middle string
+	Width              int
+	Lines              []line
+	Readings           map[int]string // by x
+}
+
+type line struct{ Name, Latest, Points, Area string }
+
+type series struct {
+	name  string
+	value func(trafficPoint) float64
+}
+
+func trafficCharts(points []trafficPoint) []chart {
+	latency := func(ms float64) string {
+		if ms == 0 {
+			return noValue
+		}
+		return formatMillis(ms)
+	}
+	return []chart{
+		newChart("Throughput", points, 1024, func(n float64) string { return formatBytes(n) + "/s" },
+			series{"in", func(p trafficPoint) float64 { return p.BytesIn }}, series{"out", func(p trafficPoint) float64 { return p.BytesOut }}),
+		newChart("Records", points, 1000, func(n float64) string { return formatCount(math.Ceil(n)) + "/s" },
+			series{"produced", func(p trafficPoint) float64 { return p.Records }}),
+		newChart("Produce latency", points, 1000, latency,
+			series{"p50", func(p trafficPoint) float64 { return p.P50 }}, series{"p99", func(p trafficPoint) float64 { return p.P99 }}),
+	}
+}
+
+// Ago labels the time axis at a fraction of its length.
+func (c chart) Ago(fraction float64) string {
+	return formatMillis(fraction*float64(c.Width)*float64(metrics.TrafficInterval.Milliseconds())) + " ago"
+}
+
+// newChart spans whole minutes, as few as hold the points.
+func newChart(title string, points []trafficPoint, base float64, format func(float64) string, all ...series) chart {
+	var peak float64
+	for _, s := range all {
+		for _, p := range points {
+			peak = max(peak, s.value(p))
+		}
+	}
+	top, minute := axisTop(peak, base), int(60/metrics.TrafficInterval.Seconds())
+	c := chart{Title: title, Top: format(top), Middle: format(top / 2), Width: max(1, (len(points)+minute-1)/minute) * minute, Readings: map[int]string{}}
+	first := c.Width + 1 - len(points)
+	for _, s := range all {
+		l := line{Name: s.name, Latest: noValue}
+		var path strings.Builder
+		for i, p := range points {
+			fmt.Fprintf(&path, "%d,%.1f ", first+i, 100-100*s.value(p)/top)
+			l.Latest = format(s.value(p))
+			c.Readings[first+i] += s.name + " " + l.Latest + "\n"
+		}
+		l.Points = path.String()
+		l.Area = fmt.Sprintf("%s%d,100 %d,100", l.Points, c.Width, first)
+		c.Lines = append(c.Lines, l)
+	}
+	return c
+}
+
+// axisTop returns a round number above peak whose half is round, too. Units grow by base.
+func axisTop(peak, base float64) float64 {
+	for unit := 1.0; ; unit *= base {
+		for _, n := range []float64{2, 4, 6, 10, 20, 30, 40, 60, 100, 200, 300, 400, 600, base} {
+			if n*unit >= peak {
+				return n * unit
+			}
+		}
+	}
+}
+
+// barSpan is a part of a partition's bar, in percent of its log.
+type barSpan struct {
+	Tier        string
+	First, Last int64
+	X, Width    float64
+}
+
+func tierBar(u inspect.Usage) (spans []barSpan) {
+	const minWidth = 0.6 // keeps a few recent records visible beside millions
+	scale := 100 / float64(max(1, u.End-u.Start))
+	add := func(name string, tier inspect.TierUsage) {
+		for _, r := range tier.Ranges {
+			width := max(minWidth, float64(r.End-r.Start)*scale)
+			spans = append(spans, barSpan{name, r.Start, r.End - 1, min(100-width, float64(r.Start-u.Start)*scale), width})
+		}
+	}
+	add("Table", u.Table)
+	add("L0", u.L0)
+	add("Redis", u.Redis)
+	return spans
+}

@@ -1,0 +1,152 @@
+package console
+
+import (
+	"context"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/korvet-io/korvet/internal/config/redact"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/metrics"
+	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
+)
+
+type overview struct {
+	ID         string         `json:"cluster_id"`
+	Topics     int            `json:"topics"`
+	Partitions int            `json:"partitions"`
+	Tables     int            `json:"tables"`
+	Brokers    []broker       `json:"brokers"`
+	Redis      []redisShard   `json:"redis"`
+	Workers    []worker       `json:"workers"`
+	Buckets    int            `json:"buckets"`
+	Unassigned int            `json:"unassigned_buckets" doc:"Buckets of topics that no worker holds."`
+	Traffic    []trafficPoint `json:"traffic" doc:"All brokers together, a point every 2 seconds, oldest first."`
+	Warning    string         `json:"warning,omitempty"`
+}
+
+type broker struct {
+	ID         int32        `json:"id"`
+	Address    string       `json:"address"`
+	Version    string       `json:"version"`
+	Partitions int          `json:"partitions"`
+	Traffic    trafficPoint `json:"traffic"`
+	Problems   []string     `json:"problems,omitempty"`
+}
+
+type redisShard struct {
+	Address string `json:"address"`
+	Used    int64  `json:"used_bytes"`
+	Limit   int64  `json:"max_bytes" doc:"0 without maxmemory."`
+	Problem string `json:"problem,omitempty"`
+}
+
+type worker struct {
+	Name    string `json:"name"`
+	Buckets int    `json:"buckets"`
+	Problem string `json:"problem,omitempty"`
+}
+
+type trafficPoint struct {
+	Records  float64 `json:"records_per_second"`
+	BytesIn  float64 `json:"bytes_in_per_second"`
+	BytesOut float64 `json:"bytes_out_per_second"`
+	P50      float64 `json:"produce_p50_ms"`
+	P99      float64 `json:"produce_p99_ms"`
+}
+
+func pointOf(t metrics.Traffic) trafficPoint {
+	rate := func(n int64) float64 { return float64(n) / metrics.TrafficInterval.Seconds() }
+	ms := func(q float64) float64 { return float64(t.Quantile(q).Microseconds()) / 1e3 }
+	return trafficPoint{rate(t.Records), rate(t.BytesIn), rate(t.BytesOut), ms(0.5), ms(0.99)}
+}
+
+func getCluster(q *request) (*overview, error) {
+	if err := q.access.Check("console", acl.Describe, acl.Cluster, acl.ClusterName); err != nil {
+		return nil, err
+	}
+	o := &overview{ID: q.Metadata.ID(), Tables: len(q.Metadata.Tables()), Buckets: l0ref.Buckets, Workers: []worker{}, Traffic: []trafficPoint{}}
+	ctx, cancel := context.WithTimeout(q.ctx, detailTimeout)
+	defer cancel()
+	var running sync.WaitGroup
+	shards := q.Storage.Messages.Shards()
+	o.Redis = make([]redisShard, len(shards))
+	for i, shard := range shards {
+		running.Go(func() {
+			used, limit, err := q.Storage.Messages.MemoryOf(ctx, shard)
+			o.Redis[i] = redisShard{shard, used, limit, warning(err)}
+		})
+	}
+	running.Go(func() { o.Warning = warning(o.addWorkers(ctx, q)) })
+	o.addBrokers(q)
+	running.Wait()
+	return o, nil
+}
+
+func (o *overview) addWorkers(ctx context.Context, q *request) error {
+	workers, nowMs, err := q.Storage.Messages.Workers(ctx, q.Storage.Namespace+":storage:worker")
+	if err != nil {
+		return err
+	}
+	o.Unassigned = o.Buckets
+	for _, w := range workers {
+		if w.UntilMs <= nowMs {
+			w.Buckets, w.Failure = 0, "its lease has expired"
+		} else if w.Buckets < 0 {
+			w.Buckets = o.Buckets
+		}
+		o.Workers = append(o.Workers, worker{w.Owner, w.Buckets, redact.Text(w.Failure)})
+		o.Unassigned -= w.Buckets
+	}
+	return nil
+}
+
+func (o *overview) addBrokers(q *request) {
+	nodes, led := q.Metadata.Nodes(), map[int32]int{}
+	for _, t := range q.Metadata.All() {
+		o.Topics, o.Partitions = o.Topics+1, o.Partitions+int(t.Partitions)
+		for p := range t.Partitions {
+			leader, _ := metadata.Leader(nodes, t.ID, p)
+			led[leader]++
+		}
+	}
+	var byAge []metrics.Traffic // so the brokers' clocks need not agree
+	for i, s := range q.statuses(nodes, "") {
+		b := broker{ID: nodes[i].ID, Address: address(nodes[i]), Version: s.Version, Partitions: led[nodes[i].ID]}
+		for _, problem := range s.Problems {
+			b.Problems = append(b.Problems, redact.Text(problem))
+		}
+		byAge = append(byAge, make([]metrics.Traffic, max(0, len(s.Traffic)-len(byAge)))...)
+		for j, t := range s.Traffic {
+			byAge[len(s.Traffic)-1-j].Add(t)
+		}
+		if n := len(s.Traffic); n > 0 {
+			b.Traffic = pointOf(s.Traffic[n-1])
+		}
+		o.Brokers = append(o.Brokers, b)
+	}
+	for _, t := range slices.Backward(byAge) {
+		o.Traffic = append(o.Traffic, pointOf(t))
+	}
+}
+
+// statuses asks all brokers at once.
+func (q *request) statuses(nodes []metadata.Node, topic string) []BrokerStatus {
+	all := make([]BrokerStatus, len(nodes))
+	var running sync.WaitGroup
+	for i, n := range nodes {
+		running.Go(func() {
+			var err error
+			if all[i], err = q.Status(q.ctx, n.ID, topic); err != nil {
+				all[i].Problems = []string{"no response, so the charts lack its traffic"}
+			}
+		})
+	}
+	running.Wait()
+	return all
+}
+
+func address(n metadata.Node) string { return net.JoinHostPort(n.Host, strconv.Itoa(int(n.Port))) }

@@ -1,0 +1,85 @@
+// Package console serves the web console and its JSON API. A page renders the result of an API operation, and operations
+// run with the rights of the HTTP caller.
+package console
+
+import (
+	"context"
+	"embed"
+	"html/template"
+	"log/slog"
+	"net/http"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/admin/inspect"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/metrics"
+	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/acl"
+)
+
+//go:embed templates static openapi.yaml
+var files embed.FS
+
+const (
+	apiPrefix = "/api/v1"
+	// maxOperations run at a time; others wait. Reads of records have their own limit.
+	maxOperations = 16
+)
+
+// Options configure a Console.
+type Options struct {
+	Version       string
+	Authenticated bool     // the HTTP port requires a login
+	AllowRemote   bool     // serve other machines without one
+	Hosts         []string // allowed in Host, besides localhost and IP addresses
+	Catalog       bool     // the REST catalog is served
+	CatalogToken  bool     // it has a shared token
+	MaxReads      int      // reads of records at a time
+
+	Access  func(context.Context) (acl.Access, error)
+	Cluster func() *Cluster // returns nil until Redis was reached
+	Log     *slog.Logger
+}
+
+// Cluster is the console's view of the brokers. Only Client checks ACLs; operations must authorize their use of the rest.
+type Cluster struct {
+	Running  context.Context // ends when the broker stops
+	Metadata *metadata.Store
+	Storage  inspect.Live
+	Client   func(security.Caller, ...kgo.Opt) (*kgo.Client, error)
+	// Status asks a broker, and fails soon if it does not respond. topic selects the metrics.Report.
+	Status func(ctx context.Context, broker int32, topic string) (BrokerStatus, error)
+}
+
+// BrokerStatus is what only a broker itself knows.
+type BrokerStatus struct {
+	Version  string   `json:"version"`
+	Problems []string `json:"problems"`
+	metrics.Report
+}
+
+// Console is safe for concurrent use.
+type Console struct {
+	opt               Options
+	templates         map[string]*template.Template
+	operations, reads chan struct{} // semaphores
+}
+
+// New returns a console.
+func New(o Options) *Console {
+	return &Console{o, parseTemplates(), make(chan struct{}, maxOperations), make(chan struct{}, o.MaxReads)}
+}
+
+// Register adds the console's routes. Requests must carry their security.Caller.
+func (c *Console) Register(mux *http.ServeMux) {
+	for _, r := range routes() {
+		mux.Handle(r.method+" "+apiPrefix+r.path, c.guard(c.serveAPI(r)))
+	}
+	for _, p := range pages() {
+		mux.Handle("GET "+p.path, c.guard(c.servePage(p)))
+	}
+	static := http.FileServerFS(files)
+	mux.Handle("GET /static/{file}", c.guard(static.ServeHTTP))
+	mux.Handle("GET "+apiPrefix+"/openapi.yaml", c.guard(http.StripPrefix(apiPrefix, static).ServeHTTP))
+}

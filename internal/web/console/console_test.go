@@ -1,0 +1,107 @@
+package console
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/admin/inspect"
+	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/web"
+)
+
+func TestEveryRouteIsGuarded(t *testing.T) {
+	const remote = "192.0.2.1"
+	targets := []string{"GET /static/page.js", "GET /api/v1/openapi.yaml"}
+	for _, r := range routes() {
+		targets = append(targets, r.method+" "+apiPrefix+r.path)
+	}
+	for _, p := range pages() {
+		targets = append(targets, "GET "+strings.TrimSuffix(p.path, "{$}"))
+	}
+	for name, c := range map[string]struct {
+		options                           Options
+		peer, user, host, header, refusal string
+	}{
+		"loopback":           {},
+		"IPv6 loopback":      {peer: "::1", host: "[::1]:8080"},
+		"remote":             {peer: remote, refusal: "allow-remote"},
+		"local proxy":        {header: "X-Forwarded-For " + remote, refusal: "allow-remote"},
+		"remote, opened":     {peer: remote, options: Options{AllowRemote: true}},
+		"remote, logged in":  {peer: remote, user: "alice", options: Options{Authenticated: true}},
+		"catalog token":      {user: web.SharedTokenUser, options: Options{Authenticated: true}, refusal: "log in as a user"},
+		"other host":         {host: "localhost.example:8080", options: Options{AllowRemote: true}, refusal: "allowed-hosts"},
+		"listed host":        {host: "Kafka.example:8080", options: Options{Hosts: []string{"kafka.example"}}},
+		"own origin":         {header: "Origin http://localhost:8080"},
+		"other port":         {header: "Origin http://localhost:3000", refusal: "other sites"},
+		"opaque origin":      {header: "Origin null", refusal: "other sites"},
+		"embedded elsewhere": {header: "Sec-Fetch-Site cross-site", refusal: "other sites"},
+	} {
+		mux := http.NewServeMux()
+		c.options.Cluster = func() *Cluster { return nil }
+		New(c.options).Register(mux)
+		caller := security.Caller{Principal: security.User(c.user), Address: netip.MustParseAddr(cmp.Or(c.peer, "127.0.0.1"))}
+		for _, target := range targets {
+			method, path, _ := strings.Cut(target, " ")
+			w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(security.WithCaller(t.Context(), caller), method, path, nil)
+			r.Host = cmp.Or(c.host, "localhost:8080")
+			if key, value, ok := strings.Cut(c.header, " "); ok {
+				r.Header.Set(key, value)
+			}
+			mux.ServeHTTP(w, r)
+			status, text := http.StatusServiceUnavailable, "the broker is starting"
+			if c.refusal != "" {
+				status, text = http.StatusForbidden, c.refusal
+			} else if strings.Contains(path, ".") {
+				status, text = http.StatusOK, ""
+			}
+			if w.Code != status || !strings.Contains(w.Body.String(), text) || !strings.HasPrefix(w.Header().Get("Content-Security-Policy"), "default-src 'none'") {
+				t.Errorf("%s: %s: %d %.200s, want %d %s", name, target, w.Code, w.Body, status, text)
+			}
+		}
+	}
+}
+
+func TestTierBarIsProportionalAndShowsSmallRanges(t *testing.T) {
+	tier := func(start, end int64) inspect.TierUsage {
+		return inspect.TierUsage{Ranges: []inspect.Range{{Start: start, End: end}}}
+	}
+	got := tierBar(inspect.Usage{Range: inspect.Range{Start: 100, End: 900}, Table: tier(100, 500), L0: tier(300, 899), Redis: tier(899, 900)})
+	want := []barSpan{{"Table", 100, 499, 0, 50}, {"L0", 300, 898, 25, 74.875}, {"Redis", 899, 899, 99.4, 0.6}}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestChartEndsWithTheLatestSample(t *testing.T) {
+	c := trafficCharts([]trafficPoint{{BytesIn: 1 << 20}, {BytesIn: 3 << 20}})[0]
+	if l := c.Lines[0]; c.Top != "4.0 MiB/s" || c.Ago(1) != "1 min ago" || l.Points != "29,75.0 30,25.0 " || l.Latest != "3.0 MiB/s" {
+		t.Errorf("chart %+v", c)
+	}
+}
+
+func TestTruncatedTextStaysText(t *testing.T) {
+	m := newMessage(&kgo.Record{Value: []byte("€€€"), Headers: []kgo.RecordHeader{{Key: "h"}}}, 8)
+	if *m.Value != "€€" || m.Key != nil || !m.Truncated || m.Size != 10 || len(m.Headers) != 0 {
+		t.Errorf("message %+v with value %q", m, *m.Value)
+	}
+}
+
+func FuzzCursor(f *testing.F) {
+	f.Add("0.zz.1y2p0ij32e8e7")
+	f.Add("-1..")
+	f.Fuzz(func(t *testing.T, text string) {
+		if next, err := parseCursor(text); err == nil {
+			if again, err := parseCursor(formatCursor(next, int32(len(next)))); err != nil || !maps.Equal(next, again) {
+				t.Errorf("%v became %v, %v", next, again, err)
+			}
+		}
+	})
+}

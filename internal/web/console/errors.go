@@ -1,0 +1,84 @@
+package console
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/korvet-io/korvet/internal/config/redact"
+	"github.com/korvet-io/korvet/internal/security/acl"
+)
+
+type apiError struct {
+	Code    int    `json:"code"` // the HTTP status
+	Message string `json:"message"`
+}
+
+func (e *apiError) Error() string { return e.Message }
+
+// errorResponse has the form in which the HTTP port reports a failed login.
+type errorResponse struct {
+	Error *apiError `json:"error"`
+}
+
+func failure(status int, format string, args ...any) error {
+	return &apiError{status, fmt.Sprintf(format, args...)}
+}
+
+func invalid(format string, args ...any) error {
+	return failure(http.StatusBadRequest, format, args...)
+}
+
+// describeError takes an error of no known kind for an outage.
+func describeError(err error) *apiError {
+	if known, ok := errors.AsType[*apiError](err); ok {
+		return known
+	}
+	e := &apiError{http.StatusServiceUnavailable, redact.Text(err.Error())}
+	if code, ok := errors.AsType[*kerr.Error](err); ok {
+		e.Code = kafkaStatus(code)
+	} else if _, ok := errors.AsType[*acl.DeniedError](err); ok {
+		e.Code = http.StatusForbidden
+	} else if errors.Is(err, context.DeadlineExceeded) {
+		e.Message = "a broker, Redis or the object store did not respond in time: " + e.Message
+	}
+	return e
+}
+
+func kafkaStatus(code *kerr.Error) int {
+	switch {
+	case strings.HasSuffix(code.Message, "_AUTHORIZATION_FAILED"):
+		return http.StatusForbidden
+	case code == kerr.UnknownTopicOrPartition, code == kerr.GroupIDNotFound:
+		return http.StatusNotFound
+	case code == kerr.TopicAlreadyExists, code == kerr.NonEmptyGroup, code == kerr.UnknownMemberID:
+		return http.StatusConflict
+	case code.Retriable, code == kerr.UnknownServerError:
+		return http.StatusServiceUnavailable
+	}
+	return http.StatusBadRequest
+}
+
+// warning words an error that leaves a result incomplete.
+func warning(err error) string {
+	if err == nil {
+		return ""
+	}
+	return describeError(err).Message
+}
+
+func writeError(w http.ResponseWriter, err error) {
+	e := describeError(err)
+	writeJSON(w, e.Code, errorResponse{e})
+}
+
+func writeJSON(w http.ResponseWriter, status int, body any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(body) // the client may be gone
+}

@@ -1,0 +1,79 @@
+package console
+
+import (
+	"html/template"
+	"math"
+	"net/http"
+	"reflect"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize"
+)
+
+const noValue = "–"
+
+func templateFuncs() template.FuncMap {
+	return template.FuncMap{
+		"count":      numeric(formatCount),
+		"bytes":      numeric(formatBytes),
+		"duration":   numeric(formatMillis),
+		"ago":        func(ms int64) string { return humanize.Time(time.UnixMilli(ms)) },
+		"utc":        func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.DateTime) },
+		"per":        func(total, n int64) int64 { return (total + n/2) / max(1, n) },
+		"join":       strings.Join,
+		"statusText": http.StatusText,
+		"readable":   readableSetting,
+		"groupPath":  groupPath,
+		"charts":     trafficCharts,
+		"tierBar":    tierBar,
+	}
+}
+
+// numeric lets a template format any number, or a pointer to one.
+func numeric(format func(float64) string) func(any) string {
+	return func(n any) string {
+		v := reflect.Indirect(reflect.ValueOf(n))
+		if !v.IsValid() {
+			return noValue
+		}
+		return format(v.Convert(reflect.TypeFor[float64]()).Float())
+	}
+}
+
+func formatCount(n float64) string { return humanize.Commaf(n) }
+
+func formatBytes(n float64) string { return humanize.IBytes(uint64(max(0, n))) }
+
+func formatMillis(ms float64) string {
+	unit := "ms"
+	for _, next := range []struct {
+		factor float64
+		unit   string
+	}{{1000, "s"}, {60, "min"}, {60, "h"}, {24, "d"}} {
+		if ms < next.factor {
+			break
+		}
+		ms, unit = ms/next.factor, next.unit
+	}
+	precision := 10.0
+	if ms < 1 {
+		precision = 100
+	}
+	return formatCount(math.Round(ms*precision)/precision) + " " + unit
+}
+
+// readableSetting restates a large number of milliseconds or bytes.
+func readableSetting(name, value string) string {
+	switch n, err := strconv.ParseInt(value, 10, 64); {
+	case err != nil || n < 1000:
+	case n == math.MaxInt64:
+		return "unlimited"
+	case strings.HasSuffix(name, ".ms"):
+		return formatMillis(float64(n))
+	case strings.HasSuffix(name, ".bytes"):
+		return formatBytes(float64(n))
+	}
+	return ""
+}

@@ -1,0 +1,117 @@
+package console
+
+import (
+	"cmp"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/admin/messages"
+	"github.com/korvet-io/korvet/internal/config/units"
+	"github.com/korvet-io/korvet/internal/metadata"
+)
+
+// The bounds of one read, besides requestTimeout.
+const (
+	maxScanned      = 200_000
+	maxScannedBytes = 128 << 20
+)
+
+func messageParams() []param {
+	return []param{
+		{"from", "string", "newest (the default), beginning, end, offset, time or cursor. Records are sent oldest first."},
+		{"at", "string", "The offset; the time, as ISO 8601, Unix milliseconds or an age like 15m; or the cursor of an earlier read."},
+		{"partition", "integer", "By default, all."},
+		{"limit", "integer", "Matching records: 50 by default, at most 500."},
+		{"key", "string", "Text that the key must contain."},
+		{"value", "string", "Text that the value must contain."},
+		{"header", "string", "Text that a header, written as name=value, must contain."},
+		{"follow", "boolean", "Waits for new records for 20 seconds. The default of from is then end."},
+		{"uncommitted", "boolean", "Includes open and aborted transactions."},
+		{"truncate", "integer", "Cuts each record to about this many bytes."},
+	}
+}
+
+type messageQuery struct {
+	messages.Query
+	newest   int // if not 0, so many of the last matches are returned
+	truncate int
+}
+
+func parseMessageQuery(q *request, t *metadata.Topic) (m messageQuery, err error) {
+	get := q.query.Get
+	limit, limitErr := q.integer("limit", defaultPageSize, 1, maxPageSize)
+	partition, partitionErr := q.integer("partition", -1, 0, int64(t.Partitions)-1)
+	truncate, truncateErr := q.integer("truncate", math.MaxInt32, 1, math.MaxInt32)
+	follow, followErr := strconv.ParseBool(cmp.Or(get("follow"), "false"))
+	uncommitted, uncommittedErr := strconv.ParseBool(cmp.Or(get("uncommitted"), "false"))
+	if err := cmp.Or(limitErr, partitionErr, truncateErr); err != nil {
+		return m, err
+	} else if followErr != nil || uncommittedErr != nil {
+		return m, invalid("follow and uncommitted must be true or false")
+	}
+	m = messageQuery{truncate: int(truncate), Query: messages.Query{
+		Topic: t.Name, Follow: follow, Uncommitted: uncommitted, Limit: limit, MaxScanned: maxScanned, MaxBytes: maxScannedBytes,
+		Filter: messages.Filter{Key: get("key"), Value: get("value"), Header: get("header")},
+	}}
+	window := max(1, maxScanned/int64(t.Partitions))
+	if partition >= 0 {
+		m.Partitions, window = []int32{int32(partition)}, maxScanned
+	}
+	if follow || get("at") != "" || cmp.Or(get("from"), "newest") != "newest" {
+		m.From, err = parsePosition(cmp.Or(get("from"), "end"), get("at"))
+		return m, err
+	}
+	if m.Filter == (messages.Filter{}) {
+		window = min(window, 2*limit) // every other offset can be a transaction marker
+	}
+	m.From, m.newest, m.Limit = messages.BeforeEnd(window), int(limit), 0
+	return m, nil
+}
+
+func parsePosition(from, at string) (p messages.Position, err error) {
+	switch {
+	case from == "beginning" && at == "":
+		return p, nil
+	case from == "end" && at == "":
+		return messages.BeforeEnd(0), nil
+	case from == "offset":
+		offset, err := units.ParseInt(at, 64)
+		if err != nil || offset < 0 {
+			return p, invalid("the offset must be a whole number, 0 or more")
+		}
+		return messages.AtOffset(offset), nil
+	case from == "time":
+		ms, err := units.ParseTime(at, time.Now())
+		if err != nil {
+			return p, invalid("the time %v", err)
+		}
+		return messages.AtTime(ms), nil
+	case from == "cursor":
+		next, err := parseCursor(at)
+		return messages.Resume(next), err
+	}
+	return p, invalid("from must be beginning, end or, without follow, newest; or with at: offset, time or cursor")
+}
+
+// formatCursor lists the offsets by partition in base 36, so that those of 2,000 partitions fit into a URL.
+func formatCursor(next map[int32]int64, partitions int32) string {
+	parts := make([]string, partitions)
+	for p := range partitions {
+		parts[p] = strconv.FormatInt(next[p], 36)
+	}
+	return strings.Join(parts, ".")
+}
+
+func parseCursor(cursor string) (map[int32]int64, error) {
+	next := map[int32]int64{}
+	for p, text := range strings.Split(cursor, ".") {
+		offset, err := strconv.ParseUint(text, 36, 63)
+		if err != nil {
+			return nil, invalid("the cursor must come from the last line of an earlier read")
+		}
+		next[int32(p)] = int64(offset)
+	}
+	return next, nil
+}

@@ -1,0 +1,90 @@
+package console
+
+import (
+	"bytes"
+	"cmp"
+	"html/template"
+	"maps"
+	"net/http"
+	"net/url"
+	"strconv"
+
+	"github.com/korvet-io/korvet/internal/security"
+)
+
+// page renders the result of an operation with the template of its name.
+type page struct {
+	path, name, section string
+	operation
+}
+
+func pages() []page {
+	return []page{
+		{"/{$}", "overview", "Overview", returning(getCluster)},
+		{"/topics", "topics", "Topics", returning(listTopics)},
+		{"/topics/{topic}", "topic", "Topics", returning(getTopic)},
+		{"/topics/{topic}/messages", "messages", "Topics", returning(messagesPage)},
+		{"/topics/{topic}/settings", "settings", "Topics", returning(getSettings)},
+		{"/groups", "groups", "Groups", returning(listGroups)},
+		{"/groups/{group}", "group", "Groups", returning(getGroup)},
+		{"/tables", "tables", "Tables", returning(listTables)},
+		{"/tables/{topic}", "table", "Tables", returning(getTable)},
+	}
+}
+
+func parseTemplates() map[string]*template.Template {
+	layout := template.Must(template.New("layout.html").Funcs(templateFuncs()).ParseFS(files, "templates/layout.html", "templates/parts.html"))
+	all := map[string]*template.Template{}
+	for _, p := range append(pages(), page{name: "error"}) {
+		all[p.name] = template.Must(template.Must(layout.Clone()).ParseFS(files, "templates/"+p.name+".html"))
+	}
+	return all
+}
+
+// view is the argument of a template.
+type view struct {
+	Page, Section, Title, Version string
+	User                          security.Principal
+	Query                         url.Values
+	Data                          any
+}
+
+func (c *Console) servePage(p page) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		data, err := c.run(w, r, p.operation)
+		title, status := cmp.Or(r.PathValue("topic"), groupName(r), p.section), http.StatusOK
+		v := view{p.name, p.section, title, c.opt.Version, security.CallerFrom(r.Context()).Principal, r.URL.Query(), data}
+		if err != nil {
+			e := describeError(err)
+			v.Page, v.Data, status = "error", e, e.Code
+		}
+		var html bytes.Buffer
+		if err := c.templates[v.Page].Execute(&html, v); err != nil {
+			c.opt.Log.Error("cannot render a console page", "page", v.Page, "error", err)
+			http.Error(w, "the page cannot be rendered: see the broker's log", http.StatusInternalServerError)
+			return
+		}
+		w.Header().Set("Content-Type", "text/html; charset=utf-8")
+		w.WriteHeader(status)
+		_, _ = html.WriteTo(w) // the client may be gone
+	}
+}
+
+type pager struct {
+	First, Last, Total int
+	Previous, Next     string // empty if there is no such page
+}
+
+// Pager returns the links to the neighbouring pages of a list.
+func (v view) Pager(p paging) pager {
+	link := func(page int) string {
+		if page < 1 || (page-1)*p.Size >= p.Total {
+			return ""
+		}
+		query := maps.Clone(v.Query)
+		query.Set("page", strconv.Itoa(page))
+		return "?" + query.Encode()
+	}
+	lastPage := (p.Total + p.Size - 1) / p.Size
+	return pager{(p.Page-1)*p.Size + 1, min(p.Total, p.Page*p.Size), p.Total, link(min(p.Page-1, lastPage)), link(p.Page + 1)}
+}

@@ -1,0 +1,149 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"mime"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/admin/messages"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/acl"
+)
+
+const (
+	// requestTimeout is below the HTTP server's write timeout. It also ends a tail, whose caller must then log in again.
+	requestTimeout = 20 * time.Second
+	// detailTimeout limits the wait for something that a page can do without.
+	detailTimeout = 3 * time.Second
+	maxBodyBytes  = 2 << 20
+
+	defaultPageSize = 50
+	maxPageSize     = 500
+)
+
+// request is one run of an operation.
+type request struct {
+	*Cluster
+	opt    *Options
+	ctx    context.Context
+	w      http.ResponseWriter
+	http   *http.Request
+	query  url.Values
+	access acl.Access
+	kafka  *kgo.Client // acts as the caller; connects on first use
+	admin  *kadm.Client
+}
+
+func (c *Console) run(w http.ResponseWriter, r *http.Request, op operation) (result any, err error) {
+	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+	defer cancel()
+	q := &request{Cluster: c.opt.Cluster(), opt: &c.opt, ctx: ctx, w: w, http: r, query: r.URL.Query()}
+	if q.Cluster == nil {
+		return nil, errors.New("the broker is starting, or waiting for Redis: /readyz has the reason")
+	}
+	defer context.AfterFunc(q.Running, cancel)()
+	slots := c.operations
+	if op.streams {
+		slots = c.reads
+	}
+	select {
+	case slots <- struct{}{}:
+		defer func() { <-slots }()
+	case <-time.After(detailTimeout):
+		return nil, failure(http.StatusTooManyRequests, "the console is serving %d such requests already: try again later", cap(slots))
+	}
+	q.Metadata.Revalidate(ctx)
+	if q.access, err = c.opt.Access(ctx); err != nil {
+		return nil, err
+	}
+	q.kafka, err = q.Client(security.CallerFrom(ctx), kgo.ClientID("korvet-console"), kgo.RequestRetries(4), kgo.MetadataMinAge(250*time.Millisecond),
+		messages.Partitioner(), kgo.ProducerLinger(0), kgo.ProducerBatchMaxBytes(maxBodyBytes), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	if err != nil {
+		return nil, err
+	}
+	defer q.kafka.Close()
+	q.admin = kadm.NewClient(q.kafka)
+	result, err = op.run(q)
+	if err != nil && describeError(err).Code == http.StatusServiceUnavailable && !(q.Metadata.Healthy() && q.Storage.Messages.Available()) {
+		err = fmt.Errorf("the broker cannot reach Redis: %w", err) // Kafka's error codes speak of leaders instead
+	}
+	return result, err
+}
+
+// topic returns the topic in the path. It authorizes first, so as not to reveal whether the topic exists.
+func (q *request) topic(op acl.Operation) (*metadata.Topic, error) {
+	name := q.http.PathValue("topic")
+	if err := q.access.Check("console", op, acl.Topic, name); err != nil {
+		return nil, err
+	}
+	t, err := q.Metadata.Topic(q.ctx, name)
+	if errors.Is(err, metadata.ErrUnknownTopic) {
+		return nil, failure(http.StatusNotFound, "there is no topic %q", name)
+	}
+	return t, err
+}
+
+func (q *request) decodeBody(body any) error {
+	if kind, _, _ := mime.ParseMediaType(q.http.Header.Get("Content-Type")); kind != "application/json" {
+		return failure(http.StatusUnsupportedMediaType, "send the body with Content-Type: application/json")
+	}
+	decoder := json.NewDecoder(http.MaxBytesReader(q.w, q.http.Body, maxBodyBytes))
+	decoder.DisallowUnknownFields()
+	switch err := decoder.Decode(body); {
+	case errors.As(err, new(*http.MaxBytesError)):
+		return failure(http.StatusRequestEntityTooLarge, "the body exceeds %s", formatBytes(maxBodyBytes))
+	case err != nil:
+		return invalid("read the body: %v", err)
+	case decoder.More():
+		return invalid("the body must be one JSON object")
+	}
+	return nil
+}
+
+// integer parses a query parameter.
+func (q *request) integer(name string, fallback, least, most int64) (int64, error) {
+	text := q.query.Get(name)
+	if text == "" {
+		return fallback, nil
+	}
+	n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
+	if err != nil || n < least || n > most {
+		return 0, invalid("%s must be a whole number from %d to %d", name, least, most)
+	}
+	return n, nil
+}
+
+// matches applies the parameter q to a name.
+func (q *request) matches(name string) bool {
+	return strings.Contains(strings.ToLower(name), strings.ToLower(strings.TrimSpace(q.query.Get("q"))))
+}
+
+type paging struct {
+	Page  int `json:"page"` // from 1
+	Size  int `json:"page_size"`
+	Total int `json:"total"` // items on all pages
+}
+
+// paginate returns the requested page, which is empty beyond the last one.
+func paginate[T any](q *request, all []T) ([]T, paging, error) {
+	page, pageErr := q.integer("page", 1, 1, math.MaxInt32)
+	size, sizeErr := q.integer("page_size", defaultPageSize, 1, maxPageSize)
+	if err := cmp.Or(pageErr, sizeErr); err != nil {
+		return nil, paging{}, err
+	}
+	n := int64(len(all))
+	return append([]T{}, all[min(n, (page-1)*size):min(n, page*size)]...), paging{int(page), int(size), len(all)}, nil
+}

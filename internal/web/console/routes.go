@@ -1,0 +1,86 @@
+package console
+
+import (
+	"net/http"
+	"net/url"
+	"reflect"
+	"slices"
+)
+
+// route is an operation of the API. openapi.yaml is generated from the routes by `go test -update`.
+type route struct {
+	method, path, id, summary string
+	operation
+	params []param // of the query; others are refused
+}
+
+type param struct{ name, kind, doc string }
+
+type operation struct {
+	run          func(*request) (any, error)
+	body, result reflect.Type
+	streams      bool // run writes the response itself unless it fails, one result on each line
+}
+
+func returning[R any](f func(*request) (R, error)) operation {
+	return operation{result: reflect.TypeFor[R](), run: func(q *request) (any, error) { return f(q) }}
+}
+
+func accepting[B, R any](f func(*request, B) (R, error)) operation {
+	return operation{body: reflect.TypeFor[B](), result: reflect.TypeFor[R](), run: func(q *request) (any, error) {
+		var body B
+		if err := q.decodeBody(&body); err != nil {
+			return nil, err
+		}
+		return f(q, body)
+	}}
+}
+
+func routes() []route {
+	paged := []param{{"page", "integer", "The page, from 1."}, {"page_size", "integer", "Items on a page: 50 by default, at most 500."}}
+	list := append([]param{{"q", "string", "Text that names must contain, in any case."}}, paged...)
+	group := []param{{"name", "string", "Replaces the name in the path, for names such as `..`."}}
+	read := operation{streams: true, result: reflect.TypeFor[messageEvent](), run: func(q *request) (any, error) { return nil, readMessages(q) }}
+	return []route{
+		{"GET", "/cluster", "getCluster", "Brokers, Redis, storage workers and five minutes of traffic", returning(getCluster), nil},
+		{"GET", "/topics", "listTopics", "List topics", returning(listTopics), list},
+		{"POST", "/topics", "createTopic", "Create a topic", accepting(createTopic), nil},
+		{"GET", "/topics/{topic}", "getTopic", "A topic and a page of its partitions, with their offsets in each tier", returning(getTopic), paged},
+		{"PATCH", "/topics/{topic}", "alterTopic", "Add partitions or change settings; null restores a default", accepting(alterTopic), nil},
+		{"DELETE", "/topics/{topic}", "deleteTopic", "Delete a topic with its records and table", returning(deleteTopic), nil},
+		{"GET", "/topics/{topic}/settings", "getSettings", "A topic's effective settings", returning(getSettings), nil},
+		{"GET", "/topics/{topic}/messages", "readMessages", "Read or search records; the last line has `done` or `error`", read, messageParams()},
+		{"POST", "/topics/{topic}/messages", "produce", "Produce a record; an encoding is base64, hex or, for text, absent", accepting(produce), nil},
+		{"GET", "/groups", "listGroups", "List consumer groups with their lag", returning(listGroups), list},
+		{"GET", "/groups/{group}", "getGroup", "A group, its members and a page of its offsets", returning(getGroup), slices.Concat(group, paged)},
+		{"DELETE", "/groups/{group}", "deleteGroup", "Delete a group without members", returning(deleteGroup), group},
+		{"POST", "/groups/{group}/reset", "resetOffsets", "Preview or, with `execute`, commit new offsets", accepting(resetOffsets), group},
+		{"GET", "/tables", "listTables", "List Iceberg tables", returning(listTables), list},
+		{"GET", "/tables/{topic}", "getTable", "A topic's table, its columns and a page of its snapshots", returning(getTable), paged},
+	}
+}
+
+func (c *Console) serveAPI(route route) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if err := route.checkQuery(r.URL.RawQuery); err != nil {
+			writeError(w, err)
+		} else if result, err := c.run(w, r, route.operation); err != nil {
+			writeError(w, err)
+		} else if !route.streams {
+			writeJSON(w, http.StatusOK, result)
+		}
+	}
+}
+
+func (r route) checkQuery(raw string) error {
+	query, err := url.ParseQuery(raw)
+	if err != nil {
+		return invalid("read the query: %v", err)
+	}
+	for name := range query {
+		if !slices.ContainsFunc(r.params, func(p param) bool { return p.name == name }) {
+			return invalid("unknown parameter %q: see %s/openapi.yaml", name, apiPrefix)
+		}
+	}
+	return nil
+}

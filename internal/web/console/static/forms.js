@@ -1,0 +1,93 @@
+import { call, explain } from "./api.js";
+import { count, element, fieldsOf, find, openDialog } from "./dom.js";
+
+/** @typedef {{topic: string, partition: number, current_offset: number | null, new_offset: number, note?: string}} NewOffset */
+
+/** @param {string} text lines of name=value */
+function pairs(text) {
+  return (text.match(/\S.*/g) ?? []).map((line) => {
+    const at = line.indexOf("=");
+    if (at < 1) throw new Error(`Write "${line}" as name=value.`);
+    return [line.slice(0, at).trim(), line.slice(at + 1).trim()];
+  });
+}
+
+/** @param {string} text */
+const optionalNumber = (text) => (text === "" ? undefined : Number(text));
+
+/** @param {NewOffset} offset */
+function previewRow({ topic, partition, current_offset: current, new_offset: next, note }) {
+  const numbers = [partition, current, next, current === null ? null : next - current];
+  const cells = numbers.map((n) => element("td", "n", n === null ? "–" : count(n)));
+  return element("tr", "", element("td", "wrap", topic, element("small", "", note ?? "")), ...cells);
+}
+
+/**
+ * The actions that forms name in data-submit.
+ * @type {Record<string, (path: string, fields: Record<string, string>) => Promise<void>>}
+ */
+const actions = {
+  async createTopic(path, { topic, partitions, layout, table, configs }) {
+    const settings = pairs(configs);
+    if (layout) settings.push(["storage.layout", layout]);
+    if (table) settings.push(["remote.storage.enable", "true"], ["remote.storage.iceberg.value.format", table]);
+    await call("POST", path, { topic, partitions: optionalNumber(partitions), configs: Object.fromEntries(settings) });
+    location.assign(`${path}/${topic}`);
+  },
+  async changeSetting(path, { setting, value, restore }) {
+    await call("PATCH", path, { configs: { [setting]: restore ? null : value } });
+    location.reload();
+  },
+  async addPartitions(path, { partitions }) {
+    await call("PATCH", path, { partitions: Number(partitions) });
+    location.reload();
+  },
+  async deleteTopic(path, { topic }) {
+    if (path !== `/topics/${topic}`) throw new Error("The name does not match.");
+    await call("DELETE", path);
+    location.assign("/topics");
+  },
+  async produce(path, { key, value, encoding, partition, headers }) {
+    const response = await call("POST", path, {
+      key: key || null,
+      ...(encoding !== "null" && { value, value_encoding: encoding }),
+      partition: optionalNumber(partition),
+      headers: pairs(headers).map(([key, value]) => ({ key, value })),
+    });
+    const record = await response.json();
+    location.assign(`${path}?partition=${record.partition}&from=offset&at=${record.offset}`);
+  },
+  async previewReset(path, fields) {
+    const response = await call("POST", path, { ...fields, partition: optionalNumber(fields.partition) });
+    /** @type {{offsets: NewOffset[]}} */
+    const { offsets } = await response.json();
+    if (offsets.length === 0) throw new Error("The group has no committed offsets.");
+    find("#preview tbody", HTMLElement).replaceChildren(...offsets.map(previewRow));
+    openDialog("preview", { offsets: JSON.stringify(offsets) });
+  },
+  async applyReset(path, { offsets }) {
+    await call("POST", path, { offsets: JSON.parse(offsets), execute: true });
+    location.reload();
+  },
+  async deleteGroup(path) {
+    await call("DELETE", path);
+    location.assign("/groups");
+  },
+};
+
+/** @param {SubmitEvent} event */
+export async function submit(event) {
+  const form = event.target;
+  if (!(form instanceof HTMLFormElement) || !form.dataset.submit) return;
+  event.preventDefault();
+  if (form.ariaBusy || document.body.ariaBusy) return;
+  const failure = find(".error", HTMLElement, form);
+  failure.textContent = "";
+  form.ariaBusy = "true";
+  try {
+    await actions[form.dataset.submit](form.dataset.path ?? "", fieldsOf(form));
+  } catch (error) {
+    failure.textContent = explain(error);
+  }
+  form.ariaBusy = null;
+}

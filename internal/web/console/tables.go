@@ -1,0 +1,122 @@
+package console
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/korvet-io/korvet/internal/admin/inspect"
+	"github.com/korvet-io/korvet/internal/config/redact"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security/acl"
+)
+
+type tableSummary struct {
+	Name        string       `json:"table"`
+	Topic       string       `json:"topic"`
+	Rows        int64        `json:"rows"`
+	Bytes       int64        `json:"bytes"`
+	Files       int          `json:"files"`
+	UpdatedMs   int64        `json:"updated" doc:"Unix milliseconds; 0 before the table exists."`
+	TargetLagMs int64        `json:"target_lag_ms"`
+	Totals      *topicTotals `json:"topic_totals,omitempty"`
+	Problem     string       `json:"problem,omitempty"`
+}
+
+func summarizeTable(t *inspect.Table, topic *metadata.Topic, usage []inspect.Usage) tableSummary {
+	return tableSummary{t.Name, t.Topic, t.Rows, t.Bytes, t.Files, t.UpdatedMs, topic.Config.RemoteTargetLagMs, totalsOf(usage), redact.Text(t.Problem)}
+}
+
+// tables reads the tables of those topics that have one, by topic name.
+func (q *request) tables(topics []*metadata.Topic, timeout time.Duration) map[string]*inspect.Table {
+	ctx, cancel := context.WithTimeout(q.ctx, timeout)
+	defer cancel()
+	all := map[string]*inspect.Table{}
+	var running errgroup.Group
+	running.SetLimit(defaultPageSize)
+	for _, topic := range topics {
+		if entry, ok := q.Metadata.TableOf(topic.ID); ok && q.Storage.Tier != nil {
+			table := new(inspect.Table)
+			all[topic.Name] = table
+			running.Go(func() error {
+				*table = *q.Storage.Table(ctx, entry, topic)
+				return nil
+			})
+		}
+	}
+	_ = running.Wait() // each table reports its own problem
+	return all
+}
+
+type tableList struct {
+	Tables  []tableSummary `json:"tables"`
+	Paging  paging         `json:"paging"`
+	Warning string         `json:"warning,omitempty"`
+}
+
+// listTables requires READ on a table's topic, as the REST catalog does.
+func listTables(q *request) (*tableList, error) {
+	page, paging, err := paginate(q, slices.DeleteFunc(slices.Clone(q.Metadata.All()), func(t *metadata.Topic) bool {
+		table, ok := q.Metadata.TableOf(t.ID)
+		return !ok || !q.matches(t.Name) && !q.matches(table.Name) || !q.access.Allows(acl.Read, acl.Topic, t.Name)
+	}))
+	if err != nil {
+		return nil, err
+	}
+	tables := q.tables(page, detailTimeout)
+	usage, err := q.usage(page, tables)
+	list := &tableList{[]tableSummary{}, paging, warning(err)}
+	for _, topic := range page {
+		if t := tables[topic.Name]; t != nil {
+			list.Tables = append(list.Tables, summarizeTable(t, topic, usage[topic.Name]))
+		}
+	}
+	return list, nil
+}
+
+type tableDetail struct {
+	Table     tableSummary     `json:"table"`
+	Location  string           `json:"location"`
+	Columns   []inspect.Column `json:"columns"`
+	Snapshots []snapshot       `json:"snapshots" doc:"Newest first."`
+	Paging    paging           `json:"paging"`
+	Snippets  []snippet        `json:"snippets,omitempty" doc:"Absent if the REST catalog is off."`
+	Warning   string           `json:"warning,omitempty"`
+}
+
+type snapshot struct {
+	ID        string `json:"id"` // too large for JavaScript's numbers
+	AtMs      int64  `json:"at"`
+	Operation string `json:"operation"`
+	Current   bool   `json:"current"`
+	Own       bool   `json:"own" doc:"Written by korvet rather than an engine."`
+	Added     int64  `json:"added_rows"`
+	Deleted   int64  `json:"deleted_rows"`
+}
+
+func getTable(q *request) (*tableDetail, error) {
+	topic, err := q.topic(acl.Read)
+	if err != nil {
+		return nil, err
+	}
+	tables := q.tables([]*metadata.Topic{topic}, requestTimeout-detailTimeout)
+	t := tables[topic.Name]
+	if t == nil {
+		return nil, failure(http.StatusNotFound, "topic %q has no table: set remote.storage.enable=true on it", topic.Name)
+	}
+	usage, err := q.usage([]*metadata.Topic{topic}, tables)
+	d := &tableDetail{
+		Table: summarizeTable(t, topic, usage[topic.Name]), Location: t.Location, Columns: t.Columns(), Snippets: q.snippets(t.Name), Warning: warning(err),
+	}
+	for _, s := range slices.Backward(t.History()) {
+		added, _ := strconv.ParseInt(s.Summary["added-records"], 10, 64) // absent if 0
+		deleted, _ := strconv.ParseInt(s.Summary["deleted-records"], 10, 64)
+		d.Snapshots = append(d.Snapshots, snapshot{strconv.FormatInt(s.ID, 10), s.AtMs, s.Operation, s.Current, s.Own, added, deleted})
+	}
+	d.Snapshots, d.Paging, err = paginate(q, d.Snapshots)
+	return d, err
+}

@@ -1,0 +1,201 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/korvet-io/korvet/internal/admin/inspect"
+	"github.com/korvet-io/korvet/internal/admin/topics"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security/acl"
+)
+
+// maxListedPartitions bounds the Redis commands for one page of a list. Topics beyond it are listed without sizes.
+const maxListedPartitions = 2000
+
+type topicSummary struct {
+	Name       string       `json:"topic"`
+	Partitions int32        `json:"partitions"`
+	Internal   bool         `json:"internal"`
+	Table      string       `json:"table,omitempty"`
+	Policy     *topicPolicy `json:"policy,omitempty" doc:"Absent without DESCRIBE_CONFIGS."`
+	Totals     *topicTotals `json:"totals,omitempty" doc:"Absent if not all partitions were measured."`
+}
+
+type topicPolicy struct {
+	Layout      string `json:"layout"`
+	Compression string `json:"storage_compression"`
+	Compact     bool   `json:"compact"`
+	RetentionMs int64  `json:"retention_ms"`
+}
+
+type topicTotals struct {
+	Offsets    int64 `json:"offsets"`
+	RedisBytes int64 `json:"redis_bytes"`
+	L0Bytes    int64 `json:"l0_bytes"`
+	Lag        int64 `json:"table_lag"`
+	LagMs      int64 `json:"table_lag_ms"`
+}
+
+func totalsOf(usage []inspect.Usage) *topicTotals {
+	if len(usage) == 0 || slices.ContainsFunc(usage, func(u inspect.Usage) bool { return u.Problem != "" }) {
+		return nil
+	}
+	var t topicTotals
+	for _, u := range usage {
+		t = topicTotals{t.Offsets + u.End - u.Start, t.RedisBytes + u.Redis.Bytes, t.L0Bytes + u.L0.Bytes, t.Lag + u.Lag, max(t.LagMs, u.LagMs)}
+	}
+	return &t
+}
+
+func (q *request) summarize(t *metadata.Topic, usage []inspect.Usage) topicSummary {
+	table, _ := q.Metadata.TableOf(t.ID)
+	s := topicSummary{Name: t.Name, Partitions: t.Partitions, Internal: t.Internal(), Table: table.Name, Totals: totalsOf(usage)}
+	if c := &t.Config; q.access.Allows(acl.DescribeConfigs, acl.Topic, t.Name) {
+		if s.Policy = (&topicPolicy{c.Layout.String(), c.StorageCompression, c.Compact, c.RetentionMs}); !c.Delete {
+			s.Policy.RetentionMs = -1
+		}
+	}
+	return s
+}
+
+// usage measures a single topic, or as many as maxListedPartitions allows.
+func (q *request) usage(list []*metadata.Topic, tables map[string]*inspect.Table) (map[string][]inspect.Usage, error) {
+	var measured []*metadata.Topic
+	left := int32(maxListedPartitions)
+	for _, t := range list {
+		if t.Partitions <= left || len(list) == 1 {
+			measured, left = append(measured, t), left-t.Partitions
+		}
+	}
+	ctx, cancel := context.WithTimeout(q.ctx, detailTimeout)
+	defer cancel()
+	return q.Storage.Usage(ctx, measured, tables)
+}
+
+type topicList struct {
+	Topics  []topicSummary `json:"topics"`
+	Paging  paging         `json:"paging"`
+	Warning string         `json:"warning,omitempty"`
+}
+
+// listTopics filters the broker's cache. A Metadata request would look up the leader epoch of every partition.
+func listTopics(q *request) (*topicList, error) {
+	page, paging, err := paginate(q, slices.DeleteFunc(slices.Clone(q.Metadata.All()), func(t *metadata.Topic) bool {
+		return !q.matches(t.Name) || !q.access.AllowsTopic(t.Name)
+	}))
+	if err != nil {
+		return nil, err
+	}
+	usage, err := q.usage(page, nil)
+	list := &topicList{[]topicSummary{}, paging, warning(err)}
+	for _, t := range page {
+		list.Topics = append(list.Topics, q.summarize(t, usage[t.Name]))
+	}
+	return list, nil
+}
+
+type topicDetail struct {
+	Topic      topicSummary `json:"topic"`
+	TableBytes int64        `json:"table_bytes"`
+	Ratio      float64      `json:"compression_ratio,omitempty" doc:"Of the values compressed for Redis since the brokers started."`
+	Partitions []partition  `json:"partitions"`
+	Paging     paging       `json:"paging"`
+	Warning    string       `json:"warning,omitempty"`
+}
+
+type partition struct {
+	inspect.Usage
+	Leader int32 `json:"leader"`
+}
+
+func getTopic(q *request) (*topicDetail, error) {
+	t, err := q.topic(acl.Describe)
+	if err != nil {
+		return nil, err
+	}
+	tables := q.tables([]*metadata.Topic{t}, detailTimeout)
+	usage, err := q.usage([]*metadata.Topic{t}, tables)
+	if err != nil {
+		return nil, err
+	}
+	d, nodes := &topicDetail{Topic: q.summarize(t, usage[t.Name])}, q.Metadata.Nodes()
+	if table := tables[t.Name]; table != nil {
+		if d.TableBytes = table.Bytes; table.Problem != "" {
+			d.Warning = warning(errors.New("the table's sizes are missing: " + table.Problem))
+		}
+	}
+	for _, u := range usage[t.Name] {
+		leader, _ := metadata.Leader(nodes, t.ID, u.Partition)
+		d.Partitions = append(d.Partitions, partition{u, leader})
+	}
+	if t.Config.StorageCompression != "none" {
+		var plain, stored int64
+		for _, s := range q.statuses(nodes, t.Name) {
+			plain, stored = plain+s.ValueBytes, stored+s.StoredValueBytes
+		}
+		d.Ratio = float64(plain) / float64(max(1, stored))
+	}
+	d.Partitions, d.Paging, err = paginate(q, d.Partitions)
+	return d, err
+}
+
+type topicSettings struct {
+	Topic    topicSummary     `json:"topic"`
+	Settings []topics.Setting `json:"settings"`
+}
+
+func getSettings(q *request) (*topicSettings, error) {
+	t, err := q.topic(acl.DescribeConfigs)
+	if err != nil {
+		return nil, err
+	}
+	settings, err := topics.Settings(q.ctx, q.admin, t.Name)
+	return &topicSettings{q.summarize(t, nil), settings}, err
+}
+
+type topicChange struct {
+	Partitions int32              `json:"partitions,omitempty"`
+	Configs    map[string]*string `json:"configs,omitempty"`
+}
+
+type newTopic struct {
+	Name string `json:"topic"`
+	topicChange
+}
+
+func createTopic(q *request, t newTopic) (topics.Result, error) {
+	return only(topics.Create(q.ctx, q.admin, []string{t.Name}, topics.CreateOptions{Partitions: t.Partitions, ReplicationFactor: -1, Configs: t.Configs}))
+}
+
+func alterTopic(q *request, change topicChange) (topics.Result, error) {
+	if change.Partitions == 0 && len(change.Configs) == 0 {
+		return topics.Result{}, invalid("nothing to change: send partitions or configs")
+	}
+	o := topics.AlterOptions{Partitions: change.Partitions}
+	for name, value := range change.Configs {
+		op := kadm.SetConfig
+		if value == nil {
+			op = kadm.DeleteConfig
+		}
+		o.Configs = append(o.Configs, kadm.AlterConfig{Op: op, Name: name, Value: value})
+	}
+	return only(topics.Alter(q.ctx, q.admin, []string{q.http.PathValue("topic")}, o))
+}
+
+func deleteTopic(q *request) (topics.Result, error) {
+	return only(topics.Delete(q.ctx, q.admin, []string{q.http.PathValue("topic")}, false))
+}
+
+// only unwraps the results of an admin operation on one resource.
+func only[T any](results []T, err error) (result T, _ error) {
+	if err != nil {
+		return result, err
+	} else if len(results) == 0 {
+		return result, errors.New("the broker's response has no result")
+	}
+	return results[0], nil
+}

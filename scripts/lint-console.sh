@@ -1,0 +1,11 @@
+#!/usr/bin/env bash
+# Lints and type-checks the console's JavaScript and CSS. With --write it also formats them.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../internal/web/console"
+
+if ! command -v npm >/dev/null; then
+  echo "npm is not installed: the console's JavaScript was not checked"
+  exit 0
+fi
+npm exec --yes --package @biomejs/biome@2.6.11 -- biome check --error-on-warnings "$@"
+npm exec --yes --package typescript@7.1.2 -- tsc --checkJs --project .

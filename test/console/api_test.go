@@ -1,0 +1,190 @@
+package console
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/korvet-io/korvet/test/harness"
+)
+
+// numbered returns records whose key is their number, dealt to the partitions in turn, a millisecond apart from base.
+func numbered(topic string, n, partitions int, base time.Time) (records []*kgo.Record) {
+	for i := range n {
+		records = append(records, &kgo.Record{
+			Topic: topic, Partition: int32(i % partitions), Timestamp: base.Add(time.Duration(i) * time.Millisecond),
+			Key: fmt.Append(nil, i), Value: fmt.Appendf(nil, `{"n":%d}`, i), Headers: []kgo.RecordHeader{{Key: "twice", Value: fmt.Append(nil, 2*i)}},
+		})
+	}
+	return records
+}
+
+func TestOneBrokerServesASecuredClusterWithTheCallersRights(t *testing.T) {
+	p, anonymous := start(t, harness.Profile{Brokers: 3, FileTier: true, Args: []string{
+		"--korvet.broker.sasl.enabled", "--korvet.broker.acl.enabled", "--korvet.broker.super-users=User:admin",
+	}})
+	admin, alice := api{t, p.Brokers[0], "admin"}, api{t, p.Brokers[1], "alice"}
+	harness.CreateUser(t, p.Redis, admin.user, password)
+	harness.CreateUser(t, p.Redis, alice.user, password)
+	anonymous.expect("GET /topics", 401)
+	admin.await("GET /cluster", `"id":2`)
+	admin.expect(`POST /topics {"topic":"orders","partitions":12}`, 200)
+	admin.expect(`POST /topics {"topic":"private","configs":{"remote.storage.enable":"true"}}`, 200)
+	for i := range 12 {
+		admin.expect(fmt.Sprintf(`POST /topics/orders/messages {"partition":%d,"key":"%[1]d"}`, i), 200, `"offset":0`)
+		admin.expect(fmt.Sprintf(`POST /groups/g%d/reset {"topic":"orders","strategy":"to-earliest","execute":true}`, i), 200)
+	}
+	if body := admin.expect("GET /groups", 200, `"coordinator_id":1`, `"coordinator_id":2`); strings.Count(body, `"lag":12`) != 12 {
+		t.Errorf("want 12 groups with a lag of 12: %s", body)
+	}
+	admin.await("GET /tables", `"table":"private"`)
+
+	client := kadm.NewClient(kafka(t, p, kgo.SASL(scram.Auth{User: admin.user, Pass: password}.AsSha256Mechanism())))
+	_, err := client.CreateACLs(t.Context(), kadm.NewACLs().Allow("User:alice").AllowHosts("127.0.0.1").
+		Topics("orders").Groups("g3").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpRead))
+	check(t, err)
+	alice.await("GET /topics", `"total":1}`)
+	alice.expect("GET /groups", 200, `"g3"`, `"total":1}`)
+	alice.expect("GET /tables", 200, `"total":0`)
+	if body := alice.expect("GET /topics/orders", 200, `"offsets":12`); strings.Contains(body, "policy") {
+		t.Errorf("settings are shown without DESCRIBE_CONFIGS: %s", body)
+	}
+	alice.expectKeys("orders", "", "0 1 2 3 4 5 6 7 8 9 10 11")
+	for _, request := range []string{
+		"GET /cluster", "GET /topics/private", "GET /topics/missing", "GET /topics/private/messages", "GET /tables/private",
+		"GET /topics/orders/settings", `POST /topics {"topic":"new"}`, `PATCH /topics/orders {"partitions":20}`,
+		`PATCH /topics/orders {"configs":{"retention.ms":"1"}}`, "DELETE /topics/orders", "POST /topics/orders/messages {}",
+		"GET /groups/g4", "DELETE /groups/g3", `POST /groups/g4/reset {"strategy":"to-latest","execute":true}`,
+	} {
+		alice.expect(request, 403)
+	}
+
+	b := openBrowser(t, alice.broker)
+	b.MustNavigate(strings.Replace(alice.broker.URL("/topics/orders/messages"), "//", "//alice:"+password+"@", 1))
+	b.see("aside", "Logged in as alice")
+	b.see("#status", "12 shown")
+
+	p.Brokers[2].Kill9()
+	admin.expect("GET /topics/orders", 200, `"offsets":12`)
+	admin.await("GET /topics/orders/messages", `"matched":12`)
+}
+
+func TestRecordsAreFoundInEveryTier(t *testing.T) {
+	p, a := start(t, harness.Profile{Args: []string{"--korvet.storage.worker.tick-interval=500ms"}}) // local retention runs once a tick
+	a.expect(`POST /topics {"topic":"redis","partitions":3}`, 200)
+	a.expect(`POST /topics {"topic":"l0","partitions":3,"configs":{"storage.layout":"shared"}}`, 200)
+	a.expect(`POST /topics {"topic":"table","partitions":3,"configs":{"remote.storage.enable":"true",
+		"remote.storage.iceberg.target.lag.ms":"1000","local.retention.ms":"1"}}`, 200)
+	client, base := kafka(t, p), time.Now().Add(-time.Minute)
+	for _, tier := range []string{"redis", "l0", "table"} {
+		check(t, client.ProduceSync(t.Context(), numbered(tier, 300, 3, base)...).FirstErr())
+		a.await("GET /topics/"+tier, `"`+tier+`":{"ranges":[{"start":0,"end":100}]`)
+		if tier != "redis" {
+			a.await("GET /topics/"+tier, `"redis":{"bytes"`)
+		}
+		a.expectKeys(tier, "limit=4", "296 297 298 299")
+		a.expectKeys(tier, "from=offset&at=10&partition=1&limit=2", "31 34")
+		a.expectKeys(tier, "from=offset&at=1000", "")
+		a.expectKeys(tier, fmt.Sprint("limit=3&from=time&at=", base.UnixMilli()+100), "100 101 102")
+		a.expectKeys(tier, "key=99&value=:1", "199")
+		a.expectKeys(tier, "header=twice=500", "250")
+		first := a.expectKeys(tier, "from=beginning&limit=4", "0 1 2 3")
+		a.expectKeys(tier, "limit=3&from=cursor&at="+first.Cursor, "4 5 6")
+	}
+	a.await("GET /tables/table", `"rows":300`)
+}
+
+func TestSearchIsBoundedAndContinues(t *testing.T) {
+	p, a := start(t, harness.Profile{FileTier: true})
+	a.expect(`POST /topics {"topic":"many","partitions":4,"configs":{"storage.layout":"batch"}}`, 200)
+	client := kafka(t, p, kgo.ProducerBatchCompression(kgo.ZstdCompression()))
+	check(t, client.ProduceSync(t.Context(), numbered("many", 280_000, 4, time.Now().Add(-time.Hour))...).FirstErr())
+	first := a.expectKeys("many", "key=279999&from=beginning", "")
+	second := a.expectKeys("many", "key=279999&from=cursor&at="+first.Cursor, "279999")
+	if first.Scanned != 200_000 || first.AtEnd || second.Scanned != 80_000 || !second.AtEnd {
+		t.Errorf("reads %+v and %+v", first, second)
+	}
+}
+
+func TestReadEndsAfterAnAbortedTransaction(t *testing.T) {
+	p, a := start(t, harness.Profile{FileTier: true})
+	a.expect(`POST /topics {"topic":"t"}`, 200)
+	client := kafka(t, p, kgo.TransactionalID("id"))
+	for i, record := range numbered("t", 2, 1, time.Now()) {
+		check(t, client.BeginTransaction())
+		check(t, client.ProduceSync(t.Context(), record).FirstErr())
+		check(t, client.EndTransaction(t.Context(), i == 0))
+	}
+	a.await("GET /topics/t", `"offsets":4`)
+	if done := a.expectKeys("t", "", "0"); !done.AtEnd {
+		t.Errorf("the read did not reach the end: %+v", done)
+	}
+	a.expectKeys("t", "uncommitted=true", "0 1")
+}
+
+func TestTailEndsWithAnErrorWhenTheBrokerStops(t *testing.T) {
+	_, a := start(t, harness.Profile{FileTier: true})
+	a.expect(`POST /topics {"topic":"t"}`, 200)
+	resp, err := http.Get(a.broker.URL("/api/v1/topics/t/messages?follow=true"))
+	check(t, err)
+	defer resp.Body.Close()
+	a.broker.Stop()
+	if body, err := io.ReadAll(resp.Body); err != nil || !strings.Contains(string(body), "the broker is stopping") {
+		t.Errorf("the tail ended with %s, %v", body, err)
+	}
+}
+
+func TestBadRequestsAreExplained(t *testing.T) {
+	p, a := start(t, harness.Profile{FileTier: true})
+	a.expect(`POST /topics {"topic":"t"}`, 200)
+	a.expect(`POST /topics {"topic":"t"}`, 409, "already exists")
+	a.expect(`POST /topics {"name":"u"}`, 400, "unknown field")
+	a.expect(`POST /topics {"topic":"a b"}`, 400, "INVALID_TOPIC")
+	a.expect(`PATCH /topics/t {"configs":{"retention.ms":"soon"}}`, 400, "retention.ms")
+	a.expect("GET /topics?page=0", 400, "page must be")
+	a.expect("GET /topics?page=9", 200, `"topics":[]`)
+	a.expect("GET /topics?size=1", 400, "unknown parameter")
+	a.expect("GET /topics/t/messages?partition=1", 400, "from 0 to 0")
+	a.expect("GET /topics/t/messages?from=time&at=noon", 400, "must be a time")
+	a.expect(`POST /topics/t/messages {"partition":1}`, 400, "last partition is 0")
+	a.expect(`POST /topics/t/messages {"value":"x","value_encoding":"hex"}`, 400, "decode the value")
+	a.expect(`POST /topics/t/messages {"value":"`+strings.Repeat("x", 3<<19)+`"}`, 400, "MESSAGE_TOO_LARGE")
+	a.expect(`POST /topics/t/messages {"value":"`+strings.Repeat("x", 2<<20)+`"}`, 413)
+	for _, request := range []string{"GET /topics/u", "DELETE /topics/u", "POST /topics/u/messages {}", "GET /groups/u", "GET /tables/t"} {
+		a.expect(request, 404, `{"error":`)
+	}
+	kafka(t, p, kgo.ConsumerGroup(".."), kgo.ConsumeTopics("t"), kgo.ClientID("reader"))
+	a.await("GET /groups/-?name=..", `"client_id":"reader"`)
+	a.expect(`POST /groups/-/reset?name=.. {"strategy":"to-latest"}`, 409, "stop its members")
+}
+
+// BenchmarkTopicList loads pages of a list of 10,000 topics. The target is 300 ms.
+func BenchmarkTopicList(b *testing.B) {
+	p := harness.StartProduction(b, harness.Profile{FileTier: true})
+	admin := kadm.NewClient(kafka(b, p))
+	for i := range 100 {
+		var names []string
+		for j := range 100 {
+			names = append(names, fmt.Sprintf("topic-%02d%02d", i, j))
+		}
+		created, err := admin.CreateTopics(b.Context(), 3, -1, nil, names...)
+		check(b, err)
+		check(b, created.Error())
+	}
+	for _, path := range []string{"/topics?page=200", "/topics?q=9999", "/api/v1/topics?page=200"} {
+		b.Run(path[1:], func(b *testing.B) {
+			for b.Loop() {
+				if status, body := p.Brokers[0].Get(path); status != 200 || !strings.Contains(body, "topic-9999") {
+					b.Fatalf("%d %s", status, body)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,136 @@
+package console
+
+import (
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/go-rod/rod/lib/input"
+
+	"github.com/korvet-io/korvet/test/harness"
+)
+
+// markup must appear literally wherever it is used as a name or content.
+const markup = "<i>a/b</i>"
+
+// The steps build on each other.
+func TestConsoleInChromium(t *testing.T) {
+	p, a := start(t, harness.Profile{Brokers: 2, FileTier: true})
+	b := openBrowser(t, p.Brokers[0])
+	for _, list := range []string{"topics", "groups", "tables"} {
+		b.visit("/" + list)
+		b.see(".empty", "No "+list+" yet")
+	}
+	for _, step := range []func(tab, api){createTopic, produceRecords, tailAndSearch, resetGroup, viewStorage, useKeyboard, deleteTopic} {
+		step(b, a)
+	}
+	b.visit("/")
+	b.see("#brokers tr:nth-child(2)", "Healthy")
+	b.see("td", "256 MiB")
+	b.see(".chart:last-child g", " ms")
+	p.Brokers[0].Kill9()
+	b.see("#stale", "cannot be reached")
+}
+
+func createTopic(b tab, a api) {
+	b.visit("/topics")
+	b.click("button", "Create topic")
+	b.submit("#create", "topic", "orders", "partitions", "2", "table", "JSON columns", "configs", "retention.ms=soon")
+	b.see("#create .error", "retention.ms")
+	b.submit("#create", "configs", "remote.storage.iceberg.target.lag.ms=1000")
+	b.click(".tabs a", "Settings")
+	b.click("[data-setting='retention.ms']", "Edit")
+	b.submit("#setting", "value", "10800000")
+	b.see("td", "10800000 (3 h)")
+	b.click("button", "Increase")
+	b.submit("#partitions", "partitions", "6")
+	b.see("tbody tr:first-child", "6")
+	a.expect("GET /topics/orders/settings", 200, `{"name":"retention.ms","value":"10800000","source":"topic"}`)
+}
+
+func produceRecords(b tab, _ api) {
+	b.click("button", "Produce record")
+	b.submit("#produce", "key", markup, "partition", "0", "headers", markup+"=1", "value", `{"id":9007199254740993,"note":"`+markup+`"}`)
+	b.see("details pre", "{\n  \"id\": 9007199254740993,\n  \"note\": \""+markup+"\"\n}")
+	b.see("details h3", markup)
+	b.click("button", "Show hex")
+	b.see("details pre", "00000000  7b 22 69 64")
+	b.click("button", "Produce record")
+	b.submit("#produce", "encoding", "Hex", "value", "ff 00 41", "partition", "0")
+	b.see("summary", "ff 00 41")
+}
+
+func tailAndSearch(b tab, a api) {
+	b.visit("/topics/orders/messages")
+	b.click("button", "Live tail")
+	b.see("#status", "Live")
+	a.expect(`POST /topics/orders/messages {"partition":1,"key":"late","value":"`+strings.Repeat("x", 5000)+`end"}`, 200)
+	b.click("details:first-child summary", "late")
+	b.see("details pre", "xend")
+	b.click("button", "Stop")
+	b.see("#status", "Stopped")
+	b.submit("#query", "from", "Time", "at", "noon")
+	b.see("#failure", "must be a time")
+	b.submit("#query", "at", "1h", "value", "note")
+	b.see("#status", "1 shown of 3 scanned")
+	b.submit("#query", "key", "absent")
+	b.see(".empty", "No records found")
+}
+
+func resetGroup(b tab, a api) {
+	group := "/groups/" + url.PathEscape(markup)
+	a.expect("POST "+group+`/reset {"topic":"orders","strategy":"to-earliest","execute":true}`, 200)
+	b.visit("/groups")
+	b.click("td a", markup)
+	b.click("button", "Reset offsets")
+	b.submit("#reset", "strategy", "Latest")
+	b.see("#preview td:nth-child(4)", "2")
+	a.expect(`POST /topics/orders/messages {"partition":1}`, 200)
+	a.expect("GET "+group, 200, `"lag":4`)
+	b.submit("#preview")
+	b.see("body:not(:has([open])) #lag", "1") // the previewed offsets were applied, not the latest
+	b.click("button", "Delete")
+	b.submit("#delete")
+	b.see(".empty", "No groups yet")
+}
+
+func viewStorage(b tab, _ api) {
+	b.visit("/topics/orders")
+	b.see("tr:first-child .bar .Redis", "0 to 1")
+	b.see("tr:first-child .bar .Table", "0 to 1")
+	b.visit("/tables")
+	b.click("td a", "orders")
+	b.see("td code", "note")
+	b.see("td", "append")
+	b.see("pre", "ENDPOINT '"+b.broker.URL("/iceberg'"))
+}
+
+func useKeyboard(b tab, a api) {
+	a.expect(`POST /topics {"topic":"returns"}`, 200)
+	b.visit("/topics?q=r&page_size=1")
+	b.click("a", "Next")
+	b.see(".pager", "2–2 of")
+	b.visit("/topics")
+	b.Keyboard.MustType(input.Tab)
+	b.see(":focus", "Skip to content")
+	b.Keyboard.MustType(input.Slash, input.KeyU, input.Enter)
+	b.see("tbody tr:only-child", "returns")
+
+	background := func() string { return b.MustEval("() => getComputedStyle(document.body).backgroundColor").Str() }
+	before := background()
+	b.MustElement("#theme").MustType(input.Enter)
+	if b.visit("/topics"); background() == before {
+		b.t.Errorf("the background is still %s in the other theme", before)
+	}
+}
+
+func deleteTopic(b tab, _ api) {
+	b.visit("/topics/orders")
+	b.click("button", "Delete")
+	b.submit("#delete", "topic", "returns")
+	b.see("#delete .error", "does not match")
+	b.submit("#delete", "topic", "orders")
+	b.see("td a", "returns")
+	b.visit("/topics/orders")
+	b.see("[role=alert]", `there is no topic "orders"`)
+}

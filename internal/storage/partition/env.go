@@ -109,6 +109,7 @@ type env struct {
 	// aheadSlots bounds what is read in advance.
 	aheadSlots  chan struct{}
 	tailRefresh tailRefreshPolicy
+	takeovers   takeoverLimit
 
 	now       func() time.Duration // monotonic
 	redisTime uint64               // 0: Redis's own

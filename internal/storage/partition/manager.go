@@ -140,8 +140,8 @@ func (m *Manager) sweep() {
 		case <-m.stop:
 			return
 		}
-		ticker.Reset(sweepEvery)
 		for m.Tick() {
+			ticker.Reset(m.sweepPause())
 			select {
 			case <-ticker.C:
 			case <-m.stop:
@@ -150,6 +150,15 @@ func (m *Manager) sweep() {
 		}
 		ticker.Stop()
 	}
+}
+
+// sweepPause grows beyond sweepEvery while thousands of partitions wait. At a fixed rate, the cost of sweeping during a
+// takeover would be quadratic in their number.
+func (m *Manager) sweepPause() time.Duration {
+	const perPartition = 20 * time.Microsecond
+	m.activity.Lock()
+	defer m.activity.Unlock()
+	return max(sweepEvery, time.Duration(len(m.active))*perPartition)
 }
 
 // Tick visits the partitions that wait for something and reports whether any still does.

@@ -75,8 +75,20 @@ func (t *takeover) askRemoteAndFence() {
 }
 
 func (t *takeover) fence() {
-	t.expectReply(t.conn)
-	redisstream.Fence(t.conn, t.keys, t.request, t.onReply)
+	t.env.takeovers.acquire(t.conn, func() {
+		t.expectReply(t.conn)
+		redisstream.Fence(t.conn, t.keys, t.request, t.onReply)
+	})
+}
+
+// finish reports the result of fence, and lets the next takeover begin.
+func (t *takeover) finish(err error) {
+	if err != nil {
+		t.partition.onFenceFailed(err)
+	} else {
+		t.partition.onFenced(t)
+	}
+	t.env.takeovers.release(t.conn)
 }
 
 func (t *takeover) expectReply(c redisstream.Conn) {
@@ -90,13 +102,14 @@ func (t *takeover) onReply(f redisstream.Fenced, err error) {
 	case err == nil:
 		t.accept(f)
 	case !errors.Is(err, redisstream.ErrLost):
-		t.partition.onFenceFailed(err)
+		t.finish(err)
 	case t.env.remote == nil:
-		t.partition.onFenceFailed(fmt.Errorf("%w: %w, and this broker has no remote tier to ask what it has", ErrRemote, err))
+		t.finish(fmt.Errorf("%w: %w, and this broker has no remote tier to ask what it has", ErrRemote, err))
 	case t.remoteErr != nil:
-		t.partition.onFenceFailed(fmt.Errorf("%w: %w: %w", ErrRemoteAway, err, t.remoteErr))
+		t.finish(fmt.Errorf("%w: %w: %w", ErrRemoteAway, err, t.remoteErr))
 	default:
 		t.expectReply(nil)
+		t.env.takeovers.release(t.conn)
 		t.request.NewEpoch = true
 		go t.askRemoteAndFence()
 	}
@@ -116,7 +129,7 @@ func (t *takeover) accept(f redisstream.Fenced) {
 	p.mu.Unlock()
 	t.result, t.successive = f, successive
 	if valid {
-		p.onFenced(t)
+		t.finish(nil)
 		return
 	}
 	t.load(loadAttempts)
@@ -126,7 +139,7 @@ func (t *takeover) accept(f redisstream.Fenced) {
 func (t *takeover) load(attempts int) {
 	redisstream.Registry(t.conn, t.keys, func(v redisstream.View, err error) {
 		if err != nil {
-			t.partition.onFenceFailed(err)
+			t.finish(err)
 			return
 		}
 		t.stored = &storedState{view: &v, producers: newStoredProducers()}
@@ -135,13 +148,13 @@ func (t *takeover) load(attempts int) {
 			case errors.Is(err, redisstream.ErrRolled) && attempts > 1:
 				t.load(attempts - 1)
 			case err != nil:
-				t.partition.onFenceFailed(err)
+				t.finish(err)
 			case !t.stored.present:
-				t.partition.onFenceFailed(errReplaced)
+				t.finish(errReplaced)
 			case t.stored.producers.txns.err != nil:
-				t.partition.onFenceFailed(t.stored.producers.txns.err)
+				t.finish(t.stored.producers.txns.err)
 			default:
-				t.partition.onFenced(t)
+				t.finish(nil)
 			}
 		})
 	})

@@ -57,7 +57,11 @@ func (p *Partition) onFenced(t *takeover) {
 	p.resolve(t.successive, &fx)
 	if end < before.leo {
 		fx.truncated = before.leo - end
-		p.logger.Error("redis lost acknowledged records: the log ends earlier than before", "end", end, "before", before.leo)
+		if p.replication.awaited() && end >= before.high {
+			p.logger.Warn("redis lost records above the high watermark, which were waiting for replicas", "end", end, "before", before.leo)
+		} else {
+			p.logger.Error("redis lost acknowledged records: the log ends earlier than before", "end", end, "before", before.leo)
+		}
 	}
 	if p.log.leo != end || !before.known {
 		p.cache.dropTail()

@@ -25,6 +25,7 @@ const (
 	blockFor    = 10 * time.Second // of one read of an empty mailbox
 	readBatch   = 128
 	retryPause  = 250 * time.Millisecond
+	resendAfter = 3 * time.Second // a request without a response; a failover may have lost either
 	sendTimeout = 5 * time.Second
 )
 
@@ -61,15 +62,19 @@ func (m *Mailbox[Q, R]) Call(ctx context.Context, broker int32, timeout time.Dur
 	id, responses := rand.Text(), make(chan R, 1)
 	m.calls.Store(id, responses)
 	defer m.calls.Delete(id)
-	// The handler's deadline is earlier, so that it can still report a partial result.
-	if err := m.send(ctx, broker, message[Q, R]{Call: id, Timeout: timeout * 3 / 4, Request: &request}); err != nil {
-		return response, fmt.Errorf("call broker %d: %w", broker, err)
-	}
-	select {
-	case response = <-responses:
-		return response, nil
-	case <-ctx.Done():
-		return response, fmt.Errorf("wait for broker %d: %w", broker, ctx.Err())
+	deadline, _ := ctx.Deadline()
+	for {
+		// The handler's deadline is earlier, so that it can still report a partial result.
+		if err := m.send(ctx, broker, message[Q, R]{Call: id, Timeout: time.Until(deadline) * 3 / 4, Request: &request}); err != nil {
+			return response, fmt.Errorf("call broker %d: %w", broker, err)
+		}
+		select {
+		case response = <-responses:
+			return response, nil
+		case <-ctx.Done():
+			return response, fmt.Errorf("wait for broker %d: %w", broker, ctx.Err())
+		case <-time.After(resendAfter):
+		}
 	}
 }
 

@@ -205,6 +205,7 @@ func (e *fetchEncoder) appendTags(p *fetchPartition) {
 	hinted := false
 	if e.version >= 16 && p.view != nil && (errors.Is(p.err, partition.ErrNotLeader) || errors.Is(p.err, partition.ErrFencedLeaderEpoch)) {
 		hint, hinted = e.fetch.api.leaderHint(e.fetch.call, p.view, p.partition)
+		hinted = hinted && hint.epoch > p.ask.leaderEpoch // during a handover, an old epoch only sends the client on a detour
 	}
 	tags := 0
 	if p.diverged != nil {

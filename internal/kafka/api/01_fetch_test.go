@@ -437,6 +437,12 @@ func TestFetchTellsTheCurrentLeader(t *testing.T) {
 	if told == 0 || len(resp.Brokers) != 1 || resp.Brokers[0].Host != "two" {
 		t.Fatalf("%d told, endpoints %+v", told, resp.Brokers)
 	}
+	for i := range req.Topics[0].Partitions {
+		req.Topics[0].Partitions[i].CurrentLeaderEpoch = 5
+	}
+	if resp := b.fetch(req, 16); len(resp.Brokers) != 0 {
+		t.Errorf("a client that knows the epoch is sent to %+v", resp.Brokers)
+	}
 }
 
 func TestRecordsAreSentFromWhereTheyWereRead(t *testing.T) {

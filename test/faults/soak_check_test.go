@@ -80,7 +80,7 @@ func (s *soak) checkTopic(topic *soakTopic) {
 }
 
 func (s *soak) checkTransfers(b *soakBank, history []checker.Transfer) {
-	replay, err := bank.StartReader(s.t.Context(), b.cfg, kgo.ReadCommitted())
+	replay, err := bank.StartReader(s.t.Context(), b.cfg)
 	s.must(err)
 	readers := map[string][]checker.Posting{"live": readAccounts(s.t, b.Bank, b.live), "replay": readAccounts(s.t, b.Bank, replay), "tables": nil}
 	postings := make([]int, len(accountTopics))

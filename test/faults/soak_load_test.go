@@ -104,7 +104,7 @@ func (s *soak) startBank() *soakBank {
 		s.createTopic(name, accountPartitions, tieredSettings(strings.TrimPrefix(name, "accounts-")))
 	}
 	cfg := bank.Config{Brokers: s.Seeds(), Topics: accountTopics, Partitions: accountPartitions, Interval: soakInterval / 2, Seed: s.rnd.Uint64()}
-	live, err := bank.StartReader(s.t.Context(), cfg, kgo.ReadCommitted())
+	live, err := bank.StartReader(s.t.Context(), cfg)
 	s.must(err)
 	b := &soakBank{bank.Start(cfg), cfg, live}
 	s.t.Cleanup(b.Abort)

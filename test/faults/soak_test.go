@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -136,6 +137,9 @@ func (s *soak) round(faults ...fault) {
 		end()
 	}
 	s.Deployment.AwaitHealthy()
+	for _, b := range s.Brokers {
+		redistest.Eventually(s.t, "a broker's process to run", func() bool { time.Sleep(soakPoll); return isLive(b) })
+	}
 	s.logf("faults ended")
 	took, late := s.awaitProgress()
 	s.slowest = max(s.slowest, took)
@@ -149,7 +153,7 @@ func (s *soak) round(faults ...fault) {
 }
 
 // awaitProgress waits for progress in every workload, and lists those that had made none at stallLimit. It counts polls
-// instead of reading a clock, so time in which this process got no CPU is left out.
+// instead of reading a clock, so time in which this process or a broker waited for a CPU is left out.
 func (s *soak) awaitProgress() (took time.Duration, late []string) {
 	var watches []func() []string
 	for _, start := range s.watches {
@@ -169,5 +173,16 @@ func (s *soak) awaitProgress() (took time.Duration, late []string) {
 			s.t.Fatalf("no progress for %v: %s", took, strings.Join(stalled, ", "))
 		}
 		time.Sleep(soakPoll)
+		for _, b := range s.Brokers {
+			if !isLive(b) {
+				s.t.Fatalf("the broker at %s has ended", b.Addr)
+			}
+		}
 	}
+}
+
+// isLive asks /livez, which depends on nothing but the broker getting CPU.
+func isLive(b *harness.Broker) bool {
+	resp, err := (&http.Client{Timeout: patience}).Head(b.URL("/livez"))
+	return err == nil && resp.Body.Close() == nil
 }

@@ -47,10 +47,11 @@ type Bank struct {
 	cancel    context.CancelFunc
 	running   sync.WaitGroup
 
-	mu      sync.Mutex
-	history []checker.Transfer
-	newest  map[string]int // the last committed transfer of each producer
-	errors  map[string]int
+	mu          sync.Mutex
+	history     []checker.Transfer
+	newest      map[string]int // the last committed transfer of each producer
+	watchedFrom int            // the first transfer that the latest Watch counts
+	errors      map[string]int
 }
 
 // Start begins to transfer.
@@ -91,21 +92,22 @@ var errAbandoned = errors.New("left a transaction open on purpose")
 // transferAll returns nil once it has committed a last transfer, which involves every account and shows readers the end.
 func (b *Bank) transferAll(ctx context.Context, client *kgo.Client, id string, rnd *rand.Rand) error {
 	for ; ; time.Sleep(b.cfg.Interval) {
-		last, accounts := b.finishing.Load(), rnd.Perm(b.cfg.accounts())
-		if !last {
-			accounts = accounts[:2+rnd.IntN(len(accounts)-1)]
-		}
 		if err := client.BeginTransaction(); err != nil {
 			return fmt.Errorf("begin: %w", err)
+		}
+		last, accounts := b.finishing.Load(), rnd.Perm(b.cfg.accounts())
+		watched := b.awaited(id)
+		if !last && !watched {
+			accounts = accounts[:2+rnd.IntN(len(accounts)-1)]
 		}
 		transfer, records := b.newTransfer(accounts, 1+rnd.IntN(100))
 		if err := client.ProduceSync(ctx, records...).FirstErr(); err != nil {
 			return fmt.Errorf("produce: %w", err)
 		}
 		switch choice := rnd.IntN(30); {
-		case choice == 0:
+		case choice < 2 && !watched:
 			return errAbandoned
-		case choice < 6:
+		case choice < 8 && !watched:
 			if err := client.EndTransaction(ctx, kgo.TryAbort); err != nil {
 				return fmt.Errorf("abort: %w", err)
 			}
@@ -115,6 +117,14 @@ func (b *Bank) transferAll(ctx context.Context, client *kgo.Client, id string, r
 			}
 		}
 	}
+}
+
+// awaited reports whether a Watch waits for a producer. Its next transfer then involves every account and is committed, so
+// that progress does not depend on chance.
+func (b *Bank) awaited(id string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.newest[id] < b.watchedFrom
 }
 
 // newTransfer adds a transfer to the history in which the first account pays an amount to each of the others.
@@ -155,6 +165,7 @@ func (b *Bank) Watch(r *Reader) func() []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	first := len(b.history)
+	b.watchedFrom = first
 	return func() []string {
 		stalled := r.lacking(func(transfer int) bool { return transfer >= first })
 		b.mu.Lock()

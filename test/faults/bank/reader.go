@@ -23,7 +23,7 @@ func (c Config) Posting(r *kgo.Record) checker.Posting {
 	return checker.Posting{Transfer: transfer, Account: slices.Index(c.Topics, r.Topic)*c.Partitions + int(r.Partition), Amount: amount}
 }
 
-// Reader consumes all accounts from their start.
+// Reader consumes all accounts from their start, with read_committed.
 type Reader struct {
 	cfg Config
 
@@ -32,8 +32,8 @@ type Reader struct {
 }
 
 // StartReader begins to read, until ctx ends.
-func StartReader(ctx context.Context, cfg Config, level kgo.IsolationLevel) (*Reader, error) {
-	client, err := cfg.client(kgo.ConsumeTopics(cfg.Topics...), kgo.FetchIsolationLevel(level), kgo.FetchMaxWait(500*time.Millisecond))
+func StartReader(ctx context.Context, cfg Config) (*Reader, error) {
+	client, err := cfg.client(kgo.ConsumeTopics(cfg.Topics...), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500*time.Millisecond))
 	if err != nil {
 		return nil, fmt.Errorf("create reader: %w", err)
 	}

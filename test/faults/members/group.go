@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/test/faults/checker"
+	"github.com/korvet-io/korvet/test/harness"
 )
 
 const (
@@ -91,8 +92,8 @@ func Start(ctx context.Context, cfg Config) (*Group, error) {
 // it answered a connection's first request, which clients take for a missing login.
 func patient(brokers []string) []kgo.Opt {
 	dialer := dial
-	if len(brokers) > 1 { // a failed dial makes the client look for the new coordinator
-		dialer = new(net.Dialer).DialContext
+	if len(brokers) > 1 {
+		dialer = harness.DialRetriably
 	}
 	return []kgo.Opt{
 		kgo.SeedBrokers(brokers...), kgo.Dialer(dialer), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(retryWait),

@@ -85,7 +85,7 @@ lint: ## gofmt, go mod tidy, go vet, staticcheck, import rules; Biome, tsc and s
 .PHONY: bench
 bench: build ## measure the raw ceiling, korvet and, with KORVET_BENCH_KAFKA, Apache Kafka (docs/reference/benchmarks.md)
 ifeq ($(PROFILE),production)
-	KORVET_TEST_BINARY=$(CURDIR)/bin/korvet go test ./test/production -run '^$$' -bench '$(BENCH)' -benchtime 1x -timeout 1h $(ARGS)
+	env -u KORVET_BENCH_KAFKA KORVET_TEST_BINARY=$(CURDIR)/bin/korvet go test ./test/production -run '^$$' -bench '$(BENCH)' -benchtime 1x -timeout 1h $(ARGS)
 else
 	go build -o bin/bench ./test/bench
 	bin/bench $(ARGS)

@@ -74,13 +74,12 @@ func (m *members) replicasOf(primary *Server) []*Server {
 // await is Eventually for conditions that cost several commands.
 func (m *members) await(what string, condition func() bool) {
 	m.t.Helper()
-	Eventually(m.t, what, func() bool {
-		done := condition()
-		if !done {
-			time.Sleep(50 * time.Millisecond)
+	const limit = 3 * patience // a Sentinel that got no CPU for two seconds does nothing for thirty
+	for deadline := time.Now().Add(limit); !condition(); time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			m.t.Fatalf("waited %v for %s", limit, what)
 		}
-		return done
-	})
+	}
 }
 
 // Announced is the address that a Deployment gives out for the server.

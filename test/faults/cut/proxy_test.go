@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"testing"
+	"time"
 )
 
 // echo serves connections that answer what they are sent, followed by its name.
@@ -109,5 +110,27 @@ func TestUpstreamMayMove(t *testing.T) {
 	}
 	if _, err := io.ReadFull(dial(t, p), name); err != nil || string(name) != "b" {
 		t.Errorf("connected to %q: %v", name, err)
+	}
+}
+
+func TestHoldStopsOneClientUntilRelease(t *testing.T) {
+	for _, hold := range []func(*Proxy, string){(*Proxy).HoldRequests, (*Proxy).HoldResponses} {
+		p := start(t, echo(t, ""))
+		hold(p, "one")
+		held, other := dial(t, p), dial(t, p)
+		_, _ = held.Write([]byte("one"))
+		_, _ = other.Write([]byte("two"))
+		read := func(c net.Conn, wait time.Duration) string {
+			got := make([]byte, 3)
+			_ = c.SetReadDeadline(time.Now().Add(wait))
+			n, _ := io.ReadFull(c, got)
+			return string(got[:n])
+		}
+		if got := read(other, time.Minute) + read(held, 50*time.Millisecond); got != "two" {
+			t.Errorf("during the hold, clients read %q", got)
+		}
+		if p.Release(); read(held, time.Minute) != "one" {
+			t.Error("the held data is lost")
+		}
 	}
 }

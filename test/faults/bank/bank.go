@@ -36,7 +36,7 @@ func (c Config) locate(account int) (topic string, partition int32) {
 }
 
 func (c Config) client(options ...kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(append(options, kgo.SeedBrokers(c.Brokers...), kgo.MetadataMinAge(retryWait),
+	return kgo.NewClient(append(options, kgo.SeedBrokers(c.Brokers...), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(retryWait),
 		kgo.RetryBackoffFn(func(int) time.Duration { return retryWait }))...)
 }
 

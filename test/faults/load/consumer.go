@@ -37,7 +37,7 @@ func StartConsumer(name string, brokers []string, topic string, partitions int) 
 		c.views[p] = &checker.View{Consumer: name, Partition: p}
 	}
 	client, err := kgo.NewClient(
-		kgo.SeedBrokers(brokers...),
+		kgo.SeedBrokers(brokers...), kgo.AlwaysRetryEOF(),
 		kgo.ClientID("load-"+name),
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: assignment}),
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()), // an offset out of range is a fault, not a reason to begin elsewhere
@@ -146,7 +146,7 @@ func (c *Consumer) Stop() ([]checker.View, map[string]int) {
 
 // Ends asks the broker for the end offset of each partition.
 func Ends(ctx context.Context, brokers []string, topic string) (map[int32]int64, error) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.MetadataMinAge(50*time.Millisecond))
+	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(50*time.Millisecond))
 	if err != nil {
 		return nil, fmt.Errorf("create client: %w", err)
 	}

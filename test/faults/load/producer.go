@@ -52,7 +52,7 @@ type Producer struct {
 // StartProducer begins to send.
 func StartProducer(cfg ProducerConfig) (*Producer, error) {
 	opts := []kgo.Opt{
-		kgo.SeedBrokers(cfg.Brokers...),
+		kgo.SeedBrokers(cfg.Brokers...), kgo.AlwaysRetryEOF(),
 		kgo.ClientID(fmt.Sprintf("load-producer-%d", cfg.ID)),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.RequiredAcks(cfg.Acks),

@@ -11,7 +11,24 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-const gettingStarted = "../../docs/getting-started.md"
+const (
+	readme         = "../../README.md"
+	gettingStarted = "../../docs/getting-started.md"
+)
+
+func TestReadmeRecordReachesTheConsole(t *testing.T) {
+	run := runner(t, harness.Start(t, harness.Options{Own: true}))
+	found := regexp.MustCompile("(?s)```sh\n(echo hello .*?)```.*?<(http://localhost:8080)(/.*?)>").FindStringSubmatch(read(t, readme))
+	if found == nil {
+		t.Fatal("README.md has no first record with a link to the console")
+	}
+	commands, origin, path := found[1], found[2], found[3]
+	checkOutputs(t, run, []typed{
+		{commands, "\nhello\n"},
+		{"curl -fs " + origin + path, "greetings"},
+		{"curl -fs " + origin + "/api/v1" + path, `"value":"hello"`},
+	})
+}
 
 // The commands of the first example print the output that the page shows.
 func TestGettingStartedTopic(t *testing.T) {
@@ -74,7 +91,7 @@ func TestTheReadmesTable(t *testing.T) {
 	t.Setenv("KORVET_STORAGE_REMOTE_PATH", "file://"+t.TempDir())
 	b := harness.Start(t, harness.Options{Own: true})
 	run := runner(t, b)
-	block := regexp.MustCompile("(?s)```sh\nexport KORVET_STORAGE_REMOTE_PATH=[^\n]*\nbin/korvet server [^\n]*\ncurl [^\n]*\n(.*?)sleep [^\n]*\nduckdb ").FindStringSubmatch(read(t, "../../README.md"))
+	block := regexp.MustCompile("(?s)```sh\nexport KORVET_STORAGE_REMOTE_PATH=[^\n]*\nbin/korvet server [^\n]*\ncurl [^\n]*\n(.*?)sleep [^\n]*\nduckdb ").FindStringSubmatch(read(t, readme))
 	if block == nil {
 		t.Fatal("README.md has no table")
 	}

@@ -52,7 +52,7 @@ func TestGettingStartedTopic(t *testing.T) {
 	if !found || want == "" {
 		t.Fatal("the page has no first topic with its outcome")
 	}
-	commands = strings.ReplaceAll(commands, "bin/korvet", korvetAt(t, b))
+	commands = strings.ReplaceAll(commands, "korvet ", korvetAt(t, b)+" ")
 	commands = strings.ReplaceAll(commands, "redis-cli", "redis-cli --no-raw -p "+redisPort)
 	out, err := exec.Command("bash", "-euo", "pipefail", "-c", commands).Output()
 	if err != nil {
@@ -70,12 +70,12 @@ func TestGettingStartedGroup(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := read(t, gettingStarted)
-	blocks := regexp.MustCompile("(?s)```sh\n(bin/korvet consume .*?)```\n\n```\n(.*?)```").FindStringSubmatch(page)
+	blocks := regexp.MustCompile("(?s)```sh\n(korvet consume .*?)```\n\n```\n(.*?)```").FindStringSubmatch(page)
 	if blocks == nil {
 		t.Fatal("the page has no group with its outcome")
 	}
 	korvet := korvetAt(t, b)
-	commands := strings.NewReplacer("redis-cli", "redis-cli --no-raw -p "+redisPort, "bin/korvet", korvet).Replace(blocks[1])
+	commands := strings.NewReplacer("redis-cli", "redis-cli --no-raw -p "+redisPort, "korvet ", korvet+" ").Replace(blocks[1])
 	out, err := exec.Command("bash", "-euo", "pipefail", "-c", `echo 'o-17:{"amount":42}' | `+korvet+" produce orders -K :\n"+commands).Output()
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)

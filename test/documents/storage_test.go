@@ -16,17 +16,14 @@ import (
 // typed is a command of a page, and what its answer must have.
 type typed struct{ command, answer string }
 
-// commandsOf are those that a page has in tables, in their order: `command`, or `command`: `part of its answer`.
+// commandsOf returns the commands in a page's table of commands, in order: `command`, or `command`: `part of its output`.
 func commandsOf(page string) []typed {
 	var all []typed
-	form := regexp.MustCompile("`((?:redis-cli|bin/korvet|kcat|curl) [^`]+)`(?:: `([^`]+)`)?")
-	for line := range strings.Lines(page) {
-		if !strings.HasPrefix(line, "|") {
-			continue
-		}
-		for _, found := range form.FindAllStringSubmatch(line, -1) {
-			all = append(all, typed{command: strings.ReplaceAll(found[1], `\|`, "|"), answer: found[2]})
-		}
+	form := regexp.MustCompile("`((?:redis-cli|korvet|curl) [^`]+)`(?:: `([^`]+)`)?")
+	_, table, _ := strings.Cut(page, "| Command and part of its output |")
+	table, _, _ = strings.Cut(table, "\n\n")
+	for _, found := range form.FindAllStringSubmatch(table, -1) {
+		all = append(all, typed{command: strings.ReplaceAll(found[1], `\|`, "|"), answer: found[2]})
 	}
 	return all
 }
@@ -75,10 +72,10 @@ func runner(t *testing.T, b *harness.Broker) func(script string) (string, error)
 	tables := " --korvet.redis.uri=redis://" + b.RedisAddr
 	return func(script string) (string, error) {
 		script = strings.NewReplacer(
-			"bin/korvet tables list", korvet+" tables list"+tables, "bin/korvet tables describe", korvet+" tables describe"+tables,
-			"bin/korvet tables verify", korvet+" tables verify"+tables, "bin/korvet", korvet,
+			"korvet tables list", korvet+" tables list"+tables, "korvet tables describe", korvet+" tables describe"+tables,
+			"korvet tables verify", korvet+" tables verify"+tables, "korvet ", korvet+" ",
 			"redis://localhost:6379", "redis://"+b.RedisAddr, "localhost:9092", b.Addr, "localhost:8080", b.HTTPAddr, "redis-cli", "redis-cli -e -p "+redisPort,
-		).Replace(script)
+		).Replace(strings.ReplaceAll(script, "bin/korvet ", "korvet "))
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 		defer cancel()
 		out, err := exec.CommandContext(ctx, "bash", "-euo", "pipefail", "-c", script).CombinedOutput()

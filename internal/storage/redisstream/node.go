@@ -142,8 +142,8 @@ func (n *node) dialSlot(i int) {
 	go n.connect(i)
 }
 
-// connect tries until slot i is connected. Slot 0 is kept connected, so that a Redis that comes back, or another one in
-// its place, is noticed while nobody writes; the others stop trying when nobody waits for them.
+// connect retries until slot i is connected, even if nobody waits for it: its failures open the breaker, only a successful
+// connection closes that, and callers start none while it is open.
 func (n *node) connect(i int) {
 	defer n.running.Done()
 	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second, max(n.opts.OpenDuration, 20*time.Millisecond)) {
@@ -201,8 +201,7 @@ func (n *node) dialFailed(i int, err error) bool {
 	if open || stopped {
 		refuse, sl.waiting = sl.waiting, nil
 	}
-	again := !stopped && (i == 0 || len(sl.waiting) > 0)
-	sl.dialing = again
+	sl.dialing = !stopped
 	tell := open && !n.told
 	n.told = n.told || tell
 	n.mu.Unlock()
@@ -212,10 +211,10 @@ func (n *node) dialFailed(i int, err error) bool {
 	for _, done := range refuse {
 		done(nil, errors.Join(ErrUnavailable, err))
 	}
-	return again
+	return !stopped
 }
 
-// connLost reconnects slot 0 when its connection ends.
+// connLost keeps slot 0 connected, so that a restarted or replaced Redis is noticed while nobody writes.
 func (n *node) connLost(c *netConn, cause error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

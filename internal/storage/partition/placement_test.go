@@ -1,6 +1,7 @@
 package partition_test
 
 import (
+	"context"
 	"errors"
 	"io"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // movable places every partition on the broker while moved is false.
@@ -103,4 +105,39 @@ func TestReplacedLeaderServesItsSuccessorsRecords(t *testing.T) {
 		t.Errorf("leader epoch %d, want the successor's %d", got, stored.Epoch)
 	}
 	redistest.Eventually(t, "the new record to be served", func() bool { return same(old.readAll(ref, 1, 1000), dense(1, "b")) })
+}
+
+func TestCloseReleasesAllLeasesInOneRoundTrip(t *testing.T) {
+	s, refs := redistest.Start(t), []partition.Ref{newRef("a"), newRef("b"), newRef("c")}
+	longLease := func(s *partition.Settings) { s.Lease = time.Hour }
+	var closing atomic.Bool
+	replies, deliver := context.WithCancel(t.Context())
+	defer deliver()
+	hold := func(r redisstream.Reply) redisstream.Reply {
+		if !closing.Load() {
+			return r
+		}
+		return tappedReply{Reply: r, begins: func() { <-replies.Done() }, lost: func() {}}
+	}
+	old := hooked(t, s, &hookedShard{wrap: func(c redisstream.Conn) redisstream.Conn {
+		return &tappedConn{Conn: c, write: io.Writer.Write, reply: hold}
+	}}, longLease, partition.Dependencies{})
+	for _, ref := range refs {
+		old.mustAppend(ref, "a")
+	}
+	earlier := newFixture(t, s, "3/c", nil) // its release loads the script
+	earlier.mustAppend(newRef("d"), "a")
+	closed := make(chan error, 2)
+	closed <- earlier.Close(t.Context())
+
+	closing.Store(true)
+	go func() { closed <- old.Close(t.Context()) }()
+	next := newFixture(t, s, "2/b", longLease)
+	for _, ref := range refs {
+		next.produceUntil(ref, func() *batch.Batch { return makeBatch(t, -1, -1, -1, 1000, "b") })
+	}
+	deliver()
+	if err := errors.Join(<-closed, <-closed); err != nil {
+		t.Error(err)
+	}
 }

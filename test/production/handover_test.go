@@ -18,12 +18,9 @@ func TestClientsSeeNoErrorWhenBrokersStopOrDie(t *testing.T) {
 	f := startFleet(t, 3)
 	producer := f.client()
 	var consumers []*kgo.Client
-	nodes := []metadata.Node{{ID: 0}, {ID: 1}, {ID: 2}}
-	for i := 0; len(consumers) < len(nodes); i++ { // one group on each broker
-		if id, _ := metadata.GroupCoordinator(nodes, fmt.Sprint(i)); int(id) == len(consumers) {
-			consumers = append(consumers, f.client(kgo.ConsumerGroup(fmt.Sprint(i)), kgo.ConsumeTopics("t"),
-				kgo.Dialer(harness.DialRetriably), kgo.FetchMaxWait(500*time.Millisecond)))
-		}
+	for id := range int32(3) {
+		consumers = append(consumers, f.client(kgo.ConsumerGroup(groupOn(id, 3)), kgo.ConsumeTopics("t"),
+			kgo.Dialer(harness.DialRetriably), kgo.FetchMaxWait(500*time.Millisecond)))
 	}
 	for round, disturb := range []func(){func() {}, f.Brokers[2].Stop, f.Brokers[1].Kill9} {
 		disturb()
@@ -42,6 +39,19 @@ func TestClientsSeeNoErrorWhenBrokersStopOrDie(t *testing.T) {
 			if _, generation := c.GroupMetadata(); generation != 1 {
 				t.Errorf("round %d: a group has rebalanced to generation %d", round, generation)
 			}
+		}
+	}
+}
+
+// groupOn returns the name of a group that a broker coordinates while so many brokers run.
+func groupOn(broker int32, brokers int) string {
+	var nodes []metadata.Node
+	for id := range int32(brokers) {
+		nodes = append(nodes, metadata.Node{ID: id})
+	}
+	for i := 0; ; i++ {
+		if id, _ := metadata.GroupCoordinator(nodes, fmt.Sprint(i)); id == broker {
+			return fmt.Sprint(i)
 		}
 	}
 }

@@ -18,21 +18,23 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-// partitionsPerTopic is the size of the topics of BenchmarkPartitions.
+// partitionsPerTopic is the largest size of the topics of BenchmarkPartitions.
 const partitionsPerTopic = 1000
 
 // BenchmarkPartitions measures, with three brokers, how long it takes until partitions accept a record: all of them after
-// their creation and after a restart of all brokers, and one broker's after SIGTERM and after SIGKILL.
+// their creation and after a restart of all brokers, and one broker's after SIGTERM and after SIGKILL. Each time, a group
+// of that broker must also accept a commit.
 func BenchmarkPartitions(b *testing.B) {
-	for _, count := range []int{3000, 10_000, 100_000} {
+	for _, count := range []int{100, 1000, 10_000, 100_000} {
 		b.Run(fmt.Sprint(count), func(b *testing.B) {
 			p := harness.StartProduction(b, harness.Profile{Brokers: 3, FileTier: true, MaxMemory: "4gb"})
 			w := newSweeper(b, p)
 			var all []topicPartition
-			for i := range count / partitionsPerTopic {
-				job := &harness.Job{Seeds: p.Seeds(), Topic: fmt.Sprint("t", i), Partitions: partitionsPerTopic}
+			size := min(count, partitionsPerTopic)
+			for i := range count / size {
+				job := &harness.Job{Seeds: p.Seeds(), Topic: fmt.Sprint("t", i), Partitions: size}
 				job.Create(b)
-				for partition := range int32(partitionsPerTopic) {
+				for partition := range int32(size) {
 					all = append(all, topicPartition{job.Topic, partition})
 				}
 			}
@@ -81,7 +83,8 @@ type sweeper struct {
 	p      *harness.Production
 	client *kgo.Client
 	batch  []byte
-	avoid  int32 // a broker that gets no records, or -1
+	group  string // placed on broker 2
+	avoid  int32  // a broker that gets no records, or -1
 }
 
 func newSweeper(b *testing.B, p *harness.Production) *sweeper {
@@ -90,14 +93,15 @@ func newSweeper(b *testing.B, p *harness.Production) *sweeper {
 		b.Fatal(err)
 	}
 	b.Cleanup(client.Close)
-	return &sweeper{b: b, p: p, client: client, batch: probe.Batch("v", -1, -1, -1), avoid: -1}
+	return &sweeper{b: b, p: p, client: client, group: groupOn(2, len(p.Brokers)), batch: probe.Batch("v", -1, -1, -1), avoid: -1}
 }
 
-// measure reports how long produce takes, and the CPU time that broker 0 spends meanwhile.
+// measure reports how long produce and commit take, and the CPU time that broker 0 spends meanwhile.
 func (w *sweeper) measure(name string, partitions []topicPartition) {
 	began := time.Now()
 	before, _ := proc.CPU(w.p.Brokers[0].Pid())
 	w.produce(partitions)
+	redistest.Eventually(w.b, "a commit", w.commit)
 	w.b.ReportMetric(time.Since(began).Seconds(), name+"-s")
 	if after, err := proc.CPU(w.p.Brokers[0].Pid()); err == nil {
 		w.b.ReportMetric(after-before, name+"-CPU-s")
@@ -144,6 +148,22 @@ func (w *sweeper) produce(pending []topicPartition) {
 		}
 	}
 	w.b.Fatalf("%d partitions accept no record", len(pending))
+}
+
+// commit reports whether a broker other than the avoided one accepts a commit of the group.
+func (w *sweeper) commit() bool {
+	req := kmsg.NewPtrOffsetCommitRequest()
+	req.Group = w.group
+	req.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: "t0", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 1}}}}
+	for id, broker := range w.client.SeedBrokers() {
+		if int32(id) == w.avoid {
+			continue
+		}
+		if resp, err := req.RequestWith(w.b.Context(), broker); err == nil && resp.Topics[0].Partitions[0].ErrorCode == 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // send sends one request and returns the partitions that failed.

@@ -47,15 +47,9 @@ func TestAWideConsumerCatchesUpAndThenLeavesRedisAlone(t *testing.T) {
 	}
 	defer idle.Close()
 	go idle.PollFetches(t.Context())
-	commandsAt := func(fetch int64) (n int) {
+	commandsAt := func(fetch int64) int {
 		redistest.Eventually(t, "idle fetches", func() bool { return fetches.Load() >= fetch })
-		reply := p.Redis.Do("INFO", "stats")
-		info, _ := reply.ToString()
-		_, info, _ = strings.Cut(info, "total_commands_processed:")
-		if _, err := fmt.Sscan(info, &n); err != nil {
-			t.Fatal(err)
-		}
-		return n
+		return int(commandCount(t, p.Redis))
 	}
 	before := commandsAt(2)
 	if n := commandsAt(10) - before; n > job.Partitions/5 {

@@ -2,7 +2,7 @@ package production
 
 import (
 	"fmt"
-	"strings"
+	"strconv"
 	"testing"
 	"time"
 
@@ -91,12 +91,10 @@ func BenchmarkIdlePartitions(b *testing.B) {
 	b.ReportMetric((commandCount(b, p.Redis)-before)/60, "commands/s")
 }
 
-func commandCount(b *testing.B, redis *redistest.Server) (n float64) {
-	reply := redis.Do("INFO", "stats")
-	text, _ := reply.ToString()
-	_, rest, _ := strings.Cut(text, "total_commands_processed:")
-	if _, err := fmt.Sscan(rest, &n); err != nil {
-		b.Fatal(err)
+func commandCount(t testing.TB, redis *redistest.Server) float64 {
+	n, err := strconv.ParseFloat(redis.Info("total_commands_processed"), 64)
+	if err != nil {
+		t.Fatal(err)
 	}
 	return n
 }

@@ -3,6 +3,8 @@ package config
 import (
 	"fmt"
 	"os"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -32,7 +34,7 @@ Flags override environment variables, which override the configuration file.
 
 - **File**: YAML from ` + "`--config PATH`" + `, or from ` + "`korvet.yml`" + ` in the working directory. Names may be nested or written with dots.
 - **Environment**: the name in upper case, with dots and dashes replaced by ` + "`_`" + `: ` + "`KORVET_BROKER_ADVERTISED_HOST`" + `. List elements are numbered, as in ` + "`KORVET_TOPICS_0_NAME`" + `, and lists of words are comma-separated. Kubernetes service variables (` + "`KORVET_PORT=tcp://...`, `KORVET_SERVICE_HOST`" + ` ...) are not settings, and ` + "`KORVET_TEST_*`" + ` belong to korvet's own tests.
-- **Flags**: ` + "`--korvet.broker.port=9093`" + ` for ` + "`korvet server` and `korvet config`" + `.
+- **Flags**: ` + "`--korvet.broker.port=9093`" + ` for ` + "`korvet server`" + ` and the other commands that read settings.
 
 A size is a number of bytes or ` + "`512KB`, `1.5GB`, `10Gi`" + ` (all powers of 1024). A duration is ` + "`500ms`, `3s`, `1m`, `2h`, `7d`, `1h30m`, `1.5 hours`, `PT1H`" + ` or a number of milliseconds. Units may be in any case, but 6M is refused: it could mean months.
 Unknown names and invalid values prevent startup, and all of them are reported. ` + "`korvet config`" + ` prints each effective value and its source, with secrets masked.
@@ -47,11 +49,44 @@ func changeable(row setting) string {
 	return fmt.Sprintf(" Dynamic, as `%s`.", row.kafka)
 }
 
+type docSection struct{ title, names string }
+
+// docSections divide the page. A setting belongs to the last section whose pattern matches its name after "korvet.".
+var docSections = []docSection{
+	{"General", ``},
+	{"Broker", `^broker\.`},
+	{"Consumer groups", `^broker\..*(group|offsets?-(ret|commit|meta)|rebalance|member)`},
+	{"Transactions", `^broker\..*transaction`},
+	{"Security", `^broker\.(tls|key-|sasl|acl|super-users|.*(cert-file|auth|-acl-))`},
+	{"HTTP port and console", `^(http|console|metrics)\.`},
+	{"Redis", `^redis\.`},
+	{"Storage", `^storage\.`},
+	{"Storage worker", `^storage\.worker\.`},
+	{"Shared layout", `^storage\.shared\.`},
+	{"Remote tier", `^(storage|broker)\.remote`},
+	{"Tables", `^storage\.remote\.iceberg\.`},
+	{"Catalog", `^storage\.remote\.catalog\.`},
+}
+
+const recordsRedisPrefix = "korvet.storage.local.redis."
+
+func sectionOf(name string) string {
+	for _, section := range slices.Backward(docSections) {
+		if regexp.MustCompile(section.names).MatchString(strings.TrimPrefix(name, "korvet.")) {
+			return section.title
+		}
+	}
+	return ""
+}
+
 func document() string {
-	var out strings.Builder
-	out.WriteString(settingsHead)
-	out.WriteString("\n## Supported settings\n| setting | default | type | meaning |\n|---|---|---|---|\n")
+	rows := map[string]string{}
+	var recordsRedis []string
 	for _, row := range settings() {
+		if name, ok := strings.CutPrefix(row.name, recordsRedisPrefix); ok {
+			recordsRedis = append(recordsRedis, name)
+			continue
+		}
 		def := code(row.def)
 		if _, share := memoryShares[row.name]; share {
 			def += ", scaled with " + code(memoryBudgetName)
@@ -59,9 +94,15 @@ func document() string {
 		if row.inherits != "" {
 			def = "same as " + code(row.inherits)
 		}
-		fmt.Fprintf(&out, "| `%s` | %s | %s | %s |\n", row.name, def, row.kind(), row.doc+changeable(row))
+		rows[sectionOf(row.name)] += fmt.Sprintf("| `%s` | %s | %s | %s |\n", row.name, def, row.kind(), row.doc+changeable(row))
 	}
-	out.WriteString("\n`korvet.storage.local.redis.*` selects a separate Redis for records. If it sets a different URI, it inherits no address, topology, credentials or TLS settings. If it sets a host or port, it inherits neither the URI nor the topology.\n")
+	var out strings.Builder
+	out.WriteString(settingsHead)
+	for _, section := range docSections {
+		fmt.Fprintf(&out, "\n## %s\n| setting | default | type | meaning |\n|---|---|---|---|\n%s", section.title, rows[section.title])
+	}
+	fmt.Fprintf(&out, "\n## A separate Redis for records\n`%s*` has these settings, which default to those of `korvet.redis`: `%s`.\n", recordsRedisPrefix, strings.Join(recordsRedis, "`, `"))
+	out.WriteString("\nIf it sets a different URI, it inherits no address, topology, credentials or TLS settings. If it sets a host or port, it inherits neither the URI nor the topology.\n")
 	fmt.Fprintf(&out, "\n## Additional listeners\n`%s` is a list of further [Kafka listeners](authentication.md#several-listeners) with the fields `%s`. `name` and `port` are required, and `advertised-port` defaults to `port`. The others default to the `korvet.broker` setting of the same name.\n", listenersName, strings.Join(listenerFields, "`, `"))
 	out.WriteString("\n## Secrets in files\nThese settings name a file that holds the value of the setting without `-file`. The file is read at startup, without its final line break.\n\n")
 	for _, row := range settings() {
@@ -73,7 +114,7 @@ func document() string {
 	for _, field := range topicFields {
 		fmt.Fprintf(&out, "| `korvet.topics[n].%s` | %s |\n", field.name, field.doc)
 	}
-	out.WriteString("\n## Unsupported settings\nThese features are not implemented. Their settings are refused, so that none appears to be enabled.\n\n")
+	out.WriteString("\n## Unsupported settings\nThese settings of [Redis's Korvet](compatibility.md#coming-from-rediss-korvet) are refused, so that none appears to be in effect.\n\n")
 	for _, group := range laterGroups {
 		fmt.Fprintf(&out, "- `%s*`\n", group)
 	}

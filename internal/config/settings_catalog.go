@@ -41,9 +41,9 @@ func catalogSettings() []setting {
 		{name: group + "delete-files", def: "true", field: func(c *Config) any { return &of(c).DeleteFiles },
 			doc: "Deletes expired and orphan files of tables in an [external catalog](../guides/table-maintenance.md#external-catalogs). Turn it off if catalog branches or another catalog may reference them. `gc.enabled=false` does the same for one table."},
 		{name: group + "enabled", def: "true", field: func(c *Config) any { return &of(c).Enabled },
-			doc: "Serve the remote tier's tables as an Iceberg REST catalog on the HTTP port, below `/iceberg`. Only with `korvet.storage.remote.path`. See [querying](../guides/querying.md)."},
+			doc: "Serves an Iceberg REST catalog at `/iceberg` on the HTTP port. It requires `korvet.storage.remote.path`. See [querying](../guides/querying.md)."},
 		{name: group + "token", field: func(c *Config) any { return &of(c).Token }, secret: true,
-			doc: "Bearer token that the REST catalog requires. Without one, anyone who can reach the HTTP port may use it."},
+			doc: "Shared bearer token of the REST catalog. Without it or [authentication](authentication.md#the-http-port), anyone who can reach the HTTP port may use the catalog."},
 		{name: group + "read-only", def: "false", field: func(c *Config) any { return &of(c).ReadOnly },
 			doc: "Refuses all engine commits through this broker."},
 		{name: group + "max-request-bytes", def: "4MB", field: func(c *Config) any { return &of(c).MaxRequestBytes }, check: between(64<<10, 1<<30),
@@ -59,6 +59,6 @@ func catalogSettings() []setting {
 		{name: group + "vended.access-key-id", field: func(c *Config) any { return &of(c).Vended.AccessKeyID }, secret: true,
 			doc: "Access key id given to engines, with its secret key. Use a read-only key, not the broker's."},
 		{name: group + "vended.secret-access-key", field: func(c *Config) any { return &of(c).Vended.SecretAccessKey }, secret: true,
-			doc: "Its secret access key."},
+			doc: "Secret access key given to engines."},
 	}
 }

@@ -19,7 +19,7 @@ type Memory struct {
 func memorySettings() []setting {
 	return []setting{
 		{name: memoryBudgetName, def: formatBytes(defaultMemoryBudget), field: func(c *Config) any { return &c.Memory.Budget }, check: between(128<<20, 1<<40),
-			doc: "Memory for requests, fetch responses, caches, copying and compaction together. Each gets a fixed share; a setting that names a share replaces it. Under pressure fetch responses get shorter and requests wait. Also sets the Go runtime's soft memory limit, unless `GOMEMLIMIT` is set. See [the shares](../adr/memory-budget.md)."},
+			doc: "Total memory for requests, fetch responses, caches, copying and compaction, divided into [fixed shares](../guides/memory.md#the-broker). It also sets Go's soft memory limit, unless `GOMEMLIMIT` is set."},
 	}
 }
 

@@ -24,12 +24,12 @@ var copySeconds = []float64{.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30
 func newArchive(m *Metrics, maxTopics int) archive {
 	a := archive{
 		seconds:     m.histogram("korvet_storage_archive_seconds", "Time to copy the records of one data file from Redis to the store; result is ok or error.", copySeconds, "result"),
-		segments:    m.counter("korvet_storage_archive_segments_total", "Sealed segments that are in their topic's table.").WithLabelValues(),
-		bytes:       m.counter("korvet_storage_archive_bytes_total", "Bytes of the data files that were put into tables.").WithLabelValues(),
+		segments:    m.counter("korvet_storage_archive_segments_total", "Sealed segments copied to tables.").WithLabelValues(),
+		bytes:       m.counter("korvet_storage_archive_bytes_total", "Bytes of the data files that copying added to tables.").WithLabelValues(),
 		truncations: m.counter("korvet_storage_archive_truncations_total", "Table truncations after Redis lost records and their offsets were reused.").WithLabelValues(),
 		truncated:   m.counter("korvet_storage_archive_truncated_offsets_total", "Offsets removed by table truncations.").WithLabelValues(),
 		failures:    m.counter("korvet_storage_archive_failures_total", "Failed copies, which are retried; operation is table (unreadable or inconsistent with its log), copy, decode (an unreadable record) or commit.", "operation"),
-		lagSegments: m.gauge("korvet_storage_archive_lag_segments", "Sealed segments that are not yet in the topic's table. Reported by the active storage worker.", "topic"),
+		lagSegments: m.gauge("korvet_storage_archive_lag_segments", "Sealed segments that are not yet in the topic's table. Reported by the topic's storage worker.", "topic"),
 		lagOldest:   m.gauge("korvet_storage_archive_lag_oldest_seconds", "Time since the last append to the oldest uncopied sealed segment, or 0 if there is none.", "topic"),
 		maxTopics:   maxTopics,
 	}

@@ -16,7 +16,7 @@ type compaction struct {
 
 func newCompaction(m *Metrics) compaction {
 	return compaction{
-		seconds:  m.histogram("korvet_storage_compaction_seconds", "Time of one compaction pass over a partition; result is ok or error.", seconds, "result"),
+		seconds:  m.histogram("korvet_storage_compaction_seconds", "Duration of a compaction pass over a partition; result is ok or error.", seconds, "result"),
 		scanned:  m.counter("korvet_storage_compaction_scanned_records_total", "Records read by compaction. Surviving dirty records count twice.").WithLabelValues(),
 		removed:  m.counter("korvet_storage_compaction_removed_records_total", "Superseded records, expired tombstones and keyless records removed by compaction.").WithLabelValues(),
 		rewrites: m.counter("korvet_storage_compaction_rewrites_total", "Streams rewritten to free memory; result error means postponed to the next tick.", "result"),

@@ -20,8 +20,8 @@ func newGroups(m *Metrics) groups {
 		commitSeconds: m.histogram("korvet_group_commit_seconds", "Time to store a batch of offset commits; result is ok or error.", seconds, "result"),
 		committed:     m.counter("korvet_group_committed_offsets_total", "Committed offsets that were stored.").WithLabelValues(),
 		expired:       m.counter("korvet_group_expired_offsets_total", "Committed offsets removed because they expired or their topic was deleted.").WithLabelValues(),
-		saveSeconds:   m.histogram("korvet_group_save_seconds", "Time of storing a group's members; result is ok or error.", seconds, "result"),
-		loadSeconds:   m.histogram("korvet_group_load_seconds", "Time of reading a group from Redis; result is ok or error.", seconds, "result"),
+		saveSeconds:   m.histogram("korvet_group_save_seconds", "Time to store a group's members; result is ok or error.", seconds, "result"),
+		loadSeconds:   m.histogram("korvet_group_load_seconds", "Time to load a group from Redis; result is ok or error.", seconds, "result"),
 		rebalances:    m.counter("korvet_broker_rebalances_total", "Rebalances of groups; phase is started or completed.", "phase"),
 	}
 }
@@ -85,7 +85,7 @@ func (m *Metrics) addGroups(o Options) {
 		groups:   describe("korvet_groups", "Groups that this broker coordinates, by state.", "state"),
 		members:  describe("korvet_group_members", "Members of a group.", "group"),
 		offset:   describe("korvet_group_offset", "Committed offset.", "group", "topic", "partition"),
-		lag:      describe("korvet_group_lag", "Log end offset less committed offset, in records. Records below the log start do not count.", "group", "topic", "partition"),
+		lag:      describe("korvet_group_lag", "Log end offset minus committed offset, in records. Records below the log start do not count.", "group", "topic", "partition"),
 		notShown: describe("korvet_groups_not_shown", "Groups without their own series, because korvet.metrics.max-groups is reached or an invalid UTF-8 name collides with another."),
 	})
 }

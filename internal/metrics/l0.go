@@ -19,10 +19,10 @@ func newL0(m *Metrics) l0 {
 	return l0{
 		uploadSeconds: m.histogram("korvet_storage_l0_upload_seconds", "Duration of the PUT of an L0 object; result is ok or error.", seconds, "result"),
 		uploadBytes:   m.counter("korvet_storage_l0_uploaded_bytes_total", "Bytes of L0 objects that this broker stored.").WithLabelValues(),
-		uploadBatches: m.counter("korvet_storage_l0_uploaded_batches_total", "Record batches in those objects.").WithLabelValues(),
+		uploadBatches: m.counter("korvet_storage_l0_uploaded_batches_total", "Record batches in the L0 objects that this broker stored.").WithLabelValues(),
 		blockReads:    m.counter("korvet_storage_l0_cache_reads_total", "Reads of blocks of L0 objects; result is hit, miss (one GET) or shared (another reader's GET).", "result"),
 		stored:        m.gauge("korvet_storage_l0_stored_bytes", "Size of all brokers' L0 objects, measured every minute. Aggregate it with max.").WithLabelValues(),
-		backlog:       m.gauge("korvet_storage_l0_backlog_bytes", "The part of that size that counts towards korvet.storage.shared.max-backlog-bytes.").WithLabelValues(),
+		backlog:       m.gauge("korvet_storage_l0_backlog_bytes", "Size of the L0 objects that count towards korvet.storage.shared.max-backlog-bytes.").WithLabelValues(),
 		delay:         m.counter("korvet_storage_l0_throttled_seconds_total", "Time by which uploads were delayed because the L0 backlog was near its limit.").WithLabelValues(),
 		refused:       m.counter("korvet_storage_l0_refused_uploads_total", "Uploads refused because the L0 backlog was at its limit.").WithLabelValues(),
 		collections:   m.counter("korvet_storage_l0_collections_total", "Rounds of L0 collection; result is ok or error.", "result"),

@@ -78,7 +78,7 @@ func New(o Options) *Metrics {
 	m.requestSeconds = m.histogram("korvet_broker_request_seconds", "Time from reading a request to writing its response; result is ok, error, none (no response expected) or closed.", seconds, "api_key", "result")
 	m.frameBytes = m.histogram("korvet_broker_frame_size_bytes", "Size of whole frames; direction is in or out.", prometheus.ExponentialBuckets(64, 8, 8), "direction", "api_key")
 	m.connections = m.gauge("korvet_broker_connections", "Open connections of Kafka clients.").WithLabelValues()
-	m.pendingBytes = m.gauge("korvet_broker_pending_bytes", "Bytes of requests that were read and not answered yet.").WithLabelValues()
+	m.pendingBytes = m.gauge("korvet_broker_pending_bytes", "Bytes of requests that await a response.").WithLabelValues()
 	m.backpressureConns = m.gauge("korvet_broker_backpressure_connections", "Connections that are not read because too many bytes are pending.").WithLabelValues()
 	m.backpressureTotal = m.counter("korvet_broker_backpressure_transitions_total", "Changes of backpressure; action is pause or resume.", "action")
 	m.failures = m.counter("korvet_broker_failures_total", "Errors returned to clients and connections closed by the broker, by operation and cause.", "operation", "error_type")

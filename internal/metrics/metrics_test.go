@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http/httptest"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -185,13 +186,16 @@ func TestDocsListEveryMetric(t *testing.T) {
 		"Topics beyond `korvet.metrics.max-topics` share the label `topic=\"_other\"`. A deleted topic's series disappear at the next scrape.\n" +
 		"The standard `go_*` and `process_*` metrics are also exported.\n\n" +
 		"| metric | type | labels | meaning |\n|---|---|---|---|\n")
+	var rows []string
 	for _, d := range New(full()).listed {
 		labels := ""
 		if len(d.labels) > 0 {
 			labels = "`" + strings.Join(d.labels, "`, `") + "`"
 		}
-		fmt.Fprintf(&want, "| `%s` | %s | %s | %s |\n", d.name, d.kind, labels, d.help)
+		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s | %s |\n", d.name, d.kind, labels, d.help))
 	}
+	slices.Sort(rows)
+	want.WriteString(strings.Join(rows, ""))
 	if *update {
 		if err := os.WriteFile(path, []byte(want.String()), 0o644); err != nil {
 			t.Fatal(err)

@@ -42,7 +42,7 @@ func newShareCollector(m *Metrics, maxTopics int) *shareCollector {
 	c := &shareCollector{
 		maxTopics: maxTopics,
 		buckets:   describe("korvet_storage_worker_buckets", "Buckets of topics that this process's storage worker holds. All workers together should hold 64."),
-		last:      describe("korvet_storage_last_reconciled_offset", "The last offset of a shared partition that is in its table, or -1. Like the reconciler's other gauges, it is reported by the topic's storage worker and updated at each tick and round.", "topic", "partition"),
+		last:      describe("korvet_storage_last_reconciled_offset", "The last offset of a shared partition that is in its table, or -1. The topic's storage worker updates this and the korvet_storage_reconciler gauges at each tick and round.", "topic", "partition"),
 		offsets:   describe("korvet_storage_reconciler_lag_offsets", "Offsets of a shared topic above the last reconciled ones.", "topic"),
 		seconds:   describe("korvet_storage_reconciler_lag_seconds", "Age of a shared topic's oldest unreconciled record, or 0 if there is none.", "topic"),
 		bytes:     describe("korvet_storage_reconciler_l0_bytes", "Bytes of a topic's unreconciled batches in L0 objects.", "topic"),

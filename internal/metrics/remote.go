@@ -25,16 +25,16 @@ type remote struct {
 
 func newRemote(m *Metrics, maxTopics int) remote {
 	r := remote{
-		bytes:          m.gauge("korvet_storage_remote_bytes", "Size of the data files in a topic's table. Reported by the active storage worker.", "topic"),
-		lagOffsets:     m.gauge("korvet_storage_archive_lag_offsets", "Offsets of a topic that are not yet in its table, including open segments. Reported by the active storage worker.", "topic"),
+		bytes:          m.gauge("korvet_storage_remote_bytes", "Size of the data files in a topic's table. Reported by the topic's storage worker.", "topic"),
+		lagOffsets:     m.gauge("korvet_storage_archive_lag_offsets", "Offsets of a topic that are not yet in its table, including open segments. Reported by the topic's storage worker.", "topic"),
 		requestSeconds: m.histogram("korvet_storage_remote_request_seconds", "Duration of an object store request; operation is read, write, list, size or delete, and result is ok or error. Not found and already exists count as ok.", seconds, "operation", "result"),
-		requestBytes:   m.counter("korvet_storage_remote_request_bytes_total", "Bytes of objects that requests to the store read or wrote.", "operation"),
+		requestBytes:   m.counter("korvet_storage_remote_request_bytes_total", "Bytes read from or written to the object store.", "operation"),
 		failures:       m.counter("korvet_storage_remote_failures_total", "Requests to the object store that failed; error_type is denied, full, short, timeout, canceled or failed.", "operation", "error_type"),
-		reads:          m.counter("korvet_storage_remote_reads_total", "Reads of the log that went to the remote tier; result is ok or error.", "result"),
+		reads:          m.counter("korvet_storage_remote_reads_total", "Partition reads from the remote tier; result is ok or error.", "result"),
 		readBytes:      m.counter("korvet_storage_remote_read_bytes_total", "Bytes of record batches read from the remote tier.").WithLabelValues(),
 		indexBytes:     m.gauge("korvet_storage_remote_index_cache_bytes", "Size of the cached data file indexes, limited by remote.log.index.file.cache.total.size.bytes.").WithLabelValues(),
 		waiting:        m.gauge("korvet_storage_remote_waiting_partitions", "Partitions that are unavailable because Redis lost records and their table cannot be read.").WithLabelValues(),
-		catalogSeconds: m.histogram("korvet_catalog_request_seconds", "Time of one request to the Iceberg REST catalog; operation is method and path, with * for names, status its HTTP status.", seconds, "operation", "status"),
+		catalogSeconds: m.histogram("korvet_catalog_request_seconds", "Duration of a request to the Iceberg REST catalog; operation is method and path, with * for names, status its HTTP status.", seconds, "operation", "status"),
 		events:         m.counter("korvet_storage_remote_events_total", "Records of the topic __remote_log_metadata; step is queued (by the storage worker) or published (by the partition's broker).", "step"),
 		eventsWaiting:  m.gauge("korvet_storage_remote_events_waiting", "Events queued in Redis for this broker's partitions of __remote_log_metadata.").WithLabelValues(),
 		maxTopics:      maxTopics,

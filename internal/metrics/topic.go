@@ -36,7 +36,7 @@ func newTopicSeries(m *Metrics, max int, live func() []string) *topicSeries {
 		max:              max,
 		live:             live,
 		known:            map[string]*oneTopic{},
-		produceSeconds:   m.histogram("korvet_broker_produce_seconds", "Time of an append, from a Produce request's batch to its outcome.", seconds, "topic"),
+		produceSeconds:   m.histogram("korvet_broker_produce_seconds", "Time from receiving a batch to the outcome of its append.", seconds, "topic"),
 		fetchSeconds:     m.histogram("korvet_broker_fetch_seconds", "Duration of a Fetch that returned records of the topic, including its wait.", seconds, "topic"),
 		produceRecords:   m.counter("korvet_broker_produce_records_total", "Records accepted.", "topic"),
 		produceBytes:     m.counter("korvet_broker_produce_bytes_total", "Bytes of batches accepted, as sent.", "topic"),

@@ -10,7 +10,7 @@ type upkeep struct {
 
 func newUpkeep(m *Metrics) upkeep {
 	u := upkeep{
-		snapshots: m.gauge("korvet_storage_remote_snapshots", "Snapshots of a topic's table. Like the file counts, it is reported by the active storage worker.", "topic"),
+		snapshots: m.gauge("korvet_storage_remote_snapshots", "Snapshots of a topic's table. Like the file counts, it is reported by the topic's storage worker.", "topic"),
 		files:     m.gauge("korvet_storage_remote_files", "Data files of a topic's table.", "topic"),
 		deletes:   m.gauge("korvet_storage_remote_delete_files", "Position delete files in a topic's table.", "topic"),
 		done:      m.counter("korvet_storage_remote_upkeep_total", "Table maintenance work; operation is drop (files removed by retention), expire (snapshots), reclaim (expired files deleted), sweep (orphans deleted) or merge (files rewritten).", "operation"),

@@ -24,14 +24,14 @@ func newWorker(m *Metrics, maxTopics int) worker {
 	w := worker{
 		up:         m.gauge("korvet_storage_worker_up", "1 while this process holds buckets of topics as a storage worker and its last tick succeeded.").WithLabelValues(),
 		failures:   m.counter("korvet_storage_worker_failures_total", "Failed storage worker operations, which are retried; operation is tick, look (reading partition status) or partition.", "operation"),
-		sealed:     m.counter("korvet_storage_worker_segments_sealed_total", "Open segments that the storage worker sealed; owners seal others as they write.").WithLabelValues(),
+		sealed:     m.counter("korvet_storage_worker_segments_sealed_total", "Open segments that the storage worker sealed, excluding those sealed by partition leaders.").WithLabelValues(),
 		dropped:    m.counter("korvet_storage_worker_segments_dropped_total", "Sealed segments that were dropped from Redis.").WithLabelValues(),
 		evicted:    m.counter("korvet_storage_worker_segments_evicted_total", "Copied segments that were dropped from Redis ahead of local retention, because of memory pressure.").WithLabelValues(),
 		throttled:  m.counter("korvet_broker_produce_throttled_seconds_total", "Time that batches for tiered topics waited because Redis was close to its maxmemory.").WithLabelValues(),
 		trimmed:    m.counter("korvet_storage_worker_records_trimmed_total", "Records trimmed from streams, excluding dropped segments.").WithLabelValues(),
-		freed:      m.counter("korvet_storage_worker_bytes_freed_total", "Bytes of Redis's memory that dropped segments and trimmed records had taken.").WithLabelValues(),
+		freed:      m.counter("korvet_storage_worker_bytes_freed_total", "Redis memory freed by dropping segments and trimming streams.").WithLabelValues(),
 		full:       m.gauge("korvet_storage_worker_redis_full", "1 while Redis is full and retention cannot free memory, so producers are refused.").WithLabelValues(),
-		localBytes: m.gauge("korvet_storage_local_bytes", "Redis memory used by a topic's records. Reported by the active storage worker.", "topic"),
+		localBytes: m.gauge("korvet_storage_local_bytes", "Redis memory used by a topic's records. Reported by the topic's storage worker.", "topic"),
 		share:      newShareCollector(m, maxTopics),
 		maxTopics:  maxTopics,
 	}

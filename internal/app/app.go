@@ -177,7 +177,7 @@ func (b *Broker) stopChild() {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second) // an orderly end writes the AOF out
 	defer cancel()
 	b.child.Stop(ctx)
-	b.log.Info("the child Redis has ended", "dir", b.child.Dir())
+	b.log.Info("the child Redis has exited: see the log in its data directory", "dir", b.child.Dir())
 }
 
 // fail tells the caller, once, why the broker cannot go on.
@@ -226,12 +226,12 @@ func (b *Broker) reach(ctx context.Context) (*parts, error) {
 		}
 		if away, ok := errors.AsType[*unknownLoss](err); ok {
 			if b.state.set(reasonRedis, away.Error()) {
-				b.log.Error("this Redis has nothing, and the store, which may have tables of an earlier one, does not answer; clients are served as soon as it does", "error", err)
+				b.log.Error("Redis is empty, and the object store cannot be checked for tables to recover; clients are served as soon as the store responds", "error", err)
 			}
-		} else if b.state.set(reasonRedis, "Redis is away: "+err.Error()) {
-			what := "Redis does not answer; clients are served as soon as it does"
+		} else if b.state.set(reasonRedis, "Redis is unreachable: "+err.Error()) {
+			what := "Redis does not answer; clients are served as soon as it does. Check that it is running and that korvet.redis.uri is correct"
 			if !b.cfg.Broker.Enabled {
-				what = "Redis does not answer; the storage worker starts as soon as it does"
+				what = "Redis does not answer; the storage worker starts as soon as it does. Check that it is running and that korvet.redis.uri is correct"
 			}
 			b.log.Error(what, "error", err)
 		}

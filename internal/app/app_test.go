@@ -197,7 +197,7 @@ func TestReadinessFollowsRedis(t *testing.T) {
 	redis := redistest.Start(t)
 	b := start(t, load(t, "--korvet.redis.uri="+redis.URI(), "--korvet.broker.heartbeat-interval=100ms"))
 	redis.Kill()
-	eventually(t, "the reason", func() bool { return strings.Contains(get(t, b, "/readyz"), "is away") })
+	eventually(t, "the reason", func() bool { return strings.Contains(get(t, b, "/readyz"), "is unreachable") })
 	redis.Restart()
 	eventually(t, "readiness", func() bool { return get(t, b, "/readyz") == "ok\n" })
 }

@@ -226,7 +226,7 @@ func (b *Broker) lockOwner(cluster string, id int32, owner string) *ownerLock {
 			return l
 		}
 	}
-	b.log.Info("cannot tell whether an earlier broker of this id is gone: its leases are waited for", "reason", err)
+	b.log.Info("cannot determine whether the previous broker with this id has stopped: waiting for its leases to expire", "reason", err)
 	return nil
 }
 
@@ -242,10 +242,10 @@ func (p *parts) drain(ctx context.Context, log *slog.Logger) {
 		}
 	}
 	if err := p.logs.Close(ctx); err != nil {
-		log.Warn("stopping: some partitions were not given back; another broker waits for their leases", "error", err)
+		log.Warn("stopping: some partitions were not released; other brokers take over when their leases expire", "error", err)
 	}
 	if err := p.store.Leave(ctx); err != nil {
-		log.Warn("stopping: other brokers were not told", "error", err)
+		log.Warn("stopping: other brokers were not notified", "error", err)
 	}
 }
 

@@ -84,7 +84,7 @@ func (b *Broker) serveKafka(ctx context.Context, p *parts, l kafkaListener) {
 		"http", b.httpListener.Addr().String(), "redis", place(b.cfg.Messages), "version", b.opt.Version,
 		"listener", listenerLabel(l.Name), "tls", l.TLS.Enabled, "sasl", l.SASL.Names())
 	if len(b.kafka) == 1 && l.AdvertisedHost == "localhost" && l.socket.Addr().(*net.TCPAddr).IP.IsUnspecified() {
-		b.log.Info("clients of other machines and containers cannot connect: they are told localhost; korvet.broker.advertised-host changes that")
+		b.log.Info("clients on other machines or in containers cannot connect, because the broker advertises localhost: set korvet.broker.advertised-host")
 	}
 	served := &server.Listener{Listener: l.socket, Name: l.Name, Mechanisms: b.mechanisms(l.SASL, b.users.Load()), OnLogin: b.logins.record}
 	if l.TLS.Enabled {

@@ -56,7 +56,7 @@ func (t *LocalTier) Look(ctx context.Context) (demo.Tier, error) {
 	replies := t.client.DoMulti(ctx, commands...)
 	clock, err := replies[0].AsIntSlice()
 	if err != nil || len(clock) == 0 {
-		return demo.Tier{}, fmt.Errorf("ask Redis for its time: %w", err)
+		return demo.Tier{}, fmt.Errorf("read Redis's clock: %w", err)
 	}
 	now := time.Unix(clock[0], 0)
 	dictionaries, err := replies[1].AsInt64()
@@ -68,7 +68,7 @@ func (t *LocalTier) Look(ctx context.Context) (demo.Tier, error) {
 		r := replies[first+each*p:]
 		l := &tier.Logs[p]
 		if err := errors.Join(readRegistry(l, r[0], now), readOpen(&l.Open, r[1], r[2], r[3], now)); err != nil {
-			return demo.Tier{}, fmt.Errorf("look at partition %d: %w", p, err)
+			return demo.Tier{}, fmt.Errorf("read the status of partition %d: %w", p, err)
 		}
 	}
 	return tier, t.values(ctx, tier.Logs)

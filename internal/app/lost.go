@@ -31,7 +31,7 @@ func (b *Broker) refuseLost(ctx context.Context, client rueidis.Client, what str
 		return &unknownLoss{what: what, namespace: b.cfg.Namespace, err: err}
 	}
 	if topic != "" {
-		return fmt.Errorf("the Redis for %s has nothing in namespace %s, but below %s there is the table of its topic %s: run korvet recover with the same settings, which puts back what the tables know, or choose another korvet.namespace or %s, or remove the tables", what, b.cfg.Namespace, tables.Settings.NamespaceFolder(), topic, remotePathSetting)
+		return fmt.Errorf("the Redis for %s has nothing in namespace %s, but %s holds a table for its topic %s: run korvet recover with the same settings to restore the topics; to start empty, choose another korvet.namespace or %s, or remove the tables", what, b.cfg.Namespace, tables.Settings.NamespaceFolder(), topic, remotePathSetting)
 	}
 	return nil
 }
@@ -43,7 +43,7 @@ type unknownLoss struct {
 }
 
 func (e *unknownLoss) Error() string {
-	return fmt.Sprintf("the Redis for %s has nothing in namespace %s, and the store of the remote tier does not tell whether it has tables of an earlier Redis: %v", e.what, e.namespace, e.err)
+	return fmt.Sprintf("the Redis for %s has nothing in namespace %s, and the object store cannot be checked for tables to recover: %v", e.what, e.namespace, e.err)
 }
 
 func (e *unknownLoss) Unwrap() error { return e.err }

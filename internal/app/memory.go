@@ -31,11 +31,11 @@ func (m *RedisMemory) Used(ctx context.Context) (total int64, err error) {
 	for _, node := range m.client.Nodes() {
 		info, err := node.Do(ctx, node.B().Info().Section("memory").Build()).ToString()
 		if err != nil {
-			return 0, fmt.Errorf("ask Redis for its memory: %w", err)
+			return 0, fmt.Errorf("read Redis's memory use: %w", err)
 		}
 		used, err := strconv.ParseInt(redisconn.InfoField(info, "used_memory"), 10, 64)
 		if err != nil {
-			return 0, errors.New("ask Redis for its memory: no used_memory in its answer")
+			return 0, errors.New("read Redis's memory use: INFO has no used_memory")
 		}
 		total += used
 	}

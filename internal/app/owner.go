@@ -24,7 +24,7 @@ type ownerLock struct {
 // be written, nobody is proven gone.
 func lockOwner(dir, cluster string, broker int32, owner string) (*ownerLock, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("create folder of lock files: %w", err)
+		return nil, fmt.Errorf("create the directory for lock files: %w", err)
 	}
 	f, err := os.OpenFile(filepath.Join(dir, fmt.Sprintf("%s-%d.lock", cluster, broker)), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -70,7 +70,7 @@ func (l *ownerLock) release() {
 func lockDir() (string, error) {
 	base, err := os.UserCacheDir()
 	if err != nil {
-		return "", fmt.Errorf("find the user's cache folder: %w", err)
+		return "", fmt.Errorf("find the user's cache directory: %w", err)
 	}
 	return filepath.Join(base, "korvet", "locks"), nil
 }

@@ -50,10 +50,10 @@ func (b *Broker) waitingPartitions() int {
 func (b *Broker) notes() []string {
 	var list []string
 	if n := b.waitingPartitions(); n > 0 {
-		list = append(list, fmt.Sprintf("%d partitions wait for the store of the remote tier: Redis has lost their log or its end", n))
+		list = append(list, fmt.Sprintf("%d partitions wait for the object store, because Redis has lost all or part of their logs", n))
 	}
 	if b.storeFails.Load() {
-		list = append(list, "the store of the remote tier fails")
+		list = append(list, "the object store is failing")
 	}
 	p := b.current()
 	if p == nil {
@@ -86,10 +86,10 @@ func (b *Broker) notReady() []string {
 		return why
 	}
 	if !p.shard.Available() {
-		why = append(why, "the Redis of the messages is away")
+		why = append(why, "the Redis for messages is unreachable")
 	}
 	if !p.store.Healthy() {
-		why = append(why, "the Redis of the metadata is away")
+		why = append(why, "the Redis for metadata is unreachable")
 	}
 	if p.server == nil { // a broker still serves its clients
 		why = append(why, p.workerFailure()...)

@@ -31,9 +31,9 @@ func (b *Broker) chooseRedis(ctx context.Context) error {
 		return err
 	}
 	if !b.opt.OwnRedis && answersRedis(ctx, r.Address()) {
-		b.log.Info("no Redis is named (korvet.redis.uri): using the one that answers", "redis", r.Address())
+		b.log.Info("korvet.redis.uri is not set: using the Redis at the default address", "redis", r.Address())
 		if _, err := os.Stat(dir); err == nil {
-			b.log.Warn("an earlier run kept its data in a child Redis, which is not used now", "dir", dir)
+			b.log.Warn("an earlier run kept its data in a child Redis, which is not used now: to use that data, stop the Redis at the default address and restart", "dir", dir)
 		}
 		return nil
 	}
@@ -50,7 +50,7 @@ func (b *Broker) chooseRedis(ctx context.Context) error {
 	if b.child.Adopted() {
 		how = "adopted the child Redis of an earlier run"
 	}
-	b.log.Info("no Redis is named (korvet.redis.uri) and none answers at the default place: "+how, "redis", b.child.Addr(), "dir", b.child.Dir(), "pid", b.child.PID())
+	b.log.Info("korvet.redis.uri is not set, and no Redis runs at the default address: "+how, "redis", b.child.Addr(), "dir", b.child.Dir(), "pid", b.child.PID())
 	uri := "redis://" + b.child.Addr()
 	r.URI = uri
 	if !b.cfg.Messages.Configured {

@@ -63,7 +63,7 @@ func connectError(o redisconn.Options, err error) error {
 		return wrong
 	}
 	if redisconn.Permanent(err) {
-		return fmt.Errorf("Redis at %s refuses the connection, check user and password, and the database, of its uri or settings: %w", o, err)
+		return fmt.Errorf("Redis at %s refuses the connection; check user and password, and the database number, in the Redis settings: %w", o, err)
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		err = fmt.Errorf("%w: check korvet.redis.trust-cert-file and korvet.redis.tls-server-name", err)

@@ -45,8 +45,8 @@ func reasonOf(err error) string {
 
 // advice is what an operator can do about each reason.
 var advice = map[string]string{
-	"full":      "Redis is full (maxmemory) and refuses writes, which clients repeat: it takes them again when the remote tier, retention, deletions or a larger maxmemory make room",
-	"not_saved": "Redis cannot save its data to disk (MISCONF) and refuses writes, which clients repeat: its own log says why",
+	"full":      "Redis is full (maxmemory) and refuses writes; clients retry until tiering or retention frees memory. If this lasts, raise maxmemory or lower retention",
+	"not_saved": "Redis cannot save its data to disk (MISCONF) and refuses writes, which clients retry: check its log and its free disk space",
 }
 
 // note takes the outcome of a write.
@@ -99,7 +99,7 @@ func (r *refusals) accepted() {
 	if r.n == 0 || now.Sub(r.last) < calm {
 		return
 	}
-	r.log.Info("Redis takes writes again", "refused", r.n, "for", r.last.Sub(r.since).Round(time.Second))
+	r.log.Info("Redis accepts writes again", "refused", r.n, "for", r.last.Sub(r.since).Round(time.Second))
 	r.n, r.told = 0, time.Time{}
 	r.active.Store(false)
 }

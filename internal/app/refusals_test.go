@@ -49,7 +49,7 @@ func TestRefusedWritesAreToldOnceAMinuteAndTheirEndAfterAMinuteOfCalm(t *testing
 		t.Helper()
 		now = now.Add(after)
 		r.note(err)
-		if a, b := log.count("refuses writes"), log.count("takes writes again"); a != refusing || b != again {
+		if a, b := log.count("refuses writes"), log.count("accepts writes again"); a != refusing || b != again {
 			t.Errorf("told %d times that it refuses and %d that it does not, want %d and %d", a, b, refusing, again)
 		}
 	}

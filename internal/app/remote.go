@@ -67,7 +67,7 @@ func (b *Broker) prepareRemote(ctx context.Context) error {
 	case objstore.Unusable(err):
 		return fmt.Errorf("%s=%s: %w%s", remotePathSetting, r.Path, err, cure(err))
 	default:
-		b.log.Warn("the store of the remote tier cannot be used now; nothing is copied to it until it can", remotePathSetting, r.Path, "error", err)
+		b.log.Warn("the object store is unavailable, so nothing is copied to it for now: run korvet doctor", remotePathSetting, r.Path, "error", err)
 		b.storeFails.Store(true)
 		b.watchStore = objects
 	}
@@ -93,10 +93,10 @@ func (b *Broker) awaitStore(ctx context.Context) {
 		switch {
 		case err == nil:
 			if b.storeFails.Swap(false) {
-				b.log.Info("the store of the remote tier answers")
+				b.log.Info("the object store is available")
 			}
 		case objstore.Unusable(err):
-			b.log.Error("the store of the remote tier cannot be used with these settings"+cure(err), remotePathSetting, b.cfg.Storage.Remote.Path, "error", err)
+			b.log.Error("the object store cannot be used with these settings"+cure(err), remotePathSetting, b.cfg.Storage.Remote.Path, "error", err)
 			return
 		}
 	}
@@ -111,9 +111,9 @@ func cure(err error) string {
 	case errors.Is(err, objstore.ErrDirectory), errors.Is(err, objstore.ErrNoBucket):
 		return ""
 	case errors.Is(err, objstore.ErrDenied):
-		return "; see to korvet.storage.remote.s3.access-key-id and korvet.storage.remote.s3.secret-access-key, or to where the AWS SDK finds keys: they need GetObject, PutObject, DeleteObject, AbortMultipartUpload and ListBucket there"
+		return "; check korvet.storage.remote.s3.access-key-id and korvet.storage.remote.s3.secret-access-key, or the AWS SDK's credentials: they need GetObject, PutObject, DeleteObject, AbortMultipartUpload and ListBucket"
 	}
-	return "; see to korvet.storage.remote.s3.region, korvet.storage.remote.s3.endpoint and korvet.storage.remote.s3.path-style-access"
+	return "; check korvet.storage.remote.s3.region, korvet.storage.remote.s3.endpoint and korvet.storage.remote.s3.path-style-access"
 }
 
 // openRemote opens the remote tier, if there is one.
@@ -156,14 +156,14 @@ func (w *storeWatch) StoreRequest(operation string, bytes int64, took time.Durat
 			w.unwritable.Store(true)
 		}
 		if !w.failing.Swap(true) {
-			w.log.Warn("the store of the remote tier fails: what is only there cannot be read, and nothing leaves Redis that was not copied; each use is tried again", "operation", operation, "kind", kind)
+			w.log.Warn("the object store is failing: its records cannot be read, and uncopied records stay in Redis. Requests are retried; korvet doctor shows the cause", "operation", operation, "kind", kind)
 		}
 	default:
 		if operation == "write" {
 			w.unwritable.Store(false)
 		}
 		if !w.unwritable.Load() && w.failing.Load() && w.failing.Swap(false) {
-			w.log.Info("the store of the remote tier answers again", "operation", operation)
+			w.log.Info("the object store is available again", "operation", operation)
 		}
 	}
 }

@@ -27,7 +27,7 @@ func TestAPlaceThatCannotBeUsedStopsTheStart(t *testing.T) {
 		if err == nil {
 			b.Stop()
 		}
-		if err == nil || !strings.HasPrefix(err.Error(), "korvet.storage.remote.path="+path+": ") || !strings.Contains(err.Error(), "name one that exists") || strings.Contains(err.Error(), "unfinished") {
+		if err == nil || !strings.HasPrefix(err.Error(), "korvet.storage.remote.path="+path+": ") || !strings.Contains(err.Error(), "choose one that this user can create") || strings.Contains(err.Error(), "unfinished") {
 			t.Errorf("%s: %v", path, err)
 		}
 	}
@@ -44,7 +44,7 @@ func TestADirectoryOfTheRemoteTierIsMadeAndLeftAsItWas(t *testing.T) {
 
 func TestAStoreThatRefusesStopsTheStart(t *testing.T) {
 	for code, settings := range map[string]string{
-		"403 AccessDenied": "s3.access-key-id", "404 NoSuchBucket": "make it, or name another one", "301 PermanentRedirect": "s3.region", "405 MethodNotAllowed": "remote.s3.endpoint",
+		"403 AccessDenied": "s3.access-key-id", "404 NoSuchBucket": "create it, or correct", "301 PermanentRedirect": "s3.region", "405 MethodNotAllowed": "remote.s3.endpoint",
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			status, word, _ := strings.Cut(code, " ")
@@ -73,7 +73,7 @@ func TestAStoreThatIsAwayDoesNotStopTheStart(t *testing.T) {
 		"--korvet.storage.remote.s3.path-style-access=true", "--korvet.storage.remote.s3.access-key-id=a", "--korvet.storage.remote.s3.secret-access-key=b")
 	b := startLogging(t, c, slog.NewTextHandler(log, nil))
 	redistest.Eventually(t, "the broker to be ready all the same", func() bool { return len(b.notReady()) == 0 })
-	redistest.Eventually(t, "a line about the store", func() bool { return log.count("the store of the remote tier cannot be used now") == 1 })
+	redistest.Eventually(t, "a line about the store", func() bool { return log.count("the object store is unavailable") == 1 })
 	if notes := b.notes(); len(notes) != 1 {
 		t.Errorf("/readyz has %q", notes)
 	}
@@ -106,10 +106,10 @@ func TestAnEmptyRedisWaitsForTheStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(b.Stop)
-	redistest.Eventually(t, "a line about the store", func() bool { return log.count("this Redis has nothing, and the store") == 1 })
+	redistest.Eventually(t, "a line about the store", func() bool { return log.count("Redis is empty, and the object store") == 1 })
 	size := redis.Do("DBSIZE")
 	keys, err := size.AsInt64()
-	if why := strings.Join(b.notReady(), "\n"); !strings.Contains(why, "tables of an earlier Redis") || err != nil || keys != 0 {
+	if why := strings.Join(b.notReady(), "\n"); !strings.Contains(why, "tables to recover") || err != nil || keys != 0 {
 		t.Errorf("it is not ready because of %q, and Redis has %d keys, %v", why, keys, err)
 	}
 	answers.Store(true)
@@ -128,7 +128,7 @@ func TestTheLogTellsOnceThatTheStoreFailsAndOnceThatItAnswers(t *testing.T) {
 	for _, kind := range []string{"", "not_found", "failed", "timeout", "canceled", "denied", "exists", "", "short", "canceled", ""} {
 		w.StoreRequest("read", 1, 0, kind)
 	}
-	if fails, answers := log.count("fails:"), log.count("answers again"); fails != 1 || answers != 1 || metrics.requests != 11 {
+	if fails, answers := log.count("is failing:"), log.count("is available again"); fails != 1 || answers != 1 || metrics.requests != 11 {
 		t.Errorf("%d and %d lines, %d requests", fails, answers, metrics.requests)
 	}
 	for range 3 { // a full one is read all the while
@@ -136,10 +136,10 @@ func TestTheLogTellsOnceThatTheStoreFailsAndOnceThatItAnswers(t *testing.T) {
 		w.StoreRequest("size", 1, 0, "not_found")
 		w.StoreRequest("read", 1, 0, "")
 	}
-	if fails, answers := log.count("fails:"), log.count("answers again"); fails != 2 || answers != 1 {
+	if fails, answers := log.count("is failing:"), log.count("is available again"); fails != 2 || answers != 1 {
 		t.Errorf("a full store: %d and %d lines", fails, answers)
 	}
-	if w.StoreRequest("write", 1, 0, ""); log.count("answers again") != 2 {
+	if w.StoreRequest("write", 1, 0, ""); log.count("is available again") != 2 {
 		t.Error("that it takes writes again was not told")
 	}
 }

@@ -85,7 +85,7 @@ func (b *Broker) runBackground(ctx context.Context, p *parts) {
 		if err := p.store.Run(ctx); errors.Is(err, metadata.ErrNewerFormat) {
 			b.fail(err)
 		} else if err != nil {
-			b.fail(fmt.Errorf("this broker ends: another one was started with the same korvet.broker.id: %w", err))
+			b.fail(fmt.Errorf("stopping, because another broker was started with the same korvet.broker.id; give each broker its own: %w", err))
 		}
 	})
 	b.runAccess(ctx, p)

@@ -224,7 +224,7 @@ func (f *demoFlags) stream(ctx context.Context, e *env, broker *app.Broker, c *c
 func (f *demoFlags) summary(out io.Writer, acked int64) {
 	fmt.Fprintf(out, "%d records were produced and acknowledged", acked)
 	if f.redisURI == "" {
-		fmt.Fprintf(out, "; the data is in %s, and the next run goes on from there", f.dataDir)
+		fmt.Fprintf(out, "; the data is in %s, and the next run resumes from there", f.dataDir)
 	}
 	fmt.Fprintln(out)
 }

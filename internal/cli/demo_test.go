@@ -145,7 +145,7 @@ func TestDemoEndsOnCtrlCAndLeavesNoProcess(t *testing.T) {
 	if !gone(child) {
 		t.Error("its Redis lives")
 	}
-	if !strings.Contains(r.out.String(), "the next run goes on from there") {
+	if !strings.Contains(r.out.String(), "the next run resumes from there") {
 		t.Errorf("said %s", r.out)
 	}
 }

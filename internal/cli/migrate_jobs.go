@@ -38,7 +38,7 @@ func (j migrateJob) run(ctx context.Context) error {
 	err = m.Copy(ctx, !j.flags.stopWhenCaughtUp)
 	switch {
 	case err == nil:
-		j.print.say("everything is copied; --cutover ends the migration, --run follows the source")
+		j.print.say("everything is copied; finish with --cutover, or keep copying with --run")
 	case ctx.Err() != nil:
 		j.print.say("stopped; repeat --run to resume")
 	case errors.Is(err, migrate.ErrTakenOver):

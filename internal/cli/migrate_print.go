@@ -71,7 +71,7 @@ func (p migratePrinter) plan(plan *migrate.Plan) error {
 	for _, name := range slices.Sorted(maps.Keys(plan.Configs)) {
 		changed := ""
 		if slices.Contains(plan.Changed, name) {
-			changed = "  (not as in the source)"
+			changed = "  (differs from the source)"
 		}
 		fmt.Fprintf(p.out, "  %s=%s%s\n", name, escape.Line(plan.Configs[name]), changed)
 	}
@@ -111,7 +111,7 @@ func (p migratePrinter) status(s *migrate.Status) error {
 		fmt.Fprintln(p.out, "not cut over")
 		return nil
 	}
-	fmt.Fprintf(p.out, "cut over on %s; groups taken along: %s\n", s.Cutover.Format(time.RFC3339), orDash(strings.Join(s.Groups, ", ")))
+	fmt.Fprintf(p.out, "cut over on %s; groups migrated: %s\n", s.Cutover.Format(time.RFC3339), orDash(strings.Join(s.Groups, ", ")))
 	if behind > 0 {
 		fmt.Fprintf(p.out, "%d offsets of %s were written after the cutover and are not in %s\n", behind, s.Source, s.Target)
 	}
@@ -165,6 +165,6 @@ func (p migratePrinter) cutover(r *migrate.CutoverResult, from, to string) error
 	if from != to {
 		source, target = source+" at "+from, target+" at "+to
 	}
-	fmt.Fprintf(p.out, "\ncut over on %s: producers and consumers go on with %s; %s stays until it is deleted\n", r.At.Format(time.RFC3339), target, source)
+	fmt.Fprintf(p.out, "\ncut over on %s: switch producers and consumers to %s; %s stays until it is deleted\n", r.At.Format(time.RFC3339), target, source)
 	return nil
 }

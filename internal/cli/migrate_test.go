@@ -22,7 +22,7 @@ func TestAMigrationIsPlannedKilledResumedAndCutOver(t *testing.T) {
 	w.join("busy")
 	copying := strings.Fields("--topic orders --to orders-v2 --partitions 2 --config storage.compression.type=gzip")
 	code, out, stderr := w.migrate(append(copying, "--plan")...)
-	for _, want := range []string{"orders-v2, 2 partitions, which will be created", "storage.compression.type=gzip  (not as in the source)", "group billing (Empty)", "partition 0 at 3"} {
+	for _, want := range []string{"orders-v2, 2 partitions, which will be created", "storage.compression.type=gzip  (differs from the source)", "group billing (Empty)", "partition 0 at 3"} {
 		if code != exitOK || !strings.Contains(out, want) {
 			t.Fatalf("plan: exit %d, said %s%s, want %q", code, out, stderr, want)
 		}

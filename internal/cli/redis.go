@@ -124,21 +124,21 @@ func printReports(out io.Writer, reports []app.RedisReport, asJSON bool) error {
 	return nil
 }
 
-// details are the lines below a finding: why it matters, what cures it.
+// details returns the lines below a finding: why it matters and how to fix it.
 func details(f redischeck.Finding) []string {
 	var lines []string
 	if f.Why != "" {
 		lines = append(lines, "why: "+f.Why)
 	}
-	cure := f.Cure
+	fix := f.Cure
 	if len(f.Settings) > 0 {
-		if cure != "" {
-			cure += "; "
+		if fix != "" {
+			fix += "; "
 		}
-		cure += "in redis.conf: " + strings.Join(f.Settings, ", ") + "; now: CONFIG SET " + strings.Join(f.Settings, ", CONFIG SET ")
+		fix += "in redis.conf: " + strings.Join(f.Settings, ", ") + "; now: CONFIG SET " + strings.Join(f.Settings, ", CONFIG SET ")
 	}
-	if cure != "" {
-		lines = append(lines, "cure: "+cure)
+	if fix != "" {
+		lines = append(lines, "fix: "+fix)
 	}
 	return lines
 }

@@ -19,7 +19,7 @@ func TestRedisCheckTellsWhatIsWrongAndItsCure(t *testing.T) {
 		t.Errorf("exit %d, said %s", code, stderr)
 	}
 	for _, want := range []string{
-		"Redis at " + redis.Addr() + ", for metadata and messages\nerror    eviction", "why: when memory runs out", "now: CONFIG SET maxmemory-policy noeviction",
+		"Redis at " + redis.Addr() + ", for metadata and messages\nerror    eviction", "why: when memory runs out", "fix: in redis.conf", "now: CONFIG SET maxmemory-policy noeviction",
 		"warning  persistence", "ok       trims", "1 error, ",
 	} {
 		if !strings.Contains(out, want) {

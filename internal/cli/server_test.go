@@ -20,7 +20,7 @@ func TestServerWaitsForARedisThatIsDownAndIsNotReadyMeanwhile(t *testing.T) {
 	http := freePort(t)
 	r := h.start(append(h.flags(freePort(t), http), "--korvet.redis.uri="+strings.Replace(redis.URI(), "//", "//user:hunter2@", 1))...)
 	r.says("Redis does not answer")
-	if code, body := get("http://127.0.0.1:" + http + "/readyz"); code != 503 || !strings.Contains(body, "Redis is away") {
+	if code, body := get("http://127.0.0.1:" + http + "/readyz"); code != 503 || !strings.Contains(body, "Redis is unreachable") {
 		t.Errorf("readyz: %d %s", code, body)
 	}
 	if code, _ := get("http://127.0.0.1:" + http + "/livez"); code != 200 {

@@ -25,7 +25,7 @@ func printStats(out io.Writer, s *topicstats.Report, asJSON bool) error {
 			memory = fmt.Sprintf("%.0f", r.RedisBytes)
 		}
 		if r.Present {
-			mark = "  <- the topic's own"
+			mark = "  <- current"
 		}
 		fmt.Fprintf(w, "%s\t%.0f\t%.1f\t%.1f\t%.1f\t%s\t%s\n", r.Name(), r.StoredBytes, r.Ratio, r.CompressUs, r.DecompressUs, memory, mark)
 	}
@@ -33,7 +33,7 @@ func printStats(out io.Writer, s *topicstats.Report, asJSON bool) error {
 		return err
 	}
 	if s.DictionaryBytes == 0 {
-		fmt.Fprintln(out, "no dictionary can be made of these values: they are too few, too short or all the same")
+		fmt.Fprintln(out, "no dictionary can be trained on these values: they are too few, too short or all the same")
 	}
 	_, err := fmt.Fprintf(out, "recommended: %s\n", s.Recommended.Text)
 	return err

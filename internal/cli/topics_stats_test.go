@@ -58,7 +58,7 @@ func TestTopicsStatsMeasuresEveryCodecAndTheMemoryInRedis(t *testing.T) {
 		t.Errorf("%+v", got.Rows)
 	}
 	code, out, _ = stats("orders", "--no-redis", "--partition", "1")
-	for _, want := range []string{"topic orders: 500 records sampled, of 500 offsets", "none", "<- the topic's own", "recommended: zstd + dictionary"} {
+	for _, want := range []string{"topic orders: 500 records sampled, of 500 offsets", "none", "<- current", "recommended: zstd + dictionary"} {
 		if code != 0 || !strings.Contains(out, want) {
 			t.Errorf("exit %d, missing %q in\n%s", code, want, out)
 		}

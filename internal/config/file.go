@@ -30,7 +30,7 @@ func parseFile(path string, data []byte) ([]entry, Problems) {
 		return nil, Problems{{Name: path, Message: "must be YAML with lines like name: value, not name=value"}}
 	}
 	if err := decoder.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
-		r.problems = append(r.problems, Problem{Name: path, Message: "must hold one document"})
+		r.problems = append(r.problems, Problem{Name: path, Message: "must contain exactly one YAML document"})
 	}
 	return r.entries, r.problems
 }

@@ -84,14 +84,14 @@ func oneOf(words ...string) func(any) string {
 func namespace(v any) string {
 	text := v.(string)
 	if text == "" || strings.ContainsAny(text, ":{}") || strings.ContainsFunc(text, unicode.IsSpace) {
-		return "must not be blank and holds no whitespace, colon or braces"
+		return "must not be blank or contain whitespace, colons or braces"
 	}
 	return ""
 }
 
 func listenHost(v any) string {
 	if strings.ContainsFunc(v.(string), unicode.IsSpace) || v.(string) == "" {
-		return "must be a host name or an address; 0.0.0.0 listens on all"
+		return "must be a host name or an address; 0.0.0.0 listens on all interfaces"
 	}
 	return bareHost(v.(string))
 }
@@ -125,7 +125,7 @@ func redisURI(v any) string {
 		return "must have a port of 1 to 65535"
 	}
 	if p := strings.Trim(u.Path, "/"); p != "" && strings.Trim(p, "0123456789") != "" {
-		return "must end with the number of a database, or with nothing, after the host"
+		return "must have nothing but a database number after the host"
 	}
 	return ""
 }

@@ -48,7 +48,7 @@ func assignors(v any) string {
 	seen := map[string]bool{}
 	for name := range strings.SplitSeq(v.(string), ",") {
 		if name = strings.TrimSpace(name); name != "uniform" && name != "range" || seen[name] {
-			return "must be uniform, range or both, by commas"
+			return "must be uniform, range or both, separated by a comma"
 		}
 		seen[name] = true
 	}

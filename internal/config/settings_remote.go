@@ -147,7 +147,7 @@ func remotePath(v any) string {
 	}
 	for _, part := range strings.Split(strings.Trim(u.Path, "/"), "/") {
 		if part == "." || part == ".." || part == "" && strings.Trim(u.Path, "/") != "" {
-			return "must not hold //, . or .. as a folder"
+			return "must not contain //, or . or .. as a directory"
 		}
 	}
 	return ""

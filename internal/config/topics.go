@@ -144,7 +144,7 @@ func topicPatterns(entries []entry, v *Values) ([]TopicPattern, Problems) {
 		field := findTopicField(m[2])
 		switch {
 		case err != nil || n >= mostPatterns:
-			problems = append(problems, e.problem(fmt.Sprintf("there may be %d patterns", mostPatterns)))
+			problems = append(problems, e.problem(fmt.Sprintf("at most %d patterns are allowed", mostPatterns)))
 			continue
 		case field == nil:
 			problems = append(problems, e.problem(unknown(m[2], topicFieldNames())))

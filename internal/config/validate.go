@@ -29,14 +29,14 @@ func (c *Config) Validate() Problems {
 	add(g.ConsumerHeartbeat >= g.ConsumerSession, "korvet.broker.group-consumer-heartbeat-interval-ms", g.ConsumerHeartbeat,
 		fmt.Sprintf("must be below korvet.broker.group-consumer-session-timeout-ms, %v", g.ConsumerSession))
 	r := &c.Storage.Remote
-	add(r.Path != "" && strings.ContainsFunc(c.Namespace, notInFolder), "korvet.namespace", c.Namespace, "must be of letters, digits, -, _ and . with korvet.storage.remote.path: a folder there is called so")
-	add(r.Path != "" && strings.Trim(c.Namespace, ".") == "", "korvet.namespace", c.Namespace, "must not be dots alone with korvet.storage.remote.path: a folder there is called so")
+	add(r.Path != "" && strings.ContainsFunc(c.Namespace, notInFolder), "korvet.namespace", c.Namespace, "must consist of letters, digits, -, _ and . when korvet.storage.remote.path is set, because it names a directory there")
+	add(r.Path != "" && strings.Trim(c.Namespace, ".") == "", "korvet.namespace", c.Namespace, "must not be only dots when korvet.storage.remote.path is set, because it names a directory there")
 	add((r.S3.AccessKeyID == "") != (r.S3.SecretAccessKey == ""), "korvet.storage.remote.s3.access-key-id", mask, "must be set together with korvet.storage.remote.s3.secret-access-key")
 	k := &r.Catalog
 	add(k.Type != "korvet" && k.Type != "glue" && k.URI == "", "korvet.storage.remote.catalog.uri", "", "must be set with korvet.storage.remote.catalog.type="+k.Type)
 	uriProblem := catalogURIProblem(k.Type, k.URI)
 	add(uriProblem != "", "korvet.storage.remote.catalog.uri", mask, uriProblem)
-	add(k.Type == "korvet" && k.URI != "", "korvet.storage.remote.catalog.uri", mask, "is of another catalog, and korvet.storage.remote.catalog.type is korvet")
+	add(k.Type == "korvet" && k.URI != "", "korvet.storage.remote.catalog.uri", mask, "applies only to an external catalog: remove it, or set korvet.storage.remote.catalog.type")
 	add(strings.ContainsFunc(k.Properties, isControl) || !properties(k.Properties), "korvet.storage.remote.catalog.properties", mask, "must be name=value,name=value")
 	v := &r.Catalog.Vended
 	add((v.AccessKeyID == "") != (v.SecretAccessKey == ""), "korvet.storage.remote.catalog.vended.access-key-id", mask, "must be set together with korvet.storage.remote.catalog.vended.secret-access-key")

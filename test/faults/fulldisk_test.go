@@ -61,7 +61,7 @@ func (w *world) series(name, label string) (sum float64) {
 	return sum
 }
 
-const storeFails = "the store of the remote tier fails"
+const storeFails = "the object store is failing"
 
 // The disk of a file:// tier gets full while data files are written to it. Producers, and consumers of what Redis and the disk have,
 // notice nothing, nothing leaves Redis that is not in the table, and it is told. Once there is room all of it is copied: each record is

@@ -124,7 +124,7 @@ func TestAStoreThatIsAwayForLongCostsNothing(t *testing.T) {
 			redistest.Eventually(t, "the metrics to tell what waits", func() bool {
 				return w.number(lag) >= 3 && w.number(`korvet_storage_archive_lag_oldest_seconds{topic="t"}`) > 0
 			})
-			redistest.Eventually(t, "the log to tell of it", func() bool { return strings.Contains(w.Logs(), "the store of the remote tier fails") })
+			redistest.Eventually(t, "the log to tell of it", func() bool { return strings.Contains(w.Logs(), "the object store is failing") })
 			local := w.offset("t", 0, earliestLocal)
 			if begins := w.offset("t", 0, earliest); begins != 0 || local > 3500 {
 				t.Errorf("the log starts at %d, in Redis at %d", begins, local)
@@ -138,7 +138,7 @@ func TestAStoreThatIsAwayForLongCostsNothing(t *testing.T) {
 			w.awaitDropped("t", 0, end-2500)
 			w.consume("t", 0, 0, end)
 			redistest.Eventually(t, "nothing to wait any more", func() bool { return w.number(lag) == 0 })
-			if told := strings.Count(w.Logs(), "the store of the remote tier fails"); told != 1 {
+			if told := strings.Count(w.Logs(), "the object store is failing"); told != 1 {
 				t.Errorf("the log says %d times that the store fails", told)
 			}
 		})

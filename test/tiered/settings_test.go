@@ -178,7 +178,7 @@ func TestAnAbsentStoreMakesNobodyUnreadyAndNothingIsLost(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.produce("t", 0, 2500, 5000)
-	redistest.Eventually(t, "the log to tell of it", func() bool { return strings.Contains(w.Logs(), "the store of the remote tier fails") })
+	redistest.Eventually(t, "the log to tell of it", func() bool { return strings.Contains(w.Logs(), "the object store is failing") })
 	if code := w.status("/readyz"); code != 200 {
 		t.Errorf("/readyz answers %d", code)
 	}
@@ -188,7 +188,7 @@ func TestAnAbsentStoreMakesNobodyUnreadyAndNothingIsLost(t *testing.T) {
 	}
 	w.awaitDropped("t", 0, 3500)
 	w.consume("t", 0, 0, 5000)
-	if log := w.Logs(); strings.Count(log, "the store of the remote tier fails") != 1 || !strings.Contains(log, "the store of the remote tier answers again") {
+	if log := w.Logs(); strings.Count(log, "the object store is failing") != 1 || !strings.Contains(log, "the object store is available again") {
 		t.Error("the log tells it otherwise than once")
 	}
 }

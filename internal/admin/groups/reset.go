@@ -126,7 +126,7 @@ func (r resetter) target(one *NewOffset, wanted kadm.Offsets, l kafkaadmin.Offse
 		one.Offset = end.Offset
 	case ToDatetime:
 		if one.Offset = at.Offset; at.Offset >= end.Offset {
-			one.Note = "the log's end, for no record is that young"
+			one.Note = "the log's end, because no record is that recent"
 		}
 	case ToOffset:
 		one.Offset = r.Offset
@@ -153,7 +153,7 @@ func (r resetter) targetFromCommitted(one *NewOffset, end int64) error {
 			one.Offset = end + 1
 		}
 	case one.Committed == nil:
-		one.Offset, one.Note = end, "the log's end, for nothing is committed"
+		one.Offset, one.Note = end, "the log's end, because nothing is committed"
 	default:
 		one.Offset = *one.Committed
 	}
@@ -163,9 +163,9 @@ func (r resetter) targetFromCommitted(one *NewOffset, end int64) error {
 // clamp moves an offset outside of the log to its nearer end.
 func (o *NewOffset) clamp(start, end int64) {
 	if asked := o.Offset; asked < start {
-		o.Offset, o.Note = start, fmt.Sprintf("the log's start, for %d is below it", asked)
+		o.Offset, o.Note = start, fmt.Sprintf("the log's start, because %d is below it", asked)
 	} else if asked > end {
-		o.Offset, o.Note = end, fmt.Sprintf("the log's end, for %d is beyond it", asked)
+		o.Offset, o.Note = end, fmt.Sprintf("the log's end, because %d is beyond it", asked)
 	}
 }
 

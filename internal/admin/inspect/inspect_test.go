@@ -252,13 +252,13 @@ func TestVerifyNamesWhatIsWrong(t *testing.T) {
 		damage func(w *world)
 		want   string
 	}{
-		"a file that is gone":   {func(w *world) { w.remove(0) }, "it is not there"},
+		"a file that is gone":   {func(w *world) { w.remove(0) }, "the file is missing"},
 		"a shorter file":        {func(w *world) { w.rewrite(0, func(b []byte) []byte { return b[:len(b)-1] }) }, "bytes, not"},
 		"a damaged page":        {func(w *world) { w.rewrite(0, func(b []byte) []byte { copy(b[200:], make([]byte, 300)); return b }) }, "corrupt data file"},
 		"a damaged footer":      {func(w *world) { w.rewrite(0, func(b []byte) []byte { b[len(b)-2] = 0; return b }) }, "corrupt data file"},
 		"another file's bytes":  {func(w *world) { w.rewrite(0, func([]byte) []byte { return w.bytes(1) }) }, "bytes, not"},
 		"another record":        {func(w *world) { w.redis.Do("DEL", w.keys.Segment(1)); w.other(1, 60, 100) }, "its value differs"},
-		"records that are lost": {func(w *world) { w.sealed(2, 100, 120); w.copied(120, 130) }, "offsets 100 to 119: the log has records there"},
+		"records that are lost": {func(w *world) { w.sealed(2, 100, 120); w.copied(120, 130) }, "offsets 100 to 119: the log has records that are missing"},
 		"a lost end of the log": {func(w *world) { w.copied(100, 300) }, "ahead of the log"},
 		"a lost log":            {func(w *world) { w.redis.Do("DEL", w.keys.Leader) }, "korvet recover"},
 	} {

@@ -92,7 +92,7 @@ func logOf(g *redisstream.Glance, tableEnd, openBytes int64, topicID string) *Lo
 	if g.TopicID != topicID { // nothing was written in this life of the topic, or nothing is left in Redis
 		l := &Log{}
 		if tableEnd > 0 {
-			l.Problem = "Redis has nothing of this partition: korvet recover puts it back"
+			l.Problem = "Redis has no data for this partition: restore it with korvet recover"
 		}
 		return l
 	}

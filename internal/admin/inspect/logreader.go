@@ -104,7 +104,7 @@ func (l *logReader) compare(ctx context.Context, row *datafile.Row) (what string
 	default:
 		return "", true, nil
 	}
-	return "is another one in Redis: its " + what + " differs", true, nil
+	return "does not match Redis: its " + what + " differs", true, nil
 }
 
 // same compares what may be null.

@@ -53,10 +53,10 @@ func (r *fileRows) row(ctx context.Context, row *datafile.Row) error {
 	r.rows++
 	switch {
 	case row.Offset < r.file.First || row.Offset > r.file.Last:
-		r.tell(row.Offset, fmt.Sprintf("offset %d is not within %d and %d, as the table has it", row.Offset, r.file.First, r.file.Last))
+		r.tell(row.Offset, fmt.Sprintf("offset %d is not within %d and %d, the bounds in the table's metadata", row.Offset, r.file.First, r.file.Last))
 		return nil
 	case r.file.Timed && (row.Timestamp < r.file.MinTimestamp || row.Timestamp > r.file.MaxTimestamp):
-		r.tell(row.Offset, fmt.Sprintf("timestamp %d of offset %d is not within %d and %d, as the table has it", row.Timestamp, row.Offset, r.file.MinTimestamp, r.file.MaxTimestamp))
+		r.tell(row.Offset, fmt.Sprintf("timestamp %d of offset %d is not within %d and %d, the bounds in the table's metadata", row.Timestamp, row.Offset, r.file.MinTimestamp, r.file.MaxTimestamp))
 	}
 	cause := r.inside
 	if r.last < 0 {

@@ -158,7 +158,7 @@ func (v *verification) files(ctx context.Context, files []tables.File, last int6
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case errors.Is(err, objstore.ErrNotFound):
-			v.problem(f.Location, -1, "it is not there")
+			v.problem(f.Location, -1, "the file is missing")
 			whole = false
 		case errors.Is(err, datafile.ErrCorrupt), errors.Is(err, objstore.ErrShort), errors.Is(err, errDiffers):
 			v.problem(f.Location, -1, err.Error())
@@ -204,7 +204,7 @@ func (v *verification) gap() string {
 	return CauseUnknown
 }
 
-var errDiffers = errors.New("it is not as the table says")
+var errDiffers = errors.New("the file does not match the table's metadata")
 
 // file reads one data file: as a whole, and its records, unless they lie between those of other files.
 func (v *verification) file(ctx context.Context, f *tables.File, alone bool) error {
@@ -297,7 +297,7 @@ func (v *verification) passed(ctx context.Context, to int64, cause string, told 
 		}
 		if have && !v.removals && cause != CauseDeleted {
 			cause = CauseMissing
-			v.problem("", from, fmt.Sprintf("offsets %d to %d: the log has records there, the table has not", from, to-1))
+			v.problem("", from, fmt.Sprintf("offsets %d to %d: the log has records that are missing from the table", from, to-1))
 		}
 	}
 	if told && v.table.found.State.Transactional() && (cause == CauseNever || cause == CauseUnknown) {

@@ -71,7 +71,7 @@ func (m *Migration) targetConfigs(ctx context.Context) (configs map[string]*stri
 func (m *Migration) unknown(ctx context.Context, own map[string]string) ([]string, error) {
 	created, err := m.o.To.Admin.ValidateCreateTopics(ctx, m.wanted(), -1, nil, m.o.Target)
 	if err != nil {
-		return nil, fmt.Errorf("ask for the settings of a new topic %s: %w", m.o.Target, err)
+		return nil, fmt.Errorf("read the settings that a new topic %s would have: %w", m.o.Target, err)
 	}
 	known := created[m.o.Target].Configs
 	var names []string

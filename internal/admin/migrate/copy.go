@@ -190,7 +190,7 @@ func (m *Migration) takeAgain(ctx context.Context, b *roundBuilder, s Slice, wan
 		for i := range p.Offsets.Count() {
 			r := at[p.Offsets.At(i)]
 			if r != nil && !b.add(p.Target, r, placed) {
-				return errors.New("a batch does not fit any more: max.message.bytes of the target was lowered")
+				return errors.New("a batch no longer fits because max.message.bytes of the target was lowered: raise it and repeat --run")
 			}
 		}
 	}

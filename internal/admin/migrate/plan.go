@@ -52,13 +52,13 @@ func MakePlan(ctx context.Context, o Options, read bool) (*Plan, error) {
 		return nil, err
 	}
 	if values["message.timestamp.type"] == logAppendTime && !o.AppendTime {
-		p.Problems = append(p.Problems, "message.timestamp.type=LogAppendTime: all records would get the time of the migration; give another --config, or --allow-log-append-time")
+		p.Problems = append(p.Problems, "message.timestamp.type=LogAppendTime: all records would get the time of the migration; change it with --config, or pass --allow-log-append-time")
 	}
 	if err := m.checkAppendHeader(ctx, values); err != nil {
 		p.Problems = append(p.Problems, err.Error())
 	}
 	if int(p.Partitions) != len(m.source.leaders) {
-		p.Notes = append(p.Notes, "the number of partitions changes: records go by their key, a key's order is kept, and groups read some records again")
+		p.Notes = append(p.Notes, "the number of partitions changes: records are partitioned by key, each key keeps its order, and groups read some records again")
 	}
 	if err := p.partitions(ctx, m, values); err != nil {
 		return nil, err
@@ -78,7 +78,7 @@ func MakePlan(ctx context.Context, o Options, read bool) (*Plan, error) {
 // effective settings as the target would change them.
 func (p *Plan) target(ctx context.Context, m *Migration) (map[string]string, error) {
 	if _, err := openJournal(ctx, m.o.To, m.o.Target); err == nil {
-		p.Notes = append(p.Notes, "the migration has begun: --run goes on with it, --status tells how far it is")
+		p.Notes = append(p.Notes, "the migration has begun: --run resumes it, and --status shows its progress")
 	} else if !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil, err
 	} else if err := m.checkFresh(ctx); err != nil {

@@ -63,7 +63,7 @@ func (r *resolver) explains(target int32, end int64) error {
 		}
 	}
 	if end != base(held) {
-		return fmt.Errorf("partition %d ends at %d, which the journal does not explain: it knows of %s", target, end, places(held))
+		return fmt.Errorf("partition %d ends at %d, which the journal does not explain: it records %s", target, end, places(held))
 	}
 	return nil
 }

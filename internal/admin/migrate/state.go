@@ -38,7 +38,7 @@ func (s *state) take(e Entry) error {
 		s.runs++
 		s.lastRun = *e.Run
 	case e.Begin != nil && s.begin != nil, e.Begin == nil && s.begin == nil:
-		return fmt.Errorf("it must begin once, before all else")
+		return fmt.Errorf("the start entry must come first, and only once")
 	case e.Begin != nil:
 		s.begin = e.Begin
 		s.pos = slices.Clone(e.Begin.Starts)
@@ -62,7 +62,7 @@ func (s *state) round(r *Round) error {
 			return fmt.Errorf("partition %d of the source, which had %d", slice.Partition, len(s.pos))
 		}
 		if !r.Replaces && slice.From != s.pos[slice.Partition] {
-			return fmt.Errorf("partition %d of the source goes on at %d, not at %d", slice.Partition, slice.From, s.pos[slice.Partition])
+			return fmt.Errorf("partition %d of the source continues at %d, not at %d", slice.Partition, slice.From, s.pos[slice.Partition])
 		}
 		s.pos[slice.Partition] = max(s.pos[slice.Partition], slice.To)
 	}

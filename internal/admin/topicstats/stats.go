@@ -110,7 +110,7 @@ func Measure(m Method, records []Record, now func() time.Time) (Row, error) {
 		back, err = m.Codec.Decode(back[:0], frame, len(value), m.Dictionary)
 		end := now()
 		if err != nil || !bytes.Equal(back, value) {
-			return row, fmt.Errorf("%s: a value of %d bytes does not come back: %w", row.Name(), len(value), err)
+			return row, fmt.Errorf("%s: a value of %d bytes does not decompress to the original: %w", row.Name(), len(value), err)
 		}
 		if i < 0 {
 			continue

@@ -114,7 +114,7 @@ func (t Tier) lines(room int) []string {
 		out = append(out, together(older).line(fmt.Sprintf("%d older", len(older))))
 	}
 	if n := l.remote(); n > 0 {
-		out = append(out, fmt.Sprintf("  %-10s %23s %9s  in the table alone", "remote", span(l.Start, l.Start+n), grouped(n)))
+		out = append(out, fmt.Sprintf("  %-10s %23s %9s  only in the table", "remote", span(l.Start, l.Start+n), grouped(n)))
 	}
 	if end := l.dropped(); end > 0 {
 		out = append(out, fmt.Sprintf("  %-10s %23s %9s  by retention", "dropped", span(0, end), grouped(end)))

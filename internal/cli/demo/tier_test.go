@@ -49,7 +49,7 @@ func TestSegmentsOfATieredTopicAreCopiedThenRemote(t *testing.T) {
   sealed 4                     40-49        10   4.0 KB   1.0 KB   2.0 KB  20 s
   copied 3                     30-39        10   4.0 KB   1.0 KB   2.0 KB  30 s
   copied 2                     20-29        10   4.0 KB   1.0 KB   2.0 KB  40 s
-  remote                        5-19        15  in the table alone
+  remote                        5-19        15  only in the table
   dropped                        0-4         5  by retention`, "\n")
 	if got := one.lines(len(want)); !slices.Equal(got, want) {
 		t.Errorf("got\n%s", strings.Join(got, "\n"))

@@ -85,9 +85,9 @@ func (p Places) SQL() []string {
 
 // hints are what a viewer may want to type, as many as there is room for beside a last line.
 func (p Places) hints(room int) []string {
-	out := []string{"", fmt.Sprintf("  kcat -b %s -t %s -C -o -3 -c 9", p.Kafka, Topic)} // not -e: where records keep coming there is no end
+	out := []string{"", fmt.Sprintf("  %s consume %s -b %s --num 5", p.Program, Topic, p.Kafka)}
 	more := []string{
-		fmt.Sprintf("  %s groups --bootstrap-server %s --describe --all-groups", p.Program, p.Kafka),
+		fmt.Sprintf("  %s groups describe --all-groups -b %s", p.Program, p.Kafka),
 		fmt.Sprintf("  redis-cli -p %s XREVRANGE %s:storage:local:%s:0 + - COUNT 1", p.RedisPort, p.Namespace, Topic),
 	}
 	if p.Catalog != "" {

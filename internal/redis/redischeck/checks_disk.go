@@ -20,7 +20,7 @@ func persistence(f Facts, _ Use) []Finding {
 		found.Settings = []string{"appendonly yes", "appendfsync everysec"}
 	case fsync == "no":
 		found.Level, found.Seen = Warning, "append-only file, appendfsync no"
-		found.Why = "a power cut loses what the system had not written yet, half a minute or more"
+		found.Why = "a power cut loses writes that were not yet flushed to disk, half a minute or more"
 		found.Settings = []string{"appendfsync everysec"}
 	case fsync == "always" && f.Config["no-appendfsync-on-rewrite"] == "yes":
 		found.Level, found.Seen = Warning, "append-only file, appendfsync always, but not while it is rewritten (no-appendfsync-on-rewrite yes)"
@@ -42,18 +42,18 @@ func disk(f Facts, _ Use) []Finding {
 	bad := func(level Level, seen, why, cure string) {
 		found = append(found, Finding{Check: "disk", Level: level, Seen: seen, Why: why, Cure: cure})
 	}
-	const look = "look at Redis's log and the free space of its disk; "
+	const look = "check Redis's log and its free disk space; "
 	if s := f.Info["aof_last_write_status"]; s != "" && s != "ok" {
-		bad(Error, "the last write to the append-only file failed", "it refuses every append (MISCONF) until that works again", look+"it tries again by itself")
+		bad(Error, "the last write to the append-only file failed", "it refuses every append (MISCONF) until that works again", look+"Redis retries automatically")
 	}
 	if s := f.Info["rdb_last_bgsave_status"]; s != "" && s != "ok" {
-		bad(Error, "the last snapshot failed", "with stop-writes-on-bgsave-error, the default, it refuses every append (MISCONF) until one works", look+"then BGSAVE. Where fork fails for want of memory: sysctl vm.overcommit_memory=1")
+		bad(Error, "the last snapshot failed", "with stop-writes-on-bgsave-error, the default, Redis refuses every append (MISCONF) until a snapshot succeeds", look+"then run BGSAVE. If fork fails for lack of memory: sysctl vm.overcommit_memory=1")
 	}
 	if s := f.Info["aof_last_bgrewrite_status"]; s != "" && s != "ok" {
-		bad(Warning, "the last rewrite of the append-only file failed", "the file grows until one works, and a start takes longer", look+"then BGREWRITEAOF")
+		bad(Warning, "the last rewrite of the append-only file failed", "the file grows until a rewrite succeeds, and restarts take longer", look+"then BGREWRITEAOF")
 	}
 	if n := f.number("aof_delayed_fsync"); n > 0 {
-		bad(Warning, fmt.Sprintf("appends waited %d times for the disk", n), "with appendfsync everysec writes stop while a sync takes longer than two seconds", "use a faster disk, or one that nobody else uses")
+		bad(Warning, fmt.Sprintf("appends waited %d times for the disk", n), "with appendfsync everysec writes stop while a sync takes longer than two seconds", "use a faster or a dedicated disk")
 	}
 	return found
 }

@@ -20,7 +20,7 @@ func eviction(f Facts, _ Use) []Finding {
 		found.Cure = "make sure that it is noeviction"
 	case strings.HasPrefix(policy, "allkeys-"):
 		found.Level = Error
-		found.Why = "when memory runs out it evicts whole streams: acknowledged records"
+		found.Why = "when memory runs out, Redis evicts whole streams, which loses acknowledged records"
 		found.Settings = []string{"maxmemory-policy noeviction"}
 	case evicted > 0:
 		found.Level, found.Seen = Warning, fmt.Sprintf("maxmemory-policy is %s now, %d keys were evicted since it started", policy, evicted)
@@ -43,11 +43,11 @@ func memory(f Facts, _ Use) []Finding {
 	switch {
 	case limit == 0:
 		found.Level, found.Seen = Warning, fmt.Sprintf("no maxmemory, %s are used", size(used))
-		found.Why = "it grows until the system kills it. At a limit appends are refused, reads and retention go on, and nothing is lost"
-		found.Cure = "leave room for the fork of snapshots and AOF rewrites: at most 60 % of the machine's or container's memory"
+		found.Why = "Redis grows until the system kills it; with a limit, it refuses appends instead and loses nothing"
+		found.Cure = "allow at most 60 % of the machine's or container's memory, because snapshots and AOF rewrites need the rest"
 		found.Settings = []string{suggested}
 	case used >= limit:
-		found.Level, found.Why = Error, "it is full: appends are refused until retention or somebody frees memory"
+		found.Level, found.Why = Error, "Redis is full: appends are refused until memory is freed"
 		found.Cure = "raise maxmemory, or lower retention.ms and retention.bytes, or trim topics (korvet topics trim)"
 	case used*10 >= limit*9:
 		found.Level, found.Why = Warning, "above the limit appends are refused"
@@ -67,14 +67,14 @@ func fragmentation(f Facts, _ Use) []Finding {
 	if err != nil || used < 64*mib {
 		return nil
 	}
-	found := Finding{Check: "fragmentation", Level: OK, Seen: fmt.Sprintf("%.2f bytes of memory are taken for each one in use", ratio)}
+	found := Finding{Check: "fragmentation", Level: OK, Seen: fmt.Sprintf("%.2f bytes of memory are allocated for each byte in use", ratio)}
 	switch {
 	case ratio > 1.5:
-		found.Level, found.Why = Warning, "the rest is in holes between keys, or was freed and is not given back yet"
-		found.Cure = "where Redis was built with jemalloc"
+		found.Level, found.Why = Warning, "the rest is fragmented, or was freed and not yet returned to the system"
+		found.Cure = "if Redis was built with jemalloc"
 		found.Settings = []string{"activedefrag yes"}
 	case ratio < 0.9:
-		found.Level, found.Why = Warning, "a part is swapped out: reading it blocks all clients"
+		found.Level, found.Why = Warning, "part of Redis's memory is swapped out, and reading it blocks all clients"
 		found.Cure = "give it more memory, or lower maxmemory"
 	}
 	return one(found)
@@ -97,7 +97,7 @@ func nodes(f Facts, u Use) []Finding {
 		return nil
 	}
 	best := []string{"stream-node-max-bytes " + strconv.Itoa(bestNodeBytes), "stream-node-max-entries " + strconv.Itoa(bestNodeEntries)}
-	found := Finding{Check: "stream nodes", Level: OK, Seen: fmt.Sprintf("at most %d bytes and %d entries in a node of a stream", bytes, entries)}
+	found := Finding{Check: "stream nodes", Level: OK, Seen: fmt.Sprintf("stream nodes hold at most %d bytes and %d entries", bytes, entries)}
 	switch {
 	case bytes == 0 || bytes >= slowNodeBytes:
 		found.Level, found.Why = Warning, "a node is read as a whole: with 65536 bytes the read of a single record takes three times as long"
@@ -106,7 +106,7 @@ func nodes(f Facts, u Use) []Finding {
 		found.Level, found.Why = Warning, "every node has an overhead: small ones take more memory"
 		found.Settings = best
 	case bytes < bestNodeBytes || entries > 0 && entries < bestNodeEntries:
-		found.Why = "larger nodes take 10 to 18 % less memory for small or compressed records; the setting counts for what is appended after it"
+		found.Why = "larger nodes take 10 to 18 % less memory for small or compressed records; a change applies only to new records"
 		found.Settings = best
 	}
 	return one(found)
@@ -120,12 +120,12 @@ func forks(f Facts, _ Use) []Finding {
 			Why: "after a fork each write copies 2 MB instead of 4 KB: appends stall and memory grows while a snapshot or AOF rewrite runs", Cure: "it takes effect at the next start", Settings: []string{"disable-thp yes"}})
 	}
 	if took := f.number("latest_fork_usec"); took > 200_000 {
-		found = append(found, Finding{Check: "fork", Level: Warning, Seen: fmt.Sprintf("the last fork stopped it for %d ms", took/1000),
-			Why: "every snapshot and AOF rewrite does so", Cure: "use smaller instances, switch huge pages off, and save snapshots less often"})
+		found = append(found, Finding{Check: "fork", Level: Warning, Seen: fmt.Sprintf("the last fork paused Redis for %d ms", took/1000),
+			Why: "every snapshot and AOF rewrite causes such a pause", Cure: "use smaller instances, switch huge pages off, and save snapshots less often"})
 	}
 	if waiting := f.number("lazyfree_pending_objects"); waiting > 10_000 {
 		found = append(found, Finding{Check: "lazyfree", Level: Warning, Seen: fmt.Sprintf("%d objects wait to be freed", waiting),
-			Why: "segments are dropped with UNLINK, in the background, which lags behind here: memory comes back later"})
+			Why: "Redis frees dropped segments in the background and is falling behind, so memory is released late"})
 	}
 	return found
 }

@@ -13,8 +13,8 @@ func visible(f Facts, _ Use) []Finding {
 	if f.InfoErr == nil {
 		return nil
 	}
-	return one(Finding{Check: "info", Level: Error, Seen: "cannot see it: INFO is refused (" + f.InfoErr.Error() + ")",
-		Why: "a broker learns from INFO which Redis it talks to and whether it keeps what it is given", Cure: "let its user run INFO: ACL SETUSER <user> +info"})
+	return one(Finding{Check: "info", Level: Error, Seen: "cannot inspect the server: INFO is refused (" + f.InfoErr.Error() + ")",
+		Why: "brokers need INFO to detect restarts, failovers and unsafe settings", Cure: "let korvet's user run INFO: ACL SETUSER <user> +info"})
 }
 
 // settings tells of a CONFIG that is refused: the checks that need it say nothing.
@@ -23,8 +23,8 @@ func settings(f Facts, _ Use) []Finding {
 		return nil
 	}
 	return one(Finding{Check: "config", Level: Warning, Seen: "cannot see its settings: CONFIG GET is refused (" + f.ConfigErr.Error() + ")",
-		Why:  "a managed Redis, or a user without the right, hides them: " + strings.Join(configNames[:], ", ") + " were not checked",
-		Cure: "look them up where it is managed, or check once as a user that may run CONFIG"})
+		Why:  "this Redis is managed, or the user lacks the permission, so " + strings.Join(configNames[:], ", ") + " were not checked",
+		Cure: "check them in the provider's console, or run this check as a user that may run CONFIG"})
 }
 
 // version wants a Redis that has every command, or a Valkey.
@@ -40,7 +40,7 @@ func version(f Facts, _ Use) []Finding {
 		found.Why = "6.2 or later is needed"
 	case f.Info["dragonfly_version"] != "":
 		found.Level, found.Seen = Error, "Dragonfly "+f.Info["dragonfly_version"]
-		found.Why = "a batch must be appended whole or not at all, and its EXEC was reported to stop halfway when memory runs out"
+		found.Why = "appends must be atomic, and this server's EXEC was reported to stop halfway when memory runs out"
 		found.Cure = "use Redis 6.2.14 or later, or Valkey"
 	case product == "Redis" && older(number, 6, 2, 0):
 		found.Level = Error
@@ -74,10 +74,10 @@ func trims(f Facts, _ Use) []Finding {
 	case "":
 		return nil
 	case trimsRight:
-		return one(Finding{Check: "trims", Level: OK, Seen: "XTRIM MINID removes what it is told to"})
+		return one(Finding{Check: "trims", Level: OK, Seen: "XTRIM MINID removes the right entries"})
 	}
 	return one(Finding{Check: "trims", Level: Error, Seen: fmt.Sprintf("it trims streams wrongly: XTRIM MINID removed and left %s instead of %s entries", f.Trims, trimsRight),
-		Why: "retention would remove records that are to stay", Cure: "use 6.2.14 or later"})
+		Why: "retention would remove records that should be kept", Cure: "use 6.2.14 or later"})
 }
 
 // untried tells that the trial of trims was refused. The version is judged all the same.
@@ -85,8 +85,8 @@ func untried(f Facts, _ Use) []Finding {
 	if f.TrimsErr == nil {
 		return nil
 	}
-	return one(Finding{Check: "trims", Level: Warning, Seen: "cannot see how it trims: " + f.TrimsErr.Error(),
-		Why: "the trial writes to a stream of its own for a moment, and that was refused"})
+	return one(Finding{Check: "trims", Level: Warning, Seen: "cannot test XTRIM: " + f.TrimsErr.Error(),
+		Why: "the test writes to a temporary stream, and Redis refused that"})
 }
 
 // ReplicaCure says what to change if the settings lead to a replica.
@@ -119,13 +119,13 @@ func replicas(f Facts, u Use) []Finding {
 	switch {
 	case needed > int64(connected):
 		return one(Finding{Check: "replicas", Level: Error, Seen: fmt.Sprintf("%d connected, min-replicas-to-write is %d", connected, needed),
-			Why: "it refuses every append (NOREPLICAS) while they are missing", Cure: "bring the replicas back, or", Settings: []string{"min-replicas-to-write " + strconv.Itoa(connected)}})
+			Why: "it refuses every append (NOREPLICAS) while they are missing", Cure: "bring the replicas back, or lower the minimum", Settings: []string{"min-replicas-to-write " + strconv.Itoa(connected)}})
 	case connected < u.Replicas:
 		return one(Finding{Check: "replicas", Level: Warning, Seen: seen,
 			Why: "topics with min.insync.replicas above " + strconv.Itoa(connected+1) + " refuse acks=all", Cure: "bring the replicas back, or lower korvet.redis.replicas"})
 	case connected > u.Replicas && u.Messages:
 		return one(Finding{Check: "replicas", Level: OK, Seen: seen,
-			Why: "acks=all does not wait for replicas: what they have not received is lost when one is promoted", Cure: fmt.Sprintf("korvet.redis.replicas: %d and min.insync.replicas above 1 make it wait", connected)})
+			Why: "acks=all does not wait for replicas: what they have not received is lost when one is promoted", Cure: fmt.Sprintf("set korvet.redis.replicas: %d, and min.insync.replicas above 1", connected)})
 	}
 	return one(Finding{Check: "replicas", Level: OK, Seen: seen})
 }
@@ -145,9 +145,9 @@ func latency(f Facts, _ Use) []Finding {
 	found := Finding{Check: "latency", Level: OK, Seen: fmt.Sprintf("a round trip takes %.2f ms (median of %d), at most %.2f ms", ms(median), len(sorted), ms(worst))}
 	switch {
 	case median > farRoundTrip:
-		found.Level, found.Cure = Warning, "run the brokers beside their Redis: this is another region's distance, or a Redis that is overloaded"
+		found.Level, found.Cure = Warning, "run the brokers near their Redis: this latency suggests another region or an overloaded server"
 	case median > slowRoundTrip:
-		found.Level, found.Cure = Warning, "run the brokers near their Redis; redis-cli --latency and SLOWLOG GET tell whether Redis itself is slow"
+		found.Level, found.Cure = Warning, "run the brokers near their Redis; redis-cli --latency and SLOWLOG GET show whether Redis itself is slow"
 	}
 	if found.Level == Warning {
 		found.Why = "a produce request waits for one round trip at least, and a partition has one append in flight"
@@ -162,18 +162,18 @@ func clients(f Facts, _ Use) []Finding {
 	var found []Finding
 	if idle, known := f.setting("timeout"); known && idle > 0 {
 		found = append(found, Finding{Check: "timeout", Level: Warning, Seen: fmt.Sprintf("idle connections are closed after %d s", idle),
-			Why: "brokers connect anew, and every partition fences again before its next append", Settings: []string{"timeout 0"}})
+			Why: "brokers must reconnect, which delays the next append to every partition", Settings: []string{"timeout 0"}})
 	}
 	if keepalive, known := f.setting("tcp-keepalive"); known && keepalive == 0 {
-		found = append(found, Finding{Check: "tcp-keepalive", Level: Warning, Seen: "connections of machines that are gone are kept",
-			Why: "firewalls drop silent connections unseen, and those of dead brokers count until maxclients is reached", Settings: []string{"tcp-keepalive 300"}})
+		found = append(found, Finding{Check: "tcp-keepalive", Level: Warning, Seen: "TCP keepalive is off, so dead connections stay open",
+			Why: "firewalls silently drop idle connections, and those of dead brokers count towards maxclients", Settings: []string{"tcp-keepalive 300"}})
 	}
 	if most, now := f.number("maxclients"), f.number("connected_clients"); most > 0 && now*10 >= most*9 {
 		found = append(found, Finding{Check: "maxclients", Level: Warning, Seen: fmt.Sprintf("%d of %d connections are in use", now, most),
-			Why: "a broker that gets none cannot serve", Settings: []string{fmt.Sprintf("maxclients %d", 2*most)}})
+			Why: "a broker that cannot connect cannot serve clients", Settings: []string{fmt.Sprintf("maxclients %d", 2*most)}})
 	}
 	if len(found) == 0 && len(f.Config) > 0 {
-		return one(Finding{Check: "connections", Level: OK, Seen: fmt.Sprintf("%d of %d, idle ones stay", f.number("connected_clients"), f.number("maxclients"))})
+		return one(Finding{Check: "connections", Level: OK, Seen: fmt.Sprintf("%d of %d in use, no idle timeout", f.number("connected_clients"), f.number("maxclients"))})
 	}
 	return found
 }

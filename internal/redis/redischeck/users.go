@@ -49,7 +49,7 @@ func (f *Facts) readUsers(ctx context.Context, client rueidis.Client, namespace 
 // users tells who else may write to the streams.
 func users(f Facts, u Use) []Finding {
 	why := "other Redis clients can insert or delete records"
-	cure := "give korvet a user of its own and others their own keys: the rules are in docs/reference/redis.md"
+	cure := "give korvet its own user, and keep other users from its keys: the ACL rules are in docs/reference/redis.md"
 	if !u.Messages {
 		return nil
 	}

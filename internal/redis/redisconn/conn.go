@@ -102,7 +102,7 @@ func connect(ctx context.Context, o *Options) (*Conn, error) {
 	}
 	if err != nil {
 		_ = raw.Close()
-		return nil, fmt.Errorf("greet redis at %s: %w", o.Address, err)
+		return nil, fmt.Errorf("handshake with redis at %s: %w", o.Address, err)
 	}
 	return c, nil
 }

@@ -74,10 +74,10 @@ func ParseURI(uri string) (Options, error) {
 	case "redis+unix", "unix":
 		o.Network, o.Address, db = "unix", u.Path, u.Query().Get("db")
 		if u.Path == "" {
-			return Options{}, fmt.Errorf("parse redis uri: no path of a socket")
+			return Options{}, fmt.Errorf("parse redis uri: the socket path is missing")
 		}
 	default:
-		return Options{}, fmt.Errorf("parse redis uri: scheme %q is none of redis, rediss, redis+unix", u.Scheme)
+		return Options{}, fmt.Errorf("parse redis uri: scheme %q must be redis, rediss or redis+unix", u.Scheme)
 	}
 	if o.Network == "tcp" {
 		port := u.Port()

@@ -87,7 +87,7 @@ func (c *child) await(ctx context.Context, dir string) error {
 		}
 		select {
 		case <-c.exited:
-			return fmt.Errorf("start redis: it ended, its log says:\n%s", logTail(dir))
+			return fmt.Errorf("start redis: it exited with this log:\n%s", logTail(dir))
 		case <-ctx.Done():
 			return fmt.Errorf("start redis: %w; its log is %s", ctx.Err(), filepath.Join(dir, logFile))
 		case <-time.After(pollPause):
@@ -158,7 +158,7 @@ func identify(ctx context.Context, port int) (pid int, dir string, err error) {
 		return 0, "", fmt.Errorf("ask redis for INFO: %w", err)
 	}
 	if strings.Contains(info, "\r\nloading:1") {
-		return 0, "", errors.New("redis loads its data")
+		return 0, "", errors.New("redis is loading its data")
 	}
 	pid, err = strconv.Atoi(redisconn.InfoField(info, "process_id"))
 	if err != nil {

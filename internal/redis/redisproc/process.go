@@ -149,7 +149,7 @@ func (p *Process) supervise(ctx context.Context, c *child) {
 		case <-c.exited:
 		}
 		for again := false; !again; {
-			p.opt.Log.Error("the child Redis ended, starting it again", "dir", p.dir, "log", logFile)
+			p.opt.Log.Error("the child Redis exited: restarting it", "dir", p.dir, "log", logFile)
 			select {
 			case <-ctx.Done():
 				return

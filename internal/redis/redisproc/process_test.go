@@ -265,7 +265,7 @@ func TestStartSaysWhyAServerDoesNotStart(t *testing.T) {
 	dir := t.TempDir()
 	opt := options(dir)
 	opt.Binary = func(context.Context) (string, error) { return exec.LookPath("false") }
-	if _, err := Start(t.Context(), opt); err == nil || !strings.Contains(err.Error(), "it ended") {
+	if _, err := Start(t.Context(), opt); err == nil || !strings.Contains(err.Error(), "it exited") {
 		t.Errorf("got %v", err)
 	}
 	start(t, dir) // and the directory is free again

@@ -17,10 +17,10 @@ import (
 
 // Why a store can never be used as the settings are, beside ErrDenied. Each error's text says what to do.
 var (
-	ErrNoBucket  = errors.New("there is no such bucket: make it, or name another one")
-	ErrElsewhere = errors.New("the bucket is in another region, or at another endpoint, than the settings say")
-	ErrNoStore   = errors.New("what answers at the endpoint is no object store: it is another server, or needs path-style access")
-	ErrDirectory = errors.New("files cannot be kept in this directory: name one that exists or can be made, that this process may write to, and whose file system has hard links")
+	ErrNoBucket  = errors.New("there is no such bucket: create it, or correct korvet.storage.remote.path")
+	ErrElsewhere = errors.New("the bucket is in another region or at another endpoint than configured")
+	ErrNoStore   = errors.New("the endpoint is not an object store, or it needs path-style access")
+	ErrDirectory = errors.New("cannot store files in this directory: choose one that this user can create or write to, on a file system with hard links")
 )
 
 // checker is a store that can be looked at.
@@ -64,7 +64,7 @@ func (f files) check(context.Context, string) error {
 // unusable is an error of a directory, without the name of a file that nobody knows.
 func unusable(err error) error {
 	if p, ok := errors.AsType[*fs.PathError](err); ok && strings.HasPrefix(filepath.Base(p.Path), unfinished) {
-		err = &fs.PathError{Op: "make a file in", Path: filepath.Dir(p.Path), Err: p.Err}
+		err = &fs.PathError{Op: "create a file in", Path: filepath.Dir(p.Path), Err: p.Err}
 	}
 	return fmt.Errorf("%w: %w", ErrDirectory, err)
 }

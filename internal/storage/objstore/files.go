@@ -48,13 +48,13 @@ func openFiles(location string) (Store, error) {
 func path(location string) (string, error) {
 	p, found := strings.CutPrefix(location, "file:")
 	if !found {
-		return "", fmt.Errorf("%q is no file: location", location)
+		return "", fmt.Errorf("%q is not a file: location", location)
 	}
 	if strings.HasPrefix(p, "///") {
 		p = p[2:]
 	}
 	if !strings.HasPrefix(p, "/") || strings.HasPrefix(p, "//") {
-		return "", fmt.Errorf("%q is no absolute file location", location)
+		return "", fmt.Errorf("%q is not an absolute file location", location)
 	}
 	if plain, err := url.PathUnescape(p); err == nil {
 		p = plain

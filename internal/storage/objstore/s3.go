@@ -108,7 +108,7 @@ func object(location string) (bucket, key *string, err error) {
 	scheme, rest, ok := strings.Cut(location, "://")
 	name, k, _ := strings.Cut(rest, "/")
 	if !ok || scheme != "s3" && scheme != "s3a" && scheme != "s3n" || name == "" {
-		return nil, nil, fmt.Errorf("%q is no s3: location", location)
+		return nil, nil, fmt.Errorf("%q is not an s3: location", location)
 	}
 	return &name, &k, nil
 }
@@ -266,7 +266,7 @@ type chain struct{ aws.CredentialsProvider }
 func (c *chain) Retrieve(ctx context.Context) (aws.Credentials, error) {
 	keys, err := c.CredentialsProvider.Retrieve(ctx)
 	if err != nil {
-		err = fmt.Errorf("no keys: none are set (s3.access-key-id, s3.secret-access-key), and the AWS SDK finds none in AWS_ACCESS_KEY_ID, its files or the machine's role: %w", err)
+		err = fmt.Errorf("no credentials: set s3.access-key-id and s3.secret-access-key, or provide them through AWS_ACCESS_KEY_ID, the AWS files or the machine's role: %w", err)
 	}
 	return keys, err
 }

@@ -22,7 +22,7 @@ func wrapS3(verb, location string, err error) error {
 	}
 	if errors.As(err, &refused) {
 		code = refused.ErrorCode()
-		err = &answer{text: strings.TrimSuffix(fmt.Sprintf("the server answers %d %s: %s", status, code, refused.ErrorMessage()), ": "+code), err: err}
+		err = &answer{text: strings.TrimSuffix(fmt.Sprintf("the server returned %d %s: %s", status, code, refused.ErrorMessage()), ": "+code), err: err}
 	}
 	switch {
 	case code == "NoSuchBucket": // an object that is not there may be gone for good, a bucket is a mistake

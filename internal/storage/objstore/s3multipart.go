@@ -36,7 +36,7 @@ func (b *bucket) put(ctx context.Context, name, key *string, body io.Reader) err
 		_, err := b.client.PutObject(ctx, b.putInput(name, key, head[:n]))
 		return err
 	} else if err != nil {
-		return fmt.Errorf("read what is to be written: %w", err)
+		return fmt.Errorf("read the data to upload: %w", err)
 	}
 	first := buffers.Get().(*[partBytes]byte)
 	n, err = io.ReadFull(io.MultiReader(bytes.NewReader(head[:]), body), first[:])
@@ -47,11 +47,11 @@ func (b *bucket) put(ctx context.Context, name, key *string, body io.Reader) err
 		return err
 	case err != nil:
 		buffers.Put(first)
-		return fmt.Errorf("read what is to be written: %w", err)
+		return fmt.Errorf("read the data to upload: %w", err)
 	}
 	begun, err := b.client.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: name, Key: key, ServerSideEncryption: b.encryption, SSEKMSKeyId: b.kmsKey})
 	if err != nil {
-		return fmt.Errorf("begin upload in parts: %w", err)
+		return fmt.Errorf("start multipart upload: %w", err)
 	}
 	u := &upload{client: b.client, bucket: name, key: key, id: begun.UploadId}
 	if err := u.finish(ctx, first[:], body); err != nil {
@@ -97,14 +97,14 @@ func (u *upload) finish(ctx context.Context, part []byte, body io.Reader) error 
 		return err
 	}
 	if err := errors.Join(readErr, ctx.Err()); err != nil {
-		return fmt.Errorf("read what is to be written: %w", err)
+		return fmt.Errorf("read the data to upload: %w", err)
 	}
 	slices.SortFunc(u.done, func(a, b types.CompletedPart) int { return int(*a.PartNumber - *b.PartNumber) })
 	_, err := u.client.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{
 		Bucket: u.bucket, Key: u.key, UploadId: u.id, MultipartUpload: &types.CompletedMultipartUpload{Parts: u.done},
 	})
 	if err != nil {
-		return fmt.Errorf("complete upload in parts: %w", err)
+		return fmt.Errorf("complete multipart upload: %w", err)
 	}
 	return nil
 }
@@ -130,7 +130,7 @@ func (u *upload) abort(ctx context.Context) error {
 	_, err := u.client.AbortMultipartUpload(ctx, &s3.AbortMultipartUploadInput{Bucket: u.bucket, Key: u.key, UploadId: u.id})
 	var gone *types.NoSuchUpload
 	if err != nil && !errors.As(err, &gone) {
-		return fmt.Errorf("remove the parts of the upload: %w", err)
+		return fmt.Errorf("abort multipart upload: %w", err)
 	}
 	return nil
 }

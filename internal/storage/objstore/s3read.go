@@ -58,11 +58,11 @@ func (b *bucket) readPart(ctx context.Context, location string, p []byte, off in
 		}
 	}
 	if there := size - off; size >= 0 && there < int64(len(p)) {
-		return 0, true, fmt.Errorf("%w: %d bytes from %d on, of %d", ErrShort, len(p), off, size)
+		return 0, true, fmt.Errorf("%w: requested %d bytes at offset %d of %d", ErrShort, len(p), off, size)
 	}
 	n, err = io.ReadFull(out.Body, p)
 	if err != nil {
-		err = cutBody{fmt.Errorf("body cut after %d of %d bytes: %w", n, len(p), err)}
+		err = cutBody{fmt.Errorf("response truncated after %d of %d bytes: %w", n, len(p), err)}
 	}
 	return n, false, err
 }
@@ -110,9 +110,9 @@ func (b *bucket) readWhole(ctx context.Context, location string) ([]byte, error)
 	case errors.Is(err, errLarge):
 		return nil, err
 	case err != nil:
-		return nil, cutBody{fmt.Errorf("body cut after %d bytes: %w", len(data), err)}
+		return nil, cutBody{fmt.Errorf("response truncated after %d bytes: %w", len(data), err)}
 	case out.ContentLength != nil && *out.ContentLength != int64(len(data)):
-		return nil, cutBody{fmt.Errorf("body cut after %d of %d bytes", len(data), *out.ContentLength)}
+		return nil, cutBody{fmt.Errorf("response truncated after %d of %d bytes", len(data), *out.ContentLength)}
 	}
 	return data, nil
 }

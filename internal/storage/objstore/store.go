@@ -47,10 +47,10 @@ type Object struct {
 var (
 	ErrNotFound = errors.New("no such object")
 	ErrExists   = errors.New("object exists")
-	ErrShort    = errors.New("object is shorter than asked for")
+	ErrShort    = errors.New("object is shorter than the requested range")
 	ErrDenied   = errors.New("access denied")
 	ErrFull     = errors.New("store is full")
-	ErrGone     = errors.New("the whole store is gone") // what must be there always is not; it may come back
+	ErrGone     = errors.New("the store's bucket or directory is missing") // what must be there always is not; it may come back
 )
 
 // maxSmall bounds what Read takes into memory: a metadata file, a manifest, a manifest list.
@@ -85,5 +85,5 @@ func Open(ctx context.Context, location string, s S3) (Store, error) {
 	case (u.Scheme == "abfs" || u.Scheme == "abfss") && u.Host != "" && u.User.Username() != "":
 		return openBlobs(ctx, u.Scheme, u.User.Username()+"@"+u.Host, s.Timeout)
 	}
-	return nil, fmt.Errorf("open store: %q is none of file:///directory, s3://bucket/prefix, gs://bucket/prefix and abfs://container@account.dfs.core.windows.net/prefix", location)
+	return nil, fmt.Errorf("open store: %q must be file:///directory, s3://bucket/prefix, gs://bucket/prefix or abfs://container@account.dfs.core.windows.net/prefix", location)
 }

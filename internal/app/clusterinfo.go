@@ -13,7 +13,6 @@ import (
 // ClusterInfo connects to Redis with a broker's settings and describes the installation. What takes longer than timeout
 // to read is left out.
 func ClusterInfo(ctx context.Context, c *config.Config, timeout time.Duration) (*clusterinfo.Info, error) {
-	c = withRunningChild(*c)
 	options, err := streamOptions(c.Messages, c.Storage)
 	if err != nil {
 		return nil, err

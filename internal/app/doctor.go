@@ -28,7 +28,7 @@ type diagnosis struct {
 // Diagnose checks the installation that a broker's settings describe. timeout limits each check. With asClient, the
 // installation may be on other machines, so no Redis is assumed at the default address.
 func Diagnose(ctx context.Context, c *config.Config, timeout time.Duration, asClient bool) []doctor.Finding {
-	d := diagnosis{withRunningChild(*c), timeout}
+	d := diagnosis{new(*c), timeout}
 	d.Redis.Timeout, d.Messages.Timeout = timeout, timeout
 	if !d.Redis.Configured && d.Redis.URI == "" && (asClient || !answersRedis(ctx, d.Redis.Address())) {
 		check := doctor.Check{Area: "redis"}

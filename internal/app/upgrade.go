@@ -35,7 +35,6 @@ type upgrade struct {
 // Upgrade raises the storage format in both Redis servers, unless a broker or worker is too old, and waits until all
 // brokers use it. It may be repeated.
 func Upgrade(ctx context.Context, c *config.Config, dryRun bool) (result Upgraded, err error) {
-	c = withRunningChild(*c)
 	u := upgrade{cfg: c}
 	if u.meta, err = metadataClient(c.Redis); err != nil {
 		return result, err
@@ -64,8 +63,8 @@ func Upgrade(ctx context.Context, c *config.Config, dryRun bool) (result Upgrade
 	return result, nil
 }
 
-// withRunningChild points settings that name no Redis at a broker's child Redis, if one is running.
-func withRunningChild(c config.Config) *config.Config {
+// WithRunningChild points settings that name no Redis at a broker's child Redis, if one is running.
+func WithRunningChild(c config.Config) *config.Config {
 	dir, err := (&Broker{cfg: c}).childDir()
 	if c.Redis.Configured || err != nil {
 		return &c

@@ -18,11 +18,11 @@ func TestUpgradeFindsOnlyARunningChildRedis(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := withRunningChild(c), "redis://"+child.Addr(); got.Redis.URI != want || got.Messages.URI != want {
+	if got, want := WithRunningChild(c), "redis://"+child.Addr(); got.Redis.URI != want || got.Messages.URI != want {
 		t.Errorf("found %q and %q, want %q", got.Redis.URI, got.Messages.URI, want)
 	}
 	child.Stop(t.Context())
-	if got := withRunningChild(c).Redis.URI; got != "" {
+	if got := WithRunningChild(c).Redis.URI; got != "" {
 		t.Errorf("found %q after the child stopped", got)
 	}
 }

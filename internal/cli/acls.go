@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/acladmin"
@@ -42,7 +43,9 @@ func newACLs(e *env) *cobra.Command {
 			if err != nil {
 				return usageError{err}
 			}
-			return f.run(cmd.Context(), job, e.out)
+			return f.withClient(cmd.Context(), "korvet-acls", f.timeout, func(ctx context.Context, client *kgo.Client) error {
+				return f.run(ctx, client, job, e.out)
+			})
 		},
 	}
 	flags := cmd.Flags()
@@ -113,14 +116,7 @@ func filterJob(do func(context.Context, kmsg.Requestor, []acl.Filter) ([]acl.Bin
 	}
 }
 
-func (f *aclsFlags) run(ctx context.Context, job aclJob, out io.Writer) error {
-	ctx, cancel := context.WithTimeout(ctx, f.timeout)
-	defer cancel()
-	client, err := f.connect(ctx, "korvet-acls")
-	if err != nil {
-		return err
-	}
-	defer client.Close()
+func (f *aclsFlags) run(ctx context.Context, client *kgo.Client, job aclJob, out io.Writer) error {
 	bindings, err := job(ctx, client)
 	if err != nil && len(bindings) == 0 {
 		return err

@@ -27,6 +27,8 @@ func openClient(ctx context.Context, bootstrap, id string, more ...kgo.Opt) (*kg
 
 func connectError(bootstrap string, err error) error {
 	switch {
+	case errors.Is(err, context.Canceled):
+		return fmt.Errorf("interrupted while connecting to %s: %w", bootstrap, err)
 	case errors.Is(err, kerr.SaslAuthenticationFailed), errors.Is(err, kerr.UnsupportedSaslMechanism):
 		return fmt.Errorf("log in to %s: %w", bootstrap, err)
 	case errors.Is(err, kerr.IllegalSaslState):

@@ -15,12 +15,16 @@ import (
 func newConfig(e *env) *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
-		Use:         "config",
-		Short:       "Print the effective settings and their sources, with secrets masked",
-		Long:        "Print the effective settings and their sources, with secrets masked." + settingsHelp,
+		Use:   "config",
+		Short: "Print the effective settings and their sources, with secrets masked",
+		Long: "Print the effective settings and their sources, with secrets masked. They are those that 'korvet server' would use\n" +
+			"here; for the installed service's, add --config " + serviceFile + "." + settingsHelp,
 		Args:        noArgs,
 		Annotations: settingsAnnotation,
 		RunE: func(*cobra.Command, []string) error {
+			if err := e.addServiceVariables(file); err != nil {
+				e.warn(err.Error())
+			}
 			_, values, err := e.loadConfig(file, e.settings)
 			if err != nil {
 				return err

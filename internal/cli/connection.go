@@ -2,8 +2,10 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -75,6 +77,23 @@ func (f *connectionFlags) connect(ctx context.Context, clientID string, more ...
 	}
 	return openClient(ctx, f.bootstrap, clientID, append(options, more...)...)
 }
+
+// withClient connects and calls use, both within the timeout.
+func (f *connectionFlags) withClient(ctx context.Context, clientID string, timeout time.Duration, use func(context.Context, *kgo.Client) error) error {
+	if timeout <= 0 {
+		return errNoTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	client, err := f.connect(ctx, clientID)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	return use(ctx, client)
+}
+
+var errNoTimeout = usageError{errors.New("--timeout must be greater than 0")}
 
 func (f *connectionFlags) securityOptions(ctx context.Context) (_ []kgo.Opt, err error) {
 	properties := clientconfig.Properties{}

@@ -25,6 +25,7 @@ type consumeFlags struct {
 
 	query      messages.Query
 	groupStart kgo.Offset // query.From, for a group without committed offsets
+	groupReset kgo.Offset // for a position outside the log
 }
 
 func newConsume(e *env) *cobra.Command {
@@ -82,6 +83,7 @@ func (f *consumeFlags) onlyNew() bool {
 
 func (f *consumeFlags) parseStart() error {
 	word, at := strings.ToLower(f.offset), kgo.NewOffset()
+	f.groupReset = at.AtStart()
 	switch n, err := units.ParseInt(word, 64); {
 	case f.fromTime != "":
 		ms, err := parseDatetime(f.fromTime)
@@ -89,9 +91,9 @@ func (f *consumeFlags) parseStart() error {
 			return fmt.Errorf("--from-time: %w", err)
 		}
 		f.query.From, f.groupStart = messages.AtTime(ms), at.AfterMilli(ms)
-	case f.onlyNew(), word == "end", word == "latest":
+	case f.onlyNew(), word == "end", word == "latest", word == "newest":
 		f.query.From, f.groupStart = messages.BeforeEnd(0), at.AtEnd()
-	case word == "", word == "start", word == "earliest", word == "beginning":
+	case word == "", word == "start", word == "earliest", word == "oldest", word == "beginning":
 		f.groupStart = at.AtStart()
 	case err != nil:
 		return fmt.Errorf("--offset must be a number, start or end, not %q; for a time, use --from-time", f.offset)
@@ -99,28 +101,34 @@ func (f *consumeFlags) parseStart() error {
 		f.query.From, f.groupStart = messages.BeforeEnd(-n), at.AtEnd().Relative(n)
 	default:
 		f.query.From, f.groupStart = messages.AtOffset(n), at.At(n)
+		f.groupReset = f.groupStart // kgo clamps it to the log only when it resets
 	}
 	return nil
 }
 
 func (f *consumeFlags) run(ctx context.Context, e *env) error {
+	out, outage := newRecordPrinter(ctx, e.rawOut, f.json, expandTabs(f.separator)), &outageWarning{warn: e.warn}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	go watchPipe(ctx, e.rawOut, stop)
 	if f.timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, f.timeout)
 		defer cancel()
 	}
 	signal.Ignore(syscall.SIGPIPE) // so that `korvet consume | head` still leaves its group
-	out, outage := newRecordPrinter(e.rawOut, f.json, expandTabs(f.separator)), &outageWarning{warn: e.warn}
 	if f.onlyNew() && isTerminal(e.err) {
 		fmt.Fprintln(e.err, "Waiting for new records; --from-beginning also prints the stored ones. Ctrl-C stops.")
 	}
-	if isRegularFile(e.rawOut) { // the other end of a pipe may write to the terminal
+	if fileType(e.rawOut).IsRegular() { // the other end of a pipe may write to the terminal
 		status := e.startProgress("consuming")
 		defer status.stop()
 		status.follow(func() string { return "consumed " + count(int(out.printed.Load()), "record") })
 	}
 	client, err := f.connect(ctx, "korvet-consume", append(f.groupOptions(), kgo.WithHooks(outage))...)
-	if err != nil {
+	if errors.Is(err, context.Canceled) {
+		return nil
+	} else if err != nil {
 		return err
 	}
 	defer client.CloseAllowingRebalance()

@@ -32,7 +32,7 @@ func (f *consumeFlags) groupOptions() []kgo.Opt {
 	return []kgo.Opt{
 		kgo.ConsumerGroup(f.group), kgo.ConsumeTopics(f.query.Topic), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
 		kgo.Balancers(kgo.RangeBalancer(), kgo.RoundRobinBalancer(), kgo.CooperativeStickyBalancer()), // to join any client's group
-		kgo.ConsumeStartOffset(f.groupStart), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RequestRetries(20),
+		kgo.ConsumeStartOffset(f.groupStart), kgo.ConsumeResetOffset(f.groupReset), kgo.RequestRetries(20),
 		kgo.FetchIsolationLevel(isolation), kgo.FetchMaxBytes(8 << 20), kgo.FetchMaxWait(groupPollWait),
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -29,8 +28,8 @@ type recordPrinter struct {
 	printed   atomic.Int64
 }
 
-func newRecordPrinter(out io.Writer, asJSON bool, separator string) *recordPrinter {
-	p := &recordPrinter{buffer: bufio.NewWriterSize(out, 64<<10), separator: separator}
+func newRecordPrinter(ctx context.Context, out io.Writer, asJSON bool, separator string) *recordPrinter {
+	p := &recordPrinter{buffer: bufio.NewWriterSize(interruptibleWriter{ctx, out}, 64<<10), separator: separator}
 	if p.out = p.buffer; isTerminal(out) {
 		p.out = escape.Writer(p.buffer)
 	}
@@ -52,15 +51,6 @@ func (p *recordPrinter) print(r *kgo.Record) (err error) {
 		_, err = fmt.Fprintf(p.out, "%s\n", r.Value)
 	}
 	return err
-}
-
-func isRegularFile(out io.Writer) bool {
-	f, ok := out.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := f.Stat()
-	return err == nil && info.Mode().IsRegular()
 }
 
 // outageWarning warns once per outage of a broker, which would otherwise look like a topic without new records.

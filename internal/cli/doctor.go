@@ -8,9 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"net"
-	"os"
-	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -22,12 +19,8 @@ import (
 	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/redact"
-	"github.com/korvet-io/korvet/internal/config/secretfile"
 	"github.com/korvet-io/korvet/internal/redis/redischeck"
 )
-
-// packageDir holds the settings of the .deb and .rpm packages and of the Helm chart.
-const packageDir = "/etc/korvet"
 
 type doctorFlags struct {
 	redisFlags
@@ -51,7 +44,7 @@ connects to every broker as that client would. It writes only temporary probes. 
 		Annotations: settingsAnnotation,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if f.timeout <= 0 {
-				return usageError{errors.New("--timeout must be greater than 0")}
+				return errNoTimeout
 			}
 			return f.run(cmd.Context(), e, cmd.Flags().Changed("bootstrap-server") || variable(e.vars, config.BootstrapVariable) != "")
 		},
@@ -59,7 +52,6 @@ connects to every broker as that client would. It writes only temporary probes. 
 	flags := cmd.Flags()
 	f.redisFlags.define(flags)
 	f.connectionFlags.define(flags)
-	flags.Lookup("config").Usage = "YAML settings `file` (default " + config.DefaultFile + " in the current directory or in " + packageDir + ")"
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.DurationVar(&f.timeout, "timeout", 10*time.Second, "time limit of each check")
 	return cmd
@@ -67,7 +59,7 @@ connects to every broker as that client would. It writes only temporary probes. 
 
 func (f *doctorFlags) run(ctx context.Context, e *env, hasAddress bool) error {
 	defer e.startProgress("running checks").stop()
-	c, findings := f.loadSettings(e, packageDir)
+	c, findings := f.loadSettings(e, hasAddress)
 	if c != nil {
 		findings = append(findings, app.Diagnose(ctx, c, f.timeout, hasAddress)...)
 		if !hasAddress {
@@ -83,49 +75,24 @@ func (f *doctorFlags) run(ctx context.Context, e *env, hasAddress bool) error {
 	return f.print(e.out, findings)
 }
 
-// loadSettings falls back to the files in dir, as the systemd unit reads them. The Config is nil if they are unusable.
-func (f *doctorFlags) loadSettings(e *env, dir string) (*config.Config, []doctor.Finding) {
-	packaged := filepath.Join(dir, config.DefaultFile)
-	if _, err := os.Stat(config.DefaultFile); err == nil {
-		f.file = cmp.Or(f.file, config.DefaultFile)
-	} else if _, err := os.Stat(packaged); !errors.Is(err, fs.ErrNotExist) {
-		f.file = cmp.Or(f.file, packaged)
+// loadSettings returns a nil Config if the settings are unusable. A client does not need to read those of the service.
+func (f *doctorFlags) loadSettings(e *env, asClient bool) (_ *config.Config, findings []doctor.Finding) {
+	file := f.findFile(e)
+	check := doctor.Check{Area: "settings", Subject: cmp.Or(file, "no file")}
+	if err := e.addServiceVariables(file); err != nil {
+		findings = append(findings, check.Warn(err.Error(), "run it as the user korvet, and let the group korvet read that file"))
 	}
-	var findings []doctor.Finding
-	check := doctor.Check{Area: "settings", Subject: cmp.Or(f.file, "no file")}
-	if f.file == packaged {
-		if err := e.addVariables(filepath.Join(dir, "environment")); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			findings = append(findings, check.Warn("the service's variables are not applied: "+err.Error(), "run 'sudo korvet doctor'"))
-		}
-	}
-	c, err := f.load(e)
+	const asBroker = "run it as the broker's user: sudo -u korvet korvet doctor"
+	c, err := f.loadFile(e, file)
 	switch {
+	case errors.Is(err, fs.ErrPermission) && asClient && f.file == "":
+		return nil, []doctor.Finding{check.Warn("only the client's connection is checked: "+err.Error(), asBroker)}
 	case errors.Is(err, fs.ErrPermission):
-		return nil, append(findings, check.Fail(err.Error(), "run it as the broker's user: sudo -u korvet korvet doctor"))
+		return nil, append(findings, check.Fail(err.Error(), asBroker))
 	case err != nil:
 		return nil, append(findings, check.Fail(err.Error(), "correct the settings; docs/reference/settings.md lists them"))
 	}
 	return c, append(findings, check.Pass("the settings are valid"))
-}
-
-// addVariables sets the variables of a file of NAME=value lines, unless they are set already.
-func (e *env) addVariables(path string) error {
-	text, err := secretfile.Read(path)
-	for _, line := range slices.Backward(strings.Split(string(text), "\n")) { // the last assignment wins
-		name, value, ok := strings.Cut(line, "=")
-		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
-		if !ok || strings.ContainsAny(name, "#; ") || variable(e.vars, name) != "" {
-			continue
-		}
-		if n := len(value); n > 1 && value[0] == value[n-1] && (value[0] == '"' || value[0] == '\'') {
-			value = value[1 : n-1]
-		}
-		e.vars = append(e.vars, name+"="+value)
-		if !strings.HasPrefix(name, "KORVET_") { // cloud SDKs read the process's environment
-			err = errors.Join(err, os.Setenv(name, value))
-		}
-	}
-	return err
 }
 
 func (f *doctorFlags) checkClient(ctx context.Context) []doctor.Finding {

@@ -134,7 +134,7 @@ func TestDoctorReadsThePackagedSettings(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c, findings := new(doctorFlags).loadSettings(&env{vars: []string{"KORVET_BROKER_ID=2"}, err: io.Discard}, dir)
+	c, findings := new(doctorFlags).loadSettings(&env{vars: []string{"KORVET_BROKER_ID=2"}, err: io.Discard, serviceFile: filepath.Join(dir, "korvet.yml")}, false)
 	if c == nil || c.Storage.Remote.Path != "file://"+tables || c.Redis.Password != "a b" || c.Broker.ID != 2 {
 		t.Fatalf("%+v, %+v", c, findings)
 	}

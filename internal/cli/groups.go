@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/groups"
 )
@@ -60,7 +61,9 @@ func newGroups(e *env) *cobra.Command {
 			if err != nil {
 				return usageError{err}
 			}
-			return f.run(cmd.Context(), job, groupsPrinter{out: e.out, err: e.err, export: e.dataOut(), json: f.json, verbose: f.verbose})
+			return f.withClient(cmd.Context(), "korvet-groups", f.timeout, func(ctx context.Context, client *kgo.Client) error {
+				return f.run(ctx, client, job, groupsPrinter{out: e.out, err: e.err, export: e.dataOut(), json: f.json, verbose: f.verbose})
+			})
 		},
 	}
 	f.define(cmd)
@@ -105,14 +108,7 @@ func (f *resetFlags) define(cmd *cobra.Command) {
 	flags.BoolVar(&f.export, "export", false, "print the new offsets as CSV for --from-file")
 }
 
-func (f *groupsFlags) run(ctx context.Context, job groups.ResetOptions, p groupsPrinter) error {
-	ctx, cancel := context.WithTimeout(ctx, f.timeout)
-	defer cancel()
-	client, err := f.connect(ctx, "korvet-groups")
-	if err != nil {
-		return err
-	}
-	defer client.Close()
+func (f *groupsFlags) run(ctx context.Context, client *kgo.Client, job groups.ResetOptions, p groupsPrinter) error {
 	admin := kadm.NewClient(client)
 	names := slices.Compact(slices.Sorted(slices.Values(f.groups)))
 	if f.list || f.allGroups {

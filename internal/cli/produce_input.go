@@ -40,7 +40,7 @@ func (f *recordInput) define(flags *pflag.FlagSet) {
 	flags.StringVar(&f.format, "format", "lines", "input `format`: lines, json (the output of consume --json) or raw (all input is one value)")
 	flags.StringVarP(&f.key, "key", "k", "", "`key` of every record")
 	flags.StringVarP(&f.separator, "key-separator", "K", "", "split each line into key and value at the first `text`; \\t is a tab")
-	flags.StringArrayVarP(&f.headerFlags, "header", "H", nil, "add the header `name=value` to every record; repeatable")
+	flags.StringArrayVarP(&f.headerFlags, "header", "H", nil, "add the header `name=value` or name:value to every record; repeatable")
 	flags.Int32VarP(&f.partition, "partition", "p", messages.AnyPartition, "partition `number`; -1 chooses by the key, as the Java client does")
 	flags.BoolVarP(&f.tombstones, "tombstones", "Z", false, "send empty values as null, which deletes their keys from a compacted topic")
 }
@@ -56,14 +56,11 @@ func (f *recordInput) validate(changed func(string) bool) error {
 		return fmt.Errorf("--partition must be -1 or more, not %d", f.partition)
 	}
 	for _, header := range f.headerFlags {
-		name, value, ok := strings.Cut(header, "=")
-		if !ok {
-			name, value, ok = strings.Cut(header, ":") // as rpk writes it
-		}
-		if !ok || name == "" {
+		i := strings.IndexAny(header, "=:") // rpk writes name:value
+		if i < 1 {
 			return fmt.Errorf("--header %s: write it as name=value", header)
 		}
-		f.headers = append(f.headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
+		f.headers = append(f.headers, kgo.RecordHeader{Key: header[:i], Value: []byte(header[i+1:])})
 	}
 	return nil
 }
@@ -169,10 +166,10 @@ func readLines(in io.Reader, each func(line int, text []byte) error) error {
 	return scanner.Err()
 }
 
-// isBinary recognizes gzip, zip, zstd and UTF-16 by the first line.
+// isBinary recognizes binary files and UTF-16 by a NUL or a signature in the first line.
 func isBinary(line []byte) bool {
-	return len(line) > 3 && (line[1] == 0 && line[3] == 0 || line[0] == 0 && line[2] == 0) ||
-		slices.ContainsFunc([]string{"\x1f\x8b", "PK\x03\x04", "\x28\xb5\x2f\xfd"}, func(magic string) bool { return bytes.HasPrefix(line, []byte(magic)) })
+	return bytes.IndexByte(line, 0) >= 0 ||
+		slices.ContainsFunc([]string{"\x1f\x8b", "PK\x03\x04", "\x28\xb5\x2f\xfd", "\x89PNG", "%PDF-"}, func(magic string) bool { return bytes.HasPrefix(line, []byte(magic)) })
 }
 
 // lineSplitter splits at LF or CRLF, and at CR in an input without any LF.

@@ -23,6 +23,8 @@ func TestRecordInput(t *testing.T) {
 		{keyed, "\xff\xfea\x00:\x00\xe9\x00\r\x00\n\x00", "a=é;", ""},
 		{keyed, "a\x00:\x001\x00\n\x00", "", "UTF-16"},
 		{keyed, "\x1f\x8b\x08:", "", "compressed"},
+		{recordInput{}, "\x7fELF\x02\x01\x01\x00\n", "", "--format raw"},
+		{recordInput{}, "\x89PNG\r\n\x1a\n", "", "--format raw"},
 		{keyed, "a:1\n\nb\nc:3", "a=1;", `line 3: "b" has no ":"`},
 		{keyed, "a:1\nb:" + strings.Repeat("x", maxRecordBytes), "a=1;", "line 2: the record is longer"},
 		{recordInput{hasKey: true, key: "k", tombstones: true}, "\n", "k=;", ""},

@@ -2,11 +2,13 @@ package cli
 
 import (
 	"errors"
+	"io"
 	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -71,6 +73,9 @@ func TestProduceAndConsume(t *testing.T) {
 	s.expect(`{"value":"old","timestamp":1000000000000}`+"\n"+`{"value":"new"}`, "produce times --format json", exitOK)
 	s.prints("consume times -e --from-time 2002-01-01", "new\n")
 
+	s.expect("x\n", "topic produce signed -H sig:YQ== -H url=a:b", exitOK)
+	s.expect("", "topic consume signed -o oldest -n 1 --json", exitOK, `{"key":"sig","value":"YQ=="},{"key":"url","value":"a:b"}`)
+
 	large := strings.Repeat("x", 2<<20) + "\n"
 	s.expect("a\n"+large+"b\n", "produce large", exitError, "produced 1 record", "line 2: .*MESSAGE_TOO_LARGE", "max.message.bytes=SIZE")
 	s.expect("", "topics alter large -c max.message.bytes=3MB", exitOK)
@@ -114,6 +119,43 @@ func TestConsumeInAGroupCommitsWhatItPrinted(t *testing.T) {
 	s.expect("", "groups describe billing", exitOK, "has no members", `orders +2 +1 +1 +0`)
 }
 
+func TestANewGroupClampsItsOffsetToTheEnd(t *testing.T) {
+	t.Parallel()
+	s, _ := startShell(t, "--korvet.redis.uri="+redistest.Start(t).URI(), "--korvet.broker.rebalance-delay=0")
+	s.expect("old\n", "produce orders", exitOK)
+	r := newHome(t).start("consume", "orders", "-g", "g", "-o", "999999", "-n", "1", "-b", s.address)
+	eventually(t, "a record", r.out, func() bool {
+		s.expect("new\n", "produce orders", exitOK)
+		return r.out.String() != ""
+	})
+	if got := r.out.String(); got != "new\n" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestConsumeEndsWhenItsReaderExitsOrStalls(t *testing.T) {
+	t.Parallel()
+	s, _ := startShell(t, "--korvet.redis.uri="+redistest.Start(t).URI())
+	for topic, size := range map[string]int{"exits": 1, "stalls": 500_000} {
+		s.expect(strings.Repeat("x", size), "produce "+topic, exitOK)
+		cmd := newHome(t).command("consume", topic, "--from-beginning", "-b", s.address)
+		pipe, err := cmd.StdoutPipe()
+		if err := errors.Join(err, cmd.Start()); err != nil {
+			t.Fatal(err)
+		}
+		defer time.AfterFunc(patience, func() { _ = cmd.Process.Kill() }).Stop()
+		_, readErr := pipe.Read(make([]byte, 1))
+		if topic == "exits" {
+			err = pipe.Close()
+		} else {
+			err = cmd.Process.Signal(syscall.SIGTERM)
+		}
+		if err := errors.Join(readErr, err, cmd.Wait()); err != nil {
+			t.Errorf("the reader %s: %v", topic, err)
+		}
+	}
+}
+
 func TestSubcommandsMatchTheFlagForms(t *testing.T) {
 	t.Parallel()
 	s, _ := startShell(t, "--korvet.redis.uri="+redistest.Start(t).URI())
@@ -140,5 +182,12 @@ func TestSubcommandsMatchTheFlagForms(t *testing.T) {
 	s.expect("", "topics delete", exitUsage, "name is missing")
 	s.expect("", "topics list --delete", exitUsage, "unknown flag")
 	s.expect("", "topics craete", exitUsage, "did you mean create")
+	s.expect("", "consumer orders --from-beginning", exitUsage, "did you mean consume")
+	s.expect("", "topics list --timeout 0", exitUsage, "greater than 0")
+	_, closed := io.Pipe()
+	_ = closed.Close()
+	if code := Run([]string{"topics", "list", "-b", s.address}, nil, nil, closed, io.Discard); code != exitError {
+		t.Errorf("exit %d although the output was lost", code)
+	}
 	s.expect("", "config", exitOK) // the address variable is not an unknown setting
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/korvet-io/korvet/internal/app"
-	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/redis/redischeck"
 )
 
@@ -75,28 +74,6 @@ func (f *redisCheckFlags) run(ctx context.Context, e *env) error {
 		return fmt.Errorf("found %s: apply the fixes before storing records in this Redis", count(n, "error"))
 	}
 	return nil
-}
-
-// redisFlags say which Redis: the settings', or one that is named.
-type redisFlags struct {
-	file, uri string
-}
-
-func (f *redisFlags) define(flags interface {
-	StringVar(p *string, name, value, usage string)
-}) {
-	flags.StringVar(&f.file, "config", "", "YAML settings `file` (default "+config.DefaultFile+", if it exists)")
-	flags.StringVar(&f.uri, "redis-uri", "", "Redis `uri` to use instead of korvet.redis.uri: redis://[user:password@]host[:port][/database]")
-}
-
-// load reads the settings. A Redis that is named is used for everything.
-func (f *redisFlags) load(e *env) (*config.Config, error) {
-	flags := e.settings
-	if f.uri != "" {
-		flags = append(flags[:len(flags):len(flags)], "--korvet.redis.uri="+f.uri, "--korvet.storage.local.redis.uri="+f.uri)
-	}
-	c, _, err := e.loadConfig(f.file, flags)
-	return c, err
 }
 
 func printReports(out io.Writer, reports []app.RedisReport, asJSON bool) error {

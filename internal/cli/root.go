@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,8 @@ type env struct {
 	out      io.Writer // standard output, with control characters escaped
 	rawOut   io.Writer // standard output as it is
 	err      io.Writer
+
+	serviceFile string // the installed service's settings; empty: none
 }
 
 // usageError is a command line that cannot be understood.
@@ -42,7 +45,8 @@ type usageError struct{ error }
 // context; further ones change nothing, so that what was started is stopped in order, child processes included.
 func Run(args, vars []string, in io.Reader, out, stderr io.Writer) int {
 	settings, args := config.SplitFlags(args)
-	root := newRoot(&env{vars: vars, settings: settings, in: in, out: escape.Writer(out), rawOut: out, err: stderr})
+	checked := &checkedWriter{out: out}
+	root := newRoot(&env{vars: vars, settings: settings, in: in, out: escape.Writer(checked), rawOut: out, err: stderr, serviceFile: serviceFile})
 	root.SetArgs(args)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -57,7 +61,7 @@ func Run(args, vars []string, in io.Reader, out, stderr io.Writer) int {
 		}
 	}()
 	command, err := root.ExecuteContextC(ctx)
-	if err == nil {
+	if err = cmp.Or(err, checked.failure()); err == nil {
 		return exitOK
 	}
 	printError(stderr, err)
@@ -102,12 +106,20 @@ func newRoot(e *env) *cobra.Command {
 	root.SetIn(e.in)
 	root.SetOut(e.rawOut)
 	root.SetErr(e.err)
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
+	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(newServer(e), newWorker(e), newDemo(e), newConfig(e), newTopics(e), newGroups(e), newACLs(e), newUsers(e), newMigrate(e), newRedis(e), newCluster(e), newTables(e), newRecover(e), newUpgrade(e), newVersion(e))
 	root.AddCommand(newProduce(e), newConsume(e), newDoctor(e))
 	root.SetVersionTemplate(versionLine())
 	useCommonParsers(root)
 	return root
+}
+
+// flagError reports a mistyped subcommand instead of the flag after it, which is unknown only for that reason.
+func flagError(cmd *cobra.Command, err error) error {
+	if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 {
+		err = cmp.Or(cmd.ValidateArgs(cmd.Flags().Args()), err)
+	}
+	return usageError{err}
 }
 
 // takesSettings annotates commands that take --korvet.* flags.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/topics"
 )
@@ -42,7 +43,9 @@ func newTopics(e *env) *cobra.Command {
 			if err != nil {
 				return usageError{err}
 			}
-			return f.run(cmd.Context(), configs, topicsPrinter{out: e.out, json: f.json})
+			return f.withClient(cmd.Context(), "korvet-topics", f.timeout, func(ctx context.Context, client *kgo.Client) error {
+				return f.run(ctx, client, configs, topicsPrinter{out: e.out, json: f.json})
+			})
 		},
 	}
 	flags := cmd.Flags()
@@ -63,7 +66,7 @@ func newTopics(e *env) *cobra.Command {
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.DurationVar(&f.timeout, "timeout", 15*time.Second, "time limit of the command")
 	f.addActions(cmd)
-	cmd.AddCommand(newTopicsTrim(e), newTopicsStats(e))
+	cmd.AddCommand(newTopicsTrim(e), newTopicsStats(e), newProduce(e), newConsume(e)) // rpk has the last two here
 	return cmd
 }
 
@@ -97,14 +100,7 @@ func (f *topicsFlags) validate(partitionsSet bool) (map[string]*string, error) {
 	return parseTopicConfigs(f.configs)
 }
 
-func (f *topicsFlags) run(ctx context.Context, configs map[string]*string, p topicsPrinter) error {
-	ctx, cancel := context.WithTimeout(ctx, f.timeout)
-	defer cancel()
-	client, err := f.connect(ctx, "korvet-topics")
-	if err != nil {
-		return err
-	}
-	defer client.Close()
+func (f *topicsFlags) run(ctx context.Context, client *kgo.Client, configs map[string]*string, p topicsPrinter) error {
 	admin := kadm.NewClient(client)
 	switch {
 	case f.create:

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/admin/topics"
@@ -49,7 +50,9 @@ the end. --before keeps everything from the first record whose timestamp is at o
 				e.warn("--before " + f.before + " counts milliseconds since 1970; write a date as 2026-01-31 and an age as 7d")
 			}
 			defer e.startProgress("trimming " + args[0]).stop()
-			return f.run(cmd.Context(), job, e.out)
+			return f.withClient(cmd.Context(), "korvet-topics", f.timeout, func(ctx context.Context, client *kgo.Client) error {
+				return f.run(ctx, client, job, e.out)
+			})
 		},
 	}
 	flags := cmd.Flags()
@@ -98,14 +101,7 @@ func (f *trimFlags) job(topic string, changed func(string) bool, now time.Time) 
 	return job, nil
 }
 
-func (f *trimFlags) run(ctx context.Context, job topics.TrimOptions, out io.Writer) error {
-	ctx, cancel := context.WithTimeout(ctx, f.timeout)
-	defer cancel()
-	client, err := f.connect(ctx, "korvet-topics")
-	if err != nil {
-		return err
-	}
-	defer client.Close()
+func (f *trimFlags) run(ctx context.Context, client *kgo.Client, job topics.TrimOptions, out io.Writer) error {
 	result, err := topics.Trim(ctx, kadm.NewClient(client), job)
 	if result == nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/useradmin"
 	"github.com/korvet-io/korvet/internal/app"
 	"github.com/korvet-io/korvet/internal/cli/escape"
+	"github.com/korvet-io/korvet/internal/config"
 )
 
 func newUsers(e *env) *cobra.Command {
@@ -23,7 +24,8 @@ func newUsers(e *env) *cobra.Command {
 
 With --redis-uri, --config or a --korvet.* setting, the commands change Redis directly, which needs neither a broker nor a
 login. With --bootstrap-server or a TLS or SASL flag they go through a broker. Without any of these they use the Redis that
-korvet.yml or the environment names, or else the broker in KORVET_BOOTSTRAP_SERVER or on localhost:9092.`,
+korvet.yml or the environment names, or else the broker in KORVET_BOOTSTRAP_SERVER, the Redis in /etc/korvet/korvet.yml,
+or the broker on localhost:9092.`,
 		Example: `  korvet users create admin --password-stdin --redis-uri redis://localhost:6379 < admin.password
   korvet users list --bootstrap-server broker:9092 --command-config admin.properties`,
 		Args: noArgs,
@@ -62,6 +64,9 @@ func (f *usersFlags) withDirectory(cmd *cobra.Command, e *env, use func(context.
 	direct, viaBroker := f.redis != redisFlags{} || len(e.settings) > 0, cmd.Flags().Changed("bootstrap-server") || f.broker.hasSecurity()
 	if direct && viaBroker {
 		return usageError{errors.New("name either Redis (--redis-uri, --config) or a broker (--bootstrap-server, TLS and SASL flags), not both")}
+	}
+	if !direct && variable(e.vars, config.BootstrapVariable) != "" {
+		e.serviceFile = "" // that broker may belong to another cluster
 	}
 	if !viaBroker {
 		c, err := f.redis.load(e)

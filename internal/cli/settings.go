@@ -1,0 +1,109 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/korvet-io/korvet/internal/app"
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/config/secretfile"
+)
+
+// serviceFile holds the settings of the .deb and .rpm packages and of the Helm chart.
+const serviceFile = "/etc/korvet/korvet.yml"
+
+// namesInstallation matches the flags and variables that select a Redis or a store. The service's credentials and
+// namespace must not be applied to those.
+var namesInstallation = regexp.MustCompile(`(?i)^(--)?korvet.((storage.local.)?redis.(uri|host|port|sentinel.nodes|data.dir)|storage.remote.path)`)
+
+// redisFlags select the settings of a command that works on Redis or the store directly.
+type redisFlags struct {
+	file, uri string
+}
+
+func (f *redisFlags) define(flags *pflag.FlagSet) {
+	flags.StringVar(&f.file, "config", "", "YAML settings `file` (default ./"+config.DefaultFile+", or "+serviceFile+" if no Redis or store is given)")
+	flags.StringVar(&f.uri, "redis-uri", "", "Redis `uri` to use instead of korvet.redis.uri: redis://[user:password@]host[:port][/database]")
+}
+
+// findFile returns the settings file to read, or "" if there is none.
+func (f *redisFlags) findFile(e *env) string {
+	if _, err := os.Stat(config.DefaultFile); err == nil || f.file != "" {
+		return cmp.Or(f.file, config.DefaultFile)
+	}
+	_, err := os.Stat(e.serviceFile)
+	if errors.Is(err, fs.ErrNotExist) || f.uri != "" || slices.ContainsFunc(slices.Concat(e.settings, e.vars), namesInstallation.MatchString) {
+		return ""
+	}
+	return e.serviceFile
+}
+
+// load reads the settings. A user who may not read the service's file gets a warning and the defaults.
+func (f *redisFlags) load(e *env) (*config.Config, error) {
+	file := f.file
+	if file == "" && e.serviceFile != "" && f.findFile(e) == e.serviceFile {
+		if _, err := secretfile.Read(e.serviceFile); err != nil {
+			e.warn(fmt.Sprintf("using the default settings: %v; to use the service's, run the command with 'sudo -u korvet'", err))
+		} else {
+			file = e.serviceFile
+			fmt.Fprintln(e.err, "korvet: using the settings in", file)
+		}
+	}
+	if err := e.addServiceVariables(file); err != nil {
+		e.warn(err.Error())
+	}
+	return f.loadFile(e, file)
+}
+
+// loadFile applies --redis-uri to metadata and messages alike. Settings without a Redis lead to a running child Redis.
+func (f *redisFlags) loadFile(e *env, file string) (*config.Config, error) {
+	flags := e.settings
+	if f.uri != "" {
+		flags = append(slices.Clip(flags), "--korvet.redis.uri="+f.uri, "--korvet.storage.local.redis.uri="+f.uri)
+	}
+	c, _, err := e.loadConfig(file, flags)
+	if err != nil {
+		return nil, err
+	}
+	return app.WithRunningChild(*c), nil
+}
+
+// addServiceVariables applies the systemd unit's EnvironmentFile if file is the service's.
+func (e *env) addServiceVariables(file string) error {
+	if file == "" || file != e.serviceFile {
+		return nil
+	}
+	if err := e.addVariables(filepath.Join(filepath.Dir(file), "environment")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("the service's variables are not applied: %w", err)
+	}
+	return nil
+}
+
+// addVariables sets the variables of a file of NAME=value lines, unless they are set already.
+func (e *env) addVariables(path string) error {
+	text, err := secretfile.Read(path)
+	for _, line := range slices.Backward(strings.Split(string(text), "\n")) { // the last assignment wins
+		name, value, ok := strings.Cut(line, "=")
+		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
+		if !ok || strings.ContainsAny(name, "#; ") || variable(e.vars, name) != "" {
+			continue
+		}
+		if n := len(value); n > 1 && value[0] == value[n-1] && (value[0] == '"' || value[0] == '\'') {
+			value = value[1 : n-1]
+		}
+		e.vars = append(e.vars, name+"="+value)
+		if !strings.HasPrefix(name, "KORVET_") { // cloud SDKs read the process's environment
+			err = errors.Join(err, os.Setenv(name, value))
+		}
+	}
+	return err
+}

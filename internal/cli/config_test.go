@@ -8,6 +8,7 @@ import (
 )
 
 func TestConfigPrintsValuesWithTheirOriginAndMasksSecrets(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	if err := os.WriteFile(filepath.Join(h.dir, "my.yml"), []byte("korvet:\n  redis:\n    uri: redis://app:hunter2@localhost\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -31,6 +32,7 @@ func TestConfigPrintsValuesWithTheirOriginAndMasksSecrets(t *testing.T) {
 }
 
 func TestWrongSettingsStopEveryCommandThatTakesSome(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	for _, command := range []string{"config", "server"} {
 		code, out, stderr := h.run(command, "--korvet.broker.prot=1", "--korvet.http.port=ninety", "--korvet.ui.enabled=true")
@@ -46,6 +48,7 @@ func TestWrongSettingsStopEveryCommandThatTakesSome(t *testing.T) {
 }
 
 func TestCommandLinesThatAreWrongExitWith2(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	for _, line := range []string{
 		"topics", "topics --create", "topics --create --list --topic a", "topics --create --topic a --config b", "topics --list --partitions 3",
@@ -59,6 +62,7 @@ func TestCommandLinesThatAreWrongExitWith2(t *testing.T) {
 }
 
 func TestVersionIsPrinted(t *testing.T) {
+	t.Parallel()
 	if code, out, _ := newHome(t).run("version"); code != 0 || !strings.HasPrefix(out, "korvet "+release) {
 		t.Errorf("exit %d, said %s", code, out)
 	}

@@ -48,6 +48,7 @@ func brokerOf(r *running) string {
 var logEnds = regexp.MustCompile(`log_end=(\d+),(\d+),(\d+)`)
 
 func TestDemoStopsAfterItsRecordsAndTheNextRunGoesOnWithThem(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	for run, want := range []string{"20 records were produced", "30 records were produced"} {
 		code, out, stderr := h.run(h.demo("--rate", "0", "--records", strings.Fields(want)[0])...)
@@ -67,6 +68,7 @@ func TestDemoStopsAfterItsRecordsAndTheNextRunGoesOnWithThem(t *testing.T) {
 }
 
 func TestDemoReadsInAGroupThatGoesOnWhereTheRunBeforeEnded(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	if code, out, stderr := h.run(h.demo("--rate", "0", "--records", "20")...); code != 0 {
 		t.Fatalf("exit %d, said %s%s", code, out, stderr)
@@ -94,6 +96,7 @@ func TestDemoReadsInAGroupThatGoesOnWhereTheRunBeforeEnded(t *testing.T) {
 }
 
 func TestDemoSealsSegmentsWhileOneLooksOn(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	r := h.start(h.demo("--rate", "20000")...)
 	eventually(t, "sealed segments, a dictionary, and what values take:\n", r.out, func() bool {
@@ -104,6 +107,7 @@ func TestDemoSealsSegmentsWhileOneLooksOn(t *testing.T) {
 
 // Also of a topic that a version without tables has left.
 func TestDemoMovesSegmentsToItsTable(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("slow")
 	}
@@ -135,6 +139,7 @@ func TestDemoMovesSegmentsToItsTable(t *testing.T) {
 }
 
 func TestDemoEndsOnCtrlCAndLeavesNoProcess(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	r := h.start(h.demo()...)
 	r.says("in=")
@@ -151,6 +156,7 @@ func TestDemoEndsOnCtrlCAndLeavesNoProcess(t *testing.T) {
 }
 
 func TestDemoAdoptsTheRedisOfARunThatWasKilled(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	r := h.start(h.demo()...)
 	r.says("in=")
@@ -169,6 +175,7 @@ func TestDemoAdoptsTheRedisOfARunThatWasKilled(t *testing.T) {
 }
 
 func TestASecondDemoOnTheSameDataSaysSo(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	h.start(h.demo()...).says("in=")
 	code, _, stderr := h.run(h.demo()...)
@@ -178,6 +185,7 @@ func TestASecondDemoOnTheSameDataSaysSo(t *testing.T) {
 }
 
 func TestDemoNamesThePortThatIsTaken(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	redis := redistest.Start(t) // something that listens
 	_, port, _ := strings.Cut(redis.Addr(), ":")
@@ -190,6 +198,7 @@ func TestDemoNamesThePortThatIsTaken(t *testing.T) {
 }
 
 func TestDemoUsesTheRedisThatItIsGiven(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	redis := redistest.Start(t)
 	if code, out, stderr := h.run(h.demo("--redis-uri", redis.URI(), "--records", "10", "--rate", "0")...); code != 0 {
@@ -204,6 +213,7 @@ func TestDemoUsesTheRedisThatItIsGiven(t *testing.T) {
 }
 
 func TestDemoLeavesABrokerOnTheSameRedisAlone(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	redis := redistest.Start(t)
 	server := h.start("server", "--korvet.redis.uri="+redis.URI(), "--korvet.broker.host=127.0.0.1", "--korvet.broker.port=0", "--korvet.http.host=127.0.0.1", "--korvet.http.port=0")
@@ -222,6 +232,7 @@ func TestDemoLeavesABrokerOnTheSameRedisAlone(t *testing.T) {
 }
 
 func TestDemoFailsWhenItsTimeIsOverBeforeItsRecords(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	code, _, stderr := h.run(h.demo("--records", "1000000", "--rate", "1", "--timeout", "1500ms")...)
 	if code != exitError || !strings.Contains(stderr, "of 1000000 records") {
@@ -246,6 +257,7 @@ func sum(t *testing.T, numbers []string) int {
 }
 
 func TestDemoReconcilesASharedTopic(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("slow")
 	}
@@ -258,6 +270,7 @@ func TestDemoReconcilesASharedTopic(t *testing.T) {
 }
 
 func TestDemoRefusesLayoutsThatCannotWork(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	for _, args := range [][]string{{"--layout", "columnar"}, {"--layout", "shared", "--redis-uri", redistest.Start(t).URI()}} {
 		if code, _, stderr := h.run(h.demo(args...)...); code != 2 || !strings.Contains(stderr, "--layout") {

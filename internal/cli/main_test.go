@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -9,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -49,10 +49,20 @@ func (h home) command(args ...string) *exec.Cmd {
 	return cmd
 }
 
+// needsProcess reports whether a command line can depend on the working directory or the home directory. Others run in the
+// test's process, because starting korvet costs a quarter of a second of CPU.
+func needsProcess(args []string) bool {
+	return !slices.Contains([]string{"topics", "groups", "migrate"}, args[0]) || slices.Contains(args, "--from-file") || slices.Contains(args, "stats")
+}
+
 // run executes korvet and returns its exit code and what it said.
 func (h home) run(args ...string) (code int, out, stderr string) {
 	h.t.Helper()
-	var o, e bytes.Buffer
+	var o, e output
+	if !needsProcess(args) {
+		code = Run(args, nil, strings.NewReader(""), &o, &e)
+		return code, o.String(), e.String()
+	}
 	ctx, cancel := context.WithTimeout(h.t.Context(), patience)
 	defer cancel()
 	cmd := h.command(args...)

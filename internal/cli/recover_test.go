@@ -145,6 +145,7 @@ func (w *tiered) copied(r *running, topic string, rows int64) {
 }
 
 func TestEverythingThatWasTieredComesBackAfterRedisWasLost(t *testing.T) {
+	t.Parallel()
 	w := newTiered(t)
 	r := w.server()
 	w.create("orders", 2)
@@ -197,6 +198,7 @@ func TestEverythingThatWasTieredComesBackAfterRedisWasLost(t *testing.T) {
 }
 
 func TestTablesAreListedDescribedAndVerified(t *testing.T) {
+	t.Parallel()
 	w := newTiered(t)
 	r := w.server()
 	w.create("Orders.EU", 1)
@@ -239,6 +241,7 @@ func TestTablesAreListedDescribedAndVerified(t *testing.T) {
 }
 
 func TestChangesOfRemoteSegmentsCanBeRead(t *testing.T) {
+	t.Parallel()
 	w := newTiered(t)
 	r := w.server()
 	w.create("orders", 1)

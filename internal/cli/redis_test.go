@@ -13,6 +13,7 @@ import (
 )
 
 func TestRedisCheckTellsWhatIsWrongAndItsCure(t *testing.T) {
+	t.Parallel()
 	redis := redistest.Start(t, "--maxmemory-policy", "allkeys-lru")
 	code, out, stderr := newHome(t).run("redis", "check", "--redis-uri", redis.URI())
 	if code != exitError || !strings.Contains(stderr, "1 error") {
@@ -33,6 +34,7 @@ func TestRedisCheckTellsWhatIsWrongAndItsCure(t *testing.T) {
 }
 
 func TestRedisCheckGoesByTheBrokersSettings(t *testing.T) {
+	t.Parallel()
 	metadata, messages := redistest.Start(t), redistest.Start(t)
 	h := newHome(t)
 	text := "korvet:\n  redis:\n    uri: " + metadata.URI() + "\n  storage:\n    local:\n      redis:\n        uri: " + messages.URI() + "\n        replicas: 2\n"
@@ -58,6 +60,7 @@ func TestRedisCheckGoesByTheBrokersSettings(t *testing.T) {
 }
 
 func TestRedisCheckSaysThatNoRedisAnswers(t *testing.T) {
+	t.Parallel()
 	address := "127.0.0.1:" + freePort(t)
 	code, out, stderr := newHome(t).run("redis", "check", "--redis-uri", "redis://user:hunter2@"+address)
 	if code != exitError || out != "" || !strings.Contains(stderr, address) || strings.Contains(stderr, "hunter2") {

@@ -14,6 +14,7 @@ func (h home) flags(kafka, http string) []string {
 }
 
 func TestServerWaitsForARedisThatIsDownAndIsNotReadyMeanwhile(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	redis := redistest.Start(t)
 	redis.Kill()
@@ -35,6 +36,7 @@ func TestServerWaitsForARedisThatIsDownAndIsNotReadyMeanwhile(t *testing.T) {
 }
 
 func TestServerServesOnceItsRedisIsBack(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	redis := redistest.Start(t)
 	redis.Kill()
@@ -50,6 +52,7 @@ func TestServerServesOnceItsRedisIsBack(t *testing.T) {
 }
 
 func TestServerNamesThePortThatIsTaken(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	redis := redistest.Start(t)
 	kafka, http := freePort(t), freePort(t)
@@ -67,6 +70,7 @@ func TestServerNamesThePortThatIsTaken(t *testing.T) {
 }
 
 func TestServerStopsWhenRedisRefusesItsPassword(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	redis := redistest.Start(t)
 	redis.Do("ACL", "SETUSER", "korvet", "on", ">right", "~*", "+@all")
@@ -78,6 +82,7 @@ func TestServerStopsWhenRedisRefusesItsPassword(t *testing.T) {
 }
 
 func TestOfTwoServersWithOneIDTheNewerStays(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	redis := redistest.Start(t)
 	older := h.start(append(h.flags(freePort(t), freePort(t)), "--korvet.redis.uri="+redis.URI())...)

@@ -41,6 +41,7 @@ func openTerminal(t *testing.T, columns, rows uint16) (ours, theirs *os.File) {
 }
 
 func TestDemoShowsALiveViewOnATerminalAndGivesTheScreenBack(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	ours, theirs := openTerminal(t, 100, 40)
 	screen := &output{}

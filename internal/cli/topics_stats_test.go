@@ -44,6 +44,7 @@ func statsWorld(t *testing.T, n int) (stats func(args ...string) (int, string, s
 }
 
 func TestTopicsStatsMeasuresEveryCodecAndTheMemoryInRedis(t *testing.T) {
+	t.Parallel()
 	stats, _, redis := statsWorld(t, 1000)
 	code, out, stderr := stats("orders", "--records", "600", "--redis-uri", redis.URI(), "--no-interactive", "--json")
 	var got topicstats.Report
@@ -69,6 +70,7 @@ func TestTopicsStatsMeasuresEveryCodecAndTheMemoryInRedis(t *testing.T) {
 }
 
 func TestTopicsStatsTellsWhatItCannotMeasure(t *testing.T) {
+	t.Parallel()
 	stats, client, _ := statsWorld(t, 20)
 	address := "127.0.0.1:" + freePort(t)
 	code, out, stderr := stats("orders", "--redis-uri", "redis://"+address)
@@ -95,6 +97,7 @@ func TestTopicsStatsTellsWhatItCannotMeasure(t *testing.T) {
 }
 
 func TestSamplesLieOverTheWholeLog(t *testing.T) {
+	t.Parallel()
 	_, client, _ := statsWorld(t, 1000)
 	consumer, err := openClient(t.Context(), strings.Join(client.OptValue(kgo.SeedBrokers).([]string), ","), "test")
 	if err != nil {

@@ -23,6 +23,7 @@ func topicsOn(t *testing.T) func(args ...string) (int, string, string) {
 }
 
 func TestTopicsAreCreatedChangedAndDeleted(t *testing.T) {
+	t.Parallel()
 	run := topicsOn(t)
 	steps := []struct {
 		line string
@@ -56,6 +57,7 @@ func TestTopicsAreCreatedChangedAndDeleted(t *testing.T) {
 }
 
 func TestTopicsAnswersInJSON(t *testing.T) {
+	t.Parallel()
 	run := topicsOn(t)
 	var created, altered, deleted []topics.Result
 	var listed []struct {
@@ -93,6 +95,7 @@ func TestTopicsAnswersInJSON(t *testing.T) {
 }
 
 func TestTopicsNamesErrorsInJSON(t *testing.T) {
+	t.Parallel()
 	run := topicsOn(t)
 	run("--create", "--topic", "a")
 	for _, line := range []string{"--create --topic a", "--alter --topic b --partitions 3", "--delete --topic b"} {
@@ -108,6 +111,7 @@ func TestTopicsNamesErrorsInJSON(t *testing.T) {
 }
 
 func TestTopicsSaysThatNoBrokerAnswers(t *testing.T) {
+	t.Parallel()
 	address := "127.0.0.1:" + freePort(t)
 	code, _, stderr := newHome(t).run("topics", "--list", "--bootstrap-server", address)
 	if code != exitError || !strings.Contains(stderr, "no broker answers on "+address) {

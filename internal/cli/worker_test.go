@@ -9,6 +9,7 @@ import (
 )
 
 func TestWorkerRunsWithoutAKafkaPort(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	redis := redistest.Start(t)
 	http := freePort(t)
@@ -23,6 +24,7 @@ func TestWorkerRunsWithoutAKafkaPort(t *testing.T) {
 }
 
 func TestProcessWithNeitherBrokerNorWorkerDoesNotStart(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	for _, args := range [][]string{
 		{"worker", "--korvet.storage.worker.enabled=false"},
@@ -36,6 +38,7 @@ func TestProcessWithNeitherBrokerNorWorkerDoesNotStart(t *testing.T) {
 }
 
 func TestWorkerRefusesAFlagThatMakesItABroker(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	for _, flag := range []string{"--korvet.broker.enabled=true", "--korvet.broker.enabled"} {
 		code, _, stderr := h.run("worker", "--korvet.broker.enabled=false", flag)
@@ -46,6 +49,7 @@ func TestWorkerRefusesAFlagThatMakesItABroker(t *testing.T) {
 }
 
 func TestWorkersLeaseMustExceedItsTick(t *testing.T) {
+	t.Parallel()
 	h := newHome(t)
 	code, _, stderr := h.run("server", "--korvet.storage.worker.tick-interval=2m")
 	if code != exitError || !strings.Contains(stderr, "korvet.storage.worker.lease-duration") {

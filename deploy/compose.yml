@@ -19,6 +19,8 @@ services:
       KORVET_STORAGE_REMOTE_S3_PATH_STYLE_ACCESS: "true"
       KORVET_STORAGE_REMOTE_S3_ACCESS_KEY_ID: korvet
       KORVET_STORAGE_REMOTE_S3_SECRET_ACCESS_KEY: for-local-use-only
+      KORVET_STORAGE_REMOTE_CATALOG_VENDED_ENABLED: "true" # query engines on the host cannot resolve "s3"
+      KORVET_STORAGE_REMOTE_CATALOG_VENDED_ENDPOINT: http://localhost:7070
   redis:
     image: redis:7.2
     command: redis-server --appendonly yes --maxmemory 512mb --maxmemory-policy noeviction

@@ -17,9 +17,21 @@ build() {
     go build -trimpath -tags netgo,osusergo -gcflags=all=-dwarf=false -ldflags "$ldflags" -o $stage/korvet ./cmd/korvet
 }
 
+# licenses prints the licence and notice files of Go and of every module in the binary, which must accompany it.
+licenses() {
+  {
+    echo "go $(go env GOROOT)"
+    go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}}@{{.Version}} {{.Dir}}{{end}}{{end}}' ./cmd/korvet | sort -u
+  } | while read -r module dir; do
+    printf '\n======== %s\n\n' "$module"
+    find "$dir/" -maxdepth 1 -type f \( -iname '*licen[cs]e*' -o -iname 'notice*' -o -iname 'copying*' \) ! -name '.*' ! -name '*.go' -exec cat {} +
+  done
+}
+
 rm -rf dist
 mkdir -p $stage/completions
-cp -R LICENSE README.md CHANGELOG.md docs $stage
+cp -R LICENSE README.md CHANGELOG.md SECURITY.md docs deploy $stage
+licenses >$stage/THIRD_PARTY_LICENSES
 build "$host"
 read -r _ version _ < <($stage/korvet version)
 version=${version%%+*}

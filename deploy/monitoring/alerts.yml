@@ -1,4 +1,4 @@
-# For one korvet cluster. With several, add a label matcher for each to the absent() rules.
+# For one korvet cluster. With several, add a label matcher for each to the absent() and sum() rules.
 groups:
   - name: korvet
     rules:
@@ -42,6 +42,13 @@ groups:
         annotations:
           summary: "No storage worker is healthy."
           description: Retention and copying have stopped. Run korvet cluster info.
+      - alert: KorvetTopicsWithoutWorker
+        expr: sum(korvet_storage_worker_buckets) < 64
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The storage workers hold only {{ $value }} of 64 buckets of topics."
+          description: Retention and copying have stopped for the rest. Run korvet cluster info, and check that every worker is scraped.
       - alert: KorvetWorkerFailing
         expr: increase(korvet_storage_worker_failures_total[5m]) > 0
         for: 15m

@@ -5,6 +5,8 @@ tests:
     input_series:
       - {series: 'korvet_storage_worker_up{instance="a"}', values: 1x10 0x20}
       - {series: 'korvet_storage_worker_up{instance="b"}', values: 0x30}
+      - {series: 'korvet_storage_worker_buckets{instance="a"}', values: 32x10 0x20}
+      - {series: 'korvet_storage_worker_buckets{instance="b"}', values: 32x30}
       - {series: 'korvet_group_members{group="g"}', values: 1x30}
       - {series: 'korvet_group_lag{group="g",topic="t"}', values: 5x30}
       - {series: 'korvet_group_offset{group="g",topic="t"}', values: 0+1x5 5x25}
@@ -16,3 +18,4 @@ tests:
           - {labels: '{alertname="KorvetNoBroker"}', value: 1}
           - {labels: '{alertname="KorvetNoWorker"}', value: 1}
           - {labels: '{alertname="KorvetGroupStalled"}', value: 1}
+          - {labels: '{alertname="KorvetTopicsWithoutWorker"}', value: 1}

@@ -18,9 +18,15 @@ scripts:
   preremove: deploy/package/preremove.sh
 contents:
   - {src: dist/stage/korvet, dst: /usr/bin/korvet}
+  - {dst: /etc/korvet, type: dir} # rpm removes only the directories that it owns
+  - {dst: /usr/share/doc/korvet, type: dir}
   - {src: deploy/package/korvet.service, dst: /usr/lib/systemd/system/korvet.service}
   - src: deploy/package/korvet.yml
     dst: /etc/korvet/korvet.yml
+    type: config|noreplace
+    file_info: {group: korvet, mode: 0640}
+  - src: deploy/package/environment
+    dst: /etc/korvet/environment
     type: config|noreplace
     file_info: {group: korvet, mode: 0640}
   - dst: /var/lib/korvet
@@ -31,4 +37,7 @@ contents:
   - {src: dist/stage/completions/korvet.zsh, dst: /usr/share/zsh/vendor-completions/_korvet, packager: deb}
   - {src: dist/stage/completions/korvet.zsh, dst: /usr/share/zsh/site-functions/_korvet, packager: rpm}
   - {src: LICENSE, dst: /usr/share/doc/korvet/copyright}
+  - {src: dist/stage/THIRD_PARTY_LICENSES, dst: /usr/share/doc/korvet/}
+  - {src: dist/stage/*.md, dst: /usr/share/doc/korvet/}
+  - {src: deploy, dst: /usr/share/doc/korvet/deploy, type: tree}
   - {src: docs, dst: /usr/share/doc/korvet/docs, type: tree}

@@ -37,6 +37,8 @@ spec:
           image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
           args: [server, --config, /etc/korvet/korvet.yml]
           env:
+            - name: XDG_CACHE_HOME # for the lock file with which a restarted container takes its partitions back at once
+              value: /tmp/cache
             - name: KORVET_BROKER_ID
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,9 +45,9 @@ func Diagnose(ctx context.Context, c *config.Config, timeout time.Duration, asCl
 func (d diagnosis) redis(ctx context.Context) []doctor.Finding {
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
-	steps := []doctor.Step{d.redisHealth, redisClocks(d.Redis)}
+	steps := []doctor.Step{d.redisHealth, redisClocks(d.Redis), sentinels(d.Redis)}
 	if same, _ := sameRedis(d.Config); !same { // redisHealth reports the error
-		steps = append(steps, redisClocks(d.Messages))
+		steps = append(steps, redisClocks(d.Messages), sentinels(d.Messages))
 	}
 	findings := doctor.Run(ctx, steps...)
 	slices.SortStableFunc(findings, func(a, b doctor.Finding) int { return cmp.Compare(a.Subject, b.Subject) })
@@ -81,6 +82,16 @@ func redisClocks(r config.Redis) doctor.Step {
 	}
 }
 
+func sentinels(r config.Redis) doctor.Step {
+	return func(ctx context.Context) []doctor.Finding {
+		o, err := connOptions(r)
+		if err != nil {
+			return nil // redisHealth reports it
+		}
+		return doctor.Sentinels(ctx, o)
+	}
+}
+
 func (d diagnosis) store(ctx context.Context) []doctor.Finding {
 	r := &d.Storage.Remote
 	check := doctor.Check{Area: "store", Subject: r.Path}
@@ -101,6 +112,12 @@ func (d diagnosis) externalCatalog(ctx context.Context, store objstore.Store) do
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
 	check := doctor.Check{Area: "catalog", Subject: d.Storage.Remote.Catalog.Type}
+	if source, ok := strings.CutPrefix(d.Storage.Remote.Catalog.URI, "sqlite://"); ok { // opening would create it, perhaps for the wrong user
+		file, _, _ := strings.Cut(source, "?")
+		if _, err := os.Stat(file); errors.Is(err, os.ErrNotExist) {
+			return check.Warn(file+" does not exist on this machine", "correct korvet.storage.remote.catalog.uri, unless the first tiered topic is still to be created")
+		}
+	}
 	table, err := externalCatalog(d.Config, store)
 	if err == nil {
 		_, _, err = table(d.Namespace, fmt.Sprint("korvet_doctor_", time.Now().UnixNano())).Load(ctx)

@@ -32,6 +32,7 @@ func TestDoctorFindsFaultsAndGivesFixes(t *testing.T) {
 	redis := redistest.Start(t)
 	base := []string{"--korvet.redis.uri=" + redis.URI(), "--korvet.storage.remote.path=file://" + t.TempDir()}
 	expectDoctor(t, base, "", exitOK, "no broker is running")
+	expectDoctor(t, base, "--korvet.storage.remote.catalog.type=sql --korvet.storage.remote.catalog.uri=sqlite://"+t.TempDir()+"/typo.db", exitOK, "typo.db does not exist")
 	s, settings := startShell(t, base...)
 	expectDoctor(t, settings, "", exitOK, "clock agrees", "can write", "broker 0 is reachable", "the broker is ready", "the catalog responds")
 	expectDoctor(t, settings, "--korvet.broker.host=0.0.0.0", exitOK, "advertises a loopback address")
@@ -66,7 +67,9 @@ func TestDoctorWithClusterAndSentinel(t *testing.T) {
 	}
 	t.Parallel()
 	cluster := redistest.StartShards(t, redistest.Spec{Shards: 3})
-	for primaries, redis := range map[int][]string{3: cluster.Settings(), 1: redistest.StartSentinel(t, redistest.Spec{Replicas: 1}).Settings()} {
+	sentinel := redistest.StartSentinel(t, redistest.Spec{Replicas: 1})
+	expectDoctor(t, sentinel.Settings(), "--korvet.redis.sentinel.nodes="+sentinel.Nodes()[0]+",127.0.0.1:"+freePort(t), exitOK, "it reports the primary", "warning .*needs a majority")
+	for primaries, redis := range map[int][]string{3: cluster.Settings(), 1: sentinel.Settings()} {
 		_, settings := startShell(t, redis...)
 		out := expectDoctor(t, settings, "", exitOK, "broker 0 is reachable")
 		if strings.Count(out, "checks passed") != primaries || strings.Count(out, "clock agrees") != primaries+1 {

@@ -15,6 +15,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/redis/redischeck"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/storage/objstore"
 )
 
@@ -45,6 +46,22 @@ func (c Check) RedisClock(ctx context.Context, node rueidis.Client) []Finding {
 		return []Finding{c.Warn(fmt.Sprintf("cannot read its clock: %v", err), RedisFix)}
 	}
 	return []Finding{c.clock(time.Unix(reply[0], reply[1]*1000), before, time.Now())}
+}
+
+// Sentinels asks each configured Sentinel for the primary. Brokers need only one to respond, but a failover needs a majority.
+func Sentinels(ctx context.Context, o redisconn.Options) []Finding {
+	var steps []Step
+	for _, address := range o.Sentinel.Nodes {
+		c := Check{Area: "sentinel", Subject: address}
+		steps = append(steps, func(ctx context.Context) []Finding {
+			primary, err := redisconn.SentinelPrimary(ctx, o, address)
+			if err != nil {
+				return []Finding{c.Warn(err.Error()+"; a failover needs a majority of the Sentinels", "start this Sentinel, or correct korvet.redis.sentinel.*")}
+			}
+			return []Finding{c.Pass("it reports the primary " + primary)}
+		})
+	}
+	return Run(ctx, steps...)
 }
 
 // Store checks the object store at the location in Subject. The Store is nil if it could not be opened.

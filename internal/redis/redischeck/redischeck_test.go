@@ -1,6 +1,7 @@
 package redischeck
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -227,4 +228,12 @@ func must(n int64, err error) int64 {
 		panic(err)
 	}
 	return n
+}
+
+func TestAFailedShardIsNotBlamedOnTheWorkersKey(t *testing.T) {
+	var f Facts
+	f.Worker.LeaseErr = errors.New("CLUSTERDOWN The cluster is down")
+	if got := workerHealth(f, Use{Messages: true})[0]; !strings.Contains(got.Cure, "failed shard") {
+		t.Errorf("%+v", got)
+	}
 }

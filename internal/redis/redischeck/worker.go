@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/redis/rueidis"
@@ -77,6 +78,9 @@ func workerHealth(f Facts, u Use) []Finding {
 		found.Level, found.Why = Error, workerMatters
 		found.Seen = "cannot read the storage worker's lease: " + f.Worker.LeaseErr.Error()
 		found.Cure = u.Namespace + ":storage:worker must be a hash that korvet's user may access"
+		if strings.Contains(found.Seen, "CLUSTERDOWN") {
+			found.Cure = "restore the failed shard first; redis-cli --cluster check names it"
+		}
 	case expired > 0:
 		found.Level, found.Why = Warning, workerMatters
 		found.Seen = "no storage worker has held the lease for " + expired.Round(time.Second).String()

@@ -46,7 +46,7 @@ func (t *Topology) followSentinels(ctx context.Context) error {
 	w := &sentinelWatcher{topology: t, reports: make(chan sentinelReport), promoting: make(chan string), latest: map[string]sentinelReport{}}
 	s := &t.opts.Sentinel
 	for _, address := range s.Nodes {
-		o := Options{Network: "tcp", Address: address, Username: s.Username, Password: s.Password, TLS: t.opts.TLS, DialTimeout: t.opts.DialTimeout}
+		o := sentinelOptions(t.opts, address)
 		changed := make(chan struct{}, 1)
 		t.running.Go(func() { w.poll(ctx, &informant{opts: o, mode: modeSentinel}, changed) })
 		t.running.Go(func() {
@@ -59,6 +59,18 @@ func (t *Topology) followSentinels(ctx context.Context) error {
 	w.choose(time.Now())
 	t.running.Go(func() { w.run(ctx) })
 	return err
+}
+
+func sentinelOptions(o Options, address string) Options {
+	return Options{Network: "tcp", Address: address, Username: o.Sentinel.Username, Password: o.Sentinel.Password, TLS: o.TLS, DialTimeout: o.DialTimeout}
+}
+
+// SentinelPrimary returns the primary's address as the Sentinel at address reports it.
+func SentinelPrimary(ctx context.Context, o Options, address string) (string, error) {
+	n := &informant{opts: sentinelOptions(o, address), mode: modeSentinel}
+	defer n.close()
+	r := askSentinel(ctx, n, o.Sentinel.Master)
+	return r.primary, r.err
 }
 
 func (w *sentinelWatcher) awaitFirstReports(sentinels int) error {

@@ -42,7 +42,7 @@ func (j migrateJob) run(ctx context.Context) error {
 	case ctx.Err() != nil:
 		j.print.say("stopped; repeat --run to resume")
 	case errors.Is(err, migrate.ErrTakenOver):
-		j.print.say("stopped: another run of this migration, or its cutover, has taken over")
+		j.print.say("stopped: a --cutover or a newer --run has taken over this migration; --status shows its progress")
 	default:
 		return err
 	}

@@ -41,9 +41,12 @@ func (p Problems) Error() string {
 
 // unknown describes a name that is no setting.
 func unknown(name string, known []string) string {
+	if strings.HasPrefix(envName(strings.TrimPrefix(name, "--")), "KORVET_UI_") {
+		return "not in this version: the web console's settings are korvet.console.*"
+	}
 	for _, group := range laterGroups {
 		if strings.HasPrefix(strings.TrimPrefix(name, "--"), group) || strings.HasPrefix(name, envName(group)) {
-			return "not in this version"
+			return "not in this version: remove it"
 		}
 	}
 	if near := nearest(name, known); near != "" {

@@ -26,7 +26,7 @@ func Claim(ctx context.Context, client rueidis.Client, namespace, clusterID, cre
 }
 
 // ErrRecovering is a namespace that a recovery has not put together yet.
-var ErrRecovering = errors.New("a recovery was begun here and has not ended: run korvet recover again, with the same settings")
+var ErrRecovering = errors.New("a recovery of this Redis is unfinished: run korvet recover again, with the same settings")
 
 // claim is Claim, also where a recovery has not ended. mark "1" begins one.
 func claim(ctx context.Context, client rueidis.Client, namespace, clusterID, createdBy, mark string) (id string, recovering bool, err error) {
@@ -69,7 +69,7 @@ func ClaimMessages(ctx context.Context, client rueidis.Client, namespace, cluste
 		return err
 	}
 	if owner != clusterID {
-		return fmt.Errorf("check namespace %s of the Redis for messages: it belongs to cluster %s, not to %s: point korvet.storage.local.redis and korvet.redis at the same cluster's, or choose another korvet.namespace", namespace, owner, clusterID)
+		return fmt.Errorf("check namespace %s of the Redis for messages: it belongs to cluster %s, not to %s: point korvet.storage.local.redis and korvet.redis at servers of the same cluster, or choose another korvet.namespace", namespace, owner, clusterID)
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func anyKey(ctx context.Context, client rueidis.Client, namespace string) (strin
 }
 
 func foreign(namespace, key, what string) error {
-	return fmt.Errorf("check namespace %s: key %s %s and is not of this program's layout (another product's data?): choose another korvet.namespace or another Redis, or remove the keys %s:*", namespace, key, what, namespace)
+	return fmt.Errorf("check namespace %s: key %s %s and is not in korvet's format (another product's data?): choose another korvet.namespace or another Redis, or remove the keys %s:*", namespace, key, what, namespace)
 }
 
 func escapeGlob(s string) string {

@@ -9,7 +9,7 @@ import (
 
 // Why a Redis that answers takes no writes. Nothing was changed.
 var (
-	ErrFull     = errors.New("redis is full (maxmemory): nothing was changed; make room by retention or deletions, or raise maxmemory")
+	ErrFull     = errors.New("redis is full (maxmemory): nothing was changed; lower retention, delete records, or raise maxmemory")
 	ErrNotSaved = errors.New("redis cannot save its data to disk (MISCONF) and refuses writes: nothing was changed; its log says why")
 )
 

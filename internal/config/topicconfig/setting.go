@@ -199,7 +199,7 @@ func oneOf(words ...string) check {
 // valueFormats accepts those of remote.storage.iceberg.value.format.
 func valueFormats(v string) string {
 	if v == "avro" || v == "protobuf" {
-		return v + " is not in this version: it comes with the schema registry"
+		return v + " is not in this version: use raw or json"
 	}
 	return oneOf("raw", "json")(v)
 }

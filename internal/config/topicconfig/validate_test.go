@@ -72,7 +72,7 @@ func TestValuesAreParsedAsKafkaDoes(t *testing.T) {
 		{"local.retention.ms", "-3", "", "Value must be at least -2"},
 		{"remote.storage.iceberg.value.format", "json", "json", ""},
 		{"remote.storage.iceberg.value.format", "JSON", "", "String must be one of: raw, json"},
-		{"remote.storage.iceberg.value.format", "avro", "", "avro is not in this version: it comes with the schema registry"},
+		{"remote.storage.iceberg.value.format", "avro", "", "avro is not in this version: use raw or json"},
 		{"storage.compression.type", "brotli", "", "String must be one of: none, gzip, snappy, lz4, zstd"},
 		{"log.append.timestamp.header", "true", "true", ""},
 	} {

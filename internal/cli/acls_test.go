@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/korvet-io/korvet/test/harness"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 func runACLs(command string) (code int, output string) {
@@ -14,7 +14,7 @@ func runACLs(command string) (code int, output string) {
 }
 
 func TestACLsAreAddedListedAndRemoved(t *testing.T) {
-	b := harness.Start(t, harness.Options{Own: true, Args: []string{"--korvet.broker.acl.enabled=true", "--korvet.broker.super-users=User:ANONYMOUS"}})
+	s, _ := startShell(t, "--korvet.redis.uri="+redistest.Start(t).URI(), "--korvet.broker.acl.enabled=true", "--korvet.broker.super-users=User:ANONYMOUS")
 	const (
 		head   = "RESOURCE PATTERN NAME PRINCIPAL HOST OPERATION PERMISSION"
 		topic  = " TOPIC LITERAL orders User:a * READ ALLOW TOPIC LITERAL orders User:a * DESCRIBE ALLOW"
@@ -33,7 +33,7 @@ func TestACLsAreAddedListedAndRemoved(t *testing.T) {
 		{"remove --topic ord --resource-pattern-type any --force", "Removed: " + head + denial},
 		{"--list --json", `[ { "resource_type": "GROUP", "pattern_type": "LITERAL", "name": "g", "principal": "User:a", "host": "*", "operation": "READ", "permission": "ALLOW" } ]`},
 	} {
-		if code, got := runACLs(step[0] + " --bootstrap-server " + b.Addr); code != 0 || got != step[1] {
+		if code, got := runACLs(step[0] + " --bootstrap-server " + s.address); code != 0 || got != step[1] {
 			t.Errorf("%s: exit %d\n got %s\nwant %s", step[0], code, got, step[1])
 		}
 	}

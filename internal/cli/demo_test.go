@@ -48,6 +48,7 @@ func brokerOf(r *running) string {
 var logEnds = regexp.MustCompile(`log_end=(\d+),(\d+),(\d+)`)
 
 func TestDemoStopsAfterItsRecordsAndTheNextRunGoesOnWithThem(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	h := newHome(t)
 	for run, want := range []string{"20 records were produced", "30 records were produced"} {
@@ -68,6 +69,7 @@ func TestDemoStopsAfterItsRecordsAndTheNextRunGoesOnWithThem(t *testing.T) {
 }
 
 func TestDemoReadsInAGroupThatGoesOnWhereTheRunBeforeEnded(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	h := newHome(t)
 	if code, out, stderr := h.run(h.demo("--rate", "0", "--records", "20")...); code != 0 {
@@ -96,6 +98,7 @@ func TestDemoReadsInAGroupThatGoesOnWhereTheRunBeforeEnded(t *testing.T) {
 }
 
 func TestDemoSealsSegmentsWhileOneLooksOn(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	h := newHome(t)
 	r := h.start(h.demo("--rate", "20000")...)
@@ -107,10 +110,8 @@ func TestDemoSealsSegmentsWhileOneLooksOn(t *testing.T) {
 
 // Also of a topic that a version without tables has left.
 func TestDemoMovesSegmentsToItsTable(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	h := newHome(t)
 	r := h.start(h.demo("--rate", "0.0001")...)
 	r.says("log_end=")
@@ -156,6 +157,7 @@ func TestDemoEndsOnCtrlCAndLeavesNoProcess(t *testing.T) {
 }
 
 func TestDemoAdoptsTheRedisOfARunThatWasKilled(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	h := newHome(t)
 	r := h.start(h.demo()...)
@@ -175,6 +177,7 @@ func TestDemoAdoptsTheRedisOfARunThatWasKilled(t *testing.T) {
 }
 
 func TestASecondDemoOnTheSameDataSaysSo(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	h := newHome(t)
 	h.start(h.demo()...).says("in=")
@@ -213,6 +216,7 @@ func TestDemoUsesTheRedisThatItIsGiven(t *testing.T) {
 }
 
 func TestDemoLeavesABrokerOnTheSameRedisAlone(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	h := newHome(t)
 	redis := redistest.Start(t)
@@ -232,6 +236,7 @@ func TestDemoLeavesABrokerOnTheSameRedisAlone(t *testing.T) {
 }
 
 func TestDemoFailsWhenItsTimeIsOverBeforeItsRecords(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	h := newHome(t)
 	code, _, stderr := h.run(h.demo("--records", "1000000", "--rate", "1", "--timeout", "1500ms")...)
@@ -257,10 +262,8 @@ func sum(t *testing.T, numbers []string) int {
 }
 
 func TestDemoReconcilesASharedTopic(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	h := newHome(t)
 	r := h.start(h.demo("--layout", "shared", "--rate", "20000")...)
 	eventually(t, "L0 objects and reconciled records:\n", r.out, func() bool {

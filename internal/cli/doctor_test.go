@@ -28,6 +28,7 @@ func expectDoctor(t *testing.T, settings []string, more string, code int, patter
 }
 
 func TestDoctorFindsFaultsAndGivesFixes(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	redis := redistest.Start(t)
 	base := []string{"--korvet.redis.uri=" + redis.URI(), "--korvet.storage.remote.path=file://" + t.TempDir()}
@@ -62,9 +63,7 @@ func TestDoctorFindsFaultsAndGivesFixes(t *testing.T) {
 }
 
 func TestDoctorWithClusterAndSentinel(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts several Redis servers")
-	}
+	skipIfShort(t)
 	t.Parallel()
 	cluster := redistest.StartShards(t, redistest.Spec{Shards: 3})
 	sentinel := redistest.StartSentinel(t, redistest.Spec{Replicas: 1})

@@ -204,6 +204,7 @@ func TestGroupsTellsWhatIsWrongWithACommandLine(t *testing.T) {
 }
 
 func TestGroupsExportsWhatItReadsFromAFile(t *testing.T) {
+	skipIfShort(t)
 	w := newGroupsWorld(t)
 	w.commit("billing", 3, 2)
 	w.commit("reports", 1, 1)

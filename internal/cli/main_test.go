@@ -32,6 +32,13 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
+func skipIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("starts several processes")
+	}
+}
+
 // home is a machine of its own for the commands of one test: its folders, no settings.
 type home struct {
 	t   *testing.T

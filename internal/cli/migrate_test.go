@@ -17,6 +17,7 @@ func (w *groupsWorld) migrate(args ...string) (code int, out, stderr string) {
 }
 
 func TestAMigrationIsPlannedKilledResumedAndCutOver(t *testing.T) {
+	skipIfShort(t)
 	w := newGroupsWorld(t)
 	w.commit("billing", 3, 2, 0)
 	w.join("busy")

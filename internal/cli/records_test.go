@@ -134,6 +134,7 @@ func TestANewGroupClampsItsOffsetToTheEnd(t *testing.T) {
 }
 
 func TestConsumeEndsWhenItsReaderExitsOrStalls(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	s, _ := startShell(t, "--korvet.redis.uri="+redistest.Start(t).URI())
 	for topic, size := range map[string]int{"exits": 1, "stalls": 500_000} {

@@ -145,6 +145,7 @@ func (w *tiered) copied(r *running, topic string, rows int64) {
 }
 
 func TestEverythingThatWasTieredComesBackAfterRedisWasLost(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	w := newTiered(t)
 	r := w.server()
@@ -241,6 +242,7 @@ func TestTablesAreListedDescribedAndVerified(t *testing.T) {
 }
 
 func TestChangesOfRemoteSegmentsCanBeRead(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	w := newTiered(t)
 	r := w.server()

@@ -38,6 +38,7 @@ func TestTheServiceSettingsApplyUnlessAnotherInstallationIsNamed(t *testing.T) {
 }
 
 func TestCommandsFindARunningChildRedis(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	h, s := newHome(t), shell{t: t}
 	h.start(h.demo("--rate", "1")...).says("in=")

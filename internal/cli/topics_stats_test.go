@@ -70,6 +70,7 @@ func TestTopicsStatsMeasuresEveryCodecAndTheMemoryInRedis(t *testing.T) {
 }
 
 func TestTopicsStatsTellsWhatItCannotMeasure(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	stats, client, _ := statsWorld(t, 20)
 	address := "127.0.0.1:" + freePort(t)

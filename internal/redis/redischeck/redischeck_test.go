@@ -97,7 +97,7 @@ func TestEachFaultIsFoundWithItsCure(t *testing.T) {
 		"fewer replicas":           {func(_ *Facts, u *Use) { u.Replicas = 1 }, "replicas", Warning, "korvet.redis.replicas"},
 		"more replicas":            {info("connected_slaves", "2"), "replicas", OK, "korvet.redis.replicas: 2"},
 		"too few to write":         {config("min-replicas-to-write", "1"), "replicas", Error, "min-replicas-to-write 0"},
-		"far":                      {func(f *Facts, _ *Use) { f.RoundTrips = []time.Duration{time.Second} }, "latency", Warning, "beside"},
+		"far":                      {func(f *Facts, _ *Use) { f.RoundTrips = []time.Duration{time.Second} }, "latency", Warning, "another region"},
 		"slow":                     {func(f *Facts, _ *Use) { f.RoundTrips = []time.Duration{3 * time.Millisecond} }, "latency", Warning, "near"},
 		"idle connections":         {config("timeout", "60"), "timeout", Warning, "timeout 0"},
 		"no keepalive":             {config("tcp-keepalive", "0"), "tcp-keepalive", Warning, "tcp-keepalive 300"},

@@ -42,22 +42,22 @@ var topicFields = []topicField{
 		p.Partitions = &partitions
 		return err
 	}},
-	{name: "compression", doc: "Its `compression.type`, the codec of fetched batches: producer, none, gzip, snappy, lz4 or zstd.",
+	{name: "compression", doc: "Default `compression.type`, the codec of fetched batches: producer, none, gzip, snappy, lz4 or zstd.",
 		set: patternWord("compression.type", oneOf("producer", "none", "uncompressed", "gzip", "snappy", "lz4", "zstd"))},
 	{name: "storage-compression-type", doc: "Default codec of their values in Redis: none, gzip, snappy, lz4 or zstd.", set: patternWord("storage.compression.type", storageCodecs)},
-	{name: "storage-layout", doc: "Its `storage.layout`: record, batch or shared.", set: patternWord("storage.layout", storageLayouts)},
-	{name: "retention-time", doc: "The topic's `retention.ms`, as a duration; -1: for ever.", set: patternTime("retention.ms", -1)},
-	{name: "retention-bytes", doc: "Its `retention.bytes`; -1: no limit.", set: patternBytes("retention.bytes", -1, math.MaxInt64)},
-	{name: "local-retention-time", doc: "Its `local.retention.ms`, as a duration; -2: as long as `retention.ms`; -1: for ever.", set: patternLocalTime},
-	{name: "local-retention-bytes", doc: "Its `local.retention.bytes`; -2: as much as `retention.bytes`; -1: no limit.", set: patternLocalBytes},
-	{name: "segment-time", doc: "Its `segment.ms`, as a duration.", set: patternTime("segment.ms", 1)},
-	{name: "segment-bytes", doc: "Its `segment.bytes`; -1: one stream.", set: patternBytes("segment.bytes", 1<<20, math.MaxInt32)},
+	{name: "storage-layout", doc: "Default `storage.layout`: record, batch or shared.", set: patternWord("storage.layout", storageLayouts)},
+	{name: "retention-time", doc: "Default `retention.ms`, as a duration. -1 means no limit.", set: patternTime("retention.ms", -1)},
+	{name: "retention-bytes", doc: "Default `retention.bytes`. -1 means no limit.", set: patternBytes("retention.bytes", -1, math.MaxInt64)},
+	{name: "local-retention-time", doc: "Default `local.retention.ms`, as a duration. -2 uses `retention.ms`, and -1 means no limit.", set: patternLocalTime},
+	{name: "local-retention-bytes", doc: "Default `local.retention.bytes`. -2 uses `retention.bytes`, and -1 means no limit.", set: patternLocalBytes},
+	{name: "segment-time", doc: "Default `segment.ms`, as a duration.", set: patternTime("segment.ms", 1)},
+	{name: "segment-bytes", doc: "Default `segment.bytes`. -1 keeps each partition in one stream.", set: patternBytes("segment.bytes", 1<<20, math.MaxInt32)},
 	{name: "remote-storage-enabled", doc: "Default `remote.storage.enable` for new topics that are neither compacted nor internal. Existing topics keep their value. It requires `korvet.storage.remote.path`.", set: func(p *TopicPattern, text string) error {
 		b, err := parseBool(text)
 		p.put("remote.storage.enable", strconv.FormatBool(b))
 		return err
 	}},
-	{name: "remote-value-format", doc: "Its `remote.storage.iceberg.value.format`: raw, or json for typed columns.", set: func(p *TopicPattern, text string) error {
+	{name: "remote-value-format", doc: "Default `remote.storage.iceberg.value.format`: raw, or json for typed columns.", set: func(p *TopicPattern, text string) error {
 		if text = strings.ToLower(text); text != "raw" && text != "json" {
 			return errors.New("must be raw or json")
 		}

@@ -1,11 +1,13 @@
 package messages
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -187,12 +189,27 @@ func (r *reader) decode(c *cursor, p *kmsg.FetchResponseTopicPartition) error {
 	if c.next = next; !r.Follow {
 		c.next = min(next, c.end)
 	}
-	records := slices.DeleteFunc(fetched.Records, func(record *kgo.Record) bool { return record.Offset >= c.next })
-	for _, record := range records {
-		r.buffered += Size(record) + recordOverhead
+	var records []*kgo.Record
+	for _, record := range fetched.Records {
+		if record.Offset < c.next {
+			records = append(records, detach(record))
+			r.buffered += memoryOf(record)
+		}
 	}
 	r.enqueue(c, records)
 	return nil
+}
+
+func memoryOf(r *kgo.Record) int { return Size(r) + recordOverhead + len(r.Headers)*headerOverhead }
+
+// detach copies a record. Otherwise one buffered record of each partition would keep a whole decompressed batch alive.
+func detach(r *kgo.Record) *kgo.Record {
+	out := *r
+	out.Key, out.Value, out.Headers = bytes.Clone(r.Key), bytes.Clone(r.Value), slices.Clone(r.Headers)
+	for i, h := range out.Headers {
+		out.Headers[i] = kgo.RecordHeader{Key: strings.Clone(h.Key), Value: bytes.Clone(h.Value)}
+	}
+	return &out
 }
 
 var errEnough = errors.New("enough batches were decompressed")

@@ -16,6 +16,7 @@ import (
 const (
 	bufferBytes    = 8 << 20 // of decoded records; one fetch may exceed it
 	recordOverhead = 200     // bytes of a kgo.Record
+	headerOverhead = 40      // bytes of a kgo.RecordHeader
 	retryPause     = 250 * time.Millisecond
 	retryFor       = time.Minute
 	metadataAge    = 30 * time.Second
@@ -44,11 +45,15 @@ type reader struct {
 	progress     Progress
 }
 
+func newReader(client *kgo.Client, q Query) *reader {
+	return &reader{Query: q, client: client, decompressor: kgo.DefaultDecompressor(), cursors: map[int32]*cursor{}}
+}
+
 // Read calls each for the matching records until the end, a limit or an error. Partitions are merged by timestamp as far
 // as 8 MiB of buffers allow. The client needs no consumer options. Retriable failures are retried for a minute.
 // The Progress is valid after an error, too.
 func Read(ctx context.Context, client *kgo.Client, q Query, each func(*kgo.Record) error) (Progress, error) {
-	r := &reader{Query: q, client: client, decompressor: kgo.DefaultDecompressor(), cursors: map[int32]*cursor{}}
+	r := newReader(client, q)
 	if err := r.retry(ctx, r.seek); err != nil {
 		return Progress{}, err
 	}
@@ -102,7 +107,7 @@ func (r *reader) merge(each func(*kgo.Record) error) error {
 		}
 		r.progress.Scanned++
 		r.progress.Bytes += int64(Size(record))
-		r.buffered -= Size(record) + recordOverhead
+		r.buffered -= memoryOf(record)
 		r.ready = slices.Delete(r.ready, 0, 1)
 		r.enqueue(c, c.records[1:])
 		waiting = waiting || c.needsFetch()

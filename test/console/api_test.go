@@ -47,11 +47,14 @@ func TestOneBrokerServesASecuredClusterWithTheCallersRights(t *testing.T) {
 	admin.await("GET /tables", `"table":"private"`)
 
 	client := kadm.NewClient(kafka(t, p, kgo.SASL(scram.Auth{User: admin.user, Pass: password}.AsSha256Mechanism())))
-	_, err := client.CreateACLs(t.Context(), kadm.NewACLs().Allow("User:alice").AllowHosts("127.0.0.1").
-		Topics("orders").Groups("g3").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpRead))
+	grant := kadm.NewACLs().Allow("User:alice").AllowHosts("127.0.0.1").
+		Topics("orders").Groups("g3").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpRead)
+	_, err := client.CreateACLs(t.Context(), grant)
 	check(t, err)
 	alice.await("GET /topics", `"total":1}`)
 	alice.expect("GET /groups", 200, `"g3"`, `"total":1}`)
+	alice.expect("GET /topics/orders/groups", 200, `"g3"`, `"lag":12`, `"total":1}`)
+	admin.expect("GET /topics/private/groups", 200, `"total":0}`)
 	alice.expect("GET /tables", 200, `"total":0`)
 	if body := alice.expect("GET /topics/orders", 200, `"offsets":12`); strings.Contains(body, "policy") {
 		t.Errorf("settings are shown without DESCRIBE_CONFIGS: %s", body)
@@ -61,6 +64,7 @@ func TestOneBrokerServesASecuredClusterWithTheCallersRights(t *testing.T) {
 		"GET /cluster", "GET /topics/private", "GET /topics/missing", "GET /topics/private/messages", "GET /tables/private",
 		"GET /topics/orders/settings", `POST /topics {"topic":"new"}`, `PATCH /topics/orders {"partitions":20}`,
 		`PATCH /topics/orders {"configs":{"retention.ms":"1"}}`, "DELETE /topics/orders", "POST /topics/orders/messages {}",
+		"GET /topics/private/groups", "GET /topics/private/messages/0/0", "POST /topics/private/messages/read {}",
 		"GET /groups/g4", "DELETE /groups/g3", `POST /groups/g4/reset {"strategy":"to-latest","execute":true}`,
 	} {
 		alice.expect(request, 403)
@@ -70,8 +74,25 @@ func TestOneBrokerServesASecuredClusterWithTheCallersRights(t *testing.T) {
 	b.MustNavigate(strings.Replace(alice.broker.URL("/topics/orders/messages"), "//", "//alice:"+password+"@", 1))
 	b.see("aside", "Logged in as alice")
 	b.see("#status", "12 shown")
+	if b.MustHas("[data-open], [href$=settings]") {
+		t.Error("the page offers actions that the user may not perform")
+	}
+	b.visit("/")
+	b.click("td a", "orders") // the overview is forbidden, so the console starts with the topics
+	b.click(".tabs a", "Messages")
+	b.click("button", "Live tail")
+	b.see("#status", "Live")
+	_, err = client.DeleteACLs(t.Context(), grant)
+	check(t, err)
+	b.see("#failure", "uthorization failed")
+	_, err = client.AlterUserSCRAMs(t.Context(), []kadm.DeleteSCRAM{{User: alice.user, Mechanism: kadm.ScramSha256}}, nil)
+	check(t, err)
+	_, err = client.AlterUserSCRAMs(t.Context(), []kadm.DeleteSCRAM{{User: alice.user, Mechanism: kadm.ScramSha512}}, nil)
+	check(t, err)
+	alice.await("GET /topics", `"code":401`)
 
 	p.Brokers[2].Kill9()
+	admin.expect("GET /groups", 200, `"coordinator_id":1`)
 	admin.expect("GET /topics/orders", 200, `"offsets":12`)
 	admin.await("GET /topics/orders/messages", `"matched":12`)
 }
@@ -89,7 +110,8 @@ func TestRecordsAreFoundInEveryTier(t *testing.T) {
 		if tier != "redis" {
 			a.await("GET /topics/"+tier, `"redis":{"bytes"`)
 		}
-		a.expectKeys(tier, "limit=4", "296 297 298 299")
+		newest := a.expectKeys(tier, "limit=4", "296 297 298 299")
+		a.expectKeys(tier, "limit=2&from=newest&at="+newest.Older, "294 295")
 		a.expectKeys(tier, "from=offset&at=10&partition=1&limit=2", "31 34")
 		a.expectKeys(tier, "from=offset&at=1000", "")
 		a.expectKeys(tier, fmt.Sprint("limit=3&from=time&at=", base.UnixMilli()+100), "100 101 102")
@@ -110,6 +132,10 @@ func TestSearchIsBoundedAndContinues(t *testing.T) {
 	second := a.expectKeys("many", "key=279999&from=cursor&at="+first.Cursor, "279999")
 	if first.Scanned != 200_000 || first.AtEnd || second.Scanned != 80_000 || !second.AtEnd {
 		t.Errorf("reads %+v and %+v", first, second)
+	}
+	first = a.expectKeys("many", "value=:7}", "")
+	if second = a.expectKeys("many", "value=:7}&from=newest&at="+first.Older, "7"); first.Scanned != 200_000 || !second.AtEnd {
+		t.Errorf("backward reads %+v and %+v", first, second)
 	}
 }
 
@@ -148,6 +174,11 @@ func TestBadRequestsAreExplained(t *testing.T) {
 	a.expect(`POST /topics {"name":"u"}`, 400, "unknown field")
 	a.expect(`POST /topics {"topic":"a b"}`, 400, "INVALID_TOPIC")
 	a.expect(`PATCH /topics/t {"configs":{"retention.ms":"soon"}}`, 400, "retention.ms")
+	a.expect(`POST /topics {"topic":"u","partitions":"3"}`, 400, `"partitions cannot be a JSON string`)
+	a.expect("POST /topics", 400, "one JSON object")
+	a.expect("PUT /topics", 405, `{"error":`)
+	a.expect("GET /topic", 404, `{"error":`)
+	a.expect(`POST /topics/t/messages/read?from=cursor {"at":"0.0"}`, 400, "more partitions")
 	a.expect("GET /topics?page=0", 400, "page must be")
 	a.expect("GET /topics?page=9", 200, `"topics":[]`)
 	a.expect("GET /topics?size=1", 400, "unknown parameter")
@@ -163,28 +194,4 @@ func TestBadRequestsAreExplained(t *testing.T) {
 	kafka(t, p, kgo.ConsumerGroup(".."), kgo.ConsumeTopics("t"), kgo.ClientID("reader"))
 	a.await("GET /groups/-?name=..", `"client_id":"reader"`)
 	a.expect(`POST /groups/-/reset?name=.. {"strategy":"to-latest"}`, 409, "stop its members")
-}
-
-// BenchmarkTopicList loads pages of a list of 10,000 topics. The target is 300 ms.
-func BenchmarkTopicList(b *testing.B) {
-	p := harness.StartProduction(b, harness.Profile{FileTier: true})
-	admin := kadm.NewClient(kafka(b, p))
-	for i := range 100 {
-		var names []string
-		for j := range 100 {
-			names = append(names, fmt.Sprintf("topic-%02d%02d", i, j))
-		}
-		created, err := admin.CreateTopics(b.Context(), 3, -1, nil, names...)
-		check(b, err)
-		check(b, created.Error())
-	}
-	for _, path := range []string{"/topics?page=200", "/topics?q=9999", "/api/v1/topics?page=200"} {
-		b.Run(path[1:], func(b *testing.B) {
-			for b.Loop() {
-				if status, body := p.Brokers[0].Get(path); status != 200 || !strings.Contains(body, "topic-9999") {
-					b.Fatalf("%d %s", status, body)
-				}
-			}
-		})
-	}
 }

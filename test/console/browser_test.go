@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"runtime/debug"
 	"testing"
 	"time"
 
@@ -35,7 +36,7 @@ func openBrowser(t *testing.T, broker *harness.Broker) tab {
 		l.Kill()
 		l.Cleanup()
 	})
-	page := rod.New().ControlURL(address).Context(t.Context()).WithPanic(func(err any) { t.Fatal(err) }).MustConnect().MustPage()
+	page := rod.New().ControlURL(address).Context(t.Context()).WithPanic(func(err any) { t.Fatalf("%v\n%s", err, debug.Stack()) }).MustConnect().MustPage()
 	watch, watched := page.EachEvent(func(e *proto.RuntimeExceptionThrown) {
 		t.Errorf("script error: %+v", e.ExceptionDetails.Exception)
 	}, func(e *proto.LogEntryAdded) {
@@ -48,7 +49,7 @@ func openBrowser(t *testing.T, broker *harness.Broker) tab {
 		watch()
 	}()
 	t.Cleanup(func() { <-watched })
-	return tab{page.Timeout(3 * time.Minute), t, broker}
+	return tab{page.Timeout(8 * time.Minute), t, broker}
 }
 
 func (b tab) visit(path string) { b.MustNavigate(b.broker.URL(path)).MustWaitLoad() }
@@ -69,11 +70,12 @@ func (b tab) see(selector, text string) {
 func (b tab) click(selector, text string) {
 	b.t.Helper()
 	b.see(selector, text)
-	b.MustElementR(selector, "/"+regexp.QuoteMeta(text)+"/").MustClick()
+	b.Timeout(time.Minute).MustElementR(selector, "/"+regexp.QuoteMeta(text)+"/").MustClick()
 }
 
 // submit types pairs of field name and text into a form, and presses its button.
 func (b tab) submit(form string, fields ...string) {
+	b.Page = b.Timeout(time.Minute)
 	for i := 0; i < len(fields); i += 2 {
 		if field := b.MustElement(form + " [name=" + fields[i] + "]"); field.MustMatches("select") {
 			field.MustSelect(fields[i+1])

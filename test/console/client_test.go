@@ -89,15 +89,22 @@ func (a api) await(request, text string) {
 
 type summary struct {
 	messages.Progress
-	Cursor string
+	Cursor, Older string
 }
 
 // expectKeys reads records and compares their keys, joined by spaces.
 func (a api) expectKeys(topic, query, want string) summary {
 	a.t.Helper()
-	var keys []string
+	keys, done := a.readKeys(topic, query)
+	if got := strings.Join(keys, " "); got != want {
+		a.t.Errorf("%s?%s: keys %q, want %q", topic, query, got, want)
+	}
+	return done
+}
+
+func (a api) readKeys(topic, query string) (keys []string, done summary) {
+	a.t.Helper()
 	body := a.expect("GET /topics/"+topic+"/messages?"+query, 200, `{"done":`)
-	var done summary
 	for line := range strings.Lines(body) {
 		event := struct {
 			Record *struct{ Key string }
@@ -107,8 +114,5 @@ func (a api) expectKeys(topic, query, want string) summary {
 			keys = append(keys, event.Record.Key)
 		}
 	}
-	if got := strings.Join(keys, " "); got != want {
-		a.t.Errorf("%s?%s: keys %q, want %q", topic, query, got, want)
-	}
-	return done
+	return keys, done
 }

@@ -42,9 +42,9 @@ func createTopic(b tab, a api) {
 	b.click("[data-setting='retention.ms']", "Edit")
 	b.submit("#setting", "value", "10800000")
 	b.see("td", "10800000 (3 h)")
-	b.click("button", "Increase")
+	b.click("button", "Add partitions")
 	b.submit("#partitions", "partitions", "6")
-	b.see("tbody tr:first-child", "6")
+	b.see("#partition-count", "6")
 	a.expect("GET /topics/orders/settings", 200, `{"name":"retention.ms","value":"10800000","source":"topic"}`)
 }
 
@@ -67,6 +67,7 @@ func tailAndSearch(b tab, a api) {
 	a.expect(`POST /topics/orders/messages {"partition":1,"key":"late","value":"`+strings.Repeat("x", 5000)+`end"}`, 200)
 	b.click("details:first-child summary", "late")
 	b.see("details pre", "xend")
+	b.see("#status", "Paused")
 	b.click("button", "Stop")
 	b.see("#status", "Stopped")
 	b.submit("#query", "from", "Time", "at", "noon")

@@ -77,10 +77,10 @@ func getCluster(q *request) (*overview, error) {
 	for i, shard := range shards {
 		running.Go(func() {
 			used, limit, err := q.Storage.Messages.MemoryOf(ctx, shard)
-			o.Redis[i] = redisShard{shard, used, limit, warning(err)}
+			o.Redis[i] = redisShard{shard, used, limit, q.warning(err)}
 		})
 	}
-	running.Go(func() { o.Warning = warning(o.addWorkers(ctx, q)) })
+	running.Go(func() { o.Warning = q.warning(o.addWorkers(ctx, q)) })
 	o.addBrokers(q)
 	running.Wait()
 	return o, nil
@@ -99,7 +99,7 @@ func (o *overview) addWorkers(ctx context.Context, q *request) error {
 			w.Buckets = o.Buckets
 		}
 		o.Workers = append(o.Workers, worker{w.Owner, w.Buckets, redact.Text(w.Failure)})
-		o.Unassigned -= w.Buckets
+		o.Unassigned = max(0, o.Unassigned-w.Buckets)
 	}
 	return nil
 }

@@ -61,25 +61,32 @@ type BrokerStatus struct {
 
 // Console is safe for concurrent use.
 type Console struct {
-	opt               Options
-	templates         map[string]*template.Template
-	operations, reads chan struct{} // semaphores
+	opt                      Options
+	templates                map[string]*template.Template
+	operations, reads, tails chan struct{} // semaphores; a tail is also a read
 }
 
 // New returns a console.
 func New(o Options) *Console {
-	return &Console{o, parseTemplates(), make(chan struct{}, maxOperations), make(chan struct{}, o.MaxReads)}
+	return &Console{o, parseTemplates(), make(chan struct{}, maxOperations), make(chan struct{}, o.MaxReads), make(chan struct{}, max(1, o.MaxReads*3/4))}
 }
 
 // Register adds the console's routes. Requests must carry their security.Caller.
 func (c *Console) Register(mux *http.ServeMux) {
+	methods := map[string][]string{"/": nil} // by path
 	for _, r := range routes() {
 		mux.Handle(r.method+" "+apiPrefix+r.path, c.guard(c.serveAPI(r)))
+		methods[r.path] = append(methods[r.path], r.method)
+	}
+	for path, allowed := range methods {
+		mux.Handle(apiPrefix+path, c.guard(serveNoRoute(allowed)))
 	}
 	for _, p := range pages() {
 		mux.Handle("GET "+p.path, c.guard(c.servePage(p)))
 	}
-	static := http.FileServerFS(files)
-	mux.Handle("GET /static/{file}", c.guard(static.ServeHTTP))
-	mux.Handle("GET "+apiPrefix+"/openapi.yaml", c.guard(http.StripPrefix(apiPrefix, static).ServeHTTP))
+	mux.Handle("GET /static/{file}", c.guard(http.FileServerFS(files).ServeHTTP))
+	mux.Handle("GET "+apiPrefix+"/openapi.yaml", c.guard(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "text/plain; charset=utf-8") // browsers would download application/yaml
+		http.ServeFileFS(w, r, files, "openapi.yaml")
+	}))
 }

@@ -34,6 +34,8 @@ func TestEveryRouteIsGuarded(t *testing.T) {
 		"IPv6 loopback":      {peer: "::1", host: "[::1]:8080"},
 		"remote":             {peer: remote, refusal: "allow-remote"},
 		"local proxy":        {header: "X-Forwarded-For " + remote, refusal: "allow-remote"},
+		"TLS proxy":          {header: "X-Forwarded-Proto https", refusal: "allow-remote"},
+		"host with a zone":   {host: "[::1%'x]:8080", refusal: "allowed-hosts"},
 		"remote, opened":     {peer: remote, options: Options{AllowRemote: true}},
 		"remote, logged in":  {peer: remote, user: "alice", options: Options{Authenticated: true}},
 		"catalog token":      {user: web.SharedTokenUser, options: Options{Authenticated: true}, refusal: "log in as a user"},
@@ -91,6 +93,39 @@ func TestTruncatedTextStaysText(t *testing.T) {
 	m := newMessage(&kgo.Record{Value: []byte("€€€"), Headers: []kgo.RecordHeader{{Key: "h"}}}, 8)
 	if *m.Value != "€€" || m.Key != nil || !m.Truncated || m.Size != 10 || len(m.Headers) != 0 {
 		t.Errorf("message %+v with value %q", m, *m.Value)
+	}
+}
+
+func TestLongKeyLeavesSpaceForTheValue(t *testing.T) {
+	if m := newMessage(&kgo.Record{Key: []byte("0123456789"), Value: []byte("ab")}, 8); *m.Key != "012345" || *m.Value != "ab" {
+		t.Errorf("key %q, value %q", *m.Key, *m.Value)
+	}
+}
+
+func TestFormats(t *testing.T) {
+	for _, c := range [][2]string{
+		{visible("billing 請求"), "billing 請求"},
+		{visible(""), `""`},
+		{visible(`""`), `"\"\""`},
+		{visible("a  b "), `"a \x20b "`},
+		{visible("a\u200bb"), `"a\u200bb"`},
+		{formatInteger(new(int64(1<<53 + 1))), "9,007,199,254,740,993"},
+		{formatInteger((*int64)(nil)), noValue},
+		{formatRanges([]int32{0, 1, 2, 5, 7, 8}), "0–2, 5, 7–8"},
+	} {
+		if c[0] != c[1] {
+			t.Errorf("got %s, want %s", c[0], c[1])
+		}
+	}
+}
+
+func TestSnippetsSetUpS3(t *testing.T) {
+	q := request{Cluster: &Cluster{Storage: inspect.Live{Namespace: "ns"}}, opt: &Options{Catalog: true}, http: &http.Request{Host: "localhost:1"}}
+	for i, want := range []string{"CREATE SECRET", "AWS_ACCESS_KEY_ID", "iceberg-aws-bundle"} {
+		onS3, onDisk := q.snippets("t", "s3://b/t")[i].Code, q.snippets("t", "file:///t")[i].Code
+		if !strings.Contains(onS3, want) || strings.Contains(onDisk, want) || !strings.Contains(onS3, "http://localhost:1/iceberg") || strings.Contains(onS3, "%!") {
+			t.Errorf("want %s only in the first of:\n%s\n%s", want, onS3, onDisk)
+		}
 	}
 }
 

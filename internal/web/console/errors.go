@@ -44,8 +44,8 @@ func describeError(err error) *apiError {
 		e.Code = kafkaStatus(code)
 	} else if _, ok := errors.AsType[*acl.DeniedError](err); ok {
 		e.Code = http.StatusForbidden
-	} else if errors.Is(err, context.DeadlineExceeded) {
-		e.Message = "a broker, Redis or the object store did not respond in time: " + e.Message
+	} else {
+		e.Message = strings.ReplaceAll(e.Message, context.DeadlineExceeded.Error(), "a broker, Redis or the object store did not respond in time")
 	}
 	return e
 }
@@ -64,12 +64,32 @@ func kafkaStatus(code *kerr.Error) int {
 	return http.StatusBadRequest
 }
 
-// warning words an error that leaves a result incomplete.
-func warning(err error) string {
+// explain names the cause of an outage, where Kafka's error codes speak of leaders and coordinators.
+func (q *request) explain(err error) error {
+	var cause string
+	switch {
+	case err == nil || describeError(err).Code != http.StatusServiceUnavailable:
+		return err
+	case q.Running.Err() != nil:
+		cause = "the broker is stopping"
+	case !q.Metadata.Healthy() || len(q.Storage.Messages.Unavailable()) > 0:
+		cause = "the broker cannot reach Redis"
+	default:
+		return err
+	}
+	if q.changes {
+		cause += ", so the change may or may not have been made"
+	}
+	return errors.New(cause)
+}
+
+// warning words an error that leaves a result incomplete. Of joined errors it reports the first.
+func (q *request) warning(err error) string {
 	if err == nil {
 		return ""
 	}
-	return describeError(err).Message
+	first, _, _ := strings.Cut(describeError(q.explain(err)).Message, "\n")
+	return first
 }
 
 func writeError(w http.ResponseWriter, err error) {

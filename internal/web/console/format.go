@@ -1,13 +1,17 @@
 package console
 
 import (
+	"fmt"
 	"html/template"
 	"math"
 	"net/http"
+	"net/url"
 	"reflect"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/dustin/go-humanize"
 )
@@ -16,12 +20,17 @@ const noValue = "–"
 
 func templateFuncs() template.FuncMap {
 	return template.FuncMap{
-		"count":      numeric(formatCount),
+		"count":      formatInteger,
 		"bytes":      numeric(formatBytes),
 		"duration":   numeric(formatMillis),
 		"ago":        func(ms int64) string { return humanize.Time(time.UnixMilli(ms)) },
 		"utc":        func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.DateTime) },
 		"per":        func(total, n int64) int64 { return (total + n/2) / max(1, n) },
+		"visible":    visible,
+		"segment":    url.PathEscape,
+		"ranges":     formatRanges,
+		"trimPrefix": strings.TrimPrefix,
+		"hasPrefix":  strings.HasPrefix,
 		"join":       strings.Join,
 		"statusText": http.StatusText,
 		"readable":   readableSetting,
@@ -40,6 +49,39 @@ func numeric(format func(float64) string) func(any) string {
 		}
 		return format(v.Convert(reflect.TypeFor[float64]()).Float())
 	}
+}
+
+// formatInteger takes any signed integer or a pointer to one, and keeps all 64 bits.
+func formatInteger(n any) string {
+	if v := reflect.Indirect(reflect.ValueOf(n)); v.IsValid() {
+		return humanize.Comma(v.Int())
+	}
+	return noValue
+}
+
+// visible quotes a name that a client chose if a browser would hide, merge or reorder some of its characters.
+func visible(name string) string {
+	if name == "" || name[0] == '"' || name != strings.Join(strings.Fields(name), " ") || !utf8.ValidString(name) ||
+		strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return strings.ReplaceAll(strconv.Quote(name), "  ", ` \x20`)
+	}
+	return name
+}
+
+// formatRanges writes sorted partitions as "0–2, 5".
+func formatRanges(partitions []int32) string {
+	var text strings.Builder
+	for i, p := range partitions {
+		switch {
+		case i == 0:
+			fmt.Fprint(&text, p)
+		case p != partitions[i-1]+1:
+			fmt.Fprint(&text, ", ", p)
+		case i == len(partitions)-1 || partitions[i+1] != p+1:
+			fmt.Fprint(&text, "–", p)
+		}
+	}
+	return text.String()
 }
 
 func formatCount(n float64) string { return humanize.Commaf(n) }

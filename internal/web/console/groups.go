@@ -2,21 +2,26 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"errors"
-	"net"
+	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/korvet-io/korvet/internal/admin/groups"
-	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
-	"github.com/korvet-io/korvet/internal/config/units"
 	"github.com/korvet-io/korvet/internal/security/acl"
+)
+
+const (
+	// brokersTimeout limits the wait for all brokers, so that a page shows what the others report when one is down.
+	brokersTimeout = 2 * detailTimeout
+	// groupsPerFetch bounds the offsets in memory while all groups are searched for a topic.
+	groupsPerFetch = 200
 )
 
 // groupPath returns the path of a group's page or API route. Browsers and ServeMux rewrite some names even when escaped.
@@ -29,7 +34,7 @@ func groupPath(name, suffix string) string {
 
 // groupName reverses groupPath.
 func groupName(r *http.Request) string {
-	if query := r.URL.Query(); query.Has("name") {
+	if query := r.URL.Query(); query.Has("name") && r.PathValue("group") == "-" {
 		return query.Get("name")
 	}
 	return r.PathValue("group")
@@ -67,23 +72,85 @@ type groupList struct {
 	Warning string         `json:"warning,omitempty"`
 }
 
-func listGroups(q *request) (*groupList, error) {
-	listed, err := groups.List(q.ctx, q.admin, nil, nil)
+func listGroups(q *request) (*groupList, error) { return q.groups("") }
+
+type consumerList struct {
+	Topic topicSummary `json:"topic"`
+	groupList
+}
+
+func listConsumers(q *request) (*consumerList, error) {
+	t, err := q.topic(acl.Describe)
 	if err != nil {
 		return nil, err
 	}
-	names, paging, err := paginate(q, slices.DeleteFunc(listed.Groups(), func(name string) bool {
+	list, err := q.groups(t.Name)
+	if err != nil {
+		return nil, err
+	}
+	return &consumerList{q.summarize(t, nil), *list}, nil
+}
+
+// groups returns a page of groups. A topic, if given, limits them and their lag to it.
+func (q *request) groups(topic string) (*groupList, error) {
+	ctx, cancel := context.WithTimeout(q.ctx, brokersTimeout)
+	defer cancel()
+	listed, listErr := q.admin.ListGroups(ctx)
+	if shards, ok := errors.AsType[*kadm.ShardErrors](listErr); ok && !shards.AllFailed {
+		listErr = fmt.Errorf("broker %d did not list its groups", shards.Errs[0].Broker.NodeID)
+	} else if listErr != nil {
+		return nil, fmt.Errorf("list groups: %w", listErr)
+	}
+	names, searchErr := q.consumersOf(topic, slices.DeleteFunc(listed.Groups(), func(name string) bool {
 		return !q.matches(name) || !q.access.Allows(acl.Describe, acl.Group, name) // DESCRIBE on the cluster lists them all
 	}))
+	names, paging, err := paginate(q, names)
 	if err != nil {
 		return nil, err
 	}
 	described, err := groups.Describe(q.ctx, q.admin, names)
-	list := &groupList{[]groupSummary{}, paging, warning(errors.Join(err, groups.AddOffsets(q.ctx, q.admin, described)))}
+	list := &groupList{[]groupSummary{}, paging, q.warning(cmp.Or(listErr, searchErr, err, q.addOffsets(described)))}
 	for _, d := range described {
+		d.Offsets = slices.DeleteFunc(d.Offsets, func(o groups.Offset) bool { return topic != "" && o.Topic != topic })
 		list.Groups = append(list.Groups, summarizeGroup(d))
 	}
 	return list, nil
+}
+
+// consumersOf returns the groups that have committed an offset in a topic, or all without a topic.
+func (q *request) consumersOf(topic string, names []string) (found []string, err error) {
+	if topic == "" {
+		return names, nil
+	}
+	for chunk := range slices.Chunk(names, groupsPerFetch) {
+		fetched := q.admin.FetchManyOffsets(q.ctx, chunk...)
+		for _, name := range chunk {
+			if err = cmp.Or(err, fetched[name].Err); len(fetched[name].Fetched[topic]) > 0 {
+				found = append(found, name)
+			}
+		}
+	}
+	return found, err
+}
+
+// addOffsets first removes the assigned topics that the caller may not describe: asking for one would fail all offsets.
+func (q *request) addOffsets(described []groups.Description) error {
+	for _, d := range described {
+		for _, m := range d.Members {
+			maps.DeleteFunc(m.Assignment, func(topic string, _ []int32) bool { return !q.access.AllowsTopic(topic) })
+		}
+	}
+	ctx, cancel := context.WithTimeout(q.ctx, brokersTimeout)
+	defer cancel()
+	if err := groups.AddOffsets(ctx, q.admin, described); err != nil {
+		return err
+	}
+	for _, d := range described {
+		if i := slices.IndexFunc(d.Offsets, func(o groups.Offset) bool { return o.LogEnd == nil }); i >= 0 {
+			return fmt.Errorf("partition %d of topic %q did not report its end", d.Offsets[i].Partition, d.Offsets[i].Topic)
+		}
+	}
+	return nil
 }
 
 type groupDetail struct {
@@ -100,68 +167,12 @@ func getGroup(q *request) (*groupDetail, error) {
 	if _, err := only(found, err); err != nil {
 		return nil, err
 	}
-	err = groups.AddOffsets(q.ctx, q.admin, found)
-	d := &groupDetail{Group: summarizeGroup(found[0]), Assignor: found[0].Assignor, Members: found[0].Members, Warning: warning(err)}
+	err = q.addOffsets(found)
+	d := &groupDetail{Group: summarizeGroup(found[0]), Assignor: found[0].Assignor, Members: found[0].Members, Warning: q.warning(err)}
 	d.Offsets, d.Paging, err = paginate(q, found[0].Offsets)
 	return d, err
 }
 
 func deleteGroup(q *request) (groups.Result, error) {
 	return only(groups.Delete(q.ctx, q.admin, []string{groupName(q.http)}))
-}
-
-type resetRequest struct {
-	Strategy  groups.Strategy    `json:"strategy,omitempty" doc:"to-earliest, to-latest, to-offset, to-datetime or shift-by."`
-	Value     string             `json:"value,omitempty" doc:"The offset, time or shift."`
-	Topic     string             `json:"topic,omitempty" doc:"By default, all that the group has committed."`
-	Partition *int32             `json:"partition,omitempty"`
-	Offsets   []groups.NewOffset `json:"offsets,omitempty" doc:"A preview's offsets, instead of a strategy."`
-	Execute   bool               `json:"execute,omitempty"`
-}
-
-type resetResult struct {
-	Offsets  []groups.NewOffset `json:"offsets"`
-	Executed bool               `json:"executed"`
-}
-
-func (r resetRequest) options() (o groups.ResetOptions, err error) {
-	o = groups.ResetOptions{Strategy: r.Strategy, Execute: r.Execute, AllTopics: r.Topic == "", Selections: []kafkaadmin.Selection{{Topic: r.Topic}}}
-	if r.Partition != nil {
-		o.Selections[0].Partitions = []int32{*r.Partition}
-	}
-	switch {
-	case r.Partition != nil && r.Topic == "":
-		return o, invalid("a partition needs a topic")
-	case len(r.Offsets) > 0 && (r.Strategy != "" || r.Topic != ""):
-		return o, invalid("send offsets without a strategy or topic")
-	case len(r.Offsets) > 0:
-		o.Strategy, o.AllTopics = groups.FromPlan, false
-		for _, p := range r.Offsets {
-			o.Plan.Rows = append(o.Plan.Rows, groups.PlanRow{Topic: p.Topic, Partition: p.Partition, Offset: p.Offset})
-		}
-	case r.Strategy == groups.ToOffset:
-		o.Offset, err = units.ParseInt(r.Value, 64)
-	case r.Strategy == groups.ShiftBy:
-		o.Shift, err = units.ParseInt(r.Value, 64)
-	case r.Strategy == groups.ToDatetime:
-		o.Time, err = units.ParseTime(r.Value, time.Now())
-	case r.Strategy != groups.ToEarliest && r.Strategy != groups.ToLatest:
-		return o, invalid("strategy must be to-earliest, to-latest, to-offset, to-datetime or shift-by")
-	}
-	if err != nil {
-		return o, invalid("value %v", err)
-	}
-	return o, nil
-}
-
-func resetOffsets(q *request, r resetRequest) (*resetResult, error) {
-	o, err := r.options()
-	if err != nil {
-		return nil, err
-	}
-	offsets, err := groups.Reset(q.ctx, q.admin, []string{groupName(q.http)}, o)
-	if err != nil && !errors.As(err, new(*kerr.Error)) && !errors.As(err, new(net.Error)) && !errors.As(err, new(*kadm.ShardErrors)) {
-		err = failure(http.StatusConflict, "%v", err) // Reset itself refused, for instance because the group has members
-	}
-	return &resetResult{offsets, r.Execute}, err
 }

@@ -38,7 +38,8 @@ func isAPI(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, apiPrefi
 
 func (c *Console) refusal(r *http.Request) string {
 	caller := security.CallerFrom(r.Context())
-	proxied := r.Header.Get("Forwarded")+r.Header.Get("X-Forwarded-For")+r.Header.Get("X-Real-Ip") != ""
+	proxied := slices.ContainsFunc([]string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"},
+		func(name string) bool { return r.Header.Get(name) != "" })
 	switch {
 	case !c.opt.Authenticated && !c.opt.AllowRemote && (proxied || !caller.Address.IsLoopback()):
 		return "without authentication the console serves only the broker's own machine: enable authentication, use a tunnel, or set korvet.console.allow-remote=true"
@@ -56,8 +57,8 @@ func (c *Console) refusal(r *http.Request) string {
 func (c *Console) allowsHost(host string) bool {
 	hostname := func(s string) string { return strings.ToLower((&url.URL{Host: s}).Hostname()) }
 	name := hostname(host)
-	_, err := netip.ParseAddr(name)
-	return err == nil || name == "localhost" || slices.ContainsFunc(c.opt.Hosts, func(h string) bool { return hostname(h) == name })
+	address, err := netip.ParseAddr(name) // a zone can be any text, and the host is copied into snippets
+	return err == nil && address.Zone() == "" || name == "localhost" || slices.ContainsFunc(c.opt.Hosts, func(h string) bool { return hostname(h) == name })
 }
 
 // crossOrigin also covers GET, unlike http.CrossOriginProtection, since a search is costly. Links to pages are allowed.

@@ -1,12 +1,10 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
-	"slices"
-	"sort"
 	"time"
 	"unicode/utf8"
 
@@ -17,7 +15,7 @@ import (
 )
 
 const (
-	maxNewestBytes   = 8 << 20 // held while the newest records are selected
+	maxMessageBytes  = 2 << 20 // of one record in JSON, where escapes can take six times as much
 	headerOverhead   = 32
 	progressInterval = 250 * time.Millisecond
 )
@@ -34,12 +32,12 @@ type message struct {
 	messages.Record
 	Size      int  `json:"size" doc:"Bytes of the whole key, value and headers."`
 	Truncated bool `json:"truncated,omitempty"`
-	memory    int
 }
 
 type readSummary struct {
 	messages.Progress
-	Cursor string `json:"cursor" doc:"Continues the read, with from=cursor."`
+	Cursor string `json:"cursor" doc:"Continues with later records, with from=cursor."`
+	Older  string `json:"older,omitempty" doc:"Continues with earlier records, with from=newest. Absent if there are none."`
 }
 
 // newMessage cuts a record to limit bytes, between characters.
@@ -54,7 +52,11 @@ func newMessage(r *kgo.Record, limit int) *message {
 		return data[:n]
 	}
 	short := *r
-	short.Key, short.Value, short.Headers = cut(r.Key), cut(r.Value), nil
+	reserved := min(len(r.Value), limit/2) // so that a long key does not hide the value
+	left -= reserved
+	short.Key = cut(r.Key)
+	left += reserved
+	short.Value, short.Headers = cut(r.Value), nil
 	for _, h := range r.Headers {
 		if len(h.Key)+headerOverhead > left {
 			break
@@ -63,22 +65,20 @@ func newMessage(r *kgo.Record, limit int) *message {
 		short.Headers = append(short.Headers, kgo.RecordHeader{Key: h.Key, Value: cut(h.Value)})
 	}
 	size := messages.Size(r)
-	return &message{messages.FromKafka(&short), size, messages.Size(&short) < size || len(short.Headers) < len(r.Headers), limit - left}
+	return &message{messages.FromKafka(&short), size, messages.Size(&short) < size || len(short.Headers) < len(r.Headers)}
 }
 
-// newestMessages keeps the messages with the latest timestamps, oldest first.
-type newestMessages struct {
-	list   []*message
-	memory int
+type resumeRequest struct {
+	At string `json:"at"`
 }
 
-func (n *newestMessages) add(m *message, limit int) {
-	i := sort.Search(len(n.list), func(i int) bool { return n.list[i].Timestamp > m.Timestamp })
-	n.list, n.memory = slices.Insert(n.list, i, m), n.memory+m.memory
-	for len(n.list) > limit || len(n.list) > 1 && n.memory > maxNewestBytes {
-		n.memory -= n.list[0].memory
-		n.list = slices.Delete(n.list, 0, 1)
+func resumeMessages(q *request) error {
+	var body resumeRequest
+	if err := q.decodeBody(&body); err != nil {
+		return err
 	}
+	q.query.Set("at", cmp.Or(body.At, q.query.Get("at")))
+	return readMessages(q)
 }
 
 // readMessages streams events. A failed write needs no handling beyond the records': it cancels the request's context.
@@ -91,7 +91,7 @@ func readMessages(q *request) error {
 	if err != nil {
 		return err
 	}
-	q.w.Header().Set("Content-Type", "application/x-ndjson")
+	q.w.Header().Set("Content-Type", mediaLines)
 	q.w.Header().Set("X-Accel-Buffering", "no") // for nginx
 	out, reported := json.NewEncoder(q.w), time.Now()
 	query.OnProgress = func(p messages.Progress) {
@@ -100,31 +100,34 @@ func readMessages(q *request) error {
 		}
 		_ = http.NewResponseController(q.w).Flush()
 	}
-	var newest newestMessages
-	progress, err := messages.Read(q.ctx, q.kafka, query.Query, func(r *kgo.Record) error {
-		m := newMessage(r, query.truncate)
-		if query.newest == 0 {
-			return out.Encode(messageEvent{Record: m})
-		}
-		newest.add(m, query.newest)
-		return nil
-	})
-	if progress.Next == nil { // it failed before anything was written
+	done, err := query.read(q, t.Partitions, func(m *message) error { return out.Encode(messageEvent{Record: m}) })
+	if done.Next == nil { // it failed before anything was written
 		return err
 	}
-	for _, m := range newest.list {
-		_ = out.Encode(messageEvent{Record: m})
-	}
-	if err != nil && q.Running.Err() != nil {
-		err = errors.New("the broker is stopping")
-	}
-	last := messageEvent{Done: &readSummary{progress, formatCursor(progress.Next, t.Partitions)}}
-	timeLimit := err == context.DeadlineExceeded && (progress.Scanned > 0 || progress.AtEnd) // a wrapped one is a failed fetch
-	if err != nil && !timeLimit {
-		last = messageEvent{Error: describeError(err)}
+	last := messageEvent{Done: &done}
+	timeLimit := err == context.DeadlineExceeded && (done.Scanned > 0 || done.AtEnd) // a wrapped one is a failed fetch
+	if done.Cursor = formatCursor(done.Next, t.Partitions); err != nil && !timeLimit {
+		last = messageEvent{Error: describeError(q.explain(err))}
 	}
 	_ = out.Encode(last)
 	return nil
+}
+
+func (m messageQuery) read(q *request, partitions int32, send func(*message) error) (done readSummary, err error) {
+	if !m.backward {
+		done.Progress, err = messages.Read(q.ctx, q.kafka, m.Query, func(r *kgo.Record) error { return send(newMessage(r, m.truncate)) })
+		return done, err
+	}
+	newest, err := messages.ReadNewest(q.ctx, q.kafka, m.Query, func(r *kgo.Record) (*message, int) {
+		return newMessage(r, m.truncate), min(m.truncate, messages.Size(r)+len(r.Headers)*headerOverhead)
+	})
+	for _, item := range newest.Items {
+		err = cmp.Or(err, send(item))
+	}
+	if done.Progress = newest.Progress; !newest.AtEnd {
+		done.Older = formatCursor(newest.Older, partitions)
+	}
+	return done, err
 }
 
 // messagesPage is filled by a script.

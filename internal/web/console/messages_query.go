@@ -2,7 +2,6 @@ package console
 
 import (
 	"cmp"
-	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -21,7 +20,7 @@ const (
 func messageParams() []param {
 	return []param{
 		{"from", "string", "newest (the default), beginning, end, offset, time or cursor. Records are sent oldest first."},
-		{"at", "string", "The offset; the time, as ISO 8601, Unix milliseconds or an age like 15m; or the cursor of an earlier read."},
+		{"at", "string", "The offset; the time, as ISO 8601, Unix milliseconds or an age like 15m; or the `cursor` of an earlier read, and with newest its `older`."},
 		{"partition", "integer", "By default, all."},
 		{"limit", "integer", "Matching records: 50 by default, at most 500."},
 		{"key", "string", "Text that the key must contain."},
@@ -29,13 +28,13 @@ func messageParams() []param {
 		{"header", "string", "Text that a header, written as name=value, must contain."},
 		{"follow", "boolean", "Waits for new records for 20 seconds. The default of from is then end."},
 		{"uncommitted", "boolean", "Includes open and aborted transactions."},
-		{"truncate", "integer", "Cuts each record to about this many bytes."},
+		{"truncate", "integer", "Cuts each record to about this many bytes: 2 MiB by default and at most."},
 	}
 }
 
 type messageQuery struct {
 	messages.Query
-	newest   int // if not 0, so many of the last matches are returned
+	backward bool
 	truncate int
 }
 
@@ -43,7 +42,7 @@ func parseMessageQuery(q *request, t *metadata.Topic) (m messageQuery, err error
 	get := q.query.Get
 	limit, limitErr := q.integer("limit", defaultPageSize, 1, maxPageSize)
 	partition, partitionErr := q.integer("partition", -1, 0, int64(t.Partitions)-1)
-	truncate, truncateErr := q.integer("truncate", math.MaxInt32, 1, math.MaxInt32)
+	truncate, truncateErr := q.integer("truncate", maxMessageBytes, 1, maxMessageBytes)
 	follow, followErr := strconv.ParseBool(cmp.Or(get("follow"), "false"))
 	uncommitted, uncommittedErr := strconv.ParseBool(cmp.Or(get("uncommitted"), "false"))
 	if err := cmp.Or(limitErr, partitionErr, truncateErr); err != nil {
@@ -55,22 +54,22 @@ func parseMessageQuery(q *request, t *metadata.Topic) (m messageQuery, err error
 		Topic: t.Name, Follow: follow, Uncommitted: uncommitted, Limit: limit, MaxScanned: maxScanned, MaxBytes: maxScannedBytes,
 		Filter: messages.Filter{Key: get("key"), Value: get("value"), Header: get("header")},
 	}}
-	window := max(1, maxScanned/int64(t.Partitions))
 	if partition >= 0 {
-		m.Partitions, window = []int32{int32(partition)}, maxScanned
+		m.Partitions = []int32{int32(partition)}
 	}
-	if follow || get("at") != "" || cmp.Or(get("from"), "newest") != "newest" {
-		m.From, err = parsePosition(cmp.Or(get("from"), "end"), get("at"))
-		return m, err
+	from := cmp.Or(get("from"), "end")
+	switch {
+	case follow:
+	case from == "newest" && get("at") != "":
+		from, m.backward = "cursor", true
+	case from == "newest" || get("from") == "":
+		from, m.backward = "end", true
 	}
-	if m.Filter == (messages.Filter{}) {
-		window = min(window, 2*limit) // every other offset can be a transaction marker
-	}
-	m.From, m.newest, m.Limit = messages.BeforeEnd(window), int(limit), 0
-	return m, nil
+	m.From, err = parsePosition(from, get("at"), t.Partitions)
+	return m, err
 }
 
-func parsePosition(from, at string) (p messages.Position, err error) {
+func parsePosition(from, at string, partitions int32) (p messages.Position, err error) {
 	switch {
 	case from == "beginning" && at == "":
 		return p, nil
@@ -88,6 +87,8 @@ func parsePosition(from, at string) (p messages.Position, err error) {
 			return p, invalid("the time %v", err)
 		}
 		return messages.AtTime(ms), nil
+	case from == "cursor" && strings.Count(at, ".") >= int(partitions):
+		return p, invalid("the cursor has more partitions than the topic")
 	case from == "cursor":
 		next, err := parseCursor(at)
 		return messages.Resume(next), err

@@ -20,6 +20,13 @@ components:
         traffic: {$ref: '#/components/schemas/TrafficPoint'}
         version: {type: string}
       type: object
+    ConsumerList:
+      properties:
+        groups: {items: {$ref: '#/components/schemas/GroupSummary'}, type: array}
+        paging: {$ref: '#/components/schemas/Paging'}
+        topic: {$ref: '#/components/schemas/TopicSummary'}
+        warning: {type: string}
+      type: object
     ErrorResponse:
       properties:
         error: {$ref: '#/components/schemas/ApiError'}
@@ -194,8 +201,9 @@ components:
     ReadSummary:
       properties:
         at_end: {type: boolean}
-        cursor: {description: 'Continues the read, with from=cursor.', type: string}
+        cursor: {description: 'Continues with later records, with from=cursor.', type: string}
         matched: {format: int64, type: integer}
+        older: {description: 'Continues with earlier records, with from=newest. Absent if there are none.', type: string}
         scanned: {format: int64, type: integer}
         scanned_bytes: {format: int64, type: integer}
       type: object
@@ -219,6 +227,10 @@ components:
       properties:
         executed: {type: boolean}
         offsets: {items: {$ref: '#/components/schemas/GroupsNewOffset'}, type: array}
+      type: object
+    ResumeRequest:
+      properties:
+        at: {type: string}
       type: object
     Snapshot:
       properties:
@@ -376,7 +388,7 @@ paths:
       operationId: deleteGroup
       parameters:
         - {in: path, name: group, required: true, schema: {type: string}}
-        - {description: 'Replaces the name in the path, for names such as `..`.', in: query, name: name, schema: {type: string}}
+        - {description: 'The group''s name if the path has `-`, for names such as `..`.', in: query, name: name, schema: {type: string}}
       responses:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/GroupsResult'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
@@ -385,7 +397,7 @@ paths:
       operationId: getGroup
       parameters:
         - {in: path, name: group, required: true, schema: {type: string}}
-        - {description: 'Replaces the name in the path, for names such as `..`.', in: query, name: name, schema: {type: string}}
+        - {description: 'The group''s name if the path has `-`, for names such as `..`.', in: query, name: name, schema: {type: string}}
         - {description: 'The page, from 1.', in: query, name: page, schema: {type: integer}}
         - {description: 'Items on a page: 50 by default, at most 500.', in: query, name: page_size, schema: {type: integer}}
       responses:
@@ -397,7 +409,7 @@ paths:
       operationId: resetOffsets
       parameters:
         - {in: path, name: group, required: true, schema: {type: string}}
-        - {description: 'Replaces the name in the path, for names such as `..`.', in: query, name: name, schema: {type: string}}
+        - {description: 'The group''s name if the path has `-`, for names such as `..`.', in: query, name: name, schema: {type: string}}
       requestBody:
         content: {application/json: {schema: {$ref: '#/components/schemas/ResetRequest'}}}
         description: At most 2.0 MiB.
@@ -481,13 +493,25 @@ paths:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/TopicsResult'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
       summary: Add partitions or change settings; null restores a default
+  /topics/{topic}/groups:
+    get:
+      operationId: listConsumers
+      parameters:
+        - {in: path, name: topic, required: true, schema: {type: string}}
+        - {description: 'Text that names must contain, in any case.', in: query, name: q, schema: {type: string}}
+        - {description: 'The page, from 1.', in: query, name: page, schema: {type: integer}}
+        - {description: 'Items on a page: 50 by default, at most 500.', in: query, name: page_size, schema: {type: integer}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ConsumerList'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: The groups with offsets in a topic, and their lag in it
   /topics/{topic}/messages:
     get:
       operationId: readMessages
       parameters:
         - {in: path, name: topic, required: true, schema: {type: string}}
         - {description: 'newest (the default), beginning, end, offset, time or cursor. Records are sent oldest first.', in: query, name: from, schema: {type: string}}
-        - {description: 'The offset; the time, as ISO 8601, Unix milliseconds or an age like 15m; or the cursor of an earlier read.', in: query, name: at, schema: {type: string}}
+        - {description: 'The offset; the time, as ISO 8601, Unix milliseconds or an age like 15m; or the `cursor` of an earlier read, and with newest its `older`.', in: query, name: at, schema: {type: string}}
         - {description: 'By default, all.', in: query, name: partition, schema: {type: integer}}
         - {description: 'Matching records: 50 by default, at most 500.', in: query, name: limit, schema: {type: integer}}
         - {description: Text that the key must contain., in: query, name: key, schema: {type: string}}
@@ -495,7 +519,7 @@ paths:
         - {description: 'Text that a header, written as name=value, must contain.', in: query, name: header, schema: {type: string}}
         - {description: Waits for new records for 20 seconds. The default of from is then end., in: query, name: follow, schema: {type: boolean}}
         - {description: Includes open and aborted transactions., in: query, name: uncommitted, schema: {type: boolean}}
-        - {description: Cuts each record to about this many bytes., in: query, name: truncate, schema: {type: integer}}
+        - {description: 'Cuts each record to about this many bytes: 2 MiB by default and at most.', in: query, name: truncate, schema: {type: integer}}
       responses:
         "200": {content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/MessageEvent'}}}, description: One object on each line.}
         default: {$ref: '#/components/responses/Error'}
@@ -512,11 +536,46 @@ paths:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/MessagesRecord'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
       summary: Produce a record; an encoding is base64, hex or, for text, absent
+  /topics/{topic}/messages/{partition}/{offset}:
+    get:
+      operationId: downloadValue
+      parameters:
+        - {in: path, name: topic, required: true, schema: {type: string}}
+        - {in: path, name: partition, required: true, schema: {type: string}}
+        - {in: path, name: offset, required: true, schema: {type: string}}
+      responses:
+        "200": {content: {application/octet-stream: {schema: {format: binary, type: string}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: The whole value of a record, committed or not
+  /topics/{topic}/messages/read:
+    post:
+      operationId: resumeMessages
+      parameters:
+        - {in: path, name: topic, required: true, schema: {type: string}}
+        - {description: 'newest (the default), beginning, end, offset, time or cursor. Records are sent oldest first.', in: query, name: from, schema: {type: string}}
+        - {description: 'The offset; the time, as ISO 8601, Unix milliseconds or an age like 15m; or the `cursor` of an earlier read, and with newest its `older`.', in: query, name: at, schema: {type: string}}
+        - {description: 'By default, all.', in: query, name: partition, schema: {type: integer}}
+        - {description: 'Matching records: 50 by default, at most 500.', in: query, name: limit, schema: {type: integer}}
+        - {description: Text that the key must contain., in: query, name: key, schema: {type: string}}
+        - {description: Text that the value must contain., in: query, name: value, schema: {type: string}}
+        - {description: 'Text that a header, written as name=value, must contain.', in: query, name: header, schema: {type: string}}
+        - {description: Waits for new records for 20 seconds. The default of from is then end., in: query, name: follow, schema: {type: boolean}}
+        - {description: Includes open and aborted transactions., in: query, name: uncommitted, schema: {type: boolean}}
+        - {description: 'Cuts each record to about this many bytes: 2 MiB by default and at most.', in: query, name: truncate, schema: {type: integer}}
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/ResumeRequest'}}}
+        description: At most 2.0 MiB.
+        required: true
+      responses:
+        "200": {content: {application/x-ndjson: {schema: {$ref: '#/components/schemas/MessageEvent'}}}, description: One object on each line.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Read records with `at` in the body, for a cursor too long for a URL
   /topics/{topic}/settings:
     get:
       operationId: getSettings
       parameters:
         - {in: path, name: topic, required: true, schema: {type: string}}
+        - {description: 'Text that names must contain, in any case.', in: query, name: q, schema: {type: string}}
       responses:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/TopicSettings'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}

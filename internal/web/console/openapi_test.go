@@ -37,7 +37,7 @@ func (s schemas) of(t reflect.Type) object {
 		return object{"type": "boolean"}
 	case reflect.Float64:
 		return object{"type": "number"}
-	case reflect.Int, reflect.Int32:
+	case reflect.Uint8, reflect.Int, reflect.Int32:
 		return object{"type": "integer"}
 	case reflect.Int64:
 		return object{"type": "integer", "format": "int64"}
@@ -76,8 +76,11 @@ func (s schemas) operation(r route) object {
 		params = append(params, object{"name": p.name, "in": "query", "description": p.doc, "schema": object{"type": p.kind}})
 	}
 	result := s.content("The result.", "json", r.result)
-	if r.streams {
+	switch r.media {
+	case mediaLines:
 		result = s.content("One object on each line.", "x-ndjson", r.result)
+	case mediaBytes:
+		result["content"] = object{r.media: object{"schema": object{"type": "string", "format": "binary"}}}
 	}
 	op := object{
 		"operationId": r.id, "summary": r.summary, "parameters": params,

@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // page renders the result of an operation with the template of its name.
@@ -24,6 +25,7 @@ func pages() []page {
 		{"/topics", "topics", "Topics", returning(listTopics)},
 		{"/topics/{topic}", "topic", "Topics", returning(getTopic)},
 		{"/topics/{topic}/messages", "messages", "Topics", returning(messagesPage)},
+		{"/topics/{topic}/groups", "consumers", "Topics", returning(listConsumers)},
 		{"/topics/{topic}/settings", "settings", "Topics", returning(getSettings)},
 		{"/groups", "groups", "Groups", returning(listGroups)},
 		{"/groups/{group}", "group", "Groups", returning(getGroup)},
@@ -47,14 +49,41 @@ type view struct {
 	User                          security.Principal
 	Query                         url.Values
 	Data                          any
+	access                        acl.Access
+}
+
+// Can reports whether the user may perform an action on the page's topic or group. It only decides which controls are shown.
+func (v view) Can(action string) bool {
+	resource := acl.Topic
+	if v.Page == "group" {
+		resource = acl.Group
+	}
+	switch action {
+	case "see the cluster":
+		return v.access.Allows(acl.Describe, acl.Cluster, acl.ClusterName)
+	case "create":
+		return v.access.Allows(acl.Create, acl.Cluster, acl.ClusterName) || v.access.AllowsAny(acl.Create, resource)
+	}
+	operations := map[string]acl.Operation{
+		"read": acl.Read, "write": acl.Write, "delete": acl.Delete, "alter": acl.Alter, "see settings": acl.DescribeConfigs, "configure": acl.AlterConfigs,
+	}
+	return v.access.Allows(operations[action], resource, v.Title)
 }
 
 func (c *Console) servePage(p page) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		data, err := c.run(w, r, p.operation)
-		title, status := cmp.Or(r.PathValue("topic"), groupName(r), p.section), http.StatusOK
-		v := view{p.name, p.section, title, c.opt.Version, security.CallerFrom(r.Context()).Principal, r.URL.Query(), data}
-		if err != nil {
+		v := view{Page: p.name, Section: p.section, Version: c.opt.Version, User: security.CallerFrom(r.Context()).Principal, Query: r.URL.Query()}
+		v.Title = cmp.Or(r.PathValue("topic"), groupName(r), p.section)
+		data, err := c.run(w, r, operation{run: func(q *request) (any, error) {
+			v.access = q.access
+			return p.run(q)
+		}})
+		if p.name == "overview" && !v.Can("see the cluster") {
+			http.Redirect(w, r, "/topics", http.StatusSeeOther)
+			return
+		}
+		status := http.StatusOK
+		if v.Data = data; err != nil {
 			e := describeError(err)
 			v.Page, v.Data, status = "error", e, e.Code
 		}

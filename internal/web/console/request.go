@@ -5,7 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
+	"io"
 	"math"
 	"mime"
 	"net/http"
@@ -37,14 +37,15 @@ const (
 // request is one run of an operation.
 type request struct {
 	*Cluster
-	opt    *Options
-	ctx    context.Context
-	w      http.ResponseWriter
-	http   *http.Request
-	query  url.Values
-	access acl.Access
-	kafka  *kgo.Client // acts as the caller; connects on first use
-	admin  *kadm.Client
+	opt     *Options
+	ctx     context.Context
+	w       http.ResponseWriter
+	http    *http.Request
+	query   url.Values
+	access  acl.Access
+	kafka   *kgo.Client // acts as the caller; connects on first use
+	admin   *kadm.Client
+	changes bool // the operation may write, so it waits for the end of an outage
 }
 
 func (c *Console) run(w http.ResponseWriter, r *http.Request, op operation) (result any, err error) {
@@ -55,15 +56,18 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, op operation) (res
 		return nil, errors.New("the broker is starting, or waiting for Redis: /readyz has the reason")
 	}
 	defer context.AfterFunc(q.Running, cancel)()
-	slots := c.operations
-	if op.streams {
-		slots = c.reads
+	if q.changes = op.media == "" && r.Method != http.MethodGet; !q.changes {
+		go q.cancelDuringOutage(cancel)
 	}
-	select {
-	case slots <- struct{}{}:
-		defer func() { <-slots }()
-	case <-time.After(detailTimeout):
-		return nil, failure(http.StatusTooManyRequests, "the console is serving %d such requests already: try again later", cap(slots))
+	for _, slots := range c.semaphores(q, op) {
+		select {
+		case slots <- struct{}{}:
+			defer func() { <-slots }()
+		case <-time.After(detailTimeout):
+			return nil, failure(http.StatusTooManyRequests, "the console is serving %d such requests already: try again later", cap(slots))
+		case <-ctx.Done():
+			return nil, q.explain(ctx.Err())
+		}
 	}
 	q.Metadata.Revalidate(ctx)
 	if q.access, err = c.opt.Access(ctx); err != nil {
@@ -77,10 +81,31 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, op operation) (res
 	defer q.kafka.Close()
 	q.admin = kadm.NewClient(q.kafka)
 	result, err = op.run(q)
-	if err != nil && describeError(err).Code == http.StatusServiceUnavailable && !(q.Metadata.Healthy() && q.Storage.Messages.Available()) {
-		err = fmt.Errorf("the broker cannot reach Redis: %w", err) // Kafka's error codes speak of leaders instead
+	return result, q.explain(err)
+}
+
+// semaphores returns the limits that apply to a request. Tails have a lower one, so that they cannot block all searches.
+func (c *Console) semaphores(q *request, op operation) []chan struct{} {
+	if op.media == "" {
+		return []chan struct{}{c.operations}
+	} else if follow, _ := strconv.ParseBool(q.query.Get("follow")); follow {
+		return []chan struct{}{c.tails, c.reads}
 	}
-	return result, err
+	return []chan struct{}{c.reads}
+}
+
+// cancelDuringOutage ends a request that would otherwise retry until its timeout.
+func (q *request) cancelDuringOutage(cancel func()) {
+	for tick := time.Tick(time.Second); ; {
+		select {
+		case <-q.ctx.Done():
+			return
+		case <-tick:
+			if !q.Storage.Messages.Available() {
+				cancel()
+			}
+		}
+	}
 }
 
 // topic returns the topic in the path. It authorizes first, so as not to reveal whether the topic exists.
@@ -102,13 +127,16 @@ func (q *request) decodeBody(body any) error {
 	}
 	decoder := json.NewDecoder(http.MaxBytesReader(q.w, q.http.Body, maxBodyBytes))
 	decoder.DisallowUnknownFields()
+	var mismatch *json.UnmarshalTypeError
 	switch err := decoder.Decode(body); {
 	case errors.As(err, new(*http.MaxBytesError)):
 		return failure(http.StatusRequestEntityTooLarge, "the body exceeds %s", formatBytes(maxBodyBytes))
+	case errors.As(err, &mismatch) && mismatch.Field != "":
+		return invalid("%s cannot be a JSON %s: see %s/openapi.yaml", mismatch.Field[strings.LastIndex(mismatch.Field, ".")+1:], mismatch.Value, apiPrefix)
+	case mismatch != nil, err == io.EOF, err == nil && decoder.More():
+		return invalid("the body must be one JSON object")
 	case err != nil:
 		return invalid("read the body: %v", err)
-	case decoder.More():
-		return invalid("the body must be one JSON object")
 	}
 	return nil
 }
@@ -119,6 +147,10 @@ func (q *request) integer(name string, fallback, least, most int64) (int64, erro
 	if text == "" {
 		return fallback, nil
 	}
+	return parseInteger(name, text, least, most)
+}
+
+func parseInteger(name, text string, least, most int64) (int64, error) {
 	n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
 	if err != nil || n < least || n > most {
 		return 0, invalid("%s must be a whole number from %d to %d", name, least, most)

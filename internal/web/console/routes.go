@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"reflect"
 	"slices"
+	"strings"
 )
 
 // route is an operation of the API. openapi.yaml is generated from the routes by `go test -update`.
@@ -19,7 +20,16 @@ type param struct{ name, kind, doc string }
 type operation struct {
 	run          func(*request) (any, error)
 	body, result reflect.Type
-	streams      bool // run writes the response itself unless it fails, one result on each line
+	media        string // if set, run reads records and writes a response of this type itself, unless it fails
+}
+
+const (
+	mediaLines = "application/x-ndjson" // one result on each line
+	mediaBytes = "application/octet-stream"
+)
+
+func streaming[R any](media string, f func(*request) error) operation {
+	return operation{media: media, result: reflect.TypeFor[R](), run: func(q *request) (any, error) { return nil, f(q) }}
 }
 
 func returning[R any](f func(*request) (R, error)) operation {
@@ -39,8 +49,9 @@ func accepting[B, R any](f func(*request, B) (R, error)) operation {
 func routes() []route {
 	paged := []param{{"page", "integer", "The page, from 1."}, {"page_size", "integer", "Items on a page: 50 by default, at most 500."}}
 	list := append([]param{{"q", "string", "Text that names must contain, in any case."}}, paged...)
-	group := []param{{"name", "string", "Replaces the name in the path, for names such as `..`."}}
-	read := operation{streams: true, result: reflect.TypeFor[messageEvent](), run: func(q *request) (any, error) { return nil, readMessages(q) }}
+	group := []param{{"name", "string", "The group's name if the path has `-`, for names such as `..`."}}
+	read, resume := streaming[messageEvent](mediaLines, readMessages), streaming[messageEvent](mediaLines, resumeMessages)
+	resume.body = reflect.TypeFor[resumeRequest]()
 	return []route{
 		{"GET", "/cluster", "getCluster", "Brokers, Redis, storage workers and five minutes of traffic", returning(getCluster), nil},
 		{"GET", "/topics", "listTopics", "List topics", returning(listTopics), list},
@@ -48,9 +59,12 @@ func routes() []route {
 		{"GET", "/topics/{topic}", "getTopic", "A topic and a page of its partitions, with their offsets in each tier", returning(getTopic), paged},
 		{"PATCH", "/topics/{topic}", "alterTopic", "Add partitions or change settings; null restores a default", accepting(alterTopic), nil},
 		{"DELETE", "/topics/{topic}", "deleteTopic", "Delete a topic with its records and table", returning(deleteTopic), nil},
-		{"GET", "/topics/{topic}/settings", "getSettings", "A topic's effective settings", returning(getSettings), nil},
+		{"GET", "/topics/{topic}/settings", "getSettings", "A topic's effective settings", returning(getSettings), list[:1]},
+		{"GET", "/topics/{topic}/groups", "listConsumers", "The groups with offsets in a topic, and their lag in it", returning(listConsumers), list},
 		{"GET", "/topics/{topic}/messages", "readMessages", "Read or search records; the last line has `done` or `error`", read, messageParams()},
 		{"POST", "/topics/{topic}/messages", "produce", "Produce a record; an encoding is base64, hex or, for text, absent", accepting(produce), nil},
+		{"POST", "/topics/{topic}/messages/read", "resumeMessages", "Read records with `at` in the body, for a cursor too long for a URL", resume, messageParams()},
+		{"GET", "/topics/{topic}/messages/{partition}/{offset}", "downloadValue", "The whole value of a record, committed or not", streaming[[]byte](mediaBytes, downloadValue), nil},
 		{"GET", "/groups", "listGroups", "List consumer groups with their lag", returning(listGroups), list},
 		{"GET", "/groups/{group}", "getGroup", "A group, its members and a page of its offsets", returning(getGroup), slices.Concat(group, paged)},
 		{"DELETE", "/groups/{group}", "deleteGroup", "Delete a group without members", returning(deleteGroup), group},
@@ -66,9 +80,21 @@ func (c *Console) serveAPI(route route) http.HandlerFunc {
 			writeError(w, err)
 		} else if result, err := c.run(w, r, route.operation); err != nil {
 			writeError(w, err)
-		} else if !route.streams {
+		} else if route.media == "" {
 			writeJSON(w, http.StatusOK, result)
 		}
+	}
+}
+
+// serveNoRoute responds to an unknown path, or to a method other than the allowed ones.
+func serveNoRoute(allowed []string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		status := http.StatusNotFound
+		if len(allowed) > 0 {
+			status = http.StatusMethodNotAllowed
+			w.Header().Set("Allow", strings.Join(allowed, ", "))
+		}
+		writeError(w, failure(status, "there is no route %s %s: see %s/openapi.yaml", r.Method, r.URL.Path, apiPrefix))
 	}
 }
 

@@ -1,37 +1,60 @@
 package console
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 type snippet struct {
 	Engine string `json:"engine"`
 	Code   string `json:"code"`
 }
 
-// The arguments are the catalog's URI, the login, the namespace and the table.
+// The arguments are the catalog's URI, the login, the namespace, the table and what the object store needs.
 const (
-	duckDBSnippet = `INSTALL iceberg; LOAD iceberg;
+	duckDBSnippet = `INSTALL iceberg; LOAD iceberg;%[5]s
 ATTACH '' AS k (TYPE iceberg,
-  ENDPOINT '%s',
+  ENDPOINT '%[1]s',
   %s);
 SELECT * FROM k.%q.%q LIMIT 10;`
 
-	pyIcebergSnippet = `from pyiceberg.catalog import load_catalog
+	pyIcebergSnippet = `from pyiceberg.catalog import load_catalog%[5]s
 catalog = load_catalog("k", type="rest",
-    uri=%q%s)
+    uri=%[1]q%s)
 table = catalog.load_table((%q, %q))
 print(table.scan(limit=10).to_arrow())`
 
 	sparkSnippet = `spark-sql \
-  --packages org.apache.iceberg:iceberg-spark-runtime-4.1_2.13:1.12.0 \
+  --packages org.apache.iceberg:iceberg-spark-runtime-4.1_2.13:1.12.0%[5]s \
   --conf spark.sql.catalog.k=org.apache.iceberg.spark.SparkCatalog \
   --conf spark.sql.catalog.k.type=rest \
-  --conf 'spark.sql.catalog.k.uri=%s' \%s
+  --conf 'spark.sql.catalog.k.uri=%[1]s' \%s
   -e ` + "'SELECT * FROM k.`%s`.`%s` LIMIT 10'"
 	sparkOption = "\n  --conf spark.sql.catalog.k.%s \\"
 )
 
+// storeSetup is what each engine needs to read data files, which do not pass through the broker.
+type storeSetup struct{ duckDB, pyIceberg, spark string }
+
+func storeSetupOf(location string) storeSetup {
+	const bundle = ",org.apache.iceberg:iceberg-%s-bundle:1.12.0"
+	switch scheme, _, _ := strings.Cut(location, ":"); scheme {
+	case "s3":
+		return storeSetup{
+			"\n-- Outside AWS, add ENDPOINT 'HOST:PORT' and URL_STYLE 'path'.\nCREATE SECRET (TYPE s3, KEY_ID 'KEY_ID', SECRET 'SECRET_KEY', REGION 'REGION');",
+			"\n# Set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, outside AWS, AWS_ENDPOINT_URL.", fmt.Sprintf(bundle, "aws"),
+		}
+	case "gs":
+		return storeSetup{spark: fmt.Sprintf(bundle, "gcp")}
+	case "abfs", "abfss":
+		return storeSetup{spark: fmt.Sprintf(bundle, "azure")}
+	}
+	return storeSetup{}
+}
+
 // snippets query a table at the address under which the console was opened. Secrets are placeholders.
-func (q *request) snippets(table string) []snippet {
+// Namespaces and table names hold only letters, digits and -_., so they need no escaping.
+func (q *request) snippets(table, location string) []snippet {
 	if !q.opt.Catalog {
 		return nil
 	}
@@ -46,9 +69,10 @@ func (q *request) snippets(table string) []snippet {
 		duckDB, pyIceberg, spark = "TOKEN 'TOKEN'", `, token="TOKEN"`, fmt.Sprintf(sparkOption, "token=TOKEN")
 	}
 	uri, namespace := scheme+"://"+q.http.Host+"/iceberg", q.Storage.Namespace
+	store := storeSetupOf(location)
 	return []snippet{
-		{"DuckDB", fmt.Sprintf(duckDBSnippet, uri, duckDB, namespace, table)},
-		{"PyIceberg", fmt.Sprintf(pyIcebergSnippet, uri, pyIceberg, namespace, table)},
-		{"Spark", fmt.Sprintf(sparkSnippet, uri, spark, namespace, table)},
+		{"DuckDB", fmt.Sprintf(duckDBSnippet, uri, duckDB, namespace, table, store.duckDB)},
+		{"PyIceberg", fmt.Sprintf(pyIcebergSnippet, uri, pyIceberg, namespace, table, store.pyIceberg)},
+		{"Spark", fmt.Sprintf(sparkSnippet, uri, spark, namespace, table, store.spark)},
 	}
 }

@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strconv"
@@ -10,7 +11,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/korvet-io/korvet/internal/admin/inspect"
-	"github.com/korvet-io/korvet/internal/config/redact"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
@@ -27,8 +27,12 @@ type tableSummary struct {
 	Problem     string       `json:"problem,omitempty"`
 }
 
-func summarizeTable(t *inspect.Table, topic *metadata.Topic, usage []inspect.Usage) tableSummary {
-	return tableSummary{t.Name, t.Topic, t.Rows, t.Bytes, t.Files, t.UpdatedMs, topic.Config.RemoteTargetLagMs, totalsOf(usage), redact.Text(t.Problem)}
+func (q *request) summarizeTable(t *inspect.Table, topic *metadata.Topic, usage []inspect.Usage) tableSummary {
+	s := tableSummary{t.Name, t.Topic, t.Rows, t.Bytes, t.Files, t.UpdatedMs, topic.Config.RemoteTargetLagMs, totalsOf(usage), ""}
+	if t.Problem != "" {
+		s.Problem = q.warning(errors.New(t.Problem))
+	}
+	return s
 }
 
 // tables reads the tables of those topics that have one, by topic name.
@@ -69,10 +73,10 @@ func listTables(q *request) (*tableList, error) {
 	}
 	tables := q.tables(page, detailTimeout)
 	usage, err := q.usage(page, tables)
-	list := &tableList{[]tableSummary{}, paging, warning(err)}
+	list := &tableList{[]tableSummary{}, paging, q.warning(err)}
 	for _, topic := range page {
 		if t := tables[topic.Name]; t != nil {
-			list.Tables = append(list.Tables, summarizeTable(t, topic, usage[topic.Name]))
+			list.Tables = append(list.Tables, q.summarizeTable(t, topic, usage[topic.Name]))
 		}
 	}
 	return list, nil
@@ -110,7 +114,8 @@ func getTable(q *request) (*tableDetail, error) {
 	}
 	usage, err := q.usage([]*metadata.Topic{topic}, tables)
 	d := &tableDetail{
-		Table: summarizeTable(t, topic, usage[topic.Name]), Location: t.Location, Columns: t.Columns(), Snippets: q.snippets(t.Name), Warning: warning(err),
+		Table: q.summarizeTable(t, topic, usage[topic.Name]), Location: t.Location, Columns: append([]inspect.Column{}, t.Columns()...),
+		Snippets: q.snippets(t.Name, t.Location), Warning: q.warning(err),
 	}
 	for _, s := range slices.Backward(t.History()) {
 		added, _ := strconv.ParseInt(s.Summary["added-records"], 10, 64) // absent if 0

@@ -84,14 +84,22 @@ type topicList struct {
 
 // listTopics filters the broker's cache. A Metadata request would look up the leader epoch of every partition.
 func listTopics(q *request) (*topicList, error) {
-	page, paging, err := paginate(q, slices.DeleteFunc(slices.Clone(q.Metadata.All()), func(t *metadata.Topic) bool {
-		return !q.matches(t.Name) || !q.access.AllowsTopic(t.Name)
-	}))
+	var own, internal []*metadata.Topic
+	for _, t := range q.Metadata.All() {
+		switch {
+		case !q.matches(t.Name) || !q.access.AllowsTopic(t.Name):
+		case t.Internal():
+			internal = append(internal, t)
+		default:
+			own = append(own, t)
+		}
+	}
+	page, paging, err := paginate(q, append(own, internal...))
 	if err != nil {
 		return nil, err
 	}
 	usage, err := q.usage(page, nil)
-	list := &topicList{[]topicSummary{}, paging, warning(err)}
+	list := &topicList{[]topicSummary{}, paging, q.warning(err)}
 	for _, t := range page {
 		list.Topics = append(list.Topics, q.summarize(t, usage[t.Name]))
 	}
@@ -105,6 +113,11 @@ type topicDetail struct {
 	Partitions []partition  `json:"partitions"`
 	Paging     paging       `json:"paging"`
 	Warning    string       `json:"warning,omitempty"`
+}
+
+// UsesL0 reports whether the page needs a column for L0.
+func (d *topicDetail) UsesL0() bool {
+	return d.Topic.Policy != nil && d.Topic.Policy.Layout == "shared" || slices.ContainsFunc(d.Partitions, func(p partition) bool { return p.L0.Bytes > 0 })
 }
 
 type partition struct {
@@ -125,7 +138,7 @@ func getTopic(q *request) (*topicDetail, error) {
 	d, nodes := &topicDetail{Topic: q.summarize(t, usage[t.Name])}, q.Metadata.Nodes()
 	if table := tables[t.Name]; table != nil {
 		if d.TableBytes = table.Bytes; table.Problem != "" {
-			d.Warning = warning(errors.New("the table's sizes are missing: " + table.Problem))
+			d.Warning = q.warning(errors.New("the table's sizes are missing: " + table.Problem))
 		}
 	}
 	for _, u := range usage[t.Name] {
@@ -141,20 +154,6 @@ func getTopic(q *request) (*topicDetail, error) {
 	}
 	d.Partitions, d.Paging, err = paginate(q, d.Partitions)
 	return d, err
-}
-
-type topicSettings struct {
-	Topic    topicSummary     `json:"topic"`
-	Settings []topics.Setting `json:"settings"`
-}
-
-func getSettings(q *request) (*topicSettings, error) {
-	t, err := q.topic(acl.DescribeConfigs)
-	if err != nil {
-		return nil, err
-	}
-	settings, err := topics.Settings(q.ctx, q.admin, t.Name)
-	return &topicSettings{q.summarize(t, nil), settings}, err
 }
 
 type topicChange struct {

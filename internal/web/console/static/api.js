@@ -1,25 +1,35 @@
 /**
+ * @typedef {number | bigint} Int64
  * @typedef {{key: string, value: string | null, value_encoding?: string}} Header
- * @typedef {{partition: number, offset: number, timestamp: number, key: string | null, key_encoding?: string,
+ * @typedef {{partition: number, offset: Int64, timestamp: Int64, key: string | null, key_encoding?: string,
  *   value: string | null, value_encoding?: string, headers: Header[], size: number, truncated?: boolean}} Message
  * @typedef {{matched: number, scanned: number, at_end: boolean}} Progress
- * @typedef {{record?: Message, progress?: Progress, done?: Progress & {cursor: string}, error?: {message: string}}} ReadEvent
+ * @typedef {{record?: Message, progress?: Progress, done?: Progress & {cursor: string, older?: string},
+ *   error?: {code: number, message: string}}} ReadEvent
  */
 
 /**
- * Calls the API, and throws its message if it fails.
+ * Parses JSON. Integers that a number would round become bigints.
+ * @param {string} text
+ */
+export const parse = (text) =>
+  JSON.parse(text, (_, value, { source = "" } = {}) => (!Number.isSafeInteger(value) && /^-?\d+$/.test(source) ? BigInt(source) : value));
+
+/**
+ * Calls the API, and throws its message if it fails. The cause of the error is the HTTP status.
  * @param {string} method
  * @param {string} path
- * @param {object} [body]
+ * @param {object | string} [body] a string is sent as it is
  * @param {AbortSignal} [signal]
  */
 export async function call(method, path, body, signal) {
   const headers = { "Content-Type": "application/json" };
+  const json = typeof body === "string" ? body : JSON.stringify(body);
   // A relative URL would inherit credentials from the page's address, which fetch refuses.
-  const response = await fetch(`${location.origin}/api/v1${path}`, { method, headers, body: JSON.stringify(body), signal });
+  const response = await fetch(`${location.origin}/api/v1${path}`, { method, headers, body: json, signal });
   if (response.ok) return response;
   const failure = await response.json().catch(() => ({}));
-  throw new Error(failure.error?.message ?? `The server responded with status ${response.status}.`);
+  throw new Error(failure.error?.message ?? `The server responded with status ${response.status}.`, { cause: response.status });
 }
 
 /**
@@ -28,24 +38,28 @@ export async function call(method, path, body, signal) {
  * @param {(event: ReadEvent) => void} onEvent
  * @param {AbortSignal} [signal]
  */
-export async function read(query, onEvent, signal) {
-  const response = await call("GET", `${location.pathname}?${new URLSearchParams(query)}`, undefined, signal);
+export async function read({ at, ...query }, onEvent, signal) {
+  const response = await call("POST", `${location.pathname}/read?${new URLSearchParams(query)}`, { at }, signal);
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   for (let rest = ""; ; ) {
     const chunk = await reader?.read();
     signal?.throwIfAborted();
-    if (!chunk || chunk.done) throw new Error("The connection ended early.");
+    if (!chunk || chunk.done) throw new TypeError("the connection ended early");
     const lines = (rest + chunk.value).split("\n");
     rest = lines.pop() ?? "";
     for (const line of lines) {
       /** @type {ReadEvent} */
-      const event = JSON.parse(line);
-      if (event.error) throw new Error(event.error.message);
+      const event = parse(line);
+      if (event.error) throw new Error(event.error.message, { cause: event.error.code });
       if (event.done) return event.done;
       onEvent(event);
     }
   }
 }
+
+/** @param {unknown} error */
+export const isTemporary = (error) =>
+  error instanceof TypeError || (error instanceof Error && (error.cause === 429 || Number(error.cause) >= 500));
 
 /** @param {unknown} error */
 export function explain(error) {

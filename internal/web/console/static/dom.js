@@ -34,7 +34,19 @@ export const fieldsOf = (form) => Object.fromEntries([...new FormData(form)].map
 export function fill(form, values) {
   form.reset();
   for (const field of form.elements) {
-    if (field instanceof HTMLInputElement || field instanceof HTMLSelectElement) field.value = values[field.name] ?? field.value;
+    if (field instanceof HTMLInputElement && field.type === "checkbox") field.checked = values[field.name] === field.value;
+    else if ("name" in field && "value" in field) field.value = values[String(field.name)] ?? field.value;
+  }
+  enableArguments();
+}
+
+/** Enables the field that a select names in data-argument while the selected option has an example for it. */
+export function enableArguments() {
+  for (const select of document.querySelectorAll("select")) {
+    const field = select.form?.elements.namedItem(select.dataset.argument ?? "");
+    if (!(field instanceof HTMLInputElement)) continue;
+    field.placeholder = select.selectedOptions[0]?.dataset.example ?? "";
+    field.disabled = !field.placeholder;
   }
 }
 
@@ -48,5 +60,12 @@ export function openDialog(id, values) {
   find(`#${id}`, HTMLDialogElement).showModal();
 }
 
-/** @param {number} n */
+/** @param {number | bigint} n */
 export const count = (n) => n.toLocaleString("en-US");
+
+/**
+ * Puts the fields that have a value into the page's address.
+ * @param {Record<string, string>} fields
+ */
+export const setQuery = (fields) =>
+  history.replaceState(null, "", `?${new URLSearchParams(Object.entries(fields).filter(([, value]) => value))}`);

@@ -1,7 +1,8 @@
-import { call, explain } from "./api.js";
+import { call, explain, parse } from "./api.js";
 import { count, element, fieldsOf, find, openDialog } from "./dom.js";
 
-/** @typedef {{topic: string, partition: number, current_offset: number | null, new_offset: number, note?: string}} NewOffset */
+/** @import {Int64} from "./api.js" */
+/** @typedef {{topic: string, partition: number, current_offset: Int64 | null, new_offset: Int64, note?: string}} NewOffset */
 
 /** @param {string} text lines of name=value */
 function pairs(text) {
@@ -17,7 +18,7 @@ const optionalNumber = (text) => (text === "" ? undefined : Number(text));
 
 /** @param {NewOffset} offset */
 function previewRow({ topic, partition, current_offset: current, new_offset: next, note }) {
-  const numbers = [partition, current, next, current === null ? null : next - current];
+  const numbers = [partition, current, next, current === null ? null : BigInt(next) - BigInt(current)];
   const cells = numbers.map((n) => element("td", "n", n === null ? "–" : count(n)));
   return element("tr", "", element("td", "wrap", topic, element("small", "", note ?? "")), ...cells);
 }
@@ -47,26 +48,29 @@ const actions = {
     await call("DELETE", path);
     location.assign("/topics");
   },
-  async produce(path, { key, value, encoding, partition, headers }) {
+  async produce(path, { key, value, encoding, partition, headers, show }) {
     const response = await call("POST", path, {
       key: key || null,
       ...(encoding !== "null" && { value, value_encoding: encoding }),
       partition: optionalNumber(partition),
       headers: pairs(headers).map(([key, value]) => ({ key, value })),
     });
-    const record = await response.json();
+    const record = parse(await response.text());
+    if (!show) return location.reload();
     location.assign(`${path}?partition=${record.partition}&from=offset&at=${record.offset}`);
   },
   async previewReset(path, fields) {
     const response = await call("POST", path, { ...fields, partition: optionalNumber(fields.partition) });
     /** @type {{offsets: NewOffset[]}} */
-    const { offsets } = await response.json();
+    const { offsets } = parse(await response.text());
     if (offsets.length === 0) throw new Error("The group has no committed offsets.");
     find("#preview tbody", HTMLElement).replaceChildren(...offsets.map(previewRow));
-    openDialog("preview", { offsets: JSON.stringify(offsets) });
+    // JSON.stringify refuses bigints.
+    const rows = offsets.map((o) => `{"topic":${JSON.stringify(o.topic)},"partition":${o.partition},"new_offset":${o.new_offset}}`);
+    openDialog("preview", { offsets: rows.join() });
   },
   async applyReset(path, { offsets }) {
-    await call("POST", path, { offsets: JSON.parse(offsets), execute: true });
+    await call("POST", path, `{"offsets":[${offsets}],"execute":true}`);
     location.reload();
   },
   async deleteGroup(path) {

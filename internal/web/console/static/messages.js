@@ -1,7 +1,9 @@
 // The page of messages: search, continuation and live tail.
-import { explain, read, sleep } from "./api.js";
-import { count, fieldsOf, fill, find } from "./dom.js";
+import { explain, isTemporary, read, sleep } from "./api.js";
+import { count, fieldsOf, fill, find, setQuery } from "./dom.js";
 import { recordRow } from "./record.js";
+
+/** @import {Message} from "./api.js" */
 
 const maxRows = 500;
 const form = find("#query", HTMLFormElement);
@@ -33,73 +35,114 @@ async function start(task) {
 }
 
 /**
- * Adds the records of one read to the list.
+ * Reads the first bytes of records. A row loads the rest when it is opened.
  * @param {Record<string, string>} query
+ * @param {(event: import("./api.js").ReadEvent) => void} onEvent
  * @param {AbortSignal} signal
  */
-function load(query, signal) {
-  const tailing = "follow" in query;
-  const newestFirst = query.from === "newest" || tailing;
-  /** @param {import("./api.js").ReadEvent} event */
-  const show = ({ record, progress }) => {
-    if (progress && !tailing) status.textContent = `Searching: ${count(progress.scanned)} records scanned…`;
-    if (record) records[newestFirst ? "prepend" : "append"](recordRow(record));
-    if (records.childElementCount > maxRows) records.lastChild?.remove();
-  };
-  return read({ ...query, truncate: "2048" }, show, signal);
-}
+const readPreviews = (query, onEvent, signal) => read({ ...query, truncate: "2048" }, onEvent, signal);
 
-/** @param {Record<string, string>} query */
-function search(query) {
+/**
+ * Shows one page of matches.
+ * @param {Record<string, string>} query
+ * @param {number} [scanned] by the earlier pages, to which this one is then added
+ */
+function search(query, scanned) {
   return start(async (signal) => {
-    records.replaceChildren();
-    const done = await load(query, signal);
+    if (scanned === undefined) records.replaceChildren();
+    const [backward, last, earlier] = [query.from === "newest", records.lastElementChild, scanned ?? 0];
+    const firstNew = () => (last ? last.nextElementSibling : records.firstElementChild);
+    /** @param {import("./api.js").ReadEvent} event */
+    const show = ({ record, progress }) => {
+      if (progress) status.textContent = `Searching: ${count(earlier + progress.scanned)} records scanned…`;
+      if (record) records.insertBefore(recordRow(record), backward ? firstNew() : null);
+    };
+    const done = await readPreviews(query, show, signal);
+    while (records.childElementCount > maxRows) records.firstChild?.remove();
     const shown = records.childElementCount;
-    const extent = query.from === "newest" ? "Start at the beginning, an offset or a time for older ones." : "End of the log.";
-    status.textContent = `${shown} shown of ${count(done.scanned)} scanned. ${done.at_end ? extent : "More records follow."}`;
-    part("none").hidden = shown > 0;
+    const filtered = query.key || query.value || query.header ? ` of ${count(earlier + done.scanned)} scanned` : "";
+    const end = backward ? " Nothing older remains." : " End of the log.";
+    status.textContent = `${shown} shown${filtered}, ${backward ? "newest" : "oldest"} first.${done.at_end ? end : ""}`;
+    part("none").hidden = shown > 0 || !done.at_end;
+    const next = done.older ? { from: "newest", at: done.older } : { from: "cursor", at: done.cursor };
     part("more").hidden = done.at_end;
-    part("more").onclick = () => search({ ...query, from: "cursor", at: done.cursor });
-    if (shown === 1) records.firstElementChild?.setAttribute("open", "");
+    part("more").textContent = `${filtered ? "Search" : "Load"} ${backward ? "older" : "newer"} records`;
+    part("more").onclick = () => search({ ...query, ...next }, earlier + done.scanned);
+    if (scanned !== undefined) (firstNew()?.querySelector("summary") ?? part("more")).focus({ preventScroll: true });
+    if (shown === 1 || (query.from === "offset" && query.partition)) records.firstElementChild?.setAttribute("open", "");
   });
 }
 
 /**
- * Shows the newest records and follows the log. When it cannot keep up, it jumps to the newest again.
+ * Reads the newest records and follows the log, until it is further behind than the list is long.
+ * @param {Record<string, string>} query
+ * @param {(record: Message) => void} onRecord
+ * @param {() => void} onLive
+ * @param {AbortSignal} signal
+ */
+async function follow(query, onRecord, onLive, signal) {
+  /** @param {Record<string, string>} options */
+  const load = (options) => readPreviews({ ...query, ...options }, ({ record }) => record && onRecord(record), signal);
+  let done = await load({ from: "newest", at: "" });
+  onLive();
+  const resume = (wait = false) => load({ from: "cursor", at: done.cursor, follow: `${wait}`, limit: `${maxRows}` });
+  do {
+    [done] = await Promise.all([resume(true), sleep(1000)]);
+    while (document.hidden) await sleep(500); // frees the broker's slot and one of the browser's few connections
+    done = await resume(false);
+  } while (done.at_end);
+}
+
+/**
+ * Shows new records as they arrive. After an outage, or when it cannot keep up, it starts again at the newest.
  * @param {AbortSignal} signal
  */
 async function tail(signal) {
   const query = fieldsOf(form);
-  for (let note = ""; ; note = " Records arrive faster than they can be shown, so some were skipped.") {
-    const old = [...records.children];
-    let done = await load({ ...query, from: "newest", at: "" }, signal);
-    for (const row of old) row.remove();
-    records.ariaBusy = null;
-    status.textContent = `Live: new records appear at the top.${note}`;
-    const resume = (follow = false) =>
-      load({ ...query, from: "cursor", at: done.cursor, follow: `${follow}`, limit: `${maxRows}` }, signal);
-    do {
-      [done] = await Promise.all([resume(true), sleep(1000)]);
-      done = await resume(false); // a backlog longer than the list is skipped
-    } while (done.at_end);
+  /** @type {Message[]} */
+  const pending = [];
+  let [live, restarted, note] = [false, false, ""];
+  const draw = () => {
+    pending.splice(0, pending.length - maxRows);
+    if (!live || signal.aborted) return;
+    const paused = records.querySelector("[open]");
+    const text = paused ? "Paused while a record is open." : `Live: new records appear at the top.${note}`;
+    if (status.textContent !== text) status.textContent = text;
+    if (paused) return;
+    records[restarted ? "replaceChildren" : "prepend"](...pending.splice(0).reverse().map(recordRow));
+    while (records.childElementCount > maxRows) records.lastChild?.remove();
+    restarted = false;
+  };
+  const onLive = () => {
+    live = restarted = true;
+    records.ariaBusy = part("failure").textContent = null;
+    draw();
+  };
+  records.replaceChildren();
+  const timer = setInterval(draw, 200);
+  for (; ; pending.length = 0) {
+    const error = await follow(query, (record) => pending.push(record), onLive, signal).catch((error) => error);
+    live = false;
+    note = error ? "" : " Some were skipped to keep up.";
+    if (!error) continue;
+    if (signal.aborted || !isTemporary(error)) {
+      clearInterval(timer);
+      throw error;
+    }
+    status.textContent = "Reconnecting…";
+    part("failure").textContent = explain(error);
+    await sleep(2000);
   }
 }
 
-function updatePosition() {
-  const at = find("[name=at]", HTMLInputElement, form);
-  at.placeholder = { offset: "0", time: "15m or ISO 8601" }[fieldsOf(form).from] ?? "";
-  at.disabled = !at.placeholder;
-}
-
-form.onchange = updatePosition;
 form.onsubmit = (event) => {
   event.preventDefault();
-  history.replaceState(null, "", `?${new URLSearchParams(Object.entries(fieldsOf(form)).filter(([, value]) => value))}`);
+  setQuery(fieldsOf(form));
   search(fieldsOf(form));
 };
+part("uncommitted").onchange = () => form.requestSubmit();
 part("tail").onclick = () => start(tail);
 part("stop").onclick = () => running.abort();
 
 fill(form, Object.fromEntries(new URLSearchParams(location.search)));
-updatePosition();
 search(fieldsOf(form));

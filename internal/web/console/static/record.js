@@ -6,6 +6,18 @@ import { count, element } from "./dom.js";
 
 const maxColouredLength = 100_000;
 const maxIndent = 20;
+const maxShownKiB = 256;
+const maxHeaders = 100;
+
+/**
+ * Escapes the characters that are invisible or reorder their neighbours.
+ * @param {string} text
+ */
+const visible = (text) =>
+  text.replace(
+    /[^\P{Cc}\t\r\n]|[\p{Bidi_Control}\u200b\u2028\u2029\u2060\ufeff]/gu,
+    (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
 
 /**
  * @param {string} text
@@ -65,22 +77,29 @@ function formatted(text) {
 }
 
 /**
+ * @param {string} tag
+ * @param {string | null} text
+ */
+const absent = (tag, text) => element(tag, "absent", text === null ? "null" : "empty");
+
+/**
  * @param {string} title
  * @param {string | null} text
  * @param {string} [encoding]
  */
 function block(title, text, encoding) {
-  const heading = element("h3", "", title);
-  if (!text) return element("div", "block", heading, element("pre", "muted", text === null ? "null" : "empty"));
+  const heading = element("h3", "", visible(title));
+  if (!text) return element("div", "block", heading, absent("pre", text));
   const [toggle, copy, content] = [element("button", "link"), element("button", "link", "Copy"), element("pre", "")];
   const bytes = bytesOf(text, encoding);
   const show = (asHex = false) => {
-    content.replaceChildren(asHex ? hexDump(bytes) : formatted(new TextDecoder().decode(bytes)));
+    const decoded = new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
+    content.replaceChildren(asHex ? hexDump(bytes) : formatted(visible(decoded)));
+    copy.dataset.copy = asHex ? hex(bytes) : decoded;
     toggle.textContent = asHex ? "Show text" : "Show hex";
     toggle.onclick = () => show(!asHex);
   };
   show(isBinary(text, encoding));
-  copy.dataset.copy = "";
   return element("div", "block", heading, toggle, copy, content);
 }
 
@@ -89,27 +108,37 @@ function block(title, text, encoding) {
  * @param {string} [encoding]
  */
 function preview(text, encoding) {
-  if (text === null) return element("span", "muted", "null");
+  if (!text) return absent("span", text);
   const start = text.slice(0, 240);
-  return element("span", "", isBinary(start, encoding) ? hex(bytesOf(start, encoding)) : start);
+  return element("span", "", isBinary(start, encoding) ? hex(bytesOf(start, encoding)) : visible(start));
 }
 
 /** @param {Message} message */
 async function details(message) {
   let m = message;
+  const position = { partition: `${m.partition}`, from: "offset", at: `${m.offset}` };
   if (m.truncated) {
-    await read({ partition: `${m.partition}`, from: "offset", at: `${m.offset}`, limit: "1" }, ({ record }) => {
+    await read({ ...position, limit: "1", uncommitted: "true", truncate: `${maxShownKiB * 1024}` }, ({ record }) => {
       if (record?.offset === m.offset) m = record;
     });
-    if (m.truncated) throw new Error("The record has been deleted.");
+    if (m === message) throw new Error("The record has been deleted.");
   }
-  const headers = m.headers.map((h) => block(`Header ${h.key}`, h.value, h.value_encoding));
-  return [block("Value", m.value, m.value_encoding), block("Key", m.key, m.key_encoding), ...headers];
+  const link = (text = "", properties = {}) => Object.assign(element("a", "", text), properties);
+  if (new URLSearchParams(location.search).has("uncommitted")) Object.assign(position, { uncommitted: "true" });
+  const links = element("p", "block", link("Link to this record", { href: `?${new URLSearchParams(position)}` }));
+  if (m.value) links.append(link("Download the value", { href: `/api/v1${location.pathname}/${m.partition}/${m.offset}`, download: "" }));
+  const headers = m.headers.slice(0, maxHeaders).map((h) => block(`Header ${h.key}`, h.value, h.value_encoding));
+  const cut = m.truncated || m.headers.length > maxHeaders;
+  const notice = element("p", "block notice", cut ? `Only the first ${maxShownKiB} KiB and ${maxHeaders} headers are shown.` : "");
+  return [
+    element("div", "", notice, block("Value", m.value, m.value_encoding)),
+    element("div", "", block("Key", m.key, m.key_encoding), ...headers, links),
+  ];
 }
 
 /** @param {Message} m */
 export function recordRow(m) {
-  const time = new Date(m.timestamp).toJSON()?.replace("T", " ").slice(0, -1) ?? `${m.timestamp}`;
+  const time = new Date(Number(m.timestamp)).toJSON()?.replace("T", " ").slice(0, -1) ?? `${m.timestamp}`;
   const summary = element("summary", "record", element("span", "muted", time));
   summary.append(element("span", "n", `${m.partition}`), element("span", "n", `${m.offset}`));
   summary.append(preview(m.key, m.key_encoding), preview(m.value, m.value_encoding), element("span", "n muted", count(m.size)));
@@ -117,7 +146,7 @@ export function recordRow(m) {
   row.ontoggle = async () => {
     if (!row.hasAttribute("open")) return;
     const blocks = await details(m).catch((error) => [element("p", "block error", explain(error))]);
-    row.lastChild?.replaceWith(element("div", "", ...blocks));
+    row.lastChild?.replaceWith(element("div", "contents", ...blocks));
   };
   return row;
 }

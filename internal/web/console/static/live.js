@@ -1,0 +1,77 @@
+// Keeps a page current: periodic updates, filtering while typing, and recovery from an outage.
+import { explain, sleep } from "./api.js";
+import { find, setQuery } from "./dom.js";
+
+let latest = 0;
+
+/**
+ * Changes only the nodes that differ, which keeps the focus, selections and scroll positions.
+ * @param {ChildNode} node
+ * @param {ChildNode} wanted
+ */
+function patch(node, wanted) {
+  if (node.isEqualNode(wanted)) return;
+  if (!(node instanceof Element && wanted instanceof Element && node.tagName === wanted.tagName)) return node.replaceWith(wanted);
+  for (const name of node.getAttributeNames()) if (!wanted.hasAttribute(name)) node.removeAttribute(name);
+  for (const { name, value } of wanted.attributes) node.setAttribute(name, value);
+  const [children, wantedChildren] = [[...node.childNodes], [...wanted.childNodes]];
+  for (const [i, child] of children.entries()) {
+    if (i < wantedChildren.length) patch(child, wantedChildren[i]);
+    else child.remove();
+  }
+  node.append(...wantedChildren.slice(children.length));
+}
+
+async function load() {
+  const response = await fetch(location.origin + location.pathname + location.search, { signal: AbortSignal.timeout(30_000) });
+  const page = new DOMParser().parseFromString(await response.text(), "text/html");
+  if (response.redirected) location.reload();
+  if (response.ok) return page;
+  throw new Error(page.getElementById("failure")?.textContent ?? `status ${response.status}`, { cause: response.status });
+}
+
+/** Returns false if the login is no longer valid, since each further request would ask for a password. */
+async function refresh() {
+  const turn = ++latest;
+  const notice = find("#stale", HTMLElement);
+  try {
+    const page = await load();
+    if (turn !== latest) return true;
+    if (document.getElementById("outage")) location.reload();
+    for (const region of document.querySelectorAll("#live, #total")) patch(region, find(`#${region.id}`, HTMLElement, page));
+    notice.textContent = "";
+  } catch (error) {
+    if (error instanceof Error && error.cause === 401) {
+      notice.textContent = "Your login is no longer valid. Reload the page to log in again.";
+      return false;
+    }
+    const outage = document.querySelector("#outage #failure");
+    if (outage) outage.textContent = explain(error);
+    else notice.textContent = `This page is out of date: ${explain(error)}`;
+  }
+  return true;
+}
+
+/** @param {number} interval in milliseconds; a page that is slow to load is updated less often */
+async function keepFresh(interval) {
+  for (let took = 0; ; ) {
+    await sleep(Math.max(interval, Math.min(4 * took, 10_000)));
+    const started = performance.now();
+    if (!document.hidden && !(await refresh())) return;
+    took = performance.now() - started;
+  }
+}
+
+const interval = document.getElementById("outage") ? 2000 : Number(document.getElementById("live")?.dataset.refresh);
+if (interval) keepFresh(interval);
+
+const filter = document.querySelector("[role=search] input");
+if (filter instanceof HTMLInputElement) {
+  filter.oninput = async () => {
+    const q = filter.value;
+    await sleep(150);
+    if (q !== filter.value) return;
+    setQuery({ q });
+    refresh();
+  };
+}

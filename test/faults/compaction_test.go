@@ -10,10 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/redis/redistest"
-	"github.com/korvet-io/korvet/test/harness"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/test/harness"
 )
 
 // changelog is a compacted topic of one partition that is written, read and trimmed while it is compacted.
@@ -31,7 +32,7 @@ const changelogTopic = "changelog"
 
 func (c *changelog) connect(options ...kgo.Opt) *kgo.Client {
 	c.t.Helper()
-	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(c.broker.Addr))...)
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(c.broker.Addr), kgo.AlwaysRetryEOF())...)
 	if err != nil {
 		c.t.Fatal(err)
 	}

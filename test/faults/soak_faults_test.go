@@ -31,7 +31,7 @@ func (s *soak) brokerFaults() []fault {
 }
 
 func (s *soak) storageFaults() []fault {
-	faults := []fault{s.killPrimary, s.freezePrimary, s.cutPrimary, s.killAnyRedis, s.failOver, s.cutStore}
+	faults := []fault{s.killPrimary, s.freezePrimary, s.cutPrimary, s.freezeAllRedis, s.killAnyRedis, s.failOver, s.cutStore}
 	switch d := s.Deployment.(type) {
 	case *redistest.Cluster:
 		migrate := func() func() { return s.migrateSlot(d) }
@@ -122,6 +122,19 @@ func (s *soak) freezePrimary() func() {
 	_, primary := s.pickPrimary("freeze")
 	primary.Pause()
 	return primary.Resume
+}
+
+// freezeAllRedis is an outage that no failover ends.
+func (s *soak) freezeAllRedis() func() {
+	s.logf("freeze all Redis servers")
+	for _, server := range s.Deployment.Servers() {
+		server.Pause()
+	}
+	return func() {
+		for _, server := range s.Deployment.Servers() {
+			server.Resume()
+		}
+	}
 }
 
 func (s *soak) cutPrimary() func() {

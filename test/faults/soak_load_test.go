@@ -20,7 +20,20 @@ import (
 const (
 	soakPartitions    = 3
 	accountPartitions = 2
-	soakInterval      = 700 * time.Millisecond // between a client's writes
+)
+
+// pace is how hard the test drives the cluster.
+type pace struct {
+	rate     int           // records a second of each producer
+	interval time.Duration // between a client's writes
+	outage   time.Duration // added to one round of faults in five
+}
+
+var (
+	// lightPace runs beside other tests.
+	lightPace = pace{rate: 12, interval: 700 * time.Millisecond}
+	// fullPace needs the machine to itself. Its outages outlast the brokers' timeouts and open their circuit breakers.
+	fullPace = pace{rate: 250, interval: 150 * time.Millisecond, outage: 30 * time.Second}
 )
 
 // accountTopics hold the accounts. Each is named after its layout.
@@ -59,7 +72,7 @@ func (s *soak) startTopics() {
 		topic := &soakTopic{name: name, compacted: name == "compacted"}
 		cfg := load.Config{
 			Brokers: s.Seeds(), Topic: name, Partitions: soakPartitions, Idempotent: 2, Consumers: 1,
-			Rate: 12, Interval: soakInterval + time.Duration(i)*37*time.Millisecond, Acks: kgo.AllISRAcks(), Seed: s.rnd.Uint64(),
+			Rate: s.pace.rate, Interval: s.pace.interval + time.Duration(i)*s.pace.interval/19, Acks: kgo.AllISRAcks(), Seed: s.rnd.Uint64(),
 		}
 		settings := tieredSettings(name)
 		if topic.compacted {
@@ -84,7 +97,7 @@ func (s *soak) startGroups() {
 	for i, cfg := range configs {
 		log := &clientLog{}
 		s.keepLog("clients-"+cfg.Group, log.String)
-		cfg.Brokers, cfg.Partitions, cfg.Interval, cfg.Log = s.Seeds(), soakPartitions, soakInterval/2, log
+		cfg.Brokers, cfg.Partitions, cfg.Interval, cfg.Log = s.Seeds(), soakPartitions, s.pace.interval/2, log
 		joining.Go(func() {
 			if s.groups[i], errs[i] = members.Start(ctx, cfg); errs[i] == nil {
 				s.t.Cleanup(s.groups[i].Abort)
@@ -103,7 +116,7 @@ func (s *soak) startBank() *soakBank {
 	for _, name := range accountTopics {
 		s.createTopic(name, accountPartitions, tieredSettings(strings.TrimPrefix(name, "accounts-")))
 	}
-	cfg := bank.Config{Brokers: s.Seeds(), Topics: accountTopics, Partitions: accountPartitions, Interval: soakInterval / 2, Seed: s.rnd.Uint64()}
+	cfg := bank.Config{Brokers: s.Seeds(), Topics: accountTopics, Partitions: accountPartitions, Interval: s.pace.interval / 2, Seed: s.rnd.Uint64()}
 	live, err := bank.StartReader(s.t.Context(), cfg)
 	s.must(err)
 	b := &soakBank{bank.Start(cfg), cfg, live}

@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -30,25 +29,31 @@ type soak struct {
 	redisLinks map[string]*cut.Proxy // by the server's address
 	storeLink  *cut.Proxy
 
+	pace    pace
 	topics  []*soakTopic
 	groups  []*members.Group
 	watches []func() func() []string // each starts to watch a workload for progress
-	slowest time.Duration            // recovery from a fault
+	slowest time.Duration            // recovery from a fault, by the clock
 }
 
-// KORVET_TEST_SOAK is how long faults are injected.
+// KORVET_TEST_SOAK is how long faults are injected. It also selects the full load.
 func TestSoak(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
-	length, err := time.ParseDuration(cmp.Or(os.Getenv("KORVET_TEST_SOAK"), fmt.Sprint(rounds(45), "s")))
-	if err != nil {
-		t.Fatalf("KORVET_TEST_SOAK: %v", err)
+	length, pace := time.Duration(rounds(45))*time.Second, lightPace
+	if text := os.Getenv("KORVET_TEST_SOAK"); text != "" {
+		parsed, err := time.ParseDuration(text)
+		if err != nil {
+			t.Fatalf("KORVET_TEST_SOAK: %v", err)
+		}
+		length, pace = parsed, fullPace
 	}
 	for _, topology := range []harness.Topology{harness.Sentinel, harness.Cluster} {
 		t.Run(topology.String(), func(t *testing.T) {
 			t.Parallel()
 			s := startSoak(t, topology)
+			s.pace = pace
 			s.startTopics()
 			s.startGroups()
 			transfers := s.startBank()
@@ -133,6 +138,9 @@ func (s *soak) round(faults ...fault) {
 		s.faults++
 	}
 	s.pass(12 * time.Second) // some faults end before they are detected, others outlast leases and sessions
+	if s.rnd.IntN(5) == 0 {
+		time.Sleep(s.pace.outage)
+	}
 	for _, end := range ends {
 		end()
 	}
@@ -141,9 +149,11 @@ func (s *soak) round(faults ...fault) {
 		redistest.Eventually(s.t, "a broker's process to run", func() bool { time.Sleep(soakPoll); return isLive(b) })
 	}
 	s.logf("faults ended")
-	took, late := s.awaitProgress()
+	ended := time.Now()
+	last, late := s.awaitProgress()
+	took := time.Since(ended).Round(soakPoll)
 	s.slowest = max(s.slowest, took)
-	s.logf("progress everywhere after %v", took)
+	s.logf("progress everywhere after %v, last: %s", took, strings.Join(last, ", "))
 	if len(late) > 0 {
 		s.t.Errorf("stalled for %v after the faults ended: %s", stallLimit, strings.Join(late, ", "))
 	}
@@ -152,26 +162,27 @@ func (s *soak) round(faults ...fault) {
 	}
 }
 
-// awaitProgress waits for progress in every workload, and lists those that had made none at stallLimit. It counts polls
-// instead of reading a clock, so time in which this process or a broker waited for a CPU is left out.
-func (s *soak) awaitProgress() (took time.Duration, late []string) {
+// awaitProgress waits for progress in every workload. It lists the slowest, and those that had made none at stallLimit.
+// It counts polls instead of reading a clock, so time in which this process or a broker waited for a CPU is left out.
+func (s *soak) awaitProgress() (last, late []string) {
 	var watches []func() []string
 	for _, start := range s.watches {
 		watches = append(watches, start())
 	}
-	for ; ; took += soakPoll {
+	for took := time.Duration(0); ; took += soakPoll {
 		var stalled []string
 		for _, list := range watches {
 			stalled = append(stalled, list()...)
 		}
 		switch {
 		case len(stalled) == 0:
-			return took, late
+			return last, late
 		case took == stallLimit:
 			late = stalled
 		case took >= patience:
 			s.t.Fatalf("no progress for %v: %s", took, strings.Join(stalled, ", "))
 		}
+		last = stalled
 		time.Sleep(soakPoll)
 		for _, b := range s.Brokers {
 			if !isLive(b) {

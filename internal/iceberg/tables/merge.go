@@ -9,6 +9,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -153,10 +154,17 @@ func (t *Table) mergeGroups(ctx context.Context, columns fileColumns, files *Fil
 	return slices.Concat(written...), nil
 }
 
+// discardTimeout keeps a store that hangs from delaying a shutdown.
+const discardTimeout = 3 * time.Second
+
 // discard deletes files that are in no table. What of them stays is swept.
 func (t *Table) discard(ctx context.Context, files []Added) {
 	for _, f := range files {
-		_ = t.store.Delete(context.WithoutCancel(ctx), []string{f.Location})
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), discardTimeout)
+		err := t.store.Delete(ctx, []string{f.Location})
+		if cancel(); errors.Is(err, context.DeadlineExceeded) {
+			return
+		}
 	}
 }
 

@@ -1,0 +1,30 @@
+package tables
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+
+	"github.com/korvet-io/korvet/internal/storage/objstore"
+)
+
+type hangingDeletes struct {
+	objstore.Store
+	calls int
+}
+
+func (s *hangingDeletes) Delete(ctx context.Context, _ []string) error {
+	s.calls++
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func TestDiscardGivesUpOnAStoreThatHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := &hangingDeletes{}
+		(&Table{store: store}).discard(t.Context(), make([]Added, 3))
+		if store.calls != 1 {
+			t.Errorf("%d deletions were tried, want 1", store.calls)
+		}
+	})
+}

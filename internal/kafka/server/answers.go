@@ -100,6 +100,9 @@ func (p *answer) reply(resp Response, err error) {
 	}
 	a.mu.Unlock()
 	p.free()
+	if err != nil { // later requests must not overtake this one, which the client will retry
+		a.conn.drain()
+	}
 	switch {
 	case gone:
 		p.release()

@@ -93,6 +93,27 @@ func TestErrorReplyClosesAfterTheAnswersBefore(t *testing.T) {
 	}
 }
 
+func TestNoRequestIsServedAfterOneThatWasDropped(t *testing.T) {
+	sent := make(chan struct{})
+	f := start(t, handlerFunc(func(_ context.Context, req *Request, reply func(Response, error)) {
+		switch string(req.Body) {
+		case "waits":
+			context.AfterFunc(req.Conn.Draining, func() { reply(text("late"), nil) })
+		case "dropped":
+			<-sent
+			reply(nil, errors.New("retry on another connection"))
+		default:
+			t.Error("a request overtook the dropped one")
+		}
+	}), nil)
+	c := f.dial()
+	c.send(1, "waits")
+	c.send(2, "dropped")
+	c.send(3, "next")
+	close(sent)
+	f.await("the connection to close", func() bool { return strings.Contains(f.logs.String(), "retry on another") })
+}
+
 func TestRepeatedReplyIsIgnored(t *testing.T) {
 	f := start(t, handlerFunc(func(_ context.Context, req *Request, reply func(Response, error)) {
 		reply(text("once"), nil)

@@ -51,9 +51,6 @@ func (p *Partition) onFenced(t *takeover) {
 		p.restoreLocked(t.stored, end)
 		confirmed = confirmed.max(t.stored.confirmed())
 	}
-	if !t.successive && !t.intact {
-		p.replication.fail(fmt.Errorf("%w: another broker led meanwhile", ErrNotEnoughReplicasAfter), &fx)
-	}
 	p.resolve(t.successive, &fx)
 	if end < before.leo {
 		fx.truncated = before.leo - end

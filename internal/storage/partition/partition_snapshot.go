@@ -37,7 +37,9 @@ func (p *Partition) snapshot(ctx context.Context, start freshness) (snapshot, er
 		s := snapshot{p.log, p.leader.term.epoch, true}
 		p.mu.Unlock()
 		if start == exactStart {
-			p.refreshStart(ctx, &s)
+			if p.refreshStart(ctx, &s); !p.status().known { // another broker has fenced, and may have appended
+				return p.snapshot(ctx, anyStart)
+			}
 		}
 		return s, nil
 	}

@@ -141,3 +141,13 @@ func TestCloseReleasesAllLeasesInOneRoundTrip(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestReplacedLeaderReportsItsSuccessorsLogEnd(t *testing.T) {
+	s, ref := redistest.Start(t), newRef("t")
+	old, _ := byHand(t, s)
+	old.mustAppend(ref, "a")
+	newBroker(t, s, "2/b", nil, partition.Dependencies{Gone: func(string) bool { return true }}).mustAppend(ref, "b")
+	if end := old.bounds(ref).HighWatermark; end != 2 {
+		t.Errorf("the high watermark is %d, want 2", end)
+	}
+}

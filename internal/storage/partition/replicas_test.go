@@ -1,11 +1,16 @@
 package partition_test
 
 import (
+	"bytes"
 	"errors"
+	"io"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // replicated is a broker on a Redis that is run with a replica, which the gate stands for.
@@ -201,4 +206,29 @@ func TestNewOwnerShowsNothingThatTheReplicasDoNotHave(t *testing.T) {
 	}
 	closed.open(ok)
 	redistest.Eventually(t, "the high watermark to move", func() bool { return f.bounds(ref).HighWatermark == 2 })
+}
+
+func TestLostBatchIsNotAcknowledgedWhenTheTakeoverIsRetried(t *testing.T) {
+	s, ref, g := redistest.Start(t, "--appendonly", "no", "--save", ""), newRef("t"), &gate{connected: 1}
+	var failLoad atomic.Bool
+	f := hooked(t, s, &hookedShard{wrap: func(c redisstream.Conn) redisstream.Conn {
+		return &tappedConn{Conn: c, reply: func(r redisstream.Reply) redisstream.Reply { return r }, write: func(w io.Writer, p []byte) (int, error) {
+			if bytes.Contains(p, []byte("HSCAN")) && failLoad.Swap(false) {
+				return 0, io.ErrClosedPipe
+			}
+			return w.Write(p)
+		}}
+	}}, func(s *partition.Settings) { s.RedisReplicas, s.ProduceTimeout = 1, time.Minute }, partition.Dependencies{Replicas: g})
+	lost := f.appendAsync(ref, makeBatch(t, -1, -1, -1, 1000, "lost"), partition.AppendOptions{AllReplicas: true, MinReplicas: 2})
+	redistest.Eventually(t, "the replicas to be asked", func() bool { return g.waiting() == 1 })
+	failLoad.Store(true)
+	s.Restart()
+	redistest.Eventually(t, "another record at its offset", func() bool {
+		return f.produce(ref, makeBatch(t, -1, -1, -1, 1000, "other"), partition.AppendOptions{MinReplicas: 2}).err == nil
+	})
+	g.open(ok)
+	f.expectErr((<-lost).err, partition.ErrNotEnoughReplicasAfter)
+	if failLoad.Load() {
+		t.Error("the fault was not injected")
+	}
 }

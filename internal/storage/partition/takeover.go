@@ -32,7 +32,6 @@ type takeover struct {
 
 	result     redisstream.Fenced
 	successive bool         // the previous term was this process's, on the same server
-	intact     bool         // the previous term was this process's, and its whole log is here, as after a slot migration
 	stored     *storedState // nil if the state in memory is still valid
 }
 
@@ -121,12 +120,18 @@ func (t *takeover) accept(f redisstream.Fenced) {
 		t.logger.Warn("it is not known whether the remote tier has records that Redis lost: the log goes on where Redis ends", "err", t.remoteErr)
 	}
 	p := t.partition
+	var fx effects
 	p.mu.Lock()
-	t.intact = f.WasMine && f.Replaced == p.leader.term.token && !f.Alarm && !f.Restored && redisstream.EndOffset(f.LastSeq) == p.log.leo
+	// The previous term was this process's, and its whole log is here, as after a slot migration.
+	intact := f.WasMine && f.Replaced == p.leader.term.token && !f.Alarm && !f.Restored && redisstream.EndOffset(f.LastSeq) == p.log.leo
 	sameServer, successive := p.leader.acceptToken(t.request.Token, t.conn.Identity(), f)
 	p.queue.decide(f.Landed, sameServer, successive)
+	if !successive && !intact { // now, because the next fence is successive even if loading fails
+		p.replication.fail(fmt.Errorf("%w: another broker or Redis server took over", ErrNotEnoughReplicasAfter), &fx)
+	}
 	valid := successive && p.log.known && !f.Alarm
 	p.mu.Unlock()
+	p.run(&fx)
 	t.result, t.successive = f, successive
 	if valid {
 		t.finish(nil)

@@ -53,7 +53,7 @@ func (b *Broker) openGroups(p *parts) {
 	store.Log = log
 	p.groups = coordinator.New(b.coordinatorSettings(), coordinator.Dependencies{
 		Store:    store,
-		Cluster:  &groupCluster{store: p.store},
+		Cluster:  &groupCluster{Store: p.store},
 		Own:      ownGroupSettings(p.store),
 		Mirror:   nativeGroups{p.logs},
 		Observer: groupObserver{b.metrics, p.refusals},
@@ -64,26 +64,17 @@ func (b *Broker) openGroups(p *parts) {
 
 // groupCluster shows a coordinator the brokers and topics.
 type groupCluster struct {
-	store  *metadata.Store
+	*metadata.Store
 	images coordinator.Images
 }
 
 func (g *groupCluster) Coordinator(name string) (int32, bool) {
-	return metadata.GroupCoordinator(g.store.Nodes(), name)
+	return metadata.GroupCoordinator(g.Nodes(), name)
 }
 
-func (g *groupCluster) Self() int32 { return g.store.Self().ID }
+func (g *groupCluster) Self() int32 { return g.Store.Self().ID }
 
-func (g *groupCluster) Brokers() []int32 {
-	nodes := g.store.Nodes()
-	ids := make([]int32, len(nodes))
-	for i := range nodes {
-		ids[i] = nodes[i].ID
-	}
-	return ids
-}
-
-func (g *groupCluster) Image() group.Image { return g.images.Of(g.store.All()) }
+func (g *groupCluster) Image() group.Image { return g.images.Of(g.All()) }
 
 // groupObserver tells metrics what the coordinator does.
 type groupObserver struct {

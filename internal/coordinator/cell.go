@@ -40,7 +40,9 @@ type cell struct {
 
 	claimed bool // token is the newest claim's
 	token   Token
+	checked uint64 // the membership generation in which the claim was last known to be the newest
 	queue   []*op
+	storing []*op     // taken off the queue, with an outcome to come
 	writing bool      // a goroutine is storing the queue
 	began   time.Time // when it began with what it is storing
 	saves   int       // saves that are not stored yet: answers wait for them
@@ -240,6 +242,8 @@ func (l *cell) tick() {
 	now := l.c.Now()
 	switch {
 	case l.state != loaded:
+	case l.c.Cluster.Resuming(): // members could not be heard; their sessions restart when the group is loaded again
+		l.abandon(group.ErrCoordinatorUnavailable)
 	case l.saves > 0 && now.Sub(l.began) >= slowSave:
 		l.held = true
 	default:

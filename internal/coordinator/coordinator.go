@@ -19,17 +19,20 @@ type Settings struct {
 	LoadParallel  int           // groups that are loaded at once when the broker starts
 }
 
-// Cluster tells which groups are this broker's and which topics there are. Its methods answer from memory, are safe for
-// concurrent use and do not block.
+// Cluster tells which groups are this broker's and which topics there are. Its methods are safe for concurrent use.
 type Cluster interface {
 	// Coordinator is the live broker that a group belongs to. ok is false while no broker is known.
 	Coordinator(name string) (id int32, ok bool)
 	// Self is this broker's id.
 	Self() int32
-	// Brokers are the ids of the live brokers, ascending. The list must not be changed.
-	Brokers() []int32
+	// MembershipGeneration changes whenever groups may have moved between brokers.
+	MembershipGeneration() uint64
+	// Resuming reports that this process was paused, so that the requests it reads may be outdated.
+	Resuming() bool
 	// Image is the view of the topics now.
 	Image() group.Image
+	// RefreshTopics brings Image up to date. It is the only method that waits for Redis.
+	RefreshTopics(ctx context.Context) error
 }
 
 // Mirror shows commits as native stream groups. What it cannot show is shown with the next commit, or not at all.
@@ -115,7 +118,7 @@ func (c *Coordinator) Close(ctx context.Context) {
 func (c *Coordinator) mine(name string) error {
 	id, ok := c.Cluster.Coordinator(name)
 	switch {
-	case !ok:
+	case !ok, c.Cluster.Resuming():
 		return group.ErrCoordinatorUnavailable
 	case id != c.Cluster.Self():
 		return group.ErrNotCoordinator

@@ -24,16 +24,18 @@ var topicID = uuid.MustParse("01900000-0000-7000-8000-000000000001")
 
 // testCluster has the groups belong to one of several coordinators.
 type testCluster struct {
-	self   int32
-	owner  *atomic.Int32
-	images *Images
-	topics *atomic.Pointer[[]*metadata.Topic]
+	*world
+	self int32
 }
 
 func (c *testCluster) Coordinator(string) (int32, bool) { return c.owner.Load(), true }
 func (c *testCluster) Self() int32                      { return c.self }
-func (c *testCluster) Brokers() []int32                 { return []int32{c.owner.Load()} }
-func (c *testCluster) Image() group.Image               { return c.images.Of(*c.topics.Load()) }
+func (c *testCluster) MembershipGeneration() uint64 {
+	return uint64(c.owner.Load()) + c.generation.Load()<<8
+}
+func (c *testCluster) Resuming() bool                      { return c.resuming.Load() }
+func (c *testCluster) RefreshTopics(context.Context) error { return c.refreshErr }
+func (c *testCluster) Image() group.Image                  { return c.images.Of(*c.topics.Load()) }
 
 type nothing struct{}
 
@@ -60,6 +62,10 @@ type world struct {
 	images Images
 	ids    atomic.Int64
 	all    []*Coordinator
+
+	generation atomic.Uint64
+	resuming   atomic.Bool
+	refreshErr error
 }
 
 func newWorld(t *testing.T, brokers int) *world {
@@ -90,7 +96,7 @@ func (w *world) start(id int32) *Coordinator {
 		Retention: time.Hour, CheckInterval: time.Minute, LoadParallel: 4,
 	}, Dependencies{
 		Store:    w.store,
-		Cluster:  &testCluster{self: id, owner: &w.owner, images: &w.images, topics: &w.topics},
+		Cluster:  &testCluster{w, id},
 		Observer: nothing{},
 		Log:      slog.New(slog.NewTextHandler(io.Discard, nil)),
 		Now:      w.clock.Now,

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
@@ -31,7 +32,7 @@ func (c *Coordinator) Run(ctx context.Context) {
 		case <-watch.C:
 			c.catchUp(ctx)
 		case <-check.C:
-			c.Expire()
+			c.Expire(ctx)
 		case <-mirror:
 			c.mirror(ctx)
 		}
@@ -39,8 +40,11 @@ func (c *Coordinator) Run(ctx context.Context) {
 }
 
 // Expire removes the offsets whose retention is over, those of topics that are gone, and groups of which nothing is left.
-func (c *Coordinator) Expire() {
-	image := c.Cluster.Image()
+func (c *Coordinator) Expire(ctx context.Context) {
+	if err := c.Cluster.RefreshTopics(ctx); err != nil { // a new topic would look deleted
+		c.Log.Debug("cannot expire offsets", "error", err) // the heartbeat reports outages
+		return
+	}
 	for _, l := range c.all() {
 		if c.mine(l.name) != nil {
 			l.giveUp(group.ErrNotCoordinator)
@@ -48,7 +52,7 @@ func (c *Coordinator) Expire() {
 		}
 		l.mu.Lock()
 		if l.state == loaded {
-			l.expire(image)
+			l.expire(c.Cluster.Image())
 			l.settle()
 		}
 		l.unlock()
@@ -79,12 +83,27 @@ func (l *cell) idle() bool {
 func (l *cell) expired(now time.Time, image group.Image) []TopicPartition {
 	d := l.group.Summary()
 	var gone []TopicPartition
+	committing := l.committing()
 	for p, o := range l.offsets {
-		if t, ok := image.Topic(p.Topic); !ok || t.ID != o.TopicID || l.over(o, d, now) && len(l.pending[p]) == 0 {
+		if committing[p] || len(l.pending[p]) > 0 { // the removal would follow the commit and delete the new offset
+			continue
+		}
+		if t, ok := image.Topic(p.Topic); !ok || t.ID != o.TopicID || l.over(o, d, now) {
 			gone = append(gone, p)
 		}
 	}
 	return gone
+}
+
+// committing returns the partitions with a commit that is not stored yet.
+func (l *cell) committing() map[TopicPartition]bool {
+	partitions := map[TopicPartition]bool{}
+	for _, o := range slices.Concat(l.storing, l.queue) {
+		for i := range o.set {
+			partitions[o.set[i].TopicPartition] = true
+		}
+	}
+	return partitions
 }
 
 // over tells that an offset's retention is over. In a group without members it runs from the last one's end, in a group

@@ -14,7 +14,7 @@ import (
 
 // expire lets the retention be looked at and waits until what it queued is stored.
 func expire(w *world) {
-	w.now().Expire()
+	w.now().Expire(w.t.Context())
 	w.now().wg.Wait()
 }
 
@@ -105,6 +105,35 @@ func TestOffsetsOfTopicsThatAreGoneGo(t *testing.T) {
 	expire(w)
 	if got, _ := committed(w.now(), "g", 0); got != -1 {
 		t.Errorf("%d of an earlier life of the topic", got)
+	}
+}
+
+func TestOffsetsDoNotExpireByOutdatedTopics(t *testing.T) {
+	w := newWorld(t, 1)
+	must(t, commit(w.now(), "g", nobody, offset(0, 1)))
+	w.setTopics()
+	w.refreshErr = metadata.ErrUnavailable
+	expire(w)
+	if got, err := committed(w.now(), "g", 0); got != 1 {
+		t.Errorf("got %d, %v, want 1", got, err)
+	}
+}
+
+func TestExpiryKeepsACommitThatIsBeingStored(t *testing.T) {
+	w := newWorld(t, 1)
+	c := w.now()
+	must(t, commit(c, "g", nobody, offset(0, 1)))
+	w.clock.forward(2 * time.Hour)
+	slow := &slowStore{Store: w.store, name: "g", call: "commit", waiting: make(chan struct{}, 2), letGo: make(chan struct{})}
+	c.Store = slow
+	go func() {
+		<-slow.waiting
+		c.Expire(t.Context())
+		close(slow.letGo)
+	}()
+	must(t, commit(c, "g", nobody, offset(0, 2)))
+	if got, err := committed(c, "g", 0); got != 2 {
+		t.Errorf("got %d, %v, want 2", got, err)
 	}
 }
 

@@ -2,23 +2,26 @@ package coordinator
 
 import (
 	"context"
-	"slices"
 	"sync"
 )
 
 // roll tells whether the cells are all the groups that this broker coordinates. They are not at the start, when other
 // brokers come or go, and when a group was given up because the store failed.
 type roll struct {
-	mu      sync.Mutex
-	missed  int     // how often groups may have been missed
-	seen    int     // missed as it was when all groups were looked at last
-	brokers []int32 // those alive then
-	skip    int     // of the next looks: while the store fails they become rarer
-	pause   int     // how many are skipped after the next failure
+	mu         sync.Mutex
+	missed     int    // how often groups may have been missed
+	seen       int    // missed as it was when all groups were looked at last
+	generation uint64 // of the membership then
+	failures   int    // scans in a row that failed, in whole or in part
+	skip       int    // calls of catchUp that pass before the next scan
 }
 
-// maxSkip is how many looks are skipped at most: a minute's.
-const maxSkip = 120
+const (
+	// maxSkip bounds the backoff between scans to ten seconds.
+	maxSkip = 20
+	// maxFailures is how many scans, about a minute's, fail before groups are listed without those that cannot be loaded.
+	maxFailures = 10
+)
 
 // miss notes that groups may have been missed.
 func (r *roll) miss() {
@@ -27,18 +30,18 @@ func (r *roll) miss() {
 	r.missed++
 }
 
-// complete tells whether none were, with these brokers alive.
-func (r *roll) complete(brokers []int32) bool {
+// complete reports whether none were, in this generation of the membership.
+func (r *roll) complete(generation uint64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !slices.Equal(r.brokers, brokers) {
-		r.brokers = brokers
+	if r.generation != generation {
+		r.generation = generation
 		r.missed++
 	}
 	return r.seen == r.missed
 }
 
-// begin tells whether it is time to look, and returns what end is to be told.
+// begin reports whether a scan is due, and returns the argument for end.
 func (r *roll) begin() (missed int, due bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -46,26 +49,27 @@ func (r *roll) begin() (missed int, due bool) {
 		r.skip--
 		return 0, false
 	}
-	return r.missed, true
+	return r.missed, r.seen != r.missed || r.failures > 0
 }
 
-// end notes that the groups were looked at, if err is nil. What fails again and again for a minute is left out: one group
-// that cannot be read must not keep the others from being listed.
+// end records a scan in which so many groups failed to load, or which failed as a whole.
 func (r *roll) end(missed, failed int, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err == nil && (failed == 0 || r.pause >= maxSkip) {
+	if err == nil && (failed == 0 || r.failures == maxFailures) {
 		r.seen = missed
 	}
 	if err == nil && failed == 0 {
-		r.skip, r.pause = 0, 0
+		r.failures = 0
 		return
 	}
-	r.skip, r.pause = r.pause, min(2*r.pause+1, maxSkip)
+	r.skip, r.failures = min(1<<r.failures-1, maxSkip), min(r.failures+1, maxFailures)
 }
 
 // listed tells whether the cells are all groups.
-func (c *Coordinator) listed() bool { return c.roll.complete(c.Cluster.Brokers()) }
+func (c *Coordinator) listed() bool {
+	return !c.Cluster.Resuming() && c.roll.complete(c.Cluster.MembershipGeneration())
+}
 
 // releaseMoved gives up the groups that are now placed on another broker, so that members waiting for a rebalance go there.
 func (c *Coordinator) releaseMoved() {
@@ -78,10 +82,9 @@ func (c *Coordinator) releaseMoved() {
 
 // catchUp releases the groups that have moved and loads those that may have been missed.
 func (c *Coordinator) catchUp(ctx context.Context) {
-	if c.listed() {
-		return
+	if !c.listed() {
+		c.releaseMoved()
 	}
-	c.releaseMoved()
 	missed, due := c.roll.begin()
 	if !due {
 		return
@@ -108,11 +111,9 @@ func (c *Coordinator) loadNames(ctx context.Context) (failed int, err error) {
 		case <-ctx.Done():
 			return 0, ctx.Err()
 		}
-		c.with(name, func(l *cell, err error) {
+		c.ensureLoaded(name, func(err error) {
 			if err != nil {
 				failures <- err
-			} else if l.blank() { // a name, and maybe a claim, of which nothing came
-				l.remove(func(error) {})
 			}
 			<-slots
 		})
@@ -125,4 +126,26 @@ func (c *Coordinator) loadNames(ctx context.Context) (failed int, err error) {
 		}
 	}
 	return len(failures), nil
+}
+
+// ensureLoaded loads a group. If it is in memory from before a change of membership, its claim is checked, since another
+// broker may have had it meanwhile. done must not block.
+func (c *Coordinator) ensureLoaded(name string, done func(error)) {
+	generation := c.Cluster.MembershipGeneration()
+	c.with(name, func(l *cell, err error) {
+		switch {
+		case err != nil:
+		case l.blank(): // a name, and maybe a claim, of which nothing came
+			l.remove(func(error) {})
+		case l.checked != generation:
+			l.push(&op{check: true, done: func(l *cell, err error) {
+				if err == nil {
+					l.checked = generation
+				}
+				done(err)
+			}})
+			return
+		}
+		done(err)
+	})
 }

@@ -11,7 +11,7 @@ import (
 // load reads the group from Redis, claiming it if it is there, and serves the requests that wait.
 func (l *cell) load() {
 	defer l.c.wg.Done()
-	began := l.c.Now()
+	began, generation := l.c.Now(), l.c.Cluster.MembershipGeneration()
 	r, err := l.read()
 	l.c.Observer.Loaded(l.c.Now().Sub(began), err)
 	if err != nil {
@@ -19,9 +19,13 @@ func (l *cell) load() {
 		l.giveUp(coordinatorError(err))
 		return
 	}
+	if err := l.c.mine(l.name); err != nil { // the waiting requests may have been retried elsewhere
+		l.giveUp(err)
+		return
+	}
 	l.mu.Lock()
 	if l.state == loading {
-		l.state = loaded
+		l.state, l.checked = loaded, generation
 		l.group, l.offsets, l.token, l.claimed = r.group, r.offsets, r.token, r.claimed
 		l.applyPending(PendingChanges{Added: r.pending})
 		if r.unreadable != nil {

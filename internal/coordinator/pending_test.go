@@ -132,7 +132,7 @@ func TestPendingOffsetsOutlastRetentionButCanBeDeleted(t *testing.T) {
 	w.must(commit(w.now(), "g", nobody, offset(0, 5)))
 	w.stage(7, 1, 10)
 	w.clock.forward(2 * time.Hour)
-	w.now().Expire()
+	w.now().Expire(t.Context())
 	w.expect(5, true)
 	_, err := w.now().DeleteOffsets(t.Context(), "g", []TopicPartition{{"t", 0}})
 	w.must(err)

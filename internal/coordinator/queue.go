@@ -54,11 +54,12 @@ func (l *cell) write() {
 		for _, o := range batch {
 			l.preparePending(o)
 		}
-		l.began = l.c.Now()
+		l.began, l.storing = l.c.Now(), batch
 		claimed, token := l.claimed, l.token
 		l.mu.Unlock()
 		err := l.store(claimed, token, batch)
 		l.mu.Lock()
+		l.storing = nil
 		l.stored(batch, err)
 		if len(l.queue) == 0 {
 			l.writing = false

@@ -122,7 +122,7 @@ func liveOn(t *testing.T, c *Coordinator, m group.MemberRef) {
 		t.Errorf("describe: %v", err)
 	}
 	c.Known(func(string, group.State, int, []Offset) {})
-	c.Expire()
+	c.Expire(t.Context())
 }
 
 // A member whose group waits for the store may go on saying that it lives.

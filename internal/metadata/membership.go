@@ -20,7 +20,7 @@ type membership struct {
 }
 
 // MembershipGeneration rises when the set of live brokers changes, and when this broker's heartbeat was so late that the others
-// may have taken it for dead.
+// may have taken it for dead. It also rises when Resuming changes.
 func (s *Store) MembershipGeneration() uint64 { return s.members.generation.Load() }
 
 // heartbeat is a broker's last heartbeat.

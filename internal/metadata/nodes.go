@@ -56,6 +56,9 @@ func (s *Store) newBootID(ctx context.Context, nowMs int64, running uuid.UUID) (
 // ErrSuperseded, with that broker in its text. ErrNewerFormat ends it too.
 // Failed heartbeats are logged when they begin and when they end.
 func (s *Store) Run(ctx context.Context) error {
+	if !s.opt.NoBroker {
+		go s.watchPauses(ctx)
+	}
 	tick := time.NewTicker(s.opt.Heartbeat)
 	defer tick.Stop()
 	for was := s.healthy.Load(); ; {

@@ -65,6 +65,7 @@ type Store struct {
 	misses  misses
 	members membership // guarded by apply
 	cache   cacheAge
+	pauses  pauses
 	changes chan struct{} // capacity 1
 	deleted chan struct{} // capacity 1: something waits in korvet:topics:deleting
 

@@ -18,6 +18,9 @@ func (s *Store) ReadAll(ctx context.Context) ([]*Topic, error) {
 	return topics, err
 }
 
+// RefreshTopics brings All up to date.
+func (s *Store) RefreshTopics(ctx context.Context) error { return s.refresh(ctx) }
+
 // readTopics returns the stored topics, their revision, and an error for each entry that is not a topic.
 func (s *Store) readTopics(ctx context.Context) (topics []*Topic, revision string, invalid []error, _ error) {
 	r, err := s.do(ctx, s.redis.B().Hgetall().Key(s.topicsKey()).Build())

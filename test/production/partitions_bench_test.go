@@ -152,14 +152,8 @@ func (w *sweeper) produce(pending []topicPartition) {
 
 // commit reports whether a broker other than the avoided one accepts a commit of the group.
 func (w *sweeper) commit() bool {
-	req := kmsg.NewPtrOffsetCommitRequest()
-	req.Group = w.group
-	req.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: "t0", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 1}}}}
 	for id, broker := range w.client.SeedBrokers() {
-		if int32(id) == w.avoid {
-			continue
-		}
-		if resp, err := req.RequestWith(w.b.Context(), broker); err == nil && resp.Topics[0].Partitions[0].ErrorCode == 0 {
+		if int32(id) != w.avoid && commits(w.b.Context(), broker, commitRequest(w.group, "t0", 1)) {
 			return true
 		}
 	}

@@ -32,6 +32,8 @@ type Settings struct {
 type Cluster interface {
 	Self() metadata.Node
 	Nodes() []metadata.Node
+	// Resuming reports that this process was paused, so that the requests it reads may be outdated.
+	Resuming() bool
 	// Revalidate bounds the age of Nodes. It may wait briefly.
 	Revalidate(ctx context.Context)
 }
@@ -98,7 +100,7 @@ func (c *Coordinator) Coordinator(id string) (int32, error) {
 
 func (c *Coordinator) owns(id string) bool {
 	broker, err := c.Coordinator(id)
-	return err == nil && broker == c.self
+	return err == nil && broker == c.self && !c.deps.Cluster.Resuming()
 }
 
 func (c *Coordinator) env() txn.Env {

@@ -44,6 +44,7 @@ type testBroker struct {
 
 func (b testBroker) Self() metadata.Node                    { return metadata.Node{ID: b.id} }
 func (b testBroker) Nodes() []metadata.Node                 { return *b.nodes.Load() }
+func (testBroker) Resuming() bool                           { return false }
 func (testBroker) Revalidate(context.Context)               {}
 func (testBroker) TransactionCompleted(bool, time.Duration) {}
 func (testBroker) TransactionTimedOut()                     {}

@@ -119,6 +119,10 @@ func (c *Coordinator) applyLocked(e *entry, ch change) error {
 		if e.token, e.state, err = c.store.claim(c.work, e.id); err != nil {
 			return c.storeFailed(e, err)
 		}
+		if !c.owns(e.id) { // the request may have been retried elsewhere
+			c.drop(e)
+			return txn.ErrNotCoordinator
+		}
 	}
 	next := e.state
 	result := ch.apply(&next, c.env())

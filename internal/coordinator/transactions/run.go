@@ -26,14 +26,14 @@ func (c *Coordinator) Run(ctx context.Context) {
 	moved := make(chan struct{}, 1)
 	c.background(func() { c.scanLoop(moved) })
 	listen := sync.OnceFunc(func() { c.background(func() { c.peers.Serve(c.work, c.servePeer) }) })
-	known := c.deps.Cluster.Nodes()
+	known, wasResuming := c.deps.Cluster.Nodes(), false
 	for tick := time.Tick(watchInterval); ; {
-		nodes := c.deps.Cluster.Nodes()
+		nodes, resuming := c.deps.Cluster.Nodes(), c.deps.Cluster.Resuming()
 		if len(nodes) > 1 {
 			listen()
 		}
-		if !slices.EqualFunc(known, nodes, func(a, b metadata.Node) bool { return a.ID == b.ID && a.BootID == b.BootID }) {
-			known = nodes
+		if resuming != wasResuming || !slices.EqualFunc(known, nodes, func(a, b metadata.Node) bool { return a.ID == b.ID && a.BootID == b.BootID }) {
+			known, wasResuming = nodes, resuming
 			c.placementChanged(moved)
 		}
 		select {

@@ -38,6 +38,10 @@ func TestDoctorFindsFaultsAndGivesFixes(t *testing.T) {
 	expectDoctor(t, settings, "", exitOK, "clock agrees", "can write", "broker 0 is reachable", "the broker is ready", "the catalog responds")
 	expectDoctor(t, settings, "--korvet.broker.host=0.0.0.0", exitOK, "advertises a loopback address")
 	s.expect("", "doctor", exitOK, "connected to broker 0")
+	metricsURL := "http://127.0.0.1:" + strings.TrimPrefix(settings[3], "--korvet.http.port=") + "/metrics"
+	if code, metrics := get(metricsURL); code != http.StatusOK || strings.Contains(metrics, "INVALID_REQUEST") {
+		t.Errorf("status %d, or the broker counted the probes as failures", code)
+	}
 
 	foreign, _ := startShell(t, base[0], "--korvet.namespace=other")
 	closed := "127.0.0.1:" + freePort(t)

@@ -81,7 +81,9 @@ func (c Check) probeKafka(ctx context.Context, l Listener, peer *tlsPeer) (strin
 	}
 	defer client.Close()
 	broker := client.SeedBrokers()[0]
-	if _, err := broker.Request(ctx, kmsg.NewPtrApiVersionsRequest()); err != nil || l.SASL {
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "korvet-doctor", "1" // a broker counts empty ones as a failure
+	if _, err := broker.Request(ctx, req); err != nil || l.SASL {
 		return "", err
 	}
 	if resp, err := readMetadata(ctx, broker); err == nil && resp.ClusterID != nil {

@@ -11,7 +11,6 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/lifecycle"
-	"github.com/korvet-io/korvet/internal/storage/worker/replicas"
 )
 
 // commitTries bounds how often a commit is planned anew in one round, while others change the table.
@@ -20,9 +19,6 @@ const commitTries = 5
 // commit puts the files into the table, all in one snapshot. While others change the table it looks again: files stay good as
 // long as their partition ends where they begin; else another worker has copied the same.
 func (c *Copier) commit(ctx context.Context, j *Job, table Table, planned *tables.State, files []copied, columns *jsoncolumns.Set) error {
-	if err := c.awaitReplicas(ctx, j, files); err != nil {
-		return err
-	}
 	empty := slices.DeleteFunc(slices.Clone(files), func(f copied) bool { return !f.Empty() })
 	files, columns, err := c.widen(ctx, j, table, planned, slices.DeleteFunc(files, func(f copied) bool { return f.Empty() }), columns)
 	if err != nil {
@@ -46,8 +42,8 @@ func (c *Copier) commit(ctx context.Context, j *Job, table Table, planned *table
 		if len(list) == 0 {
 			return nil
 		}
-		if err := c.sameRedis(j); err != nil {
-			return err
+		if list = c.withoutMoved(j, list); len(list) == 0 {
+			return errOtherRedis
 		}
 		state, err = table.Append(ctx, state, j.fence(), list, columns.Columns()...)
 		switch {
@@ -66,23 +62,6 @@ func (c *Copier) commit(ctx context.Context, j *Job, table Table, planned *table
 			return err
 		}
 	}
-}
-
-// awaitReplicas waits for the replicas of each shard that files were read from.
-func (c *Copier) awaitReplicas(ctx context.Context, j *Job, files []copied) error {
-	read, confirmed := map[int32]bool{}, map[redisstream.Identity]bool{}
-	for i := range files {
-		read[files[i].Partition] = true
-	}
-	for i := range j.Targets {
-		if t := &j.Targets[i]; read[t.Ref.Partition] && !confirmed[t.Identity] {
-			if err := replicas.Wait(ctx, c.Replicas, t.Identity, j.Topic.Config.MinInsyncReplicas, c.Run); err != nil {
-				return err
-			}
-			confirmed[t.Identity] = true
-		}
-	}
-	return nil
 }
 
 // archived tells of what is in the table for good.

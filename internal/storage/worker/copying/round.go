@@ -94,6 +94,9 @@ func (c *Copier) prepare(ctx context.Context, j *Job) (*round, error) {
 	if err != nil || !due {
 		return nil, errors.Join(ahead, err)
 	}
+	if ahead = errors.Join(ahead, c.limitToReplicated(ctx, j, plans)); len(plans) == 0 {
+		return nil, ahead
+	}
 	if err := cover(ctx, table, plans); err != nil {
 		return nil, errors.Join(ahead, c.failed(ctx, "table", err))
 	}

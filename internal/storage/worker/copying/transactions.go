@@ -20,7 +20,7 @@ const (
 	justSealedMs = 1000
 )
 
-// stable returns the leading segments that lie wholly below the last stable offset. The commit waits for the replicas of the
+// stable returns the leading segments that lie wholly below the last stable offset. The round waits for the replicas of the
 // markers that this relies on.
 func stable(t *tick.Target, segments []redisstream.Segment) []redisstream.Segment {
 	offset, _ := t.Glance.LastStable()

@@ -1,0 +1,45 @@
+package copying
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/worker/replicas"
+)
+
+// limitToReplicated waits until the replicas of each shard have what the plans were made from. It removes the plans of
+// shards that cannot confirm that, so that the topic's partitions on other shards are still copied.
+func (c *Copier) limitToReplicated(ctx context.Context, j *Job, plans map[int32]stretchPlan) (failures error) {
+	outcomes := map[redisstream.Identity]error{}
+	for i := range j.Targets {
+		t := &j.Targets[i]
+		if _, planned := plans[t.Ref.Partition]; !planned {
+			continue
+		}
+		err, asked := outcomes[t.Identity]
+		if !asked {
+			err = replicas.Wait(ctx, c.Replicas, t.Identity, j.Topic.Config.MinInsyncReplicas, c.Run)
+			if outcomes[t.Identity] = err; err != nil {
+				failures = errors.Join(failures, t.Wrap(c.failed(ctx, "commit", err)))
+			}
+		}
+		if err != nil {
+			delete(plans, t.Ref.Partition)
+		}
+	}
+	return failures
+}
+
+// withoutMoved removes the files of partitions whose shard failed over or changed during the round. The next round copies
+// them again.
+func (c *Copier) withoutMoved(j *Job, files []tables.Added) []tables.Added {
+	moved := map[int32]bool{}
+	for i := range j.Targets {
+		t := &j.Targets[i]
+		moved[t.Ref.Partition] = c.Redis.IdentityOf(t.Keys.Stream) != t.Identity
+	}
+	return slices.DeleteFunc(files, func(f tables.Added) bool { return moved[f.Partition] })
+}

@@ -21,6 +21,7 @@ var sendLua string
 
 const (
 	capacity    = 10_000           // messages in a mailbox, and requests being served
+	maxBytes    = 4 << 20          // a message waits if its size times the number of unread messages exceeds this
 	lifetime    = 10 * time.Second // of the mailbox of a broker that does not read it
 	blockFor    = 10 * time.Second // of one read of an empty mailbox
 	readBatch   = 128
@@ -38,6 +39,7 @@ type Mailbox[Q, R any] struct {
 	log     *slog.Logger
 	script  *rueidis.Lua
 	calls   sync.Map // call id → chan R
+	serving sync.Map // ids of the calls that are being handled
 	failing bool     // the last read failed; used only by Serve
 }
 
@@ -94,9 +96,13 @@ func (m *Mailbox[Q, R]) Serve(ctx context.Context, handle func(context.Context, 
 					responses.(chan R) <- *in.Response
 				}
 			case in.Request != nil && len(slots) < capacity: // waiting for a slot would hold up responses
+				if _, repeated := m.serving.LoadOrStore(in.Call, nil); repeated {
+					continue
+				}
 				slots <- struct{}{}
 				running.Go(func() {
 					m.respond(ctx, &in, handle)
+					m.serving.Delete(in.Call)
 					<-slots
 				})
 			}
@@ -121,8 +127,17 @@ func (m *Mailbox[Q, R]) send(ctx context.Context, broker int32, out message[Q, R
 	}
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	args := []string{string(text), strconv.Itoa(capacity), strconv.FormatInt(lifetime.Milliseconds(), 10)}
-	return m.script.Exec(ctx, m.client, []string{m.key(broker)}, args).Error()
+	args := []string{string(text), strconv.Itoa(min(capacity, 1+maxBytes/len(text))), strconv.FormatInt(lifetime.Milliseconds(), 10)}
+	for {
+		if added, err := m.script.Exec(ctx, m.client, []string{m.key(broker)}, args).AsBool(); added || err != nil {
+			return err
+		}
+		select {
+		case <-time.After(retryPause):
+		case <-ctx.Done():
+			return fmt.Errorf("its mailbox is full: %w", ctx.Err())
+		}
+	}
 }
 
 // receive waits for a message, and takes those behind it in the same round trip. It pauses after an error.
@@ -142,7 +157,7 @@ func (m *Mailbox[Q, R]) receive(ctx context.Context) (messages []string) {
 		m.failing = false
 	default:
 		if !m.failing {
-			m.log.Warn("cannot read messages from other brokers; transactions wait for this", "error", err)
+			m.log.Warn("cannot read messages from other brokers, which transactions and the console need", "key", key, "error", err)
 		}
 		m.failing = true
 		select {

@@ -2,10 +2,12 @@ package redisconn
 
 import (
 	"context"
-	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 )
@@ -23,7 +25,14 @@ type Topology struct {
 	stale   chan string // asks for a new slot map, with the address of a node to consult or ""
 
 	routes   atomic.Pointer[routes]
-	combined atomic.Pointer[Identity]
+	changes  atomic.Uint64 // counts new routes and replaced servers
+	combined atomic.Pointer[combinedIdentity]
+}
+
+// combinedIdentity caches the identity of a Cluster.
+type combinedIdentity struct {
+	Identity
+	changes uint64 // that it includes
 }
 
 // routes is an immutable map from keys to primaries.
@@ -38,7 +47,6 @@ func Discover(o Options, log *slog.Logger) (*Topology, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	t := &Topology{opts: o, log: log, stop: stop, stale: make(chan string, 1)}
 	t.routes.Store(&routes{})
-	t.renewIdentity()
 	switch {
 	case o.Cluster:
 		return t, t.followCluster(ctx)
@@ -85,12 +93,26 @@ func (t *Topology) find(match func(*Endpoint) bool) *Endpoint {
 	return nil
 }
 
-// Identity changes when any primary restarts or fails over, or a slot moves. Without Cluster it is the primary's own.
+// Identity changes when any primary restarts, fails over, joins or leaves, but not when a slot moves, which loses no data.
+// All processes that have reached the same servers agree on it. Without Cluster it is the primary's own.
 func (t *Topology) Identity() Identity {
-	if t.opts.Cluster {
-		return *t.combined.Load()
+	if !t.opts.Cluster {
+		return t.IdentityOf("")
 	}
-	return t.IdentityOf("")
+	changes := t.changes.Load()
+	if cached := t.combined.Load(); cached != nil && cached.changes == changes {
+		return cached.Identity
+	}
+	var servers []string
+	for _, e := range t.Primaries() {
+		id := e.Identity()
+		servers = append(servers, id.RunID+"/"+id.ReplID)
+	}
+	slices.Sort(servers)
+	sum := sha256.Sum256([]byte(strings.Join(servers, " ")))
+	id := Identity{RunID: clusterRunID, ReplID: hex.EncodeToString(sum[:])}
+	t.combined.Store(&combinedIdentity{id, changes})
+	return id
 }
 
 // IdentityOf returns the identity of the primary that holds a key; zero until one has been reached.
@@ -101,10 +123,6 @@ func (t *Topology) IdentityOf(key string) Identity {
 	return Identity{}
 }
 
-func (t *Topology) renewIdentity() {
-	t.combined.Store(&Identity{RunID: clusterRunID, ReplID: rand.Text()})
-}
-
 // setPrimaries replaces the routes; slots is nil without Cluster. Only one goroutine calls it at a time.
 func (t *Topology) setPrimaries(addresses []string, slots []slotRange) {
 	next, byAddress := &routes{}, map[string]*Endpoint{}
@@ -112,7 +130,7 @@ func (t *Topology) setPrimaries(addresses []string, slots []slotRange) {
 		e := t.Primary(address)
 		if e == nil {
 			o := t.opts
-			o.Address, o.onReplaced = address, t.renewIdentity
+			o.Address, o.onReplaced = address, func() { t.changes.Add(1) }
 			e = Open(o, t.log.With("redis", address))
 		}
 		next.primaries, byAddress[address] = append(next.primaries, e), e
@@ -131,9 +149,8 @@ func (t *Topology) setPrimaries(addresses []string, slots []slotRange) {
 			e.Close()
 		}
 	}
-	t.renewIdentity()
 	t.routes.Store(next)
-	t.renewIdentity() // a reader may have paired the previous value with the old routes
+	t.changes.Add(1)
 }
 
 // troubled reports whether a failover may be under way.

@@ -7,14 +7,37 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
+func openCluster(t *testing.T, cluster *redistest.Cluster) *Shard {
+	o := testOptions(t, cluster.Servers()[0])
+	o.Cluster, o.Seeds = true, []string{o.Address}
+	s := Open(o, slog.New(slog.DiscardHandler))
+	t.Cleanup(s.Close)
+	return s
+}
+
+// L0 collection and the cleanup of tables wait for an hour after each change of this identity.
+func TestClusterIdentityOutlastsProcessesAndSlotMoves(t *testing.T) {
+	t.Parallel()
+	cluster := redistest.StartShards(t, redistest.Spec{Shards: 2})
+	first, keys := openCluster(t, cluster), NewKeys("korvet", "t", 0)
+	must(first.CheckClock(t.Context())) // reaches all shards
+	before := first.Identity()
+	cluster.MigrateSlot(keys.Stream)
+	redistest.Eventually(t, "the slot to be followed", func() bool { _, err := first.Look(t.Context(), keys); return err == nil })
+	second := openCluster(t, cluster)
+	must(second.CheckClock(t.Context()))
+	if first.Identity() != before || second.Identity() != before {
+		t.Errorf("identities %v and %v, want %v", first.Identity(), second.Identity(), before)
+	}
+	cluster.Servers()[1].Restart()
+	redistest.Eventually(t, "a restart to change it", func() bool { return first.Identity() != before })
+}
+
 func TestMigratingSlotsAndDeadShardsAffectOnlyTheirPartitions(t *testing.T) {
 	t.Parallel()
 	cluster := redistest.StartShards(t, redistest.Spec{Shards: 2})
 	added := cluster.AddShard()
-	o := testOptions(t, cluster.Servers()[0])
-	o.Cluster, o.Seeds = true, []string{o.Address}
-	s := Open(o, slog.New(slog.DiscardHandler))
-	defer s.Close()
+	s := openCluster(t, cluster)
 	var keys []Keys
 	for i := range int32(8) {
 		k := NewKeys("korvet", "t", i)

@@ -93,7 +93,7 @@ func (s *Shard) node(e *redisconn.Endpoint) *node {
 	return s.nodes[e]
 }
 
-// Identity changes when any primary restarts or fails over, or a slot moves.
+// Identity changes when any primary restarts, fails over, joins or leaves.
 func (s *Shard) Identity() Identity { return s.topology.Identity() }
 
 // IdentityOf is that of the primary that holds a key.

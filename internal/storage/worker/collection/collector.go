@@ -105,6 +105,9 @@ func (c *Collector) Collect(ctx context.Context) (deleted int, err error) {
 	}
 	c.report(scan)
 	if identity := c.identity.RunID + "/" + c.identity.ReplID; progress.Redis != identity {
+		if progress.Redis != "" {
+			c.Log.Info("the Redis servers have changed: L0 collection waits for a new grace period", "grace", c.Grace)
+		}
 		progress = l0.Progress{Redis: identity}
 	}
 	bound := c.advance(&progress, began, scan)

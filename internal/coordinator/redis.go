@@ -40,6 +40,7 @@ type RedisStore struct {
 	timeout    time.Duration
 	scripts    scripts
 	unreadable atomic.Uint64
+	unlisted   unlistedNames
 }
 
 var _ Store = (*RedisStore)(nil)
@@ -63,6 +64,7 @@ func (s *RedisStore) groupKey(group string) string   { return s.namespace + ":br
 // Names lists the groups that may exist, in ascending order. Names of groups whose deletion was cut short stay until they
 // are claimed and deleted again.
 func (s *RedisStore) Names(ctx context.Context) ([]string, error) {
+	s.addUnlisted(ctx)
 	names := map[string]struct{}{} // SSCAN may give one twice
 	for cursor := uint64(0); ; {
 		r, err := s.do(ctx, s.client.B().Sscan().Key(s.namesKey()).Cursor(cursor).Count(1000).Build())

@@ -38,7 +38,7 @@ func (s *RedisStore) Claim(ctx context.Context, name string) (Token, Loaded, err
 }
 
 func (s *RedisStore) claim(ctx context.Context, name string) (claim, error) {
-	if err := s.addName(ctx, name); err != nil {
+	if err := s.addNameOrDefer(ctx, name); err != nil {
 		return claim{}, err
 	}
 	c, err := s.claimCommits(ctx, name, "", "0")
@@ -46,7 +46,7 @@ func (s *RedisStore) claim(ctx context.Context, name string) (claim, error) {
 		return claim{}, err
 	}
 	if c.isNew { // the deletion of the life before may have taken the name off since
-		if err := s.addName(ctx, name); err != nil {
+		if err := s.addNameOrDefer(ctx, name); err != nil {
 			return claim{}, err
 		}
 	}

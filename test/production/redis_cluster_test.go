@@ -60,10 +60,7 @@ func TestDeadShardAffectsOnlyWhatItHolds(t *testing.T) {
 				there := p.Deployment.Primary(streamKey("events", i)) == dead
 				partitions[there] = append(partitions[there], int32(i))
 			}
-			group := "g"
-			for p.Deployment.Primary("korvet:broker:commit:"+group) == dead || p.Deployment.Primary("korvet:broker:group:"+group) == dead {
-				group += "g"
-			}
+			group := groupAvoiding(p, dead)
 			client := manualClient(t, p.Seeds(), kgo.ConsumeTopics("events"))
 			redistest.Eventually(t, "a commit", func() bool { return commitOffset(t, client, group, "events", 0) == nil })
 
@@ -87,6 +84,27 @@ func TestDeadShardAffectsOnlyWhatItHolds(t *testing.T) {
 			exchange(t, client, partitions[true])
 		})
 	}
+}
+
+// groupAvoiding names a group that has no key on a shard.
+func groupAvoiding(p *harness.Production, shard *redistest.Server) string {
+	group := "g"
+	for p.Deployment.Primary("korvet:broker:commit:"+group) == shard || p.Deployment.Primary("korvet:broker:group:"+group) == shard {
+		group += "g"
+	}
+	return group
+}
+
+func TestGroupStartsWhileTheListOfGroupsIsDown(t *testing.T) {
+	p := startTopology(t, harness.Profile{Topology: harness.Cluster, Replicas: harness.NoReplicas})
+	(&harness.Job{Seeds: p.Seeds(), Topic: "events", Partitions: 1}).Create(t)
+	list := p.Deployment.Primary("korvet:broker:groups")
+	group, client := groupAvoiding(p, list), manualClient(t, p.Seeds())
+	commits := func() bool { return commitOffset(t, client, group, "events", 0) == nil }
+	list.Kill()
+	redistest.Eventually(t, "a commit", commits)
+	list.Restart()
+	redistest.Eventually(t, "the group to be listed", func() bool { return commits() && list.Text("SISMEMBER", "korvet:broker:groups", group) == "1" })
 }
 
 // exchange produces a record to each of some partitions of "events" and consumes them.

@@ -8,11 +8,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/faults/cut"
 	"github.com/korvet-io/korvet/test/faults/load"
 	"github.com/korvet-io/korvet/test/harness"
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // replicated is a broker whose Redis has one replica and may change places with it, at one address.
@@ -123,6 +124,8 @@ func TestAcksAllWaitsForTheReplica(t *testing.T) {
 	}
 }
 
+const lostRecords = "redis lost acknowledged records"
+
 func TestMasterKilledAndReplicaPromotedLosesNothingAcknowledgedByAll(t *testing.T) {
 	r := newReplicated(t)
 	two := "2"
@@ -133,6 +136,9 @@ func TestMasterKilledAndReplicaPromotedLosesNothingAcknowledgedByAll(t *testing.
 		r.lag()
 		r.fail()
 		r.progress(20)
+	}
+	if strings.Contains(r.broker.Logs(), lostRecords) {
+		t.Errorf("the log says %q", lostRecords)
 	}
 	r.verdict()
 }
@@ -224,6 +230,7 @@ func TestFailoverThatLosesTheTailRaisesTheEpoch(t *testing.T) {
 	r.replica.Resume()
 	r.fail()
 	eventually(t, "write after the failover", write)
+	redistest.Eventually(t, "the loss to be logged", func() bool { return strings.Contains(r.broker.Logs(), lostRecords) })
 	after, err := r.probe().Fetch("direct", 0)
 	if err != nil || after.HighWatermark != 2 || after.Next != 2 || after.LeaderEpoch <= before.LeaderEpoch {
 		t.Errorf("after the failover: %+v, %v; want a high watermark of 2 and an epoch above %d", after, err, before.LeaderEpoch)

@@ -61,3 +61,34 @@ func TestWorkersRelieveEveryShard(t *testing.T) {
 	t.Logf("longest pause of the producer: %v", job.Produce(t, 180e6).LongestPause)
 	job.Verify(t)
 }
+
+func TestBucketsMoveWhileTheShardOfTheLeasesIsDown(t *testing.T) {
+	p := startTopology(t, harness.Profile{Topology: harness.Cluster, Replicas: harness.NoReplicas, Args: []string{noWorker}})
+	leases := p.Deployment.Primary("korvet:storage:worker")
+	first := harness.StartWorker(t, p.Redis, p.Settings...)
+	harness.StartWorker(t, p.Redis, p.Settings...)
+	jobs := tieredJobs(t, p, 8, 1)
+	copyAll := func(jobs []*harness.Job) {
+		for _, job := range jobs {
+			job.Produce(t, 1000)
+		}
+		for _, job := range jobs {
+			awaitTiered(t, p.Deployment.Primary(streamKey(job.Topic, 0)), job)
+		}
+	}
+	others := slices.DeleteFunc(slices.Clone(jobs), func(j *harness.Job) bool { return p.Deployment.Primary(streamKey(j.Topic, 0)) == leases })
+	awaitShares(t, leases, 32, 32)
+
+	leases.Kill()
+	first.Kill9()
+	const standby = "korvet:storage:worker:{0}"
+	redistest.Eventually(t, "the standby leases", func() bool { return p.Deployment.Primary(standby).Text("EXISTS", standby) == "1" })
+	copyAll(others)
+	leases.Restart()
+	p.Deployment.AwaitHealthy()
+	awaitShares(t, leases, 64)
+	copyAll(jobs)
+	for _, job := range jobs {
+		job.Verify(t)
+	}
+}

@@ -46,10 +46,11 @@ func (t *Topology) refresh(consult string) {
 
 // clusterWatcher keeps a Topology's slot map current. One goroutine uses it.
 type clusterWatcher struct {
-	topology *Topology
-	view     clusterView
-	idle     map[string]chan *informant // by address; empty while the node is being asked
-	turn     int
+	topology    *Topology
+	view        clusterView
+	idle        map[string]chan *informant // by address; empty while the node is being asked
+	turn        int
+	failedSince time.Time // zero unless the Cluster and this process agree that some primaries are down
 }
 
 func (t *Topology) followCluster(ctx context.Context) error {
@@ -69,7 +70,7 @@ func (w *clusterWatcher) run(ctx context.Context) {
 			return
 		case consult = <-t.stale:
 		case <-time.After(troubledPoll):
-			if !t.troubled() && time.Since(last) < quietPoll {
+			if !t.troubled() && w.failedSince.IsZero() && time.Since(last) < quietPoll {
 				continue
 			}
 		}
@@ -167,6 +168,7 @@ func (w *clusterWatcher) adopt(v clusterView) {
 		w.topology.setPrimaries(primaries, v.slots)
 	}
 	w.view = v
+	w.noteFailed(time.Now())
 }
 
 func (w *clusterWatcher) disconnectExcept(keep []string) {

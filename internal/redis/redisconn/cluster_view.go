@@ -17,6 +17,7 @@ var errNoSlots = errors.New("the cluster has no slots assigned: create it with r
 type clusterView struct {
 	source                 string
 	currentEpoch, ownEpoch int64
+	failedSlots            int         // on primaries that a majority has declared failed
 	slots                  []slotRange // in order
 	nodes                  []string    // primaries and replicas
 }
@@ -37,6 +38,7 @@ func parseClusterView(source, info string, slots resp.Value) (clusterView, error
 	v := clusterView{source: source}
 	v.currentEpoch, _ = strconv.ParseInt(InfoField(info, "cluster_current_epoch"), 10, 64) // hosted services may omit them
 	v.ownEpoch, _ = strconv.ParseInt(InfoField(info, "cluster_my_epoch"), 10, 64)
+	v.failedSlots, _ = strconv.Atoi(InfoField(info, "cluster_slots_fail"))
 	sourceHost, _, _ := net.SplitHostPort(source)
 	for _, r := range slots.Elems {
 		if len(r.Elems) < 3 || r.Elems[0].Int < 0 || r.Elems[0].Int > r.Elems[1].Int || r.Elems[1].Int >= Slots {

@@ -71,6 +71,8 @@ func (e *Endpoint) Address() string { return e.opts.Address }
 // Silent reports that the server has not responded for two seconds.
 func (e *Endpoint) Silent() bool { return e.silent.Load() }
 
+func (e *Endpoint) unreachable() bool { return e.failing.Load() || e.Silent() }
+
 // Identity is that of the server that all open connections lead to; zero before the first connection.
 func (e *Endpoint) Identity() Identity {
 	e.mu.Lock()

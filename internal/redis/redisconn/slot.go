@@ -30,10 +30,15 @@ const keySearch = 110_000
 // keyOn returns a key named after prefix that a primary holds, outside the slot avoid. Without Cluster, or if the primary
 // has no such slot, that is prefix itself.
 func (t *Topology) keyOn(e *Endpoint, prefix string, avoid int) string {
+	return t.taggedKey(prefix, func(slot int, owner *Endpoint) bool { return owner == e && slot != avoid })
+}
+
+// taggedKey adds to prefix the lowest numeric hash tag whose slot fits, if there is one.
+func (t *Topology) taggedKey(prefix string, fits func(slot int, owner *Endpoint) bool) string {
 	owners := t.routes.Load().owners
 	for n := 0; owners != nil && n < keySearch; n++ {
 		tag := strconv.Itoa(n)
-		if slot := Slot(tag); owners[slot] == e && slot != avoid {
+		if slot := Slot(tag); fits(slot, owners[slot]) {
 			return prefix + ":{" + tag + "}"
 		}
 	}

@@ -25,7 +25,8 @@ type Topology struct {
 	stale   chan string // asks for a new slot map, with the address of a node to consult or ""
 
 	routes   atomic.Pointer[routes]
-	changes  atomic.Uint64 // counts new routes and replaced servers
+	failed   atomic.Pointer[[]*Endpoint] // primaries that are down and have not been replaced; nil if there are none
+	changes  atomic.Uint64               // counts new routes and replaced servers
 	combined atomic.Pointer[combinedIdentity]
 }
 
@@ -155,5 +156,5 @@ func (t *Topology) setPrimaries(addresses []string, slots []slotRange) {
 
 // troubled reports whether a failover may be under way.
 func (t *Topology) troubled() bool {
-	return len(t.Primaries()) == 0 || t.find(func(e *Endpoint) bool { return e.failing.Load() || e.Silent() }) != nil
+	return len(t.Primaries()) == 0 || t.find((*Endpoint).unreachable) != nil
 }

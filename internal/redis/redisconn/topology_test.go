@@ -105,3 +105,23 @@ func TestReplicaThatDropsOutIsAwaitedForAGracePeriod(t *testing.T) {
 		}
 	}
 }
+
+func TestStandbyKeyNeedsTheClustersAgreement(t *testing.T) {
+	low, high := &Endpoint{opts: Options{Address: "low"}}, &Endpoint{opts: Options{Address: "high"}}
+	topology := &Topology{}
+	topology.routes.Store(&routes{primaries: []*Endpoint{low, high}})
+	w := &clusterWatcher{topology: topology, view: clusterView{slots: []slotRange{{0, 8191, "low"}, {8192, 16383, "high"}}}}
+	topology.setPrimaries([]string{"low", "high"}, w.view.slots)
+	for i, step := range []struct {
+		unreachable bool
+		failedSlots int
+		want        string // for "a", which is on high as the tags 0 and 1 are
+	}{{true, 0, "a"}, {true, 0, "a"}, {true, 8192, "a"}, {true, 8192, "a:{2}"}, {false, 8192, "a"}} {
+		high.failing.Store(step.unreachable)
+		w.view.failedSlots = step.failedSlots
+		w.noteFailed(time.Unix(int64(i)*60, 0))
+		if a, b := topology.KeyOrStandby("a"), topology.KeyOrStandby("b"); a != step.want || b != "b" {
+			t.Errorf("step %d: keys %s and %s, want %s and b", i, a, b, step.want)
+		}
+	}
+}

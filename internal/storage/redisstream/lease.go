@@ -17,11 +17,13 @@ var ErrLeaseLost = errors.New("the worker's lease was lost")
 
 // LeaseRequest is the heartbeat of a storage worker.
 type LeaseRequest struct {
-	Key      string // the hash of all leases
+	Key      string // the hash of all leases; a standby on another shard replaces it while its shard is down
 	Owner    string // unique to this start of the process
 	LengthMs int64  // 0 gives all buckets back
 	// Held has an element for every bucket: the fencing number to renew, or 0.
 	Held []int64
+	// Highest is the highest fencing number that the owner has ever held. The hash may not know it.
+	Highest int64
 	// Gone tells whether another owner's process is provably dead, so that its lease need not be waited for. It may be nil.
 	Gone func(owner string) bool
 	// Failure is why the worker keeps failing, stored for `korvet redis check`. Empty clears it.
@@ -52,11 +54,11 @@ type leaseReply struct {
 }
 
 func (s *Shard) lease(ctx context.Context, q LeaseRequest, gone string) (leaseReply, error) {
-	args := []string{q.Owner, decimal(q.LengthMs), gone, q.Failure}
+	args := []string{q.Owner, decimal(q.LengthMs), gone, q.Failure, decimal(q.Highest)}
 	for _, fence := range q.Held {
 		args = append(args, decimal(fence))
 	}
-	v, err := s.script(ctx, leaseScript, []string{q.Key}, args)
+	v, err := s.script(ctx, leaseScript, []string{s.topology.KeyOrStandby(q.Key)}, args)
 	if err != nil {
 		return leaseReply{}, scriptError("lease", err)
 	}

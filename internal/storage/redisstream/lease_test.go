@@ -129,3 +129,13 @@ func TestLeaseWorksWithRedisFull(t *testing.T) {
 		t.Errorf("fence %d after %d", second, first)
 	}
 }
+
+// The standby hash may be on a shard whose clock is ahead.
+func TestFencingNumbersRiseAboveThoseFromAnotherHash(t *testing.T) {
+	b := newBench(t)
+	const ahead = 99_999_999_999_999
+	q := LeaseRequest{Key: leaseKey, Owner: "a", LengthMs: 60_000, Held: []int64{0}, Highest: ahead}
+	if fence, err := onlyBucket(b.shard.Lease(b.Context(), q)); fence != ahead+1 {
+		t.Errorf("fence %d, error %v", fence, err)
+	}
+}

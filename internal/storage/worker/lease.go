@@ -114,14 +114,15 @@ func (s *Storage) renew(ctx context.Context) error {
 	switch _, held := errors.AsType[*redisstream.HeldError](err); {
 	case err == nil:
 		copy(after.fences[:], fences)
+		s.highest.Store(max(s.highest.Load(), after.newest()))
 	case held, errors.Is(err, redisstream.ErrLeaseLost):
 		s.leave()
 		return err
 	case before.newest() == 0, ctx.Err() != nil, misconfigured(err):
 		return err
 	}
-	// While the shard of the leases is unreachable the buckets are kept, so that work on other shards goes on. Should
-	// another worker reach it and take them, the fencing numbers keep this one harmless.
+	// While the leases are unreachable the buckets are kept, so that work on other shards goes on. Should
+	// another worker reach the leases and take the buckets, the fencing numbers keep this one harmless.
 	if s.lease.CompareAndSwap(before, &after) && after.fences != before.fences {
 		s.endMoved(before, &after)
 		s.Log.Info("storage worker: this process has the lease", "buckets", after.buckets(), "of", l0ref.Buckets, "fence", after.newest())
@@ -147,7 +148,8 @@ func (s *Storage) endMoved(before, after *lease) {
 
 func (s *Storage) request(held *lease, length time.Duration) redisstream.LeaseRequest {
 	return redisstream.LeaseRequest{
-		Key: s.Namespace + ":storage:worker", Owner: s.Owner, LengthMs: length.Milliseconds(), Held: held.fences[:], Gone: s.mayReplace,
+		Key: s.Namespace + ":storage:worker", Owner: s.Owner, LengthMs: length.Milliseconds(), Held: held.fences[:],
+		Highest: s.highest.Load(), Gone: s.mayReplace,
 	}
 }
 

@@ -132,6 +132,7 @@ type Storage struct {
 	health   health
 
 	lease    atomic.Pointer[lease]
+	highest  atomic.Int64              // fencing number ever held
 	renewing sync.Mutex                // held during a heartbeat
 	progress atomic.Pointer[time.Time] // when the worker was last seen not to be stuck
 	ticked   [l0ref.Buckets]int64      // the fencing numbers at the last tick over all partitions

@@ -3,10 +3,10 @@
 -- It works with Redis full, because its first write is an HDEL.
 -- KEYS: 1 leases
 -- ARGV: 1 owner  2 length in ms, 0 to leave  3 an owner that is known to be dead, or ''  4 why the worker keeps failing, or ''
---       5... for each bucket, the fencing number that the caller holds, or 0
+--       5 the caller's highest fencing number so far  6... for each bucket, the fencing number that the caller holds, or 0
 -- Returns {'OK', owner, until, now, {fencing numbers}, {other workers}}, or {'LOST', owner} if the caller has been replaced.
 local function whole(n) return string.format('%.0f', n) end
-local me, length, gone, buckets = ARGV[1], tonumber(ARGV[2]), ARGV[3], #ARGV - 4
+local me, length, gone, buckets = ARGV[1], tonumber(ARGV[2]), ARGV[3], #ARGV - 5
 local t = redis.call('TIME')
 local now = t[1] * 1000 + math.floor(t[2] / 1000)
 local old, new, all = {}, {}, redis.call('HGETALL', KEYS[1])
@@ -14,7 +14,7 @@ for i = 1, #all, 2 do old[all[i]] = all[i + 1] end
 
 local exclusive = old.owner and not old['w:' .. old.owner] -- a release without buckets took it last
 for b = 1, buckets do
-  if ARGV[4 + b] ~= '0' and (exclusive or not old['w:' .. me]) then return {'LOST', old.owner or ''} end
+  if ARGV[5 + b] ~= '0' and (exclusive or not old['w:' .. me]) then return {'LOST', old.owner or ''} end
 end
 -- If the clock was ahead when a lease was granted, it lasts no longer from now than it was granted for.
 local ends = math.min(tonumber(old['until'] or '0'), now + tonumber(old.length or old['until'] or '0'))
@@ -58,16 +58,17 @@ local surplus = 0
 for rank, w in ipairs(workers) do
   if w.name == me then surplus = w.count - math.floor(buckets / #workers) - (rank <= buckets % #workers and 1 or 0) end
 end
-local fresh = whole(math.max(tonumber(old.fence or '0') + 1, now)) -- a counter alone would repeat after a failover
+local highest = math.max(tonumber(old.fence or '0'), tonumber(ARGV[5]))
+local fresh = whole(math.max(highest + 1, now)) -- a counter alone would repeat after a failover
 local mine = {}
-new.fence = old.fence
+new.fence = whole(highest)
 for b = buckets, 1, -1 do -- bucket 0, whose holder collects L0 objects, is freed last
   if holders[b] == me and surplus > 0 then
     holders[b], surplus = nil, surplus - 1
   elseif not holders[b] and surplus < 0 then
     holders[b], surplus = me, surplus + 1
   end
-  if holders[b] == me and fences[b] ~= ARGV[4 + b] then fences[b], new.fence = fresh, fresh end
+  if holders[b] == me and fences[b] ~= ARGV[5 + b] then fences[b], new.fence = fresh, fresh end
   if holders[b] then new['b:' .. b - 1] = fences[b] .. ' ' .. holders[b] end
   mine[b] = holders[b] == me and fences[b] or '0'
 end

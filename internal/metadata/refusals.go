@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 // Why a Redis that answers takes no writes. Nothing was changed.
@@ -12,6 +14,9 @@ var (
 	ErrFull     = errors.New("redis is full (maxmemory): nothing was changed; lower retention, delete records, or raise maxmemory")
 	ErrNotSaved = errors.New("redis cannot save its data to disk (MISCONF) and refuses writes: nothing was changed; its log says why")
 )
+
+// ErrNotDurable accompanies ErrUnavailable if a change failed for lack of replicas. The change may have been made.
+var ErrNotDurable = redisconn.ErrNotDurable
 
 // Refusal is ErrFull or ErrNotSaved where err is such an answer of Redis, to a command or out of a script that had written
 // nothing before; else nil.

@@ -1,8 +1,12 @@
 package production
 
 import (
+	"net"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"
@@ -35,4 +39,27 @@ func TestSentinelReplacesAFrozenPrimaryWithoutLoss(t *testing.T) {
 	replacePrimary(p.Deployment, "", (*redistest.Server).Pause, (*redistest.Server).Resume)
 	checkProgress()
 	finish()
+}
+
+func TestBrokerReportsThatTheOnlyReplicaWasPromoted(t *testing.T) {
+	p := startTopology(t, harness.Profile{Topology: harness.Sentinel, Replicas: 1})
+	job := &harness.Job{Seeds: p.Seeds(), Topic: "events", Partitions: 1, Value: hexValues(100)}
+	job.Create(t)
+	client, old := manualClient(t, p.Seeds(), kgo.RequestRetries(0)), p.Deployment.Primary("")
+	old.Kill()
+	job.Produce(t, 1000)
+	const setting = "korvet.redis.min-replicas"
+	awaitPage(t, p.Brokers[0], "/readyz", setting, true)
+	if out, _ := checkRedis(t, p.Settings...); !strings.Contains(out, setting) {
+		t.Errorf("redis check does not name %s:\n%s", setting, out)
+	}
+	if r, err := kadm.NewClient(client).CreateTopic(t.Context(), 1, 1, nil, "refused"); !strings.Contains(r.ErrMessage, "replicas") {
+		t.Errorf("creating a topic: %v, %q", err, r.ErrMessage)
+	}
+	old.Restart()
+	host, port, _ := net.SplitHostPort(p.Deployment.Primary("").Announced())
+	old.Text("REPLICAOF", host, port) // Sentinel would take ten seconds
+	awaitPage(t, p.Brokers[0], "/readyz", setting, false)
+	redistest.Eventually(t, "a commit", func() bool { return commitOffset(t, client, "g", job.Topic, 1) == nil })
+	job.Verify(t)
 }

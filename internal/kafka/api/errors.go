@@ -116,6 +116,7 @@ var errorCodes = []errorKind{
 	// Behind those of groups, which have codes of their own for it, and before the last, which may have happened.
 	{metadata.ErrFull, kerr.KafkaStorageError, true},
 	{metadata.ErrNotSaved, kerr.KafkaStorageError, true},
+	{metadata.ErrNotDurable, kerr.RequestTimedOut, true},
 	{metadata.ErrUnavailable, kerr.RequestTimedOut, true},
 
 	{context.DeadlineExceeded, kerr.RequestTimedOut, true},

@@ -120,6 +120,10 @@ func replicas(f Facts, u Use) []Finding {
 	case needed > int64(connected):
 		return one(Finding{Check: "replicas", Level: Error, Seen: fmt.Sprintf("%d connected, min-replicas-to-write is %d", connected, needed),
 			Why: "it refuses every append (NOREPLICAS) while they are missing", Cure: "bring the replicas back, or lower the minimum", Settings: []string{"min-replicas-to-write " + strconv.Itoa(connected)}})
+	case connected < f.MinReplicas:
+		return one(Finding{Check: "replicas", Level: Warning, Seen: seen,
+			Why:  "groups, offset commits, transactions and topic changes are refused, and topics with min.insync.replicas above " + strconv.Itoa(connected+1) + " refuse acks=all",
+			Cure: "bring the replicas back, or lower korvet.redis.min-replicas or korvet.redis.replicas"})
 	case connected < u.Replicas:
 		return one(Finding{Check: "replicas", Level: Warning, Seen: seen,
 			Why: "topics with min.insync.replicas above " + strconv.Itoa(connected+1) + " refuse acks=all", Cure: "bring the replicas back, or lower korvet.redis.replicas"})

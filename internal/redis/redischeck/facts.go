@@ -35,6 +35,7 @@ type Facts struct {
 	Shards      int  // of its cluster; 0 if it has none
 	Routed      bool // korvet.redis.cluster is set
 	WaitAOF     bool // korvet.redis.wait-aof is set
+	MinReplicas int  // that metadata changes and transactions need
 }
 
 // trimsRight is how many entries the trial trims and leaves.
@@ -52,7 +53,7 @@ var configNames = [...]string{
 // ReadStart looks at what JudgeStart judges. An error: the Redis does not answer.
 func ReadStart(ctx context.Context, client rueidis.Client, namespace string) (Facts, error) {
 	o := redisconn.OptionsOf(client)
-	f := Facts{Routed: o.Cluster, WaitAOF: o.WaitAOF}
+	f := Facts{Routed: o.Cluster, WaitAOF: o.WaitAOF, MinReplicas: o.Durability.MinReplicas}
 	text, refused, err := ask(ctx, client, client.B().Info().Build())
 	if err != nil {
 		return f, fmt.Errorf("read INFO: %w", err)

@@ -53,6 +53,21 @@ func Durably(ctx context.Context, c rueidis.Client, key string, write func() err
 	return nil
 }
 
+// ShortOfReplicas lists the primaries on which Durably refused writes at the last count of their replicas. It does not
+// block; an outdated count is repeated in the background.
+func ShortOfReplicas(c rueidis.Client) (addresses []string) {
+	own, ok := c.(*client)
+	if !ok || own.replicas == nil {
+		return nil
+	}
+	for _, e := range own.topology.Primaries() {
+		if id := e.Identity(); id != (Identity{}) && !own.replicas.Connected(id, own.topology.opts.Durability.MinReplicas) {
+			addresses = append(addresses, e.Address())
+		}
+	}
+	return addresses
+}
+
 // admit checks that a key's primary has enough replicas.
 func (c *client) admit(ctx context.Context, key string) error {
 	e, least := c.topology.Owner(key), c.topology.opts.Durability.MinReplicas

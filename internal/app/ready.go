@@ -66,6 +66,9 @@ func (b *Broker) notes() []string {
 	}
 	if u := p.memory.Usage(); u.Above(fullPercent) || p.refusals.recentlyFull() {
 		list = append(list, fmt.Sprintf("Redis is full (maxmemory) and refuses writes: %d of %d bytes are used", u.Used, u.Limit))
+		if b.cfg.Messages.Cluster {
+			list[len(list)-1] += " on " + u.Shard
+		}
 	}
 	if short := redisconn.ShortOfReplicas(p.redis); len(short) > 0 {
 		list = append(list, "Redis has fewer replicas than korvet.redis.min-replicas, so groups, offset commits and topic changes are refused: "+strings.Join(short, ", "))

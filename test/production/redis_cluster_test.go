@@ -139,6 +139,8 @@ func TestSmallShardIsRelievedWhileTheOthersKeepTheirRecords(t *testing.T) {
 	if start := p.Deployment.Primary(other).Text("HGET", "korvet:storage:segments:{"+other+"}", "local"); start != "" {
 		t.Errorf("the large shard dropped records below %s", start)
 	}
+	small.Do("CONFIG", "SET", "maxmemory", "1mb")
+	awaitPage(t, p.Brokers[0], "/readyz", "bytes are used on "+small.Announced(), true)
 }
 
 func TestCommandsWorkOnACluster(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -23,19 +24,25 @@ func (p *parts) placement(ref partition.Ref) error {
 	return nil
 }
 
-// followPlacement releases partitions as brokers join and topics are deleted, until ctx ends.
+// followPlacement releases partitions as brokers join and topics are deleted, until ctx ends. That visits every open
+// partition, so without a change it only runs once a minute, for those that were busy.
 func (p *parts) followPlacement(ctx context.Context) {
-	for seen := p.store.MembershipGeneration(); ; {
+	generation, topics := p.store.MembershipGeneration(), p.store.All()
+	for retry := time.Tick(time.Minute); ; {
 		select {
 		case <-p.store.Changes():
-			if generation := p.store.MembershipGeneration(); generation != seen {
-				seen = generation
+			if now := p.store.MembershipGeneration(); now != generation {
+				generation = now
 				p.logs.RecheckLeadership()
+			} else if slices.Equal(topics, p.store.All()) {
+				continue
 			}
-			p.logs.Rebalance()
+		case <-retry:
 		case <-ctx.Done():
 			return
 		}
+		topics = p.store.All()
+		p.logs.Rebalance()
 	}
 }
 

@@ -21,6 +21,18 @@ func (p *Partition) fence(now time.Duration, fx *effects) {
 	fx.fence.Unknown = p.queue.undecidedAppend()
 }
 
+// cancelUnneededFence gives up a fence that has not been sent, if everything that waited for it has timed out. Under overload
+// such fences would make the batches behind them time out too.
+func (p *Partition) cancelUnneededFence() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.leader.phase != fencing || !p.queue.idle() || p.leader.wanted || p.replication.hasWaiters() {
+		return false
+	}
+	p.leader.endTerm()
+	return true
+}
+
 // seekLeadership makes this broker lead although nobody is producing: only a leader knows the log's end without asking Redis.
 func (p *Partition) seekLeadership(fx *effects) {
 	if p.leader.phase == closed || p.currentLocked() {

@@ -3,6 +3,7 @@ package partition_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"sync/atomic"
@@ -150,4 +151,28 @@ func TestReplacedLeaderReportsItsSuccessorsLogEnd(t *testing.T) {
 	if end := old.bounds(ref).HighWatermark; end != 2 {
 		t.Errorf("the high watermark is %d, want 2", end)
 	}
+}
+
+func TestQueuedTakeoversEndWithTheirBatches(t *testing.T) {
+	clock, pass := handClock()
+	s, first := redistest.Start(t), newRef("t")
+	f := newBroker(t, s, "1/a", nil, partition.Dependencies{Clock: clock})
+	f.mustAppend(first, "a")
+	s.Pause()
+	const partitions = 500
+	refs := make([]partition.Ref, partitions)
+	for i := range refs {
+		refs[i] = newRef(fmt.Sprint("t", i))
+		f.appendAsync(refs[i], makeBatch(t, -1, -1, -1, 1000, "late"), partition.AppendOptions{TimeoutMs: 100})
+	}
+	pass(time.Second)
+	f.Tick()
+	s.Resume()
+	redistest.Eventually(t, "the takeovers to end", func() bool { return !f.Tick() })
+	led := 0
+	f.Known(func(partition.Ref, partition.Bounds) { led++ })
+	if led > partitions/2 {
+		t.Errorf("%d partitions were taken over for batches that had timed out", led)
+	}
+	f.mustAppend(refs[partitions-1], "retried")
 }

@@ -74,9 +74,13 @@ func (t *takeover) askRemoteAndFence() {
 }
 
 func (t *takeover) fence() {
-	t.env.takeovers.acquire(t.conn, func() {
+	t.env.takeovers.acquire(t.conn, func() bool {
+		if t.partition.cancelUnneededFence() {
+			return false
+		}
 		t.expectReply(t.conn)
 		redisstream.Fence(t.conn, t.keys, t.request, t.onReply)
+		return true
 	})
 }
 

@@ -18,37 +18,52 @@ type takeoverLimit struct {
 
 type takeoverQueue struct {
 	running int
-	waiting []func()
+	waiting []func() bool
 }
 
-// acquire calls start now or, in order of arrival, from a later release. It does not block.
-func (l *takeoverLimit) acquire(c redisstream.Conn, start func()) {
+// acquire calls start now or, in order of arrival, from a later release. It does not block. If start returns false, its
+// turn passes on.
+func (l *takeoverLimit) acquire(c redisstream.Conn, start func() bool) {
 	l.mu.Lock()
-	q := l.queues[c]
-	q.waiting = append(q.waiting, start)
-	l.advanceAndUnlock(c, q)
-}
-
-// release must be called once for each start.
-func (l *takeoverLimit) release(c redisstream.Conn) {
-	l.mu.Lock()
-	q := l.queues[c]
-	q.running--
-	l.advanceAndUnlock(c, q)
-}
-
-func (l *takeoverLimit) advanceAndUnlock(c redisstream.Conn, q takeoverQueue) {
-	start := func() {}
-	if q.running < maxTakeovers && len(q.waiting) > 0 {
-		start, q.waiting[0] = q.waiting[0], nil
-		q.running, q.waiting = q.running+1, q.waiting[1:]
-	}
 	if l.queues == nil {
 		l.queues = map[redisstream.Conn]takeoverQueue{}
+	}
+	q := l.queues[c]
+	now := q.running < maxTakeovers
+	if now {
+		q.running++
+	} else {
+		q.waiting = append(q.waiting, start)
+	}
+	l.queues[c] = q
+	l.mu.Unlock()
+	if now && !start() {
+		l.release(c)
+	}
+}
+
+// release must be called once for each start that returns true.
+func (l *takeoverLimit) release(c redisstream.Conn) {
+	for {
+		if start := l.next(c); start == nil || start() {
+			return
+		}
+	}
+}
+
+// next ends a turn and returns the takeover that inherits it, or nil.
+func (l *takeoverLimit) next(c redisstream.Conn) (start func() bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	q := l.queues[c]
+	if len(q.waiting) == 0 {
+		q.running--
+	} else {
+		start, q.waiting[0] = q.waiting[0], nil
+		q.waiting = q.waiting[1:]
 	}
 	if l.queues[c] = q; q.running == 0 {
 		delete(l.queues, c)
 	}
-	l.mu.Unlock()
-	start()
+	return start
 }

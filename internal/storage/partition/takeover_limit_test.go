@@ -13,10 +13,11 @@ func TestTakeoversQueuePerConnection(t *testing.T) {
 	var started []int
 	busy, other := &conn{}, &conn{}
 	for i := range 100 {
-		limit.acquire(busy, func() { started = append(started, i) })
+		limit.acquire(busy, func() bool { started = append(started, i); return true })
+		limit.acquire(busy, func() bool { return false })
 	}
 	otherStarted := false
-	limit.acquire(other, func() { otherStarted = true; limit.release(other) })
+	limit.acquire(other, func() bool { otherStarted = true; limit.release(other); return true })
 	for done := range 100 {
 		if want := min(done+maxTakeovers, 100); len(started) != want || !otherStarted {
 			t.Fatalf("after %d have ended, %d have started, want %d; on the other connection: %t", done, len(started), want, otherStarted)

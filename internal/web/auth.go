@@ -66,7 +66,7 @@ func (a *Auth) require(next http.Handler) http.Handler {
 		if a != nil {
 			id, err := a.login(r, a.checkRequest)
 			if err != nil {
-				rejectRequest(w, err)
+				rejectRequest(w, r, err)
 				return
 			}
 			caller.Principal = id.Principal
@@ -145,8 +145,8 @@ func (a *Auth) checkBearer(ctx context.Context, token string) (*security.Identit
 	return id, err
 }
 
-// rejectRequest responds in the error format of the Iceberg REST specification.
-func rejectRequest(w http.ResponseWriter, err error) {
+// rejectRequest responds in the error format of the Iceberg REST specification, or to a browser in plain text.
+func rejectRequest(w http.ResponseWriter, r *http.Request, err error) {
 	status, kind, message := http.StatusUnauthorized, "NotAuthorizedException", "authentication failed: send a valid user name and password, or a bearer token"
 	switch {
 	case errors.Is(err, security.ErrUnavailable):
@@ -154,13 +154,20 @@ func rejectRequest(w http.ResponseWriter, err error) {
 	case errors.Is(err, errNoCertificate):
 		message = "authentication failed: a client certificate is required"
 	}
-	writeJSON(w, status, map[string]any{"error": map[string]any{"message": message, "type": kind, "code": status}})
+	if !strings.Contains(r.Header.Get("Accept"), "application/xhtml+xml") { // Java's default includes text/html
+		writeJSON(w, status, map[string]any{"error": map[string]any{"message": message, "type": kind, "code": status}})
+		return
+	}
+	advice := ". Reload the page to log in."
+	if status == http.StatusServiceUnavailable {
+		advice = ", usually because the broker cannot reach Redis: see /readyz. This page keeps trying."
+		w.Header().Set("Refresh", "3")
+	}
+	setRetryHeaders(w.Header(), status)
+	answer(w, status, "korvet: "+message+advice)
 }
 
-func writeJSON(w http.ResponseWriter, status int, body map[string]any) {
-	h := w.Header()
-	h.Set("Content-Type", "application/json")
-	h.Set("Cache-Control", "no-store")
+func setRetryHeaders(h http.Header, status int) {
 	switch status {
 	case http.StatusUnauthorized:
 		h.Add("WWW-Authenticate", `Bearer realm="korvet"`)
@@ -168,6 +175,13 @@ func writeJSON(w http.ResponseWriter, status int, body map[string]any) {
 	case http.StatusServiceUnavailable:
 		h.Set("Retry-After", "1")
 	}
+}
+
+func writeJSON(w http.ResponseWriter, status int, body map[string]any) {
+	h := w.Header()
+	h.Set("Content-Type", "application/json")
+	h.Set("Cache-Control", "no-store")
+	setRetryHeaders(h, status)
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(body) // the client may be gone
 }

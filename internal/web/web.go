@@ -1,4 +1,4 @@
-// Package web serves /livez, /readyz and /metrics, and where that is wished Go's profiles and the catalog of tables.
+// Package web serves the HTTP port: /livez, /readyz, /metrics and, if enabled, the console, the REST catalog and Go's profiles.
 package web
 
 import (

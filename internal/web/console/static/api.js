@@ -28,8 +28,13 @@ export async function call(method, path, body, signal) {
   // A relative URL would inherit credentials from the page's address, which fetch refuses.
   const response = await fetch(`${location.origin}/api/v1${path}`, { method, headers, body: json, signal });
   if (response.ok) return response;
+  throw await errorOf(response);
+}
+
+/** @param {Response} response */
+export async function errorOf(response) {
   const failure = await response.json().catch(() => ({}));
-  throw new Error(failure.error?.message ?? `The server responded with status ${response.status}.`, { cause: response.status });
+  return new Error(failure.error?.message ?? `The server responded with status ${response.status}.`, { cause: response.status });
 }
 
 /**

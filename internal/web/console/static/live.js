@@ -1,5 +1,5 @@
 // Keeps a page current: periodic updates, filtering while typing, and recovery from an outage.
-import { explain, sleep } from "./api.js";
+import { errorOf, explain, sleep } from "./api.js";
 import { find, setQuery } from "./dom.js";
 
 let latest = 0;
@@ -24,6 +24,7 @@ function patch(node, wanted) {
 
 async function load() {
   const response = await fetch(location.origin + location.pathname + location.search, { signal: AbortSignal.timeout(30_000) });
+  if (!response.headers.get("Content-Type")?.startsWith("text/html")) throw await errorOf(response);
   const page = new DOMParser().parseFromString(await response.text(), "text/html");
   if (response.redirected) location.reload();
   if (response.ok) return page;

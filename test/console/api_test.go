@@ -195,3 +195,13 @@ func TestBadRequestsAreExplained(t *testing.T) {
 	a.await("GET /groups/-?name=..", `"client_id":"reader"`)
 	a.expect(`POST /groups/-/reset?name=.. {"strategy":"to-latest"}`, 409, "stop its members")
 }
+
+func TestOnlyAPageOfAWideTopicIsMeasured(t *testing.T) {
+	_, a := start(t, harness.Profile{FileTier: true})
+	a.expect(`POST /topics {"topic":"t","partitions":2001}`, 200)
+	a.expect(`POST /topics/t/messages {"partition":2000}`, 200)
+	if body := a.expect("GET /topics/t?page=41", 200, `[{"partition":2000,"start":0,"end":1,`); strings.Contains(body, "totals") {
+		t.Errorf("totals of a part of the partitions: %s", body)
+	}
+	a.expect("GET /topics/t?page=42", 200, `"partitions":[]`)
+}

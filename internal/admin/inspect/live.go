@@ -74,12 +74,12 @@ type Usage struct {
 // usageNodes is how many nodes of an open segment are measured.
 const usageNodes = 16
 
-// Usage describes all partitions of each topic in two round trips to Redis. tables is by topic name. For a topic that it
-// lacks, the table's range ends at the last verified copy and its size is 0.
-func (l *Live) Usage(ctx context.Context, topics []*metadata.Topic, tables map[string]*Table) (map[string][]Usage, error) {
+// Usage describes up to count partitions of each topic, from first on, in two round trips to Redis. tables is by topic name.
+// For a topic that it lacks, the table's range ends at the last verified copy and its size is 0.
+func (l *Live) Usage(ctx context.Context, topics []*metadata.Topic, tables map[string]*Table, first, count int32) (map[string][]Usage, error) {
 	var keys []redisstream.Keys
 	for _, t := range topics {
-		for p := range t.Partitions {
+		for p := first; p < min(t.Partitions, first+count); p++ {
 			keys = append(keys, redisstream.NewKeys(l.Namespace, t.Name, p))
 		}
 	}
@@ -89,7 +89,7 @@ func (l *Live) Usage(ctx context.Context, topics []*metadata.Topic, tables map[s
 	}
 	all, i := map[string][]Usage{}, 0
 	for _, t := range topics {
-		for p := range t.Partitions {
+		for p := first; p < min(t.Partitions, first+count); p++ {
 			u, g := Usage{Partition: p}, &statuses[i]
 			part := Part{End: g.TieredEnd}
 			if table := tables[t.Name]; table != nil && int(p) < len(table.Partitions) {

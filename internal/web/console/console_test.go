@@ -121,7 +121,7 @@ func TestFormats(t *testing.T) {
 
 func TestSnippetsSetUpS3(t *testing.T) {
 	q := request{Cluster: &Cluster{Storage: inspect.Live{Namespace: "ns"}}, opt: &Options{Catalog: true}, http: &http.Request{Host: "localhost:1"}}
-	for i, want := range []string{"CREATE SECRET", "AWS_ACCESS_KEY_ID", "iceberg-aws-bundle"} {
+	for i, want := range []string{"CREATE SECRET", "s3.access-key-id", "iceberg-aws-bundle"} {
 		onS3, onDisk := q.snippets("t", "s3://b/t")[i].Code, q.snippets("t", "file:///t")[i].Code
 		if !strings.Contains(onS3, want) || strings.Contains(onDisk, want) || !strings.Contains(onS3, "http://localhost:1/iceberg") || strings.Contains(onS3, "%!") {
 			t.Errorf("want %s only in the first of:\n%s\n%s", want, onS3, onDisk)

@@ -18,10 +18,10 @@ ATTACH '' AS k (TYPE iceberg,
   %s);
 SELECT * FROM k.%q.%q LIMIT 10;`
 
-	pyIcebergSnippet = `from pyiceberg.catalog import load_catalog%[5]s
+	pyIcebergSnippet = `from pyiceberg.catalog import load_catalog
 catalog = load_catalog("k", type="rest",
-    uri=%[1]q%s)
-table = catalog.load_table((%q, %q))
+    uri=%q%s%[5]s)
+table = catalog.load_table((%[3]q, %q))
 print(table.scan(limit=10).to_arrow())`
 
 	sparkSnippet = `spark-sql \
@@ -41,8 +41,11 @@ func storeSetupOf(location string) storeSetup {
 	switch scheme, _, _ := strings.Cut(location, ":"); scheme {
 	case "s3":
 		return storeSetup{
-			"\n-- Outside AWS, add ENDPOINT 'HOST:PORT' and URL_STYLE 'path'.\nCREATE SECRET (TYPE s3, KEY_ID 'KEY_ID', SECRET 'SECRET_KEY', REGION 'REGION');",
-			"\n# Set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, outside AWS, AWS_ENDPOINT_URL.", fmt.Sprintf(bundle, "aws"),
+			"\n-- Outside AWS, add ENDPOINT 'HOST:PORT', URL_STYLE 'path' and, without TLS, USE_SSL false.\nCREATE SECRET (TYPE s3, KEY_ID 'KEY_ID', SECRET 'SECRET_KEY', REGION 'REGION');",
+			`,
+    # Outside AWS, add "s3.endpoint".
+    **{"s3.access-key-id": "KEY_ID", "s3.secret-access-key": "SECRET_KEY", "s3.region": "REGION"}`,
+			fmt.Sprintf(bundle, "aws"),
 		}
 	case "gs":
 		return storeSetup{spark: fmt.Sprintf(bundle, "gcp")}

@@ -28,7 +28,7 @@ type tableSummary struct {
 }
 
 func (q *request) summarizeTable(t *inspect.Table, topic *metadata.Topic, usage []inspect.Usage) tableSummary {
-	s := tableSummary{t.Name, t.Topic, t.Rows, t.Bytes, t.Files, t.UpdatedMs, topic.Config.RemoteTargetLagMs, totalsOf(usage), ""}
+	s := tableSummary{t.Name, t.Topic, t.Rows, t.Bytes, t.Files, t.UpdatedMs, topic.Config.RemoteTargetLagMs, totalsOf(topic, usage), ""}
 	if t.Problem != "" {
 		s.Problem = q.warning(errors.New(t.Problem))
 	}

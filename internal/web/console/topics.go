@@ -13,7 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
-// maxListedPartitions bounds the Redis commands for one page of a list. Topics beyond it are listed without sizes.
+// maxListedPartitions bounds the Redis commands for one page. Topics beyond it are shown without totals.
 const maxListedPartitions = 2000
 
 type topicSummary struct {
@@ -40,8 +40,8 @@ type topicTotals struct {
 	LagMs      int64 `json:"table_lag_ms"`
 }
 
-func totalsOf(usage []inspect.Usage) *topicTotals {
-	if len(usage) == 0 || slices.ContainsFunc(usage, func(u inspect.Usage) bool { return u.Problem != "" }) {
+func totalsOf(topic *metadata.Topic, usage []inspect.Usage) *topicTotals {
+	if len(usage) < int(topic.Partitions) || slices.ContainsFunc(usage, func(u inspect.Usage) bool { return u.Problem != "" }) {
 		return nil
 	}
 	var t topicTotals
@@ -53,7 +53,7 @@ func totalsOf(usage []inspect.Usage) *topicTotals {
 
 func (q *request) summarize(t *metadata.Topic, usage []inspect.Usage) topicSummary {
 	table, _ := q.Metadata.TableOf(t.ID)
-	s := topicSummary{Name: t.Name, Partitions: t.Partitions, Internal: t.Internal(), Table: table.Name, Totals: totalsOf(usage)}
+	s := topicSummary{Name: t.Name, Partitions: t.Partitions, Internal: t.Internal(), Table: table.Name, Totals: totalsOf(t, usage)}
 	if c := &t.Config; q.access.Allows(acl.DescribeConfigs, acl.Topic, t.Name) {
 		if s.Policy = (&topicPolicy{c.Layout.String(), c.StorageCompression, c.Compact, c.RetentionMs}); !c.Delete {
 			s.Policy.RetentionMs = -1
@@ -62,18 +62,18 @@ func (q *request) summarize(t *metadata.Topic, usage []inspect.Usage) topicSumma
 	return s
 }
 
-// usage measures a single topic, or as many as maxListedPartitions allows.
+// usage measures as many topics as maxListedPartitions allows.
 func (q *request) usage(list []*metadata.Topic, tables map[string]*inspect.Table) (map[string][]inspect.Usage, error) {
 	var measured []*metadata.Topic
 	left := int32(maxListedPartitions)
 	for _, t := range list {
-		if t.Partitions <= left || len(list) == 1 {
+		if t.Partitions <= left {
 			measured, left = append(measured, t), left-t.Partitions
 		}
 	}
 	ctx, cancel := context.WithTimeout(q.ctx, detailTimeout)
 	defer cancel()
-	return q.Storage.Usage(ctx, measured, tables)
+	return q.Storage.Usage(ctx, measured, tables, 0, maxListedPartitions)
 }
 
 type topicList struct {
@@ -130,20 +130,30 @@ func getTopic(q *request) (*topicDetail, error) {
 	if err != nil {
 		return nil, err
 	}
-	tables := q.tables([]*metadata.Topic{t}, detailTimeout)
-	usage, err := q.usage([]*metadata.Topic{t}, tables)
+	page, paging, err := paginate(q, make([]struct{}, t.Partitions))
 	if err != nil {
 		return nil, err
 	}
-	d, nodes := &topicDetail{Topic: q.summarize(t, usage[t.Name])}, q.Metadata.Nodes()
+	first, count := int32(0), t.Partitions
+	if count > maxListedPartitions {
+		first, count = int32(min(int(count), (paging.Page-1)*paging.Size)), int32(len(page))
+	}
+	tables := q.tables([]*metadata.Topic{t}, detailTimeout)
+	usage, err := q.Storage.Usage(q.ctx, []*metadata.Topic{t}, tables, first, count)
+	if err != nil {
+		return nil, err
+	}
+	d, nodes := &topicDetail{Topic: q.summarize(t, usage[t.Name]), Partitions: []partition{}, Paging: paging}, q.Metadata.Nodes()
 	if table := tables[t.Name]; table != nil {
 		if d.TableBytes = table.Bytes; table.Problem != "" {
 			d.Warning = q.warning(errors.New("the table's sizes are missing: " + table.Problem))
 		}
 	}
 	for _, u := range usage[t.Name] {
-		leader, _ := metadata.Leader(nodes, t.ID, u.Partition)
-		d.Partitions = append(d.Partitions, partition{u, leader})
+		if int(u.Partition)/paging.Size == paging.Page-1 {
+			leader, _ := metadata.Leader(nodes, t.ID, u.Partition)
+			d.Partitions = append(d.Partitions, partition{u, leader})
+		}
 	}
 	if t.Config.StorageCompression != "none" {
 		var plain, stored int64
@@ -152,8 +162,7 @@ func getTopic(q *request) (*topicDetail, error) {
 		}
 		d.Ratio = float64(plain) / float64(max(1, stored))
 	}
-	d.Partitions, d.Paging, err = paginate(q, d.Partitions)
-	return d, err
+	return d, nil
 }
 
 type topicChange struct {

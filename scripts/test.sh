@@ -4,7 +4,10 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 quick=(./test/production ./internal/... ./test/layout)
-concurrent=(./internal/{kafka/...,coordinator,metadata,redis/redisconn,storage/{partition,redisstream,dictionary,pressure,remote,worker}})
+concurrent=(
+  ./internal/{kafka/...,coordinator,coordinator/transactions,metadata,redis/{redisconn,mailbox},security/...,web/console}
+  ./internal/storage/{partition,redisstream,dictionary,l0,pressure,remote,worker}
+)
 log=.cache/quick.log
 
 # Most tests wait for servers, so more packages run at once than two cores suggest. `make lint` runs vet.

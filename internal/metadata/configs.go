@@ -145,7 +145,7 @@ func (s *Store) decodeConfig(resource, encoded string) (resourceConfig, bool) {
 		return c, false
 	}
 	if err := json.Unmarshal([]byte(encoded), &c.values); err != nil {
-		s.opt.Log.Warn("leaving out an entry that is no settings", "key", s.configsKey(), "field", resource, "error", err)
+		s.opt.Log.Warn("ignoring an invalid settings entry", "key", s.configsKey(), "field", resource, "error", err)
 		c.values = nil // kept, so that a change can replace it
 	}
 	return c, true

@@ -74,7 +74,7 @@ func (s *Store) Run(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return nil
 		case err != nil && was:
-			s.opt.Log.Warn("metadata store does not answer: serving what is known", "error", err)
+			s.opt.Log.Warn("metadata store does not answer: serving cached metadata", "error", err)
 		case err == nil && !was:
 			s.opt.Log.Info("metadata store answers again")
 		}

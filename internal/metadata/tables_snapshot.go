@@ -82,7 +82,7 @@ func (s *Store) reloadTables(ctx context.Context) error {
 		}
 		switch {
 		case err != nil:
-			s.opt.Log.Warn("leaving out an entry that is no table", "key", s.tablesKey(), "error", err)
+			s.opt.Log.Warn("ignoring an invalid table entry", "key", s.tablesKey(), "error", err)
 		case isDropped:
 			dropped = append(dropped, t)
 		default:

@@ -250,7 +250,7 @@ func (s *Store) reload(ctx context.Context) error {
 		return err
 	}
 	for _, err := range invalid {
-		s.opt.Log.Warn("leaving out an entry that is no topic", "key", s.topicsKey(), "error", err)
+		s.opt.Log.Warn("ignoring an invalid topic entry", "key", s.topicsKey(), "error", err)
 	}
 	s.snap.Store(s.snap.Load().withTopics(topics, revision))
 	return nil

@@ -228,7 +228,7 @@ func (a *API) failed(c *call, operation string, err error) {
 	a.metrics.Failed(operation, code.Message)
 	switch {
 	case kind == &unknownKind:
-		c.log().Error("answering an error of no known kind", "operation", operation, "answer", code.Message, "error", err)
+		c.log().Error("unexpected error", "operation", operation, "answer", code.Message, "error", err)
 	case c.base.Enabled(c.ctx, slog.LevelDebug): // what clients are not told
 		c.log().Debug("answering an error", "operation", operation, "answer", code.Message, "error", err)
 	}

@@ -137,7 +137,7 @@ func (l *leadership) beginTerm(c redisstream.Conn, token string, f redisstream.F
 		beganMs: f.Now, began: now, arrivals: l.attempt.arrivals, layout: l.attempt.layout,
 	}
 	if l.logLost {
-		l.logger.Info("the remote tier has told what it has of the log, which goes on", "next_offset", redisstream.EndOffset(f.LastSeq))
+		l.logger.Info("the remote tier responded: the partition is available again", "next_offset", redisstream.EndOffset(f.LastSeq))
 	}
 	l.phase, l.attempt, l.foreign = leading, fenceAttempt{}, foreignLease{}
 	l.wanted, l.logLost, l.retryAt = false, false, 0
@@ -186,7 +186,7 @@ func brokerID(owner string) string {
 // awaitRemote refuses the partition until the remote tier responds. Fences are retried even if no client asks.
 func (l *leadership) awaitRemote(err error, now time.Duration) {
 	if !l.logLost {
-		l.logger.Error("redis lost the log or its end, and the remote tier, which may have it, does not tell: nobody can read or write the partition until it does", "error", err)
+		l.logger.Error("redis lost the log or its end, and the remote tier does not respond: the partition is unavailable until it does", "error", err)
 	}
 	l.logLost, l.wanted = true, true
 	l.refuseUntil(now+l.env.RemoteRetry, err)

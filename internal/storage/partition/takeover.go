@@ -121,7 +121,7 @@ func (t *takeover) onReply(f redisstream.Fenced, err error) {
 // accept records a successful fence, and loads the stored state unless the one in memory is still valid.
 func (t *takeover) accept(f redisstream.Fenced) {
 	if t.remoteErr != nil {
-		t.logger.Warn("it is not known whether the remote tier has records that Redis lost: the log goes on where Redis ends", "err", t.remoteErr)
+		t.logger.Warn("cannot check the remote tier for records that Redis may have lost: the log continues at Redis's end offset", "err", t.remoteErr)
 	}
 	p := t.partition
 	var fx effects
@@ -180,7 +180,7 @@ func (t *takeover) report() {
 	t.env.observer.Fenced("ok")
 	found, end := t.result.Found, redisstream.EndOffset(t.result.LastSeq)
 	if t.result.Restored {
-		t.logger.Warn("redis lost the end of the log, which the remote tier has: the log goes on behind that", "found", found, "next_offset", end)
+		t.logger.Warn("redis lost the end of the log: it continues after the last record in the remote tier", "found", found, "next_offset", end)
 	}
 	if t.result.Alarm {
 		t.logger.Error("the stream does not end where its owner wrote last: somebody else wrote to it, or it was deleted",

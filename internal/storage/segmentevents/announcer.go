@@ -127,7 +127,7 @@ func (a *Announcer) note(ctx context.Context, err error) {
 		text = err.Error()
 	}
 	if text != a.failed && text != "" && ctx.Err() == nil {
-		a.Log.Warn("changes of remote segments are not told in "+Topic+": tried again at the next tick", "error", err)
+		a.Log.Warn("cannot queue segment events for "+Topic+": tried again at the next tick", "error", err)
 	}
 	a.failed = text
 }

@@ -81,7 +81,7 @@ func (p *Publisher) Run(ctx context.Context) {
 		}
 		err := p.Publish(ctx)
 		if err != nil && !p.failed && ctx.Err() == nil {
-			p.Log.Warn("changes of remote segments wait to become records of "+Topic, "error", err)
+			p.Log.Warn("cannot publish segment events yet to "+Topic, "error", err)
 		}
 		p.failed = err != nil
 	}

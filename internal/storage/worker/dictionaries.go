@@ -191,7 +191,7 @@ func (s *Storage) forgetDictionaries(ctx context.Context, held map[uuid.UUID]int
 			return err
 		default:
 			s.Observer.WorkerFailed("dictionaries")
-			s.Log.Warn("zstd dictionaries of a topic were not looked at: trying again at the next tick", "topic", t.Name, "error", err)
+			s.Log.Warn("cannot check a topic's zstd dictionaries: trying again at the next tick", "topic", t.Name, "error", err)
 		}
 	}
 	return nil

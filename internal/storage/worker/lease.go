@@ -180,7 +180,7 @@ func (s *Storage) leave() {
 // release gives the buckets back, so that other workers need not wait for the session to end. No pass is running.
 func (s *Storage) release(ctx context.Context) {
 	if _, err := s.Redis.Lease(ctx, s.request(&lease{}, 0)); err != nil && s.Buckets() > 0 {
-		s.Log.Info("storage worker: its lease could not be given back and runs out", "error", err)
+		s.Log.Info("storage worker: cannot release the lease: it will expire", "error", err)
 	}
 	s.leave()
 }

@@ -325,7 +325,7 @@ func (s *Storage) settle(t *tick.Target, err error) error {
 	}
 	s.health.fail(t.Wrap(err))
 	s.Observer.WorkerFailed("partition")
-	s.Log.Warn("storage of a partition was not worked on: trying again at the next tick",
+	s.Log.Warn("cannot maintain a partition: trying again at the next tick",
 		"topic", t.Ref.Topic, "partition", t.Ref.Partition, "error", err)
 	return nil
 }
@@ -341,7 +341,7 @@ func (s *Storage) readable(targets []tick.Target) []tick.Target {
 			s.health.fail(t.Wrap(err))
 			s.Observer.WorkerFailed("look")
 			if failures++; failures <= loggedFailures {
-				s.Log.Warn("a partition cannot be looked at", "topic", t.Ref.Topic, "partition", t.Ref.Partition, "error", err)
+				s.Log.Warn("cannot read a partition's status", "topic", t.Ref.Topic, "partition", t.Ref.Partition, "error", err)
 			}
 		}
 		return !t.Readable()

@@ -29,7 +29,7 @@ func (s *Storage) untierOff(ctx context.Context) error {
 			return err
 		} else if err != nil {
 			s.Observer.WorkerFailed("untier")
-			s.Log.Warn("a topic's remote data is not let go of: trying again at the next tick", "topic", t.Name, "error", err)
+			s.Log.Warn("cannot delete a topic's remote data: trying again at the next tick", "topic", t.Name, "error", err)
 		}
 		if s.Provisioner != nil { // it must see the topic untiered, even if the tier is already on again
 			s.Provisioner.Sync(ctx, topics)

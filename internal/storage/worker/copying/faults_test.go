@@ -32,7 +32,7 @@ func TestStoreThatIsAwayForAnHourCostsNothing(t *testing.T) {
 		t.Errorf("%d segments are left", len(v.Segments))
 	}
 	other.Expect(10, -1)
-	if n := c.Count("not all that is due was copied"); n != 1 {
+	if n := c.Count("cannot copy some records"); n != 1 {
 		t.Errorf("logged %d times that the store is away:\n%.2000s", n, c.Logged)
 	}
 	if c.Copied.Failures["table"] != 60 || c.Copied.Lag["events"] != 60 || c.Copied.Offsets["events"] != 600 || c.Copied.Oldest["events"] < 2*time.Hour {
@@ -78,7 +78,7 @@ func TestFullDiskIsToldOnceAndCaughtUpWith(t *testing.T) {
 	if v := p.View(); len(v.Segments) != 20 {
 		t.Errorf("%d segments are left in Redis", len(v.Segments))
 	}
-	if n := c.Count("not all that is due was copied"); n != 1 || c.Copied.Failures["copy"] != 20 {
+	if n := c.Count("cannot copy some records"); n != 1 || c.Copied.Failures["copy"] != 20 {
 		t.Errorf("logged %d times that the disk is full, counted %d:\n%.2000s", n, c.Copied.Failures["copy"], c.Logged)
 	}
 	disk.full = false

@@ -127,7 +127,7 @@ func (c *Copier) cut(ctx context.Context, j *Job, table Table, state *tables.Sta
 	}
 	for p, cut := range cuts {
 		c.Observer.ArchiveTruncated(state.Ends[p] - cut.At)
-		c.Log.Warn("redis lost the end of a log that its table had, and other records have these offsets since: the table was truncated",
+		c.Log.Warn("redis lost records that were already copied, and their offsets were reused: the table was truncated",
 			"topic", j.Topic.Name, "partition", p, "offset", cut.At, "end_before", state.Ends[p], "end", cut.End)
 	}
 	c.tell(ctx, j.fence(), lifecycle.TakenOut(j.Topic, gone)...)

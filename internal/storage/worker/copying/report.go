@@ -24,7 +24,7 @@ func (c *Copier) Report(topic *metadata.Topic, err error) {
 	case err == nil:
 		c.Log.Info("copying to the remote tier works again", "topic", topic.Name)
 	default:
-		c.Log.Warn("not all that is due was copied to the remote tier: trying again at each tick", "topic", topic.Name, "error", err)
+		c.Log.Warn("cannot copy some records to the remote tier: trying again at each tick", "topic", topic.Name, "error", err)
 	}
 }
 

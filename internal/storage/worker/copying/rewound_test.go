@@ -275,7 +275,7 @@ func (w *rewound) inRedis() int64 { return redisstream.EndOffset(w.part.View().L
 // waits checks that nobody is given anything of a log that Redis has lost while the store is away.
 func (w *rewound) waits(what string) {
 	w.Helper()
-	logged := w.told.count("nobody can read or write the partition")
+	logged := w.told.count("the partition is unavailable")
 	redistest.Eventually(w, "appends to be refused: "+what, func() bool {
 		_, err := w.append("z")
 		if err == nil {
@@ -289,7 +289,7 @@ func (w *rewound) waits(what string) {
 	if _, err := w.broker.Bounds(w.Context(), w.ref); !errors.Is(err, partition.ErrRemoteAway) {
 		w.Fatalf("%s: the ends are answered %v", what, err)
 	}
-	if n := w.told.count("nobody can read or write the partition") - logged; n != 1 || w.broker.Waiting() != 1 {
+	if n := w.told.count("the partition is unavailable") - logged; n != 1 || w.broker.Waiting() != 1 {
 		w.Fatalf("%s: told %d times, %d partitions wait", what, n, w.broker.Waiting())
 	}
 }

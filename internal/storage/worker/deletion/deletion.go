@@ -64,7 +64,7 @@ func (f *Finisher) Run(ctx context.Context, tick time.Duration) {
 			f.log.Warn("deletions are not finished: trying again at the next tick", "error", err)
 		}
 		if err := f.FinishTables(ctx); err != nil && ctx.Err() == nil {
-			f.log.Warn("tables of topics that are gone are not dropped: trying again at the next tick", "error", err)
+			f.log.Warn("cannot drop the tables of deleted topics: trying again at the next tick", "error", err)
 		}
 		select {
 		case <-ctx.Done():

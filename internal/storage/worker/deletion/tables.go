@@ -73,7 +73,7 @@ func (f *Finisher) FinishTables(ctx context.Context) error {
 	if d.objects == nil {
 		if all := d.tables.Tables(); len(all) > 0 && !d.told {
 			d.told = true
-			f.log.Warn("topics have remote storage and korvet.storage.remote.path is not set here: this process cannot read what only their tables have, nor copy or delete anything there; set it as the others have it",
+			f.log.Warn("topics have remote storage and korvet.storage.remote.path is not set here: this process cannot read or write their tables; give it the same path as the other brokers",
 				"tables", len(all), "topic", all[0].Topic)
 		}
 		return errors.Join(problems...)
@@ -102,9 +102,9 @@ func (f *Finisher) tellFailing(ctx context.Context, err error) {
 	if failing := err != nil && ctx.Err() == nil; failing != f.dropped.failing {
 		f.dropped.failing = failing
 		if failing {
-			f.log.Warn("objects of tables that no topic has any more cannot be deleted: trying again at each tick", "error", err)
+			f.log.Warn("cannot delete the files of dropped tables: trying again at each tick", "error", err)
 		} else {
-			f.log.Info("objects of tables that no topic has any more are deleted again")
+			f.log.Info("deleting the files of dropped tables works again")
 		}
 	}
 }

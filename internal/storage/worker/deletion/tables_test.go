@@ -105,7 +105,7 @@ func TestAStoreThatIsAwayHoldsUpNoDeletionAndIsToldOfOnce(t *testing.T) {
 	for range 3 {
 		r.look()
 	}
-	if waiting(t, r.store) != 0 || strings.Count(r.log.String(), "cannot be deleted") != 1 {
+	if waiting(t, r.store) != 0 || strings.Count(r.log.String(), "cannot delete the files") != 1 {
 		t.Errorf("%d topics wait, the log says %s", waiting(t, r.store), r.log.String())
 	}
 	r.clock = r.clock.Add(settled + time.Minute)

@@ -87,7 +87,7 @@ func TestMergesSkipAnUnreadableFileAndTryItAgainLater(t *testing.T) {
 	}
 	tickWith(strings.Repeat("x", len(intact)), 10*time.Minute)
 	p.expectRemote(0, 0, 20, 30)
-	if log := p.Logged.String(); p.failed != 1 || !strings.Contains(log, location) || strings.Contains(log, "in order again") {
+	if log := p.Logged.String(); p.failed != 1 || !strings.Contains(log, location) || strings.Contains(log, "maintenance works again") {
 		t.Errorf("%d failures, log: %s", p.failed, log)
 	}
 	tickWith(string(intact), time.Hour)

@@ -246,9 +246,9 @@ func (k *Keeper) tell(name string, logged *string, operation string, err error) 
 	switch {
 	case said == *logged:
 	case said != "":
-		k.Log.Warn("a topic's table was not kept in order: trying again at a later tick", "topic", name, "operation", operation, "error", err)
+		k.Log.Warn("table maintenance failed: trying again at a later tick", "topic", name, "operation", operation, "error", err)
 	default:
-		k.Log.Info("a topic's table is in order again", "topic", name)
+		k.Log.Info("table maintenance works again", "topic", name)
 	}
 	*logged = said
 }

@@ -238,7 +238,7 @@ func TestAStoreThatIsAwayIsToldOnceAndHoldsNothingUp(t *testing.T) {
 	p.Tick()
 	p.Tick()
 	other.Expect(10, -1)
-	if n := strings.Count(p.Logged.String(), "was not kept in order"); n != 2 || p.failed < 2 { // of either topic
+	if n := strings.Count(p.Logged.String(), "maintenance failed"); n != 2 || p.failed < 2 { // of either topic
 		t.Errorf("told %d times, %d failed", n, p.failed)
 	}
 	p.broken = nil
@@ -247,7 +247,7 @@ func TestAStoreThatIsAwayIsToldOnceAndHoldsNothingUp(t *testing.T) {
 		p.Tick()
 	}
 	p.expectRemote(10)
-	if n := strings.Count(p.Logged.String(), "is in order again"); n != 1 {
+	if n := strings.Count(p.Logged.String(), "maintenance works again"); n != 1 {
 		t.Errorf("told %d times that it works again", n)
 	}
 }

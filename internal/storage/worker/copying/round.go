@@ -111,6 +111,10 @@ func (c *Copier) execute(ctx context.Context, j *Job, r *round) (more bool, err 
 	if ctx.Err() != nil {
 		return false, context.Cause(ctx)
 	}
+	if len(files) > 0 { // reading skips what was deleted meanwhile, and a failover must not bring that back
+		failed = errors.Join(failed, c.limitToReplicated(ctx, j, r.plans))
+		files = slices.DeleteFunc(files, func(f copied) bool { _, planned := r.plans[f.Partition]; return !planned })
+	}
 	if len(files) == 0 {
 		return false, failed
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/worker/replicas"
 )
 
-// limitToReplicated waits until the replicas of each shard have what the plans were made from. It removes the plans of
+// limitToReplicated waits until the replicas of each shard have what was read for the plans. It removes the plans of
 // shards that cannot confirm that, so that the topic's partitions on other shards are still copied.
 func (c *Copier) limitToReplicated(ctx context.Context, j *Job, plans map[int32]stretchPlan) (failures error) {
 	outcomes := map[redisstream.Identity]error{}

@@ -71,3 +71,23 @@ func TestFailingShardKeepsOnlyItsPartitionsFromBeingCopied(t *testing.T) {
 		})
 	}
 }
+
+// lostWhileReading confirms replicas only until a page has been read.
+type lostWhileReading struct{ *twoShards }
+
+func (s lostWhileReading) ReadPage(ctx context.Context, keys redisstream.Keys, cache *redisstream.SizeCache, q redisstream.PageRequest, sink redisstream.EntrySink) (redisstream.Page, error) {
+	s.failing.Store(true)
+	return s.twoShards.ReadPage(ctx, keys, cache, q, sink)
+}
+
+func TestCopyIsNotCommittedIfTheReplicaIsLostWhileReading(t *testing.T) {
+	c := tiertest.New(t)
+	log := c.Tiered("orders", map[string]string{"min.insync.replicas": "2"})
+	shards := lostWhileReading{&twoShards{Sources: c.Shard, stream: log.Keys.Stream, unreplicated: true}}
+	c.Storage.Copier.Redis, c.Storage.Copier.Replicas, c.Storage.Copier.Run = shards, shards, 1
+	log.AddSealed(10, time.Hour, 10)
+	c.Tick()
+	if _, state := c.Files(log); state.Ends[0] != 0 || c.Copied.Files != 1 {
+		t.Errorf("the table ends at %v after %d uploads, want nothing committed after one", state.Ends, c.Copied.Files)
+	}
+}

@@ -64,7 +64,6 @@ func (s *RedisStore) groupKey(group string) string   { return s.namespace + ":br
 // Names lists the groups that may exist, in ascending order. Names of groups whose deletion was cut short stay until they
 // are claimed and deleted again.
 func (s *RedisStore) Names(ctx context.Context) ([]string, error) {
-	s.addUnlisted(ctx)
 	names := map[string]struct{}{} // SSCAN may give one twice
 	for cursor := uint64(0); ; {
 		r, err := s.do(ctx, s.client.B().Sscan().Key(s.namesKey()).Cursor(cursor).Count(1000).Build())

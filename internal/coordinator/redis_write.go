@@ -137,7 +137,6 @@ func (s *RedisStore) write(ctx context.Context, key string, w *write) (stale boo
 	if w.frees {
 		w.args[1] = "1"
 	}
-	s.addUnlisted(ctx)
 	answer, err := s.runDurably(ctx, s.scripts.write, key, w.args...)
 	return err == nil && word(answer, 0) != "OK", err
 }

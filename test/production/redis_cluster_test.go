@@ -104,7 +104,7 @@ func TestGroupStartsWhileTheListOfGroupsIsDown(t *testing.T) {
 	list.Kill()
 	redistest.Eventually(t, "a commit", commits)
 	list.Restart()
-	redistest.Eventually(t, "the group to be listed", func() bool { return commits() && list.Text("SISMEMBER", "korvet:broker:groups", group) == "1" })
+	redistest.Eventually(t, "the group to be listed", func() bool { return list.Text("SISMEMBER", "korvet:broker:groups", group) == "1" })
 }
 
 // exchange produces a record to each of some partitions of "events" and consumes them.

@@ -82,6 +82,9 @@ type Listing struct {
 
 // List returns the wanted ids among those placed on this broker, in order.
 func (c *Coordinator) List(ctx context.Context, wanted func(id string) bool) ([]Listing, error) {
+	if c.deps.Cluster.Resuming() {
+		return nil, txn.ErrUnavailable
+	}
 	found := map[string]Listing{}
 	err := c.store.each(ctx, func(id string) bool { return c.owns(id) && wanted(id) }, func(id string, s txn.State) {
 		if s.Decided() { // its completion may not be stored yet

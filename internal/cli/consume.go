@@ -25,7 +25,6 @@ type consumeFlags struct {
 
 	query      messages.Query
 	groupStart kgo.Offset // query.From, for a group without committed offsets
-	groupReset kgo.Offset // for a position outside the log
 }
 
 func newConsume(e *env) *cobra.Command {
@@ -83,7 +82,6 @@ func (f *consumeFlags) onlyNew() bool {
 
 func (f *consumeFlags) parseStart() error {
 	word, at := strings.ToLower(f.offset), kgo.NewOffset()
-	f.groupReset = at.AtStart()
 	switch n, err := units.ParseInt(word, 64); {
 	case f.fromTime != "":
 		ms, err := parseDatetime(f.fromTime)
@@ -101,7 +99,6 @@ func (f *consumeFlags) parseStart() error {
 		f.query.From, f.groupStart = messages.BeforeEnd(-n), at.AtEnd().Relative(n)
 	default:
 		f.query.From, f.groupStart = messages.AtOffset(n), at.At(n)
-		f.groupReset = f.groupStart // kgo clamps it to the log only when it resets
 	}
 	return nil
 }

@@ -32,9 +32,31 @@ func (f *consumeFlags) groupOptions() []kgo.Opt {
 	return []kgo.Opt{
 		kgo.ConsumerGroup(f.group), kgo.ConsumeTopics(f.query.Topic), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
 		kgo.Balancers(kgo.RangeBalancer(), kgo.RoundRobinBalancer(), kgo.CooperativeStickyBalancer()), // to join any client's group
-		kgo.ConsumeStartOffset(f.groupStart), kgo.ConsumeResetOffset(f.groupReset), kgo.RequestRetries(20),
+		kgo.ConsumeStartOffset(f.groupStart), kgo.AdjustFetchOffsetsFn(f.clampStart), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
+		kgo.RequestRetries(20),
 		kgo.FetchIsolationLevel(isolation), kgo.FetchMaxBytes(8 << 20), kgo.FetchMaxWait(groupPollWait),
 	}
+}
+
+// clampStart moves an --offset beyond a partition's end to that end. kgo would reset it to the start, which is right only
+// for a committed offset that has expired.
+func (f *consumeFlags) clampStart(ctx context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+	start, topic := f.groupStart.EpochOffset().Offset, f.query.Topic
+	if start <= 0 || f.fromTime != "" {
+		return offsets, nil
+	}
+	client, err := f.connect(ctx, "korvet-consume")
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topic)
+	for partition, offset := range offsets[topic] {
+		if end := ends[topic][partition].Offset; offset.EpochOffset().Offset == start && start > end {
+			offsets[topic][partition] = offset.At(end)
+		}
+	}
+	return offsets, cmp.Or(err, ends.Error())
 }
 
 func (f *consumeFlags) readGroup(ctx context.Context, client *kgo.Client, out *recordPrinter, warn func(string)) error {

@@ -131,6 +131,12 @@ func TestANewGroupClampsItsOffsetToTheEnd(t *testing.T) {
 	if got := r.out.String(); got != "new\n" {
 		t.Errorf("got %q", got)
 	}
+
+	// A committed offset that has expired is reset to the start instead.
+	s.prints("consume orders -g behind --from-beginning -n 1", "old\n")
+	s.expect("kept\n", "produce orders", exitOK)
+	s.expect("", "topics trim orders --keep 1", exitOK)
+	s.prints("consume orders -g behind -o 999999 -n 1 --timeout 1m", "kept\n")
 }
 
 func TestConsumeEndsWhenItsReaderExitsOrStalls(t *testing.T) {

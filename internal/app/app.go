@@ -177,7 +177,7 @@ func (b *Broker) stopChild() {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second) // an orderly end writes the AOF out
 	defer cancel()
 	b.child.Stop(ctx)
-	b.log.Info("the child Redis has exited: see the log in its data directory", "dir", b.child.Dir())
+	b.log.Info("stopped the child Redis", "dir", b.child.Dir())
 }
 
 // fail tells the caller, once, why the broker cannot go on.

@@ -66,6 +66,29 @@ func (b *Broker) childDir() (string, error) {
 	return redisproc.DefaultDir("server")
 }
 
+// WithRunningChild points settings that name no Redis at a broker's child Redis, if one is running. As for a broker,
+// a Redis at the default address comes first, unless the child's directory is named.
+func WithRunningChild(c config.Config) *config.Config {
+	uri, ok := RunningChild(c)
+	if ok && !c.Redis.Configured && (c.Redis.DataDir != "" || !answersRedis(context.Background(), c.Redis.Address())) {
+		c.Redis.URI = uri
+		if !c.Messages.Configured {
+			c.Messages.URI = c.Redis.URI
+		}
+	}
+	return &c
+}
+
+// RunningChild returns the URI of the child Redis in the settings' data directory, if it is running.
+func RunningChild(c config.Config) (uri string, ok bool) {
+	dir, err := (&Broker{cfg: c}).childDir()
+	if err != nil {
+		return "", false
+	}
+	addr, ok := redisproc.RunningAddr(dir)
+	return "redis://" + addr, ok
+}
+
 // answersRedis tells whether a Redis answers on an address, be it with the wish for a password.
 func answersRedis(ctx context.Context, address string) bool {
 	d := net.Dialer{Timeout: probeTimeout}

@@ -12,7 +12,6 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/redis/redisproc"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
@@ -61,21 +60,6 @@ func Upgrade(ctx context.Context, c *config.Config, dryRun bool) (result Upgrade
 		return result, fmt.Errorf("the storage format is %d now, but: %w", result.To, err)
 	}
 	return result, nil
-}
-
-// WithRunningChild points settings that name no Redis at a broker's child Redis, if one is running.
-func WithRunningChild(c config.Config) *config.Config {
-	dir, err := (&Broker{cfg: c}).childDir()
-	if c.Redis.Configured || err != nil {
-		return &c
-	}
-	if addr, ok := redisproc.RunningAddr(dir); ok {
-		c.Redis.URI = "redis://" + addr
-		if !c.Messages.Configured {
-			c.Messages.URI = c.Redis.URI
-		}
-	}
-	return &c
 }
 
 // readMarkers returns the cluster's id and the lower of the two servers' formats.

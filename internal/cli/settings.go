@@ -53,6 +53,8 @@ func (f *redisFlags) load(e *env) (*config.Config, error) {
 	if file == "" && e.serviceFile != "" && f.findFile(e) == e.serviceFile {
 		if _, err := secretfile.Read(e.serviceFile); err != nil {
 			e.warn(fmt.Sprintf("using the default settings: %v; to use the service's, run the command with 'sudo -u korvet'", err))
+		} else if own, ok := app.RunningChild(config.Config{}); ok {
+			return nil, fmt.Errorf("this machine has two installations: choose the service with --config %s, or your own broker with --redis-uri %s", e.serviceFile, own)
 		} else {
 			file = e.serviceFile
 			fmt.Fprintln(e.err, "korvet: using the settings in", file)

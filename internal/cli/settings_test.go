@@ -2,14 +2,17 @@ package cli
 
 import (
 	"io"
+	"log/slog"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/korvet-io/korvet/internal/redis/redisproc"
 	"github.com/korvet-io/korvet/internal/security/securitytest"
 )
 
 func TestTheServiceSettingsApplyUnlessAnotherInstallationIsNamed(t *testing.T) {
+	t.Setenv("XDG_DATA_HOME", t.TempDir()) // no child Redis runs there
 	service := securitytest.WriteFile(t, "korvet.redis.password: secret")
 	for name, c := range map[string]struct {
 		flags    redisFlags
@@ -34,6 +37,20 @@ func TestTheServiceSettingsApplyUnlessAnotherInstallationIsNamed(t *testing.T) {
 	var stderr strings.Builder
 	if _, err := new(redisFlags).load(&env{serviceFile: t.TempDir(), err: &stderr}); err != nil || !strings.Contains(stderr.String(), "sudo -u korvet") {
 		t.Errorf("an unreadable file: %v, %s", err, &stderr)
+	}
+}
+
+func TestTheServiceAndAnOwnBrokerMustBeToldApart(t *testing.T) {
+	t.Setenv("XDG_DATA_HOME", t.TempDir())
+	dir, _ := redisproc.DefaultDir("server")
+	child, err := redisproc.Start(t.Context(), redisproc.Options{Dir: dir, Binary: redisproc.System(io.Discard).Ensure, Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer child.Stop(t.Context())
+	_, err = new(redisFlags).load(&env{serviceFile: securitytest.WriteFile(t, "korvet.namespace: service"), err: io.Discard})
+	if err == nil || !strings.Contains(err.Error(), "--redis-uri redis://"+child.Addr()) {
+		t.Errorf("got %v, want an error that names the child Redis", err)
 	}
 }
 

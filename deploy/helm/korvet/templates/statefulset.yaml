@@ -36,6 +36,7 @@ spec:
         - name: korvet
           image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
           args: [server, --config, /etc/korvet/korvet.yml]
+          workingDir: /etc/korvet # so that commands such as korvet doctor read the settings
           env:
             - name: XDG_CACHE_HOME # for the lock file with which a restarted container takes its partitions back at once
               value: /tmp/cache

@@ -85,6 +85,9 @@ func checkLog(t *testing.T, b *Broker, end int) {
 		}
 		fetches.EachRecord(func(r *kgo.Record) {
 			number, _, _ := strings.Cut(string(r.Value), " ")
+			if r.Offset > want && r.Offset <= startOffset(t, c, "t") { // retention was still running
+				want = r.Offset
+			}
 			if r.Offset != want || number != strconv.FormatInt(want, 10) {
 				t.Fatalf("offset %d has record %s, want %d", r.Offset, number, want)
 			}

@@ -3,6 +3,7 @@ package production
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os/exec"
 	"strings"
 	"sync"
@@ -57,20 +58,51 @@ func crashAndCount(t *testing.T, b *harness.Broker, job *harness.Job) int {
 	b.Kill9()
 	b.Redis.Restart()
 	b.Restart()
-	ends, err := kadm.NewClient(manualClient(t, job.Seeds)).ListEndOffsets(t.Context(), job.Topic)
-	if errors.Is(errors.Join(err, ends.Error()), kerr.UnknownTopicOrPartition) {
+	admin := kadm.NewClient(manualClient(t, job.Seeds))
+	var err error
+	redistest.Eventually(t, "the end offset", func() bool {
+		job.Records, err = logEnd(t, admin, job.Topic)
+		return err == nil || errors.Is(err, kerr.UnknownTopicOrPartition)
+	})
+	if err != nil {
 		return 0
 	}
-	end, _ := ends.Lookup(job.Topic, 0)
-	job.Records = int(end.Offset)
 	job.Verify(t)
 	return job.Records
+}
+
+func logEnd(t *testing.T, admin *kadm.Client, topic string) (int, error) {
+	ends, err := admin.ListEndOffsets(t.Context(), topic)
+	return int(ends[topic][0].Offset), errors.Join(err, ends.Error())
+}
+
+func TestEndOffsetDoesNotGoBackAfterATakeover(t *testing.T) {
+	t.Parallel()
+	primary := redistest.Start(t)
+	replica := primary.Replica()
+	b := harness.Start(t, harness.Options{Own: true, Redis: primary, Args: []string{"--korvet.redis.replicas=1"}})
+	job := &harness.Job{Seeds: []string{b.Addr}, Topic: "events", Partitions: 1, Value: hexValues(100)}
+	job.Create(t, "min.insync.replicas=2")
+	job.Produce(t, 1e4)
+	replica.Pause()
+	b.Restart()
+	admin := kadm.NewClient(manualClient(t, job.Seeds, kgo.RequestRetries(0)))
+	for _, want := range []error{kerr.OffsetNotAvailable, nil} {
+		redistest.Eventually(t, fmt.Sprint("the error ", want), func() bool {
+			end, err := logEnd(t, admin, job.Topic)
+			if err == nil && end != job.Records {
+				t.Fatalf("the end offset is %d after %d records were acknowledged", end, job.Records)
+			}
+			return errors.Is(err, want)
+		})
+		replica.Resume()
+	}
 }
 
 func TestWaitAOFAcknowledgesOnlyWhatIsSynced(t *testing.T) {
 	t.Parallel()
 	redis := redistest.Start(t, "--appendonly", "yes", "--appendfsync", "everysec")
-	if strings.Contains(redis.Text("WAITAOF", "0", "0", "1"), "unknown command") { // scripts/test-redis.sh runs newer servers
+	if strings.Contains(redis.Text("WAITAOF", "0", "0", "1"), "unknown command") { // .ci/run repeats this test on a newer server
 		expectRefusedStart(t, "wait-aof=true uri="+redis.URI(), "use Redis 7.2 or later")
 		return
 	}

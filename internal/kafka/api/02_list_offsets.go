@@ -120,7 +120,7 @@ func (a *API) findOffset(ctx context.Context, version int16, view *topicView, in
 	var found partition.TimeOffset
 	switch in.Timestamp {
 	case latestTimestamp:
-		return partition.TimeOffset{Offset: bounds.End(committed), Timestamp: -1, LeaderEpoch: bounds.LeaderEpoch}, nil
+		return partition.TimeOffset{Offset: bounds.End(committed), Timestamp: -1, LeaderEpoch: bounds.LeaderEpoch}, checkCaughtUp(bounds, version)
 	case earliestTimestamp:
 		return partition.TimeOffset{Offset: bounds.LogStart, Timestamp: -1, LeaderEpoch: bounds.StartEpoch}, nil
 	case earliestLocalTimestamp:
@@ -148,9 +148,21 @@ func (a *API) findOffset(ctx context.Context, version int16, view *topicView, in
 		return none, fmt.Errorf("find offset of timestamp %d: %w", in.Timestamp, err)
 	}
 	if found.Offset < 0 || committed && found.Offset >= bounds.LastStable {
-		return none, nil
+		return none, checkCaughtUp(bounds, version)
 	}
 	return found, nil
+}
+
+// checkCaughtUp keeps the end offset from going back after a change of leader (KIP-207).
+func checkCaughtUp(bounds partition.Bounds, version int16) error {
+	if !bounds.CatchingUp {
+		return nil
+	}
+	code := kerr.OffsetNotAvailable
+	if version < 5 {
+		code = kerr.LeaderNotAvailable
+	}
+	return refuse(code, "the previous leader's last records are not confirmed yet")
 }
 
 // placeServed tells whether the version knows the place that a negative timestamp stands for.

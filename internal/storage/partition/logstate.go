@@ -15,10 +15,11 @@ type logState struct {
 	local    int64 // first offset in Redis
 	tiered   int64 // the remote tier has every record below this
 	watermarks
-	leo    int64 // log end offset
-	aborts recentAborts
-	epochs []redisstream.Epoch
-	view   *redisstream.View // the segment registry as last read
+	leo       int64 // log end offset
+	inherited int64 // the log end at the takeover from another broker, whose high watermark may have reached it
+	aborts    recentAborts
+	epochs    []redisstream.Epoch
+	view      *redisstream.View // the segment registry as last read
 
 	cleanEnd     int64             // compaction has processed the records below this
 	cleanLargest redisstream.Stamp // the largest timestamp among them
@@ -95,7 +96,7 @@ func (s *logState) setStart(start int64) (ended []int32) {
 func (s *logState) bounds(epoch int32) Bounds {
 	return Bounds{
 		LogStart: s.logStart, HighWatermark: s.high, LogEnd: s.leo, LeaderEpoch: epoch, LocalStart: s.localStart(), TieredEnd: s.tiered,
-		LastStable: min(max(s.stable, s.logStart), s.high),
+		LastStable: min(max(s.stable, s.logStart), s.high), CatchingUp: s.high < s.inherited,
 	}
 }
 

@@ -133,6 +133,9 @@ func (t *takeover) accept(f redisstream.Fenced) {
 	if !successive && !intact { // now, because the next fence is successive even if loading fails
 		p.replication.fail(fmt.Errorf("%w: another broker or Redis server took over", ErrNotEnoughReplicasAfter), &fx)
 	}
+	if end := redisstream.EndOffset(f.LastSeq); !f.WasMine || end < p.log.inherited {
+		p.log.inherited = end
+	}
 	valid := successive && p.log.known && !f.Alarm
 	p.mu.Unlock()
 	p.run(&fx)

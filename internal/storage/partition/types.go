@@ -69,6 +69,8 @@ type Bounds struct {
 	LastStable    int64 // the same for read_committed: every transaction that began below it has ended
 	LogEnd        int64 // one after the last offset appended
 	LeaderEpoch   int32
+	// CatchingUp reports that the watermarks may lie below the previous leader's, until replicas or the AOF confirm its records.
+	CatchingUp bool
 	// LocalStart is the first offset that Redis has, TieredEnd one after the last that the remote tier has for sure; 0: none.
 	LocalStart, TieredEnd int64
 	// Leader epochs of the records at the log start, at LocalStart, before TieredEnd and at it. Only the method Bounds tells.

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -28,8 +29,11 @@ func (s *Store) CoverTable(ctx context.Context, t Table, partition int32) error 
 	}
 	t.Copied = partition + 2
 	encoded, revision, err := s.encodeTable(t)
-	if err == nil {
-		err = s.changeTable(ctx, s.scripts.tableCover, t.Name, t.Location, strconv.Itoa(int(t.Copied)), encoded, revision)
+	if err = cmp.Or(err, s.ready()); err == nil {
+		_, err = s.write(ctx, s.scripts.tableCover, s.tablesKey(), t.Name, t.Location, strconv.Itoa(int(t.Copied)), encoded, revision)
+	}
+	if err == nil && !s.reloadTable(ctx, t.Name) {
+		err = s.reloadTables(ctx)
 	}
 	if err != nil {
 		return fmt.Errorf("note partitions of table %s: %w", t.Name, err)

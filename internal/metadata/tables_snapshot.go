@@ -58,6 +58,28 @@ func (s *Store) refreshTables(ctx context.Context) error {
 	return s.reloadTables(ctx)
 }
 
+// reloadTable reads one table that is in memory again, and leaves the others to the next heartbeat. It reports false if that
+// failed, or if the table was dropped or replaced.
+func (s *Store) reloadTable(ctx context.Context, name string) bool {
+	s.apply.Lock()
+	defer s.apply.Unlock()
+	r, err := s.do(ctx, s.redis.B().Hget().Key(s.tablesKey()).Field(name).Build())
+	if err != nil {
+		return false
+	}
+	encoded, _ := r.ToString() // a missing entry does not decode
+	t, err := decodeTable(encoded)
+	cur := s.tables.Load()
+	i, found := slices.BinarySearchFunc(cur.all, t, byName)
+	if err != nil || !found || cur.all[i].Location != t.Location {
+		return false
+	}
+	all := slices.Clone(cur.all)
+	all[i] = t
+	s.tables.Store(newTableSnapshot(all, cur.dropped, ""))
+	return true
+}
+
 // reloadTables reads all tables, holding back other changes, as reload does. An entry that is not ours is logged and left out.
 func (s *Store) reloadTables(ctx context.Context) error {
 	s.apply.Lock()

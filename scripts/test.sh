@@ -5,10 +5,14 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 quick=(./test/production ./internal/... ./test/layout)
 concurrent=(
-  ./internal/{kafka/...,coordinator/{groupcoord,txncoord},metadata,redis/{redisconn,redisio,mailbox},security/...,web/console}
-  ./internal/storage/{partition,redisstream,dictionary,l0,pressure,remote,worker}
+  ./internal/{buffer,kafka/...,coordinator/{groupcoord,txncoord},metadata,redis/{redisconn,redisio,mailbox},security/...,web/console}
+  ./internal/storage/{batchcache,partition,redisstream,dictionary,l0,pressure,remote,worker}
+  ./test/model
 )
 log=.cache/quick.log
+
+# Released buffers are overwritten, so that a later use fails a test.
+export KORVET_TEST_POISON_BUFFERS=1
 
 # Most tests wait for servers, so more packages run at once than two cores suggest. `make lint` runs vet.
 go_test() { go test -vet=off -timeout 25m -p 4 "$@"; }

@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/buffer"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
@@ -92,7 +93,11 @@ func Start(t testing.TB, o Options) *Broker {
 		"--korvet.http.host=127.0.0.1",
 		"--korvet.http.port=" + strconv.Itoa(httpPort),
 	}, b.prepareRedis(o), o.Args)
-	b.proc = newProcess(t, "korvet", binary, args, o.Env)
+	env := o.Env
+	if _, measuring := t.(*testing.B); !measuring {
+		env = append([]string{buffer.PoisonVariable + "=1"}, env...)
+	}
+	b.proc = newProcess(t, "korvet", binary, args, env)
 	b.proc.start(t, b.ready)
 	return b
 }

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/korvet-io/korvet/internal/buffer"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
@@ -29,11 +29,12 @@ import (
 type producePartition struct {
 	index   int32
 	topic   int    // index of its topic in the request
-	records []byte // nil when null
+	records []byte // nil when null; once the partition has started, only their length is valid
 	dropped bool   // superseded by a later entry for the same partition
 
 	call     *produceCall
 	view     *topicView
+	buffer   *buffer.Buffer // holds the admitted batch, until Logs.Append takes it over
 	count    int32
 	inflated int // bytes held of API.inflated until the append finishes
 	memory   pressure.Ticket
@@ -108,7 +109,7 @@ func (a *API) produceTopic(c *call, t *produceTopic) (*topicView, error) {
 	if c.version() >= 13 {
 		return a.viewByID(c, t.id)
 	}
-	return a.viewByName(c, string(t.name))
+	return a.viewByName(c, t.name)
 }
 
 // fewPartitions is the partition count up to which a pairwise search for duplicates is cheaper than a map.
@@ -132,7 +133,7 @@ func (p *produceCall) samePartition(a, b *producePartition) bool {
 		return false
 	}
 	ta, tb := &p.topics[a.topic], &p.topics[b.topic]
-	return a.topic == b.topic || ta.id == tb.id && bytes.Equal(ta.name, tb.name)
+	return a.topic == b.topic || ta.id == tb.id && ta.name == tb.name
 }
 
 func (p *produceCall) dropDuplicatesWithMap() {
@@ -140,7 +141,7 @@ func (p *produceCall) dropDuplicatesWithMap() {
 	for i := range p.partitions {
 		part := &p.partitions[i]
 		t := &p.topics[part.topic]
-		key := topicPartition{topic: string(t.name), id: t.id, partition: part.index}
+		key := topicPartition{topic: t.name, id: t.id, partition: part.index}
 		if before := last[key]; before != nil {
 			before.dropped = true
 		}
@@ -156,6 +157,7 @@ func (p *produceCall) start(part *producePartition, rejection error) {
 	}
 	b, err := p.admit(part, rejection)
 	if err != nil {
+		part.buffer.Release()
 		part.finish(partition.Appended{LogStartOffset: p.logStartFor(part, err)}, err)
 		return
 	}
@@ -168,7 +170,7 @@ func (p *produceCall) start(part *producePartition, rejection error) {
 	if opt.Refusal = cmp.Or(part.txnErr, part.schemaErr); opt.Refusal == nil && opt.Route != partition.Inline {
 		opt.Refusal = p.reserve(part, b)
 	}
-	opt.Client = p.patience()
+	opt.Client, opt.Buffer = p.patience(), part.buffer
 	opt.AllReplicas, opt.TimeoutMs = p.acks == -1 || b.Transactional, int64(max(p.timeoutMs, 0))
 	opt.TxnSerial, opt.TxnNewEpoch = part.txnSerial, p.call.version() >= addingProduce
 	p.api.logs.Append(part.view.ref(part.index), b, opt, part.finish)
@@ -202,7 +204,7 @@ func (p *produceCall) admit(part *producePartition, rejection error) (*batch.Bat
 	if err := p.api.inflated.acquire(p.call.ctx, reserved); err != nil {
 		return nil, err
 	}
-	b, err := p.api.admitRecords(part.view, p.retainable(part.records), p.call.version())
+	b, err := p.api.admitRecords(part.view, p.retain(part), p.call.version())
 	if err != nil {
 		p.api.inflated.release(reserved)
 		return nil, err
@@ -224,14 +226,11 @@ func (p *produceCall) admit(part *producePartition, rejection error) (*batch.Bat
 	return b, nil
 }
 
-// A batch smaller than 1/copyBelowFraction of its request is copied, so that the tail cache does not
-// pin the whole request for it. Larger batches share the request's buffer, since copying would cost more than it saves.
-const copyBelowFraction = 8
-
-// retainable returns records in a buffer that the log may keep.
-func (p *produceCall) retainable(records []byte) []byte {
-	if copyBelowFraction*len(records) < len(p.call.req.Body) {
-		return bytes.Clone(records)
+// retain returns a partition's records in a buffer that the log may keep: the request's own if they fill most of it,
+// and otherwise a copy.
+func (p *produceCall) retain(part *producePartition) (records []byte) {
+	if part.records != nil {
+		part.buffer, records = p.call.req.Buffer.Share(part.records)
 	}
 	return records
 }

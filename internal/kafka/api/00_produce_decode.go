@@ -9,7 +9,8 @@ import (
 // maxProducePartitions bounds the partitions of one Produce request. An entry can be as small as six bytes on the wire.
 const maxProducePartitions = 50_000
 
-// produceRequest is a Produce request of any version. Its names and records alias the frame.
+// produceRequest is a Produce request of any version. Its records and transactional id alias the frame, so they are
+// valid only while API.produce runs.
 type produceRequest struct {
 	acks       int16
 	timeoutMs  int32
@@ -20,7 +21,7 @@ type produceRequest struct {
 }
 
 type produceTopic struct {
-	name  []byte    // v0 to v12
+	name  string    // v0 to v12
 	id    uuid.UUID // v13
 	count int       // number of partitions
 }
@@ -60,7 +61,7 @@ func (req *produceRequest) decodeTopic(r *wireReader, version int16) error {
 		if null {
 			return fmt.Errorf("%w: a topic name is null", errMalformed)
 		}
-		t.name = name
+		t.name = string(name)
 	}
 	t.count = r.array(5)
 	if len(req.partitions)+t.count > maxProducePartitions {

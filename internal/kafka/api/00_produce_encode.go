@@ -38,7 +38,7 @@ func (p *produceResponse) AppendTo(dst []byte) []byte {
 		if version >= 13 {
 			dst = append(dst, t.id[:]...)
 		} else {
-			dst = appendString(dst, string(t.name), flexible)
+			dst = appendString(dst, t.name, flexible)
 		}
 		dst = appendArrayLen(dst, kept, flexible)
 		for j := range parts {

@@ -3,11 +3,13 @@ package api
 import (
 	"bytes"
 	"context"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/buffer"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -25,11 +27,18 @@ func TestProducedBatchKeepsNoMoreMemoryThanTwiceItsSize(t *testing.T) {
 	}
 	req := produceOf("t3", valuesOf("small"), valuesOf(strings.Repeat("large", 100)))
 	req.SetVersion(9)
-	body := req.AppendTo(nil)
-	if a := b.await(b.start(0, 9, body)); a.err != nil {
-		t.Fatal(a.err)
+	body := buffer.Wrap(slices.Clip(req.AppendTo(nil)))
+	done := make(chan server.Response, 1)
+	b.api.Serve(t.Context(), &server.Request{Version: 9, Body: body.Bytes(), Buffer: body, Conn: b.conn},
+		func(r server.Response, _ error) { done <- r })
+	resp := <-done
+	clear(body.Bytes())
+	if !bytes.Contains(resp.AppendTo(nil), []byte("t3")) {
+		t.Error("the response's topic name is a part of the request's body")
 	}
-	clear(body)
+	if n := body.References(); n != 2 {
+		t.Errorf("%d references to the request, want the listener's and the log's", n)
+	}
 	if !bytes.Contains(stored(0), []byte("small")) {
 		t.Error("the small batch is a part of the request's body")
 	}

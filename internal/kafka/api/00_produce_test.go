@@ -204,7 +204,7 @@ func TestProducePassesItsOptionsToTheLog(t *testing.T) {
 		got := b.logs.appends[len(b.logs.appends)-1]
 		c.want.Client.Waited, c.want.Client.Closed = got.Client.Waited, got.Client.Closed
 		limits := map[int32]time.Duration{30_000: 27 * time.Second, 100: 900 * time.Millisecond}
-		c.want.Client.Limit = limits[c.timeoutMs]
+		c.want.Client.Limit, c.want.Buffer = limits[c.timeoutMs], got.Buffer
 		if got != c.want {
 			t.Errorf("acks %d, timeout %d: %+v, want %+v", c.acks, c.timeoutMs, got, c.want)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/buffer"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/security/quota"
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -33,9 +34,8 @@ type fetchPartition struct {
 	err    error
 	// diverged is set if the client's log diverges from this broker's (KIP-595).
 	diverged *divergence
-	chunks   []chunk // its records, as ranges of fetch.data
+	records  buffer.Chain // released by fetch.discard, or moved to the response
 	aborted  []partition.Abort
-	bytes    int
 	due      bool // to be read in the next pass; guarded by fetch.mu once the fetch waits
 	cancel   func()
 }
@@ -44,9 +44,6 @@ type divergence struct {
 	epoch     int32
 	endOffset int64
 }
-
-// chunk is a byte range of one buffer in fetch.data.
-type chunk struct{ buffer, from, to int }
 
 // fetch is one Fetch request. It reads the available records. If they are too few, it waits without a goroutine until a
 // partition wakes it or max_wait_ms expires. At most one goroutine runs it at a time.
@@ -61,9 +58,8 @@ type fetch struct {
 	began          time.Time
 	passBegan      time.Time // start of the current pass over the due partitions
 	partitions     []fetchPartition
-	data           [][]byte          // pooled buffers of records; reads append to the last while it is short
-	filled         int               // capacity of all buffers of data but the last
-	lease          server.Lease      // covers data
+	pinned         int               // memory of the partitions' records
+	lease          server.Lease      // covers pinned
 	starved        bool              // no memory became free in time
 	reading        []*backgroundRead // in the order of partitions
 	reserved       int               // the sum of their byte limits
@@ -279,7 +275,7 @@ func (f *fetch) responsePartitions() []*fetchPartition {
 		if p.updateSent() || !f.plan.incremental {
 			included = append(included, p)
 		}
-		if p.bytes > 0 && fs != nil {
+		if p.records.Len() > 0 && fs != nil {
 			p.served = true
 			served++
 		}
@@ -301,7 +297,7 @@ func (p *fetchPartition) updateSent() bool {
 	changed := sent.highWatermark != p.bounds.HighWatermark || sent.logStart != p.bounds.LogStart ||
 		sent.lastStable != p.bounds.LastStable
 	sent.highWatermark, sent.logStart, sent.lastStable = p.bounds.HighWatermark, p.bounds.LogStart, p.bounds.LastStable
-	return changed || p.bytes > 0
+	return changed || p.records.Len() > 0
 }
 
 // recordMetrics counts the partitions' errors and records one measurement per topic.
@@ -313,7 +309,7 @@ func (f *fetch) recordMetrics() {
 		if p.err != nil {
 			f.api.failed(f.call, "fetch", p.err)
 		}
-		sum += p.bytes
+		sum += p.records.Len()
 		last := i+1 == len(f.partitions) || f.partitions[i+1].view != p.view
 		if last && sum > 0 && p.view != nil {
 			f.api.metrics.Fetched(p.view.Name, sum, took)

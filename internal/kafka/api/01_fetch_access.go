@@ -45,8 +45,8 @@ func (f *fetch) reauthorize() {
 			p.err = c.authorize(acl.Topic, p.view.Name)
 		}
 		if p.err != nil {
-			f.bytes, f.failed = f.bytes-p.bytes, true
-			p.chunks, p.bytes, p.diverged = nil, 0, nil
+			f.discard(p)
+			f.failed, p.diverged = true, nil
 		}
 	}
 }

@@ -3,49 +3,19 @@ package api
 import (
 	"errors"
 	"net"
-	"sync"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/buffer"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
-// fetchBuffers pools the buffers that records are read into.
-var fetchBuffers = sync.Pool{New: func() any { return new([]byte) }}
-
-// shortFetchBuffer is the length up to which a buffer is shared with the next partition's records. Beyond it the next
-// read gets a new buffer, because growing a large one would copy it.
-const shortFetchBuffer = 64 << 10
-
-// maxPooledFetchBuffer is the capacity of the largest buffer that is returned to the pool.
-const maxPooledFetchBuffer = 4 << 20
-
-func getFetchBuffer() []byte {
-	b := *fetchBuffers.Get().(*[]byte)
-	if b == nil {
-		b = make([]byte, 0, 4<<10)
-	}
-	return b[:0]
-}
-
-func putFetchBuffers(data [][]byte) {
-	for _, b := range data {
-		putFetchBuffer(b)
-	}
-}
-
-func putFetchBuffer(b []byte) {
-	if b != nil && cap(b) <= maxPooledFetchBuffer {
-		fetchBuffers.Put(&b)
-	}
-}
-
-// fetchResponse is an encoded Fetch response. Its records are written from the buffers that they were read into,
-// without a copy.
+// fetchResponse is an encoded Fetch response. Its records are written from the cache's buffers, without a copy.
 type fetchResponse struct {
 	buffers net.Buffers
-	data    [][]byte
+	records []splice
 	lease   server.Lease
 	failed  bool
 }
@@ -55,9 +25,11 @@ func (r *fetchResponse) Buffers() net.Buffers { return r.buffers }
 
 // Release implements server.Encoded.
 func (r *fetchResponse) Release() {
-	putFetchBuffers(r.data)
+	for i := range r.records {
+		r.records[i].records.Release()
+	}
 	r.lease.Release()
-	r.data, r.buffers = nil, nil
+	r.records, r.buffers = nil, nil
 }
 
 // Failed implements server.Failed.
@@ -81,10 +53,10 @@ type fetchEncoder struct {
 	leaders  leaderHints
 }
 
-// splice is a position in fetchEncoder.out at which a chunk of records is inserted.
+// splice is a position in fetchEncoder.out at which a partition's records are inserted.
 type splice struct {
-	at    int
-	chunk chunk
+	at      int
+	records buffer.Chain
 }
 
 func newFetchResponse(f *fetch, partitions []*fetchPartition) *fetchResponse {
@@ -104,8 +76,8 @@ func newFetchResponse(f *fetch, partitions []*fetchPartition) *fetchResponse {
 	if e.flexible {
 		e.out = e.leaders.appendEndpoints(e.out)
 	}
-	r := &fetchResponse{buffers: e.join(), data: f.data, lease: f.lease, failed: f.failed}
-	f.data, f.lease = nil, server.Lease{}
+	r := &fetchResponse{buffers: e.join(), records: e.splices, lease: f.lease, failed: f.failed}
+	f.lease = server.Lease{}
 	return r
 }
 
@@ -113,12 +85,9 @@ func newFetchResponse(f *fetch, partitions []*fetchPartition) *fetchResponse {
 func (e *fetchEncoder) join() net.Buffers {
 	buffers := make(net.Buffers, 0, 2*len(e.splices)+1)
 	from := 0
-	for _, c := range e.splices {
-		if c.at > from {
-			buffers = append(buffers, e.out[from:c.at])
-			from = c.at
-		}
-		buffers = append(buffers, e.fetch.data[c.chunk.buffer][c.chunk.from:c.chunk.to])
+	for i := range e.splices {
+		s := &e.splices[i]
+		buffers, from = slices.AppendSeq(append(buffers, e.out[from:s.at]), s.records.Parts), s.at
 	}
 	if from < len(e.out) {
 		buffers = append(buffers, e.out[from:])
@@ -175,9 +144,10 @@ func (e *fetchEncoder) appendPartition(p *fetchPartition) {
 	if e.version >= 11 {
 		e.out = appendInt32(e.out, -1) // no preferred read replica
 	}
-	e.out = appendBytesLen(e.out, p.bytes, e.flexible)
-	for _, c := range p.chunks {
-		e.splices = append(e.splices, splice{at: len(e.out), chunk: c})
+	e.out = appendBytesLen(e.out, p.records.Len(), e.flexible)
+	if p.records.Len() > 0 {
+		e.splices = append(e.splices, splice{at: len(e.out)})
+		e.splices[len(e.splices)-1].records.Take(&p.records)
 	}
 	if e.flexible {
 		e.appendTags(p)

@@ -9,7 +9,7 @@ import (
 
 // All Fetch responses share one memory pool. A fetch waits only for the memory of its first batch. It gets more while
 // the pool has some to spare, so responses become shorter under pressure. The memory is held until the response is
-// written.
+// written. It counts although the buffers are shared with the cache, because the cache may evict them meanwhile.
 
 const (
 	// fetchMemoryWait bounds the wait for the first batch's memory; then the response has no records. It is well below
@@ -32,7 +32,7 @@ func (f *fetch) reserve(p *fetchPartition) (limit int, atLeastOne bool) {
 		f.starved = true
 		return 0, false
 	}
-	wanted := max(f.partitionLimit(p)-p.bytes, 0)
+	wanted := max(f.partitionLimit(p)-p.records.Len(), 0)
 	for limit = f.grow(wanted); limit < wanted && f.reserved > 0; limit = f.grow(wanted) {
 		f.collect() // it may have used less than it reserved
 	}
@@ -46,10 +46,7 @@ func (f *fetch) reserve(p *fetchPartition) (limit int, atLeastOne bool) {
 // grow extends the lease for a read of the wanted bytes, and returns how many of them fit the lease and the response.
 func (f *fetch) grow(wanted int) int {
 	limit := min(wanted, max(f.plan.maxBytes-f.bytes-f.reserved, 0))
-	used := f.filled + f.reserved
-	if len(f.data) > 0 {
-		used += len(f.data[len(f.data)-1])
-	}
+	used := f.pinned + f.reserved
 	f.lease.Grow(used + limit)
 	return min(limit, max(f.lease.Size()-used, 0))
 }
@@ -70,11 +67,9 @@ func (f *fetch) acquire(batchBytes int) (ok bool) {
 // settle adjusts the lease to the buffers that the fetch holds after a pass over its partitions.
 func (f *fetch) settle() {
 	if f.bytes > 0 {
-		f.lease.Resize(f.filled + cap(f.data[len(f.data)-1]))
+		f.lease.Resize(f.pinned)
 		return
 	}
-	putFetchBuffers(f.data)
-	f.data, f.filled = nil, 0
 	f.lease.Release()
 }
 

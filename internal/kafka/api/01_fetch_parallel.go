@@ -13,13 +13,13 @@ import (
 // responses, each within its request timeout.
 const longPass = 2 * time.Second
 
-// backgroundRead is the read of one partition into a buffer of its own.
+// backgroundRead is the read of one partition on a goroutine of its own.
 type backgroundRead struct {
 	partition *fetchPartition
 	req       partition.ReadRequest
 	done      chan struct{} // closed when the fields below are set
 
-	res      partition.ReadResult
+	res      partition.PinnedResult
 	err      error
 	panicked string
 }
@@ -35,10 +35,6 @@ func (f *fetch) readInBackground(p *fetchPartition) {
 	}
 	r := &backgroundRead{partition: p, req: f.request(p, limit, atLeastOne), done: make(chan struct{})}
 	f.reading, f.reserved = append(f.reading, r), f.reserved+limit
-	var buffer []byte
-	if limit > 0 {
-		buffer = getFetchBuffer()
-	}
 	go func() {
 		defer close(r.done)
 		defer func() {
@@ -46,7 +42,7 @@ func (f *fetch) readInBackground(p *fetchPartition) {
 				r.panicked = fmt.Sprintf("%v\n%s", cause, debug.Stack())
 			}
 		}()
-		r.res, r.err = f.api.logs.Read(f.call.ctx, p.view.ref(p.partition), r.req, buffer)
+		r.res, r.err = f.api.logs.ReadPinned(f.call.ctx, p.view.ref(p.partition), r.req)
 	}()
 }
 
@@ -57,25 +53,15 @@ func (f *fetch) collect() {
 	if <-r.done; r.panicked != "" {
 		panic(r.panicked)
 	}
-	p, records := r.partition, r.res.Batches
-	switch {
-	case r.err != nil, f.bytes > 0 && f.bytes+len(records) > f.plan.maxBytes:
+	switch p, bytes := r.partition, r.res.Batches.Len(); {
+	case r.err != nil, f.bytes > 0 && f.bytes+bytes > f.plan.maxBytes:
 		// The read failed, or its first batch exceeded the limit and does not fit the response.
-		records = records[:0]
-	case f.bytes+len(records) == 0 && p.next < r.res.End(f.committed) && !r.req.AtLeastOne && !f.starved:
+		r.res.Batches.Release()
+	case f.bytes+bytes == 0 && p.next < r.res.End(f.committed) && !r.req.AtLeastOne && !f.starved:
 		// All partitions before it were empty, so its first batch is returned whatever its size (KIP-74).
-		putFetchBuffer(records)
 		r.req.AtLeastOne = true
 		f.read(p, r.req)
 		return
 	}
-	var buffer, from int
-	if len(records) > shortFetchBuffer {
-		buffer = f.addBuffer(records)
-	} else {
-		buffer, from = f.readBuffer()
-		r.res.Batches = append(f.data[buffer], records...)
-		putFetchBuffer(records)
-	}
-	f.conclude(p, f.add(p, r.res, r.err, buffer, from))
+	f.conclude(r.partition, f.add(r.partition, &r.res, r.err))
 }

@@ -23,11 +23,11 @@ type storedLogs struct {
 
 func (l *storedLogs) InMemory(p partition.Ref, _ int64) bool { return l.stored>>p.Partition&1 == 0 }
 
-func (l *storedLogs) Read(
-	ctx context.Context, p partition.Ref, req partition.ReadRequest, dst []byte,
-) (partition.ReadResult, error) {
+func (l *storedLogs) ReadPinned(
+	ctx context.Context, p partition.Ref, req partition.ReadRequest,
+) (partition.PinnedResult, error) {
 	l.beforeRead()
-	return l.fakeLogs.Read(ctx, p, req, dst)
+	return l.fakeLogs.ReadPinned(ctx, p, req)
 }
 
 func TestFetchOverlapsStorageReads(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
@@ -55,10 +54,15 @@ func (f *fetch) conclude(p *fetchPartition, err error) {
 	// read, and the client would then drop committed records.
 	f.limited = f.limited || p.next < p.bounds.End(f.committed) || len(p.aborted) > 0
 	if p.err != nil || p.diverged != nil {
-		f.bytes -= p.bytes
-		p.chunks, p.bytes = nil, 0
+		f.discard(p)
 		f.fail(p.err)
 	}
+}
+
+// discard removes a partition's records from the response.
+func (f *fetch) discard(p *fetchPartition) {
+	f.bytes, f.pinned = f.bytes-p.records.Len(), f.pinned-p.records.Pinned()
+	p.records.Release()
 }
 
 // fail makes the fetch respond immediately, unless the partition was already unknown or denied in the first pass. As in
@@ -94,55 +98,33 @@ func (f *fetch) request(p *fetchPartition, limit int, atLeastOne bool) partition
 	}
 }
 
-// read reads a partition straight into the response.
+// read reads a partition into the response.
 func (f *fetch) read(p *fetchPartition, req partition.ReadRequest) {
-	buffer, from := f.readBuffer()
-	res, err := f.api.logs.Read(f.call.ctx, p.view.ref(p.partition), req, f.data[buffer])
-	f.conclude(p, f.add(p, res, err, buffer, from))
+	res, err := f.api.logs.ReadPinned(f.call.ctx, p.view.ref(p.partition), req)
+	f.conclude(p, f.add(p, &res, err))
 }
 
-// add puts the result of a read into the response. res.Batches replaces f.data[buffer], and its new records begin at
-// from.
-func (f *fetch) add(p *fetchPartition, res partition.ReadResult, err error, buffer, from int) error {
+// add moves the batches of a read into the response, or releases them.
+func (f *fetch) add(p *fetchPartition, res *partition.PinnedResult, err error) error {
+	defer res.Batches.Release()
 	if err != nil {
 		return f.readError(p, err)
 	}
-	f.data[buffer] = res.Batches[:from] // even if the records are discarded: the log may have kept the old buffer
 	p.bounds = res.Bounds
 	if err := checkLeaderEpoch(p.params.leaderEpoch, res.LeaderEpoch); err != nil {
 		return err
 	}
-	if p.bytes == 0 {
+	if p.records.Len() == 0 {
 		if p.diverged, err = f.divergence(p); err != nil || p.diverged != nil {
 			return err
 		}
 	}
-	f.data[buffer] = res.Batches
-	if err := p.addChunk(res.Batches, buffer, from); err != nil {
-		return err
-	}
-	if len(res.Batches) > from {
-		f.bytes, p.aborted = f.bytes+len(res.Batches)-from, res.Aborted
+	if res.Batches.Len() > 0 {
+		f.bytes, f.pinned = f.bytes+res.Batches.Len(), f.pinned+res.Batches.Pinned()
+		p.next, p.aborted = res.Next, res.Aborted
+		p.records.Take(&res.Batches)
 	}
 	return nil
-}
-
-// readBuffer returns the index of the buffer for the next read, and the position at which its records will start.
-func (f *fetch) readBuffer() (buffer, from int) {
-	last := len(f.data) - 1
-	if last < 0 || len(f.data[last]) > shortFetchBuffer {
-		last = f.addBuffer(getFetchBuffer())
-	}
-	return last, len(f.data[last])
-}
-
-// addBuffer appends a buffer to f.data and returns its index.
-func (f *fetch) addBuffer(b []byte) int {
-	if len(f.data) > 0 {
-		f.filled += cap(f.data[len(f.data)-1])
-	}
-	f.data = append(f.data, b)
-	return len(f.data) - 1
 }
 
 // readError replaces an out-of-range error with a leader epoch error if the client's epoch does not match.
@@ -158,25 +140,6 @@ func (f *fetch) readError(p *fetchPartition, err error) error {
 		return eerr
 	}
 	return err
-}
-
-// addChunk adds the batches in data[from:] to the partition. data is fetch.data[buffer].
-func (p *fetchPartition) addChunk(data []byte, buffer, from int) error {
-	last := batch.Header{}
-	for at := from; at < len(data); {
-		h, ok := batch.Peek(data[at:])
-		if !ok {
-			return fmt.Errorf("the log returned %d bytes that are not whole batches", len(data)-at)
-		}
-		last, at = h, at+h.Size
-	}
-	if from == len(data) {
-		return nil
-	}
-	p.chunks = append(p.chunks, chunk{buffer, from, len(data)})
-	p.bytes += len(data) - from
-	p.next = last.LastOffset + 1
-	return nil
 }
 
 // partitionLimit returns the maximum number of bytes to return for a partition.

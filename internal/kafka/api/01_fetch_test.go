@@ -257,30 +257,29 @@ func TestFetchAsksForRecordsTheClientCanRead(t *testing.T) {
 	}
 }
 
-func TestFailedFetchDoesNotReuseABufferThatTheLogKept(t *testing.T) {
-	b := newBroker(t, nil)
-	b.mustProduce("t", valuesOf("a"))
-	b.logs.keeps = true
-	for range 20 {
-		req := fetchOf("t", 0)
-		req.Topics[0].Partitions[0].CurrentLeaderEpoch = 99 // refused after the read
-		if got := summary(b.fetch(req, 12)); got != "0:UNKNOWN_LEADER_EPOCH" {
-			t.Fatalf("got %s", got)
+func TestFetchReleasesItsBatchesOnce(t *testing.T) {
+	for name, change := range map[string]func(*kmsg.FetchRequest){
+		"sent":                   func(*kmsg.FetchRequest) {},
+		"refused after the read": func(r *kmsg.FetchRequest) { r.Topics[0].Partitions[0].CurrentLeaderEpoch = 99 },
+		"too large":              func(r *kmsg.FetchRequest) { r.MaxBytes = 1 },
+	} {
+		for _, stored := range []int{0, 0b111} {
+			b := newBroker(t, nil)
+			b.mustProduce("t3", valuesOf("a"), valuesOf("b"), valuesOf("c"))
+			b.api.logs = &storedLogs{b.logs, stored, func() {}}
+			req := fetchOf("t3", 0, 0, 0)
+			change(req)
+			b.fetch(req, 12)
+			b.awaitThat("the response to be released", func() bool { return b.api.fetchMemory.Used() == 0 })
+			for _, pinned := range b.logs.pinned {
+				if n := pinned.References(); n != 1 {
+					t.Errorf("%s: %d references, want only the log's", name, n)
+				}
+			}
+			if len(b.logs.pinned) == 0 {
+				t.Errorf("%s: nothing was read", name)
+			}
 		}
-	}
-	seen := map[*byte]bool{}
-	for _, buf := range b.logs.given {
-		if cap(buf) == 0 {
-			continue
-		}
-		first := &buf[:1][0]
-		if seen[first] {
-			t.Fatal("a buffer that the log keeps was given to it again")
-		}
-		seen[first] = true
-	}
-	if len(seen) == 0 {
-		t.Error("no buffer was given")
 	}
 }
 

@@ -2,9 +2,11 @@ package api
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/korvet-io/korvet/internal/buffer"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -13,22 +15,24 @@ import (
 // discardLogs discards appends and returns the same result for every read.
 type discardLogs struct {
 	*fakeLogs
-	batches []byte
+	batches *buffer.Buffer
 	end     int64
 }
 
 func (n *discardLogs) Append(
-	_ partition.Ref, b *batch.Batch, _ partition.AppendOptions, done func(partition.Appended, error),
+	_ partition.Ref, b *batch.Batch, opt partition.AppendOptions, done func(partition.Appended, error),
 ) {
+	opt.Buffer.Release()
 	b.Release()
 	done(partition.Appended{AppendTime: -1}, nil)
 }
 
-func (n *discardLogs) Read(
-	_ context.Context, _ partition.Ref, _ partition.ReadRequest, dst []byte,
-) (partition.ReadResult, error) {
-	return partition.ReadResult{Bounds: partition.Bounds{HighWatermark: n.end, LogEnd: n.end},
-		Batches: append(dst, n.batches...)}, nil
+func (n *discardLogs) ReadPinned(
+	context.Context, partition.Ref, partition.ReadRequest,
+) (partition.PinnedResult, error) {
+	res := partition.PinnedResult{Bounds: partition.Bounds{HighWatermark: n.end, LogEnd: n.end}, Next: n.end}
+	res.Batches.Add(n.batches, n.batches.Bytes())
+	return res, nil
 }
 
 // allocations counts the allocations of serving a request.
@@ -70,7 +74,7 @@ func TestProduceAllocatesNothingPerRecord(t *testing.T) {
 	}
 	few, many := allocations(b, 0, 9, body(1)), allocations(b, 0, 9, body(5000))
 	t.Logf("%v allocations a request", few)
-	if many > few {
+	if many > few+2 { // a new buffer, when the pool was emptied meanwhile
 		t.Errorf("%v allocations with 5000 records, %v with one", many, few)
 	}
 }
@@ -83,12 +87,12 @@ func TestFetchAllocatesNothingPerRecord(t *testing.T) {
 	req.SetVersion(12)
 	body := req.AppendTo(nil)
 	count := func(records int) float64 {
-		log.batches, log.end = valuesOf(manyValues(records)...), int64(records)
+		log.batches, log.end = buffer.Wrap(slices.Clip(valuesOf(manyValues(records)...))), int64(records)
 		return allocations(b, 1, 12, body)
 	}
 	few, many := count(1), count(5000)
 	t.Logf("%v allocations a request", few)
-	if many > few+1 { // the buffer's own growth, when the pool was emptied meanwhile
+	if many > few {
 		t.Errorf("%v allocations with 5000 records, %v with one", many, few)
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/korvet-io/korvet/internal/buffer"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
@@ -30,8 +31,8 @@ type fakeLogs struct {
 	held  []func()
 	reads int
 	asked partition.ReadRequest // the last read's
-	keeps bool                  // reads return a different buffer than the one passed in
-	given [][]byte              // the buffers passed to reads
+	// pinned are the buffers that reads have returned. The log keeps a reference to each.
+	pinned []*buffer.Buffer
 	// divergeAt is where epochs below the current one end, as epoch 1.
 	divergeAt int64
 	appends   []partition.AppendOptions
@@ -151,11 +152,7 @@ func (l *fakeLogs) Read(
 	defer l.mu.Unlock()
 	l.reads++
 	l.asked = req
-	l.given = append(l.given, dst)
 	g := l.log(p)
-	if l.keeps {
-		dst = append([]byte(nil), dst...)
-	}
 	res := partition.ReadResult{Bounds: g.bounds(), Batches: dst}
 	if err := l.fail[p.Partition]; err != nil {
 		return res, err
@@ -173,6 +170,26 @@ func (l *fakeLogs) Read(
 		res.Batches = append(res.Batches, b.Raw...)
 	}
 	return res, nil
+}
+
+func (l *fakeLogs) ReadPinned(
+	ctx context.Context, p partition.Ref, req partition.ReadRequest,
+) (partition.PinnedResult, error) {
+	read, err := l.Read(ctx, p, req, nil)
+	res := partition.PinnedResult{Bounds: read.Bounds, Next: req.Offset, Aborted: read.Aborted}
+	if len(read.Batches) == 0 {
+		return res, err
+	}
+	for rest := read.Batches; len(rest) > 0; {
+		h, _ := batch.Peek(rest)
+		res.Next, rest = h.LastOffset+1, rest[h.Size:]
+	}
+	b := buffer.Wrap(slices.Clip(read.Batches))
+	res.Batches.Add(b, b.Bytes())
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.pinned = append(l.pinned, b)
+	return res, err
 }
 
 func (l *fakeLogs) InMemory(partition.Ref, int64) bool { return true }

@@ -10,12 +10,14 @@ import (
 // Logs gives access to the partitions' logs. All methods are safe for concurrent use and return the error kinds of
 // package partition.
 type Logs interface {
-	// Append queues one validated batch and takes ownership of its bytes. Batches of one partition are appended in call
-	// order. done is called exactly once, when the batch is acknowledged as opt requires, is rejected or times out. It
-	// may be called before Append returns, and must not block.
+	// Append queues one validated batch and takes ownership of its bytes and of opt.Buffer. Batches of one partition
+	// are appended in call order. done is called exactly once, when the batch is acknowledged as opt requires, is
+	// rejected or times out. It may be called before Append returns, and must not block.
 	Append(p partition.Ref, b *batch.Batch, opt partition.AppendOptions, done func(partition.Appended, error))
-	// Read appends whole record batches below the high watermark to dst. It does not wait for new ones. On success the
-	// log takes ownership of dst, and the result may use a different buffer.
+	// ReadPinned returns whole record batches below the high watermark, which the caller must release. It does not wait
+	// for new ones.
+	ReadPinned(ctx context.Context, p partition.Ref, req partition.ReadRequest) (partition.PinnedResult, error)
+	// Read is like ReadPinned, but appends a copy of the batches to dst.
 	Read(ctx context.Context, p partition.Ref, req partition.ReadRequest, dst []byte) (partition.ReadResult, error)
 	// InMemory reports whether a Read at offset would probably not wait for storage. It never waits itself.
 	InMemory(p partition.Ref, offset int64) bool

@@ -3,12 +3,14 @@ package server
 import (
 	"errors"
 	"io"
+
+	"github.com/korvet-io/korvet/internal/buffer"
 )
 
 // readFrame reads a frame's body once the broker has memory for it. The frame then counts as pending until its handler
 // replies, and a large frame keeps the returned lease for as long. Nothing is allocated or reserved before the frame
 // has filled the connection's read buffer, so a size prefix alone costs other clients nothing.
-func (c *conn) readFrame(size int) ([]byte, Lease, error) {
+func (c *conn) readFrame(size int) (*buffer.Buffer, Lease, error) {
 	if err := c.awaitUnmute(); err != nil {
 		return nil, Lease{}, err
 	}
@@ -73,18 +75,20 @@ func (c *conn) reserve(size int) (Lease, error) {
 }
 
 // receive reads the frame's body. pool is the source of its lease, or nil if the body is already in the read buffer.
-func (c *conn) receive(size int, pool *Pool) ([]byte, error) {
+func (c *conn) receive(size int, pool *Pool) (*buffer.Buffer, error) {
 	if err := c.awaitResume(); err != nil {
 		return nil, err
 	}
+	head, _ := c.in.Peek(min(size, 2)) // readFrame has waited for them
+	alloc := allocator(head)
 	if pool == nil {
-		return readBody(c.in, size)
+		return readBody(c.in, size, alloc)
 	}
 	now := c.srv.now().UnixNano()
 	c.frameSince.Store(now)
 	c.readProgress.Store(now)
 	c.readPool.Store(pool)
-	frame, err := readBody(&progressReader{conn: c}, size)
+	frame, err := readBody(&progressReader{conn: c}, size, alloc)
 	c.readPool.Store(nil)
 	c.frameSince.Store(0)
 	c.completedFrame = err == nil

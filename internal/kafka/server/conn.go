@@ -17,6 +17,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/buffer"
 	"github.com/korvet-io/korvet/internal/security"
 )
 
@@ -167,13 +168,14 @@ func (c *conn) readError(err error) error {
 	return fmt.Errorf("read frame: %w", err)
 }
 
-// dispatch hands one frame to the handler.
-func (c *conn) dispatch(frame []byte, lease Lease, sent time.Time) error {
-	size := len(frame)
+// dispatch hands one frame to the handler, and releases it.
+func (c *conn) dispatch(frame *buffer.Buffer, lease Lease, sent time.Time) error {
+	size := len(frame.Bytes())
 	now := c.srv.now()
 	c.lastActive.Store(now.UnixNano())
-	h, body, err := parseHeader(frame, c.srv.flexible)
+	h, body, err := parseHeader(frame.Bytes(), c.srv.flexible)
 	if err != nil {
+		frame.Release()
 		c.srv.pending.release(size)
 		lease.Release()
 		return &badFrame{fmt.Errorf("parse request header: %w", err)}
@@ -185,10 +187,11 @@ func (c *conn) dispatch(frame []byte, lease Lease, sent time.Time) error {
 	req := &Request{
 		Key: h.key, Version: h.version, CorrelationID: h.correlationID, ClientID: c.clientID, Body: body, Conn: &c.info,
 	}
-	req.Waited = now.Sub(sent)
+	req.Waited, req.Buffer = now.Sub(sent), frame
 	slot := c.responses.push(req, size, lease, now)
 	req.slot = slot
 	err = c.handle(req, slot)
+	frame.Release()
 	c.responses.flush()
 	return err
 }

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+
+	"github.com/korvet-io/korvet/internal/buffer"
 )
 
 const (
@@ -55,28 +57,41 @@ func readSize(r *bufio.Reader, max int) (int, error) {
 // small enough that a client cannot claim much memory without sending data.
 const bodyGrowth = 8
 
-// readBody reads size bytes into a new buffer. The buffer is never larger than largeFrame or bodyGrowth times the bytes
-// received, whichever is more.
-func readBody(r io.Reader, size int) ([]byte, error) {
+// readBody reads size bytes into a buffer from alloc. The buffer is never larger than largeFrame or bodyGrowth times
+// the bytes received, whichever is more.
+func readBody(r io.Reader, size int, alloc func(size int) *buffer.Buffer) (*buffer.Buffer, error) {
 	first := size // chosen so that the last growth step copies only a fraction of the frame
 	for first > largeFrame {
 		first = (first + bodyGrowth - 1) / bodyGrowth
 	}
-	body := make([]byte, first)
+	body := alloc(first)
 	for have := 0; ; {
-		n, err := io.ReadFull(r, body[have:])
+		n, err := io.ReadFull(r, body.Bytes()[have:])
 		if err == io.EOF {
 			err = io.ErrUnexpectedEOF
 		}
 		if err != nil {
+			body.Release()
 			return nil, err
 		}
 		have += n
 		if have == size {
 			return body, nil
 		}
-		grown := make([]byte, min(size, bodyGrowth*have))
-		copy(grown, body)
+		grown := alloc(min(size, bodyGrowth*have))
+		copy(grown.Bytes(), body.Bytes())
+		body.Release()
 		body = grown
 	}
 }
+
+// allocator returns the source of a frame's buffer, given its first bytes. Only Produce requests, whose key is 0, get
+// pooled ones. Other handlers may keep any part of their request.
+func allocator(head []byte) func(size int) *buffer.Buffer {
+	if len(head) >= 2 && binary.BigEndian.Uint16(head) == 0 {
+		return buffer.New
+	}
+	return unpooled
+}
+
+func unpooled(size int) *buffer.Buffer { return buffer.Wrap(make([]byte, size)) }

@@ -25,14 +25,15 @@ func FuzzFrame(f *testing.F) {
 			if size < minFrame || size > limit || uint32(size) != binary.BigEndian.Uint32(rest) {
 				t.Fatalf("size %d of prefix %x", size, rest[:prefixLen])
 			}
-			body, err := readBody(r, size)
+			body, err := readBody(r, size, allocator(rest[prefixLen:]))
 			if err != nil {
 				return
 			}
 			rest = rest[prefixLen:]
-			if !bytes.Equal(body, rest[:size]) {
+			if !bytes.Equal(body.Bytes(), rest[:size]) {
 				t.Fatal("body differs from what was sent")
 			}
+			body.Release()
 			rest = rest[size:]
 		}
 	})

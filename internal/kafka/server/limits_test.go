@@ -198,16 +198,19 @@ func (r *trickle) Read(p []byte) (int, error) {
 
 func TestMemoryGrowsAsBytesArrive(t *testing.T) {
 	r := &trickle{left: 100}
-	if _, err := readBody(r, 100<<20); err != io.ErrUnexpectedEOF {
+	if _, err := readBody(r, 100<<20, unpooled); err != io.ErrUnexpectedEOF {
 		t.Fatalf("got %v", err)
 	}
 	if r.asked > largeFrame {
 		t.Fatalf("%d bytes were allocated for a size prefix alone", r.asked)
 	}
 	r = &trickle{left: 5<<20 + 3}
-	body, err := readBody(r, 5<<20+3)
-	if err != nil || len(body) != 5<<20+3 || cap(body) > 5<<20+8192 {
-		t.Fatalf("%d bytes of %d, %v", len(body), cap(body), err)
+	body, err := readBody(r, 5<<20+3, unpooled)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(body.Bytes()) != 5<<20+3 || body.Cap() > 5<<20+8192 {
+		t.Fatalf("%d bytes of %d", len(body.Bytes()), body.Cap())
 	}
 }
 

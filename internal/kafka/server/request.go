@@ -8,10 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/buffer"
 	"github.com/korvet-io/korvet/internal/security"
 )
 
-// Request is a frame with its header decoded. Body belongs to the handler: the server neither reuses nor reads it.
+// Request is a frame with its header decoded. Body belongs to the handler, except in a Produce request: there it is
+// valid only until Serve returns, and the handler keeps parts of it with Buffer.Share.
 type Request struct {
 	Key           int16
 	Version       int16
@@ -19,6 +21,8 @@ type Request struct {
 	ClientID      string // empty when null
 	Body          []byte // what follows the request header
 	Conn          *ConnInfo
+	// Buffer holds Body. It may be used only during Serve, and is nil if the request did not arrive on a connection.
+	Buffer *buffer.Buffer
 	// Responsive is set if the client has read an Encoded response before and has no other request queued. See Pool.
 	Responsive bool
 	// Waited is how long ago the client may have sent the request. It includes the time in the socket.
@@ -30,7 +34,7 @@ type Request struct {
 // Free drops the body and returns its memory to the server's budgets before the response is ready. Call it for requests
 // that wait for other clients, whose own requests could otherwise be held up by backpressure.
 func (r *Request) Free() {
-	r.Body = nil
+	r.Body, r.Buffer = nil, nil
 	if r.slot != nil {
 		r.slot.freeRequest()
 	}

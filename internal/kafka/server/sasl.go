@@ -137,10 +137,11 @@ func (c *conn) exchangeRawTokens() error {
 		if size > uint32(min(maxTokenBytes, c.maxFrameBytes())) {
 			return c.failLogin(&security.LoginError{Reason: "oversized SASL message"})
 		}
-		message, lease, err := c.readFrame(int(size))
+		frame, lease, err := c.readFrame(int(size))
 		if err != nil {
 			return c.readError(err)
 		}
+		message := frame.Bytes() // never released, since the mechanism may keep it
 		c.srv.pending.release(len(message))
 		lease.Release()
 		began := c.srv.now()

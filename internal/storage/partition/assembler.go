@@ -9,8 +9,8 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
-// maxBatchBytes bounds a rebuilt batch, because clients must read a batch whole.
-const maxBatchBytes = 1 << 20
+// maxBatchBytes bounds a rebuilt batch. It is cached for other readers, who must take it whole whatever their limit.
+const maxBatchBytes = 64 << 10
 
 // assembler rebuilds record batches from entries. A batch ends where the leader epoch, the kind of timestamp or the
 // transaction changes.
@@ -116,17 +116,17 @@ func (a *assembler) flushIfIncompatible(offset int64, appendTime bool) {
 
 // put adds a record of roughly the given size. It reports false if that would exceed the limit.
 func (a *assembler) put(rec *record.Record, bytes int, appendTime bool) bool {
-	size := a.size()
-	if size > 0 && !a.open {
-		size += batch.HeaderSize
+	if a.open {
+		if a.size()+bytes > a.limit {
+			return false
+		}
+		if a.builder.Put(rec) {
+			return true
+		}
 	}
-	if size > 0 && size+bytes > a.limit || size == 0 && !a.atLeastOne && batch.HeaderSize+bytes > a.limit {
+	if !a.beginBatch(batch.HeaderSize + bytes) {
 		return false
 	}
-	if a.open && a.builder.Put(rec) {
-		return true
-	}
-	a.flush()
 	a.opt = batch.BuildOptions{
 		Codec: a.codec, Level: a.level, LogAppendTime: appendTime, MaxBytes: maxBatchBytes, Txn: a.txn,
 	}

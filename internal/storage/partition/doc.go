@@ -13,7 +13,7 @@
 //	replication    acknowledgements that wait for Redis's replicas
 //
 // These components do no I/O and have no locks. The I/O of a fence is in takeover. Reads run in the caller's goroutine:
-// logReader works from a snapshot of logState, and tries the tail cache, Redis and the remote tier in turn.
+// logReader works from a snapshot of logState, and tries the batch cache, Redis and the remote tier in turn.
 //
 // A term is the right to append that one fence grants. Package redisstream defines fence, floor, token and registry.
 //
@@ -29,6 +29,6 @@
 //
 // # Lock order
 //
-// Manager.mu, then Partition.mu, then tailBudget.mu, then tailCache.mu. All other locks are leaves. No lock is held
-// during I/O or while a producer's or watcher's callback runs.
+// Manager.mu, then Partition.mu, then the batch cache's locks. All other locks are leaves. No lock is held during I/O
+// or while a producer's or watcher's callback runs.
 package partition

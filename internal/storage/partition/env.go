@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/redis/redisio"
+	"github.com/korvet-io/korvet/internal/storage/batchcache"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
@@ -64,7 +65,7 @@ type Settings struct {
 	Lease           time.Duration // length of the lease that a fence grants and each append renews
 	ProduceTimeout  time.Duration // bounds the wait for an append; if 0, only the client's timeout applies
 	RequestTimeout  time.Duration // a connection is closed if a request to Redis has no reply for this long
-	TailCacheBytes  int64         // for all partitions together
+	TailCacheBytes  int64         // of the batch cache, for all partitions together, unless more is lent
 	RedisReplicas   int           // number of replicas that each Redis primary is deployed with
 	TxnReplicas     int           // minimum number of replicas that a partition with transactions waits for
 	WaitAOF         bool          // the Replicator also confirms the AOF, so it is used even without replicas
@@ -107,11 +108,9 @@ type env struct {
 	observer     Observer
 	dictionaries *dictionary.Registry
 	log          *slog.Logger
-	tailBudget   *tailBudget
-	// readAheadSlots is a semaphore that bounds the memory used for reading ahead.
-	readAheadSlots chan struct{}
-	tailRefresh    tailRefreshPolicy
-	takeovers      takeoverLimit
+	cache        *batchcache.Cache
+	tailRefresh  tailRefreshPolicy
+	takeovers    takeoverLimit
 
 	now          func() time.Duration // monotonic
 	redisTime    uint64               // overrides Redis's time unless 0

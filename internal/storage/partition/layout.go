@@ -60,7 +60,7 @@ func (pb *pendingBatch) stamp(base int64, epoch int32, ms uint64) {
 // other offsets.
 func (g *appendGroup) source(it *groupItem) redisstream.Source {
 	pb := it.first
-	if it.marker != nil { // the control batch is only for the tail cache
+	if it.marker != nil { // the control batch is only for the cache
 		pb.batch.Raw = batch.AppendMarker(pb.batch.Raw[:0], it.marker.Control, it.base, int64(g.append.Ms), g.epoch)
 		return redisstream.Source{Marker: it.marker, Count: 1}
 	}
@@ -71,7 +71,7 @@ func (g *appendGroup) source(it *groupItem) redisstream.Source {
 		}
 	}
 	pb.stamp(it.base, g.epoch, g.append.Ms)
-	if pb.upload != nil { // the stamp is only for the tail cache
+	if pb.upload != nil { // the stamp is only for the cache
 		return redisstream.Source{Ref: &pb.upload.ref, Count: int(pb.batch.Count)}
 	}
 	return redisstream.Source{Batch: pb.batch.Raw, Count: int(pb.batch.Count), Inline: pb.opt.Route == Inline}

@@ -39,8 +39,10 @@ func (w watermarks) max(o watermarks) watermarks {
 // snapshot is the state of a log that one read works from.
 type snapshot struct {
 	logState
-	epoch   int32
-	leading bool // taken from the leader's memory, so the tail cache matches it
+	epoch      int32
+	leading    bool   // taken from the leader's memory
+	generation uint64 // of the batch cache that matches it, if leading
+	partial    bool   // high was lowered to where cached batches begin
 }
 
 // restore initializes the state from the registry of a log that ends at end.

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/storage/batchcache"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
 )
 
@@ -82,28 +83,29 @@ func NewManager(s Settings, d Dependencies) *Manager {
 	}
 	start := time.Now()
 	m.env = &env{
-		Settings:       s,
-		localStore:     d.LocalStore,
-		replicas:       d.Replicas,
-		remote:         d.Remote,
-		tiered:         d.Tiered,
-		compacted:      d.Compacted,
-		observer:       d.Observer,
-		dictionaries:   d.Dictionaries,
-		log:            d.Log,
-		ownerDead:      d.OwnerDead,
-		minReplicas:    d.MinReplicas,
-		tailBudget:     &tailBudget{max: s.TailCacheBytes},
-		readAheadSlots: make(chan struct{}, s.ReadAhead),
-		now:            func() time.Duration { return time.Since(start) },
-		token:          rand.Text,
-		schedule:       m.schedule,
+		Settings:     s,
+		localStore:   d.LocalStore,
+		replicas:     d.Replicas,
+		remote:       d.Remote,
+		tiered:       d.Tiered,
+		compacted:    d.Compacted,
+		observer:     d.Observer,
+		dictionaries: d.Dictionaries,
+		log:          d.Log,
+		ownerDead:    d.OwnerDead,
+		minReplicas:  d.MinReplicas,
+		now:          func() time.Duration { return time.Since(start) },
+		token:        rand.Text,
+		schedule:     m.schedule,
 	}
 	m.SetProducerExpiry(s.ProducerExpiry)
 	m.SetRemoteWaits(s.RemoteMaxWait, s.RemoteSearch)
 	if c := d.Clock; c != nil {
 		m.env.now, m.env.redisTime, m.env.token = c.Now, c.RedisTime, c.Token
 	}
+	m.env.cache = batchcache.New(batchcache.Settings{
+		Bytes: s.TailCacheBytes, ReadAhead: s.ReadAhead, ReadAheadTTL: s.ReadAheadTTL,
+	}, m.env.now)
 	if m.env.minReplicas == nil {
 		m.env.minReplicas = func(Ref) int { return 1 }
 	}
@@ -229,19 +231,27 @@ func (m *Manager) get(ref Ref) (*Partition, error) {
 func (m *Manager) Append(ref Ref, b *batch.Batch, opt AppendOptions, done func(Appended, error)) {
 	p, err := m.get(ref)
 	if err != nil {
+		opt.Buffer.Release()
 		done(Appended{}, err)
 		return
 	}
 	p.append(b, opt, done)
 }
 
-// Read appends record batches to dst.
-func (m *Manager) Read(ctx context.Context, ref Ref, req ReadRequest, dst []byte) (ReadResult, error) {
+// ReadPinned returns record batches without copying them. The caller must release them.
+func (m *Manager) ReadPinned(ctx context.Context, ref Ref, req ReadRequest) (PinnedResult, error) {
 	p, err := m.get(ref)
 	if err != nil {
-		return ReadResult{Batches: dst}, err
+		return PinnedResult{}, err
 	}
-	return p.reader.read(ctx, req, dst)
+	return p.reader.read(ctx, req)
+}
+
+// Read is ReadPinned for callers that want a copy, which it appends to dst.
+func (m *Manager) Read(ctx context.Context, ref Ref, req ReadRequest, dst []byte) (ReadResult, error) {
+	res, err := m.ReadPinned(ctx, ref, req)
+	defer res.Batches.Release()
+	return ReadResult{Bounds: res.Bounds, Batches: res.Batches.AppendTo(dst), Aborted: res.Aborted}, err
 }
 
 // Watch calls wake once when the high watermark passes offset.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/redis/redisio"
+	"github.com/korvet-io/korvet/internal/storage/batchcache"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
@@ -51,14 +52,14 @@ func newPartition(ref Ref, e *env) *Partition {
 		scope:     s,
 		leader:    leadership{scope: s},
 		producers: newProducerState(e.MaxProducers),
-		cache:     readCache{env: e},
+		cache:     readCache{batches: batchcache.NewLog[encoding](e.cache)},
 	}
 	p.replication = replication{
 		configured: e.RedisReplicas, txnReplicas: e.TxnReplicas, aof: e.WaitAOF, minInSync: e.minReplicas(ref),
 		producers: &p.producers,
 	}
 	p.queue = appendQueue{appender: redisstream.NewAppender(s.keys), producers: &p.producers}
-	p.reader = logReader{scope: s, source: p, cache: &p.cache, schedule: func() { e.schedule(p) }}
+	p.reader = logReader{scope: s, source: p, cache: &p.cache}
 	return p
 }
 
@@ -110,7 +111,7 @@ func (p *Partition) tick() (busy bool) {
 		p.roller.busy || p.replication.hasWaiters() || unreplicated
 	p.mu.Unlock()
 	p.run(&fx)
-	return p.cache.dropReadAhead(now-p.env.ReadAheadTTL) || busy
+	return busy
 }
 
 // close ends the partition: everything that waits fails with err, and nothing more is sent.
@@ -130,7 +131,7 @@ func (p *Partition) closeLocked(err error, fx *effects) {
 	p.queue.failUnresolved(err, fx)
 	p.replication.fail(err, fx)
 	p.log.known = false
-	p.cache.dropRecords()
+	p.cache.clear()
 	fx.wakeAll = true
 }
 

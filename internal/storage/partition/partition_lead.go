@@ -78,7 +78,7 @@ func (p *Partition) onFenced(t *takeover) {
 		}
 	}
 	if p.log.logEnd != end || !before.known {
-		p.cache.dropTail()
+		p.cache.clear()
 	}
 	p.log.resume(p.producers.open.watermarks(end), confirmed, p.replication.awaited())
 	p.replication.complete(p.log.high, &fx)
@@ -97,7 +97,7 @@ func (p *Partition) restoreLocked(s *storedState, end int64) {
 	p.queue.restore(s.sizes)
 	p.log.restore(s.registry, end)
 	p.refresh.invalidate(p.env.now())
-	p.cache.dropTail()
+	p.cache.clear()
 	p.cache.positions.reset()
 }
 
@@ -196,6 +196,6 @@ func (p *Partition) resign(reason error, now time.Duration, fx *effects) {
 func (p *Partition) stepDown(fx *effects) {
 	p.leader.endTerm()
 	p.log.known, p.released.state = false, nil
-	p.cache.dropRecords()
+	p.cache.clear()
 	fx.wakeAll = true
 }

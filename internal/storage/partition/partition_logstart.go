@@ -87,7 +87,7 @@ func (p *Partition) refreshForRead(ctx context.Context, offset int64, s *snapsho
 		return
 	}
 	start, done := p.refresh.join(now, tailing && p.leader.term.conn.Alive())
-	conn, token, end := p.leader.term.conn, p.leader.term.token, p.log.logEnd
+	conn, token := p.leader.term.conn, p.leader.term.token
 	p.mu.Unlock()
 	switch {
 	case start && done == nil:
@@ -97,7 +97,8 @@ func (p *Partition) refreshForRead(ctx context.Context, offset int64, s *snapsho
 			p.refresh.background = false
 			if err == nil && p.leader.term.token == token && p.log.known {
 				p.refresh.at = p.env.now()
-				p.applyBoundaries(stored, token, end, &fx)
+				// Appends use this connection too, so exactly those before the request have been committed.
+				p.applyBoundaries(stored, token, appendedRange{p.cache.appended, p.cache.appended}, &fx)
 			}
 			p.mu.Unlock()
 			p.run(&fx)
@@ -123,14 +124,14 @@ func (p *Partition) refreshForRead(ctx context.Context, offset int64, s *snapsho
 // refreshStart reads the log start from Redis into a snapshot. If Redis does not respond, the value in memory is used.
 func (p *Partition) refreshStart(ctx context.Context, s *snapshot) {
 	p.mu.Lock()
-	token, end := p.leader.term.token, p.log.logEnd
+	token, before := p.leader.term.token, p.cache.appended
 	p.mu.Unlock()
 	stored, err := p.env.localStore.ReadBoundaries(ctx, p.keys, p.topicID)
 	var fx effects
 	p.mu.Lock()
 	p.refresh.at = p.env.now() // also after a failure, so that not every read waits
 	if err == nil && p.log.known {
-		p.applyBoundaries(stored, token, end, &fx)
+		p.applyBoundaries(stored, token, appendedRange{before, p.cache.appended + p.queue.entriesSent()}, &fx)
 	}
 	// Update the snapshot even if a concurrent refresh has made this broker step down.
 	s.logStart = max(s.logStart, p.log.logStart, stored.LogStart)
@@ -140,24 +141,18 @@ func (p *Partition) refreshStart(ctx context.Context, s *snapshot) {
 	p.run(&fx)
 }
 
-// applyBoundaries drops the cached records and index entries that Redis no longer has. token and end are the term's
-// token and the log end from before the request.
-func (p *Partition) applyBoundaries(stored redisstream.Boundaries, token string, end int64, fx *effects) {
-	before := p.log.localStart()
+// applyBoundaries drops the cached records and index entries that Redis no longer has. token is the term's
+// token from before the request.
+func (p *Partition) applyBoundaries(stored redisstream.Boundaries, token string, at appendedRange, fx *effects) {
 	p.raiseStart(stored.LogStart, fx)
 	p.log.tieredEnd, p.log.firstDirty, p.log.maxClean = stored.TieredEnd, stored.FirstDirty, stored.MaxClean
 	if stored.LocalStart > p.log.localStart() {
 		p.log.localStartOffset = stored.LocalStart
 		fx.staleFields = append(fx.staleFields, p.times.dropBefore(stored.LocalStart)...)
 	}
-	if p.log.localStart() > before { // query engines may delete records that only the remote tier has
-		p.cache.dropTailBelow(p.log.localStart())
-		p.cache.dropReadAhead(p.env.now())
-	}
-	p.cache.compacted(stored.FirstDirty)
-	// A manual XTRIM shows only in the stream's length.
-	openStart := p.cache.tail.offsetBefore(end, stored.OpenEntries)
-	p.cache.dropTailBelow(p.cache.tail.firstKept(openStart, p.env.now()))
+	p.cache.dropLocal(p.log.localStart()) // only to free the memory: reads check the start themselves
+	p.cache.compacted(compactionPass{stored.FirstDirty, stored.LastPassMs})
+	p.cache.checkLength(stored.OpenEntries, at)
 	if stored.Token != token && p.leader.holds(token) && p.queue.inFlight == nil {
 		p.stepDown(fx) // another broker has fenced
 	}

@@ -35,7 +35,8 @@ func (p *Partition) snapshot(ctx context.Context, start freshness) (snapshot, er
 	}
 	current, replicated := p.currentLocked(), p.replication.awaited()
 	if current && (p.log.high == p.log.logEnd || replicated) {
-		s := snapshot{p.log, p.leader.term.epoch, true}
+		s := snapshot{logState: p.log, epoch: p.leader.term.epoch, leading: true}
+		s.generation = p.cache.batches.Generation()
 		p.mu.Unlock()
 		if start == exactStart {
 			if p.refreshStart(ctx, &s); !p.status().known { // another broker has fenced, and may have appended
@@ -68,7 +69,7 @@ func (p *Partition) inMemory(offset int64) bool {
 		return s != nil && offset == s.high
 	}
 	return offset == p.log.high ||
-		p.cache.tail.holds(offset) && (p.refresh.tailing(now, offset) || now-p.refresh.at < startMaxAge)
+		p.cache.batches.Holds(offset) && (p.refresh.tailing(now, offset) || now-p.refresh.at < startMaxAge)
 }
 
 // overtaken implements logSource.

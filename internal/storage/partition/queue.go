@@ -51,6 +51,14 @@ func (q *appendQueue) idle() bool {
 	return len(q.waiting) == 0 && q.inFlight == nil && q.unresolved == nil
 }
 
+// entriesSent returns the number of stream entries that Redis may have, although they are not committed yet.
+func (q *appendQueue) entriesSent() int64 {
+	if g := cmp.Or(q.inFlight, q.unresolved); g != nil {
+		return int64(g.entries)
+	}
+	return 0
+}
+
 func (q *appendQueue) stalled(now, timeout time.Duration) bool {
 	return q.inFlight != nil && now-q.inFlight.sentAt > timeout
 }

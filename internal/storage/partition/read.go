@@ -34,20 +34,19 @@ const (
 	exactStart           // read from Redis now
 )
 
-// logReader serves reads and searches over the tail cache, Redis and the remote tier. It is safe for concurrent use.
+// logReader serves reads and searches over the batch cache, Redis and the remote tier. It is safe for concurrent use.
 type logReader struct {
 	*scope
-	source   logSource
-	cache    *readCache
-	schedule func() // requests ticks, which expire read-ahead responses
+	source logSource
+	cache  *readCache
 
 	storedRatio atomic.Uint64 // stored bytes per decompressed byte, as float64 bits
 	sawRefs     atomic.Bool   // the entry read last was a reference
 	lastCorrupt atomic.Int64  // one past the offset of the corrupt value logged last
 }
 
-// read appends whole record batches below the high watermark to dst. The Logs interface of kafka/api has the contract.
-func (r *logReader) read(ctx context.Context, req ReadRequest, dst []byte) (ReadResult, error) {
+// read returns whole record batches below the high watermark. The Logs interface of kafka/api has the contract.
+func (r *logReader) read(ctx context.Context, req ReadRequest) (PinnedResult, error) {
 	began := r.env.now()
 	s, err := r.source.readSnapshot(ctx, anyStart, req)
 	if err == nil && s.leading {
@@ -56,7 +55,7 @@ func (r *logReader) read(ctx context.Context, req ReadRequest, dst []byte) (Read
 	if err == nil && req.Offset > s.logEnd {
 		s, err = r.recheckEnd(ctx, s)
 	}
-	res := ReadResult{Bounds: s.bounds(s.epoch), Batches: dst}
+	res := PinnedResult{Bounds: s.bounds(s.epoch), Next: req.Offset}
 	s.high = res.End(req.Committed) // every tier and cache stops there
 	switch {
 	case err != nil:
@@ -67,16 +66,14 @@ func (r *logReader) read(ctx context.Context, req ReadRequest, dst []byte) (Read
 		// The fetch response is full: only bounds are needed.
 		return res, nil
 	}
-	aborts, complete := s.aborts.find(&req)
-	from, hit := origin{cacheTier, aborts}, false
-	if s.leading && complete {
-		res.Batches, hit = r.cache.tail.read(dst, req, s.high)
+	from, err := r.readBatches(ctx, &s, req, &res)
+	if err != nil {
+		res.Batches.Release()
 	}
-	if !hit {
-		res.Batches, from, err = r.readUncached(ctx, s, req, dst)
+	if len(from.aborts) > 0 {
+		res.Aborted = abortsIn(res.Batches.Parts, from.aborts)
 	}
-	res.Aborted = abortsIn(res.Batches[len(dst):], from.aborts)
-	r.env.observer.ReadDone(from.tier, len(res.Batches)-len(dst), r.env.now()-began, err)
+	r.env.observer.ReadDone(from.tier, res.Batches.Len(), r.env.now()-began, err)
 	return res, err
 }
 
@@ -84,20 +81,6 @@ func (r *logReader) read(ctx context.Context, req ReadRequest, dst []byte) (Read
 type origin struct {
 	tier   string
 	aborts []Abort
-}
-
-// readUncached reads from Redis or the remote tier, and starts reading ahead for the consumer's next request.
-func (r *logReader) readUncached(
-	ctx context.Context, s snapshot, req ReadRequest, dst []byte,
-) (out []byte, from origin, err error) {
-	out, spare, from, hit := r.readPrefetched(ctx, req, s.high, dst)
-	if !hit {
-		if out, from, err = r.readTiers(ctx, s, req, dst); err != nil {
-			return out, from, err
-		}
-	}
-	r.readAhead(s, req, hit, out[len(dst):], spare)
-	return out, from, nil
 }
 
 // closed returns why the partition is closed, or nil. Reads check it when they finish, because a re-created topic uses

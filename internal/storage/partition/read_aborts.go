@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/korvet-io/korvet/internal/record/batch"
@@ -74,17 +75,20 @@ func (r *logReader) findAborts(ctx context.Context, s *snapshot, req *ReadReques
 
 // abortsIn returns the candidates that have records or their marker among the batches. No other may be listed: a client
 // that never sees an abort's marker drops the producer's later transactions too.
-func abortsIn(batches []byte, candidates []Abort) (found []Abort) {
+func abortsIn(parts iter.Seq[[]byte], candidates []Abort) (found []Abort) {
 	if len(candidates) == 0 {
 		return nil
 	}
 	set, listed := redisstream.NewAbortSet(candidates), map[int64]bool{}
-	for h, ok := batch.Peek(batches); ok; h, ok = batch.Peek(batches) {
-		txn := batch.TxnOf(batches)
-		if a, aborted := set.Find(txn.ProducerID, h.BaseOffset); txn.Transactional && aborted && !listed[a.Marker] {
-			found, listed[a.Marker] = append(found, a), true
+	for batches := range parts {
+		for h, ok := batch.Peek(batches); ok; h, ok = batch.Peek(batches) {
+			txn := batch.TxnOf(batches)
+			a, aborted := set.Find(txn.ProducerID, h.BaseOffset)
+			if txn.Transactional && aborted && !listed[a.Marker] {
+				found, listed[a.Marker] = append(found, a), true
+			}
+			batches = batches[h.Size:]
 		}
-		batches = batches[h.Size:]
 	}
 	return found
 }

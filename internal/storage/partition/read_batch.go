@@ -23,7 +23,7 @@ func (a *assembler) takeBatch(e *redisstream.Entry) bool {
 	if inGaps || !a.request.accepts(h.Codec) {
 		return a.rebuildBatch(e)
 	}
-	if !a.beginVerbatim(len(e.Batch)) {
+	if !a.beginBatch(len(e.Batch)) {
 		return false
 	}
 	a.out = append(a.out, e.Batch...)
@@ -35,7 +35,7 @@ func (a *assembler) takeBatch(e *redisstream.Entry) bool {
 
 // takeMarker appends a marker's control batch.
 func (a *assembler) takeMarker(e *redisstream.Entry) bool {
-	if !a.beginVerbatim(batch.MarkerSize) {
+	if !a.beginBatch(batch.MarkerSize) {
 		return false
 	}
 	epoch, _ := epochOf(a.epochs, e.LastOffset)
@@ -43,8 +43,8 @@ func (a *assembler) takeMarker(e *redisstream.Entry) bool {
 	return true
 }
 
-// beginVerbatim ends the batch being rebuilt, and reports whether a finished batch of the given size fits.
-func (a *assembler) beginVerbatim(bytes int) bool {
+// beginBatch ends the batch being rebuilt, and reports whether another batch of the given size fits.
+func (a *assembler) beginBatch(bytes int) bool {
 	a.flush()
 	size := a.size()
 	return size+bytes <= a.limit || size == 0 && a.atLeastOne

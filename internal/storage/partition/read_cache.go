@@ -1,133 +1,114 @@
 package partition
 
 import (
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/redis/redisio"
-	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/batchcache"
 )
 
-// sharedTailAge is how long a batch of the shared layout stays in the tail cache despite a roll, so that tailing
-// consumers need no GET.
+// sharedTailAge is how long a batch of the shared layout stays cached although the worker seals its segment, so that
+// tailing consumers need no GET.
 const sharedTailAge = 30 * time.Second
 
-// readCache is what a partition keeps in memory to speed up reads. The partition fills and invalidates it; readers use
-// it without the partition's lock.
+// readCache is what a partition keeps in memory to speed up reads. The partition adds its appends and drops what was
+// removed from the log; readers use it without the partition's lock.
 type readCache struct {
-	env       *env
-	tail      tailCache
-	readAhead readAheadCache
+	batches   *batchcache.Log[encoding]
 	positions positions
 	holes     atomic.Bool // the log has missing offsets, from compaction or a manual trim
 
 	// Guarded by Partition.mu.
 	server     redisio.Identity // the server whose log is cached
-	firstDirty int64
+	compaction compactionPass   // the latest one seen
+	appended   int64            // stream entries that this process has appended
+	notOpen    int64            // appended less the length of the open segment; it rises only if entries leave that segment
+	measured   bool             // notOpen takes the entries from before the last clear into account
 }
 
 // bindTo empties the cache if it was filled from another Redis server.
 func (c *readCache) bindTo(server redisio.Identity) {
 	if c.server != server {
 		c.server = server
-		c.dropRecords()
+		c.clear()
 		c.positions.reset()
 	}
 }
 
-// add stamps a committed group's batches with offset, epoch and time, and puts them in the tail cache.
+// clear drops all batches, and keeps reads in progress from adding theirs.
+func (c *readCache) clear() {
+	c.batches.Clear()
+	c.notOpen, c.measured = c.appended, false
+}
+
+// add stamps a committed group's batches with offset, epoch and time, and caches them.
 func (c *readCache) add(g *appendGroup, epoch int32) {
+	c.appended += int64(g.entries)
 	for i := range g.items {
-		it := &g.items[i]
-		b := it.first.batch
-		if !it.first.singleEntry() { // otherwise it was stamped before it was sent
-			it.first.stamp(it.base, epoch, g.append.Ms)
+		pb, keepUntil := g.items[i].first, time.Duration(0)
+		if !pb.singleEntry() { // otherwise it was stamped before it was sent
+			pb.stamp(g.items[i].base, epoch, g.append.Ms)
 		}
-		entry := cachedBatch{
-			base: it.base, last: it.base + int64(b.Count) - 1, codec: b.Codec, singleEntry: it.first.singleEntry(),
-			raw: b.Raw,
+		if pb.upload != nil {
+			keepUntil = g.sentAt + sharedTailAge
 		}
-		if it.first.upload != nil {
-			entry.keepUntil = g.sentAt + sharedTailAge
-		}
-		c.env.tailBudget.add(&c.tail, entry)
+		c.batches.Append(pb.opt.Buffer, pb.batch.Raw, keepUntil)
 	}
 }
 
-// compacted drops the records that compaction up to offset end may have removed.
-func (c *readCache) compacted(end int64) {
-	if end <= c.firstDirty {
+// compactionPass identifies a pass by the offset and the time at which it ended.
+type compactionPass struct {
+	end int64
+	ms  uint64
+}
+
+// compacted drops the records that a new pass may have removed.
+func (c *readCache) compacted(pass compactionPass) {
+	if pass != c.compaction {
+		c.compaction = pass
+		c.holes.Store(true)
+		c.dropLocal(pass.end)
+	}
+}
+
+// dropLocal drops the batches that begin below an offset, except for those from the remote tier.
+func (c *readCache) dropLocal(below int64) {
+	c.batches.DropAppended(below)
+	c.batches.DropLoaded(below, encoding.local)
+}
+
+// appendedRange brackets readCache.appended at the moment when Redis ran a command.
+type appendedRange struct{ least, most int64 }
+
+// checkLength drops the batches from Redis if the open segment is shorter than the appends explain. A manual XTRIM
+// shows only in that length, and does not say which entries are gone.
+func (c *readCache) checkLength(length int64, at appendedRange) {
+	switch {
+	case at.least-length > c.notOpen:
+		c.entriesRemoved()
+	case !c.measured, at.most-length < c.notOpen: // the removal of uncounted entries would not have shown
+		c.batches.DropLoaded(maxOffset, encoding.local)
+	default:
 		return
 	}
-	c.firstDirty = end
-	c.holes.Store(true)
-	if c.tail.firstOffset() < end {
-		c.dropTail()
+	c.notOpen, c.measured = at.least-length, true
+}
+
+// sealed restarts the count of checkLength after the leader's own roll.
+func (c *readCache) sealed(trimmed bool) {
+	if c.notOpen = c.appended; trimmed {
+		c.entriesRemoved()
 	}
-	c.dropReadAhead(c.env.now())
 }
 
-func (c *readCache) dropRecords() {
-	c.dropTail()
-	c.dropReadAhead(c.env.now())
+func (c *readCache) entriesRemoved() {
+	c.batches.ExpireAppended()
+	c.batches.DropLoaded(maxOffset, encoding.local)
 }
 
-func (c *readCache) dropTail() { c.env.tailBudget.reset(&c.tail) }
+// CacheUsage returns the memory of the batch cache.
+func (m *Manager) CacheUsage() batchcache.Usage { return m.env.cache.Usage() }
 
-func (c *readCache) dropTailBelow(offset int64) { c.env.tailBudget.dropBelow(&c.tail, offset) }
-
-// dropReadAhead drops the responses that were read ahead up to a time, and reports whether any are left.
-func (c *readCache) dropReadAhead(until time.Duration) (left bool) {
-	slots, left := c.readAhead.drop(until)
-	c.env.releaseReadAhead(slots)
-	return left
-}
-
-// positions caches the entry ids at which recent reads ended, so that the next read needs no seek. It also caches entry
-// sizes.
-type positions struct {
-	mu     sync.Mutex
-	known  [16]position
-	oldest int // the element of known to replace next
-	sizes  redisstream.SizeCache
-}
-
-// position records that the entries from offset next on have ids above id.
-type position struct {
-	next int64
-	id   redisstream.ID
-}
-
-// find returns the id that precedes the entry at an offset, or zero if it is not cached.
-func (p *positions) find(offset int64) redisstream.ID {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, k := range p.known {
-		if k.next == offset {
-			return k.id
-		}
-	}
-	return redisstream.ID{}
-}
-
-func (p *positions) save(next int64, id redisstream.ID) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for i := range p.known {
-		if p.known[i].next == next {
-			p.known[i].id = id
-			return
-		}
-	}
-	p.known[p.oldest] = position{next, id}
-	p.oldest = (p.oldest + 1) % len(p.known)
-}
-
-// reset drops all positions. Call it when the log has been replaced.
-func (p *positions) reset() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.known = [16]position{}
-	p.sizes.Reset()
-}
+// LendToCache sets the bytes that the batch cache may use in addition to Settings.TailCacheBytes.
+func (m *Manager) LendToCache(bytes int64) { m.env.cache.Lend(bytes) }

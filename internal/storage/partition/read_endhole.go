@@ -12,7 +12,7 @@ import (
 func (s *snapshot) skipToEnd(req ReadRequest, dst []byte) []byte {
 	epoch, _ := epochOf(s.epochs, s.high-1)
 	out := batch.AppendSkipMarker(dst, s.high-1, epoch)
-	if len(out)-len(dst) > req.MaxBytes && !req.AtLeastOne {
+	if s.partial || len(out)-len(dst) > req.MaxBytes && !req.AtLeastOne {
 		return dst
 	}
 	return out

@@ -25,6 +25,9 @@ type Remote interface {
 	// Describe reads the current end offset and leader epochs of a partition in the remote tier. It returns nil if the
 	// topic has no table.
 	Describe(ctx context.Context, p Ref) (*redisstream.RemoteLog, error)
+	// Version identifies the table version that a Read would use now, and never waits. A later version gets a new
+	// number. ok is false if a Read would have to load one first.
+	Version(p Ref) (version int64, ok bool)
 }
 
 // RemoteRead asks for records of the remote tier.
@@ -91,7 +94,7 @@ func (r *logReader) readTiers(
 		if errors.Is(err, errL0Pending) {
 			return dst, from, nil
 		}
-		if err == nil && len(out) == len(dst) && req.AtLeastOne && r.deletedToEnd(ctx, s, req.Offset) {
+		if err == nil && len(out) == len(dst) && req.AtLeastOne && !s.partial && r.deletedToEnd(ctx, s, req.Offset) {
 			out = s.skipToEnd(req, out)
 		}
 		if !s.followMove(err) {

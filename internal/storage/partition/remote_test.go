@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,12 +22,15 @@ type fakeRemote struct {
 	fail error
 	held *redisstream.RemoteLog
 	hole func(int64) bool
+
+	version atomic.Int64
 }
 
 func (f *fakeRemote) set(fail error, hole func(int64) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.fail, f.hole = fail, hole
+	f.version.Add(1)
 }
 
 func (f *fakeRemote) Read(
@@ -69,6 +73,8 @@ func (f *fakeRemote) MaxTimestamp(
 ) (partition.TimeOffset, error) {
 	return partition.TimeOffset{Offset: q.End - 1, Timestamp: 1000 + q.End - 1}, nil
 }
+
+func (f *fakeRemote) Version(partition.Ref) (int64, bool) { return f.version.Load(), true }
 
 func (f *fakeRemote) Describe(context.Context, partition.Ref) (*redisstream.RemoteLog, error) {
 	f.mu.Lock()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/korvet-io/korvet/internal/buffer"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/record/compress"
@@ -31,6 +32,8 @@ type Appended struct {
 
 // AppendOptions are the topic settings and request parameters that apply to an append.
 type AppendOptions struct {
+	// Buffer holds the batch's bytes, or is nil. The append takes over the caller's reference.
+	Buffer *buffer.Buffer
 	// AllReplicas is acks=all: done is called only when the high watermark has passed the batch.
 	AllReplicas bool
 	// MinReplicas is the topic's min.insync.replicas. It is capped by the number of replicas that Redis is deployed
@@ -102,8 +105,8 @@ type ReadRequest struct {
 	AtLeastOne bool
 	// Committed stops at the last stable offset and lists aborted transactions.
 	Committed bool
-	// Codec and Level compress the batches that are rebuilt from records. Batches from the tail cache are returned as
-	// they were appended.
+	// Codec and Level compress the batches that are rebuilt from records. Batches that were cached when they were
+	// appended are returned unchanged.
 	Codec batch.Codec
 	Level int
 	// NoZstd is set for clients that cannot read it (before Fetch v10, KIP-110): such batches are rebuilt without it.
@@ -113,19 +116,27 @@ type ReadRequest struct {
 	// LogAppendTime reports that the topic currently uses LogAppendTime. Remote records whose timestamp is their append
 	// time are then returned with that timestamp type.
 	LogAppendTime bool
-	// AppendTimeHeader adds the header record.AppendTimeHeader to every record. That requires rebuilding the batches,
-	// so it bypasses the tail cache.
+	// AppendTimeHeader adds the header record.AppendTimeHeader to every record. That requires rebuilding the batches.
 	AppendTimeHeader bool
 	// Began is when the wait for the remote tier starts to count. Zero means now.
 	Began time.Time
 
-	sequential bool // the consumer's previous response was read ahead too
+	sequential bool // the consumer's previous response had been loaded before it asked
 }
 
-// ReadResult holds whole record batches (v2), the first of which contains or follows Offset.
+// PinnedResult holds whole record batches (v2), the first of which contains or follows Offset.
+type PinnedResult struct {
+	Bounds
+	// Batches are shared with the cache and other readers. The caller releases them; after an error there are none.
+	Batches buffer.Chain
+	Next    int64   // the offset after the batches, or Offset if there are none
+	Aborted []Abort // see ReadResult
+}
+
+// ReadResult is a PinnedResult with a copy of the batches.
 type ReadResult struct {
 	Bounds
-	// Batches are appended to the buffer given to Read. They must not be changed.
+	// Batches are appended to the buffer given to Read.
 	Batches []byte
 	// Aborted lists the transactions whose batches the consumer must drop. It must not be applied to those of a later
 	// read.

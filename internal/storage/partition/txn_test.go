@@ -276,7 +276,9 @@ func TestManyAbortsAreReadFromTheIndexInPages(t *testing.T) {
 	f.expectCommitted(ref, 0, 2*aborts+4, dense(2*aborts+1, "committed")...)
 
 	s.Do("DEL", redisstream.NewKeys("korvet", "t", 0).Aborts())
-	_, err := f.Read(t.Context(), ref, partition.ReadRequest{Committed: true, MaxBytes: 1000}, nil)
+	f.expectCommitted(ref, 0, 2*aborts+4, dense(2*aborts+1, "committed")...) // cached with their aborts
+	uncached := partition.ReadRequest{Committed: true, MaxBytes: 1000, NoZstd: true}
+	_, err := f.Read(t.Context(), ref, uncached, nil)
 	f.expectErr(err, partition.ErrCorruptValue)
 }
 

@@ -61,9 +61,13 @@ func (q *appendQueue) onlyUploading() bool {
 // startUpload sends a waiting batch to L0.
 func (p *Partition) startUpload(pb *pendingBatch, now time.Duration, fx *effects) {
 	*pb.upload = upload{}
+	held := pb.opt.Buffer.Retain() // the batch may fail, and be released, during its PUT
 	u := l0.Upload{
 		Topic: p.ref.Topic, Partition: p.ref.Partition, Raw: pb.batch.Raw, Early: pb.opt.Route == UploadedEarly,
-		Done: func(ref l0ref.Ref, err error) { p.onUploaded(pb, now, ref, err) },
+		Done: func(ref l0ref.Ref, err error) {
+			held.Release()
+			p.onUploaded(pb, now, ref, err)
+		},
 	}
 	if p.leader.phase == leading { // a second upload may take as long as the batch has waited so far
 		u.AppendMs = p.leader.term.nextMs(now) + uint64((now - pb.began).Milliseconds())

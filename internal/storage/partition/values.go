@@ -108,9 +108,11 @@ func (pb *pendingBatch) size() int {
 	return pb.batch.UncompressedLen - pb.frames.plain + len(pb.frames.bytes)
 }
 
-// release returns the batch's buffers to their pools.
+// release returns the batch's buffers to their pools. The cache and an upload in progress have their own references.
 func (pb *pendingBatch) release() {
 	pb.batch.Release()
+	pb.opt.Buffer.Release()
+	pb.opt.Buffer = nil
 	if pb.frames != nil {
 		pb.frames.release()
 		pb.frames = nil

@@ -17,6 +17,7 @@ type Boundaries struct {
 	TieredEnd  int64
 	FirstDirty int64
 	MaxClean   TimestampOffset // largest timestamp below FirstDirty
+	LastPassMs uint64          // when the latest compaction pass ended
 	// Token is the current fence's token, and OpenEntries the length of the open segment.
 	Token       string
 	OpenEntries int64
@@ -69,7 +70,7 @@ func parseBoundaryOffsets(v resp.Value, topicID string) (Boundaries, error) {
 	var p redisio.NumberParser
 	var c CompactionState
 	c.parseField(cleanField, v.Elems[2])
-	s := Boundaries{FirstDirty: c.FirstDirty, MaxClean: c.MaxClean}
+	s := Boundaries{FirstDirty: c.FirstDirty, MaxClean: c.MaxClean, LastPassMs: c.LastPassMs}
 	for i, to := range map[int]*int64{1: &s.LogStart, 3: &s.TieredEnd, 4: &s.LocalStart} {
 		if !v.Elems[i].Null {
 			*to = int64(p.Uint(v.Elems[i]))

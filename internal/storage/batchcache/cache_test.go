@@ -1,0 +1,299 @@
+package batchcache
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/buffer"
+	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/record/batch"
+)
+
+func TestMain(m *testing.M) {
+	buffer.Poison()
+	os.Exit(m.Run())
+}
+
+// batchOf returns a batch of about 1,000 bytes with records at the given offsets.
+func batchOf(offsets ...int64) []byte {
+	var b batch.Builder
+	b.Reset(nil, batch.BuildOptions{})
+	for _, o := range offsets {
+		b.Put(&record.Record{Offset: o, Value: bytes.Repeat([]byte{byte(o)}, 920/len(offsets))})
+	}
+	return b.Finish()
+}
+
+// pairs returns the batches [from, from+1], [from+2, from+3] and so on, below end.
+func pairs(from, end int64) (raw []byte) {
+	for o := from; o < end; o += 2 {
+		raw = append(raw, batchOf(o, o+1)...)
+	}
+	return raw
+}
+
+const (
+	batchCost = 1024 + entryOverhead
+	ttl       = time.Second
+)
+
+var batchSize = len(batchOf(0, 1))
+
+type fixture struct {
+	*Log[string]
+	now *atomic.Int64
+}
+
+func newFixture(bytes int64, slots int) fixture {
+	now := new(atomic.Int64)
+	c := New(Settings{bytes, slots, ttl}, func() time.Duration { return time.Duration(now.Load()) })
+	return fixture{NewLog[string](c), now}
+}
+
+func (f fixture) sibling() fixture { return fixture{NewLog[string](f.cache), f.now} }
+
+func (f fixture) query(offset int64) *Query[string] {
+	return &Query[string]{
+		Generation: f.Generation(), Offset: offset, End: math.MaxInt64, MaxBytes: 1 << 20,
+		Appended: Codecs(0).With(batch.None),
+	}
+}
+
+func (f fixture) append(from, end int64) {
+	for o := from; o < end; o += 2 {
+		f.Append(nil, batchOf(o, o+1), 0)
+	}
+}
+
+func finish(load *Load[string], raw []byte, next int64) {
+	b := buffer.Fill(len(raw), func(dst []byte) []byte { return append(dst, raw...) })
+	load.Finish(b, next, nil)
+	b.Release()
+}
+
+func (f fixture) load(from, end int64) {
+	load, _ := f.Begin(f.query(from), false)
+	finish(load, pairs(from, end), end)
+}
+
+// read returns the offsets of a result as "first-next", "empty" or "miss".
+func (f fixture) read(q *Query[string]) string {
+	var got buffer.Chain
+	defer got.Release()
+	switch hit := f.Read(q, &got); {
+	case !hit.Found:
+		return "miss"
+	case got.Len() == 0:
+		return "empty"
+	default:
+		first, _ := batch.Offsets(got.AppendTo(nil))
+		return fmt.Sprint(first, "-", hit.Next)
+	}
+}
+
+func (f fixture) expect(t *testing.T, want map[int64]string) {
+	t.Helper()
+	for offset, want := range want {
+		if got := f.read(f.query(offset)); got != want {
+			t.Errorf("offset %d: %s, want %s", offset, got, want)
+		}
+	}
+}
+
+func TestReadsReturnWholeBatchesWithinTheQuery(t *testing.T) {
+	f := newFixture(1<<20, 0)
+	f.load(10, 16)
+	f.load(16, 20)
+	f.append(20, 26)
+	f.expect(t, map[int64]string{9: "miss", 10: "10-26", 13: "12-26", 21: "20-26", 26: "miss"})
+	for want, change := range map[string]func(*Query[string]){
+		"10-14": func(q *Query[string]) { q.MaxBytes = 3*batchSize - 1 },
+		"10-12": func(q *Query[string]) { q.MaxBytes, q.AtLeastOne = 1, true },
+		"empty": func(q *Query[string]) { q.MaxBytes = 1 },
+		"10-22": func(q *Query[string]) { q.End = 23 },
+		"10-20": func(q *Query[string]) { q.Appended = Codecs(0).With(batch.Gzip) },
+		"10-16": func(q *Query[string]) { q.OneLoad = true },
+		"miss":  func(q *Query[string]) { q.Encoding = "other" },
+	} {
+		q := f.query(10)
+		if change(q); f.read(q) != want {
+			t.Errorf("%+v: %s, want %s", q, f.read(q), want)
+		}
+	}
+	for _, offset := range []int64{11, 21} {
+		q := f.query(offset)
+		if q.Start = offset; f.read(q) != "miss" {
+			t.Errorf("a batch with a record below the start %d: %s", offset, f.read(q))
+		}
+	}
+}
+
+func TestReaderDoesNotBeginWithinABatchThatHasGaps(t *testing.T) {
+	f := newFixture(1<<20, 0)
+	load, _ := f.Begin(f.query(0), false)
+	finish(load, append(batchOf(3, 7), batchOf(12, 13)...), 14)
+	f.expect(t, map[int64]string{0: "3-14", 3: "3-14", 4: "miss", 8: "12-14"})
+	if load, _ := f.Begin(f.query(4), false); load.End != 14 {
+		t.Errorf("its load ends at %d, want the end of the entry", load.End)
+	}
+}
+
+func TestOneReaderOfOldRecordsLeavesHalfOfTheCacheToAppends(t *testing.T) {
+	tail := newFixture(20*batchCost, 0)
+	old := tail.sibling()
+	tail.append(0, 100)
+	tail.expect(t, map[int64]string{59: "miss", 60: "60-100"})
+	for o := int64(0); o < 200; o += 2 {
+		old.load(o, o+2)
+	}
+	tail.expect(t, map[int64]string{79: "miss", 80: "80-100"})
+	tail.append(100, 200)
+	old.expect(t, map[int64]string{182: "182-200"})
+}
+
+func TestLentMemoryIsReturnedAtOnce(t *testing.T) {
+	f := newFixture(2*batchCost, 0)
+	f.cache.Lend(8 * batchCost)
+	f.append(0, 20)
+	var held buffer.Chain
+	f.Read(f.query(0), &held)
+	f.cache.Lend(0)
+	f.expect(t, map[int64]string{15: "miss", 16: "16-20"})
+	if u := f.cache.Usage(); u != (Usage{Appended: 2 * batchCost, Limit: 2 * batchCost}) {
+		t.Errorf("usage %+v", u)
+	}
+	if !bytes.Equal(held.AppendTo(nil), pairs(0, 20)) {
+		t.Error("evicted batches changed under their reader")
+	}
+}
+
+func TestBatchLargerThanTheCacheEvictsNothing(t *testing.T) {
+	f := newFixture(2*batchCost, 0)
+	f.append(10, 12)
+	f.load(0, 10)
+	f.expect(t, map[int64]string{0: "miss", 10: "10-12"})
+}
+
+func TestConcurrentMissesShareOneLoad(t *testing.T) {
+	f := newFixture(1<<20, 0)
+	f.append(30, 32)
+	load, _ := f.Begin(f.query(10), true)
+	second, done := f.Begin(f.query(10), true)
+	earlier, _ := f.Begin(f.query(0), true)
+	if second != nil || load.End != 30 || earlier.End != 10 {
+		t.Fatalf("second load %v; the loads end at %d and %d", second, load.End, earlier.End)
+	}
+	finish(load, pairs(10, 14), 14)
+	<-done
+	f.expect(t, map[int64]string{10: "10-14"})
+}
+
+func TestLoadThatSpansADropIsNotCached(t *testing.T) {
+	for name, drop := range map[string]func(fixture){
+		"clear": func(f fixture) { f.Clear() },
+		"drop":  func(f fixture) { f.DropLoaded(11, func(string) bool { return true }) },
+	} {
+		f := newFixture(1<<20, 1)
+		load := f.BeginAhead(f.query(10))
+		drop(f)
+		if _, done := f.Begin(f.query(10), true); done != nil {
+			t.Errorf("%s: a later reader waits for the load", name)
+		}
+		if finish(load, pairs(10, 14), 14); f.Holds(10) || f.cache.slots != 0 {
+			t.Errorf("%s: cached %t, %d slots are taken", name, f.Holds(10), f.cache.slots)
+		}
+	}
+}
+
+func TestQueryOfAnEarlierGenerationNeitherFindsNorAdds(t *testing.T) {
+	f := newFixture(1<<20, 1)
+	stale := f.query(0)
+	f.Clear()
+	load, _ := f.Begin(stale, true)
+	if finish(load, pairs(0, 4), 4); f.Holds(0) || f.BeginAhead(stale) != nil {
+		t.Error("it added batches, or read ahead")
+	}
+	if f.append(0, 4); f.read(stale) != "miss" {
+		t.Errorf("it found %s", f.read(stale))
+	}
+}
+
+func TestReadAheadHoldsItsSlotUntilItIsUsedOrExpires(t *testing.T) {
+	f := newFixture(0, 1)
+	finish(f.BeginAhead(f.query(0)), pairs(0, 4), 4)
+	if f.BeginAhead(f.query(4)) != nil {
+		t.Fatal("two loads share one slot")
+	}
+	f.expect(t, map[int64]string{0: "0-4"})
+	f.expect(t, map[int64]string{0: "miss"})
+	finish(f.BeginAhead(f.query(4)), pairs(4, 8), 8)
+	f.now.Add(int64(ttl))
+	if f.expect(t, map[int64]string{4: "miss"}); f.BeginAhead(f.query(8)) == nil {
+		t.Error("an expired load keeps its slot")
+	}
+}
+
+func TestAppendedBatchesExpireAtTheirTime(t *testing.T) {
+	f := newFixture(1<<20, 0)
+	f.append(0, 2)
+	f.Append(nil, batchOf(2, 3), time.Minute)
+	f.now.Add(int64(time.Second))
+	f.ExpireAppended()
+	f.append(4, 6)
+	f.expect(t, map[int64]string{0: "miss", 2: "2-6"})
+	f.now.Add(int64(time.Minute))
+	f.expect(t, map[int64]string{2: "miss", 4: "4-6"})
+}
+
+func TestConcurrentUseKeepsBatchesAndAccountsIntact(t *testing.T) {
+	first := newFixture(40*batchCost, 3)
+	logs, all := []fixture{first, first.sibling()}, pairs(0, 140)
+	between := func(from, end int64) []byte { return all[int(from/2)*batchSize : int(end/2)*batchSize] }
+	var users sync.WaitGroup
+	for seed := range uint64(4) {
+		users.Go(func() {
+			random := rand.New(rand.NewPCG(seed, 1))
+			for range 3000 {
+				f, offset := logs[random.IntN(2)], 2*random.Int64N(60)
+				q, end := f.query(offset), offset+2+2*random.Int64N(4)
+				q.Encoding = fmt.Sprint(random.IntN(2))
+				var got buffer.Chain
+				hit := f.Read(q, &got)
+				switch n := random.IntN(100); {
+				case n < 30:
+					f.Append(nil, between(offset, offset+2), time.Duration(f.now.Add(int64(ttl/20)))+ttl)
+				case n < 60:
+					load, _ := f.Begin(q, false)
+					finish(load, between(offset, end), end)
+				case n < 90:
+					if load := f.BeginAhead(q); load != nil {
+						finish(load, between(load.From, load.From+4), load.From+4)
+					}
+				default:
+					[]func(){
+						f.Clear, f.ExpireAppended, func() { f.DropAppended(offset) },
+						func() { f.DropLoaded(offset, func(e string) bool { return e == q.Encoding }) },
+						func() { f.cache.Lend(offset * batchCost) },
+					}[n%5]()
+				}
+				if !bytes.Equal(got.AppendTo(nil), between(offset, hit.Next)) {
+					t.Errorf("wrong batches from %d to %d", offset, hit.Next)
+				}
+				got.Release()
+			}
+		})
+	}
+	users.Wait()
+	logs[0].Clear()
+	logs[1].Clear()
+	if u := first.cache.Usage(); u != (Usage{Limit: u.Limit}) || first.cache.slots != 0 {
+		t.Errorf("an empty cache uses %+v and %d slots", u, first.cache.slots)
+	}
+}

@@ -1,0 +1,184 @@
+package partition
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/buffer"
+	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/storage/batchcache"
+)
+
+// maxLoadBuffer bounds the pooled buffer that a read from storage starts with. A larger result grows out of it.
+const maxLoadBuffer = 4 << 20
+
+// encoding is everything besides the offset that determines which batches a read from storage returns.
+type encoding struct {
+	remote bool
+	table  int64 // the version of the table, if remote
+	// storedAborts means that the load reads the abort index too. Compaction trims that index, so a cached batch is
+	// only valid with the aborts that were read together with it.
+	storedAborts bool
+
+	codec                                   batch.Codec
+	level                                   int
+	values                                  Values
+	noZstd, logAppendTime, appendTimeHeader bool
+}
+
+func (e encoding) local() bool { return !e.remote }
+
+type cacheQuery = batchcache.Query[encoding]
+
+// query translates a request for the cache. It reports false if the cache must not be used: only a leader learns when
+// records are removed from Redis, and only a current table version says which are deleted from the table.
+func (r *logReader) query(s *snapshot, req *ReadRequest) (q cacheQuery, ok bool) {
+	q = cacheQuery{
+		Generation: s.generation, Offset: req.Offset, Start: s.localStart(), End: s.high, MaxBytes: req.MaxBytes,
+		AtLeastOne: req.AtLeastOne,
+		Encoding: encoding{
+			codec: req.Codec, level: req.Level, values: req.Values, noZstd: req.NoZstd,
+			logAppendTime: req.LogAppendTime, appendTimeHeader: req.AppendTimeHeader,
+		},
+	}
+	switch _, complete := s.aborts.find(req); {
+	case !s.leading || req.Offset < q.Start && r.env.remote == nil:
+		return q, false
+	case req.Offset < q.Start:
+		q.Start, q.End, q.Encoding.remote = s.logStart, min(q.Start, s.high), true
+		q.Encoding.table, ok = r.env.remote.Version(r.ref)
+		return q, ok
+	case !complete:
+		q.Encoding.storedAborts, q.OneLoad = true, true
+		return q, true
+	}
+	for codec := batch.None; codec <= batch.Zstd; codec++ {
+		if req.accepts(codec) {
+			q.Appended = q.Appended.With(codec)
+		}
+	}
+	return q, true
+}
+
+// readBatches adds a request's batches to res, from the cache if possible, and starts reading ahead for the consumer's
+// next request.
+func (r *logReader) readBatches(
+	ctx context.Context, s *snapshot, req ReadRequest, res *PinnedResult,
+) (from origin, err error) {
+	var hit batchcache.Hit
+	var load *batchcache.Load[encoding]
+	q, cached := r.query(s, &req)
+	if cached {
+		if hit, load, err = r.lookUp(ctx, &q, &res.Batches); err != nil {
+			return origin{tier: q.Encoding.tier()}, err
+		}
+	}
+	if hit.Found {
+		res.Next, from = hit.Next, hitOrigin(s, &req, &q, &hit)
+	} else {
+		var b *buffer.Buffer
+		b, res.Next, from, err = r.load(ctx, *s, req, &q, load)
+		res.Batches.Add(b, b.Bytes())
+		b.Release()
+	}
+	if err == nil && res.Batches.Len() > 0 && (hit.Loaded || !hit.Found && res.Batches.Len() >= req.MaxBytes/2) {
+		req.Offset, req.Began, req.sequential = res.Next, time.Time{}, hit.Loaded
+		r.readAhead(*s, req)
+	}
+	return from, err
+}
+
+// lookUp reads from the cache. On a miss it waits once for another reader's load, and otherwise begins one.
+func (r *logReader) lookUp(
+	ctx context.Context, q *cacheQuery, into *buffer.Chain,
+) (batchcache.Hit, *batchcache.Load[encoding], error) {
+	for mayWait := true; ; mayWait = false {
+		hit := r.cache.batches.Read(q, into)
+		if hit.Found {
+			return hit, nil, nil
+		}
+		load, done := r.cache.batches.Begin(q, mayWait)
+		if load != nil {
+			return hit, load, nil
+		}
+		select {
+		case <-done:
+		case <-ctx.Done():
+			return hit, nil, readError(ctx.Err())
+		}
+	}
+}
+
+func (e encoding) tier() string {
+	if e.remote {
+		return RemoteTier
+	}
+	return localTier
+}
+
+// hitOrigin reports batches under their tier if they are from the table, or were read ahead for this reader.
+func hitOrigin(s *snapshot, req *ReadRequest, q *cacheQuery, hit *batchcache.Hit) origin {
+	from := origin{cacheTier, hit.Aborts}
+	if !q.Encoding.storedAborts {
+		from.aborts, _ = s.aborts.find(req)
+	}
+	if hit.ReadAhead || q.Encoding.remote {
+		from.tier = q.Encoding.tier()
+	}
+	return from
+}
+
+// readAhead loads a consumer's next response in the background, unless it is cached or the slots are taken.
+func (r *logReader) readAhead(s snapshot, req ReadRequest) {
+	if req.Offset >= s.high {
+		return
+	}
+	q, cached := r.query(&s, &req)
+	if !cached {
+		return
+	}
+	if load := r.cache.batches.BeginAhead(&q); load != nil {
+		req.Offset = load.From
+		go func() {
+			b, _, _, _ := r.load(context.Background(), s, req, &q, load) // the consumer's own read reports any error
+			b.Release()
+		}()
+	}
+}
+
+// load reads from storage into a buffer that the caller must release, and finishes the cache's load, which may be nil.
+// next is the offset after the batches.
+func (r *logReader) load(
+	ctx context.Context, s snapshot, req ReadRequest, q *cacheQuery, load *batchcache.Load[encoding],
+) (b *buffer.Buffer, next int64, from origin, err error) {
+	if load != nil {
+		defer func() { // also after a panic, because other readers wait
+			if b == nil || err != nil || from.tier != q.Encoding.tier() {
+				load.Finish(nil, 0, nil)
+				return
+			}
+			load.Finish(b, next, abortsIn(slices.Values([][]byte{b.Bytes()}), from.aborts))
+		}()
+	}
+	b = buffer.Fill(min(req.MaxBytes, maxLoadBuffer), func(dst []byte) (out []byte) {
+		if load != nil && load.End < q.End {
+			gap := s
+			gap.high, gap.partial = load.End, true
+			if out, from, err = r.readTiers(ctx, gap, req, dst); len(out) > 0 || err != nil {
+				return out
+			}
+		}
+		out, from, err = r.readTiers(ctx, s, req, dst)
+		return out
+	})
+	return b, max(req.Offset, nextOffset(b.Bytes())), from, err
+}
+
+// nextOffset returns the offset after the last of the batches, or 0 if there are none.
+func nextOffset(batches []byte) (next int64) {
+	for h, ok := batch.Peek(batches); ok; h, ok = batch.Peek(batches) {
+		next, batches = h.LastOffset+1, batches[h.Size:]
+	}
+	return next
+}

@@ -117,6 +117,7 @@ func (b *Broker) open(ctx context.Context) error {
 		Groups:     b.knownGroups,
 		MaxGroups:  b.cfg.Metrics.MaxGroups,
 		Waiting:    b.waitingPartitions,
+		Cache:      b.cacheUsage,
 		RedisUp:    func() bool { p := b.current(); return p != nil && p.localStore.Available() },
 	})
 	if err := b.prepareAuthentication(); err != nil {

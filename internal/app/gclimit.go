@@ -2,50 +2,80 @@ package app
 
 import (
 	"context"
-	"log/slog"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
-
-	"github.com/korvet-io/korvet/internal/config"
 )
 
-// LimitRuntimeMemory maintains the Go runtime's soft memory limit until ctx ends. It does nothing if GOMEMLIMIT is set.
-// The limit applies to the whole process, so the command calls this and not each Broker.
-func LimitRuntimeMemory(ctx context.Context, c *config.Config, log *slog.Logger) {
-	if os.Getenv("GOMEMLIMIT") != "" {
-		return
+// runtimeOverhead is the part of Go's soft memory limit that is neither heap nor stacks.
+const runtimeOverhead = 48 << 20
+
+// ManageMemory lends idle memory to the batch cache, and maintains the Go runtime's soft memory limit unless GOMEMLIMIT
+// is set. It returns when ctx ends. Both concern the whole process, so the command calls this, and Start does not.
+func (b *Broker) ManageMemory(ctx context.Context) {
+	m := memoryManager{Broker: b, budget: int64(b.cfg.MemoryTotal()), ownLimit: os.Getenv("GOMEMLIMIT") == ""}
+	if m.usable = m.budget / 2; !m.ownLimit {
+		m.usable = min(m.usable, debug.SetMemoryLimit(-1)-runtimeOverhead)
 	}
-	budget := int64(c.MemoryTotal())
-	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	var limit int64
-	var warned time.Time
+	ready, collected := b.Ready(), nextCollection()
 	for {
-		metrics.Read(samples)
-		live := int64(samples[0].Value.Uint64() + samples[1].Value.Uint64())
-		if next := runtimeLimit(budget, live); next != limit {
-			limit = next
-			debug.SetMemoryLimit(limit)
-		}
-		if live > budget && time.Since(warned) > time.Hour {
-			warned = time.Now()
-			log.Warn("memory in use exceeds korvet.memory-budget: raise it, or reduce partitions, "+
-				"groups or connections", "bytes", live, "budget", budget)
-		}
+		m.adjust()
 		select {
-		case <-tick.C:
+		case <-ready:
+			ready = nil
+		case <-collected:
+			collected = nextCollection()
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
+// nextCollection returns a channel that is closed after the next garbage collection.
+func nextCollection() <-chan struct{} {
+	done := make(chan struct{})
+	runtime.AddCleanup(new(*byte), func(done chan struct{}) { close(done) }, done)
+	return done
+}
+
+// memoryManager is the state of ManageMemory.
+type memoryManager struct {
+	*Broker
+	budget   int64
+	usable   int64 // what the heap and stacks may take without a higher soft limit
+	ownLimit bool  // GOMEMLIMIT is not set
+	warned   time.Time
+}
+
+// adjust runs after each garbage collection, when the live data is known. Whatever needs memory causes one, so the
+// cache need not know its other users.
+func (m *memoryManager) adjust() {
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
+	metrics.Read(samples)
+	live := int64(samples[0].Value.Uint64() + samples[1].Value.Uint64())
+	if p := m.current(); p != nil && m.cfg.Memory.CacheBorrows {
+		usage, share := p.logs.CacheUsage(), int64(m.cfg.Broker.TailCacheBytes)
+		cached := usage.Appended + usage.Read
+		others := max(live-cached, 0)
+		p.logs.LendToCache(idleMemory(m.usable, others+share))
+		live = others + min(cached, share) // what is borrowed must not raise the limit
+	}
+	if !m.ownLimit {
+		return
+	}
+	debug.SetMemoryLimit(runtimeLimit(m.budget, live))
+	if live > m.budget && time.Since(m.warned) > time.Hour {
+		m.warned = time.Now()
+		m.log.Warn("memory in use exceeds korvet.memory-budget: raise it, or reduce partitions, "+
+			"groups or connections", "bytes", live, "budget", m.budget)
+	}
+}
+
+// idleMemory returns how much live data can be added to taken before runtimeLimit would rise.
+func idleMemory(usable, taken int64) int64 { return max(usable/5*4-taken, 0) }
+
 // runtimeLimit is half the budget, because the shares are rarely all full and garbage should not fill the rest. It
 // rises with the live data: under a limit that cannot be met the collector would run continuously.
-func runtimeLimit(budget, live int64) int64 {
-	const runtimeOverhead = 48 << 20
-	return max(budget/2, live+live/4) + runtimeOverhead
-}
+func runtimeLimit(budget, live int64) int64 { return max(budget/2, live+live/4) + runtimeOverhead }

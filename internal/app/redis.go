@@ -142,7 +142,7 @@ func streamOptions(r config.Redis, s config.Storage) (redisio.Options, error) {
 	return o, err
 }
 
-// readConnections bounds the concurrent reads that miss the tail cache. More would delay appends.
+// readConnections bounds the concurrent reads that miss the batch cache. More would delay appends.
 const readConnections = 8
 
 // metadataClient connects to a Redis for commands that are few and small.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/worker"
@@ -62,6 +63,14 @@ func (b *Broker) openStorage(p *parts, owner string) {
 		d,
 	)
 	b.metrics.WatchWorker(p.workerShare)
+}
+
+// cacheUsage returns the memory of the batch cache, for metrics.
+func (b *Broker) cacheUsage() metrics.CacheUsage {
+	if p := b.current(); p != nil {
+		return metrics.CacheUsage(p.logs.CacheUsage())
+	}
+	return metrics.CacheUsage{}
 }
 
 // workerOwnerPrefix begins the owner name of a worker without a broker, which sends no heartbeats.

@@ -10,6 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/app"
 	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/config/cgroup"
 )
 
 func newConfig(e *env) *cobra.Command {
@@ -46,7 +47,9 @@ func newConfig(e *env) *cobra.Command {
 
 // loadConfig loads the settings and applies every check of the server's start that needs no connection.
 func (e *env) loadConfig(file string, flags []string) (*config.Config, *config.Values, error) {
-	c, values, err := config.Load(config.Sources{File: file, Env: e.vars, Flags: flags, Warn: e.warn})
+	c, values, err := config.Load(config.Sources{
+		File: file, Env: e.vars, Flags: flags, Warn: e.warn, MemoryLimit: cgroup.MemoryLimit(),
+	})
 	if err != nil {
 		return nil, nil, err
 	}

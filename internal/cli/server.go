@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -63,9 +62,8 @@ func checkFixed(use string, flags, fixed []string) error {
 
 // serve runs a broker until it fails or ctx ends, which is not an error.
 func serve(ctx context.Context, o app.Options) error {
-	limitMemory := sync.OnceFunc(func() { go app.LimitRuntimeMemory(ctx, o.Config, o.Log) })
 	for {
-		err := serveOnce(ctx, o, limitMemory)
+		err := serveOnce(ctx, o)
 		if !errors.Is(err, app.ErrRestart) {
 			return err
 		}
@@ -73,13 +71,15 @@ func serve(ctx context.Context, o app.Options) error {
 	}
 }
 
-func serveOnce(ctx context.Context, o app.Options, started func()) error {
+func serveOnce(ctx context.Context, o app.Options) error {
 	broker, err := app.Start(ctx, o)
 	if err != nil {
 		return unlessStopped(ctx, err)
 	}
 	defer broker.Stop()
-	started()
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	go broker.ManageMemory(running)
 	select {
 	case <-ctx.Done():
 		o.Log.Info("stopping")

@@ -80,6 +80,7 @@ func Load(sources Sources) (*Config, *Values, error) {
 	problems = append(problems, wrong...)
 	problems = append(problems, c.addListeners(listeners, values)...)
 	c.derive(chosen, values)
+	c.fitMemory(sources.MemoryLimit, chosen, values)
 	c.divideMemory(chosen, values)
 	problems = append(problems, c.Validate()...)
 	if len(problems) > 0 {

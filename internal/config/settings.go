@@ -105,10 +105,10 @@ func brokerSettings() []setting {
 			kafka: "max.incremental.fetch.session.cache.slots", def: "1000",
 			field: func(c *Config) any { return &c.Broker.FetchSessions }, check: between(0, 1_000_000),
 			doc: "Maximum cached fetch sessions (KIP-227)."},
-		{name: "korvet.broker.tail-cache-bytes", def: "64MB",
+		{name: tailCacheName, def: "64MB",
 			field: func(c *Config) any { return &c.Broker.TailCacheBytes }, check: atLeast(0),
-			doc: "Memory for recent appends across all partitions, " +
-				"which consumers can fetch without reading them from Redis."},
+			doc: "Memory for the cache of recently appended and read batches, across all partitions. If this is not " +
+				"set, the cache also [borrows idle memory](../guides/memory.md#the-batch-cache)."},
 		{name: "korvet.broker.read-ahead-answers", def: "16",
 			field: func(c *Config) any { return &c.Broker.ReadAheadAnswers }, check: between(0, 10_000),
 			doc: "Maximum Fetch responses read ahead for lagging consumers. A response counts once per 2 MiB. " +

@@ -5,6 +5,8 @@ import "math"
 const (
 	memoryBudgetName    = "korvet.memory-budget"
 	defaultMemoryBudget = 1 << 30
+	minMemoryBudget     = 128 << 20
+	tailCacheName       = "korvet.broker.tail-cache-bytes"
 )
 
 // Memory is the memory budget and those shares of it that have no setting of their own.
@@ -14,15 +16,16 @@ type Memory struct {
 	ArrivingRequests Bytes // requests below 1 MiB while they are read
 	Copying          Bytes
 	L0Uploads        Bytes
+	CacheBorrows     bool // the batch cache may exceed its share while other memory is idle
 }
 
 func memorySettings() []setting {
 	return []setting{
 		{name: memoryBudgetName, def: formatBytes(defaultMemoryBudget),
-			field: func(c *Config) any { return &c.Memory.Budget }, check: between(128<<20, 1<<40),
-			doc: "Total memory for requests, fetch responses, caches, copying and compaction, divided into [fixed " +
-				"shares](../guides/memory.md#the-broker). It also sets Go's soft memory limit, " +
-				"unless `GOMEMLIMIT` is set."},
+			field: func(c *Config) any { return &c.Memory.Budget }, check: between(minMemoryBudget, 1<<40),
+			doc: "Total memory for requests, fetch responses, caches, copying and compaction, divided into " +
+				"[shares](../guides/memory.md#the-broker). The default is at most the cgroup's memory limit, or half " +
+				"of it if no Redis is configured. It also sets Go's soft memory limit, unless `GOMEMLIMIT` is set."},
 	}
 }
 
@@ -31,7 +34,7 @@ var memoryShares = map[string]int64{
 	"korvet.broker.max-pending-bytes":                            math.MaxInt64,
 	"korvet.broker.resume-pending-bytes":                         math.MaxInt64,
 	"korvet.broker.max-decompressed-bytes":                       math.MaxInt32,
-	"korvet.broker.tail-cache-bytes":                             math.MaxInt64,
+	tailCacheName:                                                math.MaxInt64,
 	"korvet.broker.read-ahead-answers":                           10_000,
 	"korvet.broker.remote-log-index-file-cache-total-size-bytes": math.MaxInt64,
 	"korvet.storage.remote.read-cache-bytes":                     math.MaxInt64,
@@ -41,12 +44,29 @@ var memoryShares = map[string]int64{
 	"korvet.storage.worker.compaction.memory-bytes":              1 << 40,
 }
 
+// fitMemory lowers the default budget to the process's memory limit. A child Redis would take half of that.
+func (c *Config) fitMemory(limit int64, chosen map[string]entry, values *Values) {
+	if _, explicit := chosen[memoryBudgetName]; explicit || limit <= 0 {
+		return
+	}
+	if !c.Redis.Configured {
+		limit /= 2
+	}
+	if limit < defaultMemoryBudget {
+		budget := max(limit>>20<<20, minMemoryBudget)
+		c.Memory.Budget = Bytes(budget)
+		values.put(Value{Name: memoryBudgetName, Text: formatBytes(budget), Origin: "from the cgroup's memory limit"})
+	}
+}
+
 // divideMemory scales every share that was not set explicitly from the default budget to the chosen one.
 func (c *Config) divideMemory(chosen map[string]entry, values *Values) {
 	m := &c.Memory
 	scale := func(n int64) int64 { return n * int64(m.Budget>>20) / (defaultMemoryBudget >> 20) }
 	m.FetchResponses, m.ArrivingRequests, m.Copying = Bytes(scale(128<<20)), Bytes(scale(44<<20)), Bytes(scale(128<<20))
 	m.L0Uploads = Bytes(scale(32 << 20))
+	_, cacheFixed := chosen[tailCacheName]
+	m.CacheBorrows = !cacheFixed
 	if m.Budget == defaultMemoryBudget {
 		return
 	}

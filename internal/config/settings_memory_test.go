@@ -1,6 +1,9 @@
 package config
 
-import "testing"
+import (
+	"math"
+	"testing"
+)
 
 func TestMemorySharesAddUpToTheBudget(t *testing.T) {
 	for budget, tailCache := range map[string]Bytes{"128MB": 8 << 20, "1GB": 64 << 20, "8GB": 512 << 20} {
@@ -8,7 +11,7 @@ func TestMemorySharesAddUpToTheBudget(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if c.MemoryTotal() != c.Memory.Budget || c.Broker.TailCacheBytes != tailCache {
+		if c.MemoryTotal() != c.Memory.Budget || c.Broker.TailCacheBytes != tailCache || !c.Memory.CacheBorrows {
 			t.Errorf("%s: shares of %d bytes, tail cache of %d", budget, c.MemoryTotal(), c.Broker.TailCacheBytes)
 		}
 	}
@@ -21,7 +24,28 @@ func TestExplicitSettingReplacesItsMemoryShare(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.Broker.TailCacheBytes != 1<<30 || c.MemoryTotal() != (512-32+1024)<<20 {
+	if c.Broker.TailCacheBytes != 1<<30 || c.Memory.CacheBorrows || c.MemoryTotal() != (512-32+1024)<<20 {
 		t.Errorf("tail cache of %d bytes, %d in total", c.Broker.TailCacheBytes, c.MemoryTotal())
+	}
+}
+
+func TestDefaultBudgetFollowsALowerMemoryLimit(t *testing.T) {
+	const external = "--korvet.redis.uri=redis://redis.example:6379"
+	for _, c := range []struct {
+		limit int64
+		flags []string
+		want  Bytes
+	}{
+		{0, nil, 1 << 30}, {math.MaxInt64, nil, 1 << 30}, {2 << 30, nil, 1 << 30}, {1 << 30, nil, 512 << 20},
+		{1 << 30, []string{external}, 1 << 30}, {512<<20 + 4096, []string{external}, 512 << 20},
+		{64 << 20, nil, 128 << 20}, {256 << 20, []string{"--korvet.memory-budget=1GB"}, 1 << 30},
+	} {
+		got, _, err := Load(Sources{NoFile: true, Flags: c.flags, MemoryLimit: c.limit})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got.Memory.Budget != c.want || got.MemoryTotal() != c.want {
+			t.Errorf("%+v: budget %d, shares of %d", c, got.Memory.Budget, got.MemoryTotal())
+		}
 	}
 }

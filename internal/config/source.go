@@ -21,6 +21,8 @@ type Sources struct {
 	Env []string
 	// Flags are --korvet.x.y=z flags as SplitFlags returns them.
 	Flags []string
+	// MemoryLimit is the memory that the process may use, in bytes, or 0 if that is unknown.
+	MemoryLimit int64
 	// Warn receives warnings, such as about a file that is not read. It may be nil.
 	Warn func(message string)
 }

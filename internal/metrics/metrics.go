@@ -24,6 +24,8 @@ type Options struct {
 	Groups func() []Group
 	// MaxGroups bounds the groups that have their own series.
 	MaxGroups int
+	// Cache returns the memory of the batch cache. It may be nil.
+	Cache func() CacheUsage
 	// RedisUp reports whether the last attempt to reach the Redis that holds the records succeeded. If nil, the metric
 	// is omitted.
 	RedisUp func() bool
@@ -36,6 +38,7 @@ type Metrics struct {
 	registry     *prometheus.Registry
 	topics       *topicSeries
 	storage      storage
+	cache        cache
 	groups       groups
 	transactions transactions
 	access       access
@@ -101,6 +104,7 @@ func New(o Options) *Metrics {
 	m.applicationVersion = m.gauge("korvet_application_build", "Always 1.", "name", "version")
 	m.applicationVersion.WithLabelValues("korvet", o.Version).Set(1)
 	m.storage = newStorage(m)
+	m.cache = newCache(m, o.Cache)
 	m.logins = newLogins(m)
 	m.clock = newClock(m)
 	m.backup = newBackup(m)
@@ -129,6 +133,7 @@ func (m *Metrics) Handler() http.Handler {
 	h := promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{MaxRequestsInFlight: 4})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m.topics.prune()
+		m.cache.refresh()
 		if m.redisUpNow != nil {
 			m.redisUp.Set(number(m.redisUpNow()))
 		}

@@ -3,14 +3,9 @@ package redisproc
 import (
 	"context"
 	"fmt"
-	"io/fs"
-	"math"
-	"os"
-	"path"
-	"slices"
 	"strconv"
-	"strings"
 
+	"github.com/korvet-io/korvet/internal/config/cgroup"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
@@ -34,7 +29,7 @@ func (p *Process) limitMemory(ctx context.Context, c *child) error {
 	wanted := p.opt.MaxMemory
 	if wanted == 0 {
 		// The other half is for the broker, and for the fork that rewrites the AOF.
-		wanted = min(field("total_system_memory"), cgroupLimit(os.DirFS("/"))) / 2
+		wanted = min(field("total_system_memory"), cgroup.MemoryLimit()) / 2
 		if wanted == 0 || field("maxmemory") > 0 {
 			return nil
 		}
@@ -51,30 +46,4 @@ func (p *Process) limitMemory(ctx context.Context, c *child) error {
 	}
 	p.opt.Log.Info("limited the memory of the child Redis", "maxmemory", limit)
 	return nil
-}
-
-// cgroupLimit returns the lowest memory limit of this process's cgroup and its ancestors, v1 or v2, in bytes. It is
-// math.MaxInt64 if there is none. A container may see its own cgroup as the root, which is among the ancestors.
-func cgroupLimit(root fs.FS) int64 {
-	limit := int64(math.MaxInt64)
-	groups, _ := fs.ReadFile(root, "proc/self/cgroup") // absent outside Linux
-	for line := range strings.Lines(string(groups)) {
-		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
-		controllers, group, _ := strings.Cut(rest, ":")
-		mount, files := "sys/fs/cgroup", []string{"memory.max", "memory.high"}
-		if slices.Contains(strings.Split(controllers, ","), "memory") {
-			mount, files = "sys/fs/cgroup/memory", []string{"memory.limit_in_bytes"}
-		} else if controllers != "" {
-			continue
-		}
-		for dir := path.Join(mount, path.Clean("/"+group)); len(dir) >= len(mount); dir = path.Dir(dir) {
-			for _, file := range files {
-				text, _ := fs.ReadFile(root, path.Join(dir, file)) // absent or "max": no limit
-				if n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil && n > 0 {
-					limit = min(limit, n)
-				}
-			}
-		}
-	}
-	return limit
 }

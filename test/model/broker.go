@@ -10,11 +10,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/buffer"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/remote"
 )
 
 // broker is one broker's partition manager, with its own Redis connections.
@@ -22,6 +24,7 @@ type broker struct {
 	*partition.Manager
 	localStore   *redisstream.Store
 	dictionaries *dictionary.Registry
+	remote       *remote.Reader
 	owner        string
 	fresh        bool // just started, so it has nothing cached
 	end          context.CancelFunc
@@ -38,6 +41,12 @@ func (c *errorLog) Write(line []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.text.Write(line)
+}
+
+func (c *errorLog) reset() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.text.Reset()
 }
 
 func (c *errorLog) err() error {
@@ -63,7 +72,7 @@ func (nopObserver) ValueCorrupt(partition.Ref)                 {}
 // lease is short, so that a takeover need not wait long.
 const lease = 100 * time.Millisecond
 
-// startBroker starts a broker instance. With a tiny tail cache, it reads even its own writes from Redis.
+// startBroker starts a broker instance. With a tiny cache, it reads even its own writes from Redis.
 func (w *world) startBroker(id int) *broker { return w.startBrokerAt(id, 0) }
 
 // startBrokerAt starts a broker that uses ms as Redis's time. With 0 it asks Redis.
@@ -81,8 +90,9 @@ func (w *world) startBrokerAt(id int, ms uint64) *broker {
 	var ctx context.Context
 	ctx, b.end = context.WithCancel(w.ctx)
 	go b.dictionaries.Run(ctx)
+	b.remote = remote.NewReader(w.openTier(log).Tier, w.remote.reads, nil)
 	d := partition.Dependencies{
-		LocalStore: b.localStore, Remote: w.openTier(log).reader(w), Tiered: func(ref partition.Ref) bool {
+		LocalStore: b.localStore, Remote: b.remote, Tiered: func(ref partition.Ref) bool {
 			return w.store.Tables.TableMayHave(ref.ID, ref.Partition)
 		},
 		Dictionaries: b.dictionaries, Observer: nopObserver{}, Log: log, OwnerDead: w.isDead,
@@ -143,7 +153,13 @@ type outcome struct {
 func (b *broker) send(
 	ref partition.Ref, records []Record, by identity, opt partition.AppendOptions,
 ) (<-chan outcome, error) {
-	raw, err := encode(records, by)
+	encoded, err := encode(records, by)
+	if err != nil {
+		return nil, err
+	}
+	opt.Buffer = buffer.New(len(encoded.Raw)) // as in a Produce request
+	copy(opt.Buffer.Bytes(), encoded.Raw)
+	raw, err := batch.Parse(opt.Buffer.Bytes(), batch.Limits{})
 	if err != nil {
 		return nil, err
 	}

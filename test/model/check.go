@@ -24,6 +24,9 @@ func (w *world) settle(b *broker, allowed Allowed) error {
 	if err != nil {
 		return err
 	}
+	if err := w.checkRemoved(seen); err != nil {
+		return err
+	}
 	if err := w.log.Settle(allowed, bounds.LogStart, bounds.LogEnd, seen); err != nil || !b.fresh {
 		return err
 	}
@@ -33,8 +36,10 @@ func (w *world) settle(b *broker, allowed Allowed) error {
 
 // readAll reads as a consumer does, with fetches of a random size.
 func (w *world) readAll(b *broker, from, end int64) ([]Record, error) {
-	var all []Record
-	size := 1 << (12 + w.rnd.IntN(9))
+	return w.readInSteps(b, from, end, 1<<(12+w.rnd.IntN(9)))
+}
+
+func (w *world) readInSteps(b *broker, from, end int64, size int) (all []Record, _ error) {
 	for from < end {
 		records, err := w.read(b, from, size)
 		if err != nil {
@@ -51,14 +56,22 @@ func (w *world) readAll(b *broker, from, end int64) ([]Record, error) {
 
 // read fetches once and returns the records at and after an offset, as a client sees them.
 func (w *world) read(b *broker, from int64, bytes int) ([]Record, error) {
-	got, err := b.Read(w.ctx, w.ref, partition.ReadRequest{
-		Offset: from, MaxBytes: bytes, AtLeastOne: true, Codec: batch.None, Values: w.values(),
-		LogAppendTime: w.topic.Config.LogAppendTime,
-	}, nil)
+	got, err := b.Read(w.ctx, w.ref, w.request(from, bytes), nil)
 	if err != nil {
 		return nil, err
 	}
-	records, err := decode(got.Batches)
+	return decodeFrom(got.Batches, from)
+}
+
+func (w *world) request(from int64, bytes int) partition.ReadRequest {
+	return partition.ReadRequest{
+		Offset: from, MaxBytes: bytes, AtLeastOne: true, Codec: batch.None, Values: w.values(),
+		LogAppendTime: w.topic.Config.LogAppendTime,
+	}
+}
+
+func decodeFrom(batches []byte, from int64) ([]Record, error) {
+	records, err := decode(batches)
 	for len(records) > 0 && records[0].Offset < from { // clients skip records before the requested offset
 		records = records[1:]
 	}

@@ -4,7 +4,8 @@
 // Steps include produce, roll, manual trims, DeleteRecords, retention, compaction, broker and Redis restarts,
 // takeovers, changed settings, new partitions, copies to the remote tier, table maintenance, commits by engines and
 // toggling the remote tier. The storage worker may crash or pause between any two Redis commands or object store
-// operations.
+// operations. For the batch cache, consumers read together or stall, memory is lent, Redis loses its newest records and
+// the topic is re-created. Released buffers are poisoned.
 //
 // The checks cover the log's bounds, the record and leader epoch at each offset, reads at segment and data file
 // boundaries, lookups by time and the bounds of each tier. An independent Parquet reader checks that the table holds

@@ -136,6 +136,9 @@ func (w *world) engineCommits() (Allowed, error) {
 		return Allowed{}, fmt.Errorf("an engine %s: %w", what, err)
 	}
 	w.done.UpkeepDone("engine", 1)
+	for _, b := range w.brokers { // as their catalog does, or else the age of the metadata
+		b.remote.Expire(e.location)
+	}
 	for i := range gone {
 		if r := w.log.find(gone[i].Offset); r != nil {
 			r.Deleted = true

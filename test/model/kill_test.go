@@ -101,6 +101,9 @@ var scenarios = map[string]scenario{
 
 // Without KORVET_TEST_LONG, the test kills after every third command, starting at a random one.
 func TestStorageWorkerCrashAfterAnyCommand(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for name, scenario := range scenarios {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -19,6 +19,8 @@ type Record struct {
 	Clean     uint64 // when compaction first covered it, or 0
 	// Ghost marks a record that was compacted or manually trimmed. A broker's cache may still serve it for a while.
 	Ghost bool
+	// Removed marks a ghost that was trimmed or erased. No read may return it once the broker has read the log start.
+	Removed bool
 	// Deleted marks a record that an engine deleted from the table. It becomes a ghost once it leaves Redis.
 	Deleted bool
 	// Hidden marks a record that compaction removed from the table's rows, and Compacted one that is in none of its
@@ -135,7 +137,9 @@ func (l *Log) Newest() (found []Record) {
 // Trim marks records as ghosts.
 func (l *Log) Trim(offsets map[int64]bool) {
 	for i := range l.Records {
-		l.Records[i].Ghost = l.Records[i].Ghost || offsets[l.Records[i].Offset]
+		if r := &l.Records[i]; offsets[r.Offset] {
+			r.Ghost, r.Removed = true, true
+		}
 	}
 }
 

@@ -6,7 +6,14 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/buffer"
 )
+
+func TestMain(m *testing.M) {
+	buffer.Poison()
+	os.Exit(m.Run())
+}
 
 // length is how many steps a program has.
 const length = 40
@@ -17,6 +24,9 @@ func long() bool { return os.Getenv("KORVET_TEST_LONG") != "" }
 func budget() time.Duration {
 	if long() {
 		return 10 * time.Minute
+	}
+	if testing.Short() { // as under the race detector
+		return 5 * time.Second
 	}
 	return 10 * time.Second
 }

@@ -26,6 +26,10 @@ var steps = []step{
 	{4, (*world).deleteRecords},
 	{3, (*world).trimManually},
 	{3, (*world).readThroughNewBroker},
+	{4, (*world).readTogether},
+	{5, (*world).stallReader},
+	{3, (*world).lendMemory},
+	{1, (*world).rewindRedis},
 	{6, (*world).tick},
 	{4, (*world).crashTick},
 	{2, (*world).staleTick},
@@ -65,6 +69,9 @@ func (s *fixture) runProgram(ctx context.Context, seed uint64, length int) error
 		if err := w.step(); err != nil {
 			return &Failure{Seed: seed, Steps: w.history, Err: err}
 		}
+	}
+	if err := errors.Join(w.recreateTopic(), w.checkStalledReaders()); err != nil {
+		return &Failure{Seed: seed, Steps: w.history, Err: err}
 	}
 	return nil
 }
@@ -115,13 +122,13 @@ func (w *world) checkAll(allowed []Allowed) error {
 	if err := w.checkFresh(allowed); err != nil {
 		return err
 	}
-	return w.each(func(int) error {
+	return w.each(func(i int) error {
 		for _, from := range []int64{w.log.Start, max(w.log.Start, w.part.local-1), w.log.Start +
 			w.rnd.Int64N(w.log.End-w.log.Start+1)} {
 			if err := w.checkRead(w.broker(), from); err != nil {
 				return err
 			}
 		}
-		return w.check(w.broker(), Allowed{})
+		return w.check(w.broker(), Allowed{MustLack: allowed[i].MustLack})
 	})
 }

@@ -88,6 +88,14 @@ func (w *world) restartRedis() (Allowed, error) {
 		return Allowed{}, err
 	}
 	w.trace("restart redis meanwhile")
+	if err := w.killRedis(); err != nil {
+		return Allowed{}, err
+	}
+	return Allowed{}, w.resolveOutcome(p, records, opt, <-done)
+}
+
+// killRedis kills Redis, and waits until it is back with the contents of its AOF.
+func (w *world) killRedis() error {
 	w.server.Kill()
 	w.server.Restart()
 	for deadline := time.Now().Add(retryTimeout); ; time.Sleep(5 * time.Millisecond) {
@@ -101,13 +109,12 @@ func (w *world) restartRedis() (Allowed, error) {
 			err = errors.Join(err, failed)
 		}
 		if err == nil {
-			break
+			return nil
 		}
 		if time.Now().After(deadline) {
-			return Allowed{}, fmt.Errorf("reach redis again: %w", err)
+			return fmt.Errorf("reach redis again: %w", err)
 		}
 	}
-	return Allowed{}, w.resolveOutcome(p, records, opt, <-done)
 }
 
 // resolveOutcome resolves the outcome of an interrupted batch. An idempotent producer resends it; for other producers

@@ -98,10 +98,6 @@ func (w *world) openTier(log *slog.Logger) *tier {
 	return t
 }
 
-func (t *tier) reader(w *world) partition.Remote {
-	return remote.NewReader(t.Tier, w.remote.reads, nil)
-}
-
 // SeekAppend uses a new reader each time: a reader's cache may delay retention, and the model is exact.
 func (t *tier) SeekAppend(ctx context.Context, ref partition.Ref, ms, from int64) (int64, error) {
 	return remote.NewReader(t.Tier, remote.DefaultReaderSettings(), nil).SeekAppend(ctx, ref, ms, from)

@@ -196,8 +196,9 @@ func (w *world) erasedEnd(v *tierView) (end int64) {
 // forgetRemote marks records as ghosts once an engine has deleted them and they have left Redis.
 func (w *world) forgetRemote() {
 	for i := range w.log.Records {
-		r := &w.log.Records[i]
-		r.Ghost = r.Ghost || (r.Deleted || r.Compacted) && r.Offset < w.part.local
+		if r := &w.log.Records[i]; (r.Deleted || r.Compacted) && r.Offset < w.part.local {
+			r.Ghost, r.Removed = true, r.Removed || r.Deleted
+		}
 	}
 }
 

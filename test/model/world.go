@@ -53,7 +53,8 @@ type world struct {
 	topic        *metadata.Topic
 	brokers      [2]*broker
 	instances    int   // broker and worker instances started so far
-	cacheBytes   int64 // of a broker's tail cache
+	cacheBytes   int64 // of a broker's batch cache
+	stalled      []stalledRead
 	dead         sync.Map
 	worker       *storageWorker
 	external     *redisstream.Store // for checks and external changes, outside any broker or worker
@@ -107,7 +108,7 @@ func (s *fixture) open(ctx context.Context, seed uint64, settings map[string]str
 		return nil, err
 	}
 	w.history = append(w.history,
-		fmt.Sprintf("create the topic with %d partitions and %v, default layout %v, tail cache %d B, %v",
+		fmt.Sprintf("create the topic with %d partitions and %v, default layout %v, cache %d B, %v",
 			partitions, settings, s.layout, w.cacheBytes, &w.remote))
 	for range partitions {
 		w.addPart()

@@ -1,0 +1,132 @@
+package model
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/internal/buffer"
+	"github.com/korvet-io/korvet/internal/storage/partition"
+)
+
+// checkRemoved checks records that were read after the broker had read the log start.
+func (w *world) checkRemoved(seen []Record) error {
+	for i := range seen {
+		if r := w.log.find(seen[i].Offset); r != nil && r.Removed {
+			return fmt.Errorf("a read returned a record that was trimmed or erased:\n  %v", r)
+		}
+	}
+	return nil
+}
+
+// readTogether lets several consumers read at once, so that they share loads and evict each other's batches.
+func (w *world) readTogether() (Allowed, error) {
+	const consumers = 4
+	b := w.broker()
+	w.trace("read with %d consumers", consumers)
+	if w.rnd.IntN(2) == 0 { // with an empty cache
+		if _, err := w.restart(); err != nil {
+			return Allowed{}, err
+		}
+		b = w.broker()
+	}
+	var reading sync.WaitGroup
+	var from [consumers]int64
+	var seen [consumers][]Record
+	var failed [consumers]error
+	for i := range consumers {
+		size := 1 << (8 + w.rnd.IntN(10))
+		from[i] = w.log.Start + w.rnd.Int64N(w.log.End-w.log.Start+1)*int64(i%2)
+		reading.Go(func() { seen[i], failed[i] = w.readInSteps(b, from[i], w.log.End, size) })
+	}
+	reading.Wait()
+	for i := range consumers {
+		if err := errors.Join(failed[i], compareRecords(w.log.From(from[i]), seen[i], Allowed{})); err != nil {
+			return Allowed{}, fmt.Errorf("consumer from offset %d: %w", from[i], err)
+		}
+	}
+	return Allowed{}, nil
+}
+
+// stalledRead is a response that its consumer does not take until the program ends.
+type stalledRead struct {
+	pinned buffer.Chain
+	copied []byte
+}
+
+// stallReader reads without releasing the batches.
+func (w *world) stallReader() (Allowed, error) {
+	from := w.log.Start + w.rnd.Int64N(w.log.End-w.log.Start+1)
+	w.trace("a consumer stalls at offset %d", from)
+	got, err := w.broker().ReadPinned(w.ctx, w.ref, w.request(from, 1<<20))
+	w.stalled = append(w.stalled, stalledRead{got.Batches, got.Batches.AppendTo(nil)})
+	return Allowed{}, err
+}
+
+func (w *world) checkStalledReaders() error {
+	for i := range w.stalled {
+		s := &w.stalled[i]
+		if !bytes.Equal(s.pinned.AppendTo(nil), s.copied) {
+			return fmt.Errorf("the batches of stalled consumer %d have changed", i+1)
+		}
+		s.pinned.Release()
+	}
+	return nil
+}
+
+// lendMemory changes the size of the active broker's cache.
+func (w *world) lendMemory() (Allowed, error) {
+	lent := [...]int64{0, 32 << 10, 16 << 20}[w.rnd.IntN(3)]
+	w.trace("lend %d B to the cache", lent)
+	w.broker().LendToCache(lent)
+	return Allowed{}, nil
+}
+
+// rewindRedis makes Redis lose records that the broker has cached. Others then get their offsets.
+func (w *world) rewindRedis() (Allowed, error) {
+	if err := w.lead(); err != nil {
+		return Allowed{}, err
+	}
+	b, records := w.broker(), w.records()
+	w.trace("produce %s without the AOF, read them, and restart redis", describe(records))
+	if err := w.redis.Do(w.ctx, w.redis.B().Arbitrary("CONFIG", "SET", "appendonly", "no").Build()).Error(); err != nil {
+		return Allowed{}, err
+	}
+	if _, err := b.deliver(w.ref, records, identity{id: -1}, w.options()); err != nil {
+		return Allowed{}, err
+	}
+	if _, err := w.readAll(b, w.log.Start, w.log.End+int64(len(records))); err != nil {
+		return Allowed{}, err
+	}
+	if err := errors.Join(b.log.err(), w.killRedis()); err != nil {
+		return Allowed{}, err
+	}
+	defer b.log.reset() // it reports the loss
+	return Allowed{}, w.lead()
+}
+
+// recreateTopic ends a program. It deletes a partition that is cached, and writes to a new topic with the same keys.
+func (w *world) recreateTopic() error {
+	w.trace("delete the topic and create it again")
+	b, old := w.broker(), w.ref
+	if err := b.DeletePartition(w.ctx, old); err != nil {
+		return err
+	}
+	w.ref.ID, w.log = uuid.Must(uuid.NewV7()), Log{}
+	records := w.records()
+	got, err := b.deliver(w.ref, records, identity{id: -1}, partition.AppendOptions{Values: w.values()})
+	if err != nil {
+		return err
+	}
+	seen, err := w.readAll(b, 0, int64(len(records)))
+	if err := errors.Join(err, w.log.Append(got.BaseOffset, records)); err != nil {
+		return err
+	}
+	if res, err := b.Read(w.ctx, old, w.request(0, 1<<20), nil); !errors.Is(err, partition.ErrUnknownPartition) {
+		return fmt.Errorf("read the deleted topic: %d bytes, error %w", len(res.Batches), err)
+	}
+	return compareRecords(w.log.Records, seen, Allowed{})
+}

@@ -26,7 +26,7 @@ func (r *runner) visit(ctx context.Context, s system.System, shape scenario, cou
 	m := &measurement{runner: r, system: s, name: s.Name(), processes: s.Processes, shape: shape, counted: counted}
 	// Measures that hardly depend on the number of producers run only with the first number.
 	first := shape.Producers == r.Producers[0]
-	if r.wanted["produce"] || r.wanted["catchup"] && first {
+	if r.wanted["produce"] || (r.wanted["cached"] || r.wanted["catchup"]) && first {
 		if err := m.produceAndCatchUp(ctx, first); err != nil {
 			return err
 		}
@@ -107,6 +107,12 @@ func (m *measurement) produceAndCatchUp(ctx context.Context, catchUp bool) error
 			return err
 		}
 		m.add("produce.rate", result.ProducedPerSecond)
+		if m.wanted["cached"] && catchUp {
+			if result, err = m.observe(ctx, "cached", kafkaJob(m.spec("consume", topic))); err != nil {
+				return err
+			}
+			m.add("cached.rate", result.ConsumedPerSecond)
+		}
 		if !m.wanted["catchup"] || !catchUp {
 			return nil
 		}

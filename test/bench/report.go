@@ -71,6 +71,9 @@ func (r *runner) printFigures(out io.Writer) {
 	shapes = append(shapes, slices.DeleteFunc(r.transactionScenarios(), func(s scenario) bool {
 		return slices.Contains(shapes, s)
 	})...)
+	if !slices.Contains(shapes, kcatShape) {
+		shapes = append(shapes, kcatShape)
+	}
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight|tabwriter.Debug)
 	defer table.Flush()
 	for _, metric := range metrics {

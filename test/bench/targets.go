@@ -80,6 +80,7 @@ func judge(s *samples) []target {
 			shape, 1, wanted.catchUpCPU, "s")
 		j.ratio("produce: Redis's CPU per million records"+at, "produce.cpu.redis", "raw", shape, 1.15, false)
 		j.ratio("produce: rate"+at, "produce.rate", "raw", shape, wanted.produceRate, true)
+		j.ratio("consume what was just produced"+at, "cached.rate", "kafka", shape, 0.9, true)
 		j.ratio("catch-up: rate"+at, "catchup.rate", "raw", shape, 0.6, true)
 		// If both keep up with the producer, the remaining difference is only the timing of the last records.
 		j.ratio("tail consume beside a producer at an equal rate"+at, "paced.rate", "kafka", shape, 0.99, true)
@@ -88,6 +89,7 @@ func judge(s *samples) []target {
 		j.ratio("end-to-end p99 at a low rate"+at, "latency.e2e.p99", "kafka", shape, 0.5, false)
 	}
 	j.batch()
+	j.kcat()
 	j.groups()
 	j.transactions()
 	j.storage()
@@ -99,13 +101,19 @@ func judge(s *samples) []target {
 
 // batch compares the batch layout with Kafka in every scenario.
 func (j *targetSet) batch() {
-	for _, metric := range []string{"produce.rate", "tail.rate", "catchup.rate", "stock.rate", "stock.consume.rate",
-		"half.e2e.p99"} {
+	for _, metric := range []string{
+		"produce.rate", "tail.rate", "cached.rate", "catchup.rate", "stock.rate", "stock.consume.rate", "half.e2e.p99",
+		"kcat.produce.rate", "kcat.read1.rate", "kcat.read4.rate", "kcat.cold1.rate",
+	} {
+		wanted := 1.0
+		if metric == "catchup.rate" || metric == "kcat.cold1.rate" { // Kafka reads its page cache, korvet a socket
+			wanted = 0.8
+		}
 		for _, of := range j.samples.order {
 			if kafka, _ := j.median("kafka", metric, of.Scenario); of.Metric == metric && of.System == "batch" &&
 				kafka > 0 {
 				ours, _ := j.median("batch", metric, of.Scenario)
-				j.add(fmt.Sprintf("batch layout: %s, %s", metric, of.Scenario), ours/kafka, 1,
+				j.add(fmt.Sprintf("batch layout: %s, %s", metric, of.Scenario), ours/kafka, wanted,
 					strings.HasSuffix(metric, "rate"), "of kafka")
 			}
 		}

@@ -12,7 +12,7 @@ import (
 )
 
 // The tier measure covers only korvet. It measures how fast records are copied to a topic's table, and compares reads
-// from the table with reads from the tail cache and from Redis.
+// from the table with reads from the cache and from Redis.
 
 const (
 	tierSize = 100 // bytes of a record's value
@@ -231,10 +231,10 @@ func readRepeatedly(ctx context.Context, spec load.Spec, rate float64) (stop fun
 func tierMetrics() []metric {
 	return []metric{
 		{"tier.copy", "tier: copying one partition of 100 B, records by the time of data files", perSecond, false},
-		{"tier.read.tail", "tier: read 100 B from the tail cache", perSecond, false},
+		{"tier.read.tail", "tier: read 100 B from the cache", perSecond, false},
 		{"tier.read.redis", "tier: read 100 B from Redis", perSecond, false},
 		{"tier.read.cold", "tier: read 100 B from the table", perSecond, false},
-		{"tier.read.ratio", "tier: read from the table, of the tail cache's rate", count, false},
+		{"tier.read.ratio", "tier: read from the table, of the cache's rate", count, false},
 		{"tier.seek.first.p50", "tier: fetch at a random cold offset after a restart, p50", milliseconds, false},
 		{"tier.seek.first.p99", "tier: fetch at a random cold offset after a restart, p99", milliseconds, false},
 		{"tier.seek.again.p50", "tier: fetch at a random cold offset again, p50", milliseconds, false},

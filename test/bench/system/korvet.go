@@ -78,7 +78,7 @@ func (k *Korvet) ready() error {
 // URL is the address of a page of the broker's HTTP port.
 func (k *Korvet) URL(path string) string { return "http://" + local(k.HTTPPort) + path }
 
-// Cold implements System: a broker that was restarted has nothing in its tail cache.
+// Cold implements System: a broker that was restarted has nothing in its cache.
 func (k *Korvet) Cold(ctx context.Context) error { return k.Restart(ctx, func() {}) }
 
 // Restart implements System. Redis keeps running.

@@ -9,7 +9,7 @@ type System interface {
 	Name() string
 	// Open makes the broker ready for clients. It may start a new one or reuse the one from an earlier Open.
 	Open(ctx context.Context) error
-	// Cold ensures that the next read from offset 0 misses the broker's tail cache, if it has one.
+	// Cold ensures that the next read from offset 0 misses the broker's own cache, if it has one.
 	Cold(ctx context.Context) error
 	// Restart stops the broker gracefully, keeps its data and starts it again; began is called right before the start.
 	Restart(ctx context.Context, began func()) error

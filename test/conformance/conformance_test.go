@@ -13,6 +13,8 @@ type target struct {
 	addr   string
 	user   string // connections log in as this user, if set
 	korvet bool   // expect korvet's responses where they differ from Apache Kafka's
+	// storesBatches is a korvet in another layout than the record layout.
+	storesBatches bool
 	// uncached is a korvet that keeps no batches in memory, so that each is rebuilt from its records in Redis.
 	uncached bool
 	own      *harness.Broker
@@ -72,6 +74,7 @@ func TestConformanceOfLayouts(t *testing.T) {
 		t.Run(layout.String(), func(t *testing.T) {
 			t.Parallel()
 			to := startOwn(t, slices.Concat(tableSettings, harness.LayoutArgs(t, layout), []string{"--korvet.broker.tail-cache-bytes=0"})...)
+			to.storesBatches = true
 			runAll(t, to, "Produce", "ProduceRecords", "ProduceSettings", "ProduceOld", "IdempotentProducers", "Fetch", "FetchSessions",
 				"OffsetForLeaderEpoch", "ListOffsets", "DeleteRecords")
 		})

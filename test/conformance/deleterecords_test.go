@@ -15,7 +15,7 @@ func deleteRecordsRows() []row {
 		{name: "4", do: deletedTo(4), want: "OFFSET_OUT_OF_RANGE, from 0 to 3"},
 		{name: "-2", do: deletedTo(-2), want: "OFFSET_OUT_OF_RANGE, from 0 to 3"},
 		{name: "below the start", do: deletedTo(2, 1), want: "OK 2, OK 2, from 2 to 3"},
-		{name: "inside a batch", do: deletedInside, want: "OK 1; OK [0-2]", rebuilt: "OK 1; OK [1-2]"},
+		{name: "inside a batch", do: deletedInside, want: "OK 1; OK [0-2]", rebuilt: "OK 1; OK [1-2]", neverCached: true},
 		{name: "unknown topic", do: deletedUnknown, want: "UNKNOWN_TOPIC_OR_PARTITION"},
 		{name: "unknown partition", do: deletedPartition(9), want: "UNKNOWN_TOPIC_OR_PARTITION"},
 		{name: "partition -1", do: deletedPartition(-1), want: "UNKNOWN_TOPIC_OR_PARTITION"},

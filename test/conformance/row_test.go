@@ -17,8 +17,10 @@ type row struct {
 	want string // Apache Kafka's response
 	// korvet, if set, is korvet's response instead.
 	korvet *difference
-	// rebuilt, if set, is korvet's response once batches have left the tail cache and are rebuilt from their records.
+	// rebuilt, if set, is korvet's response once batches have left the cache and are rebuilt from their records.
 	rebuilt string
+	// neverCached means that the record layout rebuilds the batch even if it is in the cache.
+	neverCached bool
 }
 
 // difference is a korvet response that differs from Kafka's on purpose.
@@ -43,7 +45,7 @@ func run(t *testing.T, to *target, rows []row) {
 			}
 			if r.rebuilt != "" {
 				checkDocumented(t, "Rebuilt batches")
-				if to.uncached {
+				if to.uncached || r.neverCached && to.korvet && !to.storesBatches {
 					want = r.rebuilt
 				}
 			}

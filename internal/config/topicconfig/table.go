@@ -49,7 +49,7 @@ func table() []Setting {
 		{Name: compressionType, Type: String, Default: "producer", BrokerName: "compression.type", Effect: Active,
 			check: oneOf("uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"),
 			Doc: "Codec of the batches sent to consumers. `producer` keeps the producer's codec in the batch and " +
-				"shared layouts and in the tail cache, and sends other records uncompressed. `none` is an alias of " +
+				"shared layouts and while it is cached, and sends other records uncompressed. `none` is an alias of " +
 				"`uncompressed`."},
 		{Name: "compression.zstd.level", Type: Int, Default: "3", BrokerName: "compression.zstd.level", Effect: Active,
 			check: between(-131072, 22),
@@ -87,7 +87,7 @@ func table() []Setting {
 				"keeps no copied segments."},
 		{Name: "log.append.timestamp.header", Type: Boolean, Default: "false", Product: true, Effect: Active,
 			Doc: "Adds the header `korvet.log.append.timestamp.ms`, the append time in decimal milliseconds, to " +
-				"records fetched from any tier. The header is not stored. Such topics bypass the tail cache."},
+				"records fetched from any tier. The header is not stored. Their batches are always rebuilt."},
 		{Name: maxCompactionLagMs, Type: Long, Default: longMax, BrokerName: "log.cleaner.max.compaction.lag.ms",
 			Effect: Active, check: atLeast(1),
 			Doc: "Longest time that a record may stay uncompacted after its append, regardless of the dirty ratio."},

@@ -1,5 +1,5 @@
 // Package batch reads and writes Kafka's record batches (magic 2) and reads the older message sets (magic 0 and 1). The
-// protocol layer, the tail cache and the log share it.
+// protocol layer, the batch cache and the log share it.
 package batch
 
 // Batch is a record batch that Parse or Convert has validated: its CRC, lengths, counts, codec and every record were

@@ -11,7 +11,7 @@ type Options struct {
 	redisconn.Options
 
 	WriteConnections int           // shared by all partitions, routed by stream key
-	ReadConnections  int           // maximum of concurrent reads that miss the tail cache
+	ReadConnections  int           // maximum of concurrent reads that miss the batch cache
 	Breaker          bool          // fail fast while Redis cannot be reached
 	OpenDuration     time.Duration // longest pause between probes while the breaker is open
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
-// checkRemoved checks records that were read after the broker had read the log start.
-func (w *world) checkRemoved(seen []Record) error {
+// checkNoneRemoved checks records that were read after the broker had read the log start.
+func (w *world) checkNoneRemoved(seen []Record) error {
 	for i := range seen {
 		if r := w.log.find(seen[i].Offset); r != nil && r.Removed {
 			return fmt.Errorf("a read returned a record that was trimmed or erased:\n  %v", r)

@@ -24,7 +24,7 @@ func (w *world) settle(b *broker, allowed Allowed) error {
 	if err != nil {
 		return err
 	}
-	if err := w.checkRemoved(seen); err != nil {
+	if err := w.checkNoneRemoved(seen); err != nil {
 		return err
 	}
 	if err := w.log.Settle(allowed, bounds.LogStart, bounds.LogEnd, seen); err != nil || !b.fresh {

@@ -35,8 +35,8 @@ func pooled(t *testing.T, values ...string) (*batch.Batch, *buffer.Buffer) {
 	return b, held
 }
 
-// restarted returns a leader of ref that has nothing of it cached, and has read the log start.
-func restarted(t *testing.T, s *redistest.Server, old *fixture, ref partition.Ref, h *hookedStore) *fixture {
+// coldLeader returns a leader of ref that has nothing of it cached, and has read the log start.
+func coldLeader(t *testing.T, s *redistest.Server, old *fixture, ref partition.Ref, h *hookedStore) *fixture {
 	t.Helper()
 	old.close()
 	f := hooked(t, s, h, nil, partition.Dependencies{})
@@ -115,7 +115,7 @@ func TestFourReadersCostRedisLittleMoreThanOne(t *testing.T) {
 			f.expectErr(f.produce(ref, b, partition.AppendOptions{Layout: layout}).err, nil)
 		}
 		cost := func(readers int) int64 {
-			f = restarted(t, s, f, ref, &hookedStore{})
+			f = coldLeader(t, s, f, ref, &hookedStore{})
 			before := sentBytes(t, s)
 			var all sync.WaitGroup
 			for range readers {
@@ -154,7 +154,7 @@ func TestCachedRecordsLeaveWithTheirEntries(t *testing.T) {
 			f := newFixture(t, s, "1/a", nil)
 			f.mustAppend(ref, numbers(0, 20)...)
 			if filledBy == "reads" {
-				f = restarted(t, s, f, ref, &hookedStore{})
+				f = coldLeader(t, s, f, ref, &hookedStore{})
 			}
 			if f.readAll(ref, 0, 1<<20); f.CacheUsage().Appended+f.CacheUsage().Read == 0 {
 				t.Fatalf("%s cached nothing", filledBy)
@@ -218,7 +218,7 @@ func TestReaderCrossesAHoleBeforeCachedBatches(t *testing.T) {
 	f := newFixture(t, s, "1/a", nil)
 	f.mustAppend(ref, numbers(0, 20)...)
 	s.Do("XTRIM", stream, "MAXLEN", "10")
-	f = restarted(t, s, f, ref, &hookedStore{})
+	f = coldLeader(t, s, f, ref, &hookedStore{})
 	f.readAll(ref, 10, 1<<20)
 	if got := f.read(ref, partition.ReadRequest{MaxBytes: 1 << 20}); len(got) != 1 || len(records(t, got[0])) != 10 {
 		t.Errorf("%d batches", len(got))

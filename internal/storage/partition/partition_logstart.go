@@ -152,7 +152,7 @@ func (p *Partition) applyBoundaries(stored redisstream.Boundaries, token string,
 	}
 	p.cache.dropLocal(p.log.localStart()) // only to free the memory: reads check the start themselves
 	p.cache.compacted(compactionPass{stored.FirstDirty, stored.LastPassMs})
-	p.cache.checkLength(stored.OpenEntries, at)
+	p.cache.checkLength(stored.Open, stored.OpenEntries, at)
 	if stored.Token != token && p.leader.holds(token) && p.queue.inFlight == nil {
 		p.stepDown(fx) // another broker has fenced
 	}

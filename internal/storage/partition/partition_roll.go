@@ -84,7 +84,7 @@ func (p *Partition) applyRoll(q *rollRequest, sealed redisstream.Segment, rolled
 		return
 	}
 	p.roller.opened(sealed.Number + 1)
-	p.cache.sealed(sealed.Base > max(p.log.sealedEnd(), p.log.localStart()))
+	p.cache.sealed(sealed.Number, sealed.Base > max(p.log.sealedEnd(), p.log.localStart()))
 	fx.moveIndex = &indexMove{q.conn, q.Token, sealed.Number, p.times.offsets(p.log.sealedEnd(), sealed.Last)}
 	if q.TailTimestamp != nil { // the roll wrote this entry itself
 		p.times.close(sealed.Last)

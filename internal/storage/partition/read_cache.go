@@ -24,6 +24,7 @@ type readCache struct {
 	compaction compactionPass   // the latest one seen
 	appended   int64            // stream entries that this process has appended
 	notOpen    int64            // appended less the length of the open segment; it rises only if entries leave that segment
+	open       int64            // the number of the open segment that notOpen refers to
 	measured   bool             // notOpen takes the entries from before the last clear into account
 }
 
@@ -82,11 +83,16 @@ func (c *readCache) dropLocal(below int64) {
 type appendedRange struct{ least, most int64 }
 
 // checkLength drops the batches from Redis if the open segment is shorter than the appends explain. A manual XTRIM
-// shows only in that length, and does not say which entries are gone.
-func (c *readCache) checkLength(length int64, at appendedRange) {
-	switch {
-	case at.least-length > c.notOpen:
-		c.entriesRemoved()
+// shows only in that length, and does not say which entries are gone. open is the segment's number.
+func (c *readCache) checkLength(open, length int64, at appendedRange) {
+	rolled := open != c.open
+	c.open = open
+	switch short := at.least-length > c.notOpen; {
+	case short && rolled: // by the storage worker, which hides any trim
+		c.batches.ExpireAppended()
+		c.batches.DropLoaded(maxOffset, encoding.local)
+	case short:
+		c.dropLocal(maxOffset)
 	case !c.measured, at.most-length < c.notOpen: // the removal of uncounted entries would not have shown
 		c.batches.DropLoaded(maxOffset, encoding.local)
 	default:
@@ -96,15 +102,10 @@ func (c *readCache) checkLength(length int64, at appendedRange) {
 }
 
 // sealed restarts the count of checkLength after the leader's own roll.
-func (c *readCache) sealed(trimmed bool) {
-	if c.notOpen = c.appended; trimmed {
-		c.entriesRemoved()
+func (c *readCache) sealed(segment int64, trimmed bool) {
+	if c.notOpen, c.open = c.appended, segment+1; trimmed {
+		c.dropLocal(maxOffset)
 	}
-}
-
-func (c *readCache) entriesRemoved() {
-	c.batches.ExpireAppended()
-	c.batches.DropLoaded(maxOffset, encoding.local)
 }
 
 // CacheUsage returns the memory of the batch cache.

@@ -18,9 +18,9 @@ type Boundaries struct {
 	FirstDirty int64
 	MaxClean   TimestampOffset // largest timestamp below FirstDirty
 	LastPassMs uint64          // when the latest compaction pass ended
-	// Token is the current fence's token, and OpenEntries the length of the open segment.
-	Token       string
-	OpenEntries int64
+	// Token is the current fence's token. Open is the number of the open segment, and OpenEntries its length.
+	Token             string
+	Open, OpenEntries int64
 }
 
 // ReadBoundaries reads a partition's boundaries. The offsets are zero if the keys belong to another topic id.
@@ -46,7 +46,8 @@ func ReadBoundaries(c redisio.Conn, keys Keys, topicID string, done func(Boundar
 const boundariesCommands = 3
 
 func boundariesQuery(keys Keys) []byte {
-	request := resp.AppendCommand(nil, "HMGET", keys.Segments, "topic", "start", cleanField, tieredField, localField)
+	request := resp.AppendCommand(nil, "HMGET", keys.Segments,
+		"topic", "start", cleanField, tieredField, localField, "open")
 	request = resp.AppendCommand(request, "HGET", keys.Leader, "token")
 	return resp.AppendCommand(request, "XLEN", keys.Stream)
 }
@@ -61,7 +62,7 @@ func parseBoundaries(v []resp.Value, topicID string) (Boundaries, error) {
 }
 
 func parseBoundaryOffsets(v resp.Value, topicID string) (Boundaries, error) {
-	if len(v.Elems) != 5 {
+	if len(v.Elems) != 6 {
 		return Boundaries{}, fmt.Errorf("read log start: %w", resp.ErrProtocol)
 	}
 	if v.Elems[0].Str != topicID {
@@ -71,7 +72,7 @@ func parseBoundaryOffsets(v resp.Value, topicID string) (Boundaries, error) {
 	var c CompactionState
 	c.parseField(cleanField, v.Elems[2])
 	s := Boundaries{FirstDirty: c.FirstDirty, MaxClean: c.MaxClean, LastPassMs: c.LastPassMs}
-	for i, to := range map[int]*int64{1: &s.LogStart, 3: &s.TieredEnd, 4: &s.LocalStart} {
+	for i, to := range map[int]*int64{1: &s.LogStart, 3: &s.TieredEnd, 4: &s.LocalStart, 5: &s.Open} {
 		if !v.Elems[i].Null {
 			*to = int64(p.Uint(v.Elems[i]))
 		}

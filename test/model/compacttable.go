@@ -26,19 +26,15 @@ func (w *world) observeCompaction(before, after uint64) error {
 	}
 	var has [3]map[int64]bool
 	for i, list := range []*tables.Files{files, hidden.Tombstones, hidden.Recent} {
-		rows, err := liveRows(list, w.ref.Partition)
-		if err != nil {
+		if has[i], err = liveOffsets(list, w.ref.Partition); err != nil {
 			return err
-		}
-		has[i] = map[int64]bool{}
-		for _, row := range rows {
-			has[i][row.Offset] = true
 		}
 	}
 	end := state.CompactedEnd(w.ref.Partition)
 	newest := w.log.newestBelow(end)
 	for i := range w.log.Records {
 		r := &w.log.Records[i]
+		r.Protected = r.Protected && has[2][r.Offset]
 		if r.Offset >= end || r.Offset < view.LogStart || r.Ghost || r.Deleted || has[0][r.Offset] {
 			continue
 		}
@@ -56,6 +52,15 @@ func (w *world) observeCompaction(before, after uint64) error {
 		r.Ghost = r.Compacted && r.Offset < view.LocalStart
 	}
 	return nil
+}
+
+func liveOffsets(files *tables.Files, partition int32) (map[int64]bool, error) {
+	rows, err := liveRows(files, partition)
+	offsets := map[int64]bool{}
+	for i := range rows {
+		offsets[rows[i].Offset] = true
+	}
+	return offsets, err
 }
 
 // checkRemoved checks that a record may be missing from the table's rows, and from its hidden files unless readable.

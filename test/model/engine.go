@@ -34,7 +34,8 @@ type engine struct {
 	shredder *jsoncolumns.Shredder // of the table's typed columns
 	files    []tables.File         // of the step's partition
 	entries  map[string]iceberg.DataFile
-	rows     []tableRow // the partition's live rows
+	rows     []tableRow     // the partition's live rows
+	recent   map[int64]bool // offsets that min.compaction.lag.ms keeps in hidden files
 }
 
 // LoadTable always fails. It is only needed after a conflict, and the program makes no concurrent commits.
@@ -96,6 +97,13 @@ func (w *world) loadEngine() (*engine, error) {
 			e.entries[entry.DataFile().FilePath()] = entry.DataFile()
 		}
 	}
+	hidden, err := ours.Hidden(w.ctx, state)
+	if err != nil {
+		return nil, err
+	}
+	if e.recent, err = liveOffsets(hidden.Recent, w.ref.Partition); err != nil {
+		return nil, err
+	}
 	e.rows, err = liveRows(files, w.ref.Partition)
 	return e, err
 }
@@ -141,7 +149,7 @@ func (w *world) engineCommits() (Allowed, error) {
 	}
 	for i := range gone {
 		if r := w.log.find(gone[i].Offset); r != nil {
-			r.Deleted = true
+			r.Deleted, r.Protected = true, e.recent[r.Offset]
 		}
 	}
 	w.forgetRemote()

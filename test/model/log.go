@@ -23,6 +23,8 @@ type Record struct {
 	Removed bool
 	// Deleted marks a record that an engine deleted from the table. It becomes a ghost once it leaves Redis.
 	Deleted bool
+	// Protected marks a deleted record that min.compaction.lag.ms keeps in a hidden file. It is no ghost until then.
+	Protected bool
 	// Hidden marks a record that compaction removed from the table's rows, and Compacted one that is in none of its
 	// hidden files either. That becomes a ghost once it leaves Redis.
 	Hidden, Compacted bool

@@ -120,7 +120,7 @@ func (w *world) checkFresh(allowed []Allowed) error {
 // active one learns of the step's changes.
 func (w *world) checkAll(allowed []Allowed) error {
 	if err := w.checkFresh(allowed); err != nil {
-		return err
+		return fmt.Errorf("through a new broker: %w", err)
 	}
 	if _, entry := w.table(); entry.Location != "" { // as after the age limit of its metadata
 		w.broker().remote.Expire(entry.Location)

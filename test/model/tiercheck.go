@@ -196,8 +196,9 @@ func (w *world) erasedEnd(v *tierView) (end int64) {
 // forgetRemote marks records as ghosts once an engine has deleted them and they have left Redis.
 func (w *world) forgetRemote() {
 	for i := range w.log.Records {
-		if r := &w.log.Records[i]; (r.Deleted || r.Compacted) && r.Offset < w.part.local {
-			r.Ghost, r.Removed = true, r.Removed || r.Deleted
+		r := &w.log.Records[i]
+		if erased := r.Deleted && !r.Protected; (erased || r.Compacted) && r.Offset < w.part.local {
+			r.Ghost, r.Removed = true, r.Removed || erased
 		}
 	}
 }
@@ -206,7 +207,7 @@ func (w *world) forgetRemote() {
 func (w *world) forgetDeletions() {
 	for i := range w.log.Records {
 		r := &w.log.Records[i]
-		r.Deleted, r.Hidden, r.Compacted = false, false, false
+		r.Deleted, r.Protected, r.Hidden, r.Compacted = false, false, false, false
 	}
 	w.log.Past = nil
 }

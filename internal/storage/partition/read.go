@@ -81,6 +81,7 @@ func (r *logReader) read(ctx context.Context, req ReadRequest) (PinnedResult, er
 type origin struct {
 	tier   string
 	aborts []Abort
+	skip   bool // the only batch is the marker of skipToEnd, which is wrong once the log has grown
 }
 
 // closed returns why the partition is closed, or nil. Reads check it when they finish, because a re-created topic uses

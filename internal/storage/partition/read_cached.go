@@ -119,7 +119,7 @@ func (e encoding) tier() string {
 
 // hitOrigin reports batches under their tier if they are from the table, or were read ahead for this reader.
 func hitOrigin(s *snapshot, req *ReadRequest, q *cacheQuery, hit *batchcache.Hit) origin {
-	from := origin{cacheTier, hit.Aborts}
+	from := origin{tier: cacheTier, aborts: hit.Aborts}
 	if !q.Encoding.storedAborts {
 		from.aborts, _ = s.aborts.find(req)
 	}
@@ -154,7 +154,7 @@ func (r *logReader) load(
 ) (b *buffer.Buffer, next int64, from origin, err error) {
 	if load != nil {
 		defer func() { // also after a panic, because other readers wait
-			if b == nil || err != nil || from.tier != q.Encoding.tier() {
+			if b == nil || err != nil || from.skip || from.tier != q.Encoding.tier() {
 				load.Finish(nil, 0, nil)
 				return
 			}

@@ -84,7 +84,7 @@ func (r *logReader) readTiers(
 				continue
 			}
 			if next >= s.high { // all remaining records were deleted
-				return s.skipToEnd(req, out), origin{tier: RemoteTier}, nil
+				return s.skipToEnd(req, out), origin{tier: RemoteTier, skip: true}, nil
 			}
 		}
 		out, from.tier = dst, localTier
@@ -95,7 +95,7 @@ func (r *logReader) readTiers(
 			return dst, from, nil
 		}
 		if err == nil && len(out) == len(dst) && req.AtLeastOne && !s.partial && r.deletedToEnd(ctx, s, req.Offset) {
-			out = s.skipToEnd(req, out)
+			out, from.skip = s.skipToEnd(req, out), true
 		}
 		if !s.followMove(err) {
 			return out, from, err

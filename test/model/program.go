@@ -122,8 +122,9 @@ func (w *world) checkAll(allowed []Allowed) error {
 	if err := w.checkFresh(allowed); err != nil {
 		return fmt.Errorf("through a new broker: %w", err)
 	}
-	if _, entry := w.table(); entry.Location != "" { // as after the age limit of its metadata
-		w.broker().remote.Expire(entry.Location)
+	_, entry := w.table()
+	for _, b := range w.brokers { // as after the age limit of its metadata; each partition has its own active broker
+		b.remote.Expire(entry.Location)
 	}
 	return w.each(func(i int) error {
 		for _, from := range []int64{w.log.Start, max(w.log.Start, w.part.local-1), w.log.Start +

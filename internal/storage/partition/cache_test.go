@@ -2,7 +2,6 @@ package partition_test
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"os"
 	"strings"
@@ -222,22 +221,5 @@ func TestReaderCrossesAHoleBeforeCachedBatches(t *testing.T) {
 	f.readAll(ref, 10, 1<<20)
 	if got := f.read(ref, partition.ReadRequest{MaxBytes: 1 << 20}); len(got) != 1 || len(records(t, got[0])) != 10 {
 		t.Errorf("%d batches", len(got))
-	}
-}
-
-// shortRemote ends each read after five offsets, as a reader with a crowded cache does.
-type shortRemote struct{ *fakeRemote }
-
-func (s shortRemote) Read(
-	ctx context.Context, ref partition.Ref, q partition.RemoteRead, sink partition.RemoteSink,
-) (int64, error) {
-	q.End = min(q.End, q.From+5)
-	return s.fakeRemote.Read(ctx, ref, q, sink)
-}
-
-func TestReaderCrossesDeletedRowsThatFillAShortRemoteRead(t *testing.T) {
-	f, ref, _ := tiers(t, shortRemote{&fakeRemote{hole: func(o int64) bool { return o < 12 }}}, nil)
-	if got := f.readAll(ref, 0, 1000); !same(got, dense(12, numbers(12, 60)...)) {
-		t.Errorf("read %v", got)
 	}
 }

@@ -51,7 +51,10 @@ func TestPartitionsMatchTheModel(t *testing.T) {
 
 // Only the long form draws new seeds.
 func TestCompactedTablesMatchTheModel(t *testing.T) {
-	const programsPerLane = 3
+	programsPerLane := 3
+	if testing.Short() { // as under the race detector
+		programsPerLane = 1
+	}
 	first, asked := seed(t)
 	if asked || long() {
 		runPrograms(t, true, first, within(budget()))

@@ -135,7 +135,7 @@ func (b *Broker) connect(ctx context.Context) (p *parts, err error) {
 	b.openSchemas(p)
 	b.openLogs(p, options)
 	b.users.Store(newUserStore(p.redis, &b.cfg, b.log.With(componentKey, "metadata")))
-	p.deletions = deletion.New(p.store.Deletions, p.logs, b.log.With(componentKey, "worker"))
+	p.deletions = deletion.New(p.store.Deletions, p.logs, b.workerLog())
 	p.deletions.AfterTables(p.store.Tables, p.objects())
 	b.openAccess(p)
 	b.openBackup(p)

@@ -64,7 +64,7 @@ func (b *Broker) runConsole(ctx context.Context, p *parts) {
 		}
 	}
 	b.console.Store(&console.Cluster{
-		Running: ctx, Metadata: p.store, Client: kafka.Client, Full: p.fullReports,
+		Running: ctx, Metadata: p.store, Client: kafka.Client, Full: p.fullReports, Freshness: b.freshness(p),
 		Storage:  inspect.Live{Namespace: b.cfg.Namespace, Messages: p.localStore, Tier: p.tier},
 		Registry: registry.New(p.schemas, b.cfg.SchemaRegistry.Level()),
 		Status: func(ctx context.Context, broker int32, topic string) (console.BrokerStatus, error) {

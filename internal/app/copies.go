@@ -19,7 +19,7 @@ func (b *Broker) copier(p *parts) *copying.Copier {
 		Settings: func() copying.Settings {
 			return b.copySettings(p.effective.Load())
 		},
-		Observer: b.metrics, Log: b.log.With(componentKey, "worker"), Dictionaries: p.dictionaries,
+		Observer: b.metrics, Log: b.workerLog(), Dictionaries: p.dictionaries,
 		Version: b.opt.Version, Turns: b.turns, Schemas: p.tier.Schemas,
 		Keys:    keyindex.New(int64(b.cfg.Storage.Worker.CompactionBytes) / 4 * 3),
 		Objects: l0.NewObjects(p.tier.Store, p.tier.NamespaceFolder()),

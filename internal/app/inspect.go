@@ -22,7 +22,7 @@ func Inspector(
 	}
 	s = &inspect.Source{Settings: o.Settings, Store: o.Store, MaxValueBytes: int(c.Broker.MaxBatchDecompressedBytes)}
 	if redis {
-		s.Metadata, s.Messages = o.Metadata(version), o.Messages
+		s.Metadata, s.Messages, s.StaleReason = o.Metadata(version), o.Messages, o.staleReason
 	}
 	return s, o.Close, nil
 }

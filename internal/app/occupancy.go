@@ -2,7 +2,6 @@ package app
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -12,8 +11,6 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/doctor"
 	"github.com/korvet-io/korvet/internal/admin/occupancy"
-	"github.com/korvet-io/korvet/internal/config/topicconfig"
-	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -72,14 +69,6 @@ func (b *Broker) survey(ctx context.Context, p *parts, shard string) (map[string
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
 	source := occupancy.Source{Namespace: b.cfg.Namespace, Metadata: p.redis, Messages: p.localStore}
-	if p.storage != nil && p.storage.Copier != nil {
-		err := source.PublishFailures(ctx, p.store.Topics.All(), func(t *metadata.Topic) (string, bool) {
-			return p.storage.Copier.Failure(t), p.storage.Owns(t.Name)
-		})
-		if err != nil {
-			b.log.Debug("cannot publish copy failures to other brokers", "error", err)
-		}
-	}
 	r, err := source.Read(ctx, shard, p.store.Topics.All())
 	if err != nil {
 		b.log.Debug("cannot find what uses Redis's memory", "redis", shard, "error", err)
@@ -166,11 +155,7 @@ func (d diagnosis) memory(ctx context.Context) (findings []doctor.Finding) {
 }
 
 func (d diagnosis) occupancy(ctx context.Context, source occupancy.Source, shard string) (*occupancy.Report, error) {
-	schema, problems := topicconfig.New(topicOptions(d.Config))
-	if len(problems) > 0 {
-		return nil, errors.Join(problems...)
-	}
-	topics, err := metadata.ReadResolvedTopics(ctx, source.Metadata, d.Namespace, schema)
+	topics, err := resolvedTopics(ctx, d.Config, source.Metadata)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
@@ -139,8 +141,10 @@ func (b *Broker) openRemote(ctx context.Context, p *parts) (err error) {
 	if b.cfg.Storage.Remote.InDataDir {
 		p.tier.Store = sharedDisk{p.tier.Store, b.disk}
 	}
-	p.tier.Store = objstore.Observe(p.tier.Store,
-		&storeWatch{Observer: b.metrics, failing: &b.storeFailing, log: b.log.With(componentKey, "remote")})
+	p.tier.Store = objstore.Observe(p.tier.Store, &storeWatch{
+		Observer: b.metrics, failing: &b.storeFailing, log: b.log.With(componentKey, "remote"),
+		limit: rate.NewLimiter(rate.Every(repeatWindow), loggedOutages),
+	})
 	p.tier.Catalog, err = externalCatalog(&b.cfg, p.tier.Store)
 	return err
 }
@@ -153,6 +157,9 @@ func (p *parts) objects() deletion.Objects {
 	return p.tier
 }
 
+// loggedOutages of the store may follow each other at once; after them, one is logged in each repeatWindow.
+const loggedOutages = 3
+
 // storeWatch logs when the store begins to fail and when it recovers. A store that is full or denies writes still
 // serves reads, so only a successful write ends that state.
 type storeWatch struct {
@@ -160,6 +167,8 @@ type storeWatch struct {
 	log               *slog.Logger
 	failing           *atomic.Bool
 	unwritable        atomic.Bool
+	limit             *rate.Limiter // of logged outages, since a store can fail and recover with every other request
+	muted             atomic.Bool   // the current outage has not been logged
 }
 
 func (w *storeWatch) StoreRequest(operation string, bytes int64, took time.Duration, kind string) {
@@ -170,7 +179,11 @@ func (w *storeWatch) StoreRequest(operation string, bytes int64, took time.Durat
 		if operation == "write" && (kind == "denied" || kind == "full") {
 			w.unwritable.Store(true)
 		}
-		if !w.failing.Swap(true) {
+		if w.failing.Swap(true) && !w.muted.Load() {
+			return
+		}
+		allowed := w.limit.Allow()
+		if w.muted.Store(!allowed); allowed {
 			w.log.Warn("the object store is failing: its records cannot be read, "+
 				"and uncopied records stay in Redis. Requests are retried; korvet doctor shows the cause",
 				"operation", operation, "kind", kind)
@@ -179,7 +192,7 @@ func (w *storeWatch) StoreRequest(operation string, bytes int64, took time.Durat
 		if operation == "write" {
 			w.unwritable.Store(false)
 		}
-		if !w.unwritable.Load() && w.failing.Load() && w.failing.Swap(false) {
+		if !w.unwritable.Load() && w.failing.Load() && w.failing.Swap(false) && !w.muted.Swap(false) {
 			w.log.Info("the object store is available again", "operation", operation)
 		}
 	}

@@ -28,7 +28,7 @@ func (b *Broker) announcer(p *parts) *segmentevents.Announcer {
 		Owns:     func(topic string) bool { return p.storage.Owns(topic) },
 		Queued:   p.publisher.Expect,
 		Objects:  p.tier.Store,
-		Observer: b.metrics, Log: b.log.With(componentKey, "worker"), Now: time.Now,
+		Observer: b.metrics, Log: b.workerLog(), Now: time.Now,
 	}
 }
 

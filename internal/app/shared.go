@@ -59,7 +59,7 @@ func (b *Broker) runShared(ctx context.Context, p *parts) {
 		Namespace: b.cfg.Namespace, Epoch: c.Epoch, Grace: c.Grace, Objects: p.shared.objects,
 		Backlog: p.shared.backlog,
 		Redis:   p.localStore, Topics: p.store.Topics.ReadAll, Observer: b.metrics,
-		Log: b.log.With(componentKey, "worker"), Now: time.Now,
+		Log: b.workerLog(), Now: time.Now,
 	}
 	b.running.Go(func() { collector.Run(ctx, every, func() bool { return p.storage.Holds(collectorBucket) }) })
 }

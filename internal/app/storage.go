@@ -28,7 +28,7 @@ func (b *Broker) openStorage(p *parts, owner string) {
 	if !b.cfg.Broker.Enabled {
 		owner = workerName(p.store.Cluster.Self())
 	}
-	log := b.log.With(componentKey, "worker")
+	log := b.workerLog()
 	compactor := compaction.New(p.localStore, int64(w.CompactionBytes)/int64(w.CompactionThreads), b.metrics, log)
 	if p.replicas != nil {
 		compactor.AwaitReplicas(p.replicas, b.cfg.Messages.Replicas)
@@ -129,6 +129,7 @@ func (b *Broker) runBackground(ctx context.Context, p *parts) {
 	b.running.Go(func() { b.runExpiry(ctx, p, cleanupInterval) })
 	if p.storage != nil {
 		b.running.Go(func() { p.storage.Run(ctx) })
+		b.running.Go(func() { b.publishCopyFailures(ctx, p) })
 	}
 	b.running.Go(func() { p.memory.Run(ctx) })
 	b.runOverflow(ctx, p)

@@ -63,6 +63,6 @@ func (b *Broker) openTiering(p *parts) {
 	})
 	p.tiering.memory, p.tiering.metrics = p.memory, b.metrics
 	if p.tier != nil {
-		p.tiering.provisioner = remote.NewProvisioner(p.tier, p.store.Tables, b.log.With(componentKey, "worker"))
+		p.tiering.provisioner = remote.NewProvisioner(p.tier, p.store.Tables, b.workerLog())
 	}
 }

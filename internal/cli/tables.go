@@ -70,14 +70,15 @@ func newTablesList(e *env) *cobra.Command {
 func newTablesDescribe(e *env) *cobra.Command {
 	var f tablesFlags
 	return f.subcommand(&cobra.Command{
-		Use:     "describe TOPIC",
-		Short:   "Describe a topic's table: partitions, snapshots and files",
-		Long:    "Show a table's columns, offsets, snapshots and files. Give the name of the topic or of the table.",
+		Use:   "describe TOPIC",
+		Short: "Describe a topic's table: partitions, snapshots and files",
+		Long: "Show a table's columns, offsets, snapshots and files, and why it is stale if it is.\n" +
+			"Give the name of the topic or of the table.",
 		Example: `  korvet tables describe orders --config korvet.yml`,
 		Args:    oneTopic,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.with(cmd.Context(), e, func(ctx context.Context, s *inspect.Source) error {
-				list, err := s.Find(ctx, args[0])
+				list, err := s.Describe(ctx, args[0])
 				if err != nil {
 					return err
 				}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/admin/inspect"
+	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 )
 
@@ -179,6 +180,9 @@ func compactionLine(c *inspect.Compaction) string {
 func (p tablesPrinter) one(d *tableDescription) error {
 	fmt.Fprintf(p.out, "table %s, %s: topic %s, id %s\n%s\n", orDash(d.Name), d.State, orDash(d.Topic), d.TopicID,
 		orDash(d.Location))
+	if r := d.Stale; r != nil {
+		fmt.Fprintf(p.out, "stale: %s\n  fix: %s\n", escape.Line(r.Message), r.Fix)
+	}
 	fmt.Fprintf(p.out, "metadata v%d, %s, changed %s, %s, fence %d\n", d.Version, sizeText(int64(d.MetadataBytes)),
 		when(d.UpdatedMs), count(d.Snapshots, "snapshot"), d.Fence)
 	fmt.Fprintf(p.out, "%s, %d rows, %s; %s of deletes\n%s\n", count(d.Files, "data file"), d.Rows, sizeText(d.Bytes),

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/korvet-io/korvet/internal/admin/freshness"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -28,6 +29,8 @@ type Source struct {
 	Messages *redisstream.Store
 	// MaxValueBytes bounds a decompressed value, with the same limit as the brokers.
 	MaxValueBytes int
+	// StaleReason explains a topic's table, from Redis. It may be nil.
+	StaleReason func(ctx context.Context, topic string) (*freshness.Reason, error)
 }
 
 // Table is a table and the logs of its topic.
@@ -51,6 +54,8 @@ type Table struct {
 	Partitions    []Part    `json:"partitions"`
 	// Compaction is nil unless the topic is or was compacted.
 	Compaction *Compaction `json:"compaction,omitempty"`
+	// Stale is set by Describe if the table lacks records that it should have, or that it gets only later.
+	Stale *freshness.Reason `json:"stale,omitempty"`
 
 	found  *remote.Found
 	files  *tables.Files
@@ -242,6 +247,25 @@ func (s *Source) Find(ctx context.Context, name string) ([]*Table, error) {
 	if err == nil && len(list) == 0 {
 		err = fmt.Errorf("there is no table or tiered topic named %s in %s: 'korvet tables list' shows the names",
 			name, s.NamespaceFolder())
+	}
+	return list, err
+}
+
+// Describe is Find with the reasons why the tables are stale. If the store cannot be read, the error also says why the
+// topic's copies fail.
+func (s *Source) Describe(ctx context.Context, name string) ([]*Table, error) {
+	if s.StaleReason == nil {
+		return s.Find(ctx, name)
+	}
+	reason, _ := s.StaleReason(ctx, name) // first, since a store that hangs uses up the time; errors recur below
+	list, err := s.Find(ctx, name)
+	if err != nil && reason != nil && reason.Cause == freshness.Failing {
+		return nil, fmt.Errorf("%w\ntopic %s: %s", err, name, reason.Message)
+	}
+	for _, t := range list {
+		if err == nil && t.State != StateDeleting && t.State != StateUnknown {
+			t.Stale, err = s.StaleReason(ctx, t.Topic)
+		}
 	}
 	return list, err
 }

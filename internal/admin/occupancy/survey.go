@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/korvet-io/korvet/internal/admin/freshness"
 	"github.com/korvet-io/korvet/internal/coordinator/txn"
 	"github.com/korvet-io/korvet/internal/coordinator/txncoord"
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -49,11 +50,15 @@ func (s Source) Read(ctx context.Context, shard string, topics []*metadata.Topic
 	}
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
-	failures, _ := s.copyFailures(ctx)
+	measured := make([]*metadata.Topic, len(footprints))
+	for i, f := range footprints {
+		measured[i] = f.topic
+	}
+	failures, _ := freshness.Source(s).Failures(ctx, measured)
 	open, _ := txncoord.ReadOpen(ctx, s.Metadata, s.Namespace, detailTimeout)
 	now := time.Now()
 	for _, f := range footprints {
-		t := f.explain(open, failures[f.topic.ID.String()], now)
+		t := f.explain(open, failures[f.topic.ID], now)
 		t.Bytes = min(t.Bytes, r.Used) // MEMORY USAGE can be some percent too high
 		r.Topics = append(r.Topics, t)
 	}

@@ -90,7 +90,7 @@ func workerHealth(f Facts, u Use) []Finding {
 	case lease["failure"] != "":
 		found.Level, found.Why = Error, workerImpact
 		found.Seen = "storage worker " + lease["owner"] + " keeps failing: " + lease["failure"]
-		found.Cure = "read the log of that process"
+		found.Cure = "remove the cause; for failing copies, the findings about tables in 'korvet doctor' name it"
 	}
 	return one(found)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/admin/freshness"
 	"github.com/korvet-io/korvet/internal/admin/inspect"
 	"github.com/korvet-io/korvet/internal/admin/occupancy"
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -48,11 +49,12 @@ type Options struct {
 // Cluster is the console's view of the brokers. Only Client checks ACLs; operations must authorize their use of the
 // rest.
 type Cluster struct {
-	Running  context.Context // ends when the broker stops
-	Metadata *metadata.Store
-	Storage  inspect.Live
-	Registry *registry.Registry
-	Client   func(security.Caller, ...kgo.Opt) (*kgo.Client, error)
+	Running   context.Context // ends when the broker stops
+	Metadata  *metadata.Store
+	Storage   inspect.Live
+	Freshness freshness.Source
+	Registry  *registry.Registry
+	Client    func(security.Caller, ...kgo.Opt) (*kgo.Client, error)
 	// Status asks a broker, and fails soon if it does not respond. topic selects the metrics.Report.
 	Status func(ctx context.Context, broker int32, topic string) (BrokerStatus, error)
 	// Full returns the reports of the Redis primaries that are full. It does not block.

@@ -14,6 +14,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/dustin/go-humanize"
+
+	"github.com/korvet-io/korvet/internal/admin/freshness"
 )
 
 const noValue = "–"
@@ -39,7 +41,15 @@ func templateFuncs() template.FuncMap {
 		"printable":   printable,
 		"charts":      trafficCharts,
 		"tierBar":     tierBar,
+		"staleLabel":  staleLabel,
 	}
+}
+
+func staleLabel(cause freshness.Cause) string {
+	return map[freshness.Cause]string{
+		freshness.Off: "Copying is off", freshness.Delayed: "Delayed", freshness.Transaction: "Held by a transaction",
+		freshness.Failing: "Failing", freshness.NoWorker: "No worker", freshness.Pending: "Waiting for the worker",
+	}[cause]
 }
 
 // numeric lets a template format any number, or a pointer to one.

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -8,8 +9,10 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/korvet-io/korvet/internal/admin/freshness"
 	"github.com/korvet-io/korvet/internal/admin/inspect"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
@@ -27,11 +30,12 @@ type tableSummary struct {
 	Problem     string       `json:"problem,omitempty"`
 
 	Compaction *inspect.Compaction `json:"compaction,omitempty"`
+	Stale      *freshness.Reason   `json:"stale,omitempty" doc:"Absent while the table is within its target lag."`
 }
 
 func (q *request) summarizeTable(t *inspect.Table, topic *metadata.Topic, usage []inspect.Usage) tableSummary {
 	s := tableSummary{t.Name, t.Topic, t.Rows, t.Bytes, t.Files, t.UpdatedMs, topic.Config.RemoteTargetLagMs,
-		totalsOf(topic, usage), "", t.Compaction}
+		totalsOf(topic, usage), "", t.Compaction, nil}
 	if t.Problem != "" {
 		s.Problem = q.warning(errors.New(t.Problem))
 	}
@@ -59,6 +63,16 @@ func (q *request) tables(topics []*metadata.Topic, timeout time.Duration) map[st
 	return all
 }
 
+// staleReasons explains the tables of as many topics as maxListedPartitions allows, or of one topic of any size.
+func (q *request) staleReasons(topics []*metadata.Topic) (map[uuid.UUID]*freshness.Reason, error) {
+	if len(topics) > 1 {
+		topics = measurable(topics)
+	}
+	ctx, cancel := context.WithTimeout(q.ctx, detailTimeout)
+	defer cancel()
+	return q.Freshness.Explain(ctx, topics, q.access)
+}
+
 type tableList struct {
 	Tables  []tableSummary `json:"tables"`
 	Paging  paging         `json:"paging"`
@@ -76,10 +90,13 @@ func listTables(q *request) (*tableList, error) {
 	}
 	tables := q.tables(page, detailTimeout)
 	usage, err := q.usage(page, tables)
-	list := &tableList{[]tableSummary{}, paging, q.warning(err)}
+	reasons, reasonsErr := q.staleReasons(page)
+	list := &tableList{[]tableSummary{}, paging, q.warning(cmp.Or(err, reasonsErr))}
 	for _, topic := range page {
 		if t := tables[topic.Name]; t != nil {
-			list.Tables = append(list.Tables, q.summarizeTable(t, topic, usage[topic.Name]))
+			s := q.summarizeTable(t, topic, usage[topic.Name])
+			s.Stale = reasons[topic.ID]
+			list.Tables = append(list.Tables, s)
 		}
 	}
 	return list, nil
@@ -110,7 +127,12 @@ func getTable(q *request) (*tableDetail, error) {
 	if err != nil {
 		return nil, err
 	}
-	tables := q.tables([]*metadata.Topic{topic}, requestTimeout-detailTimeout)
+	reasons, reasonsErr := q.staleReasons([]*metadata.Topic{topic})
+	timeout := requestTimeout - 2*detailTimeout
+	if r := reasons[topic.ID]; r != nil && r.Cause == freshness.Failing { // the reason must not wait for the store
+		timeout = detailTimeout
+	}
+	tables := q.tables([]*metadata.Topic{topic}, timeout)
 	t := tables[topic.Name]
 	if t == nil {
 		return nil, failure(http.StatusNotFound,
@@ -120,8 +142,9 @@ func getTable(q *request) (*tableDetail, error) {
 	d := &tableDetail{
 		Table: q.summarizeTable(t, topic, usage[topic.Name]), Location: t.Location,
 		Columns:  append([]inspect.Column{}, t.Columns()...),
-		Snippets: q.snippets(t.Name, t.Location), Warning: q.warning(err),
+		Snippets: q.snippets(t.Name, t.Location), Warning: q.warning(cmp.Or(err, reasonsErr)),
 	}
+	d.Table.Stale = reasons[topic.ID]
 	for _, s := range slices.Backward(t.History()) {
 		added, _ := strconv.ParseInt(s.Summary["added-records"], 10, 64) // absent if 0
 		deleted, _ := strconv.ParseInt(s.Summary["deleted-records"], 10, 64)

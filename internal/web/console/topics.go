@@ -68,18 +68,22 @@ func (q *request) summarize(t *metadata.Topic, usage []inspect.Usage) topicSumma
 	return s
 }
 
-// usage measures as many topics as maxListedPartitions allows.
-func (q *request) usage(list []*metadata.Topic, tables map[string]*inspect.Table) (map[string][]inspect.Usage, error) {
-	var measured []*metadata.Topic
+// measurable selects as many topics as maxListedPartitions allows.
+func measurable(list []*metadata.Topic) (selected []*metadata.Topic) {
 	left := int32(maxListedPartitions)
 	for _, t := range list {
 		if t.Partitions <= left {
-			measured, left = append(measured, t), left-t.Partitions
+			selected, left = append(selected, t), left-t.Partitions
 		}
 	}
+	return selected
+}
+
+// usage measures the measurable topics.
+func (q *request) usage(list []*metadata.Topic, tables map[string]*inspect.Table) (map[string][]inspect.Usage, error) {
 	ctx, cancel := context.WithTimeout(q.ctx, detailTimeout)
 	defer cancel()
-	return q.Storage.Usage(ctx, measured, tables, 0, maxListedPartitions)
+	return q.Storage.Usage(ctx, measurable(list), tables, 0, maxListedPartitions)
 }
 
 type topicList struct {

@@ -2,7 +2,10 @@ package copying
 
 import (
 	"fmt"
+	"maps"
 	"strings"
+
+	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/metadata"
 )
@@ -29,7 +32,7 @@ func (c *Copier) Report(topic *metadata.Topic, err error) {
 	}
 }
 
-// Failing returns an error while the last round of some topic failed. It leaves the cause to the log, since its text is
+// Failing returns an error while the last round of some topic failed. It leaves out the cause, since its text is
 // served without authentication.
 func (c *Copier) Failing() error {
 	c.mu.Lock()
@@ -37,14 +40,15 @@ func (c *Copier) Failing() error {
 	if len(c.failures) == 0 {
 		return nil
 	}
-	return fmt.Errorf("copying to the remote tier fails for %d topic(s); the log has the cause", len(c.failures))
+	return fmt.Errorf("copying to the remote tier fails for %d topic(s); korvet doctor and their table pages "+
+		"show the cause", len(c.failures))
 }
 
-// Failure returns why a topic's last round failed, or "".
-func (c *Copier) Failure(topic *metadata.Topic) string {
+// Failures returns why the last round failed, by topic id.
+func (c *Copier) Failures() map[uuid.UUID]string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.failures[topic.ID]
+	return maps.Clone(c.failures)
 }
 
 // maskIDs replaces file names and request IDs, which differ on each attempt, so that repeats of a failure compare

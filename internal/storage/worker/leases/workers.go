@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math/bits"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,7 +33,12 @@ type Worker struct {
 	UntilMs int64 // when its lease ends, in Redis's time; it may have passed
 	Buckets int   // -1 for a version of korvet without buckets, which holds all topics
 	Failure string
+
+	held uint64 // a bit for each bucket
 }
+
+// Holds reports whether the worker's lease, expired or not, includes a bucket.
+func (w Worker) Holds(bucket int) bool { return w.Buckets < 0 || w.held&(1<<bucket) != 0 }
 
 // ParseWorkers lists the workers in the fields of the hash of leases, by name.
 func ParseWorkers(fields map[string]string) []Worker {
@@ -40,10 +46,12 @@ func ParseWorkers(fields map[string]string) []Worker {
 		until, _ := strconv.ParseInt(fields["until"], 10, 64) // a damaged lease counts as expired
 		return []Worker{{Owner: owner, UntilMs: until, Buckets: -1, Failure: fields["failure"]}}
 	}
-	buckets := map[string]int{}
+	held := map[string]uint64{}
 	for field, value := range fields {
-		if _, owner, _ := strings.Cut(value, " "); strings.HasPrefix(field, "b:") {
-			buckets[owner]++
+		number, ok := strings.CutPrefix(field, "b:")
+		if bucket, err := strconv.ParseUint(number, 10, 6); ok && err == nil {
+			_, owner, _ := strings.Cut(value, " ")
+			held[owner] |= 1 << bucket
 		}
 	}
 	var list []Worker
@@ -51,7 +59,9 @@ func ParseWorkers(fields map[string]string) []Worker {
 		owner, ok := strings.CutPrefix(field, "w:")
 		if parts := strings.SplitN(value, " ", 3); ok && len(parts) == 3 {
 			until, _ := strconv.ParseInt(parts[0], 10, 64)
-			list = append(list, Worker{Owner: owner, UntilMs: until, Buckets: buckets[owner], Failure: parts[2]})
+			list = append(list, Worker{
+				Owner: owner, UntilMs: until, Buckets: bits.OnesCount64(held[owner]), Failure: parts[2], held: held[owner],
+			})
 		}
 	}
 	slices.SortFunc(list, func(a, b Worker) int { return cmp.Compare(a.Owner, b.Owner) })

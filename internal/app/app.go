@@ -129,10 +129,11 @@ func (b *Broker) open(ctx context.Context) error {
 	if err := b.chooseTier(ctx); err != nil {
 		return err
 	}
+	auth := b.httpAuth()
 	b.http = web.New(web.Options{
 		NotReady: b.notReady, Notes: b.notes, Metrics: b.metrics.Handler(), Profiles: b.cfg.HTTP.Pprof,
 		Catalog: b.catalog(), Access: b.httpAccess,
-		Auth: b.httpAuth(), ErrorLog: b.logins.httpErrorLog(), Console: b.consoleRoutes(),
+		Auth: auth, ErrorLog: b.logins.httpErrorLog(), Console: b.consoleRoutes(auth),
 		Identify: b.identify, Registry: b.schemaAPI(),
 	})
 	return b.prepareRemote(ctx)

@@ -83,8 +83,8 @@ func (b *Broker) httpAuth() *web.Auth {
 		Provider: b.provider, SharedToken: c.Storage.Remote.Catalog.Token,
 		RequireCertificate: c.HTTP.TLS.ClientAuthRequired,
 		AnonymousMetrics:   c.Login.AnonymousMetrics, TokenLifetime: c.Login.TokenLifetime,
-		FailureDelay: c.Login.FailureDelay,
-		OnLogin:      b.logins.record,
+		FailureDelay: c.Login.FailureDelay, SessionLifetime: c.Console.SessionLifetime,
+		OnLogin: b.logins.record,
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/kafka/relay"
 	"github.com/korvet-io/korvet/internal/redis/mailbox"
 	"github.com/korvet-io/korvet/internal/schema/registry"
+	"github.com/korvet-io/korvet/internal/web"
 	"github.com/korvet-io/korvet/internal/web/console"
 )
 
@@ -21,13 +22,13 @@ const (
 )
 
 // consoleRoutes returns nil if this process serves no console.
-func (b *Broker) consoleRoutes() func(*http.ServeMux) {
+func (b *Broker) consoleRoutes(auth *web.Auth) func(*http.ServeMux) {
 	c := &b.cfg
 	if !c.Console.Enabled || !c.Broker.Enabled {
 		return nil
 	}
 	o := console.Options{
-		Version: b.opt.Version, Authenticated: c.AuthenticatesHTTP(), AllowRemote: c.Console.AllowRemote,
+		Version: b.opt.Version, Auth: auth, AllowRemote: c.Console.AllowRemote,
 		Hosts:   c.Console.Hosts(),
 		Catalog: c.Storage.Remote.Catalog.Enabled, CatalogToken: c.Storage.Remote.Catalog.Token != "",
 		MaxReads: max(2, int(c.Memory.Budget/budgetPerConsoleRead)), Access: b.httpAccess, Cluster: b.console.Load,
@@ -36,7 +37,7 @@ func (b *Broker) consoleRoutes() func(*http.ServeMux) {
 	for _, l := range b.kafka {
 		o.Hosts = append(o.Hosts, l.AdvertisedHost)
 	}
-	if o.AllowRemote && !o.Authenticated {
+	if o.AllowRemote && auth == nil {
 		b.log.Warn("korvet.console.allow-remote is set without authentication: " +
 			"anyone who reaches the HTTP port can read and delete topics")
 	}

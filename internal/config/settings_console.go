@@ -1,14 +1,17 @@
 package config
 
 import (
+	"time"
+
 	"github.com/korvet-io/korvet/internal/config/units"
 )
 
 // Console configures the web console and /api/v1.
 type Console struct {
-	Enabled      bool
-	AllowRemote  bool
-	AllowedHosts string
+	Enabled         bool
+	AllowRemote     bool
+	AllowedHosts    string
+	SessionLifetime time.Duration
 }
 
 // Hosts splits AllowedHosts.
@@ -27,5 +30,8 @@ func consoleSettings() []setting {
 		{name: "korvet.console.allowed-hosts", field: func(c *Config) any { return &c.Console.AllowedHosts },
 			doc: "Host names, separated by commas, under which the console may be opened. `localhost`, " +
 				"IP addresses and the advertised hosts are always allowed."},
+		{name: "korvet.console.session-lifetime", def: "12h",
+			field: func(c *Config) any { return &c.Console.SessionLifetime }, check: atLeast(1000),
+			doc: "How long a login on the console's login page lasts."},
 	}
 }

@@ -15,6 +15,8 @@ type Identity struct {
 	Revoked func() bool
 	// IssueToken returns an access token for the HTTP port. It is set after a login by plain password or by such a token.
 	IssueToken func(lifetime time.Duration) (string, error)
+	// StartSession returns the token of a console session. It is set after a login by plain password.
+	StartSession func(lifetime time.Duration) (string, error)
 }
 
 // LoginError rejects credentials. It holds no secret. It is meant for the log: clients must not learn the reason.

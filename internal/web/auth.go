@@ -7,8 +7,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -32,7 +34,7 @@ var (
 	errNoCertificate = &security.LoginError{Reason: "the client sent no certificate"}
 )
 
-// Auth authenticates HTTP requests by password, bearer token or client certificate.
+// Auth authenticates HTTP requests by password, bearer token or client certificate, and the console's also by session.
 type Auth struct {
 	Users              func() *users.Store // returns nil until Redis has been reached
 	Provider           *oauth.Verifier     // nil: no OAuth provider is trusted
@@ -40,6 +42,7 @@ type Auth struct {
 	RequireCertificate bool                // in addition to any other credentials
 	AnonymousMetrics   bool
 	TokenLifetime      time.Duration
+	SessionLifetime    time.Duration
 	FailureDelay       time.Duration
 	OnLogin            func(security.Attempt) // must not block
 }
@@ -47,7 +50,7 @@ type Auth struct {
 // protect requires a login for every path that is not listed here, so a new route is protected by default.
 func (a *Auth) protect(routes http.Handler) http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("/", a.require(routes))
+	mux.Handle("/", a.require(routes, a.checkRequest, rejectRequest))
 	if a != nil {
 		mux.Handle("/livez", routes)
 		mux.Handle("/readyz", routes)
@@ -59,20 +62,40 @@ func (a *Auth) protect(routes http.Handler) http.Handler {
 	return mux
 }
 
+// protectConsole is protect for the console. Only it accepts sessions, since only it refuses requests from other sites.
+func (a *Auth) protectConsole(routes http.Handler) http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("/", a.require(routes, a.checkConsoleRequest, rejectConsoleRequest))
+	for _, path := range []string{LoginPath, SessionPath, StaticPath + "{file}"} {
+		mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) {
+			routes.ServeHTTP(w, r.WithContext(security.WithCaller(r.Context(), anonymousCaller(r))))
+		})
+	}
+	return mux
+}
+
+func anonymousCaller(r *http.Request) security.Caller {
+	remote, _ := netip.ParseAddrPort(r.RemoteAddr)
+	return security.Caller{Address: remote.Addr().Unmap().WithZone("")}
+}
+
 // require passes authenticated requests to next, with their security.Caller. A nil Auth passes all as anonymous.
-func (a *Auth) require(next http.Handler) http.Handler {
+func (a *Auth) require(
+	next http.Handler, check checkFunc, reject func(http.ResponseWriter, *http.Request, error),
+) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		remote, _ := netip.ParseAddrPort(r.RemoteAddr)
-		caller := security.Caller{Address: remote.Addr().Unmap().WithZone("")}
+		ctx, caller := r.Context(), anonymousCaller(r)
 		if a != nil {
-			id, err := a.login(r, a.checkRequest)
+			mechanism, id, err := a.login(r, check)
 			if err != nil {
-				rejectRequest(w, r, err)
+				reject(w, r, err)
 				return
 			}
-			caller.Principal = id.Principal
+			if caller.Principal = id.Principal; mechanism == sessionMechanism {
+				ctx = context.WithValue(ctx, sessionKey{}, true)
+			}
 		}
-		next.ServeHTTP(w, r.WithContext(security.WithCaller(r.Context(), caller)))
+		next.ServeHTTP(w, r.WithContext(security.WithCaller(ctx, caller)))
 	})
 }
 
@@ -80,23 +103,22 @@ func (a *Auth) require(next http.Handler) http.Handler {
 type checkFunc func(ctx context.Context, r *http.Request) (mechanism string, id *security.Identity, err error)
 
 // login runs a check, reports the outcome and delays a failure.
-func (a *Auth) login(r *http.Request, check checkFunc) (*security.Identity, error) {
+func (a *Auth) login(r *http.Request, check checkFunc) (mechanism string, id *security.Identity, err error) {
 	ctx, cancel := context.WithTimeout(r.Context(), loginTimeout)
 	defer cancel()
 	attempt := security.Attempt{Listener: ListenerName, Remote: r.RemoteAddr}
-	var id *security.Identity
 	if a.RequireCertificate && !hasCertificate(r) {
 		attempt.Mechanism, attempt.Err = security.TLSMechanism, errNoCertificate
 	} else if attempt.Mechanism, id, attempt.Err = check(ctx, r); attempt.Err == nil {
 		attempt.Principal = id.Principal
 	}
 	if errors.Is(attempt.Err, errNoCredentials) { // not a failed login: many clients wait for the challenge
-		return nil, attempt.Err
+		return "", nil, attempt.Err
 	}
 	if a.OnLogin(attempt); attempt.Err != nil {
 		time.Sleep(a.FailureDelay) // not cancellable: a client can end the context by half-closing, and still read
 	}
-	return id, attempt.Err
+	return attempt.Mechanism, id, attempt.Err
 }
 
 func hasCertificate(r *http.Request) bool { return r.TLS != nil && len(r.TLS.VerifiedChains) > 0 }
@@ -147,6 +169,29 @@ func (a *Auth) checkBearer(ctx context.Context, token string) (*security.Identit
 	return id, err
 }
 
+// rejectConsoleRequest sends a browser to the login page. The console's scripts get no challenge, for which the browser
+// would open its own dialog.
+func rejectConsoleRequest(w http.ResponseWriter, r *http.Request, err error) {
+	switch {
+	case errors.Is(err, security.ErrUnavailable), errors.Is(err, errNoCertificate):
+		rejectRequest(w, r, err)
+	case r.Header.Get(scriptHeader) != "":
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusUnauthorized)
+		_, _ = io.WriteString(w, `{"error":{"code":401,"message":"your session has ended: log in again"}}`+"\n")
+	case r.Method == http.MethodGet && isNavigation(r):
+		w.Header().Set("Cache-Control", "no-store")
+		http.Redirect(w, r, LoginPath+"?next="+url.QueryEscape(r.URL.RequestURI()), http.StatusSeeOther)
+	default:
+		rejectRequest(w, r, err)
+	}
+}
+
+// isNavigation reports whether a browser opens a page. text/html would not do, since Java's default Accept includes it.
+func isNavigation(r *http.Request) bool {
+	return strings.Contains(r.Header.Get("Accept"), "application/xhtml+xml")
+}
+
 // rejectRequest responds in the error format of the schema registry or of the Iceberg REST specification, or to a
 // browser in plain text.
 func rejectRequest(w http.ResponseWriter, r *http.Request, err error) {
@@ -159,11 +204,11 @@ func rejectRequest(w http.ResponseWriter, r *http.Request, err error) {
 	case errors.Is(err, errNoCertificate):
 		message = "authentication failed: a client certificate is required"
 	}
-	if root, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/"); slices.Contains(registryRoots, root) {
+	if slices.Contains(registryRoots, pathRoot(r)) {
 		writeJSON(w, status, map[string]any{"error_code": status*100 + 1, "message": message})
 		return
 	}
-	if !strings.Contains(r.Header.Get("Accept"), "application/xhtml+xml") { // Java's default includes text/html
+	if !isNavigation(r) {
 		writeJSON(w, status, map[string]any{"error": map[string]any{"message": message, "type": kind, "code": status}})
 		return
 	}

@@ -38,7 +38,7 @@ func (a *Auth) serveToken(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var token string
-	id, err := a.login(r, a.checkGrant)
+	_, id, err := a.login(r, a.checkGrant)
 	if err == nil {
 		token, err = id.IssueToken(a.TokenLifetime)
 	}

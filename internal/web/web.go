@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,7 +36,7 @@ type Options struct {
 	Catalog http.Handler
 	// Registry serves the paths of the schema registry. It may be nil.
 	Registry http.Handler
-	// Console adds the routes of the web console. It may be nil.
+	// Console adds the routes of the web console, which gets all paths that belong to nothing else. It may be nil.
 	Console func(*http.ServeMux)
 	// Auth protects everything except the health checks; nil: all requests are anonymous.
 	Auth *Auth
@@ -47,6 +48,31 @@ type Options struct {
 
 // registryRoots are the first segments of the schema registry's paths.
 var registryRoots = []string{"associations", "compatibility", "config", "contexts", "mode", "schemas", "subjects"}
+
+// serviceRoots are the first segments of the other paths that are not the console's.
+var serviceRoots = []string{"debug", "iceberg", "livez", "metrics", "readyz"}
+
+func pathRoot(r *http.Request) string {
+	root, _, _ := strings.Cut(strings.TrimLeft(r.URL.Path, "/"), "/")
+	return root
+}
+
+// withConsole divides the requests between the console, if there is one, and the other services.
+func (o *Options) withConsole(services http.Handler) http.Handler {
+	if o.Console == nil {
+		return services
+	}
+	mux := http.NewServeMux()
+	o.Console(mux)
+	console := o.Auth.protectConsole(mux)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if root := pathRoot(r); slices.Contains(serviceRoots, root) || slices.Contains(registryRoots, root) {
+			services.ServeHTTP(w, r)
+		} else {
+			console.ServeHTTP(w, r)
+		}
+	})
+}
 
 // Server serves one listener.
 type Server struct {
@@ -87,11 +113,8 @@ func New(o Options) *Server {
 			mux.Handle("/"+root+"/", o.Registry)
 		}
 	}
-	if o.Console != nil {
-		o.Console(mux)
-	}
 	return &Server{http: &http.Server{
-		Handler:           o.Auth.protect(mux),
+		Handler:           o.withConsole(o.Auth.protect(mux)),
 		ErrorLog:          o.ErrorLog,
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       10 * time.Second,

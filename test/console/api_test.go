@@ -72,7 +72,10 @@ func TestOneBrokerServesASecuredClusterWithTheCallersRights(t *testing.T) {
 	}
 
 	b := openBrowser(t, alice.broker)
-	b.MustNavigate(strings.Replace(alice.broker.URL("/topics/orders/messages"), "//", "//alice:"+password+"@", 1))
+	b.visit("/topics/orders/messages")
+	b.submit("#login", "user", "alice", "password", "guess")
+	b.see("#login .error", "password is wrong")
+	b.submit("#login", "password", password)
 	b.see("aside", "Logged in as alice")
 	b.see("#status", "12 shown")
 	if b.MustHas("[data-open], [href$=settings]") {
@@ -91,6 +94,8 @@ func TestOneBrokerServesASecuredClusterWithTheCallersRights(t *testing.T) {
 	_, err = client.AlterUserSCRAMs(t.Context(), []kadm.DeleteSCRAM{{User: alice.user, Mechanism: kadm.ScramSha512}}, nil)
 	check(t, err)
 	alice.await("GET /topics", `"code":401`)
+	b.visit("/topics")
+	b.see("#login", "Log in")
 
 	p.Brokers[2].Kill9()
 	admin.expect("GET /groups", 200, `"coordinator_id":1`)

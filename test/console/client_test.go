@@ -87,6 +87,17 @@ func (a api) await(request, text string) {
 	})
 }
 
+// awaitNone waits for a successful response without a text.
+func (a api) awaitNone(request, text string) {
+	a.t.Helper()
+	poll := time.Tick(50 * time.Millisecond)
+	redistest.Eventually(a.t, request+" returns no "+text, func() bool {
+		<-poll
+		status, body := a.send(request)
+		return status == 200 && !strings.Contains(body, text)
+	})
+}
+
 type summary struct {
 	messages.Progress
 	Cursor, Older string

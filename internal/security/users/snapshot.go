@@ -25,6 +25,7 @@ const anyMechanism Mechanism = 0
 type user struct {
 	ID          string       `json:"id"`          // distinguishes a user from a deleted one of the same name
 	Credentials []Credential `json:"credentials"` // newest first
+	LoggedOut   loggedOut    `json:"logged_out,omitzero"`
 
 	verified atomic.Pointer[verifiedPassword]
 }

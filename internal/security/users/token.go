@@ -20,47 +20,64 @@ type tokenClaims struct {
 	ClientKey []byte `json:"client_key"`
 }
 
-func (s *snapshot) tokenKey() []byte { return SHA256.HMAC(s.secret, "token") }
+// The purposes of the keys that encrypt tokens.
+const (
+	tokenKey   = "token"
+	sessionKey = "session"
+)
+
+func (s *snapshot) key(purpose string) []byte { return SHA256.HMAC(s.secret, purpose) }
 
 // tokenIssuer implements security.Identity.IssueToken.
 func (s *Store) tokenIssuer(name string, clientKey []byte) func(time.Duration) (string, error) {
-	return func(lifetime time.Duration) (string, error) {
-		snap, err := s.current()
-		if err != nil {
-			return "", err
-		}
-		encrypter, err := jose.NewEncrypter(jose.A256GCM, jose.Recipient{Algorithm: jose.DIRECT, Key: snap.tokenKey()}, nil)
-		if err != nil {
-			return "", fmt.Errorf("encrypt token: %w", err)
-		}
-		claims := jwt.Claims{Subject: name, Expiry: jwt.NewNumericDate(s.now().Add(lifetime))}
-		return jwt.Encrypted(encrypter).Claims(tokenClaims{claims, clientKey}).Serialize()
+	return func(lifetime time.Duration) (string, error) { return s.seal(tokenKey, name, "", clientKey, lifetime) }
+}
+
+func (s *Store) seal(purpose, name, id string, clientKey []byte, lifetime time.Duration) (string, error) {
+	snap, err := s.current()
+	if err != nil {
+		return "", err
 	}
+	encrypter, err := jose.NewEncrypter(jose.A256GCM, jose.Recipient{Algorithm: jose.DIRECT, Key: snap.key(purpose)}, nil)
+	if err != nil {
+		return "", fmt.Errorf("encrypt token: %w", err)
+	}
+	claims := jwt.Claims{Subject: name, ID: id, Expiry: jwt.NewNumericDate(s.now().Add(lifetime))}
+	return jwt.Encrypted(encrypter).Claims(tokenClaims{claims, clientKey}).Serialize()
 }
 
 // CheckToken verifies a token that any process of the cluster issued. The errors are *security.LoginError and
 // security.ErrUnavailable.
 func (s *Store) CheckToken(token string) (*security.Identity, error) {
-	parsed, err := jwt.ParseEncrypted(token, []jose.KeyAlgorithm{jose.DIRECT}, []jose.ContentEncryption{jose.A256GCM})
-	if err != nil {
-		return nil, ErrForeignToken
-	}
-	snap, err := s.current()
+	u, claims, err := s.open(tokenKey, token)
 	if err != nil {
 		return nil, err
-	}
-	var claims tokenClaims
-	if parsed.Claims(snap.tokenKey(), &claims) != nil {
-		return nil, &security.LoginError{Reason: "the token is invalid"}
-	}
-	u := snap.users[claims.Subject]
-	switch {
-	case u == nil || !u.Credentials[0].Accepts(claims.ClientKey):
-		return nil, &security.LoginError{User: claims.Subject, Reason: "the token is revoked"}
-	case !s.now().Before(claims.Expiry.Time()):
-		return nil, &security.LoginError{User: claims.Subject, Reason: "the token has expired"}
 	}
 	id := s.identity(claims.Subject, u.ID)
 	id.Expires, id.IssueToken = claims.Expiry.Time(), s.tokenIssuer(claims.Subject, claims.ClientKey)
 	return id, nil
+}
+
+// open returns the user and the claims of a token that has not expired, and whose password is still in force.
+func (s *Store) open(purpose, token string) (*user, *tokenClaims, error) {
+	parsed, err := jwt.ParseEncrypted(token, []jose.KeyAlgorithm{jose.DIRECT}, []jose.ContentEncryption{jose.A256GCM})
+	if err != nil {
+		return nil, nil, ErrForeignToken
+	}
+	snap, err := s.current()
+	if err != nil {
+		return nil, nil, err
+	}
+	var claims tokenClaims
+	if parsed.Claims(snap.key(purpose), &claims) != nil {
+		return nil, nil, &security.LoginError{Reason: "the " + purpose + " is invalid"}
+	}
+	u := snap.users[claims.Subject]
+	switch {
+	case u == nil || !u.Credentials[0].Accepts(claims.ClientKey):
+		return nil, nil, &security.LoginError{User: claims.Subject, Reason: "the " + purpose + " is revoked"}
+	case !s.now().Before(claims.Expiry.Time()):
+		return nil, nil, &security.LoginError{User: claims.Subject, Reason: "the " + purpose + " has expired"}
+	}
+	return u, &claims, nil
 }

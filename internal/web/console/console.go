@@ -19,6 +19,7 @@ import (
 	"github.com/korvet-io/korvet/internal/schema/registry"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/web"
 )
 
 //go:embed templates static openapi.yaml
@@ -32,14 +33,14 @@ const (
 
 // Options configure a Console.
 type Options struct {
-	Version       string
-	Authenticated bool     // the HTTP port requires a login
-	AllowRemote   bool     // serve other machines without one
-	Hosts         []string // allowed in Host, besides localhost and IP addresses
-	Catalog       bool     // the REST catalog is served
-	CatalogToken  bool     // it has a shared token
-	Registry      bool     // the schema registry is served
-	MaxReads      int      // reads of records at a time
+	Version      string
+	Auth         *web.Auth // nil if the HTTP port requires no login
+	AllowRemote  bool      // serve other machines without a login
+	Hosts        []string  // allowed in Host, besides localhost and IP addresses
+	Catalog      bool      // the REST catalog is served
+	CatalogToken bool      // it has a shared token
+	Registry     bool      // the schema registry is served
+	MaxReads     int       // reads of records at a time
 
 	Access  func(context.Context) (acl.Access, error)
 	Cluster func() *Cluster // returns nil until Redis was reached
@@ -94,7 +95,9 @@ func (c *Console) Register(mux *http.ServeMux) {
 	for _, p := range pages() {
 		mux.Handle("GET "+p.path, c.guard(c.servePage(p)))
 	}
-	mux.Handle("GET /static/{file}", c.guard(http.FileServerFS(files).ServeHTTP))
+	mux.Handle("GET "+web.LoginPath, c.guard(c.serveLogin))
+	mux.HandleFunc("/", c.serveUnknown)
+	mux.Handle("GET "+web.StaticPath+"{file}", c.guard(http.FileServerFS(files).ServeHTTP))
 	mux.Handle("GET "+apiPrefix+"/openapi.yaml", c.guard(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8") // browsers would download application/yaml
 		http.ServeFileFS(w, r, files, "openapi.yaml")

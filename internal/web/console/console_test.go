@@ -37,8 +37,8 @@ func TestEveryRouteIsGuarded(t *testing.T) {
 		"TLS proxy":         {header: "X-Forwarded-Proto https", refusal: "allow-remote"},
 		"host with a zone":  {host: "[::1%'x]:8080", refusal: "allowed-hosts"},
 		"remote, opened":    {peer: remote, options: Options{AllowRemote: true}},
-		"remote, logged in": {peer: remote, user: "alice", options: Options{Authenticated: true}},
-		"catalog token": {user: web.SharedTokenUser, options: Options{Authenticated: true},
+		"remote, logged in": {peer: remote, user: "alice", options: Options{Auth: &web.Auth{}}},
+		"catalog token": {user: web.SharedTokenUser, options: Options{Auth: &web.Auth{}},
 			refusal: "log in as a user"},
 		"other host": {host: "localhost.example:8080", options: Options{AllowRemote: true},
 			refusal: "allowed-hosts"},
@@ -65,8 +65,10 @@ func TestEveryRouteIsGuarded(t *testing.T) {
 			status, text := http.StatusServiceUnavailable, "the broker is starting"
 			if c.refusal != "" {
 				status, text = http.StatusForbidden, c.refusal
-			} else if strings.Contains(path, ".") {
+			} else if strings.Contains(path, ".") || target == "DELETE "+web.SessionPath {
 				status, text = http.StatusOK, ""
+			} else if path == web.SessionPath {
+				status, text = http.StatusUnsupportedMediaType, "application/json"
 			}
 			if w.Code != status || !strings.Contains(w.Body.String(), text) ||
 				!strings.HasPrefix(w.Header().Get("Content-Security-Policy"), "default-src 'none'") {

@@ -43,7 +43,7 @@ func (c *Console) refusal(r *http.Request) string {
 		"X-Forwarded-Proto", "X-Real-Ip"},
 		func(name string) bool { return r.Header.Get(name) != "" })
 	switch {
-	case !c.opt.Authenticated && !c.opt.AllowRemote && (proxied || !caller.Address.IsLoopback()):
+	case c.opt.Auth == nil && !c.opt.AllowRemote && (proxied || !caller.Address.IsLoopback()):
 		return "without authentication the console serves only the broker's own machine: enable authentication, " +
 			"use a tunnel, or set korvet.console.allow-remote=true"
 	case !c.allowsHost(r.Host):

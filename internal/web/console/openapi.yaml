@@ -36,6 +36,11 @@ components:
         topic: {$ref: '#/components/schemas/TopicSummary'}
         warning: {type: string}
       type: object
+    Credentials:
+      properties:
+        password: {type: string}
+        user: {type: string}
+      type: object
     DecodedPart:
       properties:
         error: {description: Why the bytes do not match the schema., type: string}
@@ -52,6 +57,12 @@ components:
     ErrorResponse:
       properties:
         error: {$ref: '#/components/schemas/ApiError'}
+      type: object
+    FreshnessReason:
+      properties:
+        cause: {description: 'off, delayed, transaction, failing, no_worker or pending.', type: string}
+        fix: {type: string}
+        message: {type: string}
       type: object
     GroupDetail:
       properties:
@@ -156,6 +167,9 @@ components:
         pinned_by: {description: 'transaction, store, no_tier, compaction, retention or copy.', type: string}
         redis: {type: string}
         transactional_id: {description: Absent if the caller may not describe it., type: string}
+      type: object
+    LoggedOut:
+      properties: {}
       type: object
     Loss:
       properties:
@@ -321,6 +335,11 @@ components:
         type: {description: 'AVRO, PROTOBUF or JSON.', type: string}
         version: {type: integer}
       type: object
+    Session:
+      properties:
+        expires: {description: Unix milliseconds., format: int64, type: integer}
+        user: {type: string}
+      type: object
     SettingsPreview:
       properties:
         configs: {additionalProperties: {nullable: true, type: string}, description: The values that would be stored., nullable: true, type: object}
@@ -397,6 +416,7 @@ components:
         files: {type: integer}
         problem: {type: string}
         rows: {format: int64, type: integer}
+        stale: {allOf: [{$ref: '#/components/schemas/FreshnessReason'}], description: Absent while the table is within its target lag.}
         table: {type: string}
         target_lag_ms: {format: int64, type: integer}
         topic: {type: string}
@@ -547,6 +567,25 @@ paths:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ResetResult'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
       summary: Preview or, with `execute`, commit new offsets
+  /session:
+    delete:
+      operationId: logOut
+      parameters: []
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/LoggedOut'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: End the session
+    post:
+      operationId: logIn
+      parameters: []
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/Credentials'}}}
+        description: At most 2.0 MiB.
+        required: true
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/Session'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Start a browser's session, whose cookie then authenticates its requests
   /settings/preview:
     post:
       operationId: previewSettings

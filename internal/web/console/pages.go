@@ -8,9 +8,11 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/web"
 )
 
 // page renders the result of an operation with the template of its name.
@@ -41,7 +43,7 @@ func parseTemplates() map[string]*template.Template {
 	layout := template.Must(template.New("layout.html").Funcs(templateFuncs()).ParseFS(files, "templates/layout.html",
 		"templates/parts.html"))
 	all := map[string]*template.Template{}
-	for _, p := range append(pages(), page{name: "error"}) {
+	for _, p := range append(pages(), page{name: "error"}, page{name: "login"}) {
 		all[p.name] = template.Must(template.Must(layout.Clone()).ParseFS(files, "templates/"+p.name+".html"))
 	}
 	return all
@@ -50,7 +52,7 @@ func parseTemplates() map[string]*template.Template {
 // view is the argument of a template.
 type view struct {
 	Page, Section, Title, Version string
-	Registry                      bool
+	Registry, Session             bool
 	User                          security.Principal
 	Query                         url.Values
 	Data                          any
@@ -77,10 +79,14 @@ func (v view) Can(action string) bool {
 	return v.access.Allows(operations[action], resource, v.Title)
 }
 
+func (c *Console) newView(r *http.Request, name, section string) view {
+	return view{Page: name, Section: section, Version: c.opt.Version, Registry: c.opt.Registry,
+		User: security.CallerFrom(r.Context()).Principal, Session: web.HasSession(r.Context()), Query: r.URL.Query()}
+}
+
 func (c *Console) servePage(p page) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		v := view{Page: p.name, Section: p.section, Version: c.opt.Version, Registry: c.opt.Registry,
-			User: security.CallerFrom(r.Context()).Principal, Query: r.URL.Query()}
+		v := c.newView(r, p.name, p.section)
 		v.Title = cmp.Or(r.PathValue("topic"), groupName(r), nameInPath(r, "subject"), p.section)
 		data, err := c.run(w, r, operation{run: func(q *request) (any, error) {
 			v.access = q.access
@@ -95,16 +101,37 @@ func (c *Console) servePage(p page) http.HandlerFunc {
 			e := describeError(err)
 			v.Page, v.Data, status = "error", e, e.Code
 		}
-		var html bytes.Buffer
-		if err := c.templates[v.Page].Execute(&html, v); err != nil {
-			c.opt.Log.Error("cannot render a console page", "page", v.Page, "error", err)
-			http.Error(w, "the page cannot be rendered: see the broker's log", http.StatusInternalServerError)
-			return
-		}
-		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		w.WriteHeader(status)
-		_, _ = html.WriteTo(w) // the client may be gone
+		c.render(w, status, v)
 	}
+}
+
+// serveUnknown responds to an address that nothing serves. A program may be a client of the schema registry, which has
+// the same root, so it gets that error format.
+func (c *Console) serveUnknown(w http.ResponseWriter, r *http.Request) {
+	if r.Method != http.MethodGet || strings.Contains(r.Header.Get("Accept"), "json") {
+		writeJSON(w, http.StatusNotFound, map[string]any{"error_code": 404, "message": "HTTP 404 Not Found"})
+		return
+	}
+	c.guard(c.serveNotFound)(w, r)
+}
+
+func (c *Console) serveNotFound(w http.ResponseWriter, r *http.Request) {
+	v := c.newView(r, "error", "")
+	v.Title, v.Data = "Page not found", &apiError{http.StatusNotFound, "there is no page at " + r.URL.Path}
+	v.access, _ = c.opt.Access(r.Context()) // it only selects the links
+	c.render(w, http.StatusNotFound, v)
+}
+
+func (c *Console) render(w http.ResponseWriter, status int, v view) {
+	var html bytes.Buffer
+	if err := c.templates[v.Page].Execute(&html, v); err != nil {
+		c.opt.Log.Error("cannot render a console page", "page", v.Page, "error", err)
+		http.Error(w, "the page cannot be rendered: see the broker's log", http.StatusInternalServerError)
+		return
+	}
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	w.WriteHeader(status)
+	_, _ = html.WriteTo(w) // the client may be gone
 }
 
 type pager struct {

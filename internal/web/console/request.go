@@ -54,6 +54,9 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, op operation) (res
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
 	q := &request{Cluster: c.opt.Cluster(), opt: &c.opt, ctx: ctx, w: w, http: r, query: r.URL.Query()}
+	if op.anonymous {
+		return op.run(q)
+	}
 	if q.Cluster == nil {
 		return nil, errors.New("the broker is starting, or waiting for Redis: /readyz has the reason")
 	}

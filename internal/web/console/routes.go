@@ -21,6 +21,7 @@ type operation struct {
 	run          func(*request) (any, error)
 	body, result reflect.Type
 	media        string // if set, run reads records and writes a response of this type itself, unless it fails
+	anonymous    bool   // see the function of this name
 }
 
 const (
@@ -56,6 +57,9 @@ func routes() []route {
 		streaming[messageEvent](mediaLines, resumeMessages)
 	resume.body = reflect.TypeFor[resumeRequest]()
 	return []route{
+		{"POST", "/session", "logIn", "Start a browser's session, whose cookie then authenticates its requests",
+			anonymous(accepting(logIn)), nil},
+		{"DELETE", "/session", "logOut", "End the session", anonymous(returning(logOut)), nil},
 		{"GET", "/cluster", "getCluster", "Brokers, Redis, storage workers and five minutes of traffic",
 			returning(getCluster), nil},
 		{"GET", "/topics", "listTopics", "List topics", returning(listTopics), list},

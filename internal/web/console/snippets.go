@@ -67,7 +67,7 @@ func (q *request) snippets(table, location string) []snippet {
 		scheme = "https"
 	}
 	duckDB, pyIceberg, spark := "AUTHORIZATION_TYPE 'none'", "", ""
-	if q.opt.Authenticated {
+	if q.opt.Auth != nil {
 		duckDB, pyIceberg, spark = "CLIENT_ID 'USER', CLIENT_SECRET 'PASSWORD'", `, credential="USER:PASSWORD"`,
 			fmt.Sprintf(sparkOption, "credential=USER:PASSWORD")
 	} else if q.opt.CatalogToken {

@@ -17,6 +17,12 @@
 export const parse = (text) =>
   JSON.parse(text, (_, value, { source = "" } = {}) => (!Number.isSafeInteger(value) && /^-?\d+$/.test(source) ? BigInt(source) : value));
 
+/** With this header, a request without a login gets status 401 but no password dialog. */
+export const fromScript = { "X-Korvet-Console": "1" };
+
+/** Opens the login page, which returns to this page. */
+export const askForLogin = () => location.assign(`/login?${new URLSearchParams({ next: location.pathname + location.search })}`);
+
 /**
  * Calls the API, and throws its message if it fails. The cause of the error is the HTTP status.
  * @param {string} method
@@ -25,7 +31,7 @@ export const parse = (text) =>
  * @param {AbortSignal} [signal]
  */
 export async function call(method, path, body, signal) {
-  const headers = { "Content-Type": "application/json" };
+  const headers = { ...fromScript, "Content-Type": "application/json" };
   const json = typeof body === "string" ? body : JSON.stringify(body);
   // A relative URL would inherit credentials from the page's address, which fetch refuses.
   const response = await fetch(`${location.origin}/api/v1${path}`, { method, headers, body: json, signal });

@@ -29,6 +29,11 @@ function previewRow({ topic, partition, current_offset: current, new_offset: nex
  * @type {Record<string, (path: string, fields: Record<string, string>) => Promise<void>>}
  */
 const actions = {
+  async logIn(path, { user, password }) {
+    await call("POST", path, { user, password });
+    const next = URL.parse(new URLSearchParams(location.search).get("next") ?? "/", location.origin);
+    location.replace(next?.origin === location.origin && next.protocol === location.protocol ? next : "/");
+  },
   async createTopic(path, { topic, partitions, layout, table, configs }) {
     const settings = pairs(configs);
     if (layout) settings.push(["storage.layout", layout]);

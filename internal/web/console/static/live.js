@@ -1,5 +1,5 @@
 // Keeps a page current: periodic updates, filtering while typing, and recovery from an outage.
-import { errorOf, explain, sleep } from "./api.js";
+import { askForLogin, errorOf, explain, fromScript, sleep } from "./api.js";
 import { find, setQuery } from "./dom.js";
 
 let latest = 0;
@@ -23,7 +23,10 @@ function patch(node, wanted) {
 }
 
 async function load() {
-  const response = await fetch(location.origin + location.pathname + location.search, { signal: AbortSignal.timeout(30_000) });
+  const response = await fetch(location.origin + location.pathname + location.search, {
+    headers: fromScript,
+    signal: AbortSignal.timeout(30_000),
+  });
   if (!response.headers.get("Content-Type")?.startsWith("text/html")) throw await errorOf(response);
   const page = new DOMParser().parseFromString(await response.text(), "text/html");
   if (response.redirected) location.reload();
@@ -31,7 +34,7 @@ async function load() {
   throw new Error(page.getElementById("failure")?.textContent ?? `status ${response.status}`, { cause: response.status });
 }
 
-/** Returns false if the login is no longer valid, since each further request would ask for a password. */
+/** Returns false if the login is no longer valid. */
 async function refresh() {
   const turn = ++latest;
   const notice = find("#stale", HTMLElement);
@@ -43,7 +46,8 @@ async function refresh() {
     notice.textContent = "";
   } catch (error) {
     if (error instanceof Error && error.cause === 401) {
-      notice.textContent = "Your login is no longer valid. Reload the page to log in again.";
+      notice.textContent = "Your session has ended. Reload the page to log in again.";
+      if (!document.querySelector("dialog[open]")) askForLogin(); // what was typed into a dialog would be lost
       return false;
     }
     const outage = document.querySelector("#outage #failure");

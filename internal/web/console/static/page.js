@@ -1,7 +1,7 @@
 // Behaviour of every page: dialogs, the search shortcut, the loading bar and live updates.
-import { sleep } from "./api.js";
+import { call, explain, sleep } from "./api.js";
 import { showRecordCount } from "./confirm.js";
-import { enableArguments, openDialog } from "./dom.js";
+import { enableArguments, find, openDialog } from "./dom.js";
 import { submit } from "./forms.js";
 import "./live.js";
 
@@ -20,6 +20,15 @@ addEventListener("click", async ({ target }) => {
     target.textContent = navigator.clipboard ? "Copied" : "Selected";
     await sleep(1500);
     target.textContent = "Copy";
+  }
+});
+
+document.getElementById("logout")?.addEventListener("click", async () => {
+  try {
+    await call("DELETE", "/session");
+    location.assign("/login");
+  } catch (error) {
+    find("#stale", HTMLElement).textContent = explain(error);
   }
 });
 

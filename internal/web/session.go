@@ -1,0 +1,126 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/security"
+)
+
+// The paths that the console serves without a login.
+const (
+	LoginPath   = "/login"
+	SessionPath = "/api/v1/session"
+	StaticPath  = "/static/"
+)
+
+const (
+	// cookiePrefix is followed by the cluster's label: browsers share cookies among the ports of a host, and several
+	// clusters may be forwarded to localhost.
+	cookiePrefix = "korvet_session_"
+	// scriptHeader marks the requests of the console's scripts, which handle status 401 themselves.
+	scriptHeader = "X-Korvet-Console"
+)
+
+// ErrLoginFailed does not say whether the user exists.
+var ErrLoginFailed = errors.New("the user name or password is wrong")
+
+type sessionKey struct{}
+
+// HasSession reports whether a request's caller logged in on the login page, and can therefore log out.
+func HasSession(ctx context.Context) bool { return ctx.Value(sessionKey{}) != nil }
+
+// LogIn checks a password like any other login, and sets the cookie of a new session. It returns when that expires. The
+// caller must have refused requests from other origins. The errors are security.ErrUnavailable, ErrLoginFailed, or a
+// *security.LoginError that asks for a client certificate.
+func (a *Auth) LogIn(w http.ResponseWriter, r *http.Request, name, password string) (expires time.Time, err error) {
+	_, id, err := a.login(r, func(ctx context.Context, _ *http.Request) (string, *security.Identity, error) {
+		id, err := a.checkPassword(ctx, name, password)
+		return "Password", id, err
+	})
+	var token, label string
+	if err == nil {
+		token, err = id.StartSession(a.SessionLifetime)
+	}
+	if err == nil {
+		label, err = a.Users().SessionLabel()
+	}
+	switch {
+	case errors.Is(err, security.ErrUnavailable):
+		return expires, fmt.Errorf("%w: the broker cannot reach Redis, or is busy", security.ErrUnavailable)
+	case errors.Is(err, errNoCertificate):
+		return expires, err
+	case err != nil:
+		return expires, ErrLoginFailed
+	}
+	setCookie(w, r, cookiePrefix+label, token, int(a.SessionLifetime/time.Second))
+	return time.Now().Add(a.SessionLifetime), nil
+}
+
+// LogOut ends the request's session, if it has one, and removes its cookie. After an error the browser has no session,
+// but a copy of the cookie may still be valid.
+func (a *Auth) LogOut(w http.ResponseWriter, r *http.Request) error {
+	cookie, err := a.sessionCookie(r)
+	if err != nil { // this cluster's label is unknown
+		for _, c := range slices.DeleteFunc(r.Cookies(), isForeignCookie) {
+			setCookie(w, r, c.Name, "", -1)
+		}
+	}
+	if cookie == nil {
+		return err
+	}
+	setCookie(w, r, cookie.Name, "", -1)
+	return a.Users().EndSession(r.Context(), cookie.Value)
+}
+
+// setCookie takes the scheme from Origin too, since a proxy may terminate TLS. SameSite=Lax lets links from other sites
+// open pages; the console refuses their other requests.
+func setCookie(w http.ResponseWriter, r *http.Request, name, value string, maxAge int) {
+	http.SetCookie(w, &http.Cookie{
+		Name: name, Value: value, Path: "/", MaxAge: maxAge, HttpOnly: true, SameSite: http.SameSiteLaxMode,
+		Secure: r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https://"),
+	})
+}
+
+func isForeignCookie(c *http.Cookie) bool { return !strings.HasPrefix(c.Name, cookiePrefix) }
+
+// sessionCookie returns this cluster's cookie, or nil. Its error is security.ErrUnavailable.
+func (a *Auth) sessionCookie(r *http.Request) (*http.Cookie, error) {
+	if len(slices.DeleteFunc(r.Cookies(), isForeignCookie)) == 0 {
+		return nil, nil
+	}
+	store := a.Users()
+	if store == nil {
+		return nil, errStarting
+	}
+	label, err := store.SessionLabel()
+	if err != nil {
+		return nil, err
+	}
+	cookie, _ := r.Cookie(cookiePrefix + label) // nil if there is none
+	return cookie, nil
+}
+
+// sessionMechanism names a session's requests in logs and metrics.
+const sessionMechanism = "Session"
+
+// checkConsoleRequest prefers a valid session, so that a login replaces credentials that the browser keeps sending.
+func (a *Auth) checkConsoleRequest(ctx context.Context, r *http.Request) (string, *security.Identity, error) {
+	var id *security.Identity
+	cookie, err := a.sessionCookie(r)
+	if cookie != nil {
+		if id, err = a.Users().CheckSession(cookie.Value); err == nil {
+			return sessionMechanism, id, nil
+		}
+	}
+	mechanism, id, otherErr := a.checkRequest(ctx, r)
+	if err != nil && errors.Is(otherErr, errNoCredentials) {
+		return sessionMechanism, nil, err
+	}
+	return mechanism, id, otherErr
+}

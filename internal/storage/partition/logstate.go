@@ -41,7 +41,8 @@ type snapshot struct {
 	logState
 	epoch      int32
 	leading    bool   // taken from the leader's memory
-	generation uint64 // of the batch cache that matches it, if leading
+	cached     bool   // reads may use the batch cache
+	generation uint64 // of the batch cache that matches it, if cached
 	partial    bool   // high was lowered to where cached batches begin
 }
 

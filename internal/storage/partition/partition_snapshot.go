@@ -35,7 +35,7 @@ func (p *Partition) snapshot(ctx context.Context, start freshness) (snapshot, er
 	}
 	current, replicated := p.currentLocked(), p.replication.awaited()
 	if current && (p.log.high == p.log.logEnd || replicated) {
-		s := snapshot{logState: p.log, epoch: p.leader.term.epoch, leading: true}
+		s := snapshot{logState: p.log, epoch: p.leader.term.epoch, leading: true, cached: true}
 		s.generation = p.cache.batches.Generation()
 		p.mu.Unlock()
 		if start == exactStart {

@@ -31,8 +31,8 @@ func (e encoding) local() bool { return !e.remote }
 
 type cacheQuery = batchcache.Query[encoding]
 
-// query translates a request for the cache. It reports false if the cache must not be used: only a leader learns when
-// records are removed from Redis, and only a current table version says which are deleted from the table.
+// query translates a request for the cache. It reports false if the cache must not be used: this broker would not learn
+// when records are removed from Redis, or has no current table version to say which are deleted from the table.
 func (r *logReader) query(s *snapshot, req *ReadRequest) (q cacheQuery, ok bool) {
 	q = cacheQuery{
 		Generation: s.generation, Offset: req.Offset, Start: s.localStart(), End: s.high, MaxBytes: req.MaxBytes,
@@ -43,7 +43,7 @@ func (r *logReader) query(s *snapshot, req *ReadRequest) (q cacheQuery, ok bool)
 		},
 	}
 	switch _, complete := s.aborts.find(req); {
-	case !s.leading || req.Offset < q.Start && r.env.remote == nil:
+	case !s.cached || req.Offset < q.Start && r.env.remote == nil:
 		return q, false
 	case req.Offset < q.Start:
 		q.Start, q.End, q.Encoding.remote = s.logStart, min(q.Start, s.high), true

@@ -19,7 +19,6 @@ type releasedLog struct {
 	server    redisio.Identity
 	checkedAt time.Duration
 	checking  bool // a check that nobody waits for is in flight
-	served    bool // records were read. Further ones are read as the leader, which caches them.
 }
 
 // end leaves all further reads to the leader's state.
@@ -67,14 +66,14 @@ func (p *Partition) releasedSnapshot(
 		return s, true, err
 	}
 	s := p.releasedLocked()
-	if s == nil || req.Offset > s.logEnd || r.served && wantsRecords(req, s) {
+	if s == nil || req.Offset > s.logEnd {
 		p.mu.Unlock()
 		return snapshot{}, false, nil
 	}
-	aged, records := now-r.checkedAt >= startRefreshAge, wantsRecords(req, s)
-	wait := start == exactStart || aged && (records || req.Offset < s.logStart)
+	aged := now-r.checkedAt >= startRefreshAge
+	wait := start == exactStart || aged && (wantsRecords(req, s) || req.Offset < s.logStart)
 	background := !wait && aged && !r.checking && p.env.tailRefresh.due(r.checkedAt, now)
-	r.served, r.checking = r.served || records, r.checking || background
+	r.checking = r.checking || background
 	p.mu.Unlock()
 	switch {
 	case background:
@@ -101,10 +100,13 @@ func (p *Partition) loadReleased(ctx context.Context, req *ReadRequest) (snapsho
 		p.replication.requiredFor(v.Transactional()) > 0, req.Offset > s.logEnd:
 		p.seekLeadership(&fx)
 	case r.state == nil:
-		r.state, r.server, r.checkedAt, r.served = new(s), server, began, wantsRecords(req, &s)
 		p.cache.bindTo(server)
 		p.cache.positions.sizes.Seed(v)
 		p.cache.positions.save(v.Start())
+		s.cached, s.generation = true, p.cache.batches.Generation()
+		r.state, r.server, r.checkedAt = new(s), server, began
+	case r.server == server && r.state.registry.SameBoundaries(v): // a concurrent read has loaded it
+		s = *r.state
 	}
 	p.mu.Unlock()
 	p.run(&fx)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -107,9 +108,8 @@ func TestFirstReadTakesOverUnlessTheLogWasReleasedOnThisServer(t *testing.T) {
 	}
 }
 
-func TestReleasedPartitionIsTakenOverWhenItChangesOrIsReadAgain(t *testing.T) {
+func TestReleasedPartitionIsTakenOverWhenItChanges(t *testing.T) {
 	for name, change := range map[string]func(r *restarted){
-		"second read of records": func(r *restarted) { r.expect(0, 10) },
 		"read beyond the end": func(r *restarted) {
 			if _, err := r.Read(t.Context(), r.ref, partition.ReadRequest{Offset: 11}, nil); !errors.Is(err,
 				partition.ErrOffsetOutOfRange) {
@@ -136,6 +136,22 @@ func TestReleasedPartitionIsTakenOverWhenItChangesOrIsReadAgain(t *testing.T) {
 		change(r)
 		r.awaitTakeover()
 	}
+}
+
+func TestReadersOfAReleasedPartitionShareOneReadUntilItIsTrimmed(t *testing.T) {
+	r := restartAfter(t, cleanStop)
+	r.redis.Do("CONFIG", "RESETSTAT")
+	for range 4 {
+		r.expect(0, 10)
+	}
+	if stats := r.redis.Text("INFO", "commandstats"); !strings.Contains(stats, "cmdstat_xrange:calls=1,") ||
+		r.observer.fencesOf("ok") > 0 {
+		t.Errorf("%d takeovers, and the commands:\n%s", r.observer.fencesOf("ok"), stats)
+	}
+	r.redis.Do("XTRIM", "korvet:storage:local:t:0", "MAXLEN", "6")
+	redistest.Eventually(t, "the trim", func() bool {
+		return same(r.readAll(r.ref, 0, 1<<20), dense(4, numbers(4, 10)...))
+	})
 }
 
 func TestFirstReadOfAReleasedPartitionTakesFewCommands(t *testing.T) {

@@ -56,6 +56,14 @@ func (ps *PartitionStatus) Unchanged(b Boundaries) bool {
 		b.LocalStart == ps.LocalStart && b.TieredEnd == ps.TieredEnd && b.FirstDirty == ps.Compaction.FirstDirty
 }
 
+// SameBoundaries is Unchanged for another status of the released partition.
+func (ps *PartitionStatus) SameBoundaries(other *PartitionStatus) bool {
+	return ps.Unchanged(Boundaries{
+		Token: other.leader.token, OpenEntries: other.Length, LogStart: other.LogStart, LocalStart: other.LocalStart,
+		TieredEnd: other.TieredEnd, FirstDirty: other.Compaction.FirstDirty,
+	})
+}
+
 // Seed fills the cache from a released partition's status that is up to date, which spares the first read a load.
 func (c *SizeCache) Seed(v *PartitionStatus) {
 	c.store(knownSizes{

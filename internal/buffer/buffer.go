@@ -63,12 +63,21 @@ func New(size int) *Buffer {
 	}
 	class, capacity := classOf(size)
 	b, _ := pools[class].Get().(*Buffer)
-	if b == nil { // unlike make, Grow reveals how far the allocator rounds up
-		b = &Buffer{data: slices.Grow([]byte(nil), capacity), class: int32(class)}
+	if b == nil {
+		b = &Buffer{data: allocate(capacity), class: int32(class)}
 	}
 	b.data = b.data[:size]
 	b.refs.Store(1)
 	return b
+}
+
+// allocate returns memory whose capacity is all that the allocator gave for it.
+func allocate(capacity int) []byte {
+	const page = 8 << 10 // of Go's allocator, which gives large objects whole pages
+	if capacity > 4*page && capacity%page == 0 {
+		return make([]byte, capacity) // unlike Grow, it does not clear memory that is new to the process
+	}
+	return slices.Grow([]byte(nil), capacity)
 }
 
 // Wrap returns a buffer of data that is never reused or poisoned.

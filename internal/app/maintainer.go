@@ -55,8 +55,8 @@ func (b *Broker) maintainerSettings(copier *copying.Copier) upkeep.Settings {
 		Merge: tables.MergeRules{
 			TargetBytes: int64(r.FileSize), MinFiles: u.MergeMinFiles, MaxBytes: mergeStepFiles * int64(r.FileSize),
 			MaxLightFiles: u.MergeLightFiles, SplitHeads: u.MergeEnabled && u.MergeLightFiles > 0,
-			Throttle: copier.Throttle,
-			Limits:   copier.Settings().JSON,
+			Throttle: copier.Throttle, Admit: copier.Admit,
+			Limits: copier.Settings().JSON,
 			Options: datafile.Options{
 				PageBytes: datafile.DefaultPageBytes, RowGroupBytes: int(r.RowGroupSize), KeyBloom: r.BloomFilter,
 				CreatedBy: b.opt.Version, Turns: b.turns,

@@ -86,13 +86,15 @@ func (f *Files) Count(partition int32) (live, dead int64) {
 	return live, dead
 }
 
-// DeadBytes estimates the part of the data files' size that deleted rows take, and returns it with the whole size.
-func (f *Files) DeadBytes() (dead, total int64) {
+// Bloated reports whether dead rows gather faster than maintenance removes them: they take over two fifths of the data
+// files' size, and more than an eighth of a file of the target size.
+func (f *Files) Bloated(targetBytes int64) bool {
+	var dead, total int64
 	for file := range f.all() {
 		dead += int64(float64(file.Bytes) * float64(f.deadRows(file)) / float64(max(1, file.Rows)))
 		total += file.Bytes
 	}
-	return dead, total
+	return 5*dead > 2*total && dead > targetBytes/8
 }
 
 // sparse reports whether a file is worth rewriting: a third of its rows are dead. Files therefore take at most one and

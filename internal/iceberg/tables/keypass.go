@@ -39,7 +39,7 @@ type keyPass struct {
 
 // memory estimates the bytes that the pass needs: its keys, and buffers for reading and for writing one file.
 func (p *keyPass) memory() int64 {
-	const buffers, uploadParts, bytesPerKey, compression = 4 << 20, 16 << 20, 128, 8
+	const bytesPerKey = 128
 	var rows, bytes int64
 	for _, f := range p.incoming {
 		rows, bytes = rows+f.Rows, bytes+f.Bytes
@@ -47,8 +47,8 @@ func (p *keyPass) memory() int64 {
 	for _, f := range p.input {
 		rows, bytes = rows+f.Rows, bytes+f.Bytes
 	}
-	return buffers + min(p.rules.KeyBytes, rows*bytesPerKey+compression*bytes) +
-		min(int64(p.rules.Options.RowGroupBytes)+uploadParts, compression*bytes)
+	return readBuffers + min(p.rules.KeyBytes, rows*bytesPerKey+compression*bytes) +
+		writeMemory(&p.rules.Options, bytes)
 }
 
 func (p *keyPass) run(ctx context.Context) (err error) {

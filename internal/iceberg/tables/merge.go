@@ -41,6 +41,9 @@ type MergeRules struct {
 	RepairOnly bool
 	// Sparse also selects the files of a compacted table in which many rows are dead, even with RepairOnly.
 	Sparse bool
+	// Admit waits until one more group of a Bloated table may be rewritten with the given memory. Such groups then run
+	// concurrently. If it is nil, they run in turn like those of other tables.
+	Admit func(ctx context.Context, bytes int64) (release func(), err error)
 	// Trim names the partitions whose files with rows below the stored log start are rewritten for that reason alone.
 	Trim map[int32]bool
 	// Typed says that the topic has typed columns, within Limits and with the Declared types by field.
@@ -53,6 +56,7 @@ type MergeRules struct {
 	backfill     []jsoncolumns.Column // the columns that files are checked for
 	untypedUntil int64                // see State.UntypedUntil
 	columns      fileColumns          // for the new files
+	admits       bool                 // each group waits for Admit
 }
 
 func (r *MergeRules) columnsOf(s *State) *jsoncolumns.Set {
@@ -62,6 +66,23 @@ func (r *MergeRules) columnsOf(s *State) *jsoncolumns.Set {
 }
 
 func (r *MergeRules) yields() bool { return r.Yield != nil && r.Yield() }
+
+// admit waits until a group may be rewritten.
+func (r *MergeRules) admit(ctx context.Context, g *mergeGroup) (release func(), err error) {
+	if !r.admits {
+		return func() {}, nil
+	}
+	return r.Admit(ctx, readBuffers+writeMemory(&r.Options, g.bytes))
+}
+
+// For estimates of memory: the buffers that read one file, and how much larger rows are than their file.
+const readBuffers, compression = 4 << 20, 8
+
+// writeMemory estimates the bytes needed to write the rows of files of a given size to a new one.
+func writeMemory(o *datafile.Options, bytes int64) int64 {
+	const uploadParts = 16 << 20
+	return min(int64(o.RowGroupBytes)+uploadParts, compression*bytes)
+}
 
 // maxMergeFiles is the approximate limit on the input files of one Merge. Tiny files cost requests rather than bytes.
 const maxMergeFiles = 2000
@@ -133,7 +154,11 @@ func (t *Table) mergeStep(
 	if len(groups) == 0 {
 		return base, m, nil
 	}
-	if change.written, err = t.mergeGroups(ctx, columns, files, groups, r, 1); err != nil {
+	threads := 1
+	if r.admits = r.Sparse && r.Admit != nil && files.Bloated(r.TargetBytes); r.admits {
+		threads = len(groups)
+	}
+	if change.written, err = t.mergeGroups(ctx, columns, files, groups, r, threads); err != nil {
 		return nil, Merged{}, err
 	}
 	if columns.learn != nil && columns.learn.Version() > 0 {
@@ -164,7 +189,13 @@ func (t *Table) mergeGroups(
 	all, ctx := errgroup.WithContext(ctx)
 	all.SetLimit(threads)
 	for i := range groups {
+		release, err := r.admit(ctx, &groups[i])
+		if err != nil {
+			all.Go(func() error { return err })
+			break
+		}
 		all.Go(func() (err error) {
+			defer release()
 			if i > 0 && r.yields() {
 				groups[i].files = nil
 			} else if err = ctx.Err(); err == nil {

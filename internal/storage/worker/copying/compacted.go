@@ -47,10 +47,7 @@ func (c *Copier) CompactRules(topic *metadata.Topic, targets []tick.Target) *tab
 	r := &tables.CompactRules{
 		DeletesKey: c.deletesKey(topic),
 		Index:      c.Keys.Table(topic.ID.String()), KeyBytes: defaultKeyBytes,
-		TargetBytes: s.TargetFileBytes, Options: c.fileOptions(), Throttle: c.Throttle,
-		Admit: func(ctx context.Context, bytes int64) (release func(), err error) {
-			return func() { c.slots.release(bytes) }, c.slots.acquire(ctx, s, bytes)
-		},
+		TargetBytes: s.TargetFileBytes, Options: c.fileOptions(), Throttle: c.Throttle, Admit: c.Admit,
 	}
 	if s.MemoryBytes > 0 {
 		r.KeyBytes = min(s.MemoryBytes/keyShare, maxKeyBytes)
@@ -62,6 +59,12 @@ func (c *Copier) CompactRules(topic *metadata.Topic, targets []tick.Target) *tab
 		}
 	}
 	return r
+}
+
+// Admit waits for one of the copier's threads and some of its memory, for other work on a compacted table. Copies wait
+// while that work holds them, so the updates of a topic cannot outrun the removal of its dead rows.
+func (c *Copier) Admit(ctx context.Context, bytes int64) (release func(), err error) {
+	return func() { c.slots.release(bytes) }, c.slots.acquire(ctx, c.Settings(), bytes)
 }
 
 // appendFiles commits files on top of a state, and returns those that the table now has. If it returns both a state and
@@ -93,9 +96,9 @@ func (c *Copier) reportSparse(ctx context.Context, j *Job, table Table, state *t
 	if err != nil || j.Sparse == nil { // the next round reports the error
 		return
 	}
-	dead, total := files.DeadBytes()
+	bloated := files.Bloated(c.Settings().TargetFileBytes)
 	c.mu.Lock()
-	due := 5*dead > 2*total && dead > c.Settings().TargetFileBytes/8 && c.now().Sub(c.sparseAt) >= sparseEvery
+	due := bloated && c.now().Sub(c.sparseAt) >= sparseEvery
 	if due {
 		c.sparseAt = c.now()
 	}

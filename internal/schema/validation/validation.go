@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"time"
 
 	"github.com/google/uuid"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/record"
@@ -18,8 +20,12 @@ import (
 	"github.com/korvet-io/korvet/internal/schema/schemastore"
 )
 
-// maxRefusals bounds the records of one batch that get a reason. The rest of the batch is not examined.
-const maxRefusals = 100
+const (
+	// maxRefusals bounds the records of one batch that get a reason. The rest of the batch is not examined.
+	maxRefusals = 100
+	// minRange is the fewest records that are worth a goroutine.
+	minRange = 500
+)
 
 // Metrics counts batches by result: accepted, refused or unavailable.
 type Metrics interface {
@@ -98,12 +104,41 @@ type resolved struct {
 
 func (c *check) run(ctx context.Context, state *schemastore.State, b *batch.Batch) error {
 	c.state, c.indexes, c.reasons = state, nil, nil
+	if ranges := min(runtime.GOMAXPROCS(0), int(b.Count)/minRange); ranges > 1 {
+		return c.inRanges(ctx, b, ranges)
+	}
+	return c.records(ctx, b.Cursor(), 0, int32(b.Count))
+}
+
+// inRanges checks ranges of a large batch concurrently, because a connection's batches are validated in turn.
+func (c *check) inRanges(ctx context.Context, b *batch.Batch, ranges int) error {
+	checks, cursor, r := make([]check, ranges), b.Cursor(), record.Record{}
+	var group errgroup.Group
+	for i := range checks {
+		from, to, start := int32(i*int(b.Count)/ranges), int32((i+1)*int(b.Count)/ranges), cursor
+		checks[i] = *c
+		group.Go(func() error { return checks[i].records(ctx, start, from, to) })
+		for skipped := from; skipped < to && i < ranges-1; skipped++ {
+			cursor.Next(&r)
+		}
+	}
+	err := group.Wait()
+	for _, done := range checks {
+		n := min(len(done.indexes), maxRefusals-len(c.indexes))
+		c.indexes, c.reasons = append(c.indexes, done.indexes[:n]...), append(c.reasons, done.reasons[:n]...)
+		c.checked, c.unknownID = done.checked, c.unknownID || done.unknownID
+	}
+	return err
+}
+
+// records checks the records with indexes in [from, to). The cursor is at the first of them.
+func (c *check) records(ctx context.Context, cursor batch.Cursor, from, to int32) error {
 	keys, values := c.subject(schema.Key), c.subject(schema.Value)
 	if c.checked = keys != nil || values != nil; !c.checked {
 		return nil
 	}
-	cursor, r := b.Cursor(), record.Record{}
-	for i := int32(0); len(c.indexes) < maxRefusals && cursor.Next(&r); i++ {
+	var r record.Record
+	for i := from; i < to && len(c.indexes) < maxRefusals && cursor.Next(&r); i++ {
 		reason, err := c.part(ctx, keys, r.Key, r.Headers)
 		if reason == "" && err == nil {
 			reason, err = c.part(ctx, values, r.Value, r.Headers)

@@ -141,6 +141,25 @@ func TestEachRefusedRecordHasItsReason(t *testing.T) {
 	}
 }
 
+func TestALargeBatchHasTheRefusalsOfASmallOne(t *testing.T) {
+	f := newFixture(t)
+	f.put("t-value", 1, `"boolean"`, false)
+	for _, every := range []int{7, 2*minRange + 1, 4*minRange + 2} { // the last two hit the ends of ranges
+		var want []string
+		records := make([]record.Record, 4*minRange+3)
+		for i := range records {
+			if records[i].Value = framed(1, "\x01"); i%every == 0 {
+				records[i].Value = framed(1, "\x07")
+				want = append(want, fmt.Sprintf("%d: the value does not match schema 1: 7 is not a boolean", i))
+			}
+		}
+		want = want[:min(len(want), maxRefusals)]
+		if got := f.refused(topicconfig.ValidateValue, time.Now(), records...); !slices.Equal(got, want) {
+			t.Errorf("got %q\nwant %q", got, want)
+		}
+	}
+}
+
 func TestACachedSchemaCostsNoCommandAndANewOneIsAcceptedAtOnce(t *testing.T) {
 	f := newFixture(t)
 	f.put("t-value", 1, `"boolean"`, false)

@@ -12,6 +12,13 @@ import (
 // that trust it skip matching rows. The library cannot omit an index, so the writer removes those from the end of the
 // file.
 
+// hasBounds reports whether Parquet's statistics include the bounds of columns of a type. Manifests have them anyway.
+// The footer would hold byte arrays untruncated, and parquet-go compares decimals as unsigned. Trino fails on the
+// bounds of a float column that was later promoted to double (trinodb/trino#30544).
+func hasBounds(t format.Type) bool {
+	return t != format.ByteArray && t != format.FixedLenByteArray && t != format.Float
+}
+
 // tailWriter passes writes on until hold is set, and collects them from then on.
 type tailWriter struct {
 	dst  io.Writer
@@ -28,7 +35,7 @@ func (t *tailWriter) Write(p []byte) (int, error) {
 	return t.dst.Write(p)
 }
 
-// finish writes the collected end of the file without the column indexes of text and binary columns. The other indexes
+// finish writes the collected end of the file without the column indexes of columns without bounds. The other indexes
 // stay contiguous, which parquet-go's own reader requires.
 func (t *tailWriter) finish(meta *format.FileMetaData) error {
 	var chunks []*format.ColumnChunk
@@ -48,7 +55,7 @@ func (t *tailWriter) finish(meta *format.FileMetaData) error {
 		out = append(out, index...)
 	}
 	for _, c := range chunks {
-		if c.MetaData.Type == format.ByteArray || c.MetaData.Type == format.FixedLenByteArray {
+		if !hasBounds(c.MetaData.Type) {
 			c.ColumnIndexOffset, c.ColumnIndexLength = 0, 0
 			continue
 		}

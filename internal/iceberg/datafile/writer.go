@@ -7,6 +7,7 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/compress/zstd"
+	"github.com/parquet-go/parquet-go/format"
 
 	"github.com/korvet-io/korvet/internal/record/compress"
 )
@@ -82,8 +83,7 @@ func NewWriter(dst io.Writer, partition int32, o Options) *Writer {
 		parquet.CreatedBy(creator, o.CreatedBy, ""),
 	}
 	for _, path := range all.Columns() {
-		// The footer would hold each row group's untruncated bounds, and parquet-go compares decimals as unsigned.
-		if column, _ := all.Lookup(path...); column.Node.Type().Kind() >= parquet.ByteArray {
+		if column, _ := all.Lookup(path...); !hasBounds(format.Type(column.Node.Type().Kind())) {
 			options = append(options, parquet.SkipPageBounds(path...))
 		}
 	}

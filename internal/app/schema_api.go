@@ -2,6 +2,7 @@ package app
 
 import (
 	"errors"
+	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -14,6 +15,10 @@ import (
 func (b *Broker) schemaAPI() http.Handler {
 	if !b.cfg.SchemaRegistry.Enabled || !b.cfg.Broker.Enabled {
 		return nil
+	}
+	if addr := b.httpListener.Addr().(*net.TCPAddr); !b.cfg.AuthenticatesHTTP() && !addr.IP.IsLoopback() {
+		b.log.Warn("the schema registry accepts changes without a login from anyone who can reach it: enable logins, "+
+			"set korvet.schema-registry.enabled=false, or bind korvet.http.host to loopback", "address", addr.String())
 	}
 	open := sync.OnceValue(func() *registry.Registry {
 		return registry.New(b.current().schemas, b.cfg.SchemaRegistry.Level())

@@ -175,6 +175,20 @@ func TestManySmallTopicsOverflowOnSeveralBrokersAndShards(t *testing.T) {
 	}
 }
 
+func TestOverflowContinuesAcrossAFailover(t *testing.T) {
+	p := startTopology(t, harness.Profile{
+		Topology: harness.Cluster, MaxMemory: "24mb", Args: []string{"--korvet.storage.remote.overflow=true"},
+	})
+	job := autoJob(p.Seeds(), "state", hexValues(1000))
+	job.Key = func(i int) []byte { return fmt.Appendf(nil, "key-%d", i) }
+	job.Create(t, "cleanup.policy=compact")
+	job.Produce(t, 25e6)
+	awaitLog(t, p.Brokers[0], "the topic overflows to the remote tier")
+	p.Deployment.Failover(streamKey(job.Topic, 0))
+	job.Produce(t, 25e6)
+	job.Verify(t)
+}
+
 func TestOverflowWaitsForTheUpgrade(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")

@@ -78,6 +78,45 @@ func TestSchemaIDsAreServedAtOnceAndNeverReusedAfterALoss(t *testing.T) {
 	}
 }
 
+func TestSchemasOutlastAFailoverAndAFullRedisCluster(t *testing.T) {
+	p := startTopology(t, harness.Profile{Brokers: 2, Topology: harness.Cluster})
+	ctx, first, second := t.Context(), registryOf(t, p.Brokers[0]), registryOf(t, p.Brokers[1])
+	ids := map[int]string{}
+	register := func(name string) {
+		t.Helper()
+		redistest.Eventually(t, "the registration of "+name, func() bool {
+			id, err := first.RegisterSchema(ctx, name, enumSchema(name), -1, -1)
+			if other, taken := ids[id]; err == nil && taken {
+				t.Fatalf("%s has the id %d of %s", name, id, other)
+			} else if err == nil {
+				ids[id] = name
+			}
+			return err == nil
+		})
+	}
+	expectAll := func(when string) {
+		t.Helper()
+		for id, name := range ids {
+			redistest.Eventually(t, name+" to be served "+when, func() bool {
+				got, _ := second.SchemaTextByID(ctx, id)
+				return got == enumSchema(name).Schema
+			})
+		}
+	}
+	register("before")
+	p.Deployment.Failover("korvet:schemas")
+	register("after")
+	primary := p.Deployment.Primary("korvet:schemas")
+	primary.Do("CONFIG", "SET", "maxmemory", "1")
+	expectAll("by a full Redis")
+	if code := registryCode(first.RegisterSchema(ctx, "full", enumSchema("full"), -1, -1)); code != 50001 {
+		t.Errorf("a registration on a full Redis gets %d", code)
+	}
+	primary.Do("CONFIG", "SET", "maxmemory", harness.RedisMaxMemory)
+	register("full")
+	expectAll("at the end")
+}
+
 func TestSubjectsFollowTheACLsOfTheirTopics(t *testing.T) {
 	parallelUnlessShort(t)
 	ctx, redis := t.Context(), redistest.Start(t)

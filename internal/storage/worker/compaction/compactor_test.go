@@ -19,6 +19,20 @@ func TestNewestRecordOfEachKeyStaysAtItsOffset(t *testing.T) {
 	l.want("2:a=2 3:b 5:c=2 6:d=1")
 }
 
+func TestALogWithReferencesIsNotCompacted(t *testing.T) {
+	l := newKeyedLog(t)
+	l.put("a=1", "a=2", "b=1")
+	l.put("c=1")
+	target := l.target()
+	target.Status.Referenced = 1
+	if err := l.compactor(l.localStore).Compact(t.Context(), target); err != nil {
+		t.Fatal(err)
+	}
+	l.want("0:a=1 1:a=2 2:b=1 3:c=1")
+	l.compact()
+	l.want("1:a=2 2:b=1 3:c=1")
+}
+
 func TestNewestAppendIsLeftAlone(t *testing.T) {
 	l := newKeyedLog(t)
 	l.put("a=1")

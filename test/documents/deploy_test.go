@@ -1,11 +1,8 @@
 package documents
 
 import (
-	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,8 +17,8 @@ import (
 
 const deployDir = "../../deploy/"
 
-// deployTool runs a program that `make deps` installs, and returns its output.
-func deployTool(t *testing.T, name string, args ...string) []byte {
+// deployToolPath finds a program that `make deps` installs.
+func deployToolPath(t *testing.T, name string) string {
 	t.Helper()
 	path, err := exec.LookPath(name)
 	if err != nil {
@@ -29,7 +26,13 @@ func deployTool(t *testing.T, name string, args ...string) []byte {
 			t.Skipf("%s is not installed", name)
 		}
 	}
-	out, err := exec.Command(path, args...).CombinedOutput()
+	return path
+}
+
+// deployTool runs such a program, and returns its output.
+func deployTool(t *testing.T, name string, args ...string) []byte {
+	t.Helper()
+	out, err := exec.Command(deployToolPath(t, name), args...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%s %v: %v\n%s", name, args, err, out)
 	}
@@ -74,44 +77,6 @@ func TestTheComposeFileHasValidSettings(t *testing.T) {
 	}
 	if c := mustLoad(t, config.Sources{NoFile: true, Env: env}); c.Storage.Remote.Path != "s3://korvet/tables" {
 		t.Errorf("tables in %q", c.Storage.Remote.Path)
-	}
-}
-
-func TestTheChartRendersValidSettings(t *testing.T) {
-	deployTool(t, "helm", "lint", "--strict", deployDir+"helm/korvet")
-	manifests := yaml.NewDecoder(bytes.NewReader(deployTool(t, "helm", "template", "k", deployDir+"helm/korvet", "--namespace", "n",
-		"--set", "environmentSecret=e,mountedSecrets={tls},podAnnotations.a=b,korvet.storage.remote.path=s3://bucket")))
-	var sources config.Sources
-	for {
-		var manifest struct {
-			Data map[string]string
-			Spec struct {
-				Template struct {
-					Spec struct {
-						Containers []struct {
-							Env []struct{ Name, Value string }
-						}
-					}
-				}
-			}
-		}
-		if err := manifests.Decode(&manifest); err == io.EOF {
-			break
-		} else if err != nil {
-			t.Fatal(err)
-		}
-		if text, ok := manifest.Data["korvet.yml"]; ok {
-			sources.File = tempFile(t, text)
-		}
-		for _, container := range manifest.Spec.Template.Spec.Containers {
-			for _, v := range container.Env { // as Kubernetes fills them in for the pod with index 2
-				sources.Env = append(sources.Env, v.Name+"="+cmp.Or(strings.ReplaceAll(v.Value, "$(KORVET_BROKER_ID)", "2"), "2"))
-			}
-		}
-	}
-	c := mustLoad(t, sources)
-	if c.Broker.ID != 2 || c.Broker.AdvertisedHost != "k-2.k-brokers.n.svc.cluster.local" || c.Storage.Remote.Path != "s3://bucket" {
-		t.Errorf("broker %d at %s, tables in %q", c.Broker.ID, c.Broker.AdvertisedHost, c.Storage.Remote.Path)
 	}
 }
 

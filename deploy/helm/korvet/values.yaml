@@ -21,6 +21,21 @@ korvet:
   log:
     format: json
 
+# A second listener for clients outside the Kubernetes cluster, with one Service for each broker.
+# In host and annotations, {id} stands for the broker's id.
+external:
+  enabled: false
+  type: LoadBalancer # or NodePort
+  port: 9094
+  firstNodePort: 31090 # broker N gets this port plus N
+  # Where clients reach a broker, such as "kafka-{id}.example.com". With NodePort, the default is its node's address.
+  host: ""
+  annotations: {}
+  sourceRanges: [] # the networks that a load balancer admits
+  # The listener has the TLS and SASL settings of korvet.broker, unless you override them here.
+  listener: {}
+  allowAnonymous: false # the chart otherwise refuses a listener without SASL or client certificates
+
 # A Secret whose keys become environment variables, such as KORVET_REDIS_PASSWORD.
 environmentSecret: ""
 # Secrets to mount at /etc/korvet-secrets/NAME, for certificates and password files.

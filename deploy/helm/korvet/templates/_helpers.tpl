@@ -6,3 +6,25 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- define "korvet.scheme" -}}
 {{ if .Values.korvet.http.tls }}HTTPS{{ else }}HTTP{{ end }}
 {{- end }}
+
+{{/* The port at which outside clients reach a broker. The argument is a list of the root and the broker's id. */}}
+{{- define "korvet.externalPort" -}}
+{{- $external := (first .).Values.external -}}
+{{ if eq $external.type "NodePort" }}{{ add $external.firstNodePort (last .) }}{{ else }}{{ int $external.port }}{{ end }}
+{{- end }}
+
+{{- define "korvet.checkExternal" -}}
+{{- $external := .Values.external }}
+{{- if not (has $external.type (list "LoadBalancer" "NodePort")) }}
+{{- fail "external.type must be LoadBalancer or NodePort" }}
+{{- end }}
+{{- if and (eq $external.type "LoadBalancer") (or (not $external.host) (and (gt (int .Values.replicas) 1) (not (contains "{id}" $external.host)))) }}
+{{- fail "external.host must name each broker's load balancer, as in kafka-{id}.example.com" }}
+{{- end }}
+{{- $sasl := dig "sasl" "enabled" (dig "sasl" "enabled" false .Values.korvet.broker) $external.listener }}
+{{- $tls := dig "tls" (dig "tls" false .Values.korvet.broker) $external.listener }}
+{{- $certificates := dig "client-auth-required" (dig "client-auth-required" false .Values.korvet.broker) $external.listener }}
+{{- if not (or $sasl (and $tls $certificates) $external.allowAnonymous) }}
+{{- fail "the external listener would need no login: set external.listener.sasl.enabled or external.allowAnonymous" }}
+{{- end }}
+{{- end }}

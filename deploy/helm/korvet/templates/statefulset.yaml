@@ -14,7 +14,7 @@ spec:
     metadata:
       labels: {{- include "korvet.labels" . | nindent 8 }}
       annotations:
-        checksum/config: {{ toYaml .Values.korvet | sha256sum | quote }}
+        checksum/config: {{ list .Values.korvet .Values.external | toYaml | sha256sum | quote }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       enableServiceLinks: false # their variables would look like settings
@@ -35,7 +35,7 @@ spec:
       containers:
         - name: korvet
           image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
-          args: [server, --config, /etc/korvet/korvet.yml]
+          args: [server, --config, "/etc/korvet/korvet{{ if .Values.external.enabled }}-$(KORVET_BROKER_ID){{ end }}.yml"]
           workingDir: /etc/korvet # so that commands such as korvet doctor read the settings
           env:
             - name: XDG_CACHE_HOME # for the lock file with which a restarted container takes its partitions back at once
@@ -45,6 +45,11 @@ spec:
                 fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
             - name: KORVET_BROKER_ADVERTISED_HOST
               value: {{ .Release.Name }}-$(KORVET_BROKER_ID).{{ .Release.Name }}-brokers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+            {{- if and .Values.external.enabled (not .Values.external.host) }}
+            - name: KORVET_BROKER_LISTENERS_{{ len (.Values.korvet.broker.listeners | default list) }}_ADVERTISED_HOST
+              valueFrom:
+                fieldRef: {fieldPath: status.hostIP}
+            {{- end }}
           {{- with .Values.environmentSecret }}
           envFrom:
             - secretRef: {name: {{ . }}}
@@ -52,6 +57,9 @@ spec:
           ports:
             - {name: kafka, containerPort: {{ .Values.korvet.broker.port }}}
             - {name: http, containerPort: {{ .Values.korvet.http.port }}}
+            {{- if .Values.external.enabled }}
+            - {name: external, containerPort: {{ .Values.external.port }}}
+            {{- end }}
           livenessProbe:
             httpGet: {path: /livez, port: http, scheme: {{ include "korvet.scheme" . }}}
             timeoutSeconds: 5

@@ -43,6 +43,9 @@ func newACLs(e *env) *cobra.Command {
 			if err != nil {
 				return usageError{err}
 			}
+			if f.remove {
+				f.announce(e)
+			}
 			return f.withClient(cmd.Context(), "korvet-acls", f.timeout,
 				func(ctx context.Context, client *kgo.Client) error {
 					return f.run(ctx, client, job, e.out)

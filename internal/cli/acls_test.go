@@ -35,6 +35,9 @@ func TestACLsAreAddedListedAndRemoved(t *testing.T) {
 		{"remove --topic ord --resource-pattern-type any --force", "Removed: " + head + denial},
 		{"--list --json", `[ { "resource_type": "GROUP", "pattern_type": "LITERAL", "name": "g", "principal": "User:a", "host": "*", "operation": "READ", "permission": "ALLOW" } ]`},
 	} {
+		if strings.HasPrefix(step[0], "remove") {
+			step[1] = "korvet: acting on cluster " + s.address + " " + step[1]
+		}
 		if code, got := runACLs(step[0] + " --bootstrap-server " + s.address); code != 0 || got != step[1] {
 			t.Errorf("%s: exit %d\n got %s\nwant %s", step[0], code, got, step[1])
 		}

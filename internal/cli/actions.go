@@ -29,7 +29,7 @@ func (a action) addTo(parent *cobra.Command) *cobra.Command {
 			return parent.Args(cmd, args)
 		},
 	}
-	names := strings.Fields("bootstrap-server command-config tls json timeout " + a.flags)
+	names := strings.Fields("bootstrap-server command-config profile tls json timeout " + a.flags)
 	for _, flag := range securityFlags {
 		names = append(names, flag.name)
 	}

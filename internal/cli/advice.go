@@ -30,7 +30,8 @@ func nextStep(cmd *cobra.Command, err error) string {
 	case cmd.Flags().Lookup("schema-registry") != nil && registryAdvice(err) != "":
 		return registryAdvice(err)
 	case errors.As(err, new(unreachableError)):
-		return "Start a broker with 'korvet server', or give its address with -b or " + config.BootstrapVariable + "."
+		return "Start a broker with 'korvet server', or give its address with -b, " + config.BootstrapVariable +
+			" or a profile."
 	case is(kerr.UnknownTopicOrPartition):
 		return "List the topics with 'korvet topics list', or add one with 'korvet topics create'."
 	case is(kerr.TopicAlreadyExists):
@@ -44,12 +45,12 @@ func nextStep(cmd *cobra.Command, err error) string {
 	case is(kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed):
 		return "Log in as another user, or have an administrator grant access with 'korvet acls add'."
 	case is(kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism):
-		return "Check the user, the password and the mechanism in --command-config or the --sasl flags."
+		return "Check the user, the password and the mechanism in the profile, --command-config or the --sasl flags."
 	case is(context.DeadlineExceeded) && cmd.Flags().Lookup("timeout") != nil:
 		return "Raise --timeout, or run 'korvet doctor' to find out what does not respond."
 	case is(io.EOF) && cmd.Flags().Lookup("tls") != nil:
 		return "The broker closed the connection. It may have stopped, or it requires TLS or a login: " +
-			"use --command-config or the --tls and --sasl flags."
+			"use a profile, --command-config or the --tls and --sasl flags."
 	}
 	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" || kerr.IsRetriable(err) {
 		return "Run 'korvet doctor' with the broker's settings to check Redis, the store and the advertised addresses."

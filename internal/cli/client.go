@@ -1,11 +1,14 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
+	"net"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -27,6 +30,15 @@ func openClient(ctx context.Context, bootstrap, id string, more ...kgo.Opt) (*kg
 		return nil, connectError(bootstrap, err)
 	}
 	return client, nil
+}
+
+// checkBrokers refuses a list of brokers that no client could use.
+func checkBrokers(list string) error {
+	if seeds := seedBrokers(list); len(seeds) == 0 || strings.Contains(list, "@") ||
+		kgo.ValidateOpts(kgo.SeedBrokers(seeds...)) != nil {
+		return errors.New("--bootstrap-server must be a list of host:port")
+	}
+	return nil
 }
 
 func connectError(bootstrap string, err error) error {
@@ -60,8 +72,19 @@ func seedBrokers(list string) []string {
 
 // shareBroker reports whether two lists of brokers have an address in common.
 func shareBroker(a, b string) bool {
-	others := seedBrokers(strings.ToLower(b))
-	return slices.ContainsFunc(seedBrokers(strings.ToLower(a)), func(s string) bool {
-		return slices.Contains(others, s)
+	return slices.ContainsFunc(seedBrokers(a), func(seed string) bool {
+		return slices.ContainsFunc(seedBrokers(b), func(other string) bool { return canonical(seed) == canonical(other) })
 	})
+}
+
+// canonical returns one spelling of a broker's address.
+func canonical(seed string) string {
+	return net.JoinHostPort(canonicalHost(seed), cmp.Or((&url.URL{Host: seed}).Port(), "9092"))
+}
+
+func canonicalHost(address string) string {
+	if host := (&url.URL{Host: strings.ToLower(address)}).Hostname(); host != "127.0.0.1" && host != "::1" {
+		return host
+	}
+	return "localhost"
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/cli/clientconfig"
+	"github.com/korvet-io/korvet/internal/cli/profiles"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/redact"
 	"github.com/korvet-io/korvet/internal/config/secretfile"
@@ -21,16 +22,23 @@ import (
 type connectionFlags struct {
 	bootstrap     string
 	commandConfig string
+	profileName   string
 	tls           bool
+	saving        bool                       // the flags are the values of a profile, which resolves them itself
 	prefix        string                     // of the flags' names
 	values        [len(securityFlags)]string // by index of securityFlags
 
 	// The rest is set by resolve.
-	properties clientconfig.Properties // of --command-config, with the flags applied
+	properties clientconfig.Properties // of --command-config or the profile, with the flags applied
 	protocol   clientconfig.Protocol
-	named      bool  // a flag, the environment or the file names the brokers
+	named      bool  // a flag, the environment, the file or the profile names the brokers
 	invalid    error // why the flags cannot be used to connect
+
+	profile        *profiles.Profile // nil if none applies
+	ignoredProfile string            // the current one, if it is for other brokers
 }
+
+const defaultBootstrap = "localhost:9092"
 
 // securityFlags each override one property of --command-config. Secrets come from files, because other users can see a
 // command line.
@@ -43,17 +51,18 @@ var securityFlags = [...]struct {
 	{"tls-cert-file", "ssl.certificate.location", "PEM `file` of the client certificate; implies TLS", nil},
 	{"tls-key-file", "ssl.key.location", "PEM `file` of the client certificate's key", nil},
 	{"tls-key-password-file", "ssl.key.password", "`file` with the password of an encrypted key", secretfile.ReadText},
-	{"sasl-mechanism", "sasl.mechanism",
-		"`name`: SCRAM-SHA-256 (the default), SCRAM-SHA-512, PLAIN or OAUTHBEARER", nil},
 	{"sasl-username", "sasl.username", "`user` to log in as", nil},
 	{"sasl-password-file", "sasl.password", "`file` with the user's password", secretfile.ReadText},
 	{"sasl-token-file", clientconfig.TokenEndpoint, "`file` with an OAUTHBEARER token",
 		func(path string) (string, error) { return "file:" + path, nil }},
+	// It is last, because a new user or token clears a profile's mechanism.
+	{"sasl-mechanism", "sasl.mechanism",
+		"`name`: SCRAM-SHA-256 (the default), SCRAM-SHA-512, PLAIN or OAUTHBEARER", nil},
 }
 
 func (f *connectionFlags) define(flags *pflag.FlagSet) {
-	flags.StringVarP(&f.bootstrap, "bootstrap-server", "b", "localhost:9092",
-		"comma-separated `host:port` list of brokers; overrides $"+config.BootstrapVariable)
+	flags.StringVarP(&f.bootstrap, "bootstrap-server", "b", defaultBootstrap,
+		"comma-separated `host:port` list of brokers; overrides $"+config.BootstrapVariable+" and the profile")
 	f.defineSecurity(flags, "", "")
 }
 
@@ -71,7 +80,7 @@ func (v commandConfigFlag) Set(path string) error {
 // resolveConnections completes the connection flags of a command, before it runs.
 func (e *env) resolveConnections(flags *pflag.FlagSet) {
 	flags.VisitAll(func(flag *pflag.Flag) {
-		if v, ok := flag.Value.(commandConfigFlag); ok {
+		if v, ok := flag.Value.(commandConfigFlag); ok && !v.saving {
 			v.invalid = v.resolve(e, flags.Changed)
 		}
 	})
@@ -82,7 +91,7 @@ func (e *env) resolveConnections(flags *pflag.FlagSet) {
 func (f *connectionFlags) resolve(e *env, changed func(string) bool) (err error) {
 	fileFlag, source := "--"+f.prefix+"command-config", "--"+f.prefix+"bootstrap-server"
 	f.named = changed(f.prefix + "bootstrap-server")
-	if address := variable(e.vars, config.BootstrapVariable); !f.named && f.prefix == "" && address != "" {
+	if address := f.variable(e, config.BootstrapVariable); !f.named && f.prefix == "" && address != "" {
 		f.bootstrap, f.named, source = address, true, config.BootstrapVariable
 	}
 	f.properties = clientconfig.Properties{}
@@ -103,11 +112,17 @@ func (f *connectionFlags) resolve(e *env, changed func(string) bool) (err error)
 		e.warn(fmt.Sprintf("connecting to %s from %s, not to %s from bootstrap.servers in %s",
 			redact.Text(f.bootstrap), source, redact.Text(inFile), f.commandConfig))
 	}
-	if err := f.applySecurityFlags(); err != nil {
+	if err := f.applyProfile(e); err != nil {
+		return err
+	} else if err := f.applySecurityFlags(changed(f.prefix + "tls")); err != nil {
 		return err
 	}
-	if name := f.properties.Unused(f.protocol); name != "" {
-		e.warn(fmt.Sprintf("%s in %s is ignored, because security.protocol does not select it", name, f.commandConfig))
+	if name := f.properties.Unused(f.protocol); name != "" && !changed(f.prefix+"tls") {
+		file := f.commandConfig
+		if file == "" && f.profile != nil {
+			file = f.profile.Path
+		}
+		e.warn(fmt.Sprintf("%s in %s is ignored, because security.protocol does not select it", name, file))
 	}
 	return nil
 }
@@ -117,6 +132,8 @@ func (f *connectionFlags) defineSecurity(flags *pflag.FlagSet, prefix, usagePref
 	f.prefix = prefix
 	flags.Var(commandConfigFlag{f}, prefix+"command-config",
 		usagePrefix+"Kafka client properties `file` with bootstrap.servers, TLS and SASL settings")
+	flags.StringVar(&f.profileName, prefix+"profile", "",
+		usagePrefix+"`name` of a saved address, TLS settings and login, or none; see 'korvet profile'")
 	flags.BoolVar(&f.tls, prefix+"tls", false, usagePrefix+"connect with TLS")
 	for i, flag := range securityFlags {
 		flags.StringVar(&f.values[i], prefix+flag.name, "", usagePrefix+flag.usage)
@@ -125,7 +142,7 @@ func (f *connectionFlags) defineSecurity(flags *pflag.FlagSet, prefix, usagePref
 
 // hasSecurity reports whether any flag of defineSecurity is set.
 func (f *connectionFlags) hasSecurity() bool {
-	return f.commandConfig != "" || f.tls || f.values != [len(securityFlags)]string{}
+	return f.commandConfig != "" || f.namesProfile() || f.tls || f.values != [len(securityFlags)]string{}
 }
 
 // connect returns a client that has logged in.
@@ -140,6 +157,11 @@ func (f *connectionFlags) connect(ctx context.Context, clientID string, more ...
 	client, err := openClient(ctx, f.bootstrap, clientID, append(options, more...)...)
 	if hint := f.properties.LoginHint(); hint != "" && errors.Is(err, kerr.SaslAuthenticationFailed) {
 		err = fmt.Errorf("%w; %s", err, hint)
+	}
+	if err != nil && f.ignoredProfile != "" {
+		err = fmt.Errorf("%w (profile %s is for other brokers: --profile %[2]s applies it here)", err, f.ignoredProfile)
+	} else if err != nil && f.profile != nil {
+		err = fmt.Errorf("%w (profile %s)", err, f.profile.Name)
 	}
 	return client, err
 }
@@ -164,11 +186,12 @@ func (f *connectionFlags) withClient(
 var errNoTimeout = usageError{errors.New("--timeout must be greater than 0")}
 
 // applySecurityFlags overrides the properties with the TLS and SASL flags, and sets the protocol.
-func (f *connectionFlags) applySecurityFlags() (err error) {
+func (f *connectionFlags) applySecurityFlags(tlsGiven bool) (err error) {
 	if f.protocol, err = f.properties.Protocol(); err != nil {
 		return err
 	}
-	f.protocol.TLS = f.protocol.TLS || f.tls
+	fromProfile := f.profile != nil && f.commandConfig == ""
+	f.protocol.TLS = f.tls || f.protocol.TLS && !(tlsGiven && fromProfile)
 	for i, flag := range securityFlags {
 		value := f.values[i]
 		if value == "" {
@@ -178,6 +201,9 @@ func (f *connectionFlags) applySecurityFlags() (err error) {
 			if value, err = flag.resolve(value); err != nil {
 				return fmt.Errorf("--%s%s: %w", f.prefix, flag.name, err)
 			}
+		}
+		if fromProfile {
+			f.properties.ClearFor(flag.property, value)
 		}
 		f.properties[flag.property] = value
 		f.protocol.TLS = f.protocol.TLS || strings.HasPrefix(flag.name, "tls-")

@@ -5,13 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/messages"
@@ -21,43 +22,56 @@ import (
 type consumeFlags struct {
 	connectionFlags
 	registry                               registryFlag
+	filter                                 recordFilter
 	fromBeginning, exitAtEnd, json, decode bool
-	offset, fromTime, group, separator     string
+	offset, fromTime, untilTime            string
+	group, separator, format               string
+	limit                                  int64
 	timeout                                time.Duration
 
-	query      messages.Query
-	groupStart kgo.Offset // query.From, for a group without committed offsets
-	last       int64      // N of --offset -N
+	topics     []string
+	query      messages.Query // without a topic
+	groupStart kgo.Offset     // query.From, for a group without committed offsets
+	last       int64          // N of --offset -N
+	formatter  *kgo.RecordFormatter
 }
 
 func newConsume(e *env) *cobra.Command {
 	var f consumeFlags
 	cmd := &cobra.Command{
-		Use:   "consume TOPIC",
-		Short: "Print a topic's records",
-		Long: `Print a topic's records, one per line, until Ctrl-C. By default only new records are printed; with --exit-at-end or a
-new group, reading starts at the beginning. A group commits what was printed, and always resumes from its committed offsets.`,
+		Use:   "consume TOPIC...",
+		Short: "Print the records of topics",
+		Long: `Print the records of topics, one per line, until Ctrl-C. By default only new records are printed; with
+--exit-at-end or a new group, reading starts at the beginning. A group commits what was printed, and always resumes
+from its committed offsets.
+
+` + formatHelp,
 		Example: `  korvet consume greetings --from-beginning
-  korvet consume orders --from-time 2h --exit-at-end --json
-  korvet consume orders --exit-at-end --decode --search Berlin
+  korvet consume orders --from-time 2h --until-time 1h --json
+  korvet consume orders refunds --offset 100:200 --format '%t %p %o %k %v\n'
+  korvet consume orders --exit-at-end --decode --filter 'value.city == "Berlin" && value.total > 100'
   korvet consume orders --group billing --num 10`,
-		Args: oneTopic,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.validate(args[0]); err != nil {
+			if err := f.validate(args); err != nil {
 				return usageError{err}
 			}
 			e.warnAboutNames("group", f.group)
 			return f.run(cmd.Context(), e)
 		},
 	}
-	flags := cmd.Flags()
+	f.define(cmd.Flags())
+	return cmd
+}
+
+func (f *consumeFlags) define(flags *pflag.FlagSet) {
 	f.connectionFlags.define(flags)
 	flags.BoolVar(&f.fromBeginning, "from-beginning", false, "start at the oldest record")
 	flags.StringVarP(&f.offset, "offset", "o", "",
-		"start each partition at this `offset`: N, -N (the last N records), start or end")
+		"start each partition at this `offset`: N, -N (the last N records), start or end; A:B stops before B")
 	flags.StringVar(&f.fromTime, "from-time", "",
 		"start at a `time`: 2026-01-31T08:00:00Z, an age such as 2h, or Unix milliseconds")
-	flags.Int64VarP(&f.query.Limit, "num", "n", 0, "stop after this `number` of records; 0 means no limit")
+	flags.StringVar(&f.untilTime, "until-time", "", "stop each partition before its first record from this `time`")
+	flags.Int64VarP(&f.limit, "num", "n", 0, "stop after this `number` of records; 0 means no limit")
 	flags.BoolVarP(&f.exitAtEnd, "exit-at-end", "e", false,
 		"stop at the current end of the topic, or when the group has caught up")
 	flags.StringVarP(&f.group, "group", "g", "", "join the consumer group of this `name`")
@@ -68,71 +82,60 @@ new group, reading starts at the beginning. A group commits what was printed, an
 		"print the key and this `text` before each value; \\t is a tab")
 	flags.BoolVar(&f.json, "json", false,
 		"print each record as a line of JSON, with its offset, timestamp, key and headers")
+	flags.StringVarP(&f.format, "format", "f", "", "print each record with this `template`, such as '%o %k %v\\n'")
 	flags.BoolVarP(&f.decode, "decode", "d", false, "print keys and values that name a registered schema as JSON")
 	f.registry.define(flags)
-	flags.StringVar(&f.query.Filter.Value, "search", "",
-		"print only the records whose value, or its decoded form, contains this `text`")
+	f.filter.define(flags)
 	flags.DurationVar(&f.timeout, "timeout", 0,
 		"stop after this time, with an error if --num or --exit-at-end was not reached")
-	return cmd
 }
 
-func (f *consumeFlags) validate(topic string) error {
-	f.query.Topic, f.query.Follow = topic, !f.exitAtEnd
+// maxConsumedTopics bounds memory and connections: each topic has its own buffer and client.
+const maxConsumedTopics = 100
+
+func (f *consumeFlags) validate(args []string) error {
+	for _, topic := range splitEach(args, units.SplitList) {
+		if !slices.Contains(f.topics, topic) {
+			f.topics = append(f.topics, topic)
+		}
+	}
+	if strings.EqualFold(f.format, "json") { // as in rpk
+		f.format, f.json = "", true
+	}
 	switch {
-	case f.query.Limit < 0:
+	case len(f.topics) == 0 || slices.Contains(f.topics, ""):
+		return errors.New("the topic's name is missing")
+	case len(f.topics) > maxConsumedTopics:
+		return fmt.Errorf("give at most %d topics", maxConsumedTopics)
+	case f.limit < 0:
 		return errors.New("--num must not be negative; --offset -N prints the last N records")
 	case f.group != "" && len(f.query.Partitions) > 0:
 		return errors.New("--partition cannot be combined with --group, which assigns the partitions")
-	case f.group != "" && f.query.Filter.Value != "":
-		return errors.New("--search cannot be combined with --group, which would commit the records that it skips")
+	case f.group != "" && f.filter.active():
+		return errors.New("--search and --filter cannot be combined with --group, " +
+			"which would commit the records that they skip")
 	case f.registry.address != "" && !f.decode:
 		return errors.New("--schema-registry needs --decode")
 	case f.json && f.separator != "":
 		return errors.New("--key-separator cannot be combined with --json, which includes the key")
-	case f.offset != "" && f.fromTime != "", f.fromBeginning && f.offset+f.fromTime != "":
-		return errors.New("give only one of --from-beginning, --offset and --from-time")
+	case f.format != "" && (f.json || f.separator != ""):
+		return errors.New("--format cannot be combined with --json or --key-separator")
 	}
-	return f.parseStart()
-}
-
-func (f *consumeFlags) onlyNew() bool {
-	return !f.fromBeginning && !f.exitAtEnd && f.offset+f.fromTime+f.group == ""
-}
-
-func (f *consumeFlags) parseStart() error {
-	word, at := strings.ToLower(units.Trim(f.offset)), kgo.NewOffset()
-	switch n, err := units.ParseInt(word, 64); {
-	case f.fromTime != "":
-		ms, err := parseDatetime(f.fromTime)
-		if err != nil {
-			return fmt.Errorf("--from-time: %w", err)
-		}
-		f.query.From, f.groupStart = messages.AtTime(ms), at.AfterMilli(ms)
-	case f.onlyNew(), word == "end", word == "latest", word == "newest":
-		f.query.From, f.groupStart = messages.BeforeEnd(0), at.AtEnd()
-	case word == "", word == "start", word == "earliest", word == "oldest", word == "beginning":
-		f.groupStart = at.AtStart()
-	case err != nil:
-		return fmt.Errorf("--offset must be a number, start or end, not %q; for a time, use --from-time", f.offset)
-	case n < 0:
-		f.last = -max(n, -math.MaxInt64)
-		f.query.From, f.groupStart = messages.BeforeEnd(f.last), at.AtEnd() // see adjustStart
-	default:
-		f.query.From, f.groupStart = messages.AtOffset(n), at.At(n)
-	}
-	return nil
+	var formatErr error
+	f.formatter, formatErr = parseRecordFormat(f.format)
+	return cmp.Or(formatErr, f.filter.compile(), f.parseRange())
 }
 
 func (f *consumeFlags) run(ctx context.Context, e *env) error {
 	out, outage := newRecordPrinter(ctx, e.rawOut, f.json, expandTabs(f.separator)), &outageWarning{warn: e.warn}
+	out.formatter, f.filter.warn = f.formatter, e.warn
 	if f.decode {
 		registry, err := f.registry.open(ctx, e, &f.connectionFlags)
 		if err != nil {
 			return err
 		}
-		f.query.Decoder = messages.NewDecoder(registry)
-		out.decoder = &recordDecoder{decoder: f.query.Decoder, warn: e.warn}
+		f.filter.decoder = messages.NewDecoder(registry)
+		out.decoder = &recordDecoder{decoder: f.filter.decoder, warn: e.warn}
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -162,10 +165,13 @@ func (f *consumeFlags) run(ctx context.Context, e *env) error {
 	if f.group != "" {
 		err = f.readGroup(ctx, client, out, e.warn)
 	} else {
-		err = f.read(ctx, client, out)
+		err = f.read(ctx, client, out, outage)
+	}
+	if err == nil && f.filter.skipped > 0 && out.printed.Load() == 0 && isTerminal(e.err) {
+		fmt.Fprintf(e.err, "No match in %s.\n", count(f.filter.skipped, "record"))
 	}
 	switch timedOut := errors.Is(err, context.DeadlineExceeded) && ctx.Err() != nil; {
-	case timedOut && (f.exitAtEnd || f.query.Limit > 0):
+	case timedOut && (f.exitAtEnd || f.limit > 0):
 		return fmt.Errorf("--timeout %v expired after %s", f.timeout, count(int(out.printed.Load()), "record"))
 	case timedOut, errors.Is(err, context.Canceled), errors.Is(err, syscall.EPIPE):
 		return nil
@@ -173,16 +179,28 @@ func (f *consumeFlags) run(ctx context.Context, e *env) error {
 	return err
 }
 
-func (f *consumeFlags) read(ctx context.Context, client *kgo.Client, out *recordPrinter) error {
+var errLimitReached = errors.New("--num was reached")
+
+func (f *consumeFlags) read(ctx context.Context, client *kgo.Client, out *recordPrinter, outage *outageWarning) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	f.query.OnProgress = func(messages.Progress) {
+	topics := messages.Topics{Names: f.topics, Query: f.query, Connect: func(ctx context.Context) (*kgo.Client, error) {
+		return f.connect(ctx, "korvet-consume", kgo.WithHooks(outage))
+	}}
+	topics.Query.OnProgress = func(messages.Progress) {
 		if out.buffer.Flush() != nil { // the buffer keeps the error
 			cancel()
 		}
 	}
-	_, err := messages.Read(ctx, client, f.query, func(r *kgo.Record) error { return out.print(ctx, r) })
-	if errors.Is(ctx.Err(), context.Canceled) { // stopping during an outage is no failure
+	err := topics.Read(ctx, client, func(r *kgo.Record) error {
+		if matches, err := f.filter.matches(ctx, r); !matches {
+			return err
+		} else if err := out.print(ctx, r); err != nil || out.printed.Load() != f.limit {
+			return err
+		}
+		return errLimitReached
+	})
+	if err == errLimitReached || errors.Is(ctx.Err(), context.Canceled) { // stopping during an outage is no failure
 		err = nil
 	}
 	return cmp.Or(out.buffer.Flush(), err)

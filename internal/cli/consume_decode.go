@@ -48,8 +48,8 @@ func (d *recordDecoder) decode(ctx context.Context, r *kgo.Record, part schema.P
 
 func (d *recordDecoder) warnOnce(r *kgo.Record, problem string) {
 	if !d.warned {
-		d.warn(fmt.Sprintf("partition %d, offset %d: %s; such records are printed as they are", r.Partition, r.Offset,
-			problem))
+		d.warn(fmt.Sprintf("topic %s, partition %d, offset %d: %s; such records are printed as they are", r.Topic,
+			r.Partition, r.Offset, problem))
 	}
 	d.warned = true
 }

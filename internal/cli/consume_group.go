@@ -30,7 +30,7 @@ func (f *consumeFlags) groupOptions() []kgo.Opt {
 		isolation = kgo.ReadUncommitted()
 	}
 	return []kgo.Opt{
-		kgo.ConsumerGroup(f.group), kgo.ConsumeTopics(f.query.Topic), kgo.DisableAutoCommit(),
+		kgo.ConsumerGroup(f.group), kgo.ConsumeTopics(f.topics...), kgo.DisableAutoCommit(),
 		kgo.BlockRebalanceOnPoll(),
 		// To join any client's group.
 		kgo.Balancers(kgo.RangeBalancer(), kgo.RoundRobinBalancer(), kgo.CooperativeStickyBalancer()),
@@ -47,8 +47,7 @@ type startOffsets = map[string]map[int32]kgo.Offset
 // count offsets. It moves an offset beyond the end to that end: kgo would reset it to the start, which is right only
 // for a committed offset that has expired.
 func (f *consumeFlags) adjustStart(ctx context.Context, offsets startOffsets) (startOffsets, error) {
-	start, topic := f.groupStart.EpochOffset().Offset, f.query.Topic
-	if start <= 0 && f.last == 0 || f.fromTime != "" {
+	if f.groupStart.EpochOffset().Offset <= 0 && f.last == 0 || f.fromTime != "" {
 		return offsets, nil
 	}
 	client, err := f.connect(ctx, "korvet-consume")
@@ -56,30 +55,41 @@ func (f *consumeFlags) adjustStart(ctx context.Context, offsets startOffsets) (s
 		return nil, err
 	}
 	defer client.Close()
+	for topic, partitions := range offsets {
+		if err := f.adjustTopic(ctx, client, topic, partitions); err != nil {
+			return nil, err
+		}
+	}
+	return offsets, nil
+}
+
+func (f *consumeFlags) adjustTopic(
+	ctx context.Context, client *kgo.Client, topic string, offsets map[int32]kgo.Offset,
+) error {
 	if f.last > 0 {
-		last, err := messages.FindLast(ctx, client, f.query, f.last)
-		for partition, offset := range offsets[topic] {
+		last, err := messages.FindLast(ctx, client, messages.Query{Topic: topic, Uncommitted: f.query.Uncommitted}, f.last)
+		for partition, offset := range offsets {
 			if offset.EpochOffset().Offset < 0 {
-				offsets[topic][partition] = offset.At(last.Starts[partition])
+				offsets[partition] = offset.At(last.Starts[partition])
 			}
 		}
-		return offsets, err
+		return err
 	}
+	start := f.groupStart.EpochOffset().Offset
 	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topic)
-	for partition, offset := range offsets[topic] {
+	for partition, offset := range offsets {
 		if end := ends[topic][partition].Offset; offset.EpochOffset().Offset == start && start > end {
-			offsets[topic][partition] = offset.At(end)
+			offsets[partition] = offset.At(end)
 		}
 	}
-	return offsets, cmp.Or(err, ends.Error())
+	return cmp.Or(err, ends.Error())
 }
 
 func (f *consumeFlags) readGroup(ctx context.Context, client *kgo.Client, out *recordPrinter, warn func(string)) error {
-	// kgo would wait silently for a topic that does not exist.
-	if _, err := f.hasRecords(ctx, client, nil, messages.BeforeEnd(0)); err != nil {
+	if err := f.checkTopics(ctx, client); err != nil {
 		return err
 	}
-	for limit := f.query.Limit; limit == 0 || out.printed.Load() < limit; {
+	for limit := f.limit; limit == 0 || out.printed.Load() < limit; {
 		records, err := f.poll(ctx, client, max(0, limit-out.printed.Load()), warn)
 		if err == nil && len(records) > 0 {
 			err = f.printAndCommit(ctx, client, records, out, warn)
@@ -92,6 +102,16 @@ func (f *consumeFlags) readGroup(ctx context.Context, client *kgo.Client, out *r
 			if behind, err := f.groupIsBehind(ctx, client); err != nil || !behind {
 				return err
 			}
+		}
+	}
+	return nil
+}
+
+// checkTopics fails for a topic that does not exist, for which kgo would wait silently.
+func (f *consumeFlags) checkTopics(ctx context.Context, client *kgo.Client) error {
+	for _, topic := range f.topics {
+		if _, err := f.hasRecords(ctx, client, messages.Query{Topic: topic, From: messages.BeforeEnd(0)}); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -153,31 +173,39 @@ func (f *consumeFlags) printAndCommit(
 // groupIsBehind looks for a record after the group's position. Comparing offsets is not enough, because a log may end
 // with transaction markers or compacted offsets.
 func (f *consumeFlags) groupIsBehind(ctx context.Context, client *kgo.Client) (bool, error) {
-	offsets, err := kadm.NewClient(client).FetchOffsetsForTopics(ctx, f.group, f.query.Topic)
+	offsets, err := kadm.NewClient(client).FetchOffsetsForTopics(ctx, f.group, f.topics...)
 	if errors.Is(err, kerr.GroupIDNotFound) { // the client has not joined yet
 		return true, nil
 	} else if err != nil {
 		return false, kafkaadmin.GroupError("read offsets of", f.group, err, "")
 	}
+	for _, topic := range f.topics {
+		if behind, err := f.isBehind(ctx, client, topic, offsets[topic]); err != nil || behind {
+			return behind, err
+		}
+	}
+	return false, nil
+}
+
+func (f *consumeFlags) isBehind(
+	ctx context.Context, client *kgo.Client, topic string, offsets map[int32]kadm.OffsetResponse,
+) (bool, error) {
 	committed := map[int32]int64{}
 	var unread []int32
-	for partition, offset := range offsets[f.query.Topic] {
+	for partition, offset := range offsets {
 		if committed[partition] = offset.At; offset.At < 0 {
 			committed[partition], unread = math.MaxInt64, append(unread, partition)
 		}
 	}
-	if behind, err := f.hasRecords(ctx, client, nil, messages.Resume(committed)); err != nil || behind ||
-		len(unread) == 0 {
+	behind, err := f.hasRecords(ctx, client, messages.Query{Topic: topic, From: messages.Resume(committed)})
+	if err != nil || behind || len(unread) == 0 {
 		return behind, err
 	}
-	return f.hasRecords(ctx, client, unread, f.query.From)
+	return f.hasRecords(ctx, client, messages.Query{Topic: topic, Partitions: unread, From: f.query.From})
 }
 
-func (f *consumeFlags) hasRecords(
-	ctx context.Context, client *kgo.Client, partitions []int32, from messages.Position,
-) (bool, error) {
-	q := messages.Query{Topic: f.query.Topic, Partitions: partitions, From: from,
-		Uncommitted: f.query.Uncommitted, Limit: 1}
+func (f *consumeFlags) hasRecords(ctx context.Context, client *kgo.Client, q messages.Query) (bool, error) {
+	q.Uncommitted, q.Limit = f.query.Uncommitted, 1
 	read, err := messages.Read(ctx, client, q, func(*kgo.Record) error { return nil })
 	return read.Matched > 0, err
 }

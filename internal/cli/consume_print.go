@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,9 +25,10 @@ import (
 type recordPrinter struct {
 	buffer    *bufio.Writer
 	out       io.Writer
-	json      *json.Encoder  // nil for text
-	separator string         // empty: no keys
-	decoder   *recordDecoder // nil: bytes are printed as they are
+	json      *json.Encoder        // nil for text
+	formatter *kgo.RecordFormatter // nil without --format
+	separator string               // empty: no keys
+	decoder   *recordDecoder       // nil: bytes are printed as they are
 	printed   atomic.Int64
 }
 
@@ -44,7 +46,7 @@ func newRecordPrinter(ctx context.Context, out io.Writer, asJSON bool, separator
 
 func (p *recordPrinter) print(ctx context.Context, r *kgo.Record) (err error) {
 	var d decodedRecord
-	if p.json != nil || p.separator != "" {
+	if p.json != nil || p.formatter != nil || p.separator != "" {
 		d.KeyDecoded, d.KeySchema, err = p.decoder.decode(ctx, r, schema.Key)
 	}
 	if err == nil {
@@ -65,12 +67,35 @@ func (p *recordPrinter) print(ctx context.Context, r *kgo.Record) (err error) {
 	case p.json != nil:
 		d.Record = messages.FromKafka(r)
 		err = p.json.Encode(d)
+	case p.formatter != nil:
+		decoded := *r
+		decoded.Key, decoded.Value = key, value
+		_, err = p.out.Write(p.formatter.AppendRecord(nil, &decoded))
 	case p.separator != "":
 		_, err = fmt.Fprintf(p.out, "%s%s%s\n", key, p.separator, value)
 	default:
 		_, err = fmt.Fprintf(p.out, "%s\n", value)
 	}
 	return err
+}
+
+const formatHelp = `--format takes the templates of rpk: %t topic, %p partition, %o offset, %k key, %v value, %d timestamp,
+%h{%k=%v } headers, %V the value's length, \n and \t. Modifiers select a form: %v{hex}, %v{base64},
+%d{go#RFC3339#}, and %k{unpack[>q]} for a key that is a 64-bit number.`
+
+// parseRecordFormat returns nil for an empty template.
+func parseRecordFormat(template string) (*kgo.RecordFormatter, error) {
+	if template == "" {
+		return nil, nil
+	}
+	formatter, err := kgo.NewRecordFormatter(template)
+	if err == nil && !strings.Contains(template, "%") {
+		err = errors.New("it prints nothing of a record")
+	}
+	if err != nil {
+		return nil, fmt.Errorf(`--format: %w; write a template like '%%t %%p %%o %%k %%v\n'`, err)
+	}
+	return formatter, nil
 }
 
 // outageWarning warns once per outage of a broker, which would otherwise look like a topic without new records.

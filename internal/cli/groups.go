@@ -64,6 +64,9 @@ func newGroups(e *env) *cobra.Command {
 				return usageError{err}
 			}
 			e.warnAboutNames("group", f.groups...)
+			if f.delete || f.deleteOffsets || f.reset.execute && !f.create {
+				f.announce(e)
+			}
 			return f.withClient(cmd.Context(), "korvet-groups", f.timeout,
 				func(ctx context.Context, client *kgo.Client) error {
 					return f.run(ctx, client, job,

@@ -146,6 +146,7 @@ func (w *groupsWorld) transcript(name string) {
 		words := strings.Fields(command)
 		flags := slices.IndexFunc(append(words, "--"), func(word string) bool { return strings.HasPrefix(word, "--") })
 		code, out, stderr := w.home.run(slices.Insert(words, flags, "--bootstrap-server", w.broker)...)
+		stderr = strings.ReplaceAll(stderr, w.broker, "BROKER")
 		got.WriteString(line + strings.NewReplacer(w.names...).Replace(out+stderr))
 		if code != 0 {
 			fmt.Fprintf(&got, "exit %d\n", code)

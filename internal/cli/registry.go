@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"strings"
 	"time"
@@ -15,16 +14,15 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/korvet-io/korvet/internal/admin/doctor"
 	"github.com/korvet-io/korvet/internal/admin/schemas"
+	"github.com/korvet-io/korvet/internal/cli/clientconfig"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
 
-const (
-	registryProperty = "schema.registry.url"
-	// registryTimeout bounds one request. It allows for the registry's limit on compiling a schema.
-	registryTimeout = 30 * time.Second
-)
+// registryTimeout bounds one request. It allows for the registry's limit on compiling a schema.
+const registryTimeout = 30 * time.Second
 
 // registryFlag is the address of the schema registry.
 type registryFlag struct{ address string }
@@ -43,10 +41,16 @@ func (f *registryFlag) open(ctx context.Context, e *env, c *connectionFlags) (sc
 	if err != nil {
 		return schemas.Registry{}, usageError{err}
 	}
-	if c.protocol.SASL && address.Scheme == "http" && !isLoopback(address.Hostname()) {
+	protocol := c.protocol
+	if c.withholdsLogin(address) {
+		e.warn(fmt.Sprintf("the login of profile %s is not sent to %s: --profile %[1]s sends it", c.profile.Name,
+			address.Host))
+		protocol.SASL = false
+	}
+	if protocol.SASL && address.Scheme == "http" && !doctor.IsLoopback(address.Hostname()) {
 		e.warn(fmt.Sprintf("sending the login to %s without TLS", address.Host))
 	}
-	client, authorize, err := c.properties.HTTP(ctx, c.protocol)
+	client, authorize, err := c.properties.HTTP(ctx, protocol)
 	if err != nil {
 		return schemas.Registry{}, usageError{err}
 	}
@@ -57,7 +61,7 @@ func (f *registryFlag) open(ctx context.Context, e *env, c *connectionFlags) (sc
 }
 
 func (f *registryFlag) url(e *env, c *connectionFlags) (*url.URL, error) {
-	given := cmp.Or(f.address, variable(e.vars, config.RegistryVariable), c.properties[registryProperty])
+	given := cmp.Or(f.address, c.variable(e, config.RegistryVariable), c.properties[clientconfig.RegistryURL])
 	var address string
 	if list := units.SplitList(given); len(list) > 0 {
 		address = list[0]
@@ -78,14 +82,9 @@ func (f *registryFlag) url(e *env, c *connectionFlags) (*url.URL, error) {
 	return parsed, nil
 }
 
-func isLoopback(host string) bool {
-	address, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && address.IsLoopback()
-}
-
 // registryAdvice returns what to do about an error of the registry's client, or "".
 func registryAdvice(err error) string {
-	const name = "Name a broker's HTTP port with --schema-registry or " + config.RegistryVariable + "."
+	const name = "Name a broker's HTTP port with --schema-registry, " + config.RegistryVariable + " or a profile."
 	failure, responded := errors.AsType[*sr.ResponseError](err)
 	switch {
 	case !responded && errors.As(err, new(*url.Error)):
@@ -95,7 +94,7 @@ func registryAdvice(err error) string {
 	case schemas.IsNotFound(err):
 		return "List the subjects with 'korvet schemas list', or add one with 'korvet schemas register'."
 	case failure.StatusCode == http.StatusUnauthorized:
-		return "Log in with --command-config or the --sasl flags."
+		return "Log in with a profile, --command-config or the --sasl flags."
 	case failure.StatusCode == http.StatusForbidden:
 		return "Log in as another user, or have an administrator grant access with 'korvet acls add'."
 	case failure.StatusCode == http.StatusNotFound:

@@ -172,6 +172,8 @@ unless --permanent is set.`,
 				return err
 			}
 		}
+		address, _ := f.registry.url(e, &f.connection) // bind has checked it
+		f.connection.announceAt(e, "registry", address.String())
 		deleted, err := r.Delete(ctx, subject, number, *permanent)
 		if err != nil {
 			return fmt.Errorf("delete from subject %s: %w", subject, err)

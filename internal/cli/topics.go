@@ -44,6 +44,9 @@ func newTopics(e *env) *cobra.Command {
 			if err != nil {
 				return usageError{err}
 			}
+			if f.delete || f.alter {
+				f.announce(e)
+			}
 			return f.withClient(cmd.Context(), "korvet-topics", f.timeout,
 				func(ctx context.Context, client *kgo.Client) error {
 					return f.run(ctx, client, configs, topicsPrinter{out: e.out, json: f.json})

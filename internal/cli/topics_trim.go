@@ -46,6 +46,9 @@ TIME is one of
 			if err != nil {
 				return usageError{err}
 			}
+			if !f.dryRun {
+				f.announce(e)
+			}
 			defer e.startProgress("trimming " + args[0]).stop()
 			return f.withClient(cmd.Context(), "korvet-topics", f.timeout,
 				func(ctx context.Context, client *kgo.Client) error {

@@ -45,6 +45,9 @@ func (f *upgradeFlags) run(ctx context.Context, e *env) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
+	if !f.dryRun {
+		e.announceRedis(c.Redis)
+	}
 	defer e.startProgress("waiting for brokers and workers").stop()
 	result, err := app.Upgrade(ctx, c, f.dryRun)
 	switch {

@@ -13,7 +13,6 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/useradmin"
 	"github.com/korvet-io/korvet/internal/app"
 	"github.com/korvet-io/korvet/internal/cli/escape"
-	"github.com/korvet-io/korvet/internal/config"
 )
 
 func newUsers(e *env) *cobra.Command {
@@ -23,9 +22,9 @@ func newUsers(e *env) *cobra.Command {
 		Long: `Manage the users that log in with a password.
 
 With --redis-uri, --config or a --korvet.* setting, the commands change Redis directly, which needs neither a broker nor a
-login. With --bootstrap-server or a TLS or SASL flag they go through a broker. Without any of these they use the Redis that
-korvet.yml or the environment names, or else the broker in KORVET_BOOTSTRAP_SERVER, the Redis in /etc/korvet/korvet.yml,
-or the broker on localhost:9092.`,
+login. With --bootstrap-server, --profile or a TLS or SASL flag they go through a broker. Without any of these they use
+the Redis that korvet.yml or the environment names, or else the broker in KORVET_BOOTSTRAP_SERVER or the current
+profile, the Redis in /etc/korvet/korvet.yml, or the broker on localhost:9092.`,
 		Example: `  korvet users create admin --password-stdin --redis-uri redis://localhost:6379 < admin.password
   korvet users list --bootstrap-server broker:9092 --command-config admin.properties`,
 		Args: noArgs,
@@ -49,6 +48,8 @@ type usersFlags struct {
 	broker  connectionFlags
 	json    bool
 	timeout time.Duration
+
+	destructive bool // the command replaces or deletes a user
 }
 
 func (f *usersFlags) define(cmd *cobra.Command) {
@@ -71,7 +72,7 @@ func (f *usersFlags) withDirectory(
 		return usageError{errors.New(
 			"name either Redis (--redis-uri, --config) or a broker (--bootstrap-server, TLS and SASL flags), not both")}
 	}
-	if !direct && variable(e.vars, config.BootstrapVariable) != "" {
+	if !direct && (f.broker.named || f.broker.invalid != nil) {
 		e.serviceFile = "" // that broker may belong to another cluster
 	}
 	if !viaBroker {
@@ -80,6 +81,9 @@ func (f *usersFlags) withDirectory(
 			return err
 		}
 		if direct || c.Redis.Configured {
+			if f.destructive {
+				e.announceRedis(c.Redis)
+			}
 			store, disconnect, err := app.OpenUsers(c, slog.New(slog.NewTextHandler(e.err, nil)))
 			if err != nil {
 				return err
@@ -87,6 +91,9 @@ func (f *usersFlags) withDirectory(
 			defer disconnect()
 			return use(ctx, store)
 		}
+	}
+	if f.destructive {
+		f.broker.announce(e)
 	}
 	client, err := f.broker.connect(ctx, "korvet-users")
 	if err != nil {

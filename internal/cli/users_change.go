@@ -26,7 +26,7 @@ type userAction struct {
 }
 
 func (a userAction) command(e *env) *cobra.Command {
-	var f usersFlags
+	f := usersFlags{destructive: a.skipError == useradmin.ErrUnknown}
 	var password passwordFlags
 	cmd := &cobra.Command{Use: a.verb + " NAME", Short: a.short}
 	f.define(cmd)

@@ -36,6 +36,9 @@ const BootstrapVariable = "KORVET_BOOTSTRAP_SERVER"
 // RegistryVariable holds the schema registry's address for client commands. It is not a setting.
 const RegistryVariable = "KORVET_SCHEMA_REGISTRY"
 
+// ProfileVariable names the profile of client commands. It is not a setting.
+const ProfileVariable = "KORVET_PROFILE"
+
 // entry is one assignment of a setting in one source.
 type entry struct {
 	name   string // the setting's own name
@@ -96,7 +99,7 @@ func parseEnv(env []string) []entry {
 	for _, variable := range slices.Sorted(slices.Values(env)) {
 		name, text, _ := strings.Cut(variable, "=")
 		if !strings.HasPrefix(name, "KORVET_") || strings.HasPrefix(name, "KORVET_TEST_") ||
-			name == BootstrapVariable || name == RegistryVariable ||
+			name == BootstrapVariable || name == RegistryVariable || name == ProfileVariable ||
 			serviceLink.MatchString(name) || strings.HasSuffix(name, "_PORT") && serviceValue.MatchString(text) {
 			continue
 		}

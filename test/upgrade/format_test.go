@@ -143,7 +143,11 @@ func oldRelease(t *testing.T, commit string) string {
 func run(t *testing.T, binary string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, binary, args...).CombinedOutput()
+	cmd := exec.CommandContext(ctx, binary, args...)
+	if binary != harness.Binary(t) {
+		cmd.Env = harness.Environ()
+	}
+	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
 

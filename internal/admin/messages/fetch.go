@@ -80,6 +80,9 @@ func (r *reader) seek(ctx context.Context) error {
 			c.next = min(end, r.From.offsets[c.partition])
 		}
 	})
+	if err == nil && r.Until != nil {
+		err = r.seekUntil(ctx)
+	}
 	if err != nil {
 		return err
 	}
@@ -91,6 +94,21 @@ func (r *reader) seek(ctx context.Context) error {
 			c.next = offset
 		}
 	})
+}
+
+// seekUntil lowers the end of every cursor.
+func (r *reader) seekUntil(ctx context.Context) error {
+	if r.Until.kind == byTime {
+		return r.listOffsets(ctx, r.Until.value, func(c *cursor, offset int64) {
+			if offset >= 0 {
+				c.end = min(c.end, offset)
+			}
+		})
+	}
+	for _, c := range r.cursors {
+		c.end = min(c.end, r.Until.value)
+	}
+	return nil
 }
 
 func (r *reader) skipDeleted(ctx context.Context) error {

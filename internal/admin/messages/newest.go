@@ -133,7 +133,7 @@ func (b *backward[T]) add(ctx context.Context, r *kgo.Record) (err error) {
 	s.outdated = s.outdated || len(b.kept) == b.limit && m.ms < b.kept[0].ms
 	if m.offset < s.evicted {
 		return nil
-	} else if matches, err := b.filter.matches(ctx, b.Decoder, r); !matches {
+	} else if matches, err := b.filter.Matches(ctx, b.Decoder, r); !matches {
 		return err
 	}
 	if m.item, m.size, err = b.convert(r); err != nil {

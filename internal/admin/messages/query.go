@@ -1,18 +1,6 @@
 package messages
 
-import (
-	"bytes"
-	"context"
-	"encoding/json"
-	"regexp"
-	"slices"
-
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/korvet-io/korvet/internal/schema"
-)
-
-// Position is where a read starts in each partition. The zero value is the beginning. A position outside the log moves
+// Position is where a read starts or ends in each partition. The zero value is the beginning. A position outside the log moves
 // to its nearer end.
 type Position struct {
 	kind    positionKind
@@ -41,13 +29,17 @@ func BeforeEnd(n int64) Position { return Position{kind: fromEnd, value: n} }
 // Resume continues at the Progress.Next of an earlier read.
 func Resume(next map[int32]int64) Position { return Position{kind: byPartition, offsets: next} }
 
+// Before reports whether p may come before q. It does not if both are offsets or both are times, and q is not later.
+func (p Position) Before(q Position) bool { return p.kind != q.kind || p.value < q.value }
+
 // Query selects records. A limit of 0 means none.
 type Query struct {
 	Topic       string
 	Partitions  []int32 // empty: all
 	From        Position
-	Follow      bool // wait for new records instead of stopping at the current end
-	Uncommitted bool // include open and aborted transactions
+	Until       *Position // optional: AtOffset or AtTime of the first record to leave out; not with Follow
+	Follow      bool      // wait for new records instead of stopping at the current end
+	Uncommitted bool      // include open and aborted transactions
 	Filter      Filter
 	Decoder     *Decoder // optional; lets Filter also search decoded keys and values
 
@@ -56,54 +48,6 @@ type Query struct {
 	MaxBytes   int64 // their Size
 
 	OnProgress func(Progress) // optional; called before each round of fetches, without Next
-}
-
-// Filter matches the records that contain all of its texts, literally or in JSON's escapes: "Müller" also finds
-// "M\u00fcller". Case matters.
-type Filter struct {
-	Key, Value string
-	Header     string // searched in each "name=value"
-}
-
-// matches fails only if decoder, which may be nil, cannot read the registry.
-func (f Filter) matches(ctx context.Context, decoder *Decoder, r *kgo.Record) (bool, error) {
-	if f.Header != "" && !slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool {
-		return contains(slices.Concat([]byte(h.Key+"="), h.Value), f.Header)
-	}) {
-		return false, nil
-	}
-	search := func(part schema.Part, data []byte, text string) (bool, error) {
-		if found := contains(data, text); found || decoder == nil {
-			return found, nil
-		}
-		decoded, err := decoder.Decode(ctx, r, part)
-		return decoded != nil && contains(decoded.JSON, text), err
-	}
-	if found, err := search(schema.Key, r.Key, f.Key); !found {
-		return false, err
-	}
-	return search(schema.Value, r.Value, f.Value)
-}
-
-var (
-	// jsonEscapes matches whole runs, which keeps the halves of a surrogate pair together.
-	jsonEscapes = regexp.MustCompile(`(?:\\u[0-9a-fA-F]{4}|\\["\\/bfnrt])+`)
-	// escapable matches the characters that JSON encoders escape.
-	escapable = regexp.MustCompile(`[^\w .,:@-]`)
-)
-
-func contains(data []byte, text string) bool {
-	if bytes.Contains(data, []byte(text)) {
-		return true
-	}
-	if bytes.IndexByte(data, '\\') < 0 || !escapable.MatchString(text) {
-		return false
-	}
-	return bytes.Contains(jsonEscapes.ReplaceAllFunc(data, func(escapes []byte) []byte {
-		var plain string
-		_ = json.Unmarshal([]byte(`"`+string(escapes)+`"`), &plain) // the pattern matches only valid escapes
-		return []byte(plain)
-	}), []byte(text))
 }
 
 // Progress reports how far a read has come.

@@ -106,7 +106,7 @@ func (r *reader) merge(ctx context.Context, each func(*kgo.Record) error) error 
 	for len(r.ready) > 0 && !r.exhausted(&r.progress) && (!waiting || r.buffered >= bufferBytes/2) {
 		c := r.ready[0]
 		record := c.records[0]
-		if matches, err := r.Filter.matches(ctx, r.Decoder, record); err != nil {
+		if matches, err := r.Filter.Matches(ctx, r.Decoder, record); err != nil {
 			return err
 		} else if matches {
 			if err := each(record); err != nil {

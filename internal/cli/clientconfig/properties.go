@@ -28,13 +28,21 @@ func Load(path string) (Properties, error) {
 	if err != nil {
 		return nil, err
 	}
+	p, err := parse(data)
+	if err != nil {
+		return nil, fmt.Errorf("parse %s: %w", path, err)
+	}
+	return p, nil
+}
+
+func parse(data []byte) (Properties, error) {
 	loader := properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}
 	if !utf8.Valid(data) {
 		loader.Encoding = properties.ISO_8859_1
 	}
 	parsed, err := loader.LoadBytes(bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n")))
 	if err != nil {
-		return nil, fmt.Errorf("parse %s: %w", path, err)
+		return nil, err
 	}
 	p := Properties{}
 	for _, name := range parsed.Keys() {
@@ -42,6 +50,22 @@ func Load(path string) (Properties, error) {
 	}
 	return p, nil
 }
+
+// Encode returns the text of a properties file. It refuses a value that Load would change.
+func (p Properties) Encode() (text []byte, err error) {
+	escapes := strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\r", `\r`)
+	for _, name := range slices.Sorted(maps.Keys(p)) {
+		line := fmt.Appendf(nil, "%s=%s\n", name, escapes.Replace(p[name]))
+		if again, err := parse(line); err != nil || again[name] != p[name] {
+			return nil, fmt.Errorf("%s cannot be saved: it has spaces around it, or is not in UTF-8", name)
+		}
+		text = append(text, line...)
+	}
+	return text, nil
+}
+
+// RegistryURL is the property that names the schema registry.
+const RegistryURL = "schema.registry.url"
 
 // Bootstrap returns the brokers that the properties name, or "". It fails if they seem to name some under a misspelt
 // key, because a command would then go to another cluster.
@@ -76,6 +100,18 @@ func (p Properties) Unused(protocol Protocol) string {
 
 // Protocol holds the security layers of a connection.
 type Protocol struct{ TLS, SASL bool }
+
+// String returns the value of security.protocol.
+func (p Protocol) String() string {
+	name := "PLAINTEXT"
+	if p.TLS {
+		name = "SSL"
+	}
+	if p.SASL {
+		return "SASL_" + name
+	}
+	return name
+}
 
 // Protocol parses security.protocol.
 func (p Properties) Protocol() (Protocol, error) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"regexp"
 	"strings"
@@ -63,6 +64,28 @@ func (p Properties) usesOAuth() bool {
 func (p Properties) credentials() (user, password string) {
 	jaas := jaasOptions(p["sasl.jaas.config"])
 	return cmp.Or(p["sasl.username"], jaas["username"]), cmp.Or(p["sasl.password"], jaas["password"])
+}
+
+// Login returns the name of the SASL user, or OAUTHBEARER.
+func (p Properties) Login() string {
+	if p.usesOAuth() {
+		return "OAUTHBEARER"
+	}
+	user, _ := p.credentials()
+	return user
+}
+
+// ClearFor removes the parts of a login that do not go with a new user name or token: another user's password, or the
+// other kind of login.
+func (p Properties) ClearFor(name, value string) {
+	token := name == TokenEndpoint
+	if !token && (name != "sasl.username" || value == p.Login()) {
+		return
+	}
+	keepMechanism := token == p.usesOAuth()
+	maps.DeleteFunc(p, func(name, _ string) bool {
+		return strings.HasPrefix(name, "sasl.") && !(keepMechanism && strings.HasPrefix(name, "sasl.mechanism"))
+	})
 }
 
 // LoginHint names a possible cause of a failed login that is hard to see in a file or a flag, or returns "".

@@ -1,0 +1,179 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"github.com/korvet-io/korvet/internal/cli/escape"
+	"github.com/korvet-io/korvet/internal/cli/profiles"
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/config/redact"
+	"github.com/korvet-io/korvet/internal/config/units"
+)
+
+// profiles returns the user's profiles. Their place follows from e.vars only, so that tests can choose it.
+func (e *env) profiles() profiles.Store {
+	return profiles.Open(variable(e.vars, "XDG_CONFIG_HOME"), variable(e.vars, "HOME"))
+}
+
+func newProfile(e *env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "profile create|set|use|list|show|delete", Aliases: []string{"profiles"},
+		Short: "Save a cluster's address, TLS settings and login, so that commands need no flags",
+		Long: `Save a cluster's address, TLS settings and login under a name. Commands use the profile in --profile, or
+else the one in ` + config.ProfileVariable + `, or else the current one. Other flags and variables override its values.
+Profiles are Kafka client properties files in ~/.config/korvet/profiles, which only you can read.`,
+		Example: `  korvet profile create prod -b broker:9093 --tls-ca-file ca.pem --sasl-username ann --sasl-password-file ann.txt
+  korvet topics list
+  korvet profile use none`,
+		Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(newProfileCreate(e), newProfileSet(e), newProfileUse(e), newProfileList(e), newProfileShow(e),
+		newProfileDelete(e))
+	return cmd
+}
+
+// oneProfile requires one argument, a profile's name, and removes its padding in place.
+func oneProfile(cmd *cobra.Command, args []string) error {
+	if len(trimEach(args)) != 1 {
+		return usageError{fmt.Errorf("%s takes the name of one profile", cmd.CommandPath())}
+	}
+	return nil
+}
+
+func newProfileUse(e *env) *cobra.Command {
+	return &cobra.Command{
+		Use: "use NAME|" + profiles.None, Short: "Choose the current profile", Args: oneProfile,
+		RunE: func(_ *cobra.Command, args []string) error { return e.useProfile(args[0]) },
+	}
+}
+
+func (e *env) useProfile(name string) error {
+	if err := e.profiles().Use(name); err != nil {
+		return err
+	}
+	if name == profiles.None {
+		fmt.Fprintln(e.out, "Commands now use no profile.")
+		return nil
+	}
+	for _, v := range []string{config.ProfileVariable, config.BootstrapVariable, config.RegistryVariable} {
+		if value := variable(e.vars, v); value != "" && value != name {
+			e.warn(v + " is set, and takes precedence over the current profile")
+		}
+	}
+	fmt.Fprintf(e.out, "Commands now use profile %s.\n", name)
+	return nil
+}
+
+// selectedProfile returns the name of the profile that applies without --profile, or profiles.None.
+func (e *env) selectedProfile() (string, error) {
+	if name := units.Trim(variable(e.vars, config.ProfileVariable)); name != "" {
+		return name, nil
+	}
+	return e.profiles().Current()
+}
+
+type profileSummary struct {
+	Name      string `json:"name"`
+	Current   bool   `json:"current"`
+	Bootstrap string `json:"bootstrap_servers"`
+	TLS       bool   `json:"tls"`
+	Login     string `json:"login,omitempty"`
+}
+
+func newProfileList(e *env) *cobra.Command {
+	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the profiles", Args: noArgs}
+	asJSON := cmd.Flags().Bool("json", false, "print JSON")
+	cmd.RunE = func(*cobra.Command, []string) error {
+		list, err := e.listProfiles()
+		if *asJSON {
+			return errors.Join(err, printJSON(e.out, list))
+		} else if len(list) == 0 && err == nil {
+			fmt.Fprintln(e.out, "There are no profiles. Add one with 'korvet profile create'.")
+			return nil
+		}
+		w := tabwriter.NewWriter(e.out, 0, 0, 2, ' ', 0)
+		fmt.Fprintln(w, "CURRENT\tNAME\tBROKERS\tTLS\tLOGIN")
+		for _, p := range list {
+			fmt.Fprintln(w, escape.Row([]string{map[bool]string{true: "*"}[p.Current], p.Name, p.Bootstrap,
+				map[bool]string{true: "yes", false: "no"}[p.TLS], p.Login}))
+		}
+		return errors.Join(err, w.Flush())
+	}
+	return cmd
+}
+
+// listProfiles returns the readable profiles, and the errors of the others.
+func (e *env) listProfiles() ([]profileSummary, error) {
+	names, namesErr := e.profiles().Names()
+	current, currentErr := e.selectedProfile()
+	list, failures := []profileSummary{}, errors.Join(namesErr, currentErr)
+	for _, name := range names {
+		p, err := e.profiles().Load(name, e.warn)
+		if failures = errors.Join(failures, err); err != nil {
+			continue
+		}
+		summary := profileSummary{Name: name, Current: name == current, Bootstrap: redact.Text(p.Bootstrap),
+			TLS: p.Protocol.TLS}
+		if p.Protocol.SASL {
+			summary.Login = p.Properties.Login()
+		}
+		list = append(list, summary)
+	}
+	return list, failures
+}
+
+func newProfileShow(e *env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "show [NAME]", Aliases: []string{"describe", "print"},
+		Short: "Print a profile, by default the current one, with secrets masked",
+	}
+	asJSON := cmd.Flags().Bool("json", false, "print JSON")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			name, err := e.selectedProfile()
+			if err != nil {
+				return err
+			} else if name == profiles.None {
+				return errors.New("no profile is current: name one of 'korvet profile list'")
+			}
+			args = []string{name}
+		}
+		if err := oneProfile(cmd, args); err != nil {
+			return err
+		}
+		p, err := e.profiles().Load(args[0], e.warn)
+		if err != nil {
+			return err
+		}
+		masked := p.Masked()
+		if *asJSON {
+			return printJSON(e.out, map[string]any{"name": p.Name, "file": p.Path, "properties": masked})
+		}
+		fmt.Fprintln(e.out, "#", escape.Line(p.Path))
+		for _, name := range slices.Sorted(maps.Keys(masked)) {
+			fmt.Fprintln(e.out, escape.Line(name+"="+masked[name]))
+		}
+		return nil
+	}
+	return cmd
+}
+
+func newProfileDelete(e *env) *cobra.Command {
+	return &cobra.Command{
+		Use: "delete NAME", Short: "Delete a profile with its secrets", Args: oneProfile,
+		RunE: func(_ *cobra.Command, args []string) error {
+			if err := e.profiles().Delete(args[0]); err != nil {
+				return err
+			}
+			fmt.Fprintf(e.out, "Deleted profile %s.\n", args[0])
+			return nil
+		},
+	}
+}

@@ -1,0 +1,111 @@
+package profiles
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/cli/clientconfig"
+	"github.com/korvet-io/korvet/internal/config/redact"
+)
+
+// Profile says where a cluster is and how to log in to it.
+type Profile struct {
+	Name, Path string
+	Bootstrap  string
+	Protocol   clientconfig.Protocol
+	Properties clientconfig.Properties // with absolute paths
+}
+
+var (
+	usedProperty = regexp.MustCompile(
+		`^(bootstrap\.servers|metadata\.broker\.list|security\.protocol|schema\.registry\.url|(ssl|sasl)\.[a-z\d.]+)$`)
+	secretProperty = regexp.MustCompile(`(?i)pass|secret|jaas|user\.info|\.key$|\.key\.pem$`)
+)
+
+// Load reads a profile. warn receives what is unsafe or ignored in it.
+func (s Store) Load(name string, warn func(string)) (p Profile, err error) {
+	path, info, err := s.find(name)
+	if err != nil {
+		return p, err
+	}
+	p = Profile{Name: name, Path: path}
+	if p.Properties, err = clientconfig.Load(path); err != nil {
+		return p, err
+	}
+	var addressErr, protocolErr error
+	if p.Bootstrap, addressErr = p.Properties.Bootstrap(); p.Bootstrap == "" && addressErr == nil {
+		addressErr = errors.New("it has no line bootstrap.servers=HOST:PORT")
+	}
+	p.Protocol, protocolErr = p.Properties.Protocol()
+	if err := cmp.Or(addressErr, protocolErr); err != nil {
+		return p, fmt.Errorf("read profile %s: %w", path, err)
+	}
+	names := slices.Sorted(maps.Keys(p.Properties))
+	if mode := info.Mode(); mode&0o022 != 0 || mode&0o044 != 0 && slices.ContainsFunc(names, secretProperty.MatchString) {
+		warn(fmt.Sprintf("other users have access to profile %s: run 'chmod 600 %s'", name, path))
+	}
+	if unknown := len(slices.DeleteFunc(names, usedProperty.MatchString)); unknown > 0 { // one may be a stray password
+		warn(fmt.Sprintf("%s has unknown properties, which are ignored: see 'korvet profile show %s'", path, name))
+	}
+	s.resolvePaths(p.Properties, s.dir)
+	return p, nil
+}
+
+// Save creates or replaces a profile, and returns its file. It leaves out the properties that korvet does not use.
+func (s Store) Save(p Profile) (string, error) {
+	dir, err := os.Getwd()
+	if err = cmp.Or(CheckName(p.Name), err); err != nil {
+		return "", err
+	}
+	properties := clientconfig.Properties{}
+	for name, value := range p.Properties {
+		if usedProperty.MatchString(name) && (value != "" || name != clientconfig.RegistryURL) {
+			properties[name] = value
+		}
+	}
+	delete(properties, "metadata.broker.list")
+	properties["bootstrap.servers"], properties["security.protocol"] = p.Bootstrap, p.Protocol.String()
+	s.resolvePaths(properties, dir)
+	text, err := properties.Encode()
+	if err != nil {
+		return "", err
+	}
+	path := filepath.Join(s.dir, p.Name+extension)
+	return path, s.write(path, text)
+}
+
+// resolvePaths makes the paths of files absolute, so that they hold in any working directory.
+func (s Store) resolvePaths(properties clientconfig.Properties, dir string) {
+	for name, value := range properties {
+		path, isURL := strings.CutPrefix(value, "file:")
+		isPath := strings.HasSuffix(name, ".location") || name == clientconfig.TokenEndpoint && isURL
+		if !isPath || path == "" || filepath.IsAbs(path) {
+			continue
+		}
+		absolute := filepath.Join(dir, path)
+		if rest, ok := strings.CutPrefix(path, "~/"); ok {
+			absolute = filepath.Join(s.home, rest)
+		}
+		properties[name] = strings.TrimSuffix(value, path) + absolute
+	}
+}
+
+// Masked returns the properties without their secrets.
+func (p Profile) Masked() map[string]string {
+	masked := map[string]string{}
+	for name, value := range p.Properties {
+		if !usedProperty.MatchString(name) {
+			masked[name] = "(ignored)"
+		} else if masked[name] = redact.Text(value); secretProperty.MatchString(name) {
+			masked[name] = redact.Mask
+		}
+	}
+	return masked
+}

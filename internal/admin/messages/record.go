@@ -132,17 +132,25 @@ func (p partitioner) PartitionByBackup(r *kgo.Record, n int, backup kgo.TopicBac
 	return p.TopicPartitioner.(kgo.TopicBackupPartitioner).PartitionByBackup(r, n, backup)
 }
 
-// Write produces one record and returns it with its partition and offset. If ctx ends first, it may still be stored.
+// Write is Send that returns the record with its partition and offset.
 func Write(ctx context.Context, client *kgo.Client, r *kgo.Record) (Record, error) {
+	if err := Send(ctx, client, r); err != nil {
+		return Record{}, err
+	}
+	return FromKafka(r), nil
+}
+
+// Send produces one record. If ctx ends first, it may still be stored, and the client may still change r.
+func Send(ctx context.Context, client *kgo.Client, r *kgo.Record) error {
 	done := make(chan error, 1) // an idempotent producer ignores ctx once the record was sent
 	client.Produce(ctx, r, func(_ *kgo.Record, err error) { done <- err })
 	select {
 	case err := <-done:
 		if err != nil {
-			return Record{}, kafkaadmin.TopicError("produce to", r.Topic, err, "")
+			return kafkaadmin.TopicError("produce to", r.Topic, err, "")
 		}
-		return FromKafka(r), nil
+		return nil
 	case <-ctx.Done():
-		return Record{}, fmt.Errorf("the record was not acknowledged, and may or may not be stored: %w", ctx.Err())
+		return fmt.Errorf("the record was not acknowledged, and may or may not be stored: %w", ctx.Err())
 	}
 }

@@ -16,6 +16,10 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/messages"
 )
 
+// ErrCompacted is the error of Trim for a topic that is only compacted.
+var ErrCompacted = errors.New("it is compacted (cleanup.policy=compact), its records stay until newer ones of the " +
+	"same key replace them; with compact,delete it can be trimmed")
+
 // TrimOptions select partitions and their new log start.
 type TrimOptions struct {
 	kafkaadmin.Selection
@@ -150,8 +154,7 @@ func checkTrimmable(ctx context.Context, client *kadm.Client, topic string) erro
 	resource, _ := configs.On(topic, nil)
 	for _, c := range resource.Configs {
 		if c.Key == "cleanup.policy" && c.MaybeValue() == "compact" {
-			return fmt.Errorf("trim topic %s: it is compacted (cleanup.policy=compact), its records stay until newer "+
-				"ones of the same key replace them; with compact,delete it can be trimmed", topic)
+			return fmt.Errorf("trim topic %s: %w", topic, ErrCompacted)
 		}
 	}
 	return nil

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"time"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/admin/filter"
 	"github.com/korvet-io/korvet/internal/admin/messages"
 	"github.com/korvet-io/korvet/internal/config/units"
 	"github.com/korvet-io/korvet/internal/security/acl"
@@ -108,6 +110,9 @@ func readMessages(q *request) error {
 		_ = http.NewResponseController(q.w).Flush()
 	}
 	done, err := query.read(q, t.Partitions, func(m *message) error { return out.Encode(messageEvent{Record: m}) })
+	if errors.Is(err, filter.ErrTooCostly) {
+		err = invalid("%v", err)
+	}
 	if done.Next == nil { // it failed before anything was written
 		return err
 	}

@@ -28,6 +28,8 @@ func messageParams() []param {
 		{"key", "string", "Text that the key, or its decoded form, must contain."},
 		{"value", "string", "Text that the value, or its decoded form, must contain."},
 		{"header", "string", "Text that a header, written as name=value, must contain."},
+		{"ignore_case", "boolean", "Lets key, value and header ignore upper and lower case."},
+		{"filter", "string", "A condition on fields, such as `value.total > 100`; see docs/reference/filters.md."},
 		{"follow", "boolean", "Waits for new records for 20 seconds. The default of from is then end."},
 		{"uncommitted", "boolean", "Includes open and aborted transactions."},
 		{"truncate", "integer", "Cuts each record to about this many bytes: 2 MiB by default and at most."},
@@ -47,15 +49,15 @@ func parseMessageQuery(q *request, t *metadata.Topic) (m messageQuery, err error
 	truncate, truncateErr := q.integer("truncate", maxMessageBytes, 1, maxMessageBytes)
 	follow, followErr := strconv.ParseBool(cmp.Or(get("follow"), "false"))
 	uncommitted, uncommittedErr := strconv.ParseBool(cmp.Or(get("uncommitted"), "false"))
-	if err := cmp.Or(limitErr, partitionErr, truncateErr); err != nil {
+	filter, filterErr := parseFilter(q)
+	if err := cmp.Or(limitErr, partitionErr, truncateErr, filterErr); err != nil {
 		return m, err
 	} else if followErr != nil || uncommittedErr != nil {
 		return m, invalid("follow and uncommitted must be true or false")
 	}
 	m = messageQuery{truncate: int(truncate), Query: messages.Query{
 		Topic: t.Name, Follow: follow, Uncommitted: uncommitted, Limit: limit, MaxScanned: maxScanned,
-		MaxBytes: maxScannedBytes,
-		Filter:   messages.Filter{Key: get("key"), Value: get("value"), Header: get("header")},
+		MaxBytes: maxScannedBytes, Filter: filter,
 	}}
 	if partition >= 0 {
 		m.Partitions = []int32{int32(partition)}
@@ -70,6 +72,18 @@ func parseMessageQuery(q *request, t *metadata.Topic) (m messageQuery, err error
 	}
 	m.From, err = parsePosition(from, get("at"), t.Partitions)
 	return m, err
+}
+
+func parseFilter(q *request) (f messages.Filter, err error) {
+	get := q.query.Get
+	f = messages.Filter{Key: get("key"), Value: get("value"), Header: get("header")}
+	if f.IgnoreCase, err = strconv.ParseBool(cmp.Or(get("ignore_case"), "false")); err != nil {
+		return f, invalid("ignore_case must be true or false")
+	}
+	if f.Expression, err = messages.CompileExpression(get("filter")); err != nil {
+		return f, invalid("the filter is not valid: %v", err)
+	}
+	return f, nil
 }
 
 func parsePosition(from, at string, partitions int32) (p messages.Position, err error) {

@@ -258,6 +258,11 @@ components:
         configs: {additionalProperties: {nullable: true, type: string}, nullable: true, type: object}
         topic: {description: Absent for the settings of a new topic., type: string}
       type: object
+    ProduceAgainRequest:
+      properties:
+        partition: {description: 'By default, the record''s own in its own topic, and otherwise by the key.', nullable: true, type: integer}
+        topic: {description: 'By default, the record''s own.', type: string}
+      type: object
     ProduceRequest:
       properties:
         headers: {items: {$ref: '#/components/schemas/MessagesHeader'}, type: array}
@@ -294,6 +299,12 @@ components:
         older: {description: 'Continues with earlier records, with from=newest. Absent if there are none.', type: string}
         scanned: {format: int64, type: integer}
         scanned_bytes: {format: int64, type: integer}
+      type: object
+    RecordPosition:
+      properties:
+        offset: {format: int64, type: integer}
+        partition: {type: integer}
+        topic: {type: string}
       type: object
     RedisShard:
       properties:
@@ -486,6 +497,22 @@ components:
         name: {type: string}
         source: {type: string}
         value: {type: string}
+      type: object
+    TopicsTrimResult:
+      properties:
+        dry_run: {type: boolean}
+        partitions: {items: {$ref: '#/components/schemas/TopicsTrimmedPartition'}, type: array}
+        topic: {type: string}
+        warning: {type: string}
+      type: object
+    TopicsTrimmedPartition:
+      properties:
+        error: {type: string}
+        from: {format: int64, type: integer}
+        log_end_offset: {format: int64, type: integer}
+        partition: {type: integer}
+        removed: {format: int64, type: integer}
+        to: {format: int64, type: integer}
       type: object
     TrafficPoint:
       properties:
@@ -711,6 +738,14 @@ paths:
         default: {$ref: '#/components/responses/Error'}
       summary: The groups with offsets in a topic, and their lag in it
   /topics/{topic}/messages:
+    delete:
+      operationId: emptyTopic
+      parameters:
+        - {in: path, name: topic, required: true, schema: {type: string}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/TopicsTrimResult'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Delete all records of a topic
     get:
       operationId: readMessages
       parameters:
@@ -722,6 +757,8 @@ paths:
         - {description: 'Text that the key, or its decoded form, must contain.', in: query, name: key, schema: {type: string}}
         - {description: 'Text that the value, or its decoded form, must contain.', in: query, name: value, schema: {type: string}}
         - {description: 'Text that a header, written as name=value, must contain.', in: query, name: header, schema: {type: string}}
+        - {description: 'Lets key, value and header ignore upper and lower case.', in: query, name: ignore_case, schema: {type: boolean}}
+        - {description: 'A condition on fields, such as `value.total > 100`; see docs/reference/filters.md.', in: query, name: filter, schema: {type: string}}
         - {description: Waits for new records for 20 seconds. The default of from is then end., in: query, name: follow, schema: {type: boolean}}
         - {description: Includes open and aborted transactions., in: query, name: uncommitted, schema: {type: boolean}}
         - {description: 'Cuts each record to about this many bytes: 2 MiB by default and at most.', in: query, name: truncate, schema: {type: integer}}
@@ -752,6 +789,32 @@ paths:
         "200": {content: {application/octet-stream: {schema: {format: binary, type: string}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
       summary: The whole value of a record, committed or not
+  /topics/{topic}/messages/{partition}/{offset}/produce:
+    post:
+      operationId: produceAgain
+      parameters:
+        - {in: path, name: topic, required: true, schema: {type: string}}
+        - {in: path, name: partition, required: true, schema: {type: string}}
+        - {in: path, name: offset, required: true, schema: {type: string}}
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/ProduceAgainRequest'}}}
+        description: At most 2.0 MiB.
+        required: true
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/RecordPosition'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Produce a record's key, value and headers again, byte for byte
+  /topics/{topic}/messages/{partition}/{offset}/record:
+    get:
+      operationId: getRecord
+      parameters:
+        - {in: path, name: topic, required: true, schema: {type: string}}
+        - {in: path, name: partition, required: true, schema: {type: string}}
+        - {in: path, name: offset, required: true, schema: {type: string}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/Message'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: A whole record, committed or not
   /topics/{topic}/messages/read:
     post:
       operationId: resumeMessages
@@ -764,6 +827,8 @@ paths:
         - {description: 'Text that the key, or its decoded form, must contain.', in: query, name: key, schema: {type: string}}
         - {description: 'Text that the value, or its decoded form, must contain.', in: query, name: value, schema: {type: string}}
         - {description: 'Text that a header, written as name=value, must contain.', in: query, name: header, schema: {type: string}}
+        - {description: 'Lets key, value and header ignore upper and lower case.', in: query, name: ignore_case, schema: {type: boolean}}
+        - {description: 'A condition on fields, such as `value.total > 100`; see docs/reference/filters.md.', in: query, name: filter, schema: {type: string}}
         - {description: Waits for new records for 20 seconds. The default of from is then end., in: query, name: follow, schema: {type: boolean}}
         - {description: Includes open and aborted transactions., in: query, name: uncommitted, schema: {type: boolean}}
         - {description: 'Cuts each record to about this many bytes: 2 MiB by default and at most.', in: query, name: truncate, schema: {type: integer}}

@@ -69,6 +69,8 @@ func (v view) Can(action string) bool {
 	switch action {
 	case "see the cluster":
 		return v.access.Allows(acl.Describe, acl.Cluster, acl.ClusterName)
+	case "write any":
+		return v.access.AllowsAny(acl.Write, acl.Topic)
 	case "create":
 		return v.access.Allows(acl.Create, acl.Cluster, acl.ClusterName) || v.access.AllowsAny(acl.Create, resource)
 	}

@@ -79,10 +79,7 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, op operation) (res
 	if q.access, err = c.opt.Access(ctx); err != nil {
 		return nil, err
 	}
-	q.kafka, err = q.Client(security.CallerFrom(ctx), kgo.ClientID("korvet-console"), kgo.RequestRetries(4),
-		kgo.MetadataMinAge(250*time.Millisecond),
-		messages.Partitioner(), kgo.ProducerLinger(0), kgo.ProducerBatchMaxBytes(maxBodyBytes),
-		kgo.ProducerBatchCompression(kgo.NoCompression()))
+	q.kafka, err = q.Client(security.CallerFrom(ctx), clientOptions()...)
 	if err != nil {
 		return nil, err
 	}
@@ -90,6 +87,12 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, op operation) (res
 	q.admin = kadm.NewClient(q.kafka)
 	result, err = op.run(q)
 	return result, q.explain(err)
+}
+
+func clientOptions() []kgo.Opt {
+	return []kgo.Opt{kgo.ClientID("korvet-console"), kgo.RequestRetries(4), kgo.MetadataMinAge(250 * time.Millisecond),
+		messages.Partitioner(), kgo.ProducerLinger(0), kgo.ProducerBatchMaxBytes(maxBodyBytes),
+		kgo.ProducerBatchCompression(kgo.NoCompression())}
 }
 
 // semaphores returns the limits that apply to a request. Tails have a lower one, so that they cannot block all

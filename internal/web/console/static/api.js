@@ -2,7 +2,7 @@
  * @typedef {number | bigint} Int64
  * @typedef {{key: string, value: string | null, value_encoding?: string}} Header
  * @typedef {{schema_id: string, json?: string, error?: string}} Decoded
- * @typedef {{partition: number, offset: Int64, timestamp: Int64, key: string | null, key_encoding?: string,
+ * @typedef {{topic: string, partition: number, offset: Int64, timestamp: Int64, key: string | null, key_encoding?: string,
  *   value: string | null, value_encoding?: string, headers: Header[], size: number, truncated?: boolean,
  *   key_decoded?: Decoded, value_decoded?: Decoded}} Message
  * @typedef {{matched: number, scanned: number, at_end: boolean}} Progress
@@ -68,6 +68,17 @@ export async function read({ at, ...query }, onEvent, signal) {
       onEvent(event);
     }
   }
+}
+
+/**
+ * Loads a record that a read has cut.
+ * @param {Message} m
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Message>}
+ */
+export async function wholeRecord({ topic, partition, offset }, signal) {
+  const response = await call("GET", `/topics/${topic}/messages/${partition}/${offset}/record`, undefined, signal);
+  return parse(await response.text());
 }
 
 /** @param {unknown} error */

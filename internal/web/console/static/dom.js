@@ -26,6 +26,18 @@ export function element(tag, className, ...children) {
 /** @param {HTMLFormElement} form */
 export const fieldsOf = (form) => Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, String(value)]));
 
+/** @param {string} text lines of name=value */
+export function pairs(text) {
+  return (text.match(/\S.*/g) ?? []).map((line) => {
+    const at = line.indexOf("=");
+    if (at < 1) throw new Error(`Write "${line}" as name=value.`);
+    return [line.slice(0, at).trim(), line.slice(at + 1).trim()];
+  });
+}
+
+/** @param {string} text */
+export const optionalNumber = (text) => (text === "" ? undefined : Number(text));
+
 /**
  * Resets a form and sets the fields that values names.
  * @param {HTMLFormElement} form

@@ -1,21 +1,10 @@
 import { call, explain, parse } from "./api.js";
 import { confirmSettings } from "./confirm.js";
-import { count, element, fieldsOf, find, openDialog } from "./dom.js";
+import { count, element, fieldsOf, find, openDialog, optionalNumber, pairs } from "./dom.js";
+import { recordForms } from "./produce.js";
 
 /** @import {Int64} from "./api.js" */
 /** @typedef {{topic: string, partition: number, current_offset: Int64 | null, new_offset: Int64, note?: string}} NewOffset */
-
-/** @param {string} text lines of name=value */
-function pairs(text) {
-  return (text.match(/\S.*/g) ?? []).map((line) => {
-    const at = line.indexOf("=");
-    if (at < 1) throw new Error(`Write "${line}" as name=value.`);
-    return [line.slice(0, at).trim(), line.slice(at + 1).trim()];
-  });
-}
-
-/** @param {string} text */
-const optionalNumber = (text) => (text === "" ? undefined : Number(text));
 
 /** @param {NewOffset} offset */
 function previewRow({ topic, partition, current_offset: current, new_offset: next, note }) {
@@ -58,20 +47,7 @@ const actions = {
     await call("DELETE", path);
     location.assign("/topics");
   },
-  async produce(path, { key, value, encoding, partition, headers, show, subject, message, keySubject }) {
-    if (encoding === "schema" && !subject.trim()) throw new Error("Name the schema's subject.");
-    const response = await call("POST", path, {
-      key: key || null,
-      key_subject: keySubject,
-      ...(encoding !== "null" && { value }),
-      ...(encoding === "schema" ? { value_subject: subject, message } : { value_encoding: encoding === "null" ? "" : encoding }),
-      partition: optionalNumber(partition),
-      headers: pairs(headers).map(([key, value]) => ({ key, value })),
-    });
-    const record = parse(await response.text());
-    if (!show) return location.reload();
-    location.assign(`${path}?partition=${record.partition}&from=offset&at=${record.offset}`);
-  },
+  ...recordForms,
   async previewReset(path, fields) {
     const response = await call("POST", path, { ...fields, partition: optionalNumber(fields.partition) });
     /** @type {{offsets: NewOffset[]}} */

@@ -1,7 +1,8 @@
 // The page of messages: search, continuation and live tail.
 import { explain, isTemporary, read, sleep } from "./api.js";
 import { count, fieldsOf, fill, find, setQuery } from "./dom.js";
-import { recordRow } from "./record.js";
+import { openExport } from "./export.js";
+import { recordRow, redraw } from "./record.js";
 
 /** @import {Message} from "./api.js" */
 
@@ -11,6 +12,12 @@ const part = (id = "") => find(`#${id}`, HTMLElement);
 const records = part("records");
 const status = part("status");
 let running = new AbortController();
+
+/** Returns the form as parameters of a read. */
+function queryOf() {
+  const { case: matchCase, numbers: _, ...query } = fieldsOf(form);
+  return { ...query, ignore_case: `${!matchCase}` };
+}
 
 /**
  * Runs a task in place of the current one.
@@ -60,7 +67,7 @@ function search(query, scanned) {
     const done = await readPreviews(query, show, signal);
     while (records.childElementCount > maxRows) records.firstChild?.remove();
     const shown = records.childElementCount;
-    const filtered = query.key || query.value || query.header ? ` of ${count(earlier + done.scanned)} scanned` : "";
+    const filtered = query.key || query.value || query.header || query.filter ? ` of ${count(earlier + done.scanned)} scanned` : "";
     const end = backward ? " Nothing older remains." : " End of the log.";
     status.textContent = `${shown} shown${filtered}, ${backward ? "newest" : "oldest"} first.${done.at_end ? end : ""}`;
     part("none").hidden = shown > 0 || !done.at_end;
@@ -98,7 +105,7 @@ async function follow(query, onRecord, onLive, signal) {
  * @param {AbortSignal} signal
  */
 async function tail(signal) {
-  const query = fieldsOf(form);
+  const query = queryOf();
   /** @type {Message[]} */
   const pending = [];
   let [live, restarted, note] = [false, false, ""];
@@ -138,11 +145,17 @@ async function tail(signal) {
 form.onsubmit = (event) => {
   event.preventDefault();
   setQuery(fieldsOf(form));
-  search(fieldsOf(form));
+  search(queryOf());
 };
-part("uncommitted").onchange = () => form.requestSubmit();
+part("uncommitted").onchange = part("case").onchange = () => form.requestSubmit();
+part("numbers").onchange = () => {
+  setQuery(fieldsOf(form));
+  [...records.children].forEach(redraw);
+};
+part("open-export").onclick = () => form.reportValidity() && openExport(queryOf());
+part("open-syntax").onclick = () => find("#syntax", HTMLDialogElement).showModal();
 part("tail").onclick = () => start(tail);
 part("stop").onclick = () => running.abort();
 
 fill(form, Object.fromEntries(new URLSearchParams(location.search)));
-search(fieldsOf(form));
+search(queryOf());

@@ -1,8 +1,11 @@
 // Renders one record as a row that expands.
 import { explain, read } from "./api.js";
+import { bytesOf, hex, hexDump, isMostlyText, keyNumber, textOf } from "./bytes.js";
 import { count, element } from "./dom.js";
+import { copyButton, recordActions } from "./record_actions.js";
 
 /** @import {Decoded, Message} from "./api.js" */
+/** @typedef {(m: Message) => [text: string | null, encoding?: string]} Field */
 
 const maxColouredLength = 100_000;
 const maxIndent = 20;
@@ -20,29 +23,15 @@ const visible = (text) =>
   );
 
 /**
+ * Shows the letters that a JSON encoder has written as escapes, such as \u00fc.
  * @param {string} text
- * @param {string} [encoding]
  */
-const bytesOf = (text, encoding) => (encoding ? Uint8Array.from(atob(text), (c) => c.charCodeAt(0)) : new TextEncoder().encode(text));
-
-/** @param {Uint8Array} bytes */
-const hex = (bytes) => Array.from(bytes, (b) => b.toString(16).padStart(2, "0")).join(" ");
-
-/**
- * @param {string} text
- * @param {string} [encoding]
- */
-const isBinary = (text, encoding) => Boolean(encoding) || /[^\P{Cc}\t\r\n]/u.test(text);
-
-/** @param {Uint8Array} bytes */
-function hexDump(bytes) {
-  let dump = "";
-  for (let at = 0; at < bytes.length; at += 16) {
-    const row = bytes.subarray(at, at + 16);
-    const printable = String.fromCharCode(...row).replace(/[^ -~]/g, ".");
-    dump += `${at.toString(16).padStart(8, "0")}  ${hex(row).padEnd(47)}  ${printable}\n`;
-  }
-  return dump;
+function withLetters(text) {
+  if (!/^\s*[[{"]/.test(text)) return text;
+  return text.replace(/\\u([\da-fA-F]{4})|\\./g, (match, code = "0") => {
+    const character = String.fromCharCode(Number.parseInt(code, 16));
+    return /\p{L}/u.test(character) ? character : match;
+  });
 }
 
 /**
@@ -83,73 +72,95 @@ function formatted(text) {
 const absent = (tag, text) => element(tag, "absent", text === null ? "null" : "empty");
 
 /**
+ * Shows a field of a record. If the record is cut, copying loads the rest.
  * @param {string} title
- * @param {string | null} text
- * @param {string} [encoding]
+ * @param {Message} m
+ * @param {Field} field
  */
-function block(title, text, encoding) {
-  const heading = element("h3", "", visible(title));
+function block(title, m, field) {
+  const [heading, [text, encoding]] = [element("h3", "", visible(title)), field(m)];
   if (!text) return element("div", "block", heading, absent("pre", text));
-  const [toggle, copy, content] = [element("button", "link"), element("button", "link", "Copy"), element("pre", "")];
   const bytes = bytesOf(text, encoding);
-  const show = (asHex = false) => {
-    const decoded = new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
-    content.replaceChildren(asHex ? hexDump(bytes) : formatted(visible(decoded)));
-    copy.dataset.copy = asHex ? hex(bytes) : decoded;
-    toggle.textContent = asHex ? "Show text" : "Show hex";
-    toggle.onclick = () => show(!asHex);
+  let asHex = !isMostlyText(bytes);
+  /** @param {Message} whole */
+  const copied = (whole) => {
+    const [text, encoding] = field(whole);
+    return (asHex ? hex : textOf)(bytesOf(text ?? "", encoding));
   };
-  show(isBinary(text, encoding));
+  const [toggle, content] = [element("button", "link"), element("pre", "")];
+  const copy = m.truncated ? copyButton("Copy", m, copied) : element("button", "link", "Copy");
+  const show = () => {
+    content.replaceChildren(asHex ? hexDump(bytes) : formatted(visible(withLetters(textOf(bytes)))));
+    content.className = asHex && bytes.length > 16 ? "hex" : "";
+    if (!m.truncated) copy.dataset.copy = copied(m);
+    toggle.textContent = asHex ? "Show text" : "Show hex";
+  };
+  toggle.onclick = () => {
+    asHex = !asHex;
+    show();
+  };
+  show();
   return element("div", "block", heading, toggle, copy, content);
 }
 
 /**
- * Shows a key or value, preceded by its decoded form if it has one.
+ * Shows the key or the value, preceded by its decoded form if it has one.
  * @param {string} title
- * @param {string | null} text
- * @param {string} [encoding]
- * @param {Decoded} [decoded]
+ * @param {Message} m
+ * @param {"key" | "value"} part
  */
-function blocks(title, text, encoding, decoded) {
-  if (!decoded) return [block(title, text, encoding)];
-  const mismatch = `${title} does not match schema ${decoded.schema_id}: ${visible(decoded.error ?? "")}`;
-  const first = decoded.json ? block(`${title}, schema ${decoded.schema_id}`, decoded.json) : element("p", "block notice", mismatch);
-  return [first, block(`${title} as stored`, text, encoding)];
+function blocks(title, m, part) {
+  const [decoded, number] = [m[`${part}_decoded`], part === "key" && keyNumber(m)];
+  const stored = block(decoded || number ? `${title} as stored` : title, m, (r) => [r[part], r[`${part}_encoding`]]);
+  if (number) return [block(`${title} as a number`, m, () => [number]), stored];
+  if (!decoded) return [stored];
+  if (decoded.json) return [block(`${title}, schema ${decoded.schema_id}`, m, (r) => [r[`${part}_decoded`]?.json ?? null]), stored];
+  return [element("p", "block notice", `${title} does not match schema ${decoded.schema_id}: ${visible(decoded.error ?? "")}`), stored];
 }
 
 /**
  * @param {string | null} text
  * @param {string} [encoding]
- * @param {Decoded} [decoded]
+ * @param {string} [readable] shown instead
  */
-function preview(text, encoding, decoded) {
-  if (decoded?.json) return element("span", "", visible(decoded.json.slice(0, 240)));
+function preview(text, encoding, readable) {
+  if (readable) return element("span", "", visible(readable.slice(0, 240)));
   if (!text) return absent("span", text);
-  const start = text.slice(0, 240);
-  return element("span", "", isBinary(start, encoding) ? hex(bytesOf(start, encoding)) : visible(start));
+  const start = bytesOf(text.slice(0, 240), encoding);
+  return element("span", "", isMostlyText(start) ? visible(withLetters(textOf(start))) : hex(start));
 }
 
 /** @param {Message} message */
 async function details(message) {
   let m = message;
-  const position = { partition: `${m.partition}`, from: "offset", at: `${m.offset}` };
   if (m.truncated) {
+    const position = { partition: `${m.partition}`, from: "offset", at: `${m.offset}` };
     await read({ ...position, limit: "1", uncommitted: "true", truncate: `${maxShownKiB * 1024}` }, ({ record }) => {
       if (record?.offset === m.offset) m = record;
     });
     if (m === message) throw new Error("The record has been deleted.");
   }
-  const link = (text = "", properties = {}) => Object.assign(element("a", "", text), properties);
-  if (new URLSearchParams(location.search).has("uncommitted")) Object.assign(position, { uncommitted: "true" });
-  const links = element("p", "block", link("Link to this record", { href: `?${new URLSearchParams(position)}` }));
-  if (m.value) links.append(link("Download the value", { href: `/api/v1${location.pathname}/${m.partition}/${m.offset}`, download: "" }));
-  const headers = m.headers.slice(0, maxHeaders).map((h) => block(`Header ${h.key}`, h.value, h.value_encoding));
+  const shown = m.headers.slice(0, maxHeaders);
+  const headers = shown.map((h, i) => block(`Header ${h.key}`, m, (r) => [r.headers[i].value, r.headers[i].value_encoding]));
   const cut = m.truncated || m.headers.length > maxHeaders;
-  const notice = element("p", "block notice", cut ? `Only the first ${maxShownKiB} KiB and ${maxHeaders} headers are shown.` : "");
+  const notice = cut ? `Only the first ${maxShownKiB} KiB and ${maxHeaders} headers are shown. A copy has everything.` : "";
   return [
-    element("div", "", notice, ...blocks("Value", m.value, m.value_encoding, m.value_decoded)),
-    element("div", "", ...blocks("Key", m.key, m.key_encoding, m.key_decoded), ...headers, links),
+    element("div", "", element("p", "block notice", notice), ...blocks("Value", m, "value")),
+    element("div", "", ...blocks("Key", m, "key"), ...headers),
+    recordActions(m),
   ];
+}
+
+/** @type {WeakMap<Element, Message>} */
+const messageOf = new WeakMap();
+
+/**
+ * Renders a row again, after the choice of how to show keys has changed.
+ * @param {Element} row
+ */
+export function redraw(row) {
+  const m = messageOf.get(row);
+  if (m) row.replaceWith(Object.assign(recordRow(m), { open: row.hasAttribute("open") }));
 }
 
 /** @param {Message} m */
@@ -157,7 +168,8 @@ export function recordRow(m) {
   const time = new Date(Number(m.timestamp)).toJSON()?.replace("T", " ").slice(0, -1) ?? `${m.timestamp}`;
   const summary = element("summary", "record", element("span", "muted", time));
   summary.append(element("span", "n", `${m.partition}`), element("span", "n", `${m.offset}`));
-  summary.append(preview(m.key, m.key_encoding, m.key_decoded), preview(m.value, m.value_encoding, m.value_decoded));
+  summary.append(preview(m.key, m.key_encoding, keyNumber(m) ?? m.key_decoded?.json));
+  summary.append(preview(m.value, m.value_encoding, m.value_decoded?.json));
   summary.append(element("span", "n muted", count(m.size)));
   const row = element("details", "", summary, element("p", "block muted", "Loading…"));
   row.ontoggle = async () => {
@@ -165,5 +177,6 @@ export function recordRow(m) {
     const contents = await details(m).catch((error) => [element("p", "block error", explain(error))]);
     row.lastChild?.replaceWith(element("div", "contents", ...contents));
   };
+  messageOf.set(row, m);
   return row;
 }

@@ -1,0 +1,62 @@
+// The forms that write and delete a topic's records.
+import { call, parse } from "./api.js";
+import { element, find, optionalNumber, pairs } from "./dom.js";
+
+/** @typedef {{topic: string, partition: number, offset: import("./api.js").Int64}} Position */
+
+/**
+ * Reads lines of name=value, a JSON object, or a JSON list as in exported records.
+ * @param {string} text
+ */
+function headersOf(text) {
+  if (!/^\s*[[{]/.test(text)) return pairs(text).map(([key, value]) => ({ key, value }));
+  let parsed;
+  try {
+    parsed = JSON.parse(text, (_, value, { source = `${value}` } = {}) => (["number", "boolean"].includes(typeof value) ? source : value));
+  } catch (error) {
+    throw new Error(`The headers are not valid JSON: ${error instanceof Error ? error.message : error}`);
+  }
+  const headers = Array.isArray(parsed) ? parsed : Object.entries(parsed).map(([key, value]) => ({ key, value }));
+  for (const header of headers) {
+    if (typeof header?.key !== "string") throw new Error('Write the headers as {"name": "text"} or [{"key": "name", "value": "text"}].');
+    if (header.value instanceof Object) throw new Error(`Put the value of header "${header.key}" in quotes: a header holds text.`);
+  }
+  return headers;
+}
+
+/** @param {Position} position */
+const linkTo = ({ topic, partition, offset }) => `/topics/${topic}/messages?partition=${partition}&from=offset&at=${offset}`;
+
+/** @type {Record<string, (path: string, fields: Record<string, string>) => Promise<void>>} */
+export const recordForms = {
+  async produce(path, { key, value, encoding, partition, headers, show, subject, message, keySubject }) {
+    if (encoding === "schema" && !subject.trim()) throw new Error("Name the value's subject.");
+    const response = await call("POST", path, {
+      key: key || null,
+      key_subject: keySubject,
+      ...(encoding !== "null" && { value }),
+      ...(encoding === "schema" ? { value_subject: subject, message } : { value_encoding: encoding === "null" ? "" : encoding }),
+      partition: optionalNumber(partition),
+      headers: headersOf(headers),
+    });
+    const record = parse(await response.text());
+    if (!show) return location.reload();
+    location.assign(linkTo(record));
+  },
+  async produceAgain(path, { record, topic, partition }) {
+    const response = await call("POST", `${path}/${record}/produce`, { topic, partition: optionalNumber(partition) });
+    /** @type {Position} */
+    const copy = parse(await response.text());
+    const link = element("a", "", `${copy.topic}, partition ${copy.partition}, offset ${copy.offset}`);
+    link.setAttribute("href", linkTo(copy));
+    find("#again", HTMLDialogElement).close();
+    const notice = find("#produced", HTMLElement);
+    notice.replaceChildren("Produced the record to ", link, ".");
+    notice.scrollIntoView({ block: "nearest" });
+  },
+  async emptyTopic(path, { topic }) {
+    if (path !== `/topics/${topic.trim()}/messages`) throw new Error("The name does not match.");
+    await call("DELETE", path);
+    location.reload();
+  },
+};

@@ -32,6 +32,7 @@ func (b *Broker) openBackup(p *parts) {
 		Metadata:  backupMetadata{p.store.Topics, p.store.Configs},
 		Groups:    groupcoord.NewRedisStore(p.redis, b.cfg.Namespace, "", b.cfg.Redis.Timeout),
 		LogRanges: p.localStore.LogRanges, Activity: b.activityFeed(p).Poll, ArchiveSchemas: p.schemas.ArchiveAll,
+		Shares: p.shares.store.Read,
 	}
 	archive := backup.NewArchive(p.tier.Store, p.tier.NamespaceFolder())
 	p.backup = backup.NewWriter(settings, sources, archive, b.metrics, b.log.With(componentKey, "worker"))

@@ -52,6 +52,7 @@ type parts struct {
 	schemas      *schemastore.Store
 	groups       *groupcoord.Coordinator
 	transactions *txncoord.Coordinator
+	shares       shareParts
 	handler      *api.API
 	activity     *activity.Reporter
 	publisher    *segmentevents.Publisher
@@ -129,6 +130,9 @@ func (b *Broker) connect(ctx context.Context) (p *parts, err error) {
 		return nil, err
 	}
 	options.Guard = p.guards.messages.Guard
+	if err = b.openShareStore(p); err != nil {
+		return nil, err
+	}
 	if err = b.openRemote(ctx, p); err != nil {
 		return nil, err
 	}
@@ -151,9 +155,9 @@ func (b *Broker) openServer(p *parts, schema *topicconfig.Schema) {
 	b.openGroups(p)
 	p.handler = api.New(api.Deps{
 		Logs: reportedLogs{p.logs, p.activity}, Tier: p.tiering, Groups: p.groups, Offsets: p.groups,
-		GroupAdmin: p.groups, Configs: p.store.Configs, Loggers: loggersOf(b.log),
+		GroupAdmin: groupAdmin{p.groups, &p.shares}, Configs: p.store.Configs, Loggers: loggersOf(b.log),
 		Topics: topics{p.store.Topics, p.wakeWorker}, Cluster: p.store.Cluster, Epochs: p.logs, Schema: schema,
-		ACLs: p.acls, Quotas: p.quotas, Txns: b.openTransactions(p),
+		ACLs: p.acls, Quotas: p.quotas, Txns: b.openTransactions(p), Shares: b.openShareGroups(p),
 		Users: b.users.Load(), Now: time.Now, Random: rand.Reader, Log: b.log.With(componentKey, "api"),
 		Metrics: b.metrics, Validator: validation.New(p.schemas, b.metrics),
 	}, b.apiSettings())
@@ -270,6 +274,7 @@ func (p *parts) drain(ctx context.Context, log *slog.Logger) {
 			log.Warn("stopping: clients were not redirected", "error", err)
 		}
 		p.groups.Close(ctx) // first, because members' requests stay in flight until their rebalance ends
+		p.shares.dispatch.Drain()
 		if err := p.server.Shutdown(ctx); err != nil {
 			log.Warn("stopping: some requests were not answered in time", "error", err)
 		}
@@ -285,6 +290,7 @@ func (p *parts) drain(ctx context.Context, log *slog.Logger) {
 
 // close closes all connections. It is called after drain.
 func (p *parts) close() {
+	p.shares.close()
 	if p.shared != nil {
 		p.shared.Close()
 	}
@@ -298,6 +304,7 @@ func (p *parts) close() {
 
 // closePartial closes what connect opened before it failed.
 func (p *parts) closePartial() {
+	p.shares.close()
 	if p.redis != nil {
 		p.redis.Close()
 	}

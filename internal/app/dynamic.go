@@ -39,6 +39,8 @@ func groupOverrides(store *metadata.Store) func(string, *group.Settings) *group.
 			"consumer.session.timeout.ms":     &s.ConsumerSession,
 			"consumer.heartbeat.interval.ms":  &s.ConsumerHeartbeat,
 			"consumer.assignment.interval.ms": &s.AssignmentInterval,
+			"share.session.timeout.ms":        &s.ShareSession,
+			"share.heartbeat.interval.ms":     &s.ShareHeartbeat,
 		} {
 			if ms, err := strconv.ParseInt(own[setting], 10, 32); err == nil {
 				*field = time.Duration(ms) * time.Millisecond

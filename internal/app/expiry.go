@@ -35,7 +35,9 @@ func (b *Broker) expireMailboxes(ctx context.Context, p *parts) error {
 		return err
 	}
 	ns := b.cfg.Namespace
-	prefixes := []string{txncoord.MailboxPrefix(ns), relay.MailboxPrefix(ns), statusMailboxPrefix(ns)}
+	prefixes := []string{
+		txncoord.MailboxPrefix(ns), relay.MailboxPrefix(ns), statusMailboxPrefix(ns), deadLetterMailboxPrefix(ns),
+	}
 	return mailbox.Expire(ctx, p.redis, prefixes, departed)
 }
 

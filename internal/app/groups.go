@@ -37,6 +37,9 @@ func (b *Broker) coordinatorSettings() groupcoord.Settings {
 			ConsumerMaxSize:    c.ConsumerMaxSize,
 			Assignors:          strings.Split(strings.ReplaceAll(c.Assignors, " ", ""), ","),
 			Migration:          group.Migration(c.Migration),
+			ShareSession:       b.cfg.Share.Session,
+			ShareHeartbeat:     b.cfg.Share.Heartbeat,
+			ShareMaxSize:       b.cfg.Share.MaxSize,
 			NewID:              func() string { return uuid.Must(uuid.NewRandomFromReader(rand.Reader)).String() },
 		},
 		Retention:     time.Duration(c.OffsetsRetentionMinutes) * time.Minute,
@@ -115,6 +118,7 @@ func (b *Broker) knownGroups() []metrics.Group {
 		}
 		list = append(list, g)
 	})
+	p.addShareOffsets(ctx, list)
 	return list
 }
 

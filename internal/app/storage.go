@@ -139,6 +139,8 @@ func (b *Broker) runBackground(ctx context.Context, p *parts) {
 		b.running.Go(func() { p.dictionaries.Run(ctx) })
 		b.running.Go(func() { p.groups.Run(ctx) })
 		b.running.Go(func() { p.transactions.Run(ctx) })
+		b.running.Go(func() { p.shares.dispatch.Run(ctx) })
+		b.running.Go(func() { p.shares.deadLetters.run(ctx) })
 	}
 }
 

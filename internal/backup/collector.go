@@ -13,6 +13,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/share/sharestore"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/activity"
@@ -39,6 +40,7 @@ type Metadata interface {
 type Groups interface {
 	Names(ctx context.Context) ([]string, error)
 	Committed(ctx context.Context, name string) ([]groupcoord.Offset, error)
+	ShareTopics(ctx context.Context, name string) ([]uuid.UUID, error)
 }
 
 // Sources is where the state is read. One goroutine at a time uses it.
@@ -46,6 +48,8 @@ type Sources struct {
 	Redis    Redis
 	Metadata Metadata
 	Groups   Groups
+	// Shares is sharestore.Store.Read.
+	Shares func(ctx context.Context, group string, refs []partition.Ref) []sharestore.State
 	// LogRanges reads the bounds of logs.
 	LogRanges func(ctx context.Context, keys []redisstream.Keys) ([]redisstream.LogRange, error)
 	// Activity is activity.Feed.Poll.
@@ -164,14 +168,16 @@ func (c *collector) readGroups(ctx context.Context) error {
 	for i, name := range names {
 		reading.Go(func() error {
 			committed, err := c.Groups.Committed(ctx, name)
-			groups[i] = GroupOf(name, committed)
+			if groups[i] = GroupOf(name, committed); err == nil && len(committed) == 0 {
+				groups[i].Shares, err = c.readShares(ctx, name)
+			}
 			return err
 		})
 	}
 	if err := reading.Wait(); err != nil {
 		return err
 	}
-	c.groups = slices.DeleteFunc(groups, func(g Group) bool { return len(g.Offsets) == 0 })
+	c.groups = slices.DeleteFunc(groups, func(g Group) bool { return len(g.Offsets)+len(g.Shares) == 0 })
 	return nil
 }
 

@@ -64,10 +64,11 @@ type Bounds struct {
 // Field is the name and the value of a hash's field.
 type Field [2]Text
 
-// Group is a consumer group with committed offsets.
+// Group is a consumer group with committed offsets, or a share group.
 type Group struct {
 	Name    Text     `json:"name"`
 	Offsets []Offset `json:"offsets"`
+	Shares  []Share  `json:"shares,omitempty"`
 }
 
 // Offset is a committed offset. It has no commit time, so that committing it again needs no new version.

@@ -21,6 +21,7 @@ type Config struct {
 	Messages     Redis // korvet.storage.local.redis: the Redis that holds the streams
 	Storage      Storage
 	Groups       Groups
+	Share        Share
 	Transactions Transactions
 	ACL          ACL
 	HTTP         HTTP

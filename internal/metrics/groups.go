@@ -62,6 +62,7 @@ type Group struct {
 	State   string
 	Members int
 	Offsets []GroupOffset
+	Shares  []ShareOffset
 }
 
 // GroupOffset is one of a group's committed offsets.
@@ -78,6 +79,7 @@ type groupSeries struct {
 	list                                   func() []Group
 	max                                    int
 	groups, members, offset, lag, notShown *prometheus.Desc
+	inFlight, redeliveries                 *prometheus.Desc
 }
 
 func (m *Metrics) addGroups(o Options) {
@@ -85,15 +87,23 @@ func (m *Metrics) addGroups(o Options) {
 		m.define("gauge", name, help, labels)
 		return prometheus.NewDesc(name, help, labels, nil)
 	}
+	const redeliveries = "korvet_share_group_redeliveries_total"
+	const redeliveriesHelp = "Deliveries after a record's first, since the share group's start offset was set."
+	partitionLabels := []string{"group", "topic", "partition"}
+	m.define("counter", redeliveries, redeliveriesHelp, partitionLabels)
 	m.registry.MustRegister(&groupSeries{
 		list:    o.Groups,
 		max:     o.MaxGroups,
 		groups:  describe("korvet_groups", "Groups that this broker coordinates, by state.", "state"),
 		members: describe("korvet_group_members", "Members of a group.", "group"),
-		offset:  describe("korvet_group_offset", "Committed offset.", "group", "topic", "partition"),
+		offset: describe("korvet_group_offset", "Committed offset, or a share group's start offset.",
+			"group", "topic", "partition"),
 		lag: describe("korvet_group_lag",
-			"Log end offset minus committed offset, in records. Records below the log start do not count.", "group",
-			"topic", "partition"),
+			"Log end offset minus committed offset, in records. Records below the log start do not count, nor do "+
+				"those that a share group has finished.", "group", "topic", "partition"),
+		inFlight: describe("korvet_share_group_in_flight", "Records that a share group's members have acquired.",
+			"group", "topic", "partition"),
+		redeliveries: prometheus.NewDesc(redeliveries, redeliveriesHelp, partitionLabels, nil),
 		notShown: describe("korvet_groups_not_shown",
 			"Groups without their own series, because korvet.metrics.max-groups is reached or an invalid UTF-8 name "+
 				"collides with another."),
@@ -102,7 +112,7 @@ func (m *Metrics) addGroups(o Options) {
 
 // Describe implements prometheus.Collector.
 func (s *groupSeries) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{s.groups, s.members, s.offset, s.lag, s.notShown} {
+	for _, d := range []*prometheus.Desc{s.groups, s.members, s.offset, s.lag, s.notShown, s.inFlight, s.redeliveries} {
 		to <- d
 	}
 }
@@ -130,11 +140,24 @@ func (s *groupSeries) Collect(to chan<- prometheus.Metric) {
 				gauge(s.lag, float64(max(o.LogEnd-max(o.Offset, o.LogStart), 0)), name, o.Topic, partition)
 			}
 		}
+		s.collectShares(to, name, g.Shares)
 	}
 	for state, n := range states {
 		gauge(s.groups, float64(n), state)
 	}
 	gauge(s.notShown, float64(len(list)-len(shown)))
+}
+
+func (s *groupSeries) collectShares(to chan<- prometheus.Metric, group string, offsets []ShareOffset) {
+	for _, o := range offsets {
+		labels := []string{group, o.Topic, strconv.Itoa(int(o.Partition))}
+		to <- prometheus.MustNewConstMetric(s.offset, prometheus.GaugeValue, float64(o.Start), labels...)
+		to <- prometheus.MustNewConstMetric(s.inFlight, prometheus.GaugeValue, float64(o.InFlight), labels...)
+		to <- prometheus.MustNewConstMetric(s.redeliveries, prometheus.CounterValue, float64(o.Redeliveries), labels...)
+		if o.Lag >= 0 {
+			to <- prometheus.MustNewConstMetric(s.lag, prometheus.GaugeValue, float64(o.Lag), labels...)
+		}
+	}
 }
 
 // groupLabel converts a group name, which may be any bytes, to a valid UTF-8 label. Two invalid names can map to the

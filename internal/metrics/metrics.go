@@ -40,6 +40,7 @@ type Metrics struct {
 	storage      storage
 	cache        cache
 	groups       groups
+	shares       shares
 	transactions transactions
 	access       access
 	validated    *prometheus.CounterVec
@@ -109,6 +110,7 @@ func New(o Options) *Metrics {
 	m.clock = newClock(m)
 	m.backup = newBackup(m)
 	m.groups = newGroups(m)
+	m.shares = newShares(m)
 	m.transactions = newTransactions(m)
 	m.access = newAccess(m)
 	m.validated = newValidated(m)

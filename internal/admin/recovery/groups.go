@@ -22,6 +22,8 @@ type Group struct {
 	Name    string   `json:"group"`
 	Action  string   `json:"action"`
 	Offsets []Offset `json:"offsets"`
+	Type    string   `json:"type,omitempty"` // "share" for a share group
+	share   *sharePlan
 }
 
 // Offset is a committed offset after the recovery.
@@ -50,13 +52,13 @@ func (p *Plan) planGroups(ctx context.Context, t Target) error {
 	if err != nil {
 		return err
 	}
-	saved := map[string][]backup.Offset{}
+	saved := map[string]backup.Group{}
 	for _, name := range listed {
-		saved[name] = nil
+		saved[name] = backup.Group{}
 	}
 	if p.state != nil {
 		for _, g := range p.state.Groups {
-			saved[string(g.Name)] = g.Offsets
+			saved[string(g.Name)] = g
 		}
 	}
 	topics := map[uuid.UUID]*Topic{}
@@ -67,11 +69,18 @@ func (p *Plan) planGroups(ctx context.Context, t Target) error {
 	groups := make([]Group, len(names))
 	err = inParallel(ctx, len(names), func(ctx context.Context, i int) error {
 		committed, err := store.Committed(ctx, names[i])
-		groups[i] = planGroup(names[i], committed, saved[names[i]], topics)
+		if shares := saved[names[i]].Shares; err == nil && len(committed) == 0 && len(shares) > 0 {
+			groups[i], err = planShareGroup(ctx, t, names[i], shares, topics)
+		} else {
+			groups[i] = planGroup(names[i], committed, saved[names[i]].Offsets, topics)
+		}
 		return err
 	})
 	p.Groups = slices.DeleteFunc(groups, func(g Group) bool {
 		_, isListed := slices.BinarySearch(listed, g.Name) // in a Cluster, the list can be lost alone
+		if g.share != nil {
+			return g.Action == Keep && isListed
+		}
 		return len(g.Offsets) == 0 && (isListed || g.Action == Restore)
 	})
 	return err

@@ -274,7 +274,7 @@ func (p *Plan) phases(namespace string, t Target) [][]sequence {
 	if len(p.schemaTexts) > 0 {
 		begin = append(begin, func(ctx context.Context) error { return p.restoreSchemaTexts(ctx, t.backupRedis()) })
 	}
-	var restore []sequence
+	var restore, shares []sequence
 	for _, h := range p.Hashes {
 		if h.Action == Restore {
 			restore = append(restore, sequence{func(ctx context.Context) error {
@@ -287,9 +287,15 @@ func (p *Plan) phases(namespace string, t Target) [][]sequence {
 	}
 	groups := t.groups()
 	for _, g := range p.Groups {
+		if g.share != nil {
+			shares = append(shares, sequence{func(ctx context.Context) error {
+				return g.restoreShares(ctx, groups, t.shares())
+			}})
+			continue
+		}
 		restore = append(restore, sequence{func(ctx context.Context) error { return g.restore(ctx, groups) }})
 	}
-	return [][]sequence{{begin}, restore, {end}}
+	return [][]sequence{{begin}, restore, shares, {end}} // share state belongs to restored partitions
 }
 
 // fence returns the highest worker lease number that any table has recorded.

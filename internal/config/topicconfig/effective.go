@@ -20,7 +20,8 @@ type Effective struct {
 	TimestampAfterMaxMs         int64
 	AppendTimestampHeader       bool
 	Validation                  Validation
-	MinInsyncReplicas           int // as configured; the caller caps it by Redis's replicas
+	DeadLetters                 bool // share groups may write to it
+	MinInsyncReplicas           int  // as configured; the caller caps it by Redis's replicas
 
 	Compression string // of fetched batches: producer, uncompressed, gzip, snappy, lz4 or zstd
 	GzipLevel   int    // -1: the library's default
@@ -80,6 +81,7 @@ func (s *Schema) Effective(topic string, own map[string]string) Effective {
 		TimestampAfterMaxMs:         num("message.timestamp.after.max.ms"),
 		AppendTimestampHeader:       flag("log.append.timestamp.header"),
 		Validation:                  Validation(text(SchemaValidationName)),
+		DeadLetters:                 flag("errors.deadletterqueue.group.enable"),
 		MinInsyncReplicas:           int(num("min.insync.replicas")),
 		Compression:                 text(compressionType),
 		GzipLevel:                   int(num("compression.gzip.level")),

@@ -58,7 +58,7 @@ func table() []Setting {
 			Effect: Active, check: atLeast(0),
 			Doc: "How long compaction keeps a tombstone, counted from the first pass that saw it, or in a tiered " +
 				"topic from when it left Redis."},
-		{Name: "errors.deadletterqueue.group.enable", Type: Boolean, Default: "false", Effect: Stored,
+		{Name: "errors.deadletterqueue.group.enable", Type: Boolean, Default: "false", Effect: Active,
 			Doc: "Whether share groups may use the topic as a dead-letter queue."},
 		{Name: "file.delete.delay.ms", Type: Long, Default: "60000", BrokerName: "log.segment.delete.delay.ms",
 			Effect: Stored, check: atLeast(0),

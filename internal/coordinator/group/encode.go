@@ -26,6 +26,8 @@ func decode(g *Group, st Stored, now time.Time) (machine, error) {
 		return decodeClassic(g, st, now)
 	case Consumer:
 		return decodeConsumer(g, st, now)
+	case Share:
+		return decodeShare(g, st, now)
 	default:
 		return nil, fmt.Errorf("decode group: unknown type %q", record.Type)
 	}

@@ -11,7 +11,7 @@ type Group struct {
 	m    machine
 }
 
-// machine is a group's state under one of the two protocols. A migration replaces it.
+// machine is a group's state under one of the protocols. A migration replaces it.
 type machine interface {
 	kind() Type
 	join(now time.Time, req JoinRequest, to Ticket, out *Effects)

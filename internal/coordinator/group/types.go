@@ -23,6 +23,10 @@ type Settings struct {
 	// once.
 	AssignmentInterval time.Duration
 
+	ShareSession   time.Duration // group.share.session.timeout.ms
+	ShareHeartbeat time.Duration // group.share.heartbeat.interval.ms
+	ShareMaxSize   int           // group.share.max.size
+
 	// NewID returns the unique random part of a member id.
 	NewID func() string
 }
@@ -45,6 +49,7 @@ type Type string
 const (
 	Classic  Type = "classic"
 	Consumer Type = "consumer"
+	Share    Type = "share"
 )
 
 // State is a group's state, as DescribeGroups and ListGroups name it.
@@ -249,6 +254,7 @@ type Description struct {
 	AssignmentEpoch int32
 	Since           time.Time // when the state began
 	Members         []MemberDescription
+	ShareTopics     []uuid.UUID // those that a share group may have offsets in, sorted; must not be changed
 }
 
 // MemberDescription describes one member.

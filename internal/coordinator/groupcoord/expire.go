@@ -61,6 +61,9 @@ func (c *Coordinator) Expire(ctx context.Context) {
 
 // expire queues the removal of one group's expired offsets, or of the whole group.
 func (e *entry) expire(image group.Image) {
+	if e.pruneShareTopics(image) {
+		return
+	}
 	removed := e.expired(e.c.Now(), image)
 	left := len(e.offsets) - len(removed) + len(e.pending)
 	if left == 0 && e.group.Size() == 0 && e.claimed && len(e.queue) == 0 && !e.writing && e.idle() {

@@ -161,6 +161,9 @@ func (e *entry) mayDeleteOffsets() error {
 	if !e.exists() {
 		return group.ErrNotFound
 	}
+	if e.group.Type() == group.Share {
+		return group.ErrShareGroup
+	}
 	if d := e.group.Summary(); e.group.Size() > 0 && d.Type == group.Classic && d.ProtocolType != consumerProtocol {
 		return group.ErrNonEmpty
 	}

@@ -9,7 +9,8 @@ import (
 )
 
 // FindCoordinator (key 10), versions 0 to 6. v1 adds key types and error messages, and v4 several keys (KIP-699). v5
-// needs no change here. v6 adds share groups (KIP-932), which are not supported.
+// needs no change here. v6 adds the share coordinator (KIP-932), which only Kafka's brokers look for: clients of share
+// groups use the group's coordinator.
 
 // Coordinator key types.
 const (

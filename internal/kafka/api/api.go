@@ -23,6 +23,7 @@ type Deps struct {
 	Offsets    GroupOffsets
 	GroupAdmin GroupAdmin
 	Txns       Transactions
+	Shares     ShareGroups
 	Configs    DynamicConfigs
 	Loggers    Loggers
 	ACLs       *acl.Authorizer // nil allows everything
@@ -47,6 +48,7 @@ type API struct {
 	offsets    GroupOffsets
 	groupAdmin GroupAdmin
 	txns       Transactions
+	shares     ShareGroups
 	configs    DynamicConfigs
 	loggers    Loggers
 	acls       *acl.Authorizer
@@ -82,6 +84,7 @@ func New(d Deps, s Settings) *API {
 		offsets:    d.Offsets,
 		groupAdmin: d.GroupAdmin,
 		txns:       d.Txns,
+		shares:     d.Shares,
 		configs:    d.Configs,
 		loggers:    d.Loggers,
 		acls:       d.ACLs,

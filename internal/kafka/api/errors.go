@@ -16,6 +16,10 @@ import (
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/security/acl"
 	"github.com/korvet-io/korvet/internal/security/quota"
+	"github.com/korvet-io/korvet/internal/share/delivery"
+	"github.com/korvet-io/korvet/internal/share/dispatch"
+	"github.com/korvet-io/korvet/internal/share/offsets"
+	"github.com/korvet-io/korvet/internal/share/sharestore"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
@@ -99,6 +103,16 @@ var errorCodes = []errorKind{
 	{group.ErrNotCoordinator, kerr.NotCoordinator, true},
 	{group.ErrCoordinatorUnavailable, kerr.CoordinatorNotAvailable, true},
 	{group.ErrLoading, kerr.CoordinatorLoadInProgress, true},
+
+	{delivery.ErrInvalidAck, kerr.InvalidRequest, false},
+	{delivery.ErrRecordState, kerr.InvalidRecordState, false},
+	{delivery.ErrCorrupt, kerr.CorruptMessage, false},
+	{dispatch.ErrSessionNotFound, kerr.ShareSessionNotFound, false},
+	{dispatch.ErrSessionEpoch, kerr.InvalidShareSessionEpoch, false},
+	{dispatch.ErrSessionLimit, kerr.ShareSessionLimitReached, false},
+	{dispatch.ErrNotAssigned, kerr.UnknownTopicOrPartition, false},
+	{offsets.ErrNoOffsets, kerr.UnknownTopicOrPartition, false},
+	{sharestore.ErrUnavailable, kerr.RequestTimedOut, true},
 
 	{txn.ErrConcurrent, kerr.ConcurrentTransactions, true},
 	{txn.ErrNotCoordinator, kerr.NotCoordinator, true},

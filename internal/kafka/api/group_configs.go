@@ -10,10 +10,11 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/share"
 )
 
 // groupSetting is a setting of a consumer, share or streams group (KIP-848, KIP-932, KIP-1071) with Kafka's default and
-// range. Share and streams groups do not exist here: their settings are shown and cannot be changed.
+// range. Streams groups do not exist here: their settings are shown and cannot be changed.
 type groupSetting struct {
 	name     string
 	typ      topicconfig.Type
@@ -50,7 +51,7 @@ func groupSettings() []groupSetting {
 }
 
 // changeable reports whether the setting can be changed.
-func (s *groupSetting) changeable() bool { return strings.HasPrefix(s.name, "consumer.") }
+func (s *groupSetting) changeable() bool { return !strings.HasPrefix(s.name, "streams.") }
 
 // maxGroupName bounds the name of a group with settings, in bytes: every broker holds it in memory.
 const maxGroupName = 1024
@@ -125,7 +126,7 @@ func (a *API) changeGroupConfigs(ctx context.Context, change *configChange, vali
 			if s.op != kmsg.IncrementalAlterConfigOpSet {
 				return refuse(kerr.InvalidConfig, "Can't %s to key %s because its type is not LIST.", s.op, s.name)
 			}
-			canonical, err := parseGroupConfig(s.name, *s.value)
+			canonical, err := parseGroupConfig(s.name, *s.value, a.settings.Broker)
 			if err != nil {
 				return err
 			}
@@ -135,28 +136,59 @@ func (a *API) changeGroupConfigs(ctx context.Context, change *configChange, vali
 	})
 }
 
-func parseGroupConfig(name, value string) (string, error) {
+func parseGroupConfig(name, value string, broker []BrokerSetting) (string, error) {
 	for _, s := range groupSettings() {
 		if s.name != name {
 			continue
 		}
-		text := strings.TrimSpace(value)
-		if s.typ == topicconfig.Int {
-			n, err := strconv.ParseInt(text, 10, 32)
-			if err != nil {
-				return "", refuse(kerr.InvalidConfig, "Invalid value %s for configuration %s: Not a number of type INT",
-					value, name)
-			}
-			if n < s.min || n > s.max {
-				return "", refuse(kerr.InvalidConfig, "%s must be in the range %d to %d inclusive.", name, s.min, s.max)
-			}
-			text = strconv.FormatInt(n, 10)
+		text, err := s.parse(strings.TrimSpace(value), broker)
+		if err == nil && !s.changeable() {
+			err = refuse(kerr.InvalidRequest, "There are no streams groups in this version: %s cannot be set.", name)
 		}
-		if !s.changeable() {
-			return "", refuse(kerr.InvalidRequest,
-				"There are no share groups and no streams groups in this version: %s cannot be set.", name)
-		}
-		return text, nil
+		return text, err
 	}
 	return "", refuse(kerr.InvalidConfig, "Unknown group config name: %s", name)
+}
+
+// parse validates a value and returns its canonical form.
+func (s *groupSetting) parse(text string, broker []BrokerSetting) (string, error) {
+	invalid := func(why any) (string, error) {
+		return "", refuse(kerr.InvalidConfig, "Invalid value %s for configuration %s: %v", text, s.name, why)
+	}
+	switch {
+	case s.typ == topicconfig.Int:
+		n, err := strconv.ParseInt(text, 10, 32)
+		if err != nil {
+			return invalid("Not a number of type INT")
+		}
+		if low, high := s.bound("min", s.min, broker), s.bound("max", s.max, broker); n < low || n > high {
+			return "", refuse(kerr.InvalidConfig, "%s must be in the range %d to %d inclusive.", s.name, low, high)
+		}
+		return strconv.FormatInt(n, 10), nil
+	case s.typ == topicconfig.Boolean:
+		if !strings.EqualFold(text, "true") && !strings.EqualFold(text, "false") {
+			return invalid("Expected value to be either true or false")
+		}
+		return strings.ToLower(text), nil
+	case s.name == "share.isolation.level" && text != "read_committed" && text != "read_uncommitted":
+		return invalid("String must be one of: read_committed, read_uncommitted")
+	case s.name == "share.auto.offset.reset" && share.Reset(text).Check() != nil:
+		return invalid(share.Reset(text).Check())
+	case s.name == share.DeadLetterSetting && strings.HasPrefix(text, "__"):
+		return "", refuse(kerr.InvalidConfig, "%s: DLQ topic name must not start with '__'", s.name)
+	case s.name == share.DeadLetterSetting && text != "" && checkTopicName(text) != nil:
+		return invalid(checkTopicName(text))
+	}
+	return text, nil
+}
+
+// bound returns the broker's setting for the "min" or "max" of a share group's setting, if it has one.
+func (s *groupSetting) bound(kind string, fallback int64, broker []BrokerSetting) int64 {
+	name := "group.share." + kind + "." + strings.TrimPrefix(s.name, "share.")
+	for _, b := range broker {
+		if n, err := strconv.ParseInt(b.Value, 10, 32); b.Name == name && err == nil {
+			return n
+		}
+	}
+	return fallback
 }

@@ -101,6 +101,7 @@ func newRoutes() routes {
 			needs: needs{topic: acl.Describe}},
 	}
 	table = append(table, adminRoutes()...)
+	table = append(table, shareRoutes()...)
 	byKey := make(routes, len(table))
 	for i := range table {
 		byKey[table[i].key] = &table[i]

@@ -32,10 +32,14 @@ type tailRefreshPolicy struct {
 
 // due reports whether a partition that was last refreshed at the given time needs a refresh now.
 func (t *tailRefreshPolicy) due(last, now time.Duration) bool {
+	return now-last >= time.Duration(t.partitions.Load())*tailRefreshPace || t.unsettled(last, now)
+}
+
+// unsettled reports whether placement has changed or settled since a refresh.
+func (t *tailRefreshPolicy) unsettled(last, now time.Duration) bool {
 	changed := time.Duration(t.changed.Load())
 	settled := changed + placementSettleTime
-	return now-last >= time.Duration(t.partitions.Load())*tailRefreshPace ||
-		changed > 0 && (last < changed || last < settled && settled <= now)
+	return changed > 0 && (last < changed || last < settled && settled <= now)
 }
 
 // startRefresh lets concurrent reads share one refresh of the log start. It is guarded by Partition.mu.

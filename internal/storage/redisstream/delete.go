@@ -46,7 +46,7 @@ func (s *Store) runDelete(
 ) (resp.Value, error) {
 	k := []string{
 		keys.Stream, keys.Leader, keys.State(token), keys.Epochs, keys.Segments, keys.Rewrite, keys.Dictionaries,
-		keys.Aborts(),
+		keys.Aborts(), keys.Shares(),
 	}
 	end := ""
 	if status.Exists {

@@ -47,6 +47,9 @@ func (k Keys) State(token string) string {
 // Aborts is the stream that indexes aborted transactions by the offset of their marker.
 func (k Keys) Aborts() string { return k.prefix + "aborts:{" + k.Stream + "}" }
 
+// Shares is the hash with the delivery state of the partition's share groups.
+func (k Keys) Shares() string { return k.prefix + "shares:{" + k.Stream + "}" }
+
 // Segment is the stream of sealed segment n.
 func (k Keys) Segment(n int64) string {
 	return k.prefix + "segment:{" + k.Stream + "}:" + strconv.FormatInt(n, 10)

@@ -2,8 +2,8 @@
 -- yet, since they would block the next topic forever. The leader hash stays as a tombstone until RemoveTombstone.
 -- Its floor is above every id that the last owner may still send, so no delayed append lands in a re-created topic.
 -- If there are many sealed segments, the caller first deletes them in steps.
--- KEYS: 1 stream  2 leader  3 state of the token  4 epochs  5 segments  6 to 8 the partition's other keys
---       9... the stream and the time index of each sealed segment
+-- KEYS: 1 stream  2 leader  3 state of the token  4 epochs  5 segments  6 to 9 the partition's other keys
+--       10... the stream and the time index of each sealed segment
 -- ARGV: 1 token read from the leader hash ('' = none)
 --       2 topic id
 --       3 number of the open segment
@@ -20,7 +20,7 @@ if (f[2] or '') ~= ARGV[1] or (redis.call('HGET', KEYS[5], 'open') or '0') ~= AR
   return {'STALE', f[2] or ''}
 end
 if ARGV[5] then
-  for k = 9, #KEYS do redis.call('UNLINK', KEYS[k]) end
+  for k = 10, #KEYS do redis.call('UNLINK', KEYS[k]) end
   for k = 5, #ARGV do redis.call('HDEL', KEYS[5], 's:' .. ARGV[k]) end
   return {'MORE'}
 end

@@ -1,0 +1,129 @@
+package app
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/backup"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
+	"github.com/korvet-io/korvet/internal/kafka/api"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/metrics"
+	"github.com/korvet-io/korvet/internal/redis/mailbox"
+	"github.com/korvet-io/korvet/internal/share"
+	"github.com/korvet-io/korvet/internal/share/deadletter"
+	"github.com/korvet-io/korvet/internal/share/delivery"
+	"github.com/korvet-io/korvet/internal/share/dispatch"
+	"github.com/korvet-io/korvet/internal/share/offsets"
+	"github.com/korvet-io/korvet/internal/share/sharestore"
+	"github.com/korvet-io/korvet/internal/storage/worker/activity"
+)
+
+// shareParts holds the components of share groups. Without a broker there is only the store, for the backup.
+type shareParts struct {
+	redis       rueidis.Client // for messages; nil if that is the Redis for metadata
+	store       *sharestore.Store
+	dispatch    *dispatch.Manager
+	offsets     *offsets.Admin
+	deadLetters *deadLetterRouter
+}
+
+// openShareStore connects to the Redis for messages, if that is a separate one.
+func (b *Broker) openShareStore(p *parts) (err error) {
+	client := p.redis
+	if p.guards.messages != p.guards.metadata {
+		if client, err = guardedClient(b.cfg.Messages, p.guards.messages.Guard); err != nil {
+			return messagesError(err)
+		}
+		p.shares.redis = client
+	}
+	p.shares.store = sharestore.New(client, b.cfg.Namespace, ownerName(p.store.Cluster.Self()), b.cfg.Messages.Timeout)
+	return nil
+}
+
+func (s *shareParts) close() {
+	if s.dispatch != nil {
+		s.dispatch.Close()
+	}
+	if s.redis != nil {
+		s.redis.Close()
+	}
+}
+
+// openShareGroups creates what serves share groups. It uses p.handler, which must be set before it runs.
+func (b *Broker) openShareGroups(p *parts) api.ShareGroups {
+	c, s, log := &b.cfg.Share, &p.shares, b.log.With(componentKey, "coordinator")
+	s.deadLetters = &deadLetterRouter{parts: p, autoCreate: c.CreateDeadLetter}
+	s.deadLetters.peers = mailbox.New[deadLetterRequest, deadLetterResponse](p.redis,
+		deadLetterMailboxPrefix(b.cfg.Namespace), p.store.Cluster.Self().ID, log)
+	writer := &deadletter.Writer{
+		Prefix: c.DeadLetterPrefix, Logs: p.logs, Find: s.deadLetters.find, Append: s.deadLetters.append,
+	}
+	defaults := share.Config{Rules: delivery.Rules{
+		LockDuration: c.LockDuration, DeliveryLimit: int16(c.DeliveryLimit), MaxLocks: int64(c.RecordLocks),
+		Renewable: true,
+	}}
+	s.dispatch = dispatch.New(c.MaxSessions, dispatch.Dependencies{
+		Logs: p.logs, Store: s.store, DeadLetters: writer.Write, Observer: shareObserver{b.metrics, p.activity}, Log: log,
+		Config: func(name string) share.Config {
+			return defaults.With(p.store.Configs.Config(metadata.GroupConfigs, name))
+		},
+		Topics: groupcoord.NewRedisStore(p.redis, b.cfg.Namespace, "", b.cfg.Redis.Timeout).ShareTopics,
+	})
+	s.offsets = &offsets.Admin{
+		Groups: p.groups, Store: s.store, Topic: p.store.Topics.TopicByID, Bounds: p.logs.StoredBounds,
+	}
+	return api.ShareGroups{
+		Heartbeat: p.groups.ShareHeartbeat, Dispatch: s.dispatch, Offsets: s.offsets,
+		CheckFormat: func() error { return p.store.Require(topicconfig.ShareGroups) },
+	}
+}
+
+// groupAdmin is the group coordinator, except that it deletes a share group with its state in the partitions.
+type groupAdmin struct {
+	api.GroupAdmin
+	shares *shareParts
+}
+
+func (g groupAdmin) Delete(ctx context.Context, name string) error {
+	return g.shares.offsets.Delete(ctx, name)
+}
+
+// shareObserver forwards the events of share groups to the metrics and the backup.
+type shareObserver struct {
+	*metrics.Metrics
+	activity *activity.Reporter
+}
+
+func (o shareObserver) ShareStored(took time.Duration, err error) {
+	o.Metrics.ShareStored(took, err)
+	o.activity.Touch(backup.GroupActivity)
+}
+
+// addShareOffsets adds their progress to the share groups in a list for metrics.
+func (p *parts) addShareOffsets(ctx context.Context, list []metrics.Group) {
+	all, _ := p.groups.List(ctx) // while groups are loading, a scrape lacks their offsets
+	for _, d := range all {
+		i, found := slices.BinarySearchFunc(list, d.ID, func(g metrics.Group, name string) int {
+			return strings.Compare(g.Name, name)
+		})
+		if d.Type != group.Share || !found {
+			continue
+		}
+		refs, _ := p.shares.offsets.Partitions(ctx, d.ShareTopics) // likewise while Redis is unavailable
+		for _, o := range p.shares.offsets.Progress(ctx, &d, refs) {
+			if o.Start >= 0 {
+				list[i].Shares = append(list[i].Shares, metrics.ShareOffset{
+					Topic: o.Topic, Partition: o.Partition, Start: o.Start, Lag: o.Lag, InFlight: o.InFlight,
+					Redeliveries: o.Redeliveries,
+				})
+			}
+		}
+	}
+}

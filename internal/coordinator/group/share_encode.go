@@ -1,0 +1,86 @@
+package group
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+)
+
+// shareRecord is the stored form of a share group, without its members.
+type shareRecord struct {
+	Type       Type        `json:"type"`
+	SinceMs    int64       `json:"since_ms"` // Unix ms
+	Epoch      int32       `json:"epoch"`
+	TopicsHash uint64      `json:"topics_hash,string,omitempty"`
+	Topics     []uuid.UUID `json:"topics,omitempty"`
+}
+
+// shareMemberRecord is the stored form of a member.
+type shareMemberRecord struct {
+	ClientID   string   `json:"client_id"`
+	ClientHost string   `json:"client_host"`
+	Rack       string   `json:"rack,omitempty"`
+	Topics     []string `json:"topics,omitempty"` // sorted and unique
+}
+
+// save emits the group record with changed and removed members.
+func (s *shareGroup) save(out *Effects, members map[string][]byte, gone []string) {
+	out.save(&Changes{
+		Generation: s.epoch, Members: members, Gone: gone,
+		Group: encode(shareRecord{Share, s.since.UnixMilli(), s.epoch, s.topicsHash, s.topics}),
+	})
+}
+
+// decodeShare restores a group. Sessions restart, because no heartbeats were served while it had no coordinator.
+func decodeShare(g *Group, st Stored, now time.Time) (machine, error) {
+	var record shareRecord
+	if err := json.Unmarshal(st.Group, &record); err != nil {
+		return nil, fmt.Errorf("decode share group: %w", err)
+	}
+	s := &shareGroup{
+		g: g, epoch: max(record.Epoch, st.Generation), topicsHash: record.TopicsHash,
+		members: map[string]*shareMember{}, since: time.UnixMilli(record.SinceMs),
+	}
+	s.addTopics(record.Topics)
+	for id, text := range st.Members {
+		m := &shareMember{}
+		if err := json.Unmarshal(text, &m.shareMemberRecord); err != nil {
+			return nil, fmt.Errorf("decode member %q: %w", id, err)
+		}
+		m.Topics = slices.Compact(slices.Sorted(slices.Values(m.Topics)))
+		s.members[id] = m
+	}
+	s.renew(now)
+	return s, nil
+}
+
+// ShareTopicsOf returns the topics that a stored group record lists, if it is that of a share group.
+func ShareTopicsOf(groupRecord []byte) []uuid.UUID {
+	var record shareRecord
+	if json.Unmarshal(groupRecord, &record) != nil || record.Type != Share {
+		return nil
+	}
+	return record.Topics
+}
+
+// WithShareTopics returns the changes that add topics to a stored share group, or create it. It is for restoring a
+// backup while no coordinator runs.
+func WithShareTopics(name string, st Stored, topics []uuid.UUID, now time.Time) (*Changes, error) {
+	g, err := New(name, &Settings{}, now), error(nil)
+	if st.Group != nil {
+		if g, err = Restore(name, g.set, st, now); err != nil {
+			return nil, err
+		}
+	}
+	s, err := g.asShareGroup(now, true)
+	if err != nil {
+		return nil, err
+	}
+	var out Effects
+	s.addTopics(topics)
+	s.save(&out, nil, nil)
+	return out.Save, nil
+}

@@ -1,0 +1,59 @@
+package api
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/coordinator/group"
+	"github.com/korvet-io/korvet/internal/security/acl"
+)
+
+// ShareGroupDescribe (key 77), version 1 (KIP-932). Assignments include topic names, so deleted topics are omitted.
+// Duplicate group names get one entry.
+
+func shareGroupDescribe(a *API, c *call, req *kmsg.ShareGroupDescribeRequest) kmsg.Response {
+	resp := kmsg.NewPtrShareGroupDescribeResponse()
+	names := distinct(req.GroupIDs)
+	resp.Groups = make([]kmsg.ShareGroupDescribeResponseGroup, len(names))
+	eachInParallel(names, func(i int, name string) {
+		r := &resp.Groups[i]
+		if err := describeShareGroup(a, c, name, r); err != nil {
+			a.groupFailed(c, "share_group_describe", err)
+			*r = kmsg.NewShareGroupDescribeResponseGroup()
+			r.GroupID, r.ErrorCode, r.ErrorMessage = name, groupErrorCode(err), errorMessage(err)
+		} else if req.IncludeAuthorizedOperations {
+			r.AuthorizedOperations = c.access.Operations(acl.Group, name)
+		}
+	})
+	return resp
+}
+
+func describeShareGroup(a *API, c *call, name string, r *kmsg.ShareGroupDescribeResponseGroup) error {
+	if err := c.authorizeMember(name); err != nil {
+		return err
+	}
+	d, err := a.groupAdmin.Describe(c.ctx, name)
+	if err != nil {
+		return err
+	}
+	if d.Type != group.Share {
+		return group.ErrNotShareGroup
+	}
+	r.Default()
+	r.GroupID, r.GroupState, r.Assignor = name, string(d.State), d.Protocol
+	r.GroupEpoch, r.AssignmentEpoch = d.Epoch, d.AssignmentEpoch
+	for _, m := range d.Members {
+		member := kmsg.ShareGroupDescribeResponseGroupMember{
+			MemberID: m.MemberID, RackID: nullIfEmpty(m.Rack), MemberEpoch: m.Epoch, ClientID: m.Client.ID,
+			ClientHost: m.Client.Host, SubscribedTopicNames: m.Topics,
+		}
+		for _, t := range a.assignment(c, m.Assigned).TopicPartitions {
+			if err := c.authorize(acl.Topic, t.Topic); err != nil {
+				return err
+			}
+			member.Assignment.TopicPartitions = append(member.Assignment.TopicPartitions,
+				kmsg.ShareGroupDescribeResponseGroupMemberAssignmentTopicPartition(t))
+		}
+		r.Members = append(r.Members, member)
+	}
+	return nil
+}

@@ -1,0 +1,47 @@
+package api
+
+import (
+	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// DeleteShareGroupOffsets (key 92), version 0 (KIP-932), deletes the offsets that a share group without members has in
+// whole topics.
+
+func deleteShareGroupOffsets(a *API, c *call, req *kmsg.DeleteShareGroupOffsetsRequest) kmsg.Response {
+	resp := kmsg.NewPtrDeleteShareGroupOffsetsResponse()
+	err := c.authorizeMember(req.GroupID)
+	if err == nil {
+		resp.Topics, err = deleteShareTopics(a, c, req)
+	}
+	if err != nil {
+		a.groupFailed(c, "delete_share_group_offsets", err)
+		resp.Topics, resp.ErrorCode, resp.ErrorMessage = nil, groupErrorCode(err), errorMessage(err)
+	}
+	return resp
+}
+
+func deleteShareTopics(
+	a *API, c *call, req *kmsg.DeleteShareGroupOffsetsRequest,
+) ([]kmsg.DeleteShareGroupOffsetsResponseTopic, error) {
+	names := make([]string, len(req.Topics))
+	for i, t := range req.Topics {
+		names[i] = t.Topic
+	}
+	names = distinct(names)
+	topics := make([]kmsg.DeleteShareGroupOffsetsResponseTopic, len(names))
+	var ids []uuid.UUID
+	var pending []*kmsg.DeleteShareGroupOffsetsResponseTopic
+	for i, name := range names {
+		r := &topics[i]
+		t, err := a.authorizedTopic(c, false, name, uuid.Nil)
+		if r.Topic, r.ErrorCode, r.ErrorMessage = name, groupErrorCode(err), errorMessage(err); err == nil {
+			r.TopicID, ids, pending = t.ID, append(ids, t.ID), append(pending, r)
+		}
+	}
+	results, err := a.shares.Offsets.DeleteTopics(c.ctx, req.GroupID, ids)
+	for i, err := range results {
+		pending[i].ErrorCode, pending[i].ErrorMessage = groupErrorCode(err), errorMessage(err)
+	}
+	return topics, err
+}

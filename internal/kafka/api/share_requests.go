@@ -1,0 +1,107 @@
+package api
+
+import (
+	"fmt"
+	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/share"
+	"github.com/korvet-io/korvet/internal/share/dispatch"
+	"github.com/korvet-io/korvet/internal/storage/partition"
+)
+
+// shareRoutes returns the routes of share groups. Kafka's keys 83 to 87 are for its share coordinator, which is not
+// needed here.
+func shareRoutes() []route {
+	return []route{
+		{key: 76, min: 1, max: 1, name: "ShareGroupHeartbeat", serve: async(shareGroupHeartbeat),
+			needs: needs{group: acl.Read, topic: acl.Describe}},
+		{key: 77, min: 1, max: 1, name: "ShareGroupDescribe", serve: inline(shareGroupDescribe),
+			needs: needs{group: acl.Describe, topic: acl.Describe}},
+		{key: 78, min: 1, max: 2, name: "ShareFetch", serve: serveShareFetch,
+			needs: needs{group: acl.Read, topic: acl.Read}},
+		{key: 79, min: 1, max: 2, name: "ShareAcknowledge", serve: async(shareAcknowledge),
+			needs: needs{group: acl.Read, topic: acl.Read}},
+		{key: 90, min: 0, max: 1, name: "DescribeShareGroupOffsets", serve: inline(describeShareGroupOffsets),
+			needs: needs{group: acl.Describe, topic: acl.Describe}},
+		{key: 91, min: 0, max: 0, name: "AlterShareGroupOffsets", serve: inline(alterShareGroupOffsets),
+			needs: needs{group: acl.Read, topic: acl.Read}},
+		{key: 92, min: 0, max: 0, name: "DeleteShareGroupOffsets", serve: inline(deleteShareGroupOffsets),
+			needs: needs{group: acl.Delete, topic: acl.Read}},
+	}
+}
+
+// checkFormat refuses a request that could create a share group while the installation's format has none.
+func (s *ShareGroups) checkFormat() error {
+	if err := s.CheckFormat(); err != nil {
+		return refuse(kerr.UnsupportedVersion, "%v", err)
+	}
+	return nil
+}
+
+// maxShareMemberID is the length of a UUID's longest text form.
+const maxShareMemberID = 36
+
+// checkShareMember authorizes the group of a member's request, and validates the ids.
+func checkShareMember(c *call, group, member *string) error {
+	if group == nil {
+		return refuse(kerr.InvalidRequest, "Invalid group id in the request.")
+	}
+	if err := c.authorize(acl.Group, *group); err != nil {
+		return err
+	}
+	if id := orEmpty(member); id == "" || utf8.RuneCountInString(id) > maxShareMemberID {
+		return refuse(kerr.InvalidRequest, "Invalid member id in the request.")
+	}
+	return checkGroupResource(*group)
+}
+
+// shareLocator returns dispatch.Request.Locate for a call. It uses the caller's current rights, since a fetch may wait.
+func shareLocator(a *API, c *call) func(dispatch.Key) (share.Source, error) {
+	return func(key dispatch.Key) (_ share.Source, err error) {
+		if c.access, err = a.acls.Access(c.ctx, c.req.Conn.Caller); err != nil {
+			return share.Source{}, err
+		}
+		v, err := a.viewByID(c, key.Topic)
+		if err != nil {
+			return share.Source{}, err
+		}
+		if !v.has(key.Partition) {
+			return share.Source{},
+				fmt.Errorf("partition %d of %d: %w", key.Partition, v.Partitions, partition.ErrUnknownPartition)
+		}
+		// Rebuilt batches stay uncompressed whatever compression.type says, so that members can get parts of them.
+		return share.Source{Ref: v.ref(key.Partition), Encoding: partition.ReadRequest{
+			Values: v.values, LogAppendTime: v.LogAppendTime, AppendTimeHeader: v.AppendTimestampHeader,
+		}}, nil
+	}
+}
+
+// byTopic groups results by topic, in the order of first occurrence.
+func byTopic(results []dispatch.Result) (topics [][]dispatch.Result) {
+	index := map[[16]byte]int{}
+	for _, r := range results {
+		i, found := index[r.Topic]
+		if !found {
+			i, index[r.Topic], topics = len(topics), len(topics), append(topics, nil)
+		}
+		topics[i] = append(topics[i], r)
+	}
+	return topics
+}
+
+// reportShareResult counts a partition's errors, and returns the value of both fields of its CurrentLeader. A broker
+// does not know another leader's epoch, so -1 sends the client to Metadata. As in Kafka, the fields are otherwise 0.
+func reportShareResult(a *API, c *call, operation string, r *dispatch.Result) (leader int32) {
+	for _, err := range []error{r.AckErr, r.Err} {
+		if err != nil {
+			a.groupFailed(c, operation, err)
+		}
+		if fetchErrorCode(err) == kerr.NotLeaderForPartition.Code {
+			leader = -1
+		}
+	}
+	return leader
+}

@@ -275,7 +275,7 @@ func TestIncrementalAlterConfigsOfBrokersAndGroupsMatchesKafka(t *testing.T) {
 		{groupResource, "g", changes(change(opSet, "consumer.session.timeout.ms", "x")), "INVALID_CONFIG"},
 		{groupResource, "g", changes(change(opSet, "no.such", "1")), "INVALID_CONFIG"},
 		{groupResource, "g", changes(change(opSet, "consumer.session.timeout.ms", "50000")), "OK"},
-		{groupResource, "g", changes(change(opSet, "share.session.timeout.ms", "50000")), "INVALID_REQUEST"},
+		{groupResource, "g", changes(change(opSet, "share.session.timeout.ms", "50000")), "OK"},
 		{groupResource, strings.Repeat("g", 1025), changes(change(opSet, "consumer.session.timeout.ms", "50000")),
 			"INVALID_REQUEST"},
 		{groupResource, "g", changes(change(opDelete, "consumer.session.timeout.ms", "")), "OK"},

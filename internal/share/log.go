@@ -2,7 +2,6 @@ package share
 
 import (
 	"context"
-	"sync"
 
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -17,33 +16,33 @@ type Source struct {
 
 // Reader is the read path of the partitions. The Logs interface of kafka/api has the contract.
 type Reader interface {
-	Read(ctx context.Context, p partition.Ref, req partition.ReadRequest, dst []byte) (partition.ReadResult, error)
+	ReadPinned(ctx context.Context, p partition.Ref, req partition.ReadRequest) (partition.PinnedResult, error)
 }
 
 // Page is the result of one read.
 type Page struct {
 	partition.Bounds
-	// Batches are whole record batches in offset order, one for each element. They must not be changed.
+	// Batches are whole record batches in offset order, one for each element. They are shared with the batch
+	// cache, and must not be changed.
 	Batches [][]byte
 	Aborted []partition.Abort
 }
-
-var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // Read reads batches and passes them to use, which must not retain them. The bounds are also returned with
 // partition.ErrOffsetOutOfRange.
 func Read(
 	ctx context.Context, log Reader, ref partition.Ref, req partition.ReadRequest, use func(Page) error,
 ) (partition.Bounds, error) {
-	buffer := buffers.Get().(*[]byte)
-	res, err := log.Read(ctx, ref, req, (*buffer)[:0])
+	res, err := log.ReadPinned(ctx, ref, req)
 	if err != nil {
 		return res.Bounds, err
 	}
-	err = use(Page{res.Bounds, appendBatches(nil, res.Batches), res.Aborted})
-	*buffer = res.Batches
-	buffers.Put(buffer)
-	return res.Bounds, err
+	defer res.Batches.Release()
+	page := Page{Bounds: res.Bounds, Aborted: res.Aborted}
+	for run := range res.Batches.Parts {
+		page.Batches = appendBatches(page.Batches, run)
+	}
+	return res.Bounds, use(page)
 }
 
 // appendBatches appends each of the batches in run.

@@ -86,6 +86,9 @@ func groupProbes() map[string]probe {
 		"DescribeGroups with operations": detailed(6, func(c *conn, _ int16, t topic) kmsg.Request {
 			return &kmsg.DescribeGroupsRequest{Groups: []string{committed(c, t.name, t)}, IncludeAuthorizedOperations: true}
 		}),
+		"DescribeShareGroupOffsets of all topics": detailed(1, func(c *conn, _ int16, t topic) kmsg.Request {
+			return describeShareOffsets(c.sweptSharer(t).group)
+		}),
 		"FindCoordinator of a transaction": {version: 4, request: inTransaction(func(topic) kmsg.Request {
 			return findCoordinator(4, 1, "no-such")
 		})},

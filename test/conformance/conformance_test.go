@@ -76,7 +76,7 @@ func TestConformanceOfLayouts(t *testing.T) {
 			to := startOwn(t, slices.Concat(tableSettings, harness.LayoutArgs(t, layout), []string{"--korvet.broker.tail-cache-bytes=0"})...)
 			to.storesBatches = true
 			runAll(t, to, "Produce", "ProduceRecords", "ProduceSettings", "ProduceOld", "IdempotentProducers", "Fetch", "FetchSessions",
-				"OffsetForLeaderEpoch", "ListOffsets", "DeleteRecords")
+				"OffsetForLeaderEpoch", "ListOffsets", "DeleteRecords", "ShareFetch")
 		})
 	}
 }
@@ -117,6 +117,8 @@ func runAll(t *testing.T, to *target, only ...string) {
 		{"Administration", administrationRows()},
 		{"Commits", commitRows()},
 		{"ConsumerGroups", consumerGroupRows()},
+		{"ShareGroups", shareGroupRows()},
+		{"ShareFetch", shareFetchRows()},
 	} {
 		if len(only) == 0 || slices.Contains(only, f.name) {
 			t.Run(f.name, func(t *testing.T) { run(t, to, f.rows) })

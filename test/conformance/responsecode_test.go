@@ -89,6 +89,9 @@ func groupResponseCode(c *conn, resp kmsg.Response) string {
 	case *kmsg.ConsumerGroupDescribeResponse:
 		return code(r.Groups[0].ErrorCode)
 	default:
+		if name, ok := shareResponseCode(resp); ok {
+			return name
+		}
 		return adminResponseCode(c, resp)
 	}
 }

@@ -16,6 +16,7 @@ var (
 	SchemaColumns    = Feature{"columns from schemas and nested paths", 3}
 	SchemaValidation = Feature{"topics with schema.validation", 3}
 	Overflow         = Feature{"overflowed topics", 3}
+	ShareGroups      = Feature{"share groups", 3}
 )
 
 // SetFormat records the installation's storage format. It is safe for concurrent use.

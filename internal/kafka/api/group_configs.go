@@ -53,6 +53,9 @@ func groupSettings() []groupSetting {
 // changeable reports whether the setting can be changed.
 func (s *groupSetting) changeable() bool { return !strings.HasPrefix(s.name, "streams.") }
 
+// ignoredGroupSetting is validated and stored, so that tools which set it work.
+const ignoredGroupSetting = "share.assignment.interval.ms"
+
 // maxGroupName bounds the name of a group with settings, in bytes: every broker holds it in memory.
 const maxGroupName = 1024
 
@@ -117,7 +120,7 @@ func (a *API) changeGroupConfigs(ctx context.Context, change *configChange, vali
 	if err := checkGroupResource(change.name); err != nil {
 		return err
 	}
-	return a.alterConfig(ctx, metadata.GroupConfigs, change, validateOnly, func(wanted map[string]string) error {
+	err := a.alterConfig(ctx, metadata.GroupConfigs, change, validateOnly, func(wanted map[string]string) error {
 		for _, s := range change.settings {
 			if s.op == kmsg.IncrementalAlterConfigOpDelete {
 				delete(wanted, s.name)
@@ -134,6 +137,13 @@ func (a *API) changeGroupConfigs(ctx context.Context, change *configChange, vali
 		}
 		return nil
 	})
+	for _, s := range change.settings {
+		if err == nil && s.name == ignoredGroupSetting && s.op == kmsg.IncrementalAlterConfigOpSet {
+			a.log.Warn(ignoredGroupSetting+" has no effect: members of a share group get their partitions at once",
+				"group", change.name)
+		}
+	}
+	return err
 }
 
 func parseGroupConfig(name, value string, broker []BrokerSetting) (string, error) {

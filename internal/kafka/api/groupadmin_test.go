@@ -44,7 +44,7 @@ func TestFindCoordinatorErrors(t *testing.T) {
 		want string
 	}{
 		"transactions":         {1, 1, "OK"},
-		"share groups":         {2, 1, "INVALID_REQUEST"},
+		"share coordinator":    {2, 1, "INVALID_REQUEST"},
 		"unknown kind":         {9, 1, "INVALID_REQUEST"},
 		"broker that is gone":  {0, 5, "COORDINATOR_NOT_AVAILABLE"},
 		"broker that is known": {0, 1, "OK"},

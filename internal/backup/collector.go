@@ -40,7 +40,7 @@ type Metadata interface {
 type Groups interface {
 	Names(ctx context.Context) ([]string, error)
 	Committed(ctx context.Context, name string) ([]groupcoord.Offset, error)
-	ShareTopics(ctx context.Context, name string) ([]uuid.UUID, error)
+	ShareTopics(ctx context.Context, name string) (map[uuid.UUID]int32, error)
 }
 
 // Sources is where the state is read. One goroutine at a time uses it.

@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/google/uuid"
 
@@ -27,7 +26,7 @@ func (c *collector) readShares(ctx context.Context, name string) (shares []Share
 	}
 	var refs []partition.Ref
 	for _, t := range c.topics {
-		if !slices.Contains(topics, t.ID) {
+		if _, listed := topics[t.ID]; !listed {
 			continue
 		}
 		for p := range t.Partitions {

@@ -46,7 +46,7 @@ func planShareGroup(
 	refs, unlisted := make([]partition.Ref, len(saved)), map[uuid.UUID]bool{}
 	for i, s := range saved {
 		refs[i] = partition.Ref{Topic: topics[s.TopicID].Name, ID: s.TopicID, Partition: s.Partition}
-		if !slices.Contains(listed, s.TopicID) {
+		if _, ok := listed[s.TopicID]; !ok {
 			unlisted[s.TopicID] = true
 		}
 	}

@@ -26,7 +26,9 @@ type shareGroup struct {
 	epoch      int32
 	topicsHash uint64 // of the subscribed topics in this epoch
 	// topics are those that the group may have offsets in, sorted. The slice is replaced, never changed.
-	topics  []uuid.UUID
+	topics []uuid.UUID
+	// initial is the number of partitions that each of them had when it was first assigned.
+	initial map[uuid.UUID]int32
 	members map[string]*shareMember
 	since   time.Time
 
@@ -43,6 +45,12 @@ type shareMember struct {
 	sessionDeadline      time.Time
 }
 
+func newShareGroup(g *Group, epoch int32, since time.Time) *shareGroup {
+	return &shareGroup{
+		g: g, epoch: epoch, since: since, initial: map[uuid.UUID]int32{}, members: map[string]*shareMember{},
+	}
+}
+
 // asShareGroup returns the group's share state machine. With create, a group that was never used gets one, which the
 // caller installs in g.m.
 func (g *Group) asShareGroup(now time.Time, create bool) (*shareGroup, error) {
@@ -54,7 +62,7 @@ func (g *Group) asShareGroup(now time.Time, create bool) (*shareGroup, error) {
 			return nil, ErrNotFound
 		}
 		if m.unused {
-			return &shareGroup{g: g, epoch: 1, members: map[string]*shareMember{}, since: now}, nil
+			return newShareGroup(g, 1, now), nil
 		}
 	}
 	return nil, ErrNotShareGroup
@@ -91,6 +99,9 @@ func (g *Group) ChangeShareTopics(now time.Time, add, remove []uuid.UUID, out *E
 	g.m = s
 	s.addTopics(add)
 	s.topics = slices.DeleteFunc(slices.Clone(s.topics), func(id uuid.UUID) bool { return slices.Contains(remove, id) })
+	for _, id := range remove {
+		delete(s.initial, id)
+	}
 	s.save(out, nil, nil)
 	return nil
 }
@@ -168,23 +179,22 @@ func (s *shareGroup) refresh(img Image, subscriptions bool) (newEpoch bool) {
 		return false
 	}
 	s.img = img
-	hash, ids := uint64(0), []uuid.UUID(nil)
+	hash, added := uint64(0), []uuid.UUID(nil)
 	for _, t := range s.subscribedTopics() {
-		hash, ids = hash+hashTopic(t), append(ids, t.ID)
+		if hash += hashTopic(t); s.initial[t.ID] == 0 {
+			s.initial[t.ID], added = t.Partitions, append(added, t.ID)
+		}
 	}
-	added := s.addTopics(ids)
-	if !set(&s.topicsHash, hash) && !subscriptions && !added {
+	s.addTopics(added)
+	if !set(&s.topicsHash, hash) && !subscriptions && len(added) == 0 {
 		return false
 	}
 	s.epoch, s.targets = s.epoch+1, nil
 	return true
 }
 
-// addTopics reports whether any of the topics is new.
-func (s *shareGroup) addTopics(ids []uuid.UUID) bool {
-	before := len(s.topics)
+func (s *shareGroup) addTopics(ids []uuid.UUID) {
 	s.topics = slices.Compact(slices.SortedFunc(slices.Values(slices.Concat(s.topics, ids)), compareIDs))
-	return len(s.topics) > before
 }
 
 // remove removes members, and starts a new epoch.

@@ -3,6 +3,7 @@ package group
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -11,11 +12,12 @@ import (
 
 // shareRecord is the stored form of a share group, without its members.
 type shareRecord struct {
-	Type       Type        `json:"type"`
-	SinceMs    int64       `json:"since_ms"` // Unix ms
-	Epoch      int32       `json:"epoch"`
-	TopicsHash uint64      `json:"topics_hash,string,omitempty"`
-	Topics     []uuid.UUID `json:"topics,omitempty"`
+	Type       Type                `json:"type"`
+	SinceMs    int64               `json:"since_ms"` // Unix ms
+	Epoch      int32               `json:"epoch"`
+	TopicsHash uint64              `json:"topics_hash,string,omitempty"`
+	Topics     []uuid.UUID         `json:"topics,omitempty"`
+	Initial    map[uuid.UUID]int32 `json:"initial_partitions,omitempty"`
 }
 
 // shareMemberRecord is the stored form of a member.
@@ -30,7 +32,7 @@ type shareMemberRecord struct {
 func (s *shareGroup) save(out *Effects, members map[string][]byte, gone []string) {
 	out.save(&Changes{
 		Generation: s.epoch, Members: members, Gone: gone,
-		Group: encode(shareRecord{Share, s.since.UnixMilli(), s.epoch, s.topicsHash, s.topics}),
+		Group: encode(shareRecord{Share, s.since.UnixMilli(), s.epoch, s.topicsHash, s.topics, s.initial}),
 	})
 }
 
@@ -40,10 +42,9 @@ func decodeShare(g *Group, st Stored, now time.Time) (machine, error) {
 	if err := json.Unmarshal(st.Group, &record); err != nil {
 		return nil, fmt.Errorf("decode share group: %w", err)
 	}
-	s := &shareGroup{
-		g: g, epoch: max(record.Epoch, st.Generation), topicsHash: record.TopicsHash,
-		members: map[string]*shareMember{}, since: time.UnixMilli(record.SinceMs),
-	}
+	s := newShareGroup(g, max(record.Epoch, st.Generation), time.UnixMilli(record.SinceMs))
+	s.topicsHash = record.TopicsHash
+	maps.Copy(s.initial, record.Initial)
 	s.addTopics(record.Topics)
 	for id, text := range st.Members {
 		m := &shareMember{}
@@ -57,13 +58,18 @@ func decodeShare(g *Group, st Stored, now time.Time) (machine, error) {
 	return s, nil
 }
 
-// ShareTopicsOf returns the topics that a stored group record lists, if it is that of a share group.
-func ShareTopicsOf(groupRecord []byte) []uuid.UUID {
+// ShareTopicsOf returns the topics that a stored group record lists, if it is that of a share group. Each has the
+// number of partitions with which it was first assigned, or 0 if it has not been.
+func ShareTopicsOf(groupRecord []byte) map[uuid.UUID]int32 {
 	var record shareRecord
 	if json.Unmarshal(groupRecord, &record) != nil || record.Type != Share {
 		return nil
 	}
-	return record.Topics
+	topics := make(map[uuid.UUID]int32, len(record.Topics))
+	for _, id := range record.Topics {
+		topics[id] = record.Initial[id]
+	}
+	return topics
 }
 
 // WithShareTopics returns the changes that add topics to a stored share group, or create it. It is for restoring a

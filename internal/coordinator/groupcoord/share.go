@@ -62,7 +62,8 @@ func (e *entry) pruneShareTopics(image group.Image) (left bool) {
 }
 
 // ShareTopics reads the topics that a share group may have offsets in, without claiming it. Any other name has none.
-func (s *RedisStore) ShareTopics(ctx context.Context, name string) ([]uuid.UUID, error) {
+// See group.ShareTopicsOf.
+func (s *RedisStore) ShareTopics(ctx context.Context, name string) (map[uuid.UUID]int32, error) {
 	r, err := s.do(ctx, s.client.B().Hget().Key(s.groupKey(name)).Field(fieldGroup).Build())
 	if rueidis.IsRedisNil(err) {
 		return nil, nil

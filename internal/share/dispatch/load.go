@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/share"
@@ -49,6 +48,7 @@ type loader struct {
 	ref    partition.Ref
 	bounds partition.Bounds
 	claim  sharestore.Claim
+	added  bool // the partition was added to a topic that the group was already reading
 }
 
 func (l *loader) load(ctx context.Context) (_ *delivery.Window, err error) {
@@ -77,19 +77,22 @@ func (l *loader) load(ctx context.Context) (_ *delivery.Window, err error) {
 // checkAssigned allows new state only where deleting the group will find it.
 func (l *loader) checkAssigned(ctx context.Context) error {
 	topics, err := l.Topics(ctx, l.group)
-	switch {
-	case err != nil:
+	if err != nil {
 		return fmt.Errorf("%w: %v", sharestore.ErrUnavailable, err) // the cause has a coordinator's error code
-	case !slices.Contains(topics, l.ref.ID):
+	}
+	initial, listed := topics[l.ref.ID]
+	if !listed {
 		return ErrNotAssigned
 	}
+	l.added = initial > 0 && l.ref.Partition >= initial
 	return nil
 }
 
-// firstOffset applies share.auto.offset.reset.
+// firstOffset applies share.auto.offset.reset. As in Kafka, an added partition is read from its start, since producers
+// may find it before the members do.
 func (l *loader) firstOffset(ctx context.Context) (int64, error) {
 	reset := l.Config(l.group).Reset
-	if reset == share.Earliest {
+	if reset == share.Earliest || l.added {
 		return l.bounds.LogStart, nil
 	}
 	if age, ok := reset.Age(); ok {

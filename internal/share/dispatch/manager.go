@@ -65,8 +65,9 @@ type Dependencies struct {
 	Store Store
 	// Config returns a group's settings from memory.
 	Config func(group string) share.Config
-	// Topics reads the topics that a group may have state in.
-	Topics func(ctx context.Context, group string) ([]uuid.UUID, error)
+	// Topics reads the topics that a group may have state in, each with its number of partitions when it was first
+	// assigned, or 0.
+	Topics func(ctx context.Context, group string) (map[uuid.UUID]int32, error)
 	// DeadLetters is deadletter.Writer.Write.
 	DeadLetters func(ctx context.Context, job deadletter.Job) (deadletter.Result, error)
 	Observer    Observer

@@ -6,10 +6,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// sweptSharer returns a member of a new group. It joins if the topic exists.
+// sweptSharer returns a member of a new group. If the topic does not exist, it reads another with one record.
 func (c *conn) sweptSharer(t topic) *sharer {
-	if t.id == [16]byte{} {
-		return c.sharerOf(c.newGroup(), t)
+	found := ask[*kmsg.MetadataResponse](c, withoutAutoCreate(metadataRequest(12, t.name))).Topics[0]
+	if found.ErrorCode != 0 || found.TopicID != t.id {
+		t = c.newTopic()
+		c.must(t, values("v"))
 	}
 	return c.sharerOf(c.newShareGroup(), t).join()
 }
@@ -42,9 +44,7 @@ var shareSweeps = map[kmsg.Key]sweep{
 	kmsg.ShareAcknowledge: {
 		good: func(c *conn, _ int16, t topic) kmsg.Request {
 			m := c.sweptSharer(t)
-			if m.epoch > 0 {
-				m.take()
-			}
+			m.take()
 			return m.acknowledgeRequest(acked(0, 0, accept))
 		},
 		bad: func(c *conn, _ int16) kmsg.Request {

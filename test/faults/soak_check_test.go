@@ -44,6 +44,7 @@ func (s *soak) check(b *soakBank) {
 	for _, topic := range s.topics {
 		s.checkTopic(topic)
 	}
+	s.checkQueues()
 	s.checkTransfers(b, transfers)
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/faults/cut"
 	"github.com/korvet-io/korvet/test/faults/members"
+	"github.com/korvet-io/korvet/test/faults/queue"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -33,6 +34,7 @@ type soak struct {
 	pace    pace
 	topics  []*soakTopic
 	groups  []*members.Group
+	queues  map[*soakTopic]*queue.Queue
 	watches []func() func() []string // each starts to watch a workload for progress
 	slowest time.Duration            // recovery from a fault, by the clock
 }
@@ -57,6 +59,7 @@ func TestSoak(t *testing.T) {
 			s.pace = pace
 			s.startTopics()
 			s.startGroups()
+			s.startQueues()
 			transfers := s.startBank()
 			s.awaitProgress()
 			began := time.Now()

@@ -49,6 +49,8 @@ func TestFranzGo(t *testing.T) {
 		listed["kgo.TestSCRAMAuth"], listed["kgo.TestSCRAMAuthBadCredentials"] = "needs a SCRAM listener", "needs a SCRAM listener"
 	} else {
 		env = append(env, startSCRAMBroker(t)...)
+		// The tests of regular expressions need an internal topic, and expect Kafka's. korvet keeps no offsets in it.
+		harness.Command(t, "topics", "create", "__consumer_offsets", "--bootstrap-server", broker.Addr)
 	}
 	t.Run("suite", func(t *testing.T) {
 		r, err := runTests(t.Context(), env, timeout, "-skip", listed.pattern())

@@ -147,6 +147,7 @@ var masks = []struct {
 	{regexp.MustCompile(`\b\d+/\d+/\d+ \d+:\d+:\d+\b`), "TIME"},
 	{regexp.MustCompile(`\bapp-[0-9a-f-]{36}`), "app-ID"},
 	{regexp.MustCompile(`("size":)[1-9]\d*`), "${1}SIZE"},
+	{regexp.MustCompile(`(?m)^\d{4}-[\d :-]+, \d{4}-[\d :-]+(, [^,]+){3}(, \d+), .*$`), "TIMES, RATES${2}, TIME"},
 	{regexp.MustCompile(`(?m)[ \t]+$`), ""},
 	{regexp.MustCompile(` {2,}`), "  "},
 }

@@ -187,6 +187,7 @@ func (w *world) segments(topic string, size int) {
 	w.delete(topic, first/2)
 	w.read(topic, first/2)
 	w.commit(topic, first/2)
+	w.share(topic, first/2)
 	w.expire(topic, between)
 	w.produce(topic, bytes*3/2, size, 0) // on a quick machine all of it has expired by now
 	start, _ := w.bounds(topic)
@@ -283,6 +284,6 @@ func (w *world) drop(topic string) {
 		w.Fatalf("delete %s: %v", topic, err)
 	}
 	redistest.Eventually(w, "the keys of "+topic+" to be deleted", func() bool {
-		return w.number("EXISTS", stream(topic), registry(topic)) == 0
+		return w.number("EXISTS", stream(topic), registry(topic), shares(topic)) == 0
 	})
 }

@@ -29,6 +29,7 @@ import (
 type Options struct {
 	Config  *config.Config
 	Kafka   []config.KafkaSetting // reported by DescribeConfigs
+	Values  []config.Value        // shown by the console
 	Version string
 	Log     *slog.Logger
 	// Out receives instructions for installing a Redis server, if one is needed and missing.

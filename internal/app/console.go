@@ -49,6 +49,18 @@ func (b *Broker) consoleRoutes(auth *web.Auth) func(*http.ServeMux) {
 	return console.New(o).Register
 }
 
+// shownSettings returns the settings as `korvet config` prints them, with secrets masked.
+func (b *Broker) shownSettings() (list []console.BrokerSetting) {
+	for _, v := range b.opt.Values {
+		if v.Name == remotePathSetting && b.cfg.Storage.Remote.InDataDir {
+			v.Text, v.Origin = b.cfg.Storage.Remote.Path, "from korvet.redis.data-dir"
+		}
+		list = append(list,
+			console.BrokerSetting{Name: v.Name, Value: v.Text, Source: v.Origin, Changed: v.Given(), Doc: v.Doc()})
+	}
+	return list
+}
+
 func statusMailboxPrefix(namespace string) string { return namespace + ":broker:status:" }
 
 // runConsole connects the console to the cluster. A broker without a console still responds to other brokers' consoles.
@@ -60,12 +72,16 @@ func (b *Broker) runConsole(ctx context.Context, p *parts) {
 	kafka := relay.New(p.server, p.redis, b.cfg.Namespace, self, p.store.Cluster.Nodes, log)
 	peers := mailbox.New[string, console.BrokerStatus](p.redis, statusMailboxPrefix(b.cfg.Namespace), self, log)
 	status := func(_ context.Context, topic string) console.BrokerStatus {
+		if topic == console.SettingsTopic {
+			return console.BrokerStatus{Settings: b.shownSettings()}
+		}
 		return console.BrokerStatus{
 			Version: b.opt.Version, Problems: slices.Concat(b.notReady(), b.notes()), Report: b.metrics.Report(topic),
 		}
 	}
 	b.console.Store(&console.Cluster{
 		Running: ctx, Metadata: p.store, Client: kafka.Client, Full: p.fullReports, Freshness: b.freshness(p),
+		ACLs:     p.acls,
 		Storage:  inspect.Live{Namespace: b.cfg.Namespace, Messages: p.localStore, Tier: p.tier},
 		Registry: registry.New(p.schemas, b.cfg.SchemaRegistry.Level()),
 		Status: func(ctx context.Context, broker int32, topic string) (console.BrokerStatus, error) {

@@ -110,7 +110,7 @@ func (b *Broker) knownGroups() []metrics.Group {
 	var list []metrics.Group
 	p.groups.Known(func(name string, state group.State, members int, offsets []groupcoord.Offset) {
 		g := metrics.Group{Name: name, State: string(state), Members: members}
-		for _, o := range offsets {
+		for _, o := range p.withUncommitted(offsets) {
 			log := bounds(refOf(o))
 			g.Offsets = append(g.Offsets, metrics.GroupOffset{
 				Topic: o.Topic, Partition: o.Partition, Offset: o.Offset, LogStart: log.LogStart, LogEnd: log.LogEnd,
@@ -122,15 +122,37 @@ func (b *Broker) knownGroups() []metrics.Group {
 	return list
 }
 
-// logBounds reads the bounds of every log that a group of this broker has committed to, and returns a lookup whose
-// LogEnd is -1 where they are unknown. It queries Redis even for partitions led here, because retention moves their
-// start without notice. The cached bounds are the fallback.
+// withUncommitted adds the other partitions of the committed topics, at offset -1, since their records are lag too.
+func (p *parts) withUncommitted(committed []groupcoord.Offset) []groupcoord.Offset {
+	known, topics := map[partition.Ref]bool{}, map[string]uuid.UUID{}
+	for _, o := range committed {
+		known[partition.Ref{Topic: o.Topic, Partition: o.Partition}], topics[o.Topic] = true, o.TopicID
+	}
+	all := slices.Clip(committed)
+	for name, id := range topics {
+		t := topicNamed(p.store, name)
+		if t == nil || t.ID != id {
+			continue
+		}
+		for index := range t.Partitions {
+			if !known[partition.Ref{Topic: name, Partition: index}] {
+				place := groupcoord.TopicPartition{Topic: name, Partition: index}
+				all = append(all, groupcoord.Offset{TopicPartition: place, TopicID: id, Offset: -1})
+			}
+		}
+	}
+	return all
+}
+
+// logBounds reads the bounds of every log of the topics that this broker's groups have committed to, and returns a
+// lookup whose LogEnd is -1 where they are unknown. It queries Redis even for partitions led here, because retention
+// moves their start without notice. The cached bounds are the fallback.
 func (p *parts) logBounds(ctx context.Context) func(partition.Ref) partition.Bounds {
 	known := map[partition.Ref]partition.Bounds{}
 	p.logs.EachKnownBounds(func(ref partition.Ref, b partition.Bounds) { known[ref] = b })
 	refs := map[partition.Ref]bool{}
 	p.groups.Known(func(_ string, _ group.State, _ int, offsets []groupcoord.Offset) {
-		for _, o := range offsets {
+		for _, o := range p.withUncommitted(offsets) {
 			refs[refOf(o)] = true
 		}
 	})

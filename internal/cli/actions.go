@@ -43,6 +43,7 @@ func (a action) addTo(parent *cobra.Command) *cobra.Command {
 func (f *topicsFlags) addActions(parent *cobra.Command) {
 	for _, a := range []action{{
 		use: "list", aliases: []string{"ls"}, short: "List topics", selected: &f.list,
+		flags: "long",
 	}, {
 		use: "create TOPIC...", short: "Create topics", selected: &f.create, names: &f.topics,
 		flags:   "topic partitions replication-factor config if-not-exists",

@@ -147,7 +147,7 @@ func (f *demoFlags) options(e *env) (app.Options, error) {
 	if err != nil {
 		return app.Options{}, err
 	}
-	return app.Options{Config: c, Kafka: c.Kafka(values), Version: version(), Out: e.err}, nil
+	return app.Options{Config: c, Kafka: c.Kafka(values), Values: values.All(), Version: version(), Out: e.err}, nil
 }
 
 // openLog sends the broker's log to standard error with --verbose, and otherwise to a file, because the view uses the

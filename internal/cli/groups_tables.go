@@ -40,6 +40,9 @@ func (p groupsPrinter) describe(list []groups.Description, members, state bool) 
 		if err := p.table(rows); err != nil {
 			return err
 		}
+		if g.TotalLag != nil { // not in the table, whose rows scripts add up
+			fmt.Fprintf(p.err, "group %s has a total lag of %d\n", escape.Line(g.Group), *g.TotalLag)
+		}
 	}
 	return nil
 }

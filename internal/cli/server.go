@@ -39,7 +39,8 @@ func newProcess(e *env, use, short, long string, fixed ...string) *cobra.Command
 				return err
 			}
 			return serve(cmd.Context(),
-				app.Options{Config: c, Kafka: c.Kafka(values), Version: version(), Log: log, Out: e.err})
+				app.Options{Config: c, Kafka: c.Kafka(values), Values: values.All(), Version: version(), Log: log,
+					Out: e.err})
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "", "YAML settings `file` (default "+config.DefaultFile+", if it exists)")

@@ -25,7 +25,7 @@ type topicsFlags struct {
 	replicas                              int16
 	configs, deleteConfigs                []string
 	ifExists, ifNotExists                 bool
-	all, json                             bool
+	all, long, json                       bool
 	timeout                               time.Duration
 }
 
@@ -49,7 +49,7 @@ func newTopics(e *env) *cobra.Command {
 			}
 			return f.withClient(cmd.Context(), "korvet-topics", f.timeout,
 				func(ctx context.Context, client *kgo.Client) error {
-					return f.run(ctx, client, configs, topicsPrinter{out: e.out, json: f.json})
+					return f.run(ctx, client, configs, topicsPrinter{out: e.out, err: e.err, json: f.json})
 				})
 		},
 	}
@@ -71,6 +71,7 @@ func newTopics(e *env) *cobra.Command {
 	flags.BoolVar(&f.ifExists, "if-exists", false, "do not fail if a topic does not exist")
 	flags.BoolVar(&f.ifNotExists, "if-not-exists", false, "do not fail if a topic already exists")
 	flags.BoolVarP(&f.all, "all", "a", false, "describe every effective setting and its source")
+	flags.BoolVarP(&f.long, "long", "l", false, "also list each topic's partition count and its size in Redis")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.DurationVar(&f.timeout, "timeout", 15*time.Second, "time limit of the command")
 	f.addActions(cmd)
@@ -94,6 +95,8 @@ func (f *topicsFlags) validate(partitionsSet bool, warn func(string)) (map[strin
 		return nil, errors.New("the topic's name is missing: give it after the subcommand or with --topic")
 	case f.all && !f.describe:
 		return nil, errors.New("--all applies only to describe")
+	case f.long && !f.list:
+		return nil, errors.New("--long applies only to list")
 	case f.list && len(f.topics) > 0:
 		return nil, errors.New("list takes no topics; use 'korvet topics describe TOPIC'")
 	case partitionsSet && !f.create && !f.alter, len(f.configs) > 0 && !f.create && !f.alter:
@@ -124,7 +127,12 @@ func (f *topicsFlags) run(ctx context.Context, client *kgo.Client, configs map[s
 		if err != nil {
 			return err
 		}
-		return p.list(list)
+		if f.long {
+			if err := topics.AddSizes(ctx, admin, list); err != nil {
+				printWarning(p.err, "some sizes are missing: "+err.Error())
+			}
+		}
+		return p.list(list, f.long)
 	}
 	described, err := topics.Describe(ctx, admin, f.topics, f.ifExists)
 	if described == nil {

@@ -14,8 +14,8 @@ import (
 
 // topicsPrinter prints the results of korvet topics as text or JSON.
 type topicsPrinter struct {
-	out  io.Writer
-	json bool
+	out, err io.Writer
+	json     bool
 }
 
 // done prints the results of an operation and returns its failures.
@@ -39,14 +39,26 @@ func (p topicsPrinter) done(all []topics.Result, failures error) error {
 	return failures
 }
 
-func (p topicsPrinter) list(list []topics.Summary) error {
+func (p topicsPrinter) list(list []topics.Summary, long bool) error {
 	if p.json {
 		return printJSON(p.out, list)
 	}
-	for _, t := range list {
-		fmt.Fprintln(p.out, t.Topic)
+	if !long {
+		for _, t := range list {
+			fmt.Fprintln(p.out, t.Topic)
+		}
+		return nil
 	}
-	return nil
+	w := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "TOPIC\tPARTITIONS\tSIZE")
+	for _, t := range list {
+		size := "-"
+		if t.Bytes != nil {
+			size = sizeText(*t.Bytes)
+		}
+		fmt.Fprintf(w, "%s\t%d\t%s\n", t.Topic, t.Partitions, size)
+	}
+	return w.Flush()
 }
 
 type describedTopic struct {

@@ -17,6 +17,19 @@ type Value struct {
 	Origin string // default, file:line, environment, flag, or the setting that it derives from
 }
 
+// Given reports whether the value was set, rather than a default or derived from something else.
+func (v Value) Given() bool {
+	return v.Origin != originDefault && !strings.HasPrefix(strings.TrimPrefix(v.Origin, "inherited "), "from ")
+}
+
+// Doc returns the setting's description in Markdown, or "" for a field of a pattern or listener.
+func (v Value) Doc() string {
+	if row := find(v.Name); row != nil {
+		return row.doc
+	}
+	return ""
+}
+
 // Values are the effective values of all settings, in the order of the table.
 type Values struct {
 	list  []Value

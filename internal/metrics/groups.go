@@ -65,7 +65,7 @@ type Group struct {
 	Shares  []ShareOffset
 }
 
-// GroupOffset is one of a group's committed offsets.
+// GroupOffset is one of a group's committed offsets. Offset is -1 for a partition without a commit.
 type GroupOffset struct {
 	Topic     string
 	Partition int32
@@ -135,7 +135,9 @@ func (s *groupSeries) Collect(to chan<- prometheus.Metric) {
 		gauge(s.members, float64(g.Members), name)
 		for _, o := range g.Offsets {
 			partition := strconv.Itoa(int(o.Partition))
-			gauge(s.offset, float64(o.Offset), name, o.Topic, partition)
+			if o.Offset >= 0 {
+				gauge(s.offset, float64(o.Offset), name, o.Topic, partition)
+			}
 			if o.LogEnd >= 0 {
 				gauge(s.lag, float64(max(o.LogEnd-max(o.Offset, o.LogStart), 0)), name, o.Topic, partition)
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -47,6 +48,11 @@ func BenchmarkPages(b *testing.B) {
 	for _, page := range []struct{ name, path, text string }{
 		{"overview", "/", "Healthy"},
 		{"topics", "/topics?page=200", "topic-9999"},
+		{"tiered-topics", "/topics", "topic-0049"},
+		{"topics-by-size", "/topics?sort=-size", "topic-00"},
+		{"groups-by-lag", "/groups?sort=-lag", "group-topic-00"},
+		{"tables-by-rows", "/tables?sort=-rows", "topic_00"},
+		{"brokers", "/brokers", "Healthy"},
 		{"filter", "/topics?q=9999", "topic-9999"},
 		{"topics-json", "/api/v1/topics?page=200", "topic-9999"},
 		{"groups", "/groups?page=20", "group-topic-0999"},
@@ -54,11 +60,25 @@ func BenchmarkPages(b *testing.B) {
 		{"tables", "/tables?page=2", "topic_0099"},
 	} {
 		b.Run(page.name, func(b *testing.B) {
-			for b.Loop() {
-				if status, body := p.Brokers[0].Get(page.path); status != 200 || !strings.Contains(body, page.text) || strings.Contains(body, "is missing") {
+			var slowest time.Duration
+			load := func() (complete bool) {
+				began := time.Now()
+				status, body := p.Brokers[0].Get(page.path)
+				if slowest = max(slowest, time.Since(began)); status != 200 {
 					b.Fatalf("%d %s", status, body)
 				}
+				return strings.Contains(body, page.text) && !strings.Contains(body, "is missing")
 			}
+			began := time.Now()
+			redistest.Eventually(b, "a complete page", load) // sorting by size or lag first measures all items
+			untilComplete := time.Since(began)
+			for b.Loop() {
+				if !load() {
+					b.Fatal("the page is incomplete")
+				}
+			}
+			b.ReportMetric(float64(slowest.Milliseconds()), "slowest-ms")
+			b.ReportMetric(float64(untilComplete.Milliseconds()), "first-complete-ms")
 		})
 	}
 }

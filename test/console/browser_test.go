@@ -73,6 +73,20 @@ func (b tab) click(selector, text string) {
 	b.Timeout(time.Minute).MustElementR(selector, "/"+regexp.QuoteMeta(text)+"/").MustClick()
 }
 
+// fitsAPhone checks that pages load, and need no scrolling sideways.
+func (b tab) fitsAPhone(paths ...string) {
+	b.t.Helper()
+	const width = 390
+	b.MustSetViewport(width, 800, 1, false)
+	defer b.MustSetViewport(1280, 800, 1, false)
+	for _, path := range paths {
+		b.visit(path)
+		if b.MustHas(".empty[role=alert]") || b.MustEval("() => document.documentElement.scrollWidth").Int() > width {
+			b.t.Errorf("%s fails, or is wider than a phone:\n%s", path, b.MustElement("main").MustText())
+		}
+	}
+}
+
 // submit types pairs of field name and text into a form, and presses its button.
 func (b tab) submit(form string, fields ...string) {
 	b.Page = b.Timeout(time.Minute)

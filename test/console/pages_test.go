@@ -21,7 +21,7 @@ func TestConsoleInChromium(t *testing.T) {
 		b.visit("/" + list)
 		b.see(".empty", "No "+list+" yet")
 	}
-	for _, step := range []func(tab, api){createTopic, produceRecords, tailAndSearch, resetGroup, viewStorage, lowerRetention, useKeyboard, deleteTopic} {
+	for _, step := range []func(tab, api){createTopic, produceRecords, tailAndSearch, resetGroup, viewStorage, lowerRetention, findSetting, useKeyboard, sortTopics, viewWithoutACLs, deleteTopic} {
 		step(b, a)
 	}
 	b.visit("/")
@@ -122,6 +122,43 @@ func lowerRetention(b tab, a api) {
 	b.click("#confirm button", "Save and delete")
 	b.see("[data-setting='retention.ms'][data-value='30']", "Edit")
 	a.expect("DELETE /topics/old", 200)
+}
+
+func findSetting(b tab, _ api) {
+	b.visit("/topics/orders/settings")
+	b.see("#live section:first-child", "retention.ms")
+	b.MustElement("[type=search]").MustInput("producer's timestamp")
+	b.see("#live section:only-child h2", "Records")
+	b.click("[data-setting='message.timestamp.type']", "Edit")
+	b.see("#setting select", "CreateTime")
+	b.submit("#setting", "value", "LogAppendTime")
+	b.see("#live section:only-child h2", "Set on this topic")
+	b.click(".tabs a", "Table")
+	b.see(".tabs [aria-current]", "Table")
+	b.see("h2", "Snapshots")
+}
+
+func sortTopics(b tab, _ api) {
+	b.visit("/topics")
+	b.click("th a", "Partitions")
+	b.click("[aria-sort=descending] a", "Partitions")
+	b.see("[aria-sort=ascending]", "Partitions")
+	b.see("tbody tr:first-child", "returns")
+	b.see("#live p", "1 internal topic is hidden")
+	b.click("label", "Show internal")
+	b.see("td a", "__remote_log_metadata")
+	b.see("[aria-sort=ascending]", "Partitions")
+}
+
+func viewWithoutACLs(b tab, _ api) {
+	for path, text := range map[string]string{
+		"/acls": "ACLs are off", "/users": "requires no login", "/login": "Overview", "/nothing": "no page at /nothing",
+		"/acls/check?user=a&operation=READ&resource_type=GROUP&resource=g": "everyone may do everything",
+	} {
+		b.visit(path)
+		b.see("main", text)
+	}
+	b.fitsAPhone("/", "/topics", "/topics/orders", "/topics/orders/settings", "/topics/orders/table", "/tables", "/groups")
 }
 
 func useKeyboard(b tab, a api) {

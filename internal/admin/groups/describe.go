@@ -26,7 +26,8 @@ type Description struct {
 	Epoch           *int32   `json:"group_epoch"` // nil in a classic group
 	AssignmentEpoch *int32   `json:"target_assignment_epoch"`
 	Members         []Member `json:"members"`
-	Offsets         []Offset `json:"offsets,omitempty"` // set by AddOffsets
+	Offsets         []Offset `json:"offsets,omitempty"`   // set by AddOffsets
+	TotalLag        *int64   `json:"total_lag,omitempty"` // set by AddOffsets, unless it is unknown
 }
 
 // Member is one consumer in a group.

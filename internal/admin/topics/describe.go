@@ -20,6 +20,7 @@ type Summary struct {
 	Internal   bool   `json:"internal"`
 	Partitions int    `json:"partitions"`
 	Topic      string `json:"topic"`
+	Bytes      *int64 `json:"bytes,omitempty"` // set by AddSizes
 }
 
 // Description is a topic with its settings and partitions.

@@ -64,6 +64,7 @@ type Setting struct {
 	AtCreation   bool   // a pattern's value is stored at creation; later pattern changes do not apply
 	Effect       Effect
 	Doc          string
+	Choices      []string // if set, the only valid values, or items of a list
 
 	check check
 }
@@ -100,7 +101,25 @@ func (s *Setting) Parse(value string) (string, error) {
 			return "", &InvalidError{Name: s.Name, Value: value, Reason: reason}
 		}
 	}
+	if reason := s.checkChoices(canonical); reason != "" {
+		return "", &InvalidError{Name: s.Name, Value: value, Reason: reason}
+	}
 	return canonical, nil
+}
+
+// checkChoices is a check. A list may be empty.
+func (s *Setting) checkChoices(canonical string) (reason string) {
+	if s.Choices == nil {
+		return ""
+	}
+	words := []string{canonical}
+	if s.Type == List {
+		words = SplitList(canonical)
+	}
+	if slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(s.Choices, w) }) {
+		return "String must be one of: " + strings.Join(s.Choices, ", ")
+	}
+	return ""
 }
 
 // parse returns the canonical form of a trimmed value, or the reason why it is invalid.
@@ -193,34 +212,12 @@ func or(value string, c check) check {
 	}
 }
 
-func oneOf(words ...string) check {
-	return func(v string) string {
-		if slices.Contains(words, v) {
-			return ""
-		}
-		return fmt.Sprintf("String must be one of: %s", strings.Join(words, ", "))
-	}
-}
-
-// valueFormats validates remote.storage.iceberg.value.format.
+// valueFormats explains the values of remote.storage.iceberg.value.format that other brokers have.
 func valueFormats(v string) string {
 	if v == "avro" || v == "protobuf" {
 		return "use schema, which reads " + v + " with the schema registry"
 	}
-	return oneOf("raw", "json", "schema")(v)
-}
-
-// listOf accepts any list of the given words, including the empty list.
-func listOf(words ...string) check {
-	one := oneOf(words...)
-	return func(v string) string {
-		for _, w := range SplitList(v) {
-			if reason := one(w); reason != "" {
-				return reason
-			}
-		}
-		return ""
-	}
+	return ""
 }
 
 // throttledReplicas accepts * or a list of partition:broker pairs.

@@ -36,7 +36,7 @@ const (
 func table() []Setting {
 	return []Setting{
 		{Name: cleanupPolicy, Type: List, Default: "delete", BrokerName: "log.cleanup.policy", Effect: Active,
-			check: listOf("compact", "delete"),
+			Choices: []string{"compact", "delete"},
 			Doc: "`delete` applies retention, `compact` keeps the newest record of each key, and both can be " +
 				"combined. Compacted topics refuse records without a key. See [retention and " +
 				"compaction](../guides/retention.md)."},
@@ -47,7 +47,7 @@ func table() []Setting {
 			check: between(1, 17),
 			Doc:   "Level for `compression.type=lz4`."},
 		{Name: compressionType, Type: String, Default: "producer", BrokerName: "compression.type", Effect: Active,
-			check: oneOf("uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"),
+			Choices: []string{"uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"},
 			Doc: "Codec of the batches sent to consumers. `producer` keeps the producer's codec in the batch and " +
 				"shared layouts and while it is cached, and sends other records uncompressed. `none` is an alias of " +
 				"`uncompressed`."},
@@ -105,7 +105,7 @@ func table() []Setting {
 			BrokerName: "log.message.timestamp.before.max.ms", Effect: Active, check: atLeast(0),
 			Doc: "How far a record's timestamp may be behind the broker's clock (CreateTime only)."},
 		{Name: "message.timestamp.type", Type: String, Default: "CreateTime", BrokerName: "log.message.timestamp.type",
-			Effect: Active, check: oneOf("CreateTime", "LogAppendTime"),
+			Effect: Active, Choices: []string{"CreateTime", "LogAppendTime"},
 			Doc: "Whether a record carries the producer's timestamp or the time of its append."},
 		{Name: "min.cleanable.dirty.ratio", Type: Double, Default: "0.5", BrokerName: "log.cleaner.min.cleanable.ratio",
 			Effect: Active, check: between(0, 1),
@@ -143,7 +143,8 @@ func table() []Setting {
 				"`string`, `json`, `date`, `decimal(P,S)`, `decimal_bytes(P,S)`, `timestamp`, `timestamp_s` and " +
 				"`timestamp_us`. A declared column is never widened: a value that does not convert is null. Changing " +
 				"a type backfills the table."},
-		{Name: keyFormat, Type: String, Default: "raw", Product: true, Effect: Active, check: oneOf("raw", "schema"),
+		{Name: keyFormat, Type: String, Default: "raw", Product: true, Effect: Active,
+			Choices: []string{"raw", "schema"},
 			Doc: "`schema` also [decodes keys](../guides/schema-columns.md) with their registered schemas, into the " +
 				"column `decoded_key`."},
 		{Name: targetLagMs, Type: Long, Default: "-1", Product: true, Effect: Active, check: or("-1", atLeast(1000)),
@@ -152,11 +153,13 @@ func table() []Setting {
 				"that becomes tiered and has no `segment.ms` gets 300000 (five minutes). `remote.copy.lag.ms` still " +
 				"delays the copy."},
 		{Name: valueFormat, Type: String, Default: "raw", Product: true, Effect: Active, check: valueFormats,
+			Choices: []string{"raw", "json", "schema"},
 			Doc: "`raw` stores values only in the column `value`. `json` also stores the fields of JSON objects in " +
 				"[typed columns](../guides/querying.md#typed-columns). `schema` does so for " +
 				"[Avro, Protobuf and JSON Schema](../guides/schema-columns.md). Rows that were copied earlier are " +
 				"backfilled."},
-		{Name: valueUnwrap, Type: String, Default: "none", Product: true, Effect: Active, check: oneOf("none", "debezium"),
+		{Name: valueUnwrap, Type: String, Default: "none", Product: true, Effect: Active,
+			Choices: []string{"none", "debezium"},
 			Doc: "`debezium` fills typed columns from the row in each [change event](../guides/schema-columns.md" +
 				"#debezium), in any encoding. On a compacted topic, a delete event removes its key's row."},
 		{Name: retentionBytes, Type: Long, Default: "-1", BrokerName: "log.retention.bytes", Effect: Active,
@@ -166,7 +169,7 @@ func table() []Setting {
 			check: atLeast(-1),
 			Doc:   "How long records are kept, by their append time. -1 means no limit."},
 		{Name: SchemaValidationName, Type: String, Default: "none", Product: true, Effect: Active,
-			check: oneOf("none", "key", "value", "both", "registered"),
+			Choices: []string{"none", "key", "value", "both", "registered"},
 			Doc: "Which parts of a produced record must [match a schema](../guides/schemas.md#validation) of their " +
 				"subject: `key`, `value`, `both`, or with `registered` those whose subject exists. The default is " +
 				"`registered` if `korvet.schema-registry.validate-produce` is true."},
@@ -188,11 +191,11 @@ func table() []Setting {
 			Doc: "Trains a [zstd dictionary](../guides/compression.md) on the topic's values. Requires " +
 				"`storage.compression.type=zstd`, for which it defaults to true."},
 		{Name: storageCompression, Type: String, Default: "none", Product: true, CreationOnly: true, Effect: Active,
-			check: oneOf("none", "gzip", "snappy", "lz4", "zstd"),
+			Choices: []string{"none", "gzip", "snappy", "lz4", "zstd"},
 			Doc: "[Codec](../guides/compression.md) of the values in Redis. The default is a pattern's " +
 				"`storage-compression-type`, or `korvet.storage.local.compression.codec`."},
 		{Name: storageLayout, Type: String, Default: "record", Product: true, Effect: Active,
-			check: oneOf("record", "batch", "shared"),
+			Choices: []string{"record", "batch", "shared"},
 			Doc: "How new records are stored: `record` as one Redis entry each, `batch` as one entry per producer " +
 				"batch, `shared` in the object store with a reference in Redis. A change leaves existing entries as " +
 				"they are. A compacted topic needs `record` unless it is tiered. `shared` turns " +

@@ -45,13 +45,17 @@ func decodeSet(fields map[string]string) (*set, error) {
 		if s.byUser[user] == nil {
 			s.byUser[user] = &index{}
 		}
-		r := rule{anyHost: b.Host == Wildcard, operation: b.Operation, deny: b.Permission == Deny}
-		if !r.anyHost {
-			r.hosts = HostRange(b.Host)
-		}
-		s.byUser[user].add(b.Pattern, r)
+		s.byUser[user].add(b.Pattern, ruleOf(b))
 	}
 	return s, nil
+}
+
+func ruleOf(b Binding) rule {
+	r := rule{anyHost: b.Host == Wildcard, operation: b.Operation, deny: b.Permission == Deny}
+	if !r.anyHost {
+		r.hosts = HostRange(b.Host)
+	}
+	return r
 }
 
 func (x *index) add(p Pattern, rules ...rule) {

@@ -56,7 +56,9 @@ type Cluster struct {
 	Freshness freshness.Source
 	Registry  *registry.Registry
 	Client    func(security.Caller, ...kgo.Opt) (*kgo.Client, error)
-	// Status asks a broker, and fails soon if it does not respond. topic selects the metrics.Report.
+	ACLs      *acl.Authorizer // nil if they are off
+	// Status asks a broker, and fails soon if it does not respond. topic selects the metrics.Report, or is
+	// SettingsTopic.
 	Status func(ctx context.Context, broker int32, topic string) (BrokerStatus, error)
 	// Full returns the reports of the Redis primaries that are full. It does not block.
 	Full func() []*occupancy.Report
@@ -64,8 +66,9 @@ type Cluster struct {
 
 // BrokerStatus is what only a broker itself knows.
 type BrokerStatus struct {
-	Version  string   `json:"version"`
-	Problems []string `json:"problems"`
+	Version  string          `json:"version"`
+	Problems []string        `json:"problems"`
+	Settings []BrokerSetting `json:"settings,omitempty"` // only for SettingsTopic
 	metrics.Report
 }
 
@@ -74,12 +77,13 @@ type Console struct {
 	opt                      Options
 	templates                map[string]*template.Template
 	operations, reads, tails chan struct{} // semaphores; a tail is also a read
+	surveys                  surveys
 }
 
 // New returns a console.
 func New(o Options) *Console {
 	return &Console{o, parseTemplates(), make(chan struct{}, maxOperations), make(chan struct{}, o.MaxReads),
-		make(chan struct{}, max(1, o.MaxReads*3/4))}
+		make(chan struct{}, max(1, o.MaxReads*3/4)), surveys{byKey: map[string]surveyState{}}}
 }
 
 // Register adds the console's routes. Requests must carry their security.Caller.

@@ -41,6 +41,9 @@ func templateFuncs() template.FuncMap {
 		"printable":   printable,
 		"charts":      trafficCharts,
 		"tierBar":     tierBar,
+		"userPath":    func(name string) string { return namedPath("/users/", name, "") },
+		"operations":  operationChoices,
+		"typedSize":   numeric(func(n float64) string { return typedSize(int64(min(n, 1<<62))) }),
 		"staleLabel":  staleLabel,
 	}
 }

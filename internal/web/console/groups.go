@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/korvet-io/korvet/internal/admin/groups"
+	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
@@ -24,13 +25,15 @@ const (
 	groupsPerFetch = 200
 )
 
-// groupPath returns the path of a group's page or API route. Browsers and ServeMux rewrite some names even when
-// escaped.
-func groupPath(name, suffix string) string {
+// groupPath returns the path of a group's page or API route.
+func groupPath(name, suffix string) string { return namedPath("/groups/", name, suffix) }
+
+// namedPath puts a name into a path. Browsers and ServeMux rewrite some names even when escaped.
+func namedPath(prefix, name, suffix string) string {
 	if strings.Trim(name, "./") == "" {
-		return "/groups/-" + suffix + "?name=" + url.QueryEscape(name)
+		return prefix + "-" + suffix + "?name=" + url.QueryEscape(name)
 	}
-	return "/groups/" + url.PathEscape(name) + suffix
+	return prefix + url.PathEscape(name) + suffix
 }
 
 // groupName reverses groupPath.
@@ -51,22 +54,16 @@ type groupSummary struct {
 	Coordinator int32    `json:"coordinator_id"`
 	Members     int      `json:"members"`
 	Topics      []string `json:"topics"`
-	Lag         *int64   `json:"lag" doc:"Null if unknown or nothing is committed."`
+	Lag         *int64   `json:"lag" doc:"Null if unknown, or if no partition is committed or assigned."`
 }
 
 func summarizeGroup(d groups.Description) groupSummary {
-	s := groupSummary{d.Group, d.State, d.Type, d.CoordinatorID, len(d.Members), []string{}, nil}
-	complete := true
+	s := groupSummary{d.Group, d.State, d.Type, d.CoordinatorID, len(d.Members), []string{},
+		groups.TotalLag(d.Offsets)}
 	for _, o := range d.Offsets {
-		if s.Topics = append(s.Topics, o.Topic); o.Lag != nil {
-			s.Lag = cmp.Or(s.Lag, new(int64))
-			*s.Lag += *o.Lag
-		}
-		complete = complete && o.LogEnd != nil
+		s.Topics = append(s.Topics, o.Topic)
 	}
-	if s.Topics = slices.Compact(s.Topics); !complete {
-		s.Lag = nil
-	}
+	s.Topics = slices.Compact(s.Topics)
 	return s
 }
 
@@ -97,29 +94,75 @@ func listConsumers(q *request) (*consumerList, error) {
 
 // groups returns a page of groups. A topic, if given, limits them and their lag to it.
 func (q *request) groups(topic string) (*groupList, error) {
+	listed, names, listErr := q.findGroups(topic)
+	if listed == nil {
+		return nil, listErr
+	}
+	by := columns[string]{
+		"name":  byText,
+		"state": func(name string) sortKey { return byText(listed[name].State) },
+		"type":  func(name string) sortKey { return byText(listed[name].GroupType) },
+	}
+	sortErr := addSurveyed(q, by, q.groupSurvey(topic), func(name string) string { return name }, "members", "lag")
+	names, paging, err := sortedPage(q, names, by)
+	if err != nil {
+		return nil, err
+	}
+	page, err := q.summarizeGroups(names, topic)
+	return &groupList{page, paging, q.warning(cmp.Or(listErr, sortErr, err))}, nil
+}
+
+// findGroups returns all groups, and the names of those to show. With an error they are incomplete, and listed is nil
+// if no broker responded.
+func (q *request) findGroups(topic string) (listed kadm.ListedGroups, names []string, _ error) {
 	ctx, cancel := context.WithTimeout(q.ctx, brokersTimeout)
 	defer cancel()
 	listed, listErr := q.admin.ListGroups(ctx)
 	if shards, ok := errors.AsType[*kadm.ShardErrors](listErr); ok && !shards.AllFailed {
 		listErr = fmt.Errorf("broker %d did not list its groups", shards.Errs[0].Broker.NodeID)
 	} else if listErr != nil {
-		return nil, fmt.Errorf("list groups: %w", listErr)
+		return nil, nil, fmt.Errorf("list groups: %w", listErr)
 	}
 	names, searchErr := q.consumersOf(topic, slices.DeleteFunc(listed.Groups(), func(name string) bool {
 		// DESCRIBE on the cluster lists them all.
 		return !q.matches(name) || !q.access.Allows(acl.Describe, acl.Group, name)
 	}))
-	names, paging, err := paginate(q, names)
-	if err != nil {
-		return nil, err
-	}
+	return listed, names, cmp.Or(listErr, searchErr)
+}
+
+// summarizeGroups keeps the order of the names. With an error, groups or their lag are missing.
+func (q *request) summarizeGroups(names []string, topic string) ([]groupSummary, error) {
 	described, err := groups.Describe(q.ctx, q.admin, names)
-	list := &groupList{[]groupSummary{}, paging, q.warning(cmp.Or(listErr, searchErr, err, q.addOffsets(described)))}
-	for _, d := range described {
-		d.Offsets = slices.DeleteFunc(d.Offsets, func(o groups.Offset) bool { return topic != "" && o.Topic != topic })
-		list.Groups = append(list.Groups, summarizeGroup(d))
+	err = cmp.Or(err, q.addOffsets(described))
+	list := []groupSummary{}
+	for _, name := range names {
+		if i := slices.IndexFunc(described, func(d groups.Description) bool { return d.Group == name }); i >= 0 {
+			d := described[i]
+			d.Offsets = slices.DeleteFunc(d.Offsets, func(o groups.Offset) bool { return topic != "" && o.Topic != topic })
+			list = append(list, summarizeGroup(d))
+		}
 	}
-	return list, nil
+	return list, err
+}
+
+// groupSurvey is the caller's own, since lag counts only the topics that the caller may describe.
+func (q *request) groupSurvey(topic string) survey {
+	caller := security.CallerFrom(q.ctx)
+	key := fmt.Sprintf("groups %s %s %s", topic, caller.Address, caller.Principal)
+	return survey{key, func(q *request) (figures, error) {
+		f := figures{}
+		_, names, problem := q.findGroups(topic)
+		for chunk := range slices.Chunk(names, groupsPerFetch) {
+			list, err := q.summarizeGroups(chunk, topic)
+			problem = cmp.Or(problem, err)
+			for _, g := range list {
+				if f.set("members", g.Name, int64(g.Members)); g.Lag != nil {
+					f.set("lag", g.Name, *g.Lag)
+				}
+			}
+		}
+		return f, problem
+	}}
 }
 
 // consumersOf returns the groups that have committed an offset in a topic, or all without a topic.
@@ -176,7 +219,12 @@ func getGroup(q *request) (*groupDetail, error) {
 	err = q.addOffsets(found)
 	d := &groupDetail{Group: summarizeGroup(found[0]), Assignor: found[0].Assignor, Members: found[0].Members,
 		Warning: q.warning(err)}
-	d.Offsets, d.Paging, err = paginate(q, found[0].Offsets)
+	d.Offsets, d.Paging, err = sortedPage(q, found[0].Offsets, columns[groups.Offset]{
+		"name":      func(o groups.Offset) sortKey { return byText(o.Topic) },
+		"client":    func(o groups.Offset) sortKey { return byText(o.ClientID) },
+		"partition": func(o groups.Offset) sortKey { return byNumber(o.Partition) },
+		"lag":       func(o groups.Offset) sortKey { return byNumber(*cmp.Or(o.Lag, new(int64(-1)))) },
+	})
 	return d, err
 }
 

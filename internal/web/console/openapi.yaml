@@ -6,6 +6,30 @@ components:
         application/json: {schema: {$ref: '#/components/schemas/ErrorResponse'}}
       description: A failure. Retry after 429 and 503.
   schemas:
+    AccessDecision:
+      properties:
+        acls: {description: 'Those that apply, denials first.', items: {$ref: '#/components/schemas/AclRule'}, type: array}
+        acls_for_other_hosts: {description: Those that would apply from another address., items: {$ref: '#/components/schemas/AclRule'}, type: array}
+        allowed: {type: boolean}
+        basis: {description: 'acls_off, super_user, deny_rule, allow_rule, no_acl_found or no_rule.', type: string}
+        explanation: {type: string}
+      type: object
+    AclList:
+      properties:
+        acls: {items: {$ref: '#/components/schemas/AclRule'}, type: array}
+        enabled: {description: 'If not, everyone may do everything.', type: boolean}
+        paging: {$ref: '#/components/schemas/Paging'}
+      type: object
+    AclRule:
+      properties:
+        host: {description: 'An IP address, a CIDR range or, by default, *.', type: string}
+        operation: {type: string}
+        pattern_type: {description: 'LITERAL, the default, or PREFIXED.', type: string}
+        permission: {description: 'ALLOW, the default, or DENY.', type: string}
+        principal: {description: 'User:name, or User:* for everyone.', type: string}
+        resource: {description: 'A name, a prefix or *. The cluster needs none.', type: string}
+        resource_type: {description: 'TOPIC, GROUP, CLUSTER or TRANSACTIONAL_ID.', type: string}
+      type: object
     ApiError:
       properties:
         code: {type: integer}
@@ -20,6 +44,31 @@ components:
         traffic: {$ref: '#/components/schemas/TrafficPoint'}
         version: {type: string}
       type: object
+    BrokerDetail:
+      properties:
+        broker: {$ref: '#/components/schemas/Broker'}
+        kafka_settings: {description: 'As in kafka-configs, with the dynamic ones.', items: {$ref: '#/components/schemas/BrokerSetting'}, type: array}
+        listeners: {additionalProperties: {type: string}, description: 'The advertised addresses of additional listeners, by name.', nullable: true, type: object}
+        settings: {description: As in korvet config. Absent without DESCRIBE_CONFIGS., items: {$ref: '#/components/schemas/BrokerSetting'}, type: array}
+        warning: {type: string}
+      type: object
+    BrokerList:
+      properties:
+        brokers: {items: {$ref: '#/components/schemas/Broker'}, type: array}
+        paging: {$ref: '#/components/schemas/Paging'}
+      type: object
+    BrokerSetting:
+      properties:
+        changed: {description: 'Set by an operator, in the configuration or dynamically.', type: boolean}
+        doc: {type: string}
+        name: {type: string}
+        source: {type: string}
+        value: {description: Secrets are masked., type: string}
+      type: object
+    ChangedACLs:
+      properties:
+        acls: {items: {$ref: '#/components/schemas/AclRule'}, type: array}
+      type: object
     ChangedTopic:
       properties:
         done: {type: string}
@@ -28,6 +77,10 @@ components:
         partitions: {type: integer}
         topic: {type: string}
         warnings: {description: 'Values that were stored, but are probably not what was meant.', items: {type: string}, type: array}
+      type: object
+    ChangedUser:
+      properties:
+        user: {type: string}
       type: object
     ConsumerList:
       properties:
@@ -83,7 +136,7 @@ components:
       properties:
         coordinator_id: {type: integer}
         group: {type: string}
-        lag: {description: Null if unknown or nothing is committed., format: int64, nullable: true, type: integer}
+        lag: {description: 'Null if unknown, or if no partition is committed or assigned.', format: int64, nullable: true, type: integer}
         members: {type: integer}
         state: {type: string}
         topics: {items: {type: string}, type: array}
@@ -213,11 +266,37 @@ components:
         scanned: {format: int64, type: integer}
         scanned_bytes: {format: int64, type: integer}
       type: object
+    NewACLs:
+      properties:
+        host: {description: 'An IP address, a CIDR range or, by default, *.', type: string}
+        operations: {description: One ACL is created for each., items: {type: string}, type: array}
+        pattern_type: {description: 'LITERAL, the default, or PREFIXED.', type: string}
+        permission: {description: 'ALLOW, the default, or DENY.', type: string}
+        principal: {description: 'User:name, or User:* for everyone.', type: string}
+        resource: {description: 'A name, a prefix or *. The cluster needs none.', type: string}
+        resource_type: {description: 'TOPIC, GROUP, CLUSTER or TRANSACTIONAL_ID.', type: string}
+      type: object
+    NewPassword:
+      properties:
+        password: {type: string}
+      type: object
     NewTopic:
       properties:
         configs: {additionalProperties: {nullable: true, type: string}, nullable: true, type: object}
         partitions: {type: integer}
         topic: {type: string}
+      type: object
+    OpenTransaction:
+      properties:
+        age_ms: {format: int64, type: integer}
+        coordinator_id: {type: integer}
+        partitions: {additionalProperties: {items: {type: integer}, type: array}, description: 'By topic, for the topics that the caller may describe.', nullable: true, type: object}
+        producer_epoch: {type: integer}
+        producer_id: {format: int64, type: integer}
+        started: {description: Unix milliseconds., format: int64, type: integer}
+        state: {description: 'Ongoing, PrepareCommit, PrepareAbort or PrepareEpochFence.', type: string}
+        timeout_ms: {type: integer}
+        transactional_id: {type: string}
       type: object
     Overview:
       properties:
@@ -290,6 +369,25 @@ components:
         value: {nullable: true, type: string}
         value_encoding: {type: string}
         warning: {type: string}
+      type: object
+    QuotaChange:
+      properties:
+        limits: {additionalProperties: {nullable: true, type: string}, description: 'By their names in the list. Rates take units, as in 10MB.', nullable: true, type: object}
+      type: object
+    QuotaList:
+      properties:
+        paging: {$ref: '#/components/schemas/Paging'}
+        quotas: {items: {$ref: '#/components/schemas/QuotaSummary'}, type: array}
+      type: object
+    QuotaSummary:
+      properties:
+        client_id: {type: string}
+        consumer_byte_rate: {type: number}
+        default_client_id: {description: The same for client ids., type: boolean}
+        default_user: {description: The quota is for each user without one of its own., type: boolean}
+        producer_byte_rate: {type: number}
+        request_percentage: {type: number}
+        user: {type: string}
       type: object
     ReadSummary:
       properties:
@@ -412,6 +510,7 @@ components:
         snapshots: {description: Newest first., items: {$ref: '#/components/schemas/Snapshot'}, type: array}
         snippets: {description: Absent if the REST catalog is off., items: {$ref: '#/components/schemas/Snippet'}, type: array}
         table: {$ref: '#/components/schemas/TableSummary'}
+        topic: {$ref: '#/components/schemas/TopicSummary'}
         warning: {type: string}
       type: object
     TableList:
@@ -450,6 +549,7 @@ components:
       type: object
     TopicList:
       properties:
+        hidden_internal: {description: The topics that internal=false left out., type: integer}
         paging: {$ref: '#/components/schemas/Paging'}
         topics: {items: {$ref: '#/components/schemas/TopicSummary'}, type: array}
         warning: {type: string}
@@ -469,6 +569,7 @@ components:
       type: object
     TopicSummary:
       properties:
+        bytes: {description: 'Of all tiers. Only in the list, and only if known.', format: int64, nullable: true, type: integer}
         internal: {type: boolean}
         partitions: {type: integer}
         policy: {allOf: [{$ref: '#/components/schemas/TopicPolicy'}], description: Absent without DESCRIBE_CONFIGS.}
@@ -522,6 +623,29 @@ components:
         produce_p99_ms: {type: number}
         records_per_second: {type: number}
       type: object
+    TransactionList:
+      properties:
+        paging: {$ref: '#/components/schemas/Paging'}
+        transactions: {items: {$ref: '#/components/schemas/OpenTransaction'}, type: array}
+        warning: {type: string}
+      type: object
+    UserList:
+      properties:
+        authentication: {description: Whether this broker requires a login., type: boolean}
+        paging: {$ref: '#/components/schemas/Paging'}
+        users: {items: {$ref: '#/components/schemas/UserSummary'}, type: array}
+      type: object
+    UserSummary:
+      properties:
+        credentials: {items: {$ref: '#/components/schemas/UseradminCredential'}, type: array}
+        name: {type: string}
+        super_user: {type: boolean}
+      type: object
+    UseradminCredential:
+      properties:
+        iterations: {type: integer}
+        mechanism: {type: string}
+      type: object
     Worker:
       properties:
         buckets: {type: integer}
@@ -540,6 +664,95 @@ info:
   version: "1"
 openapi: 3.0.3
 paths:
+  /acls:
+    delete:
+      operationId: deleteACL
+      parameters:
+        - {description: 'Of the existing ACL, as the list has it.', in: query, name: permission, schema: {type: string}}
+        - {description: 'Of the existing ACL, as the list has it.', in: query, name: principal, schema: {type: string}}
+        - {description: 'Of the existing ACL, as the list has it.', in: query, name: host, schema: {type: string}}
+        - {description: 'Of the existing ACL, as the list has it.', in: query, name: resource_type, schema: {type: string}}
+        - {description: 'Of the existing ACL, as the list has it.', in: query, name: pattern_type, schema: {type: string}}
+        - {description: 'Of the existing ACL, as the list has it.', in: query, name: resource, schema: {type: string}}
+        - {description: 'Of the existing ACL, as the list has it.', in: query, name: operation, schema: {type: string}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ChangedACLs'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Delete an ACL
+    get:
+      operationId: listACLs
+      parameters:
+        - {description: 'Text that names must contain, in any case.', in: query, name: q, schema: {type: string}}
+        - {description: 'The page, from 1.', in: query, name: page, schema: {type: integer}}
+        - {description: 'Items on a page: 50 by default, at most 500.', in: query, name: page_size, schema: {type: integer}}
+        - {description: 'The column to sort by, after `-` for descending order: name (the resource), principal, permission, operation or host.', in: query, name: sort, schema: {type: string}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/AclList'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: List ACLs; `q` matches principals and resources
+    post:
+      operationId: createACLs
+      parameters: []
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/NewACLs'}}}
+        description: At most 2.0 MiB.
+        required: true
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ChangedACLs'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Create ACLs
+    put:
+      operationId: replaceACL
+      parameters:
+        - {description: 'Of the existing ACL, as the list has it.', in: query, name: permission, schema: {type: string}}
+        - {description: 'Of the existing ACL, as the list has it.', in: query, name: principal, schema: {type: string}}
+        - {description: 'Of the existing ACL, as the list has it.', in: query, name: host, schema: {type: string}}
+        - {description: 'Of the existing ACL, as the list has it.', in: query, name: resource_type, schema: {type: string}}
+        - {description: 'Of the existing ACL, as the list has it.', in: query, name: pattern_type, schema: {type: string}}
+        - {description: 'Of the existing ACL, as the list has it.', in: query, name: resource, schema: {type: string}}
+        - {description: 'Of the existing ACL, as the list has it.', in: query, name: operation, schema: {type: string}}
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/NewACLs'}}}
+        description: At most 2.0 MiB.
+        required: true
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ChangedACLs'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Create ACLs, then delete the one in the query
+  /acls/check:
+    get:
+      operationId: checkAccess
+      parameters:
+        - {description: 'The user''s name, or its principal.', in: query, name: user, schema: {type: string}}
+        - {description: Such as READ or DESCRIBE_CONFIGS., in: query, name: operation, schema: {type: string}}
+        - {description: 'TOPIC, GROUP, CLUSTER or TRANSACTIONAL_ID.', in: query, name: resource_type, schema: {type: string}}
+        - {description: The resource's name; the cluster needs none., in: query, name: resource, schema: {type: string}}
+        - {description: 'The client''s IP address. Without it, only the ACLs for all hosts apply.', in: query, name: host, schema: {type: string}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/AccessDecision'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Whether a user may perform an operation, and by which ACLs
+  /brokers:
+    get:
+      operationId: listBrokers
+      parameters:
+        - {description: 'The page, from 1.', in: query, name: page, schema: {type: integer}}
+        - {description: 'Items on a page: 50 by default, at most 500.', in: query, name: page_size, schema: {type: integer}}
+        - {description: 'The column to sort by, after `-` for descending order: name (the id), address, version, partitions, in, out or latency.', in: query, name: sort, schema: {type: string}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/BrokerList'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: List the running brokers
+  /brokers/{broker}:
+    get:
+      operationId: getBroker
+      parameters:
+        - {in: path, name: broker, required: true, schema: {type: string}}
+        - {description: 'Text that a setting''s name or description must contain, in any case.', in: query, name: q, schema: {type: string}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/BrokerDetail'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: A broker and its settings, with secrets masked
   /cluster:
     get:
       operationId: getCluster
@@ -555,6 +768,7 @@ paths:
         - {description: 'Text that names must contain, in any case.', in: query, name: q, schema: {type: string}}
         - {description: 'The page, from 1.', in: query, name: page, schema: {type: integer}}
         - {description: 'Items on a page: 50 by default, at most 500.', in: query, name: page_size, schema: {type: integer}}
+        - {description: 'The column to sort by, after `-` for descending order: name, state, type, members or lag.', in: query, name: sort, schema: {type: string}}
       responses:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/GroupList'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
@@ -576,6 +790,7 @@ paths:
         - {description: 'The group''s name if the path has `-`, for names such as `..`.', in: query, name: name, schema: {type: string}}
         - {description: 'The page, from 1.', in: query, name: page, schema: {type: integer}}
         - {description: 'Items on a page: 50 by default, at most 500.', in: query, name: page_size, schema: {type: integer}}
+        - {description: 'The column to sort by, after `-` for descending order: name (the topic), client, partition or lag.', in: query, name: sort, schema: {type: string}}
       responses:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/GroupDetail'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
@@ -594,6 +809,44 @@ paths:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ResetResult'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
       summary: Preview or, with `execute`, commit new offsets
+  /quotas:
+    delete:
+      operationId: deleteQuota
+      parameters:
+        - {description: The user whom the quota is for., in: query, name: user, schema: {type: string}}
+        - {description: 'Instead, each user without a quota of its own.', in: query, name: default_user, schema: {type: boolean}}
+        - {description: The client id that the quota is for., in: query, name: client_id, schema: {type: string}}
+        - {description: 'Instead, each client id without a quota of its own.', in: query, name: default_client_id, schema: {type: boolean}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/QuotaSummary'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Remove all limits of a quota
+    get:
+      operationId: listQuotas
+      parameters:
+        - {description: 'Text that names must contain, in any case.', in: query, name: q, schema: {type: string}}
+        - {description: 'The page, from 1.', in: query, name: page, schema: {type: integer}}
+        - {description: 'Items on a page: 50 by default, at most 500.', in: query, name: page_size, schema: {type: integer}}
+        - {description: 'The column to sort by, after `-` for descending order: name (the user), client, produce, consume or request.', in: query, name: sort, schema: {type: string}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/QuotaList'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: List quotas
+    patch:
+      operationId: alterQuota
+      parameters:
+        - {description: The user whom the quota is for., in: query, name: user, schema: {type: string}}
+        - {description: 'Instead, each user without a quota of its own.', in: query, name: default_user, schema: {type: boolean}}
+        - {description: The client id that the quota is for., in: query, name: client_id, schema: {type: string}}
+        - {description: 'Instead, each client id without a quota of its own.', in: query, name: default_client_id, schema: {type: boolean}}
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/QuotaChange'}}}
+        description: At most 2.0 MiB.
+        required: true
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/QuotaSummary'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Set limits; null removes one
   /session:
     delete:
       operationId: logOut
@@ -632,6 +885,7 @@ paths:
         - {description: 'Text that names must contain, in any case.', in: query, name: q, schema: {type: string}}
         - {description: 'The page, from 1.', in: query, name: page, schema: {type: integer}}
         - {description: 'Items on a page: 50 by default, at most 500.', in: query, name: page_size, schema: {type: integer}}
+        - {description: 'The column to sort by, after `-` for descending order: name, type, compatibility, versions or id.', in: query, name: sort, schema: {type: string}}
       responses:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/SubjectList'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
@@ -657,6 +911,7 @@ paths:
         - {description: 'Text that names must contain, in any case.', in: query, name: q, schema: {type: string}}
         - {description: 'The page, from 1.', in: query, name: page, schema: {type: integer}}
         - {description: 'Items on a page: 50 by default, at most 500.', in: query, name: page_size, schema: {type: integer}}
+        - {description: 'The column to sort by, after `-` for descending order: name, topic, lag, rows, size, files or updated.', in: query, name: sort, schema: {type: string}}
       responses:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/TableList'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
@@ -679,6 +934,8 @@ paths:
         - {description: 'Text that names must contain, in any case.', in: query, name: q, schema: {type: string}}
         - {description: 'The page, from 1.', in: query, name: page, schema: {type: integer}}
         - {description: 'Items on a page: 50 by default, at most 500.', in: query, name: page_size, schema: {type: integer}}
+        - {description: 'The column to sort by, after `-` for descending order: name, partitions, offsets, redis, size or retention.', in: query, name: sort, schema: {type: string}}
+        - {description: 'Whether to list Kafka''s internal topics: true by default.', in: query, name: internal, schema: {type: boolean}}
       responses:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/TopicList'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
@@ -733,6 +990,7 @@ paths:
         - {description: 'Text that names must contain, in any case.', in: query, name: q, schema: {type: string}}
         - {description: 'The page, from 1.', in: query, name: page, schema: {type: integer}}
         - {description: 'Items on a page: 50 by default, at most 500.', in: query, name: page_size, schema: {type: integer}}
+        - {description: 'The column to sort by, after `-` for descending order: name, state, type, members or lag.', in: query, name: sort, schema: {type: string}}
       responses:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ConsumerList'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
@@ -850,6 +1108,64 @@ paths:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/TopicSettings'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
       summary: A topic's effective settings
+  /transactions:
+    get:
+      operationId: listTransactions
+      parameters:
+        - {description: 'Text that names must contain, in any case.', in: query, name: q, schema: {type: string}}
+        - {description: 'The page, from 1.', in: query, name: page, schema: {type: integer}}
+        - {description: 'Items on a page: 50 by default, at most 500.', in: query, name: page_size, schema: {type: integer}}
+        - {description: 'The column to sort by, after `-` for descending order: id, state, age or timeout.', in: query, name: sort, schema: {type: string}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/TransactionList'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: List open transactions, oldest first
+  /users:
+    get:
+      operationId: listUsers
+      parameters:
+        - {description: 'Text that names must contain, in any case.', in: query, name: q, schema: {type: string}}
+        - {description: 'The page, from 1.', in: query, name: page, schema: {type: integer}}
+        - {description: 'Items on a page: 50 by default, at most 500.', in: query, name: page_size, schema: {type: integer}}
+        - {description: 'The column to sort by, after `-` for descending order: name.', in: query, name: sort, schema: {type: string}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/UserList'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: List users
+    post:
+      operationId: createUser
+      parameters: []
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/Credentials'}}}
+        description: At most 2.0 MiB.
+        required: true
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ChangedUser'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Create a user for both SCRAM mechanisms
+  /users/{user}:
+    delete:
+      operationId: deleteUser
+      parameters:
+        - {in: path, name: user, required: true, schema: {type: string}}
+        - {description: 'The user''s name if the path has `-`, for names such as `..`.', in: query, name: name, schema: {type: string}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ChangedUser'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Delete a user; its ACLs and quotas stay
+    put:
+      operationId: setPassword
+      parameters:
+        - {in: path, name: user, required: true, schema: {type: string}}
+        - {description: 'The user''s name if the path has `-`, for names such as `..`.', in: query, name: name, schema: {type: string}}
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/NewPassword'}}}
+        description: At most 2.0 MiB.
+        required: true
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ChangedUser'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Replace a user's password
 security:
   - {}
   - basic: []

@@ -37,7 +37,7 @@ func (s schemas) of(t reflect.Type) object {
 		return object{"type": "boolean"}
 	case reflect.Float64:
 		return object{"type": "number"}
-	case reflect.Uint8, reflect.Int, reflect.Int32:
+	case reflect.Uint8, reflect.Int, reflect.Int16, reflect.Int32:
 		return object{"type": "integer"}
 	case reflect.Int64:
 		return object{"type": "integer", "format": "int64"}

@@ -28,11 +28,19 @@ func pages() []page {
 		{"/topics/{topic}", "topic", "Topics", returning(getTopic)},
 		{"/topics/{topic}/messages", "messages", "Topics", returning(messagesPage)},
 		{"/topics/{topic}/groups", "consumers", "Topics", returning(listConsumers)},
-		{"/topics/{topic}/settings", "settings", "Topics", returning(getSettings)},
+		{"/topics/{topic}/settings", "settings", "Topics", returning(settingsPage)},
+		{"/topics/{topic}/table", "table", "Topics", returning(getTable)},
 		{"/groups", "groups", "Groups", returning(listGroups)},
 		{"/groups/{group}", "group", "Groups", returning(getGroup)},
 		{"/tables", "tables", "Tables", returning(listTables)},
 		{"/tables/{topic}", "table", "Tables", returning(getTable)},
+		{"/brokers", "brokers", "Brokers", returning(listBrokers)},
+		{"/brokers/{broker}", "broker", "Brokers", returning(getBroker)},
+		{"/transactions", "transactions", "Transactions", returning(listTransactions)},
+		{"/users", "users", "Security", returning(listUsers)},
+		{"/acls", "acls", "Security", returning(listACLs)},
+		{"/acls/check", "access", "Security", returning(accessPage)},
+		{"/quotas", "quotas", "Security", returning(listQuotas)},
 		// The registry's REST API has /schemas and /subjects.
 		{"/registry", "subjects", "Schemas", returning(listSubjects)},
 		{"/registry/{subject}", "subject", "Schemas", returning(getSubject)},
@@ -41,7 +49,7 @@ func pages() []page {
 
 func parseTemplates() map[string]*template.Template {
 	layout := template.Must(template.New("layout.html").Funcs(templateFuncs()).ParseFS(files, "templates/layout.html",
-		"templates/parts.html"))
+		"templates/parts.html", "templates/parts_admin.html"))
 	all := map[string]*template.Template{}
 	for _, p := range append(pages(), page{name: "error"}, page{name: "login"}) {
 		all[p.name] = template.Must(template.Must(layout.Clone()).ParseFS(files, "templates/"+p.name+".html"))
@@ -71,6 +79,14 @@ func (v view) Can(action string) bool {
 		return v.access.Allows(acl.Describe, acl.Cluster, acl.ClusterName)
 	case "write any":
 		return v.access.AllowsAny(acl.Write, acl.Topic)
+	case "alter the cluster":
+		return v.access.Allows(acl.Alter, acl.Cluster, acl.ClusterName)
+	case "see the cluster's settings":
+		return v.access.Allows(acl.DescribeConfigs, acl.Cluster, acl.ClusterName)
+	case "configure the cluster":
+		return v.access.Allows(acl.AlterConfigs, acl.Cluster, acl.ClusterName)
+	case "see transactions":
+		return v.access.AllowsAny(acl.Describe, acl.TransactionalID)
 	case "create":
 		return v.access.Allows(acl.Create, acl.Cluster, acl.ClusterName) || v.access.AllowsAny(acl.Create, resource)
 	}

@@ -40,6 +40,7 @@ const (
 type request struct {
 	*Cluster
 	opt     *Options
+	surveys *surveys
 	ctx     context.Context
 	w       http.ResponseWriter
 	http    *http.Request
@@ -53,7 +54,8 @@ type request struct {
 func (c *Console) run(w http.ResponseWriter, r *http.Request, op operation) (result any, err error) {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
-	q := &request{Cluster: c.opt.Cluster(), opt: &c.opt, ctx: ctx, w: w, http: r, query: r.URL.Query()}
+	q := &request{Cluster: c.opt.Cluster(), opt: &c.opt, ctx: ctx, w: w, http: r, query: r.URL.Query(),
+		surveys: &c.surveys}
 	if op.anonymous {
 		return op.run(q)
 	}

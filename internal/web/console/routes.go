@@ -53,16 +53,17 @@ func routes() []route {
 		{"page_size", "integer", "Items on a page: 50 by default, at most 500."}}
 	list := append([]param{{"q", "string", "Text that names must contain, in any case."}}, paged...)
 	group := []param{{"name", "string", "The group's name if the path has `-`, for names such as `..`."}}
+	groupOrder := sortable(list, "name, state, type, members or lag")
 	read, resume := streaming[messageEvent](mediaLines, readMessages),
 		streaming[messageEvent](mediaLines, resumeMessages)
 	resume.body = reflect.TypeFor[resumeRequest]()
-	return []route{
+	return append([]route{
 		{"POST", "/session", "logIn", "Start a browser's session, whose cookie then authenticates its requests",
 			anonymous(accepting(logIn)), nil},
 		{"DELETE", "/session", "logOut", "End the session", anonymous(returning(logOut)), nil},
 		{"GET", "/cluster", "getCluster", "Brokers, Redis, storage workers and five minutes of traffic",
 			returning(getCluster), nil},
-		{"GET", "/topics", "listTopics", "List topics", returning(listTopics), list},
+		{"GET", "/topics", "listTopics", "List topics", returning(listTopics), topicListParams(list)},
 		{"POST", "/topics", "createTopic", "Create a topic", accepting(createTopic), nil},
 		{"GET", "/topics/{topic}", "getTopic", "A topic and a page of its partitions, with their offsets in each tier",
 			returning(getTopic), paged},
@@ -76,7 +77,7 @@ func routes() []route {
 			"How topic settings would be read, and the records they would delete",
 			accepting(previewSettings), nil},
 		{"GET", "/topics/{topic}/groups", "listConsumers", "The groups with offsets in a topic, and their lag in it",
-			returning(listConsumers), list},
+			returning(listConsumers), groupOrder},
 		{"GET", "/topics/{topic}/messages", "readMessages",
 			"Read or search records; the last line has `done` or `error`", read, messageParams()},
 		{"POST", "/topics/{topic}/messages", "produce",
@@ -90,19 +91,21 @@ func routes() []route {
 		{"POST", "/topics/{topic}/messages/{partition}/{offset}/produce", "produceAgain",
 			"Produce a record's key, value and headers again, byte for byte", accepting(produceAgain), nil},
 		{"DELETE", "/topics/{topic}/messages", "emptyTopic", "Delete all records of a topic", returning(emptyTopic), nil},
-		{"GET", "/groups", "listGroups", "List consumer groups with their lag", returning(listGroups), list},
+		{"GET", "/groups", "listGroups", "List consumer groups with their lag", returning(listGroups), groupOrder},
 		{"GET", "/groups/{group}", "getGroup", "A group, its members and a page of its offsets", returning(getGroup),
-			slices.Concat(group, paged)},
+			sortable(slices.Concat(group, paged), "name (the topic), client, partition or lag")},
 		{"DELETE", "/groups/{group}", "deleteGroup", "Delete a group without members", returning(deleteGroup), group},
 		{"POST", "/groups/{group}/reset", "resetOffsets", "Preview or, with `execute`, commit new offsets",
 			accepting(resetOffsets), group},
-		{"GET", "/tables", "listTables", "List Iceberg tables", returning(listTables), list},
+		{"GET", "/tables", "listTables", "List Iceberg tables", returning(listTables),
+			sortable(list, "name, topic, lag, rows, size, files or updated")},
 		{"GET", "/tables/{topic}", "getTable", "A topic's table, its columns and a page of its snapshots",
 			returning(getTable), paged},
-		{"GET", "/subjects", "listSubjects", "List the schema registry's subjects", returning(listSubjects), list},
+		{"GET", "/subjects", "listSubjects", "List the schema registry's subjects", returning(listSubjects),
+			sortable(list, "name, type, compatibility, versions or id")},
 		{"GET", "/subjects/{subject}", "getSubject", "A page of a subject's versions, and the diff between two",
 			returning(getSubject), slices.Concat(subjectParams(), paged)},
-	}
+	}, adminRoutes(list)...)
 }
 
 func (c *Console) serveAPI(route route) http.HandlerFunc {

@@ -108,8 +108,11 @@ func (q *request) subject(schemas *registry.View, name string) (subjectSummary, 
 	}
 	slices.Reverse(versions)
 	// Reading the subject takes the same right as seeing this topic.
-	if topic := registry.TopicOf(name); topic != name &&
-		slices.ContainsFunc(q.Metadata.Topics.All(), func(t *metadata.Topic) bool { return t.Name == topic }) {
+	topic := registry.TopicOf(name)
+	_, exists := slices.BinarySearchFunc(q.Metadata.Topics.All(), topic, func(t *metadata.Topic, name string) int {
+		return cmp.Compare(t.Name, name)
+	})
+	if exists && topic != name {
 		s.Topic = topic
 	}
 	return s, versions, nil
@@ -120,8 +123,21 @@ func listSubjects(q *request) (*subjectList, error) {
 	if err != nil {
 		return nil, err
 	}
-	names, paging, err := paginate(q, slices.DeleteFunc(schemas.Subjects("", registry.WithDeleted),
-		func(name string) bool { return !q.matches(name) }))
+	by := func(key func(subjectSummary) sortKey) func(string) sortKey {
+		return func(name string) sortKey {
+			summary, _, _ := q.subject(schemas, name) // an error recurs below if the subject is on the page
+			return key(summary)
+		}
+	}
+	names := schemas.Subjects("", registry.WithDeleted)
+	names = slices.DeleteFunc(names, func(name string) bool { return !q.matches(name) })
+	names, paging, err := sortedPage(q, names, columns[string]{
+		"name":          byText,
+		"type":          by(func(s subjectSummary) sortKey { return byText(s.Latest.Format) }),
+		"compatibility": by(func(s subjectSummary) sortKey { return byText(s.Compatibility) }),
+		"versions":      by(func(s subjectSummary) sortKey { return byNumber(s.Versions) }),
+		"id":            by(func(s subjectSummary) sortKey { return byNumber(s.Latest.ID) }),
+	})
 	list := &subjectList{[]subjectSummary{}, paging}
 	for _, name := range names {
 		summary, _, err := q.subject(schemas, name)

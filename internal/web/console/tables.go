@@ -81,17 +81,26 @@ type tableList struct {
 
 // listTables requires READ on a table's topic, as the REST catalog does.
 func listTables(q *request) (*tableList, error) {
-	page, paging, err := paginate(q, slices.DeleteFunc(slices.Clone(q.Metadata.Topics.All()), func(t *metadata.Topic) bool {
+	all := slices.DeleteFunc(slices.Clone(q.Metadata.Topics.All()), func(t *metadata.Topic) bool {
 		table, ok := q.Metadata.Tables.TableOf(t.ID)
 		return !ok || !q.matches(t.Name) && !q.matches(table.Name) || !q.access.Allows(acl.Read, acl.Topic, t.Name)
-	}))
+	})
+	by := columns[*metadata.Topic]{
+		"topic": func(t *metadata.Topic) sortKey { return byText(t.Name) },
+		"name": func(t *metadata.Topic) sortKey {
+			table, _ := q.Metadata.Tables.TableOf(t.ID)
+			return byText(table.Name)
+		},
+	}
+	sortErr := addSurveyed(q, by, tableSurvey(), topicName, "lag", "rows", "size", "files", "updated")
+	page, paging, err := sortedPage(q, all, by)
 	if err != nil {
 		return nil, err
 	}
 	tables := q.tables(page, detailTimeout)
 	usage, err := q.usage(page, tables)
 	reasons, reasonsErr := q.staleReasons(page)
-	list := &tableList{[]tableSummary{}, paging, q.warning(cmp.Or(err, reasonsErr))}
+	list := &tableList{[]tableSummary{}, paging, q.warning(cmp.Or(sortErr, err, reasonsErr))}
 	for _, topic := range page {
 		if t := tables[topic.Name]; t != nil {
 			s := q.summarizeTable(t, topic, usage[topic.Name])
@@ -103,6 +112,7 @@ func listTables(q *request) (*tableList, error) {
 }
 
 type tableDetail struct {
+	Topic     topicSummary     `json:"topic"`
 	Table     tableSummary     `json:"table"`
 	Location  string           `json:"location"`
 	Columns   []inspect.Column `json:"columns"`
@@ -140,7 +150,7 @@ func getTable(q *request) (*tableDetail, error) {
 	}
 	usage, err := q.usage([]*metadata.Topic{topic}, tables)
 	d := &tableDetail{
-		Table: q.summarizeTable(t, topic, usage[topic.Name]), Location: t.Location,
+		Topic: q.summarize(topic, nil), Table: q.summarizeTable(t, topic, usage[topic.Name]), Location: t.Location,
 		Columns:  append([]inspect.Column{}, t.Columns()...),
 		Snippets: q.snippets(t.Name, t.Location), Warning: q.warning(cmp.Or(err, reasonsErr)),
 	}

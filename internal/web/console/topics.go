@@ -24,6 +24,7 @@ type topicSummary struct {
 	Table      string       `json:"table,omitempty"`
 	Policy     *topicPolicy `json:"policy,omitempty" doc:"Absent without DESCRIBE_CONFIGS."`
 	Totals     *topicTotals `json:"totals,omitempty" doc:"Absent if not all partitions were measured."`
+	Bytes      *int64       `json:"bytes,omitempty" doc:"Of all tiers. Only in the list, and only if known."`
 }
 
 type topicPolicy struct {
@@ -84,36 +85,6 @@ func (q *request) usage(list []*metadata.Topic, tables map[string]*inspect.Table
 	ctx, cancel := context.WithTimeout(q.ctx, detailTimeout)
 	defer cancel()
 	return q.Storage.Usage(ctx, measurable(list), tables, 0, maxListedPartitions)
-}
-
-type topicList struct {
-	Topics  []topicSummary `json:"topics"`
-	Paging  paging         `json:"paging"`
-	Warning string         `json:"warning,omitempty"`
-}
-
-// listTopics filters the broker's cache. A Metadata request would look up the leader epoch of every partition.
-func listTopics(q *request) (*topicList, error) {
-	var own, internal []*metadata.Topic
-	for _, t := range q.Metadata.Topics.All() {
-		switch {
-		case !q.matches(t.Name) || !q.access.AllowsTopic(t.Name):
-		case t.Internal():
-			internal = append(internal, t)
-		default:
-			own = append(own, t)
-		}
-	}
-	page, paging, err := paginate(q, append(own, internal...))
-	if err != nil {
-		return nil, err
-	}
-	usage, err := q.usage(page, nil)
-	list := &topicList{[]topicSummary{}, paging, q.warning(err)}
-	for _, t := range page {
-		list.Topics = append(list.Topics, q.summarize(t, usage[t.Name]))
-	}
-	return list, nil
 }
 
 type topicDetail struct {

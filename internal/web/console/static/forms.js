@@ -2,6 +2,7 @@ import { call, explain, parse } from "./api.js";
 import { confirmSettings } from "./confirm.js";
 import { count, element, fieldsOf, find, openDialog, optionalNumber, pairs } from "./dom.js";
 import { recordForms } from "./produce.js";
+import { securityActions } from "./security.js";
 
 /** @import {Int64} from "./api.js" */
 /** @typedef {{topic: string, partition: number, current_offset: Int64 | null, new_offset: Int64, note?: string}} NewOffset */
@@ -15,9 +16,10 @@ function previewRow({ topic, partition, current_offset: current, new_offset: nex
 
 /**
  * The actions that forms name in data-submit.
- * @type {Record<string, (path: string, fields: Record<string, string>) => Promise<void>>}
+ * @type {Record<string, (path: string, fields: Record<string, string>) => Promise<unknown>>}
  */
 const actions = {
+  ...securityActions,
   async logIn(path, { user, password }) {
     await call("POST", path, { user, password });
     const next = URL.parse(new URLSearchParams(location.search).get("next") ?? "/", location.origin);

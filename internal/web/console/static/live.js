@@ -1,6 +1,6 @@
 // Keeps a page current: periodic updates, filtering while typing, and recovery from an outage.
 import { askForLogin, errorOf, explain, fromScript, sleep } from "./api.js";
-import { find, setQuery } from "./dom.js";
+import { fieldsOf, find, setQuery } from "./dom.js";
 
 let latest = 0;
 
@@ -70,13 +70,14 @@ async function keepFresh(interval) {
 const interval = document.getElementById("outage") ? 2000 : Number(document.getElementById("live")?.dataset.refresh);
 if (interval) keepFresh(interval);
 
-const filter = document.querySelector("[role=search] input");
-if (filter instanceof HTMLInputElement) {
+const filter = document.querySelector("[role=search]");
+if (filter instanceof HTMLFormElement) {
+  let edits = 0;
   filter.oninput = async () => {
-    const q = filter.value;
+    const edit = ++edits;
     await sleep(150);
-    if (q !== filter.value) return;
-    setQuery({ q });
+    if (edit !== edits) return;
+    setQuery(fieldsOf(filter));
     refresh();
   };
 }

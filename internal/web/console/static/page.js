@@ -4,12 +4,15 @@ import { showRecordCount } from "./confirm.js";
 import { enableArguments, find, openDialog } from "./dom.js";
 import { submit } from "./forms.js";
 import "./live.js";
+import { fitSettingInput } from "./settings.js";
 
 addEventListener("submit", submit);
 addEventListener("change", enableArguments);
+if (document.getElementById("check")) enableArguments();
 
 addEventListener("click", async ({ target }) => {
   if (!(target instanceof HTMLElement)) return;
+  if (target.dataset.open === "setting") fitSettingInput(target.dataset);
   if (target.dataset.open) openDialog(target.dataset.open, target.dataset);
   const recordCount = target.dataset.open && document.querySelector("[open] [data-count]");
   if (recordCount instanceof HTMLElement) await showRecordCount(recordCount);

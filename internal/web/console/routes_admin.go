@@ -1,0 +1,29 @@
+package console
+
+// adminRoutes are those for brokers, transactions, users, ACLs and quotas. list has the parameters of a list.
+func adminRoutes(list []param) []route {
+	user := []param{{"name", "string", "The user's name if the path has `-`, for names such as `..`."}}
+	return []route{
+		{"GET", "/brokers", "listBrokers", "List the running brokers", returning(listBrokers),
+			sortable(list[1:], "name (the id), address, version, partitions, in, out or latency")},
+		{"GET", "/brokers/{broker}", "getBroker", "A broker and its settings, with secrets masked", returning(getBroker),
+			[]param{{"q", "string", "Text that a setting's name or description must contain, in any case."}}},
+		{"GET", "/transactions", "listTransactions", "List open transactions, oldest first",
+			returning(listTransactions), sortable(list, "id, state, age or timeout")},
+		{"GET", "/users", "listUsers", "List users", returning(listUsers), sortable(list, "name")},
+		{"POST", "/users", "createUser", "Create a user for both SCRAM mechanisms", accepting(createUser), nil},
+		{"PUT", "/users/{user}", "setPassword", "Replace a user's password", accepting(setPassword), user},
+		{"DELETE", "/users/{user}", "deleteUser", "Delete a user; its ACLs and quotas stay", returning(deleteUser), user},
+		{"GET", "/acls", "listACLs", "List ACLs; `q` matches principals and resources", returning(listACLs),
+			sortable(list, "name (the resource), principal, permission, operation or host")},
+		{"POST", "/acls", "createACLs", "Create ACLs", accepting(createACLs), nil},
+		{"PUT", "/acls", "replaceACL", "Create ACLs, then delete the one in the query", accepting(replaceACL), aclParams()},
+		{"DELETE", "/acls", "deleteACL", "Delete an ACL", returning(deleteACL), aclParams()},
+		{"GET", "/acls/check", "checkAccess", "Whether a user may perform an operation, and by which ACLs",
+			returning(checkAccess), accessParams()},
+		{"GET", "/quotas", "listQuotas", "List quotas", returning(listQuotas),
+			sortable(list, "name (the user), client, produce, consume or request")},
+		{"PATCH", "/quotas", "alterQuota", "Set limits; null removes one", accepting(alterQuota), quotaParams()},
+		{"DELETE", "/quotas", "deleteQuota", "Remove all limits of a quota", returning(deleteQuota), quotaParams()},
+	}
+}

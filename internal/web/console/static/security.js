@@ -1,0 +1,58 @@
+// The forms for users, ACLs and quotas.
+import { call } from "./api.js";
+
+/** @param {Record<string, string>} fields */
+function newPassword({ password, repeated }) {
+  if (password !== repeated) throw new Error("The passwords do not match.");
+  return password;
+}
+
+/** The checked operations, without those that are hidden because they do not apply to the resource type. */
+const checkedOperations = () =>
+  [...document.querySelectorAll("#acl [name=operation]:checked")]
+    .filter((box) => box.checkVisibility())
+    .map((box) => box.getAttribute("value"));
+
+/** @param {Record<string, string>} fields */
+const limitsOf = ({ produce, consume, request }) => ({
+  producer_byte_rate: produce.trim() || null,
+  consumer_byte_rate: consume.trim() || null,
+  request_percentage: request || null,
+});
+
+/** @type {typeof call} */
+async function change(method, path, body) {
+  const response = await call(method, path, body);
+  location.reload();
+  return response;
+}
+
+/** @type {Record<string, (path: string, fields: Record<string, string>) => Promise<unknown>>} */
+export const securityActions = {
+  remove: (_, { target }) => change("DELETE", target),
+  createUser: (path, fields) => change("POST", path, { user: fields.user, password: newPassword(fields) }),
+  setPassword: (_, fields) => change("PUT", fields.target, { password: newPassword(fields) }),
+  saveACL: (path, { target, permission, principal, host, type, pattern, resource }) =>
+    change(target ? "PUT" : "POST", target || path, {
+      permission,
+      principal: principal.trim().replace(/^(User:)?/, "User:"),
+      host,
+      resource_type: type,
+      pattern_type: type === "CLUSTER" ? "LITERAL" : pattern,
+      resource,
+      operations: checkedOperations(),
+    }),
+  createQuota(path, fields) {
+    const { users, user = "", clients, client = "" } = fields;
+    const entity = {
+      user: user.trim(),
+      default_user: String(users === "each"),
+      client_id: client.trim(),
+      default_client_id: String(clients === "each"),
+    };
+    // An empty field must not remove a limit that the same entity already has.
+    const limits = Object.fromEntries(Object.entries(limitsOf(fields)).filter(([, value]) => value));
+    return change("PATCH", `${path}?${new URLSearchParams(entity)}`, { limits });
+  },
+  changeQuota: (_, fields) => change("PATCH", fields.target, { limits: limitsOf(fields) }),
+};

@@ -54,11 +54,19 @@ func (w *world) readInSteps(b *broker, from, end int64, size int) (all []Record,
 	return all, nil
 }
 
-// read fetches once and returns the records at and after an offset, as a client sees them.
+// read fetches once and returns the records at and after an offset, as a client sees them. It fetches again after a
+// response that has only markers.
 func (w *world) read(b *broker, from int64, bytes int) ([]Record, error) {
 	got, err := b.Read(w.ctx, w.ref, w.request(from, bytes), nil)
 	if err != nil {
 		return nil, err
+	}
+	next, rest := from, got.Batches
+	for h, ok := batch.Peek(rest); ok && batch.IsControl(rest); h, ok = batch.Peek(rest) {
+		next, rest = h.LastOffset+1, rest[h.Size:]
+	}
+	if len(rest) == 0 && next > from {
+		return w.read(b, next, bytes)
 	}
 	return decodeFrom(got.Batches, from)
 }

@@ -19,6 +19,7 @@ type step struct {
 var steps = []step{
 	{30, (*world).produce},
 	{4, (*world).repeat},
+	{6, (*world).mirror},
 	{3, (*world).restart},
 	{2, (*world).takeOver},
 	{3, (*world).crash},

@@ -65,6 +65,9 @@ func (p *Plan) untiered(saved backup.Topic) Topic {
 	for i, b := range saved.Logs {
 		l := &t.Logs[i]
 		l.Start, l.End, l.Lost = b.End+untieredGap, b.End+untieredGap, b.End-b.Start
+		if topicconfig.Mirror(t.Configs) { // the same records are copied to the same offsets again
+			l.Start, l.End = b.Start, b.Start
+		}
 	}
 	return t
 }

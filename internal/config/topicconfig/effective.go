@@ -13,6 +13,9 @@ type Effective struct {
 	Delete  bool // cleanup.policy includes delete
 	Compact bool // cleanup.policy includes compact, so records need keys
 
+	Mirror   bool // only copies of another log's records may be appended, at their own offsets
+	Mirrored bool // the topic is or was a mirror, so its log may have gaps
+
 	MaxMessageBytes             int32
 	MaxDecompressedMessageBytes int32
 	LogAppendTime               bool
@@ -118,6 +121,7 @@ func (s *Schema) Effective(topic string, own map[string]string) Effective {
 	if e.CompactsInTable() {
 		e.resolveCompactedTier(num(localRetentionMs) != -2 || num(localRetentionBytes) != -2)
 	}
+	s.resolveMirror(&e, topic, own)
 	return e
 }
 

@@ -17,6 +17,7 @@ var (
 	SchemaValidation = Feature{"topics with schema.validation", 3}
 	Overflow         = Feature{"overflowed topics", 3}
 	ShareGroups      = Feature{"share groups", 3}
+	Mirrors          = Feature{"mirror topics", 3}
 )
 
 // SetFormat records the installation's storage format. It is safe for concurrent use.

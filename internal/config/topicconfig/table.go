@@ -118,6 +118,14 @@ func table() []Setting {
 			check: atLeast(1),
 			Doc: "Number of Redis servers that must have a batch before acks=all succeeds. It is capped at 1 + " +
 				"`korvet.redis.replicas`."},
+		{Name: MirrorEnable, Type: Boolean, Default: "false", Product: true, Effect: Active,
+			Doc: "Makes a new topic a [mirror](../guides/migrating.md), which refuses producers and takes copies of " +
+				"another topic's records at their offsets. The cutover turns it off, and it cannot be turned on again."},
+		{Name: MirrorOverrides, Type: List, Default: "", Product: true, Effect: Active,
+			Doc: "The settings in which a mirror does not follow its source. Unless it names `retention.ms` or " +
+				"`retention.bytes`, a mirror's retention is suspended, and it keeps what its source keeps."},
+		{Name: MirrorSource, Type: String, Default: "", Product: true, CreationOnly: true, Effect: Active,
+			Doc: "The cluster id and the topic id of a mirror's source, as `korvet migrate` sets them."},
 		{Name: "preallocate", Type: Boolean, Default: "false", BrokerName: "log.preallocate", Effect: Stored,
 			Doc: "Whether log files are allocated in advance."},
 		{Name: remoteCopyLagBytes, Type: Long, Default: "-1", BrokerName: "log.remote.copy.lag.bytes", Effect: Active,

@@ -14,6 +14,9 @@ func (s *Schema) Create(topic string, given map[string]string) (map[string]strin
 	if len(problems) > 0 {
 		return nil, problems[0]
 	}
+	if err := s.checkNewMirror(topic, own); err != nil {
+		return nil, err
+	}
 	if _, named := own[storageCompression]; !named {
 		own[storageCompression] = s.inherited(topic, s.byName[storageCompression])[0].Value
 	}
@@ -54,6 +57,9 @@ func (s *Schema) Alter(topic string, old, wanted map[string]string) (map[string]
 	own, problems := s.parseAll(wanted)
 	if len(problems) > 0 {
 		return nil, problems[0]
+	}
+	if err := s.checkMirrorChange(topic, own, old); err != nil {
+		return nil, err
 	}
 	for i := range s.settings {
 		setting := &s.settings[i]

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/korvet-io/korvet/internal/buffer"
+	"github.com/korvet-io/korvet/internal/kafka/mirrorwire"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
@@ -31,6 +32,8 @@ type producePartition struct {
 	topic   int    // index of its topic in the request
 	records []byte // nil when null; once the partition has started, only their length is valid
 	dropped bool   // superseded by a later entry for the same partition
+	// offsets is set if the records keep their offsets, in a mirror topic.
+	offsets *mirrorwire.Range
 
 	call     *produceCall
 	view     *topicView
@@ -83,7 +86,9 @@ func (a *API) produce(c *call, reply func(server.Response, error)) {
 		}
 		for end := at + t.count; at < end; at++ {
 			part := &req.partitions[at]
-			part.call, part.view, part.err = p, view, err
+			if part.call, part.view, part.err = p, view, err; err == nil {
+				part.err = p.checkMirror(part)
+			}
 		}
 	}
 	if producer != nil {
@@ -155,6 +160,10 @@ func (p *produceCall) start(part *producePartition, rejection error) {
 		p.done()
 		return
 	}
+	if part.offsets != nil && rejection == nil {
+		p.startMirrored(part)
+		return
+	}
 	b, err := p.admit(part, rejection)
 	if err != nil {
 		part.buffer.Release()
@@ -184,6 +193,7 @@ func (v *topicView) appendOptions() partition.AppendOptions {
 		Values:        v.values,
 		Segment:       v.segment(),
 		Layout:        v.Layout,
+		Refusal:       v.mirrorError(),
 	}
 }
 
@@ -204,7 +214,11 @@ func (p *produceCall) admit(part *producePartition, rejection error) (*batch.Bat
 	if err := p.api.inflated.acquire(p.call.ctx, reserved); err != nil {
 		return nil, err
 	}
-	b, err := p.api.admitRecords(part.view, p.retain(part), p.call.version())
+	admit := (*API).admitRecords
+	if part.offsets != nil {
+		admit = (*API).admitMirrored
+	}
+	b, err := admit(p.api, part.view, p.retain(part), p.call.version())
 	if err != nil {
 		p.api.inflated.release(reserved)
 		return nil, err

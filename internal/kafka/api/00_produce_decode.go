@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/internal/kafka/mirrorwire"
 )
 
 // maxProducePartitions bounds the partitions of one Produce request. An entry can be as small as six bytes on the wire.
@@ -69,7 +71,13 @@ func (req *produceRequest) decodeTopic(r *wireReader, version int16) error {
 	}
 	for i := 0; i < t.count && !r.failed; i++ {
 		p := producePartition{index: r.int32(), records: r.bytes(), topic: len(req.topics)}
-		r.tags()
+		if value, found := r.tagged(mirrorwire.Tag); found {
+			offsets, valid := mirrorwire.Decode(value)
+			if !valid {
+				return fmt.Errorf("%w: partition %d has an invalid range of offsets", errMalformed, p.index)
+			}
+			p.offsets = &offsets
+		}
 		req.partitions = append(req.partitions, p)
 	}
 	r.tags()

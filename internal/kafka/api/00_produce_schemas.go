@@ -27,7 +27,7 @@ func (e *schemaError) Unwrap() error { return &e.RecordError }
 // checkSchemas applies schema.validation. If the registry cannot be read, the partition refuses the batch instead, so
 // that the producer's later batches cannot overtake its retry.
 func (p *produceCall) checkSchemas(part *producePartition, b *batch.Batch) error {
-	if part.view.Validation == topicconfig.ValidateNone {
+	if part.view.Validation == topicconfig.ValidateNone || part.view.Mirror {
 		return nil
 	}
 	indexes, reasons, err := p.api.validator.Check(p.call.ctx, part.view.Name, part.view.Validation, b, p.began)

@@ -20,7 +20,8 @@ const (
 func (part *producePartition) transactionalProducer() (p txn.Producer, ok bool) {
 	const magic, attributes, transactionalBit, producerID, producerEpoch, headerSize = 16, 22, 0x10, 43, 51, 61
 	raw := part.records
-	if part.dropped || len(raw) < headerSize || raw[magic] != 2 || raw[attributes]&transactionalBit == 0 {
+	if part.dropped || part.offsets != nil || len(raw) < headerSize || raw[magic] != 2 ||
+		raw[attributes]&transactionalBit == 0 {
 		return p, false
 	}
 	p.ID = int64(binary.BigEndian.Uint64(raw[producerID:]))

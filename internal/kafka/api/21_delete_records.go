@@ -24,7 +24,7 @@ func (a *API) deleteRecords(c *call, req *kmsg.DeleteRecordsRequest) kmsg.Respon
 		out.Topic = t.Topic
 		out.Partitions = make([]kmsg.DeleteRecordsResponseTopicPartition, len(t.Partitions))
 		view, err := a.viewByName(c, t.Topic)
-		if err == nil && view.Compact && !view.Delete {
+		if err == nil && view.Compact && !view.Delete && !view.Mirror { // a mirror's source may start above 0
 			err = refuse(kerr.PolicyViolation, "topic %q is compacted only", t.Topic)
 		}
 		for j := range t.Partitions {

@@ -67,6 +67,9 @@ func (a *API) addTxnPartitions(
 	for i, t := range x.Topics {
 		topics[i].Topic = t.Topic
 		view, topicErr := a.topicToAdd(c, t.Topic, refused)
+		if topicErr == nil {
+			topicErr = view.mirrorError() // the marker would take an offset
+		}
 		for _, p := range t.Partitions {
 			err := topicErr
 			if err == nil && !view.has(p) {

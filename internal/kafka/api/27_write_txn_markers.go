@@ -31,7 +31,7 @@ func (a *API) writeTxnMarkers(c *call, req *kmsg.WriteTxnMarkersRequest) kmsg.Re
 			return err
 		case m.ProducerID < 0 || m.ProducerEpoch < 0:
 			return kerr.InvalidRequest
-		case view.Internal() || a.txns.CheckFormat() != nil: // it cannot have a transaction
+		case view.Internal() || view.Mirror || a.txns.CheckFormat() != nil: // it cannot have a transaction
 			return kerr.InvalidTxnState
 		}
 		return a.writeMarker(ctx, view, p, partition.Marker{

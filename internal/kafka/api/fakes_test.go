@@ -93,6 +93,11 @@ func (l *fakeLogs) Append(
 	go l.append(p, b, opt, done)
 }
 
+// Skip is tested with real logs, in test/production and internal/admin/migrate/mirror.
+func (l *fakeLogs) Skip(_ partition.Ref, _, _ int64, _ partition.AppendOptions, done func(partition.Appended, error)) {
+	done(partition.Appended{}, partition.ErrNotLeader)
+}
+
 // release completes the held appends in reverse order.
 func (l *fakeLogs) release() {
 	l.mu.Lock()

@@ -14,6 +14,8 @@ type Logs interface {
 	// are appended in call order. done is called exactly once, when the batch is acknowledged as opt requires, is
 	// rejected or times out. It may be called before Append returns, and must not block.
 	Append(p partition.Ref, b *batch.Batch, opt partition.AppendOptions, done func(partition.Appended, error))
+	// Skip moves a mirror's log end without records, in call order with Append. It fails unless the log ends at from.
+	Skip(p partition.Ref, from, to int64, opt partition.AppendOptions, done func(partition.Appended, error))
 	// ReadPinned returns whole record batches below the high watermark, which the caller must release. It does not wait
 	// for new ones.
 	ReadPinned(ctx context.Context, p partition.Ref, req partition.ReadRequest) (partition.PinnedResult, error)

@@ -99,14 +99,19 @@ func (r *wireReader) array(minSize int) int {
 }
 
 // tags skips tagged fields, which flexible versions have.
-func (r *wireReader) tags() {
+func (r *wireReader) tags() { r.tagged(0) }
+
+// tagged is like tags, and returns the value of one field.
+func (r *wireReader) tagged(tag int) (value []byte, found bool) {
 	if !r.flexible {
-		return
+		return nil, false
 	}
 	for n := r.uvarint(); n > 0 && !r.failed; n-- {
-		r.uvarint()
-		r.next(int(r.uvarint()))
+		if t, v := int(r.uvarint()), r.next(int(r.uvarint())); t == tag {
+			value, found = v, true
+		}
 	}
+	return value, found
 }
 
 // Encoders of primitive types, in the append style of encoding/binary.

@@ -15,6 +15,7 @@ type Batch struct {
 	ProducerEpoch   int16
 	BaseSequence    int32
 	Count           int32
+	Holes           int32 // offsets without a record between its records; only ParseCopied allows any
 	NullKeyCount    int32 // how many records have a null key
 	Transactional   bool
 	UncompressedLen int // bytes of the records section when not compressed

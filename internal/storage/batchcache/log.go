@@ -40,8 +40,13 @@ func (l *Log[E]) Generation() uint64 {
 // Append adds a batch that lies in b, which may be nil. The caller keeps its reference, and must not change the batch
 // any more. keepUntil is for ExpireAppended.
 func (l *Log[E]) Append(b *buffer.Buffer, raw []byte, keepUntil time.Duration) {
+	l.AppendAfterGap(0, b, raw, keepUntil)
+}
+
+// AppendAfterGap is Append for a batch that follows some offsets without records. Reads at those offsets find it.
+func (l *Log[E]) AppendAfterGap(gap int64, b *buffer.Buffer, raw []byte, keepUntil time.Duration) {
 	first, last := batch.Offsets(raw)
-	e := &entry{from: first, next: last + 1, keepUntil: keepUntil}
+	e := &entry{from: first - gap, next: last + 1, keepUntil: keepUntil}
 	e.buffer, e.batches = b.Share(raw)
 	c := l.cache
 	c.mu.Lock()

@@ -55,7 +55,7 @@ func (o *Objects) ReadRange(ctx context.Context, object l0ref.Object, p []byte, 
 // Verify returns ErrDamaged unless raw is the batch that ref describes.
 func (o *Objects) Verify(ref l0ref.Ref, raw []byte) error {
 	header, ok := batch.Peek(raw)
-	if !ok || header.Size != len(raw) || header.Count != ref.Count || l0ref.Checksum(raw) != ref.CRC {
+	if !ok || header.Size != len(raw) || header.Span() != int64(ref.Count) || l0ref.Checksum(raw) != ref.CRC {
 		return fmt.Errorf("L0 object %s is %w: the batch at bytes %d to %d does not match its reference",
 			o.Location(ref.Object), ErrDamaged, ref.Position, ref.End())
 	}

@@ -48,7 +48,8 @@ func layOut(object l0ref.Object, uploads []Upload) (net.Buffers, []l0ref.Ref) {
 	for i, u := range uploads {
 		header, _ := batch.Peek(u.Raw)
 		refs[i] = l0ref.Ref{
-			Position: object.Size, Length: int64(len(u.Raw)), Count: header.Count, CRC: l0ref.Checksum(u.Raw),
+			Position: object.Size, Length: int64(len(u.Raw)), Count: int32(header.Span()),
+			CRC: l0ref.Checksum(u.Raw),
 		}
 		contents, object.Size = append(contents, u.Raw), refs[i].End()
 	}

@@ -44,6 +44,7 @@ type groupItem struct {
 	first   *pendingBatch
 	retries []*pendingBatch
 	base    int64
+	gap     int64 // empty offsets before base
 	cursor  cursor
 	marker  *redisstream.Marker
 }
@@ -66,7 +67,7 @@ func (g *appendGroup) fits(pb *pendingBatch, limits *Settings, maxWeight int64) 
 		g.weight+pb.weight() <= maxWeight
 }
 
-// add assigns the next offsets to a batch.
+// add assigns the next offsets to a batch, or those of its position.
 func (g *appendGroup) add(pb *pendingBatch, producers *producerState) {
 	b, ms := pb.batch, int64(g.append.Ms)
 	timestamp := b.MaxTimestamp
@@ -74,7 +75,11 @@ func (g *appendGroup) add(pb *pendingBatch, producers *producerState) {
 		timestamp = ms
 	}
 	item := groupItem{first: pb, base: g.end, cursor: pb.cursor()}
-	if pb.marker != nil {
+	if at := pb.opt.At; at != nil {
+		if item.base, item.gap = at.Base, at.Base-g.end; pb.marker != nil {
+			item.marker = skipMarker()
+		}
+	} else if pb.marker != nil {
 		item.marker = g.endTxn(producers.stage(g.producers, pb.marker.ProducerID), pb.marker)
 	} else if b.ProducerID >= 0 {
 		p := producers.stage(g.producers, b.ProducerID)
@@ -84,11 +89,11 @@ func (g *appendGroup) add(pb *pendingBatch, producers *producerState) {
 	}
 	pb.restartTimeout(g.sentAt)
 	g.items = append(g.items, item)
-	g.end += int64(b.Count)
+	g.end = item.base + pb.span()
 	g.entries += pb.entries()
 	g.bytes += pb.size()
 	g.weight += pb.weight()
-	g.times.add(g.end-1, int64(b.Count), timestamp)
+	g.times.add(g.end-1, item.gap+pb.span(), timestamp)
 }
 
 // addRetry attaches a duplicate to the batch at offset base, and reports whether that batch is in this group.
@@ -105,7 +110,10 @@ func (g *appendGroup) addRetry(pb *pendingBatch, base int64) bool {
 // finish completes the append with the records, their dictionaries and the state fields.
 func (g *appendGroup) finish(lastDictionary uint32, fields []field) {
 	for i := range g.items {
-		g.append.Sources = append(g.append.Sources, g.source(&g.items[i]))
+		it := &g.items[i]
+		source := g.source(it)
+		source.Gap, source.Holes = it.gap, int64(it.first.batch.Holes)
+		g.append.Sources = append(g.append.Sources, source)
 	}
 	g.attachDictionaries(lastDictionary)
 	g.append.Fields = fields

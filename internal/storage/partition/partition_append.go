@@ -56,7 +56,7 @@ func (p *Partition) buildGroup(now time.Duration, fx *effects) (g *appendGroup, 
 		if g.waitsFor(pb) || !g.fits(pb, &p.env.Settings, maxWeight) {
 			break
 		}
-		v := p.producers.check(pb, g.producers)
+		v := g.check(pb, &p.producers)
 		if needsFence = pb.number > term.arrivals && pb.opt.Refusal == nil && v.needsCurrentState(); needsFence {
 			break
 		}

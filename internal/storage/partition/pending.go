@@ -20,6 +20,9 @@ type pendingBatch struct {
 	sent     bool          // to Redis, at least once
 }
 
+// span returns the number of offsets from the batch's first record to its last.
+func (pb *pendingBatch) span() int64 { return int64(pb.batch.Count) + int64(pb.batch.Holes) }
+
 // setDeadline applies the shorter of the client's and the broker's timeout; 0 means none.
 func (pb *pendingBatch) setDeadline(timeout time.Duration) {
 	if client := time.Duration(pb.opt.TimeoutMs) * time.Millisecond; client > 0 && (timeout == 0 || client < timeout) {

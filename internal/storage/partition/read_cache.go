@@ -54,7 +54,7 @@ func (c *readCache) add(g *appendGroup, epoch int32) {
 		if pb.upload != nil {
 			keepUntil = g.sentAt + sharedTailAge
 		}
-		c.batches.Append(pb.opt.Buffer, pb.batch.Raw, keepUntil)
+		c.batches.AppendAfterGap(g.items[i].gap, pb.opt.Buffer, pb.batch.Raw, keepUntil)
 	}
 }
 

@@ -32,7 +32,7 @@ type delayedAck struct {
 	appended Appended
 }
 
-func (a delayedAck) end() int64 { return a.appended.BaseOffset + int64(a.batch.Count) }
+func (a delayedAck) end() int64 { return a.appended.BaseOffset + a.span() }
 
 // required returns how many replicas, not counting the primary, must have a record before consumers see it.
 func (r *replication) required() int {
@@ -60,7 +60,7 @@ func (r *replication) due(now time.Duration) bool { return !r.confirming && now 
 // admit adopts a batch's min.insync.replicas, and refuses the batch if too few replicas are connected.
 func (r *replication) admit(pb *pendingBatch, replicas Replicator, server redisio.Identity) error {
 	r.minInSync = pb.opt.MinReplicas
-	transactional := pb.marker != nil || pb.batch.Transactional
+	transactional := pb.marker != nil && pb.opt.At == nil || pb.batch.Transactional
 	n := max(r.required(), r.requiredFor(transactional))
 	if n > 0 && pb.opt.AllReplicas && !replicas.Connected(server, n) {
 		return fmt.Errorf("%w: fewer than %d are connected", ErrNotEnoughReplicas, n)

@@ -53,6 +53,8 @@ type AppendOptions struct {
 	Segment SegmentPolicy
 	// Layout is how the batch is stored.
 	Layout record.Layout
+	// At places the batch at its own offsets, instead of at the log end. The batch must have no producer.
+	At *Position
 	// Route applies to the shared layout.
 	Route Route
 	// TxnSerial is the Marker.Serial of a transactional batch's transaction, as its coordinator has verified it.

@@ -38,7 +38,7 @@ type timeIndex struct {
 	maxMs   int64 // their largest timestamp
 }
 
-// add indexes count more records, which end at offset last. A tail that is long enough becomes an entry.
+// add indexes count more offsets, which end at offset last. A tail that is long enough becomes an entry.
 func (t *timeIndex) add(last, count, maxMs int64) {
 	if t.count == 0 || maxMs > t.maxMs {
 		t.maxMs = maxMs

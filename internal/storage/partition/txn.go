@@ -30,7 +30,11 @@ func (m *Manager) WriteMarker(ref Ref, marker Marker, opt AppendOptions, done fu
 		done(err)
 		return
 	}
-	p.enqueue(&pendingBatch{
+	p.enqueue(p.pendingMarker(marker, opt, func(_ Appended, err error) { done(err) }))
+}
+
+func (p *Partition) pendingMarker(marker Marker, opt AppendOptions, done func(Appended, error)) *pendingBatch {
+	return &pendingBatch{
 		marker: &marker, batch: &batch.Batch{
 			Count: 1, ProducerID: -1, MaxTimestamp: -1, Raw: make([]byte, batch.MarkerSize),
 		},
@@ -38,8 +42,8 @@ func (m *Manager) WriteMarker(ref Ref, marker Marker, opt AppendOptions, done fu
 		opt: AppendOptions{
 			AllReplicas: true, MinReplicas: opt.MinReplicas, TimeoutMs: opt.TimeoutMs, Layout: record.BatchLayout,
 		},
-		done: func(_ Appended, err error) { done(err) }, began: p.env.now(),
-	})
+		done: done, began: p.env.now(),
+	}
 }
 
 // OpenTransaction returns the serial of the producer's open or queued transaction at this epoch, or 0 if memory has

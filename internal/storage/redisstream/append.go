@@ -21,6 +21,9 @@ var ErrUnknownOutcome = errors.New("append outcome unknown")
 type Source struct {
 	Records record.Cursor
 	Count   int
+	// Gap offsets stay empty before the first record, and Holes between the records. With Holes, Records must return
+	// the offsets to store, the first and the last of which are not empty.
+	Gap, Holes int64
 	// WithTime stores each record's timestamp. It is false for a topic with LogAppendTime.
 	WithTime bool
 	// Batch (maxSentMs with its offsets) or Ref replaces Records and is stored as one entry. The fence must have marked
@@ -42,7 +45,7 @@ type Field struct{ Name, Value string }
 type Append struct {
 	Token   string // of the fence that this append relies on
 	Ms      uint64 // append time of every entry
-	Base    int64  // offset of the first record
+	Base    int64  // the log end before the append: the offset of the first record, unless a gap precedes it
 	Expiry  uint64 // the requested lease expiry, which is valid only if the append succeeds
 	Sources []Source
 	Fields  []Field
@@ -62,25 +65,28 @@ type Dictionary struct {
 	From int64 // first offset that may use it; it stays in use until the log switches to another
 }
 
-// Count is the number of records.
-func (a *Append) Count() int {
-	n := 0
-	for i := range a.Sources {
-		n += a.Sources[i].Count
-	}
-	return n
-}
+// offsets returns how far the source moves the log end.
+func (s *Source) offsets() int64 { return s.Gap + int64(s.Count) + s.Holes }
 
 // First is the id of the first entry.
 func (a *Append) First() ID {
-	if len(a.Sources) > 0 && a.Sources[0].singleEntry() {
-		return ID{a.Ms, uint64(a.Base) + uint64(a.Sources[0].Count) - 1}
+	switch {
+	case len(a.Sources) == 0:
+		return ID{a.Ms, uint64(a.Base)}
+	case a.Sources[0].singleEntry():
+		return ID{a.Ms, SeqBefore(a.Base + a.Sources[0].offsets())}
 	}
-	return ID{a.Ms, uint64(a.Base)}
+	return ID{a.Ms, uint64(a.Base + a.Sources[0].Gap)}
 }
 
 // Last is the id of the last entry.
-func (a *Append) Last() ID { return ID{a.Ms, uint64(a.Base) + uint64(a.Count()) - 1} }
+func (a *Append) Last() ID {
+	end := a.Base
+	for i := range a.Sources {
+		end += a.Sources[i].offsets()
+	}
+	return ID{a.Ms, SeqBefore(end)}
+}
 
 // Appender writes to one partition's stream. It is not safe for concurrent use, and has at most one append in flight.
 type Appender struct {
@@ -132,7 +138,10 @@ func (ap *Appender) encode(w io.Writer, a *Append) (err error) {
 	end := a.Base
 	for i := range a.Sources {
 		s := &a.Sources[i]
-		if end += int64(s.Count); s.singleEntry() {
+		if s.Gap > 0 {
+			ap.skipTo(end + s.Gap)
+		}
+		if end += s.offsets(); s.singleEntry() {
 			dst, err = ap.encodeSingleEntry(w, dst, s, ID{a.Ms, SeqBefore(end)})
 		} else {
 			dst, err = ap.encodeRecords(w, dst, s, &r)
@@ -154,12 +163,21 @@ func (ap *Appender) encode(w io.Writer, a *Append) (err error) {
 	return err
 }
 
+// skipTo sets the offset of the next entry.
+func (ap *Appender) skipTo(offset int64) {
+	ap.sizes.next.Seq = uint64(offset)
+	ap.enc.begin(ap.sizes.next.Ms, offset)
+}
+
 // encodeRecords appends one XADD per record to dst, which it may flush to w.
 func (ap *Appender) encodeRecords(w io.Writer, dst []byte, s *Source, r *record.Record) (_ []byte, err error) {
 	ap.enc.setTxn(s.Txn)
 	for range s.Count {
 		if !s.Records.Next(r) {
 			return nil, errShortSource
+		}
+		if s.Holes > 0 {
+			ap.skipTo(r.Offset)
 		}
 		before := len(dst)
 		dst = ap.enc.record(dst, r, s.WithTime)

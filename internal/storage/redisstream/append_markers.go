@@ -32,14 +32,15 @@ type Marker struct {
 // sendMarkers implements Send for an append of markers. It works even if Redis is full.
 func (ap *Appender) sendMarkers(c redisio.Conn, a *Append, done func(error)) {
 	args := []string{a.Token, strconv.Itoa(len(a.Sources))}
-	ap.sizes.begin(a.First())
+	ap.sizes.begin(ID{a.Ms, uint64(a.Base)})
 	for i := range a.Sources {
 		m, abort := a.Sources[i].Marker, ""
 		if m.Abort != nil {
 			abort = m.Abort.text()
 		}
 		value := controlText(m.Control)
-		args = append(args, ID{a.Ms, uint64(a.Base) + uint64(i)}.String(), value, abort)
+		ap.sizes.next.Seq += uint64(a.Sources[i].Gap)
+		args = append(args, ap.sizes.next.String(), value, abort)
 		ap.sizes.add(markerReplyBytes + len(value))
 	}
 	args = append(args, "exp", strconv.FormatUint(a.Expiry, 10), "last", a.Last().String())

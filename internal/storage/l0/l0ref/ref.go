@@ -14,7 +14,7 @@ type Ref struct {
 	Object       Object
 	Position     int64  // of the batch in the object, in bytes
 	Length       int64  // of the batch, in bytes
-	Count        int32  // records, which have consecutive offsets
+	Count        int32  // offsets from the first record to the last; only a mirror's batch has fewer records
 	MaxTimestamp int64  // largest record timestamp, in ms
 	CRC          uint32 // Checksum of the batch as the object holds it
 	// LogAppendTime means that the timestamp of every record is the append time of the entry.

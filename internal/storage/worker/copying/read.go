@@ -90,6 +90,7 @@ func newReader(ctx context.Context, redis LocalTier, t *tick.Target, plan copyPl
 	}
 	r.scan = redisstream.Scanner{Keys: t.Keys, Next: plan.from, Take: r.take}
 	r.scan.TrackAborts(redis, &t.Status)
+	r.omitted.Store(t.Config.Mirrored) // its gaps are what the source omitted
 	for i := range r.own {
 		r.own[i] = pagePool.Get().(*page)
 		r.free <- r.own[i]

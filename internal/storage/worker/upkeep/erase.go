@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
@@ -104,7 +106,7 @@ func (m *Maintainer) hasRecord(
 		if next < e.FirstOffset {
 			next = at.Next(e.FirstOffset)
 		}
-		found = next <= e.LastOffset && e.Kind != redisstream.ControlEntry && !scan.Aborted(e)
+		found = next <= e.LastOffset && e.Kind != redisstream.ControlEntry && !scan.Aborted(e) && hasRecordAt(e, at)
 		return !found && next < end
 	}
 	for more, opened := true, false; more && next < end; next = at.Next(scan.Next) {
@@ -121,6 +123,16 @@ func (m *Maintainer) hasRecord(
 		}
 	}
 	return found, nil
+}
+
+// hasRecordAt reports whether an entry that covers one of the offsets has a record at any of them. A batch with gaps
+// may have none.
+func hasRecordAt(e *redisstream.Entry, at *tables.Offsets) bool {
+	if h, isBatch := batch.Peek(e.Batch); !isBatch || h.Span() == int64(h.Count) {
+		return true
+	}
+	none, _ := e.EachRecord(0, func(r *record.Record) bool { return at.Next(r.Offset) != r.Offset })
+	return !none // also if the batch is damaged
 }
 
 // raiseLocalStarts makes consumers read the offsets below the erased ones from the table instead of Redis.

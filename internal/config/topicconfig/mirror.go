@@ -1,0 +1,44 @@
+package topicconfig
+
+import "slices"
+
+// The settings of a mirror topic, which hold the whole state of a move. See docs/adr/mirror-topics.md.
+const (
+	MirrorEnable    = "mirror.enable"
+	MirrorOverrides = "mirror.overrides"
+	MirrorSource    = "mirror.source"
+)
+
+// OwnRetention reports whether a mirror with this value of MirrorOverrides applies its own retention. Any other keeps
+// the records that its source keeps.
+func OwnRetention(overrides []string) bool {
+	return slices.Contains(overrides, retentionMs) || slices.Contains(overrides, retentionBytes)
+}
+
+// resolveMirror must follow resolveRetention, because local retention stays in force.
+func (s *Schema) resolveMirror(e *Effective, topic string, own map[string]string) {
+	e.Mirror = s.flag(topic, own, MirrorEnable)
+	e.Mirrored = e.Mirror || own[MirrorSource] != ""
+	if e.Mirror && !OwnRetention(SplitList(own[MirrorOverrides])) {
+		e.RetentionMs, e.RetentionBytes = -1, -1
+	}
+}
+
+// Mirror reports whether a topic's overrides make it a mirror, which is never inherited.
+func Mirror(own map[string]string) bool { return own[MirrorEnable] == "true" }
+
+// checkNewMirror refuses a mirror while older brokers, which would let producers write to it, may still run.
+func (s *Schema) checkNewMirror(topic string, own map[string]string) error {
+	if err := s.Require(Mirrors); err != nil && Mirror(own) {
+		return s.refuse(topic, own, MirrorEnable, "%s", err)
+	}
+	return nil
+}
+
+// checkMirrorChange keeps an ordinary topic from becoming a mirror, in which offsets can be chosen.
+func (s *Schema) checkMirrorChange(topic string, own, old map[string]string) error {
+	if Mirror(own) && !Mirror(old) {
+		return s.refuse(topic, own, MirrorEnable, "only a new topic can be a mirror")
+	}
+	return nil
+}

@@ -1,9 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,6 +17,7 @@ import (
 type migrateFlags struct {
 	connectionFlags
 	target                             connectionFlags
+	mirror                             mirrorFlags
 	plan, run, cutover, status, verify bool
 	topic, to                          string
 	partitions                         int32
@@ -34,8 +35,9 @@ func newMigrate(e *env) *cobra.Command {
 	var f migrateFlags
 	cmd := &cobra.Command{
 		Use:   "migrate --plan|--run|--cutover|--status|--verify",
-		Short: "Copy a topic and its group offsets to another topic or cluster",
-		Example: `  korvet migrate --plan --topic orders --to orders-v2 --partitions 12 --config storage.compression.type=zstd
+		Short: "Move topics from another cluster, or copy a topic to a new one",
+		Example: `  korvet migrate --run --keep-offsets --topics 'shop.*' -b kafka:9092 --to-bootstrap-server korvet:9092
+  korvet migrate --plan --topic orders --to orders-v2 --partitions 12 --config storage.compression.type=zstd
   korvet migrate --run --topic orders --to orders-v2 --partitions 12 --config storage.compression.type=zstd
   korvet migrate --status --to orders-v2
   korvet migrate --cutover --topic orders --to orders-v2`,
@@ -45,9 +47,9 @@ func newMigrate(e *env) *cobra.Command {
 			if err != nil {
 				return usageError{err}
 			}
-			line := e.startProgress("migration to " + f.to)
+			line := e.startProgress("migration to " + cmp.Or(f.to, f.target.bootstrap))
 			defer line.stop()
-			return f.start(cmd.Context(), configs, migratePrinter{out: e.out, err: e.err, json: f.json, line: line})
+			return f.start(cmd.Context(), e, configs, migratePrinter{out: e.out, err: e.err, json: f.json, line: line})
 		},
 	}
 	f.define(cmd)
@@ -60,8 +62,9 @@ func (f *migrateFlags) define(cmd *cobra.Command) {
 	flags.StringVar(&f.target.bootstrap, "to-bootstrap-server", "",
 		"comma-separated `host:port` list of the target's brokers, if it is in another cluster")
 	f.target.defineSecurity(flags, "to-", "for the target: ")
+	f.mirror.define(flags)
 	flags.BoolVar(&f.plan, "plan", false,
-		"show what --run would do and any problems; reads the whole source unless --quick is set")
+		"show what --run would do and any problems; reads all of --topic unless --quick is set")
 	flags.BoolVar(&f.run, "run", false, "create the target and keep copying until --cutover; run it again to resume")
 	flags.BoolVar(&f.cutover, "cutover", false,
 		"copy the rest, verify, and commit the groups' offsets in the target; producers must stop")
@@ -74,7 +77,8 @@ func (f *migrateFlags) define(cmd *cobra.Command) {
 		"target setting as `name=value`, overriding the source's; repeatable")
 	flags.BoolVar(&f.appendTime, "allow-log-append-time", false,
 		"allow a target with message.timestamp.type=LogAppendTime, which loses the timestamps")
-	flags.BoolVar(&f.quick, "quick", false, "with --plan: do not read the source")
+	flags.BoolVar(&f.quick, "quick", false,
+		"with --plan: do not read the source; with --keep-offsets and --cutover: do not verify all records")
 	flags.BoolVar(&f.stopWhenCaughtUp, "stop-when-caught-up", false, "with --run: exit when everything is copied")
 	flags.DurationVar(&f.quiet, "quiet", 5*time.Second, "with --cutover: how long the source must be idle")
 	flags.BoolVar(&f.skipActive, "skip-active-groups", false, "with --cutover: skip groups that have members")
@@ -92,26 +96,22 @@ func (f *migrateFlags) validate(changed func(string) bool, warn func(string)) (m
 			actions++
 		}
 	}
-	creating := f.plan || f.run
-	switch {
-	case actions != 1:
+	if actions != 1 {
 		return nil, errors.New("migrate needs one of --plan, --run, --cutover, --status and --verify")
-	case f.to == "":
-		return nil, errors.New("--to is missing")
-	case f.topic == "" && (creating || f.cutover):
-		return nil, errors.New("--topic is missing")
+	}
+	check := f.checkCopyFlags
+	if f.mirror.keepOffsets {
+		check = f.checkMirrorFlags
+	}
+	switch err := check(changed); {
+	case err != nil:
+		return nil, err
 	case f.target.invalid != nil:
 		return nil, f.target.invalid
 	case f.target.hasSecurity() && f.target.bootstrap == "":
 		return nil, errors.New("--to-command-config, --to-tls and --to-sasl flags need --to-bootstrap-server")
-	case f.topic == f.to && f.target.bootstrap == "":
-		return nil, errors.New("--to must be another topic")
-	case (changed("partitions") || len(f.configs) > 0) && !creating:
-		return nil, errors.New("--partitions and --config apply only to --plan and --run")
-	case changed("partitions") && f.partitions < 1:
-		return nil, fmt.Errorf("--partitions must be at least 1, not %d", f.partitions)
-	case f.quick && !f.plan, f.stopWhenCaughtUp && !f.run:
-		return nil, errors.New("--quick applies only to --plan, and --stop-when-caught-up only to --run")
+	case f.stopWhenCaughtUp && !f.run:
+		return nil, errors.New("--stop-when-caught-up applies only to --run")
 	case (changed("quiet") || changed("timeout") || f.skipActive) && !f.cutover:
 		return nil, errors.New("--quiet, --timeout and --skip-active-groups apply only to --cutover")
 	case f.quiet < 0 || f.timeout < 0:
@@ -121,7 +121,7 @@ func (f *migrateFlags) validate(changed func(string) bool, warn func(string)) (m
 }
 
 // start connects to the clusters and runs the chosen action.
-func (f *migrateFlags) start(ctx context.Context, configs map[string]*string, p migratePrinter) error {
+func (f *migrateFlags) start(ctx context.Context, e *env, configs map[string]*string, p migratePrinter) error {
 	from, err := f.connect(ctx, "korvet-migrate", kgo.WithHooks(p.line))
 	if err != nil {
 		return err
@@ -145,6 +145,8 @@ func (f *migrateFlags) start(ctx context.Context, configs map[string]*string, p 
 		Follow:     500 * time.Millisecond, ReportEvery: 5 * time.Second, OnProgress: p.progress,
 	}}
 	switch {
+	case f.mirror.keepOffsets:
+		return job.runMirror(ctx, e)
 	case f.plan:
 		return job.plan(ctx)
 	case f.run:

@@ -85,3 +85,23 @@ func TestMigrateRefusesConflictingFlags(t *testing.T) {
 		}
 	}
 }
+
+func TestMigrateRefusesFlagsThatConflictWithKeepOffsets(t *testing.T) {
+	h := newHome(t)
+	const move = "--keep-offsets --to-bootstrap-server target.invalid "
+	for line, want := range map[string]string{
+		"--topics a":                  "--topics needs --keep-offsets",
+		"--keep-offsets --topics a":   "needs --to-bootstrap-server",
+		move:                          "--topics is missing",
+		move + "--topics a --topic a": "--topic does not apply to --keep-offsets",
+		move + "--topics a[":          "neither a topic nor a glob",
+		move + "--topics !a":          "no topic is included",
+		move + "--topics a --quick":   "applies only to --cutover",
+		move + "--topics a --from-schema-registry x": "need each other",
+	} {
+		code, _, stderr := h.run(append([]string{"migrate", "--run", "-b", "source.invalid"}, strings.Fields(line)...)...)
+		if code != exitUsage || !strings.Contains(stderr, want) {
+			t.Errorf("%s: exit %d, said %s", line, code, stderr)
+		}
+	}
+}

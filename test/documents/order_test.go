@@ -23,6 +23,9 @@ func TestGuidesWorkInReadingOrder(t *testing.T) {
 	b := harness.Start(t, harness.Options{Own: true, Args: []string{"--korvet.storage.worker.tick-interval=1s"}})
 	run, dir, blocks := runner(t, b), t.TempDir(), 0
 	for _, page := range pages {
+		if strings.HasSuffix(page, "/migrating.md") { // test/ecosystem runs it against Apache Kafka
+			continue
+		}
 		if strings.HasSuffix(page, "/security.md") {
 			b.Stop()
 			followSecurityGuide(t, b.RedisAddr)

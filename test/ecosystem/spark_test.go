@@ -32,7 +32,7 @@ type sparkBatch struct {
 
 func TestSparkReadsAndWritesEveryRecord(t *testing.T) {
 	t.Parallel()
-	s := newSpark(t)
+	s := sparkOn(newWorld(t))
 	s.fill(scaled(300))
 	t.Run("batch read", s.readsABatch)
 	t.Run("stream with headers, and on from its checkpoint", s.readsAStream)
@@ -47,9 +47,10 @@ func TestSparkReadsAndWritesEveryRecord(t *testing.T) {
 	t.Run("stream over a restart of the broker", s.readsOverARestart)
 }
 
-func newSpark(t *testing.T) *spark {
+func sparkOn(w *world) *spark {
+	t := w.t
 	t.Helper()
-	w, classpath, dir := newWorld(t), install(t, "spark"), t.TempDir()
+	classpath, dir := install(t, "spark"), t.TempDir()
 	options, err := filepath.Abs(filepath.Join("java", "spark", "jvm.options"))
 	if err != nil {
 		t.Fatalf("find the options of Spark's JVM: %v", err)

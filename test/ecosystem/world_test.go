@@ -274,7 +274,7 @@ func (w *world) context() context.Context {
 }
 
 // install installs a system and returns install.sh's output: its class path or program.
-func install(t *testing.T, system string) string {
+func install(t testing.TB, system string) string {
 	t.Helper()
 	var complaints strings.Builder
 	cmd := exec.Command("bash", "install.sh", system)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -56,7 +57,7 @@ func (m *Migration) targetConfigs(ctx context.Context) (configs map[string]*stri
 	}
 	configs = map[string]*string{}
 	for name, value := range own {
-		if !slices.Contains(unknown, name) {
+		if !slices.Contains(unknown, name) && !strings.HasPrefix(name, "mirror.") { // a mirror's copy is no mirror
 			configs[name] = &value
 		}
 	}

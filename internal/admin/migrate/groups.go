@@ -44,8 +44,17 @@ type NewPosition struct {
 	Again int64 `json:"again"` // already processed records that the group will read again
 }
 
-// groupsOf lists the groups that have committed offsets for the source.
-func groupsOf(ctx context.Context, c *Cluster, source string) ([]GroupPosition, error) {
+// Group is a group with all its commits.
+type Group struct {
+	Name, State string
+	Offsets     kadm.OffsetResponses
+}
+
+// Active reports whether a group has members.
+func (g *Group) Active() bool { return (&GroupPosition{State: g.State}).Active() }
+
+// Groups lists the groups that commit offsets, by name.
+func (c *Cluster) Groups(ctx context.Context) ([]Group, error) {
 	listed, err := c.Admin.ListGroups(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list groups: %w", err)
@@ -56,10 +65,10 @@ func groupsOf(ctx context.Context, c *Cluster, source string) ([]GroupPosition, 
 			names = append(names, g.Group)
 		}
 	}
-	groups := []GroupPosition{}
 	if len(names) == 0 {
-		return groups, nil
+		return nil, nil
 	}
+	var groups []Group
 	fetched := c.Admin.FetchManyOffsets(ctx, names...)
 	for _, name := range names {
 		one := fetched[name]
@@ -69,9 +78,22 @@ func groupsOf(ctx context.Context, c *Cluster, source string) ([]GroupPosition, 
 		if one.Err != nil {
 			return nil, fmt.Errorf("fetch offsets of group %s: %w", name, one.Err)
 		}
-		g := GroupPosition{Name: name, State: listed[name].State}
-		for _, p := range slices.Sorted(maps.Keys(one.Fetched[source])) {
-			if o := one.Fetched[source][p]; o.Err == nil && o.At >= 0 {
+		groups = append(groups, Group{Name: name, State: listed[name].State, Offsets: one.Fetched})
+	}
+	return groups, nil
+}
+
+// groupsOf lists the groups that have committed offsets for the source.
+func groupsOf(ctx context.Context, c *Cluster, source string) ([]GroupPosition, error) {
+	all, err := c.Groups(ctx)
+	if err != nil {
+		return nil, err
+	}
+	groups := []GroupPosition{}
+	for _, one := range all {
+		g := GroupPosition{Name: one.Name, State: one.State}
+		for _, p := range slices.Sorted(maps.Keys(one.Offsets[source])) {
+			if o := one.Offsets[source][p]; o.Err == nil && o.At >= 0 {
 				g.Offsets = append(g.Offsets, Position{Partition: p, Offset: o.At, Metadata: o.Metadata})
 			}
 		}

@@ -84,7 +84,7 @@ func (c *Cluster) retry(ctx context.Context, t *topic, operation string, f func(
 	pause := minBackoff
 	for n := 1; ; n++ {
 		err := f(t)
-		if err == nil || !retriable(err) || n == maxAttempts || ctx.Err() != nil {
+		if err == nil || !Retriable(err) || n == maxAttempts || ctx.Err() != nil {
 			if err != nil {
 				return fmt.Errorf("%s topic %s: %w", operation, t.name, err)
 			}
@@ -102,8 +102,8 @@ func (c *Cluster) retry(ctx context.Context, t *topic, operation string, f func(
 	}
 }
 
-// retriable reports whether a retry may succeed. An error without a Kafka code is assumed to be a connection failure.
-func retriable(err error) bool {
+// Retriable reports whether a retry may succeed. An error without a Kafka code is assumed to be a connection failure.
+func Retriable(err error) bool {
 	var code *kerr.Error
 	if errors.As(err, &code) {
 		return code.Retriable
@@ -206,7 +206,7 @@ func eachBroker[T any](
 		for p, one := range a.values {
 			into[p] = one
 		}
-		if first == nil || !retriable(a.err) && a.err != nil {
+		if first == nil || !Retriable(a.err) && a.err != nil {
 			first = a.err
 		}
 	}
@@ -314,7 +314,7 @@ func (c *Cluster) produceTo(
 				if one.ErrorMessage != nil {
 					err = fmt.Errorf("%w (%s)", err, *one.ErrorMessage)
 				}
-				if failed == nil || !retriable(err) {
+				if failed == nil || !Retriable(err) {
 					failed = fmt.Errorf("partition %d: %w", one.Partition, err)
 				}
 				continue

@@ -29,6 +29,12 @@
       <artifactId>kafka-tools</artifactId>
       <version>${kafka.version}</version>
     </dependency>
+    <!-- The broker, as the source of a move. -->
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka_2.13</artifactId>
+      <version>${kafka.version}</version>
+    </dependency>
     <!-- Warnings go to standard error. -->
     <dependency>
       <groupId>org.slf4j</groupId>

@@ -1,0 +1,174 @@
+package mirror
+
+import (
+	"cmp"
+	"encoding/binary"
+	"math"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/record/batch"
+)
+
+// Batches and the messages of Kafka before 0.11 both begin with an offset, a length, four bytes and the magic number.
+const (
+	atLength = 8
+	atMagic  = 16
+)
+
+// frameSize returns the size of the batch or message that data begins with, or 0 if that is not whole.
+func frameSize(data []byte) int {
+	if len(data) <= atMagic {
+		return 0
+	}
+	size := int64(binary.BigEndian.Uint32(data[atLength:])) + atLength + 4
+	if size <= atMagic || size > int64(len(data)) {
+		return 0
+	}
+	return int(size)
+}
+
+// committed returns the batches of a response that hold committed records from an offset on, and the offset after all
+// that the response covers. It reuses the response's memory, and decompresses nothing but old messages.
+func committed(resp *kmsg.FetchResponseTopicPartition, from int64) (batches []byte, next int64, err error) {
+	data, next := resp.RecordBatches, from
+	if frameSize(data) > 0 && data[atMagic] < 2 {
+		return convertMessages(data, from)
+	}
+	aborts, aborting := resp.AbortedTransactions, map[int64]bool{}
+	slices.SortFunc(aborts, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
+		return cmp.Compare(a.FirstOffset, b.FirstOffset)
+	})
+	kept := 0
+	for at := 0; frameSize(data[at:]) > 0 && data[at+atMagic] >= 2; {
+		h, whole := batch.Peek(data[at:])
+		if !whole {
+			return nil, from, batch.ErrCorrupt
+		}
+		for ; len(aborts) > 0 && aborts[0].FirstOffset <= h.LastOffset; aborts = aborts[1:] {
+			aborting[aborts[0].ProducerID] = true
+		}
+		raw := data[at : at+h.Size]
+		switch txn := batch.TxnOf(raw); {
+		case batch.IsControl(raw):
+			delete(aborting, txn.ProducerID)
+		case h.Count == 0, h.LastOffset < from, txn.Transactional && aborting[txn.ProducerID]:
+		case kept == at:
+			kept += h.Size
+		default:
+			kept += copy(data[kept:], raw)
+		}
+		at, next = at+h.Size, max(next, h.LastOffset+1)
+	}
+	return data[:kept], next, nil
+}
+
+// convertMessages is committed for the messages of magic 0 and 1 that data begins with.
+func convertMessages(data []byte, from int64) (batches []byte, next int64, err error) {
+	n := 0
+	for frameSize(data[n:]) > 0 && data[n+atMagic] < 2 {
+		n += frameSize(data[n:])
+	}
+	records, next, err := kafkaadmin.Fetcher{}.Decode(&kmsg.FetchResponseTopicPartition{RecordBatches: data[:n]}, from,
+		kgo.DefaultDecompressor())
+	var out rebuilder
+	for _, r := range records {
+		ms := r.Timestamp.UnixMilli()
+		if r.Attrs.TimestampType() < 0 { // magic 0 has none
+			ms = -1
+		}
+		out.put(&record.Record{Offset: r.Offset, Timestamp: ms, Key: r.Key, Value: r.Value}, batch.None)
+	}
+	return out.finish(), max(from, next), err
+}
+
+// forTarget returns committed batches as the target takes them, and counts their records. Batches pass unchanged unless
+// they have gaps or begin below an offset, or all is set. Consecutive ones that are rebuilt share batches.
+func forTarget(batches []byte, from int64, all bool) (_ []byte, records int64, _ error) {
+	var out rebuilder
+	unchanged := 0 // leading bytes
+	for rest := batches; len(rest) > 0; {
+		h, _ := batch.Peek(rest)
+		raw := rest[:h.Size]
+		rest = rest[h.Size:]
+		if all || h.BaseOffset < from || h.Span() != int64(h.Count) {
+			if out.batches == nil {
+				out.batches = append(make([]byte, 0, len(batches)), batches[:unchanged]...)
+			}
+			n, err := out.putAll(raw, from)
+			if records += n; err != nil {
+				return nil, 0, err
+			}
+			continue
+		}
+		if records += int64(h.Count); out.batches == nil {
+			unchanged += h.Size
+		} else {
+			out.batches = append(out.finish(), raw...)
+		}
+	}
+	if out.batches == nil {
+		return batches, records, nil
+	}
+	return out.finish(), records, nil
+}
+
+// rebuiltBytes bounds a rebuilt batch before compression, unless it has a single record.
+const rebuiltBytes = 256 << 10
+
+// rebuilder writes records to batches that begin and end with a record.
+type rebuilder struct {
+	batches []byte
+	builder batch.Builder
+	open    bool
+	base    int64 // of the open batch
+}
+
+func (b *rebuilder) put(r *record.Record, codec batch.Codec) {
+	if b.open && r.Offset-b.base < math.MaxInt32 && b.builder.Put(r) {
+		return
+	}
+	b.builder.Reset(b.finish(), batch.BuildOptions{Codec: codec, Level: batch.DefaultLevel, MaxBytes: rebuiltBytes})
+	b.builder.Put(r)
+	b.open, b.base = true, r.Offset
+}
+
+// putAll adds a batch's records from an offset on, and counts them.
+func (b *rebuilder) putAll(raw []byte, from int64) (records int64, _ error) {
+	opened, err := open(raw)
+	if err != nil {
+		return 0, err
+	}
+	defer opened.Release()
+	for c, r := opened.Cursor(), (record.Record{}); c.Next(&r); {
+		if r.Offset >= from {
+			b.put(&r, opened.Codec)
+			records++
+		}
+	}
+	return records, nil
+}
+
+// finish ends the open batch and returns all of them.
+func (b *rebuilder) finish() []byte {
+	if b.open {
+		b.batches, b.open = b.builder.Finish(), false
+	}
+	return b.batches
+}
+
+// open checks a batch and decompresses it.
+func open(raw []byte) (*batch.Batch, error) {
+	if _, err := batch.Verify(raw); err != nil {
+		return nil, err
+	}
+	b, err := batch.Open(raw)
+	if err != nil { // the CRC matches, so another fetch would bring the same bytes
+		return nil, finalError{err}
+	}
+	return b, nil
+}

@@ -1,0 +1,172 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/admin/migrate"
+	"github.com/korvet-io/korvet/internal/kafka/mirrorwire"
+)
+
+const (
+	// roundLength is how long records are copied before failures are handled and progress is reported.
+	roundLength = time.Second
+	// The lanes share allFetchBytes. Each holds the response that it appends, and the next.
+	allFetchBytes                = 32 << 20
+	minFetchBytes, maxFetchBytes = 1 << 20, 8 << 20
+	// fetchWait bounds a long poll, which would hold up the other lanes at the end of a round.
+	fetchWait = 200 * time.Millisecond
+	// tailPause is the minimum time between the fetches of a lane that has caught up, so that they carry more.
+	tailPause = 100 * time.Millisecond
+)
+
+// Copy creates the mirrors and copies the topics up to their current ends, with their settings and commits. With follow
+// it continues until ctx ends, or until all are cut over, for which it returns migrate.ErrCutOver. It retries failures
+// without limit. A stopped topic does not stop the others, and is named in the error at the end.
+func (m *Move) Copy(ctx context.Context, follow bool) error {
+	m.writable, m.refreshedAt = true, time.Time{}
+	for _, p := range m.partitions() {
+		p.located, p.goal = false, -1
+	}
+	stop := m.startFollowers(ctx)
+	err := m.copyRounds(ctx, follow)
+	if stop(); ctx.Err() != nil {
+		m.waiting = nil
+	}
+	if m.report(true); err != nil {
+		return err
+	}
+	if len(m.sorted(CutOver)) == len(m.topics) && len(m.topics) > 0 {
+		return migrate.ErrCutOver
+	}
+	return errors.Join(m.stoppedError(), m.followOnce(ctx))
+}
+
+func (m *Move) copyRounds(ctx context.Context, follow bool) error {
+	for ; ctx.Err() == nil; m.report(false) {
+		m.waiting = nil
+		if time.Since(m.refreshedAt) >= m.o.Refresh {
+			if m.waiting = m.refresh(ctx); m.waiting != nil && !retriable(m.waiting) {
+				return m.waiting
+			}
+			m.checkEnds(ctx)
+		}
+		m.locateMissing(ctx)
+		parts := m.partitions()
+		incomplete := slices.ContainsFunc(m.sorted(), (*topic).incomplete)
+		if !incomplete && !m.refreshedAt.IsZero() &&
+			(len(parts) == 0 || !follow && !slices.ContainsFunc(parts, (*partition).unfinished)) {
+			return ctx.Err()
+		}
+		began := time.Now()
+		m.round(ctx, parts, follow)
+		if failed := m.settle(parts); failed || incomplete || m.refreshedAt.IsZero() {
+			m.refreshedAt = time.Time{}
+			_ = sleep(ctx, retryPause-time.Since(began)) // the loop checks ctx
+		}
+	}
+	return ctx.Err()
+}
+
+func (p *partition) unfinished() bool { return !p.located || p.end.Load() < p.goal }
+
+// round copies for roundLength, in one lane per broker of the source.
+func (m *Move) round(ctx context.Context, parts []*partition, follow bool) {
+	lanes := byLeader(source, slices.DeleteFunc(slices.Clone(parts), func(p *partition) bool { return !p.located }))
+	until := time.Now().Add(min(roundLength, m.o.Refresh))
+	var all sync.WaitGroup
+	for _, parts := range lanes {
+		l := &lane{
+			Move: m, parts: parts, follow: follow,
+			budget: int32(min(max(allFetchBytes/len(lanes), minFetchBytes), maxFetchBytes)),
+		}
+		all.Go(func() { l.run(ctx, until) })
+	}
+	all.Wait()
+}
+
+// lane copies the partitions that one broker of the source leads. It fetches while its last response is appended.
+type lane struct {
+	*Move
+	parts  []*partition
+	follow bool
+	budget int32 // bytes of a response
+}
+
+// load is what one fetch has brought.
+type load struct {
+	parts  []*partition
+	chunks map[*partition]chunk
+	behind bool // the source has more
+}
+
+func (l *lane) run(ctx context.Context, until time.Time) {
+	loads, done := make(chan load), make(chan struct{})
+	go func() {
+		defer close(done)
+		for next := range loads {
+			l.produce(ctx, next.parts, next.chunks)
+		}
+	}()
+	for began := time.Now(); began.Before(until) && ctx.Err() == nil; began = time.Now() {
+		l.parts = slices.DeleteFunc(l.parts, func(p *partition) bool {
+			return p.failed() || !l.follow && p.sent >= p.goal
+		})
+		if len(l.parts) == 0 {
+			break
+		}
+		next := l.read(ctx)
+		if len(next.parts) > 0 {
+			loads <- next
+		}
+		if !next.behind && l.follow {
+			_ = sleep(ctx, tailPause-time.Since(began)) // the loop checks ctx
+		}
+	}
+	close(loads)
+	<-done
+}
+
+// read fetches once. The partitions that have waited longest come first, because only the first is sure to get a batch.
+func (l *lane) read(ctx context.Context) load {
+	slices.SortStableFunc(l.parts, func(a, b *partition) int { return cmp.Compare(a.served, b.served) })
+	limits := kafkaadmin.FetchLimits{
+		Bytes: l.budget, PartitionBytes: max(minFetchBytes, l.budget/int32(len(l.parts))), Wait: fetchWait,
+	}
+	got, now := load{chunks: map[*partition]chunk{}}, time.Now().UnixNano()
+	l.fetch(ctx, source, l.parts, reading{
+		FetchLimits: limits, offset: func(p *partition) int64 { return p.next },
+		take: func(p *partition, resp *kmsg.FetchResponseTopicPartition) error {
+			c, err := p.advance(resp)
+			if err == nil && c.To > c.From {
+				got.parts, got.chunks[p], p.served = append(got.parts, p), c, now
+			}
+			got.behind = got.behind || p.next < p.sourceStable.Load()
+			return err
+		},
+	})
+	return got
+}
+
+// advance moves a partition past a response, and returns what the target must append for it.
+func (p *partition) advance(resp *kmsg.FetchResponseTopicPartition) (c chunk, err error) {
+	batches, next, err := committed(resp, p.next)
+	if err == nil {
+		c.batches, c.records, err = forTarget(batches, p.next, p.split)
+	}
+	if err != nil {
+		return c, err
+	}
+	c.Range = mirrorwire.Range{From: p.sent, To: next}
+	p.sent, p.next = next, next
+	p.sourceStart.Store(max(resp.LogStartOffset, p.sourceStart.Load()))
+	p.sourceStable.Store(max(resp.LastStableOffset, next))
+	return c, nil
+}

@@ -1,0 +1,186 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
+)
+
+// topicsPerRequest bounds the topics of one administrative request.
+const topicsPerRequest = 100
+
+// completeTarget creates the missing topics and partitions, and applies Options.Configs.
+func (m *Move) completeTarget(ctx context.Context) (changed bool, _ error) {
+	var missing []*topic
+	for _, t := range m.sorted() {
+		switch t.refusal = nil; {
+		case t.state() == NotStarted:
+			missing = append(missing, t)
+		case t.state() != Mirroring:
+		case t.incomplete():
+			changed = true
+			m.refuse(t, m.addPartitions(ctx, t))
+		}
+		if t.state() == Mirroring && !t.overridden && len(m.o.Configs) > 0 {
+			err := m.alter(ctx, t.name, m.overriding(t))
+			changed, t.overridden = true, err == nil
+			m.refuse(t, err)
+		}
+	}
+	for topics := range slices.Chunk(missing, topicsPerRequest) {
+		creations, err := m.planCreations(ctx, topics)
+		if err == nil {
+			err = m.create(ctx, creations, false)
+		}
+		if err != nil {
+			return changed, err
+		}
+		for _, c := range creations {
+			if m.refuse(c.topic, c.err); c.err == nil {
+				changed = true
+				m.notice("topic "+c.name, "created mirror topic %s with %s", c.name,
+					kafkaadmin.Count(len(c.parts), "partition"))
+			}
+		}
+	}
+	return changed, nil
+}
+
+// refuse records why a change of a topic failed, if it did. A change that a concurrent run has made is no problem.
+func (m *Move) refuse(t *topic, err error) {
+	switch {
+	case err == nil, errors.Is(err, kerr.TopicAlreadyExists):
+	case retriable(err):
+		m.waiting = err
+	default:
+		t.refusal = err
+	}
+}
+
+func (m *Move) addPartitions(ctx context.Context, t *topic) error {
+	updated, err := m.o.To.Admin.UpdatePartitions(ctx, len(t.parts), t.name)
+	one := updated[t.name]
+	switch {
+	case err != nil:
+		return fmt.Errorf("add partitions to topic %s: %w", t.name, err)
+	case one.Err == nil:
+		m.notice("topic "+t.name, "topic %s now has %d partitions", t.name, len(t.parts))
+	case !strings.Contains(one.ErrMessage, "already has"):
+		return kafkaadmin.TopicError("add partitions to", t.name, one.Err, one.ErrMessage)
+	}
+	return nil
+}
+
+// overriding returns the settings that apply Options.Configs to a topic and keep them from following the source.
+func (m *Move) overriding(t *topic) map[string]string {
+	values, names := map[string]string{}, slices.Clone(t.overrides)
+	for name, value := range m.o.Configs {
+		values[name], names = *value, append(names, name)
+	}
+	if slices.Sort(names); len(names) > 0 {
+		values[topicconfig.MirrorOverrides] = strings.Join(slices.Compact(names), ",")
+	}
+	return values
+}
+
+// creation is a topic to create.
+type creation struct {
+	*topic
+	configs map[string]string
+	left    []string          // the source's own settings that are not copied
+	values  map[string]string // all settings, as the target has last reported them
+	err     error
+}
+
+// planCreations computes the settings of new topics. It asks the target which ones they would get by default.
+func (m *Move) planCreations(ctx context.Context, topics []*topic) ([]*creation, error) {
+	from, err := m.readSettings(ctx, source, names(topics))
+	if err != nil {
+		return nil, err
+	}
+	var creations []*creation
+	for _, t := range topics {
+		c := &creation{topic: t, configs: m.overriding(t), err: from[t.name].err}
+		c.configs[topicconfig.MirrorEnable], c.configs[topicconfig.MirrorSource] = "true", m.origin(t)
+		creations = append(creations, c)
+	}
+	if err := m.create(ctx, creations, true); err != nil {
+		return nil, err
+	}
+	for _, c := range creations {
+		var changes map[string]string
+		changes, c.left = differences(from[c.name], settings{values: c.values}, slices.Collect(maps.Keys(c.configs)))
+		maps.Copy(c.configs, changes)
+	}
+	return creations, nil
+}
+
+// create creates or validates the topics that have no error yet.
+func (m *Move) create(ctx context.Context, creations []*creation, validateOnly bool) error {
+	req := kmsg.NewPtrCreateTopicsRequest()
+	req.ValidateOnly = validateOnly
+	asked := map[string]*creation{}
+	for _, c := range creations {
+		if c.err != nil {
+			continue
+		}
+		one := kmsg.CreateTopicsRequestTopic{Topic: c.name, NumPartitions: int32(len(c.parts)), ReplicationFactor: -1}
+		for name, value := range c.configs {
+			one.Configs = append(one.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
+		}
+		req.Topics, asked[c.name] = append(req.Topics, one), c
+	}
+	if len(asked) == 0 {
+		return nil
+	}
+	resp, err := req.RequestWith(ctx, m.o.To.Client)
+	if err != nil {
+		return fmt.Errorf("create topics: %w", err)
+	}
+	for i := range resp.Topics {
+		if c := asked[resp.Topics[i].Topic]; c != nil {
+			c.readResult(&resp.Topics[i])
+		}
+	}
+	return nil
+}
+
+func (c *creation) readResult(result *kmsg.CreateTopicsResponseTopic) {
+	message := text(result.ErrorMessage)
+	if strings.Contains(message, "Unknown topic config name: mirror.") {
+		message = "the target has no mirror topics: it must be a current version of korvet"
+	}
+	if err := kerr.ErrorForCode(result.ErrorCode); err != nil {
+		c.err = kafkaadmin.TopicError("create", c.name, err, message)
+	} else if err := kerr.ErrorForCode(result.ConfigErrorCode); err != nil {
+		c.err = kafkaadmin.TopicError("describe the settings of", c.name, err, "")
+	}
+	c.values = map[string]string{}
+	for _, config := range result.Configs {
+		c.values[config.Name] = text(config.Value)
+	}
+}
+
+func names(topics []*topic) (list []string) {
+	for _, t := range topics {
+		list = append(list, t.name)
+	}
+	return list
+}
+
+// text returns a nullable string's value, or "".
+func text(s *string) string {
+	if s == nil {
+		return ""
+	}
+	return *s
+}

@@ -1,0 +1,159 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/storage/pressure"
+)
+
+// addSizes measures the sources and estimates their Redis memory.
+func (p *Plan) addSizes(ctx context.Context, m *Move) error {
+	topics := m.sorted(NotStarted, Mirroring)
+	var samples map[*topic]*sample
+	err := retry(ctx, func() (err error) {
+		if samples, err = m.sampleTopics(ctx, topics); err != nil {
+			_ = m.refresh(ctx) // for the leaders; the next attempt reports a failure that lasts
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	bytes := m.sourceBytes(ctx)
+	for i := range p.Topics {
+		one := &p.Topics[i]
+		s := samples[m.topics[one.Topic]]
+		if s == nil {
+			continue
+		}
+		if size, known := bytes[one.Topic]; known {
+			one.Bytes = size
+		}
+		one.Offsets, one.RedisBytes = s.offsets, s.estimate(record.LayoutNamed(one.Layout), one.Bytes)
+		if !one.Tiered && one.State == NotStarted {
+			p.RedisBytes += one.RedisBytes
+		}
+	}
+	return nil
+}
+
+// sample describes a topic, and the first records of its longest partition.
+type sample struct {
+	offsets int64 // of the whole topic
+	tiered  bool  // the source's brokers do not have all of it
+
+	covered, fetched     int64 // offsets and bytes of the sample
+	asRecords, asBatches int64 // its Redis memory
+}
+
+// estimate extrapolates by size if that is known, since the gaps of a compacted topic are mostly at its start.
+func (s *sample) estimate(layout record.Layout, bytes int64) int64 {
+	cost := s.asRecords
+	if layout != record.RecordLayout {
+		cost = s.asBatches
+	}
+	switch {
+	case s.covered == 0 || layout == record.SharedLayout:
+		return 0
+	case bytes >= 0 && !s.tiered:
+		return int64(float64(cost) * float64(bytes) / float64(s.fetched))
+	}
+	return int64(float64(cost) * float64(s.offsets) / float64(s.covered))
+}
+
+const (
+	sampleBytes   = 1 << 20
+	samplesAtOnce = maxFetchBytes / sampleBytes
+)
+
+func (m *Move) sampleTopics(ctx context.Context, topics []*topic) (map[*topic]*sample, error) {
+	tiers, err := m.readSettings(ctx, source, names(topics), "remote.storage.enable")
+	if err != nil {
+		return nil, err
+	}
+	var parts, longest []*partition
+	for _, t := range topics {
+		parts = append(parts, t.parts...)
+	}
+	m.list(ctx, source, parts, logStart, func(p *partition, offset int64) { p.sourceStart.Store(offset) })
+	m.list(ctx, source, parts, lastStable, func(p *partition, offset int64) { p.sourceStable.Store(offset) })
+	length := func(p *partition) int64 { return p.sourceStable.Load() - p.sourceStart.Load() }
+	samples := map[*topic]*sample{}
+	for _, t := range topics {
+		samples[t] = &sample{tiered: tiers[t.name].values["remote.storage.enable"] == "true"}
+		for _, p := range t.parts {
+			samples[t].offsets += length(p)
+		}
+		if samples[t].offsets > 0 {
+			longest = append(longest,
+				slices.MaxFunc(t.parts, func(a, b *partition) int { return cmp.Compare(length(a), length(b)) }))
+		}
+	}
+	m.readSamples(ctx, longest, samples)
+	for _, p := range parts {
+		if f := p.failure.Swap(nil); f != nil {
+			err = fmt.Errorf("read topic %s, partition %d: %w", p.topic.name, p.index, f.err)
+		}
+	}
+	return samples, err
+}
+
+// readSamples fetches from several partitions at once, and then alone from those that got nothing.
+func (m *Move) readSamples(ctx context.Context, parts []*partition, samples map[*topic]*sample) {
+	r := reading{
+		FetchLimits: kafkaadmin.FetchLimits{Bytes: maxFetchBytes, PartitionBytes: sampleBytes, Wait: fetchWait},
+		offset:      func(p *partition) int64 { return p.sourceStart.Load() },
+		take: func(p *partition, resp *kmsg.FetchResponseTopicPartition) error {
+			return samples[p.topic].read(resp, p.sourceStart.Load())
+		},
+	}
+	for _, n := range []int{samplesAtOnce, 1} {
+		for some := range slices.Chunk(parts, n) {
+			m.fetch(ctx, source, some, r)
+		}
+		parts = slices.DeleteFunc(parts, func(p *partition) bool { return samples[p.topic].covered > 0 })
+	}
+}
+
+func (s *sample) read(resp *kmsg.FetchResponseTopicPartition, from int64) error {
+	for data := resp.RecordBatches; frameSize(data) > 0; data = data[frameSize(data):] {
+		s.fetched += int64(frameSize(data))
+	}
+	batches, next, err := committed(resp, from)
+	s.covered = next - from
+	for h, more := batch.Peek(batches); more && err == nil; h, more = batch.Peek(batches) {
+		var b *batch.Batch
+		if b, err = open(batches[:h.Size]); err == nil {
+			s.asRecords += pressure.Cost(int(b.Count), b.UncompressedLen)
+			s.asBatches += pressure.Cost(1, h.Size)
+			b.Release()
+		}
+		batches = batches[h.Size:]
+	}
+	return err
+}
+
+// sourceBytes returns the size of each topic's largest replicas. It is empty if the source does not tell.
+func (m *Move) sourceBytes(ctx context.Context) map[string]int64 {
+	dirs, _ := m.o.From.Admin.DescribeAllLogDirs(ctx, nil) // not every broker supports this, or allows it
+	largest, bytes := map[partitionKey]int64{}, map[string]int64{}
+	dirs.Each(func(d kadm.DescribedLogDir) {
+		d.Topics.Each(func(p kadm.DescribedLogDirPartition) {
+			key := partitionKey{topic: p.Topic, index: p.Partition}
+			largest[key] = max(largest[key], p.Size)
+		})
+	})
+	for key, size := range largest {
+		bytes[key.topic] += size
+	}
+	return bytes
+}

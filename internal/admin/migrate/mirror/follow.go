@@ -1,0 +1,110 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// follower copies one kind of state other than records. It runs beside the copy, so that it adds no lag.
+type follower struct {
+	what   string
+	every  time.Duration
+	follow func(ctx context.Context, mirrors []topic) error
+}
+
+func (m *Move) newFollowers() []follower {
+	often := min(m.o.Refresh, time.Second)
+	list := []follower{
+		{"log starts", often, m.followStarts},
+		{"settings", m.o.Refresh, (&settingsFollower{m, map[string]map[string]string{}}).follow},
+		{"commits", often, (&groupFollower{m, map[commitKey]int64{}}).follow},
+	}
+	if m.o.ACLs {
+		list = append(list, follower{"ACLs", m.o.Refresh, (&aclFollower{Move: m}).follow})
+	}
+	if m.o.Quotas {
+		list = append(list, follower{"quotas", m.o.Refresh, (&quotaFollower{Move: m}).follow})
+	}
+	if m.o.FromRegistry != nil {
+		list = append(list, follower{"schemas", m.o.Refresh, newSchemaFollower(m).follow})
+	}
+	return list
+}
+
+// startFollowers runs the followers until stop is called. Each is busy for at most a fifth of the time.
+func (m *Move) startFollowers(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var all sync.WaitGroup
+	for _, f := range m.followers {
+		all.Go(func() {
+			for pause, failing := f.every, false; sleep(ctx, pause) == nil; {
+				began := time.Now()
+				err := f.follow(ctx, *m.followed.Load())
+				if err != nil && ctx.Err() == nil && (failing || !retriable(err)) {
+					m.notice(f.what, "cannot copy %s, and will retry: %v", f.what, err)
+				}
+				pause, failing = max(f.every, min(4*time.Since(began), time.Minute)), err != nil
+			}
+		})
+	}
+	return func() {
+		cancel()
+		all.Wait()
+	}
+}
+
+// followOnce runs each follower until it has succeeded. They must not be running.
+func (m *Move) followOnce(ctx context.Context) error {
+	var problems []error
+	for _, f := range m.followers {
+		if err := retry(ctx, func() error { return f.follow(ctx, *m.followed.Load()) }); err != nil {
+			problems = append(problems, fmt.Errorf("copy %s: %w", f.what, err))
+		}
+	}
+	return errors.Join(problems...)
+}
+
+// followStarts deletes the records that the source has deleted, unless the target has its own retention.
+func (m *Move) followStarts(ctx context.Context, mirrors []topic) error {
+	req, parts := kmsg.NewPtrDeleteRecordsRequest(), map[partitionKey]*partition{}
+	for i := range mirrors {
+		t := kmsg.DeleteRecordsRequestTopic{Topic: mirrors[i].name}
+		for _, p := range mirrors[i].onTarget() {
+			start := p.sourceStart.Load()
+			if mirrors[i].ownRetention() {
+				start = p.first.Load()
+			}
+			if start > p.start.Load() && start <= p.end.Load() { // otherwise the topic may be about to stop
+				t.Partitions = append(t.Partitions,
+					kmsg.DeleteRecordsRequestTopicPartition{Partition: p.index, Offset: start})
+				parts[partitionKey{topic: t.Topic, index: p.index}] = p
+			}
+		}
+		if len(t.Partitions) > 0 {
+			req.Topics = append(req.Topics, t)
+		}
+	}
+	if len(parts) == 0 {
+		return nil
+	}
+	resp, err := req.RequestWith(ctx, m.o.To.Client)
+	if err != nil {
+		return err
+	}
+	for _, t := range resp.Topics {
+		for _, one := range t.Partitions {
+			if failed := kerr.ErrorForCode(one.ErrorCode); failed != nil {
+				err = fmt.Errorf("topic %s, partition %d: %w", t.Topic, one.Partition, failed)
+			} else if p := parts[partitionKey{topic: t.Topic, index: one.Partition}]; p != nil {
+				p.start.Store(one.LowWatermark)
+			}
+		}
+	}
+	return err
+}

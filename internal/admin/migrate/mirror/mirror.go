@@ -1,0 +1,197 @@
+// Package mirror moves topics to korvet with their offsets. It copies them into mirror topics, which a cutover turns
+// into ordinary ones. It never writes to the source.
+//
+// A move keeps no state of its own. The target's settings name the source, its log ends are the positions, and every
+// append states where the log must end. So any number of runs may be killed, repeated or run at once. See
+// docs/adr/mirror-topics.md.
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/korvet-io/korvet/internal/admin/migrate"
+)
+
+// Options describe a move.
+type Options struct {
+	From, To *migrate.Cluster
+	Topics   Patterns
+	Configs  map[string]*string // settings in which the targets do not follow their sources
+	// SkipExpired continues at the source's log start if records expired before they were copied.
+	SkipExpired              bool
+	ACLs, Quotas             bool
+	FromRegistry, ToRegistry *sr.Client // both or neither
+
+	Refresh     time.Duration  // between two searches for new topics and changed settings; default 5 s
+	ReportEvery time.Duration  // minimum time between calls of OnProgress
+	OnProgress  func(Progress) // may be nil
+	OnNotice    func(string)   // gets each event and warning once; may be nil
+}
+
+// Patterns select topics by name or glob. A pattern that begins with ! excludes.
+type Patterns []string
+
+// Check returns an error if a pattern is malformed, or none includes a topic.
+func (ps Patterns) Check() error {
+	for _, p := range ps {
+		if _, err := path.Match(p, ""); err != nil || strings.TrimPrefix(p, "!") == "" {
+			return fmt.Errorf("%q is neither a topic nor a glob such as 'shop.*'", p)
+		}
+		if strings.HasPrefix(p, "__") {
+			return fmt.Errorf("%q names internal topics, which are never moved", p)
+		}
+	}
+	if !slices.ContainsFunc(ps, func(p string) bool { return p[0] != '!' }) {
+		return errors.New("no topic is included: name some, or '*'")
+	}
+	return nil
+}
+
+func (ps Patterns) match(topic string) (included bool) {
+	for _, p := range ps {
+		glob, excludes := strings.CutPrefix(p, "!")
+		if matches, _ := path.Match(glob, topic); matches && excludes {
+			return false
+		} else if matches {
+			included = true
+		}
+	}
+	return included && !strings.HasPrefix(topic, "__")
+}
+
+// side selects one of the two clusters.
+type side int
+
+const (
+	source side = iota
+	target
+)
+
+func (s side) String() string { return [...]string{"source", "target"}[s] }
+
+// Move is a move that this process performs or inspects. It is not safe for concurrent use.
+type Move struct {
+	o        Options
+	clusters [2]*migrate.Cluster
+	writable bool // topics may be created and changed
+
+	sourceCluster string  // its id
+	targetBrokers []int32 // as of the last refresh
+	topics        map[string]*topic
+	refreshedAt   time.Time // zero if a refresh is due
+	waiting       error     // the latest failure that is being retried
+
+	records, bytes atomic.Int64 // copied by this run
+	reports        reporter
+	followers      []follower
+	followed       atomic.Pointer[[]topic] // copies of the mirrors, for the followers
+
+	noticeMu sync.Mutex
+	noticed  map[string]string // the last notice about each subject
+}
+
+// Open reads the selected topics of both clusters. It changes nothing.
+func Open(ctx context.Context, o Options) (*Move, error) {
+	o.Refresh = cmp.Or(o.Refresh, 5*time.Second)
+	m := &Move{
+		o: o, clusters: [2]*migrate.Cluster{o.From, o.To}, topics: map[string]*topic{}, noticed: map[string]string{},
+	}
+	m.followers = m.newFollowers()
+	if err := retry(ctx, func() error { return m.refresh(ctx) }); err != nil {
+		return nil, err
+	}
+	for _, p := range o.Topics {
+		if !strings.ContainsAny(p, `!*?[\`) && o.Topics.match(p) && m.topics[p] == nil {
+			return nil, fmt.Errorf("topic %s does not exist at %s", p, o.From.Name)
+		}
+	}
+	if len(m.topics) == 0 {
+		return nil, fmt.Errorf("no topic at %s matches %s", o.From.Name, strings.Join(o.Topics, ","))
+	}
+	return m, nil
+}
+
+// sorted returns the topics in any of the given states, or all, by name.
+func (m *Move) sorted(states ...State) (list []*topic) {
+	for _, name := range slices.Sorted(maps.Keys(m.topics)) {
+		if t := m.topics[name]; len(states) == 0 || slices.Contains(states, t.state()) {
+			list = append(list, t)
+		}
+	}
+	return list
+}
+
+// partitions returns the partitions that are being copied.
+func (m *Move) partitions() (list []*partition) {
+	for _, t := range m.sorted(Mirroring) {
+		list = append(list, t.onTarget()...)
+	}
+	return list
+}
+
+// stoppedError names the stopped topics and the reasons. It is nil if there are none.
+func (m *Move) stoppedError() error {
+	var problems []error
+	for _, t := range m.sorted(Stopped) {
+		problems = append(problems, fmt.Errorf("topic %s is stopped: %w", t.name, t.problem()))
+	}
+	return errors.Join(problems...)
+}
+
+// notice reports something about a subject, unless it repeats the last notice about it.
+func (m *Move) notice(subject, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	m.noticeMu.Lock()
+	defer m.noticeMu.Unlock()
+	if m.noticed[subject] != text && m.o.OnNotice != nil {
+		m.o.OnNotice(text)
+	}
+	m.noticed[subject] = text
+}
+
+const (
+	retryPause   = 250 * time.Millisecond
+	retryTimeout = time.Minute // of an operation that a user waits for; the copy itself retries without limit
+)
+
+// retry calls f until it succeeds, fails permanently or has failed for retryTimeout.
+func retry(ctx context.Context, f func() error) error {
+	for began := time.Now(); ; {
+		err := f()
+		if err == nil || !retriable(err) || time.Since(began) > retryTimeout {
+			return err
+		}
+		if err := sleep(ctx, retryPause); err != nil {
+			return err
+		}
+	}
+}
+
+// finalError marks an error that no retry can fix.
+type finalError struct{ error }
+
+func finalf(format string, args ...any) error { return finalError{fmt.Errorf(format, args...)} }
+
+func retriable(err error) bool { return !errors.As(err, new(finalError)) && migrate.Retriable(err) }
+
+func sleep(ctx context.Context, d time.Duration) error {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+	case <-timer.C:
+	}
+	return ctx.Err()
+}

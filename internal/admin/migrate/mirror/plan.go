@@ -1,0 +1,191 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
+)
+
+// Plan is what a move would do.
+type Plan struct {
+	Topics []TopicPlan `json:"topics"`
+	Groups []Group     `json:"groups"`
+	// RedisBytes estimates the memory of the topics that are not tiered. The others leave Redis when it is needed.
+	RedisBytes int64    `json:"redis_bytes"`
+	Copies     []string `json:"copies"`    // what moves besides topics and commits
+	NotMoved   []string `json:"not_moved"` // what the operator must move, or do without
+	Problems   []string `json:"problems"`  // reasons why the move would fail
+	Notes      []string `json:"notes"`
+}
+
+// TopicPlan is what a move would do with one topic.
+type TopicPlan struct {
+	Topic      string            `json:"topic"`
+	State      State             `json:"state"`
+	Partitions int               `json:"partitions"`
+	Offsets    int64             `json:"offsets"`
+	Bytes      int64             `json:"bytes"` // of one replica at the source, or -1 if it does not tell
+	Layout     string            `json:"layout"`
+	Tiered     bool              `json:"tiered"`
+	RedisBytes int64             `json:"redis_bytes"` // estimated, with all records in Redis
+	Configs    map[string]string `json:"configs"`     // that it gets at its creation, or at the next run
+}
+
+// Plan reports what the move would do, and changes nothing. It reads only a sample of each topic.
+func (m *Move) Plan(ctx context.Context) (*Plan, error) {
+	p := &Plan{Topics: []TopicPlan{}, Copies: []string{}, NotMoved: []string{}, Problems: []string{}, Notes: []string{}}
+	if err := m.survey(ctx); err != nil {
+		return nil, err
+	}
+	for topics := range slices.Chunk(m.sorted(), topicsPerRequest) {
+		if err := p.addTopics(ctx, m, topics); err != nil {
+			return nil, err
+		}
+	}
+	if err := p.addSizes(ctx, m); err != nil {
+		return nil, err
+	}
+	var err error
+	if p.Groups, err = m.groups(ctx); err != nil {
+		return nil, err
+	}
+	p.addGroups(ctx, m)
+	p.addUsers(ctx, m)
+	p.addACLs(ctx, m)
+	p.addQuotas(ctx, m)
+	p.addSchemas(ctx, m)
+	return p, ctx.Err()
+}
+
+func add(list *[]string, format string, args ...any) {
+	*list = append(*list, fmt.Sprintf(format, args...))
+}
+
+// addTopics has the target validate the new topics, and compares the settings of the existing ones.
+func (p *Plan) addTopics(ctx context.Context, m *Move, topics []*topic) error {
+	only := func(s State) []*topic {
+		return slices.DeleteFunc(slices.Clone(topics), func(t *topic) bool { return t.state() != s })
+	}
+	creations, err := m.planCreations(ctx, only(NotStarted))
+	if err == nil {
+		err = m.create(ctx, creations, true)
+	}
+	from, fromErr := m.readSettings(ctx, source, names(only(Mirroring)))
+	to, toErr := m.readSettings(ctx, target, names(only(Mirroring)))
+	if err = errors.Join(err, fromErr, toErr); err != nil {
+		return err
+	}
+	for _, t := range topics {
+		c := &creation{topic: t, err: t.problem()}
+		if i := slices.IndexFunc(creations, func(c *creation) bool { return c.topic == t }); i >= 0 {
+			c = creations[i]
+		} else if t.state() == Mirroring {
+			c.configs, c.left = differences(from[t.name], to[t.name], t.overrides)
+			c.values = to[t.name].values
+			maps.Copy(c.configs, m.overriding(&topic{}))
+		}
+		p.addTopic(c)
+	}
+	return nil
+}
+
+func (p *Plan) addTopic(c *creation) {
+	one := TopicPlan{
+		Topic: c.name, State: c.state(), Partitions: len(c.parts), Bytes: -1, Configs: map[string]string{},
+		Layout: c.values["storage.layout"], Tiered: c.values["remote.storage.enable"] == "true",
+	}
+	for name, value := range c.configs {
+		if !strings.HasPrefix(name, "mirror.") {
+			one.Configs[name] = value
+		}
+	}
+	p.Topics = append(p.Topics, one)
+	if c.err != nil {
+		add(&p.Problems, "topic %s: %v", c.name, c.err)
+	} else if len(c.left) > 0 {
+		add(&p.NotMoved, "settings of topic %s: %s", c.name, strings.Join(c.left, ", "))
+	}
+	if c.values["log.append.timestamp.header"] == "true" && topicconfig.Mirror(c.values) {
+		add(&p.Problems, "topic %s: log.append.timestamp.header=true would make its records differ from the source's",
+			c.name)
+	}
+}
+
+func (p *Plan) addGroups(ctx context.Context, m *Move) {
+	listed, _ := m.o.From.Admin.ListGroups(ctx) // it has just succeeded
+	for _, g := range listed.Sorted() {
+		switch g.GroupType {
+		case "share":
+			add(&p.NotMoved, "the positions of share group %s", g.Group)
+		case "streams":
+			add(&p.Notes, "group %s keeps its commits, but needs group.protocol=classic at the target", g.Group)
+		}
+	}
+	add(&p.NotMoved, "producer ids and open transactions: producers must stop for the cutover, and start anew")
+}
+
+func (p *Plan) addUsers(ctx context.Context, m *Move) {
+	users, err := m.o.From.Admin.DescribeUserSCRAMs(ctx)
+	if err != nil {
+		add(&p.NotMoved, "passwords: create the users with `korvet users`")
+	} else if len(users) > 0 {
+		add(&p.NotMoved, "the passwords of %s: create these users with `korvet users`",
+			strings.Join(slices.Sorted(maps.Keys(users)), ", "))
+	}
+}
+
+func (p *Plan) addACLs(ctx context.Context, m *Move) {
+	acls, err := m.readACLs(ctx, source)
+	if err == nil && m.o.ACLs && len(acls) > 0 {
+		_, err = m.readACLs(ctx, target)
+	}
+	p.addOption(m.o.ACLs, "--acls", kafkaadmin.Count(len(acls), "ACL"), len(acls), err)
+}
+
+func (p *Plan) addQuotas(ctx context.Context, m *Move) {
+	quotas, err := m.readQuotas(ctx, source)
+	for _, name := range slices.Sorted(maps.Keys(quotas)) {
+		if !m.o.Quotas || err != nil {
+			break
+		}
+		if err = m.alterQuota(ctx, quotas[name], false, true); errors.Is(err, kerr.InvalidRequest) {
+			add(&p.NotMoved, "the quota %s: %v", name, err)
+			delete(quotas, name)
+			err = nil
+		}
+	}
+	p.addOption(m.o.Quotas, "--quotas", kafkaadmin.Count(len(quotas), "quota"), len(quotas), err)
+}
+
+func (p *Plan) addSchemas(ctx context.Context, m *Move) {
+	if m.o.FromRegistry == nil {
+		add(&p.NotMoved, "schemas, without --from-schema-registry")
+		return
+	}
+	subjects, err := m.o.FromRegistry.Subjects(withDeleted(ctx))
+	if err = registryError(err, "list the subjects of the source"); err == nil {
+		_, err = m.o.ToRegistry.Subjects(ctx)
+		err = registryError(err, "list the subjects of the target")
+	}
+	p.addOption(true, "", "the schemas of "+kafkaadmin.Count(len(subjects), "subject"), len(subjects), err)
+}
+
+// addOption lists state that moves only with a flag.
+func (p *Plan) addOption(wanted bool, flag, what string, count int, err error) {
+	switch {
+	case wanted && err != nil:
+		add(&p.Problems, "%v", err)
+	case wanted:
+		add(&p.Copies, "%s", what)
+	case count > 0:
+		add(&p.NotMoved, "%s, without %s", what, flag)
+	}
+}

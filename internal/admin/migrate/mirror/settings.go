@@ -1,0 +1,148 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
+)
+
+// settings are a topic's settings on one side.
+type settings struct {
+	values map[string]string // including defaults
+	own    []string          // the names of its overrides
+	err    error
+}
+
+func (s settings) origin() string { return s.values[topicconfig.MirrorSource] }
+
+func (s settings) compacted() bool { return strings.Contains(s.values["cleanup.policy"], "compact") }
+
+// readSettings reads the named settings of topics, or all of them.
+func (m *Move) readSettings(ctx context.Context, s side, topics []string, only ...string) (map[string]settings, error) {
+	return readSettings(ctx, m.clusters[s].Client, s, topics, only)
+}
+
+func readSettings(ctx context.Context, via kmsg.Requestor, s side, topics, only []string) (map[string]settings, error) {
+	all := map[string]settings{}
+	for chunk := range slices.Chunk(topics, topicsPerRequest) {
+		req := kmsg.NewPtrDescribeConfigsRequest()
+		for _, name := range chunk {
+			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
+				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: only,
+			})
+			all[name] = settings{err: fmt.Errorf("the %s did not describe the settings of topic %s", s, name)}
+		}
+		resp, err := req.RequestWith(ctx, via)
+		if err != nil {
+			return nil, fmt.Errorf("describe topic settings at the %s: %w", s, err)
+		}
+		for _, r := range resp.Resources {
+			one := settings{values: map[string]string{}}
+			if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
+				one.err = kafkaadmin.TopicError("describe the settings of the "+s.String()+"'s", r.ResourceName, err, "")
+			}
+			for _, c := range r.Configs {
+				if c.Value != nil {
+					one.values[c.Name] = *c.Value
+				}
+				if c.Source == kmsg.ConfigSourceDynamicTopicConfig {
+					one.own = append(one.own, c.Name)
+				}
+			}
+			all[r.ResourceName] = one
+		}
+	}
+	return all, nil
+}
+
+// localSettings are the prefixes of the settings that describe how a cluster stores a topic, which mean something else
+// in Redis, or would change the copied records.
+var localSettings = []string{
+	"follower.replication.", "leader.replication.", "local.retention.", "log.append.timestamp.header", "mirror.",
+	"remote.", "segment.", "storage.",
+}
+
+// differences returns the values that the target must get to behave like the source, whose own settings stay its own.
+// left lists the source's own settings that cannot be copied. Those that are overridden are in neither result.
+func differences(from, to settings, overrides []string) (changes map[string]string, left []string) {
+	changes = map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(from.values)) {
+		value, own := from.values[name], slices.Contains(from.own, name)
+		have, known := to.values[name]
+		switch local := slices.ContainsFunc(localSettings, func(p string) bool { return strings.HasPrefix(name, p) }); {
+		case slices.Contains(overrides, name):
+		case local || !known:
+			if own {
+				left = append(left, name+"="+value)
+			}
+		case value != have || own && !slices.Contains(to.own, name):
+			changes[name] = value
+		}
+	}
+	return changes, left
+}
+
+// alter sets some of a target's settings.
+func (m *Move) alter(ctx context.Context, topic string, values map[string]string) error {
+	var changes []kadm.AlterConfig
+	for name, value := range values {
+		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: &value})
+	}
+	altered, err := m.o.To.Admin.AlterTopicConfigs(ctx, changes, topic)
+	if err != nil {
+		return fmt.Errorf("change the settings of topic %s: %w", topic, err)
+	}
+	one, err := altered.On(topic, nil)
+	if err = cmp.Or(err, one.Err); err != nil {
+		return kafkaadmin.TopicError("change the settings of", topic, err, one.ErrMessage)
+	}
+	return nil
+}
+
+// settingsFollower copies changed settings.
+type settingsFollower struct {
+	*Move
+	// applied holds each topic's last change. One that the target stores in another spelling is not repeated.
+	applied map[string]map[string]string
+}
+
+func (f *settingsFollower) follow(ctx context.Context, mirrors []topic) error {
+	var list []string
+	for i := range mirrors {
+		list = append(list, mirrors[i].name)
+	}
+	from, err := f.readSettings(ctx, source, list)
+	if err != nil {
+		return err
+	}
+	to, err := f.readSettings(ctx, target, list)
+	if err != nil {
+		return err
+	}
+	var problems []error
+	for _, name := range list {
+		err := cmp.Or(from[name].err, to[name].err)
+		overrides := topicconfig.SplitList(to[name].values[topicconfig.MirrorOverrides])
+		changes, _ := differences(from[name], to[name], overrides)
+		if err == nil && topicconfig.Mirror(to[name].values) && len(changes) > 0 &&
+			!maps.Equal(changes, f.applied[name]) {
+			err = f.alter(ctx, name, changes)
+		}
+		if err == nil {
+			f.applied[name] = changes
+		}
+		problems = append(problems, err)
+	}
+	return errors.Join(problems...)
+}

@@ -1,0 +1,220 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
+)
+
+// State is how far a topic has moved.
+type State string
+
+// The states of a topic.
+const (
+	NotStarted State = "not started" // the target does not have it
+	Mirroring  State = "mirroring"
+	CutOver    State = "cut over"
+	Stopped    State = "stopped" // see the topic's problem
+)
+
+// topic is one incarnation of a source topic together with one of its target.
+type topic struct {
+	name   string
+	ids    [2][16]byte
+	exists [2]bool
+	parts  []*partition // of the source
+	// targetParts is the target's number of partitions. It lags when the source has added some.
+	targetParts int
+
+	mirror     bool
+	overrides  []string // the settings that do not follow the source
+	overridden bool     // this run's Options.Configs have been applied
+
+	conflict error // why the two topics do not belong together, as of the last refresh
+	refusal  error // why the target refused to create or change the topic, as of the last refresh
+	broken   error // why the logs cannot be continued
+}
+
+func (t *topic) problem() error { return cmp.Or(t.conflict, t.broken, t.refusal) }
+
+func (t *topic) state() State {
+	switch {
+	case t.conflict == nil && t.exists[target] && !t.mirror:
+		return CutOver
+	case t.problem() != nil:
+		return Stopped
+	case t.exists[target]:
+		return Mirroring
+	}
+	return NotStarted
+}
+
+// onTarget returns the partitions that both sides have.
+func (t *topic) onTarget() []*partition { return t.parts[:min(len(t.parts), t.targetParts)] }
+
+// incomplete reports whether the target still lacks the topic or some of its partitions.
+func (t *topic) incomplete() bool {
+	return t.state() == NotStarted || t.state() == Mirroring && t.targetParts < len(t.parts)
+}
+
+func (t *topic) ownRetention() bool { return topicconfig.OwnRetention(t.overrides) }
+
+// origin returns the value of mirror.source for a topic of the source.
+func (m *Move) origin(t *topic) string {
+	return m.sourceCluster + "/" + base64.RawURLEncoding.EncodeToString(t.ids[source][:])
+}
+
+// refresh reads the topics and their leaders. If the move is writable, it first adds what the target lacks.
+func (m *Move) refresh(ctx context.Context) error {
+	err := m.describe(ctx)
+	if err == nil && m.writable {
+		var changed bool
+		if changed, err = m.completeTarget(ctx); changed && err == nil {
+			err = m.describe(ctx)
+		}
+	}
+	if err == nil {
+		m.refreshedAt = time.Now()
+		m.publish()
+	}
+	return err
+}
+
+// publish shows the followers the current mirrors, and reports the topics that have stopped.
+func (m *Move) publish() {
+	var mirrors []topic
+	for _, t := range m.sorted() {
+		if t.state() == Mirroring {
+			mirrors = append(mirrors, *t)
+		} else if t.state() == Stopped && m.writable {
+			m.notice("topic "+t.name, "stopped topic %s: %v", t.name, t.problem())
+		}
+	}
+	m.followed.Store(&mirrors)
+}
+
+// describe brings m.topics up to date.
+func (m *Move) describe(ctx context.Context) error {
+	listed, err := m.listTopics(ctx)
+	if err != nil {
+		return err
+	}
+	settings, err := m.readSettings(ctx, target, slices.Sorted(maps.Keys(listed[target])),
+		topicconfig.MirrorEnable, topicconfig.MirrorSource, topicconfig.MirrorOverrides)
+	if err != nil {
+		return err
+	}
+	topics := map[string]*topic{}
+	for _, names := range listed {
+		for name := range names {
+			from, to, own := listed[source][name], listed[target][name], settings[name]
+			if topics[name] != nil || from == nil && !strings.HasPrefix(own.origin(), m.sourceCluster+"/") {
+				continue
+			}
+			if own.err != nil && retriable(own.err) { // its metadata and its settings disagree for a moment
+				return own.err
+			}
+			topics[name] = m.updateTopic(name, [2]*kmsg.MetadataResponseTopic{from, to}, own)
+		}
+	}
+	m.topics = topics
+	return nil
+}
+
+// listTopics returns the metadata of the selected topics on both sides.
+func (m *Move) listTopics(ctx context.Context) (listed [2]map[string]*kmsg.MetadataResponseTopic, _ error) {
+	var clusters [2]string
+	for _, s := range []side{source, target} {
+		resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, m.clusters[s].Client)
+		if err != nil {
+			return listed, fmt.Errorf("list the topics of the %s: %w", s, err)
+		}
+		listed[s] = map[string]*kmsg.MetadataResponseTopic{}
+		for i := range resp.Topics {
+			if t := &resp.Topics[i]; t.Topic != nil && !t.IsInternal && m.o.Topics.match(*t.Topic) {
+				if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
+					return listed, fmt.Errorf("describe topic %s at the %s: %w", *t.Topic, s, err)
+				}
+				listed[s][*t.Topic] = t
+			}
+		}
+		if resp.ClusterID != nil {
+			clusters[s] = *resp.ClusterID
+		}
+		m.targetBrokers = m.targetBrokers[:0]
+		for _, b := range resp.Brokers {
+			m.targetBrokers = append(m.targetBrokers, b.NodeID)
+		}
+	}
+	if m.sourceCluster = clusters[source]; clusters[source] == clusters[target] {
+		return listed, finalf("%s and %s are the same cluster, and offsets can be kept only in another one",
+			m.o.From.Name, m.o.To.Name)
+	}
+	return listed, nil
+}
+
+// updateTopic returns the topic that both sides describe. It is a new one if either side has been re-created.
+func (m *Move) updateTopic(name string, described [2]*kmsg.MetadataResponseTopic, own settings) *topic {
+	t := &topic{name: name}
+	for s, d := range described {
+		if t.exists[s] = d != nil; d != nil {
+			t.ids[s] = d.TopicID
+		}
+	}
+	if known := m.topics[name]; known != nil && known.ids == t.ids && known.exists == t.exists {
+		t = known
+	}
+	if d := described[source]; d != nil {
+		for len(t.parts) < len(d.Partitions) {
+			t.parts = append(t.parts, newPartition(t, int32(len(t.parts))))
+		}
+		t.setLeaders(source, d.Partitions)
+	}
+	if d := described[target]; d != nil {
+		t.targetParts = len(d.Partitions)
+		t.setLeaders(target, d.Partitions)
+		t.mirror = own.values[topicconfig.MirrorEnable] == "true"
+		t.overrides = topicconfig.SplitList(own.values[topicconfig.MirrorOverrides])
+		t.conflict = cmp.Or(own.err, m.checkOrigin(t, own.origin()))
+	}
+	return t
+}
+
+func (t *topic) setLeaders(s side, described []kmsg.MetadataResponseTopicPartition) {
+	for _, d := range described {
+		if d.Partition < 0 || int(d.Partition) >= len(t.parts) {
+			continue
+		}
+		p := t.parts[d.Partition]
+		if p.leaders[s] = d.Leader; s == source && p.epoch != d.LeaderEpoch { // the new leader may have truncated
+			p.epoch, p.located, p.tailChecked = d.LeaderEpoch, false, false
+		}
+	}
+}
+
+// startAgain is the advice for a topic that cannot be continued.
+const startAgain = "delete it at the target to copy it again, or leave it out of --topics"
+
+// checkOrigin checks that an existing target was made from this source.
+func (m *Move) checkOrigin(t *topic, origin string) error {
+	switch {
+	case !strings.HasPrefix(origin, m.sourceCluster+"/"):
+		return errors.New("the target has a topic of that name that is no mirror of this source; " + startAgain)
+	case !t.exists[source] && t.mirror:
+		return errors.New("it was deleted at the source; delete it at the target, or leave it out of --topics")
+	case t.exists[source] && origin != m.origin(t):
+		return errors.New("it was deleted and created again at the source; " + startAgain)
+	}
+	return nil
+}

@@ -1,0 +1,228 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/korvet-io/korvet/internal/admin/migrate"
+	"github.com/korvet-io/korvet/internal/admin/migrate/mirror"
+	"github.com/korvet-io/korvet/internal/config/units"
+)
+
+// mirrorFlags are the flags of korvet migrate --keep-offsets.
+type mirrorFlags struct {
+	keepOffsets              bool
+	lists                    []string
+	topics                   mirror.Patterns
+	acls, quotas             bool
+	skipExpired              bool
+	fromRegistry, toRegistry registryFlag
+}
+
+func (f *mirrorFlags) define(flags *pflag.FlagSet) {
+	flags.BoolVar(&f.keepOffsets, "keep-offsets", false,
+		"move --topics to the korvet at --to-bootstrap-server under their own names and offsets")
+	flags.StringArrayVar(&f.lists, "topics", nil,
+		"with --keep-offsets: comma-separated `names` or globs such as 'shop.*'; a leading ! excludes; repeatable")
+	flags.BoolVar(&f.acls, "acls", false, "with --keep-offsets: also copy all ACLs")
+	flags.BoolVar(&f.quotas, "quotas", false, "with --keep-offsets: also copy all quotas")
+	flags.StringVar(&f.fromRegistry.address, "from-schema-registry", "",
+		"with --keep-offsets: also copy the schemas of the registry at this `URL`, with their ids")
+	flags.StringVar(&f.toRegistry.address, "to-schema-registry", "",
+		"`URL` of the target's HTTP port, for --from-schema-registry")
+	flags.BoolVar(&f.skipExpired, "skip-expired", false,
+		"with --keep-offsets: continue a topic whose source has deleted records that were not copied")
+}
+
+// checkMirrorFlags checks what differs with --keep-offsets.
+func (f *migrateFlags) checkMirrorFlags(changed func(string) bool) error {
+	m := &f.mirror
+	for _, list := range m.lists {
+		m.topics = append(m.topics, units.SplitList(list)...)
+	}
+	for _, name := range []string{"topic", "to", "partitions", "allow-log-append-time"} {
+		if changed(name) {
+			return fmt.Errorf("--%s does not apply to --keep-offsets, which keeps the names, partitions and "+
+				"timestamps of --topics", name)
+		}
+	}
+	switch {
+	case len(m.lists) == 0:
+		return errors.New("--topics is missing")
+	case f.target.bootstrap == "":
+		return errors.New("--keep-offsets needs --to-bootstrap-server")
+	case (m.fromRegistry.address == "") != (m.toRegistry.address == ""):
+		return errors.New("--from-schema-registry and --to-schema-registry need each other")
+	case f.quick && !f.cutover:
+		return errors.New("with --keep-offsets, --quick applies only to --cutover")
+	}
+	if err := m.topics.Check(); err != nil {
+		return fmt.Errorf("--topics: %w", err)
+	}
+	return nil
+}
+
+// checkCopyFlags checks what differs without --keep-offsets.
+func (f *migrateFlags) checkCopyFlags(changed func(string) bool) error {
+	for _, name := range []string{
+		"topics", "acls", "quotas", "from-schema-registry", "to-schema-registry", "skip-expired",
+	} {
+		if changed(name) {
+			return fmt.Errorf("--%s needs --keep-offsets", name)
+		}
+	}
+	creating := f.plan || f.run
+	switch {
+	case f.to == "":
+		return errors.New("--to is missing")
+	case f.topic == "" && (creating || f.cutover):
+		return errors.New("--topic is missing")
+	case f.topic == f.to && f.target.bootstrap == "" && f.target.invalid == nil && !f.target.hasSecurity():
+		return errors.New("--to must be another topic")
+	case (changed("partitions") || len(f.configs) > 0) && !creating:
+		return errors.New("--partitions and --config apply only to --plan and --run")
+	case changed("partitions") && f.partitions < 1:
+		return fmt.Errorf("--partitions must be at least 1, not %d", f.partitions)
+	case f.quick && !f.plan:
+		return errors.New("--quick applies only to --plan")
+	}
+	return nil
+}
+
+// registryLoginProperty holds user:password for a registry whose login is not that of its Kafka cluster.
+const registryLoginProperty = "basic.auth.user.info"
+
+// openRegistry returns a client for the registry of one side. It sends no request.
+func openRegistry(ctx context.Context, e *env, f registryFlag, c connectionFlags) (*sr.Client, error) {
+	user, password, own := strings.Cut(c.properties[registryLoginProperty], ":")
+	if !own {
+		registry, err := f.open(ctx, e, &c)
+		return registry.Client, err
+	}
+	address, err := f.url(e, &c)
+	if err != nil {
+		return nil, usageError{err}
+	}
+	c.protocol.SASL = false
+	client, _, err := c.properties.HTTP(ctx, c.protocol)
+	if err != nil {
+		return nil, usageError{err}
+	}
+	client.Timeout = registryTimeout
+	return sr.NewClient(sr.URLs(address.String()), sr.HTTPClient(client), sr.UserAgent("korvet"),
+		sr.PreReq(func(r *http.Request) error { r.SetBasicAuth(user, password); return nil }))
+}
+
+// runMirror runs one action of korvet migrate --keep-offsets.
+func (j migrateJob) runMirror(ctx context.Context, e *env) (err error) {
+	f := &j.flags.mirror
+	o := mirror.Options{
+		From: j.options.From, To: j.options.To, Topics: f.topics, Configs: j.options.Configs,
+		SkipExpired: f.skipExpired, ACLs: f.acls, Quotas: f.quotas, ReportEvery: j.options.ReportEvery,
+		OnProgress: j.print.mirrorProgress, OnNotice: j.print.say,
+	}
+	for name := range o.Configs {
+		if strings.HasPrefix(name, "mirror.") {
+			return usageError{fmt.Errorf("--config %s: the move sets that itself", name)}
+		}
+	}
+	if f.fromRegistry.address != "" {
+		if o.FromRegistry, err = openRegistry(ctx, e, f.fromRegistry, j.flags.connectionFlags); err != nil {
+			return err
+		}
+		if o.ToRegistry, err = openRegistry(ctx, e, f.toRegistry, j.flags.target); err != nil {
+			return err
+		}
+	}
+	m, err := mirror.Open(ctx, o)
+	switch {
+	case err != nil:
+		return err
+	case j.flags.plan:
+		return j.planMirror(ctx, m)
+	case j.flags.run:
+		return j.copyMirror(ctx, m)
+	case j.flags.cutover:
+		return j.cutOverMirror(ctx, m)
+	case j.flags.status:
+		return j.mirrorStatus(ctx, m)
+	}
+	checked, err := m.Verify(ctx)
+	if checked == nil {
+		return err
+	}
+	return errors.Join(j.print.mirrorChecked(checked), err)
+}
+
+func (j migrateJob) planMirror(ctx context.Context, m *mirror.Move) error {
+	plan, err := m.Plan(ctx)
+	if err == nil {
+		err = j.print.mirrorPlan(plan)
+	}
+	if err == nil && len(plan.Problems) > 0 {
+		return fmt.Errorf("found %s in the plan: resolve each before --run", count(len(plan.Problems), "problem"))
+	}
+	return err
+}
+
+// copyMirror copies records. A signal is not an error, because the next run resumes.
+func (j migrateJob) copyMirror(ctx context.Context, m *mirror.Move) error {
+	switch err := m.Copy(ctx, !j.flags.stopWhenCaughtUp); {
+	case ctx.Err() != nil:
+		j.print.say("stopped; repeat --run to resume")
+	case errors.Is(err, migrate.ErrCutOver):
+		j.print.say("stopped: all topics have been cut over")
+	case err != nil:
+		return err
+	default:
+		j.print.say("everything is copied; finish with --cutover, or keep copying with --run")
+	}
+	if j.print.json {
+		return printJSON(j.print.out, m.Progress())
+	}
+	return nil
+}
+
+func (j migrateJob) cutOverMirror(ctx context.Context, m *mirror.Move) error {
+	done := "copied and verified"
+	if j.flags.quick {
+		done = "copied"
+	}
+	result, err := m.Cutover(ctx, mirror.CutoverOptions{Quick: j.flags.quick, CutoverOptions: migrate.CutoverOptions{
+		Quiet: j.flags.quiet, Timeout: j.flags.timeout, SkipActive: j.flags.skipActive,
+		Ready: func() {
+			j.print.say(fmt.Sprintf("all records so far are %s; waiting up to %v until nothing is written to the "+
+				"source for %v", done, j.flags.timeout, j.flags.quiet))
+		},
+	}})
+	if result == nil {
+		return err
+	}
+	return errors.Join(j.print.mirrorCutover(result, err == nil, j.options.To.Name), err)
+}
+
+// statusPause is the time between the two readings from which --status estimates the time left.
+const statusPause = 2 * time.Second
+
+func (j migrateJob) mirrorStatus(ctx context.Context, m *mirror.Move) error {
+	status, err := m.Status(ctx, statusPause)
+	if err == nil {
+		err = j.print.mirrorStatus(status)
+	}
+	if err != nil {
+		return err
+	}
+	for _, t := range status.Topics {
+		if t.State == mirror.Stopped {
+			err = errors.Join(err, fmt.Errorf("topic %s is stopped: %s", t.Topic, t.Problem))
+		}
+	}
+	return err
+}

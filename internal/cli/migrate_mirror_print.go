@@ -1,0 +1,155 @@
+package cli
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/admin/migrate/mirror"
+	"github.com/korvet-io/korvet/internal/cli/escape"
+)
+
+// behindText describes how far a copy is behind.
+func behindText(behind int64, secondsLeft *int64) string {
+	switch {
+	case behind == 0:
+		return "caught up"
+	case secondsLeft == nil:
+		return count(int(behind), "offset") + " behind"
+	}
+	return fmt.Sprintf("%s behind, about %v left", count(int(behind), "offset"), time.Duration(*secondsLeft)*time.Second)
+}
+
+func (p migratePrinter) mirrorProgress(n mirror.Progress) {
+	state := behindText(n.Behind, n.SecondsLeft)
+	if n.Waiting != "" {
+		state = "retrying: " + n.Waiting
+	}
+	p.say(fmt.Sprintf("%s: copied %s, %s; %s", count(n.Topics, "topic"), count(int(n.Records), "record"),
+		sizeText(n.Bytes), state))
+}
+
+// section prints a heading and its lines, if there are any.
+func (p migratePrinter) section(heading string, lines []string) {
+	if len(lines) > 0 {
+		fmt.Fprintf(p.out, "\n%s:\n", heading)
+	}
+	for _, line := range lines {
+		fmt.Fprintf(p.out, "  %s\n", escape.Line(line))
+	}
+}
+
+func (p migratePrinter) mirrorPlan(plan *mirror.Plan) error {
+	if p.json {
+		return printJSON(p.out, plan)
+	}
+	rows := [][]string{{"topic", "state", "partitions", "offsets", "at the source", "layout", "in Redis"}}
+	var settings []string
+	for _, t := range plan.Topics {
+		size, memory := "-", sizeText(t.RedisBytes)
+		if t.Bytes >= 0 {
+			size = sizeText(t.Bytes)
+		}
+		if t.Tiered {
+			memory = "tiered"
+		}
+		rows = append(rows, []string{
+			t.Topic, string(t.State), strconv.Itoa(t.Partitions), number(&t.Offsets), size, orDash(t.Layout), memory,
+		})
+		line := t.Topic + ":"
+		for _, name := range slices.Sorted(maps.Keys(t.Configs)) {
+			line += " " + name + "=" + t.Configs[name]
+		}
+		if len(t.Configs) > 0 {
+			settings = append(settings, line)
+		}
+	}
+	if err := p.table(rows); err != nil {
+		return err
+	}
+	fmt.Fprintf(p.out, "\nthe new topics that are not tiered need about %s of Redis memory\n", sizeText(plan.RedisBytes))
+	p.section("settings", settings)
+	p.section("also copied", append([]string{"the commits of " + count(len(plan.Groups), "group")}, plan.Copies...))
+	p.section("not moved", plan.NotMoved)
+	p.section("notes", plan.Notes)
+	p.section("problems", plan.Problems)
+	return nil
+}
+
+func (p migratePrinter) mirrorStatus(s *mirror.Status) error {
+	if p.json {
+		return printJSON(p.out, s)
+	}
+	rows, mirroring := [][]string{{"topic", "state", "partitions", "behind"}}, false
+	for _, t := range s.Topics {
+		row := []string{t.Topic, string(t.State), "-", "-"}
+		if t.State == mirror.Mirroring {
+			row[2], row[3], mirroring = strconv.Itoa(len(t.Partitions)), number(&t.Behind), true
+		}
+		rows = append(rows, row)
+	}
+	if err := p.table(rows); err != nil {
+		return err
+	}
+	if text := behindText(s.Behind, s.SecondsLeft); s.SecondsLeft == nil {
+		fmt.Fprintln(p.out, text+", and not catching up")
+	} else if mirroring {
+		fmt.Fprintln(p.out, text)
+	}
+	return p.mirrorGroups(s.Groups)
+}
+
+func (p migratePrinter) mirrorGroups(groups []mirror.Group) error {
+	if len(groups) == 0 {
+		return nil
+	}
+	rows := [][]string{{"group", "members at", "commits"}}
+	for _, g := range groups {
+		members, commits := "-", "copied"
+		switch {
+		case g.ActiveAtSource && g.ActiveAtTarget:
+			members = "both"
+		case g.ActiveAtSource:
+			members = "source"
+		case g.ActiveAtTarget:
+			members = "target"
+		}
+		if g.Behind > 0 {
+			commits = fmt.Sprintf("%d behind the source's", g.Behind)
+		} else if g.Ahead > 0 {
+			commits = fmt.Sprintf("%d ahead of the source's", g.Ahead)
+		}
+		rows = append(rows, []string{g.Name, members, commits})
+	}
+	fmt.Fprintln(p.out)
+	return p.table(rows)
+}
+
+func (p migratePrinter) mirrorChecked(checked []mirror.Checked) error {
+	if p.json {
+		return printJSON(p.out, checked)
+	}
+	rows := [][]string{{"topic", "compared", "wrong"}}
+	for _, c := range checked {
+		rows = append(rows, []string{c.Topic, number(&c.Records), number(&c.Wrong)})
+	}
+	return p.table(rows)
+}
+
+func (p migratePrinter) mirrorCutover(r *mirror.CutoverResult, complete bool, to string) error {
+	if p.json {
+		return printJSON(p.out, r)
+	}
+	if len(r.Checked) > 0 {
+		if err := p.mirrorChecked(r.Checked); err != nil {
+			return err
+		}
+	}
+	if err := p.mirrorGroups(r.Groups); err != nil || !complete {
+		return err
+	}
+	fmt.Fprintf(p.out, "\nthe topics are cut over and writable: start the clients on %s\n", to)
+	return nil
+}

@@ -76,6 +76,3 @@ func (b *Batch) removeProducer() {
 
 // Span returns the number of offsets that the batch covers, including those without a record.
 func (h Header) Span() int64 { return h.LastOffset - h.BaseOffset + 1 }
-
-// IsControl reports whether a batch is a control batch, given at least its first HeaderSize bytes.
-func IsControl(header []byte) bool { return int16At(header, atAttributes)&controlBit != 0 }

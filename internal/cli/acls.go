@@ -31,8 +31,9 @@ type aclJob func(context.Context, kmsg.Requestor) ([]acl.Binding, error)
 func newACLs(e *env) *cobra.Command {
 	var f aclsFlags
 	cmd := &cobra.Command{
-		Use:   "acls add|remove|list",
-		Short: "Add, remove and list access control rules",
+		Use:     "acls add|remove|list",
+		Aliases: []string{"acl"},
+		Short:   "Add, remove and list access control rules",
 		Example: `  korvet acls add --allow-principal User:shop --producer --topic orders
   korvet acls add --allow-principal User:billing --consumer --topic orders --group billing
   korvet acls list --principal User:shop

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/pflag"
@@ -33,7 +34,7 @@ func (f *recordFilter) active() bool { return f.filter.Value+f.expression != "" 
 
 func (f *recordFilter) compile() (err error) {
 	if f.filter.IgnoreCase && f.filter.Value == "" {
-		return fmt.Errorf("--ignore-case needs --search; in --filter, write %s", `lower(value.name) == "text"`)
+		return errors.New(`--ignore-case needs --search; in --filter, write lower(value.name) == "text"`)
 	}
 	if f.filter.Expression, err = messages.CompileExpression(f.expression); err != nil {
 		return fmt.Errorf("--filter: %w", err)

@@ -79,8 +79,8 @@ func (p *recordPrinter) print(ctx context.Context, r *kgo.Record) (err error) {
 	return err
 }
 
-const formatHelp = `--format takes the templates of rpk: %t topic, %p partition, %o offset, %k key, %v value, %d timestamp,
-%h{%k=%v } headers, %V the value's length, \n and \t. Modifiers select a form: %v{hex}, %v{base64},
+const formatHelp = `--format takes the templates of rpk: %t topic, %p partition, %o offset, %k key, %v value,
+%d timestamp, %h{%k=%v } headers, %V the value's length, \n and \t. Modifiers select a form: %v{hex}, %v{base64},
 %d{go#RFC3339#}, and %k{unpack[>q]} for a key that is a 64-bit number.`
 
 // parseRecordFormat returns nil for an empty template.

@@ -39,6 +39,7 @@ func TestConsumeSelectsAndFormatsRecords(t *testing.T) {
 	for flags, want := range map[string]string{
 		"-o 3:3": "range is empty", "-o 1:x": "range such as", "-o 1:2 -g g": "--group", "-f %s": "template like",
 		"--filter n>1": `value\.n`, "--filter key -g g": "--group", "-i": "needs --search",
+		"-t odd": "topic as an argument", "--sasl-password x": "did you mean --sasl-password-file",
 	} {
 		s.expect("", "consume odd "+flags, exitUsage, want)
 	}

@@ -40,7 +40,13 @@ broker allows that. The command stops at the first error, and exits with 0 only 
   korvet produce orders --file orders.txt --key-separator : --header source=import
   echo '{"id":7}' | korvet produce orders --subject orders-value
   korvet consume orders --exit-at-end --json | korvet produce orders-copy --format json`,
-		Args: oneTopic,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return usageError{fmt.Errorf("unexpected argument %q: records come from standard input or --file, "+
+					"as in 'echo hello | korvet produce TOPIC'", args[1])}
+			}
+			return oneTopic(cmd, args)
+		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.input.warn = e.warn
 			if err := f.validate(cmd.Flags().Changed); err != nil {

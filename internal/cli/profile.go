@@ -28,7 +28,7 @@ func newProfile(e *env) *cobra.Command {
 		Long: `Save a cluster's address, TLS settings and login under a name. Commands use the profile in --profile, or
 else the one in ` + config.ProfileVariable + `, or else the current one. Other flags and variables override its values.
 Profiles are Kafka client properties files in ~/.config/korvet/profiles, which only you can read.`,
-		Example: `  korvet profile create prod -b broker:9093 --tls-ca-file ca.pem --sasl-username ann --sasl-password-file ann.txt
+		Example: `  korvet profile create prod -b broker:9093 --tls --sasl-username ann --sasl-password-file ann.txt
   korvet topics list
   korvet profile use none`,
 		Args: noArgs,

@@ -74,7 +74,8 @@ func TestAProfileReplacesTheFlagsOfASecuredCluster(t *testing.T) {
 	const from = ` \(profile prod\)\n$`
 	a.expect("topics trim orders --keep 0 --dry-run", exitOK, `\|$`)
 	a.expect("topics delete orders", exitOK, `^topic orders deleted\n\|korvet: acting on cluster `+s.address+from)
-	a.expect("schemas delete names --json", exitOK, `^\{.*\}\n\|korvet: acting on registry https://127.0.0.1:`+httpPort+from)
+	a.expect("schemas delete names --json", exitOK,
+		`^\{.*\}\n\|korvet: acting on registry https://127.0.0.1:`+httpPort+from)
 	a.expect("users delete nobody --if-exists "+redis, exitOK, `^\|korvet: acting on Redis redis://127.0.0.1:`)
 }
 

@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/config"
@@ -124,7 +125,27 @@ func flagError(cmd *cobra.Command, err error) error {
 	if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 {
 		err = cmp.Or(cmd.ValidateArgs(cmd.Flags().Args()), err)
 	}
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && !errors.As(err, new(usageError)) {
+		err = fmt.Errorf("%w%s", err, flagHint(cmd, unknown.GetSpecifiedName()))
+	}
 	return usageError{err}
+}
+
+// flagHint suggests what to write instead of an unknown flag, which often comes from kcat or Kafka's tools.
+func flagHint(cmd *cobra.Command, name string) string {
+	if (name == "t" || name == "topic") && strings.Contains(cmd.Use, "TOPIC") {
+		return "; give the topic as an argument: " + cmd.CommandPath() + " TOPIC"
+	}
+	var similar []string
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if len(name) > 2 && !f.Hidden && (strings.Contains(f.Name, name) || strings.HasPrefix(name, f.Name)) {
+			similar = append(similar, "--"+f.Name)
+		}
+	})
+	if len(similar) == 0 {
+		return ""
+	}
+	return "; did you mean " + strings.Join(similar, " or ") + "?"
 }
 
 // takesSettings annotates commands that take --korvet.* flags.

@@ -18,8 +18,9 @@ import (
 
 func newSchemas(e *env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "schemas list|get|register|check|delete",
-		Short: "Manage Avro, Protobuf and JSON schemas",
+		Use:     "schemas list|get|register|check|delete",
+		Aliases: []string{"schema"},
+		Short:   "Manage Avro, Protobuf and JSON schemas",
 		Long: `Manage the schemas in the registry, which brokers serve on their HTTP port. A subject holds the versions
 of one schema. Serializers use the subjects TOPIC-value and TOPIC-key.`,
 		Example: `  korvet schemas register orders-value order.avsc

@@ -38,8 +38,22 @@ func (f *schemaFileFlags) bind(
 		if err != nil {
 			return err
 		}
-		return run(ctx, r, args[0], s)
+		if err = run(ctx, r, args[0], s); errors.As(err, new(*sr.ResponseError)) && s.Type != sr.TypeProtobuf {
+			err = errors.Join(err, locateSyntaxError(s.Schema))
+		}
+		return err
 	})
+}
+
+// locateSyntaxError names the line at which text stops being JSON, where the registry counts bytes. It returns nil for
+// valid JSON.
+func locateSyntaxError(text string) error {
+	syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal([]byte(text), new(json.RawMessage)))
+	if !ok || syntax.Offset == 0 {
+		return nil
+	}
+	return fmt.Errorf("line %d is not valid JSON, which has no comments or trailing commas",
+		1+strings.Count(text[:syntax.Offset-1], "\n"))
 }
 
 func (f *schemaFileFlags) read(e *env, path string) (s sr.Schema, err error) {
@@ -52,7 +66,7 @@ func (f *schemaFileFlags) read(e *env, path string) (s sr.Schema, err error) {
 	if err != nil {
 		return s, err
 	}
-	s.Schema = strings.ReplaceAll(string(text), "\r\n", "\n")
+	s.Schema = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)) // only LF ends a Protobuf comment
 	if !utf8.ValidString(s.Schema) {
 		return s, fmt.Errorf("%s is not text in UTF-8 or UTF-16", path)
 	}

@@ -66,7 +66,9 @@ func TestSchemasEncodeAndDecodeRecords(t *testing.T) {
 		"produce copy --format json", exitOK)
 	s.prints("consume copy -e", raw)
 
-	s.expect("", "schemas register money"+file("money.proto", moneyProto), exitOK)
+	s.expect("", "schemas register bad"+file("comma.avsc", "{\n\"type\": \"int\",\n}"), exitError, "line 3 is not valid")
+	withCR := strings.ReplaceAll("// A comment.\n"+moneyProto, "\n", "\r")
+	s.expect("", "schema register money"+file("money.proto", withCR), exitOK)
 	s.expect("", "schemas register prices-value --reference money.proto=money:1"+file("p.proto", priceProto), exitOK)
 	s.expect("", "schemas register prices-key"+file("key.json", `{"type":"integer"}`), exitOK)
 	const price = `7={"sku":"a","net":{"cents":5}}`

@@ -21,10 +21,11 @@ type tablesFlags struct {
 
 func newTables(e *env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "tables list|describe|verify",
-		Short: "List, describe and verify Iceberg tables",
-		Args:  noArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Use:     "tables list|describe|verify",
+		Aliases: []string{"table"},
+		Short:   "List, describe and verify Iceberg tables",
+		Args:    noArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newTablesList(e), newTablesDescribe(e), newTablesVerify(e))
 	return cmd

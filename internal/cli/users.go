@@ -17,8 +17,9 @@ import (
 
 func newUsers(e *env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "users create|set-password|delete|list",
-		Short: "Manage the users that log in with a password",
+		Use:     "users create|set-password|delete|list",
+		Aliases: []string{"user"},
+		Short:   "Manage the users that log in with a password",
 		Long: `Manage the users that log in with a password.
 
 With --redis-uri, --config or a --korvet.* setting, the commands change Redis directly, which needs neither a broker nor a

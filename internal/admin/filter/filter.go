@@ -62,6 +62,8 @@ func syntaxHint(message string) string {
 	switch {
 	case strings.Contains(message, `"="`):
 		return ": compare with =="
+	case strings.Contains(message, `"."`):
+		return ": write a field as value.name"
 	case strings.ContainsAny(message, "“”„‘’"):
 		return `: put text in straight quotes, like "this"`
 	case strings.Contains(message, "Identifier"):

@@ -85,6 +85,7 @@ func TestMistakesAreExplained(t *testing.T) {
 		`repeat("x", 9)`: "unknown function", `1 in 1..9`: "operator ..", `let a = 1; a`: "only conditions",
 		`key matches key`: "in quotes", `key matches "("`: "missing closing", `timestamp > "noon"`: "must be a time",
 		`key matches "a{600}" || key matches "b{600}"`: "instructions", `count(value)`: "takes a list",
+		`.total > 5`: "value.name",
 		strings.Repeat("1<(", 99) + "1" + strings.Repeat(")<1", 99): "parts", strings.Repeat(" ", 5000): "longer",
 	} {
 		if _, err := Compile(text, now); !strings.Contains(fmt.Sprint(err), want) {

@@ -1,7 +1,7 @@
 package messages
 
-// Position is where a read starts or ends in each partition. The zero value is the beginning. A position outside the log moves
-// to its nearer end.
+// Position is where a read starts or ends in each partition. The zero value is the beginning. A position outside the
+// log moves to its nearer end.
 type Position struct {
 	kind    positionKind
 	value   int64

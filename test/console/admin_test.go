@@ -12,7 +12,11 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-const catalogToken = "a-shared-secret-token-of-some-length"
+const (
+	catalogToken = "a-shared-secret-token-of-some-length"
+	// saved selects the page after a form has reloaded it. A live update can show the change while the form is open.
+	saved = "body:not(:has([open])) "
+)
 
 // The steps build on each other.
 func TestAdministrationInChromium(t *testing.T) {
@@ -75,10 +79,10 @@ func createUser(b tab, a api) {
 	b.submit("#create", "user", markup, "password", "first", "repeated", "other")
 	b.see("#create .error", "do not match")
 	b.submit("#create", "repeated", "first")
-	b.see("td", markup)
+	b.see(saved+"td", markup)
 	b.click("tr:first-child button", "Set password")
 	b.submit("#password", "password", password, "repeated", password)
-	b.see("body:not(:has([open])) td", markup)
+	b.see(saved+"td", markup)
 	api{b.t, a.broker, markup}.expect("GET /topics", 200, `"total":0`)
 	a.expect(`POST /users {"user":"admin","password":"x"}`, 409)
 	a.expect(`POST /users {"user":"*","password":"x"}`, 400, "reserved")
@@ -93,11 +97,12 @@ func grantAccess(b tab, a api) {
 	b.submit("#acl", "principal", markup, "resource", "ord*")
 	b.see("#acl .error", "write a prefix without it")
 	b.submit("#acl", "resource", "ord", "pattern", "This prefix")
-	b.click("tr:nth-child(2) button", "Edit")
+	b.click(saved+"tr:nth-child(2) button", "Edit")
 	b.submit("#acl", "permission", "Deny", "host", "127.0.0.0/8")
-	b.see("tbody tr:nth-child(2):last-child", "127.0.0.0/8")
+	b.see(saved+"tbody tr:nth-child(2):last-child", "127.0.0.0/8")
 
 	b.click(".tabs a", "Check access")
+	b.see("#check", "May the user")
 	b.submit("#check", "user", markup, "resource", "orders")
 	b.see("#decision h2", "Allowed")
 	b.see("#decision tr", "ord prefix")
@@ -125,10 +130,10 @@ func limitUser(b tab, a api) {
 	b.submit("#create", "user", markup, "clients", "Each client id", "produce", "fast")
 	b.see("#create .error", "must be a size")
 	b.submit("#create", "produce", "10MB", "request", "50")
-	b.see("td", "10 MiB/s")
+	b.see(saved+"td", "10 MiB/s")
 	b.click("button", "Edit")
 	b.submit("#quota", "produce", " ", "consume", "1KB")
-	b.see("td", "1.0 KiB/s")
+	b.see(saved+"td", "1.0 KiB/s")
 	a.expect("GET /quotas", 200, `"default_client_id":true,"consumer_byte_rate":1024,"request_percentage":50}`)
 	a.expect(`PATCH /quotas {"limits":{"producer_byte_rate":"1"}}`, 400, "needs a user or client id")
 	a.expect(`PATCH /quotas?user=x {"limits":{"producer_byte_rate":"0"}}`, 400, "greater than 0")

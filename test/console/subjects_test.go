@@ -79,7 +79,8 @@ func TestSubjectsAndTheirDiffsInChromium(t *testing.T) {
 	alice.expect("GET /subjects/missing", 403)
 
 	b := openBrowser(t, admin.broker)
-	b.MustNavigate(strings.Replace(admin.broker.URL("/topics"), "//", "//admin:"+password+"@", 1))
+	b.visit("/topics")
+	b.submit("#login", "user", admin.user, "password", password)
 	browseSubjects(b)
 }
 

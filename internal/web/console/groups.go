@@ -103,7 +103,8 @@ func (q *request) groups(topic string) (*groupList, error) {
 		"state": func(name string) sortKey { return byText(listed[name].State) },
 		"type":  func(name string) sortKey { return byText(listed[name].GroupType) },
 	}
-	sortErr := addSurveyed(q, by, q.groupSurvey(topic), func(name string) string { return name }, "members", "lag")
+	nameOf := func(name string) string { return name }
+	sortErr := addSurveyed(q, names, by, q.groupSurvey(topic), nameOf, "members", "lag")
 	names, paging, err := sortedPage(q, names, by)
 	if err != nil {
 		return nil, err

@@ -21,7 +21,8 @@ const (
 	surveyTimeout = 2 * time.Minute
 	maxSurveyAge  = 10 * time.Minute
 	maxSurveys    = 32
-	// A page waits briefly for a survey, since it updates itself. A program waits for the first result.
+	// A page updates itself, so it waits only for the survey of a short list. A program waits for the first result.
+	shortList      = 500
 	pageSurveyWait = 150 * time.Millisecond
 	apiSurveyWait  = requestTimeout / 2
 )
@@ -66,7 +67,7 @@ func (q *request) figures(s survey, wait time.Duration) (figures, error) {
 		return nil, err
 	}
 	if state.figures != nil {
-		wait = pageSurveyWait
+		wait = min(wait, pageSurveyWait)
 	}
 	if state.running != nil && (state.figures == nil || state.took < wait) {
 		select {
@@ -146,12 +147,16 @@ func (q *request) survey(caller security.Caller, s survey) (_ figures, err error
 
 // addSurveyed adds the columns that a survey measures, and runs it if the list is sorted by one of them. Items without
 // a figure count as the lowest. After an error the list can still be shown.
-func addSurveyed[T any](q *request, by columns[T], s survey, nameOf func(T) string, names ...string) (err error) {
+func addSurveyed[T any](
+	q *request, items []T, by columns[T], s survey, nameOf func(T) string, names ...string,
+) (err error) {
 	var measured figures
 	if column, _ := q.sortColumn(); slices.Contains(names, column) {
 		wait := pageSurveyWait
 		if isAPI(q.http) {
 			wait = apiSurveyWait
+		} else if len(items) > shortList {
+			wait = 0
 		}
 		measured, err = q.figures(s, wait)
 	}

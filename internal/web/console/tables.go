@@ -92,7 +92,7 @@ func listTables(q *request) (*tableList, error) {
 			return byText(table.Name)
 		},
 	}
-	sortErr := addSurveyed(q, by, tableSurvey(), topicName, "lag", "rows", "size", "files", "updated")
+	sortErr := addSurveyed(q, all, by, tableSurvey(), topicName, "lag", "rows", "size", "files", "updated")
 	page, paging, err := sortedPage(q, all, by)
 	if err != nil {
 		return nil, err

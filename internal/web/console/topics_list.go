@@ -48,10 +48,10 @@ func listTopics(q *request) (*topicList, error) {
 	if !withInternal {
 		list.Hidden, internal = len(internal), nil
 	}
-	by := q.topicColumns()
-	sortErr := addSurveyed(q, by, topicSurvey(), topicName, "offsets", "redis", "size")
+	all, by := append(own, internal...), q.topicColumns()
+	sortErr := addSurveyed(q, all, by, topicSurvey(), topicName, "offsets", "redis", "size")
 	var page []*metadata.Topic
-	if page, list.Paging, err = sortedPage(q, append(own, internal...), by); err != nil {
+	if page, list.Paging, err = sortedPage(q, all, by); err != nil {
 		return nil, err
 	}
 	list.Warning = q.warning(cmp.Or(sortErr, q.addTopics(list, page)))

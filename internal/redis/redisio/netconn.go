@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
@@ -23,6 +24,9 @@ type netConn struct {
 	onLost       func(*netConn, error)
 
 	markerCheck func(key string) ([]string, func(resp.Value)) // see redisconn.Conn
+
+	unanswered atomic.Int64    // requests whose reply has not been read to its end
+	drained    chan<- struct{} // signalled when they reach zero
 
 	writing sync.Mutex // keeps replies in the order of the writes
 
@@ -42,7 +46,7 @@ func (n *node) dial(ctx context.Context, onLost func(*netConn, error)) (*netConn
 		return nil, err
 	}
 	c := &netConn{raw: raw, identity: raw.Identity, writeTimeout: n.opts.DialTimeout, onLost: onLost}
-	c.markerCheck = raw.MarkerCheck
+	c.markerCheck, c.drained = raw.MarkerCheck, n.drained
 	in := resp.NewReaderSize(raw, pipelineBuffer)
 	in.OnError = n.topology.Observe
 	go c.readLoop(in)
@@ -72,6 +76,7 @@ func (c *netConn) Send(write func(io.Writer) error, reply Reply) {
 	}
 	c.replies = append(c.replies, reply)
 	c.sent++
+	c.unanswered.Add(1)
 	c.mu.Unlock()
 	_ = c.raw.SetWriteDeadline(time.Now().Add(c.writeTimeout)) // a frozen Redis must not block the sender forever
 	err := write(c.raw)
@@ -143,6 +148,7 @@ func (c *netConn) readingPartial() bool {
 }
 
 func (c *netConn) readLoop(r *resp.Reader) {
+	defer c.unanswered.Store(0)
 	for {
 		if len(r.Buffered()) == 0 {
 			if err := r.More(1); err != nil {
@@ -165,6 +171,16 @@ func (c *netConn) readLoop(r *resp.Reader) {
 			reply.Lost(err)
 			return
 		}
+		if c.unanswered.Add(-1) == 0 {
+			c.signalDrained()
+		}
+	}
+}
+
+func (c *netConn) signalDrained() {
+	select {
+	case c.drained <- struct{}{}:
+	default:
 	}
 }
 

@@ -27,6 +27,7 @@ type node struct {
 	fetches  *readPool // entries for clients
 	scans    *readPool // entries for copying and compaction
 	clock    Clock
+	drained  chan struct{} // signals that a write connection has read its last reply
 
 	mu           sync.Mutex
 	slots        []slot
@@ -37,7 +38,7 @@ type node struct {
 
 // slot holds one write connection, or the callers that wait for it.
 type slot struct {
-	conn    Conn
+	conn    *netConn
 	dialing bool
 	waiting []func(Conn, error)
 }
@@ -50,6 +51,7 @@ func newNode(c *Client, e *redisconn.Endpoint, address string) *node {
 	n := &node{
 		address: address, topology: c.topology, endpoint: e, opts: c.opts, log: c.log.With("redis", address),
 		seed: maphash.MakeSeed(), ctx: ctx, stop: stop, slots: make([]slot, c.opts.WriteConnections),
+		drained: make(chan struct{}, 1),
 	}
 	n.commands = newReadPool(n, commandConnections, pipelineBuffer)
 	n.fetches = newReadPool(n, n.opts.ReadConnections, pageBuffer)
@@ -226,7 +228,7 @@ func (n *node) connLost(c *netConn, cause error) {
 	if !errors.Is(cause, ErrConnClosed) {
 		n.log.Warn("redis connection lost", "err", cause)
 	}
-	if n.slots[0].conn == Conn(c) {
+	if n.slots[0].conn == c {
 		n.slots[0].conn = nil
 		n.dialSlot(0)
 	}

@@ -50,6 +50,7 @@ func (p *readPool) do(ctx context.Context, request []byte, read func(*resp.Reade
 	if p.node.frozen() {
 		return errReadTimeout
 	}
+	p.node.yield(ctx, maxYield)
 	ctx, cancel := context.WithTimeoutCause(ctx, p.node.opts.DialTimeout, errReadTimeout)
 	defer cancel()
 	select {

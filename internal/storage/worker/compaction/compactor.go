@@ -61,6 +61,9 @@ func (c *Compactor) Compact(ctx context.Context, t *tick.Target) error {
 	if current.Err != nil || !current.Exists || current.TopicID != t.TopicID || hasReferences(current) {
 		return nil
 	}
+	if !t.Throttled { // otherwise producers are waiting for this pass
+		ctx = redisio.Yielding(ctx)
+	}
 	status := *current // copied, because a move modifies it
 	p := &pass{
 		Compactor: c, began: c.now(), status: &status, state: newState(t),

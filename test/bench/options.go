@@ -55,10 +55,12 @@ var (
 	allSystems  = []string{"raw", "korvet", "batch", "shared", "kafka"}
 	allMeasures = []string{
 		"start", "joins", "idle", "commits", "transactions", "produce", "cached", "catchup", "tail", "paced", "half",
-		"latency", "stock", "kcat", "worker", "storage", "tier",
+		"latency", "share", "stock", "kcat", "worker", "storage", "tier",
 	}
 	// onceMeasures run once per round, not for each record size and number of producers.
-	onceMeasures = []string{"start", "joins", "idle", "commits", "transactions", "kcat", "worker", "storage", "tier"}
+	onceMeasures = []string{
+		"start", "joins", "idle", "commits", "transactions", "share", "kcat", "worker", "storage", "tier",
+	}
 )
 
 // defaultVolume is the bytes of values in one load, unless -records is given.
@@ -143,7 +145,7 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 	flags.StringVar(&o.AOF, "aof", "off", "append-only file of each Redis: off, everysec, always")
 	flags.StringVar(&o.Profile, "profile", "",
 		"take a CPU profile of korvet's broker during this measure, and measure nothing else: produce, cached, "+
-			"catchup, tail, paced, latency, kcat, joins, idle, commits")
+			"catchup, tail, paced, latency, kcat, joins, idle, commits, share")
 	flags.DurationVar(&o.ProfileFor, "profile-for", 3*time.Second,
 		"how long the profile is taken; the load must last longer (-records)")
 	flags.BoolVar(&o.TLS, "tls", false, "producers and consumers connect over TLS")

@@ -71,8 +71,10 @@ func (r *runner) printFigures(out io.Writer) {
 	shapes = append(shapes, slices.DeleteFunc(r.transactionScenarios(), func(s scenario) bool {
 		return slices.Contains(shapes, s)
 	})...)
-	if !slices.Contains(shapes, kcatShape) {
-		shapes = append(shapes, kcatShape)
+	for _, shape := range append([]scenario{kcatShape}, shareScenarios...) {
+		if !slices.Contains(shapes, shape) {
+			shapes = append(shapes, shape)
+		}
 	}
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight|tabwriter.Debug)
 	defer table.Flush()

@@ -146,6 +146,9 @@ func (r *runner) runAll(ctx context.Context) error {
 	if err := r.runTransactions(ctx); err != nil {
 		return err
 	}
+	if err := r.runShare(ctx); err != nil {
+		return err
+	}
 	if err := r.runKcat(ctx); err != nil {
 		return err
 	}

@@ -145,6 +145,7 @@ var metrics = slices.Concat(
 	kcatMetrics(),
 	groupMetrics(),
 	transactionMetrics(),
+	shareMetrics(),
 	storageMetrics(),
 	tierMetrics(),
 )

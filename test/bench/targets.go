@@ -103,7 +103,7 @@ func judge(s *samples) []target {
 func (j *targetSet) batch() {
 	for _, metric := range []string{
 		"produce.rate", "tail.rate", "cached.rate", "catchup.rate", "stock.rate", "stock.consume.rate", "half.e2e.p99",
-		"kcat.produce.rate", "kcat.read1.rate", "kcat.read4.rate", "kcat.cold1.rate",
+		"kcat.produce.rate", "kcat.read1.rate", "kcat.read4.rate", "kcat.cold1.rate", "share.rate", "share.ack.p99",
 	} {
 		wanted := 1.0
 		if metric == "catchup.rate" || metric == "kcat.cold1.rate" { // Kafka reads its page cache, korvet a socket

@@ -18,7 +18,7 @@ import (
 
 // Spec describes one client process's load on a new topic.
 type Spec struct {
-	Role         string        `json:"role"` // produce, commit, consume or tail (a consumer beside the producers)
+	Role         string        `json:"role"` // produce, commit, consume, share or tail (a consumer beside producers)
 	Address      string        `json:"address"`
 	Certificate  string        `json:"certificate"` // PEM file to trust; empty without TLS
 	Buffered     int           `json:"buffered"`    // records that a producer may hold; 0: franz-go's default
@@ -38,6 +38,8 @@ type Spec struct {
 	StampEvery   int           `json:"stamp_every"`  // latency sampling interval in records; 0: none
 	Unmeasured   int           `json:"unmeasured"`   // stamped records that each producer sends before latencies count
 	CommitEvery  time.Duration `json:"commit_every"` // makes producers transactional
+	BatchBytes   int32         `json:"batch_bytes"`  // largest batch; 0: franz-go's default
+	Consumers    int           `json:"consumers"`    // members of a share group
 }
 
 // Result is what a client process measured.
@@ -61,6 +63,8 @@ func Run(ctx context.Context, spec Spec) (Result, error) {
 		result, err = runCommits(ctx, spec)
 	case "consume":
 		result, err = runConsume(ctx, spec)
+	case "share":
+		result, err = runShare(ctx, spec)
 	case "tail":
 		result, err = runTail(ctx, spec)
 	default:
@@ -153,6 +157,9 @@ func (s Spec) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
 
 func (s Spec) producerOptions() ([]kgo.Opt, error) {
 	opts := []kgo.Opt{kgo.DefaultProduceTopic(s.Topic), kgo.ProducerLinger(s.Linger)}
+	if s.BatchBytes > 0 {
+		opts = append(opts, kgo.ProducerBatchMaxBytes(max(s.BatchBytes, int32(2*s.RecordSize))))
+	}
 	if s.Buffered > 0 {
 		opts = append(opts, kgo.MaxBufferedRecords(s.Buffered))
 	}

@@ -100,6 +100,7 @@ func (f *groupsFlags) addActions(parent *cobra.Command) {
 		flags:   "group topic dry-run to-earliest to-latest to-offset to-datetime by-duration",
 		example: "  korvet groups create billing --topic orders --to-latest",
 	}.addTo(parent)
+	create.Flags().BoolVar(&f.share, "share", false, "create share groups, whose members take single records")
 	create.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		f.create, f.reset.execute = true, !f.reset.dryRun
 		switch {

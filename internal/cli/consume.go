@@ -28,6 +28,7 @@ type consumeFlags struct {
 	group, separator, format               string
 	limit                                  int64
 	timeout                                time.Duration
+	share                                  bool
 
 	topics     []string
 	query      messages.Query // without a topic
@@ -75,6 +76,7 @@ func (f *consumeFlags) define(flags *pflag.FlagSet) {
 	flags.BoolVarP(&f.exitAtEnd, "exit-at-end", "e", false,
 		"stop at the current end of the topic, or when the group has caught up")
 	flags.StringVarP(&f.group, "group", "g", "", "join the consumer group of this `name`")
+	flags.BoolVar(&f.share, "share", false, "--group is a share group; each printed record is accepted")
 	flags.Int32SliceVarP(&f.query.Partitions, "partition", "p", nil,
 		"comma-separated partition `numbers` (default all)")
 	flags.BoolVar(&f.query.Uncommitted, "read-uncommitted", false, "include records of open and aborted transactions")
@@ -123,7 +125,7 @@ func (f *consumeFlags) validate(args []string) error {
 	}
 	var formatErr error
 	f.formatter, formatErr = parseRecordFormat(f.format)
-	return cmp.Or(formatErr, f.filter.compile(), f.parseRange())
+	return cmp.Or(formatErr, f.validateShare(), f.filter.compile(), f.parseRange())
 }
 
 func (f *consumeFlags) run(ctx context.Context, e *env) error {
@@ -162,7 +164,9 @@ func (f *consumeFlags) run(ctx context.Context, e *env) error {
 	}
 	defer client.CloseAllowingRebalance()
 	outage.enabled.Store(true)
-	if f.group != "" {
+	if f.share {
+		err = f.readShare(ctx, client, out, outage)
+	} else if f.group != "" {
 		err = f.readGroup(ctx, client, out, e.warn)
 	} else {
 		err = f.read(ctx, client, out, outage)

@@ -18,6 +18,8 @@ type decodedRecord struct {
 	KeyDecoded   json.RawMessage `json:"key_decoded,omitempty"`
 	ValueSchema  string          `json:"value_schema_id,omitempty"`
 	ValueDecoded json.RawMessage `json:"value_decoded,omitempty"`
+
+	DeliveryCount int32 `json:"delivery_count,omitempty"` // in a share group
 }
 
 // recordDecoder decodes the records of one run of consume --decode.

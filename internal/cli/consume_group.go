@@ -22,7 +22,7 @@ const (
 )
 
 func (f *consumeFlags) groupOptions() []kgo.Opt {
-	if f.group == "" {
+	if f.group == "" || f.share {
 		return nil
 	}
 	isolation := kgo.ReadCommitted()

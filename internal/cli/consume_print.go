@@ -65,7 +65,7 @@ func (p *recordPrinter) print(ctx context.Context, r *kgo.Record) (err error) {
 	}
 	switch {
 	case p.json != nil:
-		d.Record = messages.FromKafka(r)
+		d.Record, d.DeliveryCount = messages.FromKafka(r), r.DeliveryCount()
 		err = p.json.Encode(d)
 	case p.formatter != nil:
 		decoded := *r

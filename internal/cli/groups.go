@@ -18,6 +18,7 @@ type groupsFlags struct {
 	connectionFlags
 	list, describe, resetOffsets, delete, deleteOffsets bool
 	create                                              bool // with resetOffsets: the groups must be new
+	share                                               bool // with create
 	groups                                              []string
 	allGroups                                           bool
 	topics                                              []string
@@ -95,7 +96,7 @@ func (f *groupsFlags) define(cmd *cobra.Command) {
 	flags.VarPF(&f.state, "state", "",
 		"show each group's state; list can also filter by it: --state stable,empty").NoOptDefVal = filterOn
 	flags.VarPF(&f.kind, "type", "",
-		"list each group's type, or filter by it: --type classic,consumer").NoOptDefVal = filterOn
+		"list each group's type, or filter by it: --type classic,consumer,share").NoOptDefVal = filterOn
 	flags.BoolVar(&f.members, "members", false, "describe the members")
 	flags.BoolVar(&f.offsets, "offsets", false, "describe offsets and lag (the default)")
 	flags.BoolVar(&f.verbose, "verbose", false, "also describe epochs and assignments")
@@ -139,18 +140,20 @@ func (f *groupsFlags) run(ctx context.Context, client *kgo.Client, job groups.Re
 			return err
 		}
 	}
-	return f.apply(ctx, admin, names, job, p)
+	return f.apply(ctx, client, names, job, p)
 }
 
 // apply runs the chosen action on the named groups.
 func (f *groupsFlags) apply(
-	ctx context.Context, admin *kadm.Client, names []string, job groups.ResetOptions, p groupsPrinter,
+	ctx context.Context, client *kgo.Client, names []string, job groups.ResetOptions, p groupsPrinter,
 ) error {
+	admin := kadm.NewClient(client)
 	switch {
 	case f.describe:
 		described, err := groups.Describe(ctx, admin, names)
 		if !f.members && !f.state.on {
-			err = errors.Join(err, groups.AddOffsets(ctx, admin, described))
+			err = errors.Join(err, groups.AddOffsets(ctx, admin, described),
+				groups.AddShareOffsets(ctx, client, described))
 		}
 		return errors.Join(err, p.describe(described, f.members, f.state.on))
 	case f.resetOffsets:

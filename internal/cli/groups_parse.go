@@ -41,7 +41,7 @@ func (f *filter) Type() string { return "bool" }
 var (
 	groupStates = []string{"Assigning", "CompletingRebalance", "Dead", "Empty", "PreparingRebalance",
 		"Reconciling", "Stable"}
-	groupTypes = []string{"Classic", "Consumer"}
+	groupTypes = []string{"Classic", "Consumer", "Share"}
 )
 
 // parseFilters accepts values that follow --state and --type after a space, as kafka-consumer-groups does. They arrive

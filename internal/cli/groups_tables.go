@@ -29,6 +29,8 @@ func (p groupsPrinter) describe(list []groups.Description, members, state bool) 
 			rows = p.memberRows(g)
 		case state:
 			rows = p.stateRows(g)
+		case g.Type == groups.Share:
+			rows = shareRows(g)
 		}
 		if len(rows) == 1 {
 			continue

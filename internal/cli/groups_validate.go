@@ -18,7 +18,7 @@ func (f *groupsFlags) validate(changed func(string) bool) (groups.ResetOptions, 
 		return groups.ResetOptions{}, err
 	}
 	job := groups.ResetOptions{AllTopics: f.allTopics, Execute: f.reset.execute, Offset: f.reset.toOffset,
-		Shift: f.reset.shiftBy}
+		Shift: f.reset.shiftBy, Share: f.share}
 	for _, text := range f.topics {
 		s, err := parseSelection(text)
 		if err != nil {

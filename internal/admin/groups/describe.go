@@ -50,7 +50,7 @@ func (m Member) PartitionCount() int {
 	return n
 }
 
-// Describe describes groups of either protocol, sorted by name.
+// Describe describes groups of any type, sorted by name.
 func Describe(ctx context.Context, client *kadm.Client, names []string) ([]Description, error) {
 	if len(names) == 0 {
 		return nil, nil // kadm would describe all groups
@@ -78,7 +78,11 @@ func Describe(ctx context.Context, client *kadm.Client, names []string) ([]Descr
 		switch {
 		// DescribeGroups before v6 says Dead.
 		case !ok, d.State == "Dead" && d.Err == nil, errors.Is(d.Err, kerr.GroupIDNotFound):
-			problems = append(problems, kafkaadmin.GroupError("describe", name, kerr.GroupIDNotFound, ""))
+			if share, err := describeShare(ctx, client, name); err != nil {
+				problems = append(problems, kafkaadmin.GroupError("describe", name, err, ""))
+			} else {
+				found = append(found, share)
+			}
 		case d.Err != nil:
 			problems = append(problems, kafkaadmin.GroupError("describe", name, d.Err, d.ErrMessage))
 		default:

@@ -10,6 +10,7 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 )
@@ -82,6 +83,11 @@ func DeleteOffsets(
 		return nil, err
 	}
 	responses, err := client.DeleteOffsets(ctx, group, partitions)
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		if _, shareErr := describeShare(ctx, client, group); shareErr == nil {
+			responses, err = deleteShareOffsets(ctx, client, group, selections, partitions)
+		}
+	}
 	if err != nil {
 		return nil, kafkaadmin.GroupError("delete offsets of", group, err, "")
 	}

@@ -25,6 +25,10 @@ type Offset struct {
 	ConsumerID  string `json:"consumer_id,omitempty"`
 	Host        string `json:"host,omitempty"`
 	ClientID    string `json:"client_id,omitempty"`
+
+	// Only share groups have these.
+	InFlight     *int64 `json:"in_flight,omitempty"`
+	Redeliveries *int64 `json:"redeliveries,omitempty"`
 }
 
 // AddOffsets fills in each group's Offsets and TotalLag. They cover all partitions of the topics in which it has

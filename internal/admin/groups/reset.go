@@ -15,12 +15,14 @@ import (
 // Reset computes new offsets for each group and, with Execute, commits them. A group that has members is left
 // unchanged.
 func Reset(ctx context.Context, client *kadm.Client, names []string, o ResetOptions) ([]NewOffset, error) {
-	r := resetter{ResetOptions: o, client: client}
 	all := []NewOffset{}
 	var problems []error
 	for _, name := range names {
+		r := resetter{ResetOptions: o, client: client}
 		plan, err := r.planReset(ctx, name)
-		if err == nil && o.Execute {
+		if err == nil && o.Execute && r.Share {
+			err = resetShare(ctx, client, name, plan)
+		} else if err == nil && o.Execute {
 			err = commit(ctx, client, name, plan)
 		}
 		if err != nil {
@@ -37,20 +39,20 @@ type resetter struct {
 	client *kadm.Client
 }
 
-// planReset computes the new offsets of one group.
-func (r resetter) planReset(ctx context.Context, group string) ([]NewOffset, error) {
+// planReset computes the new offsets of one group. It sets Share to the type of a group that exists.
+func (r *resetter) planReset(ctx context.Context, group string) ([]NewOffset, error) {
 	found, err := Describe(ctx, r.client, []string{group})
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) { // the first commit creates the group
 		return nil, err
 	}
 	for _, one := range found {
-		if one.State != "Empty" {
+		if r.Share = one.Type == Share; one.State != "Empty" {
 			return nil, fmt.Errorf("reset offsets of group %s: it is %s with %s: stop its members first, offsets can "+
 				"only be reset while a group has none", kafkaadmin.Name(group), one.State,
 				kafkaadmin.Count(len(one.Members), "member"))
 		}
 	}
-	committed, err := r.client.FetchOffsets(ctx, group)
+	committed, err := r.currentOffsets(ctx, group)
 	if err != nil {
 		return nil, kafkaadmin.GroupError("fetch offsets of", group, err, "")
 	}
@@ -78,6 +80,13 @@ func (r resetter) planReset(ctx context.Context, group string) ([]NewOffset, err
 		}
 	}
 	return plan, errors.Join(problems...)
+}
+
+func (r resetter) currentOffsets(ctx context.Context, group string) (kadm.OffsetResponses, error) {
+	if r.Share {
+		return ShareStarts(ctx, r.client, group)
+	}
+	return r.client.FetchOffsets(ctx, group)
 }
 
 // selectPartitions returns the partitions to reset and, for FromPlan, their planned offsets.

@@ -27,6 +27,7 @@ type ResetOptions struct {
 	Shift    int64 // for ShiftBy
 	Time     int64 // for ToDatetime, in Unix milliseconds
 	Plan     Plan  // for FromPlan; it also selects the partitions
+	Share    bool  // a group that does not exist becomes a share group
 }
 
 // NewOffset is one partition of a reset.

@@ -124,7 +124,7 @@ func (q *request) findGroups(topic string) (listed kadm.ListedGroups, names []st
 	} else if listErr != nil {
 		return nil, nil, fmt.Errorf("list groups: %w", listErr)
 	}
-	names, searchErr := q.consumersOf(topic, slices.DeleteFunc(listed.Groups(), func(name string) bool {
+	names, searchErr := q.consumersOf(topic, listed, slices.DeleteFunc(listed.Groups(), func(name string) bool {
 		// DESCRIBE on the cluster lists them all.
 		return !q.matches(name) || !q.access.Allows(acl.Describe, acl.Group, name)
 	}))
@@ -167,14 +167,15 @@ func (q *request) groupSurvey(topic string) survey {
 }
 
 // consumersOf returns the groups that have committed an offset in a topic, or all without a topic.
-func (q *request) consumersOf(topic string, names []string) (found []string, err error) {
+func (q *request) consumersOf(topic string, listed kadm.ListedGroups, names []string) (found []string, err error) {
 	if topic == "" {
 		return names, nil
 	}
 	for chunk := range slices.Chunk(names, groupsPerFetch) {
 		fetched := q.admin.FetchManyOffsets(q.ctx, chunk...)
 		for _, name := range chunk {
-			if err = cmp.Or(err, fetched[name].Err); len(fetched[name].Fetched[topic]) > 0 {
+			if err = cmp.Or(err, fetched[name].Err); len(fetched[name].Fetched[topic]) > 0 ||
+				q.sharesTopic(listed[name], topic, &err) {
 				found = append(found, name)
 			}
 		}
@@ -191,7 +192,8 @@ func (q *request) addOffsets(described []groups.Description) error {
 	}
 	ctx, cancel := context.WithTimeout(q.ctx, brokersTimeout)
 	defer cancel()
-	if err := groups.AddOffsets(ctx, q.admin, described); err != nil {
+	err := cmp.Or(groups.AddOffsets(ctx, q.admin, described), groups.AddShareOffsets(ctx, q.kafka, described))
+	if err != nil {
 		return err
 	}
 	for _, d := range described {
@@ -206,6 +208,7 @@ func (q *request) addOffsets(described []groups.Description) error {
 type groupDetail struct {
 	Group    groupSummary    `json:"group"`
 	Assignor string          `json:"assignment_strategy"`
+	Share    *shareTotals    `json:"share,omitempty" doc:"Only for a share group."`
 	Members  []groups.Member `json:"members"`
 	Offsets  []groups.Offset `json:"offsets"`
 	Paging   paging          `json:"paging"`
@@ -219,7 +222,7 @@ func getGroup(q *request) (*groupDetail, error) {
 	}
 	err = q.addOffsets(found)
 	d := &groupDetail{Group: summarizeGroup(found[0]), Assignor: found[0].Assignor, Members: found[0].Members,
-		Warning: q.warning(err)}
+		Share: sumShare(found[0]), Warning: q.warning(err)}
 	d.Offsets, d.Paging, err = sortedPage(q, found[0].Offsets, columns[groups.Offset]{
 		"name":      func(o groups.Offset) sortKey { return byText(o.Topic) },
 		"client":    func(o groups.Offset) sortKey { return byText(o.ClientID) },

@@ -24,7 +24,7 @@ func TestShareGroupsShowRecordsInFlightAndRedeliveries(t *testing.T) {
 	member.PollFetches(t.Context())
 
 	a.expect("GET /groups/workers", 200, `"type":"share"`, `"lag":4`, `"share":{"in_flight":1,"redeliveries":1}`)
-	a.expect("GET /topics/jobs/consumers", 200, `"group":"workers"`, `"lag":4`)
+	a.expect("GET /topics/jobs/groups", 200, `"group":"workers"`, `"lag":4`)
 	if status, page := p.Brokers[0].Get("/groups/workers"); status != 200 || !strings.Contains(page, `id="in-flight">1<`) ||
 		!strings.Contains(page, "Start offset") {
 		t.Errorf("status %d:\n%s", status, page)

@@ -124,6 +124,7 @@ components:
         members: {items: {$ref: '#/components/schemas/GroupsMember'}, type: array}
         offsets: {items: {$ref: '#/components/schemas/GroupsOffset'}, type: array}
         paging: {$ref: '#/components/schemas/Paging'}
+        share: {allOf: [{$ref: '#/components/schemas/ShareTotals'}], description: Only for a share group.}
         warning: {type: string}
       type: object
     GroupList:
@@ -167,11 +168,13 @@ components:
         consumer_id: {type: string}
         current_offset: {format: int64, nullable: true, type: integer}
         host: {type: string}
+        in_flight: {format: int64, nullable: true, type: integer}
         lag: {format: int64, nullable: true, type: integer}
         leader_epoch: {nullable: true, type: integer}
         log_end_offset: {format: int64, nullable: true, type: integer}
         metadata: {type: string}
         partition: {type: integer}
+        redeliveries: {format: int64, nullable: true, type: integer}
         topic: {type: string}
       type: object
     GroupsResult:
@@ -454,6 +457,11 @@ components:
         configs: {additionalProperties: {nullable: true, type: string}, description: The values that would be stored., nullable: true, type: object}
         losses: {description: The ways in which the change would delete stored records., items: {$ref: '#/components/schemas/Loss'}, type: array}
         warnings: {description: 'Values that are valid, but probably not what was meant.', items: {type: string}, type: array}
+      type: object
+    ShareTotals:
+      properties:
+        in_flight: {description: Records that members have acquired., format: int64, type: integer}
+        redeliveries: {description: 'Deliveries after a record''s first, since the offsets were set.', format: int64, type: integer}
       type: object
     Snapshot:
       properties:

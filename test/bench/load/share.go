@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -75,14 +76,14 @@ func runShare(ctx context.Context, spec Spec) (Result, error) {
 	}, nil
 }
 
+// startAtZero creates the group. It retries while Kafka creates and loads the topics of its coordinators.
 func startAtZero(ctx context.Context, client *kgo.Client, group, topic string) error {
-	r, err := (&kmsg.AlterShareGroupOffsetsRequest{GroupID: group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
-		{Topic: topic, Partitions: make([]kmsg.AlterShareGroupOffsetsRequestTopicPartition, 1)},
-	}}).RequestWith(ctx, client)
-	if err != nil {
-		return err
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+		reset, err := kadm.NewClient(client).AlterShareGroupOffsets(ctx, group, kadm.Offsets{topic: {0: {}}})
+		if err = cmp.Or(err, reset.Error()); !kerr.IsRetriable(err) || time.Now().After(deadline) {
+			return err
+		}
 	}
-	return kerr.ErrorForCode(r.ErrorCode)
 }
 
 // join sends one heartbeat, whose session outlasts the measurement, and finds the partition's leader.

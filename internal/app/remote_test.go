@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
@@ -138,7 +140,8 @@ func (s *countingObserver) StoreRequest(string, int64, time.Duration, string) { 
 
 func TestStoreFailureAndRecoveryAreLoggedOnceEach(t *testing.T) {
 	log, metrics := &logText{}, &countingObserver{}
-	w := &storeWatch{Observer: metrics, failing: new(atomic.Bool), log: slog.New(slog.NewTextHandler(log, nil))}
+	w := &storeWatch{limit: rate.NewLimiter(rate.Every(repeatWindow), loggedOutages),
+		Observer: metrics, failing: new(atomic.Bool), log: slog.New(slog.NewTextHandler(log, nil))}
 	for _, kind := range []string{
 		"", "not_found", "failed", "timeout", "canceled", "denied", "exists", "", "short", "canceled", "",
 	} {

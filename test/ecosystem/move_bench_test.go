@@ -24,7 +24,7 @@ type benchMove struct {
 	target *harness.Broker
 }
 
-func newBenchMove(b *testing.B, partitions int, codec kgo.CompressionCodec) benchMove {
+func newBenchMove(b *testing.B, partitions int, codec kgo.CompressionCodec, settings ...string) benchMove {
 	values, rnd := make([][]byte, 4096), rand.New(rand.NewPCG(1, 2))
 	for i := range values {
 		for len(values[i]) < 1000 {
@@ -39,7 +39,7 @@ func newBenchMove(b *testing.B, partitions int, codec kgo.CompressionCodec) benc
 		Options: []kgo.Opt{kgo.ProducerBatchCompression(codec), kgo.ProducerBatchMaxBytes(128 << 10)},
 	}}
 	m.target = harness.Start(b, harness.Options{Own: true, RedisArgs: []string{"--appendonly", "no", "--save", ""}})
-	m.job.Create(b)
+	m.job.Create(b, settings...)
 	return m
 }
 
@@ -99,10 +99,10 @@ func BenchmarkMoveHistory(b *testing.B) {
 }
 
 // BenchmarkMoveFollowing copies a history of 1,000 partitions and then follows 20 MB/s. It reports the tool's peak
-// memory, and the time from a record's timestamp until a consumer of the target has it. It needs Linux.
+// memory, and the time from Kafka's append until a consumer of the target has it. It needs Linux.
 func BenchmarkMoveFollowing(b *testing.B) {
 	const perTick, tick, ticks = 1000, 50 * time.Millisecond, 400
-	m := newBenchMove(b, 1000, kgo.NoCompression())
+	m := newBenchMove(b, 1000, kgo.NoCompression(), "message.timestamp.type=LogAppendTime")
 	m.job.Produce(b, 300e6)
 	tool := exec.Command(harness.Binary(b), m.args()...)
 	tool.SysProcAttr = harness.EndWithParent()

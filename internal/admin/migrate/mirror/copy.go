@@ -23,8 +23,10 @@ const (
 	minFetchBytes, maxFetchBytes = 1 << 20, 8 << 20
 	// fetchWait bounds a long poll, which would hold up the other lanes at the end of a round.
 	fetchWait = 200 * time.Millisecond
-	// tailPause is the minimum time between the fetches of a lane that has caught up, so that they carry more.
-	tailPause = 100 * time.Millisecond
+	// A lane that has caught up pauses between its fetches, so that they carry more. The pause grows with its
+	// partitions, because each costs the target an append.
+	minTailPause, maxTailPause = 100 * time.Millisecond, 400 * time.Millisecond
+	tailPausePerPartition      = 300 * time.Microsecond
 )
 
 // Copy creates the mirrors and copies the topics up to their current ends, with their settings and commits. With follow
@@ -40,11 +42,11 @@ func (m *Move) Copy(ctx context.Context, follow bool) error {
 	if stop(); ctx.Err() != nil {
 		m.waiting = nil
 	}
-	if m.report(true); err != nil {
-		return err
-	}
 	if len(m.sorted(CutOver)) == len(m.topics) && len(m.topics) > 0 {
 		return migrate.ErrCutOver
+	}
+	if m.report(true); err != nil {
+		return err
 	}
 	return errors.Join(m.stoppedError(), m.followOnce(ctx))
 }
@@ -127,7 +129,8 @@ func (l *lane) run(ctx context.Context, until time.Time) {
 			loads <- next
 		}
 		if !next.behind && l.follow {
-			_ = sleep(ctx, tailPause-time.Since(began)) // the loop checks ctx
+			pause := min(max(minTailPause, time.Duration(len(next.parts))*tailPausePerPartition), maxTailPause)
+			_ = sleep(ctx, min(pause-time.Since(began), time.Until(until))) // the loop checks ctx
 		}
 	}
 	close(loads)

@@ -71,7 +71,7 @@ func (p pair) awaitTable(topic string) {
 	await(p.t, "the table of "+topic, func() error {
 		local, err := p.to.Admin.ListLocalLogStartOffsets(p.t.Context(), topic)
 		if _, ends := p.to.bounds(topic); err == nil && (len(ends) < 2 || local[topic][0].Offset != ends[0] || local[topic][1].Offset != ends[1]) {
-			err = fmt.Errorf("Redis has it from %v on, and it ends at %v", offsetsOf(local, topic), ends)
+			err = fmt.Errorf("it is in Redis from %v on, and it ends at %v", offsetsOf(local, topic), ends)
 		}
 		return err
 	})

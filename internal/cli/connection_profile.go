@@ -74,7 +74,7 @@ func (f *connectionFlags) variable(e *env, name string) string {
 	return variable(e.vars, name)
 }
 
-// announce tells on standard error which cluster a destructive command acts on.
+// announce prints on standard error which cluster a destructive command acts on.
 func (f *connectionFlags) announce(e *env) { f.announceAt(e, "cluster", f.bootstrap) }
 
 func (f *connectionFlags) announceAt(e *env, kind, address string) {

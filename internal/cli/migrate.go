@@ -139,6 +139,11 @@ func (f *migrateFlags) start(ctx context.Context, e *env, configs map[string]*st
 		target = migrate.NewCluster(to)
 		target.Name = f.target.bootstrap
 	}
+	if f.cutover && f.target.bootstrap != "" {
+		f.target.announce(e)
+	} else if f.cutover {
+		f.announce(e)
+	}
 	job := migrateJob{flags: f, print: p, options: migrate.Options{
 		From: source, To: target, Source: f.topic, Target: f.to, Partitions: f.partitions, Configs: configs,
 		AppendTime: f.appendTime,

@@ -7,6 +7,7 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
@@ -92,8 +93,11 @@ func (a *Append) Last() ID {
 type Appender struct {
 	keys  Keys
 	enc   encoder
-	buf   []byte
 	sizes sizeTracker
+
+	// An append's reply can arrive before its last write has returned, and the next append may use another connection.
+	writing sync.Mutex // guards buf
+	buf     []byte
 }
 
 // NewAppender returns an appender for the partition of keys.
@@ -127,6 +131,8 @@ func (ap *Appender) Send(c redisio.Conn, a *Append, done func(error)) {
 }
 
 func (ap *Appender) encode(w io.Writer, a *Append) (err error) {
+	ap.writing.Lock()
+	defer ap.writing.Unlock()
 	dst := append(ap.buf[:0], "*1\r\n$5\r\nMULTI\r\n"...)
 	dst = resp.AppendCommand(dst, "HGET", ap.keys.State(a.Token), "last")
 	for i := range a.Dictionaries {

@@ -131,6 +131,8 @@ func (p *producer) explain(line int, err error, message string) error {
 	case errors.Is(err, kerr.InvalidRecord):
 		message = "the broker rejected the record's batch; a compacted topic needs keys, from --key or " +
 			"--key-separator, and one that validates schemas needs --subject"
+	case errors.Is(err, kerr.PolicyViolation): // kgo drops the broker's message
+		message = "a policy refuses the record; a mirror topic is read-only until 'korvet migrate --cutover'"
 	case strings.Contains(err.Error(), "invalid record partitioning choice"): // kgo has no error value for it
 		err = errors.New("there is no such partition; --partition -1 chooses one by the key")
 	}

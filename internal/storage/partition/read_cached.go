@@ -82,11 +82,52 @@ func (r *logReader) readBatches(
 		res.Batches.Add(b, b.Bytes())
 		b.Release()
 	}
+	if err == nil && cached && !q.OneLoad && !from.skip && !q.Encoding.remote && from.tier != RemoteTier {
+		if r.fillUp(ctx, s, req, q, res) {
+			from.aborts, _ = s.aborts.find(&req)
+		}
+	}
 	if err == nil && res.Batches.Len() > 0 && (hit.Loaded || !hit.Found && res.Batches.Len() >= req.MaxBytes/2) {
 		req.Offset, req.Began, req.sequential = res.Next, time.Time{}, hit.Loaded
 		r.readAhead(*s, req)
 	}
 	return from, err
+}
+
+// maxFillUps bounds the further reads of one response.
+const maxFillUps = 4
+
+// fillUp continues a response that is less than half full, because it has reached the border between cached and
+// uncached batches. It reports whether it added any. The consumer's next request reports an error.
+func (r *logReader) fillUp(
+	ctx context.Context, s *snapshot, req ReadRequest, q cacheQuery, res *PinnedResult,
+) (added bool) {
+	limit := req.MaxBytes
+	for range maxFillUps {
+		before := res.Batches.Len()
+		if before == 0 || before >= limit/2 || res.Next >= q.End {
+			break
+		}
+		req.Offset, req.MaxBytes, req.AtLeastOne = res.Next, limit-before, false
+		q.Offset, q.Start, q.MaxBytes, q.AtLeastOne = req.Offset, req.Offset, req.MaxBytes, false
+		switch hit, load, err := r.lookUp(ctx, &q, &res.Batches); {
+		case err != nil:
+		case hit.Found:
+			res.Next = hit.Next
+		default:
+			b, next, _, err := r.load(ctx, *s, req, &q, load)
+			if h, ok := batch.Peek(b.Bytes()); ok && err == nil && h.BaseOffset >= req.Offset {
+				res.Batches.Add(b, b.Bytes())
+				res.Next = next
+			}
+			b.Release()
+		}
+		if res.Batches.Len() == before {
+			break
+		}
+		added = true
+	}
+	return added
 }
 
 // lookUp reads from the cache. On a miss it waits once for another reader's load, and otherwise begins one.

@@ -9,6 +9,8 @@ concurrent=(
   ./internal/storage/{batchcache,partition,redisstream,dictionary,l0,pressure,remote,worker}
   ./test/model
 )
+# These keep a core busy. They run beside the production tests, which mostly wait, and not beside the JVMs.
+busy=(./test/model ./test/sim)
 log=.cache/quick.log
 
 # Released buffers are overwritten, so that a later use fails a test.
@@ -36,12 +38,15 @@ run_quick() {
 # run_rest runs the tests that the last quick run skipped, in whole or in part, and then all other packages.
 run_rest() {
   [[ -f $log ]] || run_quick
-  local names status=0
+  local names computing status=0
+  go_test -p 1 "${busy[@]}" &
+  computing=$!
   names=$(sed -nE 's/^ *--- SKIP: (Test[^ /]+).*/\1/p' "$log" | sort -u | paste -sd '|' -)
   # shellcheck disable=SC2046 # import paths have no spaces
   go_test -run "^($names)\$" $(awk '/^ *--- SKIP: Test/ { skipped = 1 } /^ok +\t/ { if (skipped) print $2; skipped = 0 }' "$log") || status=$?
+  wait "$computing" || status=$?
   # shellcheck disable=SC2046
-  go_test $(go list ./... | grep -vxFf <(go list "${quick[@]}"))
+  go_test -p 3 $(go list ./... | grep -vxFf <(go list "${quick[@]}" "${busy[@]}"))
   return "$status"
 }
 

@@ -51,7 +51,7 @@ func (p *pass) rewrite(ctx context.Context) error {
 		freed, err := p.rewriteStream(ctx, number)
 		p.observer.StreamRewritten(freed, err)
 		switch {
-		case errors.Is(err, rewrite.ErrPending), errors.Is(err, rewrite.ErrChanged):
+		case postponed(err):
 			p.log.Debug("rewrite of a compacted stream postponed", "stream", p.redis.Stream(number), "reason", err)
 		case err != nil:
 			return err
@@ -74,7 +74,7 @@ func (p *pass) rewriteStream(ctx context.Context, number int64) (freed int64, er
 	if fits {
 		err = p.copyStream(ctx, number)
 	}
-	if !fits || p.mustMove(err) {
+	if !fits || p.state.throttled && postponed(err) { // producers are waiting for the memory
 		number, err = p.finishMove(ctx, p.redis.NewMove(p.status, number))
 	}
 	if err != nil {
@@ -96,9 +96,9 @@ func (p *pass) copyStream(ctx context.Context, number int64) (err error) {
 	return err
 }
 
-// mustMove reports whether a copy was postponed although producers are waiting for the memory.
-func (p *pass) mustMove(err error) bool {
-	return p.state.throttled && (errors.Is(err, rewrite.ErrPending) || errors.Is(err, rewrite.ErrChanged))
+// postponed reports whether a copy failed in a way that a later one may not.
+func postponed(err error) bool {
+	return errors.Is(err, rewrite.ErrPending) || errors.Is(err, rewrite.ErrChanged) || errors.Is(err, rewrite.ErrOutpaced)
 }
 
 // finishMove completes a move, reads the renumbered streams and returns the number of the rewritten one.

@@ -3,7 +3,6 @@ package rewrite
 import (
 	"context"
 	_ "embed"
-	"strconv"
 
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -68,12 +67,15 @@ func (m *StreamMove) Finish(ctx context.Context) (number int64, err error) {
 	return m.writer.Open, nil
 }
 
-// run repeats the script until the entry with ID stop is moved or, if stop is empty, until all entries are.
+// run repeats the script until the entry with ID stop is moved or, if stop is empty, until all entries are. A move
+// cannot be abandoned. If writers outpace it, it ends once Redis is full and holds them back.
 func (m *StreamMove) run(ctx context.Context, stop, batch string) error {
+	var pace pace
 	for w := m.writer; ; {
+		entries, bytes := pace.limits()
 		args := []string{
 			redisio.Decimal(w.Open), redisio.Decimal(m.target), redisio.Decimal(m.base),
-			strconv.Itoa(rewriteEntries), strconv.Itoa(rewriteBytes), stop, batch, redisstream.MirrorPrefix,
+			entries, bytes, stop, batch, redisstream.MirrorPrefix,
 		}
 		for _, number := range m.renumber {
 			args = append(args, redisio.Decimal(number))
@@ -84,6 +86,9 @@ func (m *StreamMove) run(ctx context.Context, stop, batch string) error {
 		}
 		if w.Open, m.renumber = v[0].Int, nil; result != "MORE" {
 			return nil
+		}
+		if stop == "" {
+			pace.record(v[1].Int, v[2].Int)
 		}
 	}
 }

@@ -2,11 +2,11 @@
 package rewrite
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/redis/redisio"
@@ -36,8 +36,9 @@ var (
 // A step can fail with these errors, with ErrDeleted or ErrFenced, or with an error of Redis. After one of these the
 // log is unchanged.
 var (
-	ErrPending = errors.New("native consumer groups have too many pending entries")
-	ErrChanged = errors.New("stream changed during the rewrite")
+	ErrPending  = errors.New("native consumer groups have too many pending entries")
+	ErrChanged  = errors.New("stream changed during the rewrite")
+	ErrOutpaced = errors.New("stream grows faster than it is copied")
 )
 
 // Writer performs the writes of one compaction pass over a partition. Each write is a guarded script that also checks
@@ -120,12 +121,6 @@ func (w *Writer) UpdateSize(ctx context.Context, number, bytes int64) (left int6
 	return v[0].Int, nil
 }
 
-// Bounds of one step of a rewrite: about two milliseconds of Redis's time.
-const (
-	rewriteEntries = 256
-	rewriteBytes   = 128 << 10
-)
-
 // Rewrite copies a stream to free the memory of its removed entries. One script replaces the stream with the copy, so
 // readers see no change. It returns the number of entries copied.
 func (w *Writer) Rewrite(ctx context.Context, number int64) (int64, error) {
@@ -138,6 +133,8 @@ type StreamCopy struct {
 	number int64
 	last   string // id of the last entry copied
 	copied int64
+	left   int64 // entries of the stream that are not copied
+	pace   pace
 }
 
 // NewCopy begins a rewrite of a stream.
@@ -161,8 +158,12 @@ func (s *StreamCopy) Finish(ctx context.Context) (int64, error) {
 		if err != nil {
 			return 0, err
 		}
+		before := s.copied
 		if result, err := s.step(ctx, token, end); err != nil || result == "DONE" {
 			return s.copied, err
+		}
+		if s.pace.record(s.copied-before, s.left); s.pace.outpaced() {
+			return 0, cmp.Or(s.writer.Store.DropRewrite(ctx, s.writer.Keys, s.writer.Claim), ErrOutpaced)
 		}
 	}
 }
@@ -170,14 +171,18 @@ func (s *StreamCopy) Finish(ctx context.Context) (int64, error) {
 // step runs the script once. rest holds the script's arguments from the fence token on.
 func (s *StreamCopy) step(ctx context.Context, rest ...string) (result string, err error) {
 	w := s.writer
-	args := []string{
-		redisio.Decimal(w.Open), redisio.Decimal(s.number), s.last, strconv.Itoa(rewriteEntries),
-		strconv.Itoa(rewriteBytes), redisio.Decimal(s.copied),
-	}
+	entries, bytes := s.pace.limits()
+	args := []string{redisio.Decimal(w.Open), redisio.Decimal(s.number), s.last, entries, bytes, redisio.Decimal(s.copied)}
 	keys := []string{w.Stream(s.number), w.Keys.Rewrite}
 	result, v, err := w.run(ctx, "rewrite stream", compactCopyScript, keys, append(args, rest...)...)
-	if err == nil {
-		s.last, s.copied = v[0].Str, v[len(v)-1].Int
+	switch {
+	case err != nil:
+	case result == "DONE":
+		s.copied = v[0].Int
+	case len(v) < 3:
+		err = resp.ErrProtocol
+	default:
+		s.last, s.copied, s.left = v[0].Str, v[1].Int, v[2].Int-v[1].Int
 	}
 	return result, err
 }

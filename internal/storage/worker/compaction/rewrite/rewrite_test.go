@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/redis/resp"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/worker/workertest"
 )
 
 // fixture is one partition on a real Redis.
@@ -114,5 +116,63 @@ func TestDelayedStepOfARewriteChangesNothing(t *testing.T) {
 	}
 	if n, err := f.Rewrite(t.Context(), 0); err != nil || n != 40 || len(f.entries(f.Keys.Stream)) != 40 {
 		t.Errorf("%d entries, %v", n, err)
+	}
+}
+
+// appendBeforeCommands appends n entries before each command of the Writer, and cuts it off after limit commands.
+func (f *fixture) appendBeforeCommands(n, limit int) (stop func()) {
+	const script = `for i = ARGV[2], ARGV[2] + ARGV[3] - 1 do
+		redis.call('XADD', KEYS[1], ARGV[1] .. '-' .. i, 'value', 'x')
+	end`
+	var mu sync.Mutex // the store has several connections
+	fuse, ms := workertest.NewFuse(f.t, f.Addr(), limit), 1
+	fuse.Before = func() {
+		mu.Lock()
+		defer mu.Unlock()
+		if ms++; n > 0 {
+			f.Do("EVAL", script, "1", f.Keys.Stream, strconv.Itoa(ms), strconv.Itoa(f.next), strconv.Itoa(n))
+			f.next += n
+		}
+	}
+	f.Store = workertest.OpenLocalStore(f.t, fuse.URI())
+	return func() {
+		mu.Lock()
+		defer mu.Unlock()
+		n = 0
+	}
+}
+
+func (f *fixture) length(stream string) int64 {
+	reply := f.Do("XLEN", stream)
+	n, _ := reply.AsInt64()
+	return n
+}
+
+func TestRewriteCatchesUpWithWritersThatAppendMoreThanAStep(t *testing.T) {
+	for name, rewrite := range map[string]func(*fixture) (int64, error){
+		"copy": func(f *fixture) (int64, error) { return f.Rewrite(t.Context(), 0) },
+		"move": func(f *fixture) (int64, error) {
+			return f.NewMove(&redisstream.PartitionStatus{}, 0).Finish(t.Context())
+		},
+	} {
+		f := newFixture(t)
+		f.add(10, 2)
+		stop := f.appendBeforeCommands(2*stepEntries, 100)
+		_, err := rewrite(f)
+		if stop(); err != nil || f.length(f.Keys.Stream) != int64(f.next) {
+			t.Errorf("%s: %d of %d entries are in the stream, %v", name, f.length(f.Keys.Stream), f.next, err)
+		}
+	}
+}
+
+func TestCopyThatCannotCatchUpIsDropped(t *testing.T) {
+	f := newFixture(t)
+	stop := f.appendBeforeCommands(stepEntries<<maxDoublings/2, 4*maxStalledSteps)
+	_, err := f.Rewrite(t.Context(), 0)
+	if stop(); !errors.Is(err, ErrOutpaced) {
+		t.Errorf("the rewrite ended with %v", err)
+	}
+	if stream, copied := f.length(f.Keys.Stream), f.length(f.Keys.Rewrite); stream != int64(f.next) || copied != 0 {
+		t.Errorf("the stream has %d of %d entries, and the copy %d", stream, f.next, copied)
 	}
 }

@@ -7,8 +7,8 @@
 --       9 the partition's fence token  10 the stream's last generated ID, read after the token
 --       optional: 11 ID before which to stop  12 batch to add under that ID
 -- Returns the guard's reply or one of:
---   {'MORE', last ID copied, entries copied}     entries remain, or the token has changed
---   {'REACHED', last ID copied, entries copied}  all entries before ARGV[11] are copied
+--   {'MORE', last ID copied, entries copied, entries of the stream}  entries remain, or the token has changed
+--   {'REACHED', ...}  likewise, but all entries before ARGV[11] are copied
 --   {'DONE', entries}
 --   {'PENDING'}  native groups have too many pending entries
 --   {'CHANGED'}  copied entries were deleted, or the copy was modified: start over
@@ -46,16 +46,16 @@ repeat -- one by one: the next entry may be large
   end
   finished = not e
 until finished or copied >= maxEntries or size >= bytes
+local entries = redis.call('XLEN', KEYS[4])
 if finished and ARGV[11] then
   if ARGV[12] then last = redis.call('XADD', KEYS[5], ARGV[11], 'batch', ARGV[12]) end
-  return {'REACHED', last, redis.call('XLEN', KEYS[5])}
+  return {'REACHED', last, redis.call('XLEN', KEYS[5]), entries}
 end
 if not finished or (redis.call('HGET', KEYS[1], 'token') or '') ~= ARGV[9] then
-  return {'MORE', last, redis.call('XLEN', KEYS[5])}
+  return {'MORE', last, redis.call('XLEN', KEYS[5]), entries}
 end
 
 -- The copy has every entry of the stream. If it has more, entries were trimmed or deleted meanwhile.
-local entries = redis.call('XLEN', KEYS[4])
 if redis.call('XLEN', KEYS[5]) ~= entries then return discard('CHANGED') end
 if entries == 0 then
   redis.call('HDEL', KEYS[2], 'dense:' .. ARGV[4], 'holes:' .. ARGV[4])

@@ -10,7 +10,8 @@
 --       5 first offset after the segment before the target  6 most entries and 7 most bytes to move
 --       8 ID at which to stop ('' = none)  9 batch that replaces the entry with that ID  10 prefix of mirrored groups
 --       11... first call only: old numbers of the source and of all later streams
--- Returns {'MORE'}, {'REACHED'} (ARGV[8] is moved) or {'DONE'}, each followed by the open segment's number;
+-- Returns {'MORE'}, {'REACHED'} (ARGV[8] is moved) or {'DONE'}, each followed by the open segment's number,
+-- and the first two by the numbers of entries moved and left;
 -- {'CHANGED'} (no such move), {'ROLLED'} (the open segment has changed) or the guard's reply.
 if (redis.call('HGET', KEYS[2], 'open') or '0') ~= ARGV[3] then return {'ROLLED'} end
 local open, target = tonumber(ARGV[3]), tonumber(ARGV[4])
@@ -88,7 +89,7 @@ if not ended or stop ~= '' then
       redis.call('HSET', KEYS[2], field('s:', source), table.concat({'sealed', first, sourceLast, sourceTimes}, ' '))
     end
   end
-  return {ended and 'REACHED' or 'MORE', open}
+  return {ended and 'REACHED' or 'MORE', open, moved, redis.call('XLEN', KEYS[4])}
 end
 
 if redis.call('EXISTS', KEYS[6]) == 1 then

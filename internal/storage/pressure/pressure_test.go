@@ -41,6 +41,20 @@ func TestReserveIsBoundedOnALargeRedis(t *testing.T) {
 	}
 }
 
+// Brokers that refuse no write themselves, the worker and korvet doctor all learn of a stall from Full.
+func TestRedisIsFullOnceADefaultRequestDoesNotFit(t *testing.T) {
+	cost := Cost(mib/100, mib)
+	for _, limit := range []int64{16, 48, 64, 128, 256, 64_000} {
+		u := Usage{Limit: limit * mib}
+		if u.Used = u.limitFor(u.Limit, 0) - cost + 1; !u.Full() {
+			t.Errorf("with %d bytes of %d MiB used, a request is refused, but Redis is not full", u.Used, limit)
+		}
+		if u.Used = u.Limit * 8 / 10; u.Full() {
+			t.Errorf("%d MiB are full at 80%%", limit)
+		}
+	}
+}
+
 var small = Usage{Limit: 256 * mib}
 
 // world is a Redis of 256 MiB and its brokers, on a simulated clock. Partition 1 is on a second, empty shard.

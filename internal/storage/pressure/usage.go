@@ -15,6 +15,8 @@ const (
 	minRate = 1 << 20
 	// largePart is the part of maxmemory from which a topic counts as large.
 	largePart = 16
+	// requestCost is about the Cost of the largest produce request that clients send by default.
+	requestCost = 3 << 19
 )
 
 // Usage is one reading of Redis's memory, in bytes. A Limit of 0 means no maxmemory.
@@ -36,8 +38,11 @@ func (u Usage) LargeLimit() int64 { return u.Limit - u.headroom()*9/10 }
 // commits, groups, transactions, metadata, maintenance and Redis's client buffers.
 func (u Usage) RecordLimit() int64 { return u.Limit - u.headroom()*4/10 }
 
-// Full reports whether usage is above the ceiling, where large topics have next to no room left.
-func (u Usage) Full() bool { return u.Limit > 0 && u.Used > u.Ceiling() }
+// Full reports whether large topics have next to no room left: usage is above the ceiling, or one request would not
+// fit. The latter comes first below 150 MiB, where producers would otherwise stall on a Redis that is not full.
+func (u Usage) Full() bool {
+	return u.Limit > 0 && u.Used > min(u.Ceiling(), u.LargeLimit()-min(requestCost, u.Limit/10))
+}
 
 // Throttled reports whether producers are slowed down at this usage.
 func (u Usage) Throttled() bool { return u.Limit > 0 && u.Ceiling()-u.Used < u.throttleZone() }

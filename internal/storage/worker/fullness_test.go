@@ -8,7 +8,7 @@ import (
 func TestStuckStateEndsOnlyWithHeadroomOrAfterAMinute(t *testing.T) {
 	type reading struct {
 		after       time.Duration
-		used, limit int64
+		used, limit int64 // MiB
 		exhausted   bool
 		changed     bool
 	}
@@ -36,7 +36,7 @@ func TestStuckStateEndsOnlyWithHeadroomOrAfterAMinute(t *testing.T) {
 			now := time.Unix(1_700_000_000, 0)
 			for i, l := range readings {
 				now = now.Add(l.after)
-				if changed := f.update(now, l.used, l.limit, l.exhausted); changed != l.changed {
+				if changed := f.update(now, l.used<<20, l.limit<<20, l.exhausted); changed != l.changed {
 					t.Errorf("reading %d: changed %v, want %v", i+1, changed, l.changed)
 				}
 			}

@@ -50,7 +50,7 @@ func (p topicsPrinter) list(list []topics.Summary, long bool) error {
 		return nil
 	}
 	w := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "TOPIC\tPARTITIONS\tSIZE")
+	fmt.Fprintln(w, "TOPIC\tPARTITIONS\tLOCAL-SIZE")
 	for _, t := range list {
 		size := "-"
 		if t.Bytes != nil {

@@ -142,7 +142,7 @@ func tableSurvey() survey {
 
 // measureEach visits the topics whose partitions can all be read, a few at a time.
 func (q *request) measureEach(topics []*metadata.Topic, visit func(string, *topicTotals, *inspect.Table)) error {
-	const partitionsPerStep = 500
+	const partitionsPerStep = 150 // a page waits for Redis behind one step
 	for len(topics) > 0 {
 		n := 0
 		for partitions := int32(0); n < len(topics) && partitions < partitionsPerStep; n++ {

@@ -3,7 +3,6 @@ package app
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"maps"
 	"slices"
 	"time"
@@ -16,9 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/security/acl"
-	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 const (
@@ -98,24 +95,18 @@ func (s *Storage) staleReason(ctx context.Context, topic string) (*freshness.Rea
 func (d diagnosis) tables(ctx context.Context) []doctor.Finding {
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
-	options, err := streamOptions(d.Messages, d.Storage)
-	if err != nil {
-		return nil // redisHealth reports this and the next errors
+	s := &Storage{cfg: d.Config}
+	if s.openRedis() != nil {
+		return nil // redisHealth reports this and the next error
 	}
-	client, err := metadataClient(d.Redis)
-	if err != nil {
-		return nil
-	}
-	defer client.Close()
-	topics, _ := resolvedTopics(ctx, d.Config, client)
+	defer s.Close()
+	topics, _ := resolvedTopics(ctx, d.Config, s.metadata)
 	topics = slices.DeleteFunc(topics, func(t *metadata.Topic) bool { return !t.Config.RemoteStorage })
 	if len(topics) == 0 {
 		return nil
 	}
-	messages := redisstream.NewStore(redisio.Open(options, slog.New(slog.DiscardHandler)))
-	defer messages.Close()
 	check := doctor.Check{Area: "tables"}
-	source := freshness.Source{Namespace: d.Namespace, Metadata: client, Messages: messages}
+	source := freshness.Source{Namespace: d.Namespace, Metadata: s.metadata, Messages: s.Messages}
 	reasons, err := source.Explain(ctx, topics, acl.Access{})
 	if err != nil {
 		return []doctor.Finding{check.Warn("cannot check whether tables are stale: "+err.Error(), doctor.RedisFix)}

@@ -11,9 +11,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/doctor"
 	"github.com/korvet-io/korvet/internal/admin/occupancy"
-	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
-	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 const (
@@ -124,23 +122,17 @@ func (b *Broker) memoryNotes(p *parts) (notes []string) {
 func (d diagnosis) memory(ctx context.Context) (findings []doctor.Finding) {
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
-	options, err := streamOptions(d.Messages, d.Storage)
-	if err != nil {
-		return nil // redisHealth reports this and the next errors
+	s := &Storage{cfg: d.Config}
+	if s.openRedis() != nil {
+		return nil // redisHealth reports this and the next error
 	}
-	client, err := metadataClient(d.Redis)
-	if err != nil {
+	defer s.Close()
+	if _, _, err := s.Messages.Memory(ctx); err != nil {
 		return nil
 	}
-	defer client.Close()
-	messages := redisstream.NewStore(redisio.Open(options, slog.New(slog.DiscardHandler)))
-	defer messages.Close()
-	if _, _, err := messages.Memory(ctx); err != nil {
-		return nil
-	}
-	source := occupancy.Source{Namespace: d.Namespace, Metadata: client, Messages: messages}
-	for _, shard := range messages.Shards() {
-		used, limit, err := messages.MemoryOf(ctx, shard)
+	source := occupancy.Source{Namespace: d.Namespace, Metadata: s.metadata, Messages: s.Messages}
+	for _, shard := range s.Messages.Shards() {
+		used, limit, err := s.Messages.MemoryOf(ctx, shard)
 		if err != nil || !(pressure.Usage{Used: used, Limit: limit}).Throttled() {
 			continue
 		}

@@ -55,15 +55,22 @@ func OpenStorage(ctx context.Context, c *config.Config) (*Storage, error) {
 	if err != nil {
 		return nil, err
 	}
-	options, err := streamOptions(c.Messages, c.Storage)
-	if err != nil {
+	if err := s.openRedis(); err != nil {
 		return nil, err
 	}
-	if s.metadata, err = metadataClient(c.Redis); err != nil {
-		return nil, err
+	return s, nil
+}
+
+func (s *Storage) openRedis() error {
+	options, err := streamOptions(s.cfg.Messages, s.cfg.Storage)
+	if err != nil {
+		return err
+	}
+	if s.metadata, err = metadataClient(s.cfg.Redis); err != nil {
+		return err
 	}
 	s.Messages = redisstream.NewStore(redisio.Open(options, slog.New(slog.DiscardHandler))) // callers report the errors
-	return s, nil
+	return nil
 }
 
 // Close closes the connections.

@@ -61,13 +61,16 @@ func TestAProfileReplacesTheFlagsOfASecuredCluster(t *testing.T) {
 	a.expect("consume orders -e", exitOK, `^"string"\n\|$`)
 	a.expect("schemas register names - --type avro", exitOK, `version 1 .*\|$`)
 	a.expect("users list", exitOK, "admin")
+	a.expect("KORVET_PROFILE=off migrate --run --topic orders --to copy --stop-when-caught-up --profile prod --to-profile prod",
+		exitOK, "")
+	a.expect("consume copy -e", exitOK, `^"string"\n`)
 	a.expect("__complete schemas get n", exitOK, "^names\n:4\n")
-	a.expect("topics list -b "+strings.Replace(s.address, "127.0.0.1", "localhost", 1), exitOK, "^orders")
+	a.expect("topics list -b "+strings.Replace(s.address, "127.0.0.1", "localhost", 1), exitOK, "orders\n")
 
 	a.expect("topics list -b "+closed, exitError, closed+".*profile prod is for other brokers")
 	a.expect("KORVET_BOOTSTRAP_SERVER="+closed+" topics list", exitError, "no broker answers on "+closed)
 	a.expect("KORVET_PROFILE=off topics list", exitError, closed+`.*\(profile off\)`)
-	a.expect("KORVET_PROFILE=off KORVET_BOOTSTRAP_SERVER="+closed+" topics list --profile prod", exitOK, "^orders")
+	a.expect("KORVET_PROFILE=off KORVET_BOOTSTRAP_SERVER="+closed+" topics list --profile prod", exitOK, "orders\n")
 	a.expect("topics list --sasl-username bob", exitUsage, "needs a user name and a password")
 	a.expect("topics list --profile absent", exitUsage, `no profile "absent"`)
 

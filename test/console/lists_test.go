@@ -27,7 +27,7 @@ func (a api) awaitOrder(request, field, want string) {
 }
 
 func TestListsSortAcrossPagesAndCountUncommittedPartitions(t *testing.T) {
-	p, a := start(t, harness.Profile{FileTier: true})
+	p, a := start(t, harness.Profile{Brokers: 2, FileTier: true, Topology: harness.Cluster, Replicas: harness.NoReplicas})
 	a.expect(`POST /topics {"topic":"a","partitions":2,"configs":{"retention.ms":"-1"}}`, 200)
 	a.expect(`POST /topics {"topic":"b","partitions":3}`, 200)
 	a.expect(`POST /topics {"topic":"c","configs":{"retention.ms":"1d","remote.storage.enable":"true",

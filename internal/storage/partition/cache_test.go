@@ -3,6 +3,7 @@ package partition_test
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"sync"
@@ -221,5 +222,29 @@ func TestReaderCrossesAHoleBeforeCachedBatches(t *testing.T) {
 	f.readAll(ref, 10, 1<<20)
 	if got := f.read(ref, partition.ReadRequest{MaxBytes: 1 << 20}); len(got) != 1 || len(records(t, got[0])) != 10 {
 		t.Errorf("%d batches", len(got))
+	}
+}
+
+func TestResponseContinuesAcrossTheBordersOfTheCache(t *testing.T) {
+	for _, layout := range []record.Layout{record.RecordLayout, record.BatchLayout} {
+		s, ref := redistest.Start(t), newRef("t")
+		f := newFixture(t, s, "1/a", nil)
+		write := func(from int) {
+			b := makeBatch(t, -1, -1, -1, 1000, numbers(from, from+10)...)
+			f.expectErr(f.produce(ref, b, partition.AppendOptions{Layout: layout}).err, nil)
+		}
+		write(0)
+		write(10)
+		f = coldLeader(t, s, f, ref, &hookedStore{})
+		write(20) // only this batch is cached
+		var got []string
+		for _, raw := range f.read(ref, partition.ReadRequest{MaxBytes: 1 << 20}) {
+			for _, r := range records(t, raw) {
+				got = append(got, fmt.Sprintf("%d=%s", r.Offset, r.Value))
+			}
+		}
+		if !same(got, dense(0, numbers(0, 30)...)) {
+			t.Errorf("%v layout: one read returned %v", layout, got)
+		}
 	}
 }

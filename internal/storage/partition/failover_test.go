@@ -35,14 +35,28 @@ func TestProducersContinueAfterRedisLostTheirLastBatches(t *testing.T) {
 
 			f.close()
 			f = newFixture(t, s, "1/a", nil) // the next leader allows the same gaps
-			f.play(t, ref, 1, step{epoch: 1, seq: 1, want: 4})
+			f.play(t, ref, 1, step{epoch: 1, seq: 1, err: partition.ErrNotLeader}, step{epoch: 1, seq: 1, want: 4})
 
 			s.Do("CONFIG", "SET", "maxmemory", "1") // a gap left by a failed batch is not a loss
-			f.play(t, ref, 2, step{seq: 2, err: partition.ErrFull})
+			f.play(t, ref, 2, step{seq: 2, err: partition.ErrNotLeader}, step{seq: 2, err: partition.ErrFull})
 			s.Do("CONFIG", "SET", "maxmemory", "0")
 			f.play(t, ref, 2, step{seq: 3, err: outOfOrder}, step{seq: 2, want: 5}, step{seq: 3, want: 6})
 		})
 	}
+}
+
+// A client pipelines its retries, and those before a restarted broker listens again never reach it.
+func TestBatchDoesNotOvertakeOneThatNeverArrivedAfterAFailover(t *testing.T) {
+	s, ref := redistest.Start(t), newRef("t")
+	f := newFixture(t, s, "1/a", nil)
+	f.play(t, ref, 7, step{seq: 0, want: 0})
+	s.Do("SAVE")
+	s.Restart()
+	f.crash()
+	f = newFixture(t, s, "1/a", nil)
+	f.produceUntil(ref, func() *batch.Batch { return step{seq: 0}.batch(t, 8) })
+	f.play(t, ref, 7, step{seq: 2, err: partition.ErrNotLeader}, step{seq: 3, err: partition.ErrNotLeader},
+		step{seq: 1, want: 2}, step{seq: 2, want: 3}, step{seq: 3, want: 4})
 }
 
 func TestProducerContinuesAfterALossUnderAnOpenConnection(t *testing.T) {
@@ -53,7 +67,7 @@ func TestProducerContinuesAfterALossUnderAnOpenConnection(t *testing.T) {
 	f.play(t, ref, 7, step{seq: 1, want: 1})
 	s.Do("SWAPDB", "0", "1")
 	f.mustAppend(ref, "finds the loss")
-	f.play(t, ref, 7, step{seq: 2, want: 3}, step{seq: 4, err: outOfOrder})
+	f.play(t, ref, 7, step{seq: 2, err: partition.ErrNotLeader}, step{seq: 2, want: 3}, step{seq: 4, err: outOfOrder})
 }
 
 func TestBatchDoesNotOvertakeAnUnreplicatedOneThatRedisLost(t *testing.T) {

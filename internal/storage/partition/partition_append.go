@@ -85,6 +85,8 @@ func (p *Partition) admit(g *appendGroup, pb *pendingBatch, v verdict, fx *effec
 	switch {
 	case err != nil:
 		p.queue.fail(pb, err, fx)
+	case errors.Is(v.err, errGapUnconfirmed):
+		p.queue.fail(pb, v.err, fx)
 	case v.err != nil:
 		fx.reject(pb, v.err)
 	case !v.duplicate:

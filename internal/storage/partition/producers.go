@@ -80,8 +80,14 @@ func (ps *producerState) check(pb *pendingBatch, staged map[int64]*producer) ver
 	return v
 }
 
+// errGapUnconfirmed makes a producer send its oldest unacknowledged batch again.
+var errGapUnconfirmed = fmt.Errorf("%w: the batch skips sequences after a failover, and must be sent again",
+	ErrNotLeader)
+
 // checkSequence lets an unknown producer start at any sequence, as in Kafka. A known one may skip ahead once after a
 // failover, which may have lost the batches in between, but not in a transaction: that must abort instead.
+//
+// Only a batch that is being retried may skip. Any other may have overtaken one that never reached this partition.
 func (ps *producerState) checkSequence(pb *pendingBatch, p *producer, known bool) verdict {
 	b := pb.batch
 	var v verdict
@@ -101,6 +107,9 @@ func (ps *producerState) checkSequence(pb *pendingBatch, p *producer, known bool
 	case !known && b.Transactional && pb.opt.TxnNewEpoch && b.BaseSequence != 0:
 		return rejectf(ErrOutOfOrderSequence, "a transaction starts at sequence %d, expected 0", b.BaseSequence)
 	case !b.Transactional && p.lastBefore(ps.failover.offset) && p.precedes(b.ProducerEpoch, b.BaseSequence):
+		if f.err == nil || f.epoch != b.ProducerEpoch || f.sequence != b.BaseSequence {
+			return verdict{err: errGapUnconfirmed}
+		}
 		return verdict{}
 	}
 	return v

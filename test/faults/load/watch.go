@@ -2,6 +2,8 @@ package load
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/korvet-io/korvet/test/faults/checker"
 )
@@ -30,7 +32,7 @@ func (l *Load) stalled(partition int32, sent []int) string {
 	for i, p := range l.producers {
 		offset, ok := p.firstAcked(partition, sent[i])
 		if !ok {
-			return fmt.Sprint("producer-", i)
+			return fmt.Sprint("producer-", i, p.failures())
 		}
 		for _, c := range l.consumers {
 			c.mu.Lock()
@@ -42,6 +44,16 @@ func (l *Load) stalled(partition int32, sent []int) string {
 		}
 	}
 	return ""
+}
+
+// failures describes the errors with which records have failed, or is empty if none has.
+func (p *Producer) failures() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.errors) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" %q", slices.Sorted(maps.Keys(p.errors)))
 }
 
 // firstAcked returns the offset of a partition's first acknowledged record from a sequence number on.

@@ -157,7 +157,7 @@ func TestRewriteCatchesUpWithWritersThatAppendMoreThanAStep(t *testing.T) {
 	} {
 		f := newFixture(t)
 		f.add(10, 2)
-		stop := f.appendBeforeCommands(2*stepEntries, 100)
+		stop := f.appendBeforeCommands(2*stepEntries, 1000)
 		_, err := rewrite(f)
 		if stop(); err != nil || f.length(f.Keys.Stream) != int64(f.next) {
 			t.Errorf("%s: %d of %d entries are in the stream, %v", name, f.length(f.Keys.Stream), f.next, err)
@@ -165,14 +165,31 @@ func TestRewriteCatchesUpWithWritersThatAppendMoreThanAStep(t *testing.T) {
 	}
 }
 
+func TestPaceGainsOnWritersBelowItsLargestStep(t *testing.T) {
+	for added, wantOutpaced := range map[int64]bool{0: false, 250: false, 400: false, 3000: false, 4096: true, 9000: true} {
+		var p pace
+		left, total := int64(100_000), int64(0)
+		for left > 0 && !p.outpaced() {
+			entries, _ := p.limits()
+			copied, _ := strconv.ParseInt(entries, 10, 64)
+			left, total = left+added-copied, total+copied
+			p.record(copied, left)
+		}
+		if p.outpaced() != wantOutpaced || total > 5_000_000 {
+			t.Errorf("%d entries added a step: %d left after %d copied", added, left, total)
+		}
+	}
+}
+
 func TestCopyThatCannotCatchUpIsDropped(t *testing.T) {
 	f := newFixture(t)
-	stop := f.appendBeforeCommands(stepEntries<<maxDoublings/2, 4*maxStalledSteps)
-	_, err := f.Rewrite(t.Context(), 0)
-	if stop(); !errors.Is(err, ErrOutpaced) {
+	f.add(20, 200<<10) // more than the largest step
+	c := f.NewCopy(0)
+	c.pace = pace{left: 1, stalled: maxStalledSteps - 1}
+	if _, err := c.Finish(t.Context()); !errors.Is(err, ErrOutpaced) {
 		t.Errorf("the rewrite ended with %v", err)
 	}
-	if stream, copied := f.length(f.Keys.Stream), f.length(f.Keys.Rewrite); stream != int64(f.next) || copied != 0 {
-		t.Errorf("the stream has %d of %d entries, and the copy %d", stream, f.next, copied)
+	if stream, copied := f.length(f.Keys.Stream), f.length(f.Keys.Rewrite); stream != 20 || copied != 0 {
+		t.Errorf("the stream has %d of 20 entries, and the copy %d", stream, copied)
 	}
 }

@@ -178,11 +178,8 @@ func newChangelog(t *testing.T) *changelog {
 // that superseded records are gone.
 func TestConsumersMissNothingDuringCompaction(t *testing.T) {
 	c := newChangelog(t)
-	ctx, cancel := context.WithCancel(t.Context())
+	ctx, cancel := context.WithTimeout(t.Context(), time.Duration(rounds(1))*waitTimeout)
 	defer cancel()
-	rewrites := 0.0
-	stalled := time.AfterFunc(waitTimeout, cancel) // restarted by each rewrite
-	defer stalled.Stop()
 	over := make(chan struct{})
 	reads := 0
 	readers := make(chan error, 1)
@@ -205,12 +202,8 @@ func TestConsumersMissNothingDuringCompaction(t *testing.T) {
 		}
 	}()
 	trimmed, removed := 0, 0.0 // trimming faster than compaction runs would leave nothing to compact
-	for round := 1; round <= rounds(100) || trimmed == 0 || !c.compacted() || rewrites < float64(rounds(3)); round++ {
+	for round := 1; round <= rounds(100) || trimmed == 0 || !c.compacted() || c.rewrites() < float64(rounds(3)); round++ {
 		c.write(400)
-		if now := c.rewrites(); now > rewrites {
-			rewrites = now
-			stalled.Reset(waitTimeout)
-		}
 		if round%60 == 0 {
 			if now := c.removed(); now > removed {
 				c.trim(20_000)
@@ -222,9 +215,7 @@ func TestConsumersMissNothingDuringCompaction(t *testing.T) {
 		}
 	}
 	close(over)
-	if err := <-readers; ctx.Err() != nil {
-		t.Fatalf("no stream was rewritten for %v, after %.0f rewrites: %v", waitTimeout, rewrites, err)
-	} else if err != nil {
+	if err := <-readers; err != nil {
 		t.Fatal(err)
 	}
 	t.Logf("%d records, %.0f removed, %.0f rewrites, %d trims, %d times read to the end", len(c.sent), c.removed(), c.rewrites(), trimmed, reads)

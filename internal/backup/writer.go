@@ -125,9 +125,6 @@ func (w *Writer) round(ctx context.Context, now time.Time, all bool) error {
 		changed, err = w.state.readOffsets(ctx, now, all)
 		w.dirty = w.dirty || changed
 	}
-	if err == nil && w.dirty && !all { // users are not polled without a key, but recover reports that there were some
-		_, err = w.state.readHash(ctx, Users)
-	}
 	if err != nil || !w.dirty {
 		return err
 	}

@@ -104,6 +104,20 @@ func (r *rig) newest() Found {
 	return found
 }
 
+// Without a key, users are left out, but doctor and recover must learn that there are some.
+func TestFirstUserOfAnIdleClusterIsNoted(t *testing.T) {
+	r := newRig(t, 1)
+	r.expect("the first round", 0, 1)
+	r.expect("no change", time.Minute, 0)
+	r.redis.Do("HSET", "korvet:users", "user:a", "verifier", "secret", "s", ":rev", "1")
+	r.expect("the first user", hashPoll, 1)
+	if s := r.newest(); !s.HasUsers || s.SealedUsers != nil {
+		t.Errorf("users %v, sealed %q", s.HasUsers, s.SealedUsers)
+	}
+	r.redis.Do("HSET", "korvet:users", "user:b", "verifier", ":rev", "2")
+	r.expect("another user", hashPoll, 0)
+}
+
 func TestOnlyChangesAreWritten(t *testing.T) {
 	r := newRig(t, 10_000)
 	r.expect("the first round", 0, 1)

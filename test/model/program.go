@@ -40,6 +40,7 @@ var steps = []step{
 	{1, (*world).restartRedis},
 	{3, (*world).publishDictionary},
 	{12, (*world).fillRemoteTier},
+	{2, (*world).mergeSegments},
 	{8, (*world).engineCommits},
 	{4, (*world).switchRemote},
 	{2, (*world).clearTables},

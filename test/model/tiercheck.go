@@ -125,6 +125,13 @@ func describeTiers(v *tierView) string {
 		v.view.LogStart, v.view.LocalStart, v.view.TieredEnd, v.end)
 }
 
+// merged reports whether a copied segment has become part of a later one.
+func (v *tierView) merged(s redisstream.Segment) bool {
+	return slices.ContainsFunc(v.view.Segments, func(o redisstream.Segment) bool {
+		return o.Number > s.Number && o.Base <= s.Base && s.Last < o.Last && o.Last < v.view.TieredEnd
+	})
+}
+
 // checkDropped checks that the segments dropped from Redis were eligible, and that those due were dropped.
 func (w *world) checkDropped(was, is *tierView, before, after uint64, whole bool) error {
 	c := &w.topic.Config
@@ -150,6 +157,10 @@ func (w *world) checkDropped(was, is *tierView, before, after uint64, whole bool
 	for i, s := range was.view.Segments {
 		rest -= was.bytes[i]
 		kept := slices.ContainsFunc(is.view.Segments, func(o redisstream.Segment) bool { return o.Number == s.Number })
+		if !kept && is.merged(s) {
+			kept = true
+			w.done.merged.Add(1)
+		}
 		tiered := c.RemoteStorage && s.Last < is.view.TieredEnd
 		ms, bytes := c.LocalRetentionMs, c.LocalRetentionBytes
 		may := s.Last < is.view.LogStart || tiered &&

@@ -47,6 +47,31 @@ func (w *world) fillRemoteTier() (Allowed, error) {
 	return Allowed{}, nil
 }
 
+// mergeSegments keeps enough copied segments in Redis for a tick to merge them. That tick may be interrupted.
+func (w *world) mergeSegments() (Allowed, error) {
+	if !w.topic.Config.RemoteStorage {
+		return w.produce()
+	}
+	settings := maps.Clone(w.topic.Configs)
+	maps.DeleteFunc(settings, func(name, _ string) bool { return strings.Contains(name, "retention.") })
+	w.trace("restore the default retention")
+	if err := w.alterIfPermitted(settings); err != nil {
+		return Allowed{}, err
+	}
+	for range 10 {
+		if err := w.lead(); err != nil {
+			return Allowed{}, err
+		}
+		if _, err := w.roll(); err != nil {
+			return Allowed{}, err
+		}
+	}
+	if _, err := w.tick(); err != nil { // copies
+		return Allowed{}, err
+	}
+	return [...]func() (Allowed, error){w.tick, w.crashTick, w.pausedTick}[w.rnd.IntN(3)]()
+}
+
 // switchRemote disables the remote tier, deleting its data, or enables it again.
 func (w *world) switchRemote() (Allowed, error) {
 	if !w.remote.wanted || w.compacted && w.topic.Config.RemoteStorage && w.rnd.IntN(4) > 0 {

@@ -35,7 +35,7 @@ type storageWorker struct {
 
 // counters tallies background work. It is the storage workers' observer.
 type counters struct {
-	sealed, dropped, trimmed, compacted, rewritten, dictionaries, archived atomic.Int64
+	sealed, dropped, merged, trimmed, compacted, rewritten, dictionaries, archived atomic.Int64
 	// maintenance operation -> *atomic.Int64
 	upkeep sync.Map
 }
@@ -62,9 +62,9 @@ func (d *counters) StreamRewritten(_ int64, err error) {
 }
 
 func (d *counters) String() string {
-	return fmt.Sprintf("%d segments sealed, %d dropped, %d records trimmed, %d compacted, %d streams rewritten, %d "+
-		"dictionaries, %d segments copied%s",
-		d.sealed.Load(), d.dropped.Load(), d.trimmed.Load(), d.compacted.Load(), d.rewritten.Load(),
+	return fmt.Sprintf("%d segments sealed, %d dropped, %d merged, %d records trimmed, %d compacted, %d streams "+
+		"rewritten, %d dictionaries, %d segments copied%s",
+		d.sealed.Load(), d.dropped.Load(), d.merged.Load(), d.trimmed.Load(), d.compacted.Load(), d.rewritten.Load(),
 		d.dictionaries.Load(), d.archived.Load(), d.upkeepText())
 }
 

@@ -3,6 +3,7 @@ package compaction
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"strconv"
 	"strings"
 	"testing"
@@ -141,9 +142,15 @@ func TestStreamWithManyPendingEntriesIsRewrittenOnlyUnderPressure(t *testing.T) 
 	l.fill(12_000, 100)
 	l.Do("XGROUP", "CREATE", l.keys.Stream, "g", "0")
 	l.Do("XREADGROUP", "GROUP", "g", "c", "STREAMS", l.keys.Stream, ">")
-	l.compact()
-	if l.seen.n != 1 || l.seen.rewrites != 0 || l.seen.postponed != 1 {
-		t.Fatalf("reports %+v", &l.seen)
+	var log strings.Builder
+	c := l.compactor(l.localStore)
+	c.log = slog.New(slog.NewTextHandler(&log, nil))
+	err := c.Compact(t.Context(), l.target())
+	if err != nil || l.seen.n != 1 || l.seen.rewrites != 0 || l.seen.postponed != 1 {
+		t.Fatalf("reports %+v, error %v", &l.seen, err)
+	}
+	if !strings.Contains(log.String(), "too many pending entries") {
+		t.Errorf("the log does not give the reason: %s", &log)
 	}
 	target := l.target()
 	target.Throttled = true

@@ -52,7 +52,8 @@ func (p *pass) rewrite(ctx context.Context) error {
 		p.observer.StreamRewritten(freed, err)
 		switch {
 		case postponed(err):
-			p.log.Debug("rewrite of a compacted stream postponed", "stream", p.redis.Stream(number), "reason", err)
+			p.log.Info("the memory of compacted records cannot be freed yet", "stream", p.redis.Stream(number),
+				"reason", err)
 		case err != nil:
 			return err
 		}

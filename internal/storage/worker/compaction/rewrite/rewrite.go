@@ -133,7 +133,6 @@ type StreamCopy struct {
 	number int64
 	last   string // id of the last entry copied
 	copied int64
-	left   int64 // entries of the stream that are not copied
 	pace   pace
 }
 
@@ -143,11 +142,11 @@ func (w *Writer) NewCopy(number int64) *StreamCopy { return &StreamCopy{writer: 
 // Replace copies the entries before id, and then gives that entry another batch. Ids must rise from call to call.
 func (s *StreamCopy) Replace(ctx context.Context, id redisstream.ID, batch []byte) (err error) {
 	for result := "MORE"; result == "MORE"; {
-		if result, err = s.step(ctx, "", "", id.String()); err != nil {
+		if result, _, err = s.step(ctx, "", "", id.String()); err != nil {
 			return err
 		}
 	}
-	_, err = s.step(ctx, "", "", id.String(), string(batch))
+	_, _, err = s.step(ctx, "", "", id.String(), string(batch))
 	return err
 }
 
@@ -159,17 +158,19 @@ func (s *StreamCopy) Finish(ctx context.Context) (int64, error) {
 			return 0, err
 		}
 		before := s.copied
-		if result, err := s.step(ctx, token, end); err != nil || result == "DONE" {
+		result, left, err := s.step(ctx, token, end)
+		if err != nil || result == "DONE" {
 			return s.copied, err
 		}
-		if s.pace.record(s.copied-before, s.left); s.pace.outpaced() {
+		if s.pace.record(s.copied-before, left); s.pace.outpaced() {
 			return 0, cmp.Or(s.writer.Store.DropRewrite(ctx, s.writer.Keys, s.writer.Claim), ErrOutpaced)
 		}
 	}
 }
 
-// step runs the script once. rest holds the script's arguments from the fence token on.
-func (s *StreamCopy) step(ctx context.Context, rest ...string) (result string, err error) {
+// step runs the script once, and returns how many entries are left to copy. rest holds the script's arguments from the
+// fence token on.
+func (s *StreamCopy) step(ctx context.Context, rest ...string) (result string, left int64, err error) {
 	w := s.writer
 	entries, bytes := s.pace.limits()
 	args := []string{redisio.Decimal(w.Open), redisio.Decimal(s.number), s.last, entries, bytes, redisio.Decimal(s.copied)}
@@ -182,9 +183,9 @@ func (s *StreamCopy) step(ctx context.Context, rest ...string) (result string, e
 	case len(v) < 3:
 		err = resp.ErrProtocol
 	default:
-		s.last, s.copied, s.left = v[0].Str, v[1].Int, v[2].Int-v[1].Int
+		s.last, s.copied, left = v[0].Str, v[1].Int, v[2].Int-v[1].Int
 	}
-	return result, err
+	return result, left, err
 }
 
 // Measure returns a stream's number of entries and nodes, or zero if the stream does not exist.

@@ -40,7 +40,8 @@ public final class LargeState extends ContextualProcessor<String, String, String
             .to(args[4], Produced.with(Serdes.String(), Serdes.String()));
         Properties settings = WordCount.settings(args[0], args[1], args[2]);
         settings.put(StreamsConfig.producerPrefix(ProducerConfig.BATCH_SIZE_CONFIG), 256 * 1024);
-        // Short polls keep transactions small: an open one must fit in Redis.
+        // An open transaction must fit in Redis, which is smaller than the producer's default buffer of 32 MiB.
+        settings.put(StreamsConfig.producerPrefix(ProducerConfig.BUFFER_MEMORY_CONFIG), 2 * 1024 * 1024);
         settings.put(StreamsConfig.mainConsumerPrefix(ConsumerConfig.MAX_POLL_RECORDS_CONFIG), 100);
         WordCount.run(builder, settings);
     }

@@ -30,6 +30,10 @@ const (
 	SlotBytes = 2 << 20
 	// entryOverhead is the memory charged for an entry in addition to its buffer.
 	entryOverhead = 256
+	// scanBytes is how much the cache keeps of cheap loads while no partition has a second reader to use them.
+	scanBytes = 32 << 20
+	// rereadLasts is how long a second reader lifts that limit.
+	rereadLasts = 10 * time.Minute
 )
 
 // Cache bounds the memory of its logs together. It is safe for concurrent use.
@@ -40,7 +44,8 @@ type Cache struct {
 	mu                    sync.Mutex
 	lent                  int64
 	appended, read, ahead queue
-	slots                 int // taken by the entries of ahead, and by loads that will join it
+	slots                 int           // taken by the entries of ahead, and by loads that will join it
+	rereadUntil           time.Duration // scanBytes does not apply before this time
 }
 
 // New returns an empty cache.
@@ -77,10 +82,13 @@ func (c *Cache) Lend(bytes int64) {
 
 func (c *Cache) limit() int64 { return c.settings.Bytes + c.lent }
 
-// victim returns the oldest entry of the larger queue, or nil if the cache is within its limit. Readers of old records
-// can therefore take at most half of the cache from recent appends, and producers at most half from those readers.
+// victim returns the entry to evict, or nil if the cache is within its limits. In a full cache that is the oldest of
+// the larger queue. Readers of old records can therefore take at most half of the cache from recent appends, and
+// producers at most half from those readers.
 func (c *Cache) victim() *entry {
 	switch {
+	case c.read.bytes > scanBytes && c.read.oldest.cheap && c.now() >= c.rereadUntil:
+		return c.read.oldest
 	case c.appended.bytes+c.read.bytes <= c.limit():
 		return nil
 	case c.read.bytes >= c.appended.bytes:
@@ -124,6 +132,7 @@ type entry struct {
 	keepUntil  time.Duration       // see Log.ExpireAppended
 	expires    time.Duration       // 0 for never
 	slots      int                 // 0 unless it was read ahead and has not been used
+	cheap      bool                // see Query.Cheap
 	index      *index
 
 	// Guarded by Cache.mu alone.

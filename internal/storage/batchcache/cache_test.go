@@ -158,6 +158,47 @@ func TestOneReaderOfOldRecordsLeavesHalfOfTheCacheToAppends(t *testing.T) {
 	old.expect(t, map[int64]string{182: "182-200"})
 }
 
+// scan reads the offsets [from, end) in loads of two offsets that cost a mebibyte each, and counts the misses.
+func (f fixture) scan(from, end int64, cheap bool) (misses int) {
+	for o := from; o < end; o += 2 {
+		q := f.query(o)
+		if q.Cheap = cheap; f.read(q) != "miss" {
+			continue
+		}
+		misses++
+		load, _ := f.Begin(q, false)
+		b := buffer.Wrap(append(make([]byte, 0, 1<<20-entryOverhead), batchOf(o, o+1)...))
+		load.Finish(b, o+2, nil)
+		b.Release()
+	}
+	return misses
+}
+
+func TestCacheGrowsForReadsFromRedisOnlyWhileOneReaderFollowsAnother(t *testing.T) {
+	f := newFixture(4*scanBytes, 0)
+	expect := func(when string, mebibytes int64) {
+		t.Helper()
+		if got := f.cache.Usage().Read; got != mebibytes<<20 {
+			t.Errorf("%s: %d MiB are cached, want %d", when, got>>20, mebibytes)
+		}
+	}
+	f.scan(0, 80, true)
+	expect("one reader", 32)
+	if misses := f.scan(0, 80, true); misses != 8 {
+		t.Errorf("a second reader missed %d loads, want the 8 that were evicted", misses)
+	}
+	f.scan(80, 200, true)
+	if misses := f.scan(80, 200, true); misses != 0 {
+		t.Errorf("it then missed %d loads", misses)
+	}
+	expect("two readers", 100)
+	f.now.Add(int64(rereadLasts))
+	f.scan(200, 202, true)
+	expect("one reader again", 32)
+	f.sibling().scan(0, 200, false)
+	expect("one reader of the store", 100)
+}
+
 func TestLentMemoryIsReturnedAtOnce(t *testing.T) {
 	f := newFixture(2*batchCost, 0)
 	f.cache.Lend(8 * batchCost)

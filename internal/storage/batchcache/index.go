@@ -10,6 +10,8 @@ import (
 type index struct {
 	mu      *sync.RWMutex // the log's
 	entries []*entry
+	// reached is the highest offset at which a load has ended, even if its entry is gone. It is guarded by Cache.mu.
+	reached int64
 }
 
 // from returns the entries that end above an offset. x may be nil.

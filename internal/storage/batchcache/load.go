@@ -15,6 +15,7 @@ type Load[E comparable] struct {
 
 	log      *Log[E]
 	encoding E
+	cheap    bool
 	slots    int // 0 unless it reads ahead
 	done     chan struct{}
 }
@@ -71,11 +72,16 @@ func (l *Log[E]) loadingLocked(encoding E, from int64) *Load[E] {
 }
 
 func (l *Log[E]) beginLocked(q *Query[E], from int64, slots int) *Load[E] {
-	load := &Load[E]{From: from, End: q.End, log: l, encoding: q.Encoding, slots: slots, done: make(chan struct{})}
-	if q.Generation == l.generation {
-		load.End = l.gapEndLocked(q, from)
-		l.loads = append(l.loads, load)
+	load := &Load[E]{
+		From: from, End: q.End, log: l, encoding: q.Encoding, cheap: q.Cheap, slots: slots, done: make(chan struct{}),
 	}
+	if q.Generation != l.generation {
+		return load
+	}
+	if x := l.loaded[q.Encoding]; x != nil && from < x.reached { // this reader follows another
+		l.cache.rereadUntil = l.cache.now() + rereadLasts
+	}
+	load.End, l.loads = l.gapEndLocked(q, from), append(l.loads, load)
 	return load
 }
 
@@ -115,7 +121,7 @@ func (load *Load[E]) Finish(b *buffer.Buffer, next int64, aborts []redisstream.A
 	if l.loads = slices.Delete(l.loads, i, i+1); b == nil || next <= load.From {
 		return
 	}
-	e := &entry{from: load.From, next: next, batches: b.Bytes(), buffer: b, aborts: aborts}
+	e := &entry{from: load.From, next: next, batches: b.Bytes(), buffer: b, aborts: aborts, cheap: load.cheap}
 	to := &c.read
 	if load.slots > 0 { // a single large batch can exceed the slots that were reserved
 		to, e.slots = &c.ahead, max(load.slots, (len(e.batches)+SlotBytes-1)/SlotBytes)
@@ -123,7 +129,8 @@ func (load *Load[E]) Finish(b *buffer.Buffer, next int64, aborts []redisstream.A
 	} else if e.cost() > c.limit() {
 		return
 	}
-	if l.indexLocked(load.encoding).insert(e) {
+	if x := l.indexLocked(load.encoding); x.insert(e) {
+		x.reached = max(x.reached, next)
 		b.Retain()
 		to.push(e)
 		c.slots += e.slots

@@ -21,6 +21,8 @@ type Query[E comparable] struct {
 	Appended Codecs
 	// OneLoad confines the result to one load, so that its aborts are complete.
 	OneLoad bool
+	// Cheap means that a miss costs no more than a read from Redis.
+	Cheap bool
 }
 
 // Codecs is a set of codecs.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/buffer"
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/batchcache"
 )
@@ -42,6 +43,7 @@ func (r *logReader) query(s *snapshot, req *ReadRequest) (q cacheQuery, ok bool)
 			logAppendTime: req.LogAppendTime, appendTimeHeader: req.AppendTimeHeader,
 		},
 	}
+	q.Cheap = req.Offset >= q.Start && s.registry != nil && s.registry.Layout != record.SharedLayout
 	switch _, complete := s.aborts.find(req); {
 	case !s.cached || req.Offset < q.Start && r.env.remote == nil:
 		return q, false

@@ -248,3 +248,26 @@ func TestResponseContinuesAcrossTheBordersOfTheCache(t *testing.T) {
 		}
 	}
 }
+
+// A small batch leaves room in its response, but not for the large one that follows it.
+func TestBatchThatDoesNotFitCostsNoSeekAndNoThirdRead(t *testing.T) {
+	const pairs, large = 20, 99_000
+	s, ref := redistest.Start(t), newRef("t")
+	f := newFixture(t, s, "1/a", nil)
+	for range pairs {
+		for _, size := range []int{5000, large} {
+			f.expectErr(f.produce(ref, makeBatch(t, -1, -1, -1, 1000, strings.Repeat("x", size)), asBatch).err, nil)
+		}
+	}
+	f = coldLeader(t, s, f, ref, &hookedStore{})
+	f.read(ref, partition.ReadRequest{MaxBytes: 10_000}) // the one seek
+	s.Do("CONFIG", "RESETSTAT")
+	before := sentBytes(t, s)
+	if got := f.readAll(ref, 0, 100_000); len(got) != 2*pairs {
+		t.Fatalf("%d records", len(got))
+	}
+	sent, used := sentBytes(t, s)-before, commands(s)
+	if sent > pairs*large*9/4 || strings.Contains(used, "xrevrange") {
+		t.Errorf("Redis sent %d bytes for %d, and ran %s", sent, pairs*large, used)
+	}
+}

@@ -110,15 +110,17 @@ func (r *logReader) fillUp(
 		if before == 0 || before >= limit/2 || res.Next >= q.End {
 			break
 		}
-		req.Offset, req.MaxBytes, req.AtLeastOne = res.Next, limit-before, false
+		req.Offset, req.MaxBytes = res.Next, limit-before
 		q.Offset, q.Start, q.MaxBytes, q.AtLeastOne = req.Offset, req.Offset, req.MaxBytes, false
 		switch hit, load, err := r.lookUp(ctx, &q, &res.Batches); {
 		case err != nil:
 		case hit.Found:
 			res.Next = hit.Next
 		default:
+			req.AtLeastOne = true // a batch that does not fit has to be read anyway, and is cached for the next response
 			b, next, _, err := r.load(ctx, *s, req, &q, load)
-			if h, ok := batch.Peek(b.Bytes()); ok && err == nil && h.BaseOffset >= req.Offset {
+			h, ok := batch.Peek(b.Bytes())
+			if ok && err == nil && h.BaseOffset >= req.Offset && len(b.Bytes()) <= req.MaxBytes {
 				res.Batches.Add(b, b.Bytes())
 				res.Next = next
 			}

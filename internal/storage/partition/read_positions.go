@@ -33,7 +33,11 @@ func (p *positions) find(offset int64) redisstream.ID {
 	return redisstream.ID{}
 }
 
+// save records a position. A read that passed no entry has a zero id, which must not replace a known one.
 func (p *positions) save(next int64, id redisstream.ID) {
+	if id == (redisstream.ID{}) {
+		return
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i := range p.known {

@@ -66,7 +66,7 @@ type knownSizes struct {
 	compacted bool
 	partial   bool // the stored profile did not cover the read that loaded it, so reloading will not help
 	loaded    time.Time
-	mean      int // bytes of an entry in the latest reply
+	mean      int // estimated bytes of an entry, from the latest replies
 }
 
 // Reset empties the cache. Call it when the log has been replaced.
@@ -101,7 +101,8 @@ func (s *Store) ReadPage(
 	}
 	page, err := s.readWithin(ctx, q, limit, cmp.Or(k.mean, limit.mean, 1), sink)
 	if page.Entries > 0 {
-		k.mean = page.Bytes / page.Entries
+		// It falls gradually, or one small batch among large ones would make the next reply many times too large.
+		k.mean = max(page.Bytes/page.Entries, k.mean/2)
 	}
 	cache.store(k)
 	return page, err

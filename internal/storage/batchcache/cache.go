@@ -82,6 +82,8 @@ func (c *Cache) Lend(bytes int64) {
 
 func (c *Cache) limit() int64 { return c.settings.Bytes + c.lent }
 
+func (c *Cache) noteSecondReaderLocked() { c.rereadUntil = c.now() + rereadLasts }
+
 // victim returns the entry to evict, or nil if the cache is within its limits. In a full cache that is the oldest of
 // the larger queue. Readers of old records can therefore take at most half of the cache from recent appends, and
 // producers at most half from those readers.

@@ -195,6 +195,12 @@ func TestCacheGrowsForReadsFromRedisOnlyWhileOneReaderFollowsAnother(t *testing.
 	f.now.Add(int64(rereadLasts))
 	f.scan(200, 202, true)
 	expect("one reader again", 32)
+	first, _ := f.Begin(f.query(202), true)
+	f.Begin(f.query(202), true)
+	first.Finish(nil, 0, nil)
+	f.scan(202, 222, true)
+	expect("a reader waited for another's load", 42)
+	f.now.Add(int64(rereadLasts))
 	f.sibling().scan(0, 200, false)
 	expect("one reader of the store", 100)
 }

@@ -28,6 +28,9 @@ func (l *Log[E]) Begin(q *Query[E], mayWait bool) (*Load[E], <-chan struct{}) {
 	l.cache.expireLocked()
 	if mayWait && q.Generation == l.generation {
 		if other := l.loadingLocked(q.Encoding, q.Offset); other != nil {
+			if other.slots == 0 { // a lone reader waits only for what is read ahead
+				l.cache.noteSecondReaderLocked()
+			}
 			return nil, other.done
 		}
 		if l.loaded[q.Encoding].holding(q.Offset) != nil {
@@ -79,7 +82,7 @@ func (l *Log[E]) beginLocked(q *Query[E], from int64, slots int) *Load[E] {
 		return load
 	}
 	if x := l.loaded[q.Encoding]; x != nil && from < x.reached { // this reader follows another
-		l.cache.rereadUntil = l.cache.now() + rereadLasts
+		l.cache.noteSecondReaderLocked()
 	}
 	load.End, l.loads = l.gapEndLocked(q, from), append(l.loads, load)
 	return load

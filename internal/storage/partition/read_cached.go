@@ -117,7 +117,8 @@ func (r *logReader) fillUp(
 		case hit.Found:
 			res.Next = hit.Next
 		default:
-			req.AtLeastOne = true // a batch that does not fit has to be read anyway, and is cached for the next response
+			// Redis sends a batch even if it does not fit, so it is cached for the next response.
+			req.AtLeastOne = q.Cheap
 			b, next, _, err := r.load(ctx, *s, req, &q, load)
 			h, ok := batch.Peek(b.Bytes())
 			if ok && err == nil && h.BaseOffset >= req.Offset && len(b.Bytes()) <= req.MaxBytes {

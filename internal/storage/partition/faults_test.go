@@ -66,7 +66,7 @@ func TestFrozenRedisTimesOutAndTheRetryIsDeduplicated(t *testing.T) {
 		s.RequestTimeout = 300 * time.Millisecond
 	})
 	ref := newRef("t")
-	f.play(t, ref, 7, step{seq: 0, want: 0})
+	f.appendOnce(ref, 7, 0, "0")
 	s.Pause()
 	for seq := int32(1); seq < 4; seq++ {
 		if o := f.produce(ref, makeBatch(t, 7, 0, seq, 1000, fmt.Sprint(seq)), all); !errors.Is(o.err,
@@ -76,7 +76,7 @@ func TestFrozenRedisTimesOutAndTheRetryIsDeduplicated(t *testing.T) {
 	}
 	s.Resume()
 	for seq := int32(1); seq < 6; seq++ {
-		f.produceUntil(ref, func() *batch.Batch { return makeBatch(t, 7, 0, seq, 1000, fmt.Sprint(seq)) })
+		f.appendOnce(ref, 7, seq, fmt.Sprint(seq))
 	}
 	if got := f.readAll(ref, 0, 1<<20); !same(got, dense(0, numbers(0, 6)...)) {
 		t.Errorf("the log is %v", got)
@@ -94,9 +94,7 @@ func TestFrozenRedisWithFullSocketsStillTimesOut(t *testing.T) {
 	refs := make([]partition.Ref, 40)
 	for i := range refs {
 		refs[i] = newRef(fmt.Sprint("t", i))
-		if o := f.produce(refs[i], makeBatch(t, -1, -1, -1, 1000, "a"), all); o.err != nil {
-			t.Fatal(o.err)
-		}
+		f.appendOnce(refs[i], 7, 0, "a")
 	}
 	s.Pause()
 	var senders sync.WaitGroup
@@ -120,8 +118,6 @@ func TestFrozenRedisBlocksNoTicksAlthoughAFenceIsDue(t *testing.T) {
 	s := redistest.Start(t)
 	held := newRef("held")
 	old := newFixture(t, s, "1/a", func(s *partition.Settings) { s.Lease = time.Second })
-	old.mustAppend(held, "a")
-	old.crash()
 	o, observed := options(t, s), &countingObserver{}
 	o.WriteConnections = 1
 	f := newBrokerOn(t, redisstream.NewStore(redisio.Open(o, slog.New(slog.DiscardHandler))), "1/b",
@@ -131,8 +127,10 @@ func TestFrozenRedisBlocksNoTicksAlthoughAFenceIsDue(t *testing.T) {
 	refs := make([]partition.Ref, 40)
 	for i := range refs {
 		refs[i] = newRef(fmt.Sprint("t", i))
-		f.mustAppend(refs[i], "a")
+		f.appendOnce(refs[i], 7, 0, "a")
 	}
+	old.mustAppend(held, "a") // last, so that its lease does not expire during the setup
+	old.crash()
 	waits := f.appendAsync(held, makeBatch(t, -1, -1, -1, 1000, "b"), all)
 	redistest.Eventually(t, "the lease to be found held", func() bool { return observed.fencesOf("held") > 0 })
 	s.Pause()
@@ -327,7 +325,7 @@ func TestProducersAreRefusedUntilRedisIsBack(t *testing.T) {
 	s := redistest.Start(t, "--appendonly", "yes", "--appendfsync", "always")
 	f := newFixture(t, s, "1/a", func(s *partition.Settings) { s.ProduceTimeout = 100 * time.Millisecond })
 	ref := newRef("t")
-	f.mustAppend(ref, "a")
+	f.appendOnce(ref, 7, 0, "a")
 	s.Kill()
 	for range 3 {
 		if o := f.produce(ref, makeBatch(t, -1, -1, -1, 1000, "x"), all); !errors.Is(o.err, partition.ErrTimeout) &&
@@ -336,7 +334,7 @@ func TestProducersAreRefusedUntilRedisIsBack(t *testing.T) {
 		}
 	}
 	s.Restart()
-	f.produceUntil(ref, func() *batch.Batch { return makeBatch(t, -1, -1, -1, 1000, "b") })
+	f.appendOnce(ref, 7, 1, "b")
 	if got := f.readAll(ref, 0, 1000); !same(got, dense(0, "a", "b")) {
 		t.Errorf("the log is %v", got)
 	}

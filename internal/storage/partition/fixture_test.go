@@ -46,6 +46,12 @@ func (f *fixture) produceUntil(ref partition.Ref, build func() *batch.Batch) par
 	return got
 }
 
+// appendOnce appends a value as an idempotent producer, so that the retries after a short timeout add no duplicate.
+func (f *fixture) appendOnce(ref partition.Ref, pid int64, seq int32, value string) partition.Appended {
+	f.t.Helper()
+	return f.produceUntil(ref, func() *batch.Batch { return makeBatch(f.t, pid, 0, seq, 1000, value) })
+}
+
 func (f *fixture) bounds(ref partition.Ref) partition.Bounds {
 	f.t.Helper()
 	b, err := f.Bounds(f.t.Context(), ref)

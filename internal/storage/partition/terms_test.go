@@ -20,7 +20,7 @@ func TestSequencesThatFailedStayRefusedAfterATakeover(t *testing.T) {
 	s := redistest.Start(t)
 	f := newFixture(t, s, "1/a", func(s *partition.Settings) { s.ProduceTimeout = 500 * time.Millisecond })
 	ref := newRef("t")
-	f.mustAppend(ref, "warm")
+	f.appendOnce(ref, 8, 0, "warm")
 	s.Kill()
 	if o := f.produce(ref, makeBatch(t, 7, 0, 0, 1000, "first"), all); o.err == nil {
 		t.Fatalf("acknowledged by a redis that is down: %+v", o)
@@ -36,11 +36,7 @@ func TestSequencesThatFailedStayRefusedAfterATakeover(t *testing.T) {
 	}
 	var base int64
 	for i, value := range []string{"first", "second"} {
-		o := f.produce(ref, makeBatch(t, 7, 0, int32(i), 1000, value), all)
-		if o.err != nil {
-			t.Fatalf("sequence %d: %v", i, o.err)
-		}
-		base = o.got.BaseOffset - int64(i)
+		base = f.appendOnce(ref, 7, int32(i), value).BaseOffset - int64(i)
 	}
 	if got := f.readAll(ref, base, 1000); !same(got, dense(int(base), "first", "second")) {
 		t.Errorf("the log is %v", got)

@@ -204,7 +204,7 @@ func TestRedisRestartedWithAnAOFOfEveryWriteKeepsAcknowledgedRecords(t *testing.
 	f := newBroker(t, s, "1/a", nil, partition.Dependencies{Observer: o})
 	ref := newRef("t")
 	for i := range int32(30) {
-		f.produceUntil(ref, func() *batch.Batch { return makeBatch(t, 7, 0, i, 1000, fmt.Sprint(i)) })
+		f.appendOnce(ref, 7, i, fmt.Sprint(i))
 		if i%10 == 5 {
 			inFlight := f.appendAsync(ref, makeBatch(t, 7, 0, i+1, 1000, fmt.Sprint(i+1)), all)
 			s.Restart()
@@ -277,7 +277,7 @@ func TestLostStreamKeyKeepsOffsetsRising(t *testing.T) {
 	ref := newRef("t")
 	f.mustAppend(ref, numbers(0, 10)...)
 	s.Do("DEL", "korvet:storage:local:t:0")
-	got := f.produceUntil(ref, func() *batch.Batch { return makeBatch(t, 7, 0, 0, 1000, "after") })
+	got := f.appendOnce(ref, 7, 0, "after")
 	if got.BaseOffset < 10 {
 		t.Errorf("offset %d was reused", got.BaseOffset)
 	}

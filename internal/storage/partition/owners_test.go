@@ -35,7 +35,7 @@ func TestCrashedOwnerIsTakenOverWhenItsLeaseEndsAndSequencesContinue(t *testing.
 			}
 		}
 		for range 10 {
-			f.produceUntil(ref, func() *batch.Batch { return makeBatch(t, 7, 0, seq, 1000, fmt.Sprint(seq)) })
+			f.appendOnce(ref, 7, seq, fmt.Sprint(seq))
 			seq++
 		}
 		f.crash()

@@ -36,7 +36,11 @@ func TestSequencesThatFailedStayRefusedAfterATakeover(t *testing.T) {
 	}
 	var base int64
 	for i, value := range []string{"first", "second"} {
-		base = f.appendOnce(ref, 7, int32(i), value).BaseOffset - int64(i)
+		o := f.produce(ref, makeBatch(t, 7, 0, int32(i), 1000, value), all)
+		if o.err != nil {
+			t.Fatalf("sequence %d: %v", i, o.err)
+		}
+		base = o.got.BaseOffset - int64(i)
 	}
 	if got := f.readAll(ref, base, 1000); !same(got, dense(int(base), "first", "second")) {
 		t.Errorf("the log is %v", got)

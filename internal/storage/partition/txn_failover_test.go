@@ -3,7 +3,6 @@ package partition_test
 import (
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -17,7 +16,7 @@ func TestATransactionCannotSkipABatchThatRedisLost(t *testing.T) {
 	s.Do("SAVE")
 	f.sendTxn(ref, 7, 1, 1, "lost")
 	s.Restart()
-	f.produceUntil(ref, func() *batch.Batch { return makeBatch(t, 8, 0, 0, 1000, "other") })
+	f.appendOnce(ref, 8, 0, "other")
 	f.expectErr(f.produce(ref, txnBatch(t, 7, 0, 2, "torn"), inTxn(1)).err, partition.ErrOutOfOrderSequence)
 	f.endTxn(ref, 7, 1, false)
 	f.expectCommitted(ref, 0, 3, "1=other")

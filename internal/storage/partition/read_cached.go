@@ -117,7 +117,7 @@ func (r *logReader) fillUp(
 		case hit.Found:
 			res.Next = hit.Next
 		default:
-			// Redis sends a batch even if it does not fit, so it is cached for the next response.
+			// Unlike the store, Redis sends a batch even if it does not fit. Cache that one for the next response.
 			req.AtLeastOne = q.Cheap
 			b, next, _, err := r.load(ctx, *s, req, &q, load)
 			h, ok := batch.Peek(b.Bytes())

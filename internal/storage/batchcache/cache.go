@@ -135,6 +135,7 @@ type entry struct {
 	expires    time.Duration       // 0 for never
 	slots      int                 // 0 unless it was read ahead and has not been used
 	cheap      bool                // see Query.Cheap
+	rebuilt    bool                // see Load.Rebuilt
 	index      *index
 
 	// Guarded by Cache.mu alone.

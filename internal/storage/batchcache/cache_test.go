@@ -145,6 +145,23 @@ func TestReaderDoesNotBeginWithinABatchThatHasGaps(t *testing.T) {
 	}
 }
 
+func TestRebuiltBatchIsCutAtTheReadersOffset(t *testing.T) {
+	f := newFixture(1<<20, 0)
+	load, _ := f.Begin(f.query(10), false)
+	load.Rebuilt = true
+	finish(load, pairs(10, 16), 16)
+	f.append(16, 20)
+	f.expect(t, map[int64]string{10: "10-20", 11: "11-20", 12: "12-20", 15: "15-20", 17: "16-20"})
+	var got buffer.Chain
+	f.Read(f.query(13), &got)
+	f.Clear()
+	raw := got.AppendTo(nil)
+	h, _ := batch.Peek(raw)
+	if h.Count != 1 || !bytes.Equal(raw[h.Size:], pairs(14, 20)) {
+		t.Errorf("the first batch is %+v, or the following ones changed", h)
+	}
+}
+
 func TestOneReaderOfOldRecordsLeavesHalfOfTheCacheToAppends(t *testing.T) {
 	tail := newFixture(20*batchCost, 0)
 	old := tail.sibling()

@@ -12,6 +12,9 @@ type Load[E comparable] struct {
 	// From is the first offset to read. The cache has or expects the records from End on, so the read should stop
 	// there.
 	From, End int64
+	// Rebuilt must be set before Finish if any batch was built from records. Such a batch may join several of the
+	// producers' batches, so a reader that begins within it must not get its earlier records.
+	Rebuilt bool
 
 	log      *Log[E]
 	encoding E
@@ -125,6 +128,7 @@ func (load *Load[E]) Finish(b *buffer.Buffer, next int64, aborts []redisstream.A
 		return
 	}
 	e := &entry{from: load.From, next: next, batches: b.Bytes(), buffer: b, aborts: aborts, cheap: load.cheap}
+	e.rebuilt = load.Rebuilt
 	to := &c.read
 	if load.slots > 0 { // a single large batch can exceed the slots that were reserved
 		to, e.slots = &c.ahead, max(load.slots, (len(e.batches)+SlotBytes-1)/SlotBytes)

@@ -17,6 +17,7 @@ type Query[E comparable] struct {
 	MaxBytes   int
 	AtLeastOne bool // return the first batch even if it exceeds MaxBytes
 	Encoding   E
+	Level      int // of the codec, for a rebuilt batch that is cut at Offset
 	// Appended has the codecs in which the reader accepts batches as they were appended.
 	Appended Codecs
 	// OneLoad confines the result to one load, so that its aborts are complete.
@@ -49,7 +50,8 @@ type Hit struct {
 	Aborts    []redisstream.Abort // of that load
 }
 
-// Read adds consecutive batches to a chain, starting with the one that holds or follows the query's offset.
+// Read adds consecutive batches to a chain, starting with the one that holds or follows the query's offset. Only a
+// producer's own batch begins below that offset, as in Kafka. A rebuilt one is cut there.
 func (l *Log[E]) Read(q *Query[E], into *buffer.Chain) Hit {
 	r := reading[E]{Query: q, into: into, now: l.cache.now(), start: q.Start, Hit: Hit{Next: q.Offset}}
 	l.mu.RLock()
@@ -61,6 +63,9 @@ func (l *Log[E]) Read(q *Query[E], into *buffer.Chain) Hit {
 	l.mu.RUnlock()
 	if len(r.used) > 0 {
 		l.markUsed(r.used)
+	}
+	if r.cut != nil && !r.cut.addTo(into, q.Offset, q.Level) {
+		return Hit{Next: q.Offset}
 	}
 	return r.Hit
 }
@@ -91,6 +96,7 @@ type reading[E comparable] struct {
 	now   time.Duration
 	start int64 // the next batch must not begin below it
 	bytes int
+	cut   *cut     // nil unless the first batch must be cut
 	used  []*entry // were read ahead, and have now been read to their end
 }
 
@@ -133,7 +139,38 @@ func (r *reading[E]) take(e *entry) {
 		if r.Found = true; r.bytes+h.Size > r.MaxBytes && (r.bytes > 0 || !r.AtLeastOne) {
 			break
 		}
+		if e.rebuilt && h.BaseOffset < r.Next {
+			r.cut = &cut{buffer: e.buffer.Retain(), first: e.batches[to : to+h.Size]}
+			r.into = &r.cut.rest
+			from += h.Size
+		}
 		to, r.bytes, r.Next, r.start = to+h.Size, r.bytes+h.Size, h.LastOffset+1, h.LastOffset+1
 	}
 	r.into.Add(e.buffer, e.batches[from:to])
+}
+
+// cut is a result whose first batch has records to leave out. That takes time, so it is done without the log's lock.
+type cut struct {
+	buffer *buffer.Buffer // holds first
+	first  []byte
+	rest   buffer.Chain // the batches that follow it
+}
+
+// addTo adds the records from an offset on to a chain, and releases the cut. It adds nothing and reports false if the
+// first batch cannot be decoded. The reader then goes to storage, which reports the damage.
+func (c *cut) addTo(into *buffer.Chain, offset int64, level int) bool {
+	defer c.buffer.Release()
+	defer c.rest.Release()
+	var err error
+	tail := buffer.Fill(len(c.first), func(dst []byte) []byte {
+		dst, err = batch.AppendTail(dst, c.first, offset, level)
+		return dst
+	})
+	defer tail.Release()
+	if err != nil {
+		return false
+	}
+	into.Add(tail, tail.Bytes())
+	into.Take(&c.rest)
+	return true
 }

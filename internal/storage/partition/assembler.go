@@ -24,6 +24,7 @@ type assembler struct {
 	level         int
 	atLeastOne    bool // return the first record even if it exceeds the limit
 	open          bool // the builder has records
+	rebuilt       bool // some batch was built from records
 	logAppendTime bool // the topic uses LogAppendTime
 	timeHeader    bool // add each record's append time as a header
 	withHeader    record.Record
@@ -46,6 +47,7 @@ func (a *assembler) begin(epochs []redisstream.Epoch, req ReadRequest, dst []byt
 	}
 	a.open, a.epochEnd, a.logAppendTime, a.timeHeader = false, 0, req.LogAppendTime, req.AppendTimeHeader
 	a.request, a.lastBatch, a.txn = req, 0, record.Txn{}
+	a.rebuilt = false
 	a.values.begin(req.Values, maxValue)
 }
 
@@ -133,6 +135,7 @@ func (a *assembler) put(rec *record.Record, bytes int, appendTime bool) bool {
 	a.opt.LeaderEpoch, a.epochEnd = epochOf(a.epochs, rec.Offset)
 	a.builder.Reset(a.out, a.opt)
 	a.open = true
+	a.rebuilt = true
 	return a.builder.Put(rec)
 }
 

@@ -79,9 +79,10 @@ func (r *logReader) read(ctx context.Context, req ReadRequest) (PinnedResult, er
 
 // origin is the tier that batches came from, and the aborts that they may belong to.
 type origin struct {
-	tier   string
-	aborts []Abort
-	skip   bool // the only batch is the marker of skipToEnd, which is wrong once the log has grown
+	tier    string
+	aborts  []Abort
+	rebuilt bool // some were built from records, and so lack the producers' boundaries
+	skip    bool // the only batch is the marker of skipToEnd, which is wrong once the log has grown
 }
 
 // closed returns why the partition is closed, or nil. Reads check it when they finish, because a re-created topic uses

@@ -37,7 +37,7 @@ type cacheQuery = batchcache.Query[encoding]
 func (r *logReader) query(s *snapshot, req *ReadRequest) (q cacheQuery, ok bool) {
 	q = cacheQuery{
 		Generation: s.generation, Offset: req.Offset, Start: s.localStart(), End: s.high, MaxBytes: req.MaxBytes,
-		AtLeastOne: req.AtLeastOne,
+		AtLeastOne: req.AtLeastOne, Level: req.Level,
 		Encoding: encoding{
 			codec: req.Codec, level: req.Level, values: req.Values, noZstd: req.NoZstd,
 			logAppendTime: req.LogAppendTime, appendTimeHeader: req.AppendTimeHeader,
@@ -204,6 +204,7 @@ func (r *logReader) load(
 				load.Finish(nil, 0, nil)
 				return
 			}
+			load.Rebuilt = from.rebuilt
 			load.Finish(b, next, abortsIn(slices.Values([][]byte{b.Bytes()}), from.aborts))
 		}()
 	}

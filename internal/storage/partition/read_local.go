@@ -8,16 +8,18 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
-// readLocal rebuilds batches from Redis's entries.
-func (r *logReader) readLocal(ctx context.Context, s snapshot, req ReadRequest, dst []byte) ([]byte, error) {
+// readLocal rebuilds batches from Redis's entries. rebuilt is false if all of them were stored as batches.
+func (r *logReader) readLocal(
+	ctx context.Context, s snapshot, req ReadRequest, dst []byte,
+) (out []byte, rebuilt bool, err error) {
 	a := assemblers.Get().(*assembler)
 	defer assemblers.Put(a)
 	a.begin(s.epochs, req, dst, r.env.MaxValueBytes)
 	a.values.topic = r.topicDictionaries(req.Values)
-	err := r.scanValues(ctx, s, req.Offset, a)
-	out := a.finish()
+	err = r.scanValues(ctx, s, req.Offset, a)
+	out = a.finish()
 	if closeErr := r.closed(); closeErr != nil { // the records may belong to a re-created topic
-		return dst, closeErr
+		return dst, false, closeErr
 	}
 	switch {
 	case err != nil && len(out) > len(dst): // return the complete batches read before the error
@@ -25,7 +27,7 @@ func (r *logReader) readLocal(ctx context.Context, s snapshot, req ReadRequest, 
 	case errors.Is(err, ErrCorruptValue):
 		r.reportCorrupt(ctx, &a.values, err)
 	}
-	return out, err
+	return out, a.rebuilt, err
 }
 
 // pageSize returns how many bytes to request from Redis at once.

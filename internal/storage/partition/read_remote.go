@@ -78,7 +78,7 @@ func (r *logReader) readTiers(
 				err = r.remoteReadError(ctx, req.Offset, err)
 			}
 			if err != nil || len(out) > len(dst) || next == req.Offset {
-				return out, origin{tier: RemoteTier}, err
+				return out, origin{tier: RemoteTier, rebuilt: true}, err
 			}
 			if req.Offset = next; next < local { // it ended among deleted rows, and the consumer would retry them
 				continue
@@ -89,7 +89,7 @@ func (r *logReader) readTiers(
 		}
 		out, from.tier = dst, localTier
 		if from.aborts, err = r.findAborts(ctx, &s, &req); err == nil {
-			out, err = r.readLocal(ctx, s, req, dst)
+			out, from.rebuilt, err = r.readLocal(ctx, s, req, dst)
 		}
 		if errors.Is(err, errL0Pending) {
 			return dst, from, nil

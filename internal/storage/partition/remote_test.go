@@ -86,10 +86,18 @@ func (f *fakeRemote) Describe(context.Context, partition.Ref) (*redisstream.Remo
 // below 50. The last ten were written under another leader epoch.
 func tiers(t *testing.T, remote partition.Remote, o partition.Observer) (*fixture, partition.Ref, redisstream.Keys) {
 	t.Helper()
+	return cachedTiers(t, remote, o, 1)
+}
+
+// cachedTiers is tiers with a batch cache of the given size.
+func cachedTiers(
+	t *testing.T, remote partition.Remote, o partition.Observer, cacheBytes int64,
+) (*fixture, partition.Ref, redisstream.Keys) {
+	t.Helper()
 	s := redistest.Start(t)
 	open := func(owner string) *fixture {
 		return newBroker(t, s, owner, func(s *partition.Settings) {
-			s.TailCacheBytes, s.RemoteMaxWait, s.RemoteSearch = 1, 100*time.Millisecond, 100*time.Millisecond
+			s.TailCacheBytes, s.RemoteMaxWait, s.RemoteSearch = cacheBytes, 100*time.Millisecond, 100*time.Millisecond
 		}, partition.Dependencies{Remote: remote, Observer: o, Tiered: func(partition.Ref) bool { return false }})
 	}
 	f, ref := open("1/a"), newRef("t")

@@ -49,7 +49,7 @@ func newACLs(e *env) *cobra.Command {
 			}
 			return f.withClient(cmd.Context(), "korvet-acls", f.timeout,
 				func(ctx context.Context, client *kgo.Client) error {
-					return f.run(ctx, client, job, e.out)
+					return f.run(ctx, client, job, e)
 				})
 		},
 	}
@@ -110,14 +110,11 @@ func (f *aclsFlags) job(warn func(string)) (aclJob, error) {
 	if f.remove {
 		return filterJob(deleteACLs, exactFilters(bindings)), nil
 	}
-	var intended []acl.Binding
-	for _, b := range bindings {
-		intended = append(intended, intendedBindings(b)...)
-	}
-	if err := checkNewACLs(intended); err != nil {
+	intended, warnings, err := acladmin.Parse(bindings)
+	if err != nil {
 		return nil, err
 	}
-	for _, warning := range aclWarnings(intended) {
+	for _, warning := range warnings {
 		warn(warning)
 	}
 	return func(ctx context.Context, broker kmsg.Requestor) ([]acl.Binding, error) {
@@ -133,12 +130,27 @@ func filterJob(
 	}
 }
 
-func (f *aclsFlags) run(ctx context.Context, client *kgo.Client, job aclJob, out io.Writer) error {
+func (f *aclsFlags) run(ctx context.Context, client *kgo.Client, job aclJob, e *env) error {
 	bindings, err := job(ctx, client)
 	if err != nil && len(bindings) == 0 {
 		return err
 	}
-	return errors.Join(f.print(out, bindings), err)
+	if f.list {
+		warnAboutStored(e, bindings)
+	}
+	return errors.Join(f.print(e.out, bindings), err)
+}
+
+// warnAboutStored reports the ACLs that probably match nothing, with each reason once.
+func warnAboutStored(e *env, bindings []acl.Binding) {
+	reported := map[string]bool{}
+	for _, b := range bindings {
+		warning := acladmin.Warning(b)
+		if warning != "" && !reported[warning] {
+			reported[warning] = true
+			e.warn(warning)
+		}
+	}
 }
 
 type aclRow struct {

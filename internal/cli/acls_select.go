@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -154,7 +153,7 @@ func (s *aclSelection) operationsOn(t acl.ResourceType) (list []acl.Operation, e
 	if s.consumer {
 		list = append(list, consumerOperations[t]...)
 	}
-	for _, name := range splitEach(s.operations, units.SplitList) {
+	for _, name := range units.SplitEach(s.operations, units.SplitList) {
 		op, err := acl.ParseOperation(name)
 		if err != nil || op == kmsg.ACLOperationAny {
 			return nil, fmt.Errorf("unknown --operation %q", name)
@@ -170,27 +169,4 @@ func (s *aclSelection) operationsOn(t acl.ResourceType) (list []acl.Operation, e
 		return nil, errors.New("--operation is empty")
 	}
 	return []acl.Operation{acl.All}, nil
-}
-
-// checkNewACLs also refuses ACLs that brokers store but that can never match.
-func checkNewACLs(bindings []acl.Binding) error {
-	for _, b := range bindings {
-		switch err := b.Validate(); {
-		case err != nil:
-			return err
-		case !strings.HasPrefix(b.Principal, "User:") || b.Principal == "User:":
-			return fmt.Errorf("principal %q is not of the form User:name", b.Principal)
-		case b.Host != acl.Wildcard && !acl.HostRange(b.Host).IsValid():
-			return fmt.Errorf("host %q is not an IP address, a CIDR range or *", b.Host)
-		case b.Resource == acl.Topic && strings.Contains(b.Name, acl.Wildcard) &&
-			(b.Name != acl.Wildcard || b.Type != acl.Literal):
-			return fmt.Errorf("no topic matches %q: give a prefix without *, and --resource-pattern-type prefixed",
-				b.Name)
-		case b.Resource == acl.Topic && !topicNameOrPrefix.MatchString(b.Name):
-			return fmt.Errorf("no topic matches %q: a name has only letters, digits, '.', '_' and '-'", b.Name)
-		case b.Operation != acl.All && !slices.Contains(acl.OperationsOf(b.Resource), b.Operation):
-			return fmt.Errorf("%s is not an operation on a %s", acl.OperationName(b.Operation), b.Resource)
-		}
-	}
-	return nil
 }

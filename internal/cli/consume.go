@@ -96,7 +96,7 @@ func (f *consumeFlags) define(flags *pflag.FlagSet) {
 const maxConsumedTopics = 100
 
 func (f *consumeFlags) validate(args []string) error {
-	for _, topic := range splitEach(args, units.SplitList) {
+	for _, topic := range units.SplitEach(args, units.SplitList) {
 		if !slices.Contains(f.topics, topic) {
 			f.topics = append(f.topics, topic)
 		}

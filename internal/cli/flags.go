@@ -79,18 +79,6 @@ func trimEach(items []string) []string {
 	return items
 }
 
-// splitEach splits the lists in the values of a repeatable flag. A value without items stays, for validation to refuse.
-func splitEach(values []string, split func(string) []string) (items []string) {
-	for _, value := range values {
-		if parts := split(value); len(parts) > 0 {
-			items = append(items, parts...)
-		} else {
-			items = append(items, value)
-		}
-	}
-	return items
-}
-
 // warnAboutNames reports names of groups or transactional ids that are valid, but probably mistyped.
 func (e *env) warnAboutNames(kind string, names ...string) {
 	for _, name := range names {

@@ -155,7 +155,7 @@ func (f *topicsFlags) changes(configs map[string]*string) []kadm.AlterConfig {
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
 		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: configs[name]})
 	}
-	for _, name := range splitEach(f.deleteConfigs, units.SplitList) {
+	for _, name := range units.SplitEach(f.deleteConfigs, units.SplitList) {
 		changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: name})
 	}
 	return changes

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -40,7 +39,11 @@ func (a userAction) command(e *env) *cobra.Command {
 		}
 		name, credentials := args[0], []users.Change(nil)
 		if a.skipError == useradmin.ErrExists {
-			name = newUserName(name, e.warn)
+			var warnings []string
+			name, warnings = useradmin.ParseName(name)
+			for _, warning := range warnings {
+				e.warn(warning)
+			}
 		} else {
 			e.warnAboutNames("the user name", name) // it may have been created with padding, by another tool
 		}
@@ -67,20 +70,6 @@ func (a userAction) command(e *env) *cobra.Command {
 		return nil
 	}
 	return cmd
-}
-
-// newUserName removes the padding of a name, and warns about a name that is probably mistyped.
-func newUserName(typed string, warn func(string)) string {
-	name := units.Trim(typed)
-	if name != typed {
-		warn(fmt.Sprintf("the spaces around the user name %q are removed", typed))
-	}
-	if strings.HasPrefix(name, units.UserPrefix) {
-		warn(fmt.Sprintf("the principal of this user is User:%s; a user's name needs no prefix", name))
-	} else if warning := units.NameWarning(name); warning != "" {
-		warn(fmt.Sprintf("the user name %q %s", name, warning))
-	}
-	return name
 }
 
 // passwordFlags describe a new password.
@@ -114,7 +103,7 @@ func (f *passwordFlags) credentials(ctx context.Context, e *env, name string) ([
 	if warning := clientconfig.PasswordWarning(password); warning != "" {
 		e.warn("the password " + warning)
 	}
-	mechanisms := splitEach(f.mechanisms, units.SplitList)
+	mechanisms := units.SplitEach(f.mechanisms, units.SplitList)
 	changes := make([]users.Change, len(mechanisms))
 	for i, text := range mechanisms {
 		m, err := users.ParseMechanism(text)

@@ -95,8 +95,11 @@ func grantAccess(b tab, a api) {
 	b.click("#acl label", "READ")
 	b.click("#acl label", "WRITE")
 	b.submit("#acl", "principal", markup, "resource", "ord*")
-	b.see("#acl .error", "write a prefix without it")
-	b.submit("#acl", "resource", "ord", "pattern", "This prefix")
+	b.see("#acl .error", "give a prefix without the *")
+	b.submit("#acl", "principal", "ann, joe", "resource", "ord")
+	b.see("#confirm", "is one name")
+	b.click("#confirm button", "Back")
+	b.submit("#acl", "principal", "user:"+markup, "pattern", "This prefix")
 	b.click(saved+"tr:nth-child(2) button", "Edit")
 	b.submit("#acl", "permission", "Deny", "host", "127.0.0.0/8")
 	b.see(saved+"tbody tr:nth-child(2):last-child", "127.0.0.0/8")
@@ -119,7 +122,7 @@ func grantAccess(b tab, a api) {
 
 	a.expect("GET /acls/check?user=admin&operation=ALTER&resource_type=CLUSTER", 200, `"basis":"super_user"`)
 	const group = `POST /acls {"principal":"User:x","resource_type":"GROUP","resource":"g",`
-	a.expect(group+`"operations":["WRITE"]}`, 400, "does not apply")
+	a.expect(group+`"operations":["WRITE"]}`, 400, "not an operation on a GROUP")
 	a.expect(group+`"operations":["READ"],"host":"example.com"}`, 400, "not an IP address")
 	a.expect("DELETE /acls?principal=User:x&resource_type=GROUP&resource=g&operation=READ", 404)
 }
@@ -171,4 +174,30 @@ func removeUser(b tab, a api) {
 	a.expect("GET /quotas", 200, `"total":0`)
 	a.expect("GET /acls?q=ord", 200, `"ALLOW"`, `"total":1`)
 	a.expect("GET /users", 200, `"super_user":true`, `"total":1`)
+}
+
+func TestTypedNamesTakeEffectOrHaveAWarning(t *testing.T) {
+	p, _ := start(t, harness.Profile{FileTier: true, Args: []string{
+		"--korvet.broker.sasl.enabled", "--korvet.broker.acl.enabled", "--korvet.broker.super-users=User:admin",
+	}})
+	a := api{t, p.Brokers[0], "admin"}
+	harness.CreateUser(t, p.Redis, a.user, password)
+	a.await("GET /cluster", `"brokers"`)
+	const deny = `POST /acls {"permission":"DENY","resource_type":"TOPIC","operations":["WRITE"],`
+	a.expect(deny+`"principal":"User:ann, joe","resource":"x","validate_only":true}`, 200, `"warnings":["principal`)
+	a.expect(deny+`"principal":"user:ann","resource":"x"}`, 400, "User:name")
+	a.expect(deny+`"principal":"User:ann","resource":"x/y"}`, 400, "no topic matches")
+	a.expect("GET /acls", 200, `"total":0`)
+	a.expect(deny+`"principal":"User:ann; User: joe","resource":"x, y"}`, 200)
+	a.await("GET /acls/check?user=joe&operation=WRITE&resource_type=TOPIC&resource=y", `"basis":"deny_rule"`)
+	a.expect("GET /acls/check?user=ann,joe&operation=WRITE&resource_type=TOPIC&resource=y", 200, "is one name")
+	a.expect(deny+`"principal":"User:user:ann","resource":"z"}`, 200, `"warnings"`)
+	a.expect("GET /acls", 200, `"total":5`, `"warning":"principal`)
+
+	a.expect(`POST /users {"user":"User:ann","password":"x","validate_only":true}`, 200, "needs no prefix")
+	a.expect("GET /users", 200, `"total":1`)
+	const limit = ` {"limits":{"producer_byte_rate":"1MB"}`
+	a.expect("PATCH /quotas?user=*"+limit+`,"validate_only":true}`, 200, "no wildcards")
+	a.expect("PATCH /quotas?user=User:ann&client_id=a,b"+limit+"}", 200, "needs no prefix", "is one name")
+	a.expect("GET /quotas", 200, `"total":1`, "needs no prefix")
 }

@@ -28,7 +28,8 @@ func TestPrincipalWarning(t *testing.T) {
 	for principal, want := range map[string]string{
 		"User:a": "", "User:*": "", "User:ANONYMOUS": "", "User:CN=*.example.com,O=x": "",
 		"User:a,b": "comma", "User:app-*": "wildcard", "User:anonymous": "ANONYMOUS", "User:CN=a, O=b": "space",
-		"User:“a”": "quotation",
+		"User:“a”": "quotation", "User:a b": "space", "User:a\u200bb": "invisible", "User:USER:a": "begins with USER:",
+		"User:system:serviceaccount:n:s": "", "User:CN=Ann Lee,O=x": "",
 	} {
 		if got := PrincipalWarning(principal); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("%s: got %q, want %q", principal, got, want)

@@ -17,32 +17,35 @@ import (
 // aclScope is what ACLs that differ only in their operation have in common.
 type aclScope struct {
 	Permission string `json:"permission" doc:"ALLOW, the default, or DENY."`
-	Principal  string `json:"principal" doc:"User:name, or User:* for everyone."`
-	Host       string `json:"host" doc:"An IP address, a CIDR range or, by default, *."`
+	Principal  string `json:"principal" doc:"User:name, or User:* for everyone. A new ACL may list several."`
+	Host       string `json:"host" doc:"An IP address, a CIDR range or, by default, *. A new ACL may list several."`
 	Type       string `json:"resource_type" doc:"TOPIC, GROUP, CLUSTER or TRANSACTIONAL_ID."`
 	Pattern    string `json:"pattern_type" doc:"LITERAL, the default, or PREFIXED."`
-	Resource   string `json:"resource" doc:"A name, a prefix or *. The cluster needs none."`
+	Resource   string `json:"resource" doc:"A name, a prefix or *. The cluster needs none. A new ACL may list topics."`
 }
 
 type aclRule struct {
 	aclScope
 	Operation string `json:"operation"`
+	Warning   string `json:"warning,omitempty" doc:"Why the ACL probably matches nothing."`
 }
 
 type newACLs struct {
 	aclScope
 	Operations []string `json:"operations" doc:"One ACL is created for each."`
+	trial
 }
 
 type changedACLs struct {
 	ACLs []aclRule `json:"acls"`
+	doubts
 }
 
 func rulesOf(bindings []acl.Binding) []aclRule {
 	rules := make([]aclRule, len(bindings))
 	for i, b := range bindings {
 		scope := aclScope{b.Permission.String(), b.Principal, b.Host, b.Resource.String(), b.Type.String(), b.Name}
-		rules[i] = aclRule{scope, acl.OperationName(b.Operation)}
+		rules[i] = aclRule{scope, acl.OperationName(b.Operation), acladmin.Warning(b)}
 	}
 	return rules
 }
@@ -70,7 +73,7 @@ func (r aclRule) Editable() bool {
 }
 
 // binding parses an ACL. An unknown word leaves a zero, which Validate rejects.
-func (s aclScope) binding(operation string) (acl.Binding, error) {
+func (s aclScope) binding(operation string) acl.Binding {
 	b := acl.Binding{Principal: s.Principal, Host: cmp.Or(s.Host, acl.Wildcard), Pattern: acl.Pattern{Name: s.Resource}}
 	b.Permission, _ = kmsg.ParseACLPermissionType(cmp.Or(s.Permission, "ALLOW"))
 	b.Resource, _ = kmsg.ParseACLResourceType(s.Type)
@@ -79,35 +82,26 @@ func (s aclScope) binding(operation string) (acl.Binding, error) {
 	if b.Resource == acl.Cluster {
 		b.Name = cmp.Or(b.Name, acl.ClusterName)
 	}
-	if err := b.Validate(); err != nil {
-		return b, invalid("%v", err)
-	}
-	return b, nil
+	return b
 }
 
-// bindings reads typed ACLs. It refuses those that Kafka would store, but that could never apply.
-func (n newACLs) bindings() (list []acl.Binding, _ error) {
-	n.Principal, n.Host, n.Resource = units.Trim(n.Principal), units.Trim(n.Host), units.Trim(n.Resource)
+// bindings reads typed ACLs as korvet acls does.
+func (n newACLs) bindings() (list []acl.Binding, warnings []string, _ error) {
+	n.Host, n.Resource = units.Trim(n.Host), units.Trim(n.Resource)
 	if len(n.Operations) == 0 {
-		return nil, invalid("choose at least one operation")
+		return nil, nil, invalid("choose at least one operation")
 	}
+	var typed []acl.Binding
 	for _, operation := range n.Operations {
-		switch b, err := n.binding(operation); {
-		case err != nil:
-			return nil, err
-		case !strings.HasPrefix(b.Principal, "User:") || b.Principal == "User:":
-			return nil, invalid("principal %q is not of the form User:name", b.Principal)
-		case b.Host != acl.Wildcard && !acl.HostRange(b.Host).IsValid():
-			return nil, invalid("host %q is not an IP address, a CIDR range or *", b.Host)
-		case b.Resource == acl.Topic && strings.Contains(b.Name, "*") && (b.Name != acl.Wildcard || b.Type != acl.Literal):
-			return nil, invalid("* stands for all topics only as the whole literal name: write a prefix without it")
-		case b.Operation != acl.All && !slices.Contains(acl.OperationsOf(b.Resource), b.Operation):
-			return nil, invalid("%s does not apply to a resource of type %s", acl.OperationName(b.Operation), b.Resource)
-		default:
-			list = append(list, b)
+		if b := n.binding(operation); !slices.Contains(typed, b) {
+			typed = append(typed, b)
 		}
 	}
-	return list, nil
+	list, warnings, err := acladmin.Parse(typed)
+	if err != nil {
+		return nil, nil, invalid("%v", err)
+	}
+	return list, warnings, nil
 }
 
 type aclList struct {
@@ -139,11 +133,11 @@ func listACLs(q *request) (_ *aclList, err error) {
 }
 
 func createACLs(q *request, n newACLs) (changedACLs, error) {
-	bindings, err := n.bindings()
-	if err == nil {
+	bindings, warnings, err := n.bindings()
+	if err == nil && !n.ValidateOnly {
 		bindings, err = acladmin.Create(q.ctx, q.kafka, bindings)
 	}
-	return changedACLs{rulesOf(bindings)}, err
+	return changedACLs{rulesOf(bindings), doubts{warnings}}, err
 }
 
 // existingACL returns the ACL that the query names, and a filter for it alone.
@@ -151,9 +145,9 @@ func (q *request) existingACL() (acl.Binding, []acl.Filter, error) {
 	get := q.query.Get
 	scope := aclScope{get("permission"), get("principal"), get("host"), get("resource_type"), get("pattern_type"),
 		get("resource")}
-	b, err := scope.binding(get("operation"))
-	if err != nil {
-		return b, nil, err
+	b := scope.binding(get("operation"))
+	if err := b.Validate(); err != nil {
+		return b, nil, invalid("%v", err)
 	}
 	filter := []acl.Filter{{ResourceType: b.Resource, ResourceName: &b.Name, ResourcePatternType: b.Type,
 		Principal: &b.Principal, Host: &b.Host, Operation: b.Operation, PermissionType: b.Permission}}
@@ -171,7 +165,7 @@ func replaceACL(q *request, n newACLs) (changedACLs, error) {
 		return changedACLs{}, err
 	}
 	created, err := createACLs(q, n)
-	if err == nil && !slices.Contains(created.ACLs, rulesOf([]acl.Binding{old})[0]) {
+	if err == nil && !n.ValidateOnly && !slices.Contains(created.ACLs, rulesOf([]acl.Binding{old})[0]) {
 		_, err = acladmin.Delete(q.ctx, q.kafka, filter)
 	}
 	return created, err
@@ -183,7 +177,7 @@ func deleteACL(q *request) (changedACLs, error) {
 		return changedACLs{}, err
 	}
 	deleted, err := acladmin.Delete(q.ctx, q.kafka, filter)
-	return changedACLs{rulesOf(deleted)}, err
+	return changedACLs{ACLs: rulesOf(deleted)}, err
 }
 
 // operationChoice is an operation in a form, with the resource types that it applies to.

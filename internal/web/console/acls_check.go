@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -19,6 +20,7 @@ type accessDecision struct {
 	Explanation string    `json:"explanation"`
 	Rules       []aclRule `json:"acls" doc:"Those that apply, denials first."`
 	OtherHosts  []aclRule `json:"acls_for_other_hosts" doc:"Those that would apply from another address."`
+	doubts
 }
 
 func accessParams() []param {
@@ -48,7 +50,7 @@ func checkAccess(q *request) (*accessDecision, error) {
 		return nil, err
 	}
 	get := func(name string) string { return units.Trim(q.query.Get(name)) }
-	user, name := strings.TrimPrefix(get("user"), "User:"), get("resource")
+	user, name := units.Trim(strings.TrimPrefix(get("user"), units.UserPrefix)), get("resource")
 	t, _ := kmsg.ParseACLResourceType(get("resource_type"))
 	op, _ := acl.ParseOperation(get("operation"))
 	address, addressErr := netip.ParseAddr(get("host"))
@@ -68,7 +70,17 @@ func checkAccess(q *request) (*accessDecision, error) {
 		return nil, invalid("host %q is not an IP address", get("host"))
 	}
 	d, err := q.ACLs.Explain(q.ctx, security.Caller{Principal: security.User(user), Address: address.Unmap()}, op, t, name)
-	return &accessDecision{d.Allowed, d.Basis, explainBasis(d.Basis), rulesOf(d.Rules), rulesOf(d.OtherHosts)}, err
+	decision := &accessDecision{
+		Allowed: d.Allowed, Basis: d.Basis, Explanation: explainBasis(d.Basis),
+		Rules: rulesOf(d.Rules), OtherHosts: rulesOf(d.OtherHosts),
+	}
+	if warning := units.UserNameWarning(user); warning != "" {
+		decision.Warnings = append(decision.Warnings, fmt.Sprintf("the user name %q %s", user, warning))
+	}
+	if warning := units.NameWarning(name); warning != "" {
+		decision.Warnings = append(decision.Warnings, fmt.Sprintf("%s %q %s", t, name, warning))
+	}
+	return decision, err
 }
 
 type accessForm struct {

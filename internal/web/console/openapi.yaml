@@ -13,6 +13,7 @@ components:
         allowed: {type: boolean}
         basis: {description: 'acls_off, super_user, deny_rule, allow_rule, no_acl_found or no_rule.', type: string}
         explanation: {type: string}
+        warnings: {description: 'Names that are valid, but probably not what was meant.', items: {type: string}, type: array}
       type: object
     AclList:
       properties:
@@ -22,13 +23,14 @@ components:
       type: object
     AclRule:
       properties:
-        host: {description: 'An IP address, a CIDR range or, by default, *.', type: string}
+        host: {description: 'An IP address, a CIDR range or, by default, *. A new ACL may list several.', type: string}
         operation: {type: string}
         pattern_type: {description: 'LITERAL, the default, or PREFIXED.', type: string}
         permission: {description: 'ALLOW, the default, or DENY.', type: string}
-        principal: {description: 'User:name, or User:* for everyone.', type: string}
-        resource: {description: 'A name, a prefix or *. The cluster needs none.', type: string}
+        principal: {description: 'User:name, or User:* for everyone. A new ACL may list several.', type: string}
+        resource: {description: 'A name, a prefix or *. The cluster needs none. A new ACL may list topics.', type: string}
         resource_type: {description: 'TOPIC, GROUP, CLUSTER or TRANSACTIONAL_ID.', type: string}
+        warning: {description: Why the ACL probably matches nothing., type: string}
       type: object
     ApiError:
       properties:
@@ -68,6 +70,7 @@ components:
     ChangedACLs:
       properties:
         acls: {items: {$ref: '#/components/schemas/AclRule'}, type: array}
+        warnings: {description: 'Names that are valid, but probably not what was meant.', items: {type: string}, type: array}
       type: object
     ChangedTopic:
       properties:
@@ -81,6 +84,7 @@ components:
     ChangedUser:
       properties:
         user: {type: string}
+        warnings: {description: 'Names that are valid, but probably not what was meant.', items: {type: string}, type: array}
       type: object
     ConsumerList:
       properties:
@@ -271,13 +275,14 @@ components:
       type: object
     NewACLs:
       properties:
-        host: {description: 'An IP address, a CIDR range or, by default, *.', type: string}
+        host: {description: 'An IP address, a CIDR range or, by default, *. A new ACL may list several.', type: string}
         operations: {description: One ACL is created for each., items: {type: string}, type: array}
         pattern_type: {description: 'LITERAL, the default, or PREFIXED.', type: string}
         permission: {description: 'ALLOW, the default, or DENY.', type: string}
-        principal: {description: 'User:name, or User:* for everyone.', type: string}
-        resource: {description: 'A name, a prefix or *. The cluster needs none.', type: string}
+        principal: {description: 'User:name, or User:* for everyone. A new ACL may list several.', type: string}
+        resource: {description: 'A name, a prefix or *. The cluster needs none. A new ACL may list topics.', type: string}
         resource_type: {description: 'TOPIC, GROUP, CLUSTER or TRANSACTIONAL_ID.', type: string}
+        validate_only: {description: 'Only parse and check the request, and change nothing.', type: boolean}
       type: object
     NewPassword:
       properties:
@@ -288,6 +293,12 @@ components:
         configs: {additionalProperties: {nullable: true, type: string}, nullable: true, type: object}
         partitions: {type: integer}
         topic: {type: string}
+      type: object
+    NewUser:
+      properties:
+        password: {type: string}
+        user: {type: string}
+        validate_only: {description: 'Only parse and check the request, and change nothing.', type: boolean}
       type: object
     OpenTransaction:
       properties:
@@ -376,6 +387,7 @@ components:
     QuotaChange:
       properties:
         limits: {additionalProperties: {nullable: true, type: string}, description: 'By their names in the list. Rates take units, as in 10MB.', nullable: true, type: object}
+        validate_only: {description: 'Only parse and check the request, and change nothing.', type: boolean}
       type: object
     QuotaList:
       properties:
@@ -391,6 +403,7 @@ components:
         producer_byte_rate: {type: number}
         request_percentage: {type: number}
         user: {type: string}
+        warnings: {description: 'Names that are valid, but probably not what was meant.', items: {type: string}, type: array}
       type: object
     ReadSummary:
       properties:
@@ -1144,7 +1157,7 @@ paths:
       operationId: createUser
       parameters: []
       requestBody:
-        content: {application/json: {schema: {$ref: '#/components/schemas/Credentials'}}}
+        content: {application/json: {schema: {$ref: '#/components/schemas/NewUser'}}}
         description: At most 2.0 MiB.
         required: true
       responses:

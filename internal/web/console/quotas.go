@@ -22,11 +22,12 @@ type quotaSummary struct {
 	Produce       float64 `json:"producer_byte_rate,omitempty"`
 	Fetch         float64 `json:"consumer_byte_rate,omitempty"`
 	Request       float64 `json:"request_percentage,omitempty"`
+	doubts
 }
 
 func summarizeQuota(q quotaadmin.Quota) quotaSummary {
 	return quotaSummary{q.User.Name, q.User.Default, q.Client.Name, q.Client.Default,
-		q.Limits[quota.Produce], q.Limits[quota.Fetch], q.Limits[quota.Request]}
+		q.Limits[quota.Produce], q.Limits[quota.Fetch], q.Limits[quota.Request], doubts{quotaadmin.Warnings(q.Entity)}}
 }
 
 func quotaParams() []param {
@@ -106,6 +107,7 @@ func listQuotas(q *request) (*quotaList, error) {
 
 type quotaChange struct {
 	Limits map[quota.Kind]*string `json:"limits" doc:"By their names in the list. Rates take units, as in 10MB."`
+	trial
 }
 
 func parseLimit(kind quota.Kind, text string) (float64, error) {
@@ -142,6 +144,9 @@ func alterQuota(q *request, change quotaChange) (_ quotaSummary, err error) {
 		} else if err := kind.Validate(wanted.Limits[kind]); err != nil {
 			return quotaSummary{}, invalid("%v", err)
 		}
+	}
+	if change.ValidateOnly {
+		return summarizeQuota(wanted), nil
 	}
 	return summarizeQuota(wanted), quotaadmin.Alter(q.ctx, q.kafka, wanted)
 }

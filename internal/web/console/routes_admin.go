@@ -27,3 +27,13 @@ func adminRoutes(list []param) []route {
 		{"DELETE", "/quotas", "deleteQuota", "Remove all limits of a quota", returning(deleteQuota), quotaParams()},
 	}
 }
+
+// trial is part of a request that names users, clients or resources. The forms use it to ask before they save.
+type trial struct {
+	ValidateOnly bool `json:"validate_only" doc:"Only parse and check the request, and change nothing."`
+}
+
+// doubts is part of the response to such a request.
+type doubts struct {
+	Warnings []string `json:"warnings,omitempty" doc:"Names that are valid, but probably not what was meant."`
+}

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/korvet-io/korvet/internal/admin/useradmin"
-	"github.com/korvet-io/korvet/internal/config/units"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/users"
 )
@@ -40,6 +39,12 @@ func listUsers(q *request) (*userList, error) {
 
 type changedUser struct {
 	User string `json:"user"`
+	doubts
+}
+
+type newUser struct {
+	credentials
+	trial
 }
 
 type newPassword struct {
@@ -58,13 +63,15 @@ func verifiers(name, password string) (changes []users.Change, _ error) {
 	return changes, nil
 }
 
-func createUser(q *request, c credentials) (changedUser, error) {
-	name := units.Trim(c.User)
+func createUser(q *request, c newUser) (changedUser, error) {
+	name, warnings := useradmin.ParseName(c.User)
 	changes, err := verifiers(name, c.Password)
-	if err == nil {
+	if err == nil && !c.ValidateOnly {
 		err = useradmin.Create(q.ctx, q.directory(), name, changes)
 	}
-	return userResult(name, err)
+	created, err := userResult(name, err)
+	created.Warnings = warnings
+	return created, err
 }
 
 func setPassword(q *request, p newPassword) (changedUser, error) {
@@ -88,5 +95,5 @@ func userResult(name string, err error) (changedUser, error) {
 	case errors.Is(err, useradmin.ErrUnknown):
 		err = failure(http.StatusNotFound, "there is no user %q", name)
 	}
-	return changedUser{name}, err
+	return changedUser{User: name}, err
 }

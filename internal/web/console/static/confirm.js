@@ -1,4 +1,4 @@
-// Questions before a change that deletes records.
+// Questions before a change that deletes records, or that was probably mistyped.
 import { call, parse } from "./api.js";
 import { count, element, find } from "./dom.js";
 
@@ -24,16 +24,37 @@ export async function confirmSettings(configs, topic) {
   const response = await call("POST", "/settings/preview", { topic, configs });
   /** @type {{warnings: string[], losses: Loss[]}} */
   const { warnings, losses } = parse(await response.text());
-  if (warnings.length + losses.length === 0) return true;
-  const dialog = find("#confirm", HTMLDialogElement);
+  if (losses.length === 0) return confirmWarnings(warnings);
   const change = Object.entries(configs).map(([name, value]) => (value === null ? `${name} (default)` : `${name}=${value}`));
-  find("h2", HTMLElement, dialog).textContent = losses.length ? `Delete records of ${topic}?` : "Is this value right?";
-  find("[value=apply]", HTMLElement, dialog).textContent = losses.length ? "Save and delete" : "Use this value";
-  find("#consequences", HTMLElement).replaceChildren(
+  return ask(`Delete records of ${topic}?`, "Save and delete", [
     ...(warnings.length ? [] : [element("p", "", element("code", "", change.join(", ")))]),
-    ...warnings.map((warning) => element("p", "notice", `${warning}.`)),
+    ...warnings.map(notice),
     ...losses.map((loss) => element("p", "notice error", `${describe(loss)} This cannot be undone.`)),
-  );
+  ]);
+}
+
+/** @param {string} warning */
+const notice = (warning) => element("p", "notice", `${warning}.`);
+
+/**
+ * Asks about values that were probably mistyped, if there are any.
+ * @param {string[]} warnings
+ * @returns {Promise<boolean>} whether to use them
+ */
+export async function confirmWarnings(warnings) {
+  return warnings.length === 0 || ask("Is this value right?", "Use this value", warnings.map(notice));
+}
+
+/**
+ * @param {string} question
+ * @param {string} action the label of the button that agrees
+ * @param {HTMLElement[]} consequences
+ */
+async function ask(question, action, consequences) {
+  const dialog = find("#confirm", HTMLDialogElement);
+  find("h2", HTMLElement, dialog).textContent = question;
+  find("[value=apply]", HTMLElement, dialog).textContent = action;
+  find("#consequences", HTMLElement).replaceChildren(...consequences);
   dialog.returnValue = "";
   dialog.showModal();
   await new Promise((resolve) => dialog.addEventListener("close", resolve, { once: true }));

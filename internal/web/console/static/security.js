@@ -1,5 +1,6 @@
 // The forms for users, ACLs and quotas.
 import { call } from "./api.js";
+import { confirmWarnings } from "./confirm.js";
 
 /** @param {Record<string, string>} fields */
 function newPassword({ password, repeated }) {
@@ -27,15 +28,27 @@ async function change(method, path, body) {
   return response;
 }
 
+/**
+ * Makes a change that has typed names, after a question if they are probably wrong.
+ * @param {string} method
+ * @param {string} path
+ * @param {object} body
+ */
+async function checkAndChange(method, path, body) {
+  const checked = await call(method, path, { ...body, validate_only: true });
+  const { warnings = [] } = await checked.json();
+  if (await confirmWarnings(warnings)) await change(method, path, body);
+}
+
 /** @type {Record<string, (path: string, fields: Record<string, string>) => Promise<unknown>>} */
 export const securityActions = {
   remove: (_, { target }) => change("DELETE", target),
-  createUser: (path, fields) => change("POST", path, { user: fields.user, password: newPassword(fields) }),
+  createUser: (path, fields) => checkAndChange("POST", path, { user: fields.user, password: newPassword(fields) }),
   setPassword: (_, fields) => change("PUT", fields.target, { password: newPassword(fields) }),
   saveACL: (path, { target, permission, principal, host, type, pattern, resource }) =>
-    change(target ? "PUT" : "POST", target || path, {
+    checkAndChange(target ? "PUT" : "POST", target || path, {
       permission,
-      principal: principal.trim().replace(/^(User:)?/, "User:"),
+      principal: principal.trim().replace(/^(user\s*:)?/i, "User:"),
       host,
       resource_type: type,
       pattern_type: type === "CLUSTER" ? "LITERAL" : pattern,
@@ -52,7 +65,7 @@ export const securityActions = {
     };
     // An empty field must not remove a limit that the same entity already has.
     const limits = Object.fromEntries(Object.entries(limitsOf(fields)).filter(([, value]) => value));
-    return change("PATCH", `${path}?${new URLSearchParams(entity)}`, { limits });
+    return checkAndChange("PATCH", `${path}?${new URLSearchParams(entity)}`, { limits });
   },
   changeQuota: (_, fields) => change("PATCH", fields.target, { limits: limitsOf(fields) }),
 };

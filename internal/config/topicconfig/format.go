@@ -18,6 +18,7 @@ var (
 	Overflow         = Feature{"overflowed topics", 3}
 	ShareGroups      = Feature{"share groups", 3}
 	Mirrors          = Feature{"mirror topics", 3}
+	SchemaRules      = Feature{"schemas with a ruleSet", 4}
 )
 
 // SetFormat records the installation's storage format. It is safe for concurrent use.

@@ -37,6 +37,7 @@ type recordInput struct {
 	headers              []kgo.RecordHeader
 	encoders             messages.Encoders
 	warn                 func(string) // may be nil
+	warned               []string     // the kinds of warnings given
 }
 
 func (f *recordInput) define(flags *pflag.FlagSet) {
@@ -81,60 +82,85 @@ func expandTabs(text string) string { return strings.ReplaceAll(text, `\t`, "\t"
 
 // read calls each as soon as a record is complete.
 func (f *recordInput) read(in io.Reader, each func(line int, r *kgo.Record) error) error {
-	warned := f.warn == nil
 	emit := func(line int, text []byte) error {
 		r, err := f.parse(text)
+		if err == nil {
+			err = f.encode(line, r)
+		}
 		if err != nil {
 			return fmt.Errorf("line %d: %w", line, err)
 		}
-		if warning := units.TimestampWarning(r.Timestamp.UnixMilli()); warning != "" && !warned {
-			f.warn(fmt.Sprintf("line %d: the timestamp %d %s", line, r.Timestamp.UnixMilli(), warning))
-			warned = true
+		if warning := units.TimestampWarning(r.Timestamp.UnixMilli()); warning != "" {
+			f.warnOnce("timestamp", fmt.Sprintf("line %d: the timestamp %d %s", line, r.Timestamp.UnixMilli(), warning))
 		}
 		return each(line, r)
 	}
 	if f.format == "raw" {
-		value, err := io.ReadAll(io.LimitReader(in, maxRecordBytes+1))
-		if err != nil || len(value) > maxRecordBytes {
-			return cmp.Or(err, errRecordTooLong)
-		}
-		return emit(1, value)
+		return f.readWhole(in, emit)
 	}
-	var object indentedObject
+	isJSON := f.format == "json" || f.encoders.Value != nil
+	var open spanningJSON
 	err := readLines(in, func(line int, text []byte) error {
-		if f.format == "json" && (object.text != nil || string(bytes.TrimSpace(text)) == "{") {
-			return object.add(line, text, emit)
-		}
-		structured := f.format == "json" || f.separator != ""
-		if len(text) == 0 && !(f.tombstones && f.hasKey) || structured && len(bytes.TrimSpace(text)) == 0 {
+		switch {
+		case open.text == nil && f.skips(text, isJSON):
 			return nil
+		case isJSON:
+			return open.add(line, text, f.separator, emit)
 		}
 		return emit(line, bytes.Clone(text))
 	})
-	if err == nil && object.text != nil {
-		return emit(object.line, object.text)
+	if err == nil && open.text != nil {
+		return emit(open.line, open.text)
 	}
 	return err
 }
 
-// indentedObject collects a JSON record that spans lines, as jq prints it: from a lone { to the } below it.
-type indentedObject struct {
-	line       int
-	text, last []byte
+// skips reports whether a line holds no record.
+func (f *recordInput) skips(line []byte, isJSON bool) bool {
+	if len(line) == 0 && f.tombstones && f.hasKey && f.format != "json" {
+		return false
+	}
+	if isJSON || f.separator != "" {
+		line = bytes.TrimSpace(line)
+	}
+	return len(line) == 0
 }
 
-func (o *indentedObject) add(line int, text []byte, emit func(line int, text []byte) error) error {
-	if text = bytes.TrimRight(text, " \t"); o.text == nil {
-		o.line, o.last = line, bytes.Replace(text, []byte("{"), []byte("}"), 1)
+// readWhole makes one record of all input.
+func (f *recordInput) readWhole(in io.Reader, emit func(line int, text []byte) error) error {
+	if f.encoders.Value != nil { // it is text
+		in = transform.NewReader(in, unicode.BOMOverride(transform.Nop))
 	}
-	if o.text = append(append(o.text, text...), '\n'); len(o.text) > maxRecordBytes {
-		return fmt.Errorf("line %d: %w", o.line, errRecordTooLong)
+	value, err := io.ReadAll(io.LimitReader(in, maxRecordBytes+1))
+	if err != nil || len(value) > maxRecordBytes {
+		return cmp.Or(err, errRecordTooLong)
 	}
-	if !bytes.Equal(text, o.last) {
-		return nil
+	return emit(1, value)
+}
+
+// warnOnce gives only the first warning of each kind, since the other lines usually have the same.
+func (f *recordInput) warnOnce(kind, text string) {
+	if f.warn != nil && !slices.Contains(f.warned, kind) {
+		f.warned = append(f.warned, kind)
+		f.warn(text)
 	}
-	text, o.text = o.text, nil
-	return emit(o.line, text)
+}
+
+// encode applies the schemas of --subject and --key-subject.
+func (f *recordInput) encode(line int, r *kgo.Record) error {
+	warnings, err := f.encoders.Encode(r)
+	if err != nil && f.encoders.Value != nil && isArrayOfObjects(r.Value) {
+		return fmt.Errorf("%w; to send each item of an array, unpack it with jq '.[]'", err)
+	}
+	for _, w := range warnings {
+		f.warnOnce(w.Kind, fmt.Sprintf("line %d: %s", line, w.Text))
+	}
+	return err
+}
+
+func isArrayOfObjects(text []byte) bool {
+	items, isArray := bytes.CutPrefix(bytes.TrimSpace(text), []byte("["))
+	return isArray && bytes.HasPrefix(bytes.TrimSpace(items), []byte("{"))
 }
 
 func (f *recordInput) parse(text []byte) (r *kgo.Record, err error) {
@@ -165,7 +191,7 @@ func (f *recordInput) parse(text []byte) (r *kgo.Record, err error) {
 		r.Value = nil
 	}
 	r.Headers = append(r.Headers, f.headers...)
-	return r, f.encoders.Encode(r)
+	return r, nil
 }
 
 func parseJSONRecord(text []byte) (*kgo.Record, error) {

@@ -8,6 +8,9 @@ import (
 	"testing/iotest"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/admin/messages"
+	"github.com/korvet-io/korvet/internal/schema"
 )
 
 func TestRecordInput(t *testing.T) {
@@ -67,4 +70,49 @@ func FuzzRecordInput(f *testing.F) {
 			t.Errorf("%s, but byte by byte %s", whole, split)
 		}
 	})
+}
+
+func TestJSONForASchemaMaySpanLines(t *testing.T) {
+	s, err := schema.Compile(t.Context(), schema.Definition{Format: schema.JSON, Text: `{"type":"object"}`}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		flags                recordInput
+		input, want, problem string
+	}{
+		{recordInput{}, "{\r\n  \"a\": \"}\\\"\",\r\n\r\n  \"b\": [\r\n{}\r\n]\r\n}\r\n \r\n{}", `1={"a":"}\"","b":[{}]};9={};`, ""},
+		{recordInput{}, "{ \"a\": 1\n, \"b\":\n{ } }\n", `1={"a":1,"b":{}};`, ""},
+		{recordInput{separator: "="}, "[k={\n\"a\":\"=\"\n}\n", `1[k={"a":"="};`, ""},
+		{recordInput{format: "raw"}, "\xff\xfe{\x00\n\x00}\x00", "1={};", ""},
+		{recordInput{}, "{}\n{\"a\":1\n{}\n{}", "1={};", "line 2: the value does not match"},
+		{recordInput{}, "{\"a\":\"b}\n{}", "", "line 1: "},
+		{recordInput{}, "[\n  {}\n]", "", "jq '.[]'"},
+	} {
+		got := ""
+		c.flags.encoders.Value = &messages.Encoder{Schema: s}
+		err := c.flags.read(strings.NewReader(c.input), func(line int, r *kgo.Record) error {
+			got += fmt.Sprintf("%d%s=%s;", line, r.Key, r.Value[5:])
+			return nil
+		})
+		if got != c.want || (err == nil) != (c.problem == "") || !strings.Contains(fmt.Sprint(err), c.problem) {
+			t.Errorf("%q: got %q and %v, want %q and %q", c.input, got, err, c.want, c.problem)
+		}
+	}
+}
+
+func TestEachKindOfWarningIsGivenOnce(t *testing.T) {
+	const times = `{"type":"array","items":{"type":"long","logicalType":"timestamp-millis"}}`
+	s, err := schema.Compile(t.Context(), schema.Definition{Format: schema.Avro, Text: times}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var warnings []string
+	flags := recordInput{warn: func(text string) { warnings = append(warnings, text) }}
+	flags.encoders.Value = &messages.Encoder{Schema: s}
+	const input = "[]\n[0,\"2025-11-09\"]\n[\"2025-11-10\",\"2025-11-09T00:00:00.0001Z\"]"
+	err = flags.read(strings.NewReader(input), func(int, *kgo.Record) error { return nil })
+	if err != nil || len(warnings) != 2 || !strings.HasPrefix(warnings[0], `line 2: in the value, field "[1]": the time has no`) {
+		t.Errorf("%q, %v", warnings, err)
+	}
 }

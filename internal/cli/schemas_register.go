@@ -2,10 +2,9 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"path/filepath"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -27,7 +26,7 @@ type schemaFileFlags struct {
 }
 
 func (f *schemaFileFlags) bind(
-	e *env, cmd *cobra.Command, run func(ctx context.Context, r schemas.Registry, subject string, s sr.Schema) error,
+	e *env, cmd *cobra.Command, run func(context.Context, schemas.Registry, string, schemas.Document) error,
 ) *cobra.Command {
 	cmd.Flags().StringVar(&f.format, "type", "",
 		"`format`: avro, protobuf or json (default: by the file's extension, .avsc, .proto or .json)")
@@ -38,71 +37,54 @@ func (f *schemaFileFlags) bind(
 		if err != nil {
 			return err
 		}
-		if err = run(ctx, r, args[0], s); errors.As(err, new(*sr.ResponseError)) && s.Type != sr.TypeProtobuf {
-			err = errors.Join(err, locateSyntaxError(s.Schema))
+		err = run(ctx, r, args[0], s)
+		if schemas.ErrorCode(err) == sr.ErrInvalidSchema.Code {
+			err = errors.Join(err, s.SyntaxError())
 		}
 		return err
 	})
 }
 
-// locateSyntaxError names the line at which text stops being JSON, where the registry counts bytes. It returns nil for
-// valid JSON.
-func locateSyntaxError(text string) error {
-	syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal([]byte(text), new(json.RawMessage)))
-	if !ok || syntax.Offset == 0 {
-		return nil
+func (f *schemaFileFlags) read(e *env, path string) (s schemas.Document, err error) {
+	file := schemas.File{Name: path}
+	if f.format != "" {
+		if file.Format, err = schema.ParseFormat(units.Trim(f.format)); err != nil {
+			return s, usageError{fmt.Errorf("--type: %w", err)}
+		}
 	}
-	return fmt.Errorf("line %d is not valid JSON, which has no comments or trailing commas",
-		1+strings.Count(text[:syntax.Offset-1], "\n"))
-}
-
-func (f *schemaFileFlags) read(e *env, path string) (s sr.Schema, err error) {
-	var text []byte
 	if path == "-" {
-		text, err = secretfile.ReadAll("standard input", e.in)
+		file.Content, err = secretfile.ReadAll("standard input", e.in)
 	} else {
-		text, err = secretfile.Read(path)
+		file.Content, err = secretfile.Read(path)
 	}
 	if err != nil {
 		return s, err
 	}
-	s.Schema = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)) // only LF ends a Protobuf comment
-	if !utf8.ValidString(s.Schema) {
+	if !utf8.Valid(file.Content) {
 		return s, fmt.Errorf("%s is not text in UTF-8 or UTF-16", path)
 	}
-	if s.Type, err = f.schemaType(path, text); err != nil {
+	if s, err = file.Document(e.warn); err != nil {
 		return s, usageError{err}
 	}
 	for _, flag := range f.references {
-		name, target, _ := strings.Cut(flag, "=")
-		i := strings.LastIndexByte(target, ':')
-		version, err := units.ParseInt(target[i+1:], 32)
-		if name == "" || i < 1 || err != nil || version < 1 {
-			return s, usageError{fmt.Errorf("--reference %s: write it as name=subject:version", flag)}
+		ref, err := parseReference(flag)
+		if err != nil {
+			return s, usageError{err}
 		}
-		s.References = append(s.References,
-			sr.SchemaReference{Name: units.Trim(name), Subject: units.Trim(target[:i]), Version: int(version)})
+		s.References = slices.DeleteFunc(s.References, func(other schema.Reference) bool { return other.Name == ref.Name })
+		s.References = append(s.References, ref)
 	}
 	return s, nil
 }
 
-var formatsByExtension = map[string]schema.Format{".avsc": schema.Avro, ".proto": schema.Protobuf, ".json": schema.JSON}
-
-func (f *schemaFileFlags) schemaType(path string, text []byte) (t sr.SchemaType, err error) {
-	format := formatsByExtension[strings.ToLower(filepath.Ext(path))]
-	var root struct{ Type string }
-	switch {
-	case f.format != "":
-		if format, err = schema.ParseFormat(units.Trim(f.format)); err != nil {
-			return t, fmt.Errorf("--type: %w", err)
-		}
-	case format == "":
-		return t, errors.New("the file's name does not show its format: add --type avro, protobuf or json")
-	case format == schema.JSON && json.Unmarshal(text, &root) == nil && root.Type == "record":
-		format = schema.Avro // JSON Schema has no such type
+func parseReference(flag string) (schema.Reference, error) {
+	name, target, _ := strings.Cut(flag, "=")
+	i := strings.LastIndexByte(target, ':')
+	version, err := units.ParseInt(target[i+1:], 32)
+	if name == "" || i < 1 || err != nil || version < 1 {
+		return schema.Reference{}, fmt.Errorf("--reference %s: write it as name=subject:version", flag)
 	}
-	err = t.UnmarshalText([]byte(format))
-	return t, err
+	return schema.Reference{Name: units.Trim(name), Subject: units.Trim(target[:i]), Version: int32(version)}, nil
 }
 
 func newSchemasRegister(e *env) *cobra.Command {
@@ -110,11 +92,12 @@ func newSchemasRegister(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "register SUBJECT FILE", Short: "Add a schema to a subject",
 		Long: `Add a schema to a subject, if it is compatible with the earlier versions. A schema that the subject
-already has keeps its version. The file - is standard input.`,
+already has keeps its version. The file - is standard input. A file may also hold the schema as the REST API does,
+in {"schema": "..."}.`,
 		Example: `  korvet schemas register orders-value order.proto --reference money.proto=money:1`,
 	}
-	return f.bind(e, cmd, func(ctx context.Context, r schemas.Registry, subject string, s sr.Schema) error {
-		created, err := r.CreateSchema(ctx, subject, s)
+	return f.bind(e, cmd, func(ctx context.Context, r schemas.Registry, subject string, s schemas.Document) error {
+		created, err := r.Register(ctx, subject, s)
 		if err != nil {
 			return fmt.Errorf("register in subject %s: %w", subject, err)
 		}
@@ -133,9 +116,8 @@ func newSchemasCheck(e *env) *cobra.Command {
 		Use: "check SUBJECT FILE", Short: "Check that a schema is compatible with a subject",
 		Long: `Check a schema as register would, and change nothing. Exit code 1: it is invalid or not compatible.`,
 	}
-	return f.bind(e, cmd, func(ctx context.Context, r schemas.Registry, subject string, s sr.Schema) error {
-		const allVersions = -2 // those that the subject's level selects
-		result, err := r.CheckCompatibility(sr.WithParams(ctx, sr.Verbose), subject, allVersions, s)
+	return f.bind(e, cmd, func(ctx context.Context, r schemas.Registry, subject string, s schemas.Document) error {
+		result, err := r.Check(ctx, subject, s)
 		switch {
 		case err != nil:
 			return fmt.Errorf("check against subject %s: %w", subject, err)

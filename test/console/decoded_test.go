@@ -22,7 +22,17 @@ func TestRecordsWithSchemasInChromium(t *testing.T) {
 	a.expect(produce+`{"key":"other","value":"{\"id\":1,\"note\":\"\"}","value_subject":"orders-value"}`, 200)
 	a.expect(produce+`{"key":"unknown id","value":"007fffffff00","value_encoding":"hex"}`, 200)
 
+	_, err = registry.CreateSchema(t.Context(), "alarms-value",
+		sr.Schema{Schema: `{"type":"long","logicalType":"timestamp-millis"}`})
+	check(t, err)
+	a.expect(`POST /topics {"topic":"alarms"}`, 200)
+	a.expect(`POST /topics/alarms/messages {"value":"1762671900","value_subject":"alarms-value"}`, 400, "Unix seconds")
+
 	b := openBrowser(t, p.Brokers[0])
+	b.visit("/topics/alarms/messages")
+	b.click("button", "Produce record")
+	b.submit("#produce", "encoding", "encoded with the schema", "value", `"2025-11-09 07:05"`)
+	b.see("p.notice", "the time has no zone")
 	b.visit("/topics/orders/messages")
 	b.click("button", "Produce record")
 	b.submit("#produce", "key", "typed", "encoding", "encoded with the schema",

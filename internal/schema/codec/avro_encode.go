@@ -23,12 +23,13 @@ var (
 // avroEncoder converts a JSON document to Avro's binary encoding.
 type avroEncoder struct {
 	*document
-	out   []byte
-	steps budget
+	out      []byte
+	steps    budget
+	warnings *warnings
 }
 
-func encodeAvro(dst []byte, s *schema.Schema, doc *document) ([]byte, error) {
-	e := avroEncoder{document: doc, out: dst, steps: newBudget(s, doc.text)}
+func encodeAvro(dst []byte, s *schema.Schema, doc *document, found *warnings) ([]byte, error) {
+	e := avroEncoder{document: doc, out: dst, steps: newBudget(s, doc.text), warnings: found}
 	if t := s.Avro(); t.Kind == schema.AvroBytes { // serializers write these without a length
 		data, err := e.binary(t, 0)
 		if err != nil {
@@ -126,12 +127,22 @@ func bitsOf(kind schema.AvroKind) int {
 
 func (e *avroEncoder) number(t *schema.AvroType, v int32) error {
 	n, err := e.signed(v, bitsOf(t.Kind))
-	if logical, ok := timeTypeOf(t.Logical); ok && err != nil {
-		if n, ok = logical.parse(string(e.scalar(v))); !ok {
+	var warning error
+	switch logical, isTime := timeTypeOf(t.Logical); {
+	case !isTime:
+	case err == nil:
+		warning, err = logical.checkNumber(n)
+	default:
+		written, ok := e.writtenTime(v)
+		if ok {
+			n, warning, ok = logical.fromWritten(written)
+		}
+		if !ok {
 			return e.mismatch(v, fmt.Sprintf("a %s such as %q", t.Logical, logical.example()))
 		}
 		err = nil
 	}
+	e.warnings.add(v, warning)
 	e.out = binary.AppendVarint(e.out, n)
 	return err
 }
@@ -250,17 +261,35 @@ func branchName(t *schema.AvroType) string {
 	return t.Kind.String()
 }
 
+// preferredBranches returns the indexes of a union's branches. For text, a time comes last unless the text is exactly
+// in its form, so that a string or a more precise time is not passed over.
+func (e *avroEncoder) preferredBranches(t *schema.AvroType, v int32) []int {
+	var first, last []int
+	for i, branch := range t.Branches {
+		logical, isTime := timeTypeOf(branch.Logical)
+		if isTime && e.kind(v) == stringToken && !logical.holdsExactly(string(e.scalar(v))) {
+			last = append(last, i)
+		} else {
+			first = append(first, i)
+		}
+	}
+	return append(first, last...)
+}
+
 // union takes the first branch that accepts the value, and otherwise the one that {"type": value} names.
 func (e *avroEncoder) union(t *schema.AvroType, v int32) error {
-	start := len(e.out)
+	start, warned := len(e.out), len(*e.warnings)
 	var failures []error
-	for i, branch := range t.Branches {
+	for _, i := range e.preferredBranches(t, v) {
+		branch := t.Branches[i]
 		e.long(i)
 		err := e.value(branch, v)
 		if err == nil || e.step(len(e.out)-start) != nil {
 			return err
 		}
-		if e.out = e.out[:start]; branch.Kind != schema.AvroNull {
+		e.out = e.out[:start]
+		*e.warnings = (*e.warnings)[:warned]
+		if branch.Kind != schema.AvroNull {
 			failures = append(failures, err)
 		}
 	}

@@ -58,21 +58,10 @@ func (t timeType) format(n int64) (string, bool) {
 	return moment.Format(t.layout), true
 }
 
-// parse returns false for text that is invalid, out of range or more precise than the type.
-func (t timeType) parse(text string) (int64, bool) {
+// holdsExactly reports whether text is in the type's own layout, and no more precise than the type.
+func (t timeType) holdsExactly(text string) bool {
 	moment, err := time.Parse(t.layout, text)
-	if err != nil {
-		return 0, false
-	}
-	if t.layout == clockLayout {
-		moment = moment.AddDate(1970, 0, 0)
-	}
-	if t.perSecond == 0 {
-		return moment.Unix() / secondsPerDay, true
-	}
-	unit := 1e9 / t.perSecond
-	n := moment.Unix()*t.perSecond + int64(moment.Nanosecond())/unit
-	return n, time.Unix(n/t.perSecond, n%t.perSecond*unit).Equal(moment)
+	return err == nil && (t.perSecond == 0 || int64(moment.Nanosecond())%(1e9/t.perSecond) == 0)
 }
 
 func (t timeType) example() string {

@@ -64,32 +64,6 @@ func AppendJSON(dst []byte, s *schema.Schema, e schema.Envelope) ([]byte, error)
 	return w.out, nil
 }
 
-// Encode converts JSON to a key or value that starts with id. For Protobuf, message is the full or short name of a
-// message, or empty for the first. Besides what AppendJSON writes, Encode accepts the underlying number of a date or
-// time, a quoted decimal, and an Avro union as {"type": value}. Missing Avro fields get their defaults.
-func Encode(s *schema.Schema, id schema.ID, message string, json []byte) ([]byte, error) {
-	if message != "" && s.Format() != schema.Protobuf {
-		return nil, fmt.Errorf("only a Protobuf schema has messages, and this one is of type %s", s.Format())
-	}
-	doc, err := parseDocument(json)
-	if err != nil {
-		return nil, err
-	}
-	defer doc.release()
-	w := &jsonWriter{out: schema.AppendID(nil, id)}
-	switch s.Format() {
-	case schema.Avro:
-		return encodeAvro(w.out, s, doc)
-	case schema.Protobuf:
-		return encodeProtobuf(w.out, s, message, doc)
-	}
-	if err := checkDocument(s, doc); err != nil {
-		return nil, err
-	}
-	err = w.compact(json)
-	return w.out, err
-}
-
 // budget counts the steps that are left. Without it, a few bytes could take any time: an Avro array can claim
 // 2^60 nulls, and nested alternatives multiply.
 type budget int

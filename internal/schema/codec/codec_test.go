@@ -75,7 +75,7 @@ func compile(t testing.TB, format schema.Format, text string) *schema.Schema {
 
 func encode(t testing.TB, s *schema.Schema, message, text string) schema.Envelope {
 	t.Helper()
-	data, err := Encode(s, schema.ID{Number: 7}, message, []byte(text))
+	data, _, err := Encoder{Schema: s, ID: schema.ID{Number: 7}, Message: message}.Encode([]byte(text))
 	if err != nil {
 		t.Fatalf("encode %s: %v", text, err)
 	}
@@ -144,7 +144,7 @@ func TestEncodeNamesTheField(t *testing.T) {
 		{a, `{"id":1,}`, `invalid JSON: unexpected '}' at byte 8`},
 		{p, `{"next":{"sizes":[1,1e10]}}`, `field "next.sizes[1]": expected sint32, found 1e10`},
 		{p, `{"card":"","cash":true}`, `field "cash": "card" of the same oneof is set too`},
-		{p, `{"at":"now"}`, `field "at": expected google.protobuf.Timestamp, found "now"`},
+		{p, `{"at":"now"}`, `field "at": expected a time such as "2026-01-31T08:30:00Z", found "now"`},
 		{j, `{"id":1,"parts":[{}]}`, `field "parts[0].id": it is required, but missing`},
 		{j, `{"id":0}`, `field "id": 0 does not satisfy "minimum": 1`},
 		{j, `{"id":1,"note":"long"}`, `field "note": "long" does not satisfy "maxLength": 3`},
@@ -251,10 +251,11 @@ func FuzzEncode(f *testing.F) {
 	}
 	f.Add([]byte(orderAvroJSON))
 	f.Add([]byte(orderProtoJSON))
+	f.Add([]byte(`{"id":1,"at":"2026-01-31 08:30:00,5 +0100"}`))
 	f.Add([]byte(`{"id":1,"parts":[{"id":2e0,"note":"\u00e9"}]}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		for _, s := range schemas {
-			data, err := Encode(s, schema.ID{}, "", text)
+			data, _, err := Encoder{Schema: s}.Encode(text)
 			if err != nil {
 				continue
 			}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"time"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
@@ -17,9 +16,12 @@ import (
 
 // protobufEncoder fills dynamic messages from a JSON document. As in Protobuf's JSON mapping, it also accepts
 // camelCase names, quoted integers, and null for an absent field.
-type protobufEncoder struct{ *document }
+type protobufEncoder struct {
+	*document
+	warnings *warnings
+}
 
-func encodeProtobuf(dst []byte, s *schema.Schema, name string, doc *document) ([]byte, error) {
+func encodeProtobuf(dst []byte, s *schema.Schema, name string, doc *document, found *warnings) ([]byte, error) {
 	descriptor, err := findMessage(s, name)
 	if err != nil {
 		return nil, err
@@ -28,7 +30,7 @@ func encodeProtobuf(dst []byte, s *schema.Schema, name string, doc *document) ([
 		return nil, errTooManyValues
 	}
 	message := dynamicpb.NewMessage(descriptor)
-	if err := (protobufEncoder{doc}).message(message, nil, 0); err != nil {
+	if err := (protobufEncoder{doc, found}).message(message, nil, 0); err != nil {
 		return nil, err
 	}
 	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(schema.AppendIndexes(dst, descriptor), message)
@@ -67,9 +69,11 @@ func (e protobufEncoder) message(m protoreflect.Message, field protoreflect.Fiel
 		return e.set(m, descriptor.Fields().Get(0), v)
 	case notation == asDecimal:
 		return e.setDecimal(m, field, v)
+	case notation == asProtoJSON && descriptor.Name() == "Timestamp":
+		return e.setTimestamp(m, v)
 	case notation == asDate:
-		date, err := time.Parse(time.DateOnly, string(e.scalar(v)))
-		if err != nil {
+		date, ok := e.writtenTime(v)
+		if !ok || !date.isDate() {
 			return e.mismatch(v, `a date such as "2026-01-31"`)
 		}
 		for i, n := range []int{date.Year(), int(date.Month()), date.Day()} {
@@ -78,6 +82,22 @@ func (e protobufEncoder) message(m protoreflect.Message, field protoreflect.Fiel
 		return nil
 	}
 	return e.mismatch(v, string(descriptor.FullName()))
+}
+
+// setTimestamp reads the spellings that Protobuf's JSON mapping lacks.
+func (e protobufEncoder) setTimestamp(m protoreflect.Message, v int32) error {
+	written, ok := e.writtenTime(v)
+	year := written.UTC().Year()
+	if !ok || !written.hasDate || year < 1 || year > 9999 {
+		return e.mismatch(v, `a time such as "2026-01-31T08:30:00Z"`)
+	}
+	if !written.hasZone {
+		e.warnings.add(v, errNoZone)
+	}
+	fields := m.Descriptor().Fields()
+	m.Set(fields.ByName("seconds"), protoreflect.ValueOfInt64(written.Unix()))
+	m.Set(fields.ByName("nanos"), protoreflect.ValueOfInt32(int32(written.Nanosecond())))
+	return nil
 }
 
 func (e protobufEncoder) object(m protoreflect.Message, v int32) error {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -189,12 +190,19 @@ func produce(q *request, r produceRequest) (p producedRecord, err error) {
 	value, valueErr := q.encoder(r.ValueSubject, r.Message)
 	if err := cmp.Or(keyErr, valueErr); err != nil {
 		return p, err
-	} else if err := (messages.Encoders{Key: key, Value: value}).Encode(record); err != nil {
+	}
+	doubtful, err := messages.Encoders{Key: key, Value: value}.Encode(record)
+	if err != nil {
 		return p, invalid("%v", err)
 	}
-	if warning := units.TimestampWarning(r.Timestamp); warning != "" {
-		p.Warning = "the timestamp " + warning
+	var warnings []string
+	for _, w := range doubtful {
+		warnings = append(warnings, w.Text)
 	}
+	if warning := units.TimestampWarning(r.Timestamp); warning != "" {
+		warnings = append(warnings, "the timestamp "+warning)
+	}
+	p.Warning = strings.Join(warnings, "; ")
 	p.Record, err = messages.Write(q.ctx, q.kafka, record)
 	return p, err
 }

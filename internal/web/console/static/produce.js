@@ -27,6 +27,20 @@ function headersOf(text) {
 /** @param {Position} position */
 const linkTo = ({ topic, partition, offset }) => `/topics/${topic}/messages?partition=${partition}&from=offset&at=${offset}`;
 
+/**
+ * Stays on the page, because the next one would not have the warning.
+ * @param {Position & {warning: string}} record
+ */
+function showWarning(record) {
+  const link = element("a", "", `partition ${record.partition}, offset ${record.offset}`);
+  link.setAttribute("href", linkTo(record));
+  const notice = element("p", "notice", "Produced the record to ", link, `, but ${record.warning}.`);
+  notice.setAttribute("role", "status");
+  const dialog = find("#produce", HTMLDialogElement);
+  dialog.close();
+  dialog.before(notice);
+}
+
 /** @type {Record<string, (path: string, fields: Record<string, string>) => Promise<void>>} */
 export const recordForms = {
   async produce(path, { key, value, encoding, partition, headers, show, subject, message, keySubject }) {
@@ -40,6 +54,7 @@ export const recordForms = {
       headers: headersOf(headers),
     });
     const record = parse(await response.text());
+    if (record.warning) return showWarning(record);
     if (!show) return location.reload();
     location.assign(linkTo(record));
   },

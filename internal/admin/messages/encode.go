@@ -1,0 +1,49 @@
+package messages
+
+import (
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/schema"
+	"github.com/korvet-io/korvet/internal/schema/codec"
+)
+
+// Encoder turns JSON into the wire format of one schema.
+type Encoder struct {
+	Schema  *schema.Schema
+	ID      int32
+	Message string // of a Protobuf schema; empty for the first
+}
+
+// encode leaves null as it is, so that tombstones pass. So does a nil Encoder with any data.
+func (e *Encoder) encode(part schema.Part, json []byte) ([]byte, []codec.Warning, error) {
+	if e == nil || json == nil {
+		return json, nil, nil
+	}
+	data, warnings, err := codec.Encoder{Schema: e.Schema, ID: schema.ID{Number: e.ID}, Message: e.Message}.Encode(json)
+	if err != nil {
+		return nil, nil, fmt.Errorf("the %s does not match schema %d: %w", part, e.ID, err)
+	}
+	for i := range warnings {
+		warnings[i].Text = fmt.Sprintf("in the %s, %s", part, warnings[i].Text)
+	}
+	return data, warnings, nil
+}
+
+// Encoders holds the encoders of a record's key and value. Either may be nil.
+type Encoders struct{ Key, Value *Encoder }
+
+// Encode replaces the JSON in a record's key and value.
+func (e Encoders) Encode(r *kgo.Record) ([]codec.Warning, error) {
+	key, keyWarnings, err := e.Key.encode(schema.Key, r.Key)
+	if err != nil {
+		return nil, err
+	}
+	value, valueWarnings, err := e.Value.encode(schema.Value, r.Value)
+	if err != nil {
+		return nil, err
+	}
+	r.Key, r.Value = key, value
+	return append(keyWarnings, valueWarnings...), nil
+}

@@ -10,7 +10,6 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/inspect"
 	"github.com/korvet-io/korvet/internal/kafka/relay"
 	"github.com/korvet-io/korvet/internal/redis/mailbox"
-	"github.com/korvet-io/korvet/internal/schema/registry"
 	"github.com/korvet-io/korvet/internal/web"
 	"github.com/korvet-io/korvet/internal/web/console"
 )
@@ -83,7 +82,7 @@ func (b *Broker) runConsole(ctx context.Context, p *parts) {
 		Running: ctx, Metadata: p.store, Client: kafka.Client, Full: p.fullReports, Freshness: b.freshness(p),
 		ACLs:     p.acls,
 		Storage:  inspect.Live{Namespace: b.cfg.Namespace, Messages: p.localStore, Tier: p.tier},
-		Registry: registry.New(p.schemas, b.cfg.SchemaRegistry.Level()),
+		Registry: newRegistry(p, b.cfg.SchemaRegistry.Level()),
 		Status: func(ctx context.Context, broker int32, topic string) (console.BrokerStatus, error) {
 			if broker == self {
 				return status(ctx, topic), nil

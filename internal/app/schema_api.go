@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/schema/registry"
 	"github.com/korvet-io/korvet/internal/web/schemaapi"
 )
@@ -20,11 +21,10 @@ func (b *Broker) schemaAPI() http.Handler {
 		b.log.Warn("the schema registry accepts changes without a login from anyone who can reach it: enable logins, "+
 			"set korvet.schema-registry.enabled=false, or bind korvet.http.host to loopback", "address", addr.String())
 	}
-	open := sync.OnceValue(func() *registry.Registry {
-		return registry.New(b.current().schemas, b.cfg.SchemaRegistry.Level())
-	})
+	open := sync.OnceValue(func() *registry.Registry { return newRegistry(b.current(), b.cfg.SchemaRegistry.Level()) })
 	return schemaapi.New(schemaapi.Options{
-		Access: b.httpAccess, Log: b.log.With(componentKey, "server"),
+		Access: b.httpAccess, Log: b.log.With(componentKey, "server"), Version: b.opt.Version,
+		ClusterID: func() string { return b.current().store.Cluster.ID() },
 		Registry: func() (*registry.Registry, error) {
 			p := b.current()
 			if p == nil {
@@ -35,5 +35,12 @@ func (b *Broker) schemaAPI() http.Handler {
 			}
 			return open(), nil
 		},
+	})
+}
+
+func newRegistry(p *parts, defaultLevel string) *registry.Registry {
+	return registry.New(p.schemas, registry.Options{
+		DefaultLevel:   defaultLevel,
+		RequireFormat4: func() error { return p.store.Schema().Require(topicconfig.SchemaRules) },
 	})
 }

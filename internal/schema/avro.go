@@ -44,7 +44,7 @@ type AvroType struct {
 	Name    string   // the full name of a record, enum or fixed
 	Aliases []string // full names
 
-	// Logical is the logical type, or empty if there is none or it is unknown or does not fit Kind.
+	// Logical is the logical type, or empty if there is none or it is unknown, invalid or does not fit Kind.
 	Logical          string
 	Precision, Scale int // of a decimal
 
@@ -66,39 +66,51 @@ type AvroField struct {
 	Doc        string
 	Type       *AvroType
 	HasDefault bool
-	Default    any // as in avro.SchemaField
+	Default    any // as in avro.SchemaField, or of an unexported type if it does not fit Type
 }
 
 func compileAvro(text string, dependencies []dependency) (*AvroType, error) {
+	compiled, err := parseAvro(text, dependencies, func(text string) (string, error) { return text, nil })
+	if err != nil {
+		compiled, err = parseAvro(text, dependencies, repairAvro)
+	}
+	if err != nil {
+		return nil, err
+	}
+	l := avroLinker{named: map[string]*AvroType{}, defaults: map[*AvroField]string{}}
+	var root *AvroType
+	l.build(&root, compiled.Root(), "")
+	return root, l.link()
+}
+
+// parseAvro passes each text through rewrite. It allows any names, which avroFlaw checks.
+func parseAvro(text string, dependencies []dependency, rewrite func(string) (string, error)) (*avro.Schema, error) {
 	var cache avro.SchemaCache
-	names := avro.WithLaxNames(avroName)
+	parse := func(text string) (*avro.Schema, error) {
+		text, err := rewrite(WithoutComments(text))
+		if err != nil {
+			return nil, err
+		}
+		return cache.Parse(text, avro.WithLaxNames(func(string) error { return nil }))
+	}
 	parsed := map[string]bool{}
 	for _, d := range dependencies {
 		if parsed[d.text] {
 			continue
 		}
 		parsed[d.text] = true
-		if _, err := cache.Parse(d.text, names); err != nil {
+		if _, err := parse(d.text); err != nil {
 			return nil, fmt.Errorf("reference %q: %w", d.name, err)
 		}
 	}
-	compiled, err := cache.Parse(text, names)
-	if err != nil {
-		return nil, err
-	}
-	l := avroLinker{named: map[string]*AvroType{}}
-	var root *AvroType
-	l.build(&root, compiled.Root(), "")
-	return root, l.link()
+	return parse(text)
 }
-
-// avroName also allows dashes, which Java accepted in namespaces until Avro 1.11.1 and many schemas therefore have.
-func avroName(name string) error { return avro.JavaNaming(strings.ReplaceAll(name, "-", "_")) }
 
 // avroLinker turns a tree with references by name into a graph.
 type avroLinker struct {
-	named map[string]*AvroType
-	uses  []avroUse
+	named    map[string]*AvroType
+	uses     []avroUse
+	defaults map[*AvroField]string // those that repairAvro hid
 }
 
 type avroUse struct {
@@ -129,6 +141,7 @@ func (l *avroLinker) build(slot **AvroType, n *avro.SchemaNode, namespace string
 			t.Fields[i] = AvroField{
 				Name: f.Name, Aliases: f.Aliases, Doc: f.Doc, HasDefault: f.HasDefault, Default: f.Default,
 			}
+			l.reveal(&t.Fields[i], f.Props)
 			l.build(&t.Fields[i].Type, &f.Type, namespace)
 		}
 	case AvroEnum:
@@ -146,6 +159,18 @@ func (l *avroLinker) build(slot **AvroType, n *avro.SchemaNode, namespace string
 		for i := range n.Branches {
 			l.build(&t.Branches[i], &n.Branches[i], namespace)
 		}
+	}
+}
+
+// reveal gives a field what repairAvro hid in its properties.
+func (l *avroLinker) reveal(field *AvroField, props map[string]any) {
+	if text, ok := props[hiddenDefault].(string); ok {
+		field.HasDefault = true
+		l.defaults[field] = text
+	}
+	aliases, _ := props[hiddenAliases].([]any)
+	for _, alias := range aliases {
+		field.Aliases = append(field.Aliases, fmt.Sprint(alias))
 	}
 }
 
@@ -168,6 +193,10 @@ func (l *avroLinker) link() error {
 		if *use.slot == nil {
 			return fmt.Errorf("unknown type %q", use.name)
 		}
+	}
+	var converter defaultConverter
+	for field, text := range l.defaults {
+		field.Default = converter.fromText(field.Type, text)
 	}
 	return nil
 }

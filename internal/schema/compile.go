@@ -28,8 +28,9 @@ type dependency struct {
 	name, text string
 }
 
-// Compile parses and checks a definition. resolve may be nil if there are no references. The error wraps ErrInvalid,
-// an error of resolve, or that of a context that ended, which it does after 20 s at the latest.
+// Compile parses and checks a definition. It accepts all that a registry may hold: see Schema.Flaw. resolve may be
+// nil if there are no references. The error wraps ErrInvalid, an error of resolve, or that of a context that ended,
+// which it does after 20 s at the latest.
 func Compile(ctx context.Context, def Definition, resolve Resolver) (*Schema, error) {
 	ctx, cancel := context.WithTimeout(ctx, compileTime)
 	defer cancel()
@@ -37,10 +38,10 @@ func Compile(ctx context.Context, def Definition, resolve Resolver) (*Schema, er
 	if err := c.add(ctx, def, 0); err != nil {
 		return nil, err
 	}
-	s := &Schema{definition: def, size: c.size}
+	s := &Schema{definition: def, dependencies: c.dependencies, size: c.size}
 	// Not every library takes a context. The limits above bound what an abandoned goroutine still does.
 	result := make(chan error, 1)
-	go func() { result <- s.compile(ctx, c.dependencies) }()
+	go func() { result <- s.compile(ctx) }()
 	select {
 	case err := <-result:
 		if err == nil {
@@ -54,7 +55,7 @@ func Compile(ctx context.Context, def Definition, resolve Resolver) (*Schema, er
 	return nil, fmt.Errorf("compile schema: %w", ctx.Err())
 }
 
-func (s *Schema) compile(ctx context.Context, dependencies []dependency) (err error) {
+func (s *Schema) compile(ctx context.Context) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			err = fmt.Errorf("the parser failed: %v", cause)
@@ -62,11 +63,11 @@ func (s *Schema) compile(ctx context.Context, dependencies []dependency) (err er
 	}()
 	switch text := s.definition.Text; s.definition.Format {
 	case Avro:
-		s.avro, err = compileAvro(text, dependencies)
+		s.avro, err = compileAvro(text, s.dependencies)
 	case Protobuf:
-		s.protobuf, err = compileProtobuf(ctx, text, dependencies)
+		s.protobuf, err = compileProtobuf(ctx, text, s.dependencies)
 	case JSON:
-		s.json, err = compileJSON(text, dependencies)
+		s.json, err = compileJSON(text, s.dependencies)
 	default:
 		err = fmt.Errorf("unknown schema type %q", s.definition.Format)
 	}
@@ -142,16 +143,23 @@ func bracketDepth(text string) int {
 		case '}', ']', '>':
 			depth = max(depth-1, 0)
 		case '"', '\'':
-			for i++; i < len(text) && text[i] != c && text[i] != '\n'; i++ {
-				if text[i] == '\\' {
-					i++
-				}
-			}
+			i = stringEnd(text, i)
 		case '/':
 			i = commentEnd(text, i)
 		}
 	}
 	return deepest
+}
+
+// stringEnd returns the last byte of the string that starts at i, or of its line.
+func stringEnd(text string, i int) int {
+	quote := text[i]
+	for i++; i < len(text) && text[i] != quote && text[i] != '\n'; i++ {
+		if text[i] == '\\' {
+			i++
+		}
+	}
+	return i
 }
 
 // commentEnd returns the last byte of the comment that starts at i, or i if none does.

@@ -2,14 +2,14 @@ package schema
 
 import (
 	"context"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/bufbuild/protocompile"
-	"github.com/bufbuild/protocompile/parser"
+	"github.com/bufbuild/protocompile/linker"
+	"github.com/bufbuild/protocompile/options"
 	"github.com/bufbuild/protocompile/reporter"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
@@ -21,103 +21,161 @@ import (
 // protobufPath is the path of the compiled file. Java's client uses the same, so no import has it.
 const protobufPath = "default"
 
-func compileProtobuf(ctx context.Context, text string, dependencies []dependency) (protoreflect.FileDescriptor, error) {
-	texts := map[string]string{}
+// protobufFile is a compiled file, and what its spelling says beyond the descriptor.
+type protobufFile struct {
+	descriptor protoreflect.FileDescriptor
+	spelling
+}
+
+func compileProtobuf(ctx context.Context, text string, dependencies []dependency) (*protobufFile, error) {
+	l := protobufLinker{texts: map[string]string{}, linked: map[string]linker.File{}, symbols: new(linker.Symbols)}
 	for _, d := range dependencies {
-		texts[d.name] = d.text
+		l.texts[d.name] = d.text
 	}
-	texts[protobufPath] = text
-	resolve := func(path string) (protocompile.SearchResult, error) {
-		if result, ok := builtinProtobuf(path); ok {
-			return result, nil
-		}
-		if text, ok := texts[path]; ok {
-			return protobufSource(path, text)
-		}
-		return protocompile.SearchResult{}, fmt.Errorf("import %q is not among the schema's references", path)
-	}
-	compiler := protocompile.Compiler{
-		Resolver:       protocompile.WithStandardImports(protocompile.ResolverFunc(resolve)),
-		MaxParallelism: 1,
-	}
-	files, err := compiler.Compile(ctx, protobufPath)
+	l.texts[protobufPath] = text
+	linked, err := l.file(ctx, protobufPath)
 	if err != nil {
 		return nil, errors.New(strings.TrimPrefix(strings.TrimPrefix(err.Error(), protobufPath+":"), " "))
 	}
-	return rebuildProtobuf(files[0], new(protoregistry.Files))
+	descriptor, err := rebuildProtobuf(linked, new(protoregistry.Files))
+	if err != nil {
+		return nil, err
+	}
+	return &protobufFile{descriptor, l.root}, nil
 }
 
-// IsDescriptor reports whether the text of a Protobuf definition is a FileDescriptorProto in base64. Every statement
-// of a .proto file has a character that base64 lacks.
-func IsDescriptor(text string) bool {
-	return !strings.ContainsAny(text, ";{ \t") && !strings.HasPrefix(text, "//")
+// protobufLinker runs the compiler's steps itself, because Confluent's parser accepts more than protoc does.
+type protobufLinker struct {
+	texts   map[string]string
+	linked  map[string]linker.File // nil while the file's imports are being linked
+	symbols *linker.Symbols
+	root    spelling
+	ownMeta bool // a file that is not built in has the package confluent, and may declare its options
 }
 
-func protobufSource(path, text string) (protocompile.SearchResult, error) {
-	if IsDescriptor(text) {
-		file := new(descriptorpb.FileDescriptorProto)
-		data, err := base64.StdEncoding.DecodeString(text)
-		if err == nil {
-			err = proto.UnmarshalOptions{RecursionLimit: MaxDepth}.Unmarshal(data, file)
+func (l *protobufLinker) file(ctx context.Context, path string) (linker.File, error) {
+	if file, seen := l.linked[path]; seen {
+		if file == nil {
+			return nil, fmt.Errorf("the imports of %q form a cycle", path)
 		}
+		return file, nil
+	}
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	l.linked[path] = nil
+	file, err := l.load(ctx, path)
+	l.linked[path] = file
+	return file, err
+}
+
+func (l *protobufLinker) load(ctx context.Context, path string) (linker.File, error) {
+	if text, ok := confluentFiles[path]; ok {
+		return l.link(ctx, path, text)
+	}
+	if file, ok := linkedProtobuf(path); ok {
+		return linker.NewFileRecursive(file)
+	}
+	if text, ok := l.texts[path]; ok {
+		return l.link(ctx, path, text)
+	}
+	standard, err := protocompile.WithStandardImports(protocompile.CompositeResolver{}).FindFileByPath(path)
+	if err != nil {
+		return nil, fmt.Errorf("import %q is not among the schema's references", path)
+	}
+	return linker.NewFileRecursive(standard.Desc)
+}
+
+func (l *protobufLinker) link(ctx context.Context, path, text string) (linker.File, error) {
+	parsed, spelled, err := parseProtobuf(path, text)
+	if err != nil {
+		return nil, err
+	}
+	if path == protobufPath {
+		l.root = spelled
+	}
+	imports, err := l.imports(ctx, parsed.FileDescriptorProto())
+	if err != nil {
+		return nil, err
+	}
+	handler := tolerantHandler()
+	file, err := linker.Link(parsed, imports, l.symbols, handler)
+	if !tolerated(err) {
+		return nil, err
+	}
+	if _, err := options.InterpretOptionsLenient(file); err != nil {
+		return nil, err
+	}
+	if err := checkUninterpreted(file.FileDescriptorProto()); err != nil {
+		return nil, err
+	}
+	if err := file.ValidateOptions(handler, l.symbols); !tolerated(err) {
+		return nil, err
+	}
+	return file, nil
+}
+
+// imports links what a file imports. It adds MetaImport to a file that uses Confluent's options without it.
+func (l *protobufLinker) imports(ctx context.Context, p *descriptorpb.FileDescriptorProto) (linker.Files, error) {
+	var files linker.Files
+	for _, path := range p.Dependency {
+		file, err := l.file(ctx, path)
 		if err != nil {
-			return protocompile.SearchResult{}, errors.New("neither a .proto file nor a file descriptor in base64")
+			return nil, err
 		}
-		file.Name, file.SourceCodeInfo = &path, nil
-		addJSONNames(file.MessageType)
-		return protocompile.SearchResult{Proto: file}, nil
+		files = append(files, file)
 	}
-	if !strings.Contains(text, "map_entry") {
-		return protocompile.SearchResult{Source: strings.NewReader(text)}, nil
+	if p.GetPackage() == "confluent" && p.GetName() != MetaImport {
+		l.ownMeta = true
 	}
-	// Java's serializer spells a map as a message with the option map_entry, which only a descriptor may have.
-	handler := reporter.NewHandler(nil)
-	tree, err := parser.Parse(path, strings.NewReader(text), handler)
-	if err != nil {
-		return protocompile.SearchResult{}, err
+	if l.ownMeta {
+		return files, nil
 	}
-	result, err := parser.ResultFromAST(tree, false, handler)
-	if err != nil {
-		return protocompile.SearchResult{}, err
+	usesMeta := qualifyMetaOptions(p)
+	if !usesMeta || slices.Contains(p.Dependency, MetaImport) {
+		return files, nil
 	}
-	markMapEntries(result.FileDescriptorProto().MessageType)
-	return protocompile.SearchResult{Proto: result.FileDescriptorProto()}, nil
+	p.Dependency = append(p.Dependency, MetaImport)
+	meta, err := l.file(ctx, MetaImport)
+	return append(files, meta), err
 }
 
-// addJSONNames fills in what the descriptors of generated code omit, and the compiler would take for empty names.
-func addJSONNames(messages []*descriptorpb.DescriptorProto) {
-	for _, m := range messages {
-		addJSONNames(m.NestedType)
-		for _, field := range m.Field {
-			if field.JsonName == nil {
-				field.JsonName = proto.String(DefaultJSONName(field.GetName()))
+// toleratedErrors are parts of the compiler's messages for what Confluent accepts. The compiler has no error types.
+var toleratedErrors = []string{
+	"unknown extension ", "invalid extension: ", // the option stays uninterpreted
+	" JSON name ",
+	"proto3 requires that first value of enum", // see putZeroFirst
+}
+
+func tolerantHandler() *reporter.Handler {
+	return reporter.NewHandler(reporter.NewReporter(func(err reporter.ErrorWithPos) error {
+		message := err.Unwrap().Error()
+		if slices.ContainsFunc(toleratedErrors, func(part string) bool { return strings.Contains(message, part) }) {
+			return nil
+		}
+		return err
+	}, nil))
+}
+
+// tolerated reports whether a step that used tolerantHandler has a result.
+func tolerated(err error) bool { return err == nil || errors.Is(err, reporter.ErrInvalidSource) }
+
+// WalkDescriptor calls visit for a descriptor proto, and then for each message within it. The values of custom options
+// are left out.
+func WalkDescriptor(m proto.Message, visit func(proto.Message)) {
+	visit(m)
+	m.ProtoReflect().Range(func(field protoreflect.FieldDescriptor, value protoreflect.Value) bool {
+		switch {
+		case field.Message() == nil || field.IsExtension():
+		case field.IsList():
+			for i := range value.List().Len() {
+				WalkDescriptor(value.List().Get(i).Message().Interface(), visit)
 			}
+		default:
+			WalkDescriptor(value.Message().Interface(), visit)
 		}
-	}
-}
-
-// DefaultJSONName returns the JSON name of a Protobuf field that has no json_name option.
-func DefaultJSONName(name string) string {
-	words := strings.Split(name, "_")
-	for i, word := range words {
-		if i > 0 && word != "" {
-			words[i] = strings.ToUpper(word[:1]) + word[1:]
-		}
-	}
-	return strings.Join(words, "")
-}
-
-func markMapEntries(messages []*descriptorpb.DescriptorProto) {
-	for _, m := range messages {
-		markMapEntries(m.NestedType)
-		for i, option := range m.GetOptions().GetUninterpretedOption() {
-			if len(option.Name) == 1 && option.Name[0].GetNamePart() == "map_entry" {
-				m.Options.MapEntry = proto.Bool(option.GetIdentifierValue() == "true")
-				m.Options.UninterpretedOption = slices.Delete(m.Options.UninterpretedOption, i, i+1)
-				break
-			}
-		}
-	}
+		return true
+	})
 }
 
 // rebuildProtobuf returns a file as the official module's descriptor. That validates files that came as descriptors,
@@ -148,43 +206,4 @@ func rebuildProtobuf(file protoreflect.FileDescriptor, built *protoregistry.File
 		}
 	}
 	return file, built.RegisterFile(file)
-}
-
-// MessageAt returns the message of a Protobuf schema at a path of indexes, in which the first counts the file's
-// messages and each further one the nested messages. An empty path means the first message.
-func (s *Schema) MessageAt(indexes []int) (protoreflect.MessageDescriptor, error) {
-	if s.protobuf == nil {
-		return nil, fmt.Errorf("the schema is of type %s, not %s", s.Format(), Protobuf)
-	}
-	if len(indexes) == 0 {
-		indexes = []int{0}
-	}
-	var message protoreflect.MessageDescriptor
-	messages := s.protobuf.Messages()
-	for _, index := range indexes {
-		if message = nthMessage(messages, index); message == nil {
-			return nil, fmt.Errorf("the schema has no message at the indexes %v", slices.Clone(indexes))
-		}
-		messages = message.Messages()
-	}
-	return message, nil
-}
-
-// nthMessage returns nil if there is no such message. Clients that count in descriptors include the entries of maps,
-// and those that count in text do not. No record is a map entry, so an index that points to one is of the second kind.
-func nthMessage(messages protoreflect.MessageDescriptors, index int) protoreflect.MessageDescriptor {
-	if index < 0 || index >= messages.Len() {
-		return nil
-	}
-	if m := messages.Get(index); !m.IsMapEntry() {
-		return m
-	}
-	for i := range messages.Len() {
-		if m := messages.Get(i); !m.IsMapEntry() {
-			if index--; index < 0 {
-				return m
-			}
-		}
-	}
-	return nil
 }

@@ -3,7 +3,6 @@ package schema
 import (
 	"strings"
 
-	"github.com/bufbuild/protocompile"
 	// These register the files below google/type, which clients import without a reference.
 	_ "google.golang.org/genproto/googleapis/type/calendarperiod"
 	_ "google.golang.org/genproto/googleapis/type/color"
@@ -27,9 +26,12 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 )
 
+// MetaImport declares Confluent's options, such as confluent.field_meta. A schema may use them without importing it.
+const MetaImport = "confluent/meta.proto"
+
 // confluentFiles declares the types that Confluent's clients import without a reference.
 var confluentFiles = map[string]string{
-	"confluent/meta.proto": `syntax = "proto3"; package confluent; import "google/protobuf/descriptor.proto";
+	MetaImport: `syntax = "proto3"; package confluent; import "google/protobuf/descriptor.proto";
 		message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3;
 			repeated Rule rules = 4; }
 		message Rule { string name = 1; string doc = 2; string expr = 3; string sql = 4; }
@@ -45,13 +47,10 @@ var confluentFiles = map[string]string{
 		message Variant { bytes metadata = 1; bytes value = 2; }`,
 }
 
-// builtinProtobuf finds a file that needs no reference. It takes precedence over a reference with the same name.
-func builtinProtobuf(path string) (protocompile.SearchResult, bool) {
-	if text, ok := confluentFiles[path]; ok {
-		return protocompile.SearchResult{Source: strings.NewReader(text)}, true
-	}
-	file, ok := linkedProtobuf(path)
-	return protocompile.SearchResult{Desc: file}, ok
+// IsBuiltIn reports whether a Protobuf import needs no reference. It takes precedence over one with the same name.
+func IsBuiltIn(path string) bool {
+	_, linked := linkedProtobuf(path)
+	return linked || confluentFiles[path] != ""
 }
 
 // linkedProtobuf finds one of Google's common files in the binary.

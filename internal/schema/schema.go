@@ -4,14 +4,11 @@ package schema
 
 import (
 	"context"
-	"crypto/md5"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"strings"
 	"sync"
 
-	"github.com/google/uuid"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
@@ -53,23 +50,15 @@ type Definition struct {
 	References []Reference `json:"references,omitempty"`
 }
 
-// GUID returns the id that Confluent's registry derives from the same text and references.
-func (d Definition) GUID() uuid.UUID {
-	data := []byte(d.Text)
-	for _, ref := range d.References {
-		data = binary.BigEndian.AppendUint32(append(append(data, ref.Name...), ref.Subject...), uint32(ref.Version))
-	}
-	return md5.Sum(data)
-}
-
 // Schema is a compiled definition. It is safe for concurrent use, and callers must not modify what it returns.
 type Schema struct {
-	definition Definition
-	size       int
-	avro       *AvroType
-	protobuf   protoreflect.FileDescriptor
-	json       *jsonDocuments
-	plans      sync.Map
+	definition   Definition
+	dependencies []dependency
+	size         int
+	avro         *AvroType
+	protobuf     *protobufFile
+	json         *jsonDocuments
+	plans        sync.Map
 }
 
 // Plan returns what build returned for the first call with the same key. It lets a decoder keep what it derives from
@@ -88,6 +77,24 @@ func (s *Schema) Format() Format { return s.definition.Format }
 // Definition returns what the schema was compiled from.
 func (s *Schema) Definition() Definition { return s.definition }
 
+// ReferencedTexts returns the texts of all that a schema references, each after those that it references itself.
+func (s *Schema) ReferencedTexts() []string {
+	var texts []string
+	for _, d := range s.dependencies {
+		texts = append(texts, d.text)
+	}
+	return texts
+}
+
+// Flaw returns why a schema must not be added to a registry, although it compiles so that one which is already there
+// keeps working. An imported schema may have names that are no longer allowed.
+func (s *Schema) Flaw(imported bool) error {
+	if s.Format() == Avro {
+		return avroFlaw(s.definition.Text, imported)
+	}
+	return nil
+}
+
 // Size returns the bytes of text that were compiled, including all references.
 func (s *Schema) Size() int { return s.size }
 
@@ -95,7 +102,16 @@ func (s *Schema) Size() int { return s.size }
 func (s *Schema) Avro() *AvroType { return s.avro }
 
 // Protobuf returns the file of a Protobuf schema, and nil for another format.
-func (s *Schema) Protobuf() protoreflect.FileDescriptor { return s.protobuf }
+func (s *Schema) Protobuf() protoreflect.FileDescriptor {
+	if s.protobuf == nil {
+		return nil
+	}
+	return s.protobuf.descriptor
+}
+
+// OddPackage returns a Protobuf schema's package as it was written if that is not a valid name, such as one with a dash.
+// The compiled file has underscores instead.
+func (s *Schema) OddPackage() string { return s.protobuf.oddPackage }
 
 // JSON returns the root of a JSON schema, whose Validate method checks a value, and nil for another format.
 func (s *Schema) JSON() *jsonschema.Schema {

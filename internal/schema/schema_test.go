@@ -147,7 +147,7 @@ func TestIDIsFoundInThePayloadOrTheLastHeader(t *testing.T) {
 	s := mustCompile(t, Protobuf, orderProto, "item.proto", itemProto)
 	line, _ := s.MessageAt([]int{1, 1})
 	for _, id := range []ID{{Number: 7}, {GUID: uuid.New()}} {
-		prefix := AppendIndexes(AppendID(nil, id), line)
+		prefix := s.AppendIndexes(AppendID(nil, id), line)
 		headers := record.AppendHeader([]byte{6}, Value.Header(), AppendID(nil, ID{Number: 1}))
 		headers = record.AppendHeader(record.AppendHeader(headers, Value.Header(), prefix), "other", nil)
 		for _, r := range []record.Record{

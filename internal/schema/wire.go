@@ -141,7 +141,7 @@ func (s *Schema) Message(e Envelope) (protoreflect.MessageDescriptor, []byte, er
 	if e.inHeader {
 		rest = e.Payload
 	}
-	message, err := s.MessageAt(path[:count])
+	message, err := s.messageFor(path[:count], rest)
 	return message, rest, err
 }
 
@@ -153,11 +153,12 @@ func AppendID(dst []byte, id ID) []byte {
 	return binary.BigEndian.AppendUint32(append(dst, magicNumber), uint32(id.Number))
 }
 
-// AppendIndexes appends the path to a Protobuf message, which follows the id.
-func AppendIndexes(dst []byte, message protoreflect.MessageDescriptor) []byte {
+// AppendIndexes appends the path to a message of a Protobuf schema, which follows the id.
+func (s *Schema) AppendIndexes(dst []byte, message protoreflect.MessageDescriptor) []byte {
 	var path []int
-	for d := protoreflect.Descriptor(message); d.Parent() != nil; d = d.Parent() {
-		path = append(path, d.Index())
+	for message != nil {
+		path = append(path, s.protobuf.indexOf(message))
+		message, _ = message.Parent().(protoreflect.MessageDescriptor)
 	}
 	if len(path) == 1 && path[0] == 0 {
 		return append(dst, 0)

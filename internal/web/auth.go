@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
@@ -204,7 +203,7 @@ func rejectRequest(w http.ResponseWriter, r *http.Request, err error) {
 	case errors.Is(err, errNoCertificate):
 		message = "authentication failed: a client certificate is required"
 	}
-	if slices.Contains(registryRoots, pathRoot(r)) {
+	if isForRegistry(r) {
 		writeJSON(w, status, map[string]any{"error_code": status*100 + 1, "message": message})
 		return
 	}

@@ -46,9 +46,6 @@ type Options struct {
 	ErrorLog *log.Logger
 }
 
-// registryRoots are the first segments of the schema registry's paths.
-var registryRoots = []string{"associations", "compatibility", "config", "contexts", "mode", "schemas", "subjects"}
-
 // serviceRoots are the first segments of the other paths that are not the console's.
 var serviceRoots = []string{"debug", "iceberg", "livez", "metrics", "readyz"}
 
@@ -66,7 +63,7 @@ func (o *Options) withConsole(services http.Handler) http.Handler {
 	o.Console(mux)
 	console := o.Auth.protectConsole(mux)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if root := pathRoot(r); slices.Contains(serviceRoots, root) || slices.Contains(registryRoots, root) {
+		if slices.Contains(serviceRoots, pathRoot(r)) {
 			services.ServeHTTP(w, r)
 		} else {
 			console.ServeHTTP(w, r)
@@ -107,14 +104,8 @@ func New(o Options) *Server {
 	if o.Catalog != nil {
 		mux.Handle("/iceberg/", http.StripPrefix("/iceberg", o.Catalog))
 	}
-	if o.Registry != nil {
-		for _, root := range registryRoots {
-			mux.Handle("/"+root, o.Registry)
-			mux.Handle("/"+root+"/", o.Registry)
-		}
-	}
 	return &Server{http: &http.Server{
-		Handler:           o.withConsole(o.Auth.protect(mux)),
+		Handler:           o.withRegistry(o.withConsole(o.Auth.protect(mux))),
 		ErrorLog:          o.ErrorLog,
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       10 * time.Second,

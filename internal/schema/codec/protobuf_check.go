@@ -61,7 +61,7 @@ func (plans messagePlans) add(message protoreflect.MessageDescriptor) *messagePl
 	for i := range message.Fields().Len() {
 		field := message.Fields().Get(i)
 		f := fieldPlan{
-			number: field.Number(), name: string(field.Name()), wire: wireType(field.Kind()),
+			number: field.Number(), name: string(field.Name()), wire: schema.WireType(field.Kind()),
 			text:    field.Kind() == protoreflect.StringKind && field.Syntax() != protoreflect.Proto2,
 			message: plans.add(field.Message()),
 		}
@@ -74,20 +74,6 @@ func (plans messagePlans) add(message protoreflect.MessageDescriptor) *messagePl
 	}
 	slices.SortFunc(p.fields, func(a, b fieldPlan) int { return int(a.number - b.number) })
 	return p
-}
-
-func wireType(kind protoreflect.Kind) protowire.Type {
-	switch kind {
-	case protoreflect.Fixed32Kind, protoreflect.Sfixed32Kind, protoreflect.FloatKind:
-		return protowire.Fixed32Type
-	case protoreflect.Fixed64Kind, protoreflect.Sfixed64Kind, protoreflect.DoubleKind:
-		return protowire.Fixed64Type
-	case protoreflect.StringKind, protoreflect.BytesKind, protoreflect.MessageKind:
-		return protowire.BytesType
-	case protoreflect.GroupKind:
-		return protowire.StartGroupType
-	}
-	return protowire.VarintType
 }
 
 // field returns nil for an unknown number.

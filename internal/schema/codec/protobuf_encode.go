@@ -33,7 +33,7 @@ func encodeProtobuf(dst []byte, s *schema.Schema, name string, doc *document, fo
 	if err := (protobufEncoder{doc, found}).message(message, nil, 0); err != nil {
 		return nil, err
 	}
-	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(schema.AppendIndexes(dst, descriptor), message)
+	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(s.AppendIndexes(dst, descriptor), message)
 }
 
 func findMessage(s *schema.Schema, name string) (protoreflect.MessageDescriptor, error) {

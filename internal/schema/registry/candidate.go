@@ -20,6 +20,7 @@ type candidate struct {
 	schema      *schema.Schema
 	targets     []int32 // the id of each reference
 	fingerprint string
+	form        schemastore.Form
 }
 
 // compile resolves a definition's references, which the caller must be allowed to read, and compiles it.
@@ -48,7 +49,11 @@ func (v *View) compile(ctx context.Context, def schema.Definition) (*candidate, 
 	} else if err != nil {
 		return nil, err
 	}
-	if c.fingerprint, err = fingerprint(c.schema, referenced); err != nil {
+	c.fingerprint, err = fingerprint(c.schema, referenced)
+	if err == nil {
+		c.form, err = formOf(c.schema)
+	}
+	if err != nil {
 		return nil, Errorf(InvalidSchema, "Invalid schema of type %s: %v", def.Format, err)
 	}
 	return c, nil
@@ -81,24 +86,38 @@ func missingReference(ref schema.Reference) error {
 		"which does not exist.", ref.Name, ref.Version, ref.Subject)
 }
 
-// Lookup returns the highest version of a subject that has a schema, however it is spelled.
-func (v *View) Lookup(
-	ctx context.Context, subject string, def schema.Definition, filter Filter,
-) (schemastore.Version, error) {
-	versions, err := v.Versions(subject, filter)
-	if err != nil {
-		return schemastore.Version{}, err
+// Lookup returns the version of a subject that has a schema, however it is spelled. It may add a twin.
+func (v *View) Lookup(ctx context.Context, req Registration, filter Filter) (Registered, error) {
+	if _, err := v.Versions(req.Subject, filter); err != nil {
+		return Registered{}, err
 	}
-	c, err := v.compile(ctx, def)
+	p, err := v.prepare(ctx, req)
 	if err != nil {
-		return schemastore.Version{}, err
+		return Registered{}, err
 	}
-	for _, version := range slices.Backward(versions) {
-		if v.EntryOf(version).Fingerprint == c.fingerprint {
-			return version, nil
+	find := func(v *View) (schemastore.Version, error) {
+		versions := filter.apply(v.state.Versions(req.Subject))
+		version, found, err := v.matchInheriting(ctx, req.Subject, versions, p.candidate, req.Contract)
+		if err == nil && !found {
+			err = Errorf(SchemaNotFound, "Schema not found.")
 		}
+		return version, err
 	}
-	return schemastore.Version{}, Errorf(SchemaNotFound, "Schema not found.")
+	version, err := find(v)
+	if err != nil {
+		return Registered{}, err
+	}
+	if entry, err := v.entryFor(ctx, version, p.candidate); err != nil || entry != nil {
+		return Registered{version, entry}, err
+	}
+	err = v.registry.update(ctx, v.access, func(v *View, e *edit) error {
+		version, err := find(v)
+		if err != nil {
+			return err
+		}
+		return p.planTwin(ctx, v, e, version)
+	})
+	return p.result, err
 }
 
 // AllVersions makes Check compare with the versions that a registration is compared with.
@@ -106,7 +125,8 @@ const AllVersions int32 = 0
 
 // Check returns why a schema is incompatible, at the subject's level, with one version, the Latest or AllVersions.
 // Any schema is compatible with a subject that has no version.
-func (v *View) Check(ctx context.Context, subject string, number int32, def schema.Definition) ([]string, error) {
+func (v *View) Check(ctx context.Context, req Registration, number int32) ([]string, error) {
+	subject := req.Subject
 	if err := Authorize(v.access, Read, subject); err != nil {
 		return nil, err
 	}
@@ -118,16 +138,18 @@ func (v *View) Check(ctx context.Context, subject string, number int32, def sche
 		}
 		versions = []schemastore.Version{version}
 	}
-	c, err := v.compile(ctx, def)
+	p, err := v.prepare(ctx, req)
 	if err != nil {
 		return nil, err
 	}
-	if number == AllVersions && slices.ContainsFunc(versions, func(version schemastore.Version) bool {
-		return v.EntryOf(version).Fingerprint == c.fingerprint // registering it again succeeds
-	}) {
-		return nil, nil
+	_, known, err := v.matchInheriting(ctx, subject, versions, p.candidate, req.Contract)
+	if err != nil || known && number == AllVersions { // registering it again succeeds
+		return nil, err
 	}
-	return v.incompatibilities(ctx, v.effectiveConfig(subject), c, versions)
+	if err := p.checkFlaws(ctx, v); err != nil && !known {
+		return nil, err
+	}
+	return v.incompatibilities(ctx, v.effectiveConfig(subject), p.candidate, versions)
 }
 
 // incompatibilities compares with the last of the versions or, at a transitive level, with each until one fails.

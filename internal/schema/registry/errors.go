@@ -24,6 +24,7 @@ const (
 	NotPermitted         Code = 42205
 	StillReferenced      Code = 42206
 	InvalidSubject       Code = 42208
+	InvalidRuleSet       Code = 42210
 )
 
 // Error is a request that the registry refuses. Nothing was changed.

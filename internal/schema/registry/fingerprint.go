@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/schema"
+	"github.com/korvet-io/korvet/internal/schema/schemastore"
 )
 
 // fingerprint hashes a schema's normalised form and its references, whose own fingerprints are in referenced.
@@ -24,19 +25,54 @@ func fingerprint(s *schema.Schema, referenced []string) (string, error) {
 	}
 	slices.Sort(references)
 	head := fmt.Appendf(nil, "%s %d\n%s", s.Format(), len(references), strings.Join(references, ""))
-	sum := sha256.Sum256(append(head, normal...))
-	return hex.EncodeToString(sum[:16]), nil
+	return hash(append(head, normal...)), nil
 }
 
-// normalize returns bytes that are equal for all spellings of a schema.
+func hash(data []byte) string {
+	sum := sha256.Sum256(data)
+	return hex.EncodeToString(sum[:16])
+}
+
+// An entry's fingerprint is followed by the hash of its contract, if it has one, and by its numbering if an older entry
+// differs only in that.
+const (
+	contractSeparator  = "+"
+	numberingSeparator = "/"
+)
+
+func withContract(fingerprint string, c schema.Contract) string {
+	if text := contractText(c); text != "" {
+		return fingerprint + contractSeparator + hash([]byte(text))
+	}
+	return fingerprint
+}
+
+// formOf returns what finds a schema's version if its fingerprint does not. JSON schemas need none.
+func formOf(s *schema.Schema) (form schemastore.Form, err error) {
+	var canonical []byte
+	switch s.Format() {
+	case schema.JSON:
+		return form, nil
+	case schema.Avro:
+		canonical, err = canonicalAvro(s)
+	case schema.Protobuf:
+		canonical, err = canonicalProtobuf(s.Protobuf())
+	}
+	form.Canonical = hash(canonical)
+	if numbering := s.Numbering(); numbering != "" {
+		form.Numbering = hash([]byte(numbering))
+	}
+	return form, err
+}
+
+// normalize returns bytes that are equal for the most common spellings of a schema.
 func normalize(s *schema.Schema) ([]byte, error) {
 	if s.Format() == schema.Protobuf {
-		return normalizeProtobuf(s.Protobuf())
+		normal, err := normalizeProtobuf(s.Protobuf())
+		return append(normal, s.OddPackage()...), err
 	}
-	decoder := json.NewDecoder(strings.NewReader(s.Definition().Text))
-	decoder.UseNumber()
-	var document any
-	if err := decoder.Decode(&document); err != nil {
+	document, err := schema.DecodeJSON(schema.WithoutComments(s.Definition().Text))
+	if err != nil {
 		return nil, err
 	}
 	if s.Format() == schema.Avro {

@@ -17,22 +17,51 @@ import (
 	"github.com/korvet-io/korvet/internal/schema"
 )
 
-func serializeProtobuf(file protoreflect.FileDescriptor) (string, error) {
-	data, err := proto.MarshalOptions{Deterministic: true}.Marshal(protodesc.ToFileDescriptorProto(file))
+// serializeProtobuf returns a descriptor in which the messages have the indexes that they have in the text. Options that
+// nothing declares have no number, so it lacks them.
+func serializeProtobuf(s *schema.Schema) (string, error) {
+	p := protodesc.ToFileDescriptorProto(s.Protobuf())
+	for i, m := range p.MessageType {
+		putUncountedLast(s, s.Protobuf().Messages().Get(i), m)
+	}
+	schema.WalkDescriptor(p, func(m proto.Message) {
+		if _, ok := m.(withUninterpreted); ok {
+			options := m.ProtoReflect()
+			options.Clear(options.Descriptor().Fields().ByName("uninterpreted_option"))
+		}
+	})
+	data, err := proto.MarshalOptions{Deterministic: true}.Marshal(p)
 	return base64.StdEncoding.EncodeToString(data), err
+}
+
+func putUncountedLast(s *schema.Schema, m protoreflect.MessageDescriptor, p *descriptorpb.DescriptorProto) {
+	var counted, others []*descriptorpb.DescriptorProto
+	for i, nested := range p.NestedType {
+		putUncountedLast(s, m.Messages().Get(i), nested)
+		if s.Counts(m.Messages().Get(i)) {
+			counted = append(counted, nested)
+		} else {
+			others = append(others, nested)
+		}
+	}
+	p.NestedType = append(counted, others...)
 }
 
 // normalizeProtobuf encodes a file without what compilers and printers vary. Messages keep their order, because
 // records select them by index.
 func normalizeProtobuf(file protoreflect.FileDescriptor) ([]byte, error) {
 	p := protodesc.ToFileDescriptorProto(file)
+	normalizeFile(p)
+	return proto.MarshalOptions{Deterministic: true}.Marshal(p)
+}
+
+func normalizeFile(p *descriptorpb.FileDescriptorProto) {
 	for _, i := range p.PublicDependency {
 		p.Dependency[i] = "public " + p.Dependency[i]
 	}
 	slices.Sort(p.Dependency)
 	p.Name, p.SourceCodeInfo, p.PublicDependency, p.WeakDependency = nil, nil, nil, nil
 	normalizeDescriptor(p.ProtoReflect())
-	return proto.MarshalOptions{Deterministic: true}.Marshal(p)
 }
 
 // normalizeDescriptor sorts fields and enums, and removes empty options and default JSON names, at every level.
@@ -53,7 +82,7 @@ func normalizeDescriptor(m protoreflect.Message) {
 	}
 	m.Range(func(field protoreflect.FieldDescriptor, value protoreflect.Value) bool {
 		switch {
-		case field.Message() == nil:
+		case field.Message() == nil || field.IsExtension():
 		case field.IsList():
 			for i := range value.List().Len() {
 				normalizeDescriptor(value.List().Get(i).Message())
@@ -65,9 +94,13 @@ func normalizeDescriptor(m protoreflect.Message) {
 	})
 }
 
-// printProtobuf returns a .proto file that compiles to the same messages in the same order.
-func printProtobuf(file protoreflect.FileDescriptor) (string, error) {
+// printProtobuf returns a .proto file in which the messages have the indexes that they have in the descriptor.
+func printProtobuf(s *schema.Schema) (string, error) {
+	file := s.Protobuf()
 	p := protodesc.ToFileDescriptorProto(file)
+	if s.Numbering() != "" {
+		schema.WalkDescriptor(p, spellEntry)
+	}
 	p.SourceCodeInfo = &descriptorpb.SourceCodeInfo{}
 	const fileMessages = 4 // the number of FileDescriptorProto.message_type
 	for i, m := range p.MessageType {
@@ -82,6 +115,19 @@ func printProtobuf(file protoreflect.FileDescriptor) (string, error) {
 		return "", fmt.Errorf("print schema: %w", err)
 	}
 	return (&protoprint.Printer{Compact: true}).PrintProtoToString(located)
+}
+
+// spellEntry makes the printer write a map's entry as a message, which is how Confluent's registry prints it.
+func spellEntry(m proto.Message) {
+	options, ok := m.(*descriptorpb.MessageOptions)
+	if !ok || !options.GetMapEntry() {
+		return
+	}
+	options.MapEntry = nil
+	options.UninterpretedOption = append(options.UninterpretedOption, &descriptorpb.UninterpretedOption{
+		Name:            []*descriptorpb.UninterpretedOption_NamePart{{NamePart: new("map_entry"), IsExtension: new(false)}},
+		IdentifierValue: new("true"),
+	})
 }
 
 func registerImports(files *protoregistry.Files, file protoreflect.FileDescriptor) error {

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"math"
 	"slices"
 	"strings"
@@ -17,21 +16,22 @@ import (
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
-// maxImportedID leaves ids for later registrations, which get higher ones.
-const maxImportedID = 2_000_000_000
-
-// Registration is a schema to add to a subject.
+// Registration is a schema to add to a subject, to look up or to check.
 type Registration struct {
 	Subject string
+	// Definition may be empty if Contract is not, to give the latest version's schema another contract.
 	schema.Definition
+	// Contract inherits each nil part from the latest version, except in the mode IMPORT.
+	Contract schema.Contract
 	// ID must be set in the mode IMPORT, and only then. Version is optional; in other modes it must be the next one.
 	ID, Version int32
 }
 
-// Registered is the result of a registration.
+// Registered is the result of a registration or a look-up.
 type Registered struct {
-	schemastore.Version
-	GUID uuid.UUID
+	Version schemastore.Version
+	// Entry is what the caller's records must name: the version's schema, or its twin.
+	Entry *schemastore.Entry
 }
 
 // Register adds a version to a subject, or returns the one that already has the schema.
@@ -43,12 +43,19 @@ func (r *Registry) Register(ctx context.Context, access acl.Access, req Registra
 	if err != nil {
 		return Registered{}, err
 	}
-	p := &registration{Registration: req}
-	if p.candidate, err = v.compile(ctx, req.Definition); err != nil {
+	p, err := v.prepare(ctx, req)
+	if err != nil {
 		return Registered{}, err
 	}
-	if p.findExisting(v) { // the usual case, which need not wait for changes
-		return p.result, nil
+	version, found, err := p.findExisting(ctx, v)
+	if err != nil {
+		return Registered{}, err
+	}
+	if found { // the usual case, which need not wait for changes
+		entry, err := v.entryFor(ctx, version, p.candidate)
+		if err != nil || entry != nil {
+			return Registered{version, entry}, err
+		}
 	}
 	err = r.update(ctx, access, func(v *View, e *edit) error { return p.plan(ctx, v, e) })
 	return p.result, err
@@ -62,39 +69,61 @@ type registration struct {
 	result Registered
 }
 
-func (p *registration) findExisting(v *View) bool {
-	for _, version := range slices.Backward(v.state.Versions(p.Subject)) {
-		if e := v.EntryOf(version); !version.Deleted && e.Fingerprint == p.fingerprint &&
-			(p.ID == 0 || p.ID == e.ID) && (p.Version == 0 || p.Version == version.Number) {
-			p.result = Registered{version, e.GUID}
-			return true
+func (v *View) prepare(ctx context.Context, req Registration) (_ *registration, err error) {
+	if err := checkContract(req.Contract); err != nil {
+		return nil, err
+	}
+	if strings.TrimSpace(req.Text) == "" && req.Contract != (schema.Contract{}) {
+		if latest, missing := v.find(req.Subject, Latest, Live); missing == nil {
+			req.Definition, err = v.registry.store.Definition(ctx, v.EntryOf(latest))
 		}
 	}
-	return false
+	if err != nil {
+		return nil, err
+	}
+	c, err := v.compile(ctx, req.Definition)
+	return &registration{Registration: req, candidate: c}, err
+}
+
+func (p *registration) findExisting(ctx context.Context, v *View) (schemastore.Version, bool, error) {
+	versions := slices.DeleteFunc(Live.apply(v.state.Versions(p.Subject)), func(version schemastore.Version) bool {
+		return p.ID != 0 && p.ID != version.ID || p.Version != 0 && p.Version != version.Number
+	})
+	if p.ID != 0 {
+		return v.match(ctx, versions, p.candidate, p.Contract.Normalize())
+	}
+	return v.matchInheriting(ctx, p.Subject, versions, p.candidate, p.Contract)
 }
 
 func (p *registration) plan(ctx context.Context, v *View, e *edit) error {
-	if p.findExisting(v) {
-		return nil
-	}
-	if err := cmp.Or(p.checkMode(v), p.checkReferences(v), v.checkRoom(0)); err != nil {
+	existing, found, err := p.findExisting(ctx, v)
+	if err != nil {
 		return err
+	}
+	if found {
+		return p.planTwin(ctx, v, e, existing)
+	}
+	if err := cmp.Or(p.checkMode(v), p.checkFlaws(ctx, v), p.checkReferences(v), v.checkRoom(0)); err != nil {
+		return err
+	}
+	if p.ID != 0 {
+		return p.planImport(ctx, v, e)
 	}
 	number, err := p.number(v)
 	if err != nil {
 		return err
 	}
-	choose := p.chooseEntry
-	if p.ID != 0 {
-		choose = p.importEntry
-	}
-	entry, err := choose(ctx, v, e)
+	entry, err := p.chooseEntry(ctx, v, e, withVersion(v.inherit(p.Subject, p.Contract), number))
 	if err != nil {
 		return err
 	}
-	p.result = Registered{schemastore.Version{Subject: p.Subject, Number: number, ID: entry.ID}, entry.GUID}
-	e.PutVersion(p.result.Version)
+	p.addVersion(e, number, entry)
 	return nil
+}
+
+func (p *registration) addVersion(e *edit, number int32, entry *schemastore.Entry) {
+	p.result = Registered{schemastore.Version{Subject: p.Subject, Number: number, ID: entry.ID}, entry}
+	e.PutVersion(p.result.Version)
 }
 
 func (p *registration) checkMode(v *View) error {
@@ -110,6 +139,21 @@ func (p *registration) checkMode(v *View) error {
 		return Authorize(v.access, Configure, schemastore.Global)
 	}
 	return nil
+}
+
+// checkFlaws lets a subject whose latest version has names that are no longer allowed go on with such names.
+func (p *registration) checkFlaws(ctx context.Context, v *View) error {
+	flaw := p.schema.Flaw(p.ID != 0)
+	if flaw == nil {
+		return nil
+	}
+	if latest, missing := v.find(p.Subject, Latest, Live); missing == nil && p.schema.Flaw(true) == nil {
+		previous, err := v.registry.store.Compiled(ctx, v.state, v.EntryOf(latest))
+		if err != nil || previous.Flaw(false) != nil {
+			return err
+		}
+	}
+	return Errorf(InvalidSchema, "Invalid schema of type %s: %v", p.schema.Format(), flaw)
 }
 
 // checkReferences makes sure that no referenced version was deleted, before or since the schema was compiled.
@@ -146,7 +190,9 @@ func (p *registration) number(v *View) (int32, error) {
 }
 
 // chooseEntry checks compatibility, and returns the schema's entry, which it adds if no subject has the schema.
-func (p *registration) chooseEntry(ctx context.Context, v *View, e *edit) (*schemastore.Entry, error) {
+func (p *registration) chooseEntry(
+	ctx context.Context, v *View, e *edit, contract schema.Contract,
+) (*schemastore.Entry, error) {
 	config := v.effectiveConfig(p.Subject)
 	reasons, err := v.incompatibilities(ctx, config, p.candidate, Live.apply(v.state.Versions(p.Subject)))
 	if err != nil {
@@ -156,60 +202,59 @@ func (p *registration) chooseEntry(ctx context.Context, v *View, e *edit) (*sche
 		return nil, Errorf(Incompatible, "The schema is incompatible with an earlier schema of subject '%s' "+
 			"at the level %s: %s", p.Subject, config.Compatibility, strings.Join(reasons, "; "))
 	}
-	if known := v.state.WithFingerprint(p.fingerprint); known != nil {
-		return known, nil
-	}
-	if p.issued == 0 || v.state.Entry(schema.ID{Number: p.issued}) != nil {
-		if p.issued, err = v.registry.store.NextID(ctx, v.state); err != nil {
+	fingerprint := withContract(p.fingerprint, contract)
+	known := v.state.WithFingerprint(fingerprint)
+	if known != nil {
+		form, err := v.formOf(ctx, known)
+		if err != nil {
 			return nil, err
 		}
-	}
-	return p.addEntry(v, e, p.issued)
-}
-
-// importEntry returns the entry with the caller's id. An id keeps its meaning even after a permanent delete.
-func (p *registration) importEntry(ctx context.Context, v *View, e *edit) (*schemastore.Entry, error) {
-	if p.ID > maxImportedID {
-		return nil, Errorf(NotPermitted, "The highest id that can be imported is %d.", maxImportedID)
-	}
-	taken := Errorf(NotPermitted, "The id %d belongs to another schema, and ids are never reused.", p.ID)
-	if known := v.state.Entry(schema.ID{Number: p.ID}); known != nil {
-		if known.Fingerprint != p.fingerprint {
-			return nil, taken
+		if form.Numbering != p.form.Numbering {
+			fingerprint += numberingSeparator + p.form.Numbering
+			known = v.state.WithFingerprint(fingerprint)
 		}
-		revived := *known
-		revived.Purged = false
-		e.PutEntry(revived)
-		return &revived, nil
 	}
-	entry, err := p.addEntry(v, e, p.ID)
-	if err == nil {
-		err = v.registry.store.ReserveID(ctx, entry)
+	if known != nil {
+		return known, nil
 	}
-	if errors.Is(err, schemastore.ErrIDTaken) {
-		err = taken
+	id, err := p.issueID(ctx, v)
+	if err != nil {
+		return nil, err
 	}
-	return entry, err
+	return p.addEntry(v, e, schemastore.Entry{ID: id, Fingerprint: fingerprint, Contract: contract})
 }
 
-func (p *registration) addEntry(v *View, e *edit, id int32) (*schemastore.Entry, error) {
+func (p *registration) issueID(ctx context.Context, v *View) (_ int32, err error) {
+	if p.issued == 0 || v.state.Entry(schema.ID{Number: p.issued}) != nil {
+		p.issued, err = v.registry.store.NextID(ctx, v.state)
+	}
+	return p.issued, err
+}
+
+// addEntry completes an entry with the candidate's schema, and adds it.
+func (p *registration) addEntry(v *View, e *edit, entry schemastore.Entry) (*schemastore.Entry, error) {
 	def := p.schema.Definition()
+	if def.Format == schema.Avro { // only Java could read them
+		def.Text = schema.WithoutComments(def.Text)
+	}
 	var compact bytes.Buffer
 	if def.Format != schema.Protobuf && json.Compact(&compact, []byte(def.Text)) == nil {
 		def.Text = compact.String()
 	}
-	entry := schemastore.Entry{
-		ID: id, GUID: def.GUID(), Format: def.Format, References: def.References, Targets: p.targets,
-		TextSum: schemastore.TextSum(def.Text), Fingerprint: p.fingerprint, Size: len(def.Text),
-	}
+	entry.GUID = entry.Contract.GUID(def)
+	entry.Format = def.Format
+	entry.Form = p.form
+	entry.References, entry.Targets = def.References, p.targets
+	entry.TextSum = schemastore.TextSum(def.Text)
+	entry.Size = len(def.Text)
 	for _, ref := range def.References {
 		entry.Size += len(ref.Name) + len(ref.Subject)
 	}
 	// The usual GUID covers neither the format nor the content of references, so two schemas can have the same.
-	if other := v.state.Entry(schema.ID{GUID: entry.GUID}); other != nil && other.Fingerprint != p.fingerprint {
-		entry.GUID = uuid.NewMD5(entry.GUID, []byte(p.fingerprint))
+	if other := v.state.Entry(schema.ID{GUID: entry.GUID}); other != nil && other.Fingerprint != entry.Fingerprint {
+		entry.GUID = uuid.NewMD5(entry.GUID, []byte(entry.Fingerprint))
 	}
 	e.PutEntry(entry)
 	e.texts = []string{def.Text}
-	return &entry, v.checkRoom(entry.Size)
+	return &entry, cmp.Or(v.checkRoom(entry.Size), v.checkContractRoom(entry.Contract))
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf8"
 
@@ -24,16 +25,25 @@ const (
 // Registry is safe for concurrent use. Its methods return an *Error or an *acl.DeniedError for a request that is
 // refused. After any other error, a change may have been made.
 type Registry struct {
-	store        *schemastore.Store
-	defaultLevel string
-	compiling    *semaphore.Weighted
-	changing     *semaphore.Weighted // a lock, so that the changes of one process do not conflict
+	store     *schemastore.Store
+	opt       Options
+	forms     sync.Map // of the entries that have none, by text and fingerprint
+	compiling *semaphore.Weighted
+	changing  *semaphore.Weighted // a lock, so that the changes of one process do not conflict
 }
 
-// New returns a registry in which defaultLevel, such as BACKWARD, applies until another level is set.
-func New(store *schemastore.Store, defaultLevel string) *Registry {
+// Options configure a Registry.
+type Options struct {
+	// DefaultLevel, such as BACKWARD, applies until another compatibility level is set.
+	DefaultLevel string
+	// RequireFormat4 returns an error while processes of version 0.3.0 may use the registry.
+	RequireFormat4 func() error
+}
+
+// New returns a registry.
+func New(store *schemastore.Store, opt Options) *Registry {
 	return &Registry{
-		store: store, defaultLevel: defaultLevel,
+		store: store, opt: opt,
 		compiling: semaphore.NewWeighted(compilesAtOnce), changing: semaphore.NewWeighted(1),
 	}
 }

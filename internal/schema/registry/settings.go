@@ -35,7 +35,7 @@ func overlay(top, base schemastore.Config) schemastore.Config {
 }
 
 func (v *View) effectiveConfig(subject string) schemastore.Config {
-	global := overlay(v.state.Config(schemastore.Global), schemastore.Config{Compatibility: v.registry.defaultLevel})
+	global := overlay(v.state.Config(schemastore.Global), schemastore.Config{Compatibility: v.registry.opt.DefaultLevel})
 	return overlay(v.state.Config(subject), global)
 }
 

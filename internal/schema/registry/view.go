@@ -61,10 +61,16 @@ func (v *View) Versions(subject string, filter Filter) ([]schemastore.Version, e
 	return versions, nil
 }
 
-// Version returns the version with a number, or the Latest. A version that a readable schema references is readable
-// too, because consumers need it.
+// Version returns the version with a number, or the Latest, which is a live one even WithDeleted. A version that a
+// readable schema references is readable too, because consumers need it.
 func (v *View) Version(subject string, number int32, filter Filter) (schemastore.Version, error) {
 	found, err := v.find(subject, number, filter)
+	if err == nil && number == Latest && filter == WithDeleted {
+		found, err = v.find(subject, Latest, Live)
+		if err != nil {
+			err = versionNotFound(Latest)
+		}
+	}
 	if err == nil && number != Latest && !Allows(v.access, Read, subject) &&
 		referencesReadable(v.access, v.state, func(ref schema.Reference, target int32) bool {
 			return target == found.ID && ref.Subject == subject && ref.Version == number
@@ -94,7 +100,7 @@ func (v *View) find(subject string, number int32, filter Filter) (schemastore.Ve
 // Entry returns the schema with an id, unless it was deleted permanently.
 func (v *View) Entry(id schema.ID) (*schemastore.Entry, error) {
 	e := v.state.Entry(id)
-	if e == nil || e.Purged {
+	if e == nil || v.state.IsPurged(e) {
 		return nil, Errorf(SchemaNotFound, "Schema %s not found.", id)
 	}
 	if AllowsID(v.access, v.state, e.ID) {
@@ -114,7 +120,7 @@ func (v *View) EntryOf(version schemastore.Version) *schemastore.Entry {
 // Schema implements schema.Source. A schema that the caller may not read counts as unknown.
 func (v *View) Schema(ctx context.Context, id schema.ID) (*schema.Schema, error) {
 	e := v.state.Entry(id)
-	if e == nil || e.Purged || !AllowsID(v.access, v.state, e.ID) {
+	if e == nil || v.state.IsPurged(e) || !AllowsID(v.access, v.state, e.ID) {
 		return nil, schema.ErrNotFound
 	}
 	return v.registry.store.Compiled(ctx, v.state, e)
@@ -144,7 +150,7 @@ func (v *View) Text(ctx context.Context, e *schemastore.Entry, serialized bool) 
 		return "", err
 	}
 	if serialized {
-		return serializeProtobuf(compiled.Protobuf())
+		return serializeProtobuf(compiled)
 	}
-	return printProtobuf(compiled.Protobuf())
+	return printProtobuf(compiled)
 }

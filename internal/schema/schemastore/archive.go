@@ -164,6 +164,7 @@ func (s *Store) EnsureArchived(ctx context.Context, ids []schema.ID) error {
 	add = func(e *Entry) {
 		if e != nil && needed[e.ID] == nil {
 			needed[e.ID] = e
+			add(state.entries[e.TwinOf])
 			for _, target := range e.Targets {
 				add(state.entries[target])
 			}

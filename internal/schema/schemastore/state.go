@@ -40,10 +40,22 @@ type Entry struct {
 	// TextSum is the key of the text. Fingerprint is equal for schemas that differ only in their spelling.
 	TextSum     string `json:"text"`
 	Fingerprint string `json:"fingerprint"`
+	Form
+	schema.Contract
+	// TwinOf is the id whose versions this one shares, or 0. The two differ in their Numbering.
+	TwinOf int32 `json:"twinOf,omitempty"`
 	// Size is the bytes of the text and the references.
 	Size int `json:"size,omitempty"`
 	// Purged is set once the schema's last version was deleted permanently. Stored records can still be decoded.
 	Purged bool `json:"purged,omitempty"`
+}
+
+// Form identifies an Avro or Protobuf schema more exactly than its fingerprint. Version 0.3.0 did not store it.
+type Form struct {
+	// Canonical is equal for all spellings of a schema. It does not cover the references.
+	Canonical string `json:"canonical,omitempty"`
+	// Numbering is the hash of schema.Schema.Numbering, or empty if that is.
+	Numbering string `json:"numbering,omitempty"`
 }
 
 // Version is a schema's place in a subject.
@@ -69,11 +81,13 @@ type State struct {
 	byFingerprint map[string]*Entry
 	subjects      map[string][]Version
 	uses          map[int32][]Version
+	twins         map[int32][]*Entry
 	configs       map[string]Config
 	modes         map[string]string
 	maxID         int32
 	versions      int
 	bytes         int
+	contractBytes int
 	parsed        map[string]*Entry // by stored value, so that the next state parses only what changed
 }
 
@@ -95,7 +109,21 @@ func (s *State) Subjects() []string { return slices.Sorted(maps.Keys(s.subjects)
 func (s *State) Versions(subject string) []Version { return s.subjects[subject] }
 
 // Uses returns the versions that have a schema, including deleted ones, sorted by subject and number.
-func (s *State) Uses(id int32) []Version { return s.uses[id] }
+func (s *State) Uses(id int32) []Version {
+	if e := s.entries[id]; e != nil && e.TwinOf != 0 {
+		id = e.TwinOf
+	}
+	return s.uses[id]
+}
+
+// Twins returns the entries that share the versions of an id, in no order.
+func (s *State) Twins(id int32) []*Entry { return s.twins[id] }
+
+// IsPurged reports whether an entry, or the one whose twin it is, was deleted permanently.
+func (s *State) IsPurged(e *Entry) bool {
+	of := s.entries[e.TwinOf]
+	return e.Purged || of != nil && of.Purged
+}
 
 // Referrers returns the sorted ids of the schemas that reference a version and have a version that is not deleted.
 func (s *State) Referrers(v Version) (ids []int32) {
@@ -126,12 +154,16 @@ func (s *State) Size() int { return len(s.entries) + s.versions + len(s.configs)
 // Bytes returns the total Size of all entries.
 func (s *State) Bytes() int { return s.bytes }
 
+// ContractBytes returns the stored size of the entries that have a contract.
+func (s *State) ContractBytes() int { return s.contractBytes }
+
 // decodeState builds a state from the index. It ignores fields of later releases. previous may be nil.
 func decodeState(fields map[string]string, previous *State) (*State, error) {
 	s := &State{
 		change: fields[changeField], entries: map[int32]*Entry{}, byGUID: map[uuid.UUID]*Entry{},
 		byFingerprint: map[string]*Entry{}, subjects: map[string][]Version{}, uses: map[int32][]Version{},
 		configs: map[string]Config{}, modes: map[string]string{}, parsed: map[string]*Entry{},
+		twins: map[int32][]*Entry{},
 	}
 	var parsed map[string]*Entry
 	if previous != nil {
@@ -183,6 +215,12 @@ func (s *State) addEntry(value string, e *Entry) error {
 	}
 	s.parsed[value], s.entries[e.ID], s.maxID = e, e, max(s.maxID, e.ID)
 	s.bytes += e.Size
+	if e.Contract != (schema.Contract{}) {
+		s.contractBytes += len(value)
+	}
+	if e.TwinOf != 0 {
+		s.twins[e.TwinOf] = append(s.twins[e.TwinOf], e)
+	}
 	// Entries with the same GUID are the same schema, registered again after it was purged, or imported twice.
 	if other := s.byGUID[e.GUID]; other == nil || other.Purged && !e.Purged || other.Purged == e.Purged && e.ID < other.ID {
 		s.byGUID[e.GUID] = e

@@ -194,6 +194,17 @@ func (c *check) part(ctx context.Context, s *subject, data, headers []byte) (rea
 	return "", nil
 }
 
+// named returns the version's schema or its twin if that has the id, and otherwise nil.
+func (c *check) named(id schema.ID, v schemastore.Version) *schemastore.Entry {
+	own := c.state.Entry(schema.ID{Number: v.ID})
+	for _, entry := range append([]*schemastore.Entry{own}, c.state.Twins(v.ID)...) {
+		if id.GUID == uuid.Nil && id.Number == entry.ID || id.GUID != uuid.Nil && id.GUID == entry.GUID {
+			return entry
+		}
+	}
+	return nil
+}
+
 // resolve returns nil unless the subject has a usable version with the id that is not deleted.
 func (c *check) resolve(ctx context.Context, s *subject, id schema.ID) (*schema.Schema, error) {
 	if s.last.id != (schema.ID{}) {
@@ -206,8 +217,8 @@ func (c *check) resolve(ctx context.Context, s *subject, id schema.ID) (*schema.
 		return compiled, nil
 	}
 	for _, v := range slices.Backward(s.versions) {
-		entry := c.state.Entry(schema.ID{Number: v.ID})
-		if v.Deleted || id.GUID == uuid.Nil && id.Number != v.ID || id.GUID != uuid.Nil && id.GUID != entry.GUID {
+		entry := c.named(id, v)
+		if v.Deleted || entry == nil {
 			continue
 		}
 		compiled, err := c.store.Compiled(ctx, c.state, entry)

@@ -39,7 +39,10 @@ type Options struct {
 	Registry func() (*registry.Registry, error)
 	// Access returns the rights of the caller in a request's context.
 	Access func(context.Context) (acl.Access, error)
-	Log    *slog.Logger
+	// ClusterID is called only after Registry has succeeded.
+	ClusterID func() string
+	Version   string // korvet's
+	Log       *slog.Logger
 }
 
 type handler struct {
@@ -50,7 +53,7 @@ type handler struct {
 
 // New returns a handler for paths at the root of a server.
 func New(opt Options) http.Handler {
-	return &handler{opt: opt, routes: routes(), bodies: semaphore.NewWeighted(bodyBytesInUse)}
+	return &handler{opt: opt, routes: routes(opt), bodies: semaphore.NewWeighted(bodyBytesInUse)}
 }
 
 // rawText is a response that is sent as it is.

@@ -3,6 +3,7 @@ package schemaapi
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -34,6 +36,8 @@ type server struct {
 	t   *testing.T
 	url string
 	*sr.Client
+	store     *schemastore.Store
+	oldFormat *atomic.Bool
 }
 
 func start(t *testing.T) server {
@@ -45,13 +49,21 @@ func startOn(t *testing.T, redis *redistest.Server) server {
 	log := slog.New(slog.DiscardHandler)
 	client := must(redisconn.NewClient(redisconn.Options{Network: "tcp", Address: redis.Addr(), DialTimeout: time.Minute}, time.Minute))
 	t.Cleanup(client.Close)
-	r := registry.New(schemastore.New(client, schemastore.Options{Namespace: "korvet", Timeout: time.Minute, Log: log}), "BACKWARD")
+	store := schemastore.New(client, schemastore.Options{Namespace: "korvet", Timeout: time.Minute, Log: log})
+	oldFormat := new(atomic.Bool)
+	r := registry.New(store, registry.Options{DefaultLevel: "BACKWARD", RequireFormat4: func() error {
+		if oldFormat.Load() {
+			return errors.New("run korvet upgrade")
+		}
+		return nil
+	}})
 	s := httptest.NewServer(New(Options{
 		Registry: func() (*registry.Registry, error) { return r, nil }, Log: log,
+		ClusterID: func() string { return "c1" }, Version: "1.2.3",
 		Access: func(context.Context) (acl.Access, error) { return acl.Access{}, nil },
 	}))
 	t.Cleanup(s.Close)
-	return server{t, s.URL, must(sr.NewClient(sr.URLs(s.URL), sr.HTTPClient(s.Client())))}
+	return server{t, s.URL, must(sr.NewClient(sr.URLs(s.URL), sr.HTTPClient(s.Client()))), store, oldFormat}
 }
 
 // expect sends "METHOD /path". want is an error code, or a part of a successful response.
@@ -287,7 +299,7 @@ func TestBadRequestsGetTheirCodesAndChangeNothing(t *testing.T) {
 		{register, body(`"nothing"`), 42201},
 		{register, body(`"int"`, `"version":2`), 42201},
 		{register, body(`"int"`, `"schemaType":"XML"`), 42201},
-		{register, body(`"int"`, `"ruleSet":{"domainRules":[{"name":"encrypt"}]}`), 42201},
+		{register, body(`"int"`, `"ruleSet":{"domainRules":[{"name":"encrypt"}]}`), 42210},
 		{register, body(`"R"`, `"references":[{"name":"R","subject":"none","version":1}]`), 42201},
 		{register, body(`"int"`, `"references":[{}`+strings.Repeat(",{}", 5000)+`]`), 42201},
 		{register, body(`"int"` + strings.Repeat(" ", 1<<20)), 42201},

@@ -138,7 +138,8 @@ func (q *request) registration() (registry.Registration, error) {
 		Schema, SchemaType string
 		References         references
 		ID, Version        int32
-		Metadata, RuleSet  unsupported
+		Metadata           *metadata
+		RuleSet            *ruleSet
 	}
 	if err := q.decode(&body); err != nil {
 		return registry.Registration{}, err
@@ -147,13 +148,10 @@ func (q *request) registration() (registry.Registration, error) {
 	if err != nil {
 		return registry.Registration{}, registry.Errorf(registry.InvalidSchema, "Invalid schema: %v.", err)
 	}
-	if body.Metadata || body.RuleSet { // ignoring a rule could leave fields unencrypted
-		return registry.Registration{}, registry.Errorf(registry.InvalidSchema,
-			"Data contracts are not supported: remove metadata and ruleSet.")
-	}
 	return registry.Registration{
 		Subject: q.subject, ID: max(body.ID, 0), Version: max(body.Version, 0),
 		Definition: schema.Definition{Format: format, Text: body.Schema, References: body.References},
+		Contract:   schema.Contract{Metadata: (*schema.Metadata)(body.Metadata), RuleSet: (*schema.RuleSet)(body.RuleSet)},
 	}, nil
 }
 

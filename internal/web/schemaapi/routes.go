@@ -22,12 +22,13 @@ type route struct {
 	methods methods
 }
 
-func routes() []route {
+func routes(opt Options) []route {
 	config := methods{"GET": reading(getConfig), "PUT": putConfig, "DELETE": deleteConfig}
 	mode := methods{"GET": reading(getMode), "PUT": putMode, "DELETE": deleteMode}
 	return []route{
 		{"subjects", methods{"GET": reading(listSubjects)}},
 		{"subjects/{subject}", methods{"POST": reading(lookUp), "DELETE": deleteSubject}},
+		{"subjects/{subject}/metadata", methods{"GET": reading(getByMetadata)}},
 		{"subjects/{subject}/versions", methods{"GET": reading(listVersions), "POST": register}},
 		{"subjects/{subject}/versions/{version}", methods{"GET": reading(getVersion), "DELETE": deleteVersion}},
 		{"subjects/{subject}/versions/{version}/schema", methods{"GET": reading(onlyText(getVersion))}},
@@ -47,6 +48,9 @@ func routes() []route {
 		{"mode", mode},
 		{"mode/{subject}", mode},
 		{"contexts", methods{"GET": constant([]string{defaultContext})}},
+		{"v1/metadata/id", methods{"GET": getClusters(opt.ClusterID)}},
+		{"v1/metadata/version", methods{"GET": constant(map[string]string{"version": opt.Version, "commitId": ""})}},
+		{"", methods{"GET": constant(struct{}{}), "POST": constant(struct{}{})}},
 	}
 }
 
@@ -69,6 +73,14 @@ func constant(response any) operation {
 	return func(context.Context, *request) (any, error) { return response, nil }
 }
 
+// getClusters names the registry as Confluent's does by default.
+func getClusters(clusterID func() string) operation {
+	return func(context.Context, *request) (any, error) {
+		clusters := map[string]string{"kafka-cluster": clusterID(), "schema-registry-cluster": "schema-registry"}
+		return map[string]any{"id": "", "scope": map[string]any{"path": []string{}, "clusters": clusters}}, nil
+	}
+}
+
 // match finds a request's operation, and parses its path and parameters into q. Serializers first ask for
 // /associations, and rely on the 404 that an unknown path gets.
 func (h *handler) match(w http.ResponseWriter, r *http.Request, q *request) (operation, error) {
@@ -78,7 +90,8 @@ func (h *handler) match(w http.ResponseWriter, r *http.Request, q *request) (ope
 	}
 	for _, route := range h.routes {
 		pattern := strings.Split(route.path, "/")
-		if !slices.EqualFunc(pattern, path, func(p, segment string) bool { return p[0] == '{' || p == segment }) {
+		fits := func(p, segment string) bool { return strings.HasPrefix(p, "{") || p == segment }
+		if !slices.EqualFunc(pattern, path, fits) {
 			continue
 		}
 		handle := route.methods[r.Method]

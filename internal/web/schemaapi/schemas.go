@@ -25,19 +25,27 @@ type schemaBody struct {
 	ID      int32     `json:"id"`
 	GUID    uuid.UUID `json:"guid"`
 	schema.Definition
+	schema.Contract
 	Deleted bool `json:"deleted,omitempty"`
 }
 
 func describe(ctx context.Context, v *registry.View, e *schemastore.Entry, serialized bool) (schemaBody, error) {
 	text, err := v.Text(ctx, e, serialized)
 	def := schema.Definition{Format: e.Format, Text: text, References: e.References}
-	return schemaBody{ID: e.ID, GUID: e.GUID, Definition: def}, err
+	return schemaBody{ID: e.ID, GUID: e.GUID, Definition: def, Contract: e.Contract}, err
 }
 
 func describeVersion(
 	ctx context.Context, v *registry.View, version schemastore.Version, serialized bool,
 ) (schemaBody, error) {
-	body, err := describe(ctx, v, v.EntryOf(version), serialized)
+	return describeResult(ctx, v, registry.Registered{Version: version, Entry: v.EntryOf(version)}, serialized)
+}
+
+func describeResult(
+	ctx context.Context, v *registry.View, result registry.Registered, serialized bool,
+) (schemaBody, error) {
+	version := result.Version
+	body, err := describe(ctx, v, result.Entry, serialized)
 	body.Subject, body.Version, body.Deleted = version.Subject, version.Number, version.Deleted
 	return body, err
 }

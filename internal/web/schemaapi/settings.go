@@ -35,7 +35,8 @@ func putConfig(ctx context.Context, q *request) (any, error) {
 	if body.Alias || body.CompatibilityGroup || body.ValidateFields ||
 		body.DefaultMetadata || body.OverrideMetadata || body.DefaultRuleSet || body.OverrideRuleSet {
 		return nil, registry.Errorf(registry.NotPermitted,
-			"Only compatibility, compatibilityPolicy and normalize are supported, not aliases or data contracts.")
+			"Only compatibility, compatibilityPolicy and normalize are supported, "+
+				"not aliases, groups, or default metadata and rules.")
 	}
 	body.Compatibility, body.Policy = strings.ToUpper(body.Compatibility), strings.ToUpper(body.Policy)
 	return body.configUpdate, q.registry.SetConfig(ctx, q.access, q.subject, schemastore.Config(body.configUpdate))

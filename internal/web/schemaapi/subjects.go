@@ -47,20 +47,31 @@ func lookUp(ctx context.Context, q *request, v *registry.View) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	version, err := v.Lookup(ctx, q.subject, sent.Definition, q.filter())
+	found, err := v.Lookup(ctx, sent, q.filter())
 	if err != nil {
 		return nil, err
 	}
-	return describeVersion(ctx, v, version, q.serialized() || schema.IsDescriptor(sent.Text))
+	return describeResult(ctx, v, found, q.serialized() || schema.IsDescriptor(sent.Text))
 }
 
+// register returns a whole schema if it has a contract, from which a serializer learns the rules that it inherited.
 func register(ctx context.Context, q *request) (any, error) {
 	sent, err := q.registration()
 	if err != nil {
 		return nil, err
 	}
 	done, err := q.registry.Register(ctx, q.access, sent)
-	return map[string]any{"id": done.ID, "guid": done.GUID, "version": done.Number}, err
+	if err != nil {
+		return nil, err
+	}
+	if done.Entry.Contract == (schema.Contract{}) {
+		return map[string]any{"id": done.Entry.ID, "guid": done.Entry.GUID, "version": done.Version.Number}, nil
+	}
+	v, err := q.registry.View(ctx, q.access)
+	if err != nil {
+		return nil, err
+	}
+	return describeResult(ctx, v, done, q.serialized() || sent.Text != "" && schema.IsDescriptor(sent.Text))
 }
 
 func checkCompatibility(ctx context.Context, q *request, v *registry.View) (any, error) {
@@ -68,7 +79,7 @@ func checkCompatibility(ctx context.Context, q *request, v *registry.View) (any,
 	if err != nil {
 		return nil, err
 	}
-	reasons, err := v.Check(ctx, q.subject, q.version, sent.Definition)
+	reasons, err := v.Check(ctx, sent, q.version)
 	response := map[string]any{"is_compatible": len(reasons) == 0}
 	if q.flag("verbose") {
 		response["messages"] = append([]string{}, reasons...)

@@ -1,0 +1,22 @@
+package schemaapi
+
+import "testing"
+
+func TestLatestIsNeverADeletedVersion(t *testing.T) {
+	s := start(t)
+	s.expect("POST /subjects/a/versions", body(record("A")), `"version":1`)
+	s.expect("POST /subjects/a/versions", body(record("B")), `"version":2`)
+	s.expect("DELETE /subjects/a/versions/2", "", "2")
+	s.expect("GET /subjects/a/versions/-1?deleted=true", "", `"version":1,`)
+	s.expect("GET /subjects/a/versions/2?deleted=true", "", `"deleted":true`)
+	s.expect("DELETE /subjects/a", "", "[1]")
+	s.expect("GET /subjects/a/versions/latest?deleted=true", "", 40402)
+}
+
+func TestServerDescribesItself(t *testing.T) {
+	s := start(t)
+	s.expect("GET /v1/metadata/id", "", `"clusters":{"kafka-cluster":"c1","schema-registry-cluster":"schema-registry"}`)
+	s.expect("GET /v1/metadata/version", "", `"version":"1.2.3"`)
+	s.expect("GET /v1/metadata/other", "", 404)
+	s.expect("GET /", "", "{}")
+}

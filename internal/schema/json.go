@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"regexp"
-	"regexp/syntax"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/korvet-io/korvet/internal/schema/pattern"
 )
 
 const (
@@ -32,6 +33,10 @@ type jsonDocuments struct {
 	// objects and keys have the documents' objects and their keys in the order written, by URL and JSON pointer.
 	objects map[string]map[string]any
 	keys    map[string][]string
+
+	compiling sync.Mutex
+	patterns  pattern.Compiler
+	flaw      error
 }
 
 func compileJSON(text string, dependencies []dependency) (*jsonDocuments, error) {
@@ -45,7 +50,7 @@ func compileJSON(text string, dependencies []dependency) (*jsonDocuments, error)
 	compiler := jsonschema.NewCompiler()
 	compiler.DefaultDraft(jsonschema.Draft7)
 	compiler.UseLoader(d)
-	compiler.UseRegexpEngine(compilePattern)
+	compiler.UseRegexpEngine(d.compilePattern)
 	if err := compiler.AddResource(jsonRoot, document); err != nil {
 		return nil, err
 	}
@@ -53,6 +58,7 @@ func compileJSON(text string, dependencies []dependency) (*jsonDocuments, error)
 		message := strings.NewReplacer(jsonRoot, "", jsonBase, "", "\n", " ").Replace(err.Error())
 		return nil, errors.New(message)
 	}
+	d.flaw = d.patterns.Err()
 	return d, nil
 }
 
@@ -137,11 +143,6 @@ func (d *jsonDocuments) parseObject(decoder *json.Decoder, location string) (any
 		if _, ok := object[key]; ok {
 			return nil, fmt.Errorf("the key %q appears twice", key)
 		}
-		if strings.HasSuffix(location, "/patternProperties") {
-			if _, err := regexp.Compile(key); err != nil {
-				return nil, fmt.Errorf("patternProperties: %w", err)
-			}
-		}
 		escaped := strings.ReplaceAll(strings.ReplaceAll(key, "~", "~0"), "/", "~1")
 		if object[key], err = d.parseValue(decoder, location+"/"+escaped); err != nil {
 			return nil, err
@@ -165,26 +166,11 @@ func CheckJSONNumber(number string) error {
 	return nil
 }
 
-// uncheckedPattern is a valid ECMAScript pattern that Go's linear-time engine cannot run, such as one with a
-// lookahead. It accepts every string.
-type uncheckedPattern string
-
-func (p uncheckedPattern) String() string          { return string(p) }
-func (p uncheckedPattern) MatchString(string) bool { return true }
-
-func compilePattern(pattern string) (jsonschema.Regexp, error) {
-	compiled, err := regexp.Compile(pattern)
-	if err == nil {
-		return compiled, nil
-	}
-	if cause, ok := errors.AsType[*syntax.Error](err); ok {
-		switch cause.Code {
-		case syntax.ErrInvalidPerlOp, syntax.ErrInvalidNamedCapture, syntax.ErrInvalidEscape,
-			syntax.ErrInvalidRepeatSize:
-			return uncheckedPattern(pattern), nil
-		}
-	}
-	return nil, err
+// compilePattern leaves an invalid pattern to Schema.Flaw, since stored schemas may have one.
+func (d *jsonDocuments) compilePattern(text string) (jsonschema.Regexp, error) {
+	d.compiling.Lock() // the library's Validate also calls this, for the format regex
+	defer d.compiling.Unlock()
+	return d.patterns.Compile(text), nil
 }
 
 // JSONKeywords returns a subschema of a JSON schema as it was written, including unknown keywords such as

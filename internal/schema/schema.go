@@ -87,10 +87,13 @@ func (s *Schema) ReferencedTexts() []string {
 }
 
 // Flaw returns why a schema must not be added to a registry, although it compiles so that one which is already there
-// keeps working. An imported schema may have names that are no longer allowed.
+// keeps working. An imported schema may have invalid names and patterns.
 func (s *Schema) Flaw(imported bool) error {
-	if s.Format() == Avro {
+	switch {
+	case s.Format() == Avro:
 		return avroFlaw(s.definition.Text, imported)
+	case s.Format() == JSON && !imported:
+		return s.json.flaw
 	}
 	return nil
 }

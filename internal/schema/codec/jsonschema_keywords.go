@@ -12,6 +12,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/korvet-io/korvet/internal/schema/pattern"
 )
 
 // The library's bits for each kind of token, and for integers.
@@ -121,12 +123,19 @@ func (c *jsonChecker) string(node *jsonschema.Schema, v int32) bool {
 	switch {
 	case !c.spend(len(text)) || !c.count(node, v, utf8.RuneCount(text), node.MinLength, node.MaxLength, "Length"):
 		return false
-	case node.Pattern != nil && !node.Pattern.MatchString(string(text)):
+	case node.Pattern != nil && !c.matches(node.Pattern, text):
 		return c.fail(node, v, "pattern")
 	case node.Format != nil && node.Format.Name != "regex" && node.Format.Validate(string(text)) != nil:
 		return c.fail(node, v, "format") // compiling a client's regex could take far more memory than its text
 	}
 	return true
+}
+
+// matches copies the budget, so that the checker itself stays on the stack.
+func (c *jsonChecker) matches(expression jsonschema.Regexp, text []byte) bool {
+	left := c.steps
+	matched := expression.(*pattern.Pattern).Match(string(text), left.spend)
+	return c.spend(int(c.steps-left)) && matched
 }
 
 func (c *jsonChecker) number(node *jsonschema.Schema, v int32) bool {
@@ -192,11 +201,13 @@ func (c *jsonChecker) property(node *jsonschema.Schema, name []byte, member int3
 		return false
 	}
 	if len(node.PatternProperties) > 0 {
-		for pattern, rule := range node.PatternProperties {
-			if pattern.MatchString(string(name)) {
-				if matched = true; !c.child(rule, member) {
-					return false
-				}
+		for expression, rule := range node.PatternProperties {
+			if !c.matches(expression, name) {
+				continue
+			}
+			matched = true
+			if expression.(*pattern.Pattern).Checked() && !c.child(rule, member) {
+				return false
 			}
 		}
 	}

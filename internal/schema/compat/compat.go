@@ -11,8 +11,8 @@ import (
 
 // Options selects among the rules.
 type Options struct {
-	// Lenient is compatibilityPolicy=LENIENT. It lets a JSON schema add an optional property to an open object, and
-	// remove a property from a closed one.
+	// Lenient is compatibilityPolicy=LENIENT. It lets a JSON schema add an optional property to any object, remove a
+	// property, and restrict or forbid additional properties.
 	Lenient bool
 }
 

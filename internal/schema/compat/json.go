@@ -268,7 +268,7 @@ func hasOwnKeywords(s *jsonschema.Schema) bool {
 		len(s.Dependencies)+len(s.DependentRequired)+len(s.DependentSchemas) > 0
 	array := s.MinItems != nil || s.MaxItems != nil || s.UniqueItems || s.Contains != nil || s.Items != nil ||
 		len(s.PrefixItems) > 0 || s.Items2020 != nil || s.UnevaluatedItems != nil
-	text := s.MinLength != nil || s.MaxLength != nil || s.Pattern != nil || s.Format != nil
+	text := s.MinLength != nil || s.MaxLength != nil || s.Pattern != nil
 	number := s.Minimum != nil || s.Maximum != nil || s.ExclusiveMinimum != nil || s.ExclusiveMaximum != nil ||
 		s.MultipleOf != nil
 	return general || object || array || text || number

@@ -94,13 +94,11 @@ func checkCounts(found *faults, name string, readerMin, writerMin, readerMax, wr
 	}
 }
 
+// checkString ignores the format, which Confluent takes for an annotation.
 func checkString(found *faults, r, w *jsonschema.Schema) {
 	checkCounts(found, "Length", r.MinLength, w.MinLength, r.MaxLength, w.MaxLength)
 	if r.Pattern != nil && (w.Pattern == nil || w.Pattern.String() != r.Pattern.String()) {
 		found.add(refuse("the reader's pattern %q is not the writer's", r.Pattern.String()))
-	}
-	if r.Format != nil && (w.Format == nil || w.Format.Name != r.Format.Name) {
-		found.add(refuse("the reader's format %q is not the writer's", r.Format.Name))
 	}
 }
 

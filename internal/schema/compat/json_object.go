@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/korvet-io/korvet/internal/schema/pattern"
 )
 
 // object has the schemas that apply to an object's properties.
@@ -63,9 +65,9 @@ func (c *jsonChecker) schemasOf(o object, name string) []*jsonschema.Schema {
 		schemas = append(schemas, declared)
 	}
 	var matching []string
-	for pattern := range o.schema.PatternProperties {
-		if c.spend(1+len(name)) && pattern.MatchString(name) {
-			matching = append(matching, pattern.String())
+	for expression := range o.schema.PatternProperties {
+		if c.spend(1+len(name)) && expression.(*pattern.Pattern).Match(name, c.spend) {
+			matching = append(matching, expression.String())
 		}
 	}
 	slices.Sort(matching)
@@ -82,7 +84,9 @@ func (c *jsonChecker) checkObject(found *faults, r, w *jsonschema.Schema) {
 	checkCounts(found, "Properties", r.MinProperties, w.MinProperties, r.MaxProperties, w.MaxProperties)
 	c.spend(len(r.Required) + len(w.Required))
 	for _, name := range missing(r.Required, w.Required) {
-		found.add(refuse("the reader requires the property and the writer does not").at("." + name))
+		if !hasDefault(r.Properties[name]) {
+			found.add(refuse("the reader requires the property and the writer does not").at("." + name))
+		}
 	}
 	reader, writer := c.object(r), c.object(w)
 	for _, name := range sortedKeys(reader.properties, writer.properties) {
@@ -92,15 +96,29 @@ func (c *jsonChecker) checkObject(found *faults, r, w *jsonschema.Schema) {
 		found.add(c.checkProperty(reader, writer, name).at("." + name))
 	}
 	c.checkPatterns(found, reader, writer)
-	if result := c.check(reader.rest, writer.rest); result != nil && c.isClosed(reader.rest) {
-		found.add(refuse("the reader forbids additional properties and the writer allows them"))
-	} else {
-		found.add(result.at(".*"))
-	}
+	found.add(c.checkRest(reader, writer))
 	if r.PropertyNames != nil {
 		found.add(c.compare(c.whole(r.PropertyNames), c.whole(w.PropertyNames), stringType).at("(propertyNames)"))
 	}
 	c.checkDependencies(found, r, w)
+}
+
+// hasDefault reports whether a property has a default of its own or behind a $ref.
+func hasDefault(s *jsonschema.Schema) bool {
+	return s != nil && (s.Default != nil || s.Ref != nil && s.Ref.Default != nil)
+}
+
+// checkRest compares the schemas of additional properties. The lenient policy lets them become stricter, but a map's
+// values cannot get another type.
+func (c *jsonChecker) checkRest(r, w object) *fault {
+	result := c.check(r.rest, w.rest)
+	switch {
+	case result == nil, c.lenient && (c.isClosed(r.rest) || c.strict.check(w.rest, r.rest) == nil):
+		return nil
+	case c.isClosed(r.rest):
+		return refuse("the reader forbids additional properties and the writer allows them")
+	}
+	return result.at(".*")
 }
 
 func (c *jsonChecker) isClosed(rest *jsonschema.Schema) bool {
@@ -116,7 +134,7 @@ func (c *jsonChecker) checkProperty(r, w object, name string) *fault {
 		added := w.properties[name] == nil && c.strict.check(writers[0], nil) == nil
 		removed := r.properties[name] == nil && reader == r.rest && c.isClosed(reader)
 		switch {
-		case c.lenient && (added || removed):
+		case c.lenient && (w.properties[name] == nil || r.properties[name] == nil):
 		case added:
 			return refuse("the reader adds the property to an open object, where the writer allows any value: " +
 				"set additionalProperties to false from the first version, or compatibilityPolicy to LENIENT")

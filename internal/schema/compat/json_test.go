@@ -32,7 +32,8 @@ func TestJSONValues(t *testing.T) {
 		{"length", "{'minLength':2,'maxLength':3}", "{'maxLength':4}", "", "maxLength of 3"},
 		{"keyword of another type", "{'type':'null'}", "{'type':'null','maxLength':4}", "", ""},
 		{"pattern", "{'pattern':'a'}", "{'pattern':'b'}", `pattern "b"`, `pattern "a"`},
-		{"format", "{'format':'date'}", "{}", "", `format "date"`},
+		{"format", "{'format':'date'}", "{}", "", ""},
+		{"other format", "{'format':'date'}", "{'format':'email'}", "", ""},
 		{"items", "{'items':{'type':'integer'}}", "{'items':{'type':'number'}}", "", "$[]: "},
 		{"unique", "{'uniqueItems':true,'maxItems':2}", "{}", "", "unique items"},
 		{
@@ -57,6 +58,13 @@ func TestJSONObjects(t *testing.T) {
 		{"added to closed", closed(propertyA), closed(both), "", "$.b: the reader lacks the writer's property"},
 		{"opened", closed(propertyA), open(propertyA), "", "$: the reader forbids additional"},
 		{"required", "{'required':['a','b']}", "{'required':['a']}", "", "$.b: the reader requires"},
+		{
+			"required with a default", closed(propertyA),
+			"{'required':['b']," + closed(propertyA + ",'b':{'type':'integer','default':0}")[1:], "", "$.b: the reader lacks",
+		},
+		{
+			"default of null", open("'a':{'default':null}"), "{'required':['a']," + open("'a':{'default':null}")[1:], "", "",
+		},
 		{"nested", open("'o':" + open(propertyA)), open("'o':" + open("'a':{'type':'null'}")), "$.o.a: ", "$.o.a: "},
 		{
 			"typed additional", "{'additionalProperties':{'type':'integer'}}",
@@ -108,6 +116,9 @@ func TestJSONLenient(t *testing.T) {
 		{"open", open(propertyA), open(both), "", ""},
 		{"closed", closed(propertyA), closed(both), "", ""},
 		{"required", open(""), "{'type':'object','required':['a'],'properties':{" + propertyA + "}}", "requires", ""},
+		{"closing", open(propertyA), closed(both), "", ""},
+		{"typed additional", open(propertyA), "{'type':'object','additionalProperties':{'type':'null'}}", "", ""},
+		{"other additional", "{'additionalProperties':{'type':'null'}}", "{'additionalProperties':{'type':'string'}}", "$.*", "$.*"},
 		{"changed type", open(propertyA), open("'a':{'type':'null'}"), "$.a: ", "$.a: "},
 		{"changed type in allOf", parts(propertyA), parts("'a':{'type':'null'}"), "$.a: ", "$.a: "},
 	})

@@ -2,6 +2,7 @@ package compat
 
 import (
 	"fmt"
+	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
@@ -66,10 +67,8 @@ func (c protobufChecker) checkMessage(r, w protoreflect.MessageDescriptor) *faul
 
 func (c protobufChecker) checkField(reader protoreflect.MessageDescriptor, w protoreflect.FieldDescriptor) *fault {
 	r := reader.Fields().ByNumber(w.Number())
-	if oneof := oneofName(w); oneof != "" {
-		if r == nil || oneofName(r) != oneof && reader.Oneofs().ByName(oneof) != nil {
-			return refuse("the reader lacks field %s of the writer's oneof %s", w.Number(), oneof)
-		}
+	if oneof := oneofName(w); oneof != "" && r == nil && keepsOneof(reader, w.ContainingOneof()) {
+		return refuse("the reader lacks field %s of the writer's oneof %s", w.Number(), oneof)
 	}
 	if r == nil {
 		if isRequired(w) {
@@ -80,6 +79,24 @@ func (c protobufChecker) checkField(reader protoreflect.MessageDescriptor, w pro
 	return c.checkType(r, w)
 }
 
+// keepsOneof reports whether a reader still has a writer's oneof, perhaps under another name.
+func keepsOneof(reader protoreflect.MessageDescriptor, w protoreflect.OneofDescriptor) bool {
+	if reader.Oneofs().ByName(w.Name()) != nil {
+		return true
+	}
+	for i := range w.Fields().Len() {
+		if r := reader.Fields().ByNumber(w.Fields().Get(i).Number()); r != nil && oneofName(r) != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// localName returns a message's name without its package, from which it may move.
+func localName(m protoreflect.MessageDescriptor) string {
+	return strings.TrimPrefix(string(m.FullName()), string(m.ParentFile().Package())+".")
+}
+
 func (c protobufChecker) checkType(r, w protoreflect.FieldDescriptor) *fault {
 	switch {
 	case r.IsMap() && w.IsMap():
@@ -88,7 +105,7 @@ func (c protobufChecker) checkType(r, w protoreflect.FieldDescriptor) *fault {
 		found.add(c.checkType(r.MapValue(), w.MapValue()).at(".value"))
 		return found.join()
 	case r.IsMap() != w.IsMap(), encoding(r.Kind()) != encoding(w.Kind()),
-		r.Message() != nil && r.Message().FullName() != w.Message().FullName():
+		r.Message() != nil && localName(r.Message()) != localName(w.Message()):
 		return refuse("the reader's type %s cannot read the writer's type %s", protobufType(r), protobufType(w))
 	case r.Message() != nil:
 		return c.checkMessage(r.Message(), w.Message()) // it may come from another version of a reference

@@ -38,7 +38,9 @@ func TestProtobuf(t *testing.T) {
 		{"renamed oneof", m("oneof o {A a=1; B b=2;}"), m("oneof p {A a=1; B b=2;}"), "", ""},
 		{"one into a new oneof", m("A a=1;"), m("oneof o {A a=1;}"), "", ""},
 		{"two into a new oneof", m("A a=1; B b=2;"), m("oneof o {A a=1; B b=2;}"), "M.o: the reader moves", ""},
-		{"into an existing oneof", m("oneof o {A a=1;} B b=2;"), m("oneof o {A a=1; B b=2;}"), "existing", "M.b"},
+		{"into an existing oneof", m("oneof o {A a=1;} B b=2;"), m("oneof o {A a=1; B b=2;}"), "existing", ""},
+		{"removed oneof", m("oneof o {A a=1; B b=2;}"), m(""), "", ""},
+		{"renamed and reduced", m("oneof o {A a=1; B b=2;}"), m("oneof p {A a=1;}"), "M.b: the reader lacks", ""},
 		{"recursive", m("M next=1; int32 a=2;"), m("M next=1; string a=2;"), mismatch, mismatch},
 	})
 }
@@ -50,4 +52,13 @@ func TestProtobufComparesImportedMessages(t *testing.T) {
 	}
 	expect(t, "widened", Check(with("int64"), with("int32"), Options{}), "")
 	expect(t, "changed", Check(with("string"), with("int32"), Options{}), "M.o.a: the reader's type string")
+}
+
+func TestProtobufTypeMayMoveToAnotherPackage(t *testing.T) {
+	in := func(pkg, fieldType string) *schema.Schema {
+		return compile(t, schema.Protobuf, "syntax='proto3'; import 'other'; message M {"+pkg+".O o=1;}",
+			"syntax='proto3'; package "+pkg+"; message O {"+fieldType+" a=1;}")
+	}
+	expect(t, "moved", Check(in("v2", "int32"), in("v1", "int32"), Options{}), "")
+	expect(t, "changed", Check(in("v2", "string"), in("v1", "int32"), Options{}), "M.o.a: the reader's type string")
 }

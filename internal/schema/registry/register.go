@@ -141,7 +141,7 @@ func (p *registration) checkMode(v *View) error {
 	return nil
 }
 
-// checkFlaws lets a subject whose latest version has names that are no longer allowed go on with such names.
+// checkFlaws lets a subject whose latest version has what only an import may have go on with that.
 func (p *registration) checkFlaws(ctx context.Context, v *View) error {
 	flaw := p.schema.Flaw(p.ID != 0)
 	if flaw == nil {

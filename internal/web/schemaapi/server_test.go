@@ -20,3 +20,12 @@ func TestServerDescribesItself(t *testing.T) {
 	s.expect("GET /v1/metadata/other", "", 404)
 	s.expect("GET /", "", "{}")
 }
+
+func TestInvalidPatternIsOnlyImported(t *testing.T) {
+	s := start(t)
+	const jsonType = `"schemaType":"JSON"`
+	s.expect("POST /subjects/a/versions", body(`{"pattern":"(?<=a)[^]"}`, jsonType), `"version":1`)
+	s.expect("POST /subjects/b/versions", body(`{"patternProperties":{"(a":{}}}`, jsonType), 42201)
+	s.expect("PUT /mode/b", `{"mode":"IMPORT"}`, "IMPORT")
+	s.expect("POST /subjects/b/versions", body(`{"pattern":"(a"}`, jsonType, `"id":9`), `"version":1`)
+}

@@ -212,6 +212,12 @@ func (b *Broker) serve(ctx context.Context) error {
 	b.parts = p
 	b.mu.Unlock()
 	b.runBackground(ctx, p)
+	if p.rewind != nil {
+		b.running.Go(func() { p.rewind.Run(ctx) })
+		if err := p.rewind.Await(ctx); err != nil {
+			return err
+		}
+	}
 	b.runShared(ctx, p)
 	b.runConsole(ctx, p)
 	b.followUsers(ctx, b.users.Load())

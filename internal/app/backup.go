@@ -32,7 +32,7 @@ func (b *Broker) openBackup(p *parts) {
 		Metadata:  backupMetadata{p.store.Topics, p.store.Configs},
 		Groups:    groupcoord.NewRedisStore(p.redis, b.cfg.Namespace, "", b.cfg.Redis.Timeout),
 		LogRanges: p.localStore.LogRanges, Activity: b.activityFeed(p).Poll, ArchiveSchemas: p.schemas.ArchiveAll,
-		Shares: p.shares.store.Read,
+		Shares: p.shares.store.Read, Format: p.store.Format, Rewound: p.rewind.Recheck,
 	}
 	archive := backup.NewArchive(p.tier.Store, p.tier.NamespaceFolder())
 	p.backup = backup.NewWriter(settings, sources, archive, b.metrics, b.log.With(componentKey, "worker"))
@@ -45,7 +45,7 @@ type backupMetadata struct {
 }
 
 func (p *parts) writesBackup() bool {
-	return p.backup != nil && p.storage.Holds(backupBucket) && p.guards.halt.Err() == nil
+	return p.backup != nil && p.storage.Holds(backupBucket) && p.guards.halt.Err() == nil && !p.rewind.Holding()
 }
 
 // writeLastBackup saves the latest commits, in case the whole cluster is being stopped.

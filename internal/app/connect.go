@@ -13,6 +13,7 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/korvet-io/korvet/internal/admin/rewind"
 	"github.com/korvet-io/korvet/internal/backup"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
@@ -64,7 +65,8 @@ type parts struct {
 	quotas       *quota.Manager  // nil without a broker
 	owner        *ownerLock
 	guards       *guards
-	backup       *backup.Writer // nil: this process never writes the backup
+	rewind       *rewind.Watcher // nil without a remote tier
+	backup       *backup.Writer  // nil: this process never writes the backup
 	refusals     *refusals
 	memory       *pressure.Shards
 	reports      *memoryReports
@@ -113,9 +115,15 @@ func (b *Broker) connect(ctx context.Context) (p *parts, err error) {
 	if err = b.checkForDataLoss(ctx, p.redis, "metadata"); err != nil {
 		return nil, err
 	}
-	if p.store, err = metadata.Open(ctx, p.redis, b.metadataOptions(schema)); err != nil {
+	metadataOptions := b.metadataOptions(schema)
+	p.rewind = b.newRewindWatcher(p)
+	if p.rewind != nil {
+		metadataOptions.AwaitCatchUp = p.rewind.AwaitTopic
+	}
+	if p.store, err = metadata.Open(ctx, p.redis, metadataOptions); err != nil {
 		return nil, fmt.Errorf("open metadata: %w", err)
 	}
+	isNew := b.isNewInstallation(ctx, p)
 	if err = b.armGuard(ctx, p.guards, p.guards.metadata, p.redis); err != nil {
 		return nil, err
 	}
@@ -137,6 +145,7 @@ func (b *Broker) connect(ctx context.Context) (p *parts, err error) {
 		return nil, err
 	}
 	b.openSchemas(p)
+	b.markSchemaServer(ctx, p, isNew)
 	b.openLogs(p, options)
 	b.users.Store(newUserStore(p.redis, &b.cfg, b.log.With(componentKey, "metadata")))
 	p.deletions = deletion.New(p.store.Deletions, p.logs, b.workerLog())
@@ -204,6 +213,7 @@ func (b *Broker) openLogs(p *parts, options redisio.Options) {
 	if p.tier != nil {
 		p.shared = b.openShared(p)
 		d.Remote, d.L0 = p.reader, p.shared
+		d.Held = func(ref partition.Ref) bool { return p.rewind.Held(ref.Topic) }
 	}
 	d.Tiered = func(ref partition.Ref) bool { return p.store.Tables.TableMayHave(ref.ID, ref.Partition) }
 	d.Compacted = func(ref partition.Ref) bool {

@@ -46,7 +46,7 @@ func (d diagnosis) recovery(ctx context.Context) []doctor.Finding {
 		}
 		return nil
 	}
-	return append(strandedTables(ctx, s), d.backupState(ctx, s, found))
+	return slices.Concat(strandedTables(ctx, s), d.rewound(ctx, s, found), []doctor.Finding{d.backupState(ctx, s, found)})
 }
 
 func strandedTables(ctx context.Context, s *Storage) (findings []doctor.Finding) {
@@ -58,12 +58,48 @@ func strandedTables(ctx context.Context, s *Storage) (findings []doctor.Finding)
 	for _, t := range stranded {
 		message := "Redis has lost this topic, whose records are in " + t.Location
 		fix := "stop the brokers and run 'korvet recover', or remove that folder to give the records up"
-		if t.Restarted {
-			message = "the log was restarted at offset 0 after Redis lost its data; the earlier records are in " +
-				t.Location
+		if t.Conflict != recovery.NoConflict {
 			fix = "follow 'A log that restarted at offset 0' in docs/guides/recovering.md"
 		}
+		switch t.Conflict {
+		case recovery.LaterTopic:
+			message = "the log was restarted at offset 0 after Redis lost its data; the earlier records are in " +
+				t.Location
+		case recovery.SameTopic:
+			message = "Redis has forgotten a table of this topic, whose records are in " + t.Location
+		case recovery.EarlierTopic:
+			message = "Redis has returned to an earlier topic of this name; the later one's records are in " + t.Location
+		}
 		findings = append(findings, doctor.Check{Area: "recovery", Subject: t.Topic}.Fail(message, fix))
+	}
+	return findings
+}
+
+// rewindReportAge is how long the notes about a rewind of Redis are shown.
+const rewindReportAge = 7 * 24 * time.Hour
+
+// rewound reports a Redis that is older than the backup, and what the last catch-up left to the operator.
+func (d diagnosis) rewound(ctx context.Context, s *Storage, found *metadata.StoredState) (findings []doctor.Finding) {
+	check, redis := doctor.Check{Area: "recovery"}, backup.Redis{Client: s.metadata, Namespace: d.Namespace}
+	if report, err := redis.RewindReport(ctx); err == nil {
+		current := report.Generation == found.Generation && time.Since(report.Time) < rewindReportAge
+		for _, note := range report.Notes {
+			if current {
+				when := report.Time.Format(time.RFC3339)
+				findings = append(findings, check.Warn("Redis went back in time at "+when+": "+note.Problem, note.Fix))
+			}
+		}
+	}
+	if !d.Storage.Remote.Backup.Enabled {
+		return findings
+	}
+	newest, err := s.recoverySource().Archive().Newest(ctx, found.ClusterID)
+	if err != nil || newest.State == nil || newest.Generation != found.Generation { // backupState reports the error
+		return findings
+	}
+	if progress, err := redis.Progress(ctx); err == nil && progress.Number < newest.Number {
+		findings = append(findings, check.Fail("Redis is older than the backup "+newest.Location,
+			"start a broker of this version, which restores what Redis has forgotten, or read its log if one runs"))
 	}
 	return findings
 }

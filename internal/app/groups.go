@@ -58,7 +58,7 @@ func (b *Broker) openGroups(p *parts) {
 		b.cfg.Redis.Timeout)
 	store.Log = log
 	p.groups = groupcoord.New(b.coordinatorSettings(), groupcoord.Dependencies{
-		Store:    store,
+		Store:    p.awaitingCatchUp(store),
 		Cluster:  &groupCluster{Cluster: p.store.Cluster, Topics: p.store.Topics},
 		Own:      groupOverrides(p.store),
 		Mirror:   nativeGroups{p.logs},

@@ -71,7 +71,7 @@ func (b *Broker) notes() []string {
 		list = append(list, "Redis has fewer replicas than korvet.redis.min-replicas, so groups, "+
 			"offset commits and topic changes are refused: "+strings.Join(short, ", "))
 	}
-	return slices.Concat(list, p.aclFailure(), p.workerFailure())
+	return slices.Concat(list, p.rewindNotes(), p.aclFailure(), p.workerFailure())
 }
 
 // workerFailure returns one line if this process's storage worker keeps failing.

@@ -91,9 +91,11 @@ func (s *Storage) Metadata(version string) *metadata.Restorer {
 }
 
 // recoverySource describes the store to package recovery.
-func (s *Storage) recoverySource() recovery.Source {
-	c := &s.cfg.Storage.Remote.Backup
-	return recovery.Source{Settings: s.Settings, Store: s.Store, IgnoreBackups: !c.Enabled, Key: c.Key}
+func (s *Storage) recoverySource() recovery.Source { return recoverySource(s.cfg, s.Settings, s.Store) }
+
+func recoverySource(c *config.Config, settings remote.Settings, store objstore.Store) recovery.Source {
+	backup := &c.Storage.Remote.Backup
+	return recovery.Source{Settings: settings, Store: store, IgnoreBackups: !backup.Enabled, Key: backup.Key}
 }
 
 // RecoverOptions are the options of Recover.

@@ -47,6 +47,7 @@ func (b *Broker) openStorage(p *parts, owner string) {
 	}
 	if p.tier != nil {
 		d.Provisioner = p.tiering.provisioner
+		d.Topics = p.rewind
 	}
 	if p.announcer != nil {
 		d.Ticked = p.announcer.Ticked

@@ -56,6 +56,11 @@ type Sources struct {
 	Activity func(ctx context.Context) (active []activity.ID, complete bool)
 	// ArchiveSchemas copies the registry's schemas to the object store. It is called only if there is a registry.
 	ArchiveSchemas func(ctx context.Context) error
+	// Format returns the installation's storage format.
+	Format func() int
+	// Rewound is called when the archive has a later backup than Redis knows of. No backup is written until
+	// Redis.CaughtUp was called. It must not block.
+	Rewound func()
 }
 
 // collector holds the state as it was last read, and reads again only what may have changed.
@@ -237,7 +242,7 @@ func (c *collector) content() (content Content, users []Field) {
 	content = Content{Hashes: map[string][]Field{}, Groups: c.groups}
 	for _, t := range c.topics {
 		if !t.Internal() { // brokers create it again
-			content.Topics = append(content.Topics, Topic{t.Name, t.ID, t.Configs, c.boundsOf(t)})
+			content.Topics = append(content.Topics, Topic{t.Name, t.ID, t.Configs, c.boundsOf(t), t.Version})
 		}
 	}
 	for hash, fields := range c.hashes {

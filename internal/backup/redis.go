@@ -11,6 +11,7 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
@@ -74,7 +75,8 @@ func (r Redis) RestoreHash(ctx context.Context, hash string, fields []Field) err
 			return fmt.Errorf("restore %s: %w", key, err)
 		}
 	}
-	set := r.Client.B().Hset().Key(key).FieldValue().FieldValue(revisionField, rand.Text()).Build()
+	revision := metadata.NewRevision(rand.Text())
+	set := r.Client.B().Hset().Key(key).FieldValue().FieldValue(revisionField, revision).Build()
 	if err := r.Client.Do(ctx, set).Error(); err != nil {
 		return fmt.Errorf("restore %s: %w", key, err)
 	}

@@ -28,9 +28,13 @@ type State struct {
 	Number     int64     `json:"number"`
 	CreatedBy  string    `json:"created_by"`
 	Time       time.Time `json:"time"`
+	// Format is the installation's storage format.
+	Format int `json:"format,omitempty"`
 	// OffsetsTime is when the committed offsets and the bounds of the logs were read.
 	OffsetsTime time.Time `json:"offsets_time"`
 	Content
+	// Revisions has the revision at which each hash was read, also for those that are left out.
+	Revisions map[string]string `json:"revisions,omitempty"`
 	// SealedUsers is the encrypted hash of users. It is empty without a key.
 	SealedUsers []byte `json:"sealed_users,omitempty"`
 }
@@ -53,6 +57,7 @@ type Topic struct {
 	ID      uuid.UUID         `json:"id"`
 	Configs map[string]string `json:"configs,omitempty"`
 	Logs    []Bounds          `json:"logs"` // one for each partition
+	Version int64             `json:"version,omitempty"`
 }
 
 // Bounds are the log start offset and the log end offset of a partition.

@@ -28,6 +28,9 @@ const (
 // errNumberTaken means that Redis's last backup number is not the one that this writer knows.
 var errNumberTaken = errors.New("redis was rewound, or another worker has written a backup")
 
+// errRewound keeps a rewound Redis from displacing the backups that it is to be brought up to date from.
+var errRewound = errors.New("redis is older than the newest backup, which has not been restored yet")
+
 // Settings configure a Writer.
 type Settings struct {
 	ClusterID, Generation string // of the installation
@@ -140,6 +143,8 @@ func (w *Writer) write(ctx context.Context, now time.Time) error {
 	s := &State{ClusterID: w.ClusterID, Generation: w.Generation, CreatedBy: w.CreatedBy}
 	var users []Field
 	s.Content, users = w.state.content()
+	s.Revisions = w.state.revisions
+	s.Format = w.sources.Format()
 	s.Time, s.OffsetsTime = now.UTC(), w.state.offsetsRead.UTC()
 	if w.stored == nil {
 		if err := w.load(ctx); err != nil {
@@ -188,7 +193,7 @@ func (w *Writer) write(ctx context.Context, now time.Time) error {
 }
 
 // load lists the archive. Numbers are reserved in Redis before they are used, so a higher one in the archive shows
-// that Redis has lost state. That backup is then saved from being displaced.
+// that Redis has lost state. The last backup before a recovery is saved from being displaced.
 func (w *Writer) load(ctx context.Context) error {
 	all, err := w.archive.list(ctx, w.ClusterID)
 	if err != nil {
@@ -205,10 +210,14 @@ func (w *Writer) load(ctx context.Context) error {
 	known := &stored{versions: all, reserved: progress.Number}
 	switch {
 	case newest.State == nil:
-	case newest.Generation != w.Generation || newest.Number > progress.Number:
+	case newest.Generation != w.Generation:
 		if err := w.save(ctx, newest.State, known); err != nil {
 			return err
 		}
+	case newest.Number > progress.Number:
+		w.state = nil
+		w.sources.Rewound()
+		return errRewound
 	case len(newest.Corrupt) == 0:
 		if users, err := newest.OpenUsers(w.Key); err == nil {
 			known.digest = digest(&newest.Content, users)
@@ -223,15 +232,11 @@ func (w *Writer) save(ctx context.Context, s *State, known *stored) error {
 	if slices.ContainsFunc(known.versions, func(v version) bool { return v.saved && v.number == s.Number }) {
 		return nil
 	}
-	if _, err := w.archive.write(ctx, s, saved); err != nil {
+	if _, err := w.archive.Save(ctx, s); err != nil {
 		return err
 	}
 	at := slices.IndexFunc(known.versions, func(v version) bool { return v.number <= s.Number })
 	known.versions = slices.Insert(known.versions, max(at, 0), saved)
-	if s.Generation == w.Generation {
-		w.log.Warn("Redis is older than the newest backup, which was saved. To add the topics, settings and ACLs that "+
-			"Redis lacks, stop the brokers and run korvet recover --backup", "backup", w.archive.locationOf(saved))
-	}
 	return nil
 }
 

@@ -33,6 +33,7 @@ type rig struct {
 	writes  int
 	ranges  int // partitions read
 	failing bool
+	rewound bool
 }
 
 func (r *rig) All() []*metadata.Topic              { return r.topics }
@@ -63,6 +64,8 @@ func newRig(t *testing.T, topics int) *rig {
 			active, r.active = r.active, nil
 			return active, true
 		},
+		Format:  func() int { return metadata.NewestFormat },
+		Rewound: func() { r.rewound = true },
 	}
 	settings := Settings{ClusterID: "c", Generation: "1", Interval: 30 * time.Second}
 	archive := NewArchive(r.store, "file://"+t.TempDir()+"/")
@@ -152,17 +155,28 @@ func TestAGoodBackupOutlivesARewoundOrEmptyRedis(t *testing.T) {
 	}
 	r.redis.Do("DEL", "korvet:acls")
 	r.redis.Do("HSET", "korvet:meta", "backup", "1")
-	r.expect("a rewound Redis", hashPoll, 0)
+	for range 3 {
+		r.expect("a rewound Redis", hashPoll, 0)
+	}
+	if !r.rewound || !r.failing {
+		t.Fatalf("the rewind was reported: %v; the backup counts as failing: %v", r.rewound, r.failing)
+	}
+	archive := r.writer.archive
+	location, err := archive.Save(t.Context(), r.newest().State)
+	if err == nil {
+		err = r.writer.sources.Redis.CaughtUp(t.Context(), "1", 1, 3)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 	for n := range 2 * versions {
 		r.addACL(100 + n)
 		r.expect("an ACL after the rewind", hashPoll, 1)
 	}
-	archive := r.writer.archive
-	location := archive.locationOf(version{clusterID: "c", number: 3, saved: true})
 	if saved, err := archive.Read(t.Context(), location); err != nil || len(saved.Hashes[ACLs]) != 3 {
 		t.Errorf("saved %+v, %v", saved, err)
 	}
-	if all, err := archive.list(t.Context(), ""); len(all) != versions+1 || !strings.Contains(r.log.String(), location) {
+	if all, err := archive.list(t.Context(), ""); len(all) != versions+1 {
 		t.Errorf("versions %v, %v\n%s", all, err, &r.log)
 	}
 

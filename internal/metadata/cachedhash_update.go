@@ -51,7 +51,7 @@ func (h *CachedHash[T]) Update(
 
 // swap writes fields if they still have their expected values, and brings the copy up to date either way.
 func (h *CachedHash[T]) swap(ctx context.Context, expected, writes map[string]string) (done bool, err error) {
-	revision := rand.Text()
+	revision := NewRevision(rand.Text())
 	args := []string{revision}
 	for field, value := range writes {
 		args = append(args, field, expected[field], value)

@@ -25,6 +25,8 @@ type conn struct {
 	log     *slog.Logger
 	random  io.Reader
 
+	awaitCatchUp func(ctx context.Context, topic string) error // see Options
+
 	healthy    atomic.Bool // the last heartbeat succeeded
 	superseded atomic.Bool // a newer broker has registered under this broker's id
 }
@@ -32,7 +34,7 @@ type conn struct {
 func newConn(client rueidis.Client, opt Options) *conn {
 	return &conn{
 		redis: client, keys: keyspace(opt.Namespace), scripts: newScripts(),
-		timeout: opt.Timeout, log: opt.Log, random: opt.Random,
+		timeout: opt.Timeout, log: opt.Log, random: opt.Random, awaitCatchUp: opt.AwaitCatchUp,
 	}
 }
 
@@ -126,14 +128,13 @@ func (c *conn) confirmEmpty(ctx context.Context, key, revision string) error {
 	return confirmEmpty(ctx, c.redis, key, revision)
 }
 
-// newRevision returns the revision for a change of a hash. It is random because a counter would repeat after a
-// failover.
+// newRevision returns the revision for a change of a hash. See NewRevision.
 func (c *conn) newRevision() (string, error) {
 	r, err := uuid.NewRandomFromReader(c.random)
 	if err != nil {
 		return "", fmt.Errorf("generate revision: %w", err)
 	}
-	return r.String(), nil
+	return NewRevision(r.String()), nil
 }
 
 // revisionChange holds a hash's revision before and after a write by this process. The zero value stands for an entry

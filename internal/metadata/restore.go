@@ -16,8 +16,8 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
-// Restorer writes topics and tables back to a Redis that lost them. It registers no broker, and none may be running:
-// brokers refuse to start between Begin and End. Every step is idempotent.
+// Restorer writes topics and tables back to a Redis that lost them. It registers no broker, and brokers refuse to start
+// between Begin and End. Every step is idempotent.
 type Restorer struct {
 	Redis     rueidis.Client
 	Namespace string
@@ -35,6 +35,7 @@ var ErrRestoreConflict = errors.New("conflicts with an existing entry in Redis")
 type StoredState struct {
 	Installation
 	Topics   map[string]*Topic
+	LastID   string // the highest topic id ever issued
 	Deleting map[uuid.UUID]bool
 	Tables   []Table
 	Dropped  map[string]bool // locations of tables whose objects are being deleted
@@ -84,6 +85,7 @@ func (r *Restorer) ReadState(ctx context.Context) (*StoredState, error) {
 }
 
 func (s *StoredState) addTopics(entries map[string]string) error {
+	s.LastID = entries[":last"]
 	for name, encoded := range entries {
 		if strings.HasPrefix(name, ":") {
 			continue
@@ -210,11 +212,35 @@ func (r *Restorer) Table(ctx context.Context, t Table) (restored bool, err error
 	}
 }
 
-// SetConfigs replaces the settings of a topic that ReadState returned.
-func (r *Restorer) SetConfigs(ctx context.Context, t *Topic, configs map[string]string) error {
-	next := *t
-	next.Configs, next.Version = configs, t.Version+1
-	encoded, err := encodeTopic(&next)
+// Format raises the storage format to one that the installation has had.
+func (r *Restorer) Format(ctx context.Context, clusterID string, format int) error {
+	key := metaKey(r.Namespace)
+	args := []string{strconv.Itoa(format), clusterID, r.CreatedBy, "raise"}
+	if err := newScripts().layout.Exec(ctx, r.Redis, []string{key}, args).Error(); err != nil {
+		return fmt.Errorf("restore the format in %s: %w: %w", key, ErrUnavailable, err)
+	}
+	return nil
+}
+
+// DroppedTable lists a table for deletion that Redis does not know.
+func (r *Restorer) DroppedTable(ctx context.Context, t Table) error {
+	t.DroppedMs = time.Now().UnixMilli()
+	encoded, err := json.Marshal(t)
+	if err != nil {
+		return fmt.Errorf("encode table: %w", err)
+	}
+	set := r.Redis.B().Hset().Key(r.keys().tables()).FieldValue().
+		FieldValue(":dropped:"+t.folder(), string(encoded)).FieldValue(revisionField, uuid.NewString()).Build()
+	if err := r.Redis.Do(ctx, set).Error(); err != nil {
+		return fmt.Errorf("list table %s for deletion: %w: %w", t.Name, ErrUnavailable, err)
+	}
+	return nil
+}
+
+// Alter replaces a topic that ReadState returned with a later version. It returns ErrVersionConflict if the topic has
+// changed since.
+func (r *Restorer) Alter(ctx context.Context, t, next *Topic) error {
+	encoded, err := encodeTopic(next)
 	if err != nil {
 		return err
 	}

@@ -35,6 +35,10 @@ type Options struct {
 	// MissInterval is the minimum time between two Redis lookups of the same unknown topic; 50 ms by default.
 	MissInterval time.Duration
 
+	// AwaitCatchUp, if set, is called before a topic is created or altered or gets a table. It returns once Redis cannot
+	// have forgotten anything of that name that the object store knows, or else ErrUnavailable.
+	AwaitCatchUp func(ctx context.Context, topic string) error
+
 	Schema *topicconfig.Schema
 	Log    *slog.Logger
 	Random io.Reader        // crypto/rand by default
@@ -47,6 +51,9 @@ func (o *Options) setDefaults() {
 	o.MissInterval = cmp.Or(o.MissInterval, 50*time.Millisecond)
 	if o.Random == nil {
 		o.Random = rand.Reader
+	}
+	if o.AwaitCatchUp == nil {
+		o.AwaitCatchUp = func(context.Context, string) error { return nil }
 	}
 	if o.Now == nil {
 		o.Now = time.Now

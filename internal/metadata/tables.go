@@ -105,6 +105,9 @@ func (reg *TableRegistry) EnsureTable(ctx context.Context, topic *Topic) (Table,
 		return Table{}, fmt.Errorf("reserve table of topic %s: %w", topic.Name, ErrNoTables)
 	}
 	err := reg.conn.ready()
+	if err == nil {
+		err = reg.conn.awaitCatchUp(ctx, topic.Name)
+	}
 	var t Table
 	for number := 1; err == nil; number++ {
 		var taken bool

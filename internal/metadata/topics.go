@@ -59,6 +59,9 @@ func (ts *Topics) create(ctx context.Context, t *Topic) (*Topic, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := ts.conn.awaitCatchUp(ctx, t.Name); err != nil { // after a command, which reveals a new server
+		return nil, err
+	}
 	t.CreatedMs = nowMs
 	key := ts.conn.keys.topics()
 	for {
@@ -132,6 +135,9 @@ func (ts *Topics) Alter(ctx context.Context, t *Topic, partitions int32, configs
 
 func (ts *Topics) alter(ctx context.Context, t *Topic, partitions int32, configs map[string]string) (*Topic, error) {
 	if err := ts.conn.ready(); err != nil {
+		return nil, err
+	}
+	if err := ts.conn.awaitCatchUp(ctx, t.Name); err != nil {
 		return nil, err
 	}
 	if err := ts.checkRemoteStorage(ctx, t, configs); err != nil {

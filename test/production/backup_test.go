@@ -1,7 +1,6 @@
 package production
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -60,31 +59,4 @@ func TestDoctorReportsTheBackup(t *testing.T) {
 	harness.CreateUser(t, p.Redis, "admin", "secret")
 	expect("users are not backed up")
 	expect("the backup is off", "--korvet.storage.remote.backup.enabled=false")
-}
-
-func TestSavedBackupRestoresWhatAnOldSnapshotLacks(t *testing.T) {
-	p := startTopology(t, harness.Profile{})
-	b := p.Brokers[0]
-	older := numberedJob(p.Seeds(), "older", 1)
-	older.Create(t)
-	older.Produce(t, 100)
-	awaitBackup(t, p.Settings, withTopics(1))
-	p.Redis.Do("SAVE")
-	numberedJob(p.Seeds(), "newer", 2).Create(t)
-	awaitBackup(t, p.Settings, withTopics(2))
-
-	p.Redis.Restart() // from the snapshot
-	var saved string
-	redistest.Eventually(t, "the log to name the saved backup", func() bool {
-		saved = regexp.MustCompile(`file://\S+saved-\d+\.backup`).FindString(b.Logs())
-		return saved != ""
-	})
-	b.Stop()
-	p.Recover("--backup", saved)
-	b.Restart()
-	older.Verify(t)
-	topics, err := kadm.NewClient(manualClient(t, p.Seeds())).ListTopics(t.Context(), "newer")
-	if err != nil || len(topics["newer"].Partitions) != 2 {
-		t.Errorf("the newer topic is %+v, error %v", topics["newer"], err)
-	}
 }

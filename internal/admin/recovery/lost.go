@@ -69,8 +69,30 @@ func BackupEvidence(ctx context.Context, s Source, clusterID string) (string, er
 // Stranded is a table that has records but is not registered in Redis.
 type Stranded struct {
 	Topic, Location string
-	// Restarted is set if Redis has another topic of that name, whose log began at offset 0.
-	Restarted bool
+	Conflict        Conflict
+}
+
+// Conflict is what Redis has under the name of a stranded table's topic.
+type Conflict int
+
+// The kinds of Conflict.
+const (
+	NoConflict   Conflict = iota
+	EarlierTopic          // one that was deleted before the table's topic was created
+	SameTopic             // the table's topic, without the table
+	LaterTopic            // one whose log began at offset 0
+)
+
+func conflictOf(have *metadata.Topic, table *remote.Found) Conflict {
+	switch {
+	case have == nil:
+		return NoConflict
+	case have.ID == table.TopicID:
+		return SameTopic
+	case have.ID.String() < table.TopicID.String():
+		return EarlierTopic
+	}
+	return LaterTopic
 }
 
 // FindStranded lists the tables that Redis has lost. It reads only those that Redis does not list.
@@ -95,8 +117,7 @@ func FindStranded(ctx context.Context, s Source, redis *metadata.Restorer) (stra
 	}
 	known := knownTables(after)
 	for _, f := range slices.DeleteFunc(unknown, func(f *remote.Found) bool { return known(f.Location) }) {
-		have := after.Topics[f.Topic]
-		stranded = append(stranded, Stranded{f.Topic, f.Location, have != nil && have.ID != f.TopicID})
+		stranded = append(stranded, Stranded{f.Topic, f.Location, conflictOf(after.Topics[f.Topic], f)})
 	}
 	return stranded, nil
 }

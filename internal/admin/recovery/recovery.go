@@ -168,6 +168,7 @@ func (t *Topic) compare(
 			t.grow(have.Partitions)
 		}
 	}
+	t.overTombstones = t.HasTable() && found.Topics[t.Name] == nil
 	for _, other := range found.Tables {
 		if t.HasTable() && other.TopicID == t.ID && other.Location != t.Table.Location {
 			t.Action, t.Why = Refuse, "Redis has its table at "+other.Location
@@ -310,14 +311,14 @@ func (p *Plan) fence() int64 {
 // steps restore the partitions before their topic, so that no topic exists whose log would start at offset 0.
 func (t *Topic) steps(namespace string, to Target) (list sequence) {
 	for _, l := range t.Logs {
-		r := redisstream.RestoreRequest{
-			TopicID: hexID(t.ID), Start: l.Start, End: l.End, LastMs: l.lastMs, Fence: t.Fence,
-			Epoch: max(epochAt(t.UpdatedMs), l.epochs.Newest()), Epochs: l.epochs,
-			NoRecords: l.noRecords,
-		}
 		list = append(list, func(ctx context.Context) error {
-			_, err := to.Messages.Restore(ctx, redisstream.NewKeys(namespace, t.Name, l.Partition), r)
-			return err
+			if t.overTombstones {
+				keys := redisstream.NewKeys(namespace, t.Name, l.Partition)
+				if err := to.Messages.RemoveTombstone(ctx, keys, hexID(t.ID)); err != nil {
+					return err
+				}
+			}
+			return t.restoreLog(ctx, namespace, to.Messages, l)
 		})
 	}
 	if t.HasTable() {
@@ -328,15 +329,33 @@ func (t *Topic) steps(namespace string, to Target) (list sequence) {
 	}
 	topic := func(ctx context.Context) error {
 		if t.existing != nil && len(t.Suspended) > 0 {
-			return to.Metadata.SetConfigs(ctx, t.existing, t.Configs)
+			next := *t.existing
+			next.Configs = t.Configs
+			next.Version++
+			return to.Metadata.Alter(ctx, t.existing, &next)
 		}
-		_, err := to.Metadata.Topic(ctx, &metadata.Topic{
-			Name: t.Name, ID: t.ID, Partitions: t.Partitions, Configs: t.Configs, Version: 1,
-			CreatedMs: metadata.CreatedMs(t.ID),
-		})
+		_, err := to.Metadata.Topic(ctx, t.definition())
 		return err
 	}
 	return append(list, topic)
+}
+
+func (t *Topic) restoreLog(ctx context.Context, namespace string, messages *redisstream.Store, l Log) error {
+	_, err := messages.Restore(ctx, redisstream.NewKeys(namespace, t.Name, l.Partition), redisstream.RestoreRequest{
+		TopicID: hexID(t.ID), Start: l.Start, End: l.End, LastMs: l.lastMs, Fence: t.Fence,
+		Epoch: max(epochAt(t.UpdatedMs), l.epochs.Newest()), Epochs: l.epochs,
+		NoRecords: l.noRecords,
+	})
+	return err
+}
+
+// definition returns the topic's entry in Redis. Its version is not below any in the store, or that would later be
+// taken for a change that Redis has forgotten.
+func (t *Topic) definition() *metadata.Topic {
+	return &metadata.Topic{
+		Name: t.Name, ID: t.ID, Partitions: t.Partitions, Configs: t.Configs, Version: max(t.version, 1),
+		CreatedMs: metadata.CreatedMs(t.ID),
+	}
 }
 
 // epochAt returns the leader epoch of a takeover at a time: seconds since 2024, as the fence script counts them. An

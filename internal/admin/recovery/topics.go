@@ -58,8 +58,7 @@ func (p *Plan) addBackupTopics(ctx context.Context, t Target, found *metadata.St
 func (p *Plan) untiered(saved backup.Topic) Topic {
 	t := Topic{
 		Name: saved.Name, ID: saved.ID, Configs: configsOf(saved), UpdatedMs: p.Backup.Time.UnixMilli(),
-		Action:   Restore,
-		inBackup: true,
+		Action: Restore, inBackup: true, version: saved.Version,
 	}
 	t.grow(int32(len(saved.Logs)))
 	for i, b := range saved.Logs {
@@ -94,6 +93,7 @@ func (t *Topic) grow(partitions int32) {
 // tick but the backup within seconds, so the backup's settings win unless it is outdated.
 func (t *Topic) merge(saved backup.Topic, b *Backup) {
 	t.inBackup = true
+	t.version = max(t.version, saved.Version)
 	t.otherConfigs = saved.Configs
 	tableIsNewer := t.UpdatedMs > b.Time.UnixMilli()
 	justTiered := topicconfig.Tiered(t.Configs) && !topicconfig.Tiered(saved.Configs)

@@ -17,6 +17,8 @@ const (
 	PartitionsProperty = "korvet.partitions"
 	// ConfigsProperty is a JSON object of the topic's explicitly set configs.
 	ConfigsProperty = "korvet.topic-configs"
+	// TopicVersionProperty is the version of the topic that had these partitions and configs.
+	TopicVersionProperty = "korvet.topic-version"
 	// DeletingProperty is set to "true" before the first of the table's objects is deleted, so that the remains are
 	// never mistaken for a log.
 	DeletingProperty = "korvet.deleting"
@@ -33,6 +35,8 @@ type About struct {
 	Version    int64             // the metadata file's number
 	Bytes      int               // the metadata file's size
 	Snapshots  int
+	// TopicVersion is the topic's version with these Partitions and Configs, or 0 if it is unknown.
+	TopicVersion int64
 }
 
 // About returns the description stored in the state's properties.
@@ -65,6 +69,7 @@ func (s *State) About() (About, error) {
 			return fail(ConfigsProperty, err)
 		}
 	}
+	a.TopicVersion, _ = strconv.ParseInt(p[TopicVersionProperty], 10, 64) // versions before 0.4.0 do not set it
 	if a.Topic == "" {
 		return fail(topicProperty, fmt.Errorf("it is missing"))
 	}
@@ -151,7 +156,7 @@ func (t *Table) At(ctx context.Context, version int64) (*State, error) {
 }
 
 // TopicProperties returns the table properties that are needed to restore a topic after Redis has lost it.
-func TopicProperties(partitions int32, configs map[string]string) (map[string]string, error) {
+func TopicProperties(partitions int32, configs map[string]string, version int64) (map[string]string, error) {
 	if configs == nil {
 		configs = map[string]string{}
 	}
@@ -159,23 +164,23 @@ func TopicProperties(partitions int32, configs map[string]string) (map[string]st
 	if err != nil {
 		return nil, fmt.Errorf("encode topic configs: %w", err)
 	}
-	return map[string]string{PartitionsProperty: strconv.Itoa(int(partitions)), ConfigsProperty: string(text)}, nil
+	return map[string]string{
+		PartitionsProperty: strconv.Itoa(int(partitions)), ConfigsProperty: string(text),
+		TopicVersionProperty: strconv.FormatInt(version, 10),
+	}, nil
 }
 
-// Describe updates the table's TopicProperties on top of base. It returns base if they are current.
+// Describe updates the table's TopicProperties on top of base. It returns base if the partitions and configs are
+// current.
 func (t *Table) Describe(
-	ctx context.Context, base *State, partitions int32, configs map[string]string,
+	ctx context.Context, base *State, partitions int32, configs map[string]string, version int64,
 ) (*State, error) {
-	wanted, err := TopicProperties(partitions, configs)
+	wanted, err := TopicProperties(partitions, configs, version)
 	if err != nil {
 		return nil, err
 	}
-	for name, value := range wanted {
-		if base.Property(name) == value {
-			delete(wanted, name)
-		}
-	}
-	if len(wanted) == 0 {
+	current := func(name string) bool { return base.Property(name) == wanted[name] }
+	if current(PartitionsProperty) && current(ConfigsProperty) {
 		return base, nil
 	}
 	return t.SetProperties(ctx, base, wanted)

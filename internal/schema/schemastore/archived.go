@@ -2,6 +2,8 @@ package schemastore
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
 	"github.com/korvet-io/korvet/internal/schema"
 )
@@ -13,9 +15,17 @@ func (s *Store) Archived() schema.Source { return archivedSource{s} }
 type archivedSource struct{ store *Store }
 
 func (a archivedSource) Schema(ctx context.Context, id schema.ID) (*schema.Schema, error) {
+	compared := a.store.compared()
 	found, err := a.store.Schema(ctx, id)
+	if errors.Is(err, schema.ErrNotFound) && !(compared && a.store.compared()) { // its columns would stay empty
+		return nil, unavailable(fmt.Sprintf("read schema %s", id), errNotCompared)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return found, a.store.EnsureArchived(ctx, []schema.ID{id})
 }
+
+var errNotCompared = errors.New("redis has not been compared with the object store yet")
+
+func (s *Store) compared() bool { return s.opt.Gate == nil || s.opt.Gate.Compared() }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"math"
 	"strconv"
-	"time"
 
 	"github.com/redis/rueidis"
 	"golang.org/x/sync/semaphore"
@@ -17,19 +16,14 @@ import (
 //go:embed scripts/next_id.lua
 var nextIDLua string
 
-const (
-	blockSize = 1000
-	// idsPerMinute is how fast the first id of a block rises without an object store. It lasts for 40 years.
-	idsPerMinute = 100
-)
-
-var clockStart = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
+const blockSize = 1000
 
 // ErrNoIDs means that the highest id in use is too close to the largest 32-bit integer.
 var ErrNoIDs = errors.New("no schema ids are left above the highest one in use")
 
 // idIssuer issues ids from blocks. A block belongs to one Redis server: after a restart or failover, which may have
-// lost the latest ids, the next one comes from a new block.
+// lost the latest ids, the next one comes from a new block. Without an object store to reserve blocks in, the clock
+// takes its place.
 type idIssuer struct {
 	opt    Options
 	redis  rueidis.Client
@@ -37,8 +31,10 @@ type idIssuer struct {
 	script *rueidis.Lua
 	first  redisconn.Identity // of the server when this process started
 
-	busy  *semaphore.Weighted // a lock that guards limit
-	limit int64               // the end of the last block that this process reserved
+	busy    *semaphore.Weighted // a lock that guards what follows
+	limit   int64               // the end of the last block that this process reserved
+	last    int32               // the last id that this process issued by the clock
+	started bool                // the registry is not new, even if Redis has no trace of it
 }
 
 func newIDIssuer(client rueidis.Client, opt Options) *idIssuer {
@@ -54,6 +50,9 @@ func (d *idIssuer) next(ctx context.Context, used int32) (int32, error) {
 		return 0, unavailable("issue schema id", err)
 	}
 	defer d.busy.Release(1)
+	if d.opt.Archive == nil {
+		return d.nextByClock(ctx, used)
+	}
 	for first := int64(0); ; {
 		server := redisconn.IdentityOf(d.redis, d.key)
 		reply, err := d.run(ctx, server, used, first)
@@ -65,9 +64,7 @@ func (d *idIssuer) next(ctx context.Context, used int32) (int32, error) {
 		case reply[0] > 0:
 			return int32(reply[0]), nil
 		default:
-			above := max(reply[1], int64(used)+1, d.limit)
-			unchanged := server == d.first || d.first == redisconn.Identity{}
-			if first, err = d.reserve(ctx, above, reply[2] == 1 || above == 1 && unchanged); err != nil {
+			if first, err = d.reserve(ctx, max(reply[1], int64(used)+1, d.limit)); err != nil {
 				return 0, err
 			}
 		}
@@ -83,28 +80,19 @@ func (d *idIssuer) run(ctx context.Context, server redisconn.Identity, used int3
 	}).AsIntSlice()
 }
 
-// reserve returns the first id, at least from, of a block that was never used, and sets limit to its end. Without an
-// object store, it skips ahead to the clock unless Redis is known to have every id that was issued.
-func (d *idIssuer) reserve(ctx context.Context, from int64, complete bool) (first int64, err error) {
-	switch {
-	case d.opt.Archive != nil:
-		block := (from + blockSize - 1) / blockSize
-		if from == 1 {
-			block = 0
-		}
-		if block, err = d.opt.Archive.reserveBlock(ctx, block); err != nil {
-			return 0, err
-		}
-		first = max(block*blockSize, 1)
-		d.limit = (block + 1) * blockSize
-	case complete:
-		first, d.limit = from, from+blockSize
-	default:
-		first = max(from+blockSize, int64(time.Since(clockStart).Minutes()*idsPerMinute))
-		d.limit = first + blockSize
+// reserve returns the first id, at least from, of a block that was never used, and sets limit to its end.
+func (d *idIssuer) reserve(ctx context.Context, from int64) (int64, error) {
+	block := (from + blockSize - 1) / blockSize
+	if from == 1 {
+		block = 0
 	}
+	block, err := d.opt.Archive.reserveBlock(ctx, block)
+	if err != nil {
+		return 0, err
+	}
+	d.limit = (block + 1) * blockSize
 	if d.limit > math.MaxInt32 {
 		return 0, ErrNoIDs
 	}
-	return first, nil
+	return max(block*blockSize, 1), nil
 }

@@ -38,6 +38,7 @@ type Options struct {
 	Namespace string
 	Timeout   time.Duration // bounds each Redis call
 	Archive   *Archive      // nil without an object store
+	Gate      Gate          // nil without an object store
 	Log       *slog.Logger
 }
 
@@ -69,7 +70,22 @@ func New(client rueidis.Client, opt Options) *Store {
 }
 
 // Current returns a state that has every change made before the call. That takes one command if nothing has changed.
-func (s *Store) Current(ctx context.Context) (*State, error) { return s.index.Current(ctx) }
+// After a restart or failover of Redis, it waits for the schemas that Redis may have forgotten.
+func (s *Store) Current(ctx context.Context) (*State, error) {
+	gate := s.opt.Gate
+	if gate == nil {
+		return s.index.Current(ctx)
+	}
+	for {
+		if err := gate.Await(ctx); err != nil {
+			return nil, err
+		}
+		state, err := s.index.Current(ctx)
+		if err != nil || !gate.Holding() { // the read may have been the first on a new server
+			return state, err
+		}
+	}
+}
 
 // Cached returns the last state that was read, or nil. It sends no command.
 func (s *Store) Cached() *State { return s.index.Last() }

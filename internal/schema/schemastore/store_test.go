@@ -204,3 +204,71 @@ func TestTheArchiveRestoresSchemasThatNoBackupHas(t *testing.T) {
 		t.Errorf("import under an archived id: %v", err)
 	}
 }
+
+// Without an object store, nothing but the clock outlives both Redis's data and the processes.
+func TestIDsAreNotReusedWhenTheProcessRestartsToo(t *testing.T) {
+	for name, imported := range map[string]int32{"empty snapshot": 0, "small ids": 7, "ids ahead of the clock": 2e9} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			redis := redistest.Start(t, "--appendonly", "no")
+			start := func(isNew bool) *Store {
+				s := open(t, redis, nil)
+				if err := s.MarkServer(t.Context(), isNew); err != nil {
+					t.Fatal(err)
+				}
+				return s
+			}
+			s := start(true)
+			if imported > 0 {
+				change := Change{}
+				change.PutEntry(Entry{ID: imported})
+				if err := s.Commit(t.Context(), must(s.Current(t.Context())), change); err != nil {
+					t.Fatal(err)
+				}
+			}
+			redis.Do("SAVE")
+			var ids []int32
+			for range 3 {
+				ids = append(ids, must(add(t, s, "X", "int")), must(add(t, s, "Y", "int")))
+				redis.Restart()
+				s = start(false)
+			}
+			if ids[0] != imported+1 || !slices.IsSorted(ids) || len(slices.Compact(slices.Clone(ids))) != len(ids) {
+				t.Errorf("ids = %v", ids)
+			}
+		})
+	}
+}
+
+// uncompared is the Gate of a process whose object store has not answered.
+type uncompared struct{}
+
+func (uncompared) Holding() bool               { return false }
+func (uncompared) Await(context.Context) error { return nil }
+func (uncompared) Compared() bool              { return false }
+
+func TestForgottenSchemasReturnFromTheArchive(t *testing.T) {
+	t.Parallel()
+	redis, archive := redistest.Start(t, "--appendonly", "no"), newArchive(t)
+	s := open(t, redis, archive())
+	inner := must(add(t, s, "Inner", "int"))
+	redis.Do("SAVE")
+	id := schema.ID{Number: must(add(t, s, "Outer", "Inner", inner))}
+	must(s.Archived().Schema(t.Context(), id))
+	redis.Restart()
+
+	s = open(t, redis, archive())
+	s.opt.Gate = uncompared{}
+	if _, err := s.Archived().Schema(t.Context(), id); !errors.Is(err, metadata.ErrUnavailable) || errors.Is(err, schema.ErrNotFound) {
+		t.Errorf("a table's read before the comparison: %v", err)
+	}
+	for _, want := range []int{1, 0} {
+		if r := must(s.CatchUp(t.Context(), nil, "")); r.Schemas != want {
+			t.Errorf("restored %d schemas, want %d", r.Schemas, want)
+		}
+	}
+	must(s.Schema(t.Context(), id))
+	if versions := s.Cached().Versions("Outer"); len(versions) != 1 || versions[0].ID != id.Number {
+		t.Errorf("the subject has %v", versions)
+	}
+}

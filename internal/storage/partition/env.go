@@ -104,6 +104,7 @@ type env struct {
 	l0           L0
 	tiered       func(Ref) bool
 	compacted    func(Ref) bool // may be nil
+	held         func(Ref) bool
 	placement    func(Ref) error
 	observer     Observer
 	dictionaries *dictionary.Registry

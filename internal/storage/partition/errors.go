@@ -45,6 +45,9 @@ var (
 	ErrClosed            = errors.New("broker is shutting down")       // retry on another broker
 )
 
+// errHeld is the refusal of a partition for which Dependencies.Held is true.
+var errHeld = fmt.Errorf("%w: redis has not been compared with the object store yet", ErrNotLeader)
+
 // classifyError wraps an error of the local tier in one of the errors that callers act on.
 func classifyError(err error) error {
 	if refused, ok := errors.AsType[*redisio.RefusedError](err); ok {

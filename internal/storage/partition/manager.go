@@ -26,7 +26,10 @@ type Dependencies struct {
 	Tiered func(Ref) bool
 	// Compacted reports, without I/O, whether a partition is compacted in the remote tier. It may be nil.
 	Compacted func(Ref) bool
-	Observer  Observer
+	// Held reports, without blocking, whether a partition must wait because Redis may have forgotten what the object
+	// store knows of its topic. It may be nil.
+	Held     func(Ref) bool
+	Observer Observer
 	// Dictionaries holds the topics' zstd dictionaries. If it is nil, none are used.
 	Dictionaries *dictionary.Registry
 	Log          *slog.Logger
@@ -89,6 +92,7 @@ func NewManager(s Settings, d Dependencies) *Manager {
 		remote:       d.Remote,
 		tiered:       d.Tiered,
 		compacted:    d.Compacted,
+		held:         d.Held,
 		observer:     d.Observer,
 		dictionaries: d.Dictionaries,
 		log:          d.Log,
@@ -114,6 +118,9 @@ func NewManager(s Settings, d Dependencies) *Manager {
 	}
 	if m.env.l0 = d.L0; d.L0 == nil {
 		m.env.l0 = noL0{}
+	}
+	if m.env.held == nil {
+		m.env.held = func(Ref) bool { return false }
 	}
 	if m.env.tiered == nil {
 		m.env.tiered = func(Ref) bool { return d.Remote != nil }

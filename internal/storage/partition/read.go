@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
@@ -111,12 +112,14 @@ func (r *logReader) loadSnapshot(ctx context.Context) (s snapshot, err error) {
 	switch {
 	case err != nil:
 		return s, readError(err)
+	case !before.current && r.env.held(r.ref):
+		return s, errHeld
 	case v.TopicID > r.topicID:
 		return s, fmt.Errorf("%w: the topic was deleted and re-created", ErrUnknownPartition)
 	case v.TopicID != "" && v.TopicID < r.topicID:
 		// The previous incarnation is still being deleted, so this one is empty.
 		v = redisstream.PartitionStatus{LastSeq: redisstream.BeforeFirst}
-	case r.mayBeLost(before, &v) && !r.neverWritten(ctx, before):
+	case r.mayBeLost(before, &v) && !r.neverWritten(ctx, before), r.endsBeforeTable(ctx, before, &v):
 		return s, fmt.Errorf("%w: redis lost the log or its end, and the remote tier has not been checked yet",
 			ErrRemoteUnavailable)
 	}
@@ -137,6 +140,19 @@ func (r *logReader) mayBeLost(before status, v *redisstream.PartitionStatus) boo
 	missing := v.Owner == "" && end == 0 && len(v.Epochs) == 0
 	shorter := end < before.minEnd() && v.Epoch <= before.LeaderEpoch // a later leader would have repaired it
 	return (missing || shorter) && r.env.tiered(r.ref)
+}
+
+// endsBeforeTable reports whether a log that this broker has not led on this Redis server will continue after the
+// remote tier's end. Its end in Redis would reset consumers.
+func (r *logReader) endsBeforeTable(ctx context.Context, before status, v *redisstream.PartitionStatus) bool {
+	server := r.env.localStore.IdentityOf(r.keys.Stream)
+	if r.env.remote == nil || before.server == server || v.Owner == "" || v.Released(server) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(r.env.remoteWait.Load()))
+	defer cancel()
+	held, err := r.env.remote.Describe(ctx, r.ref)
+	return err == nil && held.Extends(v.Epochs, redisstream.EndOffset(v.LastSeq))
 }
 
 // neverWritten reports whether neither this process nor the remote tier knows of any record of the partition.

@@ -52,6 +52,10 @@ func (t *takeover) onConnected(c redisio.Conn, err error) {
 		return
 	}
 	last, q := t.partition.status(), &t.request
+	if last.server != c.Identity() && t.env.held(t.ref) {
+		t.partition.onFenceFailed(errHeld)
+		return
+	}
 	t.conn = c
 	q.LastEpoch, q.Tiered, q.MinEnd = last.LeaderEpoch, t.env.tiered(t.ref), last.minEnd()
 	q.NewEpoch = last.server != redisio.Identity{} && last.server != c.Identity()

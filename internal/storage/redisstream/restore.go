@@ -27,7 +27,7 @@ type RestoreRequest struct {
 var ErrOccupied = errors.New("its keys are in use")
 
 // Restore rebuilds a partition that Redis has lost entirely. If the partition exists with this topic id, it is left
-// unchanged and restored is false. Any other use of its keys gives ErrOccupied. No broker may run meanwhile.
+// unchanged and restored is false. Any other use of its keys gives ErrOccupied.
 func (s *Store) Restore(ctx context.Context, keys Keys, r RestoreRequest) (restored bool, err error) {
 	args := []string{
 		r.TopicID, redisio.Decimal(r.Start), redisio.Decimal(r.End),

@@ -186,7 +186,7 @@ func TestTableDescribesItsTopic(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if s, err = table.Describe(t.Context(), s, topic.Partitions, topic.Configs); err != nil {
+		if s, err = table.Describe(t.Context(), s, topic.Partitions, topic.Configs, topic.Version); err != nil {
 			t.Fatal(err)
 		}
 		a, err := s.About()

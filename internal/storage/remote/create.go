@@ -11,7 +11,7 @@ import (
 
 // CreateTable creates a topic's empty table if it does not exist.
 func CreateTable(ctx context.Context, table *tables.Table, topic *metadata.Topic) error {
-	properties, err := tables.TopicProperties(topic.Partitions, topic.Configs)
+	properties, err := tables.TopicProperties(topic.Partitions, topic.Configs, topic.Version)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,16 +38,12 @@ func Discover(ctx context.Context, s Settings, objects objstore.Store, each func
 func DiscoverExcept(
 	ctx context.Context, s Settings, objects objstore.Store, skip func(location string) bool, each func(*Found) error,
 ) error {
-	folder := s.NamespaceFolder()
-	names, err := objects.Folders(ctx, folder)
+	locations, err := TableFolders(ctx, s, objects)
 	if err != nil {
-		return fmt.Errorf("list tables: %w", err)
+		return err
 	}
-	for _, name := range names {
-		if !strings.Contains(name, "-") && strings.HasPrefix(name, "_") || skip(folder+name) { // folders such as _l0
-			continue
-		}
-		f := discover(ctx, s, objects, folder+name)
+	for _, location := range slices.DeleteFunc(locations, skip) {
+		f := DiscoverAt(ctx, s, objects, location)
 		if errors.Is(f.Err, chain.ErrNoTable) {
 			continue
 		}
@@ -60,7 +57,23 @@ func DiscoverExcept(
 	return nil
 }
 
-func discover(ctx context.Context, s Settings, objects objstore.Store, location string) *Found {
+// TableFolders lists the locations in a namespace's folder that may hold a table.
+func TableFolders(ctx context.Context, s Settings, objects objstore.Store) (locations []string, err error) {
+	folder := s.NamespaceFolder()
+	names, err := objects.Folders(ctx, folder)
+	if err != nil {
+		return nil, fmt.Errorf("list tables: %w", err)
+	}
+	for _, name := range names {
+		if strings.Contains(name, "-") || !strings.HasPrefix(name, "_") { // not a folder such as _l0
+			locations = append(locations, folder+name)
+		}
+	}
+	return locations, nil
+}
+
+// DiscoverAt reads the table at a location. Found.Err is chain.ErrNoTable if there is none.
+func DiscoverAt(ctx context.Context, s Settings, objects objstore.Store, location string) *Found {
 	f := &Found{Table: metadata.Table{Name: TableName(location), Location: location}}
 	c := &chain.Chain{Store: objects, Hint: chain.NoHint{}, Location: location, Now: time.Now}
 	if s.Catalog != nil {

@@ -214,7 +214,7 @@ func TestCopiesAreEndedAfterRedisLosesTheOutbox(t *testing.T) {
 // setPartitions records the topic's partition count in the table.
 func (w *fixture) setPartitions(partitions int32) {
 	w.Helper()
-	if _, err := w.table.Describe(w.Context(), w.state(), partitions, nil); err != nil {
+	if _, err := w.table.Describe(w.Context(), w.state(), partitions, nil, 1); err != nil {
 		w.Fatal(err)
 	}
 }

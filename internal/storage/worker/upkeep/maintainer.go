@@ -32,7 +32,7 @@ type Table interface {
 	Remembered(ctx context.Context) (*tables.State, error)
 	WithLatest(ctx context.Context, commit func(*tables.State) error) error
 	Describe(
-		ctx context.Context, base *tables.State, partitions int32, configs map[string]string,
+		ctx context.Context, base *tables.State, partitions int32, configs map[string]string, version int64,
 	) (*tables.State, error)
 	Files(ctx context.Context, s *tables.State) (*tables.Files, error)
 	DropBefore(

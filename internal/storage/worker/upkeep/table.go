@@ -33,7 +33,7 @@ func (m *Maintainer) maintainTable(
 		return "table", topic.measure(ctx, table, s)
 	}
 	if s, err = commit(ctx, table, s, func(s *tables.State) (*tables.State, error) {
-		return table.Describe(ctx, s, job.Topic.Partitions, job.Topic.Configs)
+		return table.Describe(ctx, s, job.Topic.Partitions, job.Topic.Configs, job.Topic.Version)
 	}); err != nil {
 		return "describe", err
 	}

@@ -1,0 +1,97 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/korvet-io/korvet/internal/backup"
+	"github.com/korvet-io/korvet/internal/metadata"
+)
+
+// restoreHashes replaces the dynamic settings, ACLs, quotas and users of which the backup has a later revision.
+// Merging them would bring revoked access back.
+func (a *attempt) restoreHashes(ctx context.Context) error {
+	if a.saved == nil {
+		return nil
+	}
+	for _, name := range []string{backup.Configs, backup.ACLs, backup.Quotas, backup.Users} {
+		err := a.restoreHash(ctx, name)
+		if errors.Is(err, backup.ErrHashChanged) { // usually by another process that catches up
+			err = a.restoreHash(ctx, name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *attempt) restoreHash(ctx context.Context, name string) error {
+	redis, savedRevision := a.backupRedis(), a.saved.Revisions[name]
+	have, revision, err := redis.ReadHash(ctx, name)
+	if err != nil || revision == savedRevision {
+		return err
+	}
+	later := metadata.RevisionTime(savedRevision).After(metadata.RevisionTime(revision))
+	saved := a.saved.Hashes[name]
+	if name == backup.Users {
+		saved, err = a.saved.OpenUsers(a.Key)
+	}
+	unavailable := name == backup.Users && (err != nil || len(saved) == 0)
+	switch {
+	case unavailable && later:
+		a.note("repeat the latest changes with 'korvet users', and give all brokers and workers the same "+
+			"korvet.storage.remote.backup.encryption-key", "the latest changes to users are lost")
+	case unavailable:
+	case later:
+		if err := redis.ReplaceHash(ctx, name, have, revision, saved, savedRevision); err != nil {
+			return err
+		}
+		a.Log.Warn("restored from the backup what Redis had forgotten", "hash", name)
+	case a.behindBackup() && !slices.Equal(have, saved):
+		a.note("check them; to add the backup's entries, stop the brokers and run 'korvet recover --backup "+
+			a.savedAt+"'", "the %s were kept although they differ from the backup, which may be older", name)
+	}
+	return nil
+}
+
+// restoreSchemas adds the schemas that only the store has, and takes the backup's subjects if they are later.
+func (a *attempt) restoreSchemas(ctx context.Context) error {
+	var index map[string]string
+	var savedRevision string
+	if a.saved != nil {
+		revision, err := a.backupRedis().Revision(ctx, backup.Schemas)
+		if err != nil {
+			return err
+		}
+		savedRevision = a.saved.Revisions[backup.Schemas]
+		if a.behindBackup() || metadata.RevisionTime(savedRevision).After(metadata.RevisionTime(revision)) {
+			index = fieldMap(a.saved.Hashes[backup.Schemas])
+		}
+	}
+	restored, err := a.Schemas.CatchUp(ctx, index, savedRevision)
+	if err != nil {
+		return err
+	}
+	if restored.Schemas > 0 {
+		a.Log.Warn("restored the schemas that Redis had forgotten", "schemas", restored.Schemas)
+	}
+	for _, location := range restored.Corrupt {
+		a.note("import the schema again under its id", "the schema %s is corrupt, and was not restored", location)
+	}
+	return nil
+}
+
+// restoreFormat repeats an upgrade that Redis has forgotten, so that no earlier release misreads what is restored.
+func (a *attempt) restoreFormat(ctx context.Context) error {
+	if !a.behindBackup() || a.saved.Format <= a.Live.Format() {
+		return nil
+	}
+	if a.MessagesMarker != nil {
+		if err := a.MessagesMarker.Format(ctx, a.ClusterID, a.saved.Format); err != nil {
+			return err
+		}
+	}
+	return a.Metadata.Format(ctx, a.ClusterID, a.saved.Format)
+}

@@ -1,0 +1,212 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/internal/backup"
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/storage/remote"
+)
+
+const (
+	// backupDelay is how long a new topic may be missing from a backup that is written after its creation.
+	backupDelay = 3 * time.Second
+	// appendLead is how far a leader's append times may be ahead of the clock.
+	appendLead = time.Minute
+)
+
+// versions is what Redis and the store know of one topic name. Any part may be nil.
+type versions struct {
+	name   string
+	have   *metadata.Topic
+	entry  *metadata.Table // of have
+	saved  *backup.Topic
+	tables []*remote.Found // readable, and not being deleted
+}
+
+// restoreTopics settles every topic name. A failure of one does not hold up the others.
+func (a *attempt) restoreTopics(ctx context.Context) error {
+	// Changes go through the process's caches, and are refused if its last heartbeat failed.
+	if err := a.Live.Heartbeat(ctx); err != nil {
+		return err
+	}
+	all, blocked := a.groupByName()
+	problems := make([]error, len(all))
+	_ = inParallel(ctx, len(all), func(ctx context.Context, i int) error { // errors are in problems
+		if !blocked[metadata.TableName(all[i].name)] {
+			problems[i] = a.restoreTopic(ctx, all[i])
+		}
+		return nil
+	})
+	clear(a.unsettled)
+	maps.Copy(a.unsettled, blocked)
+	for i, err := range problems {
+		if err != nil {
+			a.unsettled[metadata.TableName(all[i].name)] = true
+			problems[i] = fmt.Errorf("restore topic %s: %w", all[i].name, err)
+		}
+	}
+	return errors.Join(errors.Join(problems...), a.resumeTableDeletions(ctx))
+}
+
+// groupByName also returns the names that cannot be settled, because a table that Redis does not know is unreadable.
+func (a *attempt) groupByName() (all []*versions, blocked map[string]bool) {
+	byName := map[string]*versions{}
+	named := func(name string) *versions {
+		if byName[name] == nil {
+			byName[name] = &versions{name: name}
+		}
+		return byName[name]
+	}
+	for name, t := range a.redis.Topics {
+		named(name).have = t
+	}
+	for i, table := range a.redis.Tables {
+		if v := named(table.Topic); v.have != nil && v.have.ID == table.TopicID {
+			v.entry = &a.redis.Tables[i]
+		}
+	}
+	if a.saved != nil {
+		for i := range a.saved.Topics {
+			named(a.saved.Topics[i].Name).saved = &a.saved.Topics[i]
+		}
+	}
+	blocked = map[string]bool{}
+	known, accounted := knownTables(a.redis), a.accountedFolders()
+	for folder, f := range a.tables {
+		switch {
+		case f == nil:
+		case mayBecomeReadable(f) && !known(folder):
+			blocked[f.Name] = true
+			a.unreadable = append(a.unreadable, fmt.Errorf("read the table at %s: %w", f.Location, f.Err))
+		case f.Err != nil, f.About.Deleting:
+		case accounted[folder] && !named(f.Topic).owns(f): // Redis has dropped it
+		default:
+			named(f.Topic).tables = append(named(f.Topic).tables, f)
+		}
+	}
+	return slices.Collect(maps.Values(byName)), blocked
+}
+
+// owns reports whether Redis has a table as the topic's.
+func (v *versions) owns(f *remote.Found) bool {
+	return v.entry != nil && path.Base(v.entry.Location) == path.Base(f.Location)
+}
+
+// resumeTableDeletions has the worker finish the deletions of tables that Redis has never heard of.
+func (a *attempt) resumeTableDeletions(ctx context.Context) error {
+	known := knownTables(a.redis)
+	for folder, f := range a.tables {
+		if f == nil || f.Err != nil || !f.About.Deleting || known(folder) || a.listing.Shared {
+			continue
+		}
+		if err := a.Metadata.DroppedTable(ctx, f.Table); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *attempt) restoreTopic(ctx context.Context, v *versions) error {
+	id, err := a.latestID(ctx, v)
+	switch {
+	case err != nil || id == uuid.Nil:
+		return err
+	case v.have == nil || v.have.ID != id:
+		return a.createTopic(ctx, v, id)
+	case a.redis.Deleting[id]:
+		return nil
+	case v.saved == nil && a.behindBackup() && !v.have.Internal():
+		if gone := a.tableGone(ctx, v); gone && v.tableOf(id) == nil {
+			a.Log.Warn("Redis had forgotten the deletion of a topic: deleting it again", "topic", v.name, "id", id)
+			return a.deleteTopic(ctx, v.have)
+		}
+		if time.UnixMilli(v.have.CreatedMs).Add(backupDelay).Before(a.saved.Time) {
+			a.note("delete it again if it is not needed", "the deleted topic %s has returned", v.name)
+		}
+	}
+	return a.updateTopic(ctx, v)
+}
+
+// latestID returns the id of the name's latest topic that is not known to be deleted, or uuid.Nil.
+func (a *attempt) latestID(ctx context.Context, v *versions) (latest uuid.UUID, err error) {
+	if v.have != nil {
+		latest = v.have.ID
+	}
+	var candidates []uuid.UUID
+	if v.saved != nil && (a.behindBackup() || v.saved.ID.String() > a.redis.LastID) {
+		candidates = append(candidates, v.saved.ID)
+	}
+	for _, f := range v.tables {
+		if !a.listing.Shared { // otherwise it may be the other cluster's
+			candidates = append(candidates, f.TopicID)
+		}
+	}
+	for _, id := range candidates {
+		if id.String() <= latest.String() || a.redis.Deleting[id] {
+			continue
+		}
+		deleted, err := a.Metadata.Deleted(ctx, id)
+		if err != nil {
+			return uuid.Nil, err
+		}
+		if !deleted {
+			latest = id
+		}
+	}
+	return latest, nil
+}
+
+// tableOf returns the table of a topic id: the one that Redis has, or else the one that was changed last, or nil.
+func (v *versions) tableOf(id uuid.UUID) (found *remote.Found) {
+	for _, f := range v.tables {
+		switch {
+		case f.TopicID != id:
+		case v.owns(f):
+			return f
+		case found == nil || isNewer(f, found):
+			found = f
+		}
+	}
+	return found
+}
+
+// tableGone reports whether the table that Redis has for a topic had records, and has been deleted since.
+func (a *attempt) tableGone(ctx context.Context, v *versions) bool {
+	return v.entry != nil && v.entry.MayHave(0) && a.tableAbsent(ctx, v.entry)
+}
+
+// tableInUse reports whether the table that Redis has for a topic may hold records. Redis may have forgotten its first
+// copy.
+func (a *attempt) tableInUse(ctx context.Context, v *versions) bool {
+	if v.entry == nil || a.tableAbsent(ctx, v.entry) {
+		return false
+	}
+	f := a.table(ctx, path.Base(v.entry.Location))
+	return v.entry.MayHave(0) || f != nil && (f.Err != nil || len(f.State.Ends) > 0)
+}
+
+func (a *attempt) tableAbsent(ctx context.Context, entry *metadata.Table) bool {
+	folder := path.Base(entry.Location)
+	if entry.Location != a.NamespaceFolder()+folder { // it may be in another store
+		return false
+	}
+	f := a.table(ctx, folder)
+	return f == nil || f.About.Deleting || a.Catalog == nil && errors.Is(f.Err, chain.ErrNoTable)
+}
+
+func (a *attempt) deleteTopic(ctx context.Context, t *metadata.Topic) error {
+	if err := a.Live.Topics.Delete(ctx, t); !errors.Is(err, metadata.ErrUnknownTopic) {
+		return err
+	}
+	return nil
+}

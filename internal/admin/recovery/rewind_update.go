@@ -1,0 +1,121 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"maps"
+
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/record/epoch"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/remote"
+)
+
+// updateTopic gives a topic that Redis has the table, partitions and settings that it has forgotten.
+func (a *attempt) updateTopic(ctx context.Context, v *versions) error {
+	have, table := v.have, v.tableOf(v.have.ID)
+	attach := table != nil && !v.owns(table)
+	if attach {
+		fits, err := a.tableFits(ctx, v, table)
+		if err != nil {
+			return err
+		}
+		if !fits {
+			a.Log.Error("Redis has forgotten a table, and the topic has other records at its offsets: run korvet doctor",
+				"topic", v.name, "table", table.Location)
+			table, attach = nil, false
+		}
+	}
+	if table != nil && !attach {
+		if err := a.coverTable(ctx, v.entry, table); err != nil {
+			return err
+		}
+	}
+	laterInBackup := v.saved != nil && v.saved.ID == have.ID && v.saved.Version > have.Version
+	laterInTable := table != nil && table.About.TopicVersion > have.Version
+	morePartitions := table != nil && table.About.Partitions > have.Partitions
+	if !attach && !laterInBackup && !laterInTable && !morePartitions {
+		return nil
+	}
+	t, err := a.describe(ctx, v, have.ID, table)
+	if err != nil {
+		return err
+	}
+	next := *have
+	next.Partitions = max(have.Partitions, t.Partitions)
+	next.Version = max(have.Version+1, t.version)
+	if laterInBackup || laterInTable {
+		next.Configs = t.Configs
+	} else if attach && !topicconfig.Tiered(have.Configs) {
+		next.Configs = table.About.Configs
+	}
+	// Logs that Redis has continue after the table at their next takeover.
+	for _, l := range t.Logs {
+		if l.Partition >= have.Partitions {
+			err = cmp.Or(err, t.restoreLog(ctx, a.Namespace, a.Messages, l))
+		}
+	}
+	if err == nil && attach {
+		err = a.attachTable(ctx, v, table)
+	}
+	changed := next.Partitions != have.Partitions || !maps.Equal(next.Configs, have.Configs)
+	if err != nil || !changed && t.version <= have.Version {
+		return err
+	}
+	if err := a.Metadata.Alter(ctx, have, &next); err != nil {
+		return err
+	}
+	a.Log.Warn("restored the partitions and settings of a topic that Redis had forgotten",
+		"topic", v.name, "partitions", next.Partitions)
+	return nil
+}
+
+// coverTable records again which partitions have been copied, so that their logs wait for the store if it fails.
+func (a *attempt) coverTable(ctx context.Context, entry *metadata.Table, table *remote.Found) error {
+	highest := int32(-1)
+	for p := range table.State.Ends {
+		highest = max(highest, p)
+	}
+	if highest < 0 || entry.MayHave(highest) {
+		return nil
+	}
+	return a.Live.Tables.CoverTable(ctx, *entry, highest)
+}
+
+// tableFits reports whether a forgotten table can become a topic's without the loss of any copied record.
+func (a *attempt) tableFits(ctx context.Context, v *versions, table *remote.Found) (bool, error) {
+	if a.tableInUse(ctx, v) {
+		return false, nil
+	}
+	for p, tableEnd := range table.State.Ends {
+		log, err := a.Messages.ReadStatus(ctx, redisstream.NewKeys(a.Namespace, v.name, p))
+		if err != nil {
+			return false, err
+		}
+		if log.TopicID == hexID(table.TopicID) && !agree(&log, tableEnd, table.State.Epochs[p]) {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// agree reports whether a log contains its table's history, or will continue after it.
+func agree(log *redisstream.PartitionStatus, tableEnd int64, epochs epoch.History) bool {
+	end := redisstream.EndOffset(log.LastSeq)
+	table := redisstream.RemoteLog{End: tableEnd, Epochs: epochs}
+	return table.Extends(log.Epochs, end) || epoch.Fork(log.Epochs, end, epochs, tableEnd) == tableEnd
+}
+
+func (a *attempt) attachTable(ctx context.Context, v *versions, table *remote.Found) error {
+	if v.entry != nil { // it is empty or deleted
+		if err := a.Live.Tables.DropTable(ctx, *v.entry); err != nil {
+			return err
+		}
+	}
+	restored, err := a.Metadata.Table(ctx, table.Table)
+	if restored {
+		a.Log.Warn("restored a table that Redis had forgotten", "topic", v.name, "table", table.Location)
+	}
+	return err
+}

@@ -1,0 +1,120 @@
+package app
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/admin/recovery"
+	"github.com/korvet-io/korvet/internal/admin/rewind"
+	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
+)
+
+// catchUpKeys follow the namespace in the keys that are restored from the store. Each may be on its own shard.
+var catchUpKeys = []string{"meta", "topics", "storage:tables", "configs", "acls", "quotas", "users", "schemas"}
+
+// newRewindWatcher returns nil without a remote tier. The watcher uses the other parts only once it runs.
+func (b *Broker) newRewindWatcher(p *parts) *rewind.Watcher {
+	if b.cfg.Storage.Remote.Path == "" {
+		return nil
+	}
+	var keys []string
+	for _, name := range catchUpKeys {
+		keys = append(keys, b.cfg.Namespace+":"+name)
+	}
+	return rewind.New(rewind.Dependencies{
+		Servers: func() rewind.Servers {
+			messages := p.localStore.Identity()
+			return rewind.Servers{Metadata: serversOf(p.redis, keys), Messages: messages.RunID + messages.ReplID}
+		},
+		Ping: func(ctx context.Context) error {
+			ctx, cancel := context.WithTimeout(ctx, b.cfg.Redis.Timeout)
+			defer cancel()
+			return ping(ctx, p.redis, keys)
+		},
+		CatchUp: func(ctx context.Context, answered func()) (recovery.Outcome, error) {
+			return b.catchUp(p).Run(ctx, answered)
+		},
+		RemoveDeletedLogs: func(ctx context.Context) error { return b.catchUp(p).RemoveDeletedLogs(ctx) },
+		Topics:            func() []*metadata.Topic { return p.store.Topics.All() },
+		Tables:            func() []metadata.Table { return p.store.Tables.Tables() },
+		Wait:              b.cfg.Storage.Remote.EndWait, Log: b.log.With(componentKey, "metadata"),
+	})
+}
+
+// serversOf identifies the primaries that hold some keys.
+func serversOf(client rueidis.Client, keys []string) string {
+	var servers strings.Builder
+	var last redisconn.Identity
+	for _, key := range keys {
+		if id := redisconn.IdentityOf(client, key); id != last {
+			servers.WriteString(id.RunID + "/" + id.ReplID + " ")
+			last = id
+		}
+	}
+	return servers.String()
+}
+
+// ping sends a command to the primary of each key.
+func ping(ctx context.Context, client rueidis.Client, keys []string) error {
+	var commands rueidis.Commands
+	for _, key := range keys {
+		commands = append(commands, client.B().Exists().Key(key).Build())
+	}
+	for _, reply := range client.DoMulti(ctx, commands...) {
+		if err := reply.Error(); err != nil {
+			return fmt.Errorf("reach the Redis for metadata: %w", err)
+		}
+	}
+	return nil
+}
+
+func (b *Broker) catchUp(p *parts) *recovery.CatchUp {
+	restorer := func(client rueidis.Client) *metadata.Restorer {
+		return &metadata.Restorer{Redis: client, Namespace: b.cfg.Namespace, Stale: b.cfg.Broker.StaleAfter}
+	}
+	installation, _ := p.guards.metadata.Expected()
+	c := &recovery.CatchUp{
+		Source: recoverySource(&b.cfg, p.tier.Settings, p.tier.Store),
+		Target: recovery.Target{Metadata: restorer(p.redis), Messages: p.localStore},
+		Live:   p.store, Schemas: p.schemas, ClusterID: installation.ClusterID, Generation: installation.Generation,
+		Log: b.log.With(componentKey, "metadata"),
+	}
+	c.Schema = p.store.Schema()
+	if p.guards.messages != p.guards.metadata {
+		c.MessagesMarker = restorer(p.shares.redis)
+	}
+	return c
+}
+
+// rewindNotes returns one line if Redis cannot be compared with the store.
+func (p *parts) rewindNotes() []string {
+	if p.rewind == nil || p.rewind.Failure() == nil {
+		return nil
+	}
+	return []string{"Redis may be older than the object store, and cannot be compared with it"}
+}
+
+// awaitingCatchUp keeps a coordinator from loading a group whose commits are about to be restored.
+func (p *parts) awaitingCatchUp(store groupcoord.Store) groupcoord.Store {
+	if p.rewind == nil {
+		return store
+	}
+	return heldGroups{store, p.rewind}
+}
+
+type heldGroups struct {
+	groupcoord.Store
+	rewind *rewind.Watcher
+}
+
+func (g heldGroups) Exists(ctx context.Context, name string) (bool, error) {
+	if err := g.rewind.Await(ctx); err != nil {
+		return false, err
+	}
+	return g.Store.Exists(ctx, name)
+}

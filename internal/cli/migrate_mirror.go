@@ -23,6 +23,9 @@ type mirrorFlags struct {
 	topics                   mirror.Patterns
 	acls, quotas             bool
 	skipExpired              bool
+	subjectLists, skipLists  []string
+	subjects                 mirror.Patterns
+	skips                    []mirror.Skip
 	fromRegistry, toRegistry registryFlag
 }
 
@@ -39,6 +42,10 @@ func (f *mirrorFlags) define(flags *pflag.FlagSet) {
 		"`URL` of the target's HTTP port, for --from-schema-registry")
 	flags.BoolVar(&f.skipExpired, "skip-expired", false,
 		"with --keep-offsets: continue a topic whose source has deleted records that were not copied")
+	flags.StringArrayVar(&f.subjectLists, "subjects", nil,
+		"with --from-schema-registry: the `names` or globs of the subjects to copy, as for --topics (default all)")
+	flags.StringArrayVar(&f.skipLists, "skip-records", nil,
+		"with --keep-offsets: leave out the records at `topic:partition:first-last`, such as a damaged batch; repeatable")
 }
 
 // checkMirrorFlags checks what differs with --keep-offsets.
@@ -60,11 +67,33 @@ func (f *migrateFlags) checkMirrorFlags(changed func(string) bool) error {
 		return errors.New("--keep-offsets needs --to-bootstrap-server")
 	case (m.fromRegistry.address == "") != (m.toRegistry.address == ""):
 		return errors.New("--from-schema-registry and --to-schema-registry need each other")
+	case len(m.subjectLists) > 0 && m.fromRegistry.address == "":
+		return errors.New("--subjects needs --from-schema-registry")
 	case f.quick && !f.cutover:
 		return errors.New("with --keep-offsets, --quick applies only to --cutover")
 	}
 	if err := m.topics.Check(); err != nil {
 		return fmt.Errorf("--topics: %w", err)
+	}
+	return m.parseExceptions()
+}
+
+// parseExceptions reads --subjects and --skip-records.
+func (f *mirrorFlags) parseExceptions() error {
+	for _, list := range f.subjectLists {
+		for pattern := range strings.SplitSeq(list, ",") { // a subject may have spaces and semicolons
+			f.subjects = append(f.subjects, units.Trim(pattern))
+		}
+	}
+	if err := f.subjects.CheckGlobs(); err != nil {
+		return fmt.Errorf("--subjects: %w", err)
+	}
+	for _, text := range units.SplitList(strings.Join(f.skipLists, ",")) {
+		skip, err := mirror.ParseSkip(text)
+		if err != nil {
+			return fmt.Errorf("--skip-records: %w", err)
+		}
+		f.skips = append(f.skips, skip)
 	}
 	return nil
 }
@@ -72,7 +101,8 @@ func (f *migrateFlags) checkMirrorFlags(changed func(string) bool) error {
 // checkCopyFlags checks what differs without --keep-offsets.
 func (f *migrateFlags) checkCopyFlags(changed func(string) bool) error {
 	for _, name := range []string{
-		"topics", "acls", "quotas", "from-schema-registry", "to-schema-registry", "skip-expired",
+		"topics", "acls", "quotas", "from-schema-registry", "to-schema-registry", "skip-expired", "subjects",
+		"skip-records",
 	} {
 		if changed(name) {
 			return fmt.Errorf("--%s needs --keep-offsets", name)
@@ -126,7 +156,7 @@ func (j migrateJob) runMirror(ctx context.Context, e *env) (err error) {
 	o := mirror.Options{
 		From: j.options.From, To: j.options.To, Topics: f.topics, Configs: j.options.Configs,
 		SkipExpired: f.skipExpired, ACLs: f.acls, Quotas: f.quotas, ReportEvery: j.options.ReportEvery,
-		OnProgress: j.print.mirrorProgress, OnNotice: j.print.say,
+		OnProgress: j.print.mirrorProgress, OnNotice: j.print.say, Subjects: f.subjects, Skips: f.skips,
 	}
 	for name := range o.Configs {
 		if strings.HasPrefix(name, "mirror.") {
@@ -219,10 +249,8 @@ func (j migrateJob) mirrorStatus(ctx context.Context, m *mirror.Move) error {
 	if err != nil {
 		return err
 	}
-	for _, t := range status.Topics {
-		if t.State == mirror.Stopped {
-			err = errors.Join(err, fmt.Errorf("topic %s is stopped: %s", t.Topic, t.Problem))
-		}
+	if len(status.Problems) > 0 {
+		return fmt.Errorf("the cutover would fail:\n  %s", strings.Join(status.Problems, "\n  "))
 	}
-	return err
+	return nil
 }

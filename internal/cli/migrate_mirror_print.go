@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/admin/migrate/mirror"
@@ -24,8 +25,11 @@ func behindText(behind int64, secondsLeft *int64) string {
 
 func (p migratePrinter) mirrorProgress(n mirror.Progress) {
 	state := behindText(n.Behind, n.SecondsLeft)
-	if n.Waiting != "" {
+	switch {
+	case n.Waiting != "":
 		state = "retrying: " + n.Waiting
+	case len(n.Failing) > 0:
+		state = count(int(n.Behind), "offset") + " behind, and cannot copy " + strings.Join(n.Failing, ", ")
 	}
 	p.say(fmt.Sprintf("%s: copied %s, %s; %s", count(n.Topics, "topic"), count(int(n.Records), "record"),
 		sizeText(n.Bytes), state))
@@ -93,10 +97,14 @@ func (p migratePrinter) mirrorStatus(s *mirror.Status) error {
 	if err := p.table(rows); err != nil {
 		return err
 	}
-	if text := behindText(s.Behind, s.SecondsLeft); s.SecondsLeft == nil {
+	switch text := behindText(s.Behind, s.SecondsLeft); {
+	case s.SecondsLeft == nil:
 		fmt.Fprintln(p.out, text+", and not catching up")
-	} else if mirroring {
+	case s.Behind > 0, s.CaughtUp && mirroring:
 		fmt.Fprintln(p.out, text)
+	}
+	if s.SubjectsBehind > 0 {
+		fmt.Fprintf(p.out, "the schemas of %s are still to be copied\n", count(s.SubjectsBehind, "subject"))
 	}
 	return p.mirrorGroups(s.Groups)
 }

@@ -94,7 +94,7 @@ func TestMigrateRefusesFlagsThatConflictWithKeepOffsets(t *testing.T) {
 		"--keep-offsets --topics a":   "needs --to-bootstrap-server",
 		move:                          "--topics is missing",
 		move + "--topics a --topic a": "--topic does not apply to --keep-offsets",
-		move + "--topics a[":          "neither a topic nor a glob",
+		move + "--topics a[":          "neither a name nor a glob",
 		move + "--topics !a":          "no topic is included",
 		move + "--topics a --quick":   "applies only to --cutover",
 		move + "--topics a --from-schema-registry x": "need each other",

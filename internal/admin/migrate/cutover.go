@@ -91,6 +91,9 @@ func (m *Migration) finishCopy(ctx context.Context, o CutoverOptions) ([]Checked
 	if err != nil {
 		return nil, err
 	}
+	if v.lost, err = newLostKeys(ctx, m.o.From, m.source); err != nil {
+		return nil, err
+	}
 	if err := m.Copy(ctx, false); err != nil {
 		return nil, err
 	}
@@ -119,6 +122,9 @@ func (m *Migration) finishCopy(ctx context.Context, o CutoverOptions) ([]Checked
 	}
 	if behind := m.behindPartitions(ends); len(behind) > 0 {
 		return checked, m.stillWrittenError(behind)
+	}
+	if err := m.checkLostKeys(ctx, v.lost); err != nil {
+		return checked, err
 	}
 	return checked, m.record(ctx, Entry{Cutover: &Cutover{
 		Source: slices.Clone(m.state.pos), Target: slices.Clone(m.ends), At: time.Now().UTC(),

@@ -295,3 +295,30 @@ func TestPlanWithoutReadingEstimatesBytes(t *testing.T) {
 		t.Errorf("plan: %v, %+v", err, plan)
 	}
 }
+
+func TestACutoverRefusesKeysWhoseTombstonesWereMissed(t *testing.T) {
+	w := newFixture(t)
+	w.create("users", 1, "cleanup.policy", "compact", "min.compaction.lag.ms", "86400000")
+	put := func(keys ...string) {
+		for _, key := range keys {
+			r := &kgo.Record{Topic: "users", Key: []byte(key), Value: []byte("v")}
+			if err := w.client.ProduceSync(t.Context(), r).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	put("changed", "deleted", "kept")
+	if err := w.run(t.Context(), w.client, "users", "copy", 0); err != nil {
+		t.Fatal(err)
+	}
+	put("changed")
+	w.delete("users", 0, 1) // as compaction would
+	w.delete("users", 0, 0)
+	m, err := migrate.Open(t.Context(), w.options(w.client, "users", "copy", 0))
+	if err == nil {
+		_, err = m.Cutover(t.Context(), migrate.CutoverOptions{Quiet: time.Millisecond, Timeout: waitTimeout})
+	}
+	if err == nil || !strings.Contains(err.Error(), "copy keeps 1 key that users has deleted") {
+		t.Errorf("the cutover: %v", err)
+	}
+}

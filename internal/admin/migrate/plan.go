@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -181,12 +182,20 @@ func (p *Plan) scan(ctx context.Context, m *Migration, one *SourcePlan, values m
 	}
 	compacted := strings.Contains(values["cleanup.policy"], "compact")
 	one.Records, one.Bytes = 0, 0
+	noted := map[string]bool{}
 	for at := one.Start; at < one.End; {
 		got, err := m.o.From.fetch(ctx, m.source, map[int32]int64{one.Partition: at}, 0)
 		if err != nil {
 			return err
 		}
 		f := got[one.Partition]
+		for _, change := range slices.Sorted(maps.Keys(f.repaired)) {
+			if !noted[change] {
+				noted[change] = true
+				p.Notes = append(p.Notes, fmt.Sprintf("%s-%d, first at offset %d: %s", m.source.name, one.Partition,
+					f.repaired[change], change))
+			}
+		}
 		for _, r := range f.records {
 			if r.Offset >= one.End {
 				break

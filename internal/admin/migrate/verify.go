@@ -34,7 +34,8 @@ type verifier struct {
 	place          *placer
 	configs        map[string]string // of the target
 	parts          []*partitionCheck
-	cached         *Round // the round whose slices are in memory
+	lost           lostKeys // may be nil
+	cached         *Round   // the round whose slices are in memory
 	slices         map[int32][]*kgo.Record
 }
 
@@ -103,7 +104,9 @@ func (v *verifier) check(ctx context.Context, one intent) error {
 	for _, p := range one.pieces {
 		original := byOffset(v.slices[p.Source])
 		for i := range p.Offsets.Count() {
-			if at := p.Base + i; !v.compare(original[p.Offsets.At(i)], copied[at], p, at) {
+			from, at := p.Offsets.At(i), p.Base+i
+			v.lost.observe(original[from], copied[at], sourcePlace{p.Source, from})
+			if !v.compare(original[from], copied[at], p, at) {
 				absent = at
 			}
 		}

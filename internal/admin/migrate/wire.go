@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -154,9 +155,10 @@ var (
 
 // fetched is one partition's result of a fetch.
 type fetched struct {
-	records []*kgo.Record
-	next    int64 // the next offset to fetch, after the records and any gap that follows them
-	end     int64 // the last stable offset
+	records  []*kgo.Record
+	next     int64            // the next offset to fetch, after the records and any gap that follows them
+	end      int64            // the last stable offset
+	repaired map[string]int64 // the first offset of each change that Repair has made
 }
 
 // fetch reads partitions from the given offsets, waiting up to wait for the first record. A partition may return no
@@ -246,14 +248,23 @@ func (c *Cluster) decode(
 		return fetched{}, err
 	}
 	records, next, err := t.fetcher().Decode(p, from, kgo.DefaultDecompressor())
+	if err == nil {
+		err = restoreTimestamps(records, p.RecordBatches)
+	}
 	if err != nil {
 		return fetched{}, &permanentError{err}
+	}
+	repaired := map[string]int64{}
+	for _, r := range slices.Backward(records) {
+		for _, change := range Repair(r) {
+			repaired[change] = r.Offset
+		}
 	}
 	end := p.LastStableOffset
 	if end < 0 { // the broker does not support transactions
 		end = p.HighWatermark
 	}
-	return fetched{records: records, next: max(from, next), end: end}, nil
+	return fetched{records: records, next: max(from, next), end: end, repaired: repaired}, nil
 }
 
 // skipToLogStart handles OFFSET_OUT_OF_RANGE. It continues at the log start if that has passed from.

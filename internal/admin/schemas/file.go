@@ -196,14 +196,22 @@ func blankComments(text string) []byte {
 // SyntaxError names the line at which an Avro or JSON schema stops being JSON, where the registry counts bytes. It
 // returns nil for valid JSON and for Protobuf.
 func (d Document) SyntaxError() error {
-	text, lacks := []byte(d.Text), "comments or trailing commas"
+	text := []byte(d.Text)
 	if d.Format == schema.Avro {
-		text, lacks = blankComments(d.Text), "trailing commas"
+		text = blankComments(d.Text)
 	}
 	syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, new(json.RawMessage)))
 	if !ok || syntax.Offset == 0 || d.Format == schema.Protobuf {
 		return nil
 	}
 	line := 1 + bytes.Count(text[:syntax.Offset-1], []byte("\n"))
-	return fmt.Errorf("line %d is not valid JSON, which has no %s", line, lacks)
+	switch text[syntax.Offset-1] {
+	case '/', '#':
+		return fmt.Errorf("line %d is not valid JSON, which has no comments", line)
+	case '}', ']':
+		if bytes.HasSuffix(bytes.TrimSpace(text[:syntax.Offset-1]), []byte(",")) {
+			return fmt.Errorf("line %d is not valid JSON, which has no trailing commas", line)
+		}
+	}
+	return fmt.Errorf("line %d is not valid JSON: %w", line, syntax)
 }

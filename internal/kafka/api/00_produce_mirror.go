@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/korvet-io/korvet/internal/kafka/mirrorwire"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/security/acl"
@@ -98,10 +99,11 @@ func (m *mirrorAppend) appendBatch(raw []byte, at partition.Position) error {
 		one.memory.Done()
 	}
 	b, err := p.admit(one, nil)
-	if err == nil {
-		if err = p.reserve(one, b); err != nil {
-			b.Release()
-		}
+	if err != nil {
+		h, _ := batch.Peek(raw)
+		err = mirrorwire.BatchError(h.BaseOffset, h.LastOffset, err)
+	} else if err = p.reserve(one, b); err != nil {
+		b.Release()
 	}
 	if err != nil {
 		one.buffer.Release()

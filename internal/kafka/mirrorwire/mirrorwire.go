@@ -2,7 +2,10 @@
 // topic at their own offsets. See docs/adr/mirror-topics.md.
 package mirrorwire
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"fmt"
+)
 
 // Tag is the tagged field of a Produce request's partition that holds a Range. Kafka's own tags count from 0.
 const Tag = 19_001
@@ -26,4 +29,17 @@ func Decode(value []byte) (r Range, ok bool) {
 	}
 	r = Range{From: int64(binary.BigEndian.Uint64(value)), To: int64(binary.BigEndian.Uint64(value[8:]))}
 	return r, 0 <= r.From && r.From < r.To && r.To <= maxOffset
+}
+
+const batchPrefix = "the batch at offsets %d to %d: "
+
+// BatchError says which batch of a range an error is about.
+func BatchError(first, last int64, cause error) error {
+	return fmt.Errorf(batchPrefix+"%w", first, last, cause)
+}
+
+// BatchOf returns the offsets in the message of a BatchError.
+func BatchOf(message string) (first, last int64, ok bool) {
+	_, err := fmt.Sscanf(message, batchPrefix, &first, &last)
+	return first, last, err == nil
 }

@@ -23,6 +23,8 @@ type Batch struct {
 	records  []byte  // the uncompressed records section, within Raw or scratch
 	scratch  *buffer // nil when records is within Raw
 	appended bool    // LogAppendTime: every record's timestamp is MaxTimestamp
+
+	anyHeaderKey bool // header keys need not be UTF-8
 }
 
 // Default limits for a producer's batch.

@@ -28,13 +28,19 @@ func Verify(raw []byte) (Header, error) {
 
 // Open decompresses a stored batch and validates its records, for a Cursor. Its offsets may have gaps. Open neither
 // checks the CRC nor changes raw. The caller should Release the batch.
-func Open(raw []byte) (*Batch, error) {
+func Open(raw []byte) (*Batch, error) { return openStored(raw, false) }
+
+// OpenForeign is Open for a batch that Kafka has stored, whose header keys need not be UTF-8.
+func OpenForeign(raw []byte) (*Batch, error) { return openStored(raw, true) }
+
+func openStored(raw []byte, anyHeaderKey bool) (*Batch, error) {
 	h, ok := Peek(raw)
 	if !ok {
 		return nil, refuse(ErrCorrupt, "%d bytes are not a whole batch", len(raw))
 	}
 	b := newBatch(raw[:h.Size])
 	b.Codec = h.Codec
+	b.anyHeaderKey = anyHeaderKey
 	err := b.openRecords(Limits{MaxDecompressed: maxStoredBytes})
 	if err == nil {
 		err = b.validateRecords(int(h.LastOffset-h.BaseOffset) + 1 - int(h.Count))

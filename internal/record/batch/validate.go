@@ -7,8 +7,8 @@ import (
 
 // The timestamps (ms) that an Iceberg timestamptz, 64 bits of microseconds, can hold.
 const (
-	minTimestamp = math.MinInt64 / 1000
-	maxTimestamp = math.MaxInt64 / 1000
+	MinTableTimestamp = math.MinInt64 / 1000
+	MaxTableTimestamp = math.MaxInt64 / 1000
 )
 
 // validateRecords validates b.records in one pass and sets the batch's timestamp range and null key count. Up to gaps
@@ -22,7 +22,7 @@ func (b *Batch) validateRecords(gaps int) error {
 			return invalidRecord(index, "its length does not fit the batch")
 		}
 		at = start + size
-		delta, offset, nullKey, problem := checkRecord(recs[start:at])
+		delta, offset, nullKey, problem := checkRecord(recs[start:at], b.anyHeaderKey)
 		if problem == "" && (offset <= previous || offset > int(index)+gaps) {
 			problem = "its offset delta is not its index"
 		}
@@ -44,7 +44,7 @@ func (b *Batch) validateRecords(gaps int) error {
 }
 
 // checkRecord validates one record, given without its length prefix. problem is empty if the record is valid.
-func checkRecord(rec []byte) (timestampDelta int64, offsetDelta int, nullKey bool, problem string) {
+func checkRecord(rec []byte, anyHeaderKey bool) (timestampDelta int64, offsetDelta int, nullKey bool, problem string) {
 	timestampDelta, at := readVarint64(rec, 1) // after the attributes, which have no bits in use
 	offsetDelta, at = readVarint32(rec, at)
 	keySize, at := readVarint32(rec, at)
@@ -59,7 +59,7 @@ func checkRecord(rec []byte) (timestampDelta int64, offsetDelta int, nullKey boo
 		return 0, 0, false, "its number of headers is wrong"
 	}
 	for ; headers > 0; headers-- {
-		if at, problem = checkHeader(rec, at); problem != "" {
+		if at, problem = checkHeader(rec, at, anyHeaderKey); problem != "" {
 			return 0, 0, false, problem
 		}
 	}
@@ -69,13 +69,13 @@ func checkRecord(rec []byte) (timestampDelta int64, offsetDelta int, nullKey boo
 	return timestampDelta, offsetDelta, keySize < 0, ""
 }
 
-func checkHeader(rec []byte, at int) (next int, problem string) {
+func checkHeader(rec []byte, at int, anyKey bool) (next int, problem string) {
 	keySize, start := readVarint32(rec, at)
 	if start >= 0 && keySize < 0 {
 		return -1, "a header key is null"
 	}
 	at = skip(rec, start, keySize)
-	if at >= 0 && !utf8.Valid(rec[start:at]) {
+	if at >= 0 && !anyKey && !utf8.Valid(rec[start:at]) {
 		return -1, "a header key is not UTF-8"
 	}
 	valueSize, at := readVarint32(rec, at)
@@ -96,7 +96,7 @@ func skip(b []byte, at, size int) int {
 
 // checkTimestamps rejects timestamps that a table cannot hold, so that no record can block a partition's tiering later.
 func (b *Batch) checkTimestamps() error {
-	indexes := b.TimestampsOutside(minTimestamp, maxTimestamp)
+	indexes := b.TimestampsOutside(MinTableTimestamp, MaxTableTimestamp)
 	if len(indexes) == 0 {
 		return nil
 	}

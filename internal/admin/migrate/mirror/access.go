@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // ACLs and quotas are added to those of the target. An entry is removed there only if this run has seen the source
@@ -28,6 +30,14 @@ type binding struct {
 
 func (b binding) String() string {
 	return fmt.Sprintf("%s %s %s on %s %s %s", b.permission, b.principal, b.operation, b.pattern, b.resource, b.name)
+}
+
+// validate returns why korvet would refuse the ACL.
+func (b binding) validate() error {
+	return acl.Binding{
+		Pattern:   acl.Pattern{Resource: b.resource, Type: b.pattern, Name: b.name},
+		Principal: b.principal, Host: b.host, Operation: b.operation, Permission: b.permission,
+	}.Validate()
 }
 
 // readACLs returns a side's ACLs. A source without an authorizer has none.

@@ -3,6 +3,7 @@ package mirror
 import (
 	"cmp"
 	"encoding/binary"
+	"iter"
 	"math"
 	"slices"
 
@@ -108,7 +109,7 @@ func forTarget(batches []byte, from int64, all bool) (_ []byte, records int64, _
 		if records += int64(h.Count); out.batches == nil {
 			unchanged += h.Size
 		} else {
-			out.batches = append(out.finish(), raw...)
+			out.keep(raw)
 		}
 	}
 	if out.batches == nil {
@@ -139,19 +140,17 @@ func (b *rebuilder) put(r *record.Record, codec batch.Codec) {
 
 // putAll adds a batch's records from an offset on, and counts them.
 func (b *rebuilder) putAll(raw []byte, from int64) (records int64, _ error) {
-	opened, err := open(raw)
-	if err != nil {
-		return 0, err
-	}
-	defer opened.Release()
-	for c, r := opened.Cursor(), (record.Record{}); c.Next(&r); {
+	err := eachRecord(raw, func(r *record.Record, codec batch.Codec) {
 		if r.Offset >= from {
-			b.put(&r, opened.Codec)
+			b.put(r, codec)
 			records++
 		}
-	}
-	return records, nil
+	})
+	return records, err
 }
+
+// keep adds a batch as it is.
+func (b *rebuilder) keep(raw []byte) { b.batches = append(b.finish(), raw...) }
 
 // finish ends the open batch and returns all of them.
 func (b *rebuilder) finish() []byte {
@@ -162,13 +161,38 @@ func (b *rebuilder) finish() []byte {
 }
 
 // open checks a batch and decompresses it.
-func open(raw []byte) (*batch.Batch, error) {
-	if _, err := batch.Verify(raw); err != nil {
-		return nil, err
+func open(raw []byte) (b *batch.Batch, _ error) {
+	h, err := batch.Verify(raw)
+	if err == nil {
+		b, err = batch.OpenForeign(raw)
 	}
-	b, err := batch.Open(raw)
-	if err != nil { // the CRC matches, so another fetch would bring the same bytes
-		return nil, finalError{err}
+	if err != nil {
+		return nil, finalError{batchError{h.BaseOffset, h.LastOffset, err}}
 	}
 	return b, nil
+}
+
+// eachBatch yields the whole batches that data begins with.
+func eachBatch(data []byte) iter.Seq2[batch.Header, []byte] {
+	return func(yield func(batch.Header, []byte) bool) {
+		for h, whole := batch.Peek(data); whole && yield(h, data[:h.Size]); h, whole = batch.Peek(data) {
+			data = data[h.Size:]
+		}
+	}
+}
+
+// eachRecord visits the records of batches. Each is valid only during its visit.
+func eachRecord(batches []byte, visit func(*record.Record, batch.Codec)) error {
+	var r record.Record
+	for _, raw := range eachBatch(batches) {
+		opened, err := open(raw)
+		if err != nil {
+			return err
+		}
+		for c := opened.Cursor(); c.Next(&r); {
+			visit(&r, opened.Codec)
+		}
+		opened.Release()
+	}
+	return nil
 }

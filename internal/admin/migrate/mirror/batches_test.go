@@ -75,9 +75,9 @@ func TestOnlyCommittedRecordsAreCopiedAndWholeBatchesStayCompressed(t *testing.T
 			{ProducerID: 8, FirstOffset: 32}, {ProducerID: 7, FirstOffset: 6},
 		},
 	}
-	p := newPartition(nil, 0)
+	p := newPartition(&topic{}, 0, nil)
 	p.sent, p.next = 2, 4
-	c, err := p.advance(resp)
+	c, err := (&lane{Move: &Move{}}).prepare(t.Context(), p, resp)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,9 +112,12 @@ func FuzzResponse(f *testing.F) {
 	f.Add(slices.Concat(batchOf(7, 1, 5), markerOf(7, 6, false), batchOf(0, 7, 8)), int64(2))
 	f.Add(slices.Concat(oldMessage(0, 4), oldMessage(1, 8)), int64(0))
 	f.Fuzz(func(t *testing.T, data []byte, from int64) {
-		p := newPartition(nil, 0)
+		p := newPartition(&topic{}, 0, nil)
 		p.sent, p.next = from, from
-		c, err := p.advance(&kmsg.FetchResponseTopicPartition{RecordBatches: bytes.Clone(data)})
+		p.repairing = from%2 == 0
+		resp := &kmsg.FetchResponseTopicPartition{RecordBatches: bytes.Clone(data)}
+		lastGapEnd(resp, from)
+		c, err := (&lane{Move: &Move{noticed: map[string]string{}}}).prepare(t.Context(), p, resp)
 		if err == nil && c.To < c.From {
 			t.Errorf("the position went back from %d to %d", c.From, c.To)
 		}
@@ -134,6 +137,25 @@ func TestPatternsIncludeAndExclude(t *testing.T) {
 	} {
 		if got := ps.match(name); got != want {
 			t.Errorf("%s: %t, want %t", name, got, want)
+		}
+	}
+}
+
+func TestPatternsSelectSubjectsOfAnyName(t *testing.T) {
+	for _, c := range []struct {
+		patterns Patterns
+		subject  string
+		want     bool
+	}{
+		{nil, "__any", true},
+		{Patterns{"!tmp*"}, "shop-value", true},
+		{Patterns{"!tmp*"}, "tmp/a.proto", false},
+		{Patterns{"shop*"}, "audit-value", false},
+		{Patterns{"!list[0]"}, "list[0]", false},
+		{Patterns{"list[0]"}, "list[0]", true},
+	} {
+		if got := c.patterns.matchSubject(c.subject); got != c.want {
+			t.Errorf("%q on %s: %t", c.patterns, c.subject, got)
 		}
 	}
 }

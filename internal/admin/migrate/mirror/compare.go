@@ -25,8 +25,10 @@ type comparison struct {
 	// oneSided is set if either side is compacted, which each does at its own pace. It holds the keys, hashed, whose
 	// newest value so far is on one side only, and that value's offset.
 	oneSided map[uint64]int64
-	seed     maphash.Seed
-	readers  [2]reader
+	// observe, if set, gets each offset's record, and whether the source lacks it.
+	observe func(r *record.Record, onlyAtTarget bool)
+	seed    maphash.Seed
+	readers [2]reader
 
 	compared, wrong int64
 	firstProblem    string
@@ -81,11 +83,12 @@ func (m *Move) compareStep(ctx context.Context, active []*comparison, partitionB
 				parts, empty[c.partition] = append(parts, c.partition), c
 			}
 		}
+		from := func(p *partition) int64 { return p.skips.after(empty[p].at, p.sent) }
 		m.fetch(ctx, s, parts, reading{
 			FetchLimits: kafkaadmin.FetchLimits{Bytes: maxFetchBytes, PartitionBytes: partitionBytes, Wait: fetchWait},
-			offset:      func(p *partition) int64 { return empty[p].at },
+			offset:      from,
 			take: func(p *partition, resp *kmsg.FetchResponseTopicPartition) error {
-				batches, next, err := committed(resp, empty[p].at)
+				batches, next, err := p.skips.committed(resp, from(p))
 				empty[p].readers[s].reset(bytes.Clone(batches), next) // a slow partition must not hold the response
 				return err
 			},
@@ -130,8 +133,15 @@ func (c *comparison) compareTo(end int64) {
 
 func (c *comparison) both(a, b *record.Record) {
 	same := func(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }
+	if a.Timestamp != b.Timestamp || !same(a.Headers, b.Headers) {
+		stored, _ := repaired(*a)
+		a = &stored
+	}
 	if a.Timestamp != b.Timestamp || !same(a.Key, b.Key) || !same(a.Value, b.Value) || !same(a.Headers, b.Headers) {
 		c.problem("the records at offset %d differ", a.Offset)
+	}
+	if c.observe != nil {
+		c.observe(b, false)
 	}
 	if c.compared++; len(c.oneSided) > 0 {
 		delete(c.oneSided, maphash.Bytes(c.seed, a.Key))
@@ -140,6 +150,8 @@ func (c *comparison) both(a, b *record.Record) {
 
 func (c *comparison) onlyAt(s side, r *record.Record) {
 	switch {
+	case c.observe != nil:
+		c.observe(r, s == target)
 	case c.tail:
 	case c.oneSided == nil:
 		c.problem("only the %s has a record at offset %d", s, r.Offset)

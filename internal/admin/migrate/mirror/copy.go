@@ -36,6 +36,7 @@ func (m *Move) Copy(ctx context.Context, follow bool) error {
 	m.writable, m.refreshedAt = true, time.Time{}
 	for _, p := range m.partitions() {
 		p.located, p.goal = false, -1
+		p.deletions.stopCheck()
 	}
 	stop := m.startFollowers(ctx)
 	err := m.copyRounds(ctx, follow)
@@ -45,13 +46,16 @@ func (m *Move) Copy(ctx context.Context, follow bool) error {
 	if len(m.sorted(CutOver)) == len(m.topics) && len(m.topics) > 0 {
 		return migrate.ErrCutOver
 	}
-	if m.report(true); err != nil {
-		return err
+	if err == nil {
+		err = errors.Join(m.stoppedError(), m.followOnce(ctx))
 	}
-	return errors.Join(m.stoppedError(), m.followOnce(ctx))
+	m.report(true)
+	return err
 }
 
 func (m *Move) copyRounds(ctx context.Context, follow bool) error {
+	ctx, endChecks := context.WithCancel(ctx)
+	defer endChecks()
 	for ; ctx.Err() == nil; m.report(false) {
 		m.waiting = nil
 		if time.Since(m.refreshedAt) >= m.o.Refresh {
@@ -69,8 +73,11 @@ func (m *Move) copyRounds(ctx context.Context, follow bool) error {
 		}
 		began := time.Now()
 		m.round(ctx, parts, follow)
-		if failed := m.settle(parts); failed || incomplete || m.refreshedAt.IsZero() {
+		checking := m.runKeyChecks(ctx, parts)
+		if failed := m.settle(parts); failed || incomplete {
 			m.refreshedAt = time.Time{}
+		}
+		if checking || m.refreshedAt.IsZero() {
 			_ = sleep(ctx, retryPause-time.Since(began)) // the loop checks ctx
 		}
 	}
@@ -119,7 +126,7 @@ func (l *lane) run(ctx context.Context, until time.Time) {
 	}()
 	for began := time.Now(); began.Before(until) && ctx.Err() == nil; began = time.Now() {
 		l.parts = slices.DeleteFunc(l.parts, func(p *partition) bool {
-			return p.failed() || !l.follow && p.sent >= p.goal
+			return p.failed() || p.deletions.due || !l.follow && p.sent >= p.goal
 		})
 		if len(l.parts) == 0 {
 			break
@@ -143,33 +150,76 @@ func (l *lane) read(ctx context.Context) load {
 	limits := kafkaadmin.FetchLimits{
 		Bytes: l.budget, PartitionBytes: max(minFetchBytes, l.budget/int32(len(l.parts))), Wait: fetchWait,
 	}
-	got, now := load{chunks: map[*partition]chunk{}}, time.Now().UnixNano()
+	got, began := load{chunks: map[*partition]chunk{}}, time.Now()
 	l.fetch(ctx, source, l.parts, reading{
-		FetchLimits: limits, offset: func(p *partition) int64 { return p.next },
+		FetchLimits: limits, offset: (*partition).fetchOffset,
 		take: func(p *partition, resp *kmsg.FetchResponseTopicPartition) error {
-			c, err := p.advance(resp)
-			if err == nil && c.To > c.From {
-				got.parts, got.chunks[p], p.served = append(got.parts, p), c, now
+			if !p.deletions.mayPass(p.topic, lastGapEnd(resp, p.fetchOffset())) {
+				p.deletions.due = true
+				return nil
+			}
+			c, err := l.prepare(ctx, p, resp)
+			if err != nil {
+				return err
+			}
+			p.advance(&c, resp, began)
+			if c.To > c.From {
+				got.parts = append(got.parts, p)
+				got.chunks[p] = c
+				p.served = began.UnixNano()
 			}
 			got.behind = got.behind || p.next < p.sourceStable.Load()
-			return err
+			return nil
 		},
 	})
 	return got
 }
 
-// advance moves a partition past a response, and returns what the target must append for it.
-func (p *partition) advance(resp *kmsg.FetchResponseTopicPartition) (c chunk, err error) {
-	batches, next, err := committed(resp, p.next)
+// prepare returns what the target must append for a response.
+func (l *lane) prepare(ctx context.Context, p *partition, resp *kmsg.FetchResponseTopicPartition) (c chunk, _ error) {
+	batches, next, err := p.skips.committed(resp, p.fetchOffset())
+	if err == nil {
+		batches, next, err = p.deletions.restore(batches, p.next, next)
+	}
+	if err == nil && p.repairing {
+		batches, err = repairAll(batches, func(offset int64, change string) { l.noteRepair(p, offset, change) })
+	}
 	if err == nil {
 		c.batches, c.records, err = forTarget(batches, p.next, p.split)
 	}
-	if err != nil {
-		return c, err
+	if err == nil && l.schemas != nil {
+		err = l.schemas.copyNamed(ctx, p.topic.name, c.batches)
 	}
 	c.Range = mirrorwire.Range{From: p.sent, To: next}
-	p.sent, p.next = next, next
+	return c, err
+}
+
+// noteRepair reports the first repair of each kind in a partition.
+func (l *lane) noteRepair(p *partition, offset int64, change string) {
+	if offset >= p.next && !slices.Contains(p.repairs, change) {
+		p.repairs = append(p.repairs, change)
+		l.notice("repair", "topic %s, partition %d, first at offset %d: %s", p.topic.name, p.index, offset, change)
+	}
+}
+
+// advance moves a partition past the chunk of a response that was requested at some time.
+func (p *partition) advance(c *chunk, resp *kmsg.FetchResponseTopicPartition, requested time.Time) {
+	p.sent, p.next = c.To, c.To
+	p.deletions.sentTo = max(p.deletions.sentTo, c.To)
 	p.sourceStart.Store(max(resp.LogStartOffset, p.sourceStart.Load()))
-	p.sourceStable.Store(max(resp.LastStableOffset, next))
-	return c, nil
+	p.sourceStable.Store(max(resp.LastStableOffset, c.To))
+	if c.To >= resp.LastStableOffset {
+		c.completeAt = requested
+	}
+	if p.end.Load() == c.To { // nothing is in flight
+		p.appended(*c)
+	}
+}
+
+// appended records that the target has a chunk.
+func (p *partition) appended(c chunk) {
+	p.end.Store(c.To)
+	if !c.completeAt.IsZero() {
+		p.deletions.safeSince.Store(c.completeAt.UnixMilli())
+	}
 }

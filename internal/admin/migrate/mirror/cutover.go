@@ -12,6 +12,8 @@ import (
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 )
 
+var errNotStarted = errors.New("the target has none of the topics: begin with --run")
+
 // CutoverOptions configure a cutover.
 type CutoverOptions struct {
 	migrate.CutoverOptions
@@ -30,7 +32,7 @@ type CutoverResult struct {
 // that were skipped.
 func (m *Move) Cutover(ctx context.Context, o CutoverOptions) (*CutoverResult, error) {
 	if len(m.sorted(NotStarted)) == len(m.topics) {
-		return nil, errors.New("the target has none of the topics: begin with --run")
+		return nil, errNotStarted
 	}
 	result := &CutoverResult{Checked: []Checked{}, Topics: []TopicStatus{}, Groups: []Group{}}
 	if err := m.checkReady(ctx, o); err != nil {
@@ -81,6 +83,9 @@ func (m *Move) finish(ctx context.Context, o CutoverOptions, result *CutoverResu
 		return err
 	}
 	if err := verify(); err != nil { // the slow part, before producers have to stop
+		return err
+	}
+	if err := m.checkPromotion(ctx); err != nil {
 		return err
 	}
 	if o.Ready != nil {
@@ -146,11 +151,24 @@ func stillWrittenError(topics []string) error {
 		"over; stop the producers and repeat --cutover", strings.Join(topics, ", "))
 }
 
+var writable = map[string]string{topicconfig.MirrorEnable: "false"}
+
+// checkPromotion has the target validate the last step.
+func (m *Move) checkPromotion(ctx context.Context) error {
+	for _, t := range m.sorted(Mirroring) {
+		err := retry(ctx, func() error { return alter(ctx, m.o.To.Admin.ValidateAlterTopicConfigs, t.name, writable) })
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // promote makes the mirrors writable, and checks that no producer wrote to their sources meanwhile.
 func (m *Move) promote(ctx context.Context, ends sourceEnds, result *CutoverResult) error {
 	parts := m.partitions()
 	for _, t := range m.sorted(Mirroring) {
-		err := retry(ctx, func() error { return m.alter(ctx, t.name, map[string]string{topicconfig.MirrorEnable: "false"}) })
+		err := retry(ctx, func() error { return m.alter(ctx, t.name, writable) })
 		if err != nil {
 			return fmt.Errorf("%w; repeat --cutover", err)
 		}

@@ -101,7 +101,7 @@ func (m *Move) sampleTopics(ctx context.Context, topics []*topic) (map[*topic]*s
 	m.readSamples(ctx, longest, samples)
 	for _, p := range parts {
 		if f := p.failure.Swap(nil); f != nil {
-			err = fmt.Errorf("read topic %s, partition %d: %w", p.topic.name, p.index, f.err)
+			err = fmt.Errorf("read topic %s, partition %d: %w", p.topic.name, p.index, p.withSkipAdvice(f.err))
 		}
 	}
 	return samples, err
@@ -109,11 +109,12 @@ func (m *Move) sampleTopics(ctx context.Context, topics []*topic) (map[*topic]*s
 
 // readSamples fetches from several partitions at once, and then alone from those that got nothing.
 func (m *Move) readSamples(ctx context.Context, parts []*partition, samples map[*topic]*sample) {
+	from := func(p *partition) int64 { return p.skips.after(p.sourceStart.Load(), p.sourceStable.Load()) }
 	r := reading{
 		FetchLimits: kafkaadmin.FetchLimits{Bytes: maxFetchBytes, PartitionBytes: sampleBytes, Wait: fetchWait},
-		offset:      func(p *partition) int64 { return p.sourceStart.Load() },
+		offset:      from,
 		take: func(p *partition, resp *kmsg.FetchResponseTopicPartition) error {
-			return samples[p.topic].read(resp, p.sourceStart.Load())
+			return samples[p.topic].read(resp, from(p), p.skips)
 		},
 	}
 	for _, n := range []int{samplesAtOnce, 1} {
@@ -124,11 +125,11 @@ func (m *Move) readSamples(ctx context.Context, parts []*partition, samples map[
 	}
 }
 
-func (s *sample) read(resp *kmsg.FetchResponseTopicPartition, from int64) error {
+func (s *sample) read(resp *kmsg.FetchResponseTopicPartition, from int64, skipped skips) error {
 	for data := resp.RecordBatches; frameSize(data) > 0; data = data[frameSize(data):] {
 		s.fetched += int64(frameSize(data))
 	}
-	batches, next, err := committed(resp, from)
+	batches, next, err := skipped.committed(resp, from)
 	s.covered = next - from
 	for h, more := batch.Peek(batches); more && err == nil; h, more = batch.Peek(batches) {
 		var b *batch.Batch

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,26 +14,28 @@ import (
 
 // follower copies one kind of state other than records. It runs beside the copy, so that it adds no lag.
 type follower struct {
-	what   string
-	every  time.Duration
-	follow func(ctx context.Context, mirrors []topic) error
+	what    string
+	every   time.Duration
+	follow  func(ctx context.Context, mirrors []topic) error
+	failing atomic.Bool // its last pass has failed, and that was reported
 }
 
-func (m *Move) newFollowers() []follower {
-	often := min(m.o.Refresh, time.Second)
-	list := []follower{
-		{"log starts", often, m.followStarts},
-		{"settings", m.o.Refresh, (&settingsFollower{m, map[string]map[string]string{}}).follow},
-		{"commits", often, (&groupFollower{m, map[commitKey]int64{}}).follow},
+func (m *Move) newFollowers() (list []*follower) {
+	add := func(what string, every time.Duration, follow func(context.Context, []topic) error) {
+		list = append(list, &follower{what: what, every: every, follow: follow})
 	}
+	often := min(m.o.Refresh, time.Second)
+	add("log starts", often, m.followStarts)
+	add("settings", m.o.Refresh, (&settingsFollower{m, map[string]map[string]string{}}).follow)
+	add("commits", often, (&groupFollower{m, map[commitKey]int64{}}).follow)
 	if m.o.ACLs {
-		list = append(list, follower{"ACLs", m.o.Refresh, (&aclFollower{Move: m}).follow})
+		add("ACLs", m.o.Refresh, (&aclFollower{Move: m}).follow)
 	}
 	if m.o.Quotas {
-		list = append(list, follower{"quotas", m.o.Refresh, (&quotaFollower{Move: m}).follow})
+		add("quotas", m.o.Refresh, (&quotaFollower{Move: m}).follow)
 	}
-	if m.o.FromRegistry != nil {
-		list = append(list, follower{"schemas", m.o.Refresh, newSchemaFollower(m).follow})
+	if m.schemas != nil {
+		add("schemas", m.o.Refresh, m.schemas.follow)
 	}
 	return list
 }
@@ -46,7 +49,9 @@ func (m *Move) startFollowers(ctx context.Context) (stop func()) {
 			for pause, failing := f.every, false; sleep(ctx, pause) == nil; {
 				began := time.Now()
 				err := f.follow(ctx, *m.followed.Load())
-				if err != nil && ctx.Err() == nil && (failing || !retriable(err)) {
+				lasts := err != nil && ctx.Err() == nil && (failing || !retriable(err))
+				f.failing.Store(lasts)
+				if lasts {
 					m.notice(f.what, "cannot copy %s, and will retry: %v", f.what, err)
 				}
 				pause, failing = max(f.every, min(4*time.Since(began), time.Minute)), err != nil
@@ -63,7 +68,9 @@ func (m *Move) startFollowers(ctx context.Context) (stop func()) {
 func (m *Move) followOnce(ctx context.Context) error {
 	var problems []error
 	for _, f := range m.followers {
-		if err := retry(ctx, func() error { return f.follow(ctx, *m.followed.Load()) }); err != nil {
+		err := retry(ctx, func() error { return f.follow(ctx, *m.followed.Load()) })
+		f.failing.Store(err != nil)
+		if err != nil {
 			problems = append(problems, fmt.Errorf("copy %s: %w", f.what, err))
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/korvet-io/korvet/internal/admin/migrate"
+	"github.com/korvet-io/korvet/internal/admin/migrate/schemacopy"
 )
 
 // Options describe a move.
@@ -33,6 +34,8 @@ type Options struct {
 	SkipExpired              bool
 	ACLs, Quotas             bool
 	FromRegistry, ToRegistry *sr.Client // both or neither
+	Subjects                 Patterns   // all, unless one includes some
+	Skips                    []Skip
 
 	Refresh     time.Duration  // between two searches for new topics and changed settings; default 5 s
 	ReportEvery time.Duration  // minimum time between calls of OnProgress
@@ -40,35 +43,53 @@ type Options struct {
 	OnNotice    func(string)   // gets each event and warning once; may be nil
 }
 
-// Patterns select topics by name or glob. A pattern that begins with ! excludes.
+// Patterns select topics or subjects by name or glob. A pattern that begins with ! excludes.
 type Patterns []string
 
-// Check returns an error if a pattern is malformed, or none includes a topic.
-func (ps Patterns) Check() error {
+// CheckGlobs returns an error if a pattern is malformed.
+func (ps Patterns) CheckGlobs() error {
 	for _, p := range ps {
 		if _, err := path.Match(p, ""); err != nil || strings.TrimPrefix(p, "!") == "" {
-			return fmt.Errorf("%q is neither a topic nor a glob such as 'shop.*'", p)
+			return fmt.Errorf("%q is neither a name nor a glob such as 'shop.*'", p)
 		}
+	}
+	return nil
+}
+
+// Check is CheckGlobs for topics, of which some must be included.
+func (ps Patterns) Check() error {
+	if err := ps.CheckGlobs(); err != nil {
+		return err
+	}
+	for _, p := range ps {
 		if strings.HasPrefix(p, "__") {
 			return fmt.Errorf("%q names internal topics, which are never moved", p)
 		}
 	}
-	if !slices.ContainsFunc(ps, func(p string) bool { return p[0] != '!' }) {
+	if !ps.includeAny() {
 		return errors.New("no topic is included: name some, or '*'")
 	}
 	return nil
 }
 
-func (ps Patterns) match(topic string) (included bool) {
+func (ps Patterns) includeAny() bool {
+	return slices.ContainsFunc(ps, func(p string) bool { return p[0] != '!' })
+}
+
+func (ps Patterns) match(topic string) bool {
+	return ps.matchName(topic) && !strings.HasPrefix(topic, "__")
+}
+
+func (ps Patterns) matchName(name string) (included bool) {
 	for _, p := range ps {
 		glob, excludes := strings.CutPrefix(p, "!")
-		if matches, _ := path.Match(glob, topic); matches && excludes {
+		if matches, _ := path.Match(glob, name); matches && excludes {
 			return false
 		} else if matches {
 			included = true
 		}
 	}
-	return included && !strings.HasPrefix(topic, "__")
+	return included
 }
 
 // side selects one of the two clusters.
@@ -95,7 +116,8 @@ type Move struct {
 
 	records, bytes atomic.Int64 // copied by this run
 	reports        reporter
-	followers      []follower
+	followers      []*follower
+	schemas        *schemaFollower         // nil without registries
 	followed       atomic.Pointer[[]topic] // copies of the mirrors, for the followers
 
 	noticeMu sync.Mutex
@@ -108,6 +130,9 @@ func Open(ctx context.Context, o Options) (*Move, error) {
 	m := &Move{
 		o: o, clusters: [2]*migrate.Cluster{o.From, o.To}, topics: map[string]*topic{}, noticed: map[string]string{},
 	}
+	if o.FromRegistry != nil {
+		m.schemas = newSchemaFollower(m)
+	}
 	m.followers = m.newFollowers()
 	if err := retry(ctx, func() error { return m.refresh(ctx) }); err != nil {
 		return nil, err
@@ -119,6 +144,11 @@ func Open(ctx context.Context, o Options) (*Move, error) {
 	}
 	if len(m.topics) == 0 {
 		return nil, fmt.Errorf("no topic at %s matches %s", o.From.Name, strings.Join(o.Topics, ","))
+	}
+	for _, s := range o.Skips {
+		if t := m.topics[s.Topic]; t == nil || int(s.Partition) >= len(t.parts) {
+			return nil, fmt.Errorf("--skip-records %s names no partition of the move", s)
+		}
 	}
 	return m, nil
 }
@@ -184,7 +214,11 @@ type finalError struct{ error }
 
 func finalf(format string, args ...any) error { return finalError{fmt.Errorf(format, args...)} }
 
-func retriable(err error) bool { return !errors.As(err, new(finalError)) && migrate.Retriable(err) }
+func (e finalError) Unwrap() error { return e.error }
+
+func retriable(err error) bool {
+	return !errors.As(err, new(finalError)) && !schemacopy.IsFinal(err) && migrate.Retriable(err)
+}
 
 func sleep(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)

@@ -21,9 +21,13 @@ type partition struct {
 	leaders [2]int32
 	epoch   int32 // the source's leader epoch. Requests carry it, so that no change of leader goes unnoticed.
 
-	located     bool // the offsets below are valid
-	tailChecked bool // the target's last records are still the source's
-	split       bool // the target has refused a batch as too large
+	located     bool     // the offsets below are valid
+	tailChecked bool     // the target's last records are still the source's
+	split       bool     // the target has refused a batch as too large
+	repairing   bool     // the target has refused a batch as invalid
+	repairs     []string // the kinds that were reported
+	skips       skips
+	deletions   deletions
 
 	sourceHigh int64 // the high watermark when the partition was located
 	sent       int64 // the target's log end once the records in flight are appended
@@ -39,8 +43,9 @@ type partition struct {
 	failure                   atomic.Pointer[failure]
 }
 
-func newPartition(t *topic, index int32) *partition {
+func newPartition(t *topic, index int32, skipped []Skip) *partition {
 	p := &partition{topic: t, index: index, leaders: [2]int32{-1, -1}, epoch: -1, goal: -1}
+	p.skips = skipsOf(skipped, t.name, index)
 	p.end.Store(-1)
 	return p
 }
@@ -49,6 +54,9 @@ func newPartition(t *topic, index int32) *partition {
 func (p *partition) behind() int64 {
 	return max(0, p.sourceStable.Load()-max(p.end.Load(), p.sourceStart.Load()))
 }
+
+// fetchOffset returns where the copy reads next.
+func (p *partition) fetchOffset() int64 { return p.skips.after(p.next, p.sourceStable.Load()) }
 
 // failure is why a partition must be located again.
 type failure struct {
@@ -79,8 +87,12 @@ func (m *Move) settle(parts []*partition) (failed bool) {
 		case errors.Is(err, kerr.OutOfOrderSequenceNumber): // another run has appended, or the target has lost records
 		case errors.Is(err, kerr.MessageTooLarge) && !p.split:
 			p.split = true
+		case f.side == target && isInvalid(err) && !p.repairing:
+			p.repairing = true
+		case errors.Is(err, kerr.MessageTooLarge):
+			p.topic.broken = p.withSkipAdvice(fmt.Errorf("%w; %s", err, raiseLimit))
 		case stopsTopic(err):
-			p.topic.broken = err
+			p.topic.broken = p.withSkipAdvice(err)
 		default:
 			m.waiting = fmt.Errorf("topic %s, %w", p.topic.name, err)
 		}
@@ -93,10 +105,13 @@ func (m *Move) settle(parts []*partition) (failed bool) {
 
 // stopsTopic reports whether a failure of a partition would recur at every retry.
 func stopsTopic(err error) bool {
-	return errors.As(err, new(finalError)) || kafkaadmin.IsDenied(err) ||
-		slices.ContainsFunc([]error{
-			kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.MessageTooLarge, kerr.UnsupportedCompressionType,
-		}, func(code error) bool { return errors.Is(err, code) })
+	return errors.As(err, new(finalError)) || kafkaadmin.IsDenied(err) || errors.Is(err, kerr.InvalidRecord) ||
+		errors.Is(err, kerr.InvalidTimestamp) || errors.Is(err, kerr.UnsupportedCompressionType)
+}
+
+// isInvalid reports whether a broker has refused a batch for its content.
+func isInvalid(err error) bool {
+	return errors.Is(err, kerr.InvalidRecord) || errors.Is(err, kerr.InvalidTimestamp) || errors.Is(err, kerr.CorruptMessage)
 }
 
 // locate finds where the partitions continue, and checks that the source still has that position.
@@ -123,6 +138,7 @@ func (m *Move) locate(ctx context.Context, parts []*partition) {
 	}
 	for _, p := range working(parts) {
 		p.located, p.tailChecked = true, true
+		p.deletions.continueAt(p)
 		p.end.Store(p.sent)
 		if p.goal < 0 {
 			p.goal = p.sourceStable.Load()

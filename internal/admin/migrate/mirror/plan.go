@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,8 @@ type Plan struct {
 	NotMoved   []string `json:"not_moved"` // what the operator must move, or do without
 	Problems   []string `json:"problems"`  // reasons why the move would fail
 	Notes      []string `json:"notes"`
+
+	subjectsBehind int
 }
 
 // TopicPlan is what a move would do with one topic.
@@ -39,30 +42,52 @@ type TopicPlan struct {
 	Configs    map[string]string `json:"configs"`     // that it gets at its creation, or at the next run
 }
 
-// Plan reports what the move would do, and changes nothing. It reads only a sample of each topic.
+// Plan reports what the move would do, and changes nothing. It reads every schema, but only a sample of each
+// topic.
 func (m *Move) Plan(ctx context.Context) (*Plan, error) {
 	p := &Plan{Topics: []TopicPlan{}, Copies: []string{}, NotMoved: []string{}, Problems: []string{}, Notes: []string{}}
 	if err := m.survey(ctx); err != nil {
 		return nil, err
 	}
-	for topics := range slices.Chunk(m.sorted(), topicsPerRequest) {
-		if err := p.addTopics(ctx, m, topics); err != nil {
-			return nil, err
-		}
-	}
-	if err := p.addSizes(ctx, m); err != nil {
-		return nil, err
-	}
+	m.tryNext(ctx, slices.DeleteFunc(m.partitions(), func(p *partition) bool { return p.behind() == 0 }))
 	var err error
 	if p.Groups, err = m.groups(ctx); err != nil {
 		return nil, err
 	}
+	if err := p.addChecks(ctx, m); err != nil {
+		return nil, err
+	}
+	if err := p.addSizes(ctx, m); err != nil {
+		return nil, err
+	}
+	if err := p.addOddRecords(ctx, m); err != nil {
+		return nil, err
+	}
 	p.addGroups(ctx, m)
 	p.addUsers(ctx, m)
+	return p, ctx.Err()
+}
+
+// addChecks adds all that can have a problem. The status shares it, so that both foresee what the cutover would meet.
+func (p *Plan) addChecks(ctx context.Context, m *Move) error {
+	for topics := range slices.Chunk(m.sorted(), topicsPerRequest) {
+		if err := retry(ctx, func() error { return p.addTopics(ctx, m, topics) }); err != nil {
+			return err
+		}
+	}
+	var denied []string
+	err := retry(ctx, func() (err error) {
+		denied, err = m.missingRights(ctx, p.Groups)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	p.Problems = append(p.Problems, denied...)
 	p.addACLs(ctx, m)
 	p.addQuotas(ctx, m)
 	p.addSchemas(ctx, m)
-	return p, ctx.Err()
+	return nil
 }
 
 func add(list *[]string, format string, args ...any) {
@@ -91,8 +116,25 @@ func (p *Plan) addTopics(ctx context.Context, m *Move, topics []*topic) error {
 			c.configs, c.left = differences(from[t.name], to[t.name], t.overrides)
 			c.values = to[t.name].values
 			maps.Copy(c.configs, m.overriding(&topic{}))
+			c.err = cmp.Or(from[t.name].err, m.checkMirror(ctx, t, c.configs))
 		}
 		p.addTopic(c)
+	}
+	return nil
+}
+
+// checkMirror returns why a mirror cannot get its changed settings, or would fail its verification.
+func (m *Move) checkMirror(ctx context.Context, t *topic, changes map[string]string) error {
+	for _, p := range t.onTarget() {
+		if deleted, description := p.deletedAtTarget(); deleted > 0 {
+			return fmt.Errorf("partition %d: %s; %s", p.index, description, startAgain)
+		}
+	}
+	if len(changes) == 0 {
+		return nil
+	}
+	if err := alter(ctx, m.o.To.Admin.ValidateAlterTopicConfigs, t.name, changes); err != nil {
+		return fmt.Errorf("%w; override the setting with --config", err)
 	}
 	return nil
 }
@@ -120,6 +162,16 @@ func (p *Plan) addTopic(c *creation) {
 }
 
 func (p *Plan) addGroups(ctx context.Context, m *Move) {
+	var active []string
+	for _, g := range p.Groups {
+		if g.ActiveAtSource {
+			active = append(active, g.Name)
+		}
+	}
+	if len(active) > 0 {
+		add(&p.Notes, "the groups %s have members at the source: stop them for the cutover, or pass --skip-active-groups",
+			strings.Join(active, ", "))
+	}
 	listed, _ := m.o.From.Admin.ListGroups(ctx) // it has just succeeded
 	for _, g := range listed.Sorted() {
 		switch g.GroupType {
@@ -146,8 +198,20 @@ func (p *Plan) addACLs(ctx context.Context, m *Move) {
 	acls, err := m.readACLs(ctx, source)
 	if err == nil && m.o.ACLs && len(acls) > 0 {
 		_, err = m.readACLs(ctx, target)
+		p.addInvalidACLs(acls)
 	}
 	p.addOption(m.o.ACLs, "--acls", kafkaadmin.Count(len(acls), "ACL"), len(acls), err)
+}
+
+func (p *Plan) addInvalidACLs(acls map[binding]bool) {
+	var problems []string
+	for b := range acls {
+		if err := b.validate(); err != nil {
+			add(&problems, "the ACL %s: %v; remove it at the source, or leave out --acls", b, err)
+		}
+	}
+	slices.Sort(problems)
+	p.Problems = append(p.Problems, problems...)
 }
 
 func (p *Plan) addQuotas(ctx context.Context, m *Move) {
@@ -170,12 +234,17 @@ func (p *Plan) addSchemas(ctx context.Context, m *Move) {
 		add(&p.NotMoved, "schemas, without --from-schema-registry")
 		return
 	}
-	subjects, err := m.o.FromRegistry.Subjects(withDeleted(ctx))
-	if err = registryError(err, "list the subjects of the source"); err == nil {
-		_, err = m.o.ToRegistry.Subjects(ctx)
-		err = registryError(err, "list the subjects of the target")
+	survey, err := m.schemas.Survey(ctx, names(m.sorted(NotStarted, Mirroring, Stopped)))
+	if err != nil {
+		add(&p.Problems, "%v", err)
+		return
 	}
-	p.addOption(true, "", "the schemas of "+kafkaadmin.Count(len(subjects), "subject"), len(subjects), err)
+	add(&p.Copies, "the schemas of %s", kafkaadmin.Count(survey.Subjects, "subject"))
+	p.NotMoved = append(p.NotMoved, survey.NotMoved...)
+	for _, problem := range survey.Problems {
+		add(&p.Problems, "%v", problem)
+	}
+	p.subjectsBehind = survey.Behind
 }
 
 // addOption lists state that moves only with a flag.

@@ -1,161 +1,146 @@
 package mirror
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"slices"
+	"strings"
+	"sync"
+	"time"
 
-	"github.com/twmb/franz-go/pkg/sr"
+	"github.com/korvet-io/korvet/internal/admin/migrate/schemacopy"
+	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/schema"
 )
 
-// schemaFollower imports the source registry's schemas under their ids and versions, because records name them by id.
-// Softly deleted versions are imported and then deleted, since old records may still use them.
+// schemaFollower copies all subjects in passes, and single schemas ahead of the first record that names them.
 type schemaFollower struct {
-	*Move
-	from, to *sr.Client
-	imported map[sr.SubjectVersion]bool // the target has it under the source's id
-	deleted  map[sr.SubjectVersion]bool
-	levels   map[string]sr.CompatibilityLevel // as last copied; "" is the global one
+	*schemacopy.Copier
+
+	mu           sync.Mutex
+	handled      map[schema.ID]bool
+	misses       map[string]*misses // by the subject that is usual for a topic's keys or values
+	failingSince time.Time
 }
 
 func newSchemaFollower(m *Move) *schemaFollower {
-	return &schemaFollower{
-		Move: m, from: m.o.FromRegistry, to: m.o.ToRegistry, imported: map[sr.SubjectVersion]bool{},
-		deleted: map[sr.SubjectVersion]bool{}, levels: map[string]sr.CompatibilityLevel{},
-	}
+	copier := schemacopy.New(schemacopy.Options{
+		From: m.o.FromRegistry, To: m.o.ToRegistry, Selects: m.o.Subjects.matchSubject,
+		Notice: func(about, text string) { m.notice("schemas "+about, "%s", text) },
+	})
+	return &schemaFollower{Copier: copier, handled: map[schema.ID]bool{}, misses: map[string]*misses{}}
 }
 
-func withDeleted(ctx context.Context) context.Context { return sr.WithParams(ctx, sr.ShowDeleted) }
-
-// status returns the HTTP status of a registry's error, or 0.
-func status(err error) int {
-	if failure, ok := errors.AsType[*sr.ResponseError](err); ok {
-		return failure.StatusCode
+// matchSubject includes all subjects unless a pattern includes some. A subject may have slashes and brackets.
+func (ps Patterns) matchSubject(subject string) bool {
+	if slices.Contains(ps, "!"+subject) {
+		return false
 	}
-	return 0
+	flat := strings.NewReplacer("/", "\x00")
+	var globs Patterns
+	for _, p := range ps {
+		globs = append(globs, flat.Replace(p))
+	}
+	if !ps.includeAny() || slices.Contains(ps, subject) {
+		globs = append(globs, "*")
+	}
+	return globs.matchName(flat.Replace(subject))
 }
 
-// registryError describes a failed call. A request that the registry has refused is not retried.
-func registryError(err error, format string, args ...any) error {
-	if err == nil {
-		return nil
+func (f *schemaFollower) follow(ctx context.Context, mirrors []topic) error {
+	var list []string
+	for i := range mirrors {
+		list = append(list, mirrors[i].name)
 	}
-	code := status(err)
-	if err = fmt.Errorf(format+": %w", append(args, err)...); code >= 400 && code < 500 {
-		return finalError{err}
-	}
-	return err
+	return f.Copy(ctx, list)
 }
 
-func (f *schemaFollower) follow(ctx context.Context, _ []topic) error {
-	subjects, err := f.from.Subjects(withDeleted(ctx))
+// Data that is not in the wire format may look as if it named any id. So the keys or values of a topic get only a few
+// look-ups that find nothing, and then one in missPause.
+const (
+	freeMisses  = 16
+	missPause   = 10 * time.Second
+	idsPerFetch = 256
+	maxHandled  = 100_000
+)
+
+type misses struct {
+	count int
+	last  time.Time
+}
+
+// copyNamed copies the schemas that batches name, so that no consumer and no table meets a record before its schema.
+// After an error the batches must wait. They do so for at most retryTimeout, and not for a schema that is refused.
+func (f *schemaFollower) copyNamed(ctx context.Context, topic string, batches []byte) error {
+	ids, err := namedSchemas(batches)
 	if err != nil {
-		return registryError(err, "list the subjects of the source")
-	}
-	problems := []error{f.copyLevel(ctx, "")}
-	for _, subject := range subjects {
-		err := f.copySubject(ctx, subject)
-		if problems = append(problems, err); err != nil && retriable(err) {
-			break
-		}
-	}
-	return errors.Join(problems...)
-}
-
-func (f *schemaFollower) copySubject(ctx context.Context, subject string) error {
-	versions, err := f.from.SubjectVersions(withDeleted(ctx), subject)
-	if err != nil && status(err) != http.StatusNotFound {
-		return registryError(err, "list the versions of subject %s", subject)
-	}
-	live, err := f.from.SubjectVersions(ctx, subject)
-	if err != nil && status(err) != http.StatusNotFound {
-		return registryError(err, "list the versions of subject %s", subject)
-	}
-	for _, version := range versions {
-		v := sr.SubjectVersion{Subject: subject, Version: version}
-		if err := f.copyVersion(ctx, v, 0); err != nil {
-			return err
-		}
-		if slices.Contains(live, version) || f.deleted[v] {
-			continue
-		}
-		// 404: it is deleted already. 422: it is referenced by a version that a later pass deletes.
-		switch err := f.to.DeleteSchema(ctx, subject, version, sr.SoftDelete); {
-		case err == nil, status(err) == http.StatusNotFound:
-			f.deleted[v] = true
-		case status(err) != http.StatusUnprocessableEntity:
-			return registryError(err, "delete version %d of subject %s", version, subject)
-		}
-	}
-	if len(live) == 0 {
-		return nil
-	}
-	return f.copyLevel(ctx, subject)
-}
-
-// maxReferenceDepth ends a cycle of references, which no registry should have.
-const maxReferenceDepth = 100
-
-// copyVersion imports a version after those that it references, unless the target has it.
-func (f *schemaFollower) copyVersion(ctx context.Context, v sr.SubjectVersion, depth int) error {
-	if f.imported[v] || depth > maxReferenceDepth {
-		return nil
-	}
-	s, err := f.from.SchemaByVersion(withDeleted(ctx), v.Subject, v.Version)
-	if err != nil {
-		return registryError(err, "read version %d of subject %s", v.Version, v.Subject)
-	}
-	for _, ref := range s.References {
-		if err := f.copyVersion(ctx, sr.SubjectVersion{Subject: ref.Subject, Version: ref.Version}, depth+1); err != nil {
-			return err
-		}
-	}
-	have, err := f.to.SchemaByVersion(withDeleted(ctx), v.Subject, v.Version)
-	switch {
-	case err == nil && have.ID != s.ID:
-		return finalf("version %d of subject %s has id %d at the source, but %d at the target", v.Version, v.Subject,
-			s.ID, have.ID)
-	case err == nil, status(err) == http.StatusNotFound:
-		err = f.register(ctx, s, err == nil)
-	}
-	f.imported[v] = err == nil
-	return registryError(err, "import version %d of subject %s", v.Version, v.Subject)
-}
-
-// register imports a version. It ends the subject's import mode also if the version exists, since a run may have been
-// killed in between.
-func (f *schemaFollower) register(ctx context.Context, s sr.SubjectSchema, exists bool) (err error) {
-	if !exists {
-		if err = f.to.SetMode(sr.WithParams(ctx, sr.Force), sr.ModeImport, s.Subject)[0].Err; err != nil {
-			return err
-		}
-		_, err = f.to.RegisterSchema(ctx, s.Subject, s.Schema, s.ID, s.Version)
-	}
-	mode := f.to.Mode(ctx, s.Subject)[0]
-	if mode.Err == nil && mode.Mode == sr.ModeImport {
-		mode = f.to.ResetMode(ctx, s.Subject)[0]
-	}
-	if status(mode.Err) == http.StatusNotFound { // it has no mode of its own
 		return err
 	}
-	return cmp.Or(err, mode.Err)
+	for id, part := range ids {
+		subject := part.Subject(topic)
+		if !f.shouldLookUp(id, subject) {
+			continue
+		}
+		found, err := f.CopyID(ctx, id, subject)
+		if !f.settle(id, subject, found, err) {
+			return fmt.Errorf("copy schema %s: %v", id, err) // not wrapped: it is retried whatever its code
+		}
+		if err != nil {
+			f.Notice("ids "+subject, fmt.Sprintf("records of topic %s are copied without their schema %s: %v", topic, id, err))
+		}
+	}
+	return nil
 }
 
-// copyLevel copies the compatibility level of a subject, or the global one.
-func (f *schemaFollower) copyLevel(ctx context.Context, subject string) error {
-	have := f.from.Compatibility(ctx, subject)[0]
-	if status(have.Err) == http.StatusNotFound || have.Err == nil && have.Level == f.levels[subject] {
-		return nil
+// namedSchemas returns the first ids in the keys and values of batches.
+func namedSchemas(batches []byte) (map[schema.ID]schema.Part, error) {
+	ids := map[schema.ID]schema.Part{}
+	counts := map[schema.Part]int{}
+	note := func(part schema.Part, data, headers []byte) {
+		envelope, err := schema.Parse(part, data, headers)
+		isID := err == nil && envelope.ID != schema.ID{} && envelope.ID.Number >= 0
+		if isID && ids[envelope.ID] == "" && counts[part] < idsPerFetch {
+			ids[envelope.ID] = part
+			counts[part]++
+		}
 	}
-	err := have.Err
-	if err == nil {
-		err = f.to.SetCompatibility(ctx, sr.SetCompatibility{Level: have.Level}, subject)[0].Err
+	err := eachRecord(batches, func(r *record.Record, _ batch.Codec) {
+		note(schema.Value, r.Value, r.Headers)
+		note(schema.Key, r.Key, r.Headers)
+	})
+	return ids, err
+}
+
+func (f *schemaFollower) shouldLookUp(id schema.ID, subject string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	m := f.misses[subject]
+	return !f.handled[id] && (m == nil || m.count < freeMisses || time.Since(m.last) > missPause)
+}
+
+// settle records the result of a look-up, and reports whether the records may go on.
+func (f *schemaFollower) settle(id schema.ID, subject string, found bool, err error) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err == nil || schemacopy.IsFinal(err) {
+		f.failingSince = time.Time{}
+	} else if f.failingSince.IsZero() {
+		f.failingSince = time.Now()
 	}
-	if err == nil {
-		f.levels[subject] = have.Level
+	if !f.failingSince.IsZero() && time.Since(f.failingSince) < retryTimeout {
+		return false
 	}
-	return registryError(err, "copy the compatibility level of %s", cmp.Or(subject, "the registry"))
+	if len(f.handled) == maxHandled {
+		clear(f.handled)
+	}
+	f.handled[id] = true
+	if !found {
+		if f.misses[subject] == nil {
+			f.misses[subject] = &misses{}
+		}
+		f.misses[subject].count++
+		f.misses[subject].last = time.Now()
+	}
+	return true
 }

@@ -95,11 +95,18 @@ func differences(from, to settings, overrides []string) (changes map[string]stri
 
 // alter sets some of a target's settings.
 func (m *Move) alter(ctx context.Context, topic string, values map[string]string) error {
+	return alter(ctx, m.o.To.Admin.AlterTopicConfigs, topic, values)
+}
+
+// alterRequest changes settings, or validates the change.
+type alterRequest func(context.Context, []kadm.AlterConfig, ...string) (kadm.AlterConfigsResponses, error)
+
+func alter(ctx context.Context, request alterRequest, topic string, values map[string]string) error {
 	var changes []kadm.AlterConfig
 	for name, value := range values {
 		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: &value})
 	}
-	altered, err := m.o.To.Admin.AlterTopicConfigs(ctx, changes, topic)
+	altered, err := request(ctx, changes, topic)
 	if err != nil {
 		return fmt.Errorf("change the settings of topic %s: %w", topic, err)
 	}

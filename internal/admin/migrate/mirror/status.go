@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"math"
+	"slices"
 	"time"
 )
 
@@ -15,6 +16,8 @@ type Progress struct {
 	// SecondsLeft estimates when the copy will have caught up. It is nil if the copy is not gaining on the source.
 	SecondsLeft *int64 `json:"seconds_left"`
 	Waiting     string `json:"waiting,omitempty"` // a failure that is being retried
+	// Failing names the stopped topics, and the other state that cannot be copied.
+	Failing []string `json:"failing,omitempty"`
 }
 
 // reporter holds the last report.
@@ -29,6 +32,14 @@ func (m *Move) Progress() Progress {
 	p.SecondsLeft = secondsLeft(m.reports.last.Behind, p.Behind, time.Since(m.reports.at))
 	if m.waiting != nil {
 		p.Waiting = m.waiting.Error()
+	}
+	for _, t := range m.sorted(Stopped) {
+		p.Failing = append(p.Failing, "topic "+t.name)
+	}
+	for _, f := range m.followers {
+		if f.failing.Load() {
+			p.Failing = append(p.Failing, f.what)
+		}
 	}
 	return p
 }
@@ -58,8 +69,9 @@ func (m *Move) report(now bool) {
 		return
 	}
 	p := m.Progress()
-	if r.at.IsZero() || p.Records != r.last.Records || p.Behind != r.last.Behind || p.Topics != r.last.Topics ||
-		p.Waiting != r.last.Waiting {
+	moved := p.Records != r.last.Records || p.Behind != r.last.Behind || p.Topics != r.last.Topics
+	failsOtherwise := p.Waiting != r.last.Waiting || !slices.Equal(p.Failing, r.last.Failing)
+	if r.at.IsZero() || moved || failsOtherwise {
 		m.o.OnProgress(p)
 	}
 	r.last, r.at = p, time.Now()
@@ -71,6 +83,12 @@ type Status struct {
 	Groups      []Group       `json:"groups"`
 	Behind      int64         `json:"behind"`
 	SecondsLeft *int64        `json:"seconds_left"` // as in Progress
+	// SubjectsBehind counts the subjects whose versions or settings are still to be copied.
+	SubjectsBehind int `json:"subjects_behind"`
+	// CaughtUp is set if the target has every topic, partition, record and schema, and there is no problem.
+	CaughtUp bool `json:"caught_up"`
+	// Problems are the reasons why a cutover would fail even after all clients have stopped.
+	Problems []string `json:"problems"`
 }
 
 // TopicStatus is the state of one topic. Only a mirror has offsets.
@@ -98,20 +116,44 @@ func (m *Move) Status(ctx context.Context, pause time.Duration) (*Status, error)
 		return nil, err
 	}
 	before, began := m.behind(), time.Now()
+	ends := map[*partition]int64{}
+	for _, p := range m.partitions() {
+		ends[p] = p.sent
+	}
 	if before > 0 {
 		_ = sleep(ctx, pause) // the survey checks ctx
 		if err := m.survey(ctx); err != nil {
 			return nil, err
 		}
 	}
+	took := time.Since(began)
+	m.tryNext(ctx, slices.DeleteFunc(m.partitions(), func(p *partition) bool { return p.behind() == 0 || p.sent != ends[p] }))
 	s := &Status{Behind: m.behind()}
-	s.SecondsLeft = secondsLeft(before, s.Behind, time.Since(began))
+	s.SecondsLeft = secondsLeft(before, s.Behind, took)
 	for _, t := range m.sorted() {
 		s.Topics = append(s.Topics, t.status())
 	}
 	var err error
-	s.Groups, err = m.groups(ctx, Mirroring, CutOver)
-	return s, err
+	if s.Groups, err = m.groups(ctx, Mirroring, CutOver); err != nil {
+		return nil, err
+	}
+	return s, s.addProblems(ctx, m)
+}
+
+func (s *Status) addProblems(ctx context.Context, m *Move) error {
+	checks := &Plan{Groups: s.Groups, Problems: []string{}}
+	if len(m.sorted(NotStarted)) == len(m.topics) {
+		add(&checks.Problems, "%v", errNotStarted)
+	}
+	if len(m.sorted(CutOver)) < len(m.topics) { // afterwards both sides go their own ways
+		if err := checks.addChecks(ctx, m); err != nil {
+			return err
+		}
+	}
+	s.Problems, s.SubjectsBehind = checks.Problems, checks.subjectsBehind
+	incomplete := slices.ContainsFunc(m.sorted(), (*topic).incomplete)
+	s.CaughtUp = s.Behind == 0 && s.SubjectsBehind == 0 && !incomplete && len(s.Problems) == 0
+	return nil
 }
 
 func (t *topic) status() TopicStatus {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -40,6 +41,9 @@ type topic struct {
 	mirror     bool
 	overrides  []string // the settings that do not follow the source
 	overridden bool     // this run's Options.Configs have been applied
+
+	compacted   bool  // at the source, or that is unknown
+	tombstoneMs int64 // the source's delete.retention.ms, or 0 if that is unknown
 
 	conflict error // why the two topics do not belong together, as of the last refresh
 	refusal  error // why the target refused to create or change the topic, as of the last refresh
@@ -115,6 +119,11 @@ func (m *Move) describe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	cleanup, err := m.readSettings(ctx, source, slices.Sorted(maps.Keys(listed[source])),
+		"cleanup.policy", "delete.retention.ms")
+	if err != nil {
+		return err
+	}
 	topics := map[string]*topic{}
 	for _, names := range listed {
 		for name := range names {
@@ -126,6 +135,7 @@ func (m *Move) describe(ctx context.Context) error {
 				return own.err
 			}
 			topics[name] = m.updateTopic(name, [2]*kmsg.MetadataResponseTopic{from, to}, own)
+			topics[name].setCleanup(cleanup[name])
 		}
 	}
 	m.topics = topics
@@ -177,7 +187,7 @@ func (m *Move) updateTopic(name string, described [2]*kmsg.MetadataResponseTopic
 	}
 	if d := described[source]; d != nil {
 		for len(t.parts) < len(d.Partitions) {
-			t.parts = append(t.parts, newPartition(t, int32(len(t.parts))))
+			t.parts = append(t.parts, newPartition(t, int32(len(t.parts)), m.o.Skips))
 		}
 		t.setLeaders(source, d.Partitions)
 	}
@@ -189,6 +199,11 @@ func (m *Move) updateTopic(name string, described [2]*kmsg.MetadataResponseTopic
 		t.conflict = cmp.Or(own.err, m.checkOrigin(t, own.origin()))
 	}
 	return t
+}
+
+func (t *topic) setCleanup(from settings) {
+	t.compacted = from.err != nil || from.compacted()
+	t.tombstoneMs, _ = strconv.ParseInt(from.values["delete.retention.ms"], 10, 64)
 }
 
 func (t *topic) setLeaders(s side, described []kmsg.MetadataResponseTopicPartition) {

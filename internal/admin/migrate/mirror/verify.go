@@ -112,8 +112,8 @@ func (t *topic) checked() Checked {
 		}
 		c.checkKeys()
 		wrong, problem := c.wrong, c.firstProblem
-		if start, from := p.start.Load(), p.sourceStart.Load(); start > from && !t.ownRetention() {
-			wrong, problem = wrong+start-from, fmt.Sprintf("offsets %d to %d were deleted at the target", from, start-1)
+		if deleted, description := p.deletedAtTarget(); deleted > 0 {
+			wrong, problem = wrong+deleted, description
 		}
 		if wrong > 0 && checked.Wrong == 0 {
 			checked.FirstProblem = fmt.Sprintf("partition %d: %s", p.index, problem)
@@ -121,4 +121,13 @@ func (t *topic) checked() Checked {
 		checked.Records, checked.Wrong = checked.Records+c.compared, checked.Wrong+wrong
 	}
 	return checked
+}
+
+// deletedAtTarget counts and describes the offsets that a located partition has lost to a deletion of its own.
+func (p *partition) deletedAtTarget() (offsets int64, description string) {
+	start, from := p.start.Load(), p.sourceStart.Load()
+	if start <= from || p.topic.ownRetention() {
+		return 0, ""
+	}
+	return start - from, fmt.Sprintf("offsets %d to %d were deleted at the target", from, start-1)
 }

@@ -218,6 +218,8 @@ type chunk struct {
 	mirrorwire.Range
 	batches []byte
 	records int64
+	// completeAt is a time at which the source had no later record, or zero.
+	completeAt time.Time
 }
 
 // produceTimeout is how long the target may take to append, which includes its wait for Redis memory.
@@ -247,7 +249,7 @@ func (m *Move) produce(ctx context.Context, parts []*partition, chunks map[*part
 			for _, one := range t.Partitions {
 				p := x.result(partitionKey{t.Topic, t.TopicID, one.Partition}, one.ErrorCode, one.ErrorMessage)
 				if c := chunks[p]; p != nil {
-					p.end.Store(c.To)
+					p.appended(c)
 					m.records.Add(c.records)
 					m.bytes.Add(int64(len(c.batches)))
 				}

@@ -1,0 +1,65 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+)
+
+// lostKeys holds the keys whose newest verified value is only in the target, with that value's place in the source.
+// It is nil unless the source is compacted. Once everything is copied, each is a key whose tombstone expired uncopied.
+type lostKeys map[string]sourcePlace
+
+type sourcePlace struct {
+	partition int32
+	offset    int64
+}
+
+func newLostKeys(ctx context.Context, from *Cluster, source *topic) (lostKeys, error) {
+	configs, err := effectiveConfigs(ctx, from, source.name)
+	if err != nil || !strings.Contains(configs["cleanup.policy"], "compact") {
+		return nil, err
+	}
+	return lostKeys{}, nil
+}
+
+// observe takes the records in the target's order. Either side's may be nil.
+func (l lostKeys) observe(original, copied *kgo.Record, at sourcePlace) {
+	switch {
+	case l == nil:
+	case original != nil:
+		delete(l, string(original.Key))
+	case copied == nil, copied.Key == nil:
+	case copied.Value == nil:
+		delete(l, string(copied.Key))
+	default:
+		l[string(copied.Key)] = at
+	}
+}
+
+// checkLostKeys refuses a complete copy that has keys which its source has deleted.
+func (m *Migration) checkLostKeys(ctx context.Context, lost lostKeys) error {
+	if len(lost) == 0 {
+		return nil
+	}
+	starts, err := m.o.From.offsets(ctx, m.source, logStart)
+	if err != nil {
+		return err
+	}
+	count := 0
+	for _, at := range lost {
+		if at.offset >= starts[at.partition] { // retention has not removed it
+			count++
+		}
+	}
+	if count == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s keeps %s that %s has deleted, because the tombstones expired before they were copied: "+
+		"delete it and %s, and start again", m.target.name, kafkaadmin.Count(count, "key"), m.source.name,
+		JournalName(m.o.Target))
+}

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -45,28 +46,66 @@ func (p *registration) planImport(ctx context.Context, v *View, e *edit) error {
 func (p *registration) importEntry(
 	ctx context.Context, v *View, e *edit, wanted schemastore.Entry,
 ) (*schemastore.Entry, error) {
-	taken := Errorf(NotPermitted, "The id %d belongs to another schema, and ids are never reused.", p.ID)
 	known := v.state.Entry(schema.ID{Number: p.ID})
 	if known == nil {
+		wanted.GUID = p.GUID
 		entry, err := p.addEntry(v, e, wanted)
 		if err == nil {
 			err = v.registry.store.ReserveID(ctx, entry)
 		}
 		if errors.Is(err, schemastore.ErrIDTaken) {
-			err = taken
+			err = idTaken(p.ID)
 		}
 		return entry, err
 	}
-	form, err := v.formOf(ctx, known)
-	if err != nil {
+	if err := p.checkSameAs(ctx, v, known, wanted.Fingerprint); err != nil {
 		return nil, err
-	}
-	fingerprint, _, _ := strings.Cut(known.Fingerprint, numberingSeparator)
-	if fingerprint != wanted.Fingerprint || form.Numbering != p.form.Numbering {
-		return nil, taken
 	}
 	revived := *known
 	revived.Purged = false
 	e.PutEntry(revived)
 	return &revived, nil
+}
+
+func idTaken(id int32) error {
+	return Errorf(NotPermitted, "The id %d belongs to another schema, and ids are never reused.", id)
+}
+
+// checkSameAs refuses the candidate for the id of an entry that is another schema.
+func (p *registration) checkSameAs(ctx context.Context, v *View, known *schemastore.Entry, wanted string) error {
+	form, err := v.formOf(ctx, known)
+	if err != nil {
+		return err
+	}
+	fingerprint, _, _ := strings.Cut(known.Fingerprint, numberingSeparator)
+	if fingerprint != wanted || form.Numbering != p.form.Numbering {
+		return idTaken(known.ID)
+	}
+	return nil
+}
+
+// CheckImport returns why the caller could not import a schema under its id. It compiles the schema only if the id is in
+// use, because otherwise its references may still be to come.
+func (v *View) CheckImport(ctx context.Context, req Registration) error {
+	err := cmp.Or(Authorize(v.access, Register, req.Subject), Authorize(v.access, Configure, req.Subject),
+		Authorize(v.access, Configure, schemastore.Global), checkContract(req.Contract))
+	if err != nil {
+		return err
+	}
+	if req.ID < 1 || req.ID > maxImportedID {
+		return Errorf(NotPermitted, "The ids that can be imported are 1 to %d.", maxImportedID)
+	}
+	contract := req.Contract.Normalize()
+	known := v.state.Entry(schema.ID{Number: req.ID})
+	if known == nil {
+		return cmp.Or(v.checkRoom(len(req.Text)), v.checkContractRoom(contract))
+	}
+	p, err := v.prepare(ctx, req)
+	if _, refused := errors.AsType[*Error](err); refused { // the known schema compiles
+		return idTaken(req.ID)
+	}
+	if err != nil {
+		return err
+	}
+	return p.checkSameAs(ctx, v, known, withContract(p.fingerprint, contract))
 }

@@ -25,6 +25,7 @@ type Registration struct {
 	Contract schema.Contract
 	// ID must be set in the mode IMPORT, and only then. Version is optional; in other modes it must be the next one.
 	ID, Version int32
+	GUID        uuid.UUID // of an import, which keeps it; may be zero
 }
 
 // Registered is the result of a registration or a look-up.
@@ -241,7 +242,7 @@ func (p *registration) addEntry(v *View, e *edit, entry schemastore.Entry) (*sch
 	if def.Format != schema.Protobuf && json.Compact(&compact, []byte(def.Text)) == nil {
 		def.Text = compact.String()
 	}
-	entry.GUID = entry.Contract.GUID(def)
+	entry.GUID = cmp.Or(entry.GUID, entry.Contract.GUID(def))
 	entry.Format = def.Format
 	entry.Form = p.form
 	entry.References, entry.Targets = def.References, p.targets

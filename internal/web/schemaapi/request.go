@@ -138,6 +138,7 @@ func (q *request) registration() (registry.Registration, error) {
 		Schema, SchemaType string
 		References         references
 		ID, Version        int32
+		GUID               string
 		Metadata           *metadata
 		RuleSet            *ruleSet
 	}
@@ -148,8 +149,12 @@ func (q *request) registration() (registry.Registration, error) {
 	if err != nil {
 		return registry.Registration{}, registry.Errorf(registry.InvalidSchema, "Invalid schema: %v.", err)
 	}
+	guid, err := uuid.Parse(cmp.Or(body.GUID, uuid.Nil.String()))
+	if err != nil && body.ID > 0 {
+		return registry.Registration{}, registry.Errorf(registry.InvalidSchema, "Invalid guid: %v.", err)
+	}
 	return registry.Registration{
-		Subject: q.subject, ID: max(body.ID, 0), Version: max(body.Version, 0),
+		Subject: q.subject, ID: max(body.ID, 0), Version: max(body.Version, 0), GUID: guid,
 		Definition: schema.Definition{Format: format, Text: body.Schema, References: body.References},
 		Contract:   schema.Contract{Metadata: (*schema.Metadata)(body.Metadata), RuleSet: (*schema.RuleSet)(body.RuleSet)},
 	}, nil

@@ -43,6 +43,7 @@ func routes(opt Options) []route {
 		{"schemas/guids/{guid}/ids", methods{"GET": reading(listIDs)}},
 		{"compatibility/subjects/{subject}/versions", methods{"POST": reading(checkCompatibility)}},
 		{"compatibility/subjects/{subject}/versions/{version}", methods{"POST": reading(checkCompatibility)}},
+		{"compatibility/subjects/{subject}/import", methods{"POST": reading(checkImport)}},
 		{"config", config},
 		{"config/{subject}", config},
 		{"mode", mode},

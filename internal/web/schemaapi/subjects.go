@@ -87,6 +87,15 @@ func checkCompatibility(ctx context.Context, q *request, v *registry.View) (any,
 	return response, err
 }
 
+// checkImport is korvet's own. It lets a move find the obstacles to an import without changing anything.
+func checkImport(ctx context.Context, q *request, v *registry.View) (any, error) {
+	sent, err := q.registration()
+	if err != nil {
+		return nil, err
+	}
+	return map[string]any{"id": sent.ID}, v.CheckImport(ctx, sent)
+}
+
 func deleteSubject(ctx context.Context, q *request) (any, error) {
 	versions, err := q.registry.DeleteSubject(ctx, q.access, q.subject, q.flag("permanent"))
 	return numbers(versions), err

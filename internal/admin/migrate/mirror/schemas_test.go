@@ -122,9 +122,10 @@ func TestPlanAndStatusNameEverySubjectThatWouldFailTheCutover(t *testing.T) {
 		{"name": "seal", "kind": "TRANSFORM", "mode": "WRITEREAD", "type": "ENCRYPT_PAYLOAD", "disabled": false},
 	}}
 	metadata := object{"properties": object{"confluent:version": "1"}}
+	const guid = "0b5e55ed-0000-4000-8000-000000000070" // not the one that korvet would derive
 	ride := avroRecord("Ride", `{"name":"stop","type":"Stop"}`)
 	from := foreignRegistry(t, map[string]object{
-		"rides-value": {"id": 70, "schema": ride, "metadata": metadata, "ruleSet": rules,
+		"rides-value": {"id": 70, "guid": guid, "schema": ride, "metadata": metadata, "ruleSet": rules,
 			"references": []object{{"name": "Stop", "subject": "types/stop", "version": 1}}},
 		"types/stop":         {"id": 71, "schema": avroRecord("Stop", `{"name":"zone","type":"int","default":null}`)},
 		":.test:rides-value": {"id": 70, "schema": `"int"`},
@@ -146,7 +147,7 @@ func TestPlanAndStatusNameEverySubjectThatWouldFailTheCutover(t *testing.T) {
 	plan, err := p.open(o).Plan(bounded(t))
 	check(t, err)
 	expectLines(t, "the plan's problems", plan.Problems, obstacles...)
-	expectLines(t, "not moved", plan.NotMoved[:2], "context .test", "compatibilityGroup")
+	expectLines(t, "not moved", plan.NotMoved[2:4], "context .test", "compatibilityGroup")
 	expectLines(t, "the target after the plan", p.to.liveVersions(), "tried-value")
 	expectError(t, p.catchUp(o), "subject xml")
 	status := p.status(o)
@@ -162,7 +163,7 @@ func TestPlanAndStatusNameEverySubjectThatWouldFailTheCutover(t *testing.T) {
 	_, err = p.open(o).Cutover(bounded(t), mirror.CutoverOptions{})
 	check(t, err)
 	for path, want := range map[string]object{
-		"/subjects/rides-value/versions/1":                          {"id": 70, "metadata": metadata, "ruleSet": rules},
+		"/subjects/rides-value/versions/1":                          {"id": 70, "guid": guid, "metadata": metadata, "ruleSet": rules},
 		"/subjects/" + url.PathEscape("types/stop") + "/versions/1": {"id": 71},
 		"/config":             {"compatibilityLevel": "FULL", "compatibilityPolicy": "LENIENT"},
 		"/config/rides-value": {"compatibilityLevel": "FULL", "compatibilityPolicy": "STRICT", "normalize": true},
@@ -261,6 +262,18 @@ func TestASchemaIsCopiedBeforeTheFirstRecordThatNamesIt(t *testing.T) {
 		{Topic: "t", Value: inValue},
 		{Topic: "t", Value: []byte{2}, Headers: []kgo.RecordHeader{{Key: schema.Value.Header(), Value: inHeader}}},
 	}
+	const head, nested = `syntax = "proto3"; message Outer { `, "message A { bool a = 1; } "
+	var spellings []int // the second is the twin of the first
+	for _, text := range []string{
+		head + "map<string, string> m = 1; " + nested + "}",
+		head + "repeated MEntry m = 1; message MEntry { option map_entry = true; string key = 1; string value = 2; } " +
+			nested + "}",
+	} {
+		id, err := from.RegisterSchema(t.Context(), "outer", sr.Schema{Schema: text, Type: sr.TypeProtobuf}, -1, -1)
+		check(t, err)
+		spellings = append(spellings, id)
+	}
+	records = append(records, &kgo.Record{Topic: "t", Value: schema.AppendID(nil, schema.ID{Number: int32(spellings[1])})})
 	const lookalikes = 1000
 	for i := range int32(lookalikes) {
 		records = append(records, &kgo.Record{Topic: "t", Key: schema.AppendID(nil, schema.ID{Number: 1e6 + i})})
@@ -268,6 +281,9 @@ func TestASchemaIsCopiedBeforeTheFirstRecordThatNamesIt(t *testing.T) {
 	check(t, p.from.Client.ProduceSync(bounded(t), records...).FirstErr())
 	await(t, "the records", func() error { return p.sameBounds("t") })
 	check(t, p.sameSchemas())
+	if _, err := o.ToRegistry.SchemaByID(t.Context(), spellings[1]); err != nil || spellings[0] == spellings[1] {
+		t.Errorf("the ids %v of two spellings: %v", spellings, err)
+	}
 	expectError(t, end(true), "canceled")
 	if counter.lookUps > lookalikes/10 {
 		t.Errorf("%d look-ups for keys that only look like ids", counter.lookUps)

@@ -99,14 +99,18 @@ func (c *Copier) inspect(ctx context.Context, name string) (found finding, _ err
 // references yet.
 func (c *Copier) checkVersion(ctx context.Context, name string, v *version) error {
 	def, err := v.definition()
-	if err == nil {
-		_, err = schema.Compile(ctx, def, c.resolve)
+	if err != nil {
+		return obstaclef("korvet cannot read version %d: %w", v.Number, err)
 	}
-	if errors.Is(err, schema.ErrInvalid) {
-		err = obstacle{err}
+	compiled, err := schema.Compile(ctx, def, c.resolve)
+	if err != nil && !errors.Is(err, schema.ErrInvalid) {
+		return fmt.Errorf("version %d: %w", v.Number, err)
+	}
+	if err == nil {
+		err = compiled.Flaw(true)
 	}
 	if err != nil {
-		return fmt.Errorf("korvet cannot read version %d: %w", v.Number, err)
+		return obstaclef("korvet cannot read version %d: %w", v.Number, err)
 	}
 	return c.checkImport(ctx, name, v)
 }

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/schema/registry"
 	"github.com/korvet-io/korvet/internal/web/schemaapi"
 )
@@ -40,7 +42,11 @@ func (b *Broker) schemaAPI() http.Handler {
 
 func newRegistry(p *parts, defaultLevel string) *registry.Registry {
 	return registry.New(p.schemas, registry.Options{
-		DefaultLevel:   defaultLevel,
-		RequireFormat4: func() error { return p.store.Schema().Require(topicconfig.SchemaRules) },
+		DefaultLevel: defaultLevel,
+		AllowRules:   func() error { return p.store.Schema().Require(topicconfig.SchemaRules) },
+		AllowTwins: func() bool {
+			isOld := func(n metadata.Node) bool { return n.MaxFormat < topicconfig.SchemaRules.Format }
+			return !slices.ContainsFunc(p.store.Cluster.Nodes(), isOld)
+		},
 	})
 }

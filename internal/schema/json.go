@@ -28,7 +28,6 @@ const (
 // jsonDocuments is a compiled JSON schema together with the documents that it came from.
 type jsonDocuments struct {
 	root         *jsonschema.Schema
-	text         string
 	dependencies []dependency
 	// objects and keys have the documents' objects and their keys in the order written, by URL and JSON pointer.
 	objects map[string]map[string]any
@@ -41,7 +40,7 @@ type jsonDocuments struct {
 
 func compileJSON(text string, dependencies []dependency) (*jsonDocuments, error) {
 	d := &jsonDocuments{
-		text: text, dependencies: dependencies, objects: map[string]map[string]any{}, keys: map[string][]string{},
+		dependencies: dependencies, objects: map[string]map[string]any{}, keys: map[string][]string{},
 	}
 	document, err := d.parse(jsonRoot, text)
 	if err != nil {
@@ -190,13 +189,4 @@ func jsonLocation(node *jsonschema.Schema) string {
 		pointer = unescaped
 	}
 	return document + "#" + pointer
-}
-
-// CompileJSON returns a new root of a JSON schema, which the caller may modify.
-func (s *Schema) CompileJSON() (*jsonschema.Schema, error) {
-	d, err := compileJSON(s.json.text, s.json.dependencies)
-	if err != nil {
-		return nil, err
-	}
-	return d.root, nil
 }

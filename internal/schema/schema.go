@@ -112,8 +112,8 @@ func (s *Schema) Protobuf() protoreflect.FileDescriptor {
 	return s.protobuf.descriptor
 }
 
-// OddPackage returns a Protobuf schema's package as it was written if that is not a valid name, such as one with a dash.
-// The compiled file has underscores instead.
+// OddPackage returns a Protobuf schema's package as it was written if that is not a valid name, such as one with a
+// dash. The compiled file has underscores instead.
 func (s *Schema) OddPackage() string { return s.protobuf.oddPackage }
 
 // JSON returns the root of a JSON schema, whose Validate method checks a value, and nil for another format.

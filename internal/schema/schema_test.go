@@ -187,12 +187,18 @@ func FuzzParse(f *testing.F) {
 
 func FuzzCompile(f *testing.F) {
 	f.Add(`{"type":"record","name":"A","fields":[{"name":"a","type":["null","A"]}]}`)
+	f.Add(`/**/{"type":"record","name":"$","fields":[{"name":"a","type":["int","bytes"],"default":[]}]}//`)
+	f.Add(`package a-b.1; message M { optional .a-b.1.M m = 1 [(x) = {y: 1}]; }`)
 	f.Add(`{"properties":{"a":{"$ref":"#"}}}`)
 	f.Add(itemProto + " /* { */ // [")
 	f.Fuzz(func(t *testing.T, text string) {
 		for _, format := range []Format{Avro, Protobuf, JSON} {
-			if _, err := compile(format, text); err != nil && !errors.Is(err, ErrInvalid) {
+			s, err := compile(format, text)
+			if err != nil && !errors.Is(err, ErrInvalid) {
 				t.Errorf("%s: %v", format, err)
+			}
+			if err == nil && s.Flaw(true) != nil && s.Flaw(false) == nil {
+				t.Errorf("%s: only an import is refused: %v", format, s.Flaw(true))
 			}
 		}
 	})

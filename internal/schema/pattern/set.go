@@ -62,7 +62,7 @@ func (s charSet) intersect(other charSet) charSet {
 	return newSet(slices.Concat(s.inverse(), other.inverse())...).inverse()
 }
 
-// folded adds the other cases of the characters. Of a span that is larger than an alphabet, only the start is looked at.
+// folded adds the other cases of the characters. It looks only at the start of a span larger than an alphabet.
 func (s charSet) folded() charSet {
 	const alphabet = 256
 	spans := slices.Clone(s)
@@ -96,7 +96,8 @@ var (
 	escapeSets = map[rune]charSet{
 		'd': spansOf("09"),
 		'w': wordChars,
-		's': spansOf("\t\r  \u00a0\u00a0\u1680\u1680\u2000\u200a\u2028\u2029\u202f\u202f\u205f\u205f\u3000\u3000\ufeff\ufeff"),
+		's': spansOf("\t\r  \u00a0\u00a0\u1680\u1680\u2000\u200a" +
+			"\u2028\u2029\u202f\u202f\u205f\u205f\u3000\u3000\ufeff\ufeff"),
 		'h': spansOf("\t\t  \u00a0\u00a0\u1680\u1680\u180e\u180e\u2000\u200a\u202f\u202f\u205f\u205f\u3000\u3000"),
 	}
 
@@ -124,7 +125,8 @@ func propertySet(name string) (charSet, bool) {
 	if set, ok := posixSets[strings.ToLower(name)]; ok {
 		return set, true
 	}
-	for _, prefix := range []string{"Is", "gc=", "General_Category=", "general_category=", "sc=", "Script=", "script="} {
+	prefixes := []string{"Is", "gc=", "General_Category=", "general_category=", "sc=", "Script=", "script="}
+	for _, prefix := range prefixes {
 		name = strings.TrimPrefix(name, prefix)
 	}
 	tables := derivedProperties[name]

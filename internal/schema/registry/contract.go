@@ -48,7 +48,7 @@ func (v *View) checkContractRoom(c schema.Contract) error {
 	if c.RuleSet == nil {
 		return nil
 	}
-	if err := v.registry.opt.RequireFormat4(); err != nil {
+	if err := v.registry.opt.AllowRules(); err != nil {
 		return Errorf(NotPermitted, "The ruleSet cannot be stored yet: %v.", err)
 	}
 	return nil

@@ -17,8 +17,8 @@ import (
 	"github.com/korvet-io/korvet/internal/schema"
 )
 
-// serializeProtobuf returns a descriptor in which the messages have the indexes that they have in the text. Options that
-// nothing declares have no number, so it lacks them.
+// serializeProtobuf returns a descriptor in which the messages have the indexes that they have in the text. Options
+// that nothing declares have no number, so it lacks them.
 func serializeProtobuf(s *schema.Schema) (string, error) {
 	p := protodesc.ToFileDescriptorProto(s.Protobuf())
 	for i, m := range p.MessageType {
@@ -124,8 +124,9 @@ func spellEntry(m proto.Message) {
 		return
 	}
 	options.MapEntry = nil
+	name := &descriptorpb.UninterpretedOption_NamePart{NamePart: new("map_entry"), IsExtension: new(false)}
 	options.UninterpretedOption = append(options.UninterpretedOption, &descriptorpb.UninterpretedOption{
-		Name:            []*descriptorpb.UninterpretedOption_NamePart{{NamePart: new("map_entry"), IsExtension: new(false)}},
+		Name:            []*descriptorpb.UninterpretedOption_NamePart{name},
 		IdentifierValue: new("true"),
 	})
 }

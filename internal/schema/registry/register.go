@@ -142,10 +142,12 @@ func (p *registration) checkMode(v *View) error {
 	return nil
 }
 
-// checkFlaws lets a subject whose latest version has what only an import may have go on with that.
+// checkFlaws accepts a schema that version 0.3.0 stored. It also lets a subject whose latest version has what only an
+// import may have go on with that.
 func (p *registration) checkFlaws(ctx context.Context, v *View) error {
 	flaw := p.schema.Flaw(p.ID != 0)
-	if flaw == nil {
+	known := v.state.WithFingerprint(p.fingerprint)
+	if flaw == nil || known != nil && known.Canonical == "" {
 		return nil
 	}
 	if latest, missing := v.find(p.Subject, Latest, Live); missing == nil && p.schema.Flaw(true) == nil {

@@ -36,8 +36,10 @@ type Registry struct {
 type Options struct {
 	// DefaultLevel, such as BACKWARD, applies until another compatibility level is set.
 	DefaultLevel string
-	// RequireFormat4 returns an error while processes of version 0.3.0 may use the registry.
-	RequireFormat4 func() error
+	// AllowRules returns an error while a process may start that would serve a schema without its ruleSet.
+	AllowRules func() error
+	// AllowTwins reports whether all running brokers know that a twin belongs to a subject.
+	AllowTwins func() bool
 }
 
 // New returns a registry.

@@ -35,7 +35,8 @@ func overlay(top, base schemastore.Config) schemastore.Config {
 }
 
 func (v *View) effectiveConfig(subject string) schemastore.Config {
-	global := overlay(v.state.Config(schemastore.Global), schemastore.Config{Compatibility: v.registry.opt.DefaultLevel})
+	defaults := schemastore.Config{Compatibility: v.registry.opt.DefaultLevel}
+	global := overlay(v.state.Config(schemastore.Global), defaults)
 	return overlay(v.state.Config(subject), global)
 }
 

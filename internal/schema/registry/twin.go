@@ -29,9 +29,9 @@ func (v *View) entryFor(ctx context.Context, version schemastore.Version, c *can
 	if twin := v.state.WithFingerprint(twinFingerprint(own.ID, c.form.Numbering)); twin != nil {
 		return twin, nil
 	}
-	// During an import, a new id could be one that is still to come. Version 0.3.0 does not know a twin's subjects.
+	// During an import, a new id could be one that is still to come.
 	importing := v.effectiveMode(version.Subject) == modeImport || v.effectiveMode(schemastore.Global) == modeImport
-	if importing || v.registry.opt.RequireFormat4() != nil {
+	if importing || !v.registry.opt.AllowTwins() {
 		return own, nil
 	}
 	return nil, nil

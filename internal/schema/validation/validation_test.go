@@ -218,3 +218,23 @@ func TestAnUnreadableRegistryRefusesNoRecord(t *testing.T) {
 		t.Errorf("got %v, %v", indexes, err)
 	}
 }
+
+func TestATwinCountsAsItsVersion(t *testing.T) {
+	f := newFixture(t)
+	f.put("t-value", 1, `"boolean"`, false)
+	f.put("u-value", 2, `"boolean"`, false)
+	state, change := must(f.other.Current(t.Context())), schemastore.Change{}
+	for _, id := range []int32{1, 2} {
+		twin := *state.Entry(schema.ID{Number: id})
+		twin.ID, twin.TwinOf = id+10, id
+		change.PutEntry(twin)
+	}
+	if err := f.other.Commit(t.Context(), state, change); err != nil {
+		t.Fatal(err)
+	}
+	got := f.refused(topicconfig.Validation(schema.Value), time.Now(),
+		record.Record{Value: framed(11, "\x01")}, record.Record{Value: framed(12, "\x01")})
+	if len(got) != 1 || !strings.HasPrefix(got[0], "1: the value has schema 12") {
+		t.Errorf("refused %q", got)
+	}
+}

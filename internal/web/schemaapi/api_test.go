@@ -51,7 +51,7 @@ func startOn(t *testing.T, redis *redistest.Server) server {
 	t.Cleanup(client.Close)
 	store := schemastore.New(client, schemastore.Options{Namespace: "korvet", Timeout: time.Minute, Log: log})
 	oldFormat := new(atomic.Bool)
-	r := registry.New(store, registry.Options{DefaultLevel: "BACKWARD", RequireFormat4: func() error {
+	r := registry.New(store, registry.Options{DefaultLevel: "BACKWARD", AllowTwins: func() bool { return !oldFormat.Load() }, AllowRules: func() error {
 		if oldFormat.Load() {
 			return errors.New("run korvet upgrade")
 		}

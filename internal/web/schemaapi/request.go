@@ -156,7 +156,9 @@ func (q *request) registration() (registry.Registration, error) {
 	return registry.Registration{
 		Subject: q.subject, ID: max(body.ID, 0), Version: max(body.Version, 0), GUID: guid,
 		Definition: schema.Definition{Format: format, Text: body.Schema, References: body.References},
-		Contract:   schema.Contract{Metadata: (*schema.Metadata)(body.Metadata), RuleSet: (*schema.RuleSet)(body.RuleSet)},
+		Contract: schema.Contract{
+			Metadata: (*schema.Metadata)(body.Metadata), RuleSet: (*schema.RuleSet)(body.RuleSet),
+		},
 	}, nil
 }
 

@@ -53,9 +53,10 @@ func (t *Table) Backfill() (b Backfill) {
 		return b
 	}
 	columns, untypedUntil := t.found.State.Columns(jsoncolumns.Limits{}).Columns(), t.found.State.UntypedUntil()
+	refills := t.found.State.Refills()
 	for _, list := range t.files.Data {
 		for _, f := range list {
-			if f.Outdated() || f.NeedsBackfill(columns, untypedUntil) {
+			if f.Outdated() || f.NeedsBackfill(columns, untypedUntil) || refills.Needs(&f) {
 				b.Files, b.Rows, b.Bytes = b.Files+1, b.Rows+f.Rows, b.Bytes+f.Bytes
 			}
 		}

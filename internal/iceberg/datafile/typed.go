@@ -47,7 +47,7 @@ type Column struct {
 	Unbounded        bool
 	Precision, Scale int      // of a Decimal
 	Fields           []Column // of a nested kind
-	Aliases          []string // the names that schemas have for the field; data files do not store them
+	Aliases          []string // which field of a record it holds; data files do not store this
 }
 
 // Leaves counts the Parquet columns that store the column.

@@ -6,11 +6,11 @@ import (
 )
 
 // IsChange reports whether a value is one of Debezium's change events: a record with an operation, and with the row
-// after it. That row is null in a delete event.
+// after it. That row is null in a delete event, and is text if it is a document of MongoDB.
 func (v Value) IsChange() bool {
 	operation, row := v.Field("op"), v.Field("after")
-	return operation.Type != nil && operation.Type.Kind == datafile.String && operation.Cell.Valid &&
-		row.Type != nil && row.Type.Kind == datafile.Struct
+	hasOperation := operation.Type != nil && operation.Type.Kind == datafile.String && operation.Cell.Valid
+	return hasOperation && row.Type != nil && (row.Type.Kind == datafile.Struct || row.Type.Kind == datafile.String)
 }
 
 // JSONChange is a change event in JSON. Its parts are valid JSON values that alias the record.
@@ -18,7 +18,7 @@ type JSONChange struct {
 	Schema    []byte // of Connect's envelope; nil without one
 	Event     []byte // the envelope's payload, or else the whole value
 	Operation []byte
-	Row       []byte // after the change; null or nil in a delete event
+	Row       []byte // after the change; null or nil in a delete event, and a string for a document
 }
 
 // ParseJSONChange finds the parts of a change event, with or without Connect's envelope. It returns false for any other
@@ -50,5 +50,6 @@ func ParseJSONChange(value []byte) (c JSONChange, ok bool) {
 	if c.Schema = schemaText; jsonscan.IsNull(schemaText) {
 		c.Schema = nil
 	}
-	return c, c.Operation != nil && c.Operation[0] == '"' && (jsonscan.IsNull(c.Row) || c.Row[0] == '{')
+	hasRow := jsonscan.IsNull(c.Row) || c.Row[0] == '{' || c.Row[0] == '"'
+	return c, c.Operation != nil && c.Operation[0] == '"' && hasRow
 }

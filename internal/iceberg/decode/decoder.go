@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/google/uuid"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
@@ -52,10 +53,23 @@ type Decoder struct {
 	last     *writer
 	lastID   schema.ID
 	connects map[string]*Type // by the text of Connect's schema; nil for an invalid one
+	outcome  Outcome
 }
+
+// Outcome says with which schema a key or value was decoded, or why it was not.
+type Outcome struct {
+	Named  bool      // the data names a schema
+	ID     schema.ID // as the data names it
+	Known  bool      // the registry has that schema
+	Writer *Writer   // nil unless the schema is Avro or Protobuf
+}
+
+// Outcome describes the last call of Decode.
+func (d *Decoder) Outcome() Outcome { return d.outcome }
 
 // writer is a registered schema, prepared for decoding.
 type writer struct {
+	Writer
 	schema   *schema.Schema
 	avro     *avroNode
 	json     *Type
@@ -68,19 +82,23 @@ type writer struct {
 func (d *Decoder) Decode(
 	ctx context.Context, schemas schema.Source, part schema.Part, data, headers []byte,
 ) (Value, error) {
+	d.outcome = Outcome{}
 	envelope, err := schema.Parse(part, data, headers)
 	if err != nil {
 		return Value{}, nil
 	}
+	d.outcome.Named, d.outcome.ID = true, envelope.ID
 	if d.last == nil || envelope.ID != d.lastID {
 		d.lastID = envelope.ID
 		if d.last, err = d.writer(ctx, schemas, envelope.ID); d.last == nil {
 			return Value{}, err
 		}
 	}
+	d.outcome.Known = true
 	d.begin(data)
 	switch w := d.last; {
 	case w.avro != nil:
+		d.outcome.Writer = &w.Writer
 		return d.result(w.avro.typ, d.avro(w.avro, envelope.Payload)), nil
 	case w.json != nil:
 		return d.result(w.json, d.document(w.json, jsonscan.TrimBOM(envelope.Payload))), nil
@@ -90,6 +108,10 @@ func (d *Decoder) Decode(
 		return Value{}, nil
 	}
 	m := compileMessage(d.last.messages, descriptor)
+	if m.writer == nil {
+		m.writer = &Writer{ID: d.last.ID, Message: descriptor.FullName()}
+	}
+	d.outcome.Writer = m.writer
 	return d.result(m.typ, d.protobuf(m, payload)), nil
 }
 
@@ -125,11 +147,31 @@ func (d *Decoder) writer(ctx context.Context, schemas schema.Source, id schema.I
 	default:
 		w = &writer{schema: s, messages: map[protoreflect.MessageDescriptor]*message{}}
 	}
+	if w != nil {
+		number, err := numbered(ctx, schemas, id)
+		if err != nil {
+			return nil, fmt.Errorf("%w: schema %s: %w", ErrRegistry, id, err)
+		}
+		w.ID = number
+	}
 	if d.writers == nil || len(d.writers) == maxWriters {
 		d.writers = map[schema.ID]*writer{}
 	}
 	d.writers[id] = w
 	return w, nil
+}
+
+// numbered replaces a GUID with its number, so that a schema has one name however records refer to it.
+func numbered(ctx context.Context, schemas schema.Source, id schema.ID) (schema.ID, error) {
+	registry, ok := schemas.(schema.History)
+	if !ok || id.GUID == uuid.Nil {
+		return id, nil
+	}
+	numbers, err := registry.Numbers(ctx, []schema.ID{id})
+	if number, ok := numbers[id]; ok {
+		return schema.ID{Number: number}, nil
+	}
+	return id, err
 }
 
 // uniqueKeys drops a map's entries whose keys are null or occur again later. Engines fail on either.

@@ -172,13 +172,20 @@ func (d *Decoder) complete(m *message, as *Type, c *datafile.Cell) {
 		case f.implicit && !item.Valid && !item.Lost:
 			item.Valid = true
 			f.set(item, 0)
+			f.element.finish(item)
+		default:
+			f.element.finish(item)
 		}
 	}
 	as.finish(c)
 }
 
 func (d *Decoder) completeRepeated(f *protoField, c *datafile.Cell) {
-	if c.Valid = true; f.message == nil {
+	c.Valid = true
+	if f.message == nil {
+		for i := range c.Items {
+			f.element.finish(&c.Items[i])
+		}
 		return
 	}
 	for i := range c.Items {

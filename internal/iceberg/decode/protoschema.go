@@ -18,6 +18,7 @@ type message struct {
 	fields []protoField
 	low    [32]*protoField // by number
 	high   map[protowire.Number]*protoField
+	writer *Writer // set once a record consists of the message
 }
 
 type protoField struct {
@@ -75,7 +76,7 @@ func compileMessage(known map[protoreflect.MessageDescriptor]*message, d protore
 		return m
 	}
 	n := d.Fields().Len()
-	t := &Type{Kind: datafile.Struct, Fields: make([]Field, n)}
+	t := &Type{Kind: datafile.Struct, Fields: make([]Field, n), Positional: numberedByPosition(d)}
 	m := &message{typ: t, fields: make([]protoField, n), high: map[protowire.Number]*protoField{}}
 	known[d] = m
 	oneofs := make([][]int, d.Oneofs().Len())
@@ -84,11 +85,14 @@ func compileMessage(known map[protoreflect.MessageDescriptor]*message, d protore
 			oneofs[o.Index()] = append(oneofs[o.Index()], i)
 		}
 	}
+	generated := fromConnect(d)
 	for i := range n {
 		f, descriptor := &m.fields[i], d.Fields().Get(i)
 		t.Fields[i] = Field{
-			Name: string(descriptor.Name()), Tag: fmt.Sprintf("%s#%d", d.FullName(), descriptor.Number()),
-			Type: f.compile(known, descriptor),
+			Name: string(descriptor.Name()), Number: int(descriptor.Number()), Type: f.compile(known, descriptor),
+		}
+		if !generated {
+			t.Fields[i].Tag = tagOf(descriptor)
 		}
 		if o := descriptor.ContainingOneof(); o != nil {
 			f.oneof = oneofs[o.Index()]
@@ -126,6 +130,9 @@ func (f *protoField) compile(known map[protoreflect.MessageDescriptor]*message, 
 		}
 	case f.element.Kind == datafile.Decimal:
 		f.element.Precision = uint64Digits
+	}
+	if named := namedByOption(d, f.element); named != nil {
+		f.element = named
 	}
 	switch {
 	case d.IsMap():

@@ -14,6 +14,8 @@ type Type struct {
 	Union bool
 	// Opaque marks a Struct whose column is JSON text.
 	Opaque bool
+	// Positional marks a Protobuf message whose fields have the numbers from 1 on, without a gap.
+	Positional bool
 
 	verbatim bool  // a cell's Bytes hold the value's JSON text
 	encoded  *Type // of a logical type: the type that is read first
@@ -26,7 +28,8 @@ type Type struct {
 type Field struct {
 	Name    string
 	Aliases []string // its earlier names
-	Tag     string   // identifies a Protobuf field regardless of its name, as in shop.Order#3
+	Number  int      // of a Protobuf field
+	Tag     string   // what a Protobuf field keeps when it is renamed; empty if Connect has numbered it
 	Type    *Type
 }
 

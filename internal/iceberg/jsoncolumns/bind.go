@@ -1,6 +1,7 @@
 package jsoncolumns
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
@@ -29,7 +30,7 @@ type binding struct {
 	json       *decode.Type // reads the column's cells
 }
 
-func bind(from *decode.Type, source int, to *datafile.Column) binding {
+func bind(from *decode.Type, source int, to *datafile.Column, writer string) binding {
 	b := binding{from: from, source: source, leaves: to.Leaves()}
 	switch {
 	case to.Kind == datafile.Struct && from.Kind == to.Kind && !from.Opaque:
@@ -37,17 +38,17 @@ func bind(from *decode.Type, source int, to *datafile.Column) binding {
 		for i := range b.fields {
 			b.fields[i].source = -1
 		}
-		for field, i := range match(fieldNames(to.Fields), from.Fields) {
+		for field, i := range match(fieldNames(to.Fields), from.Fields, writer) {
 			if i < 0 {
 				b.unmatched = append(b.unmatched, field)
 			} else {
-				b.fields[i] = bind(from.Fields[field].Type, field, &to.Fields[i])
+				b.fields[i] = bind(from.Fields[field].Type, field, &to.Fields[i], writer)
 			}
 		}
 	case to.Kind.Nested() && from.Kind == to.Kind && !from.Opaque:
 		b.conversion = nested
 		for i := range to.Fields {
-			b.fields = append(b.fields, bind(from.Fields[i].Type, i, &to.Fields[i]))
+			b.fields = append(b.fields, bind(from.Fields[i].Type, i, &to.Fields[i], writer))
 		}
 	case sameCells(from, to):
 	case to.Kind == datafile.String:
@@ -176,7 +177,24 @@ type columnBinding struct {
 	path     string // within the field
 }
 
-func bindRoot(columns []Column, source Source, t *decode.Type) *rootBinding {
+// withLatestNames returns columns with the entries of their fields' targets among the latest ones. A column that is
+// being replaced, or is in a file that began earlier, would otherwise take a field that has since got another column.
+func withLatestNames(columns, latest []Column, source Source) []Column {
+	positions, _ := targetsOf(latest, source)
+	targets := map[field]*Column{}
+	for _, position := range positions {
+		targets[latest[position].key()] = &latest[position]
+	}
+	columns = slices.Clone(columns)
+	for i := range columns {
+		if target := targets[columns[i].key()]; target != nil {
+			columns[i].Column = withNamesOf(columns[i].Column, &target.Column)
+		}
+	}
+	return columns
+}
+
+func bindRoot(columns []Column, source Source, t *decode.Type, writer string) *rootBinding {
 	fields, whole := fieldsOf(source, t)
 	r := &rootBinding{whole: whole}
 	targets, names := targetsOf(columns, source)
@@ -184,7 +202,7 @@ func bindRoot(columns []Column, source Source, t *decode.Type) *rootBinding {
 	for _, position := range targets {
 		isTarget[position] = true
 	}
-	for field, i := range match(names, fields) {
+	for field, i := range match(names, fields, writer) {
 		if i >= 0 {
 			fieldOf[columns[targets[i]].Field] = field
 		}
@@ -204,7 +222,7 @@ func bindRoot(columns []Column, source Source, t *decode.Type) *rootBinding {
 			field = i
 		}
 		if ok {
-			b.binding = bind(fields[field].Type, field, &c.Column)
+			b.binding = bind(fields[field].Type, field, &c.Column, writer)
 			b.coerced = b.path != "" || c.origin == declared && (b.conversion == viaJSON || c.kind == kindJSON)
 			r.columns = append(r.columns, b)
 		}

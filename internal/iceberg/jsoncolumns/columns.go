@@ -31,6 +31,7 @@ type Set struct {
 	limits Limits
 	format Format
 	schema int
+	topic  string
 
 	mu      sync.RWMutex
 	version int
@@ -38,6 +39,7 @@ type Set struct {
 	list    []Column        // by id
 	fields  map[field][]int // positions in list
 	names   map[string]bool // in lower case, because engines ignore case
+	learned map[learnedWriter]bool
 }
 
 // reserved lists the names that typed columns cannot have: the partition field, the fixed columns and engines' metadata
@@ -83,7 +85,13 @@ func (s *Set) insert(c Column) {
 }
 
 // SetFormat says which parts of records add columns. Call it before any other method.
-func (s *Set) SetFormat(f Format) { s.format = f }
+func (s *Set) SetFormat(f Format) {
+	s.format = f
+	s.dropGuesses()
+}
+
+// SetTopic names the topic, whose subjects are preferred if several have a schema. Call it before any other method.
+func (s *Set) SetTopic(name string) { s.topic = name }
 
 // add creates a column, with new ids.
 func (s *Set) add(c Column) {

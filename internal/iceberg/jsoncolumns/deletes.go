@@ -22,6 +22,5 @@ func (d *DeleteEvents) Is(ctx context.Context, schemas schema.Source, in *record
 	}
 	defer d.readers.Put(r)
 	err := r.read(ctx, schemas, in)
-	operation := r.parts[Operation]
-	return err == nil && operation.Type != nil && string(operation.Cell.Bytes) == "d", err
+	return err == nil && r.operationIs("d"), err
 }

@@ -127,7 +127,7 @@ func (s *Set) filtered(keep func(Column) bool) *Set {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	p := &Set{
-		limits: s.limits, format: s.format, schema: s.schema, nextID: s.nextID, version: s.version,
+		limits: s.limits, format: s.format, schema: s.schema, nextID: s.nextID, version: s.version, topic: s.topic,
 		fields: map[field][]int{}, names: maps.Clone(s.names),
 	}
 	for _, c := range s.list {

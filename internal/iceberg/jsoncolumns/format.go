@@ -2,6 +2,7 @@ package jsoncolumns
 
 import (
 	"context"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
@@ -28,6 +29,9 @@ func (f Format) valueSource() Source {
 	return Value
 }
 
+// Decodes reports whether keys or values are decoded with schemas or as change events.
+func (f Format) Decodes() bool { return f.KeySchema || f.Debezium || f.ValueSchema && !f.RawValues }
+
 // adds reports whether a source adds columns if it is plain JSON, and if it has a schema.
 func (f Format) adds(source Source) (plain, decoded bool) {
 	switch source {
@@ -45,6 +49,10 @@ type part struct {
 	decode.Value        // if it has a schema
 	object       []byte // if it may be a JSON object
 	present      bool   // the record has bytes for it
+	absent       bool   // it is the row of an event that has none
+
+	outcome decode.Outcome // of the key or value that it is in
+	writer  *decode.Writer // of its type, if that has a history
 }
 
 // reader finds the parts of records. They are valid until it reads the next record.
@@ -52,6 +60,7 @@ type reader struct {
 	decodesKeys, decodesValues, unwraps bool
 
 	keys, values decode.Decoder
+	documents    decode.Documents
 	operation    datafile.Cell
 	parts        [sources]part
 }
@@ -72,6 +81,8 @@ func (r *reader) read(ctx context.Context, schemas schema.Source, in *record.Rec
 		if key.Value, err = r.keys.Decode(ctx, schemas, schema.Key, in.Key, in.Headers); err != nil {
 			return err
 		}
+		key.outcome = r.keys.Outcome()
+		key.writer = key.outcome.Writer
 	}
 	if in.Value == nil {
 		return nil
@@ -81,6 +92,11 @@ func (r *reader) read(ctx context.Context, schemas schema.Source, in *record.Rec
 		if value.Value, err = r.values.Decode(ctx, schemas, schema.Value, in.Value, in.Headers); err != nil {
 			return err
 		}
+		value.outcome = r.values.Outcome()
+		value.writer = value.outcome.Writer
+	} else {
+		_, unnamed := schema.Parse(schema.Value, in.Value, in.Headers)
+		value.outcome.Named = unnamed == nil
 	}
 	if r.unwraps {
 		r.unwrap(value)
@@ -96,25 +112,71 @@ var (
 // unwrap finds the row and the operation of a change event.
 func (r *reader) unwrap(value *part) {
 	row, operation, event := &r.parts[Row], &r.parts[Operation], value.Value
-	row.present = value.present
+	row.present, row.outcome = value.present, value.outcome
 	if event.Type == nil {
 		change, ok := decode.ParseJSONChange(value.object)
-		switch {
-		case !ok:
+		if !ok {
 			return
-		case change.Schema != nil:
-			event = r.values.Connect(change.Schema, change.Event)
-		default:
-			if row.object = change.Row; jsonscan.IsNull(change.Row) {
-				row.object = noRow
-			}
-			r.operation.Bytes, r.operation.Valid = jsonscan.Unquote(change.Operation)
-			operation.Value = decode.Value{Type: operationType, Cell: &r.operation}
+		}
+		if change.Schema == nil {
+			r.unwrapJSON(change)
+			return
+		}
+		event = r.values.Connect(change.Schema, change.Event)
+	}
+	if !event.IsChange() {
+		return
+	}
+	operation.Value = event.Field("op")
+	after := event.Field("after")
+	if after.Type.Kind == datafile.Struct {
+		row.Value = after
+		if value.Type != nil {
+			row.writer = value.writer
+		}
+		return
+	}
+	if text, _ := after.Text(nil); !text.Lost {
+		r.setDocument(text.Bytes)
+	}
+}
+
+// unwrapJSON is unwrap for an event without a schema.
+func (r *reader) unwrapJSON(change decode.JSONChange) {
+	r.operation.Bytes, r.operation.Valid = jsonscan.Unquote(change.Operation)
+	r.parts[Operation].Value = decode.Value{Type: operationType, Cell: &r.operation}
+	switch {
+	case jsonscan.IsNull(change.Row):
+		r.setDocument(nil)
+	case change.Row[0] == '{':
+		r.parts[Row].object = change.Row
+	default:
+		if text, ok := jsonscan.Unquote(change.Row); ok {
+			r.setDocument(text)
 		}
 	}
-	if event.IsChange() {
-		row.Value, operation.Value = event.Field("after"), event.Field("op")
+}
+
+// setDocument makes a document of MongoDB the row. The text is empty if there is none, since Protobuf has no null.
+func (r *reader) setDocument(text []byte) {
+	if len(text) == 0 {
+		r.parts[Row].object, r.parts[Row].absent = noRow, true
+	} else {
+		r.parts[Row].Value = r.documents.Decode(text)
 	}
+}
+
+// operationIs reports whether the record is a change event with one of the operations.
+func (r *reader) operationIs(codes ...string) bool {
+	operation := &r.parts[Operation]
+	return operation.Type != nil && slices.Contains(codes, string(operation.Cell.Bytes))
+}
+
+// lacksRow reports whether the record is an event that creates, updates or reads a row, but does not have it.
+func (r *reader) lacksRow() bool {
+	row := &r.parts[Row]
+	null := row.absent || row.Type != nil && !row.Cell.Valid
+	return null && r.operationIs("c", "u", "r")
 }
 
 // payload strips what serializers put before JSON: Confluent's zero byte and four-byte schema id, and a UTF-8 byte

@@ -19,18 +19,20 @@ type joiner struct {
 	around    []*decode.Type // the writer's types around the current one, from the record down
 	changed   bool
 	replaced  bool // Iceberg does not allow the change under the same field ids
+
+	onlySchemas, widened bool // how the top-level column is filled, and how it got its type
 }
 
 // admits reports whether a field's name allows it a column.
 func (j *joiner) admits(f decode.Field) bool { return f.Name != "" && len(f.Name) <= j.nameBytes }
 
 // create returns a column for a type, or false if the table is full. A type with too many fields is JSON text.
-func (j *joiner) create(name string, t *decode.Type) (datafile.Column, bool) {
+func (j *joiner) create(name string, t *decode.Type, h history) (datafile.Column, bool) {
 	if j.leaves <= 0 {
 		return datafile.Column{}, false
 	}
 	before := j.leaves
-	c := j.unroll(name, t)
+	c := j.unroll(name, t, h)
 	if j.changed = true; j.leaves < 0 {
 		c, j.leaves = datafile.Column{Name: name, Kind: datafile.String}, before-1
 	}
@@ -38,7 +40,7 @@ func (j *joiner) create(name string, t *decode.Type) (datafile.Column, bool) {
 }
 
 // unroll makes JSON text of a type that is recursive, too deep or without fields. It gives up once j.leaves is negative.
-func (j *joiner) unroll(name string, t *decode.Type) datafile.Column {
+func (j *joiner) unroll(name string, t *decode.Type, h history) datafile.Column {
 	c := datafile.Column{Name: name, Kind: t.Kind, Precision: t.Precision, Scale: t.Scale}
 	if t.Opaque || t.Kind.Nested() && (slices.Contains(j.around, t) || len(j.around) > decode.MaxNesting ||
 		!slices.ContainsFunc(t.Fields, j.admits) && t.Kind == datafile.Struct) {
@@ -49,15 +51,27 @@ func (j *joiner) unroll(name string, t *decode.Type) datafile.Column {
 		return c
 	}
 	j.around = append(j.around, t)
-	for _, f := range t.Fields {
-		if t.Kind != datafile.Struct {
-			c.Fields = append(c.Fields, j.unroll(f.Name, f.Type))
-		} else if j.leaves >= 0 && j.admits(f) {
-			c.Fields = append(c.Fields, j.named(j.unroll(fieldName(c.Fields, f.Name), f.Type), f))
-		}
-	}
+	c.Fields = j.unrollFields(t, h)
 	j.around = j.around[:len(j.around)-1]
 	return c
+}
+
+func (j *joiner) unrollFields(t *decode.Type, h history) (columns []datafile.Column) {
+	if t.Kind != datafile.Struct {
+		for i, f := range t.Fields {
+			columns = append(columns, j.unroll(f.Name, f.Type, h.within(t.Kind, i)))
+		}
+		return columns
+	}
+	a := assign(nil, t.Fields, h)
+	for i, f := range t.Fields {
+		if j.leaves >= 0 && j.admits(f) {
+			columns = append(columns, j.unroll(fieldName(columns, f.Name), f.Type, a.history(i)))
+			a.addColumn(i)
+		}
+	}
+	j.name(columns, a)
+	return columns
 }
 
 // fieldName returns a name that differs from those of the siblings in more than case. ClickHouse refuses "null".
@@ -71,30 +85,43 @@ func fieldName(siblings []datafile.Column, field string) string {
 	return name
 }
 
-// named returns a new field of a struct with the names of the schema's field.
-func (j *joiner) named(c datafile.Column, f decode.Field) datafile.Column {
-	if c.Name != f.Name {
-		c.Aliases = []string{f.Name}
-	}
-	j.remember(&c, c.Name, f)
-	return c
-}
-
-// remember adds a field's names to those of its column, so that schemas before and after a rename find the column.
-func (j *joiner) remember(c *datafile.Column, original string, f decode.Field) {
-	for _, name := range slices.Concat([]string{f.Name, f.Tag}, f.Aliases) {
-		names := namesOf(c, original)
-		if name != "" && len(name) <= 4*j.nameBytes && len(names) < maxAliases && !slices.Contains(names, name) {
-			c.Aliases, j.changed = append(slices.Clone(names), name), true
+// name gives the fields of a struct the entries of an assignment.
+func (j *joiner) name(columns []datafile.Column, a *assignment) {
+	for i, names := range a.entries() {
+		if setNames(&columns[i], columns[i].Name, names) {
+			j.changed = true
 		}
 	}
 }
 
+// restore gives a column of version 0.3.0 the type that its field has in every version. That version may have widened
+// the column for another field, or have missed a logical type. A backfill widens it again if its values need that.
+func (j *joiner) restore(c datafile.Column, t *decode.Type, h history) (_ datafile.Column, ok bool) {
+	if !h.unproven || !j.onlySchemas || c.Kind.Nested() || !h.uniform(t) {
+		return c, false
+	}
+	becomesText := c.Kind != datafile.String && commonType(&c, t).Kind == datafile.String
+	if !j.widened && !becomesText {
+		return c, false
+	}
+	trial := *j
+	own, ok := trial.create(c.Name, t, h)
+	if !ok || own.Kind == c.Kind && own.Precision == c.Precision && own.Scale == c.Scale {
+		return c, false
+	}
+	j.leaves, j.changed, j.replaced = trial.leaves+1, true, true
+	own.Aliases = c.Aliases
+	return own, true
+}
+
 // join returns a column that holds both its own values and those of a type. It does not modify c's fields.
-func (j *joiner) join(c datafile.Column, t *decode.Type) datafile.Column {
+func (j *joiner) join(c datafile.Column, t *decode.Type, h history) datafile.Column {
+	if restored, ok := j.restore(c, t, h); ok {
+		return restored
+	}
 	if c.Kind.Nested() && c.Kind == t.Kind && !t.Opaque {
 		j.around = append(j.around, t)
-		c.Fields = j.joinFields(slices.Clone(c.Fields), t)
+		c.Fields = j.joinFields(slices.Clone(c.Fields), t, h)
 		j.around = j.around[:len(j.around)-1]
 		return c
 	}
@@ -110,22 +137,24 @@ func (j *joiner) join(c datafile.Column, t *decode.Type) datafile.Column {
 	return c
 }
 
-func (j *joiner) joinFields(columns []datafile.Column, t *decode.Type) []datafile.Column {
+func (j *joiner) joinFields(columns []datafile.Column, t *decode.Type, h history) []datafile.Column {
 	if t.Kind != datafile.Struct {
 		for i := range columns {
-			columns[i] = j.join(columns[i], t.Fields[i].Type)
+			columns[i] = j.join(columns[i], t.Fields[i].Type, h.within(t.Kind, i))
 		}
 		return columns
 	}
-	for field, i := range match(fieldNames(columns), t.Fields) {
-		if f := t.Fields[field]; i >= 0 {
-			columns[i] = j.join(columns[i], f.Type)
-			j.remember(&columns[i], columns[i].Name, f)
+	a := assign(fieldNames(columns), t.Fields, h)
+	for field, f := range t.Fields {
+		if i := a.matched[field]; i >= 0 {
+			columns[i] = j.join(columns[i], f.Type, a.history(field))
 		} else if j.admits(f) && j.leaves > 0 {
-			c, _ := j.create(fieldName(columns, f.Name), f.Type)
-			columns = append(columns, j.named(c, f))
+			c, _ := j.create(fieldName(columns, f.Name), f.Type, a.history(field))
+			columns = append(columns, c)
+			a.addColumn(field)
 		}
 	}
+	j.name(columns, a)
 	return columns
 }
 

@@ -1,14 +1,79 @@
 package jsoncolumns
 
 import (
+	"context"
 	"slices"
 	"strconv"
 
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
+	"github.com/korvet-io/korvet/internal/schema"
 )
 
+// learnedWriter is a writer whose type a Set holds in the columns of a source.
+type learnedWriter struct {
+	source Source
+	writer decode.Writer
+}
+
+// learnType makes the columns hold a part's type. It fails only if the registry cannot be read.
+func (s *Set) learnType(ctx context.Context, schemas schema.Source, source Source, p *part) error {
+	if p.writer == nil {
+		s.learnSchema(source, p.Type, history{})
+		return nil
+	}
+	key := learnedWriter{source, *p.writer}
+	s.mu.RLock()
+	known := s.learned[key]
+	s.mu.RUnlock()
+	if known {
+		return nil
+	}
+	subject := schema.Value.Subject(s.topic)
+	if source == Key {
+		subject = schema.Key.Subject(s.topic)
+	}
+	versions, err := p.writer.History(ctx, schemas, subject)
+	if err != nil {
+		return err
+	}
+	s.learnSchema(source, p.Type, historyOf(source, *p.writer, p.Type, versions))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.learned == nil {
+		s.learned = map[learnedWriter]bool{}
+	}
+	s.learned[key] = true
+	return nil
+}
+
+// historyOf returns the history of the struct whose fields get a source's columns. own is the writer's type for it.
+func historyOf(source Source, writer decode.Writer, own *decode.Type, versions []decode.Version) history {
+	h := history{writer: writer.String()}
+	add := func(v decode.Version, t *decode.Type) {
+		if fields, whole := fieldsOf(source, t); whole {
+			t = &decode.Type{Kind: datafile.Struct, Fields: fields}
+		}
+		h.versions = append(h.versions, version{v.Writer.String(), v.Number, t})
+	}
+	if !slices.ContainsFunc(versions, func(v decode.Version) bool { return v.Writer == writer }) {
+		versions = []decode.Version{{Writer: writer}}
+	}
+	for _, v := range versions {
+		switch {
+		case v.Writer == writer:
+			add(v, own)
+		case source != Row:
+			add(v, v.Type)
+		case v.Type.Index("after") >= 0:
+			add(v, v.Type.Fields[v.Type.Index("after")].Type)
+		}
+	}
+	return h
+}
+
 // learnSchema adds and changes columns so that they hold every value of a writer's type.
-func (s *Set) learnSchema(source Source, t *decode.Type) {
+func (s *Set) learnSchema(source Source, t *decode.Type, h history) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	fields, whole := fieldsOf(source, t)
@@ -26,18 +91,30 @@ func (s *Set) learnSchema(source Source, t *decode.Type) {
 	for i, position := range targets {
 		keys[i] = s.list[position].key()
 	}
-	for i, matched := range match(names, fields) {
+	a := assign(names, fields, h)
+	for i, f := range fields {
 		j.changed, j.replaced = false, false
-		if matched >= 0 {
-			s.extend(&j, s.target(keys[matched]), fields[i])
-		} else if whole || s.canAddColumn(len(fields[i].Name)) {
-			s.addDecoded(&j, source, fields[i])
+		if column := a.matched[i]; column >= 0 {
+			s.extend(&j, s.target(keys[column]), f.Type, a.history(i))
+			continue
+		}
+		if !whole && !s.canAddColumn(len(f.Name)) {
+			continue
+		}
+		if key, ok := s.addDecoded(&j, source, f, a.history(i)); ok {
+			keys = append(keys, key)
+			a.addColumn(i)
+		}
+	}
+	for column, names := range a.entries() {
+		if c := s.target(keys[column]); setNames(&c.Column, c.Field, names) {
+			s.version++
 		}
 	}
 }
 
 // targetsOf returns the position of each field's target column among a source's columns, and the names of each.
-func targetsOf(columns []Column, source Source) (positions []int, names [][]string) {
+func targetsOf(columns []Column, source Source) (positions []int, names []knownAs) {
 	index := map[string]int{}
 	for position := range columns {
 		c := &columns[position]
@@ -54,28 +131,29 @@ func targetsOf(columns []Column, source Source) (positions []int, names [][]stri
 	return positions, names
 }
 
-func (s *Set) addDecoded(j *joiner, source Source, f decode.Field) {
-	typ, ok := j.create("", f.Type)
+// addDecoded returns the key of a field's new column, or false if the table is full.
+func (s *Set) addDecoded(j *joiner, source Source, f decode.Field, h history) (field, bool) {
+	typ, ok := j.create("", f.Type, h)
 	if !ok {
-		return
+		return field{}, false
 	}
 	c := Column{Field: f.Name, Source: source, input: schemaOnly}
 	c.setType(typ)
 	for n := 2; s.target(c.key()) != nil; n++ { // a renamed field has the column of this name
-		c.Field, c.Aliases = f.Name+"#"+strconv.Itoa(n), []string{f.Name}
+		c.Field = f.Name + "#" + strconv.Itoa(n)
 	}
-	j.remember(&c.Column, c.Field, f)
 	c.Name = s.plainName(field{source, f.Name})
 	s.add(c)
+	return c.key(), true
 }
 
-// extend lets a column hold a schema's field. It keeps its ids if Iceberg allows that, and is otherwise replaced.
-func (s *Set) extend(j *joiner, target *Column, f decode.Field) {
+// extend lets a column hold a type. It keeps its ids if Iceberg allows that, and is otherwise replaced.
+func (s *Set) extend(j *joiner, target *Column, t *decode.Type, h history) {
 	c := *target
+	j.onlySchemas, j.widened = c.input == schemaOnly, c.origin == widened
 	if c.origin != declared {
-		c.setType(j.join(c.Column, f.Type))
+		c.setType(j.join(c.Column, t, h))
 	}
-	j.remember(&c.Column, c.Field, f)
 	if c.input == plainJSON {
 		c.input, j.changed = schemaOrJSON, true
 	}

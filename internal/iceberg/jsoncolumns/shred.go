@@ -25,10 +25,17 @@ type Shredder struct {
 	format  Format
 
 	reader, ahead reader // for Split and for Learn
-	bindings      [sources]map[*decode.Type]*rootBinding
+	bindings      [sources]map[writerType]*rootBinding
 	converter     converter
 	cells         []datafile.Cell
 	unfit         int
+	reasons       [sources]Reason // of the last record
+}
+
+// writerType is a type together with its writer, which may be nil. Two messages of one schema can share a type.
+type writerType struct {
+	typ    *decode.Type
+	writer *decode.Writer
 }
 
 // NewShredder returns a shredder for the columns of a file, omitting retired ones.
@@ -52,18 +59,24 @@ func (s *Set) Shredder() *Shredder {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	sh := NewShredder(s.list)
-	sh.set, sh.version, sh.format = s, s.version, s.format
+	sh.set, sh.version = s, s.version
+	sh.Expect(s.format)
+	return sh
+}
+
+// Expect says which parts of records should have columns, and are counted if they do not. Call it before Split.
+func (s *Shredder) Expect(f Format) {
+	s.format = f
 	for source := range sources {
-		plain, decoded := s.format.adds(source)
+		plain, decoded := f.adds(source)
 		if plain || decoded {
-			sh.reader.wants(source, decoded)
+			s.reader.wants(source, decoded)
 		}
-		if plain && sh.objects[source] == nil {
-			sh.objects[source] = map[string]*fieldColumns{}
+		if plain && s.objects[source] == nil {
+			s.objects[source] = map[string]*fieldColumns{}
 		}
 	}
-	sh.ahead = sh.reader
-	return sh
+	s.ahead = s.reader
 }
 
 // Stale reports whether the set has changed since the shredder was created.
@@ -90,8 +103,15 @@ func (s *Shredder) Split(
 	s.begin(len(r.Key) + len(r.Value))
 	fits = true
 	for source := range sources {
-		if p := &s.reader.parts[source]; p.present || p.Type != nil {
-			fits = s.putPart(source, p) && fits
+		p := &s.reader.parts[source]
+		var b *rootBinding
+		if p.Type != nil {
+			if b, err = s.binding(ctx, schemas, source, p); err != nil {
+				return nil, false, err
+			}
+		}
+		if p.present || p.Type != nil {
+			fits = s.putPart(source, p, b) && fits
 		}
 	}
 	return s.cells, fits, nil
@@ -100,13 +120,13 @@ func (s *Shredder) Split(
 // Cells is Split for a value of plain JSON.
 func (s *Shredder) Cells(value []byte) (cells []datafile.Cell, fits bool) {
 	s.begin(len(value))
-	return s.cells, len(value) == 0 || s.putPart(Value, &part{object: payload(value)})
+	return s.cells, len(value) == 0 || s.putPart(Value, &part{object: payload(value)}, nil)
 }
 
 func (s *Shredder) begin(size int) {
 	clear(s.cells)
 	s.converter.reset(size)
-	s.unfit = 0
+	s.unfit, s.reasons = 0, [sources]Reason{}
 }
 
 // Unfit is how many values of the last record no column holds, not counting nulls. A key or value that cannot be decoded
@@ -114,33 +134,43 @@ func (s *Shredder) begin(size int) {
 func (s *Shredder) Unfit() int { return s.unfit }
 
 // putPart fills the cells of one source, and counts its unfit values if the topic's format wants columns for it.
-func (s *Shredder) putPart(source Source, p *part) (fits bool) {
+// b binds the part's type, if it has one.
+func (s *Shredder) putPart(source Source, p *part, b *rootBinding) (fits bool) {
 	plain, decoded := s.format.adds(source)
-	unfit, fits := 1, true
+	unfit, fits, hasColumns := 1, true, false
 	if p.object != nil && s.objects[source] != nil {
-		if n, ok := s.putObject(source, p.object); plain {
-			unfit, fits = n, ok
+		n, objectFits, valid := s.putObject(source, p.object)
+		hasColumns = valid && (plain || len(s.objects[source]) > 0)
+		if plain {
+			unfit, fits = n, objectFits
 		}
 	}
 	if p.Type != nil {
-		if n := s.putDecoded(source, p.Value); decoded {
+		n, ok := s.putDecoded(source, p.Value, b)
+		hasColumns = hasColumns || ok
+		if decoded {
 			unfit, fits = n, n == 0 || !s.Stale()
 		}
 	}
-	if plain || decoded {
-		s.unfit += unfit
+	if !plain && !decoded {
+		return fits
+	}
+	s.unfit += unfit
+	if !hasColumns || source == Row && s.reader.lacksRow() {
+		s.reasons[source] = s.whyUnfilled(source, p)
 	}
 	return fits
 }
 
-// putDecoded fills the cells of a value that has a schema, and returns how many of its values they lack.
-func (s *Shredder) putDecoded(source Source, value decode.Value) (unfit int) {
-	r, v := s.binding(source, value.Type), &s.converter
+// putDecoded fills the cells of a value that has a schema, and returns how many of its values they lack. It
+// returns false if the value as a whole is lost.
+func (s *Shredder) putDecoded(source Source, value decode.Value, r *rootBinding) (unfit int, ok bool) {
+	v := &s.converter
 	fields := value.Cell.Items
 	if r.whole {
 		fields = []datafile.Cell{*value.Cell}
 	} else if !value.Cell.Valid {
-		return lostCount(value.Cell)
+		return lostCount(value.Cell), !value.Cell.Lost
 	}
 	v.lost = 0
 	v.countUnmatched(r.unmatched, fields)
@@ -157,9 +187,9 @@ func (s *Shredder) putDecoded(source Source, value decode.Value) (unfit int) {
 	}
 	if v.exceeded() {
 		s.clear(source)
-		return 1
+		return 1, false
 	}
-	return v.lost
+	return v.lost, true
 }
 
 func lostCount(c *datafile.Cell) int {
@@ -185,20 +215,30 @@ func (s *Shredder) coerce(b *columnBinding, from *datafile.Cell) {
 }
 
 // binding returns how a writer's type fills the columns. The first time, the set learns the type.
-func (s *Shredder) binding(source Source, t *decode.Type) *rootBinding {
-	r := s.bindings[source][t]
-	if r != nil {
-		return r
+func (s *Shredder) binding(ctx context.Context, schemas schema.Source, source Source, p *part) (*rootBinding, error) {
+	key := writerType{p.Type, p.writer}
+	if r := s.bindings[source][key]; r != nil {
+		return r, nil
 	}
-	if _, decoded := s.format.adds(source); decoded {
-		s.set.learnSchema(source, t)
+	if _, decoded := s.format.adds(source); decoded && s.set != nil {
+		if err := s.set.learnType(ctx, schemas, source, p); err != nil {
+			return nil, err
+		}
+	}
+	columns, writer := s.columns, ""
+	if p.writer != nil {
+		latest := s.columns
+		if s.set != nil {
+			latest = s.set.Columns()
+		}
+		columns, writer = withLatestNames(columns, latest, source), p.writer.String()
 	}
 	if n := len(s.bindings[source]); n == 0 || n == maxBindings {
-		s.bindings[source] = map[*decode.Type]*rootBinding{}
+		s.bindings[source] = map[writerType]*rootBinding{}
 	}
-	r = bindRoot(s.columns, source, t)
-	s.bindings[source][t] = r
-	return r
+	r := bindRoot(columns, source, p.Type, writer)
+	s.bindings[source][key] = r
+	return r, nil
 }
 
 // clear sets the cells of a source to null.
@@ -225,7 +265,9 @@ func (s *Shredder) Learn(ctx context.Context, schemas schema.Source, records ite
 			for source := range sources {
 				switch plain, decoded := s.format.adds(source); {
 				case decoded && s.ahead.parts[source].Type != nil:
-					s.binding(source, s.ahead.parts[source].Type)
+					if _, err := s.binding(ctx, schemas, source, &s.ahead.parts[source]); err != nil {
+						return
+					}
 				case plain && !yield(s.ahead.parts[source].object):
 					return
 				}

@@ -52,9 +52,9 @@ func (s *Shredder) index(position int) {
 
 // putObject fills the cells of a JSON object. If a field is repeated, the last one wins, as in most JSON readers.
 // Anything but an object gives nulls, and counts as one unfit value.
-func (s *Shredder) putObject(source Source, object []byte) (unfit int, fits bool) {
+func (s *Shredder) putObject(source Source, object []byte) (unfit int, fits, valid bool) {
 	fields, fits := s.objects[source], true
-	valid := jsonscan.Members(object, func(name, raw []byte) {
+	valid = jsonscan.Members(object, func(name, raw []byte) {
 		f := fields[string(name)]
 		if f != nil {
 			unfit += s.putPaths(f, len(name), raw)
@@ -65,9 +65,9 @@ func (s *Shredder) putObject(source Source, object []byte) (unfit int, fits bool
 	})
 	if !valid || s.converter.exceeded() {
 		s.clear(source)
-		return 1, true
+		return 1, true, false
 	}
-	return unfit, fits
+	return unfit, fits, true
 }
 
 // putMember fills the cells of one field. If they do not hold the value, fixed reports that no wider column would.

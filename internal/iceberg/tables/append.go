@@ -29,6 +29,8 @@ type Added struct {
 	Epochs epoch.History
 	// Transactional means that markers or aborted records were omitted.
 	Transactional bool
+	// Tally is nil unless the typed cells were derived with columns that had learned every record's schema.
+	Tally *jsoncolumns.Tally
 }
 
 // Empty reports whether there is no file, because no offset up to End has a row. Appending it only moves the
@@ -97,6 +99,9 @@ func planAppend(
 	if slices.ContainsFunc(files, func(f Added) bool { return f.Transactional }) {
 		properties[transactionalProperty] = "true"
 	}
+	if slices.ContainsFunc(files, func(f Added) bool { return f.Tally != nil && len(f.Tally.Missing()) > 0 }) {
+		properties[missedSchemasProperty] = "true"
+	}
 	return list, properties, summary, nil
 }
 
@@ -145,6 +150,9 @@ func newDataFile(f *Added, m table.Metadata) (iceberg.DataFile, error) {
 	}
 	counts[datafile.ValueID], nulls[datafile.ValueID] = f.Rows, f.NullValues // File.Outdated depends on it
 	addTypedStats(&f.Summary, low, high, counts, nulls)
+	if f.Tally != nil {
+		b.NaNValueCounts(encodeTally(f.Tally))
+	}
 	return b.LowerBoundValues(low).UpperBoundValues(high).ValueCounts(counts).NullValueCounts(nulls).
 		SplitOffsets(f.RowGroups).SortOrderID(m.DefaultSortOrder()).Build(), nil
 }

@@ -32,7 +32,8 @@ func (f *File) counts(id int) bool {
 const untypedUntilProperty = "korvet.untyped-until"
 
 // UntypedUntil is the last sequence number before the table's columns began to read records in a new way, or 0: with
-// its first typed column, or its first from a schema, a key or a change event. The files up to it lack those values.
+// its first typed column, or its first from a schema, a key or a change event, or when the guesses of version 0.3.0
+// were dropped. The files up to it lack values.
 func (s *State) UntypedUntil() int64 {
 	return s.version.Metadata.Properties().GetInt64(untypedUntilProperty, 0)
 }

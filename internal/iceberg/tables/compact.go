@@ -69,6 +69,8 @@ func setProgress(properties iceberg.Properties, partition int32, from, to, end i
 type CompactRules struct {
 	// DeletesKey reports whether a record deletes its key. It is called concurrently.
 	DeletesKey func(context.Context, *record.Record) (bool, error)
+	// Format is that with which new files were written. It is nil if the topic has no typed columns.
+	Format *jsoncolumns.Format
 	// RecentMs holds, by partition, the append time from which consumers must still get superseded records.
 	RecentMs map[int32]int64
 	Index    keyindex.Table
@@ -99,7 +101,10 @@ func (t *Table) AppendCompacted(
 	passes := map[int32]*keyPass{}
 	for _, f := range files {
 		if passes[f.Partition] == nil {
-			passes[f.Partition] = &keyPass{columns: fileColumns{list: columns}}
+			passes[f.Partition] = &keyPass{columns: fileColumns{list: columns, learned: r.Format}}
+		}
+		if f.Tally != nil && len(f.Tally.Missing()) > 0 { // a rewrite might find a schema that the columns lack
+			passes[f.Partition].columns.learned = nil
 		}
 		if !f.Empty() {
 			passes[f.Partition].incoming = append(passes[f.Partition].incoming, f)

@@ -180,6 +180,7 @@ func (t *Table) rewriteCompacted(ctx context.Context, s *State, fence int64, fil
 		data:          edit{read: r.read, removed: r.sources, added: added},
 		commitDetails: commitDetails{fence: fence, operation: table.OpReplace, columns: r.columns},
 	}
+	e.properties = compactDeletes(s, r.written)
 	if r.trims {
 		e.operation = table.OpOverwrite // a replace promises the same rows
 	}

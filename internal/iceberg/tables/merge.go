@@ -55,6 +55,7 @@ type MergeRules struct {
 	starts       map[int32]int64      // rows below them are left out
 	backfill     []jsoncolumns.Column // the columns that files are checked for
 	untypedUntil int64                // see State.UntypedUntil
+	refills      Refills              // further files that are rewritten like those that need a backfill
 	columns      fileColumns          // for the new files
 	admits       bool                 // each group waits for Admit
 }
@@ -141,6 +142,7 @@ func (t *Table) mergeStep(
 	}
 	if r.Typed {
 		r.backfill, r.untypedUntil = columns.list, base.UntypedUntil()
+		r.refills = refillsFor(ctx, base, files, r.Format, t.Schemas)
 	}
 	r.columns, r.starts = columns, base.Starts
 	change, groups, read, count := rewrite{read: files}, planWithSparse(files, r), int64(0), 0
@@ -281,7 +283,7 @@ func (t *Table) mergeFile(ctx context.Context, columns fileColumns, a *Added, ro
 	sized := &countingWriter{w: write}
 	done := make(chan error, 1)
 	go func() {
-		f := t.newRowWriter(ctx, sized, columns, a.Partition, r.Options)
+		f := t.newRowWriter(ctx, sized, columns, a, r.Options)
 		err := rows.copyTo(f, func() bool { return sized.n >= 2*r.TargetBytes })
 		if err == nil {
 			a.Summary, err = f.Close()

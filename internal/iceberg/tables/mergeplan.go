@@ -98,7 +98,7 @@ func planPartition(p int32, data []File, deletes []Deletes, r *MergeRules) (grou
 		}
 		g.files, g.bytes = append(g.files, f), g.bytes+f.Bytes
 		must = must || overlaps || deleted
-		repair = repair || f.Outdated() || f.NeedsBackfill(r.backfill, r.untypedUntil)
+		repair = repair || f.Outdated() || f.NeedsBackfill(r.backfill, r.untypedUntil) || r.refills.Needs(&f)
 		end = max(end, f.Last)
 	}
 	flush()

@@ -23,6 +23,8 @@ type fileColumns struct {
 	learn *jsoncolumns.Set // receives the values that do not fit; may be nil
 
 	untypedUntil int64 // see State.UntypedUntil
+	// learned is set without learn if list has already learned every record with this format.
+	learned *jsoncolumns.Format
 }
 
 // staysUntyped reports whether a file has no typed columns and must be rewritten without them. Fixed columns cannot
@@ -46,19 +48,26 @@ func fixedColumns(s *State) fileColumns {
 	}
 }
 
-// newRowWriter begins a data file of a partition.
+// newRowWriter begins a data file. Its rows are counted in a.Tally if the columns allow one.
 func (t *Table) newRowWriter(
-	ctx context.Context, dst io.Writer, columns fileColumns, partition int32, o datafile.Options,
+	ctx context.Context, dst io.Writer, columns fileColumns, a *Added, o datafile.Options,
 ) rowWriter {
-	if len(columns.list) == 0 && columns.learn == nil {
-		return datafile.NewWriter(dst, partition, o)
+	tallies := columns.learn != nil || columns.learned != nil
+	if len(columns.list) == 0 && !tallies {
+		return datafile.NewWriter(dst, a.Partition, o)
 	}
 	s := jsoncolumns.NewShredder(columns.list)
 	if columns.learn != nil {
 		s = columns.learn.Shredder()
+	} else if columns.learned != nil {
+		s.Expect(*columns.learned)
 	}
 	o.Typed = s.Typed()
-	return &typedRows{Writer: datafile.NewWriter(dst, partition, o), ctx: ctx, schemas: t.Schemas, shredder: s}
+	w := &typedRows{Writer: datafile.NewWriter(dst, a.Partition, o), ctx: ctx, schemas: t.Schemas, shredder: s}
+	if tallies {
+		a.Tally = &w.tally
+	}
+	return w
 }
 
 // typedRows derives the typed cells from each record again, because the record reader skips typed columns.
@@ -67,6 +76,7 @@ type typedRows struct {
 	ctx      context.Context // of the file
 	schemas  schema.Source
 	shredder *jsoncolumns.Shredder
+	tally    jsoncolumns.Tally
 }
 
 func (t *typedRows) Write(r *datafile.Row) error {
@@ -77,6 +87,7 @@ func (t *typedRows) Write(r *datafile.Row) error {
 	if !fits {
 		t.shredder.Learn(t.ctx, t.schemas, slices.Values([]*record.Record{&r.Record}))
 	}
+	t.shredder.Count(&t.tally)
 	row := *r
 	row.Cells = cells
 	return t.Writer.Write(&row)

@@ -24,7 +24,9 @@ const columnsMark = epochsProperty + "needs-format-3"
 
 // Columns returns the state's typed columns, as a set that new fields can be added to.
 func (s *State) Columns(limits jsoncolumns.Limits) *jsoncolumns.Set {
-	return jsoncolumns.NewSet(s.version.Metadata.CurrentSchema(), s.version.Metadata.LastColumnID(), limits)
+	set := jsoncolumns.NewSet(s.version.Metadata.CurrentSchema(), s.version.Metadata.LastColumnID(), limits)
+	set.SetTopic(s.Property(topicProperty))
+	return set
 }
 
 // Schema returns the state's current schema. The caller must not modify it.
@@ -77,8 +79,9 @@ func (s *State) withColumns(columns []jsoncolumns.Column) (table.Metadata, []tab
 func (s *State) withSchema(schema *iceberg.Schema) (table.Metadata, []table.Update, error) {
 	updates := []table.Update{table.NewAddSchemaUpdate(schema), table.NewSetCurrentSchemaUpdate(-1)}
 	properties, columns := iceberg.Properties{}, jsoncolumns.NewSet(schema, 0, jsoncolumns.Limits{}).Columns()
-	if last := s.version.Metadata.LastSequenceNumber(); last > 0 &&
-		jsoncolumns.HasNewInput(typedColumns(s.version.Metadata), columns) {
+	older := typedColumns(s.version.Metadata)
+	outdatesFiles := jsoncolumns.HasNewInput(older, columns) || jsoncolumns.DropsGuesses(older, columns)
+	if last := s.version.Metadata.LastSequenceNumber(); last > 0 && outdatesFiles {
 		properties[untypedUntilProperty] = strconv.FormatInt(last, 10)
 	}
 	if slices.ContainsFunc(columns, jsoncolumns.Column.NeedsFormat3) {

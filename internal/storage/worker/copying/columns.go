@@ -87,6 +87,7 @@ type columns struct {
 	ahead   *valueDecoder         // decodes records ahead of the writer, to infer columns from them
 	current *jsoncolumns.Shredder // for the columns of the file being written
 	next    *jsoncolumns.Shredder // for all columns known so far
+	tally   *jsoncolumns.Tally    // of the file being written
 }
 
 func newColumns(set *jsoncolumns.Set, ahead *valueDecoder) *columns {
@@ -105,6 +106,7 @@ func (c *columns) begin(ctx context.Context, v *valueDecoder, rows []datafile.Ro
 		c.current = c.set.Shredder()
 	}
 	c.next = c.current
+	c.tally = &jsoncolumns.Tally{}
 	return c.current.Typed()
 }
 
@@ -128,6 +130,21 @@ func (c *columns) split(ctx context.Context, v *valueDecoder, row *datafile.Row,
 		c.set.Unfit.Add(int64(n))
 	}
 	return false, nil
+}
+
+// written counts the row of the last split as part of the file.
+func (c *columns) written() {
+	if c != nil {
+		c.current.Count(c.tally)
+	}
+}
+
+// fileTally returns the tally of the file that began last, or nil.
+func (c *columns) fileTally() *jsoncolumns.Tally {
+	if c == nil {
+		return nil
+	}
+	return c.tally
 }
 
 // outgrown learns from a row that does not fit the current file, and reports whether the next file would hold more of

@@ -49,6 +49,9 @@ func (c *Copier) CompactRules(topic *metadata.Topic, targets []tick.Target) *tab
 		Index:      c.Keys.Table(topic.ID.String()), KeyBytes: defaultKeyBytes,
 		TargetBytes: s.TargetFileBytes, Options: c.fileOptions(), Throttle: c.Throttle, Admit: c.Admit,
 	}
+	if topic.Config.RemoteTypedColumns {
+		r.Format = new(jsoncolumns.Format(topic.Config.ColumnFormat()))
+	}
 	if s.MemoryBytes > 0 {
 		r.KeyBytes = min(s.MemoryBytes/keyShare, maxKeyBytes)
 	}

@@ -68,6 +68,7 @@ func (c *Copier) copyFile(ctx context.Context, table Table, r *reader, v *valueD
 		Partition: t.Ref.Partition, Location: f.event.Location, Bytes: body.bytes, Summary: f.summary, End: f.end,
 		Epochs:        t.Status.Epochs,
 		Transactional: r.omitted.Load(),
+		Tally:         v.columns.fileTally(),
 	}}, f.unreadable
 }
 
@@ -156,6 +157,7 @@ func (f *fileWriter) put(ctx context.Context, row *datafile.Row) error {
 	if err != nil {
 		return err
 	}
+	f.values.columns.written()
 	f.raw += int64(len(row.Key)+len(row.Value)+len(row.Headers)) + 8
 	f.end = row.Offset + 1
 	f.reader.advance()

@@ -1,0 +1,97 @@
+package decode
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/schema"
+)
+
+// Kafka Connect's Protobuf converter numbers fields by their position, so a number says nothing about which field it
+// is. It puts no mark on its schemas, which this file recognizes by their shape.
+
+// connectNames matches the names that connectors give to their records: Debezium's, the converter's default, and the
+// name of a database table, as far as Protobuf's style rules it out for a message.
+var connectNames = regexp.MustCompile(`^(Key|Value|ConnectDefault\d+|[a-z].*|.*_.*)$`)
+
+// fromConnect reports whether Connect's converter has generated a message.
+func fromConnect(d protoreflect.MessageDescriptor) bool {
+	messages := d.ParentFile().Messages()
+	for i := range messages.Len() {
+		if isEnvelope(messages.Get(i)) {
+			return true
+		}
+	}
+	first := messages.Get(0)
+	return numberedByPosition(d) && (connectNames.MatchString(string(first.Name())) || hasConnectOption(d))
+}
+
+// isEnvelope reports whether a message is one of Debezium's change events.
+func isEnvelope(d protoreflect.MessageDescriptor) bool {
+	return d.Fields().ByName("op") != nil && d.Fields().ByName("after") != nil && d.Name() == "Envelope"
+}
+
+// numberedByPosition reports whether a message's fields have the numbers from 1 on, without a gap.
+func numberedByPosition(d protoreflect.MessageDescriptor) bool {
+	fields := d.Fields()
+	for i := range fields.Len() {
+		if int(fields.Get(i).Number()) > fields.Len() {
+			return false
+		}
+	}
+	return d.ReservedRanges().Len() == 0
+}
+
+func hasConnectOption(d protoreflect.MessageDescriptor) bool {
+	for i := range d.Fields().Len() {
+		for name := range schema.FieldParams(d.Fields().Get(i)) {
+			if strings.HasPrefix(name, "connect.") {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// tagOf returns what a field keeps when it is renamed: its message, its number and the family of its type.
+func tagOf(d protoreflect.FieldDescriptor) string {
+	family := d.Kind().String()
+	switch {
+	case d.IsMap():
+		family = "map"
+	case d.Message() != nil:
+		family = string(d.Message().FullName())
+	case d.Kind() == protoreflect.BytesKind:
+		family = "string"
+	case strings.HasSuffix(family, "32"), strings.HasSuffix(family, "64"):
+		family = "integer"
+	}
+	return fmt.Sprintf("%s %d %s %t", d.ContainingMessage().FullName(), d.Number(), family, d.IsList())
+}
+
+// namedByOption returns the logical type that a field's option confluent.field_meta names in the parameter
+// connect.name, or nil. The encoded type is a primitive or its wrapper.
+func namedByOption(d protoreflect.FieldDescriptor, encoded *Type) *Type {
+	params := schema.FieldParams(d)
+	if params["connect.name"] == "" || encoded.Kind.Nested() || encoded.Kind == datafile.Decimal {
+		return nil
+	}
+	parameters := map[string]any{}
+	for name, value := range params {
+		parameters[name] = value
+	}
+	named := connectLogical(params["connect.name"], parameters, encoded)
+	if named == nil {
+		return nil
+	}
+	t := logical(named.Kind, encoded, func(c *datafile.Cell) {
+		encoded.finish(c)
+		named.finish(c)
+	})
+	t.Precision, t.Scale = named.Precision, named.Scale
+	return t
+}

@@ -1,0 +1,101 @@
+package tables
+
+import (
+	"context"
+	"slices"
+
+	"github.com/apache/iceberg-go"
+
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+	"github.com/korvet-io/korvet/internal/schema"
+)
+
+// missedSchemasProperty is set once a record has named a schema that the registry did not have.
+const missedSchemasProperty = "korvet.missed-schemas"
+
+// Refills selects the files that have the table's columns, but whose cells would be better if they were derived again.
+// The zero value selects none.
+type Refills struct {
+	untallied  bool               // korvet's files without a tally, as version 0.3.0 wrote them
+	engines    bool               // engines' files, which may have copied the nulls of a missing schema
+	format     int64              // files with unfilled records that were written with another format; 0 means none
+	registered map[schema.ID]bool // files that missed one of these schemas
+}
+
+// Refills returns the selection that follows from the table alone, without the topic's settings and the registry.
+func (s *State) Refills() Refills {
+	return Refills{
+		untallied: slices.ContainsFunc(typedColumns(s.version.Metadata), jsoncolumns.Column.FromSchema),
+		engines:   s.Property(missedSchemasProperty) == "true",
+	}
+}
+
+// refillsFor returns the whole selection.
+func refillsFor(
+	ctx context.Context, s *State, files *Files, format jsoncolumns.Format, schemas schema.Source,
+) Refills {
+	r := s.Refills()
+	r.untallied = r.untallied || format.Decodes()
+	r.format = formatCode(format)
+	r.registered = registered(ctx, schemas, files.MissingSchemas())
+	return r
+}
+
+// Needs reports whether a file is selected.
+func (r *Refills) Needs(f *File) bool {
+	if !f.Own() {
+		return r.engines
+	}
+	format := f.tally()[tallyID]
+	if format == 0 {
+		return r.untallied
+	}
+	if r.format != 0 && format != r.format && f.Unfilled() != [jsoncolumns.Reasons]int64{} {
+		return true
+	}
+	return slices.ContainsFunc(f.missingSchemas(), func(id schema.ID) bool { return r.registered[id] })
+}
+
+// registered returns the ids whose schemas can be used now. If the registry cannot be read, a later call finds them.
+func registered(ctx context.Context, schemas schema.Source, ids []schema.ID) map[schema.ID]bool {
+	if schemas == nil || len(ids) == 0 {
+		return nil
+	}
+	if registry, ok := schemas.(schema.History); ok { // one request instead of one for each id
+		numbers, _ := registry.Numbers(ctx, ids)
+		ids = slices.DeleteFunc(ids, func(id schema.ID) bool {
+			_, has := numbers[id]
+			return !has
+		})
+	}
+	usable := map[schema.ID]bool{}
+	for _, id := range ids {
+		_, err := schemas.Schema(ctx, id)
+		usable[id] = err == nil
+	}
+	return usable
+}
+
+// compactDeletes returns the properties that have compaction read rewritten files again if they hold delete events.
+// Those were not recognized when they were copied, for example because their schema came later.
+func compactDeletes(s *State, written []Added) iceberg.Properties {
+	ranges := map[int32][2]int64{}
+	for _, a := range written {
+		if a.Tally == nil || a.Tally.Deletes == 0 {
+			continue
+		}
+		dirty, known := ranges[a.Partition]
+		if !known {
+			dirty[0], dirty[1] = s.Dirty(a.Partition)
+		}
+		if dirty[0] == dirty[1] {
+			dirty = [2]int64{a.FirstOffset, a.End}
+		}
+		ranges[a.Partition] = [2]int64{min(dirty[0], a.FirstOffset), max(dirty[1], a.End)}
+	}
+	properties := iceberg.Properties{}
+	for partition, dirty := range ranges {
+		setProgress(properties, partition, dirty[0], dirty[1], s.Ends[partition])
+	}
+	return properties
+}

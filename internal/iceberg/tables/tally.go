@@ -1,0 +1,102 @@
+package tables
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+	"github.com/korvet-io/korvet/internal/schema"
+)
+
+// A file's tally is stored among the NaN counts of its manifest entry, under field ids that no column has. It thus
+// comes and goes with the file, and readers ignore it as they do the counts of dropped columns. See
+// docs/adr/file-tallies.md.
+const (
+	tallyID    = 2_000_000_000 // the format that the file was written with; a file without it has no tally
+	unfilledID = tallyID + 100 // + reason
+	missingID  = tallyID + 200 // + idWords × index + word
+
+	// idWords is how many counts hold a schema's id: its number and its GUID, in 32 bits each. Some readers refuse
+	// negative counts.
+	idWords = 5
+)
+
+// formatCode is never 0.
+func formatCode(f jsoncolumns.Format) int64 {
+	code := int64(1)
+	for bit, set := range []bool{f.RawValues, f.ValueSchema, f.KeySchema, f.Debezium} {
+		if set {
+			code |= 2 << bit
+		}
+	}
+	return code
+}
+
+func encodeTally(t *jsoncolumns.Tally) map[int]int64 {
+	counts := map[int]int64{tallyID: formatCode(t.Format)}
+	for reason, n := range t.Unfilled {
+		if n > 0 {
+			counts[unfilledID+reason] = n
+		}
+	}
+	for i, id := range t.Missing() {
+		first := missingID + idWords*i
+		counts[first] = int64(uint32(id.Number))
+		for word := 1; word < idWords && id.GUID != uuid.Nil; word++ {
+			counts[first+word] = int64(binary.BigEndian.Uint32(id.GUID[4*(word-1):]))
+		}
+	}
+	return counts
+}
+
+// tally returns the stored form of the file's tally, which is empty if it has none.
+func (f *File) tally() map[int]int64 {
+	if f.entry == nil || !f.Own() {
+		return nil
+	}
+	return f.entry.NaNValueCounts()
+}
+
+// Unfilled returns how many of the file's keys and values got no typed columns, by reason. Deleted rows count too.
+func (f *File) Unfilled() (counts [jsoncolumns.Reasons]int64) {
+	if tally := f.tally(); len(tally) > 1 {
+		for reason := range counts {
+			counts[reason] = tally[unfilledID+reason]
+		}
+	}
+	return counts
+}
+
+// missingSchemas returns ids that the file's records name, and that the registry did not have when it was written.
+func (f *File) missingSchemas() (ids []schema.ID) {
+	tally := f.tally()
+	for i := range jsoncolumns.MaxMissing {
+		first := missingID + idWords*i
+		number, ok := tally[first]
+		if !ok {
+			break
+		}
+		id := schema.ID{Number: int32(number)}
+		for word := 1; word < idWords; word++ {
+			binary.BigEndian.PutUint32(id.GUID[4*(word-1):], uint32(tally[first+word]))
+		}
+		ids = append(ids, id)
+	}
+	return ids
+}
+
+// MissingSchemas returns the distinct ids for which records got no typed columns, in the order of the files. Each file
+// names only its most frequent ones.
+func (f *Files) MissingSchemas() (ids []schema.ID) {
+	seen := map[schema.ID]bool{}
+	for file := range f.all() {
+		more := slices.DeleteFunc(file.missingSchemas(), func(id schema.ID) bool { return seen[id] })
+		for _, id := range more {
+			seen[id] = true
+		}
+		ids = append(ids, more...)
+	}
+	return ids
+}

@@ -1,0 +1,52 @@
+package tables
+
+import (
+	"context"
+	"slices"
+	"testing"
+
+	"github.com/apache/iceberg-go"
+	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/schema"
+)
+
+type emptyRegistry struct{}
+
+func (emptyRegistry) Schema(context.Context, schema.ID) (*schema.Schema, error) {
+	return nil, schema.ErrNotFound
+}
+
+func TestATallyKeepsEveryKindOfIDWithoutNegativeCounts(t *testing.T) {
+	guid := schema.ID{GUID: uuid.MustParse("ffeeddcc-bbaa-9988-7766-554433221100")}
+	shredder, tally := jsoncolumns.NewShredder(nil), &jsoncolumns.Tally{}
+	shredder.Expect(jsoncolumns.Format{ValueSchema: true})
+	for _, id := range []schema.ID{{Number: -1}, guid, guid, {}} {
+		in := &record.Record{Value: schema.AppendID(nil, id)}
+		if _, _, err := shredder.Split(t.Context(), emptyRegistry{}, in); err != nil {
+			t.Fatal(err)
+		}
+		shredder.Count(tally)
+	}
+	counts := encodeTally(tally)
+	for id, count := range counts {
+		if count < 0 {
+			t.Errorf("count %d is %d", id, count)
+		}
+	}
+	const location = "file:///t/data/partition=0/00000000000000000000-a.parquet"
+	b, err := iceberg.NewDataFileBuilder(newSpec(), iceberg.EntryContentData, location, iceberg.ParquetFile,
+		map[int]any{partitionFieldID: int32(0)}, nil, nil, 4, 100)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := File{Location: location, entry: b.NaNValueCounts(counts).Build()}
+	if got, want := f.missingSchemas(), []schema.ID{guid, {Number: -1}, {}}; !slices.Equal(got, want) {
+		t.Errorf("the missing schemas are %v, want %v", got, want)
+	}
+	if got := f.Unfilled()[jsoncolumns.UnknownSchema]; got != 4 {
+		t.Errorf("%d records are counted", got)
+	}
+}

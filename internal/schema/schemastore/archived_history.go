@@ -1,0 +1,46 @@
+package schemastore
+
+import (
+	"context"
+	"slices"
+
+	"github.com/korvet-io/korvet/internal/schema"
+)
+
+var _ schema.History = archivedSource{}
+
+func (a archivedSource) Numbers(ctx context.Context, ids []schema.ID) (map[schema.ID]int32, error) {
+	state := a.store.Cached()
+	if state == nil || slices.ContainsFunc(ids, func(id schema.ID) bool { return state.Entry(id) == nil }) {
+		var err error
+		if state, err = a.store.Current(ctx); err != nil {
+			return nil, err
+		}
+	}
+	numbers := map[schema.ID]int32{}
+	for _, id := range ids {
+		if e := state.Entry(id); e != nil {
+			numbers[id] = e.ID
+		}
+	}
+	return numbers, nil
+}
+
+func (a archivedSource) Versions(ctx context.Context, id int32, subject string) ([]schema.Version, error) {
+	state, err := a.store.Current(ctx)
+	if err != nil {
+		return nil, err
+	}
+	uses := state.Uses(id)
+	if len(uses) == 0 {
+		return nil, nil
+	}
+	if !slices.ContainsFunc(uses, func(v Version) bool { return v.Subject == subject }) {
+		subject = uses[0].Subject
+	}
+	var versions []schema.Version
+	for _, v := range state.Versions(subject) {
+		versions = append(versions, schema.Version{Number: v.Number, ID: v.ID})
+	}
+	return versions, nil
+}

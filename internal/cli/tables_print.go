@@ -27,6 +27,7 @@ type tableDescription struct {
 	Data     []inspect.File        `json:"data"`
 	Columns  []inspect.Column      `json:"columns"`
 	Backfill inspect.Backfill      `json:"backfill"`
+	Unfilled []inspect.Unfilled    `json:"unfilled"`
 }
 
 type snapshotDescription struct {
@@ -104,7 +105,7 @@ func (p tablesPrinter) describe(list []*inspect.Table) error {
 	all := []tableDescription{}
 	for _, t := range list {
 		d := tableDescription{Table: t, History: []snapshotDescription{}, Data: t.DataFiles(), Columns: t.Columns(),
-			Backfill: t.Backfill()}
+			Backfill: t.Backfill(), Unfilled: t.Unfilled()}
 		for _, s := range t.History() {
 			d.History = append(d.History, snapshotDescription{ID: s.ID, Parent: s.Parent, At: s.AtMs,
 				Operation: s.Operation, Current: s.Current, Own: s.Own, Summary: s.Summary})
@@ -138,7 +139,7 @@ func printReconciled(w io.Writer, d *tableDescription) {
 	}
 }
 
-// printColumns lists a table's columns and the remaining backfill.
+// printColumns lists a table's columns, the records without any, and the remaining backfill.
 func printColumns(w io.Writer, d *tableDescription) {
 	heading := "JSON FIELD"
 	if slices.ContainsFunc(d.Columns, func(c inspect.Column) bool { return c.FromSchema }) {
@@ -157,6 +158,9 @@ func printColumns(w io.Writer, d *tableDescription) {
 			role += ", declared"
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", c.Name, cmp.Or(c.FullType, c.Type), field, role)
+	}
+	for _, u := range d.Unfilled {
+		fmt.Fprintf(w, "\n%s\n  fix: %s\n", u.Message, u.Fix)
 	}
 	if b := d.Backfill; b.Files > 0 {
 		fmt.Fprintf(w, "\nbackfill: %d of %s left (%d rows, %s); until it ends, queries can miss values\n", b.Files,

@@ -218,6 +218,13 @@ components:
         bytes: {format: int64, type: integer}
         ranges: {items: {$ref: '#/components/schemas/InspectRange'}, type: array}
       type: object
+    InspectUnfilled:
+      properties:
+        fix: {type: string}
+        message: {type: string}
+        reason: {type: string}
+        records: {format: int64, type: integer}
+      type: object
     LargeTopic:
       properties:
         bytes: {format: int64, type: integer}
@@ -532,6 +539,7 @@ components:
         snippets: {description: Absent if the REST catalog is off., items: {$ref: '#/components/schemas/Snippet'}, type: array}
         table: {$ref: '#/components/schemas/TableSummary'}
         topic: {$ref: '#/components/schemas/TopicSummary'}
+        unfilled: {description: 'The records that got no typed columns, by reason.', items: {$ref: '#/components/schemas/InspectUnfilled'}, type: array}
         warning: {type: string}
       type: object
     TableList:

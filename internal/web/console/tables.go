@@ -120,6 +120,8 @@ type tableDetail struct {
 	Paging    paging           `json:"paging"`
 	Snippets  []snippet        `json:"snippets,omitempty" doc:"Absent if the REST catalog is off."`
 	Warning   string           `json:"warning,omitempty"`
+
+	Unfilled []inspect.Unfilled `json:"unfilled,omitempty" doc:"The records that got no typed columns, by reason."`
 }
 
 type snapshot struct {
@@ -151,7 +153,7 @@ func getTable(q *request) (*tableDetail, error) {
 	usage, err := q.usage([]*metadata.Topic{topic}, tables)
 	d := &tableDetail{
 		Topic: q.summarize(topic, nil), Table: q.summarizeTable(t, topic, usage[topic.Name]), Location: t.Location,
-		Columns:  append([]inspect.Column{}, t.Columns()...),
+		Columns: append([]inspect.Column{}, t.Columns()...), Unfilled: t.Unfilled(),
 		Snippets: q.snippets(t.Name, t.Location), Warning: q.warning(cmp.Or(err, reasonsErr)),
 	}
 	d.Table.Stale = reasons[topic.ID]

@@ -1,0 +1,102 @@
+package inspect
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+)
+
+// Unfilled counts the records of a table that got no typed columns for one reason.
+type Unfilled struct {
+	Reason  string `json:"reason"`
+	Records int64  `json:"records"` // in data files, including deleted rows
+	Message string `json:"message"` // has the count
+	Fix     string `json:"fix"`
+}
+
+const (
+	valueFormat = "remote.storage.iceberg.value.format"
+	keyFormat   = "remote.storage.iceberg.key.format"
+
+	importSchemas = "import each missing schema under its id, for example with 'korvet migrate'; " +
+		"the rows are then filled"
+	validate = "correct the producer; the topic setting schema.validation can refuse such records"
+)
+
+var explanations = [jsoncolumns.Reasons]struct{ reason, cause, fix string }{
+	jsoncolumns.NotJSON: {
+		"not_json", "the value is not a JSON object",
+		"correct the producer, or set " + valueFormat + "=raw if the topic has no JSON",
+	},
+	jsoncolumns.UnreadSchema: {
+		"schema_not_read", "the value names a schema, but the topic expects plain JSON",
+		"set " + valueFormat + "=schema; the rows are then filled",
+	},
+	jsoncolumns.NoSchema: {
+		"no_schema", "the value names no schema",
+		"use a serializer of the schema registry, or set " + valueFormat + "=json for plain JSON",
+	},
+	jsoncolumns.UnknownSchema: {"unknown_schema", "the registry does not have the value's schema", importSchemas},
+	jsoncolumns.Mismatch:      {"mismatch", "the value does not match its schema, or exceeds a limit", validate},
+	jsoncolumns.NotChange: {
+		"not_change_event", "the value is not one of Debezium's change events",
+		"remove the connector's flattening transformation, or unset remote.storage.iceberg.value.unwrap",
+	},
+	jsoncolumns.NoRow: {
+		"no_row", "the change event does not have the row after the change",
+		"have the connector send whole rows; for MongoDB, set capture.mode=change_streams_update_full",
+	},
+	jsoncolumns.KeyNoSchema: {
+		"key_no_schema", "the key names no schema",
+		"use a serializer of the schema registry for keys, or unset " + keyFormat,
+	},
+	jsoncolumns.KeyUnknownSchema: {"key_unknown_schema", "the registry does not have the key's schema", importSchemas},
+	jsoncolumns.KeyMismatch:      {"key_mismatch", "the key does not match its schema, or exceeds a limit", validate},
+}
+
+// Unfilled says how many records got no typed columns, and why.
+func (t *Table) Unfilled() []Unfilled {
+	list := []Unfilled{}
+	if t.files == nil {
+		return list
+	}
+	var counts [jsoncolumns.Reasons]int64
+	for _, files := range t.files.Data {
+		for i := range files {
+			for reason, n := range files[i].Unfilled() {
+				counts[reason] += n
+			}
+		}
+	}
+	for reason, n := range counts {
+		if n == 0 {
+			continue
+		}
+		e, records, lacking := explanations[reason], "records have", "no columns"
+		if n == 1 {
+			records = "record has"
+		}
+		if strings.HasPrefix(e.reason, "key_") {
+			lacking = "no decoded_key"
+		}
+		if strings.HasSuffix(e.reason, "unknown_schema") {
+			e.cause += " (missing ids: " + t.missingIDs() + ")"
+		}
+		message := fmt.Sprintf("%d %s %s: %s", n, records, lacking, e.cause)
+		list = append(list, Unfilled{Reason: e.reason, Records: n, Message: message, Fix: e.fix})
+	}
+	return list
+}
+
+func (t *Table) missingIDs() string {
+	const shown = 5
+	var names []string
+	for _, id := range t.files.MissingSchemas() {
+		if len(names) == shown {
+			return strings.Join(names, ", ") + " and more"
+		}
+		names = append(names, id.String())
+	}
+	return strings.Join(names, ", ")
+}

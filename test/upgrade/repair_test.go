@@ -67,7 +67,8 @@ func (tt *typedTables) rows(topic string) string {
 	table := tt.describe(topic)
 	var typed []datafile.Column
 	for _, c := range table.Columns {
-		if kind := map[string]datafile.Kind{"string": datafile.String, "int": datafile.Int}[c.Type]; c.Role == "primary" {
+		kind := map[string]datafile.Kind{"string": datafile.String, "int": datafile.Int}[c.Type]
+		if c.Role == "primary" {
 			typed = append(typed, datafile.Column{ID: c.ID, Name: c.Name, Kind: kind})
 		}
 	}

@@ -31,7 +31,8 @@ func documentEncodings(t testing.TB, r *registry) map[string]func(op, document s
 		}
 		return fmt.Appendf(nil, `{"op":%q,"after":%s}`, op, strconv.Quote(document))
 	}
-	avroID := r.add(t, schema.Avro, avroRecord(`{"name":"after","type":["null","string"]},{"name":"op","type":"string"}`))
+	avroID := r.add(t, schema.Avro,
+		avroRecord(`{"name":"after","type":["null","string"]},{"name":"op","type":"string"}`))
 	protoID := r.add(t, schema.Protobuf, `syntax = "proto3"; message Envelope { string after = 1; string op = 2; }`)
 	jsonID := r.add(t, schema.JSON, `{"properties":{"after":{"type":["null","string"]},"op":{"type":"string"}}}`)
 	return map[string]func(op, document string) []byte{
@@ -58,7 +59,8 @@ func TestDocumentsOfMongoDBBecomeColumns(t *testing.T) {
 		"ok boolean, ship string, re string, _op string"
 	const cells = `_id="64b7f0c2a1b2c3d4e5f60718" n=3 big=9007199254740993 w=1 at="1970-01-01T00:00:01.5Z" ` +
 		`price="19.90" raw="AQI=" id="` + someUUID + `" ok=true ` +
-		`ship="{\"on\":\"1969-12-31T23:59:59Z\",\"boxes\":[5]}" re="{\"$regex\":\"a\",\"$options\":\"\"}" _op="c" unfit=0`
+		`ship="{\"on\":\"1969-12-31T23:59:59Z\",\"boxes\":[5]}" ` +
+		`re="{\"$regex\":\"a\",\"$options\":\"\"}" _op="c" unfit=0`
 	r := &registry{}
 	for name, encode := range documentEncodings(t, r) {
 		t.Run(name, func(t *testing.T) {

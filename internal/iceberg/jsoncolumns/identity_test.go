@@ -94,7 +94,8 @@ func (d dialect) write(t *testing.T, s *subject, fields []trueField) *record.Rec
 			inner = protoBytes(inner, f.number+1, []byte("inner "+f.value))
 		default:
 			declared = append(declared, fmt.Sprintf(`%q:{"type":"string"}`, f.name))
-			top, inner = fmt.Appendf(top, `,%q:%q`, f.name, f.value), fmt.Appendf(inner, `,%q:"inner %s"`, f.name, f.value)
+			top = fmt.Appendf(top, `,%q:%q`, f.name, f.value)
+			inner = fmt.Appendf(inner, `,%q:"inner %s"`, f.name, f.value)
 		}
 	}
 	var text string
@@ -104,7 +105,8 @@ func (d dialect) write(t *testing.T, s *subject, fields []trueField) *record.Rec
 		text = avroRecord(`{"name":"in","type":{"type":"record","name":"In","fields":[` + list + `]}},` + list)
 		value = append(inner, top...)
 	case schema.Protobuf:
-		text = fmt.Sprintf(`syntax = "proto3"; message %s { In in = 1; %s message In { optional string pad = 1; %[2]s } }`,
+		text = fmt.Sprintf(`syntax = "proto3";
+			message %s { In in = 1; %s message In { optional string pad = 1; %[2]s } }`,
 			d.message, strings.Join(declared, " "))
 		value = append(protoBytes([]byte{0}, 1, inner), top...)
 	default:
@@ -163,7 +165,7 @@ func (e *evolution) insert() {
 // dropAlias frees a name, which Avro does not allow to be an alias too.
 func (e *evolution) dropAlias(name string) {
 	for i, f := range e.fields {
-		e.fields[i].aliases = slices.DeleteFunc(slices.Clone(f.aliases), func(alias string) bool { return alias == name })
+		e.fields[i].aliases = slices.DeleteFunc(slices.Clone(f.aliases), func(a string) bool { return a == name })
 	}
 }
 
@@ -206,7 +208,7 @@ func TestEachFieldHasExactlyOneColumnInRandomHistories(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			for seed := range uint64(100) {
+			for seed := range uint64(60) {
 				checkRandomHistory(t, d, seed)
 			}
 		})

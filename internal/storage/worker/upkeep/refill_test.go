@@ -57,7 +57,9 @@ func TestRowsGetColumnsOnceTheFormatIsCorrectedWithoutANewRecord(t *testing.T) {
 }
 
 func TestADeleteEventWhoseSchemaComesLateRemovesItsRow(t *testing.T) {
-	r := newNestedRig(t, map[string]string{"cleanup.policy": "compact", "remote.storage.iceberg.value.unwrap": "debezium"})
+	r := newNestedRig(t, map[string]string{
+		"cleanup.policy": "compact", "remote.storage.iceberg.value.unwrap": "debezium",
+	})
 	r.Storage.Maintainer.(*upkeep.Maintainer).CompactRules = r.Copier(r.LocalStore).CompactRules
 	p, prefix := r.part, string(schema.AppendID(nil, schema.ID{Number: 3}))
 	const created, deleted = "\x02\x0e\x02c", "\x00\x02d"

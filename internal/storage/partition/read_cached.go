@@ -49,7 +49,7 @@ func (r *logReader) query(s *snapshot, req *ReadRequest) (q cacheQuery, ok bool)
 		return q, false
 	case req.Offset < q.Start:
 		q.Start, q.End, q.Encoding.remote = s.logStart, min(q.Start, s.high), true
-		q.Encoding.table, ok = r.env.remote.Version(r.ref)
+		q.Encoding.table, ok = r.env.remote.Version(r.ref, q.End)
 		return q, ok
 	case !complete:
 		q.Encoding.storedAborts, q.OneLoad = true, true

@@ -74,7 +74,7 @@ func (f *fakeRemote) MaxTimestamp(
 	return partition.TimeOffset{Offset: q.End - 1, Timestamp: 1000 + q.End - 1}, nil
 }
 
-func (f *fakeRemote) Version(partition.Ref) (int64, bool) { return f.version.Load(), true }
+func (f *fakeRemote) Version(partition.Ref, int64) (int64, bool) { return f.version.Load(), true }
 
 func (f *fakeRemote) Describe(context.Context, partition.Ref) (*redisstream.RemoteLog, error) {
 	f.mu.Lock()

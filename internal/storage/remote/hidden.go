@@ -48,13 +48,18 @@ func (s *snapshot) hasHidden(partition int32, from, end int64) bool {
 	})
 }
 
+// predates reports whether a compacted table may have rows that the records below end have superseded since.
+func (s *snapshot) predates(partition int32, end int64) bool {
+	return s.compactedEnds != nil && s.ends[partition] < end
+}
+
 // compactedUpTo returns a snapshot of a compacted table that covers the end of a read if it can be loaded, and s
 // otherwise. Once a record has left Redis, consumers then no longer get those that it supersedes.
 func (x *index) compactedUpTo(ctx context.Context, s *snapshot, partition int32, end int64) *snapshot {
 	x.mu.Lock()
 	failing := x.failing
 	x.mu.Unlock()
-	if s.compactedEnds == nil || s.ends[partition] >= end || failing {
+	if !s.predates(partition, end) || failing {
 		return s
 	}
 	if fresh, err := x.renew(ctx, s); err == nil && fresh.ends[partition] > s.ends[partition] {

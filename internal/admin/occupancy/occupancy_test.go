@@ -43,7 +43,7 @@ func TestPinFollowsFromSettingsTransactionsAndFailures(t *testing.T) {
 		"copying is off":         {config: notCopied, want: NoTier},
 	} {
 		topic := &metadata.Topic{ID: id, Config: c.config}
-		f := footprint{redisstream.Footprint{Bytes: 100, Copied: c.copied}, topic, []int32{0}}
+		f := footprint{Footprint: redisstream.Footprint{Bytes: 100, Copied: c.copied}, topic: topic, partitions: []int32{0}}
 		got := f.explain(c.open, c.failure, now)
 		if got.Pin != c.want || (got.TransactionalID == "older") != (c.want == Transaction) || got.Error != c.failure {
 			t.Errorf("%s: %+v, want %s", name, got, c.want)

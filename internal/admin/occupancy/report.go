@@ -65,6 +65,8 @@ type Topic struct {
 	Age, Timeout    time.Duration
 	// Error is why copying fails if Pin is Store. It has no secrets.
 	Error string
+
+	division pressure.Topic // see Source.divide
 }
 
 // Cause describes the pin, with those of its details that are set. Text from clients and stores is quoted.
@@ -130,7 +132,10 @@ func (r *Report) summarize(describe func(Topic) string) string {
 func (r *Report) Sizes() map[string]pressure.Topic {
 	sizes := make(map[string]pressure.Topic, len(r.Topics))
 	for _, t := range r.Topics {
-		sizes[t.Name] = pressure.Topic{Bytes: t.Bytes, Pinned: t.Pin == Transaction || t.Pin == Store}
+		size := t.division
+		size.Bytes = t.Bytes
+		size.Pinned = t.Pin == Transaction || t.Pin == Store
+		sizes[t.Name] = size
 	}
 	return sizes
 }

@@ -35,6 +35,9 @@ type footprint struct {
 	redisstream.Footprint
 	topic      *metadata.Topic
 	partitions []int32
+	// In the order of partitions:
+	keys           []redisstream.Keys
+	partitionBytes []int64
 }
 
 // Read describes a primary. If transactions or copy failures cannot be read, the report lacks those pins.
@@ -59,6 +62,7 @@ func (s Source) Read(ctx context.Context, shard string, topics []*metadata.Topic
 	now := time.Now()
 	for _, f := range footprints {
 		t := f.explain(open, failures[f.topic.ID], now)
+		t.division = s.divide(ctx, f, open)
 		t.Bytes = min(t.Bytes, r.Used) // MEMORY USAGE can be some percent too high
 		r.Topics = append(r.Topics, t)
 	}
@@ -76,6 +80,7 @@ func (s Source) measure(ctx context.Context, shard string, topics []*metadata.To
 		for p := range t.Partitions {
 			if k := redisstream.NewKeys(s.Namespace, t.Name, p); s.Messages.ShardOf(k.Stream) == shard {
 				keys, owners, f.partitions = append(keys, k), append(owners, f), append(f.partitions, p)
+				f.keys = append(f.keys, k)
 			}
 		}
 		footprints = append(footprints, f)
@@ -84,6 +89,7 @@ func (s Source) measure(ctx context.Context, shard string, topics []*metadata.To
 	for i, m := range measured {
 		owners[i].Bytes += m.Bytes
 		owners[i].Copied += m.Copied
+		owners[i].partitionBytes = append(owners[i].partitionBytes, m.Bytes)
 	}
 	return slices.DeleteFunc(footprints, func(f *footprint) bool { return f.Bytes == 0 }), err
 }
@@ -117,11 +123,8 @@ func (f *footprint) explain(open map[string]txn.State, failure string, now time.
 
 // findTransaction describes the oldest transaction that has been open on the partitions for pinningAge.
 func (f *footprint) findTransaction(t *Topic, open map[string]txn.State, now time.Time) {
-	for id, state := range open {
-		age := now.Sub(time.UnixMilli(state.StartMs))
-		includes := func(p int32) bool { return state.Participants.HasPartition(f.topic.ID, p) }
-		if age >= max(pinningAge, t.Age) && slices.ContainsFunc(f.partitions, includes) {
-			t.TransactionalID, t.Age, t.Timeout = id, age, time.Duration(state.TimeoutMs)*time.Millisecond
-		}
+	id, state := f.oldestTransaction(open)
+	if age := now.Sub(time.UnixMilli(state.StartMs)); id != "" && age >= pinningAge {
+		t.TransactionalID, t.Age, t.Timeout = id, age, time.Duration(state.TimeoutMs)*time.Millisecond
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -59,14 +61,19 @@ func (a *API) leavesRedis(v *topicView) bool {
 }
 
 // reserve waits for the Redis memory that a batch needs. It returns a retriable error if there is none in time, or if
-// the client has given up.
+// the client has given up. A transaction that can never fit fails for good.
 func (p *produceCall) reserve(part *producePartition, b *batch.Batch) (err error) {
 	if p.abandoned() {
 		return partition.ErrAbandoned
 	}
 	v, req := part.view, p.call.req
+	var transaction pressure.Transaction
+	if b.Transactional {
+		transaction = pressure.Transaction{Producer: b.ProducerID, Serial: part.txnSerial}
+	}
 	part.memory, err = p.api.tier.Admit(req.Conn.Draining, pressure.Write{
 		Topic: v.Name, Partition: part.index, Cost: v.redisCost(b), Tiered: p.api.leavesRedis(v),
+		Transaction: transaction,
 		Request: pressure.Request{
 			Bytes: len(req.Body) + part.inflated, Sent: p.began.Add(-req.Waited), Began: p.began, Timeout: p.timeout(),
 			SharedConnection: p.began.Before(req.Conn.Produced.Changed.Add(sharedFor)),
@@ -75,6 +82,10 @@ func (p *produceCall) reserve(part *producePartition, b *batch.Batch) (err error
 	switch {
 	case errors.Is(err, pressure.ErrDiskFull):
 		return partition.ErrDiskFull
+	case errors.Is(err, pressure.ErrTransactionTooLarge): // Java's producer would split the batch on MESSAGE_TOO_LARGE
+		p.call.log().Warn("a transaction fails because it is too large", "transactional_id", string(p.transactionalID),
+			"topic", v.Name, "error", err)
+		return refuse(kerr.RecordListTooLarge, "%v", err)
 	case err != nil:
 		return fmt.Errorf("%w: %w", partition.ErrFull, err)
 	case p.abandoned():

@@ -26,6 +26,9 @@ func choose(topics []*metadata.Topic, s Survey, highWater int) (chosen []*metada
 	for _, t := range topics {
 		if c := &t.Config; c.RemoteStorage && !c.RemoteCopyDisable {
 			fixed -= size(t)
+			if s.Full() { // other topics make room for a large transaction
+				fixed += s.Topics[t.Name].Held
+			}
 			continue
 		}
 		if untiered += size(t); t.Config.MayOverflow && size(t) > 0 {

@@ -79,6 +79,20 @@ func TestTheLargestTopicsOverflow(t *testing.T) {
 	}
 }
 
+func TestTopicsMakeRoomForATransactionThatFillsRedis(t *testing.T) {
+	cluster := newCluster(0, "t550 m360")
+	cluster.survey.Topics["t550"] = pressure.Topic{Bytes: 550, Held: 540}
+	w := cluster.watcher()
+	for range 2 {
+		if err := w.check(t.Context(), cluster.survey.Usage); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := strings.Join(cluster.altered, " "); got != "m360" {
+		t.Errorf("%q overflowed", got)
+	}
+}
+
 func TestAnOldFormatIsReportedAndNotSurveyedAgain(t *testing.T) {
 	c := newCluster(0, "m700")
 	c.refusal = errors.New("old format")

@@ -116,7 +116,9 @@ func (w *world) survey(context.Context, string) (map[string]Topic, error) {
 func (w *world) add(name string, bytes int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.topics[name] = Topic{w.topics[name].Bytes + bytes, w.topics[name].Pinned}
+	t := w.topics[name]
+	t.Bytes += bytes
+	w.topics[name] = t
 }
 
 // write sends a batch through a broker, and returns how long it was delayed.
@@ -222,7 +224,7 @@ func TestWriteWithoutRoomWaitsOnlyWhileThatHarmsNobody(t *testing.T) {
 		"pinned":            {write: Write{Tiered: true}, pinned: true, first: shortDelay},
 		"no tier":           {first: shortDelay},
 	} {
-		simulate(t, 1, map[string]Topic{"t": {235 * mib, c.pinned}}, func(w *world) {
+		simulate(t, 1, map[string]Topic{"t": {Bytes: 235 * mib, Pinned: c.pinned}}, func(w *world) {
 			time.Sleep(2 * idleSurveyInterval)
 			for _, want := range []time.Duration{c.first, c.later} {
 				c.write.Topic, c.write.Cost, c.write.Sent = "t", 1000, time.Now().Add(-c.inSocket)

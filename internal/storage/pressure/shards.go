@@ -139,7 +139,8 @@ func (s *Shards) Usage() (fullest Usage) {
 }
 
 // Admit delays a write while its primary is short of memory, and returns ErrHeldBack if its topic has no room in time.
-// Likewise for the disk, with ErrDiskFull. Otherwise Done of the ticket must be called when the write has ended.
+// Likewise for the disk, with ErrDiskFull. ErrTransactionTooLarge means that waiting is in vain. Otherwise Done
+// of the ticket must be called when the write has ended.
 func (s *Shards) Admit(ctx context.Context, w Write) (Ticket, error) {
 	delayed, err := s.admission.Disk.Admit(ctx, w)
 	if delayed > 0 {

@@ -1,6 +1,7 @@
 package pressure
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -33,6 +34,8 @@ type Write struct {
 	Cost      int64
 	// Tiered means that the topic is copied to the remote tier, so waiting frees memory.
 	Tiered bool
+	// Transaction is zero unless the batch is transactional.
+	Transaction Transaction
 	Request
 }
 
@@ -92,10 +95,23 @@ type admission struct {
 
 // admit delays a write as memory runs out, and refuses it if its topic has no room by its deadline or when ctx ends.
 func (t *throttle) admit(ctx context.Context, w Write) (Ticket, error) {
-	if !t.monitor.reserveUnthrottled(w.Cost, t.Brokers()) && !t.admitThrottled(ctx, w) {
-		return Ticket{}, ErrHeldBack
+	ticket := Ticket{monitor: t.monitor, cost: w.Cost}
+	if t.monitor.reserveUnthrottled(w.Cost, t.Brokers()) {
+		return ticket, nil
 	}
-	return Ticket{monitor: t.monitor, cost: w.Cost}, nil
+	if err := t.checkTransaction(w); err != nil {
+		return Ticket{}, err
+	}
+	admitted := t.admitThrottled(ctx, w)
+	t.topics.noteRoom(w.Transaction, admitted)
+	if !admitted {
+		return Ticket{}, cmp.Or(t.checkTransaction(w), ErrHeldBack)
+	}
+	return ticket, nil
+}
+
+func (t *throttle) checkTransaction(w Write) error {
+	return t.topics.checkTransaction(w.Transaction, t.monitor.Usage())
 }
 
 func (t *throttle) admitThrottled(ctx context.Context, w Write) (admitted bool) {
@@ -126,7 +142,9 @@ func (t *throttle) admitThrottled(ctx context.Context, w Write) (admitted bool) 
 	case <-waiting.Done():
 	}
 	for !t.monitor.reserve(w.Cost, t.limit(topic), t.Brokers()) {
-		if settling.Err() != nil || waiting.Err() != nil && !t.mayFit(topic, w.Cost) {
+		t.topics.noteRoom(w.Transaction, false)
+		timeIsUp := settling.Err() != nil || waiting.Err() != nil && !t.mayFit(topic, w.Cost)
+		if timeIsUp || t.checkTransaction(w) != nil {
 			return false
 		}
 		sleep(settling, step)

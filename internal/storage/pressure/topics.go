@@ -22,6 +22,13 @@ type Topic struct {
 	Bytes int64
 	// Pinned means that something keeps tiering from freeing this memory.
 	Pinned bool
+	// Copied means that the topic is copied to the remote tier.
+	Copied bool
+	// Held is the part of Bytes from the start of open transactions on, of which Holder is the oldest.
+	Held   int64
+	Holder Transaction
+	// Movable is the part of Bytes that can leave Redis now, by a copy or by retention.
+	Movable int64
 }
 
 // Survey measures the topics on a shard, by name.
@@ -34,6 +41,7 @@ type topics struct {
 	mu       sync.Mutex
 	surveyed bool
 	byName   map[string]*topic
+	blockers map[Transaction]blocker
 }
 
 // topic is guarded by topics.mu, except for its queue.
@@ -69,7 +77,7 @@ func (ts *topics) run(ctx context.Context, m *Monitor, survey Survey) {
 		case wanted || u.Full():
 			included := ts.additions()
 			if found, err := survey(ctx); err == nil { // otherwise the last survey stands
-				ts.update(found, included, u.Full())
+				ts.update(found, included, u)
 			}
 		}
 		sleep(ctx, max(surveyPause, surveyDuty*time.Since(began)))
@@ -80,6 +88,7 @@ func (ts *topics) forget() {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	ts.surveyed = false
+	ts.blockers = nil
 	maps.DeleteFunc(ts.byName, func(_ string, t *topic) bool { return t.writers == 0 })
 }
 
@@ -96,7 +105,7 @@ func (ts *topics) additions() map[string]int64 {
 }
 
 // update takes a survey's result, which includes the additions from before it began.
-func (ts *topics) update(found map[string]Topic, included map[string]int64, full bool) {
+func (ts *topics) update(found map[string]Topic, included map[string]int64, u Usage) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	for name := range found {
@@ -104,13 +113,14 @@ func (ts *topics) update(found map[string]Topic, included map[string]int64, full
 	}
 	for name, t := range ts.byName {
 		t.Topic, t.added = found[name], t.added-included[name]
-		if t.base = min(t.base, t.Bytes); !full || !ts.surveyed {
+		if t.base = min(t.base, t.Bytes); !u.Full() || !ts.surveyed {
 			t.base = t.Bytes
 		}
 		if t.Bytes+t.added == 0 && t.writers == 0 && time.Since(t.refusedAt) >= heldFor {
 			delete(ts.byName, name)
 		}
 	}
+	ts.blockers = findBlockers(found, u, ts.blockers)
 	ts.surveyed = true
 }
 

@@ -42,6 +42,27 @@ func (s *Store) RaiseLocalStart(ctx context.Context, keys Keys, c Claim, start i
 	return nil
 }
 
+// TrimCopied removes a sealed segment's records below end, which is at most the tiered end. It raises the local start
+// first, so that a reader who misses them turns to the remote tier.
+func (s *Store) TrimCopied(ctx context.Context, keys Keys, c Claim, segment, end int64) error {
+	if err := s.RaiseLocalStart(ctx, keys, c, end); err != nil {
+		return err
+	}
+	h, first, err := s.planTrim(ctx, keys.Segment(segment), end)
+	h.Segment = segment
+	for err == nil && h.Keep.After(first) {
+		var removed int64
+		removed, first, err = s.TrimHead(ctx, keys, c, h)
+		if first == (ID{}) || h.Step == 0 {
+			break
+		}
+		if removed == 0 {
+			h.GrowStep(first)
+		}
+	}
+	return err
+}
+
 // compactedTierMark is the field of the epochs hash that MarkCompactedTier adds. The rules of layoutMarks apply.
 const compactedTierMark = "compacted-tier"
 

@@ -101,7 +101,7 @@ const trimSamples = 64
 // TrimRequest describes one step of trimming a stream's oldest entries.
 type TrimRequest struct {
 	Segment int64 // number of the sealed segment, or -1 for the open one
-	Start   int64 // log start from which Keep was derived; nothing is removed while Redis has a lower one
+	Start   int64 // from which Keep was derived; nothing is removed while the log start and local start are lower
 	Keep    ID    // of the first entry to keep
 	Step    int   // maximum entries to remove, in whole nodes; 0 trims exactly up to Keep
 }

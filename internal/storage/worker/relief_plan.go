@@ -30,17 +30,21 @@ func minSealBytes(u pressure.Usage) int64 {
 // reliefPlan says how to free memory. Partitions are indexes into the planned targets.
 type reliefPlan struct {
 	drop    map[int][]redisstream.Segment // verified copies, oldest first
+	trim    map[int]redisstream.Segment   // oldest segments, whose heads are copied
 	seal    map[int]bool
 	backlog bool // some sealed segment has no verified copy yet
 }
 
-func (p *reliefPlan) idle() bool { return len(p.drop) == 0 && len(p.seal) == 0 && !p.backlog }
+func (p *reliefPlan) idle() bool {
+	return len(p.drop)+len(p.trim) == 0 && len(p.seal) == 0 && !p.backlog
+}
 
 // planRelief plans a pass over one shard's tiered partitions. buckets is how many this worker holds.
 func planRelief(targets []tick.Target, all sizes, u pressure.Usage, highWater, buckets int) reliefPlan {
-	p := reliefPlan{
-		drop: oldestCopies(targets, all, u.Used-u.Limit*int64(highWater)/100),
-		seal: largestOpen(targets, all, u, buckets),
+	excess := u.Used - u.Limit*int64(highWater)/100
+	p := reliefPlan{drop: oldestCopies(targets, all, excess), seal: largestOpen(targets, all, u, buckets)}
+	if excess > 0 {
+		p.trim = copiedHeads(targets)
 	}
 	p.backlog = slices.ContainsFunc(targets, func(t tick.Target) bool {
 		return !t.Config.RemoteCopyDisable && len(verified(&t)) < len(t.Status.Segments)
@@ -78,6 +82,24 @@ func oldestCopies(targets []tick.Target, all sizes, bytes int64) map[int][]redis
 		seg := t.Status.Segments[len(picked[c.target])] // always a prefix of the log
 		picked[c.target] = append(picked[c.target], seg)
 		bytes -= all.of(t).sealed[seg.Number]
+	}
+	return picked
+}
+
+// copiedHeads picks the oldest segments that are copied up to the start of an open transaction. They cannot be dropped
+// before it ends, and it may need the memory of their earlier records to get there.
+func copiedHeads(targets []tick.Target) map[int]redisstream.Segment {
+	picked := map[int]redisstream.Segment{}
+	for i := range targets {
+		g := &targets[i].Status
+		stable, known := g.LastStable()
+		copied := targets[i].Verified && known && g.TieredEnd >= stable
+		if !copied || len(g.Segments) == 0 || g.Compaction.Moving {
+			continue
+		}
+		if seg := g.Segments[0]; seg.Base < g.TieredEnd && g.TieredEnd <= seg.Last && !seg.HasReferences() {
+			picked[i] = seg
+		}
 	}
 	return picked
 }

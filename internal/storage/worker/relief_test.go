@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/worker/tiertest"
 )
 
@@ -77,6 +78,36 @@ func TestPinnedTopicDoesNotKeepAnotherFromBeingSealed(t *testing.T) {
 		c.Tick()
 	}
 	c.Holds(healthy, 0, 100)
+}
+
+func TestRecordsBeforeAnOpenTransactionLeaveItsSegment(t *testing.T) {
+	for _, layout := range []record.Layout{record.RecordLayout, record.BatchLayout} {
+		c := tiertest.New(t)
+		l := c.Tiered("t", nil).Lead(layout)
+		large := "k=" + strings.Repeat("x", 100_000)
+		for range 30 {
+			l.Send(1, large, large)
+		}
+		l.Commit(1)
+		l.Send(2, "k=aborted")
+		l.Abort(2)
+		l.Send(3, large, large) // at offset 63
+		l.Seal()
+		squeeze(c, 60, 3_000_000)
+		redistest.Eventually(t, "the earlier records to leave Redis", func() bool {
+			c.Tick()
+			return l.Status().Segments[0].Base == 63
+		})
+		l.ExpectOffsets(0, 63, 63)
+		if rows, after := len(c.Rows(l.Part)), l.Status().Segments[0].Bytes; rows != 60 || after > 600_000 {
+			t.Errorf("%v: %d rows in the table, and %d bytes in Redis", layout, rows, after)
+		}
+		l.Commit(3)
+		c.Tick()
+		if rows := c.Rows(l.Part); len(rows) != 62 || rows[60].Offset != 63 {
+			t.Errorf("%v: %d rows after the commit", layout, len(rows))
+		}
+	}
 }
 
 func TestPressureFindsLargeRecordsBehindSmallOnes(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 type segmentRedis interface {
 	Roll(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, open int64) (redisstream.Segment, bool, error)
 	DropSegment(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, seg redisstream.Segment) (bool, error)
+	TrimCopied(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, segment, end int64) error
 }
 
 // segmentWriter seals and drops segments, and counts the memory that the worker frees.
@@ -27,7 +28,7 @@ type segmentWriter struct {
 	freed    atomic.Int64 // bytes, since the tick began
 }
 
-// execute drops and seals the segments of a plan. It works on partitions in parallel, since each takes several round
+// execute drops, trims and seals the segments of a plan. It works on partitions in parallel, since each takes several round
 // trips.
 func (w *segmentWriter) execute(ctx context.Context, targets []tick.Target, plan reliefPlan) error {
 	var group errgroup.Group
@@ -42,6 +43,13 @@ func (w *segmentWriter) execute(ctx context.Context, targets []tick.Target, plan
 				w.observer.SegmentEvicted()
 			}
 			return nil
+		})
+	}
+	for i, seg := range plan.trim {
+		t := &targets[i]
+		group.Go(func() error {
+			defer w.statuses.markChanged(t.Ref)
+			return w.failures.handle(t, w.redis.TrimCopied(ctx, t.Keys, t.Claim(), seg.Number, t.Status.TieredEnd))
 		})
 	}
 	for i := range plan.seal {

@@ -45,7 +45,8 @@ func (c *Copier) awaitMarkers(ctx context.Context, j *Job) (err error) {
 	return err
 }
 
-// limitToStable removes the segments with open transactions from the plans.
+// limitToStable removes the segments with open transactions from the plans. Under memory pressure, the records
+// before a long transaction are copied all the same, since it may need their memory.
 func (c *Copier) limitToStable(j *Job, plans map[int32]copyPlan) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -53,12 +54,24 @@ func (c *Copier) limitToStable(j *Job, plans map[int32]copyPlan) {
 		t := &j.Targets[i]
 		plan := plans[t.Ref.Partition]
 		if ready := stable(t, plan.segments); len(ready) < len(plan.segments) {
+			if head, ok := stableHead(t, plan.from, plan.segments[len(ready)]); ok && j.Urgent {
+				ready = append(slices.Clip(ready), head)
+			}
 			plan.segments, c.held[j.Topic.ID] = ready, true
 			if plans[t.Ref.Partition] = plan; len(ready) == 0 {
 				delete(plans, t.Ref.Partition)
 			}
 		}
 	}
+}
+
+// stableHead returns the part of a segment below the last stable offset, if that has offsets from an offset on and the
+// transaction has outlasted the segment for a while. References are only reconciled by whole segments.
+func stableHead(t *tick.Target, from int64, seg redisstream.Segment) (head redisstream.Segment, ok bool) {
+	offset, _ := t.Status.LastStable()
+	outlasted := t.Status.Now >= seg.LastMs+justSealedMs
+	seg.Last = offset - 1
+	return seg, outlasted && offset > max(from, seg.Base) && !seg.HasReferences()
 }
 
 // TakeHeld returns the topics of which an open transaction has held back a due segment since the last call.

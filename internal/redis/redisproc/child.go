@@ -89,7 +89,8 @@ func (c *child) await(ctx context.Context, dir string) error {
 		}
 		select {
 		case <-c.exited:
-			return fmt.Errorf("start redis: it exited with this log:\n%s", logTail(dir))
+			log := logTail(dir)
+			return fmt.Errorf("start redis: it exited with this log:\n%s%s", log, loadAdvice(log))
 		case <-ctx.Done():
 			return fmt.Errorf("start redis: %w; its log is %s", ctx.Err(), filepath.Join(dir, logFile))
 		case <-time.After(pollPause):

@@ -128,6 +128,9 @@ func (p *Process) adoptOrSpawn(ctx context.Context) (*child, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := repairAOF(p.dir, p.opt.Log); err != nil {
+		return nil, err
+	}
 	socket := p.socketArguments()
 	if p.port != 0 {
 		return spawn(ctx, binary, p.dir, p.port, socket)

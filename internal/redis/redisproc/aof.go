@@ -1,0 +1,209 @@
+package redisproc
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// A power failure can leave the end of the append-only file cut off, or filled with zeros or other data. Like Kafka, the
+// broker then starts with the intact part. Commands that follow the damage would be lost too, so that is left to the
+// operator.
+
+const (
+	aofDir      = "appendonlydir"
+	aofManifest = "appendonly.aof.manifest"
+	singleAOF   = "appendonly.aof" // of Redis 6.2
+	// damagedPrefix begins the name of a damaged end's copy, in the data directory.
+	damagedPrefix = "damaged-"
+)
+
+// restoreAdvice is the cure that keeps all data.
+const restoreAdvice = "Restore the data directory from a backup"
+
+// DamagedEnds returns the paths of the damaged ends that were cut off the append-only file, oldest first.
+func DamagedEnds(dir string) (paths []string) {
+	entries, _ := os.ReadDir(dir) // a missing directory has none
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), damagedPrefix) {
+			paths = append(paths, filepath.Join(dir, e.Name()))
+		}
+	}
+	return paths
+}
+
+// commandFiles returns the files that hold commands, in the order in which Redis loads them.
+func commandFiles(dir string) (paths []string, _ error) {
+	manifest, err := os.ReadFile(filepath.Join(dir, aofDir, aofManifest))
+	if errors.Is(err, fs.ErrNotExist) {
+		return []string{filepath.Join(dir, singleAOF)}, nil
+	}
+	for line := range strings.Lines(string(manifest)) {
+		var name, kind string
+		var sequence int
+		if n, _ := fmt.Sscanf(line, "file %s seq %d type %s", &name, &sequence, &kind); n == 3 && kind == "i" {
+			paths = append(paths, filepath.Join(dir, aofDir, filepath.Base(name)))
+		}
+	}
+	return paths, err
+}
+
+// cut is the part of a file that cannot be loaded.
+type cut struct {
+	path     string
+	at, size int64
+	commands bool // it has commands after the damage
+}
+
+// repairAOF removes a damaged end of the append-only file, and fails if the damage is followed by commands. No server may
+// be running in the directory.
+func repairAOF(dir string, log *slog.Logger) error {
+	paths, err := commandFiles(dir)
+	if err != nil {
+		return fmt.Errorf("check the append-only file: %w", err)
+	}
+	var cuts []cut
+	inMiddle := false
+	for _, path := range paths {
+		c, err := findCut(path, len(cuts) > 0)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a new directory has none, and Redis reports a lost one
+			return fmt.Errorf("check the append-only file: %w", err)
+		}
+		if c.at < c.size {
+			cuts = append(cuts, c)
+			inMiddle = inMiddle || c.commands
+		}
+	}
+	if inMiddle {
+		return damageError(dir, cuts)
+	}
+	for _, c := range cuts {
+		if err := c.apply(dir, log); err != nil {
+			return fmt.Errorf("cut the damaged end off the append-only file: %w", err)
+		}
+	}
+	return nil
+}
+
+// findCut checks a file. All of it is cut if it follows a damaged one.
+func findCut(path string, afterDamage bool) (cut, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return cut{}, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return cut{}, err
+	}
+	c := cut{path: path, size: info.Size()}
+	from := func(offset int64) io.Reader { return io.NewSectionReader(f, offset, c.size-offset) }
+	var damage int64
+	if !afterDamage {
+		start, err := commandsStart(f, c.size)
+		if err != nil {
+			return cut{}, err
+		}
+		intact, stopped, err := scanCommands(from(start))
+		if err != nil {
+			return cut{}, err
+		}
+		c.at, damage = start+intact, start+stopped
+	}
+	next, err := find(from(damage), commandStart)
+	c.commands = next >= 0
+	return c, err
+}
+
+const firstCommand = "*2\r\n$6\r\nSELECT\r\n"
+
+var firstCommandPattern = regexp.MustCompile(regexp.QuoteMeta(firstCommand))
+
+// commandsStart returns the offset from which a file is to be checked. Redis 6.2 begins it with a snapshot, whose end
+// can only be inferred from the first command. A record could look like that, so a file that ends well is left to Redis.
+func commandsStart(f *os.File, size int64) (int64, error) {
+	const magic = "REDIS"
+	head, last := make([]byte, len(magic)), make([]byte, 1)
+	_, _ = f.ReadAt(head, 0) // a shorter file has no snapshot
+	if string(head) != magic {
+		return 0, nil
+	}
+	if _, err := f.ReadAt(last, size-1); err != nil || last[0] == '\n' {
+		return size, err
+	}
+	end, err := find(io.NewSectionReader(f, 0, size), firstCommandPattern)
+	if end < 0 {
+		return size, err
+	}
+	return end - int64(len(firstCommand)), nil
+}
+
+// apply keeps a copy of the damaged end, and truncates the file.
+func (c cut) apply(dir string, log *slog.Logger) error {
+	f, err := os.OpenFile(c.path, os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	name := damagedPrefix + time.Now().UTC().Format("20060102T150405.000Z-") + filepath.Base(c.path)
+	kept := filepath.Join(dir, name)
+	err = writeFile(kept, io.NewSectionReader(f, c.at, c.size-c.at))
+	if err != nil && !diskIsFull(err) { // on a full disk, a part of the copy must do
+		return err
+	}
+	if err := f.Truncate(c.at); err != nil {
+		return err
+	}
+	log.Warn("the append-only file of the child Redis had a damaged end, as a power failure or a full disk leaves it: "+
+		"starting with the intact part. The last writes are lost, even if they were acknowledged",
+		"file", c.path, "intact_bytes", c.at, "removed_bytes", c.size-c.at, "copy", kept)
+	return f.Sync()
+}
+
+// writeFile writes a file and syncs it to disk.
+func writeFile(path string, content io.Reader) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(f, content)
+	return errors.Join(err, f.Sync(), f.Close())
+}
+
+func diskIsFull(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) }
+
+// damageError describes damage that commands follow, and the cures.
+func damageError(dir string, cuts []cut) error {
+	var lost int64
+	var commands []string
+	for _, c := range cuts {
+		lost += c.size - c.at
+		quoted := "'" + strings.ReplaceAll(c.path, "'", `'\''`) + "'"
+		commands = append(commands, fmt.Sprintf("truncate -s %d %s", c.at, quoted))
+	}
+	return fmt.Errorf("the append-only file %s is damaged after byte %d, and later writes follow. Nothing was changed. "+
+		"%s. Or give up the %d bytes of writes from the damage on: keep a copy of %s, run %s, and start again",
+		cuts[0].path, cuts[0].at, restoreAdvice, lost, dir, strings.Join(commands, " && "))
+}
+
+// loadFailure matches the log of a server that has refused its files.
+var loadFailure = regexp.MustCompile(`(?i)Bad file format|Unknown command .* reading the append|RDB preamble|` +
+	`RDB base file|RDB CRC error|Internal error in RDB|Unexpected end of file|AOF manifest|append log file .* exist`)
+
+// loadAdvice returns the cures for the damage that only Redis finds, if its log shows such damage.
+func loadAdvice(log string) string {
+	if !loadFailure.MatchString(log) {
+		return ""
+	}
+	return "\nIts append-only file is damaged. " + restoreAdvice +
+		", or see 'A damaged append-only file' in docs/guides/recovering.md"
+}

@@ -43,7 +43,7 @@ func Diagnose(ctx context.Context, c *config.Config, timeout time.Duration, asCl
 			"give the broker's settings with --config or --redis-uri, or start 'korvet server'"))
 	}
 	return doctor.Run(ctx, d.redis, d.memory, d.disk, d.overflow, d.store, d.missingStore, d.tables, d.recovery,
-		d.columns, d.brokers)
+		d.damagedEnds, d.columns, d.brokers)
 }
 
 func (d diagnosis) redis(ctx context.Context) []doctor.Finding {

@@ -47,6 +47,7 @@ func (b *Broker) maintainerSettings(copier *copying.Copier) upkeep.Settings {
 	u := &r.Upkeep
 	return upkeep.Settings{
 		NoMerge: !u.MergeEnabled, OrphanAge: u.OrphanMaxAge,
+		DiskLow:  r.InDataDir && b.disk.Space().Low(),
 		NoDelete: r.Catalog.Type != "korvet" && !r.Catalog.DeleteFiles,
 		Snapshots: tables.Rules{
 			MaxAge: u.SnapshotMaxAge, MinCount: u.SnapshotMinCount, MaxCount: u.SnapshotMaxCount,

@@ -39,6 +39,9 @@ func (b *Broker) chooseRedis(ctx context.Context) error {
 		}
 		return nil
 	}
+	if pressure.NewDisk(dir, int64(r.ChildDiskReserve)).Space().NeedsBallast() {
+		redisproc.Ballast{Dir: dir, Log: b.log}.Release()
+	}
 	b.child, err = redisproc.Start(ctx, redisproc.Options{
 		Dir:       dir,
 		Port:      r.ChildPort,

@@ -53,7 +53,7 @@ func (b *Broker) openStorage(p *parts, owner string) {
 		d.Ticked = p.announcer.Ticked
 	}
 	if maintainer := b.newMaintainer(p, copier, log); maintainer != nil {
-		d.Maintainer = maintainer
+		d.Maintainer = freeingMaintainer{maintainer}
 	}
 	p.storage = worker.NewStorage(
 		worker.Settings{
@@ -134,6 +134,9 @@ func (b *Broker) runBackground(ctx context.Context, p *parts) {
 	}
 	b.running.Go(func() { p.memory.Run(ctx) })
 	b.runOverflow(ctx, p)
+	if b.disk != nil {
+		b.running.Go(func() { diskRelief{b.disk, b.child, p.wakeWorker, b.log}.run(ctx) })
+	}
 	b.runRemoteLog(ctx, p)
 	if p.groups != nil {
 		b.running.Go(func() { p.activity.Run(ctx) })

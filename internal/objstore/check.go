@@ -24,6 +24,10 @@ var (
 		"choose one that this user can create or write to, on a file system with hard links")
 )
 
+// ErrReadOnly is a directory that already has files, and takes no more. Unlike ErrDirectory, it does not suggest a wrong
+// setting, and the files can be read.
+var ErrReadOnly = errors.New("the directory is read-only")
+
 // checker is a store that can test its settings.
 type checker interface {
 	check(ctx context.Context, folder string) error
@@ -49,8 +53,11 @@ func Unusable(err error) bool {
 }
 
 // check creates a file, links it as PutIfAbsent does, and removes both names.
-func (f files) check(context.Context, string) error {
+func (f files) check(_ context.Context, folder string) error {
 	temp, err := os.CreateTemp(f.root, tempPrefix)
+	if errors.Is(wrapKind(err), ErrDenied) && hasFiles(folder) {
+		return fmt.Errorf("%w: create a file in %s: %w", ErrReadOnly, f.root, errors.Unwrap(err))
+	}
 	if err != nil {
 		return directoryError(err)
 	}
@@ -60,6 +67,13 @@ func (f files) check(context.Context, string) error {
 		return directoryError(err)
 	}
 	return nil
+}
+
+// hasFiles reports whether a folder can be read and is not empty.
+func hasFiles(folder string) bool {
+	dir, _ := path(folder)
+	entries, _ := os.ReadDir(dir)
+	return len(entries) > 0
 }
 
 // directoryError returns an ErrDirectory or ErrFull that names the directory instead of the temporary file.

@@ -62,6 +62,9 @@ func (f files) write(
 		return err
 	}
 	temp, err := os.CreateTemp(dir, tempPrefix)
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		return withoutTempName(err, failed.Path, name)
+	}
 	if err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ const Keep = keep
 // Past is a superseded version.
 type Past struct {
 	Location string
+	Number   int64     // 0 in an external catalog
 	Followed time.Time // when the next version was written
 }
 
@@ -51,7 +52,7 @@ func (c *Chain) Past(ctx context.Context, current *Version) ([]Past, error) {
 		if n >= current.Number || i+1 == len(numbers) {
 			break
 		}
-		past = append(past, Past{Location: c.location(n), Followed: written[numbers[i+1]]})
+		past = append(past, Past{Location: c.location(n), Number: n, Followed: written[numbers[i+1]]})
 	}
 	return past, nil
 }
@@ -61,6 +62,18 @@ func (c *Chain) Past(ctx context.Context, current *Version) ([]Past, error) {
 func (c *Chain) Old(past []Past, newer, limit int) []Past {
 	for i, p := range past {
 		if i == limit || len(past)-i <= newer || c.Now().Sub(p.Followed) <= keep {
+			return past[:i]
+		}
+	}
+	return past
+}
+
+// Unusable returns the oldest past versions that were superseded so long ago that no commit can build on them. Deleting
+// them before Keep has passed fails only the queries that still read them.
+func (c *Chain) Unusable(past []Past) []Past {
+	const margin = 3 // for a committer that pauses after it has checked its base
+	for i, p := range past {
+		if c.Now().Sub(p.Followed) <= margin*maxAge {
 			return past[:i]
 		}
 	}

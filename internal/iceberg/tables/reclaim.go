@@ -51,9 +51,9 @@ func (t *Table) reclaim(ctx context.Context, fence int64) (r Reclaimed, err erro
 	if len(old) == 0 {
 		return r, t.retained.remove(ctx, t.chain, all[:retained])
 	}
-	oldest := s.version // the oldest version that is kept
-	if len(old) < len(past) {
-		if oldest, err = t.chain.At(ctx, past[len(old)].Location); err != nil {
+	oldest := s.version // the oldest version that is kept with its files
+	if rest := withFiles(past[len(old):], s.version); len(rest) > 0 {
+		if oldest, err = t.chain.At(ctx, rest[0].Location); err != nil {
 			return r, err
 		}
 	}

@@ -66,7 +66,7 @@ func (t *Table) rewindCompacted(
 func (t *Table) versionBelow(ctx context.Context, s *State, p int32, cut Cut) (*State, version, error) {
 	for epoch.Fork(cut.Epochs, cut.At, s.Epochs[p], s.Ends[p]) < s.Ends[p] {
 		earlier, err := t.At(ctx, s.Version()-1)
-		if errors.Is(err, objstore.ErrNotFound) {
+		if errors.Is(err, objstore.ErrNotFound) || s.Version() <= historyStart(s.version) {
 			return nil, version{}, fmt.Errorf("%w: the versions from before are deleted", ErrCannotRewind)
 		}
 		if err != nil {

@@ -99,12 +99,13 @@ func (t *Table) versionReferences(ctx context.Context, current *chain.Version, a
 		return nil, err
 	}
 	kept.files[objstore.Plain(current.Location)] = true
+	for _, p := range past {
+		kept.files[objstore.Plain(p.Location)] = true
+	}
+	past = withFiles(past, current)
 	read := past
 	if age >= 2*chain.Keep {
 		read = past[:min(len(past), len(t.chain.Old(past, 0, math.MaxInt))+1)]
-	}
-	for _, p := range past {
-		kept.files[objstore.Plain(p.Location)] = true
 	}
 	for _, p := range read[min(t.retained.count(past), len(read)):] {
 		v, err := t.chain.At(ctx, p.Location)

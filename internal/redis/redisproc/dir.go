@@ -84,7 +84,7 @@ func lockOwner(dir string) (*os.File, error) {
 	if err == nil {
 		_, err = f.WriteAt([]byte(strconv.Itoa(os.Getpid())+"\n"), 0)
 	}
-	if err != nil {
+	if err != nil && !diskIsFull(err) { // the id is optional
 		_ = f.Close()
 		return nil, fmt.Errorf("write lock file: %w", err)
 	}
@@ -126,7 +126,7 @@ func readState(dir string) (state, error) {
 	return s, nil
 }
 
-// writeState replaces the state file atomically.
+// writeState replaces the state file atomically, or on a full disk in place.
 func writeState(dir string, s state) error {
 	data, err := json.Marshal(s)
 	if err == nil {
@@ -135,8 +135,21 @@ func writeState(dir string, s state) error {
 	if err == nil {
 		err = os.Rename(filepath.Join(dir, stateFile+".new"), filepath.Join(dir, stateFile))
 	}
+	if diskIsFull(err) {
+		err = overwrite(filepath.Join(dir, stateFile), data)
+	}
 	if err != nil {
 		return fmt.Errorf("write state file: %w", err)
 	}
 	return nil
+}
+
+// overwrite replaces a small file's content within the block that it has.
+func overwrite(path string, data []byte) error {
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(data)
+	return errors.Join(err, f.Truncate(int64(len(data))), f.Close())
 }

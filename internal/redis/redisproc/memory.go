@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"github.com/korvet-io/korvet/internal/config/cgroup"
-	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 // limitMemory sets maxmemory once the server has loaded its data. An adopted server keeps the limit that it has.
@@ -22,10 +21,7 @@ func (p *Process) limitMemory(ctx context.Context, c *child) error {
 	if err != nil {
 		return fmt.Errorf("read memory use: %w", err)
 	}
-	field := func(name string) int64 {
-		n, _ := strconv.ParseInt(redisconn.InfoField(info, name), 10, 64) // 0 if unknown
-		return n
-	}
+	field := func(name string) int64 { return infoNumber(info, name) }
 	wanted := p.opt.MaxMemory
 	if wanted == 0 {
 		// The other half is for the broker, and for the fork that rewrites the AOF.

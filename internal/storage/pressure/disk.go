@@ -12,6 +12,8 @@ import (
 const (
 	// reservePart: the reserve is at most this part of a disk.
 	reservePart = 8
+	// ballastPart is the ballast's size as a part of the reserve.
+	ballastPart = 8
 	// diskReadingLasts is how long a reading of the free space is used.
 	diskReadingLasts = 10 * time.Millisecond
 	// aofOverhead is how many times its memory a batch may take in Redis's append-only file.
@@ -30,8 +32,21 @@ func (s Space) Low() bool { return s.Reserve > 0 && s.Free < 2*s.Reserve }
 // Full reports whether records are refused.
 func (s Space) Full() bool { return s.Reserve > 0 && s.Free < s.Reserve }
 
-// Exhausted reports whether data files are refused too. The rest is for Redis's append-only file and table metadata.
+// Exhausted reports whether copies are refused too. The rest is for Redis's append-only file and table maintenance.
 func (s Space) Exhausted() bool { return s.Reserve > 0 && s.Free < s.Reserve/2 }
+
+// RoomToFree returns the bytes that a file may take if it replaces a larger one. The last quarter of the reserve is for
+// Redis's writes and table metadata.
+func (s Space) RoomToFree() int64 { return s.Free - s.Reserve/4 }
+
+// Ballast returns the size of a file that sets space aside for the time when another program has taken the reserve.
+func (s Space) Ballast() int64 { return s.Reserve / ballastPart }
+
+// WantsBallast reports whether that file would leave the disk far from low.
+func (s Space) WantsBallast() bool { return s.Reserve > 0 && s.Free >= 3*s.Reserve }
+
+// NeedsBallast reports whether its space is needed now.
+func (s Space) NeedsBallast() bool { return s.Reserve > 0 && s.Free < s.Ballast() }
 
 // Disk keeps a reserve on the disk that the child Redis writes to. With appendfsync everysec, Redis acknowledges a
 // write even if it then finds the disk full, so records must be refused earlier. A nil Disk admits everything. It is

@@ -109,9 +109,10 @@ func (m *Maintainer) merge(
 	if m.now().Before(topic.nextRepair) {
 		return nil
 	}
-	due := !settings.NoMerge && !m.now().Before(topic.nextMerge)
+	noMerge := settings.NoMerge || settings.DiskLow // a merge needs room and frees none
+	due := !noMerge && !m.now().Before(topic.nextMerge)
 	settings.Merge.RepairOnly, settings.Merge.Skip, settings.Merge.Trim = !due, topic.unreadable, topic.trims.due
-	if settings.NoMerge || m.now().Before(topic.nextLightMerge) {
+	if noMerge || m.now().Before(topic.nextLightMerge) {
 		settings.Merge.MaxLightFiles = 0
 	}
 	after, merged, err := table.Merge(ctx, s, fence, settings.Merge)
@@ -121,6 +122,9 @@ func (m *Maintainer) merge(
 	}
 	if err = ignoreConflict(err); err != nil {
 		topic.nextRepair = m.now().Add(mergeEvery)
+		if m.Settings().DiskLow {
+			topic.nextRepair = m.now().Add(lowDiskRetry)
+		}
 		return err
 	}
 	if due && !merged.More { // otherwise the merge continues at the next tick

@@ -45,6 +45,7 @@ type Table interface {
 	MarkChecked(ctx context.Context, checked *tables.State, fence int64, erased map[int32]int64) (*tables.State, error)
 	Expire(ctx context.Context, base *tables.State, fence int64, r tables.Rules) (*tables.State, int, error)
 	Reclaim(ctx context.Context, fence int64) (tables.Reclaimed, error)
+	Shed(ctx context.Context, fence, from int64) (tables.Shed, error)
 	Sweep(ctx context.Context, fence int64, age time.Duration) (tables.Swept, error)
 	Merge(
 		ctx context.Context, base *tables.State, fence int64, rules tables.MergeRules,
@@ -79,6 +80,7 @@ type Settings struct {
 	Merge     tables.MergeRules
 	NoMerge   bool          // files that give wrong query results are still rewritten
 	NoDelete  bool          // disables reclaim and sweep
+	DiskLow   bool          // tables give up their history, and small files are not merged
 	OrphanAge time.Duration // the age at which an unreferenced file is deleted
 }
 
@@ -145,6 +147,8 @@ type topicState struct {
 	snapshots, files, deletes, bytes int64
 	keys                             *keyCounts // nil unless the topic is compacted
 	compactFailed                    string     // the last logged failure of compact
+	shedStart                        int64      // see tables.Shed
+	shedFailed                       string     // the last logged failure of shed
 }
 
 // New returns a Maintainer.
@@ -247,6 +251,9 @@ func (m *Maintainer) round(ctx context.Context, jobs []Job) {
 		topic.polled = time.Now()
 		m.trackOwnership(topic, job.Fence)
 		operation, err := m.maintainTable(ctx, table, job, topic)
+		if s := m.Settings(); s.DiskLow && !s.NoDelete { // also after a failure, which a full disk may have caused
+			err = errors.Join(err, m.reportStep(ctx, job, &topic.shedFailed, "reclaim", m.shed(ctx, table, job, topic)))
+		}
 		if ctx.Err() != nil {
 			return
 		}

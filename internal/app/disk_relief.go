@@ -1,0 +1,60 @@
+package app
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/redis/redisproc"
+	"github.com/korvet-io/korvet/internal/storage/pressure"
+	"github.com/korvet-io/korvet/internal/storage/worker"
+	"github.com/korvet-io/korvet/internal/storage/worker/upkeep"
+)
+
+// diskReliefEvery is how often the disk of the child Redis is checked. While it is low, the storage worker ticks as often.
+const diskReliefEvery = 5 * time.Second
+
+// diskRelief frees the disk of the child Redis when that runs low. See docs/adr/overflow.md.
+type diskRelief struct {
+	disk       *pressure.Disk
+	child      *redisproc.Process
+	wakeWorker func()
+	log        *slog.Logger
+}
+
+func (r diskRelief) run(ctx context.Context) {
+	for every := time.Tick(diskReliefEvery); ctx.Err() == nil; {
+		r.check(ctx)
+		select {
+		case <-ctx.Done():
+		case <-every:
+		}
+	}
+}
+
+func (r diskRelief) check(ctx context.Context) {
+	s, ballast := r.disk.Space(), redisproc.Ballast{Dir: r.child.Dir(), Log: r.log}
+	switch {
+	case s.WantsBallast():
+		ballast.Keep(s.Ballast())
+	case s.NeedsBallast():
+		ballast.Release()
+	}
+	if !s.Low() {
+		return
+	}
+	r.wakeWorker()
+	if err := r.child.ShrinkAOF(ctx, s.RoomToFree()); err != nil {
+		r.log.Debug("cannot shrink the append-only file", "error", err)
+	}
+}
+
+// freeingKey marks the context of table maintenance, whose files replace larger ones.
+type freeingKey struct{}
+
+// freeingMaintainer lets a maintainer's files use more of the disk's reserve than copies may.
+type freeingMaintainer struct{ worker.Maintainer }
+
+func (m freeingMaintainer) Maintain(ctx context.Context, jobs []upkeep.Job) {
+	m.Maintainer.Maintain(context.WithValue(ctx, freeingKey{}, true), jobs)
+}

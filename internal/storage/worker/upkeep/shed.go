@@ -1,0 +1,45 @@
+package upkeep
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
+)
+
+// lowDiskRetry is the pause after a failed rewrite while the disk is low. A rewrite may be what frees it.
+const lowDiskRetry = 20 * time.Second
+
+// shed gives up a table's history, so that records that were trimmed or have expired leave the disk at once. A table
+// that is ahead of a rewound Redis keeps it, since it may have to return to an earlier version.
+func (m *Maintainer) shed(ctx context.Context, table Table, job *Job, topic *topicState) error {
+	s, err := table.Remembered(ctx)
+	if errors.Is(err, chain.ErrNoTable) {
+		return nil
+	}
+	if err != nil || job.logsLost(s) {
+		return err
+	}
+	partitions, err := m.reread(ctx, job.Partitions) // copies go on during a round
+	if err != nil {
+		return err
+	}
+	diverged := func(p Partition) bool { return p.commonEnd(s) < s.Ends[p.Ref.Partition] }
+	if slices.ContainsFunc(partitions, diverged) {
+		return nil
+	}
+	shed, err := table.Shed(ctx, job.Fence, topic.shedStart)
+	first := topic.shedStart == 0
+	topic.shedStart = shed.Start
+	if shed.Files == 0 {
+		return ignoreConflict(err)
+	}
+	m.Observer.UpkeepDone("reclaim", shed.Files)
+	m.emitDeleted(ctx, job.Fence, job.Topic)
+	if first {
+		m.Log.Warn("the disk is almost full: the table keeps no earlier snapshots while that lasts", "topic", job.Topic.Name)
+	}
+	return err
+}

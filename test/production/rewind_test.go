@@ -386,3 +386,26 @@ func TestARecreatedTopicOutlivesARewindOfTheRedisForMessages(t *testing.T) {
 	messages.Restart()
 	r.continues(job)
 }
+
+func TestTopicsOutliveARewindOfOneShard(t *testing.T) {
+	t.Parallel()
+	for _, key := range []string{"korvet:topics", "korvet:storage:tables"} {
+		t.Run(key, func(t *testing.T) {
+			r := startRewindRig(t, harness.Profile{Topology: harness.Cluster, Replicas: harness.NoReplicas})
+			tiered, shard := r.topic("tiered", 1), r.Deployment.Primary(key)
+			shard.Do("SAVE")
+			r.alter("tiered", tierOn, shortLag)
+			tiered.Produce(t, 300)
+			created := r.topic("created", 1, tierOn, shortLag)
+			for _, job := range []*harness.Job{tiered, created} {
+				awaitTiered(t, r.Deployment.Primary(streamKey(job.Topic, 0)), job)
+			}
+			shard.Restart()
+			r.Deployment.AwaitHealthy()
+			r.continues(tiered, created)
+			if r.tables("tiered") != 1 || r.tables("created") != 1 || r.setting("tiered", "remote.storage.enable") != "true" {
+				t.Errorf("the topics have %d and %d tables", r.tables("tiered"), r.tables("created"))
+			}
+		})
+	}
+}

@@ -46,7 +46,8 @@ func (d diagnosis) recovery(ctx context.Context) []doctor.Finding {
 		}
 		return nil
 	}
-	return slices.Concat(strandedTables(ctx, s), d.rewound(ctx, s, found), []doctor.Finding{d.backupState(ctx, s, found)})
+	findings := slices.Concat(strandedTables(ctx, s), d.rewound(ctx, s, found))
+	return append(findings, d.backupState(ctx, s, found))
 }
 
 func strandedTables(ctx context.Context, s *Storage) (findings []doctor.Finding) {
@@ -81,13 +82,11 @@ const rewindReportAge = 7 * 24 * time.Hour
 // rewound reports a Redis that is older than the backup, and what the last catch-up left to the operator.
 func (d diagnosis) rewound(ctx context.Context, s *Storage, found *metadata.StoredState) (findings []doctor.Finding) {
 	check, redis := doctor.Check{Area: "recovery"}, backup.Redis{Client: s.metadata, Namespace: d.Namespace}
-	if report, err := redis.RewindReport(ctx); err == nil {
-		current := report.Generation == found.Generation && time.Since(report.Time) < rewindReportAge
+	report, err := redis.RewindReport(ctx)
+	if err == nil && report.Generation == found.Generation && time.Since(report.Time) < rewindReportAge {
+		prefix := "Redis went back in time at " + report.Time.Format(time.RFC3339) + ": "
 		for _, note := range report.Notes {
-			if current {
-				when := report.Time.Format(time.RFC3339)
-				findings = append(findings, check.Warn("Redis went back in time at "+when+": "+note.Problem, note.Fix))
-			}
+			findings = append(findings, check.Warn(prefix+note.Problem, note.Fix))
 		}
 	}
 	if !d.Storage.Remote.Backup.Enabled {

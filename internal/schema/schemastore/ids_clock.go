@@ -70,7 +70,8 @@ func (s *Store) MarkServer(ctx context.Context, newInstallation bool) error {
 	if err := s.redis.Do(ctx, s.redis.B().Exists().Key(d.key).Build()).Error(); err != nil { // connects to its shard
 		return unavailable("record the server for schema ids", err)
 	}
-	if _, err := d.runByClock(ctx, redisconn.IdentityOf(d.redis, d.key), state.maxID, newInstallation, true); err != nil {
+	server := redisconn.IdentityOf(d.redis, d.key)
+	if _, err := d.runByClock(ctx, server, state.maxID, newInstallation, true); err != nil {
 		return unavailable("record the server for schema ids", err)
 	}
 	d.started = true

@@ -45,7 +45,7 @@ func (f *mirrorFlags) define(flags *pflag.FlagSet) {
 	flags.StringArrayVar(&f.subjectLists, "subjects", nil,
 		"with --from-schema-registry: the `names` or globs of the subjects to copy, as for --topics (default all)")
 	flags.StringArrayVar(&f.skipLists, "skip-records", nil,
-		"with --keep-offsets: leave out the records at `topic:partition:first-last`, such as a damaged batch; repeatable")
+		"with --keep-offsets: leave out the records at `topic:partition:first-last`; repeatable")
 }
 
 // checkMirrorFlags checks what differs with --keep-offsets.

@@ -34,9 +34,9 @@ func newProduce(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "produce TOPIC",
 		Short: "Send records from standard input or a file",
-		Long: `Send each line of standard input or a file as a record. Empty lines are skipped. With --subject or --format json, a
-record may span lines. A missing topic is created if the broker allows that. The command stops at the first error, and
-exits with 0 only if every record was acknowledged.`,
+		Long: `Send each line of standard input or a file as a record. Empty lines are skipped. With --subject or
+--format json, a record may span lines. A missing topic is created if the broker allows that. The command stops at the
+first error, and exits with 0 only if every record was acknowledged.`,
 		Example: `  echo hello | korvet produce greetings
   korvet produce orders --file orders.txt --key-separator : --header source=import
   echo '{"id":7}' | korvet produce orders --subject orders-value

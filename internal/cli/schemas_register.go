@@ -71,8 +71,8 @@ func (f *schemaFileFlags) read(e *env, path string) (s schemas.Document, err err
 		if err != nil {
 			return s, usageError{err}
 		}
-		s.References = slices.DeleteFunc(s.References, func(other schema.Reference) bool { return other.Name == ref.Name })
-		s.References = append(s.References, ref)
+		isReplaced := func(other schema.Reference) bool { return other.Name == ref.Name }
+		s.References = append(slices.DeleteFunc(s.References, isReplaced), ref)
 	}
 	return s, nil
 }

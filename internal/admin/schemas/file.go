@@ -109,7 +109,7 @@ func openEnvelope(members map[string]json.RawMessage) (d Document, wrapped bool,
 		}
 	}
 	if references := members["references"]; references != nil && json.Unmarshal(references, &d.References) != nil {
-		return d, false, errors.New(`the file's "references" must be a list of objects with a name, a subject and a version`)
+		return d, false, errors.New(`each of the file's "references" needs a name, a subject and a version`)
 	}
 	return d, true, nil
 }

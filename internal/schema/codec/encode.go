@@ -25,7 +25,8 @@ type Warning struct {
 // defaults.
 func (e Encoder) Encode(json []byte) ([]byte, []Warning, error) {
 	if e.Message != "" && e.Schema.Format() != schema.Protobuf {
-		return nil, nil, fmt.Errorf("only a Protobuf schema has messages, and this one is of type %s", e.Schema.Format())
+		return nil, nil, fmt.Errorf("only a Protobuf schema has messages, and this one is of type %s",
+			e.Schema.Format())
 	}
 	doc, err := parseDocument(json)
 	if err != nil {

@@ -63,7 +63,8 @@ func (m *Move) runKeyChecks(ctx context.Context, parts []*partition) (waiting bo
 // snapshot returns a copy of a located partition for another goroutine.
 func (p *partition) snapshot() *partition {
 	own := &partition{
-		topic: new(*p.topic), index: p.index, leaders: p.leaders, epoch: p.epoch, skips: p.skips, sent: p.sent, next: p.next,
+		topic: new(*p.topic), index: p.index, leaders: p.leaders, epoch: p.epoch, skips: p.skips,
+		sent: p.sent, next: p.next,
 	}
 	own.start.Store(p.start.Load())
 	own.sourceStart.Store(p.sourceStart.Load())
@@ -87,8 +88,8 @@ func (m *Move) applyKeyCheck(p *partition, result keyCheck) {
 			kafkaadmin.Count(placed, "key"))
 	}
 	if result.unplaced > 0 {
-		m.notice("lost keys "+where, "%s keeps %s that the source has deleted, so its verification will fail: %s", where,
-			kafkaadmin.Count(result.unplaced, "key"), startAgain)
+		m.notice("lost keys "+where, "%s keeps %s that the source has deleted, so its verification will fail: %s",
+			where, kafkaadmin.Count(result.unplaced, "key"), startAgain)
 	}
 }
 
@@ -152,10 +153,12 @@ func (m *Move) findGaps(ctx context.Context, p *partition, lost map[string]recor
 
 // place gives the lost keys tombstones in the gaps. Each has the timestamp of the value that it deletes.
 func (c *keyCheck) place(lost map[string]record.Record, gaps []int64) {
-	keys := slices.SortedFunc(maps.Keys(lost), func(a, b string) int { return cmp.Compare(lost[a].Offset, lost[b].Offset) })
+	byOffset := func(a, b string) int { return cmp.Compare(lost[a].Offset, lost[b].Offset) }
+	keys := slices.SortedFunc(maps.Keys(lost), byOffset)
 	c.lost, c.unplaced = len(keys), max(0, len(keys)-len(gaps))
 	for i, key := range keys[:c.lost-c.unplaced] {
-		c.tombstones = append(c.tombstones, record.Record{Offset: gaps[i], Timestamp: lost[key].Timestamp, Key: []byte(key)})
+		tombstone := record.Record{Offset: gaps[i], Timestamp: lost[key].Timestamp, Key: []byte(key)}
+		c.tombstones = append(c.tombstones, tombstone)
 	}
 	slices.SortFunc(c.tombstones, func(a, b record.Record) int { return cmp.Compare(a.Offset, b.Offset) })
 }

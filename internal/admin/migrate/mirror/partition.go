@@ -111,7 +111,8 @@ func stopsTopic(err error) bool {
 
 // isInvalid reports whether a broker has refused a batch for its content.
 func isInvalid(err error) bool {
-	return errors.Is(err, kerr.InvalidRecord) || errors.Is(err, kerr.InvalidTimestamp) || errors.Is(err, kerr.CorruptMessage)
+	return errors.Is(err, kerr.InvalidRecord) || errors.Is(err, kerr.InvalidTimestamp) ||
+		errors.Is(err, kerr.CorruptMessage)
 }
 
 // locate finds where the partitions continue, and checks that the source still has that position.

@@ -169,8 +169,8 @@ func (p *Plan) addGroups(ctx context.Context, m *Move) {
 		}
 	}
 	if len(active) > 0 {
-		add(&p.Notes, "the groups %s have members at the source: stop them for the cutover, or pass --skip-active-groups",
-			strings.Join(active, ", "))
+		add(&p.Notes, "the groups %s have members at the source: stop them for the cutover, or pass "+
+			"--skip-active-groups", strings.Join(active, ", "))
 	}
 	listed, _ := m.o.From.Admin.ListGroups(ctx) // it has just succeeded
 	for _, g := range listed.Sorted() {

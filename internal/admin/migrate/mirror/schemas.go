@@ -87,7 +87,8 @@ func (f *schemaFollower) copyNamed(ctx context.Context, topic string, batches []
 			return fmt.Errorf("copy schema %s: %v", id, err) // not wrapped: it is retried whatever its code
 		}
 		if err != nil {
-			f.Notice("ids "+subject, fmt.Sprintf("records of topic %s are copied without their schema %s: %v", topic, id, err))
+			f.Notice("ids "+subject, fmt.Sprintf("records of topic %s are copied without their schema %s: %v",
+				topic, id, err))
 		}
 	}
 	return nil

@@ -51,7 +51,9 @@ func (s Skip) String() string {
 type skips []Skip
 
 func skipsOf(all []Skip, topic string, partition int32) skips {
-	return slices.DeleteFunc(slices.Clone(all), func(s Skip) bool { return s.Topic != topic || s.Partition != partition })
+	return slices.DeleteFunc(slices.Clone(all), func(s Skip) bool {
+		return s.Topic != topic || s.Partition != partition
+	})
 }
 
 // after returns the first offset from one on that is not skipped, but at most limit.

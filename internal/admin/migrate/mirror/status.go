@@ -127,7 +127,8 @@ func (m *Move) Status(ctx context.Context, pause time.Duration) (*Status, error)
 		}
 	}
 	took := time.Since(began)
-	m.tryNext(ctx, slices.DeleteFunc(m.partitions(), func(p *partition) bool { return p.behind() == 0 || p.sent != ends[p] }))
+	isFine := func(p *partition) bool { return p.behind() == 0 || p.sent != ends[p] }
+	m.tryNext(ctx, slices.DeleteFunc(m.partitions(), isFine))
 	s := &Status{Behind: m.behind()}
 	s.SecondsLeft = secondsLeft(before, s.Behind, took)
 	for _, t := range m.sorted() {

@@ -59,7 +59,7 @@ func (d *deletions) mayPass(t *topic, gapsEnd int64) bool {
 	return !t.compacted || gapsEnd <= d.checkedTo || time.Now().UnixMilli()-d.safeSince.Load() < t.tombstoneMs/2
 }
 
-// lastGapEnd returns an offset after the last one from which a response lacks a record or a marker, or 0 if it is dense.
+// lastGapEnd returns an offset after the last one for which a response has no record or marker, or 0 for none.
 func lastGapEnd(resp *kmsg.FetchResponseTopicPartition, from int64) (end int64) {
 	data := resp.RecordBatches
 	if frameSize(data) > 0 && data[atMagic] < 2 { // compressed messages do not show their offsets
@@ -116,5 +116,7 @@ func (d *deletions) search(offset int64) int {
 
 // detached returns a tombstone that shares no memory with a response.
 func detached(r *record.Record) record.Record {
-	return record.Record{Offset: r.Offset, Timestamp: r.Timestamp, Key: bytes.Clone(r.Key), Headers: bytes.Clone(r.Headers)}
+	return record.Record{
+		Offset: r.Offset, Timestamp: r.Timestamp, Key: bytes.Clone(r.Key), Headers: bytes.Clone(r.Headers),
+	}
 }

@@ -60,7 +60,9 @@ func (r *registry) has(ctx context.Context, id schema.ID) (bool, error) {
 
 // uses returns a schema's number and versions at the source. If that cannot list them, the result is the usual subject
 // without a version.
-func (c *Copier) uses(ctx context.Context, id schema.ID, usual string) (number int, uses []sr.SubjectVersion, err error) {
+func (c *Copier) uses(
+	ctx context.Context, id schema.ID, usual string,
+) (number int, uses []sr.SubjectVersion, err error) {
 	number = int(id.Number)
 	if number == 0 {
 		var ids []sr.ContextID

@@ -49,6 +49,10 @@ type listing struct {
 	problems  []error
 }
 
+var errNeededContext = obstaclef("it belongs to a moved topic, but korvet has no contexts, and would take the ids in " +
+	"its records for those of other schemas; keep that topic's clients on the source's registry, and its table " +
+	"without the format schema")
+
 // list selects the subjects. topics are those of the move.
 func (c *Copier) list(ctx context.Context, topics []string) (l listing, _ error) {
 	from, err := c.from.subjects(ctx)
@@ -73,9 +77,7 @@ func (c *Copier) list(ctx context.Context, topics []string) (l listing, _ error)
 		case context == "":
 			l.copied = append(l.copied, name)
 		case ofTopics[bare] && !from[bare]:
-			l.problems = append(l.problems, subjectError(name, obstaclef("it belongs to a moved topic, but korvet has no "+
-				"contexts, and would take the ids in its records for those of other schemas; keep that topic's clients on "+
-				"the source's registry, and its table without the format schema")))
+			l.problems = append(l.problems, subjectError(name, errNeededContext))
 		default:
 			reason := "are in the context " + context + ", which korvet does not have"
 			left[reason] = append(left[reason], name)

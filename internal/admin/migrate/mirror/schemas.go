@@ -19,7 +19,7 @@ type schemaFollower struct {
 	*schemacopy.Copier
 
 	mu           sync.Mutex
-	handled      map[schema.ID]bool
+	handled      map[lookUp]bool
 	misses       map[string]*misses // by the subject that is usual for a topic's keys or values
 	failingSince time.Time
 }
@@ -29,7 +29,7 @@ func newSchemaFollower(m *Move) *schemaFollower {
 		From: m.o.FromRegistry, To: m.o.ToRegistry, Selects: m.o.Subjects.matchSubject,
 		Notice: func(about, text string) { m.notice("schemas "+about, "%s", text) },
 	})
-	return &schemaFollower{Copier: copier, handled: map[schema.ID]bool{}, misses: map[string]*misses{}}
+	return &schemaFollower{Copier: copier, handled: map[lookUp]bool{}, misses: map[string]*misses{}}
 }
 
 // matchSubject includes all subjects unless a pattern includes some. A subject may have slashes and brackets.
@@ -65,6 +65,12 @@ const (
 	maxHandled  = 100_000
 )
 
+// lookUp is an id in a topic's keys or values. Topics that share an id may have different versions before it.
+type lookUp struct {
+	id      schema.ID
+	subject string
+}
+
 type misses struct {
 	count int
 	last  time.Time
@@ -87,8 +93,12 @@ func (f *schemaFollower) copyNamed(ctx context.Context, topic string, batches []
 			return fmt.Errorf("copy schema %s: %v", id, err) // not wrapped: it is retried whatever its code
 		}
 		if err != nil {
-			f.Notice("ids "+subject, fmt.Sprintf("records of topic %s are copied without their schema %s: %v",
-				topic, id, err))
+			lacking := "their schema"
+			if found {
+				lacking = "checking the versions before their schema"
+			}
+			f.Notice("ids "+subject, fmt.Sprintf("records of topic %s are copied without %s %s: %v",
+				topic, lacking, id, err))
 		}
 	}
 	return nil
@@ -117,7 +127,7 @@ func (f *schemaFollower) shouldLookUp(id schema.ID, subject string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	m := f.misses[subject]
-	return !f.handled[id] && (m == nil || m.count < freeMisses || time.Since(m.last) > missPause)
+	return !f.handled[lookUp{id, subject}] && (m == nil || m.count < freeMisses || time.Since(m.last) > missPause)
 }
 
 // settle records the result of a look-up, and reports whether the records may go on.
@@ -135,7 +145,7 @@ func (f *schemaFollower) settle(id schema.ID, subject string, found bool, err er
 	if len(f.handled) == maxHandled {
 		clear(f.handled)
 	}
-	f.handled[id] = true
+	f.handled[lookUp{id, subject}] = true
 	if !found {
 		if f.misses[subject] == nil {
 			f.misses[subject] = &misses{}

@@ -14,36 +14,57 @@ import (
 	"github.com/korvet-io/korvet/internal/schema"
 )
 
-// CopyID copies a subject that has a schema, unless the target has the id. It reports whether the target has it then.
-// usual is the subject to prefer, and to try if the source cannot name any.
+// CopyID copies a subject that has a schema. It reports whether the target has the id then. usual is the subject to
+// prefer, and to try if the source cannot name any.
+//
+// The id alone is not enough, because a table follows fields through the subject's earlier versions. The target may have
+// got it without those, as a reference or in another subject.
 func (c *Copier) CopyID(ctx context.Context, id schema.ID, usual string) (found bool, _ error) {
-	if found, err := c.to.has(ctx, id); found || err != nil {
-		return found, err
-	}
-	number, uses, err := c.uses(ctx, id, usual)
+	found, err := c.to.has(ctx, id)
 	if err != nil {
-		return false, fmt.Errorf("find its subjects at the source: %w", err)
+		return false, err
+	}
+	if found {
+		if complete, err := c.to.hasHistory(ctx, id, usual); complete || err != nil {
+			return true, err
+		}
+	}
+	number, uses, err := c.from.uses(ctx, id, usual)
+	if err != nil {
+		return found, fmt.Errorf("find its subjects at the source: %w", err)
 	}
 	uses = slices.DeleteFunc(uses, func(use sr.SubjectVersion) bool {
 		context, _ := splitContext(use.Subject)
 		return context != "" || !c.Selects(use.Subject)
 	})
 	if len(uses) == 0 {
-		return false, nil
+		return found, nil
 	}
 	use := uses[max(0, slices.IndexFunc(uses, func(use sr.SubjectVersion) bool { return use.Subject == usual }))]
 	copyErr := c.copySubject(ctx, use.Subject)
-	if found, err := c.to.has(ctx, id); found || err != nil {
-		return found, err
+	if found, err = c.to.has(ctx, id); err != nil {
+		return false, err
 	}
-	if copyErr == nil && use.Version != 0 {
+	if !found && copyErr == nil && use.Version != 0 {
 		copyErr = c.addTwin(ctx, number, use)
 		found = copyErr == nil
 	}
-	if copyErr != nil {
-		return false, subjectError(use.Subject, copyErr)
+	if copyErr == nil || found && IsFinal(copyErr) { // the passes report what is wrong with other versions
+		return found, nil
 	}
-	return found, nil
+	return found, subjectError(use.Subject, copyErr)
+}
+
+// hasHistory reports whether a subject has a schema, and a version for every number before it.
+func (r *registry) hasHistory(ctx context.Context, id schema.ID, name string) (bool, error) {
+	_, uses, err := r.uses(ctx, id, name)
+	own := slices.IndexFunc(uses, func(use sr.SubjectVersion) bool { return use.Subject == name })
+	if err != nil || own < 0 {
+		return false, err
+	}
+	numbers, err := r.versionNumbers(withDeleted(ctx), name)
+	before, isThere := slices.BinarySearch(numbers, uses[own].Version)
+	return isThere && before == uses[own].Version-1, err
 }
 
 func (r *registry) has(ctx context.Context, id schema.ID) (bool, error) {
@@ -58,15 +79,15 @@ func (r *registry) has(ctx context.Context, id schema.ID) (bool, error) {
 	return err == nil, err
 }
 
-// uses returns a schema's number and versions at the source. If that cannot list them, the result is the usual subject
+// uses returns a schema's number and versions. If the registry cannot list them, the result is the usual subject
 // without a version.
-func (c *Copier) uses(
+func (r *registry) uses(
 	ctx context.Context, id schema.ID, usual string,
 ) (number int, uses []sr.SubjectVersion, err error) {
 	number = int(id.Number)
 	if number == 0 {
 		var ids []sr.ContextID
-		ids, err = c.From.SchemaIDsByGUID(ctx, id.String())
+		ids, err = r.client.SchemaIDsByGUID(ctx, id.String())
 		for _, one := range ids {
 			if one.Context == "." {
 				number = one.ID
@@ -74,7 +95,7 @@ func (c *Copier) uses(
 		}
 	}
 	if number != 0 {
-		uses, err = c.From.SchemaVersionsByID(withDeleted(ctx), number)
+		uses, err = r.client.SchemaVersionsByID(withDeleted(ctx), number)
 	}
 	switch {
 	case schemas.ErrorCode(err) == sr.ErrSchemaNotFound.Code:

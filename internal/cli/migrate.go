@@ -80,8 +80,10 @@ func (f *migrateFlags) define(cmd *cobra.Command) {
 	flags.BoolVar(&f.quick, "quick", false,
 		"with --plan: do not read the source; with --keep-offsets and --cutover: do not verify all records")
 	flags.BoolVar(&f.stopWhenCaughtUp, "stop-when-caught-up", false, "with --run: exit when everything is copied")
-	flags.DurationVar(&f.quiet, "quiet", 5*time.Second, "with --cutover: how long the source must be idle")
-	flags.BoolVar(&f.skipActive, "skip-active-groups", false, "with --cutover: skip groups that have members")
+	flags.DurationVar(&f.quiet, "quiet", 5*time.Second,
+		"with --cutover, or --status --keep-offsets: how long the source must be idle")
+	flags.BoolVar(&f.skipActive, "skip-active-groups", false,
+		"with --cutover, or --status --keep-offsets: skip groups that have members")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.DurationVar(&f.timeout, "timeout", 5*time.Minute,
 		"with --cutover: how long to wait until the producers have stopped")
@@ -103,6 +105,7 @@ func (f *migrateFlags) validate(changed func(string) bool, warn func(string)) (m
 	if f.mirror.keepOffsets {
 		check = f.checkMirrorFlags
 	}
+	foreseesCutover := f.status && f.mirror.keepOffsets
 	switch err := check(changed); {
 	case err != nil:
 		return nil, err
@@ -112,8 +115,11 @@ func (f *migrateFlags) validate(changed func(string) bool, warn func(string)) (m
 		return nil, errors.New("--to-command-config, --to-tls and --to-sasl flags need --to-bootstrap-server")
 	case f.stopWhenCaughtUp && !f.run:
 		return nil, errors.New("--stop-when-caught-up applies only to --run")
-	case (changed("quiet") || changed("timeout") || f.skipActive) && !f.cutover:
-		return nil, errors.New("--quiet, --timeout and --skip-active-groups apply only to --cutover")
+	case changed("timeout") && !f.cutover:
+		return nil, errors.New("--timeout applies only to --cutover")
+	case (changed("quiet") || f.skipActive) && !f.cutover && !foreseesCutover:
+		return nil, errors.New("--quiet and --skip-active-groups apply only to --cutover, and to --status with " +
+			"--keep-offsets")
 	case f.quiet < 0 || f.timeout < 0:
 		return nil, errors.New("--quiet and --timeout must not be negative")
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -242,15 +243,17 @@ func (j migrateJob) cutOverMirror(ctx context.Context, m *mirror.Move) error {
 const statusPause = 2 * time.Second
 
 func (j migrateJob) mirrorStatus(ctx context.Context, m *mirror.Move) error {
-	status, err := m.Status(ctx, statusPause)
+	status, err := m.Status(ctx, mirror.StatusOptions{
+		Pause: statusPause, Quiet: j.flags.quiet, SkipActive: j.flags.skipActive,
+	})
 	if err == nil {
 		err = j.print.mirrorStatus(status)
 	}
 	if err != nil {
 		return err
 	}
-	if len(status.Problems) > 0 {
-		return fmt.Errorf("the cutover would fail:\n  %s", strings.Join(status.Problems, "\n  "))
+	if reasons := slices.Concat(status.Problems, status.ActiveClients); len(reasons) > 0 {
+		return fmt.Errorf("the cutover would fail:\n  %s", strings.Join(reasons, "\n  "))
 	}
 	return nil
 }

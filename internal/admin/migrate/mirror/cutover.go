@@ -61,17 +61,21 @@ func (m *Move) checkReady(ctx context.Context, o CutoverOptions) error {
 		return err
 	}
 	groups, err := m.groups(ctx)
+	return errors.Join(err, activeGroupsError(groups))
+}
+
+func activeGroupsError(groups []Group) error {
 	var active []string
 	for _, g := range groups {
 		if g.ActiveAtSource {
 			active = append(active, g.Name)
 		}
 	}
-	if len(active) > 0 {
-		return fmt.Errorf("groups %s have members at the source, so their offsets are not final: stop them, "+
-			"or pass --skip-active-groups", strings.Join(active, ", "))
+	if len(active) == 0 {
+		return nil
 	}
-	return err
+	return fmt.Errorf("groups %s have members at the source, so their offsets are not final: stop them, "+
+		"or pass --skip-active-groups", strings.Join(active, ", "))
 }
 
 // finish completes the mirrors and promotes them.
@@ -107,16 +111,21 @@ func (m *Move) finish(ctx context.Context, o CutoverOptions, result *CutoverResu
 // sourceEnds holds the high watermarks of the sources.
 type sourceEnds map[*partition]int64
 
+func (m *Move) sourceEnds() sourceEnds {
+	ends := sourceEnds{}
+	for _, p := range m.partitions() {
+		ends[p] = p.sourceHigh
+	}
+	return ends
+}
+
 // awaitQuiet copies until no source has had a record for o.Quiet, and none has an open transaction.
 func (m *Move) awaitQuiet(ctx context.Context, o CutoverOptions) (sourceEnds, error) {
 	for deadline := time.Now().Add(o.Timeout); ; {
 		if err := m.Copy(ctx, false); err != nil {
 			return nil, err
 		}
-		ends := sourceEnds{}
-		for _, p := range m.partitions() {
-			ends[p] = p.sourceHigh
-		}
+		ends := m.sourceEnds()
 		_ = sleep(ctx, o.Quiet) // the survey checks ctx
 		switch busy, err := m.busyTopics(ctx, ends); {
 		case err != nil, len(busy) == 0:

@@ -134,7 +134,7 @@ func TestATopicStopsIfItsSourceCannotBeContinued(t *testing.T) {
 	p.to.create("foreign", 1)
 
 	err = p.catchUp(p.options("*"))
-	status, statusErr := p.open(p.options("*")).Status(bounded(t), 0)
+	status, statusErr := p.open(p.options("*")).Status(bounded(t), mirror.StatusOptions{})
 	check(t, statusErr)
 	for topic, want := range map[string]string{
 		"shorter": "truncated: it ends at offset 20", "regrown": "truncated: the records at offset 20 differ",

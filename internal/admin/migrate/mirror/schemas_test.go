@@ -74,7 +74,7 @@ func (p pair) withSchemas(from *sr.Client, topics ...string) mirror.Options {
 
 func (p pair) status(o mirror.Options) *mirror.Status {
 	p.t.Helper()
-	status, err := p.open(o).Status(bounded(p.t), 0)
+	status, err := p.open(o).Status(bounded(p.t), mirror.StatusOptions{})
 	check(p.t, err)
 	return status
 }
@@ -288,4 +288,41 @@ func TestASchemaIsCopiedBeforeTheFirstRecordThatNamesIt(t *testing.T) {
 	if counter.lookUps > lookalikes/10 {
 		t.Errorf("%d look-ups for keys that only look like ids", counter.lookUps)
 	}
+}
+
+func TestEarlierVersionsAreCopiedBeforeARecordHoweverItsIDArrived(t *testing.T) {
+	parallel(t)
+	p := startPair(t)
+	topics := []string{"orders", "direct", "referenced", "shared"}
+	for _, topic := range topics {
+		p.from.create(topic, 1)
+	}
+	o := p.withSchemas(p.from.registry(), topics...)
+	o.Refresh = time.Hour // no regular pass
+	end := p.follow(o)
+	send := func(topic string, id int) {
+		p.from.put(topic, "k="+string(schema.AppendID(nil, schema.ID{Number: int32(id)})))
+		await(t, "the record", func() error { return p.sameBounds(topic) })
+	}
+	const added = `{"name":"n","type":"int","default":0}`
+	ids := map[string]int{}
+	for _, topic := range topics[1:] {
+		p.from.register(topic+"-value", avroRecord(topic, ""))
+		ids[topic] = p.from.register(topic+"-value", avroRecord(topic, added))
+		check(t, o.FromRegistry.DeleteSchema(t.Context(), topic+"-value", 1, sr.SoftDelete))
+	}
+	send("orders", p.from.register("orders-value", avroRecord("Order", `{"name":"r","type":"referenced"}`),
+		sr.SchemaReference{Name: "referenced", Subject: "referenced-value", Version: 2}))
+	p.from.register("orders-key", avroRecord("shared", added))
+	p.from.put("orders", string(schema.AppendID(nil, schema.ID{Number: int32(ids["shared"])}))+"=v")
+	await(t, "the key", func() error { return p.sameBounds("orders") })
+
+	for topic, id := range ids {
+		send(topic, id)
+		numbers, err := o.ToRegistry.SubjectVersions(sr.WithParams(t.Context(), sr.ShowDeleted), topic+"-value")
+		if err != nil || !slices.Equal(numbers, []int{1, 2}) {
+			t.Errorf("%s has the versions %v, %v", topic, numbers, err)
+		}
+	}
+	expectError(t, end(true), "canceled")
 }

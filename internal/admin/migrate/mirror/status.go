@@ -89,6 +89,8 @@ type Status struct {
 	CaughtUp bool `json:"caught_up"`
 	// Problems are the reasons why a cutover would fail even after all clients have stopped.
 	Problems []string `json:"problems"`
+	// ActiveClients are the reasons why it would fail until clients of the source stop. They leave CaughtUp set.
+	ActiveClients []string `json:"active_clients"`
 }
 
 // TopicStatus is the state of one topic. Only a mirror has offsets.
@@ -109,9 +111,16 @@ type PartitionStatus struct {
 	TargetEnd   int64 `json:"target_end"`
 }
 
-// Status reads the state of the move. If the copy is behind, it reads the offsets again after a pause, to estimate the
-// time left.
-func (m *Move) Status(ctx context.Context, pause time.Duration) (*Status, error) {
+// StatusOptions configure a status. Quiet and SkipActive are those of the cutover that it foresees.
+type StatusOptions struct {
+	Pause      time.Duration // between two readings of the offsets
+	Quiet      time.Duration // 0 ignores producers
+	SkipActive bool
+}
+
+// Status reads the state of the move. It reads the offsets again after a pause if the copy is behind, to estimate the
+// time left, and until it has seen a producer or o.Quiet has passed.
+func (m *Move) Status(ctx context.Context, o StatusOptions) (*Status, error) {
 	if err := m.survey(ctx); err != nil {
 		return nil, err
 	}
@@ -120,8 +129,12 @@ func (m *Move) Status(ctx context.Context, pause time.Duration) (*Status, error)
 	for _, p := range m.partitions() {
 		ends[p] = p.sent
 	}
-	if before > 0 {
-		_ = sleep(ctx, pause) // the survey checks ctx
+	written, err := m.watchProducers(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	if rest := o.Pause - time.Since(began); before > 0 && rest > 0 {
+		_ = sleep(ctx, rest) // the survey checks ctx
 		if err := m.survey(ctx); err != nil {
 			return nil, err
 		}
@@ -134,8 +147,10 @@ func (m *Move) Status(ctx context.Context, pause time.Duration) (*Status, error)
 	for _, t := range m.sorted() {
 		s.Topics = append(s.Topics, t.status())
 	}
-	var err error
 	if s.Groups, err = m.groups(ctx, Mirroring, CutOver); err != nil {
+		return nil, err
+	}
+	if s.ActiveClients, err = m.activeClients(ctx, o, written); err != nil {
 		return nil, err
 	}
 	return s, s.addProblems(ctx, m)

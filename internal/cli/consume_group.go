@@ -121,11 +121,11 @@ func (f *consumeFlags) checkTopics(ctx context.Context, client *kgo.Client) erro
 func (f *consumeFlags) poll(
 	ctx context.Context, client *kgo.Client, limit int64, warn func(string),
 ) ([]*kgo.Record, error) {
-	ctx, cancel := context.WithTimeout(ctx, groupPollWait)
+	pollCtx, cancel := context.WithTimeout(ctx, groupPollWait)
 	defer cancel()
-	fetches := client.PollRecords(ctx, int(limit))
+	fetches := client.PollRecords(pollCtx, int(limit))
 	for _, failure := range fetches.Errors() {
-		if errors.Is(failure.Err, ctx.Err()) {
+		if errors.Is(failure.Err, pollCtx.Err()) {
 			continue
 		}
 		err := fmt.Errorf("consume as group %s: %w", kafkaadmin.Name(f.group), failure.Err)
@@ -134,6 +134,12 @@ func (f *consumeFlags) poll(
 			return nil, err
 		}
 		warn(err.Error() + "; retrying")
+	}
+	// Like the commit, this outlasts a signal, because the records will be printed.
+	rereadCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), commitTimeout)
+	defer cancel()
+	if err := kafkaadmin.RereadTimestamps(rereadCtx, client, fetches); err != nil {
+		warn(err.Error())
 	}
 	return fetches.Records(), nil
 }

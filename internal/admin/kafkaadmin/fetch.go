@@ -122,5 +122,8 @@ func (f Fetcher) Decode(
 	options := kgo.ProcessFetchPartitionOpts{Topic: f.Topic, Partition: p.Partition, Offset: from}
 	_, options.IsolationLevel = f.isolation()
 	fetched, next := kgo.ProcessFetchPartition(options, p, decompressor, nil)
+	if err := restoreTimestamps(fetched.Records, p.RecordBatches); err != nil {
+		return nil, from, err
+	}
 	return fetched.Records, next, fetched.Err
 }

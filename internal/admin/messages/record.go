@@ -57,6 +57,10 @@ func (r Record) ToKafka() (out *kgo.Record, err error) {
 			return nil, errors.New("the partition must not be negative")
 		}
 	}
+	if r.Timestamp > kafkaadmin.MaxKgoTimestamp || r.Timestamp < -kafkaadmin.MaxKgoTimestamp {
+		return nil, fmt.Errorf("the timestamp %d is not between the years 1678 and 2262: write milliseconds since "+
+			"1970, not microseconds or nanoseconds", r.Timestamp)
+	}
 	if r.Timestamp != 0 {
 		out.Timestamp = time.UnixMilli(r.Timestamp)
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 )
 
@@ -45,35 +44,4 @@ func Repair(r *kgo.Record) (changes []string) {
 		changes = append(changes, TimestampRepair)
 	}
 	return changes
-}
-
-// lastKgoTimestamp is in the year 2262. kgo converts timestamps to nanoseconds, in which later ones overflow.
-const lastKgoTimestamp = 1<<63/1_000_000 - 1
-
-// restoreTimestamps corrects the timestamps of records that kgo has decoded from batches.
-func restoreTimestamps(records []*kgo.Record, batches []byte) error {
-	for h, more := batch.Peek(batches); more; h, more = batch.Peek(batches) {
-		raw := batches[:h.Size]
-		batches = batches[h.Size:]
-		if h.MaxTimestamp <= lastKgoTimestamp {
-			continue
-		}
-		if _, err := batch.Verify(raw); err != nil { // it is empty, or a message of an old format
-			continue
-		}
-		opened, err := batch.OpenForeign(raw)
-		if err != nil {
-			return err
-		}
-		for c, stored := opened.Cursor(), (record.Record{}); c.Next(&stored); {
-			for len(records) > 0 && records[0].Offset < stored.Offset {
-				records = records[1:]
-			}
-			if len(records) > 0 && records[0].Offset == stored.Offset {
-				records[0].Timestamp = time.UnixMilli(stored.Timestamp)
-			}
-		}
-		opened.Release()
-	}
-	return nil
 }

@@ -248,9 +248,6 @@ func (c *Cluster) decode(
 		return fetched{}, err
 	}
 	records, next, err := t.fetcher().Decode(p, from, kgo.DefaultDecompressor())
-	if err == nil {
-		err = restoreTimestamps(records, p.RecordBatches)
-	}
 	if err != nil {
 		return fetched{}, &permanentError{err}
 	}

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"cmp"
-	"encoding/binary"
 	"iter"
 	"math"
 	"slices"
@@ -15,29 +14,11 @@ import (
 	"github.com/korvet-io/korvet/internal/record/batch"
 )
 
-// Batches and the messages of Kafka before 0.11 both begin with an offset, a length, four bytes and the magic number.
-const (
-	atLength = 8
-	atMagic  = 16
-)
-
-// frameSize returns the size of the batch or message that data begins with, or 0 if that is not whole.
-func frameSize(data []byte) int {
-	if len(data) <= atMagic {
-		return 0
-	}
-	size := int64(binary.BigEndian.Uint32(data[atLength:])) + atLength + 4
-	if size <= atMagic || size > int64(len(data)) {
-		return 0
-	}
-	return int(size)
-}
-
 // committed returns the batches of a response that hold committed records from an offset on, and the offset after all
 // that the response covers. It reuses the response's memory, and decompresses nothing but old messages.
 func committed(resp *kmsg.FetchResponseTopicPartition, from int64) (batches []byte, next int64, err error) {
 	data, next := resp.RecordBatches, from
-	if frameSize(data) > 0 && data[atMagic] < 2 {
+	if kafkaadmin.BeginsWithOldMessage(data) {
 		return convertMessages(data, from)
 	}
 	aborts, aborting := resp.AbortedTransactions, map[int64]bool{}
@@ -45,7 +26,7 @@ func committed(resp *kmsg.FetchResponseTopicPartition, from int64) (batches []by
 		return cmp.Compare(a.FirstOffset, b.FirstOffset)
 	})
 	kept := 0
-	for at := 0; frameSize(data[at:]) > 0 && data[at+atMagic] >= 2; {
+	for at := 0; kafkaadmin.FrameSize(data[at:]) > 0 && !kafkaadmin.BeginsWithOldMessage(data[at:]); {
 		h, whole := batch.Peek(data[at:])
 		if !whole {
 			return nil, from, batch.ErrCorrupt
@@ -70,25 +51,30 @@ func committed(resp *kmsg.FetchResponseTopicPartition, from int64) (batches []by
 
 // convertMessages is committed for the messages of magic 0 and 1 that data begins with.
 func convertMessages(data []byte, from int64) (batches []byte, next int64, err error) {
-	n := 0
-	for frameSize(data[n:]) > 0 && data[n+atMagic] < 2 {
-		n += frameSize(data[n:])
-	}
-	records, next, err := kafkaadmin.Fetcher{}.Decode(&kmsg.FetchResponseTopicPartition{RecordBatches: data[:n]}, from,
-		kgo.DefaultDecompressor())
 	var out rebuilder
-	for _, r := range records {
-		ms := r.Timestamp.UnixMilli()
-		if r.Attrs.TimestampType() < 0 { // magic 0 has none
-			ms = -1
+	decompressor := kgo.DefaultDecompressor()
+	next = from
+	for err == nil && kafkaadmin.BeginsWithOldMessage(data) {
+		message := &kmsg.FetchResponseTopicPartition{RecordBatches: data[:kafkaadmin.FrameSize(data)]}
+		data = data[len(message.RecordBatches):]
+		var records []*kgo.Record // several if it is compressed
+		var end int64
+		records, end, err = kafkaadmin.Fetcher{}.Decode(message, next, decompressor)
+		for _, r := range records {
+			ms := r.Timestamp.UnixMilli()
+			if r.Attrs.TimestampType() < 0 { // magic 0 has none
+				ms = -1
+			}
+			out.put(&record.Record{Offset: r.Offset, Timestamp: ms, Key: r.Key, Value: r.Value}, batch.None)
 		}
-		out.put(&record.Record{Offset: r.Offset, Timestamp: ms, Key: r.Key, Value: r.Value}, batch.None)
+		out.finish()
+		next = max(next, end)
 	}
-	return out.finish(), max(from, next), err
+	return out.finish(), next, err
 }
 
 // forTarget returns committed batches as the target takes them, and counts their records. Batches pass unchanged unless
-// they have gaps or begin below an offset, or all is set. Consecutive ones that are rebuilt share batches.
+// they have gaps or begin below an offset, or all is set.
 func forTarget(batches []byte, from int64, all bool) (_ []byte, records int64, _ error) {
 	var out rebuilder
 	unchanged := 0 // leading bytes
@@ -121,7 +107,8 @@ func forTarget(batches []byte, from int64, all bool) (_ []byte, records int64, _
 // rebuiltBytes bounds a rebuilt batch before compression, unless it has a single record.
 const rebuiltBytes = 256 << 10
 
-// rebuilder writes records to batches that begin and end with a record.
+// rebuilder writes records to batches that begin and end with a record. Its callers finish the open batch where one of
+// the source's ends: the batch layout serves batches whole, and a fetch must begin no earlier than at the source.
 type rebuilder struct {
 	batches []byte
 	builder batch.Builder
@@ -146,6 +133,7 @@ func (b *rebuilder) putAll(raw []byte, from int64) (records int64, _ error) {
 			records++
 		}
 	})
+	b.finish()
 	return records, err
 }
 

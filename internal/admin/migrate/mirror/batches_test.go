@@ -3,6 +3,7 @@ package mirror
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"hash/crc32"
 	"slices"
 	"testing"
@@ -45,8 +46,8 @@ func oldMessage(magic int8, offset int64) []byte {
 	if magic == 1 {
 		raw = (&kmsg.MessageV1{Offset: offset, Magic: 1, Timestamp: 1000 + offset, Value: []byte("value")}).AppendTo(nil)
 	}
-	binary.BigEndian.PutUint32(raw[atLength:], uint32(len(raw)-12))
-	binary.BigEndian.PutUint32(raw[12:], crc32.ChecksumIEEE(raw[atMagic:]))
+	binary.BigEndian.PutUint32(raw[8:], uint32(len(raw)-12))
+	binary.BigEndian.PutUint32(raw[12:], crc32.ChecksumIEEE(raw[16:]))
 	return raw
 }
 
@@ -105,6 +106,46 @@ func TestMessagesOfOldFormatsAreConverted(t *testing.T) {
 	if err != nil || next != 9 || len(got) != 2 || got[0].Offset != 5 || got[0].Timestamp != -1 || got[1].Offset != 8 ||
 		got[1].Timestamp != 1008 || string(got[1].Value) != "value" {
 		t.Errorf("records %+v, next offset %d, error %v", got, next, err)
+	}
+}
+
+func TestRebuiltBatchesJoinNoneOfTheSources(t *testing.T) {
+	whole := slices.Concat(batchOf(0, 0, 1), batchOf(0, 2), batchOf(0, 3, 4))
+	var nanoseconds []byte
+	for offset := range int64(2) {
+		var b batch.Builder
+		b.Reset(nanoseconds, batch.BuildOptions{})
+		b.Put(&record.Record{Offset: offset, Timestamp: 1.7e18})
+		nanoseconds = b.Finish()
+	}
+	for name, c := range map[string]struct {
+		source []byte
+		setUp  func(*partition)
+		want   string
+	}{
+		"gaps":         {slices.Concat(batchOf(0, 0, 2), batchOf(0, 3, 5)), func(*partition) {}, "0-2 3-5 "},
+		"old messages": {slices.Concat(oldMessage(0, 0), oldMessage(1, 1), oldMessage(1, 2)), func(*partition) {}, "0-0 1-1 2-2 "},
+		"split":        {whole, func(p *partition) { p.split = true }, "0-1 2-2 3-4 "},
+		"repaired":     {nanoseconds, func(p *partition) { p.repairing = true }, "0-0 1-1 "},
+		"skipped": {slices.Concat(batchOf(0, 0, 1), batchOf(0, 2, 3)), func(p *partition) {
+			p.skips = skips{{First: 1, Last: 2}}
+		}, "0-0 3-3 "},
+		"restored tombstones": {slices.Concat(batchOf(0, 2, 3), batchOf(0, 4), markerOf(7, 6, true)), func(p *partition) {
+			p.deletions.restored = []record.Record{{Offset: 0}, {Offset: 1}, {Offset: 3}, {Offset: 5}}
+		}, "0-0 1-1 2-3 4-4 5-5 "},
+	} {
+		p := newPartition(&topic{}, 0, nil)
+		p.sent, p.next = 0, 0
+		c.setUp(p)
+		l := &lane{Move: &Move{noticed: map[string]string{}}}
+		chunk, err := l.prepare(t.Context(), p, &kmsg.FetchResponseTopicPartition{RecordBatches: c.source})
+		got := ""
+		for h := range eachBatch(chunk.batches) {
+			got += fmt.Sprintf("%d-%d ", h.BaseOffset, h.LastOffset)
+		}
+		if err != nil || got != c.want {
+			t.Errorf("%s: batches %q, %v, want %q", name, got, err, c.want)
+		}
 	}
 }
 

@@ -126,8 +126,8 @@ func (m *Move) readSamples(ctx context.Context, parts []*partition, samples map[
 }
 
 func (s *sample) read(resp *kmsg.FetchResponseTopicPartition, from int64, skipped skips) error {
-	for data := resp.RecordBatches; frameSize(data) > 0; data = data[frameSize(data):] {
-		s.fetched += int64(frameSize(data))
+	for data := resp.RecordBatches; kafkaadmin.FrameSize(data) > 0; data = data[kafkaadmin.FrameSize(data):] {
+		s.fetched += int64(kafkaadmin.FrameSize(data))
 	}
 	batches, next, err := skipped.committed(resp, from)
 	s.covered = next - from

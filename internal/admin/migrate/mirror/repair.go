@@ -65,6 +65,7 @@ func repairAll(batches []byte, report func(offset int64, change string)) ([]byte
 				stored, _ := repaired(*r)
 				out.put(&stored, codec)
 			})
+			out.finish()
 		}
 		if err != nil {
 			return nil, err

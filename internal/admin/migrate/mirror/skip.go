@@ -91,6 +91,7 @@ func (all skips) committed(resp *kmsg.FetchResponseTopicPartition, from int64) (
 					out.put(r, codec)
 				}
 			})
+			out.finish()
 		}
 		if err != nil {
 			return nil, from, err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 )
@@ -62,7 +63,7 @@ func (d *deletions) mayPass(t *topic, gapsEnd int64) bool {
 // lastGapEnd returns an offset after the last one for which a response has no record or marker, or 0 for none.
 func lastGapEnd(resp *kmsg.FetchResponseTopicPartition, from int64) (end int64) {
 	data := resp.RecordBatches
-	if frameSize(data) > 0 && data[atMagic] < 2 { // compressed messages do not show their offsets
+	if kafkaadmin.BeginsWithOldMessage(data) { // compressed messages do not show their offsets
 		return max(resp.LastStableOffset, resp.HighWatermark)
 	}
 	for h := range eachBatch(data) {
@@ -90,20 +91,30 @@ func (d *deletions) restore(batches []byte, from, next int64) (_ []byte, end int
 		size += len(r.Key) + len(r.Headers) + batch.HeaderSize
 	}
 	var out rebuilder
-	err := eachRecord(batches, func(r *record.Record, codec batch.Codec) {
-		for ; len(pending) > 0 && pending[0].Offset <= r.Offset; pending = pending[1:] {
-			if pending[0].Offset < r.Offset {
-				out.put(&pending[0], codec)
-			}
+	putBefore := func(offset int64) {
+		for ; len(pending) > 0 && pending[0].Offset < offset; pending = pending[1:] {
+			out.finish()
+			out.put(&pending[0], batch.None)
+			out.finish()
 		}
-		if from <= r.Offset && r.Offset < next {
-			out.put(r, codec)
-		}
-	})
-	for i := range pending {
-		out.put(&pending[i], batch.None)
 	}
-	return out.finish(), next, err
+	for _, raw := range eachBatch(batches) {
+		err := eachRecord(raw, func(r *record.Record, codec batch.Codec) {
+			putBefore(r.Offset)
+			if len(pending) > 0 && pending[0].Offset == r.Offset { // the source still has it
+				pending = pending[1:]
+			}
+			if from <= r.Offset && r.Offset < next {
+				out.put(r, codec)
+			}
+		})
+		if err != nil {
+			return nil, from, err
+		}
+		out.finish()
+	}
+	putBefore(next)
+	return out.finish(), next, nil
 }
 
 // search returns the number of restored tombstones below an offset.

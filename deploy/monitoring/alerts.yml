@@ -28,7 +28,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Redis lost acknowledged records."
-          description: The log names the partitions. Check persistence and min.insync.replicas.
+          description: Run korvet doctor, which names the partitions. Check Redis's persistence and replicas.
       - alert: KorvetCorruptValues
         expr: increase(korvet_storage_corrupt_values_total[15m]) > 0
         labels: {severity: critical}

@@ -171,6 +171,7 @@ func (b *Broker) Stop() {
 		defer cancel()
 		if p := b.current(); p != nil {
 			p.drain(ctx, b.log)
+			p.losses.flush(ctx)
 			b.writeLastBackup(ctx, p)
 		}
 		b.cancel()

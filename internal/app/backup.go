@@ -45,7 +45,8 @@ type backupMetadata struct {
 }
 
 func (p *parts) writesBackup() bool {
-	return p.backup != nil && p.storage.Holds(backupBucket) && p.guards.halt.Err() == nil && !p.rewind.Holding()
+	return p.backup != nil && p.storage.Holds(backupBucket) && p.guards.halt.Err() == nil && !p.rewind.Holding() &&
+		!p.store.Cluster.CutOff()
 }
 
 // writeLastBackup saves the latest commits, in case the whole cluster is being stopped.

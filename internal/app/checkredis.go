@@ -29,15 +29,15 @@ func CheckRedis(ctx context.Context, c *config.Config) ([]RedisReport, error) {
 	}
 	if same {
 		return checkPrimaries(ctx, c.Redis, "metadata and messages",
-			redischeck.Use{Namespace: c.Namespace, Replicas: c.Messages.Replicas, Messages: true})
+			redischeck.Use{Namespace: c.Namespace, Messages: true})
 	}
 	metadata, err := checkPrimaries(ctx, c.Redis, "metadata",
-		redischeck.Use{Namespace: c.Namespace, Replicas: c.Redis.Replicas})
+		redischeck.Use{Namespace: c.Namespace})
 	if err != nil {
 		return nil, err
 	}
 	messages, err := checkPrimaries(ctx, c.Messages, "messages",
-		redischeck.Use{Namespace: c.Namespace, Replicas: c.Messages.Replicas, Messages: true})
+		redischeck.Use{Namespace: c.Namespace, Messages: true})
 	return append(metadata, messages...), messagesError(err)
 }
 

@@ -18,16 +18,17 @@ func ClusterInfo(ctx context.Context, c *config.Config, timeout time.Duration) (
 	if err != nil {
 		return nil, err
 	}
-	client, err := metadataClient(c.Redis)
+	source, closeClients, err := openDurability(c)
 	if err != nil {
 		return nil, err
 	}
-	defer client.Close()
+	defer closeClients()
 	messages := redisstream.NewStore(redisio.Open(options, slog.New(slog.DiscardHandler)))
 	defer messages.Close()
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return clusterinfo.Source{
-		Namespace: c.Namespace, Stale: c.Broker.StaleAfter, Metadata: client, Messages: messages,
+		Namespace: c.Namespace, Stale: c.Broker.StaleAfter, Metadata: source.Metadata, Messages: messages,
+		Durability: source,
 	}.Read(ctx), nil
 }

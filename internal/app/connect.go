@@ -68,16 +68,13 @@ type parts struct {
 	rewind       *rewind.Watcher // nil without a remote tier
 	backup       *backup.Writer  // nil: this process never writes the backup
 	refusals     *refusals
+	losses       *lossRecorder
 	memory       *pressure.Shards
 	reports      *memoryReports
 	tiering      tiering
 	reader       *remote.Reader                // nil: there is no remote tier
 	effective    atomic.Pointer[config.Config] // the settings with dynamic changes applied
 }
-
-// replicasWait is the timeout of one WAIT for Redis's replicas. Producers with longer timeouts are served by the next
-// WAIT.
-const replicasWait = 500 * time.Millisecond
 
 // transientError marks a failure that ends when Redis is available again.
 type transientError struct{ error }
@@ -98,7 +95,7 @@ func (b *Broker) connect(ctx context.Context) (p *parts, err error) {
 	if len(problems) > 0 {
 		return nil, errors.Join(problems...)
 	}
-	p = &parts{}
+	p = &parts{losses: newLossRecorder(b.log, b.cfg.Broker.StaleAfter)}
 	p.effective.Store(&b.cfg)
 	opened := p // an early return sets p to nil
 	defer func() {
@@ -109,7 +106,7 @@ func (b *Broker) connect(ctx context.Context) (p *parts, err error) {
 	if p.guards, err = b.newGuards(); err != nil {
 		return nil, err
 	}
-	if p.redis, err = b.metadataRedis(ctx, p.guards.metadata.Guard); err != nil {
+	if p.redis, err = b.metadataRedis(ctx, p); err != nil {
 		return nil, err
 	}
 	if err = b.checkForDataLoss(ctx, p.redis, "metadata"); err != nil {
@@ -124,6 +121,7 @@ func (b *Broker) connect(ctx context.Context) (p *parts, err error) {
 		return nil, fmt.Errorf("open metadata: %w", err)
 	}
 	isNew := b.isNewInstallation(ctx, p)
+	p.losses.store.Store(p.store)
 	if err = b.armGuard(ctx, p.guards, p.guards.metadata, p.redis); err != nil {
 		return nil, err
 	}
@@ -138,6 +136,7 @@ func (b *Broker) connect(ctx context.Context) (p *parts, err error) {
 		return nil, err
 	}
 	options.Guard = p.guards.messages.Guard
+	options.Durability.OnRewind = p.losses.redisRewound
 	if err = b.openShareStore(p); err != nil {
 		return nil, err
 	}
@@ -147,6 +146,7 @@ func (b *Broker) connect(ctx context.Context) (p *parts, err error) {
 	b.openSchemas(p)
 	b.markSchemaServer(ctx, p, isNew)
 	b.openLogs(p, options)
+	p.countReplicas(ctx)
 	b.users.Store(newUserStore(p.redis, &b.cfg, b.log.With(componentKey, "metadata")))
 	p.deletions = deletion.New(p.store.Deletions, p.logs, b.workerLog())
 	p.deletions.AfterTables(p.store.Tables, p.objects())
@@ -168,7 +168,7 @@ func (b *Broker) openServer(p *parts, schema *topicconfig.Schema) {
 		Topics: topics{p.store.Topics, p.wakeWorker}, Cluster: p.store.Cluster, Epochs: p.logs, Schema: schema,
 		ACLs: p.acls, Quotas: p.quotas, Txns: b.openTransactions(p), Shares: b.openShareGroups(p),
 		Users: b.users.Load(), Now: time.Now, Random: rand.Reader, Log: b.log.With(componentKey, "api"),
-		Metrics: b.metrics, Validator: validation.New(p.schemas, b.metrics),
+		Metrics: b.metrics, Validator: validation.New(p.schemas, b.metrics), Replicas: p.knownReplicas,
 	}, b.apiSettings())
 	p.server = server.New(server.Options{
 		Handler: p.handler, Responses: p.handler.FetchMemory(), Settings: serverSettings(&b.cfg),
@@ -185,9 +185,7 @@ func (b *Broker) openLogs(p *parts, options redisio.Options) {
 	}
 	log := b.log.With(componentKey, "redisstream")
 	p.localStore = redisstream.NewStore(redisio.Open(options, log))
-	if b.cfg.Messages.Replicas > 0 || options.WaitAOF {
-		p.replicas = redisio.NewReplicas(p.localStore.Client, options.Durability.Marker, replicasWait)
-	}
+	p.replicas = redisio.NewReplicas(p.localStore.Client)
 	if p.tier != nil {
 		p.reader = remote.NewReader(p.tier, b.readerSettings(), b.metrics.IndexCache)
 	}
@@ -205,6 +203,7 @@ func (b *Broker) openLogs(p *parts, options redisio.Options) {
 		Placement:        p.placement,
 		Log:              b.log.With(componentKey, "partition"),
 		OwnerDead:        p.owner.isGone,
+		OnLoss:           p.losses.recordsLost,
 		MinReplicas:      func(ref partition.Ref) int { return minReplicas(p.store, ref) },
 	}
 	if p.replicas != nil {
@@ -220,14 +219,21 @@ func (b *Broker) openLogs(p *parts, options redisio.Options) {
 		t := topicNamed(p.store, ref.Topic)
 		return t != nil && t.ID == ref.ID && t.Config.CompactsInTable()
 	}
+	d.Mirrored = func(ref partition.Ref) bool {
+		t := topicNamed(p.store, ref.Topic)
+		return t != nil && t.ID == ref.ID && t.Config.Mirror
+	}
 	p.logs = partition.NewManager(b.partitionSettings(owner), d)
 	b.openTiering(p)
 	b.openStorage(p, owner)
 }
 
 // metadataRedis connects to the Redis for metadata and checks that its settings are safe for korvet's data.
-func (b *Broker) metadataRedis(ctx context.Context, guard *redisconn.Guard) (rueidis.Client, error) {
-	client, err := guardedClient(b.cfg.Redis, guard)
+func (b *Broker) metadataRedis(ctx context.Context, p *parts) (rueidis.Client, error) {
+	client, err := adjustedClient(b.cfg.Redis, func(o *redisconn.Options) {
+		o.Guard = p.guards.metadata.Guard
+		o.Durability.OnRewind = p.losses.redisRewound
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/admin/durability"
 	"github.com/korvet-io/korvet/internal/admin/inspect"
 	"github.com/korvet-io/korvet/internal/kafka/relay"
 	"github.com/korvet-io/korvet/internal/redis/mailbox"
@@ -80,7 +81,10 @@ func (b *Broker) runConsole(ctx context.Context, p *parts) {
 	}
 	b.console.Store(&console.Cluster{
 		Running: ctx, Metadata: p.store, Client: kafka.Client, Full: p.fullReports, Freshness: b.freshness(p),
-		ACLs:     p.acls,
+		ACLs: p.acls,
+		Durability: durability.Source{
+			Namespace: b.cfg.Namespace, Stale: b.cfg.Broker.StaleAfter, Metadata: p.redis, Messages: p.shares.redis,
+		},
 		Storage:  inspect.Live{Namespace: b.cfg.Namespace, Messages: p.localStore, Tier: p.tier},
 		Registry: newRegistry(p, b.cfg.SchemaRegistry.Level()),
 		Status: func(ctx context.Context, broker int32, topic string) (console.BrokerStatus, error) {

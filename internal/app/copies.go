@@ -25,7 +25,7 @@ func (b *Broker) copier(p *parts) *copying.Copier {
 		Objects: l0.NewObjects(p.tier.Store, p.tier.NamespaceFolder()),
 	}
 	if p.replicas != nil {
-		d.Replicas, d.Run = p.replicas, b.cfg.Messages.Replicas
+		d.Replicas = p.replicas
 	}
 	if p.announcer != nil {
 		d.Events = p.announcer

@@ -42,8 +42,8 @@ func Diagnose(ctx context.Context, c *config.Config, timeout time.Duration, asCl
 		return append(d.store(ctx), report("the settings name no Redis, and no broker of this user runs its own",
 			"give the broker's settings with --config or --redis-uri, or start 'korvet server'"))
 	}
-	return doctor.Run(ctx, d.redis, d.memory, d.disk, d.overflow, d.store, d.missingStore, d.tables, d.recovery,
-		d.damagedEnds, d.columns, d.brokers)
+	return doctor.Run(ctx, d.redis, d.durability, d.memory, d.disk, d.overflow, d.store, d.missingStore, d.tables,
+		d.recovery, d.damagedEnds, d.columns, d.brokers)
 }
 
 func (d diagnosis) redis(ctx context.Context) []doctor.Finding {

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-
-	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 // Kinds of reasons why a broker is not ready.
@@ -67,11 +65,7 @@ func (b *Broker) notes() []string {
 		list = append(list, "Redis shards are unavailable, and so are their partitions: "+strings.Join(down, ", "))
 	}
 	list = append(list, b.memoryNotes(p)...)
-	if short := redisconn.ShortOfReplicas(p.redis); len(short) > 0 {
-		list = append(list, "Redis has fewer replicas than korvet.redis.min-replicas, so groups, "+
-			"offset commits and topic changes are refused: "+strings.Join(short, ", "))
-	}
-	return slices.Concat(list, p.rewindNotes(), p.aclFailure(), p.workerFailure())
+	return slices.Concat(list, p.replicaNotes(), p.rewindNotes(), p.aclFailure(), p.workerFailure())
 }
 
 // workerFailure returns one line if this process's storage worker keeps failing.
@@ -99,6 +93,9 @@ func (b *Broker) notReady() []string {
 	}
 	if !p.store.Healthy() {
 		why = append(why, "the Redis for metadata is unreachable")
+	}
+	if p.store.Cluster.CutOff() {
+		why = append(why, "this broker is cut off from Redis or from most of its servers, and sends clients to the others")
 	}
 	if p.server == nil { // a broker still serves its clients
 		why = append(why, p.workerFailure()...)

@@ -149,15 +149,17 @@ func streamOptions(r config.Redis, s config.Storage) (redisio.Options, error) {
 const readConnections = 8
 
 // metadataClient connects to a Redis for commands that are few and small.
-func metadataClient(r config.Redis) (rueidis.Client, error) { return guardedClient(r, nil) }
+func metadataClient(r config.Redis) (rueidis.Client, error) {
+	return adjustedClient(r, func(*redisconn.Options) {})
+}
 
-// guardedClient is metadataClient with a guard, which may be nil.
-func guardedClient(r config.Redis, guard *redisconn.Guard) (rueidis.Client, error) {
+// adjustedClient is metadataClient with options that adjust has changed.
+func adjustedClient(r config.Redis, adjust func(*redisconn.Options)) (rueidis.Client, error) {
 	o, err := streamOptions(r, config.Storage{})
 	if err != nil {
 		return nil, err
 	}
-	o.Guard = guard
+	adjust(&o.Options)
 	client, err := redisconn.NewClient(o.Options, r.Timeout)
 	if err != nil {
 		return nil, connectError(o.Options, err)

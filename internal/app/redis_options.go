@@ -35,9 +35,7 @@ func connOptions(r config.Redis) (o redisconn.Options, err error) {
 	followCredentialFiles(&o, r)
 	o.Socket = r.ChildSocket
 	o.DialTimeout, o.WaitAOF = min(r.Timeout, 5*time.Second), r.WaitAOF
-	o.Durability = redisconn.Durability{
-		Marker: redisconn.MarkerKey(r.Namespace), Replicas: r.Replicas, MinReplicas: r.RequiredReplicas(),
-	}
+	o.Durability = redisconn.Durability{Namespace: r.Namespace, Replicas: r.Replicas, MinReplicas: r.MinReplicas}
 	if o.TLS != nil || r.TLS.Enabled {
 		o.TLS, err = redisTLS(r.TLS)
 	}

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"strconv"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config"
@@ -61,7 +62,6 @@ func (b *Broker) apiSettings() api.Settings {
 	s.MaxPartitions = maxPartitions
 	s.MaxPartitionsTotal = maxPartitionsTotal
 	s.MaxConfigValueBytes = maxConfigValueBytes
-	s.RedisReplicas = b.cfg.Messages.Replicas
 	s.Broker = brokerSettings(b.opt.Kafka)
 	return s
 }
@@ -74,13 +74,10 @@ func (b *Broker) partitionSettings(owner string) partition.Settings {
 	s.Owner = owner
 	s.Lease = c.LeaseDuration
 	s.ProduceTimeout = c.ProduceTimeout
-	s.WaitAOF = b.cfg.Messages.WaitAOF
 	s.RequestTimeout = min(b.cfg.Messages.Timeout, s.RequestTimeout)
 	s.TailCacheBytes = int64(c.TailCacheBytes)
 	s.ReadAhead = c.ReadAheadAnswers
 	s.ReadAheadTTL = c.ReadAheadKept
-	s.RedisReplicas = b.cfg.Messages.Replicas
-	s.TxnReplicas = b.cfg.Messages.RequiredReplicas()
 	s.ProducerExpiry = c.ProducerIDExpiration
 	s.RemoteEndWait = b.cfg.Storage.Remote.EndWait
 	s.RemoteMaxWait, s.RemoteSearch = b.cfg.Storage.Remote.FetchMaxWait, b.cfg.Storage.Remote.ListTimeout
@@ -125,6 +122,9 @@ func topicOptions(c *config.Config) topicconfig.Options {
 	}
 	if record.LayoutNamed(c.Storage.Layout) != record.RecordLayout {
 		o.Defaults["storage.layout"] = c.Storage.Layout
+	}
+	if n := c.Broker.MinInsyncReplicas; n > 1 {
+		o.Defaults["min.insync.replicas"] = strconv.Itoa(int(n))
 	}
 	if c.SchemaRegistry.ValidateProduce {
 		o.Defaults[topicconfig.SchemaValidationName] = string(topicconfig.ValidateRegistered)

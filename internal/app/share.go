@@ -16,6 +16,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/redis/mailbox"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/share"
 	"github.com/korvet-io/korvet/internal/share/deadletter"
 	"github.com/korvet-io/korvet/internal/share/delivery"
@@ -38,7 +39,8 @@ type shareParts struct {
 func (b *Broker) openShareStore(p *parts) (err error) {
 	client := p.redis
 	if p.guards.messages != p.guards.metadata {
-		if client, err = guardedClient(b.cfg.Messages, p.guards.messages.Guard); err != nil {
+		client, err = adjustedClient(b.cfg.Messages, func(o *redisconn.Options) { o.Guard = p.guards.messages.Guard })
+		if err != nil {
 			return messagesError(err)
 		}
 		p.shares.redis = client

@@ -31,7 +31,7 @@ func (b *Broker) openStorage(p *parts, owner string) {
 	log := b.workerLog()
 	compactor := compaction.New(p.localStore, int64(w.CompactionBytes)/int64(w.CompactionThreads), b.metrics, log)
 	if p.replicas != nil {
-		compactor.AwaitReplicas(p.replicas, b.cfg.Messages.Replicas)
+		compactor.AwaitReplicas(p.replicas)
 	}
 	p.announcer = b.announcer(p)
 	copier := b.copier(p)
@@ -41,8 +41,9 @@ func (b *Broker) openStorage(p *parts, owner string) {
 	}
 	d := worker.Dependencies{
 		Topics: p.store.Topics, TableList: p.store.Tables, Redis: p.localStore,
-		Leases: leases.Store{Client: p.localStore.Client}, Dictionaries: dictionary.RedisStore{Local: p.localStore},
-		Observer: b.metrics, Log: log, Gone: p.owner.isGone, Compactor: compactor,
+		Leases:       leases.Store{Client: p.localStore.Client, Replicas: p.replicas},
+		Dictionaries: dictionary.RedisStore{Local: p.localStore},
+		Observer:     b.metrics, Log: log, Gone: p.owner.isGone, Compactor: compactor,
 		Copier: copier, Absent: p.absent, Activity: b.activityFeed(p),
 	}
 	if p.tier != nil {
@@ -125,6 +126,7 @@ func (b *Broker) runBackground(ctx context.Context, p *parts) {
 		b.running.Go(func() { p.backup.Run(ctx, p.writesBackup) })
 	}
 	b.running.Go(func() { p.followPlacement(ctx) })
+	b.running.Go(func() { p.losses.run(ctx, p.logs, p.localStore.Identity) })
 	b.running.Go(func() { b.watchClock(ctx, p.localStore) })
 	b.running.Go(func() { p.deletions.Run(ctx, cleanupInterval) })
 	b.running.Go(func() { b.runExpiry(ctx, p, cleanupInterval) })

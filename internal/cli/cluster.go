@@ -30,9 +30,10 @@ func newCluster(e *env) *cobra.Command {
 	var f clusterFlags
 	info := &cobra.Command{
 		Use:   "info",
-		Short: "Show brokers, Redis shards, partition leaders and storage workers",
-		Long: `Show brokers, Redis shards, partition leaders and storage workers. It reads Redis with a broker's settings, changes
-nothing, and needs no running broker. Exit code 1: something could not be read; the rest is still shown.` + settingsHelp,
+		Short: "Show brokers, Redis shards and replicas, partition leaders and storage workers",
+		Long: `Show brokers, Redis shards and replicas, the failures that they survive, lost records, partition leaders and storage
+workers. It reads Redis with a broker's settings, changes nothing, and needs no running broker.
+Exit code 1: something could not be read; the rest is still shown.` + settingsHelp,
 		Example: `  korvet cluster info --config korvet.yml
   korvet cluster info --redis-uri redis://localhost:6379 --partitions`,
 		Args:        noArgs,
@@ -44,9 +45,9 @@ nothing, and needs no running broker. Exit code 1: something could not be read; 
 	flags.BoolVar(&f.partitions, "partitions", false, "list each partition's leader and shard")
 	flags.BoolVar(&f.json, "json", false, "print JSON, with all partitions")
 	flags.DurationVar(&f.timeout, "timeout", 10*time.Second, "time limit for reading, once connected")
-	cmd := &cobra.Command{Use: "cluster info", Short: info.Short, Args: noArgs,
+	cmd := &cobra.Command{Use: "cluster info|acknowledge-losses", Short: "Show the cluster, and acknowledge lost records", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
-	cmd.AddCommand(info)
+	cmd.AddCommand(info, newAcknowledgeLosses(e))
 	return cmd
 }
 
@@ -85,6 +86,7 @@ func (f *clusterFlags) print(out io.Writer, info *clusterinfo.Info) error {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\n", s.Address, state[s.Reachable], sizeOrDash(s.UsedBytes),
 			sizeOrDash(s.MaxBytes), s.Partitions)
 	}
+	printDurability(w, info.Durability)
 	fmt.Fprintln(w, "\nWORKER\tSTATE\tBUCKETS\tFAILURE")
 	for _, k := range info.Workers {
 		fmt.Fprintf(w, "%s\t%s\t%d\t%s\n", escape.Line(k.Name), state[k.Live], k.Buckets,

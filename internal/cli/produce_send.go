@@ -29,6 +29,7 @@ type producer struct {
 	timeout            time.Duration
 	limit              int // the topic's max.message.bytes; 0 if it is unknown
 	chunks             chunker
+	refusal            lastRefusal
 	sent, acked, bytes atomic.Int64
 }
 
@@ -36,7 +37,7 @@ func (p *producer) options(codec kgo.CompressionCodec) []kgo.Opt {
 	options := []kgo.Opt{
 		messages.Partitioner(), kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(250 * time.Millisecond),
 		kgo.StopProducerOnDataLossDetected(), kgo.MaxBufferedBytes(2 * maxRecordBytes),
-		kgo.ProducerBatchCompression(codec),
+		kgo.ProducerBatchCompression(codec), kgo.WithLogger(&p.refusal),
 		kgo.ProducerBatchMaxBytesFn(func(string) int32 { return int32(cmp.Or(p.limit, maxRecordBytes)) }),
 	}
 	if p.limit == 0 {
@@ -149,8 +150,10 @@ func (p *producer) watch(ctx context.Context) error {
 			return nil
 		case n != acked || n == p.sent.Load():
 			acked, since = n, now
+			p.refusal.Store(nil)
 		case p.timeout > 0 && now.Sub(since) > p.timeout:
-			return fmt.Errorf("the broker acknowledged nothing for %v: %w", p.timeout, context.DeadlineExceeded)
+			return fmt.Errorf("the broker acknowledged nothing for %v%s: %w", p.timeout, p.refusal.explain(),
+				context.DeadlineExceeded)
 		}
 	}
 	return nil

@@ -57,7 +57,7 @@ func TestRedisCheckUsesTheBrokersSettings(t *testing.T) {
 	}
 	for _, f := range reports[1].Findings {
 		if f.Check == "replicas" && f.Level == redischeck.Warning &&
-			strings.Contains(f.Seen, "korvet.redis.replicas is 2") {
+			strings.Contains(f.Seen, "korvet expects 2") {
 			return
 		}
 	}

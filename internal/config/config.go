@@ -72,8 +72,9 @@ type Broker struct {
 	MaxBatchDecompressedBytes Bytes
 	ProducerIDExpiration      time.Duration
 
-	AutoCreateTopics bool
-	NumPartitions    int32
+	AutoCreateTopics  bool
+	NumPartitions     int32
+	MinInsyncReplicas int32
 
 	LeaseDuration     time.Duration
 	HeartbeatInterval time.Duration
@@ -111,12 +112,12 @@ type Redis struct {
 	Password string
 	Cluster  bool
 	Timeout  time.Duration
-	Replicas int // replicas of each primary
+	Replicas int // of each primary; -1: count them
 
 	Sentinel    RedisSentinel
 	TLS         RedisTLS
 	Files       RedisFiles
-	MinReplicas int // see RequiredReplicas
+	MinReplicas int // -1: a majority
 	WaitAOF     bool
 	Namespace   string // a copy of Config.Namespace
 

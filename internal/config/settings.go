@@ -139,6 +139,9 @@ func brokerSettings() []setting {
 		{name: "korvet.broker.num-partitions", kafka: "num.partitions", def: "1",
 			field: func(c *Config) any { return &c.Broker.NumPartitions }, check: between(1, 10_000),
 			doc: "Default partition count of new topics."},
+		{name: "korvet.broker.min-insync-replicas", def: "1",
+			field: func(c *Config) any { return &c.Broker.MinInsyncReplicas }, check: between(1, 101),
+			doc: "Default [`min.insync.replicas`](../guides/durability.md#replicas) of all topics."},
 		{name: "korvet.broker.lease-duration", def: "3s",
 			field: func(c *Config) any { return &c.Broker.LeaseDuration }, check: between(500, 600_000),
 			doc: "How long a broker holds a partition after its last append. If the broker dies, " +
@@ -170,8 +173,9 @@ func redisSettings(group, parent string, of func(*Config) *Redis) []setting {
 			doc:  "Password, when the uri has none."},
 		{name: "timeout", def: "1m", field: func(c *Config) any { return &of(c).Timeout }, check: atLeast(10),
 			doc: "How long a command may take before its connection is closed."},
-		{name: "replicas", def: "0", field: func(c *Config) any { return &of(c).Replicas }, check: between(0, 100),
-			doc: "Number of replicas of each primary. `min.insync.replicas` is capped at this number plus one."},
+		{name: "replicas", def: "-1", field: func(c *Config) any { return &of(c).Replicas }, check: between(-1, 100),
+			doc: "Number of [replicas](../guides/durability.md#replicas) of each primary. -1 means that korvet " +
+				"counts them. With 0, nothing waits for replicas."},
 		{name: "circuit-breaker.enabled", def: "true", field: func(c *Config) any { return &of(c).CircuitBreaker },
 			doc: "Fails requests immediately while Redis is down."},
 		{name: "circuit-breaker.open-duration", def: "30s",

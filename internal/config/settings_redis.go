@@ -51,8 +51,8 @@ func redisTopologySettings(of func(*Config) *Redis) []setting {
 			doc:  "Password on the Sentinels."},
 		{name: "min-replicas", def: "-1",
 			field: func(c *Config) any { return &of(c).MinReplicas }, check: between(-1, 100),
-			doc: "Fewest replicas that must confirm each step of a transaction, or a change of topics, groups, " +
-				"offsets, users or ACLs. -1 means half of `replicas`, rounded up."},
+			doc: "Fewest [replicas](../guides/durability.md#replicas) that must have any acknowledged write. " +
+				"-1 means those that make a majority with the primary."},
 		{name: "wait-aof", def: "false", field: func(c *Config) any { return &of(c).WaitAOF },
 			doc: "Acknowledges `acks=all` and metadata changes only when they are [synced to the " +
 				"AOF](../guides/durability.md#waiting-for-the-disk). It requires Redis 7.2."},
@@ -121,14 +121,6 @@ func (s RedisSentinel) valid() bool {
 		}
 	}
 	return true
-}
-
-// RequiredReplicas is the effective min-replicas. The default makes a majority together with the primary.
-func (r Redis) RequiredReplicas() int {
-	if r.MinReplicas < 0 {
-		return (r.Replicas + 1) / 2
-	}
-	return min(r.MinReplicas, r.Replicas)
 }
 
 // mayInherit reports whether a setting of the messages' Redis may default to that of the metadata's Redis. Connection

@@ -62,6 +62,15 @@ var topicFields = []topicField{
 	{name: "local-retention-bytes",
 		doc: "Default `local.retention.bytes`. -2 uses `retention.bytes`, and -1 means no limit.",
 		set: patternLocalBytes},
+	{name: "min-insync-replicas", doc: "Default `min.insync.replicas`.",
+		set: func(p *TopicPattern, text string) error {
+			n, err := units.ParseInt(text, 32)
+			if err == nil && n < 1 {
+				err = errors.New("must be at least 1")
+			}
+			p.put("min.insync.replicas", strconv.FormatInt(n, 10))
+			return err
+		}},
 	{name: "segment-time", doc: "Default `segment.ms`, as a duration.", set: patternTime("segment.ms", 1)},
 	{name: "segment-bytes", doc: "Default `segment.bytes`. -1 keeps each partition in one stream.",
 		set: patternBytes("segment.bytes", 1<<20, math.MaxInt32)},

@@ -24,11 +24,13 @@ type Cluster struct {
 	nodes      atomic.Pointer[[]Node] // the live brokers, sorted by id
 	generation atomic.Uint64          // see MembershipGeneration
 	resigned   atomic.Bool            // this broker sends no more heartbeats
+	cutOff     atomic.Bool            // see CutOff
 	changes    chan struct{}          // capacity 1
 
-	mu         sync.Mutex // serializes changes of nodes and guards the next two fields
+	mu         sync.Mutex // serializes changes of nodes and guards the next three fields
 	members    membership
-	handedOver bool // this broker no longer places anything on itself
+	listed     []Node // nodes, but with this broker while it is cut off
+	handedOver bool   // this broker no longer places anything on itself
 
 	age    cacheAge
 	pauses pauses
@@ -37,6 +39,7 @@ type Cluster struct {
 func newCluster(conn *conn, topics *topicCache, id string, opt Options) *Cluster {
 	c := &Cluster{conn: conn, topics: topics, opt: opt, id: id, changes: make(chan struct{}, 1)}
 	c.nodes.Store(new([]Node))
+	c.members.self, c.members.needsStanding = opt.BrokerID, !opt.NoBroker
 	return c
 }
 
@@ -51,6 +54,8 @@ func (c *Cluster) Self() Node { return c.self }
 func (c *Cluster) Nodes() []Node { return *c.nodes.Load() }
 
 func (c *Cluster) isSelf(n Node) bool { return n.ID == c.self.ID }
+
+func (c *Cluster) isOther(n Node) bool { return !c.isSelf(n) }
 
 // field returns this broker's field in korvet:broker:nodes and korvet:broker:boots.
 func (c *Cluster) field() string { return strconv.Itoa(int(c.opt.BrokerID)) }
@@ -108,6 +113,9 @@ func (c *Cluster) sendHeartbeat(ctx context.Context, format int) error {
 		c.field(), c.self.BootID.String(), string(entry))
 	if err != nil {
 		c.members.interrupted.Store(true)
+		if Refused(err) { // no broker can send one
+			c.renewStanding(requestedAt)
+		}
 		return fmt.Errorf("send heartbeat: %w", err)
 	}
 	if text(reply, 0) == "SUPERSEDED" {
@@ -118,6 +126,7 @@ func (c *Cluster) sendHeartbeat(ctx context.Context, format int) error {
 	if len(reply) < 3 {
 		return fmt.Errorf("send heartbeat: %w: reply of %d elements", ErrUnavailable, len(reply))
 	}
+	c.confirmStanding(ctx, requestedAt)
 	c.setNodes(requestedAt, integer(reply, 1), reply[2:])
 	return nil
 }
@@ -161,10 +170,10 @@ func (c *Cluster) handOver() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.handedOver = true
-	others := slices.DeleteFunc(slices.Clone(c.Nodes()), c.isSelf)
+	others := slices.DeleteFunc(slices.Clone(c.listed), c.isSelf)
 	if len(others) > 0 {
-		c.nodes.Store(&others)
-		c.generation.Add(1)
+		c.listed = others
+		c.publishNodes()
 		c.notify()
 	}
 }

@@ -16,6 +16,7 @@ func (k keyspace) expiring() string { return string(k) + ":topics:expiring" }
 func (k keyspace) nodes() string    { return string(k) + ":broker:nodes" }
 func (k keyspace) boots() string    { return string(k) + ":broker:boots" }
 func (k keyspace) configs() string  { return string(k) + ":configs" }
+func (k keyspace) losses() string   { return string(k) + ":storage:losses" }
 func (k keyspace) tables() string   { return string(k) + ":storage:tables" }
 
 func (k keyspace) deleted(topic uuid.UUID) string {

@@ -16,6 +16,11 @@ type membership struct {
 	lastRead time.Time // when the broker list was last requested
 	beats    map[int32]heartbeat
 
+	self          int32
+	needsStanding bool      // this process is a broker
+	standing      time.Time // when it was last known to be with the majority
+	excused       time.Time // when Redis last seemed to fail for the other brokers too
+
 	interrupted atomic.Bool // a heartbeat of this broker has failed since the list was read
 }
 
@@ -51,7 +56,15 @@ func (m *membership) live(nodes []Node, requestedAt time.Time, redisMs int64, st
 		beats[n.ID] = beat
 	}
 	m.lastRead, m.beats = requestedAt, beats
-	return slices.DeleteFunc(nodes, func(n Node) bool { return requestedAt.Sub(beats[n.ID].local) > stale })
+	dead := func(n Node) bool {
+		seen := beats[n.ID].local
+		// If the standing ended at about the same time, it may be this broker that is cut off.
+		missedByMajority := !m.needsStanding || m.standing.Sub(seen) > stale/2
+		return requestedAt.Sub(seen) > stale && missedByMajority
+	}
+	nodes = slices.DeleteFunc(nodes, dead)
+	m.standWithBrokers(nodes)
+	return slices.DeleteFunc(nodes, dead)
 }
 
 // setNodes stores the live brokers, unless a more recent list has arrived first. This broker counts as live until it
@@ -76,9 +89,9 @@ func (c *Cluster) setNodes(requestedAt time.Time, redisMs int64, entries []rueid
 		nodes = append(nodes, c.self)
 	}
 	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
-	before := *c.nodes.Swap(&nodes)
-	sameBoot := func(a, b Node) bool { return a.BootID == b.BootID }
-	if late || !slices.EqualFunc(before, nodes, sameBoot) {
+	c.listed = nodes
+	c.publishNodes()
+	if late {
 		c.generation.Add(1)
 	}
 }

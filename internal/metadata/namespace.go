@@ -104,6 +104,7 @@ func keyType(ctx context.Context, client rueidis.Client, key string) (string, er
 var transientKeys = []string{
 	":broker:", ":storage:worker", ":storage:activity", ":storage:remote-log:",
 	":storage:table", ":storage:zdict", ":storage:scratch:", ":storage:state:", ":storage:segments:",
+	":storage:losses",
 }
 
 // findForeignKey returns a key that prevents claiming the namespace, or "". It ignores the keys that creating a user
@@ -121,7 +122,9 @@ func findForeignKey(ctx context.Context, client rueidis.Client, namespace string
 				if recovery && slices.ContainsFunc(transientKeys, hasPrefix) {
 					continue
 				}
-				if key != UsersKey(namespace) && !strings.HasPrefix(key, redisconn.MarkerKey(namespace)) {
+				aboutReplicas := strings.HasPrefix(key, redisconn.MarkerKey(namespace)) ||
+					strings.HasPrefix(key, redisconn.ReplicaCountKey(namespace))
+				if key != UsersKey(namespace) && !aboutReplicas {
 					return key, nil
 				}
 			}

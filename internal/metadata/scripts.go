@@ -60,10 +60,13 @@ var tableDropLua string
 //go:embed scripts/table_forget.lua
 var tableForgetLua string
 
+//go:embed scripts/loss_add.lua
+var lossAddLua string
+
 // scripts holds the Lua scripts. They run by SHA, and are sent in full if Redis does not know them. Each uses a single
 // key, so it works in a Redis Cluster.
 type scripts struct {
-	layout, configAlter                                              *rueidis.Lua
+	layout, configAlter, lossAdd                                     *rueidis.Lua
 	topicPrepare, topicCreate, topicAlter, topicRestore, topicRemove *rueidis.Lua
 	deletionList, deletionRecord, deletionSchedule, deletionExpired  *rueidis.Lua
 	nodeRead, nodeBoot, nodeHeartbeat, nodeList, nodeLeave           *rueidis.Lua
@@ -80,6 +83,7 @@ func newScripts() scripts {
 		topicRemove:    rueidis.NewLuaScript(topicRemoveLua),
 		deletionList:   rueidis.NewLuaScript(deletionListLua),
 		deletionRecord: rueidis.NewLuaScript(deletionRecordLua),
+		lossAdd:        rueidis.NewLuaScript(lossAddLua),
 		configAlter:    rueidis.NewLuaScript(configAlterLua),
 		nodeRead:       rueidis.NewLuaScript(nodeReadLua),
 		nodeHeartbeat:  rueidis.NewLuaScript(nodeHeartbeatLua),

@@ -122,7 +122,7 @@ func (s *Store) Run(ctx context.Context) error {
 	}
 	tick := time.NewTicker(s.opt.Heartbeat)
 	defer tick.Stop()
-	for succeeded := s.Healthy(); ; {
+	for succeeded, hurrying := s.Healthy(), false; ; {
 		select {
 		case <-ctx.Done():
 			return nil
@@ -139,8 +139,20 @@ func (s *Store) Run(ctx context.Context) error {
 		case err == nil && !succeeded:
 			s.opt.Log.Info("metadata store responds again")
 		}
-		succeeded = err == nil
+		hurry := err != nil || s.Cluster.CutOff()
+		if hurry != hurrying {
+			tick.Reset(s.heartbeatInterval(hurry))
+		}
+		succeeded, hurrying = err == nil, hurry
 	}
+}
+
+// heartbeatInterval is shorter during an outage, so that brokers return soon after Redis does.
+func (s *Store) heartbeatInterval(outage bool) time.Duration {
+	if outage {
+		return min(s.opt.Heartbeat, 500*time.Millisecond)
+	}
+	return s.opt.Heartbeat
 }
 
 // Heartbeat renews this broker's registration and refreshes every cache. Errors: ErrSuperseded, ErrNewerFormat,

@@ -34,7 +34,7 @@ func newStorage(m *Metrics) storage {
 		truncations: m.counter("korvet_storage_truncations_total",
 			"Times that Redis lost records from the end of a log.").WithLabelValues(),
 		truncatedRecords: m.counter("korvet_storage_truncated_records_total",
-			"Records that Redis lost from the ends of logs.").WithLabelValues(),
+			"Acknowledged records that Redis lost and that could not be stored again.").WithLabelValues(),
 		corruptValues: m.counter("korvet_storage_corrupt_values_total",
 			"Reads that stopped at a corrupt value or a missing zstd dictionary.").WithLabelValues(),
 		trainings: m.counter("korvet_storage_dictionary_trainings_total",

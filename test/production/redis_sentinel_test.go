@@ -1,12 +1,11 @@
 package production
 
 import (
-	"net"
+	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"
@@ -41,25 +40,29 @@ func TestSentinelReplacesAFrozenPrimaryWithoutLoss(t *testing.T) {
 	finish()
 }
 
-func TestBrokerReportsThatTheOnlyReplicaWasPromoted(t *testing.T) {
+func TestInstallationWithOneReplicaKeepsWritingAfterAFailover(t *testing.T) {
 	p := startTopology(t, harness.Profile{Topology: harness.Sentinel, Replicas: 1})
 	job := &harness.Job{Seeds: p.Seeds(), Topic: "events", Partitions: 1, Value: hexValues(100)}
 	job.Create(t)
-	client, old := manualClient(t, p.Seeds(), kgo.RequestRetries(0)), p.Deployment.Primary("")
-	old.Kill()
 	job.Produce(t, 1000)
-	const setting = "korvet.redis.min-replicas"
-	awaitPage(t, p.Brokers[0], "/readyz", setting, true)
-	if out, _ := checkRedis(t, p.Settings...); !strings.Contains(out, setting) {
-		t.Errorf("redis check does not name %s:\n%s", setting, out)
+	client := manualClient(t, p.Seeds())
+	strict := map[string]*string{"min.insync.replicas": new("2")}
+	if _, err := kadm.NewClient(client).CreateTopic(t.Context(), 1, 1, strict, "strict"); err != nil {
+		t.Fatal(err)
 	}
-	if r, err := kadm.NewClient(client).CreateTopic(t.Context(), 1, 1, nil, "refused"); !strings.Contains(r.ErrMessage, "replicas") {
-		t.Errorf("creating a topic: %v, %q", err, r.ErrMessage)
-	}
-	old.Restart()
-	host, port, _ := net.SplitHostPort(p.Deployment.Primary("").Announced())
-	old.Text("REPLICAOF", host, port) // Sentinel would take ten seconds
-	awaitPage(t, p.Brokers[0], "/readyz", setting, false)
+	p.Deployment.Primary("").Kill()
+	job.Produce(t, 1000)
 	redistest.Eventually(t, "a commit", func() bool { return commitOffset(t, client, "g", job.Topic, 1) == nil })
 	job.Verify(t)
+
+	awaitPage(t, p.Brokers[0], "/readyz", "NOT_ENOUGH_REPLICAS from topics with min.insync.replicas of 2", true)
+	produce := exec.Command(harness.Binary(t), "produce", "strict", "-b", p.Brokers[0].Addr, "--timeout", "3s")
+	produce.Stdin = strings.NewReader("refused\n")
+	if out, err := produce.CombinedOutput(); err == nil || !strings.Contains(string(out), "NOT_ENOUGH_REPLICAS") {
+		t.Errorf("produce to a topic that needs the replica: %v\n%s", err, out)
+	}
+	out, _ := exec.Command(harness.Binary(t), append([]string{"cluster", "info"}, p.Settings...)...).CombinedOutput()
+	if !strings.Contains(string(out), "missing") || !strings.Contains(string(out), "runs without its replica") {
+		t.Errorf("cluster info does not show the missing replica:\n%s", out)
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -16,26 +17,28 @@ type broker struct {
 	name        string
 	conn        *conn
 	clock       time.Duration
-	pace        float64 // speed of its clock, relative to Redis's
-	incarnation int     // the newest topic incarnation that it knows
-	moved       bool    // it believes that the partition is placed elsewhere
+	pace        float64               // speed of its clock, relative to Redis's
+	incarnation int                   // the newest topic incarnation that it knows
+	moved       bool                  // it believes that the partition is placed elsewhere
+	issued      map[issuedOffset]bool // the offsets that it has acknowledged for new records
 	*partition.Manager
 }
 
 func newBroker(w *world, i int) *broker {
 	b := &broker{w: w, name: fmt.Sprintf("%d/boot", i), pace: 0.5 + w.rnd.Float64()}
+	b.issued = map[issuedOffset]bool{}
 	s := partition.DefaultSettings()
 	s.Owner, s.Lease, s.ProduceTimeout = b.name, leaseMs*time.Millisecond, 0
 	s.RequestTimeout = time.Hour // the simulation decides when connections time out
 	d := partition.Dependencies{
 		LocalStore: localStore{w.reads, b}, Replicas: replicas{w}, L0: &w.store, Observer: b, Log: w.log,
 		Placement: b.placement,
+		OnLoss:    func(loss partition.Loss) { w.gaps = append(w.gaps, loss) },
 		Clock: &partition.Clock{
 			Now: func() time.Duration { return b.clock }, RedisTime: timePlaceholder, Token: w.nextToken,
 		},
 	}
 	if w.opt.Replicas {
-		s.RedisReplicas = 1
 		d.MinReplicas = func(partition.Ref) int { return 2 }
 	}
 	if w.opt.Force {
@@ -43,6 +46,26 @@ func newBroker(w *world, i int) *broker {
 	}
 	b.Manager = partition.NewManager(s, d)
 	return b
+}
+
+type issuedOffset struct {
+	ref    partition.Ref
+	offset int64
+}
+
+// Append checks that the broker acknowledges no offset for two records, whatever Redis loses.
+func (b *broker) Append(ref partition.Ref, records *batch.Batch, opt partition.AppendOptions, done func(partition.Appended, error)) {
+	count := int64(records.Count)
+	b.Manager.Append(ref, records, opt, func(a partition.Appended, err error) {
+		for i := int64(0); err == nil && !a.Duplicate && i < count; i++ {
+			at := issuedOffset{ref, a.BaseOffset + i}
+			if b.issued[at] {
+				b.w.violation("a broker acknowledged an offset twice")
+			}
+			b.issued[at] = true
+		}
+		done(a, err)
+	})
 }
 
 func (b *broker) placement(partition.Ref) error {
@@ -120,7 +143,14 @@ type confirmation struct {
 	done     func(error)
 }
 
-func (r replicas) Connected(redisio.Identity, int) bool { return r.w.rnd.Float64() < 0.95 }
+func (r replicas) Awaited(string) bool { return r.w.opt.Replicas }
+
+func (r replicas) Admit(redisio.Identity, int) error {
+	if r.w.opt.Replicas && r.w.rnd.Float64() >= 0.95 {
+		return redisio.ErrReplicasBehind
+	}
+	return nil
+}
 
 func (r replicas) Confirm(id redisio.Identity, _ int, done func(error)) {
 	end := int64(0)

@@ -52,7 +52,7 @@ func (r *reader) take(rec seenRecord, bounds partition.Bounds) {
 		return // the first batch may begin before the offset asked for
 	}
 	w.stats.Reads++
-	if rec.offset != r.next && w.stats.ForeignEntries == 0 {
+	if !w.mayBeEmpty(r.next, rec.offset) {
 		w.violation("a reader saw a gap")
 	}
 	if rec.offset >= bounds.HighWatermark {

@@ -193,7 +193,7 @@ func (w *world) checkLog() {
 	at := map[string]int64{}
 	next := int64(0)
 	for _, e := range log {
-		if e.offset != next && w.stats.ForeignEntries == 0 {
+		if !w.mayBeEmpty(next, e.offset) {
 			w.violation("offsets are not dense")
 		}
 		next = e.offset + 1
@@ -216,6 +216,22 @@ func (w *world) checkLog() {
 		}
 	}
 	w.checkOrder(log)
+}
+
+// mayBeEmpty reports whether the offsets in [from, to) may lack records: foreign entries can have taken them, or a
+// broker has reported them lost.
+func (w *world) mayBeEmpty(from, to int64) bool {
+	if w.stats.ForeignEntries > 0 {
+		return true
+	}
+	ref := w.incarnations[len(w.incarnations)-1]
+	for offset := from; offset < to; offset++ {
+		covers := func(l partition.Loss) bool { return l.Ref == ref && l.From <= offset && offset < l.To }
+		if !slices.ContainsFunc(w.gaps, covers) {
+			return false
+		}
+	}
+	return from <= to
 }
 
 // checkOrder checks the order of each idempotent producer's records.

@@ -60,6 +60,7 @@ type world struct {
 	lost          map[string]bool  // acknowledged values that a failover lost
 	acked         map[string]int64 // value -> offset, in the current incarnation
 	seen          map[int64]string // offset -> value that readers saw, in the current incarnation
+	gaps          []partition.Loss // that brokers have reported
 	confirmed     int64            // log end that the replicas have
 	confirmations []confirmation
 	ends          map[*conn]string // for RuleScript: the log end as read before the fence

@@ -15,6 +15,7 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/korvet-io/korvet/internal/admin/durability"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -23,20 +24,22 @@ import (
 
 // Source is the Redis of an installation.
 type Source struct {
-	Namespace string
-	Stale     time.Duration // korvet.broker.stale-after
-	Metadata  rueidis.Client
-	Messages  *redisstream.Store
+	Namespace  string
+	Stale      time.Duration // korvet.broker.stale-after
+	Metadata   rueidis.Client
+	Messages   *redisstream.Store
+	Durability durability.Source
 }
 
 // Info is the state of an installation. Its lists are sorted and never nil.
 type Info struct {
-	ClusterID string   `json:"cluster_id"`
-	Format    int      `json:"format"`
-	Brokers   []Broker `json:"brokers"`
-	Shards    []Shard  `json:"shards"`
-	Topics    []Topic  `json:"topics"`
-	Workers   []Worker `json:"workers"`
+	ClusterID  string             `json:"cluster_id"`
+	Format     int                `json:"format"`
+	Brokers    []Broker           `json:"brokers"`
+	Shards     []Shard            `json:"shards"`
+	Topics     []Topic            `json:"topics"`
+	Workers    []Worker           `json:"workers"`
+	Durability *durability.Report `json:"durability"`
 	// Problems names what could not be read, and is therefore missing above.
 	Problems []string `json:"problems"`
 }
@@ -95,6 +98,7 @@ func (s Source) Read(ctx context.Context) *Info {
 		},
 		func() (err error) { topics, err = metadata.ReadTopics(ctx, s.Metadata, s.Namespace); return err },
 		func() error { return s.readWorkers(ctx, info) },
+		func() (err error) { info.Durability, err = s.Durability.Read(ctx); return err },
 	}
 	for i, address := range s.Messages.Shards() {
 		info.Shards = append(info.Shards, Shard{Address: address})

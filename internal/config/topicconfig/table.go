@@ -116,8 +116,8 @@ func table() []Setting {
 			Doc: "Minimum time after its append before a record can be compacted."},
 		{Name: "min.insync.replicas", Type: Int, Default: "1", BrokerName: "min.insync.replicas", Effect: Active,
 			check: atLeast(1),
-			Doc: "Number of Redis servers that must have a batch before acks=all succeeds. It is capped at 1 + " +
-				"`korvet.redis.replicas`."},
+			Doc: "acks=all is refused while fewer Redis servers, the primary included, are in sync. It is capped " +
+				"at the number of servers."},
 		{Name: MirrorEnable, Type: Boolean, Default: "false", Product: true, Effect: Active,
 			Doc: "Makes a new topic a [mirror](../guides/migrating.md), which refuses producers and takes copies of " +
 				"another topic's records at their offsets. The cutover turns it off, and it cannot be turned on again."},

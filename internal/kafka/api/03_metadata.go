@@ -23,8 +23,8 @@ import (
 
 func (a *API) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
 	resp := kmsg.NewPtrMetadataResponse()
-	nodes := a.cluster.Nodes()
-	reachable := metadata.NodesOn(nodes, c.req.Conn.Listener)
+	nodes, listed := a.cluster.Nodes(), a.cluster.Listed()
+	reachable := metadata.NodesOn(listed, c.req.Conn.Listener)
 	for _, n := range reachable {
 		b := kmsg.NewMetadataResponseBroker()
 		b.NodeID, b.Host, b.Port = n.ID, n.Host, n.Port
@@ -37,7 +37,7 @@ func (a *API) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
 		resp.AuthorizedOperations = c.clusterOperations()
 	}
 	resp.Topics = a.metadataTopics(c, req, nodes)
-	if len(reachable) < len(nodes) {
+	if len(reachable) < len(listed) {
 		hideUnreachableLeaders(c, resp.Topics, reachable)
 	}
 	var epochs epochFields

@@ -237,7 +237,7 @@ func TestPartitionsOfOneRequestAreBounded(t *testing.T) {
 }
 
 func TestLoweredMinInsyncReplicasIsLogged(t *testing.T) {
-	b := newBroker(t, func(s *Settings) { s.RedisReplicas = 1 })
+	b := newBroker(t, nil)
 	b.createOutcome(newTopic("two", "min.insync.replicas", "2"))
 	if strings.Contains(b.lines.String(), "min.insync.replicas") {
 		t.Errorf("logged although Redis has a replica: %s", b.lines)

@@ -30,6 +30,7 @@ type Deps struct {
 	Quotas     Quotas
 	Users      Users
 	Validator  Validator
+	Replicas   func() int // how many replicas each Redis primary has at least
 	Schema     *topicconfig.Schema
 	Now        func() time.Time
 	Random     io.Reader // for session and producer ids; must be safe for concurrent use
@@ -55,6 +56,7 @@ type API struct {
 	quotas     Quotas
 	users      Users
 	validator  Validator
+	replicas   func() int
 	schema     *topicconfig.Schema
 	now        func() time.Time
 	random     io.Reader
@@ -91,6 +93,7 @@ func New(d Deps, s Settings) *API {
 		quotas:     d.Quotas,
 		users:      d.Users,
 		validator:  d.Validator,
+		replicas:   d.Replicas,
 		schema:     d.Schema,
 		now:        d.Now,
 		random:     d.Random,

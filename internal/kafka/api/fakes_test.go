@@ -462,3 +462,5 @@ func (l *fakeLogs) Producers(_ context.Context, p partition.Ref) ([]partition.Pr
 	}
 	return list, l.fail[p.Partition]
 }
+
+func (c *fakeCluster) Listed() []metadata.Node { return c.Nodes() }

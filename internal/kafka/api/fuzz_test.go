@@ -121,7 +121,7 @@ func fuzzedAPI(t *testing.T) (*API, *server.ConnInfo) {
 	set.FetchMaxWait = time.Millisecond
 	groups := newFakeGroups()
 	api := New(Deps{
-		Tier:   fakeTier(nil),
+		Tier: fakeTier(nil), Replicas: func() int { return 1 },
 		Groups: groups, Offsets: fakeOffsets{groups}, GroupAdmin: fakeGroupAdmin{groups}, Configs: newFakeConfigs(),
 		Loggers: newFakeLoggers(), Users: noUsers{}, Quotas: noQuotas{},
 		Txns: transactionsFailing(txn.ErrUnknownProducer),

@@ -53,7 +53,7 @@ func newBroker(t *testing.T, change func(*Settings)) *broker {
 		change(&set)
 	}
 	b.api = New(Deps{
-		Tier: fakeTier(nil),
+		Tier: fakeTier(nil), Replicas: func() int { return 1 },
 		Logs: b.logs, Topics: b.topics, Cluster: b.cluster, Epochs: b.cluster, Schema: schema, Metrics: b.cluster,
 		Groups: b.groups, Offsets: fakeOffsets{b.groups}, GroupAdmin: fakeGroupAdmin{b.groups},
 		Configs: newFakeConfigs(), Loggers: newFakeLoggers(), Users: noUsers{}, Quotas: noQuotas{},

@@ -36,8 +36,10 @@ type Cluster interface {
 	ID() string
 	// Self is this broker.
 	Self() metadata.Node
-	// Nodes returns the live brokers, including this one, sorted by id. The caller must not modify the list.
+	// Nodes returns the brokers that lead partitions and groups, sorted by id. The caller must not modify the list.
 	Nodes() []metadata.Node
+	// Listed returns the brokers that clients should know. It may include one that leads nothing.
+	Listed() []metadata.Node
 	// Revalidate bounds the age of the cached brokers and topics. It waits briefly for the store if they are too old.
 	Revalidate(ctx context.Context)
 	// AwaitPropagation returns once the other brokers see the changes made before the call.

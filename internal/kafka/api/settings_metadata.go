@@ -13,8 +13,6 @@ type TopicSettings struct {
 	MaxPartitionsTotal int64
 	// MaxConfigValueBytes bounds one setting's value.
 	MaxConfigValueBytes int
-	// RedisReplicas is korvet.redis.replicas: min.insync.replicas counts up to 1 + that.
-	RedisReplicas int
 	// Broker lists the broker's own settings for DescribeConfigs, under Kafka's names, in any order.
 	Broker []BrokerSetting
 }

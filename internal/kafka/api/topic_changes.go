@@ -62,8 +62,8 @@ func (a *API) createTopic(c *call, p *topicPlan) (*metadata.Topic, error) {
 		return nil, err
 	}
 	e := a.schema.Effective(t.Name, t.Configs)
-	if have := 1 + a.settings.RedisReplicas; e.MinInsyncReplicas > have {
-		c.log().Warn("min.insync.replicas counts only as far as Redis has replicas (korvet.redis.replicas)",
+	if have := 1 + a.replicas(); e.MinInsyncReplicas > have {
+		c.log().Warn("min.insync.replicas counts only as far as Redis has replicas",
 			"topic", t.Name, "set", e.MinInsyncReplicas, "counts", have)
 	}
 	return t, nil

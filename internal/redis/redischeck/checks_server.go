@@ -131,10 +131,11 @@ func role(f Facts, _ Use) []Finding {
 }
 
 // replicas compares the connected replicas with the numbers that korvet and Redis are configured for.
-func replicas(f Facts, u Use) []Finding {
+func replicas(f Facts, _ Use) []Finding {
 	connected := int(f.number("connected_slaves"))
 	needed, _ := f.setting("min-replicas-to-write")
-	seen := fmt.Sprintf("%d connected, korvet.redis.replicas is %d", connected, u.Replicas)
+	expected := f.Replication
+	seen := fmt.Sprintf("%d connected, and korvet expects %d", connected, expected.Known)
 	switch {
 	case needed > int64(connected):
 		return one(Finding{Check: "replicas", Level: Error,
@@ -142,19 +143,19 @@ func replicas(f Facts, u Use) []Finding {
 			Why:      "it refuses every append (NOREPLICAS) while they are missing",
 			Cure:     "bring the replicas back, or lower the minimum",
 			Settings: []string{"min-replicas-to-write " + strconv.Itoa(connected)}})
-	case connected < f.MinReplicas:
+	case expected.NoWait != nil:
+		return one(Finding{Check: "replicas", Level: Warning, Seen: "it refuses WAIT: " + expected.NoWait.Error(),
+			Why:  "acks=all cannot wait for replicas: what they have not received is lost when one is promoted",
+			Cure: "allow WAIT for korvet's user, or ask the provider whether its failovers keep every write"})
+	case connected < expected.Known:
 		return one(Finding{Check: "replicas", Level: Warning, Seen: seen,
-			Why: "groups, offset commits, transactions and topic changes are refused, " +
-				"and topics with min.insync.replicas above " + strconv.Itoa(connected+1) + " refuse acks=all",
-			Cure: "bring the replicas back, or lower korvet.redis.min-replicas or korvet.redis.replicas"})
-	case connected < u.Replicas:
+			Why: "topics with min.insync.replicas above " + strconv.Itoa(connected+1) + " refuse acks=all, " +
+				"and without a majority of the servers all writes stop",
+			Cure: "bring the replicas back, or run 'korvet redis recount-replicas' or lower korvet.redis.replicas"})
+	case connected > 0 && expected.Known == 0:
 		return one(Finding{Check: "replicas", Level: Warning, Seen: seen,
-			Why:  "topics with min.insync.replicas above " + strconv.Itoa(connected+1) + " refuse acks=all",
-			Cure: "bring the replicas back, or lower korvet.redis.replicas"})
-	case connected > u.Replicas && u.Messages:
-		return one(Finding{Check: "replicas", Level: OK, Seen: seen,
-			Why:  "acks=all does not wait for replicas: what they have not received is lost when one is promoted",
-			Cure: fmt.Sprintf("set korvet.redis.replicas: %d, and min.insync.replicas above 1", connected)})
+			Why:  "acks=all does not require replicas: what they have not received is lost when one is promoted",
+			Cure: "remove korvet.redis.replicas, so that korvet counts them"})
 	}
 	return one(Finding{Check: "replicas", Level: OK, Seen: seen})
 }

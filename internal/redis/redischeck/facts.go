@@ -35,7 +35,7 @@ type Facts struct {
 	Shards      int  // of its cluster; 0 if it has none
 	Routed      bool // korvet.redis.cluster is set
 	WaitAOF     bool // korvet.redis.wait-aof is set
-	MinReplicas int  // required for metadata changes and transactions
+	Replication redisconn.Replication
 }
 
 // expectedTrim is the correct result of trims.lua: the entries removed and the entries left.
@@ -53,7 +53,7 @@ var configNames = [...]string{
 // ReadStart collects the facts that JudgeStart needs. It fails only if Redis is unavailable.
 func ReadStart(ctx context.Context, client rueidis.Client, namespace string) (Facts, error) {
 	o := redisconn.OptionsOf(client)
-	f := Facts{Routed: o.Cluster, WaitAOF: o.WaitAOF, MinReplicas: o.Durability.MinReplicas}
+	f := Facts{Routed: o.Cluster, WaitAOF: o.WaitAOF}
 	text, refused, err := runText(ctx, client, client.B().Info().Build())
 	if err != nil {
 		return f, fmt.Errorf("read INFO: %w", err)
@@ -104,6 +104,9 @@ func Read(ctx context.Context, client rueidis.Client, namespace string, now func
 	}
 	if err := f.Worker.read(ctx, client, namespace); err != nil {
 		return f, fmt.Errorf("check the storage worker: %w", err)
+	}
+	if f.Replication, err = redisconn.ReadReplication(ctx, client); err != nil {
+		return f, err
 	}
 	for range roundTrips {
 		begin := now()

@@ -34,7 +34,6 @@ type Finding struct {
 // Use describes how korvet uses the Redis.
 type Use struct {
 	Namespace string // prefix of korvet's keys
-	Replicas  int    // korvet.redis.replicas
 	Messages  bool   // whether it holds the streams
 }
 

@@ -121,10 +121,10 @@ func TestEachFaultIsReportedWithItsRemedy(t *testing.T) {
 		"valkey's cluster": {info("cluster_enabled", "1"), "role", Error, "cluster-enabled"},
 		"sentinel":         {info("redis_mode", "sentinel"), "role", Error, "master"},
 		"loading":          {info("loading", "1"), "role", Warning, ""},
-		"fewer replicas": {func(_ *Facts, u *Use) {
-			u.Replicas = 1
+		"fewer replicas": {func(f *Facts, _ *Use) {
+			f.Replication.Known = 1
 		}, "replicas", Warning, "korvet.redis.replicas"},
-		"more replicas": {info("connected_slaves", "2"), "replicas", OK, "korvet.redis.replicas: 2"},
+		"ignored replicas": {info("connected_slaves", "2"), "replicas", Warning, "remove korvet.redis.replicas"},
 		"too few to write": {
 			config("min-replicas-to-write", "1"), "replicas", Error, "min-replicas-to-write 0",
 		},

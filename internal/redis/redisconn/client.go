@@ -80,6 +80,17 @@ func IdentityOf(c rueidis.Client, key string) Identity {
 	return Identity{}
 }
 
+// Servers identifies all of a client's primaries together, as Topology.Identity does. It is empty for a client that does
+// not come from NewClient.
+func Servers(c rueidis.Client) string {
+	own, ok := c.(*client)
+	if !ok {
+		return ""
+	}
+	id := own.topology.Identity()
+	return id.RunID + id.ReplID
+}
+
 // NewClient connects a rueidis client for commands that are few and small. timeout bounds one command.
 func NewClient(o Options, timeout time.Duration) (rueidis.Client, error) {
 	o.dropSilent = o.Cluster // callers such as the heartbeat go from shard to shard, and must not be held up by one
@@ -98,9 +109,7 @@ func NewClient(o Options, timeout time.Duration) (rueidis.Client, error) {
 		t.Close()
 		return nil, err
 	}
-	if o.Durability.Replicas > 0 || o.WaitAOF {
-		c.replicas = NewReplicas(t, o.Durability.Marker, durableWait)
-	}
+	c.replicas = NewReplicas(t)
 	return c, nil
 }
 

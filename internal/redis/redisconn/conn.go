@@ -34,9 +34,15 @@ type serverInfo struct {
 	runID, replID string
 	replica       bool
 	mode          string
+	hasReplicas   bool
 }
 
 func (s serverInfo) hidden() bool { return s.runID == "" || s.replID == "" }
+
+// sameAs reports whether both describe one server, in the same role.
+func (s serverInfo) sameAs(other serverInfo) bool {
+	return s.runID == other.runID && s.replID == other.replID && s.replica == other.replica
+}
 
 // InfoField returns a field of an INFO reply, or "" if it is absent.
 func InfoField(info, name string) string {
@@ -182,6 +188,7 @@ func readInfo(r *resp.Reader) (serverInfo, error) {
 	}
 	mode := cmp.Or(InfoField(info, "redis_mode"), InfoField(info, "server_mode"))
 	return serverInfo{
-		InfoField(info, "run_id"), InfoField(info, "master_replid"), InfoField(info, "role") == "slave", mode,
+		runID: InfoField(info, "run_id"), replID: InfoField(info, "master_replid"),
+		replica: InfoField(info, "role") == "slave", mode: mode, hasReplicas: len(ListReplicas(info)) > 0,
 	}, nil
 }

@@ -14,7 +14,7 @@ func durableClient(t *testing.T, s *redistest.Server, minReplicas int) rueidis.C
 	t.Helper()
 	o := Options{
 		Network: "tcp", Address: s.Addr(), DialTimeout: 5 * time.Second,
-		Durability: Durability{Marker: "marker", Replicas: 2, MinReplicas: minReplicas},
+		Durability: Durability{Namespace: "korvet", Replicas: 2, MinReplicas: minReplicas},
 	}
 	c, err := NewClient(o, time.Minute)
 	if err != nil {

@@ -33,8 +33,9 @@ type Endpoint struct {
 	stop context.CancelFunc
 	done chan struct{}
 
-	failing atomic.Bool // the last attempt to connect failed
-	silent  atomic.Bool
+	failing     atomic.Bool // the last attempt to connect failed
+	silent      atomic.Bool
+	hasReplicas atomic.Bool // as of the last probe or new connection
 
 	// probing is a lock that guards probe. It is taken before mu.
 	probing chan struct{}
@@ -154,6 +155,7 @@ func (e *Endpoint) register(c *Conn, replaces func(current serverInfo) bool) err
 			e.opts.onReplaced()
 		}
 	}
+	e.hasReplicas.Store(c.server.hasReplicas)
 	c.Identity = e.identity
 	e.conns[c] = struct{}{}
 	return nil

@@ -137,7 +137,7 @@ func TestInfoGivesIdentityAndRole(t *testing.T) {
 	replies := resp.AppendBulk(resp.AppendBulk(nil, "# Server\r\nrun_id:x\r\n"),
 		"role:slave\r\nmaster_replid:y\r\nmaster_replid2:z\r\n")
 	if s, err := readInfo(resp.NewReader(strings.NewReader(string(replies)))); err != nil ||
-		s != (serverInfo{"x", "y", true, ""}) {
+		s != (serverInfo{runID: "x", replID: "y", replica: true}) {
 		t.Errorf("%+v, %v", s, err)
 	}
 }

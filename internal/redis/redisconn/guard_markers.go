@@ -100,7 +100,7 @@ func (e *Endpoint) check(ctx context.Context, c *Conn) error {
 	}
 	keys := g.markersOn(e, x)
 	e.mu.Lock()
-	known := !c.server.hidden() && c.server == e.server
+	known := !c.server.hidden() && c.server.sameAs(e.server)
 	owned := keys
 	if known && slices.Equal(keys, e.markers) && len(keys) > 0 { // FLUSHALL removes all of them
 		keys = keys[:1]

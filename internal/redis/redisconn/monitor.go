@@ -85,6 +85,7 @@ func (e *Endpoint) healthy(ctx context.Context) bool {
 	s, err := e.probe.query(ctx)
 	if err == nil {
 		e.silent.Store(false)
+		e.hasReplicas.Store(s.hasReplicas)
 	} else if errors.Is(err, errNoReply) {
 		e.noteSilence()
 	}

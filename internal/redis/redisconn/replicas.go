@@ -4,8 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
-	"time"
+	"sync/atomic"
 )
 
 // ErrReplicasBehind means that too few replicas acknowledged in time, or that the AOF was not synced in time.
@@ -13,31 +14,28 @@ var ErrReplicasBehind = errors.New("replicas have not acknowledged the write yet
 
 var errReplaced = fmt.Errorf("%w: redis restarted or failed over", ErrReplicasBehind)
 
-// Replicas confirms that writes are replicated, and with Options.WaitAOF that they are on disk. WAIT covers only what
-// precedes its own connection's last write, so each primary has one connection that writes a marker and then waits, for
-// all callers together. It is safe for concurrent use.
+// Replicas confirms that writes have reached every replica that is in sync, and with Options.WaitAOF that they are on
+// disk. See docs/adr/replicas.md. It is safe for concurrent use, and only its methods with a context block.
 type Replicas struct {
-	topology *Topology
-	marker   string
-	wait     time.Duration
-	ctx      context.Context
-	stop     context.CancelFunc
-	running  sync.WaitGroup
+	topology  *Topology
+	positions positions
+	ctx       context.Context
+	stop      context.CancelFunc
+	running   sync.WaitGroup
 
-	mu      sync.Mutex
-	waiters map[*Endpoint]*waiter
+	mu      sync.Mutex                            // serializes changes of waiters
+	waiters atomic.Pointer[map[*Endpoint]*waiter] // replaced, never modified
 }
 
-// aofWait is the minimum timeout of WAITAOF: with appendfsync everysec, Redis may put off a sync for two seconds.
-const aofWait = 2500 * time.Millisecond
-
-// NewReplicas returns a Replicas that writes to the key marker, and uses wait as the timeout of one WAIT.
-func NewReplicas(t *Topology, marker string, wait time.Duration) *Replicas {
-	if t.opts.WaitAOF {
-		wait = max(wait, aofWait)
+// NewReplicas returns the Replicas of a topology, or nil if its options wait for nothing.
+func NewReplicas(t *Topology) *Replicas {
+	if t.opts.Durability.Replicas == 0 && !t.opts.WaitAOF {
+		return nil
 	}
-	ctx, stop := context.WithCancel(context.Background())
-	return &Replicas{topology: t, marker: marker, wait: wait, ctx: ctx, stop: stop, waiters: map[*Endpoint]*waiter{}}
+	r := &Replicas{topology: t}
+	r.ctx, r.stop = context.WithCancel(context.Background())
+	r.waiters.Store(&map[*Endpoint]*waiter{})
+	return r
 }
 
 // Close fails all pending confirmations.
@@ -48,24 +46,76 @@ func (r *Replicas) Close() {
 	r.running.Wait()
 }
 
-// Connected reports whether the primary with this identity had n replicas at the last count, or has not been counted
-// yet. It does not block; a count older than a second is repeated in the background.
-func (r *Replicas) Connected(id Identity, n int) bool {
-	w := r.waiter(r.primary(id))
-	if w == nil {
-		return true // the write will find out
+// Count counts the replicas of every primary now. Without it, each is counted when it is first used.
+func (r *Replicas) Count(ctx context.Context) {
+	var counting sync.WaitGroup
+	for _, e := range r.topology.Primaries() {
+		if w := r.waiter(e); w != nil {
+			counting.Go(func() { _ = w.count(ctx) }) // the tracker keeps trying
+		}
 	}
-	count := w.lastCount()
-	if !count.fresh() {
-		w.wake()
-	}
-	return count.identity != id || count.online >= n
+	counting.Wait()
 }
 
-// Confirm calls done once. The error is nil when n replicas of the primary with this identity have every write that it
-// accepted before the call.
-func (r *Replicas) Confirm(id Identity, n int, done func(error)) {
-	r.submit(r.primary(id), request{identity: id, replicas: n, done: done})
+// Fewest returns the number of known replicas of the primary that has the fewest.
+func (r *Replicas) Fewest() int {
+	fewest := -1
+	for _, e := range r.topology.Primaries() {
+		w := r.waiter(e)
+		if w == nil {
+			continue
+		}
+		if known := w.state.Load().known; fewest < 0 || known < fewest {
+			fewest = known
+		}
+	}
+	return max(fewest, 0)
+}
+
+// Awaited reports whether writes of a key need a confirmation.
+func (r *Replicas) Awaited(key string) bool {
+	w := r.waiter(r.topology.Owner(key))
+	return w == nil || w.awaited()
+}
+
+// Admit fails if, at the last count, the primary with this identity had too few replicas in sync for a topic with this
+// min.insync.replicas.
+func (r *Replicas) Admit(id Identity, minInSync int) error {
+	w := r.waiter(r.primary(id))
+	if w == nil {
+		return nil // the write will find out
+	}
+	s := w.state.Load()
+	if s.identity != id {
+		return nil
+	}
+	return s.admit(minInSync)
+}
+
+// Confirm calls done once. The error is nil when every write that the primary with this identity accepted before the
+// call is on all replicas that are in sync, and those are enough for a topic with this min.insync.replicas.
+func (r *Replicas) Confirm(id Identity, minInSync int, done func(error)) {
+	r.submit(r.primary(id), request{identity: id, minInSync: minInSync, done: done})
+}
+
+// ConfirmMajority returns nil if a majority of the servers follow the primary of a key, so that it has not been
+// replaced. Unlike Confirm, it is not delayed by one replica of several.
+func (r *Replicas) ConfirmMajority(ctx context.Context, key string) error {
+	w := r.waiter(r.topology.Owner(key))
+	if w == nil {
+		return ErrNoPrimary
+	}
+	return w.confirmMajority(ctx)
+}
+
+// Shortages describes each primary that has too few replicas in sync for this min.insync.replicas.
+func (r *Replicas) Shortages(minInSync int) (list []string) {
+	for _, e := range r.topology.Primaries() {
+		if err := r.Admit(e.Identity(), minInSync); err != nil && e.Identity() != (Identity{}) {
+			list = append(list, e.Address()+": "+err.Error())
+		}
+	}
+	return list
 }
 
 func (r *Replicas) primary(id Identity) *Endpoint {
@@ -79,26 +129,32 @@ func (r *Replicas) submit(e *Endpoint, q request) {
 	switch w := r.waiter(e); {
 	case e == nil:
 		q.done(errReplaced)
+	case w != nil && !w.awaited() && q.identity == e.Identity():
+		q.done(nil)
 	case w == nil || !w.enqueue(q):
 		q.done(ErrClosed)
 	}
 }
 
-// waiter returns a primary's waiter, which stops when the primary is closed. It is nil after Close or if e is nil.
+// waiter returns a primary's waiter, which stops when the primary is closed. It is nil if e is nil or closed, and
+// after Close.
 func (r *Replicas) waiter(e *Endpoint) *waiter {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	w := r.waiters[e]
-	if w != nil || e == nil || r.ctx.Err() != nil {
+	if w := (*r.waiters.Load())[e]; w != nil || e == nil {
 		return w
 	}
-	w = &waiter{replicas: r, endpoint: e, kick: make(chan struct{}, 1)}
-	r.waiters[e] = w
-	r.running.Go(func() {
-		w.run(r.ctx)
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		delete(r.waiters, e)
-	})
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if w := (*r.waiters.Load())[e]; w != nil || r.ctx.Err() != nil || e.ctx.Err() != nil {
+		return w
+	}
+	w := newWaiter(r.topology, e, &r.positions)
+	waiters := maps.Clone(*r.waiters.Load())
+	maps.DeleteFunc(waiters, func(e *Endpoint, _ *waiter) bool { return e.ctx.Err() != nil })
+	waiters[e] = w
+	r.waiters.Store(&waiters)
+	ctx, stop := context.WithCancel(r.ctx)
+	context.AfterFunc(e.ctx, stop)
+	r.running.Go(func() { w.run(ctx) })
+	r.running.Go(func() { w.track(ctx) })
 	return w
 }

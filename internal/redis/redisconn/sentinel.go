@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -28,6 +30,9 @@ type sentinelReport struct {
 	primary  string
 	epoch    int64
 	err      error
+
+	reached     time.Time // when the Sentinel last had a reply from the primary
+	failingOver bool
 }
 
 // sentinelWatcher follows the primary with the highest configuration epoch that any Sentinel reports.
@@ -134,6 +139,7 @@ func (w *sentinelWatcher) choose(now time.Time) {
 		}
 	}
 	t := w.topology
+	t.reports.Store(new(slices.Collect(maps.Values(w.latest))))
 	if best.primary != w.primary {
 		t.log.Info("Sentinel names a primary", "redis", best.primary, "epoch", best.epoch)
 		w.primary, w.pausedUntil = best.primary, time.Time{}
@@ -143,6 +149,13 @@ func (w *sentinelWatcher) choose(now time.Time) {
 	} else if w.primary != "" && t.Primary(w.primary) == nil {
 		t.setPrimaries([]string{w.primary}, nil)
 	}
+}
+
+func (t *Topology) sentinelReports() []sentinelReport {
+	if reports := t.reports.Load(); reports != nil {
+		return *reports
+	}
+	return nil
 }
 
 // poll queries one Sentinel regularly, and after each of its events.
@@ -164,6 +177,7 @@ func (w *sentinelWatcher) poll(ctx context.Context, n *topologySource, changed <
 // querySentinel needs two commands: only the first has the epoch, and only the second names a promoted replica before
 // all other replicas have been reconfigured.
 func querySentinel(ctx context.Context, n *topologySource, master string) sentinelReport {
+	asked := time.Now()
 	replies, err := n.query(ctx, []string{"SENTINEL", "MASTER", master},
 		[]string{"SENTINEL", "GET-MASTER-ADDR-BY-NAME", master})
 	r := sentinelReport{sentinel: n.opts.Address, at: time.Now()}
@@ -181,8 +195,14 @@ func querySentinel(ctx context.Context, n *topologySource, master string) sentin
 	default:
 		r.primary = net.JoinHostPort(replies[1].Elems[0].Str, replies[1].Elems[1].Text())
 		replies[0].Pairs(func(field string, value resp.Value) {
-			if field == "config-epoch" {
+			switch field {
+			case "config-epoch":
 				r.epoch, _ = strconv.ParseInt(value.Text(), 10, 64)
+			case "last-ok-ping-reply":
+				ageMs, _ := strconv.ParseInt(value.Text(), 10, 64)
+				r.reached = asked.Add(-time.Duration(ageMs) * time.Millisecond)
+			case "flags":
+				r.failingOver = strings.Contains(value.Text(), "failover_in_progress")
 			}
 		})
 	}

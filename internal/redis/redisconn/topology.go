@@ -29,6 +29,7 @@ type Topology struct {
 	failed   atomic.Pointer[[]*Endpoint] // primaries that are down and have not been replaced; nil if there are none
 	changes  atomic.Uint64               // counts new routes and replaced servers
 	combined atomic.Pointer[combinedIdentity]
+	reports  atomic.Pointer[[]sentinelReport] // each Sentinel's latest; nil without Sentinel
 }
 
 // combinedIdentity caches the identity of a Cluster.

@@ -96,25 +96,6 @@ func TestSentinelWithTheHighestEpochNamesThePrimary(t *testing.T) {
 	report("1", a, 0, a, "the Sentinels were recreated")
 }
 
-func TestReplicaThatDropsOutIsAwaitedForAGracePeriod(t *testing.T) {
-	const inSync, frozen = "slave0:ip=x,state=online,offset=1,lag=1\r\n",
-		"slave1:ip=y,state=online,offset=1,lag=9,type=replica\r\n"
-	var count replicaCount
-	for i, step := range []struct {
-		server, info     string
-		second, expected int
-	}{
-		{"a", inSync + inSync, 0, 2}, {"a", inSync + frozen, 100, 2}, {"a", inSync, 104, 2},
-		{"a", inSync + frozen, 105, 1},
-		{"a", "connected_slaves:2\r\n", 106, 2}, {"promoted", inSync, 107, 1},
-	} {
-		if count = count.next(Identity{RunID: step.server}, step.info,
-			time.Unix(int64(step.second), 0)); count.expected != step.expected {
-			t.Errorf("step %d: %d replicas are expected, want %d", i, count.expected, step.expected)
-		}
-	}
-}
-
 func TestStandbyKeyNeedsTheClustersAgreement(t *testing.T) {
 	low, high := &Endpoint{opts: Options{Address: "low"}}, &Endpoint{opts: Options{Address: "high"}}
 	topology := &Topology{}

@@ -1,10 +1,6 @@
 package redisio
 
-import (
-	"time"
-
-	"github.com/korvet-io/korvet/internal/redis/redisconn"
-)
+import "github.com/korvet-io/korvet/internal/redis/redisconn"
 
 // ErrReplicasBehind means that too few replicas acknowledged in time.
 var ErrReplicasBehind = redisconn.ErrReplicasBehind
@@ -12,7 +8,5 @@ var ErrReplicasBehind = redisconn.ErrReplicasBehind
 // Replicas confirms that writes have reached the replicas of each primary.
 type Replicas = redisconn.Replicas
 
-// NewReplicas starts a Replicas for the client's primaries. marker is the key that it writes, and wait bounds one WAIT.
-func NewReplicas(c *Client, marker string, wait time.Duration) *Replicas {
-	return redisconn.NewReplicas(c.topology, marker, wait)
-}
+// NewReplicas returns the Replicas of the client's primaries, or nil if its options wait for nothing.
+func NewReplicas(c *Client) *Replicas { return redisconn.NewReplicas(c.topology) }

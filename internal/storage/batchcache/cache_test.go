@@ -355,8 +355,10 @@ func TestConcurrentUseKeepsBatchesAndAccountsIntact(t *testing.T) {
 		})
 	}
 	users.Wait()
-	logs[0].Clear()
-	logs[1].Clear()
+	for _, l := range logs {
+		l.Clear()
+		l.DropRetired(0)
+	}
 	if u := first.cache.Usage(); u != (Usage{Limit: u.Limit}) || first.cache.slots != 0 {
 		t.Errorf("an empty cache uses %+v and %d slots", u, first.cache.slots)
 	}

@@ -52,6 +52,17 @@ func (x *index) remove(e *entry) {
 	x.cut(at, at+1)
 }
 
+// removeBelow removes and returns the entries that begin below an offset.
+func (x *index) removeBelow(offset int64) []*entry {
+	n := 0
+	for n < len(x.entries) && x.entries[n].from < offset {
+		n++
+	}
+	removed := slices.Clone(x.entries[:n])
+	x.cut(0, n)
+	return removed
+}
+
 // cut removes entries[i:j]. Removing the oldest is the usual case, and moves nothing.
 func (x *index) cut(i, j int) {
 	x.mu.Lock()

@@ -18,6 +18,7 @@ type Log[E comparable] struct {
 	mu         sync.RWMutex
 	generation uint64
 	appended   index
+	retired    index
 	loaded     map[E]*index
 
 	loads []*Load[E] // in progress; guarded by Cache.mu alone
@@ -27,6 +28,7 @@ type Log[E comparable] struct {
 func NewLog[E comparable](c *Cache) *Log[E] {
 	l := &Log[E]{cache: c}
 	l.appended.mu = &l.mu
+	l.retired.mu = &l.mu
 	return l
 }
 
@@ -74,39 +76,45 @@ func (l *Log[E]) Holds(offset int64) bool {
 	return false
 }
 
-// Clear drops everything and starts a new generation. Call it when offsets may have come to mean other records.
+// Clear hides everything from reads and starts a new generation. Call it when offsets may have come to mean other
+// records. Appended batches are retired.
 func (l *Log[E]) Clear() {
 	l.cache.mu.Lock()
 	defer l.cache.mu.Unlock()
 	l.mu.Lock()
 	l.generation++
 	l.mu.Unlock()
-	l.dropLocked(&l.appended, math.MaxInt64)
+	l.retireLocked(math.MaxInt64)
 	l.dropLoadedLocked(math.MaxInt64, func(E) bool { return true })
 }
 
-// DropAppended drops the appended batches that begin below an offset.
+// DropAppended drops the appended batches that begin below an offset, also retired ones.
 func (l *Log[E]) DropAppended(below int64) {
 	l.cache.mu.Lock()
 	defer l.cache.mu.Unlock()
 	l.dropLocked(&l.appended, below)
+	l.dropLocked(&l.retired, below)
 }
 
-// ExpireAppended drops each appended batch at its keepUntil, or now if that has passed.
+// ExpireAppended hides each appended batch from reads at its keepUntil. Where that has passed, it retires the batch.
 func (l *Log[E]) ExpireAppended() {
 	c := l.cache
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	var expired []*entry
 	now := c.now()
+	l.mu.Lock()
 	l.appended.entries = slices.DeleteFunc(l.appended.entries, func(e *entry) bool {
-		if e.expires = e.keepUntil; e.keepUntil > now {
-			return false
+		e.expires = e.keepUntil
+		if e.keepUntil <= now {
+			expired = append(expired, e)
 		}
-		c.freeLocked(e)
-		return true
+		return e.keepUntil <= now
 	})
+	l.mu.Unlock()
+	for _, e := range expired {
+		l.retireEntryLocked(e)
+	}
 }
 
 // DropLoaded drops the entries of matching encodings that begin below an offset. Such loads in progress will not be
@@ -127,13 +135,7 @@ func (l *Log[E]) dropLoadedLocked(below int64, match func(E) bool) {
 }
 
 func (l *Log[E]) dropLocked(x *index, below int64) {
-	n := 0
-	for n < len(x.entries) && x.entries[n].from < below {
-		n++
-	}
-	dropped := slices.Clone(x.entries[:n])
-	x.cut(0, n)
-	for _, e := range dropped {
+	for _, e := range x.removeBelow(below) {
 		l.cache.freeLocked(e)
 	}
 }

@@ -20,6 +20,7 @@ type appendGroup struct {
 	weight  int64
 	sentAt  time.Duration
 	outcome outcome
+	repairs bool // its batches are those that Redis has lost
 
 	producers  map[int64]*producer
 	times      timeIndex
@@ -76,14 +77,17 @@ func (g *appendGroup) add(pb *pendingBatch, producers *producerState) {
 	}
 	item := groupItem{first: pb, base: g.end, cursor: pb.cursor()}
 	if at := pb.opt.At; at != nil {
-		if item.base, item.gap = at.Base, at.Base-g.end; pb.marker != nil {
-			item.marker = skipMarker()
-		}
-	} else if pb.marker != nil {
+		item.base, item.gap = at.Base, at.Base-g.end
+	}
+	switch {
+	case pb.marker != nil && pb.opt.At != nil:
+		item.marker = skipMarker()
+	case pb.marker != nil:
 		item.marker = g.endTxn(producers.stage(g.producers, pb.marker.ProducerID), pb.marker)
-	} else if b.ProducerID >= 0 {
+	case b.ProducerID >= 0:
 		p := producers.stage(g.producers, b.ProducerID)
-		if p.add(b, g.end, ms, timestamp); b.Transactional {
+		p.add(b, item.base, ms, timestamp)
+		if b.Transactional {
 			g.joinTxn(&p.txn, pb.opt.TxnSerial)
 		}
 	}

@@ -11,6 +11,8 @@
 //	timeIndex      the largest timestamp of each range of offsets
 //	segmentRoller  when to seal the open segment
 //	replication    acknowledgements that wait for Redis's replicas
+//	history        what has been acknowledged or served, on any Redis server
+//	repair         stores again what Redis has lost of that
 //
 // These components do no I/O and have no locks. The I/O of a fence is in takeover. Reads run in the caller's goroutine:
 // logReader works from a snapshot of logState, and tries the batch cache, Redis and the remote tier in turn.
@@ -25,7 +27,8 @@
 //   - A fence comes first on every new connection and after every append of unknown outcome. Only the fence decides
 //     whether that append landed.
 //   - Memory changes only after Redis has accepted the whole append.
-//   - Everything in memory belongs to one Redis server, and is reloaded when the server changes.
+//   - Everything in memory but the history belongs to one Redis server, and is reloaded when the server changes.
+//   - No offset of the history is given to another record.
 //
 // # Lock order
 //

@@ -33,9 +33,9 @@ type effects struct {
 
 	responses     []response
 	awaitReplicas bool
-	wake          bool  // the high watermark moved
-	wakeAll       bool  // leadership changed
-	truncated     int64 // acknowledged records that Redis lost
+	wake          bool // the high watermark moved
+	wakeAll       bool // leadership changed
+	losses        []Loss
 }
 
 // response is the result of one batch.
@@ -111,8 +111,11 @@ func (p *Partition) run(fx *effects) {
 	case fx.wake:
 		p.watchers.wake(p.status().wakeBelow())
 	}
-	if fx.truncated > 0 {
-		p.env.observer.Truncated(p.ref, fx.truncated)
+	for _, loss := range fx.losses {
+		p.env.observer.Truncated(p.ref, loss.Records)
+		if p.env.onLoss != nil {
+			p.env.onLoss(loss)
+		}
 	}
 }
 

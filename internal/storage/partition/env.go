@@ -39,11 +39,13 @@ type LocalStore interface {
 
 // Replicator tracks the progress of Redis's replicas. It is safe for concurrent use and does not block.
 type Replicator interface {
-	// Connected reports whether at least n replicas of a primary were connected when last checked.
-	Connected(id redisio.Identity, n int) bool
-	// Confirm calls done exactly once. A nil error means that n replicas have every write that the primary with this
-	// identity accepted before the call.
-	Confirm(id redisio.Identity, n int, done func(error))
+	// Awaited reports whether appends to a stream need a confirmation. That may change at any time.
+	Awaited(stream string) bool
+	// Admit fails if a primary had too few replicas in sync for this min.insync.replicas when last checked.
+	Admit(id redisio.Identity, minInSync int) error
+	// Confirm calls done exactly once. A nil error means that all replicas that are in sync, and enough for this
+	// min.insync.replicas, have every write that the primary with this identity accepted before the call.
+	Confirm(id redisio.Identity, minInSync int, done func(error))
 }
 
 // Observer receives events for metrics. Its methods must not block.
@@ -66,9 +68,7 @@ type Settings struct {
 	ProduceTimeout  time.Duration // bounds the wait for an append; if 0, only the client's timeout applies
 	RequestTimeout  time.Duration // a connection is closed if a request to Redis has no reply for this long
 	TailCacheBytes  int64         // of the batch cache, for all partitions together, unless more is lent
-	RedisReplicas   int           // number of replicas that each Redis primary is deployed with
-	TxnReplicas     int           // minimum number of replicas that a partition with transactions waits for
-	WaitAOF         bool          // the Replicator also confirms the AOF, so it is used even without replicas
+	TakeoverWait    time.Duration // how long a read waits for a takeover, where replicas must confirm the log
 	ProducerExpiry  time.Duration // an idempotent producer's state expires after this idle time
 	MaxProducers    int           // maximum of idempotent producers tracked per partition
 	ReadReplyBytes  int           // target size of Redis's replies to reads
@@ -91,7 +91,7 @@ func DefaultSettings() Settings {
 		ReadAhead: 16, ReadAheadTTL: 5 * time.Second,
 		MaxGroupRecords: 1000, MaxGroupBytes: 1 << 20, MaxValueBytes: 16 << 20,
 		RemoteMaxWait: 500 * time.Millisecond, RemoteEndWait: 2 * time.Second, RemoteRetry: time.Second,
-		RemoteSearch: 30 * time.Second,
+		RemoteSearch: 30 * time.Second, TakeoverWait: 500 * time.Millisecond,
 	}
 }
 
@@ -105,6 +105,8 @@ type env struct {
 	tiered       func(Ref) bool
 	compacted    func(Ref) bool // may be nil
 	held         func(Ref) bool
+	mirrored     func(Ref) bool
+	onLoss       func(Loss) // may be nil
 	placement    func(Ref) error
 	observer     Observer
 	dictionaries *dictionary.Registry

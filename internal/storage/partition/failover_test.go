@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
@@ -14,7 +15,7 @@ func TestProducersContinueAfterRedisLostTheirLastBatches(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s, ref := redistest.Start(t), newRef("t")
-			f := newFixture(t, s, "1/a", nil)
+			f := newFixture(t, s, "1/a", func(s *partition.Settings) { s.TailCacheBytes = 0 })
 			for pid := range int64(3) {
 				f.play(t, ref, pid, step{seq: 0, want: pid})
 			}
@@ -23,24 +24,26 @@ func TestProducersContinueAfterRedisLostTheirLastBatches(t *testing.T) {
 			f.play(t, ref, 1, step{epoch: 1, seq: 0, want: 4})
 			f.play(t, ref, 2, step{seq: 1, want: 5})
 			s.Restart()
+			next := int64(6) // the broker remembers the offsets that it has acknowledged
 			if restart {
+				next = 3
 				f.crash()
 				f = newFixture(t, s, "1/a", nil)
 			}
 			if got := f.produceUntil(ref,
-				func() *batch.Batch { return step{seq: 2}.batch(t, 0) }); got.BaseOffset != 3 {
-				t.Fatalf("the first batch after the loss is at %d, want 3", got.BaseOffset)
+				func() *batch.Batch { return step{seq: 2}.batch(t, 0) }); got.BaseOffset != next {
+				t.Fatalf("the first batch after the loss is at %d, want %d", got.BaseOffset, next)
 			}
-			f.play(t, ref, 0, step{seq: 2, want: 3}, step{seq: 4, err: outOfOrder})
+			f.play(t, ref, 0, step{seq: 2, want: next}, step{seq: 4, err: outOfOrder})
 
 			f.close()
 			f = newFixture(t, s, "1/a", nil) // the next leader allows the same gaps
-			f.play(t, ref, 1, step{epoch: 1, seq: 1, err: partition.ErrNotLeader}, step{epoch: 1, seq: 1, want: 4})
+			f.play(t, ref, 1, step{epoch: 1, seq: 1, err: partition.ErrNotLeader}, step{epoch: 1, seq: 1, want: next + 1})
 
 			s.Do("CONFIG", "SET", "maxmemory", "1") // a gap left by a failed batch is not a loss
 			f.play(t, ref, 2, step{seq: 2, err: partition.ErrNotLeader}, step{seq: 2, err: partition.ErrFull})
 			s.Do("CONFIG", "SET", "maxmemory", "0")
-			f.play(t, ref, 2, step{seq: 3, err: outOfOrder}, step{seq: 2, want: 5}, step{seq: 3, want: 6})
+			f.play(t, ref, 2, step{seq: 3, err: outOfOrder}, step{seq: 2, want: next + 2}, step{seq: 3, want: next + 3})
 		})
 	}
 }
@@ -71,9 +74,10 @@ func TestProducerContinuesAfterALossUnderAnOpenConnection(t *testing.T) {
 }
 
 func TestBatchDoesNotOvertakeAnUnreplicatedOneThatRedisLost(t *testing.T) {
-	s, ref, g := redistest.Start(t), newRef("t"), &gate{connected: 1}
+	s, ref, g := redistest.Start(t), newRef("t"), &gate{connected: 1, answer: ok}
 	f := replicated(t, s, g, nil)
 	f.play(t, ref, 7, step{seq: 0, want: 0})
+	g.open(nil)
 	s.Do("SAVE")
 	impatient := both
 	impatient.TimeoutMs = 1000
@@ -82,8 +86,11 @@ func TestBatchDoesNotOvertakeAnUnreplicatedOneThatRedisLost(t *testing.T) {
 		t.Fatalf("got %+v, want too few replicas after the append", o)
 	}
 	s.Restart()
+	g.open(func() error { return redisio.ErrReplicasBehind })
+	redistest.Eventually(t, "a fence on the new server", func() bool {
+		return f.produce(ref, step{seq: 0}.batch(t, 8), one).err == nil
+	})
 	g.open(ok)
-	f.produceUntil(ref, func() *batch.Batch { return step{seq: 0}.batch(t, 8) })
 	f.play(t, ref, 7, step{seq: 2, err: partition.ErrNotEnoughReplicasAfter}, step{seq: 1, want: 2},
 		step{seq: 2, want: 3})
 }

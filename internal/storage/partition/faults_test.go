@@ -222,7 +222,7 @@ func TestRedisRestartedWithAnAOFOfEveryWriteKeepsAcknowledgedRecords(t *testing.
 	}
 }
 
-func TestRedisThatComesBackEmptyIsNoticedByReadersAndWriters(t *testing.T) {
+func TestRedisThatComesBackEmptyIsRefilledForAReader(t *testing.T) {
 	s := redistest.Start(t)
 	o := &countingObserver{}
 	f := newBroker(t, s, "1/a", nil, partition.Dependencies{Observer: o})
@@ -230,20 +230,15 @@ func TestRedisThatComesBackEmptyIsNoticedByReadersAndWriters(t *testing.T) {
 	f.mustAppend(ref, numbers(0, 10)...)
 	before := f.bounds(ref)
 	s.Restart()
-	redistest.Eventually(t, "the loss to be noticed", func() bool {
-		_, err := f.Read(t.Context(), ref, partition.ReadRequest{Offset: 10, MaxBytes: 1000}, nil)
-		return errors.Is(err, partition.ErrOffsetOutOfRange)
+	redistest.Eventually(t, "a new leader epoch", func() bool {
+		res, err := f.Read(t.Context(), ref, partition.ReadRequest{Offset: 10, MaxBytes: 1000}, nil)
+		if errors.Is(err, partition.ErrOffsetOutOfRange) {
+			t.Fatal(err)
+		}
+		return err == nil && res.LeaderEpoch != before.LeaderEpoch
 	})
-	f.produceUntil(ref, func() *batch.Batch { return makeBatch(t, -1, -1, -1, 1000, "new") })
-	b := f.bounds(ref)
-	if b.LogEnd != 1 || b.LeaderEpoch == before.LeaderEpoch {
-		t.Errorf("bounds %+v after %+v", b, before)
-	}
-	if n := o.truncated(); n != 10 {
-		t.Errorf("%d records are reported lost, want 10", n)
-	}
-	if got := f.readAll(ref, 0, 1000); !same(got, dense(0, "new")) {
-		t.Errorf("the log is %v", got)
+	if got := f.readAll(ref, 0, 1000); !same(got, dense(0, numbers(0, 10)...)) || o.truncated() != 0 {
+		t.Errorf("the log is %v, and %d records are reported lost", got, o.truncated())
 	}
 }
 

@@ -169,17 +169,27 @@ func (s *countingObserver) readsOf(tier string) int {
 type gate struct {
 	mu        sync.Mutex
 	connected int
+	enoughFor int // the highest min.insync.replicas that it confirms; 0 for any
 	asked     []func(error)
 	answer    func() error // if nil, calls to Confirm wait
 }
 
-func (g *gate) Connected(_ redisio.Identity, n int) bool {
+func (g *gate) Awaited(string) bool { return true }
+
+func (g *gate) Admit(redisio.Identity, int) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.connected >= n
+	if g.connected == 0 {
+		return redisio.ErrReplicasBehind
+	}
+	return nil
 }
 
-func (g *gate) Confirm(_ redisio.Identity, _ int, done func(error)) {
+func (g *gate) Confirm(_ redisio.Identity, minInSync int, done func(error)) {
+	if g.enoughFor > 0 && minInSync > g.enoughFor {
+		done(redisio.ErrReplicasBehind)
+		return
+	}
 	g.mu.Lock()
 	answer := g.answer
 	if answer == nil {
@@ -209,10 +219,12 @@ func (g *gate) waiting() int {
 	return len(g.asked)
 }
 
-// open completes every further confirmation with the result of answer.
+// open completes every further confirmation with the result of answer. After open(nil) they wait again.
 func (g *gate) open(answer func() error) {
 	g.mu.Lock()
 	g.answer = answer
 	g.mu.Unlock()
-	g.release(answer())
+	if answer != nil {
+		g.release(answer())
+	}
 }

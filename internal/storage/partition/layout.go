@@ -50,6 +50,9 @@ func (s *scope) prepare(pb *pendingBatch) {
 
 // stamp writes offset, leader epoch and append time into the batch.
 func (pb *pendingBatch) stamp(base int64, epoch int32, ms uint64) {
+	if pb.stamped {
+		return
+	}
 	if pb.opt.LogAppendTime {
 		pb.batch.StampAppendTime(int64(ms))
 	}

@@ -18,7 +18,7 @@ import (
 // Dependencies are the components that a Manager uses.
 type Dependencies struct {
 	LocalStore LocalStore
-	Replicas   Replicator // may be nil when Settings.RedisReplicas is 0
+	Replicas   Replicator // nil if appends never wait for replicas or the AOF
 	Remote     Remote     // nil without a remote tier
 	L0         L0         // nil without a remote tier
 	// Tiered reports, without I/O, whether the remote tier may have records of a partition. If it is nil, that is
@@ -28,7 +28,11 @@ type Dependencies struct {
 	Compacted func(Ref) bool
 	// Held reports, without blocking, whether a partition must wait because Redis may have forgotten what the object
 	// store knows of its topic. It may be nil.
-	Held     func(Ref) bool
+	Held func(Ref) bool
+	// Mirrored reports, without I/O, whether a partition belongs to a mirror topic. It may be nil.
+	Mirrored func(Ref) bool
+	// OnLoss is called when acknowledged records are lost for good. It must not block, and may be nil.
+	OnLoss   func(Loss)
 	Observer Observer
 	// Dictionaries holds the topics' zstd dictionaries. If it is nil, none are used.
 	Dictionaries *dictionary.Registry
@@ -93,6 +97,8 @@ func NewManager(s Settings, d Dependencies) *Manager {
 		tiered:       d.Tiered,
 		compacted:    d.Compacted,
 		held:         d.Held,
+		mirrored:     d.Mirrored,
+		onLoss:       d.OnLoss,
 		observer:     d.Observer,
 		dictionaries: d.Dictionaries,
 		log:          d.Log,
@@ -106,10 +112,14 @@ func NewManager(s Settings, d Dependencies) *Manager {
 	m.SetRemoteWaits(s.RemoteMaxWait, s.RemoteSearch)
 	if c := d.Clock; c != nil {
 		m.env.now, m.env.redisTime, m.env.token = c.Now, c.RedisTime, c.Token
+		m.env.TakeoverWait = 0 // nothing happens while a simulation waits
 	}
 	m.env.cache = batchcache.New(batchcache.Settings{
 		Bytes: s.TailCacheBytes, ReadAhead: s.ReadAhead, ReadAheadTTL: s.ReadAheadTTL,
 	}, m.env.now)
+	if m.env.mirrored == nil {
+		m.env.mirrored = func(Ref) bool { return false }
+	}
 	if m.env.minReplicas == nil {
 		m.env.minReplicas = func(Ref) int { return 1 }
 	}

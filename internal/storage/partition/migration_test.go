@@ -25,7 +25,7 @@ func TestBatchesWaitThroughASlotMigration(t *testing.T) {
 	}, slog.New(slog.DiscardHandler)))
 	t.Cleanup(localStore.Close)
 	replicas, observer, ref := &gate{connected: 1}, &countingObserver{}, newRef("t")
-	f := newBroker(t, source, "1/a", func(s *partition.Settings) { s.RedisReplicas, s.ProduceTimeout = 1, time.Minute },
+	f := newBroker(t, source, "1/a", func(s *partition.Settings) { s.ProduceTimeout = time.Minute },
 		partition.Dependencies{LocalStore: localStore, Replicas: replicas, Observer: observer})
 	stored := f.appendAsync(ref, makeBatch(t, -1, -1, -1, 1000, "a"), both)
 	redistest.Eventually(t, "the replicas to be asked", func() bool { return replicas.waiting() == 1 })

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -36,6 +37,8 @@ type Partition struct {
 	replication replication
 	refresh     startRefresh
 	released    releasedLog
+	history     history
+	repair      repair
 
 	cache     readCache
 	reader    logReader
@@ -55,28 +58,35 @@ func newPartition(ref Ref, e *env) *Partition {
 		cache:     readCache{batches: batchcache.NewLog[encoding](e.cache)},
 	}
 	p.replication = replication{
-		configured: e.RedisReplicas, txnReplicas: e.TxnReplicas, aof: e.WaitAOF, minInSync: e.minReplicas(ref),
-		producers: &p.producers,
+		replicas: e.replicas, stream: s.keys.Stream, minInSync: e.minReplicas(ref), producers: &p.producers,
 	}
 	p.queue = appendQueue{appender: redisstream.NewAppender(s.keys), producers: &p.producers}
 	p.reader = logReader{scope: s, source: p, cache: &p.cache}
 	return p
 }
 
-// advance takes the next step that is possible now: resign, fence, roll or send.
+// advance takes the next step that is possible now: resign, fence, repair, roll or send.
 func (p *Partition) advance(now time.Duration, fx *effects) {
 	if p.queue.inFlight != nil || p.leader.phase == fencing || p.leader.phase == closed {
 		return
 	}
 	if err := p.env.placement(p.ref); err != nil {
-		p.resign(err, now, fx)
-		return
+		if !p.repair.pending() || !errors.Is(err, ErrNotLeader) {
+			p.repair = repair{}
+			p.resign(err, now, fx)
+			return
+		}
+		p.queue.failWaiting(err, fx) // only this broker can repair the log, so it resigns afterwards
 	}
-	if p.queue.idle() && !p.leader.needsTerm(p.replication.hasWaiters()) {
+	if p.queue.idle() && !p.leader.needsTerm(p.replication.hasWaiters()) && !p.repair.pending() {
 		return
 	}
 	if p.queue.unresolved != nil || !p.leader.mayWrite(now) {
 		p.fence(now, fx)
+		return
+	}
+	if p.repair.active {
+		p.continueRepair(now, fx)
 		return
 	}
 	if len(p.queue.waiting) == 0 || p.awaitsUpload(now, fx) || p.rollFirst(now, fx) {
@@ -107,8 +117,10 @@ func (p *Partition) tick() (busy bool) {
 	p.queue.expireWaiting(now, &fx)
 	p.advance(now, &fx)
 	unreplicated := p.checkReplication(&fx)
-	busy = !p.queue.idle() && !p.queue.onlyUploading() || p.leader.phase == fencing || p.leader.needsTerm(false) ||
-		p.roller.busy || p.replication.hasWaiters() || unreplicated
+	appending := !p.queue.idle() && !p.queue.onlyUploading()
+	takingOver := p.leader.phase == fencing || p.leader.needsTerm(false)
+	replicating := p.replication.hasWaiters() || unreplicated
+	busy = appending || takingOver || p.roller.busy || replicating || p.repair.pending()
 	p.mu.Unlock()
 	p.run(&fx)
 	return busy
@@ -131,7 +143,9 @@ func (p *Partition) closeLocked(err error, fx *effects) {
 	p.queue.failUnresolved(err, fx)
 	p.replication.fail(err, fx)
 	p.log.known = false
+	p.repair = repair{}
 	p.cache.clear()
+	p.cache.batches.DropRetired(0)
 	fx.wakeAll = true
 }
 
@@ -140,7 +154,7 @@ func (p *Partition) shutdown(ctx context.Context) error {
 	var lease *leaseRelease
 	err := p.await(ctx, func() bool {
 		lease = p.leader.release()
-		return p.queue.idle() && p.leader.phase != fencing && !p.replication.hasWaiters()
+		return p.queue.idle() && p.leader.phase != fencing && !p.replication.hasWaiters() && !p.repair.active
 	})
 	p.close(ErrClosed)
 	if err != nil || lease == nil || !lease.conn.Alive() {

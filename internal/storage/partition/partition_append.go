@@ -45,11 +45,7 @@ func (p *Partition) enqueue(pb *pendingBatch) {
 // have taken over and appended its predecessors, and a wrong OUT_OF_ORDER_SEQUENCE_NUMBER is fatal to some producers.
 func (p *Partition) buildGroup(now time.Duration, fx *effects) (g *appendGroup, needsFence bool) {
 	term := &p.leader.term
-	g = &appendGroup{
-		conn: term.conn, append: term.newAppend(p.log.logEnd, now, p.env.Lease), end: p.log.logEnd, sentAt: now,
-		producers: map[int64]*producer{}, times: p.times, epoch: term.epoch, open: p.producers.open,
-		transactional: p.producers.transactional,
-	}
+	g = p.newGroup(now)
 	fx.staleFields = append(fx.staleFields, p.producers.expireIfDue(int64(g.append.Ms), p.env.expiryMs.Load())...)
 	taken, maxWeight := 0, p.roller.capacity(p.queue.waiting[0].opt.Segment)
 	for _, pb := range p.queue.waiting {
@@ -67,6 +63,22 @@ func (p *Partition) buildGroup(now time.Duration, fx *effects) (g *appendGroup, 
 	if len(g.items) == 0 {
 		return nil, needsFence
 	}
+	p.finishGroup(g)
+	return g, false
+}
+
+// newGroup begins a group at the log end.
+func (p *Partition) newGroup(now time.Duration) *appendGroup {
+	term := &p.leader.term
+	return &appendGroup{
+		conn: term.conn, append: term.newAppend(p.log.logEnd, now, p.env.Lease), end: p.log.logEnd, sentAt: now,
+		producers: map[int64]*producer{}, times: p.times, epoch: term.epoch, open: p.producers.open,
+		transactional: p.producers.transactional,
+	}
+}
+
+// finishGroup adds the state fields to a group that is about to be sent.
+func (p *Partition) finishGroup(g *appendGroup) {
 	fields := p.appendStableFields(g.times.fields(len(p.times.entries)), g)
 	if p.replication.awaited() {
 		fields = append(fields, field{Name: highField, Value: strconv.FormatInt(p.log.high, 10)})
@@ -74,14 +86,12 @@ func (p *Partition) buildGroup(now time.Duration, fx *effects) (g *appendGroup, 
 	g.finish(p.queue.dictionary, p.producers.appendFields(fields, g.producers))
 	p.roller.sent(g.weight, g.append.Ms)
 	p.leader.recordSent(g.append.Ms)
-	return g, false
 }
 
 // admit adds a batch to the group, or completes it at once as a duplicate or with an error.
 func (p *Partition) admit(g *appendGroup, pb *pendingBatch, v verdict, fx *effects) {
 	id := p.leader.term.identity
-	err := cmp.Or(pb.failure(), pb.abandoned(g.sentAt), p.replication.admit(pb, p.env.replicas, id),
-		pb.checkDictionary(id))
+	err := cmp.Or(pb.failure(), pb.abandoned(g.sentAt), p.replication.admit(pb, id), pb.checkDictionary(id))
 	switch {
 	case err != nil:
 		p.queue.fail(pb, err, fx)
@@ -91,6 +101,9 @@ func (p *Partition) admit(g *appendGroup, pb *pendingBatch, v verdict, fx *effec
 		fx.reject(pb, v.err)
 	case !v.duplicate:
 		g.add(pb, &p.producers)
+		if pb.marker == nil {
+			p.history.noteOptions(&pb.opt)
+		}
 	case pb.marker != nil: // the original lies somewhere below the log end
 		p.replication.acknowledge(pb, Appended{BaseOffset: p.log.logEnd - 1, Duplicate: true}, p.log.high, fx)
 	case !g.addRetry(pb, v.original.base):
@@ -108,6 +121,8 @@ func (p *Partition) onAppended(g *appendGroup, err error) {
 	p.queue.inFlight = nil
 	refused, isRefused := errors.AsType[*redisio.RefusedError](err)
 	switch {
+	case g.repairs:
+		p.onRepairAppended(g, err, now, &fx)
 	case err == nil && errors.Is(p.leader.closeErr, ErrClosed) && !p.replication.awaited():
 		// It landed during shutdown.
 		p.log.watermarks = g.open.watermarks(g.end)
@@ -146,9 +161,9 @@ func (p *Partition) checkPredecessor(a *redisstream.Append, fx *effects) {
 	}
 	if a.FoundEnd < 0 {
 		p.logger.Error("redis lost the partition's state, and maybe acknowledged records", "below", a.Base)
-	} else {
-		fx.truncated = a.Base - a.FoundEnd
-		p.logger.Error("redis lost acknowledged records: the log has a hole", "from", a.FoundEnd, "to", a.Base)
+		fx.losses = append(fx.losses, Loss{Ref: p.ref, To: a.Base})
+	} else if to := min(a.Base, p.knownLogLocked().End); to > a.FoundEnd {
+		p.reportLoss(Loss{From: a.FoundEnd, To: to, Records: to - a.FoundEnd}, fx)
 	}
 	p.leader.endTerm()
 	p.log.known, p.leader.wanted, p.producers.rewound = false, true, true
@@ -156,25 +171,34 @@ func (p *Partition) checkPredecessor(a *redisstream.Append, fx *effects) {
 
 // commit applies a group that is in the log to the state in memory, and acknowledges it.
 func (p *Partition) commit(g *appendGroup, fx *effects) {
+	p.applyGroup(g)
+	p.cache.bindTo(p.leader.term.identity)
+	p.cache.add(g, p.leader.term.epoch)
+	p.publish(fx)
+	p.replication.acknowledgeGroup(g, &p.log, fx)
+	p.checkReplication(fx)
+}
+
+func (p *Partition) applyGroup(g *appendGroup) {
 	p.leader.term.committed(&g.append)
 	p.producers.commit(g.producers)
 	p.producers.open, p.producers.transactional = g.open, g.transactional
 	p.log.logEnd, p.times = g.end, g.times
 	p.log.aborts.add(g)
-	p.cache.bindTo(p.leader.term.identity)
-	p.cache.add(g, p.leader.term.epoch)
+}
+
+// publish raises the high watermark to the log end, unless replicas must confirm the log first.
+func (p *Partition) publish(fx *effects) {
 	if !p.replication.awaited() {
-		p.log.watermarks = g.open.watermarks(g.end)
+		p.log.watermarks = p.producers.open.watermarks(p.log.logEnd)
 		p.replication.complete(p.log.high, fx)
 		fx.wake = true
 	}
-	p.replication.acknowledgeGroup(g, &p.log, fx)
-	p.checkReplication(fx)
 }
 
 // checkReplication reports whether records are waiting for the replicas, and asks for a confirmation if one is due.
 func (p *Partition) checkReplication(fx *effects) (unreplicated bool) {
-	unreplicated = p.leader.phase == leading && p.log.high < p.log.logEnd
+	unreplicated = p.leader.phase == leading && p.log.high < p.log.logEnd && !p.repair.active
 	fx.awaitReplicas = unreplicated && p.replication.due(p.env.now())
 	return unreplicated
 }
@@ -188,9 +212,9 @@ func (p *Partition) awaitReplicas() {
 		return
 	}
 	p.replication.confirming = true
-	end, term, n := p.producers.open.watermarks(p.log.logEnd), p.leader.term, p.replication.required()
+	end, term, minInSync := p.producers.open.watermarks(p.log.logEnd), p.leader.term, p.replication.minInSync
 	p.mu.Unlock()
-	p.env.replicas.Confirm(term.identity, n, func(err error) { p.onReplicated(end, term.token, err) })
+	p.env.replicas.Confirm(term.identity, minInSync, func(err error) { p.onReplicated(end, term.token, err) })
 }
 
 // onReplicated handles the replicas' confirmation of the log up to end.

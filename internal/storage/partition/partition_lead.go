@@ -21,6 +21,8 @@ func (p *Partition) fence(now time.Duration, fx *effects) {
 	p.released.end()
 	fx.fence = p.leader.beginFence(now, p.queue.arrivals)
 	fx.fence.Unresolved = p.queue.undecidedAppend()
+	fx.fence.Known = p.knownLogLocked()
+	fx.fence.Repair = !p.repair.finishing
 }
 
 // cancelUnneededFence cancels a fence that has not been sent, if everything that waited for it has timed out. Under
@@ -28,7 +30,8 @@ func (p *Partition) fence(now time.Duration, fx *effects) {
 func (p *Partition) cancelUnneededFence() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.leader.phase != fencing || !p.queue.idle() || p.leader.wanted || p.replication.hasWaiters() {
+	needed := !p.queue.idle() || p.leader.wanted || p.replication.hasWaiters() || p.repair.pending()
+	if p.leader.phase != fencing || needed {
 		return false
 	}
 	p.leader.endTerm()
@@ -38,7 +41,7 @@ func (p *Partition) cancelUnneededFence() bool {
 // seekLeadership makes this broker lead although nobody is producing: only a leader knows the log's end without asking
 // Redis.
 func (p *Partition) seekLeadership(fx *effects) {
-	if p.leader.phase == closed || p.currentLocked() {
+	if p.leader.phase == closed || p.log.known && p.leader.current() {
 		return
 	}
 	if p.leader.phase == leading { // on a Redis server that has been replaced
@@ -66,21 +69,18 @@ func (p *Partition) onFenced(t *takeover) {
 		p.restoreLocked(t.stored, end)
 		confirmed = confirmed.max(t.stored.confirmed())
 	}
+	if t.result.Forked {
+		confirmed = watermarks{}
+	}
 	p.resolve(t.successive, &fx)
-	if end < before.logEnd {
-		fx.truncated = before.logEnd - end
-		if p.replication.awaited() && end >= before.high {
-			p.logger.Warn("redis lost records above the high watermark, which were waiting for replicas",
-				"end", end, "before", before.logEnd)
-		} else {
-			p.logger.Error("redis lost acknowledged records: the log ends earlier than before",
-				"end", end, "before", before.logEnd)
-		}
+	if end < before.logEnd && t.result.Found >= t.result.Reserved {
+		p.logger.Warn("redis lost records that were not acknowledged yet", "end", end, "before", before.logEnd)
 	}
 	if p.log.logEnd != end || !before.known {
 		p.cache.clear()
 	}
 	p.log.resume(p.producers.open.watermarks(end), confirmed, p.replication.awaited())
+	p.compareWithHistory(&t.result, now, &fx)
 	p.replication.complete(p.log.high, &fx)
 	p.checkReplication(&fx)
 	p.advance(now, &fx)
@@ -128,12 +128,16 @@ func (p *Partition) onFenceFailed(err error) {
 	}
 	conn := p.leader.abortFence(now)
 	p.log.known = false
+	p.repair.wanted = false // Manager.CheckLogs asks again
 	held, isHeld := errors.AsType[*redisstream.HeldError](err)
 	refused, isRefused := errors.AsType[*redisio.RefusedError](err)
 	result, clientErr := "failed", classifyError(err)
 	switch {
 	case isHeld:
 		result = "held"
+		if p.repair.active { // the other broker has skipped the rest, and reports it
+			p.endRepair(p.log.logEnd, &fx)
+		}
 		p.queue.failUnresolved(clientErr, &fx)
 		if p.leader.awaitLease(held, now) {
 			p.failWaiters(clientErr, &fx)

@@ -154,7 +154,7 @@ func (p *Partition) applyBoundaries(stored redisstream.Boundaries, token string,
 		p.log.localStartOffset = stored.LocalStart
 		fx.staleFields = append(fx.staleFields, p.times.dropBefore(stored.LocalStart)...)
 	}
-	p.cache.dropLocal(p.log.localStart()) // only to free the memory: reads check the start themselves
+	p.cache.freeBelow(p.log.localStart())
 	p.cache.compacted(compactionPass{stored.FirstDirty, stored.LastPassMs})
 	p.cache.checkLength(stored.Open, stored.OpenEntries, at)
 	if stored.Token != token && p.leader.holds(token) && p.queue.inFlight == nil {

@@ -4,13 +4,16 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/korvet-io/korvet/internal/record/epoch"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 var errUnconfirmed = fmt.Errorf("%w: the replicated offset is not known yet", ErrNotLeader)
 
 // currentLocked reports whether the state in memory describes the log.
-func (p *Partition) currentLocked() bool { return p.log.known && p.leader.current() }
+func (p *Partition) currentLocked() bool {
+	return p.log.known && p.leader.current() && !p.repair.active
+}
 
 func (p *Partition) status() status {
 	p.mu.Lock()
@@ -53,10 +56,48 @@ func (p *Partition) snapshot(ctx context.Context, start freshness) (snapshot, er
 	p.mu.Unlock()
 	p.run(&fx)
 	p.env.schedule(p)
-	if replicated {
+	if !replicated {
+		return p.loadWithoutLeading(ctx)
+	}
+	if !p.awaitTakeover(ctx) {
 		return snapshot{}, errUnconfirmed
 	}
-	return p.reader.loadSnapshot(ctx)
+	return p.snapshot(ctx, anyStart)
+}
+
+// awaitTakeover gives a takeover and the replicas' confirmation a moment, which saves the client a retry. It reports
+// whether this broker leads.
+func (p *Partition) awaitTakeover(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, p.env.TakeoverWait)
+	defer cancel()
+	_ = p.await(ctx, func() bool {
+		if p.currentLocked() {
+			return p.log.high >= p.log.inherited
+		}
+		return !p.leader.wanted && !p.repair.active
+	})
+	return p.status().current
+}
+
+// loadWithoutLeading reads the log's state from Redis. It fails if that has less than clients have seen, or records
+// that replicas must confirm first.
+func (p *Partition) loadWithoutLeading(ctx context.Context) (snapshot, error) {
+	p.mu.Lock()
+	known := p.knownLogLocked() // first, since the log may grow during the read
+	p.mu.Unlock()
+	s, err := p.reader.loadSnapshot(ctx)
+	if err != nil {
+		return s, err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.replication.awaited() || s.logEnd < known.End {
+		return snapshot{}, errUnconfirmed
+	}
+	if epoch.Fork(s.epochs, s.logEnd, known.Epochs, known.End) == known.End { // a takeover reports a fork
+		p.history.extend(&s.logState, s.high)
+	}
+	return s, nil
 }
 
 // inMemory reports whether a read at offset would be served without I/O.

@@ -18,6 +18,7 @@ type pendingBatch struct {
 	deadline time.Duration // 0 for none
 	number   uint64        // position among the partition's arrivals
 	sent     bool          // to Redis, at least once
+	stamped  bool          // it is appended again, and keeps its offsets, leader epoch and time
 }
 
 // span returns the number of offsets from the batch's first record to its last.

@@ -75,8 +75,14 @@ func (c *readCache) compacted(pass compactionPass) {
 
 // dropLocal drops the batches that begin below an offset, except for those from the remote tier.
 func (c *readCache) dropLocal(below int64) {
-	c.batches.DropAppended(below)
+	c.batches.RetireAppended(below)
 	c.batches.DropLoaded(below, encoding.local)
+}
+
+// freeBelow frees the memory of batches below the local start, which neither reads from Redis nor a repair need.
+func (c *readCache) freeBelow(localStart int64) {
+	c.batches.DropAppended(localStart)
+	c.batches.DropLoaded(localStart, encoding.local)
 }
 
 // appendedRange brackets readCache.appended at the moment when Redis ran a command.

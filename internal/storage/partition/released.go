@@ -92,12 +92,11 @@ func wantsRecords(req *ReadRequest, s *snapshot) bool {
 // loadReleased reads the log's state from Redis. It keeps the state of a released log, and otherwise starts a takeover.
 func (p *Partition) loadReleased(ctx context.Context, req *ReadRequest) (snapshot, error) {
 	began, server := p.env.now(), p.env.localStore.IdentityOf(p.keys.Stream)
-	s, err := p.reader.loadSnapshot(ctx)
+	s, err := p.loadWithoutLeading(ctx)
 	var fx effects
 	p.mu.Lock()
 	switch r, v := &p.released, s.registry; {
-	case err != nil, !p.maySkipTakeover(), v.TopicID != p.topicID, !v.Released(server),
-		p.replication.requiredFor(v.Transactional()) > 0, req.Offset > s.logEnd:
+	case err != nil, !p.maySkipTakeover(), v.TopicID != p.topicID, !v.Released(server), req.Offset > s.logEnd:
 		p.seekLeadership(&fx)
 	case r.state == nil:
 		p.cache.bindTo(server)

@@ -15,7 +15,7 @@ import (
 
 // replicated returns a broker configured for one Redis replica, which the gate simulates.
 func replicated(t *testing.T, s *redistest.Server, g *gate, o partition.Observer) *fixture {
-	return newBroker(t, s, "1/a", func(s *partition.Settings) { s.RedisReplicas = 1 }, partition.Dependencies{
+	return newBroker(t, s, "1/a", nil, partition.Dependencies{
 		Replicas: g, Observer: o, MinReplicas: func(partition.Ref) int { return 2 },
 	})
 }
@@ -173,8 +173,8 @@ func TestBatchThatWaitsForReplicasIsNotAcknowledgedByAnotherRedis(t *testing.T) 
 	if o := <-lost; o.err == nil {
 		t.Errorf("the lost batch was acknowledged: %+v", o.got)
 	}
-	if o.truncated() == 0 {
-		t.Error("the loss was not reported")
+	if n := o.truncated(); n != 0 {
+		t.Errorf("%d records that were never acknowledged are reported lost", n)
 	}
 }
 
@@ -225,7 +225,7 @@ func TestLostBatchIsNotAcknowledgedWhenTheTakeoverIsRetried(t *testing.T) {
 				return w.Write(p)
 			}}
 	}}, func(s *partition.Settings) {
-		s.RedisReplicas, s.ProduceTimeout = 1, time.Minute
+		s.ProduceTimeout = time.Minute
 	}, partition.Dependencies{Replicas: g})
 	lost := f.appendAsync(ref, makeBatch(t, -1, -1, -1, 1000, "lost"),
 		partition.AppendOptions{AllReplicas: true, MinReplicas: 2})

@@ -15,15 +15,14 @@ const confirmRetry = 200 * time.Millisecond
 // replication delays acknowledgements for acks=all until the high watermark has passed their batch. It is guarded by
 // Partition.mu.
 type replication struct {
-	configured  int  // number of replicas that Redis is deployed with
-	minInSync   int  // the topic's min.insync.replicas, as of the last batch
-	aof         bool // records must also be in the AOF
-	txnReplicas int  // the minimum once the partition has had a transaction
-	txnAdmitted bool // it has had one, which may not be in the log yet
-	confirming  bool
-	retryAt     time.Duration
-	waiting     []delayedAck
-	producers   *producerState // notified of every failed batch
+	replicas     Replicator // nil if nothing is ever awaited
+	stream       string
+	minInSync    int   // the topic's min.insync.replicas, as of the last batch
+	acknowledged int64 // the end of the last batch that was acknowledged above the high watermark, as with acks=1
+	confirming   bool
+	retryAt      time.Duration
+	waiting      []delayedAck
+	producers    *producerState // notified of every failed batch
 }
 
 // delayedAck is a batch that is in the log but not yet on the replicas.
@@ -34,46 +33,35 @@ type delayedAck struct {
 
 func (a delayedAck) end() int64 { return a.appended.BaseOffset + a.span() }
 
-// required returns how many replicas, not counting the primary, must have a record before consumers see it.
-func (r *replication) required() int {
-	return r.requiredFor(r.txnAdmitted || r.producers.transactional)
-}
-
-// requiredFor applies the minimum for transactions, which would lose their atomicity if a failover lost a batch or
-// marker. It applies to the partition's plain batches too, since they share the high watermark.
-func (r *replication) requiredFor(transactional bool) int {
-	n := r.minInSync - 1
-	if transactional {
-		n = max(n, r.txnReplicas)
-	}
-	return max(0, min(n, r.configured))
-}
-
 // awaited reports whether records need a confirmation before consumers see them.
-func (r *replication) awaited() bool { return r.aof || r.required() > 0 }
+func (r *replication) awaited() bool { return r.replicas != nil && r.replicas.Awaited(r.stream) }
 
 func (r *replication) hasWaiters() bool { return len(r.waiting) > 0 }
 
 // due reports whether a confirmation may be requested now.
 func (r *replication) due(now time.Duration) bool { return !r.confirming && now >= r.retryAt }
 
-// admit adopts a batch's min.insync.replicas, and refuses the batch if too few replicas are connected.
-func (r *replication) admit(pb *pendingBatch, replicas Replicator, server redisio.Identity) error {
+// admit adopts a batch's min.insync.replicas, and refuses acks=all if too few replicas are in sync.
+func (r *replication) admit(pb *pendingBatch, server redisio.Identity) error {
 	r.minInSync = pb.opt.MinReplicas
-	transactional := pb.marker != nil && pb.opt.At == nil || pb.batch.Transactional
-	n := max(r.required(), r.requiredFor(transactional))
-	if n > 0 && pb.opt.AllReplicas && !replicas.Connected(server, n) {
-		return fmt.Errorf("%w: fewer than %d are connected", ErrNotEnoughReplicas, n)
+	if r.replicas == nil || !pb.opt.AllReplicas {
+		return nil
 	}
-	r.txnAdmitted = r.txnAdmitted || transactional
+	if err := r.replicas.Admit(server, r.minInSync); err != nil {
+		return fmt.Errorf("%w: %w", ErrNotEnoughReplicas, err)
+	}
 	return nil
 }
 
 // acknowledge responds to a batch that is in the log, now or once the high watermark has passed it.
 func (r *replication) acknowledge(pb *pendingBatch, result Appended, high int64, fx *effects) {
-	if a := (delayedAck{pb, result}); pb.opt.AllReplicas && a.end() > high {
-		r.waiting = append(r.waiting, a)
-		return
+	a := delayedAck{pb, result}
+	if a.end() > high {
+		if pb.opt.AllReplicas {
+			r.waiting = append(r.waiting, a)
+			return
+		}
+		r.acknowledged = max(r.acknowledged, a.end())
 	}
 	fx.acknowledge(pb, result)
 }

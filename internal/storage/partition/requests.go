@@ -36,8 +36,7 @@ type AppendOptions struct {
 	Buffer *buffer.Buffer
 	// AllReplicas is acks=all: done is called only when the high watermark has passed the batch.
 	AllReplicas bool
-	// MinReplicas is the topic's min.insync.replicas. It is capped by the number of replicas that Redis is deployed
-	// with.
+	// MinReplicas is the topic's min.insync.replicas.
 	MinReplicas int
 	// LogAppendTime stamps every record with Redis's time.
 	LogAppendTime bool

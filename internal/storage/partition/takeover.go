@@ -153,7 +153,7 @@ func (t *takeover) accept(f redisstream.FenceResult) {
 	if end := redisstream.EndOffset(f.LastSeq); !f.SameOwner || end < p.log.inherited {
 		p.log.inherited = end
 	}
-	valid := successive && p.log.known && !f.EndMismatch
+	valid := successive && p.log.known && !f.EndMismatch && f.Found >= f.Reserved
 	p.mu.Unlock()
 	p.run(&fx)
 	t.result, t.successive = f, successive

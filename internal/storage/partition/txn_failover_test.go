@@ -19,7 +19,7 @@ func TestATransactionCannotSkipABatchThatRedisLost(t *testing.T) {
 	f.appendOnce(ref, 8, 0, "other")
 	f.expectErr(f.produce(ref, txnBatch(t, 7, 0, 2, "torn"), inTxn(1)).err, partition.ErrOutOfOrderSequence)
 	f.endTxn(ref, 7, 1, false)
-	f.expectCommitted(ref, 0, 3, "1=other")
+	f.expectCommitted(ref, 0, 4, "2=other")
 }
 
 func TestATransactionThatTheTableHasPassedDoesNotHang(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 func TestTransactionsWaitForReplicasWhateverTheTopicRequires(t *testing.T) {
 	s, ref := redistest.Start(t), newRef("t")
 	lead := func(owner string, g *gate) *fixture {
-		return newBroker(t, s, owner, func(s *partition.Settings) { s.RedisReplicas, s.TxnReplicas = 1, 1 },
+		return newBroker(t, s, owner, nil,
 			partition.Dependencies{Replicas: g, OwnerDead: func(string) bool { return true }})
 	}
 	plain, transactional := partition.AppendOptions{MinReplicas: 1},
@@ -20,9 +20,10 @@ func TestTransactionsWaitForReplicasWhateverTheTopicRequires(t *testing.T) {
 		f.expectErr(f.produce(ref, makeBatch(t, 9, 0, sequence, 1000, "plain"), plain).err, nil)
 	}
 
-	f := lead("1/a", &gate{})
+	f := lead("1/a", &gate{answer: ok})
 	f.expectErr(f.produce(ref, txnBatch(t, 7, 0, 0, "aborted"), transactional).err, partition.ErrNotEnoughReplicas)
 	sendPlain(f, 0)
+	redistest.Eventually(t, "the replicas to confirm", func() bool { return f.bounds(ref).HighWatermark == 1 })
 	f.expectCommitted(ref, 0, 1, "0=plain")
 
 	g := &gate{connected: 1}
@@ -30,8 +31,9 @@ func TestTransactionsWaitForReplicasWhateverTheTopicRequires(t *testing.T) {
 	f = lead("2/b", g)
 	acked := f.appendAsync(ref, txnBatch(t, 7, 0, 0, "aborted"), transactional)
 	asked()
-	g.release(nil)
+	g.open(ok)
 	f.expectErr((<-acked).err, nil)
+	g.open(nil)
 
 	marked := make(chan error, 1)
 	abort := func() {

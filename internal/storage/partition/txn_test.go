@@ -201,7 +201,7 @@ func TestBatchesAndMarkersMustFitTheTransaction(t *testing.T) {
 func TestLastStableOffsetWaitsForTheMarkersReplicas(t *testing.T) {
 	s, ref := redistest.Start(t), newRef("t")
 	lead := func(owner string, g *gate) *fixture {
-		return newBroker(t, s, owner, func(s *partition.Settings) { s.RedisReplicas = 1 },
+		return newBroker(t, s, owner, nil,
 			partition.Dependencies{
 				Replicas: g, OwnerDead: func(string) bool { return true },
 				MinReplicas: func(partition.Ref) int { return 2 },

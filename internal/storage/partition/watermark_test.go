@@ -62,7 +62,7 @@ func TestReplicasThatAreBehindOnceDoNotFailAProducerThatHasTime(t *testing.T) {
 	s := redistest.Start(t)
 	g := &gate{connected: 1}
 	f := newBroker(t, s, "1/a", func(s *partition.Settings) {
-		s.RedisReplicas, s.ProduceTimeout = 1, time.Minute
+		s.ProduceTimeout = time.Minute
 	}, partition.Dependencies{Replicas: g})
 	acked := f.appendAsync(newRef("t"), makeBatch(t, -1, -1, -1, 1000, "a"), both)
 	for range 2 {
@@ -83,11 +83,11 @@ func TestReplicasThatAreBehindOnceDoNotFailAProducerThatHasTime(t *testing.T) {
 
 func TestLoweringMinInsyncReplicasAcknowledgesWaitingBatches(t *testing.T) {
 	s := redistest.Start(t)
-	g := &gate{connected: 1} // never answers
+	g := &gate{connected: 1, enoughFor: 1}
 	f := replicated(t, s, g, nil)
 	ref := newRef("t")
 	waiting := f.appendAsync(ref, makeBatch(t, -1, -1, -1, 1000, "a"), both)
-	redistest.Eventually(t, "the replicas to be asked", func() bool { return g.waiting() == 1 })
+	g.open(ok)
 	lowered := partition.AppendOptions{AllReplicas: true, MinReplicas: 1}
 	if o := f.produce(ref, makeBatch(t, -1, -1, -1, 1000, "b"), lowered); o.err != nil || o.got.BaseOffset != 1 {
 		t.Errorf("with min.insync.replicas at 1: %+v", o)

@@ -3,6 +3,7 @@ package redisstream
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -39,6 +40,10 @@ type FenceRequest struct {
 	MinEnd int64
 	// Layout is the highest layout that will be appended under this fence, which marks the partition for it.
 	Layout record.Layout
+	// Known is what the caller has acknowledged or served. If Redis lacks its end, the log continues after it.
+	Known KnownLog
+	// Repair leaves the missing offsets for the caller to fill instead, unless they were given to other records.
+	Repair bool
 }
 
 // needsRemoteCheck reports whether the fence must wait until the remote tier has been checked. That is so if Redis has
@@ -87,6 +92,12 @@ type FenceResult struct {
 	EndMismatch bool   // the stream did not end at the last recorded append: foreign entries, or a lost key
 	Restored    bool   // Redis had lost the end of the log, which now continues at the remote tier's end
 	Landed      bool   // the append of unknown outcome is in the log; if false, none of it is or ever will be
+
+	// Found is the end of the log as Redis and the remote tier had it. If it is below Reserved, they have lost the
+	// offsets in between, and the new leader epoch starts at Reserved. So does the log, except with Repair.
+	Found, Reserved int64
+	Forked          bool // the log has other records than the known one, from Fork on
+	Fork            int64
 }
 
 // ErrSuperseded means that a newer process with the same broker id has led the partition. This process must never write
@@ -171,8 +182,14 @@ func fenceWithRetries(c redisio.Conn, keys Keys, q FenceRequest, tries int, done
 			keys.Stream, keys.Leader, keys.State(oldToken), keys.State(q.Token), keys.Epochs, keys.Segments,
 			keys.lastSealed(open),
 		}
-		remote := attempt.remoteArgs(log.Epochs, q.Remote.logStart(log.Epochs, end))
-		args := append(attempt.args(oldToken, owner, open, start, info.lastIDArg()), remote...)
+		known := q.Known.compare(log.Epochs, end, attempt.Remote)
+		logStart := q.Remote.logStart(log.Epochs, end)
+		if known.prefix {
+			logStart = max(logStart, q.Known.Start)
+			attempt.MinLastSeq = SeqBefore(max(EndOffset(attempt.MinLastSeq), q.Known.Start))
+		}
+		args := attempt.args(oldToken, owner, open, start, info.lastIDArg())
+		args = append(args, attempt.rewindArgs(log.Epochs, logStart, known)...)
 		fenceScript.Run(c, k, args, func(v resp.Value, err error) {
 			if err == nil {
 				err = v.Err()
@@ -187,6 +204,8 @@ func fenceWithRetries(c redisio.Conn, keys Keys, q FenceRequest, tries int, done
 				return
 			}
 			f.OldToken = oldToken
+			f.Reserved = known.reserved
+			f.Forked, f.Fork = known.forked, known.fork
 			done(f, err)
 		})
 	})
@@ -218,23 +237,25 @@ func (q FenceRequest) args(oldToken, owner, open, start, end string) []string {
 	}
 }
 
-// remoteArgs returns the script's arguments from 16 on: the remote tier's end if that extends the log, the minimum
-// leader epoch, the layout marks, the minimum log start, and the remote tier's leader epochs that the log lacks.
-func (q FenceRequest) remoteArgs(log epoch.History, start int64) []string {
-	if q.Remote == nil {
-		return []string{"", "", strconv.Itoa(int(q.LastEpoch) + 1), marksFor(q.Layout), redisio.Decimal(start)}
+// rewindArgs returns the script's arguments from 16 on, which continue a log whose end Redis has lost.
+func (q FenceRequest) rewindArgs(log epoch.History, start int64, known comparison) []string {
+	remoteEnd, remoteLast := "", ""
+	var lost epoch.History
+	if q.Remote != nil {
+		remoteEnd, remoteLast = redisio.Decimal(q.Remote.End), redisio.Decimal(q.Remote.End-1)
+		lost = slices.DeleteFunc(slices.Clone(q.Remote.Epochs), func(e epoch.Epoch) bool { return e.Epoch <= log.Newest() })
 	}
-	minEpoch := max(q.Remote.Epochs.Newest(), q.LastEpoch) + 1
+	minEpoch := q.LastEpoch
+	var pairs []string
+	for _, e := range slices.Concat(lost, known.epochs) {
+		minEpoch = max(minEpoch, e.Epoch)
+		pairs = append(pairs, strconv.Itoa(int(e.Epoch)), strconv.FormatUint(SeqBefore(e.Start), 10))
+	}
 	args := []string{
-		redisio.Decimal(q.Remote.End), redisio.Decimal(q.Remote.End - 1), strconv.Itoa(int(minEpoch)),
-		marksFor(q.Layout), redisio.Decimal(start),
+		remoteEnd, remoteLast, strconv.Itoa(int(minEpoch) + 1), marksFor(q.Layout), redisio.Decimal(start),
+		strconv.FormatUint(SeqBefore(known.reserved), 10), flag(q.Repair && !known.forked),
 	}
-	for _, e := range q.Remote.Epochs {
-		if e.Epoch > log.Newest() {
-			args = append(args, strconv.Itoa(int(e.Epoch)), strconv.FormatUint(SeqBefore(e.Start), 10))
-		}
-	}
-	return args
+	return append(args, pairs...)
 }
 
 // minLastSeq returns a lower bound of the log's last sequence that does not depend on the open segment. It is the
@@ -273,7 +294,7 @@ func parseFenced(v resp.Value) (FenceResult, error) {
 	p := redisio.NumberParser{}
 	switch e[0].Str {
 	case "OK":
-		if len(e) != 11 {
+		if len(e) != 12 {
 			break
 		}
 		f := FenceResult{
@@ -287,6 +308,7 @@ func parseFenced(v resp.Value) (FenceResult, error) {
 			EndMismatch: e[8].Int == 1,
 			Landed:      e[9].Int == 1,
 			Restored:    e[10].Int == 1,
+			Found:       EndOffset(p.Uint(e[11])),
 		}
 		return f, p.Err
 	case "HELD":

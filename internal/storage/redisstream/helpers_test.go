@@ -33,7 +33,9 @@ func testOptions(t testing.TB, s *redistest.Server) redisio.Options {
 
 func openStore(t testing.TB, s *redistest.Server) *Store {
 	t.Helper()
-	sh := NewStore(redisio.Open(testOptions(t, s), slog.New(slog.DiscardHandler)))
+	o := testOptions(t, s)
+	o.Durability = oneReplica
+	sh := NewStore(redisio.Open(o, slog.New(slog.DiscardHandler)))
 	t.Cleanup(sh.Close)
 	return sh
 }

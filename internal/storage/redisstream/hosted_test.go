@@ -60,9 +60,10 @@ func TestReplicasConfirmWithoutAReplicationID(t *testing.T) {
 		t.Fatal(err)
 	}
 	o.WriteConnections, o.ReadConnections, o.DialTimeout = 2, 2, 30*time.Second
+	o.Durability = oneReplica
 	b := &fixture{TB: t, Server: s, localStore: NewStore(redisio.Open(o, log)), keys: NewKeys("korvet", "t", 0)}
 	defer b.localStore.Close()
-	r := redisio.NewReplicas(b.localStore.Client, "marker", 100*time.Millisecond)
+	r := redisio.NewReplicas(b.localStore.Client)
 	defer r.Close()
 	id := b.acquire().Identity()
 	if !id.Hidden() {

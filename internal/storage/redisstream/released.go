@@ -24,7 +24,6 @@ func releaseMark(token string, server redisio.Identity) string {
 type leaderState struct {
 	token, released, sizes string
 	last                   string // id of its last entry
-	transactional          bool
 }
 
 // parseLeaderState reads the reply to appendStateQuery with the further fields releasedField and SizesField.
@@ -33,7 +32,7 @@ func parseLeaderState(token string, v resp.Value) *leaderState {
 		return nil
 	}
 	e := v.Elems
-	return &leaderState{token: token, last: e[0].Str, transactional: !e[1].Null, released: e[3].Str, sizes: e[4].Str}
+	return &leaderState{token: token, last: e[0].Str, released: e[3].Str, sizes: e[4].Str}
 }
 
 // Released reports that the last leader released the partition on this server, and that the stream still ends where it
@@ -46,9 +45,6 @@ func (ps *PartitionStatus) Released(server redisio.Identity) bool {
 	last, err := ParseID(l.last)
 	return err == nil && ps.Exists && last.Seq == ps.lastGenerated.Seq && last.Seq == ps.LastSeq
 }
-
-// Transactional reports whether a released partition has had a transaction.
-func (ps *PartitionStatus) Transactional() bool { return ps.leader.transactional }
 
 // Unchanged reports whether a released partition still has this status, given boundaries that were read later.
 func (ps *PartitionStatus) Unchanged(b Boundaries) bool {

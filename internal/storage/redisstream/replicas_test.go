@@ -3,15 +3,18 @@ package redisstream
 import (
 	"errors"
 	"testing"
-	"time"
 
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
-func newReplicas(t *testing.T, s *redistest.Server, wait time.Duration) *redisio.Replicas {
+// oneReplica is the durability of a primary that is configured with one replica.
+var oneReplica = redisconn.Durability{Namespace: "korvet", Replicas: 1, MinReplicas: -1}
+
+func newReplicas(t *testing.T, s *redistest.Server) *redisio.Replicas {
 	t.Helper()
-	r := redisio.NewReplicas(openStore(t, s).Client, "korvet:storage:marker", wait)
+	r := redisio.NewReplicas(openStore(t, s).Client)
 	t.Cleanup(r.Close)
 	return r
 }
@@ -38,14 +41,11 @@ func TestReplicaConfirmsAndAFrozenOneDoesNot(t *testing.T) {
 	f, token := b.mustFence(nil)
 	ms := max(f.Now, f.Floor+1)
 	b.mustSend(appendAt(token, ms, 0, values(3)))
-	r := newReplicas(t, s, 100*time.Millisecond)
+	r := newReplicas(t, s)
 	id := b.conn.Identity()
 	confirmed(t, r, id)
 	if n := replica.Do("XLEN", b.keys.Stream); must(n.AsInt64()) != 3 {
 		t.Error("confirmed a write that the replica lacks")
-	}
-	if err := confirm(t, r, id, 2); !errors.Is(err, redisio.ErrReplicasBehind) {
-		t.Errorf("two replicas: %v", err)
 	}
 	replica.Pause()
 	b.mustSend(appendAt(token, ms+1, 3, values(1)))
@@ -63,8 +63,9 @@ func TestReplicaConfirmsAndAFrozenOneDoesNot(t *testing.T) {
 func TestFirstReplicaChangesTheIdentityOfEveryConnection(t *testing.T) {
 	for name, notice := range map[string]func(b *fixture) *redisio.Replicas{
 		"a reader notices": func(b *fixture) *redisio.Replicas {
-			r := newReplicas(t, b.Server, 100*time.Millisecond)
-			if err := confirm(t, r, b.conn.Identity(), 0); err != nil {
+			r := redisio.NewReplicas(b.localStore.Client)
+			b.Cleanup(r.Close)
+			if err := confirm(t, r, b.conn.Identity(), 1); !errors.Is(err, redisio.ErrReplicasBehind) {
 				t.Fatalf("without a replica: %v", err)
 			}
 			b.Replica()
@@ -73,7 +74,7 @@ func TestFirstReplicaChangesTheIdentityOfEveryConnection(t *testing.T) {
 		},
 		"the confirmer notices": func(b *fixture) *redisio.Replicas {
 			b.Replica()
-			r := redisio.NewReplicas(b.localStore.Client, "korvet:storage:marker", 100*time.Millisecond)
+			r := redisio.NewReplicas(b.localStore.Client)
 			b.Cleanup(r.Close)
 			return r
 		},
@@ -94,7 +95,7 @@ func TestFirstReplicaChangesTheIdentityOfEveryConnection(t *testing.T) {
 func TestConfirmOfAnotherRedisFails(t *testing.T) {
 	s := redistest.Start(t)
 	s.Replica()
-	r := newReplicas(t, s, 100*time.Millisecond)
+	r := newReplicas(t, s)
 	for _, id := range []redisio.Identity{{}, {RunID: "another", ReplID: "incarnation"}} {
 		if err := confirm(t, r, id, 1); !errors.Is(err, redisio.ErrReplicasBehind) {
 			t.Errorf("identity %v: %v", id, err)
@@ -115,7 +116,7 @@ func TestConfirmOfAnotherRedisFails(t *testing.T) {
 func TestRefusedMarkerConfirmsNothing(t *testing.T) {
 	s := redistest.Start(t)
 	s.Replica()
-	r := newReplicas(t, s, 100*time.Millisecond)
+	r := newReplicas(t, s)
 	b := &fixture{TB: t, Server: s, localStore: openStore(t, s), keys: NewKeys("korvet", "t", 0)}
 	id := b.acquire().Identity()
 	s.Do("CONFIG", "SET", "min-replicas-to-write", "2")
@@ -131,7 +132,7 @@ func TestRefusedMarkerConfirmsNothing(t *testing.T) {
 func TestEachConfirmCompletesOnce(t *testing.T) {
 	s := redistest.Start(t)
 	s.Replica()
-	r := newReplicas(t, s, 100*time.Millisecond)
+	r := newReplicas(t, s)
 	b := &fixture{TB: t, Server: s, localStore: openStore(t, s), keys: NewKeys("korvet", "t", 0)}
 	id := b.acquire().Identity()
 	confirmed(t, r, id)
@@ -151,25 +152,13 @@ func TestEachConfirmCompletesOnce(t *testing.T) {
 	}
 }
 
-func TestConnectedCountsReplicas(t *testing.T) {
-	s := redistest.Start(t)
-	r := newReplicas(t, s, 100*time.Millisecond)
-	b := &fixture{TB: t, Server: s, localStore: openStore(t, s), keys: NewKeys("korvet", "t", 0)}
-	id := b.acquire().Identity()
-	redistest.Eventually(t, "no replica to be counted", func() bool { return !r.Connected(id, 1) })
-	s.Replica()
-	redistest.Eventually(t, "one replica to be counted", func() bool {
-		return r.Connected(id, 1) && !r.Connected(id, 2)
-	})
-}
-
 func TestClosedConfirmerFailsPendingCalls(t *testing.T) {
 	s := redistest.Start(t)
-	s.Replica()
-	r := newReplicas(t, s, time.Hour)
+	s.Replica().Pause()
+	r := newReplicas(t, s)
 	b := &fixture{TB: t, Server: s, localStore: openStore(t, s), keys: NewKeys("korvet", "t", 0)}
 	reply := make(chan error, 1)
-	r.Confirm(b.acquire().Identity(), 2, func(err error) { reply <- err }) // there is only one
+	r.Confirm(b.acquire().Identity(), 2, func(err error) { reply <- err })
 	r.Close()
 	if err := <-reply; err == nil {
 		t.Error("confirmed without enough replicas")

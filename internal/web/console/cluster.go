@@ -1,12 +1,14 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"slices"
 	"strconv"
 	"sync"
 
+	"github.com/korvet-io/korvet/internal/admin/durability"
 	"github.com/korvet-io/korvet/internal/config/redact"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
@@ -16,18 +18,19 @@ import (
 )
 
 type overview struct {
-	ID         string         `json:"cluster_id"`
-	Topics     int            `json:"topics"`
-	Partitions int            `json:"partitions"`
-	Tables     int            `json:"tables"`
-	Brokers    []broker       `json:"brokers"`
-	Redis      []redisShard   `json:"redis"`
-	Largest    []largeTopic   `json:"largest_topics,omitempty" doc:"What fills the Redis primaries that are full."`
-	Workers    []worker       `json:"workers"`
-	Buckets    int            `json:"buckets"`
-	Unassigned int            `json:"unassigned_buckets" doc:"Buckets of topics that no worker holds."`
-	Traffic    []trafficPoint `json:"traffic" doc:"All brokers together, a point every 2 seconds, oldest first."`
-	Warning    string         `json:"warning,omitempty"`
+	ID         string             `json:"cluster_id"`
+	Topics     int                `json:"topics"`
+	Partitions int                `json:"partitions"`
+	Tables     int                `json:"tables"`
+	Brokers    []broker           `json:"brokers"`
+	Redis      []redisShard       `json:"redis"`
+	Durability *durability.Report `json:"durability"`
+	Largest    []largeTopic       `json:"largest_topics,omitempty" doc:"What fills the Redis primaries that are full."`
+	Workers    []worker           `json:"workers"`
+	Buckets    int                `json:"buckets"`
+	Unassigned int                `json:"unassigned_buckets" doc:"Buckets of topics that no worker holds."`
+	Traffic    []trafficPoint     `json:"traffic" doc:"All brokers together, a point every 2 seconds, oldest first."`
+	Warning    string             `json:"warning,omitempty"`
 }
 
 type broker struct {
@@ -83,10 +86,13 @@ func getCluster(q *request) (*overview, error) {
 			o.Redis[i] = redisShard{shard, used, limit, q.warning(err)}
 		})
 	}
-	running.Go(func() { o.Warning = q.warning(o.addWorkers(ctx, q)) })
+	var workersErr, durabilityErr error
+	running.Go(func() { workersErr = o.addWorkers(ctx, q) })
+	running.Go(func() { o.Durability, durabilityErr = readDurability(ctx, q) })
 	o.addBrokers(q)
 	o.Largest = largestTopics(q.Full(), q.access)
 	running.Wait()
+	o.Warning = q.warning(cmp.Or(workersErr, durabilityErr))
 	return o, nil
 }
 

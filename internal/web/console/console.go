@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/admin/durability"
 	"github.com/korvet-io/korvet/internal/admin/freshness"
 	"github.com/korvet-io/korvet/internal/admin/inspect"
 	"github.com/korvet-io/korvet/internal/admin/occupancy"
@@ -50,13 +51,14 @@ type Options struct {
 // Cluster is the console's view of the brokers. Only Client checks ACLs; operations must authorize their use of the
 // rest.
 type Cluster struct {
-	Running   context.Context // ends when the broker stops
-	Metadata  *metadata.Store
-	Storage   inspect.Live
-	Freshness freshness.Source
-	Registry  *registry.Registry
-	Client    func(security.Caller, ...kgo.Opt) (*kgo.Client, error)
-	ACLs      *acl.Authorizer // nil if they are off
+	Running    context.Context // ends when the broker stops
+	Metadata   *metadata.Store
+	Storage    inspect.Live
+	Freshness  freshness.Source
+	Durability durability.Source
+	Registry   *registry.Registry
+	Client     func(security.Caller, ...kgo.Opt) (*kgo.Client, error)
+	ACLs       *acl.Authorizer // nil if they are off
 	// Status asks a broker, and fails soon if it does not respond. topic selects the metrics.Report, or is
 	// SettingsTopic.
 	Status func(ctx context.Context, broker int32, topic string) (BrokerStatus, error)

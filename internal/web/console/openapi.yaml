@@ -15,6 +15,10 @@ components:
         explanation: {type: string}
         warnings: {description: 'Names that are valid, but probably not what was meant.', items: {type: string}, type: array}
       type: object
+    Acknowledgement:
+      properties:
+        acknowledged: {type: integer}
+      type: object
     AclList:
       properties:
         acls: {items: {$ref: '#/components/schemas/AclRule'}, type: array}
@@ -110,6 +114,26 @@ components:
         new: {description: The line's number in the selected version., type: integer}
         old: {description: The line's number in the compared version., type: integer}
         text: {type: string}
+      type: object
+    DurabilityPrimary:
+      properties:
+        address: {type: string}
+        expected_replicas: {type: integer}
+        min_replicas: {description: The fewest replicas that must have an acknowledged write., type: integer}
+        replicas: {items: {$ref: '#/components/schemas/DurabilityReplica'}, type: array}
+      type: object
+    DurabilityReplica:
+      properties:
+        address: {description: Empty if the provider hides it., type: string}
+        lag_bytes: {description: What it has not reported yet. An idle replica reports once a second., format: int64, type: integer}
+        lag_seconds: {description: Since its last report., type: integer}
+        state: {description: 'in sync, syncing or silent.', type: string}
+      type: object
+    DurabilityReport:
+      properties:
+        losses: {description: 'Those that no operator has acknowledged, oldest first.', items: {$ref: '#/components/schemas/MetadataLoss'}, type: array}
+        primaries: {items: {$ref: '#/components/schemas/DurabilityPrimary'}, type: array}
+        survives: {description: One sentence that says which failures the installation survives., type: string}
       type: object
     ErrorResponse:
       properties:
@@ -280,6 +304,20 @@ components:
         scanned: {format: int64, type: integer}
         scanned_bytes: {format: int64, type: integer}
       type: object
+    MetadataLoss:
+      properties:
+        brokers: {items: {type: integer}, type: array}
+        from: {format: int64, type: integer}
+        id: {type: string}
+        kind: {type: string}
+        offsets_reused: {type: boolean}
+        partition: {type: integer}
+        records: {format: int64, type: integer}
+        redis: {type: string}
+        time_ms: {format: int64, type: integer}
+        to: {format: int64, type: integer}
+        topic: {type: string}
+      type: object
     NewACLs:
       properties:
         host: {description: 'An IP address, a CIDR range or, by default, *. A new ACL may list several.', type: string}
@@ -324,6 +362,7 @@ components:
         brokers: {items: {$ref: '#/components/schemas/Broker'}, type: array}
         buckets: {type: integer}
         cluster_id: {type: string}
+        durability: {$ref: '#/components/schemas/DurabilityReport'}
         largest_topics: {description: What fills the Redis primaries that are full., items: {$ref: '#/components/schemas/LargeTopic'}, type: array}
         partitions: {type: integer}
         redis: {items: {$ref: '#/components/schemas/RedisShard'}, type: array}
@@ -790,6 +829,15 @@ paths:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/Overview'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
       summary: Brokers, Redis, storage workers and five minutes of traffic
+  /cluster/losses:
+    delete:
+      operationId: acknowledgeLosses
+      parameters:
+        - {description: The `time_ms` of the newest loss to acknowledge. It is required., in: query, name: until, schema: {type: integer}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/Acknowledgement'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: End the reports of losses
   /groups:
     get:
       operationId: listGroups

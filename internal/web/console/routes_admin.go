@@ -1,6 +1,6 @@
 package console
 
-// adminRoutes are those for brokers, transactions, users, ACLs and quotas. list has the parameters of a list.
+// adminRoutes are those for brokers, losses, transactions, users, ACLs and quotas. list has the parameters of a list.
 func adminRoutes(list []param) []route {
 	user := []param{{"name", "string", "The user's name if the path has `-`, for names such as `..`."}}
 	return []route{
@@ -8,6 +8,8 @@ func adminRoutes(list []param) []route {
 			sortable(list[1:], "name (the id), address, version, partitions, in, out or latency")},
 		{"GET", "/brokers/{broker}", "getBroker", "A broker and its settings, with secrets masked", returning(getBroker),
 			[]param{{"q", "string", "Text that a setting's name or description must contain, in any case."}}},
+		{"DELETE", "/cluster/losses", "acknowledgeLosses", "End the reports of losses", returning(acknowledgeLosses),
+			[]param{{"until", "integer", "The `time_ms` of the newest loss to acknowledge. It is required."}}},
 		{"GET", "/transactions", "listTransactions", "List open transactions, oldest first",
 			returning(listTransactions), sortable(list, "id, state, age or timeout")},
 		{"GET", "/users", "listUsers", "List users", returning(listUsers), sortable(list, "name")},

@@ -1,4 +1,6 @@
--- Writes the replication marker on a full Redis, so that the append that filled it can still be acknowledged.
+-- Raises the replication marker on a full Redis, so that the append that filled it can still be acknowledged.
 -- KEYS: 1 marker
+local position = redis.call('GET', KEYS[1]) or 0
 redis.call('DEL', KEYS[1]) -- after this write a full Redis accepts the next one
-return redis.call('SET', KEYS[1], '1')
+redis.call('SET', KEYS[1], position)
+return redis.call('INCR', KEYS[1])

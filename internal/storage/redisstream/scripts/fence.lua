@@ -26,9 +26,11 @@
 --      18 minimum for a new leader epoch
 --      19 layout marks, separated by spaces
 --      20 minimum log start, from the table
---      21... the remote tier's leader epochs that the log lacks, as pairs of epoch and preceding sequence
+--      21 the last sequence that has been acknowledged or served, and must not be given to another record
+--      22 '1' = the caller will append the records up to it again, so the log's end stays below it
+--      23... the leader epochs of the offsets that the log lacks, as pairs of epoch and preceding sequence
 -- Returns {'OK', floor, last sequence, expiry, same owner, now, leader epoch, last id found, mismatch,
---          restored}
+--          landed, restored, last sequence before any offsets were skipped}
 --           mismatch: 1 = the stream did not end at the id recorded in the state hash
 --           landed: 1 = the append of unknown outcome is in the log, 0 = none of it is or ever will be
 --           restored: 1 = the log now continues at the remote tier's end
@@ -152,6 +154,9 @@ end
 
 -- Appends must be above the floor, so it covers every append time that any earlier leader may still send.
 local floor = math.max(ms, tonumber(ARGV[6]) + 1, (owner and not sameOwner) and exp or 0, tonumber(tombstone or '0'))
+-- If Redis lost records that only a broker knows, the new leader epoch starts after them.
+local foundSeq, short = seq, after(ARGV[21], seq)
+if short and ARGV[22] ~= '1' then seq = ARGV[21] end
 local id = decimal(floor) .. '-' .. seq
 redis.call('XSETID', KEYS[1], id)
 if redis.call('EXISTS', KEYS[3]) == 1 then redis.call('RENAME', KEYS[3], KEYS[4]) end
@@ -161,7 +166,7 @@ if sameOwner then expiry = math.max(expiry, exp) end
 redis.call('HSET', KEYS[4], 'exp', decimal(expiry), 'last', id, unpack(ARGV[19] ~= '' and {'fenced', 1} or {}))
 -- The state hash may describe records between the stream's real end and the new end. Mark those offsets as void, so
 -- that the next leader discards the producer state for them.
-if mismatch == 1 then redis.call('HSET', KEYS[4], 'void:' .. seq, highestStored) end
+if mismatch == 1 then redis.call('HSET', KEYS[4], 'void:' .. foundSeq, highestStored) end
 
 if restored then
   -- The table ends below the lost last stable offset, so the transactions that are open here have ended.
@@ -169,14 +174,22 @@ if restored then
     redis.call('HSET', KEYS[4], 'stable', ARGV[16], 'decided', ARGV[16])
   end
   redis.call('HSET', KEYS[6], 'topic', ARGV[4], 'tiered', ARGV[16], 'local', ARGV[16])
-  for k = 21, #ARGV, 2 do redis.call('HSETNX', KEYS[5], ARGV[k], ARGV[k + 1]) end
+end
+if restored or short then
+  for k = 23, #ARGV, 2 do redis.call('HSET', KEYS[5], ARGV[k], ARGV[k + 1]) end
+end
+if seq ~= foundSeq then -- without an open transaction, the last stable offset follows the end
+  local stable = redis.call('HGET', KEYS[4], 'stable')
+  if stable and after(stable, foundSeq) then redis.call('HSET', KEYS[4], 'stable', decimal(seq + 1)) end
 end
 if after(ARGV[20], r[2] or '0') then -- Redis lost a trim
   redis.call('HSET', KEYS[6], 'topic', ARGV[4], 'start', ARGV[20])
 end
-if not epoch and ARGV[8] ~= '1' and not restored then
+local reserving = short and (not epoch or redis.call('HGET', KEYS[5], epoch) ~= ARGV[21])
+local newEpoch = ARGV[8] == '1' or restored or reserving
+if not epoch and not newEpoch then
   epoch = 0
-elseif not sameOwner or ARGV[8] == '1' or restored then
+elseif not sameOwner or newEpoch then
   -- Epochs are at least the seconds since 2024, because a plain counter would repeat after a failover rewinds it.
   epoch = math.max(tonumber(epoch or '0') + 1, math.floor(now / 1000) - 1704067200, tonumber(ARGV[18]))
 else
@@ -185,11 +198,11 @@ end
 for mark in string.gmatch(ARGV[19], '%S+') do -- the value is above every log start, so no version prunes the mark
   redis.call('HSET', KEYS[5], mark, '18446744073709551614')
 end
-redis.call('HSETNX', KEYS[5], decimal(epoch), seq) -- this epoch starts at seq + 1
+redis.call('HSETNX', KEYS[5], decimal(epoch), short and ARGV[21] or seq) -- this epoch starts after that sequence
 redis.call('HSET', KEYS[2], 'owner', ARGV[1], 'token', ARGV[3], 'topic', ARGV[4], 'epoch', decimal(epoch))
 redis.call('HDEL', KEYS[2], 'floor', 'closed')
 redis.call('PERSIST', KEYS[2]) -- version 0.2.0 gives tombstones a TTL, which must not expire the new leader hash
 return {
   'OK', decimal(floor), seq, decimal(expiry), sameOwner and 1 or 0, decimal(now), decimal(epoch), found, mismatch,
-  landed, restored and 1 or 0,
+  landed, restored and 1 or 0, foundSeq,
 }

@@ -28,14 +28,13 @@ type Observer interface {
 
 // Compactor compacts partitions. It keeps no state between calls, so any process can run the next pass.
 type Compactor struct {
-	localStore   *redisstream.Store
-	memory       int64        // limit of the offset map, in bytes
-	taken        func() int64 // the part of memory that is in use elsewhere
-	now          func() time.Time
-	observer     Observer
-	log          *slog.Logger
-	replicas     replicas.Confirmer // nil: do not wait for replicas
-	replicaCount int                // number of replicas that Redis runs with
+	localStore *redisstream.Store
+	memory     int64        // limit of the offset map, in bytes
+	taken      func() int64 // the part of memory that is in use elsewhere
+	now        func() time.Time
+	observer   Observer
+	log        *slog.Logger
+	replicas   replicas.Confirmer // nil: do not wait for replicas
 }
 
 // New returns a compactor for the Redis that holds the messages. memory bounds the offset map of a pass, in bytes. A
@@ -49,11 +48,8 @@ func New(s *redisstream.Store, memory int64, o Observer, log *slog.Logger) *Comp
 // ShareMemory makes each pass do without the bytes that taken returns. It must be called before the first pass.
 func (c *Compactor) ShareMemory(taken func() int64) { c.taken = taken }
 
-// AwaitReplicas restricts passes to records below the high watermark, which are those that min.insync.replicas copies
-// hold. count is the number of replicas that Redis runs with. It must be called before the first pass.
-func (c *Compactor) AwaitReplicas(r replicas.Confirmer, count int) {
-	c.replicas, c.replicaCount = r, count
-}
+// AwaitReplicas restricts passes to records below the high watermark. It must be called before the first pass.
+func (c *Compactor) AwaitReplicas(r replicas.Confirmer) { c.replicas = r }
 
 // Compact runs one pass over a partition if one is due, and frees the memory of removed records.
 func (c *Compactor) Compact(ctx context.Context, t *tick.Target) error {

@@ -1,9 +1,11 @@
 package compaction
 
 import (
+	"log/slog"
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/worker/workertest"
@@ -48,13 +50,22 @@ func TestCopyIsRemovedOnAFullRedis(t *testing.T) {
 	}
 }
 
-// waitingFor makes a compactor that waits for replicas of the log's Redis.
-func (l *keyedLog) waitingFor(replicas int) *Compactor {
+// awaitingReplicas makes a compactor that waits for the replicas of the log's Redis.
+func (l *keyedLog) awaitingReplicas() *Compactor {
 	l.Helper()
-	r := redisio.NewReplicas(l.localStore.Client, "korvet:wait", 50*time.Millisecond)
+	o, err := redisio.ParseURI(l.URI())
+	if err != nil {
+		l.Fatal(err)
+	}
+	o.WriteConnections, o.ReadConnections, o.DialTimeout = 1, 1, 20*time.Second
+	o.Durability = redisconn.Durability{Namespace: "korvet", Replicas: redisconn.CountReplicas, MinReplicas: -1}
+	client := redisio.Open(o, slog.New(slog.DiscardHandler))
+	l.Cleanup(client.Close)
+	r := redisio.NewReplicas(client)
 	l.Cleanup(r.Close)
+	r.Count(l.Context())
 	c := l.compactor(l.localStore)
-	c.AwaitReplicas(r, replicas)
+	c.AwaitReplicas(r)
 	return c
 }
 
@@ -62,7 +73,7 @@ func TestOnlyReplicatedRecordsAreCompacted(t *testing.T) {
 	l := newKeyedLog(t)
 	replica := l.Replica()
 	l.cfg.MinInsyncReplicas = 2
-	c := l.waitingFor(1)
+	c := l.awaitingReplicas()
 	l.put("a=1", "a=2", "x=1")
 	replica.Pause()
 	l.put("a=3", "x=2")
@@ -82,11 +93,11 @@ func TestOnlyReplicatedRecordsAreCompacted(t *testing.T) {
 	l.want("2:x=1 3:a=3 4:x=2") // passes skip the newest append
 }
 
-func TestReplicasBeyondMinInsyncDoNotBlockCompaction(t *testing.T) {
+func TestCompactionNeedsNoReplicaOnASingleServer(t *testing.T) {
 	l := newKeyedLog(t)
-	l.cfg.MinInsyncReplicas = 1
+	l.cfg.MinInsyncReplicas = 2
 	l.put("a=1", "a=2", "x=1")
-	if err := l.waitingFor(1).Compact(t.Context(), l.target()); err != nil {
+	if err := l.awaitingReplicas().Compact(t.Context(), l.target()); err != nil {
 		t.Fatal(err)
 	}
 	l.want("1:a=2 2:x=1")

@@ -142,7 +142,7 @@ func (p *pass) awaitReplication(ctx context.Context) error {
 	if !p.dirty {
 		return nil
 	}
-	return replicas.Wait(ctx, p.replicas, p.identity, p.state.cfg.MinInsyncReplicas, p.replicaCount)
+	return replicas.Wait(ctx, p.replicas, p.identity, p.state.cfg.MinInsyncReplicas)
 }
 
 // mapKeys builds the offset map of the dirty part. If the map fills up, the pass ends at that record. Superseded

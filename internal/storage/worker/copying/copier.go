@@ -149,10 +149,8 @@ type Dependencies struct {
 	// Dictionaries decode values of topics with zstd dictionaries. It may be nil: such values are then unreadable.
 	Dictionaries *dictionary.Registry
 	// Replicas confirms before a commit that Redis's replicas have the records, because a table must not hold records
-	// that a failover could lose. The copier waits for as many of the Run replicas as the topic's min.insync.replicas
-	// requires. It may be nil.
+	// that a failover could lose. It may be nil.
 	Replicas replicas.Confirmer
-	Run      int            // the number of replicas that Redis is configured with
 	Version  string         // korvet's version, recorded in data files
 	Turns    datafile.Turns // limits concurrent encoding; nil means no limit
 }

@@ -34,14 +34,20 @@ func TestLogThatRedisLostWaitsForItsTable(t *testing.T) {
 		for _, step := range w.steps() {
 			step()
 		}
-		end := w.tableEnd()
+		if end := w.tableEnd(); end != 20 {
+			t.Fatalf("%s: the table ends at %d", how, end)
+		}
+		want := int64(25) // the broker stores the records again that the table lacks
+		if how == "a new broker, too" {
+			want = 20
+		}
 		lose()
 		w.store.gone.Store(true)
 		w.expectUnavailable(how)
 		w.store.gone.Store(false)
 		redistest.Eventually(t, "the log to go on without a client", func() bool { return w.broker.Waiting() == 0 })
-		if base := w.produce("x", 5); base != end || end != 20 {
-			t.Fatalf("%s: the log continues at %d, the table ends at %d", how, base, end)
+		if base := w.produce("x", 5); base != want {
+			t.Fatalf("%s: the log continues at %d, want %d", how, base, want)
 		}
 		w.roll()
 		for range 4 {

@@ -21,7 +21,7 @@ func (c *Copier) limitToReplicated(ctx context.Context, j *Job, plans map[int32]
 		}
 		err, asked := outcomes[t.Identity]
 		if !asked {
-			err = replicas.Wait(ctx, c.Replicas, t.Identity, j.Topic.Config.MinInsyncReplicas, c.Run)
+			err = replicas.Wait(ctx, c.Replicas, t.Identity, j.Topic.Config.MinInsyncReplicas)
 			if outcomes[t.Identity] = err; err != nil {
 				failures = errors.Join(failures, t.Wrap(c.failed(ctx, "commit", err)))
 			}

@@ -55,7 +55,7 @@ func TestFailingShardKeepsOnlyItsPartitionsFromBeingCopied(t *testing.T) {
 			healthy := c.AddPartition(affected.Topic)
 			shards := &twoShards{LocalTier: c.LocalStore, stream: affected.Keys.Stream, unreplicated: unreplicated}
 			copier := c.Storage.Copier
-			copier.Redis, copier.Replicas, copier.Run = shards, shards, 1
+			copier.Redis, copier.Replicas = shards, shards
 			affected.AddSealed(10, time.Hour, 10)
 			healthy.AddSealed(20, time.Hour, 10)
 
@@ -91,7 +91,7 @@ func TestCopyIsNotCommittedIfTheReplicaIsLostWhileReading(t *testing.T) {
 	c := tiertest.New(t)
 	log := c.Tiered("orders", map[string]string{"min.insync.replicas": "2"})
 	shards := lostWhileReading{&twoShards{LocalTier: c.LocalStore, stream: log.Keys.Stream, unreplicated: true}}
-	c.Storage.Copier.Redis, c.Storage.Copier.Replicas, c.Storage.Copier.Run = shards, shards, 1
+	c.Storage.Copier.Redis, c.Storage.Copier.Replicas = shards, shards
 	log.AddSealed(10, time.Hour, 10)
 	c.Tick()
 	if _, state := c.Files(log); state.Ends[0] != 0 || c.Copied.Files != 1 {

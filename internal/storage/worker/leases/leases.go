@@ -44,7 +44,12 @@ type Request struct {
 }
 
 // Store keeps the leases in Redis. It is safe for concurrent use.
-type Store struct{ Client *redisio.Client }
+type Store struct {
+	Client *redisio.Client
+	// Replicas, if set, keeps a worker from taking buckets on a primary that is cut off. Its new fencing numbers would
+	// lock the other workers out of their tables.
+	Replicas *redisio.Replicas
+}
 
 // Lease registers a worker and takes, renews or frees buckets until it has its share. It works with Redis full. It
 // returns the fencing number of each bucket, or 0 for buckets that other workers hold. A newly taken bucket gets a
@@ -53,6 +58,7 @@ type Store struct{ Client *redisio.Client }
 // It returns a *redisstream.HeldError if other workers hold all buckets, and ErrLost if the worker has been replaced
 // and must retry with no buckets held.
 func (s Store) Lease(ctx context.Context, q Request) (fences []int64, err error) {
+	before := q.Held
 	reply, err := s.lease(ctx, q, "")
 	for _, other := range reply.others {
 		if err == nil && q.LengthMs > 0 && q.Gone != nil && q.Gone(other) {
@@ -63,7 +69,21 @@ func (s Store) Lease(ctx context.Context, q Request) (fences []int64, err error)
 	if err == nil && q.LengthMs > 0 && slices.Max(reply.fences) == 0 {
 		return nil, &reply.held
 	}
+	if err == nil && s.Replicas != nil && tookBuckets(before, reply.fences) {
+		if err := s.Replicas.ConfirmMajority(ctx, s.Client.KeyOrStandby(q.Key)); err != nil {
+			return nil, fmt.Errorf("confirm lease: %w", err)
+		}
+	}
 	return reply.fences, err
+}
+
+func tookBuckets(before, after []int64) bool {
+	for i, fence := range after {
+		if fence != 0 && fence != before[i] {
+			return true
+		}
+	}
+	return false
 }
 
 type leaseReply struct {

@@ -30,7 +30,7 @@ func newFixture(t testing.TB) *fixture {
 	o.WriteConnections, o.ReadConnections, o.DialTimeout = 1, 1, 5*time.Second
 	client := redisio.Open(o, slog.New(slog.DiscardHandler))
 	t.Cleanup(client.Close)
-	return &fixture{TB: t, Server: server, store: Store{client}}
+	return &fixture{TB: t, Server: server, store: Store{Client: client}}
 }
 
 func (b *fixture) lease(owner string, length, held int64) (int64, error) {

@@ -8,7 +8,7 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 )
 
-// fakeConfirmer records the requested number of replicas and responds at once.
+// fakeConfirmer records the requested min.insync.replicas and responds at once.
 type fakeConfirmer struct {
 	n   int
 	err error
@@ -19,28 +19,24 @@ func (a *fakeConfirmer) Confirm(_ redisio.Identity, n int, done func(error)) {
 	done(a.err)
 }
 
-func TestWaitIsCappedAtConfiguredReplicas(t *testing.T) {
-	for _, c := range []struct{ minInsync, configured, want int }{
-		{1, 2, 0}, {2, 2, 1}, {3, 2, 2}, {5, 2, 2}, {2, 0, 0},
-	} {
-		a := &fakeConfirmer{}
-		if err := Wait(t.Context(), a, redisio.Identity{}, c.minInsync, c.configured); err != nil || a.n != c.want {
-			t.Errorf("min.insync.replicas=%d with %d replicas: waited for %d, %v", c.minInsync, c.configured, a.n, err)
-		}
+func TestWaitAsksForTheTopicsMinimum(t *testing.T) {
+	a := &fakeConfirmer{}
+	if err := Wait(t.Context(), a, redisio.Identity{}, 3); err != nil || a.n != 3 {
+		t.Errorf("asked for min.insync.replicas=%d, %v", a.n, err)
 	}
-	if err := Wait(t.Context(), nil, redisio.Identity{}, 3, 2); err != nil {
+	if err := Wait(t.Context(), nil, redisio.Identity{}, 3); err != nil {
 		t.Errorf("without replicas: %v", err)
 	}
 }
 
 func TestWaitReportsLaggingReplicasAndCancellation(t *testing.T) {
 	a := &fakeConfirmer{err: redisio.ErrReplicasBehind}
-	if err := Wait(t.Context(), a, redisio.Identity{}, 2, 1); !errors.Is(err, redisio.ErrReplicasBehind) {
+	if err := Wait(t.Context(), a, redisio.Identity{}, 2); !errors.Is(err, redisio.ErrReplicasBehind) {
 		t.Errorf("%v, want ErrReplicasBehind", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := Wait(ctx, silentConfirmer{}, redisio.Identity{}, 2, 1); !errors.Is(err, context.Canceled) {
+	if err := Wait(ctx, silentConfirmer{}, redisio.Identity{}, 2); !errors.Is(err, context.Canceled) {
 		t.Errorf("%v, want Canceled", err)
 	}
 }

@@ -64,6 +64,10 @@ const actions = {
     await call("POST", path, `{"offsets":[${offsets}],"execute":true}`);
     location.reload();
   },
+  async acknowledgeLosses(path) {
+    await call("DELETE", path);
+    location.reload();
+  },
   async deleteGroup(path) {
     await call("DELETE", path);
     location.assign("/groups");

@@ -1,0 +1,59 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/korvet-io/korvet/internal/admin/durability"
+	"github.com/korvet-io/korvet/internal/metadata"
+)
+
+// maxLosses bounds the losses that get a finding each.
+const maxLosses = 10
+
+// Durability reports the replicas, the failures that they cover, and the losses that no operator has acknowledged.
+func Durability(r *durability.Report) (findings []Finding) {
+	for _, p := range r.Primaries {
+		for _, replica := range p.Replicas {
+			findings = append(findings, replicaFinding(p, replica))
+		}
+	}
+	c := Check{Area: "durability"}
+	const fix = "bring the replicas back; if they were removed on purpose, run 'korvet redis recount-replicas'; " +
+		"see docs/guides/durability.md"
+	switch {
+	case r.Refusing():
+		findings = append(findings, c.Fail(r.Survives, fix))
+	case r.AtRisk():
+		findings = append(findings, c.Warn(r.Survives, fix))
+	default:
+		findings = append(findings, c.Pass(r.Survives))
+	}
+	return append(findings, c.losses(r.Losses)...)
+}
+
+func replicaFinding(p durability.Primary, r durability.Replica) Finding {
+	c := Check{Area: "replica", Subject: cmp.Or(r.Address, "hidden address")}
+	message := fmt.Sprintf("replica of %s: %s, %d bytes behind, last report %d s ago", p.Address, r.State, r.LagBytes,
+		r.LagSeconds)
+	if r.State != durability.InSync {
+		return c.Warn(message, "read its log, and check its link to the primary")
+	}
+	return c.Pass(message)
+}
+
+func (c Check) losses(losses []metadata.Loss) (findings []Finding) {
+	const fix = "produce or change again what is missing, then run 'korvet cluster acknowledge-losses'"
+	for i, loss := range losses {
+		switch {
+		case i == maxLosses:
+			return append(findings, c.Fail(fmt.Sprintf("there are %d losses with %d records in all; "+
+				"'korvet cluster info' lists them", len(losses), durability.LostRecords(losses)), fix))
+		case durability.Serious(loss):
+			findings = append(findings, c.Fail(durability.Describe(loss), fix))
+		default:
+			findings = append(findings, c.Warn(durability.Describe(loss), fix))
+		}
+	}
+	return findings
+}

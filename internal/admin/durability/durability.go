@@ -1,0 +1,138 @@
+// Package durability describes how safe an installation's acknowledged writes are: the replicas of each Redis primary,
+// the failures that they cover, and the losses that no operator has acknowledged.
+package durability
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
+)
+
+// Source is the Redis of an installation.
+type Source struct {
+	Namespace string
+	Stale     time.Duration // korvet.broker.stale-after
+	Metadata  rueidis.Client
+	Messages  rueidis.Client // nil if that is the Redis for metadata
+}
+
+// Report is the durability of an installation. Its lists are never nil.
+type Report struct {
+	Survives  string          `json:"survives" doc:"One sentence that says which failures the installation survives."`
+	Primaries []Primary       `json:"primaries"`
+	Losses    []metadata.Loss `json:"losses" doc:"Those that no operator has acknowledged, oldest first."`
+}
+
+// Primary is a Redis primary with its replicas.
+type Primary struct {
+	Address  string    `json:"address"`
+	Expected int       `json:"expected_replicas"`
+	Minimum  int       `json:"min_replicas" doc:"The fewest replicas that must have an acknowledged write."`
+	Replicas []Replica `json:"replicas"`
+
+	noWait    bool // the server refuses WAIT
+	halfMayGo bool // half of the servers may continue, if witnesses agree
+	witnesses bool // Sentinel or Cluster can say whether it is still the primary
+	aof       bool
+	waitAOF   bool
+}
+
+// States of a replica.
+const (
+	InSync  = "in sync"
+	Syncing = "syncing"
+	Silent  = "silent"
+)
+
+// Replica is a replica as its primary sees it.
+type Replica struct {
+	Address    string `json:"address" doc:"Empty if the provider hides it."`
+	State      string `json:"state" doc:"in sync, syncing or silent."`
+	LagBytes   int64  `json:"lag_bytes" doc:"What it has not reported yet. An idle replica reports once a second."`
+	LagSeconds int    `json:"lag_seconds" doc:"Since its last report."`
+}
+
+// Read describes the installation. After an error the report has what could be read.
+func (s Source) Read(ctx context.Context) (*Report, error) {
+	nodes := s.Metadata.Nodes()
+	if s.Messages != nil {
+		maps.Copy(nodes, s.Messages.Nodes())
+	}
+	addresses := slices.Sorted(maps.Keys(nodes))
+	primaries, failures := make([]Primary, len(addresses)), make([]error, len(addresses))
+	var reading sync.WaitGroup
+	for i, address := range addresses {
+		reading.Go(func() { primaries[i], failures[i] = readPrimary(ctx, address, nodes[address]) })
+	}
+	losses, lossErr := metadata.ReadLosses(ctx, s.Metadata, s.Namespace)
+	brokers, brokerErr := metadata.ReadBrokers(ctx, s.Metadata, s.Namespace, s.Stale)
+	reading.Wait()
+
+	r := &Report{Primaries: []Primary{}, Losses: append([]metadata.Loss{}, losses...)}
+	for i, p := range primaries {
+		if failures[i] == nil {
+			r.Primaries = append(r.Primaries, p)
+		}
+	}
+	r.Survives = "Which failures this installation survives is not known, because a Redis primary does not respond."
+	if len(r.Primaries) == len(addresses) && len(addresses) > 0 {
+		r.Survives = survives(r.weakest(), len(brokers.Live))
+	}
+	return r, errors.Join(errors.Join(failures...), cmp.Or(lossErr, brokerErr))
+}
+
+func readPrimary(ctx context.Context, address string, node rueidis.Client) (Primary, error) {
+	replication, err := redisconn.ReadReplication(ctx, node)
+	if err != nil {
+		return Primary{}, fmt.Errorf("read the replicas of %s: %w", address, err)
+	}
+	persistence, _ := node.Do(ctx, node.B().Info().Section("persistence").Build()).ToString() // it may be hidden
+	o := redisconn.OptionsOf(node)
+	p := Primary{
+		Address: address, Expected: replication.Known, Minimum: replication.Minimum, Replicas: []Replica{},
+		noWait:    replication.NoWait != nil,
+		halfMayGo: o.Durability.MinReplicas < 0 && replication.Known%2 == 1,
+		witnesses: o.Cluster || o.Sentinel.Master != "",
+		aof:       redisconn.InfoField(persistence, "aof_enabled") == "1",
+		waitAOF:   o.WaitAOF,
+	}
+	for _, r := range replication.Replicas {
+		state := InSync
+		if !r.Online {
+			state = Syncing
+		} else if !r.Responding() {
+			state = Silent
+		}
+		p.Replicas = append(p.Replicas, Replica{r.Address, state, r.LagBytes, r.LagSeconds})
+	}
+	return p, nil
+}
+
+// Replicated reports whether any primary has replicas, or should have.
+func (r *Report) Replicated() bool {
+	return slices.ContainsFunc(r.Primaries, func(p Primary) bool { return len(p.Replicas)+p.Expected > 0 })
+}
+
+// InSync counts the replicas that are in sync.
+func (p Primary) InSync() int {
+	n := 0
+	for _, r := range p.Replicas {
+		if r.State == InSync {
+			n++
+		}
+	}
+	return n
+}
+
+// Missing counts the replicas that the primary should have, and does not list.
+func (p Primary) Missing() int { return max(0, p.Expected-len(p.Replicas)) }

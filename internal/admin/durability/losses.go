@@ -1,0 +1,54 @@
+package durability
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/metadata"
+)
+
+// Describe says in one line what was lost.
+func Describe(l metadata.Loss) string {
+	when := time.UnixMilli(l.TimeMs).UTC().Format("2006-01-02 15:04:05 UTC")
+	if l.Kind == metadata.RedisRewound {
+		text := fmt.Sprintf("%s: Redis at %s went back in time, and may have lost changes of topics, transactions, "+
+			"schemas, users and ACLs", when, l.Redis)
+		if len(l.Brokers) > 0 {
+			text += fmt.Sprintf(", and the last records and commits of brokers %v, which did not outlive it", l.Brokers)
+		}
+		return text
+	}
+	if l.Records == 0 {
+		return fmt.Sprintf("%s: topic %q, partition %d, may have lost acknowledged records below offset %d",
+			when, l.Topic, l.Partition, l.To)
+	}
+	text := fmt.Sprintf("%s: topic %q, partition %d, lost %d acknowledged records between offsets %d and %d",
+		when, l.Topic, l.Partition, l.Records, l.From, l.To-1)
+	if l.Reused {
+		text += ", some of which now have other records"
+	}
+	return text
+}
+
+// Serious reports whether records are lost, or nobody could check that they are not.
+func Serious(l metadata.Loss) bool { return l.Kind != metadata.RedisRewound || len(l.Brokers) > 0 }
+
+// LostRecords sums up the records that brokers have counted.
+func LostRecords(losses []metadata.Loss) (n int64) {
+	for _, l := range losses {
+		n += l.Records
+	}
+	return n
+}
+
+// Acknowledge ends the reports of the losses up to a time in ms, and returns them.
+func (s Source) Acknowledge(ctx context.Context, untilMs int64) ([]metadata.Loss, error) {
+	losses, err := metadata.ReadLosses(ctx, s.Metadata, s.Namespace)
+	if err != nil {
+		return nil, err
+	}
+	losses = slices.DeleteFunc(losses, func(l metadata.Loss) bool { return l.TimeMs > untilMs })
+	return losses, metadata.AcknowledgeLosses(ctx, s.Metadata, s.Namespace, losses)
+}

@@ -1,0 +1,86 @@
+package app
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/admin/doctor"
+	"github.com/korvet-io/korvet/internal/admin/durability"
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
+)
+
+// openDurability connects to the Redis for metadata and, if it is separate, to the Redis for messages.
+func openDurability(c *config.Config) (s durability.Source, closeClients func(), err error) {
+	same, err := sameRedis(c)
+	if err != nil {
+		return s, nil, err
+	}
+	s = durability.Source{Namespace: c.Namespace, Stale: c.Broker.StaleAfter}
+	if s.Metadata, err = metadataClient(c.Redis); err != nil {
+		return s, nil, err
+	}
+	if same {
+		return s, s.Metadata.Close, nil
+	}
+	if s.Messages, err = metadataClient(c.Messages); err != nil {
+		s.Metadata.Close()
+		return s, nil, messagesError(err)
+	}
+	return s, func() { s.Metadata.Close(); s.Messages.Close() }, nil
+}
+
+func (d diagnosis) durability(ctx context.Context) []doctor.Finding {
+	source, closeClients, err := openDurability(d.Config)
+	if err != nil {
+		return nil // redisHealth reports it
+	}
+	defer closeClients()
+	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	report, err := source.Read(ctx)
+	findings := doctor.Durability(report)
+	if err != nil {
+		findings = append(findings, doctor.Check{Area: "durability"}.Warn(err.Error(), doctor.RedisFix))
+	}
+	return findings
+}
+
+// AcknowledgeLosses ends the reports of all recorded losses, and returns them.
+func AcknowledgeLosses(ctx context.Context, c *config.Config) ([]metadata.Loss, error) {
+	source, closeClients, err := openDurability(c)
+	if err != nil {
+		return nil, err
+	}
+	defer closeClients()
+	return source.Acknowledge(ctx, math.MaxInt64)
+}
+
+// RecountReplicas makes korvet expect the replicas that respond now. It returns their number for each primary.
+func RecountReplicas(ctx context.Context, c *config.Config) (map[string]int, error) {
+	if c.Redis.Replicas != redisconn.CountReplicas && c.Messages.Replicas != redisconn.CountReplicas {
+		return nil, fmt.Errorf("korvet.redis.replicas is set to %d, and wins over the count: change or remove that setting",
+			c.Redis.Replicas)
+	}
+	source, closeClients, err := openDurability(c)
+	if err != nil {
+		return nil, err
+	}
+	defer closeClients()
+	counts := map[string]int{}
+	for _, client := range []rueidis.Client{source.Metadata, source.Messages} {
+		if client == nil {
+			continue
+		}
+		for address, node := range client.Nodes() {
+			if counts[address], err = redisconn.RecountReplicas(ctx, node); err != nil {
+				return nil, fmt.Errorf("recount the replicas of %s: %w", address, err)
+			}
+		}
+	}
+	return counts, nil
+}

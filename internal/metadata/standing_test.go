@@ -1,0 +1,43 @@
+package metadata
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+func TestBrokerDropsOthersOnlyWhileItIsWithTheMajority(t *testing.T) {
+	const stale = 6 * time.Second
+	for name, c := range map[string]struct {
+		confirmed bool    // Redis's replicas confirm the heartbeats after second 100
+		beating   []int32 // the brokers whose heartbeats arrive after that
+		want      []int32
+		standing  int64
+	}{
+		"the others have died":        {true, []int32{0}, []int32{0}, 120},
+		"cut off with the primary":    {false, []int32{0}, []int32{0, 1, 2}, 100},
+		"replicas and a broker died":  {false, []int32{0, 1}, []int32{0, 1}, 120},
+		"only its own heartbeats end": {false, []int32{1, 2}, []int32{0, 1, 2}, 100},
+	} {
+		m := membership{needsStanding: true}
+		nodes := []Node{{ID: 0}, {ID: 1}, {ID: 2}}
+		var live []int32
+		for second := int64(100); second <= 120; second += 2 {
+			for i := range nodes {
+				if second == 100 || slices.Contains(c.beating, nodes[i].ID) {
+					nodes[i].SeenMs = second * 1000
+				}
+			}
+			if second == 100 || c.confirmed {
+				m.renewStanding(time.Unix(second, 0))
+			}
+			live = nil
+			for _, n := range m.live(slices.Clone(nodes), time.Unix(second, 0), second*1000, stale) {
+				live = append(live, n.ID)
+			}
+		}
+		if !slices.Equal(live, c.want) || m.standing.Unix() != c.standing {
+			t.Errorf("%s: brokers %v with a standing at %d, want %v and %d", name, live, m.standing.Unix(), c.want, c.standing)
+		}
+	}
+}

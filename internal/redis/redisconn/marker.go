@@ -1,0 +1,146 @@
+package redisconn
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/redis/resp"
+)
+
+//go:embed scripts/marker.lua
+var markerLua string
+
+const (
+	// markerAttempts allows for a full Redis and for markers whose slots have moved.
+	markerAttempts = 5
+	// aofWait is the minimum timeout of WAITAOF: with appendfsync everysec, Redis may put off a sync for two seconds.
+	aofWait = 2500 * time.Millisecond
+)
+
+// MarkerKey is the counter that is raised before each WAIT. In a Cluster it is the prefix of one key per primary.
+func MarkerKey(namespace string) string { return namespace + ":storage:wait" }
+
+// markerConn is a connection that writes a marker and waits for it. WAIT covers only what precedes its own
+// connection's last write, and replication is ordered, so a replica with the marker has every earlier write. It is
+// not safe for concurrent use.
+type markerConn struct {
+	topology *Topology
+	endpoint *Endpoint
+	session  *session // nil while it is not connected
+	identity Identity // of the session's server
+	key      string
+}
+
+// wait describes one WAIT.
+type wait struct {
+	replicas int
+	aof      bool
+	timeout  time.Duration
+	checks   [][]string // commands to run first, in the same round trip
+}
+
+// waited is the result of a wait.
+type waited struct {
+	replicas int  // that have the marker
+	unsynced bool // the primary's own AOF lacks it
+	position int64
+	checks   []resp.Value
+}
+
+// waitError is the server's refusal of WAIT or WAITAOF.
+type waitError struct{ error }
+
+func (e waitError) Unwrap() error { return e.error }
+
+// connect makes sure that the connection leads to the endpoint's current server.
+func (m *markerConn) connect(ctx context.Context) error {
+	if m.session != nil && m.identity == m.endpoint.Identity() {
+		return nil
+	}
+	m.close()
+	c, err := m.endpoint.Dial(ctx)
+	if err != nil {
+		return err
+	}
+	m.session = newSession(c, c)
+	m.identity = c.Identity
+	m.key = m.topology.keyOn(m.endpoint, MarkerKey(m.topology.opts.Durability.Namespace), -1)
+	return nil
+}
+
+func (m *markerConn) close() {
+	m.session.close()
+	m.session = nil
+}
+
+// use calls f with the connection open. If an idle connection has ended, it calls f again with a new one.
+func (m *markerConn) use(ctx context.Context, f func() error) error {
+	for mayHaveEnded := m.session != nil; ; mayHaveEnded = false {
+		err := m.connect(ctx)
+		if err == nil {
+			err = f()
+		}
+		if err == nil {
+			return nil
+		}
+		m.close()
+		if !mayHaveEnded {
+			return err
+		}
+	}
+}
+
+func (m *markerConn) call(ctx context.Context, commands ...[]string) ([]resp.Value, error) {
+	return m.session.call(ctx, m.endpoint.opts.DialTimeout, commands...)
+}
+
+// await runs the checks, raises the marker and waits for it, in one round trip.
+func (m *markerConn) await(ctx context.Context, w wait) (waited, error) {
+	waitCommand := []string{"WAIT"}
+	if w.aof {
+		waitCommand = []string{"WAITAOF", "1"}
+		w.timeout = max(w.timeout, aofWait)
+	}
+	waitCommand = append(waitCommand, strconv.Itoa(w.replicas), strconv.FormatInt(w.timeout.Milliseconds(), 10))
+	for attempt, full := 1, false; ; attempt++ {
+		mark := []string{"INCR", m.key}
+		if full {
+			mark = []string{"EVAL", markerLua, "1", m.key}
+		}
+		commands := append(slices.Clip(w.checks), mark, waitCommand)
+		replies, err := m.session.call(ctx, w.timeout+m.endpoint.opts.DialTimeout, commands...)
+		if err != nil {
+			return waited{}, fmt.Errorf("wait for replicas: %w", err)
+		}
+		marked := replies[len(w.checks)]
+		refusal := errorReply(marked.Err())
+		m.topology.Observe(refusal)
+		switch {
+		case refusal == "":
+			return parseWaited(replies[:len(w.checks)], marked, replies[len(w.checks)+1])
+		case refusal.Code() == "OOM" && !full:
+			full = true
+		case Redirected(refusal) && attempt < markerAttempts && sleep(ctx, minPoll):
+			m.key = m.topology.keyOn(m.endpoint, MarkerKey(m.topology.opts.Durability.Namespace), Slot(m.key))
+		default:
+			return waited{}, fmt.Errorf("write replication marker: %w", refusal)
+		}
+	}
+}
+
+// parseWaited reads the replies to the marker and to WAIT or WAITAOF.
+func parseWaited(checks []resp.Value, marked, reply resp.Value) (waited, error) {
+	if err := reply.Err(); err != nil {
+		return waited{}, fmt.Errorf("wait for replicas: %w", waitError{err})
+	}
+	result := waited{replicas: int(reply.Int), position: marked.Int, checks: checks}
+	if len(reply.Elems) == 2 {
+		result.unsynced = reply.Elems[0].Int == 0
+		result.replicas = int(reply.Elems[1].Int)
+	}
+	return result, nil
+}

@@ -16,6 +16,7 @@ import (
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/worker/activity"
 )
@@ -61,6 +62,7 @@ func (b *Broker) openGroups(p *parts) {
 		Store:    p.awaitingCatchUp(store),
 		Cluster:  &groupCluster{Cluster: p.store.Cluster, Topics: p.store.Topics},
 		Own:      groupOverrides(p.store),
+		Server:   func() string { return redisconn.Servers(p.redis) },
 		Mirror:   nativeGroups{p.logs},
 		Observer: groupObserver{b.metrics, p.refusals, p.activity},
 		Log:      log,

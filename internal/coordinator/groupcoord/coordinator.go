@@ -60,7 +60,9 @@ type Dependencies struct {
 	Mirror  Mirror // may be nil
 	// Own returns a group's effective settings, from memory: all, which it must not modify, or a copy with the group's
 	// overrides. If Own is nil, no group has overrides.
-	Own      func(name string, all *group.Settings) *group.Settings
+	Own func(name string, all *group.Settings) *group.Settings
+	// Server identifies the store's servers, without I/O. It changes when one restarts or fails over. It may be nil.
+	Server   func() string
 	Observer Observer
 	Log      *slog.Logger
 	Now      func() time.Time
@@ -75,6 +77,7 @@ type Coordinator struct {
 	stop      context.CancelFunc
 	wg        sync.WaitGroup
 	scanState scanState
+	recent    recentCommits
 
 	mu      sync.RWMutex
 	closed  bool
@@ -87,6 +90,10 @@ func New(s Settings, d Dependencies) *Coordinator {
 	c := &Coordinator{
 		Dependencies: d, set: s, entries: map[string]*entry{}, dirty: map[*entry]struct{}{},
 		scanState: scanState{invalidations: 1},
+	}
+	c.recent.byGroup = map[string]map[TopicPartition]recentCommit{}
+	if c.Server == nil {
+		c.Server = func() string { return "" }
 	}
 	c.work, c.stop = context.WithCancel(context.Background())
 	return c

@@ -40,6 +40,7 @@ type entry struct {
 
 	claimed      bool // whether token is set
 	token        Token
+	server       string // that it was loaded from; see Dependencies.Server
 	checked      uint64 // the membership generation in which the claim was last known to be the newest
 	queue        []*op
 	storing      []*op     // the batch being written

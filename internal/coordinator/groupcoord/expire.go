@@ -25,13 +25,18 @@ func (c *Coordinator) Run(ctx context.Context) {
 		defer ticker.Stop()
 		mirror = ticker.C
 	}
+	checked := c.Server()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-watch.C:
 			c.catchUp(ctx)
+			if server := c.Server(); server != checked && c.checkCommits(server) {
+				checked = server
+			}
 		case <-check.C:
+			c.recent.expire(c.Now().Add(-commitMemory))
 			c.Expire(ctx)
 		case <-mirror:
 			c.mirror(ctx)

@@ -12,6 +12,7 @@ import (
 func (e *entry) load() {
 	defer e.c.wg.Done()
 	began, generation := e.c.Now(), e.c.Cluster.MembershipGeneration()
+	server := e.c.Server()
 	r, err := e.read()
 	e.c.Observer.Loaded(e.c.Now().Sub(began), err)
 	if err != nil {
@@ -28,6 +29,7 @@ func (e *entry) load() {
 		e.state, e.checked = loaded, generation
 		e.group, e.offsets, e.token, e.claimed = r.group, r.offsets, r.token, r.claimed
 		e.applyPending(PendingChanges{Added: r.pending})
+		e.restoreCommits(server)
 		if r.unreadable != nil {
 			e.push(&op{save: r.unreadable, done: func(*entry, error) {}})
 		}

@@ -204,7 +204,7 @@ func (e *entry) applyPending(c PendingChanges) {
 		e.removePending(p)
 		e.pending[p.TopicPartition] = append(e.pending[p.TopicPartition], p)
 	}
-	e.apply(&op{set: c.Committed})
+	e.apply(&op{set: c.Committed, transactional: true})
 }
 
 func (e *entry) removePending(p PendingOffset) {

@@ -12,13 +12,14 @@ import (
 
 // op is an item of a group's write queue. An op without changes is a barrier: done runs once earlier ops are stored.
 type op struct {
-	set     []Offset         // a commit
-	removed []TopicPartition // offsets to remove
-	save    *group.Changes
-	pending *pendingWrite
-	remove  bool                      // deletes the whole group
-	check   bool                      // verifies that the claim is still the newest
-	done    func(e *entry, err error) // called once, with the lock held
+	set           []Offset         // a commit
+	removed       []TopicPartition // offsets to remove
+	transactional bool             // set comes from a transaction
+	save          *group.Changes
+	pending       *pendingWrite
+	remove        bool                      // deletes the whole group
+	check         bool                      // verifies that the claim is still the newest
+	done          func(e *entry, err error) // called once, with the lock held
 }
 
 func (o *op) commits() bool { return len(o.set) > 0 || len(o.removed) > 0 }
@@ -269,6 +270,9 @@ func unchangedAfter(batch []*op, err error) bool {
 
 // apply applies a stored op to the entry.
 func (e *entry) apply(o *op) {
+	if o.commits() || o.remove {
+		e.c.recent.note(e.name, o, e.c.Server())
+	}
 	if o.pending != nil {
 		e.applyPending(o.pending.PendingChanges)
 	}

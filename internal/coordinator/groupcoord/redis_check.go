@@ -6,25 +6,38 @@ import (
 	"strconv"
 
 	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 // CheckClaim returns nil while t is the newest claim, and ErrStale otherwise. Token 0 checks that there is no claim.
+// It waits for the replicas, because a primary that is cut off from them still shows a claim that has been replaced.
 func (s *RedisStore) CheckClaim(ctx context.Context, name string, t Token) error {
-	r, err := s.do(ctx, s.client.B().Hget().Key(s.commitsKey(name)).Field(fieldToken).Build())
-	if err != nil && !rueidis.IsRedisNil(err) {
-		return fmt.Errorf("check claim of group %q: %w", name, err)
-	}
-	text, err := r.ToString()
-	if rueidis.IsRedisNil(err) {
-		text, err = "0", nil
-	}
+	key := s.commitsKey(name)
+	var stored string
+	err := redisconn.Durably(ctx, s.client, key, func() (err error) {
+		stored, err = s.storedToken(ctx, key)
+		return err
+	})
 	if err != nil {
 		return fmt.Errorf("check claim of group %q: %w", name, err)
 	}
-	if text != strconv.FormatUint(uint64(t), 10) {
+	if stored != strconv.FormatUint(uint64(t), 10) {
 		return ErrStale
 	}
 	return nil
+}
+
+// storedToken returns the token in a group's offsets hash, or "0".
+func (s *RedisStore) storedToken(ctx context.Context, key string) (string, error) {
+	r, err := s.do(ctx, s.client.B().Hget().Key(key).Field(fieldToken).Build())
+	if rueidis.IsRedisNil(err) {
+		return "0", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	return r.ToString()
 }
 
 // CheckWritable sends an empty SETRANGE, which a full Redis refuses and which never creates its key.

@@ -126,11 +126,20 @@ func (s *store) write(ctx context.Context, script *rueidis.Lua, id string, args 
 	return reply, nil
 }
 
-// checkClaim returns errStale unless token is the latest.
+// checkClaim returns errStale unless token is the latest. It waits for the replicas, because a primary that is cut off
+// from them still shows a token that has been replaced.
 func (s *store) checkClaim(ctx context.Context, id, token string) error {
-	stored, err := s.do(ctx, s.client.B().Hget().Key(s.key(id)).Field("token").Build()).ToString()
+	key := s.key(id)
+	var stored string
+	err := redisconn.Durably(ctx, s.client, key, func() (err error) {
+		stored, err = s.do(ctx, s.client.B().Hget().Key(key).Field("token").Build()).ToString()
+		if rueidis.IsRedisNil(err) {
+			return nil
+		}
+		return err
+	})
 	switch {
-	case err != nil && !rueidis.IsRedisNil(err):
+	case err != nil:
 		return fmt.Errorf("check claim: %w", err)
 	case stored != token:
 		return errStale

@@ -65,7 +65,6 @@ func tieredSettings(layout string) map[string]string {
 }
 
 func (s *soak) createTopic(name string, partitions int, settings map[string]string) {
-	settings["min.insync.replicas"] = "3"
 	s.must(probe.Broker(s.Brokers[0].Addr).CreateTopic(name, partitions, settings))
 }
 
@@ -75,6 +74,7 @@ func (s *soak) startTopics() {
 		cfg := load.Config{
 			Brokers: s.Seeds(), Topic: name, Partitions: soakPartitions, Idempotent: 2, Consumers: 1,
 			Rate: s.pace.rate, Interval: s.pace.interval + time.Duration(i)*s.pace.interval/19, Acks: kgo.AllISRAcks(), Seed: s.rnd.Uint64(),
+			Options: s.clientOptions,
 		}
 		settings := tieredSettings(name)
 		switch {
@@ -105,6 +105,7 @@ func (s *soak) startGroups() {
 		log := &clientLog{}
 		s.keepLog("clients-"+cfg.Group, log.String)
 		cfg.Brokers, cfg.Partitions, cfg.Interval, cfg.Log = s.Seeds(), soakPartitions, s.pace.interval/2, log
+		cfg.Options = s.clientOptions
 		joining.Go(func() {
 			if s.groups[i], errs[i] = members.Start(ctx, cfg); errs[i] == nil {
 				s.t.Cleanup(s.groups[i].Abort)
@@ -124,6 +125,7 @@ func (s *soak) startBank() *soakBank {
 		s.createTopic(name, accountPartitions, tieredSettings(strings.TrimPrefix(name, "accounts-")))
 	}
 	cfg := bank.Config{Brokers: s.Seeds(), Topics: accountTopics, Partitions: accountPartitions, Interval: s.pace.interval / 2, Seed: s.rnd.Uint64()}
+	cfg.Options = s.clientOptions
 	live, err := bank.StartReader(s.t.Context(), cfg)
 	s.must(err)
 	b := &soakBank{bank.Start(cfg), cfg, live}

@@ -11,6 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/faults/cut"
 	"github.com/korvet-io/korvet/test/faults/members"
@@ -31,12 +33,13 @@ type soak struct {
 	redisLinks map[string]*cut.Proxy // by the server's address
 	storeLink  *cut.Proxy
 
-	pace    pace
-	topics  []*soakTopic
-	groups  []*members.Group
-	queues  map[*soakTopic]*queue.Queue
-	watches []func() func() []string // each starts to watch a workload for progress
-	slowest time.Duration            // recovery from a fault, by the clock
+	pace          pace
+	clientOptions []kgo.Opt
+	topics        []*soakTopic
+	groups        []*members.Group
+	queues        map[*soakTopic]*queue.Queue
+	watches       []func() func() []string // each starts to watch a workload for progress
+	slowest       time.Duration            // recovery from a fault, by the clock
 }
 
 // KORVET_TEST_SOAK is how long faults are injected. It also selects the full load.
@@ -55,7 +58,7 @@ func TestSoak(t *testing.T) {
 	for _, topology := range []harness.Topology{harness.Sentinel, harness.Cluster} {
 		t.Run(topology.String(), func(t *testing.T) {
 			t.Parallel()
-			s := startSoak(t, topology)
+			s := startSoak(t, harness.Profile{Topology: topology})
 			s.pace = pace
 			s.startTopics()
 			s.startGroups()
@@ -64,12 +67,15 @@ func TestSoak(t *testing.T) {
 			s.awaitProgress()
 			began := time.Now()
 			brokerFault, storageFault := s.shuffled(s.brokerFaults()), s.shuffled(s.storageFaults())
+			machineFault := s.shuffled(s.machineFaults())
 			for time.Since(began) < length {
-				switch s.rnd.IntN(4) {
+				switch s.rnd.IntN(5) {
 				case 0:
 					s.round(brokerFault())
 				case 1:
 					s.round(storageFault())
+				case 2:
+					s.round(machineFault())
 				default:
 					s.round(storageFault(), brokerFault())
 				}
@@ -80,30 +86,33 @@ func TestSoak(t *testing.T) {
 	}
 }
 
-func startSoak(t *testing.T, topology harness.Topology) *soak {
+func startSoak(t *testing.T, profile harness.Profile) *soak {
 	t.Logf("KORVET_TEST_SEED=%d", seed())
-	s := &soak{world: &world{t: t, rnd: rand.New(rand.NewPCG(seed(), uint64(topology)))}, redisLinks: map[string]*cut.Proxy{}}
+	s := &soak{world: &world{t: t, rnd: rand.New(rand.NewPCG(seed(), uint64(profile.Topology)))}, redisLinks: map[string]*cut.Proxy{}}
 	link := func(address string) *cut.Proxy {
 		proxy, err := cut.Start(address, seed())
 		s.must(err)
 		t.Cleanup(proxy.Close)
 		return proxy
 	}
-	s.Production = harness.StartProduction(t, harness.Profile{
-		Brokers: 3, Topology: topology,
-		RedisProxy: func(address string) string {
-			s.redisLinks[address] = link(address)
-			return s.redisLinks[address].Addr()
-		},
-		S3Proxy: func(address string) string {
-			s.storeLink = link(address)
-			return s.storeLink.Addr()
-		},
-		// Redis's default user accepts any password. The proxies recognise a broker by it.
-		BrokerArgs: func(id int) []string {
-			return []string{"--korvet.redis.username=default", "--korvet.redis.password=" + brokerName(id)}
-		},
-	})
+	profile.Brokers = 3
+	profile.RedisProxy = func(address string) string {
+		s.redisLinks[address] = link(address)
+		return s.redisLinks[address].Addr()
+	}
+	profile.S3Proxy = func(address string) string {
+		s.storeLink = link(address)
+		return s.storeLink.Addr()
+	}
+	// Redis's default user accepts any password. The proxies recognise a broker and its machine by it.
+	profile.BrokerArgs = func(id int) []string {
+		password := brokerName(id) + "-on-" + redistest.MachineName(id)
+		return []string{
+			"--korvet.redis.username=default", "--korvet.redis.password=" + password,
+			"--korvet.redis.sentinel.username=default", "--korvet.redis.sentinel.password=" + password,
+		}
+	}
+	s.Production = harness.StartProduction(t, profile)
 	for id, b := range s.Brokers {
 		s.keepLog(brokerName(id), b.Logs)
 	}
@@ -145,6 +154,11 @@ func (s *soak) round(faults ...fault) {
 	if s.rnd.IntN(5) == 0 {
 		time.Sleep(s.pace.outage)
 	}
+	s.heal(ends...)
+}
+
+// heal ends faults and requires progress.
+func (s *soak) heal(ends ...func()) {
 	for _, end := range ends {
 		end()
 	}
@@ -166,13 +180,16 @@ func (s *soak) round(faults ...fault) {
 // awaitProgress waits until every broker responds and every workload has made progress. It lists the slowest, and
 // those that had made none at stallLimit.
 func (s *soak) awaitProgress() (last, late []string) {
-	watches := []func() []string{s.silentBrokers}
+	last, late, err := pollProgress(append(s.startWatches(), s.silentBrokers))
+	s.must(err)
+	return last, late
+}
+
+func (s *soak) startWatches() (watches []func() []string) {
 	for _, start := range s.watches {
 		watches = append(watches, start())
 	}
-	last, late, err := pollProgress(watches)
-	s.must(err)
-	return last, late
+	return watches
 }
 
 // silentBrokers lists the brokers that do not respond on /livez.

@@ -30,6 +30,8 @@ type Profile struct {
 	Topology Topology
 	Shards   int // of a Cluster; default 3
 	Replicas int // of each primary; default 2 with Sentinel and 1 in a Cluster, or NoReplicas
+	// FailureTimeout is the silence after which Sentinel or Cluster replaces a primary; default two seconds.
+	FailureTimeout time.Duration
 	// RedisProxy, if set, returns a loopback address that forwards to a Redis server, to inject network faults.
 	RedisProxy func(address string) string
 	// S3Proxy does the same for the S3 server.

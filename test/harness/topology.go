@@ -27,7 +27,8 @@ func (p *Production) startRedis(profile Profile) {
 	p.t.Helper()
 	policy := cmp.Or(os.Getenv("KORVET_TEST_REDIS_POLICY"), "noeviction")
 	spec := redistest.Spec{
-		Args: []string{"--maxmemory", cmp.Or(profile.MaxMemory, RedisMaxMemory), "--maxmemory-policy", policy},
+		Args:           []string{"--maxmemory", cmp.Or(profile.MaxMemory, RedisMaxMemory), "--maxmemory-policy", policy},
+		FailureTimeout: profile.FailureTimeout,
 		Proxy: func(address string) string {
 			if profile.RedisProxy != nil {
 				address = profile.RedisProxy(address)

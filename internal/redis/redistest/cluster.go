@@ -49,14 +49,14 @@ func StartShards(t testing.TB, spec Spec) *Cluster {
 func (c *Cluster) startNode() *Server {
 	return c.start(func(s *Server) string {
 		return fmt.Sprintf(`cluster-enabled yes
-cluster-node-timeout %s
+cluster-node-timeout %d
 cluster-require-full-coverage no
 cluster-allow-replica-migration no
 cluster-replica-validity-factor 0
 cluster-announce-bus-port %d
 cluster-announce-port %s
 replica-announce-port %[3]s
-`, failureTimeout, s.Port+busPortOffset, s.announcedPort())
+`, c.spec.failureTimeoutMs(), s.Port+busPortOffset, s.announcedPort())
 	})
 }
 
@@ -87,7 +87,6 @@ func (c *Cluster) Settings() []string {
 	}
 	return []string{
 		"--korvet.redis.cluster=true", "--korvet.redis.uri=" + strings.Join(seeds, ","),
-		"--korvet.redis.replicas=" + strconv.Itoa(c.spec.Replicas),
 	}
 }
 

@@ -1,6 +1,7 @@
 package redistest
 
 import (
+	"cmp"
 	"net"
 	"slices"
 	"strings"
@@ -32,10 +33,11 @@ type Spec struct {
 	// Proxy, if set, returns a loopback address that forwards to a server. Clients, replicas and Sentinels are given
 	// that one.
 	Proxy func(address string) string
+	// FailureTimeout is the silence after which a server counts as failed. The default is two seconds.
+	FailureTimeout time.Duration
 }
 
-// failureTimeout is the silence, in ms, after which a server counts as failed.
-const failureTimeout = "2000"
+func (s Spec) failureTimeoutMs() int64 { return cmp.Or(s.FailureTimeout, 2*time.Second).Milliseconds() }
 
 // members are the servers of a Deployment.
 type members struct {

@@ -19,21 +19,37 @@ type Sentinel struct {
 	Sentinels []*Server
 }
 
+// MachineName is the password with which the i-th server and Sentinel log in to the others, so that a proxy can tell
+// them apart. Redis's default user accepts any password.
+func MachineName(i int) string { return fmt.Sprint("machine-", i) }
+
 // StartSentinel starts them and returns when a failover is possible.
 func StartSentinel(t testing.TB, spec Spec) *Sentinel {
 	t.Helper()
 	d := &Sentinel{members: members{t: t, spec: spec}}
-	announce := func(s *Server) string { return "replica-announce-port " + s.announcedPort() + "\n" }
-	primary := d.start(announce)
+	identify := func(s *Server) string {
+		return fmt.Sprintf("replica-announce-port %s\nmasteruser default\nmasterauth %s\n", s.announcedPort(),
+			MachineName(len(d.servers)))
+	}
+	primary := d.start(identify)
 	for range spec.Replicas {
-		d.start(func(s *Server) string { return announce(s) + "replicaof 127.0.0.1 " + primary.announcedPort() + "\n" })
+		d.start(func(s *Server) string { return identify(s) + "replicaof 127.0.0.1 " + primary.announcedPort() + "\n" })
 	}
 	d.await("the replicas to be online", func() bool { return len(d.replicasOf(primary)) == spec.Replicas })
-	for range 3 {
-		d.Sentinels = append(d.Sentinels, startWithConfig(t, []string{"--sentinel"}, func(*Server) string {
-			return fmt.Sprintf("sentinel monitor %s 127.0.0.1 %s 2\nsentinel down-after-milliseconds %[1]s "+
-				"%[3]s\nsentinel failover-timeout %[1]s 4000\n",
-				MasterName, primary.announcedPort(), failureTimeout)
+	for i := range 3 {
+		d.Sentinels = append(d.Sentinels, startWithConfig(t, []string{"--sentinel"}, func(s *Server) string {
+			if spec.Proxy != nil {
+				s.announced = spec.Proxy(s.Addr())
+			}
+			return fmt.Sprintf(`sentinel monitor %s 127.0.0.1 %s 2
+sentinel down-after-milliseconds %[1]s %[3]d
+sentinel failover-timeout %[1]s 4000
+sentinel auth-user %[1]s default
+sentinel auth-pass %[1]s %[4]s
+sentinel sentinel-user default
+sentinel sentinel-pass %[4]s
+sentinel announce-port %[5]s
+`, MasterName, primary.announcedPort(), spec.failureTimeoutMs(), MachineName(i), s.announcedPort())
 		}))
 	}
 	d.AwaitHealthy()
@@ -43,7 +59,7 @@ func StartSentinel(t testing.TB, spec Spec) *Sentinel {
 // Nodes lists the addresses of the Sentinels.
 func (d *Sentinel) Nodes() (addresses []string) {
 	for _, s := range d.Sentinels {
-		addresses = append(addresses, s.Addr())
+		addresses = append(addresses, s.Announced())
 	}
 	return addresses
 }
@@ -52,7 +68,6 @@ func (d *Sentinel) Nodes() (addresses []string) {
 func (d *Sentinel) Settings() []string {
 	return []string{
 		"--korvet.redis.sentinel.master=" + MasterName, "--korvet.redis.sentinel.nodes=" + strings.Join(d.Nodes(), ","),
-		"--korvet.redis.replicas=" + strconv.Itoa(d.spec.Replicas),
 	}
 }
 

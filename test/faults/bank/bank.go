@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,6 +28,7 @@ type Config struct {
 	Partitions int           // of each topic
 	Interval   time.Duration // between a producer's transactions
 	Seed       uint64
+	Options    []kgo.Opt // of every client
 }
 
 func (c Config) accounts() int { return len(c.Topics) * c.Partitions }
@@ -36,7 +38,7 @@ func (c Config) locate(account int) (topic string, partition int32) {
 }
 
 func (c Config) client(options ...kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(append(options, kgo.SeedBrokers(c.Brokers...), kgo.AlwaysRetryEOF(),
+	return kgo.NewClient(append(slices.Concat(options, c.Options), kgo.SeedBrokers(c.Brokers...), kgo.AlwaysRetryEOF(),
 		kgo.MetadataMinAge(retryWait),
 		kgo.RetryBackoffFn(func(int) time.Duration { return retryWait }))...)
 }

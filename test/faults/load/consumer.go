@@ -28,7 +28,7 @@ type Consumer struct {
 }
 
 // StartConsumer begins to read.
-func StartConsumer(name string, brokers []string, topic string, partitions int) (*Consumer, error) {
+func StartConsumer(name string, brokers []string, topic string, partitions int, options ...kgo.Opt) (*Consumer, error) {
 	assignment := map[int32]kgo.Offset{}
 	c := &Consumer{name: name, done: make(chan struct{}), views: map[int32]*checker.View{}, errors: map[string]int{}}
 	c.cond = sync.NewCond(&c.mu)
@@ -36,15 +36,15 @@ func StartConsumer(name string, brokers []string, topic string, partitions int) 
 		assignment[p] = kgo.NewOffset().At(0)
 		c.views[p] = &checker.View{Consumer: name, Partition: p}
 	}
-	client, err := kgo.NewClient(
+	client, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(brokers...), kgo.AlwaysRetryEOF(),
-		kgo.ClientID("load-"+name),
+		kgo.ClientID("load-" + name),
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: assignment}),
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()), // an out-of-range offset is a fault: do not reset
 		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }),
-		kgo.MetadataMinAge(50*time.Millisecond),
-		kgo.FetchMaxWait(500*time.Millisecond),
-	)
+		kgo.MetadataMinAge(50 * time.Millisecond),
+		kgo.FetchMaxWait(500 * time.Millisecond),
+	}, options...)...)
 	if err != nil {
 		return nil, fmt.Errorf("create %s: %w", name, err)
 	}

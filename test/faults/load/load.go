@@ -29,6 +29,7 @@ type Config struct {
 	Timeout     time.Duration // of a produce request; 0 means 10 s
 	Interval    time.Duration // see ProducerConfig
 	Keys        int           // see ProducerConfig
+	Options     []kgo.Opt     // of the producers and consumers
 }
 
 // Load is a set of running producers and consumers on one topic.
@@ -48,7 +49,7 @@ func Start(ctx context.Context, cfg Config) (*Load, error) {
 	}
 	l := &Load{cfg: cfg}
 	for i := range cfg.Consumers {
-		c, err := StartConsumer("consumer-"+strconv.Itoa(i), cfg.Brokers, cfg.Topic, cfg.Partitions)
+		c, err := StartConsumer("consumer-"+strconv.Itoa(i), cfg.Brokers, cfg.Topic, cfg.Partitions, cfg.Options...)
 		if err != nil {
 			l.Abort()
 			return nil, err
@@ -60,7 +61,7 @@ func Start(ctx context.Context, cfg Config) (*Load, error) {
 			Brokers: cfg.Brokers, Topic: cfg.Topic, Partitions: cfg.Partitions, ID: int32(i),
 			Idempotent: i < cfg.Idempotent,
 			Rate:       cfg.Rate, Acks: cfg.Acks, Seed: cfg.Seed, Timeout: cfg.Timeout, Interval: cfg.Interval,
-			Keys: cfg.Keys,
+			Keys: cfg.Keys, Options: cfg.Options,
 		})
 		if err != nil {
 			l.Abort()

@@ -15,6 +15,7 @@ import (
 
 // ProducerConfig describes one producer.
 type ProducerConfig struct {
+	Options    []kgo.Opt // override the producer's own
 	Brokers    []string
 	Topic      string
 	Partitions int
@@ -71,7 +72,7 @@ func StartProducer(cfg ProducerConfig) (*Producer, error) {
 		opts = append(opts, kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(1),
 			kgo.RecordDeliveryTimeout(plainDeliveryTimeout))
 	}
-	client, err := kgo.NewClient(opts...)
+	client, err := kgo.NewClient(append(opts, cfg.Options...)...)
 	if err != nil {
 		return nil, fmt.Errorf("create producer %d: %w", cfg.ID, err)
 	}

@@ -36,6 +36,7 @@ type Config struct {
 	Consumer   bool          // use the consumer protocol (KIP-848) instead of the classic one
 	Log        io.Writer     // receives client logs if not nil; must be safe for concurrent use
 	Interval   time.Duration // between offset fetches, and between stale commits; 0 means 10 ms
+	Options    []kgo.Opt     // of every client
 }
 
 // Group runs two members, a client that sends stale commits, and a client that polls the committed offsets.
@@ -58,7 +59,7 @@ type Group struct {
 // Start joins the two members one after the other, so that an old generation exists, and returns when they have
 // settled. No rebalance is expected after that.
 func Start(ctx context.Context, cfg Config) (*Group, error) {
-	client, err := kgo.NewClient(retryOptions(cfg.Brokers)...)
+	client, err := kgo.NewClient(cfg.clientOptions()...)
 	if err != nil {
 		return nil, fmt.Errorf("create client: %w", err)
 	}
@@ -87,19 +88,19 @@ func Start(ctx context.Context, cfg Config) (*Group, error) {
 	return g, nil
 }
 
-// retryOptions returns the options of a client that waits for its only broker to come back. Without them the client
+// clientOptions returns the options of a client that waits for its only broker to come back. Without them the client
 // leaves its group, through no fault of the broker, in two cases: no broker can be dialled for a few milliseconds, or
 // the broker is killed before it responds to a connection's first request, which the client mistakes for missing
 // authentication.
-func retryOptions(brokers []string) []kgo.Opt {
+func (c Config) clientOptions() []kgo.Opt {
 	dialer := dial
-	if len(brokers) > 1 {
+	if len(c.Brokers) > 1 {
 		dialer = harness.DialRetriably
 	}
-	return []kgo.Opt{
-		kgo.SeedBrokers(brokers...), kgo.Dialer(dialer), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(retryWait),
+	return append([]kgo.Opt{
+		kgo.SeedBrokers(c.Brokers...), kgo.Dialer(dialer), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(retryWait),
 		kgo.RetryBackoffFn(func(int) time.Duration { return retryWait }),
-	}
+	}, c.Options...)
 }
 
 // dial retries until it connects or ctx ends.

@@ -28,7 +28,7 @@ type member struct {
 
 func (g *Group) join(name string) (*member, error) {
 	m := &member{group: g, name: name, owned: map[int32]bool{}}
-	opts := append(retryOptions(g.cfg.Brokers), kgo.ClientID(g.cfg.Group+"-"+name),
+	opts := append(g.cfg.clientOptions(), kgo.ClientID(g.cfg.Group+"-"+name),
 		kgo.ConsumerGroup(g.cfg.Group), kgo.ConsumeTopics(g.cfg.Topic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit(),
 		kgo.HeartbeatInterval(500*time.Millisecond), // at least one heartbeat between most faults

@@ -19,7 +19,7 @@ const staleOffset = int64(1) << 40
 // sendStaleCommits keeps sending commits that must be rejected: from a member's first generation, from an unknown
 // member id, and from outside the group.
 func (g *Group) sendStaleCommits(ctx context.Context) {
-	client, err := kgo.NewClient(retryOptions(g.cfg.Brokers)...)
+	client, err := kgo.NewClient(g.cfg.clientOptions()...)
 	if err != nil {
 		g.note(err.Error())
 		return

@@ -4,12 +4,15 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 	"sync"
 
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/buffer"
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // checkNoneRemoved checks records that were read after the broker had read the log start.
@@ -85,7 +88,8 @@ func (w *world) lendMemory() (Allowed, error) {
 	return Allowed{}, nil
 }
 
-// rewindRedis makes Redis lose records that the broker has cached. Others then get their offsets.
+// rewindRedis makes Redis lose records that the broker has served. Those in its cache return, the others are reported
+// lost, and no offset is reused.
 func (w *world) rewindRedis() (Allowed, error) {
 	if err := w.lead(); err != nil {
 		return Allowed{}, err
@@ -98,14 +102,40 @@ func (w *world) rewindRedis() (Allowed, error) {
 	if _, err := b.deliver(w.ref, records, identity{id: -1}, w.options()); err != nil {
 		return Allowed{}, err
 	}
-	if _, err := w.readAll(b, w.log.Start, w.log.End+int64(len(records))); err != nil {
+	end := w.log.End + int64(len(records))
+	served, err := w.readAll(b, w.log.Start, end)
+	if err != nil {
 		return Allowed{}, err
 	}
 	if err := errors.Join(b.log.err(), w.killRedis()); err != nil {
 		return Allowed{}, err
 	}
-	defer b.log.reset() // it reports the loss
+	defer b.log.reset() // it may report a loss
+	restored, err := w.readRestored(b, end)
+	if err != nil {
+		return Allowed{}, err
+	}
+	if len(restored) < len(records) && b.log.err() == nil {
+		return Allowed{}, fmt.Errorf("%d of %d records are restored, and no loss is reported", len(restored), len(records))
+	}
+	for _, r := range served {
+		if slices.ContainsFunc(restored, func(again Record) bool { return again.Offset == r.Offset }) {
+			w.log.Records = append(w.log.Records, r)
+		}
+	}
+	w.log.End = end
 	return Allowed{}, w.lead()
+}
+
+// readRestored waits until the log in Redis ends at an offset again, and reads what the model lacks of it.
+func (w *world) readRestored(b *broker, end int64) ([]Record, error) {
+	for deadline := time.Now().Add(retryTimeout); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
+		stored, err := w.external.LogRanges(w.ctx, []redisstream.Keys{w.keys})
+		if b.CheckLogs(w.ctx) && err == nil && stored[0].End == end {
+			return w.readAll(b, w.log.End, end)
+		}
+	}
+	return nil, fmt.Errorf("the log does not reach offset %d again", end)
 }
 
 // recreateTopic ends a program. It deletes a partition that is cached, and writes to a new topic with the same keys.

@@ -46,14 +46,20 @@ func (r *reader) step() {
 	}
 }
 
+// skippedRange is a range of offsets in which a reader found no record.
+type skippedRange struct {
+	incarnation int
+	from, to    int64
+}
+
 func (r *reader) take(rec seenRecord, bounds partition.Bounds) {
 	w := r.w
 	if rec.offset < r.next {
 		return // the first batch may begin before the offset asked for
 	}
 	w.stats.Reads++
-	if !w.mayBeEmpty(r.next, rec.offset) {
-		w.violation("a reader saw a gap")
+	if rec.offset > r.next { // a broker whose fence lost its reply reports the gap after its next one
+		w.skipped = append(w.skipped, skippedRange{len(w.incarnations), r.next, rec.offset})
 	}
 	if rec.offset >= bounds.HighWatermark {
 		w.violation("a reader saw a record above the high watermark")

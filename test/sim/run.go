@@ -189,6 +189,11 @@ func (w *world) expireLeases() bool {
 
 // checkLog compares the log in Redis with the results that clients received.
 func (w *world) checkLog() {
+	for _, s := range w.skipped {
+		if s.incarnation == len(w.incarnations) && !w.mayBeEmpty(s.from, s.to) {
+			w.violation("a reader saw a gap")
+		}
+	}
 	log := w.readLog()
 	at := map[string]int64{}
 	next := int64(0)

@@ -61,7 +61,8 @@ type world struct {
 	acked         map[string]int64 // value -> offset, in the current incarnation
 	seen          map[int64]string // offset -> value that readers saw, in the current incarnation
 	gaps          []partition.Loss // that brokers have reported
-	confirmed     int64            // log end that the replicas have
+	skipped       []skippedRange
+	confirmed     int64 // log end that the replicas have
 	confirmations []confirmation
 	ends          map[*conn]string // for RuleScript: the log end as read before the fence
 

@@ -128,16 +128,13 @@ func (p *Partition) onFenceFailed(err error) {
 	}
 	conn := p.leader.abortFence(now)
 	p.log.known = false
-	p.repair.wanted = false // Manager.CheckLogs asks again
 	held, isHeld := errors.AsType[*redisstream.HeldError](err)
 	refused, isRefused := errors.AsType[*redisio.RefusedError](err)
 	result, clientErr := "failed", classifyError(err)
+	p.onRepairFenceFailed(isHeld, &fx)
 	switch {
 	case isHeld:
 		result = "held"
-		if p.repair.active { // the other broker has skipped the rest, and reports it
-			p.endRepair(p.log.logEnd, &fx)
-		}
 		p.queue.failUnresolved(clientErr, &fx)
 		if p.leader.awaitLease(held, now) {
 			p.failWaiters(clientErr, &fx)

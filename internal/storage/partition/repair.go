@@ -35,6 +35,7 @@ type repair struct {
 	wanted    bool // the log seems short, so a fence is due even if the partition is placed elsewhere
 	active    bool
 	finishing bool // nothing more can be stored, and the next fence skips the rest
+	skipping  bool // such a fence has failed, possibly after it skipped them
 
 	from, to int64 // the offsets that Redis lost
 	intact   int64 // how many of them are stored again, or held no record
@@ -60,12 +61,13 @@ func (p *Partition) compareWithHistory(f *redisstream.FenceResult, now time.Dura
 	r.settle(f.Found)
 	p.replication.acknowledged = min(p.replication.acknowledged, end) // the history has it
 	keep := h.End
-	switch {
-	case f.Forked:
-		p.reportLoss(Loss{From: f.Fork, To: h.End, Records: h.End - f.Fork, Reused: true}, fx)
+	if f.Forked { // the repair reports the offsets that have no other record
+		reused := min(h.End, f.Found)
+		p.reportLoss(Loss{From: f.Fork, To: reused, Records: reused - f.Fork, Reused: true}, fx)
 		*r = repair{}
 		keep = f.Fork
-	case f.Found < f.Reserved && (!r.active || f.Found < r.from):
+	}
+	if f.Found < f.Reserved && (!r.active || f.Found < r.from) {
 		*r = repair{active: true, from: f.Found, to: f.Reserved, deadline: now + repairPatience}
 	}
 	r.to = min(r.to, f.Reserved) // Redis may have lost another broker's reservation too
@@ -186,6 +188,22 @@ func (p *Partition) onRepairAppended(g *appendGroup, err error, now time.Duratio
 		fx.disconnectIfDemoted(g.conn, refused)
 		p.leader.refuseUntil(now+repairRetry, classifyError(refused))
 		r.finishing = now >= r.deadline
+	}
+}
+
+// onRepairFenceFailed ends a repair if another broker holds the lease. The broker whose fence has skipped the remaining
+// offsets reports them. If that is unknown, this one does too.
+func (p *Partition) onRepairFenceFailed(held bool, fx *effects) {
+	r := &p.repair
+	r.wanted = false // Manager.CheckLogs asks again
+	switch {
+	case !r.active:
+	case !held:
+		r.skipping = r.finishing
+	case r.skipping:
+		p.endRepair(r.to, fx)
+	default:
+		p.endRepair(p.log.logEnd, fx)
 	}
 }
 

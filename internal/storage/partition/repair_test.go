@@ -240,7 +240,7 @@ func TestOffsetsThatAnotherBrokerReusedAreReported(t *testing.T) {
 	if got := r.readAll(r.ref, 0, 1000); !same(got, []string{"0=a", "1=x", "3=d"}) {
 		t.Errorf("the log is %v", got)
 	}
-	r.expectLosses(partition.Loss{From: 1, To: 3, Records: 2, Reused: true})
+	r.expectLosses(partition.Loss{From: 1, To: 2, Records: 1, Reused: true}, partition.Loss{From: 2, To: 3, Records: 1})
 }
 
 func TestOffsetsThatTheNextLeaderReusedAreReported(t *testing.T) {

@@ -42,7 +42,7 @@ type FenceRequest struct {
 	Layout record.Layout
 	// Known is what the caller has acknowledged or served. If Redis lacks its end, the log continues after it.
 	Known KnownLog
-	// Repair leaves the missing offsets for the caller to fill instead, unless they were given to other records.
+	// Repair leaves the missing offsets for the caller to fill instead.
 	Repair bool
 }
 
@@ -253,7 +253,7 @@ func (q FenceRequest) rewindArgs(log epoch.History, start int64, known compariso
 	}
 	args := []string{
 		remoteEnd, remoteLast, strconv.Itoa(int(minEpoch) + 1), marksFor(q.Layout), redisio.Decimal(start),
-		strconv.FormatUint(SeqBefore(known.reserved), 10), flag(q.Repair && !known.forked),
+		strconv.FormatUint(SeqBefore(known.reserved), 10), flag(q.Repair),
 	}
 	return append(args, pairs...)
 }

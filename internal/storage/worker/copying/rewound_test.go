@@ -389,8 +389,12 @@ func (w *rewound) rewinds(how string, i, j int) {
 				w.store.gone.Store(false)
 			}
 		}
+		want := int64(len(w.log)) // the broker stores again what Redis has lost
+		if strings.HasPrefix(how, "a new broker") {
+			want = max(int64(kept), table)
+		}
 		base := w.produce(fmt.Sprintf("x%d-", again), 12+again)
-		if want := max(int64(kept), table); (unavailable || !w.store.gone.Load()) && base != want {
+		if (unavailable || !w.store.gone.Load()) && base != want {
 			w.Fatalf("%s: the log continues at %d, want %d: it had %d when it was saved, the table %d",
 				what, base, want, kept, table)
 		}

@@ -1,35 +1,53 @@
 package cli
 
 import (
-	"errors"
+	"regexp"
+	"strings"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// lastRefusal keeps the broker's last error for a batch. kgo retries such errors, and shows them only to its logger.
-type lastRefusal struct{ atomic.Pointer[kerr.Error] }
+// retriedBatch finds the name of an error in kgo's summary of a produce response.
+var retriedBatch = regexp.MustCompile(`retrying@-?\d+,\d+\(([A-Z_]+):`)
 
-func (*lastRefusal) Level() kgo.LogLevel { return kgo.LogLevelInfo }
+// lastRefusal keeps the broker's last error for a batch. kgo retries such errors, and shows them only in its debug log,
+// which is therefore on while the producer is stalled.
+type lastRefusal struct {
+	stalled atomic.Bool
+	name    atomic.Pointer[string]
+}
+
+func (l *lastRefusal) Level() kgo.LogLevel {
+	if l.stalled.Load() {
+		return kgo.LogLevelDebug
+	}
+	return kgo.LogLevelNone
+}
 
 func (l *lastRefusal) Log(_ kgo.LogLevel, _ string, keysAndValues ...any) {
 	for _, v := range keysAndValues {
-		err, _ := v.(error)
-		if refusal, ok := errors.AsType[*kerr.Error](err); ok {
-			l.Store(refusal)
+		text, _ := v.(string)
+		if match := retriedBatch.FindStringSubmatch(text); match != nil {
+			l.name.Store(&match[1])
 		}
 	}
 }
 
+func (l *lastRefusal) reset() {
+	l.stalled.Store(false)
+	l.name.Store(nil)
+}
+
 // explain returns a clause that names the error, or "" if there was none.
 func (l *lastRefusal) explain() string {
-	switch refusal := l.Load(); refusal {
-	case nil:
+	switch name := l.name.Load(); {
+	case name == nil:
 		return ""
-	case kerr.NotEnoughReplicas, kerr.NotEnoughReplicasAfterAppend:
-		return " (" + refusal.Message + ": too few of Redis's replicas are in sync; 'korvet doctor' lists them)"
+	case strings.HasPrefix(*name, kerr.NotEnoughReplicas.Message):
+		return " (" + *name + ": too few of Redis's replicas are in sync; 'korvet doctor' lists them)"
 	default:
-		return " (its last error was " + refusal.Message + ")"
+		return " (its last error was " + *name + ")"
 	}
 }

@@ -150,10 +150,12 @@ func (p *producer) watch(ctx context.Context) error {
 			return nil
 		case n != acked || n == p.sent.Load():
 			acked, since = n, now
-			p.refusal.Store(nil)
+			p.refusal.reset()
 		case p.timeout > 0 && now.Sub(since) > p.timeout:
 			return fmt.Errorf("the broker acknowledged nothing for %v%s: %w", p.timeout, p.refusal.explain(),
 				context.DeadlineExceeded)
+		default:
+			p.refusal.stalled.Store(true)
 		}
 	}
 	return nil

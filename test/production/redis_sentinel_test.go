@@ -56,7 +56,7 @@ func TestInstallationWithOneReplicaKeepsWritingAfterAFailover(t *testing.T) {
 	job.Verify(t)
 
 	awaitPage(t, p.Brokers[0], "/readyz", "NOT_ENOUGH_REPLICAS from topics with min.insync.replicas of 2", true)
-	produce := exec.Command(harness.Binary(t), "produce", "strict", "-b", p.Brokers[0].Addr, "--timeout", "3s")
+	produce := exec.Command(harness.Binary(t), "produce", "strict", "-b", p.Brokers[0].Addr, "--timeout", "5s")
 	produce.Stdin = strings.NewReader("refused\n")
 	if out, err := produce.CombinedOutput(); err == nil || !strings.Contains(string(out), "NOT_ENOUGH_REPLICAS") {
 		t.Errorf("produce to a topic that needs the replica: %v\n%s", err, out)

@@ -75,7 +75,7 @@ func TestUnknownAddressGetsAPageOrTheRegistrysError(t *testing.T) {
 	for _, c := range []struct{ path, accept, want string }{
 		{"/topic/orders", "text/html", "there is no page at /topic/orders"},
 		{"/topics/orders/nothing", "*/*", "<h1>Page not found"},
-		{"/v1/metadata/id", "application/vnd.schemaregistry.v1+json", `{"error_code":404`},
+		{"/v1/metadata/nothing", "application/vnd.schemaregistry.v1+json", `{"error_code":404`},
 		{"/subjects/none/versions", "text/html", `"error_code":40401`},
 		{"/api/v1/nothing", "text/html", `{"error":{"code":404`},
 	} {

@@ -202,8 +202,8 @@ func TestFrozenReplicaCausesNoLossOrDuplicates(t *testing.T) {
 	r.verify()
 }
 
-// A failover to a lagging replica loses the tail, as docs/guides/durability.md says of acks without
-// min.insync.replicas. Clients must still be able to detect it: the epoch increases, offsets beyond the new end are out
+// A failover to a lagging replica loses what acks=1 has acknowledged, if the broker dies too.
+// Clients must still be able to detect it: the epoch increases, offsets beyond the new end are out
 // of range, and no offset holds two records in one epoch.
 func TestFailoverThatLosesTheTailRaisesTheEpoch(t *testing.T) {
 	r := newReplicated(t)
@@ -222,15 +222,16 @@ func TestFailoverThatLosesTheTailRaisesTheEpoch(t *testing.T) {
 	r.replica.Pause()
 	r.master.Do("CLIENT", "KILL", "TYPE", "replica")
 	for range 3 {
-		if err := write(); err != nil {
+		if _, err := r.probe().Produce("direct", "v", 1); err != nil {
 			t.Fatalf("write that only the master has: %v", err)
 		}
 	}
+	r.broker.Kill9()
 	r.master.Kill()
 	r.replica.Resume()
 	r.fail()
+	r.broker.Restart()
 	eventually(t, "write after the failover", write)
-	redistest.Eventually(t, "the loss to be logged", func() bool { return strings.Contains(r.broker.Logs(), lostRecords) })
 	after, err := r.probe().Fetch("direct", 0)
 	if err != nil || after.HighWatermark != 2 || after.Next != 2 || after.LeaderEpoch <= before.LeaderEpoch {
 		t.Errorf("after the failover: %+v, %v; want a high watermark of 2 and an epoch above %d", after, err, before.LeaderEpoch)

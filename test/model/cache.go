@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 	"sync"
+	"time"
 
 	"github.com/google/uuid"
 

@@ -57,7 +57,11 @@ func (p *Partition) snapshot(ctx context.Context, start freshness) (snapshot, er
 	p.run(&fx)
 	p.env.schedule(p)
 	if !replicated {
-		return p.loadWithoutLeading(ctx)
+		s, err := p.loadWithoutLeading(ctx)
+		if err == nil && !current && p.status().current { // it may have read appends that the cache has as they were sent
+			return p.snapshot(ctx, start)
+		}
+		return s, err
 	}
 	if !p.awaitTakeover(ctx) {
 		return snapshot{}, errUnconfirmed

@@ -17,11 +17,8 @@ const maxColumnFindings = 10
 func (d diagnosis) columns(ctx context.Context) (findings []doctor.Finding) {
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
-	s, err := OpenTables(ctx, d.Config)
+	s, err := d.openTables(ctx)
 	if err != nil {
-		return nil
-	}
-	if s.metadata, err = metadataClient(d.Redis); err != nil {
 		return nil
 	}
 	defer s.Close()

@@ -15,6 +15,16 @@ import (
 // backupLag is the age at which a topic must be in the backup.
 const backupLag = time.Minute
 
+// openTables opens the store and the Redis for metadata.
+func (d diagnosis) openTables(ctx context.Context) (*Storage, error) {
+	s, err := OpenTables(ctx, d.Config)
+	if err != nil {
+		return s, err
+	}
+	s.metadata, err = metadataClient(d.Redis)
+	return s, err
+}
+
 // recovery checks whether Redis has lost data, and whether it could be recovered. Other checks report a Redis or a
 // store that cannot be opened.
 func (d diagnosis) recovery(ctx context.Context) []doctor.Finding {
@@ -23,11 +33,8 @@ func (d diagnosis) recovery(ctx context.Context) []doctor.Finding {
 	}
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
-	s, err := OpenTables(ctx, d.Config)
+	s, err := d.openTables(ctx)
 	if err != nil {
-		return nil
-	}
-	if s.metadata, err = metadataClient(d.Redis); err != nil {
 		return nil
 	}
 	defer s.Close()

@@ -10,14 +10,19 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
+// runDoctor runs doctor with the ports of the first broker, and returns its output and exit code.
+func runDoctor(t *testing.T, p *harness.Production) (string, int) {
+	_, httpPort, _ := strings.Cut(p.Brokers[0].HTTPAddr, ":")
+	_, kafkaPort, _ := strings.Cut(p.Brokers[0].Addr, ":")
+	return runCommand(t, p.Settings, "doctor", "--korvet.http.host=127.0.0.1", "--korvet.http.port="+httpPort,
+		"--korvet.broker.port="+kafkaPort)
+}
+
 // awaitDoctor waits until doctor exits with a code and prints a text.
 func awaitDoctor(t *testing.T, p *harness.Production, wantCode int, want string) {
 	t.Helper()
-	_, httpPort, _ := strings.Cut(p.Brokers[0].HTTPAddr, ":")
-	_, kafkaPort, _ := strings.Cut(p.Brokers[0].Addr, ":")
 	redistest.Eventually(t, "doctor to report: "+want, func() bool {
-		out, code := runCommand(t, p.Settings, "doctor", "--korvet.http.host=127.0.0.1", "--korvet.http.port="+httpPort,
-			"--korvet.broker.port="+kafkaPort)
+		out, code := runDoctor(t, p)
 		return code == wantCode && strings.Contains(out, want)
 	})
 }

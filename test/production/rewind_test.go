@@ -140,9 +140,7 @@ func (r *rewindRig) setting(topic, name string) string {
 }
 
 func (r *rewindRig) doctor() string {
-	port := strings.Split(r.Brokers[0].HTTPAddr, ":")[1]
-	out, _ := runCommand(r.T, r.Settings, "doctor", "--korvet.http.host=127.0.0.1", "--korvet.http.port="+port,
-		"--korvet.broker.port="+strings.Split(r.Brokers[0].Addr, ":")[1])
+	out, _ := runDoctor(r.T, r.Production)
 	return out
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/korvet-io/korvet/internal/security/tlsconfig"
 	"github.com/korvet-io/korvet/internal/security/users"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
+	"github.com/korvet-io/korvet/internal/wait"
 	"github.com/korvet-io/korvet/internal/web"
 	"github.com/korvet-io/korvet/internal/web/console"
 )
@@ -259,10 +260,8 @@ func (b *Broker) connectWithRetry(ctx context.Context) (*parts, error) {
 			}
 			b.log.Error(message, "error", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause) {
 			return nil, ctx.Err()
-		case <-time.After(pause):
 		}
 	}
 }

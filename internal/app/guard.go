@@ -12,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // ErrRestart is sent by Broker.Failed when a Redis that had lost its data can be used again. Nothing that the broker
@@ -75,12 +76,7 @@ func (b *Broker) armGuard(ctx context.Context, g *guards, r *guardedRedis, clien
 	}
 	x := redisconn.Expectation{Installation: found.Installation}
 	if b.cfg.Storage.Remote.Path == "" { // nothing could be recovered
-		x.OnEmpty = func() {
-			select {
-			case g.emptied <- struct{}{}:
-			default:
-			}
-		}
+		x.OnEmpty = func() { wait.Notify(g.emptied) }
 	} else if err := found.MarkShards(ctx, client, b.cfg.Namespace); err != nil {
 		b.log.Warn("a Redis shard is unavailable: until its next start, "+
 			"this process may miss the loss of a shard's data",

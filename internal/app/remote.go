@@ -16,6 +16,7 @@ import (
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/storage/worker/deletion"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // remotePathSetting is the setting that messages about the remote tier's location refer to.
@@ -92,10 +93,8 @@ func (b *Broker) checkStore(ctx context.Context, objects objstore.Store) error {
 // the next copy or read, which may be much later.
 func (b *Broker) awaitStore(ctx context.Context) {
 	for b.downStore != nil && b.storeFailing.Load() {
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, storeRetryInterval) {
 			return
-		case <-time.After(storeRetryInterval):
 		}
 		err := b.checkStore(ctx, b.downStore)
 		switch {

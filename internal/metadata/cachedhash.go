@@ -14,6 +14,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -100,10 +101,7 @@ func (h *CachedHash[T]) Fresh(maxAge time.Duration) bool {
 
 func (h *CachedHash[T]) accept(age, maxAge time.Duration) bool {
 	if age > maxAge*3/5 && len(h.loading) == 0 || age > maxAge {
-		select {
-		case h.wake <- struct{}{}:
-		default:
-		}
+		wait.Notify(h.wake)
 	}
 	return age <= maxAge
 }

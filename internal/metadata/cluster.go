@@ -8,9 +8,10 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Cluster registers this broker in korvet:broker:nodes, and tracks the live brokers, on which placement depends.
@@ -158,10 +159,7 @@ func (c *Cluster) Resign(ctx context.Context) error {
 	}
 	c.AwaitPropagation(ctx) // otherwise the others would send redirected clients back here
 	c.handOver()
-	select {
-	case <-time.After(2 * maxAge): // give the clients time to notice
-	case <-ctx.Done():
-	}
+	wait.Sleep(ctx, 2*maxAge) // give the clients time to notice
 	return nil
 }
 

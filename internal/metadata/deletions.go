@@ -7,6 +7,8 @@ import (
 	"strconv"
 
 	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Deletions is the list of deleted topics whose data the storage worker has yet to remove: korvet:topics:deleting.
@@ -25,10 +27,7 @@ func newDeletions(conn *conn, topics *topicCache, opt Options) *Deletions {
 func (d *Deletions) Deleted() <-chan struct{} { return d.wake }
 
 func (d *Deletions) wakeWorker() {
-	select {
-	case d.wake <- struct{}{}:
-	default: // a wake-up is already pending
-	}
+	wait.Notify(d.wake)
 }
 
 // start commits the deletion of an existing topic and wakes the worker. It returns ErrUnknownTopic if another caller

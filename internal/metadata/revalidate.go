@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -82,10 +84,7 @@ func (c *Cluster) AwaitPropagation(ctx context.Context) {
 	if c.alone() {
 		return
 	}
-	select {
-	case <-time.After(maxAge):
-	case <-ctx.Done():
-	}
+	wait.Sleep(ctx, maxAge)
 }
 
 // HashAge returns the age limit to pass to CachedHash.Fresh and Await, so that AwaitPropagation also covers cached
@@ -103,8 +102,5 @@ func (c *Cluster) alone() bool { return len(c.Nodes()) <= 1 }
 func (c *Cluster) Changes() <-chan struct{} { return c.changes }
 
 func (c *Cluster) notify() {
-	select {
-	case c.changes <- struct{}{}:
-	default:
-	}
+	wait.Notify(c.changes)
 }

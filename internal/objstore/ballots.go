@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -70,10 +72,9 @@ func (b ballotBox) putIfAbsent(ctx context.Context, location string, body []byte
 			return fmt.Errorf("read ballots in %s: %w", BallotFolder(location), err)
 		}
 		round++
-		select {
-		case <-ctx.Done():
+		longest := min((time.Since(began)+time.Millisecond)<<(attempt+1), maxBallotPause)
+		if !wait.Sleep(ctx, mathrand.N(longest)) {
 			return ctx.Err()
-		case <-time.After(mathrand.N(min((time.Since(began)+time.Millisecond)<<(attempt+1), maxBallotPause))):
 		}
 	}
 	return fmt.Errorf("write %s: %w", location, errOutbid)

@@ -13,6 +13,9 @@ import (
 
 const module = "github.com/korvet-io/korvet/"
 
+// everyPackage is the key of the line that lists what all packages may import.
+const everyPackage = "internal/*"
+
 // packageRule is a line of imports.txt.
 type packageRule struct {
 	imports []string
@@ -75,7 +78,10 @@ func TestNothingImportsUpwards(t *testing.T) {
 				t.Errorf("%s imports %s: test/layout/imports.txt does not list its package", file, imported)
 				continue
 			}
-			if from == "internal/app" && strings.HasPrefix(to, "internal/cli") || to != from && !table[from].all && !slices.Contains(table[from].imports, to) {
+			listed := slices.Contains(table[from].imports, to) || slices.Contains(table[everyPackage].imports, to)
+			allowed := to == from || table[from].all || listed
+			appImportsCLI := from == "internal/app" && strings.HasPrefix(to, "internal/cli")
+			if !allowed || appImportsCLI {
 				t.Errorf("%s (package %s) must not import %s", file, from, to)
 			}
 		}

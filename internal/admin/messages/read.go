@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -157,10 +158,7 @@ func (r *reader) retry(ctx context.Context, step func(context.Context) error) (f
 		if code, ok := errors.AsType[*kerr.Error](err); ok && !code.Retriable || errors.As(err, new(permanentError)) {
 			break
 		}
-		select {
-		case <-time.After(retryPause):
-		case <-ctx.Done():
-		}
+		wait.Sleep(ctx, retryPause)
 	}
 	return failure
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // CutoverOptions configure a cutover.
@@ -139,10 +141,8 @@ func (m *Migration) waitForQuiet(ctx context.Context, o CutoverOptions) error {
 		if err := m.Copy(ctx, false); err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, o.Quiet) {
 			return ctx.Err()
-		case <-time.After(o.Quiet):
 		}
 		fresh, err := m.o.From.lookUp(ctx, m.source.name)
 		if err != nil {

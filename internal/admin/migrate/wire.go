@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -91,10 +92,8 @@ func (c *Cluster) retry(ctx context.Context, t *topic, operation string, f func(
 			}
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause) {
 			return ctx.Err()
-		case <-time.After(pause):
 		}
 		pause = min(2*pause, maxBackoff)
 		if fresh, err := c.lookUp(ctx, t.name); err == nil && fresh.id == t.id && len(fresh.leaders) >= len(t.leaders) {

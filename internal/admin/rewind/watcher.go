@@ -16,6 +16,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/recovery"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -102,10 +103,7 @@ func (w *Watcher) currentLocked() *round {
 }
 
 func (w *Watcher) signal() {
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
+	wait.Notify(w.wake)
 }
 
 // Recheck has Redis compared with the store again, although its server has not changed.
@@ -185,10 +183,8 @@ func (w *Watcher) Failure() error {
 // Await returns when no more than single topics are held back. It returns metadata.ErrUnavailable if ctx ends first.
 func (w *Watcher) Await(ctx context.Context) error {
 	for w.Holding() {
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, holdPoll) {
 			return errHeld
-		case <-time.After(holdPoll):
 		}
 	}
 	return nil

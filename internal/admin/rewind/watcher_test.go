@@ -15,7 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 )
 
-const wait = 2 * time.Second
+const patience = 2 * time.Second
 
 // rig is a running watcher with a scripted store, in a synctest bubble.
 type rig struct {
@@ -50,7 +50,7 @@ func inBubble(t *testing.T, test func(*rig)) {
 		succeed := func(context.Context) error { return nil }
 		r.Watcher = New(Dependencies{
 			Servers: locked(r, &r.servers), Topics: locked(r, &r.topics), Tables: locked(r, &r.tables),
-			Ping: succeed, RemoveDeletedLogs: succeed, CatchUp: r.catchUp, Wait: wait, Log: slog.New(slog.DiscardHandler),
+			Ping: succeed, RemoveDeletedLogs: succeed, CatchUp: r.catchUp, Wait: patience, Log: slog.New(slog.DiscardHandler),
 		})
 		r.expect("before the first comparison", true, true)
 		go r.Watcher.Run(t.Context())
@@ -115,7 +115,7 @@ func TestOnlyTopicsKnownToBeForgottenWaitForAStoreThatIsDown(t *testing.T) {
 			inBubble(t, func(r *rig) {
 				r.change(func() { r.servers, r.storeDown = Servers{"b", "b"}, true })
 				r.expect("at first", true, true)
-				time.Sleep(2 * wait)
+				time.Sleep(2 * patience)
 				r.expect("with nothing forgotten", false, false)
 				r.change(func() { forget(r) })
 				time.Sleep(time.Minute)

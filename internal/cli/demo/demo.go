@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Topic is the topic of the events.
@@ -254,16 +256,11 @@ func (r *run) pace(ctx context.Context, began time.Time, sent int64) bool {
 		return true
 	}
 	due := began.Add(time.Duration(float64(sent) / r.opt.Rate * float64(time.Second)))
-	wait := due.Sub(r.opt.Now())
-	if wait <= 0 {
+	early := due.Sub(r.opt.Now())
+	if early <= 0 {
 		return true
 	}
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(wait):
-		return true
-	}
+	return wait.Sleep(ctx, early)
 }
 
 func (r *run) acknowledged(sent time.Time, e Event, err error) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/coordinator/txn"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -49,10 +50,7 @@ func (c *Coordinator) placementChanged(moved chan<- struct{}) {
 	c.endPlacement()
 	c.placement, c.endPlacement = context.WithCancel(c.work)
 	c.mu.Unlock()
-	select {
-	case moved <- struct{}{}:
-	default:
-	}
+	wait.Notify(moved)
 }
 
 func (c *Coordinator) shutDown() {

@@ -14,6 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/security/quota"
 	"github.com/korvet-io/korvet/internal/share/delivery"
 	"github.com/korvet-io/korvet/internal/share/dispatch"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // ShareFetch (key 78), versions 1 and 2 (KIP-932). v2 adds the strict record limit (KIP-1206) and lock renewal
@@ -109,10 +110,7 @@ func (f *shareFetch) begin(req *kmsg.ShareFetchRequest) (*dispatch.Call, error) 
 func (f *shareFetch) reject(err error) {
 	f.api.failed(f.call, "share_fetch", err)
 	if errors.Is(err, dispatch.ErrSessionLimit) {
-		select {
-		case <-time.After(f.limits.MaxWait):
-		case <-f.call.req.Conn.Draining.Done():
-		}
+		wait.Sleep(f.call.req.Conn.Draining, f.limits.MaxWait)
 	}
 	replyWith(f.call, f.reply, &kmsg.ShareFetchResponse{ErrorCode: errorCode(err), ErrorMessage: errorMessage(err)})
 }

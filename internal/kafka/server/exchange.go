@@ -8,9 +8,9 @@ import (
 	"net/netip"
 	"runtime/debug"
 	"slices"
-	"time"
 
 	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Exchange serves one request without a connection, for a caller that was authenticated elsewhere. Neither frame has a
@@ -52,10 +52,7 @@ func (s *Server) Exchange(
 		return nil, ctx.Err()
 	}
 	if until := info.mutedUntil.Load(); until != nil {
-		select {
-		case <-time.After(until.Sub(s.now())):
-		case <-ctx.Done():
-		}
+		wait.Sleep(ctx, until.Sub(s.now()))
 	}
 	return encoded, err
 }

@@ -1,6 +1,10 @@
 package server
 
-import "time"
+import (
+	"time"
+
+	"github.com/korvet-io/korvet/internal/wait"
+)
 
 // MuteUntil stops reading the connection's requests until t (KIP-219). Responses are still written. It never shortens
 // an existing mute, and may be called from any goroutine.
@@ -16,9 +20,8 @@ func (c *ConnInfo) MuteUntil(t time.Time) {
 // awaitUnmute runs before a frame takes any memory, so that throttled clients cannot exhaust the listener's budgets.
 func (c *conn) awaitUnmute() error {
 	for c.info.mutedUntil.Load() != nil {
-		select {
-		case <-time.After(c.info.mutedUntil.Swap(nil).Sub(c.srv.now())):
-		case <-c.info.Draining.Done():
+		until := c.info.mutedUntil.Swap(nil)
+		if !wait.Sleep(c.info.Draining, until.Sub(c.srv.now())) {
 			return errDraining
 		}
 	}

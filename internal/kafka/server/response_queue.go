@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // responseSlot holds a request's position in the response order and, once the handler has replied, its response.
@@ -256,10 +258,7 @@ func (q *responseQueue) nextBatch() (batch []*responseSlot, failed *responseSlot
 	}
 	if q.waiting {
 		q.waiting = false
-		select {
-		case q.wake <- struct{}{}:
-		default:
-		}
+		wait.Notify(q.wake)
 	}
 	q.mu.Unlock()
 	if closeConn {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -101,9 +102,6 @@ func (c *conn) failLogin(err error) error {
 	if c.info.Draining.Err() == nil {
 		c.reportLogin(cmp.Or(c.login.mechanism, security.NoMechanism), err)
 	}
-	select {
-	case <-time.After(c.srv.set.FailedLoginDelay):
-	case <-c.info.Draining.Done():
-	}
+	wait.Sleep(c.info.Draining, c.srv.set.FailedLoginDelay)
 	return errLoginEnded
 }

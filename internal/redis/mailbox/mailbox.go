@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 //go:embed send.lua
@@ -137,9 +139,7 @@ func (m *Mailbox[Q, R]) send(ctx context.Context, broker int32, out message[Q, R
 		if added, err := m.script.Exec(ctx, m.client, []string{m.key(broker)}, args).AsBool(); added || err != nil {
 			return err
 		}
-		select {
-		case <-time.After(retryPause):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, retryPause) {
 			return fmt.Errorf("its mailbox is full: %w", ctx.Err())
 		}
 	}
@@ -169,10 +169,7 @@ func (m *Mailbox[Q, R]) receive(ctx context.Context) (messages []string) {
 			m.log.Warn("cannot read messages from other brokers, which transactions and the console need", "key", key, "error", err)
 		}
 		m.failing = true
-		select {
-		case <-time.After(retryPause):
-		case <-ctx.Done():
-		}
+		wait.Sleep(ctx, retryPause)
 	}
 	more, _ := replies[1].AsStrSlice() // nil if there are none; the next read reports a failure
 	return append(messages, more...)

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // client is a rueidis client whose connections are opened, and closed after a failover, by a Topology.
@@ -171,7 +173,7 @@ func (t *Topology) dialForClient(ctx context.Context, address string, _ *net.Dia
 	}
 	if e == nil { // rueidis may have learned of a change first
 		t.refresh(address)
-		sleep(ctx, stragglerWait)
+		wait.Sleep(ctx, stragglerWait)
 		e = t.Primary(address)
 	}
 	if e == nil {

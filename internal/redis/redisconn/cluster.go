@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/redis/resp"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -64,7 +65,7 @@ func (t *Topology) followCluster(ctx context.Context) error {
 func (w *clusterWatcher) run(ctx context.Context) {
 	defer w.disconnectExcept(nil)
 	t := w.topology
-	for last := time.Now(); sleep(ctx, minPoll); {
+	for last := time.Now(); wait.Sleep(ctx, minPoll); {
 		preferred := ""
 		select {
 		case <-ctx.Done():

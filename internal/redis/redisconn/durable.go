@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // ErrNotDurable means that a write was refused for lack of replicas, or was made but not confirmed. It may be retried.
@@ -85,7 +87,7 @@ func (r *Replicas) confirmKey(ctx context.Context, key string, before map[*Endpo
 		r.topology.Observe(errorReply(err))
 		mayCatchUp := errors.Is(err, ErrReplicasBehind) && !errors.Is(err, errReplaced)
 		again := mayCatchUp || Redirected(errorReply(err))
-		if !again || !sleep(ctx, minPoll) {
+		if !again || !wait.Sleep(ctx, minPoll) {
 			return err
 		}
 	}

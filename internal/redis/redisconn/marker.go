@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/redis/resp"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 //go:embed scripts/marker.lua
@@ -35,8 +36,8 @@ type markerConn struct {
 	key      string
 }
 
-// wait describes one WAIT.
-type wait struct {
+// waitRequest describes one WAIT.
+type waitRequest struct {
 	replicas int
 	aof      bool
 	timeout  time.Duration
@@ -99,7 +100,7 @@ func (m *markerConn) call(ctx context.Context, commands ...[]string) ([]resp.Val
 }
 
 // await runs the checks, raises the marker and waits for it, in one round trip.
-func (m *markerConn) await(ctx context.Context, w wait) (waited, error) {
+func (m *markerConn) await(ctx context.Context, w waitRequest) (waited, error) {
 	waitCommand := []string{"WAIT"}
 	if w.aof {
 		waitCommand = []string{"WAITAOF", "1"}
@@ -124,7 +125,7 @@ func (m *markerConn) await(ctx context.Context, w wait) (waited, error) {
 			return parseWaited(replies[:len(w.checks)], marked, replies[len(w.checks)+1])
 		case refusal.Code() == "OOM" && !full:
 			full = true
-		case Redirected(refusal) && attempt < markerAttempts && sleep(ctx, minPoll):
+		case Redirected(refusal) && attempt < markerAttempts && wait.Sleep(ctx, minPoll):
 			m.key = m.topology.keyOn(m.endpoint, MarkerKey(m.topology.opts.Durability.Namespace), Slot(m.key))
 		default:
 			return waited{}, fmt.Errorf("write replication marker: %w", refusal)

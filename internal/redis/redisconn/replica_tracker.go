@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -73,7 +75,7 @@ func (r *replicaTracker) track(ctx context.Context) {
 		if s := r.state.Load(); !s.counted() || s.admit(1) != nil {
 			interval = shortCountInterval
 		}
-		if !sleep(ctx, interval) {
+		if !wait.Sleep(ctx, interval) {
 			break
 		}
 	}
@@ -191,7 +193,7 @@ func (r *replicaTracker) probe(ctx context.Context, responding int, s *replicaSt
 		return 0, s.noWait, nil
 	}
 	aof := r.topology.opts.WaitAOF
-	result, err := r.conn.await(ctx, wait{replicas: responding, aof: aof, timeout: joinWait})
+	result, err := r.conn.await(ctx, waitRequest{replicas: responding, aof: aof, timeout: joinWait})
 	_, waitFailed := errors.AsType[waitError](err)
 	optional := s.Replicas == CountReplicas && !aof
 	if waitFailed && optional && Unsupported(err) {
@@ -270,7 +272,7 @@ func (r *replicaTracker) confirmMajority(ctx context.Context) error {
 		if r.conn.identity != s.identity {
 			return errReplaced
 		}
-		result, err = r.conn.await(ctx, wait{replicas: required, timeout: joinWait})
+		result, err = r.conn.await(ctx, waitRequest{replicas: required, timeout: joinWait})
 		return err
 	})
 	if err == nil && result.replicas < required {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // request is one pending confirmation.
@@ -43,10 +45,7 @@ func (w *waiter) enqueue(q request) bool {
 		return false
 	}
 	w.queue = append(w.queue, q)
-	select {
-	case w.kick <- struct{}{}:
-	default:
-	}
+	wait.Notify(w.kick)
 	return true
 }
 
@@ -128,7 +127,7 @@ func (w *waiter) serve(ctx context.Context, batch []request) error {
 
 // await waits for the replicas that are in sync, and checks that the primary still owns the requests' keys.
 func (w *waiter) await(ctx context.Context, batch []request, s *replicaState) (waited, error) {
-	all := wait{replicas: s.inSync, aof: w.topology.opts.WaitAOF, timeout: s.patience(time.Now())}
+	all := waitRequest{replicas: s.inSync, aof: w.topology.opts.WaitAOF, timeout: s.patience(time.Now())}
 	for _, q := range batch {
 		if q.key != "" {
 			all.checks = append(all.checks, []string{"EXISTS", q.key})

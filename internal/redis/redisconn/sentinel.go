@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/redis/resp"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -58,7 +59,7 @@ func (t *Topology) followSentinels(ctx context.Context) error {
 		changed := make(chan struct{}, 1)
 		t.running.Go(func() { w.poll(ctx, &topologySource{opts: o, mode: modeSentinel}, changed) })
 		t.running.Go(func() {
-			for ok := true; ok; ok = sleep(ctx, sentinelPoll) {
+			for ok := true; ok; ok = wait.Sleep(ctx, sentinelPoll) {
 				w.listen(ctx, &topologySource{opts: o, mode: modeSentinel}, changed)
 			}
 		})
@@ -227,9 +228,6 @@ func (w *sentinelWatcher) listen(ctx context.Context, n *topologySource, changed
 			case <-ctx.Done():
 			}
 		}
-		select {
-		case changed <- struct{}{}:
-		default:
-		}
+		wait.Notify(changed)
 	}
 }

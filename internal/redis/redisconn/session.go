@@ -81,13 +81,3 @@ func (n *topologySource) close() {
 	n.session.close()
 	n.session = nil
 }
-
-// sleep reports whether ctx is still alive after d.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
-}

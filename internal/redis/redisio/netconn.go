@@ -11,6 +11,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/resp"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // ErrConnClosed is the cause given when a connection is closed on purpose.
@@ -178,10 +179,7 @@ func (c *netConn) readLoop(r *resp.Reader) {
 }
 
 func (c *netConn) signalDrained() {
-	select {
-	case c.drained <- struct{}{}:
-	default:
-	}
+	wait.Notify(c.drained)
 }
 
 func (c *netConn) takeReply() Reply {

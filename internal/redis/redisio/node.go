@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // node holds the connections to one primary. Write connections are chosen by stream, and reads use pools. It is safe
@@ -159,10 +160,7 @@ func (n *node) connect(i int) {
 		if !n.dialFailed(i, err) {
 			return
 		}
-		select {
-		case <-time.After(pause):
-		case <-n.ctx.Done():
-		}
+		wait.Sleep(n.ctx, pause)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/resp"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Pauses before a redirected request is sent again. They double, and add up to 310 ms.
@@ -40,9 +41,7 @@ func (c *Client) followRedirects(ctx context.Context, request func() error) erro
 		if !redisconn.Redirected(reply) || pause > lastRedirectPause {
 			return err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause) {
 			return err
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // pollPause is the interval for polling a server that is starting or was adopted.
@@ -111,11 +112,9 @@ func adopt(ctx context.Context, dir string) (*child, error) {
 			go c.watch(dir)
 			return c, nil
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pollPause) {
 			return nil, fmt.Errorf("adopt redis: process %d uses %s and does not answer on port %d: stop it: %w",
 				s.PID, dir, s.Port, ctx.Err())
-		case <-time.After(pollPause):
 		}
 	}
 	return nil, nil

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // restartPause is the delay before restarting a server that exited unexpectedly.
@@ -165,10 +167,8 @@ func (p *Process) supervise(ctx context.Context, c *child) {
 		}
 		for restarted := false; !restarted; {
 			p.opt.Log.Error("the child Redis exited: restarting it", "dir", p.dir, "log", logFile)
-			select {
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, restartPause) {
 				return
-			case <-time.After(restartPause):
 			}
 			next, err := p.launch(ctx)
 			if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 //go:embed scripts/clock_id.lua
@@ -35,10 +36,8 @@ func (d *idIssuer) nextByClock(ctx context.Context, used int32) (int32, error) {
 			d.last = int32(id)
 			return d.last, nil
 		default:
-			select {
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, clockPoll) {
 				return 0, unavailable("issue schema id", ctx.Err())
-			case <-time.After(clockPoll):
 			}
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/secretfile"
 	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -61,10 +62,7 @@ func (s *keyState) matching(id string) []jose.JSONWebKey {
 
 // refresh requests a download, and waits for a state that is newer than the given one.
 func (c *keyCache) refresh(ctx context.Context, state *keyState) (*keyState, error) {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
+	wait.Notify(c.wake)
 	var err error
 	select {
 	case <-state.replaced:
@@ -93,10 +91,7 @@ func (c *keyCache) run(ctx context.Context, interval time.Duration, log *slog.Lo
 		}
 		c.state.Store(&keyState{keys: keys, err: err, replaced: make(chan struct{})})
 		close(before.replaced)
-		select {
-		case <-time.After(downloadPause):
-		case <-ctx.Done():
-		}
+		wait.Sleep(ctx, downloadPause)
 		select {
 		case <-time.After(interval - downloadPause):
 		case <-c.wake:

@@ -14,6 +14,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -126,8 +127,5 @@ func changeRecord(record string, changes []Change) (string, error) {
 // AwaitPropagation waits until other processes have normally seen earlier changes. A login cannot ask Redis for a new user,
 // and clients treat a failed one as fatal.
 func (s *Store) AwaitPropagation(ctx context.Context) {
-	select {
-	case <-time.After(propagationDelay):
-	case <-ctx.Done():
-	}
+	wait.Sleep(ctx, propagationDelay)
 }

@@ -2,11 +2,11 @@ package dispatch
 
 import (
 	"errors"
-	"time"
 
 	"github.com/korvet-io/korvet/internal/share/deadletter"
 	"github.com/korvet-io/korvet/internal/share/delivery"
 	"github.com/korvet-io/korvet/internal/share/sharestore"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // startArchiving starts writing the records that wait for the dead-letter topic, if there are any. It requires mu.
@@ -32,9 +32,7 @@ func (p *sharePartition) archive() {
 		if failing = err != nil; !failing {
 			continue
 		}
-		select {
-		case <-time.After(retryPause):
-		case <-p.m.work.Done():
+		if !wait.Sleep(p.m.work, retryPause) {
 			return
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/share/delivery"
 	"github.com/korvet-io/korvet/internal/share/sharestore"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Limits bound a fetch.
@@ -176,13 +177,13 @@ func (f *fetch) visit(t *target) error {
 			return err
 		}
 	}
-	signal(f.wake) // there is more to read
+	wait.Notify(f.wake) // there is more to read
 	return nil
 }
 
 // watch wakes the fetch when the log grows beyond offset. The last stable offset only moves with the high watermark.
 func (f *fetch) watch(t *target, offset int64) {
 	if f.records == 0 {
-		t.unwatch = f.m.Logs.Watch(t.Source.Ref, offset, func() { signal(f.wake) })
+		t.unwatch = f.m.Logs.Watch(t.Source.Ref, offset, func() { wait.Notify(f.wake) })
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/share/delivery"
 	"github.com/korvet-io/korvet/internal/share/sharestore"
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // sharePartition is one group's state in one partition, for one leader epoch.
@@ -122,20 +123,13 @@ func (p *sharePartition) dequeue(wake chan struct{}) {
 
 func (p *sharePartition) wakeFirst() {
 	if len(p.queue) > 0 {
-		signal(p.queue[0])
+		wait.Notify(p.queue[0])
 	}
 }
 
 func (p *sharePartition) wakeAll() {
 	for _, wake := range p.queue {
-		signal(wake)
-	}
-}
-
-func signal(wake chan struct{}) {
-	select {
-	case wake <- struct{}{}:
-	default:
+		wait.Notify(wake)
 	}
 }
 

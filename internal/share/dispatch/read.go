@@ -9,6 +9,7 @@ import (
 	"github.com/korvet-io/korvet/internal/share/delivery"
 	"github.com/korvet-io/korvet/internal/share/sharestore"
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -81,7 +82,7 @@ func (f *fetch) outOfRange(t *target, offset int64) (next int64, more bool, err 
 
 func (f *fetch) retrySoon(needed bool) {
 	if needed {
-		time.AfterFunc(emptyReadPause, func() { signal(f.wake) })
+		time.AfterFunc(emptyReadPause, func() { wait.Notify(f.wake) })
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/record/compress"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Store keeps dictionaries in the Redis that holds the messages. It is safe for concurrent use.
@@ -197,8 +198,5 @@ func (r *Registry) Remove(ctx context.Context, name, topicID string) error {
 
 // scheduleRefresh makes Run refresh soon. It does not block.
 func (r *Registry) scheduleRefresh() {
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	wait.Notify(r.wake)
 }

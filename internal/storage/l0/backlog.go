@@ -10,6 +10,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -53,12 +54,7 @@ func NewBacklog(objects *Objects, limit int64, observer Observer, log *slog.Logg
 
 // Run measures regularly until ctx ends. It sends no request while this process knows of no L0 object.
 func (b *Backlog) Run(ctx context.Context, every time.Duration) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(every):
-		}
+	for wait.Sleep(ctx, every) {
 		b.mu.Lock()
 		inUse := b.stored+b.added > 0
 		b.mu.Unlock()
@@ -174,10 +170,8 @@ func (b *Backlog) admit(ctx context.Context) error {
 	}
 	delay := time.Duration(pressure * float64(maxDelay))
 	b.observer.L0Throttled(delay, false)
-	select {
-	case <-time.After(delay):
-		return nil
-	case <-ctx.Done():
+	if !wait.Sleep(ctx, delay) {
 		return ctx.Err()
 	}
+	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -73,10 +74,7 @@ func (w *Watcher) Run(ctx context.Context) {
 					"redis", u.Shard, "error", err)
 			}
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(min(recheckAfter, max(checkPause, checkDuty*time.Since(began)))):
-		}
+		wait.Sleep(ctx, min(recheckAfter, max(checkPause, checkDuty*time.Since(began))))
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/batchcache"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Dependencies are the components that a Manager uses.
@@ -160,10 +161,7 @@ func (m *Manager) schedule(p *Partition) {
 	m.activeMu.Lock()
 	m.active[p] = struct{}{}
 	m.activeMu.Unlock()
-	select {
-	case m.wakeSweeper <- struct{}{}:
-	default:
-	}
+	wait.Notify(m.wakeSweeper)
 }
 
 // sweep ticks the active partitions until the manager closes. It sleeps while there are none.

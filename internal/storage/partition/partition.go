@@ -11,6 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/batchcache"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // scope holds a partition's identity and dependencies. It is immutable, and shared by the partition's components.
@@ -190,10 +191,8 @@ func (p *Partition) await(ctx context.Context, condition func() bool) error {
 		if ok {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, time.Millisecond) {
 			return context.Cause(ctx)
-		case <-time.After(time.Millisecond):
 		}
 	}
 }

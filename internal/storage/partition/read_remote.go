@@ -8,6 +8,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Remote reads a partition's records from the remote tier. It is safe for concurrent use. It skips records that a query
@@ -150,10 +151,8 @@ func (r *logReader) readRemote(
 		if err == nil || len(out) > len(dst) || !errors.Is(err, ErrRemoteUnavailable) {
 			break
 		}
-		select {
-		case <-waiting.Done():
+		if !wait.Sleep(waiting, remoteRetryPause) {
 			return dst, req.Offset, nil
-		case <-time.After(remoteRetryPause):
 		}
 	}
 	if len(out) > len(dst) { // return the complete batches read before the error

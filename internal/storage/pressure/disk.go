@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -99,7 +101,7 @@ func (d *Disk) Admit(ctx context.Context, w Write) (delayed time.Duration, err e
 	if delay <= 0 {
 		return 0, err
 	}
-	if sleep(ctx, delay); d.Space().Full() {
+	if wait.Sleep(ctx, delay); d.Space().Full() {
 		err = ErrDiskFull
 	}
 	return delay, err

@@ -3,6 +3,8 @@ package pressure
 import (
 	"context"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // shareMaxAge is how long a measurement of the shared topics is used while they are far below their share. It is
@@ -49,8 +51,8 @@ func (s *inlineShare) run(ctx context.Context) {
 		s.shard.monitor.awaitReading(ctx)
 		began := time.Now()
 		s.monitor.read(ctx)
-		notify(s.shard.monitor.wake) // the worker acts on readings, which are rare without maxmemory
-		sleep(ctx, max(surveyPause, surveyDuty*time.Since(began)))
+		wait.Notify(s.shard.monitor.wake) // the worker acts on readings, which are rare without maxmemory
+		wait.Sleep(ctx, max(surveyPause, surveyDuty*time.Since(began)))
 	}
 }
 
@@ -61,7 +63,7 @@ func (s *inlineShare) reserve(cost int64, brokers int) bool {
 	defer m.mu.Unlock()
 	age, share := time.Since(m.readAt), m.reading.Limit
 	if age > shareMaxAge/2 || m.reading.Used+int64(brokers)*(m.inFlight+m.written)+cost > share/4 {
-		notify(s.wanted)
+		wait.Notify(s.wanted)
 	}
 	return age < shareMaxAge && share > 0 && m.reserveLocked(cost, share, brokers)
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Intervals between two readings.
@@ -63,7 +65,7 @@ func (m *Monitor) Run(ctx context.Context) {
 		default:
 			interval = min(2*interval, idleInterval)
 		}
-		sleep(ctx, busyInterval)
+		wait.Sleep(ctx, busyInterval)
 		select {
 		case <-ctx.Done():
 		case <-m.wake:
@@ -102,7 +104,7 @@ func (m *Monitor) estimateLocked() Usage {
 	unread := m.inFlight + m.written
 	u := Usage{Used: m.reading.Used + unread, Limit: m.reading.Limit}
 	if u.Throttled() || u.Limit > 0 && unread > u.Limit/significantPart {
-		notify(m.wake)
+		wait.Notify(m.wake)
 	}
 	return u
 }
@@ -125,7 +127,7 @@ func (m *Monitor) reserve(cost, limit int64, brokers int) bool {
 
 func (m *Monitor) reserveLocked(cost, limit int64, brokers int) bool {
 	if m.reading.Limit > 0 && m.reading.Used+int64(brokers)*(m.inFlight+m.written)+cost > limit {
-		notify(m.wake)
+		wait.Notify(m.wake)
 		return false
 	}
 	m.inFlight += cost
@@ -142,27 +144,12 @@ func (m *Monitor) release(cost int64) {
 
 // awaitReading returns when the first attempt to read has ended, or ctx has.
 func (m *Monitor) awaitReading(ctx context.Context) {
-	for ; ctx.Err() == nil; sleep(ctx, step) {
+	for ; ctx.Err() == nil; wait.Sleep(ctx, step) {
 		m.mu.Lock()
 		attempted := !m.readAt.IsZero()
 		m.mu.Unlock()
 		if attempted {
 			return
 		}
-	}
-}
-
-// notify signals on a channel of capacity 1, unless a signal is pending.
-func notify(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
 	}
 }

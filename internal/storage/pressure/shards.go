@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Primaries is a Redis with one or more primaries, each with its own maxmemory.
@@ -65,7 +67,7 @@ func NewShards(redis Primaries, o Options) *Shards {
 func (s *Shards) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
-	for ; ctx.Err() == nil; sleep(ctx, idleInterval) {
+	for ; ctx.Err() == nil; wait.Sleep(ctx, idleInterval) {
 		names := s.redis.Shards()
 		s.mu.Lock()
 		for _, name := range names {

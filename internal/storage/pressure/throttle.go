@@ -6,6 +6,8 @@ import (
 	"errors"
 	"sync/atomic"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -147,7 +149,7 @@ func (t *throttle) admitThrottled(ctx context.Context, w Write) (admitted bool) 
 		if timeIsUp || t.checkTransaction(w) != nil {
 			return false
 		}
-		sleep(settling, step)
+		wait.Sleep(settling, step)
 	}
 	return true
 }
@@ -173,8 +175,8 @@ func (t *throttle) pace(ctx context.Context, topic *topic, bytes float64) {
 		rate := t.monitor.estimate().rate(t.limit(topic)) / float64(t.pacing.Load())
 		topic.paid = topic.paid.Add(min(step, time.Duration(bytes/rate*float64(time.Second))))
 		bytes -= rate * step.Seconds()
-		if wait := time.Until(topic.paid); wait > 0 {
-			sleep(ctx, wait)
+		if ahead := time.Until(topic.paid); ahead > 0 {
+			wait.Sleep(ctx, ahead)
 		}
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"sync"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -80,7 +82,7 @@ func (ts *topics) run(ctx context.Context, m *Monitor, survey Survey) {
 				ts.update(found, included, u)
 			}
 		}
-		sleep(ctx, max(surveyPause, surveyDuty*time.Since(began)))
+		wait.Sleep(ctx, max(surveyPause, surveyDuty*time.Since(began)))
 	}
 }
 
@@ -154,7 +156,7 @@ func (ts *topics) leave(t *topic, cost int64, admitted bool) {
 // limit returns the usage up to which a topic is written, and asks for a survey. Until the first one, any topic may be
 // large. Other brokers are assumed to have added as much as this one.
 func (ts *topics) limit(t *topic, u Usage, brokers int) int64 {
-	notify(ts.wanted)
+	wait.Notify(ts.wanted)
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	if !ts.surveyed {

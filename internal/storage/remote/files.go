@@ -55,7 +55,7 @@ func (r *Reader) open(ctx context.Context, f *tables.File) (*dataFile, error) {
 		})
 	}
 	defer r.files.release(e)
-	got, err := wait(ctx, e)
+	got, err := awaitLoad(ctx, e)
 	return got.data, fileError(f.Location, err)
 }
 
@@ -67,8 +67,8 @@ func fileError(location string, err error) error {
 	return fmt.Errorf("data file %s: %w", location, err)
 }
 
-// wait returns an entry's value once it is loaded. A loaded value is returned even if ctx has ended.
-func wait[K comparable, V any](ctx context.Context, e *entry[K, V]) (v V, err error) {
+// awaitLoad returns an entry's value once it is loaded. A loaded value is returned even if ctx has ended.
+func awaitLoad[K comparable, V any](ctx context.Context, e *entry[K, V]) (v V, err error) {
 	select {
 	case <-e.ready:
 		return e.value, e.err
@@ -127,7 +127,7 @@ func (r *Reader) deleted(ctx context.Context, s *snapshot, f *tables.File) (*dat
 		go r.fill(e, func(ctx context.Context) (fileMetadata, int64, error) { return r.readDeletes(ctx, f, files) })
 	}
 	defer r.files.release(e)
-	got, err := wait(ctx, e)
+	got, err := awaitLoad(ctx, e)
 	return got.deleted, err
 }
 

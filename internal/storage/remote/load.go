@@ -23,7 +23,7 @@ type blockEntry = entry[blockKey, *block]
 func (r *Reader) withBlock(ctx context.Context, d *dataFile, index int, bytes int64, do func(b *block)) error {
 	e := r.acquireBlock(d, index, bytes)
 	defer r.blockCache.release(e)
-	b, err := wait(ctx, e)
+	b, err := awaitLoad(ctx, e)
 	if err == nil {
 		do(b)
 	}

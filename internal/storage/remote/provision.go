@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -92,10 +93,7 @@ func (p *Provisioner) sync(ctx context.Context, missing []*metadata.Topic) {
 	})
 	if err != nil && ctx.Err() == nil {
 		p.log.Warn("cannot create the table of a tiered topic", "error", err, "retry_in", provisionRetry)
-		select {
-		case <-ctx.Done():
-		case <-time.After(provisionRetry):
-		}
+		wait.Sleep(ctx, provisionRetry)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

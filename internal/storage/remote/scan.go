@@ -165,7 +165,7 @@ func (w *scan) merge(ctx context.Context, c *cluster) error {
 			s := left[0]
 			left = left[1:]
 			e := w.acquireBlock(s.d, s.index, 0)
-			p, err := wait(ctx, e)
+			p, err := awaitLoad(ctx, e)
 			if err != nil {
 				w.blockCache.release(e)
 				return fileError(s.d.location, err)

@@ -17,6 +17,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Topics is the part of metadata.Store that the announcer uses. It is safe for concurrent use.
@@ -102,10 +103,7 @@ func (a *Announcer) owns(topic string) bool { return a.Owns == nil || a.Owns(top
 // Wake schedules a Sync. It does not block.
 func (a *Announcer) Wake() {
 	a.init()
-	select {
-	case a.wake <- struct{}{}:
-	default:
-	}
+	wait.Notify(a.wake)
 }
 
 // Run calls Sync after each Wake, until ctx ends.

@@ -15,6 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // copyScheduler runs copy rounds to the remote tier in the background.
@@ -103,7 +104,7 @@ func (c *copyScheduler) jobs(targets []tick.Target) []copying.Job {
 		if list := parts[topic.ID]; len(list) > 0 {
 			jobs = append(jobs, copying.Job{
 				Topic: topic, Targets: list, Urgent: c.pressure.active(), Changed: c.statuses.markChanged,
-				Verified: func() { notify(c.verified) }, Sparse: func() { c.wake() },
+				Verified: func() { wait.Notify(c.verified) }, Sparse: func() { c.wake() },
 			})
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/storage/pressure"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -77,7 +78,7 @@ func (p *pressureTracker) submit(u pressure.Usage) {
 	p.mu.Lock()
 	p.usages[u.Shard] = u
 	p.mu.Unlock()
-	notify(p.submitted)
+	wait.Notify(p.submitted)
 }
 
 func (p *pressureTracker) takeReadings() []pressure.Usage {

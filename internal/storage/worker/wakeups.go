@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // wakeups collects the requests for a tick ahead of schedule. It is safe for concurrent use.
@@ -27,7 +28,7 @@ func (w *wakeups) add(refs []partition.Ref) {
 		w.refs[ref] = struct{}{}
 	}
 	w.mu.Unlock()
-	notify(w.signal)
+	wait.Notify(w.signal)
 }
 
 // take returns and clears the requested partitions. nil means all partitions.
@@ -40,12 +41,4 @@ func (w *wakeups) take() map[partition.Ref]struct{} {
 	}
 	w.refs, w.all = map[partition.Ref]struct{}{}, false
 	return refs
-}
-
-// notify signals on a channel of capacity 1, unless a signal is pending.
-func notify(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }

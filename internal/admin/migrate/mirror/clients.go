@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // watchProducers returns the mirrors whose sources are written to within o.Quiet, or have a transaction open after it.
@@ -21,7 +23,7 @@ func (m *Move) watchProducers(ctx context.Context, o StatusOptions) (written []s
 	for left := o.Quiet; left > 0 && !slices.ContainsFunc(m.partitions(), hasGrown); {
 		pause := min(left, max(o.Pause, 100*time.Millisecond))
 		left -= pause
-		_ = sleep(ctx, pause) // the survey checks ctx
+		wait.Sleep(ctx, pause) // the survey checks ctx
 		if err := m.survey(ctx); err != nil {
 			return nil, err
 		}

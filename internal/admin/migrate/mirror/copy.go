@@ -13,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/admin/migrate"
 	"github.com/korvet-io/korvet/internal/kafka/mirrorwire"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -78,7 +79,7 @@ func (m *Move) copyRounds(ctx context.Context, follow bool) error {
 			m.refreshedAt = time.Time{}
 		}
 		if checking || m.refreshedAt.IsZero() {
-			_ = sleep(ctx, retryPause-time.Since(began)) // the loop checks ctx
+			wait.Sleep(ctx, retryPause-time.Since(began)) // the loop checks ctx
 		}
 	}
 	return ctx.Err()
@@ -137,7 +138,7 @@ func (l *lane) run(ctx context.Context, until time.Time) {
 		}
 		if !next.behind && l.follow {
 			pause := min(max(minTailPause, time.Duration(len(next.parts))*tailPausePerPartition), maxTailPause)
-			_ = sleep(ctx, min(pause-time.Since(began), time.Until(until))) // the loop checks ctx
+			wait.Sleep(ctx, min(pause-time.Since(began), time.Until(until))) // the loop checks ctx
 		}
 	}
 	close(loads)

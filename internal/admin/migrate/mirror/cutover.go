@@ -10,6 +10,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/migrate"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 var errNotStarted = errors.New("the target has none of the topics: begin with --run")
@@ -126,7 +127,7 @@ func (m *Move) awaitQuiet(ctx context.Context, o CutoverOptions) (sourceEnds, er
 			return nil, err
 		}
 		ends := m.sourceEnds()
-		_ = sleep(ctx, o.Quiet) // the survey checks ctx
+		wait.Sleep(ctx, o.Quiet) // the survey checks ctx
 		switch busy, err := m.busyTopics(ctx, ends); {
 		case err != nil, len(busy) == 0:
 			return ends, err

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // follower copies one kind of state other than records. It runs beside the copy, so that it adds no lag.
@@ -46,7 +48,7 @@ func (m *Move) startFollowers(ctx context.Context) (stop func()) {
 	var all sync.WaitGroup
 	for _, f := range m.followers {
 		all.Go(func() {
-			for pause, failing := f.every, false; sleep(ctx, pause) == nil; {
+			for pause, failing := f.every, false; wait.Sleep(ctx, pause); {
 				began := time.Now()
 				err := f.follow(ctx, *m.followed.Load())
 				lasts := err != nil && ctx.Err() == nil && (failing || !retriable(err))

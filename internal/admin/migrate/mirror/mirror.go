@@ -23,6 +23,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/migrate"
 	"github.com/korvet-io/korvet/internal/admin/migrate/schemacopy"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Options describe a move.
@@ -203,8 +204,8 @@ func retry(ctx context.Context, f func() error) error {
 		if err == nil || !retriable(err) || time.Since(began) > retryTimeout {
 			return err
 		}
-		if err := sleep(ctx, retryPause); err != nil {
-			return err
+		if !wait.Sleep(ctx, retryPause) {
+			return ctx.Err()
 		}
 	}
 }
@@ -218,14 +219,4 @@ func (e finalError) Unwrap() error { return e.error }
 
 func retriable(err error) bool {
 	return !errors.As(err, new(finalError)) && !schemacopy.IsFinal(err) && migrate.Retriable(err)
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
-	}
-	return ctx.Err()
 }

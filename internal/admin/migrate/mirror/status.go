@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Progress is the progress of one run.
@@ -134,7 +136,7 @@ func (m *Move) Status(ctx context.Context, o StatusOptions) (*Status, error) {
 		return nil, err
 	}
 	if rest := o.Pause - time.Since(began); before > 0 && rest > 0 {
-		_ = sleep(ctx, rest) // the survey checks ctx
+		wait.Sleep(ctx, rest) // the survey checks ctx
 		if err := m.survey(ctx); err != nil {
 			return nil, err
 		}

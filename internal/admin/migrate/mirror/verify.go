@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Checked is what the verification of one topic has found.
@@ -62,8 +63,8 @@ func (m *Move) compareAll(ctx context.Context) error {
 		case time.Since(progress) > retryTimeout:
 			return fmt.Errorf("verify: %w", m.waiting)
 		}
-		if err := sleep(ctx, retryPause); err != nil {
-			return err
+		if !wait.Sleep(ctx, retryPause) {
+			return ctx.Err()
 		}
 	}
 }

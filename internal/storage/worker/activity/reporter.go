@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -73,10 +74,7 @@ func (r *Reporter) Touch(ref partition.Ref) {
 		return
 	}
 	r.touched[id], r.pending[id] = time.Now(), struct{}{}
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	wait.Notify(r.wake)
 }
 
 // Run sends reports until ctx ends. Failures need no log: workers read all partitions while a broker's reports are
@@ -87,10 +85,7 @@ func (r *Reporter) Run(ctx context.Context) {
 		if r.Flush(ctx) != nil {
 			next = time.Second
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(reportPause):
-		}
+		wait.Sleep(ctx, reportPause)
 		select {
 		case <-ctx.Done():
 		case <-r.wake:

@@ -16,6 +16,7 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/l0"
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -67,12 +68,7 @@ type Collector struct {
 // round, at the given interval.
 func (c *Collector) Run(ctx context.Context, every time.Duration, responsible func() bool) {
 	var last time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(every):
-		}
+	for wait.Sleep(ctx, every) {
 		if !responsible() {
 			c.Observer.L0OldestReference(0)
 			continue

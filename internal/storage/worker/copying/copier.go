@@ -26,6 +26,7 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/worker/lifecycle"
 	"github.com/korvet-io/korvet/internal/storage/worker/replicas"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Tables provides the tables of the remote tier. It is safe for concurrent use.
@@ -160,7 +161,7 @@ type Dependencies struct {
 type Copier struct {
 	Dependencies
 	now     func() time.Time
-	wait    func(ctx context.Context, d time.Duration) error
+	sleep   func(ctx context.Context, d time.Duration) bool
 	random  func() string
 	limiter byteLimiter
 	slots   slots
@@ -179,7 +180,7 @@ type Copier struct {
 // New returns a Copier.
 func New(d Dependencies) *Copier {
 	c := &Copier{
-		Dependencies: d, now: time.Now, wait: sleep, random: randomName,
+		Dependencies: d, now: time.Now, sleep: wait.Sleep, random: randomName,
 		ends: map[uuid.UUID]map[int32]int64{}, failures: map[uuid.UUID]string{}, held: map[uuid.UUID]bool{},
 		compared: map[partition.Ref]comparison{}, stuck: map[partition.Ref]bool{}, warned: map[uuid.UUID]string{},
 	}

@@ -9,6 +9,6 @@ import (
 const BurstInterval = burstInterval
 
 // SetClock replaces the copier's clock, and how it waits.
-func (c *Copier) SetClock(now func() time.Time, wait func(ctx context.Context, d time.Duration) error) {
-	c.now, c.wait = now, wait
+func (c *Copier) SetClock(now func() time.Time, sleep func(ctx context.Context, d time.Duration) bool) {
+	c.now, c.sleep = now, sleep
 }

@@ -202,7 +202,7 @@ func TestCopiesAndMergesObeyTheRateLimit(t *testing.T) {
 	now := time.Now()
 	c.Storage.Copier.SetClock(
 		func() time.Time { return now.Add(time.Duration(waited.Load())) },
-		func(_ context.Context, d time.Duration) error { waited.Add(int64(d)); return nil },
+		func(_ context.Context, d time.Duration) bool { waited.Add(int64(d)); return true },
 	)
 	p := c.Tiered("events", nil)
 	ms := c.Now()

@@ -56,21 +56,10 @@ func (r *throttledReader) Read(p []byte) (int, error) {
 	r.bytes += int64(n)
 	if limit > 0 && n > 0 {
 		if delay := c.limiter.reserve(c.now(), n, limit); delay > 0 {
-			if err := c.wait(r.ctx, delay); err != nil {
-				return 0, err
+			if !c.sleep(r.ctx, delay) {
+				return 0, context.Cause(r.ctx)
 			}
 		}
 	}
 	return n, err
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

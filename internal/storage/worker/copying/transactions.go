@@ -38,9 +38,10 @@ func (c *Copier) awaitMarkers(ctx context.Context, j *Job) (err error) {
 		return len(list) > 0 && len(stable(&t, list)) == 0 && t.Status.Now < list[0].LastMs+justSealedMs
 	}
 	for n := 0; err == nil && n < markerPauses && slices.ContainsFunc(j.Targets, held); n++ {
-		if err = c.wait(ctx, markerPause); err == nil {
-			err = c.refreshTargets(ctx, j)
+		if !c.sleep(ctx, markerPause) {
+			return context.Cause(ctx)
 		}
+		err = c.refreshTargets(ctx, j)
 	}
 	return err
 }

@@ -45,11 +45,11 @@ func restoreTimestamps(records []*kgo.Record, batches []byte) error {
 			r.Timestamp = unwrap(r.Timestamp)
 		}
 	}
-	for FrameSize(batches) > 0 {
-		raw := batches[:FrameSize(batches)]
+	for batch.FrameSize(batches) > 0 {
+		raw := batches[:batch.FrameSize(batches)]
 		batches = batches[len(raw):]
 		h, whole := batch.Peek(raw)
-		if !whole || BeginsWithOldMessage(raw) || h.MaxTimestamp <= MaxKgoTimestamp {
+		if !whole || batch.BeginsWithOldMessage(raw) || h.MaxTimestamp <= MaxKgoTimestamp {
 			continue
 		}
 		records = atOrAfter(records, h.BaseOffset)

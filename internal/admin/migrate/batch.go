@@ -4,15 +4,13 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"math"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-)
 
-// batchOverhead is the size of a record batch without records.
-const batchOverhead = 61
+	"github.com/korvet-io/korvet/internal/record/batch"
+)
 
 // batchBuilder collects records for one batch.
 type batchBuilder struct {
@@ -34,7 +32,7 @@ func (b *batchBuilder) add(r *kgo.Record, limit int) bool {
 	}
 	before := len(b.records)
 	b.records = appendRecord(b.records, r, int32(b.count), ms-b.first)
-	if over := batchOverhead+len(b.records) > limit; over && b.count > 0 {
+	if over := batch.HeaderSize+len(b.records) > limit; over && b.count > 0 {
 		b.records = b.records[:before]
 		return false
 	} else if over {
@@ -63,7 +61,7 @@ var zstdOnly = []kgo.CompressionCodec{kgo.ZstdCompression()}
 // encode encodes the batch with base, the offset of its first record, as the sequence number. The broker therefore
 // appends it at that offset or not at all, and only once.
 func (b *batchBuilder) encode(producer int64, epoch int16, base int64) ([]byte, error) {
-	batch := kmsg.RecordBatch{
+	encoded := kmsg.RecordBatch{
 		PartitionLeaderEpoch: -1, Magic: 2, LastOffsetDelta: int32(b.count - 1), FirstTimestamp: b.first,
 		MaxTimestamp: b.max, ProducerID: producer, ProducerEpoch: epoch, FirstSequence: int32(base & math.MaxInt32),
 		NumRecords: int32(b.count), Records: b.records,
@@ -74,11 +72,9 @@ func (b *batchBuilder) encode(producer int64, epoch int16, base int64) ([]byte, 
 			return nil, fmt.Errorf("make compressor: %w", err)
 		}
 		packed, codec := c.Compress(new(bytes.Buffer), b.records)
-		batch.Records, batch.Attributes = packed, int16(codec)
+		encoded.Records, encoded.Attributes = packed, int16(codec)
 	}
-	const fromEpoch, fromAttributes = 12, 21 // where the length and the CRC start counting
-	raw := batch.AppendTo(nil)
-	binary.BigEndian.PutUint32(raw[8:], uint32(len(raw)-fromEpoch))
-	binary.BigEndian.PutUint32(raw[17:], crc32.Checksum(raw[fromAttributes:], crc32.MakeTable(crc32.Castagnoli)))
+	raw := encoded.AppendTo(nil)
+	batch.Seal(raw)
 	return raw, nil
 }

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"math"
 	"time"
@@ -27,8 +26,8 @@ func (a *API) admitRecords(v *topicView, raw []byte, version int16) (*batch.Batc
 	if raw == nil {
 		return nil, refuse(kerr.InvalidRecord, "records are null")
 	}
-	if size, whole := batchSize(raw); whole && size > int(v.MaxMessageBytes) {
-		return nil, tooLarge(size, v)
+	if batch.IsSingle(raw) && len(raw) > int(v.MaxMessageBytes) {
+		return nil, tooLarge(len(raw), v)
 	}
 	lim := batch.Limits{
 		MaxRecords:      a.settings.MaxBatchRecords,
@@ -65,8 +64,7 @@ func (a *API) admitRecords(v *topicView, raw []byte, version int16) (*batch.Batc
 // inflatedSize returns an upper bound on the memory for the decompressed records, or 0 if the batch header says that
 // they are not compressed.
 func (a *API) inflatedSize(raw []byte, version int16) int {
-	const attributes, codecBits = 22, 7
-	if version >= 3 && (len(raw) <= attributes || raw[attributes]&codecBits == 0) {
+	if version >= 3 && !batch.IsCompressed(raw) {
 		return 0
 	}
 	return min(a.settings.MaxBatchDecompressedBytes, a.settings.MaxDecompressedBytes)
@@ -103,15 +101,6 @@ func (v *topicView) redisCost(b *batch.Batch) int64 {
 		return pressure.Cost(1, l0ref.MaxSize)
 	}
 	return pressure.Cost(1, len(b.Raw))
-}
-
-// batchSize returns the size that a record batch's length field declares, and whether raw has exactly that size.
-func batchSize(raw []byte) (size int, whole bool) {
-	if len(raw) <= 16 || raw[16] != 2 {
-		return 0, false
-	}
-	size = int(int32(binary.BigEndian.Uint32(raw[8:]))) + 12
-	return size, size == len(raw)
 }
 
 func tooLarge(size int, v *topicView) error {

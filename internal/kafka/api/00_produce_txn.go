@@ -1,12 +1,11 @@
 package api
 
 import (
-	"encoding/binary"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/korvet-io/korvet/internal/coordinator/txn"
 	"github.com/korvet-io/korvet/internal/coordinator/txncoord"
+	"github.com/korvet-io/korvet/internal/record/batch"
 )
 
 // The first Produce versions that support TRANSACTION_ABORTABLE, and that implicitly add their partitions to the
@@ -17,16 +16,12 @@ const (
 )
 
 // transactionalProducer reads the producer of a transactional batch that has not been validated yet.
-func (part *producePartition) transactionalProducer() (p txn.Producer, ok bool) {
-	const magic, attributes, transactionalBit, producerID, producerEpoch, headerSize = 16, 22, 0x10, 43, 51, 61
-	raw := part.records
-	if part.dropped || part.offsets != nil || len(raw) < headerSize || raw[magic] != 2 ||
-		raw[attributes]&transactionalBit == 0 {
-		return p, false
+func (part *producePartition) transactionalProducer() (txn.Producer, bool) {
+	if part.dropped || part.offsets != nil {
+		return txn.Producer{}, false
 	}
-	p.ID = int64(binary.BigEndian.Uint64(raw[producerID:]))
-	p.Epoch = int16(binary.BigEndian.Uint16(raw[producerEpoch:]))
-	return p, true
+	id, epoch, ok := batch.PeekTransaction(part.records)
+	return txn.Producer{ID: id, Epoch: epoch}, ok
 }
 
 // checkTransaction returns the one producer of the request's transactional batches, or nil if it has none.

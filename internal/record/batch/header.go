@@ -50,6 +50,12 @@ func checksum(raw []byte) uint32 { return crc32.Checksum(raw[atAttributes:], cas
 
 func sealCRC(raw []byte) { binary.BigEndian.PutUint32(raw[atCRC:], checksum(raw)) }
 
+// Seal sets the length and the CRC of a batch whose other bytes are final.
+func Seal(raw []byte) {
+	putInt32(raw, atLength, int32(len(raw)-lengthOverhead))
+	sealCRC(raw)
+}
+
 // Header holds the fields that Peek reads from a stored batch.
 type Header struct {
 	BaseOffset   int64

@@ -18,7 +18,7 @@ import (
 // that the response covers. It reuses the response's memory, and decompresses nothing but old messages.
 func committed(resp *kmsg.FetchResponseTopicPartition, from int64) (batches []byte, next int64, err error) {
 	data, next := resp.RecordBatches, from
-	if kafkaadmin.BeginsWithOldMessage(data) {
+	if batch.BeginsWithOldMessage(data) {
 		return convertMessages(data, from)
 	}
 	aborts, aborting := resp.AbortedTransactions, map[int64]bool{}
@@ -26,7 +26,7 @@ func committed(resp *kmsg.FetchResponseTopicPartition, from int64) (batches []by
 		return cmp.Compare(a.FirstOffset, b.FirstOffset)
 	})
 	kept := 0
-	for at := 0; kafkaadmin.FrameSize(data[at:]) > 0 && !kafkaadmin.BeginsWithOldMessage(data[at:]); {
+	for at := 0; batch.FrameSize(data[at:]) > 0 && !batch.BeginsWithOldMessage(data[at:]); {
 		h, whole := batch.Peek(data[at:])
 		if !whole {
 			return nil, from, batch.ErrCorrupt
@@ -54,8 +54,8 @@ func convertMessages(data []byte, from int64) (batches []byte, next int64, err e
 	var out rebuilder
 	decompressor := kgo.DefaultDecompressor()
 	next = from
-	for err == nil && kafkaadmin.BeginsWithOldMessage(data) {
-		message := &kmsg.FetchResponseTopicPartition{RecordBatches: data[:kafkaadmin.FrameSize(data)]}
+	for err == nil && batch.BeginsWithOldMessage(data) {
+		message := &kmsg.FetchResponseTopicPartition{RecordBatches: data[:batch.FrameSize(data)]}
 		data = data[len(message.RecordBatches):]
 		var records []*kgo.Record // several if it is compressed
 		var end int64

@@ -126,8 +126,8 @@ func (m *Move) readSamples(ctx context.Context, parts []*partition, samples map[
 }
 
 func (s *sample) read(resp *kmsg.FetchResponseTopicPartition, from int64, skipped skips) error {
-	for data := resp.RecordBatches; kafkaadmin.FrameSize(data) > 0; data = data[kafkaadmin.FrameSize(data):] {
-		s.fetched += int64(kafkaadmin.FrameSize(data))
+	for data := resp.RecordBatches; batch.FrameSize(data) > 0; data = data[batch.FrameSize(data):] {
+		s.fetched += int64(batch.FrameSize(data))
 	}
 	batches, next, err := skipped.committed(resp, from)
 	s.covered = next - from

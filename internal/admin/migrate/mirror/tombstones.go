@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 )
@@ -63,7 +62,7 @@ func (d *deletions) mayPass(t *topic, gapsEnd int64) bool {
 // lastGapEnd returns an offset after the last one for which a response has no record or marker, or 0 for none.
 func lastGapEnd(resp *kmsg.FetchResponseTopicPartition, from int64) (end int64) {
 	data := resp.RecordBatches
-	if kafkaadmin.BeginsWithOldMessage(data) { // compressed messages do not show their offsets
+	if batch.BeginsWithOldMessage(data) { // compressed messages do not show their offsets
 		return max(resp.LastStableOffset, resp.HighWatermark)
 	}
 	for h := range eachBatch(data) {

@@ -97,8 +97,10 @@ func planPartition(p int32, data []File, deletes []Deletes, r *MergeRules) (grou
 			flush()
 		}
 		g.files, g.bytes = append(g.files, f), g.bytes+f.Bytes
-		must = must || overlaps || deleted
-		repair = repair || f.Outdated() || f.NeedsBackfill(r.backfill, r.untypedUntil) || r.refills.Needs(&f)
+		// An engine's file waits for a merge that is due. Rewriting it at once would make the engine's next statement fail.
+		refill := r.refills.Needs(&f)
+		must = must || overlaps || deleted || refill
+		repair = repair || f.Outdated() || f.NeedsBackfill(r.backfill, r.untypedUntil) || (refill && f.Own())
 		end = max(end, f.Last)
 	}
 	flush()

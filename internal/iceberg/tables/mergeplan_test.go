@@ -26,3 +26,15 @@ func TestMergesRewriteARowFewTimes(t *testing.T) {
 		t.Errorf("each byte was rewritten %d times", times)
 	}
 }
+
+func TestAnEnginesFileIsRefilledOnlyWhenAMergeIsDue(t *testing.T) {
+	files := &Files{Data: map[int32][]File{0: {{Location: "data/00000-0-engine.parquet", Last: 9, Bytes: 1000}}}}
+	rules := &MergeRules{TargetBytes: 128 << 20, MinFiles: 16, RepairOnly: true, refills: Refills{engines: true}}
+	if groups := planMerge(files, rules); len(groups) != 0 {
+		t.Errorf("a tick without a due merge rewrites %d groups, want none", len(groups))
+	}
+	rules.RepairOnly = false
+	if groups := planMerge(files, rules); len(groups) != 1 {
+		t.Errorf("a due merge rewrites %d groups, want the engine's file", len(groups))
+	}
+}

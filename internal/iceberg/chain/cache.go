@@ -1,28 +1,22 @@
 package chain
 
 import (
-	"math"
 	"sync"
 
-	"github.com/hashicorp/golang-lru/v2/simplelru"
+	"github.com/korvet-io/korvet/internal/lru"
 )
 
 // Cache is an LRU cache of metadata files, which are immutable. Its limit counts their raw bytes; the parsed metadata
 // is several times larger. It is safe for concurrent use, and chains can share it.
 type Cache struct {
-	max int64
-
 	mu       sync.Mutex
-	bytes    int64
-	versions *simplelru.LRU[string, Version] // by location
+	versions *lru.Cache[string, Version] // by location
 }
 
 // NewCache returns a cache of at most maxBytes.
 func NewCache(maxBytes int64) *Cache {
-	c := &Cache{max: maxBytes}
-	// NewLRU fails only for a size below 1.
-	c.versions, _ = simplelru.NewLRU(math.MaxInt, func(_ string, v Version) { c.bytes -= int64(len(v.Raw)) })
-	return c
+	size := func(v Version) int64 { return int64(len(v.Raw)) }
+	return &Cache{versions: lru.New[string](lru.Options[Version]{MaxBytes: maxBytes, Size: size})}
 }
 
 // get returns a copy of a cached version, or nil.
@@ -46,10 +40,5 @@ func (c *Cache) put(v *Version) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.versions.Remove(v.Location)
 	c.versions.Add(v.Location, *v)
-	c.bytes += int64(len(v.Raw))
-	for c.bytes > c.max {
-		c.versions.RemoveOldest()
-	}
 }

@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"sync"
 
-	"github.com/hashicorp/golang-lru/v2/simplelru"
-
+	"github.com/korvet-io/korvet/internal/lru"
 	"github.com/korvet-io/korvet/internal/schema"
 )
 
@@ -98,35 +96,26 @@ const (
 
 // cache holds the compiled schemas that were used last.
 type cache struct {
-	mu    sync.Mutex
-	lru   *simplelru.LRU[cacheKey, *schema.Schema]
-	bytes int
+	mu      sync.Mutex
+	schemas *lru.Cache[cacheKey, *schema.Schema]
 }
 
 type cacheKey struct{ text, fingerprint string }
 
 func newCache() *cache {
-	c := &cache{}
-	c.lru, _ = simplelru.NewLRU(math.MaxInt, func(_ cacheKey, s *schema.Schema) { // the size is valid
-		c.bytes -= s.Size() + cacheOverhead
-	})
-	return c
+	size := func(s *schema.Schema) int64 { return int64(s.Size()) + cacheOverhead }
+	return &cache{schemas: lru.New[cacheKey](lru.Options[*schema.Schema]{MaxBytes: cacheBytes, Size: size, KeepNewest: true})}
 }
 
 func (c *cache) get(e *Entry) *schema.Schema {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s, _ := c.lru.Get(cacheKey{e.TextSum, e.Fingerprint})
+	s, _ := c.schemas.Get(cacheKey{e.TextSum, e.Fingerprint})
 	return s
 }
 
 func (c *cache) add(e *Entry, s *schema.Schema) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	key := cacheKey{e.TextSum, e.Fingerprint}
-	c.lru.Remove(key)
-	c.lru.Add(key, s)
-	for c.bytes += s.Size() + cacheOverhead; c.bytes > cacheBytes && c.lru.Len() > 1; {
-		c.lru.RemoveOldest()
-	}
+	c.schemas.Add(cacheKey{e.TextSum, e.Fingerprint}, s)
 }

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/golang-lru/v2/simplelru"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/korvet-io/korvet/internal/lru"
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 )
 
@@ -40,8 +40,7 @@ type Cache struct {
 	inFlight  *semaphore.Weighted
 
 	mu        sync.Mutex
-	blocks    *simplelru.LRU[block, *download]
-	bytes     int64
+	blocks    *lru.Cache[block, *download]
 	downloads map[block]*download
 	reuse     reuse
 }
@@ -54,10 +53,8 @@ func NewCache(objects *Objects, bytes int64, observer Observer) *Cache {
 		maxBlocks: int(min(inFlight/blockSize, maxReadBlocks)),
 		inFlight:  semaphore.NewWeighted(inFlight), downloads: map[block]*download{},
 	}
-	c.blocks, _ = simplelru.NewLRU(math.MaxInt, func(_ block, d *download) { // fails only for size 0
-		c.bytes -= int64(len(d.data)) + blockOverhead
-		c.reuse.evicted(d)
-	})
+	size := func(d *download) int64 { return int64(len(d.data)) + blockOverhead }
+	c.blocks = lru.New[block](lru.Options[*download]{MaxBytes: c.maxBytes, Size: size, Removed: c.reuse.evicted})
 	return c
 }
 
@@ -186,9 +183,6 @@ func (c *Cache) download(d *download) {
 	delete(c.downloads, d.block)
 	if d.err == nil {
 		c.blocks.Add(d.block, d)
-		for c.bytes += int64(len(d.data)) + blockOverhead; c.bytes > c.maxBytes; {
-			c.blocks.RemoveOldest()
-		}
 	}
 	close(d.done)
 }

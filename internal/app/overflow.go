@@ -21,7 +21,7 @@ func (b *Broker) runOverflow(ctx context.Context, p *parts) {
 	w := &overflow.Watcher{
 		HighWater: b.cfg.Storage.Worker.HighWaterPercent, Topics: topics{p.store.Topics, p.wakeWorker},
 		Usages: p.memory.Usages, Allowed: func() error { return p.store.Require(topicconfig.Overflow) },
-		Overflowed: b.metrics.TopicOverflowed, Log: b.log.With(componentKey, "worker"),
+		Overflowed: b.metrics.TopicOverflowed, Log: b.workerLog(),
 		Survey: func(ctx context.Context, shard string) (overflow.Survey, error) {
 			ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 			defer cancel()

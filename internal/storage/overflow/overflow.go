@@ -23,8 +23,6 @@ const (
 	recheckAfter = 10 * time.Second
 	// changePart is the part of maxmemory by which usage must change for an earlier survey.
 	changePart = 256
-	// warnEvery limits the warnings about an overflow that fails.
-	warnEvery = time.Minute
 )
 
 // Topics lists and changes topics; metadata.Topics implements it.
@@ -49,11 +47,10 @@ type Watcher struct {
 	Survey    func(ctx context.Context, shard string) (Survey, error)
 	// Allowed fails while the installation's storage format has no overflow.
 	Allowed    func() error
-	Overflowed func() // counts a topic
-	Log        *slog.Logger
+	Overflowed func()       // counts a topic
+	Log        *slog.Logger // must limit repeats: a failure is logged at every check
 
-	last     map[string]check // by shard
-	warnedAt time.Time
+	last map[string]check // by shard
 }
 
 // check is the outcome of a shard's last survey.
@@ -68,8 +65,7 @@ func (w *Watcher) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		began := time.Now()
 		for _, u := range w.Usages() {
-			if err := w.check(ctx, u); err != nil && ctx.Err() == nil && time.Since(w.warnedAt) >= warnEvery {
-				w.warnedAt = time.Now()
+			if err := w.check(ctx, u); err != nil && ctx.Err() == nil {
 				w.Log.Warn("Redis is short of memory, but its largest topics cannot overflow to the remote tier",
 					"redis", u.Shard, "error", err)
 			}

@@ -171,7 +171,7 @@ func (b *Broker) openServer(p *parts, schema *topicconfig.Schema) {
 		Metrics: b.metrics, Validator: validation.New(p.schemas, b.metrics), Replicas: p.knownReplicas,
 	}, b.apiSettings())
 	p.server = server.New(server.Options{
-		Handler: p.handler, Responses: p.handler.FetchMemory(), Settings: serverSettings(&b.cfg),
+		Handler: p.handler, Responses: p.handler.FetchMemory(), Settings: server.NewSettings(&b.cfg),
 		Log: b.log.With(componentKey, "server"), Metrics: b.metrics, Now: time.Now,
 	})
 }
@@ -190,7 +190,7 @@ func (b *Broker) openLogs(p *parts, options redisio.Options) {
 		p.reader = remote.NewReader(p.tier, b.readerSettings(), b.metrics.IndexCache)
 	}
 	p.refusals = &refusals{log: b.log, now: time.Now, count: b.metrics.WriteRefused, full: p.wakeWorker}
-	p.dictionaries = dictionary.New(b.dictionarySettings(), dictionary.Dependencies{
+	p.dictionaries = dictionary.New(dictionary.NewSettings(&b.cfg), dictionary.Dependencies{
 		Store: dictionary.RedisStore{Local: p.localStore}, Observer: observer{b.metrics, p.refusals},
 		Log: b.log.With(componentKey, "dictionary"), Now: time.Now,
 		Alive: func(topic, id string) bool { return topicExists(p.store, topic, id) },

@@ -7,90 +7,20 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/kafka/api"
-	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/record"
-	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
-// Fixed limits that keep a single request from exhausting the broker's memory.
-const (
-	maxPartitions       = 10_000
-	maxPartitionsTotal  = 200_000
-	maxConfigValueBytes = 32 << 10
-)
-
-func serverSettings(all *config.Config) server.Settings {
-	c := &all.Broker
-	s := server.DefaultSettings()
-	s.MaxArrivingBytes = int(all.Memory.ArrivingRequests)
-	if all.Authenticates() {
-		s.LoginPoolBytes = s.MaxArrivingBytes / 8
-		s.MaxArrivingBytes -= s.LoginPoolBytes
-	}
-	s.MaxRequestBytes = int(c.MaxRequestBytes)
-	s.MaxPendingBytes = int64(c.MaxPendingBytes)
-	s.ResumePendingBytes = int64(c.ResumePendingBytes)
-	s.MaxInFlight = c.MaxInFlightRequests
-	s.MaxConnections = c.MaxConnections
-	s.MaxConnectionsPerIP = c.MaxConnectionsPerIP
-	s.IdleTimeout = c.ConnectionsMaxIdle
-	s.FrameTimeout = c.FrameTimeout
-	s.WriteTimeout = c.ResponseQueueTimeout
-	s.MaxSession, s.FailedLoginDelay = all.Login.MaxSession, all.Login.FailureDelay
-	return s
-}
-
 func (b *Broker) apiSettings() api.Settings {
-	c := &b.cfg.Broker
-	s := api.DefaultSettings()
-	s.InlineBatches = b.cfg.Storage.Shared.InlineBytes > 0
-	s.MaxControlRequestBytes = int(c.MaxControlRequestBytes)
-	s.MaxDecompressedBytes = int(c.MaxDecompressedBytes)
-	s.MaxBatchRecords = c.MaxBatchRecords
-	s.MaxBatchDecompressedBytes = int(c.MaxBatchDecompressedBytes)
-	s.FetchMaxBytes = int(c.FetchMaxBytes)
-	s.FetchMemoryBytes = int(b.cfg.Memory.FetchResponses)
-	s.FetchMaxWait = c.FetchMaxWait
-	s.FetchPartitionMaxBytes = int(c.FetchPartitionMaxBytes)
-	s.MaxFetchSessions = c.FetchSessions
-	s.OffsetMetadataMax = b.cfg.Groups.OffsetMetadataMaxBytes
-	s.MaxMemberMetadataBytes = int(b.cfg.Groups.MaxMemberMetadataBytes)
-	s.AutoCreate = c.AutoCreateTopics
-	s.NumPartitions = c.NumPartitions
-	s.MaxPartitions = maxPartitions
-	s.MaxPartitionsTotal = maxPartitionsTotal
-	s.MaxConfigValueBytes = maxConfigValueBytes
+	s := api.NewSettings(&b.cfg)
 	s.Broker = brokerSettings(b.opt.Kafka)
 	return s
 }
 
 func (b *Broker) partitionSettings(owner string) partition.Settings {
-	c := &b.cfg.Broker
-	s := partition.DefaultSettings()
-	s.MaxValueBytes = int(b.cfg.Broker.MaxBatchDecompressedBytes)
-	s.Namespace = b.cfg.Namespace
+	s := partition.NewSettings(&b.cfg)
 	s.Owner = owner
-	s.Lease = c.LeaseDuration
-	s.ProduceTimeout = c.ProduceTimeout
-	s.RequestTimeout = min(b.cfg.Messages.Timeout, s.RequestTimeout)
-	s.TailCacheBytes = int64(c.TailCacheBytes)
-	s.ReadAhead = c.ReadAheadAnswers
-	s.ReadAheadTTL = c.ReadAheadKept
-	s.ProducerExpiry = c.ProducerIDExpiration
-	s.RemoteEndWait = b.cfg.Storage.Remote.EndWait
-	s.RemoteMaxWait, s.RemoteSearch = b.cfg.Storage.Remote.FetchMaxWait, b.cfg.Storage.Remote.ListTimeout
-	return s
-}
-
-func (b *Broker) dictionarySettings() dictionary.Settings {
-	c := &b.cfg.Storage.Compression
-	s := dictionary.DefaultSettings()
-	s.Namespace = b.cfg.Namespace
-	s.ClockIDs = b.cfg.Messages.Cluster
-	s.SampleRecords, s.SampleBytes, s.MaxBytes, s.Retrain = c.SampleRecords, int(c.SampleBytes), int(c.MaxBytes),
-		c.Retrain
 	return s
 }
 

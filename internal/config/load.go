@@ -102,6 +102,18 @@ func Load(sources Sources) (*Config, *Values, error) {
 	return c, values, nil
 }
 
+// Defaults returns every setting's default, for the default memory budget. It reads no source, and leaves out the values
+// that Load derives from others, such as the advertised host.
+func Defaults() *Config {
+	c := &Config{}
+	values := &Values{index: map[string]int{}}
+	for i := range settings() {
+		c.set(&settings()[i], nil, values)
+	}
+	c.divideMemory(nil, values)
+	return c
+}
+
 // set assigns the effective value of one setting: chosen, inherited or default.
 func (c *Config) set(row *setting, chosen map[string]entry, values *Values) {
 	text, origin, file := row.def, originDefault, ""

@@ -1,8 +1,12 @@
 package api
 
-import "time"
+import (
+	"time"
 
-// Settings are the static broker settings that the API uses. Zero values are not defaults; start from DefaultSettings.
+	"github.com/korvet-io/korvet/internal/config"
+)
+
+// Settings are the static broker settings that the API uses. Zero values are not defaults; start from NewSettings.
 type Settings struct {
 	// MaxControlRequestBytes bounds the body of every request except Produce, which only the listener limits. It also
 	// bounds the total size of the large requests being served, whose decoded form is many times larger.
@@ -30,19 +34,33 @@ type Settings struct {
 	GroupSettings
 }
 
-// DefaultSettings returns the defaults.
-func DefaultSettings() Settings {
+// NewSettings returns the settings for a configuration. The caller adds Broker.
+func NewSettings(c *config.Config) Settings {
 	return Settings{
-		MaxControlRequestBytes:    8 << 20,
-		MaxDecompressedBytes:      96 << 20,
-		MaxBatchRecords:           150_000,
-		MaxBatchDecompressedBytes: 16 << 20,
-		InlineBatches:             true,
-		FetchMaxBytes:             55 << 20,
-		FetchMemoryBytes:          128 << 20,
-		MaxFetchSessions:          1000,
+		MaxControlRequestBytes:    int(c.Broker.MaxControlRequestBytes),
+		MaxDecompressedBytes:      int(c.Broker.MaxDecompressedBytes),
+		MaxBatchRecords:           c.Broker.MaxBatchRecords,
+		MaxBatchDecompressedBytes: int(c.Broker.MaxBatchDecompressedBytes),
+		InlineBatches:             c.Storage.Shared.InlineBytes > 0,
+		FetchMaxBytes:             int(c.Broker.FetchMaxBytes),
+		FetchMemoryBytes:          int(c.Memory.FetchResponses),
+		FetchMaxWait:              c.Broker.FetchMaxWait,
+		FetchPartitionMaxBytes:    int(c.Broker.FetchPartitionMaxBytes),
+		MaxFetchSessions:          c.Broker.FetchSessions,
 		FetchSessionEvictAfter:    2 * time.Minute,
-		TopicSettings:             DefaultTopicSettings(),
-		GroupSettings:             DefaultGroupSettings(),
+		TopicSettings: TopicSettings{
+			AutoCreate:          c.Broker.AutoCreateTopics,
+			NumPartitions:       c.Broker.NumPartitions,
+			MaxPartitions:       10_000,
+			MaxPartitionsTotal:  200_000,
+			MaxConfigValueBytes: 32 << 10,
+		},
+		GroupSettings: GroupSettings{
+			OffsetMetadataMax:      c.Groups.OffsetMetadataMaxBytes,
+			MaxMemberMetadataBytes: int(c.Groups.MaxMemberMetadataBytes),
+		},
 	}
 }
+
+// DefaultSettings returns the settings for the default configuration.
+func DefaultSettings() Settings { return NewSettings(config.Defaults()) }

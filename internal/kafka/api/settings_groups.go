@@ -7,8 +7,3 @@ type GroupSettings struct {
 	// MaxMemberMetadataBytes bounds a member's protocols or subscription, which are stored for as long as the member.
 	MaxMemberMetadataBytes int
 }
-
-// DefaultGroupSettings returns the defaults.
-func DefaultGroupSettings() GroupSettings {
-	return GroupSettings{OffsetMetadataMax: 4096, MaxMemberMetadataBytes: 1 << 20}
-}

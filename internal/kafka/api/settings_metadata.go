@@ -17,17 +17,6 @@ type TopicSettings struct {
 	Broker []BrokerSetting
 }
 
-// DefaultTopicSettings returns the defaults.
-func DefaultTopicSettings() TopicSettings {
-	return TopicSettings{
-		AutoCreate:          true,
-		NumPartitions:       1,
-		MaxPartitions:       10_000,
-		MaxPartitionsTotal:  100_000,
-		MaxConfigValueBytes: 32 << 10,
-	}
-}
-
 // BrokerSetting is one broker setting as DescribeConfigs shows it.
 type BrokerSetting struct {
 	Name      string // Kafka's name

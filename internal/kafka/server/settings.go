@@ -1,9 +1,13 @@
 package server
 
-import "time"
+import (
+	"time"
+
+	"github.com/korvet-io/korvet/internal/config"
+)
 
 // Settings are the server's limits. Only the connection limits can change at run time (SetMaxConnections). All fields
-// must be set; start from DefaultSettings.
+// must be set; start from NewSettings.
 type Settings struct {
 	// MaxRequestBytes bounds one frame, without its size prefix (socket.request.max.bytes).
 	MaxRequestBytes int
@@ -35,20 +39,31 @@ type Settings struct {
 	MaxSession time.Duration
 }
 
-// DefaultSettings returns the defaults.
-func DefaultSettings() Settings {
-	return Settings{
-		MaxRequestBytes:    100 << 20,
-		MaxPendingBytes:    100 << 20,
-		ResumePendingBytes: 50 << 20,
-		MaxArrivingBytes:   60 << 20,
-		LoginPoolBytes:     8 << 20,
-		MaxInFlight:        64,
-		MaxUnsentBytes:     1 << 20,
-		IdleTimeout:        10 * time.Minute,
-		FrameTimeout:       30 * time.Second,
-		WriteTimeout:       10 * time.Second,
-		LoginTimeout:       10 * time.Second,
-		FailedLoginDelay:   100 * time.Millisecond,
+// NewSettings returns the settings for a configuration.
+func NewSettings(c *config.Config) Settings {
+	s := Settings{
+		MaxRequestBytes:     int(c.Broker.MaxRequestBytes),
+		MaxPendingBytes:     int64(c.Broker.MaxPendingBytes),
+		ResumePendingBytes:  int64(c.Broker.ResumePendingBytes),
+		MaxArrivingBytes:    int(c.Memory.ArrivingRequests),
+		LoginPoolBytes:      8 << 20,
+		MaxInFlight:         c.Broker.MaxInFlightRequests,
+		MaxUnsentBytes:      1 << 20,
+		MaxConnections:      c.Broker.MaxConnections,
+		MaxConnectionsPerIP: c.Broker.MaxConnectionsPerIP,
+		IdleTimeout:         c.Broker.ConnectionsMaxIdle,
+		FrameTimeout:        c.Broker.FrameTimeout,
+		WriteTimeout:        c.Broker.ResponseQueueTimeout,
+		LoginTimeout:        10 * time.Second,
+		FailedLoginDelay:    c.Login.FailureDelay,
+		MaxSession:          c.Login.MaxSession,
 	}
+	if c.Authenticates() {
+		s.LoginPoolBytes = s.MaxArrivingBytes / 8
+		s.MaxArrivingBytes -= s.LoginPoolBytes
+	}
+	return s
 }
+
+// DefaultSettings returns the settings for the default configuration.
+func DefaultSettings() Settings { return NewSettings(config.Defaults()) }

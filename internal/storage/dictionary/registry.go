@@ -17,6 +17,7 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/record/compress"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/wait"
@@ -53,13 +54,21 @@ type Settings struct {
 	ClockIDs bool
 }
 
-// DefaultSettings are the documented defaults.
-func DefaultSettings() Settings {
+// NewSettings returns the settings for a configuration.
+func NewSettings(c *config.Config) Settings {
 	return Settings{
-		Namespace: "korvet", SampleRecords: 1000, SampleBytes: 8 << 20, MaxBytes: 32 << 10, Retrain: time.Hour,
-		Poll: 5 * time.Second,
+		Namespace:     c.Namespace,
+		SampleRecords: c.Storage.Compression.SampleRecords,
+		SampleBytes:   int(c.Storage.Compression.SampleBytes),
+		MaxBytes:      int(c.Storage.Compression.MaxBytes),
+		Retrain:       c.Storage.Compression.Retrain,
+		Poll:          5 * time.Second,
+		ClockIDs:      c.Messages.Cluster,
 	}
 }
+
+// DefaultSettings returns the settings for the default configuration.
+func DefaultSettings() Settings { return NewSettings(config.Defaults()) }
 
 // Dependencies are a registry's collaborators.
 type Dependencies struct {

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/batchcache"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
@@ -83,17 +84,32 @@ type Settings struct {
 	RemoteSearch    time.Duration // bounds a timestamp search in the remote tier, unless the caller sets a deadline
 }
 
-// DefaultSettings are the documented defaults.
-func DefaultSettings() Settings {
+// NewSettings returns the settings for a configuration. The caller adds Owner.
+func NewSettings(c *config.Config) Settings {
 	return Settings{
-		Namespace: "korvet", Lease: 3 * time.Second, ProduceTimeout: 5 * time.Second, RequestTimeout: 5 * time.Second,
-		TailCacheBytes: 64 << 20, ProducerExpiry: 24 * time.Hour, MaxProducers: 10_000, ReadReplyBytes: 1 << 20,
-		ReadAhead: 16, ReadAheadTTL: 5 * time.Second,
-		MaxGroupRecords: 1000, MaxGroupBytes: 1 << 20, MaxValueBytes: 16 << 20,
-		RemoteMaxWait: 500 * time.Millisecond, RemoteEndWait: 2 * time.Second, RemoteRetry: time.Second,
-		RemoteSearch: 30 * time.Second, TakeoverWait: 500 * time.Millisecond,
+		Namespace:       c.Namespace,
+		Lease:           c.Broker.LeaseDuration,
+		ProduceTimeout:  c.Broker.ProduceTimeout,
+		RequestTimeout:  min(c.Messages.Timeout, 5*time.Second),
+		TailCacheBytes:  int64(c.Broker.TailCacheBytes),
+		TakeoverWait:    500 * time.Millisecond,
+		ProducerExpiry:  c.Broker.ProducerIDExpiration,
+		MaxProducers:    10_000,
+		ReadReplyBytes:  1 << 20,
+		ReadAhead:       c.Broker.ReadAheadAnswers,
+		ReadAheadTTL:    c.Broker.ReadAheadKept,
+		MaxGroupRecords: 1000,
+		MaxGroupBytes:   1 << 20,
+		MaxValueBytes:   int(c.Broker.MaxBatchDecompressedBytes),
+		RemoteMaxWait:   c.Storage.Remote.FetchMaxWait,
+		RemoteEndWait:   c.Storage.Remote.EndWait,
+		RemoteRetry:     time.Second,
+		RemoteSearch:    c.Storage.Remote.ListTimeout,
 	}
 }
+
+// DefaultSettings returns the settings for the default configuration.
+func DefaultSettings() Settings { return NewSettings(config.Defaults()) }
 
 // env holds the settings and dependencies that a broker's partitions share. See Dependencies for their contracts.
 type env struct {

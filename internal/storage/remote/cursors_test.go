@@ -10,6 +10,7 @@ func TestReadAheadGrowsWithProgressAndIsSharedByActiveConsumers(t *testing.T) {
 	const mib = 1 << 20
 	var c cursors
 	settings, now := DefaultReaderSettings(), cursorLifetime
+	settings.CacheBytes = 128 * mib
 	read := func(p int32, offset int64) int64 {
 		at := cursor{partition.Ref{Partition: p}, offset}
 		progress, consumers := c.find(at, now)

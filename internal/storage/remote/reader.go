@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/record"
@@ -28,13 +29,21 @@ type ReaderSettings struct {
 	Turns      datafile.Turns // limits concurrent decoding; nil means no limit beyond Loads
 }
 
-// DefaultReaderSettings returns the documented defaults.
-func DefaultReaderSettings() ReaderSettings {
+// NewReaderSettings returns the settings for a configuration. The caller may add Turns.
+func NewReaderSettings(c *config.Config) ReaderSettings {
 	return ReaderSettings{
-		IndexBytes: 1 << 30, CacheBytes: 128 << 20, Stale: 30 * time.Second, Loads: 32,
-		BlockBytes: 256 << 10, BlockRows: 1000, AheadBytes: 32 << 20,
+		IndexBytes: int64(c.Storage.Remote.IndexCache),
+		CacheBytes: int64(c.Storage.Remote.ReadCache),
+		Stale:      c.Storage.Remote.MetadataAge,
+		Loads:      32,
+		BlockBytes: 256 << 10,
+		BlockRows:  1000,
+		AheadBytes: 32 << 20,
 	}
 }
+
+// DefaultReaderSettings returns the settings for the default configuration.
+func DefaultReaderSettings() ReaderSettings { return NewReaderSettings(config.Defaults()) }
 
 const (
 	// loadTimeout bounds each read from the store, which continues after its readers have stopped waiting.

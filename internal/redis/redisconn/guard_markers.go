@@ -113,7 +113,7 @@ func (e *Endpoint) check(ctx context.Context, c *Conn) error {
 	for i, key := range keys {
 		commands[i] = markerCommand(key)
 	}
-	replies, err := newSession(c.Conn, c.socket).call(ctx, e.opts.DialTimeout, commands...)
+	replies, err := NewSession(c.Conn, c.socket).Call(ctx, e.opts.DialTimeout, commands...)
 	if err != nil {
 		if ctx.Err() != nil {
 			err = errNoReply

@@ -31,7 +31,7 @@ func MarkerKey(namespace string) string { return namespace + ":storage:wait" }
 type markerConn struct {
 	topology *Topology
 	endpoint *Endpoint
-	session  *session // nil while it is not connected
+	session  *Session // nil while it is not connected
 	identity Identity // of the session's server
 	key      string
 }
@@ -67,14 +67,14 @@ func (m *markerConn) connect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.session = newSession(c, c)
+	m.session = NewSession(c, c)
 	m.identity = c.Identity
 	m.key = m.topology.keyOn(m.endpoint, MarkerKey(m.topology.opts.Durability.Namespace), -1)
 	return nil
 }
 
 func (m *markerConn) close() {
-	m.session.close()
+	m.session.Close()
 	m.session = nil
 }
 
@@ -96,7 +96,7 @@ func (m *markerConn) use(ctx context.Context, f func() error) error {
 }
 
 func (m *markerConn) call(ctx context.Context, commands ...[]string) ([]resp.Value, error) {
-	return m.session.call(ctx, m.endpoint.opts.DialTimeout, commands...)
+	return m.session.Call(ctx, m.endpoint.opts.DialTimeout, commands...)
 }
 
 // await runs the checks, raises the marker and waits for it, in one round trip.
@@ -113,7 +113,7 @@ func (m *markerConn) await(ctx context.Context, w waitRequest) (waited, error) {
 			mark = []string{"EVAL", markerLua, "1", m.key}
 		}
 		commands := append(slices.Clip(w.checks), mark, waitCommand)
-		replies, err := m.session.call(ctx, w.timeout+m.endpoint.opts.DialTimeout, commands...)
+		replies, err := m.session.Call(ctx, w.timeout+m.endpoint.opts.DialTimeout, commands...)
 		if err != nil {
 			return waited{}, fmt.Errorf("wait for replicas: %w", err)
 		}

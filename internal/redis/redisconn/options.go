@@ -1,6 +1,7 @@
 package redisconn
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -13,9 +14,11 @@ import (
 
 // Options says how to reach a Redis.
 type Options struct {
-	Network  string // tcp or unix
-	Address  string
-	Socket   string // if set, a Unix socket of the server at Address, which is tried first
+	Network string // tcp or unix
+	Address string
+	Socket  string // if set, a Unix socket of the server at Address, which is tried first
+	// Dial, if set, connects to the primary of korvet's peers. Address then only names them in messages.
+	Dial     func(context.Context) (net.Conn, error)
 	Username string
 	Password string
 	Rotating *RotatingCredentials // if set, it replaces Username and Password

@@ -22,6 +22,9 @@ type Durability struct {
 	Namespace   string
 	Replicas    int // of each primary, or CountReplicas
 	MinReplicas int // the fewest that must have a write; if negative, those that make a majority with the primary
+	// Quorum makes a write wait only for the replicas that must have it, and not for all that are in sync. That is safe
+	// where an election compares the replicas, as korvet's peers do.
+	Quorum bool
 	// OnRewind, if set, is called when a primary lacks writes that were confirmed earlier. It must not block.
 	OnRewind func(address string, server Identity)
 }
@@ -70,6 +73,14 @@ func (s *replicaState) required(minInSync int) int {
 		return 0
 	}
 	return max(s.minimum(), min(minInSync-1, s.known))
+}
+
+// awaited returns how many replicas a write of a topic with this min.insync.replicas waits for.
+func (s *replicaState) awaited(minInSync int) int {
+	if s.Quorum {
+		return s.required(minInSync)
+	}
+	return s.inSync
 }
 
 // admit fails if too few replicas are in sync for a write.

@@ -103,11 +103,17 @@ func (w *waiter) serve(ctx context.Context, batch []request) error {
 		}
 		return nil
 	}
-	result, err := w.await(ctx, batch, s)
+	awaited := 0
+	for _, q := range batch {
+		if mayBeConfirmed(q) {
+			awaited = max(awaited, s.awaited(q.minInSync))
+		}
+	}
+	result, err := w.await(ctx, batch, awaited, s.patience(time.Now()))
 	if err != nil {
 		return err
 	}
-	if result.replicas < s.inSync && !result.unsynced {
+	if result.replicas < awaited && !result.unsynced {
 		s = w.dropTo(s.identity, result.replicas)
 	}
 	if result.replicas >= s.required(1) && !result.unsynced {
@@ -125,9 +131,9 @@ func (w *waiter) serve(ctx context.Context, batch []request) error {
 	return nil
 }
 
-// await waits for the replicas that are in sync, and checks that the primary still owns the requests' keys.
-func (w *waiter) await(ctx context.Context, batch []request, s *replicaState) (waited, error) {
-	all := waitRequest{replicas: s.inSync, aof: w.topology.opts.WaitAOF, timeout: s.patience(time.Now())}
+// await waits for a number of replicas, and checks that the primary still owns the requests' keys.
+func (w *waiter) await(ctx context.Context, batch []request, replicas int, timeout time.Duration) (waited, error) {
+	all := waitRequest{replicas: replicas, aof: w.topology.opts.WaitAOF, timeout: timeout}
 	for _, q := range batch {
 		if q.key != "" {
 			all.checks = append(all.checks, []string{"EXISTS", q.key})

@@ -217,7 +217,7 @@ func (w *sentinelWatcher) listen(ctx context.Context, n *topologySource, changed
 		return
 	}
 	defer n.close()
-	defer context.AfterFunc(ctx, n.session.close)()
+	defer context.AfterFunc(ctx, n.session.Close)()
 	_ = n.session.conn.SetDeadline(time.Time{})
 	for event, err := n.session.in.Value(); err == nil && len(event.Elems) == 3; event, err = n.session.in.Value() {
 		_, primary, _ := strings.Cut(event.Elems[2].Str, " @ ") // name, host and port

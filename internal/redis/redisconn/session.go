@@ -8,38 +8,40 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/resp"
 )
 
-// session sends one pipeline at a time on a connection. It is not safe for concurrent use.
-type session struct {
+// Session sends one pipeline at a time on a connection. It is not safe for concurrent use.
+type Session struct {
 	conn   net.Conn
 	socket net.Conn // closing it never blocks
 	in     *resp.Reader
 }
 
-func newSession(conn, socket net.Conn) *session {
-	return &session{conn: conn, socket: socket, in: resp.NewReaderSize(conn, infoBuffer)}
+// NewSession returns a session on conn. socket is conn itself, or the connection below its TLS.
+func NewSession(conn, socket net.Conn) *Session {
+	return &Session{conn: conn, socket: socket, in: resp.NewReaderSize(conn, infoBuffer)}
 }
 
-// call returns one reply per command, error replies included. After an error the session is closed.
-func (s *session) call(ctx context.Context, limit time.Duration, commands ...[]string) ([]resp.Value, error) {
+// Call returns one reply per command, error replies included. After an error the session is closed.
+func (s *Session) Call(ctx context.Context, limit time.Duration, commands ...[]string) ([]resp.Value, error) {
 	var request []byte
 	for _, command := range commands {
 		request = resp.AppendCommand(request, command...)
 	}
 	_ = s.conn.SetDeadline(time.Now().Add(limit))
-	defer context.AfterFunc(ctx, s.close)()
+	defer context.AfterFunc(ctx, s.Close)()
 	_, err := s.conn.Write(request)
 	replies := make([]resp.Value, len(commands))
 	for i := 0; err == nil && i < len(replies); i++ {
 		replies[i], err = s.in.Value()
 	}
 	if err != nil {
-		s.close()
+		s.Close()
 		return nil, err
 	}
 	return replies, nil
 }
 
-func (s *session) close() {
+// Close closes the socket. It does nothing if s is nil.
+func (s *Session) Close() {
 	if s != nil {
 		_ = s.socket.Close()
 	}
@@ -49,7 +51,7 @@ func (s *session) close() {
 type topologySource struct {
 	opts    Options
 	mode    string   // that the server must run in
-	session *session // nil until it is needed
+	session *Session // nil until it is needed
 }
 
 // query connects if necessary and sends commands. It returns an error reply as an error.
@@ -65,9 +67,9 @@ func (n *topologySource) query(ctx context.Context, commands ...[]string) ([]res
 			_ = c.socket.Close()
 			return nil, err
 		}
-		n.session = newSession(c.Conn, c.socket)
+		n.session = NewSession(c.Conn, c.socket)
 	}
-	replies, err := n.session.call(ctx, probeTimeout, commands...)
+	replies, err := n.session.Call(ctx, probeTimeout, commands...)
 	for i := 0; err == nil && i < len(replies); i++ {
 		err = replies[i].Err()
 	}
@@ -78,6 +80,6 @@ func (n *topologySource) query(ctx context.Context, commands ...[]string) ([]res
 }
 
 func (n *topologySource) close() {
-	n.session.close()
+	n.session.Close()
 	n.session = nil
 }

@@ -130,11 +130,14 @@ func (c *child) watch(dir string) {
 
 // terminate stops the server gracefully, and kills it if ctx ends first.
 func (c *child) terminate(ctx context.Context) {
-	_ = syscall.Kill(c.pid, syscall.SIGTERM) // flushes the AOF like SHUTDOWN; fails if it has already exited
-	select {
-	case <-c.exited:
-		return
-	case <-ctx.Done():
+	for ctx.Err() == nil {
+		_ = syscall.Kill(c.pid, syscall.SIGTERM) // flushes the AOF like SHUTDOWN; fails if it has already exited
+		select {
+		case <-c.exited:
+			return
+		case <-time.After(time.Second): // a replica refuses to stop while it writes its first AOF
+		case <-ctx.Done():
+		}
 	}
 	_ = syscall.Kill(c.pid, syscall.SIGKILL)
 	<-c.exited

@@ -33,6 +33,8 @@ type Options struct {
 	// MaxMemory is the server's maxmemory in bytes; 0 means half of what the machine or cgroup has. It is raised if the
 	// server already holds more.
 	MaxMemory int64
+	// Detached starts the server as a replica of nothing, so that it takes no writes until it is given a role.
+	Detached bool
 }
 
 // Process is a running server that is restarted on the same port when it exits. It is safe for concurrent use.
@@ -133,9 +135,12 @@ func (p *Process) adoptOrSpawn(ctx context.Context) (*child, error) {
 	if err := repairAOF(p.dir, p.opt.Log); err != nil {
 		return nil, err
 	}
-	socket := p.socketArguments()
+	more := p.socketArguments()
+	if p.opt.Detached {
+		more = append(more, "--replicaof", "127.0.0.1", "0")
+	}
 	if p.port != 0 {
-		return spawn(ctx, binary, p.dir, p.port, socket)
+		return spawn(ctx, binary, p.dir, p.port, more)
 	}
 	last, _ := readState(p.dir) // prefer the previous port, so that users' redis-cli commands keep working
 	var problem error
@@ -145,7 +150,7 @@ func (p *Process) adoptOrSpawn(ctx context.Context) (*child, error) {
 			problem = errors.Join(problem, err)
 			continue
 		}
-		if c, err = spawn(ctx, binary, p.dir, port, socket); err == nil || ctx.Err() != nil || portFree(port) {
+		if c, err = spawn(ctx, binary, p.dir, port, more); err == nil || ctx.Err() != nil || portFree(port) {
 			return c, err // the port was not the problem, so another one would not help
 		}
 		problem = errors.Join(problem, err)

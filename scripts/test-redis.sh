@@ -3,7 +3,7 @@
 # redis-versions.sh knows). KORVET_TEST_REDIS_SERVER tells the tests which server to start.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-packages=(./internal/redis/redisconn/... ./internal/redis/redisio/... ./internal/storage/redisstream/... ./internal/storage/partition/... ./internal/metadata/... ./internal/coordinator/... ./internal/storage/worker/... ./internal/app/... ./test/sim/... ./test/model/... ./test/atrest/... ./test/documents/...)
+packages=(./internal/redis/redisconn/... ./internal/redis/redisio/... ./internal/storage/redisstream/... ./internal/storage/partition/... ./internal/metadata/... ./internal/coordinator/... ./internal/storage/worker/... ./internal/app/... ./internal/datadir/... ./test/sim/... ./test/model/... ./test/atrest/... ./test/documents/...)
 
 versions=("$@")
 if ((${#versions[@]} == 0)); then mapfile -t versions < <(scripts/redis-versions.sh list); fi

@@ -12,7 +12,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/admin/direct"
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/datadir"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/objstore"
@@ -56,10 +59,10 @@ type Broker struct {
 	child        *redisproc.Process // nil with an external Redis
 	disk         *pressure.Disk     // of the child Redis; nil without one
 	state        readiness
-	storeFailing atomic.Bool    // whether the latest conclusive request to the object store failed
-	downStore    objstore.Store // the object store if it was unavailable at startup, otherwise nil
-	evidence     *Storage       // the object store, opened to search for data to recover
-	turns        datafile.Turns // limits concurrent encoding and decoding of data files
+	storeFailing atomic.Bool     // whether the latest conclusive request to the object store failed
+	downStore    objstore.Store  // the object store if it was unavailable at startup, otherwise nil
+	evidence     *direct.Storage // the object store, opened to search for data to recover
+	turns        datafile.Turns  // limits concurrent encoding and decoding of data files
 
 	cancel  context.CancelFunc // stops the background goroutines
 	running sync.WaitGroup
@@ -86,7 +89,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	b.state.set(reasonStarting, "starting")
 	if err := b.open(ctx); err != nil {
 		b.closeListeners()
-		b.stopChild()
+		datadir.StopChild(b.child, b.log)
 		return nil, err
 	}
 	background, cancel := context.WithCancel(context.Background())
@@ -125,10 +128,7 @@ func (b *Broker) open(ctx context.Context) error {
 	if err := b.prepareAuthentication(); err != nil {
 		return err
 	}
-	if err := b.chooseRedis(ctx); err != nil {
-		return err
-	}
-	if err := b.chooseTier(ctx); err != nil {
+	if err := b.openDataDir(ctx); err != nil {
 		return err
 	}
 	auth := b.httpAuth()
@@ -141,6 +141,27 @@ func (b *Broker) open(ctx context.Context) error {
 	return b.prepareRemote(ctx)
 }
 
+// openDataDir starts a child Redis and chooses the tier beside it, if the settings call for them.
+func (b *Broker) openDataDir(ctx context.Context) (err error) {
+	b.child, err = datadir.ChooseRedis(ctx, &b.cfg, datadir.Options{
+		Log: b.log, ChildLog: b.log.With(componentKey, "redis"), Out: b.opt.Out,
+	})
+	if err != nil {
+		return err
+	}
+	if b.child != nil && !b.cfg.Messages.Configured {
+		b.disk = pressure.NewDisk(b.child.Dir(), int64(b.cfg.Redis.ChildDiskReserve))
+	}
+	hadTier := b.HasTier()
+	if err := datadir.ChooseTier(ctx, &b.cfg, b.child != nil, b.log); err != nil {
+		return err
+	}
+	if b.HasTier() && !hadTier {
+		b.opt.Kafka = config.WithRemoteTier(b.opt.Kafka)
+	}
+	return nil
+}
+
 // KafkaAddr returns the host:port of the default Kafka listener, for clients on this machine.
 func (b *Broker) KafkaAddr() string { return localAddress(b.kafka[0].socket) }
 
@@ -148,7 +169,7 @@ func (b *Broker) KafkaAddr() string { return localAddress(b.kafka[0].socket) }
 func (b *Broker) HTTPAddr() string { return localAddress(b.httpListener) }
 
 // RedisAddr returns the address of the Redis for messages.
-func (b *Broker) RedisAddr() string { return redisAddress(b.cfg.Messages) }
+func (b *Broker) RedisAddr() string { return backend.RedisAddress(b.cfg.Messages) }
 
 // Redis returns the settings of the Redis for messages, with the child's address if there is a child.
 func (b *Broker) Redis() config.Redis { return b.cfg.Messages }
@@ -182,18 +203,8 @@ func (b *Broker) Stop() {
 		if p := b.current(); p != nil {
 			p.close()
 		}
-		b.stopChild()
+		datadir.StopChild(b.child, b.log)
 	})
-}
-
-func (b *Broker) stopChild() {
-	if b.child == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second) // a graceful stop flushes the AOF
-	defer cancel()
-	b.child.Stop(ctx)
-	b.log.Info("stopped the child Redis", "dir", b.child.Dir())
 }
 
 // fail reports a fatal error through Failed.

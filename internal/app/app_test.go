@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
@@ -130,7 +131,7 @@ func TestBrokerStartsAChildRedisAndKeepsItsDataAcrossRestarts(t *testing.T) {
 			t.Errorf("run %d: %d connections use the socket: %v\n%s", run, n, err, clients)
 		}
 		b.Stop()
-		if redisResponds(t.Context(), b.child.Addr()) {
+		if backend.RedisResponds(t.Context(), b.child.Addr()) {
 			t.Error("the child still runs after Stop")
 		}
 	}

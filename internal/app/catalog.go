@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -70,7 +71,7 @@ func vended(r *config.Remote) map[string]string {
 		return nil
 	}
 	all := map[string]string{
-		"client.region": storeOptions(&r.S3).EffectiveRegion(context.Background()), "s3.path-style-access": "false",
+		"client.region": backend.StoreOptions(&r.S3).EffectiveRegion(context.Background()), "s3.path-style-access": "false",
 	}
 	if r.S3.PathStyle {
 		all["s3.path-style-access"] = "true"

@@ -13,7 +13,9 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/rewind"
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/backup"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
@@ -76,24 +78,18 @@ type parts struct {
 	effective    atomic.Pointer[config.Config] // the settings with dynamic changes applied
 }
 
-// transientError marks a failure that ends when Redis is available again.
-type transientError struct{ error }
-
-func (e transientError) Unwrap() error { return e.error }
-
 func isTransient(err error) bool {
-	var transient transientError
 	if _, unknown := errors.AsType[*unverifiedLossError](err); unknown {
 		return true
 	}
-	return !redisconn.Permanent(err) && (errors.As(err, &transient) || errors.Is(err, metadata.ErrUnavailable))
+	return backend.Transient(err)
 }
 
 // connect makes one attempt to open all components. After an error it closes those that it opened.
 func (b *Broker) connect(ctx context.Context) (p *parts, err error) {
-	schema, problems := topicconfig.New(topicOptions(&b.cfg))
-	if len(problems) > 0 {
-		return nil, errors.Join(problems...)
+	schema, err := backend.TopicSchema(&b.cfg)
+	if err != nil {
+		return nil, err
 	}
 	p = &parts{losses: newLossRecorder(b.log, b.cfg.Broker.StaleAfter)}
 	p.effective.Store(&b.cfg)
@@ -129,9 +125,9 @@ func (b *Broker) connect(ctx context.Context) (p *parts, err error) {
 		return nil, err
 	}
 	if err = b.checkMessages(ctx, p.guards, p.store.Cluster.ID()); err != nil {
-		return nil, messagesError(err)
+		return nil, backend.MessagesError(err)
 	}
-	options, err := streamOptions(b.cfg.Messages, b.cfg.Storage)
+	options, err := backend.StreamOptions(b.cfg.Messages, b.cfg.Storage)
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +143,7 @@ func (b *Broker) connect(ctx context.Context) (p *parts, err error) {
 	b.markSchemaServer(ctx, p, isNew)
 	b.openLogs(p, options)
 	p.countReplicas(ctx)
-	b.users.Store(newUserStore(p.redis, &b.cfg, b.log.With(componentKey, "metadata")))
+	b.users.Store(direct.NewUserStore(p.redis, &b.cfg, b.log.With(componentKey, "metadata")))
 	p.deletions = deletion.New(p.store.Deletions, p.logs, b.workerLog())
 	p.deletions.AfterTables(p.store.Tables, p.objects())
 	b.openAccess(p)
@@ -230,7 +226,7 @@ func (b *Broker) openLogs(p *parts, options redisio.Options) {
 
 // metadataRedis connects to the Redis for metadata and checks that its settings are safe for korvet's data.
 func (b *Broker) metadataRedis(ctx context.Context, p *parts) (rueidis.Client, error) {
-	client, err := adjustedClient(b.cfg.Redis, func(o *redisconn.Options) {
+	client, err := backend.AdjustedClient(b.cfg.Redis, func(o *redisconn.Options) {
 		o.Guard = p.guards.metadata.Guard
 		o.Durability.OnRewind = p.losses.redisRewound
 	})
@@ -250,7 +246,7 @@ func (b *Broker) checkMessages(ctx context.Context, g *guards, cluster string) e
 	if g.messages == g.metadata {
 		return nil
 	}
-	client, err := metadataClient(b.cfg.Messages)
+	client, err := backend.Client(b.cfg.Messages)
 	if err != nil {
 		return err
 	}
@@ -409,4 +405,14 @@ func (b *Broker) openPartitions() []metrics.Partition {
 		})
 	})
 	return list
+}
+
+// checkDefaultLayouts refuses to start with a default layout that the installation's format does not support.
+func (b *Broker) checkDefaultLayouts(ctx context.Context, store *metadata.Store) error {
+	for name, layout := range b.cfg.DefaultLayouts {
+		if err := store.Require(topicconfig.Layouts); err != nil {
+			return errors.Join(fmt.Errorf("%s=%s cannot be set yet: %w", name, layout, err), store.Cluster.Leave(ctx))
+		}
+	}
+	return nil
 }

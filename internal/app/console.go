@@ -9,6 +9,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/durability"
 	"github.com/korvet-io/korvet/internal/admin/inspect"
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/kafka/relay"
 	"github.com/korvet-io/korvet/internal/redis/mailbox"
 	"github.com/korvet-io/korvet/internal/web"
@@ -52,7 +53,7 @@ func (b *Broker) consoleRoutes(auth *web.Auth) func(*http.ServeMux) {
 // shownSettings returns the settings as `korvet config` prints them, with secrets masked.
 func (b *Broker) shownSettings() (list []console.BrokerSetting) {
 	for _, v := range b.opt.Values {
-		if v.Name == remotePathSetting && b.cfg.Storage.Remote.InDataDir {
+		if v.Name == backend.RemotePathSetting && b.cfg.Storage.Remote.InDataDir {
 			v.Text, v.Origin = b.cfg.Storage.Remote.Path, "from korvet.redis.data-dir"
 		}
 		list = append(list,

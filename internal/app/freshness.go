@@ -2,20 +2,13 @@ package app
 
 import (
 	"context"
-	"errors"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/redis/rueidis"
 
-	"github.com/korvet-io/korvet/internal/admin/doctor"
 	"github.com/korvet-io/korvet/internal/admin/freshness"
-	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/config/topicconfig"
-	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/backend"
 )
 
 const (
@@ -64,58 +57,8 @@ func (p *parts) copyFailures() map[uuid.UUID]string {
 	failures := map[uuid.UUID]string{}
 	for _, t := range p.store.Topics.All() {
 		if t.Config.RemoteStorage {
-			failures[t.ID] = "the topic's storage worker was started without " + remotePathSetting
+			failures[t.ID] = "the topic's storage worker was started without " + backend.RemotePathSetting
 		}
 	}
 	return failures
-}
-
-// resolvedTopics reads the topics, with the settings that a broker with the configuration c would apply.
-func resolvedTopics(ctx context.Context, c *config.Config, client rueidis.Client) ([]*metadata.Topic, error) {
-	schema, problems := topicconfig.New(topicOptions(c))
-	if len(problems) > 0 {
-		return nil, errors.Join(problems...)
-	}
-	return metadata.ReadResolvedTopics(ctx, client, c.Namespace, schema)
-}
-
-// staleReason explains the table of a topic. It returns nil if that is not stale, or there is no such topic.
-func (s *Storage) staleReason(ctx context.Context, topic string) (*freshness.Reason, error) {
-	topics, err := resolvedTopics(ctx, s.cfg, s.metadata)
-	i := slices.IndexFunc(topics, func(t *metadata.Topic) bool { return t.Name == topic })
-	if i < 0 {
-		return nil, err
-	}
-	source := freshness.Source{Namespace: s.cfg.Namespace, Metadata: s.metadata, Messages: s.Messages}
-	reasons, err := source.Explain(ctx, topics[i:i+1], acl.Access{})
-	return reasons[topics[i].ID], err
-}
-
-// tables reports why the tables of tiered topics are stale. It needs no running broker.
-func (d diagnosis) tables(ctx context.Context) []doctor.Finding {
-	ctx, cancel := context.WithTimeout(ctx, d.timeout)
-	defer cancel()
-	s := &Storage{cfg: d.Config}
-	if s.openRedis() != nil {
-		return nil // redisHealth reports this and the next error
-	}
-	defer s.Close()
-	topics, _ := resolvedTopics(ctx, d.Config, s.metadata)
-	topics = slices.DeleteFunc(topics, func(t *metadata.Topic) bool { return !t.Config.RemoteStorage })
-	if len(topics) == 0 {
-		return nil
-	}
-	check := doctor.Check{Area: "tables"}
-	source := freshness.Source{Namespace: d.Namespace, Metadata: s.metadata, Messages: s.Messages}
-	reasons, err := source.Explain(ctx, topics, acl.Access{})
-	if err != nil {
-		return []doctor.Finding{check.Warn("cannot check whether tables are stale: "+err.Error(), doctor.RedisFix)}
-	}
-	byName := map[string]freshness.Reason{}
-	for _, t := range topics {
-		if r := reasons[t.ID]; r != nil {
-			byName[t.Name] = *r
-		}
-	}
-	return check.StaleTables(byName)
 }

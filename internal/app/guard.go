@@ -9,6 +9,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/admin/recovery"
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
@@ -51,7 +52,7 @@ func (b *Broker) newGuards() (*guards, error) {
 		Guard: redisconn.NewGuard(g.halt, b.cfg.Namespace), usedFor: "metadata", settings: b.cfg.Redis,
 	}
 	g.messages = g.metadata
-	same, err := sameRedis(&b.cfg)
+	same, err := backend.SameRedis(&b.cfg)
 	if !same {
 		guard := redisconn.NewGuard(g.halt, b.cfg.Namespace)
 		g.messages = &guardedRedis{Guard: guard, usedFor: "messages", settings: b.cfg.Messages}
@@ -101,7 +102,7 @@ func (b *Broker) watchGuards(ctx context.Context, g *guards) {
 			emptied = g.emptied
 		case <-emptied:
 			emptied, resume = nil, time.After(emptyPause)
-			b.log.Error("Redis has lost its data, and without " + remotePathSetting + " there is nothing to recover " +
+			b.log.Error("Redis has lost its data, and without " + backend.RemotePathSetting + " there is nothing to recover " +
 				"it from: continuing with an empty Redis")
 			for _, r := range g.all() {
 				expected, _ := r.Expected()
@@ -192,7 +193,7 @@ func (b *Broker) checkNothingToRecover(ctx context.Context, r *guardedRedis, fou
 
 // withClient calls use with a new client that no guard checks.
 func (r *guardedRedis) withClient(ctx context.Context, use func(context.Context, rueidis.Client) error) error {
-	client, err := metadataClient(r.settings)
+	client, err := backend.Client(r.settings)
 	if err != nil {
 		return err
 	}

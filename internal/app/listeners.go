@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -82,7 +83,7 @@ func (b *Broker) endpoints() map[string]metadata.Endpoint {
 func (b *Broker) serveKafka(ctx context.Context, p *parts, l kafkaListener) {
 	b.log.Info("serving Kafka clients", "listen", l.socket.Addr().String(),
 		"advertised", net.JoinHostPort(l.AdvertisedHost, strconv.Itoa(l.AdvertisedPort)),
-		"http", b.httpListener.Addr().String(), "redis", redisAddress(b.cfg.Messages), "version", b.opt.Version,
+		"http", b.httpListener.Addr().String(), "redis", backend.RedisAddress(b.cfg.Messages), "version", b.opt.Version,
 		"listener", listenerLabel(l.Name), "tls", l.TLS.Enabled, "sasl", l.SASL.Names())
 	if len(b.kafka) == 1 && l.AdvertisedHost == "localhost" && l.socket.Addr().(*net.TCPAddr).IP.IsUnspecified() {
 		b.log.Info("clients on other machines or in containers cannot connect, " +

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/cli/demo"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
@@ -19,7 +20,7 @@ func TestLocalTierReportsSegmentsAndValueSizes(t *testing.T) {
 		"storage.compression.type": kadm.StringPtr("zstd"), "segment.ms": kadm.StringPtr("1"),
 		"segment.bytes": kadm.StringPtr("1048576"),
 	})
-	memory, err := NewRedisMemory(c.Redis)
+	memory, err := direct.NewRedisMemory(c.Redis)
 	if err != nil {
 		t.Fatal(err)
 	}

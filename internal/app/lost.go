@@ -7,7 +7,9 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/recovery"
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/metadata"
 )
 
@@ -59,7 +61,7 @@ func (b *Broker) checkEvidence(ctx context.Context, usedFor, problem, clusterID 
 		return err
 	}
 	state := fmt.Sprintf("the Redis for %s %s in namespace %s", usedFor, problem, b.cfg.Namespace)
-	evidence, err := search(ctx, tables.evidenceSource(), clusterID)
+	evidence, err := search(ctx, tables.EvidenceSource(), clusterID)
 	if err != nil {
 		return &unverifiedLossError{state, err}
 	}
@@ -67,21 +69,13 @@ func (b *Broker) checkEvidence(ctx context.Context, usedFor, problem, clusterID 
 		return nil
 	}
 	return fmt.Errorf("%s, but %s holds %s: %w; to start empty, move that folder away, or choose another "+
-		"korvet.namespace or %s", state, tables.Settings.NamespaceFolder(), evidence, errLost, remotePathSetting)
-}
-
-// evidenceSource is where to look for signs that Redis has lost data. The tier in the data directory was not asked for,
-// so its backup alone does not stop a broker whose Redis was emptied.
-func (s *Storage) evidenceSource() recovery.Source {
-	source := s.recoverySource()
-	source.IgnoreBackups = source.IgnoreBackups || s.cfg.Storage.Remote.InDataDir
-	return source
+		"korvet.namespace or %s", state, tables.Settings.NamespaceFolder(), evidence, errLost, backend.RemotePathSetting)
 }
 
 // evidenceStore opens the store once. One goroutine at a time calls it.
-func (b *Broker) evidenceStore(ctx context.Context) (_ *Storage, err error) {
+func (b *Broker) evidenceStore(ctx context.Context) (_ *direct.Storage, err error) {
 	if b.evidence == nil {
-		b.evidence, err = OpenTables(context.WithoutCancel(ctx), &b.cfg)
+		b.evidence, err = direct.OpenTables(context.WithoutCancel(ctx), &b.cfg)
 	}
 	return b.evidence, err
 }

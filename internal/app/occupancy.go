@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/admin/doctor"
 	"github.com/korvet-io/korvet/internal/admin/occupancy"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
@@ -116,40 +115,4 @@ func (b *Broker) memoryNotes(p *parts) (notes []string) {
 		notes = append(notes, note)
 	}
 	return notes
-}
-
-// memory reports what fills the primaries that are short of memory. It needs no running broker.
-func (d diagnosis) memory(ctx context.Context) (findings []doctor.Finding) {
-	ctx, cancel := context.WithTimeout(ctx, d.timeout)
-	defer cancel()
-	s := &Storage{cfg: d.Config}
-	if s.openRedis() != nil {
-		return nil // redisHealth reports this and the next error
-	}
-	defer s.Close()
-	if _, _, err := s.Messages.Memory(ctx); err != nil {
-		return nil
-	}
-	source := occupancy.Source{Namespace: d.Namespace, Metadata: s.metadata, Messages: s.Messages}
-	for _, shard := range s.Messages.Shards() {
-		used, limit, err := s.Messages.MemoryOf(ctx, shard)
-		if err != nil || !(pressure.Usage{Used: used, Limit: limit}).Throttled() {
-			continue
-		}
-		check := doctor.Check{Area: "memory", Subject: shard}
-		if r, err := d.occupancy(ctx, source, shard); err != nil {
-			findings = append(findings, check.Warn("cannot find what uses the memory: "+err.Error(), doctor.RedisFix))
-		} else {
-			findings = append(findings, check.Occupancy(r)...)
-		}
-	}
-	return findings
-}
-
-func (d diagnosis) occupancy(ctx context.Context, source occupancy.Source, shard string) (*occupancy.Report, error) {
-	topics, err := resolvedTopics(ctx, d.Config, source.Metadata)
-	if err != nil {
-		return nil, err
-	}
-	return source.Read(ctx, shard, topics)
 }

@@ -2,9 +2,12 @@ package app
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/korvet-io/korvet/internal/admin/doctor"
 )
 
 // Kinds of reasons why a broker is not ready.
@@ -54,7 +57,7 @@ func (b *Broker) notes() []string {
 	if b.storeFailing.Load() {
 		list = append(list, "the object store is failing")
 	}
-	if problem := diskProblem(b.disk.Space()); problem != "" {
+	if problem := b.disk.Space().Problem(); problem != "" {
 		list = append(list, problem)
 	}
 	p := b.current()
@@ -101,4 +104,11 @@ func (b *Broker) notReady() []string {
 		why = append(why, p.workerFailure()...)
 	}
 	return why
+}
+
+// identify names the cluster in a response of /readyz, so that doctor can distinguish a broker from another process.
+func (b *Broker) identify(h http.Header) {
+	if p := b.current(); p != nil && p.server != nil {
+		h.Set(doctor.ClusterHeader, p.store.Cluster.ID())
+	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
 
 // refusalQuietPeriod is how long Redis must refuse no write before it counts as writable again, and the minimum time
@@ -52,7 +53,8 @@ var advice = map[string]string{
 		"clients retry until memory is freed. If this lasts, run korvet doctor",
 	"not_saved": "Redis cannot save its data to disk (MISCONF) and refuses writes, which clients retry: " +
 		"check its log and its free disk space",
-	"disk_full": "the disk of the data directory is almost full, so records are refused, which clients retry: " + diskFix,
+	"disk_full": "the disk of the data directory is almost full, so records are refused, which clients retry: " +
+		pressure.DiskFix,
 }
 
 // note records the outcome of a write.

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
@@ -19,26 +20,8 @@ import (
 	"github.com/korvet-io/korvet/internal/wait"
 )
 
-// remotePathSetting is the setting that messages about the remote tier's location refer to.
-const remotePathSetting = "korvet.storage.remote.path"
-
 // remoteCheckTimeout bounds one check of the object store.
 const remoteCheckTimeout = 5 * time.Second
-
-func storeOptions(c *config.S3) objstore.S3 {
-	return objstore.S3{
-		Region: c.Region, Endpoint: c.Endpoint, PathStyle: c.PathStyle, AccessKeyID: c.AccessKeyID,
-		SecretAccessKey: c.SecretAccessKey, Encryption: c.Encryption, KMSKey: c.KMSKey,
-		Timeout: c.Timeout, Attempts: c.Attempts,
-	}
-}
-
-func remoteSettings(c *config.Config) remote.Settings {
-	return remote.Settings{
-		Path: c.Storage.Remote.Path, Namespace: c.Namespace, S3: storeOptions(&c.Storage.Remote.S3),
-		MetadataCache: int64(c.Storage.Remote.Metadata),
-	}
-}
 
 func (b *Broker) readerSettings() remote.ReaderSettings {
 	s := remote.NewReaderSettings(&b.cfg)
@@ -61,20 +44,20 @@ func (b *Broker) prepareRemote(ctx context.Context) error {
 	if r.Path == "" {
 		return nil
 	}
-	options := storeOptions(&r.S3)
+	options := backend.StoreOptions(&r.S3)
 	options.Attempts, options.Timeout = 1, remoteCheckTimeout // awaitStore retries an unavailable store
 	objects, err := objstore.Open(ctx, r.Path, options)
 	if err != nil {
-		return fmt.Errorf("%s=%s: %w", remotePathSetting, r.Path, err)
+		return fmt.Errorf("%s=%s: %w", backend.RemotePathSetting, r.Path, err)
 	}
 	err = b.checkStore(ctx, objects)
 	switch {
 	case err == nil:
 	case objstore.Unusable(err):
-		return fmt.Errorf("%s=%s: %w%s", remotePathSetting, r.Path, err, storeHint(err))
+		return fmt.Errorf("%s=%s: %w%s", backend.RemotePathSetting, r.Path, err, storeHint(err))
 	default:
 		b.log.Warn("the object store is unavailable, so nothing is copied to it for now: run korvet doctor",
-			remotePathSetting, r.Path, "error", err)
+			backend.RemotePathSetting, r.Path, "error", err)
 		b.storeFailing.Store(true)
 		b.downStore = objects
 	}
@@ -103,7 +86,7 @@ func (b *Broker) awaitStore(ctx context.Context) {
 			}
 		case objstore.Unusable(err):
 			b.log.Error("the object store cannot be used with these settings"+storeHint(err),
-				remotePathSetting, b.cfg.Storage.Remote.Path, "error", err)
+				backend.RemotePathSetting, b.cfg.Storage.Remote.Path, "error", err)
 			return
 		}
 	}
@@ -131,7 +114,7 @@ func (b *Broker) openRemote(ctx context.Context, p *parts) (err error) {
 	if b.cfg.Storage.Remote.Path == "" {
 		return nil
 	}
-	p.tier, err = remote.Open(ctx, remoteSettings(&b.cfg), p.store.Tables, p.store.Tables.Hint(),
+	p.tier, err = remote.Open(ctx, backend.RemoteSettings(&b.cfg), p.store.Tables, p.store.Tables.Hint(),
 		b.log.With(componentKey, "remote"))
 	if err != nil {
 		return err
@@ -143,7 +126,7 @@ func (b *Broker) openRemote(ctx context.Context, p *parts) (err error) {
 		Observer: b.metrics, failing: &b.storeFailing, log: b.log.With(componentKey, "remote"),
 		limit: rate.NewLimiter(rate.Every(repeatWindow), loggedOutages),
 	})
-	p.tier.Catalog, err = externalCatalog(&b.cfg, p.tier.Store)
+	p.tier.Catalog, err = backend.ExternalCatalog(&b.cfg, p.tier.Store)
 	return err
 }
 

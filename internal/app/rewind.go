@@ -7,6 +7,7 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/recovery"
 	"github.com/korvet-io/korvet/internal/admin/rewind"
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
@@ -79,7 +80,7 @@ func (b *Broker) catchUp(p *parts) *recovery.CatchUp {
 	}
 	installation, _ := p.guards.metadata.Expected()
 	c := &recovery.CatchUp{
-		Source: recoverySource(&b.cfg, p.tier.Settings, p.tier.Store),
+		Source: direct.RecoverySource(&b.cfg, p.tier.Settings, p.tier.Store),
 		Target: recovery.Target{Metadata: restorer(p.redis), Messages: p.localStore},
 		Live:   p.store, Schemas: p.schemas, ClusterID: installation.ClusterID, Generation: installation.Generation,
 		Log: b.log.With(componentKey, "metadata"),

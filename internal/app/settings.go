@@ -1,14 +1,12 @@
 package app
 
 import (
-	"strconv"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/kafka/api"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
@@ -42,28 +40,6 @@ func (b *Broker) metadataOptions(schema *topicconfig.Schema) metadata.Options {
 		Schema:    schema,
 		Log:       b.log.With(componentKey, "metadata"),
 	}
-}
-
-func topicOptions(c *config.Config) topicconfig.Options {
-	o := topicconfig.Options{
-		RemoteStorage: c.Storage.Remote.Path != "",
-		Overflow:      c.Overflows(),
-		Defaults:      map[string]string{"storage.compression.type": c.Storage.Compression.Codec},
-	}
-	if record.LayoutNamed(c.Storage.Layout) != record.RecordLayout {
-		o.Defaults["storage.layout"] = c.Storage.Layout
-	}
-	if n := c.Broker.MinInsyncReplicas; n > 1 {
-		o.Defaults["min.insync.replicas"] = strconv.Itoa(int(n))
-	}
-	if c.SchemaRegistry.ValidateProduce {
-		o.Defaults[topicconfig.SchemaValidationName] = string(topicconfig.ValidateRegistered)
-	}
-	for _, p := range c.Topics {
-		o.Patterns = append(o.Patterns,
-			topicconfig.Pattern{Name: p.Name, AutoCreate: p.AutoCreate, Partitions: p.Partitions, Configs: p.Configs})
-	}
-	return o
 }
 
 func brokerSettings(list []config.KafkaSetting) []api.BrokerSetting {

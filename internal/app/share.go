@@ -8,6 +8,7 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/backup"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/coordinator/group"
@@ -39,9 +40,9 @@ type shareParts struct {
 func (b *Broker) openShareStore(p *parts) (err error) {
 	client := p.redis
 	if p.guards.messages != p.guards.metadata {
-		client, err = adjustedClient(b.cfg.Messages, func(o *redisconn.Options) { o.Guard = p.guards.messages.Guard })
+		client, err = backend.AdjustedClient(b.cfg.Messages, func(o *redisconn.Options) { o.Guard = p.guards.messages.Guard })
 		if err != nil {
-			return messagesError(err)
+			return backend.MessagesError(err)
 		}
 		p.shares.redis = client
 	}

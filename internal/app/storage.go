@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
@@ -26,7 +26,7 @@ func (b *Broker) openStorage(p *parts, owner string) {
 		return
 	}
 	if !b.cfg.Broker.Enabled {
-		owner = workerName(p.store.Cluster.Self())
+		owner = leases.StandaloneName(p.store.Cluster.Self().BootID.String(), metadata.NewestFormat)
 	}
 	log := b.workerLog()
 	compactor := compaction.New(p.localStore, int64(w.CompactionBytes)/int64(w.CompactionThreads), b.metrics, log)
@@ -75,23 +75,12 @@ func (b *Broker) cacheUsage() metrics.CacheUsage {
 	return metrics.CacheUsage{}
 }
 
-// workerOwnerPrefix begins the owner name of a worker without a broker, which sends no heartbeats.
-const workerOwnerPrefix = "worker/"
-
-// workerName names one start of a worker without a broker. It ends in the newest storage format that the worker
-// supports, because earlier releases remove any other field from the hash of leases.
-func workerName(n metadata.Node) string {
-	return fmt.Sprintf("%s%s%s%d", workerOwnerPrefix, n.BootID, workerFormatLabel, metadata.NewestFormat)
-}
-
-const workerFormatLabel = "/format-"
-
 // ownerName names one start of a broker in leases.
 func ownerName(n metadata.Node) string { return fmt.Sprintf("%d/%s", n.ID, n.BootID) }
 
 // absent reports whether an owner is a broker that is no longer in the cluster.
 func (p *parts) absent(owner string) bool {
-	return !strings.HasPrefix(owner, workerOwnerPrefix) && p.store.Healthy() &&
+	return !leases.Standalone(owner) && p.store.Healthy() &&
 		!slices.ContainsFunc(p.store.Cluster.Nodes(), func(n metadata.Node) bool { return ownerName(n) == owner })
 }
 
@@ -152,7 +141,7 @@ func (b *Broker) runBackground(ctx context.Context, p *parts) {
 
 // runWorkerOnly marks a process without a broker as ready, and blocks until ctx ends.
 func (b *Broker) runWorkerOnly(ctx context.Context) error {
-	b.log.Info("storage worker runs", "http", b.httpListener.Addr().String(), "redis", redisAddress(b.cfg.Messages),
+	b.log.Info("storage worker runs", "http", b.httpListener.Addr().String(), "redis", backend.RedisAddress(b.cfg.Messages),
 		"version", b.opt.Version)
 	close(b.ready)
 	<-ctx.Done()

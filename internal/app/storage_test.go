@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
@@ -72,7 +73,7 @@ func TestDeleteRecordsWakesTheWorker(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o, err := streamOptions(b.Redis(), config.Storage{WriteConnections: 1})
+	o, err := backend.StreamOptions(b.Redis(), config.Storage{WriteConnections: 1})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/korvet-io/korvet/internal/admin/clusterinfo"
-	"github.com/korvet-io/korvet/internal/app"
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/cli/escape"
 )
 
@@ -56,7 +56,7 @@ func (f *clusterFlags) run(ctx context.Context, e *env) error {
 	if err != nil {
 		return err
 	}
-	info, err := app.ClusterInfo(ctx, c, f.timeout)
+	info, err := direct.ClusterInfo(ctx, c, f.timeout)
 	switch {
 	case err != nil:
 	case f.json:

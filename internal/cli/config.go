@@ -7,10 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/korvet-io/korvet/internal/app"
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/cgroup"
+	"github.com/korvet-io/korvet/internal/datadir"
 )
 
 func newConfig(e *env) *cobra.Command {
@@ -31,7 +32,7 @@ func newConfig(e *env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			w, tier := tabwriter.NewWriter(e.out, 0, 0, 2, ' ', 0), app.DefaultTier(*c)
+			w, tier := tabwriter.NewWriter(e.out, 0, 0, 2, ' ', 0), datadir.DefaultTier(*c)
 			for _, v := range values.All() {
 				if v.Name == "korvet.storage.remote.path" && tier != "" {
 					v.Text, v.Origin = tier, "from korvet.redis.data-dir, if the child Redis is used"
@@ -53,7 +54,7 @@ func (e *env) loadConfig(file string, flags []string) (*config.Config, *config.V
 	if err != nil {
 		return nil, nil, err
 	}
-	return c, values, app.ValidateSettings(c)
+	return c, values, backend.ValidateSettings(c)
 }
 
 // noArgs refuses positional arguments, and suggests a similar subcommand.

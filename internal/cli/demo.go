@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/app"
 	"github.com/korvet-io/korvet/internal/cli/demo"
 	"github.com/korvet-io/korvet/internal/config"
@@ -187,7 +188,7 @@ func (f *demoFlags) stream(ctx context.Context, e *env, broker *app.Broker, c *c
 		case <-ctx.Done():
 		}
 	}()
-	memory, err := app.NewRedisMemory(broker.Redis())
+	memory, err := direct.NewRedisMemory(broker.Redis())
 	if err != nil {
 		return err
 	}

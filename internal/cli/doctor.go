@@ -15,7 +15,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/korvet-io/korvet/internal/admin/doctor"
-	"github.com/korvet-io/korvet/internal/app"
 	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/redact"
@@ -61,7 +60,7 @@ func (f *doctorFlags) run(ctx context.Context, e *env, hasAddress bool) error {
 	defer e.startProgress("running checks").stop()
 	c, findings := f.loadSettings(e, hasAddress)
 	if c != nil {
-		findings = append(findings, app.Diagnose(ctx, c, f.timeout, hasAddress)...)
+		findings = append(findings, doctor.Diagnose(ctx, c, f.timeout, hasAddress)...)
 		if !hasAddress {
 			f.bootstrap = net.JoinHostPort(strings.Trim(c.Broker.AdvertisedHost, "[]"),
 				strconv.Itoa(cmp.Or(c.Broker.AdvertisedPort, c.Broker.Port)))

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/durability"
-	"github.com/korvet-io/korvet/internal/app"
 	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/config"
 )
@@ -46,7 +46,7 @@ func newAcknowledgeLosses(e *env) *cobra.Command {
 		Example: `  korvet cluster acknowledge-losses --config korvet.yml`,
 	}
 	return withRedisFlags(e, cmd, func(ctx context.Context, c *config.Config) error {
-		losses, err := app.AcknowledgeLosses(ctx, c)
+		losses, err := direct.AcknowledgeLosses(ctx, c)
 		if err != nil {
 			return err
 		}
@@ -67,7 +67,7 @@ run it on a primary that may be cut off from its replicas: a failover would lose
 		Example: `  korvet redis recount-replicas --config korvet.yml`,
 	}
 	return withRedisFlags(e, cmd, func(ctx context.Context, c *config.Config) error {
-		counts, err := app.RecountReplicas(ctx, c)
+		counts, err := direct.RecountReplicas(ctx, c)
 		for _, address := range slices.Sorted(maps.Keys(counts)) {
 			fmt.Fprintf(e.out, "%s has %s\n", escape.Line(address), count(counts[address], "replica"))
 		}

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/recovery"
-	"github.com/korvet-io/korvet/internal/app"
 )
 
 type recoverFlags struct {
@@ -52,7 +52,8 @@ func (f *recoverFlags) run(ctx context.Context, e *env) error {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
 	defer e.startProgress("recovering topics from their tables").stop()
-	plan, err := app.Recover(ctx, c, app.RecoverOptions{Version: version(), DryRun: f.dryRun, Backup: f.backup, Out: e.err})
+	options := direct.RecoverOptions{Version: version(), DryRun: f.dryRun, Backup: f.backup, Out: e.err}
+	plan, err := direct.Recover(ctx, c, options)
 	if plan == nil || err != nil && !errors.Is(err, recovery.ErrRefused) {
 		return err
 	}

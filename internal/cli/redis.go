@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/korvet-io/korvet/internal/app"
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/redis/redischeck"
 )
 
@@ -59,7 +59,7 @@ func (f *redisCheckFlags) run(ctx context.Context, e *env) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
-	reports, err := app.CheckRedis(ctx, c)
+	reports, err := direct.CheckRedis(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (f *redisCheckFlags) run(ctx context.Context, e *env) error {
 	return nil
 }
 
-func printReports(out io.Writer, reports []app.RedisReport, asJSON bool) error {
+func printReports(out io.Writer, reports []direct.RedisReport, asJSON bool) error {
 	if asJSON {
 		return printJSON(out, reports)
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/app"
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/redis/redischeck"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
@@ -45,11 +45,11 @@ func TestRedisCheckUsesTheBrokersSettings(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, out, stderr := h.run("redis", "check", "--json", "--korvet.redis.timeout=5s")
-	var reports []app.RedisReport
+	var reports []direct.RedisReport
 	if err := json.Unmarshal([]byte(out), &reports); err != nil || code != exitOK || len(reports) != 2 {
 		t.Fatalf("exit %d, %v, said %s%s", code, err, out, stderr)
 	}
-	for i, want := range []app.RedisReport{{Address: metadata.Addr(), UsedFor: "metadata"},
+	for i, want := range []direct.RedisReport{{Address: metadata.Addr(), UsedFor: "metadata"},
 		{Address: messages.Addr(), UsedFor: "messages"}} {
 		if reports[i].Address != want.Address || reports[i].UsedFor != want.UsedFor {
 			t.Errorf("report %d is of %s for %s", i, reports[i].Address, reports[i].UsedFor)

@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/korvet-io/korvet/internal/app"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/secretfile"
+	"github.com/korvet-io/korvet/internal/datadir"
 )
 
 // serviceFile holds the settings of the .deb and .rpm packages and of the Helm chart.
@@ -58,7 +58,7 @@ func (f *redisFlags) load(e *env) (*config.Config, error) {
 		if _, err := secretfile.Read(e.serviceFile); err != nil {
 			e.warn(fmt.Sprintf(
 				"using the default settings: %v; to use the service's, run the command with 'sudo -u korvet'", err))
-		} else if own, ok := app.RunningChild(config.Config{}); ok {
+		} else if own, ok := datadir.RunningChild(config.Config{}); ok {
 			return nil, fmt.Errorf("this machine has two installations: choose the service with --config %s, "+
 				"or your own broker with --redis-uri %s", e.serviceFile, own)
 		} else {
@@ -82,7 +82,7 @@ func (f *redisFlags) loadFile(e *env, file string) (*config.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	return app.WithRunningChild(*c), nil
+	return datadir.WithRunningChild(*c), nil
 }
 
 // addServiceVariables applies the systemd unit's EnvironmentFile if file is the service's.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/inspect"
-	"github.com/korvet-io/korvet/internal/app"
 )
 
 // tablesFlags are the flags that the subcommands of korvet tables share.
@@ -119,7 +119,7 @@ func (f *tablesFlags) with(ctx context.Context, e *env, do func(context.Context,
 	}
 	f.status = e.startProgress("reading tables")
 	defer f.status.stop()
-	source, closeAll, err := app.Inspector(ctx, c, version(), !f.noRedis)
+	source, closeAll, err := direct.Inspector(ctx, c, version(), !f.noRedis)
 	if err != nil {
 		return err
 	}

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/admin/topicstats"
-	"github.com/korvet-io/korvet/internal/app"
 )
 
 // statsFlags are the flags of korvet topics stats.
@@ -91,7 +91,7 @@ func (f *statsFlags) measureRedis(ctx context.Context, e *env, report *topicstat
 	if err != nil {
 		return err
 	}
-	client, address, err := app.MessagesRedis(c)
+	client, address, err := direct.MessagesRedis(c)
 	if err != nil {
 		return err
 	}

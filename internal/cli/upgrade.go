@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/korvet-io/korvet/internal/app"
+	"github.com/korvet-io/korvet/internal/admin/direct"
 )
 
 type upgradeFlags struct {
@@ -49,7 +49,7 @@ func (f *upgradeFlags) run(ctx context.Context, e *env) error {
 		e.announceRedis(c.Redis)
 	}
 	defer e.startProgress("waiting for brokers and workers").stop()
-	result, err := app.Upgrade(ctx, c, f.dryRun)
+	result, err := direct.Upgrade(ctx, c, f.dryRun)
 	switch {
 	case err != nil:
 	case f.json:

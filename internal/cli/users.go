@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/useradmin"
-	"github.com/korvet-io/korvet/internal/app"
 	"github.com/korvet-io/korvet/internal/cli/escape"
 )
 
@@ -67,13 +67,13 @@ func (f *usersFlags) withDirectory(
 ) error {
 	ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
 	defer cancel()
-	direct, viaBroker := f.redis != redisFlags{} || len(e.settings) > 0, cmd.Flags().Changed("bootstrap-server") ||
+	viaRedis, viaBroker := f.redis != redisFlags{} || len(e.settings) > 0, cmd.Flags().Changed("bootstrap-server") ||
 		f.broker.hasSecurity()
-	if direct && viaBroker {
+	if viaRedis && viaBroker {
 		return usageError{errors.New(
 			"name either Redis (--redis-uri, --config) or a broker (--bootstrap-server, TLS and SASL flags), not both")}
 	}
-	if !direct && (f.broker.named || f.broker.invalid != nil) {
+	if !viaRedis && (f.broker.named || f.broker.invalid != nil) {
 		e.serviceFile = "" // that broker may belong to another cluster
 	}
 	if !viaBroker {
@@ -81,11 +81,11 @@ func (f *usersFlags) withDirectory(
 		if err != nil {
 			return err
 		}
-		if direct || c.Redis.Configured {
+		if viaRedis || c.Redis.Configured {
 			if f.destructive {
 				e.announceRedis(c.Redis)
 			}
-			store, disconnect, err := app.OpenUsers(c, slog.New(slog.NewTextHandler(e.err, nil)))
+			store, disconnect, err := direct.OpenUsers(c, slog.New(slog.NewTextHandler(e.err, nil)))
 			if err != nil {
 				return err
 			}

@@ -1,11 +1,14 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -13,6 +16,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/metadata"
 )
 
 // ClientFix is the advice for a client that cannot connect to its bootstrap brokers.
@@ -157,4 +164,68 @@ func (c Check) Client(ctx context.Context, client *kgo.Client) []Finding {
 		})
 	}
 	return Run(ctx, steps...)
+}
+
+func (d diagnosis) brokers(ctx context.Context) (findings []Finding) {
+	check := Check{Area: "broker"}
+	brokers, clusterID, err := d.readBrokers(ctx)
+	if err != nil {
+		return []Finding{check.Warn("cannot read the list of brokers: "+err.Error(),
+			"resolve the findings about Redis first")}
+	}
+	for _, n := range brokers.Silent {
+		findings = append(findings, check.Warn(
+			fmt.Sprintf("broker %d on %s has stopped sending heartbeats", n.ID, n.Host),
+			"read its log and restart it, unless it was removed on purpose"))
+	}
+	if len(brokers.Live) == 0 {
+		return append(findings, check.Warn("no broker is running in namespace "+d.Namespace+", so advertised "+
+			"addresses and the built-in catalog were not checked",
+			"start one with 'korvet server' or 'systemctl start korvet'"))
+	}
+	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	steps := append(d.kafkaSteps(brokers.Live, clusterID), d.httpSteps(brokers.Live, clusterID)...)
+	return append(findings, Run(ctx, steps...)...)
+}
+
+func (d diagnosis) readBrokers(ctx context.Context) (brokers metadata.Brokers, clusterID string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	client, err := backend.Client(d.Redis)
+	if err != nil {
+		return brokers, "", err
+	}
+	defer client.Close()
+	brokers, err = metadata.ReadBrokers(ctx, client, d.Namespace, d.Broker.StaleAfter)
+	if err != nil || len(brokers.Live) == 0 {
+		return brokers, "", err
+	}
+	slices.SortFunc(brokers.Live, func(a, b metadata.Node) int { return cmp.Compare(a.ID, b.ID) })
+	marker, err := metadata.ReadMarker(ctx, client, d.Namespace)
+	return brokers, marker.ClusterID, err
+}
+
+func (d diagnosis) kafkaSteps(nodes []metadata.Node, clusterID string) (steps []Step) {
+	configured := d.Broker.Listeners()
+	byAddress := map[string][]Listener{}
+	for _, n := range nodes {
+		endpoints := map[string]metadata.Endpoint{"": {Host: n.Host, Port: n.Port}}
+		maps.Copy(endpoints, n.Listeners)
+		for name, e := range endpoints {
+			i := slices.IndexFunc(configured, func(l config.Listener) bool { return l.Name == name })
+			l := configured[max(0, i)]
+			address := net.JoinHostPort(strings.Trim(e.Host, "[]"), strconv.Itoa(int(e.Port)))
+			byAddress[address] = append(byAddress[address], Listener{
+				Broker: n.ID, ClusterID: clusterID, Settings: l.Group, TLS: l.TLS.Enabled, SASL: l.SASL.Enabled,
+				Public: !IsLoopback(l.Host),
+			})
+		}
+	}
+	for _, address := range slices.Sorted(maps.Keys(byAddress)) {
+		steps = append(steps, func(ctx context.Context) []Finding {
+			return Check{Area: "broker", Subject: address}.Advertised(ctx, byAddress[address])
+		})
+	}
+	return steps
 }

@@ -2,8 +2,10 @@ package doctor
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/durability"
 	"github.com/korvet-io/korvet/internal/metadata"
 )
@@ -54,6 +56,22 @@ func (c Check) losses(losses []metadata.Loss) (findings []Finding) {
 		default:
 			findings = append(findings, c.Warn(durability.Describe(loss), fix))
 		}
+	}
+	return findings
+}
+
+func (d diagnosis) durability(ctx context.Context) []Finding {
+	source, closeClients, err := direct.OpenDurability(d.Config)
+	if err != nil {
+		return nil // redisHealth reports it
+	}
+	defer closeClients()
+	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	report, err := source.Read(ctx)
+	findings := Durability(report)
+	if err != nil {
+		findings = append(findings, Check{Area: "durability"}.Warn(err.Error(), RedisFix))
 	}
 	return findings
 }

@@ -3,9 +3,13 @@ package doctor
 import (
 	"context"
 	"io"
+	"net"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/metadata"
 )
 
 const httpFix = "check korvet.http.host, korvet.http.port and korvet.http.tls, " +
@@ -83,4 +87,29 @@ func get(ctx context.Context, url string) (*http.Response, string, error) {
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, 2<<10))
 	return resp, strings.TrimSpace(string(body)), err
+}
+
+// httpSteps assumes that all brokers have our HTTP settings, because they do not register that address.
+func (d diagnosis) httpSteps(nodes []metadata.Node, clusterID string) (steps []Step) {
+	scheme := "http://"
+	seen := map[string]bool{}
+	if d.HTTP.TLS.Enabled {
+		scheme = "https://"
+	}
+	for _, n := range nodes {
+		host := strings.Trim(d.HTTP.Host, "[]")
+		if net.ParseIP(host).IsUnspecified() {
+			host = strings.Trim(n.Host, "[]")
+		}
+		if seen[host] || d.HTTP.Port == 0 {
+			continue
+		}
+		seen[host] = true
+		url := scheme + net.JoinHostPort(host, strconv.Itoa(d.HTTP.Port))
+		catalog := d.Storage.Remote.Path != "" && d.Storage.Remote.Catalog.Enabled
+		steps = append(steps, func(ctx context.Context) []Finding {
+			return Check{Area: "http", Subject: url}.HTTP(ctx, clusterID, catalog)
+		})
+	}
+	return steps
 }

@@ -1,11 +1,15 @@
 package doctor
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/dustin/go-humanize"
 
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/occupancy"
+	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
 
 // Occupancy names what fills a primary that is short of memory. It is an error once topics are held back.
@@ -23,4 +27,40 @@ func (c Check) Occupancy(r *occupancy.Report) []Finding {
 		findings = append(findings, c.Warn(other, "look for large keys with 'redis-cli --memkeys'"))
 	}
 	return findings
+}
+
+// memory reports what fills the primaries that are short of memory. It needs no running broker.
+func (d diagnosis) memory(ctx context.Context) (findings []Finding) {
+	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	s, err := direct.OpenRedis(d.Config)
+	if err != nil {
+		return nil // redisHealth reports this and the next error
+	}
+	defer s.Close()
+	if _, _, err := s.Messages.Memory(ctx); err != nil {
+		return nil
+	}
+	source := occupancy.Source{Namespace: d.Namespace, Metadata: s.Redis, Messages: s.Messages}
+	for _, shard := range s.Messages.Shards() {
+		used, limit, err := s.Messages.MemoryOf(ctx, shard)
+		if err != nil || !(pressure.Usage{Used: used, Limit: limit}).Throttled() {
+			continue
+		}
+		check := Check{Area: "memory", Subject: shard}
+		if r, err := d.occupancy(ctx, source, shard); err != nil {
+			findings = append(findings, check.Warn("cannot find what uses the memory: "+err.Error(), RedisFix))
+		} else {
+			findings = append(findings, check.Occupancy(r)...)
+		}
+	}
+	return findings
+}
+
+func (d diagnosis) occupancy(ctx context.Context, source occupancy.Source, shard string) (*occupancy.Report, error) {
+	topics, err := backend.ResolvedTopics(ctx, d.Config, source.Metadata)
+	if err != nil {
+		return nil, err
+	}
+	return source.Read(ctx, shard, topics)
 }

@@ -1,11 +1,16 @@
 package doctor
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
 
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/freshness"
+	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 // maxTableFindings bounds the findings about stale tables: a failure's text can differ for each of thousands.
@@ -21,7 +26,8 @@ func (c Check) StaleTables(reasons map[string]freshness.Reason) (findings []Find
 	topics := map[freshness.Reason][]string{}
 	for _, name := range slices.Sorted(maps.Keys(reasons)) {
 		r := reasons[name]
-		if topics[r] = append(topics[r], name); len(topics[r]) == 1 {
+		topics[r] = append(topics[r], name)
+		if len(topics[r]) == 1 {
 			distinct = append(distinct, r)
 		}
 	}
@@ -36,10 +42,40 @@ func (c Check) StaleTables(reasons map[string]freshness.Reason) (findings []Find
 			warnings = append(warnings, c.Warn(message, r.Fix))
 		}
 	}
-	if findings = slices.Concat(findings, warnings, notes); len(findings) > maxTableFindings {
+	findings = slices.Concat(findings, warnings, notes)
+	if len(findings) > maxTableFindings {
 		more := c.Warn(fmt.Sprintf("%d more reasons are not shown", len(findings)-maxTableFindings),
 			"run 'korvet tables describe TOPIC' for a topic's reason")
 		findings = append(findings[:maxTableFindings], more)
 	}
 	return findings
+}
+
+// tables reports why the tables of tiered topics are stale. It needs no running broker.
+func (d diagnosis) tables(ctx context.Context) []Finding {
+	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	s, err := direct.OpenRedis(d.Config)
+	if err != nil {
+		return nil // redisHealth reports this and the next error
+	}
+	defer s.Close()
+	topics, _ := backend.ResolvedTopics(ctx, d.Config, s.Redis)
+	topics = slices.DeleteFunc(topics, func(t *metadata.Topic) bool { return !t.Config.RemoteStorage })
+	if len(topics) == 0 {
+		return nil
+	}
+	check := Check{Area: "tables"}
+	source := freshness.Source{Namespace: d.Namespace, Metadata: s.Redis, Messages: s.Messages}
+	reasons, err := source.Explain(ctx, topics, acl.Access{})
+	if err != nil {
+		return []Finding{check.Warn("cannot check whether tables are stale: "+err.Error(), RedisFix)}
+	}
+	byName := map[string]freshness.Reason{}
+	for _, t := range topics {
+		if r := reasons[t.ID]; r != nil {
+			byName[t.Name] = *r
+		}
+	}
+	return check.StaleTables(byName)
 }

@@ -1,8 +1,15 @@
 package doctor
 
 import (
+	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/metadata"
 )
 
 // NoStore reports on settings without an object store, given the names of the cluster's tiered topics.
@@ -31,4 +38,33 @@ func firstNames(topics []string) string {
 		names += fmt.Sprintf(" and %d more", len(topics)-shown)
 	}
 	return names
+}
+
+// overflow reports the topics that have overflowed. Other checks report a Redis that cannot be read.
+func (d diagnosis) overflow(ctx context.Context) []Finding {
+	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	client, err := backend.Client(d.Redis)
+	if err != nil {
+		return nil
+	}
+	defer client.Close()
+	marker, err := metadata.ReadMarker(ctx, client, d.Namespace)
+	if err != nil {
+		return nil
+	}
+	all, err := metadata.ReadTopics(ctx, client, d.Namespace)
+	if err != nil {
+		return nil
+	}
+	maps.DeleteFunc(all, func(_ string, t *metadata.Topic) bool { return !topicconfig.Overflowed(t.Configs) })
+	if len(all) == 0 && !d.Overflows() {
+		return nil
+	}
+	check := Check{Area: "overflow"}
+	if marker.Format < topicconfig.Overflow.Format {
+		return []Finding{check.Warn("no topic can overflow to the remote tier in this storage format",
+			"update all brokers and workers, then run 'korvet upgrade'")}
+	}
+	return []Finding{check.Overflowed(slices.Sorted(maps.Keys(all)))}
 }

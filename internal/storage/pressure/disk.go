@@ -3,9 +3,11 @@ package pressure
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"golang.org/x/sys/unix"
 
 	"github.com/korvet-io/korvet/internal/wait"
@@ -36,6 +38,22 @@ func (s Space) Full() bool { return s.Reserve > 0 && s.Free < s.Reserve }
 
 // Exhausted reports whether copies are refused too. The rest is for Redis's append-only file and table maintenance.
 func (s Space) Exhausted() bool { return s.Reserve > 0 && s.Free < s.Reserve/2 }
+
+// DiskFix is the advice for a data directory whose disk is almost full.
+const DiskFix = "free space on that disk, or trim or delete topics"
+
+// Problem describes the effect of a disk that is low on space, or returns "".
+func (s Space) Problem() string {
+	if !s.Low() {
+		return ""
+	}
+	effect := "producers are slowed down"
+	if s.Full() {
+		effect = "records are refused"
+	}
+	return fmt.Sprintf("the disk of the data directory is almost full, so %s: %s are free, and the reserve is %s",
+		effect, humanize.IBytes(uint64(max(0, s.Free))), humanize.IBytes(uint64(s.Reserve)))
+}
 
 // RoomToFree returns the bytes that a file may take if it replaces a larger one. The last quarter of the reserve is for
 // Redis's writes and table metadata.

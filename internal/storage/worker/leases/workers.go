@@ -67,3 +67,25 @@ func ParseWorkers(fields map[string]string) []Worker {
 	slices.SortFunc(list, func(a, b Worker) int { return cmp.Compare(a.Owner, b.Owner) })
 	return list
 }
+
+const (
+	// standalonePrefix begins the name of a worker without a broker, which sends no heartbeats.
+	standalonePrefix = "worker/"
+	formatLabel      = "/format-"
+)
+
+// StandaloneName names one start of a worker without a broker. It ends in the newest storage format that the worker
+// supports, because earlier releases remove any other field from the hash of leases.
+func StandaloneName(bootID string, format int) string {
+	return standalonePrefix + bootID + formatLabel + strconv.Itoa(format)
+}
+
+// Standalone reports whether an owner is a worker without a broker.
+func Standalone(owner string) bool { return strings.HasPrefix(owner, standalonePrefix) }
+
+// NewestFormat returns the storage format in the name of a standalone worker. It is 0 for releases before format 3.
+func (w Worker) NewestFormat() int {
+	_, label, _ := strings.Cut(w.Owner, formatLabel)
+	format, _ := strconv.Atoi(label)
+	return format
+}

@@ -1,4 +1,4 @@
-package app
+package direct
 
 import (
 	"context"
@@ -7,52 +7,38 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"github.com/korvet-io/korvet/internal/admin/doctor"
 	"github.com/korvet-io/korvet/internal/admin/durability"
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
-// openDurability connects to the Redis for metadata and, if it is separate, to the Redis for messages.
-func openDurability(c *config.Config) (s durability.Source, closeClients func(), err error) {
-	same, err := sameRedis(c)
+// OpenDurability connects to the Redis for metadata and, if it is separate, to the Redis for messages.
+func OpenDurability(c *config.Config) (s durability.Source, closeClients func(), err error) {
+	same, err := backend.SameRedis(c)
 	if err != nil {
 		return s, nil, err
 	}
 	s = durability.Source{Namespace: c.Namespace, Stale: c.Broker.StaleAfter}
-	if s.Metadata, err = metadataClient(c.Redis); err != nil {
+	s.Metadata, err = backend.Client(c.Redis)
+	if err != nil {
 		return s, nil, err
 	}
 	if same {
 		return s, s.Metadata.Close, nil
 	}
-	if s.Messages, err = metadataClient(c.Messages); err != nil {
+	s.Messages, err = backend.Client(c.Messages)
+	if err != nil {
 		s.Metadata.Close()
-		return s, nil, messagesError(err)
+		return s, nil, backend.MessagesError(err)
 	}
 	return s, func() { s.Metadata.Close(); s.Messages.Close() }, nil
 }
 
-func (d diagnosis) durability(ctx context.Context) []doctor.Finding {
-	source, closeClients, err := openDurability(d.Config)
-	if err != nil {
-		return nil // redisHealth reports it
-	}
-	defer closeClients()
-	ctx, cancel := context.WithTimeout(ctx, d.timeout)
-	defer cancel()
-	report, err := source.Read(ctx)
-	findings := doctor.Durability(report)
-	if err != nil {
-		findings = append(findings, doctor.Check{Area: "durability"}.Warn(err.Error(), doctor.RedisFix))
-	}
-	return findings
-}
-
 // AcknowledgeLosses ends the reports of all recorded losses, and returns them.
 func AcknowledgeLosses(ctx context.Context, c *config.Config) ([]metadata.Loss, error) {
-	source, closeClients, err := openDurability(c)
+	source, closeClients, err := OpenDurability(c)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +52,7 @@ func RecountReplicas(ctx context.Context, c *config.Config) (map[string]int, err
 		return nil, fmt.Errorf("korvet.redis.replicas is set to %d, and wins over the count: change or remove that setting",
 			c.Redis.Replicas)
 	}
-	source, closeClients, err := openDurability(c)
+	source, closeClients, err := OpenDurability(c)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +63,8 @@ func RecountReplicas(ctx context.Context, c *config.Config) (map[string]int, err
 			continue
 		}
 		for address, node := range client.Nodes() {
-			if counts[address], err = redisconn.RecountReplicas(ctx, node); err != nil {
+			counts[address], err = redisconn.RecountReplicas(ctx, node)
+			if err != nil {
 				return nil, fmt.Errorf("recount the replicas of %s: %w", address, err)
 			}
 		}

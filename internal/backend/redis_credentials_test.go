@@ -1,4 +1,4 @@
-package app
+package backend
 
 import (
 	"testing"
@@ -20,7 +20,7 @@ func TestMessagesRedisFollowsTheFileThatItsPasswordCameFrom(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		o, err := connOptions(c.Messages)
+		o, err := ConnOptions(c.Messages)
 		if got := c.Messages.Files.Password; err != nil || got != want || (o.Rotating != nil) != (want != "") {
 			t.Errorf("%s: follows %q (%t), want %q: %v", setting, got, o.Rotating != nil, want, err)
 		}

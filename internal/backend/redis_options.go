@@ -1,4 +1,4 @@
-package app
+package backend
 
 import (
 	"cmp"
@@ -9,12 +9,13 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/security/tlsconfig"
 )
 
-// connOptions converts the settings of one Redis.
-func connOptions(r config.Redis) (o redisconn.Options, err error) {
+// ConnOptions converts the settings of one Redis.
+func ConnOptions(r config.Redis) (o redisconn.Options, err error) {
 	o = redisconn.Options{Network: "tcp", Address: r.Address(), Seeds: []string{r.Address()}}
 	for i, uri := range r.URIs() {
 		seed, err := redisconn.ParseURI(uri)
@@ -30,11 +31,12 @@ func connOptions(r config.Redis) (o redisconn.Options, err error) {
 		o.Username, o.Password = cmp.Or(o.Username, r.Username), r.Password
 	}
 	s := &r.Sentinel
-	o.Cluster, o.Sentinel = r.Cluster,
-		redisconn.Sentinel{Master: s.Master, Nodes: s.Addresses(), Username: s.Username, Password: s.Password}
+	o.Cluster = r.Cluster
+	o.Sentinel = redisconn.Sentinel{Master: s.Master, Nodes: s.Addresses(), Username: s.Username, Password: s.Password}
 	followCredentialFiles(&o, r)
 	o.Socket = r.ChildSocket
-	o.DialTimeout, o.WaitAOF = min(r.Timeout, 5*time.Second), r.WaitAOF
+	o.DialTimeout = min(r.Timeout, 5*time.Second)
+	o.WaitAOF = r.WaitAOF
 	o.Durability = redisconn.Durability{Namespace: r.Namespace, Replicas: r.Replicas, MinReplicas: r.MinReplicas}
 	if o.TLS != nil || r.TLS.Enabled {
 		o.TLS, err = redisTLS(r.TLS)
@@ -76,11 +78,22 @@ func connectError(o redisconn.Options, err error) error {
 	return transientError{fmt.Errorf("connect to Redis at %s: %w", o, err)}
 }
 
-// messagesError points to the right group of settings in an error about a separate Redis for messages.
-func messagesError(err error) error {
+// MessagesError points to the right group of settings in an error about a separate Redis for messages.
+func MessagesError(err error) error {
 	if err != nil && strings.Contains(err.Error(), config.MetadataRedisGroup) {
 		return fmt.Errorf("%w (for this Redis, the settings begin with %s)",
 			err, strings.TrimSuffix(config.MessagesRedisGroup, "."))
 	}
 	return err
+}
+
+// transientError marks a failure that ends when Redis is available again.
+type transientError struct{ error }
+
+func (e transientError) Unwrap() error { return e.error }
+
+// Transient reports whether an error ends when Redis is available again.
+func Transient(err error) bool {
+	_, connecting := errors.AsType[transientError](err)
+	return !redisconn.Permanent(err) && (connecting || errors.Is(err, metadata.ErrUnavailable))
 }

@@ -1,4 +1,4 @@
-package app
+package direct
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
@@ -19,7 +20,7 @@ type RedisMemory struct {
 
 // NewRedisMemory connects to a Redis.
 func NewRedisMemory(r config.Redis) (*RedisMemory, error) {
-	client, err := metadataClient(r)
+	client, err := backend.Client(r)
 	if err != nil {
 		return nil, err
 	}
@@ -51,6 +52,6 @@ func (m *RedisMemory) Close() { m.client.Close() }
 // MessagesRedis connects to the Redis for messages, for tools that take measurements there. The caller closes the
 // client.
 func MessagesRedis(c *config.Config) (client rueidis.Client, address string, err error) {
-	client, err = metadataClient(c.Messages)
-	return client, redisAddress(c.Messages), err
+	client, err = backend.Client(c.Messages)
+	return client, backend.RedisAddress(c.Messages), err
 }

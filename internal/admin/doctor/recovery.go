@@ -1,4 +1,4 @@
-package app
+package doctor
 
 import (
 	"context"
@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/admin/doctor"
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/recovery"
 	"github.com/korvet-io/korvet/internal/backup"
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -15,25 +15,15 @@ import (
 // backupLag is the age at which a topic must be in the backup.
 const backupLag = time.Minute
 
-// openTables opens the store and the Redis for metadata.
-func (d diagnosis) openTables(ctx context.Context) (*Storage, error) {
-	s, err := OpenTables(ctx, d.Config)
-	if err != nil {
-		return s, err
-	}
-	s.metadata, err = metadataClient(d.Redis)
-	return s, err
-}
-
 // recovery checks whether Redis has lost data, and whether it could be recovered. Other checks report a Redis or a
 // store that cannot be opened.
-func (d diagnosis) recovery(ctx context.Context) []doctor.Finding {
+func (d diagnosis) recovery(ctx context.Context) []Finding {
 	if d.Storage.Remote.Path == "" {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
-	s, err := d.openTables(ctx)
+	s, err := direct.OpenMetadata(ctx, d.Config)
 	if err != nil {
 		return nil
 	}
@@ -42,14 +32,14 @@ func (d diagnosis) recovery(ctx context.Context) []doctor.Finding {
 	if err != nil {
 		return nil
 	}
-	check := doctor.Check{Area: "recovery"}
+	check := Check{Area: "recovery"}
 	const fix = "run 'korvet recover' with the brokers' settings; see docs/guides/recovering.md"
 	if found.Recovering {
-		return []doctor.Finding{check.Fail("a recovery is unfinished", fix)}
+		return []Finding{check.Fail("a recovery is unfinished", fix)}
 	}
 	if found.Incomplete() {
-		if evidence, _ := recovery.Evidence(ctx, s.evidenceSource(), found.ClusterID); evidence != "" {
-			return []doctor.Finding{check.Fail("Redis has lost data: the store holds "+evidence, fix)}
+		if evidence, _ := recovery.Evidence(ctx, s.EvidenceSource(), found.ClusterID); evidence != "" {
+			return []Finding{check.Fail("Redis has lost data: the store holds "+evidence, fix)}
 		}
 		return nil
 	}
@@ -57,11 +47,11 @@ func (d diagnosis) recovery(ctx context.Context) []doctor.Finding {
 	return append(findings, d.backupState(ctx, s, found))
 }
 
-func strandedTables(ctx context.Context, s *Storage) (findings []doctor.Finding) {
-	stranded, err := recovery.FindStranded(ctx, s.recoverySource(), s.Metadata(""))
+func strandedTables(ctx context.Context, s *direct.Storage) (findings []Finding) {
+	stranded, err := recovery.FindStranded(ctx, s.RecoverySource(), s.Metadata(""))
 	if err != nil {
-		check := doctor.Check{Area: "recovery"}
-		return []doctor.Finding{check.Warn("cannot compare the tables with Redis: "+err.Error(), storeFirst)}
+		check := Check{Area: "recovery"}
+		return []Finding{check.Warn("cannot compare the tables with Redis: "+err.Error(), storeFirst)}
 	}
 	for _, t := range stranded {
 		message := "Redis has lost this topic, whose records are in " + t.Location
@@ -78,7 +68,7 @@ func strandedTables(ctx context.Context, s *Storage) (findings []doctor.Finding)
 		case recovery.EarlierTopic:
 			message = "Redis has returned to an earlier topic of this name; the later one's records are in " + t.Location
 		}
-		findings = append(findings, doctor.Check{Area: "recovery", Subject: t.Topic}.Fail(message, fix))
+		findings = append(findings, Check{Area: "recovery", Subject: t.Topic}.Fail(message, fix))
 	}
 	return findings
 }
@@ -87,8 +77,9 @@ func strandedTables(ctx context.Context, s *Storage) (findings []doctor.Finding)
 const rewindReportAge = 7 * 24 * time.Hour
 
 // rewound reports a Redis that is older than the backup, and what the last catch-up left to the operator.
-func (d diagnosis) rewound(ctx context.Context, s *Storage, found *metadata.StoredState) (findings []doctor.Finding) {
-	check, redis := doctor.Check{Area: "recovery"}, backup.Redis{Client: s.metadata, Namespace: d.Namespace}
+func (d diagnosis) rewound(ctx context.Context, s *direct.Storage, found *metadata.StoredState) (findings []Finding) {
+	check := Check{Area: "recovery"}
+	redis := backup.Redis{Client: s.Redis, Namespace: d.Namespace}
 	report, err := redis.RewindReport(ctx)
 	if err == nil && report.Generation == found.Generation && time.Since(report.Time) < rewindReportAge {
 		prefix := "Redis went back in time at " + report.Time.Format(time.RFC3339) + ": "
@@ -99,7 +90,7 @@ func (d diagnosis) rewound(ctx context.Context, s *Storage, found *metadata.Stor
 	if !d.Storage.Remote.Backup.Enabled {
 		return findings
 	}
-	newest, err := s.recoverySource().Archive().Newest(ctx, found.ClusterID)
+	newest, err := s.RecoverySource().Archive().Newest(ctx, found.ClusterID)
 	if err != nil || newest.State == nil || newest.Generation != found.Generation { // backupState reports the error
 		return findings
 	}
@@ -112,14 +103,14 @@ func (d diagnosis) rewound(ctx context.Context, s *Storage, found *metadata.Stor
 
 const storeFirst = "resolve the findings about the store first, or raise --timeout"
 
-func (d diagnosis) backupState(ctx context.Context, s *Storage, found *metadata.StoredState) doctor.Finding {
-	archive := s.recoverySource().Archive()
-	check := doctor.Check{Area: "backup", Subject: archive.Location()}
+func (d diagnosis) backupState(ctx context.Context, s *direct.Storage, found *metadata.StoredState) Finding {
+	archive := s.RecoverySource().Archive()
+	check := Check{Area: "backup", Subject: archive.Location()}
 	if !d.Storage.Remote.Backup.Enabled {
 		return check.Warn("the backup is off: untiered topics, groups, settings and ACLs would be lost with Redis",
 			"set korvet.storage.remote.backup.enabled=true")
 	}
-	progress, err := backup.Redis{Client: s.metadata, Namespace: d.Namespace}.Progress(ctx)
+	progress, err := backup.Redis{Client: s.Redis, Namespace: d.Namespace}.Progress(ctx)
 	if progress.Failure != "" {
 		return check.Fail("the backup is failing: "+progress.Failure,
 			"let the storage workers list, read, write and delete objects in this folder")

@@ -1,4 +1,4 @@
-package app
+package doctor
 
 import (
 	"context"
@@ -6,23 +6,24 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/korvet-io/korvet/internal/admin/doctor"
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/inspect"
+	"github.com/korvet-io/korvet/internal/backend"
 )
 
 // maxColumnFindings bounds the findings about records without columns: a wrong default can affect every topic.
 const maxColumnFindings = 10
 
 // columns reports the records that got no typed columns. Other checks report a Redis or a store that cannot be opened.
-func (d diagnosis) columns(ctx context.Context) (findings []doctor.Finding) {
+func (d diagnosis) columns(ctx context.Context) (findings []Finding) {
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
-	s, err := d.openTables(ctx)
+	s, err := direct.OpenMetadata(ctx, d.Config)
 	if err != nil {
 		return nil
 	}
 	defer s.Close()
-	topics, _ := resolvedTopics(ctx, d.Config, s.metadata)
+	topics, _ := backend.ResolvedTopics(ctx, d.Config, s.Redis)
 	typed := map[string]uuid.UUID{}
 	for _, t := range topics {
 		if t.Config.RemoteStorage && t.Config.RemoteTypedColumns {
@@ -32,10 +33,11 @@ func (d diagnosis) columns(ctx context.Context) (findings []doctor.Finding) {
 	if len(typed) == 0 {
 		return nil
 	}
-	check, source := doctor.Check{Area: "columns"}, inspect.Source{Settings: s.Settings, Store: s.Store}
+	check := Check{Area: "columns"}
+	source := inspect.Source{Settings: s.Settings, Store: s.Store}
 	list, err := source.Tables(ctx, func(_, topic string) bool { return typed[topic] != uuid.Nil })
 	if err != nil {
-		return []doctor.Finding{check.Warn("cannot check whether records got columns: "+err.Error(), storeFirst)}
+		return []Finding{check.Warn("cannot check whether records got columns: "+err.Error(), storeFirst)}
 	}
 	for _, t := range list {
 		if t.TopicID == typed[t.Topic] {
@@ -43,7 +45,7 @@ func (d diagnosis) columns(ctx context.Context) (findings []doctor.Finding) {
 		}
 	}
 	if len(findings) == 0 {
-		return []doctor.Finding{check.Pass("no table reports records without columns")}
+		return []Finding{check.Pass("no table reports records without columns")}
 	}
 	if hidden := len(findings) - maxColumnFindings; hidden > 0 {
 		more := check.Warn(fmt.Sprintf("%d more findings are not shown", hidden), "run 'korvet tables describe TOPIC'")
@@ -52,10 +54,10 @@ func (d diagnosis) columns(ctx context.Context) (findings []doctor.Finding) {
 	return findings
 }
 
-func unfilledFindings(t *inspect.Table) (findings []doctor.Finding) {
-	check := doctor.Check{Area: "columns", Subject: t.Topic}
+func unfilledFindings(t *inspect.Table) (findings []Finding) {
+	check := Check{Area: "columns", Subject: t.Topic}
 	if t.Problem != "" {
-		return []doctor.Finding{check.Warn("cannot check whether records got columns: "+t.Problem, storeFirst)}
+		return []Finding{check.Warn("cannot check whether records got columns: "+t.Problem, storeFirst)}
 	}
 	for _, u := range t.Unfilled() {
 		findings = append(findings, check.Warn(u.Message, u.Fix))

@@ -1,15 +1,17 @@
-package app
+package datadir
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/objstore"
 )
@@ -28,7 +30,7 @@ type localTier struct {
 }
 
 func findLocalTier(c *config.Config) (t localTier, err error) {
-	data, err := (&Broker{cfg: *c}).childDir()
+	data, err := Dir(c)
 	if err == nil {
 		t.dir, err = filepath.Abs(filepath.Join(data, tierFolder))
 	}
@@ -39,7 +41,8 @@ func findLocalTier(c *config.Config) (t localTier, err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return t, fmt.Errorf("find the remote tier: %w", err)
 	}
-	if t.recorded = strings.TrimSuffix(string(text), "\n"); t.isAt(t.recorded) {
+	t.recorded = strings.TrimSuffix(string(text), "\n")
+	if t.isAt(t.recorded) {
 		t.dir = t.recorded // the tables know only this spelling
 	}
 	return t, nil
@@ -72,7 +75,7 @@ func (t localTier) checkKept(c *config.Config) error {
 	case !c.MayTierInDataDir() && path != t.location():
 		return fmt.Errorf("topics have tables in %s, which these settings do not use: remove %s and "+
 			"korvet.storage.remote.use-data-dir; see 'Moving to another store' in docs/guides/tiered-storage.md",
-			t.dir, remotePathSetting)
+			t.dir, backend.RemotePathSetting)
 	}
 	return nil
 }
@@ -99,41 +102,40 @@ func (t localTier) use(ctx context.Context, c *config.Config) error {
 	return nil
 }
 
-// chooseTier gives a broker with a child Redis and no remote path the tier in its data directory.
-func (b *Broker) chooseTier(ctx context.Context) error {
-	if b.child != nil {
-		if err := b.useLocalTier(ctx); err != nil {
+// ChooseTier gives a broker with a child Redis and no remote path the tier in its data directory.
+func ChooseTier(ctx context.Context, c *config.Config, hasChild bool, log *slog.Logger) error {
+	if hasChild {
+		if err := useLocalTier(ctx, c, log); err != nil {
 			return err
 		}
 	}
-	if !b.cfg.MayTierInDataDir() {
+	if !c.MayTierInDataDir() {
 		return nil
 	}
-	b.cfg.Storage.Remote.UseDataDir = false // the settings were checked as if there were a tier
-	if problems := b.cfg.Validate(); len(problems) > 0 {
+	c.Storage.Remote.UseDataDir = false // the settings were checked as if there were a tier
+	if problems := c.Validate(); len(problems) > 0 {
 		return problems
 	}
 	return nil
 }
 
 // useLocalTier does without the tier if it cannot be used and holds no tables.
-func (b *Broker) useLocalTier(ctx context.Context) error {
-	t, err := findLocalTier(&b.cfg)
+func useLocalTier(ctx context.Context, c *config.Config, log *slog.Logger) error {
+	t, err := findLocalTier(c)
 	if err == nil {
-		err = t.checkKept(&b.cfg)
+		err = t.checkKept(c)
 	}
-	if err != nil || !b.cfg.MayTierInDataDir() {
+	if err != nil || !c.MayTierInDataDir() {
 		return err
 	}
-	switch err := t.use(ctx, &b.cfg); {
+	switch err := t.use(ctx, c); {
 	case err == nil:
-		b.opt.Kafka = config.WithRemoteTier(b.opt.Kafka)
-		b.log.Info(remotePathSetting+" is not set: tables are kept in the data directory", "dir", t.dir,
-			"overflow", b.cfg.Overflows())
-	case t.hasTables(b.cfg.Namespace):
+		log.Info(backend.RemotePathSetting+" is not set: tables are kept in the data directory", "dir", t.dir,
+			"overflow", c.Overflows())
+	case t.hasTables(c.Namespace):
 		return fmt.Errorf("use the tables in %s: %w", t.dir, err)
 	default:
-		b.log.Warn("the data directory cannot hold tables, so all topics must fit in Redis: set "+remotePathSetting,
+		log.Warn("the data directory cannot hold tables, so all topics must fit in Redis: set "+backend.RemotePathSetting,
 			"error", err)
 	}
 	return nil

@@ -1,18 +1,16 @@
-package app
+package direct
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/redis/rueidis"
 
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/worker/leases"
 )
@@ -37,11 +35,13 @@ type upgrade struct {
 // brokers use it. It may be repeated.
 func Upgrade(ctx context.Context, c *config.Config, dryRun bool) (result Upgraded, err error) {
 	u := upgrade{cfg: c}
-	if u.meta, err = metadataClient(c.Redis); err != nil {
+	u.meta, err = backend.Client(c.Redis)
+	if err != nil {
 		return result, err
 	}
 	defer u.meta.Close()
-	if u.messages, err = metadataClient(c.Messages); err != nil {
+	u.messages, err = backend.Client(c.Messages)
+	if err != nil {
 		return result, err
 	}
 	defer u.messages.Close()
@@ -107,9 +107,10 @@ func (u *upgrade) checkProcesses(ctx context.Context) (metadata.Brokers, error) 
 
 // tooOld reports whether a worker lacks the newest format. A broker's worker is judged by its broker's registration.
 func tooOld(w leases.Worker) bool {
-	_, label, _ := strings.Cut(w.Owner, workerFormatLabel)
-	format, _ := strconv.Atoi(label) // 0 for releases before format 3
-	return w.Buckets < 0 || strings.HasPrefix(w.Owner, workerOwnerPrefix) && format < metadata.NewestFormat
+	if w.Buckets < 0 {
+		return true
+	}
+	return leases.Standalone(w.Owner) && w.NewestFormat() < metadata.NewestFormat
 }
 
 // awaitBrokers waits until every live broker uses the newest format. Old brokers that are silent are superseded: if one
@@ -131,14 +132,4 @@ func (u *upgrade) awaitBrokers(ctx context.Context) error {
 		}
 		return err
 	}
-}
-
-// checkDefaultLayouts refuses to start with a default layout that the installation's format does not support.
-func (b *Broker) checkDefaultLayouts(ctx context.Context, store *metadata.Store) error {
-	for name, layout := range b.cfg.DefaultLayouts {
-		if err := store.Require(topicconfig.Layouts); err != nil {
-			return errors.Join(fmt.Errorf("%s=%s cannot be set yet: %w", name, layout, err), store.Cluster.Leave(ctx))
-		}
-	}
-	return nil
 }

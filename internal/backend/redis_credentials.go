@@ -1,4 +1,4 @@
-package app
+package backend
 
 import (
 	"cmp"
@@ -34,13 +34,15 @@ func followCredentialFiles(o *redisconn.Options, r config.Redis) {
 // currentCredentials reads the files again. Only the credentials of a changed URI are used, not its address.
 func currentCredentials(r config.Redis) (c redisconn.Credentials, err error) {
 	if r.Files.URI != "" {
-		if r.URI, err = secretfile.ReadText(r.Files.URI); err != nil {
+		r.URI, err = secretfile.ReadText(r.Files.URI)
+		if err != nil {
 			return c, err
 		}
 	}
 	if uris := r.URIs(); len(uris) > 0 {
 		o, err := redisconn.ParseURI(strings.TrimSpace(uris[0]))
-		if c.Username, c.Password = o.Username, o.Password; err != nil || c.Password != "" {
+		c.Username, c.Password = o.Username, o.Password
+		if err != nil || c.Password != "" {
 			return c, err
 		}
 	}

@@ -1,4 +1,4 @@
-package app
+package direct
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/admin/clusterinfo"
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -14,11 +15,11 @@ import (
 // ClusterInfo connects to Redis with a broker's settings and describes the installation. What takes longer than timeout
 // to read is left out.
 func ClusterInfo(ctx context.Context, c *config.Config, timeout time.Duration) (*clusterinfo.Info, error) {
-	options, err := streamOptions(c.Messages, c.Storage)
+	options, err := backend.StreamOptions(c.Messages, c.Storage)
 	if err != nil {
 		return nil, err
 	}
-	source, closeClients, err := openDurability(c)
+	source, closeClients, err := OpenDurability(c)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package app
+package datadir
 
 import (
 	"errors"
@@ -8,16 +8,24 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/redis/redisproc"
+	"github.com/korvet-io/korvet/internal/config"
 )
+
+func load(t *testing.T, flags ...string) *config.Config {
+	t.Helper()
+	c, _, err := config.Load(config.Sources{NoFile: true, Flags: flags})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
 
 // tierOf returns the remote path that a broker with a child Redis in a directory chooses.
 func tierOf(t *testing.T, dir string, flags ...string) (string, error) {
 	t.Helper()
 	c := load(t, append(flags, "--korvet.redis.child=true", "--korvet.redis.data-dir="+dir)...)
-	b := &Broker{cfg: *c, child: &redisproc.Process{}, log: slog.New(slog.DiscardHandler)}
-	err := b.chooseTier(t.Context())
-	return b.cfg.Storage.Remote.Path, err
+	err := ChooseTier(t.Context(), c, true, slog.New(slog.DiscardHandler))
+	return c.Storage.Remote.Path, err
 }
 
 func expectTier(t *testing.T, dir, want string, flags ...string) {

@@ -1,4 +1,4 @@
-package app
+package direct
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/redis/redischeck"
 )
@@ -23,7 +24,7 @@ type RedisReport struct {
 // CheckRedis checks the Redis for metadata and, if it is separate, the Redis for messages. It fails if one is
 // unreachable.
 func CheckRedis(ctx context.Context, c *config.Config) ([]RedisReport, error) {
-	same, err := sameRedis(c)
+	same, err := backend.SameRedis(c)
 	if err != nil {
 		return nil, err
 	}
@@ -38,12 +39,12 @@ func CheckRedis(ctx context.Context, c *config.Config) ([]RedisReport, error) {
 	}
 	messages, err := checkPrimaries(ctx, c.Messages, "messages",
 		redischeck.Use{Namespace: c.Namespace, Messages: true})
-	return append(metadata, messages...), messagesError(err)
+	return append(metadata, messages...), backend.MessagesError(err)
 }
 
 // checkPrimaries returns a report for each primary. In a Cluster, one that does not respond is a finding.
 func checkPrimaries(ctx context.Context, r config.Redis, usedFor string, use redischeck.Use) ([]RedisReport, error) {
-	client, err := metadataClient(r)
+	client, err := backend.Client(r)
 	if err != nil {
 		return nil, err
 	}
@@ -70,14 +71,4 @@ func checkPrimaries(ctx context.Context, r config.Redis, usedFor string, use red
 	}
 	wg.Wait()
 	return reports, errors.Join(failures...)
-}
-
-// sameRedis reports whether metadata and messages are in one database.
-func sameRedis(c *config.Config) (bool, error) {
-	messages, err := streamOptions(c.Messages, c.Storage)
-	if err != nil {
-		return false, err
-	}
-	metadata, err := streamOptions(c.Redis, c.Storage)
-	return err == nil && messages.String() == metadata.String() && messages.DB == metadata.DB, err
 }

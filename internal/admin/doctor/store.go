@@ -1,72 +1,24 @@
 package doctor
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
-	"github.com/redis/rueidis"
-
+	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/redis/redischeck"
-	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
-
-// RedisFix is the advice for a Redis that cannot be reached or examined.
-const RedisFix = "make sure that this Redis is running and writable, that korvet.redis.* names it, " +
-	"and that korvet's user may run the commands in docs/reference/redis.md"
-
-// Redis converts the findings of package redischeck, and only counts those that passed.
-func (c Check) Redis(all []redischeck.Finding) (findings []Finding) {
-	for _, f := range all {
-		if len(f.Settings) > 0 {
-			f.Cure = strings.TrimPrefix(f.Cure+"; set in redis.conf and with CONFIG SET", "; ")
-		}
-		if f.Level != redischeck.OK {
-			findings = append(findings,
-				Finding{c, f.Level, strings.TrimSuffix(f.Seen+"; "+f.Why, "; "), cmp.Or(f.Remedy(), RedisFix)})
-		}
-	}
-	if n := redischeck.Count(all, redischeck.OK); n > 0 {
-		findings = append(findings, c.Pass(fmt.Sprintf("%d checks passed; 'korvet redis check' lists them", n)))
-	}
-	return findings
-}
-
-// RedisClock compares the clock of one Redis server with ours.
-func (c Check) RedisClock(ctx context.Context, node rueidis.Client) []Finding {
-	before := time.Now()
-	reply, err := node.Do(ctx, node.B().Time().Build()).AsIntSlice()
-	if err != nil || len(reply) != 2 {
-		return []Finding{c.Warn(fmt.Sprintf("cannot read its clock: %v", err), RedisFix)}
-	}
-	return []Finding{c.clock(time.Unix(reply[0], reply[1]*1000), before, time.Now())}
-}
-
-// Sentinels asks each configured Sentinel for the primary. Brokers need only one to respond, but a failover needs a
-// majority.
-func Sentinels(ctx context.Context, o redisconn.Options) []Finding {
-	var steps []Step
-	for _, address := range o.Sentinel.Nodes {
-		c := Check{Area: "sentinel", Subject: address}
-		steps = append(steps, func(ctx context.Context) []Finding {
-			primary, err := redisconn.SentinelPrimary(ctx, o, address)
-			if err != nil {
-				return []Finding{c.Warn(err.Error()+"; a failover needs a majority of the Sentinels",
-					"start this Sentinel, or correct korvet.redis.sentinel.*")}
-			}
-			return []Finding{c.Pass("it reports the primary " + primary)}
-		})
-	}
-	return Run(ctx, steps...)
-}
 
 // Store checks the object store at the location in Subject. The Store is nil if it could not be opened.
 func (c Check) Store(ctx context.Context, options objstore.S3) (objstore.Store, []Finding) {
@@ -127,4 +79,65 @@ func (c Check) storeFailure(err error) Finding {
 			"put, list and delete objects and abort uploads"
 	}
 	return c.Fail(err.Error(), fix)
+}
+
+func (d diagnosis) store(ctx context.Context) []Finding {
+	r := &d.Storage.Remote
+	check := Check{Area: "store", Subject: r.Path}
+	if r.Path == "" {
+		return nil // see missingStore
+	}
+	limited, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	store, findings := check.Store(limited, backend.StoreOptions(&r.S3))
+	if r.Catalog.Type == "korvet" {
+		return findings
+	}
+	return append(findings, d.externalCatalog(ctx, store))
+}
+
+// missingStore checks for tiered topics if the settings name no store.
+func (d diagnosis) missingStore(ctx context.Context) []Finding {
+	if d.Storage.Remote.Path != "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	client, err := backend.Client(d.Redis)
+	if err != nil {
+		return nil // redisHealth reports it
+	}
+	defer client.Close()
+	check := Check{Area: "store"}
+	topics, err := metadata.ReadTopics(ctx, client, d.Namespace)
+	if err != nil {
+		const fix = "resolve the findings about Redis first"
+		return []Finding{check.Warn("cannot check whether a topic needs a store: "+err.Error(), fix)}
+	}
+	maps.DeleteFunc(topics, func(_ string, t *metadata.Topic) bool { return !topicconfig.Tiered(t.Configs) })
+	return []Finding{check.NoStore(slices.Sorted(maps.Keys(topics)))}
+}
+
+// externalCatalog asks for a table that does not exist, which needs a login but reads nothing from the store.
+func (d diagnosis) externalCatalog(ctx context.Context, store objstore.Store) Finding {
+	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	check := Check{Area: "catalog", Subject: d.Storage.Remote.Catalog.Type}
+	// Opening a missing SQLite file would create it, perhaps for the wrong user.
+	if source, ok := strings.CutPrefix(d.Storage.Remote.Catalog.URI, "sqlite://"); ok {
+		file, _, _ := strings.Cut(source, "?")
+		if _, err := os.Stat(file); errors.Is(err, os.ErrNotExist) {
+			return check.Warn(file+" does not exist on this machine",
+				"correct korvet.storage.remote.catalog.uri, unless the first tiered topic is still to be created")
+		}
+	}
+	table, err := backend.ExternalCatalog(d.Config, store)
+	if err == nil {
+		_, _, err = table(d.Namespace, fmt.Sprint("korvet_doctor_", time.Now().UnixNano())).Load(ctx)
+	}
+	if err != nil && !errors.Is(err, chain.ErrNoTable) {
+		return check.Fail(err.Error(), "make sure that the catalog is running, and check "+
+			"korvet.storage.remote.catalog.uri and the credentials in korvet.storage.remote.catalog.properties")
+	}
+	return check.Pass("the catalog responds")
 }

@@ -1,0 +1,82 @@
+package direct
+
+import (
+	"context"
+	"io"
+	"log/slog"
+
+	"github.com/korvet-io/korvet/internal/admin/recovery"
+	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/datadir"
+	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/storage/remote"
+)
+
+// RecoverySource describes the store to package recovery.
+func (s *Storage) RecoverySource() recovery.Source { return RecoverySource(s.cfg, s.Settings, s.Store) }
+
+// RecoverySource describes an open store to package recovery.
+func RecoverySource(c *config.Config, settings remote.Settings, store objstore.Store) recovery.Source {
+	backup := &c.Storage.Remote.Backup
+	return recovery.Source{Settings: settings, Store: store, IgnoreBackups: !backup.Enabled, Key: backup.Key}
+}
+
+// EvidenceSource is where to look for signs that Redis has lost data. The tier in the data directory was not asked for,
+// so its backup alone does not stop a broker whose Redis was emptied.
+func (s *Storage) EvidenceSource() recovery.Source {
+	source := s.RecoverySource()
+	source.IgnoreBackups = source.IgnoreBackups || s.cfg.Storage.Remote.InDataDir
+	return source
+}
+
+// RecoverOptions are the options of Recover.
+type RecoverOptions struct {
+	Version string
+	DryRun  bool
+	Backup  string    // the location of the backup to use; empty for the newest
+	Out     io.Writer // as in datadir.Options
+}
+
+// Recover reads the tables and the backup and compares them with Redis. Unless it is a dry run, it then restores what
+// Redis lost. With recovery.ErrRefused it still returns the complete plan.
+func Recover(ctx context.Context, c *config.Config, o RecoverOptions) (*recovery.Plan, error) {
+	if c.Storage.Remote.Path != "" && c.Redis.URI == "" { // a broker that refuses to start stops its child Redis
+		c = new(*c) // ChooseRedis changes the settings
+		quiet := slog.New(slog.DiscardHandler)
+		child, err := datadir.ChooseRedis(ctx, c, datadir.Options{Log: quiet, ChildLog: quiet, Out: o.Out})
+		if err != nil {
+			return nil, err
+		}
+		defer datadir.StopChild(child, quiet)
+	}
+	s, err := OpenStorage(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	source := s.RecoverySource()
+	source.Backup = o.Backup
+	source.Schema, err = backend.TopicSchema(c)
+	if err != nil {
+		return nil, err
+	}
+	same, err := backend.SameRedis(c)
+	if err != nil {
+		return nil, err
+	}
+	target := recovery.Target{Metadata: s.Metadata(o.Version), Messages: s.Messages}
+	if !same {
+		target.MessagesMarker = s.Metadata(o.Version)
+		target.MessagesMarker.Redis, err = backend.Client(c.Messages)
+		if err != nil {
+			return nil, backend.MessagesError(err)
+		}
+		defer target.MessagesMarker.Redis.Close()
+	}
+	plan, err := recovery.Make(ctx, source, target)
+	if err != nil || o.DryRun {
+		return plan, err
+	}
+	return plan, plan.Apply(ctx, c.Namespace, target)
+}

@@ -1,0 +1,33 @@
+package doctor
+
+import (
+	"context"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/config"
+)
+
+// diagnosis has a method for each check that needs a broker's settings.
+type diagnosis struct {
+	*config.Config
+	timeout time.Duration
+}
+
+// Diagnose checks the installation that a broker's settings describe. timeout limits each check. With asClient, the
+// installation may be on other machines, so no Redis is assumed at the default address.
+func Diagnose(ctx context.Context, c *config.Config, timeout time.Duration, asClient bool) []Finding {
+	d := diagnosis{new(*c), timeout}
+	d.Redis.Timeout, d.Messages.Timeout = timeout, timeout
+	if !d.Redis.Configured && d.Redis.URI == "" && (asClient || !backend.RedisResponds(ctx, d.Redis.Address())) {
+		check := Check{Area: "redis"}
+		report := check.Fail
+		if asClient {
+			report = check.Warn
+		}
+		return append(d.store(ctx), report("the settings name no Redis, and no broker of this user runs its own",
+			"give the broker's settings with --config or --redis-uri, or start 'korvet server'"))
+	}
+	return Run(ctx, d.redis, d.durability, d.memory, d.disk, d.overflow, d.store, d.missingStore, d.tables,
+		d.recovery, d.damagedEnds, d.columns, d.brokers)
+}

@@ -1,0 +1,44 @@
+package doctor
+
+import (
+	"context"
+
+	"github.com/dustin/go-humanize"
+
+	"github.com/korvet-io/korvet/internal/datadir"
+	"github.com/korvet-io/korvet/internal/redis/redisproc"
+	"github.com/korvet-io/korvet/internal/storage/pressure"
+)
+
+// disk checks the free space of a child Redis.
+func (d diagnosis) disk(context.Context) []Finding {
+	dir, err := datadir.Dir(d.Config)
+	if !d.Redis.Child || err != nil {
+		return nil
+	}
+	check := Check{Area: "disk", Subject: dir}
+	s := pressure.NewDisk(dir, int64(d.Redis.ChildDiskReserve)).Space()
+	switch {
+	case s.Full():
+		return []Finding{check.Fail(s.Problem(), pressure.DiskFix)}
+	case s.Low():
+		return []Finding{check.Warn(s.Problem(), pressure.DiskFix)}
+	case s.Reserve == 0:
+		return nil
+	}
+	return []Finding{check.Pass(humanize.IBytes(uint64(s.Free)) + " are free")}
+}
+
+// damagedEnds reports the writes that a child Redis has lost, until the operator deletes the copies of the damage.
+func (d diagnosis) damagedEnds(context.Context) (findings []Finding) {
+	dir, err := datadir.Dir(d.Config)
+	if !d.Redis.Child || err != nil {
+		return nil
+	}
+	for _, path := range redisproc.DamagedEnds(dir) {
+		findings = append(findings, Check{Area: "disk", Subject: path}.Warn(
+			"this damaged end was cut off the append-only file, so the last writes before that start are lost",
+			"produce the lost records again if you can, then delete this file"))
+	}
+	return findings
+}

@@ -1,0 +1,134 @@
+// Package datadir manages the data directory of a broker that was given no Redis: the child Redis and the remote tier
+// beside it. Commands find both through it. See docs/adr/overflow.md.
+package datadir
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/redis/redisproc"
+	"github.com/korvet-io/korvet/internal/storage/pressure"
+)
+
+// Options say where ChooseRedis and the child Redis report.
+type Options struct {
+	Log      *slog.Logger
+	ChildLog *slog.Logger // for the child's own events
+	Out      io.Writer    // receives instructions for installing a Redis server, if one is missing
+}
+
+// ChooseRedis selects the configured Redis, or else one that responds at the default address, and returns nil. If there
+// is neither, it starts a child Redis, writes its address into the settings and returns it.
+func ChooseRedis(ctx context.Context, c *config.Config, o Options) (*redisproc.Process, error) {
+	r := &c.Redis
+	if r.Configured || !c.Broker.Enabled { // a standalone worker uses the brokers' Redis, never a child
+		return nil, nil
+	}
+	dir, err := Dir(c)
+	if err != nil {
+		return nil, err
+	}
+	if !r.Child && backend.RedisResponds(ctx, r.Address()) {
+		o.Log.Info("korvet.redis.uri is not set: using the Redis at the default address", "redis", r.Address())
+		if _, err := os.Stat(dir); err == nil {
+			o.Log.Warn("an earlier run kept its data in a child Redis, which is not used now: to use that data, "+
+				"stop the Redis at the default address and restart", "dir", dir)
+		}
+		return nil, nil
+	}
+	if pressure.NewDisk(dir, int64(r.ChildDiskReserve)).Space().NeedsBallast() {
+		redisproc.Ballast{Dir: dir, Log: o.Log}.Release()
+	}
+	child, err := redisproc.Start(ctx, redisproc.Options{
+		Dir:       dir,
+		Port:      r.ChildPort,
+		MaxMemory: int64(r.ChildMaxMemory),
+		Binary:    redisproc.System(o.Out).Ensure,
+		Log:       o.ChildLog,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("run a child Redis: %w", err)
+	}
+	uri := "redis://" + child.Addr()
+	how := "started a child Redis"
+	if child.Adopted() {
+		how = "adopted the child Redis of an earlier run"
+	}
+	why := "korvet.redis.uri is not set, and no Redis runs at the default address: "
+	if r.Child {
+		why = "korvet.redis.child is set: "
+	}
+	o.Log.Info(why+how,
+		"redis", child.Addr(), "dir", child.Dir(), "pid", child.PID(), "connect", "redis-cli -u "+uri)
+	r.Child = true
+	r.URI, r.ChildSocket = uri, child.Socket()
+	if !c.Messages.Configured {
+		c.Messages.URI, c.Messages.ChildSocket = uri, r.ChildSocket
+	}
+	return child, nil
+}
+
+// StopChild stops the result of ChooseRedis, which may be nil.
+func StopChild(child *redisproc.Process, log *slog.Logger) {
+	if child == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second) // a graceful stop flushes the AOF
+	defer cancel()
+	child.Stop(ctx)
+	log.Info("stopped the child Redis", "dir", child.Dir())
+}
+
+// Dir returns the data directory of the settings.
+func Dir(c *config.Config) (string, error) {
+	if c.Redis.DataDir != "" {
+		return c.Redis.DataDir, nil
+	}
+	return redisproc.DefaultDir("server")
+}
+
+// WithRunningChild points settings that name no Redis at a broker's child Redis, if one is running, and at the tier
+// in its data directory. As for a broker, a Redis at the default address comes first, unless the child or its directory
+// is named.
+func WithRunningChild(c config.Config) *config.Config {
+	uri, running := RunningChild(c)
+	namesChild := running && c.Redis.URI == uri
+	if !namesChild && !prefersDataDir(&c, running) {
+		return &c
+	}
+	withLocalTier(&c)
+	if running {
+		c.Redis.URI, c.Redis.Child = uri, true
+		if !c.Messages.Configured {
+			c.Messages.URI = c.Redis.URI
+		}
+	}
+	return &c
+}
+
+// prefersDataDir reports whether a broker has used the data directory, and would use it again with these settings.
+func prefersDataDir(c *config.Config, childRuns bool) bool {
+	r := &c.Redis
+	if r.Configured {
+		return false
+	}
+	used := childRuns || hasLocalTier(c)
+	named := r.Child || r.DataDir != ""
+	return used && (named || !backend.RedisResponds(context.Background(), r.Address()))
+}
+
+// RunningChild returns the URI of the child Redis in the settings' data directory, if it is running.
+func RunningChild(c config.Config) (uri string, ok bool) {
+	dir, err := Dir(&c)
+	if err != nil {
+		return "", false
+	}
+	addr, ok := redisproc.RunningAddr(dir)
+	return "redis://" + addr, ok
+}

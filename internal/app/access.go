@@ -2,7 +2,6 @@ package app
 
 import (
 	"context"
-	"errors"
 
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security"
@@ -14,15 +13,15 @@ import (
 const aclsSuffix = ":acls"
 
 // openAccess sets up ACLs and quotas. A process without a broker needs the ACLs for its HTTP port.
-func (b *Broker) openAccess(p *parts) {
-	log := b.log.With(componentKey, "api")
+func (p *parts) openAccess() {
+	log := p.log.With(componentKey, "api")
 	hash := func(key string) metadata.HashOptions {
-		return metadata.HashOptions{Key: b.cfg.Namespace + key, Timeout: b.metadataOptions(nil).Timeout, Log: log}
+		return metadata.HashOptions{Key: p.cfg.Namespace + key, Timeout: metadataTimeout(&p.cfg), Log: log}
 	}
-	if b.cfg.Broker.Enabled {
+	if p.cfg.Broker.Enabled {
 		p.quotas = quota.New(p.redis, hash(":quotas"))
 	}
-	c := &b.cfg.ACL
+	c := &p.cfg.ACL
 	if !c.Enabled {
 		if c.SuperUsers != "" {
 			log.Warn("korvet.broker.super-users has no effect without korvet.broker.acl.enabled: " +
@@ -31,7 +30,7 @@ func (b *Broker) openAccess(p *parts) {
 		return
 	}
 	opt := acl.Options{
-		Hash: hash(aclsSuffix), AllowIfNoACL: c.AllowIfNoACL, MaxAge: p.store.Cluster.HashAge, Denied: b.metrics.Denied,
+		Hash: hash(aclsSuffix), AllowIfNoACL: c.AllowIfNoACL, MaxAge: p.store.Cluster.HashAge, Denied: p.metrics.Denied,
 	}
 	for _, name := range c.SuperUserNames() {
 		opt.SuperUsers = append(opt.SuperUsers, security.User(name))
@@ -43,16 +42,12 @@ func (b *Broker) openAccess(p *parts) {
 	p.acls = acl.New(p.redis, opt)
 }
 
-func (b *Broker) runAccess(ctx context.Context, p *parts) {
+func (p *parts) runAccess(ctx context.Context) {
 	if p.quotas != nil {
-		b.running.Go(func() { p.quotas.Run(ctx) })
+		p.running.Go(func() { p.quotas.Run(ctx) })
 	}
 	if p.acls != nil {
-		b.running.Go(func() { p.acls.Run(ctx) })
-	}
-	if g := b.catalogGuard; g != nil {
-		g.check(ctx, p.redis) // before the worker reports that it is ready
-		b.running.Go(func() { g.run(ctx, p.redis) })
+		p.running.Go(func() { p.acls.Run(ctx) })
 	}
 }
 
@@ -62,16 +57,4 @@ func (p *parts) aclFailure() []string {
 		return nil
 	}
 	return []string{"the ACLs cannot be loaded: only super users are served"}
-}
-
-// httpAccess returns the rights of an HTTP request's caller.
-func (b *Broker) httpAccess(ctx context.Context) (acl.Access, error) {
-	if !b.cfg.ACL.Enabled {
-		return acl.Access{}, nil
-	}
-	p := b.current()
-	if p == nil {
-		return acl.Access{}, errors.New("the broker is starting: the ACLs are not loaded yet")
-	}
-	return p.acls.Access(ctx, security.CallerFrom(ctx))
 }

@@ -6,27 +6,16 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"net"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/datadir"
-	"github.com/korvet-io/korvet/internal/iceberg/datafile"
-	"github.com/korvet-io/korvet/internal/metrics"
-	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
-	"github.com/korvet-io/korvet/internal/security/oauth"
-	"github.com/korvet-io/korvet/internal/security/tlsconfig"
-	"github.com/korvet-io/korvet/internal/security/users"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/wait"
-	"github.com/korvet-io/korvet/internal/web"
-	"github.com/korvet-io/korvet/internal/web/console"
 )
 
 // Options configure a broker.
@@ -40,38 +29,23 @@ type Options struct {
 	Out io.Writer
 }
 
-// Broker is a running broker. Its methods are safe for concurrent use.
+// Broker is a running broker. It starts and stops the components that need no Redis, and then the parts that do. Its
+// methods are safe for concurrent use.
 type Broker struct {
-	opt Options
-	cfg config.Config
-	log *slog.Logger
+	*process
 
-	kafka        []kafkaListener // the default listener first; empty in a standalone worker
-	httpListener net.Listener
-	certificates map[string]*tlsconfig.Server // by listener name
-	provider     *oauth.Verifier              // nil: no OAuth provider is configured
-	logins       *loginRecorder
-	users        atomic.Pointer[users.Store]     // nil until Redis was reached
-	catalogGuard *catalogGuard                   // nil unless a standalone worker serves the catalog without a login
-	console      atomic.Pointer[console.Cluster] // nil until Redis was reached
-	http         *web.Server
-	metrics      *metrics.Metrics
-	child        *redisproc.Process // nil with an external Redis
-	disk         *pressure.Disk     // of the child Redis; nil without one
-	state        readiness
-	storeFailing atomic.Bool     // whether the latest conclusive request to the object store failed
-	downStore    objstore.Store  // the object store if it was unavailable at startup, otherwise nil
-	evidence     *direct.Storage // the object store, opened to search for data to recover
-	turns        datafile.Turns  // limits concurrent encoding and decoding of data files
+	ports       *ports
+	auth        *authentication
+	http        *httpService
+	health      health
+	child       *redisproc.Process // nil with an external Redis
+	objectStore *storeHealth
+	lossCheck   *lossCheck
+	parts       atomic.Pointer[parts] // nil until Redis was reached
 
-	cancel  context.CancelFunc // stops the background goroutines
-	running sync.WaitGroup
-	ready   chan struct{} // closed when clients are served for the first time
-	failed  chan error    // receives the fatal error; capacity 1
-
-	mu    sync.Mutex
-	parts *parts // nil until Redis was reached
-	stop  sync.Once
+	cancel context.CancelFunc // stops the background goroutines
+	ready  chan struct{}      // closed when clients are served for the first time
+	stop   sync.Once
 }
 
 // cleanupInterval is how often unfinished topic deletions are retried and expired keys are removed.
@@ -80,27 +54,27 @@ const cleanupInterval = time.Minute
 // Start opens the ports, starts a child Redis if necessary, and continues in the background. Ready signals when clients
 // are served, and Failed reports a fatal error. If Start returns an error, nothing is left running.
 func Start(ctx context.Context, o Options) (*Broker, error) {
-	b := &Broker{opt: o, cfg: *o.Config, log: o.Log, ready: make(chan struct{}), failed: make(chan error, 1)}
-	processors := runtime.GOMAXPROCS(0)
-	if b.cfg.Broker.Enabled { // leave one processor for serving clients
-		processors--
-	}
-	b.turns = datafile.NewTurns(max(1, processors))
+	b := &Broker{process: newProcess(o), ready: make(chan struct{})}
+	b.ports = &ports{process: b.process}
+	b.objectStore = &storeHealth{process: b.process}
+	b.lossCheck = &lossCheck{cfg: &b.cfg}
+	b.health = health{process: b.process, objectStore: b.objectStore, current: b.current}
 	b.state.set(reasonStarting, "starting")
 	if err := b.open(ctx); err != nil {
-		b.closeListeners()
+		b.ports.close()
 		datadir.StopChild(b.child, b.log)
 		return nil, err
 	}
 	background, cancel := context.WithCancel(context.Background())
 	b.cancel = cancel
-	b.watchKeys(background)
+	b.ports.watchCertificates(background)
+	b.auth.watchKeys(background)
 	b.running.Go(func() {
-		if err := b.http.Serve(b.httpListener); err != nil {
+		if err := b.http.server.Serve(b.ports.http); err != nil {
 			b.fail(err)
 		}
 	})
-	b.running.Go(func() { b.awaitStore(background) })
+	b.running.Go(func() { b.objectStore.await(background) })
 	b.running.Go(func() {
 		if err := b.serve(background); err != nil && background.Err() == nil {
 			b.fail(err)
@@ -111,34 +85,21 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 
 // open runs the startup steps that must succeed before any goroutine starts.
 func (b *Broker) open(ctx context.Context) error {
-	if err := b.openListeners(); err != nil {
+	if err := b.ports.open(); err != nil {
 		return err
 	}
-	b.metrics = metrics.New(metrics.Options{
-		Version:    b.opt.Version,
-		MaxTopics:  b.cfg.Metrics.MaxTopics,
-		Topics:     b.topicNames,
-		Partitions: b.openPartitions,
-		Groups:     b.knownGroups,
-		MaxGroups:  b.cfg.Metrics.MaxGroups,
-		Waiting:    b.waitingPartitions,
-		Cache:      b.cacheUsage,
-		RedisUp:    func() bool { p := b.current(); return p != nil && p.localStore.Available() },
-	})
-	if err := b.prepareAuthentication(); err != nil {
+	b.metrics = newMetrics(b.opt, b.current)
+	var err error
+	b.auth, err = newAuthentication(b.process)
+	if err != nil {
 		return err
 	}
 	if err := b.openDataDir(ctx); err != nil {
 		return err
 	}
-	auth := b.httpAuth()
-	b.http = web.New(web.Options{
-		NotReady: b.notReady, Notes: b.notes, Metrics: b.metrics.Handler(), Profiles: b.cfg.HTTP.Pprof,
-		Catalog: b.catalog(), Access: b.httpAccess,
-		Auth: auth, ErrorLog: b.logins.httpErrorLog(), Console: b.consoleRoutes(auth),
-		Identify: b.identify, Registry: b.schemaAPI(),
-	})
-	return b.prepareRemote(ctx)
+	b.http = &httpService{process: b.process, ports: b.ports, health: b.health, current: b.current}
+	b.http.open(b.auth)
+	return b.objectStore.checkAtStart(ctx)
 }
 
 // openDataDir starts a child Redis and chooses the tier beside it, if the settings call for them.
@@ -163,10 +124,10 @@ func (b *Broker) openDataDir(ctx context.Context) (err error) {
 }
 
 // KafkaAddr returns the host:port of the default Kafka listener, for clients on this machine.
-func (b *Broker) KafkaAddr() string { return localAddress(b.kafka[0].socket) }
+func (b *Broker) KafkaAddr() string { return localAddress(b.ports.kafka[0].socket) }
 
 // HTTPAddr returns the host:port of the HTTP listener, for clients on this machine.
-func (b *Broker) HTTPAddr() string { return localAddress(b.httpListener) }
+func (b *Broker) HTTPAddr() string { return localAddress(b.ports.http) }
 
 // RedisAddr returns the address of the Redis for messages.
 func (b *Broker) RedisAddr() string { return backend.RedisAddress(b.cfg.Messages) }
@@ -192,13 +153,15 @@ func (b *Broker) Stop() {
 		ctx, cancel := context.WithTimeout(context.Background(), b.shutdownTimeout())
 		defer cancel()
 		if p := b.current(); p != nil {
-			p.drain(ctx, b.log)
+			p.drain(ctx)
 			p.losses.flush(ctx)
-			b.writeLastBackup(ctx, p)
+			if p.worker != nil {
+				p.worker.writeLastBackup(ctx)
+			}
 		}
 		b.cancel()
-		b.http.Shutdown(ctx)
-		b.closeListeners()
+		b.http.server.Shutdown(ctx)
+		b.ports.close()
 		b.running.Wait()
 		if p := b.current(); p != nil {
 			p.close()
@@ -207,78 +170,102 @@ func (b *Broker) Stop() {
 	})
 }
 
-// fail reports a fatal error through Failed.
-func (b *Broker) fail(err error) {
-	select {
-	case b.failed <- err:
-	default: // only the first error is kept
-	}
-}
-
 // serve connects to Redis, however long that takes, and starts serving clients.
 func (b *Broker) serve(ctx context.Context) error {
 	p, err := b.connectWithRetry(ctx)
 	if err != nil {
 		return err
 	}
-	b.mu.Lock()
-	b.parts = p
-	b.mu.Unlock()
-	b.runBackground(ctx, p)
+	b.auth.users.Store(p.users)
+	b.parts.Store(p)
+	p.run(ctx)
+	if b.disk != nil {
+		b.running.Go(func() { diskWatch{b.disk, b.child, p.wakeWorker, b.log}.run(ctx) })
+	}
+	b.http.guardCatalog(ctx, p.redis)
 	if p.rewind != nil {
 		b.running.Go(func() { p.rewind.Run(ctx) })
 		if err := p.rewind.Await(ctx); err != nil {
 			return err
 		}
 	}
-	b.runShared(ctx, p)
-	b.runConsole(ctx, p)
-	b.followUsers(ctx, b.users.Load())
+	p.runShared(ctx)
+	b.http.runConsole(ctx, p)
+	b.auth.followUsers(ctx, b.ports.useSASL())
 	b.state.set(reasonStarting, "")
-	if p.server == nil {
+	if p.kafka == nil {
 		return b.runWorkerOnly(ctx)
 	}
 	b.metrics.Up(true)
-	for _, l := range b.kafka {
-		b.serveKafka(ctx, p, l)
+	for _, l := range b.ports.kafka {
+		b.ports.serveKafka(ctx, l, p.kafka.server, b.auth)
 	}
 	close(b.ready)
 	return nil
 }
 
-// connectWithRetry calls connect until it succeeds or fails permanently.
+// runWorkerOnly marks a process without a broker as ready, and blocks until ctx ends.
+func (b *Broker) runWorkerOnly(ctx context.Context) error {
+	b.log.Info("storage worker runs", "http", b.ports.http.Addr().String(), "redis", backend.RedisAddress(b.cfg.Messages),
+		"version", b.opt.Version)
+	close(b.ready)
+	<-ctx.Done()
+	return nil
+}
+
+// connectWithRetry opens the parts, until that succeeds or fails permanently.
 func (b *Broker) connectWithRetry(ctx context.Context) (*parts, error) {
 	for pause := 100 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
-		p, err := b.connect(ctx)
+		p := newParts(b.process, b.objectStore)
+		err := p.open(ctx, b.ports.endpoints(), b.lossCheck)
 		if err == nil {
 			b.state.set(reasonRedis, "")
 			return p, nil
 		}
+		p.closePartial()
 		if ctx.Err() != nil || !isTransient(err) {
 			return nil, err
 		}
-		if unverified, ok := errors.AsType[*unverifiedLossError](err); ok {
-			if b.state.set(reasonRedis, unverified.Error()) {
-				b.log.Error("Redis is empty, and the object store cannot be checked for tables to recover; "+
-					"clients are served as soon as the store responds", "error", err)
-			}
-		} else if b.state.set(reasonRedis, "Redis is unreachable: "+err.Error()) {
-			message := "Redis does not answer; clients are served as soon as it does. " +
-				"Check that it is running and that korvet.redis.uri is correct"
-			if !b.cfg.Broker.Enabled {
-				message = "Redis does not answer; the storage worker starts as soon as it does. " +
-					"Check that it is running and that korvet.redis.uri is correct"
-			}
-			b.log.Error(message, "error", err)
-		}
+		b.reportWaiting(err)
 		if !wait.Sleep(ctx, pause) {
 			return nil, ctx.Err()
 		}
 	}
 }
 
-func (b *Broker) current() *parts {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.parts
+// reportWaiting shows in /readyz why the parts cannot be opened yet, and logs the first such reason.
+func (b *Broker) reportWaiting(err error) {
+	const check = "Check that it is running and that korvet.redis.uri is correct"
+	reason := "Redis is unreachable: " + err.Error()
+	message := "Redis does not answer; clients are served as soon as it does. " + check
+	if unverified, ok := errors.AsType[*unverifiedLossError](err); ok {
+		reason = unverified.Error()
+		message = "Redis is empty, and the object store cannot be checked for tables to recover; " +
+			"clients are served as soon as the store responds"
+	} else if !b.cfg.Broker.Enabled {
+		message = "Redis does not answer; the storage worker starts as soon as it does. " + check
+	}
+	first := b.state.set(reasonRedis, reason)
+	if first {
+		b.log.Error(message, "error", err)
+	}
+}
+
+// current returns the parts, or nil until Redis was reached.
+func (b *Broker) current() *parts { return b.parts.Load() }
+
+// shutdownTimeout is short for a halted process, which cannot release anything in Redis.
+func (b *Broker) shutdownTimeout() time.Duration {
+	if p := b.current(); p != nil && p.guards.halt.Err() != nil {
+		return min(b.cfg.Broker.ShutdownTimeout, haltedPoll)
+	}
+	return b.cfg.Broker.ShutdownTimeout
+}
+
+// L0Bytes returns the size of all L0 objects.
+func (b *Broker) L0Bytes() int64 {
+	if p := b.current(); p != nil && p.shared != nil {
+		return p.shared.backlog.Stored()
+	}
+	return 0
 }

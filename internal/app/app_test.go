@@ -53,7 +53,7 @@ func startLogging(t *testing.T, c *config.Config, log slog.Handler) *Broker {
 	case err := <-b.Failed():
 		t.Fatal(err)
 	case <-time.After(patience):
-		t.Fatalf("not ready: %v", b.notReady())
+		t.Fatalf("not ready: %v", b.health.notReady())
 	}
 	return b
 }

@@ -24,41 +24,63 @@ import (
 	"github.com/korvet-io/korvet/internal/web"
 )
 
-// prepareAuthentication sets up the parts of authentication that do not need Redis.
-func (b *Broker) prepareAuthentication() error {
-	log := b.log.With(componentKey, "server")
-	b.logins = &loginRecorder{log: log, metrics: b.metrics, limit: rate.NewLimiter(loginLogRate, loginLogBurst)}
-	o := &b.cfg.Login.OAuth
+// authentication checks the logins on all ports.
+type authentication struct {
+	*process
+	provider *oauth.Verifier // nil: no OAuth provider is configured
+	logins   *loginRecorder
+	users    atomic.Pointer[users.Store] // nil until Redis was reached
+}
+
+func newAuthentication(p *process) (*authentication, error) {
+	a := &authentication{process: p}
+	log := a.log.With(componentKey, "server")
+	a.logins = &loginRecorder{log: log, metrics: a.metrics, limit: rate.NewLimiter(loginLogRate, loginLogBurst)}
+	o := &a.cfg.Login.OAuth
 	if o.KeysURL == "" {
-		return nil
+		return a, nil
 	}
 	trust, err := tlsconfig.Files{Trust: o.TrustCertFile}.Client()
 	if err != nil {
-		return fmt.Errorf("korvet.broker.sasl.oauthbearer.trust-cert-file: %w", err)
+		return nil, fmt.Errorf("korvet.broker.sasl.oauthbearer.trust-cert-file: %w", err)
 	}
-	b.provider = oauth.NewVerifier(oauth.Options{
+	a.provider = oauth.NewVerifier(oauth.Options{
 		KeysURL: o.KeysURL, TLS: trust, Refresh: o.KeysRefresh, Issuer: o.Issuer, Audiences: o.Audiences(),
 		SubjectClaim:  o.SubjectClaim,
 		KeysTokenFile: o.KeysTokenFile, AllowMissingAudience: o.AllowMissingAudience, Now: time.Now, Log: log,
 	})
-	return nil
+	return a, nil
 }
 
-// watchKeys keeps certificates and the OAuth provider's keys current until ctx ends.
-func (b *Broker) watchKeys(ctx context.Context) {
-	for name, s := range b.certificates {
-		b.running.Go(func() { b.reloadCertificate(ctx, listenerLabel(name), s) })
-	}
-	if b.provider != nil {
-		b.running.Go(func() { b.provider.Run(ctx) })
+// watchKeys keeps the OAuth provider's keys current in the background, until ctx ends.
+func (a *authentication) watchKeys(ctx context.Context) {
+	if a.provider != nil {
+		a.running.Go(func() { a.provider.Run(ctx) })
 	}
 }
 
-func (b *Broker) mechanisms(c config.SASL, store *users.Store) (all []security.Mechanism) {
+// followUsers loads the users and, if logins need them, keeps them current in the background until ctx ends.
+func (a *authentication) followUsers(ctx context.Context, usesSASL bool) {
+	store := a.users.Load()
+	needed := a.cfg.AuthenticatesHTTP()
+	switch all, err := store.List(ctx); {
+	case err != nil: // Run reports it and tries again
+	case len(all) == 0 && usesSASL && a.provider == nil:
+		a.log.Warn("SASL is enabled, but there are no users: add one with korvet users create")
+	case len(all) > 0 && !needed:
+		a.log.Warn("the cluster has users, but this process requires no login: korvet.broker.sasl.enabled is false")
+	}
+	if needed {
+		a.running.Go(func() { store.Run(ctx) })
+	}
+}
+
+func (a *authentication) mechanisms(c config.SASL) (all []security.Mechanism) {
+	store := a.users.Load()
 	available := map[string]security.Mechanism{}
 	for _, m := range []security.Mechanism{
 		sasl.SCRAM(users.SHA256, store), sasl.SCRAM(users.SHA512, store), sasl.Plain(store.CheckPassword),
-		sasl.OAuthBearer(b.provider.Verify),
+		sasl.OAuthBearer(a.provider.Verify),
 	} {
 		available[m.Name] = m
 	}
@@ -69,22 +91,22 @@ func (b *Broker) mechanisms(c config.SASL, store *users.Store) (all []security.M
 }
 
 // httpAuth returns nil if the HTTP port needs no login.
-func (b *Broker) httpAuth() *web.Auth {
-	c := &b.cfg
+func (a *authentication) httpAuth(addr *net.TCPAddr) *web.Auth {
+	c := &a.cfg
 	if !c.AuthenticatesHTTP() {
 		return nil
 	}
-	if !c.HTTP.TLS.Enabled && !b.httpListener.Addr().(*net.TCPAddr).IP.IsLoopback() {
-		b.log.Warn("the HTTP port accepts passwords and tokens without encryption: set korvet.http.tls, " +
+	if !c.HTTP.TLS.Enabled && !addr.IP.IsLoopback() {
+		a.log.Warn("the HTTP port accepts passwords and tokens without encryption: set korvet.http.tls, " +
 			"or put a TLS proxy in front of it")
 	}
 	return &web.Auth{
-		Users:    b.users.Load,
-		Provider: b.provider, SharedToken: c.Storage.Remote.Catalog.Token,
+		Users:    a.users.Load,
+		Provider: a.provider, SharedToken: c.Storage.Remote.Catalog.Token,
 		RequireCertificate: c.HTTP.TLS.ClientAuthRequired,
 		AnonymousMetrics:   c.Login.AnonymousMetrics, TokenLifetime: c.Login.TokenLifetime,
 		FailureDelay: c.Login.FailureDelay, SessionLifetime: c.Console.SessionLifetime,
-		OnLogin: b.logins.record,
+		OnLogin: a.logins.record,
 	}
 }
 
@@ -112,7 +134,8 @@ func (r *loginRecorder) record(a security.Attempt) {
 	}
 	result := "unavailable"
 	if rejected, ok := errors.AsType[*security.LoginError](a.Err); ok {
-		result, attrs = "failed", append(attrs, "user", fmt.Sprintf("%.255s", rejected.User))
+		result = "failed"
+		attrs = append(attrs, "user", fmt.Sprintf("%.255s", rejected.User))
 	}
 	r.metrics.Login(listener, a.Mechanism, result)
 	if !r.limit.Allow() {

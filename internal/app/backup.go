@@ -16,26 +16,27 @@ const (
 	lastBackupTimeout = 3 * time.Second
 )
 
-// openBackup creates the backup writer, if this process has a store and a storage worker. It sends no request.
-func (b *Broker) openBackup(p *parts) {
-	c := &b.cfg.Storage.Remote.Backup
-	if p.tier == nil || p.storage == nil || !c.Enabled {
+// openBackup creates the backup writer, if this process has a store. It sends no request.
+func (w *workerRole) openBackup() {
+	p := w.parts
+	c := &p.cfg.Storage.Remote.Backup
+	if p.tier == nil || !c.Enabled {
 		return
 	}
 	installation, _ := p.guards.metadata.Expected()
 	settings := backup.Settings{
-		ClusterID: installation.ClusterID, Generation: installation.Generation, CreatedBy: "korvet " + b.opt.Version,
+		ClusterID: installation.ClusterID, Generation: installation.Generation, CreatedBy: p.createdBy(),
 		Interval: c.Interval, Key: c.Key,
 	}
 	sources := backup.Sources{
-		Redis:     backup.Redis{Client: p.redis, Namespace: b.cfg.Namespace},
+		Redis:     backup.Redis{Client: p.redis, Namespace: p.cfg.Namespace},
 		Metadata:  backupMetadata{p.store.Topics, p.store.Configs},
-		Groups:    groupcoord.NewRedisStore(p.redis, b.cfg.Namespace, "", b.cfg.Redis.Timeout),
-		LogRanges: p.localStore.LogRanges, Activity: b.activityFeed(p).Poll, ArchiveSchemas: p.schemas.ArchiveAll,
-		Shares: p.shares.store.Read, Format: p.store.Format, Rewound: p.rewind.Recheck,
+		Groups:    groupcoord.NewRedisStore(p.redis, p.cfg.Namespace, "", p.cfg.Redis.Timeout),
+		LogRanges: p.localStore.LogRanges, Activity: w.activityFeed().Poll, ArchiveSchemas: p.schemas.ArchiveAll,
+		Shares: p.shareStore.Read, Format: p.store.Format, Rewound: p.rewind.Recheck,
 	}
 	archive := backup.NewArchive(p.tier.Store, p.tier.NamespaceFolder())
-	p.backup = backup.NewWriter(settings, sources, archive, b.metrics, b.log.With(componentKey, "worker"))
+	w.backup = backup.NewWriter(settings, sources, archive, p.metrics, p.log.With(componentKey, "worker"))
 }
 
 // backupMetadata implements backup.Metadata.
@@ -44,19 +45,21 @@ type backupMetadata struct {
 	*metadata.Configs
 }
 
-func (p *parts) writesBackup() bool {
-	return p.backup != nil && p.storage.Holds(backupBucket) && p.guards.halt.Err() == nil && !p.rewind.Holding() &&
+func (w *workerRole) writesBackup() bool {
+	p := w.parts
+	return w.backup != nil && w.storage.Holds(backupBucket) && p.guards.halt.Err() == nil && !p.rewind.Holding() &&
 		!p.store.Cluster.CutOff()
 }
 
 // writeLastBackup saves the latest commits, in case the whole cluster is being stopped.
-func (b *Broker) writeLastBackup(ctx context.Context, p *parts) {
-	if !p.writesBackup() || !p.store.Healthy() || b.storeFailing.Load() {
+func (w *workerRole) writeLastBackup(ctx context.Context) {
+	p := w.parts
+	if !w.writesBackup() || !p.store.Healthy() || p.objectStore.failing.Load() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, lastBackupTimeout)
 	defer cancel()
-	if err := p.backup.Flush(ctx); err != nil {
-		b.log.Warn("stopping: the latest changes were not backed up", "error", err)
+	if err := w.backup.Flush(ctx); err != nil {
+		p.log.Warn("stopping: the latest changes were not backed up", "error", err)
 	}
 }

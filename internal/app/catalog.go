@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/redis/rueidis"
+
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -17,29 +19,38 @@ import (
 )
 
 // catalog returns the handler of the Iceberg REST catalog, or nil if it is disabled.
-func (b *Broker) catalog() http.Handler {
-	r := &b.cfg.Storage.Remote
+func (h *httpService) catalog() http.Handler {
+	r := &h.cfg.Storage.Remote
 	if r.Path == "" || !r.Catalog.Enabled {
 		return nil
 	}
 	s := restcatalog.Settings{
-		Namespace: b.cfg.Namespace, Token: r.Catalog.Token, ReadOnly: r.Catalog.ReadOnly,
+		Namespace: h.cfg.Namespace, Token: r.Catalog.Token, ReadOnly: r.Catalog.ReadOnly,
 		MaxRequestBytes: int64(r.Catalog.MaxRequestBytes), CompareBytes: int64(r.Catalog.CompareBytes),
 		CommitTimeout: r.Catalog.CommitTimeout,
-		Vended:        vended(r), Committed: b.tableChanged, Access: b.httpAccess,
+		Vended:        vended(r), Committed: h.tableChanged, Access: h.access,
 	}
-	if needsCatalogGuard(&b.cfg) {
-		b.catalogGuard = &catalogGuard{namespace: b.cfg.Namespace, log: b.log.With(componentKey, "catalog")}
-		s.Access = b.catalogGuard.access
+	if needsCatalogGuard(&h.cfg) {
+		h.catalogGuard = &catalogGuard{namespace: h.cfg.Namespace, log: h.log.With(componentKey, "catalog")}
+		s.Access = h.catalogGuard.access
 	}
-	if b.cfg.AuthenticatesHTTP() {
+	if h.cfg.AuthenticatesHTTP() {
 		s.Token = "" // web.Auth accepts it among the other credentials
-	} else if addr := b.httpListener.Addr().(*net.TCPAddr); catalogExposed(&s, addr.IP) {
-		b.log.Warn("the Iceberg catalog accepts commits without a token from anyone who can reach it: set "+
+	} else if addr := h.ports.httpAddr(); catalogExposed(&s, addr.IP) {
+		h.log.Warn("the Iceberg catalog accepts commits without a token from anyone who can reach it: set "+
 			"korvet.storage.remote.catalog.token or korvet.storage.remote.catalog.read-only, "+
 			"or bind korvet.http.host to loopback", "address", addr.String())
 	}
-	return restcatalog.Observe(restcatalog.New(s, b.tier, b.log.With(componentKey, "catalog")), b.metrics)
+	return restcatalog.Observe(restcatalog.New(s, h.tier, h.log.With(componentKey, "catalog")), h.metrics)
+}
+
+// guardCatalog runs the catalog's guard, if there is one, in the background. It returns after the first check, which
+// must precede the worker's report that it is ready.
+func (h *httpService) guardCatalog(ctx context.Context, redis rueidis.Client) {
+	if g := h.catalogGuard; g != nil {
+		g.check(ctx, redis)
+		h.running.Go(func() { g.run(ctx, redis) })
+	}
 }
 
 // catalogExposed reports whether other machines can commit to a catalog that listens on ip without authenticating.
@@ -49,16 +60,16 @@ func catalogExposed(s *restcatalog.Settings, ip net.IP) bool {
 
 // tableChanged makes this broker's consumers see an engine's commit immediately. It also reports the topic as active,
 // so that its worker checks for deleted rows at the next tick.
-func (b *Broker) tableChanged(table metadata.Table) {
-	if p := b.current(); p != nil && p.reader != nil {
+func (h *httpService) tableChanged(table metadata.Table) {
+	if p := h.current(); p != nil && p.reader != nil {
 		p.reader.Expire(table.Location)
 		p.activity.Touch(partition.Ref{Topic: table.Topic, ID: table.TopicID})
 	}
 }
 
 // tier is nil until Redis was reached.
-func (b *Broker) tier() *remote.Tier {
-	if p := b.current(); p != nil {
+func (h *httpService) tier() *remote.Tier {
+	if p := h.current(); p != nil {
 		return p.tier
 	}
 	return nil

@@ -64,7 +64,8 @@ func (g *catalogGuard) check(ctx context.Context, redis rueidis.Client) {
 	if !secured && (usersErr != nil || aclsErr != nil) {
 		return
 	}
-	if before := g.secured.Swap(&secured); secured && (before == nil || !*before) {
+	before := g.secured.Swap(&secured)
+	if secured && (before == nil || !*before) {
 		g.log.Warn("the catalog serves no tables", "error", errUnsecuredWorker)
 	}
 }

@@ -23,7 +23,7 @@ func TestWorkerWithoutSecuritySettingsServesNoTablesOfASecuredCluster(t *testing
 	}
 	const served, refused = `"identifiers"`, "no security settings"
 	apply := func(c users.Change) {
-		rejected, err := w.users.Load().Apply(t.Context(), []users.Change{c})
+		rejected, err := w.auth.users.Load().Apply(t.Context(), []users.Change{c})
 		if err := errors.Join(err, rejected[c.User]); err != nil {
 			t.Fatal(err)
 		}
@@ -41,7 +41,7 @@ func TestWorkerWithoutSecuritySettingsServesNoTablesOfASecuredCluster(t *testing
 	eventually(t, "a user to close the catalog", func() bool { return responds(refused) })
 	change.Delete = true
 	apply(change)
-	if w.catalogGuard.check(t.Context(), redis.Client()); !responds(served) {
+	if w.http.catalogGuard.check(t.Context(), redis.Client()); !responds(served) {
 		t.Error("refused after the last user was deleted")
 	}
 

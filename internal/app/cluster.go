@@ -9,7 +9,6 @@ import (
 
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/partition"
-	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 var errPlacedElsewhere = fmt.Errorf("%w: it is placed on another broker", partition.ErrNotLeader)
@@ -48,12 +47,12 @@ func (p *parts) followPlacement(ctx context.Context) {
 }
 
 // watchClock compares Redis's clock with the broker's once per heartbeat interval, until ctx ends.
-func (b *Broker) watchClock(ctx context.Context, localStore *redisstream.Store) {
+func (p *parts) watchClock(ctx context.Context) {
 	var last redisio.ClockStatus
-	for tick := time.Tick(b.cfg.Broker.HeartbeatInterval); ; {
-		if now, err := localStore.CheckClock(ctx); err == nil { // the client reports outages
-			b.metrics.RedisClock(now.Skew, now.Ignored)
-			logClockChange(b.log, last, now)
+	for tick := time.Tick(p.cfg.Broker.HeartbeatInterval); ; {
+		if now, err := p.localStore.CheckClock(ctx); err == nil { // the client reports outages
+			p.metrics.RedisClock(now.Skew, now.Ignored)
+			logClockChange(p.log, last, now)
 			last = now
 		}
 		select {

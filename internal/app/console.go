@@ -23,38 +23,38 @@ const (
 )
 
 // consoleRoutes returns nil if this process serves no console.
-func (b *Broker) consoleRoutes(auth *web.Auth) func(*http.ServeMux) {
-	c := &b.cfg
+func (h *httpService) consoleRoutes(auth *web.Auth) func(*http.ServeMux) {
+	c := &h.cfg
 	if !c.Console.Enabled || !c.Broker.Enabled {
 		return nil
 	}
 	o := console.Options{
-		Version: b.opt.Version, Auth: auth, AllowRemote: c.Console.AllowRemote,
+		Version: h.opt.Version, Auth: auth, AllowRemote: c.Console.AllowRemote,
 		Hosts:   c.Console.Hosts(),
 		Catalog: c.Storage.Remote.Catalog.Enabled, CatalogToken: c.Storage.Remote.Catalog.Token != "",
-		MaxReads: max(2, int(c.Memory.Budget/budgetPerConsoleRead)), Access: b.httpAccess, Cluster: b.console.Load,
-		Log: b.log.With(componentKey, "server"), Registry: c.SchemaRegistry.Enabled,
+		MaxReads: max(2, int(c.Memory.Budget/budgetPerConsoleRead)), Access: h.access, Cluster: h.console.Load,
+		Log: h.log.With(componentKey, "server"), Registry: c.SchemaRegistry.Enabled,
 	}
-	for _, l := range b.kafka {
+	for _, l := range h.ports.kafka {
 		o.Hosts = append(o.Hosts, l.AdvertisedHost)
 	}
 	if o.AllowRemote && auth == nil {
-		b.log.Warn("korvet.console.allow-remote is set without authentication: " +
+		h.log.Warn("korvet.console.allow-remote is set without authentication: " +
 			"anyone who reaches the HTTP port can read and delete topics")
 	}
-	address := url.URL{Scheme: "http", Host: b.HTTPAddr(), Path: "/"}
+	address := url.URL{Scheme: "http", Host: localAddress(h.ports.http), Path: "/"}
 	if c.HTTP.TLS.Enabled {
 		address.Scheme = "https"
 	}
-	b.log.Info("serving the console", "url", address.String())
+	h.log.Info("serving the console", "url", address.String())
 	return console.New(o).Register
 }
 
 // shownSettings returns the settings as `korvet config` prints them, with secrets masked.
-func (b *Broker) shownSettings() (list []console.BrokerSetting) {
-	for _, v := range b.opt.Values {
-		if v.Name == backend.RemotePathSetting && b.cfg.Storage.Remote.InDataDir {
-			v.Text, v.Origin = b.cfg.Storage.Remote.Path, "from korvet.redis.data-dir"
+func (h *httpService) shownSettings() (list []console.BrokerSetting) {
+	for _, v := range h.opt.Values {
+		if v.Name == backend.RemotePathSetting && h.cfg.Storage.Remote.InDataDir {
+			v.Text, v.Origin = h.cfg.Storage.Remote.Path, "from korvet.redis.data-dir"
 		}
 		list = append(list,
 			console.BrokerSetting{Name: v.Name, Value: v.Text, Source: v.Origin, Changed: v.Given(), Doc: v.Doc()})
@@ -65,29 +65,31 @@ func (b *Broker) shownSettings() (list []console.BrokerSetting) {
 func statusMailboxPrefix(namespace string) string { return namespace + ":broker:status:" }
 
 // runConsole connects the console to the cluster. A broker without a console still responds to other brokers' consoles.
-func (b *Broker) runConsole(ctx context.Context, p *parts) {
-	if p.server == nil {
+func (h *httpService) runConsole(ctx context.Context, p *parts) {
+	if p.kafka == nil {
 		return
 	}
-	self, log := p.store.Cluster.Self().ID, b.log.With(componentKey, "server")
-	kafka := relay.New(p.server, p.redis, b.cfg.Namespace, self, p.store.Cluster.Nodes, log)
-	peers := mailbox.New[string, console.BrokerStatus](p.redis, statusMailboxPrefix(b.cfg.Namespace), self, log)
+	self := p.store.Cluster.Self().ID
+	log := h.log.With(componentKey, "server")
+	kafka := relay.New(p.kafka.server, p.redis, h.cfg.Namespace, self, p.store.Cluster.Nodes, log)
+	peers := mailbox.New[string, console.BrokerStatus](p.redis, statusMailboxPrefix(h.cfg.Namespace), self, log)
 	status := func(_ context.Context, topic string) console.BrokerStatus {
 		if topic == console.SettingsTopic {
-			return console.BrokerStatus{Settings: b.shownSettings()}
+			return console.BrokerStatus{Settings: h.shownSettings()}
 		}
 		return console.BrokerStatus{
-			Version: b.opt.Version, Problems: slices.Concat(b.notReady(), b.notes()), Report: b.metrics.Report(topic),
+			Version: h.opt.Version, Problems: slices.Concat(h.health.notReady(), h.health.notes()),
+			Report: h.metrics.Report(topic),
 		}
 	}
-	b.console.Store(&console.Cluster{
-		Running: ctx, Metadata: p.store, Client: kafka.Client, Full: p.fullReports, Freshness: b.freshness(p),
+	h.console.Store(&console.Cluster{
+		Running: ctx, Metadata: p.store, Client: kafka.Client, Full: p.memory.fullReports, Freshness: p.freshness(),
 		ACLs: p.acls,
 		Durability: durability.Source{
-			Namespace: b.cfg.Namespace, Stale: b.cfg.Broker.StaleAfter, Metadata: p.redis, Messages: p.shares.redis,
+			Namespace: h.cfg.Namespace, Stale: h.cfg.Broker.StaleAfter, Metadata: p.redis, Messages: p.messages,
 		},
-		Storage:  inspect.Live{Namespace: b.cfg.Namespace, Messages: p.localStore, Tier: p.tier},
-		Registry: newRegistry(p, b.cfg.SchemaRegistry.Level()),
+		Storage:  inspect.Live{Namespace: h.cfg.Namespace, Messages: p.localStore, Tier: p.tier},
+		Registry: newRegistry(p, h.cfg.SchemaRegistry.Level()),
 		Status: func(ctx context.Context, broker int32, topic string) (console.BrokerStatus, error) {
 			if broker == self {
 				return status(ctx, topic), nil
@@ -95,8 +97,8 @@ func (b *Broker) runConsole(ctx context.Context, p *parts) {
 			return peers.Call(ctx, broker, brokerStatusTimeout, topic)
 		},
 	})
-	b.running.Go(func() { b.metrics.RecordTraffic(ctx) })
-	b.running.Go(func() {
+	h.running.Go(func() { h.metrics.RecordTraffic(ctx) })
+	h.running.Go(func() {
 		// a single broker reads no mailbox
 		for tick := time.Tick(250 * time.Millisecond); len(p.store.Cluster.Nodes()) < 2; {
 			select {
@@ -105,7 +107,7 @@ func (b *Broker) runConsole(ctx context.Context, p *parts) {
 				return
 			}
 		}
-		b.running.Go(func() { kafka.Serve(ctx) })
+		h.running.Go(func() { kafka.Serve(ctx) })
 		peers.Serve(ctx, status)
 	})
 }

@@ -9,31 +9,32 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 )
 
-// copier returns the copier of sealed segments, or nil without a remote tier.
-func (b *Broker) copier(p *parts) *copying.Copier {
+// newCopier returns the copier of sealed segments, or nil without a remote tier.
+func (w *workerRole) newCopier() *copying.Copier {
+	p := w.parts
 	if p.tier == nil {
 		return nil
 	}
 	d := copying.Dependencies{
 		Redis: p.localStore, Tables: copying.NewTables(p.tier, p.store.Tables, remote.CreateTable),
 		Settings: func() copying.Settings {
-			return b.copySettings(p.effective.Load())
+			return copySettings(p.effective.Load())
 		},
-		Observer: b.metrics, Log: b.workerLog(), Dictionaries: p.dictionaries,
-		Version: b.opt.Version, Turns: b.turns, Schemas: p.tier.Schemas,
-		Keys:    keyindex.New(int64(b.cfg.Storage.Worker.CompactionBytes) / 4 * 3),
+		Observer: p.metrics, Log: p.workerLog(), Dictionaries: p.dictionaries,
+		Version: p.opt.Version, Turns: p.turns, Schemas: p.tier.Schemas,
+		Keys:    keyindex.New(int64(p.cfg.Storage.Worker.CompactionBytes) / 4 * 3),
 		Objects: l0.NewObjects(p.tier.Store, p.tier.NamespaceFolder()),
 	}
 	if p.replicas != nil {
 		d.Replicas = p.replicas
 	}
-	if p.announcer != nil {
-		d.Events = p.announcer
+	if w.announcer != nil {
+		d.Events = w.announcer
 	}
 	return copying.New(d)
 }
 
-func (b *Broker) copySettings(c *config.Config) copying.Settings {
+func copySettings(c *config.Config) copying.Settings {
 	r := &c.Storage.Remote
 	return copying.Settings{
 		RowGroupBytes: int64(r.RowGroupSize), TargetFileBytes: int64(r.FileSize), KeyBloom: r.BloomFilter,

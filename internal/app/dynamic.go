@@ -10,15 +10,16 @@ import (
 
 // applyDynamicSettings applies the broker settings that can change at run time. Package metadata applies the dynamic
 // defaults of topic settings.
-func (b *Broker) applyDynamicSettings(p *parts) {
-	all, own := p.store.Configs.Config(metadata.BrokerConfigs, metadata.AllBrokers), map[string]string(nil)
-	if p.server != nil {
+func (p *parts) applyDynamicSettings() {
+	all := p.store.Configs.Config(metadata.BrokerConfigs, metadata.AllBrokers)
+	var own map[string]string
+	if p.kafka != nil {
 		own = p.store.Configs.Config(metadata.BrokerConfigs, strconv.Itoa(int(p.store.Cluster.Self().ID)))
 	}
-	c := b.cfg.Overlay(all, own)
+	c := p.cfg.Overlay(all, own)
 	p.effective.Store(c)
-	if p.server != nil {
-		p.server.SetMaxConnections(c.Broker.MaxConnections, c.Broker.MaxConnectionsPerIP)
+	if p.kafka != nil {
+		p.kafka.server.SetMaxConnections(c.Broker.MaxConnections, c.Broker.MaxConnectionsPerIP)
 	}
 	p.logs.SetProducerExpiry(c.Broker.ProducerIDExpiration)
 	p.logs.SetRemoteWaits(c.Storage.Remote.FetchMaxWait, c.Storage.Remote.ListTimeout)

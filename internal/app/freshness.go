@@ -19,12 +19,9 @@ const (
 	publishTimeout = 10 * time.Second
 )
 
-func (b *Broker) freshness(p *parts) freshness.Source {
-	return freshness.Source{Namespace: b.cfg.Namespace, Metadata: p.redis, Messages: p.localStore}
-}
-
 // publishCopyFailures keeps this worker's copy failures in Redis until ctx ends.
-func (b *Broker) publishCopyFailures(ctx context.Context, p *parts) {
+func (w *workerRole) publishCopyFailures(ctx context.Context) {
+	p := w.parts
 	var published map[uuid.UUID]string
 	var buckets int
 	var at time.Time
@@ -34,25 +31,28 @@ func (b *Broker) publishCopyFailures(ctx context.Context, p *parts) {
 			return
 		case <-tick:
 		}
-		failures, held := p.copyFailures(), p.storage.Buckets()
-		if held == 0 || held == buckets && maps.Equal(failures, published) && time.Since(at) < failuresRepair {
+		failures, held := w.copyFailures(), w.storage.Buckets()
+		current := held == buckets && maps.Equal(failures, published) && time.Since(at) < failuresRepair
+		if held == 0 || current {
 			buckets = held
 			continue
 		}
 		limited, cancel := context.WithTimeout(ctx, publishTimeout)
-		if err := b.freshness(p).Publish(limited, p.store.Topics.All(), failures, p.storage.Owns); err != nil {
-			b.log.Debug("cannot publish copy failures to other processes", "error", err)
+		if err := p.freshness().Publish(limited, p.store.Topics.All(), failures, w.storage.Owns); err != nil {
+			p.log.Debug("cannot publish copy failures to other processes", "error", err)
 		} else {
-			published, buckets, at = failures, held, time.Now()
+			published, buckets = failures, held
+			at = time.Now()
 		}
 		cancel()
 	}
 }
 
 // copyFailures returns why this process's worker cannot copy topics, by topic id.
-func (p *parts) copyFailures() map[uuid.UUID]string {
-	if p.storage.Copier != nil {
-		return p.storage.Copier.Failures()
+func (w *workerRole) copyFailures() map[uuid.UUID]string {
+	p := w.parts
+	if w.storage.Copier != nil {
+		return w.storage.Copier.Failures()
 	}
 	failures := map[uuid.UUID]string{}
 	for _, t := range p.store.Topics.All() {
@@ -61,4 +61,8 @@ func (p *parts) copyFailures() map[uuid.UUID]string {
 		}
 	}
 	return failures
+}
+
+func (p *parts) freshness() freshness.Source {
+	return freshness.Source{Namespace: p.cfg.Namespace, Metadata: p.redis, Messages: p.localStore}
 }

@@ -15,8 +15,11 @@ const runtimeOverhead = 48 << 20
 // ManageMemory lends idle memory to the batch cache, and maintains the Go runtime's soft memory limit unless GOMEMLIMIT
 // is set. It returns when ctx ends. Both concern the whole process, so the command calls this, and Start does not.
 func (b *Broker) ManageMemory(ctx context.Context) {
-	m := memoryManager{Broker: b, budget: int64(b.cfg.MemoryTotal()), ownLimit: os.Getenv("GOMEMLIMIT") == ""}
-	if m.usable = m.budget / 2; !m.ownLimit {
+	m := memoryManager{
+		process: b.process, current: b.current, budget: int64(b.cfg.MemoryTotal()), ownLimit: os.Getenv("GOMEMLIMIT") == "",
+	}
+	m.usable = m.budget / 2
+	if !m.ownLimit {
 		m.usable = min(m.usable, debug.SetMemoryLimit(-1)-runtimeOverhead)
 	}
 	ready, collected := b.Ready(), nextCollection()
@@ -42,7 +45,8 @@ func nextCollection() <-chan struct{} {
 
 // memoryManager is the state of ManageMemory.
 type memoryManager struct {
-	*Broker
+	*process
+	current  func() *parts // returns nil until Redis was reached
 	budget   int64
 	usable   int64 // what the heap and stacks may take without a higher soft limit
 	ownLimit bool  // GOMEMLIMIT is not set
@@ -56,7 +60,8 @@ func (m *memoryManager) adjust() {
 	metrics.Read(samples)
 	live := int64(samples[0].Value.Uint64() + samples[1].Value.Uint64())
 	if p := m.current(); p != nil && m.cfg.Memory.CacheBorrows {
-		usage, share := p.logs.CacheUsage(), int64(m.cfg.Broker.TailCacheBytes)
+		usage := p.logs.CacheUsage()
+		share := int64(m.cfg.Broker.TailCacheBytes)
 		cached := usage.Appended + usage.Read
 		others := max(live-cached, 0)
 		p.logs.LendToCache(idleMemory(m.usable, others+share))

@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/backup"
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -24,8 +25,8 @@ import (
 // loadParallel is how many groups are read from Redis at a time when the broker starts.
 const loadParallel = 64
 
-func (b *Broker) coordinatorSettings() groupcoord.Settings {
-	c := &b.cfg.Groups
+func coordinatorSettings(all *config.Config) groupcoord.Settings {
+	c := &all.Groups
 	return groupcoord.Settings{
 		Group: group.Settings{
 			MinSession:         c.MinSession,
@@ -38,9 +39,9 @@ func (b *Broker) coordinatorSettings() groupcoord.Settings {
 			ConsumerMaxSize:    c.ConsumerMaxSize,
 			Assignors:          strings.Split(strings.ReplaceAll(c.Assignors, " ", ""), ","),
 			Migration:          group.Migration(c.Migration),
-			ShareSession:       b.cfg.Share.Session,
-			ShareHeartbeat:     b.cfg.Share.Heartbeat,
-			ShareMaxSize:       b.cfg.Share.MaxSize,
+			ShareSession:       all.Share.Session,
+			ShareHeartbeat:     all.Share.Heartbeat,
+			ShareMaxSize:       all.Share.MaxSize,
 			NewID:              func() string { return uuid.Must(uuid.NewRandomFromReader(rand.Reader)).String() },
 		},
 		Retention:     time.Duration(c.OffsetsRetentionMinutes) * time.Minute,
@@ -52,19 +53,20 @@ func (b *Broker) coordinatorSettings() groupcoord.Settings {
 }
 
 // openGroups creates the group coordinator. It sends no request to Redis.
-func (b *Broker) openGroups(p *parts) {
+func (k *kafkaRole) openGroups() {
+	p := k.parts
 	self := p.store.Cluster.Self()
-	log := b.log.With(componentKey, "coordinator")
-	store := groupcoord.NewRedisStore(p.redis, b.cfg.Namespace, fmt.Sprintf("%d/%s", self.ID, self.BootID),
-		b.cfg.Redis.Timeout)
+	log := p.log.With(componentKey, "coordinator")
+	store := groupcoord.NewRedisStore(p.redis, p.cfg.Namespace, fmt.Sprintf("%d/%s", self.ID, self.BootID),
+		p.cfg.Redis.Timeout)
 	store.Log = log
-	p.groups = groupcoord.New(b.coordinatorSettings(), groupcoord.Dependencies{
+	k.groups = groupcoord.New(coordinatorSettings(&p.cfg), groupcoord.Dependencies{
 		Store:    p.awaitingCatchUp(store),
 		Cluster:  &groupCluster{Cluster: p.store.Cluster, Topics: p.store.Topics},
 		Own:      groupOverrides(p.store),
 		Server:   func() string { return redisconn.Servers(p.redis) },
 		Mirror:   nativeGroups{p.logs},
-		Observer: groupObserver{b.metrics, p.refusals, p.activity},
+		Observer: groupObserver{p.metrics, p.refusals, p.activity},
 		Log:      log,
 		Now:      time.Now,
 	})
@@ -101,18 +103,14 @@ func (o groupObserver) Stored(err error) {
 const boundsWait = time.Second
 
 // knownGroups lists the groups with their lag, for metrics.
-func (b *Broker) knownGroups() []metrics.Group {
-	p := b.current()
-	if p == nil || p.groups == nil {
-		return nil
-	}
+func (k *kafkaRole) knownGroups() []metrics.Group {
 	ctx, cancel := context.WithTimeout(context.Background(), boundsWait)
 	defer cancel()
-	bounds := p.logBounds(ctx)
+	bounds := k.logBounds(ctx)
 	var list []metrics.Group
-	p.groups.Known(func(name string, state group.State, members int, offsets []groupcoord.Offset) {
+	k.groups.Known(func(name string, state group.State, members int, offsets []groupcoord.Offset) {
 		g := metrics.Group{Name: name, State: string(state), Members: members}
-		for _, o := range p.withUncommitted(offsets) {
+		for _, o := range k.withUncommitted(offsets) {
 			log := bounds(refOf(o))
 			g.Offsets = append(g.Offsets, metrics.GroupOffset{
 				Topic: o.Topic, Partition: o.Partition, Offset: o.Offset, LogStart: log.LogStart, LogEnd: log.LogEnd,
@@ -120,15 +118,17 @@ func (b *Broker) knownGroups() []metrics.Group {
 		}
 		list = append(list, g)
 	})
-	p.addShareOffsets(ctx, list)
+	k.addShareOffsets(ctx, list)
 	return list
 }
 
 // withUncommitted adds the other partitions of the committed topics, at offset -1, since their records are lag too.
-func (p *parts) withUncommitted(committed []groupcoord.Offset) []groupcoord.Offset {
+func (k *kafkaRole) withUncommitted(committed []groupcoord.Offset) []groupcoord.Offset {
+	p := k.parts
 	known, topics := map[partition.Ref]bool{}, map[string]uuid.UUID{}
 	for _, o := range committed {
-		known[partition.Ref{Topic: o.Topic, Partition: o.Partition}], topics[o.Topic] = true, o.TopicID
+		known[partition.Ref{Topic: o.Topic, Partition: o.Partition}] = true
+		topics[o.Topic] = o.TopicID
 	}
 	all := slices.Clip(committed)
 	for name, id := range topics {
@@ -149,12 +149,13 @@ func (p *parts) withUncommitted(committed []groupcoord.Offset) []groupcoord.Offs
 // logBounds reads the bounds of every log of the topics that this broker's groups have committed to, and returns a
 // lookup whose LogEnd is -1 where they are unknown. It queries Redis even for partitions led here, because retention
 // moves their start without notice. The cached bounds are the fallback.
-func (p *parts) logBounds(ctx context.Context) func(partition.Ref) partition.Bounds {
+func (k *kafkaRole) logBounds(ctx context.Context) func(partition.Ref) partition.Bounds {
+	p := k.parts
 	known := map[partition.Ref]partition.Bounds{}
 	p.logs.EachKnownBounds(func(ref partition.Ref, b partition.Bounds) { known[ref] = b })
 	refs := map[partition.Ref]bool{}
-	p.groups.Known(func(_ string, _ group.State, _ int, offsets []groupcoord.Offset) {
-		for _, o := range p.withUncommitted(offsets) {
+	k.groups.Known(func(_ string, _ group.State, _ int, offsets []groupcoord.Offset) {
+		for _, o := range k.withUncommitted(offsets) {
 			refs[refOf(o)] = true
 		}
 	})

@@ -30,6 +30,8 @@ const (
 
 // guards keep a process from writing to a Redis that does not hold its installation's data.
 type guards struct {
+	*process
+	lossCheck          *lossCheck
 	halt               *redisconn.Halt
 	metadata, messages *guardedRedis // the same if one Redis holds both
 	emptied            chan struct{} // capacity 1: a process without a store has found an empty Redis
@@ -46,16 +48,16 @@ type guardedRedis struct {
 	checkedAt time.Time
 }
 
-func (b *Broker) newGuards() (*guards, error) {
-	g := &guards{halt: redisconn.NewHalt(), emptied: make(chan struct{}, 1)}
+func newGuards(p *process, check *lossCheck) (*guards, error) {
+	g := &guards{process: p, lossCheck: check, halt: redisconn.NewHalt(), emptied: make(chan struct{}, 1)}
 	g.metadata = &guardedRedis{
-		Guard: redisconn.NewGuard(g.halt, b.cfg.Namespace), usedFor: "metadata", settings: b.cfg.Redis,
+		Guard: redisconn.NewGuard(g.halt, p.cfg.Namespace), usedFor: "metadata", settings: p.cfg.Redis,
 	}
 	g.messages = g.metadata
-	same, err := backend.SameRedis(&b.cfg)
+	same, err := backend.SameRedis(&p.cfg)
 	if !same {
-		guard := redisconn.NewGuard(g.halt, b.cfg.Namespace)
-		g.messages = &guardedRedis{Guard: guard, usedFor: "messages", settings: b.cfg.Messages}
+		guard := redisconn.NewGuard(g.halt, p.cfg.Namespace)
+		g.messages = &guardedRedis{Guard: guard, usedFor: "messages", settings: p.cfg.Messages}
 	}
 	return g, err
 }
@@ -67,19 +69,19 @@ func (g *guards) all() []*guardedRedis {
 	return []*guardedRedis{g.metadata, g.messages}
 }
 
-// armGuard makes a guard expect the installation that a claimed Redis holds now.
-func (b *Broker) armGuard(ctx context.Context, g *guards, r *guardedRedis, client rueidis.Client) error {
+// arm makes a guard expect the installation that a claimed Redis holds now.
+func (g *guards) arm(ctx context.Context, r *guardedRedis, client rueidis.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, r.settings.Timeout)
 	defer cancel()
-	found, err := metadata.EnsureGeneration(ctx, client, b.cfg.Namespace)
+	found, err := metadata.EnsureGeneration(ctx, client, g.cfg.Namespace)
 	if err != nil {
 		return err
 	}
 	x := redisconn.Expectation{Installation: found.Installation}
-	if b.cfg.Storage.Remote.Path == "" { // nothing could be recovered
+	if g.cfg.Storage.Remote.Path == "" { // nothing could be recovered
 		x.OnEmpty = func() { wait.Notify(g.emptied) }
-	} else if err := found.MarkShards(ctx, client, b.cfg.Namespace); err != nil {
-		b.log.Warn("a Redis shard is unavailable: until its next start, "+
+	} else if err := found.MarkShards(ctx, client, g.cfg.Namespace); err != nil {
+		g.log.Warn("a Redis shard is unavailable: until its next start, "+
 			"this process may miss the loss of a shard's data",
 			"error", err)
 	} else {
@@ -89,26 +91,26 @@ func (b *Broker) armGuard(ctx context.Context, g *guards, r *guardedRedis, clien
 	return nil
 }
 
-// watchGuards reacts to the guards' findings until ctx ends.
-func (b *Broker) watchGuards(ctx context.Context, g *guards) {
+// watch reacts to the guards' findings until ctx ends.
+func (g *guards) watch(ctx context.Context) {
 	for emptied, resume := g.emptied, (<-chan time.Time)(nil); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-g.halt.Done():
-			b.awaitRecovery(ctx, g)
+			g.awaitRecovery(ctx)
 			return
 		case <-resume:
 			emptied = g.emptied
 		case <-emptied:
 			emptied, resume = nil, time.After(emptyPause)
-			b.log.Error("Redis has lost its data, and without " + backend.RemotePathSetting + " there is nothing to recover " +
-				"it from: continuing with an empty Redis")
+			g.log.Error("Redis has lost its data, and without " + backend.RemotePathSetting + " there is nothing " +
+				"to recover it from: continuing with an empty Redis")
 			for _, r := range g.all() {
 				expected, _ := r.Expected()
 				// the next check repeats it
 				_ = r.withClient(ctx, func(ctx context.Context, client rueidis.Client) error {
-					return metadata.Reclaim(ctx, client, b.cfg.Namespace, expected.ClusterID, "korvet "+b.opt.Version)
+					return metadata.Reclaim(ctx, client, g.cfg.Namespace, expected.ClusterID, g.createdBy())
 				})
 			}
 		}
@@ -117,25 +119,25 @@ func (b *Broker) watchGuards(ctx context.Context, g *guards) {
 
 // awaitRecovery reports why the process is halted, and asks for a restart once Redis can be used again. Meanwhile
 // clients get the retriable errors of a Redis that is unreachable.
-func (b *Broker) awaitRecovery(ctx context.Context, g *guards) {
-	b.log.Error("Redis does not hold this cluster's data: nothing is written to it any more", "error", g.halt.Err())
+func (g *guards) awaitRecovery(ctx context.Context) {
+	g.log.Error("Redis does not hold this cluster's data: nothing is written to it any more", "error", g.halt.Err())
 	for logged, tick := "", time.Tick(haltedPoll); ; {
 		var err error
 		for _, r := range g.all() {
 			if err == nil {
 				err = r.withClient(ctx, func(ctx context.Context, client rueidis.Client) error {
-					return b.checkUsable(ctx, r, client)
+					return g.checkUsable(ctx, r, client)
 				})
 			}
 		}
 		if err == nil {
-			b.fail(ErrRestart)
+			g.fail(ErrRestart)
 			return
 		}
-		b.state.set(reasonHalted, err.Error())
+		g.state.set(reasonHalted, err.Error())
 		if !isTransient(err) && ctx.Err() == nil && err.Error() != logged {
 			logged = err.Error()
-			b.log.Error("waiting until Redis can be used again", "reason", err)
+			g.log.Error("waiting until Redis can be used again", "reason", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -146,8 +148,8 @@ func (b *Broker) awaitRecovery(ctx context.Context, g *guards) {
 }
 
 // checkUsable returns nil if a halted process may start over on a Redis, and otherwise the reason and its remedy.
-func (b *Broker) checkUsable(ctx context.Context, r *guardedRedis, client rueidis.Client) error {
-	found, err := metadata.ReadInstallation(ctx, client, b.cfg.Namespace)
+func (g *guards) checkUsable(ctx context.Context, r *guardedRedis, client rueidis.Client) error {
+	found, err := metadata.ReadInstallation(ctx, client, g.cfg.Namespace)
 	if err != nil {
 		return err
 	}
@@ -158,7 +160,7 @@ func (b *Broker) checkUsable(ctx context.Context, r *guardedRedis, client rueidi
 	case found.ClusterID != "" && found.ClusterID != expected.ClusterID:
 		// An installation that was created after ours disappeared is its successor, unless ours is still to be
 		// recovered.
-		if found.Began().After(lastSeen) && (found.Recovered || b.checkNothingToRecover(ctx, r, found) == nil) {
+		if found.Began().After(lastSeen) && (found.Recovered || g.checkNothingToRecover(ctx, r, found) == nil) {
 			return nil
 		}
 		return fmt.Errorf("the Redis for %s belongs to cluster %s, not to %s: "+
@@ -167,16 +169,16 @@ func (b *Broker) checkUsable(ctx context.Context, r *guardedRedis, client rueidi
 	case !found.Incomplete() && found.Generation != "":
 		return nil
 	}
-	if err := b.checkNothingToRecover(ctx, r, found); err != nil {
+	if err := g.checkNothingToRecover(ctx, r, found); err != nil {
 		return err
 	}
-	b.log.Error("Redis has lost its data, and the object store has nothing to recover: continuing with an empty Redis")
-	return metadata.Reclaim(ctx, client, b.cfg.Namespace, expected.ClusterID, "korvet "+b.opt.Version)
+	g.log.Error("Redis has lost its data, and the object store has nothing to recover: continuing with an empty Redis")
+	return metadata.Reclaim(ctx, client, g.cfg.Namespace, expected.ClusterID, g.createdBy())
 }
 
 // checkNothingToRecover returns an error unless the store is known to hold nothing of the process's installation.
-func (b *Broker) checkNothingToRecover(ctx context.Context, r *guardedRedis, found metadata.Installation) error {
-	if b.cfg.Storage.Remote.Path == "" {
+func (g *guards) checkNothingToRecover(ctx context.Context, r *guardedRedis, found metadata.Installation) error {
+	if g.cfg.Storage.Remote.Path == "" {
 		return nil
 	}
 	if r.evidence == nil || time.Since(r.checkedAt) >= evidencePoll {
@@ -185,8 +187,8 @@ func (b *Broker) checkNothingToRecover(ctx context.Context, r *guardedRedis, fou
 			problem = "has lost the data of a shard"
 		}
 		expected, _ := r.Expected()
-		r.evidence, r.checkedAt = b.checkEvidence(ctx, r.usedFor, problem, expected.ClusterID, recovery.Evidence),
-			time.Now()
+		r.evidence = g.lossCheck.checkEvidence(ctx, r.usedFor, problem, expected.ClusterID, recovery.Evidence)
+		r.checkedAt = time.Now()
 	}
 	return r.evidence
 }
@@ -203,14 +205,6 @@ func (r *guardedRedis) withClient(ctx context.Context, use func(context.Context,
 	return use(ctx, client)
 }
 
-// shutdownTimeout is short for a halted process, which cannot release anything in Redis.
-func (b *Broker) shutdownTimeout() time.Duration {
-	if p := b.current(); p != nil && p.guards.halt.Err() != nil {
-		return min(b.cfg.Broker.ShutdownTimeout, haltedPoll)
-	}
-	return b.cfg.Broker.ShutdownTimeout
-}
-
 // halted returns one line that explains why the process has stopped using Redis, or nil.
 func (g *guards) halted() []string {
 	err := g.halt.Err()
@@ -218,4 +212,27 @@ func (g *guards) halted() []string {
 		return nil
 	}
 	return []string{err.Error() + "; this process resumes by itself after korvet recover, or when the data is back"}
+}
+
+// checkMessages checks a Redis that holds messages only, and claims its namespace for the cluster.
+func (g *guards) checkMessages(ctx context.Context, cluster string) error {
+	if g.messages == g.metadata {
+		return nil
+	}
+	client, err := backend.Client(g.cfg.Messages)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	if err := metadata.CheckServer(ctx, client, g.cfg.Namespace, "messages",
+		g.log.With(componentKey, "metadata")); err != nil {
+		return err
+	}
+	if err := g.lossCheck.checkAtStart(ctx, client, "messages"); err != nil {
+		return err
+	}
+	if err := metadata.ClaimMessages(ctx, client, g.cfg.Namespace, cluster, g.createdBy()); err != nil {
+		return err
+	}
+	return g.arm(ctx, g.messages, client)
 }

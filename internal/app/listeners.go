@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
@@ -28,25 +29,35 @@ type kafkaListener struct {
 
 func listenerLabel(name string) string { return cmp.Or(name, "default") }
 
-// openListeners opens every port. After an error the caller closes them.
-func (b *Broker) openListeners() (err error) {
-	if b.certificates, err = loadCertificates(&b.cfg); err != nil {
+// ports holds the sockets of a process and their certificates.
+type ports struct {
+	*process
+	kafka        []kafkaListener // the default listener first; empty in a standalone worker
+	http         net.Listener
+	certificates map[string]*tlsconfig.Server // by listener name
+}
+
+// open opens every port. After an error the caller closes them.
+func (p *ports) open() (err error) {
+	p.certificates, err = loadCertificates(&p.cfg)
+	if err != nil {
 		return err
 	}
-	for _, l := range servedListeners(&b.cfg) {
+	for _, l := range servedListeners(&p.cfg) {
 		socket, err := listen(l.Group+"port", l.Host, l.Port)
 		if err != nil {
 			return err
 		}
 		l.AdvertisedPort = cmp.Or(l.AdvertisedPort, portOf(socket))
-		b.kafka = append(b.kafka, kafkaListener{l, socket})
-		b.cfg.Broker.AdvertisedPort = b.kafka[0].AdvertisedPort
+		p.kafka = append(p.kafka, kafkaListener{l, socket})
+		p.cfg.Broker.AdvertisedPort = p.kafka[0].AdvertisedPort
 	}
-	if b.httpListener, err = listen("korvet.http.port", b.cfg.HTTP.Host, b.cfg.HTTP.Port); err != nil {
+	p.http, err = listen("korvet.http.port", p.cfg.HTTP.Host, p.cfg.HTTP.Port)
+	if err != nil {
 		return err
 	}
-	if certificate := b.certificates[web.ListenerName]; certificate != nil {
-		b.httpListener = tls.NewListener(b.httpListener, certificate.Config())
+	if certificate := p.certificates[web.ListenerName]; certificate != nil {
+		p.http = tls.NewListener(p.http, certificate.Config())
 	}
 	return nil
 }
@@ -59,19 +70,19 @@ func servedListeners(c *config.Config) []config.Listener {
 	return c.Broker.Listeners()
 }
 
-func (b *Broker) closeListeners() {
-	for _, l := range b.kafka {
+func (p *ports) close() {
+	for _, l := range p.kafka {
 		_ = l.socket.Close() // its server may have closed it
 	}
-	if b.httpListener != nil {
-		_ = b.httpListener.Close()
+	if p.http != nil {
+		_ = p.http.Close()
 	}
 }
 
 // endpoints returns the advertised addresses of the additional listeners.
-func (b *Broker) endpoints() map[string]metadata.Endpoint {
+func (p *ports) endpoints() map[string]metadata.Endpoint {
 	all := map[string]metadata.Endpoint{}
-	for _, l := range b.kafka {
+	for _, l := range p.kafka {
 		if l.Name != "" {
 			all[l.Name] = metadata.Endpoint{Host: l.AdvertisedHost, Port: int32(l.AdvertisedPort)}
 		}
@@ -79,25 +90,33 @@ func (b *Broker) endpoints() map[string]metadata.Endpoint {
 	return all
 }
 
+// httpAddr returns the address that the HTTP port is bound to.
+func (p *ports) httpAddr() *net.TCPAddr { return p.http.Addr().(*net.TCPAddr) }
+
+// useSASL reports whether any Kafka listener requires a SASL login.
+func (p *ports) useSASL() bool {
+	return slices.ContainsFunc(p.kafka, func(l kafkaListener) bool { return l.SASL.Enabled })
+}
+
 // serveKafka serves a listener in the background until the server shuts down.
-func (b *Broker) serveKafka(ctx context.Context, p *parts, l kafkaListener) {
-	b.log.Info("serving Kafka clients", "listen", l.socket.Addr().String(),
+func (p *ports) serveKafka(ctx context.Context, l kafkaListener, kafka *server.Server, auth *authentication) {
+	p.log.Info("serving Kafka clients", "listen", l.socket.Addr().String(),
 		"advertised", net.JoinHostPort(l.AdvertisedHost, strconv.Itoa(l.AdvertisedPort)),
-		"http", b.httpListener.Addr().String(), "redis", backend.RedisAddress(b.cfg.Messages), "version", b.opt.Version,
+		"http", p.http.Addr().String(), "redis", backend.RedisAddress(p.cfg.Messages), "version", p.opt.Version,
 		"listener", listenerLabel(l.Name), "tls", l.TLS.Enabled, "sasl", l.SASL.Names())
-	if len(b.kafka) == 1 && l.AdvertisedHost == "localhost" && l.socket.Addr().(*net.TCPAddr).IP.IsUnspecified() {
-		b.log.Info("clients on other machines or in containers cannot connect, " +
+	if len(p.kafka) == 1 && l.AdvertisedHost == "localhost" && l.socket.Addr().(*net.TCPAddr).IP.IsUnspecified() {
+		p.log.Info("clients on other machines or in containers cannot connect, " +
 			"because the broker advertises localhost: set korvet.broker.advertised-host")
 	}
 	served := &server.Listener{
-		Listener: l.socket, Name: l.Name, Mechanisms: b.mechanisms(l.SASL, b.users.Load()), OnLogin: b.logins.record,
+		Listener: l.socket, Name: l.Name, Mechanisms: auth.mechanisms(l.SASL), OnLogin: auth.logins.record,
 	}
 	if l.TLS.Enabled {
-		served.TLS = b.certificates[l.Name].Config()
+		served.TLS = p.certificates[l.Name].Config()
 	}
-	b.running.Go(func() {
-		if err := p.server.Serve(served); !errors.Is(err, server.ErrServerClosed) && ctx.Err() == nil {
-			b.fail(err)
+	p.running.Go(func() {
+		if err := kafka.Serve(served); !errors.Is(err, server.ErrServerClosed) && ctx.Err() == nil {
+			p.fail(err)
 		}
 	})
 }
@@ -121,17 +140,24 @@ func loadCertificates(c *config.Config) (map[string]*tlsconfig.Server, error) {
 	return all, nil
 }
 
+// watchCertificates keeps the certificates current in the background, until ctx ends.
+func (p *ports) watchCertificates(ctx context.Context) {
+	for name, s := range p.certificates {
+		p.running.Go(func() { p.reloadCertificate(ctx, listenerLabel(name), s) })
+	}
+}
+
 // reloadCertificate follows a listener's TLS files until ctx ends.
-func (b *Broker) reloadCertificate(ctx context.Context, listener string, s *tlsconfig.Server) {
+func (p *ports) reloadCertificate(ctx context.Context, listener string, s *tlsconfig.Server) {
 	for tick, failing := time.Tick(certificateCheckInterval), false; ; {
 		changed, err := s.Reload()
 		if changed {
-			b.log.Info("reloaded the TLS files", "listener", listener, "expires", s.Leaf().NotAfter)
+			p.log.Info("reloaded the TLS files", "listener", listener, "expires", s.Leaf().NotAfter)
 		} else if err != nil && !failing {
-			b.log.Warn("cannot reload the TLS files: the previous ones stay in use", "listener", listener, "error", err)
+			p.log.Warn("cannot reload the TLS files: the previous ones stay in use", "listener", listener, "error", err)
 		}
 		failing = err != nil
-		b.metrics.Certificate(listener, s.Leaf().NotAfter, failing)
+		p.metrics.Certificate(listener, s.Leaf().NotAfter, failing)
 		select {
 		case <-tick:
 		case <-ctx.Done():

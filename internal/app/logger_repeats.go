@@ -13,11 +13,6 @@ const (
 	maxRepeats   = 20
 )
 
-// workerLog returns a logger for background work, which retries a failure as often as once a second for each topic.
-func (b *Broker) workerLog() *slog.Logger {
-	return limitRepeats(b.log.With(componentKey, "worker"))
-}
-
 // limitRepeats bounds the rate of the lines that have the attribute error. It ignores the error's text, which often has
 // a new file name or port at each attempt. A line counts the omitted ones before it in the attribute suppressed.
 func limitRepeats(log *slog.Logger) *slog.Logger {

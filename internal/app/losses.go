@@ -105,8 +105,8 @@ func (r *lossRecorder) checkSurvivors() {
 		}
 		delete(r.rewinds, id)
 		for _, before := range rw.brokers {
-			survived := slices.ContainsFunc(cluster.Nodes(), func(n metadata.Node) bool { return n.BootID == before.BootID })
-			if !survived {
+			sameStart := func(n metadata.Node) bool { return n.BootID == before.BootID }
+			if !slices.ContainsFunc(cluster.Nodes(), sameStart) {
 				rw.Brokers = append(rw.Brokers, before.ID)
 			}
 		}

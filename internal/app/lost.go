@@ -10,19 +10,26 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/recovery"
 	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
 )
 
 // errLost marks a Redis that lacks data which the object store shows that it had.
 var errLost = errors.New("run korvet recover with the same settings to restore the cluster")
 
-// checkForDataLoss fails if a Redis is empty, or has an empty shard, while the object store has tables or a backup,
+// lossCheck searches the object store for data that Redis has lost. One goroutine at a time uses it.
+type lossCheck struct {
+	cfg    *config.Config
+	tables *direct.Storage // nil until the first search
+}
+
+// checkAtStart fails if a Redis is empty, or has an empty shard, while the object store has tables or a backup,
 // because logs would restart at offset 0. If the store does not respond, the error is an *unverifiedLossError.
-func (b *Broker) checkForDataLoss(ctx context.Context, client rueidis.Client, usedFor string) error {
-	if b.cfg.Storage.Remote.Path == "" {
+func (l *lossCheck) checkAtStart(ctx context.Context, client rueidis.Client, usedFor string) error {
+	if l.cfg.Storage.Remote.Path == "" {
 		return nil
 	}
-	found, err := metadata.ReadInstallation(ctx, client, b.cfg.Namespace)
+	found, err := metadata.ReadInstallation(ctx, client, l.cfg.Namespace)
 	switch {
 	case err != nil:
 		return err
@@ -31,16 +38,16 @@ func (b *Broker) checkForDataLoss(ctx context.Context, client rueidis.Client, us
 		if found.ShardLost {
 			problem = "has a shard with nothing"
 		}
-		if err := b.checkEvidence(ctx, usedFor, problem, found.ClusterID, recovery.Evidence); err != nil ||
-			!found.ShardLost {
+		err := l.checkEvidence(ctx, usedFor, problem, found.ClusterID, recovery.Evidence)
+		if err != nil || !found.ShardLost {
 			return err
 		}
 		found.ShardMarkers = false // there is nothing to recover
-		return found.MarkShards(ctx, client, b.cfg.Namespace)
+		return found.MarkShards(ctx, client, l.cfg.Namespace)
 	case found.Generation == "" && !found.Recovering:
 		// Either this is the first start after an upgrade, or a broker of an earlier release has marked an empty Redis.
 		// Only in the second case is there a backup. An upgrade does not wait for the store.
-		err := b.checkEvidence(ctx, usedFor, "has lost its earlier data", found.ClusterID, recovery.BackupEvidence)
+		err := l.checkEvidence(ctx, usedFor, "has lost its earlier data", found.ClusterID, recovery.BackupEvidence)
 		if errors.Is(err, errLost) {
 			return err
 		}
@@ -53,14 +60,14 @@ type evidenceSearch func(ctx context.Context, s recovery.Source, clusterID strin
 
 // checkEvidence returns errLost with the remedy if the store holds data to recover. It returns an *unverifiedLossError
 // if the store cannot be searched.
-func (b *Broker) checkEvidence(ctx context.Context, usedFor, problem, clusterID string, search evidenceSearch) error {
+func (l *lossCheck) checkEvidence(ctx context.Context, usedFor, problem, clusterID string, search evidenceSearch) error {
 	ctx, cancel := context.WithTimeout(ctx, remoteCheckTimeout)
 	defer cancel()
-	tables, err := b.evidenceStore(ctx)
+	tables, err := l.openStore(ctx)
 	if err != nil {
 		return err
 	}
-	state := fmt.Sprintf("the Redis for %s %s in namespace %s", usedFor, problem, b.cfg.Namespace)
+	state := fmt.Sprintf("the Redis for %s %s in namespace %s", usedFor, problem, l.cfg.Namespace)
 	evidence, err := search(ctx, tables.EvidenceSource(), clusterID)
 	if err != nil {
 		return &unverifiedLossError{state, err}
@@ -72,12 +79,12 @@ func (b *Broker) checkEvidence(ctx context.Context, usedFor, problem, clusterID 
 		"korvet.namespace or %s", state, tables.Settings.NamespaceFolder(), evidence, errLost, backend.RemotePathSetting)
 }
 
-// evidenceStore opens the store once. One goroutine at a time calls it.
-func (b *Broker) evidenceStore(ctx context.Context) (_ *direct.Storage, err error) {
-	if b.evidence == nil {
-		b.evidence, err = direct.OpenTables(context.WithoutCancel(ctx), &b.cfg)
+// openStore opens the store once.
+func (l *lossCheck) openStore(ctx context.Context) (_ *direct.Storage, err error) {
+	if l.tables == nil {
+		l.tables, err = direct.OpenTables(context.WithoutCancel(ctx), l.cfg)
 	}
-	return b.evidence, err
+	return l.tables, err
 }
 
 // unverifiedLossError means that Redis is empty and the store cannot be checked for data to recover.

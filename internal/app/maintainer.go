@@ -20,14 +20,15 @@ const (
 
 // newMaintainer returns the maintainer of the remote tier's tables, or nil without a remote tier. Its merges share the
 // copier's rate limit.
-func (b *Broker) newMaintainer(p *parts, copier *copying.Copier, log *slog.Logger) *upkeep.Maintainer {
+func (w *workerRole) newMaintainer(copier *copying.Copier, log *slog.Logger) *upkeep.Maintainer {
+	p := w.parts
 	if p.tier == nil {
 		return nil
 	}
 	d := upkeep.Dependencies{
-		Redis: p.localStore, Times: p.reader, Observer: b.metrics, Log: log,
-		Keys: b.metrics, CompactRules: copier.CompactRules,
-		Settings: func() upkeep.Settings { return b.maintainerSettings(copier) },
+		Redis: p.localStore, Times: p.reader, Observer: p.metrics, Log: log,
+		Keys: p.metrics, CompactRules: copier.CompactRules,
+		Settings: func() upkeep.Settings { return w.maintainerSettings(copier) },
 		Tables: func(topic uuid.UUID) (upkeep.Table, bool) {
 			entry, ok := p.store.Tables.TableOf(topic)
 			if !ok {
@@ -36,18 +37,19 @@ func (b *Broker) newMaintainer(p *parts, copier *copying.Copier, log *slog.Logge
 			return p.tier.Table(entry), true
 		},
 	}
-	if p.announcer != nil {
-		d.Events = p.announcer
+	if w.announcer != nil {
+		d.Events = w.announcer
 	}
 	return upkeep.New(d)
 }
 
-func (b *Broker) maintainerSettings(copier *copying.Copier) upkeep.Settings {
-	r := &b.cfg.Storage.Remote
+func (w *workerRole) maintainerSettings(copier *copying.Copier) upkeep.Settings {
+	p := w.parts
+	r := &p.cfg.Storage.Remote
 	u := &r.Upkeep
 	return upkeep.Settings{
 		NoMerge: !u.MergeEnabled, OrphanAge: u.OrphanMaxAge,
-		DiskLow:  r.InDataDir && b.disk.Space().Low(),
+		DiskLow:  r.InDataDir && p.disk.Space().Low(),
 		NoDelete: r.Catalog.Type != "korvet" && !r.Catalog.DeleteFiles,
 		Snapshots: tables.Rules{
 			MaxAge: u.SnapshotMaxAge, MinCount: u.SnapshotMinCount, MaxCount: u.SnapshotMaxCount,
@@ -60,7 +62,7 @@ func (b *Broker) maintainerSettings(copier *copying.Copier) upkeep.Settings {
 			Limits: copier.Settings().JSON,
 			Options: datafile.Options{
 				PageBytes: datafile.DefaultPageBytes, RowGroupBytes: int(r.RowGroupSize), KeyBloom: r.BloomFilter,
-				CreatedBy: b.opt.Version, Turns: b.turns,
+				CreatedBy: p.opt.Version, Turns: p.turns,
 			},
 		},
 	}

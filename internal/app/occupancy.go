@@ -39,12 +39,15 @@ type memoryReport struct {
 func (m *memoryReports) add(r *occupancy.Report, refusing bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	last, now, pins := m.byShard[r.Shard], m.now(), map[string]occupancy.Pin{}
+	last := m.byShard[r.Shard]
+	now := m.now()
+	pins := map[string]occupancy.Pin{}
 	for _, t := range r.Largest() {
 		pins[t.Name] = t.Pin
 	}
 	since := now.Sub(last.loggedAt)
-	due := since >= reportEvery || since >= reportChangeAfter && !maps.Equal(pins, last.logged)
+	changed := since >= reportChangeAfter && !maps.Equal(pins, last.logged)
+	due := since >= reportEvery || changed
 	if due && (refusing || r.Full()) {
 		m.log.Warn("Redis is short of memory, so large topics are held back: "+r.Summary(),
 			"redis", r.Shard, "used", r.Used, "maxmemory", r.Limit)
@@ -62,52 +65,55 @@ func (m *memoryReports) of(shard string) *occupancy.Report {
 }
 
 // survey measures the topics on a primary that is short of memory.
-func (b *Broker) survey(ctx context.Context, p *parts, shard string) (map[string]pressure.Topic, error) {
+func (m *memoryWatch) survey(ctx context.Context, shard string) (map[string]pressure.Topic, error) {
+	p := m.parts
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
-	source := occupancy.Source{Namespace: b.cfg.Namespace, Metadata: p.redis, Messages: p.localStore}
+	source := occupancy.Source{Namespace: p.cfg.Namespace, Metadata: p.redis, Messages: p.localStore}
 	r, err := source.Read(ctx, shard, p.store.Topics.All())
 	if err != nil {
-		b.log.Debug("cannot find what uses Redis's memory", "redis", shard, "error", err)
+		p.log.Debug("cannot find what uses Redis's memory", "redis", shard, "error", err)
 		return nil, err
 	}
-	p.reports.add(r, p.refusals.recentlyFull())
+	m.reports.add(r, p.refusals.recentlyFull())
 	return r.Sizes(), nil
 }
 
 // fullShards returns the latest readings of the primaries on which writes are refused, or are about to be.
-func (p *parts) fullShards() []pressure.Usage {
-	full := slices.DeleteFunc(p.memory.Usages(), func(u pressure.Usage) bool { return !u.Full() })
+func (m *memoryWatch) fullShards() []pressure.Usage {
+	p := m.parts
+	full := slices.DeleteFunc(m.shards.Usages(), func(u pressure.Usage) bool { return !u.Full() })
 	if len(full) == 0 && p.refusals.recentlyFull() {
-		return []pressure.Usage{p.memory.Usage()}
+		return []pressure.Usage{m.shards.Usage()}
 	}
 	return full
 }
 
 // fullReports returns the reports of those primaries.
-func (p *parts) fullReports() (reports []*occupancy.Report) {
-	for _, u := range p.fullShards() {
-		if r := p.reports.of(u.Shard); r != nil {
+func (m *memoryWatch) fullReports() (reports []*occupancy.Report) {
+	for _, u := range m.fullShards() {
+		if r := m.reports.of(u.Shard); r != nil {
 			reports = append(reports, r)
 		}
 	}
 	return reports
 }
 
-// memoryNotes returns a line for each full primary. /readyz needs no login, so it names nothing if access is limited.
-func (b *Broker) memoryNotes(p *parts) (notes []string) {
-	for _, u := range p.fullShards() {
+// notes returns a line for each full primary. /readyz needs no login, so it names nothing if access is limited.
+func (m *memoryWatch) notes() (notes []string) {
+	p := m.parts
+	for _, u := range m.fullShards() {
 		note := "Redis is full (maxmemory), and writes to large topics are held back"
 		if u.Used >= u.RecordLimit() {
 			note = "Redis is full (maxmemory), and writes to all topics are refused"
 		}
 		note += fmt.Sprintf(": %d of %d bytes are used", u.Used, u.Limit)
-		if b.cfg.Messages.Cluster {
+		if p.cfg.Messages.Cluster {
 			note += " on " + u.Shard
 		}
-		switch r := p.reports.of(u.Shard); {
+		switch r := m.reports.of(u.Shard); {
 		case r == nil:
-		case b.cfg.AuthenticatesHTTP() || p.acls != nil:
+		case p.cfg.AuthenticatesHTTP() || p.acls != nil:
 			note += "; " + r.AnonymousSummary()
 		default:
 			note += "; " + r.Summary()

@@ -39,42 +39,41 @@ func (r *readiness) list() []string {
 	return slices.DeleteFunc(slices.Clone(r.text[:]), func(text string) bool { return text == "" })
 }
 
-// waitingPartitions counts the partitions that wait for the remote tier.
-func (b *Broker) waitingPartitions() int {
-	if p := b.current(); p != nil {
-		return p.logs.Waiting()
-	}
-	return 0
+// health answers /readyz.
+type health struct {
+	*process
+	objectStore *storeHealth
+	current     func() *parts // returns nil until Redis was reached
 }
 
 // notes lists the current problems that do not keep the broker from being ready.
-func (b *Broker) notes() []string {
+func (h health) notes() []string {
 	var list []string
-	if n := b.waitingPartitions(); n > 0 {
+	if n := (gauges{h.current}).waitingPartitions(); n > 0 {
 		list = append(list, fmt.Sprintf("%d partitions wait for the object store, "+
 			"because Redis has lost all or part of their logs", n))
 	}
-	if b.storeFailing.Load() {
+	if h.objectStore.failing.Load() {
 		list = append(list, "the object store is failing")
 	}
-	if problem := b.disk.Space().Problem(); problem != "" {
+	if problem := h.disk.Space().Problem(); problem != "" {
 		list = append(list, problem)
 	}
-	p := b.current()
+	p := h.current()
 	if p == nil {
 		return list
 	}
-	if down := p.localStore.Unavailable(); len(down) > 0 && b.cfg.Messages.Cluster {
+	if down := p.localStore.Unavailable(); len(down) > 0 && h.cfg.Messages.Cluster {
 		list = append(list, "Redis shards are unavailable, and so are their partitions: "+strings.Join(down, ", "))
 	}
-	list = append(list, b.memoryNotes(p)...)
+	list = append(list, p.memory.notes()...)
 	return slices.Concat(list, p.replicaNotes(), p.rewindNotes(), p.aclFailure(), p.workerFailure())
 }
 
 // workerFailure returns one line if this process's storage worker keeps failing.
 func (p *parts) workerFailure() []string {
-	if p.storage != nil {
-		if err := p.storage.Failing(); err != nil {
+	if p.worker != nil {
+		if err := p.worker.storage.Failing(); err != nil {
 			return []string{"the storage worker keeps failing: " + err.Error()}
 		}
 	}
@@ -82,9 +81,9 @@ func (p *parts) workerFailure() []string {
 }
 
 // notReady lists why clients cannot be served at the moment.
-func (b *Broker) notReady() []string {
-	why := b.state.list()
-	p := b.current()
+func (h health) notReady() []string {
+	why := h.state.list()
+	p := h.current()
 	if p == nil {
 		return why
 	}
@@ -100,15 +99,15 @@ func (b *Broker) notReady() []string {
 	if p.store.Cluster.CutOff() {
 		why = append(why, "this broker is cut off from Redis or from most of its servers, and sends clients to the others")
 	}
-	if p.server == nil { // a broker still serves its clients
+	if p.kafka == nil { // a broker still serves its clients
 		why = append(why, p.workerFailure()...)
 	}
 	return why
 }
 
 // identify names the cluster in a response of /readyz, so that doctor can distinguish a broker from another process.
-func (b *Broker) identify(h http.Header) {
-	if p := b.current(); p != nil && p.server != nil {
-		h.Set(doctor.ClusterHeader, p.store.Cluster.ID())
+func (h health) identify(header http.Header) {
+	if p := h.current(); p != nil && p.kafka != nil {
+		header.Set(doctor.ClusterHeader, p.store.Cluster.ID())
 	}
 }

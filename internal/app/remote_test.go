@@ -82,11 +82,11 @@ func TestUnavailableStoreDoesNotPreventStartup(t *testing.T) {
 		"--korvet.storage.remote.s3.path-style-access=true", "--korvet.storage.remote.s3.access-key-id=a",
 		"--korvet.storage.remote.s3.secret-access-key=b")
 	b := startLogging(t, c, slog.NewTextHandler(log, nil))
-	redistest.Eventually(t, "the broker to be ready all the same", func() bool { return len(b.notReady()) == 0 })
+	redistest.Eventually(t, "the broker to be ready all the same", func() bool { return len(b.health.notReady()) == 0 })
 	redistest.Eventually(t, "a line about the store", func() bool {
 		return log.count("the object store is unavailable") == 1
 	})
-	if notes := b.notes(); len(notes) != 1 {
+	if notes := b.health.notes(); len(notes) != 1 {
 		t.Errorf("/readyz has %q", notes)
 	}
 	if log.count("secret-access-key") > 0 {
@@ -125,12 +125,12 @@ func TestAnEmptyRedisWaitsForTheStore(t *testing.T) {
 	})
 	size := redis.Do("DBSIZE")
 	keys, err := size.AsInt64()
-	if why := strings.Join(b.notReady(), "\n"); !strings.Contains(why, "tables to recover") || err != nil || keys != 0 {
+	if why := strings.Join(b.health.notReady(), "\n"); !strings.Contains(why, "tables to recover") || err != nil || keys != 0 {
 		t.Errorf("it is not ready because of %q, and Redis has %d keys, %v", why, keys, err)
 	}
 	recoveries.Store(true)
-	redistest.Eventually(t, "the broker to be ready", func() bool { return len(b.notReady()) == 0 })
-	redistest.Eventually(t, "the note about the store to clear", func() bool { return len(b.notes()) == 0 })
+	redistest.Eventually(t, "the broker to be ready", func() bool { return len(b.health.notReady()) == 0 })
+	redistest.Eventually(t, "the note about the store to clear", func() bool { return len(b.health.notes()) == 0 })
 }
 
 // countingObserver counts the requests that are reported to the metrics.

@@ -1,7 +1,6 @@
 package app
 
 import (
-	"context"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -14,46 +13,22 @@ func remoteLogConfigs() map[string]string {
 	return map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "storage.compression.type": "none"}
 }
 
-// announcer returns the component that queues the segment events of this process's storage worker, or nil without a
+// newAnnouncer returns the component that queues the segment events of this process's storage worker, or nil without a
 // remote tier.
-func (b *Broker) announcer(p *parts) *segmentevents.Announcer {
+func (w *workerRole) newAnnouncer() *segmentevents.Announcer {
+	p := w.parts
 	if p.tier == nil {
 		return nil
 	}
 	return &segmentevents.Announcer{
-		Namespace: b.cfg.Namespace, Partitions: b.cfg.Storage.Remote.LogPartitions, Configs: remoteLogConfigs(),
+		Namespace: p.cfg.Namespace, Partitions: p.cfg.Storage.Remote.LogPartitions, Configs: remoteLogConfigs(),
 		Topics:   topicsAndTables{p.store.Topics, p.store.Tables},
 		Outbox:   segmentevents.RedisOutbox{Client: p.localStore.Client},
 		Open:     func(t metadata.Table) segmentevents.Table { return p.tier.Table(t) },
-		Owns:     func(topic string) bool { return p.storage.Owns(topic) },
+		Owns:     func(topic string) bool { return w.storage.Owns(topic) },
 		Queued:   p.publisher.Expect,
 		Objects:  p.tier.Store,
-		Observer: b.metrics, Log: b.workerLog(), Now: time.Now,
-	}
-}
-
-// publisher returns the component that appends the queued events of all processes to the partitions that this broker
-// leads.
-func (b *Broker) publisher(p *parts) *segmentevents.Publisher {
-	self := p.store.Cluster.Self().ID
-	return &segmentevents.Publisher{
-		Namespace: b.cfg.Namespace, Queues: segmentevents.RedisOutbox{Client: p.localStore.Client},
-		Logs: reportedLogs{p.logs, p.activity}, Observer: b.metrics, Log: b.log.With(componentKey, "remote"),
-		Topic: func() *metadata.Topic { return topicNamed(p.store, segmentevents.Topic) },
-		Leads: func(t *metadata.Topic, partition int32) bool {
-			leader, ok := metadata.Leader(p.store.Cluster.Nodes(), t.ID, partition)
-			return ok && leader == self
-		},
-	}
-}
-
-// runRemoteLog runs the announcer and the publisher until ctx ends.
-func (b *Broker) runRemoteLog(ctx context.Context, p *parts) {
-	if p.announcer != nil {
-		b.running.Go(func() { p.announcer.Run(ctx) })
-	}
-	if p.server != nil {
-		b.running.Go(func() { p.publisher.Run(ctx) })
+		Observer: p.metrics, Log: p.workerLog(), Now: time.Now,
 	}
 }
 
@@ -61,4 +36,19 @@ func (b *Broker) runRemoteLog(ctx context.Context, p *parts) {
 type topicsAndTables struct {
 	*metadata.Topics
 	*metadata.TableRegistry
+}
+
+// newPublisher returns the component that appends the queued events of all processes to the partitions that this broker
+// leads.
+func (p *parts) newPublisher() *segmentevents.Publisher {
+	self := p.store.Cluster.Self().ID
+	return &segmentevents.Publisher{
+		Namespace: p.cfg.Namespace, Queues: segmentevents.RedisOutbox{Client: p.localStore.Client},
+		Logs: reportedLogs{p.logs, p.activity}, Observer: p.metrics, Log: p.log.With(componentKey, "remote"),
+		Topic: func() *metadata.Topic { return topicNamed(p.store, segmentevents.Topic) },
+		Leads: func(t *metadata.Topic, partition int32) bool {
+			leader, ok := metadata.Leader(p.store.Cluster.Nodes(), t.ID, partition)
+			return ok && leader == self
+		},
+	}
 }

@@ -19,13 +19,13 @@ import (
 var catchUpKeys = []string{"meta", "topics", "storage:tables", "configs", "acls", "quotas", "users", "schemas"}
 
 // newRewindWatcher returns nil without a remote tier. The watcher uses the other parts only once it runs.
-func (b *Broker) newRewindWatcher(p *parts) *rewind.Watcher {
-	if b.cfg.Storage.Remote.Path == "" {
+func (p *parts) newRewindWatcher() *rewind.Watcher {
+	if p.cfg.Storage.Remote.Path == "" {
 		return nil
 	}
 	var keys []string
 	for _, name := range catchUpKeys {
-		keys = append(keys, b.cfg.Namespace+":"+name)
+		keys = append(keys, p.cfg.Namespace+":"+name)
 	}
 	return rewind.New(rewind.Dependencies{
 		Servers: func() rewind.Servers {
@@ -33,17 +33,17 @@ func (b *Broker) newRewindWatcher(p *parts) *rewind.Watcher {
 			return rewind.Servers{Metadata: serversOf(p.redis, keys), Messages: messages.RunID + messages.ReplID}
 		},
 		Ping: func(ctx context.Context) error {
-			ctx, cancel := context.WithTimeout(ctx, b.cfg.Redis.Timeout)
+			ctx, cancel := context.WithTimeout(ctx, p.cfg.Redis.Timeout)
 			defer cancel()
 			return ping(ctx, p.redis, keys)
 		},
 		CatchUp: func(ctx context.Context, answered func()) (recovery.Outcome, error) {
-			return b.catchUp(p).Run(ctx, answered)
+			return p.catchUp().Run(ctx, answered)
 		},
-		RemoveDeletedLogs: func(ctx context.Context) error { return b.catchUp(p).RemoveDeletedLogs(ctx) },
+		RemoveDeletedLogs: func(ctx context.Context) error { return p.catchUp().RemoveDeletedLogs(ctx) },
 		Topics:            func() []*metadata.Topic { return p.store.Topics.All() },
 		Tables:            func() []metadata.Table { return p.store.Tables.Tables() },
-		Wait:              b.cfg.Storage.Remote.EndWait, Log: b.log.With(componentKey, "metadata"),
+		Wait:              p.cfg.Storage.Remote.EndWait, Log: p.log.With(componentKey, "metadata"),
 	})
 }
 
@@ -74,20 +74,20 @@ func ping(ctx context.Context, client rueidis.Client, keys []string) error {
 	return nil
 }
 
-func (b *Broker) catchUp(p *parts) *recovery.CatchUp {
+func (p *parts) catchUp() *recovery.CatchUp {
 	restorer := func(client rueidis.Client) *metadata.Restorer {
-		return &metadata.Restorer{Redis: client, Namespace: b.cfg.Namespace, Stale: b.cfg.Broker.StaleAfter}
+		return &metadata.Restorer{Redis: client, Namespace: p.cfg.Namespace, Stale: p.cfg.Broker.StaleAfter}
 	}
 	installation, _ := p.guards.metadata.Expected()
 	c := &recovery.CatchUp{
-		Source: direct.RecoverySource(&b.cfg, p.tier.Settings, p.tier.Store),
+		Source: direct.RecoverySource(&p.cfg, p.tier.Settings, p.tier.Store),
 		Target: recovery.Target{Metadata: restorer(p.redis), Messages: p.localStore},
 		Live:   p.store, Schemas: p.schemas, ClusterID: installation.ClusterID, Generation: installation.Generation,
-		Log: b.log.With(componentKey, "metadata"),
+		Log: p.log.With(componentKey, "metadata"),
 	}
 	c.Schema = p.store.Schema()
 	if p.guards.messages != p.guards.metadata {
-		c.MessagesMarker = restorer(p.shares.redis)
+		c.MessagesMarker = restorer(p.messages)
 	}
 	return c
 }

@@ -2,7 +2,6 @@ package app
 
 import (
 	"errors"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -15,20 +14,20 @@ import (
 )
 
 // schemaAPI returns the handler of the schema registry's REST API, or nil if this process does not serve it.
-func (b *Broker) schemaAPI() http.Handler {
-	if !b.cfg.SchemaRegistry.Enabled || !b.cfg.Broker.Enabled {
+func (h *httpService) schemaAPI() http.Handler {
+	if !h.cfg.SchemaRegistry.Enabled || !h.cfg.Broker.Enabled {
 		return nil
 	}
-	if addr := b.httpListener.Addr().(*net.TCPAddr); !b.cfg.AuthenticatesHTTP() && !addr.IP.IsLoopback() {
-		b.log.Warn("the schema registry accepts changes without a login from anyone who can reach it: enable logins, "+
+	if addr := h.ports.httpAddr(); !h.cfg.AuthenticatesHTTP() && !addr.IP.IsLoopback() {
+		h.log.Warn("the schema registry accepts changes without a login from anyone who can reach it: enable logins, "+
 			"set korvet.schema-registry.enabled=false, or bind korvet.http.host to loopback", "address", addr.String())
 	}
-	open := sync.OnceValue(func() *registry.Registry { return newRegistry(b.current(), b.cfg.SchemaRegistry.Level()) })
+	open := sync.OnceValue(func() *registry.Registry { return newRegistry(h.current(), h.cfg.SchemaRegistry.Level()) })
 	return schemaapi.New(schemaapi.Options{
-		Access: b.httpAccess, Log: b.log.With(componentKey, "server"), Version: b.opt.Version,
-		ClusterID: func() string { return b.current().store.Cluster.ID() },
+		Access: h.access, Log: h.log.With(componentKey, "server"), Version: h.opt.Version,
+		ClusterID: func() string { return h.current().store.Cluster.ID() },
 		Registry: func() (*registry.Registry, error) {
-			p := b.current()
+			p := h.current()
 			if p == nil {
 				return nil, errors.New("the broker is starting: see /readyz")
 			}

@@ -8,9 +8,9 @@ import (
 )
 
 // openSchemas creates the access to the schema registry's state, which workers need too. It sends no request.
-func (b *Broker) openSchemas(p *parts) {
+func (p *parts) openSchemas() {
 	opt := schemastore.Options{
-		Namespace: b.cfg.Namespace, Timeout: b.metadataOptions(nil).Timeout, Log: b.log.With(componentKey, "metadata"),
+		Namespace: p.cfg.Namespace, Timeout: metadataTimeout(&p.cfg), Log: p.log.With(componentKey, "metadata"),
 	}
 	if p.tier != nil {
 		opt.Archive = schemastore.NewArchive(p.tier.Store, p.tier.NamespaceFolder())
@@ -23,24 +23,24 @@ func (b *Broker) openSchemas(p *parts) {
 }
 
 // isNewInstallation reports whether no process has run on this Redis yet. Only one without a store needs to know.
-func (b *Broker) isNewInstallation(ctx context.Context, p *parts) bool {
-	if b.HasTier() {
+func (p *parts) isNewInstallation(ctx context.Context) bool {
+	if p.cfg.Storage.Remote.Path != "" {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, b.cfg.Redis.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, p.cfg.Redis.Timeout)
 	defer cancel()
-	found, err := metadata.ReadInstallation(ctx, p.redis, b.cfg.Namespace)
+	found, err := metadata.ReadInstallation(ctx, p.redis, p.cfg.Namespace)
 	return err == nil && found.Generation == ""
 }
 
 // markSchemaServer keeps a process without a store from issuing schema ids that Redis has forgotten.
-func (b *Broker) markSchemaServer(ctx context.Context, p *parts, newInstallation bool) {
-	if b.HasTier() {
+func (p *parts) markSchemaServer(ctx context.Context, newInstallation bool) {
+	if p.tier != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, b.cfg.Redis.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, p.cfg.Redis.Timeout)
 	defer cancel()
 	if err := p.schemas.MarkServer(ctx, newInstallation); err != nil {
-		b.log.Debug("the next schema registration records the Redis server", "error", err)
+		p.log.Debug("the next schema registration records the Redis server", "error", err)
 	}
 }

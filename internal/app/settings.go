@@ -10,36 +10,16 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
-func (b *Broker) apiSettings() api.Settings {
-	s := api.NewSettings(&b.cfg)
-	s.Broker = brokerSettings(b.opt.Kafka)
+func apiSettings(c *config.Config, kafka []config.KafkaSetting) api.Settings {
+	s := api.NewSettings(c)
+	s.Broker = brokerSettings(kafka)
 	return s
 }
 
-func (b *Broker) partitionSettings(owner string) partition.Settings {
-	s := partition.NewSettings(&b.cfg)
+func partitionSettings(c *config.Config, owner string) partition.Settings {
+	s := partition.NewSettings(c)
 	s.Owner = owner
 	return s
-}
-
-func (b *Broker) metadataOptions(schema *topicconfig.Schema) metadata.Options {
-	c := &b.cfg.Broker
-	return metadata.Options{
-		Namespace: b.cfg.Namespace,
-		BrokerID:  c.ID,
-		Host:      c.AdvertisedHost,
-		Port:      int32(c.AdvertisedPort),
-		Listeners: b.endpoints(),
-		Tables:    tablesLocation(&b.cfg),
-		CreatedBy: "korvet " + b.opt.Version,
-		// a slower heartbeat would already be stale
-		Timeout:   min(b.cfg.Redis.Timeout, max(c.StaleAfter, time.Second)),
-		NoBroker:  !c.Enabled,
-		Heartbeat: c.HeartbeatInterval,
-		Stale:     c.StaleAfter,
-		Schema:    schema,
-		Log:       b.log.With(componentKey, "metadata"),
-	}
 }
 
 func brokerSettings(list []config.KafkaSetting) []api.BrokerSetting {
@@ -61,4 +41,28 @@ func brokerSettings(list []config.KafkaSetting) []api.BrokerSetting {
 		settings = append(settings, b)
 	}
 	return settings
+}
+
+func (p *parts) metadataOptions(schema *topicconfig.Schema, listeners map[string]metadata.Endpoint) metadata.Options {
+	c := &p.cfg.Broker
+	return metadata.Options{
+		Namespace: p.cfg.Namespace,
+		BrokerID:  c.ID,
+		Host:      c.AdvertisedHost,
+		Port:      int32(c.AdvertisedPort),
+		Listeners: listeners,
+		Tables:    tablesLocation(&p.cfg),
+		CreatedBy: p.createdBy(),
+		Timeout:   metadataTimeout(&p.cfg),
+		NoBroker:  !c.Enabled,
+		Heartbeat: c.HeartbeatInterval,
+		Stale:     c.StaleAfter,
+		Schema:    schema,
+		Log:       p.log.With(componentKey, "metadata"),
+	}
+}
+
+// metadataTimeout bounds a request for metadata. A slower heartbeat would already be stale.
+func metadataTimeout(c *config.Config) time.Duration {
+	return min(c.Redis.Timeout, max(c.Broker.StaleAfter, time.Second))
 }

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redis/rueidis"
-
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/backup"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
@@ -27,44 +25,22 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/worker/activity"
 )
 
-// shareParts holds the components of share groups. Without a broker there is only the store, for the backup.
+// shareParts holds the components of share groups.
 type shareParts struct {
-	redis       rueidis.Client // for messages; nil if that is the Redis for metadata
-	store       *sharestore.Store
 	dispatch    *dispatch.Manager
 	offsets     *offsets.Admin
 	deadLetters *deadLetterRouter
 }
 
-// openShareStore connects to the Redis for messages, if that is a separate one.
-func (b *Broker) openShareStore(p *parts) (err error) {
-	client := p.redis
-	if p.guards.messages != p.guards.metadata {
-		client, err = backend.AdjustedClient(b.cfg.Messages, func(o *redisconn.Options) { o.Guard = p.guards.messages.Guard })
-		if err != nil {
-			return backend.MessagesError(err)
-		}
-		p.shares.redis = client
-	}
-	p.shares.store = sharestore.New(client, b.cfg.Namespace, ownerName(p.store.Cluster.Self()), b.cfg.Messages.Timeout)
-	return nil
-}
-
-func (s *shareParts) close() {
-	if s.dispatch != nil {
-		s.dispatch.Close()
-	}
-	if s.redis != nil {
-		s.redis.Close()
-	}
-}
-
-// openShareGroups creates what serves share groups. It uses p.handler, which must be set before it runs.
-func (b *Broker) openShareGroups(p *parts) api.ShareGroups {
-	c, s, log := &b.cfg.Share, &p.shares, b.log.With(componentKey, "coordinator")
-	s.deadLetters = &deadLetterRouter{parts: p, autoCreate: c.CreateDeadLetter}
+// openShareGroups creates what serves share groups. It uses k.handler, which must be set before it runs.
+func (k *kafkaRole) openShareGroups() api.ShareGroups {
+	p := k.parts
+	c := &p.cfg.Share
+	s := &k.shares
+	log := p.log.With(componentKey, "coordinator")
+	s.deadLetters = &deadLetterRouter{kafka: k, store: p.store, autoCreate: c.CreateDeadLetter}
 	s.deadLetters.peers = mailbox.New[deadLetterRequest, deadLetterResponse](p.redis,
-		deadLetterMailboxPrefix(b.cfg.Namespace), p.store.Cluster.Self().ID, log)
+		deadLetterMailboxPrefix(p.cfg.Namespace), p.store.Cluster.Self().ID, log)
 	writer := &deadletter.Writer{
 		Prefix: c.DeadLetterPrefix, Logs: p.logs, Find: s.deadLetters.find, Append: s.deadLetters.append,
 	}
@@ -73,17 +49,18 @@ func (b *Broker) openShareGroups(p *parts) api.ShareGroups {
 		Renewable: true,
 	}}
 	s.dispatch = dispatch.New(c.MaxSessions, dispatch.Dependencies{
-		Logs: p.logs, Store: s.store, DeadLetters: writer.Write, Observer: shareObserver{b.metrics, p.activity}, Log: log,
+		Logs: p.logs, Store: p.shareStore, DeadLetters: writer.Write,
+		Observer: shareObserver{p.metrics, p.activity}, Log: log,
 		Config: func(name string) share.Config {
 			return defaults.With(p.store.Configs.Config(metadata.GroupConfigs, name))
 		},
-		Topics: groupcoord.NewRedisStore(p.redis, b.cfg.Namespace, "", b.cfg.Redis.Timeout).ShareTopics,
+		Topics: groupcoord.NewRedisStore(p.redis, p.cfg.Namespace, "", p.cfg.Redis.Timeout).ShareTopics,
 	})
 	s.offsets = &offsets.Admin{
-		Groups: p.groups, Store: s.store, Topic: p.store.Topics.TopicByID, Bounds: p.logs.StoredBounds,
+		Groups: k.groups, Store: p.shareStore, Topic: p.store.Topics.TopicByID, Bounds: p.logs.StoredBounds,
 	}
 	return api.ShareGroups{
-		Heartbeat: p.groups.ShareHeartbeat, Dispatch: s.dispatch, Offsets: s.offsets,
+		Heartbeat: k.groups.ShareHeartbeat, Dispatch: s.dispatch, Offsets: s.offsets,
 		CheckFormat: func() error { return p.store.Require(topicconfig.ShareGroups) },
 	}
 }
@@ -110,8 +87,8 @@ func (o shareObserver) ShareStored(took time.Duration, err error) {
 }
 
 // addShareOffsets adds their progress to the share groups in a list for metrics.
-func (p *parts) addShareOffsets(ctx context.Context, list []metrics.Group) {
-	all, _ := p.groups.List(ctx) // while groups are loading, a scrape lacks their offsets
+func (k *kafkaRole) addShareOffsets(ctx context.Context, list []metrics.Group) {
+	all, _ := k.groups.List(ctx) // while groups are loading, a scrape lacks their offsets
 	for _, d := range all {
 		i, found := slices.BinarySearchFunc(list, d.ID, func(g metrics.Group, name string) int {
 			return strings.Compare(g.Name, name)
@@ -119,8 +96,8 @@ func (p *parts) addShareOffsets(ctx context.Context, list []metrics.Group) {
 		if d.Type != group.Share || !found {
 			continue
 		}
-		refs, _ := p.shares.offsets.Partitions(ctx, d.ShareTopics) // likewise while Redis is unavailable
-		for _, o := range p.shares.offsets.Progress(ctx, &d, refs) {
+		refs, _ := k.shares.offsets.Partitions(ctx, d.ShareTopics) // likewise while Redis is unavailable
+		for _, o := range k.shares.offsets.Progress(ctx, &d, refs) {
 			if o.Start >= 0 {
 				list[i].Shares = append(list[i].Shares, metrics.ShareOffset{
 					Topic: o.Topic, Partition: o.Partition, Start: o.Start, Lag: o.Lag, InFlight: o.InFlight,
@@ -129,4 +106,19 @@ func (p *parts) addShareOffsets(ctx context.Context, list []metrics.Group) {
 			}
 		}
 	}
+}
+
+// openShareStore opens the state of share groups, and for that the Redis for messages if it is a separate one.
+func (p *parts) openShareStore() (err error) {
+	client := p.redis
+	if p.guards.messages != p.guards.metadata {
+		guarded := func(o *redisconn.Options) { o.Guard = p.guards.messages.Guard }
+		client, err = backend.AdjustedClient(p.cfg.Messages, guarded)
+		if err != nil {
+			return backend.MessagesError(err)
+		}
+		p.messages = client
+	}
+	p.shareStore = sharestore.New(client, p.cfg.Namespace, ownerName(p.store.Cluster.Self()), p.cfg.Messages.Timeout)
+	return nil
 }

@@ -36,13 +36,14 @@ type deadLetterResponse struct {
 
 // deadLetterRouter takes dead letters to the broker that leads their partition.
 type deadLetterRouter struct {
-	parts      *parts
+	kafka      *kafkaRole
+	store      *metadata.Store
 	autoCreate bool
 	peers      *mailbox.Mailbox[deadLetterRequest, deadLetterResponse]
 }
 
 func (r *deadLetterRouter) local() api.DeadLetterTopics {
-	return api.DeadLetterTopics{API: r.parts.handler, AutoCreate: r.autoCreate}
+	return api.DeadLetterTopics{API: r.kafka.handler, AutoCreate: r.autoCreate}
 }
 
 func (r *deadLetterRouter) find(ctx context.Context, name string) (deadletter.Topic, error) {
@@ -50,7 +51,7 @@ func (r *deadLetterRouter) find(ctx context.Context, name string) (deadletter.To
 }
 
 func (r *deadLetterRouter) append(ctx context.Context, topic uuid.UUID, index int32, raw []byte) error {
-	cluster := r.parts.store.Cluster
+	cluster := r.store.Cluster
 	leader, ok := metadata.Leader(cluster.Nodes(), topic, index)
 	switch {
 	case !ok:
@@ -86,7 +87,7 @@ func (r *deadLetterRouter) run(ctx context.Context) {
 }
 
 func (r *deadLetterRouter) needed() bool {
-	store := r.parts.store
+	store := r.store
 	return len(store.Cluster.Nodes()) > 1 &&
 		slices.ContainsFunc(store.Configs.Configured(metadata.GroupConfigs), func(name string) bool {
 			return store.Configs.Config(metadata.GroupConfigs, name)[share.DeadLetterSetting] != ""

@@ -7,7 +7,6 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
-	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
 
@@ -35,34 +34,4 @@ func (t tiering) AdmitInline(w pressure.Write) (pressure.Ticket, bool) {
 	ticket, admitted := t.memory.AdmitInline(w)
 	t.metrics.L0Inline(w.Bytes, admitted)
 	return ticket, admitted
-}
-
-// openTiering connects Redis's memory usage to the producers' throttle and to the storage worker.
-func (b *Broker) openTiering(p *parts) {
-	p.reports = &memoryReports{log: b.log, now: time.Now, byShard: map[string]memoryReport{}}
-	p.memory = pressure.NewShards(p.localStore, pressure.Options{
-		ShardOf: func(topic string, index int32) string {
-			return p.localStore.ShardOf(redisstream.StreamKey(b.cfg.Namespace, topic, index))
-		},
-		Survey: func(ctx context.Context, shard string) (map[string]pressure.Topic, error) {
-			return b.survey(ctx, p, shard)
-		},
-		Brokers: func() int { return max(1, len(p.store.Cluster.Nodes())) },
-		OnReading: func(u pressure.Usage) {
-			if p.storage != nil {
-				p.storage.ObserveMemory(u)
-			}
-		},
-		Disk:            b.disk,
-		Delayed:         b.metrics.ProduceThrottled,
-		MaxWaitingBytes: int64(min(b.cfg.Broker.ResumePendingBytes, b.cfg.Broker.MaxDecompressedBytes/2)),
-		SharedBytes: func(ctx context.Context, shard string) (int64, error) {
-			return b.sharedBytes(ctx, p, shard)
-		},
-		InlineBytes: int64(b.cfg.Storage.Shared.InlineBytes),
-	})
-	p.tiering.memory, p.tiering.metrics = p.memory, b.metrics
-	if p.tier != nil {
-		p.tiering.provisioner = remote.NewProvisioner(p.tier, p.store.Tables, b.workerLog())
-	}
 }

@@ -13,27 +13,28 @@ import (
 	"github.com/korvet-io/korvet/internal/kafka/api"
 )
 
-// openTransactions opens the transaction coordinator. It uses p.handler, which must be set before it runs.
-func (b *Broker) openTransactions(p *parts) api.Transactions {
-	c := &b.cfg.Transactions
-	p.transactions = txncoord.New(txncoord.Settings{
-		Namespace: b.cfg.Namespace, RedisTimeout: b.cfg.Redis.Timeout,
+// openTransactions opens the transaction coordinator. It uses k.handler, which must be set before it runs.
+func (k *kafkaRole) openTransactions() api.Transactions {
+	p := k.parts
+	c := &p.cfg.Transactions
+	k.transactions = txncoord.New(txncoord.Settings{
+		Namespace: p.cfg.Namespace, RedisTimeout: p.cfg.Redis.Timeout,
 		MaxTimeout: c.MaxTimeout, IDExpiration: c.IDExpiration, ScanInterval: c.ScanInterval, MaxIDs: c.MaxIDs,
 		MaxOpen: c.MaxOpen,
 	}, txncoord.Dependencies{
 		Redis:   p.redis,
 		Cluster: p.store.Cluster,
 		MarkPartition: func(ctx context.Context, topic uuid.UUID, index int32, m txn.Marker) error {
-			return p.handler.MarkPartition(ctx, topic, index, m)
+			return k.handler.MarkPartition(ctx, topic, index, m)
 		},
-		MarkGroup:     p.groups.WriteMarker,
+		MarkGroup:     k.groups.WriteMarker,
 		NewProducerID: func() int64 { return api.ProducerID(time.Now(), rand.Uint32()) },
-		Observer:      b.metrics,
-		Log:           b.log.With(componentKey, "coordinator"),
+		Observer:      p.metrics,
+		Log:           p.log.With(componentKey, "coordinator"),
 		Now:           time.Now,
 	})
 	return api.Transactions{
-		Coordinator: p.transactions, Logs: reportedLogs{p.logs, p.activity}, Offsets: p.groups,
+		Coordinator: k.transactions, Logs: reportedLogs{p.logs, p.activity}, Offsets: k.groups,
 		CheckFormat: func() error { return p.store.Require(topicconfig.Transactions) },
 	}
 }

@@ -11,20 +11,21 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/worker/upkeep"
 )
 
-// diskReliefEvery is how often the disk of the child Redis is checked. While it is low, the storage worker ticks as often.
-const diskReliefEvery = 5 * time.Second
+// diskCheckInterval is how often the disk of the child Redis is checked. While it is low, the storage worker ticks as
+// often.
+const diskCheckInterval = 5 * time.Second
 
-// diskRelief frees the disk of the child Redis when that runs low. See docs/adr/overflow.md.
-type diskRelief struct {
+// diskWatch frees the disk of the child Redis when that runs low. See docs/adr/overflow.md.
+type diskWatch struct {
 	disk       *pressure.Disk
 	child      *redisproc.Process
 	wakeWorker func()
 	log        *slog.Logger
 }
 
-func (r diskRelief) run(ctx context.Context) {
-	for every := time.Tick(diskReliefEvery); ctx.Err() == nil; {
-		r.check(ctx)
+func (w diskWatch) run(ctx context.Context) {
+	for every := time.Tick(diskCheckInterval); ctx.Err() == nil; {
+		w.check(ctx)
 		select {
 		case <-ctx.Done():
 		case <-every:
@@ -32,8 +33,9 @@ func (r diskRelief) run(ctx context.Context) {
 	}
 }
 
-func (r diskRelief) check(ctx context.Context) {
-	s, ballast := r.disk.Space(), redisproc.Ballast{Dir: r.child.Dir(), Log: r.log}
+func (w diskWatch) check(ctx context.Context) {
+	s := w.disk.Space()
+	ballast := redisproc.Ballast{Dir: w.child.Dir(), Log: w.log}
 	switch {
 	case s.WantsBallast():
 		ballast.Keep(s.Ballast())
@@ -43,9 +45,9 @@ func (r diskRelief) check(ctx context.Context) {
 	if !s.Low() {
 		return
 	}
-	r.wakeWorker()
-	if err := r.child.ShrinkAOF(ctx, s.RoomToFree()); err != nil {
-		r.log.Debug("cannot shrink the append-only file", "error", err)
+	w.wakeWorker()
+	if err := w.child.ShrinkAOF(ctx, s.RoomToFree()); err != nil {
+		w.log.Debug("cannot shrink the append-only file", "error", err)
 	}
 }
 

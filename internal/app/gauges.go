@@ -1,0 +1,114 @@
+package app
+
+import (
+	"time"
+
+	"github.com/korvet-io/korvet/internal/metrics"
+	"github.com/korvet-io/korvet/internal/storage/partition"
+)
+
+// gauges reads what a scrape reports about the parts. It reports nothing until Redis was reached.
+type gauges struct{ current func() *parts }
+
+func newMetrics(o Options, current func() *parts) *metrics.Metrics {
+	g := gauges{current}
+	return metrics.New(metrics.Options{
+		Version:    o.Version,
+		MaxTopics:  o.Config.Metrics.MaxTopics,
+		Topics:     g.topicNames,
+		Partitions: g.openPartitions,
+		Groups:     g.groups,
+		MaxGroups:  o.Config.Metrics.MaxGroups,
+		Waiting:    g.waitingPartitions,
+		Cache:      g.cacheUsage,
+		RedisUp:    g.redisUp,
+	})
+}
+
+func (g gauges) redisUp() bool {
+	p := g.current()
+	return p != nil && p.localStore.Available()
+}
+
+// groups lists the groups with their lag.
+func (g gauges) groups() []metrics.Group {
+	p := g.current()
+	if p == nil || p.kafka == nil {
+		return nil
+	}
+	return p.kafka.knownGroups()
+}
+
+// topicNames lists the topics that exist.
+func (g gauges) topicNames() []string {
+	p := g.current()
+	if p == nil {
+		return nil
+	}
+	var names []string
+	for _, t := range p.store.Topics.All() {
+		names = append(names, t.Name)
+	}
+	return names
+}
+
+// openPartitions lists the cached bounds of the partitions.
+func (g gauges) openPartitions() []metrics.Partition {
+	p := g.current()
+	if p == nil {
+		return nil
+	}
+	var list []metrics.Partition
+	p.logs.EachKnownBounds(func(ref partition.Ref, ends partition.Bounds) {
+		list = append(list, metrics.Partition{
+			Topic: ref.Topic, Partition: ref.Partition, LogStart: ends.LogStart, LogEnd: ends.LogEnd,
+		})
+	})
+	return list
+}
+
+// waitingPartitions counts the partitions that wait for the remote tier.
+func (g gauges) waitingPartitions() int {
+	if p := g.current(); p != nil {
+		return p.logs.Waiting()
+	}
+	return 0
+}
+
+// cacheUsage returns the memory of the batch cache.
+func (g gauges) cacheUsage() metrics.CacheUsage {
+	if p := g.current(); p != nil {
+		return metrics.CacheUsage(p.logs.CacheUsage())
+	}
+	return metrics.CacheUsage{}
+}
+
+// observer forwards partition and dictionary events to the metrics.
+type observer struct {
+	m        *metrics.Metrics
+	refusals *refusals
+}
+
+func (o observer) AppendDone(records, bytes int, took time.Duration, err error) {
+	o.m.Appended(records, bytes, took, err)
+	o.refusals.note(err)
+}
+
+func (o observer) ReadDone(tier string, bytes int, took time.Duration, err error) {
+	o.m.Read(tier, bytes, took, err)
+	if tier == partition.RemoteTier {
+		o.m.RemoteRead(bytes, err)
+	}
+}
+
+func (o observer) ValuesCompressed(p partition.Ref, plain, stored int) {
+	o.m.ValuesCompressed(p.Topic, plain, stored)
+}
+
+func (o observer) ValueCorrupt(partition.Ref) { o.m.ValueCorrupt() }
+
+func (o observer) DictionaryTrained(result string) { o.m.DictionaryTrained(result) }
+
+func (o observer) Fenced(result string) { o.m.Fenced(result) }
+
+func (o observer) Truncated(_ partition.Ref, records int64) { o.m.Truncated(records) }

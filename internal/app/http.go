@@ -1,0 +1,48 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/web"
+	"github.com/korvet-io/korvet/internal/web/console"
+)
+
+// httpService serves the HTTP port: health, metrics, the catalog, the console and the schema registry. It responds
+// before Redis is reached.
+type httpService struct {
+	*process
+	ports   *ports
+	health  health
+	current func() *parts // returns nil until Redis was reached
+
+	server       *web.Server
+	catalogGuard *catalogGuard                   // nil unless a standalone worker serves the catalog without a login
+	console      atomic.Pointer[console.Cluster] // nil until Redis was reached
+}
+
+// open creates the server.
+func (h *httpService) open(a *authentication) {
+	auth := a.httpAuth(h.ports.httpAddr())
+	h.server = web.New(web.Options{
+		NotReady: h.health.notReady, Notes: h.health.notes, Metrics: h.metrics.Handler(), Profiles: h.cfg.HTTP.Pprof,
+		Catalog: h.catalog(), Access: h.access,
+		Auth: auth, ErrorLog: a.logins.httpErrorLog(), Console: h.consoleRoutes(auth),
+		Identify: h.health.identify, Registry: h.schemaAPI(),
+	})
+}
+
+// access returns the rights of an HTTP request's caller.
+func (h *httpService) access(ctx context.Context) (acl.Access, error) {
+	if !h.cfg.ACL.Enabled {
+		return acl.Access{}, nil
+	}
+	p := h.current()
+	if p == nil {
+		return acl.Access{}, errors.New("the broker is starting: the ACLs are not loaded yet")
+	}
+	return p.acls.Access(ctx, security.CallerFrom(ctx))
+}

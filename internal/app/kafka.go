@@ -1,0 +1,71 @@
+package app
+
+import (
+	"context"
+	"crypto/rand"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
+	"github.com/korvet-io/korvet/internal/coordinator/txncoord"
+	"github.com/korvet-io/korvet/internal/kafka/api"
+	"github.com/korvet-io/korvet/internal/kafka/server"
+	"github.com/korvet-io/korvet/internal/schema/validation"
+)
+
+// kafkaRole holds the components that serve Kafka clients. A standalone worker has none.
+type kafkaRole struct {
+	parts        *parts
+	server       *server.Server
+	handler      *api.API
+	groups       *groupcoord.Coordinator
+	transactions *txncoord.Coordinator
+	shares       shareParts
+}
+
+// newKafkaRole sends no request to Redis.
+func newKafkaRole(p *parts, schema *topicconfig.Schema) *kafkaRole {
+	k := &kafkaRole{parts: p}
+	k.openGroups()
+	transactions := k.openTransactions()
+	shares := k.openShareGroups()
+	k.handler = api.New(api.Deps{
+		Logs: reportedLogs{p.logs, p.activity}, Tier: tiering{p.memory.shards, p.metrics, p.provisioner},
+		Groups: k.groups, Offsets: k.groups, GroupAdmin: groupAdmin{k.groups, &k.shares},
+		Configs: p.store.Configs, Loggers: loggersOf(p.log),
+		Topics: topics{p.store.Topics, p.wakeWorker}, Cluster: p.store.Cluster, Epochs: p.logs, Schema: schema,
+		ACLs: p.acls, Quotas: p.quotas, Txns: transactions, Shares: shares,
+		Users: p.users, Now: time.Now, Random: rand.Reader, Log: p.log.With(componentKey, "api"),
+		Metrics: p.metrics, Validator: validation.New(p.schemas, p.metrics), Replicas: p.knownReplicas,
+	}, apiSettings(&p.cfg, p.opt.Kafka))
+	k.server = server.New(server.Options{
+		Handler: k.handler, Responses: k.handler.FetchMemory(), Settings: server.NewSettings(&p.cfg),
+		Log: p.log.With(componentKey, "server"), Metrics: p.metrics, Now: time.Now,
+	})
+	return k
+}
+
+// run starts the background tasks that only a broker has. They run until ctx ends.
+func (k *kafkaRole) run(ctx context.Context) {
+	p := k.parts
+	p.running.Go(func() { p.publisher.Run(ctx) })
+	p.running.Go(func() { p.activity.Run(ctx) })
+	p.running.Go(func() { p.dictionaries.Run(ctx) })
+	p.running.Go(func() { k.groups.Run(ctx) })
+	p.running.Go(func() { k.transactions.Run(ctx) })
+	p.running.Go(func() { k.shares.dispatch.Run(ctx) })
+	p.running.Go(func() { k.shares.deadLetters.run(ctx) })
+}
+
+// drain sends clients to other brokers and completes the requests in flight.
+func (k *kafkaRole) drain(ctx context.Context) {
+	p := k.parts
+	if err := p.store.Cluster.Resign(ctx); err != nil {
+		p.log.Warn("stopping: clients were not redirected", "error", err)
+	}
+	k.groups.Close(ctx) // first, because members' requests stay in flight until their rebalance ends
+	k.shares.dispatch.Drain()
+	if err := k.server.Shutdown(ctx); err != nil {
+		p.log.Warn("stopping: some requests were not answered in time", "error", err)
+	}
+}

@@ -1,0 +1,349 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/admin/direct"
+	"github.com/korvet-io/korvet/internal/admin/rewind"
+	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
+	"github.com/korvet-io/korvet/internal/redis/redisio"
+	"github.com/korvet-io/korvet/internal/schema/schemastore"
+	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/security/quota"
+	"github.com/korvet-io/korvet/internal/security/users"
+	"github.com/korvet-io/korvet/internal/share/sharestore"
+	"github.com/korvet-io/korvet/internal/storage/dictionary"
+	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/remote"
+	"github.com/korvet-io/korvet/internal/storage/segmentevents"
+	"github.com/korvet-io/korvet/internal/storage/worker/activity"
+	"github.com/korvet-io/korvet/internal/storage/worker/deletion"
+)
+
+// parts holds the components that are created once Redis is reachable, and that both a broker and a worker use.
+type parts struct {
+	*process
+	objectStore *storeHealth
+	effective   atomic.Pointer[config.Config] // the settings with dynamic changes applied
+
+	kafka  *kafkaRole  // nil in a standalone worker
+	worker *workerRole // nil: no storage worker runs in this process
+
+	redis      rueidis.Client // for metadata
+	messages   rueidis.Client // nil if the Redis for metadata also holds the messages
+	localStore *redisstream.Store
+	replicas   *redisio.Replicas // nil: appends wait for neither replicas nor the AOF
+	guards     *guards
+	refusals   *refusals
+	losses     *lossRecorder
+	memory     *memoryWatch
+
+	store      *metadata.Store
+	schemas    *schemastore.Store
+	shareStore *sharestore.Store
+	users      *users.Store
+	acls       *acl.Authorizer // nil: ACLs are off
+	quotas     *quota.Manager  // nil without a broker
+
+	logs         *partition.Manager
+	owner        *ownerLock
+	dictionaries *dictionary.Registry
+	activity     *activity.Reporter
+	publisher    *segmentevents.Publisher
+	deletions    *deletion.Finisher
+
+	// These are nil without a remote tier.
+	tier        *remote.Tier
+	reader      *remote.Reader
+	provisioner *remote.Provisioner
+	shared      *sharedStore
+	rewind      *rewind.Watcher
+}
+
+func newParts(shared *process, objectStore *storeHealth) *parts {
+	p := &parts{process: shared, objectStore: objectStore}
+	p.losses = newLossRecorder(p.log, p.cfg.Broker.StaleAfter)
+	p.effective.Store(&p.cfg)
+	return p
+}
+
+func isTransient(err error) bool {
+	if _, unknown := errors.AsType[*unverifiedLossError](err); unknown {
+		return true
+	}
+	return backend.Transient(err)
+}
+
+// open makes one attempt to open all components. After an error the caller calls closePartial.
+func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint, check *lossCheck) error {
+	schema, err := backend.TopicSchema(&p.cfg)
+	if err != nil {
+		return err
+	}
+	p.guards, err = newGuards(p.process, check)
+	if err != nil {
+		return err
+	}
+	p.redis, err = p.metadataRedis(ctx)
+	if err != nil {
+		return err
+	}
+	if err := check.checkAtStart(ctx, p.redis, "metadata"); err != nil {
+		return err
+	}
+	metadataOptions := p.metadataOptions(schema, listeners)
+	p.rewind = p.newRewindWatcher()
+	if p.rewind != nil {
+		metadataOptions.AwaitCatchUp = p.rewind.AwaitTopic
+	}
+	p.store, err = metadata.Open(ctx, p.redis, metadataOptions)
+	if err != nil {
+		return fmt.Errorf("open metadata: %w", err)
+	}
+	isNew := p.isNewInstallation(ctx)
+	p.losses.store.Store(p.store)
+	if err := p.guards.arm(ctx, p.guards.metadata, p.redis); err != nil {
+		return err
+	}
+	if err := p.checkDefaultLayouts(ctx); err != nil {
+		return err
+	}
+	if err := p.guards.checkMessages(ctx, p.store.Cluster.ID()); err != nil {
+		return backend.MessagesError(err)
+	}
+	options, err := backend.StreamOptions(p.cfg.Messages, p.cfg.Storage)
+	if err != nil {
+		return err
+	}
+	options.Guard = p.guards.messages.Guard
+	options.Durability.OnRewind = p.losses.redisRewound
+	if err := p.openShareStore(); err != nil {
+		return err
+	}
+	if err := p.openRemote(ctx); err != nil {
+		return err
+	}
+	p.openSchemas()
+	p.markSchemaServer(ctx, isNew)
+	p.openLogs(options)
+	p.memory = newMemoryWatch(p)
+	if p.cfg.Storage.Worker.Enabled {
+		p.worker = newWorkerRole(p)
+	}
+	p.countReplicas(ctx)
+	p.users = direct.NewUserStore(p.redis, &p.cfg, p.log.With(componentKey, "metadata"))
+	p.deletions = deletion.New(p.store.Deletions, p.logs, p.workerLog())
+	p.deletions.AfterTables(p.store.Tables, p.objects())
+	p.openAccess()
+	if p.cfg.Broker.Enabled {
+		p.kafka = newKafkaRole(p, schema)
+	}
+	p.store.Configs.OnChange(p.applyDynamicSettings)
+	return nil
+}
+
+// openLogs creates the partition manager and the storage components. It sends no request to Redis.
+func (p *parts) openLogs(options redisio.Options) {
+	self := p.store.Cluster.Self()
+	owner := ownerName(self)
+	if p.cfg.Broker.Enabled {
+		p.owner = p.lockOwner(p.store.Cluster.ID(), self.ID, owner)
+	}
+	log := p.log.With(componentKey, "redisstream")
+	p.localStore = redisstream.NewStore(redisio.Open(options, log))
+	p.replicas = redisio.NewReplicas(p.localStore.Client)
+	if p.tier != nil {
+		p.reader = remote.NewReader(p.tier, p.readerSettings(), p.metrics.IndexCache)
+		p.provisioner = remote.NewProvisioner(p.tier, p.store.Tables, p.workerLog())
+	}
+	p.refusals = &refusals{log: p.log, now: time.Now, count: p.metrics.WriteRefused, full: p.wakeWorker}
+	p.dictionaries = dictionary.New(dictionary.NewSettings(&p.cfg), dictionary.Dependencies{
+		Store: dictionary.RedisStore{Local: p.localStore}, Observer: observer{p.metrics, p.refusals},
+		Log: p.log.With(componentKey, "dictionary"), Now: time.Now,
+		Alive: func(topic, id string) bool { return topicExists(p.store, topic, id) },
+	})
+	d := partition.Dependencies{
+		Dictionaries:     p.dictionaries,
+		LocalStore:       p.localStore,
+		Observer:         observer{p.metrics, p.refusals},
+		OnLogStartRaised: p.logStartRaised,
+		Placement:        p.placement,
+		Log:              p.log.With(componentKey, "partition"),
+		OwnerDead:        p.owner.isGone,
+		OnLoss:           p.losses.recordsLost,
+		MinReplicas:      func(ref partition.Ref) int { return minReplicas(p.store, ref) },
+	}
+	if p.replicas != nil {
+		d.Replicas = p.replicas
+	}
+	if p.tier != nil {
+		p.shared = p.openShared()
+		d.Remote, d.L0 = p.reader, p.shared
+		d.Held = func(ref partition.Ref) bool { return p.rewind.Held(ref.Topic) }
+	}
+	d.Tiered = func(ref partition.Ref) bool { return p.store.Tables.TableMayHave(ref.ID, ref.Partition) }
+	d.Compacted = func(ref partition.Ref) bool {
+		t := topicNamed(p.store, ref.Topic)
+		return t != nil && t.ID == ref.ID && t.Config.CompactsInTable()
+	}
+	d.Mirrored = func(ref partition.Ref) bool {
+		t := topicNamed(p.store, ref.Topic)
+		return t != nil && t.ID == ref.ID && t.Config.Mirror
+	}
+	p.logs = partition.NewManager(partitionSettings(&p.cfg, owner), d)
+	p.activity = activity.NewReporter(activity.RedisStream{Client: p.localStore.Client}, p.cfg.Namespace, owner)
+	p.publisher = p.newPublisher()
+}
+
+// metadataRedis connects to the Redis for metadata and checks that its settings are safe for korvet's data.
+func (p *parts) metadataRedis(ctx context.Context) (rueidis.Client, error) {
+	client, err := backend.AdjustedClient(p.cfg.Redis, func(o *redisconn.Options) {
+		o.Guard = p.guards.metadata.Guard
+		o.Durability.OnRewind = p.losses.redisRewound
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err := metadata.CheckServer(ctx, client, p.cfg.Namespace, "metadata",
+		p.log.With(componentKey, "metadata")); err != nil {
+		client.Close()
+		return nil, err
+	}
+	return client, nil
+}
+
+// lockOwner takes the lock file that proves that earlier brokers on this machine have stopped. If that fails, it
+// returns nil, and the broker waits for their leases to expire.
+func (p *parts) lockOwner(cluster string, id int32, owner string) *ownerLock {
+	dir, err := lockDir()
+	if err == nil {
+		var l *ownerLock
+		l, err = lockOwner(dir, cluster, id, owner)
+		if err == nil {
+			return l
+		}
+	}
+	p.log.Info("cannot determine whether the previous broker with this id has stopped: "+
+		"waiting for its leases to expire", "reason", err)
+	return nil
+}
+
+// run starts the background tasks, which run until ctx ends.
+func (p *parts) run(ctx context.Context) {
+	p.running.Go(func() {
+		if err := p.store.Run(ctx); errors.Is(err, metadata.ErrNewerFormat) {
+			p.fail(err)
+		} else if err != nil {
+			p.fail(fmt.Errorf("stopping, because another broker was started with the same korvet.broker.id; "+
+				"give each broker its own: %w", err))
+		}
+	})
+	p.runAccess(ctx)
+	p.running.Go(func() { p.guards.watch(ctx) })
+	p.running.Go(func() { p.followPlacement(ctx) })
+	p.running.Go(func() { p.losses.run(ctx, p.logs, p.localStore.Identity) })
+	p.running.Go(func() { p.watchClock(ctx) })
+	p.running.Go(func() { p.deletions.Run(ctx, cleanupInterval) })
+	p.running.Go(func() { p.runExpiry(ctx, cleanupInterval) })
+	p.running.Go(func() { p.memory.shards.Run(ctx) })
+	p.memory.runOverflow(ctx)
+	if p.worker != nil {
+		p.worker.run(ctx)
+	}
+	if p.kafka != nil {
+		p.kafka.run(ctx)
+	}
+}
+
+// drain completes the requests in flight and releases the partitions.
+func (p *parts) drain(ctx context.Context) {
+	if p.kafka != nil {
+		p.kafka.drain(ctx)
+	}
+	if err := p.logs.Close(ctx); err != nil {
+		p.log.Warn("stopping: some partitions were not released; other brokers take over when their leases expire",
+			"error", err)
+	}
+	if err := p.store.Cluster.Leave(ctx); err != nil {
+		p.log.Warn("stopping: other brokers were not notified", "error", err)
+	}
+}
+
+// close closes all connections. It is called after drain.
+func (p *parts) close() {
+	if p.kafka != nil {
+		p.kafka.shares.dispatch.Close()
+	}
+	if p.messages != nil {
+		p.messages.Close()
+	}
+	if p.shared != nil {
+		p.shared.Close()
+	}
+	if p.replicas != nil {
+		p.replicas.Close()
+	}
+	p.localStore.Close()
+	p.redis.Close()
+	p.owner.release()
+}
+
+// closePartial closes what open created before it failed.
+func (p *parts) closePartial() {
+	if p.messages != nil {
+		p.messages.Close()
+	}
+	if p.redis != nil {
+		p.redis.Close()
+	}
+	p.owner.release()
+}
+
+// topicNamed returns a topic from the metadata cache, or nil.
+func topicNamed(store *metadata.Store, name string) *metadata.Topic {
+	all := store.Topics.All()
+	i, found := slices.BinarySearchFunc(all, name, func(t *metadata.Topic, name string) int {
+		return cmp.Compare(t.Name, name)
+	})
+	if !found {
+		return nil
+	}
+	return all[i]
+}
+
+// topicExists reports whether a topic incarnation is in the metadata cache.
+func topicExists(store *metadata.Store, topic, id string) bool {
+	t := topicNamed(store, topic)
+	return t != nil && partition.Ref{ID: t.ID}.TopicID() == id
+}
+
+// minReplicas returns a topic's min.insync.replicas from the metadata cache.
+func minReplicas(store *metadata.Store, ref partition.Ref) int {
+	if t := topicNamed(store, ref.Topic); t != nil && t.ID == ref.ID {
+		return t.Config.MinInsyncReplicas
+	}
+	return 1
+}
+
+// checkDefaultLayouts refuses to start with a default layout that the installation's format does not support.
+func (p *parts) checkDefaultLayouts(ctx context.Context) error {
+	for name, layout := range p.cfg.DefaultLayouts {
+		if err := p.store.Require(topicconfig.Layouts); err != nil {
+			return errors.Join(fmt.Errorf("%s=%s cannot be set yet: %w", name, layout, err), p.store.Cluster.Leave(ctx))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,52 @@
+package app
+
+import (
+	"log/slog"
+	"runtime"
+	"sync"
+
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/metrics"
+	"github.com/korvet-io/korvet/internal/storage/pressure"
+)
+
+// process is what all components of one running broker share. Its settings do not change once Start has returned.
+type process struct {
+	opt     Options
+	cfg     config.Config
+	log     *slog.Logger
+	metrics *metrics.Metrics
+	disk    *pressure.Disk // of the child Redis; nil without one
+	turns   datafile.Turns // limits concurrent encoding and decoding of data files
+	state   readiness
+
+	running sync.WaitGroup // the background goroutines
+	failed  chan error     // receives the fatal error; capacity 1
+}
+
+func newProcess(o Options) *process {
+	processors := runtime.GOMAXPROCS(0)
+	if o.Config.Broker.Enabled { // leave one processor for serving clients
+		processors--
+	}
+	return &process{
+		opt: o, cfg: *o.Config, log: o.Log, turns: datafile.NewTurns(max(1, processors)), failed: make(chan error, 1),
+	}
+}
+
+// fail reports a fatal error through Broker.Failed.
+func (p *process) fail(err error) {
+	select {
+	case p.failed <- err:
+	default: // only the first error is kept
+	}
+}
+
+// workerLog returns a logger for background work, which retries a failure as often as once a second for each topic.
+func (p *process) workerLog() *slog.Logger {
+	return limitRepeats(p.log.With(componentKey, "worker"))
+}
+
+// createdBy names this program in what it stores.
+func (p *process) createdBy() string { return "korvet " + p.opt.Version }

@@ -1,0 +1,135 @@
+package app
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/korvet-io/korvet/internal/backup"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/metrics"
+	"github.com/korvet-io/korvet/internal/storage/dictionary"
+	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/segmentevents"
+	"github.com/korvet-io/korvet/internal/storage/worker"
+	"github.com/korvet-io/korvet/internal/storage/worker/activity"
+	"github.com/korvet-io/korvet/internal/storage/worker/compaction"
+	"github.com/korvet-io/korvet/internal/storage/worker/leases"
+)
+
+// workerRole holds the storage worker, and the other background work that belongs to its buckets.
+type workerRole struct {
+	parts     *parts
+	storage   *worker.Storage
+	announcer *segmentevents.Announcer // nil without a remote tier
+	backup    *backup.Writer           // nil: this process never writes the backup
+}
+
+// newWorkerRole sends no request.
+func newWorkerRole(p *parts) *workerRole {
+	w := &workerRole{parts: p}
+	w.announcer = w.newAnnouncer()
+	w.openStorage()
+	w.openBackup()
+	return w
+}
+
+// run starts the worker's background tasks, which run until ctx ends.
+func (w *workerRole) run(ctx context.Context) {
+	running := &w.parts.running
+	running.Go(func() { w.storage.Run(ctx) })
+	running.Go(func() { w.publishCopyFailures(ctx) })
+	if w.announcer != nil {
+		running.Go(func() { w.announcer.Run(ctx) })
+	}
+	if w.backup != nil {
+		running.Go(func() { w.backup.Run(ctx, w.writesBackup) })
+	}
+}
+
+// openStorage creates the storage worker.
+func (w *workerRole) openStorage() {
+	p := w.parts
+	c := &p.cfg.Storage.Worker
+	owner := ownerName(p.store.Cluster.Self())
+	if !p.cfg.Broker.Enabled {
+		owner = leases.StandaloneName(p.store.Cluster.Self().BootID.String(), metadata.NewestFormat)
+	}
+	log := p.workerLog()
+	compactor := compaction.New(p.localStore, int64(c.CompactionBytes)/int64(c.CompactionThreads), p.metrics, log)
+	if p.replicas != nil {
+		compactor.AwaitReplicas(p.replicas)
+	}
+	copier := w.newCopier()
+	if copier != nil {
+		compactor.ShareMemory(func() int64 { return copier.Keys.Bytes() / int64(c.CompactionThreads) })
+		p.metrics.WatchKeyIndex(copier.Keys.Bytes)
+	}
+	d := worker.Dependencies{
+		Topics: p.store.Topics, TableList: p.store.Tables, Redis: p.localStore,
+		Leases:       leases.Store{Client: p.localStore.Client, Replicas: p.replicas},
+		Dictionaries: dictionary.RedisStore{Local: p.localStore},
+		Observer:     p.metrics, Log: log, Gone: p.owner.isGone, Compactor: compactor,
+		Copier: copier, Absent: w.absent, Activity: w.activityFeed(),
+	}
+	if p.tier != nil {
+		d.Provisioner = p.provisioner
+		d.Topics = p.rewind
+	}
+	if w.announcer != nil {
+		d.Ticked = w.announcer.Ticked
+	}
+	if maintainer := w.newMaintainer(copier, log); maintainer != nil {
+		d.Maintainer = freeingMaintainer{maintainer}
+	}
+	w.storage = worker.NewStorage(
+		worker.Settings{
+			Namespace: p.cfg.Namespace, Owner: owner, Tick: c.Tick, Lease: c.Lease, Session: c.Session,
+			Passes: c.CompactionThreads, HighWater: c.HighWaterPercent,
+			InlineBytes: int64(p.cfg.Storage.Shared.InlineBytes),
+		},
+		d,
+	)
+	p.metrics.WatchWorker(w.share)
+}
+
+// ownerName names one start of a broker in leases.
+func ownerName(n metadata.Node) string { return fmt.Sprintf("%d/%s", n.ID, n.BootID) }
+
+// absent reports whether an owner is a broker that is no longer in the cluster.
+func (w *workerRole) absent(owner string) bool {
+	p := w.parts
+	return !leases.Standalone(owner) && p.store.Healthy() &&
+		!slices.ContainsFunc(p.store.Cluster.Nodes(), func(n metadata.Node) bool { return ownerName(n) == owner })
+}
+
+// activityFeed returns the brokers' reports for this process's worker.
+func (w *workerRole) activityFeed() *activity.Feed {
+	p := w.parts
+	return activity.NewFeed(activity.RedisStream{Client: p.localStore.Client}, p.cfg.Namespace,
+		func(ctx context.Context) (names []string) {
+			if !p.cfg.Broker.Enabled { // only a broker's heartbeat lists the brokers
+				p.store.Cluster.Revalidate(ctx)
+			}
+			for _, n := range p.store.Cluster.Nodes() {
+				names = append(names, ownerName(n))
+			}
+			return names
+		})
+}
+
+// share describes the storage worker's buckets and backlogs, for metrics.
+func (w *workerRole) share() metrics.WorkerShare {
+	p := w.parts
+	share := metrics.WorkerShare{Buckets: w.storage.Buckets()}
+	w.storage.Backlogs(func(ref partition.Ref, b redisstream.Backlog) {
+		if t := topicNamed(p.store, ref.Topic); t != nil && t.ID == ref.ID {
+			share.Backlogs = append(share.Backlogs, metrics.Backlog{
+				Topic: ref.Topic, Partition: ref.Partition, LastReconciled: b.LastReconciled, Offsets: b.Offsets,
+				L0Bytes: b.L0Bytes, Age: b.Age,
+			})
+		}
+	})
+	return share
+}

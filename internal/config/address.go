@@ -41,7 +41,7 @@ func catalogURIProblem(kind, uri string) string {
 	u, valid := parseURI(uri)
 	switch {
 	case uri == "":
-	case kind == "rest" && (!valid || u.Scheme != "http" && u.Scheme != "https" || u.Host == ""):
+	case kind == "rest" && !(valid && isHTTP(u)):
 		return "must be http://host[:port] or https://host[:port]" + escapeHint
 	case kind == "hive" && (!valid || u.Host == ""):
 		return "must be thrift://host:port"
@@ -55,4 +55,9 @@ func catalogURIProblem(kind, uri string) string {
 			"mysql://user:password@tcp(host:port)/database"
 	}
 	return ""
+}
+
+// isHTTP reports whether u names a host, with the scheme http or https.
+func isHTTP(u *url.URL) bool {
+	return (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
 }

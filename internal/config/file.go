@@ -38,7 +38,8 @@ func parseFile(path string, data []byte) ([]entry, Problems) {
 // syntaxHint names the common causes of a YAML error that are invisible in an editor or come from pasting.
 func syntaxHint(data []byte) string {
 	for i, line := range strings.Split(string(data), "\n") {
-		switch line = strings.TrimLeft(line, " "); {
+		line = strings.TrimLeft(line, " ")
+		switch {
 		case strings.HasPrefix(line, "\t"):
 			return fmt.Sprintf(" (line %d is indented with a tab: use spaces)", i+1)
 		case strings.Contains(line, "\u00a0"):

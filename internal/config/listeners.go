@@ -88,7 +88,8 @@ func (c *Config) addListeners(entries []entry, values *Values) (problems Problem
 	}
 	for n, entries := range byIndex {
 		l, wrong := c.readListener(fmt.Sprintf("%s[%d].", listenersName, n), entries, values)
-		if problems = append(problems, wrong...); len(wrong) == 0 {
+		problems = append(problems, wrong...)
+		if len(wrong) == 0 {
 			c.Broker.ExtraListeners = append(c.Broker.ExtraListeners, l)
 		}
 	}

@@ -116,19 +116,20 @@ func Defaults() *Config {
 
 // set assigns the effective value of one setting: chosen, inherited or default.
 func (c *Config) set(row *setting, chosen map[string]entry, values *Values) {
-	text, origin, file := row.def, originDefault, ""
+	effective := entry{text: row.def, origin: originDefault}
 	if e, ok := chosen[row.name]; ok {
-		text, origin, file = e.text, e.origin, e.file
+		effective = e
 	} else if e, ok := chosen[row.inherits]; ok && row.mayInherit(chosen) {
-		text, origin, file = e.text, "inherited from "+row.inherits, e.file
+		effective = e
+		effective.origin = "inherited from " + row.inherits
 	}
 	if row.file != nil {
-		*row.file(c) = file
+		*row.file(c) = effective.file
 	}
-	if text != "" {
-		_ = assign(row.field(c), text) // Load never chooses a value that does not parse
+	if effective.text != "" {
+		_ = assign(row.field(c), effective.text) // Load never chooses a value that does not parse
 	}
-	values.put(Value{Name: row.name, Text: row.text(text), Origin: origin})
+	values.put(Value{Name: row.name, Text: row.text(effective.text), Origin: effective.origin})
 }
 
 // normalize drops padding and capitals from a value that is valid only without them. A value that is valid as it

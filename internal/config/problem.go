@@ -58,7 +58,8 @@ func unknown(name string, known []string) string {
 // nearest returns the known name that most resembles name, or "". A name qualifies if it is within a few edits, or is
 // the only one with the same last word.
 func nearest(name string, known []string) string {
-	best, edits, sameWord := "", len(name)/4+1, []string{}
+	best, edits := "", len(name)/4+1
+	var sameWord []string
 	word := name[strings.LastIndexAny(name, "._")+1:]
 	for _, k := range known {
 		if d := distance(name, k); d < edits {

@@ -22,7 +22,9 @@ func readSecrets(entries []entry) (resolved []entry, problems Problems) {
 				problems = append(problems, e.problem(err.Error()))
 				continue
 			}
-			e.name, e.text, e.origin, e.file = name, text, "file "+e.text, e.text
+			e.file = e.text
+			e.origin = "file " + e.file
+			e.name, e.text = name, text
 		}
 		resolved = append(resolved, e)
 	}

@@ -103,7 +103,8 @@ func listenHost(v any) string {
 func advertisedHost(v any) string {
 	text := v.(string)
 	ip := net.ParseIP(strings.Trim(text, "[]"))
-	if strings.TrimSpace(text) == "" || strings.ContainsFunc(text, unicode.IsSpace) || ip != nil && ip.IsUnspecified() {
+	unspecified := ip != nil && ip.IsUnspecified()
+	if strings.TrimSpace(text) == "" || strings.ContainsFunc(text, unicode.IsSpace) || unspecified {
 		return "must be a name or an address that clients can connect to, not blank, 0.0.0.0 or ::"
 	}
 	return bareHost(text)
@@ -121,7 +122,8 @@ func redisURI(v any) string {
 	if u.Scheme == "redis+unix" && u.Path != "" {
 		return ""
 	}
-	if u.Scheme != "redis" && u.Scheme != "rediss" || u.Hostname() == "" {
+	overTCP := u.Scheme == "redis" || u.Scheme == "rediss"
+	if !overTCP || u.Hostname() == "" {
 		return "must be redis://[user:password@]host[:port][/database], rediss:// for TLS, or redis+unix:///path"
 	}
 	if n, err := strconv.ParseUint(u.Port(), 10, 16); u.Port() != "" && (err != nil || n == 0) {

@@ -74,7 +74,9 @@ func groupSettings() []setting {
 func assignors(v any) string {
 	seen := map[string]bool{}
 	for name := range strings.SplitSeq(v.(string), ",") {
-		if name = strings.TrimSpace(name); name != "uniform" && name != "range" || seen[name] {
+		name = strings.TrimSpace(name)
+		known := name == "uniform" || name == "range"
+		if !known || seen[name] {
 			return "must be uniform, range or both, separated by a comma"
 		}
 		seen[name] = true

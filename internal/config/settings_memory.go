@@ -63,7 +63,9 @@ func (c *Config) fitMemory(limit int64, chosen map[string]entry, values *Values)
 func (c *Config) divideMemory(chosen map[string]entry, values *Values) {
 	m := &c.Memory
 	scale := func(n int64) int64 { return n * int64(m.Budget>>20) / (defaultMemoryBudget >> 20) }
-	m.FetchResponses, m.ArrivingRequests, m.Copying = Bytes(scale(128<<20)), Bytes(scale(44<<20)), Bytes(scale(128<<20))
+	m.FetchResponses = Bytes(scale(128 << 20))
+	m.ArrivingRequests = Bytes(scale(44 << 20))
+	m.Copying = Bytes(scale(128 << 20))
 	m.L0Uploads = Bytes(scale(32 << 20))
 	_, cacheFixed := chosen[tailCacheName]
 	m.CacheBorrows = !cacheFixed
@@ -85,7 +87,9 @@ func (c *Config) divideMemory(chosen map[string]entry, values *Values) {
 // MemoryTotal is the sum of all shares. It equals the budget unless shares were set explicitly.
 func (c *Config) MemoryTotal() Bytes {
 	const readAheadSlot = 2 << 20
-	m, b, r := &c.Memory, &c.Broker, &c.Storage.Remote
+	m := &c.Memory
+	b := &c.Broker
+	r := &c.Storage.Remote
 	var total Bytes
 	for _, share := range []Bytes{
 		m.FetchResponses, m.ArrivingRequests, m.Copying, m.L0Uploads, c.Storage.Shared.CacheBytes,

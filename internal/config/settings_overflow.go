@@ -56,6 +56,8 @@ func (c *Config) TierInDataDir(location string) error {
 
 // Overflows reports whether the largest topics are tiered when Redis runs short.
 func (c *Config) Overflows() bool {
-	r, inChild := &c.Storage.Remote, c.Redis.Child && (!c.Messages.Configured || c.Messages.URI == c.Redis.URI)
-	return r.Path != "" && (r.Overflow == "true" || r.Overflow == "auto" && inChild)
+	r := &c.Storage.Remote
+	inChild := c.Redis.Child && (!c.Messages.Configured || c.Messages.URI == c.Redis.URI)
+	automatic := r.Overflow == "auto" && inChild
+	return r.Path != "" && (r.Overflow == "true" || automatic)
 }

@@ -131,7 +131,9 @@ func (s *setting) mayInherit(chosen map[string]entry) bool {
 		return ok
 	}
 	ownURI := own("uri") && chosen[MessagesRedisGroup+"uri"].text != chosen[MetadataRedisGroup+"uri"].text
-	ownHost, ownMaster := own("host") || own("port"), own("sentinel.master")
+	ownHost := own("host") || own("port")
+	ownMaster := own("sentinel.master")
+	sameAddress := !ownURI && !ownHost
 	switch strings.TrimPrefix(s.name, MessagesRedisGroup) {
 	case "uri":
 		return !ownHost
@@ -139,9 +141,9 @@ func (s *setting) mayInherit(chosen map[string]entry) bool {
 		"tls-server-name":
 		return !ownURI
 	case "cluster", "sentinel.master":
-		return !ownURI && !ownHost && !ownMaster
+		return sameAddress && !ownMaster
 	case "sentinel.nodes", "sentinel.username", "sentinel.password":
-		return ownMaster || !ownURI && !ownHost
+		return sameAddress || ownMaster
 	}
 	return true
 }
@@ -155,7 +157,8 @@ func (c *Config) validateRedis(add func(wrong bool, name string, value any, mess
 }
 
 func (r Redis) validate(group string, add func(wrong bool, name string, value any, message string)) {
-	s, t, uris := &r.Sentinel, &r.TLS, r.URIs()
+	s, t := &r.Sentinel, &r.TLS
+	uris := r.URIs()
 	sentinel := s.Master != ""
 	add(sentinel && len(s.Addresses()) == 0, group+"sentinel.nodes", "", "must be set with "+group+"sentinel.master")
 	add(!s.valid(), group+"sentinel.nodes", mask,
@@ -178,9 +181,10 @@ func (r Redis) validate(group string, add func(wrong bool, name string, value an
 		}
 		socket := u.Scheme == "redis+unix"
 		add(socket && (r.Cluster || sentinel), group+"uri", mask, "must not name a socket with Cluster or Sentinel")
-		add(r.Cluster && !socket &&
-			strings.Trim(u.Path, "/0") != "", group+"uri", mask, "must not name a database with "+group+"cluster")
-		add(u.Scheme != first.Scheme || u.User != nil && u.User.String() != first.User.String(), group+"uri", mask,
+		namesDatabase := !socket && strings.Trim(u.Path, "/0") != ""
+		add(r.Cluster && namesDatabase, group+"uri", mask, "must not name a database with "+group+"cluster")
+		otherUser := u.User != nil && u.User.String() != first.User.String()
+		add(u.Scheme != first.Scheme || otherUser, group+"uri", mask,
 			"must not differ in scheme or credentials from its first entry, which applies to all nodes")
 	}
 }

@@ -188,8 +188,10 @@ func remotePath(v any) string {
 	case u.Scheme != "file" && u.Scheme != "s3" && u.Scheme != "gs":
 		return form
 	}
-	for _, part := range strings.Split(strings.Trim(u.Path, "/"), "/") {
-		if part == "." || part == ".." || part == "" && strings.Trim(u.Path, "/") != "" {
+	prefix := strings.Trim(u.Path, "/")
+	for _, part := range strings.Split(prefix, "/") {
+		doubleSlash := part == "" && prefix != ""
+		if part == "." || part == ".." || doubleSlash {
 			return "must not contain //, or . or .. as a directory"
 		}
 	}
@@ -201,8 +203,7 @@ func endpoint(v any) string {
 	if text == "" {
 		return ""
 	}
-	if u, err := url.Parse(text); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" ||
-		u.User != nil {
+	if u, err := url.Parse(text); err != nil || !isHTTP(u) || u.User != nil {
 		return "must be http://host[:port] or https://host[:port]"
 	}
 	return ""

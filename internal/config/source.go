@@ -98,9 +98,10 @@ func parseEnv(env []string) []entry {
 	var entries []entry
 	for _, variable := range slices.Sorted(slices.Values(env)) {
 		name, text, _ := strings.Cut(variable, "=")
-		if !strings.HasPrefix(name, "KORVET_") || strings.HasPrefix(name, "KORVET_TEST_") ||
-			name == BootstrapVariable || name == RegistryVariable || name == ProfileVariable ||
-			serviceLink.MatchString(name) || strings.HasSuffix(name, "_PORT") && serviceValue.MatchString(text) {
+		forServer := strings.HasPrefix(name, "KORVET_") && !strings.HasPrefix(name, "KORVET_TEST_")
+		forClient := name == BootstrapVariable || name == RegistryVariable || name == ProfileVariable
+		servicePort := strings.HasSuffix(name, "_PORT") && serviceValue.MatchString(text)
+		if !forServer || forClient || servicePort || serviceLink.MatchString(name) {
 			continue
 		}
 		e := entry{

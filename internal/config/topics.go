@@ -84,7 +84,8 @@ var topicFields = []topicField{
 		}},
 	{name: "remote-value-format", doc: "Default `remote.storage.iceberg.value.format`: raw, json or schema.",
 		set: func(p *TopicPattern, text string) error {
-			if text = strings.ToLower(text); text != "raw" && text != "json" && text != "schema" {
+			text = strings.ToLower(text)
+			if text != "raw" && text != "json" && text != "schema" {
 				return errors.New("must be raw, json or schema")
 			}
 			p.put("remote.storage.iceberg.value.format", text)

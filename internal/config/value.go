@@ -98,15 +98,17 @@ func ParseLevels(text string) (slog.Level, map[string]slog.Level, error) {
 		"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "error": slog.LevelError,
 	}
 	for i, word := range strings.Split(text, ",") {
-		component, name, ok := strings.Cut(strings.TrimSpace(word), "=")
-		if !ok {
+		component, name, isPair := strings.Cut(strings.TrimSpace(word), "=")
+		if !isPair {
 			component, name = "", component
 		}
 		level, known := levels[strings.ToLower(name)]
-		if !known || ok == (i == 0) || ok && component == "" {
+		wantPair := i > 0
+		unnamed := isPair && component == ""
+		if !known || isPair != wantPair || unnamed {
 			return 0, nil, errors.New("must be debug, info, warn or error, then component=level pairs after commas")
 		}
-		if ok {
+		if isPair {
 			components[component] = level
 		} else {
 			all = level

@@ -40,7 +40,8 @@ func ReadAll(name string, r io.Reader) ([]byte, error) {
 		return nil, fmt.Errorf("%s is in UTF-32: save it as UTF-8", name)
 	}
 	if order, ok := utf16Order(data); ok {
-		if data, err = unicode.UTF16(order, unicode.UseBOM).NewDecoder().Bytes(data); err != nil {
+		data, err = unicode.UTF16(order, unicode.UseBOM).NewDecoder().Bytes(data)
+		if err != nil {
 			return nil, fmt.Errorf("decode %s as UTF-16: %w", name, err)
 		}
 		if bytes.ContainsRune(data, utf8.RuneError) {

@@ -104,8 +104,9 @@ func parseColumns(v string) (types map[string]string, reason string) {
 	types = map[string]string{}
 	for _, entry := range SplitList(v) {
 		colon := strings.LastIndexByte(entry, ':')
-		name, typ := strings.TrimSpace(entry[:max(colon, 0)]), strings.ToLower(strings.TrimSpace(entry[colon+1:]))
-		switch typ = columnType(typ); {
+		name := strings.TrimSpace(entry[:max(colon, 0)])
+		typ := columnType(strings.ToLower(strings.TrimSpace(entry[colon+1:])))
+		switch {
 		case name == "" || typ == "":
 			return nil, fmt.Sprintf("%q must be field:type, with one of the types %s, decimal(P,S) and "+
 				"decimal_bytes(P,S), where S <= P <= %d", entry, strings.Join(columnTypes, ", "), maxPrecision)

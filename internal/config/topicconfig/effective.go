@@ -141,11 +141,13 @@ func (e *Effective) resolveRetention(segmentMsSet bool) {
 	}
 	// The default segment.ms does not apply if segment.bytes is -1, or if the records would expire before the segment
 	// is sealed.
-	if !segmentMsSet && (e.SegmentBytes == -1 || e.RetentionMs >= 0 && e.SegmentMs > e.RetentionMs) {
+	expiresUnsealed := e.RetentionMs >= 0 && e.SegmentMs > e.RetentionMs
+	if !segmentMsSet && (e.SegmentBytes == -1 || expiresUnsealed) {
 		e.SegmentMs = -1
 	}
 	e.Segmented = !e.CompactsInRedis() && (e.SegmentBytes >= 0 || e.SegmentMs >= 0)
 	if e.RemoteStorage && !e.Segmented { // only sealed segments are copied
-		e.Segmented, e.SegmentBytes, e.SegmentMs = true, defaultSegmentBytes, defaultSegmentMs
+		e.Segmented = true
+		e.SegmentBytes, e.SegmentMs = defaultSegmentBytes, defaultSegmentMs
 	}
 }

@@ -6,7 +6,8 @@ import (
 
 // layout returns the effective layout. If that differs from the configured one, reason explains why.
 func (s *Schema) layout(topic string, own map[string]string) (layout record.Layout, reason string) {
-	switch layout = record.LayoutNamed(s.value(topic, own, storageLayout)); {
+	layout = record.LayoutNamed(s.value(topic, own, storageLayout))
+	switch {
 	case layout == record.RecordLayout:
 	case Internal(topic):
 		return record.RecordLayout, "internal topics need the record layout"

@@ -39,9 +39,12 @@ func (s *Schema) alterOverflowed(topic string, old, wanted map[string]string) (m
 	delete(old, overflowMark)
 	delete(wanted, overflowMark)
 	own, err := s.Alter(topic, old, wanted)
-	if err != nil || own[remoteStorageEnable] == "true" ||
-		own[remoteStorageEnable] == "false" && s.flag(topic, own, remoteDeleteOnDisable) {
+	if err != nil {
 		return own, err
+	}
+	deletesTable := own[remoteStorageEnable] == "false" && s.flag(topic, own, remoteDeleteOnDisable)
+	if own[remoteStorageEnable] == "true" || deletesTable {
+		return own, nil
 	}
 	return WithOverflow(own), nil
 }

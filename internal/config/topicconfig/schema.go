@@ -193,7 +193,8 @@ func (s *Schema) Shown(topic string, own map[string]string, setting *Setting) []
 		return values
 	}
 	e := s.Effective(topic, own)
-	if !e.RemoteStorage || e.SegmentBytes < 0 && e.SegmentMs < 0 {
+	rolls := e.SegmentBytes >= 0 || e.SegmentMs >= 0
+	if !e.RemoteStorage || !rolls {
 		return values
 	}
 	effective := map[string]int64{segmentBytes: e.SegmentBytes, segmentMs: e.SegmentMs}[setting.Name]

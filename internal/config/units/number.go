@@ -49,7 +49,8 @@ func ParseSize(text string) (int64, error) {
 		return n, nil
 	}
 	m := sizeForm.FindStringSubmatch(strings.ToLower(Trim(text)))
-	if m == nil || len(text) > maxLength || m[2] == "" && strings.Contains(m[1], ".") {
+	fractionOfByte := m != nil && m[2] == "" && strings.Contains(m[1], ".")
+	if m == nil || len(text) > maxLength || fractionOfByte {
 		return 0, errors.New("must be a size like 1048576, 512KB, 100MB or 10GB")
 	}
 	return multiply(m[1], 1<<(10*strings.Index(" kmgtp", m[2])))

@@ -69,7 +69,8 @@ func ParseDuration(text string) (time.Duration, error) {
 			return 0, errDuration
 		}
 		n, err := multiply(m[1], int64(durationUnit(m[2])))
-		if sum += n; err != nil || sum < 0 {
+		sum += n
+		if err != nil || sum < 0 {
 			return 0, errTooLarge
 		}
 		text = text[len(m[0]):]
@@ -128,7 +129,9 @@ func ParseTime(text string, now time.Time) (int64, error) {
 // as 20260131 or 202601310800. It returns "" for others.
 func TimestampWarning(ms int64) string {
 	compact, err := time.Parse("200601021504", strconv.FormatInt(ms, 10))
-	if ms <= 0 || ms >= 1e11 && (err != nil || compact.Year()/100 != 20) {
+	looksLikeDate := err == nil && compact.Year()/100 == 20
+	plausible := ms >= 1e11 && !looksLikeDate
+	if ms <= 0 || plausible {
 		return ""
 	}
 	return "is too small for milliseconds since 1970 (it means " + time.UnixMilli(ms).UTC().Format(time.DateOnly) +

@@ -38,7 +38,9 @@ func eviction(f Facts, _ Use) []Finding {
 
 // memory checks that maxmemory is set, fits the machine, and is not nearly reached.
 func memory(f Facts, _ Use) []Finding {
-	limit, used, total := f.number("maxmemory"), f.number("used_memory"), f.number("total_system_memory")
+	limit := f.number("maxmemory")
+	used := f.number("used_memory")
+	total := f.number("total_system_memory")
 	if _, reported := f.Info["maxmemory"]; !reported {
 		return one(Finding{
 			Check: "maxmemory", Level: Warning, Seen: "cannot see maxmemory",
@@ -118,15 +120,16 @@ func nodes(f Facts, u Use) []Finding {
 		Check: "stream nodes", Level: OK,
 		Seen: fmt.Sprintf("stream nodes hold at most %d bytes and %d entries", bytes, entries),
 	}
+	fewEntries := entries > 0 && entries < bestNodeEntries
 	switch {
 	case bytes == 0 || bytes >= slowNodeBytes:
-		found.Level, found.Why = Warning,
-			"a node is read as a whole: with 65536 bytes the read of a single record takes three times as long"
+		found.Level = Warning
+		found.Why = "a node is read as a whole: with 65536 bytes the read of a single record takes three times as long"
 		found.Settings = best
 	case bytes < 4096:
 		found.Level, found.Why = Warning, "every node has an overhead: small ones take more memory"
 		found.Settings = best
-	case bytes < bestNodeBytes || entries > 0 && entries < bestNodeEntries:
+	case bytes < bestNodeBytes || fewEntries:
 		found.Why = "larger nodes take 10 to 18 % less memory for small or compressed records; " +
 			"a change applies only to new records"
 		found.Settings = best

@@ -59,13 +59,15 @@ func ReadStart(ctx context.Context, client rueidis.Client, namespace string) (Fa
 		return f, fmt.Errorf("read INFO: %w", err)
 	}
 	f.Info, f.InfoErr = parseInfo(text), refused
-	trial := client.B().Eval().Script(trimsScript).Numkeys(1).Key(redisconn.KeyOn(client,
-		namespace+":storage:check")).Build()
-	if f.Trims, f.TrimsErr, err = runText(ctx, client, trial); err != nil {
+	key := redisconn.KeyOn(client, namespace+":storage:check")
+	trial := client.B().Eval().Script(trimsScript).Numkeys(1).Key(key).Build()
+	f.Trims, f.TrimsErr, err = runText(ctx, client, trial)
+	if err != nil {
 		return f, fmt.Errorf("try to trim a stream: %w", err)
 	}
 	if f.Info["cluster_enabled"] == "1" {
-		if text, _, err = runText(ctx, client, client.B().ClusterInfo().Build()); err != nil {
+		text, _, err = runText(ctx, client, client.B().ClusterInfo().Build())
+		if err != nil {
 			return f, fmt.Errorf("read CLUSTER INFO: %w", err)
 		}
 		cluster := parseInfo(text)
@@ -105,7 +107,8 @@ func Read(ctx context.Context, client rueidis.Client, namespace string, now func
 	if err := f.Worker.read(ctx, client, namespace); err != nil {
 		return f, fmt.Errorf("check the storage worker: %w", err)
 	}
-	if f.Replication, err = redisconn.ReadReplication(ctx, client); err != nil {
+	f.Replication, err = redisconn.ReadReplication(ctx, client)
+	if err != nil {
 		return f, err
 	}
 	for range roundTrips {
@@ -122,7 +125,8 @@ func (f *Facts) readConfig(ctx context.Context, client rueidis.Client) error {
 	f.Config = map[string]string{}
 	for _, name := range configNames {
 		values, err := client.Do(ctx, client.B().ConfigGet().Parameter(name).Build()).AsStrMap()
-		if f.ConfigErr, err = refusal(err); err != nil || f.ConfigErr != nil {
+		f.ConfigErr, err = refusal(err)
+		if err != nil || f.ConfigErr != nil {
 			return err
 		}
 		if value, known := values[name]; known {

@@ -20,11 +20,13 @@ type User struct {
 // only users with all commands and all keys are detected.
 func (f *Facts) readUsers(ctx context.Context, client rueidis.Client, namespace string) error {
 	var err error
-	if f.Self, f.UsersErr, err = runText(ctx, client, client.B().AclWhoami().Build()); err != nil || f.UsersErr != nil {
+	f.Self, f.UsersErr, err = runText(ctx, client, client.B().AclWhoami().Build())
+	if err != nil || f.UsersErr != nil {
 		return err
 	}
 	rules, err := client.Do(ctx, client.B().AclList().Build()).AsStrSlice()
-	if f.UsersErr, err = refusal(err); err != nil || f.UsersErr != nil {
+	f.UsersErr, err = refusal(err)
+	if err != nil || f.UsersErr != nil {
 		return err
 	}
 	for _, rule := range rules {
@@ -33,8 +35,9 @@ func (f *Facts) readUsers(ctx context.Context, client rueidis.Client, namespace 
 			continue
 		}
 		u := User{
-			Name: words[1], NoPassword: slices.Contains(words, "nopass"), MayAppend: slices.Contains(words, "~*") &&
-				slices.Contains(words, "+@all"),
+			Name:       words[1],
+			NoPassword: slices.Contains(words, "nopass"),
+			MayAppend:  slices.Contains(words, "~*") && slices.Contains(words, "+@all"),
 		}
 		trial := client.B().Arbitrary("ACL", "DRYRUN", u.Name, "XADD", namespace+":storage:local:topic:0", "*", "value",
 			"x").Build()

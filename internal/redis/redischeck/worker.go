@@ -28,11 +28,14 @@ type WorkerFacts struct {
 func (w *WorkerFacts) read(ctx context.Context, client rueidis.Client, namespace string) (err error) {
 	key := redisconn.KeyOn(client, namespace+":storage:check")
 	trial := client.B().Eval().Script(workerScript).Numkeys(2).Key(key, key+":{"+key+"}").Build()
-	if w.Refused, w.TrialErr, err = runText(ctx, client, trial); err != nil {
+	w.Refused, w.TrialErr, err = runText(ctx, client, trial)
+	if err != nil {
 		return err
 	}
-	if err = client.Do(ctx, client.B().MemoryUsage().Key(key).Build()).Error(); !rueidis.IsRedisNil(err) {
-		if w.MemoryErr, err = refusal(err); err != nil {
+	err = client.Do(ctx, client.B().MemoryUsage().Key(key).Build()).Error()
+	if !rueidis.IsRedisNil(err) {
+		w.MemoryErr, err = refusal(err)
+		if err != nil {
 			return err
 		}
 	}
@@ -54,10 +57,11 @@ func workerCommands(f Facts, u Use) []Finding {
 	case !u.Messages:
 		return nil
 	case w.TrialErr != nil:
-		found.Level, found.Seen, found.Why = Warning, "cannot try the storage worker's commands: "+w.TrialErr.Error(),
-			workerImpact
+		found.Level, found.Why = Warning, workerImpact
+		found.Seen = "cannot try the storage worker's commands: " + w.TrialErr.Error()
 	case w.Refused != "":
-		found.Level, found.Seen, found.Why = Error, "it refuses "+w.Refused, workerImpact
+		found.Level, found.Why = Error, workerImpact
+		found.Seen = "it refuses " + w.Refused
 		found.Cure = "enable these commands for korvet's user"
 	case w.MemoryErr != nil:
 		found.Level, found.Seen = Warning, "it refuses MEMORY USAGE"
@@ -69,7 +73,8 @@ func workerCommands(f Facts, u Use) []Finding {
 // workerHealth reports a failure that the worker recorded in its lease, or an expired lease.
 func workerHealth(f Facts, u Use) []Finding {
 	lease := f.Worker.Lease
-	if !u.Messages || lease["owner"] == "" && f.Worker.LeaseErr == nil {
+	noWorker := lease["owner"] == "" && f.Worker.LeaseErr == nil
+	if !u.Messages || noWorker {
 		return nil
 	}
 	until, _ := strconv.ParseInt(lease["until"], 10, 64)

@@ -118,7 +118,10 @@ func (w *clusterWatcher) refreshFrom(ctx context.Context, addresses []string) er
 		case r := <-results:
 			if r.err != nil {
 				failures = append(failures, r.err)
-			} else if views = append(views, r.view); len(views) == 1 {
+				continue
+			}
+			views = append(views, r.view)
+			if len(views) == 1 {
 				deadline = time.After(stragglerWait)
 			}
 		}

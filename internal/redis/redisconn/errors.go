@@ -12,8 +12,8 @@ import (
 // Unsupported reports whether err is a reply that rejects the command itself: it is unknown, disabled or not permitted.
 func Unsupported(err error) bool {
 	reply := errorReply(err)
-	return reply.Code() == "NOPERM" ||
-		reply.Code() == "ERR" && !strings.Contains(string(reply), "max number of clients")
+	refused := reply.Code() == "ERR" && !strings.Contains(string(reply), "max number of clients")
+	return refused || reply.Code() == "NOPERM"
 }
 
 // Permanent reports whether err is a reply that trying again cannot change, such as to a wrong password or database.

@@ -127,7 +127,8 @@ func (e *Endpoint) check(ctx context.Context, c *Conn) error {
 		switch {
 		case err != nil && errorReply(err).Code() == "ASK": // the marker is migrating
 		case err != nil:
-			if readErr = err; e.opts.Cluster {
+			readErr = err
+			if e.opts.Cluster {
 				e.opts.topology.Observe(errorReply(err))
 			}
 		case c.server.replica: // it may be waiting for its first synchronization

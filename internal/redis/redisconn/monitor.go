@@ -39,7 +39,8 @@ func (p *probe) query(ctx context.Context) (s serverInfo, err error) {
 	}
 	if err == nil {
 		err = p.in.More(1)
-		if p.pending = errors.Is(err, os.ErrDeadlineExceeded); p.pending {
+		p.pending = errors.Is(err, os.ErrDeadlineExceeded)
+		if p.pending {
 			return s, errNoReply
 		}
 	}

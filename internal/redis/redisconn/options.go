@@ -82,7 +82,8 @@ func ParseURI(uri string) (Options, error) {
 	case "rediss":
 		o.TLS = &tls.Config{ServerName: u.Hostname(), MinVersion: tls.VersionTLS12}
 	case "redis+unix", "unix":
-		o.Network, o.Address, db = "unix", u.Path, u.Query().Get("db")
+		o.Network, o.Address = "unix", u.Path
+		db = u.Query().Get("db")
 		if u.Path == "" {
 			return Options{}, fmt.Errorf("parse redis uri: the socket path is missing")
 		}
@@ -100,7 +101,8 @@ func ParseURI(uri string) (Options, error) {
 		o.Address = net.JoinHostPort(u.Hostname(), port)
 	}
 	if db != "" {
-		if o.DB, err = strconv.Atoi(db); err != nil || o.DB < 0 {
+		o.DB, err = strconv.Atoi(db)
+		if err != nil || o.DB < 0 {
 			return Options{}, errors.New("parse redis uri: the database is not a number")
 		}
 	}

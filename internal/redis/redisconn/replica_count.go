@@ -29,7 +29,8 @@ func decodeReplicaCount(value, address, info string, cluster bool) (n int, ok bo
 	n, err := strconv.Atoi(number)
 	ours := writtenFor == address || replID == InfoField(info, "master_replid") ||
 		replID == InfoField(info, "master_replid2")
-	if err != nil || n < 0 || cluster && !ours {
+	otherShard := cluster && !ours
+	if err != nil || n < 0 || otherShard {
 		return 0, false
 	}
 	return n, true

@@ -135,7 +135,8 @@ func (w *sentinelWatcher) run(ctx context.Context) {
 func (w *sentinelWatcher) choose(now time.Time) {
 	best := sentinelReport{primary: w.primary, epoch: -1}
 	for _, r := range w.latest {
-		if now.Sub(r.at) < reportTTL && (r.epoch > best.epoch || r.epoch == best.epoch && r.primary == w.primary) {
+		confirmsPrimary := r.epoch == best.epoch && r.primary == w.primary
+		if now.Sub(r.at) < reportTTL && (r.epoch > best.epoch || confirmsPrimary) {
 			best = r
 		}
 	}

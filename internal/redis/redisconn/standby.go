@@ -27,7 +27,8 @@ func (w *clusterWatcher) noteFailed(now time.Time) {
 	slots := 0
 	for _, r := range w.view.slots {
 		if e := w.topology.Primary(r.primary); e.unreachable() {
-			if slots += r.last - r.first + 1; !slices.Contains(down, e) {
+			slots += r.last - r.first + 1
+			if !slices.Contains(down, e) {
 				down = append(down, e)
 			}
 		}

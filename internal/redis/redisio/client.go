@@ -146,7 +146,8 @@ func queryAll[T any](ctx context.Context, c *Client, query func(*node, context.C
 			results = append(results, result)
 		})
 	}
-	if wg.Wait(); len(results) == 0 {
+	wg.Wait()
+	if len(results) == 0 {
 		return nil, failure
 	}
 	return results, nil

@@ -158,10 +158,11 @@ func (p *readPool) value(ctx context.Context, request []byte) (resp.Value, error
 	var v resp.Value
 	err := p.do(ctx, request, func(r *resp.Reader) error {
 		var err error
-		if v, err = r.Value(); err == nil {
-			err = v.Err()
+		v, err = r.Value()
+		if err != nil {
+			return err
 		}
-		return err
+		return v.Err()
 	})
 	return v, err
 }

@@ -86,12 +86,14 @@ func (n *node) pipeline(ctx context.Context, request []byte, replies []resp.Valu
 
 // scatter splits a pipeline by node.
 func (c *Client) scatter(ctx context.Context, request []byte, replies []resp.Value) error {
-	commands, nodes := make([][]byte, len(replies)), make([]*node, len(replies))
+	commands := make([][]byte, len(replies))
+	nodes := make([]*node, len(replies))
 	last := ""
 	for i := range replies {
 		key, size := resp.CommandKey(request)
 		last = cmp.Or(key, last)
-		commands[i], nodes[i], request = request[:size], c.nodeOf(last), request[size:]
+		nodes[i] = c.nodeOf(last)
+		commands[i], request = request[:size], request[size:]
 	}
 	return cmp.Or(byNode(nodes, commands, replies, func(n *node, commands [][]byte) ([]resp.Value, error) {
 		values := make([]resp.Value, len(commands))

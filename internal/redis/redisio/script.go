@@ -27,7 +27,8 @@ func (s Script) Eval(keys, args []string) []byte { return s.command("EVAL", s.Te
 
 func (s Script) command(verb, body string, keys, args []string) []byte {
 	if !resp.FitsOneCall(keys, args) {
-		verb, body, args = "EVAL", resp.PackedScript(s.Text), resp.PackArguments(args)
+		verb, body = "EVAL", resp.PackedScript(s.Text)
+		args = resp.PackArguments(args)
 	}
 	b := resp.AppendArray(nil, 3+len(keys)+len(args))
 	b = resp.AppendBulk(b, verb)

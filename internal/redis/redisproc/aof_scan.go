@@ -64,7 +64,8 @@ func (s *commandScanner) command() (name commandName, _ error) {
 	}
 	for i := 0; err == nil && i < arguments; i++ {
 		var size int
-		if size, err = s.length('$'); err != nil {
+		size, err = s.length('$')
+		if err != nil {
 			break
 		}
 		if arguments == 1 {

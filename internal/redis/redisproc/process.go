@@ -70,13 +70,16 @@ func Start(ctx context.Context, opt Options) (*Process, error) {
 	defer slow.Stop()
 	p := &Process{opt: opt, dir: dir, owner: owner, force: make(chan struct{}), done: make(chan struct{})}
 	p.port = opt.Port
-	if p.openDir, err = os.Open(dir); err != nil {
+	p.openDir, err = os.Open(dir)
+	if err != nil {
 		_ = owner.Close()
 		return nil, fmt.Errorf("open data directory: %w", err)
 	}
 	p.socket = socketPath(p.openDir)
-	if p.first, err = p.launch(ctx); err != nil {
-		_, _ = owner.Close(), p.openDir.Close()
+	p.first, err = p.launch(ctx)
+	if err != nil {
+		_ = owner.Close()
+		_ = p.openDir.Close()
 		return nil, err
 	}
 	p.port = p.first.port
@@ -150,7 +153,8 @@ func (p *Process) adoptOrSpawn(ctx context.Context) (*child, error) {
 			problem = errors.Join(problem, err)
 			continue
 		}
-		if c, err = spawn(ctx, binary, p.dir, port, more); err == nil || ctx.Err() != nil || portFree(port) {
+		c, err = spawn(ctx, binary, p.dir, port, more)
+		if err == nil || ctx.Err() != nil || portFree(port) {
 			return c, err // the port was not the problem, so another one would not help
 		}
 		problem = errors.Join(problem, err)

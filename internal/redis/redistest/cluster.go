@@ -119,7 +119,8 @@ func (c *Cluster) Failover(key string) {
 	}
 	polls := 0
 	c.await("the replica to be promoted", func() bool {
-		if polls++; polls%120 == 1 { // Redis gives an attempt up after 5 s
+		polls++
+		if polls%120 == 1 { // Redis gives an attempt up after 5 s
 			replicas[0].try("CLUSTER", "FAILOVER")
 		}
 		return c.Primary(key) == replicas[0]
@@ -130,12 +131,15 @@ func (c *Cluster) Failover(key string) {
 func (c *Cluster) AwaitHealthy() {
 	c.t.Helper()
 	c.await("the cluster to be healthy", func() bool {
-		up, replicas, primaries := running(c.servers), 0, c.Primaries()
+		up := running(c.servers)
+		primaries := c.Primaries()
+		replicas := 0
 		for _, s := range primaries {
 			replicas += len(c.replicasOf(s))
 		}
 		return len(primaries)+replicas == len(up) && !slices.ContainsFunc(up, func(s *Server) bool {
-			info, nodes := s.Text("CLUSTER", "INFO"), strings.ReplaceAll(s.Text("CLUSTER", "NODES"), "myself,", "")
+			info := s.Text("CLUSTER", "INFO")
+			nodes := strings.ReplaceAll(s.Text("CLUSTER", "NODES"), "myself,", "")
 			return !strings.Contains(info, "cluster_state:ok") || !strings.Contains(info, "cluster_slots_ok:16384") ||
 				strings.Count(nodes, " master ") != len(primaries) || strings.Count(nodes, " slave ") != replicas
 		})

@@ -10,7 +10,8 @@ func CommandKey(request []byte) (key string, size int) {
 	keyAt := 1
 	for i := range args {
 		var n int
-		if n, rest = header(rest, '$'); n < 0 || n+2 > len(rest) {
+		n, rest = header(rest, '$')
+		if n < 0 || n+2 > len(rest) {
 			return "", 0
 		}
 		switch i {

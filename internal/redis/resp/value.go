@@ -57,7 +57,8 @@ func (r *Reader) Value() (Value, error) {
 }
 
 func (r *Reader) value(depth int, budget *int) (Value, error) {
-	if *budget--; *budget < 0 || depth == 0 {
+	*budget--
+	if *budget < 0 || depth == 0 {
 		return Value{}, fmt.Errorf("%w: reply is too large or too deeply nested", ErrProtocol)
 	}
 	line, err := r.Line()
@@ -90,7 +91,7 @@ func (r *Reader) sized(v Value, n int64, depth int, budget *int) (Value, error) 
 	case n == -1:
 		v.Null = true
 		return v, nil
-	case n < 0 || v.Kind == '$' && n > maxBulk || v.Kind == '*' && n > maxElements:
+	case n < 0, v.Kind == '$' && n > maxBulk, v.Kind == '*' && n > maxElements:
 		return v, fmt.Errorf("%w: invalid length %d", ErrProtocol, n)
 	case v.Kind == '$':
 		return r.bulk(v, int(n))

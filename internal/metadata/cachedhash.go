@@ -100,7 +100,8 @@ func (h *CachedHash[T]) Fresh(maxAge time.Duration) bool {
 }
 
 func (h *CachedHash[T]) accept(age, maxAge time.Duration) bool {
-	if age > maxAge*3/5 && len(h.loading) == 0 || age > maxAge {
+	refreshEarly := age > maxAge*3/5 && len(h.loading) == 0
+	if refreshEarly || age > maxAge {
 		wait.Notify(h.wake)
 	}
 	return age <= maxAge
@@ -123,7 +124,8 @@ func (h *CachedHash[T]) Await(ctx context.Context, maxAge time.Duration) error {
 
 // Run refreshes the copy once a second until ctx ends, and logs when that starts and stops failing.
 func (h *CachedHash[T]) Run(ctx context.Context) {
-	for tick, failing := time.Tick(hashPollInterval), false; ; {
+	tick := time.Tick(hashPollInterval)
+	for failing := false; ; {
 		err := h.Refresh(ctx)
 		switch {
 		case ctx.Err() != nil:
@@ -134,7 +136,8 @@ func (h *CachedHash[T]) Run(ctx context.Context) {
 			h.opt.Log.Info("a cached hash is current again", "key", h.opt.Key)
 		}
 		wake := h.wake
-		if failing = err != nil; failing {
+		failing = err != nil
+		if failing {
 			wake = nil // callers must not drive retries
 		}
 		select {
@@ -215,7 +218,8 @@ func (h *CachedHash[T]) setFields(s *hashState[T], fields map[string]string) {
 		var zero T
 		value, err = zero, h.invalidContent(err, s.invalid)
 	}
-	s.fields, s.value, s.invalid = fields, value, err
+	s.fields = fields
+	s.value, s.invalid = value, err
 }
 
 // invalidContent wraps cause, and logs it unless the content was invalid before.

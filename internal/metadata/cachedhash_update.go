@@ -71,8 +71,10 @@ func (h *CachedHash[T]) swap(ctx context.Context, expected, writes map[string]st
 		}
 		fields := maps.Clone(s.fields)
 		for field, value := range writes {
-			if fields[field] = value; value == "" {
+			if value == "" {
 				delete(fields, field)
+			} else {
+				fields[field] = value
 			}
 		}
 		s.revision = revision

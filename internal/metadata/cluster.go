@@ -95,7 +95,8 @@ func (c *Cluster) newBootID(ctx context.Context, nowMs int64, running uuid.UUID)
 		if err != nil {
 			return boot, err
 		}
-		if highest, err = uuid.Parse(text(reply, 0)); err != nil || highest == boot {
+		highest, err = uuid.Parse(text(reply, 0))
+		if err != nil || highest == boot {
 			return boot, err
 		}
 	}

@@ -84,7 +84,8 @@ func (d *Deletions) CommitDeletion(ctx context.Context, t *Topic) (*Topic, error
 func (d *Deletions) commit(ctx context.Context, t *Topic) (final *Topic, deletedHere bool, err error) {
 	for {
 		var added bool
-		if t, added, err = d.add(ctx, t); err != nil {
+		t, added, err = d.add(ctx, t)
+		if err != nil {
 			return nil, false, err
 		}
 		deletedHere = deletedHere || added
@@ -102,7 +103,8 @@ func (d *Deletions) commit(ctx context.Context, t *Topic) (final *Topic, deleted
 			d.topics.remove(t, revisionChange{text(reply, 1), revision})
 			return t, true, nil
 		case "CONFLICT": // the topic was altered concurrently, and the list must have its final partition count
-			if t, err = d.topics.decode(t.Name, text(reply, 1)); err != nil {
+			t, err = d.topics.decode(t.Name, text(reply, 1))
+			if err != nil {
 				return nil, false, err
 			}
 		default: // another caller removed the topic, and may have put a newer version on the list

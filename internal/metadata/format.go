@@ -137,7 +137,8 @@ func ReadBrokers(ctx context.Context, client rueidis.Client, namespace string, s
 
 // Supersede makes a silent broker stop if it ever sends another heartbeat, by raising the boot id in its entry.
 func Supersede(ctx context.Context, client rueidis.Client, namespace string, n Node) (err error) {
-	if n.BootID, err = newID(timeOf(n.BootID)+1, rand.Reader, n.BootID); err != nil {
+	n.BootID, err = newID(timeOf(n.BootID)+1, rand.Reader, n.BootID)
+	if err != nil {
 		return err
 	}
 	entry, err := json.Marshal(n)

@@ -50,7 +50,8 @@ func ReadInstallation(ctx context.Context, client rueidis.Client, namespace stri
 		return Installation{}, fmt.Errorf("read %s: %w: %w", key, ErrUnavailable, err)
 	}
 	i := Installation{Recovered: f["recovered"] != "", ShardMarkers: f["shard_markers"] != "" && isCluster(client)}
-	i.ClusterID, i.Generation, i.Recovering = f["cluster_id"], f["generation"], f["recovering"] != ""
+	i.ClusterID, i.Generation = f["cluster_id"], f["generation"]
+	i.Recovering = f["recovering"] != ""
 	if i.ShardMarkers && !i.Recovering {
 		shards, _ := redisconn.ReadInstallations(ctx, client, redisconn.ShardMarkerKeys(namespace)...)
 		i.ShardLost = slices.ContainsFunc(shards, func(s redisconn.Installation) bool { return s != i.Installation })
@@ -74,7 +75,8 @@ func setGeneration(ctx context.Context, client rueidis.Client, namespace, mode s
 	if err != nil {
 		return i, fmt.Errorf("set the generation in %s: %w: %w", key, ErrUnavailable, err)
 	}
-	i.ClusterID, i.Generation, i.ShardMarkers = f[0], f[1], f[2] != "" && isCluster(client)
+	i.ClusterID, i.Generation = f[0], f[1]
+	i.ShardMarkers = f[2] != "" && isCluster(client)
 	return i, nil
 }
 

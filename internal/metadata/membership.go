@@ -85,7 +85,8 @@ func (c *Cluster) setNodes(requestedAt time.Time, redisMs int64, entries []rueid
 	previous, registered := c.members.beats[c.self.ID]
 	late := registered && c.opt.Now().Sub(previous.local) > (c.opt.Heartbeat+c.opt.Stale)/2
 	nodes = c.members.live(nodes, requestedAt, redisMs, c.opt.Stale)
-	if len(nodes) == 0 || !c.handedOver && !slices.ContainsFunc(nodes, c.isSelf) {
+	lacksSelf := !c.handedOver && !slices.ContainsFunc(nodes, c.isSelf)
+	if len(nodes) == 0 || lacksSelf {
 		nodes = append(nodes, c.self)
 	}
 	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })

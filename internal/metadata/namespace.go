@@ -39,9 +39,11 @@ func claim(
 	partial := recovery && isCluster(client) // only the marker's shard may have been lost
 	if err == nil && kind == "none" && !partial {
 		var found string
-		if found, err = findForeignKey(ctx, client, namespace, recovery); err == nil && found != "" {
+		found, err = findForeignKey(ctx, client, namespace, recovery)
+		if err == nil && found != "" {
 			// Another broker may have claimed the namespace meanwhile.
-			if kind, err = keyType(ctx, client, key); err == nil && kind == "none" {
+			kind, err = keyType(ctx, client, key)
+			if err == nil && kind == "none" {
 				return "", false, foreignKeyError(namespace, found, "already exists")
 			}
 		}
@@ -128,7 +130,8 @@ func findForeignKey(ctx context.Context, client rueidis.Client, namespace string
 					return key, nil
 				}
 			}
-			if cursor = entry.Cursor; cursor == 0 {
+			cursor = entry.Cursor
+			if cursor == 0 {
 				break
 			}
 		}

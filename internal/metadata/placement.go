@@ -13,8 +13,10 @@ func Leader(nodes []Node, topic uuid.UUID, partition int32) (id int32, ok bool) 
 	var best uint64
 	for i := range nodes {
 		w := weight(nodes[i].ID, topic, partition)
-		if !ok || w > best || w == best && nodes[i].ID < id {
-			id, best, ok = nodes[i].ID, w, true
+		winsTie := w == best && nodes[i].ID < id
+		if !ok || w > best || winsTie {
+			id, best = nodes[i].ID, w
+			ok = true
 		}
 	}
 	return id, ok
@@ -29,8 +31,10 @@ func GroupCoordinator(nodes []Node, name string) (id int32, ok bool) {
 		h.Write([]byte(name)) // a hash's Write returns no error
 		h.Write(binary.BigEndian.AppendUint32(nil, uint32(nodes[i].ID)))
 		w := mix(h.Sum64())
-		if !ok || w > best || w == best && nodes[i].ID < id {
-			id, best, ok = nodes[i].ID, w, true
+		winsTie := w == best && nodes[i].ID < id
+		if !ok || w > best || winsTie {
+			id, best = nodes[i].ID, w
+			ok = true
 		}
 	}
 	return id, ok

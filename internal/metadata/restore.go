@@ -136,11 +136,13 @@ func (s *StoredState) addLiveNodes(entries []string, sinceMs int64) error {
 // namespace gets clusterID, or a new id if that is empty. Begin returns the id that the namespace has.
 func (r *Restorer) Begin(ctx context.Context, clusterID string) (id string, err error) {
 	if clusterID == "" {
-		if clusterID, err = newClusterID(rand.Reader); err != nil {
+		clusterID, err = newClusterID(rand.Reader)
+		if err != nil {
 			return "", err
 		}
 	}
-	if id, _, err = claim(ctx, r.Redis, r.Namespace, clusterID, r.CreatedBy, true); err != nil {
+	id, _, err = claim(ctx, r.Redis, r.Namespace, clusterID, r.CreatedBy, true)
+	if err != nil {
 		return "", err
 	}
 	_, err = setGeneration(ctx, r.Redis, r.Namespace, "recovery")

@@ -78,11 +78,12 @@ type Store struct {
 // foreign data or a newer storage format. The caller keeps ownership of the client.
 func Open(ctx context.Context, client rueidis.Client, opt Options) (*Store, error) {
 	opt.setDefaults()
-	clusterID, err := newClusterID(opt.Random)
+	proposedID, err := newClusterID(opt.Random)
 	if err != nil {
 		return nil, err
 	}
-	if clusterID, err = Claim(ctx, client, opt.Namespace, clusterID, opt.CreatedBy); err != nil {
+	clusterID, err := Claim(ctx, client, opt.Namespace, proposedID, opt.CreatedBy)
+	if err != nil {
 		return nil, err
 	}
 	conn := newConn(client, opt)

@@ -111,7 +111,8 @@ func (reg *TableRegistry) EnsureTable(ctx context.Context, topic *Topic) (Table,
 	var t Table
 	for number := 1; err == nil; number++ {
 		var taken bool
-		if t, taken, err = reg.reserve(ctx, topic, number); err == nil && !taken {
+		t, taken, err = reg.reserve(ctx, topic, number)
+		if err == nil && !taken {
 			return t, nil
 		}
 	}
@@ -145,7 +146,8 @@ func (reg *TableRegistry) reserve(ctx context.Context, topic *Topic, number int)
 		reg.put(t, revisionChange{text(reply, 1), revision})
 		return t, false, nil
 	case "HAVE":
-		if t, err = decodeTable(text(reply, 1)); err == nil {
+		t, err = decodeTable(text(reply, 1))
+		if err == nil {
 			reg.put(t, revisionChange{})
 		}
 		return t, false, err

@@ -65,7 +65,8 @@ func (ts *Topics) create(ctx context.Context, t *Topic) (*Topic, error) {
 	t.CreatedMs = nowMs
 	key := ts.conn.keys.topics()
 	for {
-		if t.ID, err = newID(nowMs, ts.conn.random, above...); err != nil {
+		t.ID, err = newID(nowMs, ts.conn.random, above...)
+		if err != nil {
 			return nil, err
 		}
 		encoded, revision, err := ts.encodeChange(t)
@@ -144,7 +145,8 @@ func (ts *Topics) alter(ctx context.Context, t *Topic, partitions int32, configs
 		return nil, err
 	}
 	next := *t
-	next.Partitions, next.Configs, next.Version = partitions, configs, t.Version+1
+	next.Partitions, next.Configs = partitions, configs
+	next.Version++
 	encoded, revision, err := ts.encodeChange(&next)
 	if err != nil {
 		return nil, err
@@ -186,7 +188,8 @@ func (ts *Topics) checkRemoteStorage(ctx context.Context, t *Topic, configs map[
 
 // encodeChange returns a topic's JSON and a new revision for korvet:topics.
 func (ts *Topics) encodeChange(t *Topic) (encoded, revision string, err error) {
-	if encoded, err = encodeTopic(t); err != nil {
+	encoded, err = encodeTopic(t)
+	if err != nil {
 		return "", "", err
 	}
 	revision, err = ts.conn.newRevision()

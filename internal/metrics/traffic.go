@@ -32,7 +32,9 @@ type Traffic struct {
 
 // Add adds another broker's sample.
 func (t *Traffic) Add(other Traffic) {
-	t.Records, t.BytesIn, t.BytesOut = t.Records+other.Records, t.BytesIn+other.BytesIn, t.BytesOut+other.BytesOut
+	t.Records += other.Records
+	t.BytesIn += other.BytesIn
+	t.BytesOut += other.BytesOut
 	if t.Latency == nil {
 		t.Latency = map[int]int64{}
 	}
@@ -48,7 +50,8 @@ func (t *Traffic) Quantile(q float64) time.Duration {
 		total += n
 	}
 	for _, bucket := range slices.Sorted(maps.Keys(t.Latency)) {
-		if seen += t.Latency[bucket]; float64(seen) >= q*float64(total) {
+		seen += t.Latency[bucket]
+		if float64(seen) >= q*float64(total) {
 			return time.Duration(math.Exp2((float64(bucket)+0.5)/bucketsPerDoubling)) * time.Microsecond
 		}
 	}

@@ -68,7 +68,8 @@ func (b ballotBox) putIfAbsent(ctx context.Context, location string, body []byte
 			return err
 		}
 		highest, _, _ := strings.Cut(baseName(slices.Max(v.listed)), "-")
-		if round, err = strconv.ParseUint(highest, 10, 63); err != nil {
+		round, err = strconv.ParseUint(highest, 10, 63)
+		if err != nil {
 			return fmt.Errorf("read ballots in %s: %w", BallotFolder(location), err)
 		}
 		round++

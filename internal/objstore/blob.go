@@ -147,7 +147,8 @@ func (b *blobStore) Read(ctx context.Context, location string) (data []byte, err
 			return err
 		}
 		defer func() { _ = r.Close() }()
-		if data, err = readSmall(r); err == nil && int64(len(data)) != r.Size() {
+		data, err = readSmall(r)
+		if err == nil && int64(len(data)) != r.Size() {
 			err = io.ErrUnexpectedEOF
 		}
 		return err

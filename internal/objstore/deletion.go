@@ -29,7 +29,9 @@ func (f *Failures) Add(err error) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.count++; f.first == nil || errors.Is(f.first, ErrUndeletable) && !errors.Is(err, ErrUndeletable) {
+	f.count++
+	moreSerious := errors.Is(f.first, ErrUndeletable) && !errors.Is(err, ErrUndeletable)
+	if f.first == nil || moreSerious {
 		f.first = err
 	}
 }
@@ -53,7 +55,8 @@ func DeleteListed(ctx context.Context, s Store, folder string, selected func(Obj
 	var failures Failures
 	flush := func() error {
 		err := s.Delete(ctx, batch)
-		if batch = batch[:0]; errors.Is(err, ErrUndeletable) {
+		batch = batch[:0]
+		if errors.Is(err, ErrUndeletable) {
 			failures.Add(err)
 			return nil
 		}

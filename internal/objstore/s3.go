@@ -106,7 +106,8 @@ func (b *bucket) putInput(name, key *string, body []byte) *s3.PutObjectInput {
 func splitLocation(location string) (bucket, key *string, err error) {
 	scheme, rest, ok := strings.Cut(location, "://")
 	name, k, _ := strings.Cut(rest, "/")
-	if !ok || scheme != "s3" && scheme != "s3a" && scheme != "s3n" || name == "" {
+	isS3 := scheme == "s3" || scheme == "s3a" || scheme == "s3n"
+	if !ok || !isS3 || name == "" {
 		return nil, nil, fmt.Errorf("%q is not an s3: location", location)
 	}
 	return &name, &k, nil

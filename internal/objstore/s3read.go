@@ -86,7 +86,8 @@ func contentRange(out *s3.GetObjectOutput) (first, size int64, err error) {
 	if !ok || !dash || err != nil || first < 0 {
 		return 0, 0, fmt.Errorf("malformed Content-Range %q", *out.ContentRange)
 	}
-	if size, err = strconv.ParseInt(total, 10, 64); err != nil {
+	size, err = strconv.ParseInt(total, 10, 64)
+	if err != nil {
 		size = -1
 	}
 	return first, size, nil

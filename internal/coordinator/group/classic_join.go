@@ -78,7 +78,8 @@ func (c *classicGroup) hasCapacity(req *JoinRequest) bool {
 	case Empty:
 		return true
 	case PreparingRebalance:
-		return m != nil && m.joining.waits || c.joining < c.g.set.MaxSize
+		hasJoined := m != nil && m.joining.waits
+		return hasJoined || c.joining < c.g.set.MaxSize
 	default:
 		return m != nil || len(c.list) < c.g.set.MaxSize
 	}
@@ -158,7 +159,8 @@ func (c *classicGroup) rejoin(now time.Time, req *JoinRequest, to Ticket, out *E
 		return
 	}
 	c.touch(m, now)
-	repeat := c.state == CompletingRebalance || c.state == Stable && m.id != c.leader
+	stableFollower := c.state == Stable && m.id != c.leader
+	repeat := c.state == CompletingRebalance || stableFollower
 	if repeat && m.matches(req.Protocols) {
 		out.Joins = append(out.Joins, JoinResult{To: to, JoinResponse: c.joinResponse(m, c.membersFor(m))})
 		return

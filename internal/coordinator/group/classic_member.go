@@ -85,7 +85,8 @@ func (p pendingIDs) first() string {
 	var first string
 	var at time.Time
 	for id, t := range p {
-		if at.IsZero() || t.Before(at) || t.Equal(at) && id < first {
+		winsTie := t.Equal(at) && id < first
+		if at.IsZero() || t.Before(at) || winsTie {
 			first, at = id, t
 		}
 	}

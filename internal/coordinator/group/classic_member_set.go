@@ -60,7 +60,8 @@ func (r *memberSet) setProtocols(m *classicMember, ps []Protocol) {
 
 func (r *memberSet) count(ps []Protocol, by int) {
 	for _, p := range ps {
-		if r.names[p.Name] += by; r.names[p.Name] == 0 {
+		r.names[p.Name] += by
+		if r.names[p.Name] == 0 {
 			delete(r.names, p.Name)
 		}
 	}

@@ -64,8 +64,9 @@ func (c *classicGroup) waitForJoins(now time.Time, d time.Duration) {
 
 // tryCompleteJoin ends PreparingRebalance if all members have joined.
 func (c *classicGroup) tryCompleteJoin(now time.Time, out *Effects) {
-	all := c.joining == len(c.list) && len(c.pending) == 0
-	if len(c.list) == 0 || all && !c.initial {
+	allJoined := c.joining == len(c.list) && len(c.pending) == 0
+	ready := allJoined && !c.initial
+	if len(c.list) == 0 || ready {
 		c.completeJoin(now, out)
 	}
 }

@@ -120,7 +120,8 @@ func decodeClassic(g *Group, st Stored, now time.Time) (machine, error) {
 	}
 	c := newClassic(g, now)
 	c.unused = false
-	c.generation, c.protocolType, c.protocol = record.Generation, record.ProtocolType, record.Protocol
+	c.generation = record.Generation
+	c.protocolType, c.protocol = record.ProtocolType, record.Protocol
 	c.since = time.UnixMilli(record.SinceMs)
 	for _, id := range slices.Sorted(maps.Keys(st.Members)) {
 		m, err := decodeMember(id, st.Members[id])

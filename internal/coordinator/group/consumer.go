@@ -90,7 +90,8 @@ func (c *consumerGroup) drop(m *consumerMember) {
 // epoch 0.
 func (c *consumerGroup) replace(old *consumerMember, id string) *consumerMember {
 	m := *old
-	m.id, m.epoch, m.previousEpoch = id, 0, 0
+	m.id = id
+	m.epoch, m.previousEpoch = 0, 0
 	m.stopTimers()
 	m.assigned, m.revoking = nil, nil
 	assigned, revoking := old.assigned, old.revoking

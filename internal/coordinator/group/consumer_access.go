@@ -27,7 +27,8 @@ func (c *consumerGroup) matchedFor(m *consumerMember) []string {
 		return c.matched(m.regexp)
 	}
 	if a.regexp != m.regexp || a.img != c.img.Version() {
-		a.topics, a.regexp, a.img = nil, m.regexp, c.img.Version()
+		a.regexp, a.img = m.regexp, c.img.Version()
+		a.topics = nil
 		for _, name := range c.matched(m.regexp) {
 			if c.topicAllowed(m, name) {
 				a.topics = append(a.topics, name)

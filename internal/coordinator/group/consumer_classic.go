@@ -172,7 +172,8 @@ func (c *consumerGroup) heartbeat(now time.Time, ref MemberRef) error {
 		return err
 	}
 	c.setTimer(&m.sessionDeadline, now.Add(m.classic.session))
-	if c.needsRejoin(now, m) || m.state == memberUnrevoked || m.state == memberUnreleased && !c.awaitsRelease(m) {
+	canTakeReleased := m.state == memberUnreleased && !c.awaitsRelease(m)
+	if c.needsRejoin(now, m) || m.state == memberUnrevoked || canTakeReleased {
 		c.expectJoin(now, m)
 		return ErrRebalanceInProgress
 	}
@@ -195,7 +196,10 @@ func (c *consumerGroup) classicMember(ref MemberRef) (*consumerMember, error) {
 
 // needsRejoin reports whether targets newer than the member's epoch exist or can be computed now.
 func (c *consumerGroup) needsRejoin(now time.Time, m *consumerMember) bool {
-	return m.epoch < c.assignmentEpoch || m.epoch < c.epoch && c.timeUntilTargets(now) <= 0
+	if m.epoch < c.assignmentEpoch {
+		return true
+	}
+	return m.epoch < c.epoch && c.timeUntilTargets(now) <= 0
 }
 
 // expectJoin gives a member its rebalance timeout to join again.

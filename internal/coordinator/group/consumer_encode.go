@@ -121,7 +121,8 @@ func decodeConsumerMember(id string, text []byte) (m *consumerMember, assigned, 
 	}
 	sets := make([]partitionSet, 3)
 	for i, ranges := range []partitionRanges{l.Target, l.Assigned, l.Revoking} {
-		if sets[i], err = ranges.set(); err != nil {
+		sets[i], err = ranges.set()
+		if err != nil {
 			return nil, nil, nil, fmt.Errorf("decode member %q: %w", id, err)
 		}
 	}

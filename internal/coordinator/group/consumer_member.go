@@ -79,7 +79,8 @@ func (m *consumerMember) deadline() time.Time {
 
 // earlier returns the earlier of two times, where zero means never.
 func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	bIsEarlier := !b.IsZero() && b.Before(a)
+	if a.IsZero() || bIsEarlier {
 		return b
 	}
 	return a

@@ -25,9 +25,14 @@ func (c *consumerGroup) memberChanged(m *consumerMember, subscription bool) {
 	if subscription {
 		c.pruneRegexps()
 	}
-	if subscription || c.epoch == 0 || c.epoch == c.assignmentEpoch && c.preferredAssignor() != c.assignor {
+	if subscription || c.epoch == 0 || c.assignorChanged() {
 		c.bumpEpoch()
 	}
+}
+
+// assignorChanged reports whether the targets are current, but from an assignor that the members no longer prefer.
+func (c *consumerGroup) assignorChanged() bool {
+	return c.epoch == c.assignmentEpoch && c.preferredAssignor() != c.assignor
 }
 
 // preferredAssignor returns the assignor that most members prefer. A tie, or no preference, goes to the first in the
@@ -63,7 +68,8 @@ func (c *consumerGroup) computeTargets(now time.Time) {
 			c.unsaved.member(m)
 		}
 	}
-	c.assignmentEpoch, c.assignedAt, c.topicsHash = c.epoch, now, c.hashTopics()
+	c.assignmentEpoch, c.assignedAt = c.epoch, now
+	c.topicsHash = c.hashTopics()
 	c.unsaved.group = true
 }
 

@@ -130,13 +130,15 @@ func (s *shareGroup) checkHeartbeat(req *HeartbeatRequest) error {
 func (s *shareGroup) shareHeartbeat(now time.Time, img Image, req *HeartbeatRequest, out *Effects) HeartbeatResponse {
 	m := s.members[req.MemberID]
 	if m == nil {
-		if m = (&shareMember{}); len(s.members) == 0 {
+		m = &shareMember{}
+		if len(s.members) == 0 {
 			s.since = now
 		}
 		s.members[req.MemberID] = m
 	}
 	changed, subscription := m.update(req)
-	if newEpoch := s.refresh(img, subscription); changed {
+	newEpoch := s.refresh(img, subscription)
+	if changed {
 		s.save(out, map[string][]byte{req.MemberID: encode(m.shareMemberRecord)}, nil)
 	} else if newEpoch {
 		s.save(out, nil, nil)
@@ -147,7 +149,8 @@ func (s *shareGroup) shareHeartbeat(now time.Time, img Image, req *HeartbeatRequ
 	if req.Topics != nil || req.Epoch != m.epoch || !m.assigned.equal(target) {
 		resp.Assignment = (*[]TopicPartitions)(&target)
 	}
-	if m.assigned = target; m.epoch != s.epoch {
+	m.assigned = target
+	if m.epoch != s.epoch {
 		m.previousEpoch, m.epoch = req.Epoch, s.epoch
 	}
 	return resp
@@ -179,17 +182,22 @@ func (s *shareGroup) refresh(img Image, subscriptions bool) (newEpoch bool) {
 		return false
 	}
 	s.img = img
-	hash, added := uint64(0), []uuid.UUID(nil)
+	var hash uint64
+	var added []uuid.UUID
 	for _, t := range s.subscribedTopics() {
-		if hash += hashTopic(t); s.initial[t.ID] == 0 {
-			s.initial[t.ID], added = t.Partitions, append(added, t.ID)
+		hash += hashTopic(t)
+		if s.initial[t.ID] == 0 {
+			s.initial[t.ID] = t.Partitions
+			added = append(added, t.ID)
 		}
 	}
 	s.addTopics(added)
-	if !set(&s.topicsHash, hash) && !subscriptions && len(added) == 0 {
+	topicsChanged := set(&s.topicsHash, hash)
+	if !topicsChanged && !subscriptions && len(added) == 0 {
 		return false
 	}
-	s.epoch, s.targets = s.epoch+1, nil
+	s.epoch++
+	s.targets = nil
 	return true
 }
 

@@ -75,11 +75,13 @@ func ShareTopicsOf(groupRecord []byte) map[uuid.UUID]int32 {
 // WithShareTopics returns the changes that add topics to a stored share group, or create it. It is for restoring a
 // backup while no coordinator runs.
 func WithShareTopics(name string, st Stored, topics []uuid.UUID, now time.Time) (*Changes, error) {
-	g, err := New(name, &Settings{}, now), error(nil)
+	g := New(name, &Settings{}, now)
 	if st.Group != nil {
-		if g, err = Restore(name, g.set, st, now); err != nil {
+		restored, err := Restore(name, g.set, st, now)
+		if err != nil {
 			return nil, err
 		}
+		g = restored
 	}
 	s, err := g.asShareGroup(now, true)
 	if err != nil {

@@ -102,7 +102,9 @@ func (c *Coordinator) Known(f func(name string, s group.State, members int, offs
 			e.mu.Unlock()
 			continue
 		}
-		s, members, offsets := e.group.Summary().State, e.group.Size(), e.committed(nil)
+		s := e.group.Summary().State
+		members := e.group.Size()
+		offsets := e.committed(nil)
 		e.mu.Unlock()
 		f(e.name, s, members, offsets)
 	}

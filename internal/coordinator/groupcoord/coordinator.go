@@ -166,7 +166,7 @@ func (c *Coordinator) entry(name string) *entry {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if e = c.entries[name]; e != nil {
+	if e := c.entries[name]; e != nil {
 		return e
 	}
 	e = newEntry(c, name)

@@ -150,7 +150,8 @@ func failResponses(out *group.Effects, err error) {
 func (e *entry) close() {
 	e.mu.Lock()
 	defer e.unlock()
-	if e.state != loaded || len(e.queue) == 0 && !e.writing {
+	idle := len(e.queue) == 0 && !e.writing
+	if e.state != loaded || idle {
 		e.evict(group.ErrNotCoordinator)
 		return
 	}
@@ -218,7 +219,8 @@ func (e *entry) unused() bool {
 
 // arm makes sure that the timer fires no later than at. If it fires earlier, tick arms it again.
 func (e *entry) arm(at time.Time) {
-	if at.IsZero() || !e.armed.IsZero() && !at.Before(e.armed) {
+	firesInTime := !e.armed.IsZero() && !at.Before(e.armed)
+	if at.IsZero() || firesInTime {
 		return
 	}
 	e.armed = at

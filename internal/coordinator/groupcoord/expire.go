@@ -122,8 +122,8 @@ func (e *entry) retentionExpired(o Offset, d group.Description, now time.Time) b
 	since := time.UnixMilli(o.CommitMs)
 	switch {
 	case e.group.Size() > 0:
-		if d.State != group.Stable || d.Type == group.Classic && d.ProtocolType != consumerProtocol ||
-			e.group.Subscribed(o.Topic) {
+		subscriptionsKnown := d.Type != group.Classic || d.ProtocolType == consumerProtocol
+		if d.State != group.Stable || !subscriptionsKnown || e.group.Subscribed(o.Topic) {
 			return false
 		}
 	case d.ProtocolType != "":

@@ -27,7 +27,8 @@ func (e *entry) load() {
 	e.mu.Lock()
 	if e.state == loading {
 		e.state, e.checked = loaded, generation
-		e.group, e.offsets, e.token, e.claimed = r.group, r.offsets, r.token, r.claimed
+		e.group, e.offsets = r.group, r.offsets
+		e.token, e.claimed = r.token, r.claimed
 		e.applyPending(PendingChanges{Added: r.pending})
 		e.restoreCommits(server)
 		if r.unreadable != nil {
@@ -81,18 +82,21 @@ func (e *entry) read() (loadedGroup, error) {
 		return r, fmt.Errorf("claim group %q: %w", e.name, err)
 	}
 	// Start the sessions only now: claiming may be slow, and no heartbeats are served meanwhile.
-	if r.group, err = group.Restore(e.name, &e.c.set.Group, found.Group, e.c.Now()); err != nil {
+	r.group, err = group.Restore(e.name, &e.c.set.Group, found.Group, e.c.Now())
+	if err != nil {
 		// Members can rejoin, but the group must keep its offsets and remain deletable.
 		e.c.Log.Error("cannot read the members of a group: they have to join again", "group", e.name, "error", err)
 		r.unreadable = &group.Changes{
 			Generation: found.Group.Generation, Gone: slices.Sorted(maps.Keys(found.Group.Members)),
 		}
 		found.Group = group.Stored{Generation: found.Group.Generation}
-		if r.group, err = group.Restore(e.name, &e.c.set.Group, found.Group, e.c.Now()); err != nil {
+		r.group, err = group.Restore(e.name, &e.c.set.Group, found.Group, e.c.Now())
+		if err != nil {
 			return r, fmt.Errorf("restore group %q: %w", e.name, err)
 		}
 	}
-	r.token, r.claimed, r.pending = token, true, found.Pending
+	r.token, r.claimed = token, true
+	r.pending = found.Pending
 	for _, o := range found.Offsets {
 		r.offsets[o.TopicPartition] = o
 	}

@@ -185,7 +185,8 @@ func (e *entry) storePending(claimed bool, token Token, w *pendingWrite) (err er
 		}
 	}
 	if !claimed {
-		if token, err = e.claimNew(); err != nil {
+		token, err = e.claimNew()
+		if err != nil {
 			return err
 		}
 	}
@@ -210,8 +211,10 @@ func (e *entry) applyPending(c PendingChanges) {
 func (e *entry) removePending(p PendingOffset) {
 	rest := slices.DeleteFunc(e.pending[p.TopicPartition],
 		func(q PendingOffset) bool { return q.ProducerID == p.ProducerID })
-	if e.pending[p.TopicPartition] = rest; len(rest) == 0 {
+	if len(rest) == 0 {
 		delete(e.pending, p.TopicPartition)
+	} else {
+		e.pending[p.TopicPartition] = rest
 	}
 }
 

@@ -84,7 +84,8 @@ func (e *entry) take() []*op {
 		n++
 	}
 	batch := e.queue[:n:n]
-	if e.queue = e.queue[n:]; len(e.queue) == 0 {
+	e.queue = e.queue[n:]
+	if len(e.queue) == 0 {
 		e.queue = nil
 	}
 	return batch
@@ -112,7 +113,8 @@ func (e *entry) store(claimed bool, token Token, batch []*op) error {
 	}
 	if !claimed {
 		var err error
-		if token, err = e.claimNew(); err != nil {
+		token, err = e.claimNew()
+		if err != nil {
 			return err
 		}
 	}

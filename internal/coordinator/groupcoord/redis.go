@@ -78,7 +78,8 @@ func (s *RedisStore) Names(ctx context.Context) ([]string, error) {
 		for _, name := range page.Elements {
 			names[name] = struct{}{}
 		}
-		if cursor = page.Cursor; cursor == 0 {
+		cursor = page.Cursor
+		if cursor == 0 {
 			return slices.Sorted(maps.Keys(names)), nil
 		}
 	}
@@ -111,7 +112,8 @@ func (s *RedisStore) Exists(ctx context.Context, name string) (bool, error) {
 		}
 	}
 	incarnation := replyString(header, 2)
-	if fields > 0 || incarnation != "" && replyString(members, 0) == incarnation && !members[1].IsNil() {
+	hasMemberState := incarnation != "" && replyString(members, 0) == incarnation && !members[1].IsNil()
+	if fields > 0 || hasMemberState {
 		return true, nil
 	}
 	return false, s.verify(ctx, name)

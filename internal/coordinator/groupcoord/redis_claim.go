@@ -62,7 +62,8 @@ func (s *RedisStore) claim(ctx context.Context, name string) (claim, error) {
 		}
 		// The members have a higher token: there is a newer claim, or Redis's clock went back after an earlier
 		// incarnation.
-		if c, err = s.claimCommits(ctx, name, c.token, replyString(reply, 1)); err != nil {
+		c, err = s.claimCommits(ctx, name, c.token, replyString(reply, 1))
+		if err != nil {
 			return claim{}, err
 		}
 	}

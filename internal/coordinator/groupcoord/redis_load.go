@@ -49,7 +49,8 @@ func (s *RedisStore) scan(ctx context.Context, key string, count int64, field fu
 		for i := 0; i+1 < len(page.Elements); i += 2 {
 			field(page.Elements[i], page.Elements[i+1])
 		}
-		if cursor = page.Cursor; cursor == 0 {
+		cursor = page.Cursor
+		if cursor == 0 {
 			return nil
 		}
 	}
@@ -102,7 +103,8 @@ func (l *loader) generation(field, value string) {
 }
 
 func (l *loader) skip(err error) {
-	if l.bad++; l.firstBad == nil {
+	l.bad++
+	if l.firstBad == nil {
 		l.firstBad = err
 	}
 }

@@ -75,7 +75,8 @@ func parseOffset(field, value string) (Offset, error) {
 			o.ExpireMs = n
 		}
 	}
-	if o.TopicID, err = uuid.Parse(words[4]); err != nil {
+	o.TopicID, err = uuid.Parse(words[4])
+	if err != nil {
 		return o, fmt.Errorf("parse offset %q of %s: topic id: %w", value, field, err)
 	}
 	if len(words) == 6 {

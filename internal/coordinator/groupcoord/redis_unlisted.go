@@ -38,7 +38,8 @@ func (s *RedisStore) addNameOrDefer(ctx context.Context, name string) error {
 		if len(u.names) == maxUnlisted {
 			return err
 		}
-		if u.names = append(u.names, name); len(u.names) == 1 {
+		u.names = append(u.names, name)
+		if len(u.names) == 1 {
 			go s.addUnlisted(ctx, name)
 		}
 	}
@@ -60,7 +61,8 @@ func (s *RedisStore) addUnlisted(ctx context.Context, name string) {
 func (u *unlistedNames) next() (name string, ok bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.names = u.names[1:]; len(u.names) == 0 {
+	u.names = u.names[1:]
+	if len(u.names) == 0 {
 		return "", false
 	}
 	return u.names[0], true

@@ -53,7 +53,8 @@ func (e *entry) pruneShareTopics(image group.Image) (left bool) {
 		_, exists := image.ByID(id)
 		return exists
 	})
-	if left = len(deleted) < len(topics); left && len(deleted) > 0 {
+	left = len(deleted) < len(topics)
+	if left && len(deleted) > 0 {
 		var out group.Effects
 		_ = e.group.ChangeShareTopics(e.c.Now(), nil, deleted, &out) // a group with members keeps them for now
 		e.applyEffects(&out)

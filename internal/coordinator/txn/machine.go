@@ -13,7 +13,8 @@ func (s *State) Init(env Env, current Producer, timeoutMs int32) error {
 	fresh := current == NoProducer()
 	switch {
 	case !s.Exists():
-		s.Previous, s.Producer, s.Reused = current, Producer{ID: env.NewProducerID()}, !fresh
+		s.Producer = Producer{ID: env.NewProducerID()}
+		s.Previous, s.Reused = current, !fresh
 	case !fresh && current != s.Producer && current != s.Previous:
 		return ErrFenced
 	case s.Decided():
@@ -34,8 +35,11 @@ func (s *State) Init(env Env, current Producer, timeoutMs int32) error {
 // Add adds participants to the ongoing transaction, and begins one if there is none.
 func (s *State) Add(env Env, p Producer, more Participants) error {
 	missing, err := s.Missing(p, more)
-	if err != nil || s.Phase == Ongoing && missing.Len() == 0 {
+	if err != nil {
 		return err
+	}
+	if s.Phase == Ongoing && missing.Len() == 0 {
+		return nil
 	}
 	all := s.Participants.Union(missing)
 	if len(all.Groups) > maxGroups || all.Len()-len(all.Groups) > maxPartitions {
@@ -112,8 +116,9 @@ func (s *State) ExpireIfIdle(env Env, idleMs int64) {
 }
 
 func (s *State) check(p Producer) error {
+	knownID := p.ID == s.Producer.ID || p.ID == s.Previous.ID
 	switch {
-	case !s.Exists() || p.ID < 0 || p.ID != s.Producer.ID && p.ID != s.Previous.ID:
+	case !s.Exists() || p.ID < 0 || !knownID:
 		return ErrUnknownProducer
 	case p != s.Producer:
 		return ErrFenced

@@ -113,10 +113,12 @@ func (c *Coordinator) acquire(ctx context.Context, id string) (*entry, error) {
 
 func (c *Coordinator) applyLocked(e *entry, ch change) error {
 	defer c.schedule(e)
-	began, loading := c.deps.Now(), e.token == ""
+	began := c.deps.Now()
+	loading := e.token == ""
 	var err error
 	if loading {
-		if e.token, e.state, err = c.store.claim(c.work, e.id); err != nil {
+		e.token, e.state, err = c.store.claim(c.work, e.id)
+		if err != nil {
 			return c.storeFailed(e, err)
 		}
 		if !c.owns(e.id) { // the request may have been retried elsewhere
@@ -126,11 +128,14 @@ func (c *Coordinator) applyLocked(e *entry, ch change) error {
 	}
 	next := e.state
 	result := ch.apply(&next, c.env())
+	mustFlush := ch.flush && e.unsaved
 	switch {
-	case next.Revision != e.state.Revision || ch.flush && e.unsaved:
+	case next.Revision != e.state.Revision || mustFlush:
 		var token string
-		if token, err = c.store.save(c.work, e.id, e.token, &next); err == nil {
-			e.token, e.state, e.unsaved = token, next, false
+		token, err = c.store.save(c.work, e.id, e.token, &next)
+		if err == nil {
+			e.token, e.state = token, next
+			e.unsaved = false
 		}
 	case loading:
 	case errors.Is(result, txn.ErrConcurrent),

@@ -40,11 +40,13 @@ func (c *Coordinator) complete(e *entry, m txn.Marker, to txn.Participants) {
 // deliver retries until every participant has the marker. It gives up only if the entry is dropped or the broker stops, and the
 // next claim then starts over.
 func (c *Coordinator) deliver(e *entry, m txn.Marker, to txn.Participants) bool {
-	warnAt, timeout := c.deps.Now().Add(slowMarkers), callTimeout
+	warnAt := c.deps.Now().Add(slowMarkers)
+	timeout := callTimeout
 	for pause := minRetryPause; ; pause = min(2*pause, maxRetryPause) {
 		began := c.deps.Now()
 		failed := c.markEverywhere(timeout, m, to)
-		if to = failed.Participants; to.Len() == 0 {
+		to = failed.Participants
+		if to.Len() == 0 {
 			return true
 		}
 		c.deps.Observer.MarkersRetried()
@@ -54,7 +56,8 @@ func (c *Coordinator) deliver(e *entry, m txn.Marker, to txn.Participants) bool 
 		}
 		if now.After(warnAt) {
 			warnAt = now.Add(time.Minute)
-			c.warn("cannot complete a transaction yet; read_committed consumers wait for it", "transactional_id", e.id, "missing_markers", to.Len(), "error", failed.Reason)
+			c.warn("cannot complete a transaction yet; read_committed consumers wait for it",
+				"transactional_id", e.id, "missing_markers", to.Len(), "error", failed.Reason)
 		}
 		select {
 		case <-time.After(pause):

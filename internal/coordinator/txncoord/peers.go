@@ -69,7 +69,8 @@ func (c *Coordinator) servePeer(ctx context.Context, req peerRequest) (resp peer
 		resp.Unmarked = c.markHere(ctx, *req.Marker, req.To)
 	case req.Add != nil:
 		var err error
-		if resp.Added, err = c.Add(ctx, *req.Add); err != nil && !errors.As(err, &resp.Error) {
+		resp.Added, err = c.Add(ctx, *req.Add)
+		if err != nil && !errors.As(err, &resp.Error) {
 			resp.Error = txn.ErrUnavailable
 		}
 	default: // a request of a later version

@@ -58,13 +58,16 @@ func (c *Coordinator) reclaim() error {
 	if began.Before(c.nextReclaim) {
 		return txn.ErrTooManyIDs
 	}
-	states, completing := map[string]txn.State{}, false
+	states := map[string]txn.State{}
+	completing := false
 	err := c.store.each(c.work, func(id string) bool { return seriesOf(id) != id }, func(id string, s txn.State) {
 		if s.SingleUse() && !s.Open() {
 			states[id] = s
 		}
 		recent := began.Sub(time.UnixMilli(s.UpdatedMs)) < requestWait
-		completing = completing || s.SingleUse() && s.Decided() && recent
+		if s.SingleUse() && s.Decided() && recent {
+			completing = true
+		}
 	})
 	if err != nil {
 		return unavailable(err)
@@ -130,7 +133,8 @@ func surplus(states map[string]txn.State) []string {
 // deleteUnchanged deletes the ids that still have the given states. A failover that undoes this does no harm.
 func (s *store) deleteUnchanged(ctx context.Context, ids []string, states map[string]txn.State) error {
 	for page := range slices.Chunk(ids, pageSize) {
-		keys, args := []string{s.idsKey}, []string(nil)
+		keys := []string{s.idsKey}
+		var args []string
 		for _, id := range page {
 			state := states[id]
 			keys = append(keys, s.key(id))
@@ -138,7 +142,8 @@ func (s *store) deleteUnchanged(ctx context.Context, ids []string, states map[st
 		}
 		ctx, cancel := context.WithTimeout(ctx, s.set.RedisTimeout)
 		err := s.reclaimScript.Exec(ctx, s.client, keys, args).Error()
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return fmt.Errorf("delete transactional ids: %w", err)
 		}
 	}

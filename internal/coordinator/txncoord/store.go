@@ -85,7 +85,8 @@ func (s *store) save(ctx context.Context, id, token string, state *txn.State) (s
 	var due, maxOpen string
 	if state.Exists() {
 		var err error
-		if text, err = json.Marshal(state); err != nil {
+		text, err = json.Marshal(state)
+		if err != nil {
 			return "", fmt.Errorf("encode transaction state: %w", err)
 		}
 	}
@@ -99,7 +100,8 @@ func (s *store) save(ctx context.Context, id, token string, state *txn.State) (s
 	if next == "" {
 		next = rand.Text()
 	}
-	reply, err := s.write(ctx, s.saveScript, id, token, next, string(text), strconv.FormatInt(state.UpdatedMs, 10), due, strconv.Itoa(s.set.MaxIDs), maxOpen)
+	reply, err := s.write(ctx, s.saveScript, id, token, next, string(text),
+		strconv.FormatInt(state.UpdatedMs, 10), due, strconv.Itoa(s.set.MaxIDs), maxOpen)
 	switch reply {
 	case "STALE":
 		return "", errStale
@@ -151,12 +153,14 @@ func (s *store) checkClaim(ctx context.Context, id, token string) error {
 func (s *store) before(ctx context.Context, index string, ms int64) ([]string, error) {
 	var ids []string
 	for {
-		command := s.client.B().Zrangebyscore().Key(index).Min("-inf").Max(strconv.FormatInt(ms, 10)).Limit(int64(len(ids)), pageSize)
+		command := s.client.B().Zrangebyscore().Key(index).Min("-inf").Max(strconv.FormatInt(ms, 10)).
+			Limit(int64(len(ids)), pageSize)
 		page, err := s.do(ctx, command.Build()).AsStrSlice()
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", index, err)
 		}
-		if ids = append(ids, page...); len(page) < pageSize {
+		ids = append(ids, page...)
+		if len(page) < pageSize {
 			return ids, nil
 		}
 	}
@@ -178,7 +182,8 @@ func (s *store) each(ctx context.Context, wanted func(id string) bool, visit fun
 		if err := s.read(ctx, ids, visit); err != nil {
 			return err
 		}
-		if cursor = page.Cursor; cursor == 0 {
+		cursor = page.Cursor
+		if cursor == 0 {
 			return nil
 		}
 	}

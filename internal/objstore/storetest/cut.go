@@ -44,7 +44,9 @@ func NewCut(s objstore.Store) *Cut { return &Cut{Store: s, limit: -1} }
 func (c *Cut) Limit(n int, how How, died func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.passed, c.limit, c.how, c.dead, c.died = 0, n, how, false, died
+	c.passed, c.limit = 0, n
+	c.how = how
+	c.dead, c.died = false, died
 }
 
 // Passed returns the number of operations that were let through since the last Limit.

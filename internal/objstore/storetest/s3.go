@@ -141,7 +141,8 @@ func (s *Server) start(t testing.TB, binary, data string) error {
 	}
 	cmd := exec.Command(binary, "--port", address, "--access", AccessKeyID, "--secret", SecretAccessKey,
 		"--keep-alive", "--iam-dir", filepath.Join(filepath.Dir(data), "accounts"), "posix", data)
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, dieWithParent()
+	cmd.Stdout, cmd.Stderr = log, log
+	cmd.SysProcAttr = dieWithParent()
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start S3 server: %w", err)
 	}

@@ -34,13 +34,22 @@ func (a Access) Allows(op Operation, t ResourceType, name string) bool {
 	if a.Unrestricted() {
 		return true
 	}
+	if a.acls == nil {
+		return false
+	}
 	target := Pattern{t, Literal, name}
-	return a.acls != nil && (a.acls.allows(a.caller, op, target) || a.authorizer.opt.AllowIfNoACL && !a.acls.protects(target))
+	if a.acls.allows(a.caller, op, target) {
+		return true
+	}
+	return a.authorizer.opt.AllowIfNoACL && !a.acls.protects(target)
 }
 
 // AllowsAny reports whether the operation is allowed on some resource of a type (KIP-679).
 func (a Access) AllowsAny(op Operation, t ResourceType) bool {
-	return a.Allows(op, t, Wildcard) || a.acls != nil && a.acls.allowsAny(a.caller, op, t)
+	if a.Allows(op, t, Wildcard) {
+		return true
+	}
+	return a.acls != nil && a.acls.allowsAny(a.caller, op, t)
 }
 
 // AllowsTopic reports whether the caller may know of a topic.

@@ -135,12 +135,19 @@ func (b Binding) Validate() error {
 		reason = "the only valid name of the CLUSTER resource is " + ClusterName
 	case !strings.Contains(b.Principal, ":") || strings.Contains(b.Principal, separator):
 		reason = fmt.Sprintf("principal %q is not of the form User:name", b.Principal)
-	case b.Host == "" || strings.Contains(b.Host, separator) || strings.Contains(b.Host, "/") && !HostRange(b.Host).IsValid():
+	case !validHost(b.Host):
 		reason = fmt.Sprintf("host %q is not an IP address, a CIDR range or *", b.Host)
 	default:
 		return nil
 	}
 	return fmt.Errorf("%w: %s", ErrInvalid, reason)
+}
+
+func validHost(host string) bool {
+	if host == "" || strings.Contains(host, separator) {
+		return false
+	}
+	return !strings.Contains(host, "/") || HostRange(host).IsValid()
 }
 
 // HostRange returns the addresses that an ACL's host stands for. It is invalid for the wildcard and for host names, which

@@ -57,14 +57,17 @@ func (a *Authorizer) Explain(
 func (a Access) explain(op Operation, t ResourceType, name string) Decision {
 	d := Decision{Allowed: a.Allows(op, t, name)}
 	for _, b := range a.acls.bindings {
-		if b.Resource != t || !b.covers(name) ||
-			b.Principal != a.caller.Principal.String() && b.Principal != "User:"+Wildcard {
+		forCaller := b.Principal == a.caller.Principal.String() || b.Principal == "User:"+Wildcard
+		if b.Resource != t || !b.covers(name) || !forCaller {
 			continue
 		}
 		r := ruleOf(b)
 		if r.applies(op, a.caller.Address) {
 			d.Rules = append(d.Rules, b)
-		} else if r.anyHost = true; r.applies(op, a.caller.Address) {
+			continue
+		}
+		r.anyHost = true
+		if r.applies(op, a.caller.Address) {
 			d.OtherHosts = append(d.OtherHosts, b)
 		}
 	}

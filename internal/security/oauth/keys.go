@@ -85,7 +85,8 @@ func (c *keyCache) run(ctx context.Context, interval time.Duration, log *slog.Lo
 			return
 		}
 		if err != nil {
-			if keys = before.keys; before.err == nil {
+			keys = before.keys
+			if before.err == nil {
 				log.Warn("cannot load the OAuth provider's keys", "cached_keys", len(keys), "error", err)
 			}
 		}

@@ -59,10 +59,12 @@ func (v *Verifier) Verify(ctx context.Context, token string) (*security.Identity
 	state := v.keys.state.Load()
 	c := verifiedClaims(parsed, state)
 	if c == nil { // the provider may have rotated its keys, with or without a new key id
-		if state, err = v.keys.refresh(ctx, state); err != nil {
+		state, err = v.keys.refresh(ctx, state)
+		if err != nil {
 			return nil, err
 		}
-		if c = verifiedClaims(parsed, state); c == nil {
+		c = verifiedClaims(parsed, state)
+		if c == nil {
 			return nil, &security.LoginError{Reason: "no key of the provider verifies the token"}
 		}
 	}

@@ -69,7 +69,8 @@ func (s *buckets) take(k bucketKey, rate, amount float64, now time.Time) time.Du
 	defer s.mu.Unlock()
 	b, ok := s.current[id]
 	if !ok {
-		if b, ok = s.previous[id]; !ok {
+		b, ok = s.previous[id]
+		if !ok {
 			b = bucket{balance: rate * initialCredit.Seconds(), updated: now}
 		}
 		if len(s.current) == generationSize {
@@ -78,10 +79,12 @@ func (s *buckets) take(k bucketKey, rate, amount float64, now time.Time) time.Du
 	}
 	b.advance(now, rate)
 	*b.usageAt(b.updated.Unix()) += float32(amount)
-	capacity, longest := rate*Window.Seconds(), float64(math.MaxInt32)
+	capacity := rate * Window.Seconds()
+	longest := float64(math.MaxInt32)
 	b.balance = min(b.balance, capacity) - amount
 	if k.kind == Request {
-		b.balance, longest = max(b.balance, -capacity), float64(maxRequestThrottle.Milliseconds())
+		b.balance = max(b.balance, -capacity)
+		longest = float64(maxRequestThrottle.Milliseconds())
 	}
 	s.current[id] = b
 	if wait := time.Duration(min(-b.balance*1000/rate, longest)) * time.Millisecond; wait >= minThrottle {

@@ -66,7 +66,8 @@ func (e *scramExchange) start(clientFirst string) error {
 	case err != nil:
 		return errMalformed
 	}
-	e.conversation, e.clientFirst, e.serverFirst = conversation, clientFirst, serverFirst
+	e.conversation = conversation
+	e.clientFirst, e.serverFirst = clientFirst, serverFirst
 	return checkAuthorizationID(conversation.AuthzID(), conversation.Username())
 }
 

@@ -46,8 +46,11 @@ func (s *Server) Leaf() *x509.Certificate { return s.current.Load().Certificates
 // previous configuration stays in use. Only one goroutine may call it.
 func (s *Server) Reload() (changed bool, err error) {
 	c, err := s.files.read()
-	if err != nil || c == s.loaded && s.current.Load() != nil {
+	if err != nil {
 		return false, err
+	}
+	if c == s.loaded && s.current.Load() != nil {
+		return false, nil
 	}
 	config, err := s.files.parse(c)
 	if err != nil {

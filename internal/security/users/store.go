@@ -84,7 +84,8 @@ func (s *Store) Apply(ctx context.Context, changes []Change) (rejected map[strin
 			before := fields[userPrefix+name]
 			after, err := changeRecord(before, changes)
 			if err == nil && before == "" {
-				if count++; count > maxUsers {
+				count++
+				if count > maxUsers {
 					err = ErrTooMany
 				}
 			}

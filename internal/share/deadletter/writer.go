@@ -102,7 +102,8 @@ func (w *Writer) find(ctx context.Context, name string) (Topic, error) {
 // copyRecords adds the letters that one read covers. A record that the log no longer has gets only the headers.
 func (w *Writer) copyRecords(ctx context.Context, l *letters) error {
 	req := l.Source.Encoding
-	req.Offset, req.MaxBytes, req.AtLeastOne = l.Failed[0].First, maxBatchBytes, true
+	req.Offset = l.Failed[0].First
+	req.MaxBytes, req.AtLeastOne = maxBatchBytes, true
 	bounds, err := share.Read(ctx, w.Logs, l.Source.Ref, req, func(page share.Page) error {
 		for _, raw := range page.Batches {
 			if more, err := l.addBatch(raw); err != nil || !more {
@@ -150,8 +151,12 @@ func (l *letters) addBatch(raw []byte) (more bool, err error) {
 			return false, err
 		}
 		defer b.Release()
-		for cursor, r := b.Cursor(), (record.Record{}); cursor.Next(&r); {
-			if !l.addBelow(r.Offset) || l.Failed[0].First == r.Offset && !l.add(r.Key, r.Value) {
+		var r record.Record
+		for cursor := b.Cursor(); cursor.Next(&r); {
+			if !l.addBelow(r.Offset) {
+				return false, nil
+			}
+			if l.Failed[0].First == r.Offset && !l.add(r.Key, r.Value) {
 				return false, nil
 			}
 		}
@@ -183,7 +188,9 @@ func (l *letters) add(key, value []byte) bool {
 		return false
 	}
 	f.First++
-	if l.End, l.Records = f.First, l.Records+1; f.First > f.Last {
+	l.End = f.First
+	l.Records++
+	if f.First > f.Last {
 		l.Failed = l.Failed[1:]
 	}
 	return true

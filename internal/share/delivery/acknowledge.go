@@ -39,7 +39,8 @@ func CheckAcks(acks []Ack, renew bool) error {
 			return fmt.Errorf("%w: %d types for offsets %d to %d", ErrInvalidAck, len(a.Types), a.First, a.Last)
 		}
 		for _, t := range a.Types {
-			if t < Gap || t > Renew || t == Renew && !renew {
+			forbiddenRenewal := t == Renew && !renew
+			if t < Gap || t > Renew || forbiddenRenewal {
 				return fmt.Errorf("%w: type %d is not allowed in this request", ErrInvalidAck, t)
 			}
 		}
@@ -139,7 +140,9 @@ func (w *Window) unlock(r Rules, s *span) {
 
 // fail stops delivering the records.
 func (s *span) fail(r Rules, cause state) {
-	if s.status = (status{state: cause, count: s.count}); !r.DeadLetters {
+	if r.DeadLetters {
+		s.status = status{state: cause, count: s.count}
+	} else {
 		s.status = status{state: done}
 	}
 }

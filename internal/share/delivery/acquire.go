@@ -113,13 +113,15 @@ func (a *acquisition) take(first, n int64, count int16, whole bool) int64 {
 		if a.Continued || len(a.taken) > 0 {
 			return 0
 		}
-		n, a.MaxRecords = a.isolate(min(n, limit), count), 0
+		n = a.isolate(min(n, limit), count)
+		a.MaxRecords = 0
 	case whole && !a.Strict:
 		n = min(n, limit+maxOvershoot)
 	default:
 		n = min(n, limit)
 	}
-	if a.MaxRecords -= n; first >= a.fresh {
+	a.MaxRecords -= n
+	if first >= a.fresh {
 		a.room -= n
 	}
 	if i := len(a.taken) - 1; i >= 0 && a.taken[i].Last+1 == first && a.taken[i].Count == count+1 {
@@ -151,7 +153,8 @@ func (w *Window) Undo(member string, taken []Acquired) {
 			if s.state != acquired || s.owner != member || s.count != a.Count {
 				return
 			}
-			if s.status = (status{state: available, count: s.count - 1}); s.count > 0 {
+			s.status = status{state: available, count: s.count - 1}
+			if s.count > 0 {
 				w.redeliveries -= s.length()
 			}
 		})

@@ -29,10 +29,8 @@ func (p *sharePartition) archive() {
 			p.log().Warn("cannot write to the dead-letter topic: retrying. The records count against "+
 				"share.partition.max.record.locks meanwhile", "dead_letter_topic", job.DeadLetterTopic, "error", err)
 		}
-		if failing = err != nil; !failing {
-			continue
-		}
-		if !wait.Sleep(p.m.work, retryPause) {
+		failing = err != nil
+		if failing && !wait.Sleep(p.m.work, retryPause) {
 			return
 		}
 	}
@@ -44,7 +42,8 @@ func (p *sharePartition) nextJob() (job deadletter.Job, written *commit, ok bool
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	job = deadletter.Job{Group: p.key.group, Config: config, Source: p.source, Failed: p.window.Failed()}
-	if p.archiving = len(job.Failed) > 0 && p.closed == nil; !p.archiving {
+	p.archiving = len(job.Failed) > 0 && p.closed == nil
+	if !p.archiving {
 		return job, nil, false
 	}
 	return job, p.commitLocked(p.commits.version), true

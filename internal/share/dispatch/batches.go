@@ -21,7 +21,9 @@ func scan(page share.Page, from int64) (contents, error) {
 	aborts := redisstream.NewAbortSet(page.Aborted)
 	for _, raw := range page.Batches {
 		h, _ := batch.Peek(raw)
-		c.To, c.bytes, c.records = max(c.To, h.LastOffset+1), c.bytes+h.Size, c.records+int(h.Count)
+		c.To = max(c.To, h.LastOffset+1)
+		c.bytes += h.Size
+		c.records += int(h.Count)
 		txn := batch.TxnOf(raw)
 		_, aborted := aborts.Find(txn.ProducerID, h.BaseOffset)
 		// A batch that was rebuilt from records can be far larger than any that the producer sent.
@@ -63,7 +65,8 @@ func appendAcquired(dst []byte, batches [][]byte, taken []delivery.Acquired) []b
 	last := taken[len(taken)-1].Last
 	for _, raw := range batches {
 		h, _ := batch.Peek(raw)
-		if taken = from(taken, h.BaseOffset); len(taken) == 0 {
+		taken = from(taken, h.BaseOffset)
+		if len(taken) == 0 {
 			break
 		}
 		switch next := taken[0]; {

@@ -84,12 +84,14 @@ func (m *Manager) Begin(connection context.Context, req Request) (*Call, error) 
 	for _, p := range req.Partitions {
 		part := c.part(p.Key)
 		if !part.named {
-			part.named, named = true, append(named, p.Key)
+			part.named = true
+			named = append(named, p.Key)
 		}
 	}
 	if req.Fetch && req.Epoch != CloseEpoch {
 		var err error
-		if c.added, c.fetched, err = m.sessions.update(c.session, named, req.Forgotten); err != nil {
+		c.added, c.fetched, err = m.sessions.update(c.session, named, req.Forgotten)
+		if err != nil {
 			m.release(c.session.member, m.sessions.close(c.session))
 			return nil, err
 		}
@@ -109,7 +111,8 @@ func (m *Manager) Begin(connection context.Context, req Request) (*Call, error) 
 func (c *Call) LockDuration() time.Duration { return c.config.LockDuration }
 
 func (c *Call) enterSession(connection context.Context) (err error) {
-	m, member := c.m, memberKey{c.req.Group, c.req.Member}
+	m := c.m
+	member := memberKey{c.req.Group, c.req.Member}
 	if c.req.Epoch != OpenEpoch {
 		c.session, err = m.sessions.advance(member, c.req.Epoch)
 		return err
@@ -123,7 +126,8 @@ func (c *Call) enterSession(connection context.Context) (err error) {
 		}
 	}
 	c.session, err = m.sessions.open(connection, member, func(s *session) {
-		if held := m.sessions.close(s); !m.sessions.draining.Load() {
+		held := m.sessions.close(s)
+		if !m.sessions.draining.Load() {
 			m.release(member, held)
 		}
 	})
@@ -140,7 +144,8 @@ func (c *Call) part(key Key) *part {
 }
 
 func (c *Call) acknowledge(part *part, acks []delivery.Ack) (err error) {
-	if part.Source, err = c.req.Locate(part.Key); err != nil || len(acks) == 0 {
+	part.Source, err = c.req.Locate(part.Key)
+	if err != nil || len(acks) == 0 {
 		return err
 	}
 	if err := delivery.CheckAcks(acks, c.req.Renew); err != nil {
@@ -186,7 +191,8 @@ func (c *Call) Finish(ctx context.Context) []Result {
 
 // finishDelivery counts a partition's acquired records, or takes them back if they cannot be sent.
 func (c *Call) finishDelivery(ctx context.Context, p *part) {
-	if p.Err = cmp.Or(p.Err, p.delivered.write.wait(ctx)); p.Err == nil && !c.session.hasEnded() {
+	p.Err = cmp.Or(p.Err, p.delivered.write.wait(ctx))
+	if p.Err == nil && !c.session.hasEnded() {
 		for _, a := range p.Acquired {
 			event := "delivered"
 			if a.Count > 1 {

@@ -65,7 +65,8 @@ func (p *sharePartition) commitLocked(version uint64) *commit {
 	case c.current != nil && version <= c.current.version:
 		return c.current
 	case c.next == nil:
-		if c.next = (&commit{done: make(chan struct{})}); c.current == nil {
+		c.next = &commit{done: make(chan struct{})}
+		if c.current == nil {
 			p.m.spawn(p.store)
 		}
 	}
@@ -78,9 +79,12 @@ func (p *sharePartition) store() {
 	defer p.mu.Unlock()
 	for c := &p.commits; c.next != nil; c.current = nil {
 		write := c.next
-		c.current, c.next, write.version = write, nil, c.version
-		if write.err = p.closed; write.err == nil {
-			encoded, began := p.window.Encode(p.leaderEpoch), time.Now()
+		c.current, c.next = write, nil
+		write.version = c.version
+		write.err = p.closed
+		if write.err == nil {
+			encoded := p.window.Encode(p.leaderEpoch)
+			began := time.Now()
 			p.mu.Unlock()
 			write.err = p.m.Store.Write(p.m.work, p.claim, write.version, encoded)
 			p.m.Observer.ShareStored(time.Since(began), write.err)
@@ -108,7 +112,8 @@ func (p *sharePartition) stored(write *commit) {
 			p.log().Warn("cannot store a share group's state: it gets no records, and its acknowledgements fail",
 				"error", write.err)
 		}
-		if c.failing = true; c.retry == nil {
+		c.failing = true
+		if c.retry == nil {
 			c.retry = time.AfterFunc(retryPause, func() { p.flush() })
 		} else {
 			c.retry.Reset(retryPause)

@@ -97,10 +97,12 @@ func (c *Call) verifyAdded(ctx context.Context) {
 
 // enter queues the fetch in a partition. As in a Fetch, one that is unknown or denied does not end the wait for others.
 func (f *fetch) enter(part *part) {
-	if part.Source, part.Err = f.req.Locate(part.Key); part.Err != nil {
+	part.Source, part.Err = f.req.Locate(part.Key)
+	if part.Err != nil {
 		return
 	}
-	if part.Err = f.m.Logs.Placement(part.Source.Ref); part.Err != nil {
+	part.Err = f.m.Logs.Placement(part.Source.Ref)
+	if part.Err != nil {
 		f.failed = true
 		return
 	}
@@ -137,7 +139,8 @@ func (f *fetch) leave() {
 
 // pass visits each partition once, until the response is full.
 func (f *fetch) pass() {
-	f.passBegan, f.loading = time.Now(), false
+	f.passBegan = time.Now()
+	f.loading = false
 	for _, t := range f.targets {
 		if f.records >= f.MaxRecords || len(f.out) >= f.MaxBytes {
 			return
@@ -148,9 +151,11 @@ func (f *fetch) pass() {
 		if errors.Is(err, sharestore.ErrStale) && !t.reloaded && len(t.Acquired) == 0 {
 			f.dequeue(t)
 			f.enqueue(t)
-			t.reloaded, err = true, f.visit(t)
+			err = f.visit(t)
+			t.reloaded = true
 		}
-		if t.To = len(f.out); err != nil && len(t.Acquired) == 0 { // otherwise the next fetch reports it
+		t.To = len(f.out)
+		if err != nil && len(t.Acquired) == 0 { // otherwise the next fetch reports it
 			t.Err, f.failed = err, true
 		}
 		if f.records > 0 { // the fetch will not wait again
@@ -161,9 +166,11 @@ func (f *fetch) pass() {
 
 // visit acquires records from one partition if it is the fetch's turn there, or watches its log.
 func (f *fetch) visit(t *target) error {
-	for from, reads := int64(0), 0; reads < maxReads; reads++ {
+	var from int64
+	for range maxReads {
 		turn, err := t.p.turnOf(f.wake, from, f.config.Rules)
-		if f.loading = f.loading || turn.loading; err != nil || !turn.ready {
+		f.loading = f.loading || turn.loading
+		if err != nil || !turn.ready {
 			return err
 		}
 		// An idle partition is not read, because reads refresh the log start from Redis.
@@ -173,7 +180,8 @@ func (f *fetch) visit(t *target) error {
 			return nil
 		}
 		var more bool
-		if from, more, err = f.read(t, turn); err != nil || !more {
+		from, more, err = f.read(t, turn)
+		if err != nil || !more {
 			return err
 		}
 	}

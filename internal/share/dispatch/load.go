@@ -34,7 +34,8 @@ func (p *sharePartition) load() {
 		p.close(fmt.Errorf("load share group %q: %w", p.key.group, err))
 		return
 	}
-	p.window, p.claim, p.leaderEpoch = window, l.claim, l.bounds.LeaderEpoch
+	p.window = window
+	p.claim, p.leaderEpoch = l.claim, l.bounds.LeaderEpoch
 	p.commits.version++ // to store a new start offset, and the leader epoch
 	p.commitLocked(p.commits.version)
 	p.startArchiving()
@@ -54,7 +55,8 @@ type loader struct {
 func (l *loader) load(ctx context.Context) (_ *delivery.Window, err error) {
 	lead, cancel := context.WithTimeout(ctx, leadWait)
 	defer cancel()
-	if l.bounds, err = l.Logs.Lead(lead, l.ref); err != nil {
+	l.bounds, err = l.Logs.Lead(lead, l.ref)
+	if err != nil {
 		return nil, err
 	}
 	var stored delivery.Stored

@@ -83,10 +83,12 @@ func (m *Manager) count(event string, records int64) {
 // armLockTimer makes sure that the timer fires no later than the next lock ends.
 func (p *sharePartition) armLockTimer() {
 	at := p.window.Deadline()
-	if at.IsZero() || !p.lockTimerAt.IsZero() && !at.Before(p.lockTimerAt) {
+	firesInTime := !p.lockTimerAt.IsZero() && !at.Before(p.lockTimerAt)
+	if at.IsZero() || firesInTime {
 		return
 	}
-	if p.lockTimerAt = at; p.lockTimer == nil {
+	p.lockTimerAt = at
+	if p.lockTimer == nil {
 		p.lockTimer = time.AfterFunc(time.Until(at), p.expireLocks)
 	} else {
 		p.lockTimer.Reset(time.Until(at))
@@ -108,7 +110,9 @@ func (p *sharePartition) expireLocks() {
 func (p *sharePartition) enqueue(wake chan struct{}, source share.Source) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.queue, p.source, p.used = append(p.queue, wake), source, true
+	p.queue = append(p.queue, wake)
+	p.source = source
+	p.used = true
 }
 
 // dequeue removes a fetch from the queue, and passes its turn on.
@@ -116,7 +120,8 @@ func (p *sharePartition) dequeue(wake chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	i := slices.Index(p.queue, wake)
-	if p.queue = slices.Delete(p.queue, i, i+1); i == 0 {
+	p.queue = slices.Delete(p.queue, i, i+1)
+	if i == 0 {
 		p.wakeFirst()
 	}
 }

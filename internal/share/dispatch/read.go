@@ -25,7 +25,8 @@ const (
 // read reads a partition at the turn's offset and acquires from what it finds. more reports that the fetch should
 // read on from next.
 func (f *fetch) read(t *target, turn turn) (next int64, more bool, err error) {
-	if t.Source, err = f.req.Locate(t.Key); err != nil { // access may have been revoked while the fetch waited
+	t.Source, err = f.req.Locate(t.Key) // access may have been revoked while the fetch waited
+	if err != nil {
 		return 0, false, err
 	}
 	req, ok := f.request(t, turn)
@@ -59,8 +60,11 @@ func (f *fetch) request(t *target, turn turn) (req partition.ReadRequest, ok boo
 		f.expired = true
 	}
 	req = t.Source.Encoding
-	req.Offset, req.Committed, req.Began = turn.offset, f.config.Committed, f.passBegan
-	req.MaxBytes, req.AtLeastOne = min(size, granted-len(f.out)), f.records == 0
+	req.Offset = turn.offset
+	req.Committed = f.config.Committed
+	req.Began = f.passBegan
+	req.MaxBytes = min(size, granted-len(f.out))
+	req.AtLeastOne = f.records == 0
 	return req, req.MaxBytes > 0
 }
 

@@ -69,14 +69,18 @@ func (a *Admin) Partitions(ctx context.Context, topics []uuid.UUID) (refs []part
 
 // Progress reads a group's position in partitions.
 func (a *Admin) Progress(ctx context.Context, d *group.Description, refs []partition.Ref) []Progress {
-	states, bounds := a.Store.Read(ctx, d.ID, refs), a.Bounds(ctx, refs)
+	states := a.Store.Read(ctx, d.ID, refs)
+	bounds := a.Bounds(ctx, refs)
 	list := make([]Progress, len(refs))
 	for i, s := range states {
 		p := &list[i]
-		if *p = (Progress{Ref: refs[i], Start: -1, Lag: -1, Err: s.Err}); s.Window == nil {
+		*p = Progress{Ref: refs[i], Start: -1, Lag: -1, Err: s.Err}
+		if s.Window == nil {
 			continue
 		}
-		p.Start, p.LeaderEpoch, p.Redeliveries = s.Start(), max(s.LeaderEpoch, 0), s.Redeliveries()
+		p.Start = s.Start()
+		p.LeaderEpoch = max(s.LeaderEpoch, 0)
+		p.Redeliveries = s.Redeliveries()
 		if d.State != group.Empty { // a leader that was killed has left its last count
 			p.InFlight = s.Locked
 		}
@@ -124,10 +128,12 @@ func (a *Admin) DeleteTopics(ctx context.Context, name string, topics []uuid.UUI
 	}
 	results := make([]error, len(topics))
 	for i := range topics {
-		one := topics[i : i+1]
-		if results[i] = ErrNoOffsets; d.HasShareTopic(topics[i]) {
-			results[i] = a.erase(ctx, name, one, func() error { return a.Groups.ChangeShareTopics(ctx, name, nil, one) })
+		if !d.HasShareTopic(topics[i]) {
+			results[i] = ErrNoOffsets
+			continue
 		}
+		one := topics[i : i+1]
+		results[i] = a.erase(ctx, name, one, func() error { return a.Groups.ChangeShareTopics(ctx, name, nil, one) })
 	}
 	return results, nil
 }

@@ -33,30 +33,37 @@ var build = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return compile(root, filepath.Join(root, ".cache", "bin", "korvet"))
+	binary := filepath.Join(root, ".cache", "bin", "korvet")
+	return binary, whileLocked(binary, func() error { return compile(root, binary) })
 })
 
-// compile builds the korvet of a source tree. The go command does not link again when the binary is up to date, so the
-// tests of all packages share one link.
-func compile(source, binary string) (string, error) {
+// whileLocked calls f while no other test process builds the binary.
+func whileLocked(binary string, f func() error) error {
 	if err := os.MkdirAll(filepath.Dir(binary), 0o755); err != nil {
-		return "", fmt.Errorf("create folder for the binary: %w", err)
+		return fmt.Errorf("create folder for the binary: %w", err)
 	}
 	lock, err := os.Create(binary + ".lock")
 	if err != nil {
-		return "", fmt.Errorf("open build lock: %w", err)
+		return fmt.Errorf("open build lock: %w", err)
 	}
 	defer func() { _ = lock.Close() }()
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
-		return "", fmt.Errorf("take build lock: %w", err)
+		return fmt.Errorf("take build lock: %w", err)
 	}
+	return f()
+}
+
+// compile builds the korvet of a source tree, at a lower priority than running tests. The go command does not link again
+// when the binary is up to date, so the tests of all packages share one link.
+func compile(source, binary string) error {
 	// no DWARF: half the link time
-	cmd := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-w", "-o", binary, "./cmd/korvet")
+	cmd := exec.Command("nice", "-n", "5", "go", "build", "-buildvcs=false", "-ldflags=-w", "-o", binary, "./cmd/korvet")
 	cmd.Dir = source
+	cmd.Env = append(os.Environ(), "GOGC=400")
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("go build: %w\n%s", err, out)
+		return fmt.Errorf("go build: %w\n%s", err, out)
 	}
-	return binary, nil
+	return nil
 }
 
 // Binary returns the path of the korvet under test.

@@ -1,10 +1,13 @@
 package harness
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/korvet-io/korvet/internal/objstore/storetest"
 )
 
 // The released commits, named after the newest storage format that each writes.
@@ -14,33 +17,50 @@ const (
 	Format3 = "992d2be0bb29743cb82bd3616bfd0c8b7ebc71a5" // 0.3.0
 )
 
-// Release builds the korvet of a released commit from the repository's history and returns its path. It skips the test
-// in a checkout without that history.
+// Release builds the korvet of a released commit from the repository's history, unless it is in the cache that all
+// checkouts share, and returns its path. It skips the test in a checkout without that history.
 func Release(t testing.TB, commit string) string {
 	t.Helper()
 	root, err := ModuleRoot()
 	if err != nil {
 		t.Fatal(err)
 	}
-	binary := filepath.Join(root, ".cache", "bin", "korvet-"+commit[:7])
-	if _, err := os.Stat(binary); err == nil {
-		return binary
-	}
 	if exec.Command("git", "-C", root, "cat-file", "-e", commit).Run() != nil {
 		t.Skipf("commit %s is not in this checkout: run git fetch --unshallow", commit)
 	}
-	source := t.TempDir()
-	archive := filepath.Join(source, "source.tar")
-	for _, args := range [][]string{{"git", "-C", root, "archive", "-o", archive, commit},
-		{"tar", "-xf", archive, "-C", source}} {
-		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %v\n%s", args, err, out)
-		}
+	cache, err := storetest.CacheDir()
+	if err != nil {
+		t.Fatal(err)
 	}
-	if _, err := compile(source, binary); err != nil {
+	binary := filepath.Join(cache, "releases", "korvet-"+commit[:7])
+	err = whileLocked(binary, func() error {
+		if _, err := os.Stat(binary); err == nil {
+			return nil
+		}
+		return compileCommit(root, commit, t.TempDir(), binary)
+	})
+	if err != nil {
 		t.Fatalf("build commit %s: %v", commit, err)
 	}
 	return binary
+}
+
+// compileCommit unpacks a commit of the repository in the folder source, and builds its korvet.
+func compileCommit(repository, commit, source, binary string) error {
+	archive := filepath.Join(source, "source.tar")
+	for _, args := range [][]string{
+		{"git", "-C", repository, "archive", "-o", archive, commit},
+		{"tar", "-xf", archive, "-C", source},
+	} {
+		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
+			return fmt.Errorf("%v: %w\n%s", args, err, out)
+		}
+	}
+	partial := binary + ".partial" // an interrupted build must not stay in the cache
+	if err := compile(source, partial); err != nil {
+		return err
+	}
+	return os.Rename(partial, binary)
 }
 
 // Upgrade restarts the broker with the korvet under test, on the same addresses and with the same settings.

@@ -91,18 +91,26 @@ func Start(t testing.TB) *Server {
 	return nil
 }
 
+// CacheDir returns the folder in which tests keep the programs that they download or build. All checkouts share it.
+func CacheDir() (string, error) {
+	if dir := os.Getenv("KORVET_TEST_CACHE"); dir != "" {
+		return dir, nil
+	}
+	user, err := os.UserCacheDir()
+	if err != nil {
+		return "", fmt.Errorf("find cache folder: %w", err)
+	}
+	return filepath.Join(user, "korvet-test"), nil
+}
+
 // install builds the server, which takes two minutes, unless it is cached.
 var install = sync.OnceValues(func() (string, error) {
 	if binary := os.Getenv("KORVET_TEST_S3_SERVER"); binary != "" {
 		return binary, nil
 	}
-	cache := os.Getenv("KORVET_TEST_CACHE")
-	if cache == "" {
-		user, err := os.UserCacheDir()
-		if err != nil {
-			return "", fmt.Errorf("find cache folder: %w", err)
-		}
-		cache = filepath.Join(user, "korvet-test")
+	cache, err := CacheDir()
+	if err != nil {
+		return "", err
 	}
 	dir := filepath.Join(cache, "s3-"+versitygw[strings.LastIndexByte(versitygw, '@')+1:])
 	binary := filepath.Join(dir, "versitygw")
@@ -120,7 +128,11 @@ var install = sync.OnceValues(func() (string, error) {
 	if _, err := os.Stat(binary); err == nil {
 		return binary, nil
 	}
-	cmd := exec.Command("go", "install", "-gcflags=all=-dwarf=false", versitygw)
+	args := []string{"-n", "5", "go", "install", "-ldflags=-w", "-gcflags=all=-dwarf=false"}
+	for _, sdk := range []string{"aws", "Azure", "AzureAD", "hashicorp"} { // large and hardly run, so not worth optimising
+		args = append(args, "-gcflags=github.com/"+sdk+"/...=-dwarf=false -N -l")
+	}
+	cmd := exec.Command("nice", append(args, versitygw)...)
 	cmd.Dir, cmd.Env = os.TempDir(), append(os.Environ(), "GOBIN="+dir, "GOFLAGS=", "GOGC=400")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("install S3 server: %w\n%s", err, out)

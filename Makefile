@@ -11,6 +11,8 @@ GO_BUILD := GOGC=400 go build
 
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 FUZZTIME ?= 30s
+# The long runs and the soak draw a seed, unless one is given. All other targets use fixed seeds.
+NEW_SEED = seed=$${KORVET_TEST_SEED:-$$(date +%s)}; echo "KORVET_TEST_SEED=$$seed"; KORVET_TEST_SEED=$$seed
 # Options of the benchmark, for instance: make bench ARGS='-systems raw,korvet -sizes 100 -rounds 3'
 # or: make bench PROFILE=production ARGS='-brokers 3 -megabytes 1000'
 ARGS ?=
@@ -66,13 +68,13 @@ test-race: redis ## the race detector on the concurrent packages
 	scripts/test.sh race
 
 .PHONY: test-long
-test-long: deps ## the long runs: more simulator seeds, more crashes, two minutes of each fuzz test
-	KORVET_TEST_LONG=1 go test -timeout 180m -p 2 ./...
+test-long: deps ## the long runs: more and new seeds, more crashes, two minutes of each fuzz test
+	$(NEW_SEED) KORVET_TEST_LONG=1 go test -timeout 180m -p 2 ./...
 	scripts/fuzz.sh 2m
 
 .PHONY: soak
 soak: deps ## seeded faults over Sentinel and Redis Cluster side by side, RUNS (3) times for SOAK (10m)
-	for _ in $$(seq $(RUNS)); do KORVET_TEST_SOAK=$(SOAK) go test ./test/faults -run '^TestSoak$$' -v -count 1 -timeout 0 $(ARGS); done
+	for _ in $$(seq $(RUNS)); do $(NEW_SEED) KORVET_TEST_SOAK=$(SOAK) go test ./test/faults -run '^TestSoak$$' -v -count 1 -timeout 0 $(ARGS); done
 
 .PHONY: test-redis
 test-redis: deps ## the storage tests on each supported Redis and Valkey

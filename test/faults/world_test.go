@@ -2,7 +2,7 @@
 // guarantees.
 //
 //	KORVET_TEST_LONG=1      the long form: ten times the faults
-//	KORVET_TEST_SEED=n      repeat a run's random choices; a failed test prints its seed
+//	KORVET_TEST_SEED=n      other random choices; a failed test prints its seed
 //	KORVET_TEST_LOGS=dir    where a failed test keeps the logs of broker and Redis; without it a temporary folder
 package faults
 
@@ -15,9 +15,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -26,6 +24,7 @@ import (
 	"github.com/korvet-io/korvet/test/faults/load"
 	"github.com/korvet-io/korvet/test/faults/probe"
 	"github.com/korvet-io/korvet/test/harness"
+	"github.com/korvet-io/korvet/test/testseed"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -76,12 +75,7 @@ func newWorld(t *testing.T, o harness.Options) *world {
 }
 
 // seed seeds all random choices of this process.
-var seed = sync.OnceValue(func() uint64 {
-	if n, err := strconv.ParseUint(os.Getenv("KORVET_TEST_SEED"), 10, 64); err == nil {
-		return n
-	}
-	return uint64(time.Now().UnixNano())
-})
+func seed() uint64 { return testseed.First() }
 
 // keepLog saves a log if the test fails.
 func (w *world) keepLog(name string, read func() string) {

@@ -3,13 +3,12 @@ package model
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/korvet-io/korvet/test/harness"
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 // scenario is a partition state that gives the storage worker's next tick a lot of work.
@@ -99,7 +98,7 @@ var scenarios = map[string]scenario{
 	},
 }
 
-// Without KORVET_TEST_LONG, the test kills after every third command, starting at a random one.
+// Without KORVET_TEST_LONG, the test kills after every third command, starting at one that follows from the seed.
 func TestStorageWorkerCrashAfterAnyCommand(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
@@ -107,12 +106,13 @@ func TestStorageWorkerCrashAfterAnyCommand(t *testing.T) {
 	for name, scenario := range scenarios {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s, step, phase := newFixture(t), 1, 0
-			if os.Getenv("KORVET_TEST_LONG") == "" {
-				step, phase = 3, rand.IntN(3)
+			seed := testseed.First() + uint64(len(name))
+			step, phase := 1, 0
+			if !long() {
+				step, phase = 3, int(seed/3%3) // seed%3 selects the layout
 			}
-			n, _ := seed(t)
-			s.layout = harness.Layout(n + uint64(len(name)))
+			s := newFixture(t)
+			s.layout = harness.Layout(seed)
 			t.Logf("KORVET_TEST_LAYOUT=%s", s.layout)
 			commands, whole, err := s.kill(t, scenario, 1<<30)
 			if err != nil {

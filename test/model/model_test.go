@@ -3,11 +3,11 @@ package model
 import (
 	"fmt"
 	"os"
-	"strconv"
 	"testing"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/buffer"
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 func TestMain(m *testing.M) {
@@ -20,75 +20,42 @@ const length = 40
 
 func long() bool { return os.Getenv("KORVET_TEST_LONG") != "" }
 
-// budget is how long each lane keeps starting new programs.
-func budget() time.Duration {
-	if long() {
-		return 10 * time.Minute
-	}
-	if testing.Short() { // as under the race detector
-		return 5 * time.Second
-	}
-	return 10 * time.Second
-}
+// longRun is how long each lane of the long form keeps starting new programs.
+const longRun = 10 * time.Minute
 
-// seed returns the first seed, and whether KORVET_TEST_SEED set it.
-func seed(t *testing.T) (seed uint64, asked bool) {
-	text := os.Getenv("KORVET_TEST_SEED")
-	if text == "" {
-		return uint64(time.Now().UnixMilli()), false
-	}
-	seed, err := strconv.ParseUint(text, 10, 64)
-	if err != nil {
-		t.Fatalf("KORVET_TEST_SEED: %v", err)
-	}
-	return seed, true
-}
+func TestPartitionsMatchTheModel(t *testing.T) { runPrograms(t, false, 6) }
 
-func TestPartitionsMatchTheModel(t *testing.T) {
-	first, _ := seed(t)
-	runPrograms(t, false, first, within(budget()))
-}
+func TestCompactedTablesMatchTheModel(t *testing.T) { runPrograms(t, true, 3) }
 
-// Only the long form draws new seeds.
-func TestCompactedTablesMatchTheModel(t *testing.T) {
-	programsPerLane := 3
-	if testing.Short() { // as under the race detector
-		programsPerLane = 1
-	}
-	first, asked := seed(t)
-	if asked || long() {
-		runPrograms(t, true, first, within(budget()))
-		return
-	}
-	runPrograms(t, true, 1, func(done int) bool { return done < programsPerLane })
-}
-
-// within returns a condition that holds for a lane's first program, and for others until some time has passed.
-func within(d time.Duration) func(done int) bool {
-	end := time.Now().Add(d)
-	return func(done int) bool { return done == 0 || time.Now().Before(end) }
-}
-
-// runPrograms runs programs with consecutive seeds while more holds, or only the one that KORVET_TEST_SEED names.
-func runPrograms(t *testing.T, compacted bool, first uint64, more func(done int) bool) {
+// runPrograms runs a number of programs in each lane, with consecutive seeds. Except in the long form,
+// KORVET_TEST_SEED selects a single program.
+func runPrograms(t *testing.T, compacted bool, perLane int) {
 	open := func(t *testing.T) *fixture {
 		s := newFixture(t)
 		s.compacted = compacted
 		return s
 	}
-	const lanes = 2 // each on a Redis of its own
-	if _, asked := seed(t); asked {
-		if err := open(t).runProgram(t.Context(), first, length); err != nil {
+	if testseed.Given() && !long() {
+		if err := open(t).runProgram(t.Context(), testseed.First(), length); err != nil {
 			t.Fatal(err)
 		}
 		return
 	}
+	if testing.Short() { // as under the race detector
+		perLane /= 3
+	}
+	end := time.Now()
+	if long() {
+		end = end.Add(longRun)
+	}
+	const lanes = 2 // each on a Redis of its own
 	for lane := range uint64(lanes) {
 		t.Run(fmt.Sprint("lane ", lane+1), func(t *testing.T) {
 			t.Parallel()
 			s, programs := open(t), 0
-			for ; more(programs); programs++ {
-				if err := s.runProgram(t.Context(), first+lane+lanes*uint64(programs), length); err != nil {
+			for ; programs < perLane || time.Now().Before(end); programs++ {
+				seed := testseed.First() + 1 + lane + lanes*uint64(programs)
+				if err := s.runProgram(t.Context(), seed, length); err != nil {
 					t.Fatal(err)
 				}
 			}

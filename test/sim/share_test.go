@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/share/delivery"
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 // shareRecord is the model of one offset. The zero value has nothing to deliver.
@@ -41,7 +42,7 @@ const maxShareBatch = 12
 
 func TestShareDeliveryFollowsItsModel(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(seeds(t, 50)) {
+	for seed := range testseed.Range(seeds(t, 150)) {
 		w := &shareWorld{T: t, Rand: rand.New(rand.NewPCG(seed, 932)), now: time.Unix(0, 0), window: delivery.New(0)}
 		w.rules = delivery.Rules{
 			LockDuration: 30 * time.Second, DeliveryLimit: int16(2 + w.IntN(5)), MaxLocks: 5 + w.Int64N(40), Renewable: true,

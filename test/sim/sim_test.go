@@ -12,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/test/harness"
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 // seeds returns the number of seeds per scenario: KORVET_TEST_SIM_SEEDS if set, 1,000 with KORVET_TEST_LONG, else
@@ -55,7 +56,7 @@ func newFixture(t *testing.T) fixture {
 // which is proof enough.
 func (s fixture) runSeeds(n int, opt Options) (broken int, kinds map[string][]uint64, total Stats) {
 	kinds = map[string][]uint64{}
-	for seed := range uint64(n) {
+	for seed := range testseed.Range(n) {
 		opt.Trace = tracer(seed)
 		if opt.Without == RuleNone {
 			opt.Layout = harness.Layout(seed)
@@ -116,9 +117,9 @@ func TestNoSeedBreaksTheProtocol(t *testing.T) {
 	for name, opt := range kinds {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			n := seeds(t, 40)
+			n := seeds(t, 64)
 			if opt.Transactions {
-				n = seeds(t, 15)
+				n = seeds(t, 24)
 			}
 			broken, found, stats := newFixture(t).runSeeds(n, opt)
 			t.Logf("%d seeds, %d broken: %+v", n, broken, stats)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 // deleteTo raises a partition's log start with DeleteRecords.
@@ -211,9 +212,10 @@ func TestATopicIsChangedWhileItIsCopied(t *testing.T) {
 				"remote.storage.enable": c.turnOff, "retention.ms": c.retentionMs,
 			}
 			todo := slices.Clone(ways[name])
+			random := rand.New(rand.NewPCG(testseed.First(), 0))
 			for i := range rounds {
 				if i > 0 {
-					rand.Shuffle(len(todo), func(a, b int) { todo[a], todo[b] = todo[b], todo[a] })
+					random.Shuffle(len(todo), func(a, b int) { todo[a], todo[b] = todo[b], todo[a] })
 				}
 				for _, step := range todo {
 					steps[step]()

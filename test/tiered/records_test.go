@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 // odd returns records with commonly mishandled shapes: null and empty keys and values; repeated, empty, null and
@@ -92,12 +93,13 @@ func TestTimesAreFoundInAllTiersWhileRecordsMove(t *testing.T) {
 		}
 	}
 	all.Go(func() {
+		random := rand.New(rand.NewPCG(testseed.First(), 0))
 		for {
 			select {
 			case <-done:
 				return
 			default:
-				ask(rand.Int64N(largest))
+				ask(random.Int64N(largest))
 			}
 		}
 	})

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 // In the simulation, a group's clients join, leave, crash, pause and change their subscriptions, and the coordinator
@@ -279,7 +281,7 @@ func simulate(t *testing.T, spawn func(*simulation) simMember) {
 	if os.Getenv("KORVET_TEST_LONG") != "" {
 		seeds, steps = 5_000, 300
 	}
-	for seed := range uint64(seeds) {
+	for seed := range testseed.Range(seeds) {
 		w := newSimulation(seed, spawn)
 		if broken := w.run(steps); broken != "" {
 			t.Fatalf("seed %d: %s\n%s", seed, broken, strings.Join(w.trace, "\n"))

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 const (
@@ -328,8 +330,8 @@ func TestSimulatedTransactionsAreAtomicAndNeverHang(t *testing.T) {
 	if os.Getenv("KORVET_TEST_LONG") == "1" {
 		seeds = 5000
 	}
-	for seed := range seeds {
-		commits, err := simulate(uint64(seed), false)
+	for seed := range testseed.Range(seeds) {
+		commits, err := simulate(seed, false)
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/storetest"
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 // crashRig is a table whose workers are killed at a store operation, either before it or before its response.
@@ -273,8 +274,9 @@ func TestMaintenanceSurvivesACrashAtAnyStoreOperation(t *testing.T) {
 				if u.slow {
 					step *= 5
 				}
+				random := mrand.New(mrand.NewPCG(testseed.First(), uint64(len(t.Name()))))
 				for _, how := range []storetest.How{storetest.Before, storetest.After} {
-					first := mrand.IntN(step)
+					first := random.IntN(step)
 					n := first
 					for m.dies(root, u, n, how) {
 						n += step

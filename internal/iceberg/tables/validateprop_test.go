@@ -15,6 +15,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/korvet-io/korvet/internal/iceberg/fileio"
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 // randomEngine builds commits from valid parts, stale parts and extreme values.
@@ -161,11 +162,11 @@ func (e *randomEngine) checkAccepted(before *State, was []int64) []int64 {
 // No accepted commit adds or changes a row, removes rows without declaring it, or blocks the next copy.
 func TestRandomUpdatesKeepTheLog(t *testing.T) {
 	t.Parallel()
-	seeds := uint64(8)
+	seeds := 8
 	if os.Getenv("KORVET_TEST_LONG") != "" {
 		seeds = 100
 	}
-	for seed := range seeds {
+	for seed := range testseed.Range(seeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			e := &randomEngine{
 				T: t, random: rand.New(rand.NewPCG(seed, 0)), table: newTable(t), ids: []int64{0, -1, -7},

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 // modelRecord is a record of a modelLog.
@@ -76,7 +78,7 @@ func (p *modelLog) content() string {
 }
 
 func TestRandomOperationsAgreeWithTheModel(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range testseed.Range(20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { randomProgram(t, rand.New(rand.NewPCG(seed, 1))) })
 	}
 }

@@ -1,7 +1,7 @@
 package tiertest
 
 import (
-	"math/rand/v2"
+	"hash/crc32"
 	"os"
 	"testing"
 
@@ -33,14 +33,14 @@ func OnEachStore(t *testing.T, test func(t *testing.T, c *Rig)) {
 }
 
 // AtEach calls dies with increasing crash points until the worker survives. In short mode it advances by every, from a
-// random start. The test fails if there were fewer than least crash points.
+// start that differs between tests. The test fails if there were fewer than least crash points.
 func AtEach(t *testing.T, what string, every, least int, dies func(n int) bool) {
 	t.Helper()
 	step := 1
 	if !long {
 		step = every
 	}
-	n := rand.IntN(step)
+	n := int(crc32.ChecksumIEEE([]byte(t.Name()+what)) % uint32(step))
 	for dies(n) {
 		n += step
 	}

@@ -1,3 +1,5 @@
+//go:build !nocatalogs
+
 package remote
 
 import (

@@ -16,8 +16,8 @@ func sessionClient(name string, s *session) *client {
 func newJava(t *testing.T, addr, dir string) *client {
 	t.Helper()
 	path := filepath.Join(dir, "java", "classes") + string(filepath.ListSeparator) + filepath.Join(dir, "java", "lib", "*")
-	c := sessionClient("Java client", newSession(t, "java", "-Xmx1g", "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
-		"-cp", path, "ClientProgram", addr))
+	c := sessionClient("Java client", newSession(t, "java", "-Xmx1g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+		"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", path, "ClientProgram", addr))
 	c.lacks = map[string]string{
 		rawSnappy:   "writes snappy in xerial framing",
 		messageSet0: "dropped old message formats",

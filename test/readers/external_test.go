@@ -56,7 +56,8 @@ func port(t *testing.T) string {
 func restCatalog(t *testing.T, at place) *externalCatalog {
 	home, dir, p := install(t, "rest"), t.TempDir(), port(t)
 	return &externalCatalog{t: t, kind: "rest", uri: "http://127.0.0.1:" + p, address: "127.0.0.1:" + p, log: filepath.Join(dir, "log"), place: at, command: func() *exec.Cmd {
-		c := exec.Command("java", "-Xmx256m", "-cp", filepath.Join(home, "rest", "*"), "org.apache.iceberg.rest.RESTCatalogServer")
+		c := exec.Command("java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+			"-cp", filepath.Join(home, "rest", "*"), "org.apache.iceberg.rest.RESTCatalogServer")
 		c.Env = append(os.Environ(), "CATALOG_URI=jdbc:sqlite:file:"+dir+"/catalog.db", "CATALOG_WAREHOUSE="+at.path, "CATALOG_JDBC_USER=u", "CATALOG_JDBC_PASSWORD=p", "CATALOG_CLIENTS=1", "CATALOG_REST_PORT="+p) // SQLite rejects a second concurrent writer
 		if at.s3.Endpoint != "" {
 			c.Env = append(c.Env, "CATALOG_IO__IMPL=org.apache.iceberg.aws.s3.S3FileIO", "CATALOG_S3_ENDPOINT="+at.s3.Endpoint, "CATALOG_S3_PATH__STYLE__ACCESS=true",

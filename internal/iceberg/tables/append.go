@@ -60,8 +60,8 @@ func (t *Table) Append(
 func planAppend(
 	base *State, fence int64, files []Added,
 ) (list []iceberg.DataFile, properties, summary iceberg.Properties, err error) {
-	if base.Fence > fence {
-		return nil, nil, nil, fmt.Errorf("append to table: %w: %d above %d", ErrFenced, base.Fence, fence)
+	if err := base.checkFence(fence); err != nil {
+		return nil, nil, nil, fmt.Errorf("append to table: %w", err)
 	}
 	ends, firsts, epochs := maps.Clone(base.Ends), map[int32]int64{}, map[int32]epoch.History{}
 	for _, f := range files {

@@ -19,8 +19,8 @@ import (
 func (t *Table) DropBefore(
 	ctx context.Context, base *State, fence int64, starts map[int32]int64,
 ) (*State, []File, error) {
-	if base.Fence > fence {
-		return nil, nil, fmt.Errorf("drop files from table: %w: %d above %d", ErrFenced, base.Fence, fence)
+	if err := base.checkFence(fence); err != nil {
+		return nil, nil, fmt.Errorf("drop files from table: %w", err)
 	}
 	files, err := t.Files(ctx, base)
 	if err != nil {

@@ -10,7 +10,6 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
-	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
 	"github.com/korvet-io/korvet/internal/iceberg/keyindex"
@@ -61,27 +60,19 @@ func newEdits(v version, fence int64, o datafile.Options) *edits {
 func (t *Table) commitLatest(
 	ctx context.Context, e *edits, uploaded []Added, prepare func(*State) error,
 ) (after *State, err error) {
-	attempted := false
-	err = t.WithLatest(ctx, func(s *State) (err error) {
-		if s.Fence > e.fence {
-			return fmt.Errorf("%w: %d above %d", ErrFenced, s.Fence, e.fence)
+	outcome := errAborted // of the last attempt
+	err = t.WithLatest(ctx, func(s *State) error {
+		if err := s.checkFence(e.fence); err != nil {
+			return err
 		}
-		if err = prepare(s); err == nil {
-			attempted = true
-			after, err = t.commitEdits(ctx, s, e)
+		if err := prepare(s); err != nil {
+			return err
 		}
-		return err
+		after, outcome = t.commitEdits(ctx, s, e)
+		return outcome
 	})
-	if !attempted || notCommitted(err) { // after other errors the files may be committed; if not, Sweep deletes them
-		t.discard(ctx, uploaded)
-	}
+	t.discardUnlessCommitted(ctx, uploaded, outcome)
 	return after, err
-}
-
-// notCommitted reports whether an error guarantees that a commit changed nothing.
-func notCommitted(err error) bool {
-	return errors.Is(err, chain.ErrConflict) || errors.Is(err, chain.ErrStale) || errors.Is(err, errAborted) ||
-		errors.Is(err, ErrColumns)
 }
 
 // commitEdits commits edits on top of a state.
@@ -96,9 +87,8 @@ func (t *Table) commitEdits(ctx context.Context, s *State, e *edits) (after *Sta
 		t.discard(ctx, x.written)
 		return nil, err
 	}
-	if after, err = t.commitVersion(ctx, s, current, next, &e.commitDetails); notCommitted(err) {
-		t.discard(ctx, x.written)
-	}
+	after, err = t.commitVersion(ctx, s, current, next, &e.commitDetails)
+	t.discardUnlessCommitted(ctx, x.written, err)
 	return after, err
 }
 

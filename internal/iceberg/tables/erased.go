@@ -48,8 +48,8 @@ func (t *Table) MarkChecked(
 	}
 	maps.Copy(properties, checked.raised(erasedProperty, checked.Erased, erased))
 	err = t.WithLatest(ctx, func(s *State) (err error) {
-		if s.Fence > fence {
-			return fmt.Errorf("%w: %d above %d", ErrFenced, s.Fence, fence)
+		if err := s.checkFence(fence); err != nil {
+			return err
 		}
 		for p, offset := range erased {
 			if epoch.Fork(checked.Epochs[p], checked.Ends[p], s.Epochs[p], s.Ends[p]) < offset {

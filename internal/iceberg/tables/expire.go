@@ -22,8 +22,8 @@ type Rules struct {
 // until those pass their max-ref-age-ms. Reclaim deletes the files later, once they are unreferenced and no reader can
 // be using them.
 func (t *Table) Expire(ctx context.Context, base *State, fence int64, r Rules) (*State, int, error) {
-	if base.Fence > fence {
-		return nil, 0, fmt.Errorf("expire snapshots: %w: %d above %d", ErrFenced, base.Fence, fence)
+	if err := base.checkFence(fence); err != nil {
+		return nil, 0, fmt.Errorf("expire snapshots: %w", err)
 	}
 	m := base.version.Metadata
 	if !m.Properties().GetBool(table.GCEnabledKey, true) {

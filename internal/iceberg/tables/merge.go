@@ -9,7 +9,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -100,8 +99,8 @@ type Merged struct {
 // are separate commits before and after it. Appends may run concurrently. With nothing to do it returns base. It holds
 // a few pages of each open file and one row group in memory.
 func (t *Table) Merge(ctx context.Context, base *State, fence int64, r MergeRules) (*State, Merged, error) {
-	if base.Fence > fence {
-		return nil, Merged{}, fmt.Errorf("merge files of table: %w: %d above %d", ErrFenced, base.Fence, fence)
+	if err := base.checkFence(fence); err != nil {
+		return nil, Merged{}, fmt.Errorf("merge files of table: %w", err)
 	}
 	s, m, err := t.merge(ctx, base, fence, &r)
 	if err != nil {
@@ -211,20 +210,6 @@ func (t *Table) mergeGroups(
 		return nil, err
 	}
 	return slices.Concat(written...), nil
-}
-
-// discardTimeout keeps a store that hangs from delaying a shutdown.
-const discardTimeout = 3 * time.Second
-
-// discard deletes uncommitted files on a best-effort basis. Sweep deletes any that remain.
-func (t *Table) discard(ctx context.Context, files []Added) {
-	for _, f := range files {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), discardTimeout)
-		err := t.store.Delete(ctx, []string{f.Location})
-		if cancel(); errors.Is(err, context.DeadlineExceeded) {
-			return
-		}
-	}
 }
 
 // mergeGroup writes the rows of a group's files to new files. After an error it returns the files that may exist.

@@ -49,36 +49,32 @@ type rewrite struct {
 // commitRewrite commits on the newest state, provided that the sources are still in the table with the same rows
 // deleted.
 func (t *Table) commitRewrite(ctx context.Context, fence int64, r *rewrite) (after *State, err error) {
-	attempted := false
+	outcome := errAborted // of the last attempt
 	err = t.WithLatest(ctx, func(s *State) error {
-		if s.Fence > fence {
-			return fmt.Errorf("%w: %d above %d", ErrFenced, s.Fence, fence)
+		if err := s.checkFence(fence); err != nil {
+			return err
 		}
 		files, err := t.Files(ctx, s)
 		if err != nil {
 			return err
 		}
 		if s.Compacted() && len(r.sources) > 0 {
-			attempted = true
-			after, err = t.rewriteCompacted(ctx, s, fence, files, r)
-			return err
+			after, outcome = t.rewriteCompacted(ctx, s, fence, files, r)
+			return outcome
 		}
 		change, err := r.rebase(s, files)
 		if err != nil {
 			return err
 		}
-		change.fence, attempted = fence, true
+		change.fence = fence
 		if r.promote {
-			after, err = t.promote(ctx, s, fence, r.columns)
+			after, outcome = t.promote(ctx, s, fence, r.columns)
 		} else {
-			after, err = t.replace(ctx, s, change)
+			after, outcome = t.replace(ctx, s, change)
 		}
-		return err
+		return outcome
 	})
-	// After other errors the files may be committed; if not, Sweep deletes them.
-	if !attempted || errors.Is(err, chain.ErrConflict) {
-		t.discard(ctx, r.written)
-	}
+	t.discardUnlessCommitted(ctx, r.written, outcome)
 	return after, err
 }
 

@@ -96,8 +96,8 @@ func (t *Table) cleanable(ctx context.Context, fence int64) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.Fence > fence {
-		return nil, fmt.Errorf("%w: %d above %d", ErrFenced, s.Fence, fence)
+	if err := s.checkFence(fence); err != nil {
+		return nil, err
 	}
 	if t.chain.Catalog != nil && !s.version.Metadata.Properties().GetBool(table.GCEnabledKey, true) {
 		return nil, nil

@@ -142,6 +142,14 @@ func (s *State) Snapshot() int64 {
 	return 0
 }
 
+// checkFence returns ErrFenced if a worker with a higher fence has committed to the table.
+func (s *State) checkFence(fence int64) error {
+	if s.Fence > fence {
+		return fmt.Errorf("%w: %d above %d", ErrFenced, s.Fence, fence)
+	}
+	return nil
+}
+
 // Raw returns the contents of the state's metadata file. The caller must not modify them.
 func (s *State) Raw() []byte { return s.version.Raw }
 

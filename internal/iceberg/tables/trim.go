@@ -12,7 +12,6 @@ import (
 	"github.com/apache/iceberg-go"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 )
 
@@ -57,8 +56,8 @@ func (s *State) LogStart(partition int32, files []File) int64 {
 
 // SetStarts raises the stored log starts. If none rises, it returns base.
 func (t *Table) SetStarts(ctx context.Context, base *State, fence int64, starts map[int32]int64) (*State, error) {
-	if base.Fence > fence {
-		return nil, fmt.Errorf("store log starts: %w: %d above %d", ErrFenced, base.Fence, fence)
+	if err := base.checkFence(fence); err != nil {
+		return nil, fmt.Errorf("store log starts: %w", err)
 	}
 	properties := base.raised(startProperty, base.Starts, starts)
 	if len(properties) == 0 {
@@ -144,8 +143,8 @@ func (t *Table) commitTrims(
 	ctx context.Context, fence int64, starts map[int32]int64, deletes []iceberg.DataFile,
 ) (after *State, err error) {
 	err = t.WithLatest(ctx, func(s *State) error {
-		if s.Fence > fence {
-			return fmt.Errorf("%w: %d above %d", ErrFenced, s.Fence, fence)
+		if err := s.checkFence(fence); err != nil {
+			return err
 		}
 		files, err := t.Files(ctx, s)
 		if err != nil {
@@ -162,10 +161,8 @@ func (t *Table) commitTrims(
 		after, err = t.addDeletes(ctx, s, fence, s.raised(startProperty, s.Starts, wanted), deletes)
 		return err
 	})
-	if errors.Is(err, chain.ErrConflict) { // after other errors the files may be committed; if not, Sweep deletes them
-		for _, d := range deletes {
-			t.discard(ctx, []Added{{Location: d.FilePath()}})
-		}
+	for _, d := range deletes {
+		t.discardUnlessCommitted(ctx, []Added{{Location: d.FilePath()}}, err)
 	}
 	return after, err
 }

@@ -2,7 +2,6 @@ package tables
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -10,7 +9,6 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
-	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/record/epoch"
 )
@@ -33,8 +31,8 @@ func (t *Table) Truncate(
 	ctx context.Context, base *State, fence int64, cuts map[int32]Cut, check func(context.Context) error,
 	o datafile.Options,
 ) (*State, []File, error) {
-	if base.Fence > fence {
-		return nil, nil, fmt.Errorf("truncate table: %w: %d above %d", ErrFenced, base.Fence, fence)
+	if err := base.checkFence(fence); err != nil {
+		return nil, nil, fmt.Errorf("truncate table: %w", err)
 	}
 	s, removed, others, err := t.rewindCompacted(ctx, base, fence, cuts, check)
 	if err == nil && (len(others) > 0 || len(cuts) == 0) {
@@ -90,20 +88,15 @@ func (t *Table) truncate(
 		cut.setProperties(change.properties, base, p)
 	}
 	s, err := t.replace(ctx, base, &change)
-	if errors.Is(err, chain.ErrConflict) || errors.Is(err, chain.ErrStale) || errors.Is(err, errAborted) {
-		t.discard(ctx, written)
-	}
+	t.discardUnlessCommitted(ctx, written, err)
 	return s, removed, err
 }
-
-// errAborted marks a truncation whose final check failed.
-var errAborted = errors.New("aborted")
 
 // Untruncate reverts a Truncate that was made with the same fence and led from before to after. After
 // chain.ErrConflict, chain.ErrStale or ErrFenced, nothing was changed.
 func (t *Table) Untruncate(ctx context.Context, before, after *State, fence int64) (*State, error) {
-	if after.Fence > fence {
-		return nil, fmt.Errorf("revert truncation: %w: %d above %d", ErrFenced, after.Fence, fence)
+	if err := after.checkFence(fence); err != nil {
+		return nil, fmt.Errorf("revert truncation: %w", err)
 	}
 	properties := iceberg.Properties{fenceProperty: strconv.FormatInt(fence, 10)}
 	for name, value := range before.version.Metadata.Properties() {

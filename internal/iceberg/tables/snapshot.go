@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"strings"
@@ -55,8 +56,23 @@ func (t *Table) writeList(
 func (t *Table) commitSnapshot(
 	ctx context.Context, base *State, s *table.Snapshot, updates ...table.Update,
 ) (*State, error) {
-	return t.change(ctx, base, append(updates, table.NewAddSnapshotUpdate(s),
-		table.NewSetSnapshotRefUpdate(table.MainBranch, s.SnapshotID, table.BranchRef, 0, 0, 0)))
+	updates = append(updates, table.NewAddSnapshotUpdate(s), moveMain(base.version.Metadata, s.SnapshotID))
+	return t.change(ctx, base, updates)
+}
+
+// moveMain returns the update that makes a snapshot the current one. It replaces the whole branch, so it repeats the
+// retention that an engine has set on it.
+func moveMain(m table.Metadata, snapshot int64) table.Update {
+	ref := maps.Collect(m.Refs())[table.MainBranch]
+	return table.NewSetSnapshotRefUpdate(table.MainBranch, snapshot, table.BranchRef,
+		orZero(ref.MaxRefAgeMs), orZero(ref.MaxSnapshotAgeMs), orZero(ref.MinSnapshotsToKeep))
+}
+
+func orZero[T any](p *T) (value T) {
+	if p != nil {
+		value = *p
+	}
+	return value
 }
 
 // appendWithoutRows commits the properties of an append that has no file. An external catalog compares only snapshots,

@@ -2,6 +2,7 @@ package tables
 
 import (
 	"errors"
+	"maps"
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
@@ -32,5 +33,23 @@ func TestDelayedAppendWithoutRowsCannotLowerTheEndInAnExternalCatalog(t *testing
 	}
 	if rows := len(offsets(t, stale, state(t, stale), 0)); rows != 20 {
 		t.Errorf("the table has %d rows, want 20", rows)
+	}
+}
+
+func TestCommitsKeepTheRetentionOfBranchMain(t *testing.T) {
+	t.Parallel()
+	tb, s := appended(t)
+	branch := setRef("main", "branch", s.Snapshot())
+	branch["min-snapshots-to-keep"] = 7
+	branch["max-snapshot-age-ms"] = 86_400_000
+	requireOK(t, commitJSON(t, tb, branch))
+	s, _, err := tb.DropBefore(t.Context(), copyMore(t, tb), 1, map[int32]int64{0: 100})
+	requireOK(t, err)
+	s, err = tb.commitCheckpoint(t.Context(), s, 1, nil)
+	requireOK(t, err)
+	ref := maps.Collect(s.version.Metadata.Refs())["main"]
+	count, age := orZero(ref.MinSnapshotsToKeep), orZero(ref.MaxSnapshotAgeMs)
+	if count != 7 || age != 86_400_000 {
+		t.Errorf("main keeps %d snapshots for %d ms", count, age)
 	}
 }

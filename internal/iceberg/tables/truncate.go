@@ -110,8 +110,7 @@ func (t *Table) Untruncate(ctx context.Context, before, after *State, fence int6
 	}
 	updates := table.Updates{table.NewSetPropertiesUpdate(properties)}
 	if s := before.version.Metadata.CurrentSnapshot(); s != nil {
-		updates = append(updates,
-			table.NewSetSnapshotRefUpdate(table.MainBranch, s.SnapshotID, table.BranchRef, 0, 0, 0))
+		updates = append(updates, moveMain(after.version.Metadata, s.SnapshotID))
 	}
 	m, err := update(after.version.Metadata, updates, after.version.Location)
 	if err != nil {

@@ -293,3 +293,11 @@ func TestStatisticsOfASnapshotThatIsRemoved(t *testing.T) {
 		}
 	}
 }
+
+func entriesOf(files []File) []iceberg.DataFile {
+	list := make([]iceberg.DataFile, len(files))
+	for i, f := range files {
+		list[i] = f.entry
+	}
+	return list
+}

@@ -69,11 +69,11 @@ func (t *Table) evolve(
 	if err != nil {
 		return nil, err
 	}
-	change, columns := rewrite{read: files}, set.Columns()
-	untypedUntil := base.UntypedUntil()
+	columns, untypedUntil := set.Columns(), base.UntypedUntil()
 	lacking := func(f *File) bool { return f.NeedsBackfill(columns, untypedUntil) }
-	if slices.ContainsFunc(columns, pending) && !anyFile(files.Data, lacking) {
-		set, change.blocks, change.promote = set.Promoted(), lacking, true
+	promotes := slices.ContainsFunc(columns, pending) && !anyFile(files.Data, lacking)
+	if promotes {
+		set = set.Promoted()
 	} else {
 		set = set.Pruned(func(id int) bool {
 			return anyFile(files.Data, func(f *File) bool { return !f.Own() || f.counts(id) })
@@ -82,6 +82,10 @@ func (t *Table) evolve(
 	if set.Version() == 0 {
 		return base, nil
 	}
-	change.columns = set.Columns()
-	return t.commitRewrite(ctx, fence, &change)
+	change := &rewrite{read: files, columns: set.Columns()}
+	if promotes {
+		change.blocks = lacking
+		return t.commitPromotion(ctx, fence, change)
+	}
+	return t.commitRewrite(ctx, fence, change)
 }

@@ -37,9 +37,9 @@ func appendWithoutCounts(t *testing.T, tb *Table, a Added) {
 	entry, err := iceberg.NewDataFileBuilder(newSpec(), iceberg.EntryContentData, a.Location, iceberg.ParquetFile,
 		map[int]any{partitionFieldID: a.Partition}, nil, nil, a.Rows, a.Bytes)
 	if err == nil {
-		_, err = tb.replace(t.Context(), state(t, tb), &replacement{
-			operation: table.OpAppend, add: []iceberg.DataFile{entry.Build()},
-		})
+		change := &fileChange{}
+		change.add(entry.Build(), unsequenced)
+		_, err = tb.commitFiles(t.Context(), state(t, tb), change, &commitDetails{operation: table.OpAppend})
 	}
 	if err != nil {
 		t.Fatal(err)

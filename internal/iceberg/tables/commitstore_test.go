@@ -68,7 +68,13 @@ func TestLoadAndAppendTakeFiveRoundTrips(t *testing.T) {
 // Engines may keep manifests that hold only deleted entries. The library cannot merge a group of those alone.
 func TestManifestsWithoutLiveFilesDoNotBlockCopying(t *testing.T) {
 	t.Parallel()
-	tb, s := appended(t)
+	tb := newTable(t)
+	s := state(t, tb)
+	for _, file := range []Added{put(t, tb, 0, 0, 300), put(t, tb, 1, 0, 50)} { // a manifest each
+		var err error
+		s, err = tb.Append(t.Context(), s, 1, []Added{file})
+		requireOK(t, err)
+	}
 	var empty []iceberg.ManifestFile
 	for _, starts := range []map[int32]int64{{0: 300}, {1: 50}} {
 		var err error

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/apache/iceberg-go"
+
 	"github.com/korvet-io/korvet/internal/objstore"
 )
 
@@ -26,6 +28,22 @@ func (f *Files) all() iter.Seq[*File] {
 				if !yield(&f.Data[p][i]) {
 					return
 				}
+			}
+		}
+	}
+}
+
+// entries yields the manifest entries of the data files and the delete files, with their sequence numbers.
+func (f *Files) entries() iter.Seq2[iceberg.DataFile, int64] {
+	return func(yield func(iceberg.DataFile, int64) bool) {
+		for file := range f.all() {
+			if !yield(file.entry, file.Sequence) {
+				return
+			}
+		}
+		for _, d := range f.Deletes {
+			if !yield(d.entry, d.Sequence) {
+				return
 			}
 		}
 	}

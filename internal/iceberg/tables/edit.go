@@ -51,11 +51,12 @@ func (s rowSets) add(f *File, position int64) error {
 type edit struct {
 	read    *Files // the files that it was planned on
 	removed []File
-	added   []File  // they hold the removed files' live rows, if any, or new ones
-	dead    rowSets // rows to delete, of read or added files
+	added   []File    // they hold the removed files' live rows, if any, or new ones
+	dead    rowSets   // rows to delete, of read or added files
+	deletes []Deletes // uploaded delete files, each for one data file that must still be in the table
 }
 
-func (e *edit) empty() bool { return len(e.removed)+len(e.added)+len(e.dead) == 0 }
+func (e *edit) empty() bool { return len(e.removed)+len(e.added)+len(e.dead)+len(e.deletes) == 0 }
 
 // uncommitted describes an uploaded data file.
 func uncommitted(a *Added, m table.Metadata) (File, error) {
@@ -63,8 +64,11 @@ func uncommitted(a *Added, m table.Metadata) (File, error) {
 	if err != nil {
 		return File{}, err
 	}
-	return newFile(a.Partition, iceberg.NewManifestEntry(iceberg.EntryStatusADDED, nil, new(int64(unsequenced)), nil, d)),
-		nil
+	return newFile(a.Partition, unsequencedEntry(d)), nil
+}
+
+func unsequencedEntry(d iceberg.DataFile) iceberg.ManifestEntry {
+	return iceberg.NewManifestEntry(iceberg.EntryStatusADDED, nil, new(int64(unsequenced)), nil, d)
 }
 
 func uncommittedFiles(list []Added, m table.Metadata) (files []File, err error) {
@@ -79,10 +83,11 @@ func uncommittedFiles(list []Added, m table.Metadata) (files []File, err error) 
 
 // editor applies edits to one version of a table.
 type editor struct {
-	table   *Table
-	state   *State
-	index   keyindex.Table
-	options datafile.Options
+	table     *Table
+	state     *State
+	compacted bool // see commitDetails
+	index     keyindex.Table
+	options   datafile.Options
 
 	mu      sync.Mutex
 	written []Added // the delete files that may have been uploaded
@@ -95,7 +100,13 @@ func (x *editor) apply(ctx context.Context, e *edit, current *Files, folder stri
 	}
 	gone, present := map[string]bool{}, current.locations()
 	for _, f := range e.removed {
-		if gone[f.Location] = true; !present[f.Location] {
+		if !present[f.Location] {
+			return nil, errObsolete
+		}
+		gone[f.Location] = true
+	}
+	for _, d := range e.deletes {
+		if !present[d.Of] {
 			return nil, errObsolete
 		}
 	}
@@ -106,7 +117,7 @@ func (x *editor) apply(ctx context.Context, e *edit, current *Files, folder stri
 	for _, list := range data {
 		slices.SortStableFunc(list, byFirstOffset)
 	}
-	after := &Files{Data: data, Deletes: current.Deletes}
+	after := &Files{Data: data, Deletes: slices.Concat(current.Deletes, e.deletes)}
 	dead, err := x.deadRows(ctx, e, current, after)
 	if err != nil {
 		return nil, err
@@ -149,15 +160,17 @@ func (x *editor) deadRows(ctx context.Context, e *edit, current, after *Files) (
 }
 
 // deletedSince returns the rows of a file that are deleted in one version and not in an earlier one. It refuses an
-// engine's deletes, which must stay recognisable until they have reached Redis.
+// engine's deletes, which must stay recognisable until they have reached Redis, and all deletes in a plain table.
 func (x *editor) deletedSince(ctx context.Context, earlier, later *Files, f *File) (*datafile.Positions, error) {
 	known, changed := earlier.DeletesOf(f), false
 	for _, d := range later.DeletesOf(f) {
-		if !slices.ContainsFunc(known, func(k *Deletes) bool { return k.Location == d.Location }) {
-			if changed = true; !d.Own() {
-				return nil, errObsolete
-			}
+		if slices.ContainsFunc(known, func(k *Deletes) bool { return k.Location == d.Location }) {
+			continue
 		}
+		if !x.compacted || !d.Own() {
+			return nil, errObsolete
+		}
+		changed = true
 	}
 	if !changed {
 		return nil, nil
@@ -251,20 +264,18 @@ func (x *editor) extendDeletes(
 	x.mu.Lock()
 	x.written = append(x.written, Added{Location: location})
 	x.mu.Unlock()
-	entry, err := x.table.writeDeletes(ctx, x.state, f, location, dead, x.options)
+	d, err := x.table.writeDeletes(ctx, x.state, f, location, dead, x.options)
 	if err != nil {
 		return nil, err
 	}
-	d := newDeletes(f.Partition, iceberg.NewManifestEntry(iceberg.EntryStatusADDED, nil, new(int64(unsequenced)), nil,
-		entry))
 	_, err = x.index.Deleted(location, f.Location, func() (*datafile.Positions, error) { return dead, nil })
-	return append(kept, &d), err
+	return append(kept, d), err
 }
 
-// writeDeletes stores a position delete file for one data file, and returns its manifest entry.
+// writeDeletes stores a position delete file for one data file.
 func (t *Table) writeDeletes(
 	ctx context.Context, s *State, f *File, location string, positions *datafile.Positions, o datafile.Options,
-) (iceberg.DataFile, error) {
+) (*Deletes, error) {
 	var body bytes.Buffer
 	if err := datafile.WriteDeletes(&body, f.Location, positions, o); err != nil {
 		return nil, err
@@ -278,7 +289,8 @@ func (t *Table) writeDeletes(
 		return nil, err
 	}
 	bounds := map[int][]byte{datafile.DeletePathID: []byte(f.Location)} // only these reach a v2 manifest
-	return b.ReferencedDataFile(f.Location).LowerBoundValues(bounds).UpperBoundValues(bounds).Build(), nil
+	entry := b.ReferencedDataFile(f.Location).LowerBoundValues(bounds).UpperBoundValues(bounds).Build()
+	return new(newDeletes(f.Partition, unsequencedEntry(entry))), nil
 }
 
 // deleted returns the rows of a data file that some delete files list. The caller must not modify them.

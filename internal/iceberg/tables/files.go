@@ -66,6 +66,14 @@ type fileCache struct {
 	files     *Files
 }
 
+// entries returns a manifest's live entries, if they are cached.
+func (c *fileCache) entries(m iceberg.ManifestFile) ([]iceberg.ManifestEntry, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	entries, ok := c.manifests[m.FilePath()]
+	return entries, ok
+}
+
 // Files returns a state's files. It reuses the manifests that it read for the previous state.
 func (t *Table) Files(ctx context.Context, s *State) (*Files, error) {
 	t.files.mu.Lock()

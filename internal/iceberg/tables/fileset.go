@@ -61,10 +61,7 @@ func (t *Table) readFileSet(ctx context.Context, s *table.Snapshot, parent *file
 
 // entries returns a manifest's live entries, from the cache if it has them.
 func (t *Table) entries(io fileio.IO, m iceberg.ManifestFile) ([]iceberg.ManifestEntry, error) {
-	t.files.mu.Lock()
-	entries, ok := t.files.manifests[m.FilePath()]
-	t.files.mu.Unlock()
-	if ok {
+	if entries, ok := t.files.entries(m); ok {
 		return entries, nil
 	}
 	if !t.inLocation(m.FilePath()) {

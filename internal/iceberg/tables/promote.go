@@ -14,6 +14,22 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
 )
 
+// commitPromotion commits on the newest state a rewrite whose columns take over the names of others, while all files
+// stay.
+func (t *Table) commitPromotion(ctx context.Context, fence int64, r *rewrite) (after *State, err error) {
+	err = t.WithLatest(ctx, func(s *State) (err error) {
+		if err := s.checkFence(fence); err != nil {
+			return err
+		}
+		if err := t.checkRewrite(ctx, s, r); err != nil {
+			return err
+		}
+		after, err = t.promote(ctx, s, fence, r.columns)
+		return err
+	})
+	return after, err
+}
+
 // promote commits columns whose names moved to other field ids, with a snapshot that takes over every data file.
 //
 // Iceberg needs only the schema change. ClickHouse, however, resolves a filter by name in the schema of the snapshot
@@ -29,7 +45,7 @@ func (t *Table) promote(ctx context.Context, base *State, fence int64, columns [
 	if m.CurrentSnapshot() == nil {
 		return t.change(ctx, base, updates)
 	}
-	s := snapshotWithSameFiles(m, base.Location(), table.Summary{
+	s := snapshotWithSameFiles(m, base.Location()+"/metadata", table.Summary{
 		Operation: table.OpReplace, Properties: iceberg.Properties{fenceProperty: number},
 	})
 	if err := t.takeOverFiles(ctx, m, s); err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/apache/iceberg-go/table"
 
@@ -41,75 +40,51 @@ type rewrite struct {
 	sources []File
 	written []Added
 	columns []jsoncolumns.Column // nil keeps the schema
-	promote bool                 // columns take over the names of others, while all files stay
 	trims   bool                 // rows below the log start were left out
 	blocks  func(*File) bool     // optional: reports a remaining file that makes the change obsolete
 }
 
 // commitRewrite commits on the newest state, provided that the sources are still in the table with the same rows
-// deleted.
-func (t *Table) commitRewrite(ctx context.Context, fence int64, r *rewrite) (after *State, err error) {
-	outcome := errAborted // of the last attempt
-	err = t.WithLatest(ctx, func(s *State) error {
-		if err := s.checkFence(fence); err != nil {
+// deleted. In a compacted table, the rows that korvet has deleted since are deleted from the new files instead.
+func (t *Table) commitRewrite(ctx context.Context, fence int64, r *rewrite) (*State, error) {
+	e := &edits{data: edit{read: r.read, removed: r.sources}}
+	e.commitDetails = commitDetails{fence: fence, operation: table.OpReplace, columns: r.columns}
+	if r.trims {
+		e.operation = table.OpOverwrite // a replace promises the same rows
+	}
+	return t.commitLatest(ctx, e, r.written, func(s *State) (err error) {
+		if err := t.checkRewrite(ctx, s, r); err != nil {
 			return err
 		}
-		files, err := t.Files(ctx, s)
-		if err != nil {
-			return err
+		e.compacted = s.Compacted() && len(r.sources) > 0
+		if e.compacted {
+			e.properties = compactDeletes(s, r.written)
 		}
-		if s.Compacted() && len(r.sources) > 0 {
-			after, outcome = t.rewriteCompacted(ctx, s, fence, files, r)
-			return outcome
-		}
-		change, err := r.rebase(s, files)
-		if err != nil {
-			return err
-		}
-		change.fence = fence
-		if r.promote {
-			after, outcome = t.promote(ctx, s, fence, r.columns)
-		} else {
-			after, outcome = t.replace(ctx, s, change)
-		}
-		return outcome
+		e.data.added, err = uncommittedFiles(r.written, s.version.Metadata)
+		return err
 	})
-	t.discardUnlessCommitted(ctx, r.written, outcome)
-	return after, err
 }
 
-func (r *rewrite) rebase(s *State, files *Files) (*replacement, error) {
-	read := map[string]bool{}
+// checkRewrite returns errObsolete if a state has other columns than a rewrite expects, or a file that blocks it.
+func (t *Table) checkRewrite(ctx context.Context, s *State, r *rewrite) error {
+	files, err := t.Files(ctx, s)
+	if err != nil {
+		return err
+	}
+	if !s.owns(r.columns) {
+		return errObsolete
+	}
+	if r.blocks == nil {
+		return nil
+	}
+	sources := map[string]bool{}
 	for _, f := range r.sources {
-		read[f.Location] = true
+		sources[f.Location] = true
 	}
-	for _, d := range r.read.Deletes {
-		read[d.Location] = true
+	if anyFile(files.Data, func(f *File) bool { return !sources[f.Location] && r.blocks(f) }) {
+		return errObsolete
 	}
-	removed, left := files.split(func(f *File) bool { return read[f.Location] })
-	if len(removed) != len(r.sources) || !s.owns(r.columns) || r.blocks != nil && anyFile(left, r.blocks) {
-		return nil, errObsolete
-	}
-	for _, d := range files.Deletes {
-		if !read[d.Location] && slices.ContainsFunc(removed, func(f File) bool { return d.Concerns(&f) }) {
-			return nil, errObsolete
-		}
-	}
-	change := &replacement{operation: table.OpReplace, remove: entriesOf(removed), columns: r.columns}
-	if r.trims {
-		change.operation = table.OpOverwrite // a replace promises the same rows
-	}
-	if len(removed) > 0 {
-		change.deletes = files.unusedDeletes(left)
-	}
-	for i := range r.written {
-		d, err := newDataFile(&r.written[i], s.version.Metadata)
-		if err != nil {
-			return nil, err
-		}
-		change.add = append(change.add, d)
-	}
-	return change, nil
+	return nil
 }
 
 func anyFile(data map[int32][]File, match func(*File) bool) bool {

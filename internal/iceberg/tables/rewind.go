@@ -25,7 +25,9 @@ func (t *Table) rewindCompacted(
 	ctx context.Context, base *State, fence int64, cuts map[int32]Cut, check func(context.Context) error,
 ) (after *State, removed []File, others map[int32]Cut, err error) {
 	others = map[int32]Cut{}
-	c := &commitDetails{fence: fence, operation: table.OpOverwrite, properties: iceberg.Properties{}, check: check}
+	c := commitDetails{
+		fence: fence, operation: table.OpOverwrite, properties: iceberg.Properties{}, check: check, compacted: true,
+	}
 	var current, next version
 	for p, cut := range cuts {
 		if cut.At >= base.CompactedEnd(p) {

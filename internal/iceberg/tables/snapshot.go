@@ -13,23 +13,22 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 	"github.com/google/uuid"
-
-	"github.com/korvet-io/korvet/internal/iceberg/fileio"
 )
 
-// snapshotWithSameFiles describes a successor of the current snapshot with the same files, which the library cannot
-// make.
-func snapshotWithSameFiles(m table.Metadata, location string, summary table.Summary) *table.Snapshot {
+// snapshotWithSameFiles describes a successor of the current snapshot with the same totals. Its manifest list belongs
+// in a folder.
+func snapshotWithSameFiles(m table.Metadata, folder string, summary table.Summary) *table.Snapshot {
 	s := &table.Snapshot{
 		SnapshotID: 1 + rand.Int64N(math.MaxInt64), SequenceNumber: m.LastSequenceNumber() + 1,
 		TimestampMs: m.LastUpdatedMillis(), SchemaID: &m.CurrentSchema().ID, Summary: &summary,
 	}
-	s.ManifestList = fmt.Sprintf("%s/metadata/snap-%d-0-%s.avro", location, s.SnapshotID, uuid.New())
+	s.ManifestList = fmt.Sprintf("%s/snap-%d-0-%s.avro", folder, s.SnapshotID, uuid.New())
 	parent := m.CurrentSnapshot()
 	if parent == nil {
 		return s
 	}
-	if s.ParentSnapshotID = &parent.SnapshotID; parent.Summary != nil {
+	s.ParentSnapshotID = &parent.SnapshotID
+	if parent.Summary != nil {
 		for name, value := range parent.Summary.Properties {
 			if strings.HasPrefix(name, "total-") {
 				summary.Properties[name] = value
@@ -39,17 +38,23 @@ func snapshotWithSameFiles(m table.Metadata, location string, summary table.Summ
 	return s
 }
 
+// encodeList encodes a snapshot's manifest list.
+func encodeList(m table.Metadata, s *table.Snapshot, manifests []iceberg.ManifestFile) ([]byte, error) {
+	var list bytes.Buffer
+	err := iceberg.WriteManifestList(
+		m.Version(), &list, s.SnapshotID, s.ParentSnapshotID, &s.SequenceNumber, 0, manifests)
+	return list.Bytes(), err
+}
+
 // writeList stores a snapshot's manifest list.
 func (t *Table) writeList(
 	ctx context.Context, m table.Metadata, s *table.Snapshot, manifests []iceberg.ManifestFile,
 ) error {
-	var list bytes.Buffer
-	err := iceberg.WriteManifestList(
-		m.Version(), &list, s.SnapshotID, s.ParentSnapshotID, &s.SequenceNumber, 0, manifests)
+	list, err := encodeList(m, s, manifests)
 	if err != nil {
 		return err
 	}
-	return t.store.Put(ctx, s.ManifestList, &list)
+	return t.store.Put(ctx, s.ManifestList, bytes.NewReader(list))
 }
 
 // commitSnapshot applies updates and makes a snapshot the current one.
@@ -94,18 +99,15 @@ func (t *Table) appendWithoutRows(
 // commitSameFiles commits updates together with a snapshot that has the files of the current one.
 func (t *Table) commitSameFiles(
 	ctx context.Context, base *State, summary table.Summary, updates ...table.Update,
-) (_ *State, err error) {
+) (*State, error) {
 	m := base.version.Metadata
-	s := snapshotWithSameFiles(m, base.Location(), summary)
-	s.TimestampMs = max(s.TimestampMs, time.Now().UnixMilli()) // the library's clock for other snapshots
-	var manifests []iceberg.ManifestFile
-	if parent := m.CurrentSnapshot(); parent != nil {
-		manifests, err = readList(fileio.New(ctx, t.store), parent)
-	}
-	if err == nil {
-		err = t.writeList(ctx, m, s, manifests)
-	}
+	s := snapshotWithSameFiles(m, base.Location()+"/metadata", summary)
+	s.TimestampMs = max(s.TimestampMs, time.Now().UnixMilli())
+	manifests, err := t.currentManifests(ctx, m)
 	if err != nil {
+		return nil, err
+	}
+	if err := t.writeList(ctx, m, s, manifests); err != nil {
 		return nil, err
 	}
 	return t.commitSnapshot(ctx, base, s, updates...)

@@ -6,10 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
@@ -80,33 +79,90 @@ func (t *Table) DeleteBefore(
 	if err != nil {
 		return nil, err
 	}
+	var trim *trimPlan
 	if s.Compacted() {
-		return t.trimCompacted(ctx, files, fence, starts, of, o)
+		trim, err = t.planCompactedTrim(ctx, files, of, starts)
+		if err != nil {
+			return nil, err
+		}
+	} else {
+		trim = t.writeTrims(ctx, s, files, of, starts, o)
+		if trim.edit.empty() {
+			return s, trim.skipped
+		}
 	}
-	written, skipped := make([]iceberg.DataFile, len(of)), make([]error, len(of))
+	e := &edits{data: trim.edit, options: o}
+	e.commitDetails = commitDetails{fence: fence, operation: table.OpDelete, compacted: s.Compacted()}
+	after, err := t.commitLatest(ctx, e, trim.uploaded, func(latest *State) error {
+		e.properties = latest.raised(startProperty, latest.Starts, trim.starts)
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("delete rows below the log start: %w", err)
+	}
+	return after, trim.skipped
+}
+
+// trimPlan is what DeleteBefore commits.
+type trimPlan struct {
+	edit     edit
+	uploaded []Added
+	starts   map[int32]int64 // only of the trimmed partitions, since another may be truncated meanwhile
+	skipped  error           // of the files that cannot be read
+}
+
+// planCompactedTrim finds the rows to delete in a compacted table. Copies delete rows of the same files meanwhile, so
+// the delete files are written with the commit.
+func (t *Table) planCompactedTrim(
+	ctx context.Context, files *Files, of []File, starts map[int32]int64,
+) (*trimPlan, error) {
+	trim := &trimPlan{edit: edit{read: files, dead: rowSets{}}, starts: map[int32]int64{}}
+	present := files.locations()
+	for _, f := range of {
+		if !present[f.Location] {
+			return nil, errObsolete
+		}
+		start := starts[f.Partition]
+		trim.starts[f.Partition] = start
+		add := func(position, _ int64) error { return trim.edit.dead.add(&f, position) }
+		trim.skipped = errors.Join(trim.skipped, t.eachOffset(ctx, &f, f.First, start, add))
+	}
+	return trim, nil
+}
+
+// writeTrims stores the delete files for a plain table. That happens before the commit, which copies wait for.
+func (t *Table) writeTrims(
+	ctx context.Context, s *State, files *Files, of []File, starts map[int32]int64, o datafile.Options,
+) *trimPlan {
+	written, skipped := make([]*Deletes, len(of)), make([]error, len(of))
 	var group errgroup.Group
 	group.SetLimit(trimThreads)
 	for i, f := range of {
 		group.Go(func() error {
-			if written[i], skipped[i] = t.writeTrim(ctx, s, files, &f, starts[f.Partition], o); skipped[i] != nil {
-				skipped[i] = fmt.Errorf("delete rows of %s: %w", f.Location, skipped[i])
+			d, err := t.writeTrim(ctx, s, files, &f, starts[f.Partition], o)
+			if err != nil {
+				skipped[i] = fmt.Errorf("delete rows of %s: %w", f.Location, err)
 			}
+			written[i] = d
 			return nil
 		})
 	}
 	_ = group.Wait() // errors are in skipped
-	if written = slices.DeleteFunc(written, func(d iceberg.DataFile) bool { return d == nil }); len(written) > 0 {
-		if s, err = t.commitTrims(ctx, fence, starts, written); err != nil {
-			return nil, fmt.Errorf("delete rows below the log start: %w", err)
+	trim := &trimPlan{edit: edit{read: files}, starts: map[int32]int64{}, skipped: errors.Join(skipped...)}
+	for _, d := range written {
+		if d != nil {
+			trim.edit.deletes = append(trim.edit.deletes, *d)
+			trim.uploaded = append(trim.uploaded, Added{Location: d.Location})
+			trim.starts[d.Partition] = starts[d.Partition]
 		}
 	}
-	return s, errors.Join(skipped...)
+	return trim
 }
 
 // writeTrim stores position deletes for a file's remaining rows below start. It returns nil if there are none.
 func (t *Table) writeTrim(
 	ctx context.Context, s *State, all *Files, f *File, start int64, o datafile.Options,
-) (iceberg.DataFile, error) {
+) (*Deletes, error) {
 	positions := datafile.NewPositions(f.Rows)
 	err := t.liveOffsets(ctx, all, f, f.First, start, func(position, _ int64) error { return positions.Add(position) })
 	if err != nil || positions.Count() == 0 {
@@ -136,54 +192,4 @@ func (t *Table) liveOffsets(
 		}
 		return do(position, offset)
 	})
-}
-
-// commitTrims adds position delete files, provided that their data files are still in the table.
-func (t *Table) commitTrims(
-	ctx context.Context, fence int64, starts map[int32]int64, deletes []iceberg.DataFile,
-) (after *State, err error) {
-	err = t.WithLatest(ctx, func(s *State) error {
-		if err := s.checkFence(fence); err != nil {
-			return err
-		}
-		files, err := t.Files(ctx, s)
-		if err != nil {
-			return err
-		}
-		wanted := map[int32]int64{} // another partition may have been truncated meanwhile
-		for _, d := range deletes {
-			p, _ := d.Partition()[partitionFieldID].(int32)
-			if !slices.ContainsFunc(files.Data[p], func(f File) bool { return f.Location == *d.ReferencedDataFile() }) {
-				return errObsolete
-			}
-			wanted[p] = starts[p]
-		}
-		after, err = t.addDeletes(ctx, s, fence, s.raised(startProperty, s.Starts, wanted), deletes)
-		return err
-	})
-	for _, d := range deletes {
-		t.discardUnlessCommitted(ctx, []Added{{Location: d.FilePath()}}, err)
-	}
-	return after, err
-}
-
-func (t *Table) addDeletes(
-	ctx context.Context, base *State, fence int64, properties iceberg.Properties, deletes []iceberg.DataFile,
-) (*State, error) {
-	tx, c, err := t.transaction(base)
-	if err != nil {
-		return nil, err
-	}
-	number := strconv.FormatInt(fence, 10)
-	properties[fenceProperty] = number
-	if err := tx.SetProperties(properties); err != nil {
-		return nil, err
-	}
-	if err := tx.NewRowDelta(iceberg.Properties{fenceProperty: number}).AddDeletes(deletes...).Commit(ctx); err != nil {
-		return nil, err
-	}
-	if _, err := tx.Commit(ctx); err != nil {
-		return nil, err
-	}
-	return parseState(c.done)
 }

@@ -54,7 +54,7 @@ func (t *Table) truncate(
 	if err != nil {
 		return nil, nil, err
 	}
-	removed, left := files.split(func(f *File) bool {
+	removed, _ := files.split(func(f *File) bool {
 		cut, ok := cuts[f.Partition]
 		return ok && f.Last >= cut.At
 	})
@@ -63,31 +63,22 @@ func (t *Table) truncate(
 		t.discard(ctx, written)
 		return nil, nil, err
 	}
-	change := replacement{
-		operation: table.OpOverwrite, fence: fence, remove: entriesOf(removed), deletes: files.unusedDeletes(left),
-		properties: iceberg.Properties{},
-		check: func(ctx context.Context) error {
-			if err := check(ctx); err != nil {
-				return fmt.Errorf("%w: %w", errAborted, err)
-			}
-			return nil
-		},
+	added, err := uncommittedFiles(written, base.version.Metadata)
+	if err != nil {
+		t.discard(ctx, written)
+		return nil, nil, err
+	}
+	e := &edits{data: edit{read: files, removed: removed, added: added}}
+	e.commitDetails = commitDetails{
+		fence: fence, operation: table.OpOverwrite, properties: iceberg.Properties{}, check: check,
 	}
 	if len(written) == 0 {
-		change.operation = table.OpDelete
-	}
-	for i := range written {
-		d, err := newDataFile(&written[i], base.version.Metadata)
-		if err != nil {
-			t.discard(ctx, written)
-			return nil, nil, err
-		}
-		change.add = append(change.add, d)
+		e.operation = table.OpDelete
 	}
 	for p, cut := range cuts {
-		cut.setProperties(change.properties, base, p)
+		cut.setProperties(e.properties, base, p)
 	}
-	s, err := t.replace(ctx, base, &change)
+	s, err := t.commitEdits(ctx, base, e)
 	t.discardUnlessCommitted(ctx, written, err)
 	return s, removed, err
 }

@@ -2,10 +2,11 @@ package tables
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
+	"strings"
 	"time"
 
 	"github.com/apache/iceberg-go"
@@ -16,61 +17,22 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/fileio"
 )
 
-// The Iceberg library cannot add data files, add position deletes and replace older delete files in one snapshot.
+// This file writes every snapshot that adds or removes files. See docs/adr/table-commits.md for why the Iceberg
+// library's transactions do not.
 
-const (
-	// maxSmallManifests is how many small manifests of one content a snapshot has before they are merged.
-	maxSmallManifests  = 16
-	smallManifestBytes = 1 << 20
-)
+// manifestThreads is how many manifests a commit reads or uploads at a time.
+const manifestThreads = 32
 
-// writeSnapshot stores the manifests of a snapshot that has the files after, and follows the current one of m, which
-// has the files before.
-func (t *Table) writeSnapshot(
-	ctx context.Context, m table.Metadata, summary table.Summary, before, after *Files,
-) (*table.Snapshot, error) {
-	var current []iceberg.ManifestFile
-	if parent := m.CurrentSnapshot(); parent != nil {
-		var err error
-		if current, err = readList(fileio.New(ctx, t.store), parent); err != nil {
-			return nil, err
-		}
-	}
-	s := snapshotWithSameFiles(m, t.chain.Location, summary)
-	s.TimestampMs = max(s.TimestampMs, time.Now().UnixMilli())
-	was, is := before.locations(), after.locations()
-	summarize(s.Summary, tally(after, nil), tally(after, was), tally(before, is))
-
-	changes := []*manifestChange{{content: iceberg.ManifestContentData}, {content: iceberg.ManifestContentDeletes}}
-	for f := range after.all() {
-		if !was[f.Location] {
-			changes[0].add(f.entry, f.Sequence)
-		}
-	}
-	for _, d := range after.Deletes {
-		if !was[d.Location] {
-			changes[1].add(d.entry, d.Sequence)
-		}
-	}
-	var group errgroup.Group
-	for _, c := range changes {
-		group.Go(func() error { return t.writeManifest(ctx, m, s.SnapshotID, c, current, is) })
-	}
-	if err := group.Wait(); err != nil {
-		return nil, err
-	}
-	return s, t.writeList(ctx, m, s, slices.Concat(changes[0].manifests, changes[1].manifests))
-}
-
-// manifestChange collects a snapshot's manifests of one content.
-type manifestChange struct {
-	content   iceberg.ManifestContent
-	added     []iceberg.ManifestEntry
-	manifests []iceberg.ManifestFile
+// fileChange is the data files and delete files that a snapshot adds and removes.
+type fileChange struct {
+	added   []iceberg.ManifestEntry
+	removed []iceberg.DataFile
+	// total counts all files of the snapshot. If it is nil, the totals follow from the parent's summary.
+	total *fileCounts
 }
 
 // add lists a file. One that returns from an earlier version keeps its sequence number, and so its deletes.
-func (c *manifestChange) add(f iceberg.DataFile, sequence int64) {
+func (c *fileChange) add(f iceberg.DataFile, sequence int64) {
 	number := &sequence
 	if sequence == unsequenced {
 		number = nil
@@ -78,120 +40,298 @@ func (c *manifestChange) add(f iceberg.DataFile, sequence int64) {
 	c.added = append(c.added, iceberg.NewManifestEntry(iceberg.EntryStatusADDED, nil, number, nil, f))
 }
 
-// writeManifest keeps the current manifests of a content whose files all stay. It writes one more, with the added files
-// and the entries of the others.
-func (t *Table) writeManifest(
-	ctx context.Context, m table.Metadata, snapshot int64, c *manifestChange, current []iceberg.ManifestFile,
-	stays map[string]bool,
-) error {
-	carried, err := t.carryOver(ctx, c, current, stays)
-	if err != nil || len(c.added)+len(carried) == 0 {
-		return err
-	}
-	var body bytes.Buffer
-	w, err := iceberg.NewManifestWriter(m.Version(), &body, m.PartitionSpec(), m.CurrentSchema(), snapshot,
-		iceberg.WithManifestWriterContent(c.content))
-	if err != nil {
-		return err
-	}
-	for i, e := range slices.Concat(c.added, carried) {
-		write := w.Delete
-		if i < len(c.added) {
-			write = w.Add
-		} else if stays[e.DataFile().FilePath()] {
-			write = w.Existing
+// difference returns the change that leads from one list of files to another.
+func difference(before, after *Files) *fileChange {
+	c := &fileChange{total: &fileCounts{}}
+	was, is := before.locations(), after.locations()
+	for f, sequence := range after.entries() {
+		c.total.add(f)
+		if !was[f.FilePath()] {
+			c.add(f, sequence)
 		}
-		if err := write(e); err != nil {
+	}
+	for f := range before.entries() {
+		if !is[f.FilePath()] {
+			c.removed = append(c.removed, f)
+		}
+	}
+	return c
+}
+
+// manifestRules determines where a snapshot's manifests are stored, and when they are merged.
+type manifestRules struct {
+	folder      string
+	merges      bool
+	minCount    int // the newest manifests are merged once there are this many
+	targetBytes int64
+}
+
+// manifestRulesOf returns the rules that a table's properties set for all its writers.
+func manifestRulesOf(p iceberg.Properties, location string) manifestRules {
+	return manifestRules{
+		folder:      cmp.Or(strings.TrimRight(p[table.WriteMetadataPathKey], "/"), location+"/metadata"),
+		merges:      p.GetBool(table.ManifestMergeEnabledKey, table.ManifestMergeEnabledDefault),
+		minCount:    p.GetInt(table.ManifestMinMergeCountKey, table.ManifestMinMergeCountDefault),
+		targetBytes: p.GetInt64(table.ManifestTargetSizeBytesKey, table.ManifestTargetSizeBytesDefault),
+	}
+}
+
+// compactedManifestRules returns the rules for compaction. Most of its commits replace delete files, and so rewrite
+// their manifests, which must therefore stay small.
+func compactedManifestRules(location string) manifestRules {
+	return manifestRules{folder: location + "/metadata", merges: true, minCount: 17, targetBytes: 1 << 20}
+}
+
+// manifestKind is what all entries of a manifest have in common.
+type manifestKind struct {
+	content iceberg.ManifestContent
+	spec    int32
+}
+
+func kindOfFile(f iceberg.DataFile) manifestKind {
+	if f.ContentType() == iceberg.EntryContentData {
+		return manifestKind{iceberg.ManifestContentData, f.SpecID()}
+	}
+	return manifestKind{iceberg.ManifestContentDeletes, f.SpecID()}
+}
+
+// manifestGroup is adjacent manifests of one kind, newest first, after the entries that the snapshot adds to them.
+type manifestGroup struct {
+	kind      manifestKind
+	added     []iceberg.ManifestEntry
+	manifests []iceberg.ManifestFile
+}
+
+// groupByKind returns one group for each kind, those of data files first.
+func groupByKind(added []iceberg.ManifestEntry, manifests []iceberg.ManifestFile) (groups []*manifestGroup) {
+	of := func(kind manifestKind) *manifestGroup {
+		for _, g := range groups {
+			if g.kind == kind {
+				return g
+			}
+		}
+		groups = append(groups, &manifestGroup{kind: kind})
+		return groups[len(groups)-1]
+	}
+	for _, e := range added {
+		g := of(kindOfFile(e.DataFile()))
+		g.added = append(g.added, e)
+	}
+	for _, m := range manifests {
+		g := of(manifestKind{m.ManifestContent(), m.PartitionSpecID()})
+		g.manifests = append(g.manifests, m)
+	}
+	slices.SortStableFunc(groups, func(a, b *manifestGroup) int { return cmp.Compare(a.kind.content, b.kind.content) })
+	return groups
+}
+
+// count returns how many manifests the group has if none are merged.
+func (g *manifestGroup) count() int { return len(g.manifests) + min(len(g.added), 1) }
+
+// pack splits a group into bins of up to a size, newest first. It fills them from the oldest manifest on, so that the
+// full ones stay the same from commit to commit.
+func (g *manifestGroup) pack(targetBytes int64) (bins []*manifestGroup) {
+	end, size := len(g.manifests), int64(0)
+	closeBin := func(start int) {
+		bins = append(bins, &manifestGroup{kind: g.kind, manifests: g.manifests[start:end]})
+		end, size = start, 0
+	}
+	for i, m := range slices.Backward(g.manifests) {
+		if size > 0 && size+m.Length() > targetBytes {
+			closeBin(i + 1)
+		}
+		size += m.Length()
+	}
+	if size > 0 && size >= targetBytes {
+		closeBin(0)
+	}
+	bins = append(bins, &manifestGroup{kind: g.kind, added: g.added, manifests: g.manifests[:end]})
+	slices.Reverse(bins)
+	return bins
+}
+
+// snapshotWriter encodes the manifests and the manifest list of one snapshot, and then uploads them together.
+type snapshotWriter struct {
+	table    *Table
+	metadata table.Metadata // with the snapshot's schema; its current snapshot is the parent
+	rules    manifestRules
+
+	snapshot *table.Snapshot
+	removed  map[string]bool   // the files that leave the table
+	outdated map[string]bool   // the parent's manifests that list one of them, or no live file
+	encoded  map[string][]byte // by location
+}
+
+// encode prepares a snapshot with a change. Unless that removes files, it reads only the manifests that it merges.
+func (w *snapshotWriter) encode(ctx context.Context, change *fileChange, summary table.Summary) error {
+	w.snapshot = snapshotWithSameFiles(w.metadata, w.rules.folder, summary)
+	w.snapshot.TimestampMs = max(w.snapshot.TimestampMs, time.Now().UnixMilli())
+	w.encoded = map[string][]byte{}
+	summarize(w.snapshot.Summary, change)
+	if len(change.added) > 0 {
+		if err := checkSpec(w.metadata.PartitionSpec()); err != nil {
 			return err
 		}
 	}
-	if err := w.Close(); err != nil {
-		return err
-	}
-	location := fmt.Sprintf("%s/metadata/%s-m0.avro", t.chain.Location, uuid.New())
-	manifest, err := w.ToManifestFile(location, int64(body.Len()))
+	current, err := w.table.currentManifests(ctx, w.metadata)
 	if err != nil {
 		return err
 	}
-	c.manifests = append([]iceberg.ManifestFile{manifest}, c.manifests...)
-	return t.store.Put(ctx, location, &body)
+	if err := w.findOutdated(ctx, current, change.removed); err != nil {
+		return err
+	}
+	var manifests []iceberg.ManifestFile
+	for _, g := range groupByKind(change.added, current) {
+		list, err := w.encodeGroup(ctx, g)
+		if err != nil {
+			return err
+		}
+		manifests = append(manifests, list...)
+	}
+	w.encoded[w.snapshot.ManifestList], err = encodeList(w.metadata, w.snapshot, manifests)
+	return err
 }
 
-// carryOver adds the manifests that can be kept to c, and returns the entries of the others.
-func (t *Table) carryOver(
-	ctx context.Context, c *manifestChange, current []iceberg.ManifestFile, stays map[string]bool,
-) (carried []iceberg.ManifestEntry, err error) {
-	small := func(m iceberg.ManifestFile) bool {
-		return m.ManifestContent() == c.content && m.Length() < smallManifestBytes
+// checkSpec refuses a partitioning that an engine has changed through an external catalog. korvet's files would lack
+// the other partition values, and queries would skip them.
+func checkSpec(spec iceberg.PartitionSpec) error {
+	if spec.NumFields() != 1 || spec.Field(0).FieldID != partitionFieldID {
+		return fmt.Errorf("partition spec %d does not partition by the topic's partition alone", spec.ID())
 	}
-	count := 0
-	for _, m := range current {
-		if small(m) {
-			count++
-		}
+	return nil
+}
+
+// findOutdated finds the manifests that the snapshot cannot keep.
+func (w *snapshotWriter) findOutdated(
+	ctx context.Context, manifests []iceberg.ManifestFile, removed []iceberg.DataFile,
+) error {
+	if len(removed) == 0 {
+		return nil
 	}
-	leaves := func(e iceberg.ManifestEntry) bool { return !stays[e.DataFile().FilePath()] }
-	for _, m := range current {
-		if m.ManifestContent() != c.content {
-			continue
+	w.removed, w.outdated = map[string]bool{}, map[string]bool{}
+	for _, f := range removed {
+		w.removed[f.FilePath()] = true
+	}
+	entries, err := w.table.entriesOfAll(ctx, manifests)
+	if err != nil {
+		return err
+	}
+	for i, m := range manifests {
+		w.outdated[m.FilePath()] = len(entries[i]) == 0 || slices.ContainsFunc(entries[i], w.removes)
+	}
+	return nil
+}
+
+func (w *snapshotWriter) removes(e iceberg.ManifestEntry) bool {
+	return w.removed[e.DataFile().FilePath()]
+}
+
+func (w *snapshotWriter) isOutdated(m iceberg.ManifestFile) bool { return w.outdated[m.FilePath()] }
+
+// encodeGroup returns the snapshot's manifests of one kind. Each bin gets at most one new manifest, with its added
+// files and the entries of the manifests that are outdated or merged.
+func (w *snapshotWriter) encodeGroup(ctx context.Context, g *manifestGroup) (list []iceberg.ManifestFile, _ error) {
+	if len(g.added) == 0 && !slices.ContainsFunc(g.manifests, w.isOutdated) {
+		return g.manifests, nil
+	}
+	for i, bin := range g.pack(w.rules.targetBytes) {
+		stillGrows := i == 0 && bin.count() < w.rules.minCount
+		merges := w.rules.merges && bin.count() > 1 && !stillGrows
+		var replaced, kept []iceberg.ManifestFile
+		for _, m := range bin.manifests {
+			if merges || w.isOutdated(m) {
+				replaced = append(replaced, m)
+			} else {
+				kept = append(kept, m)
+			}
 		}
-		entries, err := t.entries(fileio.New(ctx, t.store), m)
+		entries, err := w.table.entriesOfAll(ctx, replaced)
 		if err != nil {
 			return nil, err
 		}
-		if len(entries) == 0 || count >= maxSmallManifests && small(m) || slices.ContainsFunc(entries, leaves) {
-			carried = append(carried, entries...)
-		} else {
-			c.manifests = append(c.manifests, m)
+		carried := slices.Concat(entries...)
+		if len(bin.added)+len(carried) > 0 {
+			m, err := w.encodeManifest(g.kind, bin.added, carried)
+			if err != nil {
+				return nil, err
+			}
+			list = append(list, m)
 		}
+		list = append(list, kept...)
 	}
-	return carried, nil
+	return list, nil
 }
 
-// fileTally counts files for a snapshot's summary.
-type fileTally struct{ dataFiles, records, deleteFiles, positions, bytes int64 }
-
-// tally counts the files that are not in except.
-func tally(files *Files, except map[string]bool) (n fileTally) {
-	for f := range files.all() {
-		if !except[f.Location] {
-			n.dataFiles, n.records, n.bytes = n.dataFiles+1, n.records+f.Rows, n.bytes+f.Bytes
+// encodeManifest encodes added entries, and entries that are carried over from the parent's manifests.
+func (w *snapshotWriter) encodeManifest(
+	kind manifestKind, added, carried []iceberg.ManifestEntry,
+) (iceberg.ManifestFile, error) {
+	spec := w.metadata.PartitionSpecByID(int(kind.spec))
+	if spec == nil {
+		return nil, fmt.Errorf("unknown partition spec %d", kind.spec)
+	}
+	var body bytes.Buffer
+	out, err := iceberg.NewManifestWriter(w.metadata.Version(), &body, *spec, w.metadata.CurrentSchema(),
+		w.snapshot.SnapshotID, iceberg.WithManifestWriterContent(kind.content))
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range added {
+		if err := out.Add(e); err != nil {
+			return nil, err
 		}
 	}
-	for _, d := range files.Deletes {
-		if !except[d.Location] {
-			n.deleteFiles, n.positions, n.bytes = n.deleteFiles+1, n.positions+d.Rows, n.bytes+d.Bytes
+	for _, e := range carried {
+		write := out.Existing
+		if w.removes(e) {
+			write = out.Delete
+		}
+		if err := write(e); err != nil {
+			return nil, err
 		}
 	}
-	return n
+	if err := out.Close(); err != nil {
+		return nil, err
+	}
+	location := fmt.Sprintf("%s/%s-m0.avro", w.rules.folder, uuid.New())
+	w.encoded[location] = body.Bytes()
+	return out.ToManifestFile(location, int64(body.Len()))
 }
 
-// summarize sets a summary's counts (Iceberg spec, "Optional Snapshot Summary Fields"), and its operation if it has
-// none. Some engines answer count(*) from the totals.
-func summarize(s *table.Summary, total, added, removed fileTally) {
-	for name, n := range map[string]int64{
-		"total-data-files": total.dataFiles, "total-records": total.records, "total-delete-files": total.deleteFiles,
-		"total-position-deletes": total.positions, "total-equality-deletes": 0, "total-files-size": total.bytes,
-	} {
-		s.Properties[name] = strconv.FormatInt(n, 10)
+// upload stores what encode has prepared. The order does not matter, since no version refers to it yet.
+func (w *snapshotWriter) upload(ctx context.Context) error {
+	var uploads errgroup.Group
+	uploads.SetLimit(manifestThreads)
+	for location, raw := range w.encoded {
+		uploads.Go(func() error { return w.table.store.Put(ctx, location, bytes.NewReader(raw)) })
 	}
-	for name, n := range map[string]int64{
-		"added-data-files": added.dataFiles, "added-records": added.records, "added-files-size": added.bytes,
-		"added-delete-files": added.deleteFiles, "added-position-delete-files": added.deleteFiles,
-		"added-position-deletes": added.positions,
-		"deleted-data-files":     removed.dataFiles, "deleted-records": removed.records,
-		"removed-files-size": removed.bytes, "removed-delete-files": removed.deleteFiles,
-		"removed-position-delete-files": removed.deleteFiles, "removed-position-deletes": removed.positions,
-	} {
-		if n > 0 {
-			s.Properties[name] = strconv.FormatInt(n, 10)
+	return uploads.Wait()
+}
+
+// currentManifests reads the manifest list of a version's current snapshot, if it has one.
+func (t *Table) currentManifests(ctx context.Context, m table.Metadata) ([]iceberg.ManifestFile, error) {
+	current := m.CurrentSnapshot()
+	if current == nil {
+		return nil, nil
+	}
+	return readList(fileio.New(ctx, t.store), current)
+}
+
+// entriesOfAll returns the live entries of each of the table's manifests. It reads those that are not cached
+// concurrently.
+func (t *Table) entriesOfAll(ctx context.Context, manifests []iceberg.ManifestFile) ([][]iceberg.ManifestEntry, error) {
+	entries := make([][]iceberg.ManifestEntry, len(manifests))
+	var reads errgroup.Group
+	reads.SetLimit(manifestThreads)
+	for i, m := range manifests {
+		if cached, ok := t.files.entries(m); ok {
+			entries[i] = cached
+			continue
 		}
+		reads.Go(func() (err error) {
+			entries[i], err = readManifest(fileio.New(ctx, t.store), m)
+			return err
+		})
 	}
-	switch {
-	case s.Operation != "":
-	case added.deleteFiles == 0 && removed == fileTally{}:
-		s.Operation = table.OpAppend
-	default:
-		s.Operation = table.OpOverwrite
-	}
+	return entries, reads.Wait()
 }

@@ -1,0 +1,105 @@
+package tables
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"strconv"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
+
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+)
+
+// commitDetails is what a commit changes apart from files.
+type commitDetails struct {
+	fence      int64
+	operation  table.Operation             // empty: an append, or an overwrite if rows are deleted
+	properties iceberg.Properties          // table properties to set; may be nil
+	summary    iceberg.Properties          // may be nil
+	columns    []jsoncolumns.Column        // the new typed columns; nil keeps the schema
+	check      func(context.Context) error // optional: runs just before the commit, and an error aborts it
+	// compacted marks a commit that follows the rules of compacted tables. It moves korvet's concurrent deletes instead
+	// of losing to them, and has smaller manifests and a shorter summary.
+	compacted bool
+}
+
+// fenced returns a copy of table properties or of a summary, with the commit's fence.
+func (c *commitDetails) fenced(properties iceberg.Properties) iceberg.Properties {
+	all := iceberg.Properties{fenceProperty: strconv.FormatInt(c.fence, 10)}
+	maps.Copy(all, properties)
+	return all
+}
+
+// runCheck gives the caller its last chance to abort the commit.
+func (c *commitDetails) runCheck(ctx context.Context) error {
+	if c.check == nil {
+		return nil
+	}
+	if err := c.check(ctx); err != nil {
+		return fmt.Errorf("%w: %w", errAborted, err)
+	}
+	return nil
+}
+
+// commitFiles commits a snapshot that adds and removes files. It is never rebased: it commits on base or fails.
+func (t *Table) commitFiles(ctx context.Context, base *State, change *fileChange, d *commitDetails) (*State, error) {
+	m, updates, err := base.withColumns(d.columns)
+	if err != nil {
+		return nil, err
+	}
+	updates = append(updates, table.NewSetPropertiesUpdate(d.fenced(d.properties)))
+	summary := table.Summary{Operation: d.operation, Properties: d.fenced(d.summary)}
+	w := &snapshotWriter{table: t, metadata: m}
+	if d.compacted {
+		w.rules = compactedManifestRules(t.chain.Location)
+	} else {
+		w.rules = manifestRulesOf(m.Properties(), t.chain.Location)
+		summarizePartitions(summary.Properties, change, m)
+		maps.Copy(summary.Properties, iceberg.EnvironmentContext())
+	}
+	if err := w.encode(ctx, change, summary); err != nil {
+		return nil, fmt.Errorf("write manifests: %w", err)
+	}
+	base, err = t.uploadAndCheckBase(ctx, w, base)
+	if err != nil {
+		return nil, err
+	}
+	if err := d.runCheck(ctx); err != nil {
+		return nil, err
+	}
+	return t.commitSnapshot(ctx, base, w.snapshot, updates...)
+}
+
+// uploadAndCheckBase uploads a snapshot's manifests and meanwhile checks that base is still the newest state, which
+// saves a round trip. A commit on the returned state does not repeat the check.
+func (t *Table) uploadAndCheckBase(ctx context.Context, w *snapshotWriter, base *State) (*State, error) {
+	uploaded := make(chan error, 1)
+	go func() { uploaded <- w.upload(ctx) }()
+	v, checkErr := t.chain.CheckBase(ctx, base.version)
+	if err := <-uploaded; err != nil {
+		return nil, fmt.Errorf("write manifests: %w", err)
+	}
+	if checkErr != nil {
+		return nil, checkErr
+	}
+	checked := *base
+	checked.version = v
+	return &checked, nil
+}
+
+// commitWithoutFiles commits the details alone.
+func (t *Table) commitWithoutFiles(ctx context.Context, base *State, d *commitDetails) (*State, error) {
+	if err := d.runCheck(ctx); err != nil {
+		return nil, err
+	}
+	if d.compacted { // it may move the partitions' ends
+		return t.appendWithoutRows(ctx, base, d.fenced(d.properties), d.fenced(d.summary))
+	}
+	_, updates, err := base.withColumns(d.columns)
+	if err != nil {
+		return nil, err
+	}
+	return t.change(ctx, base, append(updates, table.NewSetPropertiesUpdate(d.fenced(d.properties))))
+}

@@ -43,33 +43,47 @@ func (a *Added) Empty() bool { return a.Location == "" }
 func (t *Table) Append(
 	ctx context.Context, base *State, fence int64, files []Added, columns ...jsoncolumns.Column,
 ) (*State, error) {
-	list, properties, summary, err := planAppend(base, fence, files)
+	plan, err := planAppend(base, fence, files)
 	if err != nil {
 		return nil, err
 	}
 	t.committing.Lock()
 	defer t.committing.Unlock()
-	if len(list) == 0 {
-		return t.appendWithoutRows(ctx, base, properties, summary)
+	if len(plan.change.added) == 0 {
+		return t.appendWithoutRows(ctx, base, plan.properties, plan.summary)
 	}
-	return t.addFiles(ctx, base, list, properties, summary, columns)
+	// This is no edit, which would list the table's files. Copying must not depend on their number or their health.
+	s, err := t.commitFiles(ctx, base, &plan.change, &commitDetails{
+		fence: fence, operation: table.OpAppend, properties: plan.properties, summary: plan.summary, columns: columns,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("append to table: %w", err)
+	}
+	return s, nil
 }
 
-// planAppend checks the files of an append, and returns their manifest entries, the table's new properties and the
-// snapshot's summary.
-func planAppend(
-	base *State, fence int64, files []Added,
-) (list []iceberg.DataFile, properties, summary iceberg.Properties, err error) {
+// appendPlan is what an append commits.
+type appendPlan struct {
+	change     fileChange
+	properties iceberg.Properties // of the table
+	summary    iceberg.Properties // of the snapshot
+}
+
+// planAppend checks the files of an append, and returns what it commits.
+func planAppend(base *State, fence int64, files []Added) (*appendPlan, error) {
 	if err := base.checkFence(fence); err != nil {
-		return nil, nil, nil, fmt.Errorf("append to table: %w", err)
+		return nil, fmt.Errorf("append to table: %w", err)
 	}
-	ends, firsts, epochs := maps.Clone(base.Ends), map[int32]int64{}, map[int32]epoch.History{}
+	var change fileChange
+	ends := maps.Clone(base.Ends)
+	firsts := map[int32]int64{}
+	epochs := map[int32]epoch.History{}
 	for _, f := range files {
 		if f.Empty() {
 			f.FirstOffset, f.LastOffset = ends[f.Partition], ends[f.Partition]
 		}
 		if f.FirstOffset < ends[f.Partition] || f.LastOffset < f.FirstOffset || f.End <= f.LastOffset {
-			return nil, nil, nil, fmt.Errorf("append to table: %w: partition %d, %d to %d, table's end %d",
+			return nil, fmt.Errorf("append to table: %w: partition %d, %d to %d, table's end %d",
 				ErrOverlap, f.Partition, f.FirstOffset, f.LastOffset, ends[f.Partition])
 		}
 		if _, known := firsts[f.Partition]; !known {
@@ -82,12 +96,13 @@ func planAppend(
 		}
 		d, err := newDataFile(&f, base.version.Metadata)
 		if err != nil {
-			return nil, nil, nil, fmt.Errorf("append to table: %w", err)
+			return nil, fmt.Errorf("append to table: %w", err)
 		}
-		list = append(list, d)
+		change.add(d, unsequenced)
 	}
 	number := strconv.FormatInt(fence, 10)
-	properties, summary = iceberg.Properties{fenceProperty: number}, iceberg.Properties{fenceProperty: number}
+	properties := iceberg.Properties{fenceProperty: number}
+	summary := iceberg.Properties{fenceProperty: number}
 	for p, first := range firsts {
 		partition, end := strconv.Itoa(int(p)), strconv.FormatInt(ends[p], 10)
 		properties[endProperty+partition] = end
@@ -102,29 +117,7 @@ func planAppend(
 	if slices.ContainsFunc(files, func(f Added) bool { return f.Tally != nil && len(f.Tally.Missing()) > 0 }) {
 		properties[missedSchemasProperty] = "true"
 	}
-	return list, properties, summary, nil
-}
-
-// addFiles commits the snapshot of an append together with the table's properties.
-func (t *Table) addFiles(
-	ctx context.Context, base *State, list []iceberg.DataFile, properties, summary iceberg.Properties,
-	columns []jsoncolumns.Column,
-) (*State, error) {
-	tx, c, err := t.transactionWith(base, columns)
-	if err != nil {
-		return nil, fmt.Errorf("append to table: %w", err)
-	}
-	if err := tx.SetProperties(properties); err != nil {
-		return nil, fmt.Errorf("append to table: %w", err)
-	}
-	err = tx.AddDataFiles(ctx, list, summary, table.WithoutDuplicateCheck(), table.WithoutAutoNameMapping())
-	if err != nil {
-		return nil, fmt.Errorf("append to table: %w", err)
-	}
-	if _, err := tx.Commit(ctx); err != nil {
-		return nil, fmt.Errorf("append to table: %w", err)
-	}
-	return parseState(c.done)
+	return &appendPlan{change, properties, summary}, nil
 }
 
 // newDataFile builds a file's manifest entry, which has no bounds for keys and values.

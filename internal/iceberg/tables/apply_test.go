@@ -55,6 +55,32 @@ func newEngine(t *testing.T, tb *Table) *table.Table {
 	return table.New(tb.name, s.version.Metadata, s.version.Location, fs, engineCatalog{t, tb})
 }
 
+// uncheckedCatalog commits on one state without validation, as an external catalog does.
+type uncheckedCatalog struct {
+	tb   *Table
+	base *State
+}
+
+func (c uncheckedCatalog) LoadTable(context.Context, table.Identifier) (*table.Table, error) {
+	return nil, ErrConflict
+}
+
+func (c uncheckedCatalog) CommitTable(
+	ctx context.Context, _ table.Identifier, _ []table.Requirement, updates []table.Update,
+) (table.Metadata, string, error) {
+	s, err := c.tb.change(ctx, c.base, updates)
+	if err != nil {
+		return nil, "", err
+	}
+	return s.version.Metadata, s.version.Location, nil
+}
+
+// uncheckedTransaction begins an engine's change that bypasses korvet's catalog.
+func uncheckedTransaction(tb *Table, s *State) *table.Transaction {
+	fs := func(ctx context.Context) (iceio.IO, error) { return fileio.New(ctx, tb.store), nil }
+	return table.New(tb.name, s.version.Metadata, s.version.Location, fs, uncheckedCatalog{tb, s}).NewTransaction()
+}
+
 // appended returns a table with three files in partition 0 and one in partition 1.
 func appended(t testing.TB) (*Table, *State) {
 	t.Helper()

@@ -95,7 +95,7 @@ type CompactRules struct {
 func (t *Table) AppendCompacted(
 	ctx context.Context, base *State, fence int64, files []Added, r *CompactRules, columns ...jsoncolumns.Column,
 ) (*State, []Added, error) {
-	if _, _, _, err := planAppend(base, fence, files); err != nil {
+	if _, err := planAppend(base, fence, files); err != nil {
 		return nil, nil, err
 	}
 	passes := map[int32]*keyPass{}
@@ -116,13 +116,15 @@ func (t *Table) AppendCompacted(
 	}
 	files = slices.DeleteFunc(slices.Clone(files), func(f Added) bool { return passes[f.Partition] == nil })
 	e.columns = columns
-	after, err := t.commitLatest(ctx, e, uploaded, func(s *State) (err error) {
+	after, err := t.commitLatest(ctx, e, uploaded, func(s *State) error {
 		if slices.ContainsFunc(files, func(f Added) bool { return s.Ends[f.Partition] != base.Ends[f.Partition] }) {
 			return errObsolete
 		}
-		if _, e.properties, e.summary, err = planAppend(s, fence, files); err != nil {
+		plan, err := planAppend(s, fence, files)
+		if err != nil {
 			return err
 		}
+		e.properties, e.summary = plan.properties, plan.summary
 		for _, f := range files { // the last file of a partition sets its end
 			from, to := s.Dirty(f.Partition)
 			setProgress(e.properties, f.Partition, from, to, f.End)

@@ -14,7 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 )
 
-// Engines may set these properties to values that would break the library that korvet commits with.
+// Engines may set these properties to values that the Iceberg library cannot use.
 func TestPropertiesOfEnginesDoNotStopCopying(t *testing.T) {
 	tb, _ := appended(t)
 	for _, set := range []string{

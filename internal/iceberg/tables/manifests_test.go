@@ -86,7 +86,7 @@ func requireNamed(t *testing.T, damage, file string, err error) {
 	}
 }
 
-// A damaged manifest is decoded where manifests are merged, too: in a goroutine of the library.
+// A damaged manifest is decoded where manifests are merged, too.
 func TestAMergeOfDamagedManifestsIsAnError(t *testing.T) {
 	tb, s := appended(t)
 	damaged := ""

@@ -224,10 +224,8 @@ func TestARowDeletedByPositionMayBeAddedInAnotherFile(t *testing.T) {
 func TestRewriteOfDuplicateRecords(t *testing.T) {
 	tb, s, data := richTable(t)
 	twice := putRows(t, tb, 0, richRows(90, 110)...)
-	tx, _, err := tb.transaction(s)
-	if err == nil {
-		err = tx.AddDataFiles(t.Context(), []iceberg.DataFile{entry(t, tb, twice)}, nil, table.WithoutDuplicateCheck())
-	}
+	tx := uncheckedTransaction(tb, s)
+	err := tx.AddDataFiles(t.Context(), []iceberg.DataFile{entry(t, tb, twice)}, nil, table.WithoutDuplicateCheck())
 	if err == nil {
 		_, err = tx.Commit(t.Context())
 	}

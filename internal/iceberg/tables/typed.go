@@ -41,25 +41,6 @@ func (s *State) owns(columns []jsoncolumns.Column) bool {
 	return columns[0].Schema == s.Schema().ID && !slices.ContainsFunc(columns, taken)
 }
 
-// transactionWith begins a change that also gives the table these typed columns; none keeps its schema. The library's
-// schema update cannot be used: it chooses the ids, and data files already have them.
-func (t *Table) transactionWith(base *State, columns []jsoncolumns.Column) (*table.Transaction, *committer, error) {
-	m, updates, err := base.withColumns(columns)
-	if err != nil {
-		return nil, nil, err
-	}
-	if len(updates) == 0 {
-		return t.transaction(base)
-	}
-	staged, version := *base, *base.version
-	staged.version, version.Metadata = &version, m
-	tx, c, err := t.transaction(&staged)
-	if err == nil {
-		c.base, c.first = base, updates
-	}
-	return tx, c, err
-}
-
 // withColumns is withSchema for typed columns; none keeps the schema.
 func (s *State) withColumns(columns []jsoncolumns.Column) (table.Metadata, []table.Update, error) {
 	if len(columns) == 0 {
@@ -75,7 +56,8 @@ func (s *State) withColumns(columns []jsoncolumns.Column) (table.Metadata, []tab
 	return s.withSchema(schema)
 }
 
-// withSchema returns the state's metadata with another current schema, and the updates that lead there.
+// withSchema returns the state's metadata with another current schema, and the updates that lead there. The
+// library's schema update cannot be used: it chooses the ids, and data files already have them.
 func (s *State) withSchema(schema *iceberg.Schema) (table.Metadata, []table.Update, error) {
 	updates := []table.Update{table.NewAddSchemaUpdate(schema), table.NewSetCurrentSchemaUpdate(-1)}
 	properties, columns := iceberg.Properties{}, jsoncolumns.NewSet(schema, 0, jsoncolumns.Limits{}).Columns()

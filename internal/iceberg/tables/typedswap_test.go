@@ -140,10 +140,8 @@ func TestTypedColumnsThatWereChangedBefore(t *testing.T) {
 		return putTyped(t, tb, all, typedRowsOf(all, 20, values[20:], change))
 	}
 	s := state(t, tb)
-	tx, _, err := tb.transaction(s)
-	if err == nil {
-		err = overwrite(tb, t, data[1:2], put(wrong("wrong")))(tx)
-	}
+	tx := uncheckedTransaction(tb, s)
+	err := overwrite(tb, t, data[1:2], put(wrong("wrong")))(tx)
 	if err == nil {
 		_, err = tx.Commit(t.Context())
 	}

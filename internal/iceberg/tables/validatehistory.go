@@ -32,7 +32,7 @@ func (t *Table) validateHistory(before, after table.Metadata) ([]*table.Snapshot
 		case s.SchemaID != nil && !hasSchema[*s.SchemaID] && (!existing || hadSchema[*s.SchemaID]):
 			return nil, refused("schema %d of snapshot %d would not exist", *s.SchemaID, s.SnapshotID)
 		case existing:
-		case s.SnapshotID <= 0: // the library would take the table for empty, and drop all its files at the next copy
+		case s.SnapshotID <= 0: // the Iceberg library would take the table for empty, and drop all its files
 			return nil, refused("snapshot id %d is not positive", s.SnapshotID)
 		case parents[s.SnapshotID]: // the history would become a cycle
 			return nil, refused("snapshot id %d belongs to an expired snapshot", s.SnapshotID)

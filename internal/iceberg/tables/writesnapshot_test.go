@@ -65,7 +65,7 @@ func TestLoadAndAppendTakeFiveRoundTrips(t *testing.T) {
 	})
 }
 
-// Engines may keep manifests that hold only deleted entries. The library cannot merge a group of those alone.
+// Engines may keep manifests that hold only deleted entries. Merging a group of those leaves nothing to write.
 func TestManifestsWithoutLiveFilesDoNotBlockCopying(t *testing.T) {
 	t.Parallel()
 	tb := newTable(t)
@@ -94,6 +94,76 @@ func TestManifestsWithoutLiveFilesDoNotBlockCopying(t *testing.T) {
 	requireOK(t, commitJSON(t, tb,
 		append(onMain(snapshot), setProperty(table.ManifestTargetSizeBytesKey, groupBytes))...))
 	if got := offsets(t, tb, copyMore(t, tb), 0); !slices.Equal(got, sequence(300, 310)) {
+		t.Errorf("offsets %v", got)
+	}
+}
+
+func manifestCount(t *testing.T, tb *Table, s *State) int {
+	t.Helper()
+	manifests, err := tb.currentManifests(t.Context(), s.version.Metadata)
+	requireOK(t, err)
+	return len(manifests)
+}
+
+func TestAppendsMergeManifestsAsTheTablesPropertiesSay(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		properties map[string]string
+		want       []int
+	}{
+		"at three":   {map[string]string{table.ManifestMinMergeCountKey: "3"}, []int{1, 2, 1, 2, 1}},
+		"turned off": {map[string]string{table.ManifestMinMergeCountKey: "3", table.ManifestMergeEnabledKey: "false"}, []int{1, 2, 3, 4, 5}},
+		"all full":   {map[string]string{table.ManifestMinMergeCountKey: "2", table.ManifestTargetSizeBytesKey: "10"}, []int{1, 2, 3, 4, 5}},
+	} {
+		tb := newTable(t)
+		_, err := tb.SetProperties(t.Context(), state(t, tb), c.properties)
+		requireOK(t, err)
+		var counts []int
+		for range c.want {
+			counts = append(counts, manifestCount(t, tb, copyMore(t, tb)))
+		}
+		if !slices.Equal(counts, c.want) {
+			t.Errorf("%s: %v manifests, want %v", name, counts, c.want)
+		}
+		if got := offsets(t, tb, state(t, tb), 0); !slices.Equal(got, sequence(0, 50)) {
+			t.Errorf("%s: offsets %v", name, got)
+		}
+	}
+}
+
+func TestManifestsArePackedFromTheOldest(t *testing.T) {
+	g := &manifestGroup{added: make([]iceberg.ManifestEntry, 1)}
+	for _, size := range []int64{10, 20, 30, 60, 150, 40} {
+		g.manifests = append(g.manifests, iceberg.NewManifestFile(2, "m.avro", size, 0, 1).Build())
+	}
+	var got []string
+	for _, bin := range g.pack(100) {
+		var sizes []int64
+		for _, m := range bin.manifests {
+			sizes = append(sizes, m.Length())
+		}
+		got = append(got, fmt.Sprint(len(bin.added), sizes))
+	}
+	if want := []string{"1 [10 20]", "0 [30 60]", "0 [150]", "0 [40]"}; !slices.Equal(got, want) {
+		t.Errorf("bins %q, want %q", got, want)
+	}
+}
+
+// An external catalog lets engines change the partitioning. Queries would skip files that lack the new field's value.
+func TestNoFileIsAddedUnderAnotherPartitioning(t *testing.T) {
+	t.Parallel()
+	tb, s := appended(t)
+	tx := uncheckedTransaction(tb, s)
+	requireOK(t, tx.UpdateSpec(true).AddField("timestamp", iceberg.DayTransform{}, "day").Commit())
+	_, err := tx.Commit(t.Context())
+	requireOK(t, err)
+	s = state(t, tb)
+	if _, err := tb.Append(t.Context(), s, 1, []Added{put(t, tb, 0, 300, 310)}); err == nil {
+		t.Error("a file without a day was added")
+	}
+	s, _, err = tb.DropBefore(t.Context(), s, 1, map[int32]int64{0: 100})
+	requireOK(t, err)
+	if got := offsets(t, tb, s, 0); !slices.Equal(got, sequence(100, 300)) {
 		t.Errorf("offsets %v", got)
 	}
 }

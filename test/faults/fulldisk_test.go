@@ -177,7 +177,7 @@ func (d *disk) requireNoOrphans(t *testing.T) {
 		t.Fatal(err)
 	}
 	location := "file://" + d.dir + "/korvet/" + folders[0].Name()
-	table := tables.Open(&chain.Chain{Store: objects, Hint: chain.NoHint{}, Location: location, Now: time.Now}, "korvet", "tiered")
+	table := tables.Open(&chain.Chain{Store: objects, Hint: chain.NoHint{}, Location: location, Now: time.Now})
 	state, err := table.State(t.Context())
 	if err != nil {
 		t.Fatal(err)

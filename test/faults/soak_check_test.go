@@ -167,7 +167,7 @@ func (s *soak) openTable(topic string, rows int) *tables.Table {
 	store, err := objstore.Open(s.t.Context(), s.S3.Location(), s.S3.Options(""))
 	s.must(err)
 	versions := &chain.Chain{Store: store, Hint: chain.NoHint{}, Location: s.awaitTable(topic, rows), Now: time.Now}
-	return tables.Open(versions, "korvet", topic)
+	return tables.Open(versions)
 }
 
 // readTable verifies a table and returns its rows. Each file is read by itself, so a row that is in two files is

@@ -116,7 +116,7 @@ func (w *world) table() (*tables.Table, metadata.Table) {
 	}
 	objects := w.openTier(slog.New(slog.DiscardHandler)).Store
 	c := &chain.Chain{Store: objects, Hint: w.store.Tables.Hint(), Location: entry.Location, Now: w.clock}
-	return tables.Open(c, "korvet", entry.Name), entry
+	return tables.Open(c), entry
 }
 
 // leaving reports whether the next tick must drop the topic's table.

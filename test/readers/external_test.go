@@ -118,7 +118,7 @@ func (f *externalCatalog) table(location string, skew *time.Duration) *tables.Ta
 		f.t.Fatal(err)
 	}
 	now := func() time.Time { return time.Now().Add(*skew) }
-	return tables.Open(&chain.Chain{Store: objects, Hint: chain.NoHint{}, Location: location, Now: now, Catalog: c.Table("korvet", table)}, "korvet", table)
+	return tables.Open(&chain.Chain{Store: objects, Hint: chain.NoHint{}, Location: location, Now: now, Catalog: c.Table("korvet", table)})
 }
 
 func TestTablesInARESTCatalog(t *testing.T) {

@@ -61,8 +61,7 @@ func newFixture(t *testing.T) *fixture {
 			Redis: w.redis.Client(), Namespace: "korvet", CreatedBy: "test", Stale: time.Second,
 		},
 	}
-	w.table = tables.Open(&chain.Chain{Store: objects, Hint: chain.NoHint{}, Location: w.location, Now: time.Now},
-		"korvet", "t")
+	w.table = tables.Open(&chain.Chain{Store: objects, Hint: chain.NoHint{}, Location: w.location, Now: time.Now})
 	if err := w.table.Create(t.Context(), tables.Incarnation{Topic: "t", ID: topicID.String()}, nil); err != nil {
 		t.Fatal(err)
 	}

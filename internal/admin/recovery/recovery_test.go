@@ -108,7 +108,7 @@ func (w *fixture) table(
 	location := fmt.Sprintf("%s%s-%s-%08x",
 		w.source.NamespaceFolder(), metadata.TableName(topic), id.String()[:8], w.tables)
 	c := &chain.Chain{Store: w.source.Store, Hint: chain.NoHint{}, Location: location, Now: time.Now}
-	t := tables.Open(c, "korvet", metadata.TableName(topic))
+	t := tables.Open(c)
 	all := iceberg.Properties{
 		tables.PartitionsProperty: fmt.Sprint(partitions),
 		tables.ConfigsProperty:    `{"remote.storage.enable":"true","retention.ms":"-1"}`,

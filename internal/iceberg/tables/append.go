@@ -47,13 +47,19 @@ func (t *Table) Append(
 	if err != nil {
 		return nil, err
 	}
-	t.committing.Lock()
-	defer t.committing.Unlock()
+	return t.committer.commitAppend(ctx, base, fence, plan, columns)
+}
+
+func (c *committer) commitAppend(
+	ctx context.Context, base *State, fence int64, plan *appendPlan, columns []jsoncolumns.Column,
+) (*State, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if len(plan.change.added) == 0 {
-		return t.appendWithoutRows(ctx, base, plan.properties, plan.summary)
+		return c.appendWithoutRows(ctx, base, plan.properties, plan.summary)
 	}
 	// This is no edit, which would list the table's files. Copying must not depend on their number or their health.
-	s, err := t.commitFiles(ctx, base, &plan.change, &commitDetails{
+	s, err := c.commitFiles(ctx, base, &plan.change, &commitDetails{
 		fence: fence, operation: table.OpAppend, properties: plan.properties, summary: plan.summary, columns: columns,
 	})
 	if err != nil {

@@ -78,7 +78,8 @@ func (t *Table) apply(
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	if err := t.validateCommit(ctx, turns, base, after); err != nil {
+	checks := &validator{reader: t.reader, schemas: t.writer.schemas, compared: t.compared, turns: turns}
+	if err := checks.validateCommit(ctx, base, after); err != nil {
 		return nil, err
 	}
 	if ctx.Err() != nil {

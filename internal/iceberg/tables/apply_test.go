@@ -47,12 +47,14 @@ func (c engineCatalog) CommitTable(
 	return s.version.Metadata, s.version.Location, nil
 }
 
+var tableName = table.Identifier{"korvet", "events"}
+
 // newEngine returns the table as an engine has loaded it.
 func newEngine(t *testing.T, tb *Table) *table.Table {
 	t.Helper()
 	s := state(t, tb)
-	fs := func(ctx context.Context) (iceio.IO, error) { return fileio.New(ctx, tb.store), nil }
-	return table.New(tb.name, s.version.Metadata, s.version.Location, fs, engineCatalog{t, tb})
+	fs := func(ctx context.Context) (iceio.IO, error) { return fileio.New(ctx, tb.chain.Store), nil }
+	return table.New(tableName, s.version.Metadata, s.version.Location, fs, engineCatalog{t, tb})
 }
 
 // uncheckedCatalog commits on one state without validation, as an external catalog does.
@@ -68,7 +70,7 @@ func (c uncheckedCatalog) LoadTable(context.Context, table.Identifier) (*table.T
 func (c uncheckedCatalog) CommitTable(
 	ctx context.Context, _ table.Identifier, _ []table.Requirement, updates []table.Update,
 ) (table.Metadata, string, error) {
-	s, err := c.tb.change(ctx, c.base, updates)
+	s, err := c.tb.committer.change(ctx, c.base, updates)
 	if err != nil {
 		return nil, "", err
 	}
@@ -77,8 +79,8 @@ func (c uncheckedCatalog) CommitTable(
 
 // uncheckedTransaction begins an engine's change that bypasses korvet's catalog.
 func uncheckedTransaction(tb *Table, s *State) *table.Transaction {
-	fs := func(ctx context.Context) (iceio.IO, error) { return fileio.New(ctx, tb.store), nil }
-	return table.New(tb.name, s.version.Metadata, s.version.Location, fs, uncheckedCatalog{tb, s}).NewTransaction()
+	fs := func(ctx context.Context) (iceio.IO, error) { return fileio.New(ctx, tb.chain.Store), nil }
+	return table.New(tableName, s.version.Metadata, s.version.Location, fs, uncheckedCatalog{tb, s}).NewTransaction()
 }
 
 // appended returns a table with three files in partition 0 and one in partition 1.

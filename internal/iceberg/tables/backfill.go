@@ -85,7 +85,7 @@ func (t *Table) evolve(
 	change := &rewrite{read: files, columns: set.Columns()}
 	if promotes {
 		change.blocks = lacking
-		return t.commitPromotion(ctx, fence, change)
+		return t.committer.commitPromotion(ctx, fence, change)
 	}
-	return t.commitRewrite(ctx, fence, change)
+	return t.committer.commitRewrite(ctx, fence, change)
 }

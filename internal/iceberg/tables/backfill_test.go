@@ -39,7 +39,7 @@ func appendWithoutCounts(t *testing.T, tb *Table, a Added) {
 	if err == nil {
 		change := &fileChange{}
 		change.add(entry.Build(), unsequenced)
-		_, err = tb.commitFiles(t.Context(), state(t, tb), change, &commitDetails{operation: table.OpAppend})
+		_, err = tb.committer.commitFiles(t.Context(), state(t, tb), change, &commitDetails{operation: table.OpAppend})
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -67,7 +67,7 @@ func expectColumn(t *testing.T, tb *Table, name, want string) {
 		}
 		got = append(got, c.Type().String())
 		for _, f := range slices.Concat(files.Data[0], files.Data[1]) {
-			for row := range tb.rows(t.Context(), &f, nil, mergeRead, []datafile.Column{c.Column}, &err) {
+			for row := range tb.reader.rows(t.Context(), &f, nil, mergeRead, []datafile.Column{c.Column}, &err) {
 				switch cell := row.Cells[0]; {
 				case !cell.Valid:
 					got = append(got, "null")
@@ -182,9 +182,9 @@ func TestAnEnginesFileFromBeforeTypedColumnsIsBackfilled(t *testing.T) {
 	tb := newTable(t)
 	engineWrites := func(partition int32) {
 		a := putValues(t, tb, partition, 0, state(t, tb).Columns(limits), `{"price":10}`)
-		content, err := tb.store.Read(t.Context(), a.Location)
+		content, err := tb.chain.Store.Read(t.Context(), a.Location)
 		a.Location = fmt.Sprintf("%s/data/00000-%d-engine.parquet", tb.chain.Location, partition)
-		if err := errors.Join(err, tb.store.Put(t.Context(), a.Location, bytes.NewReader(content))); err != nil {
+		if err := errors.Join(err, tb.chain.Store.Put(t.Context(), a.Location, bytes.NewReader(content))); err != nil {
 			t.Fatal(err)
 		}
 		appendWithoutCounts(t, tb, a)

@@ -59,9 +59,9 @@ func checkpointDue(m table.Metadata, r Rules, kept []table.Snapshot, expiring bo
 }
 
 // commitCheckpoint commits updates together with a new checkpoint.
-func (t *Table) commitCheckpoint(
+func (c *committer) commitCheckpoint(
 	ctx context.Context, base *State, fence int64, updates []table.Update,
 ) (*State, error) {
 	summary := iceberg.Properties{fenceProperty: strconv.FormatInt(fence, 10), checkpointProperty: "true"}
-	return t.commitSameFiles(ctx, base, table.Summary{Operation: table.OpReplace, Properties: summary}, updates...)
+	return c.commitSameFiles(ctx, base, table.Summary{Operation: table.OpReplace, Properties: summary}, updates...)
 }

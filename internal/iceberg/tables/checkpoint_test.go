@@ -59,7 +59,7 @@ func TestTimeTravelReachesBackToTheMaximumAge(t *testing.T) {
 // files, with four rows for each step before it.
 func (a *aged) requireHistory(t *testing.T, s *State, r Rules, step time.Duration) {
 	t.Helper()
-	io, before := fileio.New(t.Context(), a.store), time.Now().Add(-r.MaxAge)
+	io, before := fileio.New(t.Context(), a.chain.Store), time.Now().Add(-r.MaxAge)
 	for _, snapshot := range s.version.Metadata.Snapshots() {
 		at := time.UnixMilli(snapshot.TimestampMs)
 		if gap := at.Sub(before); gap > r.checkpointInterval()+step {
@@ -77,7 +77,7 @@ func (a *aged) requireHistory(t *testing.T, s *State, r Rules, step time.Duratio
 				t.Fatal(err)
 			}
 			for _, e := range entries {
-				if _, err := a.store.Size(t.Context(), e.DataFile().FilePath()); err != nil {
+				if _, err := a.chain.Store.Size(t.Context(), e.DataFile().FilePath()); err != nil {
 					t.Errorf("snapshot of %v: %v", at, err)
 				}
 				rows += e.DataFile().Count()

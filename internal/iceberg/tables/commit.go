@@ -5,12 +5,25 @@ import (
 	"fmt"
 	"maps"
 	"strconv"
+	"sync"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+	"github.com/korvet-io/korvet/internal/objstore"
 )
+
+// committer writes the storage worker's versions of a table. It is safe for concurrent use.
+type committer struct {
+	chain  *chain.Chain
+	store  objstore.Store // for manifests
+	reader *fileReader
+	writer *fileWriter
+
+	mu sync.Mutex // held by commitAppend and withLatest
+}
 
 // commitDetails is what a commit changes apart from files.
 type commitDetails struct {
@@ -26,58 +39,58 @@ type commitDetails struct {
 }
 
 // fenced returns a copy of table properties or of a summary, with the commit's fence.
-func (c *commitDetails) fenced(properties iceberg.Properties) iceberg.Properties {
-	all := iceberg.Properties{fenceProperty: strconv.FormatInt(c.fence, 10)}
+func (d *commitDetails) fenced(properties iceberg.Properties) iceberg.Properties {
+	all := iceberg.Properties{fenceProperty: strconv.FormatInt(d.fence, 10)}
 	maps.Copy(all, properties)
 	return all
 }
 
 // runCheck gives the caller its last chance to abort the commit.
-func (c *commitDetails) runCheck(ctx context.Context) error {
-	if c.check == nil {
+func (d *commitDetails) runCheck(ctx context.Context) error {
+	if d.check == nil {
 		return nil
 	}
-	if err := c.check(ctx); err != nil {
+	if err := d.check(ctx); err != nil {
 		return fmt.Errorf("%w: %w", errAborted, err)
 	}
 	return nil
 }
 
 // commitFiles commits a snapshot that adds and removes files. It is never rebased: it commits on base or fails.
-func (t *Table) commitFiles(ctx context.Context, base *State, change *fileChange, d *commitDetails) (*State, error) {
+func (c *committer) commitFiles(ctx context.Context, base *State, change *fileChange, d *commitDetails) (*State, error) {
 	m, updates, err := base.withColumns(d.columns)
 	if err != nil {
 		return nil, err
 	}
 	updates = append(updates, table.NewSetPropertiesUpdate(d.fenced(d.properties)))
 	summary := table.Summary{Operation: d.operation, Properties: d.fenced(d.summary)}
-	w := &snapshotWriter{table: t, metadata: m}
+	w := &snapshotWriter{store: c.store, reader: c.reader, metadata: m}
 	if d.compacted {
-		w.rules = compactedManifestRules(t.chain.Location)
+		w.rules = compactedManifestRules(c.chain.Location)
 	} else {
-		w.rules = manifestRulesOf(m.Properties(), t.chain.Location)
+		w.rules = manifestRulesOf(m.Properties(), c.chain.Location)
 		summarizePartitions(summary.Properties, change, m)
 		maps.Copy(summary.Properties, iceberg.EnvironmentContext())
 	}
 	if err := w.encode(ctx, change, summary); err != nil {
 		return nil, fmt.Errorf("write manifests: %w", err)
 	}
-	base, err = t.uploadAndCheckBase(ctx, w, base)
+	base, err = c.uploadAndCheckBase(ctx, w, base)
 	if err != nil {
 		return nil, err
 	}
 	if err := d.runCheck(ctx); err != nil {
 		return nil, err
 	}
-	return t.commitSnapshot(ctx, base, w.snapshot, updates...)
+	return c.commitSnapshot(ctx, base, w.snapshot, updates...)
 }
 
 // uploadAndCheckBase uploads a snapshot's manifests and meanwhile checks that base is still the newest state, which
 // saves a round trip. A commit on the returned state does not repeat the check.
-func (t *Table) uploadAndCheckBase(ctx context.Context, w *snapshotWriter, base *State) (*State, error) {
+func (c *committer) uploadAndCheckBase(ctx context.Context, w *snapshotWriter, base *State) (*State, error) {
 	uploaded := make(chan error, 1)
 	go func() { uploaded <- w.upload(ctx) }()
-	v, checkErr := t.chain.CheckBase(ctx, base.version)
+	v, checkErr := c.chain.CheckBase(ctx, base.version)
 	if err := <-uploaded; err != nil {
 		return nil, fmt.Errorf("write manifests: %w", err)
 	}
@@ -90,16 +103,37 @@ func (t *Table) uploadAndCheckBase(ctx context.Context, w *snapshotWriter, base 
 }
 
 // commitWithoutFiles commits the details alone.
-func (t *Table) commitWithoutFiles(ctx context.Context, base *State, d *commitDetails) (*State, error) {
+func (c *committer) commitWithoutFiles(ctx context.Context, base *State, d *commitDetails) (*State, error) {
 	if err := d.runCheck(ctx); err != nil {
 		return nil, err
 	}
 	if d.compacted { // it may move the partitions' ends
-		return t.appendWithoutRows(ctx, base, d.fenced(d.properties), d.fenced(d.summary))
+		return c.appendWithoutRows(ctx, base, d.fenced(d.properties), d.fenced(d.summary))
 	}
 	_, updates, err := base.withColumns(d.columns)
 	if err != nil {
 		return nil, err
 	}
-	return t.change(ctx, base, append(updates, table.NewSetPropertiesUpdate(d.fenced(d.properties))))
+	return c.change(ctx, base, append(updates, table.NewSetPropertiesUpdate(d.fenced(d.properties))))
+}
+
+// change commits updates that need no new manifests.
+func (c *committer) change(ctx context.Context, base *State, updates []table.Update) (*State, error) {
+	m, err := table.UpdateTableMetadata(base.version.Metadata, updates, base.version.Location)
+	if err != nil {
+		return nil, fmt.Errorf("update table metadata: %w", err)
+	}
+	v, err := c.chain.CommitUpdates(ctx, base.version, updates, m)
+	if err != nil {
+		return nil, err
+	}
+	return parseState(v)
+}
+
+func (c *committer) setProperties(ctx context.Context, base *State, properties map[string]string) (*State, error) {
+	s, err := c.change(ctx, base, []table.Update{table.NewSetPropertiesUpdate(properties)})
+	if err != nil {
+		return nil, fmt.Errorf("set table properties: %w", err)
+	}
+	return s, nil
 }

@@ -116,7 +116,7 @@ func (t *Table) AppendCompacted(
 	}
 	files = slices.DeleteFunc(slices.Clone(files), func(f Added) bool { return passes[f.Partition] == nil })
 	e.columns = columns
-	after, err := t.commitLatest(ctx, e, uploaded, func(s *State) error {
+	after, err := t.committer.commitLatest(ctx, e, uploaded, func(s *State) error {
 		if slices.ContainsFunc(files, func(f Added) bool { return s.Ends[f.Partition] != base.Ends[f.Partition] }) {
 			return errObsolete
 		}
@@ -137,7 +137,7 @@ func (t *Table) AppendCompacted(
 	var committed []Added
 	for _, p := range slices.Sorted(maps.Keys(passes)) {
 		committed = append(committed, passes[p].incoming...)
-		t.discard(ctx, passes[p].replaced)
+		t.writer.discard(ctx, passes[p].replaced)
 	}
 	return after, committed, skipped
 }
@@ -156,7 +156,7 @@ func (t *Table) Compact(
 	if len(passes) == 0 || e == nil {
 		return base, fmt.Errorf("compact table: %w", skipped)
 	}
-	after, err := t.commitLatest(ctx, e, uploaded, func(s *State) error {
+	after, err := t.committer.commitLatest(ctx, e, uploaded, func(s *State) error {
 		e.properties = iceberg.Properties{}
 		for p, pass := range passes {
 			from, to := s.Dirty(p)
@@ -210,7 +210,7 @@ func (t *Table) planDirty(
 func (t *Table) runPasses(
 	ctx context.Context, s *State, fence int64, passes map[int32]*keyPass, r *CompactRules,
 ) (e *edits, uploaded []Added, failed error) {
-	v, err := t.readVersion(ctx, s)
+	v, err := t.reader.readVersion(ctx, s)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -219,7 +219,10 @@ func (t *Table) runPasses(
 	var running sync.WaitGroup
 	for _, p := range slices.Sorted(maps.Keys(passes)) {
 		pass := passes[p]
-		pass.table, pass.state, pass.version, pass.rules, pass.partition = t, s, v, r, p
+		pass.reader, pass.writer = t.reader, t.writer
+		pass.state, pass.version = s, v
+		pass.rules = r
+		pass.partition = p
 		release := func() {}
 		if r.Admit != nil {
 			if release, pass.err = r.Admit(ctx, pass.memory()); pass.err != nil {
@@ -240,7 +243,7 @@ func (t *Table) runPasses(
 			pass.err = pass.addTo(e)
 		}
 		if pass.err != nil {
-			t.discard(ctx, pass.uploaded)
+			t.writer.discard(ctx, pass.uploaded)
 			failed = errors.Join(failed, fmt.Errorf("partition %d: %w", p, pass.err))
 			delete(passes, p)
 			continue
@@ -258,7 +261,7 @@ func (t *Table) Duplicates(ctx context.Context, s *State, partition int32, memor
 		return 0, err
 	}
 	p := &keyPass{
-		table: t, state: s, version: version{files, &Hidden{Tombstones: &Files{}}}, partition: partition,
+		reader: t.reader, state: s, version: version{files, &Hidden{Tombstones: &Files{}}}, partition: partition,
 		input: files.Data[partition], rules: &CompactRules{
 			DeletesKey: func(_ context.Context, r *record.Record) (bool, error) { return r.Value == nil, nil },
 			Index:      keyindex.New(memory / 2).Table(""), KeyBytes: memory / 2,

@@ -16,8 +16,8 @@ import (
 
 // comparison is the difference between a table's files before and after an engine's commit.
 type comparison struct {
-	table                        *Table
-	turns                        *Turns
+	validator                    *validator
+	reader                       *fileReader
 	spec                         int
 	columns                      []jsoncolumns.Column
 	added, removed, kept         map[int32][]File // data files by partition
@@ -27,9 +27,9 @@ type comparison struct {
 	problems                     []string            // reasons to refuse the commit
 }
 
-func newComparison(t *Table, turns *Turns, m table.Metadata, was, is map[string]iceberg.ManifestEntry) *comparison {
+func newComparison(v *validator, m table.Metadata, was, is map[string]iceberg.ManifestEntry) *comparison {
 	c := &comparison{
-		table: t, turns: turns, spec: m.DefaultPartitionSpec(), columns: typedColumns(m),
+		validator: v, reader: v.reader, spec: m.DefaultPartitionSpec(), columns: typedColumns(m),
 		added: map[int32][]File{}, removed: map[int32][]File{}, kept: map[int32][]File{},
 		before: map[int32][]Deletes{}, after: map[int32][]Deletes{},
 		addedDeletes: map[int32][]Deletes{}, removedDeletes: map[int32][]Deletes{},
@@ -144,7 +144,7 @@ func (c *comparison) check(ctx context.Context) error {
 
 // checkLocationAndFormat requires a Parquet file under the table's location. DuckDB writes the format in lower case.
 func (c *comparison) checkLocationAndFormat(d iceberg.DataFile) error {
-	if !c.table.inLocation(d.FilePath()) {
+	if !c.reader.inLocation(d.FilePath()) {
 		return fmt.Errorf("%w: %s is outside the table's location", ErrRefused, d.FilePath())
 	}
 	if !strings.EqualFold(string(d.FileFormat()), string(iceberg.ParquetFile)) {
@@ -167,7 +167,7 @@ func (c *comparison) checkPartition(ctx context.Context, p int32) error {
 		if removable += removed[i].newly.Count(); !removed[i].stays {
 			removable += removed[i].Rows - removed[i].before.Count()
 		}
-		if err := c.table.loadBounds(ctx, &removed[i].File); err != nil {
+		if err := c.reader.loadBounds(ctx, &removed[i].File); err != nil {
 			return classifyReadError(err)
 		}
 	}
@@ -175,7 +175,7 @@ func (c *comparison) checkPartition(ctx context.Context, p int32) error {
 		return fmt.Errorf("%w: commit adds %d rows to partition %d and removes %d: produce through Kafka instead",
 			ErrRefused, rows, p, removable)
 	}
-	done, err := c.turns.take(ctx)
+	done, err := c.validator.turns.take(ctx)
 	if err != nil {
 		return err
 	}
@@ -191,18 +191,18 @@ func (c *comparison) checkPartition(ctx context.Context, p int32) error {
 // checkSwap compares a swap's rows, unless the same swap has passed before.
 func (c *comparison) checkSwap(ctx context.Context, s *swap) error {
 	key := s.key(c.columns)
-	if c.table.compared.Contains(key) {
+	if c.validator.compared.Contains(key) {
 		return nil
 	}
 	for i := range s.added {
 		f := &s.added[i]
-		if err := datafile.CheckSmall(ctx, object{c.table.store, f.Location}, f.Bytes, f.Partition); err != nil {
+		if err := datafile.CheckSmall(ctx, c.reader.object(f.Location), f.Bytes, f.Partition); err != nil {
 			return classifyReadError(fmt.Errorf("%s: %w", f.Location, err))
 		}
 	}
-	if err := s.check(ctx, c.table, c.turns, c.columns); err != nil {
+	if err := s.check(ctx, c.validator, c.columns); err != nil {
 		return err
 	}
-	c.table.compared.ContainsOrAdd(key, struct{}{})
+	c.validator.compared.ContainsOrAdd(key, struct{}{})
 	return nil
 }

@@ -28,7 +28,7 @@ func (c *comparison) checkObjects(ctx context.Context) error {
 	}
 	for _, d := range c.deletes {
 		g.Go(func() error {
-			bytes, err := c.table.store.Size(ctx, d.FilePath())
+			bytes, err := c.reader.store.Size(ctx, d.FilePath())
 			if err == nil && bytes != d.FileSizeBytes() {
 				err = fmt.Errorf("%w: %s has %d bytes, the commit says %d",
 					ErrRefused, d.FilePath(), bytes, d.FileSizeBytes())
@@ -44,7 +44,7 @@ func (c *comparison) checkObject(ctx context.Context, f *File) error {
 	if err := c.checkLocationAndFormat(f.entry); err != nil {
 		return err
 	}
-	d, err := datafile.Open(ctx, object{c.table.store, f.Location}, f.Bytes)
+	d, err := datafile.Open(ctx, c.reader.object(f.Location), f.Bytes)
 	if err != nil {
 		return classifyReadError(fmt.Errorf("%s: %w", f.Location, err))
 	}

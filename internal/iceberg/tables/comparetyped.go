@@ -28,10 +28,10 @@ type typedPart struct {
 }
 
 // typedParts splits columns into at least one part.
-func (t *Table) typedParts(ctx context.Context, all []jsoncolumns.Column) (list []*typedPart) {
+func (v *validator) typedParts(ctx context.Context, all []jsoncolumns.Column) (list []*typedPart) {
 	shredder := jsoncolumns.NewShredder(all)
 	derive := func(r *record.Record) ([]datafile.Cell, error) {
-		cells, _, err := shredder.Split(ctx, t.Schemas, r)
+		cells, _, err := shredder.Split(ctx, v.schemas, r)
 		return cells, err
 	}
 	for first := 0; first == 0 || first < len(all); first += typedPartSize {

@@ -22,7 +22,7 @@ func (s *hangingDeletes) Delete(ctx context.Context, _ []string) error {
 func TestDiscardGivesUpOnAStoreThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &hangingDeletes{}
-		(&Table{store: store}).discard(t.Context(), make([]Added, 3))
+		(&fileWriter{store: store}).discard(t.Context(), make([]Added, 3))
 		if store.calls != 1 {
 			t.Errorf("%d deletions were tried, want 1", store.calls)
 		}

@@ -31,7 +31,7 @@ func (t *Table) DropBefore(
 	e.commitDetails = commitDetails{
 		fence: fence, operation: table.OpDelete, properties: base.raised(startProperty, base.Starts, starts),
 	}
-	s, err := t.commitEdits(ctx, base, e)
+	s, err := t.committer.commitEdits(ctx, base, e)
 	if err != nil {
 		return nil, nil, fmt.Errorf("drop files from table: %w", err)
 	}

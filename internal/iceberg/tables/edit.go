@@ -1,7 +1,6 @@
 package tables
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -83,7 +82,8 @@ func uncommittedFiles(list []Added, m table.Metadata) (files []File, err error) 
 
 // editor applies edits to one version of a table.
 type editor struct {
-	table     *Table
+	reader    *fileReader
+	writer    *fileWriter
 	state     *State
 	compacted bool // see commitDetails
 	index     keyindex.Table
@@ -146,7 +146,7 @@ func (x *editor) deadRows(ctx context.Context, e *edit, current, after *Files) (
 			moved[f.Partition] = roaring64.New()
 		}
 		rows, offsets := dead[f.Location], moved[f.Partition]
-		err := x.table.eachOffset(ctx, f, f.First, f.Last+1, func(position, offset int64) error {
+		err := x.reader.eachOffset(ctx, f, f.First, f.Last+1, func(position, offset int64) error {
 			if rows.Has(position) {
 				offsets.Add(uint64(offset))
 			}
@@ -175,11 +175,11 @@ func (x *editor) deletedSince(ctx context.Context, earlier, later *Files, f *Fil
 	if !changed {
 		return nil, nil
 	}
-	was, err := x.table.deleted(ctx, x.index, f, known)
+	was, err := x.reader.deleted(ctx, x.index, f, known)
 	if err != nil {
 		return nil, err
 	}
-	is, err := x.table.deleted(ctx, x.index, f, later.DeletesOf(f))
+	is, err := x.reader.deleted(ctx, x.index, f, later.DeletesOf(f))
 	return is.Without(was), err
 }
 
@@ -195,7 +195,7 @@ func (x *editor) locate(
 				continue
 			}
 			found := rowSets{}
-			err := x.table.eachOffset(ctx, &f, from, f.Last+1, func(position, offset int64) error {
+			err := x.reader.eachOffset(ctx, &f, from, f.Last+1, func(position, offset int64) error {
 				if !set.Contains(uint64(offset)) {
 					return nil
 				}
@@ -242,7 +242,7 @@ func (x *editor) deleteRows(ctx context.Context, files *Files, dead rowSets, fol
 func (x *editor) extendDeletes(
 	ctx context.Context, f *File, deletes []*Deletes, dead *datafile.Positions, folder string,
 ) ([]*Deletes, error) {
-	before, err := x.table.deleted(ctx, x.index, f, deletes)
+	before, err := x.reader.deleted(ctx, x.index, f, deletes)
 	if dead = dead.Without(before); err != nil || dead.Count() == 0 {
 		return deletes, err
 	}
@@ -253,7 +253,7 @@ func (x *editor) extendDeletes(
 			kept = append(kept, d)
 			continue
 		}
-		absorbed, err := x.table.deleted(ctx, x.index, f, []*Deletes{d})
+		absorbed, err := x.reader.deleted(ctx, x.index, f, []*Deletes{d})
 		if err != nil {
 			return nil, err
 		}
@@ -264,62 +264,10 @@ func (x *editor) extendDeletes(
 	x.mu.Lock()
 	x.written = append(x.written, Added{Location: location})
 	x.mu.Unlock()
-	d, err := x.table.writeDeletes(ctx, x.state, f, location, dead, x.options)
+	d, err := x.writer.writeDeletes(ctx, x.state, f, location, dead, x.options)
 	if err != nil {
 		return nil, err
 	}
 	_, err = x.index.Deleted(location, f.Location, func() (*datafile.Positions, error) { return dead, nil })
 	return append(kept, d), err
-}
-
-// writeDeletes stores a position delete file for one data file.
-func (t *Table) writeDeletes(
-	ctx context.Context, s *State, f *File, location string, positions *datafile.Positions, o datafile.Options,
-) (*Deletes, error) {
-	var body bytes.Buffer
-	if err := datafile.WriteDeletes(&body, f.Location, positions, o); err != nil {
-		return nil, err
-	}
-	b, err := iceberg.NewDataFileBuilder(s.version.Metadata.PartitionSpec(), iceberg.EntryContentPosDeletes, location,
-		iceberg.ParquetFile, map[int]any{partitionFieldID: f.Partition}, nil, nil, positions.Count(), int64(body.Len()))
-	if err != nil {
-		return nil, err
-	}
-	if err := t.store.Put(ctx, location, &body); err != nil {
-		return nil, err
-	}
-	bounds := map[int][]byte{datafile.DeletePathID: []byte(f.Location)} // only these reach a v2 manifest
-	entry := b.ReferencedDataFile(f.Location).LowerBoundValues(bounds).UpperBoundValues(bounds).Build()
-	return new(newDeletes(f.Partition, unsequencedEntry(entry))), nil
-}
-
-// deleted returns the rows of a data file that some delete files list. The caller must not modify them.
-func (t *Table) deleted(
-	ctx context.Context, index keyindex.Table, f *File, deletes []*Deletes,
-) (all *datafile.Positions, err error) {
-	for _, d := range deletes {
-		positions, err := index.Deleted(d.Location, f.Location, func() (*datafile.Positions, error) {
-			g := &mergeGroup{partition: f.Partition, files: []File{*f}}
-			deleted, err := t.deletedRows(ctx, &Files{Deletes: []Deletes{*d}}, g)
-			return deleted[f.Location], err
-		})
-		if err != nil {
-			return nil, err
-		}
-		all = all.With(positions)
-	}
-	return all, nil
-}
-
-// eachOffset calls do for a file's rows with offsets in [from, to), including deleted ones.
-func (t *Table) eachOffset(ctx context.Context, f *File, from, to int64, do func(position, offset int64) error) error {
-	src := object{t.store, f.Location}
-	d, err := datafile.Open(ctx, src, f.Bytes)
-	if err == nil {
-		err = d.EachOffset(ctx, src, from, to, do)
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", f.Location, err)
-	}
-	return nil
 }

@@ -26,12 +26,12 @@ type version struct {
 	hidden *Hidden
 }
 
-func (t *Table) readVersion(ctx context.Context, s *State) (version, error) {
-	files, err := t.Files(ctx, s)
+func (fr *fileReader) readVersion(ctx context.Context, s *State) (version, error) {
+	files, err := fr.listFiles(ctx, s)
 	if err != nil {
 		return version{}, err
 	}
-	hidden, err := t.Hidden(ctx, s)
+	hidden, err := fr.listHidden(ctx, s)
 	return version{files, hidden}, err
 }
 
@@ -48,49 +48,51 @@ func newEdits(v version, fence int64, o datafile.Options) *edits {
 
 // commitLatest commits edits on the newest state. prepare may refuse that state, or complete the edits for it. If the
 // commit has certainly failed, the uploaded files are deleted.
-func (t *Table) commitLatest(
+func (c *committer) commitLatest(
 	ctx context.Context, e *edits, uploaded []Added, prepare func(*State) error,
 ) (after *State, err error) {
 	outcome := errAborted // of the last attempt
-	err = t.WithLatest(ctx, func(s *State) error {
+	err = c.withLatest(ctx, func(s *State) error {
 		if err := s.checkFence(e.fence); err != nil {
 			return err
 		}
 		if err := prepare(s); err != nil {
 			return err
 		}
-		after, outcome = t.commitEdits(ctx, s, e)
+		after, outcome = c.commitEdits(ctx, s, e)
 		return outcome
 	})
-	t.discardUnlessCommitted(ctx, uploaded, outcome)
+	c.writer.discardUnlessCommitted(ctx, uploaded, outcome)
 	return after, err
 }
 
 // commitEdits commits edits on top of a state.
-func (t *Table) commitEdits(ctx context.Context, s *State, e *edits) (after *State, err error) {
+func (c *committer) commitEdits(ctx context.Context, s *State, e *edits) (after *State, err error) {
 	current := version{hidden: &Hidden{}} // only compaction changes hidden files
 	if e.compacted {
-		current, err = t.readVersion(ctx, s)
+		current, err = c.reader.readVersion(ctx, s)
 	} else {
-		current.files, err = t.Files(ctx, s)
+		current.files, err = c.reader.listFiles(ctx, s)
 	}
 	if err != nil {
 		return nil, err
 	}
-	x := &editor{table: t, state: s, compacted: e.compacted, index: e.index, options: e.options}
+	x := &editor{
+		reader: c.reader, writer: c.writer, state: s, compacted: e.compacted, index: e.index, options: e.options,
+	}
 	next, err := x.applyAll(ctx, e, current)
 	if err != nil {
-		t.discard(ctx, x.written)
+		c.writer.discard(ctx, x.written)
 		return nil, err
 	}
-	after, err = t.commitVersion(ctx, s, current, next, e.commitDetails)
-	t.discardUnlessCommitted(ctx, x.written, err)
+	after, err = c.commitVersion(ctx, s, current, next, e.commitDetails)
+	c.writer.discardUnlessCommitted(ctx, x.written, err)
 	return after, err
 }
 
 // applyAll returns the version after edits. It shares the parts that do not change with the current one.
 func (x *editor) applyAll(ctx context.Context, e *edits, current version) (next version, err error) {
-	location := x.table.chain.Location
+	location := x.writer.location
 	next.files, err = x.apply(ctx, &e.data, current.files, location)
 	if err != nil {
 		return next, err
@@ -116,19 +118,19 @@ func (x *editor) applyAll(ctx context.Context, e *edits, current version) (next 
 }
 
 // commitVersion replaces a state's files, which are current, with those of next.
-func (t *Table) commitVersion(ctx context.Context, s *State, current, next version, c commitDetails) (*State, error) {
+func (c *committer) commitVersion(ctx context.Context, s *State, current, next version, d commitDetails) (*State, error) {
 	if *next.hidden != *current.hidden {
-		location, err := t.writeHidden(ctx, next.hidden)
+		location, err := c.writer.writeHidden(ctx, next.hidden)
 		if err != nil {
 			return nil, fmt.Errorf("write list of hidden files: %w", err)
 		}
 		properties := iceberg.Properties{}
-		maps.Copy(properties, c.properties)
+		maps.Copy(properties, d.properties)
 		properties[hiddenProperty] = location
-		c.properties = properties
+		d.properties = properties
 	}
 	if next.files == current.files {
-		return t.commitWithoutFiles(ctx, s, &c)
+		return c.commitWithoutFiles(ctx, s, &d)
 	}
-	return t.commitFiles(ctx, s, difference(current.files, next.files), &c)
+	return c.commitFiles(ctx, s, difference(current.files, next.files), &d)
 }

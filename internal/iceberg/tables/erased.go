@@ -93,7 +93,7 @@ func (t *Table) Missing(ctx context.Context, s *State, partition int32, from, to
 			continue
 		}
 		present := roaring64.New()
-		err := t.liveOffsets(ctx, files, &f, from, to, func(_, offset int64) error {
+		err := t.reader.liveOffsets(ctx, files, &f, from, to, func(_, offset int64) error {
 			present.Add(uint64(offset))
 			return nil
 		})

@@ -49,9 +49,9 @@ func (t *Table) Expire(ctx context.Context, base *State, fence int64, r Rules) (
 	var s *State
 	var err error
 	if checkpoint {
-		s, err = t.commitCheckpoint(ctx, base, fence, updates)
+		s, err = t.committer.commitCheckpoint(ctx, base, fence, updates)
 	} else {
-		s, err = t.change(ctx, base, updates)
+		s, err = t.committer.change(ctx, base, updates)
 	}
 	if err != nil {
 		return nil, 0, fmt.Errorf("expire snapshots: %w", err)

@@ -33,7 +33,7 @@ func openExternal(t *testing.T, s extcatalog.Settings, location string) *Table {
 	}
 	return Open(&chain.Chain{
 		Store: objects, Hint: chain.NoHint{}, Location: location, Now: time.Now, Catalog: c.Table("korvet", "events"),
-	}, "korvet", "events")
+	})
 }
 
 func sqlSettings(t *testing.T) extcatalog.Settings {

@@ -15,7 +15,7 @@ import (
 // externalFiles lists the files in a folder of the table.
 func externalFiles(t *testing.T, tb *Table, folder string) (names []string) {
 	t.Helper()
-	err := tb.store.List(t.Context(), tb.chain.Location+"/"+folder+"/", func(o objstore.Object) error {
+	err := tb.chain.Store.List(t.Context(), tb.chain.Location+"/"+folder+"/", func(o objstore.Object) error {
 		names = append(names, o.Location)
 		return nil
 	})
@@ -28,7 +28,7 @@ func externalFiles(t *testing.T, tb *Table, folder string) (names []string) {
 // stray writes a file that no version refers to.
 func stray(t *testing.T, tb *Table, name string) {
 	t.Helper()
-	if err := tb.store.Put(t.Context(), tb.chain.Location+"/"+name, strings.NewReader("stray")); err != nil {
+	if err := tb.chain.Store.Put(t.Context(), tb.chain.Location+"/"+name, strings.NewReader("stray")); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -76,16 +76,20 @@ func (c *fileCache) entries(m iceberg.ManifestFile) ([]iceberg.ManifestEntry, bo
 
 // Files returns a state's files. It reuses the manifests that it read for the previous state.
 func (t *Table) Files(ctx context.Context, s *State) (*Files, error) {
-	t.files.mu.Lock()
-	defer t.files.mu.Unlock()
+	return t.reader.listFiles(ctx, s)
+}
+
+func (fr *fileReader) listFiles(ctx context.Context, s *State) (*Files, error) {
+	fr.files.mu.Lock()
+	defer fr.files.mu.Unlock()
 	current := s.version.Metadata.CurrentSnapshot()
 	if current == nil {
 		return &Files{}, nil
 	}
-	if t.files.files != nil && t.files.list == current.ManifestList {
-		return t.files.files, nil
+	if fr.files.files != nil && fr.files.list == current.ManifestList {
+		return fr.files.files, nil
 	}
-	io := fileio.New(ctx, t.store)
+	io := fileio.New(ctx, fr.store)
 	manifests, err := readList(io, current)
 	if err != nil {
 		return nil, fmt.Errorf("read table files: %w", err)
@@ -93,7 +97,7 @@ func (t *Table) Files(ctx context.Context, s *State) (*Files, error) {
 	known := map[string][]iceberg.ManifestEntry{}
 	files := &Files{Data: map[int32][]File{}}
 	for _, m := range manifests {
-		entries, ok := t.files.manifests[m.FilePath()]
+		entries, ok := fr.files.manifests[m.FilePath()]
 		if !ok {
 			if entries, err = readManifest(io, m); err != nil {
 				return nil, fmt.Errorf("read table files: %w", err)
@@ -108,13 +112,14 @@ func (t *Table) Files(ctx context.Context, s *State) (*Files, error) {
 	}
 	for _, list := range files.Data {
 		for i := range list {
-			if err := t.loadBounds(ctx, &list[i]); err != nil {
+			if err := fr.loadBounds(ctx, &list[i]); err != nil {
 				return nil, fmt.Errorf("read table files: %w", err)
 			}
 		}
 		slices.SortFunc(list, byFirstOffset)
 	}
-	t.files.manifests, t.files.list, t.files.files = known, current.ManifestList, files
+	fr.files.manifests = known
+	fr.files.list, fr.files.files = current.ManifestList, files
 	return files, nil
 }
 
@@ -175,11 +180,11 @@ func newFile(partition int32, e iceberg.ManifestEntry) File {
 }
 
 // loadBounds reads a data file's offset range from its footer if its manifest entry has none.
-func (t *Table) loadBounds(ctx context.Context, f *File) error {
+func (fr *fileReader) loadBounds(ctx context.Context, f *File) error {
 	if f.Last >= f.First {
 		return nil
 	}
-	d, err := datafile.Open(ctx, object{t.store, f.Location}, f.Bytes)
+	d, err := datafile.Open(ctx, fr.object(f.Location), f.Bytes)
 	if err != nil {
 		return fmt.Errorf("%s: %w", f.Location, err)
 	}
@@ -189,15 +194,4 @@ func (t *Table) loadBounds(ctx context.Context, f *File) error {
 	}
 	f.First, f.Last = first, last
 	return nil
-}
-
-// object adapts an object in a store to datafile.Source.
-type object struct {
-	store    objstore.Store
-	location string
-}
-
-// ReadRange implements datafile.Source.
-func (o object) ReadRange(ctx context.Context, p []byte, off int64) error {
-	return o.store.ReadRange(ctx, o.location, p, off)
 }

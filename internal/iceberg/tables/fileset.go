@@ -27,12 +27,12 @@ type manifest struct {
 
 // readFileSet reads a snapshot's files; s is nil for an empty table. It reuses the manifests of parent, which may be
 // nil.
-func (t *Table) readFileSet(ctx context.Context, s *table.Snapshot, parent *fileSet) (*fileSet, error) {
+func (fr *fileReader) readFileSet(ctx context.Context, s *table.Snapshot, parent *fileSet) (*fileSet, error) {
 	set := &fileSet{manifests: map[string]manifest{}, files: map[string]iceberg.ManifestEntry{}}
 	if s == nil {
 		return set, nil
 	}
-	io := fileio.New(ctx, t.store)
+	io := fileio.New(ctx, fr.store)
 	list, err := readList(io, s)
 	if err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func (t *Table) readFileSet(ctx context.Context, s *table.Snapshot, parent *file
 			entries = parent.manifests[m.FilePath()].entries
 		}
 		if entries == nil {
-			if entries, err = t.entries(io, m); err != nil {
+			if entries, err = fr.entries(io, m); err != nil {
 				return nil, err
 			}
 		}
@@ -57,17 +57,6 @@ func (t *Table) readFileSet(ctx context.Context, s *table.Snapshot, parent *file
 		}
 	}
 	return set, nil
-}
-
-// entries returns a manifest's live entries, from the cache if it has them.
-func (t *Table) entries(io fileio.IO, m iceberg.ManifestFile) ([]iceberg.ManifestEntry, error) {
-	if entries, ok := t.files.entries(m); ok {
-		return entries, nil
-	}
-	if !t.inLocation(m.FilePath()) {
-		return nil, refused("manifest %s is outside the table's location", m.FilePath())
-	}
-	return readManifest(io, m)
 }
 
 // without returns the files of the set that other does not have.

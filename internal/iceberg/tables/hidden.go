@@ -34,11 +34,6 @@ func HiddenFolder(location string) string {
 	return location[:slash] + "/_hidden" + location[slash:]
 }
 
-// inHiddenFolder is inLocation for the table's hidden files.
-func (t *Table) inHiddenFolder(location string) bool {
-	return inFolder(HiddenFolder(t.chain.Location), location)
-}
-
 // With returns a partition's hidden files together with its data files, sorted by first offset.
 func (h *Hidden) With(partition int32, data []File) []File {
 	if len(h.Tombstones.Data[partition])+len(h.Recent.Data[partition]) == 0 {
@@ -51,14 +46,18 @@ func (h *Hidden) With(partition int32, data []File) []File {
 
 // Hidden returns a state's hidden files. The caller must not modify them.
 func (t *Table) Hidden(ctx context.Context, s *State) (*Hidden, error) {
+	return t.reader.listHidden(ctx, s)
+}
+
+func (fr *fileReader) listHidden(ctx context.Context, s *State) (*Hidden, error) {
 	location := s.Property(hiddenProperty)
 	if location == "" {
 		return &Hidden{Tombstones: &Files{}, Recent: &Files{}}, nil
 	}
-	if cached := t.hidden.Load(); cached != nil && cached.location == location {
+	if cached := fr.hidden.Load(); cached != nil && cached.location == location {
 		return cached.files, nil
 	}
-	raw, err := t.store.Read(ctx, location)
+	raw, err := fr.store.Read(ctx, location)
 	if err != nil {
 		return nil, fmt.Errorf("read hidden files: %w", err)
 	}
@@ -66,7 +65,7 @@ func (t *Table) Hidden(ctx context.Context, s *State) (*Hidden, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read hidden files: %w: %s: %w", chain.ErrCorrupt, location, err)
 	}
-	t.hidden.Store(&cachedHidden{location, h})
+	fr.hidden.Store(&cachedHidden{location, h})
 	return h, nil
 }
 
@@ -141,7 +140,7 @@ func encodeHiddenFiles(files *Files) (list []hiddenFile) {
 }
 
 // writeHidden stores a list of hidden files and returns its location, or "" if there are none.
-func (t *Table) writeHidden(ctx context.Context, h *Hidden) (string, error) {
+func (fw *fileWriter) writeHidden(ctx context.Context, h *Hidden) (string, error) {
 	list := hiddenList{Tombstones: encodeHiddenFiles(h.Tombstones), Recent: encodeHiddenFiles(h.Recent)}
 	if len(list.Tombstones)+len(list.Recent) == 0 {
 		return "", nil
@@ -153,8 +152,8 @@ func (t *Table) writeHidden(ctx context.Context, h *Hidden) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	location := fmt.Sprintf("%s/metadata/%s.json", HiddenFolder(t.chain.Location), uuid.New())
-	return location, t.store.Put(ctx, location, bytes.NewReader(raw))
+	location := fmt.Sprintf("%s/metadata/%s.json", HiddenFolder(fw.location), uuid.New())
+	return location, fw.store.Put(ctx, location, bytes.NewReader(raw))
 }
 
 // addHidden records a list of hidden files and the files in it, unless it is in others.

@@ -44,7 +44,7 @@ func (t *Table) MaintainHidden(ctx context.Context, base *State, fence int64, r 
 	if base.Property(hiddenProperty) == "" {
 		return base, 0, nil
 	}
-	v, err := t.readVersion(ctx, base)
+	v, err := t.reader.readVersion(ctx, base)
 	if err != nil {
 		return base, 0, err
 	}
@@ -60,17 +60,17 @@ func (t *Table) MaintainHidden(ctx context.Context, base *State, fence int64, r 
 		return base, 0, nil
 	}
 	r.Merge.starts, r.Merge.Yield = base.Starts, nil
-	uploaded, err := t.mergeHidden(ctx, base, &tombstones, &e.tombstones, e.retained, &r.Merge)
+	uploaded, err := t.writer.mergeHidden(ctx, base, &tombstones, &e.tombstones, e.retained, &r.Merge)
 	if err == nil {
 		var more []Added
-		more, err = t.mergeHidden(ctx, base, &recent, &e.recent, nil, &r.Merge)
+		more, err = t.writer.mergeHidden(ctx, base, &recent, &e.recent, nil, &r.Merge)
 		uploaded = append(uploaded, more...)
 	}
 	if err != nil {
-		t.discard(ctx, uploaded)
+		t.writer.discard(ctx, uploaded)
 		return base, 0, fmt.Errorf("merge hidden files: %w", err)
 	}
-	after, err := t.commitLatest(ctx, e, uploaded, func(*State) error { return nil })
+	after, err := t.committer.commitLatest(ctx, e, uploaded, func(*State) error { return nil })
 	if err != nil {
 		return base, 0, fmt.Errorf("maintain hidden files: %w", err)
 	}
@@ -146,7 +146,7 @@ func planHiddenMerges(all *Files, files []File, retentionMs, targetBytes int64) 
 
 // mergeHidden carries out a plan, up to the rules' input limit, and records it in an edit. It returns the files that it
 // may have uploaded. A merged file's retention begins with that of its last part.
-func (t *Table) mergeHidden(
+func (fw *fileWriter) mergeHidden(
 	ctx context.Context, s *State, plan *hiddenPlan, e *edit, retained map[string]int64, r *MergeRules,
 ) (uploaded []Added, err error) {
 	e.removed = plan.expired
@@ -155,7 +155,7 @@ func (t *Table) mergeHidden(
 		if read > r.MaxBytes {
 			break
 		}
-		written, err := t.mergeGroup(ctx, fileColumns{}, e.read, &g, r)
+		written, err := fw.mergeGroup(ctx, fileColumns{}, e.read, &g, r)
 		if uploaded = append(uploaded, written...); err != nil {
 			return uploaded, err
 		}

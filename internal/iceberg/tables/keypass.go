@@ -16,7 +16,8 @@ const searchThreads = 4
 
 // keyPass applies the keys of some of a partition's records to all its older rows.
 type keyPass struct {
-	table     *Table
+	reader    *fileReader
+	writer    *fileWriter
 	state     *State
 	version   version
 	rules     *CompactRules
@@ -85,7 +86,7 @@ func (p *keyPass) deletedBefore(ctx context.Context, files []File) (deleted rowS
 	deleted = rowSets{}
 	for i := range files {
 		f := &files[i]
-		if deleted[f.Location], err = p.table.deleted(ctx, p.rules.Index, f, p.version.files.DeletesOf(f)); err != nil {
+		if deleted[f.Location], err = p.reader.deleted(ctx, p.rules.Index, f, p.version.files.DeletesOf(f)); err != nil {
 			return nil, err
 		}
 	}
@@ -105,7 +106,7 @@ func (p *keyPass) findSuperseded(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	rows := newMergedRows(ctx, p.table, &mergeGroup{files: p.input}, deleted)
+	rows := p.reader.mergeRows(ctx, &mergeGroup{files: p.input}, deleted)
 	defer rows.stop()
 	rows.from = p.from
 	for {
@@ -183,20 +184,20 @@ func (p *keyPass) supersedeBelow(ctx context.Context, keys *keyindex.Set, below 
 func (p *keyPass) search(
 	ctx context.Context, f *File, deletes []*Deletes, keys *keyindex.Set, below int64,
 ) ([]int64, error) {
-	ignored, err := p.table.deleted(ctx, p.rules.Index, f, deletes)
+	ignored, err := p.reader.deleted(ctx, p.rules.Index, f, deletes)
 	if ignored = ignored.With(p.superseded[f.Location]); err != nil || ignored.Count() == f.Rows {
 		return nil, err
 	}
 	if f.Last >= below {
 		later := datafile.NewPositions(f.Rows)
-		err := p.table.eachOffset(ctx, f, below, f.Last+1, func(position, _ int64) error { return later.Add(position) })
+		err := p.reader.eachOffset(ctx, f, below, f.Last+1, func(position, _ int64) error { return later.Add(position) })
 		if err != nil {
 			return nil, err
 		}
 		ignored = ignored.With(later)
 	}
 	file := keyindex.File{
-		Location: f.Location, Bytes: f.Bytes, Source: object{p.table.store, f.Location}, Deleted: ignored,
+		Location: f.Location, Bytes: f.Bytes, Source: p.reader.object(f.Location), Deleted: ignored,
 	}
 	found, err := p.rules.Index.Find(ctx, file, keys)
 	if err != nil {
@@ -267,7 +268,7 @@ func (p *keyPass) write(ctx context.Context, g *mergeGroup, omitted rowSets, fro
 	if g.partition = p.partition; g.hidden {
 		columns = fileColumns{}
 	}
-	written, err := p.table.writeGroup(ctx, columns, g, omitted, &MergeRules{
+	written, err := p.writer.writeGroup(ctx, columns, g, omitted, &MergeRules{
 		TargetBytes: p.rules.TargetBytes, Options: p.rules.Options, Throttle: p.rules.Throttle,
 		starts: map[int32]int64{p.partition: from},
 	})

@@ -33,7 +33,7 @@ type crashRig struct {
 func (m *crashRig) open(s objstore.Store) *Table {
 	return Open(&chain.Chain{Store: s, Hint: chain.NoHint{}, Location: m.location, Now: func() time.Time {
 		return time.Now().Add(m.skew)
-	}}, "korvet", "events")
+	}})
 }
 
 func (m *crashRig) must(errs ...error) {
@@ -167,7 +167,7 @@ func tryPut(ctx context.Context, tb *Table, from, to int64) (Added, error) {
 		return a, err
 	}
 	a.Bytes = int64(file.Len())
-	return a, tb.store.Put(ctx, a.Location, &file)
+	return a, tb.chain.Store.Put(ctx, a.Location, &file)
 }
 
 // dies kills a worker at the store operation after the first n, and lets the next worker continue. It reports whether
@@ -220,7 +220,7 @@ func (m *crashRig) leavesNothing(tb *Table) {
 	m.skew += 200 * time.Hour
 	_, err := tb.Sweep(m.Context(), 1, time.Hour)
 	m.must(err)
-	kept, err := tb.versionReferences(m.Context(), state(m.T, tb).version, time.Hour)
+	kept, err := tb.cleaner.versionReferences(m.Context(), state(m.T, tb).version, time.Hour)
 	m.must(err)
 	for _, folder := range []string{"/data/", "/metadata/"} {
 		m.must(m.plain.List(m.Context(), m.location+folder, func(o objstore.Object) error {

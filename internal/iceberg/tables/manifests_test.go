@@ -15,7 +15,7 @@ import (
 )
 
 // reopened opens the table as a newly started process would.
-func reopened(tb *Table) *Table { return Open(tb.chain, "korvet", "events") }
+func reopened(tb *Table) *Table { return Open(tb.chain) }
 
 func TestDamagedMetadataIsAnErrorThatNamesTheFile(t *testing.T) {
 	tb, s := appended(t)
@@ -26,7 +26,7 @@ func TestDamagedMetadataIsAnErrorThatNamesTheFile(t *testing.T) {
 		}
 	}
 	list := s.version.Metadata.CurrentSnapshot().ManifestList
-	manifests, err := readList(fileio.New(t.Context(), tb.store), s.version.Metadata.CurrentSnapshot())
+	manifests, err := readList(fileio.New(t.Context(), tb.chain.Store), s.version.Metadata.CurrentSnapshot())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,7 +99,7 @@ func TestAMergeOfDamagedManifestsIsAnError(t *testing.T) {
 		if s = next; i > 0 {
 			continue
 		}
-		manifests, err := readList(fileio.New(t.Context(), tb.store), s.version.Metadata.CurrentSnapshot())
+		manifests, err := readList(fileio.New(t.Context(), tb.chain.Store), s.version.Metadata.CurrentSnapshot())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,20 +1,12 @@
 package tables
 
 import (
-	"cmp"
 	"context"
-	"crypto/rand"
-	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
-	"github.com/korvet-io/korvet/internal/objstore"
 )
 
 // MergeRules determines which data files are rewritten, and how.
@@ -141,7 +133,7 @@ func (t *Table) mergeStep(
 	}
 	if r.Typed {
 		r.backfill, r.untypedUntil = columns.list, base.UntypedUntil()
-		r.refills = refillsFor(ctx, base, files, r.Format, t.Schemas)
+		r.refills = refillsFor(ctx, base, files, r.Format, t.writer.schemas)
 	}
 	r.columns, r.starts = columns, base.Starts
 	change, groups, read, count := rewrite{read: files}, planWithSparse(files, r), int64(0), 0
@@ -159,18 +151,18 @@ func (t *Table) mergeStep(
 	if r.admits = r.Sparse && r.Admit != nil && files.Bloated(r.TargetBytes); r.admits {
 		threads = len(groups)
 	}
-	if change.written, err = t.mergeGroups(ctx, columns, files, groups, r, threads); err != nil {
+	if change.written, err = t.writer.mergeGroups(ctx, columns, files, groups, r, threads); err != nil {
 		return nil, Merged{}, err
 	}
 	if columns.learn != nil && columns.learn.Version() > 0 {
-		t.discard(ctx, change.written)
+		t.writer.discard(ctx, change.written)
 		return base, Merged{}, nil
 	}
 	for _, g := range groups {
 		change.sources = append(change.sources, g.files...)
 		change.trims = change.trims || len(g.files) > 0 && g.files[0].First < r.starts[g.partition]
 	}
-	s, err := t.commitRewrite(ctx, fence, &change)
+	s, err := t.committer.commitRewrite(ctx, fence, &change)
 	if err != nil {
 		return nil, Merged{}, err
 	}
@@ -179,152 +171,4 @@ func (t *Table) mergeStep(
 		m.Bytes += a.Bytes
 	}
 	return s, m, nil
-}
-
-// mergeGroups rewrites groups and returns the new files in their order. After an error it deletes them.
-// If it yields, it shortens the groups to the files that it has read.
-func (t *Table) mergeGroups(
-	ctx context.Context, columns fileColumns, files *Files, groups []mergeGroup, r *MergeRules, threads int,
-) ([]Added, error) {
-	written := make([][]Added, len(groups))
-	all, ctx := errgroup.WithContext(ctx)
-	all.SetLimit(threads)
-	for i := range groups {
-		release, err := r.admit(ctx, &groups[i])
-		if err != nil {
-			all.Go(func() error { return err })
-			break
-		}
-		all.Go(func() (err error) {
-			defer release()
-			if i > 0 && r.yields() {
-				groups[i].files = nil
-			} else if err = ctx.Err(); err == nil {
-				written[i], err = t.mergeGroup(ctx, columns, files, &groups[i], r)
-			}
-			return err
-		})
-	}
-	if err := all.Wait(); err != nil {
-		t.discard(ctx, slices.Concat(written...))
-		return nil, err
-	}
-	return slices.Concat(written...), nil
-}
-
-// mergeGroup writes the rows of a group's files to new files. After an error it returns the files that may exist.
-func (t *Table) mergeGroup(
-	ctx context.Context, columns fileColumns, files *Files, g *mergeGroup, r *MergeRules,
-) (written []Added, err error) {
-	deleted, err := t.deletedRows(ctx, files, g)
-	if err != nil {
-		return nil, err
-	}
-	return t.writeGroup(ctx, columns, g, deleted, r)
-}
-
-// writeGroup is mergeGroup for the rows that are not in deleted.
-func (t *Table) writeGroup(
-	ctx context.Context, columns fileColumns, g *mergeGroup, deleted rowSets, r *MergeRules,
-) (written []Added, err error) {
-	if !slices.ContainsFunc(g.files, func(f File) bool { return f.Rows == 0 || deleted[f.Location].Count() < f.Rows }) {
-		return nil, nil
-	}
-	folder := t.chain.Location
-	if g.hidden {
-		folder = HiddenFolder(folder)
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	rows := newMergedRows(ctx, t, g, deleted)
-	rows.from, rows.until, rows.headEnd = r.starts[g.partition], g.until, g.headEnd
-	// One file would be no progress.
-	rows.yield = func() bool { return len(g.files)-len(rows.waiting) >= 2 && r.yields() }
-	defer rows.stop()
-	if !slices.ContainsFunc(g.files, func(f File) bool { return !columns.staysUntyped(&f) }) {
-		columns = fileColumns{}
-	}
-	for {
-		row, err := rows.peek()
-		if err != nil || row == nil {
-			if rows.yielded {
-				g.files = g.files[:len(g.files)-len(rows.waiting)]
-			}
-			return written, err
-		}
-		a := Added{Partition: g.partition}
-		a.Location = fmt.Sprintf("%s/data/partition=%d/%020d-%d-%s.parquet",
-			folder, g.partition, row.Offset, g.files[len(g.files)-1].Last, strings.ToLower(rand.Text()[:13]))
-		written = append(written, a)
-		if err := t.mergeFile(ctx, columns, &written[len(written)-1], rows, r); err != nil {
-			return written, cmp.Or(rows.err, err)
-		}
-	}
-}
-
-// mergeFile writes the remaining rows to one file, and stops early at twice the target size.
-func (t *Table) mergeFile(ctx context.Context, columns fileColumns, a *Added, rows *mergedRows, r *MergeRules) error {
-	read, write := io.Pipe()
-	sized := &countingWriter{w: write}
-	done := make(chan error, 1)
-	go func() {
-		f := t.newRowWriter(ctx, sized, columns, a, r.Options)
-		err := rows.copyTo(f, func() bool { return sized.n >= 2*r.TargetBytes })
-		if err == nil {
-			a.Summary, err = f.Close()
-		}
-		done <- err
-		_ = write.CloseWithError(err)
-	}()
-	var body io.Reader = read
-	if r.Throttle != nil {
-		body = r.Throttle(ctx, body)
-	}
-	err := t.store.Put(ctx, a.Location, body)
-	_ = read.CloseWithError(errors.New("the object store ended the upload"))
-	if wrote := <-done; err == nil {
-		err = wrote
-	}
-	a.Bytes, a.End = sized.n, a.LastOffset+1
-	return err
-}
-
-// countingWriter counts the bytes written through it.
-type countingWriter struct {
-	w io.Writer
-	n int64
-}
-
-func (c *countingWriter) Write(p []byte) (int, error) {
-	n, err := c.w.Write(p)
-	c.n += int64(n)
-	return n, err
-}
-
-// deletedRows reads the deleted positions of a group's files, by file location.
-func (t *Table) deletedRows(ctx context.Context, files *Files, g *mergeGroup) (map[string]*datafile.Positions, error) {
-	deleted := map[string]*datafile.Positions{}
-	for i := range files.Deletes {
-		d := &files.Deletes[i]
-		of := map[string]*datafile.Positions{}
-		for _, f := range g.files {
-			if !d.Concerns(&f) {
-				continue
-			}
-			if deleted[f.Location] == nil {
-				deleted[f.Location] = datafile.NewPositions(f.Rows)
-			}
-			of[objstore.Plain(f.Location)] = deleted[f.Location]
-		}
-		if len(of) == 0 {
-			continue
-		}
-		err := datafile.ReadDeletes(ctx, object{t.store, d.Location}, d.Bytes, func(file string) *datafile.Positions {
-			return of[objstore.Plain(file)]
-		})
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", d.Location, err)
-		}
-	}
-	return deleted, nil
 }

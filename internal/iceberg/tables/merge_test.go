@@ -31,11 +31,11 @@ func offsets(t *testing.T, tb *Table, s *State, partition int32) (list []int64) 
 		t.Fatal(err)
 	}
 	g := &mergeGroup{partition: partition, files: files.Data[partition]}
-	deleted, err := tb.deletedRows(t.Context(), files, g)
+	deleted, err := tb.reader.deletedRows(t.Context(), files, g)
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := newMergedRows(t.Context(), tb, g, deleted)
+	rows := tb.reader.mergeRows(t.Context(), g, deleted)
 	defer rows.stop()
 	for {
 		row, err := rows.peek()
@@ -76,10 +76,10 @@ func deletesFile(t *testing.T, tb *Table, partition int32, file string, position
 		}
 		_ = w.CloseWithError(f.Close())
 	}()
-	if err := tb.store.Put(t.Context(), location, r); err != nil {
+	if err := tb.chain.Store.Put(t.Context(), location, r); err != nil {
 		t.Fatal(err)
 	}
-	size, err := tb.store.Size(t.Context(), location)
+	size, err := tb.chain.Store.Size(t.Context(), location)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +141,7 @@ func TestSmallFilesAreMergedInOrderOfOffsets(t *testing.T) {
 		t.Errorf("a %s, end %d", current.Summary.Operation, s.Ends[0])
 	}
 	for _, l := range before {
-		if _, err := tb.store.Size(t.Context(), l); err != nil {
+		if _, err := tb.chain.Store.Size(t.Context(), l); err != nil {
 			t.Errorf("a file that a reader may hold: %v", err)
 		}
 	}
@@ -201,7 +201,7 @@ func TestAMergeThatLosesARaceChangesNothing(t *testing.T) {
 		t.Fatal("a merge on a state before rows were deleted")
 	}
 	left := 0
-	if err := tb.store.List(context.Background(), tb.chain.Location+"/data/partition=0/", func(objstore.Object) error {
+	if err := tb.chain.Store.List(context.Background(), tb.chain.Location+"/data/partition=0/", func(objstore.Object) error {
 		left++
 		return nil
 	}); err != nil || left != 0 {
@@ -246,10 +246,10 @@ func TestAMergePutsRowsInOrder(t *testing.T) {
 		}
 		_ = w.CloseWithError(f.Close())
 	}()
-	if err := tb.store.Put(t.Context(), a.Location, r); err != nil {
+	if err := tb.chain.Store.Put(t.Context(), a.Location, r); err != nil {
 		t.Fatal(err)
 	}
-	if a.Bytes, err = tb.store.Size(t.Context(), a.Location); err != nil {
+	if a.Bytes, err = tb.chain.Store.Size(t.Context(), a.Location); err != nil {
 		t.Fatal(err)
 	}
 	err = commit(t, tb, func(tx *table.Transaction) error {

@@ -50,12 +50,13 @@ type rowCursor struct {
 	stop func()
 }
 
-func newMergedRows(ctx context.Context, t *Table, g *mergeGroup, deleted map[string]*datafile.Positions) *mergedRows {
+// mergeRows opens a group's files, without the deleted rows.
+func (fr *fileReader) mergeRows(ctx context.Context, g *mergeGroup, deleted rowSets) *mergedRows {
 	m, q := &mergedRows{}, mergeRead
 	q.SortBytes = mergeMemory / maxOverlapping(g.files)
 	q.Bytes = min(q.Bytes, q.SortBytes/4)
 	for _, f := range g.files {
-		m.addFile(&f, t.rows(ctx, &f, deleted[f.Location], q, nil, &m.err))
+		m.addFile(&f, fr.rows(ctx, &f, deleted[f.Location], q, nil, &m.err))
 	}
 	return m
 }
@@ -85,13 +86,13 @@ func (t *Table) Rows(ctx context.Context, all *Files, of []File, do func(*datafi
 		return nil
 	}
 	g := &mergeGroup{partition: of[0].Partition, files: of}
-	deleted, err := t.deletedRows(ctx, all, g)
+	deleted, err := t.reader.deletedRows(ctx, all, g)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	rows := newMergedRows(ctx, t, g, deleted)
+	rows := t.reader.mergeRows(ctx, g, deleted)
 	defer rows.stop()
 	for {
 		row, err := rows.peek()
@@ -107,11 +108,11 @@ func (t *Table) Rows(ctx context.Context, all *Files, of []File, do func(*datafi
 
 // rows yields a data file's undeleted rows in offset order, with the cells of the typed columns. It stores an error in
 // failed unless that already holds one.
-func (t *Table) rows(
+func (fr *fileReader) rows(
 	ctx context.Context, f *File, deleted *datafile.Positions, q datafile.Request, typed []datafile.Column,
 	failed *error,
 ) iter.Seq[*datafile.Row] {
-	src, size, location := object{t.store, f.Location}, f.Bytes, f.Location
+	src, size, location := fr.object(f.Location), f.Bytes, f.Location
 	return func(yield func(*datafile.Row) bool) {
 		d, err := datafile.OpenTyped(ctx, src, size, typed)
 		q, stopped, read := q, false, int64(0)

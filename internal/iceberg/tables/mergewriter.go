@@ -49,7 +49,7 @@ func fixedColumns(s *State) fileColumns {
 }
 
 // newRowWriter begins a data file. Its rows are counted in a.Tally if the columns allow one.
-func (t *Table) newRowWriter(
+func (fw *fileWriter) newRowWriter(
 	ctx context.Context, dst io.Writer, columns fileColumns, a *Added, o datafile.Options,
 ) rowWriter {
 	tallies := columns.learn != nil || columns.learned != nil
@@ -63,7 +63,7 @@ func (t *Table) newRowWriter(
 		s.Expect(*columns.learned)
 	}
 	o.Typed = s.Typed()
-	w := &typedRows{Writer: datafile.NewWriter(dst, a.Partition, o), ctx: ctx, schemas: t.Schemas, shredder: s}
+	w := &typedRows{Writer: datafile.NewWriter(dst, a.Partition, o), ctx: ctx, schemas: fw.schemas, shredder: s}
 	if tallies {
 		a.Tally = &w.tally
 	}

@@ -16,15 +16,15 @@ import (
 
 // commitPromotion commits on the newest state a rewrite whose columns take over the names of others, while all files
 // stay.
-func (t *Table) commitPromotion(ctx context.Context, fence int64, r *rewrite) (after *State, err error) {
-	err = t.WithLatest(ctx, func(s *State) (err error) {
+func (c *committer) commitPromotion(ctx context.Context, fence int64, r *rewrite) (after *State, err error) {
+	err = c.withLatest(ctx, func(s *State) (err error) {
 		if err := s.checkFence(fence); err != nil {
 			return err
 		}
-		if err := t.checkRewrite(ctx, s, r); err != nil {
+		if err := c.checkRewrite(ctx, s, r); err != nil {
 			return err
 		}
-		after, err = t.promote(ctx, s, fence, r.columns)
+		after, err = c.promote(ctx, s, fence, r.columns)
 		return err
 	})
 	return after, err
@@ -35,7 +35,7 @@ func (t *Table) commitPromotion(ctx context.Context, fence int64, r *rewrite) (a
 // Iceberg needs only the schema change. ClickHouse, however, resolves a filter by name in the schema of the snapshot
 // that a file's manifest entry names, and would apply it to the retired column. Sequence numbers stay, so deletes apply
 // as before.
-func (t *Table) promote(ctx context.Context, base *State, fence int64, columns []jsoncolumns.Column) (*State, error) {
+func (c *committer) promote(ctx context.Context, base *State, fence int64, columns []jsoncolumns.Column) (*State, error) {
 	m, updates, err := base.withSchema(jsoncolumns.Evolve(base.Schema(), columns))
 	if err != nil {
 		return nil, err
@@ -43,20 +43,20 @@ func (t *Table) promote(ctx context.Context, base *State, fence int64, columns [
 	number := strconv.FormatInt(fence, 10)
 	updates = append(updates, table.NewSetPropertiesUpdate(iceberg.Properties{fenceProperty: number}))
 	if m.CurrentSnapshot() == nil {
-		return t.change(ctx, base, updates)
+		return c.change(ctx, base, updates)
 	}
 	s := snapshotWithSameFiles(m, base.Location()+"/metadata", table.Summary{
 		Operation: table.OpReplace, Properties: iceberg.Properties{fenceProperty: number},
 	})
-	if err := t.takeOverFiles(ctx, m, s); err != nil {
+	if err := c.takeOverFiles(ctx, m, s); err != nil {
 		return nil, fmt.Errorf("rewrite manifests: %w", err)
 	}
-	return t.commitSnapshot(ctx, base, s, updates...)
+	return c.commitSnapshot(ctx, base, s, updates...)
 }
 
 // takeOverFiles writes the manifests of a new snapshot: the current files, with the data files attributed to it.
-func (t *Table) takeOverFiles(ctx context.Context, m table.Metadata, s *table.Snapshot) error {
-	io := fileio.New(ctx, t.store)
+func (c *committer) takeOverFiles(ctx context.Context, m table.Metadata, s *table.Snapshot) error {
+	io := fileio.New(ctx, c.store)
 	current, err := readList(io, m.CurrentSnapshot())
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func (t *Table) takeOverFiles(ctx context.Context, m table.Metadata, s *table.Sn
 			manifests = append(manifests, manifest)
 			continue
 		}
-		entries, err := t.entries(io, manifest)
+		entries, err := c.reader.entries(io, manifest)
 		if err != nil {
 			return err
 		}
@@ -84,16 +84,16 @@ func (t *Table) takeOverFiles(ctx context.Context, m table.Metadata, s *table.Sn
 			return fmt.Errorf("unknown partition spec %d", id)
 		}
 		var body bytes.Buffer
-		location := fmt.Sprintf("%s/metadata/%s-m0.avro", t.chain.Location, uuid.New())
+		location := fmt.Sprintf("%s/metadata/%s-m0.avro", c.chain.Location, uuid.New())
 		manifest, err := iceberg.WriteManifest(location, &body, m.Version(), *spec, m.CurrentSchema(), s.SnapshotID,
 			entries)
 		if err == nil {
-			err = t.store.Put(ctx, location, &body)
+			err = c.store.Put(ctx, location, &body)
 		}
 		if err != nil {
 			return err
 		}
 		manifests = append(manifests, manifest)
 	}
-	return t.writeList(ctx, m, s, manifests)
+	return c.writeList(ctx, m, s, manifests)
 }

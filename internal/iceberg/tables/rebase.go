@@ -21,10 +21,14 @@ var errObsolete = fmt.Errorf("%w: the files or columns have changed", chain.ErrC
 // every race against a copier that commits several times a second. commit must write metadata only, and must not call
 // Append.
 func (t *Table) WithLatest(ctx context.Context, commit func(*State) error) error {
-	t.committing.Lock()
-	defer t.committing.Unlock()
+	return t.committer.withLatest(ctx, commit)
+}
+
+func (c *committer) withLatest(ctx context.Context, commit func(*State) error) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	for try := 1; ; try++ {
-		s, err := t.State(ctx)
+		s, err := newestState(ctx, c.chain)
 		if err == nil {
 			err = commit(s)
 		}
@@ -46,14 +50,14 @@ type rewrite struct {
 
 // commitRewrite commits on the newest state, provided that the sources are still in the table with the same rows
 // deleted. In a compacted table, the rows that korvet has deleted since are deleted from the new files instead.
-func (t *Table) commitRewrite(ctx context.Context, fence int64, r *rewrite) (*State, error) {
+func (c *committer) commitRewrite(ctx context.Context, fence int64, r *rewrite) (*State, error) {
 	e := &edits{data: edit{read: r.read, removed: r.sources}}
 	e.commitDetails = commitDetails{fence: fence, operation: table.OpReplace, columns: r.columns}
 	if r.trims {
 		e.operation = table.OpOverwrite // a replace promises the same rows
 	}
-	return t.commitLatest(ctx, e, r.written, func(s *State) (err error) {
-		if err := t.checkRewrite(ctx, s, r); err != nil {
+	return c.commitLatest(ctx, e, r.written, func(s *State) (err error) {
+		if err := c.checkRewrite(ctx, s, r); err != nil {
 			return err
 		}
 		e.compacted = s.Compacted() && len(r.sources) > 0
@@ -66,8 +70,8 @@ func (t *Table) commitRewrite(ctx context.Context, fence int64, r *rewrite) (*St
 }
 
 // checkRewrite returns errObsolete if a state has other columns than a rewrite expects, or a file that blocks it.
-func (t *Table) checkRewrite(ctx context.Context, s *State, r *rewrite) error {
-	files, err := t.Files(ctx, s)
+func (c *committer) checkRewrite(ctx context.Context, s *State, r *rewrite) error {
+	files, err := c.reader.listFiles(ctx, s)
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,16 @@ const (
 	batchVersions = 100
 )
 
+// cleaner deletes the files that no version of the table needs any more: those of old versions (Reclaim), those of all
+// earlier versions (Shed), and orphans (Sweep).
+type cleaner struct {
+	chain     *chain.Chain
+	store     objstore.Store
+	reader    *fileReader
+	committer *committer
+	retained  retainedVersions
+}
+
 // Reclaimed is the result of a Reclaim.
 type Reclaimed struct {
 	Files    int // data files, deletes, manifests and manifest lists
@@ -29,35 +39,35 @@ type Reclaimed struct {
 // reader that opened the table within the last day therefore finds all its files. Each call does a bounded amount of
 // work, and a later call deletes what a failed one left.
 func (t *Table) Reclaim(ctx context.Context, fence int64) (Reclaimed, error) {
-	r, err := t.reclaim(ctx, fence)
+	r, err := t.cleaner.reclaim(ctx, fence)
 	if err != nil {
 		return r, fmt.Errorf("reclaim table files: %w", err)
 	}
 	return r, nil
 }
 
-func (t *Table) reclaim(ctx context.Context, fence int64) (r Reclaimed, err error) {
-	s, err := t.cleanable(ctx, fence)
+func (c *cleaner) reclaim(ctx context.Context, fence int64) (r Reclaimed, err error) {
+	s, err := c.cleanable(ctx, fence)
 	if s == nil || err != nil {
 		return r, err
 	}
-	past, err := t.past(ctx, s)
+	past, err := c.past(ctx, s)
 	if err != nil {
 		return r, err
 	}
-	all, retained := past, t.retained.count(past)
+	all, retained := past, c.retained.count(past)
 	past = past[retained:]
-	old := t.chain.Old(past, keptVersions, batchVersions)
+	old := c.chain.Old(past, keptVersions, batchVersions)
 	if len(old) == 0 {
-		return r, t.retained.remove(ctx, t.chain, all[:retained])
+		return r, c.retained.remove(ctx, c.chain, all[:retained])
 	}
 	oldest := s.version // the oldest version that is kept with its files
 	if rest := withFiles(past[len(old):], s.version); len(rest) > 0 {
-		if oldest, err = t.chain.At(ctx, rest[0].Location); err != nil {
+		if oldest, err = c.chain.At(ctx, rest[0].Location); err != nil {
 			return r, err
 		}
 	}
-	kept, expired := t.newReferences(ctx, false), t.newReferences(ctx, true)
+	kept, expired := c.newReferences(ctx, false), c.newReferences(ctx, true)
 	stay := &references{lists: map[string]bool{}}
 	for _, s := range append(oldest.Metadata.Snapshots(), s.version.Metadata.Snapshots()...) {
 		stay.lists[objstore.Plain(s.ManifestList)] = true
@@ -66,7 +76,7 @@ func (t *Table) reclaim(ctx context.Context, fence int64) (r Reclaimed, err erro
 		stay.lists[objstore.Plain(v.Metadata.Properties()[hiddenProperty])] = true
 	}
 	for _, p := range old {
-		v, err := t.chain.At(ctx, p.Location)
+		v, err := c.chain.At(ctx, p.Location)
 		if err != nil {
 			return r, err
 		}
@@ -79,35 +89,35 @@ func (t *Table) reclaim(ctx context.Context, fence int64) (r Reclaimed, err erro
 		if err := kept.add(oldest.Metadata, nil); err != nil {
 			return r, err
 		}
-		r.Files, err = t.deleteOnly(ctx, expired, kept)
+		r.Files, err = c.deleteOnly(ctx, expired, kept)
 		if failures.Add(err); err != nil && !errors.Is(err, objstore.ErrUndeletable) {
 			return r, err
 		}
 	}
 	r.Versions, r.More = len(old), len(old) == batchVersions
-	failures.Add(t.retained.remove(ctx, t.chain, all[:retained+len(old)]))
+	failures.Add(c.retained.remove(ctx, c.chain, all[:retained+len(old)]))
 	return r, failures.Err()
 }
 
 // cleanable returns the table's state if its files may be deleted, and otherwise nil. An external catalog sets
 // gc.enabled=false if files may belong to more than this table's history, as Nessie does for its branches.
-func (t *Table) cleanable(ctx context.Context, fence int64) (*State, error) {
-	s, err := t.State(ctx)
+func (c *cleaner) cleanable(ctx context.Context, fence int64) (*State, error) {
+	s, err := newestState(ctx, c.chain)
 	if err != nil {
 		return nil, err
 	}
 	if err := s.checkFence(fence); err != nil {
 		return nil, err
 	}
-	if t.chain.Catalog != nil && !s.version.Metadata.Properties().GetBool(table.GCEnabledKey, true) {
+	if c.chain.Catalog != nil && !s.version.Metadata.Properties().GetBool(table.GCEnabledKey, true) {
 		return nil, nil
 	}
 	return s, nil
 }
 
 // past lists the versions before a state, or none if an external catalog stores them elsewhere.
-func (t *Table) past(ctx context.Context, s *State) ([]chain.Past, error) {
-	past, err := t.chain.Past(ctx, s.version)
+func (c *cleaner) past(ctx context.Context, s *State) ([]chain.Past, error) {
+	past, err := c.chain.Past(ctx, s.version)
 	if errors.Is(err, chain.ErrElsewhere) {
 		return nil, nil
 	}
@@ -115,8 +125,8 @@ func (t *Table) past(ctx context.Context, s *State) ([]chain.Past, error) {
 }
 
 // deleteOnly deletes the files in expired that neither kept nor the newest version refers to.
-func (t *Table) deleteOnly(ctx context.Context, expired, kept *references) (int, error) {
-	if err := t.addNewest(ctx, kept); err != nil {
+func (c *cleaner) deleteOnly(ctx context.Context, expired, kept *references) (int, error) {
+	if err := c.addNewest(ctx, kept); err != nil {
 		return 0, err
 	}
 	if err := expired.readAll(kept); err != nil {
@@ -127,7 +137,7 @@ func (t *Table) deleteOnly(ctx context.Context, expired, kept *references) (int,
 			return 0, err
 		}
 	}
-	if err := t.addNewest(ctx, kept); err != nil { // there may have been commits meanwhile
+	if err := c.addNewest(ctx, kept); err != nil { // there may have been commits meanwhile
 		return 0, err
 	}
 	if len(expired.files) > 0 {
@@ -139,7 +149,7 @@ func (t *Table) deleteOnly(ctx context.Context, expired, kept *references) (int,
 	var failures objstore.Failures
 	files, manifests, lists := expired.only(kept)
 	for _, locations := range [][]string{files, manifests, lists} {
-		err := t.store.Delete(ctx, locations)
+		err := c.store.Delete(ctx, locations)
 		if failures.Add(err); err != nil && !errors.Is(err, objstore.ErrUndeletable) {
 			return n, err
 		}
@@ -149,8 +159,8 @@ func (t *Table) deleteOnly(ctx context.Context, expired, kept *references) (int,
 }
 
 // addNewest adds the newest version's references to kept.
-func (t *Table) addNewest(ctx context.Context, kept *references) error {
-	v, err := t.chain.Current(ctx)
+func (c *cleaner) addNewest(ctx context.Context, kept *references) error {
+	v, err := c.chain.Current(ctx)
 	if err != nil {
 		return err
 	}

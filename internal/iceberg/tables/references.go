@@ -16,7 +16,7 @@ import (
 
 // references is the set of files that some snapshots refer to, by plain location.
 type references struct {
-	table     *Table
+	reader    *fileReader
 	io        fileio.IO
 	lists     map[string]bool
 	manifests map[string]iceberg.ManifestFile
@@ -25,9 +25,9 @@ type references struct {
 	lenient   bool            // treat a missing manifest or manifest list as empty
 }
 
-func (t *Table) newReferences(ctx context.Context, lenient bool) *references {
+func (c *cleaner) newReferences(ctx context.Context, lenient bool) *references {
 	return &references{
-		table: t, io: fileio.New(ctx, t.store), lenient: lenient, lists: map[string]bool{},
+		reader: c.reader, io: fileio.New(ctx, c.store), lenient: lenient, lists: map[string]bool{},
 		manifests: map[string]iceberg.ManifestFile{}, files: map[string]bool{}, read: map[string]bool{},
 	}
 }
@@ -74,7 +74,7 @@ func (n *references) readAll(others *references) error {
 		if n.read[location] || others != nil && others.manifests[location] != nil {
 			continue
 		}
-		entries, err := n.table.entries(n.io, m)
+		entries, err := n.reader.entries(n.io, m)
 		if err = n.unlessMissing(err); err != nil {
 			return err
 		}
@@ -89,7 +89,7 @@ func (n *references) readAll(others *references) error {
 // only returns the files that others does not refer to. Delete them in the order of the results, so that an interrupted
 // deletion can be repeated.
 func (n *references) only(others *references) (files, manifests, lists []string) {
-	owns := func(location string) bool { return n.table.inLocation(location) || n.table.inHiddenFolder(location) }
+	owns := func(location string) bool { return n.reader.inLocation(location) || n.reader.inHiddenFolder(location) }
 	for f := range n.files {
 		// An engine can register any file as statistics, including a live manifest or metadata file.
 		if !others.contains(f) && owns(f) && !strings.Contains(path.Base(f), ".metadata.json") &&
@@ -98,7 +98,7 @@ func (n *references) only(others *references) (files, manifests, lists []string)
 		}
 	}
 	for m := range n.manifests {
-		if others.manifests[m] == nil && n.table.inLocation(m) {
+		if others.manifests[m] == nil && n.reader.inLocation(m) {
 			manifests = append(manifests, m)
 		}
 	}

@@ -35,7 +35,7 @@ func (t *Table) rewindCompacted(
 			continue
 		}
 		if current.files == nil {
-			if current, err = t.readVersion(ctx, base); err != nil {
+			if current, err = t.reader.readVersion(ctx, base); err != nil {
 				return nil, nil, nil, err
 			}
 			next = current
@@ -59,7 +59,7 @@ func (t *Table) rewindCompacted(
 	}
 	stays := next.files.locations()
 	removed, _ = current.files.split(func(f *File) bool { return !stays[f.Location] })
-	after, err = t.commitVersion(ctx, base, current, next, c)
+	after, err = t.committer.commitVersion(ctx, base, current, next, c)
 	return after, removed, others, err
 }
 
@@ -83,7 +83,7 @@ func (t *Table) versionBelow(ctx context.Context, s *State, p int32, cut Cut) (*
 	if max(s.Ends[p], cut.Start) < min(cut.At, cut.End) {
 		return nil, version{}, fmt.Errorf("%w: Redis lacks the records from offset %d on", ErrCannotRewind, s.Ends[p])
 	}
-	v, err := t.readVersion(ctx, s)
+	v, err := t.reader.readVersion(ctx, s)
 	return s, v, err
 }
 

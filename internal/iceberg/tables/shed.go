@@ -43,42 +43,42 @@ func withFiles(past []chain.Past, current *chain.Version) []chain.Past {
 // the files that only earlier versions refer to. Queries that still read those fail. from is the Start of an earlier
 // result, or 0. A table in an external catalog is left alone.
 func (t *Table) Shed(ctx context.Context, fence, from int64) (Shed, error) {
-	shed, err := t.shed(ctx, fence, from)
+	shed, err := t.cleaner.shed(ctx, fence, from)
 	if err != nil {
 		return Shed{Start: from}, fmt.Errorf("give up the table's history: %w", err)
 	}
 	return shed, nil
 }
 
-func (t *Table) shed(ctx context.Context, fence, from int64) (Shed, error) {
+func (c *cleaner) shed(ctx context.Context, fence, from int64) (Shed, error) {
 	unchanged := Shed{Start: from}
-	s, err := t.cleanable(ctx, fence)
-	if err != nil || t.chain.Catalog != nil || !s.version.Metadata.Properties().GetBool(table.GCEnabledKey, true) {
+	s, err := c.cleanable(ctx, fence)
+	if err != nil || c.chain.Catalog != nil || !s.version.Metadata.Properties().GetBool(table.GCEnabledKey, true) {
 		return unchanged, err
 	}
-	spare, err := t.spareBytes(ctx, s)
+	spare, err := c.spareBytes(ctx, s)
 	if err != nil || spare < minShedBytes {
 		return unchanged, err
 	}
 	if historyStart(s.version) < s.Version() {
-		if s, err = t.cutHistory(ctx, s); err != nil {
+		if s, err = c.cutHistory(ctx, s); err != nil {
 			return unchanged, err
 		}
 	}
-	past, err := t.chain.Past(ctx, s.version)
+	past, err := c.chain.Past(ctx, s.version)
 	if err != nil {
 		return unchanged, err
 	}
-	files, err := t.deleteEarlier(ctx, s, past, from)
+	files, err := c.deleteEarlier(ctx, s, past, from)
 	if err != nil {
 		return unchanged, err
 	}
-	return Shed{files, s.Version()}, t.retained.remove(ctx, t.chain, t.chain.Unusable(past))
+	return Shed{files, s.Version()}, c.retained.remove(ctx, c.chain, c.chain.Unusable(past))
 }
 
 // spareBytes returns the size of the table's folder without its current data files.
-func (t *Table) spareBytes(ctx context.Context, s *State) (bytes int64, _ error) {
-	files, err := t.Files(ctx, s)
+func (c *cleaner) spareBytes(ctx context.Context, s *State) (bytes int64, _ error) {
+	files, err := c.reader.listFiles(ctx, s)
 	if err != nil {
 		return 0, err
 	}
@@ -87,7 +87,7 @@ func (t *Table) spareBytes(ctx context.Context, s *State) (bytes int64, _ error)
 			bytes -= f.Bytes
 		}
 	}
-	err = t.store.List(ctx, t.chain.Location+"/", func(o objstore.Object) error {
+	err = c.store.List(ctx, c.chain.Location+"/", func(o objstore.Object) error {
 		bytes += o.Size
 		return nil
 	})
@@ -95,9 +95,9 @@ func (t *Table) spareBytes(ctx context.Context, s *State) (bytes int64, _ error)
 }
 
 // cutHistory commits a version that has only the snapshots of refs, and with which the table's history begins.
-func (t *Table) cutHistory(ctx context.Context, base *State) (*State, error) {
+func (c *cleaner) cutHistory(ctx context.Context, base *State) (*State, error) {
 	m := base.version.Metadata
-	keep, updates := expireRefs(m, t.chain.Now())
+	keep, updates := expireRefs(m, c.chain.Now())
 	var ids []int64
 	for _, s := range m.Snapshots() {
 		if !keep[s.SnapshotID] {
@@ -109,12 +109,12 @@ func (t *Table) cutHistory(ctx context.Context, base *State) (*State, error) {
 	}
 	properties := base.checkedProperties()
 	properties[historyProperty] = strconv.FormatInt(base.Version()+1, 10)
-	return t.change(ctx, base, append(updates, table.NewSetPropertiesUpdate(properties)))
+	return c.committer.change(ctx, base, append(updates, table.NewSetPropertiesUpdate(properties)))
 }
 
 // deleteEarlier deletes the files that only the past versions from a number on refer to.
-func (t *Table) deleteEarlier(ctx context.Context, s *State, past []chain.Past, from int64) (int, error) {
-	kept, expired := t.newReferences(ctx, false), t.newReferences(ctx, true)
+func (c *cleaner) deleteEarlier(ctx context.Context, s *State, past []chain.Past, from int64) (int, error) {
+	kept, expired := c.newReferences(ctx, false), c.newReferences(ctx, true)
 	if err := kept.add(s.version.Metadata, nil); err != nil {
 		return 0, err
 	}
@@ -122,7 +122,7 @@ func (t *Table) deleteEarlier(ctx context.Context, s *State, past []chain.Past, 
 		if p.Number < from {
 			continue
 		}
-		v, err := t.chain.At(ctx, p.Location)
+		v, err := c.chain.At(ctx, p.Location)
 		if err != nil {
 			return 0, err
 		}
@@ -130,5 +130,5 @@ func (t *Table) deleteEarlier(ctx context.Context, s *State, past []chain.Past, 
 			return 0, err
 		}
 	}
-	return t.deleteOnly(ctx, expired, kept)
+	return c.deleteOnly(ctx, expired, kept)
 }

@@ -35,7 +35,7 @@ func TestShedKeepsOnlyTheCurrentFilesAndLaterMaintenanceWorks(t *testing.T) {
 	t.Parallel()
 	a := withDroppedFiles(t)
 	uploading := a.chain.Location + "/data/uncommitted.parquet"
-	if err := a.store.Put(t.Context(), uploading, bytes.NewReader(make([]byte, minShedBytes))); err != nil {
+	if err := a.chain.Store.Put(t.Context(), uploading, bytes.NewReader(make([]byte, minShedBytes))); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := a.Shed(t.Context(), 0, 0); err == nil {

@@ -47,22 +47,22 @@ func encodeList(m table.Metadata, s *table.Snapshot, manifests []iceberg.Manifes
 }
 
 // writeList stores a snapshot's manifest list.
-func (t *Table) writeList(
+func (c *committer) writeList(
 	ctx context.Context, m table.Metadata, s *table.Snapshot, manifests []iceberg.ManifestFile,
 ) error {
 	list, err := encodeList(m, s, manifests)
 	if err != nil {
 		return err
 	}
-	return t.store.Put(ctx, s.ManifestList, bytes.NewReader(list))
+	return c.store.Put(ctx, s.ManifestList, bytes.NewReader(list))
 }
 
 // commitSnapshot applies updates and makes a snapshot the current one.
-func (t *Table) commitSnapshot(
+func (c *committer) commitSnapshot(
 	ctx context.Context, base *State, s *table.Snapshot, updates ...table.Update,
 ) (*State, error) {
 	updates = append(updates, table.NewAddSnapshotUpdate(s), moveMain(base.version.Metadata, s.SnapshotID))
-	return t.change(ctx, base, updates)
+	return c.change(ctx, base, updates)
 }
 
 // moveMain returns the update that makes a snapshot the current one. It replaces the whole branch, so it repeats the
@@ -82,13 +82,13 @@ func orZero[T any](p *T) (value T) {
 
 // appendWithoutRows commits the properties of an append that has no file. An external catalog compares only snapshots,
 // so it gets an empty one. Otherwise a delayed commit on the same base could lower the ends again.
-func (t *Table) appendWithoutRows(
+func (c *committer) appendWithoutRows(
 	ctx context.Context, base *State, properties, summary iceberg.Properties,
 ) (*State, error) {
-	if t.chain.Catalog == nil {
-		return t.SetProperties(ctx, base, properties)
+	if c.chain.Catalog == nil {
+		return c.setProperties(ctx, base, properties)
 	}
-	s, err := t.commitSameFiles(ctx, base, table.Summary{Operation: table.OpAppend, Properties: summary},
+	s, err := c.commitSameFiles(ctx, base, table.Summary{Operation: table.OpAppend, Properties: summary},
 		table.NewSetPropertiesUpdate(properties))
 	if err != nil {
 		return nil, fmt.Errorf("append to table: %w", err)
@@ -97,18 +97,18 @@ func (t *Table) appendWithoutRows(
 }
 
 // commitSameFiles commits updates together with a snapshot that has the files of the current one.
-func (t *Table) commitSameFiles(
+func (c *committer) commitSameFiles(
 	ctx context.Context, base *State, summary table.Summary, updates ...table.Update,
 ) (*State, error) {
 	m := base.version.Metadata
 	s := snapshotWithSameFiles(m, base.Location()+"/metadata", summary)
 	s.TimestampMs = max(s.TimestampMs, time.Now().UnixMilli())
-	manifests, err := t.currentManifests(ctx, m)
+	manifests, err := c.reader.currentManifests(ctx, m)
 	if err != nil {
 		return nil, err
 	}
-	if err := t.writeList(ctx, m, s, manifests); err != nil {
+	if err := c.writeList(ctx, m, s, manifests); err != nil {
 		return nil, err
 	}
-	return t.commitSnapshot(ctx, base, s, updates...)
+	return c.commitSnapshot(ctx, base, s, updates...)
 }

@@ -45,7 +45,7 @@ func TestCommitsKeepTheRetentionOfBranchMain(t *testing.T) {
 	requireOK(t, commitJSON(t, tb, branch))
 	s, _, err := tb.DropBefore(t.Context(), copyMore(t, tb), 1, map[int32]int64{0: 100})
 	requireOK(t, err)
-	s, err = tb.commitCheckpoint(t.Context(), s, 1, nil)
+	s, err = tb.committer.commitCheckpoint(t.Context(), s, 1, nil)
 	requireOK(t, err)
 	ref := maps.Collect(s.version.Metadata.Refs())["main"]
 	count, age := orZero(ref.MinSnapshotsToKeep), orZero(ref.MaxSnapshotAgeMs)

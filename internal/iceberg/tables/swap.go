@@ -81,16 +81,16 @@ func (s *swap) depth() int {
 }
 
 // check requires every added row to match a distinct removed row.
-func (s *swap) check(ctx context.Context, t *Table, turns *Turns, columns []jsoncolumns.Column) error {
+func (s *swap) check(ctx context.Context, v *validator, columns []jsoncolumns.Column) error {
 	depth := s.depth()
-	window := turns.window(depth)
+	window := v.turns.window(depth)
 	if window == 0 {
 		return refused("%d files of partition %d overlap at offsets %d to %d: "+
 			"comparing them needs more than korvet.storage.remote.catalog.compare-bytes",
 			depth, s.partition, s.first, s.last)
 	}
-	for _, typed := range t.typedParts(ctx, columns) {
-		if err := s.compare(ctx, t, window, typed); err != nil {
+	for _, typed := range v.typedParts(ctx, columns) {
+		if err := s.compare(ctx, v.reader, window, typed); err != nil {
 			return err
 		}
 	}
@@ -98,11 +98,12 @@ func (s *swap) check(ctx context.Context, t *Table, turns *Turns, columns []json
 }
 
 // compare runs check for one part of the typed columns. It reads both sides in offset order.
-func (s *swap) compare(ctx context.Context, t *Table, window int, typed *typedPart) error {
+func (s *swap) compare(ctx context.Context, fr *fileReader, window int, typed *typedPart) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	read := readOptions{datafile.Request{Bytes: window, Gap: minWindow}, typed.stored()}
-	added, removed := readAddedRows(ctx, t, s.added, &read), readRemovedRows(ctx, t, s.removed, &read)
+	added := fr.addedRows(ctx, s.added, &read)
+	removed := fr.removedRows(ctx, s.removed, &read)
 	defer added.stop()
 	defer removed.stop()
 	for {
@@ -177,21 +178,21 @@ type readOptions struct {
 	typed []datafile.Column
 }
 
-// readAddedRows yields the rows of added files, including repeated offsets.
-func readAddedRows(ctx context.Context, t *Table, files []File, read *readOptions) *mergedRows {
+// addedRows yields the rows of added files, including repeated offsets.
+func (fr *fileReader) addedRows(ctx context.Context, files []File, read *readOptions) *mergedRows {
 	m := &mergedRows{keepRepeats: true}
 	for i := range files {
-		m.addFile(&files[i], t.rows(ctx, &files[i], nil, read.Request, read.typed, &m.err))
+		m.addFile(&files[i], fr.rows(ctx, &files[i], nil, read.Request, read.typed, &m.err))
 	}
 	return m
 }
 
-// readRemovedRows yields the removed rows, including repeated offsets.
-func readRemovedRows(ctx context.Context, t *Table, files []removedRows, read *readOptions) *mergedRows {
+// removedRows yields the removed rows, including repeated offsets.
+func (fr *fileReader) removedRows(ctx context.Context, files []removedRows, read *readOptions) *mergedRows {
 	m := &mergedRows{keepRepeats: true}
 	for i := range files {
 		g := &files[i]
-		rows := t.rows(ctx, &g.File, g.before, read.Request, read.typed, &m.err)
+		rows := fr.rows(ctx, &g.File, g.before, read.Request, read.typed, &m.err)
 		if g.stays {
 			rows = only(rows, g.newly)
 		}

@@ -279,8 +279,9 @@ func TestComparisonsAreCached(t *testing.T) {
 
 func TestOverlappingFilesAreLimited(t *testing.T) {
 	tb, _, data := richTable(t)
+	v := &validator{reader: tb.reader, compared: tb.compared, turns: NewTurns(3 * minWindow)}
 	c := &comparison{
-		table: tb, turns: NewTurns(3 * minWindow), added: map[int32][]File{}, removed: map[int32][]File{0: data[:1]},
+		validator: v, reader: tb.reader, added: map[int32][]File{}, removed: map[int32][]File{0: data[:1]},
 	}
 	for i := range int64(2) {
 		a := putRows(t, tb, 0, rich(i), rich(98+i))
@@ -291,7 +292,7 @@ func TestOverlappingFilesAreLimited(t *testing.T) {
 	if err := c.checkPartition(t.Context(), 0); err != nil {
 		t.Errorf("three files: %v", err)
 	}
-	c.turns = NewTurns(3*minWindow - 1)
+	v.turns = NewTurns(3*minWindow - 1)
 	tb.compared.Purge()
 	if err := c.checkPartition(t.Context(), 0); !errors.Is(err, ErrRefused) {
 		t.Errorf("three files in the memory of two: %v, want ErrRefused", err)

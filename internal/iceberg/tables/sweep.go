@@ -31,19 +31,19 @@ type Swept struct {
 // folders, and is safe to repeat. With an external catalog, the versions are the catalog's current metadata file and
 // those reachable through the metadata logs.
 func (t *Table) Sweep(ctx context.Context, fence int64, age time.Duration) (Swept, error) {
-	s, err := t.sweep(ctx, fence, max(age, minOrphanAge))
+	s, err := t.cleaner.sweep(ctx, fence, max(age, minOrphanAge))
 	if err != nil {
 		return s, fmt.Errorf("sweep orphan files: %w", err)
 	}
 	return s, nil
 }
 
-func (t *Table) sweep(ctx context.Context, fence int64, age time.Duration) (swept Swept, err error) {
-	s, err := t.cleanable(ctx, fence)
+func (c *cleaner) sweep(ctx context.Context, fence int64, age time.Duration) (swept Swept, err error) {
+	s, err := c.cleanable(ctx, fence)
 	if s == nil || err != nil {
 		return swept, err
 	}
-	kept, err := t.versionReferences(ctx, s.version, age)
+	kept, err := c.versionReferences(ctx, s.version, age)
 	if errors.Is(err, chain.ErrElsewhere) {
 		return swept, nil
 	}
@@ -52,14 +52,14 @@ func (t *Table) sweep(ctx context.Context, fence int64, age time.Duration) (swep
 	}
 	var orphans []objstore.Object
 	pending := false // an interrupted commit may still be completed, and needs its files
-	folders := []string{t.chain.Location + "/data/", t.chain.Location + "/metadata/"}
+	folders := []string{c.chain.Location + "/data/", c.chain.Location + "/metadata/"}
 	if s.Compacted() {
-		folders = append(folders, HiddenFolder(t.chain.Location)+"/")
+		folders = append(folders, HiddenFolder(c.chain.Location)+"/")
 	}
 	for _, folder := range folders {
-		err := t.store.List(ctx, folder, func(o objstore.Object) error {
-			pending = pending || t.chain.IsPendingCommit(s.version, o.Location)
-			if t.chain.Now().Sub(o.Modified) > age && !t.chain.IsOwnFile(o.Location) && !kept.contains(o.Location) &&
+		err := c.store.List(ctx, folder, func(o objstore.Object) error {
+			pending = pending || c.chain.IsPendingCommit(s.version, o.Location)
+			if c.chain.Now().Sub(o.Modified) > age && !c.chain.IsOwnFile(o.Location) && !kept.contains(o.Location) &&
 				len(orphans) < maxSwept {
 				orphans = append(orphans, o)
 			}
@@ -72,7 +72,7 @@ func (t *Table) sweep(ctx context.Context, fence int64, age time.Duration) (swep
 	if len(orphans) == 0 || pending {
 		return swept, nil
 	}
-	if err := t.addNewest(ctx, kept); err != nil { // there may have been commits meanwhile
+	if err := c.addNewest(ctx, kept); err != nil { // there may have been commits meanwhile
 		return swept, err
 	}
 	if err := kept.readAll(nil); err != nil {
@@ -86,15 +86,15 @@ func (t *Table) sweep(ctx context.Context, fence int64, age time.Duration) (swep
 			swept.Bytes += o.Size
 		}
 	}
-	return swept, t.store.Delete(ctx, locations)
+	return swept, c.store.Delete(ctx, locations)
 }
 
 // versionReferences returns the files that the existing versions refer to. For an age of two days or more it skips the
 // versions of the last day, apart from the current one: if one of them refers to a file that old, so does a version
 // that is read.
-func (t *Table) versionReferences(ctx context.Context, current *chain.Version, age time.Duration) (*references, error) {
-	kept := t.newReferences(ctx, false)
-	past, err := t.chain.Past(ctx, current)
+func (c *cleaner) versionReferences(ctx context.Context, current *chain.Version, age time.Duration) (*references, error) {
+	kept := c.newReferences(ctx, false)
+	past, err := c.chain.Past(ctx, current)
 	if err != nil {
 		return nil, err
 	}
@@ -105,10 +105,10 @@ func (t *Table) versionReferences(ctx context.Context, current *chain.Version, a
 	past = withFiles(past, current)
 	read := past
 	if age >= 2*chain.Keep {
-		read = past[:min(len(past), len(t.chain.Old(past, 0, math.MaxInt))+1)]
+		read = past[:min(len(past), len(c.chain.Old(past, 0, math.MaxInt))+1)]
 	}
-	for _, p := range read[min(t.retained.count(past), len(read)):] {
-		v, err := t.chain.At(ctx, p.Location)
+	for _, p := range read[min(c.retained.count(past), len(read)):] {
+		v, err := c.chain.At(ctx, p.Location)
 		if errors.Is(err, objstore.ErrNotFound) {
 			continue
 		}

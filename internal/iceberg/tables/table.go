@@ -7,14 +7,11 @@ import (
 	"maps"
 	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
-	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/record/epoch"
 	"github.com/korvet-io/korvet/internal/schema"
 )
@@ -49,26 +46,32 @@ var (
 )
 
 // Table is a topic's table. It is safe for concurrent use; of several commits on the same state, one succeeds.
+//
+// Its methods plan a change, and leave the requests to its parts: the reader lists and reads files, the writer uploads
+// new ones, the committer makes them a version, and the cleaner deletes what no version needs. A validator checks each
+// commit of an engine.
 type Table struct {
-	// Schemas decodes records for rewrites and comparisons. Set it before the first use. Without it, those fail on
-	// records that need it.
-	Schemas schema.Source
-
-	chain    *chain.Chain
-	store    objstore.Store
-	name     table.Identifier
-	files    fileCache
-	hidden   atomic.Pointer[cachedHidden]
-	compared *swapCache
-	retained retainedVersions
-
-	committing sync.Mutex // held by Append and WithLatest
+	chain     *chain.Chain
+	reader    *fileReader
+	writer    *fileWriter
+	committer *committer
+	cleaner   *cleaner
+	compared  *swapCache
 }
 
-// Open returns the table with a metadata chain and a name (namespace, table). It reads nothing.
-func Open(c *chain.Chain, name ...string) *Table {
-	return &Table{chain: c, store: c.Store, name: name, compared: newSwapCache()}
+// Open returns the table with a metadata chain. It reads nothing.
+func Open(c *chain.Chain) *Table {
+	t := &Table{chain: c, compared: newSwapCache()}
+	t.reader = &fileReader{store: c.Store, location: c.Location}
+	t.writer = &fileWriter{store: c.Store, location: c.Location, reader: t.reader}
+	t.committer = &committer{chain: c, store: c.Store, reader: t.reader, writer: t.writer}
+	t.cleaner = &cleaner{chain: c, store: c.Store, reader: t.reader, committer: t.committer}
+	return t
 }
+
+// SetSchemas sets what decodes records for rewrites and comparisons. Call it before the first use. Without it, those
+// fail on records that need a schema.
+func (t *Table) SetSchemas(schemas schema.Source) { t.writer.schemas = schemas }
 
 // Drop unregisters the table from its external catalog, if it has one. The files stay.
 func (t *Table) Drop(ctx context.Context) error { return t.chain.Drop(ctx) }
@@ -154,8 +157,10 @@ func (s *State) checkFence(fence int64) error {
 func (s *State) Raw() []byte { return s.version.Raw }
 
 // State reads the newest state.
-func (t *Table) State(ctx context.Context) (*State, error) {
-	v, err := t.chain.Current(ctx)
+func (t *Table) State(ctx context.Context) (*State, error) { return newestState(ctx, t.chain) }
+
+func newestState(ctx context.Context, c *chain.Chain) (*State, error) {
+	v, err := c.Current(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -249,24 +254,7 @@ func (s *State) Transactional() bool {
 	return s.version.Metadata.Properties()[transactionalProperty] == "true"
 }
 
-// change commits updates that need no new manifests.
-func (t *Table) change(ctx context.Context, base *State, updates []table.Update) (*State, error) {
-	m, err := table.UpdateTableMetadata(base.version.Metadata, updates, base.version.Location)
-	if err != nil {
-		return nil, fmt.Errorf("update table metadata: %w", err)
-	}
-	v, err := t.chain.CommitUpdates(ctx, base.version, updates, m)
-	if err != nil {
-		return nil, err
-	}
-	return parseState(v)
-}
-
 // SetProperties commits table properties on top of base, without a snapshot. The partitions' ends are left to Append.
 func (t *Table) SetProperties(ctx context.Context, base *State, properties map[string]string) (*State, error) {
-	s, err := t.change(ctx, base, []table.Update{table.NewSetPropertiesUpdate(properties)})
-	if err != nil {
-		return nil, fmt.Errorf("set table properties: %w", err)
-	}
-	return s, nil
+	return t.committer.setProperties(ctx, base, properties)
 }

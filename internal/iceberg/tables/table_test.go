@@ -29,7 +29,7 @@ func newTableAt(t testing.TB, folder string) *Table {
 		t.Fatal(err)
 	}
 	c := &chain.Chain{Store: s, Hint: chain.NoHint{}, Location: folder + "/events", Now: time.Now}
-	table := Open(c, "korvet", "events")
+	table := Open(c)
 	if err := table.Create(t.Context(), Incarnation{Topic: "events", ID: "1"}, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -83,11 +83,11 @@ func putWith(t testing.TB, table *Table, partition int32, o datafile.Options, ro
 		}
 		_ = w.CloseWithError(err)
 	}()
-	if err := table.store.Put(t.Context(), a.Location, r); err != nil {
+	if err := table.chain.Store.Put(t.Context(), a.Location, r); err != nil {
 		t.Fatal(err)
 	}
 	var err error
-	if a.Bytes, err = table.store.Size(t.Context(), a.Location); err != nil {
+	if a.Bytes, err = table.chain.Store.Size(t.Context(), a.Location); err != nil {
 		t.Fatal(err)
 	}
 	return a
@@ -165,7 +165,7 @@ func TestManyAppends(t *testing.T) {
 	if err != nil || len(files.Data[0]) != 20 || len(files.Data[2]) != 20 {
 		t.Errorf("%d files of partition 0, %v", len(files.Data[0]), err)
 	}
-	if n := len(table.files.manifests); n > 25 {
+	if n := len(table.reader.files.manifests); n > 25 {
 		t.Errorf("%d manifests after 60 appends: they are not merged", n)
 	}
 }

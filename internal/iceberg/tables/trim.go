@@ -86,14 +86,14 @@ func (t *Table) DeleteBefore(
 			return nil, err
 		}
 	} else {
-		trim = t.writeTrims(ctx, s, files, of, starts, o)
+		trim = t.writer.writeTrims(ctx, s, files, of, starts, o)
 		if trim.edit.empty() {
 			return s, trim.skipped
 		}
 	}
 	e := &edits{data: trim.edit, options: o}
 	e.commitDetails = commitDetails{fence: fence, operation: table.OpDelete, compacted: s.Compacted()}
-	after, err := t.commitLatest(ctx, e, trim.uploaded, func(latest *State) error {
+	after, err := t.committer.commitLatest(ctx, e, trim.uploaded, func(latest *State) error {
 		e.properties = latest.raised(startProperty, latest.Starts, trim.starts)
 		return nil
 	})
@@ -125,13 +125,13 @@ func (t *Table) planCompactedTrim(
 		start := starts[f.Partition]
 		trim.starts[f.Partition] = start
 		add := func(position, _ int64) error { return trim.edit.dead.add(&f, position) }
-		trim.skipped = errors.Join(trim.skipped, t.eachOffset(ctx, &f, f.First, start, add))
+		trim.skipped = errors.Join(trim.skipped, t.reader.eachOffset(ctx, &f, f.First, start, add))
 	}
 	return trim, nil
 }
 
 // writeTrims stores the delete files for a plain table. That happens before the commit, which copies wait for.
-func (t *Table) writeTrims(
+func (fw *fileWriter) writeTrims(
 	ctx context.Context, s *State, files *Files, of []File, starts map[int32]int64, o datafile.Options,
 ) *trimPlan {
 	written, skipped := make([]*Deletes, len(of)), make([]error, len(of))
@@ -139,7 +139,7 @@ func (t *Table) writeTrims(
 	group.SetLimit(trimThreads)
 	for i, f := range of {
 		group.Go(func() error {
-			d, err := t.writeTrim(ctx, s, files, &f, starts[f.Partition], o)
+			d, err := fw.writeTrim(ctx, s, files, &f, starts[f.Partition], o)
 			if err != nil {
 				skipped[i] = fmt.Errorf("delete rows of %s: %w", f.Location, err)
 			}
@@ -160,36 +160,15 @@ func (t *Table) writeTrims(
 }
 
 // writeTrim stores position deletes for a file's remaining rows below start. It returns nil if there are none.
-func (t *Table) writeTrim(
+func (fw *fileWriter) writeTrim(
 	ctx context.Context, s *State, all *Files, f *File, start int64, o datafile.Options,
 ) (*Deletes, error) {
 	positions := datafile.NewPositions(f.Rows)
-	err := t.liveOffsets(ctx, all, f, f.First, start, func(position, _ int64) error { return positions.Add(position) })
+	err := fw.reader.liveOffsets(ctx, all, f, f.First, start, func(position, _ int64) error { return positions.Add(position) })
 	if err != nil || positions.Count() == 0 {
 		return nil, err
 	}
 	name := fmt.Sprintf("%020d-%s%s", start, strings.ToLower(rand.Text()[:13]), trimSuffix)
-	location := fmt.Sprintf("%s/data/partition=%d/%s", t.chain.Location, f.Partition, name)
-	return t.writeDeletes(ctx, s, f, location, positions, o)
-}
-
-// liveOffsets calls do for a file's rows with offsets in [from, to) that no position delete names.
-func (t *Table) liveOffsets(
-	ctx context.Context, all *Files, f *File, from, to int64, do func(position, offset int64) error,
-) error {
-	deletes, err := t.deletedRows(ctx, all, &mergeGroup{partition: f.Partition, files: []File{*f}})
-	if err != nil {
-		return err
-	}
-	src, deleted := object{t.store, f.Location}, deletes[f.Location]
-	d, err := datafile.Open(ctx, src, f.Bytes)
-	if err != nil {
-		return err
-	}
-	return d.EachOffset(ctx, src, from, to, func(position, offset int64) error {
-		if deleted.Has(position) {
-			return nil
-		}
-		return do(position, offset)
-	})
+	location := fmt.Sprintf("%s/data/partition=%d/%s", fw.location, f.Partition, name)
+	return fw.writeDeletes(ctx, s, f, location, positions, o)
 }

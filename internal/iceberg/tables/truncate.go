@@ -58,14 +58,14 @@ func (t *Table) truncate(
 		cut, ok := cuts[f.Partition]
 		return ok && f.Last >= cut.At
 	})
-	written, err := t.rewriteBelowCuts(ctx, base, files, removed, cuts, o)
+	written, err := t.writer.rewriteBelowCuts(ctx, base, files, removed, cuts, o)
 	if err != nil {
-		t.discard(ctx, written)
+		t.writer.discard(ctx, written)
 		return nil, nil, err
 	}
 	added, err := uncommittedFiles(written, base.version.Metadata)
 	if err != nil {
-		t.discard(ctx, written)
+		t.writer.discard(ctx, written)
 		return nil, nil, err
 	}
 	e := &edits{data: edit{read: files, removed: removed, added: added}}
@@ -78,8 +78,8 @@ func (t *Table) truncate(
 	for p, cut := range cuts {
 		cut.setProperties(e.properties, base, p)
 	}
-	s, err := t.commitEdits(ctx, base, e)
-	t.discardUnlessCommitted(ctx, written, err)
+	s, err := t.committer.commitEdits(ctx, base, e)
+	t.writer.discardUnlessCommitted(ctx, written, err)
 	return s, removed, err
 }
 
@@ -116,7 +116,7 @@ func (t *Table) Untruncate(ctx context.Context, before, after *State, fence int6
 
 // rewriteBelowCuts writes the removed files' rows below the cuts to new files. After an error it returns the files that
 // may exist.
-func (t *Table) rewriteBelowCuts(
+func (fw *fileWriter) rewriteBelowCuts(
 	ctx context.Context, base *State, files *Files, removed []File, cuts map[int32]Cut, o datafile.Options,
 ) (written []Added, err error) {
 	groups := map[int32]*mergeGroup{}
@@ -132,7 +132,7 @@ func (t *Table) rewriteBelowCuts(
 		g.files = append(g.files, f)
 	}
 	for _, g := range groups {
-		added, err := t.mergeGroup(ctx, fixedColumns(base), files, g, &MergeRules{TargetBytes: 1 << 60, Options: o})
+		added, err := fw.mergeGroup(ctx, fixedColumns(base), files, g, &MergeRules{TargetBytes: 1 << 60, Options: o})
 		written = append(written, added...)
 		if err != nil {
 			return written, err

@@ -44,11 +44,11 @@ func putValues(t *testing.T, table *Table, partition int32, from int64, set *jso
 		}
 		_ = w.CloseWithError(err)
 	}()
-	if err := table.store.Put(t.Context(), a.Location, r); err != nil {
+	if err := table.chain.Store.Put(t.Context(), a.Location, r); err != nil {
 		t.Fatal(err)
 	}
 	var err error
-	if a.Bytes, err = table.store.Size(t.Context(), a.Location); err != nil {
+	if a.Bytes, err = table.chain.Store.Size(t.Context(), a.Location); err != nil {
 		t.Fatal(err)
 	}
 	return a
@@ -159,13 +159,13 @@ func TestMergedFilesHaveTheirTypedColumns(t *testing.T) {
 	if err != nil || merged.Files != 5 {
 		t.Fatalf("merged %+v, %v", merged, err)
 	}
-	m, err := s.version.Metadata.CurrentSnapshot().Manifests(fileio.New(t.Context(), table.store))
+	m, err := s.version.Metadata.CurrentSnapshot().Manifests(fileio.New(t.Context(), table.chain.Store))
 	if err != nil {
 		t.Fatal(err)
 	}
 	nulls := map[int]int64{}
 	for _, list := range m {
-		for e, err := range list.Entries(fileio.New(t.Context(), table.store), true) {
+		for e, err := range list.Entries(fileio.New(t.Context(), table.chain.Store), true) {
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -199,7 +199,7 @@ func TestNarrowerTypedColumnsCompareEqual(t *testing.T) {
 			Partition: 0, Location: tb.chain.Location + "/data/narrow.parquet", Bytes: int64(body.Len()), End: 2,
 			Summary: datafile.Summary{Rows: 2, LastOffset: 1},
 		}
-		if err := tb.store.Put(t.Context(), a.Location, &body); err != nil {
+		if err := tb.chain.Store.Put(t.Context(), a.Location, &body); err != nil {
 			t.Fatal(err)
 		}
 		return a

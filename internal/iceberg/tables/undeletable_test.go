@@ -13,8 +13,8 @@ import (
 func TestReclaimAndSweepPassUndeletableFiles(t *testing.T) {
 	t.Parallel()
 	tb, locked := newTable(t), map[string]bool{}
-	tb.store = storetest.Locked{Store: tb.store, IsLocked: func(l string) bool { return locked[path.Base(l)] }}
-	tb.chain.Store = tb.store
+	tb.chain.Store = storetest.Locked{Store: tb.chain.Store, IsLocked: func(l string) bool { return locked[path.Base(l)] }}
+	tb = reopened(tb)
 	check := func(err error) {
 		t.Helper()
 		if err != nil && (len(locked) == 0 || !errors.Is(err, objstore.ErrUndeletable)) {

@@ -96,9 +96,10 @@ func newAged(t *testing.T) *aged {
 func newAgedAt(t *testing.T, folder string) *aged {
 	t.Helper()
 	a := &aged{Table: newTableAt(t, folder)}
-	a.counts = &counting{Store: unsynced{a.store}, now: func() time.Time { return time.Now().Add(a.skew) }}
-	a.store, a.chain.Store, a.chain.Hint = a.counts, a.counts, &memoryHint{}
+	a.counts = &counting{Store: unsynced{a.chain.Store}, now: func() time.Time { return time.Now().Add(a.skew) }}
+	a.chain.Store, a.chain.Hint = a.counts, &memoryHint{}
 	a.chain.Now = a.counts.now
+	a.Table = reopened(a.Table)
 	return a
 }
 
@@ -150,7 +151,7 @@ func (a *aged) readable(t *testing.T, s *State, data int) {
 	n := 0
 	for _, list := range files.Data {
 		for _, f := range list {
-			if _, err := a.store.Size(t.Context(), f.Location); err != nil {
+			if _, err := a.chain.Store.Size(t.Context(), f.Location); err != nil {
 				t.Errorf("a file of the table: %v", err)
 			}
 			n++
@@ -235,8 +236,7 @@ func TestATableOfManyCommitsStaysSmall(t *testing.T) {
 		t.Errorf("%d files in metadata/", n)
 	}
 	a.readable(t, s, int(commits)+21)
-	fresh := Open(a.chain, "korvet", "events")
-	fresh.store = a.counts
+	fresh := Open(a.chain)
 	a.counts.operations.Store(0)
 	if _, err := fresh.Files(t.Context(), state(t, fresh)); err != nil || a.counts.operations.Load() > 100 {
 		t.Errorf("loading takes %d reads, %v", a.counts.operations.Load(), err)

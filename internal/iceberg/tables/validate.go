@@ -3,24 +3,30 @@ package tables
 import (
 	"context"
 	"fmt"
-	"path"
 	"slices"
-	"strings"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
-	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/schema"
 )
+
+// validator checks one commit of an engine. It only reads.
+type validator struct {
+	reader   *fileReader
+	schemas  schema.Source // may be nil
+	compared *swapCache    // of the table
+	turns    *Turns
+}
 
 // validateCommit refuses a commit that would add or change a row, remove rows without saying so, or block later
 // commits. It compares the table before and after the commit, so the updates that led there do not matter.
-func (t *Table) validateCommit(ctx context.Context, turns *Turns, base *State, after table.Metadata) error {
+func (v *validator) validateCommit(ctx context.Context, base *State, after table.Metadata) error {
 	before := base.version.Metadata
 	if err := validateProperties(before.Properties(), after.Properties()); err != nil {
 		return err
 	}
-	added, err := t.validateHistory(before, after)
+	added, err := v.validateHistory(before, after)
 	if err != nil {
 		return err
 	}
@@ -30,29 +36,29 @@ func (t *Table) validateCommit(ctx context.Context, turns *Turns, base *State, a
 	if err := validateEncoding(base, after); err != nil || len(added) == 0 {
 		return err
 	}
-	return t.validateFiles(ctx, turns, before, added)
+	return v.validateFiles(ctx, before, added)
 }
 
 // validateFiles checks every added snapshot, since tags and time travel expose them all. Rows are compared with the
 // table before the commit, not with the parent: PyIceberg rewrites by a delete followed by an append.
-func (t *Table) validateFiles(ctx context.Context, turns *Turns, before table.Metadata, added []*table.Snapshot) error {
-	original, err := t.readFileSet(ctx, before.CurrentSnapshot(), nil)
+func (v *validator) validateFiles(ctx context.Context, before table.Metadata, added []*table.Snapshot) error {
+	original, err := v.reader.readFileSet(ctx, before.CurrentSnapshot(), nil)
 	if err != nil {
 		return fmt.Errorf("%w: the table cannot be read: %w", ErrConflict, err)
 	}
 	parent := original
 	for _, s := range added {
-		set, err := t.readFileSet(ctx, s, parent)
+		set, err := v.reader.readFileSet(ctx, s, parent)
 		if err != nil {
 			return classifyReadError(err)
 		}
 		if err := set.validateManifests(s, parent, before.DefaultPartitionSpec()); err != nil {
 			return err
 		}
-		if err := newComparison(t, turns, before, original.files, set.files).check(ctx); err != nil {
+		if err := newComparison(v, before, original.files, set.files).check(ctx); err != nil {
 			return err
 		}
-		if err := t.validateOperation(ctx, s, parent, set); err != nil {
+		if err := v.validateOperation(ctx, s, parent, set); err != nil {
 			return err
 		}
 		if isRollback(before, parent, set, s) {
@@ -65,7 +71,7 @@ func (t *Table) validateFiles(ctx context.Context, turns *Turns, before table.Me
 }
 
 // validateOperation checks that only a delete or an overwrite removes rows. Incremental readers rely on the operation.
-func (t *Table) validateOperation(ctx context.Context, s *table.Snapshot, parent, set *fileSet) error {
+func (v *validator) validateOperation(ctx context.Context, s *table.Snapshot, parent, set *fileSet) error {
 	operation := table.OpAppend
 	if s.Summary != nil {
 		operation = s.Summary.Operation
@@ -88,11 +94,11 @@ func (t *Table) validateOperation(ctx context.Context, s *table.Snapshot, parent
 	if operation != table.OpReplace {
 		return nil
 	}
-	was, err := t.countRows(ctx, parent, changed)
+	was, err := v.countRows(ctx, parent, changed)
 	if err != nil {
 		return classifyReadError(err)
 	}
-	is, err := t.countRows(ctx, set, changed)
+	is, err := v.countRows(ctx, set, changed)
 	if err == nil && is < was {
 		return refused("snapshot %d claims to replace files but removes %d rows", s.SnapshotID, was-is)
 	}
@@ -100,7 +106,7 @@ func (t *Table) validateOperation(ctx context.Context, s *table.Snapshot, parent
 }
 
 // countRows counts the rows that readers see in some partitions.
-func (t *Table) countRows(ctx context.Context, set *fileSet, partitions map[int32]bool) (rows int64, err error) {
+func (v *validator) countRows(ctx context.Context, set *fileSet, partitions map[int32]bool) (rows int64, err error) {
 	files := &Files{Data: map[int32][]File{}}
 	for _, e := range set.files {
 		if err := files.add(e); err != nil {
@@ -108,7 +114,7 @@ func (t *Table) countRows(ctx context.Context, set *fileSet, partitions map[int3
 		}
 	}
 	for p := range partitions {
-		deleted, err := t.deletedRows(ctx, files, &mergeGroup{partition: p, files: files.Data[p]})
+		deleted, err := v.reader.deletedRows(ctx, files, &mergeGroup{partition: p, files: files.Data[p]})
 		if err != nil {
 			return 0, err
 		}
@@ -133,13 +139,4 @@ func isRollback(before table.Metadata, parent, set *fileSet, s *table.Snapshot) 
 	return len(set.manifests) > 0 || slices.ContainsFunc(before.Snapshots(), func(old table.Snapshot) bool {
 		return SameLocation(old.ManifestList, s.ManifestList)
 	})
-}
-
-// inLocation reports whether a file is under the table's location and is named in canonical form. A file with a second
-// name could be deleted while in use under the first, and %2e%2e/ leads out of the folder.
-func (t *Table) inLocation(location string) bool { return inFolder(t.chain.Location, location) }
-
-func inFolder(folder, location string) bool {
-	name, found := strings.CutPrefix(objstore.Plain(location), objstore.Plain(folder)+"/")
-	return found && !strings.Contains(name, "%") && path.Clean("/"+name) == "/"+name
 }

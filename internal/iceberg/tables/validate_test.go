@@ -189,7 +189,7 @@ func TestSweepWaitsForAnInterruptedBallot(t *testing.T) {
 	t.Parallel()
 	a := newAged(t)
 	put(t, a.Table, 0, 0, 10)
-	requireOK(t, a.store.Put(t.Context(),
+	requireOK(t, a.chain.Store.Put(t.Context(),
 		objstore.BallotFolder(a.chain.Location+"/metadata/v2.metadata.json")+"0.proposal", strings.NewReader("x")))
 	a.skew = 100 * time.Hour
 	for _, want := range []int{0, 2} {

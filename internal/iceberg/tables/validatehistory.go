@@ -9,7 +9,7 @@ import (
 
 // validateHistory checks that existing snapshots are unchanged, and that the new ones extend branch main in one line.
 // It returns the new snapshots, oldest first.
-func (t *Table) validateHistory(before, after table.Metadata) ([]*table.Snapshot, error) {
+func (v *validator) validateHistory(before, after table.Metadata) ([]*table.Snapshot, error) {
 	for name, ref := range after.Refs() {
 		if name == table.MainBranch && ref.SnapshotRefType != table.BranchRef {
 			return nil, refused("main must be a branch")
@@ -36,7 +36,7 @@ func (t *Table) validateHistory(before, after table.Metadata) ([]*table.Snapshot
 			return nil, refused("snapshot id %d is not positive", s.SnapshotID)
 		case parents[s.SnapshotID]: // the history would become a cycle
 			return nil, refused("snapshot id %d belongs to an expired snapshot", s.SnapshotID)
-		case !t.inLocation(s.ManifestList):
+		case !v.reader.inLocation(s.ManifestList):
 			return nil, refused("%s is outside the table's location", s.ManifestList)
 		case len(s.ManifestLocations) > 0:
 			return nil, refused("snapshot %d lists manifests inline", s.SnapshotID)

@@ -58,7 +58,7 @@ func (e *randomEngine) stagedList(s *State) string {
 
 // alteredList writes the current manifest list with one manifest dropped, repeated or misdescribed.
 func (e *randomEngine) alteredList(s *State) string {
-	list, err := readList(fileio.New(e.Context(), e.table.store), s.version.Metadata.CurrentSnapshot())
+	list, err := readList(fileio.New(e.Context(), e.table.chain.Store), s.version.Metadata.CurrentSnapshot())
 	requireOK(e.T, err)
 	i, next := e.random.IntN(len(list)), s.version.Metadata.LastSequenceNumber()+1
 	m := list[i]

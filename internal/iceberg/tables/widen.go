@@ -49,7 +49,7 @@ func (t *Table) Widen(
 	if !small(groups) {
 		return nil, nil, nil
 	}
-	written, set := t.rewritePromoted(ctx, files, groups, set, o)
+	written, set := t.writer.rewritePromoted(ctx, files, groups, set, o)
 	if set == nil {
 		return nil, nil, nil
 	}
@@ -58,15 +58,15 @@ func (t *Table) Widen(
 		replacements[i].End, replacements[i].Epochs, replacements[i].Transactional = a.End, a.Epochs, a.Transactional
 	}
 	change.written, change.columns = written[len(incoming):], set.Columns()
-	s, err := t.commitRewrite(ctx, fence, &change)
+	s, err := t.committer.commitRewrite(ctx, fence, &change)
 	if err != nil {
-		t.discard(ctx, replacements)
+		t.writer.discard(ctx, replacements)
 		if errors.Is(err, errObsolete) {
 			return nil, nil, nil
 		}
 		return nil, nil, fmt.Errorf("widen columns: %w", err)
 	}
-	t.discard(ctx, incoming)
+	t.writer.discard(ctx, incoming)
 	return s, replacements, nil
 }
 
@@ -83,7 +83,7 @@ func small(groups []mergeGroup) bool {
 // rewritePromoted writes one file for each group that has rows, and returns the files and their final columns. It
 // starts again if old values need even wider columns. On failure it returns nil, and the background backfill reports
 // any lasting cause.
-func (t *Table) rewritePromoted(
+func (fw *fileWriter) rewritePromoted(
 	ctx context.Context, files *Files, groups []mergeGroup, set *jsoncolumns.Set, o datafile.Options,
 ) ([]Added, *jsoncolumns.Set) {
 	ctx, cancel := context.WithTimeout(ctx, widenTimeout)
@@ -91,7 +91,7 @@ func (t *Table) rewritePromoted(
 	for {
 		set = set.Promoted().Pruned(func(int) bool { return false })
 		version := set.Version()
-		written, err := t.mergeGroups(ctx, learningColumns(set), files, groups,
+		written, err := fw.mergeGroups(ctx, learningColumns(set), files, groups,
 			&MergeRules{TargetBytes: 1 << 60, Options: o}, widenThreads)
 		if err != nil {
 			return nil, nil
@@ -99,6 +99,6 @@ func (t *Table) rewritePromoted(
 		if set.Version() == version {
 			return written, set
 		}
-		t.discard(ctx, written)
+		fw.discard(ctx, written)
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/korvet-io/korvet/internal/iceberg/fileio"
+	"github.com/korvet-io/korvet/internal/objstore"
 )
 
 // This file writes every snapshot that adds or removes files. See docs/adr/table-commits.md for why the Iceberg
@@ -152,7 +152,8 @@ func (g *manifestGroup) pack(targetBytes int64) (bins []*manifestGroup) {
 
 // snapshotWriter encodes the manifests and the manifest list of one snapshot, and then uploads them together.
 type snapshotWriter struct {
-	table    *Table
+	store    objstore.Store
+	reader   *fileReader
 	metadata table.Metadata // with the snapshot's schema; its current snapshot is the parent
 	rules    manifestRules
 
@@ -173,7 +174,7 @@ func (w *snapshotWriter) encode(ctx context.Context, change *fileChange, summary
 			return err
 		}
 	}
-	current, err := w.table.currentManifests(ctx, w.metadata)
+	current, err := w.reader.currentManifests(ctx, w.metadata)
 	if err != nil {
 		return err
 	}
@@ -212,7 +213,7 @@ func (w *snapshotWriter) findOutdated(
 	for _, f := range removed {
 		w.removed[f.FilePath()] = true
 	}
-	entries, err := w.table.entriesOfAll(ctx, manifests)
+	entries, err := w.reader.entriesOfAll(ctx, manifests)
 	if err != nil {
 		return err
 	}
@@ -245,7 +246,7 @@ func (w *snapshotWriter) encodeGroup(ctx context.Context, g *manifestGroup) (lis
 				kept = append(kept, m)
 			}
 		}
-		entries, err := w.table.entriesOfAll(ctx, replaced)
+		entries, err := w.reader.entriesOfAll(ctx, replaced)
 		if err != nil {
 			return nil, err
 		}
@@ -303,35 +304,7 @@ func (w *snapshotWriter) upload(ctx context.Context) error {
 	var uploads errgroup.Group
 	uploads.SetLimit(manifestThreads)
 	for location, raw := range w.encoded {
-		uploads.Go(func() error { return w.table.store.Put(ctx, location, bytes.NewReader(raw)) })
+		uploads.Go(func() error { return w.store.Put(ctx, location, bytes.NewReader(raw)) })
 	}
 	return uploads.Wait()
-}
-
-// currentManifests reads the manifest list of a version's current snapshot, if it has one.
-func (t *Table) currentManifests(ctx context.Context, m table.Metadata) ([]iceberg.ManifestFile, error) {
-	current := m.CurrentSnapshot()
-	if current == nil {
-		return nil, nil
-	}
-	return readList(fileio.New(ctx, t.store), current)
-}
-
-// entriesOfAll returns the live entries of each of the table's manifests. It reads those that are not cached
-// concurrently.
-func (t *Table) entriesOfAll(ctx context.Context, manifests []iceberg.ManifestFile) ([][]iceberg.ManifestEntry, error) {
-	entries := make([][]iceberg.ManifestEntry, len(manifests))
-	var reads errgroup.Group
-	reads.SetLimit(manifestThreads)
-	for i, m := range manifests {
-		if cached, ok := t.files.entries(m); ok {
-			entries[i] = cached
-			continue
-		}
-		reads.Go(func() (err error) {
-			entries[i], err = readManifest(fileio.New(ctx, t.store), m)
-			return err
-		})
-	}
-	return entries, reads.Wait()
 }

@@ -47,9 +47,9 @@ func TestLoadAndAppendTakeFiveRoundTrips(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near := newTable(t)
 		tb := Open(&chain.Chain{
-			Store: distantStore{near.store}, Hint: &memoryHint{}, Location: near.chain.Location, Now: time.Now,
+			Store: distantStore{near.chain.Store}, Hint: &memoryHint{}, Location: near.chain.Location, Now: time.Now,
 			Cache: chain.NewCache(1 << 20),
-		}, near.name...)
+		})
 		copyMore(t, tb)
 		var trips []int
 		for i := int64(1); i < 20; i++ {
@@ -80,7 +80,7 @@ func TestManifestsWithoutLiveFilesDoNotBlockCopying(t *testing.T) {
 		var err error
 		s, _, err = tb.DropBefore(t.Context(), s, 1, starts)
 		requireOK(t, err)
-		set, err := tb.readFileSet(t.Context(), s.version.Metadata.CurrentSnapshot(), nil)
+		set, err := tb.reader.readFileSet(t.Context(), s.version.Metadata.CurrentSnapshot(), nil)
 		requireOK(t, err)
 		for _, m := range set.manifests {
 			if len(m.entries) == 0 && m.SnapshotID() == s.Snapshot() {
@@ -100,7 +100,7 @@ func TestManifestsWithoutLiveFilesDoNotBlockCopying(t *testing.T) {
 
 func manifestCount(t *testing.T, tb *Table, s *State) int {
 	t.Helper()
-	manifests, err := tb.currentManifests(t.Context(), s.version.Metadata)
+	manifests, err := tb.reader.currentManifests(t.Context(), s.version.Metadata)
 	requireOK(t, err)
 	return len(manifests)
 }
@@ -173,6 +173,6 @@ func writeList(t *testing.T, tb *Table, s *State, list []iceberg.ManifestFile) s
 	var raw bytes.Buffer
 	requireOK(t, iceberg.WriteManifestList(2, &raw, 1, nil, new(s.version.Metadata.LastSequenceNumber()+1), 0, list))
 	location := s.Location() + "/metadata/" + rand.Text() + ".avro"
-	requireOK(t, tb.store.Put(t.Context(), location, &raw))
+	requireOK(t, tb.chain.Store.Put(t.Context(), location, &raw))
 	return location
 }

@@ -79,7 +79,7 @@ func DiscoverAt(ctx context.Context, s Settings, objects objstore.Store, locatio
 	if s.Catalog != nil {
 		c.Catalog = s.Catalog(s.Namespace, f.Name)
 	}
-	f.Open = tables.Open(c, s.Namespace, f.Name)
+	f.Open = tables.Open(c)
 	if f.State, f.Err = f.Open.State(ctx); f.Err != nil {
 		return f
 	}

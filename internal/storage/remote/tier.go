@@ -80,8 +80,8 @@ func (t *Tier) Table(e metadata.Table) *tables.Table {
 		if t.Catalog != nil {
 			c.Catalog = t.Catalog(t.Namespace, e.Name)
 		}
-		table = tables.Open(c, t.Namespace, e.Name)
-		table.Schemas = t.Schemas
+		table = tables.Open(c)
+		table.SetSchemas(t.Schemas)
 		t.opened[e.Location] = table
 	}
 	return table

@@ -115,8 +115,7 @@ func newFixture(t *testing.T) *fixture {
 	localStore := redisstream.NewStore(redisio.Open(o, slog.New(slog.DiscardHandler)))
 	t.Cleanup(localStore.Close)
 	w.entry = metadata.Table{Name: "t", Topic: "t", TopicID: topicID, Location: "file://" + t.TempDir() + "/t"}
-	w.table = tables.Open(&chain.Chain{Store: objects, Hint: chain.NoHint{}, Location: w.entry.Location, Now: time.Now},
-		"korvet", "t")
+	w.table = tables.Open(&chain.Chain{Store: objects, Hint: chain.NoHint{}, Location: w.entry.Location, Now: time.Now})
 	if err := w.table.Create(t.Context(), tables.Incarnation{Topic: "t", ID: topicID.String()}, nil); err != nil {
 		t.Fatal(err)
 	}

@@ -261,13 +261,12 @@ func TestUntrackableCopyIsNotAnnounced(t *testing.T) {
 func TestSyncOfIdleTableMakesNoStoreRequest(t *testing.T) {
 	w := newFixture(t)
 	h := &hint{}
-	w.table = tables.Open(&chain.Chain{Store: w.store, Hint: h, Location: w.entry.Location, Now: time.Now}, "korvet",
-		"t")
+	w.table = tables.Open(&chain.Chain{Store: w.store, Hint: h, Location: w.entry.Location, Now: time.Now})
 	w.addFile(0, 0, 10)
 	counting := storetest.NewCounting(w.store)
 	observed := tables.Open(&chain.Chain{
 		Store: counting, Hint: h, Location: w.entry.Location, Now: time.Now, Cache: chain.NewCache(1 << 20),
-	}, "korvet", "t")
+	})
 	w.announcer.Open = func(metadata.Table) Table { return observed }
 	w.sync()
 	counting.Take()

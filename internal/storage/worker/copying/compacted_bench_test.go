@@ -38,7 +38,7 @@ func newKeyedTable(b *testing.B, keys int) *keyedTable {
 	var err error
 	k.store, err = objstore.Open(b.Context(), "file:///", objstore.S3{})
 	k.check(err)
-	k.table = tables.Open(&chain.Chain{Store: k.store, Hint: chain.NoHint{}, Location: k.folder, Now: time.Now}, "n", "t")
+	k.table = tables.Open(&chain.Chain{Store: k.store, Hint: chain.NoHint{}, Location: k.folder, Now: time.Now})
 	k.check(k.table.Create(b.Context(), tables.Incarnation{Topic: "t", ID: "id"}, nil))
 	k.state, err = k.table.State(b.Context())
 	k.check(err)

@@ -77,7 +77,7 @@ func newTieredPart(t *testing.T, configs map[string]string) *tieredPart {
 	p.folder = "file://" + t.TempDir() + "/t"
 	p.table = tables.Open(&chain.Chain{
 		Store: p.store, Hint: chain.NoHint{}, Location: p.folder, Now: time.Now,
-	}, "korvet", "t")
+	})
 	if err := p.table.Create(t.Context(), tables.Incarnation{Topic: "t", ID: p.Topic.ID.String()}, nil); err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,170 @@
+package tables
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/schema"
+)
+
+// fileWriter uploads the files that a later commit adds: rewritten data files, position deletes and hidden files. It
+// deletes them again if that commit does not happen. It is safe for concurrent use.
+type fileWriter struct {
+	store    objstore.Store
+	location string // of the table
+	reader   *fileReader
+	schemas  schema.Source // may be nil
+}
+
+// mergeGroups rewrites groups and returns the new files in their order. After an error it deletes them.
+// If it yields, it shortens the groups to the files that it has read.
+func (fw *fileWriter) mergeGroups(
+	ctx context.Context, columns fileColumns, files *Files, groups []mergeGroup, r *MergeRules, threads int,
+) ([]Added, error) {
+	written := make([][]Added, len(groups))
+	all, ctx := errgroup.WithContext(ctx)
+	all.SetLimit(threads)
+	for i := range groups {
+		release, err := r.admit(ctx, &groups[i])
+		if err != nil {
+			all.Go(func() error { return err })
+			break
+		}
+		all.Go(func() (err error) {
+			defer release()
+			if i > 0 && r.yields() {
+				groups[i].files = nil
+			} else if err = ctx.Err(); err == nil {
+				written[i], err = fw.mergeGroup(ctx, columns, files, &groups[i], r)
+			}
+			return err
+		})
+	}
+	if err := all.Wait(); err != nil {
+		fw.discard(ctx, slices.Concat(written...))
+		return nil, err
+	}
+	return slices.Concat(written...), nil
+}
+
+// mergeGroup writes the rows of a group's files to new files. After an error it returns the files that may exist.
+func (fw *fileWriter) mergeGroup(
+	ctx context.Context, columns fileColumns, files *Files, g *mergeGroup, r *MergeRules,
+) (written []Added, err error) {
+	deleted, err := fw.reader.deletedRows(ctx, files, g)
+	if err != nil {
+		return nil, err
+	}
+	return fw.writeGroup(ctx, columns, g, deleted, r)
+}
+
+// writeGroup is mergeGroup for the rows that are not in deleted.
+func (fw *fileWriter) writeGroup(
+	ctx context.Context, columns fileColumns, g *mergeGroup, deleted rowSets, r *MergeRules,
+) (written []Added, err error) {
+	if !slices.ContainsFunc(g.files, func(f File) bool { return f.Rows == 0 || deleted[f.Location].Count() < f.Rows }) {
+		return nil, nil
+	}
+	folder := fw.location
+	if g.hidden {
+		folder = HiddenFolder(folder)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	rows := fw.reader.mergeRows(ctx, g, deleted)
+	rows.from, rows.until, rows.headEnd = r.starts[g.partition], g.until, g.headEnd
+	// One file would be no progress.
+	rows.yield = func() bool { return len(g.files)-len(rows.waiting) >= 2 && r.yields() }
+	defer rows.stop()
+	if !slices.ContainsFunc(g.files, func(f File) bool { return !columns.staysUntyped(&f) }) {
+		columns = fileColumns{}
+	}
+	for {
+		row, err := rows.peek()
+		if err != nil || row == nil {
+			if rows.yielded {
+				g.files = g.files[:len(g.files)-len(rows.waiting)]
+			}
+			return written, err
+		}
+		a := Added{Partition: g.partition}
+		a.Location = fmt.Sprintf("%s/data/partition=%d/%020d-%d-%s.parquet",
+			folder, g.partition, row.Offset, g.files[len(g.files)-1].Last, strings.ToLower(rand.Text()[:13]))
+		written = append(written, a)
+		if err := fw.mergeFile(ctx, columns, &written[len(written)-1], rows, r); err != nil {
+			return written, cmp.Or(rows.err, err)
+		}
+	}
+}
+
+// mergeFile writes the remaining rows to one file, and stops early at twice the target size.
+func (fw *fileWriter) mergeFile(ctx context.Context, columns fileColumns, a *Added, rows *mergedRows, r *MergeRules) error {
+	read, write := io.Pipe()
+	sized := &countingWriter{w: write}
+	done := make(chan error, 1)
+	go func() {
+		f := fw.newRowWriter(ctx, sized, columns, a, r.Options)
+		err := rows.copyTo(f, func() bool { return sized.n >= 2*r.TargetBytes })
+		if err == nil {
+			a.Summary, err = f.Close()
+		}
+		done <- err
+		_ = write.CloseWithError(err)
+	}()
+	var body io.Reader = read
+	if r.Throttle != nil {
+		body = r.Throttle(ctx, body)
+	}
+	err := fw.store.Put(ctx, a.Location, body)
+	_ = read.CloseWithError(errors.New("the object store ended the upload"))
+	if wrote := <-done; err == nil {
+		err = wrote
+	}
+	a.Bytes, a.End = sized.n, a.LastOffset+1
+	return err
+}
+
+// countingWriter counts the bytes written through it.
+type countingWriter struct {
+	w io.Writer
+	n int64
+}
+
+func (c *countingWriter) Write(p []byte) (int, error) {
+	n, err := c.w.Write(p)
+	c.n += int64(n)
+	return n, err
+}
+
+// writeDeletes stores a position delete file for one data file.
+func (fw *fileWriter) writeDeletes(
+	ctx context.Context, s *State, f *File, location string, positions *datafile.Positions, o datafile.Options,
+) (*Deletes, error) {
+	var body bytes.Buffer
+	if err := datafile.WriteDeletes(&body, f.Location, positions, o); err != nil {
+		return nil, err
+	}
+	b, err := iceberg.NewDataFileBuilder(s.version.Metadata.PartitionSpec(), iceberg.EntryContentPosDeletes, location,
+		iceberg.ParquetFile, map[int]any{partitionFieldID: f.Partition}, nil, nil, positions.Count(), int64(body.Len()))
+	if err != nil {
+		return nil, err
+	}
+	if err := fw.store.Put(ctx, location, &body); err != nil {
+		return nil, err
+	}
+	bounds := map[int][]byte{datafile.DeletePathID: []byte(f.Location)} // only these reach a v2 manifest
+	entry := b.ReferencedDataFile(f.Location).LowerBoundValues(bounds).UpperBoundValues(bounds).Build()
+	return new(newDeletes(f.Partition, unsequencedEntry(entry))), nil
+}

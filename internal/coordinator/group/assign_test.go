@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 // topicID returns the id of topic number n.
@@ -114,7 +116,7 @@ func wantBalanced(t *testing.T, members []subscriber, topics []Topic, sets []par
 func TestAssignorsGiveEverySubscribedPartitionToOneSubscriber(t *testing.T) {
 	for name, assign := range map[string]assignor{UniformAssignor: assignUniform, RangeAssignor: assignRange} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(500) {
+			for seed := range testseed.Range(500) {
 				r := rand.New(rand.NewPCG(seed, 1))
 				members, topics := randomGroup(r, seed%2 == 0)
 				sets := assign(members, topics)
@@ -128,7 +130,7 @@ func TestAssignorsGiveEverySubscribedPartitionToOneSubscriber(t *testing.T) {
 }
 
 func TestUniformBalancesAnyPreviousAssignment(t *testing.T) {
-	for seed := range uint64(1000) {
+	for seed := range testseed.Range(1000) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		members, topics := randomGroup(r, seed%3 == 0)
 		for m := range members {
@@ -142,7 +144,7 @@ func TestUniformBalancesAnyPreviousAssignment(t *testing.T) {
 }
 
 func TestUniformMovesNoMoreThanItMust(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range testseed.Range(300) {
 		r := rand.New(rand.NewPCG(seed, 3))
 		members, topics := randomGroup(r, true)
 		sets := assignUniform(members, topics)

@@ -17,6 +17,7 @@ import (
 	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 // topicID is the id of t, the only topic in these tests.
@@ -131,7 +132,7 @@ func committed(c *Coordinator, name string, partition int32) (int64, error) {
 // Writers commit rising offsets concurrently while the store fails in every way and the groups move between brokers.
 // Acknowledged commits must survive, and no offset may go back.
 func TestCommittedOffsetsNeverGoBackUnderStoreFaults(t *testing.T) {
-	for seed := range uint64(40) {
+	for seed := range testseed.Range(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			w := newFixture(t, 3)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 // Three coordinators claim, commit, save and delete one group, with their commands interleaved at random. Some commands
@@ -21,7 +22,7 @@ import (
 func TestOnlyTheNewestClaimChangesAGroup(t *testing.T) {
 	redis := redistest.Start(t)
 	inspector, stores := redis.Client(), []*RedisStore{storeOf(t, redis), storeOf(t, redis), storeOf(t, redis)}
-	for seed := range uint64(100) {
+	for seed := range testseed.Range(100) {
 		redis.Do("FLUSHDB")
 		w := &raceRun{
 			t: t, inspector: inspector, stores: stores, rnd: rand.New(rand.NewPCG(seed, 4)), seed: seed,

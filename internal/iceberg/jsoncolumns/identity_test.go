@@ -16,6 +16,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/schema"
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 // subject is a registry whose schemas are the versions of one subject, unless they are purged.
@@ -208,7 +209,7 @@ func TestEachFieldHasExactlyOneColumnInRandomHistories(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			for seed := range uint64(60) {
+			for seed := range testseed.Range(60) {
 				checkRandomHistory(t, d, seed)
 			}
 		})

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 // A log start that rises while an append is in flight must not change the index that the append was built on.
@@ -24,7 +26,7 @@ func TestTimeIndexSurvivesADeletionDuringAnAppend(t *testing.T) {
 
 // A scan over all records is the model of the index.
 func TestTimeIndexNamesAnIntervalThatHoldsTheFirstRecord(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range testseed.Range(200) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		var index timeIndex
 		var stamps []int64
@@ -57,7 +59,7 @@ func TestTimeIndexNamesAnIntervalThatHoldsTheFirstRecord(t *testing.T) {
 }
 
 func TestTimeIndexLoadsWhatItStored(t *testing.T) {
-	for seed := range uint64(100) {
+	for seed := range testseed.Range(100) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		var index timeIndex
 		stored := map[string]string{}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 // measuredPages records the replies to ReadPage.
@@ -135,7 +136,7 @@ func TestAnEntryOfANewerFormatIsAnErrorNotAHole(t *testing.T) {
 }
 
 func TestProfileBoundsEveryRead(t *testing.T) {
-	for seed := range uint64(50) {
+	for seed := range testseed.Range(50) {
 		rnd := rand.New(rand.NewPCG(seed, 0))
 		var tracker sizeTracker
 		sums := []int{0} // bytes before each offset

@@ -11,6 +11,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/resp"
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 // maxProbes bounds the commands of one search in a log without foreign entries.
@@ -154,7 +155,7 @@ func offsetsOf(r *rand.Rand, ids []ID, n int) []int64 {
 
 func TestSeekFindsWhatAModelFinds(t *testing.T) {
 	b := newFixture(t)
-	for seed := range uint64(20) {
+	for seed := range testseed.Range(20) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		base := []int64{0, 0, 7, 1<<53 - 50, 1<<62 + 12345}[r.IntN(5)]
 		ids := log(r, 1+r.IntN(2000), base)
@@ -167,7 +168,7 @@ func TestSeekFindsWhatAModelFinds(t *testing.T) {
 // The foreign entries have ids as XADD * assigns them: a ms of their own, and sequences from 0 on.
 func TestSeekFindsWhatAModelFindsAmongForeignEntries(t *testing.T) {
 	b := newFixture(t)
-	for seed := range uint64(20) {
+	for seed := range testseed.Range(20) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		ids := log(r, 1+r.IntN(800), []int64{0, 500, 1<<53 - 50}[r.IntN(3)])
 		for i := range ids {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/storage/worker/workertest"
+	"github.com/korvet-io/korvet/test/testseed"
 )
 
 // busyLog is a log that is written, trimmed and read between any two commands of a pass.
@@ -69,7 +70,7 @@ func (b *busyLog) check() (left int) {
 }
 
 func TestWritesTrimsAndReadsBetweenAnyTwoCommandsOfAPass(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range testseed.Range(6) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			b := &busyLog{
 				keyedLog: newKeyedLog(t, "--stream-node-max-entries", "5"), rnd: rand.New(rand.NewPCG(seed, 1)),

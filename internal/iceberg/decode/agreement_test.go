@@ -1,10 +1,14 @@
 package decode
 
 import (
+	"bytes"
 	"context"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
+
+	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/korvet-io/korvet/internal/schema"
 	"github.com/korvet-io/korvet/internal/schema/codec"
@@ -144,6 +148,32 @@ func TestDamagedValuesDecodeIfTheyAreStillValid(t *testing.T) {
 		}
 		if valid == 0 {
 			t.Errorf("no variant of sample %d was valid", i)
+		}
+	}
+}
+
+func TestTheDeepestValidValuesDecode(t *testing.T) {
+	r, _ := compileSamples(t)
+	nested := map[byte]func(depth int) []byte{ // by schema id
+		1: func(depth int) (message []byte) {
+			for range depth {
+				message = protowire.AppendBytes(protowire.AppendTag(nil, 14, protowire.BytesType), message)
+			}
+			return append([]byte{0}, message...)
+		},
+		2: func(depth int) []byte {
+			return []byte(`{"x":` + strings.Repeat("[", depth) + "1" + strings.Repeat("]", depth) + "}")
+		},
+		4: func(depth int) []byte { return append(bytes.Repeat([]byte{2}, depth), 0) },
+	}
+	var d Decoder
+	for id, payload := range nested {
+		depth := maxDepth - 2
+		for agree(t, r, &d, append([]byte{0, 0, 0, 0, id}, payload(depth)...)) {
+			depth++
+		}
+		if depth < maxDepth {
+			t.Errorf("sample %d is invalid at a depth of %d", id, depth)
 		}
 	}
 }

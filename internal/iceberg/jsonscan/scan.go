@@ -23,7 +23,7 @@ func Members(text []byte, f func(name, raw []byte)) bool {
 	if at == len(text) || text[at] != '{' {
 		return false
 	}
-	at = skipMembers(text, at, 1, func(quoted, raw []byte) {
+	at = skipMembers(text, at, 0, func(quoted, raw []byte) {
 		if name, ok := Unquote(quoted); ok {
 			f(name, raw)
 		}
@@ -33,7 +33,7 @@ func Members(text []byte, f func(name, raw []byte)) bool {
 
 // Elements calls f for each element of a valid JSON value, and reports whether that is an array.
 func Elements(raw []byte, f func(raw []byte)) bool {
-	return raw[0] == '[' && skipElements(raw, 0, 1, f) >= 0
+	return raw[0] == '[' && skipElements(raw, 0, 0, f) >= 0
 }
 
 // Find returns the value at a path of member names joined by dots, or nil. The names may contain dots themselves.

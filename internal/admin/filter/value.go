@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"github.com/korvet-io/korvet/internal/iceberg/jsonscan"
+	"github.com/korvet-io/korvet/internal/jsonscan"
 	"github.com/korvet-io/korvet/internal/schema"
 )
 

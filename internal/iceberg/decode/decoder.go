@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
-	"github.com/korvet-io/korvet/internal/iceberg/jsonscan"
+	"github.com/korvet-io/korvet/internal/jsonscan"
 	"github.com/korvet-io/korvet/internal/schema"
 )
 

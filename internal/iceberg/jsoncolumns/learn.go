@@ -10,7 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/korvet-io/korvet/internal/iceberg/jsonscan"
+	"github.com/korvet-io/korvet/internal/jsonscan"
 )
 
 // Learn adds and widens columns so that they hold values of plain JSON, and reports whether it changed any. It does not

@@ -6,7 +6,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
-	"github.com/korvet-io/korvet/internal/iceberg/jsonscan"
+	"github.com/korvet-io/korvet/internal/jsonscan"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/schema"
 )

@@ -3,7 +3,7 @@ package jsoncolumns
 import (
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
-	"github.com/korvet-io/korvet/internal/iceberg/jsonscan"
+	"github.com/korvet-io/korvet/internal/jsonscan"
 )
 
 // fieldColumns are the positions of the columns that one member of a JSON object fills.

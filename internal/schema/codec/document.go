@@ -9,6 +9,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"github.com/korvet-io/korvet/internal/jsonscan"
 	"github.com/korvet-io/korvet/internal/schema"
 )
 
@@ -53,10 +54,12 @@ func parseDocument(text []byte) (*document, error) {
 		return nil, errJSONNotUTF8
 	}
 	d := documents.Get().(*document)
-	d.text, d.tokens, d.at = text, d.tokens[:0], 0
+	d.text, d.at = text, 0
+	d.tokens = d.tokens[:0]
 	err := d.parse(0)
 	if err == nil {
-		if d.peek(); d.at == len(text) {
+		d.skipSpace()
+		if d.at == len(text) {
 			return d, nil
 		}
 		err = d.unexpected()
@@ -66,7 +69,8 @@ func parseDocument(text []byte) (*document, error) {
 }
 
 func (d *document) release() {
-	if d.text = nil; cap(d.tokens) <= pooledTokens {
+	d.text = nil
+	if cap(d.tokens) <= pooledTokens {
 		documents.Put(d)
 	}
 }
@@ -79,12 +83,13 @@ func (d *document) unexpected() error {
 	return fmt.Errorf("invalid JSON: unexpected %q at byte %d", r, d.at)
 }
 
+func (d *document) skipSpace() { d.at = jsonscan.SkipSpace(d.text, d.at) }
+
 // peek skips space and returns the next byte, or 0 at the end.
 func (d *document) peek() byte {
-	for ; d.at < len(d.text); d.at++ {
-		if c := d.text[d.at]; c > ' ' || c != ' ' && c != '\n' && c != '\t' && c != '\r' {
-			return c
-		}
+	d.skipSpace()
+	if d.at < len(d.text) {
+		return d.text[d.at]
 	}
 	return 0
 }
@@ -142,7 +147,8 @@ func (d *document) parseContents(closing byte, depth int) error {
 			if err := d.parse(depth); err != nil {
 				return err
 			}
-			if d.peek(); !d.accept(':') {
+			d.skipSpace()
+			if !d.accept(':') {
 				return d.unexpected()
 			}
 		}
@@ -166,52 +172,28 @@ func (d *document) parseWord(word string) error {
 }
 
 func (d *document) parseString() (plain bool, err error) {
-	text, at := d.text, d.at+1
-	for plain = true; at < len(text) && text[at] >= ' '; at++ {
-		switch text[at] {
-		case '\\':
-			plain = false
-			at++
-		case '"':
-			if !plain && !json.Valid(text[d.at:at+1]) {
-				return false, fmt.Errorf("invalid JSON: the string at byte %d has an unknown escape", d.at)
-			}
-			d.at = at + 1
-			return plain, nil
-		}
+	end, form := jsonscan.String(d.text, d.at)
+	if form == jsonscan.BadEscape {
+		return false, fmt.Errorf("invalid JSON: the string at byte %d has an unknown escape", d.at)
 	}
-	d.at = at
-	return false, d.unexpected()
+	d.at = end
+	if form == jsonscan.Malformed {
+		return false, d.unexpected()
+	}
+	return form == jsonscan.Plain, nil
 }
 
 func (d *document) parseNumber() (plain bool, err error) {
 	start := d.at
-	d.accept('-')
-	valid := d.accept('0') || d.digits()
-	integerEnd := d.at
-	if valid && d.accept('.') {
-		valid = d.digits()
-	}
-	exponent := valid && (d.accept('e') || d.accept('E'))
-	if exponent {
-		_ = d.accept('+') || d.accept('-')
-		valid = d.digits()
-	}
-	if !valid {
+	end, form := jsonscan.Number(d.text, start)
+	d.at = end
+	if form == jsonscan.Malformed {
 		return false, d.unexpected()
 	}
-	if exponent || d.at-start > 32 {
-		err = schema.CheckJSONNumber(string(d.text[start:d.at]))
+	if form == jsonscan.Exponent || end-start > 32 {
+		err = schema.CheckJSONNumber(string(d.text[start:end]))
 	}
-	return d.at == integerEnd, err
-}
-
-func (d *document) digits() bool {
-	start := d.at
-	for d.at < len(d.text) && d.text[d.at]-'0' <= 9 {
-		d.at++
-	}
-	return d.at > start
+	return form == jsonscan.Plain, err
 }
 
 func (d *document) kind(v int32) tokenKind { return d.tokens[v].kind }

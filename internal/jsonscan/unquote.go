@@ -31,7 +31,8 @@ func hasLoneSurrogate(b []byte) bool {
 		if i < 0 {
 			return false
 		}
-		if b = b[i+1:]; b[0] != 'u' {
+		b = b[i+1:]
+		if b[0] != 'u' {
 			b = b[1:]
 			continue
 		}
@@ -53,6 +54,6 @@ func hasLoneSurrogate(b []byte) bool {
 }
 
 func hex4(b []byte) int {
-	n, _ := strconv.ParseUint(string(b), 16, 16) // skipEscape has validated the digits
+	n, _ := strconv.ParseUint(string(b), 16, 16) // String has validated the digits
 	return int(n)
 }

@@ -8,8 +8,8 @@ const maxDepth = 1000
 
 // Value returns the only JSON value in text, without the space around it, or nil if text is invalid.
 func Value(text []byte) []byte {
-	at := skipSpace(text, 0)
-	if end := skipValue(text, at, 0); end >= 0 && skipSpace(text, end) == len(text) {
+	at := SkipSpace(text, 0)
+	if end := skipValue(text, at, 0); end >= 0 && SkipSpace(text, end) == len(text) {
 		return text[at:end]
 	}
 	return nil
@@ -19,7 +19,7 @@ func Value(text []byte) []byte {
 // f may have been called anyway. raw is the member's unparsed value; name and raw may alias text. Members whose name is
 // not valid UTF-8 are skipped.
 func Members(text []byte, f func(name, raw []byte)) bool {
-	at := skipSpace(text, 0)
+	at := SkipSpace(text, 0)
 	if at == len(text) || text[at] != '{' {
 		return false
 	}
@@ -28,7 +28,7 @@ func Members(text []byte, f func(name, raw []byte)) bool {
 			f(name, raw)
 		}
 	})
-	return at >= 0 && skipSpace(text, at) == len(text)
+	return at >= 0 && SkipSpace(text, at) == len(text)
 }
 
 // Elements calls f for each element of a valid JSON value, and reports whether that is an array.
@@ -70,7 +70,7 @@ func skipValue(b []byte, at, depth int) int {
 	}
 	switch b[at] {
 	case '"':
-		return skipString(b, at)
+		return ifValid(String(b, at))
 	case '{':
 		return skipMembers(b, at, depth, nil)
 	case '[':
@@ -83,35 +83,43 @@ func skipValue(b []byte, at, depth int) int {
 		return skipWord(b, at, "null")
 	case 'N':
 		return skipWord(b, at, "NaN")
+	case 'I':
+		return skipWord(b, at, "Infinity")
 	}
-	return skipNumber(b, at)
+	if end, form := Number(b, at); form.Valid() {
+		return end
+	}
+	return skipWord(b, at, "-Infinity")
 }
 
 // skipMembers skips an object; f is called for each of its members.
 func skipMembers(b []byte, at, depth int, f func(name, raw []byte)) int {
-	if at = skipSpace(b, at+1); at < len(b) && b[at] == '}' {
+	at = SkipSpace(b, at+1)
+	if at < len(b) && b[at] == '}' {
 		return at + 1
 	}
 	for {
-		name := at
 		if at >= len(b) || b[at] != '"' {
 			return -1
 		}
-		if at = skipString(b, at); at < 0 {
+		nameEnd, form := String(b, at)
+		if !form.Valid() {
 			return -1
 		}
-		nameEnd := at
-		if at = skipSpace(b, at); at >= len(b) || b[at] != ':' {
+		colon := SkipSpace(b, nameEnd)
+		if colon >= len(b) || b[colon] != ':' {
 			return -1
 		}
-		value := skipSpace(b, at+1)
-		if at = skipValue(b, value, depth+1); at < 0 {
+		value := SkipSpace(b, colon+1)
+		end := skipValue(b, value, depth+1)
+		if end < 0 {
 			return -1
 		}
 		if f != nil {
-			f(b[name:nameEnd], b[value:at])
+			f(b[at:nameEnd], b[value:end])
 		}
-		if at = skipSpace(b, at); at >= len(b) {
+		at = SkipSpace(b, end)
+		if at >= len(b) {
 			return -1
 		}
 		if b[at] == '}' {
@@ -120,23 +128,25 @@ func skipMembers(b []byte, at, depth int, f func(name, raw []byte)) int {
 		if b[at] != ',' {
 			return -1
 		}
-		at = skipSpace(b, at+1)
+		at = SkipSpace(b, at+1)
 	}
 }
 
 func skipElements(b []byte, at, depth int, f func(raw []byte)) int {
-	if at = skipSpace(b, at+1); at < len(b) && b[at] == ']' {
+	at = SkipSpace(b, at+1)
+	if at < len(b) && b[at] == ']' {
 		return at + 1
 	}
 	for {
-		value := at
-		if at = skipValue(b, at, depth+1); at < 0 {
+		end := skipValue(b, at, depth+1)
+		if end < 0 {
 			return -1
 		}
 		if f != nil {
-			f(b[value:at])
+			f(b[at:end])
 		}
-		if at = skipSpace(b, at); at >= len(b) {
+		at = SkipSpace(b, end)
+		if at >= len(b) {
 			return -1
 		}
 		if b[at] == ']' {
@@ -145,15 +155,8 @@ func skipElements(b []byte, at, depth int, f func(raw []byte)) int {
 		if b[at] != ',' {
 			return -1
 		}
-		at = skipSpace(b, at+1)
+		at = SkipSpace(b, at+1)
 	}
-}
-
-func skipSpace(b []byte, at int) int {
-	for at < len(b) && (b[at] == ' ' || b[at] == '\n' || b[at] == '\t' || b[at] == '\r') {
-		at++
-	}
-	return at
 }
 
 func skipWord(b []byte, at int, word string) int {
@@ -163,79 +166,10 @@ func skipWord(b []byte, at int, word string) int {
 	return -1
 }
 
-func skipString(b []byte, at int) int {
-	for at++; at < len(b); at++ {
-		switch c := b[at]; {
-		case c == '"':
-			return at + 1
-		case c < ' ':
-			return -1
-		case c == '\\':
-			if at = skipEscape(b, at+1); at < 0 {
-				return -1
-			}
-		}
-	}
-	return -1
-}
-
-// skipEscape returns the position of the last byte of the escape whose backslash is at b[at-1], or -1.
-func skipEscape(b []byte, at int) int {
-	if at >= len(b) {
+// ifValid returns the end of a token, or -1 if it is invalid.
+func ifValid(end int, form Form) int {
+	if !form.Valid() {
 		return -1
 	}
-	switch b[at] {
-	case '"', '\\', '/', 'b', 'f', 'n', 'r', 't':
-		return at
-	case 'u':
-		if at+4 >= len(b) {
-			return -1
-		}
-		for _, c := range b[at+1 : at+5] {
-			if !isDigit(c) && (c|0x20 < 'a' || c|0x20 > 'f') {
-				return -1
-			}
-		}
-		return at + 4
-	}
-	return -1
-}
-
-func isDigit(c byte) bool { return c >= '0' && c <= '9' }
-
-// skipDigits skips one or more digits, or returns -1.
-func skipDigits(b []byte, at int) int {
-	from := at
-	for at < len(b) && isDigit(b[at]) {
-		at++
-	}
-	if at == from {
-		return -1
-	}
-	return at
-}
-
-func skipNumber(b []byte, at int) int {
-	if b[at] == '-' {
-		at++
-	}
-	if at < len(b) && b[at] == 'I' {
-		return skipWord(b, at, "Infinity")
-	}
-	first := at
-	if at = skipDigits(b, at); at < 0 || b[first] == '0' && at > first+1 {
-		return -1
-	}
-	if at < len(b) && b[at] == '.' {
-		if at = skipDigits(b, at+1); at < 0 {
-			return -1
-		}
-	}
-	if at < len(b) && b[at]|0x20 == 'e' {
-		if at++; at < len(b) && (b[at] == '+' || b[at] == '-') {
-			at++
-		}
-		return skipDigits(b, at)
-	}
-	return at
+	return end
 }

@@ -1,12 +1,12 @@
 package decode
 
 import (
-	"encoding/binary"
-	"math"
+	"errors"
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/schema"
+	"github.com/korvet-io/korvet/internal/schema/avrobinary"
 )
 
 // avroNode says how to read one Avro type.
@@ -72,7 +72,8 @@ func (known avroCompiler) union(n *avroNode, t *schema.AvroType) {
 	taken := map[string]bool{}
 	for _, b := range t.Branches {
 		child := known.compile(b)
-		n.children, n.slots = append(n.children, child), append(n.slots, len(n.typ.Fields))
+		n.children = append(n.children, child)
+		n.slots = append(n.slots, len(n.typ.Fields))
 		if b.Kind == schema.AvroNull {
 			continue
 		}
@@ -123,11 +124,12 @@ func avroLogical(t *schema.AvroType, encoded *Type) *Type {
 	return nil
 }
 
-// avroReader reads Avro's binary encoding. After a failure it has no data left.
+var errAvroLimit = errors.New("the data is nested too deeply, or has too many values")
+
+// avroReader reads Avro's binary encoding into cells.
 type avroReader struct {
-	arena  *Arena
-	data   []byte
-	failed bool
+	avrobinary.Reader
+	arena *Arena
 }
 
 // avro decodes a datum into the root.
@@ -137,47 +139,17 @@ func (d *Decoder) avro(n *avroNode, data []byte) bool {
 		n.typ.finish(&d.root)
 		return true
 	}
-	r := avroReader{arena: &d.Arena, data: data}
+	r := avroReader{Reader: avrobinary.NewReader(data), arena: &d.Arena}
 	r.read(n, &d.root, 0)
-	return !r.failed && len(r.data) == 0
-}
-
-func (r *avroReader) fail() { r.data, r.failed = nil, true }
-
-func (r *avroReader) long() int64 {
-	v, n := binary.Varint(r.data)
-	if n <= 0 {
-		r.fail()
-		return 0
-	}
-	r.data = r.data[n:]
-	return v
-}
-
-// take returns the next n bytes, or nil.
-func (r *avroReader) take(n int64) []byte {
-	if n < 0 || n > int64(len(r.data)) {
-		r.fail()
-		return nil
-	}
-	b := r.data[:n:n]
-	r.data = r.data[n:]
-	return b
-}
-
-// index reads a number below n, or returns -1.
-func (r *avroReader) index(n int) int {
-	if i := r.long(); !r.failed && i >= 0 && i < int64(n) {
-		return int(i)
-	}
-	r.fail()
-	return -1
+	return r.Err() == nil && r.Len() == 0
 }
 
 // read decodes a value into a null cell.
 func (r *avroReader) read(n *avroNode, c *datafile.Cell, depth int) {
-	if r.failed || depth > maxDepth {
-		r.fail()
+	if depth > maxDepth {
+		r.Fail(errAvroLimit)
+	}
+	if r.Err() != nil {
 		return
 	}
 	switch n.kind {
@@ -185,8 +157,9 @@ func (r *avroReader) read(n *avroNode, c *datafile.Cell, depth int) {
 	case schema.AvroUnion:
 		r.union(n, c, depth)
 	case schema.AvroRecord:
-		if c.Items, c.Valid = r.arena.Take(len(n.children)); !c.Valid {
-			r.fail()
+		c.Items, c.Valid = r.arena.Take(len(n.children))
+		if !c.Valid {
+			r.Fail(errAvroLimit)
 		}
 		for i := range c.Items {
 			r.read(n.children[i], &c.Items[i], depth+1)
@@ -196,7 +169,7 @@ func (r *avroReader) read(n *avroNode, c *datafile.Cell, depth int) {
 	default:
 		r.primitive(n, c)
 	}
-	if n.logical && !r.failed {
+	if n.logical && r.Err() == nil {
 		n.typ.finish(c)
 	}
 }
@@ -205,46 +178,39 @@ func (r *avroReader) primitive(n *avroNode, c *datafile.Cell) {
 	c.Valid = true
 	switch n.kind {
 	case schema.AvroBoolean:
-		if b := r.take(1); len(b) == 1 && b[0] <= 1 {
-			c.Int = int64(b[0])
-		} else {
-			r.fail()
+		if r.Bool() {
+			c.Int = 1
 		}
 	case schema.AvroInt:
-		if c.Int = r.long(); c.Int != int64(int32(c.Int)) {
-			r.fail()
-		}
+		c.Int = r.Int()
 	case schema.AvroLong:
-		c.Int = r.long()
+		c.Int = r.Long()
 	case schema.AvroFloat:
-		if b := r.take(4); b != nil {
-			setFloat(c, float64(math.Float32frombits(binary.LittleEndian.Uint32(b))))
-		}
+		setFloat(c, float64(r.Float()))
 	case schema.AvroDouble:
-		if b := r.take(8); b != nil {
-			setFloat(c, math.Float64frombits(binary.LittleEndian.Uint64(b)))
-		}
+		setFloat(c, r.Double())
 	case schema.AvroBytes:
-		c.Bytes = r.take(r.long())
+		c.Bytes = r.Bytes()
 	case schema.AvroFixed:
-		c.Bytes = r.take(int64(n.size))
+		c.Bytes = r.Fixed(n.size)
 	case schema.AvroString:
-		setString(c, r.take(r.long()))
+		setString(c, r.Bytes())
 	case schema.AvroEnum:
-		if i := r.index(len(n.symbols)); i >= 0 {
+		if i, ok := r.Index(n.kind, len(n.symbols)); ok {
 			c.Bytes = n.symbols[i]
 		}
 	}
 }
 
 func (r *avroReader) union(n *avroNode, c *datafile.Cell, depth int) {
-	i := r.index(len(n.children))
-	if i < 0 || n.children[i].kind == schema.AvroNull {
+	i, ok := r.Index(n.kind, len(n.children))
+	if !ok || n.children[i].kind == schema.AvroNull {
 		return
 	}
 	if n.slots != nil {
-		if c.Items, c.Valid = r.arena.Take(len(n.typ.Fields)); !c.Valid {
-			r.fail()
+		c.Items, c.Valid = r.arena.Take(len(n.typ.Fields))
+		if !c.Valid {
+			r.Fail(errAvroLimit)
 			return
 		}
 		c = &c.Items[n.slots[i]]
@@ -255,22 +221,17 @@ func (r *avroReader) union(n *avroNode, c *datafile.Cell, depth int) {
 // blocks reads an array or a map. It allocates an entry when it comes to it, since a count may be false.
 func (r *avroReader) blocks(n *avroNode, c *datafile.Cell, depth int) {
 	c.Valid = true
-	for count := r.long(); count != 0; count = r.long() {
-		if count < 0 {
-			count = -count
-			r.long() // the block's size in bytes
-		}
-		if count < 0 {
-			r.fail()
-		}
-		for ; count > 0; count-- {
+	for block := r.Block(); block.Items > 0; block = r.Block() {
+		for range block.Items {
 			entry, ok := r.arena.extend(c, len(n.typ.Fields))
-			if !ok || r.failed {
-				r.fail()
+			if !ok {
+				r.Fail(errAvroLimit)
+			}
+			if r.Err() != nil {
 				return
 			}
 			if n.kind == schema.AvroMap {
-				setString(&entry[0], r.take(r.long()))
+				setString(&entry[0], r.Bytes())
 			}
 			r.read(n.children[0], &entry[len(entry)-1], depth+1)
 		}

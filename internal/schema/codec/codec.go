@@ -21,7 +21,6 @@ const (
 )
 
 var (
-	errTruncated = errors.New("the data ends too early")
 	errNotUTF8   = errors.New("the string is not UTF-8")
 	errTooDeep   = fmt.Errorf("the data is nested more than %d levels deep", maxDepth)
 	errTooLarge  = fmt.Errorf("the result has more than %d MiB", maxOutput>>20)
@@ -32,8 +31,7 @@ var (
 func Validate(s *schema.Schema, e schema.Envelope) error {
 	switch s.Format() {
 	case schema.Avro:
-		r := avroReader{data: e.Payload, steps: newBudget(s, e.Payload)}
-		return r.root(s.Avro())
+		return readAvro(s, e.Payload, nil)
 	case schema.Protobuf:
 		_, err := validateProtobuf(s, e)
 		return err
@@ -48,8 +46,7 @@ func AppendJSON(dst []byte, s *schema.Schema, e schema.Envelope) ([]byte, error)
 	var err error
 	switch s.Format() {
 	case schema.Avro:
-		r := avroReader{data: e.Payload, steps: newBudget(s, e.Payload), json: w}
-		err = r.root(s.Avro())
+		err = readAvro(s, e.Payload, w)
 	case schema.Protobuf:
 		err = printProtobuf(w, s, e)
 	default:

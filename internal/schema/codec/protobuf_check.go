@@ -13,6 +13,8 @@ import (
 )
 
 var (
+	errTruncated     = errors.New("the data ends too early")
+	errVarint        = errors.New("the integer has more than 64 bits")
 	errTag           = errors.New("a field's tag is invalid")
 	errRequiredField = errors.New("it is required, but missing")
 )

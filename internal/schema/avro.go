@@ -123,14 +123,16 @@ func (l *avroLinker) build(slot **AvroType, n *avro.SchemaNode, namespace string
 	if n.Type == "error" {
 		kind = int(AvroRecord)
 	}
-	if kind < 0 || n.Type == "union" && n.Branches == nil {
+	namedUnion := n.Type == "union" && n.Branches == nil // a user's type with that name
+	if kind < 0 || namedUnion {
 		l.uses = append(l.uses, avroUse{slot, n.Type, namespace})
 		return
 	}
 	t := &AvroType{Kind: AvroKind(kind), Props: n.Props}
 	*slot = t
 	if n.OkLogicalType() {
-		t.Logical, t.Precision, t.Scale = n.LogicalType, n.Precision, n.Scale
+		t.Logical = n.LogicalType
+		t.Precision, t.Scale = n.Precision, n.Scale
 	}
 	switch t.Kind {
 	case AvroRecord:
@@ -187,7 +189,8 @@ func (l *avroLinker) define(t *AvroType, n *avro.SchemaNode) string {
 
 func (l *avroLinker) link() error {
 	for _, use := range l.uses {
-		if *use.slot = l.named[AvroFullName(use.name, use.namespace)]; *use.slot == nil {
+		*use.slot = l.named[AvroFullName(use.name, use.namespace)]
+		if *use.slot == nil {
 			*use.slot = l.named[use.name]
 		}
 		if *use.slot == nil {

@@ -101,7 +101,8 @@ func (c *avroFlaws) checkAliases(name string, object map[string]any) {
 		_, isText := alias.(string)
 		return !isText
 	}
-	if present && !isList || slices.ContainsFunc(aliases, isOther) {
+	notList := present && !isList
+	if notList || slices.ContainsFunc(aliases, isOther) {
 		c.note("the aliases of %q must be a list of strings", name)
 	}
 }

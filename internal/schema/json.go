@@ -53,7 +53,8 @@ func compileJSON(text string, dependencies []dependency) (*jsonDocuments, error)
 	if err := compiler.AddResource(jsonRoot, document); err != nil {
 		return nil, err
 	}
-	if d.root, err = compiler.Compile(jsonRoot); err != nil {
+	d.root, err = compiler.Compile(jsonRoot)
+	if err != nil {
 		message := strings.NewReplacer(jsonRoot, "", jsonBase, "", "\n", " ").Replace(err.Error())
 		return nil, errors.New(message)
 	}
@@ -143,7 +144,8 @@ func (d *jsonDocuments) parseObject(decoder *json.Decoder, location string) (any
 			return nil, fmt.Errorf("the key %q appears twice", key)
 		}
 		escaped := strings.ReplaceAll(strings.ReplaceAll(key, "~", "~0"), "/", "~1")
-		if object[key], err = d.parseValue(decoder, location+"/"+escaped); err != nil {
+		object[key], err = d.parseValue(decoder, location+"/"+escaped)
+		if err != nil {
 			return nil, err
 		}
 		d.keys[location] = append(d.keys[location], key)

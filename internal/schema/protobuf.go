@@ -201,7 +201,8 @@ func rebuildProtobuf(file protoreflect.FileDescriptor, built *protoregistry.File
 		if err := (proto.UnmarshalOptions{Resolver: new(protoregistry.Types)}).Unmarshal(data, plain); err != nil {
 			return nil, err
 		}
-		if file, err = protodesc.NewFile(plain, built); err != nil {
+		file, err = protodesc.NewFile(plain, built)
+		if err != nil {
 			return nil, err
 		}
 	}

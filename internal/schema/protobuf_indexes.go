@@ -19,7 +19,10 @@ const (
 )
 
 func (f *protobufFile) counts(m protoreflect.MessageDescriptor, n numbering) bool {
-	return !m.IsMapEntry() || n == withEntries || n == asSpelled && f.entries[m.FullName()]
+	if !m.IsMapEntry() || n == withEntries {
+		return true
+	}
+	return n == asSpelled && f.entries[m.FullName()]
 }
 
 // Counts reports whether the indexes of a Protobuf schema's records count a message. They skip the entry of a map that
@@ -78,7 +81,8 @@ func (s *Schema) messageFor(indexes []int, data []byte) (protoreflect.MessageDes
 		if other == nil || other == chosen {
 			continue
 		}
-		if chosen == nil || !hasFields(chosen, data) && hasFields(other, data) {
+		fitsBetter := chosen != nil && !hasFields(chosen, data) && hasFields(other, data)
+		if chosen == nil || fitsBetter {
 			chosen = other
 		}
 	}

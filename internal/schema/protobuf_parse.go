@@ -177,7 +177,8 @@ func (s spelling) findEntries(scope protoreflect.FullName, m *descriptorpb.Descr
 	for _, nested := range m.NestedType {
 		s.findEntries(scope, nested, isDescriptor)
 		marked := interpretMapEntry(nested)
-		if marked || isDescriptor && nested.GetOptions().GetMapEntry() {
+		generated := isDescriptor && nested.GetOptions().GetMapEntry()
+		if marked || generated {
 			declared[nested.GetName()] = nested
 		}
 	}

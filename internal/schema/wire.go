@@ -108,7 +108,8 @@ func lastHeader(section []byte, name string) (found []byte) {
 			if n <= 0 || size > int64(len(section)-n) {
 				return found
 			}
-			if section = section[n:]; size >= 0 {
+			section = section[n:]
+			if size >= 0 {
 				pair[i], section = section[:size], section[size:]
 			}
 		}
@@ -127,7 +128,9 @@ func (s *Schema) Message(e Envelope) (protoreflect.MessageDescriptor, []byte, er
 	}
 	var path [32]int // the deepest nesting that Protobuf compilers allow
 	count, n := binary.Varint(rest)
-	if n <= 0 && (!e.inHeader || len(rest) > 0) || count < 0 || count > int64(len(path)) {
+	omitted := e.inHeader && len(rest) == 0 // a header may end after the id
+	malformed := n <= 0 && !omitted
+	if malformed || count < 0 || count > int64(len(path)) {
 		return nil, nil, errIndexes
 	}
 	rest = rest[n:]

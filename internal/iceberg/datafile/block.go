@@ -64,7 +64,9 @@ func (b *Block) Position(k int) int64 {
 // Record fills r with row k. The caller must not modify the bytes that r refers to.
 func (b *Block) Record(k int, r *record.Record) {
 	r.Offset, r.Timestamp = b.Offsets[k], b.Timestamps[k]
-	r.Key, r.Value, r.Headers = b.keys.at(k), b.values.at(k), b.headers.at(k)
+	r.Key = b.keys.at(k)
+	r.Value = b.values.at(k)
+	r.Headers = b.headers.at(k)
 }
 
 // Weight returns the block's approximate size in memory, in bytes.
@@ -164,7 +166,8 @@ func (c *column) takeNumbers(dst *[]int64, n int) error {
 
 // takeCells reads the next n binary values.
 func (c *column) takeCells(to *cells, n int) error {
-	places, present, used := to.places, 0, to.memory
+	places, used := to.places, to.memory
+	present := 0
 	*to = cells{}
 	if c.absent {
 		return nil
@@ -189,7 +192,9 @@ func (c *column) takeCells(to *cells, n int) error {
 			return err
 		}
 		present += len(values)
-		c.at, c.taken, left = c.at+k, c.taken+len(values), left-k
+		c.at += k
+		c.taken += len(values)
+		left -= k
 		for len(levels) > len(values) { // with nulls
 			if level := levels[0]; level == c.leaf.maxDef {
 				places, values = append(places, values[0]), values[1:]
@@ -219,7 +224,8 @@ func (c *column) moveData(to *cells, values []valueRange, whole bool, all int) e
 		return nil
 	}
 	if whole && to.data == nil && c.movable != nil && cap(*c.movable) <= 2*len(c.data) {
-		to.data, to.memory, *c.movable = c.data[:len(c.data):len(c.data)], *c.movable, nil
+		to.data = c.data[:len(c.data):len(c.data)]
+		to.memory, *c.movable = *c.movable, nil
 		return nil
 	}
 	if to.data == nil {
@@ -276,7 +282,9 @@ func (r *rows) takeHeaders(to *cells, n int) error {
 		}
 		if k.empty && v.empty {
 			none := min(n-done, k.count-k.at, v.count-v.at)
-			k.at, v.at, done = k.at+none, v.at+none, done+none
+			k.at += none
+			v.at += none
+			done += none
 			continue
 		}
 		if err := r.readHeaders(); err != nil {

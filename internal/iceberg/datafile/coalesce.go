@@ -17,13 +17,15 @@ func coalesce(list []span, maxGap int64) []span {
 	var needed int64
 	var gaps []int // each by the index of the range after it
 	for i, s := range list {
-		if needed += s.to - s.from; i > 0 {
+		needed += s.to - s.from
+		if i > 0 {
 			gaps = append(gaps, i)
 		}
 	}
 	width := func(i int) int64 { return max(list[i].from-list[i-1].to, 0) }
 	slices.SortFunc(gaps, func(a, b int) int { return cmp.Compare(width(a), width(b)) })
-	bridged, allowed := make([]bool, len(list)), max(needed/overreadDivisor, minOverread)
+	bridged := make([]bool, len(list))
+	allowed := max(needed/overreadDivisor, minOverread)
 	for _, i := range gaps {
 		allowed -= width(i)
 		bridged[i] = allowed >= 0 && width(i) <= maxGap

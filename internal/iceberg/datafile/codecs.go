@@ -46,7 +46,8 @@ func readHadoopLZ4(dst, src []byte) bool {
 			if err != nil {
 				return false
 			}
-			dst, src, left = dst[n:], src[stored:], left-int64(n)
+			dst, src = dst[n:], src[stored:]
+			left -= int64(n)
 		}
 	}
 	return len(dst) == 0

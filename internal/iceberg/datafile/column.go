@@ -38,8 +38,12 @@ type column struct {
 
 // open positions the cursor at the first row of the pages in body.
 func (c *column) open(k *chunk, body, dictionary []byte) error {
-	c.leaf, c.codec, c.absent, c.body = k.leaf, k.codec, false, body
-	c.at, c.count, c.dictNumbers, c.dictPlaces, c.dictData = 0, 0, c.dictNumbers[:0], c.dictPlaces[:0], nil
+	c.leaf, c.codec = k.leaf, k.codec
+	c.absent = false
+	c.body = body
+	c.at, c.count = 0, 0
+	c.dictNumbers, c.dictPlaces = c.dictNumbers[:0], c.dictPlaces[:0]
+	c.dictData = nil
 	c.data, c.movable = nil, nil
 	if len(dictionary) == 0 {
 		return nil
@@ -119,7 +123,8 @@ func (c *column) ready() error {
 }
 
 func (c *column) readPage(h *pageHeader, stored []byte) error {
-	c.at, c.taken, c.count, c.empty = 0, 0, 0, false
+	c.at, c.taken = 0, 0
+	c.count, c.empty = 0, false
 	data, err := c.readLevels(h, stored)
 	if err != nil {
 		return err
@@ -156,19 +161,22 @@ func allZero(b []byte) bool { return bytes.Count(b, []byte{0}) == len(b) }
 func (c *column) readLevels(h *pageHeader, stored []byte) (data []byte, err error) {
 	var levels [2][]byte // repetition, definition
 	if h.kind == pageDataV2 {
-		levels[0], levels[1], data = stored[:h.repBytes], stored[h.repBytes:h.repBytes+h.defBytes],
-			stored[h.repBytes+h.defBytes:]
+		levels[0] = stored[:h.repBytes]
+		levels[1] = stored[h.repBytes : h.repBytes+h.defBytes]
+		data = stored[h.repBytes+h.defBytes:]
 		codec := c.codec
 		if h.notCompressed {
 			codec = codecNone
 		}
 		c.unpacked = codec != codecNone
-		if data, err = decompress(codec, &c.raw, data, h.raw-h.repBytes-h.defBytes); err != nil {
+		data, err = decompress(codec, &c.raw, data, h.raw-h.repBytes-h.defBytes)
+		if err != nil {
 			return nil, err
 		}
 	} else {
 		c.unpacked = c.codec != codecNone
-		if data, err = decompress(c.codec, &c.raw, stored, h.raw); err != nil {
+		data, err = decompress(c.codec, &c.raw, stored, h.raw)
+		if err != nil {
 			return nil, err
 		}
 		for i, highest := range [2]byte{c.leaf.maxRep, c.leaf.maxDef} {
@@ -184,7 +192,8 @@ func (c *column) readLevels(h *pageHeader, stored []byte) (data []byte, err erro
 			levels[i], data = data[4:size], data[size:]
 		}
 	}
-	if c.repeats, err = readLevels(c.repeats, levels[0], c.leaf.maxRep, int(h.values)); err == nil {
+	c.repeats, err = readLevels(c.repeats, levels[0], c.leaf.maxRep, int(h.values))
+	if err == nil {
 		c.levels, err = readLevels(c.levels, levels[1], c.leaf.maxDef, int(h.values))
 	}
 	if err != nil {
@@ -286,7 +295,8 @@ const maxRetained = 4 << 20
 
 // release drops the column's references to file data, and any oversized buffers.
 func (c *column) release() {
-	c.body, c.data, c.dictData, c.movable = nil, nil, nil, nil
+	c.body, c.dictData = nil, nil
+	c.data, c.movable = nil, nil
 	if cap(c.raw) > maxRetained {
 		c.raw = nil
 	}

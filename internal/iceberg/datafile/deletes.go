@@ -68,7 +68,8 @@ func (d *deleteReader) read(ctx context.Context, src Source, g *group, from, to 
 			d.name, d.begun = string(name), true
 			d.to = d.of(d.name)
 		}
-		if position := d.position.int(); d.to != nil {
+		position := d.position.int() // this advances the column, so it is read for every row
+		if d.to != nil {
 			if err := d.to.Add(position); err != nil {
 				return fmt.Errorf("deletes for %s: %w", d.name, err)
 			}

@@ -22,7 +22,8 @@ func hybrid[T byte | uint32](dst []T, src []byte, width, n int) ([]T, error) {
 		}
 		src = src[size:]
 		take := n
-		if count := head >> 1; head&1 == 0 {
+		count := head >> 1
+		if head&1 == 0 { // a run of one value
 			if count < uint64(n) {
 				take = int(count)
 			}
@@ -57,7 +58,8 @@ func hybrid[T byte | uint32](dst []T, src []byte, width, n int) ([]T, error) {
 
 // unpackSmall decodes n bit-packed numbers of up to 32 bits each.
 func unpackSmall[T byte | uint32](dst []T, src []byte, width, n int) []T {
-	mask, held, bits := uint64(1)<<width-1, uint64(0), 0
+	mask := uint64(1)<<width - 1
+	held, bits := uint64(0), 0
 	for range n {
 		for bits < width {
 			held |= uint64(src[0]) << bits
@@ -74,7 +76,10 @@ func unpackSmall[T byte | uint32](dst []T, src []byte, width, n int) []T {
 // delta decodes at most limit numbers in DELTA_BINARY_PACKED encoding, and returns the bytes that follow them.
 func delta(dst []int64, src []byte, limit int) (numbers []int64, rest []byte, err error) {
 	t := thrift{b: src}
-	block, minis, total, value := t.uvarint(), t.uvarint(), t.uvarint(), t.zigzag()
+	block := t.uvarint()
+	minis := t.uvarint()
+	total := t.uvarint()
+	value := t.zigzag()
 	if t.bad || total > uint64(limit) || minis == 0 || block == 0 || block > 1<<20 || block%minis != 0 ||
 		block/minis%8 != 0 {
 		return dst, nil, errEncoding
@@ -95,7 +100,8 @@ func delta(dst []int64, src []byte, limit int) (numbers []int64, rest []byte, er
 			}
 			dst, value = undelta(dst, t.b, int(width), n, value, minDelta)
 			t.b = t.b[min(len(t.b), per*int(width)/8):]
-			if left -= n; left == 0 {
+			left -= n
+			if left == 0 {
 				break
 			}
 		}

@@ -173,7 +173,8 @@ func (f *File) readGroups(meta *footer, specs []columnSpec) error {
 			if leaf.column < 0 {
 				continue
 			}
-			if g.chunks[w], err = f.chunk(&rg, leaf); err != nil {
+			g.chunks[w], err = f.chunk(&rg, leaf)
+			if err != nil {
 				return fmt.Errorf("row group %d, column %d: %w", i, leaf.column, err)
 			}
 			if k := g.chunks[w]; g.largest == nil || k.end-k.start > g.largest.end-g.largest.start {
@@ -219,8 +220,9 @@ func (f *File) chunk(rg *rowGroup, l leaf) (*chunk, error) {
 	}
 	k.end, k.dictionary = k.start+m.stored, k.start
 	if l.kind == kindInt64 && len(m.least) == 8 && len(m.most) == 8 {
-		k.least, k.most, k.bounded = int64(binary.LittleEndian.Uint64(m.least)),
-			int64(binary.LittleEndian.Uint64(m.most)), true
+		k.least = int64(binary.LittleEndian.Uint64(m.least))
+		k.most = int64(binary.LittleEndian.Uint64(m.most))
+		k.bounded = true
 	}
 	return k, nil
 }
@@ -290,7 +292,10 @@ func (k *chunk) index(m *chunkMeta, rows int64, tail *part) (err error) {
 	}
 	end, row := k.start, int64(-1)
 	for i, p := range pages {
-		if p.start < end || p.end <= p.start || p.end > k.end || p.row <= row || p.row >= rows || i == 0 && p.row != 0 {
+		bytesInOrder := end <= p.start && p.start < p.end && p.end <= k.end
+		rowsInOrder := row < p.row && p.row < rows
+		skipsFirstRows := i == 0 && p.row != 0
+		if !bytesInOrder || !rowsInOrder || skipsFirstRows {
 			return fmt.Errorf("%w: page %d is out of place", ErrCorrupt, i)
 		}
 		end, row = p.end, p.row

@@ -47,10 +47,12 @@ func eachHeader(section []byte, do func(key, value []byte)) error {
 	}
 	for range count {
 		var key, value []byte
-		if key, section, ok = bytesOf(section); !ok || key == nil {
+		key, section, ok = bytesOf(section)
+		if !ok || key == nil {
 			return errHeaders
 		}
-		if value, section, ok = bytesOf(section); !ok {
+		value, section, ok = bytesOf(section)
+		if !ok {
 			return errHeaders
 		}
 		do(key, value)

@@ -60,7 +60,8 @@ func (w *schemaWalk) node(at leaf, depth int) error {
 		return fmt.Errorf("%w: malformed schema", ErrCorrupt)
 	}
 	if e.kind >= 0 && e.children == 0 {
-		at.column, at.kind, at.length, at.id = w.leaves, e.kind, e.length, e.id
+		at.column, at.id = w.leaves, e.id
+		at.kind, at.length = e.kind, e.length
 		w.leaves++
 		if w.specs == nil {
 			w.found = append(w.found, at)

@@ -28,7 +28,10 @@ func (f *File) EachOffset(
 	ctx context.Context, src Source, from, to int64, do func(position, offset int64) error,
 ) error {
 	for _, g := range f.groups {
-		if k := g.chunks[offsetColumn]; g.rows == 0 || k.bounded && (k.most < from || k.least >= to) {
+		if g.rows == 0 {
+			continue
+		}
+		if k := g.chunks[offsetColumn]; k.bounded && (k.most < from || k.least >= to) {
 			continue
 		}
 		var failed error

@@ -43,7 +43,10 @@ func (p *Positions) Count() int64 {
 
 // Covers reports whether the set contains every position of another set of the same file.
 func (p *Positions) Covers(o *Positions) bool {
-	return o.Count() == 0 || p.Count() > 0 && roaring.AndNot(o.set, p.set).IsEmpty()
+	if o.Count() == 0 {
+		return true
+	}
+	return p.Count() > 0 && roaring.AndNot(o.set, p.set).IsEmpty()
 }
 
 // Without returns the set minus another set of the same file.

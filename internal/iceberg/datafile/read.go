@@ -41,7 +41,8 @@ func (f *File) Read(
 		at := f.locate(&runs[i], q.Offset)
 		for at < runs[i].to {
 			var enough bool
-			if at, next, enough, err = f.readStretch(ctx, src, q, at, runs[i].to, sink); err != nil {
+			at, next, enough, err = f.readStretch(ctx, src, q, at, runs[i].to, sink)
+			if err != nil {
 				return next, false, fmt.Errorf("read data file: %w", err)
 			}
 			if enough || next > q.Offset {
@@ -73,7 +74,8 @@ func (f *File) locate(p *sortedRun, offset int64) int64 {
 			if n+1 < len(pages) {
 				end = pages[n+1].row
 			}
-			return g.first+end > p.to || g.first+pages[n].row >= p.from && pages[n].least > offset
+			beginsAboveOffset := g.first+pages[n].row >= p.from && pages[n].least > offset
+			return g.first+end > p.to || beginsAboveOffset
 		})
 		if n > 0 {
 			at = max(at, g.first+pages[n-1].row)

@@ -23,7 +23,9 @@ var rowsPool = sync.Pool{New: func() any { return new(rows) }}
 
 func newRows(g *group, parts []part, from, to int64) (*rows, error) {
 	r := rowsPool.Get().(*rows)
-	r.at, r.to, r.row, r.headers = from, to, Row{}, headerSection{body: r.headers.body[:0]}
+	r.at, r.to = from, to
+	r.row = Row{}
+	r.headers = headerSection{body: r.headers.body[:0]}
 	for i := range r.columns {
 		if i == partitionColumn {
 			continue

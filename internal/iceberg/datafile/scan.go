@@ -80,7 +80,8 @@ func (s *scan) pages(ctx context.Context, rows int64, each func(page) error) err
 		if h.kind == pageDictionary && pending.row < 0 {
 			s.data = s.at
 		}
-		if h.kind != pageData && h.kind != pageDataV2 || h.values == 0 {
+		isData := h.kind == pageData || h.kind == pageDataV2
+		if !isData || h.values == 0 {
 			continue
 		}
 		p, n, begins := s.page(&h)
@@ -97,7 +98,8 @@ func (s *scan) pages(ctx context.Context, rows int64, each func(page) error) err
 			return err
 		}
 		pending.end = s.at
-		if row += n; row > rows {
+		row += n
+		if row > rows {
 			break
 		}
 	}
@@ -152,7 +154,8 @@ func (s *scan) header(ctx context.Context) (pageHeader, int, error) {
 // page returns the bounds of the page just read, the number of rows that begin in it, and whether it starts with a new
 // row.
 func (s *scan) page(h *pageHeader) (p page, rows int64, begins bool) {
-	p, rows, begins = unbounded, h.values, true
+	p = unbounded
+	rows, begins = h.values, true
 	switch {
 	case s.leaf.maxRep > 0:
 		rows = 0

@@ -92,8 +92,10 @@ func (w *columnSpec) accepts(kind int64) bool {
 	if w.typed != nil && w.typed.Kind == Decimal { // each writer chooses a type by the precision
 		return kind == kindInt32 || kind == kindInt64 || kind == kindFixed || kind == kindBytes
 	}
-	return kind == w.kind ||
-		w.optional && (w.kind == kindInt64 && kind == kindInt32 || w.kind == kindDouble && kind == kindFloat)
+	intToLong := w.kind == kindInt64 && kind == kindInt32
+	floatToDouble := w.kind == kindDouble && kind == kindFloat
+	promoted := w.optional && (intToLong || floatToDouble)
+	return kind == w.kind || promoted
 }
 
 var dataColumns = []columnSpec{

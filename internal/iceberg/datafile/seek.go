@@ -59,7 +59,9 @@ func (f *File) seekUnsorted(ctx context.Context, src Source, s Seek, by int) (fo
 	q := Request{Offset: s.Offset, Bytes: scanBytes, Deleted: s.Deleted}
 	for done := false; !done && found == nil && err == nil; {
 		q.Offset, done, err = f.readUnsorted(ctx, src, q, func(r *Row) bool {
-			if by == timestampColumn && r.Timestamp >= s.Ms || by == appendTimeColumn && r.AppendMs >= s.Ms {
+			timestampReached := by == timestampColumn && r.Timestamp >= s.Ms
+			appendTimeReached := by == appendTimeColumn && r.AppendMs >= s.Ms
+			if timestampReached || appendTimeReached {
 				found = &Place{Offset: r.Offset, Position: r.Position, Timestamp: r.Timestamp, AppendMs: r.AppendMs}
 			}
 			return found == nil

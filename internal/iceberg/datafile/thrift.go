@@ -149,7 +149,8 @@ func (t *thrift) structure(kind byte, do func(id int16, kind byte) bool) {
 
 // skip discards a field's value.
 func (t *thrift) skip(kind byte) {
-	if t.depth++; t.depth > maxDepth {
+	t.depth++
+	if t.depth > maxDepth {
 		t.fail()
 	}
 	defer func() { t.depth-- }()

@@ -176,7 +176,8 @@ func (b *Bounds) close() {
 	for len(most) > 0 {
 		r, size := utf8.DecodeLastRune(most)
 		most = most[:len(most)-size]
-		if r++; r == 0xd800 {
+		r++
+		if r == 0xd800 {
 			r = 0xe000 // skip the surrogates
 		}
 		if r <= utf8.MaxRune {

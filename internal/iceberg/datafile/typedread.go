@@ -40,7 +40,8 @@ func (g *group) largestShare() float64 {
 func (r *rows) beginTyped(g *group, parts []part) error {
 	chunks := g.chunks[fixedLeaves:]
 	r.typed = slices.Grow(r.typed[:0], len(chunks))[:len(chunks)]
-	if r.layout = g.typed; r.layout != nil {
+	r.layout = g.typed
+	if r.layout != nil {
 		r.cells = slices.Grow(r.cells[:0], len(r.layout.roots))[:len(r.layout.roots)]
 	}
 	for i, k := range chunks {
@@ -85,7 +86,8 @@ func (r *rows) readNested(c *column, n *node) error {
 			clear(entries[c.repeats[c.at]+1:])
 		}
 		slot := r.slot(n, c.levels[c.at], entries[:])
-		if value := c.cell(n.Kind); slot != nil {
+		value := c.cell(n.Kind) // this advances the column, so it is read without a slot too
+		if slot != nil {
 			*slot = value.clone() // the row may continue in another page
 		}
 		if r.nested > 2*MaxCells {
@@ -95,7 +97,8 @@ func (r *rows) readNested(c *column, n *node) error {
 			break
 		}
 		var err error
-		if more, err = c.rowContinues(); err != nil {
+		more, err = c.rowContinues()
+		if err != nil {
 			return err
 		}
 	}
@@ -191,7 +194,10 @@ func (c *Column) Same(a, b *Cell) bool {
 	switch {
 	case a.Valid != b.Valid && c.Kind == List && c.Fields[0].Kind == Struct:
 		// PyIceberg reads a null list of structs as an empty one, and so rewrites it when it deletes another row.
-		return a.Valid && len(a.Items) == 0 || b.Valid && len(b.Items) == 0
+		if a.Valid {
+			return len(a.Items) == 0
+		}
+		return len(b.Items) == 0
 	case !a.Valid || !b.Valid:
 		return a.Valid == b.Valid
 	case !c.Kind.Nested():

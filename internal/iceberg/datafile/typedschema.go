@@ -46,14 +46,18 @@ func (l *layout) place(columns []Column, parent *node) []node {
 			if parent.Kind != Struct {
 				n.repetition++
 			}
-			if parent.Kind == List || parent.Kind == Map && i == 1 { // unlike a key, it is optional within its entry
+			isMapValue := parent.Kind == Map && i == 1
+			if parent.Kind == List || isMapValue { // unlike a key, it is optional within its entry
 				n.definition++
 			}
 		}
-		if n.measured = parent == nil || n.repetition == 0 && !n.Kind.Nested(); n.measured {
+		singleValue := n.repetition == 0 && !n.Kind.Nested()
+		n.measured = parent == nil || singleValue
+		if n.measured {
 			l.measured = append(l.measured, columns[i])
 		}
-		if n.children = l.place(n.Fields, n); !n.Kind.Nested() {
+		n.children = l.place(n.Fields, n)
+		if !n.Kind.Nested() {
 			l.leaves = append(l.leaves, n)
 		}
 		n.endLeaf, n.endBounds = fixedLeaves+len(l.leaves), len(l.measured)

@@ -8,7 +8,8 @@ const entryBytes = 4
 // cells buffers a row's typed cells.
 func (w *Writer) cells(cells []Cell) {
 	for i := range w.typed {
-		if n := &w.typed[i]; i < len(cells) {
+		n := &w.typed[i]
+		if i < len(cells) {
 			w.cell(n, &cells[i], 0)
 		} else {
 			w.null(n, 0)

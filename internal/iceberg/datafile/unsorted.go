@@ -25,18 +25,22 @@ type lowestRows struct {
 
 func (l *lowestRows) add(r *Row) {
 	kept := *r
-	kept.Key, kept.Value, kept.Headers, kept.Cells = bytes.Clone(r.Key), bytes.Clone(r.Value), bytes.Clone(r.Headers),
-		slices.Clone(r.Cells)
+	kept.Key = bytes.Clone(r.Key)
+	kept.Value = bytes.Clone(r.Value)
+	kept.Headers = bytes.Clone(r.Headers)
+	kept.Cells = slices.Clone(r.Cells)
 	for i, c := range kept.Cells {
 		kept.Cells[i] = c.clone()
 	}
-	l.rows, l.bytes = append(l.rows, &kept), l.bytes+r.weight()
+	l.rows = append(l.rows, &kept)
+	l.bytes += r.weight()
 	if l.bytes <= l.budget {
 		return
 	}
 	l.sort()
 	for n := len(l.rows) - 1; n > 0 && l.bytes > l.budget/4*3; n-- {
-		l.bytes, l.last = l.bytes-l.rows[n].weight(), l.rows[n-1].Offset
+		l.bytes -= l.rows[n].weight()
+		l.last = l.rows[n-1].Offset
 		l.rows = slices.Delete(l.rows, n, n+1)
 	}
 }
@@ -102,7 +106,8 @@ func (l *lowestRows) scan(ctx context.Context, src Source, q Request, g *group, 
 		if row == nil {
 			return err
 		}
-		if row.Position += g.first; row.Offset >= q.Offset && row.Offset <= l.last {
+		row.Position += g.first
+		if row.Offset >= q.Offset && row.Offset <= l.last {
 			l.add(row)
 		}
 	}

@@ -84,7 +84,8 @@ func (c *column) readNumbers(encoding int64, data []byte, n int) ([]int64, error
 
 func (c *column) readPlaces(encoding int64, data []byte, n int) (places []valueRange, err error) {
 	places = c.places[:0]
-	c.data, c.movable, c.scattered = data, nil, false
+	c.data, c.movable = data, nil
+	c.scattered = false
 	if c.unpacked {
 		c.movable = &c.raw
 	}
@@ -102,7 +103,8 @@ func (c *column) readPlaces(encoding int64, data []byte, n int) (places []valueR
 		if err := c.readIndexes(data, n, len(c.dictPlaces)); err != nil {
 			return places, err
 		}
-		c.data, c.movable, c.scattered = c.dictData, nil, true
+		c.data, c.movable = c.dictData, nil
+		c.scattered = true
 		for _, i := range c.indexes {
 			places = append(places, c.dictPlaces[i])
 		}
@@ -120,7 +122,8 @@ func (c *column) readIndexes(data []byte, n, size int) (err error) {
 	if len(data) == 0 || data[0] > 32 {
 		return errEncoding
 	}
-	if c.indexes, err = hybrid(c.indexes, data[1:], int(data[0]), n); err != nil {
+	c.indexes, err = hybrid(c.indexes, data[1:], int(data[0]), n)
+	if err != nil {
 		return err
 	}
 	for _, i := range c.indexes {
@@ -147,7 +150,8 @@ func (c *column) readFixed(encoding int64, data []byte, n int) ([]valueRange, er
 	if encoding != encodingPlain && encoding != encodingSplit {
 		return c.readPlaces(encoding, data, n)
 	}
-	c.data, c.movable, c.scattered = data, nil, false
+	c.data, c.movable = data, nil
+	c.scattered = false
 	places, err := plainFixed(c.places[:0], data, c.leaf.length, n)
 	if err != nil || encoding == encodingPlain {
 		return places, err

@@ -95,7 +95,9 @@ func NewWriter(dst io.Writer, partition int32, o Options) *Writer {
 	w.columns = w.file.ColumnWriters()
 	w.values = make([][]parquet.Value, len(w.columns))
 	l := layOut(o.Typed)
-	w.typed, w.summary.Typed, w.summary.TypedBounds = l.roots, l.measured, make([]Bounds, len(l.measured))
+	w.typed = l.roots
+	w.summary.Typed = l.measured
+	w.summary.TypedBounds = make([]Bounds, len(l.measured))
 	return w
 }
 
@@ -176,8 +178,9 @@ func (w *Writer) headers(section []byte) error {
 func (w *Writer) updateSummary(r *Row) {
 	s := &w.summary
 	if s.Rows == 0 {
-		s.FirstOffset, s.MinTimestamp, s.MaxTimestamp, s.MinAppendMs, s.MaxAppendMs = r.Offset, r.Timestamp,
-			r.Timestamp, r.AppendMs, r.AppendMs
+		s.FirstOffset = r.Offset
+		s.MinTimestamp, s.MaxTimestamp = r.Timestamp, r.Timestamp
+		s.MinAppendMs, s.MaxAppendMs = r.AppendMs, r.AppendMs
 	}
 	s.Rows++
 	if r.Value == nil {

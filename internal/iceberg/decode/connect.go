@@ -95,7 +95,8 @@ func (s *connectSchema) compile(depth int) *Type {
 		for i := range s.Fields {
 			t.Fields = append(t.Fields, Field{Name: s.Fields[i].Field, Type: s.Fields[i].compile(depth + 1)})
 		}
-		if t.indexNames(); len(t.byName) < len(t.Fields) {
+		t.indexNames()
+		if len(t.byName) < len(t.Fields) { // a name is repeated
 			return nil
 		}
 	}

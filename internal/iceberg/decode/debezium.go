@@ -41,13 +41,15 @@ func ParseJSONChange(value []byte) (c JSONChange, ok bool) {
 		return c, false
 	}
 	schemaText := c.Schema
-	if c.Event = value; c.Operation == nil && payload != nil {
+	c.Event = value
+	if c.Operation == nil && payload != nil {
 		c.Event = payload
 		jsonscan.Members(c.Event, member)
 	} else {
 		schemaText = nil
 	}
-	if c.Schema = schemaText; jsonscan.IsNull(schemaText) {
+	c.Schema = schemaText
+	if jsonscan.IsNull(schemaText) {
 		c.Schema = nil
 	}
 	hasRow := jsonscan.IsNull(c.Row) || c.Row[0] == '{' || c.Row[0] == '"'

@@ -38,11 +38,15 @@ var powersOfTen = func() (powers [datafile.MaxPrecision + 1]uint128) {
 }()
 
 func hasPrecision(c *datafile.Cell, precision int) bool {
-	u, limit := uint128{uint64(c.High), uint64(c.Int)}, powersOfTen[precision]
+	u := uint128{uint64(c.High), uint64(c.Int)}
+	limit := powersOfTen[precision]
 	if c.High < 0 {
 		u = u.negated()
 	}
-	return u.high < limit.high || u.high == limit.high && u.low < limit.low
+	if u.high != limit.high {
+		return u.high < limit.high
+	}
+	return u.low < limit.low
 }
 
 // ValidDecimal reports whether a column can have a precision and a scale.
@@ -102,14 +106,16 @@ func parseDecimal(number []byte, precision, scale int) datafile.Cell {
 		if err != nil {
 			return lost
 		}
-		number, shift = number[:e], shift+int(exponent)
+		number = number[:e]
+		shift += int(exponent)
 	}
 	whole, fraction, _ := bytes.Cut(number, []byte("."))
 	var u uint128
 	left := len(whole) + shift // digits before the moved point
 	for _, part := range [][]byte{whole, fraction} {
 		for _, digit := range part {
-			if left--; left < 0 && digit == '0' || u == (uint128{}) && digit == '0' {
+			left--
+			if digit == '0' && (left < 0 || u == (uint128{})) { // a trailing or leading zero
 				continue
 			}
 			if left < 0 || left >= precision {

@@ -90,7 +90,8 @@ func (d *Decoder) Decode(
 	d.outcome.Named, d.outcome.ID = true, envelope.ID
 	if d.last == nil || envelope.ID != d.lastID {
 		d.lastID = envelope.ID
-		if d.last, err = d.writer(ctx, schemas, envelope.ID); d.last == nil {
+		d.last, err = d.writer(ctx, schemas, envelope.ID)
+		if d.last == nil {
 			return Value{}, err
 		}
 	}

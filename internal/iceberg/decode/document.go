@@ -106,7 +106,8 @@ func (d *Documents) structType() *Type {
 // appendPlainJSON appends a valid value of Extended JSON, with plain values in place of wrappers such as $oid. A value
 // that has no plain form stays as it is.
 func appendPlainJSON(dst, raw []byte, depth int) []byte {
-	if raw[0] != '{' && raw[0] != '[' || depth > maxJSONDepth {
+	nested := raw[0] == '{' || raw[0] == '['
+	if !nested || depth > maxJSONDepth {
 		return append(dst, raw...)
 	}
 	if v, ok := extendedScalar(raw); ok {

@@ -43,7 +43,8 @@ func (a *Arena) readJSON(t *Type, raw []byte, c *datafile.Cell, depth int) {
 	case depth > maxJSONDepth:
 		c.Valid = t.verbatim
 	default:
-		if c.Valid = a.readNested(t, raw, c, depth+1); !c.Valid {
+		c.Valid = a.readNested(t, raw, c, depth+1)
+		if !c.Valid {
 			*c = lost
 		}
 	}
@@ -55,7 +56,8 @@ func (a *Arena) readJSON(t *Type, raw []byte, c *datafile.Cell, depth int) {
 func (a *Arena) readNested(t *Type, raw []byte, c *datafile.Cell, depth int) (ok bool) {
 	switch t.Kind {
 	case datafile.Struct:
-		if c.Items, ok = a.Take(len(t.Fields)); !ok {
+		c.Items, ok = a.Take(len(t.Fields))
+		if !ok {
 			return false
 		}
 		return jsonscan.Members(raw, func(name, raw []byte) {

@@ -32,7 +32,8 @@ func compileJSONSchema(s *schema.Schema) *Type {
 // expand adds the subschemas that the given ones refer to.
 func (c *jsonSchemaCompiler) expand(nodes subschemas, seen map[*jsonschema.Schema]bool, all subschemas) subschemas {
 	for _, n := range nodes {
-		if c.steps++; n == nil || seen[n] {
+		c.steps++
+		if n == nil || seen[n] {
 			continue
 		}
 		seen[n] = true
@@ -123,7 +124,8 @@ func (c *jsonSchemaCompiler) object(t *Type, nodes subschemas) {
 	properties := map[string]subschemas{}
 	for _, n := range nodes {
 		for _, name := range c.schema.JSONProperties(n) {
-			if c.steps++; n.Properties[name] == nil { // $ref hides its siblings up to draft 7
+			c.steps++
+			if n.Properties[name] == nil { // $ref hides its siblings up to draft 7
 				continue
 			}
 			if properties[name] == nil {
@@ -153,7 +155,8 @@ func (c *jsonSchemaCompiler) array(t *Type, nodes subschemas) {
 	var items subschemas
 	for _, n := range nodes {
 		item, single := n.Items.(*jsonschema.Schema)
-		if n.Items != nil && !single || len(n.PrefixItems) > 0 {
+		tuple := n.Items != nil && !single
+		if tuple || len(n.PrefixItems) > 0 {
 			return
 		}
 		items = append(items, item, n.Items2020)

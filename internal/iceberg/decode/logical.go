@@ -13,14 +13,18 @@ import (
 )
 
 func setString(c *datafile.Cell, text []byte) {
-	if c.Valid, c.Lost, c.Bytes = true, false, text; !utf8.Valid(text) {
+	c.Valid, c.Lost = true, false
+	c.Bytes = text
+	if !utf8.Valid(text) {
 		*c = lost
 	}
 }
 
 // setFloat drops NaN and the infinities, which engines order in different ways.
 func setFloat(c *datafile.Cell, f float64) {
-	if c.Valid, c.Lost, c.Float = true, false, f; math.IsNaN(f) || math.IsInf(f, 0) {
+	c.Valid, c.Lost = true, false
+	c.Float = f
+	if math.IsNaN(f) || math.IsInf(f, 0) {
 		*c = lost
 	}
 }
@@ -161,7 +165,8 @@ func timeOfDay(encoded *Type, u unit) *Type {
 func timeCell(seconds, nanoseconds int64) datafile.Cell {
 	var text []byte
 	if seconds < 0 || nanoseconds < 0 {
-		text, seconds, nanoseconds = append(text, '-'), max(seconds, -seconds), max(nanoseconds, -nanoseconds)
+		text = append(text, '-')
+		seconds, nanoseconds = max(seconds, -seconds), max(nanoseconds, -nanoseconds)
 	}
 	text = fmt.Appendf(text, "%02d:%02d:%02d", seconds/3600, seconds/60%60, seconds%60)
 	if nanoseconds != 0 {

@@ -32,12 +32,14 @@ func (d *Decoder) message(
 		if n < 0 {
 			return nil, false
 		}
-		if data = data[n:]; wire == protowire.EndGroupType {
+		data = data[n:]
+		if wire == protowire.EndGroupType {
 			return data, number == group
 		}
 		f := m.field(number)
 		if f == nil {
-			if n = protowire.ConsumeFieldValue(number, wire, data); n < 0 {
+			n = protowire.ConsumeFieldValue(number, wire, data)
+			if n < 0 {
 				return nil, false
 			}
 			data = data[n:]
@@ -48,7 +50,8 @@ func (d *Decoder) message(
 				c.Items[other] = datafile.Cell{}
 			}
 		}
-		if data, ok = d.field(f, wire, data, &c.Items[f.index], depth); !ok {
+		data, ok = d.field(f, wire, data, &c.Items[f.index], depth)
+		if !ok {
 			return nil, false
 		}
 	}
@@ -146,7 +149,8 @@ func (f *protoField) set(c *datafile.Cell, v uint64) {
 	case protoreflect.StringKind:
 		setString(c, c.Bytes)
 	case protoreflect.EnumKind:
-		if c.Bytes = f.symbols[int32(v)]; c.Bytes == nil {
+		c.Bytes = f.symbols[int32(v)]
+		if c.Bytes == nil {
 			c.Bytes = strconv.AppendInt(nil, int64(int32(v)), 10)
 		}
 	default:
@@ -195,7 +199,8 @@ func (d *Decoder) completeRepeated(f *protoField, c *datafile.Cell) {
 		return
 	}
 	entries := c.Items
-	if c.Items, c.Valid = d.Take(2 * len(entries)); c.Valid {
+	c.Items, c.Valid = d.Take(2 * len(entries))
+	if c.Valid {
 		for i := range entries {
 			copy(c.Items[2*i:], entries[i].Items)
 		}

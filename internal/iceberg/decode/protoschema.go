@@ -119,7 +119,8 @@ func (f *protoField) compile(known map[protoreflect.MessageDescriptor]*message, 
 	switch {
 	case d.Message() != nil:
 		f.message = compileMessage(known, d.Message())
-		if f.element = f.message.typ; d.Message().FullName() == confluentDecimal && f.element.encoded != nil {
+		f.element = f.message.typ
+		if d.Message().FullName() == confluentDecimal && f.element.encoded != nil {
 			f.element = fixedScale(schema.FieldParams(d), f.element)
 		}
 	case d.Enum() != nil:
@@ -190,7 +191,8 @@ func fixedScale(parameters map[string]string, text *Type) *Type {
 		return text
 	}
 	t := logical(datafile.Decimal, text.encoded, func(c *datafile.Cell) {
-		if text.interpret(c); c.Valid { // a value may have another scale than its field
+		text.interpret(c)
+		if c.Valid { // a value may have another scale than its field
 			*c = parseDecimal(c.Bytes, precision, scale)
 		}
 	})

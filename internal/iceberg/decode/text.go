@@ -25,7 +25,8 @@ func (v Value) Text(dst []byte) (datafile.Cell, []byte) {
 	for v.Cell.Valid && v.Type.Union && !v.Type.Opaque {
 		v = v.branch()
 	}
-	if !v.Cell.Valid || v.Type.Kind == datafile.String && !v.Type.verbatim {
+	isText := v.Cell.Valid && v.Type.Kind == datafile.String && !v.Type.verbatim
+	if !v.Cell.Valid || isText {
 		return *v.Cell, dst
 	}
 	from := len(dst)

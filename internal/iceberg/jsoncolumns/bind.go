@@ -82,7 +82,8 @@ type converter struct {
 
 func (v *converter) reset(size int) {
 	v.arena.Reset(size)
-	if v.text, v.bytes = v.text[:0], 0; cap(v.text) > 1<<20 {
+	v.text, v.bytes = v.text[:0], 0
+	if cap(v.text) > 1<<20 {
 		v.text = nil
 	}
 }
@@ -106,7 +107,8 @@ func (v *converter) convert(b *binding, from, to *datafile.Cell) {
 	default:
 		v.convertEntries(b, from, to)
 	}
-	if v.bytes += len(to.Bytes); to.Lost {
+	v.bytes += len(to.Bytes)
+	if to.Lost {
 		v.lost++
 	}
 }
@@ -114,7 +116,8 @@ func (v *converter) convert(b *binding, from, to *datafile.Cell) {
 // json returns a value's JSON text, or nil if it is too long.
 func (v *converter) json(t *decode.Type, c *datafile.Cell) []byte {
 	from := len(v.text)
-	if v.text = (decode.Value{Type: t, Cell: c}).AppendJSON(v.text); len(v.text) > decode.MaxText {
+	v.text = decode.Value{Type: t, Cell: c}.AppendJSON(v.text)
+	if len(v.text) > decode.MaxText {
 		return nil
 	}
 	return jsonscan.Value(v.text[from:len(v.text):len(v.text)])
@@ -122,7 +125,8 @@ func (v *converter) json(t *decode.Type, c *datafile.Cell) []byte {
 
 func (v *converter) convertStruct(b *binding, from, to *datafile.Cell) {
 	*to = datafile.Cell{}
-	if to.Items, to.Valid = v.arena.Take(len(b.fields)); !to.Valid {
+	to.Items, to.Valid = v.arena.Take(len(b.fields))
+	if !to.Valid {
 		return
 	}
 	for i := range b.fields {
@@ -223,7 +227,8 @@ func bindRoot(columns []Column, source Source, t *decode.Type, writer string) *r
 		}
 		if ok {
 			b.binding = bind(fields[field].Type, field, &c.Column, writer)
-			b.coerced = b.path != "" || c.origin == declared && (b.conversion == viaJSON || c.kind == kindJSON)
+			declaredOtherwise := c.origin == declared && (b.conversion == viaJSON || c.kind == kindJSON)
+			b.coerced = b.path != "" || declaredOtherwise
 			r.columns = append(r.columns, b)
 		}
 	}

@@ -139,8 +139,10 @@ func (c Column) UsesIDUpTo(lastID int) bool { return c.firstNewID != 0 && c.firs
 func (c *Column) key() field { return field{c.Source, c.Field} }
 
 func (c *Column) setKind(k kind) {
-	c.kind, c.Kind, c.Unbounded = k, kindOf[k].stored, k == kindJSON
-	c.Precision, c.Scale, c.Fields = 0, 0, nil
+	c.kind, c.Kind = k, kindOf[k].stored
+	c.Unbounded = k == kindJSON
+	c.Precision, c.Scale = 0, 0
+	c.Fields = nil
 }
 
 // setType gives the column a type from a schema.

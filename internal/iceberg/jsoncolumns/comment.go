@@ -31,7 +31,8 @@ func (c Column) Comment() string {
 	if c.Field != "" {
 		text += fieldComment + encode(c.Field)
 	}
-	if text += inputNotes[c.input]; c.path {
+	text += inputNotes[c.input]
+	if c.path {
 		text += pathNote
 	}
 	if c.Aliases != nil {
@@ -57,7 +58,11 @@ func parseColumn(f iceberg.NestedField) (Column, bool) {
 		c := Column{Column: typ, Role: Role(role), origin: origin(source), kind: k}
 		c.Unbounded = k == kindJSON
 		text, ok := strings.CutPrefix(rest, kindOf[k].comment)
-		if ok && c.parseSource(text) && (kindOf[k].stored == typ.Kind || k == kindTyped && c.fixedType()) {
+		if !ok || !c.parseSource(text) {
+			continue
+		}
+		typed := k == kindTyped && c.fixedType()
+		if kindOf[k].stored == typ.Kind || typed {
 			return c, true
 		}
 	}
@@ -67,7 +72,8 @@ func parseColumn(f iceberg.NestedField) (Column, bool) {
 // parseSource reads a comment from the source on.
 func (c *Column) parseSource(text string) bool {
 	source, rest := cutAny(text, sourceComments)
-	if c.Source = Source(source); rest == text {
+	c.Source = Source(source)
+	if rest == text {
 		return false
 	}
 	if quoted, ok := strings.CutPrefix(rest, fieldComment); ok {

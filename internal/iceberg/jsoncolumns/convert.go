@@ -35,14 +35,18 @@ func (m *member) parse(raw []byte) {
 		m.cell.Int = 1
 		fallthrough
 	case 'f':
-		m.kind, m.holders = kindBool, m.holders|1<<kindBool
+		m.kind = kindBool
+		m.holders |= 1 << kindBool
 	case '"':
 		m.kind = kindString
 		m.cell.Bytes, valid = jsonscan.Unquote(raw)
 	case '{', '[':
-		m.kind, m.holders, valid = kindJSON, m.holders|1<<kindJSON, utf8.Valid(raw)
+		m.kind = kindJSON
+		m.holders |= 1 << kindJSON
+		valid = utf8.Valid(raw)
 	default:
-		if valid = jsonscan.IsNumber(raw); valid {
+		valid = jsonscan.IsNumber(raw)
+		if valid {
 			m.parseNumber()
 		}
 	}
@@ -55,17 +59,21 @@ func (m *member) parseNumber() {
 	var err error
 	if bytes.ContainsFunc(m.raw, func(r rune) bool { return r == '.' || r > '9' }) {
 		m.kind = kindDouble
-		if m.cell.Float, err = strconv.ParseFloat(string(m.raw), 64); err == nil {
+		m.cell.Float, err = strconv.ParseFloat(string(m.raw), 64)
+		if err == nil {
 			m.holders |= 1 << kindDouble
 		}
 		if f := m.cell.Float; f == math.Trunc(f) && math.Abs(f) < maxExactInt {
-			m.cell.Int, m.holders = int64(f), m.holders|1<<kindLong
+			m.cell.Int = int64(f)
+			m.holders |= 1 << kindLong
 		}
 		return
 	}
 	m.kind = kindLong
-	if m.cell.Int, err = strconv.ParseInt(string(m.raw), 10, 64); err == nil {
-		m.cell.Float, m.holders = float64(m.cell.Int), m.holders|1<<kindLong
+	m.cell.Int, err = strconv.ParseInt(string(m.raw), 10, 64)
+	if err == nil {
+		m.cell.Float = float64(m.cell.Int)
+		m.holders |= 1 << kindLong
 	} else {
 		m.cell.Float, _ = strconv.ParseFloat(string(m.raw), 64) // infinite when out of range
 	}

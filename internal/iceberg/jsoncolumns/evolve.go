@@ -16,7 +16,8 @@ func (s *Set) Declare(types map[string]string) {
 	source := s.format.valueSource()
 	for _, name := range slices.Sorted(maps.Keys(types)) {
 		if c, ok := declaredColumn(types[name]); ok {
-			c.Field, c.Source, c.path = name, source, s.format.Paths && strings.Contains(name, ".")
+			c.Field, c.Source = name, source
+			c.path = s.format.Paths && strings.Contains(name, ".")
 			if _, decoded := s.format.adds(source); decoded {
 				c.input = schemaOrJSON
 			}
@@ -45,7 +46,8 @@ func (s *Set) Declare(types map[string]string) {
 func (s *Set) declare(want Column) {
 	c := s.target(want.key())
 	if c != nil {
-		if want.Aliases = c.Aliases; c.input != plainJSON {
+		want.Aliases = c.Aliases
+		if c.input != plainJSON {
 			want.input = schemaOrJSON
 		}
 	}
@@ -108,9 +110,11 @@ func (s *Set) Promoted() *Set {
 			c.Name = p.plainName(c.key())
 		// the variants together keep covering every value
 		case old.origin == inferred && p.find(c.key(), Variant) != nil:
-			c.Name, old.Name, old.Role = old.Name, p.freeName(old.Name+"_"+kindOf[old.kind].name), Variant
+			c.Name, old.Name = old.Name, p.freeName(old.Name+"_"+kindOf[old.kind].name)
+			old.Role = Variant
 		default:
-			c.Name, old.Name, old.Role = old.Name, p.freeName(old.Name+"_retired"), Retired
+			c.Name, old.Name = old.Name, p.freeName(old.Name+"_retired")
+			old.Role = Retired
 		}
 		c.Role = Primary
 		p.version++

@@ -30,7 +30,10 @@ func (f Format) valueSource() Source {
 }
 
 // Decodes reports whether keys or values are decoded with schemas or as change events.
-func (f Format) Decodes() bool { return f.KeySchema || f.Debezium || f.ValueSchema && !f.RawValues }
+func (f Format) Decodes() bool {
+	decodesValues := f.ValueSchema && !f.RawValues
+	return f.KeySchema || f.Debezium || decodesValues
+}
 
 // adds reports whether a source adds columns if it is plain JSON, and if it has a schema.
 func (f Format) adds(source Source) (plain, decoded bool) {
@@ -67,9 +70,16 @@ type reader struct {
 
 // wants makes the reader look for a source, with or without a schema.
 func (r *reader) wants(source Source, decoded bool) {
-	r.decodesKeys = r.decodesKeys || decoded && source == Key
-	r.unwraps = r.unwraps || source == Row || source == Operation
-	r.decodesValues = r.decodesValues || decoded && source == Value || r.unwraps
+	if decoded && source == Key {
+		r.decodesKeys = true
+	}
+	if source == Row || source == Operation {
+		r.unwraps = true
+	}
+	wantsValue := decoded && source == Value
+	if wantsValue || r.unwraps {
+		r.decodesValues = true
+	}
 }
 
 // read fails only if the registry cannot be read.
@@ -78,7 +88,8 @@ func (r *reader) read(ctx context.Context, schemas schema.Source, in *record.Rec
 	key, value := &r.parts[Key], &r.parts[Value]
 	if r.decodesKeys && in.Key != nil {
 		key.present = true
-		if key.Value, err = r.keys.Decode(ctx, schemas, schema.Key, in.Key, in.Headers); err != nil {
+		key.Value, err = r.keys.Decode(ctx, schemas, schema.Key, in.Key, in.Headers)
+		if err != nil {
 			return err
 		}
 		key.outcome = r.keys.Outcome()
@@ -89,7 +100,8 @@ func (r *reader) read(ctx context.Context, schemas schema.Source, in *record.Rec
 	}
 	value.object, value.present = payload(in.Value), len(in.Value) > 0
 	if r.decodesValues {
-		if value.Value, err = r.values.Decode(ctx, schemas, schema.Value, in.Value, in.Headers); err != nil {
+		value.Value, err = r.values.Decode(ctx, schemas, schema.Value, in.Value, in.Headers)
+		if err != nil {
 			return err
 		}
 		value.outcome = r.values.Outcome()
@@ -111,7 +123,8 @@ var (
 
 // unwrap finds the row and the operation of a change event.
 func (r *reader) unwrap(value *part) {
-	row, operation, event := &r.parts[Row], &r.parts[Operation], value.Value
+	row, operation := &r.parts[Row], &r.parts[Operation]
+	event := value.Value
 	row.present, row.outcome = value.present, value.outcome
 	if event.Type == nil {
 		change, ok := decode.ParseJSONChange(value.object)
@@ -175,8 +188,8 @@ func (r *reader) operationIs(codes ...string) bool {
 // lacksRow reports whether the record is an event that creates, updates or reads a row, but does not have it.
 func (r *reader) lacksRow() bool {
 	row := &r.parts[Row]
-	null := row.absent || row.Type != nil && !row.Cell.Valid
-	return null && r.operationIs("c", "u", "r")
+	null := row.Type != nil && !row.Cell.Valid
+	return (row.absent || null) && r.operationIs("c", "u", "r")
 }
 
 // payload strips what serializers put before JSON: Confluent's zero byte and four-byte schema id, and a UTF-8 byte

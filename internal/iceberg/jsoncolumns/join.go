@@ -33,8 +33,10 @@ func (j *joiner) create(name string, t *decode.Type, h history) (datafile.Column
 	}
 	before := j.leaves
 	c := j.unroll(name, t, h)
-	if j.changed = true; j.leaves < 0 {
-		c, j.leaves = datafile.Column{Name: name, Kind: datafile.String}, before-1
+	j.changed = true
+	if j.leaves < 0 {
+		c = datafile.Column{Name: name, Kind: datafile.String}
+		j.leaves = before - 1
 	}
 	return c, true
 }
@@ -42,8 +44,7 @@ func (j *joiner) create(name string, t *decode.Type, h history) (datafile.Column
 // unroll makes JSON text of a type that is recursive, too deep or without fields. It gives up once j.leaves is negative.
 func (j *joiner) unroll(name string, t *decode.Type, h history) datafile.Column {
 	c := datafile.Column{Name: name, Kind: t.Kind, Precision: t.Precision, Scale: t.Scale}
-	if t.Opaque || t.Kind.Nested() && (slices.Contains(j.around, t) || len(j.around) > decode.MaxNesting ||
-		!slices.ContainsFunc(t.Fields, j.admits) && t.Kind == datafile.Struct) {
+	if j.staysText(t) {
 		c.Kind = datafile.String
 	}
 	if !c.Kind.Nested() {
@@ -54,6 +55,17 @@ func (j *joiner) unroll(name string, t *decode.Type, h history) datafile.Column 
 	c.Fields = j.unrollFields(t, h)
 	j.around = j.around[:len(j.around)-1]
 	return c
+}
+
+// staysText reports whether a type is stored as JSON text instead of nested columns.
+func (j *joiner) staysText(t *decode.Type) bool {
+	if t.Opaque || !t.Kind.Nested() {
+		return t.Opaque
+	}
+	recursive := slices.Contains(j.around, t)
+	tooDeep := len(j.around) > decode.MaxNesting
+	empty := t.Kind == datafile.Struct && !slices.ContainsFunc(t.Fields, j.admits)
+	return recursive || tooDeep || empty
 }
 
 func (j *joiner) unrollFields(t *decode.Type, h history) (columns []datafile.Column) {
@@ -106,10 +118,12 @@ func (j *joiner) restore(c datafile.Column, t *decode.Type, h history) (_ datafi
 	}
 	trial := *j
 	own, ok := trial.create(c.Name, t, h)
-	if !ok || own.Kind == c.Kind && own.Precision == c.Precision && own.Scale == c.Scale {
+	unchanged := own.Kind == c.Kind && own.Precision == c.Precision && own.Scale == c.Scale
+	if !ok || unchanged {
 		return c, false
 	}
-	j.leaves, j.changed, j.replaced = trial.leaves+1, true, true
+	j.leaves = trial.leaves + 1
+	j.changed, j.replaced = true, true
 	own.Aliases = c.Aliases
 	return own, true
 }
@@ -129,12 +143,26 @@ func (j *joiner) join(c datafile.Column, t *decode.Type, h history) datafile.Col
 	if wider.Kind == c.Kind && wider.Precision == c.Precision && wider.Scale == c.Scale {
 		return c
 	}
-	promoted := c.Kind == datafile.Int && wider.Kind == datafile.Long ||
-		c.Kind == datafile.Float && wider.Kind == datafile.Double ||
-		c.Kind == datafile.Decimal && wider.Kind == datafile.Decimal && c.Scale == wider.Scale
-	j.changed, j.replaced = true, j.replaced || !promoted
-	c.Kind, c.Precision, c.Scale, c.Fields = wider.Kind, wider.Precision, wider.Scale, nil
+	j.changed = true
+	if !promotes(&c, &wider) {
+		j.replaced = true
+	}
+	c.Kind, c.Fields = wider.Kind, nil
+	c.Precision, c.Scale = wider.Precision, wider.Scale
 	return c
+}
+
+// promotes reports whether Iceberg can widen a column in place.
+func promotes(c, wider *datafile.Column) bool {
+	switch c.Kind {
+	case datafile.Int:
+		return wider.Kind == datafile.Long
+	case datafile.Float:
+		return wider.Kind == datafile.Double
+	case datafile.Decimal:
+		return wider.Kind == datafile.Decimal && c.Scale == wider.Scale
+	}
+	return false
 }
 
 func (j *joiner) joinFields(columns []datafile.Column, t *decode.Type, h history) []datafile.Column {
@@ -178,7 +206,9 @@ func commonType(c *datafile.Column, t *decode.Type) datafile.Column {
 			common = rule.common
 		}
 	}
-	if c.Kind == t.Kind && !c.Kind.Nested() || c.Kind == datafile.Binary && t.Kind == datafile.String {
+	samePrimitive := c.Kind == t.Kind && !c.Kind.Nested()
+	textInBinary := c.Kind == datafile.Binary && t.Kind == datafile.String
+	if samePrimitive || textInBinary {
 		common = c.Kind
 	}
 	if common != datafile.Decimal {

@@ -66,7 +66,8 @@ func (s *Set) unmet(list []need, source Source, value []byte) []need {
 		}
 		var m member
 		m.parse(raw)
-		if m.holders == 0 || c != nil && c.input != schemaOnly && (c.fixedType() || m.holders.has(c.kind)) {
+		hasColumn := c != nil && c.input != schemaOnly && (c.fixedType() || m.holders.has(c.kind))
+		if m.holders == 0 || hasColumn {
 			return
 		}
 		n := need{field{source, string(name)}, m.holders, m.kind == kindDouble, c != nil}

@@ -163,7 +163,8 @@ func (s *Set) extend(j *joiner, target *Column, t *decode.Type, h history) {
 		s.replace(c)
 	case j.changed:
 		next := s.nextID
-		if c.Column = withIDs(c.Column, &s.nextID, false); c.firstNewID == 0 && s.nextID > next {
+		c.Column = withIDs(c.Column, &s.nextID, false)
+		if c.firstNewID == 0 && s.nextID > next {
 			c.firstNewID = next
 		}
 		*target = c

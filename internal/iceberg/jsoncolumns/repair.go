@@ -37,7 +37,9 @@ func withoutGuesses(c datafile.Column) (_ datafile.Column, had bool) {
 func (s *Set) dropGuesses() {
 	for i := range s.list {
 		c := &s.list[i]
-		if _, decoded := s.format.adds(c.Source); !decoded || c.Aliases == nil && c.Fields == nil {
+		_, decoded := s.format.adds(c.Source)
+		mayHaveGuesses := c.Aliases != nil || c.Fields != nil
+		if !decoded || !mayHaveGuesses {
 			continue
 		}
 		if trusted, had := withoutGuesses(c.Column); had {

@@ -106,7 +106,8 @@ func (s *Shredder) Split(
 		p := &s.reader.parts[source]
 		var b *rootBinding
 		if p.Type != nil {
-			if b, err = s.binding(ctx, schemas, source, p); err != nil {
+			b, err = s.binding(ctx, schemas, source, p)
+			if err != nil {
 				return nil, false, err
 			}
 		}
@@ -137,7 +138,8 @@ func (s *Shredder) Unfit() int { return s.unfit }
 // b binds the part's type, if it has one.
 func (s *Shredder) putPart(source Source, p *part, b *rootBinding) (fits bool) {
 	plain, decoded := s.format.adds(source)
-	unfit, fits, hasColumns := 1, true, false
+	unfit, fits := 1, true
+	hasColumns := false
 	if p.object != nil && s.objects[source] != nil {
 		n, objectFits, valid := s.putObject(source, p.object)
 		hasColumns = valid && (plain || len(s.objects[source]) > 0)
@@ -156,7 +158,8 @@ func (s *Shredder) putPart(source Source, p *part, b *rootBinding) (fits bool) {
 		return fits
 	}
 	s.unfit += unfit
-	if !hasColumns || source == Row && s.reader.lacksRow() {
+	lacksRow := source == Row && s.reader.lacksRow()
+	if !hasColumns || lacksRow {
 		s.reasons[source] = s.whyUnfilled(source, p)
 	}
 	return fits

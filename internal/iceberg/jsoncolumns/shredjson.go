@@ -29,7 +29,8 @@ func (s *Shredder) index(position int) {
 	}
 	for _, name := range namesOf(&c.Column, c.Field) {
 		f := columnsOf(name)
-		if f.all = append(f.all, position); c.Role != Variant { // a pending column comes after the primary
+		f.all = append(f.all, position)
+		if c.Role != Variant { // a pending column comes after the primary
 			f.target = position
 		}
 		if f.integers == 0 && (c.kind == kindLong || c.kind == kindDouble) {

@@ -38,7 +38,8 @@ func icebergType(c *datafile.Column) iceberg.Type {
 	case datafile.Struct:
 		fields := make([]iceberg.NestedField, len(c.Fields))
 		for i, f := range c.Fields {
-			if fields[i] = (iceberg.NestedField{ID: f.ID, Name: f.Name, Type: icebergType(&f)}); f.Aliases != nil {
+			fields[i] = iceberg.NestedField{ID: f.ID, Name: f.Name, Type: icebergType(&f)}
+			if f.Aliases != nil {
 				fields[i].Doc = aliasesComment + encode(f.Aliases)
 			}
 		}
@@ -53,7 +54,8 @@ func storedType(id int, name string, t iceberg.Type, depth int) (c datafile.Colu
 	var fields []iceberg.NestedField
 	switch t := t.(type) {
 	case iceberg.DecimalType:
-		c.Kind, c.Precision, c.Scale = datafile.Decimal, t.Precision(), t.Scale()
+		c.Kind = datafile.Decimal
+		c.Precision, c.Scale = t.Precision(), t.Scale()
 		return c, decode.ValidDecimal(c.Precision, c.Scale)
 	case *iceberg.ListType:
 		c.Kind, fields = datafile.List, t.Fields()

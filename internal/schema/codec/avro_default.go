@@ -27,7 +27,8 @@ func (e *avroEncoder) constant(t *schema.AvroType, value any, depth int) bool {
 	if t.Kind == schema.AvroUnion {
 		start := len(e.out)
 		for i, branch := range t.Branches {
-			if e.long(i); e.constant(branch, value, depth) {
+			e.long(i)
+			if e.constant(branch, value, depth) {
 				return true
 			}
 			e.out = e.out[:start]
@@ -52,7 +53,8 @@ func (e *avroEncoder) constant(t *schema.AvroType, value any, depth int) bool {
 		return t.Kind == schema.AvroDouble
 	case []byte:
 		e.bytes(t.Kind, value)
-		return t.Kind == schema.AvroBytes || t.Kind == schema.AvroFixed && t.Size == len(value)
+		fitsFixed := t.Kind == schema.AvroFixed && t.Size == len(value)
+		return t.Kind == schema.AvroBytes || fitsFixed
 	case string:
 		if index := slices.Index(t.Symbols, value); index >= 0 {
 			e.long(index)
@@ -63,8 +65,10 @@ func (e *avroEncoder) constant(t *schema.AvroType, value any, depth int) bool {
 	case []any:
 		return t.Kind == schema.AvroArray && e.constantArray(t, value, depth+1)
 	case map[string]any:
-		return t.Kind == schema.AvroMap && e.constantMap(t, value, depth+1) ||
-			t.Kind == schema.AvroRecord && e.constantRecord(t, value, depth+1)
+		if t.Kind == schema.AvroMap {
+			return e.constantMap(t, value, depth+1)
+		}
+		return t.Kind == schema.AvroRecord && e.constantRecord(t, value, depth+1)
 	}
 	return value == nil && t.Kind == schema.AvroNull
 }
@@ -87,7 +91,8 @@ func (e *avroEncoder) constantMap(t *schema.AvroType, members map[string]any, de
 		e.long(len(members))
 	}
 	for _, name := range slices.Sorted(maps.Keys(members)) {
-		if e.bytes(schema.AvroString, []byte(name)); !e.constant(t.Element, members[name], depth) {
+		e.bytes(schema.AvroString, []byte(name))
+		if !e.constant(t.Element, members[name], depth) {
 			return false
 		}
 	}

@@ -61,8 +61,10 @@ func (e *avroEncoder) putFloat(kind schema.AvroKind, f float64) {
 }
 
 func (e *avroEncoder) boolean(b bool) {
-	if e.out = append(e.out, 0); b {
-		e.out[len(e.out)-1] = 1
+	if b {
+		e.out = append(e.out, 1)
+	} else {
+		e.out = append(e.out, 0)
 	}
 }
 
@@ -296,7 +298,8 @@ func (e *avroEncoder) union(t *schema.AvroType, v int32) error {
 	var names []string
 	tagged := e.kind(v) == objectToken && e.length(v) == 1
 	for i, branch := range t.Branches {
-		if names = append(names, branchName(branch)); tagged && string(e.scalar(v+1)) == names[i] {
+		names = append(names, branchName(branch))
+		if tagged && string(e.scalar(v+1)) == names[i] {
 			e.long(i)
 			return e.value(branch, v+2)
 		}

@@ -51,8 +51,8 @@ func (t timeType) format(n int64) (string, bool) {
 		seconds, nanos = n/t.perSecond, n%t.perSecond*(1e9/t.perSecond)
 	}
 	moment := time.Unix(seconds, nanos).UTC()
-	if moment.Unix() < firstSecond || seconds > lastSecond ||
-		t.layout == clockLayout && (n < 0 || seconds >= secondsPerDay) {
+	outsideDay := t.layout == clockLayout && (n < 0 || seconds >= secondsPerDay)
+	if moment.Unix() < firstSecond || seconds > lastSecond || outsideDay {
 		return "", false
 	}
 	return moment.Format(t.layout), true

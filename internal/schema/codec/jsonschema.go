@@ -95,7 +95,8 @@ func (c *jsonChecker) check(node *jsonschema.Schema, v int32) bool {
 	case node.Bool != nil:
 		return *node.Bool || c.fail(node, v, "false")
 	}
-	evaluated, anchors, tracking := len(c.evaluated), len(c.anchors), c.tracking
+	evaluated, anchors := len(c.evaluated), len(c.anchors)
+	tracking := c.tracking
 	if node.RecursiveAnchor || node.DynamicAnchor != "" {
 		c.anchors = append(c.anchors, node)
 	}
@@ -106,7 +107,8 @@ func (c *jsonChecker) check(node *jsonschema.Schema, v int32) bool {
 	c.depth++
 	ok := c.keywords(node, v) && (!closes || c.unevaluated(node, v, evaluated))
 	c.depth--
-	if c.tracking = tracking; len(c.anchors) > anchors {
+	c.tracking = tracking
+	if len(c.anchors) > anchors {
 		c.anchors = c.anchors[:anchors]
 	}
 	if !ok {
@@ -186,12 +188,14 @@ func (c *jsonChecker) alternatives(
 	matches, best := 0, failure{value: v, keyword: keyword, node: node}
 	for _, option := range options {
 		if !c.check(option, v) {
-			if f := c.failure; f.value > best.value || f.value == best.value && f.keyword != "type" {
-				best = f
+			moreSpecific := c.failure.value == best.value && c.failure.keyword != "type"
+			if c.failure.value > best.value || moreSpecific {
+				best = c.failure
 			}
 			continue
 		}
-		if matches++; keyword == "oneOf" && matches > 1 {
+		matches++
+		if keyword == "oneOf" && matches > 1 {
 			return c.fail(node, v, "oneOf twice")
 		}
 		if keyword == "anyOf" && c.tracking == 0 {

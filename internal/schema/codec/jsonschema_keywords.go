@@ -33,10 +33,20 @@ func typeBit(name string) (types jsonschema.Types) {
 // exactSteps is charged for each operation on arbitrary-precision numbers.
 const exactSteps = 16
 
+// isInteger reports whether a value is a number without a fraction, however it is written.
+func (c *jsonChecker) isInteger(v int32) bool {
+	if c.kind(v) != numberToken {
+		return false
+	}
+	if c.tokens[v].plain {
+		return true
+	}
+	return c.spend(exactSteps) && c.integer(v) != nil
+}
+
 func (c *jsonChecker) anyType(node *jsonschema.Schema, v int32) bool {
 	if node.Types != nil && *node.Types&typeBits[c.kind(v)] == 0 {
-		if *node.Types&integerBit == 0 || c.kind(v) != numberToken ||
-			!c.tokens[v].plain && (!c.spend(exactSteps) || c.integer(v) == nil) {
+		if *node.Types&integerBit == 0 || !c.isInteger(v) {
 			return c.fail(node, v, "type")
 		}
 	}
@@ -159,7 +169,8 @@ func (c *jsonChecker) compare(v int32, bound *big.Rat) int {
 	if bound.IsInt() && bound.Num().IsInt64() {
 		f, _ := strconv.ParseFloat(string(c.source(v)), 64) // an overflow gives an infinity
 		order := cmp.Compare(f, float64(bound.Num().Int64()))
-		if order != 0 || c.tokens[v].plain && len(c.source(v)) < 16 {
+		exactAsFloat := c.tokens[v].plain && len(c.source(v)) < 16
+		if order != 0 || exactAsFloat {
 			return order
 		}
 	}
@@ -170,7 +181,8 @@ func (c *jsonChecker) compare(v int32, bound *big.Rat) int {
 func (c *jsonChecker) object(node *jsonschema.Schema, v int32) bool {
 	n := 0
 	for name, member := range c.members(v) {
-		if n++; !c.property(node, name, member) {
+		n++
+		if !c.property(node, name, member) {
 			return false
 		}
 	}
@@ -197,7 +209,10 @@ func (c *jsonChecker) property(node *jsonschema.Schema, name []byte, member int3
 		return false
 	}
 	rule, matched := node.Properties[string(name)]
-	if matched && !c.child(rule, member) || !c.check(node.PropertyNames, member-1) {
+	if matched && !c.child(rule, member) {
+		return false
+	}
+	if !c.check(node.PropertyNames, member-1) {
 		return false
 	}
 	if len(node.PatternProperties) > 0 {
@@ -222,7 +237,8 @@ func (c *jsonChecker) require(v int32, names []string) bool {
 		found := false
 		for start := at; !found && first < end && c.spend(1); {
 			found = string(c.scalar(at)) == name
-			if at = c.tokens[at+1].next; at == end {
+			at = c.tokens[at+1].next
+			if at == end {
 				at = first
 			}
 			if at == start {
@@ -250,7 +266,8 @@ func (c *jsonChecker) array(node *jsonschema.Schema, v int32) bool {
 		if i < len(prefix) {
 			rule = prefix[i]
 		}
-		if n++; rule != nil && !c.child(rule, item) {
+		n++
+		if rule != nil && !c.child(rule, item) {
 			return false
 		}
 	}

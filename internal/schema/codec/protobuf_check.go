@@ -122,19 +122,22 @@ func (c *protobufChecker) message(p *messagePlan, data []byte, group protowire.N
 		if size < 0 || number > protowire.MaxValidNumber {
 			return nil, errTag
 		}
-		if data = data[size:]; wire == protowire.EndGroupType && number == group {
+		data = data[size:]
+		if wire == protowire.EndGroupType && number == group {
 			break
 		}
 		f := p.field(number)
 		if f == nil {
-			if size = protowire.ConsumeFieldValue(number, wire, data); size < 0 {
+			size = protowire.ConsumeFieldValue(number, wire, data)
+			if size < 0 {
 				return nil, fmt.Errorf("the unknown field %d is malformed", number)
 			}
 			data = data[size:]
 			continue
 		}
 		var err error
-		if data, err = c.field(f, wire, data, depth); err != nil {
+		data, err = c.field(f, wire, data, depth)
+		if err != nil {
 			return nil, inField(f.name, err)
 		}
 		seen[f.required] = true
@@ -177,7 +180,8 @@ func skipNumber(wire protowire.Type, data []byte) ([]byte, error) {
 	size := 8
 	switch wire {
 	case protowire.VarintType:
-		if _, size = protowire.ConsumeVarint(data); size < 0 && len(data) >= 10 {
+		_, size = protowire.ConsumeVarint(data)
+		if size < 0 && len(data) >= 10 {
 			return nil, errVarint
 		}
 	case protowire.Fixed32Type:

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -46,7 +47,7 @@ func (w *jsonWriter) string(text string) {
 			w.raw(`\n`)
 		case r == '\t':
 			w.raw(`\t`)
-		case r < ' ' || r >= 0x7f && r <= 0x9f:
+		case unicode.IsControl(r):
 			const digits = "0123456789abcdef"
 			w.out = append(w.out, '\\', 'u', '0', '0', digits[r>>4], digits[r&15])
 		default:
@@ -70,7 +71,7 @@ func (w *jsonWriter) float(f float64, bits int) {
 		w.raw(`"Infinity"`)
 	case math.IsInf(f, -1):
 		w.raw(`"-Infinity"`)
-	case size != 0 && size < 1e-6 || size >= 1e21:
+	case size != 0 && size < 1e-6, size >= 1e21:
 		w.out = strconv.AppendFloat(w.out, f, 'e', -1, bits)
 	default:
 		w.out = strconv.AppendFloat(w.out, f, 'f', -1, bits)

@@ -77,7 +77,8 @@ func (c *jsonChecker) compare(r, w term, types jsonTypes) *fault {
 		r, w = readers[0], writers[0] // so that a $ref and its target share one result
 	}
 	return c.once(jsonPair{r, w, types}, func() *fault {
-		if types &= c.types(writers); types == 0 {
+		types &= c.types(writers)
+		if types == 0 {
 			return nil
 		}
 		var found faults
@@ -161,7 +162,8 @@ func (c *jsonChecker) checkUnion(r, w term, types jsonTypes) *fault {
 	unions := slices.DeleteFunc(slices.Clone(c.terms(w)), func(t term) bool { return t.kind == ownKeywords })
 	var byBranch *fault
 	if len(unions) > 0 {
-		if byBranch = c.followsFromAny(r, unions, types); byBranch == nil {
+		byBranch = c.followsFromAny(r, unions, types)
+		if byBranch == nil {
 			return nil
 		}
 	}
@@ -260,8 +262,8 @@ func (c *jsonChecker) terms(t term) []term {
 }
 
 func hasOwnKeywords(s *jsonschema.Schema) bool {
-	general := s.Bool != nil && !*s.Bool || s.Types != nil || s.Enum != nil || s.Const != nil || s.Not != nil ||
-		s.If != nil
+	isFalse := s.Bool != nil && !*s.Bool
+	general := isFalse || s.Types != nil || s.Enum != nil || s.Const != nil || s.Not != nil || s.If != nil
 	object := s.MinProperties != nil || s.MaxProperties != nil || s.PropertyNames != nil ||
 		s.AdditionalProperties != nil || s.UnevaluatedProperties != nil ||
 		len(s.Required)+len(s.Properties)+len(s.PatternProperties) > 0 ||

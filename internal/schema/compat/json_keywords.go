@@ -119,8 +119,11 @@ func (c *jsonChecker) checkArray(found *faults, r, w *jsonschema.Schema) {
 	if r.Contains == nil {
 		return
 	}
-	if w.Contains == nil || c.strict.check(r.Contains, w.Contains) != nil ||
-		r.MaxContains != nil && c.strict.check(w.Contains, r.Contains) != nil {
+	follows := w.Contains != nil && c.strict.check(r.Contains, w.Contains) == nil
+	if follows && r.MaxContains != nil { // the reader must not count more items than the writer either
+		follows = c.strict.check(w.Contains, r.Contains) == nil
+	}
+	if !follows {
 		found.add(refuse("the reader's contains is new or stricter than the writer's"))
 		return
 	}
@@ -169,7 +172,8 @@ func (c *jsonChecker) checkConditions(found *faults, r, w *jsonschema.Schema, ty
 	if r.Not != nil && (w.Not == nil || c.strict.compare(c.whole(w.Not), c.whole(r.Not), types) != nil) {
 		found.add(refuse(`the reader's "not" excludes values that the writer allows`))
 	}
-	if r.If == nil || r.Then == nil && r.Else == nil {
+	hasBranch := r.Then != nil || r.Else != nil
+	if r.If == nil || !hasBranch {
 		return
 	}
 	if w.If == nil || c.strict.check(r.If, w.If) != nil || c.strict.check(w.If, r.If) != nil {

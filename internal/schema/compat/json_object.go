@@ -105,7 +105,11 @@ func (c *jsonChecker) checkObject(found *faults, r, w *jsonschema.Schema) {
 
 // hasDefault reports whether a property has a default of its own or behind a $ref.
 func hasDefault(s *jsonschema.Schema) bool {
-	return s != nil && (s.Default != nil || s.Ref != nil && s.Ref.Default != nil)
+	if s == nil {
+		return false
+	}
+	inherited := s.Ref != nil && s.Ref.Default != nil
+	return s.Default != nil || inherited
 }
 
 // checkRest compares the schemas of additional properties. The lenient policy lets them become stricter, but a map's

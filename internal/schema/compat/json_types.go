@@ -93,7 +93,8 @@ type jsonEnum struct {
 
 // enum returns nil if a schema has neither keyword.
 func (c *jsonChecker) enum(s *jsonschema.Schema) *jsonEnum {
-	if s.Enum == nil && s.Const == nil || c.enums[s] != nil {
+	listsValues := s.Enum != nil || s.Const != nil
+	if !listsValues || c.enums[s] != nil {
 		return c.enums[s]
 	}
 	var values []any

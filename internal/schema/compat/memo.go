@@ -25,7 +25,8 @@ func (b *budget) spend(steps int) bool {
 	const clockInterval = 64
 	readClock := b.steps/clockInterval != (b.steps+steps)/clockInterval
 	b.steps += steps
-	if b.steps > maxSteps || b.depth > maxDepth || readClock && time.Now().After(b.deadline) {
+	late := readClock && time.Now().After(b.deadline)
+	if b.steps > maxSteps || b.depth > maxDepth || late {
 		b.exceeded = true
 	}
 	return !b.exceeded

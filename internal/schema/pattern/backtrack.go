@@ -124,8 +124,10 @@ func (m *matcher) repeat(n *node, count, at int, next then) bool {
 		return more()
 	case n.lazy:
 		return next(at) || more()
+	case more():
+		return true
 	}
-	return more() || m.step(1) && next(at)
+	return m.step(1) && next(at)
 }
 
 // repeatChar is repeat for single characters. It needs no stack, so the text may be long.
@@ -169,8 +171,10 @@ func (m *matcher) backreference(n *node, at int, next then) bool {
 	if end > len(m.text) || !m.step(len(captured)/8) {
 		return false
 	}
-	same := m.text[at:end] == captured || n.folded && strings.EqualFold(m.text[at:end], captured)
-	return same && next(end)
+	if n.folded {
+		return strings.EqualFold(m.text[at:end], captured) && next(end)
+	}
+	return m.text[at:end] == captured && next(end)
 }
 
 // endsAt reports whether the part of a lookbehind matches a text that ends at a position.

@@ -148,7 +148,8 @@ func (p *parser) skipIgnored() {
 func (p *parser) quantified(atom *node) *node {
 	for repeats := 0; ; repeats++ {
 		p.skipIgnored()
-		if p.quoted || repeats > 0 && !strings.HasPrefix(p.rest, "{") { // Java allows a{2}{3}
+		mayRepeat := repeats == 0 || strings.HasPrefix(p.rest, "{") // Java allows a{2}{3}
+		if p.quoted || !mayRepeat {
 			return atom
 		}
 		repeat := p.quantifier()

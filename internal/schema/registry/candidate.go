@@ -40,10 +40,12 @@ func (v *View) compile(ctx context.Context, def schema.Definition) (*candidate, 
 		if err != nil {
 			return nil, err
 		}
-		c.targets, referenced = append(c.targets, target.ID), append(referenced, target.Fingerprint)
+		c.targets = append(c.targets, target.ID)
+		referenced = append(referenced, target.Fingerprint)
 	}
 	var err error
-	if c.schema, err = v.registry.store.Compile(ctx, v.state, def, c.targets); errors.Is(err, schema.ErrInvalid) {
+	c.schema, err = v.registry.store.Compile(ctx, v.state, def, c.targets)
+	if errors.Is(err, schema.ErrInvalid) {
 		reason := strings.TrimPrefix(err.Error(), schema.ErrInvalid.Error()+": ")
 		return nil, Errorf(InvalidSchema, "Invalid schema of type %s: %s", def.Format, reason)
 	} else if err != nil {
@@ -64,7 +66,8 @@ func (v *View) resolve(ref *schema.Reference) (_ *schemastore.Entry, err error) 
 	if !validName(ref.Name) {
 		return nil, Errorf(InvalidSchema, "Invalid schema: a reference needs a name of 1 to %d bytes.", maxNameLength)
 	}
-	if ref.Subject, err = ParseSubject(ref.Subject); err != nil {
+	ref.Subject, err = ParseSubject(ref.Subject)
+	if err != nil {
 		return nil, err
 	}
 	filter := WithDeleted // a schema whose references were deleted after it can still be looked up
@@ -143,8 +146,11 @@ func (v *View) Check(ctx context.Context, req Registration, number int32) ([]str
 		return nil, err
 	}
 	_, known, err := v.matchInheriting(ctx, subject, versions, p.candidate, req.Contract)
-	if err != nil || known && number == AllVersions { // registering it again succeeds
+	if err != nil {
 		return nil, err
+	}
+	if known && number == AllVersions { // registering it again succeeds
+		return nil, nil
 	}
 	if err := p.checkFlaws(ctx, v); err != nil && !known {
 		return nil, err

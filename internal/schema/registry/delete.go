@@ -16,7 +16,8 @@ func (r *Registry) DeleteSubject(
 		return nil, err
 	}
 	err = r.update(ctx, access, func(v *View, e *edit) error {
-		switch deleted = v.state.Versions(subject); {
+		deleted = v.state.Versions(subject)
+		switch {
 		case len(deleted) == 0:
 			return subjectNotFound(subject)
 		case permanent && v.isLive(subject):
@@ -45,7 +46,8 @@ func (r *Registry) DeleteVersion(
 		filter = Live
 	}
 	err = r.update(ctx, access, func(v *View, e *edit) (err error) {
-		switch deleted, err = v.find(subject, number, filter); {
+		deleted, err = v.find(subject, number, filter)
+		switch {
 		case err != nil:
 			return err
 		case permanent && !deleted.Deleted:

@@ -119,7 +119,8 @@ func normalizeAvroObject(object map[string]any, namespace string) any {
 	case "map":
 		object["values"] = normalizeAvro(object["values"], namespace)
 	default:
-		if object["type"] = normalizeAvro(object["type"], namespace); len(object) == 1 {
+		object["type"] = normalizeAvro(object["type"], namespace)
+		if len(object) == 1 {
 			return object["type"]
 		}
 	}

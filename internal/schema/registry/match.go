@@ -19,7 +19,10 @@ func (v *View) match(
 	for _, exact := range []bool{true, false} {
 		for _, version := range slices.Backward(versions) {
 			e := v.EntryOf(version)
-			if hasFingerprint(e, c.fingerprint) != exact || !exact && !v.mayBeRespelled(e, c) {
+			if hasFingerprint(e, c.fingerprint) != exact {
+				continue
+			}
+			if !exact && !v.mayBeRespelled(e, c) {
 				continue
 			}
 			if !sameContract(contract, e.Contract, version.Number) {

@@ -60,7 +60,8 @@ func normalizeFile(p *descriptorpb.FileDescriptorProto) {
 		p.Dependency[i] = "public " + p.Dependency[i]
 	}
 	slices.Sort(p.Dependency)
-	p.Name, p.SourceCodeInfo, p.PublicDependency, p.WeakDependency = nil, nil, nil, nil
+	p.Name, p.SourceCodeInfo = nil, nil
+	p.PublicDependency, p.WeakDependency = nil, nil
 	normalizeDescriptor(p.ProtoReflect())
 }
 

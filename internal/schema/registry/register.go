@@ -88,7 +88,9 @@ func (v *View) prepare(ctx context.Context, req Registration) (_ *registration, 
 
 func (p *registration) findExisting(ctx context.Context, v *View) (schemastore.Version, bool, error) {
 	versions := slices.DeleteFunc(Live.apply(v.state.Versions(p.Subject)), func(version schemastore.Version) bool {
-		return p.ID != 0 && p.ID != version.ID || p.Version != 0 && p.Version != version.Number
+		otherID := p.ID != 0 && p.ID != version.ID
+		otherNumber := p.Version != 0 && p.Version != version.Number
+		return otherID || otherNumber
 	})
 	if p.ID != 0 {
 		return v.match(ctx, versions, p.candidate, p.Contract.Normalize())
@@ -147,7 +149,8 @@ func (p *registration) checkMode(v *View) error {
 func (p *registration) checkFlaws(ctx context.Context, v *View) error {
 	flaw := p.schema.Flaw(p.ID != 0)
 	known := v.state.WithFingerprint(p.fingerprint)
-	if flaw == nil || known != nil && known.Canonical == "" {
+	storedWithoutForm := known != nil && known.Canonical == ""
+	if flaw == nil || storedWithoutForm {
 		return nil
 	}
 	if latest, missing := v.find(p.Subject, Latest, Live); missing == nil && p.schema.Flaw(true) == nil {

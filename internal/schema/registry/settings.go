@@ -139,15 +139,23 @@ func (r *Registry) SetMode(ctx context.Context, access acl.Access, subject, mode
 		return Errorf(InvalidMode, "Invalid mode. Use READWRITE, READONLY, READONLY_OVERRIDE or IMPORT.")
 	}
 	return r.update(ctx, access, func(v *View, e *edit) error {
-		if mode == modeImport && !force && v.effectiveMode(subject) != modeImport &&
-			(v.isLive(subject) || subject == schemastore.Global && slices.ContainsFunc(v.state.Subjects(), v.isLive)) {
+		if mode == modeImport && !force && v.effectiveMode(subject) != modeImport && v.hasSchemas(subject) {
 			return Errorf(NotPermitted, "There are schemas already. Set force=true to import beside them.")
 		}
-		if e.PutMode(subject, mode); v.state.Mode(subject) == "" {
+		e.PutMode(subject, mode)
+		if v.state.Mode(subject) == "" {
 			return v.checkRoom(0)
 		}
 		return nil
 	})
+}
+
+// hasSchemas reports whether a subject is live. For the global settings, any subject counts.
+func (v *View) hasSchemas(subject string) bool {
+	if v.isLive(subject) {
+		return true
+	}
+	return subject == schemastore.Global && slices.ContainsFunc(v.state.Subjects(), v.isLive)
 }
 
 // DeleteMode removes the mode of a subject or of schemastore.Global, and returns it.
@@ -156,7 +164,8 @@ func (r *Registry) DeleteMode(ctx context.Context, access acl.Access, subject st
 		return "", err
 	}
 	err = r.update(ctx, access, func(v *View, e *edit) error {
-		if old = v.state.Mode(subject); old == "" && subject != schemastore.Global {
+		old = v.state.Mode(subject)
+		if old == "" && subject != schemastore.Global {
 			return subjectNotFound(subject)
 		}
 		e.PutMode(subject, "")

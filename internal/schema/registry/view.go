@@ -40,8 +40,10 @@ type View struct {
 // version.
 func (v *View) Subjects(prefix string, filter Filter) []string {
 	return slices.DeleteFunc(v.state.Subjects(), func(subject string) bool {
-		return !strings.HasPrefix(subject, prefix) || !Allows(v.access, Read, subject) ||
-			filter != WithDeleted && v.isLive(subject) != (filter == Live)
+		if !strings.HasPrefix(subject, prefix) || !Allows(v.access, Read, subject) {
+			return true
+		}
+		return filter != WithDeleted && v.isLive(subject) != (filter == Live)
 	})
 }
 

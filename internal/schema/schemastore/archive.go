@@ -114,7 +114,8 @@ func (a *Archive) missing(ctx context.Context, entries map[int32]*Entry) (missin
 	a.mu.Unlock()
 	var ids []int64
 	if !listed {
-		if ids, err = a.numbers(ctx, a.root, schemaSuffix); err != nil {
+		ids, err = a.numbers(ctx, a.root, schemaSuffix)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -153,7 +154,8 @@ func (s *Store) EnsureArchived(ctx context.Context, ids []schema.ID) error {
 	for _, id := range ids {
 		if state == nil || state.Entry(id) == nil {
 			var err error
-			if state, err = s.Current(ctx); err != nil {
+			state, err = s.Current(ctx)
+			if err != nil {
 				return err
 			}
 			break

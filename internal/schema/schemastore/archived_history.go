@@ -13,7 +13,8 @@ func (a archivedSource) Numbers(ctx context.Context, ids []schema.ID) (map[schem
 	state := a.store.Cached()
 	if state == nil || slices.ContainsFunc(ids, func(id schema.ID) bool { return state.Entry(id) == nil }) {
 		var err error
-		if state, err = a.store.Current(ctx); err != nil {
+		state, err = a.store.Current(ctx)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -24,7 +24,8 @@ func (s *Store) find(ctx context.Context, id schema.ID) (*State, *Entry, error) 
 	state := s.Cached()
 	if state == nil || state.Entry(id) == nil {
 		var err error
-		if state, err = s.Current(ctx); err != nil {
+		state, err = s.Current(ctx)
+		if err != nil {
 			return nil, nil, err
 		}
 	}

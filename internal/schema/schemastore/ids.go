@@ -64,7 +64,8 @@ func (d *idIssuer) next(ctx context.Context, used int32) (int32, error) {
 		case reply[0] > 0:
 			return int32(reply[0]), nil
 		default:
-			if first, err = d.reserve(ctx, max(reply[1], int64(used)+1, d.limit)); err != nil {
+			first, err = d.reserve(ctx, max(reply[1], int64(used)+1, d.limit))
+			if err != nil {
 				return 0, err
 			}
 		}

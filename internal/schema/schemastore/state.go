@@ -122,7 +122,8 @@ func (s *State) Twins(id int32) []*Entry { return s.twins[id] }
 // IsPurged reports whether an entry, or the one whose twin it is, was deleted permanently.
 func (s *State) IsPurged(e *Entry) bool {
 	of := s.entries[e.TwinOf]
-	return e.Purged || of != nil && of.Purged
+	originalPurged := of != nil && of.Purged
+	return e.Purged || originalPurged
 }
 
 // Referrers returns the sorted ids of the schemas that reference a version and have a version that is not deleted.
@@ -213,7 +214,9 @@ func (s *State) addEntry(value string, e *Entry) error {
 			return fmt.Errorf("%d references have %d targets", len(e.References), len(e.Targets))
 		}
 	}
-	s.parsed[value], s.entries[e.ID], s.maxID = e, e, max(s.maxID, e.ID)
+	s.parsed[value] = e
+	s.entries[e.ID] = e
+	s.maxID = max(s.maxID, e.ID)
 	s.bytes += e.Size
 	if e.Contract != (schema.Contract{}) {
 		s.contractBytes += len(value)
@@ -222,13 +225,21 @@ func (s *State) addEntry(value string, e *Entry) error {
 		s.twins[e.TwinOf] = append(s.twins[e.TwinOf], e)
 	}
 	// Entries with the same GUID are the same schema, registered again after it was purged, or imported twice.
-	if other := s.byGUID[e.GUID]; other == nil || other.Purged && !e.Purged || other.Purged == e.Purged && e.ID < other.ID {
+	if other := s.byGUID[e.GUID]; other == nil || e.precedes(other) {
 		s.byGUID[e.GUID] = e
 	}
 	if other := s.byFingerprint[e.Fingerprint]; !e.Purged && (other == nil || e.ID < other.ID) {
 		s.byFingerprint[e.Fingerprint] = e
 	}
 	return nil
+}
+
+// precedes orders the entries of one GUID: those that are not purged come first, and then the lowest id.
+func (e *Entry) precedes(other *Entry) bool {
+	if e.Purged != other.Purged {
+		return other.Purged
+	}
+	return e.ID < other.ID
 }
 
 func (s *State) addVersion(name, value string) error {

@@ -58,7 +58,8 @@ func (v *Validator) Check(
 	if err == nil && c.unknownID {
 		// The schema may have been registered on another broker a moment ago.
 		var current *schemastore.State
-		if current, err = v.states.since(ctx, arrived); err == nil && current != state {
+		current, err = v.states.since(ctx, arrived)
+		if err == nil && current != state {
 			err = c.run(ctx, current, b)
 		}
 	}
@@ -103,7 +104,8 @@ type resolved struct {
 }
 
 func (c *check) run(ctx context.Context, state *schemastore.State, b *batch.Batch) error {
-	c.state, c.indexes, c.reasons = state, nil, nil
+	c.state = state
+	c.indexes, c.reasons = nil, nil
 	if ranges := min(runtime.GOMAXPROCS(0), int(b.Count)/minRange); ranges > 1 {
 		return c.inRanges(ctx, b, ranges)
 	}
@@ -112,10 +114,14 @@ func (c *check) run(ctx context.Context, state *schemastore.State, b *batch.Batc
 
 // inRanges checks ranges of a large batch concurrently, because a connection's batches are validated in turn.
 func (c *check) inRanges(ctx context.Context, b *batch.Batch, ranges int) error {
-	checks, cursor, r := make([]check, ranges), b.Cursor(), record.Record{}
+	checks := make([]check, ranges)
+	cursor := b.Cursor()
+	var r record.Record
 	var group errgroup.Group
 	for i := range checks {
-		from, to, start := int32(i*int(b.Count)/ranges), int32((i+1)*int(b.Count)/ranges), cursor
+		from := int32(i * int(b.Count) / ranges)
+		to := int32((i + 1) * int(b.Count) / ranges)
+		start := cursor
 		checks[i] = *c
 		group.Go(func() error { return checks[i].records(ctx, start, from, to) })
 		for skipped := from; skipped < to && i < ranges-1; skipped++ {
@@ -126,7 +132,8 @@ func (c *check) inRanges(ctx context.Context, b *batch.Batch, ranges int) error 
 	for _, done := range checks {
 		n := min(len(done.indexes), maxRefusals-len(c.indexes))
 		c.indexes, c.reasons = append(c.indexes, done.indexes[:n]...), append(c.reasons, done.reasons[:n]...)
-		c.checked, c.unknownID = done.checked, c.unknownID || done.unknownID
+		c.checked = done.checked
+		c.unknownID = c.unknownID || done.unknownID
 	}
 	return err
 }
@@ -134,7 +141,8 @@ func (c *check) inRanges(ctx context.Context, b *batch.Batch, ranges int) error 
 // records checks the records with indexes in [from, to). The cursor is at the first of them.
 func (c *check) records(ctx context.Context, cursor batch.Cursor, from, to int32) error {
 	keys, values := c.subject(schema.Key), c.subject(schema.Value)
-	if c.checked = keys != nil || values != nil; !c.checked {
+	c.checked = keys != nil || values != nil
+	if !c.checked {
 		return nil
 	}
 	var r record.Record
@@ -183,7 +191,8 @@ func (c *check) part(ctx context.Context, s *subject, data, headers []byte) (rea
 		if err != nil {
 			return "", err
 		}
-		if s.last = (resolved{e.ID, compiled}); compiled == nil {
+		s.last = resolved{e.ID, compiled}
+		if compiled == nil {
 			c.unknownID = true
 			return fmt.Sprintf("the %s has schema %s, which is no version of subject %q", s.part, e.ID, s.name), nil
 		}
@@ -198,7 +207,9 @@ func (c *check) part(ctx context.Context, s *subject, data, headers []byte) (rea
 func (c *check) named(id schema.ID, v schemastore.Version) *schemastore.Entry {
 	own := c.state.Entry(schema.ID{Number: v.ID})
 	for _, entry := range append([]*schemastore.Entry{own}, c.state.Twins(v.ID)...) {
-		if id.GUID == uuid.Nil && id.Number == entry.ID || id.GUID != uuid.Nil && id.GUID == entry.GUID {
+		byNumber := id.GUID == uuid.Nil && id.Number == entry.ID
+		byGUID := id.GUID != uuid.Nil && id.GUID == entry.GUID
+		if byNumber || byGUID {
 			return entry
 		}
 	}

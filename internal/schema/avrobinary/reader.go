@@ -41,6 +41,11 @@ func (r *Reader) Fail(err error) {
 
 // Long reads a long.
 func (r *Reader) Long() int64 {
+	if len(r.data) > 0 && r.data[0] < 0x80 { // most lengths, counts and indexes have one byte
+		zigzag := int64(r.data[0])
+		r.data = r.data[1:]
+		return zigzag>>1 ^ -(zigzag & 1)
+	}
 	n, size := binary.Varint(r.data)
 	switch {
 	case size > 0:

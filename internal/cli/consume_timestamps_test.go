@@ -20,7 +20,7 @@ func produceTimestamps(t *testing.T, broker, topic string, timestamps ...int64) 
 		t.Fatal(err)
 	}
 	defer client.Close()
-	described, err := kafkaadmin.TopicMetadata(t.Context(), client, topic)
+	described, err := kafkaadmin.DescribeTopic(t.Context(), client, topic)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,9 +31,9 @@ func produceTimestamps(t *testing.T, broker, topic string, timestamps ...int64) 
 	}
 	req := kmsg.NewPtrProduceRequest()
 	req.Topics = []kmsg.ProduceRequestTopic{{
-		Topic: topic, TopicID: described.TopicID, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: b.Finish()}},
+		Topic: topic, TopicID: described.ID, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: b.Finish()}},
 	}}
-	resp, err := req.RequestWith(t.Context(), client.Broker(int(described.Partitions[0].Leader)))
+	resp, err := req.RequestWith(t.Context(), client.Broker(int(described.Leaders[0])))
 	if err == nil {
 		err = kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 	}

@@ -1,5 +1,5 @@
-// Package kafkaadmin holds what the admin operations on the Kafka port share: selecting partitions, listing their
-// offsets, fetching records, and wording the broker's errors.
+// Package kafkaadmin holds what the admin operations on the Kafka port share: selecting partitions, raw requests to
+// their leaders, retries, and wording the broker's errors.
 package kafkaadmin
 
 import (

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
@@ -100,28 +101,23 @@ var errRecordGone = errors.New("the record is gone")
 const rereadBytes = 1 << 20
 
 func reread(ctx context.Context, client *kgo.Client, p kgo.FetchTopicPartition) error {
-	topic, err := TopicMetadata(ctx, client, p.Topic)
+	topic, err := DescribeTopic(ctx, client, p.Topic)
 	if err != nil {
 		return err
 	}
-	leader := int32(-1)
-	for _, described := range topic.Partitions {
-		if described.Partition == p.Partition {
-			leader = described.Leader
-		}
-	}
-	f := Fetcher{Topic: p.Topic, TopicID: topic.TopicID, Uncommitted: true}
+	options := FetchOptions{Isolation: ReadUncommitted, Bytes: rereadBytes, PartitionBytes: rereadBytes, Wait: time.Second}
 	for records := p.Records; slices.ContainsFunc(records, overflowed); {
 		offset := records[slices.IndexFunc(records, overflowed)].Offset
-		resp, err := f.Fetch(ctx, client.Broker(int(leader)), map[int32]int64{p.Partition: offset},
-			FetchLimits{Bytes: rereadBytes, PartitionBytes: rereadBytes, Wait: time.Second})
-		if err != nil || len(resp) != 1 {
+		var exact []*kgo.Record
+		var next int64
+		decode := func(resp *kmsg.FetchResponseTopicPartition) (err error) {
+			if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+				return err
+			}
+			exact, next, err = Decode(p.Topic, resp, offset, ReadUncommitted, kgo.DefaultDecompressor())
 			return err
 		}
-		if err := kerr.ErrorForCode(resp[0].ErrorCode); err != nil {
-			return err
-		}
-		exact, next, err := f.Decode(&resp[0], offset, kgo.DefaultDecompressor())
+		err := topic.Fetch(ctx, client, map[int32]int64{p.Partition: offset}, options, decode)
 		if err != nil || next <= offset {
 			return err
 		}

@@ -35,7 +35,7 @@ func TestTimestampsThatOverflowNanosecondsAreDecodedExactly(t *testing.T) {
 	}
 	for from := range want {
 		resp := &kmsg.FetchResponseTopicPartition{RecordBatches: data}
-		records, _, err := Fetcher{}.Decode(resp, int64(from), kgo.DefaultDecompressor())
+		records, _, err := Decode("", resp, int64(from), ReadCommitted, kgo.DefaultDecompressor())
 		var got []int64
 		for _, r := range records {
 			got = append(got, r.Timestamp.UnixMilli())

@@ -2,13 +2,13 @@ package messages
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -20,7 +20,7 @@ import (
 
 const (
 	fetchBytes = 1 << 20
-	fetchWait  = 500 * time.Millisecond // for all leaders together
+	fetchWait  = 500 * time.Millisecond
 )
 
 // locate refreshes the leaders, if they are due, and adds new partitions.
@@ -28,42 +28,44 @@ func (r *reader) locate(ctx context.Context) error {
 	if time.Since(r.located) < metadataAge {
 		return nil
 	}
-	t, err := kafkaadmin.TopicMetadata(ctx, r.client, r.Topic)
+	t, err := kafkaadmin.DescribeTopic(ctx, r.client, r.Topic)
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
-		return permanentError{err}
+		return kafkaadmin.Permanent(err)
 	case err != nil:
 		return err
-	case len(r.cursors) > 0 && t.TopicID != r.topicID:
-		return permanentError{errors.New("it was deleted and created again")}
+	case len(r.cursors) > 0 && t.ID != r.metadata.ID:
+		return kafkaadmin.Permanent(errors.New("it was deleted and created again"))
 	}
-	r.topicID = t.TopicID
-	for _, p := range t.Partitions {
-		if len(r.Partitions) == 0 || slices.Contains(r.Partitions, p.Partition) {
-			c := cmp.Or(r.cursors[p.Partition], &cursor{partition: p.Partition})
-			c.leader, r.cursors[p.Partition] = p.Leader, c
+	r.metadata = t
+	for _, p := range t.Partitions() {
+		selected := len(r.Partitions) == 0 || slices.Contains(r.Partitions, p)
+		if selected && r.cursors[p] == nil {
+			r.cursors[p] = &cursor{partition: p}
 		}
 	}
 	for _, p := range r.Partitions {
 		if r.cursors[p] == nil {
-			return permanentError{fmt.Errorf("it has no partition %d", p)}
+			return kafkaadmin.Permanent(fmt.Errorf("it has no partition %d", p))
 		}
 	}
 	r.located = time.Now()
 	return nil
 }
 
-func (r *reader) fetcher() kafkaadmin.Fetcher {
-	return kafkaadmin.Fetcher{Topic: r.Topic, TopicID: r.topicID, Uncommitted: r.Uncommitted}
+func (r *reader) isolation() kafkaadmin.Isolation {
+	if r.Uncommitted {
+		return kafkaadmin.ReadUncommitted
+	}
+	return kafkaadmin.ReadCommitted
 }
 
 // listOffsets calls each with every cursor and its partition's offset for a timestamp.
 func (r *reader) listOffsets(ctx context.Context, timestamp int64, each func(c *cursor, offset int64)) error {
-	offsets, err := r.fetcher().ListOffsets(ctx, r.client, slices.Collect(maps.Keys(r.cursors)), timestamp)
+	at := kafkaadmin.LogOffset{Timestamp: timestamp, Isolation: r.isolation()}
+	offsets, err := r.metadata.ListOffsets(ctx, r.client, slices.Collect(maps.Keys(r.cursors)), at)
 	for partition, offset := range offsets {
-		if c := r.cursors[partition]; c != nil {
-			each(c, offset)
-		}
+		each(r.cursors[partition], offset)
 	}
 	return err
 }
@@ -120,50 +122,56 @@ func (r *reader) skipDeleted(ctx context.Context) error {
 // fetch asks each leader once for the partitions that need records. At the end it polls all partitions for a new end.
 func (r *reader) fetch(ctx context.Context) error {
 	poll := r.Follow && r.atEnd()
-	byLeader := map[int32]map[int32]int64{}
+	offsets := map[int32]int64{}
 	for _, c := range r.cursors {
 		if poll || c.needsFetch() {
-			if byLeader[c.leader] == nil {
-				byLeader[c.leader] = map[int32]int64{}
-			}
-			byLeader[c.leader][c.partition] = c.next
+			offsets[c.partition] = c.next
 		}
 	}
-	for leader, offsets := range byLeader {
-		partitions, err := r.fetcher().Fetch(ctx, r.client.Broker(int(leader)), offsets, kafkaadmin.FetchLimits{
-			Bytes: fetchBytes, PartitionBytes: int32(max(16<<10, fetchBytes/len(r.cursors))),
-			Wait: fetchWait / time.Duration(len(byLeader)),
-		})
-		if err == nil {
-			err = r.receive(partitions, poll)
-		}
-		if errors.Is(err, kerr.OffsetOutOfRange) { // retention passed the cursor, or the log lost its end
-			return cmp.Or(r.listOffsets(ctx, kafkaadmin.LatestTimestamp, func(c *cursor, end int64) {
-				c.next, c.end = min(c.next, end), min(c.end, end)
-			}), r.skipDeleted(ctx))
-		} else if err != nil {
-			return err
-		}
+	if len(offsets) == 0 {
+		return nil
 	}
-	return nil
+	options := kafkaadmin.FetchOptions{
+		Isolation: r.isolation(), Bytes: fetchBytes, PartitionBytes: int32(max(16<<10, fetchBytes/len(r.cursors))),
+		Wait: fetchWait,
+	}
+	var mu sync.Mutex
+	err := r.metadata.Fetch(ctx, r.client, offsets, options, func(p *kmsg.FetchResponseTopicPartition) error {
+		mu.Lock()
+		defer mu.Unlock()
+		return r.receive(p, poll)
+	})
+	if errors.Is(err, kerr.OffsetOutOfRange) {
+		return r.clampCursors(ctx)
+	}
+	return err
 }
 
-func (r *reader) receive(partitions []kmsg.FetchResponseTopicPartition, poll bool) error {
-	for _, p := range partitions {
-		c := r.cursors[p.Partition]
-		if err := kerr.ErrorForCode(p.ErrorCode); err != nil || c == nil {
-			return err
-		}
-		end := p.LastStableOffset
-		if r.Uncommitted {
-			end = p.HighWatermark
-		}
-		if poll || end < c.end {
-			c.end = end
-		}
-		if err := r.decode(c, &p); err != nil {
-			return permanentError{fmt.Errorf("partition %d, offset %d: %w", c.partition, c.next, err)}
-		}
+// clampCursors moves the cursors back into their logs, after retention has passed one or a log has lost its end.
+func (r *reader) clampCursors(ctx context.Context) error {
+	err := r.listOffsets(ctx, kafkaadmin.LatestTimestamp, func(c *cursor, end int64) {
+		c.next, c.end = min(c.next, end), min(c.end, end)
+	})
+	if err != nil {
+		return err
+	}
+	return r.skipDeleted(ctx)
+}
+
+func (r *reader) receive(p *kmsg.FetchResponseTopicPartition, poll bool) error {
+	if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+		return err
+	}
+	c := r.cursors[p.Partition]
+	end := p.LastStableOffset
+	if r.Uncommitted {
+		end = p.HighWatermark
+	}
+	if poll || end < c.end {
+		c.end = end
+	}
+	if err := r.decode(c, p); err != nil {
+		return kafkaadmin.Permanent(fmt.Errorf("partition %d, offset %d: %w", c.partition, c.next, err))
 	}
 	return nil
 }
@@ -173,7 +181,8 @@ func (r *reader) decode(c *cursor, p *kmsg.FetchResponseTopicPartition) error {
 	if r.buffered >= bufferBytes {
 		return nil
 	}
-	decoded, next, err := r.fetcher().Decode(p, c.next, &limitedDecompressor{r.decompressor, fetchBytes})
+	decompressor := &limitedDecompressor{r.decompressor, fetchBytes}
+	decoded, next, err := kafkaadmin.Decode(r.Topic, p, c.next, r.isolation(), decompressor)
 	if err != nil && !errors.Is(err, errEnough) {
 		return err
 	}

@@ -3,31 +3,28 @@ package messages
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
-	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
 	bufferBytes    = 8 << 20 // of decoded records; one fetch may exceed it
 	recordOverhead = 200     // bytes of a kgo.Record
 	headerOverhead = 40      // bytes of a kgo.RecordHeader
-	retryPause     = 250 * time.Millisecond
-	retryFor       = time.Minute
 	metadataAge    = 30 * time.Second
 )
 
+var backoff = kafkaadmin.Backoff{Pause: 250 * time.Millisecond, Timeout: time.Minute}
+
 // cursor is the state of a read in one partition.
 type cursor struct {
-	partition, leader int32
-	next, end         int64 // offsets to fetch
-	records           []*kgo.Record
+	partition int32
+	next, end int64 // offsets to fetch
+	records   []*kgo.Record
 }
 
 func (c *cursor) needsFetch() bool { return len(c.records) == 0 && c.next < c.end }
@@ -38,7 +35,7 @@ type reader struct {
 	Query
 	client       *kgo.Client
 	decompressor kgo.Decompressor
-	topicID      [16]byte
+	metadata     *kafkaadmin.Topic
 	located      time.Time
 	cursors      map[int32]*cursor
 	ready        []*cursor // those with records, by the first record's timestamp
@@ -137,28 +134,22 @@ func (r *reader) enqueue(c *cursor, records []*kgo.Record) {
 	r.ready = slices.Insert(r.ready, i, c)
 }
 
-// permanentError is not retried.
-type permanentError struct{ error }
-
-func (e permanentError) Unwrap() error { return e.error }
-
 // retry runs step with current metadata. If ctx ends between attempts, it returns the last failure, which says more.
-func (r *reader) retry(ctx context.Context, step func(context.Context) error) (failure error) {
-	for deadline := time.Now().Add(retryFor); time.Now().Before(deadline); r.located = (time.Time{}) {
+func (r *reader) retry(ctx context.Context, step func(context.Context) error) error {
+	var failure error
+	err := kafkaadmin.Retry(ctx, backoff, func() error {
 		err := r.locate(ctx)
 		if err == nil {
 			err = step(ctx)
 		}
-		if err == nil {
-			return nil
-		} else if ctx.Err() != nil {
-			return cmp.Or(failure, ctx.Err())
+		if err != nil && ctx.Err() == nil {
+			failure = kafkaadmin.TopicError("read", r.Topic, err, "")
+			r.located = time.Time{}
 		}
-		failure = kafkaadmin.TopicError("read", r.Topic, err, "")
-		if code, ok := errors.AsType[*kerr.Error](err); ok && !code.Retriable || errors.As(err, new(permanentError)) {
-			break
-		}
-		wait.Sleep(ctx, retryPause)
+		return err
+	})
+	if err == nil {
+		return nil
 	}
-	return failure
+	return cmp.Or(failure, ctx.Err())
 }

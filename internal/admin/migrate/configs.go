@@ -46,7 +46,7 @@ const (
 // targetConfigs merges the source's overrides with the requested settings. It omits the overrides that the target's
 // cluster does not support, and returns their names in unknown.
 func (m *Migration) targetConfigs(ctx context.Context) (configs map[string]*string, unknown []string, err error) {
-	own, err := topicConfigs(ctx, m.o.From, m.source.name, true)
+	own, err := topicConfigs(ctx, m.o.From, m.source.Name, true)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -109,7 +109,7 @@ func (m *Migration) checkAppendHeader(ctx context.Context, target map[string]str
 	if target[appendHeader] != "true" {
 		return nil
 	}
-	source, err := effectiveConfigs(ctx, m.o.From, m.source.name)
+	source, err := effectiveConfigs(ctx, m.o.From, m.source.Name)
 	if err != nil || source[appendHeader] != "true" {
 		return err
 	}

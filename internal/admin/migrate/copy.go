@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 )
 
 // After maxEmptyFetches consecutive empty fetches below the log end, the rest of the log counts as a gap. Only entries
@@ -19,7 +21,7 @@ func (m *Migration) Copy(ctx context.Context, follow bool) error {
 	if m.state.cutover != nil {
 		return fmt.Errorf("copy topic %s: %w on %s", m.o.Source, ErrCutOver, m.state.cutover.At.Format(time.RFC3339))
 	}
-	goal, err := m.o.From.offsets(ctx, m.source, logEnd)
+	goal, err := m.o.From.offsets(ctx, m.source, kafkaadmin.LastStable)
 	if err != nil {
 		return err
 	}
@@ -114,7 +116,7 @@ func (m *Migration) deliver(ctx context.Context, parts []Part, batches map[int32
 	for _, p := range parts {
 		if bases[p.Target] != p.Base {
 			return fmt.Errorf("partition %d of %s: records are at offset %d, not at %d: "+
-				"another producer writes to it; delete it and %s, and start again", p.Target, m.target.name,
+				"another producer writes to it; delete it and %s, and start again", p.Target, m.target.Name,
 				bases[p.Target], p.Base, JournalName(m.o.Target))
 		}
 		m.ends[p.Target] = p.Base + p.Count
@@ -125,7 +127,7 @@ func (m *Migration) deliver(ctx context.Context, parts []Part, batches map[int32
 // resume appends the batches that are in the journal but not in the target. The process that journaled them may still
 // be sending them too; the broker discards the duplicate.
 func (m *Migration) resume(ctx context.Context) error {
-	ends, err := m.o.To.offsets(ctx, m.target, logEnd)
+	ends, err := m.o.To.offsets(ctx, m.target, kafkaadmin.LastStable)
 	if err != nil {
 		return err
 	}
@@ -137,7 +139,7 @@ func (m *Migration) resume(ctx context.Context) error {
 			continue
 		}
 		if err := m.state.resolver.checkEnd(int32(t), end); err != nil {
-			return fmt.Errorf("topic %s: %w; delete it and %s, and start again", m.target.name, err,
+			return fmt.Errorf("topic %s: %w; delete it and %s, and start again", m.target.Name, err,
 				JournalName(m.o.Target))
 		}
 	}

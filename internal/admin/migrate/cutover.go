@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/wait"
 )
 
@@ -34,7 +35,7 @@ type CutoverResult struct {
 // the source. After that, producers may write to the target. Repeating a cutover translates the groups that were
 // skipped.
 func (m *Migration) Cutover(ctx context.Context, o CutoverOptions) (*CutoverResult, error) {
-	result := &CutoverResult{Source: m.source.name, Target: m.target.name, Groups: []GroupResult{}}
+	result := &CutoverResult{Source: m.source.Name, Target: m.target.Name, Groups: []GroupResult{}}
 	if m.state.cutover == nil {
 		if err := m.refuseActive(ctx, o); err != nil {
 			return nil, err
@@ -46,7 +47,7 @@ func (m *Migration) Cutover(ctx context.Context, o CutoverOptions) (*CutoverResu
 		}
 	}
 	result.At, result.Records = m.state.cutover.At, m.done.Records
-	groups, err := groupsOf(ctx, m.o.From, m.source.name)
+	groups, err := groupsOf(ctx, m.o.From, m.source.Name)
 	if err != nil {
 		return result, err
 	}
@@ -70,7 +71,7 @@ func (m *Migration) inactiveGroupErrors(results []GroupResult, groups []GroupPos
 
 // refuseActive returns an error that names the source's groups that still have members.
 func (m *Migration) refuseActive(ctx context.Context, o CutoverOptions) error {
-	groups, err := groupsOf(ctx, m.o.From, m.source.name)
+	groups, err := groupsOf(ctx, m.o.From, m.source.Name)
 	if err != nil || o.SkipActive {
 		return err
 	}
@@ -118,7 +119,7 @@ func (m *Migration) finishCopy(ctx context.Context, o CutoverOptions) ([]Checked
 	if err != nil {
 		return checked, err
 	}
-	ends, err := m.o.From.offsets(ctx, m.source, logHigh)
+	ends, err := m.o.From.offsets(ctx, m.source, kafkaadmin.HighWatermark)
 	if err != nil {
 		return checked, err
 	}
@@ -144,7 +145,7 @@ func (m *Migration) waitForQuiet(ctx context.Context, o CutoverOptions) error {
 		if !wait.Sleep(ctx, o.Quiet) {
 			return ctx.Err()
 		}
-		fresh, err := m.o.From.lookUp(ctx, m.source.name)
+		fresh, err := m.o.From.lookUp(ctx, m.source.Name)
 		if err != nil {
 			return err
 		}
@@ -152,7 +153,7 @@ func (m *Migration) waitForQuiet(ctx context.Context, o CutoverOptions) error {
 		if err := m.checkSource(); err != nil {
 			return err
 		}
-		ends, err := m.o.From.offsets(ctx, m.source, logHigh)
+		ends, err := m.o.From.offsets(ctx, m.source, kafkaadmin.HighWatermark)
 		if err != nil {
 			return err
 		}
@@ -170,7 +171,7 @@ func (m *Migration) waitForQuiet(ctx context.Context, o CutoverOptions) error {
 
 func (m *Migration) stillWrittenError(behind []int32) error {
 	return fmt.Errorf("partitions %v of %s are still written to, or have a transaction open: nothing was cut over; "+
-		"stop the producers and repeat --cutover", behind, m.source.name)
+		"stop the producers and repeat --cutover", behind, m.source.Name)
 }
 
 // behindPartitions lists the source partitions whose end is above what was copied.

@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 )
 
 // GroupPosition is a group's committed offsets in the source.
@@ -107,7 +109,7 @@ func groupsOf(ctx context.Context, c *Cluster, source string) ([]GroupPosition, 
 // translateGroups commits offsets in the target for each group that has not been translated yet.
 func (m *Migration) translateGroups(ctx context.Context, groups []GroupPosition) ([]GroupResult, error) {
 	results := make([]GroupResult, len(groups))
-	same := len(m.source.leaders) == len(m.target.leaders)
+	same := len(m.source.Leaders) == len(m.target.Leaders)
 	for i, g := range groups {
 		r := &results[i]
 		r.Name, r.From = g.Name, g.Offsets
@@ -152,7 +154,7 @@ func (m *Migration) findPositions(ctx context.Context, results []GroupResult) er
 }
 
 func (m *Migration) commitAll(ctx context.Context, results []GroupResult) error {
-	starts, err := m.o.To.offsets(ctx, m.target, logStart)
+	starts, err := m.o.To.offsets(ctx, m.target, kafkaadmin.LogStart)
 	if err != nil {
 		return err
 	}
@@ -181,7 +183,7 @@ func (m *Migration) commit(ctx context.Context, r *GroupResult, starts []int64) 
 		}
 		r.Offsets = append(r.Offsets, one)
 		offsets.Add(kadm.Offset{
-			Topic: m.target.name, Partition: target, At: one.Offset, LeaderEpoch: -1, Metadata: one.Metadata,
+			Topic: m.target.Name, Partition: target, At: one.Offset, LeaderEpoch: -1, Metadata: one.Metadata,
 		})
 	}
 	if err := m.o.To.Admin.CommitAllOffsets(ctx, r.Name, offsets); err != nil {

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 )
 
 // JournalPrefix, followed by the target's name, is the name of a journal topic.
@@ -184,7 +186,7 @@ func (j *journal) send(ctx context.Context, producer int64, epoch int16, e Entry
 
 // takenOver reports whether another run has appended to the journal.
 func (j *journal) takenOver(ctx context.Context) (bool, error) {
-	ends, err := j.cluster.offsets(ctx, j.topic, logEnd)
+	ends, err := j.cluster.offsets(ctx, j.topic, kafkaadmin.LastStable)
 	if err != nil {
 		return false, err
 	}
@@ -193,12 +195,12 @@ func (j *journal) takenOver(ctx context.Context) (bool, error) {
 
 // remove deletes the journal.
 func (j *journal) remove(ctx context.Context) error {
-	deleted, err := j.cluster.Admin.DeleteTopic(ctx, j.topic.name)
+	deleted, err := j.cluster.Admin.DeleteTopic(ctx, j.topic.Name)
 	if err == nil {
 		err = deleted.Err
 	}
 	if err != nil {
-		return fmt.Errorf("delete topic %s: %w", j.topic.name, err)
+		return fmt.Errorf("delete topic %s: %w", j.topic.Name, err)
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ type sourcePlace struct {
 }
 
 func newLostKeys(ctx context.Context, from *Cluster, source *topic) (lostKeys, error) {
-	configs, err := effectiveConfigs(ctx, from, source.name)
+	configs, err := effectiveConfigs(ctx, from, source.Name)
 	if err != nil || !strings.Contains(configs["cleanup.policy"], "compact") {
 		return nil, err
 	}
@@ -46,7 +46,7 @@ func (m *Migration) checkLostKeys(ctx context.Context, lost lostKeys) error {
 	if len(lost) == 0 {
 		return nil
 	}
-	starts, err := m.o.From.offsets(ctx, m.source, logStart)
+	starts, err := m.o.From.offsets(ctx, m.source, kafkaadmin.LogStart)
 	if err != nil {
 		return err
 	}
@@ -60,6 +60,6 @@ func (m *Migration) checkLostKeys(ctx context.Context, lost lostKeys) error {
 		return nil
 	}
 	return fmt.Errorf("%s keeps %s that %s has deleted, because the tombstones expired before they were copied: "+
-		"delete it and %s, and start again", m.target.name, kafkaadmin.Count(count, "key"), m.source.name,
+		"delete it and %s, and start again", m.target.Name, kafkaadmin.Count(count, "key"), m.source.Name,
 		JournalName(m.o.Target))
 }

@@ -19,6 +19,8 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 )
 
 // Options describe a migration.
@@ -126,12 +128,12 @@ func (m *Migration) prepare(ctx context.Context) error {
 
 // begin journals what is being migrated.
 func (m *Migration) begin(ctx context.Context) error {
-	starts, err := m.o.From.offsets(ctx, m.source, logStart)
+	starts, err := m.o.From.offsets(ctx, m.source, kafkaadmin.LogStart)
 	if err != nil {
 		return err
 	}
 	return m.record(ctx, Entry{Begin: &Begin{
-		Format: formatVersion, Source: m.source.name, SourceID: m.source.idText(), Target: m.o.Target,
+		Format: formatVersion, Source: m.source.Name, SourceID: m.source.IDText(), Target: m.o.Target,
 		Partitions: m.targetPartitions(), Starts: starts,
 	}})
 }
@@ -149,14 +151,14 @@ func (m *Migration) record(ctx context.Context, e Entry) error {
 func (m *Migration) checkSource() error {
 	b := m.state.begin
 	switch {
-	case b.Source != m.source.name:
-		return fmt.Errorf("%s is the target of a migration from %s, not from %s", b.Target, b.Source, m.source.name)
-	case b.SourceID != m.source.idText():
+	case b.Source != m.source.Name:
+		return fmt.Errorf("%s is the target of a migration from %s, not from %s", b.Target, b.Source, m.source.Name)
+	case b.SourceID != m.source.IDText():
 		return fmt.Errorf("topic %s was deleted and created again since the migration began: its id is %s, not %s",
-			b.Source, m.source.idText(), b.SourceID)
-	case len(m.source.leaders) != len(b.Starts):
+			b.Source, m.source.IDText(), b.SourceID)
+	case len(m.source.Leaders) != len(b.Starts):
 		return fmt.Errorf("topic %s has %d partitions now, and had %d when the migration began: delete %s and %s, "+
-			"and start again", b.Source, len(m.source.leaders), len(b.Starts), b.Target, JournalName(b.Target))
+			"and start again", b.Source, len(m.source.Leaders), len(b.Starts), b.Target, JournalName(b.Target))
 	case m.o.Partitions != 0 && m.o.Partitions != b.Partitions:
 		return fmt.Errorf("the migration has begun with %d partitions, not %d", b.Partitions, m.o.Partitions)
 	}
@@ -180,7 +182,7 @@ func (m *Migration) targetPartitions() int32 {
 	if m.o.Partitions > 0 {
 		return m.o.Partitions
 	}
-	return int32(len(m.source.leaders))
+	return int32(len(m.source.Leaders))
 }
 
 // checkCreation checks that the target could be created.
@@ -194,17 +196,17 @@ func (m *Migration) checkCreation(ctx context.Context) error {
 
 // checkEmpty checks that an existing topic can be the target.
 func (m *Migration) checkEmpty(ctx context.Context, t *topic, partitions int32) error {
-	if int32(len(t.leaders)) != partitions {
-		return fmt.Errorf("topic %s exists with %d partitions, not %d: delete it, or pass --partitions %d", t.name,
-			len(t.leaders), partitions, len(t.leaders))
+	if int32(len(t.Leaders)) != partitions {
+		return fmt.Errorf("topic %s exists with %d partitions, not %d: delete it, or pass --partitions %d", t.Name,
+			len(t.Leaders), partitions, len(t.Leaders))
 	}
-	ends, err := m.o.To.offsets(ctx, t, logEnd)
+	ends, err := m.o.To.offsets(ctx, t, kafkaadmin.LastStable)
 	if err != nil {
 		return err
 	}
 	if slices.Max(ends) > 0 {
 		return fmt.Errorf("topic %s holds records, or once did, that are not from a migration: "+
-			"delete it or choose another name", t.name)
+			"delete it or choose another name", t.Name)
 	}
 	return nil
 }
@@ -219,7 +221,7 @@ func (m *Migration) openTarget(ctx context.Context) error {
 		return err
 	case missing && known != "":
 		return fmt.Errorf("topic %s was deleted: delete %s, too, and start again", m.o.Target, JournalName(m.o.Target))
-	case known != "" && known != t.idText():
+	case known != "" && known != t.IDText():
 		return fmt.Errorf("topic %s was deleted and created again: delete it and %s, and start again", m.o.Target,
 			JournalName(m.o.Target))
 	case known == "":
@@ -228,7 +230,7 @@ func (m *Migration) openTarget(ctx context.Context) error {
 		}
 	}
 	m.target = t
-	m.place = newPlacer(len(m.source.leaders), len(t.leaders))
+	m.place = newPlacer(len(m.source.Leaders), len(t.Leaders))
 	configs, err := effectiveConfigs(ctx, m.o.To, m.o.Target)
 	if err != nil {
 		return err
@@ -279,5 +281,5 @@ func (m *Migration) makeTarget(ctx context.Context, t *topic) (*topic, error) {
 	if err := m.checkEmpty(ctx, t, m.state.begin.Partitions); err != nil {
 		return nil, err
 	}
-	return t, m.record(ctx, Entry{Target: &Created{ID: t.idText()}})
+	return t, m.record(ctx, Entry{Target: &Created{ID: t.IDText()}})
 }

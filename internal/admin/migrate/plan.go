@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 )
 
 // Plan is what a migration would do.
@@ -61,7 +63,7 @@ func MakePlan(ctx context.Context, o Options, read bool) (*Plan, error) {
 	if err := m.checkAppendHeader(ctx, values); err != nil {
 		p.Problems = append(p.Problems, err.Error())
 	}
-	if int(p.Partitions) != len(m.source.leaders) {
+	if int(p.Partitions) != len(m.source.Leaders) {
 		p.Notes = append(p.Notes, "the number of partitions changes: records are partitioned by key, "+
 			"each key keeps its order, and groups read some records again")
 	}
@@ -90,17 +92,17 @@ func (p *Plan) target(ctx context.Context, m *Migration) (map[string]string, err
 	} else if err := m.checkFresh(ctx); err != nil {
 		p.Problems = append(p.Problems, err.Error())
 	}
-	values, err := effectiveConfigs(ctx, m.o.From, m.source.name)
+	values, err := effectiveConfigs(ctx, m.o.From, m.source.Name)
 	if err != nil {
 		return nil, err
 	}
 	t, err := m.o.To.lookUp(ctx, m.o.Target)
 	if err == nil {
-		p.Exists, p.Partitions = true, int32(len(t.leaders))
-		if p.Configs, err = topicConfigs(ctx, m.o.To, t.name, true); err != nil {
+		p.Exists, p.Partitions = true, int32(len(t.Leaders))
+		if p.Configs, err = topicConfigs(ctx, m.o.To, t.Name, true); err != nil {
 			return nil, err
 		}
-		return effectiveConfigs(ctx, m.o.To, t.name)
+		return effectiveConfigs(ctx, m.o.To, t.Name)
 	}
 	if !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil, err
@@ -127,11 +129,11 @@ func (p *Plan) target(ctx context.Context, m *Migration) (map[string]string, err
 
 // partitions measures the source.
 func (p *Plan) partitions(ctx context.Context, m *Migration, values map[string]string) error {
-	starts, err := m.o.From.offsets(ctx, m.source, logStart)
+	starts, err := m.o.From.offsets(ctx, m.source, kafkaadmin.LogStart)
 	if err != nil {
 		return err
 	}
-	ends, err := m.o.From.offsets(ctx, m.source, logEnd)
+	ends, err := m.o.From.offsets(ctx, m.source, kafkaadmin.LastStable)
 	if err != nil {
 		return err
 	}
@@ -152,10 +154,10 @@ func (p *Plan) partitions(ctx context.Context, m *Migration, values map[string]s
 
 // sizes returns the source partitions' sizes as the brokers report them, or -1.
 func (m *Migration) sizes(ctx context.Context) []int64 {
-	sizes := make([]int64, len(m.source.leaders))
+	sizes := make([]int64, len(m.source.Leaders))
 	asked := kadm.TopicsSet{}
 	for p := range sizes {
-		asked.Add(m.source.name, int32(p))
+		asked.Add(m.source.Name, int32(p))
 	}
 	described, err := m.o.From.Admin.DescribeAllLogDirs(ctx, asked)
 	for p := range sizes {
@@ -165,7 +167,7 @@ func (m *Migration) sizes(ctx context.Context) []int64 {
 		}
 		described.Each(func(d kadm.DescribedLogDir) {
 			d.Topics.Each(func(one kadm.DescribedLogDirPartition) {
-				if one.Topic == m.source.name && int(one.Partition) == p {
+				if one.Topic == m.source.Name && int(one.Partition) == p {
 					sizes[p] = max(sizes[p], one.Size)
 				}
 			})
@@ -192,7 +194,7 @@ func (p *Plan) scan(ctx context.Context, m *Migration, one *SourcePlan, values m
 		for _, change := range slices.Sorted(maps.Keys(f.repaired)) {
 			if !noted[change] {
 				noted[change] = true
-				p.Notes = append(p.Notes, fmt.Sprintf("%s-%d, first at offset %d: %s", m.source.name, one.Partition,
+				p.Notes = append(p.Notes, fmt.Sprintf("%s-%d, first at offset %d: %s", m.source.Name, one.Partition,
 					f.repaired[change], change))
 			}
 		}

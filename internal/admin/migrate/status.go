@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 )
 
 // Status is the progress of a migration.
@@ -65,10 +67,10 @@ func readSnapshot(ctx context.Context, from, to *Cluster, target string, each fu
 	if s.target, err = to.lookUp(ctx, target); err != nil {
 		return nil, err
 	}
-	if s.source.idText() != s.state.begin.SourceID || s.target.idText() != s.state.targetID {
+	if s.source.IDText() != s.state.begin.SourceID || s.target.IDText() != s.state.targetID {
 		return nil, fmt.Errorf("migration to %s: a topic was deleted and created again", target)
 	}
-	s.ends, err = to.offsets(ctx, s.target, logEnd)
+	s.ends, err = to.offsets(ctx, s.target, kafkaadmin.LastStable)
 	return s, err
 }
 
@@ -78,7 +80,7 @@ func ReadStatus(ctx context.Context, from, to *Cluster, target string) (*Status,
 	if err != nil {
 		return nil, err
 	}
-	ends, err := from.offsets(ctx, s.source, logEnd)
+	ends, err := from.offsets(ctx, s.source, kafkaadmin.LastStable)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +114,7 @@ func Verify(ctx context.Context, from, to *Cluster, target string) ([]Checked, e
 	if err := v.advance(ctx); err != nil {
 		return nil, err
 	}
-	ends, err := to.offsets(ctx, s.target, logEnd)
+	ends, err := to.offsets(ctx, s.target, kafkaadmin.LastStable)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 )
 
 // Checked is what the verification of one partition of the target found. The checksums are SHA-256 over the records
@@ -46,16 +48,16 @@ type partitionCheck struct {
 }
 
 func newVerifier(ctx context.Context, from, to *Cluster, source, target *topic, j *topic) (*verifier, error) {
-	configs, err := effectiveConfigs(ctx, to, target.name)
+	configs, err := effectiveConfigs(ctx, to, target.Name)
 	if err != nil {
 		return nil, err
 	}
 	v := &verifier{
 		from: from, to: to, source: source, target: target, configs: configs,
-		place: newPlacer(len(source.leaders), len(target.leaders)),
+		place: newPlacer(len(source.Leaders), len(target.Leaders)),
 	}
 	v.reader = &journal{cluster: to, topic: j}
-	for p := range target.leaders {
+	for p := range target.Leaders {
 		v.parts = append(v.parts, &partitionCheck{
 			Checked: Checked{Partition: int32(p)}, source: sha256.New(), target: sha256.New(),
 		})
@@ -85,7 +87,7 @@ func (v *verifier) result() ([]Checked, error) {
 		}
 	}
 	if len(wrong) > 0 {
-		return all, fmt.Errorf("topics %s and %s differ: %s", v.source.name, v.target.name, strings.Join(wrong, "; "))
+		return all, fmt.Errorf("topics %s and %s differ: %s", v.source.Name, v.target.Name, strings.Join(wrong, "; "))
 	}
 	return all, nil
 }
@@ -139,7 +141,7 @@ func (v *verifier) load(ctx context.Context, round *Round) error {
 		v.slices[s.Partition] = records
 		for _, r := range records {
 			if !round.Replaces && !s.has(r.Offset) {
-				v.parts[v.place.place(r)].problem(fmt.Sprintf("%s-%d offset %d, which was not copied", v.source.name,
+				v.parts[v.place.place(r)].problem(fmt.Sprintf("%s-%d offset %d, which was not copied", v.source.Name,
 					r.Partition, r.Offset))
 			}
 		}
@@ -179,8 +181,8 @@ func (v *verifier) compare(original, copied *kgo.Record, p Piece, at int64) bool
 	c.source.Write(a)
 	c.target.Write(b)
 	if !bytes.Equal(a, b) || v.place.place(original) != p.Target {
-		c.problem(fmt.Sprintf("%s-%d offset %d, which is not %s-%d offset %d", v.target.name, p.Target, at,
-			v.source.name, p.Source, original.Offset))
+		c.problem(fmt.Sprintf("%s-%d offset %d, which is not %s-%d offset %d", v.target.Name, p.Target, at,
+			v.source.Name, p.Source, original.Offset))
 	}
 	return true
 }
@@ -197,12 +199,12 @@ func content(r *kgo.Record, ignoreTimestamp bool) []byte {
 // checkAbsence reports a missing record as a problem, unless it is below the target's log start or the target is
 // compacted.
 func (v *verifier) checkAbsence(ctx context.Context, target int32, absent int64) error {
-	starts, err := v.to.offsets(ctx, v.target, logStart)
+	starts, err := v.to.offsets(ctx, v.target, kafkaadmin.LogStart)
 	if err != nil {
 		return err
 	}
 	if absent >= starts[target] && !strings.Contains(v.configs["cleanup.policy"], "compact") {
-		v.parts[target].problem(fmt.Sprintf("%s-%d offset %d, which is missing", v.target.name, target, absent))
+		v.parts[target].problem(fmt.Sprintf("%s-%d offset %d, which is missing", v.target.Name, target, absent))
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ func TestAbortedRecordsAreNotRead(t *testing.T) {
 	p.RecordBatches = append(p.RecordBatches, transactional(t, 8, 1, "kept", false)...)
 	p.RecordBatches = append(p.RecordBatches, transactional(t, 7, 2, "", true)...)
 	p.AbortedTransactions = []kmsg.FetchResponseTopicPartitionAbortedTransaction{{ProducerID: 7, FirstOffset: 0}}
-	got, err := new(Cluster).decode(t.Context(), &topic{name: "t"}, &p, 0)
+	got, err := new(Cluster).decode(t.Context(), &topic{Name: "t"}, &p, 0)
 	if err != nil || len(got.records) != 1 || string(got.records[0].Value) != "kept" {
 		t.Fatalf("read %+v, %v", got.records, err)
 	}
@@ -47,7 +47,7 @@ func TestAbortedRecordsAreNotRead(t *testing.T) {
 		t.Errorf("next %d and end %d, want both at the last stable offset 3", got.next, got.end)
 	}
 	p.LastStableOffset = -1
-	if got, err := new(Cluster).decode(t.Context(), &topic{name: "t"}, &p, 0); err != nil || got.end != 9 {
+	if got, err := new(Cluster).decode(t.Context(), &topic{Name: "t"}, &p, 0); err != nil || got.end != 9 {
 		t.Errorf("a broker without transactions: ends at %d, %v", got.end, err)
 	}
 }

@@ -59,7 +59,7 @@ func convertMessages(data []byte, from int64) (batches []byte, next int64, err e
 		data = data[len(message.RecordBatches):]
 		var records []*kgo.Record // several if it is compressed
 		var end int64
-		records, end, err = kafkaadmin.Fetcher{}.Decode(message, next, decompressor)
+		records, end, err = kafkaadmin.Decode("", message, next, kafkaadmin.ReadCommitted, decompressor)
 		for _, r := range records {
 			ms := r.Timestamp.UnixMilli()
 			if r.Attrs.TimestampType() < 0 { // magic 0 has none
@@ -155,7 +155,7 @@ func open(raw []byte) (b *batch.Batch, _ error) {
 		b, err = batch.OpenForeign(raw)
 	}
 	if err != nil {
-		return nil, finalError{batchError{h.BaseOffset, h.LastOffset, err}}
+		return nil, kafkaadmin.Permanent(batchError{h.BaseOffset, h.LastOffset, err})
 	}
 	return b, nil
 }

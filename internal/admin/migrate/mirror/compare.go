@@ -85,8 +85,8 @@ func (m *Move) compareStep(ctx context.Context, active []*comparison, partitionB
 		}
 		from := func(p *partition) int64 { return p.skips.after(empty[p].at, p.sent) }
 		m.fetch(ctx, s, parts, reading{
-			FetchLimits: kafkaadmin.FetchLimits{Bytes: maxFetchBytes, PartitionBytes: partitionBytes, Wait: fetchWait},
-			offset:      from,
+			FetchOptions: kafkaadmin.FetchOptions{Bytes: maxFetchBytes, PartitionBytes: partitionBytes, Wait: fetchWait},
+			offset:       from,
 			take: func(p *partition, resp *kmsg.FetchResponseTopicPartition) error {
 				batches, next, err := p.skips.committed(resp, from(p))
 				empty[p].readers[s].reset(bytes.Clone(batches), next) // a slow partition must not hold the response

@@ -89,7 +89,8 @@ func (p *partition) unfinished() bool { return !p.located || p.end.Load() < p.go
 
 // round copies for roundLength, in one lane per broker of the source.
 func (m *Move) round(ctx context.Context, parts []*partition, follow bool) {
-	lanes := byLeader(source, slices.DeleteFunc(slices.Clone(parts), func(p *partition) bool { return !p.located }))
+	located := slices.DeleteFunc(working(parts), func(p *partition) bool { return !p.located })
+	lanes := m.exchange(source).ByLeader(located)
 	until := time.Now().Add(min(roundLength, m.o.Refresh))
 	var all sync.WaitGroup
 	for _, parts := range lanes {
@@ -148,12 +149,12 @@ func (l *lane) run(ctx context.Context, until time.Time) {
 // read fetches once. The partitions that have waited longest come first, because only the first is sure to get a batch.
 func (l *lane) read(ctx context.Context) load {
 	slices.SortStableFunc(l.parts, func(a, b *partition) int { return cmp.Compare(a.served, b.served) })
-	limits := kafkaadmin.FetchLimits{
+	limits := kafkaadmin.FetchOptions{
 		Bytes: l.budget, PartitionBytes: max(minFetchBytes, l.budget/int32(len(l.parts))), Wait: fetchWait,
 	}
 	got, began := load{chunks: map[*partition]chunk{}}, time.Now()
 	l.fetch(ctx, source, l.parts, reading{
-		FetchLimits: limits, offset: (*partition).fetchOffset,
+		FetchOptions: limits, offset: (*partition).fetchOffset,
 		take: func(p *partition, resp *kmsg.FetchResponseTopicPartition) error {
 			if !p.deletions.mayPass(p.topic, lastGapEnd(resp, p.fetchOffset())) {
 				p.deletions.due = true

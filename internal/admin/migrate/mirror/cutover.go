@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/admin/migrate"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/wait"
@@ -186,7 +187,7 @@ func (m *Move) promote(ctx context.Context, ends sourceEnds, result *CutoverResu
 		t.mirror, status.State = false, CutOver
 		result.Topics = append(result.Topics, status)
 	}
-	m.list(ctx, source, parts, highWatermark, func(p *partition, offset int64) { p.sourceHigh = offset })
+	m.list(ctx, source, parts, kafkaadmin.HighWatermark, func(p *partition, offset int64) { p.sourceHigh = offset })
 	for _, p := range parts {
 		if p.sourceHigh > ends[p] {
 			return fmt.Errorf("the topics are cut over, but a producer has just written to the source: topic %s, "+

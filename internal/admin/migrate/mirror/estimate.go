@@ -84,8 +84,8 @@ func (m *Move) sampleTopics(ctx context.Context, topics []*topic) (map[*topic]*s
 	for _, t := range topics {
 		parts = append(parts, t.parts...)
 	}
-	m.list(ctx, source, parts, logStart, func(p *partition, offset int64) { p.sourceStart.Store(offset) })
-	m.list(ctx, source, parts, lastStable, func(p *partition, offset int64) { p.sourceStable.Store(offset) })
+	m.list(ctx, source, parts, kafkaadmin.LogStart, func(p *partition, offset int64) { p.sourceStart.Store(offset) })
+	m.list(ctx, source, parts, kafkaadmin.LastStable, func(p *partition, offset int64) { p.sourceStable.Store(offset) })
 	length := func(p *partition) int64 { return p.sourceStable.Load() - p.sourceStart.Load() }
 	samples := map[*topic]*sample{}
 	for _, t := range topics {
@@ -111,8 +111,8 @@ func (m *Move) sampleTopics(ctx context.Context, topics []*topic) (map[*topic]*s
 func (m *Move) readSamples(ctx context.Context, parts []*partition, samples map[*topic]*sample) {
 	from := func(p *partition) int64 { return p.skips.after(p.sourceStart.Load(), p.sourceStable.Load()) }
 	r := reading{
-		FetchLimits: kafkaadmin.FetchLimits{Bytes: maxFetchBytes, PartitionBytes: sampleBytes, Wait: fetchWait},
-		offset:      from,
+		FetchOptions: kafkaadmin.FetchOptions{Bytes: maxFetchBytes, PartitionBytes: sampleBytes, Wait: fetchWait},
+		offset:       from,
 		take: func(p *partition, resp *kmsg.FetchResponseTopicPartition) error {
 			return samples[p.topic].read(resp, from(p), p.skips)
 		},

@@ -81,7 +81,8 @@ func (m *Move) followOnce(ctx context.Context) error {
 
 // followStarts deletes the records that the source has deleted, unless the target has its own retention.
 func (m *Move) followStarts(ctx context.Context, mirrors []topic) error {
-	req, parts := kmsg.NewPtrDeleteRecordsRequest(), map[partitionKey]*partition{}
+	req := kmsg.NewPtrDeleteRecordsRequest()
+	parts := map[partitionKey]*partition{}
 	for i := range mirrors {
 		t := kmsg.DeleteRecordsRequestTopic{Topic: mirrors[i].name}
 		for _, p := range mirrors[i].onTarget() {

@@ -169,8 +169,8 @@ func (m *Move) scan(ctx context.Context, p *partition, visit func(*record.Record
 	for progress := time.Now(); !ended && !p.failed(); {
 		at = p.skips.after(at, p.sourceStable.Load())
 		m.fetch(ctx, source, []*partition{p}, reading{
-			FetchLimits: kafkaadmin.FetchLimits{Bytes: maxFetchBytes, PartitionBytes: maxFetchBytes, Wait: fetchWait},
-			offset:      func(*partition) int64 { return at },
+			FetchOptions: kafkaadmin.FetchOptions{Bytes: maxFetchBytes, PartitionBytes: maxFetchBytes, Wait: fetchWait},
+			offset:       func(*partition) int64 { return at },
 			take: func(_ *partition, resp *kmsg.FetchResponseTopicPartition) error {
 				batches, next, err := p.skips.committed(resp, at)
 				if err != nil {

@@ -25,8 +25,8 @@ func (m *Move) tryNext(ctx context.Context, parts []*partition) {
 		var mu sync.Mutex
 		large := map[*partition]record.Record{}
 		m.fetch(ctx, source, some, reading{
-			FetchLimits: kafkaadmin.FetchLimits{Bytes: maxFetchBytes, PartitionBytes: sampleBytes, Wait: fetchWait},
-			offset:      (*partition).fetchOffset,
+			FetchOptions: kafkaadmin.FetchOptions{Bytes: maxFetchBytes, PartitionBytes: sampleBytes, Wait: fetchWait},
+			offset:       (*partition).fetchOffset,
 			take: func(p *partition, resp *kmsg.FetchResponseTopicPartition) error {
 				batches, _, err := p.skips.committed(resp, p.fetchOffset())
 				if err != nil {
@@ -92,7 +92,7 @@ func (p *Plan) addOddRecords(ctx context.Context, m *Move) error {
 	}
 	var mu sync.Mutex
 	first := map[*partition]int64{}
-	beyond := logOffset{timestamp: batch.MaxTableTimestamp + 1, isolation: readCommitted}
+	beyond := kafkaadmin.LogOffset{Timestamp: batch.MaxTableTimestamp + 1, Isolation: kafkaadmin.ReadCommitted}
 	m.list(ctx, source, parts, beyond, func(part *partition, offset int64) {
 		mu.Lock()
 		defer mu.Unlock()

@@ -21,9 +21,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/admin/migrate"
 	"github.com/korvet-io/korvet/internal/admin/migrate/schemacopy"
-	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Options describe a move.
@@ -199,24 +199,18 @@ const (
 
 // retry calls f until it succeeds, fails permanently or has failed for retryTimeout.
 func retry(ctx context.Context, f func() error) error {
-	for began := time.Now(); ; {
+	backoff := kafkaadmin.Backoff{Pause: retryPause, Timeout: retryTimeout}
+	return kafkaadmin.Retry(ctx, backoff, func() error {
 		err := f()
-		if err == nil || !retriable(err) || time.Since(began) > retryTimeout {
-			return err
+		if schemacopy.IsFinal(err) {
+			return kafkaadmin.Permanent(err)
 		}
-		if !wait.Sleep(ctx, retryPause) {
-			return ctx.Err()
-		}
-	}
+		return err
+	})
 }
 
-// finalError marks an error that no retry can fix.
-type finalError struct{ error }
-
-func finalf(format string, args ...any) error { return finalError{fmt.Errorf(format, args...)} }
-
-func (e finalError) Unwrap() error { return e.error }
-
-func retriable(err error) bool {
-	return !errors.As(err, new(finalError)) && !schemacopy.IsFinal(err) && migrate.Retriable(err)
+func permanentf(format string, args ...any) error {
+	return kafkaadmin.Permanent(fmt.Errorf(format, args...))
 }
+
+func retriable(err error) bool { return kafkaadmin.Retriable(err) && !schemacopy.IsFinal(err) }

@@ -43,6 +43,12 @@ type partition struct {
 	failure                   atomic.Pointer[failure]
 }
 
+// partitionKey identifies a partition in a response.
+type partitionKey struct {
+	topic string
+	index int32
+}
+
 func newPartition(t *topic, index int32, skipped []Skip) *partition {
 	p := &partition{topic: t, index: index, leaders: [2]int32{-1, -1}, epoch: -1, goal: -1}
 	p.skips = skipsOf(skipped, t.name, index)
@@ -105,7 +111,7 @@ func (m *Move) settle(parts []*partition) (failed bool) {
 
 // stopsTopic reports whether a failure of a partition would recur at every retry.
 func stopsTopic(err error) bool {
-	return errors.As(err, new(finalError)) || kafkaadmin.IsDenied(err) || errors.Is(err, kerr.InvalidRecord) ||
+	return kafkaadmin.IsPermanent(err) || kafkaadmin.IsDenied(err) || errors.Is(err, kerr.InvalidRecord) ||
 		errors.Is(err, kerr.InvalidTimestamp) || errors.Is(err, kerr.UnsupportedCompressionType)
 }
 
@@ -118,11 +124,11 @@ func isInvalid(err error) bool {
 // locate finds where the partitions continue, and checks that the source still has that position.
 func (m *Move) locate(ctx context.Context, parts []*partition) {
 	// In this order, neither new records nor a concurrent run can make the offsets contradict each other.
-	m.list(ctx, target, parts, logStart, func(p *partition, offset int64) { p.start.Store(offset) })
-	m.list(ctx, source, parts, logStart, func(p *partition, offset int64) { p.sourceStart.Store(offset) })
-	m.list(ctx, target, parts, highWatermark, func(p *partition, offset int64) { p.sent = offset })
-	m.list(ctx, source, parts, lastStable, func(p *partition, offset int64) { p.sourceStable.Store(offset) })
-	m.list(ctx, source, parts, highWatermark, func(p *partition, offset int64) { p.sourceHigh = offset })
+	m.list(ctx, target, parts, kafkaadmin.LogStart, func(p *partition, offset int64) { p.start.Store(offset) })
+	m.list(ctx, source, parts, kafkaadmin.LogStart, func(p *partition, offset int64) { p.sourceStart.Store(offset) })
+	m.list(ctx, target, parts, kafkaadmin.HighWatermark, func(p *partition, offset int64) { p.sent = offset })
+	m.list(ctx, source, parts, kafkaadmin.LastStable, func(p *partition, offset int64) { p.sourceStable.Store(offset) })
+	m.list(ctx, source, parts, kafkaadmin.HighWatermark, func(p *partition, offset int64) { p.sourceHigh = offset })
 	var tails []*comparison
 	for _, p := range working(parts) {
 		if err := m.position(p); err != nil {
@@ -134,7 +140,7 @@ func (m *Move) locate(ctx context.Context, parts []*partition) {
 	m.compare(ctx, tails, tailBytes)
 	for _, c := range tails {
 		if c.wrong > 0 {
-			c.fail(source, finalf("its log was truncated: %s; %s", c.firstProblem, startAgain))
+			c.fail(source, permanentf("its log was truncated: %s; %s", c.firstProblem, startAgain))
 		}
 	}
 	for _, p := range working(parts) {
@@ -158,14 +164,14 @@ func (m *Move) position(p *partition) error {
 	start := p.sourceStart.Load()
 	switch p.next = max(p.sent, start); {
 	case p.sent > p.sourceHigh:
-		return finalf("its log was truncated: it ends at offset %d, but %d was copied; %s", p.sourceHigh, p.sent-1,
+		return permanentf("its log was truncated: it ends at offset %d, but %d was copied; %s", p.sourceHigh, p.sent-1,
 			startAgain)
 	case p.sent >= start:
 	case p.sent == 0:
 		p.first.Store(start)
 	case strings.HasSuffix(p.topic.name, "-repartition"): // Kafka Streams deletes what it has processed
 	case !m.o.SkipExpired:
-		return finalf("offsets %d to %d expired or were deleted before they were copied; pass --skip-expired to "+
+		return permanentf("offsets %d to %d expired or were deleted before they were copied; pass --skip-expired to "+
 			"continue without them", p.sent, start-1)
 	case m.writable:
 		m.notice(fmt.Sprint("partition ", p.index, " ", p.topic.name),
@@ -178,7 +184,7 @@ func (m *Move) position(p *partition) error {
 // partition, no append would show that.
 func (m *Move) checkEnds(ctx context.Context) {
 	parts := slices.DeleteFunc(m.partitions(), func(p *partition) bool { return !p.located })
-	m.list(ctx, target, parts, highWatermark, func(p *partition, offset int64) { p.located = offset == p.sent })
+	m.list(ctx, target, parts, kafkaadmin.HighWatermark, func(p *partition, offset int64) { p.located = offset == p.sent })
 	m.settle(parts)
 }
 

@@ -168,7 +168,7 @@ func (m *Move) listTopics(ctx context.Context) (listed [2]map[string]*kmsg.Metad
 		}
 	}
 	if m.sourceCluster = clusters[source]; clusters[source] == clusters[target] {
-		return listed, finalf("%s and %s are the same cluster, and offsets can be kept only in another one",
+		return listed, permanentf("%s and %s are the same cluster, and offsets can be kept only in another one",
 			m.o.From.Name, m.o.To.Name)
 	}
 	return listed, nil

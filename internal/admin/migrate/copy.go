@@ -212,11 +212,10 @@ func readRange(ctx context.Context, c *Cluster, t *topic, partition int32, from,
 	const wait = 100 * time.Millisecond
 	var records []*kgo.Record
 	for empty := 0; from < to && empty < maxEmptyFetches; {
-		got, err := c.fetch(ctx, t, map[int32]int64{partition: from}, wait)
+		f, err := c.fetchOne(ctx, t, partition, from, wait)
 		if err != nil {
 			return nil, err
 		}
-		f := got[partition]
 		for _, r := range f.records {
 			if r.Offset < to {
 				records = append(records, r)

@@ -61,11 +61,10 @@ func createJournal(ctx context.Context, c *Cluster, target string) (*journal, er
 // read calls each for the entries from j.next to the log end, advancing j.next.
 func (j *journal) read(ctx context.Context, each func(offset int64, e Entry) error) error {
 	for {
-		got, err := j.cluster.fetch(ctx, j.topic, map[int32]int64{0: j.next}, 0)
+		f, err := j.cluster.fetchOne(ctx, j.topic, 0, j.next, 0)
 		if err != nil {
 			return fmt.Errorf("read journal: %w", err)
 		}
-		f := got[0]
 		for _, r := range f.records {
 			if r.Offset != j.next {
 				return fmt.Errorf("read journal: entry %d is missing", j.next)

@@ -186,11 +186,10 @@ func (p *Plan) scan(ctx context.Context, m *Migration, one *SourcePlan, values m
 	one.Records, one.Bytes = 0, 0
 	noted := map[string]bool{}
 	for at := one.Start; at < one.End; {
-		got, err := m.o.From.fetch(ctx, m.source, map[int32]int64{one.Partition: at}, 0)
+		f, err := m.o.From.fetchOne(ctx, m.source, one.Partition, at, 0)
 		if err != nil {
 			return err
 		}
-		f := got[one.Partition]
 		for _, change := range slices.Sorted(maps.Keys(f.repaired)) {
 			if !noted[change] {
 				noted[change] = true

@@ -108,7 +108,7 @@ type fetched struct {
 }
 
 // fetch reads partitions from the given offsets, waiting up to wait for the first record. A partition may return no
-// records. An offset below the log start skips to the log start.
+// records, and has no result if its broker throttles the client. An offset below the log start skips to the log start.
 func (c *Cluster) fetch(
 	ctx context.Context, t *topic, from map[int32]int64, wait time.Duration,
 ) (map[int32]fetched, error) {
@@ -130,6 +130,19 @@ func (c *Cluster) fetch(
 		})
 	})
 	return all, err
+}
+
+// fetchOne is fetch for one partition. It always has a result: a throttled fetch is repeated, which the client delays
+// for as long as the broker has asked.
+func (c *Cluster) fetchOne(
+	ctx context.Context, t *topic, partition int32, from int64, wait time.Duration,
+) (fetched, error) {
+	for {
+		got, err := c.fetch(ctx, t, map[int32]int64{partition: from}, wait)
+		if f, served := got[partition]; served || err != nil {
+			return f, err
+		}
+	}
 }
 
 // remaining returns the requests of the partitions that have no result yet.

@@ -28,11 +28,14 @@ func intendedFilters(typed acl.Filter) (list []acl.Filter) {
 	literal.Resource, literal.Name = typed.ResourceType, text(typed.ResourceName)
 	intended, _ := acladmin.Intended(literal) // lists that are too long to add are taken literally
 	for _, b := range intended {
-		if f := typed; b != literal {
-			f.ResourceName, f.Principal = replace(f.ResourceName, b.Name), replace(f.Principal, b.Principal)
-			f.Host = replace(f.Host, b.Host)
-			list = append(list, f)
+		if b == literal {
+			continue
 		}
+		f := typed
+		f.ResourceName = replace(f.ResourceName, b.Name)
+		f.Principal = replace(f.Principal, b.Principal)
+		f.Host = replace(f.Host, b.Host)
+		list = append(list, f)
 	}
 	return list
 }

@@ -52,7 +52,9 @@ func nextStep(cmd *cobra.Command, err error) string {
 		return "The broker closed the connection. It may have stopped, or it requires TLS or a login: " +
 			"use a profile, --command-config or the --tls and --sasl flags."
 	}
-	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" || kerr.IsRetriable(err) {
+	failed, ok := errors.AsType[*net.OpError](err)
+	unreachable := ok && failed.Op == "dial"
+	if unreachable || kerr.IsRetriable(err) {
 		return "Run 'korvet doctor' with the broker's settings to check Redis, the store and the advertised addresses."
 	}
 	return ""

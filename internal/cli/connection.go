@@ -89,14 +89,17 @@ func (e *env) resolveConnections(flags *pflag.FlagSet) {
 // resolve reads the files that the flags name and chooses the brokers. Each file is read once, because it may be a
 // pipe.
 func (f *connectionFlags) resolve(e *env, changed func(string) bool) (err error) {
-	fileFlag, source := "--"+f.prefix+"command-config", "--"+f.prefix+"bootstrap-server"
+	fileFlag := "--" + f.prefix + "command-config"
+	source := "--" + f.prefix + "bootstrap-server"
 	f.named = changed(f.prefix + "bootstrap-server")
 	if address := f.variable(e, config.BootstrapVariable); !f.named && f.prefix == "" && address != "" {
-		f.bootstrap, f.named, source = address, true, config.BootstrapVariable
+		f.bootstrap, f.named = address, true
+		source = config.BootstrapVariable
 	}
 	f.properties = clientconfig.Properties{}
 	if f.commandConfig != "" {
-		if f.properties, err = clientconfig.Load(f.commandConfig); err != nil {
+		f.properties, err = clientconfig.Load(f.commandConfig)
+		if err != nil {
 			return fmt.Errorf("%s: %w", fileFlag, err)
 		}
 	}
@@ -187,18 +190,23 @@ var errNoTimeout = usageError{errors.New("--timeout must be greater than 0")}
 
 // applySecurityFlags overrides the properties with the TLS and SASL flags, and sets the protocol.
 func (f *connectionFlags) applySecurityFlags(tlsGiven bool) (err error) {
-	if f.protocol, err = f.properties.Protocol(); err != nil {
+	f.protocol, err = f.properties.Protocol()
+	if err != nil {
 		return err
 	}
 	fromProfile := f.profile != nil && f.commandConfig == ""
-	f.protocol.TLS = f.tls || f.protocol.TLS && !(tlsGiven && fromProfile)
+	overridesProfile := tlsGiven && fromProfile
+	if f.tls || overridesProfile {
+		f.protocol.TLS = f.tls
+	}
 	for i, flag := range securityFlags {
 		value := f.values[i]
 		if value == "" {
 			continue
 		}
 		if flag.resolve != nil {
-			if value, err = flag.resolve(value); err != nil {
+			value, err = flag.resolve(value)
+			if err != nil {
 				return fmt.Errorf("--%s%s: %w", f.prefix, flag.name, err)
 			}
 		}

@@ -36,7 +36,8 @@ func (f *recordFilter) compile() (err error) {
 	if f.filter.IgnoreCase && f.filter.Value == "" {
 		return errors.New(`--ignore-case needs --search; in --filter, write lower(value.name) == "text"`)
 	}
-	if f.filter.Expression, err = messages.CompileExpression(f.expression); err != nil {
+	f.filter.Expression, err = messages.CompileExpression(f.expression)
+	if err != nil {
 		return fmt.Errorf("--filter: %w", err)
 	}
 	return nil
@@ -47,7 +48,8 @@ func (f *recordFilter) matches(ctx context.Context, r *kgo.Record) (bool, error)
 	if matches || err != nil {
 		return matches, err
 	}
-	if f.skipped++; f.decoder == nil && !f.warned && messages.NamesSchema(r, schema.Value) {
+	f.skipped++
+	if f.decoder == nil && !f.warned && messages.NamesSchema(r, schema.Value) {
 		f.warn("some values seem to be encoded with a schema: add --decode to search their fields")
 		f.warned = true
 	}

@@ -47,7 +47,8 @@ type startOffsets = map[string]map[int32]kgo.Offset
 // count offsets. It moves an offset beyond the end to that end: kgo would reset it to the start, which is right only
 // for a committed offset that has expired.
 func (f *consumeFlags) adjustStart(ctx context.Context, offsets startOffsets) (startOffsets, error) {
-	if f.groupStart.EpochOffset().Offset <= 0 && f.last == 0 || f.fromTime != "" {
+	atLogBound := f.groupStart.EpochOffset().Offset <= 0 && f.last == 0
+	if atLogBound || f.fromTime != "" {
 		return offsets, nil
 	}
 	client, err := f.connect(ctx, "korvet-consume")
@@ -129,9 +130,11 @@ func (f *consumeFlags) poll(
 			continue
 		}
 		err := fmt.Errorf("consume as group %s: %w", kafkaadmin.Name(f.group), failure.Err)
-		if code, ok := errors.AsType[*kerr.Error](err); ok &&
-			(!code.Retriable && !isRebalance(err) || code == kerr.UnknownTopicID) {
-			return nil, err
+		if code, ok := errors.AsType[*kerr.Error](err); ok {
+			permanent := !code.Retriable && !isRebalance(err)
+			if permanent || code == kerr.UnknownTopicID {
+				return nil, err
+			}
 		}
 		warn(err.Error() + "; retrying")
 	}
@@ -199,8 +202,10 @@ func (f *consumeFlags) isBehind(
 	committed := map[int32]int64{}
 	var unread []int32
 	for partition, offset := range offsets {
-		if committed[partition] = offset.At; offset.At < 0 {
-			committed[partition], unread = math.MaxInt64, append(unread, partition)
+		committed[partition] = offset.At
+		if offset.At < 0 {
+			committed[partition] = math.MaxInt64
+			unread = append(unread, partition)
 		}
 	}
 	behind, err := f.hasRecords(ctx, client, messages.Query{Topic: topic, From: messages.Resume(committed)})

@@ -34,7 +34,8 @@ type recordPrinter struct {
 
 func newRecordPrinter(ctx context.Context, out io.Writer, asJSON bool, separator string) *recordPrinter {
 	p := &recordPrinter{buffer: bufio.NewWriterSize(interruptibleWriter{ctx, out}, 64<<10), separator: separator}
-	if p.out = p.buffer; isTerminal(out) {
+	p.out = p.buffer
+	if isTerminal(out) {
 		p.out = escape.Writer(p.buffer)
 	}
 	if asJSON {

@@ -30,7 +30,8 @@ func (f *consumeFlags) parseRange() error {
 	if err := cmp.Or(f.parseStart(start), f.parseEnd(end)); err != nil {
 		return err
 	}
-	switch f.query.Follow = !f.exitAtEnd; {
+	f.query.Follow = !f.exitAtEnd
+	switch {
 	case f.query.Until == nil:
 	case f.group != "":
 		return errors.New("--until-time and the end of an --offset range cannot be combined with --group")

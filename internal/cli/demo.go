@@ -119,7 +119,8 @@ func (f *demoFlags) run(ctx context.Context, e *env) error {
 func (f *demoFlags) options(e *env) (app.Options, error) {
 	if f.dataDir == "" {
 		var err error
-		if f.dataDir, err = redisproc.DefaultDir("demo"); err != nil {
+		f.dataDir, err = redisproc.DefaultDir("demo")
+		if err != nil {
 			return app.Options{}, fmt.Errorf("%w: name one with --data-dir", err)
 		}
 	}

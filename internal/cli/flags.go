@@ -64,7 +64,8 @@ func normalizeInt(text string) (string, error) {
 func normalizeInts(text string) (_ string, err error) {
 	items := strings.Split(strings.ReplaceAll(text, ";", ","), ",")
 	for i := range items {
-		if items[i], err = normalizeInt(items[i]); err != nil {
+		items[i], err = normalizeInt(items[i])
+		if err != nil {
 			return "", err
 		}
 	}
@@ -93,9 +94,11 @@ func parseTopicConfigs(flags []string, warn func(string)) (map[string]*string, e
 	configs := map[string]*string{}
 	for _, flag := range flags {
 		name, text, ok := strings.Cut(flag, "=")
-		if name = units.Trim(name); !ok || name == "" {
+		name = units.Trim(name)
+		if !ok || name == "" {
 			return nil, fmt.Errorf("--config %s: write it as name=value", flag)
-		} else if strings.Contains(text, "=") {
+		}
+		if strings.Contains(text, "=") {
 			return nil, fmt.Errorf("--config %s: repeat --config for each setting", flag)
 		}
 		value, err := topics.ParseSetting(name, text)

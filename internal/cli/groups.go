@@ -65,7 +65,8 @@ func newGroups(e *env) *cobra.Command {
 				return usageError{err}
 			}
 			e.warnAboutNames("group", f.groups...)
-			if f.delete || f.deleteOffsets || f.reset.execute && !f.create {
+			resets := f.reset.execute && !f.create
+			if f.delete || f.deleteOffsets || resets {
 				f.announce(e)
 			}
 			return f.withClient(cmd.Context(), "korvet-groups", f.timeout,

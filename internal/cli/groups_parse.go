@@ -70,7 +70,8 @@ func (f *groupsFlags) parseFilters(args []string) error {
 
 func canonicalize(flag string, values, known []string) error {
 	for i, v := range values {
-		if values[i] = canonicalWord(v, known); values[i] == "" {
+		values[i] = canonicalWord(v, known)
+		if values[i] == "" {
 			return fmt.Errorf("--%s %s: choose from %s", flag, v, strings.Join(known, ", "))
 		}
 	}

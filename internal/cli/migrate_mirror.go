@@ -165,10 +165,12 @@ func (j migrateJob) runMirror(ctx context.Context, e *env) (err error) {
 		}
 	}
 	if f.fromRegistry.address != "" {
-		if o.FromRegistry, err = openRegistry(ctx, e, f.fromRegistry, j.flags.connectionFlags); err != nil {
+		o.FromRegistry, err = openRegistry(ctx, e, f.fromRegistry, j.flags.connectionFlags)
+		if err != nil {
 			return err
 		}
-		if o.ToRegistry, err = openRegistry(ctx, e, f.toRegistry, j.flags.target); err != nil {
+		o.ToRegistry, err = openRegistry(ctx, e, f.toRegistry, j.flags.target)
+		if err != nil {
 			return err
 		}
 	}

@@ -86,18 +86,22 @@ func (p migratePrinter) mirrorStatus(s *mirror.Status) error {
 	if p.json {
 		return printJSON(p.out, s)
 	}
-	rows, mirroring := [][]string{{"topic", "state", "partitions", "behind"}}, false
+	rows := [][]string{{"topic", "state", "partitions", "behind"}}
+	mirroring := false
 	for _, t := range s.Topics {
 		row := []string{t.Topic, string(t.State), "-", "-"}
 		if t.State == mirror.Mirroring {
-			row[2], row[3], mirroring = strconv.Itoa(len(t.Partitions)), number(&t.Behind), true
+			row[2] = strconv.Itoa(len(t.Partitions))
+			row[3] = number(&t.Behind)
+			mirroring = true
 		}
 		rows = append(rows, row)
 	}
 	if err := p.table(rows); err != nil {
 		return err
 	}
-	switch text := behindText(s.Behind, s.SecondsLeft); {
+	text := behindText(s.Behind, s.SecondsLeft)
+	switch {
 	case s.SecondsLeft == nil:
 		fmt.Fprintln(p.out, text+", and not catching up")
 	case s.Behind > 0, s.CaughtUp && mirroring:

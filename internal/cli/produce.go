@@ -91,7 +91,8 @@ func (f *produceFlags) run(ctx context.Context, e *env, topic string) (err error
 		return err
 	}
 	defer p.client.Close()
-	if f.input.encoders, err = f.encode.encoders(ctx, e, &f.connectionFlags); err != nil {
+	f.input.encoders, err = f.encode.encoders(ctx, e, &f.connectionFlags)
+	if err != nil {
 		return err
 	}
 	if isTerminal(in) {

@@ -79,13 +79,15 @@ func (c *chunker) sendPending() {
 		var refused []pendingRecord
 		for _, p := range queue[:n] {
 			if n > 1 && errors.Is(p.err, kerr.MessageTooLarge) {
-				refused, c.limit = append(refused, p), bytes/2
+				refused = append(refused, p)
+				c.limit = bytes / 2
 				continue
 			}
 			c.failed = c.failed || p.err != nil
 			p.done(p.err)
 		}
-		if queue = queue[n:]; len(refused) > 0 {
+		queue = queue[n:]
+		if len(refused) > 0 {
 			queue = append(refused, queue...)
 		}
 		if c.limit == 0 {

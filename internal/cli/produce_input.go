@@ -55,8 +55,10 @@ func (f *recordInput) define(flags *pflag.FlagSet) {
 }
 
 func (f *recordInput) validate(changed func(string) bool) error {
-	f.hasKey, f.hasPartition, f.separator, f.format = changed("key"), changed("partition"), expandTabs(f.separator),
-		strings.ToLower(f.format)
+	f.hasKey = changed("key")
+	f.hasPartition = changed("partition")
+	f.separator = expandTabs(f.separator)
+	f.format = strings.ToLower(f.format)
 	switch {
 	case !slices.Contains([]string{"lines", "json", "raw"}, f.format):
 		return fmt.Errorf("--format must be lines, json or raw, not %q", f.format)
@@ -169,14 +171,16 @@ func (f *recordInput) parse(text []byte) (r *kgo.Record, err error) {
 		if bytes.HasPrefix(bytes.TrimSpace(text), []byte("[")) {
 			return nil, errors.New("--format json takes JSON objects, not an array: unpack it with jq '.[]'")
 		}
-		if r, err = parseJSONRecord(text); err != nil {
+		r, err = parseJSONRecord(text)
+		if err != nil {
 			return nil, fmt.Errorf(`%w; --format json takes records like {"key":"text","value":"text"}, `+
 				`so leave it out to send each line as a value`, err)
 		}
 	}
 	if f.separator != "" {
 		var found bool
-		if r.Key, r.Value, found = bytes.Cut(text, []byte(f.separator)); !found {
+		r.Key, r.Value, found = bytes.Cut(text, []byte(f.separator))
+		if !found {
 			return nil, fmt.Errorf("%.40q has no %q after a key: correct the line or --key-separator", text,
 				f.separator)
 		}
@@ -195,9 +199,11 @@ func (f *recordInput) parse(text []byte) (r *kgo.Record, err error) {
 }
 
 func parseJSONRecord(text []byte) (*kgo.Record, error) {
-	if text = bytes.TrimSpace(text); !utf8.Valid(text) { // the decoder would replace bytes silently
+	text = bytes.TrimSpace(text)
+	if !utf8.Valid(text) { // the decoder would replace bytes silently
 		return nil, errors.New("the line is not UTF-8")
-	} else if !json.Valid(text) || text[0] != '{' {
+	}
+	if !json.Valid(text) || text[0] != '{' {
 		return nil, errors.New("the line is not a JSON object")
 	}
 	var r decodedRecord
@@ -221,7 +227,8 @@ func readLines(in io.Reader, each func(line int, text []byte) error) error {
 	} else if err != nil {
 		return err
 	}
-	if in = buffered; first[0] >= 0xef {
+	in = buffered
+	if first[0] >= 0xef { // it may begin a byte order mark
 		in = transform.NewReader(in, unicode.BOMOverride(transform.Nop))
 	}
 	scanner := bufio.NewScanner(in)
@@ -258,7 +265,8 @@ func lineSplitter() bufio.SplitFunc {
 			end = []byte("\r")
 		}
 		line, rest, found := bytes.Cut(data, end)
-		if len(data) == 0 || !found && !atEOF {
+		incomplete := !found && !atEOF
+		if len(data) == 0 || incomplete {
 			return 0, nil, nil
 		}
 		first = false

@@ -75,7 +75,10 @@ func (p *producer) run(ctx context.Context, read func(send func(line int, r *kgo
 	})()
 	rejected, reject := context.WithCancelCause(context.Background()) // keeps the first failure of a record
 	defer reject(nil)
-	fail := func(err error) { reject(err); stopReading(io.EOF) }
+	fail := func(err error) {
+		reject(err)
+		stopReading(io.EOF)
+	}
 	p.chunks.client, p.chunks.ctx = p.client, waiting
 	go func() {
 		stopReading(cmp.Or(read(func(line int, r *kgo.Record) error {
@@ -86,7 +89,8 @@ func (p *producer) run(ctx context.Context, read func(send func(line int, r *kgo
 		}), io.EOF))
 	}()
 	<-reading.Done()
-	if p.chunks.flush(); waiting.Err() != nil || p.client.Flush(waiting) != nil {
+	p.chunks.flush()
+	if waiting.Err() != nil || p.client.Flush(waiting) != nil {
 		return fmt.Errorf("%s may or may not be stored: %w", count(int(p.sent.Load()-p.acked.Load()), "record"),
 			context.Cause(waiting))
 	}

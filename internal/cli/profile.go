@@ -113,10 +113,12 @@ func newProfileList(e *env) *cobra.Command {
 func (e *env) listProfiles() ([]profileSummary, error) {
 	names, namesErr := e.profiles().Names()
 	current, currentErr := e.selectedProfile()
-	list, failures := []profileSummary{}, errors.Join(namesErr, currentErr)
+	failures := errors.Join(namesErr, currentErr)
+	list := []profileSummary{}
 	for _, name := range names {
 		p, err := e.profiles().Load(name, e.warn)
-		if failures = errors.Join(failures, err); err != nil {
+		if err != nil {
+			failures = errors.Join(failures, err)
 			continue
 		}
 		summary := profileSummary{Name: name, Current: name == current, Bootstrap: redact.Text(p.Bootstrap),

@@ -43,11 +43,15 @@ certificates, keys and tokens stay in their files, and are read by each command.
 		names, err := e.profiles().Names()
 		if err != nil {
 			return err
-		} else if slices.Contains(names, args[0]) {
+		}
+		if slices.Contains(names, args[0]) {
 			return fmt.Errorf("profile %s exists: change it with 'korvet profile set'", args[0])
-		} else if err := f.save(cmd, e, args[0]); err != nil {
+		}
+		if err := f.save(cmd, e, args[0]); err != nil {
 			return err
-		} else if *use || len(names) == 0 && !cmd.Flags().Changed("use") {
+		}
+		useByDefault := len(names) == 0 && !cmd.Flags().Changed("use")
+		if *use || useByDefault {
 			return e.useProfile(args[0])
 		}
 		fmt.Fprintf(e.out, "Select it with --profile %s or 'korvet profile use %[1]s'.\n", args[0])

@@ -42,7 +42,9 @@ func (e *env) startProgress(text string) *progress {
 		return text
 	}
 	if isTerminal(e.err) && variable(e.vars, "TERM") != "dumb" {
-		p.terminal, e.out, e.err = e.err, progressWriter{p, e.out}, progressWriter{p, e.err}
+		p.terminal = e.err
+		e.out = progressWriter{p, e.out}
+		e.err = progressWriter{p, e.err}
 		go p.run()
 	}
 	return p

@@ -54,7 +54,8 @@ func (f *recoverFlags) run(ctx context.Context, e *env) error {
 	defer e.startProgress("recovering topics from their tables").stop()
 	options := direct.RecoverOptions{Version: version(), DryRun: f.dryRun, Backup: f.backup, Out: e.err}
 	plan, err := direct.Recover(ctx, c, options)
-	if plan == nil || err != nil && !errors.Is(err, recovery.ErrRefused) {
+	failed := err != nil && !errors.Is(err, recovery.ErrRefused)
+	if plan == nil || failed {
 		return err
 	}
 	out := recovered{Plan: plan, DryRun: f.dryRun, Done: err == nil && !f.dryRun}

@@ -76,7 +76,8 @@ func (f *registryFlag) url(e *env, c *connectionFlags) (*url.URL, error) {
 		address = scheme + address
 	}
 	parsed, err := url.Parse(strings.TrimSuffix(address, "/"))
-	if err != nil || parsed.Host == "" || parsed.Scheme != "http" && parsed.Scheme != "https" {
+	isHTTP := err == nil && (parsed.Scheme == "http" || parsed.Scheme == "https")
+	if !isHTTP || parsed.Host == "" {
 		return nil, errors.New("--schema-registry must be a URL such as http://broker:8080")
 	}
 	return parsed, nil

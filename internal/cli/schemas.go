@@ -52,9 +52,11 @@ func (f *schemasFlags) bind(
 		if len(args) > 0 {
 			args[0] = units.Trim(args[0])
 		}
-		if len(args) < least || len(args) > most || len(args) > 0 && args[0] == "" {
+		blank := len(args) > 0 && args[0] == ""
+		if len(args) < least || len(args) > most || blank {
 			return usageError{fmt.Errorf("the command is: korvet schemas %s", cmd.Use)}
-		} else if f.timeout <= 0 {
+		}
+		if f.timeout <= 0 {
 			return errNoTimeout
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
@@ -167,9 +169,11 @@ unless --permanent is set.`,
 	version := cmd.Flags().String("version", "", "delete only this `version`")
 	permanent := cmd.Flags().Bool("permanent", false, "also stop serving the schemas by id")
 	return f.bind(e, cmd, 1, 1, func(ctx context.Context, r schemas.Registry, args []string) (err error) {
-		subject, number := args[0], 0
+		subject := args[0]
+		number := 0
 		if cmd.Flags().Changed("version") {
-			if number, err = parseVersion("--version", *version); err != nil {
+			number, err = parseVersion("--version", *version)
+			if err != nil {
 				return err
 			}
 		}

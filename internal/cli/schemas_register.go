@@ -48,7 +48,8 @@ func (f *schemaFileFlags) bind(
 func (f *schemaFileFlags) read(e *env, path string) (s schemas.Document, err error) {
 	file := schemas.File{Name: path}
 	if f.format != "" {
-		if file.Format, err = schema.ParseFormat(units.Trim(f.format)); err != nil {
+		file.Format, err = schema.ParseFormat(units.Trim(f.format))
+		if err != nil {
 			return s, usageError{fmt.Errorf("--type: %w", err)}
 		}
 	}
@@ -63,7 +64,8 @@ func (f *schemaFileFlags) read(e *env, path string) (s schemas.Document, err err
 	if !utf8.Valid(file.Content) {
 		return s, fmt.Errorf("%s is not text in UTF-8 or UTF-16", path)
 	}
-	if s, err = file.Document(e.warn); err != nil {
+	s, err = file.Document(e.warn)
+	if err != nil {
 		return s, usageError{err}
 	}
 	for _, flag := range f.references {

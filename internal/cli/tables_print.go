@@ -85,7 +85,9 @@ func lagOf(t *inspect.Table) string {
 			continue
 		}
 		known = true
-		records, bytes, ms = records+p.Log.Lag, bytes+p.Log.LagBytes, max(ms, p.Log.LagMs)
+		records += p.Log.Lag
+		bytes += p.Log.LagBytes
+		ms = max(ms, p.Log.LagMs)
 	}
 	if !known {
 		return "-"

@@ -140,7 +140,8 @@ func (f *topicsFlags) run(ctx context.Context, client *kgo.Client, configs map[s
 	}
 	list := make([]describedTopic, len(described))
 	for i, d := range described {
-		if list[i].Description = d; f.all {
+		list[i].Description = d
+		if f.all {
 			var failure error
 			list[i].Settings, failure = topics.Settings(ctx, admin, d.Topic)
 			err = errors.Join(err, failure)

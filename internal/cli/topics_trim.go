@@ -69,7 +69,8 @@ TIME is one of
 
 // oneTopic requires one argument, a topic's name, and removes its padding in place.
 func oneTopic(_ *cobra.Command, args []string) error {
-	switch trimEach(args); {
+	trimEach(args)
+	switch {
 	case len(args) == 0 || args[0] == "":
 		return usageError{errors.New("the topic's name is missing")}
 	case len(args) > 1:
@@ -97,7 +98,8 @@ func (f *trimFlags) job(topic string, changed func(string) bool, now time.Time) 
 		return job, nil
 	}
 	var err error
-	if job.Before, err = units.ParseTime(f.before, now); err != nil {
+	job.Before, err = units.ParseTime(f.before, now)
+	if err != nil {
 		return job, fmt.Errorf("--before: %q %w", f.before, err)
 	}
 	return job, nil

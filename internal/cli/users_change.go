@@ -37,7 +37,7 @@ func (a userAction) command(e *env) *cobra.Command {
 		if len(args) != 1 { // not quoted: the second might be a password
 			return usageError{fmt.Errorf("%s takes one user name", cmd.CommandPath())}
 		}
-		name, credentials := args[0], []users.Change(nil)
+		name := args[0]
 		if a.skipError == useradmin.ErrExists {
 			var warnings []string
 			name, warnings = useradmin.ParseName(name)
@@ -47,8 +47,10 @@ func (a userAction) command(e *env) *cobra.Command {
 		} else {
 			e.warnAboutNames("the user name", name) // it may have been created with padding, by another tool
 		}
+		var credentials []users.Change
 		if a.password {
-			if credentials, err = password.credentials(cmd.Context(), e, name); err != nil {
+			credentials, err = password.credentials(cmd.Context(), e, name)
+			if err != nil {
 				return usageError{err}
 			}
 		}
@@ -110,8 +112,8 @@ func (f *passwordFlags) credentials(ctx context.Context, e *env, name string) ([
 		if err != nil {
 			return nil, err
 		}
-		if changes[i], err = users.SetPassword(name, password,
-			users.Parameters{Mechanism: m, Iterations: f.iterations}); err != nil {
+		changes[i], err = users.SetPassword(name, password, users.Parameters{Mechanism: m, Iterations: f.iterations})
+		if err != nil {
 			return nil, err
 		}
 	}

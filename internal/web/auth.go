@@ -90,7 +90,8 @@ func (a *Auth) require(
 				reject(w, r, err)
 				return
 			}
-			if caller.Principal = id.Principal; mechanism == sessionMechanism {
+			caller.Principal = id.Principal
+			if mechanism == sessionMechanism {
 				ctx = context.WithValue(ctx, sessionKey{}, true)
 			}
 		}
@@ -108,13 +109,17 @@ func (a *Auth) login(r *http.Request, check checkFunc) (mechanism string, id *se
 	attempt := security.Attempt{Listener: ListenerName, Remote: r.RemoteAddr}
 	if a.RequireCertificate && !hasCertificate(r) {
 		attempt.Mechanism, attempt.Err = security.TLSMechanism, errNoCertificate
-	} else if attempt.Mechanism, id, attempt.Err = check(ctx, r); attempt.Err == nil {
+	} else {
+		attempt.Mechanism, id, attempt.Err = check(ctx, r)
+	}
+	if attempt.Err == nil {
 		attempt.Principal = id.Principal
 	}
 	if errors.Is(attempt.Err, errNoCredentials) { // not a failed login: many clients wait for the challenge
 		return "", nil, attempt.Err
 	}
-	if a.OnLogin(attempt); attempt.Err != nil {
+	a.OnLogin(attempt)
+	if attempt.Err != nil {
 		time.Sleep(a.FailureDelay) // not cancellable: a client can end the context by half-closing, and still read
 	}
 	return attempt.Mechanism, id, attempt.Err
@@ -124,7 +129,8 @@ func hasCertificate(r *http.Request) bool { return r.TLS != nil && len(r.TLS.Ver
 
 func (a *Auth) checkRequest(ctx context.Context, r *http.Request) (mechanism string, id *security.Identity, err error) {
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	switch token = strings.TrimSpace(token); {
+	token = strings.TrimSpace(token)
+	switch {
 	case strings.EqualFold(scheme, "Basic"):
 		name, password, _ := r.BasicAuth()
 		id, err = a.checkPassword(ctx, name, password)

@@ -114,7 +114,8 @@ func (a *Auth) checkConsoleRequest(ctx context.Context, r *http.Request) (string
 	var id *security.Identity
 	cookie, err := a.sessionCookie(r)
 	if cookie != nil {
-		if id, err = a.Users().CheckSession(cookie.Value); err == nil {
+		id, err = a.Users().CheckSession(cookie.Value)
+		if err == nil {
 			return sessionMechanism, id, nil
 		}
 	}

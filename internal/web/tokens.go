@@ -87,7 +87,9 @@ func (a *Auth) checkClientSecret(ctx context.Context, name, password string) (*s
 	id, err := a.checkPassword(ctx, name, password)
 	decodedName, nameErr := url.QueryUnescape(name)
 	decodedPassword, passwordErr := url.QueryUnescape(password)
-	if err == nil || nameErr != nil || passwordErr != nil || decodedName == name && decodedPassword == password {
+	decodable := nameErr == nil && passwordErr == nil
+	unchanged := decodedName == name && decodedPassword == password
+	if err == nil || !decodable || unchanged {
 		return id, err
 	}
 	return a.checkPassword(ctx, decodedName, decodedPassword)

@@ -12,7 +12,8 @@ func (p Properties) HTTP(ctx context.Context, protocol Protocol) (*http.Client, 
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	if protocol.TLS {
 		var err error
-		if transport.TLSClientConfig, err = p.tlsConfig(); err != nil {
+		transport.TLSClientConfig, err = p.tlsConfig()
+		if err != nil {
 			return nil, nil, err
 		}
 	}

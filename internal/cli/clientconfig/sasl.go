@@ -58,7 +58,10 @@ func (p Properties) mechanismName() string {
 }
 
 func (p Properties) usesOAuth() bool {
-	return p.mechanismName() == "OAUTHBEARER" || p.mechanismName() == "" && p[TokenEndpoint] != ""
+	if name := p.mechanismName(); name != "" {
+		return name == "OAUTHBEARER"
+	}
+	return p[TokenEndpoint] != ""
 }
 
 func (p Properties) credentials() (user, password string) {

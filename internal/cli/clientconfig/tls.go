@@ -48,7 +48,8 @@ func (p Properties) authorities() (*x509.CertPool, error) {
 	if err != nil || data == nil {
 		return nil, err
 	}
-	if data, err = storeToPEM(data, p["ssl.truststore.password"], ""); err != nil {
+	data, err = storeToPEM(data, p["ssl.truststore.password"], "")
+	if err != nil {
 		return nil, err
 	}
 	pool := x509.NewCertPool()
@@ -65,12 +66,16 @@ func (p Properties) certificates() ([]tls.Certificate, error) {
 		return nil, err
 	}
 	key, err := fileOrInline(p["ssl.key.location"], cmp.Or(p["ssl.key.pem"], p["ssl.keystore.key"]))
-	if err != nil || chain == nil && key == nil {
+	if err != nil {
 		return nil, err
+	}
+	if chain == nil && key == nil {
+		return nil, nil
 	}
 	keyPassword := cmp.Or(p["ssl.key.password"], p["ssl.keystore.password"])
 	if key == nil {
-		if chain, err = storeToPEM(chain, p["ssl.keystore.password"], keyPassword); err != nil {
+		chain, err = storeToPEM(chain, p["ssl.keystore.password"], keyPassword)
+		if err != nil {
 			return nil, err
 		}
 		key = chain

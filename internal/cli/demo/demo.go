@@ -145,7 +145,8 @@ func (r *run) connect(ctx context.Context) error {
 		return err
 	}
 	if r.opt.Endpoints.Catalog != "" {
-		if r.purchases, err = preparePurchases(ctx, admin, r.opt.Endpoints.HTTP); err != nil {
+		r.purchases, err = preparePurchases(ctx, admin, r.opt.Endpoints.HTTP)
+		if err != nil {
 			r.noteError(err) // the data directory of an earlier release needs `korvet upgrade`
 		}
 	}

@@ -141,13 +141,19 @@ func (s *Shop) order(c *customer, e *event) {
 	for _, l := range c.cart {
 		c.owed += l.Cents * int64(l.Quantity)
 	}
-	e.Type, e.Order, e.Lines, e.Total, e.Currency = "order", c.order, c.cart, c.owed, "EUR"
+	e.Type = "order"
+	e.Order = c.order
+	e.Lines = c.cart
+	e.Total, e.Currency = c.owed, "EUR"
 	c.cart = nil
 }
 
 func (s *Shop) pay(c *customer, e *event) {
-	e.Type, e.Order, e.Total, e.Currency, e.Method, e.Status = "payment", c.order, c.owed, "EUR",
-		pick(s.random, methods), "captured"
+	e.Type = "payment"
+	e.Order = c.order
+	e.Total, e.Currency = c.owed, "EUR"
+	e.Method = pick(s.random, methods)
+	e.Status = "captured"
 	if s.random.IntN(20) == 0 {
 		e.Status = "declined" // the next event of this customer retries it
 		return

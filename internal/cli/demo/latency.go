@@ -54,7 +54,8 @@ func (l *latencies) percentiles(quantiles ...float64) []time.Duration {
 	for k, quantile := range quantiles {
 		left := int64(math.Ceil(quantile * float64(total)))
 		for i := 0; i < bucketCount && left > 0; i++ {
-			if left -= sum[i]; left <= 0 {
+			left -= sum[i]
+			if left <= 0 {
 				result[k] = time.Duration(math.Pow(bucketGrowth, float64(i)+0.5) * float64(time.Microsecond))
 			}
 		}

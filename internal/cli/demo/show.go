@@ -63,16 +63,19 @@ func (r *run) sample(ctx context.Context, previous Sample) Sample {
 	s.P50, s.P99 = p[0], p[1]
 	r.latency.next()
 	var err error
-	if s.RedisMemory, err = r.opt.Memory(ctx); err != nil {
+	s.RedisMemory, err = r.opt.Memory(ctx)
+	if err != nil {
 		s.RedisMemory = -1
 	}
 	copy(s.Partitions, previous.Partitions)
 	r.sampleGroup(ctx, &s)
 	r.sampleOffsets(ctx, &s)
-	if s.Tier, err = r.opt.Tier(ctx); err != nil {
+	s.Tier, err = r.opt.Tier(ctx)
+	if err != nil {
 		s.Tier = previous.Tier
 	}
-	s.Tier.Codec, s.Tier.L0Bytes = r.codec, r.opt.L0Bytes()
+	s.Tier.Codec = r.codec
+	s.Tier.L0Bytes = r.opt.L0Bytes()
 	r.mu.Lock()
 	s.LastEvent, s.LastProblem = r.lastEvent, r.lastProblem
 	r.mu.Unlock()

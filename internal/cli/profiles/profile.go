@@ -36,11 +36,13 @@ func (s Store) Load(name string, warn func(string)) (p Profile, err error) {
 		return p, err
 	}
 	p = Profile{Name: name, Path: path}
-	if p.Properties, err = clientconfig.Load(path); err != nil {
+	p.Properties, err = clientconfig.Load(path)
+	if err != nil {
 		return p, err
 	}
 	var addressErr, protocolErr error
-	if p.Bootstrap, addressErr = p.Properties.Bootstrap(); p.Bootstrap == "" && addressErr == nil {
+	p.Bootstrap, addressErr = p.Properties.Bootstrap()
+	if p.Bootstrap == "" && addressErr == nil {
 		addressErr = errors.New("it has no line bootstrap.servers=HOST:PORT")
 	}
 	p.Protocol, protocolErr = p.Properties.Protocol()
@@ -48,7 +50,9 @@ func (s Store) Load(name string, warn func(string)) (p Profile, err error) {
 		return p, fmt.Errorf("read profile %s: %w", path, err)
 	}
 	names := slices.Sorted(maps.Keys(p.Properties))
-	if mode := info.Mode(); mode&0o022 != 0 || mode&0o044 != 0 && slices.ContainsFunc(names, secretProperty.MatchString) {
+	othersWrite := info.Mode()&0o022 != 0
+	othersReadSecrets := info.Mode()&0o044 != 0 && slices.ContainsFunc(names, secretProperty.MatchString)
+	if othersWrite || othersReadSecrets {
 		warn(fmt.Sprintf("other users have access to profile %s: run 'chmod 600 %s'", name, path))
 	}
 	if unknown := len(slices.DeleteFunc(names, usedProperty.MatchString)); unknown > 0 { // one may be a stray password
@@ -85,7 +89,8 @@ func (s Store) Save(p Profile) (string, error) {
 func (s Store) resolvePaths(properties clientconfig.Properties, dir string) {
 	for name, value := range properties {
 		path, isURL := strings.CutPrefix(value, "file:")
-		isPath := strings.HasSuffix(name, ".location") || name == clientconfig.TokenEndpoint && isURL
+		isTokenFile := name == clientconfig.TokenEndpoint && isURL
+		isPath := strings.HasSuffix(name, ".location") || isTokenFile
 		if !isPath || path == "" || filepath.IsAbs(path) {
 			continue
 		}
@@ -101,10 +106,13 @@ func (s Store) resolvePaths(properties clientconfig.Properties, dir string) {
 func (p Profile) Masked() map[string]string {
 	masked := map[string]string{}
 	for name, value := range p.Properties {
-		if !usedProperty.MatchString(name) {
+		switch {
+		case !usedProperty.MatchString(name):
 			masked[name] = "(ignored)"
-		} else if masked[name] = redact.Text(value); secretProperty.MatchString(name) {
+		case secretProperty.MatchString(name):
 			masked[name] = redact.Mask
+		default:
+			masked[name] = redact.Text(value)
 		}
 	}
 	return masked

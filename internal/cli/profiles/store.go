@@ -40,9 +40,10 @@ type Store struct {
 // Open takes the values of XDG_CONFIG_HOME and HOME. It reads nothing.
 func Open(configHome, home string) Store {
 	if !filepath.IsAbs(configHome) {
-		if configHome = filepath.Join(home, ".config"); home == "" {
+		if home == "" {
 			return Store{}
 		}
+		configHome = filepath.Join(home, ".config")
 	}
 	return Store{filepath.Join(configHome, "korvet", "profiles"), home}
 }

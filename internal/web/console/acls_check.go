@@ -90,7 +90,8 @@ type accessForm struct {
 
 // accessPage keeps the form on the page while it is incomplete or wrong.
 func accessPage(q *request) (form accessForm, err error) {
-	if form.Decision, err = checkAccess(q); err == nil || describeError(err).Code != http.StatusBadRequest {
+	form.Decision, err = checkAccess(q)
+	if err == nil || describeError(err).Code != http.StatusBadRequest {
 		return form, err
 	}
 	if q.query.Has("operation") {

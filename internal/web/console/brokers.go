@@ -106,7 +106,9 @@ func (d *brokerDetail) addListeners(n metadata.Node) {
 
 func (q *request) matchingSettings(all []BrokerSetting) (list []BrokerSetting) {
 	for _, s := range all {
-		if s.Value, s.Doc = redact.Text(s.Value), plainText(s.Doc); q.matches(s.Name) || q.matches(s.Doc) {
+		s.Value = redact.Text(s.Value)
+		s.Doc = plainText(s.Doc)
+		if q.matches(s.Name) || q.matches(s.Doc) {
 			list = append(list, s)
 		}
 	}

@@ -151,7 +151,8 @@ func (q *request) statuses(nodes []metadata.Node, topic string) []BrokerStatus {
 	for i, n := range nodes {
 		running.Go(func() {
 			var err error
-			if all[i], err = q.Status(q.ctx, n.ID, topic); err != nil {
+			all[i], err = q.Status(q.ctx, n.ID, topic)
+			if err != nil {
 				all[i].Problems = []string{"no response, so the charts lack its traffic"}
 			}
 		})

@@ -47,10 +47,11 @@ func commonLines(a, b []string) [][2]int {
 	// reached[d][i] is how far into a the texts match with d edits, of which i are removals.
 	var reached [][]int
 	start := func(d, i int) (x, previous int) {
-		switch {
-		case d == 0:
+		if d == 0 {
 			return 0, 0
-		case i == 0 || i < d && reached[d-1][i-1] < reached[d-1][i]:
+		}
+		additionReachesFurther := i > 0 && i < d && reached[d-1][i-1] < reached[d-1][i]
+		if i == 0 || additionReachesFurther {
 			return reached[d-1][i], i
 		}
 		return reached[d-1][i-1] + 1, i - 1
@@ -63,7 +64,8 @@ func commonLines(a, b []string) [][2]int {
 			for x < len(a) && y < len(b) && a[x] == b[y] {
 				x, y = x+1, y+1
 			}
-			if reached[d][i] = x; x < len(a) || y < len(b) {
+			reached[d][i] = x
+			if x < len(a) || y < len(b) {
 				continue
 			}
 			var matches [][2]int

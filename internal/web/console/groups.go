@@ -157,7 +157,8 @@ func (q *request) groupSurvey(topic string) survey {
 			list, err := q.summarizeGroups(chunk, topic)
 			problem = cmp.Or(problem, err)
 			for _, g := range list {
-				if f.set("members", g.Name, int64(g.Members)); g.Lag != nil {
+				f.set("members", g.Name, int64(g.Members))
+				if g.Lag != nil {
 					f.set("lag", g.Name, *g.Lag)
 				}
 			}

@@ -60,8 +60,9 @@ func (c *Console) refusal(r *http.Request) string {
 func (c *Console) allowsHost(host string) bool {
 	hostname := func(s string) string { return strings.ToLower((&url.URL{Host: s}).Hostname()) }
 	name := hostname(host)
-	address, err := netip.ParseAddr(name) // a zone can be any text, and the host is copied into snippets
-	return err == nil && address.Zone() == "" || name == "localhost" ||
+	address, err := netip.ParseAddr(name)
+	isAddress := err == nil && address.Zone() == "" // a zone can be any text, and the host is copied into snippets
+	return isAddress || name == "localhost" ||
 		slices.ContainsFunc(c.opt.Hosts, func(h string) bool { return hostname(h) == name })
 }
 

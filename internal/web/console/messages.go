@@ -106,7 +106,8 @@ func readMessages(q *request) error {
 	out, reported := json.NewEncoder(q.w), time.Now()
 	query.OnProgress = func(p messages.Progress) {
 		if time.Since(reported) > progressInterval {
-			_, reported = out.Encode(messageEvent{Progress: &p}), time.Now()
+			_ = out.Encode(messageEvent{Progress: &p})
+			reported = time.Now()
 		}
 		_ = http.NewResponseController(q.w).Flush()
 	}
@@ -117,9 +118,10 @@ func readMessages(q *request) error {
 	if done.Next == nil { // it failed before anything was written
 		return err
 	}
+	done.Cursor = formatCursor(done.Next, t.Partitions)
 	last := messageEvent{Done: &done}
 	timeLimit := err == context.DeadlineExceeded && (done.Scanned > 0 || done.AtEnd) // a wrapped one is a failed fetch
-	if done.Cursor = formatCursor(done.Next, t.Partitions); err != nil && !timeLimit {
+	if err != nil && !timeLimit {
 		last = messageEvent{Error: describeError(q.explain(err))}
 	}
 	_ = out.Encode(last)
@@ -147,7 +149,8 @@ func (m messageQuery) read(q *request, partitions int32, send func(*message) err
 	for _, item := range newest.Items {
 		err = cmp.Or(err, send(item))
 	}
-	if done.Progress = newest.Progress; !newest.AtEnd {
+	done.Progress = newest.Progress
+	if !newest.AtEnd {
 		done.Older = formatCursor(newest.Older, partitions)
 	}
 	return done, err

@@ -77,10 +77,12 @@ func parseMessageQuery(q *request, t *metadata.Topic) (m messageQuery, err error
 func parseFilter(q *request) (f messages.Filter, err error) {
 	get := q.query.Get
 	f = messages.Filter{Key: get("key"), Value: get("value"), Header: get("header")}
-	if f.IgnoreCase, err = strconv.ParseBool(cmp.Or(get("ignore_case"), "false")); err != nil {
+	f.IgnoreCase, err = strconv.ParseBool(cmp.Or(get("ignore_case"), "false"))
+	if err != nil {
 		return f, invalid("ignore_case must be true or false")
 	}
-	if f.Expression, err = messages.CompileExpression(get("filter")); err != nil {
+	f.Expression, err = messages.CompileExpression(get("filter"))
+	if err != nil {
 		return f, invalid("the filter is not valid: %v", err)
 	}
 	return f, nil

@@ -38,7 +38,8 @@ type callerSchemas struct {
 // Schema implements schema.Source for one goroutine.
 func (c *callerSchemas) Schema(ctx context.Context, id schema.ID) (_ *schema.Schema, err error) {
 	if c.view == nil {
-		if c.view, err = c.q.Registry.View(ctx, c.q.access); err != nil {
+		c.view, err = c.q.Registry.View(ctx, c.q.access)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -77,7 +78,8 @@ func (q *request) decodeInto(m *message, decoder *messages.Decoder, r *kgo.Recor
 
 // encoder returns the latest schema of a subject, or nil if the name is empty.
 func (q *request) encoder(subject, message string) (*messages.Encoder, error) {
-	if subject = units.Trim(subject); subject == "" {
+	subject = units.Trim(subject)
+	if subject == "" {
 		return nil, nil
 	}
 	view, err := q.registryView()

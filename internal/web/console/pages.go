@@ -115,9 +115,11 @@ func (c *Console) servePage(p page) http.HandlerFunc {
 			return
 		}
 		status := http.StatusOK
-		if v.Data = data; err != nil {
+		v.Data = data
+		if err != nil {
 			e := describeError(err)
-			v.Page, v.Data, status = "error", e, e.Code
+			v.Page, v.Data = "error", e
+			status = e.Code
 		}
 		c.render(w, status, v)
 	}

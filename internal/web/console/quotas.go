@@ -65,9 +65,11 @@ func (s quotaSummary) Entity() string {
 func (q *request) quotaEntity() (e quota.Entity, err error) {
 	for name, s := range map[string]*quota.Selector{"user": &e.User, "client_id": &e.Client} {
 		s.Name = q.query.Get(name)
-		if s.Default, err = strconv.ParseBool(cmp.Or(q.query.Get("default_"+name), "false")); err != nil {
+		s.Default, err = strconv.ParseBool(cmp.Or(q.query.Get("default_"+name), "false"))
+		if err != nil {
 			return e, invalid("default_%s must be true or false", name)
-		} else if s.Default && s.Name != "" {
+		}
+		if s.Default && s.Name != "" {
 			return e, invalid("give %s or default_%[1]s, not both", name)
 		}
 	}
@@ -128,22 +130,29 @@ func parseLimit(kind quota.Kind, text string) (float64, error) {
 // alterQuota returns the limits that it has set.
 func alterQuota(q *request, change quotaChange) (_ quotaSummary, err error) {
 	wanted := quotaadmin.Quota{Limits: map[quota.Kind]float64{}}
-	if wanted.Entity, err = q.quotaEntity(); err != nil {
+	wanted.Entity, err = q.quotaEntity()
+	if err != nil {
 		return quotaSummary{}, err
-	} else if len(change.Limits) == 0 {
+	}
+	if len(change.Limits) == 0 {
 		return quotaSummary{}, invalid("nothing to change: give at least one limit")
 	}
 	for kind, text := range change.Limits {
 		if !kind.Known() {
 			return quotaSummary{}, invalid("unknown limit %q: see %s/openapi.yaml", kind, apiPrefix)
-		} else if wanted.Limits[kind] = 0; text == nil {
+		}
+		if text == nil {
+			wanted.Limits[kind] = 0 // removes the limit
 			continue
 		}
-		if wanted.Limits[kind], err = parseLimit(kind, *text); err != nil {
+		limit, err := parseLimit(kind, *text)
+		if err != nil {
 			return quotaSummary{}, err
-		} else if err := kind.Validate(wanted.Limits[kind]); err != nil {
+		}
+		if err := kind.Validate(limit); err != nil {
 			return quotaSummary{}, invalid("%v", err)
 		}
+		wanted.Limits[kind] = limit
 	}
 	if change.ValidateOnly {
 		return summarizeQuota(wanted), nil

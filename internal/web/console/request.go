@@ -63,7 +63,8 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, op operation) (res
 		return nil, errors.New("the broker is starting, or waiting for Redis: /readyz has the reason")
 	}
 	defer context.AfterFunc(q.Running, cancel)()
-	if q.changes = op.media == "" && r.Method != http.MethodGet; !q.changes {
+	q.changes = op.media == "" && r.Method != http.MethodGet
+	if !q.changes {
 		go q.cancelDuringOutage(cancel)
 	}
 	for _, slots := range c.semaphores(q, op) {
@@ -78,7 +79,8 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, op operation) (res
 		}
 	}
 	q.Metadata.Cluster.Revalidate(ctx)
-	if q.access, err = c.opt.Access(ctx); err != nil {
+	q.access, err = c.opt.Access(ctx)
+	if err != nil {
 		return nil, err
 	}
 	q.kafka, err = q.Client(security.CallerFrom(ctx), clientOptions()...)

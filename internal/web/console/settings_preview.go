@@ -17,7 +17,8 @@ func parseConfigs(typed map[string]*string) (configs map[string]*string, warning
 	configs, warnings = map[string]*string{}, []string{}
 	for _, key := range slices.Sorted(maps.Keys(typed)) {
 		name, text := units.Trim(key), typed[key]
-		if configs[name] = nil; text == nil {
+		if text == nil {
+			configs[name] = nil
 			continue
 		}
 		value, err := topics.ParseSetting(name, *text)
@@ -58,7 +59,8 @@ const (
 
 func previewSettings(q *request, r previewRequest) (preview settingsPreview, err error) {
 	preview.Losses = []loss{}
-	if preview.Configs, preview.Warnings, err = parseConfigs(r.Configs); err != nil || r.Topic == "" {
+	preview.Configs, preview.Warnings, err = parseConfigs(r.Configs)
+	if err != nil || r.Topic == "" {
 		return preview, err
 	}
 	t, err := q.topicNamed(r.Topic, acl.AlterConfigs)
@@ -89,7 +91,9 @@ func (q *request) effectiveAfter(t *metadata.Topic, change map[string]*string) (
 	wanted := map[string]string{}
 	maps.Copy(wanted, t.Configs)
 	for name, value := range change {
-		if delete(wanted, name); value != nil {
+		if value == nil {
+			delete(wanted, name)
+		} else {
 			wanted[name] = *value
 		}
 	}
@@ -104,8 +108,9 @@ func (q *request) effectiveAfter(t *metadata.Topic, change map[string]*string) (
 func lossCauses(old, next *topicconfig.Effective) (causes []string) {
 	lowered := func(old, next int64) bool { return next >= 0 && (old < 0 || next < old) }
 	limited := next.RetentionMs >= 0 || next.RetentionBytes >= 0
-	if next.Delete && (!old.Delete && limited ||
-		lowered(old.RetentionMs, next.RetentionMs) || lowered(old.RetentionBytes, next.RetentionBytes)) {
+	beginsToDelete := !old.Delete && limited
+	keepsLess := lowered(old.RetentionMs, next.RetentionMs) || lowered(old.RetentionBytes, next.RetentionBytes)
+	if next.Delete && (beginsToDelete || keepsLess) {
 		causes = append(causes, byRetention)
 	}
 	if next.Compact && (!old.Compact || next.MinCompactionLagMs < old.MinCompactionLagMs) {

@@ -66,14 +66,21 @@ func (q *request) snippets(table, location string) []snippet {
 	if q.http.TLS != nil || q.http.Header.Get("X-Forwarded-Proto") == "https" {
 		scheme = "https"
 	}
-	duckDB, pyIceberg, spark := "AUTHORIZATION_TYPE 'none'", "", ""
-	if q.opt.Auth != nil {
-		duckDB, pyIceberg, spark = "CLIENT_ID 'USER', CLIENT_SECRET 'PASSWORD'", `, credential="USER:PASSWORD"`,
-			fmt.Sprintf(sparkOption, "credential=USER:PASSWORD")
-	} else if q.opt.CatalogToken {
-		duckDB, pyIceberg, spark = "TOKEN 'TOKEN'", `, token="TOKEN"`, fmt.Sprintf(sparkOption, "token=TOKEN")
+	var duckDB, pyIceberg, spark string // each engine's login
+	switch {
+	case q.opt.Auth != nil:
+		duckDB = "CLIENT_ID 'USER', CLIENT_SECRET 'PASSWORD'"
+		pyIceberg = `, credential="USER:PASSWORD"`
+		spark = fmt.Sprintf(sparkOption, "credential=USER:PASSWORD")
+	case q.opt.CatalogToken:
+		duckDB = "TOKEN 'TOKEN'"
+		pyIceberg = `, token="TOKEN"`
+		spark = fmt.Sprintf(sparkOption, "token=TOKEN")
+	default:
+		duckDB = "AUTHORIZATION_TYPE 'none'"
 	}
-	uri, namespace := scheme+"://"+q.http.Host+"/iceberg", q.Storage.Namespace
+	uri := scheme + "://" + q.http.Host + "/iceberg"
+	namespace := q.Storage.Namespace
 	store := storeSetupOf(location)
 	return []snippet{
 		{"DuckDB", fmt.Sprintf(duckDBSnippet, uri, duckDB, namespace, table, store.duckDB)},

@@ -155,7 +155,8 @@ func getSubject(q *request) (*subjectDetail, error) {
 		return nil, err
 	}
 	d := new(subjectDetail)
-	if d.Subject, d.Versions, err = q.subject(schemas, nameInPath(q.http, "subject")); err != nil {
+	d.Subject, d.Versions, err = q.subject(schemas, nameInPath(q.http, "subject"))
+	if err != nil {
 		return nil, err
 	}
 	if err := q.selectVersions(schemas, d); err != nil {
@@ -185,12 +186,12 @@ func (q *request) selectVersions(schemas *registry.View, d *subjectDetail) error
 	}
 	d.Selected = *selected
 	var previous int64
-	if i := slices.IndexFunc(d.Versions, func(v subjectVersion) bool {
-		return v.Version < selected.Version && !v.Deleted
-	}); i >= 0 {
+	isEarlier := func(v subjectVersion) bool { return v.Version < selected.Version && !v.Deleted }
+	if i := slices.IndexFunc(d.Versions, isEarlier); i >= 0 {
 		previous = int64(d.Versions[i].Version)
 	}
-	if number, err = q.integer("compare", previous, 0, math.MaxInt32); err == nil && number > 0 {
+	number, err = q.integer("compare", previous, 0, math.MaxInt32)
+	if err == nil && number > 0 {
 		d.Compared, err = read(number)
 	}
 	return err

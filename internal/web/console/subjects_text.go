@@ -58,7 +58,11 @@ func (d *subjectDetail) compareTexts() {
 // indented only after the cut, because deep nesting multiplies its size.
 func splitSchema(text string, isJSON bool) (lines []string, cut bool) {
 	var broken bytes.Buffer
-	if isJSON = isJSON && json.Indent(&broken, []byte(text), "", "") == nil; isJSON {
+	if isJSON {
+		err := json.Indent(&broken, []byte(text), "", "")
+		isJSON = err == nil
+	}
+	if isJSON {
 		text = broken.String()
 	}
 	depth := 0

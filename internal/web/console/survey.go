@@ -137,7 +137,8 @@ func (q *request) survey(caller security.Caller, s survey) (_ figures, err error
 	var cancel func()
 	q.ctx, cancel = context.WithTimeout(q.Running, surveyTimeout)
 	defer cancel()
-	if q.kafka, err = q.Client(caller, clientOptions()...); err != nil {
+	q.kafka, err = q.Client(caller, clientOptions()...)
+	if err != nil {
 		return nil, err
 	}
 	defer q.kafka.Close()

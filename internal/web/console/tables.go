@@ -83,7 +83,11 @@ type tableList struct {
 func listTables(q *request) (*tableList, error) {
 	all := slices.DeleteFunc(slices.Clone(q.Metadata.Topics.All()), func(t *metadata.Topic) bool {
 		table, ok := q.Metadata.Tables.TableOf(t.ID)
-		return !ok || !q.matches(t.Name) && !q.matches(table.Name) || !q.access.Allows(acl.Read, acl.Topic, t.Name)
+		if !ok {
+			return true
+		}
+		matches := q.matches(t.Name) || q.matches(table.Name)
+		return !matches || !q.access.Allows(acl.Read, acl.Topic, t.Name)
 	})
 	by := columns[*metadata.Topic]{
 		"topic": func(t *metadata.Topic) sortKey { return byText(t.Name) },

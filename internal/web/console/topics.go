@@ -60,7 +60,8 @@ func (q *request) summarize(t *metadata.Topic, usage []inspect.Usage) topicSumma
 	table, _ := q.Metadata.Tables.TableOf(t.ID)
 	s := topicSummary{Name: t.Name, Partitions: t.Partitions, Internal: t.Internal(), Table: table.Name,
 		Totals: totalsOf(t, usage)}
-	if c := &t.Config; q.access.Allows(acl.DescribeConfigs, acl.Topic, t.Name) {
+	if q.access.Allows(acl.DescribeConfigs, acl.Topic, t.Name) {
+		c := &t.Config
 		s.Policy = &topicPolicy{c.Layout.String(), c.StorageCompression, c.Compact, c.RetentionMs, c.Overflowed}
 		if !c.Delete {
 			s.Policy.RetentionMs = -1
@@ -98,8 +99,8 @@ type topicDetail struct {
 
 // UsesL0 reports whether the page needs a column for L0.
 func (d *topicDetail) UsesL0() bool {
-	return d.Topic.Policy != nil && d.Topic.Policy.Layout == "shared" ||
-		slices.ContainsFunc(d.Partitions, func(p partition) bool { return p.L0.Bytes > 0 })
+	shared := d.Topic.Policy != nil && d.Topic.Policy.Layout == "shared"
+	return shared || slices.ContainsFunc(d.Partitions, func(p partition) bool { return p.L0.Bytes > 0 })
 }
 
 type partition struct {
@@ -125,10 +126,11 @@ func getTopic(q *request) (*topicDetail, error) {
 	if err != nil {
 		return nil, err
 	}
-	d, nodes := &topicDetail{Topic: q.summarize(t, usage[t.Name]), Partitions: []partition{}, Paging: paging},
-		q.Metadata.Cluster.Nodes()
+	d := &topicDetail{Topic: q.summarize(t, usage[t.Name]), Partitions: []partition{}, Paging: paging}
+	nodes := q.Metadata.Cluster.Nodes()
 	if table := tables[t.Name]; table != nil {
-		if d.TableBytes = table.Bytes; table.Problem != "" {
+		d.TableBytes = table.Bytes
+		if table.Problem != "" {
 			d.Warning = q.warning(errors.New("the table's sizes are missing: " + table.Problem))
 		}
 	}
@@ -141,7 +143,8 @@ func getTopic(q *request) (*topicDetail, error) {
 	if t.Config.StorageCompression != "none" {
 		var plain, stored int64
 		for _, s := range q.statuses(nodes, t.Name) {
-			plain, stored = plain+s.ValueBytes, stored+s.StoredValueBytes
+			plain += s.ValueBytes
+			stored += s.StoredValueBytes
 		}
 		d.Ratio = float64(plain) / float64(max(1, stored))
 	}
@@ -165,9 +168,11 @@ type changedTopic struct {
 
 func createTopic(q *request, t newTopic) (c changedTopic, err error) {
 	o := topics.CreateOptions{Partitions: t.Partitions, ReplicationFactor: -1}
-	if o.Configs, c.Warnings, err = parseConfigs(t.Configs); err == nil {
-		c.Result, err = only(topics.Create(q.ctx, q.admin, []string{units.Trim(t.Name)}, o))
+	o.Configs, c.Warnings, err = parseConfigs(t.Configs)
+	if err != nil {
+		return c, err
 	}
+	c.Result, err = only(topics.Create(q.ctx, q.admin, []string{units.Trim(t.Name)}, o))
 	return c, err
 }
 
@@ -175,7 +180,8 @@ func alterTopic(q *request, change topicChange) (c changedTopic, err error) {
 	if change.Partitions == 0 && len(change.Configs) == 0 {
 		return c, invalid("nothing to change: send partitions or configs")
 	}
-	if change.Configs, c.Warnings, err = parseConfigs(change.Configs); err != nil {
+	change.Configs, c.Warnings, err = parseConfigs(change.Configs)
+	if err != nil {
 		return c, err
 	}
 	o := topics.AlterOptions{Partitions: change.Partitions}

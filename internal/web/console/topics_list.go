@@ -48,10 +48,12 @@ func listTopics(q *request) (*topicList, error) {
 	if !withInternal {
 		list.Hidden, internal = len(internal), nil
 	}
-	all, by := append(own, internal...), q.topicColumns()
+	all := append(own, internal...)
+	by := q.topicColumns()
 	sortErr := addSurveyed(q, all, by, topicSurvey(), topicName, "offsets", "redis", "size")
 	var page []*metadata.Topic
-	if page, list.Paging, err = sortedPage(q, all, by); err != nil {
+	page, list.Paging, err = sortedPage(q, all, by)
+	if err != nil {
 		return nil, err
 	}
 	list.Warning = q.warning(cmp.Or(sortErr, q.addTopics(list, page)))
@@ -87,7 +89,8 @@ func (q *request) addTopics(list *topicList, page []*metadata.Topic) error {
 	}
 	for _, t := range page {
 		s := q.summarize(t, usage[t.Name])
-		if s.Bytes = sizeOf(s.Totals, tables[t.Name]); s.Totals != nil && s.Bytes == nil {
+		s.Bytes = sizeOf(s.Totals, tables[t.Name])
+		if s.Totals != nil && s.Bytes == nil {
 			err = cmp.Or(err, fmt.Errorf("the table of topic %s cannot be read", t.Name))
 		} else if bytes, ok := surveyed["size"][t.Name]; ok && s.Totals == nil {
 			s.Bytes = &bytes
@@ -130,7 +133,8 @@ func tableSurvey() survey {
 			return !ok
 		})
 		return f, q.measureEach(tiered, func(name string, t *topicTotals, table *inspect.Table) {
-			if f.set("lag", name, t.LagMs); table != nil && table.Problem == "" {
+			f.set("lag", name, t.LagMs)
+			if table != nil && table.Problem == "" {
 				f.set("rows", name, table.Rows)
 				f.set("size", name, table.Bytes)
 				f.set("files", name, int64(table.Files))

@@ -98,10 +98,12 @@ func (h *handler) serve(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	if err != nil {
 		return nil, err
 	}
-	if q.registry, err = h.opt.Registry(); err != nil {
+	q.registry, err = h.opt.Registry()
+	if err != nil {
 		return nil, err
 	}
-	if q.access, err = h.opt.Access(ctx); err != nil {
+	q.access, err = h.opt.Access(ctx)
+	if err != nil {
 		return nil, err
 	}
 	size := r.ContentLength

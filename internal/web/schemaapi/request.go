@@ -37,31 +37,41 @@ func (q *request) parseSegment(pattern, value string) (err error) {
 	case "{subject}":
 		q.subject, err = registry.ParseSubject(value)
 	case "{version}":
-		number, err := strconv.ParseInt(value, 10, 32)
-		if q.version = int32(number); strings.EqualFold(value, "latest") {
-			q.version = registry.Latest
-		} else if err != nil || number < 1 && q.version != registry.Latest {
-			return registry.Errorf(registry.InvalidVersion, "A version is a number from 1 to %d, or 'latest'.",
-				math.MaxInt32)
-		}
+		q.version, err = parseVersion(value)
 	case "{id}":
 		number, err := strconv.ParseInt(value, 10, 32)
-		if q.id.Number = int32(number); err != nil {
+		if err != nil {
 			return registry.Errorf(registry.SchemaNotFound, "Schema not found: an id is a 32-bit number.")
 		}
+		q.id.Number = int32(number)
 	case "{guid}":
-		if q.id.GUID, err = uuid.Parse(value); err != nil {
+		q.id.GUID, err = uuid.Parse(value)
+		if err != nil {
 			return registry.Errorf(registry.SchemaNotFound, "Schema not found: %v.", err)
 		}
 	}
 	return err
 }
 
+func parseVersion(text string) (int32, error) {
+	if strings.EqualFold(text, "latest") {
+		return registry.Latest, nil
+	}
+	number, err := strconv.ParseInt(text, 10, 32)
+	valid := number >= 1 || int32(number) == registry.Latest
+	if err != nil || !valid {
+		return 0, registry.Errorf(registry.InvalidVersion, "A version is a number from 1 to %d, or 'latest'.",
+			math.MaxInt32)
+	}
+	return int32(number), nil
+}
+
 func (q *request) parseQuery() (err error) {
 	if _, err := registry.Unqualify(q.query.Get("subject")); err != nil { // only selects the context of an id
 		return err
 	}
-	if q.prefix, err = registry.Unqualify(q.query.Get("subjectPrefix")); err != nil {
+	q.prefix, err = registry.Unqualify(q.query.Get("subjectPrefix"))
+	if err != nil {
 		return err
 	}
 	var errOffset, errLimit error

@@ -46,7 +46,9 @@ func describeResult(
 ) (schemaBody, error) {
 	version := result.Version
 	body, err := describe(ctx, v, result.Entry, serialized)
-	body.Subject, body.Version, body.Deleted = version.Subject, version.Number, version.Deleted
+	body.Subject = version.Subject
+	body.Version = version.Number
+	body.Deleted = version.Deleted
 	return body, err
 }
 
@@ -79,9 +81,11 @@ func listSchemas(ctx context.Context, q *request, v *registry.View) (any, error)
 	if q.limit < 0 || q.limit > maxListed {
 		q.limit = maxListed
 	}
-	bodies, size := []schemaBody{}, 0
+	bodies := []schemaBody{}
+	size := 0
 	for _, version := range page(q, all) {
-		if size += v.EntryOf(version).Size; size > maxListedBytes {
+		size += v.EntryOf(version).Size
+		if size > maxListedBytes {
 			return nil, registry.Errorf(http.StatusBadRequest, "The schemas have more than %d MB. Set limit=%d or less.",
 				maxListedBytes>>20, len(bodies))
 		}

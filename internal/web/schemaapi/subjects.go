@@ -71,7 +71,8 @@ func register(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return describeResult(ctx, v, done, q.serialized() || sent.Text != "" && schema.IsDescriptor(sent.Text))
+	sentSerialized := sent.Text != "" && schema.IsDescriptor(sent.Text)
+	return describeResult(ctx, v, done, q.serialized() || sentSerialized)
 }
 
 func checkCompatibility(ctx context.Context, q *request, v *registry.View) (any, error) {

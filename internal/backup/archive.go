@@ -149,7 +149,8 @@ func (a *Archive) prune(ctx context.Context, all []version) ([]version, error) {
 	var old []string
 	room := map[bool]int{false: versions, true: savedVersions}
 	for _, v := range all {
-		if room[v.saved]--; room[v.saved] >= 0 {
+		room[v.saved]--
+		if room[v.saved] >= 0 {
 			kept = append(kept, v)
 		} else {
 			old = append(old, a.locationOf(v))

@@ -98,10 +98,12 @@ func (c *collector) readSettings(ctx context.Context, now time.Time, all bool) (
 		}
 	}
 	if topics := c.Metadata.All(); !slices.Equal(topics, c.topics) {
-		c.topics, changed = topics, true
+		c.topics = topics
+		changed = true
 	}
 	var hashes []string
-	configsRevision, poll := c.Metadata.ConfigsRevision(), all || now.Sub(c.hashesPolled) >= hashPoll
+	configsRevision := c.Metadata.ConfigsRevision()
+	poll := all || now.Sub(c.hashesPolled) >= hashPoll
 	if all || configsRevision != c.configsRevision {
 		hashes = append(hashes, Configs)
 	}
@@ -110,11 +112,13 @@ func (c *collector) readSettings(ctx context.Context, now time.Time, all bool) (
 	}
 	for _, hash := range hashes {
 		read, err := c.readHash(ctx, hash)
-		if changed = changed || read; err != nil {
+		changed = changed || read
+		if err != nil {
 			return changed, err
 		}
 	}
-	if c.configsRevision = configsRevision; poll {
+	c.configsRevision = configsRevision
+	if poll {
 		c.hashesPolled = now
 	}
 	return changed, nil
@@ -122,8 +126,11 @@ func (c *collector) readSettings(ctx context.Context, now time.Time, all bool) (
 
 func (c *collector) readHash(ctx context.Context, hash string) (read bool, err error) {
 	revision, err := c.Redis.Revision(ctx, hash)
-	if before, known := c.revisions[hash]; err != nil || known && before == revision {
+	if err != nil {
 		return false, err
+	}
+	if before, known := c.revisions[hash]; known && before == revision {
+		return false, nil
 	}
 	fields, revision, err := c.Redis.ReadHash(ctx, hash)
 	if err != nil {
@@ -145,7 +152,8 @@ func (c *collector) readOffsets(ctx context.Context, now time.Time, all bool) (r
 	}
 	all = c.allUntil.After(c.offsetsRead)
 	maps.DeleteFunc(c.activeUntil, func(_ activity.ID, until time.Time) bool { return !until.After(c.offsetsRead) })
-	if read = all || len(c.activeUntil) > 0; read {
+	read = all || len(c.activeUntil) > 0
+	if read {
 		// The groups come first, so that no commit is above the end of its log. They are also read when only
 		// partitions are active, because brokers of 0.2.0 do not report commits.
 		if err := c.readGroups(ctx); err != nil {
@@ -170,7 +178,8 @@ func (c *collector) readGroups(ctx context.Context) error {
 	for i, name := range names {
 		reading.Go(func() error {
 			committed, err := c.Groups.Committed(ctx, name)
-			if groups[i] = GroupOf(name, committed); err == nil && len(committed) == 0 {
+			groups[i] = GroupOf(name, committed)
+			if err == nil && len(committed) == 0 {
 				groups[i].Shares, err = c.readShares(ctx, name)
 			}
 			return err

@@ -92,7 +92,8 @@ func (w *Writer) Run(ctx context.Context, leads func() bool) {
 			return
 		}
 		if !leads() {
-			w.state, w.stored, w.failures = nil, nil, 0
+			w.state, w.stored = nil, nil
+			w.failures = 0
 			w.observer.BackupFailing(false)
 		} else if now := time.Now(); !now.Before(w.notBefore) {
 			w.report(ctx, w.round(ctx, now, false))
@@ -119,12 +120,14 @@ func (w *Writer) round(ctx context.Context, now time.Time, all bool) error {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
 	if w.state == nil {
-		w.state, w.failureNoted = newCollector(w.sources, w.Key != ""), true
+		w.state = newCollector(w.sources, w.Key != "")
+		w.failureNoted = true
 	}
 	all = all || w.state.offsetsRead.IsZero()
 	offsetsDue := all || now.Sub(w.state.offsetsRead) >= w.Interval
 	changed, err := w.state.readSettings(ctx, now, all)
-	if w.dirty = w.dirty || changed; err == nil && offsetsDue {
+	w.dirty = w.dirty || changed
+	if err == nil && offsetsDue {
 		changed, err = w.state.readOffsets(ctx, now, all)
 		w.dirty = w.dirty || changed
 	}
@@ -151,8 +154,10 @@ func (w *Writer) write(ctx context.Context, now time.Time) error {
 			return err
 		}
 	}
-	known, sum := w.stored, digest(&s.Content, users)
-	if sum == known.digest || s.Empty() && len(users) == 0 && len(known.versions) == 0 {
+	known := w.stored
+	sum := digest(&s.Content, users)
+	neverHadState := s.Empty() && len(users) == 0 && len(known.versions) == 0
+	if sum == known.digest || neverHadState {
 		return nil
 	}
 	if len(s.Hashes[Schemas]) > 0 { // a backup must not name a schema that the store lacks
@@ -167,7 +172,8 @@ func (w *Writer) write(ctx context.Context, now time.Time) error {
 	if err := redisconn.VerifyAll(ctx, w.sources.Redis.Client); err != nil {
 		return err
 	}
-	if s.Number = known.reserved + 1; len(known.versions) > 0 {
+	s.Number = known.reserved + 1
+	if len(known.versions) > 0 {
 		s.Number = max(s.Number, known.versions[0].number+1)
 	}
 	reserved, err := w.sources.Redis.reserve(ctx, w.Generation, known.reserved, s.Number)
@@ -186,7 +192,8 @@ func (w *Writer) write(ctx context.Context, now time.Time) error {
 	w.notBefore = time.Now().Add(min(4*time.Since(now), maxPause))
 	known.reserved, known.digest = s.Number, sum
 	known.versions = slices.Insert(known.versions, 0, version{clusterID: w.ClusterID, number: s.Number})
-	if known.versions, err = w.archive.prune(ctx, known.versions); err != nil && w.mayLog() {
+	known.versions, err = w.archive.prune(ctx, known.versions)
+	if err != nil && w.mayLog() {
 		w.log.Warn("old backups cannot be deleted", "error", err) // the next write tries again
 	}
 	return nil
@@ -253,11 +260,15 @@ func (w *Writer) report(ctx context.Context, err error) {
 		}
 		w.failures = 0
 		w.observer.BackupFailing(false)
-		w.failureNoted = w.failureNoted && w.sources.Redis.setFailure(ctx, w.Generation, "") != nil
+		if w.failureNoted {
+			err := w.sources.Redis.setFailure(ctx, w.Generation, "")
+			w.failureNoted = err != nil
+		}
 		return
 	}
 	w.notBefore = time.Now().Add(min(retryPause, w.Interval))
-	if w.failures++; w.failures == 1 {
+	w.failures++
+	if w.failures == 1 {
 		return
 	}
 	w.observer.BackupFailing(true)

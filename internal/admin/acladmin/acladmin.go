@@ -56,7 +56,8 @@ func Create(ctx context.Context, broker kmsg.Requestor, bindings []acl.Binding) 
 		return nil, fmt.Errorf("create ACLs: %d results for %d ACLs", len(resp.Results), len(bindings))
 	}
 	for i, r := range resp.Results {
-		if err = cmp.Or(err, brokerError(r.ErrorCode, r.ErrorMessage)); r.ErrorCode == 0 {
+		err = cmp.Or(err, brokerError(r.ErrorCode, r.ErrorMessage))
+		if r.ErrorCode == 0 {
 			created = append(created, bindings[i])
 		}
 	}
@@ -76,7 +77,8 @@ func Delete(ctx context.Context, broker kmsg.Requestor, filters []acl.Filter) (d
 	for _, r := range resp.Results {
 		err = cmp.Or(err, brokerError(r.ErrorCode, r.ErrorMessage))
 		for _, a := range r.MatchingACLs {
-			if err = cmp.Or(err, brokerError(a.ErrorCode, a.ErrorMessage)); a.ErrorCode == 0 {
+			err = cmp.Or(err, brokerError(a.ErrorCode, a.ErrorMessage))
+			if a.ErrorCode == 0 {
 				pattern := acl.Pattern{Resource: a.ResourceType, Type: a.ResourcePatternType, Name: a.ResourceName}
 				deleted = append(deleted, acl.Binding{Pattern: pattern, Principal: a.Principal, Host: a.Host,
 					Operation: a.Operation, Permission: a.PermissionType})

@@ -121,7 +121,8 @@ func (s Source) Read(ctx context.Context) *Info {
 }
 
 func (s Source) readShard(ctx context.Context, shard *Shard) (err error) {
-	if shard.UsedBytes, shard.MaxBytes, err = s.Messages.MemoryOf(ctx, shard.Address); err != nil {
+	shard.UsedBytes, shard.MaxBytes, err = s.Messages.MemoryOf(ctx, shard.Address)
+	if err != nil {
 		return fmt.Errorf("shard %s: %w", shard.Address, err)
 	}
 	shard.Reachable = true

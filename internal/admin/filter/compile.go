@@ -29,7 +29,8 @@ func (c *compiler) fail(format string, args ...any) node {
 }
 
 func (c *compiler) compile(tree ast.Node) node {
-	if c.nodes++; c.nodes > maxNodes || c.err != nil {
+	c.nodes++
+	if c.nodes > maxNodes || c.err != nil {
 		return c.fail("the expression has more than %d parts", maxNodes)
 	}
 	n := c.translate(tree)

@@ -97,7 +97,8 @@ type evaluation struct {
 // spend takes steps before they are made, and reports whether evaluation may go on.
 func (e *evaluation) spend(steps int) bool {
 	before := e.steps
-	switch e.steps += steps; {
+	e.steps += steps
+	switch {
 	case e.err != nil:
 	case e.steps > maxSteps || e.allocated > maxAllocated:
 		e.err = ErrTooCostly

@@ -78,11 +78,13 @@ func (c *compiler) quantifier(name string, listArg, conditionArg ast.Node) node 
 		outer := e.item
 		e.each(list(e), func(_ []byte, item func() value) {
 			total++
-			if e.item = item(); condition(e).isTrue() {
+			e.item = item()
+			if condition(e).isTrue() {
 				matched++
 			}
 		})
-		switch e.item = outer; name {
+		e.item = outer
+		switch name {
 		case "any":
 			return boolean(matched > 0)
 		case "all":

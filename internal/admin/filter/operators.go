@@ -130,7 +130,8 @@ func (c *compiler) matches(left node, right ast.Node) node {
 		return c.fail("%w", err)
 	}
 	size := len(program.Inst)
-	if c.instructions += size; c.instructions > maxInstructions {
+	c.instructions += size
+	if c.instructions > maxInstructions {
 		return c.fail("the regular expressions have more than %d instructions: use lower repeat counts",
 			maxInstructions)
 	}

@@ -117,7 +117,8 @@ func (e *evaluation) each(v value, f func(name []byte, item func() value)) {
 	var raw []byte
 	item := func() value { return e.fromJSON(raw) }
 	visit := func(name, element []byte) {
-		if raw = element; e.spend(nodeSteps) {
+		raw = element
+		if e.spend(nodeSteps) {
 			f(name, item)
 		}
 	}
@@ -144,13 +145,17 @@ func (e *evaluation) member(v, name value) (found value, ok bool) {
 		n, valid := name.number()
 		if !valid || !n.exact {
 			return value{}, false
-		} else if index = n.int; index < 0 {
+		}
+		index = n.int
+		if index < 0 {
 			index += e.length(v)
 		}
 	}
+	byName := v.kind != kindArray && name.hasText()
 	var position int64
 	e.each(v, func(other []byte, item func() value) {
-		if position == index || v.kind != kindArray && name.hasText() && bytes.Equal(other, name.text) {
+		named := byName && bytes.Equal(other, name.text)
+		if named || position == index {
 			found, ok = item(), true
 		}
 		position++
@@ -178,8 +183,10 @@ type number struct {
 
 // number also reads text, because keys, headers and some JSON writers have numbers only in that form.
 func (v value) number() (n number, ok bool) {
-	if v.kind != kindNumber && v.kind != kindText || len(v.text) == 0 || len(v.text) > maxDigits ||
-		!jsonscan.IsNumber(v.text) {
+	if v.kind != kindNumber && v.kind != kindText {
+		return n, false
+	}
+	if len(v.text) == 0 || len(v.text) > maxDigits || !jsonscan.IsNumber(v.text) {
 		return n, false
 	}
 	i, intErr := strconv.ParseInt(string(v.text), 10, 64)
@@ -187,8 +194,8 @@ func (v value) number() (n number, ok bool) {
 		return number{float: float64(i), int: i, exact: true}, true
 	}
 	f, err := strconv.ParseFloat(string(v.text), 64)
-	return number{float: f, overflow: errors.Is(intErr, strconv.ErrRange) && !bytes.ContainsAny(v.text, ".eE")},
-		err == nil
+	overflow := errors.Is(intErr, strconv.ErrRange) && !bytes.ContainsAny(v.text, ".eE")
+	return number{float: f, overflow: overflow}, err == nil
 }
 
 // compare orders two values as numbers if one is a number, and otherwise as text. It returns false if they have no
@@ -211,6 +218,9 @@ func compare(a, b value) (order int, ok bool) {
 }
 
 func equal(a, b value) bool {
+	if a.kind == kindNull && b.kind == kindNull {
+		return true
+	}
 	order, ok := compare(a, b)
-	return ok && order == 0 || a.kind == kindNull && b.kind == kindNull
+	return ok && order == 0
 }

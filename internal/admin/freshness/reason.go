@@ -106,5 +106,8 @@ func (f facts) explainBacklog(b *backlog) *Reason {
 
 // postponed reports whether remote.copy.lag.ms keeps the next segment from being copied.
 func postponed(lagMs int64, b *backlog) bool {
-	return lagMs < 0 || lagMs > 0 && b.nowMs < b.next.LastMs+uint64(lagMs)
+	if lagMs < 0 {
+		return true
+	}
+	return lagMs > 0 && b.nowMs < b.next.LastMs+uint64(lagMs)
 }

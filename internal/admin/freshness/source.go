@@ -67,7 +67,8 @@ func (s Source) Explain(
 		i := slices.IndexFunc(workers, func(w leases.Worker) bool {
 			return w.UntilMs > nowMs && w.Holds(l0ref.Bucket(t.Name))
 		})
-		if f.hasWorker = i >= 0; f.hasWorker && access.Allows(acl.Describe, acl.Cluster, acl.ClusterName) {
+		f.hasWorker = i >= 0
+		if f.hasWorker && access.Allows(acl.Describe, acl.Cluster, acl.ClusterName) {
 			f.workerFailure = redact.Text(workers[i].Failure)
 		}
 		if reason := f.explain(oldest[t.ID]); reason != nil {
@@ -111,17 +112,17 @@ func (s Source) oldestBacklogs(ctx context.Context, topics []*metadata.Topic) (m
 }
 
 // backlogOf returns nil if all records are copied.
-func backlogOf(g *redisstream.PartitionStatus, topic uuid.UUID, partition int32) *backlog {
-	if g.Err != nil || g.TopicID != strings.ReplaceAll(topic.String(), "-", "") {
+func backlogOf(status *redisstream.PartitionStatus, topic uuid.UUID, partition int32) *backlog {
+	if status.Err != nil || status.TopicID != strings.ReplaceAll(topic.String(), "-", "") {
 		return nil
 	}
-	uncopied := g.Backlog(g.TieredEnd)
+	uncopied := status.Backlog(status.TieredEnd)
 	if uncopied.Offsets == 0 {
 		return nil
 	}
-	b := &backlog{partition: partition, age: uncopied.Age, nowMs: g.Now}
-	b.stable, _ = g.LastStable()
-	if sealed := g.SegmentsFrom(max(g.TieredEnd, g.LogStart)); len(sealed) > 0 {
+	b := &backlog{partition: partition, age: uncopied.Age, nowMs: status.Now}
+	b.stable, _ = status.LastStable()
+	if sealed := status.SegmentsFrom(max(status.TieredEnd, status.LogStart)); len(sealed) > 0 {
 		b.next = &sealed[0]
 	}
 	return b

@@ -58,7 +58,8 @@ func Delete(ctx context.Context, client *kadm.Client, names []string) (all []Res
 	var problems []error
 	var responses kadm.DeleteGroupResponses
 	if len(names) > 0 {
-		if responses, err = client.DeleteGroups(ctx, names...); err != nil {
+		responses, err = client.DeleteGroups(ctx, names...)
+		if err != nil {
 			return nil, fmt.Errorf("delete groups: %w", err)
 		}
 	}

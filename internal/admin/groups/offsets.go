@@ -179,7 +179,9 @@ func mergeOffsets(members []Member, committed kadm.OffsetResponses) []Offset {
 		for topic, numbers := range m.Assignment {
 			for _, number := range numbers {
 				o := at(topic, number)
-				o.ConsumerID, o.Host, o.ClientID = m.ConsumerID, m.Host, m.ClientID
+				o.ConsumerID = m.ConsumerID
+				o.Host = m.Host
+				o.ClientID = m.ClientID
 			}
 		}
 	}
@@ -199,10 +201,12 @@ func (o *Offset) setLag(starts, ends kadm.ListedOffsets, complete bool) {
 		return
 	}
 	o.LogEnd = &end.Offset
-	switch start, listed := starts.Lookup(o.Topic, o.Partition); {
+	start, listed := starts.Lookup(o.Topic, o.Partition)
+	startKnown := listed && start.Err == nil
+	switch {
 	case o.Committed != nil:
 		o.Lag = new(max(0, end.Offset-*o.Committed))
-	case complete && (end.Offset == 0 || listed && start.Err == nil):
+	case complete && (end.Offset == 0 || startKnown):
 		o.Lag = new(max(0, end.Offset-max(0, start.Offset)))
 	}
 }

@@ -65,7 +65,9 @@ func readText(in io.Reader) (string, error) {
 
 func parseRows(text string, separator rune) ([]PlanRow, error) {
 	reader := csv.NewReader(strings.NewReader(text))
-	reader.Comma, reader.FieldsPerRecord, reader.TrimLeadingSpace = separator, -1, separator != '\t'
+	reader.Comma = separator
+	reader.FieldsPerRecord = -1
+	reader.TrimLeadingSpace = separator != '\t'
 	var rows []PlanRow
 	var columns header
 	var width int         // of the header row
@@ -157,7 +159,8 @@ func parseRow(fields []string) (row PlanRow, err error) {
 	default:
 		return row, fmt.Errorf("%d fields, want topic,partition,offset or group,topic,partition,offset", len(fields))
 	}
-	if row.Topic = unquoteFormula(units.Trim(fields[0])); row.Topic == "" {
+	row.Topic = unquoteFormula(units.Trim(fields[0]))
+	if row.Topic == "" {
 		return row, errors.New("the topic is missing")
 	}
 	partition, err := parseNumber(fields[1], 32)
@@ -165,7 +168,8 @@ func parseRow(fields []string) (row PlanRow, err error) {
 		return row, fmt.Errorf("partition %.40q: want a number", fields[1])
 	}
 	row.Partition = int32(partition)
-	if row.Offset, err = parseNumber(fields[2], 64); err != nil {
+	row.Offset, err = parseNumber(fields[2], 64)
+	if err != nil {
 		return row, fmt.Errorf("offset %.40q: want a number", fields[2])
 	}
 	return row, nil

@@ -46,7 +46,8 @@ func (r *resetter) planReset(ctx context.Context, group string) ([]NewOffset, er
 		return nil, err
 	}
 	for _, one := range found {
-		if r.Share = one.Type == Share; one.State != "Empty" {
+		r.Share = one.Type == Share
+		if one.State != "Empty" {
 			return nil, fmt.Errorf("reset offsets of group %s: it is %s with %s: stop its members first, offsets can "+
 				"only be reset while a group has none", kafkaadmin.Name(group), one.State,
 				kafkaadmin.Count(len(one.Members), "member"))
@@ -141,7 +142,8 @@ func (r resetter) target(one *NewOffset, wanted kadm.Offsets, l kafkaadmin.Offse
 	case ToLatest:
 		one.Offset = end.Offset
 	case ToDatetime:
-		if one.Offset = at.Offset; at.Offset >= end.Offset {
+		one.Offset = at.Offset
+		if at.Offset >= end.Offset {
 			one.Note = "the log's end, because no record is that recent"
 		}
 	case ToOffset:

@@ -96,7 +96,8 @@ func shareOffset(topic string, p kmsg.DescribeShareGroupOffsetsResponseGroupTopi
 	if p.ErrorCode != 0 || p.StartOffset < 0 {
 		return o
 	}
-	if o.Committed, o.LeaderEpoch = &p.StartOffset, &p.LeaderEpoch; p.Lag >= 0 {
+	o.Committed, o.LeaderEpoch = &p.StartOffset, &p.LeaderEpoch
+	if p.Lag >= 0 {
 		o.Lag = &p.Lag
 	}
 	if counts, ok := activity.From(&p.UnknownTags); ok {
@@ -142,9 +143,10 @@ func deleteShareOffsets(
 	byTopic, err := client.DeleteShareGroupOffsets(ctx, group, partitions.Topics()...)
 	responses := kadm.DeleteOffsetsResponses{}
 	for topic, failure := range byTopic {
-		if responses[topic] = map[int32]error{}; errors.Is(failure, kerr.UnknownTopicOrPartition) {
+		if errors.Is(failure, kerr.UnknownTopicOrPartition) {
 			failure = fmt.Errorf("the group has no offsets in topic %s", topic)
 		}
+		responses[topic] = map[int32]error{}
 		for partition := range partitions[topic] {
 			responses[topic][partition] = failure
 		}

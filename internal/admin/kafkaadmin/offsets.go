@@ -17,10 +17,12 @@ type Offsets struct {
 
 // ListOffsets returns the offsets of all partitions of the topics.
 func ListOffsets(ctx context.Context, client *kadm.Client, topics ...string) (l Offsets, err error) {
-	if l.Starts, err = client.ListStartOffsets(ctx, topics...); err != nil {
+	l.Starts, err = client.ListStartOffsets(ctx, topics...)
+	if err != nil {
 		return l, fmt.Errorf("list log start offsets: %w", err)
 	}
-	if l.Ends, err = client.ListEndOffsets(ctx, topics...); err != nil {
+	l.Ends, err = client.ListEndOffsets(ctx, topics...)
+	if err != nil {
 		return l, fmt.Errorf("list log end offsets: %w", err)
 	}
 	return l, nil
@@ -29,10 +31,12 @@ func ListOffsets(ctx context.Context, client *kadm.Client, topics ...string) (l 
 // ListOffsetsAt also returns the first offsets at or after a time in Unix milliseconds. They are listed last, so they
 // may exceed Ends if records are appended meanwhile.
 func ListOffsetsAt(ctx context.Context, client *kadm.Client, ms int64, topics ...string) (l Offsets, err error) {
-	if l, err = ListOffsets(ctx, client, topics...); err != nil {
+	l, err = ListOffsets(ctx, client, topics...)
+	if err != nil {
 		return l, err
 	}
-	if l.At, err = client.ListOffsetsAfterMilli(ctx, ms, topics...); err != nil {
+	l.At, err = client.ListOffsetsAfterMilli(ctx, ms, topics...)
+	if err != nil {
 		return l, fmt.Errorf("list offsets by time: %w", err)
 	}
 	return l, nil

@@ -82,7 +82,8 @@ func (d *Decoder) decode(ctx context.Context, r *kgo.Record, part schema.Part) (
 	}
 	s, cached := d.schemas.Get(envelope.ID)
 	if !cached {
-		if s, err = d.source.Schema(ctx, envelope.ID); err != nil && !errors.Is(err, schema.ErrNotFound) {
+		s, err = d.source.Schema(ctx, envelope.ID)
+		if err != nil && !errors.Is(err, schema.ErrNotFound) {
 			return nil, fmt.Errorf("read schema %s: %w", envelope.ID, err)
 		}
 		d.schemas.Add(envelope.ID, s)

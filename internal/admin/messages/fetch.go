@@ -73,7 +73,8 @@ func (r *reader) listOffsets(ctx context.Context, timestamp int64, each func(c *
 // seek sets the range of every cursor.
 func (r *reader) seek(ctx context.Context) error {
 	err := r.listOffsets(ctx, kafkaadmin.LatestTimestamp, func(c *cursor, end int64) {
-		switch c.next, c.end = end, end; r.From.kind {
+		c.next, c.end = end, end
+		switch r.From.kind {
 		case byOffset:
 			c.next = min(end, r.From.value)
 		case fromEnd:
@@ -186,7 +187,8 @@ func (r *reader) decode(c *cursor, p *kmsg.FetchResponseTopicPartition) error {
 	if err != nil && !errors.Is(err, errEnough) {
 		return err
 	}
-	if c.next = next; !r.Follow {
+	c.next = next
+	if !r.Follow {
 		c.next = min(next, c.end)
 	}
 	var records []*kgo.Record
@@ -205,7 +207,9 @@ func memoryOf(r *kgo.Record) int { return Size(r) + recordOverhead + len(r.Heade
 // detach copies a record. Otherwise one buffered record of each partition would keep a whole decompressed batch alive.
 func detach(r *kgo.Record) *kgo.Record {
 	out := *r
-	out.Key, out.Value, out.Headers = bytes.Clone(r.Key), bytes.Clone(r.Value), slices.Clone(r.Headers)
+	out.Key = bytes.Clone(r.Key)
+	out.Value = bytes.Clone(r.Value)
+	out.Headers = slices.Clone(r.Headers)
 	for i, h := range out.Headers {
 		out.Headers[i] = kgo.RecordHeader{Key: strings.Clone(h.Key), Value: bytes.Clone(h.Value)}
 	}

@@ -55,14 +55,19 @@ func FindLast(ctx context.Context, client *kgo.Client, q Query, n int64) (last L
 		previous := map[int32]int64{}
 		err = r.run(ctx, func(record *kgo.Record) error {
 			offset, seen := previous[record.Partition]
-			last.Gaps, previous[record.Partition] = last.Gaps || seen && record.Offset != offset+1, record.Offset
+			if seen && record.Offset != offset+1 {
+				last.Gaps = true
+			}
+			previous[record.Partition] = record.Offset
 			if s := searches[record.Partition]; s != nil {
 				s.missing--
 			}
 			return nil
 		})
 		for _, s := range searches {
-			last.Gaps = last.Gaps || err == nil && s.missing > 0
+			if err == nil && s.missing > 0 {
+				last.Gaps = true
+			}
 		}
 	}
 	if err == nil {
@@ -84,7 +89,8 @@ func (r *reader) skipSurplus(ctx context.Context, searches map[int32]*lastSearch
 	}
 	return r.run(ctx, func(record *kgo.Record) error {
 		if s := searches[record.Partition]; s != nil && s.missing < 0 {
-			s.start, s.missing = record.Offset+1, s.missing+1
+			s.start = record.Offset + 1
+			s.missing++
 		}
 		return nil
 	})

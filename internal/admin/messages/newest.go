@@ -48,9 +48,12 @@ func ReadNewest[T any](
 		window = b.nextWindow(window, before)
 	}
 	n = Newest[T]{Progress: b.progress, Older: map[int32]int64{}}
-	n.Matched, n.AtEnd, n.Next = int64(len(b.kept)), true, map[int32]int64{}
+	n.Matched = int64(len(b.kept))
+	n.AtEnd = true
+	n.Next = map[int32]int64{}
 	for p, s := range b.spans {
-		n.Next[p], n.Older[p] = s.end, max(s.start, s.evicted)
+		n.Next[p] = s.end
+		n.Older[p] = max(s.start, s.evicted)
 		n.AtEnd = n.AtEnd && n.Older[p] <= s.logStart
 	}
 	for _, m := range b.kept {
@@ -97,7 +100,8 @@ func (b *backward[T]) seekSpans(ctx context.Context) error {
 // startRound reports whether any partition can still add to the result.
 func (b *backward[T]) startRound(window int64) bool {
 	for p, s := range b.spans {
-		if s.roundStart = s.start; s.evicted == 0 && !s.outdated {
+		s.roundStart = s.start
+		if s.evicted == 0 && !s.outdated {
 			s.roundStart = max(s.logStart, s.start-window)
 		}
 		b.cursors[p].next, b.cursors[p].end = s.roundStart, s.start
@@ -129,24 +133,36 @@ func (b *backward[T]) nextWindow(window int64, before Progress) int64 {
 }
 
 func (b *backward[T]) add(ctx context.Context, r *kgo.Record) (err error) {
-	s, m := b.spans[r.Partition], match[T]{partition: r.Partition, offset: r.Offset, ms: r.Timestamp.UnixMilli()}
-	s.outdated = s.outdated || len(b.kept) == b.limit && m.ms < b.kept[0].ms
+	s := b.spans[r.Partition]
+	m := match[T]{partition: r.Partition, offset: r.Offset, ms: r.Timestamp.UnixMilli()}
+	if len(b.kept) == b.limit && m.ms < b.kept[0].ms {
+		s.outdated = true
+	}
 	if m.offset < s.evicted {
 		return nil
-	} else if matches, err := b.filter.Matches(ctx, b.Decoder, r); !matches {
+	}
+	if matches, err := b.filter.Matches(ctx, b.Decoder, r); !matches {
 		return err
 	}
-	if m.item, m.size, err = b.convert(r); err != nil {
+	m.item, m.size, err = b.convert(r)
+	if err != nil {
 		return err
 	}
 	i, _ := slices.BinarySearchFunc(b.kept, m, func(x, y match[T]) int {
 		return cmp.Or(cmp.Compare(x.ms, y.ms), cmp.Compare(x.offset, y.offset), cmp.Compare(x.partition, y.partition))
 	})
-	b.kept, b.keptBytes = slices.Insert(b.kept, i, m), b.keptBytes+m.size
-	for len(b.kept) > b.limit || len(b.kept) > 1 && b.keptBytes > bufferBytes {
+	b.kept = slices.Insert(b.kept, i, m)
+	b.keptBytes += m.size
+	for b.keepsTooMuch() {
 		b.evict()
 	}
 	return nil
+}
+
+// keepsTooMuch allows one match of any size.
+func (b *backward[T]) keepsTooMuch() bool {
+	tooLarge := len(b.kept) > 1 && b.keptBytes > bufferBytes
+	return tooLarge || len(b.kept) > b.limit
 }
 
 // evict removes the lowest offset of the partition with the oldest match. Each partition's matches thus have no gap,
@@ -160,5 +176,6 @@ func (b *backward[T]) evict() {
 	}
 	m := b.kept[lowest]
 	b.spans[m.partition].evicted = m.offset + 1
-	b.kept, b.keptBytes = slices.Delete(b.kept, lowest, lowest+1), b.keptBytes-m.size
+	b.kept = slices.Delete(b.kept, lowest, lowest+1)
+	b.keptBytes -= m.size
 }

@@ -63,9 +63,11 @@ func Read(ctx context.Context, client *kgo.Client, q Query, each func(*kgo.Recor
 		return Progress{}, err
 	}
 	err := r.run(ctx, each)
-	r.progress.AtEnd, r.progress.Next = r.atEnd(), map[int32]int64{}
+	r.progress.AtEnd = r.atEnd()
+	r.progress.Next = map[int32]int64{}
 	for p, c := range r.cursors {
-		if r.progress.Next[p] = c.next; len(c.records) > 0 {
+		r.progress.Next[p] = c.next
+		if len(c.records) > 0 {
 			r.progress.Next[p] = c.records[0].Offset
 		}
 	}
@@ -124,10 +126,11 @@ func (r *reader) merge(ctx context.Context, each func(*kgo.Record) error) error 
 
 // enqueue sets the records of a cursor that is not in ready.
 func (r *reader) enqueue(c *cursor, records []*kgo.Record) {
-	if c.records = records; len(records) == 0 {
+	if len(records) == 0 {
 		c.records = nil // releases the response
 		return
 	}
+	c.records = records
 	i, _ := slices.BinarySearchFunc(r.ready, c, func(a, b *cursor) int {
 		return cmp.Or(a.records[0].Timestamp.Compare(b.records[0].Timestamp), cmp.Compare(a.partition, b.partition))
 	})

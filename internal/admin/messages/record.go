@@ -53,7 +53,8 @@ func FromKafka(r *kgo.Record) Record {
 func (r Record) ToKafka() (out *kgo.Record, err error) {
 	out = &kgo.Record{Topic: r.Topic, Partition: AnyPartition}
 	if r.Partition != nil {
-		if out.Partition = *r.Partition; out.Partition < 0 {
+		out.Partition = *r.Partition
+		if out.Partition < 0 {
 			return nil, errors.New("the partition must not be negative")
 		}
 	}
@@ -64,10 +65,12 @@ func (r Record) ToKafka() (out *kgo.Record, err error) {
 	if r.Timestamp != 0 {
 		out.Timestamp = time.UnixMilli(r.Timestamp)
 	}
-	if out.Key, err = decode(r.Key, r.KeyEncoding); err != nil {
+	out.Key, err = decode(r.Key, r.KeyEncoding)
+	if err != nil {
 		return nil, fmt.Errorf("decode the key: %w", err)
 	}
-	if out.Value, err = decode(r.Value, r.ValueEncoding); err != nil {
+	out.Value, err = decode(r.Value, r.ValueEncoding)
+	if err != nil {
 		return nil, fmt.Errorf("decode the value: %w", err)
 	}
 	for _, h := range r.Headers {

@@ -69,13 +69,15 @@ func (t Topics) merge(ctx context.Context, client *kgo.Client, each func(*kgo.Re
 		l.query.Topic, l.query.Follow = name, false
 		next, stop := iter.Pull(l.records(ctx, client))
 		defer stop()
-		l.next, logs = next, append(logs, l)
+		l.next = next
+		logs = append(logs, l)
 		if err := l.advance(); err != nil {
 			return nil, err
 		}
 	}
 	for open := slices.Clone(logs); ; {
-		if open = slices.DeleteFunc(open, func(l *topicLog) bool { return l.head == nil }); len(open) == 0 {
+		open = slices.DeleteFunc(open, func(l *topicLog) bool { return l.head == nil })
+		if len(open) == 0 {
 			return logs, nil
 		}
 		oldest := slices.MinFunc(open, func(a, b *topicLog) int { return a.head.Timestamp.Compare(b.head.Timestamp) })
@@ -102,7 +104,9 @@ func (t Topics) follow(ctx context.Context, logs []*topicLog, each func(*kgo.Rec
 	group, ctx := errgroup.WithContext(ctx)
 	for _, l := range logs {
 		q := l.query
-		if q.From, q.Follow = Resume(l.progress.Next), true; q.OnProgress != nil {
+		q.From = Resume(l.progress.Next)
+		q.Follow = true
+		if q.OnProgress != nil {
 			q.OnProgress = func(p Progress) {
 				mu.Lock()
 				defer mu.Unlock()

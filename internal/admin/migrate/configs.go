@@ -51,7 +51,8 @@ func (m *Migration) targetConfigs(ctx context.Context) (configs map[string]*stri
 		return nil, nil, err
 	}
 	if m.o.To != m.o.From {
-		if unknown, err = m.unknownConfigs(ctx, own); err != nil {
+		unknown, err = m.unknownConfigs(ctx, own)
+		if err != nil {
 			return nil, nil, err
 		}
 	}

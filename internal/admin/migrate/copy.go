@@ -69,11 +69,15 @@ func (m *Migration) read(ctx context.Context) (idle bool, err error) {
 	idle = wait > 0
 	for p, f := range got {
 		q := m.queues[p]
-		onAppended := f.next > q.next
-		idle = idle && !onAppended
-		q.records, q.next, q.end, q.got = append(q.records, f.records...), f.next, f.end, len(f.records)
-		if q.empty++; onAppended || wait == 0 || q.next >= q.end {
+		advanced := f.next > q.next
+		idle = idle && !advanced
+		q.records = append(q.records, f.records...)
+		q.got = len(f.records)
+		q.next, q.end = f.next, f.end
+		if advanced || wait == 0 || q.next >= q.end {
 			q.empty = 0
+		} else {
+			q.empty++
 		}
 		if q.empty >= maxEmptyFetches {
 			q.next = q.end
@@ -221,8 +225,10 @@ func readRange(ctx context.Context, c *Cluster, t *topic, partition int32, from,
 				records = append(records, r)
 			}
 		}
-		if empty++; f.next > from {
+		if f.next > from {
 			empty = 0
+		} else {
+			empty++
 		}
 		from = f.next
 	}
@@ -240,7 +246,8 @@ func (m *Migration) Progress() Progress {
 
 // report calls OnProgress if the progress has changed, either now or once ReportEvery has passed.
 func (m *Migration) report(now bool) {
-	if m.o.OnProgress == nil || !now && time.Since(m.reportedAt) < m.o.ReportEvery {
+	due := now || time.Since(m.reportedAt) >= m.o.ReportEvery
+	if m.o.OnProgress == nil || !due {
 		return
 	}
 	if m.Progress() != m.reported {

@@ -94,7 +94,8 @@ func (m *Migration) finishCopy(ctx context.Context, o CutoverOptions) ([]Checked
 	if err != nil {
 		return nil, err
 	}
-	if v.lost, err = newLostKeys(ctx, m.o.From, m.source); err != nil {
+	v.lost, err = newLostKeys(ctx, m.o.From, m.source)
+	if err != nil {
 		return nil, err
 	}
 	if err := m.Copy(ctx, false); err != nil {

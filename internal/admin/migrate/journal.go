@@ -47,9 +47,11 @@ func openJournal(ctx context.Context, c *Cluster, target string) (*journal, erro
 // createJournal creates the journal topic unless it exists.
 func createJournal(ctx context.Context, c *Cluster, target string) (*journal, error) {
 	name := JournalName(target)
-	keep, forever, size := "delete", "-1", "1048588"
 	configs := map[string]*string{
-		"cleanup.policy": &keep, "retention.ms": &forever, "retention.bytes": &forever, "max.message.bytes": &size,
+		"cleanup.policy":    new("delete"),
+		"retention.ms":      new("-1"),
+		"retention.bytes":   new("-1"),
+		"max.message.bytes": new("1048588"),
 	}
 	_, err := c.Admin.CreateTopic(ctx, 1, -1, configs, name)
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
@@ -113,7 +115,8 @@ func (j *journal) claim(ctx context.Context, run Run, each func(offset int64, e 
 	mine = false
 	run.Producer, run.Epoch = j.producer, j.epoch+1
 	if j.next == 0 {
-		if run.Producer, err = j.newProducer(ctx); err != nil {
+		run.Producer, err = j.newProducer(ctx)
+		if err != nil {
 			return false, err
 		}
 		run.Epoch = 0

@@ -67,13 +67,16 @@ var ErrCutOver = errors.New("it has been cut over")
 func Open(ctx context.Context, o Options) (*Migration, error) {
 	m := &Migration{o: o, reportedAt: time.Now()}
 	var err error
-	if m.source, err = o.From.lookUp(ctx, o.Source); err != nil {
+	m.source, err = o.From.lookUp(ctx, o.Source)
+	if err != nil {
 		return nil, err
 	}
-	if m.journal, err = openJournal(ctx, o.To, o.Target); errors.Is(err, kerr.UnknownTopicOrPartition) {
-		if err = m.checkFresh(ctx); err == nil {
-			m.journal, err = createJournal(ctx, o.To, o.Target)
+	m.journal, err = openJournal(ctx, o.To, o.Target)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		if err := m.checkFresh(ctx); err != nil {
+			return nil, err
 		}
+		m.journal, err = createJournal(ctx, o.To, o.Target)
 	}
 	if err != nil {
 		return nil, err
@@ -225,7 +228,8 @@ func (m *Migration) openTarget(ctx context.Context) error {
 		return fmt.Errorf("topic %s was deleted and created again: delete it and %s, and start again", m.o.Target,
 			JournalName(m.o.Target))
 	case known == "":
-		if t, err = m.makeTarget(ctx, t); err != nil {
+		t, err = m.makeTarget(ctx, t)
+		if err != nil {
 			return err
 		}
 	}
@@ -235,7 +239,8 @@ func (m *Migration) openTarget(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if m.limit, err = strconv.Atoi(configs["max.message.bytes"]); err != nil {
+	m.limit, err = strconv.Atoi(configs["max.message.bytes"])
+	if err != nil {
 		return fmt.Errorf("read max.message.bytes of %s: %w", m.o.Target, err)
 	}
 	return nil
@@ -270,11 +275,12 @@ func (m *Migration) makeTarget(ctx context.Context, t *topic) (*topic, error) {
 			return nil, err
 		}
 		// A delayed request from a crashed run may have created it meanwhile.
-		if err := m.create(ctx, m.o.To.Admin.CreateTopics, m.state.begin.Partitions, configs); err != nil &&
-			!errors.Is(err, kerr.TopicAlreadyExists) {
+		err = m.create(ctx, m.o.To.Admin.CreateTopics, m.state.begin.Partitions, configs)
+		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 			return nil, err
 		}
-		if t, err = m.o.To.lookUp(ctx, m.o.Target); err != nil {
+		t, err = m.o.To.lookUp(ctx, m.o.Target)
+		if err != nil {
 			return nil, err
 		}
 	}

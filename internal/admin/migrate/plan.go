@@ -45,7 +45,8 @@ type SourcePlan struct {
 func MakePlan(ctx context.Context, o Options, read bool) (*Plan, error) {
 	m := &Migration{o: o}
 	var err error
-	if m.source, err = o.From.lookUp(ctx, o.Source); err != nil {
+	m.source, err = o.From.lookUp(ctx, o.Source)
+	if err != nil {
 		return nil, err
 	}
 	p := &Plan{
@@ -70,7 +71,8 @@ func MakePlan(ctx context.Context, o Options, read bool) (*Plan, error) {
 	if err := p.partitions(ctx, m, values); err != nil {
 		return nil, err
 	}
-	if p.Groups, err = groupsOf(ctx, o.From, o.Source); err != nil {
+	p.Groups, err = groupsOf(ctx, o.From, o.Source)
+	if err != nil {
 		return nil, err
 	}
 	for _, g := range p.Groups {
@@ -99,7 +101,8 @@ func (p *Plan) target(ctx context.Context, m *Migration) (map[string]string, err
 	t, err := m.o.To.lookUp(ctx, m.o.Target)
 	if err == nil {
 		p.Exists, p.Partitions = true, int32(len(t.Leaders))
-		if p.Configs, err = topicConfigs(ctx, m.o.To, t.Name, true); err != nil {
+		p.Configs, err = topicConfigs(ctx, m.o.To, t.Name, true)
+		if err != nil {
 			return nil, err
 		}
 		return effectiveConfigs(ctx, m.o.To, t.Name)

@@ -61,10 +61,12 @@ func readSnapshot(ctx context.Context, from, to *Cluster, target string, each fu
 	if s.state.begin == nil || s.state.targetID == "" {
 		return nil, fmt.Errorf("migration to %s: %w: it has not begun", target, ErrNoMigration)
 	}
-	if s.source, err = from.lookUp(ctx, s.state.begin.Source); err != nil {
+	s.source, err = from.lookUp(ctx, s.state.begin.Source)
+	if err != nil {
 		return nil, err
 	}
-	if s.target, err = to.lookUp(ctx, target); err != nil {
+	s.target, err = to.lookUp(ctx, target)
+	if err != nil {
 		return nil, err
 	}
 	if s.source.IDText() != s.state.begin.SourceID || s.target.IDText() != s.state.targetID {

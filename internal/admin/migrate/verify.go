@@ -159,7 +159,8 @@ func (s *Slice) has(offset int64) bool {
 }
 
 func (c *partitionCheck) problem(what string) {
-	if c.Wrong++; c.Wrong == 1 {
+	c.Wrong++
+	if c.Wrong == 1 {
 		c.FirstProblem = what
 	}
 }

@@ -104,7 +104,8 @@ func openEnvelope(members map[string]json.RawMessage) (d Document, wrapped bool,
 		Metadata: members["metadata"], RuleSet: members["ruleSet"],
 	}
 	if name := cmp.Or(stringMember(members, "schemaType"), stringMember(members, "type")); name != "" {
-		if d.Format, err = schema.ParseFormat(name); err != nil {
+		d.Format, err = schema.ParseFormat(name)
+		if err != nil {
 			return d, false, err
 		}
 	}
@@ -144,10 +145,13 @@ func isAvro(node any) bool {
 		return true
 	case map[string]any:
 		name, _ := node["type"].(string)
-		items, _ := node["items"].(map[string]any)
-		_, namedItems := node["items"].(string)
+		if name == "array" {
+			items, _ := node["items"].(map[string]any)
+			_, namedItems := node["items"].(string)
+			return namedItems || isAvro(items)
+		}
 		avroOnly := []string{"record", "error", "enum", "fixed", "map", "int", "long", "float", "double", "bytes"}
-		return slices.Contains(avroOnly, name) || name == "array" && (namedItems || items != nil && isAvro(items))
+		return slices.Contains(avroOnly, name)
 	}
 	return false
 }

@@ -57,7 +57,8 @@ func Trim(ctx context.Context, client *kgo.Client, o TrimOptions) (*TrimResult, 
 	}
 	result := &TrimResult{Topic: o.Topic, DryRun: o.DryRun, Partitions: plan}
 	if !o.ByTime && o.Keep > 0 {
-		if result.Warning, err = keepRecords(ctx, client, o, plan); err != nil {
+		result.Warning, err = keepRecords(ctx, client, o, plan)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -185,7 +186,8 @@ func deleteRecords(ctx context.Context, client *kadm.Client, topic string, plan 
 			refusal = fmt.Errorf("outcome unknown: %w", cmp.Or(err, errors.New("missing from the response")))
 		}
 		if refusal != nil {
-			p.To, p.Removed, p.Error = p.From, 0, refusal.Error()
+			p.To, p.Removed = p.From, 0
+			p.Error = refusal.Error()
 			problems = append(problems,
 				kafkaadmin.TopicError(fmt.Sprintf("trim partition %d of", p.Partition), topic, refusal, ""))
 			continue

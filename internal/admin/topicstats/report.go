@@ -109,7 +109,8 @@ func (s *Report) MeasureCodecs(ctx context.Context, sample []Record) error {
 			s.DictionaryBytes = len(m.Dictionary.Blob())
 		}
 	}
-	s.methods, s.measured, s.Recommended = methods, measured, Recommend(s.Rows)
+	s.methods, s.measured = methods, measured
+	s.Recommended = Recommend(s.Rows)
 	return nil
 }
 
@@ -121,7 +122,8 @@ func (s *Report) MeasureRedis(ctx context.Context, client rueidis.Client, namesp
 		scratch := Scratch{
 			Client: client, Key: namespace + ":storage:scratch:" + strings.ToLower(rand.Text()), Now: time.Now,
 		}
-		if rows[i].RedisBytes, err = scratch.Measure(ctx, m, s.measured); err != nil {
+		rows[i].RedisBytes, err = scratch.Measure(ctx, m, s.measured)
+		if err != nil {
 			return errors.Join(ctx.Err(), err)
 		}
 	}

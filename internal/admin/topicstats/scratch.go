@@ -50,7 +50,8 @@ func (s Scratch) Measure(ctx context.Context, m Method, records []Record) (bytes
 		}
 		id := strconv.FormatInt(base+int64(written/10), 10) + "-" + strconv.Itoa(written+1)
 		batch = append(batch, s.Client.B().Arbitrary("XADD").Keys(s.Key).Args(id).Args(fields...).Build())
-		if written++; len(batch) == scratchBatchSize {
+		written++
+		if len(batch) == scratchBatchSize {
 			if err := s.write(ctx, batch); err != nil {
 				return 0, err
 			}

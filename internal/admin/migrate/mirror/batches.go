@@ -87,12 +87,14 @@ func forTarget(batches []byte, from int64, all bool) (_ []byte, records int64, _
 				out.batches = append(make([]byte, 0, len(batches)), batches[:unchanged]...)
 			}
 			n, err := out.putAll(raw, from)
-			if records += n; err != nil {
+			if err != nil {
 				return nil, 0, err
 			}
+			records += n
 			continue
 		}
-		if records += int64(h.Count); out.batches == nil {
+		records += int64(h.Count)
+		if out.batches == nil {
 			unchanged += h.Size
 		} else {
 			out.keep(raw)

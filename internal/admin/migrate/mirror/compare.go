@@ -114,7 +114,8 @@ func (c *comparison) compareTo(end int64) {
 				c.fail(side(s), fmt.Errorf("offset %d: %w", c.at, err))
 				return
 			}
-			if next[s] = r; r != nil {
+			next[s] = r
+			if r != nil {
 				offset = min(offset, r.Offset)
 			}
 		}
@@ -143,7 +144,8 @@ func (c *comparison) both(a, b *record.Record) {
 	if c.observe != nil {
 		c.observe(b, false)
 	}
-	if c.compared++; len(c.oneSided) > 0 {
+	c.compared++
+	if len(c.oneSided) > 0 {
 		delete(c.oneSided, maphash.Bytes(c.seed, a.Key))
 	}
 }
@@ -178,7 +180,8 @@ func (c *comparison) checkKeys() {
 }
 
 func (c *comparison) problem(format string, args ...any) {
-	if c.wrong++; c.wrong == 1 {
+	c.wrong++
+	if c.wrong == 1 {
 		c.firstProblem = fmt.Sprintf(format, args...)
 	}
 }
@@ -203,7 +206,8 @@ func (r *reader) reset(batches []byte, next int64) {
 // peek returns the first record at or after an offset, or nil. It is valid until the next call.
 func (r *reader) peek(offset int64) (*record.Record, error) {
 	for !r.valid || r.record.Offset < offset {
-		if r.valid = r.cursor.Next(&r.record); r.valid {
+		r.valid = r.cursor.Next(&r.record)
+		if r.valid {
 			continue
 		}
 		h, more := batch.Peek(r.batches)

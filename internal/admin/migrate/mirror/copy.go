@@ -34,14 +34,17 @@ const (
 // it continues until ctx ends, or until all are cut over, for which it returns migrate.ErrCutOver. It retries failures
 // without limit. A stopped topic does not stop the others, and is named in the error at the end.
 func (m *Move) Copy(ctx context.Context, follow bool) error {
-	m.writable, m.refreshedAt = true, time.Time{}
+	m.writable = true
+	m.refreshedAt = time.Time{}
 	for _, p := range m.partitions() {
-		p.located, p.goal = false, -1
+		p.located = false
+		p.goal = -1
 		p.deletions.stopCheck()
 	}
 	stop := m.startFollowers(ctx)
 	err := m.copyRounds(ctx, follow)
-	if stop(); ctx.Err() != nil {
+	stop()
+	if ctx.Err() != nil {
 		m.waiting = nil
 	}
 	if len(m.sorted(CutOver)) == len(m.topics) && len(m.topics) > 0 {
@@ -60,7 +63,8 @@ func (m *Move) copyRounds(ctx context.Context, follow bool) error {
 	for ; ctx.Err() == nil; m.report(false) {
 		m.waiting = nil
 		if time.Since(m.refreshedAt) >= m.o.Refresh {
-			if m.waiting = m.refresh(ctx); m.waiting != nil && !retriable(m.waiting) {
+			m.waiting = m.refresh(ctx)
+			if m.waiting != nil && !retriable(m.waiting) {
 				return m.waiting
 			}
 			m.checkEnds(ctx)
@@ -68,14 +72,16 @@ func (m *Move) copyRounds(ctx context.Context, follow bool) error {
 		m.locateMissing(ctx)
 		parts := m.partitions()
 		incomplete := slices.ContainsFunc(m.sorted(), (*topic).incomplete)
-		if !incomplete && !m.refreshedAt.IsZero() &&
-			(len(parts) == 0 || !follow && !slices.ContainsFunc(parts, (*partition).unfinished)) {
+		settled := !incomplete && !m.refreshedAt.IsZero()
+		finished := !follow && !slices.ContainsFunc(parts, (*partition).unfinished)
+		if settled && (finished || len(parts) == 0) {
 			return ctx.Err()
 		}
 		began := time.Now()
 		m.round(ctx, parts, follow)
 		checking := m.runKeyChecks(ctx, parts)
-		if failed := m.settle(parts); failed || incomplete {
+		failed := m.settle(parts)
+		if failed || incomplete {
 			m.refreshedAt = time.Time{}
 		}
 		if checking || m.refreshedAt.IsZero() {
@@ -128,7 +134,8 @@ func (l *lane) run(ctx context.Context, until time.Time) {
 	}()
 	for began := time.Now(); began.Before(until) && ctx.Err() == nil; began = time.Now() {
 		l.parts = slices.DeleteFunc(l.parts, func(p *partition) bool {
-			return p.failed() || p.deletions.due || !l.follow && p.sent >= p.goal
+			finished := !l.follow && p.sent >= p.goal
+			return finished || p.failed() || p.deletions.due
 		})
 		if len(l.parts) == 0 {
 			break
@@ -152,7 +159,8 @@ func (l *lane) read(ctx context.Context) load {
 	limits := kafkaadmin.FetchOptions{
 		Bytes: l.budget, PartitionBytes: max(minFetchBytes, l.budget/int32(len(l.parts))), Wait: fetchWait,
 	}
-	got, began := load{chunks: map[*partition]chunk{}}, time.Now()
+	got := load{chunks: map[*partition]chunk{}}
+	began := time.Now()
 	l.fetch(ctx, source, l.parts, reading{
 		FetchOptions: limits, offset: (*partition).fetchOffset,
 		take: func(p *partition, resp *kmsg.FetchResponseTopicPartition) error {

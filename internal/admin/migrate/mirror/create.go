@@ -22,7 +22,8 @@ const topicsPerRequest = 100
 func (m *Move) completeTarget(ctx context.Context) (changed bool, _ error) {
 	var missing []*topic
 	for _, t := range m.sorted() {
-		switch t.refusal = nil; {
+		t.refusal = nil
+		switch {
 		case t.state() == NotStarted:
 			missing = append(missing, t)
 		case t.state() != Mirroring:
@@ -32,7 +33,8 @@ func (m *Move) completeTarget(ctx context.Context) (changed bool, _ error) {
 		}
 		if t.state() == Mirroring && !t.overridden && len(m.o.Configs) > 0 {
 			err := m.alter(ctx, t.name, m.overriding(t))
-			changed, t.overridden = true, err == nil
+			changed = true
+			t.overridden = err == nil
 			m.refuse(t, err)
 		}
 	}
@@ -45,7 +47,8 @@ func (m *Move) completeTarget(ctx context.Context) (changed bool, _ error) {
 			return changed, err
 		}
 		for _, c := range creations {
-			if m.refuse(c.topic, c.err); c.err == nil {
+			m.refuse(c.topic, c.err)
+			if c.err == nil {
 				changed = true
 				m.notice("topic "+c.name, "created mirror topic %s with %s", c.name,
 					kafkaadmin.Count(len(c.parts), "partition"))
@@ -82,11 +85,14 @@ func (m *Move) addPartitions(ctx context.Context, t *topic) error {
 
 // overriding returns the settings that apply Options.Configs to a topic and keep them from following the source.
 func (m *Move) overriding(t *topic) map[string]string {
-	values, names := map[string]string{}, slices.Clone(t.overrides)
+	values := map[string]string{}
+	names := slices.Clone(t.overrides)
 	for name, value := range m.o.Configs {
-		values[name], names = *value, append(names, name)
+		values[name] = *value
+		names = append(names, name)
 	}
-	if slices.Sort(names); len(names) > 0 {
+	if len(names) > 0 {
+		slices.Sort(names)
 		values[topicconfig.MirrorOverrides] = strings.Join(slices.Compact(names), ",")
 	}
 	return values

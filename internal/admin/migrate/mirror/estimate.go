@@ -20,7 +20,8 @@ func (p *Plan) addSizes(ctx context.Context, m *Move) error {
 	topics := m.sorted(NotStarted, Mirroring)
 	var samples map[*topic]*sample
 	err := retry(ctx, func() (err error) {
-		if samples, err = m.sampleTopics(ctx, topics); err != nil {
+		samples, err = m.sampleTopics(ctx, topics)
+		if err != nil {
 			_ = m.refresh(ctx) // for the leaders; the next attempt reports a failure that lasts
 		}
 		return err
@@ -131,16 +132,19 @@ func (s *sample) read(resp *kmsg.FetchResponseTopicPartition, from int64, skippe
 	}
 	batches, next, err := skipped.committed(resp, from)
 	s.covered = next - from
-	for h, more := batch.Peek(batches); more && err == nil; h, more = batch.Peek(batches) {
-		var b *batch.Batch
-		if b, err = open(batches[:h.Size]); err == nil {
-			s.asRecords += pressure.Cost(int(b.Count), b.UncompressedLen)
-			s.asBatches += pressure.Cost(1, h.Size)
-			b.Release()
-		}
-		batches = batches[h.Size:]
+	if err != nil {
+		return err
 	}
-	return err
+	for h, raw := range eachBatch(batches) {
+		b, err := open(raw)
+		if err != nil {
+			return err
+		}
+		s.asRecords += pressure.Cost(int(b.Count), b.UncompressedLen)
+		s.asBatches += pressure.Cost(1, h.Size)
+		b.Release()
+	}
+	return nil
 }
 
 // sourceBytes returns the size of each topic's largest replicas. It is empty if the source does not tell.

@@ -88,7 +88,12 @@ func (m *Move) settle(parts []*partition) (failed bool) {
 			continue
 		}
 		err := fmt.Errorf("partition %d at the %s: %w", p.index, f.side, f.err)
-		failed, p.located, p.tailChecked, m.refreshedAt = true, false, p.tailChecked && f.side == target, time.Time{}
+		failed = true
+		p.located = false
+		if f.side == source {
+			p.tailChecked = false
+		}
+		m.refreshedAt = time.Time{}
 		switch {
 		case errors.Is(err, kerr.OutOfOrderSequenceNumber): // another run has appended, or the target has lost records
 		case errors.Is(err, kerr.MessageTooLarge) && !p.split:
@@ -162,7 +167,8 @@ const (
 // position sets the offset at which a partition continues.
 func (m *Move) position(p *partition) error {
 	start := p.sourceStart.Load()
-	switch p.next = max(p.sent, start); {
+	p.next = max(p.sent, start)
+	switch {
 	case p.sent > p.sourceHigh:
 		return permanentf("its log was truncated: it ends at offset %d, but %d was copied; %s", p.sourceHigh, p.sent-1,
 			startAgain)

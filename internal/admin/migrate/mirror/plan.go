@@ -51,7 +51,8 @@ func (m *Move) Plan(ctx context.Context) (*Plan, error) {
 	}
 	m.tryNext(ctx, slices.DeleteFunc(m.partitions(), func(p *partition) bool { return p.behind() == 0 }))
 	var err error
-	if p.Groups, err = m.groups(ctx); err != nil {
+	p.Groups, err = m.groups(ctx)
+	if err != nil {
 		return nil, err
 	}
 	if err := p.addChecks(ctx, m); err != nil {

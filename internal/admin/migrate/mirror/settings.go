@@ -78,15 +78,18 @@ var localSettings = []string{
 func differences(from, to settings, overrides []string) (changes map[string]string, left []string) {
 	changes = map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(from.values)) {
-		value, own := from.values[name], slices.Contains(from.own, name)
+		value := from.values[name]
+		own := slices.Contains(from.own, name)
 		have, known := to.values[name]
-		switch local := slices.ContainsFunc(localSettings, func(p string) bool { return strings.HasPrefix(name, p) }); {
+		local := slices.ContainsFunc(localSettings, func(p string) bool { return strings.HasPrefix(name, p) })
+		ownOnlyAtSource := own && !slices.Contains(to.own, name)
+		switch {
 		case slices.Contains(overrides, name):
 		case local || !known:
 			if own {
 				left = append(left, name+"="+value)
 			}
-		case value != have || own && !slices.Contains(to.own, name):
+		case value != have || ownOnlyAtSource:
 			changes[name] = value
 		}
 	}

@@ -114,7 +114,8 @@ func (p *partition) withSkipAdvice(err error) error {
 	skip := Skip{Topic: p.topic.name, Partition: p.index}
 	named := false
 	if local, ok := errors.AsType[batchError](err); ok {
-		skip.First, skip.Last, named = local.first, local.last, true
+		skip.First, skip.Last = local.first, local.last
+		named = true
 	} else if remote, ok := errors.AsType[explainedError](err); ok {
 		skip.First, skip.Last, named = mirrorwire.BatchOf(remote.message)
 	}

@@ -67,7 +67,8 @@ func secondsLeft(before, now int64, between time.Duration) *int64 {
 // report calls OnProgress if the progress has changed, either now or once ReportEvery has passed.
 func (m *Move) report(now bool) {
 	r := &m.reports
-	if m.o.OnProgress == nil || !now && time.Since(r.at) < m.o.ReportEvery {
+	due := now || time.Since(r.at) >= m.o.ReportEvery
+	if m.o.OnProgress == nil || !due {
 		return
 	}
 	p := m.Progress()
@@ -149,10 +150,12 @@ func (m *Move) Status(ctx context.Context, o StatusOptions) (*Status, error) {
 	for _, t := range m.sorted() {
 		s.Topics = append(s.Topics, t.status())
 	}
-	if s.Groups, err = m.groups(ctx, Mirroring, CutOver); err != nil {
+	s.Groups, err = m.groups(ctx, Mirroring, CutOver)
+	if err != nil {
 		return nil, err
 	}
-	if s.ActiveClients, err = m.activeClients(ctx, o, written); err != nil {
+	s.ActiveClients, err = m.activeClients(ctx, o, written)
+	if err != nil {
 		return nil, err
 	}
 	return s, s.addProblems(ctx, m)

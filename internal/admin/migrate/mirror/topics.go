@@ -69,7 +69,8 @@ func (t *topic) onTarget() []*partition { return t.parts[:min(len(t.parts), t.ta
 
 // incomplete reports whether the target still lacks the topic or some of its partitions.
 func (t *topic) incomplete() bool {
-	return t.state() == NotStarted || t.state() == Mirroring && t.targetParts < len(t.parts)
+	lacksPartitions := t.state() == Mirroring && t.targetParts < len(t.parts)
+	return lacksPartitions || t.state() == NotStarted
 }
 
 func (t *topic) ownRetention() bool { return topicconfig.OwnRetention(t.overrides) }
@@ -81,18 +82,21 @@ func (m *Move) origin(t *topic) string {
 
 // refresh reads the topics and their leaders. If the move is writable, it first adds what the target lacks.
 func (m *Move) refresh(ctx context.Context) error {
-	err := m.describe(ctx)
-	if err == nil && m.writable {
-		var changed bool
-		if changed, err = m.completeTarget(ctx); changed && err == nil {
+	if err := m.describe(ctx); err != nil {
+		return err
+	}
+	if m.writable {
+		changed, err := m.completeTarget(ctx)
+		if err == nil && changed {
 			err = m.describe(ctx)
 		}
+		if err != nil {
+			return err
+		}
 	}
-	if err == nil {
-		m.refreshedAt = time.Now()
-		m.publish()
-	}
-	return err
+	m.refreshedAt = time.Now()
+	m.publish()
+	return nil
 }
 
 // publish shows the followers the current mirrors, and reports the topics that have stopped.
@@ -127,8 +131,10 @@ func (m *Move) describe(ctx context.Context) error {
 	topics := map[string]*topic{}
 	for _, names := range listed {
 		for name := range names {
-			from, to, own := listed[source][name], listed[target][name], settings[name]
-			if topics[name] != nil || from == nil && !strings.HasPrefix(own.origin(), m.sourceCluster+"/") {
+			from, to := listed[source][name], listed[target][name]
+			own := settings[name]
+			unrelated := from == nil && !strings.HasPrefix(own.origin(), m.sourceCluster+"/")
+			if unrelated || topics[name] != nil {
 				continue
 			}
 			if own.err != nil && retriable(own.err) { // its metadata and its settings disagree for a moment
@@ -167,7 +173,8 @@ func (m *Move) listTopics(ctx context.Context) (listed [2]map[string]*kmsg.Metad
 			m.targetBrokers = append(m.targetBrokers, b.NodeID)
 		}
 	}
-	if m.sourceCluster = clusters[source]; clusters[source] == clusters[target] {
+	m.sourceCluster = clusters[source]
+	if clusters[source] == clusters[target] {
 		return listed, permanentf("%s and %s are the same cluster, and offsets can be kept only in another one",
 			m.o.From.Name, m.o.To.Name)
 	}
@@ -178,7 +185,8 @@ func (m *Move) listTopics(ctx context.Context) (listed [2]map[string]*kmsg.Metad
 func (m *Move) updateTopic(name string, described [2]*kmsg.MetadataResponseTopic, own settings) *topic {
 	t := &topic{name: name}
 	for s, d := range described {
-		if t.exists[s] = d != nil; d != nil {
+		t.exists[s] = d != nil
+		if d != nil {
 			t.ids[s] = d.TopicID
 		}
 	}
@@ -212,8 +220,10 @@ func (t *topic) setLeaders(s side, described []kmsg.MetadataResponseTopicPartiti
 			continue
 		}
 		p := t.parts[d.Partition]
-		if p.leaders[s] = d.Leader; s == source && p.epoch != d.LeaderEpoch { // the new leader may have truncated
-			p.epoch, p.located, p.tailChecked = d.LeaderEpoch, false, false
+		p.leaders[s] = d.Leader
+		if s == source && p.epoch != d.LeaderEpoch { // the new leader may have truncated
+			p.epoch = d.LeaderEpoch
+			p.located, p.tailChecked = false, false
 		}
 	}
 }

@@ -28,10 +28,12 @@ func (m *Move) Verify(ctx context.Context) ([]Checked, error) {
 	if err := m.survey(ctx); err != nil {
 		return nil, err
 	}
-	all, problems := []Checked{}, []error{m.stoppedError()}
+	all := []Checked{}
+	problems := []error{m.stoppedError()}
 	for _, t := range m.sorted(Mirroring) {
 		checked := t.checked()
-		if all = append(all, checked); checked.Wrong > 0 {
+		all = append(all, checked)
+		if checked.Wrong > 0 {
 			problems = append(problems, fmt.Errorf("topic %s differs from its source in %s: %s", t.name,
 				kafkaadmin.Count(int(checked.Wrong), "record"), checked.FirstProblem))
 		}

@@ -40,16 +40,19 @@ func (c *Copier) CopyID(ctx context.Context, id schema.ID, usual string) (found 
 	if len(uses) == 0 {
 		return found, nil
 	}
-	use := uses[max(0, slices.IndexFunc(uses, func(use sr.SubjectVersion) bool { return use.Subject == usual }))]
+	inUsual := slices.IndexFunc(uses, func(use sr.SubjectVersion) bool { return use.Subject == usual })
+	use := uses[max(0, inUsual)]
 	copyErr := c.copySubject(ctx, use.Subject)
-	if found, err = c.to.has(ctx, id); err != nil {
+	found, err = c.to.has(ctx, id)
+	if err != nil {
 		return false, err
 	}
 	if !found && copyErr == nil && use.Version != 0 {
 		copyErr = c.addTwin(ctx, number, use)
 		found = copyErr == nil
 	}
-	if copyErr == nil || found && IsFinal(copyErr) { // the passes report what is wrong with other versions
+	aboutOtherVersions := found && IsFinal(copyErr) // the passes report that
+	if copyErr == nil || aboutOtherVersions {
 		return found, nil
 	}
 	return found, subjectError(use.Subject, copyErr)

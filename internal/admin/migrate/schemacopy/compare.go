@@ -77,8 +77,10 @@ func (c *Copier) compareVersion(ctx context.Context, name string, number int, d 
 		}
 		have.sameAs.Store(want)
 	}
-	wantLive, haveLive := d.from.isLive(number), isThere && d.to.isLive(number)
-	if !isThere || wantLive && !haveLive {
+	wantLive := d.from.isLive(number)
+	haveLive := isThere && d.to.isLive(number)
+	revived := wantLive && !haveLive
+	if !isThere || revived {
 		d.missing = append(d.missing, want)
 	}
 	if !wantLive && (!isThere || haveLive) {

@@ -104,7 +104,8 @@ func (c *Copier) compareConfig(ctx context.Context, name string) (change configC
 	}
 	inherited := config{} // korvet shows a subject's settings together with the global ones
 	if name != sr.GlobalSubject {
-		if inherited, err = c.to.config(ctx, sr.GlobalSubject); err != nil {
+		inherited, err = c.to.config(ctx, sr.GlobalSubject)
+		if err != nil {
 			return change, err
 		}
 	}

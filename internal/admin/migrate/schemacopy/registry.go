@@ -97,7 +97,8 @@ func (r *registry) subject(ctx context.Context, name string) (s subject, _ error
 		r.forget(name)
 		return s, err
 	}
-	if s.live, err = r.versionNumbers(ctx, name); err != nil {
+	s.live, err = r.versionNumbers(ctx, name)
+	if err != nil {
 		return s, err
 	}
 	r.mu.Lock()

@@ -86,7 +86,9 @@ func (a *API) produce(c *call, reply func(server.Response, error)) {
 		}
 		for end := at + t.count; at < end; at++ {
 			part := &req.partitions[at]
-			if part.call, part.view, part.err = p, view, err; err == nil {
+			part.call = p
+			part.view, part.err = view, err
+			if err == nil {
 				part.err = p.checkMirror(part)
 			}
 		}
@@ -137,8 +139,11 @@ func (p *produceCall) samePartition(a, b *producePartition) bool {
 	if a.index != b.index {
 		return false
 	}
+	if a.topic == b.topic {
+		return true
+	}
 	ta, tb := &p.topics[a.topic], &p.topics[b.topic]
-	return a.topic == b.topic || ta.id == tb.id && ta.name == tb.name
+	return ta.id == tb.id && ta.name == tb.name
 }
 
 func (p *produceCall) dropDuplicatesWithMap() {
@@ -176,12 +181,16 @@ func (p *produceCall) start(part *producePartition, rejection error) {
 		opt.Route = p.routeShared(part, b)
 		p.call.req.Park()
 	}
-	if opt.Refusal = cmp.Or(part.txnErr, part.schemaErr); opt.Refusal == nil && opt.Route != partition.Inline {
+	opt.Refusal = cmp.Or(part.txnErr, part.schemaErr)
+	if opt.Refusal == nil && opt.Route != partition.Inline {
 		opt.Refusal = p.reserve(part, b)
 	}
-	opt.Client, opt.Buffer = p.patience(), part.buffer
-	opt.AllReplicas, opt.TimeoutMs = p.acks == -1 || b.Transactional, int64(max(p.timeoutMs, 0))
-	opt.TxnSerial, opt.TxnNewEpoch = part.txnSerial, p.call.version() >= addingProduce
+	opt.Client = p.patience()
+	opt.Buffer = part.buffer
+	opt.AllReplicas = p.acks == -1 || b.Transactional
+	opt.TimeoutMs = int64(max(p.timeoutMs, 0))
+	opt.TxnSerial = part.txnSerial
+	opt.TxnNewEpoch = p.call.version() >= addingProduce
 	p.api.logs.Append(part.view.ref(part.index), b, opt, part.finish)
 }
 

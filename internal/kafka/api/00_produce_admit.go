@@ -50,7 +50,8 @@ func (a *API) admitRecords(v *topicView, raw []byte, version int16) (*batch.Batc
 		return nil, err
 	}
 	if v.recompress && b.Codec != v.codec {
-		if b, err = batch.Recompress(b, v.codec, v.level); err != nil {
+		b, err = batch.Recompress(b, v.codec, v.level)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -54,15 +54,19 @@ type mirrorAppend struct {
 func (p *produceCall) startMirrored(part *producePartition) {
 	m := &mirrorAppend{part: part, unfinished: 1, logStart: -1}
 	if part.view.Layout == record.SharedLayout {
-		if p.call.req.Park(); len(part.records) >= largeBatchBytes { // the sender is catching up
+		p.call.req.Park()
+		if len(part.records) >= largeBatchBytes { // the sender is catching up
 			m.route = partition.UploadedEarly
 		}
 	}
-	next, err := part.offsets.From, part.checkBatchOffsets()
+	next := part.offsets.From
+	err := part.checkBatchOffsets()
 	for rest := part.records; err == nil && len(rest) > 0; {
 		h, _ := batch.Peek(rest)
-		if err = m.appendBatch(rest[:h.Size], partition.Position{LogEnd: next, Base: h.BaseOffset}); err == nil {
-			next, rest = h.LastOffset+1, rest[h.Size:]
+		err = m.appendBatch(rest[:h.Size], partition.Position{LogEnd: next, Base: h.BaseOffset})
+		if err == nil {
+			next = h.LastOffset + 1
+			rest = rest[h.Size:]
 		}
 	}
 	if err == nil && next < part.offsets.To {
@@ -85,7 +89,8 @@ func (part *producePartition) checkBatchOffsets() error {
 			return refuse(kerr.InvalidRecord, "a batch at offsets %d to %d is not within %d to %d", h.BaseOffset,
 				h.LastOffset, next, part.offsets.To-1)
 		}
-		next, rest = h.LastOffset+1, rest[h.Size:]
+		next = h.LastOffset + 1
+		rest = rest[h.Size:]
 	}
 	return nil
 }
@@ -121,9 +126,14 @@ func (m *mirrorAppend) appendBatch(raw []byte, at partition.Position) error {
 }
 
 func (m *mirrorAppend) options() partition.AppendOptions {
-	p, opt := m.part.call, m.part.view.appendOptions()
-	opt.Refusal, opt.LogAppendTime, opt.Route, opt.Client = nil, false, m.route, p.patience()
-	opt.AllReplicas, opt.TimeoutMs = p.acks == -1, int64(max(p.timeoutMs, 0))
+	p := m.part.call
+	opt := m.part.view.appendOptions()
+	opt.Refusal = nil
+	opt.LogAppendTime = false
+	opt.Route = m.route
+	opt.Client = p.patience()
+	opt.AllReplicas = p.acks == -1
+	opt.TimeoutMs = int64(max(p.timeoutMs, 0))
 	return opt
 }
 

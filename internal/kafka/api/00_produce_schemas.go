@@ -31,7 +31,8 @@ func (p *produceCall) checkSchemas(part *producePartition, b *batch.Batch) error
 		return nil
 	}
 	indexes, reasons, err := p.api.validator.Check(p.call.ctx, part.view.Name, part.view.Validation, b, p.began)
-	if part.schemaErr = err; len(indexes) == 0 {
+	part.schemaErr = err
+	if len(indexes) == 0 {
 		return nil
 	}
 	return &schemaError{batch.RecordError{Kind: batch.ErrInvalidRecord, Indexes: indexes, Reason: reasons[0]}, reasons}

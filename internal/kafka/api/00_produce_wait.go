@@ -43,7 +43,10 @@ func (p *produceCall) patience() partition.Patience {
 // connection's reader, which would otherwise notice a disconnect only after reading all queued requests.
 func (p *produceCall) abandoned() bool {
 	patience := p.patience()
-	return patience.Exhausted(0) || patience.Waited >= partition.ClosedGrace && p.call.req.Conn.Closed()
+	if patience.Exhausted(0) {
+		return true
+	}
+	return patience.Waited >= partition.ClosedGrace && p.call.req.Conn.Closed()
 }
 
 // noteTopic records that the connection writes to a topic.
@@ -57,7 +60,10 @@ func (p *produceCall) noteTopic(name string) {
 
 // leavesRedis reports whether memory pressure moves a topic's records to the remote tier.
 func (a *API) leavesRedis(v *topicView) bool {
-	return v.RemoteStorage && !v.RemoteCopyDisable || v.MayOverflow && a.schema.Allows(topicconfig.Overflow)
+	if v.RemoteStorage && !v.RemoteCopyDisable {
+		return true
+	}
+	return v.MayOverflow && a.schema.Allows(topicconfig.Overflow)
 }
 
 // reserve waits for the Redis memory that a batch needs. It returns a retriable error if there is none in time, or if

@@ -51,7 +51,8 @@ func (w *requestWindow) begin(now time.Time, large bool) (blocked bool) {
 		w.longest, w.peak = 0, 0
 	}
 	// Producers are configured for either the default window or a single request. Other counts leave room for more.
-	windowFull := w.peak == producerWindow || w.peak == 1 && w.inFlight == 1
+	oneAtATime := w.peak == 1 && w.inFlight == 1
+	windowFull := w.peak == producerWindow || oneAtATime
 	switch {
 	case large || w.deep:
 		w.blockedUntil = time.Time{}
@@ -60,7 +61,8 @@ func (w *requestWindow) begin(now time.Time, large bool) (blocked bool) {
 	}
 	clear(w.previous)
 	w.previous, w.current = w.current, w.previous
-	w.longest, w.peak = 0, max(w.peak, w.inFlight)
+	w.longest = 0
+	w.peak = max(w.peak, w.inFlight)
 	return now.Before(w.blockedUntil)
 }
 

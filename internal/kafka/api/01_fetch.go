@@ -205,8 +205,9 @@ func (f *fetch) resumeLocked() {
 // shouldRespond reports whether to respond now: min_bytes is reached, the response is full, a partition failed, there
 // is nothing to wait for, memory is short, or max_wait_ms has expired.
 func (f *fetch) shouldRespond() bool {
-	if f.bytes >= f.plan.minBytes || f.limited && f.bytes > 0 || f.failed || f.unknown == len(f.partitions) ||
-		f.shortOfMemory() {
+	full := f.limited && f.bytes > 0
+	allUnknown := f.unknown == len(f.partitions)
+	if f.bytes >= f.plan.minBytes || full || f.failed || allUnknown || f.shortOfMemory() {
 		return true
 	}
 	f.mu.Lock()
@@ -296,7 +297,9 @@ func (p *fetchPartition) updateSent() bool {
 	}
 	changed := sent.highWatermark != p.bounds.HighWatermark || sent.logStart != p.bounds.LogStart ||
 		sent.lastStable != p.bounds.LastStable
-	sent.highWatermark, sent.logStart, sent.lastStable = p.bounds.HighWatermark, p.bounds.LogStart, p.bounds.LastStable
+	sent.highWatermark = p.bounds.HighWatermark
+	sent.logStart = p.bounds.LogStart
+	sent.lastStable = p.bounds.LastStable
 	return changed || p.records.Len() > 0
 }
 

@@ -10,7 +10,8 @@ import (
 // applyQuota limits the response to one second of the client's quota. It reports false, and the fetch reads nothing, if
 // the client is already more than a quota window ahead. That happens when a client reconnects instead of backing off.
 func (f *fetch) applyQuota() bool {
-	if f.meter = f.api.meter(f.call, quota.Fetch); f.meter == nil {
+	f.meter = f.api.meter(f.call, quota.Fetch)
+	if f.meter == nil {
 		return true
 	}
 	f.plan.maxBytes = int(min(float64(f.plan.maxBytes), f.meter.Rate))
@@ -41,12 +42,14 @@ func (f *fetch) reauthorize() {
 		if p.err != nil || p.view == nil {
 			continue
 		}
-		if p.err = stale; stale == nil {
+		p.err = stale
+		if stale == nil {
 			p.err = c.authorize(acl.Topic, p.view.Name)
 		}
 		if p.err != nil {
 			f.discard(p)
-			f.failed, p.diverged = true, nil
+			f.failed = true
+			p.diverged = nil
 		}
 	}
 }

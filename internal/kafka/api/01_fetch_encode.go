@@ -131,7 +131,10 @@ func (e *fetchEncoder) appendTopic(partitions []*fetchPartition) {
 func (e *fetchEncoder) appendPartition(p *fetchPartition) {
 	bounds := p.bounds
 	if p.err != nil {
-		bounds.HighWatermark, bounds.LastStable, bounds.LogStart, p.aborted = -1, -1, -1, nil
+		bounds.HighWatermark = -1
+		bounds.LastStable = -1
+		bounds.LogStart = -1
+		p.aborted = nil
 	}
 	e.out = appendInt32(e.out, p.partition)
 	e.out = appendInt16(e.out, fetchErrorCode(p.err))
@@ -228,8 +231,11 @@ func (r *rejectedFetch) topics() []kmsg.FetchResponseTopic {
 		t.Topic = r.req.Topics[i].Topic
 		for _, requested := range r.req.Topics[i].Partitions {
 			p := kmsg.NewFetchResponseTopicPartition()
-			p.Partition, p.ErrorCode = requested.Partition, errorCode(r.err)
-			p.HighWatermark, p.LastStableOffset, p.LogStartOffset = -1, -1, -1
+			p.Partition = requested.Partition
+			p.ErrorCode = errorCode(r.err)
+			p.HighWatermark = -1
+			p.LastStableOffset = -1
+			p.LogStartOffset = -1
 			p.RecordBatches = []byte{}
 			t.Partitions = append(t.Partitions, p)
 		}

@@ -27,17 +27,22 @@ func (a *API) FetchMemory() *server.Pool { return a.fetchMemory }
 // reserve leases memory for reading p. It returns how many bytes may be read, and whether the first batch may exceed
 // that.
 func (f *fetch) reserve(p *fetchPartition) (limit int, atLeastOne bool) {
-	if f.starved ||
-		f.lease.Size() == 0 && !f.acquire(min(int(p.view.MaxMessageBytes), f.api.settings.MaxBatchDecompressedBytes)) {
-		f.starved = true
+	if !f.starved && f.lease.Size() == 0 {
+		largestBatch := min(int(p.view.MaxMessageBytes), f.api.settings.MaxBatchDecompressedBytes)
+		f.starved = !f.acquire(largestBatch)
+	}
+	if f.starved {
 		return 0, false
 	}
 	wanted := max(f.partitionLimit(p)-p.records.Len(), 0)
-	for limit = f.grow(wanted); limit < wanted && f.reserved > 0; limit = f.grow(wanted) {
+	limit = f.grow(wanted)
+	for limit < wanted && f.reserved > 0 {
 		f.collect() // it may have used less than it reserved
+		limit = f.grow(wanted)
 	}
-	if limit < min(wanted, minPartialRead) && f.bytes > typicalRead/2 ||
-		limit < min(wanted, typicalRead) && f.bytes > 4*typicalRead {
+	tinyRest := limit < min(wanted, minPartialRead) && f.bytes > typicalRead/2
+	smallRestOfMuch := limit < min(wanted, typicalRead) && f.bytes > 4*typicalRead
+	if tinyRest || smallRestOfMuch {
 		limit = 0 // a partial read would waste what was read ahead
 	}
 	return limit, f.bytes == 0 && len(f.reading) == 0
@@ -54,13 +59,15 @@ func (f *fetch) grow(wanted int) int {
 // acquire waits for the memory of one batch, and reports whether it got it.
 func (f *fetch) acquire(batchBytes int) (ok bool) {
 	size := max(batchBytes, minPartialRead)
-	if f.lease, ok = f.api.fetchMemory.TryAcquire(size, f.call.req.Responsive); ok {
+	f.lease, ok = f.api.fetchMemory.TryAcquire(size, f.call.req.Responsive)
+	if ok {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(f.call.req.Conn.Draining, fetchMemoryWait)
 	defer cancel()
 	lease, err := f.api.fetchMemory.Acquire(ctx, size)
-	f.lease, f.passBegan = lease, time.Now() // the wait does not count against remote.fetch.max.wait.ms
+	f.lease = lease
+	f.passBegan = time.Now() // the wait does not count against remote.fetch.max.wait.ms
 	return err == nil
 }
 
@@ -76,5 +83,8 @@ func (f *fetch) settle() {
 // shortOfMemory reports whether the fetch must not wait for min_bytes: it got no memory, or holds some that others
 // need.
 func (f *fetch) shortOfMemory() bool {
-	return f.starved || f.bytes > 0 && f.api.fetchMemory.Spare() < f.lease.Size()
+	if f.starved {
+		return true
+	}
+	return f.bytes > 0 && f.api.fetchMemory.Spare() < f.lease.Size()
 }

@@ -49,11 +49,15 @@ func (f *fetch) readInBackground(p *fetchPartition) {
 // collect waits for the oldest background read and adds its result to the response.
 func (f *fetch) collect() {
 	r := f.reading[0]
-	f.reading, f.reserved = f.reading[1:], f.reserved-r.req.MaxBytes
-	if <-r.done; r.panicked != "" {
+	f.reading = f.reading[1:]
+	f.reserved -= r.req.MaxBytes
+	<-r.done
+	if r.panicked != "" {
 		panic(r.panicked)
 	}
-	switch p, bytes := r.partition, r.res.Batches.Len(); {
+	p := r.partition
+	bytes := r.res.Batches.Len()
+	switch {
 	case r.err != nil, f.bytes > 0 && f.bytes+bytes > f.plan.maxBytes:
 		// The read failed, or its first batch exceeded the limit and does not fit the response.
 		r.res.Batches.Release()
@@ -63,5 +67,5 @@ func (f *fetch) collect() {
 		f.read(p, r.req)
 		return
 	}
-	f.conclude(r.partition, f.add(r.partition, &r.res, r.err))
+	f.conclude(p, f.add(p, &r.res, r.err))
 }

@@ -31,10 +31,11 @@ func (f *fetch) readDue() {
 			p.cancel()
 			p.cancel = nil
 		}
+		last := i+1 == len(f.partitions)
 		switch err := f.locate(p); {
 		case err != nil:
 			f.conclude(p, err)
-		case len(f.reading) > 0 || i+1 < len(f.partitions) && !f.api.logs.InMemory(p.view.ref(p.partition), p.next):
+		case len(f.reading) > 0, !last && !f.api.logs.InMemory(p.view.ref(p.partition), p.next):
 			f.readInBackground(p)
 		default:
 			limit, atLeastOne := f.reserve(p)
@@ -115,12 +116,14 @@ func (f *fetch) add(p *fetchPartition, res *partition.PinnedResult, err error) e
 		return err
 	}
 	if p.records.Len() == 0 {
-		if p.diverged, err = f.divergence(p); err != nil || p.diverged != nil {
+		p.diverged, err = f.divergence(p)
+		if err != nil || p.diverged != nil {
 			return err
 		}
 	}
 	if res.Batches.Len() > 0 {
-		f.bytes, f.pinned = f.bytes+res.Batches.Len(), f.pinned+res.Batches.Pinned()
+		f.bytes += res.Batches.Len()
+		f.pinned += res.Batches.Pinned()
 		p.next, p.aborted = res.Next, res.Aborted
 		p.records.Take(&res.Batches)
 	}

@@ -148,7 +148,8 @@ func (s *fetchSessions) resume(now time.Time, id, epoch int32, byID bool) (*fetc
 		return nil, refuse(kerr.FetchSessionTopicIDError, "fetch session %d: topic names and topic ids in one session",
 			id)
 	}
-	if fs.epoch++; fs.epoch < 1 {
+	fs.epoch++
+	if fs.epoch < 1 {
 		fs.epoch = 1
 	}
 	return fs, nil

@@ -97,7 +97,9 @@ func (a *API) listOffset(
 		out.ErrorCode = errorCode(err)
 		return out
 	}
-	out.Offset, out.Timestamp, out.LeaderEpoch = found.Offset, found.Timestamp, found.LeaderEpoch
+	out.Offset = found.Offset
+	out.Timestamp = found.Timestamp
+	out.LeaderEpoch = found.LeaderEpoch
 	return out
 }
 
@@ -151,7 +153,8 @@ func (a *API) findOffset(
 	if err != nil {
 		return none, fmt.Errorf("find offset of timestamp %d: %w", in.Timestamp, err)
 	}
-	if found.Offset < 0 || committed && found.Offset >= bounds.LastStable {
+	hidden := committed && found.Offset >= bounds.LastStable
+	if found.Offset < 0 || hidden {
 		return none, checkCaughtUp(bounds, version)
 	}
 	return found, nil

@@ -27,7 +27,8 @@ func (a *API) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
 	reachable := metadata.NodesOn(listed, c.req.Conn.Listener)
 	for _, n := range reachable {
 		b := kmsg.NewMetadataResponseBroker()
-		b.NodeID, b.Host, b.Port = n.ID, n.Host, n.Port
+		b.NodeID = n.ID
+		b.Host, b.Port = n.Host, n.Port
 		resp.Brokers = append(resp.Brokers, b)
 	}
 	id := a.cluster.ID()
@@ -60,7 +61,8 @@ func (a *API) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
 }
 
 func (a *API) metadataTopics(c *call, req *kmsg.MetadataRequest, nodes []metadata.Node) []kmsg.MetadataResponseTopic {
-	if req.Topics == nil || c.version() == 0 && len(req.Topics) == 0 {
+	emptyMeansAll := c.version() == 0 && len(req.Topics) == 0
+	if req.Topics == nil || emptyMeansAll {
 		all := a.topics.All()
 		list := make([]kmsg.MetadataResponseTopic, 0, len(all))
 		for _, t := range all {
@@ -95,7 +97,8 @@ func (a *API) metadataTopic(
 		return a.describeTopic(t, nodes)
 	}
 	r := kmsg.NewMetadataResponseTopic()
-	r.ErrorCode, r.Topic, r.TopicID = metadataErrorCode(err), requested.Topic, requested.TopicID
+	r.Topic, r.TopicID = requested.Topic, requested.TopicID
+	r.ErrorCode = metadataErrorCode(err)
 	if errors.Is(err, metadata.ErrUnavailable) {
 		r.ErrorCode = kerr.LeaderNotAvailable.Code // makes clients retry soon
 	}
@@ -144,7 +147,8 @@ func (a *API) autoCreate(c *call, name string) (*metadata.Topic, error) {
 	plan, err := a.planTopic(c.ctx, name, -1, nil)
 	if err == nil {
 		var t *metadata.Topic
-		if t, err = a.createTopic(c, plan); err == nil {
+		t, err = a.createTopic(c, plan)
+		if err == nil {
 			c.log().Info("created a topic on demand", "topic", t.Name, "partitions", t.Partitions)
 			return t, nil
 		}
@@ -159,7 +163,8 @@ func (a *API) autoCreate(c *call, name string) (*metadata.Topic, error) {
 // replication.
 func (a *API) describeTopic(t *metadata.Topic, nodes []metadata.Node) kmsg.MetadataResponseTopic {
 	r := kmsg.NewMetadataResponseTopic()
-	r.Topic, r.TopicID, r.IsInternal = &t.Name, t.ID, t.Internal()
+	r.Topic, r.TopicID = &t.Name, t.ID
+	r.IsInternal = t.Internal()
 	r.Partitions = make([]kmsg.MetadataResponseTopicPartition, t.Partitions)
 	for i := range r.Partitions {
 		p := &r.Partitions[i]

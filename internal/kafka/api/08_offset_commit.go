@@ -40,7 +40,9 @@ func (a *API) offsetCommit(c *call, req *kmsg.OffsetCommitRequest, respond func(
 		api: a, call: c, resp: kmsg.NewPtrOffsetCommitResponse(), now: a.now().UnixMilli(),
 		retentionMs: req.RetentionTimeMillis,
 	}
-	o.operation, o.byID, o.leaderEpochs = "offset_commit", c.version() >= 10, c.version() >= 6
+	o.operation = "offset_commit"
+	o.byID = c.version() >= 10
+	o.leaderEpochs = c.version() >= 6
 	o.commit.Member = group.MemberRef{
 		MemberID: req.MemberID, InstanceID: orEmpty(req.InstanceID), Generation: req.Generation,
 	}
@@ -144,7 +146,8 @@ func longerThan(s string, n int) bool {
 		return false
 	}
 	for _, r := range s {
-		if n--; r > 0xffff {
+		n--
+		if r > 0xffff {
 			n--
 		}
 		if n < 0 {

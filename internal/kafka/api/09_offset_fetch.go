@@ -177,9 +177,13 @@ func (a *API) fetchAllOffsets(
 
 func fetchedOffset(o *groupcoord.Offset) kmsg.OffsetFetchResponseGroupTopicPartition {
 	p := kmsg.NewOffsetFetchResponseGroupTopicPartition()
-	p.Partition, p.Offset, p.LeaderEpoch, p.Metadata = o.Partition, o.Offset, o.LeaderEpoch, &o.Metadata
+	p.Partition = o.Partition
+	p.Offset, p.LeaderEpoch = o.Offset, o.LeaderEpoch
+	p.Metadata = &o.Metadata
 	if o.Unstable {
-		p.Offset, p.LeaderEpoch, p.Metadata, p.ErrorCode = -1, -1, new(""), kerr.UnstableOffsetCommit.Code
+		p.Offset, p.LeaderEpoch = -1, -1
+		p.Metadata = new("")
+		p.ErrorCode = kerr.UnstableOffsetCommit.Code
 	}
 	return p
 }

@@ -23,7 +23,8 @@ func (a *API) findCoordinator(c *call, req *kmsg.FindCoordinatorRequest) kmsg.Re
 	if c.version() < 4 {
 		one := a.findOneCoordinator(c, req.CoordinatorType, req.CoordinatorKey)
 		resp.ErrorCode, resp.ErrorMessage = one.ErrorCode, one.ErrorMessage
-		resp.NodeID, resp.Host, resp.Port = one.NodeID, one.Host, one.Port
+		resp.NodeID = one.NodeID
+		resp.Host, resp.Port = one.Host, one.Port
 		return resp
 	}
 	resp.Coordinators = make([]kmsg.FindCoordinatorResponseCoordinator, len(req.CoordinatorKeys))
@@ -38,7 +39,8 @@ func (a *API) findOneCoordinator(c *call, kind int8, key string) kmsg.FindCoordi
 	r.Key = key
 	if err := a.fillCoordinator(c, &r, kind, key); err != nil {
 		a.groupFailed(c, "find_coordinator", err)
-		r.NodeID, r.Host, r.Port = -1, "", -1
+		r.NodeID = -1
+		r.Host, r.Port = "", -1
 		r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 	}
 	return r
@@ -65,7 +67,8 @@ func (a *API) fillCoordinator(c *call, r *kmsg.FindCoordinatorResponseCoordinato
 	}
 	for _, n := range a.cluster.Nodes() {
 		if n, ok := n.On(c.req.Conn.Listener); ok && n.ID == id {
-			r.NodeID, r.Host, r.Port = n.ID, n.Host, n.Port
+			r.NodeID = n.ID
+			r.Host, r.Port = n.Host, n.Port
 			return nil
 		}
 	}

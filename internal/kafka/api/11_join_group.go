@@ -81,10 +81,13 @@ func (a *API) joinResponse(c *call, r group.JoinResponse) kmsg.Response {
 	resp.MemberID = r.MemberID
 	if r.Err != nil {
 		a.groupFailed(c, "join_group", r.Err)
-		resp.ErrorCode, resp.Generation = groupErrorCode(r.Err), -1
+		resp.ErrorCode = groupErrorCode(r.Err)
+		resp.Generation = -1
 		return resp
 	}
-	resp.Generation, resp.LeaderID, resp.SkipAssignment = r.Generation, r.Leader, r.SkipAssignment
+	resp.Generation = r.Generation
+	resp.LeaderID = r.Leader
+	resp.SkipAssignment = r.SkipAssignment
 	resp.ProtocolType, resp.Protocol = nullIfEmpty(r.ProtocolType), nullIfEmpty(r.Protocol)
 	resp.Members = make([]kmsg.JoinGroupResponseMember, len(r.Members))
 	for i := range r.Members {

@@ -45,6 +45,7 @@ func (a *API) syncResponse(c *call, r group.SyncResponse) kmsg.Response {
 		resp.ErrorCode = groupErrorCode(r.Err)
 		return resp
 	}
-	resp.ProtocolType, resp.Protocol, resp.MemberAssignment = nullIfEmpty(r.Type), nullIfEmpty(r.Protocol), r.Assignment
+	resp.ProtocolType, resp.Protocol = nullIfEmpty(r.Type), nullIfEmpty(r.Protocol)
+	resp.MemberAssignment = r.Assignment
 	return resp
 }

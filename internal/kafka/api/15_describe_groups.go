@@ -47,7 +47,8 @@ func (a *API) describeGroup(c *call, name string) kmsg.DescribeGroupsResponseGro
 		r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 		return r
 	}
-	r.State, r.ProtocolType, r.Protocol = string(d.State), d.ProtocolType, d.Protocol
+	r.State = string(d.State)
+	r.ProtocolType, r.Protocol = d.ProtocolType, d.Protocol
 	r.Members = make([]kmsg.DescribeGroupsResponseGroupMember, len(d.Members))
 	for i := range d.Members {
 		m := &d.Members[i]

@@ -41,7 +41,8 @@ func (a *API) checkApiVersions(c *call, req *kmsg.ApiVersionsRequest) error {
 		return refuse(kerr.InvalidRequest, "client software %q version %q",
 			req.ClientSoftwareName, req.ClientSoftwareVersion)
 	}
-	if c.version() < 5 || req.ClusterID == nil && req.NodeID == -1 {
+	expectsAnyNode := req.ClusterID == nil && req.NodeID == -1
+	if c.version() < 5 || expectsAnyNode {
 		return nil
 	}
 	self := a.cluster.Self().ID
@@ -66,6 +67,7 @@ func (a *API) apiVersionsUnsupported() kmsg.Response {
 // advertised returns the route's entry in an ApiVersions response.
 func (r *route) advertised() kmsg.ApiVersionsResponseApiKey {
 	k := kmsg.NewApiVersionsResponseApiKey()
-	k.ApiKey, k.MinVersion, k.MaxVersion = r.key, r.min, r.max
+	k.ApiKey = r.key
+	k.MinVersion, k.MaxVersion = r.min, r.max
 	return k
 }

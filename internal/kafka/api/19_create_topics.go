@@ -36,7 +36,8 @@ func (a *API) createTopics(c *call, req *kmsg.CreateTopicsRequest) kmsg.Response
 		if r.ErrorCode == 0 {
 			remaining -= r.NumPartitions
 			if !c.access.Allows(acl.DescribeConfigs, acl.Topic, t.Topic) {
-				r.ConfigErrorCode, r.NumPartitions, r.ReplicationFactor = kerr.TopicAuthorizationFailed.Code, -1, -1
+				r.ConfigErrorCode = kerr.TopicAuthorizationFailed.Code
+				r.NumPartitions, r.ReplicationFactor = -1, -1
 				r.Configs = r.Configs[:0]
 			}
 		}
@@ -79,12 +80,14 @@ func (a *API) createOne(
 	}
 	created := &metadata.Topic{Name: plan.name, Partitions: plan.partitions, Configs: plan.configs}
 	if !validateOnly {
-		if created, err = a.createTopic(c, plan); err != nil {
+		created, err = a.createTopic(c, plan)
+		if err != nil {
 			return createTopicFailed(t.Topic, err)
 		}
 	}
 	r := kmsg.NewCreateTopicsResponseTopic()
-	r.Topic, r.TopicID, r.NumPartitions, r.ReplicationFactor = created.Name, created.ID, created.Partitions, 1
+	r.Topic, r.TopicID = created.Name, created.ID
+	r.NumPartitions, r.ReplicationFactor = created.Partitions, 1
 	r.Configs = a.createdConfigs(created)
 	return r
 }
@@ -142,8 +145,10 @@ func (a *API) checkAssignments(t *kmsg.CreateTopicsRequestTopic) error {
 
 func createTopicFailed(name string, err error) kmsg.CreateTopicsResponseTopic {
 	r := kmsg.NewCreateTopicsResponseTopic()
-	r.Topic, r.ErrorCode, r.ErrorMessage = name, errorCode(err), errorMessage(err)
-	r.NumPartitions, r.ReplicationFactor, r.Configs = -1, -1, []kmsg.CreateTopicsResponseTopicConfig{}
+	r.Topic = name
+	r.ErrorCode, r.ErrorMessage = errorCode(err), errorMessage(err)
+	r.NumPartitions, r.ReplicationFactor = -1, -1
+	r.Configs = []kmsg.CreateTopicsResponseTopicConfig{}
 	return r
 }
 
@@ -154,7 +159,8 @@ func (a *API) createdConfigs(t *metadata.Topic) []kmsg.CreateTopicsResponseTopic
 	for i := range settings {
 		v := a.schema.Resolve(t.Name, t.Configs, &settings[i])[0]
 		c := kmsg.NewCreateTopicsResponseTopicConfig()
-		c.Name, c.Value, c.Source = settings[i].Name, &v.Value, int8(configSource(v.Source))
+		c.Name, c.Value = settings[i].Name, &v.Value
+		c.Source = int8(configSource(v.Source))
 		list = append(list, c)
 	}
 	return list

@@ -25,11 +25,13 @@ func (a *API) deleteTopics(c *call, req *kmsg.DeleteTopicsRequest) kmsg.Response
 		t.Topic = &req.TopicNames[i]
 		requested = append(requested, t)
 	}
-	found, errs := make([]*metadata.Topic, len(requested)), make([]error, len(requested))
+	found := make([]*metadata.Topic, len(requested))
+	errs := make([]error, len(requested))
 	occurrences := map[uuid.UUID]int{}
 	duplicates := repeated(requested, deletionKey)
 	for i := range requested {
-		if found[i], errs[i] = a.findForDeletion(c, &requested[i]); errs[i] == nil {
+		found[i], errs[i] = a.findForDeletion(c, &requested[i])
+		if errs[i] == nil {
 			occurrences[found[i].ID]++
 		} else if hasNameOrID(&requested[i]) && duplicates[deletionKey(&requested[i])] {
 			errs[i] = errDeletedTwice()
@@ -47,11 +49,14 @@ func (a *API) deleteTopics(c *call, req *kmsg.DeleteTopicsRequest) kmsg.Response
 		reported[key] = true
 		r := kmsg.NewDeleteTopicsResponseTopic()
 		r.Topic, r.TopicID = requested[i].Topic, requested[i].TopicID
-		if t, err := found[i], errs[i]; err == nil {
+		if errs[i] == nil {
+			t := found[i]
 			r.Topic, r.TopicID = &t.Name, t.ID
 			if occurrences[t.ID] > 1 {
 				errs[i] = errDeletedTwice()
-			} else if errs[i] = authorizeDeletion(c, acl.Delete, t.Name); errs[i] == nil {
+			} else if err := authorizeDeletion(c, acl.Delete, t.Name); err != nil {
+				errs[i] = err
+			} else {
 				errs[i] = a.topics.Delete(c.ctx, t)
 			}
 		}

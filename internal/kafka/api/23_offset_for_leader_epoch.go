@@ -37,13 +37,14 @@ func (a *API) endOfEpoch(
 	c *call, view *topicView, in *kmsg.OffsetForLeaderEpochRequestTopicPartition, err error,
 ) kmsg.OffsetForLeaderEpochResponseTopicPartition {
 	out := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
-	out.Partition, out.LeaderEpoch, out.EndOffset = in.Partition, -1, -1
+	out.Partition = in.Partition
 	if err == nil {
 		out.LeaderEpoch, out.EndOffset, err = a.findEndOfEpoch(c, view, in)
 	}
 	if err != nil {
 		a.failed(c, "offset_for_leader_epoch", err)
-		out.ErrorCode, out.LeaderEpoch, out.EndOffset = errorCode(err), -1, -1
+		out.ErrorCode = errorCode(err)
+		out.LeaderEpoch, out.EndOffset = -1, -1
 	}
 	return out
 }

@@ -93,8 +93,8 @@ func (a *API) addTxnPartitions(
 	for i := range topics {
 		for j := range topics[i].Partitions {
 			p := &topics[i].Partitions[j]
-			if p.ErrorCode = cmp.Or(p.ErrorCode, code); p.ErrorCode == 0 &&
-				result.Missing.HasPartition(ids[i], p.Partition) {
+			p.ErrorCode = cmp.Or(p.ErrorCode, code)
+			if p.ErrorCode == 0 && result.Missing.HasPartition(ids[i], p.Partition) {
 				p.ErrorCode = errorCode(txn.ErrNotAdded)
 			}
 		}

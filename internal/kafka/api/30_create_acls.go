@@ -23,7 +23,8 @@ func (a *API) createACLs(c *call, req *kmsg.CreateACLsRequest) kmsg.Response {
 			Pattern:   acl.Pattern{Resource: in.ResourceType, Type: in.ResourcePatternType, Name: in.ResourceName},
 			Principal: in.Principal, Host: in.Host, Operation: in.Operation, Permission: in.PermissionType,
 		}
-		if invalid[i] = b.Validate(); invalid[i] == nil {
+		invalid[i] = b.Validate()
+		if invalid[i] == nil {
 			valid = append(valid, b)
 		}
 	}

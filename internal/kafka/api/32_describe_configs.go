@@ -146,7 +146,8 @@ func (a *API) topicConfigs(ctx context.Context, name string) (configs, error) {
 // name, if it has one.
 func synonym(s *topicconfig.Setting, v topicconfig.Value) kmsg.DescribeConfigsResponseResourceConfigConfigSynonym {
 	r := kmsg.NewDescribeConfigsResponseResourceConfigConfigSynonym()
-	r.Name, r.Value, r.Source = s.Name, &v.Value, configSource(v.Source)
+	r.Name, r.Value = s.Name, &v.Value
+	r.Source = configSource(v.Source)
 	if v.Source != topicconfig.FromTopic && s.BrokerName != "" {
 		r.Name = s.BrokerName
 	}
@@ -172,7 +173,10 @@ func newConfig(
 	name string, t topicconfig.Type, value string, source kmsg.ConfigSource, doc string,
 ) kmsg.DescribeConfigsResponseResourceConfig {
 	r := kmsg.NewDescribeConfigsResponseResourceConfig()
-	r.Name, r.Value, r.Source, r.ConfigType, r.Documentation = name, &value, source, kmsg.ConfigType(t), &doc
+	r.Name, r.Value = name, &value
+	r.Source = source
+	r.ConfigType = kmsg.ConfigType(t)
+	r.Documentation = &doc
 	r.IsDefault = source == kmsg.ConfigSourceDefaultConfig
 	return r
 }

@@ -27,7 +27,8 @@ func (a *API) describeLogDirs(c *call, req *kmsg.DescribeLogDirsRequest) kmsg.Re
 	dir.Dir = logDir
 	refs := a.localPartitions(c.ctx, req)
 	sizes, err := a.sizes(c.ctx, refs)
-	if dir.ErrorCode = errorCode(err); err != nil {
+	if err != nil {
+		dir.ErrorCode = errorCode(err)
 		resp.Dirs = append(resp.Dirs, dir)
 		return resp
 	}

@@ -29,7 +29,8 @@ func (a *API) createPartitions(c *call, req *kmsg.CreatePartitionsRequest) kmsg.
 			err = a.addPartitions(c.ctx, t, req.ValidateOnly)
 		}
 		r := kmsg.NewCreatePartitionsResponseTopic()
-		r.Topic, r.ErrorCode, r.ErrorMessage = t.Topic, errorCode(err), errorMessage(err)
+		r.Topic = t.Topic
+		r.ErrorCode, r.ErrorMessage = errorCode(err), errorMessage(err)
 		resp.Topics = append(resp.Topics, r)
 	}
 	return resp

@@ -13,7 +13,9 @@ func (a *API) createDelegationToken(c *call, _ *kmsg.CreateDelegationTokenReques
 	resp.ErrorCode = noTokensCode(c)
 	resp.PrincipalType, resp.PrincipalName = "User", c.req.Conn.Caller.Principal.Name()
 	resp.TokenRequesterPrincipalType, resp.TokenRequesterPrincipalName = resp.PrincipalType, resp.PrincipalName
-	resp.IssueTimestamp, resp.ExpiryTimestamp, resp.MaxTimestamp = -1, -1, -1
+	resp.IssueTimestamp = -1
+	resp.ExpiryTimestamp = -1
+	resp.MaxTimestamp = -1
 	return resp
 }
 

@@ -24,7 +24,8 @@ func (a *API) describeCluster(c *call, req *kmsg.DescribeClusterRequest) kmsg.Re
 	resp.ClusterID, resp.ControllerID = a.cluster.ID(), controllerID(nodes)
 	for _, n := range nodes {
 		b := kmsg.NewDescribeClusterResponseBroker()
-		b.NodeID, b.Host, b.Port = n.ID, n.Host, n.Port
+		b.NodeID = n.ID
+		b.Host, b.Port = n.Host, n.Port
 		resp.Brokers = append(resp.Brokers, b)
 	}
 	if req.IncludeClusterAuthorizedOperations {

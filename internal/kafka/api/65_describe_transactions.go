@@ -38,7 +38,9 @@ func (a *API) describeTransaction(c *call, out *kmsg.DescribeTransactionsRespons
 	if err != nil {
 		return err
 	}
-	out.State, out.TimeoutMillis, out.StartTimestamp = string(s.Phase), s.TimeoutMs, s.StartMs
+	out.State = string(s.Phase)
+	out.TimeoutMillis = s.TimeoutMs
+	out.StartTimestamp = s.StartMs
 	out.ProducerID, out.ProducerEpoch = s.Producer.ID, s.Producer.Epoch
 	for id, partitions := range s.Participants.Partitions {
 		switch t, err := a.topics.TopicByID(c.ctx, id); {

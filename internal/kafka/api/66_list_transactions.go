@@ -25,7 +25,8 @@ func (a *API) listTransactions(c *call, req *kmsg.ListTransactionsRequest) kmsg.
 	}
 	states := map[string]bool{}
 	for _, state := range distinct(req.StateFilters) {
-		if states[state] = true; !slices.Contains(transactionStates(), state) {
+		states[state] = true
+		if !slices.Contains(transactionStates(), state) {
 			resp.UnknownStateFilters = append(resp.UnknownStateFilters, state)
 		}
 	}

@@ -45,13 +45,16 @@ func (a *API) describeConsumerGroup(c *call, name string) kmsg.ConsumerGroupDesc
 		r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 		return r
 	}
-	r.State, r.Epoch, r.AssignmentEpoch, r.AssignorName = string(d.State), d.Epoch, d.AssignmentEpoch, d.Protocol
+	r.State = string(d.State)
+	r.Epoch, r.AssignmentEpoch = d.Epoch, d.AssignmentEpoch
+	r.AssignorName = d.Protocol
 	r.Members = make([]kmsg.ConsumerGroupDescribeResponseGroupMember, len(d.Members))
 	for i := range d.Members {
 		r.Members[i] = a.describeConsumer(c, &d.Members[i])
 		if err := authorizeAssignments(c, &r.Members[i]); err != nil {
 			r = kmsg.NewConsumerGroupDescribeResponseGroup()
-			r.Group, r.ErrorCode, r.ErrorMessage = name, errorCode(err), errorMessage(err)
+			r.Group = name
+			r.ErrorCode, r.ErrorMessage = errorCode(err), errorMessage(err)
 			break
 		}
 	}

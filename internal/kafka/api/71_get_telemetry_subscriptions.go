@@ -26,7 +26,9 @@ func (a *API) getTelemetrySubscriptions(c *call, req *kmsg.GetTelemetrySubscript
 	}
 	resp.SubscriptionID = noSubscription
 	resp.AcceptedCompressionTypes = []int8{4, 3, 1, 2} // zstd, lz4, gzip, snappy: Kafka's order of preference
-	resp.PushIntervalMillis, resp.TelemetryMaxBytes, resp.DeltaTemporality = telemetryInterval, telemetryMaxBytes, true
+	resp.PushIntervalMillis = telemetryInterval
+	resp.TelemetryMaxBytes = telemetryMaxBytes
+	resp.DeltaTemporality = true
 	return resp
 }
 

@@ -89,7 +89,8 @@ func (a *API) describePartitions(
 	t *metadata.Topic, from, end int, nodes []metadata.Node,
 ) kmsg.DescribeTopicPartitionsResponseTopic {
 	r := kmsg.NewDescribeTopicPartitionsResponseTopic()
-	r.Topic, r.TopicID, r.IsInternal = &t.Name, t.ID, t.Internal()
+	r.Topic, r.TopicID = &t.Name, t.ID
+	r.IsInternal = t.Internal()
 	for i := from; i < end; i++ {
 		p := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
 		p.Partition = int32(i)

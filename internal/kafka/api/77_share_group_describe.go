@@ -19,7 +19,8 @@ func shareGroupDescribe(a *API, c *call, req *kmsg.ShareGroupDescribeRequest) km
 		if err := describeShareGroup(a, c, name, r); err != nil {
 			a.groupFailed(c, "share_group_describe", err)
 			*r = kmsg.NewShareGroupDescribeResponseGroup()
-			r.GroupID, r.ErrorCode, r.ErrorMessage = name, groupErrorCode(err), errorMessage(err)
+			r.GroupID = name
+			r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 		} else if req.IncludeAuthorizedOperations {
 			r.AuthorizedOperations = c.access.Operations(acl.Group, name)
 		}
@@ -39,7 +40,9 @@ func describeShareGroup(a *API, c *call, name string, r *kmsg.ShareGroupDescribe
 		return group.ErrNotShareGroup
 	}
 	r.Default()
-	r.GroupID, r.GroupState, r.Assignor = name, string(d.State), d.Protocol
+	r.GroupID = name
+	r.GroupState = string(d.State)
+	r.Assignor = d.Protocol
 	r.GroupEpoch, r.AssignmentEpoch = d.Epoch, d.AssignmentEpoch
 	for _, m := range d.Members {
 		member := kmsg.ShareGroupDescribeResponseGroupMember{

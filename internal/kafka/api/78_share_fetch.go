@@ -57,7 +57,8 @@ func serveShareFetch(a *API, c *call, reply func(server.Response, error)) {
 }
 
 func (f *shareFetch) setLimits(req *kmsg.ShareFetchRequest) {
-	settings, l := &f.api.settings, &f.limits
+	settings := &f.api.settings
+	l := &f.limits
 	*l = dispatch.Limits{
 		MaxWait: time.Duration(req.MaxWaitMillis) * time.Millisecond, MaxRecords: int64(req.MaxRecords),
 		MaxBytes: min(int(req.MaxBytes), settings.FetchMaxBytes), Strict: req.ShareAcquireMode == recordLimitMode,
@@ -68,7 +69,8 @@ func (f *shareFetch) setLimits(req *kmsg.ShareFetchRequest) {
 	}
 	// As in a Fetch, the response holds one second of the quota, or nothing if the client ignores being throttled.
 	if meter := f.api.meter(f.call, quota.Fetch); meter != nil {
-		if l.MaxBytes = int(min(float64(l.MaxBytes), max(meter.Rate, 1))); meter.Record(0, f.began) > quota.Window {
+		l.MaxBytes = int(min(float64(l.MaxBytes), max(meter.Rate, 1)))
+		if meter.Record(0, f.began) > quota.Window {
 			l.MaxRecords = 0
 		}
 	}
@@ -148,11 +150,13 @@ func (f *shareFetch) reserve(bytes int) int {
 	}
 	if f.lease.Size() == 0 {
 		var ok bool
-		if f.lease, ok = f.api.fetchMemory.TryAcquire(typicalRead, f.call.req.Responsive); !ok {
+		f.lease, ok = f.api.fetchMemory.TryAcquire(typicalRead, f.call.req.Responsive)
+		if !ok {
 			ctx, cancel := context.WithTimeout(f.call.req.Conn.Draining, fetchMemoryWait)
 			defer cancel()
 			lease, err := f.api.fetchMemory.Acquire(ctx, typicalRead)
-			f.lease, f.starved = lease, err != nil
+			f.lease = lease
+			f.starved = err != nil
 		}
 	}
 	f.lease.Grow(bytes)

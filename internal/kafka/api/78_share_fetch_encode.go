@@ -72,8 +72,10 @@ func (r *shareFetchResponse) appendPartition(out []byte, p *dispatch.Result, lea
 		r.failed = r.failed || err != nil
 	}
 	out = noTags(appendInt32(appendInt32(out, leader), leader), flexible)
-	if out = appendBytesLen(out, p.To-p.From, flexible); p.To > p.From {
-		r.buffers, out = append(r.buffers, out, (*r.records)[p.From:p.To]), out[len(out):]
+	out = appendBytesLen(out, p.To-p.From, flexible)
+	if p.To > p.From {
+		r.buffers = append(r.buffers, out, (*r.records)[p.From:p.To])
+		out = out[len(out):]
 	}
 	out = appendArrayLen(out, len(p.Acquired), flexible)
 	for _, a := range p.Acquired {

@@ -42,9 +42,11 @@ func describeShareGroupOffsets(a *API, c *call, req *kmsg.DescribeShareGroupOffs
 			q := shareOffsetsQuery{api: a, call: c, withActivity: activity.Requested(&req.UnknownTags)}
 			r.Topics, err = q.describe(&g)
 		}
-		if seen[g.GroupID] = true; err != nil {
+		seen[g.GroupID] = true
+		if err != nil {
 			a.groupFailed(c, "describe_share_group_offsets", err)
-			r.Topics, r.ErrorCode, r.ErrorMessage = nil, groupErrorCode(err), errorMessage(err)
+			r.Topics = nil
+			r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 		}
 		resp.Groups = append(resp.Groups, r)
 	}
@@ -53,7 +55,8 @@ func describeShareGroupOffsets(a *API, c *call, req *kmsg.DescribeShareGroupOffs
 
 func (q *shareOffsetsQuery) describe(g *kmsg.DescribeShareGroupOffsetsRequestGroup) ([]describedShareTopic, error) {
 	var err error
-	if q.group, err = q.api.authorizedGroup(q.call, g.GroupID); err != nil && !errors.Is(err, group.ErrNotFound) {
+	q.group, err = q.api.authorizedGroup(q.call, g.GroupID)
+	if err != nil && !errors.Is(err, group.ErrNotFound) {
 		return nil, err
 	}
 	if g.Topics == nil {
@@ -61,7 +64,8 @@ func (q *shareOffsetsQuery) describe(g *kmsg.DescribeShareGroupOffsetsRequestGro
 	}
 	topics := make([]describedShareTopic, len(g.Topics))
 	for i, t := range g.Topics {
-		if topics[i], err = q.describeTopic(t.Topic, t.Partitions); err != nil {
+		topics[i], err = q.describeTopic(t.Topic, t.Partitions)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -25,7 +25,8 @@ func alterShareGroupOffsets(a *API, c *call, req *kmsg.AlterShareGroupOffsetsReq
 	}
 	if err != nil {
 		a.groupFailed(c, "alter_share_group_offsets", err)
-		resp.Topics, resp.ErrorCode, resp.ErrorMessage = nil, groupErrorCode(err), errorMessage(err)
+		resp.Topics = nil
+		resp.ErrorCode, resp.ErrorMessage = groupErrorCode(err), errorMessage(err)
 	}
 	return resp
 }
@@ -44,7 +45,8 @@ func resetShareOffsets(
 			out.TopicID = view.ID
 		}
 		for j, p := range t.Partitions {
-			r, err := &out.Partitions[j], topicErr
+			r := &out.Partitions[j]
+			err := topicErr
 			switch {
 			case err != nil:
 			case !view.has(p.Partition):
@@ -55,7 +57,8 @@ func resetShareOffsets(
 				starts = append(starts, offsets.Start{Ref: view.ref(p.Partition), Offset: p.StartOffset})
 				pending = append(pending, r)
 			}
-			r.Partition, r.ErrorCode, r.ErrorMessage = p.Partition, groupErrorCode(err), errorMessage(err)
+			r.Partition = p.Partition
+			r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 		}
 	}
 	results, err := a.shares.Offsets.Reset(c.ctx, req.GroupID, starts)

@@ -16,7 +16,8 @@ func deleteShareGroupOffsets(a *API, c *call, req *kmsg.DeleteShareGroupOffsetsR
 	}
 	if err != nil {
 		a.groupFailed(c, "delete_share_group_offsets", err)
-		resp.Topics, resp.ErrorCode, resp.ErrorMessage = nil, groupErrorCode(err), errorMessage(err)
+		resp.Topics = nil
+		resp.ErrorCode, resp.ErrorMessage = groupErrorCode(err), errorMessage(err)
 	}
 	return resp
 }
@@ -35,8 +36,12 @@ func deleteShareTopics(
 	for i, name := range names {
 		r := &topics[i]
 		t, err := a.authorizedTopic(c, false, name, uuid.Nil)
-		if r.Topic, r.ErrorCode, r.ErrorMessage = name, groupErrorCode(err), errorMessage(err); err == nil {
-			r.TopicID, ids, pending = t.ID, append(ids, t.ID), append(pending, r)
+		r.Topic = name
+		r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
+		if err == nil {
+			r.TopicID = t.ID
+			ids = append(ids, t.ID)
+			pending = append(pending, r)
 		}
 	}
 	results, err := a.shares.Offsets.DeleteTopics(c.ctx, req.GroupID, ids)

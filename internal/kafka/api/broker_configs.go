@@ -227,7 +227,8 @@ func (a *API) changeBrokerSetting(wanted map[string]string, s settingChange) err
 			current = setting.Value
 		}
 		var err error
-		if value, err = changeList(setting.Type, current, s); err != nil {
+		value, err = changeList(setting.Type, current, s)
+		if err != nil {
 			return err
 		}
 	}

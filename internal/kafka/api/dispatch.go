@@ -42,7 +42,8 @@ func (a *API) Serve(ctx context.Context, req *server.Request, reply func(server.
 // retry after that, but give up after an authorization error.
 func (a *API) begin(c *call) (err error) {
 	a.cluster.Revalidate(c.ctx)
-	if c.access, err = a.acls.Access(c.ctx, c.req.Conn.Caller); err != nil {
+	c.access, err = a.acls.Access(c.ctx, c.req.Conn.Caller)
+	if err != nil {
 		return err
 	}
 	c.timeMeter = a.meter(c, quota.Request)

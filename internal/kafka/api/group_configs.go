@@ -80,7 +80,8 @@ func (a *API) groupConfigs(group string) (configs, error) {
 		r := newConfig(s.name, s.typ, s.value, kmsg.ConfigSourceDefaultConfig, "")
 		r.ReadOnly = !s.changeable()
 		if v, ok := own[s.name]; ok {
-			r.Value, r.Source, r.IsDefault = &v, kmsg.ConfigSourceGroupConfig, false
+			r.Value, r.Source = &v, kmsg.ConfigSourceGroupConfig
+			r.IsDefault = false
 			r.ConfigSynonyms = append(r.ConfigSynonyms, kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{
 				Name: s.name, Value: &v, Source: kmsg.ConfigSourceGroupConfig,
 			})

@@ -61,7 +61,8 @@ func checkShareMember(c *call, group, member *string) error {
 // shareLocator returns dispatch.Request.Locate for a call. It uses the caller's current rights, since a fetch may wait.
 func shareLocator(a *API, c *call) func(dispatch.Key) (share.Source, error) {
 	return func(key dispatch.Key) (_ share.Source, err error) {
-		if c.access, err = a.acls.Access(c.ctx, c.req.Conn.Caller); err != nil {
+		c.access, err = a.acls.Access(c.ctx, c.req.Conn.Caller)
+		if err != nil {
 			return share.Source{}, err
 		}
 		v, err := a.viewByID(c, key.Topic)
@@ -85,7 +86,9 @@ func byTopic(results []dispatch.Result) (topics [][]dispatch.Result) {
 	for _, r := range results {
 		i, found := index[r.Topic]
 		if !found {
-			i, index[r.Topic], topics = len(topics), len(topics), append(topics, nil)
+			i = len(topics)
+			index[r.Topic] = i
+			topics = append(topics, nil)
 		}
 		topics[i] = append(topics[i], r)
 	}

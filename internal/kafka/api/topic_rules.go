@@ -39,7 +39,10 @@ func checkTopicName(name string) error {
 }
 
 func isTopicChar(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '.' || c == '_' || c == '-'
+	lower := c >= 'a' && c <= 'z'
+	upper := c >= 'A' && c <= 'Z'
+	digit := c >= '0' && c <= '9'
+	return lower || upper || digit || c == '.' || c == '_' || c == '-'
 }
 
 // checkCollision rejects a name that differs from an existing topic's only in '.' and '_', which Kafka's metric names

@@ -51,7 +51,8 @@ func (a *API) view(t *metadata.Topic) *topicView {
 	if v.Compression != "producer" {
 		// The schema has validated the value, so parsing cannot fail.
 		if codec, err := batch.ParseCodec(v.Compression); err == nil {
-			v.recompress, v.codec, v.level = true, codec, v.levelOf(codec)
+			v.recompress = true
+			v.codec, v.level = codec, v.levelOf(codec)
 		}
 	}
 	if codec, err := compress.Parse(v.StorageCompression); err == nil { // likewise
@@ -60,7 +61,9 @@ func (a *API) view(t *metadata.Topic) *topicView {
 	}
 	a.effective.mu.Lock()
 	defer a.effective.mu.Unlock()
-	if n := len(a.effective.byName); a.effective.byName == nil || n >= minCachedViews && n > 2*len(a.topics.All()) {
+	cached := len(a.effective.byName)
+	mostlyDeleted := cached >= minCachedViews && cached > 2*len(a.topics.All())
+	if a.effective.byName == nil || mostlyDeleted {
 		a.effective.byName = make(map[string]*topicView)
 	}
 	a.effective.byName[t.Name] = v

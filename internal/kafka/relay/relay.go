@@ -73,7 +73,10 @@ func (r *Relay) exchange(ctx context.Context, broker int32, q request) (_ []byte
 	var resp response
 	if broker == r.self {
 		resp = r.handle(ctx, q)
-	} else if resp, err = r.call(ctx, broker, q); err != nil {
+	} else {
+		resp, err = r.call(ctx, broker, q)
+	}
+	if err != nil {
 		return nil, err
 	}
 	if resp.Error != "" {

@@ -122,7 +122,8 @@ type progressReader struct {
 
 func (r *progressReader) Read(p []byte) (int, error) {
 	n, err := r.conn.in.Read(p)
-	if r.received += n; r.received >= progressBytes {
+	r.received += n
+	if r.received >= progressBytes {
 		r.received = 0
 		r.conn.readProgress.Store(r.conn.srv.now().UnixNano())
 	}

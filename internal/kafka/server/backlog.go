@@ -40,13 +40,16 @@ func (b *backlog) next(size int) time.Duration {
 
 // stalled records a period without reading. queued returns an upper bound on the bytes sent but not yet read.
 func (b *backlog) stalled(took time.Duration, queued func() int) {
-	if b.recent += took; b.recent < minStall {
+	b.recent += took
+	if b.recent < minStall {
 		return
 	}
 	s := stall{b.recent, b.read + int64(queued())}
-	b.total, b.recent = b.total+s.took, 0
+	b.total += s.took
+	b.recent = 0
 	for n := len(b.stalls); n > 0 && (n == maxStalls || b.stalls[n-1].before >= s.before); n-- {
-		s.took, b.stalls = s.took+b.stalls[n-1].took, b.stalls[:n-1]
+		s.took += b.stalls[n-1].took
+		b.stalls = b.stalls[:n-1]
 	}
 	b.stalls = append(b.stalls, s)
 }

@@ -24,7 +24,8 @@ func newFlexibleFrom() flexibleFrom {
 			continue
 		}
 		for v := int16(0); v <= req.MaxVersion(); v++ {
-			if req.SetVersion(v); req.IsFlexible() {
+			req.SetVersion(v)
+			if req.IsFlexible() {
 				table[key] = v
 				break
 			}
@@ -84,7 +85,8 @@ func skipTags(b []byte) ([]byte, error) {
 	}
 	b = b[n:]
 	for ; count > 0; count-- {
-		if _, n = Uvarint(b); n == 0 {
+		_, n = Uvarint(b)
+		if n == 0 {
 			return nil, errShortHeader
 		}
 		b = b[n:]

@@ -11,7 +11,10 @@ import (
 func (c *ConnInfo) MuteUntil(t time.Time) {
 	for {
 		old := c.mutedUntil.Load()
-		if old != nil && old.After(t) || c.mutedUntil.CompareAndSwap(old, &t) {
+		if old != nil && old.After(t) {
+			return
+		}
+		if c.mutedUntil.CompareAndSwap(old, &t) {
 			return
 		}
 	}

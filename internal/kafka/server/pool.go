@@ -50,7 +50,8 @@ func (p *Pool) TryAcquire(n int, responsive bool) (Lease, bool) {
 	defer p.mu.Unlock()
 	from := &p.general
 	if p.waiters.Len() > 0 || !from.fits(n) {
-		if from = &p.reserved; !responsive || !from.fits(n) {
+		from = &p.reserved
+		if !responsive || !from.fits(n) {
 			return Lease{}, false
 		}
 	}

@@ -68,7 +68,8 @@ func (q *quota) release(ip netip.Addr) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.total--
-	if q.byIP[ip]--; q.byIP[ip] == 0 {
+	q.byIP[ip]--
+	if q.byIP[ip] == 0 {
 		delete(q.byIP, ip)
 	}
 	q.wake()

@@ -82,7 +82,8 @@ func (slot *responseSlot) reply(resp Response, err error) {
 		q.mu.Unlock()
 		return
 	}
-	slot.ready, slot.resp, slot.err = true, resp, err
+	slot.ready = true
+	slot.resp, slot.err = resp, err
 	if slot.parked {
 		q.parked--
 	}

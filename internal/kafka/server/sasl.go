@@ -46,7 +46,8 @@ func (c *conn) serveSASL(req *Request, slot *responseSlot) error {
 // renewed.
 func (c *conn) acceptsHandshake(version int16) bool {
 	id := c.session.Load()
-	return c.login.exchange == nil && (id == nil || !id.Expires.IsZero() && version > 0)
+	mayRenew := id != nil && !id.Expires.IsZero() && version > 0
+	return c.login.exchange == nil && (id == nil || mayRenew)
 }
 
 // decodeSASL decodes a request and frees its share of the budgets, since a login may wait.

@@ -60,8 +60,10 @@ func (c *conn) startSession(id security.Identity) (time.Duration, error) {
 	case previous.Principal != id.Principal:
 		return 0, &security.LoginError{User: id.Principal.Name(), Reason: "re-authentication must not change the user"}
 	}
-	now, lifetime := c.srv.now(), c.srv.set.MaxSession
-	if left := max(id.Expires.Sub(now), time.Millisecond); !id.Expires.IsZero() && (lifetime == 0 || left < lifetime) {
+	now := c.srv.now()
+	lifetime := c.srv.set.MaxSession
+	left := max(id.Expires.Sub(now), time.Millisecond)
+	if !id.Expires.IsZero() && (lifetime == 0 || left < lifetime) {
 		lifetime = left
 	}
 	if lifetime > 0 {
@@ -69,7 +71,9 @@ func (c *conn) startSession(id security.Identity) (time.Duration, error) {
 	}
 	c.session.Store(&id)
 	c.login.timer.Stop()
-	c.login.pending, c.login.received, c.login.exchange = false, 0, nil
+	c.login.pending = false
+	c.login.received = 0
+	c.login.exchange = nil
 	c.reportLogin(c.login.mechanism, nil)
 	return lifetime, nil
 }

@@ -9,7 +9,8 @@ import (
 // socketQueue returns the number of bytes in a socket's receive buffer, and whether the buffer may be full.
 func socketQueue(socket net.Conn) (queued int, full bool) {
 	control(socket, func(fd int) {
-		if queued, _ = unix.IoctlGetInt(fd, unix.SIOCINQ); queued > 0 {
+		queued, _ = unix.IoctlGetInt(fd, unix.SIOCINQ)
+		if queued > 0 {
 			size, err := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF)
 			full = err != nil || queued >= size/4 // the size includes the kernel's overhead
 		}

@@ -114,7 +114,8 @@ func (c *conn) handshake() error {
 	if chains := t.ConnectionState().VerifiedChains; len(chains) > 0 {
 		var err error
 		c.info.Caller.Principal, err = security.FromCertificate(chains[0][0])
-		if c.reportLogin(security.TLSMechanism, err); err != nil {
+		c.reportLogin(security.TLSMechanism, err)
+		if err != nil {
 			return errLoginEnded
 		}
 	}

@@ -29,7 +29,10 @@ func (o *outBuffer) free() {
 	}
 	clear(o.parts)
 	clear(o.vec[:cap(o.vec)])
-	o.bytes, o.run, o.parts, o.vec = o.bytes[:0], 0, o.parts[:0], o.vec[:0]
+	o.bytes = o.bytes[:0]
+	o.run = 0
+	o.parts = o.parts[:0]
+	o.vec = o.vec[:0]
 	outBuffers.Put(o)
 }
 

@@ -20,12 +20,12 @@ func TestLocalTierReportsSegmentsAndValueSizes(t *testing.T) {
 		"storage.compression.type": kadm.StringPtr("zstd"), "segment.ms": kadm.StringPtr("1"),
 		"segment.bytes": kadm.StringPtr("1048576"),
 	})
-	memory, err := direct.NewRedisMemory(c.Redis)
+	memory, err := direct.NewRedisMemory(c.Redis, c.Storage)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(memory.Close)
-	tier := demo.NewTierReader(memory.Client(), c.Namespace, "t", 1)
+	tier := demo.NewTierReader(memory.Store(), memory.Client(), c.Namespace, "t", 1)
 	readLog := func() demo.Log {
 		t.Helper()
 		got, err := tier.Read(t.Context())

@@ -189,7 +189,7 @@ func (f *demoFlags) stream(ctx context.Context, e *env, broker *app.Broker, c *c
 		case <-ctx.Done():
 		}
 	}()
-	memory, err := direct.NewRedisMemory(broker.Redis())
+	memory, err := direct.NewRedisMemory(broker.Redis(), c.Storage)
 	if err != nil {
 		return err
 	}
@@ -217,9 +217,10 @@ func (f *demoFlags) stream(ctx context.Context, e *env, broker *app.Broker, c *c
 			fmt.Fprintf(e.out, "the Avro topic %s as a table: %s\n", demo.PurchasesTopic, endpoints.PurchasesSQL())
 		}
 	}
+	tier := demo.NewTierReader(memory.Store(), memory.Client(), c.Namespace, demo.Topic, demo.Partitions)
 	acked, err := demo.Run(ctx, demo.Options{
 		Endpoints: endpoints, Rate: f.rate, Records: f.records, Layout: f.layout, L0Bytes: broker.L0Bytes,
-		Memory: memory.Used, Tier: demo.NewTierReader(memory.Client(), c.Namespace, demo.Topic, demo.Partitions).Read,
+		Memory: memory.Used, Tier: tier.Read,
 		Terminal: terminal, Out: e.out,
 		Random: rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 0)), Now: time.Now,
 	})

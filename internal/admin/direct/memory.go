@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strconv"
 
 	"github.com/redis/rueidis"
@@ -11,20 +12,28 @@ import (
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
+	"github.com/korvet-io/korvet/internal/redis/redisio"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
-// RedisMemory reads the memory usage of a Redis.
+// RedisMemory reads the memory usage of a Redis, and the partitions that it holds.
 type RedisMemory struct {
 	client rueidis.Client
+	store  *redisstream.Store
 }
 
 // NewRedisMemory connects to a Redis.
-func NewRedisMemory(r config.Redis) (*RedisMemory, error) {
+func NewRedisMemory(r config.Redis, s config.Storage) (*RedisMemory, error) {
+	options, err := backend.StreamOptions(r, s)
+	if err != nil {
+		return nil, err
+	}
 	client, err := backend.Client(r)
 	if err != nil {
 		return nil, err
 	}
-	return &RedisMemory{client: client}, nil
+	store := redisstream.NewStore(redisio.Open(options, slog.New(slog.DiscardHandler)))
+	return &RedisMemory{client: client, store: store}, nil
 }
 
 // Used is the memory in use on all primaries, in bytes.
@@ -46,8 +55,14 @@ func (m *RedisMemory) Used(ctx context.Context) (total int64, err error) {
 // Client returns the connection, which is valid until Close.
 func (m *RedisMemory) Client() rueidis.Client { return m.client }
 
-// Close ends the connection.
-func (m *RedisMemory) Close() { m.client.Close() }
+// Store returns the local tier, which is valid until Close.
+func (m *RedisMemory) Store() *redisstream.Store { return m.store }
+
+// Close ends the connections.
+func (m *RedisMemory) Close() {
+	m.store.Close()
+	m.client.Close()
+}
 
 // MessagesRedis connects to the Redis for messages, for tools that take measurements there. The caller closes the
 // client.

@@ -3,17 +3,13 @@ package demo
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/record/compress"
-	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
@@ -26,15 +22,16 @@ const (
 
 // TierReader reads the segments of a topic. It is not safe for concurrent use.
 type TierReader struct {
-	client rueidis.Client
+	store  *redisstream.Store
+	client rueidis.Client // for the samples
 	keys   []redisstream.Keys
 	newest string               // key of the topic's newest dictionary
 	means  map[string]valueMean // of the sampled sealed segments, by key
 }
 
-// NewTierReader reads a topic through client, which the caller closes.
-func NewTierReader(client rueidis.Client, namespace, topic string, partitions int) *TierReader {
-	t := &TierReader{client: client, newest: dictionary.NewKeys(namespace, topic, "").Newest,
+// NewTierReader reads a topic through store and client, which the caller closes.
+func NewTierReader(store *redisstream.Store, client rueidis.Client, namespace, topic string, partitions int) *TierReader {
+	t := &TierReader{store: store, client: client, newest: dictionary.NewKeys(namespace, topic, "").Newest,
 		means: map[string]valueMean{}}
 	for p := range partitions {
 		t.keys = append(t.keys, redisstream.NewKeys(namespace, topic, int32(p)))
@@ -42,72 +39,59 @@ func NewTierReader(client rueidis.Client, namespace, topic string, partitions in
 	return t
 }
 
-// Read reports how each partition is stored, in two round trips. It leaves Tier.Codec empty.
+// Read reports how each partition is stored. It leaves Tier.Codec empty.
 func (t *TierReader) Read(ctx context.Context) (Tier, error) {
-	const first, each = 2, 4
+	statuses, err := t.store.ReadStatuses(ctx, t.keys)
+	if err != nil {
+		return Tier{}, fmt.Errorf("read the partitions: %w", err)
+	}
+	const first, each = 1, 3
 	b := t.client.B
-	commands := rueidis.Commands{redisconn.Time(t.client, t.newest), b().Exists().Key(t.newest).Build()}
+	commands := rueidis.Commands{b().Exists().Key(t.newest).Build()}
 	for _, k := range t.keys {
 		commands = append(commands,
-			b().Hgetall().Key(k.Segments).Build(),
 			b().MemoryUsage().Key(k.Stream).Samples(tierNodes).Build(),
 			b().Xrange().Key(k.Stream).Start("-").End("+").Count(tierSample/2).Build(),
 			b().Xrevrange().Key(k.Stream).End("+").Start("-").Count(tierSample/2).Build())
 	}
 	replies := t.client.DoMulti(ctx, commands...)
-	clock, err := replies[0].AsIntSlice()
-	if err != nil || len(clock) == 0 {
-		return Tier{}, fmt.Errorf("read Redis's clock: %w", err)
-	}
-	now := time.Unix(clock[0], 0)
-	dictionaries, err := replies[1].AsInt64()
+	dictionaries, err := replies[0].AsInt64()
 	if err != nil {
 		return Tier{}, fmt.Errorf("check for a dictionary: %w", err)
 	}
-	tier := Tier{Dictionary: dictionaries > 0, Logs: make([]Log, len(t.keys))}
-	for p := range tier.Logs {
+	tier := Tier{Dictionary: dictionaries > 0}
+	for p := range statuses {
+		l := logOf(&statuses[p])
 		r := replies[first+each*p:]
-		l := &tier.Logs[p]
-		if err := errors.Join(readRegistry(l, r[0], now), readOpen(&l.Open, r[1], r[2], r[3], now)); err != nil {
+		if err := cmp.Or(statuses[p].Err, measureOpen(&l.Open, r[0], r[1], r[2])); err != nil {
 			return Tier{}, fmt.Errorf("read the status of partition %d: %w", p, err)
 		}
+		tier.Logs = append(tier.Logs, l)
 	}
 	return tier, t.estimateValues(ctx, tier.Logs)
 }
 
-// readRegistry fills in everything except the open segment's records.
-func readRegistry(l *Log, registry rueidis.RedisResult, now time.Time) error {
-	fields, err := registry.AsStrMap()
-	if err != nil {
-		return err
+// logOf returns a log without the sizes that need a sample.
+func logOf(status *redisstream.PartitionStatus) Log {
+	age := func(ms uint64) time.Duration {
+		return time.Duration(status.Now-min(ms, status.Now)) * time.Millisecond
 	}
-	l.Open.Number, _ = strconv.ParseInt(fields["open"], 10, 64) // absent: 0
-	if last, err := strconv.ParseInt(fields["sealed"], 10, 64); err == nil {
-		l.Open.First = last + 1
+	end := redisstream.EndOffset(status.LastSeq)
+	l := Log{Start: status.LogStart, Tiered: status.TieredEnd}
+	l.Open = Segment{Number: status.Open, First: end, Next: end, Referenced: status.Referenced}
+	if status.Length > 0 {
+		l.Open.First = min(status.FirstOffset, end)
+		l.Open.Age = age(status.First.Ms)
 	}
-	l.Open.Next = l.Open.First
-	l.Open.Referenced, _ = strconv.ParseInt(fields["referenced"], 10, 64) // absent: 0
-	l.Start, _ = strconv.ParseInt(fields["start"], 10, 64)                // absent: 0
-	l.Tiered, _ = strconv.ParseInt(fields["tiered"], 10, 64)              // absent: 0
-	for field, text := range fields {
-		number, ok := strings.CutPrefix(field, "s:")
-		if !ok {
-			continue
-		}
-		s, err := redisstream.ParseSegment(number, text)
-		if err != nil {
-			return err
-		}
-		age := now.Sub(time.UnixMilli(int64(s.FirstMs)))
+	for _, s := range status.Segments {
 		l.Sealed = append(l.Sealed, Segment{Number: s.Number, First: s.Base, Next: s.Last + 1, Bytes: max(0, s.Bytes),
-			Referenced: s.Referenced, Age: max(0, age)})
+			Referenced: s.Referenced, Age: age(s.FirstMs)})
 	}
-	slices.SortFunc(l.Sealed, func(a, b Segment) int { return cmp.Compare(a.Number, b.Number) })
-	return nil
+	return l
 }
 
-// readOpen fills in the open segment's records, if it has any.
-func readOpen(s *Segment, size, oldest, newest rueidis.RedisResult, now time.Time) error {
+// measureOpen fills in the sizes of the open segment, if it has any records.
+func measureOpen(s *Segment, size, oldest, newest rueidis.RedisResult) error {
 	first, err := oldest.AsXRange()
 	if err != nil {
 		return err
@@ -116,18 +100,8 @@ func readOpen(s *Segment, size, oldest, newest rueidis.RedisResult, now time.Tim
 	if err != nil || len(first) == 0 || len(last) == 0 {
 		return err
 	}
-	from, err := redisstream.ParseID(first[0].ID)
-	if err != nil {
-		return err
-	}
-	to, err := redisstream.ParseID(last[0].ID)
-	if err != nil {
-		return err
-	}
-	s.Bytes, err = size.AsInt64()
-	s.Next = redisstream.EndOffset(to.Seq)
-	s.Age = max(0, now.Sub(time.UnixMilli(int64(from.Ms))))
 	meanOf(slices.Concat(first, last)).fill(s)
+	s.Bytes, err = size.AsInt64()
 	return err
 }
 
@@ -148,7 +122,8 @@ func (t *TierReader) estimateValues(ctx context.Context, logs []Log) error {
 			} else if len(commands) < tierStreams {
 				commands = append(commands,
 					t.client.B().Xrange().Key(name).Start("-").End("+").Count(tierSample).Build())
-				unread, names = append(unread, s), append(names, name)
+				unread = append(unread, s)
+				names = append(names, name)
 			}
 		}
 	}

@@ -1,14 +1,26 @@
 package demo
 
 import (
+	"log/slog"
 	"testing"
+	"time"
 
+	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 func TestTierReaderForgetsDroppedSegments(t *testing.T) {
 	redis := redistest.Start(t)
-	reader := NewTierReader(redis.Client(), "korvet", "t", 1)
+	o, err := redisio.ParseURI(redis.URI())
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.WriteConnections, o.ReadConnections = 1, 1
+	o.DialTimeout = time.Minute
+	store := redisstream.NewStore(redisio.Open(o, slog.New(slog.DiscardHandler)))
+	t.Cleanup(store.Close)
+	reader := NewTierReader(store, redis.Client(), "korvet", "t", 1)
 	keys := reader.keys[0]
 	redis.Do("XADD", keys.Segment(0), "1-0", "value", "a")
 	redis.Do("XADD", keys.Segment(1), "1-1", "value", "b")

@@ -41,11 +41,11 @@ func (b binding) validate() error {
 }
 
 // readACLs returns a side's ACLs. A source without an authorizer has none.
-func (m *Move) readACLs(ctx context.Context, s side) (map[binding]bool, error) {
+func (cs clusters) readACLs(ctx context.Context, s side) (map[binding]bool, error) {
 	req := kmsg.NewPtrDescribeACLsRequest()
 	req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
 	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
-	resp, err := req.RequestWith(ctx, m.clusters[s].Client)
+	resp, err := req.RequestWith(ctx, cs[s].Client)
 	if err == nil {
 		err = codeError(resp.ErrorCode, resp.ErrorMessage)
 	}
@@ -67,16 +67,16 @@ func (m *Move) readACLs(ctx context.Context, s side) (map[binding]bool, error) {
 }
 
 type aclFollower struct {
-	*Move
-	seen map[binding]bool // at the source
+	clusters clusters
+	seen     map[binding]bool // at the source
 }
 
 func (f *aclFollower) follow(ctx context.Context, _ []topic) error {
-	from, err := f.readACLs(ctx, source)
+	from, err := f.clusters.readACLs(ctx, source)
 	if err != nil || len(from)+len(f.seen) == 0 {
 		return err
 	}
-	to, err := f.readACLs(ctx, target)
+	to, err := f.clusters.readACLs(ctx, target)
 	if err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func (f *aclFollower) add(ctx context.Context, list []binding) error {
 			Host: b.host, Operation: b.operation, PermissionType: b.permission,
 		})
 	}
-	resp, err := req.RequestWith(ctx, f.o.To.Client)
+	resp, err := req.RequestWith(ctx, f.clusters[target].Client)
 	if err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func (f *aclFollower) remove(ctx context.Context, list []binding) error {
 			Host: &b.host, Operation: b.operation, PermissionType: b.permission,
 		})
 	}
-	resp, err := req.RequestWith(ctx, f.o.To.Client)
+	resp, err := req.RequestWith(ctx, f.clusters[target].Client)
 	if err != nil {
 		return err
 	}
@@ -142,8 +142,8 @@ type quota struct {
 }
 
 // readQuotas returns a side's quotas by a description of their entity and key.
-func (m *Move) readQuotas(ctx context.Context, s side) (map[string]quota, error) {
-	described, err := m.clusters[s].Admin.DescribeClientQuotas(ctx, false, nil)
+func (cs clusters) readQuotas(ctx context.Context, s side) (map[string]quota, error) {
+	described, err := cs[s].Admin.DescribeClientQuotas(ctx, false, nil)
 	if err != nil {
 		return nil, fmt.Errorf("list the quotas of the %s: %w", s, err)
 	}
@@ -158,10 +158,10 @@ func (m *Move) readQuotas(ctx context.Context, s side) (map[string]quota, error)
 }
 
 // alterQuota sets or removes a quota at the target, or only validates that.
-func (m *Move) alterQuota(ctx context.Context, q quota, remove, validateOnly bool) error {
-	alter := m.o.To.Admin.AlterClientQuotas
+func (cs clusters) alterQuota(ctx context.Context, q quota, remove, validateOnly bool) error {
+	alter := cs[target].Admin.AlterClientQuotas
 	if validateOnly {
-		alter = m.o.To.Admin.ValidateAlterClientQuotas
+		alter = cs[target].Admin.ValidateAlterClientQuotas
 	}
 	altered, err := alter(ctx, []kadm.AlterClientQuotaEntry{
 		{Entity: q.entity, Ops: []kadm.AlterClientQuotaOp{{Key: q.Key, Value: q.Value, Remove: remove}}},
@@ -173,22 +173,23 @@ func (m *Move) alterQuota(ctx context.Context, q quota, remove, validateOnly boo
 }
 
 type quotaFollower struct {
-	*Move
-	seen map[string]quota // at the source
+	clusters clusters
+	notices  *notices
+	seen     map[string]quota // at the source
 }
 
 func (f *quotaFollower) follow(ctx context.Context, _ []topic) error {
-	from, err := f.readQuotas(ctx, source)
+	from, err := f.clusters.readQuotas(ctx, source)
 	if err != nil {
 		return err
 	}
-	to, err := f.readQuotas(ctx, target)
+	to, err := f.clusters.readQuotas(ctx, target)
 	if err != nil {
 		return err
 	}
 	for name, q := range f.seen {
 		if from[name].entity == nil && to[name].entity != nil {
-			if err := f.alterQuota(ctx, q, true, false); err != nil {
+			if err := f.clusters.alterQuota(ctx, q, true, false); err != nil {
 				return fmt.Errorf("remove the quota %s: %w", name, err)
 			}
 		}
@@ -198,8 +199,8 @@ func (f *quotaFollower) follow(ctx context.Context, _ []topic) error {
 		if to[name].ClientQuotaValue == q.ClientQuotaValue {
 			continue
 		}
-		if err := f.alterQuota(ctx, q, false, false); errors.Is(err, kerr.InvalidRequest) {
-			f.notice("quota "+name, "left out the quota %s: %v", name, err)
+		if err := f.clusters.alterQuota(ctx, q, false, false); errors.Is(err, kerr.InvalidRequest) {
+			f.notices.add("quota "+name, "left out the quota %s: %v", name, err)
 		} else if err != nil {
 			return fmt.Errorf("set the quota %s: %w", name, err)
 		}

@@ -137,7 +137,7 @@ func TestRebuiltBatchesJoinNoneOfTheSources(t *testing.T) {
 		p := newPartition(&topic{}, 0, nil)
 		p.sent, p.next = 0, 0
 		c.setUp(p)
-		l := &lane{Move: &Move{noticed: map[string]string{}}}
+		l := &lane{Move: &Move{notices: newNotices(nil)}}
 		chunk, err := l.prepare(t.Context(), p, &kmsg.FetchResponseTopicPartition{RecordBatches: c.source})
 		got := ""
 		for h := range eachBatch(chunk.batches) {
@@ -158,7 +158,7 @@ func FuzzResponse(f *testing.F) {
 		p.repairing = from%2 == 0
 		resp := &kmsg.FetchResponseTopicPartition{RecordBatches: bytes.Clone(data)}
 		lastGapEnd(resp, from)
-		c, err := (&lane{Move: &Move{noticed: map[string]string{}}}).prepare(t.Context(), p, resp)
+		c, err := (&lane{Move: &Move{notices: newNotices(nil)}}).prepare(t.Context(), p, resp)
 		if err == nil && c.To < c.From {
 			t.Errorf("the position went back from %d to %d", c.From, c.To)
 		}

@@ -42,7 +42,7 @@ const (
 )
 
 // compare advances the comparisons of located partitions, with fetches of the given size per partition.
-func (m *Move) compare(ctx context.Context, all []*comparison, partitionBytes int32) {
+func (cs clusters) compare(ctx context.Context, all []*comparison, partitionBytes int32) {
 	for _, c := range all {
 		c.at = max(c.at, c.start.Load(), c.sourceStart.Load())
 	}
@@ -50,7 +50,7 @@ func (m *Move) compare(ctx context.Context, all []*comparison, partitionBytes in
 	for group := range slices.Chunk(all, comparedAtOnce) {
 		active := slices.Clone(group)
 		for progress := time.Now(); len(active) > 0; active = slices.DeleteFunc(active, (*comparison).ended) {
-			if m.compareStep(ctx, active, partitionBytes) {
+			if cs.compareStep(ctx, active, partitionBytes) {
 				progress = time.Now()
 			} else if time.Since(progress) > stallTimeout {
 				active[0].stalled()
@@ -74,18 +74,20 @@ func (c *comparison) stalled() {
 }
 
 // compareStep refills the readers that are empty, and compares what both have. It reports whether any has advanced.
-func (m *Move) compareStep(ctx context.Context, active []*comparison, partitionBytes int32) (advanced bool) {
+func (cs clusters) compareStep(ctx context.Context, active []*comparison, partitionBytes int32) (advanced bool) {
+	options := kafkaadmin.FetchOptions{Bytes: maxFetchBytes, PartitionBytes: partitionBytes, Wait: fetchWait}
 	for _, s := range []side{source, target} {
 		var parts []*partition
 		empty := map[*partition]*comparison{}
 		for _, c := range active {
 			if c.readers[s].next <= c.at {
-				parts, empty[c.partition] = append(parts, c.partition), c
+				parts = append(parts, c.partition)
+				empty[c.partition] = c
 			}
 		}
 		from := func(p *partition) int64 { return p.skips.after(empty[p].at, p.sent) }
-		m.fetch(ctx, s, parts, reading{
-			FetchOptions: kafkaadmin.FetchOptions{Bytes: maxFetchBytes, PartitionBytes: partitionBytes, Wait: fetchWait},
+		cs.fetch(ctx, s, parts, reading{
+			FetchOptions: options,
 			offset:       from,
 			take: func(p *partition, resp *kmsg.FetchResponseTopicPartition) error {
 				batches, next, err := p.skips.committed(resp, from(p))

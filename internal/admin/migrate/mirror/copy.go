@@ -41,7 +41,7 @@ func (m *Move) Copy(ctx context.Context, follow bool) error {
 		p.goal = -1
 		p.deletions.stopCheck()
 	}
-	stop := m.startFollowers(ctx)
+	stop := m.followers.start(ctx)
 	err := m.copyRounds(ctx, follow)
 	stop()
 	if ctx.Err() != nil {
@@ -51,7 +51,7 @@ func (m *Move) Copy(ctx context.Context, follow bool) error {
 		return migrate.ErrCutOver
 	}
 	if err == nil {
-		err = errors.Join(m.stoppedError(), m.followOnce(ctx))
+		err = errors.Join(m.stoppedError(), m.followers.runOnce(ctx))
 	}
 	m.report(true)
 	return err
@@ -96,7 +96,7 @@ func (p *partition) unfinished() bool { return !p.located || p.end.Load() < p.go
 // round copies for roundLength, in one lane per broker of the source.
 func (m *Move) round(ctx context.Context, parts []*partition, follow bool) {
 	located := slices.DeleteFunc(working(parts), func(p *partition) bool { return !p.located })
-	lanes := m.exchange(source).ByLeader(located)
+	lanes := m.clusters.exchange(source).ByLeader(located)
 	until := time.Now().Add(min(roundLength, m.o.Refresh))
 	var all sync.WaitGroup
 	for _, parts := range lanes {
@@ -125,11 +125,12 @@ type load struct {
 }
 
 func (l *lane) run(ctx context.Context, until time.Time) {
-	loads, done := make(chan load), make(chan struct{})
+	loads := make(chan load)
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		for next := range loads {
-			l.produce(ctx, next.parts, next.chunks)
+			l.clusters.produce(ctx, next.parts, next.chunks, l.appended)
 		}
 	}()
 	for began := time.Now(); began.Before(until) && ctx.Err() == nil; began = time.Now() {
@@ -153,6 +154,12 @@ func (l *lane) run(ctx context.Context, until time.Time) {
 	<-done
 }
 
+func (l *lane) appended(p *partition, c chunk) {
+	p.appended(c)
+	l.records.Add(c.records)
+	l.bytes.Add(int64(len(c.batches)))
+}
+
 // read fetches once. The partitions that have waited longest come first, because only the first is sure to get a batch.
 func (l *lane) read(ctx context.Context) load {
 	slices.SortStableFunc(l.parts, func(a, b *partition) int { return cmp.Compare(a.served, b.served) })
@@ -161,7 +168,7 @@ func (l *lane) read(ctx context.Context) load {
 	}
 	got := load{chunks: map[*partition]chunk{}}
 	began := time.Now()
-	l.fetch(ctx, source, l.parts, reading{
+	l.clusters.fetch(ctx, source, l.parts, reading{
 		FetchOptions: limits, offset: (*partition).fetchOffset,
 		take: func(p *partition, resp *kmsg.FetchResponseTopicPartition) error {
 			if !p.deletions.mayPass(p.topic, lastGapEnd(resp, p.fetchOffset())) {
@@ -208,7 +215,7 @@ func (l *lane) prepare(ctx context.Context, p *partition, resp *kmsg.FetchRespon
 func (l *lane) noteRepair(p *partition, offset int64, change string) {
 	if offset >= p.next && !slices.Contains(p.repairs, change) {
 		p.repairs = append(p.repairs, change)
-		l.notice("repair", "topic %s, partition %d, first at offset %d: %s", p.topic.name, p.index, offset, change)
+		l.notices.add("repair", "topic %s, partition %d, first at offset %d: %s", p.topic.name, p.index, offset, change)
 	}
 }
 

@@ -32,7 +32,7 @@ func (m *Move) completeTarget(ctx context.Context) (changed bool, _ error) {
 			m.refuse(t, m.addPartitions(ctx, t))
 		}
 		if t.state() == Mirroring && !t.overridden && len(m.o.Configs) > 0 {
-			err := m.alter(ctx, t.name, m.overriding(t))
+			err := m.clusters.alter(ctx, t.name, m.overriding(t))
 			changed = true
 			t.overridden = err == nil
 			m.refuse(t, err)
@@ -41,7 +41,7 @@ func (m *Move) completeTarget(ctx context.Context) (changed bool, _ error) {
 	for topics := range slices.Chunk(missing, topicsPerRequest) {
 		creations, err := m.planCreations(ctx, topics)
 		if err == nil {
-			err = m.create(ctx, creations, false)
+			err = m.clusters.create(ctx, creations, false)
 		}
 		if err != nil {
 			return changed, err
@@ -50,7 +50,7 @@ func (m *Move) completeTarget(ctx context.Context) (changed bool, _ error) {
 			m.refuse(c.topic, c.err)
 			if c.err == nil {
 				changed = true
-				m.notice("topic "+c.name, "created mirror topic %s with %s", c.name,
+				m.notices.add("topic "+c.name, "created mirror topic %s with %s", c.name,
 					kafkaadmin.Count(len(c.parts), "partition"))
 			}
 		}
@@ -76,7 +76,7 @@ func (m *Move) addPartitions(ctx context.Context, t *topic) error {
 	case err != nil:
 		return fmt.Errorf("add partitions to topic %s: %w", t.name, err)
 	case one.Err == nil:
-		m.notice("topic "+t.name, "topic %s now has %d partitions", t.name, len(t.parts))
+		m.notices.add("topic "+t.name, "topic %s now has %d partitions", t.name, len(t.parts))
 	case !strings.Contains(one.ErrMessage, "already has"):
 		return kafkaadmin.TopicError("add partitions to", t.name, one.Err, one.ErrMessage)
 	}
@@ -109,17 +109,18 @@ type creation struct {
 
 // planCreations computes the settings of new topics. It asks the target which ones they would get by default.
 func (m *Move) planCreations(ctx context.Context, topics []*topic) ([]*creation, error) {
-	from, err := m.readSettings(ctx, source, names(topics))
+	from, err := m.clusters.readSettings(ctx, source, names(topics))
 	if err != nil {
 		return nil, err
 	}
 	var creations []*creation
 	for _, t := range topics {
 		c := &creation{topic: t, configs: m.overriding(t), err: from[t.name].err}
-		c.configs[topicconfig.MirrorEnable], c.configs[topicconfig.MirrorSource] = "true", m.origin(t)
+		c.configs[topicconfig.MirrorEnable] = "true"
+		c.configs[topicconfig.MirrorSource] = m.origin(t)
 		creations = append(creations, c)
 	}
-	if err := m.create(ctx, creations, true); err != nil {
+	if err := m.clusters.create(ctx, creations, true); err != nil {
 		return nil, err
 	}
 	for _, c := range creations {
@@ -131,7 +132,7 @@ func (m *Move) planCreations(ctx context.Context, topics []*topic) ([]*creation,
 }
 
 // create creates or validates the topics that have no error yet.
-func (m *Move) create(ctx context.Context, creations []*creation, validateOnly bool) error {
+func (cs clusters) create(ctx context.Context, creations []*creation, validateOnly bool) error {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.ValidateOnly = validateOnly
 	asked := map[string]*creation{}
@@ -143,12 +144,13 @@ func (m *Move) create(ctx context.Context, creations []*creation, validateOnly b
 		for name, value := range c.configs {
 			one.Configs = append(one.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 		}
-		req.Topics, asked[c.name] = append(req.Topics, one), c
+		req.Topics = append(req.Topics, one)
+		asked[c.name] = c
 	}
 	if len(asked) == 0 {
 		return nil
 	}
-	resp, err := req.RequestWith(ctx, m.o.To.Client)
+	resp, err := req.RequestWith(ctx, cs[target].Client)
 	if err != nil {
 		return fmt.Errorf("create topics: %w", err)
 	}

@@ -37,18 +37,19 @@ func (m *Move) Cutover(ctx context.Context, o CutoverOptions) (*CutoverResult, e
 		return nil, errNotStarted
 	}
 	result := &CutoverResult{Checked: []Checked{}, Topics: []TopicStatus{}, Groups: []Group{}}
-	if err := m.checkReady(ctx, o); err != nil {
+	c := &cutover{move: m, o: o}
+	if err := c.checkReady(ctx); err != nil {
 		return nil, err
 	}
 	if len(m.sorted(CutOver)) < len(m.topics) {
-		if err := m.finish(ctx, o, result); err != nil {
+		if err := c.finish(ctx, result); err != nil {
 			return result, err
 		}
 	}
-	if err := m.awaitWritable(ctx); err != nil {
+	if err := c.awaitWritable(ctx); err != nil {
 		return result, err
 	}
-	late := groupFollower{m, map[commitKey]int64{}}
+	late := groupFollower{m.clusters, map[commitKey]int64{}}
 	if err := retry(ctx, func() error { return late.follow(ctx, m.copies(CutOver)) }); err != nil {
 		return result, err
 	}
@@ -57,12 +58,18 @@ func (m *Move) Cutover(ctx context.Context, o CutoverOptions) (*CutoverResult, e
 	return result, err
 }
 
+// cutover holds the steps of one call of Cutover.
+type cutover struct {
+	move *Move
+	o    CutoverOptions
+}
+
 // checkReady refuses stopped topics, and groups whose commits at the source are not final.
-func (m *Move) checkReady(ctx context.Context, o CutoverOptions) error {
-	if err := m.stoppedError(); err != nil || o.SkipActive {
+func (c *cutover) checkReady(ctx context.Context) error {
+	if err := c.move.stoppedError(); err != nil || c.o.SkipActive {
 		return err
 	}
-	groups, err := m.groups(ctx)
+	groups, err := c.move.groups(ctx)
 	return errors.Join(err, activeGroupsError(groups))
 }
 
@@ -81,33 +88,36 @@ func activeGroupsError(groups []Group) error {
 }
 
 // finish completes the mirrors and promotes them.
-func (m *Move) finish(ctx context.Context, o CutoverOptions, result *CutoverResult) (err error) {
-	verify := func() error {
-		if err = m.Copy(ctx, false); err == nil && !o.Quick {
-			result.Checked, err = m.Verify(ctx)
-		}
+func (c *cutover) finish(ctx context.Context, result *CutoverResult) error {
+	if err := c.copyAndVerify(ctx, result); err != nil { // the slow part, before producers have to stop
 		return err
 	}
-	if err := verify(); err != nil { // the slow part, before producers have to stop
+	if err := c.checkPromotion(ctx); err != nil {
 		return err
 	}
-	if err := m.checkPromotion(ctx); err != nil {
-		return err
+	if c.o.Ready != nil {
+		c.o.Ready()
 	}
-	if o.Ready != nil {
-		o.Ready()
-	}
-	ends, err := m.awaitQuiet(ctx, o)
+	ends, err := c.awaitQuiet(ctx)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(verify(), m.checkReady(ctx, o)); err != nil {
+	if err := errors.Join(c.copyAndVerify(ctx, result), c.checkReady(ctx)); err != nil {
 		return err
 	}
-	if busy, err := m.busyTopics(ctx, ends); err != nil || len(busy) > 0 {
+	if busy, err := c.busyTopics(ctx, ends); err != nil || len(busy) > 0 {
 		return errors.Join(err, stillWrittenError(busy))
 	}
-	return m.promote(ctx, ends, result)
+	return c.promote(ctx, ends, result)
+}
+
+func (c *cutover) copyAndVerify(ctx context.Context, result *CutoverResult) error {
+	err := c.move.Copy(ctx, false)
+	if err != nil || c.o.Quick {
+		return err
+	}
+	result.Checked, err = c.move.Verify(ctx)
+	return err
 }
 
 // sourceEnds holds the high watermarks of the sources.
@@ -121,15 +131,15 @@ func (m *Move) sourceEnds() sourceEnds {
 	return ends
 }
 
-// awaitQuiet copies until no source has had a record for o.Quiet, and none has an open transaction.
-func (m *Move) awaitQuiet(ctx context.Context, o CutoverOptions) (sourceEnds, error) {
-	for deadline := time.Now().Add(o.Timeout); ; {
-		if err := m.Copy(ctx, false); err != nil {
+// awaitQuiet copies until no source has had a record for the quiet time, and none has an open transaction.
+func (c *cutover) awaitQuiet(ctx context.Context) (sourceEnds, error) {
+	for deadline := time.Now().Add(c.o.Timeout); ; {
+		if err := c.move.Copy(ctx, false); err != nil {
 			return nil, err
 		}
-		ends := m.sourceEnds()
-		wait.Sleep(ctx, o.Quiet) // the survey checks ctx
-		switch busy, err := m.busyTopics(ctx, ends); {
+		ends := c.move.sourceEnds()
+		wait.Sleep(ctx, c.o.Quiet) // the survey checks ctx
+		switch busy, err := c.busyTopics(ctx, ends); {
 		case err != nil, len(busy) == 0:
 			return ends, err
 		case time.Now().After(deadline):
@@ -139,15 +149,16 @@ func (m *Move) awaitQuiet(ctx context.Context, o CutoverOptions) (sourceEnds, er
 }
 
 // busyTopics lists the topics whose sources do not end at ends, or are not wholly copied.
-func (m *Move) busyTopics(ctx context.Context, ends sourceEnds) (busy []string, _ error) {
-	if err := errors.Join(m.survey(ctx), m.stoppedError()); err != nil {
+func (c *cutover) busyTopics(ctx context.Context, ends sourceEnds) (busy []string, _ error) {
+	if err := errors.Join(c.move.survey(ctx), c.move.stoppedError()); err != nil {
 		return nil, err
 	}
-	for _, t := range m.sorted(NotStarted, Mirroring) {
-		if t.incomplete() || slices.ContainsFunc(t.parts, func(p *partition) bool {
-			end, known := ends[p]
-			return !known || end != p.sourceHigh || end != p.end.Load()
-		}) {
+	isBusy := func(p *partition) bool {
+		end, known := ends[p]
+		return !known || end != p.sourceHigh || end != p.end.Load()
+	}
+	for _, t := range c.move.sorted(NotStarted, Mirroring) {
+		if t.incomplete() || slices.ContainsFunc(t.parts, isBusy) {
 			busy = append(busy, t.name)
 		}
 	}
@@ -165,9 +176,10 @@ func stillWrittenError(topics []string) error {
 var writable = map[string]string{topicconfig.MirrorEnable: "false"}
 
 // checkPromotion has the target validate the last step.
-func (m *Move) checkPromotion(ctx context.Context) error {
-	for _, t := range m.sorted(Mirroring) {
-		err := retry(ctx, func() error { return alter(ctx, m.o.To.Admin.ValidateAlterTopicConfigs, t.name, writable) })
+func (c *cutover) checkPromotion(ctx context.Context) error {
+	validate := c.move.clusters[target].Admin.ValidateAlterTopicConfigs
+	for _, t := range c.move.sorted(Mirroring) {
+		err := retry(ctx, func() error { return alter(ctx, validate, t.name, writable) })
 		if err != nil {
 			return err
 		}
@@ -176,18 +188,19 @@ func (m *Move) checkPromotion(ctx context.Context) error {
 }
 
 // promote makes the mirrors writable, and checks that no producer wrote to their sources meanwhile.
-func (m *Move) promote(ctx context.Context, ends sourceEnds, result *CutoverResult) error {
-	parts := m.partitions()
-	for _, t := range m.sorted(Mirroring) {
-		err := retry(ctx, func() error { return m.alter(ctx, t.name, writable) })
+func (c *cutover) promote(ctx context.Context, ends sourceEnds, result *CutoverResult) error {
+	parts := c.move.partitions()
+	for _, t := range c.move.sorted(Mirroring) {
+		err := retry(ctx, func() error { return c.move.clusters.alter(ctx, t.name, writable) })
 		if err != nil {
 			return fmt.Errorf("%w; repeat --cutover", err)
 		}
 		status := t.status()
-		t.mirror, status.State = false, CutOver
+		status.State = CutOver
+		t.mirror = false
 		result.Topics = append(result.Topics, status)
 	}
-	m.list(ctx, source, parts, kafkaadmin.HighWatermark, func(p *partition, offset int64) { p.sourceHigh = offset })
+	c.move.clusters.list(ctx, source, parts, kafkaadmin.HighWatermark, (*partition).setSourceHigh)
 	for _, p := range parts {
 		if p.sourceHigh > ends[p] {
 			return fmt.Errorf("the topics are cut over, but a producer has just written to the source: topic %s, "+
@@ -198,15 +211,15 @@ func (m *Move) promote(ctx context.Context, ends sourceEnds, result *CutoverResu
 }
 
 // awaitWritable waits until every broker of the target knows of the cutover, so that none refuses a producer.
-func (m *Move) awaitWritable(ctx context.Context) error {
-	topics := names(m.sorted(CutOver))
-	m.writable = false
+func (c *cutover) awaitWritable(ctx context.Context) error {
+	topics := names(c.move.sorted(CutOver))
+	c.move.writable = false
 	return retry(ctx, func() error {
-		if _, err := m.listTopics(ctx); err != nil {
+		if _, err := c.move.listTopics(ctx); err != nil {
 			return err
 		}
-		for _, id := range m.targetBrokers {
-			described, err := readSettings(ctx, m.o.To.Client.Broker(int(id)), target, topics,
+		for _, id := range c.move.targetBrokers {
+			described, err := readSettings(ctx, c.move.o.To.Client.Broker(int(id)), target, topics,
 				[]string{topicconfig.MirrorEnable})
 			if err != nil {
 				return err

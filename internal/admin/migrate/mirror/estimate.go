@@ -20,7 +20,7 @@ func (p *Plan) addSizes(ctx context.Context, m *Move) error {
 	topics := m.sorted(NotStarted, Mirroring)
 	var samples map[*topic]*sample
 	err := retry(ctx, func() (err error) {
-		samples, err = m.sampleTopics(ctx, topics)
+		samples, err = m.clusters.sampleTopics(ctx, topics)
 		if err != nil {
 			_ = m.refresh(ctx) // for the leaders; the next attempt reports a failure that lasts
 		}
@@ -29,7 +29,7 @@ func (p *Plan) addSizes(ctx context.Context, m *Move) error {
 	if err != nil {
 		return err
 	}
-	bytes := m.sourceBytes(ctx)
+	bytes := m.clusters.sourceBytes(ctx)
 	for i := range p.Topics {
 		one := &p.Topics[i]
 		s := samples[m.topics[one.Topic]]
@@ -76,8 +76,8 @@ const (
 	samplesAtOnce = maxFetchBytes / sampleBytes
 )
 
-func (m *Move) sampleTopics(ctx context.Context, topics []*topic) (map[*topic]*sample, error) {
-	tiers, err := m.readSettings(ctx, source, names(topics), "remote.storage.enable")
+func (cs clusters) sampleTopics(ctx context.Context, topics []*topic) (map[*topic]*sample, error) {
+	tiers, err := cs.readSettings(ctx, source, names(topics), "remote.storage.enable")
 	if err != nil {
 		return nil, err
 	}
@@ -85,8 +85,8 @@ func (m *Move) sampleTopics(ctx context.Context, topics []*topic) (map[*topic]*s
 	for _, t := range topics {
 		parts = append(parts, t.parts...)
 	}
-	m.list(ctx, source, parts, kafkaadmin.LogStart, func(p *partition, offset int64) { p.sourceStart.Store(offset) })
-	m.list(ctx, source, parts, kafkaadmin.LastStable, func(p *partition, offset int64) { p.sourceStable.Store(offset) })
+	cs.list(ctx, source, parts, kafkaadmin.LogStart, (*partition).setSourceStart)
+	cs.list(ctx, source, parts, kafkaadmin.LastStable, (*partition).setSourceStable)
 	length := func(p *partition) int64 { return p.sourceStable.Load() - p.sourceStart.Load() }
 	samples := map[*topic]*sample{}
 	for _, t := range topics {
@@ -99,7 +99,7 @@ func (m *Move) sampleTopics(ctx context.Context, topics []*topic) (map[*topic]*s
 				slices.MaxFunc(t.parts, func(a, b *partition) int { return cmp.Compare(length(a), length(b)) }))
 		}
 	}
-	m.readSamples(ctx, longest, samples)
+	cs.readSamples(ctx, longest, samples)
 	for _, p := range parts {
 		if f := p.failure.Swap(nil); f != nil {
 			err = fmt.Errorf("read topic %s, partition %d: %w", p.topic.name, p.index, p.withSkipAdvice(f.err))
@@ -109,7 +109,7 @@ func (m *Move) sampleTopics(ctx context.Context, topics []*topic) (map[*topic]*s
 }
 
 // readSamples fetches from several partitions at once, and then alone from those that got nothing.
-func (m *Move) readSamples(ctx context.Context, parts []*partition, samples map[*topic]*sample) {
+func (cs clusters) readSamples(ctx context.Context, parts []*partition, samples map[*topic]*sample) {
 	from := func(p *partition) int64 { return p.skips.after(p.sourceStart.Load(), p.sourceStable.Load()) }
 	r := reading{
 		FetchOptions: kafkaadmin.FetchOptions{Bytes: maxFetchBytes, PartitionBytes: sampleBytes, Wait: fetchWait},
@@ -120,7 +120,7 @@ func (m *Move) readSamples(ctx context.Context, parts []*partition, samples map[
 	}
 	for _, n := range []int{samplesAtOnce, 1} {
 		for some := range slices.Chunk(parts, n) {
-			m.fetch(ctx, source, some, r)
+			cs.fetch(ctx, source, some, r)
 		}
 		parts = slices.DeleteFunc(parts, func(p *partition) bool { return samples[p.topic].covered > 0 })
 	}
@@ -148,8 +148,8 @@ func (s *sample) read(resp *kmsg.FetchResponseTopicPartition, from int64, skippe
 }
 
 // sourceBytes returns the size of each topic's largest replicas. It is empty if the source does not tell.
-func (m *Move) sourceBytes(ctx context.Context) map[string]int64 {
-	dirs, _ := m.o.From.Admin.DescribeAllLogDirs(ctx, nil) // not every broker supports this, or allows it
+func (cs clusters) sourceBytes(ctx context.Context) map[string]int64 {
+	dirs, _ := cs[source].Admin.DescribeAllLogDirs(ctx, nil) // not every broker supports this, or allows it
 	largest, bytes := map[partitionKey]int64{}, map[string]int64{}
 	dirs.Each(func(d kadm.DescribedLogDir) {
 		d.Topics.Each(func(p kadm.DescribedLogDirPartition) {

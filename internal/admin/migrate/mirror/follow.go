@@ -22,55 +22,69 @@ type follower struct {
 	failing atomic.Bool // its last pass has failed, and that was reported
 }
 
-func (m *Move) newFollowers() (list []*follower) {
+// followers are those of a move.
+type followers struct {
+	list    []*follower
+	mirrors atomic.Pointer[[]topic] // copies, which the move publishes
+	notices *notices
+}
+
+func newFollowers(m *Move) *followers {
+	all := &followers{notices: m.notices}
 	add := func(what string, every time.Duration, follow func(context.Context, []topic) error) {
-		list = append(list, &follower{what: what, every: every, follow: follow})
+		all.list = append(all.list, &follower{what: what, every: every, follow: follow})
 	}
 	often := min(m.o.Refresh, time.Second)
-	add("log starts", often, m.followStarts)
-	add("settings", m.o.Refresh, (&settingsFollower{m, map[string]map[string]string{}}).follow)
-	add("commits", often, (&groupFollower{m, map[commitKey]int64{}}).follow)
+	add("log starts", often, m.clusters.followStarts)
+	add("settings", m.o.Refresh, (&settingsFollower{m.clusters, map[string]map[string]string{}}).follow)
+	add("commits", often, (&groupFollower{m.clusters, map[commitKey]int64{}}).follow)
 	if m.o.ACLs {
-		add("ACLs", m.o.Refresh, (&aclFollower{Move: m}).follow)
+		add("ACLs", m.o.Refresh, (&aclFollower{clusters: m.clusters}).follow)
 	}
 	if m.o.Quotas {
-		add("quotas", m.o.Refresh, (&quotaFollower{Move: m}).follow)
+		add("quotas", m.o.Refresh, (&quotaFollower{clusters: m.clusters, notices: m.notices}).follow)
 	}
 	if m.schemas != nil {
 		add("schemas", m.o.Refresh, m.schemas.follow)
 	}
-	return list
+	return all
 }
 
-// startFollowers runs the followers until stop is called. Each is busy for at most a fifth of the time.
-func (m *Move) startFollowers(ctx context.Context) (stop func()) {
+// start runs the followers until stop is called.
+func (all *followers) start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	var all sync.WaitGroup
-	for _, f := range m.followers {
-		all.Go(func() {
-			for pause, failing := f.every, false; wait.Sleep(ctx, pause); {
-				began := time.Now()
-				err := f.follow(ctx, *m.followed.Load())
-				lasts := err != nil && ctx.Err() == nil && (failing || !retriable(err))
-				f.failing.Store(lasts)
-				if lasts {
-					m.notice(f.what, "cannot copy %s, and will retry: %v", f.what, err)
-				}
-				pause, failing = max(f.every, min(4*time.Since(began), time.Minute)), err != nil
-			}
-		})
+	var running sync.WaitGroup
+	for _, f := range all.list {
+		running.Go(func() { all.repeat(ctx, f) })
 	}
 	return func() {
 		cancel()
-		all.Wait()
+		running.Wait()
 	}
 }
 
-// followOnce runs each follower until it has succeeded. They must not be running.
-func (m *Move) followOnce(ctx context.Context) error {
+// repeat runs a follower until ctx ends. It is busy for at most a fifth of the time.
+func (all *followers) repeat(ctx context.Context, f *follower) {
+	pause := f.every
+	failedBefore := false
+	for wait.Sleep(ctx, pause) {
+		began := time.Now()
+		err := f.follow(ctx, *all.mirrors.Load())
+		lasts := err != nil && ctx.Err() == nil && (failedBefore || !retriable(err))
+		f.failing.Store(lasts)
+		if lasts {
+			all.notices.add(f.what, "cannot copy %s, and will retry: %v", f.what, err)
+		}
+		pause = max(f.every, min(4*time.Since(began), time.Minute))
+		failedBefore = err != nil
+	}
+}
+
+// runOnce runs each follower until it has succeeded. They must not be running.
+func (all *followers) runOnce(ctx context.Context) error {
 	var problems []error
-	for _, f := range m.followers {
-		err := retry(ctx, func() error { return f.follow(ctx, *m.followed.Load()) })
+	for _, f := range all.list {
+		err := retry(ctx, func() error { return f.follow(ctx, *all.mirrors.Load()) })
 		f.failing.Store(err != nil)
 		if err != nil {
 			problems = append(problems, fmt.Errorf("copy %s: %w", f.what, err))
@@ -80,7 +94,7 @@ func (m *Move) followOnce(ctx context.Context) error {
 }
 
 // followStarts deletes the records that the source has deleted, unless the target has its own retention.
-func (m *Move) followStarts(ctx context.Context, mirrors []topic) error {
+func (cs clusters) followStarts(ctx context.Context, mirrors []topic) error {
 	req := kmsg.NewPtrDeleteRecordsRequest()
 	parts := map[partitionKey]*partition{}
 	for i := range mirrors {
@@ -103,7 +117,7 @@ func (m *Move) followStarts(ctx context.Context, mirrors []topic) error {
 	if len(parts) == 0 {
 		return nil
 	}
-	resp, err := req.RequestWith(ctx, m.o.To.Client)
+	resp, err := req.RequestWith(ctx, cs[target].Client)
 	if err != nil {
 		return err
 	}

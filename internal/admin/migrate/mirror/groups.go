@@ -39,16 +39,16 @@ type commitKey struct {
 }
 
 // readGroups reads the groups of topics from both sides.
-func (m *Move) readGroups(ctx context.Context, topics []topic) ([]Group, error) {
+func (cs clusters) readGroups(ctx context.Context, topics []topic) ([]Group, error) {
 	selected := map[string]*topic{}
 	for i := range topics {
 		selected[topics[i].name] = &topics[i]
 	}
-	from, err := m.o.From.Groups(ctx)
+	from, err := cs[source].Groups(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("source: %w", err)
 	}
-	to, err := m.o.To.Groups(ctx)
+	to, err := cs[target].Groups(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("target: %w", err)
 	}
@@ -85,7 +85,7 @@ func (g *Group) add(t *topic, from kadm.Offset, atTarget kadm.OffsetResponses) {
 
 // groupFollower copies the commits of the groups that have no members at the target.
 type groupFollower struct {
-	*Move
+	clusters clusters
 	// copied holds the commits that the target has from the source. Any other may be the group's own progress there,
 	// and never moves back.
 	copied map[commitKey]int64
@@ -95,7 +95,7 @@ func (f *groupFollower) follow(ctx context.Context, topics []topic) error {
 	if len(topics) == 0 {
 		return nil
 	}
-	groups, err := f.readGroups(ctx, topics)
+	groups, err := f.clusters.readGroups(ctx, topics)
 	if err != nil {
 		return err
 	}
@@ -111,7 +111,8 @@ func (f *groupFollower) follow(ctx context.Context, topics []topic) error {
 func (f *groupFollower) copyCommits(ctx context.Context, g *Group) error {
 	offsets := kadm.Offsets{}
 	for _, c := range g.commits {
-		key, at := commitKey{g.Name, c.from.Topic, c.from.Partition}, c.from.At
+		key := commitKey{g.Name, c.from.Topic, c.from.Partition}
+		at := c.from.At
 		if !c.cutOver { // a consumer beyond the log end would reset its position
 			at = min(at, c.copied)
 		}
@@ -129,7 +130,7 @@ func (f *groupFollower) copyCommits(ctx context.Context, g *Group) error {
 	if len(offsets) == 0 {
 		return nil
 	}
-	switch err := f.o.To.Admin.CommitAllOffsets(ctx, g.Name, offsets); {
+	switch err := f.clusters[target].Admin.CommitAllOffsets(ctx, g.Name, offsets); {
 	case errors.Is(err, kerr.UnknownMemberID): // it has just started at the target
 	case err != nil:
 		return kafkaadmin.GroupError("commit the offsets of", g.Name, err, "")

@@ -50,12 +50,13 @@ func (m *Move) runKeyChecks(ctx context.Context, parts []*partition) (waiting bo
 			continue
 		}
 		running++
-		m.notice("keys "+p.topic.name, "comparing the keys of topic %s, whose source may have removed tombstones that "+
-			"were not copied", p.topic.name)
+		m.notices.add("keys "+p.topic.name, "comparing the keys of topic %s, whose source may have removed "+
+			"tombstones that were not copied", p.topic.name)
 		checkCtx, cancel := context.WithCancel(ctx)
-		results, own := make(chan keyCheck, 1), p.snapshot()
+		checker := keyChecker{m.clusters, p.snapshot()}
+		results := make(chan keyCheck, 1)
 		d.cancel, d.results = cancel, results
-		go func() { results <- m.checkKeys(checkCtx, own) }()
+		go func() { results <- checker.run(checkCtx) }()
 	}
 	return waiting
 }
@@ -84,38 +85,44 @@ func (m *Move) applyKeyCheck(p *partition, result keyCheck) {
 	d.safeSince.Store(result.began.UnixMilli())
 	where := fmt.Sprintf("topic %s, partition %d", p.topic.name, p.index)
 	if placed := result.lost - result.unplaced; placed > 0 {
-		m.notice("tombstones "+where, "%s: deleting %s whose tombstones the source has removed", where,
+		m.notices.add("tombstones "+where, "%s: deleting %s whose tombstones the source has removed", where,
 			kafkaadmin.Count(placed, "key"))
 	}
 	if result.unplaced > 0 {
-		m.notice("lost keys "+where, "%s keeps %s that the source has deleted, so its verification will fail: %s",
+		m.notices.add("lost keys "+where, "%s keeps %s that the source has deleted, so its verification will fail: %s",
 			where, kafkaadmin.Count(result.unplaced, "key"), startAgain)
 	}
 }
 
-// checkKeys finds the tombstones that the target needs. It reads the source's uncopied tombstones first: one that is
+// keyChecker compares the keys of one partition. It has its own snapshot of it, so it may run beside the copy.
+type keyChecker struct {
+	clusters clusters
+	part     *partition
+}
+
+// run finds the tombstones that the target needs. It reads the source's uncopied tombstones first: one that is
 // removed before that has taken its key's values with it, which the comparison then shows.
-func (m *Move) checkKeys(ctx context.Context, p *partition) keyCheck {
+func (k keyChecker) run(ctx context.Context) keyCheck {
 	result := keyCheck{began: time.Now()}
-	result.end = m.scan(ctx, p, func(r *record.Record) {
+	result.end = k.scan(ctx, func(r *record.Record) {
 		if r.Key != nil && r.Value == nil {
 			result.tombstones = append(result.tombstones, detached(r))
 		}
 	})
-	lost := m.keysOnlyAtTarget(ctx, p)
+	lost := k.keysOnlyAtTarget(ctx)
 	for _, r := range result.tombstones {
 		delete(lost, string(r.Key))
 	}
 	if len(lost) > 0 {
-		gaps := m.findGaps(ctx, p, lost, &deletions{restored: result.tombstones})
+		gaps := k.findGaps(ctx, lost, &deletions{restored: result.tombstones})
 		result.place(lost, gaps)
 	}
-	result.failure = p.failure.Load()
+	result.failure = k.part.failure.Load()
 	return result
 }
 
 // keysOnlyAtTarget returns, as tombstones, the keys whose newest copied value the source no longer has.
-func (m *Move) keysOnlyAtTarget(ctx context.Context, p *partition) map[string]record.Record {
+func (k keyChecker) keysOnlyAtTarget(ctx context.Context) map[string]record.Record {
 	lost := map[string]record.Record{}
 	observe := func(r *record.Record, onlyAtTarget bool) {
 		if onlyAtTarget && r.Key != nil && r.Value != nil {
@@ -124,24 +131,24 @@ func (m *Move) keysOnlyAtTarget(ctx context.Context, p *partition) map[string]re
 			delete(lost, string(r.Key))
 		}
 	}
-	m.compare(ctx, []*comparison{{partition: p, observe: observe}}, minFetchBytes)
+	k.clusters.compare(ctx, []*comparison{{partition: k.part, observe: observe}}, minFetchBytes)
 	return lost
 }
 
 // findGaps removes from lost the keys that have an uncopied record. It returns the first free offsets, one for each of
 // the others. Each of their tombstones has left one.
-func (m *Move) findGaps(ctx context.Context, p *partition, lost map[string]record.Record, known *deletions) []int64 {
+func (k keyChecker) findGaps(ctx context.Context, lost map[string]record.Record, known *deletions) []int64 {
 	var gaps []int64
-	at := p.sent
+	at := k.part.sent
 	addBelow := func(end int64) {
 		for ; at < end && len(gaps) < len(lost); at++ {
-			if known.search(at) == known.search(at+1) && !p.skips.cover(at, at) {
+			if known.search(at) == known.search(at+1) && !k.part.skips.cover(at, at) {
 				gaps = append(gaps, at)
 			}
 		}
 		at = end + 1
 	}
-	end := m.scan(ctx, p, func(r *record.Record) {
+	end := k.scan(ctx, func(r *record.Record) {
 		if r.Key != nil {
 			delete(lost, string(r.Key))
 		}
@@ -164,11 +171,13 @@ func (c *keyCheck) place(lost map[string]record.Record, gaps []int64) {
 }
 
 // scan visits the source's uncopied records until it has reached the moving end of the log, which it returns.
-func (m *Move) scan(ctx context.Context, p *partition, visit func(*record.Record)) int64 {
-	at, ended := max(p.next, p.sourceStart.Load()), false
+func (k keyChecker) scan(ctx context.Context, visit func(*record.Record)) int64 {
+	p := k.part
+	at := max(p.next, p.sourceStart.Load())
+	ended := false
 	for progress := time.Now(); !ended && !p.failed(); {
 		at = p.skips.after(at, p.sourceStable.Load())
-		m.fetch(ctx, source, []*partition{p}, reading{
+		k.clusters.fetch(ctx, source, []*partition{p}, reading{
 			FetchOptions: kafkaadmin.FetchOptions{Bytes: maxFetchBytes, PartitionBytes: maxFetchBytes, Wait: fetchWait},
 			offset:       func(*partition) int64 { return at },
 			take: func(_ *partition, resp *kmsg.FetchResponseTopicPartition) error {
@@ -184,7 +193,8 @@ func (m *Move) scan(ctx context.Context, p *partition, visit func(*record.Record
 				if next > at {
 					progress = time.Now()
 				}
-				at, ended = next, next >= resp.LastStableOffset
+				at = next
+				ended = next >= resp.LastStableOffset
 				return err
 			},
 		})

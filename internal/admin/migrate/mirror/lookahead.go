@@ -24,7 +24,7 @@ func (m *Move) tryNext(ctx context.Context, parts []*partition) {
 	for some := range slices.Chunk(parts, samplesAtOnce) {
 		var mu sync.Mutex
 		large := map[*partition]record.Record{}
-		m.fetch(ctx, source, some, reading{
+		m.clusters.fetch(ctx, source, some, reading{
 			FetchOptions: kafkaadmin.FetchOptions{Bytes: maxFetchBytes, PartitionBytes: sampleBytes, Wait: fetchWait},
 			offset:       (*partition).fetchOffset,
 			take: func(p *partition, resp *kmsg.FetchResponseTopicPartition) error {
@@ -44,7 +44,7 @@ func (m *Move) tryNext(ctx context.Context, parts []*partition) {
 			},
 		})
 		for p, r := range large {
-			m.offer(ctx, p, r)
+			m.clusters.offer(ctx, p, r)
 		}
 	}
 	m.settle(parts)
@@ -57,14 +57,14 @@ const unreachedOffset = 1 << 61
 
 // offer fails a partition if the target's limits refuse a record. The target checks them before it finds that the
 // offset does not fit, so nothing is appended.
-func (m *Move) offer(ctx context.Context, p *partition, r record.Record) {
+func (cs clusters) offer(ctx context.Context, p *partition, r record.Record) {
 	offset := r.Offset
 	r, _ = repaired(r)
 	r.Offset = unreachedOffset
 	var out rebuilder
 	out.put(&r, batch.None)
 	c := chunk{Range: mirrorwire.Range{From: r.Offset, To: r.Offset + 1}, batches: out.finish()}
-	m.produce(ctx, []*partition{p}, map[*partition]chunk{p: c})
+	cs.produce(ctx, []*partition{p}, map[*partition]chunk{p: c}, (*partition).appended)
 	if f := p.failure.Swap(nil); f != nil && errors.Is(f.err, kerr.MessageTooLarge) {
 		cause := explained(kerr.MessageTooLarge, fmt.Sprintf("its record of %d bytes is too large", size(&r)))
 		p.split = true // it is alone already
@@ -77,7 +77,7 @@ const raiseLimit = "raise korvet.broker.max-batch-decompressed-bytes at the targ
 // addOddRecords names the records that will not be copied as they are, as far as that needs no reading of the logs.
 func (p *Plan) addOddRecords(ctx context.Context, m *Move) error {
 	topics := m.sorted(NotStarted, Mirroring)
-	limits, err := m.readSettings(ctx, source, names(topics), "max.message.bytes")
+	limits, err := m.clusters.readSettings(ctx, source, names(topics), "max.message.bytes")
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (p *Plan) addOddRecords(ctx context.Context, m *Move) error {
 	var mu sync.Mutex
 	first := map[*partition]int64{}
 	beyond := kafkaadmin.LogOffset{Timestamp: batch.MaxTableTimestamp + 1, Isolation: kafkaadmin.ReadCommitted}
-	m.list(ctx, source, parts, beyond, func(part *partition, offset int64) {
+	m.clusters.list(ctx, source, parts, beyond, func(part *partition, offset int64) {
 		mu.Lock()
 		defer mu.Unlock()
 		first[part] = offset

@@ -106,7 +106,8 @@ func (s side) String() string { return [...]string{"source", "target"}[s] }
 // Move is a move that this process performs or inspects. It is not safe for concurrent use.
 type Move struct {
 	o        Options
-	clusters [2]*migrate.Cluster
+	clusters clusters
+	notices  *notices
 	writable bool // topics may be created and changed
 
 	sourceCluster string  // its id
@@ -117,24 +118,18 @@ type Move struct {
 
 	records, bytes atomic.Int64 // copied by this run
 	reports        reporter
-	followers      []*follower
-	schemas        *schemaFollower         // nil without registries
-	followed       atomic.Pointer[[]topic] // copies of the mirrors, for the followers
-
-	noticeMu sync.Mutex
-	noticed  map[string]string // the last notice about each subject
+	followers      *followers
+	schemas        *schemaFollower // nil without registries
 }
 
 // Open reads the selected topics of both clusters. It changes nothing.
 func Open(ctx context.Context, o Options) (*Move, error) {
 	o.Refresh = cmp.Or(o.Refresh, 5*time.Second)
-	m := &Move{
-		o: o, clusters: [2]*migrate.Cluster{o.From, o.To}, topics: map[string]*topic{}, noticed: map[string]string{},
-	}
+	m := &Move{o: o, clusters: clusters{o.From, o.To}, notices: newNotices(o.OnNotice), topics: map[string]*topic{}}
 	if o.FromRegistry != nil {
-		m.schemas = newSchemaFollower(m)
+		m.schemas = newSchemaFollower(o, m.notices)
 	}
-	m.followers = m.newFollowers()
+	m.followers = newFollowers(m)
 	if err := retry(ctx, func() error { return m.refresh(ctx) }); err != nil {
 		return nil, err
 	}
@@ -181,15 +176,26 @@ func (m *Move) stoppedError() error {
 	return errors.Join(problems...)
 }
 
-// notice reports something about a subject, unless it repeats the last notice about it.
-func (m *Move) notice(subject, format string, args ...any) {
+// notices reports events and warnings. It is safe for concurrent use.
+type notices struct {
+	report func(string) // may be nil
+	mu     sync.Mutex
+	last   map[string]string // by subject
+}
+
+func newNotices(report func(string)) *notices {
+	return &notices{report: report, last: map[string]string{}}
+}
+
+// add reports something about a subject, unless it repeats the last notice about it.
+func (n *notices) add(subject, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	m.noticeMu.Lock()
-	defer m.noticeMu.Unlock()
-	if m.noticed[subject] != text && m.o.OnNotice != nil {
-		m.o.OnNotice(text)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.last[subject] != text && n.report != nil {
+		n.report(text)
 	}
-	m.noticed[subject] = text
+	n.last[subject] = text
 }
 
 const (

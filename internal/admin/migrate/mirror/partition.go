@@ -56,6 +56,11 @@ func newPartition(t *topic, index int32, skipped []Skip) *partition {
 	return p
 }
 
+func (p *partition) setStart(offset int64)        { p.start.Store(offset) }
+func (p *partition) setSourceStart(offset int64)  { p.sourceStart.Store(offset) }
+func (p *partition) setSourceStable(offset int64) { p.sourceStable.Store(offset) }
+func (p *partition) setSourceHigh(offset int64)   { p.sourceHigh = offset }
+
 // behind returns the number of committed offsets that the target lacks.
 func (p *partition) behind() int64 {
 	return max(0, p.sourceStable.Load()-max(p.end.Load(), p.sourceStart.Load()))
@@ -129,11 +134,11 @@ func isInvalid(err error) bool {
 // locate finds where the partitions continue, and checks that the source still has that position.
 func (m *Move) locate(ctx context.Context, parts []*partition) {
 	// In this order, neither new records nor a concurrent run can make the offsets contradict each other.
-	m.list(ctx, target, parts, kafkaadmin.LogStart, func(p *partition, offset int64) { p.start.Store(offset) })
-	m.list(ctx, source, parts, kafkaadmin.LogStart, func(p *partition, offset int64) { p.sourceStart.Store(offset) })
-	m.list(ctx, target, parts, kafkaadmin.HighWatermark, func(p *partition, offset int64) { p.sent = offset })
-	m.list(ctx, source, parts, kafkaadmin.LastStable, func(p *partition, offset int64) { p.sourceStable.Store(offset) })
-	m.list(ctx, source, parts, kafkaadmin.HighWatermark, func(p *partition, offset int64) { p.sourceHigh = offset })
+	m.clusters.list(ctx, target, parts, kafkaadmin.LogStart, (*partition).setStart)
+	m.clusters.list(ctx, source, parts, kafkaadmin.LogStart, (*partition).setSourceStart)
+	m.clusters.list(ctx, target, parts, kafkaadmin.HighWatermark, func(p *partition, offset int64) { p.sent = offset })
+	m.clusters.list(ctx, source, parts, kafkaadmin.LastStable, (*partition).setSourceStable)
+	m.clusters.list(ctx, source, parts, kafkaadmin.HighWatermark, (*partition).setSourceHigh)
 	var tails []*comparison
 	for _, p := range working(parts) {
 		if err := m.position(p); err != nil {
@@ -142,7 +147,7 @@ func (m *Move) locate(ctx context.Context, parts []*partition) {
 			tails = append(tails, &comparison{partition: p, at: p.sent - tailOffsets, tail: true})
 		}
 	}
-	m.compare(ctx, tails, tailBytes)
+	m.clusters.compare(ctx, tails, tailBytes)
 	for _, c := range tails {
 		if c.wrong > 0 {
 			c.fail(source, permanentf("its log was truncated: %s; %s", c.firstProblem, startAgain))
@@ -180,7 +185,7 @@ func (m *Move) position(p *partition) error {
 		return permanentf("offsets %d to %d expired or were deleted before they were copied; pass --skip-expired to "+
 			"continue without them", p.sent, start-1)
 	case m.writable:
-		m.notice(fmt.Sprint("partition ", p.index, " ", p.topic.name),
+		m.notices.add(fmt.Sprint("partition ", p.index, " ", p.topic.name),
 			"skipping the expired offsets %d to %d of topic %s, partition %d", p.sent, start-1, p.topic.name, p.index)
 	}
 	return nil
@@ -190,7 +195,9 @@ func (m *Move) position(p *partition) error {
 // partition, no append would show that.
 func (m *Move) checkEnds(ctx context.Context) {
 	parts := slices.DeleteFunc(m.partitions(), func(p *partition) bool { return !p.located })
-	m.list(ctx, target, parts, kafkaadmin.HighWatermark, func(p *partition, offset int64) { p.located = offset == p.sent })
+	m.clusters.list(ctx, target, parts, kafkaadmin.HighWatermark, func(p *partition, offset int64) {
+		p.located = offset == p.sent
+	})
 	m.settle(parts)
 }
 

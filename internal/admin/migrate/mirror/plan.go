@@ -102,10 +102,10 @@ func (p *Plan) addTopics(ctx context.Context, m *Move, topics []*topic) error {
 	}
 	creations, err := m.planCreations(ctx, only(NotStarted))
 	if err == nil {
-		err = m.create(ctx, creations, true)
+		err = m.clusters.create(ctx, creations, true)
 	}
-	from, fromErr := m.readSettings(ctx, source, names(only(Mirroring)))
-	to, toErr := m.readSettings(ctx, target, names(only(Mirroring)))
+	from, fromErr := m.clusters.readSettings(ctx, source, names(only(Mirroring)))
+	to, toErr := m.clusters.readSettings(ctx, target, names(only(Mirroring)))
 	if err = errors.Join(err, fromErr, toErr); err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func (p *Plan) addTopics(ctx context.Context, m *Move, topics []*topic) error {
 			c.configs, c.left = differences(from[t.name], to[t.name], t.overrides)
 			c.values = to[t.name].values
 			maps.Copy(c.configs, m.overriding(&topic{}))
-			c.err = cmp.Or(from[t.name].err, m.checkMirror(ctx, t, c.configs))
+			c.err = cmp.Or(from[t.name].err, m.clusters.checkMirror(ctx, t, c.configs))
 		}
 		p.addTopic(c)
 	}
@@ -125,7 +125,7 @@ func (p *Plan) addTopics(ctx context.Context, m *Move, topics []*topic) error {
 }
 
 // checkMirror returns why a mirror cannot get its changed settings, or would fail its verification.
-func (m *Move) checkMirror(ctx context.Context, t *topic, changes map[string]string) error {
+func (cs clusters) checkMirror(ctx context.Context, t *topic, changes map[string]string) error {
 	for _, p := range t.onTarget() {
 		if deleted, description := p.deletedAtTarget(); deleted > 0 {
 			return fmt.Errorf("partition %d: %s; %s", p.index, description, startAgain)
@@ -134,7 +134,7 @@ func (m *Move) checkMirror(ctx context.Context, t *topic, changes map[string]str
 	if len(changes) == 0 {
 		return nil
 	}
-	if err := alter(ctx, m.o.To.Admin.ValidateAlterTopicConfigs, t.name, changes); err != nil {
+	if err := alter(ctx, cs[target].Admin.ValidateAlterTopicConfigs, t.name, changes); err != nil {
 		return fmt.Errorf("%w; override the setting with --config", err)
 	}
 	return nil
@@ -196,9 +196,9 @@ func (p *Plan) addUsers(ctx context.Context, m *Move) {
 }
 
 func (p *Plan) addACLs(ctx context.Context, m *Move) {
-	acls, err := m.readACLs(ctx, source)
+	acls, err := m.clusters.readACLs(ctx, source)
 	if err == nil && m.o.ACLs && len(acls) > 0 {
-		_, err = m.readACLs(ctx, target)
+		_, err = m.clusters.readACLs(ctx, target)
 		p.addInvalidACLs(acls)
 	}
 	p.addOption(m.o.ACLs, "--acls", kafkaadmin.Count(len(acls), "ACL"), len(acls), err)
@@ -216,12 +216,12 @@ func (p *Plan) addInvalidACLs(acls map[binding]bool) {
 }
 
 func (p *Plan) addQuotas(ctx context.Context, m *Move) {
-	quotas, err := m.readQuotas(ctx, source)
+	quotas, err := m.clusters.readQuotas(ctx, source)
 	for _, name := range slices.Sorted(maps.Keys(quotas)) {
 		if !m.o.Quotas || err != nil {
 			break
 		}
-		if err = m.alterQuota(ctx, quotas[name], false, true); errors.Is(err, kerr.InvalidRequest) {
+		if err = m.clusters.alterQuota(ctx, quotas[name], false, true); errors.Is(err, kerr.InvalidRequest) {
 			add(&p.NotMoved, "the quota %s: %v", name, err)
 			delete(quotas, name)
 			err = nil

@@ -24,10 +24,10 @@ type schemaFollower struct {
 	failingSince time.Time
 }
 
-func newSchemaFollower(m *Move) *schemaFollower {
+func newSchemaFollower(o Options, n *notices) *schemaFollower {
 	copier := schemacopy.New(schemacopy.Options{
-		From: m.o.FromRegistry, To: m.o.ToRegistry, Selects: m.o.Subjects.matchSubject,
-		Notice: func(about, text string) { m.notice("schemas "+about, "%s", text) },
+		From: o.FromRegistry, To: o.ToRegistry, Selects: o.Subjects.matchSubject,
+		Notice: func(about, text string) { n.add("schemas "+about, "%s", text) },
 	})
 	return &schemaFollower{Copier: copier, handled: map[lookUp]bool{}, misses: map[string]*misses{}}
 }

@@ -29,8 +29,10 @@ func (s settings) origin() string { return s.values[topicconfig.MirrorSource] }
 func (s settings) compacted() bool { return strings.Contains(s.values["cleanup.policy"], "compact") }
 
 // readSettings reads the named settings of topics, or all of them.
-func (m *Move) readSettings(ctx context.Context, s side, topics []string, only ...string) (map[string]settings, error) {
-	return readSettings(ctx, m.clusters[s].Client, s, topics, only)
+func (cs clusters) readSettings(
+	ctx context.Context, s side, topics []string, only ...string,
+) (map[string]settings, error) {
+	return readSettings(ctx, cs[s].Client, s, topics, only)
 }
 
 func readSettings(ctx context.Context, via kmsg.Requestor, s side, topics, only []string) (map[string]settings, error) {
@@ -97,8 +99,8 @@ func differences(from, to settings, overrides []string) (changes map[string]stri
 }
 
 // alter sets some of a target's settings.
-func (m *Move) alter(ctx context.Context, topic string, values map[string]string) error {
-	return alter(ctx, m.o.To.Admin.AlterTopicConfigs, topic, values)
+func (cs clusters) alter(ctx context.Context, topic string, values map[string]string) error {
+	return alter(ctx, cs[target].Admin.AlterTopicConfigs, topic, values)
 }
 
 // alterRequest changes settings, or validates the change.
@@ -122,7 +124,7 @@ func alter(ctx context.Context, request alterRequest, topic string, values map[s
 
 // settingsFollower copies changed settings.
 type settingsFollower struct {
-	*Move
+	clusters clusters
 	// applied holds each topic's last change. One that the target stores in another spelling is not repeated.
 	applied map[string]map[string]string
 }
@@ -132,11 +134,11 @@ func (f *settingsFollower) follow(ctx context.Context, mirrors []topic) error {
 	for i := range mirrors {
 		list = append(list, mirrors[i].name)
 	}
-	from, err := f.readSettings(ctx, source, list)
+	from, err := f.clusters.readSettings(ctx, source, list)
 	if err != nil {
 		return err
 	}
-	to, err := f.readSettings(ctx, target, list)
+	to, err := f.clusters.readSettings(ctx, target, list)
 	if err != nil {
 		return err
 	}
@@ -145,9 +147,9 @@ func (f *settingsFollower) follow(ctx context.Context, mirrors []topic) error {
 		err := cmp.Or(from[name].err, to[name].err)
 		overrides := topicconfig.SplitList(to[name].values[topicconfig.MirrorOverrides])
 		changes, _ := differences(from[name], to[name], overrides)
-		if err == nil && topicconfig.Mirror(to[name].values) && len(changes) > 0 &&
-			!maps.Equal(changes, f.applied[name]) {
-			err = f.alter(ctx, name, changes)
+		isNew := len(changes) > 0 && !maps.Equal(changes, f.applied[name])
+		if err == nil && isNew && topicconfig.Mirror(to[name].values) {
+			err = f.clusters.alter(ctx, name, changes)
 		}
 		if err == nil {
 			f.applied[name] = changes

@@ -38,7 +38,7 @@ func (m *Move) Progress() Progress {
 	for _, t := range m.sorted(Stopped) {
 		p.Failing = append(p.Failing, "topic "+t.name)
 	}
-	for _, f := range m.followers {
+	for _, f := range m.followers.list {
 		if f.failing.Load() {
 			p.Failing = append(p.Failing, f.what)
 		}
@@ -198,7 +198,7 @@ func (t *topic) status() TopicStatus {
 // groups reads the groups of the topics in the given states.
 func (m *Move) groups(ctx context.Context, states ...State) (groups []Group, err error) {
 	err = retry(ctx, func() error {
-		groups, err = m.readGroups(ctx, m.copies(states...))
+		groups, err = m.clusters.readGroups(ctx, m.copies(states...))
 		return err
 	})
 	return groups, err

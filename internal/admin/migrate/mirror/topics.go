@@ -106,10 +106,10 @@ func (m *Move) publish() {
 		if t.state() == Mirroring {
 			mirrors = append(mirrors, *t)
 		} else if t.state() == Stopped && m.writable {
-			m.notice("topic "+t.name, "stopped topic %s: %v", t.name, t.problem())
+			m.notices.add("topic "+t.name, "stopped topic %s: %v", t.name, t.problem())
 		}
 	}
-	m.followed.Store(&mirrors)
+	m.followers.mirrors.Store(&mirrors)
 }
 
 // describe brings m.topics up to date.
@@ -118,12 +118,12 @@ func (m *Move) describe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	settings, err := m.readSettings(ctx, target, slices.Sorted(maps.Keys(listed[target])),
+	settings, err := m.clusters.readSettings(ctx, target, slices.Sorted(maps.Keys(listed[target])),
 		topicconfig.MirrorEnable, topicconfig.MirrorSource, topicconfig.MirrorOverrides)
 	if err != nil {
 		return err
 	}
-	cleanup, err := m.readSettings(ctx, source, slices.Sorted(maps.Keys(listed[source])),
+	cleanup, err := m.clusters.readSettings(ctx, source, slices.Sorted(maps.Keys(listed[source])),
 		"cleanup.policy", "delete.retention.ms")
 	if err != nil {
 		return err

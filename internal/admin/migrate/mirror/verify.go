@@ -52,12 +52,17 @@ func (m *Move) compareAll(ctx context.Context) error {
 			return err
 		}
 		var all []*comparison
-		if err := retry(ctx, func() (err error) { all, err = m.comparisons(ctx); return err }); err != nil {
+		err := retry(ctx, func() (err error) {
+			all, err = m.comparisons(ctx)
+			return err
+		})
+		if err != nil {
 			return err
 		}
 		before := positions(all)
-		m.compare(ctx, all, minFetchBytes)
-		switch failed := m.settle(m.partitions()); {
+		m.clusters.compare(ctx, all, minFetchBytes)
+		failed := m.settle(m.partitions())
+		switch {
 		case !failed:
 			return nil
 		case positions(all) > before:
@@ -80,9 +85,10 @@ func positions(all []*comparison) (sum int64) {
 
 // comparisons returns each partition's comparison, and begins those that are missing.
 func (m *Move) comparisons(ctx context.Context) (all []*comparison, _ error) {
-	topics, compacted := m.sorted(Mirroring), map[string]bool{}
+	topics := m.sorted(Mirroring)
+	compacted := map[string]bool{}
 	for _, s := range []side{source, target} {
-		described, err := m.readSettings(ctx, s, names(topics), "cleanup.policy")
+		described, err := m.clusters.readSettings(ctx, s, names(topics), "cleanup.policy")
 		if err != nil {
 			return nil, err
 		}
@@ -116,12 +122,14 @@ func (t *topic) checked() Checked {
 		c.checkKeys()
 		wrong, problem := c.wrong, c.firstProblem
 		if deleted, description := p.deletedAtTarget(); deleted > 0 {
-			wrong, problem = wrong+deleted, description
+			wrong += deleted
+			problem = description
 		}
 		if wrong > 0 && checked.Wrong == 0 {
 			checked.FirstProblem = fmt.Sprintf("partition %d: %s", p.index, problem)
 		}
-		checked.Records, checked.Wrong = checked.Records+c.compared, checked.Wrong+wrong
+		checked.Records += c.compared
+		checked.Wrong += wrong
 	}
 	return checked
 }

@@ -9,15 +9,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/admin/migrate"
 	"github.com/korvet-io/korvet/internal/kafka/mirrorwire"
 )
 
-// The requests in this file skip the partitions that have failed, and record each error as its partition's failure.
+// clusters holds the source and the target, by side. Its methods make the requests of a move, and keep no state.
+// Those about partitions skip the ones that have failed, and record each error as its partition's failure.
+type clusters [2]*migrate.Cluster
 
 // exchange reaches the partitions' leaders on one side.
-func (m *Move) exchange(s side) kafkaadmin.Exchange[*partition] {
+func (cs clusters) exchange(s side) kafkaadmin.Exchange[*partition] {
 	return kafkaadmin.Exchange[*partition]{
-		Client:  m.clusters[s].Client,
+		Client:  cs[s].Client,
 		Address: func(p *partition) kafkaadmin.Address { return p.address(s) },
 		Fail:    func(p *partition, err error) { p.fail(s, err) },
 	}
@@ -55,7 +58,7 @@ func (e explainedError) Error() string { return e.message }
 func (e explainedError) Unwrap() error { return e.code }
 
 // list passes one offset of each partition to set. The partitions of a topic must be adjacent.
-func (m *Move) list(
+func (cs clusters) list(
 	ctx context.Context, s side, parts []*partition, at kafkaadmin.LogOffset, set func(*partition, int64),
 ) {
 	take := func(p *partition, resp *kmsg.ListOffsetsResponseTopicPartition) error {
@@ -65,7 +68,7 @@ func (m *Move) list(
 		set(p, resp.Offset)
 		return nil
 	}
-	m.exchange(s).ListOffsets(ctx, working(parts), at, take)
+	cs.exchange(s).ListOffsets(ctx, working(parts), at, take)
 }
 
 // reading describes a fetch of committed records. Its functions may be called concurrently for different partitions.
@@ -76,7 +79,7 @@ type reading struct {
 }
 
 // fetch reads partitions. A leader serves them in the given order until the response is full.
-func (m *Move) fetch(ctx context.Context, s side, parts []*partition, r reading) {
+func (cs clusters) fetch(ctx context.Context, s side, parts []*partition, r reading) {
 	r.Isolation = kafkaadmin.ReadCommitted
 	take := func(p *partition, resp *kmsg.FetchResponseTopicPartition) error {
 		if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
@@ -87,7 +90,7 @@ func (m *Move) fetch(ctx context.Context, s side, parts []*partition, r reading)
 		}
 		return nil
 	}
-	m.exchange(s).Fetch(ctx, working(parts), r.FetchOptions, r.offset, take)
+	cs.exchange(s).Fetch(ctx, working(parts), r.FetchOptions, r.offset, take)
 }
 
 // chunk is the records of a range of offsets, as the target takes them.
@@ -99,8 +102,10 @@ type chunk struct {
 	completeAt time.Time
 }
 
-// produce appends one chunk to each partition.
-func (m *Move) produce(ctx context.Context, parts []*partition, chunks map[*partition]chunk) {
+// produce appends one chunk to each partition, and reports each success.
+func (cs clusters) produce(
+	ctx context.Context, parts []*partition, chunks map[*partition]chunk, appended func(*partition, chunk),
+) {
 	fill := func(p *partition, req *kmsg.ProduceRequestTopicPartition) {
 		req.Records = chunks[p].batches
 		req.UnknownTags.Set(mirrorwire.Tag, chunks[p].Encode())
@@ -109,11 +114,8 @@ func (m *Move) produce(ctx context.Context, parts []*partition, chunks map[*part
 		if err := codeError(resp.ErrorCode, resp.ErrorMessage); err != nil {
 			return err
 		}
-		c := chunks[p]
-		p.appended(c)
-		m.records.Add(c.records)
-		m.bytes.Add(int64(len(c.batches)))
+		appended(p, chunks[p])
 		return nil
 	}
-	m.exchange(target).Produce(ctx, working(parts), fill, take)
+	cs.exchange(target).Produce(ctx, working(parts), fill, take)
 }

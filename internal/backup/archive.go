@@ -64,7 +64,8 @@ func (a *Archive) list(ctx context.Context, clusterID string) (found []version, 
 		folder += clusterID + "/"
 	}
 	err = a.store.List(ctx, folder, func(o objstore.Object) error {
-		v, name := version{modified: o.Modified}, ""
+		v := version{modified: o.Modified}
+		var name string
 		v.clusterID, name, _ = strings.Cut(strings.TrimPrefix(o.Location, a.root), "/")
 		name, v.saved = strings.CutPrefix(name, savedPrefix)
 		v.number, _ = strconv.ParseInt(strings.TrimSuffix(name, suffix), 10, 64)

@@ -217,7 +217,8 @@ func (c *collector) readBounds(ctx context.Context, all bool) error {
 		for p := range t.Partitions {
 			ref := partition.Ref{Topic: t.Name, ID: t.ID, Partition: p}
 			if _, active := c.activeUntil[activity.IDOf(ref)]; all || active {
-				refs, keys = append(refs, ref), append(keys, redisstream.NewKeys(c.Redis.Namespace, t.Name, p))
+				refs = append(refs, ref)
+				keys = append(keys, redisstream.NewKeys(c.Redis.Namespace, t.Name, p))
 			}
 		}
 	}

@@ -65,7 +65,8 @@ func (r Redis) ReadHash(ctx context.Context, hash string) (fields []Field, revis
 
 // RestoreHash adds the fields that a hash lacks. It sets the revision last, so an interrupted restore leaves none.
 func (r Redis) RestoreHash(ctx context.Context, hash string, fields []Field) error {
-	key, script := r.key(hash), rueidis.NewLuaScript(restoreHashLua)
+	key := r.key(hash)
+	script := rueidis.NewLuaScript(restoreHashLua)
 	for page := range slices.Chunk(fields, fieldsAtOnce) {
 		var args []string
 		for _, f := range page {

@@ -72,7 +72,8 @@ func (r Redis) ReplaceHash(
 		changes = append(changes, Field{name, ""})
 	}
 	changes = append(changes, Field{revisionField, Text(savedRevision)})
-	key, script := r.key(hash), rueidis.NewLuaScript(replaceHashLua)
+	key := r.key(hash)
+	script := rueidis.NewLuaScript(replaceHashLua)
 	for page := range slices.Chunk(changes, fieldsAtOnce) {
 		args := []string{revision}
 		for _, f := range page {

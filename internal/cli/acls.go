@@ -67,7 +67,8 @@ func newACLs(e *env) *cobra.Command {
 
 // parseAction accepts the action as an argument or as a flag.
 func (f *aclsFlags) parseAction(args []string) error {
-	actions, given := map[string]*bool{"add": &f.add, "remove": &f.remove, "list": &f.list}, 0
+	actions := map[string]*bool{"add": &f.add, "remove": &f.remove, "list": &f.list}
+	given := 0
 	for _, arg := range args {
 		if actions[arg] == nil {
 			return usageError{fmt.Errorf("unknown action %q: use add, remove or list", arg)}

@@ -24,7 +24,8 @@ func (a action) addTo(parent *cobra.Command) *cobra.Command {
 		Args: func(cmd *cobra.Command, args []string) error {
 			*a.selected = true
 			if a.names != nil {
-				*a.names, args = append(*a.names, args...), nil
+				*a.names = append(*a.names, args...)
+				args = nil
 			}
 			return parent.Args(cmd, args)
 		},

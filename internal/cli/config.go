@@ -32,7 +32,8 @@ func newConfig(e *env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			w, tier := tabwriter.NewWriter(e.out, 0, 0, 2, ' ', 0), datadir.DefaultTier(*c)
+			w := tabwriter.NewWriter(e.out, 0, 0, 2, ' ', 0)
+			tier := datadir.DefaultTier(*c)
 			for _, v := range values.All() {
 				if v.Name == "korvet.storage.remote.path" && tier != "" {
 					v.Text, v.Origin = tier, "from korvet.redis.data-dir, if the child Redis is used"

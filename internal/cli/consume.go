@@ -129,7 +129,8 @@ func (f *consumeFlags) validate(args []string) error {
 }
 
 func (f *consumeFlags) run(ctx context.Context, e *env) error {
-	out, outage := newRecordPrinter(ctx, e.rawOut, f.json, expandTabs(f.separator)), &outageWarning{warn: e.warn}
+	out := newRecordPrinter(ctx, e.rawOut, f.json, expandTabs(f.separator))
+	outage := &outageWarning{warn: e.warn}
 	out.formatter, f.filter.warn = f.formatter, e.warn
 	if f.decode {
 		registry, err := f.registry.open(ctx, e, &f.connectionFlags)

@@ -20,7 +20,8 @@ type interruptibleWriter struct {
 
 func (w interruptibleWriter) Write(p []byte) (int, error) {
 	var n int
-	done, data := make(chan error, 1), bytes.Clone(p) // the write may outlive this call
+	done := make(chan error, 1)
+	data := bytes.Clone(p) // the write may outlive this call
 	go func() {
 		var err error
 		n, err = w.out.Write(data)

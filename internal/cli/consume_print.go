@@ -66,7 +66,8 @@ func (p *recordPrinter) print(ctx context.Context, r *kgo.Record) (err error) {
 	}
 	switch {
 	case p.json != nil:
-		d.Record, d.DeliveryCount = messages.FromKafka(r), r.DeliveryCount()
+		d.Record = messages.FromKafka(r)
+		d.DeliveryCount = r.DeliveryCount()
 		err = p.json.Encode(d)
 	case p.formatter != nil:
 		decoded := *r

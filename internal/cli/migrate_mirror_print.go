@@ -52,7 +52,8 @@ func (p migratePrinter) mirrorPlan(plan *mirror.Plan) error {
 	rows := [][]string{{"topic", "state", "partitions", "offsets", "at the source", "layout", "in Redis"}}
 	var settings []string
 	for _, t := range plan.Topics {
-		size, memory := "-", sizeText(t.RedisBytes)
+		size := "-"
+		memory := sizeText(t.RedisBytes)
 		if t.Bytes >= 0 {
 			size = sizeText(t.Bytes)
 		}

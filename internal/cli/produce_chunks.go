@@ -54,7 +54,8 @@ func (c *chunker) add(r *kgo.Record, done func(error)) {
 	if len(c.pending) == 0 {
 		time.AfterFunc(chunkLinger, c.flush)
 	}
-	c.pending, c.bytes = append(c.pending, p), c.bytes+p.size()
+	c.pending = append(c.pending, p)
+	c.bytes += p.size()
 }
 
 // flush sends the queued records, and waits for their outcome or the end of c.ctx.

@@ -259,7 +259,8 @@ func isBinary(line []byte) bool {
 
 // lineSplitter splits at LF or CRLF, and at CR in an input without any LF.
 func lineSplitter() bufio.SplitFunc {
-	end, first := []byte("\n"), true
+	end := []byte("\n")
+	first := true
 	return func(data []byte, atEOF bool) (int, []byte, error) {
 		if first && (atEOF || len(data) >= maxRecordBytes) && !bytes.Contains(data, end) {
 			end = []byte("\r")

@@ -132,7 +132,8 @@ func (f *tablesFlags) verify(ctx context.Context, e *env, s *inspect.Source, nam
 	if err != nil {
 		return err
 	}
-	reports, problems := []*inspect.Report{}, 0
+	reports := []*inspect.Report{}
+	problems := 0
 	for _, t := range list {
 		if t.State == inspect.StateNone {
 			return fmt.Errorf("topic %s has no table yet: check that a storage worker is running, and try again later",

@@ -149,7 +149,8 @@ func printColumns(w io.Writer, d *tableDescription) {
 	}
 	fmt.Fprintf(w, "\nCOLUMN\tTYPE\t%s\tROLE\n", heading)
 	for _, c := range d.Columns {
-		field, role := "-", orDash(c.Role)
+		field := "-"
+		role := orDash(c.Role)
 		if c.Field != "" {
 			field = fmt.Sprintf("%q", c.Field)
 		}
@@ -217,7 +218,8 @@ func (p tablesPrinter) one(d *tableDescription) error {
 	}
 	fmt.Fprintln(w, "\nFILE\tOFFSETS\tROWS\tBYTES\tTIMES")
 	for _, f := range d.Data {
-		rows, times := fmt.Sprint(f.Rows), "-"
+		rows := fmt.Sprint(f.Rows)
+		times := "-"
 		if f.Deletes {
 			rows = "deletes"
 		}
@@ -290,9 +292,11 @@ func sizeText(n int64) string {
 	if n < unit {
 		return fmt.Sprintf("%d B", n)
 	}
-	value, at := float64(n)/unit, 0
+	value := float64(n) / unit
+	at := 0
 	for value >= unit && at < 4 {
-		value, at = value/unit, at+1
+		value /= unit
+		at++
 	}
 	return fmt.Sprintf("%.1f %cB", value, "KMGTP"[at])
 }

@@ -67,8 +67,8 @@ func (f *usersFlags) withDirectory(
 ) error {
 	ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
 	defer cancel()
-	viaRedis, viaBroker := f.redis != redisFlags{} || len(e.settings) > 0, cmd.Flags().Changed("bootstrap-server") ||
-		f.broker.hasSecurity()
+	viaRedis := f.redis != redisFlags{} || len(e.settings) > 0
+	viaBroker := cmd.Flags().Changed("bootstrap-server") || f.broker.hasSecurity()
 	if viaRedis && viaBroker {
 		return usageError{errors.New(
 			"name either Redis (--redis-uri, --config) or a broker (--bootstrap-server, TLS and SASL flags), not both")}

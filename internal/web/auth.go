@@ -83,7 +83,8 @@ func (a *Auth) require(
 	next http.Handler, check checkFunc, reject func(http.ResponseWriter, *http.Request, error),
 ) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		ctx, caller := r.Context(), anonymousCaller(r)
+		ctx := r.Context()
+		caller := anonymousCaller(r)
 		if a != nil {
 			mechanism, id, err := a.login(r, check)
 			if err != nil {

@@ -142,7 +142,8 @@ func (s Source) readWorkers(ctx context.Context, info *Info) error {
 
 // place adds the topics and brokers, and counts the partitions of each broker and shard.
 func (s Source) place(info *Info, brokers metadata.Brokers, topics map[string]*metadata.Topic) {
-	led, held := map[int32]int{}, map[string]int{}
+	led := map[int32]int{}
+	held := map[string]int{}
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
 		topic := Topic{Name: name, Partitions: []Partition{}}
 		for i := range topics[name].Partitions {

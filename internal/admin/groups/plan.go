@@ -63,7 +63,8 @@ func (p Plan) Match(names []string) (warnings []string) {
 	for _, name := range names {
 		selected[name] = true
 	}
-	skipped, seen := map[string]bool{}, map[PlanRow]*PlanRow{}
+	skipped := map[string]bool{}
+	seen := map[PlanRow]*PlanRow{}
 	for i := range p.Rows {
 		row := &p.Rows[i]
 		if trimmed := units.Trim(row.Group); !selected[row.Group] && trimmed != "" {

@@ -155,7 +155,8 @@ func parseRow(fields []string) (row PlanRow, err error) {
 	switch len(fields) {
 	case 3:
 	case 4:
-		row.Group, fields = unquoteFormula(fields[0]), fields[1:]
+		row.Group = unquoteFormula(fields[0])
+		fields = fields[1:]
 	default:
 		return row, fmt.Errorf("%d fields, want topic,partition,offset or group,topic,partition,offset", len(fields))
 	}

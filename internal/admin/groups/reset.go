@@ -181,9 +181,11 @@ func (r resetter) targetFromCommitted(one *NewOffset, end int64) error {
 // clamp moves an offset outside of the log to its nearer end.
 func (o *NewOffset) clamp(start, end int64) {
 	if asked := o.Offset; asked < start {
-		o.Offset, o.Note = start, fmt.Sprintf("the log's start, because %d is below it", asked)
+		o.Offset = start
+		o.Note = fmt.Sprintf("the log's start, because %d is below it", asked)
 	} else if asked > end {
-		o.Offset, o.Note = end, fmt.Sprintf("the log's end, because %d is beyond it", asked)
+		o.Offset = end
+		o.Note = fmt.Sprintf("the log's end, because %d is beyond it", asked)
 	}
 }
 

@@ -105,7 +105,9 @@ func reread(ctx context.Context, client *kgo.Client, p kgo.FetchTopicPartition) 
 	if err != nil {
 		return err
 	}
-	options := FetchOptions{Isolation: ReadUncommitted, Bytes: rereadBytes, PartitionBytes: rereadBytes, Wait: time.Second}
+	options := FetchOptions{
+		Isolation: ReadUncommitted, Bytes: rereadBytes, PartitionBytes: rereadBytes, Wait: time.Second,
+	}
 	for records := p.Records; slices.ContainsFunc(records, overflowed); {
 		offset := records[slices.IndexFunc(records, overflowed)].Offset
 		var exact []*kgo.Record

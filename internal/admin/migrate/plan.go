@@ -100,7 +100,8 @@ func (p *Plan) target(ctx context.Context, m *Migration) (map[string]string, err
 	}
 	t, err := m.o.To.lookUp(ctx, m.o.Target)
 	if err == nil {
-		p.Exists, p.Partitions = true, int32(len(t.Leaders))
+		p.Exists = true
+		p.Partitions = int32(len(t.Leaders))
 		p.Configs, err = topicConfigs(ctx, m.o.To, t.Name, true)
 		if err != nil {
 			return nil, err

@@ -79,7 +79,8 @@ func (v *verifier) result() ([]Checked, error) {
 	var all []Checked
 	var wrong []string
 	for _, c := range v.parts {
-		c.Source, c.Target = hex.EncodeToString(c.source.Sum(nil)), hex.EncodeToString(c.target.Sum(nil))
+		c.Source = hex.EncodeToString(c.source.Sum(nil))
+		c.Target = hex.EncodeToString(c.target.Sum(nil))
 		all = append(all, c.Checked)
 		if c.Wrong > 0 || c.Source != c.Target {
 			wrong = append(wrong, fmt.Sprintf("partition %d: %d records, first %s", c.Partition, c.Wrong,
@@ -132,7 +133,8 @@ func (v *verifier) load(ctx context.Context, round *Round) error {
 	if v.cached == round {
 		return nil
 	}
-	v.cached, v.slices = round, map[int32][]*kgo.Record{}
+	v.cached = round
+	v.slices = map[int32][]*kgo.Record{}
 	for _, s := range round.Slices {
 		records, err := readRange(ctx, v.from, v.source, s.Partition, s.From, s.To)
 		if err != nil {

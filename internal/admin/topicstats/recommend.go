@@ -17,10 +17,12 @@ const (
 // Recommend compares by Redis memory if all rows have it, and otherwise by stored bytes. rows[0] must be the codec
 // none.
 func Recommend(rows []Row) Recommendation {
-	bytes, unit := func(r Row) float64 { return r.RedisBytes }, "of Redis memory a record"
+	bytes := func(r Row) float64 { return r.RedisBytes }
+	unit := "of Redis memory a record"
 	for _, r := range rows {
 		if r.RedisBytes == 0 {
-			bytes, unit = func(r Row) float64 { return r.StoredBytes }, "a value"
+			bytes = func(r Row) float64 { return r.StoredBytes }
+			unit = "a value"
 		}
 	}
 	none, best := rows[0], rows[0]

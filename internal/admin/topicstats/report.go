@@ -127,6 +127,7 @@ func (s *Report) MeasureRedis(ctx context.Context, client rueidis.Client, namesp
 			return errors.Join(ctx.Err(), err)
 		}
 	}
-	s.Rows, s.Recommended = rows, Recommend(rows)
+	s.Rows = rows
+	s.Recommended = Recommend(rows)
 	return nil
 }

@@ -119,8 +119,10 @@ func Measure(m Method, records []Record, now func() time.Time) (Row, error) {
 		if i < 0 {
 			continue
 		}
-		raw, stored = raw+len(value), stored+len(frame)
-		compressing, decompressing = append(compressing, middle.Sub(begin)), append(decompressing, end.Sub(middle))
+		raw += len(value)
+		stored += len(frame)
+		compressing = append(compressing, middle.Sub(begin))
+		decompressing = append(decompressing, end.Sub(middle))
 	}
 	if len(compressing) == 0 {
 		return row, ErrNoValues

@@ -60,7 +60,8 @@ func pkcs12ToPEM(data []byte, password string) (out []byte, err error) {
 		if err != nil {
 			return nil, err
 		}
-		out, certs = appendPEM(nil, "PRIVATE KEY", der), append([]*x509.Certificate{leaf}, chain...)
+		out = appendPEM(nil, "PRIVATE KEY", der)
+		certs = append([]*x509.Certificate{leaf}, chain...)
 	}
 	for _, cert := range certs {
 		out = appendPEM(out, "CERTIFICATE", cert.Raw)

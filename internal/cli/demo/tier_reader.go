@@ -30,7 +30,9 @@ type TierReader struct {
 }
 
 // NewTierReader reads a topic through store and client, which the caller closes.
-func NewTierReader(store *redisstream.Store, client rueidis.Client, namespace, topic string, partitions int) *TierReader {
+func NewTierReader(
+	store *redisstream.Store, client rueidis.Client, namespace, topic string, partitions int,
+) *TierReader {
 	t := &TierReader{store: store, client: client, newest: dictionary.NewKeys(namespace, topic, "").Newest,
 		means: map[string]valueMean{}}
 	for p := range partitions {

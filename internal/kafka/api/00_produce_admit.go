@@ -153,7 +153,8 @@ func checkTimestamps(v *topicView, b *batch.Batch, now int64) error {
 // withTimestamp filters indexes, which must be ascending, to the records that have a timestamp.
 func withTimestamp(b *batch.Batch, indexes []int32) []int32 {
 	kept := indexes[:0]
-	cursor, r := b.Cursor(), record.Record{}
+	cursor := b.Cursor()
+	var r record.Record
 	for i, at := int32(0), 0; at < len(indexes) && cursor.Next(&r); i++ {
 		if i != indexes[at] {
 			continue

@@ -32,7 +32,8 @@ func (p *produceCall) enterWindow() {
 	total, largest := 0, 0
 	for i := range p.partitions {
 		if part := &p.partitions[i]; part.err == nil && part.view.Layout == record.SharedLayout {
-			total, largest = total+len(part.records), max(largest, len(part.records))
+			total += len(part.records)
+			largest = max(largest, len(part.records))
 		}
 	}
 	if total == 0 {

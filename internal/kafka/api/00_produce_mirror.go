@@ -116,7 +116,8 @@ func (m *mirrorAppend) appendBatch(raw []byte, at partition.Position) error {
 		return err
 	}
 	part.count += b.Count
-	opt, done := m.options(), m.expect(at.LogEnd)
+	opt := m.options()
+	done := m.expect(at.LogEnd)
 	opt.At, opt.Buffer = &at, one.buffer
 	p.api.logs.Append(part.view.ref(part.index), b, opt, func(result partition.Appended, err error) {
 		release()

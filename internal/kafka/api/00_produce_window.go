@@ -74,7 +74,8 @@ func (w *requestWindow) addFull(ref partition.Ref) {
 		w.current = map[partition.Ref]int{}
 	}
 	run := w.previous[ref] + 1
-	w.current[ref], w.longest = run, max(w.longest, run)
+	w.current[ref] = run
+	w.longest = max(w.longest, run)
 }
 
 // end records that a request is about to be answered.

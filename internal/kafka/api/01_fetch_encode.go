@@ -87,7 +87,9 @@ func (e *fetchEncoder) join() net.Buffers {
 	from := 0
 	for i := range e.splices {
 		s := &e.splices[i]
-		buffers, from = slices.AppendSeq(append(buffers, e.out[from:s.at]), s.records.Parts), s.at
+		buffers = append(buffers, e.out[from:s.at])
+		buffers = slices.AppendSeq(buffers, s.records.Parts)
+		from = s.at
 	}
 	if from < len(e.out) {
 		buffers = append(buffers, e.out[from:])

@@ -34,7 +34,8 @@ func (f *fetch) readInBackground(p *fetchPartition) {
 		limit = 0
 	}
 	r := &backgroundRead{partition: p, req: f.request(p, limit, atLeastOne), done: make(chan struct{})}
-	f.reading, f.reserved = append(f.reading, r), f.reserved+limit
+	f.reading = append(f.reading, r)
+	f.reserved += limit
 	go func() {
 		defer close(r.done)
 		defer func() {

@@ -62,7 +62,8 @@ func (f *fetch) conclude(p *fetchPartition, err error) {
 
 // discard removes a partition's records from the response.
 func (f *fetch) discard(p *fetchPartition) {
-	f.bytes, f.pinned = f.bytes-p.records.Len(), f.pinned-p.records.Pinned()
+	f.bytes -= p.records.Len()
+	f.pinned -= p.records.Pinned()
 	p.records.Release()
 }
 

@@ -212,7 +212,8 @@ type epochFields struct {
 }
 
 func (e *epochFields) add(topic string, id uuid.UUID, p int32, field *int32) {
-	e.refs, e.fields = append(e.refs, partition.Ref{Topic: topic, ID: id, Partition: p}), append(e.fields, field)
+	e.refs = append(e.refs, partition.Ref{Topic: topic, ID: id, Partition: p})
+	e.fields = append(e.fields, field)
 }
 
 func (e *epochFields) fill(ctx context.Context, from LeaderEpochs) {

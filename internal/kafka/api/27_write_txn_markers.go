@@ -65,7 +65,8 @@ func (a *API) writeMarker(ctx context.Context, view *topicView, index int32, m p
 		return err
 	}
 	opt := view.appendOptions()
-	opt.AllReplicas, opt.TimeoutMs = true, markerTimeout.Milliseconds()
+	opt.AllReplicas = true
+	opt.TimeoutMs = markerTimeout.Milliseconds()
 	done := make(chan error, 1)
 	a.txns.Logs.WriteMarker(view.ref(index), m, opt, func(err error) { done <- err })
 	select {

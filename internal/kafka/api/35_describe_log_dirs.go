@@ -54,7 +54,8 @@ func (a *API) describeLogDirs(c *call, req *kmsg.DescribeLogDirsRequest) kmsg.Re
 // Unknown topics and partitions are omitted.
 func (a *API) localPartitions(ctx context.Context, req *kmsg.DescribeLogDirsRequest) []partition.Ref {
 	var refs []partition.Ref
-	nodes, self := a.cluster.Nodes(), a.cluster.Self().ID
+	nodes := a.cluster.Nodes()
+	self := a.cluster.Self().ID
 	add := func(t *metadata.Topic, p int32) {
 		if id, ok := metadata.Leader(nodes, t.ID, p); ok && id == self {
 			refs = append(refs, partition.Ref{Topic: t.Name, ID: t.ID, Partition: p})
@@ -87,7 +88,8 @@ func (a *API) localPartitions(ctx context.Context, req *kmsg.DescribeLogDirsRequ
 
 // sizes looks up the partitions' sizes in parallel. A partition that was deleted concurrently has size -1.
 func (a *API) sizes(ctx context.Context, refs []partition.Ref) ([]int64, error) {
-	sizes, errs := make([]int64, len(refs)), make([]error, len(refs))
+	sizes := make([]int64, len(refs))
+	errs := make([]error, len(refs))
 	next := make(chan int)
 	var wg sync.WaitGroup
 	for range min(maxSizeReads, len(refs)) {

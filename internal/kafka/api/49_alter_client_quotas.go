@@ -20,7 +20,8 @@ func (a *API) alterClientQuotas(c *call, req *kmsg.AlterClientQuotasRequest) kms
 	invalid := make([]error, len(req.Entries))
 	for i := range req.Entries {
 		changes, err := quotaChanges(&req.Entries[i])
-		valid, invalid[i] = append(valid, changes...), err
+		valid = append(valid, changes...)
+		invalid[i] = err
 	}
 	var storeErr error
 	if len(valid) > 0 && !req.ValidateOnly {

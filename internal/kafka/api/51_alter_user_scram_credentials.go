@@ -22,7 +22,8 @@ func (a *API) alterUserSCRAMCredentials(c *call, req *kmsg.AlterUserSCRAMCredent
 				"A user credential cannot be altered twice in the same request")
 			continue
 		}
-		order, outcome[change.User] = append(order, change.User), checkSCRAMChange(&change)
+		order = append(order, change.User)
+		outcome[change.User] = checkSCRAMChange(&change)
 	}
 	a.storeSCRAMChanges(c, slices.DeleteFunc(changes, func(change users.Change) bool {
 		return outcome[change.User] != nil

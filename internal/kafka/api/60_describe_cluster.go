@@ -21,7 +21,8 @@ func (a *API) describeCluster(c *call, req *kmsg.DescribeClusterRequest) kmsg.Re
 		return resp
 	}
 	nodes := metadata.NodesOn(a.cluster.Nodes(), c.req.Conn.Listener)
-	resp.ClusterID, resp.ControllerID = a.cluster.ID(), controllerID(nodes)
+	resp.ClusterID = a.cluster.ID()
+	resp.ControllerID = controllerID(nodes)
 	for _, n := range nodes {
 		b := kmsg.NewDescribeClusterResponseBroker()
 		b.NodeID = n.ID

@@ -129,7 +129,8 @@ func (f *shareFetch) run(begun *dispatch.Call) {
 	resp := &shareFetchResponse{records: shareBuffers.Get().(*[]byte)}
 	*resp.records = begun.Fetch(c.ctx, c.req.Conn.Draining, f.limits, (*resp.records)[:0])
 	f.lease.Resize(len(*resp.records))
-	results, bytes := begun.Finish(c.ctx), 0
+	results := begun.Finish(c.ctx)
+	bytes := 0
 	for _, r := range results {
 		if r.To > r.From {
 			bytes += r.To - r.From

@@ -39,7 +39,8 @@ func resetShareOffsets(
 	var pending []*kmsg.AlterShareGroupOffsetsResponseTopicPartition
 	for i, t := range req.Topics {
 		out := &topics[i]
-		out.Topic, out.Partitions = t.Topic, make([]kmsg.AlterShareGroupOffsetsResponseTopicPartition, len(t.Partitions))
+		out.Topic = t.Topic
+		out.Partitions = make([]kmsg.AlterShareGroupOffsetsResponseTopicPartition, len(t.Partitions))
 		view, topicErr := a.viewByName(c, t.Topic)
 		if topicErr == nil {
 			out.TopicID = view.ID

@@ -82,8 +82,10 @@ func (d DeadLetterTopics) Append(ctx context.Context, topic uuid.UUID, index int
 		return fmt.Errorf("%w: %w", partition.ErrFull, err)
 	}
 	defer memory.Done()
-	opt, done := v.appendOptions(), make(chan error, 1)
-	opt.AllReplicas, opt.TimeoutMs = true, deadLetterTimeout.Milliseconds()
+	done := make(chan error, 1)
+	opt := v.appendOptions()
+	opt.AllReplicas = true
+	opt.TimeoutMs = deadLetterTimeout.Milliseconds()
 	a.logs.Append(v.ref(index), b, opt, func(_ partition.Appended, err error) { done <- err })
 	select {
 	case err := <-done:

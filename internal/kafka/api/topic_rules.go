@@ -108,7 +108,8 @@ func (a *API) isLive(broker int32) bool {
 
 // repeated returns the keys that occur more than once.
 func repeated[E any](list []E, key func(*E) string) map[string]bool {
-	seen, duplicates := make(map[string]bool, len(list)), map[string]bool{}
+	seen := make(map[string]bool, len(list))
+	duplicates := map[string]bool{}
 	for i := range list {
 		k := key(&list[i])
 		if seen[k] {

@@ -187,7 +187,8 @@ func (c *conn) dispatch(frame *buffer.Buffer, lease Lease, sent time.Time) error
 	req := &Request{
 		Key: h.key, Version: h.version, CorrelationID: h.correlationID, ClientID: c.clientID, Body: body, Conn: &c.info,
 	}
-	req.Waited, req.Buffer = now.Sub(sent), frame
+	req.Waited = now.Sub(sent)
+	req.Buffer = frame
 	slot := c.responses.push(req, size, lease, now)
 	req.slot = slot
 	err = c.handle(req, slot)

@@ -20,7 +20,8 @@ func (r *Request) Park() {
 	park := !slot.parked && q.parked < maxParked
 	if park {
 		q.parked++
-		slot.parked, slot.size = true, slot.size+parkedOverhead
+		slot.parked = true
+		slot.size += parkedOverhead
 	}
 	q.mu.Unlock()
 	if park {

@@ -232,7 +232,8 @@ func (q *responseQueue) nextBatch() (batch []*responseSlot, failed *responseSlot
 	for _, slot := range q.batch {
 		if slot.unsent > 0 {
 			q.unsent -= slot.unsent
-			q.delivered, q.unsentSince = true, q.conn.lastActive.Load()
+			q.delivered = true
+			q.unsentSince = q.conn.lastActive.Load()
 		}
 	}
 	clear(q.batch)

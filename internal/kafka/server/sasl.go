@@ -101,7 +101,8 @@ func (c *conn) saslAuthenticate(req *Request) (Response, error) {
 		resp.ErrorCode, resp.ErrorMessage = kerr.SaslAuthenticationFailed.Code, new(c.rejection())
 		return saslResponse{resp, true}, c.failLogin(err)
 	}
-	resp.SASLAuthBytes, resp.SessionLifetimeMillis = reply, lifetime.Milliseconds()
+	resp.SASLAuthBytes = reply
+	resp.SessionLifetimeMillis = lifetime.Milliseconds()
 	return saslResponse{Response: resp}, nil
 }
 

@@ -189,7 +189,8 @@ func operationChoices() (choices []operationChoice) {
 			name := acl.OperationName(op)
 			i := slices.IndexFunc(choices, func(c operationChoice) bool { return c.Name == name })
 			if i < 0 {
-				i, choices = len(choices), append(choices, operationChoice{Name: name})
+				i = len(choices)
+				choices = append(choices, operationChoice{Name: name})
 			}
 			choices[i].Types += t.String() + " "
 		}

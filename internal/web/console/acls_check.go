@@ -50,7 +50,8 @@ func checkAccess(q *request) (*accessDecision, error) {
 		return nil, err
 	}
 	get := func(name string) string { return units.Trim(q.query.Get(name)) }
-	user, name := units.Trim(strings.TrimPrefix(get("user"), units.UserPrefix)), get("resource")
+	user := units.Trim(strings.TrimPrefix(get("user"), units.UserPrefix))
+	name := get("resource")
 	t, _ := kmsg.ParseACLResourceType(get("resource_type"))
 	op, _ := acl.ParseOperation(get("operation"))
 	address, addressErr := netip.ParseAddr(get("host"))

@@ -56,7 +56,8 @@ func newChart(title string, points []trafficPoint, base float64, format func(flo
 			peak = max(peak, s.value(p))
 		}
 	}
-	top, minute := axisTop(peak, base), int(60/metrics.TrafficInterval.Seconds())
+	top := axisTop(peak, base)
+	minute := int(60 / metrics.TrafficInterval.Seconds())
 	c := chart{Title: title, Top: format(top), Middle: format(top / 2),
 		Width: max(1, (len(points)+minute-1)/minute) * minute, Readings: map[int]string{}}
 	first := c.Width + 1 - len(points)

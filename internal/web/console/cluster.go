@@ -116,9 +116,11 @@ func (o *overview) addWorkers(ctx context.Context, q *request) error {
 }
 
 func (o *overview) addBrokers(q *request) {
-	nodes, led := q.Metadata.Cluster.Nodes(), map[int32]int{}
+	nodes := q.Metadata.Cluster.Nodes()
+	led := map[int32]int{}
 	for _, t := range q.Metadata.Topics.All() {
-		o.Topics, o.Partitions = o.Topics+1, o.Partitions+int(t.Partitions)
+		o.Topics++
+		o.Partitions += int(t.Partitions)
 		for p := range t.Partitions {
 			leader, _ := metadata.Leader(nodes, t.ID, p)
 			led[leader]++

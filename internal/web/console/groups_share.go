@@ -22,7 +22,8 @@ func sumShare(d groups.Description) *shareTotals {
 	var t shareTotals
 	for _, o := range d.Offsets {
 		if o.InFlight != nil {
-			t.InFlight, t.Redeliveries = t.InFlight+*o.InFlight, t.Redeliveries+*o.Redeliveries
+			t.InFlight += *o.InFlight
+			t.Redeliveries += *o.Redeliveries
 		}
 	}
 	return &t

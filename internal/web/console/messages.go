@@ -63,7 +63,8 @@ func newMessage(r *kgo.Record, limit int) *message {
 	left -= reserved
 	short.Key = cut(r.Key)
 	left += reserved
-	short.Value, short.Headers = cut(r.Value), nil
+	short.Value = cut(r.Value)
+	short.Headers = nil
 	for _, h := range r.Headers {
 		if len(h.Key)+headerOverhead > left {
 			break
@@ -103,7 +104,8 @@ func readMessages(q *request) error {
 	}
 	q.w.Header().Set("Content-Type", mediaLines)
 	q.w.Header().Set("X-Accel-Buffering", "no") // for nginx
-	out, reported := json.NewEncoder(q.w), time.Now()
+	out := json.NewEncoder(q.w)
+	reported := time.Now()
 	query.OnProgress = func(p messages.Progress) {
 		if time.Since(reported) > progressInterval {
 			_ = out.Encode(messageEvent{Progress: &p})
@@ -131,7 +133,8 @@ func readMessages(q *request) error {
 func (m messageQuery) read(q *request, partitions int32, send func(*message) error) (done readSummary, err error) {
 	m.Decoder = q.decoder()
 	convert := func(r *kgo.Record) (item *message, size int, err error) {
-		item, size = newMessage(r, m.truncate), min(m.truncate, messages.Size(r)+len(r.Headers)*headerOverhead)
+		item = newMessage(r, m.truncate)
+		size = min(m.truncate, messages.Size(r)+len(r.Headers)*headerOverhead)
 		err = q.decodeInto(item, m.Decoder, r, m.truncate)
 		return item, size + item.KeyDecoded.size() + item.ValueDecoded.size(), err
 	}

@@ -137,7 +137,8 @@ func (c *Console) serveUnknown(w http.ResponseWriter, r *http.Request) {
 
 func (c *Console) serveNotFound(w http.ResponseWriter, r *http.Request) {
 	v := c.newView(r, "error", "")
-	v.Title, v.Data = "Page not found", &apiError{http.StatusNotFound, "there is no page at " + r.URL.Path}
+	v.Title = "Page not found"
+	v.Data = &apiError{http.StatusNotFound, "there is no page at " + r.URL.Path}
 	v.access, _ = c.opt.Access(r.Context()) // it only selects the links
 	c.render(w, http.StatusNotFound, v)
 }

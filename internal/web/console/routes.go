@@ -54,8 +54,8 @@ func routes() []route {
 	list := append([]param{{"q", "string", "Text that names must contain, in any case."}}, paged...)
 	group := []param{{"name", "string", "The group's name if the path has `-`, for names such as `..`."}}
 	groupOrder := sortable(list, "name, state, type, members or lag")
-	read, resume := streaming[messageEvent](mediaLines, readMessages),
-		streaming[messageEvent](mediaLines, resumeMessages)
+	read := streaming[messageEvent](mediaLines, readMessages)
+	resume := streaming[messageEvent](mediaLines, resumeMessages)
 	resume.body = reflect.TypeFor[resumeRequest]()
 	return append([]route{
 		{"POST", "/session", "logIn", "Start a browser's session, whose cookie then authenticates its requests",

@@ -47,7 +47,8 @@ func sections[T any](settings []T, first []string, titleOf func(T) string) (all 
 		title := titleOf(s)
 		i := slices.IndexFunc(all, func(one section[T]) bool { return one.Title == title })
 		if i < 0 {
-			i, all = len(all), append(all, section[T]{Title: title})
+			i = len(all)
+			all = append(all, section[T]{Title: title})
 		}
 		all[i].Settings = append(all[i].Settings, s)
 	}
@@ -82,7 +83,8 @@ func settingsPage(q *request) (*settingsView, error) {
 	for _, s := range all.Settings {
 		row := documentedSetting{Setting: s, Input: "text"}
 		if known, ok := q.Metadata.Schema().Setting(s.Name); ok {
-			row.Doc, row.CreationOnly = plainText(known.Doc), known.CreationOnly
+			row.Doc = plainText(known.Doc)
+			row.CreationOnly = known.CreationOnly
 			row.Unused = known.Effect == topicconfig.Stored
 			row.Input, row.Choices = inputFor(known)
 		}

@@ -14,7 +14,8 @@ import (
 
 // parseConfigs converts typed settings as the command line does. Null values stay null.
 func parseConfigs(typed map[string]*string) (configs map[string]*string, warnings []string, err error) {
-	configs, warnings = map[string]*string{}, []string{}
+	configs = map[string]*string{}
+	warnings = []string{}
 	for _, key := range slices.Sorted(maps.Keys(typed)) {
 		name, text := units.Trim(key), typed[key]
 		if text == nil {
@@ -148,7 +149,8 @@ func (q *request) countLoss(t *metadata.Topic, next *topicconfig.Effective, caus
 		case next.RetentionBytes >= 0:
 			start = max(start, u.Oversize(next.RetentionBytes))
 		}
-		lost, total = lost+max(0, min(start, u.End)-u.Start), total+u.End-u.Start
+		lost += max(0, min(start, u.End)-u.Start)
+		total += u.End - u.Start
 	}
 	return lost, total, nil
 }

@@ -39,9 +39,11 @@ func sortedPage[T any](q *request, all []T, by columns[T]) ([]T, paging, error) 
 		return nil, paging{}, invalid("sort must be one of %s, optionally after -",
 			strings.Join(slices.Sorted(maps.Keys(by)), ", "))
 	}
-	keys, order := make([]sortKey, len(all)), make([]int, len(all))
+	keys := make([]sortKey, len(all))
+	order := make([]int, len(all))
 	for i, item := range all {
-		keys[i], order[i] = by[name](item), i
+		keys[i] = by[name](item)
+		order[i] = i
 	}
 	slices.SortFunc(order, func(i, j int) int {
 		c := cmp.Or(cmp.Compare(keys[i].number, keys[j].number), cmp.Compare(keys[i].text, keys[j].text))
@@ -63,10 +65,12 @@ type heading struct{ Title, Class, Link, Order string }
 
 // Heading describes the header of a column. The class n marks numbers, of which the highest come first.
 func (v view) Heading(column, title, class string) heading {
-	h, next := heading{Title: title, Class: class}, column
+	h := heading{Title: title, Class: class}
+	next := column
 	switch cmp.Or(v.Query.Get("sort"), "name") {
 	case column:
-		h.Order, next = "ascending", "-"+column
+		h.Order = "ascending"
+		next = "-" + column
 	case "-" + column:
 		h.Order = "descending"
 	default:

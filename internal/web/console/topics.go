@@ -75,7 +75,8 @@ func measurable(list []*metadata.Topic) (selected []*metadata.Topic) {
 	left := int32(maxListedPartitions)
 	for _, t := range list {
 		if t.Partitions <= left {
-			selected, left = append(selected, t), left-t.Partitions
+			selected = append(selected, t)
+			left -= t.Partitions
 		}
 	}
 	return selected
@@ -119,7 +120,8 @@ func getTopic(q *request) (*topicDetail, error) {
 	}
 	first, count := int32(0), t.Partitions
 	if count > maxListedPartitions {
-		first, count = int32(min(int(count), (paging.Page-1)*paging.Size)), int32(len(page))
+		first = int32(min(int(count), (paging.Page-1)*paging.Size))
+		count = int32(len(page))
 	}
 	tables := q.tables([]*metadata.Topic{t}, detailTimeout)
 	usage, err := q.Storage.Usage(q.ctx, []*metadata.Topic{t}, tables, first, count)

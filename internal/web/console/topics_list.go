@@ -46,7 +46,8 @@ func listTopics(q *request) (*topicList, error) {
 	}
 	list := &topicList{Topics: []topicSummary{}}
 	if !withInternal {
-		list.Hidden, internal = len(internal), nil
+		list.Hidden = len(internal)
+		internal = nil
 	}
 	all := append(own, internal...)
 	by := q.topicColumns()

@@ -67,7 +67,8 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	response, err := h.serve(ctx, w, r)
 	if err != nil {
-		refusal, level := refusalOf(err), slog.LevelDebug
+		refusal := refusalOf(err)
+		level := slog.LevelDebug
 		if refusal.Code == storeError && r.Context().Err() == nil {
 			level = slog.LevelWarn
 		}

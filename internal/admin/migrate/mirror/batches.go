@@ -21,7 +21,8 @@ func committed(resp *kmsg.FetchResponseTopicPartition, from int64) (batches []by
 	if batch.BeginsWithOldMessage(data) {
 		return convertMessages(data, from)
 	}
-	aborts, aborting := resp.AbortedTransactions, map[int64]bool{}
+	aborts := resp.AbortedTransactions
+	aborting := map[int64]bool{}
 	slices.SortFunc(aborts, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
 		return cmp.Compare(a.FirstOffset, b.FirstOffset)
 	})
@@ -44,7 +45,8 @@ func committed(resp *kmsg.FetchResponseTopicPartition, from int64) (batches []by
 		default:
 			kept += copy(data[kept:], raw)
 		}
-		at, next = at+h.Size, max(next, h.LastOffset+1)
+		at += h.Size
+		next = max(next, h.LastOffset+1)
 	}
 	return data[:kept], next, nil
 }
@@ -145,7 +147,8 @@ func (b *rebuilder) keep(raw []byte) { b.batches = append(b.finish(), raw...) }
 // finish ends the open batch and returns all of them.
 func (b *rebuilder) finish() []byte {
 	if b.open {
-		b.batches, b.open = b.builder.Finish(), false
+		b.batches = b.builder.Finish()
+		b.open = false
 	}
 	return b.batches
 }

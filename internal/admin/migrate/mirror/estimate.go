@@ -39,7 +39,8 @@ func (p *Plan) addSizes(ctx context.Context, m *Move) error {
 		if size, known := bytes[one.Topic]; known {
 			one.Bytes = size
 		}
-		one.Offsets, one.RedisBytes = s.offsets, s.estimate(record.LayoutNamed(one.Layout), one.Bytes)
+		one.Offsets = s.offsets
+		one.RedisBytes = s.estimate(record.LayoutNamed(one.Layout), one.Bytes)
 		if !one.Tiered && one.State == NotStarted {
 			p.RedisBytes += one.RedisBytes
 		}
@@ -150,7 +151,8 @@ func (s *sample) read(resp *kmsg.FetchResponseTopicPartition, from int64, skippe
 // sourceBytes returns the size of each topic's largest replicas. It is empty if the source does not tell.
 func (cs clusters) sourceBytes(ctx context.Context) map[string]int64 {
 	dirs, _ := cs[source].Admin.DescribeAllLogDirs(ctx, nil) // not every broker supports this, or allows it
-	largest, bytes := map[partitionKey]int64{}, map[string]int64{}
+	largest := map[partitionKey]int64{}
+	bytes := map[string]int64{}
 	dirs.Each(func(d kadm.DescribedLogDir) {
 		d.Topics.Each(func(p kadm.DescribedLogDirPartition) {
 			key := partitionKey{topic: p.Topic, index: p.Partition}

@@ -162,7 +162,8 @@ func (k keyChecker) findGaps(ctx context.Context, lost map[string]record.Record,
 func (c *keyCheck) place(lost map[string]record.Record, gaps []int64) {
 	byOffset := func(a, b string) int { return cmp.Compare(lost[a].Offset, lost[b].Offset) }
 	keys := slices.SortedFunc(maps.Keys(lost), byOffset)
-	c.lost, c.unplaced = len(keys), max(0, len(keys)-len(gaps))
+	c.lost = len(keys)
+	c.unplaced = max(0, len(keys)-len(gaps))
 	for i, key := range keys[:c.lost-c.unplaced] {
 		tombstone := record.Record{Offset: gaps[i], Timestamp: lost[key].Timestamp, Key: []byte(key)}
 		c.tombstones = append(c.tombstones, tombstone)

@@ -127,7 +127,8 @@ func (m *Move) Status(ctx context.Context, o StatusOptions) (*Status, error) {
 	if err := m.survey(ctx); err != nil {
 		return nil, err
 	}
-	before, began := m.behind(), time.Now()
+	before := m.behind()
+	began := time.Now()
 	ends := map[*partition]int64{}
 	for _, p := range m.partitions() {
 		ends[p] = p.sent

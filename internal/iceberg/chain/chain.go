@@ -116,7 +116,8 @@ func (c *Chain) Current(ctx context.Context) (*Version, error) {
 	}
 	newest, err := c.readNewest(ctx, max(known, 1))
 	if errors.Is(err, objstore.ErrNotFound) { // the hinted version, or the whole table, does not exist
-		if known, err = c.highestListed(ctx); err == nil {
+		known, err = c.highestListed(ctx)
+		if err == nil {
 			newest, err = c.readNewest(ctx, known)
 		}
 	}
@@ -128,7 +129,8 @@ func (c *Chain) Current(ctx context.Context) (*Version, error) {
 		_ = c.Hint.Store(ctx, c.Location, newest.Number)
 	}
 	if newest.Metadata == nil {
-		if newest.Metadata, err = parse(newest); err != nil {
+		newest.Metadata, err = parse(newest)
+		if err != nil {
 			return nil, err
 		}
 		c.Cache.put(newest)

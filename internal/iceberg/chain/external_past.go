@@ -48,7 +48,8 @@ func (c *Chain) pastExternal(ctx context.Context, current *Version) ([]Past, err
 		if len(past) == found {
 			break
 		}
-		if m, err = c.metadataAt(ctx, past[len(past)-1].Location); err != nil {
+		m, err = c.metadataAt(ctx, past[len(past)-1].Location)
+		if err != nil {
 			return nil, err
 		}
 	}

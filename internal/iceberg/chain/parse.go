@@ -15,7 +15,8 @@ func parse(v *Version) (m table.Metadata, err error) {
 	defer Corrupted(v.Location, &err)
 	// External catalogs may compress the file.
 	if strings.HasSuffix(v.Location, ".gz.metadata.json") || strings.HasSuffix(v.Location, ".metadata.json.gz") {
-		if v.Raw, err = unzip(v.Raw); err != nil {
+		v.Raw, err = unzip(v.Raw)
+		if err != nil {
 			return nil, err
 		}
 	}

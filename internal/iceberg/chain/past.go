@@ -124,7 +124,8 @@ func (c *Chain) At(ctx context.Context, location string) (*Version, error) {
 	} else {
 		v.Number, _ = leadingNumber(location)
 	}
-	if v.Metadata, err = parse(v); err != nil {
+	v.Metadata, err = parse(v)
+	if err != nil {
 		return nil, err
 	}
 	return v, nil
@@ -142,8 +143,11 @@ func (c *Chain) Remove(ctx context.Context, old []Past) error {
 
 // IsOwnFile reports whether location is a numbered metadata file or the hint file. No version has to refer to these.
 func (c *Chain) IsOwnFile(location string) bool {
-	_, ok := c.numberOf(location)
-	return c.Catalog == nil && ok || location == c.hintFile()
+	if location == c.hintFile() {
+		return true
+	}
+	_, numbered := c.numberOf(location)
+	return numbered && c.Catalog == nil
 }
 
 // IsPendingCommit reports whether a location is part of an unfinished commit on current, which the next commit may

@@ -76,7 +76,8 @@ func applied(base, want, now table.Metadata) bool {
 		found := now.SnapshotByID(added.SnapshotID)
 		return found != nil && found.ManifestList == added.ManifestList
 	}
-	before, after, current := flatten(base), flatten(want), flatten(now)
+	before, after := flatten(base), flatten(want)
+	current := flatten(now)
 	for _, key := range slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after)) {
 		if before[key] != after[key] && current[key] != after[key] {
 			return false

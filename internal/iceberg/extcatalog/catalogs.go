@@ -79,11 +79,14 @@ func (s *Settings) parseDatabaseURI() error {
 	driver, dialect := "", ""
 	switch scheme {
 	case "sqlite":
-		driver, dialect, s.URI = "sqlite", "sqlite", sqliteSource(rest)
+		driver, dialect = "sqlite", "sqlite"
+		s.URI = sqliteSource(rest)
 	case "postgres", "postgresql":
-		driver, dialect, s.URI = "pg", "postgres", "postgres://"+rest
+		driver, dialect = "pg", "postgres"
+		s.URI = "postgres://" + rest
 	case "mysql":
-		driver, dialect, s.URI = "mysql", "mysql", rest
+		driver, dialect = "mysql", "mysql"
+		s.URI = rest
 	default:
 		return errors.New("the URI must be sqlite:///file, postgres://... or " +
 			"mysql://user:password@tcp(host:port)/database")

@@ -99,7 +99,9 @@ func (s *Set) has(f uint32, key []byte) bool { return key != nil && s.find(f, ke
 
 // candidates calls do with the indexes of the fingerprints that some key of the set has.
 func (s *Set) candidates(fingerprints []uint32, do func(index int)) {
-	filter, words, mask := s.filter, uint32(len(s.filter)-1), uint32(len(s.slots)-1)
+	filter := s.filter
+	words := uint32(len(filter) - 1)
+	mask := uint32(len(s.slots) - 1)
 	for i, f := range fingerprints {
 		if filter[f>>6&words]&(1<<(f&63)) == 0 {
 			continue

@@ -50,10 +50,11 @@ func (s *State) About() (About, error) {
 	fail := func(name string, err error) (About, error) {
 		return About{}, fmt.Errorf("read %s: property %s: %w", s.version.Location, name, err)
 	}
-	var err error
-	if a.TopicID, err = uuid.Parse(p[topicIDProperty]); err != nil {
+	id, err := uuid.Parse(p[topicIDProperty])
+	if err != nil {
 		return fail(topicIDProperty, err)
 	}
+	a.TopicID = id
 	if text, ok := p[PartitionsProperty]; ok {
 		n, err := strconv.ParseInt(text, 10, 32)
 		if err != nil {

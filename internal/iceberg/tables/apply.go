@@ -36,7 +36,8 @@ func (t *Table) Apply(
 	var err error
 	for range applyTries {
 		var s *State
-		if s, err = t.apply(ctx, turns, requirements, updates); err == nil {
+		s, err = t.apply(ctx, turns, requirements, updates)
+		if err == nil {
 			return s, nil
 		}
 		if !errors.Is(err, chain.ErrStale) && !errors.Is(err, errRaced) {

@@ -44,7 +44,9 @@ func (f *File) NeedsBackfill(columns []jsoncolumns.Column, untypedUntil int64) b
 	if len(columns) == 0 {
 		return false
 	}
-	counts, own, typed := f.entry.ValueCounts(), f.Own(), false
+	counts := f.entry.ValueCounts()
+	own := f.Own()
+	typed := false
 	for i := range columns {
 		_, has := counts[columns[i].ID]
 		if columns[i].Role == jsoncolumns.Pending && (!has || !own) {
@@ -52,7 +54,9 @@ func (f *File) NeedsBackfill(columns []jsoncolumns.Column, untypedUntil int64) b
 		}
 		typed = typed || has
 	}
-	return !typed && own || untypedUntil > 0 && f.Sequence <= untypedUntil
+	writtenRaw := own && !typed
+	predatesColumns := untypedUntil > 0 && f.Sequence <= untypedUntil
+	return writtenRaw || predatesColumns
 }
 
 func pending(c jsoncolumns.Column) bool { return c.Role == jsoncolumns.Pending }

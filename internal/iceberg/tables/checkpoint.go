@@ -36,8 +36,9 @@ func (r Rules) checkpointInterval() time.Duration {
 func checkpoints(m table.Metadata, r Rules, now time.Time) (kept []table.Snapshot) {
 	interval := r.checkpointInterval().Milliseconds()
 	for _, s := range m.Snapshots() {
-		if interval > 0 && isCheckpoint(&s) && now.Sub(time.UnixMilli(s.TimestampMs)) <= r.MaxAge &&
-			(len(kept) == 0 || s.TimestampMs-kept[len(kept)-1].TimestampMs >= interval) {
+		young := now.Sub(time.UnixMilli(s.TimestampMs)) <= r.MaxAge
+		spaced := len(kept) == 0 || s.TimestampMs-kept[len(kept)-1].TimestampMs >= interval
+		if interval > 0 && isCheckpoint(&s) && young && spaced {
 			kept = append(kept, s)
 		}
 	}

@@ -57,7 +57,9 @@ func (d *commitDetails) runCheck(ctx context.Context) error {
 }
 
 // commitFiles commits a snapshot that adds and removes files. It is never rebased: it commits on base or fails.
-func (c *committer) commitFiles(ctx context.Context, base *State, change *fileChange, d *commitDetails) (*State, error) {
+func (c *committer) commitFiles(
+	ctx context.Context, base *State, change *fileChange, d *commitDetails,
+) (*State, error) {
 	m, updates, err := base.withColumns(d.columns)
 	if err != nil {
 		return nil, err

@@ -183,23 +183,29 @@ func (t *Table) planDirty(
 	}
 	passes, ends = map[int32]*keyPass{}, map[int32]int64{}
 	count := 0
+	exhausted := func() bool { return maxBytes <= 0 || count >= maxMergeFiles }
 	for _, p := range partitions {
 		from, to := s.Dirty(p)
-		if from == to || len(passes) > 0 && (maxBytes <= 0 || count >= maxMergeFiles) {
+		postponed := len(passes) > 0 && exhausted()
+		if from == to || postponed {
 			continue
 		}
-		pass, end := &keyPass{from: from}, from
+		pass := &keyPass{from: from}
+		end := from
 		passes[p], ends[p] = pass, to
 		for _, f := range files.Data[p] {
 			if f.Last < from {
 				continue
 			}
-			full := len(pass.input) > 0 && (maxBytes <= 0 || count >= maxMergeFiles)
+			full := len(pass.input) > 0 && exhausted()
 			if f.First >= end && (f.First >= to || full) { // overlapping files stay together
 				ends[p] = min(to, f.First)
 				break
 			}
-			pass.input, end, maxBytes, count = append(pass.input, f), max(end, f.Last+1), maxBytes-f.Bytes, count+1
+			pass.input = append(pass.input, f)
+			end = max(end, f.Last+1)
+			maxBytes -= f.Bytes
+			count++
 		}
 	}
 	return passes, ends, nil
@@ -225,7 +231,8 @@ func (t *Table) runPasses(
 		pass.partition = p
 		release := func() {}
 		if r.Admit != nil {
-			if release, pass.err = r.Admit(ctx, pass.memory()); pass.err != nil {
+			release, pass.err = r.Admit(ctx, pass.memory())
+			if pass.err != nil {
 				continue
 			}
 		}

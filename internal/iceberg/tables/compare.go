@@ -114,8 +114,13 @@ func sameEntry(was, is iceberg.ManifestEntry) bool {
 		return false
 	}
 	bounded := of.Last >= of.First && other.Last >= other.First
-	return (!bounded || of.First == other.First && of.Last == other.Last) &&
-		(!of.Timed || !other.Timed || of.MinTimestamp == other.MinTimestamp && of.MaxTimestamp == other.MaxTimestamp)
+	sameOffsets := of.First == other.First && of.Last == other.Last
+	if bounded && !sameOffsets {
+		return false
+	}
+	timed := of.Timed && other.Timed
+	sameTimes := of.MinTimestamp == other.MinTimestamp && of.MaxTimestamp == other.MaxTimestamp
+	return !timed || sameTimes
 }
 
 // check refuses foreign files, deletes that readers cannot apply, and inserted or changed rows.
@@ -164,7 +169,8 @@ func (c *comparison) checkPartition(ctx context.Context, p int32) error {
 		rows += f.Rows
 	}
 	for i := range removed {
-		if removable += removed[i].newly.Count(); !removed[i].stays {
+		removable += removed[i].newly.Count()
+		if !removed[i].stays {
 			removable += removed[i].Rows - removed[i].before.Count()
 		}
 		if err := c.reader.loadBounds(ctx, &removed[i].File); err != nil {

@@ -10,7 +10,8 @@ import (
 // removedRows reads the commit's position deletes for a partition, and returns the rows that the commit removes from
 // it. It refuses deletes that readers could not apply, and dropping a delete file if deleted rows would reappear.
 func (c *comparison) removedRows(ctx context.Context, p int32) ([]removedRows, error) {
-	added, all := c.addedDeletes[p], affected(c.kept[p], c.addedDeletes[p], c.removedDeletes[p])
+	added := c.addedDeletes[p]
+	all := affected(c.kept[p], c.addedDeletes[p], c.removedDeletes[p])
 	if len(c.removedDeletes[p]) > 0 { // all remaining delete files then determine the deleted rows
 		added = c.after[p]
 	}

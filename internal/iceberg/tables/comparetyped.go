@@ -59,7 +59,8 @@ func (p *typedPart) changedColumn(row, other *datafile.Row) (name string, err er
 			continue
 		}
 		if made == nil {
-			if made, err = p.derive(&row.Record); err != nil {
+			made, err = p.derive(&row.Record)
+			if err != nil {
 				return "", err
 			}
 		}

@@ -99,7 +99,8 @@ func (f *Files) Count(partition int32) (live, dead int64) {
 	for i := range f.Data[partition] {
 		file := &f.Data[partition][i]
 		n := f.deadRows(file)
-		live, dead = live+file.Rows-n, dead+n
+		live += file.Rows - n
+		dead += n
 	}
 	return live, dead
 }
@@ -142,7 +143,9 @@ func planWithSparse(files *Files, r *MergeRules) (groups []mergeGroup) {
 // planSparse groups a partition's adjacent sparse files up to the target size. Files without live rows form a group of
 // their own, which needs no reading.
 func planSparse(files *Files, p int32, r *MergeRules) (groups []mergeGroup) {
-	empty, g, liveBytes := mergeGroup{partition: p}, mergeGroup{partition: p}, int64(0)
+	empty := mergeGroup{partition: p}
+	g := mergeGroup{partition: p}
+	liveBytes := int64(0) // of g
 	flush := func() {
 		if len(g.files) > 0 {
 			groups = append(groups, g)
@@ -162,10 +165,12 @@ func planSparse(files *Files, p int32, r *MergeRules) (groups []mergeGroup) {
 			if mixed || liveBytes+live > r.TargetBytes || g.bytes >= r.MaxBytes || len(g.files) >= maxMergeFiles {
 				flush()
 			}
-			g.files, g.bytes, liveBytes = append(g.files, f), g.bytes+f.Bytes, liveBytes+live
+			g.add(f)
+			liveBytes += live
 		}
 	}
-	if flush(); len(empty.files) > 0 {
+	flush()
+	if len(empty.files) > 0 {
 		return append([]mergeGroup{empty}, groups...)
 	}
 	return groups

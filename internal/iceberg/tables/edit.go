@@ -73,7 +73,8 @@ func unsequencedEntry(d iceberg.DataFile) iceberg.ManifestEntry {
 func uncommittedFiles(list []Added, m table.Metadata) (files []File, err error) {
 	files = make([]File, len(list))
 	for i := range list {
-		if files[i], err = uncommitted(&list[i], m); err != nil {
+		files[i], err = uncommitted(&list[i], m)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -98,7 +99,8 @@ func (x *editor) apply(ctx context.Context, e *edit, current *Files, folder stri
 	if e.empty() {
 		return current, nil
 	}
-	gone, present := map[string]bool{}, current.locations()
+	present := current.locations()
+	gone := map[string]bool{}
 	for _, f := range e.removed {
 		if !present[f.Location] {
 			return nil, errObsolete
@@ -129,7 +131,7 @@ func (x *editor) apply(ctx context.Context, e *edit, current *Files, folder stri
 // deadRows returns the rows to delete from the files after an edit: its own, and those that others have deleted from
 // the removed files since it was planned.
 func (x *editor) deadRows(ctx context.Context, e *edit, current, after *Files) (rowSets, error) {
-	dead, stays, moved := rowSets{}, after.locations(), map[int32]*roaring64.Bitmap{}
+	dead := rowSets{}
 	maps.Copy(dead, e.dead)
 	for _, f := range e.removed {
 		newly, err := x.deletedSince(ctx, e.read, current, &f)
@@ -138,6 +140,8 @@ func (x *editor) deadRows(ctx context.Context, e *edit, current, after *Files) (
 		}
 		dead[f.Location] = newly
 	}
+	stays := after.locations()
+	moved := map[int32]*roaring64.Bitmap{} // the offsets of dead rows whose files have left
 	for f := range e.read.all() {
 		if stays[f.Location] || dead[f.Location].Count() == 0 {
 			continue
@@ -162,7 +166,8 @@ func (x *editor) deadRows(ctx context.Context, e *edit, current, after *Files) (
 // deletedSince returns the rows of a file that are deleted in one version and not in an earlier one. It refuses an
 // engine's deletes, which must stay recognisable until they have reached Redis, and all deletes in a plain table.
 func (x *editor) deletedSince(ctx context.Context, earlier, later *Files, f *File) (*datafile.Positions, error) {
-	known, changed := earlier.DeletesOf(f), false
+	known := earlier.DeletesOf(f)
+	changed := false
 	for _, d := range later.DeletesOf(f) {
 		if slices.ContainsFunc(known, func(k *Deletes) bool { return k.Location == d.Location }) {
 			continue
@@ -217,7 +222,8 @@ func (x *editor) deleteRows(ctx context.Context, files *Files, dead rowSets, fol
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(editThreads)
 	for i, f := range data {
-		if needed[i] = files.DeletesOf(f); dead[f.Location].Count() > 0 {
+		needed[i] = files.DeletesOf(f)
+		if dead[f.Location].Count() > 0 {
 			group.Go(func() (err error) {
 				needed[i], err = x.extendDeletes(ctx, f, needed[i], dead[f.Location], folder)
 				return err
@@ -231,7 +237,8 @@ func (x *editor) deleteRows(ctx context.Context, files *Files, dead rowSets, fol
 	listed := map[*Deletes]bool{}
 	for _, d := range slices.Concat(needed...) {
 		if !listed[d] {
-			listed[d], list = true, append(list, *d)
+			listed[d] = true
+			list = append(list, *d)
 		}
 	}
 	return list, nil
@@ -243,8 +250,12 @@ func (x *editor) extendDeletes(
 	ctx context.Context, f *File, deletes []*Deletes, dead *datafile.Positions, folder string,
 ) ([]*Deletes, error) {
 	before, err := x.reader.deleted(ctx, x.index, f, deletes)
-	if dead = dead.Without(before); err != nil || dead.Count() == 0 {
+	if err != nil {
 		return deletes, err
+	}
+	dead = dead.Without(before)
+	if dead.Count() == 0 {
+		return deletes, nil
 	}
 	slices.SortFunc(deletes, func(a, b *Deletes) int { return cmp.Compare(a.Rows, b.Rows) })
 	var kept []*Deletes

@@ -118,7 +118,9 @@ func (x *editor) applyAll(ctx context.Context, e *edits, current version) (next 
 }
 
 // commitVersion replaces a state's files, which are current, with those of next.
-func (c *committer) commitVersion(ctx context.Context, s *State, current, next version, d commitDetails) (*State, error) {
+func (c *committer) commitVersion(
+	ctx context.Context, s *State, current, next version, d commitDetails,
+) (*State, error) {
 	if *next.hidden != *current.hidden {
 		location, err := c.writer.writeHidden(ctx, next.hidden)
 		if err != nil {

@@ -18,11 +18,11 @@ import (
 
 // checkedSequence returns the sequence number up to which every commit was checked or is korvet's own.
 func (s *State) checkedSequence() int64 {
-	m, own := s.version.Metadata, map[int64]bool{}
+	own := map[int64]bool{}
 	for _, snapshot := range s.Snapshots() {
 		own[snapshot.Sequence] = snapshot.Own
 	}
-	checked := m.Properties().GetInt64(checkedProperty, 0)
+	checked := s.version.Metadata.Properties().GetInt64(checkedProperty, 0)
 	for own[checked+1] {
 		checked++
 	}
@@ -68,7 +68,8 @@ type Offsets struct{ set *roaring64.Bitmap }
 // Next returns the lowest offset of the set that is not below from, or math.MaxInt64.
 func (o *Offsets) Next(from int64) int64 {
 	i := o.set.Iterator()
-	if i.AdvanceIfNeeded(uint64(from)); !i.HasNext() {
+	i.AdvanceIfNeeded(uint64(from))
+	if !i.HasNext() {
 		return math.MaxInt64
 	}
 	return int64(i.Next())
@@ -81,13 +82,16 @@ func (t *Table) Missing(ctx context.Context, s *State, partition int32, from, to
 	if err != nil {
 		return nil, err
 	}
-	missing, checked := roaring64.New(), s.checkedSequence()
+	checked := s.checkedSequence()
+	missing := roaring64.New()
 	missing.AddRange(uint64(from), uint64(to))
 	for _, f := range files.Data[partition] {
 		if f.Last < from || f.First >= to {
 			continue
 		}
-		complete := f.Rows == f.Last-f.First+1 || f.Own() && f.Sequence <= checked
+		gapless := f.Rows == f.Last-f.First+1
+		checkedBefore := f.Own() && f.Sequence <= checked
+		complete := gapless || checkedBefore
 		if complete && !deletedByEngine(files.Deletes, &f) {
 			missing.RemoveRange(uint64(f.First), uint64(f.Last+1))
 			continue

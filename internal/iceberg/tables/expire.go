@@ -95,7 +95,8 @@ func (r Rules) forTable(m table.Metadata) Rules {
 // besides returns the rules for the snapshots that are not checkpoints, given the size of the metadata file.
 func (r Rules) besides(checkpoints int, s *State) Rules {
 	r.MaxCount -= checkpoints
-	if count := len(s.version.Metadata.Snapshots()); r.MaxBytes > 0 && len(s.version.Raw) > r.MaxBytes {
+	if r.MaxBytes > 0 && len(s.version.Raw) > r.MaxBytes {
+		count := len(s.version.Metadata.Snapshots())
 		r.MaxCount = max((count-checkpoints)/2, 1)
 		r.MinCount = min(r.MinCount, r.MaxCount)
 	}
@@ -114,7 +115,8 @@ func expired(m table.Metadata, r Rules, keep map[int64]bool, now time.Time) (ids
 	count := 0
 	for s := m.CurrentSnapshot(); s != nil && !onMain[s.SnapshotID]; count++ {
 		onMain[s.SnapshotID] = true
-		if count < r.MinCount || count < r.MaxCount && now.Sub(time.UnixMilli(s.TimestampMs)) <= r.MaxAge {
+		withinLimits := count < r.MaxCount && now.Sub(time.UnixMilli(s.TimestampMs)) <= r.MaxAge
+		if count < r.MinCount || withinLimits {
 			keep[s.SnapshotID] = true
 		}
 		if s.ParentSnapshotID == nil {
@@ -128,7 +130,8 @@ func expired(m table.Metadata, r Rules, keep map[int64]bool, now time.Time) (ids
 			others++
 		}
 		age := now.Sub(time.UnixMilli(s.TimestampMs))
-		if keep[s.SnapshotID] || !onMain[s.SnapshotID] && !isCheckpoint(&s) && age <= r.MaxAge {
+		youngOffMain := !onMain[s.SnapshotID] && !isCheckpoint(&s) && age <= r.MaxAge
+		if keep[s.SnapshotID] || youngOffMain {
 			continue
 		}
 		ids = append(ids, s.SnapshotID)

@@ -25,7 +25,7 @@ type File struct {
 	MinTimestamp, MaxTimestamp int64 // ms; valid only if Timed
 	MinAppendMs, MaxAppendMs   int64 // 0 and math.MaxInt64 if unknown
 	Timed                      bool
-	Sequence                   int64            // data sequence number; position deletes with this or a higher one apply
+	Sequence                   int64            // data sequence number; deletes with this or a higher one apply
 	entry                      iceberg.DataFile // nil for a hidden file
 	retainedMs                 int64            // of a tombstone file: when its retention began, or 0
 }
@@ -99,7 +99,8 @@ func (fr *fileReader) listFiles(ctx context.Context, s *State) (*Files, error) {
 	for _, m := range manifests {
 		entries, ok := fr.files.manifests[m.FilePath()]
 		if !ok {
-			if entries, err = readManifest(io, m); err != nil {
+			entries, err = readManifest(io, m)
+			if err != nil {
 				return nil, fmt.Errorf("read table files: %w", err)
 			}
 		}
@@ -164,19 +165,25 @@ func newFile(partition int32, e iceberg.ManifestEntry) File {
 		Sequence: e.SequenceNum(), entry: d, Last: -1, MaxAppendMs: math.MaxInt64,
 	}
 	low, high := d.LowerBoundValues(), d.UpperBoundValues()
-	if first, last := low[datafile.OffsetID], high[datafile.OffsetID]; len(first) == 8 && len(last) == 8 {
-		f.First, f.Last = int64(binary.LittleEndian.Uint64(first)), int64(binary.LittleEndian.Uint64(last))
+	if first, last, ok := int64Bounds(low, high, datafile.OffsetID); ok {
+		f.First, f.Last = first, last
 	}
-	if least, most := low[datafile.TimestampID], high[datafile.TimestampID]; len(least) == 8 && len(most) == 8 {
-		f.MinTimestamp, f.MaxTimestamp = datafile.Millis(int64(binary.LittleEndian.Uint64(least))),
-			datafile.Millis(int64(binary.LittleEndian.Uint64(most)))
+	if least, most, ok := int64Bounds(low, high, datafile.TimestampID); ok {
+		f.MinTimestamp, f.MaxTimestamp = datafile.Millis(least), datafile.Millis(most)
 		f.Timed = true
 	}
-	if least, most := low[datafile.AppendTimeID], high[datafile.AppendTimeID]; len(least) == 8 && len(most) == 8 {
-		f.MinAppendMs, f.MaxAppendMs = datafile.Millis(int64(binary.LittleEndian.Uint64(least))),
-			datafile.Millis(int64(binary.LittleEndian.Uint64(most)))
+	if least, most, ok := int64Bounds(low, high, datafile.AppendTimeID); ok {
+		f.MinAppendMs, f.MaxAppendMs = datafile.Millis(least), datafile.Millis(most)
 	}
 	return f
+}
+
+// int64Bounds decodes the bounds of a column of 64-bit integers, if a manifest entry has both.
+func int64Bounds(low, high map[int][]byte, id int) (least, most int64, ok bool) {
+	if len(low[id]) != 8 || len(high[id]) != 8 {
+		return 0, 0, false
+	}
+	return int64(binary.LittleEndian.Uint64(low[id])), int64(binary.LittleEndian.Uint64(high[id])), true
 }
 
 // loadBounds reads a data file's offset range from its footer if its manifest entry has none.

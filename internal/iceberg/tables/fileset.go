@@ -43,7 +43,8 @@ func (fr *fileReader) readFileSet(ctx context.Context, s *table.Snapshot, parent
 			entries = parent.manifests[m.FilePath()].entries
 		}
 		if entries == nil {
-			if entries, err = fr.entries(io, m); err != nil {
+			entries, err = fr.entries(io, m)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -102,7 +103,9 @@ func (s *fileSet) validateManifests(snapshot *table.Snapshot, parent *fileSet, s
 // covers reports whether a reader that plans by the manifest list finds the file.
 func (m manifest) covers(f iceberg.DataFile) bool {
 	isData := f.ContentType() == iceberg.EntryContentData
-	if isData != (m.ManifestContent() == iceberg.ManifestContentData) || !m.HasAddedFiles() && !m.HasExistingFiles() {
+	listsData := m.ManifestContent() == iceberg.ManifestContentData
+	countsLiveFiles := m.HasAddedFiles() || m.HasExistingFiles()
+	if isData != listsData || !countsLiveFiles {
 		return false
 	}
 	partition, ok := f.Partition()[partitionFieldID].(int32)

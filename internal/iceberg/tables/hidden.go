@@ -159,7 +159,7 @@ func (fw *fileWriter) writeHidden(ctx context.Context, h *Hidden) (string, error
 // addHidden records a list of hidden files and the files in it, unless it is in others.
 func (n *references) addHidden(location string, others *references) error {
 	list := objstore.Plain(location)
-	if location == "" || n.lists[list] || others != nil && others.lists[list] {
+	if location == "" || n.hasList(list) || others.hasList(list) {
 		return nil
 	}
 	n.lists[list] = true

@@ -59,7 +59,8 @@ func (t *Table) MaintainHidden(ctx context.Context, base *State, fence int64, r 
 	if !due && len(tombstones.expired)+len(tombstones.merges)+len(recent.expired)+len(recent.merges) == 0 {
 		return base, 0, nil
 	}
-	r.Merge.starts, r.Merge.Yield = base.Starts, nil
+	r.Merge.starts = base.Starts
+	r.Merge.Yield = nil
 	uploaded, err := t.writer.mergeHidden(ctx, base, &tombstones, &e.tombstones, e.retained, &r.Merge)
 	if err == nil {
 		var more []Added
@@ -86,7 +87,8 @@ func (r *HiddenRules) planRecent(files *Files, p int32, start int64, log LogPosi
 		if f.Last < start || r.RecentMs == 0 || log.NowMs-f.MaxAppendMs > r.RecentMs {
 			plan.expired = append(plan.expired, f)
 		} else {
-			kept, readable = append(kept, f), min(readable, f.First)
+			kept = append(kept, f)
+			readable = min(readable, f.First)
 		}
 	}
 	plan.merges = append(plan.merges, planHiddenMerges(files, kept, r.RecentMs, r.Merge.TargetBytes)...)
@@ -98,17 +100,19 @@ func (r *HiddenRules) planRecent(files *Files, p int32, start int64, log LogPosi
 func (r *HiddenRules) planTombstones(
 	files *Files, p int32, start, readable int64, retained map[string]int64, plan *hiddenPlan,
 ) (due bool) {
-	now, expires := r.Logs[p].NowMs, r.TombstoneMs >= 0
+	now := r.Logs[p].NowMs
+	expires := r.TombstoneMs >= 0
 	var kept []File
 	for _, f := range files.Data[p] {
-		if f.Last < start || files.deadRows(&f) == f.Rows ||
-			expires && f.retainedMs > 0 && now-f.retainedMs > r.TombstoneMs {
+		outlived := expires && f.retainedMs > 0 && now-f.retainedMs > r.TombstoneMs
+		if f.Last < start || files.deadRows(&f) == f.Rows || outlived {
 			plan.expired = append(plan.expired, f)
 			continue
 		}
 		if f.retainedMs == 0 && f.Last < readable {
 			f.retainedMs, retained[f.Location] = now, now
-			due = due || expires && now-f.MaxAppendMs >= r.TombstoneMs/retentionParts
+			waitedLong := expires && now-f.MaxAppendMs >= r.TombstoneMs/retentionParts
+			due = due || waitedLong
 		}
 		kept = append(kept, f)
 	}
@@ -125,6 +129,7 @@ func planHiddenMerges(all *Files, files []File, retentionMs, targetBytes int64) 
 		}
 		return f.MaxAppendMs / max(1, retentionMs/retentionParts)
 	}
+	isSparse := func(f File) bool { return sparse(all.deadRows(&f), f.Rows) }
 	for len(files) > 0 {
 		last := &files[len(files)-1]
 		n, bytes := 1, last.Bytes
@@ -136,7 +141,7 @@ func planHiddenMerges(all *Files, files []File, retentionMs, targetBytes int64) 
 			bytes += f.Bytes
 		}
 		group := files[len(files)-n:]
-		if n >= minHiddenMerge || slices.ContainsFunc(group, func(f File) bool { return sparse(all.deadRows(&f), f.Rows) }) {
+		if n >= minHiddenMerge || slices.ContainsFunc(group, isSparse) {
 			groups = append(groups, mergeGroup{partition: last.Partition, files: group, bytes: bytes, hidden: true})
 		}
 		files = files[:len(files)-n]
@@ -156,7 +161,8 @@ func (fw *fileWriter) mergeHidden(
 			break
 		}
 		written, err := fw.mergeGroup(ctx, fileColumns{}, e.read, &g, r)
-		if uploaded = append(uploaded, written...); err != nil {
+		uploaded = append(uploaded, written...)
+		if err != nil {
 			return uploaded, err
 		}
 		added, err := uncommittedFiles(written, s.version.Metadata)
@@ -170,7 +176,9 @@ func (fw *fileWriter) mergeHidden(
 				}
 			}
 		}
-		e.removed, e.added, read = append(e.removed, g.files...), append(e.added, added...), read+g.bytes
+		e.removed = append(e.removed, g.files...)
+		e.added = append(e.added, added...)
+		read += g.bytes
 	}
 	return uploaded, nil
 }

@@ -43,10 +43,12 @@ func (p *keyPass) memory() int64 {
 	const bytesPerKey = 128
 	var rows, bytes int64
 	for _, f := range p.incoming {
-		rows, bytes = rows+f.Rows, bytes+f.Bytes
+		rows += f.Rows
+		bytes += f.Bytes
 	}
 	for _, f := range p.input {
-		rows, bytes = rows+f.Rows, bytes+f.Bytes
+		rows += f.Rows
+		bytes += f.Bytes
 	}
 	return readBuffers + min(p.rules.KeyBytes, rows*bytesPerKey+compression*bytes) +
 		writeMemory(&p.rules.Options, bytes)
@@ -54,7 +56,8 @@ func (p *keyPass) memory() int64 {
 
 func (p *keyPass) run(ctx context.Context) (err error) {
 	if len(p.incoming) > 0 {
-		if p.input, err = uncommittedFiles(p.incoming, p.state.version.Metadata); err != nil {
+		p.input, err = uncommittedFiles(p.incoming, p.state.version.Metadata)
+		if err != nil {
 			return err
 		}
 	}
@@ -86,7 +89,8 @@ func (p *keyPass) deletedBefore(ctx context.Context, files []File) (deleted rowS
 	deleted = rowSets{}
 	for i := range files {
 		f := &files[i]
-		if deleted[f.Location], err = p.reader.deleted(ctx, p.rules.Index, f, p.version.files.DeletesOf(f)); err != nil {
+		deleted[f.Location], err = p.reader.deleted(ctx, p.rules.Index, f, p.version.files.DeletesOf(f))
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -114,13 +118,15 @@ func (p *keyPass) findSuperseded(ctx context.Context) error {
 		if err != nil || row == nil {
 			return err
 		}
-		keys, first := &keyindex.Set{}, row.Offset
+		keys := &keyindex.Set{}
+		first := row.Offset
 		for row != nil && (keys.Len() == 0 || keys.Bytes() < p.rules.KeyBytes) {
 			if err := p.put(ctx, keys, numbers[rows.head.file.Location], row); err != nil {
 				return fmt.Errorf("offset %d: %w", row.Offset, err)
 			}
 			rows.take()
-			if row, err = rows.peek(); err != nil {
+			row, err = rows.peek()
+			if err != nil {
 				return err
 			}
 		}
@@ -185,13 +191,17 @@ func (p *keyPass) search(
 	ctx context.Context, f *File, deletes []*Deletes, keys *keyindex.Set, below int64,
 ) ([]int64, error) {
 	ignored, err := p.reader.deleted(ctx, p.rules.Index, f, deletes)
-	if ignored = ignored.With(p.superseded[f.Location]); err != nil || ignored.Count() == f.Rows {
+	if err != nil {
 		return nil, err
+	}
+	ignored = ignored.With(p.superseded[f.Location])
+	if ignored.Count() == f.Rows {
+		return nil, nil
 	}
 	if f.Last >= below {
 		later := datafile.NewPositions(f.Rows)
-		err := p.reader.eachOffset(ctx, f, below, f.Last+1, func(position, _ int64) error { return later.Add(position) })
-		if err != nil {
+		add := func(position, _ int64) error { return later.Add(position) }
+		if err := p.reader.eachOffset(ctx, f, below, f.Last+1, add); err != nil {
 			return nil, err
 		}
 		ignored = ignored.With(later)
@@ -231,7 +241,8 @@ func (p *keyPass) copyTombstones(ctx context.Context) (err error) {
 	g, others := &mergeGroup{hidden: true}, rowSets{}
 	for _, f := range p.input {
 		if tombstones := p.deleting[f.Location].Without(p.superseded[f.Location]); tombstones.Count() > 0 {
-			g.files, others[f.Location] = append(g.files, f), tombstones.Complement()
+			g.files = append(g.files, f)
+			others[f.Location] = tombstones.Complement()
 		}
 	}
 	p.tombstones, err = p.write(ctx, g, others, 0)
@@ -254,7 +265,8 @@ func (p *keyPass) rewriteSparse(ctx context.Context) error {
 		if n := len(written); n > 0 {
 			written[n-1].End = a.End
 		}
-		files, p.replaced = append(files, written...), append(p.replaced, a)
+		files = append(files, written...)
+		p.replaced = append(p.replaced, a)
 		delete(p.superseded, a.Location)
 		delete(p.deleting, a.Location)
 	}
@@ -264,8 +276,9 @@ func (p *keyPass) rewriteSparse(ctx context.Context) error {
 
 // write copies the rows of a group from an offset on to new files, except the omitted ones.
 func (p *keyPass) write(ctx context.Context, g *mergeGroup, omitted rowSets, from int64) ([]Added, error) {
+	g.partition = p.partition
 	columns := p.columns
-	if g.partition = p.partition; g.hidden {
+	if g.hidden {
 		columns = fileColumns{}
 	}
 	written, err := p.writer.writeGroup(ctx, columns, g, omitted, &MergeRules{
@@ -281,7 +294,8 @@ func (p *keyPass) addTo(e *edits) error {
 	var added [3][]File
 	for i, list := range [][]Added{p.incoming, p.tombstones, p.recent} {
 		var err error
-		if added[i], err = uncommittedFiles(list, p.state.version.Metadata); err != nil {
+		added[i], err = uncommittedFiles(list, p.state.version.Metadata)
+		if err != nil {
 			return err
 		}
 	}

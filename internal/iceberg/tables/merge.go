@@ -108,12 +108,14 @@ func (t *Table) merge(ctx context.Context, s *State, fence int64, r *MergeRules)
 	set := r.columnsOf(s)
 	set.Declare(r.Declared)
 	for {
-		if s, err = t.evolve(ctx, s, fence, set, r.Options); err != nil || m.Files > 0 {
+		s, err = t.evolve(ctx, s, fence, set, r.Options)
+		if err != nil || m.Files > 0 {
 			return s, m, err
 		}
 		set = r.columnsOf(s)
 		s, m, err = t.mergeStep(ctx, s, fence, learningColumns(set), r)
-		if err != nil || m.Files == 0 && set.Version() == 0 {
+		nothingToDo := m.Files == 0 && set.Version() == 0
+		if err != nil || nothingToDo {
 			return s, m, err
 		}
 		if m.Files > 0 {
@@ -132,14 +134,20 @@ func (t *Table) mergeStep(
 		return nil, m, err
 	}
 	if r.Typed {
-		r.backfill, r.untypedUntil = columns.list, base.UntypedUntil()
+		r.backfill = columns.list
+		r.untypedUntil = base.UntypedUntil()
 		r.refills = refillsFor(ctx, base, files, r.Format, t.writer.schemas)
 	}
-	r.columns, r.starts = columns, base.Starts
-	change, groups, read, count := rewrite{read: files}, planWithSparse(files, r), int64(0), 0
+	r.columns = columns
+	r.starts = base.Starts
+	groups := planWithSparse(files, r)
+	read, count := int64(0), 0
 	for i, g := range groups {
-		if read += g.bytes; i > 0 && (read > r.MaxBytes || count >= maxMergeFiles) {
-			groups, m.More = groups[:i], true
+		read += g.bytes
+		tooMuch := read > r.MaxBytes || count >= maxMergeFiles
+		if i > 0 && tooMuch {
+			groups = groups[:i]
+			m.More = true
 			break
 		}
 		count += len(g.files)
@@ -147,11 +155,14 @@ func (t *Table) mergeStep(
 	if len(groups) == 0 {
 		return base, m, nil
 	}
+	r.admits = r.Sparse && r.Admit != nil && files.Bloated(r.TargetBytes)
 	threads := 1
-	if r.admits = r.Sparse && r.Admit != nil && files.Bloated(r.TargetBytes); r.admits {
+	if r.admits {
 		threads = len(groups)
 	}
-	if change.written, err = t.writer.mergeGroups(ctx, columns, files, groups, r, threads); err != nil {
+	change := rewrite{read: files}
+	change.written, err = t.writer.mergeGroups(ctx, columns, files, groups, r, threads)
+	if err != nil {
 		return nil, Merged{}, err
 	}
 	if columns.learn != nil && columns.learn.Version() > 0 {
@@ -160,13 +171,16 @@ func (t *Table) mergeStep(
 	}
 	for _, g := range groups {
 		change.sources = append(change.sources, g.files...)
-		change.trims = change.trims || len(g.files) > 0 && g.files[0].First < r.starts[g.partition]
+		if len(g.files) > 0 && g.files[0].First < r.starts[g.partition] {
+			change.trims = true
+		}
 	}
 	s, err := t.committer.commitRewrite(ctx, fence, &change)
 	if err != nil {
 		return nil, Merged{}, err
 	}
-	m.Files, m.More = len(change.sources), m.More || len(change.sources) < count
+	m.Files = len(change.sources)
+	m.More = m.More || m.Files < count
 	for _, a := range change.written {
 		m.Bytes += a.Bytes
 	}

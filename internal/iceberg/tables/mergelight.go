@@ -32,7 +32,8 @@ func (r *MergeRules) lightTail(files []File) []File {
 	}
 	// The second file grows by the new rows at each merge, so its rewrites have cost second²/(2·added) rows. The first
 	// one joins the merge once that equals its own size, which minimizes the sum.
-	first, second, added := float64(files[0].Rows), float64(files[1].Rows), 0.0
+	first, second := float64(files[0].Rows), float64(files[1].Rows)
+	added := 0.0
 	for _, f := range files[2:] {
 		added += float64(f.Rows)
 	}

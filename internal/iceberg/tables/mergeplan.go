@@ -15,6 +15,11 @@ type mergeGroup struct {
 	headEnd   int64 // the offset after which a second file begins; 0 means only by size
 }
 
+func (g *mergeGroup) add(f File) {
+	g.files = append(g.files, f)
+	g.bytes += f.Bytes
+}
+
 // classRatio: a file is in a larger size class than its group if it has more than four times their mean size.
 const classRatio = 4
 
@@ -22,7 +27,8 @@ const classRatio = 4
 // rewritten a logarithmic number of times, and not with every few new files.
 func (g *mergeGroup) skipLargerClasses() {
 	for len(g.files) > 0 && g.files[0].Bytes*int64(len(g.files)) > classRatio*g.bytes {
-		g.files, g.bytes = g.files[1:], g.bytes-g.files[0].Bytes
+		g.bytes -= g.files[0].Bytes
+		g.files = g.files[1:]
 	}
 }
 
@@ -61,28 +67,34 @@ func planTrim(p int32, data []File, r *MergeRules) (g mergeGroup) {
 		if r.Skip[f.Location] {
 			return mergeGroup{}
 		}
-		g.partition, g.files, g.bytes, end = p, append(g.files, f), g.bytes+f.Bytes, max(end, f.Last+1)
+		g.partition = p
+		g.add(f)
+		end = max(end, f.Last+1)
 	}
 	return g
 }
 
 func planPartition(p int32, data []File, deletes []Deletes, r *MergeRules) (groups []mergeGroup) {
-	var g mergeGroup
-	must, repair, end := false, false, int64(-1)
+	g := mergeGroup{partition: p}
+	must := false   // g has overlapping files, deletes of engines or files to refill
+	repair := false // g gives wrong query results
+	end := int64(-1)
 	flush := func() {
 		light := r.lightTail(g.files)
 		if !must && !repair && g.bytes < r.TargetBytes {
 			g.skipLargerClasses()
 		}
-		worthwhile := must || len(g.files) >= 2 && g.bytes >= r.TargetBytes || len(g.files) >= max(2, r.MinFiles)
-		if repair || worthwhile && !r.RepairOnly {
+		large := len(g.files) >= 2 && g.bytes >= r.TargetBytes
+		many := len(g.files) >= max(2, r.MinFiles)
+		worthwhile := !r.RepairOnly && (must || large || many)
+		if repair || worthwhile {
 			groups = append(groups, g)
 		} else if len(light) > 0 && !must {
 			groups = append(groups, groupOf(light))
 		}
-		g, must, repair = mergeGroup{partition: p}, false, false
+		g = mergeGroup{partition: p}
+		must, repair = false, false
 	}
-	g.partition = p
 	for _, f := range data {
 		if r.Skip[f.Location] {
 			flush()
@@ -90,17 +102,19 @@ func planPartition(p int32, data []File, deletes []Deletes, r *MergeRules) (grou
 		}
 		overlaps := len(g.files) > 0 && f.First <= end
 		deleted := deletedByEngine(deletes, &f)
-		small := r.small(&f)
+		finished := !r.small(&f) && !deleted
 		mixed := len(g.files) > 0 && r.columns.staysUntyped(&f) != r.columns.staysUntyped(&g.files[0])
 		full := g.bytes >= r.TargetBytes || len(g.files) >= max(maxMergeFiles, r.MinFiles)
-		if !overlaps && (mixed || full || !small && !deleted) {
+		if !overlaps && (mixed || full || finished) {
 			flush()
 		}
-		g.files, g.bytes = append(g.files, f), g.bytes+f.Bytes
-		// An engine's file waits for a merge that is due. Rewriting it at once would make the engine's next statement fail.
+		g.add(f)
+		// An engine's file waits for a merge that is due. Rewriting it at once would make the engine's next statement
+		// fail.
 		refill := r.refills.Needs(&f)
 		must = must || overlaps || deleted || refill
-		repair = repair || f.Outdated() || f.NeedsBackfill(r.backfill, r.untypedUntil) || (refill && f.Own())
+		ownRefill := refill && f.Own()
+		repair = repair || f.Outdated() || f.NeedsBackfill(r.backfill, r.untypedUntil) || ownRefill
 		end = max(end, f.Last)
 	}
 	flush()

@@ -52,7 +52,8 @@ type rowCursor struct {
 
 // mergeRows opens a group's files, without the deleted rows.
 func (fr *fileReader) mergeRows(ctx context.Context, g *mergeGroup, deleted rowSets) *mergedRows {
-	m, q := &mergedRows{}, mergeRead
+	m := &mergedRows{}
+	q := mergeRead
 	q.SortBytes = mergeMemory / maxOverlapping(g.files)
 	q.Bytes = min(q.Bytes, q.SortBytes/4)
 	for _, f := range g.files {
@@ -112,11 +113,14 @@ func (fr *fileReader) rows(
 	ctx context.Context, f *File, deleted *datafile.Positions, q datafile.Request, typed []datafile.Column,
 	failed *error,
 ) iter.Seq[*datafile.Row] {
-	src, size, location := fr.object(f.Location), f.Bytes, f.Location
+	location, size := f.Location, f.Bytes
+	src := fr.object(location)
 	return func(yield func(*datafile.Row) bool) {
 		d, err := datafile.OpenTyped(ctx, src, size, typed)
-		q, stopped, read := q, false, int64(0)
+		q := q // each iteration starts from the first row
 		q.Deleted = deleted
+		stopped := false
+		read := int64(0)
 		for done := false; err == nil && !done && !stopped; {
 			q.Offset, done, err = d.Read(ctx, src, q, func(r *datafile.Row) bool {
 				read++
@@ -141,8 +145,10 @@ func (fr *fileReader) rows(
 // peek returns the next row without advancing, or nil at the end.
 func (m *mergedRows) peek() (*datafile.Row, error) {
 	for m.head == nil && m.err == nil {
-		if m.yielded || len(m.open) == 0 && m.yield != nil && m.yield() {
-			m.yielded = true
+		if !m.yielded && len(m.open) == 0 && m.yield != nil {
+			m.yielded = m.yield()
+		}
+		if m.yielded {
 			return nil, nil
 		}
 		if len(m.waiting) > 0 && (len(m.open) == 0 || m.waiting[0].file.First <= m.least().row.Offset) {
@@ -158,7 +164,9 @@ func (m *mergedRows) peek() (*datafile.Row, error) {
 		}
 		m.head = m.least()
 		offset := m.head.row.Offset
-		if repeated := m.begun && !m.keepRepeats && offset <= m.last; repeated || m.from > 0 && offset < m.from {
+		repeated := m.begun && !m.keepRepeats && offset <= m.last
+		tooEarly := m.from > 0 && offset < m.from
+		if repeated || tooEarly {
 			m.take()
 		}
 	}
@@ -191,7 +199,9 @@ func (m *mergedRows) advance(c *rowCursor) bool {
 // take moves past the row that peek returned.
 func (m *mergedRows) take() {
 	c := m.head
-	m.last, m.begun, m.head = max(m.last, c.row.Offset), true, nil
+	m.head = nil
+	m.last = max(m.last, c.row.Offset)
+	m.begun = true
 	if m.advance(c) {
 		return
 	}
@@ -213,7 +223,8 @@ func (m *mergedRows) copyTo(w rowWriter, enough func() bool) error {
 		if err := w.Write(row); err != nil {
 			return err
 		}
-		if m.take(); m.headEnd > 0 && m.last >= m.headEnd {
+		m.take()
+		if m.headEnd > 0 && m.last >= m.headEnd {
 			m.headEnd = 0
 			break
 		}

@@ -35,7 +35,9 @@ func (c *committer) commitPromotion(ctx context.Context, fence int64, r *rewrite
 // Iceberg needs only the schema change. ClickHouse, however, resolves a filter by name in the schema of the snapshot
 // that a file's manifest entry names, and would apply it to the retired column. Sequence numbers stay, so deletes apply
 // as before.
-func (c *committer) promote(ctx context.Context, base *State, fence int64, columns []jsoncolumns.Column) (*State, error) {
+func (c *committer) promote(
+	ctx context.Context, base *State, fence int64, columns []jsoncolumns.Column,
+) (*State, error) {
 	m, updates, err := base.withSchema(jsoncolumns.Evolve(base.Schema(), columns))
 	if err != nil {
 		return nil, err

@@ -10,8 +10,8 @@ import (
 )
 
 // deletedRows reads the deleted positions of a group's files, by file location.
-func (fr *fileReader) deletedRows(ctx context.Context, files *Files, g *mergeGroup) (map[string]*datafile.Positions, error) {
-	deleted := map[string]*datafile.Positions{}
+func (fr *fileReader) deletedRows(ctx context.Context, files *Files, g *mergeGroup) (rowSets, error) {
+	deleted := rowSets{}
 	for i := range files.Deletes {
 		d := &files.Deletes[i]
 		of := map[string]*datafile.Positions{}
@@ -56,7 +56,9 @@ func (fr *fileReader) deleted(
 }
 
 // eachOffset calls do for a file's rows with offsets in [from, to), including deleted ones.
-func (fr *fileReader) eachOffset(ctx context.Context, f *File, from, to int64, do func(position, offset int64) error) error {
+func (fr *fileReader) eachOffset(
+	ctx context.Context, f *File, from, to int64, do func(position, offset int64) error,
+) error {
 	src := fr.object(f.Location)
 	d, err := datafile.Open(ctx, src, f.Bytes)
 	if err == nil {
@@ -76,7 +78,8 @@ func (fr *fileReader) liveOffsets(
 	if err != nil {
 		return err
 	}
-	src, deleted := fr.object(f.Location), deletes[f.Location]
+	src := fr.object(f.Location)
+	deleted := deletes[f.Location]
 	d, err := datafile.Open(ctx, src, f.Bytes)
 	if err != nil {
 		return err

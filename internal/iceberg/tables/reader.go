@@ -73,7 +73,9 @@ func (fr *fileReader) currentManifests(ctx context.Context, m table.Metadata) ([
 
 // entriesOfAll returns the live entries of each of the table's manifests. It reads those that are not cached
 // concurrently.
-func (fr *fileReader) entriesOfAll(ctx context.Context, manifests []iceberg.ManifestFile) ([][]iceberg.ManifestEntry, error) {
+func (fr *fileReader) entriesOfAll(
+	ctx context.Context, manifests []iceberg.ManifestFile,
+) ([][]iceberg.ManifestEntry, error) {
 	entries := make([][]iceberg.ManifestEntry, len(manifests))
 	var reads errgroup.Group
 	reads.SetLimit(manifestThreads)

@@ -55,7 +55,8 @@ func (c *cleaner) reclaim(ctx context.Context, fence int64) (r Reclaimed, err er
 	if err != nil {
 		return r, err
 	}
-	all, retained := past, c.retained.count(past)
+	all := past
+	retained := c.retained.count(all)
 	past = past[retained:]
 	old := c.chain.Old(past, keptVersions, batchVersions)
 	if len(old) == 0 {
@@ -63,7 +64,8 @@ func (c *cleaner) reclaim(ctx context.Context, fence int64) (r Reclaimed, err er
 	}
 	oldest := s.version // the oldest version that is kept with its files
 	if rest := withFiles(past[len(old):], s.version); len(rest) > 0 {
-		if oldest, err = c.chain.At(ctx, rest[0].Location); err != nil {
+		oldest, err = c.chain.At(ctx, rest[0].Location)
+		if err != nil {
 			return r, err
 		}
 	}
@@ -90,11 +92,13 @@ func (c *cleaner) reclaim(ctx context.Context, fence int64) (r Reclaimed, err er
 			return r, err
 		}
 		r.Files, err = c.deleteOnly(ctx, expired, kept)
-		if failures.Add(err); err != nil && !errors.Is(err, objstore.ErrUndeletable) {
+		failures.Add(err)
+		if err != nil && !errors.Is(err, objstore.ErrUndeletable) {
 			return r, err
 		}
 	}
-	r.Versions, r.More = len(old), len(old) == batchVersions
+	r.Versions = len(old)
+	r.More = len(old) == batchVersions
 	failures.Add(c.retained.remove(ctx, c.chain, all[:retained+len(old)]))
 	return r, failures.Err()
 }
@@ -150,7 +154,8 @@ func (c *cleaner) deleteOnly(ctx context.Context, expired, kept *references) (in
 	files, manifests, lists := expired.only(kept)
 	for _, locations := range [][]string{files, manifests, lists} {
 		err := c.store.Delete(ctx, locations)
-		if failures.Add(err); err != nil && !errors.Is(err, objstore.ErrUndeletable) {
+		failures.Add(err)
+		if err != nil && !errors.Is(err, objstore.ErrUndeletable) {
 			return n, err
 		}
 		n += len(locations)

@@ -32,11 +32,19 @@ func (c *cleaner) newReferences(ctx context.Context, lenient bool) *references {
 	}
 }
 
+// hasList reports whether the set has a manifest list or a list of hidden files. A nil set has none.
+func (n *references) hasList(location string) bool { return n != nil && n.lists[location] }
+
+// hasManifest reports whether the set has a manifest. A nil set has none.
+func (n *references) hasManifest(location string) bool {
+	return n != nil && n.manifests[location] != nil
+}
+
 // add records the manifest lists and manifests of a version's snapshots, except the lists in others.
 func (n *references) add(m table.Metadata, others *references) error {
 	for _, s := range m.Snapshots() {
 		list := objstore.Plain(s.ManifestList)
-		if n.lists[list] || others != nil && others.lists[list] {
+		if n.hasList(list) || others.hasList(list) {
 			continue
 		}
 		n.lists[list] = true
@@ -71,11 +79,11 @@ func (n *references) unlessMissing(err error) error {
 // readAll records the files in the manifests, except for the manifests in others.
 func (n *references) readAll(others *references) error {
 	for location, m := range n.manifests {
-		if n.read[location] || others != nil && others.manifests[location] != nil {
+		if n.read[location] || others.hasManifest(location) {
 			continue
 		}
 		entries, err := n.reader.entries(n.io, m)
-		if err = n.unlessMissing(err); err != nil {
+		if err := n.unlessMissing(err); err != nil {
 			return err
 		}
 		n.read[location] = true
@@ -92,8 +100,9 @@ func (n *references) only(others *references) (files, manifests, lists []string)
 	owns := func(location string) bool { return n.reader.inLocation(location) || n.reader.inHiddenFolder(location) }
 	for f := range n.files {
 		// An engine can register any file as statistics, including a live manifest or metadata file.
-		if !others.contains(f) && owns(f) && !strings.Contains(path.Base(f), ".metadata.json") &&
-			path.Base(f) != chain.HintFile {
+		name := path.Base(f)
+		ofChain := strings.Contains(name, ".metadata.json") || name == chain.HintFile
+		if !others.contains(f) && owns(f) && !ofChain {
 			files = append(files, f)
 		}
 	}

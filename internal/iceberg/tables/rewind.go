@@ -35,7 +35,8 @@ func (t *Table) rewindCompacted(
 			continue
 		}
 		if current.files == nil {
-			if current, err = t.reader.readVersion(ctx, base); err != nil {
+			current, err = t.reader.readVersion(ctx, base)
+			if err != nil {
 				return nil, nil, nil, err
 			}
 			next = current

@@ -61,7 +61,8 @@ func (c *cleaner) shed(ctx context.Context, fence, from int64) (Shed, error) {
 		return unchanged, err
 	}
 	if historyStart(s.version) < s.Version() {
-		if s, err = c.cutHistory(ctx, s); err != nil {
+		s, err = c.cutHistory(ctx, s)
+		if err != nil {
 			return unchanged, err
 		}
 	}

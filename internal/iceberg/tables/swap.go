@@ -42,7 +42,8 @@ func swaps(partition int32, added []File, removed []removedRows) (list []swap) {
 		return &list[len(list)-1]
 	}
 	for c, g := 0, 0; c < len(added) || g < len(removed); {
-		if g == len(removed) || c < len(added) && added[c].First < removed[g].First {
+		addedIsNext := c < len(added) && (g == len(removed) || added[c].First < removed[g].First)
+		if addedIsNext {
 			s := next(&added[c])
 			s.added = append(s.added, added[c])
 			c++
@@ -125,9 +126,7 @@ func (s *swap) checkRow(added, removed *mergedRows, row *datafile.Row, typed *ty
 	if added.begun && row.Offset == added.last {
 		return fmt.Errorf("%w: commit adds offset %d of partition %d twice", ErrRefused, row.Offset, s.partition)
 	}
-	if f := added.head.file; row.Offset < f.First || row.Offset > f.Last || row.AppendMs < f.MinAppendMs ||
-		row.AppendMs > f.MaxAppendMs ||
-		f.Timed && (row.Timestamp < f.MinTimestamp || row.Timestamp > f.MaxTimestamp) {
+	if f := added.head.file; !f.bounds(row) {
 		return fmt.Errorf("%w: %s: the row at offset %d is outside the bounds in the manifest",
 			ErrRefused, f.Location, row.Offset)
 	}
@@ -142,13 +141,22 @@ func (s *swap) checkRow(added, removed *mergedRows, row *datafile.Row, typed *ty
 		case other == nil || other.Offset > row.Offset:
 			return why
 		case other.Offset == row.Offset:
-			if why = s.checkUnchanged(row, other, typed); why == nil {
+			why = s.checkUnchanged(row, other, typed)
+			if why == nil {
 				removed.take()
 				return nil
 			}
 		}
 		removed.take()
 	}
+}
+
+// bounds reports whether a row lies within the bounds of the file's manifest entry.
+func (f *File) bounds(row *datafile.Row) bool {
+	offsetFits := f.First <= row.Offset && row.Offset <= f.Last
+	appendTimeFits := f.MinAppendMs <= row.AppendMs && row.AppendMs <= f.MaxAppendMs
+	timestampFits := f.MinTimestamp <= row.Timestamp && row.Timestamp <= f.MaxTimestamp
+	return offsetFits && appendTimeFits && (timestampFits || !f.Timed)
 }
 
 // checkUnchanged returns an error that describes how two rows of one offset differ, or nil.

@@ -59,8 +59,9 @@ func (c *cleaner) sweep(ctx context.Context, fence int64, age time.Duration) (sw
 	for _, folder := range folders {
 		err := c.store.List(ctx, folder, func(o objstore.Object) error {
 			pending = pending || c.chain.IsPendingCommit(s.version, o.Location)
-			if c.chain.Now().Sub(o.Modified) > age && !c.chain.IsOwnFile(o.Location) && !kept.contains(o.Location) &&
-				len(orphans) < maxSwept {
+			old := c.chain.Now().Sub(o.Modified) > age
+			used := c.chain.IsOwnFile(o.Location) || kept.contains(o.Location)
+			if old && !used && len(orphans) < maxSwept {
 				orphans = append(orphans, o)
 			}
 			return nil
@@ -92,7 +93,9 @@ func (c *cleaner) sweep(ctx context.Context, fence int64, age time.Duration) (sw
 // versionReferences returns the files that the existing versions refer to. For an age of two days or more it skips the
 // versions of the last day, apart from the current one: if one of them refers to a file that old, so does a version
 // that is read.
-func (c *cleaner) versionReferences(ctx context.Context, current *chain.Version, age time.Duration) (*references, error) {
+func (c *cleaner) versionReferences(
+	ctx context.Context, current *chain.Version, age time.Duration,
+) (*references, error) {
 	kept := c.newReferences(ctx, false)
 	past, err := c.chain.Past(ctx, current)
 	if err != nil {

@@ -85,7 +85,8 @@ func (t *Table) Create(ctx context.Context, topic Incarnation, properties iceber
 	if err != nil {
 		return fmt.Errorf("create table: %w", err)
 	}
-	spec, all := newSpec(), defaultProperties()
+	spec := newSpec()
+	all := defaultProperties()
 	maps.Copy(all, properties)
 	all[topicProperty], all[topicIDProperty] = topic.Topic, topic.ID
 	m, err := table.NewMetadata(newSchema(), &spec, order, t.chain.Location, all)
@@ -242,7 +243,8 @@ func (s *State) offsetProperty(name string) (offsets map[int32]int64, partition 
 func (s *State) raised(prefix string, stored, wanted map[int32]int64) iceberg.Properties {
 	properties := iceberg.Properties{}
 	for p, offset := range wanted {
-		if offset = min(offset, s.Ends[p]); offset > stored[p] {
+		offset = min(offset, s.Ends[p])
+		if offset > stored[p] {
 			properties[prefix+strconv.Itoa(int(p))] = strconv.FormatInt(offset, 10)
 		}
 	}

@@ -164,7 +164,8 @@ func (fw *fileWriter) writeTrim(
 	ctx context.Context, s *State, all *Files, f *File, start int64, o datafile.Options,
 ) (*Deletes, error) {
 	positions := datafile.NewPositions(f.Rows)
-	err := fw.reader.liveOffsets(ctx, all, f, f.First, start, func(position, _ int64) error { return positions.Add(position) })
+	add := func(position, _ int64) error { return positions.Add(position) }
+	err := fw.reader.liveOffsets(ctx, all, f, f.First, start, add)
 	if err != nil || positions.Count() == 0 {
 		return nil, err
 	}

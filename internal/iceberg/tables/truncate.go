@@ -146,7 +146,8 @@ func (fw *fileWriter) rewriteBelowCuts(
 func (t *Table) SetEpochs(ctx context.Context, base *State, epochs map[int32]epoch.History) (*State, error) {
 	properties := map[string]string{}
 	for p, h := range epochs {
-		if h = h.Below(base.Ends[p]); len(h) > 0 && len(base.Epochs[p]) == 0 {
+		h = h.Below(base.Ends[p])
+		if len(h) > 0 && len(base.Epochs[p]) == 0 {
 			properties[epochsProperty+strconv.Itoa(int(p))] = h.Text()
 		}
 	}

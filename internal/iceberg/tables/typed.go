@@ -18,8 +18,8 @@ import (
 // ErrColumns means that typed columns were derived from another version of the table's schema.
 var ErrColumns = errors.New("the table's columns have changed")
 
-// columnsMark is a property of tables with columns that 0.2.0 does not know. Earlier versions read it as the epochs of a
-// partition without a number, and refuse the table instead of writing files without those columns.
+// columnsMark is a property of tables with columns that 0.2.0 does not know. Earlier versions read it as the epochs of
+// a partition without a number, and refuse the table instead of writing files without those columns.
 const columnsMark = epochsProperty + "needs-format-3"
 
 // Columns returns the state's typed columns, as a set that new fields can be added to.
@@ -60,7 +60,8 @@ func (s *State) withColumns(columns []jsoncolumns.Column) (table.Metadata, []tab
 // library's schema update cannot be used: it chooses the ids, and data files already have them.
 func (s *State) withSchema(schema *iceberg.Schema) (table.Metadata, []table.Update, error) {
 	updates := []table.Update{table.NewAddSchemaUpdate(schema), table.NewSetCurrentSchemaUpdate(-1)}
-	properties, columns := iceberg.Properties{}, jsoncolumns.NewSet(schema, 0, jsoncolumns.Limits{}).Columns()
+	properties := iceberg.Properties{}
+	columns := jsoncolumns.NewSet(schema, 0, jsoncolumns.Limits{}).Columns()
 	older := typedColumns(s.version.Metadata)
 	outdatesFiles := jsoncolumns.HasNewInput(older, columns) || jsoncolumns.DropsGuesses(older, columns)
 	if last := s.version.Metadata.LastSequenceNumber(); last > 0 && outdatesFiles {

@@ -65,7 +65,8 @@ func lineage(before, after table.Metadata, added map[int64]*table.Snapshot) ([]*
 	for root != nil && added[*root] != nil {
 		s := added[*root]
 		delete(added, *root)
-		line, root = append(line, s), s.ParentSnapshotID
+		line = append(line, s)
+		root = s.ParentSnapshotID
 	}
 	for id := range added {
 		return nil, refused("snapshot %d is not on branch main", id)

@@ -126,18 +126,20 @@ func encodedSize(values ...any) int {
 
 // validateCounters checks the timestamps and sequence numbers that the next commit has to continue from.
 func validateCounters(before, after table.Metadata, added []*table.Snapshot) error {
-	sequence, times := before.LastSequenceNumber(), []int64{after.LastUpdatedMillis()}
+	sequence := before.LastSequenceNumber()
+	times := []int64{after.LastUpdatedMillis()}
 	for _, s := range added {
 		if s.SequenceNumber <= sequence || s.SequenceNumber-sequence > maxSequenceStep {
 			return refused("snapshot %d has sequence number %d; the next one is %d",
 				s.SnapshotID, s.SequenceNumber, sequence+1)
 		}
-		sequence, times = s.SequenceNumber, append(times, s.TimestampMs)
+		sequence = s.SequenceNumber
+		times = append(times, s.TimestampMs)
 	}
 	if after.LastSequenceNumber() != sequence {
 		return refused("the last sequence number would be %d instead of %d", after.LastSequenceNumber(), sequence)
 	}
-	// The Iceberg library stamps commits with the system clock.
+	// Commits are stamped with the system clock.
 	latest := max(time.Now().Add(clockTolerance/2).UnixMilli(), before.LastUpdatedMillis())
 	for _, ms := range times {
 		if ms > latest {

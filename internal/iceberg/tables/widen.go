@@ -44,7 +44,8 @@ func (t *Table) Widen(
 		groups = append(groups, mergeGroup{partition: a.Partition, files: []File{f}})
 	}
 	for p, list := range files.Data {
-		groups, change.sources = append(groups, mergeGroup{partition: p, files: list}), append(change.sources, list...)
+		groups = append(groups, mergeGroup{partition: p, files: list})
+		change.sources = append(change.sources, list...)
 	}
 	if !small(groups) {
 		return nil, nil, nil
@@ -55,9 +56,12 @@ func (t *Table) Widen(
 	}
 	replacements := written[:len(incoming)]
 	for i, a := range incoming {
-		replacements[i].End, replacements[i].Epochs, replacements[i].Transactional = a.End, a.Epochs, a.Transactional
+		replacements[i].End = a.End
+		replacements[i].Epochs = a.Epochs
+		replacements[i].Transactional = a.Transactional
 	}
-	change.written, change.columns = written[len(incoming):], set.Columns()
+	change.written = written[len(incoming):]
+	change.columns = set.Columns()
 	s, err := t.committer.commitRewrite(ctx, fence, &change)
 	if err != nil {
 		t.writer.discard(ctx, replacements)
@@ -74,7 +78,9 @@ func small(groups []mergeGroup) bool {
 	var files, rows, bytes int64
 	for _, g := range groups {
 		for _, f := range g.files {
-			files, rows, bytes = files+1, rows+f.Rows, bytes+f.Bytes
+			files++
+			rows += f.Rows
+			bytes += f.Bytes
 		}
 	}
 	return files <= widenMaxFiles && rows <= widenMaxRows && bytes <= widenMaxBytes

@@ -46,9 +46,12 @@ func (fw *fileWriter) mergeGroups(
 			defer release()
 			if i > 0 && r.yields() {
 				groups[i].files = nil
-			} else if err = ctx.Err(); err == nil {
-				written[i], err = fw.mergeGroup(ctx, columns, files, &groups[i], r)
+				return nil
 			}
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			written[i], err = fw.mergeGroup(ctx, columns, files, &groups[i], r)
 			return err
 		})
 	}
@@ -84,7 +87,8 @@ func (fw *fileWriter) writeGroup(
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	rows := fw.reader.mergeRows(ctx, g, deleted)
-	rows.from, rows.until, rows.headEnd = r.starts[g.partition], g.until, g.headEnd
+	rows.from, rows.until = r.starts[g.partition], g.until
+	rows.headEnd = g.headEnd
 	// One file would be no progress.
 	rows.yield = func() bool { return len(g.files)-len(rows.waiting) >= 2 && r.yields() }
 	defer rows.stop()
@@ -110,7 +114,9 @@ func (fw *fileWriter) writeGroup(
 }
 
 // mergeFile writes the remaining rows to one file, and stops early at twice the target size.
-func (fw *fileWriter) mergeFile(ctx context.Context, columns fileColumns, a *Added, rows *mergedRows, r *MergeRules) error {
+func (fw *fileWriter) mergeFile(
+	ctx context.Context, columns fileColumns, a *Added, rows *mergedRows, r *MergeRules,
+) error {
 	read, write := io.Pipe()
 	sized := &countingWriter{w: write}
 	done := make(chan error, 1)
@@ -129,11 +135,10 @@ func (fw *fileWriter) mergeFile(ctx context.Context, columns fileColumns, a *Add
 	}
 	err := fw.store.Put(ctx, a.Location, body)
 	_ = read.CloseWithError(errors.New("the object store ended the upload"))
-	if wrote := <-done; err == nil {
-		err = wrote
-	}
-	a.Bytes, a.End = sized.n, a.LastOffset+1
-	return err
+	writeErr := <-done
+	a.Bytes = sized.n
+	a.End = a.LastOffset + 1
+	return cmp.Or(err, writeErr)
 }
 
 // countingWriter counts the bytes written through it.

@@ -69,7 +69,8 @@ func (c *Catalog) listTables(q *call) error {
 	query := q.r.URL.Query()
 	size := len(list)
 	if text := query.Get("pageSize"); text != "" {
-		if size, err = strconv.Atoi(text); err != nil || size < 1 {
+		size, err = strconv.Atoi(text)
+		if err != nil || size < 1 {
 			return badRequest("pageSize must be a number above 0")
 		}
 	}

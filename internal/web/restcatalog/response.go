@@ -49,8 +49,11 @@ func wantsGzip(r *http.Request) bool {
 				continue
 			}
 			name, text, _ := strings.Cut(strings.TrimSpace(weight), "=")
+			if !strings.EqualFold(name, "q") {
+				return true
+			}
 			q, err := strconv.ParseFloat(text, 64)
-			return !strings.EqualFold(name, "q") || err == nil && q > 0
+			return err == nil && q > 0
 		}
 	}
 	return false

@@ -25,6 +25,9 @@ const (
 // MarkerKey is the counter that is raised before each WAIT. In a Cluster it is the prefix of one key per primary.
 func MarkerKey(namespace string) string { return namespace + ":storage:wait" }
 
+// EpochKey holds, in a replicated cluster, the epoch of the primary that a Redis's data comes from.
+func EpochKey(namespace string) string { return namespace + ":storage:epoch" }
+
 // markerConn is a connection that writes a marker and waits for it. WAIT covers only what precedes its own
 // connection's last write, and replication is ordered, so a replica with the marker has every earlier write. It is
 // not safe for concurrent use.

@@ -1,0 +1,126 @@
+// Package link opens the connections between korvet's machines. Both ends prove the shared secret in a TLS handshake.
+// They then exchange messages, or the bytes of another protocol.
+package link
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"time"
+)
+
+const (
+	// maxMessageBytes bounds one message.
+	maxMessageBytes = 256 << 10
+	keepAlive       = 5 * time.Second
+	// spliceBytes is the size of each of the two buffers of Splice.
+	spliceBytes = 64 << 10
+)
+
+// Conn is an encrypted connection to a process that knows the secret.
+type Conn struct {
+	*tls.Conn
+	secret *Secret
+}
+
+// Dial connects to a peer's address.
+func Dial(ctx context.Context, address string, secret *Secret) (*Conn, error) {
+	dialer := net.Dialer{KeepAlive: keepAlive}
+	socket, err := dialer.DialContext(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	return handshake(ctx, tls.Client(socket, secret.tlsConfig()), secret)
+}
+
+// Accept authenticates an incoming connection. It closes the socket if that fails.
+func Accept(ctx context.Context, socket net.Conn, secret *Secret) (*Conn, error) {
+	return handshake(ctx, tls.Server(socket, secret.tlsConfig()), secret)
+}
+
+func handshake(ctx context.Context, secured *tls.Conn, secret *Secret) (*Conn, error) {
+	c := &Conn{Conn: secured, secret: secret}
+	if err := c.HandshakeContext(ctx); err != nil {
+		_ = c.Close()
+		return nil, explain(err)
+	}
+	return c, nil
+}
+
+// explain recognizes the alert by which the other end rejects our key. A client gets it only with its first read.
+func explain(err error) error {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" &&
+		strings.Contains(op.Err.Error(), "bad certificate") {
+		return ErrWrongSecret
+	}
+	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
+		return errors.New("the other end does not speak the protocol of korvet's peers")
+	}
+	return err
+}
+
+// Close closes the socket. It sends no TLS alert, which could block on a frozen peer.
+func (c *Conn) Close() error { return c.NetConn().Close() }
+
+// Revoked reports that the secret which the other end proved has since been removed from the file.
+func (c *Conn) Revoked() bool { return c.secret.verify(c.ConnectionState()) != nil }
+
+// Send writes a value as one message.
+func (c *Conn) Send(v any) error {
+	body, err := json.Marshal(v)
+	if err != nil {
+		return fmt.Errorf("encode message: %w", err)
+	}
+	message := binary.BigEndian.AppendUint32(nil, uint32(len(body)))
+	_, err = c.Write(append(message, body...))
+	return err
+}
+
+// Receive reads one message into v, and nothing that follows it.
+func (c *Conn) Receive(v any) error { return explain(readMessage(c, v)) }
+
+func readMessage(r io.Reader, v any) error {
+	var header [4]byte
+	if _, err := io.ReadFull(r, header[:]); err != nil {
+		return err
+	}
+	size := binary.BigEndian.Uint32(header[:])
+	if size > maxMessageBytes {
+		return fmt.Errorf("read message: %d bytes are more than the limit of %d", size, maxMessageBytes)
+	}
+	body := make([]byte, size)
+	if _, err := io.ReadFull(r, body); err != nil {
+		return err
+	}
+	if err := json.Unmarshal(body, v); err != nil {
+		return fmt.Errorf("decode message: %w", err)
+	}
+	return nil
+}
+
+// Splice copies bytes both ways until either connection or ctx ends. It closes both connections.
+func Splice(ctx context.Context, a, b net.Conn) {
+	closeBoth := func() {
+		_ = a.Close()
+		_ = b.Close()
+	}
+	defer context.AfterFunc(ctx, closeBoth)()
+	forward := func(to io.Writer, from io.Reader) {
+		// The wrappers hide ReadFrom and WriteTo, which would use a smaller buffer.
+		_, _ = io.CopyBuffer(struct{ io.Writer }{to}, struct{ io.Reader }{from}, make([]byte, spliceBytes))
+		closeBoth()
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		forward(a, b)
+	}()
+	forward(b, a)
+	<-done
+}

@@ -1,0 +1,87 @@
+package peers
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+
+	"github.com/korvet-io/korvet/internal/peers/election"
+	"github.com/korvet-io/korvet/internal/peers/link"
+	"github.com/korvet-io/korvet/internal/wait"
+)
+
+// uplink is the loopback port from which a follower's Redis replicates. It leads to the primary of one epoch, and to no
+// other. Its methods accept a nil uplink.
+type uplink struct {
+	board   *board
+	caller  *caller
+	primary int
+	epoch   int64
+
+	listener net.Listener
+	position atomic.Pointer[election.Position] // the primary's, when Redis last connected
+	stop     context.CancelFunc
+	running  sync.WaitGroup
+}
+
+func openUplink(b *board, c *caller, primary int, epoch int64) (*uplink, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, fmt.Errorf("open a port for replication: %w", err)
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	u := &uplink{board: b, caller: c, primary: primary, epoch: epoch, listener: listener, stop: stop}
+	u.running.Go(func() { u.accept(ctx) })
+	return u, nil
+}
+
+// port returns the port, or 0.
+func (u *uplink) port() int {
+	if u == nil {
+		return 0
+	}
+	return u.listener.Addr().(*net.TCPAddr).Port
+}
+
+// goal returns the position that the primary had when Redis last connected to it.
+func (u *uplink) goal() (election.Position, bool) {
+	if u == nil || u.position.Load() == nil {
+		return election.Position{}, false
+	}
+	return *u.position.Load(), true
+}
+
+// close returns when nothing passes any more.
+func (u *uplink) close() {
+	if u != nil {
+		u.stop()
+		_ = u.listener.Close()
+		u.running.Wait()
+	}
+}
+
+func (u *uplink) accept(ctx context.Context) {
+	for ctx.Err() == nil {
+		redis, err := u.listener.Accept()
+		if err != nil {
+			wait.Sleep(ctx, reportInterval)
+			continue
+		}
+		u.running.Go(func() { u.forward(ctx, redis) })
+	}
+}
+
+// forward connects Redis to the primary. After a failure, Redis tries again within a second.
+func (u *uplink) forward(ctx context.Context, redis net.Conn) {
+	defer redis.Close()
+	primary, a, err := u.caller.call(ctx, u.primary, request{Purpose: replicate, Epoch: u.epoch})
+	if err != nil {
+		return
+	}
+	u.position.Store(&a.Position)
+	// After a cut, a new connection works sooner than TCP would send again on the old one.
+	heard := func(v *view) bool { return v.state.Epoch == u.epoch && v.reports[u.primary] != nil }
+	link.Splice(ctx, redis, u.board.hold(primary, heard))
+}

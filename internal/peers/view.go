@@ -1,0 +1,104 @@
+package peers
+
+import (
+	"github.com/korvet-io/korvet/internal/peers/election"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
+)
+
+// report is what a member sends to the others, whenever it changes and at least every reportInterval.
+type report struct {
+	election.Report
+	Cluster     string `json:"cluster,omitempty"`     // the cluster's id, once the member takes part in Raft
+	Coordinator bool   `json:"coordinator,omitempty"` // it is Raft's leader
+	Blocked     string `json:"blocked,omitempty"`     // why it does not join a cluster
+	Draining    bool   `json:"draining,omitempty"`    // it is the primary, and takes no more clients
+
+	Replicas  []redisconn.Replica `json:"replicas,omitempty"` // as its Redis lists them
+	MaxMemory int64               `json:"maxMemory"`
+	Labels    map[string]string   `json:"labels,omitempty"`
+}
+
+// view is what a member knows at one moment. It is immutable once the board has published it.
+type view struct {
+	self     int
+	state    election.State // the newest that is known to be committed
+	reports  []*report      // by id; nil for a member that is silent
+	failures []error        // why the last connection to each member ended; nil once a report has arrived
+}
+
+func (v *view) own() *report { return v.reports[v.self] }
+
+func (v *view) learn(s election.State) {
+	if s.Version > v.state.Version {
+		v.state = s
+	}
+}
+
+// primaryReport returns the report of a state's primary, or nil.
+func (v *view) primaryReport(s election.State) *election.Report {
+	if primary := s.Primary(); primary != election.None && v.reports[primary] != nil {
+		return &v.reports[primary].Report
+	}
+	return nil
+}
+
+// forElection returns the part of the view that elections depend on.
+func (v *view) forElection() election.View {
+	reports := make([]*election.Report, len(v.reports))
+	for id, r := range v.reports {
+		if r != nil {
+			reports[id] = &r.Report
+		}
+	}
+	return election.View{State: v.state, Reports: reports}
+}
+
+// count returns how many members respond, are admitted and match.
+func (v *view) count(match func(*report) bool) (n int) {
+	for id, r := range v.reports {
+		if r != nil && r.Identity == v.state.Members[id] && match(r) {
+			n++
+		}
+	}
+	return n
+}
+
+func (v *view) hearsMajority() bool {
+	return v.count(func(*report) bool { return true }) >= v.state.Majority()
+}
+
+// hasServingPrimary reports whether clients may use the primary. One that is cut off stops serving by itself. Nothing
+// that it accepted would be confirmed, but its clients should fail and not wait.
+func (v *view) hasServingPrimary() bool {
+	primary := v.state.Primary()
+	if primary == election.None || v.reports[primary] == nil {
+		return false
+	}
+	r := v.reports[primary]
+	serving := r.Role == election.Serving && r.State.Epoch == v.state.Epoch && !r.Draining
+	return serving && (primary != v.self || v.hearsMajority())
+}
+
+// servedIn is the condition on which a connection to the primary of an epoch stays open.
+func servedIn(epoch int64) func(*view) bool {
+	return func(v *view) bool { return v.state.Epoch == epoch && v.hasServingPrimary() }
+}
+
+// leads reports whether this member's Redis is the primary of the newest epoch.
+func (v *view) leads() bool {
+	own := v.own()
+	promoted := own.Role == election.Promoted || own.Role == election.Serving
+	return promoted && own.State.Epoch == v.state.Epoch
+}
+
+// successors returns how many other members could take this one's place.
+func (v *view) successors() int {
+	return v.count(func(r *report) bool { return r != v.own() && r.Complete && !r.Leaving && r.Fault == "" })
+}
+
+// handedOver reports that a stopping member need not wait any longer: another is the primary, or none can be.
+func (v *view) handedOver() bool {
+	primary := v.state.Primary()
+	replaced := primary != election.None && primary != v.self
+	return replaced || v.successors() == 0 || !v.hearsMajority()
+}

@@ -15,7 +15,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # In each list the slowest packages come first.
 quick=(./test/production ./internal/{storage/{partition,redisstream},app,cli,iceberg/tables,admin/migrate} ./internal/... ./test/layout)
 programs=(./test/{clients,ecosystem,readers,console,suites,tools})
-servers=(./test/{faults,conformance,upgrade,tiered,documents,work,atrest}) # and every package that no list names
+servers=(./test/{faults,replicated,conformance,upgrade,tiered,documents,work,atrest}) # and every package that no list names
 simulations=(./test/{model,sim})
 concurrent=(
   ./internal/storage/{partition,redisstream,worker,remote,pressure,batchcache,dictionary,l0}

@@ -62,7 +62,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	b.state.set(reasonStarting, "starting")
 	if err := b.open(ctx); err != nil {
 		b.ports.close()
-		datadir.StopChild(b.child, b.log)
+		b.stopRedis()
 		return nil, err
 	}
 	background, cancel := context.WithCancel(context.Background())
@@ -120,6 +120,9 @@ func (b *Broker) openDataDir(ctx context.Context) (err error) {
 	if b.HasTier() && !hadTier {
 		b.opt.Kafka = config.WithRemoteTier(b.opt.Kafka)
 	}
+	if b.cfg.Redis.Peers.Enabled() {
+		return b.joinPeers(b.child)
+	}
 	return nil
 }
 
@@ -166,8 +169,15 @@ func (b *Broker) Stop() {
 		if p := b.current(); p != nil {
 			p.close()
 		}
-		datadir.StopChild(b.child, b.log)
+		b.stopRedis()
 	})
+}
+
+func (b *Broker) stopRedis() {
+	if b.member != nil {
+		b.member.Stop()
+	}
+	datadir.StopChild(b.child, b.log)
 }
 
 // serve connects to Redis, however long that takes, and starts serving clients.
@@ -242,11 +252,13 @@ func (b *Broker) reportWaiting(err error) {
 		reason = unverified.Error()
 		message = "Redis is empty, and the object store cannot be checked for tables to recover; " +
 			"clients are served as soon as the store responds"
+	} else if b.cfg.Redis.Peers.Enabled() {
+		message = "the cluster has no usable primary; work begins as soon as it has"
 	} else if !b.cfg.Broker.Enabled {
 		message = "Redis does not answer; the storage worker starts as soon as it does. " + check
 	}
 	first := b.state.set(reasonRedis, reason)
-	if first {
+	if first && b.member == nil { // a member logs the cause itself
 		b.log.Error(message, "error", err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/metrics"
+	"github.com/korvet-io/korvet/internal/peers"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
 
@@ -18,6 +19,7 @@ type process struct {
 	log     *slog.Logger
 	metrics *metrics.Metrics
 	disk    *pressure.Disk // of the child Redis; nil without one
+	member  *peers.Node    // nil unless the child Redis is one of a replicated cluster
 	turns   datafile.Turns // limits concurrent encoding and decoding of data files
 	state   readiness
 

@@ -82,7 +82,7 @@ func (p *parts) workerFailure() []string {
 
 // notReady lists why clients cannot be served at the moment.
 func (h health) notReady() []string {
-	why := h.state.list()
+	why := append(h.memberProblems(), h.state.list()...)
 	p := h.current()
 	if p == nil {
 		return why

@@ -38,6 +38,9 @@ func ConnOptions(r config.Redis) (o redisconn.Options, err error) {
 	o.DialTimeout = min(r.Timeout, 5*time.Second)
 	o.WaitAOF = r.WaitAOF
 	o.Durability = redisconn.Durability{Namespace: r.Namespace, Replicas: r.Replicas, MinReplicas: r.MinReplicas}
+	if r.Peers.Enabled() {
+		peerOptions(&o, r)
+	}
 	if o.TLS != nil || r.TLS.Enabled {
 		o.TLS, err = redisTLS(r.TLS)
 	}

@@ -4,6 +4,7 @@
 package config
 
 import (
+	"context"
 	"net"
 	"strconv"
 	"time"
@@ -115,6 +116,7 @@ type Redis struct {
 	Replicas int // of each primary; -1: count them
 
 	Sentinel    RedisSentinel
+	Peers       Peers
 	TLS         RedisTLS
 	Files       RedisFiles
 	MinReplicas int // -1: a majority
@@ -132,6 +134,8 @@ type Redis struct {
 	ChildMaxMemory Bytes
 	// ChildSocket is the Unix socket of the child Redis that this process has started. It is not a setting.
 	ChildSocket string
+	// DialPrimary connects through the member of a replicated cluster that this process runs. It is not a setting.
+	DialPrimary func(context.Context) (net.Conn, error)
 	// ChildDiskReserve is the free space below which records for a child Redis are refused.
 	ChildDiskReserve Bytes
 	// Child selects a child Redis. A broker or command also sets it when it falls back to one.

@@ -93,6 +93,7 @@ func Load(sources Sources) (*Config, *Values, error) {
 	problems = append(problems, wrong...)
 	problems = append(problems, c.addListeners(listeners, values)...)
 	c.derive(chosen, values)
+	problems = append(problems, c.derivePeers(chosen, values)...)
 	c.fitMemory(sources.MemoryLimit, chosen, values)
 	c.divideMemory(chosen, values)
 	problems = append(problems, c.Validate()...)
@@ -172,7 +173,7 @@ func (c *Config) derive(chosen map[string]entry, values *Values) {
 	c.Messages.Configured = c.Messages.Cluster != c.Redis.Cluster || c.Messages.Sentinel != c.Redis.Sentinel
 	for _, field := range []string{"uri", "host", "port"} {
 		_, named := chosen["korvet.redis."+field]
-		if named && field == "port" && c.Redis.Child {
+		if named && field == "port" && (c.Redis.Child || c.Redis.Peers.Enabled()) {
 			c.Redis.ChildPort, named = c.Redis.Port, false
 		}
 		c.Redis.Configured = c.Redis.Configured || named

@@ -20,6 +20,7 @@ var settings = sync.OnceValue(func() []setting {
 	rows = append(rows, aclSettings()...)
 	rows = append(rows, redisSettings("korvet.redis.", "", func(c *Config) *Redis { return &c.Redis })...)
 	rows = append(rows, childSettings()...)
+	rows = append(rows, peerSettings()...)
 	rows = append(rows, redisSettings("korvet.storage.local.redis.", "korvet.redis.", func(c *Config) *Redis {
 		return &c.Messages
 	})...)
@@ -255,7 +256,7 @@ func otherSettings() []setting {
 		{name: "korvet.log.level", def: "info", field: func(c *Config) any { return &c.Log.Level }, check: logLevels,
 			doc: "debug, info, warn or error, optionally followed by levels per component: `info,server=debug`. The " +
 				"components are server, api, coordinator, dictionary, partition, redisstream, metadata, worker, " +
-				"remote, catalog and redis (the child)."},
+				"remote, catalog, peers and redis (the child)."},
 		{name: "korvet.log.format", def: "text",
 			field: func(c *Config) any { return &c.Log.Format }, check: oneOf("text", "json"),
 			doc: "text or json."},

@@ -49,7 +49,7 @@ func (c *Config) fitMemory(limit int64, chosen map[string]entry, values *Values)
 	if _, explicit := chosen[memoryBudgetName]; explicit || limit <= 0 {
 		return
 	}
-	if !c.Redis.Configured {
+	if !c.Redis.Configured || c.IsPeer() {
 		limit /= 2
 	}
 	if limit < defaultMemoryBudget {

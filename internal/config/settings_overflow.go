@@ -15,7 +15,7 @@ func overflowSettings() []setting {
 		{name: "korvet.storage.remote.overflow", def: "auto",
 			field: func(c *Config) any { return &c.Storage.Remote.Overflow }, check: oneOf("auto", "true", "false"),
 			doc: "[Tiers the largest topics](../guides/memory.md#overflow) when Redis runs short, unless they set " +
-				"`remote.storage.enable=false`. `auto` is true with the child Redis, and false with your own."},
+				"`remote.storage.enable=false`. `auto` is true with the child Redis or `korvet.peers`, and false with your own."},
 	}
 }
 
@@ -58,6 +58,6 @@ func (c *Config) TierInDataDir(location string) error {
 func (c *Config) Overflows() bool {
 	r := &c.Storage.Remote
 	inChild := c.Redis.Child && (!c.Messages.Configured || c.Messages.URI == c.Redis.URI)
-	automatic := r.Overflow == "auto" && inChild
+	automatic := r.Overflow == "auto" && (inChild || c.Redis.Peers.Enabled())
 	return r.Path != "" && (r.Overflow == "true" || automatic)
 }

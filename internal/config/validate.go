@@ -27,6 +27,7 @@ func (c *Config) Validate() Problems {
 	add(!b.Enabled && !w.Enabled, "korvet.storage.worker.enabled", w.Enabled,
 		"must not be false with korvet.broker.enabled=false: nothing would run")
 	c.validateRedis(add)
+	c.validatePeers(add)
 	g := &c.Groups
 	add(g.MinSession > g.MaxSession, "korvet.broker.group-min-session-timeout-ms", g.MinSession,
 		fmt.Sprintf("must not exceed korvet.broker.group-max-session-timeout-ms, %v", g.MaxSession))
@@ -57,7 +58,7 @@ func (c *Config) Validate() Problems {
 	add(v.AccessKeyID != "" && v.AccessKeyID == r.S3.AccessKeyID, "korvet.storage.remote.catalog.vended.access-key-id",
 		mask, "must not be the broker's own key, korvet.storage.remote.s3.access-key-id: "+
 			"any client that reads tables could change and delete them")
-	add(c.Redis.Child && c.Redis.Configured, "korvet.redis.child", true,
+	add(c.Redis.Child && c.Redis.Configured && !c.Redis.Peers.Enabled(), "korvet.redis.child", true,
 		"contradicts the settings that name a Redis")
 	noTier := r.Path == "" && !c.MayTierInDataDir()
 	add(noTier && r.Overflow == "true", "korvet.storage.remote.overflow", true, "needs korvet.storage.remote.path")

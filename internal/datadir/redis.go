@@ -24,14 +24,21 @@ type Options struct {
 }
 
 // ChooseRedis selects the configured Redis, or else one that responds at the default address, and returns nil. If there
-// is neither, it starts a child Redis, writes its address into the settings and returns it.
+// is neither, it starts a child Redis, writes its address into the settings and returns it. A member of a replicated
+// cluster always gets a child, which it uses only through JoinPeers.
 func ChooseRedis(ctx context.Context, c *config.Config, o Options) (*redisproc.Process, error) {
 	r := &c.Redis
+	if c.IsPeer() {
+		return startChild(ctx, c, o)
+	}
 	if r.Configured || !c.Broker.Enabled { // a standalone worker uses the brokers' Redis, never a child
 		return nil, nil
 	}
 	dir, err := Dir(c)
 	if err != nil {
+		return nil, err
+	}
+	if err := checkAlone(dir); err != nil {
 		return nil, err
 	}
 	if !r.Child && backend.RedisResponds(ctx, r.Address()) {
@@ -42,19 +49,11 @@ func ChooseRedis(ctx context.Context, c *config.Config, o Options) (*redisproc.P
 		}
 		return nil, nil
 	}
-	if pressure.NewDisk(dir, int64(r.ChildDiskReserve)).Space().NeedsBallast() {
-		redisproc.Ballast{Dir: dir, Log: o.Log}.Release()
-	}
-	child, err := redisproc.Start(ctx, redisproc.Options{
-		Dir:       dir,
-		Port:      r.ChildPort,
-		MaxMemory: int64(r.ChildMaxMemory),
-		Binary:    redisproc.System(o.Out).Ensure,
-		Log:       o.ChildLog,
-	})
+	child, err := startChild(ctx, c, o)
 	if err != nil {
-		return nil, fmt.Errorf("run a child Redis: %w", err)
+		return nil, err
 	}
+	forgetPeers(dir)
 	uri := "redis://" + child.Addr()
 	how := "started a child Redis"
 	if child.Adopted() {
@@ -70,6 +69,29 @@ func ChooseRedis(ctx context.Context, c *config.Config, o Options) (*redisproc.P
 	r.URI, r.ChildSocket = uri, child.Socket()
 	if !c.Messages.Configured {
 		c.Messages.URI, c.Messages.ChildSocket = uri, r.ChildSocket
+	}
+	return child, nil
+}
+
+func startChild(ctx context.Context, c *config.Config, o Options) (*redisproc.Process, error) {
+	r := &c.Redis
+	dir, err := Dir(c)
+	if err != nil {
+		return nil, err
+	}
+	if pressure.NewDisk(dir, int64(r.ChildDiskReserve)).Space().NeedsBallast() {
+		redisproc.Ballast{Dir: dir, Log: o.Log}.Release()
+	}
+	child, err := redisproc.Start(ctx, redisproc.Options{
+		Dir:       dir,
+		Port:      r.ChildPort,
+		MaxMemory: int64(r.ChildMaxMemory),
+		Detached:  c.IsPeer(),
+		Binary:    redisproc.System(o.Out).Ensure,
+		Log:       o.ChildLog,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("run a child Redis: %w", err)
 	}
 	return child, nil
 }
@@ -95,8 +117,14 @@ func Dir(c *config.Config) (string, error) {
 
 // WithRunningChild points settings that name no Redis at a broker's child Redis, if one is running, and at the tier
 // in its data directory. As for a broker, a Redis at the default address comes first, unless the child or its directory
-// is named.
+// is named. A member's data directory leads to its cluster.
 func WithRunningChild(c config.Config) *config.Config {
+	if p, isMember := findPeers(&c); isMember && !c.Redis.Configured {
+		c.UsePeers(p)
+	}
+	if c.Redis.Peers.Enabled() {
+		return &c
+	}
 	uri, running := RunningChild(c)
 	namesChild := running && c.Redis.URI == uri
 	if !namesChild && !prefersDataDir(&c, running) {

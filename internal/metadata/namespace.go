@@ -125,7 +125,7 @@ func findForeignKey(ctx context.Context, client rueidis.Client, namespace string
 					continue
 				}
 				aboutReplicas := strings.HasPrefix(key, redisconn.MarkerKey(namespace)) ||
-					strings.HasPrefix(key, redisconn.ReplicaCountKey(namespace))
+					strings.HasPrefix(key, redisconn.ReplicaCountKey(namespace)) || key == redisconn.EpochKey(namespace)
 				if key != UsersKey(namespace) && !aboutReplicas {
 					return key, nil
 				}

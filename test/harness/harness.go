@@ -75,6 +75,14 @@ func Start(t testing.TB, o Options) *Broker {
 	if addr := os.Getenv("KORVET_TEST_BOOTSTRAP"); addr != "" && !o.Own {
 		return &Broker{Addr: addr, t: t}
 	}
+	b := Prepare(t, o)
+	b.proc.start(t, b.ready)
+	return b
+}
+
+// Prepare returns a broker that has not been started: see Launch.
+func Prepare(t testing.TB, o Options) *Broker {
+	t.Helper()
 	binary := o.Binary
 	if binary == "" {
 		binary = Binary(t)
@@ -98,7 +106,6 @@ func Start(t testing.TB, o Options) *Broker {
 		env = append([]string{buffer.PoisonVariable + "=1"}, env...)
 	}
 	b.proc = newProcess(t, "korvet", binary, args, env)
-	b.proc.start(t, b.ready)
 	return b
 }
 

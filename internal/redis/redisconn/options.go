@@ -49,8 +49,8 @@ type Sentinel struct {
 	Rotating           *RotatingCredentials // if set, it replaces Username and Password
 }
 
-// discovered reports whether the primaries are named by Sentinel or Cluster.
-func (o *Options) discovered() bool { return o.Cluster || o.Sentinel.Master != "" }
+// discovered reports whether the primaries are named by Sentinel, Cluster or korvet's peers.
+func (o *Options) discovered() bool { return o.Cluster || o.Sentinel.Master != "" || o.Dial != nil }
 
 // String names the Redis in messages, without credentials.
 func (o Options) String() string {

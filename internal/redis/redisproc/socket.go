@@ -1,6 +1,7 @@
 package redisproc
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"os"
@@ -40,3 +41,12 @@ func (p *Process) socketArguments() []string {
 // Socket returns the address of the server's Unix socket, for this process only and until Stop. Callers must fall back
 // to Addr: the directory may not support sockets, and a server that an earlier version started has none.
 func (p *Process) Socket() string { return p.socket }
+
+// Dial connects to the server, through its Unix socket if it has one.
+func (p *Process) Dial(ctx context.Context) (net.Conn, error) {
+	var d net.Dialer
+	if c, err := d.DialContext(ctx, "unix", p.socket); err == nil {
+		return c, nil
+	}
+	return d.DialContext(ctx, "tcp", p.Addr())
+}

@@ -1,0 +1,51 @@
+package backend
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/peers"
+	"github.com/korvet-io/korvet/internal/peers/link"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
+)
+
+// Peers returns the replicated cluster that the settings name. It reads the secret.
+func Peers(r config.Redis) (peers.Cluster, error) {
+	secret, err := link.LoadSecret(r.Peers.SecretFile)
+	if err != nil {
+		return peers.Cluster{}, redisconn.SettingError(err.Error())
+	}
+	return peers.Cluster{Addresses: r.Peers.Addresses(), Secret: secret, Namespace: r.Namespace}, nil
+}
+
+// peerOptions makes a client connect through korvet's peers, and wait for a majority of them.
+func peerOptions(o *redisconn.Options, r config.Redis) {
+	o.Address = r.Peers.List
+	o.Durability.Quorum = true
+	o.Dial = r.DialPrimary
+	if o.Dial != nil {
+		return
+	}
+	load := sync.OnceValues(func() (peers.Cluster, error) { return Peers(r) })
+	o.Dial = func(ctx context.Context) (net.Conn, error) {
+		cluster, err := load()
+		if err != nil {
+			return nil, err
+		}
+		return PeerDialer(cluster)(ctx)
+	}
+}
+
+// PeerDialer returns the function by which a process that is no member connects to a cluster's primary.
+func PeerDialer(cluster peers.Cluster) func(context.Context) (net.Conn, error) {
+	return func(ctx context.Context) (net.Conn, error) {
+		c, err := cluster.DialPrimary(ctx)
+		if mismatch, ok := errors.AsType[peers.MismatchError](err); ok {
+			return nil, redisconn.SettingError(mismatch)
+		}
+		return c, err
+	}
+}

@@ -5,38 +5,30 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
-	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/compress"
 	"github.com/korvet-io/korvet/internal/storage/l0"
+	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/stored"
 )
 
-// logReader reads a partition's records below the table's end from Redis, in offset order, a page at a time.
+// logReader compares a partition's records below the table's end with those in Redis, in offset order.
 type logReader struct {
 	localStore *redisstream.Store
+	objects    l0Resolver
 	keys       redisstream.Keys
-	codec      compress.Codec
-	limit      int
-	scan       redisstream.Scanner
-	streams    []string
-	started    bool
-	reading    bool // scan is positioned in streams[0]
+	from, end  int64 // the first offset that Redis serves, and the table's end
 
-	objects      *l0.Objects
-	from         int64               // the first offset that Redis serves
-	entries      []redisstream.Entry // not yet decoded
-	page         []logRecord
+	records *stored.Reader // nil before the first read
+	ended   bool           // page is the last one
+	page    []stored.Record
+	arena   stored.Arena // holds the page's bytes
+
+	values       stored.ValueDecoder
 	dictionaries map[uint32]*compress.Dictionary
-}
-
-// logRecord is a record from Redis. Its value may still be compressed.
-type logRecord struct {
-	record.Record
-	appendMs uint64
-	plain    bool // it comes from a batch, whose values are not compressed at rest
-	aborted  bool
 }
 
 // maxDictionaries bounds the cached dictionaries. A partition seldom has more than two.
@@ -52,13 +44,15 @@ func (s *Source) openLog(t *Table, p *Part) *logReader {
 	if err != nil { // the topic uses the server's default, which may be unknown here
 		codec = compress.None
 	}
-	r := &logReader{
-		localStore: s.Messages, keys: redisstream.NewKeys(s.Namespace, t.Topic, p.Partition), codec: codec,
-		limit:        s.MaxValueBytes,
-		dictionaries: map[uint32]*compress.Dictionary{}, objects: l0.NewObjects(s.Store, s.NamespaceFolder()),
+	return &logReader{
+		localStore:   s.Messages,
+		objects:      l0Resolver{l0.NewObjects(s.Store, s.NamespaceFolder())},
+		keys:         redisstream.NewKeys(s.Namespace, t.Topic, p.Partition),
+		from:         l.LocalStart,
+		end:          p.End,
+		values:       stored.ValueDecoder{Codec: codec, Limit: s.MaxValueBytes},
+		dictionaries: map[uint32]*compress.Dictionary{},
 	}
-	r.scan = redisstream.Scanner{Keys: r.keys, Next: l.LocalStart, End: p.End, Take: r.take}
-	return r
 }
 
 // codecSetting is stored with each topic at its creation.
@@ -71,7 +65,7 @@ func (l *logReader) skip(ctx context.Context, to int64) (skipped bool, err error
 		if err != nil || head == nil || head.Offset >= to {
 			return skipped, err
 		}
-		skipped = skipped || !head.aborted
+		skipped = skipped || !head.Aborted
 		l.page = l.page[1:]
 	}
 }
@@ -83,7 +77,7 @@ func (l *logReader) compare(ctx context.Context, row *datafile.Row) (difference 
 		return "", false, err
 	}
 	l.page = l.page[1:]
-	if head.aborted {
+	if head.Aborted {
 		return "belongs to an aborted transaction", true, nil
 	}
 	value, err := l.value(ctx, head)
@@ -93,7 +87,7 @@ func (l *logReader) compare(ctx context.Context, row *datafile.Row) (difference 
 	switch {
 	case datafile.Millis(datafile.Micros(head.Timestamp)) != row.Timestamp:
 		difference = "timestamp"
-	case datafile.Millis(datafile.Micros(int64(head.appendMs))) != row.AppendMs:
+	case datafile.Millis(datafile.Micros(head.AppendMs)) != row.AppendMs:
 		difference = "append time"
 	case !equalNullable(head.Key, row.Key):
 		difference = "key"
@@ -111,27 +105,24 @@ func (l *logReader) compare(ctx context.Context, row *datafile.Row) (difference 
 func equalNullable(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }
 
 // value returns a record's value as it was produced, or nil if it cannot be decompressed.
-func (l *logReader) value(ctx context.Context, r *logRecord) ([]byte, error) {
-	if l.codec == compress.None || len(r.Value) == 0 || r.plain {
+func (l *logReader) value(ctx context.Context, r *stored.Record) ([]byte, error) {
+	if !r.Encoded {
 		return r.Value, nil
 	}
-	value, err := l.codec.Decode(nil, r.Value, l.limit, nil)
-	if unknown, ok := errors.AsType[*compress.UnknownDictionaryError](err); ok {
-		var d *compress.Dictionary
-		if d, err = l.dictionary(ctx, unknown.ID); err != nil {
-			return nil, err
-		}
-		value, err = l.codec.Decode(nil, r.Value, l.limit, d)
+	value, missing, _ := l.values.DecodeCached(r.Value)
+	if missing == 0 {
+		return value, nil
 	}
+	d, err := l.dictionary(ctx, missing)
 	if err != nil {
-		return nil, nil
+		return nil, err
 	}
-	if value == nil { // empty, not null
-		value = []byte{}
-	}
+	l.values.Use(d)
+	value, _, _ = l.values.DecodeCached(r.Value)
 	return value, nil
 }
 
+// dictionary reads a dictionary from the partition's own copy. It returns nil if that lacks it.
 func (l *logReader) dictionary(ctx context.Context, id uint32) (*compress.Dictionary, error) {
 	if d := l.dictionaries[id]; d != nil {
 		return d, nil
@@ -151,55 +142,58 @@ func (l *logReader) dictionary(ctx context.Context, id uint32) (*compress.Dictio
 	return d, nil
 }
 
-// head returns the next record without consuming it, or nil at the end.
-func (l *logReader) head(ctx context.Context) (*logRecord, error) {
-	for len(l.page) == 0 {
-		more, err := l.read(ctx)
-		if err != nil || !more {
+// head returns the next record without consuming it, or nil at the end. It is valid until the next call.
+func (l *logReader) head(ctx context.Context) (*stored.Record, error) {
+	if l.records == nil {
+		if err := l.begin(ctx); err != nil {
 			return nil, err
 		}
+	}
+	for len(l.page) == 0 {
+		if l.ended {
+			return nil, nil
+		}
+		l.arena.Reset()
+		more, err := l.records.Read(ctx, l.add)
+		// The table has these offsets, so their segment may have been dropped, and their L0 object collected.
+		gone := errors.Is(err, stored.ErrSegmentMissing) || errors.Is(err, l0.ErrMissing)
+		if err != nil && !gone {
+			return nil, err
+		}
+		l.ended = !more
 	}
 	return &l.page[0], nil
 }
 
-// read loads the next page of the current stream, or moves to the next stream. more is false after the last stream.
-func (l *logReader) read(ctx context.Context) (more bool, err error) {
-	if len(l.entries) > 0 {
-		return true, l.decodeNext(ctx)
+// begin starts reading at the partition's current local start.
+func (l *logReader) begin(ctx context.Context) error {
+	status, err := l.localStore.ReadStatus(ctx, l.keys)
+	if err != nil {
+		return err
 	}
-	if !l.started {
-		view, err := l.localStore.ReadStatus(ctx, l.keys)
-		if err != nil {
-			return false, err
-		}
-		l.started = true
-		l.scan.TrackAborts(l.localStore, &view)
-		l.scan.Next = max(l.scan.Next, view.LocalStart)
-		l.from = l.scan.Next
-		for _, seg := range view.SegmentsFrom(l.scan.Next) {
-			l.streams = append(l.streams, l.keys.Segment(seg.Number))
-		}
-		l.streams = append(l.streams, l.keys.Stream)
+	l.from = max(l.from, status.LocalStart)
+	span := stored.Range{Keys: l.keys, Status: &status, From: l.from, End: l.end}
+	l.records = stored.NewReader(l.localStore, l.objects, span)
+	l.records.KeepAborted = true
+	return nil
+}
+
+// add copies a record into the page.
+func (l *logReader) add(r *stored.Record) {
+	kept := *r
+	l.arena.Keep(&kept.Record)
+	l.page = append(l.page, kept)
+}
+
+// l0Resolver implements stored.Resolver with one request for each reference.
+type l0Resolver struct{ objects *l0.Objects }
+
+func (l0Resolver) Prefetch(l0ref.Ref) {}
+
+func (r l0Resolver) Resolve(ctx context.Context, e *redisstream.Entry, buffer []byte) ([]byte, error) {
+	raw := slices.Grow(buffer[:0], int(e.Ref.Length))[:e.Ref.Length]
+	if err := r.objects.ReadRange(ctx, e.Ref.Object, raw, e.Ref.Position); err != nil {
+		return nil, err
 	}
-	if len(l.streams) == 0 || l.scan.Stopped || l.scan.Next >= l.scan.End {
-		return false, nil
-	}
-	if !l.reading {
-		id, found, err := l.localStore.Seek(ctx, l.streams[0], l.scan.Next)
-		if err != nil {
-			return false, err
-		}
-		if !found { // the segment was dropped, or has no wanted offsets
-			l.streams = l.streams[1:]
-			return true, nil
-		}
-		l.scan.Open(l.streams[0], id)
-	}
-	if l.reading, err = l.scan.Read(ctx, l.localStore); err != nil {
-		return false, err
-	}
-	if !l.reading {
-		l.streams = l.streams[1:]
-	}
-	return true, nil
+	return raw, r.objects.Verify(e.Ref, raw)
 }

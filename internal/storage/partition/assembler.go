@@ -168,7 +168,7 @@ func (a *assembler) finish() []byte {
 	a.flush()
 	out := a.out
 	a.out, a.epochs, a.withHeader = nil, nil, record.Record{}
-	a.values.end()
+	a.values.Reset()
 	return out
 }
 

@@ -15,7 +15,7 @@ func (r *logReader) readLocal(
 	a := assemblers.Get().(*assembler)
 	defer assemblers.Put(a)
 	a.begin(s.epochs, req, dst, r.env.MaxValueBytes)
-	a.values.topic = r.topicDictionaries(req.Values)
+	a.values.Topic = r.topicDictionaries(req.Values)
 	err = r.scanValues(ctx, s, req.Offset, a)
 	out = a.finish()
 	if closeErr := r.closed(); closeErr != nil { // the records may belong to a re-created topic

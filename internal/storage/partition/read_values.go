@@ -9,19 +9,13 @@ import (
 	"github.com/korvet-io/korvet/internal/record/compress"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/stored"
 )
-
-// maxKeptValue is the largest buffer that is kept for the next read.
-const maxKeptValue = 4 << 20
 
 // valueDecoder decompresses the values of record entries. Entries are decoded while their connection to Redis is held,
 // so an unknown dictionary ends the scan. scanValues then fetches it and resumes.
 type valueDecoder struct {
-	values                  Values
-	limit                   int // maximum bytes of a decompressed value
-	topic                   *dictionary.Topic
-	dictionary              *compress.Dictionary // used last
-	buf                     []byte
+	stored.ValueDecoder
 	storedBytes, plainBytes int     // total size of the entries so far, as stored and decompressed
 	priorRatio              float64 // stored bytes per decompressed byte in earlier reads; 0 if unknown
 
@@ -32,58 +26,31 @@ type valueDecoder struct {
 }
 
 func (d *valueDecoder) begin(v Values, limit int) {
-	*d = valueDecoder{values: v, limit: limit, buf: d.buf}
-}
-
-// end drops the references and buffers that the next read does not need.
-func (d *valueDecoder) end() {
-	d.topic, d.dictionary = nil, nil
-	if cap(d.buf) > maxKeptValue {
-		d.buf = nil
-	}
+	d.Reset()
+	*d = valueDecoder{ValueDecoder: d.ValueDecoder}
+	d.Codec, d.Limit = v.Codec, limit
 }
 
 // decode decompresses an entry's value and reports whether it succeeded. The value is valid until the next call.
 func (d *valueDecoder) decode(e *redisstream.Entry) bool {
-	if d.values.Codec == compress.None {
+	if d.Codec == compress.None {
 		return true
 	}
-	frame := e.Record.Value
 	d.storedBytes += e.Size
-	if len(frame) > 0 {
-		value, err := d.values.Codec.Decode(d.buf[:0], frame, d.limit, d.dictionary)
-		if unknown, ok := errors.AsType[*compress.UnknownDictionaryError](err); ok {
-			value, err = d.decodeWith(frame, unknown.ID)
-		}
-		if d.offset, d.entry = e.Record.Offset, e.ID; d.missing != 0 {
-			return false
-		}
-		if err != nil {
-			d.err = fmt.Errorf("%w: offset %d: %w", ErrCorruptValue, d.offset, err)
-			return false
-		}
-		if value == nil { // empty, not null
-			value = []byte{}
-		}
-		d.buf, e.Record.Value = value[:0], value
-		e.Size += len(value) - len(frame)
+	d.offset, d.entry = e.Record.Offset, e.ID
+	value, missing, err := d.DecodeCached(e.Record.Value)
+	if missing != 0 {
+		d.missing = missing
+		return false
 	}
+	if err != nil {
+		d.err = fmt.Errorf("%w: offset %d: %w", ErrCorruptValue, d.offset, err)
+		return false
+	}
+	e.Size += len(value) - len(e.Record.Value)
+	e.Record.Value = value
 	d.plainBytes += e.Size
 	return true
-}
-
-// decodeWith switches to another dictionary and decodes with it. If that is not cached, it sets missing instead.
-func (d *valueDecoder) decodeWith(frame []byte, id uint32) ([]byte, error) {
-	var found *compress.Dictionary
-	if d.topic != nil {
-		found = d.topic.Cached(id)
-	}
-	if found == nil {
-		d.missing = id
-		return nil, nil
-	}
-	d.dictionary = found
-	return d.values.Codec.Decode(d.buf[:0], frame, d.limit, found)
 }
 
 // storedSize estimates the size in Redis of entries that decompress to the given size.
@@ -118,40 +85,31 @@ func (r *logReader) scanValues(ctx context.Context, s snapshot, offset int64, a 
 			return nil
 		}
 		offset = d.offset
-		if d.dictionary, err = r.findDictionary(ctx, d); err != nil {
+		if err := r.loadDictionary(ctx, d); err != nil {
 			return err
 		}
 		d.missing = 0
 	}
 }
 
-// findDictionary fetches the dictionary that a reader needs.
-func (r *logReader) findDictionary(ctx context.Context, d *valueDecoder) (*compress.Dictionary, error) {
-	own := func(ctx context.Context) ([]byte, error) {
-		return r.env.localStore.PartitionDictionary(ctx, r.keys, d.missing)
-	}
-	var found *compress.Dictionary
-	var err error
-	if d.topic != nil {
-		found, err = d.topic.Find(ctx, d.missing, own)
-	} else {
-		err = dictionary.ErrMissing
-	}
+// loadDictionary fetches the dictionary that a decoder is missing.
+func (r *logReader) loadDictionary(ctx context.Context, d *valueDecoder) error {
+	err := d.Load(ctx, r.env.localStore, r.keys, d.missing)
 	switch {
 	case err == nil:
-		return found, nil
+		return nil
 	case errors.Is(err, dictionary.ErrMissing) && r.belowLogStart(ctx, d.offset):
-		return nil, fmt.Errorf("%w: %d is now below the log start", ErrOffsetOutOfRange, d.offset)
+		return fmt.Errorf("%w: %d is now below the log start", ErrOffsetOutOfRange, d.offset)
 	case errors.Is(err, dictionary.ErrMissing), errors.Is(err, dictionary.ErrUnusable):
-		return nil, fmt.Errorf("%w: offset %d: zstd dictionary %d: %w", ErrCorruptValue, d.offset, d.missing, err)
+		return fmt.Errorf("%w: offset %d: zstd dictionary %d: %w", ErrCorruptValue, d.offset, d.missing, err)
 	}
-	return nil, readError(err)
+	return readError(err)
 }
 
 // belowLogStart reports whether retention has removed an offset, and so possibly its dictionary, during the read.
 func (r *logReader) belowLogStart(ctx context.Context, offset int64) bool {
-	stored, err := r.env.localStore.ReadBoundaries(ctx, r.keys, r.topicID)
-	return err == nil && offset < stored.LogStart
+	boundaries, err := r.env.localStore.ReadBoundaries(ctx, r.keys, r.topicID)
+	return err == nil && offset < boundaries.LogStart
 }
 
 // reportCorrupt counts a value that cannot be decoded, and logs it once.

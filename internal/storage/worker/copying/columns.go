@@ -90,11 +90,11 @@ type columns struct {
 	tally   *jsoncolumns.Tally    // of the file being written
 }
 
-func newColumns(set *jsoncolumns.Set, ahead *valueDecoder) *columns {
+func newColumns(set *jsoncolumns.Set, schemas schema.Source, ahead *valueDecoder) *columns {
 	if set == nil {
 		return nil
 	}
-	return &columns{set: set, schemas: ahead.copier.Schemas, ahead: ahead}
+	return &columns{set: set, schemas: schemas, ahead: ahead}
 }
 
 // begin chooses the columns of a new file from the known columns and its first rows.

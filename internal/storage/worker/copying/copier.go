@@ -23,6 +23,7 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/l0"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/stored"
 	"github.com/korvet-io/korvet/internal/storage/worker/lifecycle"
 	"github.com/korvet-io/korvet/internal/storage/worker/replicas"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
@@ -80,14 +81,11 @@ type Table interface {
 
 // LocalTier is the Redis that holds the records; redisstream.Store implements it. It is safe for concurrent use.
 type LocalTier interface {
-	ReadStatuses(ctx context.Context, keys []redisstream.Keys) ([]redisstream.PartitionStatus, error)
-	redisstream.PageReader
-	redisstream.AbortReader
-	Seek(ctx context.Context, stream string, offset int64) (redisstream.ID, bool, error)
+	stored.Log
+	stored.DictionaryReader
 	RaiseTiered(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, end int64) (int64, error)
 	LowerTiered(ctx context.Context, keys redisstream.Keys, c redisstream.Claim, end int64) (int64, error)
 	MarkCompactedTier(ctx context.Context, keys redisstream.Keys, c redisstream.Claim) error
-	PartitionDictionary(ctx context.Context, keys redisstream.Keys, id uint32) ([]byte, error)
 	MemoryUsage(ctx context.Context, streams []string, nodes int) ([]int64, error)
 	IdentityOf(stream string) redisio.Identity
 }

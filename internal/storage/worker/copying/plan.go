@@ -3,6 +3,7 @@ package copying
 import (
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/stored"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
 
@@ -17,6 +18,11 @@ type copyPlan struct {
 
 // end returns the offset after the last one to copy.
 func (p *copyPlan) end() int64 { return p.segments[len(p.segments)-1].Last + 1 }
+
+// span returns the planned offsets of a partition.
+func (p *copyPlan) span(t *tick.Target) stored.Range {
+	return stored.Range{Keys: t.Keys, Status: &t.Status, From: p.from, End: p.end()}
+}
 
 // memory estimates the bytes that the copy needs: buffers for reading and encoding, and as much of one row group and
 // of the upload's parts as the segments can fill.

@@ -113,28 +113,14 @@ func (c *Copier) scanReferences(ctx context.Context, t *tick.Target, plan copyPl
 	c.mu.Lock()
 	stuck := c.stuck[t.Ref]
 	c.mu.Unlock()
-	fits, penalty := true, uint64(0)
-	scan := redisstream.Scanner{Keys: t.Keys, Next: plan.from, Take: func(e *redisstream.Entry) bool {
-		if e.Kind == redisstream.RefEntry {
-			if fits = w.add(e.Ref, e.ID.Ms+penalty); stuck { // the first reference keeps its rank, as a trial
-				penalty = stuckRank
-			}
+	var penalty uint64
+	return plan.span(t).EachReference(ctx, c.Redis, func(e *redisstream.Entry) bool {
+		fits := w.add(e.Ref, e.ID.Ms+penalty)
+		if stuck { // the first reference keeps its rank, as a trial
+			penalty = stuckRank
 		}
 		return fits
-	}}
-	for _, seg := range plan.segments {
-		if !seg.HasReferences() {
-			continue
-		}
-		err := openSegment(ctx, c.Redis, &scan, seg)
-		for more := true; more && err == nil; {
-			more, err = scan.Read(ctx, c.Redis)
-		}
-		if err != nil || !fits {
-			return err
-		}
-	}
-	return nil
+	})
 }
 
 // setStuck records whether a partition's last copy failed.

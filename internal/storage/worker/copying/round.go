@@ -11,6 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/stored"
 	"github.com/korvet-io/korvet/internal/storage/worker/lifecycle"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
@@ -132,7 +133,7 @@ func (c *Copier) copyPartition(
 		switch {
 		case errors.Is(err, errUnreadable):
 			return files, c.failed(ctx, "decode", err)
-		case errors.Is(err, errSegmentMissing) && c.dropped(ctx, t, plan):
+		case errors.Is(err, stored.ErrSegmentMissing) && c.dropped(ctx, t, plan):
 			return files, nil
 		case err != nil:
 			return files, c.failed(ctx, "copy", err)

@@ -14,12 +14,8 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 )
 
-const (
-	// maxDownloads is how many GETs of L0 objects run at a time, if they fit in memory.
-	maxDownloads = 32
-	// prefetchRefs is how far ahead of a reader objects are downloaded, in references.
-	prefetchRefs = 256
-)
+// maxDownloads is how many GETs of L0 objects run at a time, if they fit in memory.
+const maxDownloads = 32
 
 // spill keeps a window's objects in a local file, so that each is downloaded once however many partitions it holds. An
 // object is downloaded when a reader first comes near it. A nil spill has no objects. It is safe for concurrent use.

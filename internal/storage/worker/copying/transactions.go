@@ -84,15 +84,6 @@ func (c *Copier) TakeHeld() map[uuid.UUID]bool {
 	return held
 }
 
-// omits reports whether an entry gives no rows because it is a marker or aborted.
-func (r *reader) omits(e *redisstream.Entry) bool {
-	omit := e.Kind == redisstream.ControlEntry || r.scan.Aborted(e)
-	if omit {
-		r.omitted.Store(true)
-	}
-	return omit
-}
-
 // coverRest extends the copied files over the last offsets that were read, which gave no rows.
 func (r *reader) coverRest(files []copied) []copied {
 	if len(files) == 0 && r.end > r.plan.from {

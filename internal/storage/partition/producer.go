@@ -1,9 +1,6 @@
 package partition
 
 import (
-	"errors"
-	"fmt"
-
 	"github.com/korvet-io/korvet/internal/record/batch"
 )
 
@@ -26,53 +23,6 @@ type producer struct {
 	// timestamp is the largest record timestamp of the last batch.
 	timestamp int64
 	txn       txnState
-}
-
-// verdict is the result of validating a producer's batch.
-type verdict struct {
-	duplicate bool
-	original  batchMeta // the batch that a duplicate repeats
-	err       error
-}
-
-// rejectf returns a verdict whose error wraps kind.
-func rejectf(kind error, format string, args ...any) verdict {
-	return verdict{err: fmt.Errorf("%w: %s", kind, fmt.Sprintf(format, args...))}
-}
-
-// needsCurrentState reports whether the batch may be refused only because another leader's appends are unknown here.
-func (v verdict) needsCurrentState() bool {
-	return errors.Is(v.err, ErrOutOfOrderSequence) || errors.Is(v.err, ErrInvalidTxnState)
-}
-
-// check validates a batch's epoch and sequence against the producer's earlier batches.
-func (p *producer) check(b *batch.Batch) verdict {
-	last := lastSequence(b)
-	switch {
-	case b.ProducerEpoch < p.epoch:
-		return rejectf(ErrInvalidProducerEpoch, "epoch %d after %d", b.ProducerEpoch, p.epoch)
-	case b.ProducerEpoch > p.epoch, p.n == 0 && p.txn.marked:
-		if b.BaseSequence != 0 {
-			return rejectf(ErrOutOfOrderSequence, "a new epoch starts at sequence %d, expected 0", b.BaseSequence)
-		}
-		return verdict{}
-	}
-	for _, s := range p.window[:p.n] {
-		if s.first == b.BaseSequence && s.last == last {
-			return verdict{duplicate: true, original: s}
-		}
-	}
-	if p.n > 0 {
-		if next := nextSequence(p.window[p.n-1].last); b.BaseSequence != next {
-			return rejectf(ErrOutOfOrderSequence, "got sequence %d, expected %d", b.BaseSequence, next)
-		}
-	}
-	return verdict{}
-}
-
-// precedes reports whether a sequence comes after everything this producer is known to have appended.
-func (p *producer) precedes(epoch int16, sequence int32) bool {
-	return epoch > p.epoch || epoch == p.epoch && (p.n == 0 || sequenceAfter(sequence, p.window[p.n-1].last))
 }
 
 // add records an appended batch.

@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"maps"
@@ -27,17 +26,6 @@ type producerState struct {
 	transactional bool // the state hash has fields about transactions
 }
 
-// failure describes a batch that failed with a retriable error.
-type failure struct {
-	epoch    int16
-	sequence int32
-	arrived  time.Duration
-	err      error
-}
-
-// failureTTL is how long a failure holds back later batches. After that its retry has gone to another broker.
-const failureTTL = 30 * time.Second
-
 // failover records where the log ended when the current Redis server took it over. Acknowledged batches may have been
 // lost there.
 type failover struct {
@@ -56,83 +44,6 @@ func (f *failover) observe(id redisio.Identity, end int64) {
 
 func newProducerState(limit int) producerState {
 	return producerState{known: map[int64]producer{}, refused: map[int64]failure{}, max: limit}
-}
-
-// check compares a batch or marker with the log and with the group being built.
-func (ps *producerState) check(pb *pendingBatch, staged map[int64]*producer) verdict {
-	id := pb.batch.ProducerID
-	if pb.marker != nil {
-		id = pb.marker.ProducerID
-	} else if id < 0 && !pb.batch.Transactional {
-		return verdict{}
-	}
-	p, known := ps.known[id]
-	if s := staged[id]; s != nil {
-		p, known = *s, true
-	}
-	if pb.marker != nil {
-		return p.checkMarker(pb.marker)
-	}
-	v := ps.checkSequence(pb, &p, known)
-	if v.err == nil && !v.duplicate {
-		v.err = p.txn.checkBatch(pb)
-	}
-	return v
-}
-
-// errGapUnconfirmed makes a producer send its oldest unacknowledged batch again.
-var errGapUnconfirmed = fmt.Errorf("%w: the batch skips sequences after a failover, and must be sent again",
-	ErrNotLeader)
-
-// checkSequence lets an unknown producer start at any sequence, as in Kafka. A known one may skip ahead once after a
-// failover, which may have lost the batches in between, but not in a transaction: that must abort instead.
-//
-// Only a batch that is being retried may skip. Any other may have overtaken one that never reached this partition.
-func (ps *producerState) checkSequence(pb *pendingBatch, p *producer, known bool) verdict {
-	b := pb.batch
-	var v verdict
-	if known {
-		if v = p.check(b); !errors.Is(v.err, ErrOutOfOrderSequence) {
-			return v
-		}
-	}
-	switch f, overtakes := ps.overtakes(pb); {
-	case overtakes && known && !errors.Is(f.err, ErrStorage):
-		// After a timeout or a change of leader, an earlier batch may be in the log without the producer knowing. A
-		// sequence error would make librdkafka start a new epoch and write that batch again.
-		return verdict{err: fmt.Errorf("sequence %d must be retried first: %w", f.sequence, f.err)}
-	case overtakes:
-		return rejectf(ErrOutOfOrderSequence, "got sequence %d before the retry of failed sequence %d",
-			b.BaseSequence, f.sequence)
-	case !known && b.Transactional && pb.opt.TxnNewEpoch && b.BaseSequence != 0:
-		return rejectf(ErrOutOfOrderSequence, "a transaction starts at sequence %d, expected 0", b.BaseSequence)
-	case !b.Transactional && p.lastBefore(ps.failover.offset) && p.precedes(b.ProducerEpoch, b.BaseSequence):
-		if f.err == nil || f.epoch != b.ProducerEpoch || f.sequence != b.BaseSequence {
-			return verdict{err: errGapUnconfirmed}
-		}
-		return verdict{}
-	}
-	return v
-}
-
-// overtakes returns the failure of an earlier batch of the same producer that has not been retried, if there is one.
-func (ps *producerState) overtakes(pb *pendingBatch) (failure, bool) {
-	b := pb.batch
-	f, ok := ps.refused[b.ProducerID]
-	return f, ok && pb.began-f.arrived < failureTTL && b.ProducerEpoch == f.epoch &&
-		sequenceAfter(b.BaseSequence, f.sequence)
-}
-
-// failed records that a batch failed with a retriable error.
-func (ps *producerState) failed(pb *pendingBatch, err error) {
-	if _, later := ps.overtakes(pb); later || pb.batch.ProducerID < 0 {
-		return
-	}
-	if len(ps.refused) >= ps.max {
-		clear(ps.refused)
-	}
-	id := pb.batch.ProducerID
-	ps.refused[id] = failure{pb.batch.ProducerEpoch, pb.batch.BaseSequence, max(pb.began, ps.refused[id].arrived), err}
 }
 
 // stage returns a producer's working copy among a group's staged producers.

@@ -2,10 +2,12 @@ package partition
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
@@ -172,4 +174,139 @@ func (q *appendQueue) expireSent(now time.Duration, fx *effects) {
 			}
 		}
 	}
+}
+
+// verdict is the result of validating a producer's batch.
+type verdict struct {
+	duplicate bool
+	original  batchMeta // the batch that a duplicate repeats
+	err       error
+}
+
+// rejectf returns a verdict whose error wraps kind.
+func rejectf(kind error, format string, args ...any) verdict {
+	return verdict{err: fmt.Errorf("%w: %s", kind, fmt.Sprintf(format, args...))}
+}
+
+// needsCurrentState reports whether the batch may be refused only because another leader's appends are unknown here.
+func (v verdict) needsCurrentState() bool {
+	return errors.Is(v.err, ErrOutOfOrderSequence) || errors.Is(v.err, ErrInvalidTxnState)
+}
+
+// check compares a batch or marker with the log and with the group being built.
+func (ps *producerState) check(pb *pendingBatch, staged map[int64]*producer) verdict {
+	id := pb.batch.ProducerID
+	if pb.marker != nil {
+		id = pb.marker.ProducerID
+	} else if id < 0 && !pb.batch.Transactional {
+		return verdict{}
+	}
+	p, known := ps.known[id]
+	if s := staged[id]; s != nil {
+		p, known = *s, true
+	}
+	if pb.marker != nil {
+		return p.checkMarker(pb.marker)
+	}
+	v := ps.checkSequence(pb, &p, known)
+	if v.err == nil && !v.duplicate {
+		v.err = p.txn.checkBatch(pb)
+	}
+	return v
+}
+
+// errGapUnconfirmed makes a producer send its oldest unacknowledged batch again.
+var errGapUnconfirmed = fmt.Errorf("%w: the batch skips sequences after a failover, and must be sent again",
+	ErrNotLeader)
+
+// checkSequence lets an unknown producer start at any sequence, as in Kafka. A known one may skip ahead once after a
+// failover, which may have lost the batches in between, but not in a transaction: that must abort instead.
+//
+// Only a batch that is being retried may skip. Any other may have overtaken one that never reached this partition.
+func (ps *producerState) checkSequence(pb *pendingBatch, p *producer, known bool) verdict {
+	b := pb.batch
+	var v verdict
+	if known {
+		if v = p.check(b); !errors.Is(v.err, ErrOutOfOrderSequence) {
+			return v
+		}
+	}
+	switch f, overtakes := ps.overtakes(pb); {
+	case overtakes && known && !errors.Is(f.err, ErrStorage):
+		// After a timeout or a change of leader, an earlier batch may be in the log without the producer knowing. A
+		// sequence error would make librdkafka start a new epoch and write that batch again.
+		return verdict{err: fmt.Errorf("sequence %d must be retried first: %w", f.sequence, f.err)}
+	case overtakes:
+		return rejectf(ErrOutOfOrderSequence, "got sequence %d before the retry of failed sequence %d",
+			b.BaseSequence, f.sequence)
+	case !known && b.Transactional && pb.opt.TxnNewEpoch && b.BaseSequence != 0:
+		return rejectf(ErrOutOfOrderSequence, "a transaction starts at sequence %d, expected 0", b.BaseSequence)
+	case !b.Transactional && p.lastBefore(ps.failover.offset) && p.precedes(b.ProducerEpoch, b.BaseSequence):
+		if f.err == nil || f.epoch != b.ProducerEpoch || f.sequence != b.BaseSequence {
+			return verdict{err: errGapUnconfirmed}
+		}
+		return verdict{}
+	}
+	return v
+}
+
+// check validates a batch's epoch and sequence against the producer's earlier batches.
+func (p *producer) check(b *batch.Batch) verdict {
+	last := lastSequence(b)
+	switch {
+	case b.ProducerEpoch < p.epoch:
+		return rejectf(ErrInvalidProducerEpoch, "epoch %d after %d", b.ProducerEpoch, p.epoch)
+	case b.ProducerEpoch > p.epoch, p.n == 0 && p.txn.marked:
+		if b.BaseSequence != 0 {
+			return rejectf(ErrOutOfOrderSequence, "a new epoch starts at sequence %d, expected 0", b.BaseSequence)
+		}
+		return verdict{}
+	}
+	for _, s := range p.window[:p.n] {
+		if s.first == b.BaseSequence && s.last == last {
+			return verdict{duplicate: true, original: s}
+		}
+	}
+	if p.n > 0 {
+		if next := nextSequence(p.window[p.n-1].last); b.BaseSequence != next {
+			return rejectf(ErrOutOfOrderSequence, "got sequence %d, expected %d", b.BaseSequence, next)
+		}
+	}
+	return verdict{}
+}
+
+// precedes reports whether a sequence comes after everything this producer is known to have appended.
+func (p *producer) precedes(epoch int16, sequence int32) bool {
+	return epoch > p.epoch || epoch == p.epoch && (p.n == 0 || sequenceAfter(sequence, p.window[p.n-1].last))
+}
+
+// failure describes a batch that failed with a retriable error.
+type failure struct {
+	epoch    int16
+	sequence int32
+	arrived  time.Duration
+	err      error
+}
+
+// failureTTL is how long a failure holds back later batches. After that its retry has gone to another broker.
+const failureTTL = 30 * time.Second
+
+// overtakes returns the failure of an earlier batch of the same producer that has not been retried, if there is one.
+func (ps *producerState) overtakes(pb *pendingBatch) (failure, bool) {
+	b := pb.batch
+	f, ok := ps.refused[b.ProducerID]
+	return f, ok && pb.began-f.arrived < failureTTL && b.ProducerEpoch == f.epoch &&
+		sequenceAfter(b.BaseSequence, f.sequence)
+}
+
+// failed records that a batch failed with a retriable error.
+func (ps *producerState) failed(pb *pendingBatch, err error) {
+	if _, later := ps.overtakes(pb); later || pb.batch.ProducerID < 0 {
+		return
+	}
+	if len(ps.refused) >= ps.max {
+		clear(ps.refused)
+	}
+	id := pb.batch.ProducerID
+	ps.refused[id] = failure{pb.batch.ProducerEpoch, pb.batch.BaseSequence, max(pb.began, ps.refused[id].arrived), err}
 }

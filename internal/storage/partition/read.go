@@ -2,37 +2,17 @@ package partition
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/buffer"
+	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/storage/batchcache"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
-)
-
-// logSource is the read path's interface to a partition's state machine. It is safe for concurrent use.
-type logSource interface {
-	// snapshot returns the log's state from memory if this broker leads. Otherwise it asks Redis and starts a takeover.
-	snapshot(ctx context.Context, start freshness) (snapshot, error)
-	// readSnapshot is snapshot for a read, or for bounds if req is zero. A released log needs no takeover for it.
-	readSnapshot(ctx context.Context, start freshness, req ReadRequest) (snapshot, error)
-	// refreshForRead bounds the age of the log start in a leader's snapshot, as far as a read at offset depends on it.
-	refreshForRead(ctx context.Context, offset int64, s *snapshot)
-	// status never waits.
-	status() status
-	// copyTimeIndex returns a copy of the time index. If this broker does not lead, the index rules out no record.
-	copyTimeIndex() timeIndex
-	// setRegistry stores a newly read registry.
-	setRegistry(v *redisstream.PartitionStatus)
-	// overtaken reports that Redis has records beyond end. An error means that they must not be served yet.
-	overtaken(end int64) error
-}
-
-// freshness is how recent a snapshot's log start must be.
-type freshness int
-
-const (
-	anyStart   freshness = iota
-	exactStart           // read from Redis now
 )
 
 // logReader serves reads and searches over the batch cache, Redis and the remote tier. It is safe for concurrent use.
@@ -90,99 +70,291 @@ type origin struct {
 // the same keys.
 func (r *logReader) closed() error { return r.source.status().closeErr }
 
-// recheckEnd asks Redis before a read beyond the end is refused, since another broker may have taken over and appended.
-func (r *logReader) recheckEnd(ctx context.Context, s snapshot) (snapshot, error) {
-	stored, err := r.loadSnapshot(ctx)
-	if err != nil || stored.logEnd <= s.logEnd {
-		return s, err
+// The tiers that can serve a read, as reported to Observer.ReadDone.
+const (
+	cacheTier  = "cache"
+	localTier  = "local"
+	RemoteTier = "remote"
+)
+
+// readBatches adds a request's batches to res, from the cache if possible, and starts reading ahead for the consumer's
+// next request.
+func (r *logReader) readBatches(
+	ctx context.Context, s *snapshot, req ReadRequest, res *PinnedResult,
+) (from origin, err error) {
+	var hit batchcache.Hit
+	var load *batchcache.Load[encoding]
+	q, cached := r.query(s, &req)
+	if cached {
+		if hit, load, err = r.lookUp(ctx, &q, &res.Batches); err != nil {
+			return origin{tier: q.Encoding.tier()}, err
+		}
 	}
-	if err := r.source.overtaken(s.logEnd); err != nil {
-		return s, err
+	if hit.Found {
+		res.Next, from = hit.Next, hitOrigin(s, &req, &q, &hit)
+	} else {
+		var b *buffer.Buffer
+		b, res.Next, from, err = r.load(ctx, *s, req, &q, load)
+		res.Batches.Add(b, b.Bytes())
+		b.Release()
 	}
-	return stored, nil
+	if err == nil && cached && !q.OneLoad && !from.skip && !q.Encoding.remote && from.tier != RemoteTier {
+		if r.fillUp(ctx, s, req, q, res) {
+			from.aborts, _ = s.aborts.find(&req)
+		}
+	}
+	if err == nil && res.Batches.Len() > 0 && (hit.Loaded || !hit.Found && res.Batches.Len() >= req.MaxBytes/2) {
+		req.Offset, req.Began, req.sequential = res.Next, time.Time{}, hit.Loaded
+		r.readAhead(*s, req)
+	}
+	return from, err
 }
 
-// loadSnapshot reads the log's state from Redis.
-func (r *logReader) loadSnapshot(ctx context.Context) (s snapshot, err error) {
-	before := r.source.status() // first, since the log may grow during the read
-	v, err := r.env.localStore.ReadStatus(ctx, r.keys)
-	if _, known := v.LastStable(); !known { // a fence, probably this broker's, renamed the state hash meanwhile
-		v, err = r.env.localStore.ReadStatus(ctx, r.keys)
+// maxLoadBuffer bounds the pooled buffer that a read from storage starts with. A larger result grows out of it.
+const maxLoadBuffer = 4 << 20
+
+// load reads from storage into a buffer that the caller must release, and finishes the cache's load, which may be nil.
+// next is the offset after the batches.
+func (r *logReader) load(
+	ctx context.Context, s snapshot, req ReadRequest, q *cacheQuery, load *batchcache.Load[encoding],
+) (b *buffer.Buffer, next int64, from origin, err error) {
+	if load != nil {
+		defer func() { // also after a panic, because other readers wait
+			if b == nil || err != nil || from.skip || from.tier != q.Encoding.tier() {
+				load.Finish(nil, 0, nil)
+				return
+			}
+			load.Rebuilt = from.rebuilt
+			load.Finish(b, next, abortsIn(slices.Values([][]byte{b.Bytes()}), from.aborts))
+		}()
+	}
+	b = buffer.Fill(min(req.MaxBytes, maxLoadBuffer), func(dst []byte) (out []byte) {
+		if load != nil && load.End < q.End {
+			gap := s
+			gap.high, gap.partial = load.End, true
+			if out, from, err = r.readTiers(ctx, gap, req, dst); len(out) > 0 || err != nil {
+				return out
+			}
+		}
+		out, from, err = r.readTiers(ctx, s, req, dst)
+		return out
+	})
+	return b, max(req.Offset, nextOffset(b.Bytes())), from, err
+}
+
+// nextOffset returns the offset after the last of the batches, or 0 if there are none.
+func nextOffset(batches []byte) (next int64) {
+	for h, ok := batch.Peek(batches); ok; h, ok = batch.Peek(batches) {
+		next, batches = h.LastOffset+1, batches[h.Size:]
+	}
+	return next
+}
+
+// readTiers reads from the tier that has the offset, and follows segments that leave Redis during the read.
+func (r *logReader) readTiers(
+	ctx context.Context, s snapshot, req ReadRequest, dst []byte,
+) (out []byte, from origin, err error) {
+	for {
+		if local := min(s.localStart(), s.high); req.Offset < local {
+			out, next, err := r.readRemote(ctx, s, req, local, dst)
+			if errors.Is(err, ErrRemote) {
+				err = r.remoteReadError(ctx, req.Offset, err)
+			}
+			if err != nil || len(out) > len(dst) || next == req.Offset {
+				return out, origin{tier: RemoteTier, rebuilt: true}, err
+			}
+			if req.Offset = next; next < local { // it ended among deleted rows, and the consumer would retry them
+				continue
+			}
+			if next >= s.high { // all remaining records were deleted
+				return s.skipToEnd(req, out), origin{tier: RemoteTier, skip: true}, nil
+			}
+		}
+		out, from.tier = dst, localTier
+		if from.aborts, err = r.findAborts(ctx, &s, &req); err == nil {
+			out, from.rebuilt, err = r.readLocal(ctx, s, req, dst)
+		}
+		if errors.Is(err, errL0Pending) {
+			return dst, from, nil
+		}
+		if err == nil && len(out) == len(dst) && req.AtLeastOne && !s.partial && r.deletedToEnd(ctx, s, req.Offset) {
+			out, from.skip = s.skipToEnd(req, out), true
+		}
+		if !s.followMove(err) {
+			return out, from, err
+		}
+		if req.Offset < s.logStart {
+			return dst, from, fmt.Errorf("%w: %d is below the new log start %d", ErrOffsetOutOfRange, req.Offset,
+				s.logStart)
+		}
+	}
+}
+
+// tieredError ends a scan whose next offset has left Redis: it is now in the remote tier only, or below the log start.
+type tieredError struct{ registry *redisstream.PartitionStatus }
+
+func (e *tieredError) Error() string {
+	return fmt.Sprintf("offsets below %d are no longer in redis", e.registry.LocalStart)
+}
+
+// followMove reports whether err is a tieredError, and if so updates the snapshot so that the read can be repeated.
+func (s *snapshot) followMove(err error) bool {
+	tiered, ok := errors.AsType[*tieredError](err)
+	if ok {
+		s.logStart = max(s.logStart, min(tiered.registry.LogStart, s.high))
+		s.setRegistry(tiered.registry)
+	}
+	return ok
+}
+
+// readLocal rebuilds batches from Redis's entries. rebuilt is false if all of them were stored as batches.
+func (r *logReader) readLocal(
+	ctx context.Context, s snapshot, req ReadRequest, dst []byte,
+) (out []byte, rebuilt bool, err error) {
+	a := assemblers.Get().(*assembler)
+	defer assemblers.Put(a)
+	a.begin(s.epochs, req, dst, r.env.MaxValueBytes)
+	a.values.Topic = r.topicDictionaries(req.Values)
+	err = r.scanValues(ctx, s, req.Offset, a)
+	out = a.finish()
+	if closeErr := r.closed(); closeErr != nil { // the records may belong to a re-created topic
+		return dst, false, closeErr
 	}
 	switch {
-	case err != nil:
-		return s, readError(err)
-	case !before.current && r.env.held(r.ref):
-		return s, errHeld
-	case v.TopicID > r.topicID:
-		return s, fmt.Errorf("%w: the topic was deleted and re-created", ErrUnknownPartition)
-	case v.TopicID != "" && v.TopicID < r.topicID:
-		// The previous incarnation is still being deleted, so this one is empty.
-		v = redisstream.PartitionStatus{LastSeq: redisstream.BeforeFirst}
-	case r.mayBeLost(before, &v) && !r.neverWritten(ctx, before), r.endsBeforeTable(ctx, before, &v):
-		return s, fmt.Errorf("%w: redis lost the log or its end, and the remote tier has not been checked yet",
-			ErrRemoteUnavailable)
+	case err != nil && len(out) > len(dst): // return the complete batches read before the error
+		err = nil
+	case errors.Is(err, ErrCorruptValue):
+		r.reportCorrupt(ctx, &a.values, err)
 	}
-	end := redisstream.EndOffset(v.LastSeq)
-	stable, known := v.LastStable()
-	if !known {
-		return s, fmt.Errorf("%w: the last stable offset is not known yet", ErrNotLeader)
-	}
-	s.restore(&v, end)
-	s.resume(watermarks{end, stable}, watermarks{}, false)
-	s.epoch, s.firstDirty, s.maxClean = v.Epoch, v.Compaction.FirstDirty, v.Compaction.MaxClean
-	return s, nil
+	return out, a.rebuilt, err
 }
 
-// mayBeLost reports whether Redis seems to have lost records that the remote tier may have.
-func (r *logReader) mayBeLost(before status, v *redisstream.PartitionStatus) bool {
-	end := redisstream.EndOffset(v.LastSeq)
-	missing := v.Owner == "" && end == 0 && len(v.Epochs) == 0
-	shorter := end < before.minEnd() && v.Epoch <= before.LeaderEpoch // a later leader would have repaired it
-	return (missing || shorter) && r.env.tiered(r.ref)
+// scanValues wraps scanBatches, and resumes it after fetching a missing dictionary.
+func (r *logReader) scanValues(ctx context.Context, s snapshot, offset int64, a *assembler) error {
+	a.values.priorRatio = math.Float64frombits(r.storedRatio.Load())
+	defer func() { r.storedRatio.Store(math.Float64bits(a.values.ratio())) }()
+	for {
+		err := r.scanBatches(ctx, s, offset, a)
+		d := &a.values
+		switch {
+		case err != nil:
+			return err
+		case d.err != nil:
+			return d.err
+		case d.missing == 0:
+			return nil
+		}
+		offset = d.offset
+		if err := r.loadDictionary(ctx, d); err != nil {
+			return err
+		}
+		d.missing = 0
+	}
 }
 
-// endsBeforeTable reports whether a log that this broker has not led on this Redis server will continue after the
-// remote tier's end. Its end in Redis would reset consumers.
-func (r *logReader) endsBeforeTable(ctx context.Context, before status, v *redisstream.PartitionStatus) bool {
-	server := r.env.localStore.IdentityOf(r.keys.Stream)
-	if r.env.remote == nil || before.server == server || v.Owner == "" || v.Released(server) {
+// scanBatches wraps scan for a fetch. It ends after the first run of references.
+func (r *logReader) scanBatches(ctx context.Context, s snapshot, offset int64, a *assembler) error {
+	q := &a.refs
+	*q = resolver{
+		sink: a, maxBytes: int64(min(a.limit, maxRefBytes)), atLeastOne: a.atLeastOne, expectRefs: r.sawRefs.Load(),
+		held: q.held[:0],
+	}
+	defer func() { clear(q.held) }()
+	err := r.scan(ctx, s, offset, s.high, q)
+	r.sawRefs.Store(q.expectRefs)
+	if len(q.held) == 0 {
+		return err
+	}
+	_, _, err = r.resolve(ctx, s, offset, q, r.l0Deadline(a.request, q.bytes))
+	return err
+}
+
+// scan passes the entries with offsets in [offset, end) to the sink, in order, until it has enough. Foreign entries are
+// skipped.
+//
+// Missing offsets are either a hole or a sign that the segment was sealed or dropped. They count as a hole only if the
+// registry, read after the page, still maps them to the same stream, or if the page began with the previous page's last
+// entry.
+func (r *logReader) scan(ctx context.Context, s snapshot, offset, end int64, sink entrySink) error {
+	f := scanFilter{next: offset, end: end, sink: sink}
+	for registry := s.registry; f.next < end && !f.done && sink.remaining() >= 0; {
+		if f.next < registry.LocalStart {
+			return &tieredError{registry}
+		}
+		page, err := r.scanPage(ctx, registry, &f, r.pageSize(sink.remaining()))
+		if err != nil {
+			return err
+		}
+		if f.holes {
+			r.cache.holes.Store(true)
+		}
+		if page.Entries > 0 && f.gapEnd == 0 {
+			r.cache.positions.save(f.next, f.last)
+			continue
+		}
+		if !f.anchored {
+			before := registry
+			if registry, err = r.reload(ctx); err != nil {
+				return err
+			}
+			if !sameStream(before, registry, f.next) {
+				continue
+			}
+		}
+		switch segment := registry.SegmentOf(f.next); {
+		case f.gapEnd > 0:
+			f.holeEnd = f.gapEnd
+		case segment >= 0:
+			f.next = registry.Segments[segment].Last + 1
+		default:
+			return nil
+		}
+	}
+	return nil
+}
+
+// sameStream reports whether the stream that held offset in the earlier registry was neither renamed nor dropped before
+// the later one.
+func sameStream(earlier, later *redisstream.PartitionStatus, offset int64) bool {
+	i, j := earlier.SegmentOf(offset), later.SegmentOf(offset)
+	switch {
+	case offset < later.LocalStart:
 		return false
+	case i < 0:
+		return j < 0 && earlier.Open == later.Open
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(r.env.remoteWait.Load()))
-	defer cancel()
-	held, err := r.env.remote.Describe(ctx, r.ref)
-	return err == nil && held.Extends(v.Epochs, redisstream.EndOffset(v.LastSeq))
+	return j >= 0 && earlier.Segments[i].Number == later.Segments[j].Number
 }
 
-// neverWritten reports whether neither this process nor the remote tier knows of any record of the partition.
-func (r *logReader) neverWritten(ctx context.Context, before status) bool {
-	if before.minEnd() > 0 || r.source.status().logLost || r.env.remote == nil {
-		return false
+// scanPage passes one page of entries to the filter, starting at its next offset.
+func (r *logReader) scanPage(
+	ctx context.Context, registry *redisstream.PartitionStatus, f *scanFilter, bytes int,
+) (redisstream.Page, error) {
+	f.forwarded, f.gapEnd, f.anchor, f.anchored = 0, 0, redisstream.ID{}, false
+	stream := registry.StreamOf(r.keys, f.next)
+	from, inclusive := r.cache.positions.find(f.next), false
+	if from == (redisstream.ID{}) {
+		id, found, err := r.env.localStore.Seek(ctx, stream, f.next)
+		if err != nil || !found {
+			return redisstream.Page{}, readErrorOrNil(err)
+		}
+		from, inclusive = id, true
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.env.RemoteEndWait)
-	defer cancel()
-	held, err := r.env.remote.Describe(ctx, r.ref)
-	return err == nil && (held == nil || held.End == 0)
+	q := redisstream.PageRequest{Stream: stream, From: from, Inclusive: inclusive, Bytes: bytes}
+	if !inclusive && r.cache.holes.Load() {
+		f.anchor, q.Overlap = from, true
+	}
+	page, err := r.env.localStore.ReadPage(ctx, r.keys, &r.cache.positions.sizes, q, f)
+	if f.err != nil {
+		return page, fmt.Errorf("%w: %w", ErrCorruptValue, f.err)
+	}
+	if f.anchored {
+		page.Entries--
+	}
+	return page, readErrorOrNil(err)
 }
 
-// reload reads the segment registry again.
-func (r *logReader) reload(ctx context.Context) (*redisstream.PartitionStatus, error) {
-	v, err := r.env.localStore.ReadStatus(ctx, r.keys)
-	if err != nil {
-		return nil, readError(err)
-	}
-	r.source.setRegistry(&v)
-	return &v, nil
-}
-
-// bounds returns the ends of the log with their leader epochs.
-func (r *logReader) bounds(ctx context.Context) (Bounds, error) {
-	s, err := r.source.readSnapshot(ctx, exactStart, ReadRequest{})
-	b := s.bounds(s.epoch)
-	b.StartEpoch, _ = epochOf(s.epochs, b.LogStart)
-	b.LocalEpoch, _ = epochOf(s.epochs, b.LocalStart)
-	b.TieredEpoch, _ = epochOf(s.epochs, b.TieredEnd-1)
-	b.PendingEpoch, _ = epochOf(s.epochs, max(b.TieredEnd, b.LogStart))
-	return b, err
+// pageSize returns how many bytes to request from Redis at once.
+func (r *logReader) pageSize(want int) int {
+	return min(max(want, 1024), r.env.ReadReplyBytes)
 }

@@ -2,17 +2,12 @@ package partition
 
 import (
 	"context"
-	"slices"
-	"time"
 
 	"github.com/korvet-io/korvet/internal/buffer"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/batchcache"
 )
-
-// maxLoadBuffer bounds the pooled buffer that a read from storage starts with. A larger result grows out of it.
-const maxLoadBuffer = 4 << 20
 
 // encoding is everything besides the offset that determines which batches a read from storage returns.
 type encoding struct {
@@ -61,39 +56,6 @@ func (r *logReader) query(s *snapshot, req *ReadRequest) (q cacheQuery, ok bool)
 		}
 	}
 	return q, true
-}
-
-// readBatches adds a request's batches to res, from the cache if possible, and starts reading ahead for the consumer's
-// next request.
-func (r *logReader) readBatches(
-	ctx context.Context, s *snapshot, req ReadRequest, res *PinnedResult,
-) (from origin, err error) {
-	var hit batchcache.Hit
-	var load *batchcache.Load[encoding]
-	q, cached := r.query(s, &req)
-	if cached {
-		if hit, load, err = r.lookUp(ctx, &q, &res.Batches); err != nil {
-			return origin{tier: q.Encoding.tier()}, err
-		}
-	}
-	if hit.Found {
-		res.Next, from = hit.Next, hitOrigin(s, &req, &q, &hit)
-	} else {
-		var b *buffer.Buffer
-		b, res.Next, from, err = r.load(ctx, *s, req, &q, load)
-		res.Batches.Add(b, b.Bytes())
-		b.Release()
-	}
-	if err == nil && cached && !q.OneLoad && !from.skip && !q.Encoding.remote && from.tier != RemoteTier {
-		if r.fillUp(ctx, s, req, q, res) {
-			from.aborts, _ = s.aborts.find(&req)
-		}
-	}
-	if err == nil && res.Batches.Len() > 0 && (hit.Loaded || !hit.Found && res.Batches.Len() >= req.MaxBytes/2) {
-		req.Offset, req.Began, req.sequential = res.Next, time.Time{}, hit.Loaded
-		r.readAhead(*s, req)
-	}
-	return from, err
 }
 
 // maxFillUps bounds the further reads of one response.
@@ -191,41 +153,4 @@ func (r *logReader) readAhead(s snapshot, req ReadRequest) {
 			b.Release()
 		}()
 	}
-}
-
-// load reads from storage into a buffer that the caller must release, and finishes the cache's load, which may be nil.
-// next is the offset after the batches.
-func (r *logReader) load(
-	ctx context.Context, s snapshot, req ReadRequest, q *cacheQuery, load *batchcache.Load[encoding],
-) (b *buffer.Buffer, next int64, from origin, err error) {
-	if load != nil {
-		defer func() { // also after a panic, because other readers wait
-			if b == nil || err != nil || from.skip || from.tier != q.Encoding.tier() {
-				load.Finish(nil, 0, nil)
-				return
-			}
-			load.Rebuilt = from.rebuilt
-			load.Finish(b, next, abortsIn(slices.Values([][]byte{b.Bytes()}), from.aborts))
-		}()
-	}
-	b = buffer.Fill(min(req.MaxBytes, maxLoadBuffer), func(dst []byte) (out []byte) {
-		if load != nil && load.End < q.End {
-			gap := s
-			gap.high, gap.partial = load.End, true
-			if out, from, err = r.readTiers(ctx, gap, req, dst); len(out) > 0 || err != nil {
-				return out
-			}
-		}
-		out, from, err = r.readTiers(ctx, s, req, dst)
-		return out
-	})
-	return b, max(req.Offset, nextOffset(b.Bytes())), from, err
-}
-
-// nextOffset returns the offset after the last of the batches, or 0 if there are none.
-func nextOffset(batches []byte) (next int64) {
-	for h, ok := batch.Peek(batches); ok; h, ok = batch.Peek(batches) {
-		next, batches = h.LastOffset+1, batches[h.Size:]
-	}
-	return next
 }

@@ -25,74 +25,6 @@ const (
 // errL0Pending ends a read whose downloads did not finish in time. They continue, and a later read finds them cached.
 var errL0Pending = fmt.Errorf("%w: an L0 object is still being downloaded", ErrTimeout)
 
-// resolver wraps a sink and buffers a run of references, with the markers among them. Their batches are downloaded
-// after the scan, because the scan holds a connection to Redis.
-type resolver struct {
-	sink entrySink
-	// skip reports whether the sink can handle a reference without its batch. It may be nil.
-	skip       func(*redisstream.Entry) bool
-	maxBytes   int64
-	atLeastOne bool
-	expectRefs bool // ask Redis for small pages
-
-	held  []redisstream.Entry
-	bytes int64
-}
-
-// take implements entrySink. Entries other than references and markers go to the sink, which rejects unknown kinds.
-func (q *resolver) take(e *redisstream.Entry) bool {
-	if e.Kind == redisstream.ControlEntry {
-		return q.takeMarker(e)
-	}
-	q.expectRefs = e.Kind == redisstream.RefEntry
-	if !q.expectRefs || q.skip != nil && q.skip(e) {
-		return len(q.held) == 0 && q.sink.take(e)
-	}
-	if len(q.held) == maxRefs || q.bytes+e.Ref.Length > q.maxBytes && (len(q.held) > 0 || !q.atLeastOne) {
-		return false
-	}
-	q.held, q.bytes = append(q.held, *e), q.bytes+e.Ref.Length
-	return true
-}
-
-func (q *resolver) takeMarker(e *redisstream.Entry) bool {
-	switch len(q.held) {
-	case 0:
-		return q.sink.take(e)
-	case maxRefs:
-		return false
-	}
-	q.held = append(q.held, *e)
-	return true
-}
-
-func (q *resolver) remaining() int {
-	switch {
-	case len(q.held) >= maxRefs/2:
-		return -1
-	case q.expectRefs:
-		return min(q.sink.remaining(), refPageBytes)
-	}
-	return q.sink.remaining()
-}
-
-// scanBatches wraps scan for a fetch. It ends after the first run of references.
-func (r *logReader) scanBatches(ctx context.Context, s snapshot, offset int64, a *assembler) error {
-	q := &a.refs
-	*q = resolver{
-		sink: a, maxBytes: int64(min(a.limit, maxRefBytes)), atLeastOne: a.atLeastOne, expectRefs: r.sawRefs.Load(),
-		held: q.held[:0],
-	}
-	defer func() { clear(q.held) }()
-	err := r.scan(ctx, s, offset, s.high, q)
-	r.sawRefs.Store(q.expectRefs)
-	if len(q.held) == 0 {
-		return err
-	}
-	_, _, err = r.resolve(ctx, s, offset, q, r.l0Deadline(a.request, q.bytes))
-	return err
-}
-
 // l0Deadline returns when a fetch stops waiting for downloads of the given size.
 func (r *logReader) l0Deadline(req ReadRequest, bytes int64) time.Time {
 	if bytes > maxRefBytes { // the cache may be too small to carry this batch over to the next fetch
@@ -105,25 +37,6 @@ func (r *logReader) l0Deadline(req ReadRequest, bytes int64) time.Time {
 		return last
 	}
 	return own
-}
-
-// search wraps scan for a timestamp search, which needs the batches of only some references.
-func (r *logReader) search(ctx context.Context, s snapshot, offset, end int64, q resolver) error {
-	deadline, ok := ctx.Deadline()
-	if !ok {
-		deadline = time.Now().Add(time.Duration(r.env.remoteSearch.Load()))
-	}
-	for more := true; more; {
-		q.held, q.bytes, q.atLeastOne = nil, 0, true
-		err := r.scan(ctx, s, offset, end, &q)
-		if err != nil || len(q.held) == 0 {
-			return err
-		}
-		if offset, more, err = r.resolve(ctx, s, offset, &q, deadline); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // resolve downloads the batches of the first held references and passes them to the sink. It returns the next offset,

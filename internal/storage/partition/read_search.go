@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -241,4 +242,23 @@ func (r *logReader) size(ctx context.Context) (int64, error) {
 	}
 	size, err := r.env.localStore.Size(ctx, streams)
 	return known + size, readErrorOrNil(err)
+}
+
+// search wraps scan for a timestamp search, which needs the batches of only some references.
+func (r *logReader) search(ctx context.Context, s snapshot, offset, end int64, q resolver) error {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		deadline = time.Now().Add(time.Duration(r.env.remoteSearch.Load()))
+	}
+	for more := true; more; {
+		q.held, q.bytes, q.atLeastOne = nil, 0, true
+		err := r.scan(ctx, s, offset, end, &q)
+		if err != nil || len(q.held) == 0 {
+			return err
+		}
+		if offset, more, err = r.resolve(ctx, s, offset, &q, deadline); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 
 	"github.com/korvet-io/korvet/internal/record/compress"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
@@ -67,29 +66,6 @@ func (d *valueDecoder) ratio() float64 {
 		return d.priorRatio
 	}
 	return float64(d.storedBytes) / float64(d.plainBytes)
-}
-
-// scanValues wraps scanBatches, and resumes it after fetching a missing dictionary.
-func (r *logReader) scanValues(ctx context.Context, s snapshot, offset int64, a *assembler) error {
-	a.values.priorRatio = math.Float64frombits(r.storedRatio.Load())
-	defer func() { r.storedRatio.Store(math.Float64bits(a.values.ratio())) }()
-	for {
-		err := r.scanBatches(ctx, s, offset, a)
-		d := &a.values
-		switch {
-		case err != nil:
-			return err
-		case d.err != nil:
-			return d.err
-		case d.missing == 0:
-			return nil
-		}
-		offset = d.offset
-		if err := r.loadDictionary(ctx, d); err != nil {
-			return err
-		}
-		d.missing = 0
-	}
 }
 
 // loadDictionary fetches the dictionary that a decoder is missing.

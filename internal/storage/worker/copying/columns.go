@@ -102,7 +102,9 @@ func (c *columns) begin(ctx context.Context, v *valueDecoder, rows []datafile.Ro
 	if c == nil {
 		return nil
 	}
-	if c.current = c.set.Shredder(); c.current.Learn(ctx, c.schemas, c.records(ctx, v, rows)) {
+	c.current = c.set.Shredder()
+	learned := c.current.Learn(ctx, c.schemas, c.records(ctx, v, rows))
+	if learned {
 		c.current = c.set.Shredder()
 	}
 	c.next = c.current
@@ -118,7 +120,8 @@ func (c *columns) split(ctx context.Context, v *valueDecoder, row *datafile.Row,
 		return false, nil
 	}
 	cells, fits, err := c.current.Split(ctx, c.schemas, &row.Record)
-	if row.Cells = cells; err != nil {
+	row.Cells = cells
+	if err != nil {
 		return false, fmt.Errorf("offset %d: %w", row.Offset, err)
 	}
 	if !fits {
@@ -168,7 +171,12 @@ func (c *columns) records(ctx context.Context, v *valueDecoder, rows []datafile.
 	return func(yield func(*record.Record) bool) {
 		var row datafile.Row
 		for _, row = range rows {
-			if row.Offset >= v.ready && c.ahead.decode(ctx, &row) != nil || !yield(&row.Record) {
+			if row.Offset >= v.ready {
+				if err := c.ahead.decode(ctx, &row); err != nil {
+					return
+				}
+			}
+			if !yield(&row.Record) {
 				return
 			}
 		}

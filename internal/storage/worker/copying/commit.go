@@ -25,9 +25,8 @@ func (c *Copier) commit(
 	ctx context.Context, j *Job, table Table, planned *tables.State, files []copied, columns *jsoncolumns.Set,
 ) error {
 	empty := slices.DeleteFunc(slices.Clone(files), func(f copied) bool { return !f.Empty() })
-	files, columns, err := c.widen(ctx, j, table, planned, slices.DeleteFunc(files, func(f copied) bool {
-		return f.Empty()
-	}), columns)
+	files = slices.DeleteFunc(files, func(f copied) bool { return f.Empty() })
+	files, columns, err := c.widen(ctx, j, table, planned, files, columns)
 	if err != nil {
 		return err
 	}
@@ -49,7 +48,8 @@ func (c *Copier) commit(
 		if len(list) == 0 {
 			return nil
 		}
-		if list = c.withoutMoved(j, list); len(list) == 0 {
+		list = c.withoutMoved(j, list)
+		if len(list) == 0 {
 			return errRedisChanged
 		}
 		state, list, err = c.appendFiles(ctx, j, table, state, list, columns.Columns())

@@ -11,6 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/schema"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
@@ -30,13 +31,14 @@ const (
 
 // deletesKey returns the test of whether a record of a compacted topic deletes its key. Queries then see no row for the
 // key, and consumers get the record unchanged for delete.retention.ms. An error delays the copy.
-func (c *Copier) deletesKey(topic *metadata.Topic) func(context.Context, *record.Record) (bool, error) {
-	events, debezium := &jsoncolumns.DeleteEvents{}, topic.Config.ColumnFormat().Debezium
+func deletesKey(topic *metadata.Topic, schemas schema.Source) func(context.Context, *record.Record) (bool, error) {
+	events := &jsoncolumns.DeleteEvents{}
+	debezium := topic.Config.ColumnFormat().Debezium
 	return func(ctx context.Context, r *record.Record) (bool, error) {
 		if r.Value == nil || !debezium {
 			return r.Value == nil, nil
 		}
-		return events.Is(ctx, c.Schemas, r)
+		return events.Is(ctx, schemas, r)
 	}
 }
 
@@ -45,7 +47,7 @@ func (c *Copier) deletesKey(topic *metadata.Topic) func(context.Context, *record
 func (c *Copier) CompactRules(topic *metadata.Topic, targets []tick.Target) *tables.CompactRules {
 	s := c.Settings()
 	r := &tables.CompactRules{
-		DeletesKey: c.deletesKey(topic),
+		DeletesKey: deletesKey(topic, c.Schemas),
 		Index:      c.Keys.Table(topic.ID.String()), KeyBytes: defaultKeyBytes,
 		TargetBytes: s.TargetFileBytes, Options: c.fileOptions(), Throttle: c.Throttle, Admit: c.Admit,
 	}
@@ -119,7 +121,8 @@ func (c *Copier) markCompacted(ctx context.Context, j *Job, plans map[int32]copy
 			continue
 		}
 		err := c.Redis.MarkCompactedTier(ctx, t.Keys, t.Claim())
-		if j.changed(t); errors.Is(err, redisstream.ErrDeleted) {
+		j.changed(t)
+		if errors.Is(err, redisstream.ErrDeleted) {
 			delete(plans, t.Ref.Partition)
 		} else if err != nil {
 			return fmt.Errorf("partition %d: %w", t.Ref.Partition, err)

@@ -49,7 +49,8 @@ func (c *Copier) tieredEndsLag(j *Job) bool {
 
 // Lag reports to the observer how far the tables are behind their logs, and drops the state of topics without a job.
 func (c *Copier) Lag(jobs []Job) {
-	segments, oldest, offsets := map[string]int64{}, map[string]time.Duration{}, map[string]int64{}
+	segments, offsets := map[string]int64{}, map[string]int64{}
+	oldest := map[string]time.Duration{}
 	exists, active := map[uuid.UUID]bool{}, map[uuid.UUID]bool{}
 	compacted := map[string]bool{}
 	for i := range jobs {
@@ -57,19 +58,25 @@ func (c *Copier) Lag(jobs []Job) {
 		if j.Topic.Config.Compact {
 			compacted[j.Topic.ID.String()] = true
 		}
-		exists[j.Topic.ID], active[j.Topic.ID] = true, !c.Disabled(j)
+		exists[j.Topic.ID] = true
+		active[j.Topic.ID] = !c.Disabled(j)
 		ends := c.cachedEnds(j)
-		segments[j.Topic.Name], oldest[j.Topic.Name], offsets[j.Topic.Name] = 0, 0, 0
+		var topicSegments, topicOffsets int64
+		var topicOldest time.Duration
 		for k := range j.Targets {
 			t := &j.Targets[k]
 			end := ends[t.Ref.Partition]
 			list := uncopied(t, end)
-			offsets[j.Topic.Name] += max(0, t.End()-max(end, t.Status.LogStart))
-			if segments[j.Topic.Name] += int64(len(list)); len(list) > 0 {
+			topicOffsets += max(0, t.End()-max(end, t.Status.LogStart))
+			topicSegments += int64(len(list))
+			if len(list) > 0 {
 				age := time.Duration(t.Status.Now-min(list[0].LastMs, t.Status.Now)) * time.Millisecond
-				oldest[j.Topic.Name] = max(oldest[j.Topic.Name], age)
+				topicOldest = max(topicOldest, age)
 			}
 		}
+		segments[j.Topic.Name] = topicSegments
+		offsets[j.Topic.Name] = topicOffsets
+		oldest[j.Topic.Name] = topicOldest
 	}
 	c.Observer.ArchiveLag(segments, oldest)
 	c.Observer.ArchiveLagOffsets(offsets)
@@ -101,7 +108,9 @@ func (c *Copier) Pending(j *Job) []tick.Target {
 	pending := func(t tick.Target) bool {
 		end := ends[t.Ref.Partition]
 		_, due := planCopy(&t, end, 0)
-		return due || end > t.Status.TieredEnd || len(uncopied(&t, end)) > 0 && (j.Urgent || usesLagBytes(&t))
+		unrecorded := end > t.Status.TieredEnd
+		mayBeDue := len(uncopied(&t, end)) > 0 && (j.Urgent || usesLagBytes(&t))
+		return due || unrecorded || mayBeDue
 	}
 	c.mu.Lock()
 	_, failing := c.failures[j.Topic.ID]

@@ -3,16 +3,10 @@ package copying
 import (
 	"bufio"
 	"context"
-	"crypto/rand"
 	"errors"
-	"fmt"
-	"io"
-	"strings"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
-	"github.com/korvet-io/korvet/internal/storage/worker/lifecycle"
-	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
 
 // filePageBytes is the page size of data files, before encoding. A consumer's seek decodes at least one page.
@@ -24,54 +18,6 @@ const magicBytes = 4
 // copied is an uploaded data file.
 type copied struct{ tables.Added }
 
-// copyFile uploads the next records as one data file of about the target size. It returns nil if no records are left.
-// With errUnreadable, it also returns a file if any records precede the unreadable one.
-func (c *Copier) copyFile(ctx context.Context, table Table, r *reader, v *valueDecoder) (*copied, error) {
-	first, err := r.peek()
-	if first == nil || err != nil {
-		return nil, err
-	}
-	if err := v.read(ctx, first); err != nil {
-		return nil, err
-	}
-	t, s := r.target, c.Settings()
-	f := &fileWriter{reader: r, values: v, target: s.TargetFileBytes}
-	f.event = lifecycle.Event{
-		State: lifecycle.CopySegmentStarted, Topic: t.Ref.Topic, TopicID: t.Ref.ID, Partition: t.Ref.Partition,
-		First: first.Offset, Last: r.plan.end() - 1, Location: c.fileName(table, t, first.Offset),
-		Table: table.Location(),
-	}
-	c.emit(ctx, t.Fence, f.event)
-	began := c.now()
-	read, write := io.Pipe()
-	f.out = &countingWriter{to: bufio.NewWriterSize(write, 64<<10)}
-	options := c.fileOptions()
-	options.Typed = v.columns.begin(ctx, v, r.buffered())
-	f.file = datafile.NewWriter(f.out, t.Ref.Partition, options)
-	done := make(chan error, 1)
-	go func() {
-		err := f.write(ctx)
-		_ = write.CloseWithError(err) // nil is the end of the file
-		done <- err
-	}()
-	body := &throttledReader{ctx: ctx, copier: c, from: read}
-	err = table.Put(ctx, f.event.Location, body)
-	_ = read.CloseWithError(errUploadEnded)
-	if failed := <-done; failed != nil && !errors.Is(failed, errUploadEnded) {
-		err = failed
-	}
-	c.Observer.FileArchived(c.now().Sub(began), err)
-	if err != nil {
-		return nil, fmt.Errorf("copy to %s: %w", f.event.Location, err)
-	}
-	return &copied{Added: tables.Added{
-		Partition: t.Ref.Partition, Location: f.event.Location, Bytes: body.bytes, Summary: f.summary, End: f.end,
-		Epochs:        t.Status.Epochs,
-		Transactional: r.omitted.Load(),
-		Tally:         v.columns.fileTally(),
-	}}, f.unreadable
-}
-
 func (c *Copier) fileOptions() datafile.Options {
 	s := c.Settings()
 	group := min(s.RowGroupBytes, s.TargetFileBytes)
@@ -81,18 +27,6 @@ func (c *Copier) fileOptions() datafile.Options {
 	}
 }
 
-// errUploadEnded stops the file's writer once the upload no longer reads from it.
-var errUploadEnded = errors.New("the object store ended the upload")
-
-// fileName returns the location of a new data file. It holds only the first offset, since the last is not known until
-// the file is written.
-func (c *Copier) fileName(table Table, t *tick.Target, first int64) string {
-	return fmt.Sprintf("%s/data/partition=%d/%020d-%s.parquet", table.Location(), t.Ref.Partition, first, c.random())
-}
-
-// randomName returns a suffix that distinguishes two copies of the same records.
-func randomName() string { return strings.ToLower(rand.Text()[:13]) }
-
 // fileWriter writes records as a data file.
 type fileWriter struct {
 	reader *reader
@@ -100,7 +34,6 @@ type fileWriter struct {
 	file   *datafile.Writer
 	out    *countingWriter
 	target int64
-	event  lifecycle.Event
 
 	summary    datafile.Summary
 	end        int64 // the offset after the last one that this file covers
@@ -129,7 +62,8 @@ func (f *fileWriter) write(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if f.summary, err = f.file.Close(); err != nil {
+	f.summary, err = f.file.Close()
+	if err != nil {
 		return err
 	}
 	return f.out.to.Flush()

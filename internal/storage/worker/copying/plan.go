@@ -28,7 +28,8 @@ func (p *copyPlan) span(t *tick.Target) stored.Range {
 // of the upload's parts as the segments can fill.
 func (p *copyPlan) memory(rowGroupBytes int64, layout record.Layout) int64 {
 	const buffers, uploadParts = 8 << 20, 16 << 20
-	most, data := rowGroupBytes+uploadParts, int64(0)
+	most := rowGroupBytes + uploadParts
+	var data int64
 	for _, seg := range p.segments {
 		if seg.Bytes < 0 { // unknown
 			return buffers + most
@@ -60,7 +61,9 @@ func planCopy(t *tick.Target, end, openBytes int64) (p copyPlan, due bool) {
 	forced := len(tick.ThroughReferences(list))
 	for i, seg := range list {
 		behind -= max(0, seg.Bytes)
-		if i >= forced && (t.Config.RemoteCopyDisable || !oldEnough(t, seg) && !farEnough(t, behind)) {
+		lagPassed := oldEnough(t, seg) || farEnough(t, behind)
+		allowed := lagPassed && !t.Config.RemoteCopyDisable
+		if i >= forced && !allowed {
 			break
 		}
 		p.segments = append(p.segments, seg)
@@ -72,7 +75,10 @@ func planCopy(t *tick.Target, end, openBytes int64) (p copyPlan, due bool) {
 // comparison, because a new leader's append times can be ahead of Redis's clock by up to one lease.
 func oldEnough(t *tick.Target, seg redisstream.Segment) bool {
 	lag := t.Config.RemoteCopyLagMs
-	return lag == 0 || lag > 0 && t.Status.Now >= seg.LastMs+uint64(lag)
+	if lag == 0 {
+		return true
+	}
+	return lag > 0 && t.Status.Now >= seg.LastMs+uint64(lag)
 }
 
 // farEnough reports whether remote.copy.lag.bytes allows copying a segment that is followed by behind bytes.

@@ -95,14 +95,14 @@ func (c *Copier) loadTable(ctx context.Context, j *Job) (Table, *tables.State, e
 // readOrCreate reads the table's state. It creates a missing table unless records were already copied to it.
 func readOrCreate(ctx context.Context, j *Job, table Table) (*tables.State, error) {
 	state, err := table.State(ctx)
-	if errors.Is(err, chain.ErrNoTable) && !slices.ContainsFunc(j.Targets, func(t tick.Target) bool {
-		return t.Status.TieredEnd > 0
-	}) {
-		if err = table.Create(ctx); err == nil {
-			state, err = table.State(ctx)
-		}
+	copiedBefore := slices.ContainsFunc(j.Targets, func(t tick.Target) bool { return t.Status.TieredEnd > 0 })
+	if !errors.Is(err, chain.ErrNoTable) || copiedBefore {
+		return state, err
 	}
-	return state, err
+	if err := table.Create(ctx); err != nil {
+		return nil, err
+	}
+	return table.State(ctx)
 }
 
 // errTableBehind means that the table ends before the tiered end recorded in Redis.
@@ -122,7 +122,9 @@ func (c *Copier) recordTieredEnds(
 	var group errgroup.Group
 	group.SetLimit(tick.Parallelism)
 	for i := range j.Targets {
-		switch t, end := &j.Targets[i], state.Ends[j.Targets[i].Ref.Partition]; {
+		t := &j.Targets[i]
+		end := state.Ends[t.Ref.Partition]
+		switch {
 		case end < t.Status.TieredEnd:
 			outcomes[i] = errTableBehind
 		case end > t.Status.TieredEnd:
@@ -144,7 +146,8 @@ func (c *Copier) recordTieredEnds(
 			problems = append(problems, t.Wrap(failed))
 			c.Observer.ArchiveFailed("table")
 		case !errors.Is(failed, redisstream.ErrDeleted):
-			kept, err = append(kept, t), cmp.Or(err, failed)
+			kept = append(kept, t)
+			err = cmp.Or(err, failed)
 		}
 	}
 	j.Targets = kept

@@ -38,69 +38,95 @@ type Task struct {
 // Reconcile makes one round over topics whose logs refer to L0 objects. It is Copy for each of them, except that they
 // share one download of each object. See docs/adr/reconciler.md.
 func (c *Copier) Reconcile(ctx context.Context, tasks []*Task) {
-	c.each(tasks, func(t *Task) {
-		if t.round, t.Err = c.prepare(t.Context, t.Job); t.round != nil {
+	round := &sharedRound{copier: c, tasks: tasks}
+	round.prepare()
+	if len(round.tasks) > 0 {
+		round.execute(ctx)
+	}
+}
+
+// sharedRound is one round over several topics that download their L0 objects together.
+type sharedRound struct {
+	copier *Copier
+	tasks  []*Task
+}
+
+// prepare plans each topic's round, and keeps the tasks that have one.
+func (s *sharedRound) prepare() {
+	s.each(func(t *Task) {
+		t.round, t.Err = s.copier.prepare(t.Context, t.Job)
+		if t.round != nil {
 			t.round.state = nil // the metadata of all tables together may not fit in memory
 		}
 	})
-	if tasks = slices.DeleteFunc(slices.Clone(tasks), func(t *Task) bool { return t.round == nil }); len(tasks) == 0 {
-		return
-	}
-	s := c.Settings()
-	memory := cmp.Or(s.MemoryBytes/downloadShare, defaultDownloadBytes)
+	s.tasks = slices.DeleteFunc(slices.Clone(s.tasks), func(t *Task) bool { return t.round == nil })
+}
+
+// execute copies and commits the records whose objects fit in one window.
+func (s *sharedRound) execute(ctx context.Context) {
+	c := s.copier
+	settings := c.Settings()
+	memory := cmp.Or(settings.MemoryBytes/downloadShare, defaultDownloadBytes)
 	defer c.slots.reserve(memory)()
-	spill, err := newSpill(ctx, c.Objects, c.selectObjects(tasks, s.SpillBytes), s.SpillDir, memory)
+	spill, err := newSpill(ctx, c.Objects, s.selectObjects(settings.SpillBytes), settings.SpillDir, memory)
 	if err != nil {
-		c.each(tasks, func(t *Task) { t.Err = errors.Join(t.Err, c.failed(ctx, "copy", err)) })
+		s.each(func(t *Task) { t.Err = errors.Join(t.Err, c.failed(ctx, "copy", err)) })
 		return
 	}
 	defer spill.close()
-	c.each(tasks, func(t *Task) {
+	s.each(func(t *Task) {
 		var err error
-		t.More, err = c.resume(t, spill)
+		t.More, err = s.resume(t, spill)
 		t.Err = errors.Join(t.Err, err)
 	})
-	if slices.ContainsFunc(tasks, func(t *Task) bool { return t.More }) {
-		for _, t := range tasks {
+	if slices.ContainsFunc(s.tasks, func(t *Task) bool { return t.More }) {
+		for _, t := range s.tasks {
 			t.More = t.More || t.Err == nil // its references may all lie beyond the window
 		}
 	}
 }
 
-func (c *Copier) each(tasks []*Task, do func(*Task)) {
+// each runs a function for the tasks, several at a time.
+func (s *sharedRound) each(do func(*Task)) {
 	var group errgroup.Group
-	group.SetLimit(c.Settings().Topics())
-	for _, t := range tasks {
-		group.Go(func() error { do(t); return nil })
+	group.SetLimit(s.copier.Settings().Topics())
+	for _, t := range s.tasks {
+		group.Go(func() error {
+			do(t)
+			return nil
+		})
 	}
 	_ = group.Wait() // errors are in the tasks
 }
 
-// resume carries out a prepared round on the table's current state.
-func (c *Copier) resume(t *Task, spill *spill) (more bool, err error) {
+// resume carries out a topic's prepared round on the table's current state.
+func (s *sharedRound) resume(t *Task, spill *spill) (more bool, err error) {
 	r := *t.round
-	if r.state, err = r.table.State(t.Context); err != nil {
-		return false, c.failed(t.Context, "table", fmt.Errorf("read table: %w", err))
+	r.state, err = r.table.State(t.Context)
+	if err != nil {
+		return false, s.copier.failed(t.Context, "table", fmt.Errorf("read table: %w", err))
 	}
 	for p, plan := range r.plans {
-		plan.spill = spill
-		if r.plans[p] = plan; r.state.Ends[p] != r.ends[p] { // another worker has committed
+		if r.state.Ends[p] != r.ends[p] { // another worker has committed
 			delete(r.plans, p)
+			continue
 		}
+		plan.spill = spill
+		r.plans[p] = plan
 	}
-	return c.execute(t.Context, t.Job, &r)
+	return s.copier.execute(t.Context, t.Job, &r)
 }
 
 // selectObjects scans the planned references. A partition that cannot be scanned to its end is copied up to there.
-func (c *Copier) selectObjects(tasks []*Task, limit int64) *window {
+func (s *sharedRound) selectObjects(limit int64) *window {
 	w := newWindow(limit)
 	var group errgroup.Group
 	group.SetLimit(tick.Parallelism)
-	for _, task := range tasks {
+	for _, task := range s.tasks {
 		for i := range task.Job.Targets {
 			t := &task.Job.Targets[i]
 			if plan, due := task.round.plans[t.Ref.Partition]; due {
-				group.Go(func() error { return c.scanReferences(task.Context, t, plan, w) })
+				group.Go(func() error { return s.scanReferences(task.Context, t, plan, w) })
 			}
 		}
 	}
@@ -109,12 +135,10 @@ func (c *Copier) selectObjects(tasks []*Task, limit int64) *window {
 }
 
 // scanReferences adds a partition's references to a window, until that is full.
-func (c *Copier) scanReferences(ctx context.Context, t *tick.Target, plan copyPlan, w *window) error {
-	c.mu.Lock()
-	stuck := c.stuck[t.Ref]
-	c.mu.Unlock()
+func (s *sharedRound) scanReferences(ctx context.Context, t *tick.Target, plan copyPlan, w *window) error {
+	stuck := s.copier.isStuck(t.Ref)
 	var penalty uint64
-	return plan.span(t).EachReference(ctx, c.Redis, func(e *redisstream.Entry) bool {
+	return plan.span(t).EachReference(ctx, s.copier.Redis, func(e *redisstream.Entry) bool {
 		fits := w.add(e.Ref, e.ID.Ms+penalty)
 		if stuck { // the first reference keeps its rank, as a trial
 			penalty = stuckRank
@@ -123,11 +147,20 @@ func (c *Copier) scanReferences(ctx context.Context, t *tick.Target, plan copyPl
 	})
 }
 
+// isStuck reports whether a partition's last copy failed.
+func (c *Copier) isStuck(ref partition.Ref) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.stuck[ref]
+}
+
 // setStuck records whether a partition's last copy failed.
 func (c *Copier) setStuck(ref partition.Ref, stuck bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.stuck[ref] = true; !stuck {
+	if stuck {
+		c.stuck[ref] = true
+	} else {
 		delete(c.stuck, ref)
 	}
 }

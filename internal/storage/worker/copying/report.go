@@ -18,8 +18,10 @@ func (c *Copier) Report(topic *metadata.Topic, err error) {
 	}
 	c.mu.Lock()
 	before := c.failures[topic.ID]
-	if c.failures[topic.ID] = text; text == "" {
+	if text == "" {
 		delete(c.failures, topic.ID)
+	} else {
+		c.failures[topic.ID] = text
 	}
 	c.mu.Unlock()
 	switch {
@@ -56,7 +58,8 @@ func (c *Copier) Failures() map[uuid.UUID]string {
 func maskIDs(text string) string {
 	words := strings.Fields(text)
 	for i, w := range words {
-		if strings.Contains(w, ".parquet") || i > 0 && strings.HasSuffix(words[i-1], "ID:") {
+		isRequestID := i > 0 && strings.HasSuffix(words[i-1], "ID:")
+		if isRequestID || strings.Contains(w, ".parquet") {
 			words[i] = "_"
 		}
 	}

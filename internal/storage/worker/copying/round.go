@@ -11,7 +11,6 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
-	"github.com/korvet-io/korvet/internal/storage/stored"
 	"github.com/korvet-io/korvet/internal/storage/worker/lifecycle"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
@@ -54,7 +53,10 @@ func (c *Copier) execute(ctx context.Context, j *Job, r *round) (more bool, err 
 	}
 	if len(files) > 0 { // the reader skipped records deleted meanwhile, and a failover must not restore them
 		failed = errors.Join(failed, c.limitToReplicated(ctx, j, r.plans))
-		files = slices.DeleteFunc(files, func(f copied) bool { _, planned := r.plans[f.Partition]; return !planned })
+		files = slices.DeleteFunc(files, func(f copied) bool {
+			_, planned := r.plans[f.Partition]
+			return !planned
+		})
 	}
 	if len(files) == 0 {
 		return false, failed
@@ -87,7 +89,8 @@ func (c *Copier) copyAll(
 	ctx context.Context, j *Job, table Table, plans map[int32]copyPlan, columns *jsoncolumns.Set,
 ) (files []copied, failed error) {
 	var all sync.WaitGroup
-	lists, problems := make([][]copied, len(j.Targets)), make([]error, len(j.Targets))
+	lists := make([][]copied, len(j.Targets))
+	problems := make([]error, len(j.Targets))
 	until := c.now().Add(roundLength)
 	for i := range j.Targets {
 		t := &j.Targets[i]
@@ -102,8 +105,10 @@ func (c *Copier) copyAll(
 		}
 		all.Go(func() {
 			defer c.slots.release(memory)
+			p := &partitionCopy{copier: c, table: table, target: t, plan: plan}
 			var err error
-			if lists[i], err = c.copyPartition(ctx, table, t, plan, columns, until); err != nil {
+			lists[i], err = p.run(ctx, columns, until)
+			if err != nil {
 				problems[i] = t.Wrap(err)
 			}
 			c.setStuck(t.Ref, err != nil)
@@ -111,43 +116,4 @@ func (c *Copier) copyAll(
 	}
 	all.Wait()
 	return slices.Concat(lists...), errors.Join(problems...)
-}
-
-// copyPartition copies one partition, and starts new files until a deadline. The files that it returns are complete,
-// even with an error.
-func (c *Copier) copyPartition(
-	ctx context.Context, table Table, t *tick.Target, plan copyPlan, columns *jsoncolumns.Set, until time.Time,
-) (files []copied, err error) {
-	r := newReader(ctx, c.Redis, t, plan)
-	defer r.close()
-	v, err := c.newValueDecoder(r, columns)
-	if err != nil {
-		return nil, err
-	}
-	// A partition with references ignores the deadline, so that its downloaded objects are not wasted.
-	for len(files) == 0 || c.now().Before(until) || r.resolved.Load() {
-		f, err := c.copyFile(ctx, table, r, v)
-		if f != nil {
-			files = append(files, *f)
-		}
-		switch {
-		case errors.Is(err, errUnreadable):
-			return files, c.failed(ctx, "decode", err)
-		case errors.Is(err, stored.ErrSegmentMissing) && c.dropped(ctx, t, plan):
-			return files, nil
-		case err != nil:
-			return files, c.failed(ctx, "copy", err)
-		case f == nil:
-			return r.coverRest(files), nil
-		case f.End == plan.end():
-			return files, nil
-		}
-	}
-	return files, nil
-}
-
-// dropped reports whether retention or DeleteRecords has moved the log start into the planned segments.
-func (c *Copier) dropped(ctx context.Context, t *tick.Target, plan copyPlan) bool {
-	now, err := c.Redis.ReadStatuses(ctx, []redisstream.Keys{t.Keys})
-	return err == nil && now[0].Err == nil && now[0].LogStart > plan.segments[0].Base
 }

@@ -18,8 +18,9 @@ type slots struct {
 func (s *slots) acquire(ctx context.Context, limits Settings, bytes int64) error {
 	for {
 		s.mu.Lock()
-		if s.taken == 0 ||
-			s.taken < limits.Threads && (limits.MemoryBytes == 0 || s.bytes+bytes <= limits.MemoryBytes) {
+		hasMemory := limits.MemoryBytes == 0 || s.bytes+bytes <= limits.MemoryBytes
+		hasRoom := hasMemory && s.taken < limits.Threads
+		if s.taken == 0 || hasRoom {
 			s.bytes += bytes
 			s.taken++
 			s.mu.Unlock()

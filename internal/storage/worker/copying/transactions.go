@@ -54,15 +54,20 @@ func (c *Copier) limitToStable(j *Job, plans map[int32]copyPlan) {
 	for i := range j.Targets {
 		t := &j.Targets[i]
 		plan := plans[t.Ref.Partition]
-		if ready := stable(t, plan.segments); len(ready) < len(plan.segments) {
-			if head, ok := stableHead(t, plan.from, plan.segments[len(ready)]); ok && j.Urgent {
-				ready = append(slices.Clip(ready), head)
-			}
-			plan.segments, c.held[j.Topic.ID] = ready, true
-			if plans[t.Ref.Partition] = plan; len(ready) == 0 {
-				delete(plans, t.Ref.Partition)
-			}
+		ready := stable(t, plan.segments)
+		if len(ready) == len(plan.segments) {
+			continue
 		}
+		c.held[j.Topic.ID] = true
+		if head, ok := stableHead(t, plan.from, plan.segments[len(ready)]); ok && j.Urgent {
+			ready = append(slices.Clip(ready), head)
+		}
+		if len(ready) == 0 {
+			delete(plans, t.Ref.Partition)
+			continue
+		}
+		plan.segments = ready
+		plans[t.Ref.Partition] = plan
 	}
 }
 
@@ -90,7 +95,8 @@ func (r *reader) coverRest(files []copied) []copied {
 		files = append(files, copied{tables.Added{Partition: r.target.Ref.Partition, Epochs: r.target.Status.Epochs}})
 	}
 	if n := len(files); n > 0 {
-		files[n-1].End, files[n-1].Transactional = r.end, r.omitted.Load()
+		files[n-1].End = r.end
+		files[n-1].Transactional = r.omitted.Load()
 	}
 	return files
 }

@@ -68,8 +68,10 @@ func (c *Copier) truncateDiverged(
 		p := t.Ref.Partition
 		end, stored := state.Ends[p], state.Epochs[p]
 		at := epoch.Fork(t.Status.Epochs, t.End(), stored, end)
-		switch log := epoch.History(t.Status.Epochs); {
-		case at < end && at == t.End() && (len(stored) == 0 || log.Newest() <= stored.Newest()):
+		log := epoch.History(t.Status.Epochs)
+		ledSince := len(stored) > 0 && log.Newest() > stored.Newest()
+		switch {
+		case at < end && at == t.End() && !ledSince:
 			problems = append(problems, t.Wrap(fmt.Errorf("%w: the log ends at %d, the table at %d",
 				errRewound, at, end)))
 			c.Observer.ArchiveFailed("table")
@@ -87,11 +89,13 @@ func (c *Copier) truncateDiverged(
 	if err := c.checkSameRedis(j); err != nil || len(j.Targets) == 0 {
 		return state, rewound, err
 	}
-	if state, err = c.truncate(ctx, j, table, state, cuts); err != nil {
+	state, err = truncation{copier: c, job: j, table: table, cuts: cuts}.run(ctx, state)
+	if err != nil {
 		return nil, rewound, c.failed(ctx, "commit", err)
 	}
 	if len(missingEpochs) > 0 {
-		if state, err = table.SetEpochs(ctx, state, missingEpochs); err != nil {
+		state, err = table.SetEpochs(ctx, state, missingEpochs)
+		if err != nil {
 			return nil, rewound, c.failed(ctx, "commit", err)
 		}
 	}
@@ -104,42 +108,55 @@ func (c *Copier) truncateDiverged(
 	return state, rewound, nil
 }
 
-// truncate truncates the table. It first lowers the tiered ends in Redis, so that no record that the table is about to
-// lose is dropped from Redis.
-func (c *Copier) truncate(
-	ctx context.Context, j *Job, table Table, state *tables.State, cuts map[int32]tables.Cut,
-) (*tables.State, error) {
-	if len(cuts) == 0 {
-		return state, nil
-	}
-	for i := range j.Targets {
-		t := &j.Targets[i]
-		cut, ok := cuts[t.Ref.Partition]
+// truncation removes the diverged rows of some of a job's partitions from their table.
+type truncation struct {
+	copier *Copier
+	job    *Job
+	table  Table
+	cuts   map[int32]tables.Cut
+}
+
+// lowerTieredEnds keeps Redis from dropping any record that the table is about to lose.
+func (tr truncation) lowerTieredEnds(ctx context.Context) error {
+	for i := range tr.job.Targets {
+		t := &tr.job.Targets[i]
+		cut, ok := tr.cuts[t.Ref.Partition]
 		if !ok || t.Status.TieredEnd <= cut.End {
 			continue
 		}
-		tieredEnd, err := c.Redis.LowerTiered(ctx, t.Keys, t.Claim(), cut.End)
-		j.changed(t)
+		tieredEnd, err := tr.copier.Redis.LowerTiered(ctx, t.Keys, t.Claim(), cut.End)
+		tr.job.changed(t)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		t.Status.TieredEnd = tieredEnd
 	}
-	check := func(ctx context.Context) error { return c.checkCutsValid(ctx, j, cuts) }
-	after, removed, err := table.Truncate(ctx, state, j.fence(), cuts, check, c.fileOptions())
+	return nil
+}
+
+// run truncates the table, and returns its new state.
+func (tr truncation) run(ctx context.Context, state *tables.State) (*tables.State, error) {
+	if len(tr.cuts) == 0 {
+		return state, nil
+	}
+	if err := tr.lowerTieredEnds(ctx); err != nil {
+		return nil, err
+	}
+	c, j := tr.copier, tr.job
+	after, removed, err := tr.table.Truncate(ctx, state, j.fence(), tr.cuts, tr.checkValid, c.fileOptions())
 	if errors.Is(err, tables.ErrFenced) {
 		return nil, fmt.Errorf("%w: %w", redisstream.ErrFenced, err)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if err := check(ctx); err != nil { // Redis was rewound again during the commit
-		if _, failed := table.Untruncate(ctx, state, after, j.fence()); failed != nil {
+	if err := tr.checkValid(ctx); err != nil { // Redis was rewound again during the commit
+		if _, failed := tr.table.Untruncate(ctx, state, after, j.fence()); failed != nil {
 			return nil, errors.Join(err, failed)
 		}
 		return nil, fmt.Errorf("truncation reverted: %w", err)
 	}
-	for p, cut := range cuts {
+	for p, cut := range tr.cuts {
 		c.Observer.ArchiveTruncated(state.Ends[p] - cut.At)
 		c.Log.Warn("redis lost records that were already copied, and their offsets were reused: "+
 			"the table was truncated",
@@ -149,14 +166,16 @@ func (c *Copier) truncate(
 	return after, nil
 }
 
-// checkCutsValid returns an error unless the logs are still those that the cuts were computed from. If Redis was
+// checkValid returns an error unless the logs are still those that the cuts were computed from. If Redis was
 // rewound again, it may have the table's history again, or none.
-func (c *Copier) checkCutsValid(ctx context.Context, j *Job, cuts map[int32]tables.Cut) error {
+func (tr truncation) checkValid(ctx context.Context) error {
+	c, j := tr.copier, tr.job
 	var keys []redisstream.Keys
 	var list []tables.Cut
 	for i := range j.Targets {
-		if cut, ok := cuts[j.Targets[i].Ref.Partition]; ok {
-			keys, list = append(keys, j.Targets[i].Keys), append(list, cut)
+		if cut, ok := tr.cuts[j.Targets[i].Ref.Partition]; ok {
+			keys = append(keys, j.Targets[i].Keys)
+			list = append(list, cut)
 		}
 	}
 	statuses, err := c.Redis.ReadStatuses(ctx, keys)

@@ -23,20 +23,20 @@ type valueDecoder struct {
 	columns *columns
 }
 
-func (c *Copier) newValueDecoder(r *reader, columns *jsoncolumns.Set) (*valueDecoder, error) {
+func newValueDecoder(d *Dependencies, r *reader, columns *jsoncolumns.Set) (*valueDecoder, error) {
 	t := r.target
 	codec, err := compress.Parse(t.Config.StorageCompression)
 	if err != nil {
 		return nil, err
 	}
 	v := &valueDecoder{
-		redis: c.Redis, reader: r, values: stored.ValueDecoder{Codec: codec, Limit: c.Settings().MaxValueBytes},
+		redis: d.Redis, reader: r, values: stored.ValueDecoder{Codec: codec, Limit: d.Settings().MaxValueBytes},
 	}
-	if codec == compress.Zstd && c.Dictionaries != nil {
-		v.values.Topic = c.Dictionaries.Topic(t.Ref.Topic, t.TopicID)
+	if codec == compress.Zstd && d.Dictionaries != nil {
+		v.values.Topic = d.Dictionaries.Topic(t.Ref.Topic, t.TopicID)
 	}
 	ahead := *v
-	v.columns = newColumns(columns, c.Schemas, &ahead)
+	v.columns = newColumns(columns, d.Schemas, &ahead)
 	return v, nil
 }
 

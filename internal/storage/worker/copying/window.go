@@ -57,7 +57,8 @@ func (w *window) add(ref l0ref.Ref, rank uint64) bool {
 		e = &extent{object: ref.Object, from: ref.Position, to: ref.Position, rank: math.MaxUint64}
 		w.extents[ref.Object] = e
 	}
-	if w.added++; rank < e.rank {
+	w.added++
+	if rank < e.rank {
 		e.rank, e.order = rank, w.added
 	}
 	w.bytes -= e.to - e.from
@@ -77,7 +78,8 @@ func (w *window) shrink() []*extent {
 	for n := len(list); n > 1 && (w.bytes > w.limit || n > maxObjects); n-- {
 		last := list[n-1]
 		delete(w.extents, last.object)
-		list, w.bytes = list[:n-1], w.bytes-(last.to-last.from)
+		list = list[:n-1]
+		w.bytes -= last.to - last.from
 		// Other partitions' references to the object may rank a little lower. They must not bring a part of it back,
 		// or the next round would download it again.
 		w.cutoff = min(last.rank, list[n-2].rank+1)

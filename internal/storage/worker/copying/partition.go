@@ -1,0 +1,136 @@
+package copying
+
+import (
+	"bufio"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/stored"
+	"github.com/korvet-io/korvet/internal/storage/worker/lifecycle"
+	"github.com/korvet-io/korvet/internal/storage/worker/tick"
+)
+
+// partitionCopy writes the data files of one partition in one round.
+type partitionCopy struct {
+	copier *Copier
+	table  Table
+	target *tick.Target
+	plan   copyPlan
+
+	reader *reader
+	values *valueDecoder
+}
+
+// run copies the planned records, and starts new files until a deadline. The files that it returns are complete, even
+// with an error.
+func (p *partitionCopy) run(ctx context.Context, columns *jsoncolumns.Set, until time.Time) (files []copied, err error) {
+	c := p.copier
+	p.reader = newReader(ctx, c.Redis, p.target, p.plan)
+	defer p.reader.close()
+	p.values, err = newValueDecoder(&c.Dependencies, p.reader, columns)
+	if err != nil {
+		return nil, err
+	}
+	// A partition with references ignores the deadline, so that its downloaded objects are not wasted.
+	for len(files) == 0 || c.now().Before(until) || p.reader.resolved.Load() {
+		f, err := p.copyFile(ctx)
+		if f != nil {
+			files = append(files, *f)
+		}
+		switch {
+		case errors.Is(err, errUnreadable):
+			return files, c.failed(ctx, "decode", err)
+		case errors.Is(err, stored.ErrSegmentMissing) && p.dropped(ctx):
+			return files, nil
+		case err != nil:
+			return files, c.failed(ctx, "copy", err)
+		case f == nil:
+			return p.reader.coverRest(files), nil
+		case f.End == p.plan.end():
+			return files, nil
+		}
+	}
+	return files, nil
+}
+
+// dropped reports whether retention or DeleteRecords has moved the log start into the planned segments.
+func (p *partitionCopy) dropped(ctx context.Context) bool {
+	now, err := p.copier.Redis.ReadStatuses(ctx, []redisstream.Keys{p.target.Keys})
+	return err == nil && now[0].Err == nil && now[0].LogStart > p.plan.segments[0].Base
+}
+
+// copyFile uploads the next records as one data file of about the target size. It returns nil if no records are left.
+// With errUnreadable, it also returns a file if any records precede the unreadable one.
+func (p *partitionCopy) copyFile(ctx context.Context) (*copied, error) {
+	first, err := p.reader.peek()
+	if first == nil || err != nil {
+		return nil, err
+	}
+	if err := p.values.read(ctx, first); err != nil {
+		return nil, err
+	}
+	c, t := p.copier, p.target
+	location := p.fileName(first.Offset)
+	c.emit(ctx, t.Fence, lifecycle.Event{
+		State: lifecycle.CopySegmentStarted, Topic: t.Ref.Topic, TopicID: t.Ref.ID, Partition: t.Ref.Partition,
+		First: first.Offset, Last: p.plan.end() - 1, Location: location, Table: p.table.Location(),
+	})
+	began := c.now()
+	f := &fileWriter{reader: p.reader, values: p.values, target: c.Settings().TargetFileBytes}
+	bytes, err := p.upload(ctx, f, location)
+	c.Observer.FileArchived(c.now().Sub(began), err)
+	if err != nil {
+		return nil, fmt.Errorf("copy to %s: %w", location, err)
+	}
+	return &copied{Added: tables.Added{
+		Partition: t.Ref.Partition, Location: location, Bytes: bytes, Summary: f.summary, End: f.end,
+		Epochs:        t.Status.Epochs,
+		Transactional: p.reader.omitted.Load(),
+		Tally:         p.values.columns.fileTally(),
+	}}, f.unreadable
+}
+
+// upload streams a file to the object store while it is being written, and returns its size.
+func (p *partitionCopy) upload(ctx context.Context, f *fileWriter, location string) (int64, error) {
+	read, write := io.Pipe()
+	f.out = &countingWriter{to: bufio.NewWriterSize(write, 64<<10)}
+	options := p.copier.fileOptions()
+	options.Typed = p.values.columns.begin(ctx, p.values, p.reader.buffered())
+	f.file = datafile.NewWriter(f.out, p.target.Ref.Partition, options)
+	done := make(chan error, 1)
+	go func() {
+		err := f.write(ctx)
+		_ = write.CloseWithError(err) // nil is the end of the file
+		done <- err
+	}()
+	body := &throttledReader{ctx: ctx, copier: p.copier, from: read}
+	err := p.table.Put(ctx, location, body)
+	_ = read.CloseWithError(errUploadEnded)
+	failed := <-done
+	if failed != nil && !errors.Is(failed, errUploadEnded) {
+		err = failed
+	}
+	return body.bytes, err
+}
+
+// errUploadEnded stops the file's writer once the upload no longer reads from it.
+var errUploadEnded = errors.New("the object store ended the upload")
+
+// fileName returns the location of a new data file. It holds only the first offset, since the last is not known until
+// the file is written.
+func (p *partitionCopy) fileName(first int64) string {
+	return fmt.Sprintf("%s/data/partition=%d/%020d-%s.parquet",
+		p.table.Location(), p.target.Ref.Partition, first, p.copier.random())
+}
+
+// randomName returns a suffix that distinguishes two copies of the same records.
+func randomName() string { return strings.ToLower(rand.Text()[:13]) }

@@ -49,31 +49,31 @@ func newArchive(m *Metrics, maxTopics int) archive {
 	return a
 }
 
-// FileArchived records the time taken to write one data file.
-func (m *Metrics) FileArchived(took time.Duration, err error) {
+// FileCopied records the time taken to write one data file.
+func (m *Metrics) FileCopied(took time.Duration, err error) {
 	observe(m.archive.seconds.WithLabelValues(result(err)), took)
 }
 
-// Archived counts the segments and bytes committed to tables.
-func (m *Metrics) Archived(segments int, bytes int64) {
+// SegmentsCopied counts the segments and bytes committed to tables.
+func (m *Metrics) SegmentsCopied(segments int, bytes int64) {
 	m.archive.segments.Add(float64(segments))
 	m.archive.bytes.Add(float64(bytes))
 }
 
-// ArchiveTruncated counts a table truncation after the table diverged from its log.
-func (m *Metrics) ArchiveTruncated(offsets int64) {
+// TableTruncated counts a table truncation after the table diverged from its log.
+func (m *Metrics) TableTruncated(offsets int64) {
 	m.archive.truncations.Inc()
 	m.archive.truncated.Add(float64(offsets))
 }
 
-// ArchiveFailed counts a failed copy, which will be retried.
-func (m *Metrics) ArchiveFailed(operation string) {
+// CopyFailed counts a failed copy, which will be retried.
+func (m *Metrics) CopyFailed(operation string) {
 	m.archive.failures.WithLabelValues(operation).Inc()
 }
 
-// ArchiveLag records how far each table is behind its topic. Topics beyond MaxTopics share one series, with the sum of
+// CopyLag records how far each table is behind its topic. Topics beyond MaxTopics share one series, with the sum of
 // their segments and the greatest age.
-func (m *Metrics) ArchiveLag(segments map[string]int64, oldest map[string]time.Duration) {
+func (m *Metrics) CopyLag(segments map[string]int64, oldest map[string]time.Duration) {
 	a := &m.archive
 	a.reset()
 	others := 0.0

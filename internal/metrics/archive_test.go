@@ -9,11 +9,11 @@ import (
 
 func TestScrapeShowsArchiveMetrics(t *testing.T) {
 	m := New(full())
-	m.FileArchived(time.Second, nil)
-	m.FileArchived(time.Second, errors.New("no store"))
-	m.Archived(3, 1000)
-	m.ArchiveFailed("copy")
-	m.ArchiveLag(map[string]int64{"a": 2, "b": 0, "c": 1, "d": 4}, map[string]time.Duration{
+	m.FileCopied(time.Second, nil)
+	m.FileCopied(time.Second, errors.New("no store"))
+	m.SegmentsCopied(3, 1000)
+	m.CopyFailed("copy")
+	m.CopyLag(map[string]int64{"a": 2, "b": 0, "c": 1, "d": 4}, map[string]time.Duration{
 		"a": time.Minute, "c": time.Second, "d": time.Hour,
 	})
 	got := scrape(t, m)
@@ -35,7 +35,7 @@ func TestScrapeShowsArchiveMetrics(t *testing.T) {
 			t.Errorf("no line %s", want)
 		}
 	}
-	m.ArchiveLag(map[string]int64{"b": 1}, nil)
+	m.CopyLag(map[string]int64{"b": 1}, nil)
 	if got := scrape(t, m); strings.Contains(got, `korvet_storage_archive_lag_segments{topic="a"}`) {
 		t.Error("a topic that is gone is shown")
 	}

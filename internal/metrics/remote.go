@@ -70,8 +70,8 @@ func newRemote(m *Metrics, maxTopics int) remote {
 // RemoteBytes records the size of each topic's table. Topics beyond MaxTopics share one series.
 func (m *Metrics) RemoteBytes(byTopic map[string]int64) { m.remote.byTopic(m.remote.bytes, byTopic) }
 
-// ArchiveLagOffsets records how many offsets each topic's table is behind its log.
-func (m *Metrics) ArchiveLagOffsets(byTopic map[string]int64) {
+// CopyLagOffsets records how many offsets each topic's table is behind its log.
+func (m *Metrics) CopyLagOffsets(byTopic map[string]int64) {
 	m.remote.byTopic(m.remote.lagOffsets, byTopic)
 }
 

@@ -10,7 +10,7 @@ import (
 func TestScrapeShowsTheRemoteTier(t *testing.T) {
 	m := New(full())
 	m.RemoteBytes(map[string]int64{"a": 1, "b": 2, "c": 3, "d": 4})
-	m.ArchiveLagOffsets(map[string]int64{"a": 7})
+	m.CopyLagOffsets(map[string]int64{"a": 7})
 	m.StoreRequest("read", 100, time.Millisecond, "")
 	m.StoreRequest("read", 0, time.Millisecond, "not_found")
 	m.StoreRequest("write", 50, time.Millisecond, "denied")
@@ -55,7 +55,7 @@ func TestRemoteSeriesOfTopicsVanish(t *testing.T) {
 	if got := scrape(t, m); strings.Contains(got, `korvet_storage_remote_bytes{topic="a"}`) {
 		t.Error("a topic that is gone is shown")
 	}
-	m.ArchiveLagOffsets(map[string]int64{"b": 2})
+	m.CopyLagOffsets(map[string]int64{"b": 2})
 	m.WorkerLeads(false)
 	if got := scrape(t, m); strings.Contains(got, `topic="b"`) {
 		t.Error("a process without the lease shows topics")

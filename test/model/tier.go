@@ -126,15 +126,15 @@ func (w *world) leaving() bool {
 }
 
 // Failures of copies and maintenance are logged, so these observers ignore them.
-func (d *counters) FileArchived(time.Duration, error)                     {}
-func (d *counters) Archived(segments int, _ int64)                        { d.archived.Add(int64(segments)) }
-func (d *counters) ArchiveTruncated(int64)                                {}
-func (d *counters) ValuesUnfit(string, int64)                             {}
-func (d *counters) ArchiveFailed(string)                                  {}
-func (d *counters) ArchiveLag(map[string]int64, map[string]time.Duration) {}
-func (d *counters) ArchiveLagOffsets(map[string]int64)                    {}
-func (d *counters) TablesKept(_, _, _, _ map[string]int64)                {}
-func (d *counters) UpkeepFailed(string)                                   {}
+func (d *counters) FileCopied(time.Duration, error)                    {}
+func (d *counters) SegmentsCopied(segments int, _ int64)               { d.archived.Add(int64(segments)) }
+func (d *counters) TableTruncated(int64)                               {}
+func (d *counters) ValuesUnfit(string, int64)                          {}
+func (d *counters) CopyFailed(string)                                  {}
+func (d *counters) CopyLag(map[string]int64, map[string]time.Duration) {}
+func (d *counters) CopyLagOffsets(map[string]int64)                    {}
+func (d *counters) TablesKept(_, _, _, _ map[string]int64)             {}
+func (d *counters) UpkeepFailed(string)                                {}
 func (d *counters) UpkeepDone(operation string, n int) {
 	counts, _ := d.upkeep.LoadOrStore(operation, new(atomic.Int64))
 	counts.(*atomic.Int64).Add(int64(n))

@@ -119,7 +119,7 @@ func (c *copyScheduler) runRound(ctx context.Context, taken []runningJob[copying
 		tasks[i] = &copying.Task{Context: p.ctx, Job: &p.job}
 	}
 	if t := tasks[0]; t.Job.Shared {
-		c.copier().Reconcile(ctx, tasks)
+		c.copier().CopyShared(ctx, tasks)
 	} else {
 		t.More, t.Err = c.copier().Copy(t.Context, t.Job)
 	}

@@ -85,13 +85,13 @@ func (w workload) fill(b *testing.B, client rueidis.Client, keys redisstream.Key
 
 type ignored struct{}
 
-func (ignored) FileArchived(time.Duration, error)                     {}
-func (ignored) ArchiveTruncated(int64)                                {}
-func (ignored) ValuesUnfit(string, int64)                             {}
-func (ignored) Archived(int, int64)                                   {}
-func (ignored) ArchiveFailed(string)                                  {}
-func (ignored) ArchiveLag(map[string]int64, map[string]time.Duration) {}
-func (ignored) ArchiveLagOffsets(map[string]int64)                    {}
+func (ignored) FileCopied(time.Duration, error)                    {}
+func (ignored) TableTruncated(int64)                               {}
+func (ignored) ValuesUnfit(string, int64)                          {}
+func (ignored) SegmentsCopied(int, int64)                          {}
+func (ignored) CopyFailed(string)                                  {}
+func (ignored) CopyLag(map[string]int64, map[string]time.Duration) {}
+func (ignored) CopyLagOffsets(map[string]int64)                    {}
 
 // BenchmarkCopy copies a sealed segment of records of 100 bytes from each partition into a table.
 func BenchmarkCopy(b *testing.B) {

@@ -98,7 +98,7 @@ func (c *Copier) reportCommitted(ctx context.Context, j *Job, files []tables.Add
 			}
 		}
 	}
-	c.Observer.Archived(segments, bytes)
+	c.Observer.SegmentsCopied(segments, bytes)
 	c.emit(ctx, j.fence(), events...)
 }
 

@@ -116,21 +116,21 @@ func (s Settings) Topics() int { return topicsPerThread*max(0, s.Threads-1) + 1 
 
 // Observer receives the copier's metrics. Its methods must not block.
 type Observer interface {
-	// FileArchived reports how long it took to read, encode and upload a data file, and the error if that failed.
-	FileArchived(took time.Duration, err error)
-	// Archived counts the sealed segments whose last record a commit added, and the bytes of its data files.
-	Archived(segments int, bytes int64)
-	// ArchiveTruncated reports that a partition was truncated in its table, by a number of offsets.
-	ArchiveTruncated(offsets int64)
+	// FileCopied reports how long it took to read, encode and upload a data file, and the error if that failed.
+	FileCopied(took time.Duration, err error)
+	// SegmentsCopied counts the sealed segments whose last record a commit added, and the bytes of its data files.
+	SegmentsCopied(segments int, bytes int64)
+	// TableTruncated reports that a partition was truncated in its table, by a number of offsets.
+	TableTruncated(offsets int64)
 	// ValuesUnfit counts committed values that no typed column holds.
 	ValuesUnfit(topic string, n int64)
-	// ArchiveFailed counts a failure that will be retried. operation is table, copy, decode or commit.
-	ArchiveFailed(operation string)
-	// ArchiveLag reports, by topic, the number of sealed segments that are not yet in the table, and the time since the
+	// CopyFailed counts a failure that will be retried. operation is table, copy, decode or commit.
+	CopyFailed(operation string)
+	// CopyLag reports, by topic, the number of sealed segments that are not yet in the table, and the time since the
 	// last append to the oldest of them.
-	ArchiveLag(segments map[string]int64, oldest map[string]time.Duration)
-	// ArchiveLagOffsets reports, by topic, the number of offsets between the table's ends and the log ends.
-	ArchiveLagOffsets(offsets map[string]int64)
+	CopyLag(segments map[string]int64, oldest map[string]time.Duration)
+	// CopyLagOffsets reports, by topic, the number of offsets between the table's ends and the log ends.
+	CopyLagOffsets(offsets map[string]int64)
 }
 
 // Dependencies holds the components that a Copier uses.
@@ -193,7 +193,7 @@ func New(d Dependencies) *Copier {
 type Job struct {
 	Topic   *metadata.Topic
 	Targets []tick.Target // its existing partitions
-	// Shared is set if the logs may hold references, which only Reconcile copies.
+	// Shared is set if the logs may hold references, which only CopyShared copies.
 	Shared bool
 	// Urgent is set under memory pressure, and overrides remote.copy.lag.ms and remote.copy.lag.bytes.
 	Urgent bool

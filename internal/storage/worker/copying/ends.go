@@ -78,8 +78,8 @@ func (c *Copier) Lag(jobs []Job) {
 		offsets[j.Topic.Name] = topicOffsets
 		oldest[j.Topic.Name] = topicOldest
 	}
-	c.Observer.ArchiveLag(segments, oldest)
-	c.Observer.ArchiveLagOffsets(offsets)
+	c.Observer.CopyLag(segments, oldest)
+	c.Observer.CopyLagOffsets(offsets)
 	c.Keys.Retain(func(topicID string) bool { return compacted[topicID] })
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -91,7 +91,7 @@ func (c *Copier) Lag(jobs []Job) {
 }
 
 // Disabled reports whether a topic gets no more rounds: its copying is turned off, its table has been compared with its
-// logs, and no references are left to reconcile.
+// logs, and no references are left to copy.
 func (c *Copier) Disabled(j *Job) bool {
 	return j.Topic.Config.RemoteCopyDisable && c.allVerified(j) &&
 		!slices.ContainsFunc(j.Targets, func(t tick.Target) bool {

@@ -87,7 +87,7 @@ func (p *partitionCopy) copyFile(ctx context.Context) (*copied, error) {
 	began := c.now()
 	f := &fileWriter{reader: p.reader, values: p.values, target: c.Settings().TargetFileBytes}
 	bytes, err := p.upload(ctx, f, location)
-	c.Observer.FileArchived(c.now().Sub(began), err)
+	c.Observer.FileCopied(c.now().Sub(began), err)
 	if err != nil {
 		return nil, fmt.Errorf("copy to %s: %w", location, err)
 	}

@@ -144,7 +144,7 @@ func (c *Copier) recordTieredEnds(
 			failed = fmt.Errorf("%w: the table ends at %d, the tiered end in Redis is %d",
 				failed, state.Ends[t.Ref.Partition], t.Status.TieredEnd)
 			problems = append(problems, t.Wrap(failed))
-			c.Observer.ArchiveFailed("table")
+			c.Observer.CopyFailed("table")
 		case !errors.Is(failed, redisstream.ErrDeleted):
 			kept = append(kept, t)
 			err = cmp.Or(err, failed)

@@ -78,7 +78,7 @@ func (c *Copier) failed(ctx context.Context, operation string, err error) error 
 		err = errors.New(err.Error())
 	}
 	if !tick.Ends(err) {
-		c.Observer.ArchiveFailed(operation)
+		c.Observer.CopyFailed(operation)
 	}
 	return err
 }

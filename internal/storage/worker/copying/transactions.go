@@ -72,7 +72,7 @@ func (c *Copier) limitToStable(j *Job, plans map[int32]copyPlan) {
 }
 
 // stableHead returns the part of a segment below the last stable offset, if that has offsets from an offset on and the
-// transaction has outlasted the segment for a while. References are only reconciled by whole segments.
+// transaction has outlasted the segment for a while. References are only copied by whole segments.
 func stableHead(t *tick.Target, from int64, seg redisstream.Segment) (head redisstream.Segment, ok bool) {
 	offset, _ := t.Status.LastStable()
 	outlasted := t.Status.Now >= seg.LastMs+justSealedMs

@@ -74,7 +74,7 @@ func (c *Copier) truncateDiverged(
 		case at < end && at == t.End() && !ledSince:
 			problems = append(problems, t.Wrap(fmt.Errorf("%w: the log ends at %d, the table at %d",
 				errRewound, at, end)))
-			c.Observer.ArchiveFailed("table")
+			c.Observer.CopyFailed("table")
 			return true
 		case at < min(end, state.CompactedEnd(p)):
 			cuts[p] = tables.Cut{At: at, End: t.Status.LocalStart, Epochs: log, Start: t.Status.LogStart}
@@ -157,7 +157,7 @@ func (tr truncation) run(ctx context.Context, state *tables.State) (*tables.Stat
 		return nil, fmt.Errorf("truncation reverted: %w", err)
 	}
 	for p, cut := range tr.cuts {
-		c.Observer.ArchiveTruncated(state.Ends[p] - cut.At)
+		c.Observer.TableTruncated(state.Ends[p] - cut.At)
 		c.Log.Warn("redis lost records that were already copied, and their offsets were reused: "+
 			"the table was truncated",
 			"topic", j.Topic.Name, "partition", p, "offset", cut.At, "end_before", state.Ends[p], "end", after.Ends[p])

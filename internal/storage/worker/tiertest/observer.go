@@ -34,18 +34,18 @@ type Observer struct {
 	Oldest   map[string]time.Duration
 }
 
-func (o *Observer) change(f func())                   { o.mu.Lock(); defer o.mu.Unlock(); f() }
-func (o *Observer) FileArchived(time.Duration, error) { o.change(func() { o.Files++ }) }
-func (o *Observer) Archived(n int, bytes int64) {
+func (o *Observer) change(f func())                 { o.mu.Lock(); defer o.mu.Unlock(); f() }
+func (o *Observer) FileCopied(time.Duration, error) { o.change(func() { o.Files++ }) }
+func (o *Observer) SegmentsCopied(n int, bytes int64) {
 	o.change(func() { o.Segments += n; o.Bytes += bytes })
 }
-func (o *Observer) ArchiveFailed(operation string) { o.change(func() { o.Failures[operation]++ }) }
-func (o *Observer) ValuesUnfit(_ string, n int64)  { o.change(func() { o.Unfit += n }) }
-func (o *Observer) ArchiveTruncated(n int64)       { o.change(func() { o.Cut += n }) }
-func (o *Observer) ArchiveLag(segments map[string]int64, oldest map[string]time.Duration) {
+func (o *Observer) CopyFailed(operation string)   { o.change(func() { o.Failures[operation]++ }) }
+func (o *Observer) ValuesUnfit(_ string, n int64) { o.change(func() { o.Unfit += n }) }
+func (o *Observer) TableTruncated(n int64)        { o.change(func() { o.Cut += n }) }
+func (o *Observer) CopyLag(segments map[string]int64, oldest map[string]time.Duration) {
 	o.change(func() { o.Lag, o.Oldest = segments, oldest })
 }
 
-func (o *Observer) ArchiveLagOffsets(offsets map[string]int64) {
+func (o *Observer) CopyLagOffsets(offsets map[string]int64) {
 	o.change(func() { o.Offsets = offsets })
 }

@@ -24,7 +24,7 @@ const (
 	stuckRank = 1 << 62
 )
 
-// Task is one topic's part in a round of Reconcile.
+// Task is one topic's part in a round of CopyShared.
 type Task struct {
 	Context context.Context // ends this topic's part
 	Job     *Job
@@ -35,9 +35,9 @@ type Task struct {
 	round *round
 }
 
-// Reconcile makes one round over topics whose logs refer to L0 objects. It is Copy for each of them, except that they
+// CopyShared makes one round over topics whose logs refer to L0 objects. It is Copy for each of them, except that they
 // share one download of each object. See docs/adr/reconciler.md.
-func (c *Copier) Reconcile(ctx context.Context, tasks []*Task) {
+func (c *Copier) CopyShared(ctx context.Context, tasks []*Task) {
 	round := &sharedRound{copier: c, tasks: tasks}
 	round.prepare()
 	if len(round.tasks) > 0 {

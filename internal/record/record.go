@@ -34,7 +34,8 @@ const AppendTimeHeader = "korvet.log.append.timestamp.ms"
 func WithAppendTime(dst, headers []byte, ms int64) []byte {
 	count, n := binary.Varint(headers)
 	if n <= 0 || count < 0 {
-		headers, count, n = nil, 0, 0
+		headers = nil
+		count, n = 0, 0
 	}
 	dst = append(binary.AppendVarint(dst, count+1), headers[n:]...)
 	var text [20]byte

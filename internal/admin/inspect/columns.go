@@ -38,7 +38,8 @@ func (t *Table) Columns() []Column {
 	}
 	for _, f := range t.found.State.Schema().Fields() {
 		c := typed[f.ID]
-		c.ID, c.Name, c.Type = f.ID, f.Name, f.Type.Type()
+		c.ID, c.Name = f.ID, f.Name
+		c.Type = f.Type.Type()
 		if full := jsoncolumns.TypeName(f.Type); c.Role != "" && full != c.Type {
 			c.FullType = full
 		}
@@ -52,12 +53,15 @@ func (t *Table) Backfill() (b Backfill) {
 	if t.files == nil {
 		return b
 	}
-	columns, untypedUntil := t.found.State.Columns(jsoncolumns.Limits{}).Columns(), t.found.State.UntypedUntil()
+	columns := t.found.State.Columns(jsoncolumns.Limits{}).Columns()
+	untypedUntil := t.found.State.UntypedUntil()
 	refills := t.found.State.Refills()
 	for _, list := range t.files.Data {
 		for _, f := range list {
 			if f.Outdated() || f.NeedsBackfill(columns, untypedUntil) || refills.Needs(&f) {
-				b.Files, b.Rows, b.Bytes = b.Files+1, b.Rows+f.Rows, b.Bytes+f.Bytes
+				b.Files++
+				b.Rows += f.Rows
+				b.Bytes += f.Bytes
 			}
 		}
 	}

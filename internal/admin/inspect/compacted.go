@@ -3,8 +3,6 @@ package inspect
 import (
 	"context"
 	"fmt"
-
-	"github.com/korvet-io/korvet/internal/iceberg/tables"
 )
 
 // Compaction describes the table of a compacted topic.
@@ -64,11 +62,13 @@ func (v *verification) compacted(ctx context.Context) error {
 
 // skipCompacted passes the offsets up to to that compaction may have left without rows.
 func (v *verification) skipCompacted(ctx context.Context, to int64) error {
-	if to = min(to, v.table.found.State.CompactedEnd(v.part.Partition)); v.next >= to {
+	to = min(to, v.table.found.State.CompactedEnd(v.part.Partition))
+	if v.next >= to {
 		return nil
 	}
 	v.report.Compacted += to - v.next
-	if v.next = to; v.log == nil {
+	v.next = to
+	if v.log == nil {
 		return nil
 	}
 	_, err := v.log.skip(ctx, to)
@@ -76,12 +76,13 @@ func (v *verification) skipCompacted(ctx context.Context, to int64) error {
 }
 
 // readFiles lists the table's data files and hidden files.
-func (t *Table) readFiles(ctx context.Context) (err error) {
-	var files *tables.Files
-	if files, err = t.found.Open.Files(ctx, t.found.State); err != nil {
+func (t *Table) readFiles(ctx context.Context) error {
+	files, err := t.found.Open.Files(ctx, t.found.State)
+	if err != nil {
 		return err
 	}
-	if t.hidden, err = t.found.Open.Hidden(ctx, t.found.State); err == nil {
+	t.hidden, err = t.found.Open.Hidden(ctx, t.found.State)
+	if err == nil {
 		t.files = files
 	}
 	return err

@@ -136,7 +136,8 @@ func (s *Source) readRegistry(ctx context.Context) (*registry, error) {
 		return known, nil
 	}
 	var err error
-	if known.remains, err = s.Metadata.ReadState(ctx); err != nil {
+	known.remains, err = s.Metadata.ReadState(ctx)
+	if err != nil {
 		return nil, err
 	}
 	for _, t := range known.remains.Tables {
@@ -162,8 +163,12 @@ func (s *Source) table(ctx context.Context, f *remote.Found, known *registry, re
 	if topic := known.remains.Topics[t.Topic]; topic != nil && topic.ID == t.TopicID {
 		t.topic = topic
 	}
-	t.Version, t.MetadataBytes, t.UpdatedMs = f.About.Version, f.About.Bytes, f.About.UpdatedMs
-	t.Snapshots, t.Snapshot, t.Fence = f.About.Snapshots, f.State.Snapshot(), f.State.Fence
+	t.Version = f.About.Version
+	t.MetadataBytes = f.About.Bytes
+	t.UpdatedMs = f.About.UpdatedMs
+	t.Snapshots = f.About.Snapshots
+	t.Snapshot = f.State.Snapshot()
+	t.Fence = f.State.Fence
 	if err := t.readFiles(ctx); err != nil {
 		t.damaged(err)
 		return t
@@ -175,13 +180,17 @@ func (s *Source) table(ctx context.Context, f *remote.Found, known *registry, re
 	}
 	for partition := range count {
 		p := partOf(partition, f.State.Ends[partition], t.files.Data[partition])
-		if p.Start = f.State.Starts[partition]; p.Files > 0 {
-			p.First, p.Rows = min(max(p.First, p.Start), p.Last), p.Rows-t.files.Trimmed(partition)
+		p.Start = f.State.Starts[partition]
+		if p.Files > 0 {
+			p.First = min(max(p.First, p.Start), p.Last)
+			p.Rows -= t.files.Trimmed(partition)
 		}
 		t.Partitions = append(t.Partitions, p)
 	}
 	for _, p := range t.Partitions {
-		t.Files, t.Rows, t.Bytes = t.Files+p.Files, t.Rows+p.Rows, t.Bytes+p.Bytes
+		t.Files += p.Files
+		t.Rows += p.Rows
+		t.Bytes += p.Bytes
 	}
 	t.addCompaction()
 	return t

@@ -21,7 +21,8 @@ type Live struct {
 // Table describes a topic's table, without the partitions' Log. A failure is reported in its Problem.
 func (l *Live) Table(ctx context.Context, entry metadata.Table, topic *metadata.Topic) *Table {
 	f := &remote.Found{Table: entry, Open: l.Tier.Table(entry)}
-	if f.State, f.Err = f.Open.State(ctx); f.Err == nil {
+	f.State, f.Err = f.Open.State(ctx)
+	if f.Err == nil {
 		f.About, f.Err = f.State.About()
 	}
 	known := &registry{remains: &metadata.StoredState{Topics: map[string]*metadata.Topic{topic.Name: topic}}}
@@ -90,20 +91,23 @@ func (l *Live) Usage(
 	if err != nil {
 		return nil, err
 	}
-	all, i := map[string][]Usage{}, 0
+	all := map[string][]Usage{}
+	i := 0
 	for _, t := range topics {
 		for p := first; p < min(t.Partitions, first+count); p++ {
-			u, g := Usage{Partition: p}, &statuses[i]
-			part := Part{End: g.TieredEnd}
+			status := &statuses[i]
+			part := Part{End: status.TieredEnd}
 			if table := tables[t.Name]; table != nil && int(p) < len(table.Partitions) {
 				part = table.Partitions[p]
 			}
-			log := logOf(g, part.End, weights[i], hexID(t.ID))
-			if u.Range, u.Problem = (Range{log.Start, log.End}), log.Problem; log.End > 0 {
-				u.addSegments(g, weights[i])
+			log := logOf(status, part.End, weights[i], hexID(t.ID))
+			u := Usage{Partition: p, Range: Range{log.Start, log.End}, Problem: log.Problem}
+			if log.End > 0 {
+				u.addSegments(status, weights[i])
 				u.Table.add(log.Start, min(part.End, log.End))
 			}
-			if u.Table.Bytes = part.Bytes; t.Config.RemoteStorage {
+			u.Table.Bytes = part.Bytes
+			if t.Config.RemoteStorage {
 				u.Lag, u.LagMs = log.Lag, log.LagMs
 			}
 			all[t.Name] = append(all[t.Name], u)
@@ -114,8 +118,8 @@ func (l *Live) Usage(
 }
 
 // addSegments counts a segment as L0 if it has any reference.
-func (u *Usage) addSegments(g *redisstream.PartitionStatus, openBytes int64) {
-	next := max(g.LogStart, g.LocalStart)
+func (u *Usage) addSegments(status *redisstream.PartitionStatus, openBytes int64) {
+	next := max(status.LogStart, status.LocalStart)
 	add := func(end, bytes, referenced int64) {
 		tier := &u.Redis
 		if referenced > 0 {
@@ -123,10 +127,12 @@ func (u *Usage) addSegments(g *redisstream.PartitionStatus, openBytes int64) {
 		}
 		end = max(next, end)
 		tier.add(next, end)
-		next, u.Redis.Bytes, u.L0.Bytes = end, u.Redis.Bytes+max(0, bytes), u.L0.Bytes+referenced
+		u.Redis.Bytes += max(0, bytes)
+		u.L0.Bytes += referenced
+		next = end
 	}
-	for _, s := range g.Segments {
+	for _, s := range status.Segments {
 		add(s.Last+1, s.Bytes, s.Referenced)
 	}
-	add(u.End, openBytes, g.Referenced)
+	add(u.End, openBytes, status.Referenced)
 }

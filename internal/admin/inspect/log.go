@@ -23,7 +23,7 @@ type Log struct {
 	Problem    string `json:"problem,omitempty"`
 	// These are set for a partition that has used the shared layout.
 	LastReconciled *int64 `json:"last_reconciled_offset,omitempty"` // -1: none
-	L0Bytes        *int64 `json:"l0_bytes,omitempty"`               // of the unreconciled batches
+	L0Bytes        *int64 `json:"l0_bytes,omitempty"`               // of the batches that are not yet copied
 }
 
 // addLogs sets the Log of each partition whose topic exists.
@@ -86,11 +86,11 @@ func measure(
 // openNodes is how many nodes of an open segment are sampled to estimate its size.
 const openNodes = 1000
 
-func logOf(g *redisstream.PartitionStatus, tableEnd, openBytes int64, topicID string) *Log {
-	if g.Err != nil {
-		return &Log{Problem: g.Err.Error()}
+func logOf(status *redisstream.PartitionStatus, tableEnd, openBytes int64, topicID string) *Log {
+	if status.Err != nil {
+		return &Log{Problem: status.Err.Error()}
 	}
-	if g.TopicID != topicID { // this topic incarnation has no writes, or Redis lost them
+	if status.TopicID != topicID { // this topic incarnation has no writes, or Redis lost them
 		l := &Log{}
 		if tableEnd > 0 {
 			l.Problem = "Redis has no data for this partition: restore it with korvet recover"
@@ -98,21 +98,22 @@ func logOf(g *redisstream.PartitionStatus, tableEnd, openBytes int64, topicID st
 		return l
 	}
 	l := &Log{
-		Start: g.LogStart, LocalStart: g.LocalStart, TieredEnd: g.TieredEnd, End: redisstream.EndOffset(g.LastSeq),
+		Start: status.LogStart, LocalStart: status.LocalStart, TieredEnd: status.TieredEnd,
+		End: redisstream.EndOffset(status.LastSeq),
 	}
-	if l.Lag = l.End - max(tableEnd, l.Start); l.Lag < 0 {
+	if l.End < max(tableEnd, l.Start) {
 		l.Problem = "the table is ahead of the log: Redis lost the end of it"
 	}
-	backlog := g.Backlog(tableEnd)
+	backlog := status.Backlog(tableEnd)
 	l.Lag, l.LagMs = backlog.Offsets, backlog.Age.Milliseconds()
-	for _, seg := range g.SegmentsFrom(max(tableEnd, l.Start)) {
+	for _, seg := range status.SegmentsFrom(max(tableEnd, l.Start)) {
 		l.Sealed++
 		l.LagBytes += max(seg.Bytes, 0)
 	}
-	if g.Length > 0 && l.Lag > 0 {
+	if status.Length > 0 && l.Lag > 0 {
 		l.LagBytes += openBytes
 	}
-	if g.Layout == record.SharedLayout {
+	if status.Layout == record.SharedLayout {
 		l.LastReconciled, l.L0Bytes = &backlog.LastReconciled, &backlog.L0Bytes
 	}
 	return l

@@ -29,7 +29,8 @@ func (l *Live) Expired(ctx context.Context, topic *metadata.Topic, table *Table,
 		cutoff := max(0, int64(s.Now)-ageMs)
 		if s.LogStart < s.LocalStart && table != nil && table.files != nil {
 			offset, found := firstAppendedAt(table.files.Data[int32(p)], cutoff)
-			if offsets[p] = offset; found && offset < s.LocalStart {
+			if found && offset < s.LocalStart {
+				offsets[p] = offset
 				continue
 			}
 		}
@@ -44,7 +45,9 @@ func (l *Live) Expired(ctx context.Context, topic *metadata.Topic, table *Table,
 		if err != nil {
 			return nil, fmt.Errorf("partition %d: %w", p, err)
 		}
-		if offsets[p] = int64(id.Seq); !found {
+		if found {
+			offsets[p] = int64(id.Seq)
+		} else {
 			offsets[p] = int64(s.LastSeq + 1) // wraps to 0 in an empty log
 		}
 	}

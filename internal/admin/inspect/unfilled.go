@@ -73,10 +73,12 @@ func (t *Table) Unfilled() []Unfilled {
 		if n == 0 {
 			continue
 		}
-		e, records, lacking := explanations[reason], "records have", "no columns"
+		e := explanations[reason]
+		records := "records have"
 		if n == 1 {
 			records = "record has"
 		}
+		lacking := "no columns"
 		if strings.HasPrefix(e.reason, "key_") {
 			lacking = "no decoded_key"
 		}

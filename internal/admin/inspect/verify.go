@@ -329,7 +329,8 @@ func (v *verification) skipTo(ctx context.Context, to int64, cause string, liste
 		}
 	}
 	if listed && v.table.found.State.Transactional() && (cause == CauseNever || cause == CauseUnknown) {
-		if cause == CauseNever || v.log != nil && from >= v.log.from {
+		checkedInRedis := v.log != nil && from >= v.log.from
+		if cause == CauseNever || checkedInRedis {
 			v.report.Omitted += to - from
 			return nil
 		}

@@ -84,16 +84,17 @@ func (b *Builder) Put(r *record.Record) bool {
 }
 
 func (b *Builder) begin(r *record.Record) {
-	b.baseOffset, b.baseTimestamp, b.maxTimestamp = r.Offset, r.Timestamp, r.Timestamp
+	b.baseOffset = r.Offset
+	b.baseTimestamp, b.maxTimestamp = r.Timestamp, r.Timestamp
 	b.dst = slices.Grow(b.dst, HeaderSize)[:b.start+HeaderSize]
 }
 
 // fits reports whether another record of size bytes can be added. A batch with a negative base timestamp takes no other
 // timestamps, because Sarama treats a negative base as absent and would count the deltas from the year 1.
 func (b *Builder) fits(offsetDelta, timestampDelta int64, size int) bool {
-	return offsetDelta <= math.MaxInt32 &&
-		b.Len()+size <= b.opt.MaxBytes &&
-		(timestampDelta == 0 || !b.opt.LogAppendTime && b.baseTimestamp >= 0)
+	timestampsMayDiffer := !b.opt.LogAppendTime && b.baseTimestamp >= 0
+	timestampFits := timestampDelta == 0 || timestampsMayDiffer
+	return offsetDelta <= math.MaxInt32 && b.Len()+size <= b.opt.MaxBytes && timestampFits
 }
 
 func fieldSize(field []byte) int {

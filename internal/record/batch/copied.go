@@ -44,7 +44,7 @@ func (b *Batch) checkCopiedRecords(h Header) error {
 		return err
 	}
 	if h.LogAppendTime {
-		b.MinTimestamp, b.MaxTimestamp, b.appended = h.MaxTimestamp, h.MaxTimestamp, true
+		b.setAppendTime(h.MaxTimestamp)
 	}
 	if b.Holes > 0 {
 		c, r := b.Cursor(), record.Record{}

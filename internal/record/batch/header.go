@@ -110,8 +110,14 @@ func Stamp(raw []byte, baseOffset int64, leaderEpoch int32) {
 // StampAppendTime makes ms the timestamp of every record (message.timestamp.type=LogAppendTime). It changes Raw in
 // place and recomputes the CRC.
 func (b *Batch) StampAppendTime(ms int64) {
-	b.MinTimestamp, b.MaxTimestamp, b.appended = ms, ms, true
+	b.setAppendTime(ms)
 	StampAppendTime(b.Raw, ms)
+}
+
+// setAppendTime makes cursors give every record the timestamp ms.
+func (b *Batch) setAppendTime(ms int64) {
+	b.MinTimestamp, b.MaxTimestamp = ms, ms
+	b.appended = true
 }
 
 // StampAppendTime is Batch.StampAppendTime for the bytes of a batch.

@@ -160,7 +160,8 @@ func (c *converter) readMessage(set []byte) (message, error) {
 	}
 	m.codec = Codec(set[atMessageAttributes] & codecMask)
 	var ok bool
-	if m.key, m.value, ok = readKeyAndValue(set[body:]); !ok {
+	m.key, m.value, ok = readKeyAndValue(set[body:])
+	if !ok {
 		return message{}, invalidRecord(c.index(), "key and value do not fit the message")
 	}
 	return m, nil
@@ -168,7 +169,8 @@ func (c *converter) readMessage(set []byte) (message, error) {
 
 // readKeyAndValue reads the end of a message: two fields, each after its length; length -1 is null.
 func readKeyAndValue(b []byte) (key, value []byte, ok bool) {
-	if key, b, ok = cutField(b); !ok {
+	key, b, ok = cutField(b)
+	if !ok {
 		return nil, nil, false
 	}
 	value, b, ok = cutField(b)

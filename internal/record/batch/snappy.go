@@ -43,7 +43,8 @@ func unsnappy(dst, src []byte, limit int) ([]byte, error) {
 			return nil, errSnappy
 		}
 		var err error
-		if dst, err = appendSnappyBlock(dst, src[:size], limit); err != nil {
+		dst, err = appendSnappyBlock(dst, src[:size], limit)
+		if err != nil {
 			return nil, err
 		}
 		src = src[size:]

@@ -50,7 +50,7 @@ func openStored(raw []byte, anyHeaderKey bool) (*Batch, error) {
 		return nil, err
 	}
 	if h.LogAppendTime {
-		b.MinTimestamp, b.MaxTimestamp, b.appended = h.MaxTimestamp, h.MaxTimestamp, true
+		b.setAppendTime(h.MaxTimestamp)
 	}
 	return b, nil
 }
@@ -60,20 +60,22 @@ func openStored(raw []byte, anyHeaderKey bool) (*Batch, error) {
 func (b *Batch) Filter(keep func(*record.Record) bool) (raw []byte, kept int32) {
 	records := newBuffer()
 	defer records.release()
-	c, r, largest := b.Cursor(), record.Record{}, b.MinTimestamp
+	largest := b.MinTimestamp
+	c := b.Cursor()
+	var r record.Record
 	for rest := c.records; c.Next(&r); rest = c.records {
 		if keep(&r) {
 			records.b = append(records.b, rest[:len(rest)-len(c.records)]...)
-			kept, largest = kept+1, max(largest, r.Timestamp)
+			kept++
+			largest = max(largest, r.Timestamp)
 		}
 	}
 	if kept == 0 || kept == b.Count {
 		return nil, kept
 	}
 	raw = b.Codec.compress(append(raw, b.Raw[:HeaderSize]...), records.b, DefaultLevel)
-	putInt32(raw, atLength, int32(len(raw)-lengthOverhead))
 	putInt64(raw, atMaxTimestamp, largest)
 	putInt32(raw, atCount, kept)
-	sealCRC(raw)
+	Seal(raw)
 	return raw, kept
 }

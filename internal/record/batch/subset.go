@@ -9,7 +9,8 @@ func HasSequence(header []byte) bool { return int32At(header, atBaseSequence) >=
 // AppendSubset appends a batch with those records of raw, up to offset last, that keep accepts. It appends nothing if
 // there are none. raw must be an uncompressed batch that this package made or accepted. keep is called in offset order.
 func AppendSubset(dst, raw []byte, last int64, keep func(offset int64) bool) []byte {
-	start, base := len(dst), int64At(raw, atBaseOffset)
+	start := len(dst)
+	base := int64At(raw, atBaseOffset)
 	dst = append(dst, raw[:HeaderSize]...)
 	var count, lastDelta int32
 	for rest := raw[HeaderSize:]; ; {
@@ -18,7 +19,8 @@ func AppendSubset(dst, raw []byte, last int64, keep func(offset int64) bool) []b
 			break
 		}
 		rec := rest[:at+size]
-		if _, at = readVarint64(rec, at+1); at < 0 { // the timestamp, after the attributes
+		_, at = readVarint64(rec, at+1) // the timestamp, after the attributes
+		if at < 0 {
 			break
 		}
 		delta, at := readVarint32(rec, at)
@@ -26,7 +28,9 @@ func AppendSubset(dst, raw []byte, last int64, keep func(offset int64) bool) []b
 			break
 		}
 		if keep(base + int64(delta)) {
-			dst, count, lastDelta = append(dst, rec...), count+1, int32(delta)
+			dst = append(dst, rec...)
+			count++
+			lastDelta = int32(delta)
 		}
 		rest = rest[len(rec):]
 	}
@@ -34,9 +38,8 @@ func AppendSubset(dst, raw []byte, last int64, keep func(offset int64) bool) []b
 		return dst[:start]
 	}
 	out := dst[start:]
-	putInt32(out, atLength, int32(len(out)-lengthOverhead))
 	putInt32(out, atLastOffsetDelta, lastDelta)
 	putInt32(out, atCount, count)
-	sealCRC(out)
+	Seal(out)
 	return dst
 }

@@ -14,8 +14,10 @@ const (
 // validateRecords validates b.records in one pass and sets the batch's timestamp range and null key count. Up to gaps
 // offsets may be missing between the records.
 func (b *Batch) validateRecords(gaps int) error {
-	recs, at, previous := b.records, 0, -1
-	b.MinTimestamp, b.MaxTimestamp, b.NullKeyCount = math.MaxInt64, math.MinInt64, 0
+	recs, at := b.records, 0
+	previous := -1 // the last record's offset delta
+	b.MinTimestamp, b.MaxTimestamp = math.MaxInt64, math.MinInt64
+	b.NullKeyCount = 0
 	for index := range b.Count {
 		size, start := readVarint32(recs, at)
 		if start < 0 || size < 0 || size > len(recs)-start {
@@ -59,7 +61,8 @@ func checkRecord(rec []byte, anyHeaderKey bool) (timestampDelta int64, offsetDel
 		return 0, 0, false, "its number of headers is wrong"
 	}
 	for ; headers > 0; headers-- {
-		if at, problem = checkHeader(rec, at, anyHeaderKey); problem != "" {
+		at, problem = checkHeader(rec, at, anyHeaderKey)
+		if problem != "" {
 			return 0, 0, false, problem
 		}
 	}
@@ -79,7 +82,8 @@ func checkHeader(rec []byte, at int, anyKey bool) (next int, problem string) {
 		return -1, "a header key is not UTF-8"
 	}
 	valueSize, at := readVarint32(rec, at)
-	if at = skip(rec, at, valueSize); at < 0 {
+	at = skip(rec, at, valueSize)
+	if at < 0 {
 		return -1, "a header does not fit the record"
 	}
 	return at, ""

@@ -82,7 +82,9 @@ func zstdBound(src []byte) int {
 func zstdFrameBound(blocks []byte) (bound, size int) {
 	for size+zstdBlockHeader <= len(blocks) {
 		head := int(blocks[size]) | int(blocks[size+1])<<8 | int(blocks[size+2])<<16
-		last, kind, n := head&1 != 0, head>>1&3, head>>3
+		last := head&1 != 0
+		kind := head >> 1 & 3
+		n := head >> 3
 		size += zstdBlockHeader
 		switch kind {
 		case zstdRaw:

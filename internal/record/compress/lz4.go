@@ -94,7 +94,8 @@ func decodeSimpleLZ4(dst, blocks []byte, limit int) ([]byte, error) {
 		}
 		at := len(dst)
 		var err error
-		if dst, err = appendLZ4Block(dst, blocks[:size], head&lz4Stored != 0, left); err != nil {
+		dst, err = appendLZ4Block(dst, blocks[:size], head&lz4Stored != 0, left)
+		if err != nil {
 			return nil, err
 		}
 		left -= len(dst) - at

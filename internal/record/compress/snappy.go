@@ -96,7 +96,8 @@ func appendSnappyChunk(dst, body []byte, kind byte, left int) ([]byte, error) {
 	size := len(data)
 	if kind == snappyCompressed {
 		var err error
-		if size, err = s2.DecodedLen(data); err != nil {
+		size, err = s2.DecodedLen(data)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -20,10 +20,12 @@ type nativeDictionary struct {
 
 // open loads the dictionary into libzstd and runs a round trip, because libzstd rejects a bad one only on first use.
 func (d *Dictionary) open() (err error) {
-	if d.native.enc, err = gozstd.NewCDictLevel(d.blob, zstdLevel); err != nil {
+	d.native.enc, err = gozstd.NewCDictLevel(d.blob, zstdLevel)
+	if err != nil {
 		return err
 	}
-	if d.native.dec, err = gozstd.NewDDict(d.blob); err != nil {
+	d.native.dec, err = gozstd.NewDDict(d.blob)
+	if err != nil {
 		return err
 	}
 	defer func() {

@@ -54,7 +54,8 @@ func appendZstd(dst, value []byte, d *Dictionary) []byte {
 	w, ok := pool.Get().(*zstd.Encoder)
 	if !ok {
 		var err error
-		if w, err = newZstdWriter(d); err != nil {
+		w, err = newZstdWriter(d)
+		if err != nil {
 			panic("compress: zstd encoder options: " + err.Error()) // they are constants; the dictionary is valid
 		}
 	}

@@ -154,12 +154,15 @@ type queue struct {
 }
 
 func (q *queue) push(e *entry) {
-	if e.queue, e.older = q, q.newest; q.newest == nil {
+	e.queue = q
+	e.older = q.newest
+	if q.newest == nil {
 		q.oldest = e
 	} else {
 		q.newest.newer = e
 	}
-	q.newest, q.bytes = e, q.bytes+e.cost()
+	q.newest = e
+	q.bytes += e.cost()
 }
 
 func (q *queue) remove(e *entry) {
@@ -173,5 +176,7 @@ func (q *queue) remove(e *entry) {
 	} else {
 		e.newer.older = e.older
 	}
-	e.queue, e.older, e.newer, q.bytes = nil, nil, nil, q.bytes-e.cost()
+	q.bytes -= e.cost()
+	e.queue = nil
+	e.older, e.newer = nil, nil
 }

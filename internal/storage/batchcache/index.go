@@ -34,13 +34,15 @@ func (x *index) holding(offset int64) *entry {
 func (x *index) insert(e *entry) bool {
 	at := len(x.entries)
 	if at > 0 && x.entries[at-1].next > e.from {
-		if at -= len(x.from(e.from)); x.entries[at].from < e.next {
+		at -= len(x.from(e.from))
+		if x.entries[at].from < e.next {
 			return false
 		}
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.entries, e.index = slices.Insert(x.entries, at, e), x
+	x.entries = slices.Insert(x.entries, at, e)
+	e.index = x
 	return true
 }
 

@@ -124,19 +124,23 @@ func (load *Load[E]) Finish(b *buffer.Buffer, next int64, aborts []redisstream.A
 	if i < 0 { // it was dropped meanwhile
 		return
 	}
-	if l.loads = slices.Delete(l.loads, i, i+1); b == nil || next <= load.From {
+	l.loads = slices.Delete(l.loads, i, i+1)
+	if b == nil || next <= load.From {
 		return
 	}
 	e := &entry{from: load.From, next: next, batches: b.Bytes(), buffer: b, aborts: aborts, cheap: load.cheap}
 	e.rebuilt = load.Rebuilt
 	to := &c.read
 	if load.slots > 0 { // a single large batch can exceed the slots that were reserved
-		to, e.slots = &c.ahead, max(load.slots, (len(e.batches)+SlotBytes-1)/SlotBytes)
+		to = &c.ahead
+		e.slots = max(load.slots, (len(e.batches)+SlotBytes-1)/SlotBytes)
 		e.expires = c.now() + c.settings.ReadAheadTTL
 	} else if e.cost() > c.limit() {
 		return
 	}
-	if x := l.indexLocked(load.encoding); x.insert(e) {
+	x := l.indexLocked(load.encoding)
+	inserted := x.insert(e)
+	if inserted {
 		x.reached = max(x.reached, next)
 		b.Retain()
 		to.push(e)

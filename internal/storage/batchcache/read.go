@@ -56,8 +56,12 @@ func (l *Log[E]) Read(q *Query[E], into *buffer.Chain) Hit {
 	r := reading[E]{Query: q, into: into, now: l.cache.now(), start: q.Start, Hit: Hit{Next: q.Offset}}
 	l.mu.RLock()
 	if q.Generation == l.generation {
-		if r.walk(&l.appended, true); !r.Found && !r.walk(l.loaded[q.Encoding], false) && r.Found {
-			r.walk(&l.appended, true)
+		r.walk(&l.appended, true)
+		if !r.Found {
+			full := r.walk(l.loaded[q.Encoding], false)
+			if r.Found && !full { // the appended batches may continue the loaded ones
+				r.walk(&l.appended, true)
+			}
 		}
 	}
 	l.mu.RUnlock()
@@ -103,12 +107,18 @@ type reading[E comparable] struct {
 // walk takes batches from consecutive entries. It reports whether it stopped within one.
 func (r *reading[E]) walk(x *index, appended bool) (full bool) {
 	for _, e := range x.from(r.Next) {
-		if e.from > r.Next || e.expired(r.now) || appended && !r.accepts(e, r.now) {
+		if e.from > r.Next || e.expired(r.now) {
+			break
+		}
+		if appended && !r.accepts(e, r.now) {
 			break
 		}
 		first := !r.Found
-		if r.take(e); first && r.Found && !appended {
-			r.Loaded, r.ReadAhead, r.Aborts = true, e.slots > 0, e.aborts
+		r.take(e)
+		if first && r.Found && !appended {
+			r.Loaded = true
+			r.ReadAhead = e.slots > 0
+			r.Aborts = e.aborts
 		}
 		if r.Next < e.next {
 			return true
@@ -128,7 +138,8 @@ func (r *reading[E]) take(e *entry) {
 	from, to := 0, 0
 	for h, ok := batch.Peek(e.batches); ok; h, ok = batch.Peek(e.batches[to:]) {
 		if h.LastOffset < r.Next {
-			from, to = to+h.Size, to+h.Size
+			to += h.Size
+			from = to
 			continue
 		}
 		// A batch with gaps may have no record left from the wanted offset on, and some clients stall on that.
@@ -136,7 +147,9 @@ func (r *reading[E]) take(e *entry) {
 		if h.BaseOffset < r.start || h.LastOffset >= r.End || inGaps {
 			break
 		}
-		if r.Found = true; r.bytes+h.Size > r.MaxBytes && (r.bytes > 0 || !r.AtLeastOne) {
+		r.Found = true
+		mustTake := r.AtLeastOne && r.bytes == 0
+		if r.bytes+h.Size > r.MaxBytes && !mustTake {
 			break
 		}
 		if e.rebuilt && h.BaseOffset < r.Next {
@@ -144,7 +157,10 @@ func (r *reading[E]) take(e *entry) {
 			r.into = &r.cut.rest
 			from += h.Size
 		}
-		to, r.bytes, r.Next, r.start = to+h.Size, r.bytes+h.Size, h.LastOffset+1, h.LastOffset+1
+		to += h.Size
+		r.bytes += h.Size
+		r.Next = h.LastOffset + 1
+		r.start = r.Next
 	}
 	r.into.Add(e.buffer, e.batches[from:to])
 }

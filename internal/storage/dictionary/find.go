@@ -33,7 +33,8 @@ func (t *Topic) Find(
 	blob, err := t.registry.Store.LoadDictionary(ctx, t.keys, id)
 	if blob == nil { // also after an error: the partition may be on another shard
 		var ownErr error
-		if blob, ownErr = loadPartitionCopy(ctx); blob != nil || err == nil {
+		blob, ownErr = loadPartitionCopy(ctx)
+		if blob != nil || err == nil {
 			err = ownErr
 		}
 	}

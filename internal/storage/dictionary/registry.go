@@ -136,7 +136,8 @@ func (r *Registry) Topic(name, topicID string) *Topic {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if t = r.topics[topicID]; t == nil {
+	t = r.topics[topicID]
+	if t == nil {
 		t = &Topic{registry: r, name: name, id: topicID, keys: NewKeys(r.Namespace, name, topicID)}
 		r.topics[topicID] = t
 	}
@@ -157,7 +158,8 @@ func (r *Registry) inUse() []*Topic {
 			list = append(list, t)
 			continue
 		}
-		if t.unused++; t.unused > maxIdleRefreshes {
+		t.unused++
+		if t.unused > maxIdleRefreshes {
 			delete(r.topics, id)
 			t.dropSamples()
 		}

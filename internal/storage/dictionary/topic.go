@@ -39,7 +39,8 @@ type snapshot struct {
 // belongsTo reports whether the snapshot was read from that Redis. If Redis hides its identity, it assumes so, and the
 // next refresh detects a replaced blob by its sum.
 func (k *snapshot) belongsTo(identity redisio.Identity) bool {
-	return k.identity == identity || k.identity.Hidden() && identity.Hidden()
+	bothHidden := k.identity.Hidden() && identity.Hidden()
+	return k.identity == identity || bothHidden
 }
 
 // Current returns the dictionary for values that are written to the Redis with this identity, or nil. It does not

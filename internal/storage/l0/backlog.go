@@ -87,7 +87,9 @@ func (b *Backlog) Measure(ctx context.Context) error {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.stored, b.waiting, b.added, b.holder = 0, 0, b.added-listed, last.Holder
+	b.added -= listed
+	b.holder = last.Holder
+	b.stored, b.waiting = 0, 0
 	for epoch, f := range b.folders {
 		b.stored += f.bytes
 		// Objects are a little older than their references, so their age decides only if no reference is live.

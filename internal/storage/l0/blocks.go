@@ -46,14 +46,16 @@ func plan(refs []l0ref.Ref, maxBlocks int, maxSpan int64) (reads []blockRead, n 
 	var span int64
 	for i, ref := range refs {
 		if i == 0 || ref.Object != refs[i-1].Object {
-			if span += ref.Object.Size; i > 0 && (span > maxSpan || len(reads) >= maxBlocks) {
+			span += ref.Object.Size
+			if i > 0 && (span > maxSpan || len(reads) >= maxBlocks) {
 				return reads, i
 			}
 		}
 		for b := (block{object: ref.Object, start: ref.Position}); b.start < ref.End(); b.start = b.end {
 			b.end = min(b.whole().end, ref.End())
 			if k := len(reads) - 1; k >= 0 && reads[k].whole() == b.whole() && reads[k].end <= b.start {
-				reads[k].end, reads[k].last = b.end, i
+				reads[k].end = b.end
+				reads[k].last = i
 			} else {
 				reads = append(reads, blockRead{block: b, first: i, last: i})
 			}
@@ -64,7 +66,8 @@ func plan(refs []l0ref.Ref, maxBlocks int, maxSpan int64) (reads []blockRead, n 
 
 // copyFrom fills the read's part of the batches from a download that contains its range.
 func (r *blockRead) copyFrom(d *download, refs []l0ref.Ref, batches [][]byte) {
-	if r.err = d.err; r.err != nil {
+	r.err = d.err
+	if r.err != nil {
 		return
 	}
 	for i := r.first; i <= r.last; i++ {
@@ -86,7 +89,9 @@ func (u *reuse) evicted(d *download) {
 	if len(d.data) < blockSize || u.exact() {
 		return
 	}
-	if u.blocks, u.reads = u.blocks+1, u.reads+d.reads; u.blocks < reuseSample {
+	u.blocks++
+	u.reads += d.reads
+	if u.blocks < reuseSample {
 		return
 	}
 	if u.reads < minReuse*u.blocks {

@@ -97,7 +97,8 @@ func (c *Cache) fill(ctx context.Context, reads []blockRead, exact bool, refs []
 	for i := range reads {
 		r := &reads[i]
 		d, err := c.start(ctx, r.block, exact)
-		if r.err = err; err != nil {
+		if err != nil {
+			r.err = err
 			return
 		}
 		select {
@@ -147,7 +148,7 @@ func (c *Cache) start(ctx context.Context, b block, exact bool) (*download, erro
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if d = c.findLocked(b); d != nil {
+	if d := c.findLocked(b); d != nil {
 		c.inFlight.Release(b.weight())
 		return d, nil
 	}

@@ -37,7 +37,7 @@ func (o *Objects) folder(e l0ref.Epoch) string { return o.root + e.Folder() + "/
 const progressName = "collection.json"
 
 // Progress is the collector's state. It is stored, so that the grace period survives a change of worker and brokers can
-// tell which objects are reconciled.
+// tell which objects are copied.
 type Progress struct {
 	Redis string `json:"redis"` // identity of the Redis servers that were scanned
 	Scans []Scan `json:"scans"` // oldest first

@@ -1,4 +1,4 @@
-// Package l0 stores the batches of shared topics until they are reconciled into tables. An L0 object holds batches of
+// Package l0 stores the batches of shared topics until they are copied into tables. An L0 object holds batches of
 // many partitions; Redis holds references to them, which give the batches their order and offsets.
 package l0
 

@@ -109,7 +109,8 @@ func (w *Writer) Upload(u Upload) {
 		w.beginLocked()
 	}
 	w.open.uploads = append(w.open.uploads, u)
-	if w.open.bytes += len(u.Raw); w.open.bytes >= capacity {
+	w.open.bytes += len(u.Raw)
+	if w.open.bytes >= capacity {
 		w.flushLocked()
 	} else if u.Early {
 		w.hastenLocked()

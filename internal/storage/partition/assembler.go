@@ -40,14 +40,25 @@ type assembler struct {
 }
 
 func (a *assembler) begin(epochs []redisstream.Epoch, req ReadRequest, dst []byte, maxValue int) {
-	a.epochs, a.out, a.start, a.limit, a.atLeastOne = epochs, dst, len(dst), req.MaxBytes, req.AtLeastOne
+	a.epochs = epochs
+	a.out = dst
+	a.start = len(dst)
+
+	a.request = req
+	a.limit = req.MaxBytes
+	a.atLeastOne = req.AtLeastOne
+	a.logAppendTime = req.LogAppendTime
+	a.timeHeader = req.AppendTimeHeader
 	a.codec, a.level = req.Codec, req.Level
 	if req.NoZstd && a.codec == batch.Zstd {
 		a.codec = batch.None
 	}
-	a.open, a.epochEnd, a.logAppendTime, a.timeHeader = false, 0, req.LogAppendTime, req.AppendTimeHeader
-	a.request, a.lastBatch, a.txn = req, 0, record.Txn{}
+
+	a.open = false
 	a.rebuilt = false
+	a.epochEnd = 0
+	a.lastBatch = 0
+	a.txn = record.Txn{}
 	a.values.begin(req.Values, maxValue)
 }
 
@@ -70,7 +81,8 @@ func (a *assembler) take(e *redisstream.Entry) bool {
 
 // fail records that an entry is corrupt.
 func (a *assembler) fail(e *redisstream.Entry, err error) {
-	a.values.offset, a.values.entry, a.values.err = e.FirstOffset, e.ID, fmt.Errorf("%w: %w", ErrCorruptValue, err)
+	a.values.offset, a.values.entry = e.FirstOffset, e.ID
+	a.values.err = fmt.Errorf("%w: %w", ErrCorruptValue, err)
 }
 
 func (a *assembler) takeRecord(e *redisstream.Entry) bool {
@@ -167,7 +179,9 @@ func (a *assembler) flush() {
 func (a *assembler) finish() []byte {
 	a.flush()
 	out := a.out
-	a.out, a.epochs, a.withHeader = nil, nil, record.Record{}
+	a.out = nil
+	a.epochs = nil
+	a.withHeader = record.Record{}
 	a.values.Reset()
 	return out
 }
@@ -216,7 +230,10 @@ func (a *assembler) takeMarker(e *redisstream.Entry) bool {
 func (a *assembler) beginBatch(bytes int) bool {
 	a.flush()
 	size := a.size()
-	return size+bytes <= a.limit || size == 0 && a.atLeastOne
+	if size == 0 && a.atLeastOne {
+		return true
+	}
+	return size+bytes <= a.limit
 }
 
 func (a *assembler) rebuildBatch(e *redisstream.Entry) bool {

@@ -42,7 +42,8 @@ func (m *Manager) LeaderEpochs(ctx context.Context, refs []Ref) []int32 {
 	var unknown []int
 	var keys []redisstream.Keys
 	for i, ref := range refs {
-		if epochs[i] = m.LeaderEpoch(ref); epochs[i] < 0 || !m.status(ref).leased {
+		epochs[i] = m.LeaderEpoch(ref)
+		if epochs[i] < 0 || !m.status(ref).leased {
 			unknown = append(unknown, i)
 			keys = append(keys, redisstream.NewKeys(m.env.Namespace, ref.Topic, ref.Partition))
 		}
@@ -58,7 +59,8 @@ func (m *Manager) LeaderEpochs(ctx context.Context, refs []Ref) []int32 {
 			continue
 		}
 		i := unknown[n]
-		if epochs[i] = 0; leader.TopicID == refs[i].TopicID() {
+		epochs[i] = 0
+		if leader.TopicID == refs[i].TopicID() {
 			epochs[i] = leader.Epoch
 		}
 	}

@@ -15,7 +15,8 @@
 //	repair         stores again what Redis has lost of that
 //
 // These components do no I/O and have no locks. The I/O of a fence is in takeover. Reads run in the caller's goroutine:
-// logReader works from a snapshot of logState, and tries the batch cache, Redis and the remote tier in turn.
+// logReader works from a snapshot of logState, and tries the batch cache, Redis and the remote tier in turn. read.go
+// has that path from the top down to the request to Redis. The other read_ files hold what it branches to.
 //
 // A term is the right to append that one fence grants. Package redisstream defines fence, floor, token and registry.
 //

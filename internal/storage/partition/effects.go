@@ -60,7 +60,8 @@ func (fx *effects) disconnect(c redisio.Conn, cause error) {
 // disconnectIfDemoted closes a connection to a primary that became a replica. Redis keeps such connections open, while
 // a new one may reach the new primary.
 func (fx *effects) disconnectIfDemoted(c redisio.Conn, refused *redisio.RefusedError) bool {
-	if c == nil || refused == nil || refused.Code != "READONLY" && refused.Code != "MASTERDOWN" {
+	demoted := refused != nil && (refused.Code == "READONLY" || refused.Code == "MASTERDOWN")
+	if c == nil || !demoted {
 		return false
 	}
 	fx.disconnect(c, errDemoted)

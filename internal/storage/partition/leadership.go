@@ -103,8 +103,11 @@ func (l *leadership) recordSent(ms uint64) { l.maxSentMs = max(l.maxSentMs, ms) 
 
 // beginFence enters the fencing phase. arrivals counts the batches received so far.
 func (l *leadership) beginFence(now time.Duration, arrivals uint64) *redisstream.FenceRequest {
-	l.phase, l.refusal, l.attempt = fencing, nil, fenceAttempt{arrivals: arrivals, layout: l.layout}
-	e, overdue := l.env, ""
+	l.phase = fencing
+	l.refusal = nil
+	l.attempt = fenceAttempt{arrivals: arrivals, layout: l.layout}
+	e := l.env
+	var overdue string
 	if now-l.otherLease.since >= maxLeaseWaits*e.Lease {
 		overdue = l.otherLease.owner
 	}
@@ -113,7 +116,12 @@ func (l *leadership) beginFence(now time.Duration, arrivals uint64) *redisstream
 		MaxSentMs: l.maxSentMs, MinLastSeq: redisstream.BeforeFirst, NowMs: e.redisTime,
 		Clock: e.localStore.ClockOf(l.keys.Stream),
 		// Forcing is always safe: an owner that is still alive is merely replaced.
-		Force: func(owner string) bool { return owner == overdue || e.ownerDead != nil && e.ownerDead(owner) },
+		Force: func(owner string) bool {
+			if owner == overdue {
+				return true
+			}
+			return e.ownerDead != nil && e.ownerDead(owner)
+		},
 	}
 }
 
@@ -149,10 +157,15 @@ func (l *leadership) beginTerm(
 		l.logger.Info("the remote tier responded: the partition is available again",
 			"next_offset", redisstream.EndOffset(f.LastSeq))
 	}
-	l.phase, l.attempt, l.otherLease = leading, fenceAttempt{}, heldLease{}
-	l.wanted, l.logLost, l.retryAt = false, false, 0
+	l.phase = leading
+	l.attempt = fenceAttempt{}
+	l.otherLease = heldLease{}
+	l.wanted = false
+	l.logLost = false
+	l.retryAt = 0
 	for len(l.retired) > 0 && now-l.retired[0].since > retiredStateDelay {
-		fx.staleTokens, l.retired = append(fx.staleTokens, l.retired[0].token), l.retired[1:]
+		fx.staleTokens = append(fx.staleTokens, l.retired[0].token)
+		l.retired = l.retired[1:]
 	}
 	if f.OldToken != "" {
 		l.retired = append(l.retired, retiredToken{f.OldToken, now})
@@ -165,7 +178,9 @@ func (l *leadership) endTerm() { l.phase = standby }
 // abortFence leaves the fencing phase, to try again shortly, and returns the connection that was used.
 func (l *leadership) abortFence(now time.Duration) redisio.Conn {
 	conn := l.attempt.conn
-	l.phase, l.attempt, l.retryAt = standby, fenceAttempt{}, now+fenceRetry
+	l.phase = standby
+	l.attempt = fenceAttempt{}
+	l.retryAt = now + fenceRetry
 	return conn
 }
 

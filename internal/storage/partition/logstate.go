@@ -47,10 +47,13 @@ type snapshot struct {
 }
 
 // restore initializes the state from the registry of a log that ends at end.
-func (s *logState) restore(v *redisstream.PartitionStatus, end int64) {
-	s.epochs, s.logStart, s.localStartOffset = v.Epochs, min(max(v.LogStart, 0), end), 0
-	s.setRegistry(v)
-	if s.aborts = (recentAborts{}); v.OldestAbort > 0 {
+func (s *logState) restore(status *redisstream.PartitionStatus, end int64) {
+	s.epochs = status.Epochs
+	s.logStart = min(max(status.LogStart, 0), end)
+	s.localStartOffset = 0
+	s.setRegistry(status)
+	s.aborts = recentAborts{}
+	if status.OldestAbort > 0 {
 		s.aborts.from = end
 	}
 }
@@ -58,14 +61,18 @@ func (s *logState) restore(v *redisstream.PartitionStatus, end int64) {
 // resume sets the log end that a fence found. With replicas, the high watermark stays at the offset that they have
 // confirmed.
 func (s *logState) resume(end, confirmed watermarks, replicated bool) {
-	s.known, s.logEnd, s.watermarks = true, end.high, end
+	s.known = true
+	s.logEnd = end.high
+	s.watermarks = end
 	if high := max(confirmed.high, s.logStart); replicated && high < end.high {
 		s.watermarks = watermarks{high, min(confirmed.stable, end.stable)}
 	}
 }
 
-func (s *logState) setRegistry(v *redisstream.PartitionStatus) {
-	s.registry, s.localStartOffset, s.tieredEnd = v, max(s.localStartOffset, v.LocalStart), v.TieredEnd
+func (s *logState) setRegistry(registry *redisstream.PartitionStatus) {
+	s.registry = registry
+	s.localStartOffset = max(s.localStartOffset, registry.LocalStart)
+	s.tieredEnd = registry.TieredEnd
 }
 
 // isOpen reports whether the registry as last read has this open segment.

@@ -95,6 +95,8 @@ func NewManager(s Settings, d Dependencies) *Manager {
 		localStore:   d.LocalStore,
 		replicas:     d.Replicas,
 		remote:       d.Remote,
+		l0:           d.L0,
+		placement:    d.Placement,
 		tiered:       d.Tiered,
 		compacted:    d.Compacted,
 		held:         d.Held,
@@ -112,7 +114,9 @@ func NewManager(s Settings, d Dependencies) *Manager {
 	m.SetProducerExpiry(s.ProducerExpiry)
 	m.SetRemoteWaits(s.RemoteMaxWait, s.RemoteSearch)
 	if c := d.Clock; c != nil {
-		m.env.now, m.env.redisTime, m.env.token = c.Now, c.RedisTime, c.Token
+		m.env.now = c.Now
+		m.env.redisTime = c.RedisTime
+		m.env.token = c.Token
 		m.env.TakeoverWait = 0 // nothing happens while a simulation waits
 	}
 	m.env.cache = batchcache.New(batchcache.Settings{
@@ -124,10 +128,10 @@ func NewManager(s Settings, d Dependencies) *Manager {
 	if m.env.minReplicas == nil {
 		m.env.minReplicas = func(Ref) int { return 1 }
 	}
-	if m.env.placement = d.Placement; d.Placement == nil {
+	if m.env.placement == nil {
 		m.env.placement = func(Ref) error { return nil }
 	}
-	if m.env.l0 = d.L0; d.L0 == nil {
+	if m.env.l0 == nil {
 		m.env.l0 = noL0{}
 	}
 	if m.env.held == nil {
@@ -234,7 +238,8 @@ func (m *Manager) get(ref Ref) (*Partition, error) {
 	if m.closed {
 		return nil, ErrClosed
 	}
-	if p = m.open[ref]; p == nil {
+	p = m.open[ref]
+	if p == nil {
 		p = newPartition(ref, m.env)
 		m.open[ref] = p
 		m.env.tailRefresh.partitions.Store(int64(len(m.open)))

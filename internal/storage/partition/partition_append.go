@@ -47,13 +47,16 @@ func (p *Partition) buildGroup(now time.Duration, fx *effects) (g *appendGroup, 
 	term := &p.leader.term
 	g = p.newGroup(now)
 	fx.staleFields = append(fx.staleFields, p.producers.expireIfDue(int64(g.append.Ms), p.env.expiryMs.Load())...)
-	taken, maxWeight := 0, p.roller.capacity(p.queue.waiting[0].opt.Segment)
+	maxWeight := p.roller.capacity(p.queue.waiting[0].opt.Segment)
+	taken := 0
 	for _, pb := range p.queue.waiting {
 		if g.waitsFor(pb) || !g.fits(pb, &p.env.Settings, maxWeight) {
 			break
 		}
 		v := g.check(pb, &p.producers)
-		if needsFence = pb.number > term.arrivals && pb.opt.Refusal == nil && v.needsCurrentState(); needsFence {
+		arrivedAfterFence := pb.number > term.arrivals
+		needsFence = arrivedAfterFence && pb.opt.Refusal == nil && v.needsCurrentState()
+		if needsFence {
 			break
 		}
 		p.admit(g, pb, v, fx)
@@ -166,7 +169,9 @@ func (p *Partition) checkPredecessor(a *redisstream.Append, fx *effects) {
 		p.reportLoss(Loss{From: a.FoundEnd, To: to, Records: to - a.FoundEnd}, fx)
 	}
 	p.leader.endTerm()
-	p.log.known, p.leader.wanted, p.producers.rewound = false, true, true
+	p.log.known = false
+	p.leader.wanted = true
+	p.producers.rewound = true
 }
 
 // commit applies a group that is in the log to the state in memory, and acknowledges it.
@@ -183,7 +188,8 @@ func (p *Partition) applyGroup(g *appendGroup) {
 	p.leader.term.committed(&g.append)
 	p.producers.commit(g.producers)
 	p.producers.open, p.producers.transactional = g.open, g.transactional
-	p.log.logEnd, p.times = g.end, g.times
+	p.log.logEnd = g.end
+	p.times = g.times
 	p.log.aborts.add(g)
 }
 
@@ -207,12 +213,15 @@ func (p *Partition) checkReplication(fx *effects) (unreplicated bool) {
 func (p *Partition) awaitReplicas() {
 	var fx effects
 	p.mu.Lock()
-	if p.checkReplication(&fx); !fx.awaitReplicas {
+	p.checkReplication(&fx)
+	if !fx.awaitReplicas {
 		p.mu.Unlock()
 		return
 	}
 	p.replication.confirming = true
-	end, term, minInSync := p.producers.open.watermarks(p.log.logEnd), p.leader.term, p.replication.minInSync
+	end := p.producers.open.watermarks(p.log.logEnd)
+	term := p.leader.term
+	minInSync := p.replication.minInSync
 	p.mu.Unlock()
 	p.env.replicas.Confirm(term.identity, minInSync, func(err error) { p.onReplicated(end, term.token, err) })
 }

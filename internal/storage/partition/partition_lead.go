@@ -41,7 +41,10 @@ func (p *Partition) cancelUnneededFence() bool {
 // seekLeadership makes this broker lead although nobody is producing: only a leader knows the log's end without asking
 // Redis.
 func (p *Partition) seekLeadership(fx *effects) {
-	if p.leader.phase == closed || p.log.known && p.leader.current() {
+	if p.leader.phase == closed {
+		return
+	}
+	if p.log.known && p.leader.current() {
 		return
 	}
 	if p.leader.phase == leading { // on a Redis server that has been replaced

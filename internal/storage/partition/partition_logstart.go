@@ -39,7 +39,9 @@ func (t *tailRefreshPolicy) due(last, now time.Duration) bool {
 func (t *tailRefreshPolicy) unsettled(last, now time.Duration) bool {
 	changed := time.Duration(t.changed.Load())
 	settled := changed + placementSettleTime
-	return changed > 0 && (last < changed || last < settled && settled <= now)
+	changedSinceLast := last < changed
+	settledSinceLast := last < settled && settled <= now
+	return changed > 0 && (changedSinceLast || settledSinceLast)
 }
 
 // startRefresh lets concurrent reads share one refresh of the log start. It is guarded by Partition.mu.
@@ -149,7 +151,8 @@ func (p *Partition) refreshStart(ctx context.Context, s *snapshot) {
 // token from before the request.
 func (p *Partition) applyBoundaries(stored redisstream.Boundaries, token string, at appendedRange, fx *effects) {
 	p.raiseStart(stored.LogStart, fx)
-	p.log.tieredEnd, p.log.firstDirty, p.log.maxClean = stored.TieredEnd, stored.FirstDirty, stored.MaxClean
+	p.log.tieredEnd = stored.TieredEnd
+	p.log.firstDirty, p.log.maxClean = stored.FirstDirty, stored.MaxClean
 	if stored.LocalStart > p.log.localStart() {
 		p.log.localStartOffset = stored.LocalStart
 		fx.staleFields = append(fx.staleFields, p.times.dropBefore(stored.LocalStart)...)

@@ -100,15 +100,15 @@ func (p *Partition) applyRoll(q *rollRequest, sealed redisstream.Segment, rolled
 
 // readRegistry catches up with the segments that the worker has sealed or dropped.
 func (p *Partition) readRegistry(c redisio.Conn) {
-	redisstream.ReadRegistry(c, p.keys, func(v redisstream.PartitionStatus, err error) {
+	redisstream.ReadRegistry(c, p.keys, func(registry redisstream.PartitionStatus, err error) {
 		if err != nil {
 			return // a reader that finds a gap reloads it
 		}
 		var fx effects
 		p.mu.Lock()
 		if p.leader.term.conn == c && p.log.known {
-			p.log.setRegistry(&v)
-			p.raiseStart(v.LogStart, &fx)
+			p.log.setRegistry(&registry)
+			p.raiseStart(registry.LogStart, &fx)
 			fx.staleFields = append(fx.staleFields, p.times.dropBefore(p.log.localStartOffset)...)
 		}
 		p.mu.Unlock()

@@ -36,13 +36,15 @@ func (p *Partition) snapshot(ctx context.Context, start freshness) (snapshot, er
 		p.mu.Unlock()
 		return snapshot{}, err
 	}
-	current, replicated := p.currentLocked(), p.replication.awaited()
+	current := p.currentLocked()
+	replicated := p.replication.awaited()
 	if current && (p.log.high == p.log.logEnd || replicated) {
 		s := snapshot{logState: p.log, epoch: p.leader.term.epoch, leading: true, cached: true}
 		s.generation = p.cache.batches.Generation()
 		p.mu.Unlock()
 		if start == exactStart {
-			if p.refreshStart(ctx, &s); !p.status().known { // another broker has fenced, and may have appended
+			p.refreshStart(ctx, &s)
+			if !p.status().known { // another broker has fenced, and may have appended
 				return p.snapshot(ctx, anyStart)
 			}
 		}
@@ -113,8 +115,10 @@ func (p *Partition) inMemory(offset int64) bool {
 		s := p.releasedLocked()
 		return s != nil && offset == s.high
 	}
-	return offset == p.log.high ||
-		p.cache.batches.Holds(offset) && (p.refresh.tailing(now, offset) || now-p.refresh.at < startMaxAge)
+	if offset == p.log.high {
+		return true
+	}
+	return p.cache.batches.Holds(offset) && (p.refresh.tailing(now, offset) || now-p.refresh.at < startMaxAge)
 }
 
 // overtaken implements logSource.
@@ -132,10 +136,10 @@ func (p *Partition) overtaken(end int64) error {
 }
 
 // setRegistry implements logSource.
-func (p *Partition) setRegistry(v *redisstream.PartitionStatus) {
+func (p *Partition) setRegistry(registry *redisstream.PartitionStatus) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.log.setRegistry(v)
+	p.log.setRegistry(registry)
 }
 
 // copyTimeIndex implements logSource.

@@ -46,7 +46,8 @@ func (pb *pendingBatch) expired(now time.Duration) bool {
 // Redis that pauses for a fork or a slow disk does not duplicate them.
 func (pb *pendingBatch) restartTimeout(now time.Duration) {
 	const longerWithoutIdempotence = 4 // by default 25 s in all, below a client's request timeout of 30 s
-	if timeout := pb.deadline - pb.began; pb.deadline > 0 && !pb.sent {
+	if pb.deadline > 0 && !pb.sent {
+		timeout := pb.deadline - pb.began
 		if pb.batch.ProducerID < 0 {
 			client := time.Duration(pb.opt.TimeoutMs) * time.Millisecond
 			timeout = max(timeout, min(longerWithoutIdempotence*timeout, client))

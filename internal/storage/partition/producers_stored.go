@@ -58,8 +58,8 @@ func decodeProducer(field, value string) (id int64, p producer, err error) {
 		return 0, p, fmt.Errorf("producer field %q: %w", field, err)
 	}
 	b := []byte(value)
-	if len(b) < 12 || b[0] != producerFormat && b[0] != producerFormatV1 || b[1] > windowSize ||
-		len(b) != 12+int(b[1])*20 {
+	knownFormat := len(b) >= 12 && (b[0] == producerFormat || b[0] == producerFormatV1)
+	if !knownFormat || b[1] > windowSize || len(b) != 12+int(b[1])*20 {
 		return 0, p, fmt.Errorf("producer %d: %d bytes of an unknown format", id, len(b))
 	}
 	p.n = b[1]

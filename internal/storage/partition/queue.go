@@ -227,7 +227,8 @@ func (ps *producerState) checkSequence(pb *pendingBatch, p *producer, known bool
 	b := pb.batch
 	var v verdict
 	if known {
-		if v = p.check(b); !errors.Is(v.err, ErrOutOfOrderSequence) {
+		v = p.check(b)
+		if !errors.Is(v.err, ErrOutOfOrderSequence) {
 			return v
 		}
 	}
@@ -277,7 +278,10 @@ func (p *producer) check(b *batch.Batch) verdict {
 
 // precedes reports whether a sequence comes after everything this producer is known to have appended.
 func (p *producer) precedes(epoch int16, sequence int32) bool {
-	return epoch > p.epoch || epoch == p.epoch && (p.n == 0 || sequenceAfter(sequence, p.window[p.n-1].last))
+	if epoch != p.epoch {
+		return epoch > p.epoch
+	}
+	return p.n == 0 || sequenceAfter(sequence, p.window[p.n-1].last)
 }
 
 // failure describes a batch that failed with a retriable error.

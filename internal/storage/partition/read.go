@@ -86,28 +86,38 @@ func (r *logReader) readBatches(
 	var load *batchcache.Load[encoding]
 	q, cached := r.query(s, &req)
 	if cached {
-		if hit, load, err = r.lookUp(ctx, &q, &res.Batches); err != nil {
+		hit, load, err = r.lookUp(ctx, &q, &res.Batches)
+		if err != nil {
 			return origin{tier: q.Encoding.tier()}, err
 		}
 	}
 	if hit.Found {
-		res.Next, from = hit.Next, hitOrigin(s, &req, &q, &hit)
+		res.Next = hit.Next
+		from = hitOrigin(s, &req, &q, &hit)
 	} else {
 		var b *buffer.Buffer
 		b, res.Next, from, err = r.load(ctx, *s, req, &q, load)
 		res.Batches.Add(b, b.Bytes())
 		b.Release()
 	}
-	if err == nil && cached && !q.OneLoad && !from.skip && !q.Encoding.remote && from.tier != RemoteTier {
-		if r.fillUp(ctx, s, req, q, res) {
+	if err != nil {
+		return from, err
+	}
+	local := !q.Encoding.remote && from.tier != RemoteTier
+	if cached && local && !q.OneLoad && !from.skip {
+		added := r.fillUp(ctx, s, req, q, res)
+		if added {
 			from.aborts, _ = s.aborts.find(&req)
 		}
 	}
-	if err == nil && res.Batches.Len() > 0 && (hit.Loaded || !hit.Found && res.Batches.Len() >= req.MaxBytes/2) {
-		req.Offset, req.Began, req.sequential = res.Next, time.Time{}, hit.Loaded
+	largeMiss := !hit.Found && res.Batches.Len() >= req.MaxBytes/2
+	if res.Batches.Len() > 0 && (hit.Loaded || largeMiss) {
+		req.Offset = res.Next
+		req.Began = time.Time{}
+		req.sequential = hit.Loaded
 		r.readAhead(*s, req)
 	}
-	return from, err
+	return from, nil
 }
 
 // maxLoadBuffer bounds the pooled buffer that a read from storage starts with. A larger result grows out of it.
@@ -132,7 +142,8 @@ func (r *logReader) load(
 		if load != nil && load.End < q.End {
 			gap := s
 			gap.high, gap.partial = load.End, true
-			if out, from, err = r.readTiers(ctx, gap, req, dst); len(out) > 0 || err != nil {
+			out, from, err = r.readTiers(ctx, gap, req, dst)
+			if len(out) > 0 || err != nil {
 				return out
 			}
 		}
@@ -163,22 +174,26 @@ func (r *logReader) readTiers(
 			if err != nil || len(out) > len(dst) || next == req.Offset {
 				return out, origin{tier: RemoteTier, rebuilt: true}, err
 			}
-			if req.Offset = next; next < local { // it ended among deleted rows, and the consumer would retry them
+			req.Offset = next
+			if next < local { // it ended among deleted rows, and the consumer would retry them
 				continue
 			}
 			if next >= s.high { // all remaining records were deleted
 				return s.skipToEnd(req, out), origin{tier: RemoteTier, skip: true}, nil
 			}
 		}
-		out, from.tier = dst, localTier
-		if from.aborts, err = r.findAborts(ctx, &s, &req); err == nil {
+		out = dst
+		from.tier = localTier
+		from.aborts, err = r.findAborts(ctx, &s, &req)
+		if err == nil {
 			out, from.rebuilt, err = r.readLocal(ctx, s, req, dst)
 		}
 		if errors.Is(err, errL0Pending) {
 			return dst, from, nil
 		}
 		if err == nil && len(out) == len(dst) && req.AtLeastOne && !s.partial && r.deletedToEnd(ctx, s, req.Offset) {
-			out, from.skip = s.skipToEnd(req, out), true
+			out = s.skipToEnd(req, out)
+			from.skip = true
 		}
 		if !s.followMove(err) {
 			return out, from, err
@@ -294,7 +309,8 @@ func (r *logReader) scan(ctx context.Context, s snapshot, offset, end int64, sin
 		}
 		if !f.anchored {
 			before := registry
-			if registry, err = r.reload(ctx); err != nil {
+			registry, err = r.reload(ctx)
+			if err != nil {
 				return err
 			}
 			if !sameStream(before, registry, f.next) {
@@ -330,7 +346,7 @@ func sameStream(earlier, later *redisstream.PartitionStatus, offset int64) bool 
 func (r *logReader) scanPage(
 	ctx context.Context, registry *redisstream.PartitionStatus, f *scanFilter, bytes int,
 ) (redisstream.Page, error) {
-	f.forwarded, f.gapEnd, f.anchor, f.anchored = 0, 0, redisstream.ID{}, false
+	f.beginPage()
 	stream := registry.StreamOf(r.keys, f.next)
 	from, inclusive := r.cache.positions.find(f.next), false
 	if from == (redisstream.ID{}) {
@@ -342,7 +358,8 @@ func (r *logReader) scanPage(
 	}
 	q := redisstream.PageRequest{Stream: stream, From: from, Inclusive: inclusive, Bytes: bytes}
 	if !inclusive && r.cache.holes.Load() {
-		f.anchor, q.Overlap = from, true
+		f.anchor = from
+		q.Overlap = true
 	}
 	page, err := r.env.localStore.ReadPage(ctx, r.keys, &r.cache.positions.sizes, q, f)
 	if f.err != nil {

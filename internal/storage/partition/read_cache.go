@@ -49,10 +49,11 @@ func (c *readCache) clear() {
 func (c *readCache) add(g *appendGroup, epoch int32) {
 	c.appended += int64(g.entries)
 	for i := range g.items {
-		pb, keepUntil := g.items[i].first, time.Duration(0)
+		pb := g.items[i].first
 		if !pb.singleEntry() { // otherwise it was stamped before it was sent
 			pb.stamp(g.items[i].base, epoch, g.append.Ms)
 		}
+		var keepUntil time.Duration
 		if pb.upload != nil {
 			keepUntil = g.sentAt + sharedTailAge
 		}
@@ -111,7 +112,9 @@ func (c *readCache) checkLength(open, length int64, at appendedRange) {
 
 // sealed restarts the count of checkLength after the leader's own roll.
 func (c *readCache) sealed(segment int64, trimmed bool) {
-	if c.notOpen, c.open = c.appended, segment+1; trimmed {
+	c.notOpen = c.appended
+	c.open = segment + 1
+	if trimmed {
 		c.dropLocal(maxOffset)
 	}
 }

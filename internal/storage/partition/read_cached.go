@@ -39,11 +39,13 @@ func (r *logReader) query(s *snapshot, req *ReadRequest) (q cacheQuery, ok bool)
 		},
 	}
 	q.Cheap = req.Offset >= q.Start && s.registry != nil && s.registry.Layout != record.SharedLayout
+	remote := req.Offset < q.Start
 	switch _, complete := s.aborts.find(req); {
-	case !s.cached || req.Offset < q.Start && r.env.remote == nil:
+	case !s.cached, remote && r.env.remote == nil:
 		return q, false
-	case req.Offset < q.Start:
-		q.Start, q.End, q.Encoding.remote = s.logStart, min(q.Start, s.high), true
+	case remote:
+		q.Start, q.End = s.logStart, min(q.Start, s.high)
+		q.Encoding.remote = true
 		q.Encoding.table, ok = r.env.remote.Version(r.ref, q.End)
 		return q, ok
 	case !complete:
@@ -73,7 +75,9 @@ func (r *logReader) fillUp(
 			break
 		}
 		req.Offset, req.MaxBytes = res.Next, limit-before
-		q.Offset, q.Start, q.MaxBytes, q.AtLeastOne = req.Offset, req.Offset, req.MaxBytes, false
+		q.Offset, q.Start = req.Offset, req.Offset
+		q.MaxBytes = req.MaxBytes
+		q.AtLeastOne = false
 		switch hit, load, err := r.lookUp(ctx, &q, &res.Batches); {
 		case err != nil:
 		case hit.Found:

@@ -12,7 +12,8 @@ import (
 func (s *snapshot) skipToEnd(req ReadRequest, dst []byte) []byte {
 	epoch, _ := epochOf(s.epochs, s.high-1)
 	out := batch.AppendSkipMarker(dst, s.high-1, epoch)
-	if s.partial || len(out)-len(dst) > req.MaxBytes && !req.AtLeastOne {
+	fits := req.AtLeastOne || len(out)-len(dst) <= req.MaxBytes
+	if s.partial || !fits {
 		return dst
 	}
 	return out

@@ -72,7 +72,8 @@ func (r *logReader) resolve(
 			e.Resolve(batches[0], leaderEpoch)
 			batches = batches[1:]
 		}
-		if last = e; !q.sink.take(e) {
+		last = e
+		if !q.sink.take(e) {
 			return e.FirstOffset, false, nil
 		}
 	}

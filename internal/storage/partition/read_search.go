@@ -148,7 +148,8 @@ func (r *logReader) largest(ctx context.Context, s *snapshot) (best maxSearch, e
 	remote := maxSearch{}
 	if local := min(s.localStart(), s.high); s.logStart < local {
 		remote.found, err = r.largestRemote(ctx, s, local)
-		if remote.ok = remote.found.Offset >= 0; err != nil {
+		remote.ok = remote.found.Offset >= 0
+		if err != nil {
 			return best, err
 		}
 	}
@@ -192,7 +193,10 @@ func (r *logReader) largestLocal(ctx context.Context, s snapshot) (best maxSearc
 
 // beats reports whether t has a larger timestamp than o, or the same timestamp at a lower offset.
 func (t TimeOffset) beats(o TimeOffset) bool {
-	return t.Timestamp > o.Timestamp || t.Timestamp == o.Timestamp && t.Offset < o.Offset
+	if t.Timestamp != o.Timestamp {
+		return t.Timestamp > o.Timestamp
+	}
+	return t.Offset < o.Offset
 }
 
 // largestCompacted returns the largest timestamp that the last compaction recorded, if its record still exists, and the
@@ -228,12 +232,13 @@ func (r *logReader) endOfEpoch(ctx context.Context, epoch int32) (int32, int64, 
 // size returns the partition's memory in Redis. Sealed segments count with their recorded size, so their keys are not
 // touched.
 func (r *logReader) size(ctx context.Context) (int64, error) {
-	v, err := r.env.localStore.ReadStatus(ctx, r.keys)
+	registry, err := r.env.localStore.ReadStatus(ctx, r.keys)
 	if err != nil {
 		return 0, readError(err)
 	}
-	known, streams := int64(0), []string{r.keys.Stream}
-	for _, s := range v.Segments {
+	var known int64
+	streams := []string{r.keys.Stream}
+	for _, s := range registry.Segments {
 		if s.Bytes >= 0 {
 			known += s.Bytes
 		} else {
@@ -250,13 +255,15 @@ func (r *logReader) search(ctx context.Context, s snapshot, offset, end int64, q
 	if !ok {
 		deadline = time.Now().Add(time.Duration(r.env.remoteSearch.Load()))
 	}
+	q.atLeastOne = true
 	for more := true; more; {
-		q.held, q.bytes, q.atLeastOne = nil, 0, true
+		q.held, q.bytes = nil, 0
 		err := r.scan(ctx, s, offset, end, &q)
 		if err != nil || len(q.held) == 0 {
 			return err
 		}
-		if offset, more, err = r.resolve(ctx, s, offset, &q, deadline); err != nil {
+		offset, more, err = r.resolve(ctx, s, offset, &q, deadline)
+		if err != nil {
 			return err
 		}
 	}

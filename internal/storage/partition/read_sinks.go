@@ -27,6 +27,13 @@ type scanFilter struct {
 	err       error          // an entry could not be decoded
 }
 
+// beginPage forgets what the previous page showed.
+func (f *scanFilter) beginPage() {
+	f.BeginReply()
+	f.gapEnd = 0
+	f.anchor = redisstream.ID{}
+}
+
 // BeginReply forgets what earlier replies showed: only a gap between two entries of one reply is certainly a hole.
 func (f *scanFilter) BeginReply() { f.forwarded, f.anchored = 0, false }
 
@@ -79,13 +86,17 @@ func (q *resolver) take(e *redisstream.Entry) bool {
 		return q.takeMarker(e)
 	}
 	q.expectRefs = e.Kind == redisstream.RefEntry
-	if !q.expectRefs || q.skip != nil && q.skip(e) {
+	needsBatch := q.expectRefs && (q.skip == nil || !q.skip(e))
+	if !needsBatch {
 		return len(q.held) == 0 && q.sink.take(e)
 	}
-	if len(q.held) == maxRefs || q.bytes+e.Ref.Length > q.maxBytes && (len(q.held) > 0 || !q.atLeastOne) {
+	mustTake := q.atLeastOne && len(q.held) == 0
+	fits := mustTake || q.bytes+e.Ref.Length <= q.maxBytes
+	if len(q.held) == maxRefs || !fits {
 		return false
 	}
-	q.held, q.bytes = append(q.held, *e), q.bytes+e.Ref.Length
+	q.held = append(q.held, *e)
+	q.bytes += e.Ref.Length
 	return true
 }
 

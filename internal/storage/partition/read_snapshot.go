@@ -21,7 +21,7 @@ type logSource interface {
 	// copyTimeIndex returns a copy of the time index. If this broker does not lead, the index rules out no record.
 	copyTimeIndex() timeIndex
 	// setRegistry stores a newly read registry.
-	setRegistry(v *redisstream.PartitionStatus)
+	setRegistry(registry *redisstream.PartitionStatus)
 	// overtaken reports that Redis has records beyond end. An error means that they must not be served yet.
 	overtaken(end int64) error
 }
@@ -49,54 +49,55 @@ func (r *logReader) recheckEnd(ctx context.Context, s snapshot) (snapshot, error
 // loadSnapshot reads the log's state from Redis.
 func (r *logReader) loadSnapshot(ctx context.Context) (s snapshot, err error) {
 	before := r.source.status() // first, since the log may grow during the read
-	v, err := r.env.localStore.ReadStatus(ctx, r.keys)
-	if _, known := v.LastStable(); !known { // a fence, probably this broker's, renamed the state hash meanwhile
-		v, err = r.env.localStore.ReadStatus(ctx, r.keys)
+	found, err := r.env.localStore.ReadStatus(ctx, r.keys)
+	if _, known := found.LastStable(); !known { // a fence, probably this broker's, renamed the state hash meanwhile
+		found, err = r.env.localStore.ReadStatus(ctx, r.keys)
 	}
 	switch {
 	case err != nil:
 		return s, readError(err)
 	case !before.current && r.env.held(r.ref):
 		return s, errHeld
-	case v.TopicID > r.topicID:
+	case found.TopicID > r.topicID:
 		return s, fmt.Errorf("%w: the topic was deleted and re-created", ErrUnknownPartition)
-	case v.TopicID != "" && v.TopicID < r.topicID:
+	case found.TopicID != "" && found.TopicID < r.topicID:
 		// The previous incarnation is still being deleted, so this one is empty.
-		v = redisstream.PartitionStatus{LastSeq: redisstream.BeforeFirst}
-	case r.mayBeLost(before, &v) && !r.neverWritten(ctx, before), r.endsBeforeTable(ctx, before, &v):
+		found = redisstream.PartitionStatus{LastSeq: redisstream.BeforeFirst}
+	case r.mayBeLost(before, &found) && !r.neverWritten(ctx, before), r.endsBeforeTable(ctx, before, &found):
 		return s, fmt.Errorf("%w: redis lost the log or its end, and the remote tier has not been checked yet",
 			ErrRemoteUnavailable)
 	}
-	end := redisstream.EndOffset(v.LastSeq)
-	stable, known := v.LastStable()
+	end := redisstream.EndOffset(found.LastSeq)
+	stable, known := found.LastStable()
 	if !known {
 		return s, fmt.Errorf("%w: the last stable offset is not known yet", ErrNotLeader)
 	}
-	s.restore(&v, end)
+	s.restore(&found, end)
 	s.resume(watermarks{end, stable}, watermarks{}, false)
-	s.epoch, s.firstDirty, s.maxClean = v.Epoch, v.Compaction.FirstDirty, v.Compaction.MaxClean
+	s.epoch = found.Epoch
+	s.firstDirty, s.maxClean = found.Compaction.FirstDirty, found.Compaction.MaxClean
 	return s, nil
 }
 
 // mayBeLost reports whether Redis seems to have lost records that the remote tier may have.
-func (r *logReader) mayBeLost(before status, v *redisstream.PartitionStatus) bool {
-	end := redisstream.EndOffset(v.LastSeq)
-	missing := v.Owner == "" && end == 0 && len(v.Epochs) == 0
-	shorter := end < before.minEnd() && v.Epoch <= before.LeaderEpoch // a later leader would have repaired it
+func (r *logReader) mayBeLost(before status, found *redisstream.PartitionStatus) bool {
+	end := redisstream.EndOffset(found.LastSeq)
+	missing := found.Owner == "" && end == 0 && len(found.Epochs) == 0
+	shorter := end < before.minEnd() && found.Epoch <= before.LeaderEpoch // a later leader would have repaired it
 	return (missing || shorter) && r.env.tiered(r.ref)
 }
 
 // endsBeforeTable reports whether a log that this broker has not led on this Redis server will continue after the
 // remote tier's end. Its end in Redis would reset consumers.
-func (r *logReader) endsBeforeTable(ctx context.Context, before status, v *redisstream.PartitionStatus) bool {
+func (r *logReader) endsBeforeTable(ctx context.Context, before status, found *redisstream.PartitionStatus) bool {
 	server := r.env.localStore.IdentityOf(r.keys.Stream)
-	if r.env.remote == nil || before.server == server || v.Owner == "" || v.Released(server) {
+	if r.env.remote == nil || before.server == server || found.Owner == "" || found.Released(server) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(r.env.remoteWait.Load()))
 	defer cancel()
 	held, err := r.env.remote.Describe(ctx, r.ref)
-	return err == nil && held.Extends(v.Epochs, redisstream.EndOffset(v.LastSeq))
+	return err == nil && held.Extends(found.Epochs, redisstream.EndOffset(found.LastSeq))
 }
 
 // neverWritten reports whether neither this process nor the remote tier knows of any record of the partition.
@@ -112,12 +113,12 @@ func (r *logReader) neverWritten(ctx context.Context, before status) bool {
 
 // reload reads the segment registry again.
 func (r *logReader) reload(ctx context.Context) (*redisstream.PartitionStatus, error) {
-	v, err := r.env.localStore.ReadStatus(ctx, r.keys)
+	registry, err := r.env.localStore.ReadStatus(ctx, r.keys)
 	if err != nil {
 		return nil, readError(err)
 	}
-	r.source.setRegistry(&v)
-	return &v, nil
+	r.source.setRegistry(&registry)
+	return &registry, nil
 }
 
 // bounds returns the ends of the log with their leader epochs.

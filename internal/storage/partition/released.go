@@ -58,7 +58,8 @@ func (p *Partition) readSnapshot(ctx context.Context, start freshness, req ReadR
 func (p *Partition) releasedSnapshot(
 	ctx context.Context, start freshness, req *ReadRequest,
 ) (_ snapshot, ok bool, _ error) {
-	r, now := &p.released, p.env.now()
+	r := &p.released
+	now := p.env.now()
 	p.mu.Lock()
 	if r.state == nil && p.maySkipTakeover() {
 		p.mu.Unlock()
@@ -71,7 +72,8 @@ func (p *Partition) releasedSnapshot(
 		return snapshot{}, false, nil
 	}
 	aged := now-r.checkedAt >= startRefreshAge
-	wait := start == exactStart || aged && (wantsRecords(req, s) || req.Offset < s.logStart)
+	mayMislead := aged && (wantsRecords(req, s) || req.Offset < s.logStart)
+	wait := start == exactStart || mayMislead
 	background := !wait && aged && !r.checking && p.env.tailRefresh.due(r.checkedAt, now)
 	r.checking = r.checking || background
 	p.mu.Unlock()
@@ -91,20 +93,25 @@ func wantsRecords(req *ReadRequest, s *snapshot) bool {
 
 // loadReleased reads the log's state from Redis. It keeps the state of a released log, and otherwise starts a takeover.
 func (p *Partition) loadReleased(ctx context.Context, req *ReadRequest) (snapshot, error) {
-	began, server := p.env.now(), p.env.localStore.IdentityOf(p.keys.Stream)
+	began := p.env.now()
+	server := p.env.localStore.IdentityOf(p.keys.Stream)
 	s, err := p.loadWithoutLeading(ctx)
 	var fx effects
 	p.mu.Lock()
-	switch r, v := &p.released, s.registry; {
-	case err != nil, !p.maySkipTakeover(), v.TopicID != p.topicID, !v.Released(server), req.Offset > s.logEnd:
+	r, registry := &p.released, s.registry
+	switch {
+	case err != nil, !p.maySkipTakeover(), registry.TopicID != p.topicID, !registry.Released(server),
+		req.Offset > s.logEnd:
 		p.seekLeadership(&fx)
 	case r.state == nil:
 		p.cache.bindTo(server)
-		p.cache.positions.sizes.Seed(v)
-		p.cache.positions.save(v.Start())
+		p.cache.positions.sizes.Seed(registry)
+		p.cache.positions.save(registry.Start())
 		s.cached, s.generation = true, p.cache.batches.Generation()
-		r.state, r.server, r.checkedAt = new(s), server, began
-	case r.server == server && r.state.registry.SameBoundaries(v): // a concurrent read has loaded it
+		r.state = new(s)
+		r.server = server
+		r.checkedAt = began
+	case r.server == server && r.state.registry.SameBoundaries(registry): // a concurrent read has loaded it
 		s = *r.state
 	}
 	p.mu.Unlock()
@@ -130,7 +137,8 @@ func (p *Partition) onReleasedChecked(s *snapshot, b redisstream.Boundaries, err
 	var fx effects
 	p.mu.Lock()
 	p.released.checking, p.released.checkedAt = false, p.env.now()
-	switch valid = p.releasedLocked() == s; {
+	valid = p.releasedLocked() == s
+	switch {
 	case !valid, err != nil:
 	case s.registry.Unchanged(b):
 		p.cache.positions.sizes.Seed(s.registry)

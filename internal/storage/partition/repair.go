@@ -56,7 +56,8 @@ func (r *repair) settle(logEnd int64) {
 
 // compareWithHistory begins, continues or ends a repair, according to a fence's findings.
 func (p *Partition) compareWithHistory(f *redisstream.FenceResult, now time.Duration, fx *effects) {
-	r, h, end := &p.repair, &p.history, redisstream.EndOffset(f.LastSeq)
+	r, h := &p.repair, &p.history
+	end := redisstream.EndOffset(f.LastSeq)
 	r.wanted = false
 	r.settle(f.Found)
 	p.replication.acknowledged = min(p.replication.acknowledged, end) // the history has it

@@ -55,7 +55,8 @@ func (p *Partition) checkEpochs(ctx context.Context, h history) (done bool) {
 	var stored redisstream.PartitionStatus
 	if p.env.placement(p.ref) != nil {
 		var err error
-		if stored, err = p.env.localStore.ReadStatus(ctx, p.keys); err != nil {
+		stored, err = p.env.localStore.ReadStatus(ctx, p.keys)
+		if err != nil {
 			return false
 		}
 		if stored.TopicID == p.topicID {

@@ -107,7 +107,11 @@ func (r *segmentRoller) measured(w redisstream.OpenSegmentSize) {
 	if r.known && w.Open == r.number && r.added > 0 && w.Bytes > r.bytes {
 		r.rate = float64(w.Bytes-r.bytes) / float64(r.added)
 	}
-	r.known, r.number, r.bytes, r.added, r.firstMs = true, w.Open, w.Bytes, 0, w.First.Ms
+	r.known = true
+	r.number = w.Open
+	r.bytes = w.Bytes
+	r.added = 0
+	r.firstMs = w.First.Ms
 }
 
 // opened records that the open segment is empty and has this number.
@@ -131,7 +135,9 @@ func (r *segmentRoller) failed(err error, now time.Duration) *redisio.RefusedErr
 func (r *segmentRoller) abandon() { r.known, r.busy = r.known && !r.busy, false }
 
 func (r *segmentRoller) beginTerm(stillValid bool) {
-	r.known, r.busy, r.retryAt = r.known && stillValid, false, 0
+	r.known = r.known && stillValid
+	r.busy = false
+	r.retryAt = 0
 }
 
 func (r *segmentRoller) stalled(now, timeout time.Duration) bool {

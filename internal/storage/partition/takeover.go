@@ -51,13 +51,16 @@ func (t *takeover) onConnected(c redisio.Conn, err error) {
 		t.partition.onFenceFailed(err)
 		return
 	}
-	last, q := t.partition.status(), &t.request
+	last := t.partition.status()
 	if last.server != c.Identity() && t.env.held(t.ref) {
 		t.partition.onFenceFailed(errHeld)
 		return
 	}
 	t.conn = c
-	q.LastEpoch, q.Tiered, q.MinEnd = last.LeaderEpoch, t.env.tiered(t.ref), last.minEnd()
+	q := &t.request
+	q.LastEpoch = last.LeaderEpoch
+	q.Tiered = t.env.tiered(t.ref)
+	q.MinEnd = last.minEnd()
 	q.NewEpoch = last.server != redisio.Identity{} && last.server != c.Identity()
 	if t.env.remote == nil || last.server == c.Identity() {
 		t.fence()
@@ -81,8 +84,11 @@ func (t *takeover) askRemoteAndFence() {
 		t.partition.onFenceFailed(fmt.Errorf("%w: %w: %w", ErrRemoteUnavailable, errTableUnchecked, err))
 		return
 	}
-	t.request.Remote, t.request.RemoteChecked, t.remoteErr = held, err == nil, err
-	if err != nil || held != nil && (held.End > 0 || len(held.Epochs) > 0) {
+	t.request.Remote = held
+	t.request.RemoteChecked = err == nil
+	t.remoteErr = err
+	remoteKnowsLog := held != nil && (held.End > 0 || len(held.Epochs) > 0)
+	if err != nil || remoteKnowsLog {
 		t.request.NewEpoch = true // an epoch that the remote tier knows must not be reused for other records
 	}
 	t.fence()
@@ -166,13 +172,13 @@ func (t *takeover) accept(f redisstream.FenceResult) {
 
 // load reads the registry, the leader epochs, the producers and the time index.
 func (t *takeover) load(attempts int) {
-	redisstream.ReadRegistry(t.conn, t.keys, func(v redisstream.PartitionStatus, err error) {
+	redisstream.ReadRegistry(t.conn, t.keys, func(registry redisstream.PartitionStatus, err error) {
 		if err != nil {
 			t.finish(err)
 			return
 		}
-		t.stored = &storedState{registry: &v, producers: newStoredProducers()}
-		redisstream.ScanState(t.conn, t.keys, t.request.Token, v, t.onField, func(err error) {
+		t.stored = &storedState{registry: &registry, producers: newStoredProducers()}
+		redisstream.ScanState(t.conn, t.keys, t.request.Token, registry, t.onField, func(err error) {
 			switch {
 			case errors.Is(err, redisstream.ErrRolled) && attempts > 1:
 				t.load(attempts - 1)
@@ -240,7 +246,8 @@ func (s *storedState) decode(name, value string) (err error) {
 		s.tail, err = decodeTail(value)
 	case strings.HasPrefix(name, timesPrefix):
 		var e interval
-		if e, err = decodeInterval(name, value); err == nil {
+		e, err = decodeInterval(name, value)
+		if err == nil {
 			s.intervals = append(s.intervals, e)
 		}
 	default:

@@ -60,11 +60,14 @@ func (l *takeoverLimit) next(c redisio.Conn) (start func() bool) {
 	if len(q.waiting) == 0 {
 		q.running--
 	} else {
-		start, q.waiting[0] = q.waiting[0], nil
+		start = q.waiting[0]
+		q.waiting[0] = nil
 		q.waiting = q.waiting[1:]
 	}
-	if l.queues[c] = q; q.running == 0 {
+	if q.running == 0 {
 		delete(l.queues, c)
+	} else {
+		l.queues[c] = q
 	}
 	return start
 }

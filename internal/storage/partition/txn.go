@@ -85,7 +85,10 @@ type txnState struct {
 
 // ended reports whether the transaction with this serial can have no more entries.
 func (t *txnState) ended(serial int64) bool {
-	return serial < t.serial || serial == t.serial && !t.open
+	if serial != t.serial {
+		return serial < t.serial
+	}
+	return !t.open
 }
 
 // checkBatch refuses a batch that no marker would follow, and a plain batch inside a transaction.
@@ -131,8 +134,12 @@ func (o openTxns) watermarks(end int64) watermarks { return watermarks{end, o.st
 
 // joinTxn makes the batch at the group's end part of its producer's transaction.
 func (g *appendGroup) joinTxn(t *txnState, serial int64) {
-	if t.serial, g.transactional = serial, true; !t.open {
-		t.open, t.first, g.open = true, g.end, append(g.open, g.end)
+	t.serial = serial
+	g.transactional = true
+	if !t.open {
+		t.open = true
+		t.first = g.end
+		g.open = append(g.open, g.end)
 	}
 }
 
@@ -154,7 +161,9 @@ func (g *appendGroup) endTxn(p *producer, m *Marker) *redisstream.Marker {
 		p.epoch, p.n = m.ProducerEpoch, 0
 	}
 	p.txn = txnState{serial: max(p.txn.serial, m.Serial), coordinatorEpoch: m.CoordinatorEpoch, marked: true}
-	p.usedMs, p.timestamp, g.transactional = int64(g.append.Ms), int64(g.append.Ms), true
+	p.usedMs = int64(g.append.Ms)
+	p.timestamp = p.usedMs
+	g.transactional = true
 	return stored
 }
 

@@ -29,7 +29,8 @@ func (t *txnState) encode() string {
 }
 
 func decodeTxn(name, value string) (id int64, t txnState, err error) {
-	if id, err = strconv.ParseInt(strings.TrimPrefix(name, txnPrefix), 10, 64); err == nil {
+	id, err = strconv.ParseInt(strings.TrimPrefix(name, txnPrefix), 10, 64)
+	if err == nil {
 		_, err = fmt.Sscanf(value, txnFormat, &t.serial, &t.open, &t.first, &t.marked, &t.coordinatorEpoch)
 	}
 	if err == nil && (t.first < 0 || t.encode() != value) {
@@ -67,7 +68,8 @@ func (s *storedTxns) decode(name, value string) bool {
 		if s.byProducer == nil {
 			s.byProducer = map[int64]txnState{}
 		}
-		s.byProducer[id], err = t, invalid
+		s.byProducer[id] = t
+		err = invalid
 	case name == highStableField:
 		s.highStable, err = strconv.ParseInt(value, 10, 64)
 	case name == redisstream.DecidedField:
@@ -75,7 +77,8 @@ func (s *storedTxns) decode(name, value string) bool {
 	case name != redisstream.StableField: // not parsed, since it follows from the producers' state
 		return false
 	}
-	if s.present = true; err != nil {
+	s.present = true
+	if err != nil {
 		s.err = fmt.Errorf("%w: field %q is %.80q: %w", errTxnUnreadable, name, value, err)
 	}
 	return true
@@ -85,7 +88,8 @@ func (s *storedTxns) decode(name, value string) bool {
 func (ps *producerState) restoreTxns(s *storedTxns) {
 	ps.open, ps.transactional = nil, s.present
 	for id, t := range s.byProducer {
-		if t.open = t.open && t.first >= s.decided; t.open {
+		t.open = t.open && t.first >= s.decided
+		if t.open {
 			ps.open = append(ps.open, t.first)
 		}
 		p := ps.known[id]

@@ -24,7 +24,7 @@ type Route int
 const (
 	Uploaded      Route = iota // in the next L0 object
 	UploadedEarly              // the same, without waiting for the whole flush interval
-	Inline                     // in Redis, as in the batch layout, until it is reconciled
+	Inline                     // in Redis, as in the batch layout, until it is copied
 )
 
 var errNoL0 = errors.New("the shared layout needs korvet.storage.remote.path on every broker")
@@ -117,5 +117,6 @@ func (pb *pendingBatch) pastEpoch(ms uint64) bool {
 // waitsFor reports whether a batch must be left for a later group. A failed one waits for the outcome of earlier
 // batches.
 func (g *appendGroup) waitsFor(pb *pendingBatch) bool {
-	return pb.uploading() || pb.pastEpoch(g.append.Ms) || pb.failure() != nil && len(g.items) > 0
+	failsBehindOthers := len(g.items) > 0 && pb.failure() != nil
+	return pb.uploading() || pb.pastEpoch(g.append.Ms) || failsBehindOthers
 }

@@ -123,8 +123,11 @@ func (pb *pendingBatch) release() {
 // different dictionary. The producer's retry is compressed again. In a Cluster, ids are never reused.
 func (pb *pendingBatch) checkDictionary(server redisio.Identity) error {
 	f := pb.frames
-	if f == nil || f.dictionary == nil || f.identity == server || f.identity.Combined() ||
-		f.identity.Hidden() && server.Hidden() {
+	if f == nil || f.dictionary == nil {
+		return nil
+	}
+	bothHidden := f.identity.Hidden() && server.Hidden()
+	if f.identity == server || f.identity.Combined() || bothHidden {
 		return nil
 	}
 	return fmt.Errorf("%w: the values were compressed for another redis server", ErrNotLeader)

@@ -67,7 +67,8 @@ func (s *Store) Aborts(ctx context.Context, keys Keys, from, end int64) (list []
 			if err != nil {
 				return nil, from, err
 			}
-			if next = a.Marker + 1; a.First < end {
+			next = a.Marker + 1
+			if a.First < end {
 				list = append(list, a)
 			}
 			if len(list) == abortsPage {

@@ -27,11 +27,11 @@ type Source struct {
 	Gap, Holes int64
 	// WithTime stores each record's timestamp. It is false for a topic with LogAppendTime.
 	WithTime bool
-	// Batch (maxSentMs with its offsets) or Ref replaces Records and is stored as one entry. The fence must have marked
-	// the partition for that layout.
+	// Batch, already stamped with its offsets, or Ref replaces Records and is stored as one entry. The fence must have
+	// marked the partition for that layout.
 	Batch []byte
 	Ref   *l0ref.Ref
-	// Inline means that Batch belongs to a shared topic, and must leave Redis once it is reconciled.
+	// Inline means that Batch belongs to a shared topic, and must leave Redis once it is copied.
 	Inline bool
 	// Txn is stored with each of Records. Marker replaces Records, and an append cannot mix markers with records. Both
 	// need a fence that marked the partition for the batch layout or a higher one.
@@ -147,7 +147,8 @@ func (ap *Appender) encode(w io.Writer, a *Append) (err error) {
 		if s.Gap > 0 {
 			ap.skipTo(end + s.Gap)
 		}
-		if end += s.offsets(); s.singleEntry() {
+		end += s.offsets()
+		if s.singleEntry() {
 			dst, err = ap.encodeSingleEntry(w, dst, s, ID{a.Ms, SeqBefore(end)})
 		} else {
 			dst, err = ap.encodeRecords(w, dst, s, &r)
@@ -163,7 +164,8 @@ func (ap *Appender) encode(w io.Writer, a *Append) (err error) {
 	}
 	dst = ap.encodeState(dst, a)
 	_, err = w.Write(append(dst, "*1\r\n$4\r\nEXEC\r\n"...))
-	if ap.buf = dst; cap(dst) > maxKeptBuffer {
+	ap.buf = dst
+	if cap(dst) > maxKeptBuffer {
 		ap.buf = nil
 	}
 	return err
@@ -188,7 +190,8 @@ func (ap *Appender) encodeRecords(w io.Writer, dst []byte, s *Source, r *record.
 		before := len(dst)
 		dst = ap.enc.record(dst, r, s.WithTime)
 		ap.sizes.add(ap.enc.replySize(len(dst) - before))
-		if dst, err = flushChunk(w, dst); err != nil {
+		dst, err = flushChunk(w, dst)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -319,7 +322,8 @@ func (ar *appendReply) exec(r *resp.Reader, multiErr, refusal string) (outcome, 
 	ids := 0
 	for i := range n {
 		if i == 0 && ar.foundEnd != nil {
-			if *ar.foundEnd, err = readEnd(r); err != nil {
+			*ar.foundEnd, err = readEnd(r)
+			if err != nil {
 				return nil, err
 			}
 			continue

@@ -10,7 +10,7 @@ type Backlog struct {
 	Age            time.Duration // since the oldest record was appended
 }
 
-// Backlog measures the part of the log after tableEnd. A partly reconciled segment counts proportionally.
+// Backlog measures the part of the log after tableEnd. A partly copied segment counts proportionally.
 func (ps *PartitionStatus) Backlog(tableEnd int64) Backlog {
 	from := max(tableEnd, ps.LogStart)
 	b := Backlog{LastReconciled: tableEnd - 1, Offsets: max(0, EndOffset(ps.LastSeq)-from)}

@@ -70,8 +70,10 @@ func (c *CompactionState) parseField(name string, value resp.Value) {
 		n, _ := fmt.Sscan(value.Str, &r.FirstDirty, &r.CleanBeforeMs, &r.CleanRecords, &r.LastPassMs, &r.MaxClean.Ms,
 			&r.MaxClean.Offset)
 		if n >= 4 && r.FirstDirty >= 0 {
-			c.FirstDirty, c.CleanBeforeMs, c.CleanRecords, c.LastPassMs = r.FirstDirty, r.CleanBeforeMs, r.CleanRecords,
-				r.LastPassMs
+			c.FirstDirty = r.FirstDirty
+			c.CleanBeforeMs = r.CleanBeforeMs
+			c.CleanRecords = r.CleanRecords
+			c.LastPassMs = r.LastPassMs
 		}
 		if n == 6 && r.FirstDirty >= 0 {
 			c.MaxClean = TimestampOffset{Known: true, Ms: r.MaxClean.Ms, Offset: r.MaxClean.Offset}
@@ -127,16 +129,17 @@ func (c *CompactionState) tombstonesText() string {
 	return strings.Join(words, " ")
 }
 
-// Fields returns the registry fields and values that store c. For segments that v no longer has, it returns empty
-// values, which delete their fields. open is the number of the open segment.
-func (c *CompactionState) Fields(v *PartitionStatus, open int64) []string {
+// Fields returns the registry fields and values that store c. For segments that status no longer has, it returns
+// empty values, which delete their fields. open is the number of the open segment.
+func (c *CompactionState) Fields(status *PartitionStatus, open int64) []string {
 	args := []string{cleanField, c.text(), tombstonesField, c.tombstonesText()}
 	for number, fill := range c.PendingRewrites {
 		args = append(args, holesPrefix+redisio.Decimal(number), fill)
 	}
-	for number := range v.Compaction.Densities {
-		sealed := slices.ContainsFunc(v.Segments, func(s Segment) bool { return s.Number == number })
-		if n := redisio.Decimal(number); number != open && !sealed {
+	for number := range status.Compaction.Densities {
+		sealed := slices.ContainsFunc(status.Segments, func(s Segment) bool { return s.Number == number })
+		if number != open && !sealed {
+			n := redisio.Decimal(number)
 			args = append(args, densePrefix+n, "", holesPrefix+n, "")
 		}
 	}

@@ -22,7 +22,8 @@ func (s *Store) Delete(ctx context.Context, keys Keys, topicID string) error {
 		if err != nil {
 			return err
 		}
-		if v, err = s.runDelete(ctx, keys, topicID, token, &status); err != nil {
+		v, err = s.runDelete(ctx, keys, topicID, token, &status)
+		if err != nil {
 			return redisio.WrapError("delete partition", err)
 		}
 		switch {

@@ -41,7 +41,8 @@ func (e *encoder) begin(ms uint64, offset int64) {
 
 // setTxn sets the transaction of the next records.
 func (e *encoder) setTxn(t record.Txn) {
-	if e.txn = e.txn[:0]; t.Transactional {
+	e.txn = e.txn[:0]
+	if t.Transactional {
 		e.txn = resp.AppendBulk(resp.AppendBulk(e.txn, txnField), txnText(t))
 	}
 }

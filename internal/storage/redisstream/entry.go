@@ -22,7 +22,7 @@ type Entry struct {
 	// FirstOffset and LastOffset are the offsets that the entry covers. Its id ends with LastOffset.
 	FirstOffset, LastOffset int64
 	Record                  record.Record  // of a RecordEntry
-	Batch                   []byte         // of a BatchEntry: maxSentMs, with a verified CRC
+	Batch                   []byte         // of a BatchEntry: stamped, with a verified CRC
 	Ref                     l0ref.Ref      // of a RefEntry
 	Control                 record.Control // of a ControlEntry
 	Txn                     record.Txn     // of a RecordEntry or BatchEntry
@@ -105,13 +105,17 @@ func (p *entryParser) entry(e *Entry) {
 		return
 	}
 	var ok bool
-	if e.ID, ok = parseIDBytes(id); !ok {
+	e.ID, ok = parseIDBytes(id)
+	if !ok {
 		p.fail("invalid id")
 		return
 	}
 	e.Record = record.Record{Offset: int64(e.ID.Seq), Timestamp: int64(e.ID.Ms)}
 	e.FirstOffset, e.LastOffset = e.Record.Offset, e.Record.Offset
-	e.AppendTime, e.Kind, e.Batch, e.Txn = true, ForeignEntry, nil, record.Txn{}
+	e.Kind = ForeignEntry
+	e.AppendTime = true
+	e.Batch = nil
+	e.Txn = record.Txn{}
 	for k := 0; k+1 < fields && !p.stopped(); k += 2 {
 		p.field(e, fields == 2)
 	}
@@ -197,7 +201,10 @@ const safeDigits = 19
 func parseUint(b []byte) (n uint64, ok bool) {
 	for i, c := range b {
 		digit := uint64(c - '0')
-		if digit > 9 || i >= safeDigits && (n > math.MaxUint64/10 || n*10 > math.MaxUint64-digit) {
+		if digit > 9 {
+			return 0, false
+		}
+		if i >= safeDigits && (n > math.MaxUint64/10 || n*10 > math.MaxUint64-digit) { // it would overflow
 			return 0, false
 		}
 		n = n*10 + digit

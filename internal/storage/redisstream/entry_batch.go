@@ -22,7 +22,9 @@ func (e *Entry) decodeBatch(raw []byte) {
 		e.Kind, e.damage = UnsupportedEntry, err
 		return
 	}
-	e.Kind, e.Batch, e.FirstOffset, e.AppendTime = BatchEntry, raw, h.BaseOffset, h.LogAppendTime
+	e.Kind, e.Batch = BatchEntry, raw
+	e.FirstOffset = h.BaseOffset
+	e.AppendTime = h.LogAppendTime
 	e.Txn = batch.TxnOf(raw)
 }
 
@@ -36,7 +38,9 @@ func (e *Entry) decodeRef(value []byte) {
 		e.Kind, e.damage = UnsupportedEntry, err
 		return
 	}
-	e.Kind, e.Ref, e.FirstOffset, e.AppendTime = RefEntry, ref, e.LastOffset-int64(ref.Count)+1, ref.LogAppendTime
+	e.Kind, e.Ref = RefEntry, ref
+	e.FirstOffset = e.LastOffset - int64(ref.Count) + 1
+	e.AppendTime = ref.LogAppendTime
 }
 
 // Resolve turns a RefEntry into a BatchEntry, given the verified bytes that it refers to. It stamps raw in place.
@@ -45,7 +49,8 @@ func (e *Entry) Resolve(raw []byte, leaderEpoch int32) {
 	if e.AppendTime {
 		batch.StampAppendTime(raw, int64(e.ID.Ms))
 	}
-	e.Kind, e.Batch, e.Txn = BatchEntry, raw, batch.TxnOf(raw)
+	e.Kind, e.Batch = BatchEntry, raw
+	e.Txn = batch.TxnOf(raw)
 }
 
 // eachBatchRecord implements EachRecord for an entry that holds a batch.

@@ -36,9 +36,11 @@ func parseInts(text []byte, n []int64) bool {
 		if !ok || value > math.MaxInt64 || more != (i+1 < len(n)) {
 			return false
 		}
-		if n[i], text = int64(value), rest; negative {
+		n[i] = int64(value)
+		if negative {
 			n[i] = -n[i]
 		}
+		text = rest
 	}
 	return true
 }

@@ -49,7 +49,8 @@ type FenceRequest struct {
 // needsRemoteCheck reports whether the fence must wait until the remote tier has been checked. That is so if Redis has
 // no trace of the partition, or if its log is shorter than the caller remembers and no other broker has led it since.
 func (q *FenceRequest) needsRemoteCheck(log epoch.History, end int64, noTrace bool) bool {
-	return q.Tiered && !q.RemoteChecked && (noTrace || end < q.MinEnd && log.Newest() <= q.LastEpoch)
+	shortened := end < q.MinEnd && log.Newest() <= q.LastEpoch
+	return q.Tiered && !q.RemoteChecked && (noTrace || shortened)
 }
 
 // RemoteLog describes a partition in the remote tier, which has every record from the log start up to End.
@@ -159,17 +160,20 @@ func fenceWithRetries(c redisio.Conn, keys Keys, q FenceRequest, tries int, done
 			done(FenceResult{}, redisio.WrapError("read token", err))
 			return
 		}
-		oldToken, owner, open, start := v[0].Elems[0].Str, v[0].Elems[1].Str, v[1].Elems[0].Str, v[1].Elems[1].Str
+		oldToken, owner := v[0].Elems[0].Str, v[0].Elems[1].Str
+		open := v[1].Elems[0].Str
+		start := v[1].Elems[1].Str
+		sealed := v[1].Elems[2].Str
 		// Work on a copy. The values read here may belong to a deleted topic by the time of a retry.
 		attempt := q
 		attempt.Layout = max(q.Layout, log.Layout)
 		attempt.ignoreClockJump(v[4], sent)
-		attempt.MinLastSeq = minLastSeq(q.MinLastSeq, start, v[1].Elems[2].Str)
+		attempt.MinLastSeq = minLastSeq(q.MinLastSeq, start, sealed)
 		end := EndOffset(attempt.MinLastSeq)
 		if info.lastGenerated != (ID{}) { // 0-0: nothing was ever written
 			end = max(end, EndOffset(info.lastGenerated.Seq))
 		}
-		noTrace := oldToken+open+start+v[1].Elems[2].Str == "" && info.lastGenerated == (ID{}) && len(log.Epochs) == 0
+		noTrace := oldToken+open+start+sealed == "" && info.lastGenerated == (ID{}) && len(log.Epochs) == 0
 		if q.needsRemoteCheck(log.Epochs, end, noTrace) {
 			done(FenceResult{}, fmt.Errorf("fence: %w: it ends at offset %d, but had reached %d", ErrLogLost, end,
 				q.MinEnd))
@@ -223,7 +227,7 @@ func (q *FenceRequest) ignoreClockJump(reply resp.Value, sent time.Time) {
 }
 
 func (q FenceRequest) args(oldToken, owner, open, start, end string) []string {
-	now, first, last := "", "", ""
+	var now, first, last string
 	if q.NowMs != 0 {
 		now = strconv.FormatUint(q.NowMs, 10)
 	}

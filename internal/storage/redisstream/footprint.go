@@ -45,17 +45,20 @@ func (s *Store) pageFootprints(ctx context.Context, keys []Keys) ([]Footprint, e
 	var streams []string // whose size the registry does not have
 	var owners []int
 	for i, k := range keys {
-		var v PartitionStatus
-		if registries[i].Err() != nil || v.parseRegistry(registries[i]) != nil {
+		var status PartitionStatus
+		if registries[i].Err() != nil || status.parseRegistry(registries[i]) != nil {
 			continue
 		}
-		streams, owners = append(streams, k.Stream), append(owners, i)
-		for _, seg := range v.Segments {
+		streams = append(streams, k.Stream)
+		owners = append(owners, i)
+		for _, seg := range status.Segments {
 			if seg.Bytes < 0 {
-				streams, owners = append(streams, k.Segment(seg.Number)), append(owners, i)
+				streams = append(streams, k.Segment(seg.Number))
+				owners = append(owners, i)
 				continue
 			}
-			if footprints[i].Bytes += seg.Bytes; seg.Last < v.TieredEnd {
+			footprints[i].Bytes += seg.Bytes
+			if seg.Last < status.TieredEnd {
 				footprints[i].Copied += seg.Bytes
 			}
 		}

@@ -37,7 +37,8 @@ func (s *Store) RunGuarded(
 	if len(v.Elems) == 0 {
 		return "", nil, redisio.WrapError("change partition", nil)
 	}
-	switch word = v.Elems[0].Str; word {
+	word = v.Elems[0].Str
+	switch word {
 	case "OTHER":
 		return word, nil, ErrDeleted
 	case "FENCED":

@@ -43,7 +43,10 @@ func (id ID) String() string { return string(id.Append(nil)) }
 
 // After reports whether id is greater than other in Redis's order.
 func (id ID) After(other ID) bool {
-	return id.Ms > other.Ms || id.Ms == other.Ms && id.Seq > other.Seq
+	if id.Ms != other.Ms {
+		return id.Ms > other.Ms
+	}
+	return id.Seq > other.Seq
 }
 
 // EndOffset returns the log end offset, which is the next offset to write, given the last sequence.

@@ -8,7 +8,7 @@ import (
 )
 
 // inlineMark is what Referenced starts at if a segment's first batch of the shared layout is inline. Workers of every
-// version then reconcile and drop the segment as early as one with references. No reference is that short.
+// version then copy and drop the segment as early as one with references. No reference is that short.
 const inlineMark = 1
 
 // HasReferences reports whether any of the segment's entries may refer to an L0 object.

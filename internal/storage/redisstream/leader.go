@@ -38,12 +38,12 @@ func (s *Store) leaders(ctx context.Context, keys []Keys) ([]Leader, error) {
 			return leaders, err
 		}
 		for _, reply := range replies {
-			var v PartitionStatus
-			token, err := v.parseLeader(reply)
+			var status PartitionStatus
+			token, err := status.parseLeader(reply)
 			if err != nil {
 				return leaders, err
 			}
-			leaders = append(leaders, Leader{TopicID: v.TopicID, Epoch: v.Epoch, token: token})
+			leaders = append(leaders, Leader{TopicID: status.TopicID, Epoch: status.Epoch, token: token})
 		}
 	}
 	return leaders, nil
@@ -80,7 +80,8 @@ func (s *Store) logRanges(ctx context.Context, keys []Keys) ([]LogRange, error) 
 		}
 		for i, leader := range leaders {
 			e := LogRange{TopicID: leader.TopicID, End: -1}
-			if e.Start, err = strconv.ParseInt(cmp.Or(replies[2*i].Str, "0"), 10, 64); err != nil {
+			e.Start, err = strconv.ParseInt(cmp.Or(replies[2*i].Str, "0"), 10, 64)
+			if err != nil {
 				return ranges, redisio.WrapError("read log start", err)
 			}
 			if last, err := ParseID(replies[2*i+1].Str); err == nil {

@@ -42,7 +42,8 @@ func (s *Store) MergeSegments(ctx context.Context, keys Keys, c Claim, run []Seg
 	if err != nil {
 		return nil, fmt.Errorf("merge segments: %w", err)
 	}
-	if rest = run[v[0].Int:]; word == "KEPT" {
+	rest = run[v[0].Int:]
+	if word == "KEPT" {
 		rest = rest[1:]
 	}
 	return rest, nil

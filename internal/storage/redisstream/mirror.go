@@ -109,7 +109,8 @@ func (s *Store) entriesRead(ctx context.Context, keys Keys, offset int64) (open,
 	}
 	e, err := parseStreamInfo(replies[1])
 	first, end := e.firstOffset, EndOffset(e.last.Seq)
-	if err != nil || e.added == 0 || first < offset && offset < end && end-first != e.length {
+	amongHoles := first < offset && offset < end && end-first != e.length
+	if err != nil || e.added == 0 || amongHoles {
 		return "", "", err
 	}
 	return replies[0].Str, redisio.Decimal(e.added - min(max(end-offset, 0), e.length)), nil

@@ -92,7 +92,8 @@ func (s *Store) ReadPage(
 ) (Page, error) {
 	k := cache.load()
 	limit, covered := k.profile.limit(q.From, q.Inclusive, k.compacted)
-	if !covered && !k.partial || s.now().Sub(k.loaded) > profileTTL {
+	reloadMayCover := !covered && !k.partial
+	if reloadMayCover || s.now().Sub(k.loaded) > profileTTL {
 		if err := s.loadSizes(ctx, keys, &k); err != nil {
 			return Page{}, err
 		}

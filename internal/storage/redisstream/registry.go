@@ -71,7 +71,8 @@ func (ps *PartitionStatus) parseRegistry(f resp.Value) error {
 	if n := len(ps.Segments); n > 0 && ps.Segments[n-1].Last >= EndOffset(ps.LastSeq) {
 		ps.LastSeq = uint64(ps.Segments[n-1].Last)
 	}
-	if ps.LocalStart = max(ps.LocalStart, ps.LogStart); ps.LocalStart > EndOffset(ps.LastSeq) {
+	ps.LocalStart = max(ps.LocalStart, ps.LogStart)
+	if ps.LocalStart > EndOffset(ps.LastSeq) {
 		ps.LastSeq = SeqBefore(ps.LocalStart)
 	}
 	return nil
@@ -159,16 +160,16 @@ func ReadRegistry(c redisio.Conn, keys Keys, done func(PartitionStatus, error)) 
 	request := resp.AppendCommand(nil, "HGETALL", keys.Segments)
 	request = resp.AppendCommand(request, "HGETALL", keys.Epochs)
 	redisio.CallPipeline(c, request, 2, func(replies []resp.Value, err error) {
-		v := PartitionStatus{Exists: true, LastSeq: BeforeFirst}
+		registry := PartitionStatus{Exists: true, LastSeq: BeforeFirst}
 		if err == nil {
-			err = v.parseRegistry(replies[0])
+			err = registry.parseRegistry(replies[0])
 		}
 		if err == nil {
-			err = v.parseEpochs(replies[1])
+			err = registry.parseEpochs(replies[1])
 		}
 		if err != nil {
 			err = fmt.Errorf("read registry: %w", err)
 		}
-		done(v, err)
+		done(registry, err)
 	})
 }

@@ -61,10 +61,10 @@ func (ps *PartitionStatus) SameBoundaries(other *PartitionStatus) bool {
 }
 
 // Seed fills the cache from a released partition's status that is up to date, which spares the first read a load.
-func (c *SizeCache) Seed(v *PartitionStatus) {
+func (c *SizeCache) Seed(status *PartitionStatus) {
 	c.store(knownSizes{
-		token: v.leader.token, profile: parseSizeProfile(v.leader.sizes), loaded: time.Now(),
-		compacted: len(v.Compaction.Densities) > 0 || v.Compaction.FirstDirty > 0,
+		token: status.leader.token, profile: parseSizeProfile(status.leader.sizes), loaded: time.Now(),
+		compacted: len(status.Compaction.Densities) > 0 || status.Compaction.FirstDirty > 0,
 	})
 }
 

@@ -129,7 +129,8 @@ func (s *Store) Roll(ctx context.Context, keys Keys, c Claim, open int64) (seale
 			break
 		}
 		tried = leader.Str
-		if sealed, rolled, err = s.rollUnder(ctx, keys, c, open, tried); !errors.Is(err, ErrNotOpen) {
+		sealed, rolled, err = s.rollUnder(ctx, keys, c, open, tried)
+		if !errors.Is(err, ErrNotOpen) {
 			break
 		}
 	}
@@ -157,7 +158,8 @@ func (s *Store) rollUnder(ctx context.Context, keys Keys, c Claim, open int64, t
 	if err != nil {
 		return Segment{}, false, redisio.WrapError("roll", err)
 	}
-	if sealed, rolled, err = parseRoll(v, open); !rolled {
+	sealed, rolled, err = parseRoll(v, open)
+	if !rolled {
 		return Segment{}, false, err
 	}
 	index = slices.DeleteFunc(index, func(o int64) bool { return o > sealed.Last })
@@ -179,7 +181,8 @@ func (s *Store) prepareRoll(ctx context.Context, keys Keys, q *RollRequest) (off
 	if err := s.ReadAll(ctx, appendStreamInfoQuery(request, keys.Stream), replies[:]); err != nil {
 		return nil, err
 	}
-	if q.info, err = parseStreamInfo(replies[2]); err != nil {
+	q.info, err = parseStreamInfo(replies[2])
+	if err != nil {
 		return nil, redisio.WrapError("read stream info", err)
 	}
 	for _, v := range replies[:2] {
@@ -191,7 +194,8 @@ func (s *Store) prepareRoll(ctx context.Context, keys Keys, q *RollRequest) (off
 	if err != nil {
 		sealed = -1
 	}
-	q.MaxTimestamp, q.lastRecorded = -1, replies[0].Elems[0].Str
+	q.lastRecorded = replies[0].Elems[0].Str
+	q.MaxTimestamp = -1
 	// The index's tail is "<first offset> <count> <largest timestamp>".
 	if tail := strings.Fields(replies[0].Elems[1].Str); len(tail) == 3 {
 		if ms, err := strconv.ParseInt(tail[2], 10, 64); err == nil && tail[1] != "0" {

@@ -35,7 +35,8 @@ type Scanner struct {
 
 // Open positions the scanner at the first entry of a stream with an id of at least from.
 func (s *Scanner) Open(stream string, from ID) {
-	s.stream, s.from, s.Seen, s.Stopped = stream, from, false, false
+	s.stream, s.from = stream, from
+	s.Seen, s.Stopped = false, false
 }
 
 // Renamed makes the scanner continue in the same stream under its new name.
@@ -70,7 +71,8 @@ func (s *Scanner) PutEntry(e *Entry) bool {
 		return true
 	}
 	if e.FirstOffset < s.End {
-		if s.err = e.Err(); s.err == nil && s.Take(e) {
+		s.err = e.Err()
+		if s.err == nil && s.Take(e) {
 			s.Next = e.LastOffset + 1
 			return true
 		}

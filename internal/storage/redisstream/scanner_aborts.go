@@ -18,10 +18,10 @@ type abortWindow struct {
 	paused bool  // the page reached end; the next Read repeats its rest
 }
 
-// TrackAborts enables Aborted, for a scan that ends at or below v's last stable offset. The scan then skips
-// offsets that leave Redis meanwhile. A partition without aborts costs no command.
-func (s *Scanner) TrackAborts(r AbortReader, v *PartitionStatus) {
-	if v.OldestAbort > 0 {
+// TrackAborts enables Aborted, for a scan that ends at or below the status's last stable offset. The scan then
+// skips offsets that leave Redis meanwhile. A partition without aborts costs no command.
+func (s *Scanner) TrackAborts(r AbortReader, status *PartitionStatus) {
+	if status.OldestAbort > 0 {
 		s.aborts.reader = r
 	}
 }

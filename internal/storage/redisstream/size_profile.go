@@ -100,7 +100,12 @@ type readLimit struct {
 // limit returns the limit of a read that begins after an id, or at it. In a compacted log the entries of a reply may
 // come from any number of chunks, so only the largest entry bounds it. ok is false beyond the end of the profile.
 func (p *sizeProfile) limit(from ID, inclusive, compacted bool) (l readLimit, ok bool) {
-	reaches := func(r sizeRun) bool { return r.last.After(from) || inclusive && r.last == from }
+	reaches := func(r sizeRun) bool {
+		if r.last == from {
+			return inclusive
+		}
+		return r.last.After(from)
+	}
 	if i := slices.IndexFunc(p.runs, reaches); i >= 0 {
 		r := p.runs[i]
 		if r.count == 0 {

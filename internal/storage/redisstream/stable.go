@@ -34,7 +34,8 @@ func parseState(v resp.Value) (last string, stable int64, known bool) {
 	}
 	last = v.Elems[0].Str
 	id, err := ParseID(last)
-	if stable = EndOffset(id.Seq); err == nil && !v.Elems[1].Null {
+	stable = EndOffset(id.Seq)
+	if err == nil && !v.Elems[1].Null {
 		stable, err = strconv.ParseInt(v.Elems[1].Str, 10, 64)
 	}
 	if err != nil || v.Elems[2].Null {
@@ -44,7 +45,7 @@ func parseState(v resp.Value) (last string, stable int64, known bool) {
 }
 
 // LastStable returns the offset below which every transaction has its marker on the primary. If a fence happened while
-// v was being read, known is false and the offset is the log start.
+// the status was being read, known is false and the offset is the log start.
 func (ps *PartitionStatus) LastStable() (offset int64, known bool) {
 	end := EndOffset(ps.LastSeq)
 	if ps.Layout == record.RecordLayout { // transactions need the mark of format 2

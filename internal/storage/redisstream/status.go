@@ -55,13 +55,13 @@ type PartitionStatus struct {
 // ReadStatus reads a partition's state in two round trips. The log ends at the last entry that a leader recorded in the
 // state hash. Later entries are foreign.
 func (s *Store) ReadStatus(ctx context.Context, keys Keys) (PartitionStatus, error) {
-	v := PartitionStatus{LastSeq: BeforeFirst}
+	status := PartitionStatus{LastSeq: BeforeFirst}
 	var leader [1]resp.Value
 	err := s.ReadAll(ctx, resp.AppendCommand(nil, "HMGET", keys.Leader, "topic", "owner", "epoch", "token"), leader[:])
 	if err != nil {
 		return PartitionStatus{}, err
 	}
-	token, err := v.parseLeader(leader[0])
+	token, err := status.parseLeader(leader[0])
 	if err != nil {
 		return PartitionStatus{}, err
 	}
@@ -74,38 +74,42 @@ func (s *Store) ReadStatus(ctx context.Context, keys Keys) (PartitionStatus, err
 	if err := s.ReadAll(ctx, request, replies[:]); err != nil {
 		return PartitionStatus{}, err
 	}
-	v.leader = parseLeaderState(token, replies[0])
-	return parseSecondTrip(v, replies)
+	status.leader = parseLeaderState(token, replies[0])
+	return parseSecondTrip(status, replies)
 }
 
-// parseSecondTrip completes v from the replies of ReadStatus's second round trip.
-func parseSecondTrip(v PartitionStatus, replies [4]resp.Value) (PartitionStatus, error) {
+// parseSecondTrip completes status from the replies of ReadStatus's second round trip.
+func parseSecondTrip(status PartitionStatus, replies [4]resp.Value) (PartitionStatus, error) {
 	for _, reply := range []resp.Value{replies[0], replies[2], replies[3]} {
 		if e, ok := reply.Err().(resp.Error); ok {
-			return v, fmt.Errorf("read partition status: %w", redisio.ParseRefusal(e))
+			return status, fmt.Errorf("read partition status: %w", redisio.ParseRefusal(e))
 		}
 	}
 	info, err := parseStreamInfo(replies[1])
 	if err != nil {
-		return v, fmt.Errorf("read partition status: %w", err)
+		return status, fmt.Errorf("read partition status: %w", err)
 	}
-	v.setStream(&info, replies[0])
-	if err := v.parseRegistry(replies[2]); err != nil {
-		return v, err
+	status.setStream(&info, replies[0])
+	if err := status.parseRegistry(replies[2]); err != nil {
+		return status, err
 	}
-	return v, v.parseEpochs(replies[3])
+	return status, status.parseEpochs(replies[3])
 }
 
 // setStream sets the open segment's fields and the log end. The log ends at the last entry that a leader recorded in
 // the state hash, or at the stream's end if that record is missing or beyond it.
 func (ps *PartitionStatus) setStream(info *streamInfo, state resp.Value) {
-	if ps.Length = info.length; ps.Length > 0 {
-		ps.First, ps.Last, ps.FirstOffset = info.first, info.last, info.firstOffset
+	ps.Length = info.length
+	if ps.Length > 0 {
+		ps.First, ps.Last = info.first, info.last
+		ps.FirstOffset = info.firstOffset
 	}
 	var recorded string
 	recorded, ps.stable, ps.stableKnown = parseState(state)
 	last := info.lastGenerated
-	if ps.Exists, ps.lastGenerated = info.exists, last; last == (ID{}) { // 0-0: nothing was ever written
+	ps.Exists = info.exists
+	ps.lastGenerated = last
+	if last == (ID{}) { // 0-0: nothing was ever written
 		return
 	}
 	if id, err := ParseID(recorded); err == nil && !id.After(last) {

@@ -41,7 +41,8 @@ func (s *Store) readNodeStatuses(ctx context.Context, keys []Keys) ([]PartitionS
 		}
 		for i := 0; i < len(page); i += statusBatchSize {
 			n := min(len(page), i+statusBatchSize)
-			if all, err = s.readStatusBatch(ctx, page[i:n], tokens[i:n], all); err != nil {
+			all, err = s.readStatusBatch(ctx, page[i:n], tokens[i:n], all)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -71,7 +72,8 @@ func (s *Store) readStatusBatch(
 	err := s.ReadAll(ctx, request, replies)
 	// Large entries may have exceeded Redis's output buffer limit. Retry in halves.
 	if half := len(page) / 2; half > 0 && errors.Is(err, redisio.ErrReplyLost) {
-		if all, err = s.readStatusBatch(ctx, page[:half], tokens[:half], all); err == nil {
+		all, err = s.readStatusBatch(ctx, page[:half], tokens[:half], all)
+		if err == nil {
 			return s.readStatusBatch(ctx, page[half:], tokens[half:], all)
 		}
 	}
@@ -79,14 +81,14 @@ func (s *Store) readStatusBatch(
 		return nil, err
 	}
 	for i := range page {
-		g := parseStatus(replies[statusCommands*i:][:statusCommands])
-		if errors.Is(g.Err, ErrRolled) { // between two of these commands
+		status := parseStatus(replies[statusCommands*i:][:statusCommands])
+		if errors.Is(status.Err, ErrRolled) { // between two of these commands
 			return s.readStatusBatch(ctx, page[i:], tokens[i:], all)
 		}
-		if g.Err == nil {
-			g.Now = clock.Filter(g.Now, sent, clock.Now())
+		if status.Err == nil {
+			status.Now = clock.Filter(status.Now, sent, clock.Now())
 		}
-		all = append(all, g)
+		all = append(all, status)
 	}
 	return all, nil
 }
@@ -113,11 +115,11 @@ func (s *Store) tokensOrEmpty(ctx context.Context, keys []Keys) ([]string, error
 
 // parseStatus parses one partition's replies, in the order in which readStatusBatch sends the commands.
 func parseStatus(v []resp.Value) PartitionStatus {
-	g := PartitionStatus{LastSeq: BeforeFirst}
-	if g.Err = g.parse(v); g.Err != nil {
-		return PartitionStatus{Err: fmt.Errorf("read partition status: %w", g.Err)}
+	status := PartitionStatus{LastSeq: BeforeFirst}
+	if err := status.parse(v); err != nil {
+		return PartitionStatus{Err: fmt.Errorf("read partition status: %w", err)}
 	}
-	return g
+	return status
 }
 
 func (ps *PartitionStatus) parse(v []resp.Value) error {
@@ -138,10 +140,12 @@ func (ps *PartitionStatus) parse(v []resp.Value) error {
 		return err
 	}
 	ps.setStream(&info, v[2])
-	if ps.Now, err = redisio.ParseTime(v[5]); err != nil {
+	ps.Now, err = redisio.ParseTime(v[5])
+	if err != nil {
 		return err
 	}
-	ps.HasRewrite, ps.Dictionaries = v[6].Int == 1, v[7].Int
+	ps.HasRewrite = v[6].Int == 1
+	ps.Dictionaries = v[7].Int
 	if err := ps.parseRegistry(v[4]); err != nil {
 		return err
 	}

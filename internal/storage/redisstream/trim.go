@@ -41,7 +41,8 @@ func (s *Store) Trim(ctx context.Context, keys Keys, topicID string, logStart in
 		if len(v.Elems) != 3 {
 			return 0, ErrDeleted
 		}
-		if start, err = strconv.ParseInt(v.Elems[1].Text(), 10, 64); err != nil {
+		start, err = strconv.ParseInt(v.Elems[1].Text(), 10, 64)
+		if err != nil {
 			return 0, fmt.Errorf("trim: %w", err)
 		}
 		return v.Elems[2].Int, nil
@@ -57,10 +58,12 @@ func (s *Store) Trim(ctx context.Context, keys Keys, topicID string, logStart in
 		}
 		var removed int64
 		var found bool
-		if removed, err = step(h.Keep.String(), limit); err != nil || limit == "" {
+		removed, err = step(h.Keep.String(), limit)
+		if err != nil || limit == "" {
 			break
 		}
-		if first, found, err = s.findEntry(ctx, "XRANGE", keys.Stream, "-", "+"); !found {
+		first, found, err = s.findEntry(ctx, "XRANGE", keys.Stream, "-", "+")
+		if !found {
 			break
 		}
 		if removed == 0 {

@@ -48,7 +48,8 @@ func (c *cache[K, V]) acquire(k K) (e *entry[K, V], fresh bool) {
 	defer c.mu.Unlock()
 	e, cached := c.active.Get(k)
 	if !cached {
-		if e, cached = c.spent.Peek(k); cached {
+		e, cached = c.spent.Peek(k)
+		if cached {
 			c.spent.Remove(k)
 		} else {
 			e = &entry[K, V]{key: k, ready: make(chan struct{})}
@@ -97,7 +98,8 @@ func (c *cache[K, V]) has(k K) bool {
 func (c *cache[K, V]) complete(e *entry[K, V], v V, weight int64, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e.value, e.err, e.weight = v, err, weight
+	e.value, e.err = v, err
+	e.weight = weight
 	close(e.ready)
 	if err != nil {
 		c.evictLocked(e)

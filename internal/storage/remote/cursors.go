@@ -29,7 +29,9 @@ func (c *cursors) find(at cursor, now time.Duration) (progress int64, consumers 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.recent == nil || now-c.rotated > cursorLifetime {
-		c.recent, c.past, c.rotated = map[cursor]int64{}, c.recent, now
+		c.past = c.recent
+		c.recent = map[cursor]int64{}
+		c.rotated = now
 	}
 	return max(c.recent[at], c.past[at]), max(1, len(c.recent)+len(c.past))
 }

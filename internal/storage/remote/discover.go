@@ -80,10 +80,12 @@ func DiscoverAt(ctx context.Context, s Settings, objects objstore.Store, locatio
 		c.Catalog = s.Catalog(s.Namespace, f.Name)
 	}
 	f.Open = tables.Open(c)
-	if f.State, f.Err = f.Open.State(ctx); f.Err != nil {
+	f.State, f.Err = f.Open.State(ctx)
+	if f.Err != nil {
 		return f
 	}
-	if f.About, f.Err = f.State.About(); f.Err == nil {
+	f.About, f.Err = f.State.About()
+	if f.Err == nil {
 		f.Topic, f.TopicID = f.About.Topic, f.About.TopicID
 	}
 	return f

@@ -46,7 +46,8 @@ func (x *index) matchingLog(
 			}
 			return nil, 0, fmt.Errorf("%w at offset %d", errDiverged, fork)
 		}
-		if s, err = x.renew(ctx, s); err == nil && s.ends[partition] <= offset {
+		s, err = x.renew(ctx, s)
+		if err == nil && s.ends[partition] <= offset {
 			s, err = x.covering(ctx, partition, offset, stale)
 		}
 	}

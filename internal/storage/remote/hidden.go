@@ -103,8 +103,12 @@ type hiddenCursor struct {
 }
 
 func (w *scan) openHidden(ctx context.Context, files *snapshot, end int64) *hiddenCursor {
-	c, h := &hiddenCursor{}, *w
-	h.snapshot, h.q.End, h.q.Ahead, h.crowded = files, end, false, false
+	h := *w
+	h.snapshot = files
+	h.q.End = end
+	h.q.Ahead = false
+	h.crowded = false
+	c := &hiddenCursor{}
 	c.next, c.stop = iter.Pull2(func(yield func(*record.Record, int64) bool) {
 		h.sink = yield
 		c.err = h.clusters(ctx)

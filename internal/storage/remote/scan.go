@@ -79,7 +79,8 @@ func (w *scan) file(ctx context.Context, f *tables.File, d *dataFile) error {
 			return err
 		}
 		w.blockCache.markSpent(blockKey{d.location, i})
-		if passed += d.blocks[i].Bytes; crowded && w.sent && passed >= wanted {
+		passed += d.blocks[i].Bytes
+		if crowded && w.sent && passed >= wanted {
 			w.done = true
 			return nil
 		}

@@ -54,7 +54,8 @@ func (r *Reader) MaxTimestamp(
 	slices.SortStableFunc(list, func(a, b cluster) int { return cmp.Compare(b.timestampBound(), a.timestampBound()) })
 	best := notFound
 	above := func(ms, offset int64) bool {
-		return best.Offset < 0 || ms > best.Timestamp || ms == best.Timestamp && offset < best.Offset
+		earlierTie := ms == best.Timestamp && offset < best.Offset
+		return best.Offset < 0 || ms > best.Timestamp || earlierTie
 	}
 	more := &filter{
 		file:  func(f *tables.File) bool { return above(timestampBound(f), f.First) },

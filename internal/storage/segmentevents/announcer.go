@@ -135,7 +135,8 @@ func (a *Announcer) logOnce(ctx context.Context, err error) {
 func (a *Announcer) topic(ctx context.Context) (*metadata.Topic, error) {
 	t, err := a.Topics.Topic(ctx, Topic)
 	if errors.Is(err, metadata.ErrUnknownTopic) {
-		if t, err = a.Topics.Create(ctx, Topic, a.Partitions, a.Configs); errors.Is(err, metadata.ErrTopicExists) {
+		t, err = a.Topics.Create(ctx, Topic, a.Partitions, a.Configs)
+		if errors.Is(err, metadata.ErrTopicExists) {
 			t, err = a.Topics.Topic(ctx, Topic)
 		}
 	}
@@ -154,7 +155,8 @@ func (a *Announcer) queue(
 		for i, e := range events[:n] {
 			e.TimeMs = a.Now().UnixMilli()
 			var err error
-			if batch[i], err = e.toOutbox(); err != nil {
+			batch[i], err = e.toOutbox()
+			if err != nil {
 				return err
 			}
 		}

@@ -98,8 +98,10 @@ func (a *Announcer) resolveCopies(
 		// The file was committed. Any earlier event for that was queued before the copy was tracked.
 		if f := fileAt(files, e.Partition, e.Location); f != nil {
 			done := fileEvent(lifecycle.CopySegmentFinished, f)
-			done.Topic, done.TopicID, done.Partition = e.Topic, e.TopicID, e.Partition
-			done.Table, done.kind = e.Table, KindFinishIfTracked
+			done.Topic, done.TopicID = e.Topic, e.TopicID
+			done.Partition = e.Partition
+			done.Table = e.Table
+			done.kind = KindFinishIfTracked
 			if err := a.queue(ctx, topic, key, Checkpoint{}, []*Event{done}); err != nil {
 				return err
 			}

@@ -26,15 +26,20 @@ func (a *Announcer) finishDeletions(ctx context.Context, topic *metadata.Topic, 
 		return err
 	}
 	due := a.checkDeletions.Swap(false) || a.Now().Sub(a.lastDeletionCheck) >= deletionCheckInterval
-	left, nonEmpty := maxDeletionChecks, map[string]bool{}
+	left := maxDeletionChecks
+	nonEmpty := map[string]bool{}
 	for _, inProgress := range list {
 		for _, text := range inProgress {
 			var e Event
-			if json.Unmarshal([]byte(text), &e) != nil || !a.owns(e.Topic) ||
-				e.State != DeletePartition && (!due || e.State != lifecycle.DeleteSegmentStarted) {
+			if err := json.Unmarshal([]byte(text), &e); err != nil || !a.owns(e.Topic) {
 				continue
 			}
-			if left--; left < 0 {
+			segmentDue := due && e.State == lifecycle.DeleteSegmentStarted
+			if e.State != DeletePartition && !segmentDue {
+				continue
+			}
+			left--
+			if left < 0 {
 				return nil // the next tick checks the rest
 			}
 			if nonEmpty[e.Table] && e.State == DeletePartition { // already checked for another partition of the table
@@ -44,7 +49,9 @@ func (a *Announcer) finishDeletions(ctx context.Context, topic *metadata.Topic, 
 			if err != nil {
 				return err
 			}
-			nonEmpty[e.Table] = nonEmpty[e.Table] || exists && e.State == PartitionDeleted
+			if exists && e.State == PartitionDeleted {
+				nonEmpty[e.Table] = true
+			}
 		}
 	}
 	if due {

@@ -20,7 +20,8 @@ func (a *Announcer) announceDroppedTables(
 	live, deleting := locations(all), locations(dropped)
 	for key, text := range checkpoints {
 		pos, ok := parsePosition(text)
-		if !ok || !a.owns(pos.topic) || live[pos.table] || pos.version == versionDropped && deleting[pos.table] {
+		awaitsDeletion := pos.version == versionDropped && deleting[pos.table]
+		if !ok || !a.owns(pos.topic) || live[pos.table] || awaitsDeletion {
 			continue
 		}
 		checkpoint := Checkpoint{Key: key, Expected: text}

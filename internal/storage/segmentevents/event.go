@@ -81,7 +81,8 @@ var kinds = map[string]EventKind{
 // toOutbox encodes the event for Outbox.Queue.
 func (e *Event) toOutbox() (n NewEvent, err error) {
 	n.Text, err = e.encode()
-	if n.Kind = cmp.Or(e.kind, kinds[e.State]); n.Kind != "" {
+	n.Kind = cmp.Or(e.kind, kinds[e.State])
+	if n.Kind != "" {
 		n.Subject = e.subject()
 	}
 	return n, err

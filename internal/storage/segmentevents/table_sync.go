@@ -53,7 +53,8 @@ func (s *tableSync) run(ctx context.Context) error {
 		load = s.remembered
 	}
 	var err error
-	if s.state, err = load(ctx); err != nil {
+	s.state, err = load(ctx)
+	if err != nil {
 		return err
 	}
 	about, err := s.state.About()
@@ -101,8 +102,8 @@ func (s *tableSync) partition(ctx context.Context, partition int32) error {
 	if before == after {
 		return nil
 	}
-	events, err := s.changes(ctx, partition, before,
-		known && before.table == after.table && before.version < after.version)
+	continues := known && before.table == after.table && before.version < after.version
+	events, err := s.changes(ctx, partition, before, continues)
 	if err != nil {
 		return err
 	}
@@ -110,7 +111,8 @@ func (s *tableSync) partition(ctx context.Context, partition int32) error {
 		return nil
 	}
 	for _, e := range events {
-		e.Topic, e.TopicID, e.Partition = s.entry.Topic, s.entry.TopicID, partition
+		e.Topic, e.TopicID = s.entry.Topic, s.entry.TopicID
+		e.Partition = partition
 		e.Table, e.Version = s.entry.Location, after.version
 	}
 	checkpoint := Checkpoint{Key: key, Expected: s.checkpoints[key], Next: after.String()}
@@ -126,7 +128,8 @@ func (s *tableSync) changes(ctx context.Context, partition int32, before positio
 	}
 	var previous *tables.Files
 	if known {
-		if previous, err = s.filesAt(ctx, before.version); errors.Is(err, objstore.ErrNotFound) {
+		previous, err = s.filesAt(ctx, before.version)
+		if errors.Is(err, objstore.ErrNotFound) {
 			known, err = false, nil
 		}
 		if err != nil {
@@ -138,7 +141,8 @@ func (s *tableSync) changes(ctx context.Context, partition int32, before positio
 		if len(now.Data[partition]) == 0 && before == (position{}) && !s.entry.MayHave(partition) {
 			return nil, nil
 		}
-		events, previous = append(events, &Event{State: ListStarted}), &tables.Files{}
+		events = append(events, &Event{State: ListStarted})
+		previous = &tables.Files{}
 	}
 	current := map[string]bool{}
 	for i := range now.Data[partition] {
@@ -147,7 +151,8 @@ func (s *tableSync) changes(ctx context.Context, partition int32, before positio
 	old := map[string]bool{}
 	for i := range previous.Data[partition] {
 		f := &previous.Data[partition][i]
-		if old[f.Location] = true; !current[f.Location] {
+		old[f.Location] = true
+		if !current[f.Location] {
 			events = append(events, fileEvent(lifecycle.DeleteSegmentStarted, f))
 		}
 	}
@@ -167,7 +172,8 @@ func (s *tableSync) filesAt(ctx context.Context, version int64) (*tables.Files, 
 	state := s.state
 	if version != state.Version() {
 		var err error
-		if state, err = s.table.At(ctx, version); err != nil {
+		state, err = s.table.At(ctx, version)
+		if err != nil {
 			return nil, err
 		}
 	}

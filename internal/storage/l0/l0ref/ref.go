@@ -79,9 +79,13 @@ func Parse(b []byte) (Ref, error) {
 		if n <= 0 || v > math.MaxInt32 {
 			return Ref{}, fmt.Errorf("%w: a size is missing or too large", ErrInvalid)
 		}
-		numbers[i], b = int64(v), b[n:]
+		numbers[i] = int64(v)
+		b = b[n:]
 	}
-	r.Object.Size, r.Position, r.Length, r.Count = numbers[0], numbers[1], numbers[2], int32(numbers[3])
+	r.Object.Size = numbers[0]
+	r.Position = numbers[1]
+	r.Length = numbers[2]
+	r.Count = int32(numbers[3])
 	delta, n := binary.Varint(b)
 	if n <= 0 || n != len(b) {
 		return Ref{}, fmt.Errorf("%w: it does not end with a timestamp", ErrInvalid)

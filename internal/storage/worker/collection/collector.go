@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// stuckAfter is the age at which a reference is reported. Shared topics are reconciled several times within it.
+	// stuckAfter is the age at which a reference is reported. Shared topics are copied several times within it.
 	stuckAfter = time.Hour
 	// scansPerGrace bounds how many scans are stored when epochs are much shorter than the grace period.
 	scansPerGrace = 16
@@ -80,7 +80,8 @@ func (c *Collector) Run(ctx context.Context, every time.Duration, responsible fu
 		if ctx.Err() != nil {
 			return
 		}
-		if c.Observer.L0Collected(deleted, err); err != nil {
+		c.Observer.L0Collected(deleted, err)
+		if err != nil {
 			c.Log.Warn("cannot collect L0 objects: trying again", "error", err)
 		}
 		if err == nil || errors.Is(err, objstore.ErrUndeletable) {
@@ -122,7 +123,8 @@ func (c *Collector) Collect(ctx context.Context) (deleted int, err error) {
 	failures.Add(c.Objects.SaveProgress(ctx, progress))
 	for _, epoch := range due {
 		err := c.Objects.DeleteEpoch(ctx, epoch)
-		if failures.Add(err); err == nil {
+		failures.Add(err)
+		if err == nil {
 			deleted++
 		}
 	}

@@ -57,7 +57,8 @@ func (c *Collector) scan(ctx context.Context) (began uint64, _ l0.Scan, _ error)
 			if attempt == maxAttempts {
 				return 0, l0.Scan{}, fmt.Errorf("%s: %w", page[0], redisstream.ErrStaleStatus)
 			}
-			if page, err = c.scanPage(ctx, page, &f); err != nil {
+			page, err = c.scanPage(ctx, page, &f)
+			if err != nil {
 				return 0, l0.Scan{}, err
 			}
 		}
@@ -65,7 +66,8 @@ func (c *Collector) scan(ctx context.Context) (began uint64, _ l0.Scan, _ error)
 	if c.Redis.Identity() != c.identity {
 		return 0, l0.Scan{}, errFailover
 	}
-	c.idle, f.Ended = f.idle, began+uint64(c.Now().Sub(start).Milliseconds())
+	c.idle = f.idle
+	f.Ended = began + uint64(c.Now().Sub(start).Milliseconds())
 	return began, f.Scan, nil
 }
 
@@ -97,7 +99,9 @@ func (c *Collector) scanPage(ctx context.Context, page []target, f *findings) (a
 			f.idle[k.Stream] = token
 			continue
 		}
-		page[n], keys[n], tokens[n] = page[i], k, tokens[i]
+		page[n] = page[i]
+		keys[n] = k
+		tokens[n] = tokens[i]
 		n++
 	}
 	statuses, err := c.Redis.ReadStatuses(ctx, keys[:n])

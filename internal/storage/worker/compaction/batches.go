@@ -25,7 +25,10 @@ func (p *pass) sweepBatch(e *redisstream.Entry) bool {
 	}
 	defer b.Release()
 	raw, kept := b.Filter(func(r *record.Record) bool {
-		return r.Offset >= p.to || r.Offset >= p.state.start && p.sweepRecord(r)
+		if r.Offset >= p.to {
+			return true
+		}
+		return r.Offset >= p.state.start && p.sweepRecord(r)
 	})
 	p.removed += int64(b.Count - max(kept, 1)) // removing an entry counts one more
 	if kept == 0 {

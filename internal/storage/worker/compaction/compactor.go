@@ -85,8 +85,10 @@ func (c *Compactor) Compact(ctx context.Context, t *tick.Target) error {
 // hasReferences reports whether some records are in L0 objects, where a pass cannot read them. That lasts from when the
 // tier of a shared topic is turned off until retention has dropped its references.
 func hasReferences(s *redisstream.PartitionStatus) bool {
-	return s.Length > 0 && s.Referenced > 0 ||
-		slices.ContainsFunc(s.Segments, func(seg redisstream.Segment) bool { return seg.Referenced > 0 })
+	if s.Length > 0 && s.Referenced > 0 {
+		return true
+	}
+	return slices.ContainsFunc(s.Segments, func(seg redisstream.Segment) bool { return seg.Referenced > 0 })
 }
 
 // passIfDue runs a pass if one is due, and reports it.

@@ -45,7 +45,8 @@ func (m *offsetMap) slot(key []byte) (*offsetSlot, [2]uint64) {
 	k := [2]uint64{binary.LittleEndian.Uint64(sum[:]), binary.LittleEndian.Uint64(sum[8:])}
 	at, _ := bits.Mul64(k[0], uint64(len(m.slots)))
 	for m.slots[at].seqDelta != 0 && m.slots[at].key != k {
-		if at++; at == uint64(len(m.slots)) {
+		at++
+		if at == uint64(len(m.slots)) {
 			at = 0
 		}
 	}

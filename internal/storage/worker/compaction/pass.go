@@ -51,7 +51,8 @@ type pass struct {
 // plan decides whether a pass is due, and where it ends.
 func (p *pass) plan(ctx context.Context) (due bool, err error) {
 	s := &p.state
-	p.sparse, p.densities = map[int64]string{}, map[int64]redisstream.Density{}
+	p.sparse = map[int64]string{}
+	p.densities = map[int64]redisstream.Density{}
 	p.to, p.toMs = s.firstDirty, s.cleanBeforeMs
 	if s.mayBeDue() {
 		to, _, err := p.firstDirtySince(ctx, s.cutoff)
@@ -59,8 +60,10 @@ func (p *pass) plan(ctx context.Context) (due bool, err error) {
 			return false, err
 		}
 		stable, _ := p.status.LastStable()
-		p.unstable, to = stable < to, min(to, stable)
-		if p.dirty = s.dirtyEnough(to); !p.dirty && to > s.firstDirty {
+		p.unstable = stable < to
+		to = min(to, stable)
+		p.dirty = s.dirtyEnough(to)
+		if !p.dirty && to > s.firstDirty {
 			_, ms, err := p.firstDirtySince(ctx, s.cleanBeforeMs)
 			if err != nil {
 				return false, err
@@ -172,7 +175,8 @@ func (p *pass) mapKeys(ctx context.Context) error {
 		return ok
 	}
 	scanner.Take = func(e *redisstream.Entry) (all bool) {
-		if ms = e.ID.Ms; p.unstable {
+		ms = e.ID.Ms
+		if p.unstable {
 			p.toMs = ms
 		}
 		if scanner.Aborted(e) {
@@ -211,7 +215,8 @@ func (p *pass) remove(ctx context.Context, number int64) error {
 	before, known := p.densities[number]
 	if !known {
 		var err error
-		if before, err = p.redis.Measure(ctx, number); err != nil {
+		before, err = p.redis.Measure(ctx, number)
+		if err != nil {
 			return err
 		}
 		p.densities[number] = before
@@ -238,11 +243,11 @@ func (p *pass) sweep(ctx context.Context, stream logStream) error {
 	if p.copy != nil || p.move != nil {
 		return p.finishReplacing(ctx, stream.number)
 	}
-	before, densities := p.status.Compaction.Densities[stream.number] // possibly from an interrupted pass
-	if !densities {
-		before, densities = p.densities[stream.number]
+	before, thinned := p.status.Compaction.Densities[stream.number] // possibly from an interrupted pass
+	if !thinned {
+		before, thinned = p.densities[stream.number]
 	}
-	if !densities && (scanner.Seen || stream.number == p.redis.Open) {
+	if !thinned && (scanner.Seen || stream.number == p.redis.Open) {
 		return nil
 	}
 	return p.finishStream(ctx, stream.number, before)
@@ -269,7 +274,8 @@ func (p *pass) markIfSparse(ctx context.Context, number int64, before redisstrea
 		return err
 	}
 	fill := after.Fill(before)
-	if after.Nodes >= minRewriteNodes && (fill < rewriteFill || p.state.throttled && fill < rewriteFillThrottled) {
+	worthItUnderPressure := p.state.throttled && fill < rewriteFillThrottled
+	if after.Nodes >= minRewriteNodes && (fill < rewriteFill || worthItUnderPressure) {
 		p.sparse[number] = fmt.Sprintf("%.0f", 100*fill)
 	}
 	return nil

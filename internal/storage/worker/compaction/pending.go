@@ -9,8 +9,9 @@ import (
 func Pending(t *tick.Target) bool {
 	s := newState(t)
 	c := &t.Status.Compaction
-	return t.Status.HasRewrite || c.Moving || len(c.PendingRewrites) > 0 ||
-		t.Throttled && mayBeSparse(&t.Status) || s.mayBeDue() || s.tombstonesDue()
+	unfinished := t.Status.HasRewrite || c.Moving || len(c.PendingRewrites) > 0
+	mayFreeMemory := t.Throttled && mayBeSparse(&t.Status)
+	return unfinished || mayFreeMemory || s.mayBeDue() || s.tombstonesDue()
 }
 
 // mayBeSparse reports whether a stream may have holes that are worth a rewrite under pressure. Appends to the open

@@ -75,7 +75,8 @@ func (p *pass) rewriteStream(ctx context.Context, number int64) (freed int64, er
 	if fits {
 		err = p.copyStream(ctx, number)
 	}
-	if !fits || p.state.throttled && postponed(err) { // producers are waiting for the memory
+	cannotWait := p.state.throttled && postponed(err) // producers are waiting for the memory
+	if !fits || cannotWait {
 		number, err = p.finishMove(ctx, p.redis.NewMove(p.status, number))
 	}
 	if err != nil {
@@ -104,15 +105,18 @@ func postponed(err error) bool {
 
 // finishMove completes a move, reads the renumbered streams and returns the number of the rewritten one.
 func (p *pass) finishMove(ctx context.Context, m *rewrite.StreamMove) (number int64, err error) {
-	if number, err = m.Finish(ctx); err != nil {
+	number, err = m.Finish(ctx)
+	if err != nil {
 		return 0, err
 	}
-	v, err := p.localStore.ReadStatus(ctx, p.redis.Keys)
+	moved, err := p.localStore.ReadStatus(ctx, p.redis.Keys)
 	if err != nil {
 		return 0, err
 	}
 	// If the log has rolled since, the next write fails: it compares the Writer's open segment.
-	p.status.Open, p.status.Segments, p.status.Compaction = v.Open, v.Segments, v.Compaction
+	p.status.Open = moved.Open
+	p.status.Segments = moved.Segments
+	p.status.Compaction = moved.Compaction
 	clear(p.densities) // Compaction.Densities has them under the new numbers
 	return number, nil
 }

@@ -64,7 +64,8 @@ func (s *state) mayBeDue() bool {
 func (s *state) dirtyEnough(to int64) bool {
 	dirty := float64(to - s.firstDirty)
 	ratio := dirty / (dirty + float64(s.kept))
-	return dirty > 0 && (ratio > s.cfg.MinCleanableDirtyRatio || s.throttled && (ratio > throttledRatio || s.rested()))
+	dueUnderPressure := s.throttled && (ratio > throttledRatio || s.rested())
+	return dirty > 0 && (ratio > s.cfg.MinCleanableDirtyRatio || dueUnderPressure)
 }
 
 // Under pressure any dirty record makes a pass due. A pass reads the whole log, so below throttledRatio it first waits

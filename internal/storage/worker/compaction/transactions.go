@@ -38,7 +38,8 @@ func (p *pass) sweepMarker(e *redisstream.Entry) bool {
 		return false
 	}
 	delete(p.awaitingMarker, id)
-	if p.kept++; !e.Control.Commit {
+	p.kept++
+	if !e.Control.Commit {
 		p.firstAbort = min(p.firstAbort, e.LastOffset)
 	}
 	return true

@@ -32,7 +32,9 @@ type partitionCopy struct {
 
 // run copies the planned records, and starts new files until a deadline. The files that it returns are complete, even
 // with an error.
-func (p *partitionCopy) run(ctx context.Context, columns *jsoncolumns.Set, until time.Time) (files []copied, err error) {
+func (p *partitionCopy) run(
+	ctx context.Context, columns *jsoncolumns.Set, until time.Time,
+) (files []copied, err error) {
 	c := p.copier
 	p.reader = newReader(ctx, c.Redis, p.target, p.plan)
 	defer p.reader.close()

@@ -141,7 +141,8 @@ func (f *Finisher) dropOrphans(ctx context.Context) error {
 		if !known {
 			since = d.now()
 		}
-		if d.orphanedSince[t.Location] = since; !deleted || d.now().Sub(since) < orphanGrace {
+		d.orphanedSince[t.Location] = since
+		if !deleted || d.now().Sub(since) < orphanGrace {
 			continue
 		}
 		if err := d.list.DropTable(ctx, t); err != nil {

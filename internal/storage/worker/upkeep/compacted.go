@@ -29,7 +29,8 @@ type keyCounts struct{ live, dead, tombstones, dirty int64 }
 
 // measureKeys records the size of a compacted topic's table for the metrics.
 func (t *topicState) measureKeys(ctx context.Context, table Table, s *tables.State, job *Job) error {
-	if t.keys = nil; !job.Topic.Config.CompactsInTable() {
+	t.keys = nil
+	if !job.Topic.Config.CompactsInTable() {
 		return nil
 	}
 	files, err := table.Files(ctx, s)
@@ -45,7 +46,10 @@ func (t *topicState) measureKeys(ctx context.Context, table Table, s *tables.Sta
 		live, dead := files.Count(p)
 		tombstones, _ := hidden.Tombstones.Count(p)
 		from, to := s.Dirty(p)
-		*n = keyCounts{n.live + live, n.dead + dead, n.tombstones + tombstones, n.dirty + to - from}
+		n.live += live
+		n.dead += dead
+		n.tombstones += tombstones
+		n.dirty += to - from
 	}
 	t.keys = n
 	return nil
@@ -56,9 +60,11 @@ func (m *Maintainer) reportKeys(jobs []Job) {
 	if m.Keys == nil {
 		return
 	}
-	live, dead, tombstones, dirty := map[string]int64{}, map[string]int64{}, map[string]int64{}, map[string]int64{}
+	live, dead := map[string]int64{}, map[string]int64{}
+	tombstones, dirty := map[string]int64{}, map[string]int64{}
 	for i := range jobs {
-		if t, name := m.topics[jobs[i].Topic.ID], jobs[i].Topic.Name; t != nil && t.keys != nil {
+		if t := m.topics[jobs[i].Topic.ID]; t != nil && t.keys != nil {
+			name := jobs[i].Topic.Name
 			live[name], dead[name] = t.keys.live, t.keys.dead
 			tombstones[name], dirty[name] = t.keys.tombstones, t.keys.dirty
 		}

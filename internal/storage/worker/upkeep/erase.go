@@ -43,7 +43,8 @@ func (m *Maintainer) erase(ctx context.Context, table Table, s *tables.State, jo
 		erased[p.Ref.Partition] = max(erased[p.Ref.Partition], end)
 		delete(unchecked, p.Ref.Partition)
 	}
-	if failed = errors.Join(failed, m.raiseLocalStarts(ctx, s, job, partitions, erased)); len(unchecked) > 0 {
+	failed = errors.Join(failed, m.raiseLocalStarts(ctx, s, job, partitions, erased))
+	if len(unchecked) > 0 {
 		return s, failed
 	}
 	after, err := table.MarkChecked(ctx, s, job.Fence, erased)
@@ -116,9 +117,11 @@ func (m *Maintainer) hasRecord(
 				return false, err
 			}
 			scan.Open(stream, id)
-			scan.Next, opened = next, true
+			scan.Next = next
+			opened = true
 		}
-		if more, err = scan.Read(ctx, m.Redis); err != nil {
+		more, err = scan.Read(ctx, m.Redis)
+		if err != nil {
 			return false, err
 		}
 	}

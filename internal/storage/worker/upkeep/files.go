@@ -111,13 +111,16 @@ func (m *Maintainer) merge(
 	}
 	noMerge := settings.NoMerge || settings.DiskLow // a merge needs room and frees none
 	due := !noMerge && !m.now().Before(topic.nextMerge)
-	settings.Merge.RepairOnly, settings.Merge.Skip, settings.Merge.Trim = !due, topic.unreadable, topic.trims.due
+	settings.Merge.RepairOnly = !due
+	settings.Merge.Skip = topic.unreadable
+	settings.Merge.Trim = topic.trims.due
 	if noMerge || m.now().Before(topic.nextLightMerge) {
 		settings.Merge.MaxLightFiles = 0
 	}
 	after, merged, err := table.Merge(ctx, s, fence, settings.Merge)
 	if file, ok := errors.AsType[*tables.UnreadableError](err); ok { // the next tick skips the file
-		topic.unreadable[file.Location], topic.nextReread = true, m.now().Add(rereadEvery)
+		topic.unreadable[file.Location] = true
+		topic.nextReread = m.now().Add(rereadEvery)
 		return err
 	}
 	if err = ignoreConflict(err); err != nil {

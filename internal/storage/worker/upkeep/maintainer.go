@@ -233,7 +233,8 @@ func (m *Maintainer) round(ctx context.Context, jobs []Job) {
 	m.rounds++
 	var ready []*Job
 	exists := map[uuid.UUID]bool{}
-	snapshots, files, deletes, bytes := map[string]int64{}, map[string]int64{}, map[string]int64{}, map[string]int64{}
+	snapshots, bytes := map[string]int64{}, map[string]int64{}
+	files, deletes := map[string]int64{}, map[string]int64{}
 	for i := range jobs {
 		job := &jobs[i]
 		table, ok := m.Tables(job.Topic.ID)
@@ -247,7 +248,8 @@ func (m *Maintainer) round(ctx context.Context, jobs []Job) {
 			topic.nextLightMerge = topic.nextMerge
 			m.topics[job.Topic.ID] = topic
 		}
-		topic.poll = (i+m.rounds)%((len(jobs)-1)/polledTables+1) == 0 || job.ActiveUntil.After(topic.polled)
+		pollEvery := (len(jobs)-1)/polledTables + 1 // in rounds
+		topic.poll = (i+m.rounds)%pollEvery == 0 || job.ActiveUntil.After(topic.polled)
 		topic.polled = time.Now()
 		m.trackOwnership(topic, job.Fence)
 		operation, err := m.maintainTable(ctx, table, job, topic)
@@ -265,8 +267,10 @@ func (m *Maintainer) round(ctx context.Context, jobs []Job) {
 			ready = append(ready, job)
 		}
 		name := job.Topic.Name
-		snapshots[name], files[name], deletes[name], bytes[name] = topic.snapshots, topic.files, topic.deletes,
-			topic.bytes
+		snapshots[name] = topic.snapshots
+		files[name] = topic.files
+		deletes[name] = topic.deletes
+		bytes[name] = topic.bytes
 	}
 	for id := range m.topics {
 		if !exists[id] {
@@ -290,7 +294,9 @@ func (j *Job) fenced(err error) bool {
 // trackOwnership records when the topic's lease or the Redis instance last changed.
 func (m *Maintainer) trackOwnership(t *topicState, fence int64) {
 	if identity := m.Redis.Identity(); fence != t.fence || identity != t.identity {
-		t.fence, t.identity, t.stableSince, t.poll = fence, identity, m.now(), true
+		t.fence, t.identity = fence, identity
+		t.stableSince = m.now()
+		t.poll = true
 	}
 }
 

@@ -25,9 +25,11 @@ func (m *Maintainer) retain(ctx context.Context, table Table, s *tables.State, j
 		if err != nil {
 			return s, err
 		}
-		if start = max(start, min(s.Starts[p.Ref.Partition], p.commonEnd(s))); start > p.Status.LogStart {
+		start = max(start, min(s.Starts[p.Ref.Partition], p.commonEnd(s)))
+		if start > p.Status.LogStart {
 			_, err := m.Redis.RaiseStart(ctx, p.Keys, p.Claim(), start)
-			if job.changed(p); err != nil && !errors.Is(err, redisstream.ErrDeleted) {
+			job.changed(p)
+			if err != nil && !errors.Is(err, redisstream.ErrDeleted) {
 				return s, err
 			}
 		}
@@ -78,13 +80,13 @@ func ignoreConflict(err error) error {
 func (m *Maintainer) retentionStart(
 	ctx context.Context, table Table, p *Partition, files []tables.File, s *tables.State,
 ) (int64, error) {
-	g := &p.Status
-	for len(files) > 0 && files[0].Last < g.LogStart {
+	status := &p.Status
+	for len(files) > 0 && files[0].Last < status.LogStart {
 		files = files[1:]
 	}
-	start := max(g.LogStart, p.startByBytes(files, s.Ends[p.Ref.Partition]))
+	start := max(status.LogStart, p.startByBytes(files, s.Ends[p.Ref.Partition]))
 	switch cutoff, ok := p.Cutoff(); {
-	case !ok || g.LogStart >= g.LocalStart:
+	case !ok || status.LogStart >= status.LocalStart:
 	case s.Compacted() || p.Config.Compact:
 		startByTime, err := m.compactedStartByTime(ctx, table, s, p, files, int64(cutoff))
 		if err != nil {
@@ -101,7 +103,7 @@ func (m *Maintainer) retentionStart(
 		}
 		start = max(start, startByTime)
 	}
-	return min(start, max(g.LocalStart, g.TieredEnd), p.End()), nil
+	return min(start, max(status.LocalStart, status.TieredEnd), p.End()), nil
 }
 
 // afterRows returns the offset after the last file that begins below offset. The markers and aborted records that

@@ -32,16 +32,18 @@ func (m *Maintainer) maintainTable(
 	if job.logsLost(s) {
 		return "table", topic.measure(ctx, table, s)
 	}
-	if s, err = commit(ctx, table, s, func(s *tables.State) (*tables.State, error) {
+	s, err = commit(ctx, table, s, func(s *tables.State) (*tables.State, error) {
 		return table.Describe(ctx, s, job.Topic.Partitions, job.Topic.Configs, job.Topic.Version)
-	}); err != nil {
+	})
+	if err != nil {
 		return "describe", err
 	}
 	s, err = m.erase(ctx, table, s, job)
 	if err := m.reportStep(ctx, job, &topic.eraseFailed, "erase", err); err != nil {
 		return "erase", err
 	}
-	if s, err = m.retain(ctx, table, s, job); err != nil {
+	s, err = m.retain(ctx, table, s, job)
+	if err != nil {
 		return "drop", err
 	}
 	s, err = m.trim(ctx, table, s, job, topic)
@@ -97,7 +99,9 @@ func (t *topicState) measure(ctx context.Context, table Table, s *tables.State) 
 	if err != nil {
 		return err
 	}
-	t.snapshots, t.deletes, t.files, t.bytes = int64(len(s.Snapshots())), int64(len(files.Deletes)), 0, 0
+	t.snapshots = int64(len(s.Snapshots()))
+	t.deletes = int64(len(files.Deletes))
+	t.files, t.bytes = 0, 0
 	for _, list := range files.Data {
 		t.files += int64(len(list))
 		for _, f := range list {

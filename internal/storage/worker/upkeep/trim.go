@@ -38,11 +38,15 @@ func (m *Maintainer) trim(
 	if err != nil {
 		return s, err
 	}
-	t, starts, settings, now := &topic.trims, job.starts(s), m.Settings(), m.now()
+	t := &topic.trims
+	starts := job.starts(s)
+	settings := m.Settings()
+	now := m.now()
 	urgent, failed := m.planTrims(ctx, job, files, starts, t)
 	if len(urgent) > 0 {
 		after, err := table.DeleteBefore(ctx, job.Fence, starts, urgent, settings.Merge.Options)
-		if failed = errors.Join(failed, ignoreConflict(err)); after != nil {
+		failed = errors.Join(failed, ignoreConflict(err))
+		if after != nil {
 			s = after
 		}
 		if err == nil {
@@ -69,8 +73,10 @@ func (m *Maintainer) trim(
 func (m *Maintainer) planTrims(
 	ctx context.Context, job *Job, files *tables.Files, starts map[int32]int64, t *trimState,
 ) (urgent []tables.File, failed error) {
-	deleted, small := t.deleted, m.Settings().Merge.TargetBytes/smallFileShare
-	t.deleted, t.due = map[string]int64{}, map[int32]bool{}
+	small := m.Settings().Merge.TargetBytes / smallFileShare
+	deleted := t.deleted
+	t.deleted = map[string]int64{}
+	t.due = map[int32]bool{}
 	for i := range job.Partitions {
 		p := &job.Partitions[i]
 		start := starts[p.Ref.Partition]
@@ -81,7 +87,8 @@ func (m *Maintainer) planTrims(
 			from := max(f.First, deleted[f.Location])
 			t.deleted[f.Location] = from
 			wait, err := m.mayWait(ctx, p, &f, from, start)
-			if failed = errors.Join(failed, err); !wait {
+			failed = errors.Join(failed, err)
+			if !wait {
 				urgent = append(urgent, f)
 			}
 			mostlyGone := start-f.First > f.Last-start // such rewrites add up to one more write of each row

@@ -24,9 +24,9 @@ type StreamMove struct {
 }
 
 // NewMove prepares the move of one of the partition's streams.
-func (w *Writer) NewMove(v *redisstream.PartitionStatus, number int64) *StreamMove {
-	m := &StreamMove{writer: w, target: w.Open, base: baseOf(v, number)}
-	for _, seg := range v.Segments {
+func (w *Writer) NewMove(status *redisstream.PartitionStatus, number int64) *StreamMove {
+	m := &StreamMove{writer: w, target: w.Open, base: baseOf(status, number)}
+	for _, seg := range status.Segments {
 		if seg.Number >= number {
 			m.renumber = append(m.renumber, seg.Number)
 		}
@@ -36,13 +36,14 @@ func (w *Writer) NewMove(v *redisstream.PartitionStatus, number int64) *StreamMo
 }
 
 // ResumeMove continues the move that the status shows as unfinished.
-func (w *Writer) ResumeMove(v *redisstream.PartitionStatus) *StreamMove {
-	return &StreamMove{writer: w, target: v.Compaction.MoveTarget, base: baseOf(v, v.Compaction.MoveTarget)}
+func (w *Writer) ResumeMove(status *redisstream.PartitionStatus) *StreamMove {
+	target := status.Compaction.MoveTarget
+	return &StreamMove{writer: w, target: target, base: baseOf(status, target)}
 }
 
 // baseOf returns the first offset after the segments before a stream.
-func baseOf(v *redisstream.PartitionStatus, number int64) (base int64) {
-	for _, seg := range v.Segments {
+func baseOf(status *redisstream.PartitionStatus, number int64) (base int64) {
+	for _, seg := range status.Segments {
 		if seg.Number < number {
 			base = seg.Last + 1
 		}
@@ -60,7 +61,10 @@ func (m *StreamMove) Replace(ctx context.Context, id redisstream.ID, batch []byt
 
 // Finish moves the remaining entries and returns the number of the rewritten stream.
 func (m *StreamMove) Finish(ctx context.Context) (number int64, err error) {
-	open := len(m.renumber) == 1 || m.renumber == nil && m.Source() == m.writer.Open
+	open := len(m.renumber) == 1
+	if m.renumber == nil {
+		open = m.Source() == m.writer.Open
+	}
 	if err := m.run(ctx, "", ""); err != nil || !open {
 		return m.target, err
 	}
@@ -84,7 +88,9 @@ func (m *StreamMove) run(ctx context.Context, stop, batch string) error {
 		if err != nil {
 			return err
 		}
-		if w.Open, m.renumber = v[0].Int, nil; result != "MORE" {
+		w.Open = v[0].Int
+		m.renumber = nil
+		if result != "MORE" {
 			return nil
 		}
 		if stop == "" {
@@ -101,7 +107,8 @@ func (m *StreamMove) keys() []string {
 	}
 	keys := []string{source, k.Times(m.Source()), k.Segment(m.target), k.Times(m.target)}
 	for i, old := range m.renumber {
-		if next := m.Source() + int64(i); old != m.writer.Open {
+		if old != m.writer.Open {
+			next := m.Source() + int64(i)
 			keys = append(keys, k.Segment(old), k.Segment(next), k.Times(old), k.Times(next))
 		}
 	}

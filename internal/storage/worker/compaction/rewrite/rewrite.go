@@ -142,7 +142,8 @@ func (w *Writer) NewCopy(number int64) *StreamCopy { return &StreamCopy{writer: 
 // Replace copies the entries before id, and then gives that entry another batch. Ids must rise from call to call.
 func (s *StreamCopy) Replace(ctx context.Context, id redisstream.ID, batch []byte) (err error) {
 	for result := "MORE"; result == "MORE"; {
-		if result, _, err = s.step(ctx, "", "", id.String()); err != nil {
+		result, _, err = s.step(ctx, "", "", id.String())
+		if err != nil {
 			return err
 		}
 	}
@@ -162,7 +163,8 @@ func (s *StreamCopy) Finish(ctx context.Context) (int64, error) {
 		if err != nil || result == "DONE" {
 			return s.copied, err
 		}
-		if s.pace.record(s.copied-before, left); s.pace.outpaced() {
+		s.pace.record(s.copied-before, left)
+		if s.pace.outpaced() {
 			return 0, cmp.Or(s.writer.Store.DropRewrite(ctx, s.writer.Keys, s.writer.Claim), ErrOutpaced)
 		}
 	}
@@ -183,7 +185,9 @@ func (s *StreamCopy) step(ctx context.Context, rest ...string) (result string, l
 	case len(v) < 3:
 		err = resp.ErrProtocol
 	default:
-		s.last, s.copied, left = v[0].Str, v[1].Int, v[2].Int-v[1].Int
+		s.last = v[0].Str
+		s.copied = v[1].Int
+		left = v[2].Int - s.copied
 	}
 	return result, left, err
 }

@@ -19,7 +19,8 @@ func (c *Chain) Add(b *Buffer, part []byte) {
 	}
 	b, part = b.Share(part)
 	c.links = append(c.links, link{b, part})
-	c.len, c.pinned = c.len+len(part), c.pinned+b.Cap()
+	c.len += len(part)
+	c.pinned += b.Cap()
 }
 
 // Take moves the contents of other to the end of c.
@@ -29,7 +30,8 @@ func (c *Chain) Take(other *Chain) {
 	} else {
 		c.links = append(c.links, other.links...)
 	}
-	c.len, c.pinned = c.len+other.len, c.pinned+other.pinned
+	c.len += other.len
+	c.pinned += other.pinned
 	*other = Chain{}
 }
 

@@ -26,10 +26,13 @@ func (t *Table) addCompaction() {
 		live, dead := t.files.Count(p.Partition)
 		tombstones, _ := t.hidden.Tombstones.Count(p.Partition)
 		from, to := s.Dirty(p.Partition)
-		c.LiveKeys, c.DeadRows = c.LiveKeys+live, c.DeadRows+dead
-		c.Tombstones, c.DirtyOffsets = c.Tombstones+tombstones, c.DirtyOffsets+to-from
+		c.LiveKeys += live
+		c.DeadRows += dead
+		c.Tombstones += tombstones
+		c.DirtyOffsets += to - from
 		for _, f := range t.hidden.With(p.Partition, nil) {
-			c.HiddenFiles, c.HiddenBytes = c.HiddenFiles+1, c.HiddenBytes+f.Bytes
+			c.HiddenFiles++
+			c.HiddenBytes += f.Bytes
 		}
 	}
 	t.Compaction = c

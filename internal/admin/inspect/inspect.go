@@ -241,7 +241,8 @@ func (t *Table) damaged(err error) {
 func partOf(partition int32, end int64, files []tables.File) Part {
 	p := Part{Partition: partition, End: end, First: -1, Last: -1, Files: len(files)}
 	for i, f := range files {
-		p.Rows, p.Bytes = p.Rows+f.Rows, p.Bytes+f.Bytes
+		p.Rows += f.Rows
+		p.Bytes += f.Bytes
 		if i == 0 || f.First < p.First {
 			p.First = f.First
 		}

@@ -40,7 +40,8 @@ func (s *Source) addLogs(ctx context.Context, list []*Table) error {
 		}
 		for i := range t.Partitions {
 			keys = append(keys, redisstream.NewKeys(s.Namespace, t.Topic, t.Partitions[i].Partition))
-			parts, ids = append(parts, &t.Partitions[i]), append(ids, hexID(t.TopicID))
+			parts = append(parts, &t.Partitions[i])
+			ids = append(ids, hexID(t.TopicID))
 		}
 	}
 	statuses, weights, err := measure(ctx, s.Messages, keys, openNodes)
@@ -77,7 +78,8 @@ func measure(
 	sizes := make([]int64, len(keys))
 	for i := range keys {
 		if statuses[i].Err == nil {
-			sizes[i], weights = weights[0], weights[1:]
+			sizes[i] = weights[0]
+			weights = weights[1:]
 		}
 	}
 	return statuses, sizes, nil

@@ -130,7 +130,8 @@ func (b *Builder) Finish() []byte {
 	}
 	producer := record.Txn{ProducerID: -1, ProducerEpoch: -1}
 	if b.opt.Txn.Transactional {
-		producer, attributes = b.opt.Txn, attributes|transactionalBit
+		producer = b.opt.Txn
+		attributes |= transactionalBit
 	}
 	putInt64(raw, atBaseOffset, b.baseOffset)
 	putInt32(raw, atLength, int32(len(raw)-lengthOverhead))

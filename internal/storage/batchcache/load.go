@@ -52,7 +52,8 @@ func (l *Log[E]) BeginAhead(q *Query[E]) *Load[E] {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.expireLocked()
-	from, x := q.Offset, l.loaded[q.Encoding]
+	from := q.Offset
+	x := l.loaded[q.Encoding]
 	if e := x.holding(from); e != nil && e.from < from {
 		from = e.next
 	}
@@ -87,7 +88,8 @@ func (l *Log[E]) beginLocked(q *Query[E], from int64, slots int) *Load[E] {
 	if x := l.loaded[q.Encoding]; x != nil && from < x.reached { // this reader follows another
 		l.cache.noteSecondReaderLocked()
 	}
-	load.End, l.loads = l.gapEndLocked(q, from), append(l.loads, load)
+	load.End = l.gapEndLocked(q, from)
+	l.loads = append(l.loads, load)
 	return load
 }
 

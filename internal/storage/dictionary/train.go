@@ -55,7 +55,8 @@ func (r *Registry) trainOne(ctx context.Context, t *Topic) {
 		log.Info("a zstd dictionary was trained")
 	}
 	t.mu.Lock()
-	t.training, t.notBefore = false, r.Now().Add(r.Retrain)
+	t.training = false
+	t.notBefore = r.Now().Add(r.Retrain)
 	t.mu.Unlock()
 	t.used.Store(true)
 	r.scheduleRefresh()

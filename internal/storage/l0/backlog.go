@@ -112,7 +112,8 @@ func (b *Backlog) listFolders(ctx context.Context) error {
 		if !f.final {
 			f = folderSize{final: uint64(time.Now().UnixMilli()) > epoch.Deadline()}
 			err := b.objects.store.List(ctx, b.objects.folder(epoch), func(o objstore.Object) error {
-				f.bytes, f.newest = f.bytes+o.Size, max(f.newest, uint64(o.Modified.UnixMilli()))
+				f.bytes += o.Size
+				f.newest = max(f.newest, uint64(o.Modified.UnixMilli()))
 				return nil
 			})
 			if err != nil {

@@ -62,7 +62,8 @@ func NewCache(objects *Objects, bytes int64, observer Observer) *Cache {
 // returned even if ctx has ended.
 func (c *Cache) Read(ctx context.Context, refs []l0ref.Ref) ([][]byte, error) {
 	c.mu.Lock()
-	exact, maxSpan := c.reuse.exact(), c.maxBytes/2
+	exact := c.reuse.exact()
+	maxSpan := c.maxBytes / 2
 	c.mu.Unlock()
 	if exact {
 		maxSpan = math.MaxInt64

@@ -18,7 +18,8 @@ const objectHeader = "KORVL0\x00\x01"
 // splitByEpoch normally puts all batches into the current epoch. A partition whose append times are far ahead of the
 // clock needs a later deadline, which must not delay the collection of other partitions' batches.
 func splitByEpoch(uploads []Upload, nowMs uint64, length time.Duration) map[l0ref.Epoch][]Upload {
-	current, margin := l0ref.EpochAt(nowMs, length), uint64(length.Milliseconds())/2
+	current := l0ref.EpochAt(nowMs, length)
+	margin := uint64(length.Milliseconds()) / 2
 	groups := map[l0ref.Epoch][]Upload{current: uploads[:0]}
 	for _, u := range uploads {
 		epoch := current
@@ -51,7 +52,8 @@ func layOut(object l0ref.Object, uploads []Upload) (net.Buffers, []l0ref.Ref) {
 			Position: object.Size, Length: int64(len(u.Raw)), Count: int32(header.Span()),
 			CRC: l0ref.Checksum(u.Raw),
 		}
-		contents, object.Size = append(contents, u.Raw), refs[i].End()
+		contents = append(contents, u.Raw)
+		object.Size = refs[i].End()
 	}
 	for i := range refs {
 		refs[i].Object = object

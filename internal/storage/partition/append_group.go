@@ -70,7 +70,8 @@ func (g *appendGroup) fits(pb *pendingBatch, limits *Settings, maxWeight int64) 
 
 // add assigns the next offsets to a batch, or those of its position.
 func (g *appendGroup) add(pb *pendingBatch, producers *producerState) {
-	b, ms := pb.batch, int64(g.append.Ms)
+	b := pb.batch
+	ms := int64(g.append.Ms)
 	timestamp := b.MaxTimestamp
 	if pb.opt.LogAppendTime {
 		timestamp = ms

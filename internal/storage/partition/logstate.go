@@ -81,7 +81,8 @@ func (s *logState) isOpen(segment int64) bool { return s.registry != nil && s.re
 // addSegment records that the open segment was sealed.
 func (s *logState) addSegment(sealed redisstream.Segment) {
 	next := *s.registry
-	next.Segments, next.Open = append(slices.Clone(next.SegmentsFrom(s.logStart)), sealed), sealed.Number+1
+	next.Segments = append(slices.Clone(next.SegmentsFrom(s.logStart)), sealed)
+	next.Open = sealed.Number + 1
 	s.registry = &next
 }
 
@@ -100,7 +101,8 @@ func (s *logState) localStart() int64 { return max(s.localStartOffset, s.logStar
 func (s *logState) setStart(start int64) (ended []int32) {
 	s.logStart = start
 	for len(s.epochs) > 1 && s.epochs[1].Start <= start {
-		ended, s.epochs = append(ended, s.epochs[0].Epoch), s.epochs[1:]
+		ended = append(ended, s.epochs[0].Epoch)
+		s.epochs = s.epochs[1:]
 	}
 	return ended
 }

@@ -95,7 +95,8 @@ func (p *Partition) advance(now time.Duration, fx *effects) {
 	}
 	switch g, needsFence := p.buildGroup(now, fx); {
 	case g != nil:
-		p.queue.inFlight, fx.send = g, g
+		p.queue.inFlight = g
+		fx.send = g
 	case needsFence:
 		p.leader.endTerm()
 		p.fence(now, fx)

@@ -57,7 +57,8 @@ func (p *Partition) seekLeadership(fx *effects) {
 
 // onFenced begins the term that a takeover has won.
 func (p *Partition) onFenced(t *takeover) {
-	now, end := p.env.now(), redisstream.EndOffset(t.result.LastSeq)
+	now := p.env.now()
+	end := redisstream.EndOffset(t.result.LastSeq)
 	var fx effects
 	p.mu.Lock()
 	if p.leader.phase == closed {
@@ -65,7 +66,8 @@ func (p *Partition) onFenced(t *takeover) {
 		return
 	}
 	before, confirmed := p.log, p.log.watermarks
-	fx.wake, fx.wakeAll = true, before.known && p.leader.term.epoch != t.result.Epoch
+	fx.wake = true
+	fx.wakeAll = before.known && p.leader.term.epoch != t.result.Epoch
 	p.leader.beginTerm(t.conn, t.request.Token, t.result, now, &fx)
 	p.roller.beginTerm(t.stored == nil)
 	if t.stored != nil {
@@ -133,7 +135,8 @@ func (p *Partition) onFenceFailed(err error) {
 	p.log.known = false
 	held, isHeld := errors.AsType[*redisstream.HeldError](err)
 	refused, isRefused := errors.AsType[*redisio.RefusedError](err)
-	result, clientErr := "failed", classifyError(err)
+	result := "failed"
+	clientErr := classifyError(err)
 	p.onRepairFenceFailed(isHeld, &fx)
 	switch {
 	case isHeld:
@@ -199,7 +202,8 @@ func (p *Partition) resign(reason error, now time.Duration, fx *effects) {
 // stepDown stops serving the log from memory until the next fence.
 func (p *Partition) stepDown(fx *effects) {
 	p.leader.endTerm()
-	p.log.known, p.released.state = false, nil
+	p.log.known = false
+	p.released.state = nil
 	p.cache.clear()
 	fx.wakeAll = true
 }

@@ -121,7 +121,8 @@ func (p *Partition) refreshForRead(ctx context.Context, offset int64, s *snapsho
 		select {
 		case <-done:
 			now := p.status()
-			s.logStart, s.localStartOffset = max(s.logStart, now.logStart()), max(s.localStartOffset, now.LocalStart)
+			s.logStart = max(s.logStart, now.logStart())
+			s.localStartOffset = max(s.localStartOffset, now.LocalStart)
 		case <-ctx.Done():
 		}
 	}
@@ -130,7 +131,8 @@ func (p *Partition) refreshForRead(ctx context.Context, offset int64, s *snapsho
 // refreshStart reads the log start from Redis into a snapshot. If Redis does not respond, the value in memory is used.
 func (p *Partition) refreshStart(ctx context.Context, s *snapshot) {
 	p.mu.Lock()
-	token, before := p.leader.term.token, p.cache.appended
+	token := p.leader.term.token
+	before := p.cache.appended
 	p.mu.Unlock()
 	stored, err := p.env.localStore.ReadBoundaries(ctx, p.keys, p.topicID)
 	var fx effects

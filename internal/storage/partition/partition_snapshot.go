@@ -18,7 +18,8 @@ func (p *Partition) currentLocked() bool {
 func (p *Partition) status() status {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	l, current := &p.leader, p.currentLocked()
+	l := &p.leader
+	current := p.currentLocked()
 	return status{
 		Bounds: p.log.bounds(l.term.epoch), known: p.log.known, current: current,
 		leased:  current && l.term.leased(p.env.now()),
@@ -157,7 +158,9 @@ func (p *Partition) watch(offset int64, wake func()) (cancel func()) {
 	w := p.watchers.add(offset, wake)
 	var fx effects
 	p.mu.Lock()
-	fx.wake, fx.wakeAll = p.log.known && p.log.high > offset, p.leader.phase == closed // before the watcher was added
+	// Either may have happened before the watcher was added.
+	fx.wake = p.log.known && p.log.high > offset
+	fx.wakeAll = p.leader.phase == closed
 	if p.releasedLocked() == nil {
 		p.seekLeadership(&fx)
 	}

@@ -186,6 +186,7 @@ func (ps *producerState) restore(s *storedProducers, server redisio.Identity, en
 	ps.failover = cmp.Or(s.failover, ps.failover)
 	ps.failover.observe(server, end)
 	if ps.rewound {
-		ps.failover.offset, ps.rewound = end, false
+		ps.failover.offset = end
+		ps.rewound = false
 	}
 }

@@ -109,7 +109,8 @@ func (q *appendQueue) takeUnresolved() *appendGroup {
 func (q *appendQueue) requeue(g *appendGroup) {
 	var again []*pendingBatch
 	for i := range g.items {
-		it, before := &g.items[i], len(again)
+		it := &g.items[i]
+		before := len(again)
 		for pb := range it.waiters {
 			if pb.done != nil {
 				again = append(again, pb)

@@ -156,7 +156,8 @@ func (r *logReader) load(
 // nextOffset returns the offset after the last of the batches, or 0 if there are none.
 func nextOffset(batches []byte) (next int64) {
 	for h, ok := batch.Peek(batches); ok; h, ok = batch.Peek(batches) {
-		next, batches = h.LastOffset+1, batches[h.Size:]
+		next = h.LastOffset + 1
+		batches = batches[h.Size:]
 	}
 	return next
 }

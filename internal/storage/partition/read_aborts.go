@@ -33,7 +33,8 @@ func (r *recentAborts) add(g *appendGroup) {
 		}
 	}
 	if excess := len(r.list) - maxRecentAborts; excess > 0 {
-		r.from, r.list = max(r.from, r.list[excess-1].Marker+1), r.list[excess:]
+		r.from = max(r.from, r.list[excess-1].Marker+1)
+		r.list = r.list[excess:]
 	}
 }
 
@@ -79,13 +80,15 @@ func abortsIn(parts iter.Seq[[]byte], candidates []Abort) (found []Abort) {
 	if len(candidates) == 0 {
 		return nil
 	}
-	set, listed := redisstream.NewAbortSet(candidates), map[int64]bool{}
+	set := redisstream.NewAbortSet(candidates)
+	listed := map[int64]bool{}
 	for batches := range parts {
 		for h, ok := batch.Peek(batches); ok; h, ok = batch.Peek(batches) {
 			txn := batch.TxnOf(batches)
 			a, aborted := set.Find(txn.ProducerID, h.BaseOffset)
 			if txn.Transactional && aborted && !listed[a.Marker] {
-				found, listed[a.Marker] = append(found, a), true
+				found = append(found, a)
+				listed[a.Marker] = true
 			}
 			batches = batches[h.Size:]
 		}

@@ -27,7 +27,8 @@ func (t *timeSearch) skips(e *redisstream.Entry) bool { return e.MaxTimestamp() 
 func (t *timeSearch) take(e *redisstream.Entry) bool {
 	if !t.skips(e) {
 		_, t.err = e.EachRecord(t.from, func(r *record.Record) bool {
-			t.found, t.ok = TimeOffset{Offset: r.Offset, Timestamp: r.Timestamp}, r.Timestamp >= t.ms
+			t.found = TimeOffset{Offset: r.Offset, Timestamp: r.Timestamp}
+			t.ok = r.Timestamp >= t.ms
 			return !t.ok
 		})
 	}

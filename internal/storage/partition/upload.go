@@ -97,7 +97,8 @@ func (p *Partition) onUploaded(pb *pendingBatch, began time.Duration, ref l0ref.
 // awaitsUpload reports whether the queue's head cannot be appended yet. Batches whose epoch has passed its deadline are
 // uploaded again, since the collector may delete their object.
 func (p *Partition) awaitsUpload(now time.Duration, fx *effects) bool {
-	head, ms := p.queue.waiting[0], p.leader.term.nextMs(now)
+	head := p.queue.waiting[0]
+	ms := p.leader.term.nextMs(now)
 	if head.pastEpoch(ms) {
 		for _, pb := range p.queue.waiting {
 			if pb.pastEpoch(ms) {

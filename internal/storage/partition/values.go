@@ -91,7 +91,8 @@ func (c *cursor) Next(r *record.Record) bool {
 	if end > c.at {
 		r.Value = c.frames.bytes[c.at:end]
 	}
-	c.record, c.at = c.record+1, end
+	c.record++
+	c.at = end
 	return true
 }
 

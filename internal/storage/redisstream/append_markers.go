@@ -34,7 +34,8 @@ func (ap *Appender) sendMarkers(c redisio.Conn, a *Append, done func(error)) {
 	args := []string{a.Token, strconv.Itoa(len(a.Sources))}
 	ap.sizes.begin(ID{a.Ms, uint64(a.Base)})
 	for i := range a.Sources {
-		m, abort := a.Sources[i].Marker, ""
+		m := a.Sources[i].Marker
+		abort := ""
 		if m.Abort != nil {
 			abort = m.Abort.text()
 		}

@@ -113,11 +113,13 @@ func (s *Store) ReadPage(
 func (s *Store) readWithin(
 	ctx context.Context, q PageRequest, limit readLimit, mean int, sink EntrySink,
 ) (Page, error) {
-	inclusive, overlap := q.Inclusive || q.Overlap, 0
+	inclusive := q.Inclusive || q.Overlap
+	overlap := 0
 	if q.Overlap {
 		overlap = 1
 	}
-	start, wanted := rangeStart(q.From, inclusive), max(1, q.Bytes/mean)
+	start := rangeStart(q.From, inclusive)
+	wanted := max(1, q.Bytes/mean)
 	if !q.Background {
 		wanted = min(wanted, fetchEntries)
 	}
@@ -141,7 +143,8 @@ func (s *Store) readWithin(
 func (s *Store) readByScript(
 	ctx context.Context, q PageRequest, start string, minEntries int, sink EntrySink,
 ) (Page, error) {
-	keys, args := []string{q.Stream}, []string{start, strconv.Itoa(min(q.Bytes, PageBytes)), strconv.Itoa(minEntries)}
+	keys := []string{q.Stream}
+	args := []string{start, strconv.Itoa(min(q.Bytes, PageBytes)), strconv.Itoa(minEntries)}
 	page, err := s.readRange(ctx, q, pageScript.EvalSHA(keys, args), sink)
 	if e, ok := errors.AsType[resp.Error](err); ok && e.Code() == "NOSCRIPT" {
 		return s.readRange(ctx, q, pageScript.Eval(keys, args), sink)
@@ -164,7 +167,8 @@ func (s *Store) loadSizes(ctx context.Context, keys Keys, k *knownSizes) error {
 		if err := cmp.Or(v[0].Err(), v[1].Err(), v[2].Err(), v[3].Err()); err != nil || len(v[2].Elems) != 2 {
 			return redisio.WrapError("read entry sizes", err)
 		}
-		k.profile, k.loaded = parseSizeProfile(v[1].Str), s.now()
+		k.profile = parseSizeProfile(v[1].Str)
+		k.loaded = s.now()
 		k.compacted = len(v[2].Elems[1].Elems) > 0 || v[3].Int == 1
 		if k.token == v[0].Str {
 			break

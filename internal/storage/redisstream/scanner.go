@@ -63,7 +63,8 @@ func (s *Scanner) PutEntry(e *Entry) bool {
 		return false
 	}
 	if next := max(s.Next, e.FirstOffset); s.aborts.lacks(next) && e.FirstOffset < s.End && !e.Skipped(s.Next) {
-		s.Next, s.aborts.paused = next, true
+		s.Next = next
+		s.aborts.paused = true
 		return false
 	}
 	s.from, s.Seen = e.ID, true

@@ -20,7 +20,8 @@ func clusters(files []tables.File) []cluster {
 		f := &files[i]
 		if n := len(list); n > 0 && f.First <= list[n-1].last {
 			c := &list[n-1]
-			c.files, c.last = files[i-len(c.files):i+1], max(c.last, f.Last)
+			c.files = files[i-len(c.files) : i+1]
+			c.last = max(c.last, f.Last)
 			continue
 		}
 		list = append(list, cluster{f.First, f.Last, files[i : i+1]})

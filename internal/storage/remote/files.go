@@ -117,7 +117,8 @@ func (r *Reader) deleted(ctx context.Context, s *snapshot, f *tables.File) (*dat
 	var files []tables.Deletes
 	key := "\x00" + f.Location
 	for _, d := range s.files.DeletesOf(f) {
-		files, key = append(files, *d), key+"\x00"+d.Location
+		files = append(files, *d)
+		key += "\x00" + d.Location
 	}
 	if len(files) == 0 {
 		return nil, nil

@@ -142,7 +142,8 @@ func (w *scan) interleave(ctx context.Context) error {
 		return err
 	}
 	if !w.done && m.sendBelow(data.next) {
-		w.next, w.done = max(w.next, data.next), data.next < end
+		w.next = max(w.next, data.next)
+		w.done = data.next < end
 	}
 	return m.err
 }

@@ -125,7 +125,8 @@ func (x *index) startRefreshLocked() *refresh {
 		f.got, f.err = x.read(ctx, f.began)
 		x.mu.Lock()
 		if !f.outdated {
-			x.refresh, x.failing = nil, f.err != nil
+			x.refresh = nil
+			x.failing = f.err != nil
 			if f.err == nil {
 				x.current = f.got
 			}
@@ -150,7 +151,8 @@ func (x *index) read(ctx context.Context, began time.Duration) (*snapshot, error
 		return nil, err
 	}
 	s := newSnapshot(state, files)
-	s.at, s.hidden = began, []*snapshot{newSnapshot(state, hidden.Tombstones), newSnapshot(state, hidden.Recent)}
+	s.at = began
+	s.hidden = []*snapshot{newSnapshot(state, hidden.Tombstones), newSnapshot(state, hidden.Recent)}
 	return s, nil
 }
 

@@ -70,7 +70,8 @@ func (r *Reader) load(d *dataFile, first *blockEntry, bytes int64) {
 // decode reads a run of consecutive blocks, and completes each entry as soon as its block is decoded.
 func (r *Reader) decode(ctx context.Context, d *dataFile, run []*blockEntry) {
 	from := run[0].key.index
-	src, blocks := source{r.tier.Store, d.location}, d.blocks[from:from+len(run)]
+	src := source{r.tier.Store, d.location}
+	blocks := d.blocks[from : from+len(run)]
 	err := d.file.ReadBlocks(ctx, src, blocks, r.gap, r.Turns, func(b *block) bool {
 		b.Sort()
 		r.blockCache.complete(run[0], b, b.Weight(), nil)

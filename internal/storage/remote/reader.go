@@ -141,7 +141,8 @@ func (r *Reader) read(
 		case s.hasHidden(ref.Partition, w.next, end):
 			err = w.interleave(ctx)
 		case len(list) > 0 && list[0].first < end: // otherwise the remaining records were deleted
-			w.next, until = max(w.next, list[0].first), min(list[0].last+1, end)
+			w.next = max(w.next, list[0].first)
+			until = min(list[0].last+1, end)
 			err = w.cluster(ctx, &list[0])
 		}
 		switch {
@@ -150,7 +151,8 @@ func (r *Reader) read(
 		case err != nil:
 			return w.next, r.failed(ref, err)
 		case !w.done:
-			w.next, stale = max(w.next, until), nil
+			w.next = max(w.next, until)
+			stale = nil
 		}
 	}
 	r.succeeded(ref)

@@ -97,7 +97,8 @@ func (p *Publisher) Publish(ctx context.Context) error {
 	var keys []OutboxKeys
 	for partition := range topic.Partitions {
 		if p.Leads(topic, partition) {
-			own, keys = append(own, partition), append(keys, NewOutboxKeys(p.Namespace, partition))
+			own = append(own, partition)
+			keys = append(keys, NewOutboxKeys(p.Namespace, partition))
 		}
 	}
 	if len(own) == 0 {

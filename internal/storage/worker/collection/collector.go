@@ -140,7 +140,8 @@ func (c *Collector) advance(p *l0.Progress, began uint64, scan l0.Scan) (bound u
 	p.Scans = slices.DeleteFunc(p.Scans, func(s l0.Scan) bool { return s.Ended > scan.Ended })
 	for i, earlier := range slices.Backward(p.Scans) {
 		if earlier.Ended+grace <= began {
-			p.Scans, bound = p.Scans[i:], min(earlier.Bound, scan.Bound)
+			p.Scans = p.Scans[i:]
+			bound = min(earlier.Bound, scan.Bound)
 			break
 		}
 	}

@@ -98,7 +98,8 @@ func (p *pass) passIfDue(ctx context.Context, t *tick.Target) error {
 		return err
 	}
 	err = p.run(ctx)
-	log, took := p.log.With("topic", t.Ref.Topic, "partition", t.Ref.Partition), p.now().Sub(p.began)
+	log := p.log.With("topic", t.Ref.Topic, "partition", t.Ref.Partition)
+	took := p.now().Sub(p.began)
 	if errors.Is(err, redisio.ErrReplicasBehind) {
 		log.Debug("compaction waits for Redis's replicas", "error", err)
 		return nil

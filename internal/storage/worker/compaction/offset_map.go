@@ -74,7 +74,8 @@ func (m *offsetMap) put(key []byte, id redisstream.ID) (superseded redisstream.I
 	if seqDelta > math.MaxUint32 {
 		return redisstream.ID{}, false
 	}
-	s.seqDelta, s.msDelta = uint32(seqDelta), uint32(min(id.Ms-m.first.Ms, msOverflow))
+	s.seqDelta = uint32(seqDelta)
+	s.msDelta = uint32(min(id.Ms-m.first.Ms, msOverflow))
 	return superseded, true
 }
 

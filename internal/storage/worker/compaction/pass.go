@@ -109,7 +109,8 @@ func (p *pass) run(ctx context.Context) error {
 		return err
 	}
 	p.largest = redisstream.TimestampOffset{Known: true, Offset: -1}
-	p.awaitingMarker, p.firstAbort = map[int64]bool{}, p.to
+	p.awaitingMarker = map[int64]bool{}
+	p.firstAbort = p.to
 	p.tombstones = append(slices.Clone(p.state.tombstones), redisstream.TombstoneRange{End: p.to})
 	for i := range p.tombstones {
 		p.tombstones[i].Count = 0

@@ -8,7 +8,8 @@ import (
 
 // sweepEntry decides which records of an entry stay, and reports whether it could read the entry.
 func (p *pass) sweepEntry(e *redisstream.Entry, aborted bool) bool {
-	before, stays := len(p.toRemove), true
+	before := len(p.toRemove)
+	stays := true
 	switch {
 	case aborted:
 		stays = false

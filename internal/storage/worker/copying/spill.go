@@ -41,7 +41,8 @@ func newSpill(ctx context.Context, objects *l0.Objects, w *window, dir string, m
 	}
 	position := int64(0)
 	for _, e := range w.shrink() {
-		e.position, e.done = position, make(chan struct{})
+		e.position = position
+		e.done = make(chan struct{})
 		position += e.to - e.from
 	}
 	s := &spill{

@@ -62,7 +62,8 @@ type comparison struct {
 func (c *Copier) truncateDiverged(
 	ctx context.Context, j *Job, table Table, state *tables.State,
 ) (after *tables.State, rewound, err error) {
-	cuts, missingEpochs := map[int32]tables.Cut{}, map[int32]epoch.History{}
+	cuts := map[int32]tables.Cut{}
+	missingEpochs := map[int32]epoch.History{}
 	var problems []error
 	j.Targets = slices.DeleteFunc(j.Targets, func(t tick.Target) bool {
 		p := t.Ref.Partition

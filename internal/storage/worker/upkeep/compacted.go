@@ -115,7 +115,8 @@ func (m *Maintainer) compactDirty(
 	for i := range job.Partitions {
 		p := &job.Partitions[i]
 		if from, to := s.Dirty(p.Ref.Partition); from < to && p.Status.CompactedTier && p.commonEnd(s) >= to {
-			partitions, targets = append(partitions, p.Ref.Partition), append(targets, p.Target)
+			partitions = append(partitions, p.Ref.Partition)
+			targets = append(targets, p.Target)
 		}
 	}
 	if len(partitions) == 0 {

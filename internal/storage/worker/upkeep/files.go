@@ -75,10 +75,11 @@ func (m *Maintainer) maintainFiles(
 	if err != nil || job.logsLost(s) {
 		return "table", err
 	}
-	settings, fence := m.Settings(), job.Fence
+	settings := m.Settings()
+	fence := job.Fence
 	settings.Merge.Yield = yield
-	settings.Merge.Typed, settings.Merge.Declared = job.Topic.Config.RemoteTypedColumns,
-		job.Topic.Config.DeclaredColumns()
+	settings.Merge.Typed = job.Topic.Config.RemoteTypedColumns
+	settings.Merge.Declared = job.Topic.Config.DeclaredColumns()
 	settings.Merge.Format = jsoncolumns.Format(job.Topic.Config.ColumnFormat())
 	if c := &job.Topic.Config; c.Delete && c.RetentionBytes >= 0 { // retention removes whole files
 		limit := max(c.RetentionBytes/filesPerRetention, minTargetBytes)

@@ -210,7 +210,8 @@ func (m *Maintainer) takeNext() func() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	round := m.next
-	m.next, m.busy = nil, round != nil
+	m.next = nil
+	m.busy = round != nil
 	return round
 }
 

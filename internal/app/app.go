@@ -39,6 +39,7 @@ type Broker struct {
 	http        *httpService
 	health      health
 	child       *redisproc.Process // nil with an external Redis
+	probes      *directoryProbes   // nil unless a replicated cluster keeps its tables in a directory
 	objectStore *storeHealth
 	lossCheck   *lossCheck
 	parts       atomic.Pointer[parts] // nil until Redis was reached
@@ -121,7 +122,7 @@ func (b *Broker) openDataDir(ctx context.Context) (err error) {
 		b.opt.Kafka = config.WithRemoteTier(b.opt.Kafka)
 	}
 	if b.cfg.Redis.Peers.Enabled() {
-		return b.joinPeers(b.child)
+		return b.joinPeers(ctx)
 	}
 	return nil
 }
@@ -182,6 +183,11 @@ func (b *Broker) stopRedis() {
 
 // serve connects to Redis, however long that takes, and starts serving clients.
 func (b *Broker) serve(ctx context.Context) error {
+	if b.probes != nil {
+		if err := b.awaitSharedDirectory(ctx); err != nil {
+			return err
+		}
+	}
 	p, err := b.connectWithRetry(ctx)
 	if err != nil {
 		return err

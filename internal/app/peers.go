@@ -1,35 +1,52 @@
 package app
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"net/netip"
 	"strconv"
 
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/datadir"
-	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 
-// joinPeers connects the process to the replicated cluster that its settings name. child is nil unless it is a member.
-func (p *process) joinPeers(child *redisproc.Process) (err error) {
+// joinPeers connects the process to the replicated cluster that its settings name.
+func (b *Broker) joinPeers(ctx context.Context) (err error) {
 	o := datadir.PeerOptions{
-		Child: child, Labels: map[string]string{"version": p.opt.Version}, Log: p.log.With(componentKey, "peers"),
+		Child: b.child, Labels: map[string]string{"version": b.opt.Version}, Log: b.log.With(componentKey, "peers"),
 	}
-	if child != nil {
-		o.Listener, err = listenForPeers(p.cfg.Redis.Peers.Addresses()[p.cfg.Broker.ID])
+	if !b.HasTier() {
+		b.log.Warn(backend.RemotePathSetting + " is not set, so topics have no tables and must fit in the memory of " +
+			"one machine: name a bucket, or a directory that all machines share")
+	}
+	b.probes, err = openDirectoryProbes(ctx, &b.cfg)
+	if err != nil {
+		return err
+	}
+	if !b.cfg.IsPeer() {
+		_, err := datadir.JoinPeers(&b.cfg, o)
+		return err
+	}
+	id := int(b.cfg.Broker.ID)
+	if b.probes != nil {
+		o.Labels[probeLabel], err = b.probes.write(ctx, id)
 		if err != nil {
 			return err
 		}
 	}
-	p.member, err = datadir.JoinPeers(&p.cfg, o)
-	switch {
-	case err != nil && o.Listener != nil:
-		_ = o.Listener.Close()
-	case p.member != nil:
-		o.Log.Info("looking for the peers", "listen", o.Listener.Addr().String(), "peers", p.cfg.Redis.Peers.List,
-			"dir", child.Dir(), "redis_pid", child.PID())
+	o.Listener, err = listenForPeers(b.cfg.Redis.Peers.Addresses()[id])
+	if err != nil {
+		return err
 	}
-	return err
+	b.member, err = datadir.JoinPeers(&b.cfg, o)
+	if err != nil {
+		_ = o.Listener.Close()
+		return err
+	}
+	o.Log.Info("looking for the peers", "listen", o.Listener.Addr().String(), "peers", b.cfg.Redis.Peers.List,
+		"dir", b.child.Dir(), "redis_pid", b.child.PID())
+	return nil
 }
 
 // listenForPeers binds all interfaces, since a name may not resolve yet or lead here through a translated address.

@@ -15,6 +15,7 @@ const (
 	reasonStarting = iota
 	reasonRedis
 	reasonHalted
+	reasonDirectory
 	reasons
 )
 

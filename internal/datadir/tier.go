@@ -72,6 +72,9 @@ func (t localTier) checkKept(c *config.Config) error {
 	case t.recorded != t.dir:
 		return fmt.Errorf("the data directory was moved or copied, and its tables refer to their files in %s: move it "+
 			"back, or make that path a symbolic link to %s", t.recorded, t.dir)
+	case c.IsPeer() && path != t.location():
+		return fmt.Errorf("topics have tables in %s: share that directory with the other machines at the same path, "+
+			"and set %s=%s on all", t.dir, backend.RemotePathSetting, t.location())
 	case !c.MayTierInDataDir() && path != t.location():
 		return fmt.Errorf("topics have tables in %s, which these settings do not use: remove %s and "+
 			"korvet.storage.remote.use-data-dir; see 'Moving to another store' in docs/guides/tiered-storage.md",

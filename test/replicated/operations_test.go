@@ -132,6 +132,19 @@ func TestSettingsThatDisagreeAreNamed(t *testing.T) {
 	}
 }
 
+func TestTablesNeedADirectoryThatIsShared(t *testing.T) {
+	slow(t)
+	p := harness.NewPeers(t, 3)
+	shared := "--korvet.storage.remote.path=file://" + t.TempDir()
+	for id, path := range []string{shared, shared, "--korvet.storage.remote.path=file://" + t.TempDir()} {
+		p.Machines[id] = p.NewMachine(id, t.TempDir(), path)
+		p.Machines[id].Launch()
+	}
+	awaitRefusal(t, p.Machines[2], "does not share with "+p.Addresses[0]+" and "+p.Addresses[1])
+	p.Machines[0].AwaitReady()
+	p.Machines[1].AwaitReady()
+}
+
 func TestFurtherBrokersJoinWithoutARedis(t *testing.T) {
 	slow(t)
 	p := harness.StartPeers(t, 3)

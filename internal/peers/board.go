@@ -68,6 +68,7 @@ func (b *board) update(change func(next *view, own *report)) {
 	own := *next.own()
 	next.reports[next.self] = &own
 	change(&next, &own)
+	own.Isolated = !next.hearsMajority()
 	own.Complaint = election.Judge(own.State, next.primaryReport(own.State))
 	if before := b.current.own(); reflect.DeepEqual(&own, before) {
 		next.reports[next.self] = before // so that a new pointer means new content

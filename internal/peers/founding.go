@@ -5,6 +5,8 @@ import (
 	"strings"
 )
 
+const lossOfMostAdvice = "see 'After the loss of most machines' in docs/guides/replicated.md"
+
 // entry says how a member that belongs to no cluster gets into one.
 type entry struct {
 	found   bool   // it begins a new cluster
@@ -44,7 +46,7 @@ func chooseEntry(v *view, addresses []string) entry {
 		return entry{join: running}
 	case len(members) > 0:
 		return entry{blocked: fmt.Sprintf("%s is empty, and can join the cluster on %s only while most of its members run: "+
-			"if they are lost, see 'After the loss of most machines' in docs/guides/replicated.md", addresses[v.self], list(members))}
+			"if they are lost, %s", addresses[v.self], list(members), lossOfMostAdvice)}
 	case len(absent) > 0:
 		return entry{blocked: "a new cluster needs all of its machines: waiting for " + list(absent)}
 	case len(holders) > 1:

@@ -45,11 +45,12 @@ func (j *journal) note(s Status, now time.Time) {
 }
 
 func (j *journal) noteElection(s Status) {
-	if s.Epoch != j.before.Epoch {
+	if s.Epoch != j.before.Epoch && s.Primary == election.None {
 		j.log.Info("electing a primary", "epoch", s.Epoch, "reason", s.Reason)
 	}
 	if s.Problem == "" && (j.before.Problem != "" || s.Epoch != j.before.Epoch) {
-		j.log.Info("using the primary", "epoch", s.Epoch, "primary", s.Members[s.Primary].Address)
+		j.log.Info("using the primary", "epoch", s.Epoch, "primary", s.Members[s.Primary].Address,
+			"elected_because", s.Reason)
 	}
 	if s.LossEpoch != j.before.LossEpoch && s.Primary != election.None {
 		j.log.Error("no member was known to have every acknowledged write, as after a power failure of all machines: "+

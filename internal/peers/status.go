@@ -129,6 +129,16 @@ func announce(address string) (host, port string) {
 	return host, port
 }
 
+// newDisks counts the machines that respond under an identity which has not been admitted.
+func (v *view) newDisks() (n int) {
+	for id, r := range v.reports {
+		if r != nil && r.Identity != v.state.Members[id] {
+			n++
+		}
+	}
+	return n
+}
+
 // problem explains why there is no primary to use.
 func (v *view) problem(members []MemberStatus) string {
 	if i := slices.IndexFunc(members, func(m MemberStatus) bool { return m.Mismatch }); i >= 0 {
@@ -139,7 +149,11 @@ func (v *view) problem(members []MemberStatus) string {
 	}
 	situation := v.forElection()
 	situation.Overdue = true
-	if _, obstacle := election.Decide(situation); obstacle != "" {
+	_, obstacle := election.Decide(situation)
+	switch {
+	case v.state.Epoch > 0 && v.newDisks() >= v.state.Majority():
+		return "most machines have lost their data directories: " + lossOfMostAdvice
+	case obstacle != "":
 		return obstacle
 	}
 	primary := v.state.Primary()

@@ -12,6 +12,7 @@ type report struct {
 	Coordinator bool   `json:"coordinator,omitempty"` // it is Raft's leader
 	Blocked     string `json:"blocked,omitempty"`     // why it does not join a cluster
 	Draining    bool   `json:"draining,omitempty"`    // it is the primary, and takes no more clients
+	Isolated    bool   `json:"isolated,omitempty"`    // it does not hear from a majority
 
 	Replicas  []redisconn.Replica `json:"replicas,omitempty"` // as its Redis lists them
 	MaxMemory int64               `json:"maxMemory"`
@@ -75,8 +76,8 @@ func (v *view) hasServingPrimary() bool {
 		return false
 	}
 	r := v.reports[primary]
-	serving := r.Role == election.Serving && r.State.Epoch == v.state.Epoch && !r.Draining
-	return serving && (primary != v.self || v.hearsMajority())
+	serving := r.Role == election.Serving && r.State.Epoch == v.state.Epoch
+	return serving && !r.Draining && !r.Isolated
 }
 
 // servedIn is the condition on which a connection to the primary of an epoch stays open.

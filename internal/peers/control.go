@@ -115,6 +115,8 @@ func (c *control) detach(ctx context.Context, maxMemory int64) error {
 	backlog := min(max(maxMemory/backlogShare, minBacklogBytes), maxBacklogBytes)
 	buffer := max(maxMemory/bufferShare, minBufferBytes)
 	set := func(name string, value any) []string { return []string{"CONFIG", "SET", name, fmt.Sprint(value)} }
+	// Redis 8 would copy its data over a second connection, and a follower gets only one. Others refuse the setting.
+	_, _ = c.call(ctx, set("repl-rdb-channel", "no"))
 	_, err := c.call(ctx,
 		[]string{"REPLICAOF", "127.0.0.1", "0"},
 		[]string{"ACL", "SETUSER", "default", "-sync", "-psync"},

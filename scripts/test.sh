@@ -89,9 +89,10 @@ run_newer_redis() {
   local newer newest status=0
   newer=$(scripts/redis-versions.sh install 7.4)
   newest=$(scripts/redis-versions.sh install 8.8)
-  KORVET_TEST_REDIS_SERVER=$newer go_test -run WaitAOF ./test/production || status=$?
+  KORVET_TEST_REDIS_SERVER=$newer go_test -run WaitAOF ./test/production ./test/replicated || status=$?
   KORVET_TEST_REDIS_SERVER=$newest KORVET_TEST_REDIS_POLICY=volatile-lru \
-    go_test -run '^(TestMainJob|TestNoKeyCanBeEvicted)$' ./test/readers ./test/production || status=$?
+    go_test -run '^(TestMainJob|TestNoKeyCanBeEvicted|TestWritesGoOnWhenThePrimaryCrashes)$' \
+    ./test/readers ./test/production ./test/replicated || status=$?
   return "$status"
 }
 

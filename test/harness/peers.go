@@ -70,7 +70,11 @@ func (p *Peers) NewMachine(id int, dataDir string, args ...string) *Machine {
 	m := &Machine{ID: id, DataDir: dataDir}
 	p.t.Cleanup(m.KillRedis) // it outlives a broker that was killed
 	own := []string{"--korvet.broker.id=" + strconv.Itoa(id)}
-	m.Broker = Prepare(p.t, Options{DataDir: dataDir, Args: slices.Concat(own, p.Settings, args)})
+	o := Options{DataDir: dataDir, Args: slices.Concat(own, p.Settings, args)}
+	if server := os.Getenv("KORVET_TEST_REDIS_SERVER"); server != "" {
+		o.Env = []string{"PATH=" + filepath.Dir(server)}
+	}
+	m.Broker = Prepare(p.t, o)
 	return m
 }
 

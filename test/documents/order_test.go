@@ -26,6 +26,9 @@ func TestGuidesWorkInReadingOrder(t *testing.T) {
 		if strings.HasSuffix(page, "/migrating.md") { // test/ecosystem runs it against Apache Kafka
 			continue
 		}
+		if strings.HasSuffix(page, "/replicated.md") { // it needs three machines
+			continue
+		}
 		if strings.HasSuffix(page, "/security.md") {
 			b.Stop()
 			followSecurityGuide(t, b.RedisAddr)

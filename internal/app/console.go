@@ -83,7 +83,7 @@ func (h *httpService) runConsole(ctx context.Context, p *parts) {
 		}
 	}
 	h.console.Store(&console.Cluster{
-		Running: ctx, Metadata: p.store, Client: kafka.Client, Full: p.memory.fullReports, Freshness: p.freshness(),
+		Running: ctx, Metadata: p.store, Client: kafka.Client, Full: p.memory.FullSnapshots, Freshness: p.freshness(),
 		ACLs: p.acls,
 		Durability: durability.Source{
 			Namespace: h.cfg.Namespace, Stale: h.cfg.Broker.StaleAfter, Metadata: p.redis, Messages: p.messages,

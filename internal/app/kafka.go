@@ -30,7 +30,7 @@ func newKafkaRole(p *parts, schema *topicconfig.Schema) *kafkaRole {
 	transactions := k.openTransactions()
 	shares := k.openShareGroups()
 	k.handler = api.New(api.Deps{
-		Logs: reportedLogs{p.logs, p.activity}, Tier: tiering{p.memory.shards, p.metrics, p.provisioner},
+		Logs: reportedLogs{p.logs, p.activity}, Tier: tiering{p.memory, p.metrics, p.provisioner},
 		Groups: k.groups, Offsets: k.groups, GroupAdmin: groupAdmin{k.groups, &k.shares},
 		Configs: p.store.Configs, Loggers: loggersOf(p.log),
 		Topics: topics{p.store.Topics, p.wakeWorker}, Cluster: p.store.Cluster, Epochs: p.logs, Schema: schema,

@@ -26,6 +26,7 @@ import (
 	"github.com/korvet-io/korvet/internal/share/sharestore"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/storage/segmentevents"
@@ -49,7 +50,7 @@ type parts struct {
 	guards     *guards
 	refusals   *refusals
 	losses     *lossRecorder
-	memory     *memoryWatch
+	memory     *pressure.Shards
 
 	store      *metadata.Store
 	schemas    *schemastore.Store
@@ -139,7 +140,7 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 	p.openSchemas()
 	p.markSchemaServer(ctx, isNew)
 	p.openLogs(options)
-	p.memory = newMemoryWatch(p)
+	p.openMemory()
 	if p.cfg.Storage.Worker.Enabled {
 		p.worker = newWorkerRole(p)
 	}
@@ -258,8 +259,7 @@ func (p *parts) run(ctx context.Context) {
 	p.running.Go(func() { p.watchClock(ctx) })
 	p.running.Go(func() { p.deletions.Run(ctx, cleanupInterval) })
 	p.running.Go(func() { p.runExpiry(ctx, cleanupInterval) })
-	p.running.Go(func() { p.memory.shards.Run(ctx) })
-	p.memory.runOverflow(ctx)
+	p.runMemory(ctx)
 	if p.worker != nil {
 		p.worker.run(ctx)
 	}

@@ -67,7 +67,7 @@ func (h health) notes() []string {
 	if down := p.localStore.Unavailable(); len(down) > 0 && h.cfg.Messages.Cluster {
 		list = append(list, "Redis shards are unavailable, and so are their partitions: "+strings.Join(down, ", "))
 	}
-	list = append(list, p.memory.notes()...)
+	list = append(list, p.memoryNotes()...)
 	return slices.Concat(list, p.replicaNotes(), p.rewindNotes(), p.aclFailure(), p.workerFailure())
 }
 

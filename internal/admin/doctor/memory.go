@@ -7,23 +7,22 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
-	"github.com/korvet-io/korvet/internal/admin/occupancy"
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
 
-// Occupancy names what fills a primary that is short of memory. It is an error once topics are held back.
-func (c Check) Occupancy(r *occupancy.Report) []Finding {
+// memoryUse names what fills a primary that is short of memory. It is an error once topics are held back.
+func (c Check) memoryUse(s *pressure.Snapshot) []Finding {
 	report, effect := c.Warn, "writes to large topics are slowed down"
-	if r.Full() {
+	if s.Full() {
 		report, effect = c.Fail, "writes to large topics are held back"
 	}
-	usage := fmt.Sprintf("%s of %s are used", humanize.IBytes(uint64(r.Used)), humanize.IBytes(uint64(r.Limit)))
+	usage := fmt.Sprintf("%s of %s are used", humanize.IBytes(uint64(s.Used)), humanize.IBytes(uint64(s.Limit)))
 	findings := []Finding{report(usage+", so "+effect, "free memory or raise maxmemory")}
-	for _, t := range r.Largest() {
+	for _, t := range s.Largest() {
 		findings = append(findings, c.Warn(t.String(), t.Pin.Fix()))
 	}
-	if other := r.Other(); other != "" {
+	if other := s.Other(); other != "" {
 		findings = append(findings, c.Warn(other, "look for large keys with 'redis-cli --memkeys'"))
 	}
 	return findings
@@ -41,26 +40,25 @@ func (d diagnosis) memory(ctx context.Context) (findings []Finding) {
 	if _, _, err := s.Messages.Memory(ctx); err != nil {
 		return nil
 	}
-	source := occupancy.Source{Namespace: d.Namespace, Metadata: s.Redis, Messages: s.Messages}
 	for _, shard := range s.Messages.Shards() {
 		used, limit, err := s.Messages.MemoryOf(ctx, shard)
 		if err != nil || !(pressure.Usage{Used: used, Limit: limit}).Throttled() {
 			continue
 		}
 		check := Check{Area: "memory", Subject: shard}
-		if r, err := d.occupancy(ctx, source, shard); err != nil {
+		if snapshot, err := d.snapshot(ctx, s, shard); err != nil {
 			findings = append(findings, check.Warn("cannot find what uses the memory: "+err.Error(), RedisFix))
 		} else {
-			findings = append(findings, check.Occupancy(r)...)
+			findings = append(findings, check.memoryUse(snapshot)...)
 		}
 	}
 	return findings
 }
 
-func (d diagnosis) occupancy(ctx context.Context, source occupancy.Source, shard string) (*occupancy.Report, error) {
-	topics, err := backend.ResolvedTopics(ctx, d.Config, source.Metadata)
+func (d diagnosis) snapshot(ctx context.Context, s *direct.Storage, shard string) (*pressure.Snapshot, error) {
+	topics, err := backend.ResolvedTopics(ctx, d.Config, s.Redis)
 	if err != nil {
 		return nil, err
 	}
-	return source.Read(ctx, shard, topics)
+	return direct.MemorySource(d.Namespace, s.Redis, s.Messages).Snapshot(ctx, shard, topics)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
 
 const (
@@ -19,23 +20,28 @@ const (
 // choose returns the largest topics that may overflow, until the memory that tiering cannot free is well below the
 // high-water mark. It returns none unless that memory is above the mark. certain means that the untiered topics alone
 // exceed the mark. Otherwise buffers, or segments that Redis is still freeing, may have tipped the balance.
-func choose(topics []*metadata.Topic, s Survey, highWater int) (chosen []*metadata.Topic, certain bool) {
-	size := func(t *metadata.Topic) int64 { return s.Topics[t.Name].Bytes }
+func choose(topics []*metadata.Topic, s *pressure.Snapshot, highWater int) (chosen []*metadata.Topic, certain bool) {
+	sizes := s.ByName()
+	size := func(t *metadata.Topic) int64 { return sizes[t.Name].Bytes }
 	var candidates []*metadata.Topic
-	fixed, untiered, movable := s.Used, int64(0), int64(0)
+	var untiered, movable int64
+	fixed := s.Used
 	for _, t := range topics {
 		if c := &t.Config; c.RemoteStorage && !c.RemoteCopyDisable {
 			fixed -= size(t)
 			if s.Full() { // other topics make room for a large transaction
-				fixed += s.Topics[t.Name].Held
+				fixed += sizes[t.Name].Held
 			}
 			continue
 		}
-		if untiered += size(t); t.Config.MayOverflow && size(t) > 0 {
-			candidates, movable = append(candidates, t), movable+size(t)
+		untiered += size(t)
+		if t.Config.MayOverflow && size(t) > 0 {
+			candidates = append(candidates, t)
+			movable += size(t)
 		}
 	}
-	mark, worth := s.Limit*int64(highWater)/100, s.Limit/worthPart
+	mark := s.Limit * int64(highWater) / 100
+	worth := s.Limit / worthPart
 	if s.Full() {
 		worth = s.Limit / fullWorthPart
 	}
@@ -47,7 +53,9 @@ func choose(topics []*metadata.Topic, s Survey, highWater int) (chosen []*metada
 		if fixed <= mark-mark/marginPart || movable < worth/2 {
 			break
 		}
-		chosen, fixed, movable = append(chosen, t), fixed-size(t), movable-size(t)
+		chosen = append(chosen, t)
+		fixed -= size(t)
+		movable -= size(t)
 	}
 	return chosen, untiered > mark
 }

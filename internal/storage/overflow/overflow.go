@@ -19,9 +19,9 @@ const (
 	// Checks pause for checkPause, or for checkDuty times as long as the last one took.
 	checkPause = 250 * time.Millisecond
 	checkDuty  = 20
-	// recheckAfter is how long a survey that found nothing to do stands while usage stays the same.
+	// recheckAfter is how long a snapshot that showed nothing to do stands while usage stays the same.
 	recheckAfter = 10 * time.Second
-	// changePart is the part of maxmemory by which usage must change for an earlier survey.
+	// changePart is the part of maxmemory by which usage must change for an earlier snapshot.
 	changePart = 256
 )
 
@@ -32,10 +32,10 @@ type Topics interface {
 	Alter(ctx context.Context, t *metadata.Topic, partitions int32, configs map[string]string) (*metadata.Topic, error)
 }
 
-// Survey is a measurement of one primary.
-type Survey struct {
-	pressure.Usage
-	Topics map[string]pressure.Topic // by name
+// Memory describes Redis's primaries; pressure.Shards implements it.
+type Memory interface {
+	Usages() []pressure.Usage
+	Measure(ctx context.Context, shard string) (*pressure.Snapshot, error)
 }
 
 // Watcher decides which topics overflow. Any number of processes may run one: they choose alike, and a topic's version
@@ -43,8 +43,7 @@ type Survey struct {
 type Watcher struct {
 	HighWater int // percent of maxmemory; 0 means never
 	Topics    Topics
-	Usages    func() []pressure.Usage // the latest reading of each primary
-	Survey    func(ctx context.Context, shard string) (Survey, error)
+	Memory    Memory
 	// Allowed fails while the installation's storage format has no overflow.
 	Allowed    func() error
 	Overflowed func()       // counts a topic
@@ -53,7 +52,7 @@ type Watcher struct {
 	last map[string]check // by shard
 }
 
-// check is the outcome of a shard's last survey.
+// check is the outcome of a shard's last snapshot.
 type check struct {
 	at    time.Time
 	used  int64
@@ -64,7 +63,7 @@ type check struct {
 func (w *Watcher) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		began := time.Now()
-		for _, u := range w.Usages() {
+		for _, u := range w.Memory.Usages() {
 			if err := w.check(ctx, u); err != nil && ctx.Err() == nil {
 				w.Log.Warn("Redis is short of memory, but its largest topics cannot overflow to the remote tier",
 					"redis", u.Shard, "error", err)
@@ -74,23 +73,25 @@ func (w *Watcher) Run(ctx context.Context) {
 	}
 }
 
-// check surveys a primary if that is due, and tiers the topics that must leave it.
+// check measures a primary if that is due, and tiers the topics that must leave it.
 func (w *Watcher) check(ctx context.Context, u pressure.Usage) error {
 	if w.HighWater == 0 || !u.Above(w.HighWater) {
 		delete(w.last, u.Shard)
 		return nil
 	}
-	last, topics := w.last[u.Shard], w.Topics.All()
+	last := w.last[u.Shard]
+	topics := w.Topics.All()
 	changed := max(u.Used-last.used, last.used-u.Used) > u.Limit/changePart
-	if !changed && !last.short && time.Since(last.at) < recheckAfter ||
-		!slices.ContainsFunc(topics, func(t *metadata.Topic) bool { return t.Config.MayOverflow }) {
+	due := changed || last.short || time.Since(last.at) >= recheckAfter
+	if !due || !slices.ContainsFunc(topics, func(t *metadata.Topic) bool { return t.Config.MayOverflow }) {
 		return nil
 	}
-	survey, err := w.Survey(ctx, u.Shard)
+	// An earlier snapshot would not do: it may be too close to the last one to confirm it.
+	snapshot, err := w.Memory.Measure(ctx, u.Shard)
 	if err != nil {
 		return err
 	}
-	chosen, certain := choose(topics, survey, w.HighWater)
+	chosen, certain := choose(topics, snapshot, w.HighWater)
 	if w.last == nil {
 		w.last = map[string]check{}
 	}
@@ -99,15 +100,18 @@ func (w *Watcher) check(ctx context.Context, u pressure.Usage) error {
 		err = w.Allowed()
 	}
 	now.short = len(chosen) > 0 && err == nil
-	if w.last[u.Shard] = now; !now.short || !certain && !last.short {
+	w.last[u.Shard] = now
+	confirmed := certain || last.short
+	if !now.short || !confirmed {
 		return err
 	}
-	delete(w.last, u.Shard) // the next survey starts afresh
-	return w.tier(ctx, chosen, survey)
+	delete(w.last, u.Shard) // the next check starts afresh
+	return w.tier(ctx, chosen, snapshot)
 }
 
 // tier marks topics as overflowed. It stops at one that was changed meanwhile, since the choice may be outdated.
-func (w *Watcher) tier(ctx context.Context, topics []*metadata.Topic, survey Survey) (failed error) {
+func (w *Watcher) tier(ctx context.Context, topics []*metadata.Topic, s *pressure.Snapshot) (failed error) {
+	sizes := s.ByName()
 	for _, t := range topics {
 		_, err := w.Topics.Alter(ctx, t, t.Partitions, topicconfig.WithOverflow(t.Configs))
 		switch {
@@ -120,7 +124,7 @@ func (w *Watcher) tier(ctx context.Context, topics []*metadata.Topic, survey Sur
 		default:
 			w.Overflowed()
 			w.Log.Info("Redis is short of memory: the topic overflows to the remote tier", "topic", t.Name,
-				"bytes", survey.Topics[t.Name].Bytes, "used", survey.Used, "maxmemory", survey.Limit)
+				"bytes", sizes[t.Name].Bytes, "used", s.Used, "maxmemory", s.Limit)
 		}
 	}
 	return failed

@@ -15,22 +15,23 @@ import (
 
 // cluster is a Redis of 1,000 bytes. A topic's first letter says what it is: m may overflow, t is tiered, k is kept.
 type cluster struct {
-	topics  []*metadata.Topic
-	survey  Survey
-	surveys int
-	altered []string
-	refusal error
+	topics       []*metadata.Topic
+	snapshot     pressure.Snapshot
+	measurements int
+	altered      []string
+	refusal      error
 }
 
 func newCluster(other int64, sizes string) *cluster {
-	c := &cluster{survey: Survey{pressure.Usage{Used: other, Limit: 1000}, map[string]pressure.Topic{}}}
+	c := &cluster{snapshot: pressure.Snapshot{Usage: pressure.Usage{Used: other, Limit: 1000}}}
 	for field := range strings.FieldsSeq(sizes) {
 		t := &metadata.Topic{Name: field}
 		t.Config.MayOverflow, t.Config.RemoteStorage = field[0] == 'm', field[0] == 't'
 		var size int64
 		_, _ = fmt.Sscan(field[1:], &size)
-		c.topics, c.survey.Topics[field] = append(c.topics, t), pressure.Topic{Bytes: size}
-		c.survey.Used += size
+		c.topics = append(c.topics, t)
+		c.snapshot.Topics = append(c.snapshot.Topics, pressure.Topic{Name: field, Bytes: size})
+		c.snapshot.Used += size
 	}
 	return c
 }
@@ -46,11 +47,17 @@ func (c *cluster) Alter(
 	return t, nil
 }
 
+func (c *cluster) Usages() []pressure.Usage { return []pressure.Usage{c.snapshot.Usage} }
+
+func (c *cluster) Measure(context.Context, string) (*pressure.Snapshot, error) {
+	c.measurements++
+	return &c.snapshot, nil
+}
+
 func (c *cluster) watcher() *Watcher {
 	return &Watcher{
-		HighWater: 60, Topics: c, Allowed: func() error { return c.refusal }, Overflowed: func() {},
-		Log:    slog.New(slog.DiscardHandler),
-		Survey: func(context.Context, string) (Survey, error) { c.surveys++; return c.survey, nil },
+		HighWater: 60, Topics: c, Memory: c, Allowed: func() error { return c.refusal }, Overflowed: func() {},
+		Log: slog.New(slog.DiscardHandler),
 	}
 }
 
@@ -71,7 +78,7 @@ func TestTheLargestTopicsOverflow(t *testing.T) {
 		cluster := newCluster(c.other, c.sizes)
 		w := cluster.watcher()
 		for _, want := range []string{c.first, c.second} {
-			err := w.check(t.Context(), cluster.survey.Usage)
+			err := w.check(t.Context(), cluster.snapshot.Usage)
 			if got := strings.Join(cluster.altered, " "); err != nil || got != want {
 				t.Errorf("%s: %q overflowed, want %q; error %v", name, got, want, err)
 			}
@@ -81,10 +88,10 @@ func TestTheLargestTopicsOverflow(t *testing.T) {
 
 func TestTopicsMakeRoomForATransactionThatFillsRedis(t *testing.T) {
 	cluster := newCluster(0, "t550 m360")
-	cluster.survey.Topics["t550"] = pressure.Topic{Bytes: 550, Held: 540}
+	cluster.snapshot.Topics[0].Held = 540
 	w := cluster.watcher()
 	for range 2 {
-		if err := w.check(t.Context(), cluster.survey.Usage); err != nil {
+		if err := w.check(t.Context(), cluster.snapshot.Usage); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -93,14 +100,14 @@ func TestTopicsMakeRoomForATransactionThatFillsRedis(t *testing.T) {
 	}
 }
 
-func TestAnOldFormatIsReportedAndNotSurveyedAgain(t *testing.T) {
+func TestAnOldFormatIsReportedAndNotMeasuredAgain(t *testing.T) {
 	c := newCluster(0, "m700")
 	c.refusal = errors.New("old format")
 	w := c.watcher()
-	if err := w.check(t.Context(), c.survey.Usage); !errors.Is(err, c.refusal) {
+	if err := w.check(t.Context(), c.snapshot.Usage); !errors.Is(err, c.refusal) {
 		t.Errorf("got %v", err)
 	}
-	if err := w.check(t.Context(), c.survey.Usage); err != nil || c.surveys != 1 || len(c.altered) > 0 {
-		t.Errorf("%d surveys, %v overflowed, error %v", c.surveys, c.altered, err)
+	if err := w.check(t.Context(), c.snapshot.Usage); err != nil || c.measurements != 1 || len(c.altered) > 0 {
+		t.Errorf("%d measurements, %v overflowed, error %v", c.measurements, c.altered, err)
 	}
 }

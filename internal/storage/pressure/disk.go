@@ -119,7 +119,8 @@ func (d *Disk) Admit(ctx context.Context, w Write) (delayed time.Duration, err e
 	if delay <= 0 {
 		return 0, err
 	}
-	if wait.Sleep(ctx, delay); d.Space().Full() {
+	wait.Sleep(ctx, delay)
+	if d.Space().Full() {
 		err = ErrDiskFull
 	}
 	return delay, err
@@ -134,7 +135,8 @@ func (d *Disk) book(w Write) (time.Duration, error) {
 	if s.Full() {
 		return 0, ErrDiskFull
 	}
-	if d.space.Free -= aofOverhead * w.Cost; !s.Low() {
+	d.space.Free -= aofOverhead * w.Cost
+	if !s.Low() {
 		return 0, nil
 	}
 	if now := time.Now(); d.paid.Before(now) {

@@ -36,7 +36,12 @@ func newInlineShare(sh *shard) *inlineShare {
 
 // Memory implements Redis.
 func (s *inlineShare) Memory(ctx context.Context) (used, limit int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, measureTimeout)
+	defer cancel()
 	used, err = s.shard.SharedBytes(ctx, s.shard.name)
+	if err != nil {
+		s.shard.Log.Debug("cannot measure the shared topics in Redis", "redis", s.shard.name, "error", err)
+	}
 	return used, s.shard.monitor.Usage().InlineShare(s.shard.InlineBytes), err
 }
 
@@ -52,7 +57,7 @@ func (s *inlineShare) run(ctx context.Context) {
 		began := time.Now()
 		s.monitor.read(ctx)
 		wait.Notify(s.shard.monitor.wake) // the worker acts on readings, which are rare without maxmemory
-		wait.Sleep(ctx, max(surveyPause, surveyDuty*time.Since(began)))
+		wait.Sleep(ctx, max(measurePause, measureDuty*time.Since(began)))
 	}
 }
 
@@ -61,8 +66,9 @@ func (s *inlineShare) reserve(cost int64, brokers int) bool {
 	m := s.monitor
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	age, share := time.Since(m.readAt), m.reading.Limit
-	if age > shareMaxAge/2 || m.reading.Used+int64(brokers)*(m.inFlight+m.written)+cost > share/4 {
+	age := time.Since(m.readAt)
+	share := m.reading.Limit
+	if age > shareMaxAge/2 || m.expectedLocked(cost, brokers) > share/4 {
 		wait.Notify(s.wanted)
 	}
 	return age < shareMaxAge && share > 0 && m.reserveLocked(cost, share, brokers)

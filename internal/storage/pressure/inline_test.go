@@ -7,7 +7,7 @@ import (
 )
 
 func (w *world) sharedBytes(_ context.Context, shard string) (int64, error) {
-	w.surveys.Add(1)
+	w.measurements.Add(1)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if shard != "full" {
@@ -34,7 +34,7 @@ func (w *world) offerInline() (admitted int) {
 func TestBrokersTogetherKeepInlineBatchesWithinTheShare(t *testing.T) {
 	simulate(t, 3, map[string]Topic{"shared": {Bytes: 22 * mib}}, func(w *world) {
 		time.Sleep(time.Minute)
-		if n := w.surveys.Load(); n > 0 {
+		if n := w.measurements.Load(); n > 0 {
 			w.t.Errorf("%d measurements without inline batches", n)
 		}
 		const share = 102 // MiB

@@ -26,7 +26,8 @@ type Redis interface {
 	Memory(ctx context.Context) (used, limit int64, err error)
 }
 
-// Monitor polls Redis's memory and estimates it between readings from this broker's writes. It is safe for concurrent use.
+// Monitor polls Redis's memory and estimates it between readings from this broker's writes. It is safe for
+// concurrent use.
 type Monitor struct {
 	redis     Redis
 	onReading func(Usage)
@@ -55,7 +56,8 @@ func (m *Monitor) Usage() Usage {
 func (m *Monitor) Run(ctx context.Context) {
 	interval := idleInterval
 	for ctx.Err() == nil {
-		before, now := m.Usage(), m.read(ctx)
+		before := m.Usage()
+		now := m.read(ctx)
 		m.onReading(now)
 		switch change := now.Used - before.Used; {
 		case now.Limit == 0 && now.Used > 0:
@@ -88,7 +90,9 @@ func (m *Monitor) read(ctx context.Context) Usage {
 		}
 		used, limit = 0, 0
 	}
-	m.reading, m.readAt, m.written = Usage{Used: used, Limit: limit}, time.Now(), m.written-included
+	m.reading = Usage{Used: used, Limit: limit}
+	m.readAt = time.Now()
+	m.written -= included
 	return m.reading
 }
 
@@ -103,7 +107,8 @@ func (m *Monitor) estimate() Usage {
 func (m *Monitor) estimateLocked() Usage {
 	unread := m.inFlight + m.written
 	u := Usage{Used: m.reading.Used + unread, Limit: m.reading.Limit}
-	if u.Throttled() || u.Limit > 0 && unread > u.Limit/significantPart {
+	significant := u.Limit > 0 && unread > u.Limit/significantPart
+	if u.Throttled() || significant {
 		wait.Notify(m.wake)
 	}
 	return u
@@ -126,12 +131,17 @@ func (m *Monitor) reserve(cost, limit int64, brokers int) bool {
 }
 
 func (m *Monitor) reserveLocked(cost, limit int64, brokers int) bool {
-	if m.reading.Limit > 0 && m.reading.Used+int64(brokers)*(m.inFlight+m.written)+cost > limit {
+	if m.reading.Limit > 0 && m.expectedLocked(cost, brokers) > limit {
 		wait.Notify(m.wake)
 		return false
 	}
 	m.inFlight += cost
 	return true
+}
+
+// expectedLocked returns the usage after a write, if each of the brokers has admitted as much as this one.
+func (m *Monitor) expectedLocked(cost int64, brokers int) int64 {
+	return m.reading.Used + int64(brokers)*(m.inFlight+m.written) + cost
 }
 
 // release reports that a reserved write has ended.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
+	"log/slog"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -59,10 +59,10 @@ var small = Usage{Limit: 256 * mib}
 
 // world is a Redis of 256 MiB and its brokers, on a simulated clock. Partition 1 is on a second, empty shard.
 type world struct {
-	t        *testing.T
-	brokers  []*Shards
-	readings atomic.Int64
-	surveys  atomic.Int64
+	t            *testing.T
+	brokers      []*Shards
+	readings     atomic.Int64
+	measurements atomic.Int64
 
 	mu     sync.Mutex
 	topics map[string]Topic // the empty name stands for foreign keys
@@ -74,9 +74,10 @@ func simulate(t *testing.T, brokers int, topics map[string]Topic, test func(*wor
 		for range brokers {
 			s := NewShards(w, Options{
 				ShardOf: func(_ string, partition int32) string { return w.Shards()[partition] },
-				Survey:  w.survey, Brokers: func() int { return brokers }, MaxWaitingBytes: 50 * mib,
+				Measure: w.measure, Brokers: func() int { return brokers }, MaxWaitingBytes: 50 * mib,
 				SharedBytes: w.sharedBytes, InlineBytes: 256 * mib,
 				OnReading: func(Usage) {}, Delayed: func(time.Duration) {},
+				Refusing: func() bool { return false }, Log: slog.New(slog.DiscardHandler),
 			})
 			w.brokers = append(w.brokers, s)
 			go s.Run(t.Context())
@@ -104,13 +105,18 @@ func (w *world) used() (used int64) {
 	return used
 }
 
-func (w *world) survey(context.Context, string) (map[string]Topic, error) {
-	w.surveys.Add(1)
+func (w *world) measure(_ context.Context, shard string) (*Snapshot, error) {
+	s := &Snapshot{Usage: Usage{Used: w.used(), Limit: small.Limit, Shard: shard}}
+	w.measurements.Add(1)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	found := maps.Clone(w.topics)
-	delete(found, "")
-	return found, nil
+	for name, t := range w.topics {
+		if name != "" {
+			t.Name = name
+			s.Topics = append(s.Topics, t)
+		}
+	}
+	return s, nil
 }
 
 func (w *world) add(name string, bytes int64) {
@@ -211,7 +217,7 @@ func TestMemoryLastsThroughASlowCopy(t *testing.T) {
 func TestWriteWithoutRoomWaitsOnlyWhileThatHarmsNobody(t *testing.T) {
 	for name, c := range map[string]struct {
 		write        Write
-		pinned       bool
+		pin          Pin
 		inSocket     time.Duration
 		first, later time.Duration
 	}{
@@ -221,11 +227,11 @@ func TestWriteWithoutRoomWaitsOnlyWhileThatHarmsNobody(t *testing.T) {
 		"long in a socket": {write: Write{Tiered: true}, inSocket: longDelay - time.Second,
 			first: time.Second, later: time.Second},
 		"shared connection": {write: Write{Tiered: true, Request: Request{SharedConnection: true}}, first: shortDelay},
-		"pinned":            {write: Write{Tiered: true}, pinned: true, first: shortDelay},
+		"pinned":            {write: Write{Tiered: true}, pin: PinStore, first: shortDelay},
 		"no tier":           {first: shortDelay},
 	} {
-		simulate(t, 1, map[string]Topic{"t": {Bytes: 235 * mib, Pinned: c.pinned}}, func(w *world) {
-			time.Sleep(2 * idleSurveyInterval)
+		simulate(t, 1, map[string]Topic{"t": {Bytes: 235 * mib, Pin: c.pin}}, func(w *world) {
+			time.Sleep(2 * idleMeasureInterval)
 			for _, want := range []time.Duration{c.first, c.later} {
 				c.write.Topic, c.write.Cost, c.write.Sent = "t", 1000, time.Now().Add(-c.inSocket)
 				delay, err := w.write(0, c.write)
@@ -256,7 +262,7 @@ func TestWaitingRequestsLeaveTheListenerItsMemory(t *testing.T) {
 	})
 }
 
-func TestRedisWithRoomIsPolledTwiceASecondAndNeverSurveyed(t *testing.T) {
+func TestRedisWithRoomIsPolledTwiceASecondAndNeverMeasured(t *testing.T) {
 	simulate(t, 1, map[string]Topic{}, func(w *world) {
 		if time.Sleep(time.Minute - time.Millisecond); w.readings.Load() != 120 {
 			w.t.Errorf("%d readings in a minute, want 120", w.readings.Load())
@@ -266,8 +272,8 @@ func TestRedisWithRoomIsPolledTwiceASecondAndNeverSurveyed(t *testing.T) {
 			ticket, _ := w.brokers[0].Admit(w.t.Context(), write)
 			ticket.Done()
 		})
-		if allocations > 1 || w.surveys.Load() > 0 { // the one is the fake's list of shards
-			w.t.Errorf("%v allocations for a write, %d surveys", allocations, w.surveys.Load())
+		if allocations > 1 || w.measurements.Load() > 0 { // the one is the fake's list of shards
+			w.t.Errorf("%v allocations for a write, %d measurements", allocations, w.measurements.Load())
 		}
 	})
 }

@@ -2,6 +2,7 @@ package pressure
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -15,14 +16,16 @@ type Primaries interface {
 	MemoryOf(ctx context.Context, shard string) (used, limit int64, err error)
 }
 
-// Options connect Shards to a broker. The functions must be safe for concurrent use, and only Survey and
+// Options connect Shards to a broker. The functions must be safe for concurrent use, and only Measure and
 // SharedBytes may block.
 type Options struct {
 	ShardOf   func(topic string, partition int32) string
-	Survey    func(ctx context.Context, shard string) (map[string]Topic, error)
+	Measure   func(ctx context.Context, shard string) (*Snapshot, error)
 	Brokers   func() int // that write to Redis, at least 1
 	OnReading func(Usage)
 	Delayed   func(time.Duration)
+	Refusing  func() bool // whether Redis has just refused a write for lack of memory
+	Log       *slog.Logger
 	Disk      *Disk // may be nil
 	// MaxWaitingBytes bounds the requests that wait, whose memory is missing for reading and decompressing others.
 	MaxWaitingBytes int64
@@ -47,6 +50,7 @@ type shard struct {
 	redis  Primaries
 	name   string
 	stop   context.CancelFunc // nil until it runs
+	latest *Snapshot          // guarded by Shards.mu
 }
 
 func (s *shard) Memory(ctx context.Context) (used, limit int64, err error) {
@@ -71,7 +75,7 @@ func (s *Shards) Run(ctx context.Context) {
 		names := s.redis.Shards()
 		s.mu.Lock()
 		for _, name := range names {
-			s.add(name).start(ctx, &running)
+			s.start(ctx, s.add(name), &running)
 		}
 		s.shards = slices.DeleteFunc(s.shards, func(sh *shard) bool {
 			gone := !slices.Contains(names, sh.name)
@@ -90,7 +94,9 @@ func (s *Shards) add(name string) *shard {
 		return sh
 	}
 	sh := &shard{redis: s.redis, name: name}
-	sh.admission, sh.topics, sh.inline = &s.admission, newTopics(), newInlineShare(sh)
+	sh.admission = &s.admission
+	sh.topics = newTopics()
+	sh.inline = newInlineShare(sh)
 	sh.monitor = NewMonitor(sh, func(u Usage) {
 		u.Shard = name
 		sh.OnReading(u)
@@ -106,15 +112,17 @@ func (s *Shards) named(name string) *shard {
 	return nil
 }
 
-func (s *shard) start(ctx context.Context, running *sync.WaitGroup) {
-	if s.stop != nil {
+// start runs a shard's goroutines, unless they already run. It requires mu.
+func (s *Shards) start(ctx context.Context, sh *shard, running *sync.WaitGroup) {
+	if sh.stop != nil {
 		return
 	}
-	ctx, s.stop = context.WithCancel(ctx)
-	survey := func(ctx context.Context) (map[string]Topic, error) { return s.Survey(ctx, s.name) }
-	running.Go(func() { s.monitor.Run(ctx) })
-	running.Go(func() { s.topics.run(ctx, s.monitor, survey) })
-	running.Go(func() { s.inline.run(ctx) })
+	ctx, sh.stop = context.WithCancel(ctx)
+	log := &snapshotLog{Logger: sh.Log}
+	measure := func(ctx context.Context) (*Snapshot, error) { return s.measureAndLog(ctx, sh.name, log) }
+	running.Go(func() { sh.monitor.Run(ctx) })
+	running.Go(func() { sh.topics.run(ctx, sh.monitor, measure) })
+	running.Go(func() { sh.inline.run(ctx) })
 }
 
 // Usages returns the latest reading of each primary.
@@ -129,11 +137,12 @@ func (s *Shards) Usages() []Usage {
 	return all
 }
 
-// Usage returns the latest reading of the fullest primary.
-func (s *Shards) Usage() (fullest Usage) {
+// fullest returns the latest reading of the fullest primary.
+func (s *Shards) fullest() (fullest Usage) {
 	share := func(u Usage) float64 { return float64(u.Used) / float64(u.Limit) }
 	for _, u := range s.Usages() {
-		if fullest.Limit == 0 || u.Limit > 0 && share(u) > share(fullest) {
+		fuller := u.Limit > 0 && share(u) > share(fullest)
+		if fullest.Limit == 0 || fuller {
 			fullest = u
 		}
 	}

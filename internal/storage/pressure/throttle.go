@@ -124,12 +124,14 @@ func (t *throttle) admitThrottled(ctx context.Context, w Write) (admitted bool) 
 		t.Delayed(time.Since(began))
 	}()
 	deadline := w.deadline(pinned || int64(w.Bytes) > t.MaxWaitingBytes)
-	if held && (pinned || !w.Tiered || w.SharedConnection) && !t.mayFit(topic, w.Cost) {
+	waitsBriefly := pinned || !w.Tiered || w.SharedConnection
+	if held && waitsBriefly && !t.mayFit(topic, w.Cost) {
 		return false
 	}
 	others := t.waiting.Add(int64(w.Bytes)) - int64(w.Bytes)
 	defer t.waiting.Add(-int64(w.Bytes))
-	if deadline.Before(w.Began) || others > 0 && others+int64(w.Bytes) > t.MaxWaitingBytes {
+	tooManyWait := others > 0 && others+int64(w.Bytes) > t.MaxWaitingBytes
+	if deadline.Before(w.Began) || tooManyWait {
 		deadline = w.Began
 	}
 	settling, stopSettling := context.WithDeadline(ctx, deadline.Add(settleDelay))
@@ -145,7 +147,8 @@ func (t *throttle) admitThrottled(ctx context.Context, w Write) (admitted bool) 
 	}
 	for !t.monitor.reserve(w.Cost, t.limit(topic), t.Brokers()) {
 		t.topics.noteRoom(w.Transaction, false)
-		timeIsUp := settling.Err() != nil || waiting.Err() != nil && !t.mayFit(topic, w.Cost)
+		hopeless := waiting.Err() != nil && !t.mayFit(topic, w.Cost) // the next reading would not help
+		timeIsUp := settling.Err() != nil || hopeless
 		if timeIsUp || t.checkTransaction(w) != nil {
 			return false
 		}

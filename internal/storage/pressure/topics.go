@@ -10,38 +10,21 @@ import (
 )
 
 const (
-	// Surveys pause for surveyPause, or for surveyDuty times as long as the last one took.
-	surveyPause = 250 * time.Millisecond
-	surveyDuty  = 10
-	// idleSurveyInterval is how often a full Redis is surveyed while this broker writes nothing to it.
-	idleSurveyInterval = 2 * time.Second
+	// Measurements pause for measurePause, or for measureDuty times as long as the last one took.
+	measurePause = 250 * time.Millisecond
+	measureDuty  = 10
+	// idleMeasureInterval is how often a full Redis is measured while this broker writes nothing to it.
+	idleMeasureInterval = 2 * time.Second
 	// heldFor is how long after a refusal a topic's writes are refused without waiting, if they do not fit.
 	heldFor = 5 * time.Second
 )
 
-// Topic is what a survey found of one topic on one shard, whichever brokers lead its partitions.
-type Topic struct {
-	Bytes int64
-	// Pinned means that something keeps tiering from freeing this memory.
-	Pinned bool
-	// Copied means that the topic is copied to the remote tier.
-	Copied bool
-	// Held is the part of Bytes from the start of open transactions on, of which Holder is the oldest.
-	Held   int64
-	Holder Transaction
-	// Movable is the part of Bytes that can leave Redis now, by a copy or by retention.
-	Movable int64
-}
-
-// Survey measures the topics on a shard, by name.
-type Survey func(ctx context.Context) (map[string]Topic, error)
-
 // topics tracks the sizes of a shard's topics while it is short of memory. It is safe for concurrent use.
 type topics struct {
-	wanted chan struct{} // a write was throttled since the last survey
+	wanted chan struct{} // a write was throttled since the last snapshot
 
 	mu       sync.Mutex
-	surveyed bool
+	measured bool
 	byName   map[string]*topic
 	blockers map[Transaction]blocker
 }
@@ -50,7 +33,7 @@ type topics struct {
 type topic struct {
 	Topic
 	base      int64 // the least Bytes since Redis became full
-	added     int64 // admitted by this broker since the survey
+	added     int64 // admitted by this broker since the snapshot
 	refusedAt time.Time
 	writers   int
 
@@ -60,9 +43,9 @@ type topic struct {
 
 func newTopics() *topics { return &topics{wanted: make(chan struct{}, 1), byName: map[string]*topic{}} }
 
-// run surveys the shard while it is short of memory, until ctx ends.
-func (ts *topics) run(ctx context.Context, m *Monitor, survey Survey) {
-	for idle := time.Tick(idleSurveyInterval); ; {
+// run measures the shard while it is short of memory, until ctx ends.
+func (ts *topics) run(ctx context.Context, m *Monitor, measure func(context.Context) (*Snapshot, error)) {
+	for idle := time.Tick(idleMeasureInterval); ; {
 		wanted := false
 		select {
 		case <-ctx.Done():
@@ -78,18 +61,18 @@ func (ts *topics) run(ctx context.Context, m *Monitor, survey Survey) {
 			continue
 		case wanted || u.Full():
 			included := ts.additions()
-			if found, err := survey(ctx); err == nil { // otherwise the last survey stands
-				ts.update(found, included, u)
+			if snapshot, err := measure(ctx); err == nil { // otherwise the last snapshot stands
+				ts.update(snapshot.ByName(), included, u)
 			}
 		}
-		wait.Sleep(ctx, max(surveyPause, surveyDuty*time.Since(began)))
+		wait.Sleep(ctx, max(measurePause, measureDuty*time.Since(began)))
 	}
 }
 
 func (ts *topics) forget() {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	ts.surveyed = false
+	ts.measured = false
 	ts.blockers = nil
 	maps.DeleteFunc(ts.byName, func(_ string, t *topic) bool { return t.writers == 0 })
 }
@@ -106,7 +89,7 @@ func (ts *topics) additions() map[string]int64 {
 	return added
 }
 
-// update takes a survey's result, which includes the additions from before it began.
+// update takes a snapshot's topics, which include the additions from before the measurement began.
 func (ts *topics) update(found map[string]Topic, included map[string]int64, u Usage) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
@@ -114,8 +97,11 @@ func (ts *topics) update(found map[string]Topic, included map[string]int64, u Us
 		ts.named(name)
 	}
 	for name, t := range ts.byName {
-		t.Topic, t.added = found[name], t.added-included[name]
-		if t.base = min(t.base, t.Bytes); !u.Full() || !ts.surveyed {
+		t.Topic = found[name]
+		t.added -= included[name]
+		if u.Full() && ts.measured {
+			t.base = min(t.base, t.Bytes)
+		} else {
 			t.base = t.Bytes
 		}
 		if t.Bytes+t.added == 0 && t.writers == 0 && time.Since(t.refusedAt) >= heldFor {
@@ -123,7 +109,7 @@ func (ts *topics) update(found map[string]Topic, included map[string]int64, u Us
 		}
 	}
 	ts.blockers = findBlockers(found, u, ts.blockers)
-	ts.surveyed = true
+	ts.measured = true
 }
 
 // named requires mu.
@@ -140,26 +126,27 @@ func (ts *topics) enter(name string) (t *topic, pinned, held bool) {
 	defer ts.mu.Unlock()
 	t = ts.named(name)
 	t.writers++
-	return t, t.Pinned, time.Since(t.refusedAt) < heldFor
+	return t, t.pinned(), time.Since(t.refusedAt) < heldFor
 }
 
 func (ts *topics) leave(t *topic, cost int64, admitted bool) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	if t.writers--; admitted {
+	t.writers--
+	if admitted {
 		t.added += cost
 	} else {
 		t.refusedAt = time.Now()
 	}
 }
 
-// limit returns the usage up to which a topic is written, and asks for a survey. Until the first one, any topic may be
+// limit returns the usage up to which a topic is written, and asks for a snapshot. Until the first one, any topic may be
 // large. Other brokers are assumed to have added as much as this one.
 func (ts *topics) limit(t *topic, u Usage, brokers int) int64 {
 	wait.Notify(ts.wanted)
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	if !ts.surveyed {
+	if !ts.measured {
 		return u.LargeLimit()
 	}
 	size := t.Bytes + int64(brokers)*t.added

@@ -29,7 +29,7 @@ type blocker struct {
 	since time.Time // when its writes began to find no room; zero while they do
 }
 
-// findBlockers returns the blockers that a survey shows. Those that were known before keep their time.
+// findBlockers returns the blockers that a snapshot shows. Those that were known before keep their time.
 func findBlockers(found map[string]Topic, u Usage, known map[Transaction]blocker) map[Transaction]blocker {
 	var movable int64
 	held, movableAfter := map[Transaction]int64{}, map[Transaction]int64{}

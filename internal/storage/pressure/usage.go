@@ -1,6 +1,6 @@
-// Package pressure tracks how close Redis is to its maxmemory. It slows producers down, and then holds back the topics
-// that fill Redis, so that small topics, groups and transactions keep working. The storage worker frees the memory; see
-// docs/adr/memory-pressure.md.
+// Package pressure tracks how close Redis is to its maxmemory, and publishes a Snapshot of each primary that is short of
+// memory. It slows producers down, and then holds back the topics that fill Redis, so that small topics, groups and
+// transactions keep working. The storage worker frees the memory; see docs/adr/memory-pressure.md.
 package pressure
 
 import "math"

@@ -14,12 +14,12 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/durability"
 	"github.com/korvet-io/korvet/internal/admin/freshness"
 	"github.com/korvet-io/korvet/internal/admin/inspect"
-	"github.com/korvet-io/korvet/internal/admin/occupancy"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/schema/registry"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/web"
 )
 
@@ -63,7 +63,7 @@ type Cluster struct {
 	// SettingsTopic.
 	Status func(ctx context.Context, broker int32, topic string) (BrokerStatus, error)
 	// Full returns the reports of the Redis primaries that are full. It does not block.
-	Full func() []*occupancy.Report
+	Full func() []*pressure.Snapshot
 }
 
 // BrokerStatus is what only a broker itself knows.

@@ -1,8 +1,8 @@
 package console
 
 import (
-	"github.com/korvet-io/korvet/internal/admin/occupancy"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
 
 type largeTopic struct {
@@ -16,17 +16,17 @@ type largeTopic struct {
 }
 
 // largestTopics lists what fills Redis, without the names and details that the caller may not see.
-func largestTopics(reports []*occupancy.Report, access acl.Access) (list []largeTopic) {
-	for _, r := range reports {
-		for _, t := range r.Largest() {
+func largestTopics(snapshots []*pressure.Snapshot, access acl.Access) (list []largeTopic) {
+	for _, s := range snapshots {
+		for _, t := range s.Largest() {
 			if !access.AllowsTopic(t.Name) {
-				t = occupancy.Topic{Bytes: t.Bytes, Pin: t.Pin}
+				t = pressure.Topic{Bytes: t.Bytes, Pin: t.Pin}
 			}
 			if t.TransactionalID != "" && !access.Allows(acl.Describe, acl.TransactionalID, t.TransactionalID) {
 				t.TransactionalID = ""
 			}
 			list = append(list,
-				largeTopic{r.Shard, t.Name, t.Bytes, string(t.Pin), t.TransactionalID, t.Cause(), t.Pin.Fix()})
+				largeTopic{s.Shard, t.Name, t.Bytes, string(t.Pin), t.TransactionalID, t.Cause(), t.Pin.Fix()})
 		}
 	}
 	return list

@@ -113,8 +113,8 @@ func (c *compactionScheduler) scheduleUnderPressure(ctx context.Context, u press
 	if pressed {
 		every = compactEveryPressed
 	}
-	high := c.pressure.highWater > 0 && u.Above(c.pressure.highWater)
-	if c.compactor == nil || c.leases.buckets() == 0 || !pressed && !high {
+	short := pressed || c.pressure.aboveHighWater(u)
+	if c.compactor == nil || c.leases.buckets() == 0 || !short {
 		return
 	}
 	if c.now().Sub(c.checkedAt[u.Shard]) < every {

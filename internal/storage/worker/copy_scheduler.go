@@ -74,7 +74,7 @@ func (c *copyScheduler) start(ctx context.Context, jobs []copying.Job) {
 	}
 }
 
-// mergeJobs adds an older job's partitions to a newer one: a job from memory relief has those of one shard only.
+// mergeJobs adds an older job's partitions to a newer one: a pass for memory has those of one shard only.
 func mergeJobs(older, newer copying.Job) copying.Job {
 	has := map[int32]bool{}
 	for i := range newer.Targets {

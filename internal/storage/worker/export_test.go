@@ -27,7 +27,7 @@ func (s *Storage) Sizes(ref partition.Ref) (open int64, sealed map[int64]int64) 
 }
 
 // SetHighWater replaces Settings.HighWater.
-func (s *Storage) SetHighWater(percent int) { s.pressure.highWater = percent }
+func (s *Storage) SetHighWater(percent int) { s.planning.HighWater = percent }
 
 // SetActivity replaces Dependencies.Activity.
 func (s *Storage) SetActivity(a Activity) { s.statuses.activity = a }
@@ -42,8 +42,8 @@ func (s *Storage) Advance(d time.Duration) {
 	s.leases.current.Store(&l)
 }
 
-// RelieveInline passes a reading to the relief of inline batches, as Run does, with this Settings.InlineBytes.
-func (s *Storage) RelieveInline(ctx context.Context, limit int64, u pressure.Usage) {
-	s.inline.limit = limit
-	s.relieveInline(ctx, u)
+// CheckInline checks the inline batches at a reading, as Run does, with this Settings.InlineBytes.
+func (s *Storage) CheckInline(ctx context.Context, limit int64, u pressure.Usage) {
+	s.planning.InlineBytes = limit
+	s.checkInline(ctx, u)
 }

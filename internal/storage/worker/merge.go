@@ -28,7 +28,7 @@ const (
 
 // planMerges returns the runs of copied segments to merge, each into one. It sends no commands.
 func planMerges(t *tick.Target, z *size) (runs [][]redisstream.Segment) {
-	c, copied := t.Config, verified(t)
+	c, copied := t.Config, t.VerifiedCopies()
 	if !c.RemoteStorage || len(copied) <= mergeAfter {
 		return nil
 	}

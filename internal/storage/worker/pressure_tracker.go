@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/storage/pressure"
+	"github.com/korvet-io/korvet/internal/storage/worker/planner"
 	"github.com/korvet-io/korvet/internal/wait"
 )
 
@@ -15,60 +16,67 @@ const (
 	// pressureLasts is how long sealing and copying go on after usage fell below the mark. A drop frees much at once,
 	// and a copier that paused after each one would fall behind.
 	pressureLasts = 5 * time.Second
-	// reliefRetry is the time between passes that wait for a copy or for the lease.
-	reliefRetry = time.Second
-	// growthShare: a pass is due when producers have used a sixth of the memory that was free after the last one.
+	// passRetry is the time between passes that wait for a copy or for the lease.
+	passRetry = time.Second
+	// growthShare: a pass for memory is due when producers have used a sixth of what was free after the last one.
 	growthShare = 6
+	// inlineGrowthShare: a pass for inline batches is due when Redis has grown by a sixteenth of their share, for
+	// whatever reason.
+	inlineGrowthShare = 16
 )
 
-// reliefSchedule decides when a pass is due, so that its cost follows the write rate and not the clock.
-type reliefSchedule struct {
-	pressedUntil time.Time
-	lowest       int64     // usage since the last pass
-	retryAt      time.Time // zero: the last pass left nothing to wait for
+// passSchedule follows a shard's usage between two passes, so that their cost follows the write rate and not the clock.
+type passSchedule struct {
+	lowest  int64     // usage since the last pass; 0 before the first, which finds what an earlier process left
+	retryAt time.Time // zero: the last pass left nothing to wait for
 }
 
-// observe takes a reading and reports whether a pass is due.
-func (r *reliefSchedule) observe(now time.Time, u pressure.Usage, highWater int) bool {
-	wasPressed := r.pressed(now)
-	if highWater > 0 && u.Above(highWater) {
-		r.pressedUntil = now.Add(pressureLasts)
-	}
-	r.lowest = min(r.lowest, u.Used)
-	grown := u.Used-r.lowest > max((u.Ceiling()-r.lowest)/growthShare, minSealBytes(u))
-	return r.pressed(now) && (!wasPressed || grown || !r.retryAt.IsZero() && !now.Before(r.retryAt))
+// observe takes a reading and returns how much usage has grown from its lowest since the last pass.
+func (s *passSchedule) observe(u pressure.Usage) (growth int64) {
+	s.lowest = min(s.lowest, u.Used)
+	return u.Used - s.lowest
 }
 
-func (r *reliefSchedule) pressed(now time.Time) bool { return now.Before(r.pressedUntil) }
+func (s *passSchedule) retryDue(now time.Time) bool {
+	return !s.retryAt.IsZero() && !now.Before(s.retryAt)
+}
 
-// waiting reports whether the last pass left work in progress.
-func (r *reliefSchedule) waiting(now time.Time) bool { return r.pressed(now) && !r.retryAt.IsZero() }
-
-// recordPass records the usage at a pass, and whether another pass must follow after reliefRetry.
-func (r *reliefSchedule) recordPass(now time.Time, u pressure.Usage, retry bool) {
-	r.lowest, r.retryAt = u.Used, time.Time{}
+// recordPass records the usage at a pass, and whether another pass must follow after passRetry.
+func (s *passSchedule) recordPass(now time.Time, u pressure.Usage, retry bool) {
+	*s = passSchedule{lowest: u.Used}
 	if retry {
-		r.retryAt = now.Add(reliefRetry)
+		s.retryAt = now.Add(passRetry)
 	}
 }
 
-// pressureTracker follows the memory of each shard and decides when a relief pass is due. submit and active are safe
-// for concurrent use.
-type pressureTracker struct {
-	highWater int // percent of maxmemory; 0 means never
-	now       func() time.Time
+// shardSchedule decides when passes over one shard are due.
+type shardSchedule struct {
+	memory       passSchedule
+	pressedUntil time.Time
 
-	schedules    map[string]*reliefSchedule // by shard
-	pressedUntil atomic.Pointer[time.Time]  // the latest of all shards
+	inline          passSchedule
+	inlineNotBefore time.Time // growth causes no pass before this
+}
+
+func (s *shardSchedule) pressed(now time.Time) bool { return now.Before(s.pressedUntil) }
+
+// pressureTracker follows the memory of each shard and decides when a pass is due. submit and active are safe for
+// concurrent use.
+type pressureTracker struct {
+	settings *planner.Settings
+	now      func() time.Time
+
+	schedules    map[string]*shardSchedule
+	pressedUntil atomic.Pointer[time.Time] // the latest of all shards
 
 	submitted chan struct{} // signals that usages has new readings
 	mu        sync.Mutex
 	usages    map[string]pressure.Usage // the latest unhandled reading of each shard
 }
 
-func newPressureTracker(highWater int, now func() time.Time) *pressureTracker {
+func newPressureTracker(settings *planner.Settings, now func() time.Time) *pressureTracker {
 	return &pressureTracker{
-		highWater: highWater, now: now, schedules: map[string]*reliefSchedule{},
+		settings: settings, now: now, schedules: map[string]*shardSchedule{},
 		submitted: make(chan struct{}, 1), usages: map[string]pressure.Usage{},
 	}
 }
@@ -88,21 +96,43 @@ func (p *pressureTracker) takeReadings() []pressure.Usage {
 	return slices.Collect(maps.Values(p.usages))
 }
 
-func (p *pressureTracker) scheduleOf(shard string) *reliefSchedule {
+func (p *pressureTracker) scheduleOf(shard string) *shardSchedule {
 	if p.schedules[shard] == nil {
-		p.schedules[shard] = &reliefSchedule{}
+		p.schedules[shard] = &shardSchedule{}
 	}
 	return p.schedules[shard]
 }
 
-// observe takes a reading and reports whether a pass over its shard is due.
-func (p *pressureTracker) observe(u pressure.Usage) bool {
-	r := p.scheduleOf(u.Shard)
-	due := r.observe(p.now(), u, p.highWater)
-	if until, latest := r.pressedUntil, p.pressedUntil.Load(); latest == nil || until.After(*latest) {
+// aboveHighWater reports whether a reading is above the high-water mark, if there is one.
+func (p *pressureTracker) aboveHighWater(u pressure.Usage) bool {
+	return p.settings.HighWater > 0 && u.Above(p.settings.HighWater)
+}
+
+// observe takes a reading and reports whether a pass for memory is due on its shard.
+func (p *pressureTracker) observe(u pressure.Usage) (due bool) {
+	s := p.scheduleOf(u.Shard)
+	now := p.now()
+	wasPressed := s.pressed(now)
+	if p.aboveHighWater(u) {
+		until := now.Add(pressureLasts)
+		s.pressedUntil = until
 		p.pressedUntil.Store(&until)
 	}
-	return due
+	growth := s.memory.observe(u)
+	grown := growth > max((u.Ceiling()-s.memory.lowest)/growthShare, planner.MinSealBytes(u))
+	return s.pressed(now) && (!wasPressed || grown || s.memory.retryDue(now))
+}
+
+// observeInline takes a reading and reports whether a pass for inline batches is due on its shard.
+func (p *pressureTracker) observeInline(u pressure.Usage) (due bool) {
+	if p.settings.InlineBytes == 0 {
+		return false
+	}
+	s := p.scheduleOf(u.Shard)
+	now := p.now()
+	growth := s.inline.observe(u)
+	grown := growth > u.InlineShare(p.settings.InlineBytes)/inlineGrowthShare && !now.Before(s.inlineNotBefore)
+	return grown || s.inline.retryDue(now)
 }
 
 // active reports whether any shard is under memory pressure. It is safe for concurrent use.
@@ -111,10 +141,10 @@ func (p *pressureTracker) active() bool {
 	return until != nil && p.now().Before(*until)
 }
 
-// reliefPending reports whether the last pass over some shard left work in progress.
-func (p *pressureTracker) reliefPending() bool {
-	for _, r := range p.schedules {
-		if r.waiting(p.now()) {
+// passPending reports whether the last pass for memory on some shard left work in progress.
+func (p *pressureTracker) passPending() bool {
+	for _, s := range p.schedules {
+		if s.pressed(p.now()) && !s.memory.retryAt.IsZero() {
 			return true
 		}
 	}

@@ -3,10 +3,10 @@ package worker
 import (
 	"context"
 	"math"
-	"time"
 
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/worker/planner"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
 
@@ -37,13 +37,13 @@ type retentionRedis interface {
 // retention applies a topic's retention settings to one partition in Redis: it raises the log start, drops or trims the
 // data below it, and seals the open segment when that is due.
 type retention struct {
-	redis        retentionRedis
-	leases       *bucketLeases
-	statuses     *statusReader
-	sizes        *sizeTracker
-	segments     *segmentWriter
-	observer     Observer
-	tickInterval time.Duration
+	redis    retentionRedis
+	leases   *bucketLeases
+	statuses *statusReader
+	sizes    *sizeTracker
+	segments *segmentWriter
+	observer Observer
+	settings *planner.Settings
 }
 
 // apply runs the steps that are due at a partition, and reads its status again after each.
@@ -130,7 +130,11 @@ func (r *retention) roll(ctx context.Context, t *tick.Target, z *size) (more boo
 			return false, err
 		}
 	}
-	if !rollDue(t, z.open) && !lagDue(t, r.tickInterval) {
+	plan := planner.Make(planner.Input{
+		Settings: *r.settings, Reasons: planner.SegmentLimit | planner.TargetLag,
+		Partitions: []planner.Partition{r.sizes.forPlanner(t)},
+	})
+	if len(plan.Seals) == 0 {
 		return false, nil
 	}
 	if err := r.leases.ensure(ctx); err != nil {

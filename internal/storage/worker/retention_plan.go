@@ -10,17 +10,6 @@ import (
 // defaultSegmentBytes stands in for segment.bytes if the topic has none.
 const defaultSegmentBytes = 128 << 20
 
-// rollDue reports whether the open segment must be sealed: by age if the partition is idle, or by size if its leader
-// has not rolled it. An empty segment is never sealed.
-func rollDue(t *tick.Target, openBytes int64) bool {
-	c, g := t.Config, &t.Status
-	if !c.Segmented || g.Length == 0 {
-		return false
-	}
-	old := c.SegmentMs >= 0 && g.Now >= g.First.Ms+uint64(c.SegmentMs)
-	return old || c.SegmentBytes >= 0 && openBytes+g.Referenced >= c.SegmentBytes
-}
-
 // expiredStart returns the log start that retention.ms requires, counting whole segments. If a segment has records on
 // both sides of the cutoff, search is true and the caller must find the first record to keep in segment straddling (-1
 // for the open segment).
@@ -51,7 +40,7 @@ func oversizeStart(t *tick.Target, z *size) (start int64, excess int64, number i
 	if !t.Config.Delete || limit < 0 {
 		return start, 0, -1
 	}
-	rest, segments := z.open+g.Referenced, uncopied(t) // table maintenance accounts for copied segments
+	rest, segments := z.open+g.Referenced, t.Uncopied() // table maintenance accounts for copied segments
 	for _, seg := range segments {
 		rest += t.BytesInLog(seg, z.sealed[seg.Number]+seg.Referenced)
 	}
@@ -87,7 +76,7 @@ func droppable(t *tick.Target, z *size) []redisstream.Segment {
 	n, rest := 0, z.total()
 	reconciled := 0
 	if t.Config.RemoteStorage {
-		reconciled = len(tick.ThroughReferences(verified(t)))
+		reconciled = len(tick.ThroughReferences(t.VerifiedCopies()))
 	}
 	for ; n < len(list); n++ {
 		seg := list[n]
@@ -130,13 +119,4 @@ func trimDue(t *tick.Target, z *size) (number int64, due bool) {
 		return seg.Number, isHuge(t, bytes) && bytes-t.BytesInLog(seg, bytes) >= segmentBytes(t)
 	}
 	return -1, g.Length > 0 && int64(g.First.Seq) < g.LogStart
-}
-
-// uncopied lists the sealed segments that the remote tier does not hold completely.
-func uncopied(t *tick.Target) []redisstream.Segment {
-	list := t.Status.Segments
-	for len(list) > 0 && list[0].Last < t.Status.TieredEnd {
-		list = list[1:]
-	}
-	return list
 }

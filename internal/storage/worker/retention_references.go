@@ -6,13 +6,14 @@ import (
 	"slices"
 
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/worker/planner"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
 
 // dropAllReferences raises a partition's log start past its references, whose records are deleted with the remote tier.
 func (r *retention) dropAllReferences(ctx context.Context, t *tick.Target) error {
 	err := r.statuses.reload(ctx, t)
-	if err == nil && openReferences(t) {
+	if err == nil && t.OpenReferences() {
 		_, err = r.segments.seal(ctx, t)
 	}
 	for _, seg := range t.Status.Segments {
@@ -31,7 +32,7 @@ func strandedReferences(t *tick.Target) (redisstream.Segment, bool) {
 		return redisstream.Segment{}, false
 	}
 	i := slices.IndexFunc(t.Status.Segments, func(seg redisstream.Segment) bool {
-		return seg.Referenced > 0 && t.Status.Now >= seg.LastMs+uint64(maxReferenceAge.Milliseconds())
+		return seg.Referenced > 0 && t.Status.Now >= seg.LastMs+uint64(planner.MaxReferenceAge.Milliseconds())
 	})
 	if i < 0 {
 		return redisstream.Segment{}, false

@@ -71,7 +71,7 @@ func (s *Storage) Run(ctx context.Context) {
 			if s.Buckets() > 0 {
 				s.statuses.pollActivity(ctx)
 			}
-			if s.Buckets() > 0 && s.fullness.poll(ctx) {
+			if s.Buckets() > 0 && s.stuck.poll(ctx) {
 				s.Wake()
 			}
 		case <-poll:
@@ -80,36 +80,36 @@ func (s *Storage) Run(ctx context.Context) {
 				s.Wake()
 			}
 			s.betweenTicks(ctx, s.provision)
-			s.betweenTicks(ctx, s.offloader.checkLag)
+			s.betweenTicks(ctx, s.passes.forTargetLag)
 		case <-s.copies.verified:
-			s.betweenTicks(ctx, s.relief.relieveAll)
+			s.betweenTicks(ctx, s.passes.forMemoryOnAllShards)
 		case <-s.pressure.submitted:
 			for _, u := range s.pressure.takeReadings() {
-				s.onReading(ctx, u)
-				s.relieveInline(ctx, u)
+				s.checkMemory(ctx, u)
+				s.checkInline(ctx, u)
 				s.compactions.scheduleUnderPressure(ctx, u)
 			}
 		}
 	}
 }
 
-// onReading relieves memory pressure when that is due. A worker without the lease asks for it: its holder may have
+// checkMemory makes a pass for memory when that is due. A worker without the lease asks for it: its holder may have
 // stopped, and producers cannot wait for the next tick.
-func (s *Storage) onReading(ctx context.Context, u pressure.Usage) {
+func (s *Storage) checkMemory(ctx context.Context, u pressure.Usage) {
 	if s.Copier == nil || !s.pressure.observe(u) {
 		return
 	}
 	if s.Buckets() == 0 {
-		s.pressure.scheduleOf(u.Shard).recordPass(s.now(), u, true)
+		s.pressure.scheduleOf(u.Shard).memory.recordPass(s.now(), u, true)
 		s.Wake()
 	}
-	s.betweenTicks(ctx, func(ctx context.Context) error { return s.relief.relieveShard(ctx, u.Shard) })
+	s.betweenTicks(ctx, func(ctx context.Context) error { return s.passes.forMemory(ctx, u.Shard) })
 }
 
-// relieveInline reconciles inline batches when that is due.
-func (s *Storage) relieveInline(ctx context.Context, u pressure.Usage) {
-	if s.inline.observe(u) {
-		s.betweenTicks(ctx, func(ctx context.Context) error { return s.inline.relieve(ctx, u) })
+// checkInline makes a pass for inline batches when that is due.
+func (s *Storage) checkInline(ctx context.Context, u pressure.Usage) {
+	if s.pressure.observeInline(u) {
+		s.betweenTicks(ctx, func(ctx context.Context) error { return s.passes.forInline(ctx, u) })
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/worker/planner"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
 
@@ -28,37 +29,39 @@ type segmentWriter struct {
 	freed    atomic.Int64 // bytes, since the tick began
 }
 
-// execute drops, trims and seals the segments of a plan. It works on partitions in parallel, since each takes several round
-// trips.
-func (w *segmentWriter) execute(ctx context.Context, targets []tick.Target, plan reliefPlan) error {
+// execute carries out a plan for targets. It works on partitions in parallel, since each takes several round trips.
+func (w *segmentWriter) execute(ctx context.Context, targets []tick.Target, plan planner.Plan) error {
 	var group errgroup.Group
 	group.SetLimit(tick.Parallelism)
-	for i, segments := range plan.drop {
-		t, z := &targets[i], w.sizes.of(&targets[i])
-		group.Go(func() error {
-			for _, seg := range segments {
-				if dropped, err := w.drop(ctx, t, z, seg); !dropped {
-					return w.failures.handle(t, err)
-				}
-				w.observer.SegmentEvicted()
-			}
-			return nil
-		})
+	for _, drop := range plan.Drops {
+		t := &targets[drop.Partition]
+		z := w.sizes.of(t)
+		group.Go(func() error { return w.failures.handle(t, w.evict(ctx, t, z, drop)) })
 	}
-	for i, seg := range plan.trim {
-		t := &targets[i]
+	for _, seal := range plan.Seals {
+		t := &targets[seal.Partition]
 		group.Go(func() error {
-			defer w.statuses.markChanged(t.Ref)
-			return w.failures.handle(t, w.redis.TrimCopied(ctx, t.Keys, t.Claim(), seg.Number, t.Status.TieredEnd))
-		})
-	}
-	for i := range plan.seal {
-		group.Go(func() error {
-			_, err := w.seal(ctx, &targets[i])
-			return w.failures.handle(&targets[i], err)
+			_, err := w.seal(ctx, t)
+			return w.failures.handle(t, err)
 		})
 	}
 	return group.Wait()
+}
+
+// evict removes copied records that local retention would have kept. It stops at a segment that Redis keeps.
+func (w *segmentWriter) evict(ctx context.Context, t *tick.Target, z *size, drop planner.Drop) error {
+	if drop.HeadOnly {
+		defer w.statuses.markChanged(t.Ref)
+		return w.redis.TrimCopied(ctx, t.Keys, t.Claim(), drop.Segments[0].Number, t.Status.TieredEnd)
+	}
+	for _, seg := range drop.Segments {
+		dropped, err := w.drop(ctx, t, z, seg)
+		if !dropped {
+			return err
+		}
+		w.observer.SegmentEvicted()
+	}
+	return nil
 }
 
 // seal seals a target's open segment and adds it to the target. If the partition's leader rolls at the same moment, the
@@ -76,7 +79,7 @@ func (w *segmentWriter) seal(ctx context.Context, t *tick.Target) (bool, error) 
 	return sealed, err
 }
 
-// dropSegment removes a sealed segment from Redis. The script keeps one that is neither copied nor below the log start.
+// drop removes a sealed segment from Redis. The script keeps one that is neither copied nor below the log start.
 func (w *segmentWriter) drop(ctx context.Context, t *tick.Target, z *size, seg redisstream.Segment) (bool, error) {
 	defer w.statuses.markChanged(t.Ref)
 	dropped, err := w.redis.DropSegment(ctx, t.Keys, t.Claim(), seg)

@@ -60,12 +60,12 @@ func TestInlineBatchesAreReconciledAndDroppedWhenTheyFillTheirShare(t *testing.T
 	c.AddObject(10, 0, mixed)
 	c.Tick()
 	used, shard := inline.MemoryUsed()+mixed.MemoryUsed(), c.LocalStore.Shards()[0]
-	c.Storage.RelieveInline(t.Context(), 8*used, pressure.Usage{Shard: shard, Used: used})
+	c.Storage.CheckInline(t.Context(), 8*used, pressure.Usage{Shard: shard, Used: used})
 	if n := len(inline.Status().Segments); n > 0 {
 		t.Errorf("%d segments were sealed at an eighth of the share", n)
 	}
 	c.Storage.Advance(time.Second * 30)
-	c.Storage.RelieveInline(t.Context(), 2*used, pressure.Usage{Shard: shard, Used: 2 * used})
+	c.Storage.CheckInline(t.Context(), 2*used, pressure.Usage{Shard: shard, Used: 2 * used})
 	if err := c.Storage.WaitForCopies(); err != nil {
 		t.Fatal(err)
 	}

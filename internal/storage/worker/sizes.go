@@ -5,6 +5,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/worker/planner"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
 
@@ -87,6 +88,12 @@ type sizeTracker struct {
 }
 
 func (m *sizeTracker) of(t *tick.Target) *size { return m.known.of(t) }
+
+// forPlanner returns a target with its known sizes.
+func (m *sizeTracker) forPlanner(t *tick.Target) planner.Partition {
+	z := m.of(t)
+	return planner.Partition{Target: t, OpenBytes: z.open, SealedBytes: z.sealed}
+}
 
 // measureByShard measures the readable targets. If one of several shards fails, its targets become unreadable.
 func (m *sizeTracker) measureByShard(ctx context.Context, targets []tick.Target) error {

@@ -18,6 +18,7 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 	"github.com/korvet-io/korvet/internal/storage/worker/leases"
+	"github.com/korvet-io/korvet/internal/storage/worker/planner"
 )
 
 // Storage is the storage worker of one process. It runs the ticks and leaves each task to a component. Unless a
@@ -29,6 +30,7 @@ type Storage struct {
 	Gone       func(owner string) bool
 
 	interval    time.Duration // between ticks
+	planning    planner.Settings
 	provisioner Provisioner
 	absent      func(owner string) bool
 	ticked      func(fence int64)
@@ -52,10 +54,8 @@ type Storage struct {
 	dictionaries *dictionaryCleaner
 	compactions  *compactionScheduler
 	copies       *copyScheduler
-	offloader    *offloader
-	relief       *memoryRelief
-	inline       *inlineRelief
-	fullness     *fullnessMonitor
+	passes       *passRunner
+	stuck        *stuckMonitor
 	untierer     *untierer
 }
 
@@ -65,6 +65,7 @@ func NewStorage(set Settings, d Dependencies) *Storage {
 		Copier: d.Copier, Maintainer: d.Maintainer, Gone: d.Gone,
 		interval: set.Tick, provisioner: d.Provisioner, absent: d.Absent, ticked: d.Ticked,
 		observer: d.Observer, log: d.Log, now: time.Now, wakeups: newWakeups(),
+		planning: planner.Settings{Tick: set.Tick, HighWater: set.HighWater, InlineBytes: set.InlineBytes},
 	}
 	s.buildState(set, d)
 	s.buildLocalTasks(set, d)
@@ -89,7 +90,7 @@ func (s *Storage) buildState(set Settings, d Dependencies) {
 	s.failures = &failureHandler{
 		redis: d.Redis, leases: s.leases, statuses: s.statuses, health: &s.health, observer: d.Observer, log: d.Log,
 	}
-	s.pressure = newPressureTracker(set.HighWater, s.clock)
+	s.pressure = newPressureTracker(&s.planning, s.clock)
 }
 
 // buildLocalTasks builds the components that change Redis during a tick.
@@ -99,7 +100,7 @@ func (s *Storage) buildLocalTasks(set Settings, d Dependencies) {
 	}
 	s.retention = &retention{
 		redis: d.Redis, leases: s.leases, statuses: s.statuses, sizes: s.sizes, segments: s.segments,
-		observer: d.Observer, tickInterval: set.Tick,
+		observer: d.Observer, settings: &s.planning,
 	}
 	s.merger = &merger{
 		redis: d.Redis, leases: s.leases, statuses: s.statuses, sizes: s.sizes, failures: s.failures,
@@ -109,7 +110,7 @@ func (s *Storage) buildLocalTasks(set Settings, d Dependencies) {
 		store: d.Dictionaries, redis: d.Redis, namespace: set.Namespace, leases: s.leases, topics: s.topics,
 		statuses: s.statuses, failures: s.failures, observer: d.Observer, log: d.Log,
 	}
-	s.fullness = &fullnessMonitor{redis: d.Redis, observer: d.Observer, log: d.Log, now: s.clock}
+	s.stuck = &stuckMonitor{redis: d.Redis, observer: d.Observer, log: d.Log, now: s.clock}
 }
 
 // buildSchedulers builds the components that start or depend on background jobs.
@@ -124,17 +125,9 @@ func (s *Storage) buildSchedulers(set Settings, d Dependencies) {
 		failures: s.failures, pressure: s.pressure, wake: s.Wake, log: d.Log,
 		queue: newCopyQueue(), verified: make(chan struct{}, 1), reconciling: map[uuid.UUID]bool{},
 	}
-	s.offloader = &offloader{
-		leases: s.leases, topics: s.topics, statuses: s.statuses, sizes: s.sizes, segments: s.segments,
-		copies: s.copies, tickInterval: set.Tick, now: s.clock,
-	}
-	s.relief = &memoryRelief{
-		redis: d.Redis, leases: s.leases, topics: s.topics, sizes: s.sizes, failures: s.failures,
-		pressure: s.pressure, offloader: s.offloader, now: s.clock,
-	}
-	s.inline = &inlineRelief{
-		limit: set.InlineBytes, redis: d.Redis, leases: s.leases, topics: s.topics, sizes: s.sizes,
-		offloader: s.offloader, now: s.clock, schedules: map[string]*inlineSchedule{},
+	s.passes = &passRunner{
+		settings: &s.planning, redis: d.Redis, leases: s.leases, topics: s.topics, statuses: s.statuses, sizes: s.sizes,
+		failures: s.failures, pressure: s.pressure, segments: s.segments, copies: s.copies, now: s.clock,
 	}
 	s.untierer = &untierer{
 		redis: d.Redis, tables: d.TableList, provisioner: d.Provisioner, leases: s.leases, topics: s.topics,

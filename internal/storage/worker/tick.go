@@ -59,7 +59,7 @@ func (s *Storage) tick(ctx context.Context, only map[partition.Ref]struct{}) err
 		s.ticked(held.newest())
 	}
 	if s.Copier != nil {
-		if err := s.relief.relieveAll(ctx); err != nil {
+		if err := s.passes.forMemoryOnAllShards(ctx); err != nil {
 			return err
 		}
 	}
@@ -74,7 +74,7 @@ func (s *Storage) maintain(ctx context.Context, targets []tick.Target, all bool)
 		return err
 	}
 	targets = s.failures.removeUnreadable(targets)
-	if err := s.offloader.sealShared(ctx, targets); err != nil {
+	if err := s.passes.sealReferences(ctx, targets); err != nil {
 		return err
 	}
 	for i := range targets {
@@ -130,8 +130,8 @@ func (s *Storage) maintenanceJobs(targets []tick.Target) (jobs []upkeep.Job) {
 
 // checkFull reports a Redis that is still full after a tick, and requests another tick if more memory may be freed.
 func (s *Storage) checkFull(ctx context.Context) error {
-	exhausted := s.segments.freed.Load() == 0 && (!s.pressure.reliefPending() || s.Copier.Failing() != nil)
-	full, err := s.fullness.check(ctx, exhausted)
+	exhausted := s.segments.freed.Load() == 0 && (!s.pressure.passPending() || s.Copier.Failing() != nil)
+	full, err := s.stuck.check(ctx, exhausted)
 	if full && !exhausted {
 		s.Wake() // Redis frees memory in the background, so this tick's effect may not show yet
 	}

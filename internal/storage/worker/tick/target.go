@@ -67,12 +67,35 @@ func (t *Target) BytesInLog(seg redisstream.Segment, bytes int64) int64 {
 	return bytes - int64(float64(below)/float64(seg.Last-seg.Base+1)*float64(bytes))
 }
 
+// Uncopied lists the sealed segments that the remote tier does not hold completely.
+func (t *Target) Uncopied() []redisstream.Segment {
+	list := t.Status.Segments
+	for len(list) > 0 && list[0].Last < t.Status.TieredEnd {
+		list = list[1:]
+	}
+	return list
+}
+
+// VerifiedCopies lists the sealed segments that the table is known to hold.
+func (t *Target) VerifiedCopies() []redisstream.Segment {
+	if !t.Verified {
+		return nil
+	}
+	return t.Status.Segments[:len(t.Status.Segments)-len(t.Uncopied())]
+}
+
+// AwaitsCopy reports whether some sealed segment has no verified copy yet.
+func (t *Target) AwaitsCopy() bool { return len(t.VerifiedCopies()) < len(t.Status.Segments) }
+
+// OpenReferences reports whether the open segment refers to L0 objects, or has inline batches.
+func (t *Target) OpenReferences() bool { return t.Status.Length > 0 && t.Status.Referenced > 0 }
+
 // HoldsErased reports whether a segment is copied and no longer served from its beginning, because an engine deleted
 // rows from the table. It must leave Redis.
 func (t *Target) HoldsErased(seg redisstream.Segment) bool {
-	g := &t.Status
-	unserved := max(seg.Base, g.LogStart) < g.LocalStart
-	return unserved && seg.Last < g.TieredEnd && (t.Verified || seg.Last < g.LocalStart)
+	status := &t.Status
+	unserved := max(seg.Base, status.LogStart) < status.LocalStart
+	return unserved && seg.Last < status.TieredEnd && (t.Verified || seg.Last < status.LocalStart)
 }
 
 // ThroughReferences returns the segments up to the last one that refers to L0 objects.

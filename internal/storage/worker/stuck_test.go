@@ -32,7 +32,7 @@ func TestStuckStateEndsOnlyWithHeadroomOrAfterAMinute(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var f fullness
+			var f stuckState
 			now := time.Unix(1_700_000_000, 0)
 			for i, l := range readings {
 				now = now.Add(l.after)

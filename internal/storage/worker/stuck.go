@@ -8,9 +8,9 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
 
-// fullness tracks whether Redis is stuck: full, with nothing left to free. A Redis at its limit crosses the limit with
+// stuckState tracks whether Redis is stuck: full, with nothing left to free. A Redis at its limit crosses the limit with
 // almost every write, so the state ends only when there is headroom or usage has stayed below the limit for a while.
-type fullness struct {
+type stuckState struct {
 	stuck    bool
 	lastFull time.Time // when Redis was last seen full
 }
@@ -27,37 +27,39 @@ func isFull(used, limit int64) bool { return pressure.Usage{Used: used, Limit: l
 
 // update records a reading, and reports whether the stuck state began or ended. exhausted means that the worker has
 // freed all that retention allows.
-func (f *fullness) update(now time.Time, used, limit int64, exhausted bool) (changed bool) {
+func (s *stuckState) update(now time.Time, used, limit int64, exhausted bool) (changed bool) {
 	if isFull(used, limit) {
-		f.lastFull = now
-		changed = exhausted && !f.stuck
-		f.stuck = f.stuck || exhausted
+		s.lastFull = now
+		changed = exhausted && !s.stuck
+		s.stuck = s.stuck || exhausted
 		return changed
 	}
-	if f.stuck && (limit == 0 || !isFull(used+limit/headroomShare, limit) || now.Sub(f.lastFull) >= calmAfter) {
-		f.stuck = false
+	hasHeadroom := !isFull(used+limit/headroomShare, limit)
+	calm := now.Sub(s.lastFull) >= calmAfter
+	if s.stuck && (hasHeadroom || calm) {
+		s.stuck = false
 		return true
 	}
 	return false
 }
 
-// fullnessMonitor logs once when Redis becomes stuck and once when it recovers, and keeps the metric current.
-type fullnessMonitor struct {
+// stuckMonitor logs once when Redis becomes stuck and once when it recovers, and keeps the metric current.
+type stuckMonitor struct {
 	redis    Shards
 	observer Observer
 	log      *slog.Logger
 	now      func() time.Time
-	state    fullness
+	state    stuckState
 }
 
 // poll reports between ticks whether Redis is full. It leaves errors for the next tick to report.
-func (m *fullnessMonitor) poll(ctx context.Context) bool {
+func (m *stuckMonitor) poll(ctx context.Context) bool {
 	full, _ := m.check(ctx, false)
 	return full
 }
 
-// check reads Redis's memory and reports whether it is full. exhausted is as for fullness.update.
-func (m *fullnessMonitor) check(ctx context.Context, exhausted bool) (full bool, err error) {
+// check reads Redis's memory and reports whether it is full. exhausted is as for stuckState.update.
+func (m *stuckMonitor) check(ctx context.Context, exhausted bool) (full bool, err error) {
 	used, limit, err := m.redis.Memory(ctx)
 	if err != nil {
 		return false, err

@@ -1,0 +1,36 @@
+package planner
+
+import (
+	"time"
+
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
+)
+
+// lagChecks is the minimum number of checks of a topic within its target lag.
+const lagChecks = 4
+
+// LagInterval is the time between two checks of a topic; ok is false if it has no target lag.
+func LagInterval(c *topicconfig.Effective, tickInterval time.Duration) (interval time.Duration, ok bool) {
+	ms := min(c.RemoteTargetLagMs/lagChecks, tickInterval.Milliseconds())
+	return time.Duration(ms) * time.Millisecond, c.RemoteStorage && !c.RemoteCopyDisable && c.RemoteTargetLagMs > 0
+}
+
+// lagDue reports whether the open segment must be sealed at a time for its first record to reach the table within the
+// target lag. Waiting for the next check must leave half an interval for the copy.
+func (p Partition) lagDue(nowMs uint64, tickInterval time.Duration) bool {
+	interval, ok := LagInterval(p.Config, tickInterval)
+	age := int64(nowMs) - int64(p.Status.First.Ms)
+	return ok && p.Status.Length > 0 && age+interval.Milliseconds()*3/2 >= p.Config.RemoteTargetLagMs
+}
+
+// atSegmentLimit reports whether the open segment must be sealed at a time: by age if the partition is idle, or by size
+// if its leader has not rolled it. An empty segment is never sealed.
+func (p Partition) atSegmentLimit(nowMs uint64) bool {
+	c := p.Config
+	if !c.Segmented || p.Status.Length == 0 {
+		return false
+	}
+	old := c.SegmentMs >= 0 && nowMs >= p.Status.First.Ms+uint64(c.SegmentMs)
+	large := c.SegmentBytes >= 0 && p.OpenBytes+p.Status.Referenced >= c.SegmentBytes
+	return old || large
+}

@@ -50,7 +50,8 @@ func (r *Report) Refusing() bool {
 // AtRisk reports that the installation is less safe than its replicas could make it.
 func (r *Report) AtRisk() bool {
 	return slices.ContainsFunc(r.Primaries, func(p Primary) bool {
-		return p.unprotected() || p.waits() && p.InSync() < p.Expected
+		lacksReplicas := p.waits() && p.InSync() < p.Expected
+		return p.unprotected() || lacksReplicas
 	})
 }
 

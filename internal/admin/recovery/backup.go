@@ -115,7 +115,8 @@ func (p *Plan) planHashes(ctx context.Context, s Source, redis backup.Redis) err
 		if name == backup.Users {
 			h.Entries-- // the key of HTTP tokens
 		}
-		if revision == "" || s.Backup != "" || name == backup.Users && p.metadataLost {
+		usersLost := name == backup.Users && p.metadataLost
+		if revision == "" || s.Backup != "" || usersLost {
 			h.Action = Restore
 		}
 		p.Hashes = append(p.Hashes, h)

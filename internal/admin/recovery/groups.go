@@ -89,7 +89,8 @@ func (p *Plan) planGroups(ctx context.Context, t Target) error {
 func planGroup(name string, committed []groupcoord.Offset, saved []backup.Offset, topics map[uuid.UUID]*Topic) Group {
 	g := Group{Name: name, Action: Restore, Offsets: []Offset{}}
 	if len(committed) > 0 {
-		g.Action, saved = Keep, backup.GroupOf(name, committed).Offsets
+		g.Action = Keep
+		saved = backup.GroupOf(name, committed).Offsets
 	}
 	for _, o := range saved {
 		t := topics[o.TopicID]
@@ -110,7 +111,8 @@ func (l *Log) clamp(offset int64) int64 {
 	if l.kept != nil {
 		start, end = l.kept.Start, l.kept.End
 	}
-	if offset > end || offset >= 0 && start == end {
+	inEmptyLog := offset >= 0 && start == end
+	if offset > end || inEmptyLog {
 		return end
 	}
 	return offset

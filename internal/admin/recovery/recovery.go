@@ -107,22 +107,25 @@ func (p *Plan) inspect(ctx context.Context, t Target) (*metadata.StoredState, er
 	}
 	messages := found.Installation
 	if m := t.MessagesMarker; m != nil {
-		if messages, err = metadata.ReadInstallation(ctx, m.Redis, m.Namespace); err != nil {
+		messages, err = metadata.ReadInstallation(ctx, m.Redis, m.Namespace)
+		if err != nil {
 			return nil, err
 		}
 	}
-	if p.Cluster = cmp.Or(found.ClusterID, messages.ClusterID); messages.ClusterID != "" &&
-		messages.ClusterID != p.Cluster {
+	p.Cluster = cmp.Or(found.ClusterID, messages.ClusterID)
+	if messages.ClusterID != "" && messages.ClusterID != p.Cluster {
 		return nil, fmt.Errorf("the Redis for messages belongs to cluster %s, and the one for metadata to %s: check "+
 			"korvet.storage.local.redis and korvet.redis", messages.ClusterID, p.Cluster)
 	}
 	// Earlier releases set no generation, and restore the marker of a Redis that was emptied.
 	damaged := func(i metadata.Installation) bool { return i.Incomplete() || i.Recovering || i.Generation == "" }
-	p.metadataLost, p.lost = damaged(found.Installation), damaged(found.Installation) || damaged(messages)
+	p.metadataLost = damaged(found.Installation)
+	p.lost = p.metadataLost || damaged(messages)
 	deadline := time.Now().Add(3 * t.Metadata.Stale)
 	for (found.Incomplete() || messages.Incomplete()) && len(found.Live) > 0 && time.Now().Before(deadline) {
 		time.Sleep(brokerPoll)
-		if found, err = t.Metadata.ReadState(ctx); err != nil {
+		found, err = t.Metadata.ReadState(ctx)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -132,9 +135,11 @@ func (p *Plan) inspect(ctx context.Context, t Target) (*metadata.StoredState, er
 func (p *Plan) listLostRecords() {
 	restores := false
 	for i := range p.Topics {
-		t, lost := &p.Topics[i], int64(0)
+		t := &p.Topics[i]
+		var lost int64
 		for _, l := range t.Logs {
-			lost, restores = lost+l.Lost, restores || l.Action == Restore
+			lost += l.Lost
+			restores = restores || l.Action == Restore
 		}
 		if lost > 0 {
 			p.notRestored("the records at %d or more offsets of topic %s, which no table holds", lost, t.Name)
@@ -175,8 +180,8 @@ func (t *Topic) compare(
 		}
 	}
 	for i := range t.Logs {
-		if err := t.Logs[i].compare(ctx, redisstream.NewKeys(namespace, t.Name, t.Logs[i].Partition), hexID(t.ID),
-			messages); err != nil {
+		keys := redisstream.NewKeys(namespace, t.Name, t.Logs[i].Partition)
+		if err := t.Logs[i].compare(ctx, keys, hexID(t.ID), messages); err != nil {
 			return err
 		}
 	}
@@ -184,22 +189,24 @@ func (t *Topic) compare(
 }
 
 func (l *Log) compare(ctx context.Context, keys redisstream.Keys, topicID string, messages *redisstream.Store) error {
-	v, err := messages.ReadStatus(ctx, keys)
+	status, err := messages.ReadStatus(ctx, keys)
 	if err != nil {
 		return err
 	}
-	end := redisstream.EndOffset(v.LastSeq)
+	end := redisstream.EndOffset(status.LastSeq)
 	switch {
-	case v.TopicID == topicID:
-		l.Action, l.Why = Keep, l.describeDivergence(&v, end)
-		l.kept, l.Lost = &backup.Bounds{Start: v.LogStart, End: end}, 0
+	case status.TopicID == topicID:
+		l.Action, l.Why = Keep, l.describeDivergence(&status, end)
+		l.kept = &backup.Bounds{Start: status.LogStart, End: end}
+		l.Lost = 0
 		if l.noRecords {
-			l.Start, l.End, l.Why = v.LogStart, end, ""
+			l.Start, l.End = status.LogStart, end
+			l.Why = ""
 		}
 		l.kept.End = max(end, l.End)
-	case v.TopicID != "":
-		l.Action, l.Why = Refuse, "Redis has the partition of topic id "+v.TopicID
-	case v.Exists || v.LogStart > 0 || len(v.Segments) > 0 || len(v.Epochs) > 0:
+	case status.TopicID != "":
+		l.Action, l.Why = Refuse, "Redis has the partition of topic id "+status.TopicID
+	case status.Exists || status.LogStart > 0 || len(status.Segments) > 0 || len(status.Epochs) > 0:
 		l.Action, l.Why = Refuse, "Redis has keys of the partition: "+keys.Stream
 	}
 	return nil
@@ -207,11 +214,11 @@ func (l *Log) compare(ctx context.Context, keys redisstream.Keys, topicID string
 
 // describeDivergence explains what will happen to a log in Redis that ends before the table or diverges from it. It
 // returns "" if the two agree.
-func (l *Log) describeDivergence(v *redisstream.PartitionStatus, end int64) string {
+func (l *Log) describeDivergence(status *redisstream.PartitionStatus, end int64) string {
 	table := redisstream.RemoteLog{End: l.End, Epochs: l.epochs}
-	fork := epoch.Fork(v.Epochs, end, l.epochs, l.End)
+	fork := epoch.Fork(status.Epochs, end, l.epochs, l.End)
 	switch {
-	case table.Extends(v.Epochs, end):
+	case table.Extends(status.Epochs, end):
 		return fmt.Sprintf("its log in Redis ends at %d, below the table's end %d: "+
 			"its next leader continues at the table's end", end, l.End)
 	case fork < l.End:

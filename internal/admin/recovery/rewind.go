@@ -110,7 +110,8 @@ func (a *attempt) list(ctx context.Context) error {
 }
 
 func (a *attempt) readRedis(ctx context.Context) (err error) {
-	if a.progress, err = a.backupRedis().Progress(ctx); err != nil {
+	a.progress, err = a.backupRedis().Progress(ctx)
+	if err != nil {
 		return err
 	}
 	a.redis, err = a.Metadata.ReadState(ctx)
@@ -172,7 +173,8 @@ func (a *attempt) readBackup(ctx context.Context) error {
 		return err
 	}
 	a.saved, a.savedAt = found.State, found.Location
-	if a.progress, err = a.backupRedis().Progress(ctx); err != nil || !a.behindBackup() {
+	a.progress, err = a.backupRedis().Progress(ctx)
+	if err != nil || !a.behindBackup() {
 		return err
 	}
 	if location, err := a.Archive().Save(ctx, a.saved); err == nil { // a full or read-only store is no obstacle

@@ -80,7 +80,8 @@ func (a *attempt) createTopic(ctx context.Context, v *versions, id uuid.UUID) er
 func (a *attempt) earlierLogs(
 	ctx context.Context, v *versions, t *Topic,
 ) (earlier map[redisstream.Keys]string, free bool, err error) {
-	partitions, createdMs := t.Partitions, metadata.CreatedMs(t.ID)
+	partitions := t.Partitions
+	createdMs := metadata.CreatedMs(t.ID)
 	if v.have != nil {
 		partitions = max(partitions, v.have.Partitions)
 	}

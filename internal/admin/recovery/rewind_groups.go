@@ -50,7 +50,8 @@ func (a *attempt) restoreGroups(ctx context.Context) error {
 		g.Offsets = slices.DeleteFunc(g.Offsets, func(o Offset) bool {
 			at := place{o.saved.TopicID, o.Partition}
 			have, exists := offsets[at]
-			return later[at] || exists && have == o.Offset
+			same := exists && have == o.Offset
+			return later[at] || same
 		})
 		if len(g.Offsets) == 0 {
 			return nil

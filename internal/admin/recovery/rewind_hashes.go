@@ -28,7 +28,8 @@ func (a *attempt) restoreHashes(ctx context.Context) error {
 }
 
 func (a *attempt) restoreHash(ctx context.Context, name string) error {
-	redis, savedRevision := a.backupRedis(), a.saved.Revisions[name]
+	redis := a.backupRedis()
+	savedRevision := a.saved.Revisions[name]
 	have, revision, err := redis.ReadHash(ctx, name)
 	if err != nil || revision == savedRevision {
 		return err

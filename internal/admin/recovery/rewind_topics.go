@@ -81,7 +81,8 @@ func (a *attempt) groupByName() (all []*versions, blocked map[string]bool) {
 		}
 	}
 	blocked = map[string]bool{}
-	known, accounted := knownTables(a.redis), a.accountedFolders()
+	known := knownTables(a.redis)
+	accounted := a.accountedFolders()
 	for folder, f := range a.tables {
 		switch {
 		case f == nil:
@@ -192,7 +193,10 @@ func (a *attempt) tableInUse(ctx context.Context, v *versions) bool {
 		return false
 	}
 	f := a.table(ctx, path.Base(v.entry.Location))
-	return v.entry.MayHave(0) || f != nil && (f.Err != nil || len(f.State.Ends) > 0)
+	if v.entry.MayHave(0) {
+		return true
+	}
+	return f != nil && (f.Err != nil || len(f.State.Ends) > 0)
 }
 
 func (a *attempt) tableAbsent(ctx context.Context, entry *metadata.Table) bool {
@@ -201,7 +205,10 @@ func (a *attempt) tableAbsent(ctx context.Context, entry *metadata.Table) bool {
 		return false
 	}
 	f := a.table(ctx, folder)
-	return f == nil || f.About.Deleting || a.Catalog == nil && errors.Is(f.Err, chain.ErrNoTable)
+	if f == nil || f.About.Deleting {
+		return true
+	}
+	return a.Catalog == nil && errors.Is(f.Err, chain.ErrNoTable)
 }
 
 func (a *attempt) deleteTopic(ctx context.Context, t *metadata.Topic) error {

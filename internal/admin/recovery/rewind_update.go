@@ -14,7 +14,8 @@ import (
 
 // updateTopic gives a topic that Redis has the table, partitions and settings that it has forgotten.
 func (a *attempt) updateTopic(ctx context.Context, v *versions) error {
-	have, table := v.have, v.tableOf(v.have.ID)
+	have := v.have
+	table := v.tableOf(have.ID)
 	attach := table != nil && !v.owns(table)
 	if attach {
 		fits, err := a.tableFits(ctx, v, table)
@@ -59,9 +60,12 @@ func (a *attempt) updateTopic(ctx context.Context, v *versions) error {
 	if err == nil && attach {
 		err = a.attachTable(ctx, v, table)
 	}
-	changed := next.Partitions != have.Partitions || !maps.Equal(next.Configs, have.Configs)
-	if err != nil || !changed && t.version <= have.Version {
+	if err != nil {
 		return err
+	}
+	changed := next.Partitions != have.Partitions || !maps.Equal(next.Configs, have.Configs)
+	if !changed && t.version <= have.Version {
+		return nil
 	}
 	if err := a.Metadata.Alter(ctx, have, &next); err != nil {
 		return err

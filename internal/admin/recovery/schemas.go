@@ -28,7 +28,8 @@ func (p *Plan) planSchemas(ctx context.Context, s Source, redis backup.Redis) er
 	for _, location := range r.Corrupt {
 		p.notRestored("the schema %s, which is corrupt", location)
 	}
-	if len(r.Index) > 0 || revision == "" && len(stored) > 0 { // an interrupted recovery leaves no revision
+	interrupted := revision == "" && len(stored) > 0 // an interrupted recovery leaves no revision
+	if len(r.Index) > 0 || interrupted {
 		p.schemaTexts = fieldList(r.Texts)
 		p.Hashes = append(p.Hashes,
 			Hash{Name: backup.Schemas, Entries: r.Schemas, Action: Restore, fields: fieldList(r.Index)})

@@ -30,7 +30,8 @@ func (p *Plan) addBackupTopics(ctx context.Context, t Target, found *metadata.St
 			p.Topics[i].merge(saved, p.Backup)
 			continue
 		}
-		if !p.lost || hasTable && p.Topics[i].ID.String() > saved.ID.String() {
+		superseded := hasTable && p.Topics[i].ID.String() > saved.ID.String()
+		if !p.lost || superseded {
 			continue
 		}
 		if have := found.Topics[saved.Name]; have != nil && have.ID != saved.ID {
@@ -63,7 +64,8 @@ func (p *Plan) untiered(saved backup.Topic) Topic {
 	t.grow(int32(len(saved.Logs)))
 	for i, b := range saved.Logs {
 		l := &t.Logs[i]
-		l.Start, l.End, l.Lost = b.End+untieredGap, b.End+untieredGap, b.End-b.Start
+		l.Start, l.End = b.End+untieredGap, b.End+untieredGap
+		l.Lost = b.End - b.Start
 		if topicconfig.Mirror(t.Configs) { // the same records are copied to the same offsets again
 			l.Start, l.End = b.Start, b.Start
 		}
@@ -83,7 +85,8 @@ func (t *Topic) grow(partitions int32) {
 	for ; t.Partitions < partitions; t.Partitions++ {
 		l := Log{Partition: t.Partitions, Action: Restore}
 		if !t.HasTable() {
-			l.Start, l.End, l.noRecords = untieredGap, untieredGap, true
+			l.Start, l.End = untieredGap, untieredGap
+			l.noRecords = true
 		}
 		t.Logs = append(t.Logs, l)
 	}
@@ -97,15 +100,19 @@ func (t *Topic) merge(saved backup.Topic, b *Backup) {
 	t.otherConfigs = saved.Configs
 	tableIsNewer := t.UpdatedMs > b.Time.UnixMilli()
 	justTiered := topicconfig.Tiered(t.Configs) && !topicconfig.Tiered(saved.Configs)
-	if !tableIsNewer || !b.Outdated && !justTiered {
-		t.Configs, t.otherConfigs = configsOf(saved), t.Configs
+	tableWins := tableIsNewer && (b.Outdated || justTiered)
+	if !tableWins {
+		t.otherConfigs = t.Configs
+		t.Configs = configsOf(saved)
 	}
 	t.grow(int32(len(saved.Logs)))
 	for i, known := range saved.Logs {
 		l := &t.Logs[i]
 		l.Lost = max(0, known.End-max(l.End, known.Start))
-		if l.Start = max(l.Start, known.Start); l.Start > l.End { // records were deleted before they were copied
-			l.End, l.noRecords = l.Start, true
+		l.Start = max(l.Start, known.Start)
+		if l.Start > l.End { // records were deleted before they were copied
+			l.End = l.Start
+			l.noRecords = true
 		}
 	}
 }
@@ -126,7 +133,9 @@ func (p *Plan) suspendRetention(ctx context.Context, s Source, t Target, found *
 	for i := range p.Topics {
 		topic := &p.Topics[i]
 		known := current && (topic.inBackup || metadata.CreatedMs(topic.ID) > p.Backup.Time.UnixMilli())
-		if topic.HasTable() && !known && (topic.Action == Restore || topic.Action == Keep && defaultsLost) {
+		keptWithoutDefaults := topic.Action == Keep && defaultsLost
+		atRisk := topic.Action == Restore || keptWithoutDefaults
+		if topic.HasTable() && !known && atRisk {
 			topic.suspendRetention(s)
 		}
 	}
@@ -145,15 +154,18 @@ func (t *Topic) suspendRetention(s Source) {
 	limits := map[string]int64{"retention.ms": effective.RetentionMs, "retention.bytes": effective.RetentionBytes}
 	for name, limit := range limits {
 		own, isSet := t.Configs[name]
-		if limit < 0 || !effective.Delete && t.Configs["cleanup.policy"] != "" ||
-			isSet && (!t.inBackup || t.otherConfigs[name] == own) {
+		neverDeletes := !effective.Delete && t.Configs["cleanup.policy"] != ""
+		certain := isSet && (!t.inBackup || t.otherConfigs[name] == own)
+		if limit < 0 || neverDeletes || certain {
 			continue
 		}
 		if t.Suspended == nil {
 			configs := map[string]string{}
 			maps.Copy(configs, t.Configs)
-			t.Suspended, t.Configs = map[string]string{}, configs
+			t.Configs = configs
+			t.Suspended = map[string]string{}
 		}
-		t.Suspended[name], t.Configs[name] = own, "-1"
+		t.Suspended[name] = own
+		t.Configs[name] = "-1"
 	}
 }

@@ -134,7 +134,10 @@ func (w *Watcher) Held(topic string) bool {
 	if r.done {
 		return false
 	}
-	return w.holdsAllLocked(r) || r.unsettled[metadata.TableName(topic)] || !r.compared && w.forgottenLocked(topic)
+	if w.holdsAllLocked(r) || r.unsettled[metadata.TableName(topic)] {
+		return true
+	}
+	return !r.compared && w.forgottenLocked(topic)
 }
 
 // forgottenLocked reports whether this process has seen a topic with a table, and Redis now has an earlier state of
@@ -152,8 +155,10 @@ func (w *Watcher) forgottenLocked(name string) bool {
 	if now != nil && now.ID.String() > before.ID.String() {
 		return false
 	}
-	return now == nil || now.ID != before.ID || now.Version < before.Version ||
-		now.Version == before.Version && !slices.ContainsFunc(w.d.Tables(), ofTopic)
+	if now == nil || now.ID != before.ID || now.Version < before.Version {
+		return true
+	}
+	return now.Version == before.Version && !slices.ContainsFunc(w.d.Tables(), ofTopic)
 }
 
 func named(topics []*metadata.Topic, name string) *metadata.Topic {
@@ -263,9 +268,11 @@ func (w *Watcher) due() (*round, bool) {
 func (w *Watcher) attempt(ctx context.Context, r *round) bool {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	outcome, err := recovery.Outcome{}, w.d.Ping(ctx)
+	var outcome recovery.Outcome
+	err := w.d.Ping(ctx)
 	w.mu.Lock()
-	overtaken, sameMetadata := w.currentLocked() != r, w.compared == r.servers.Metadata
+	overtaken := w.currentLocked() != r
+	sameMetadata := w.compared == r.servers.Metadata
 	w.mu.Unlock()
 	switch {
 	case overtaken:

@@ -52,7 +52,10 @@ func (c *compactionScheduler) schedule(ctx context.Context, targets []tick.Targe
 		return
 	}
 	targets = slices.DeleteFunc(slices.Clone(targets), func(t tick.Target) bool {
-		return !t.Config.CompactsInRedis() || t.Idle && !compaction.Pending(&t)
+		if !t.Config.CompactsInRedis() {
+			return true
+		}
+		return t.Idle && !compaction.Pending(&t)
 	})
 	c.failed.Clear()
 	c.startThreads(ctx, c.queue.replace(targets, c.threads))
@@ -109,7 +112,8 @@ func (c *compactionScheduler) cancelObsolete() {
 
 // scheduleUnderPressure starts the passes that are due on a shard under memory pressure, without waiting for a tick.
 func (c *compactionScheduler) scheduleUnderPressure(ctx context.Context, u pressure.Usage) {
-	pressed, every := u.Throttled(), compactEveryHigh
+	pressed := u.Throttled()
+	every := compactEveryHigh
 	if pressed {
 		every = compactEveryPressed
 	}

@@ -124,7 +124,8 @@ func (c *copyScheduler) runRound(ctx context.Context, taken []runningJob[copying
 		t.More, t.Err = c.copier().Copy(t.Context, t.Job)
 	}
 	for i, p := range taken {
-		p.finish(c.reportRound(p.ctx, &p.job, tasks[i].Err) && tasks[i].More)
+		mayContinue := c.reportRound(p.ctx, &p.job, tasks[i].Err)
+		p.finish(mayContinue && tasks[i].More)
 	}
 }
 

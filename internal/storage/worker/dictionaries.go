@@ -113,7 +113,8 @@ func (c *dictionaryCleaner) cleanPartition(ctx context.Context, t *tick.Target,
 		}
 		dropped += n
 	}
-	if check.count -= dropped; dropped < int64(len(ids)) { // a broker wrote meanwhile: retry next tick
+	check.count -= dropped
+	if dropped < int64(len(ids)) { // a broker wrote meanwhile: retry next tick
 		return check, nil
 	}
 	for _, id := range ids {
@@ -130,14 +131,14 @@ func (c *dictionaryCleaner) cleanPartition(ctx context.Context, t *tick.Target,
 // oldestEntry returns an offset below which no stream of the partition has an entry. It can be below the log start, so
 // that native Redis readers also find the dictionary of every entry.
 func oldestEntry(t *tick.Target) int64 {
-	g := &t.Status
+	status := &t.Status
 	switch {
-	case len(g.Segments) > 0:
-		return min(g.LocalStart, g.Segments[0].Base)
-	case g.Length > 0:
-		return min(g.LocalStart, int64(min(g.First.Seq, math.MaxInt64)))
+	case len(status.Segments) > 0:
+		return min(status.LocalStart, status.Segments[0].Base)
+	case status.Length > 0:
+		return min(status.LocalStart, int64(min(status.First.Seq, math.MaxInt64)))
 	}
-	return g.LocalStart
+	return status.LocalStart
 }
 
 // unusedDictionaries lists the dictionaries that no record at or above oldest uses. from maps each dictionary to the

@@ -22,7 +22,7 @@ type failureHandler struct {
 	log      *slog.Logger
 }
 
-// ends reports whether an error at one partition would recur at all others.
+// endsTick reports whether an error at one partition would recur at all others.
 func (f *failureHandler) endsTick(err error) bool {
 	if errors.Is(err, redisio.ErrUnavailable) || errors.Is(err, context.DeadlineExceeded) {
 		return !sharded(f.redis)
@@ -60,7 +60,8 @@ func (f *failureHandler) removeUnreadable(targets []tick.Target) []tick.Target {
 		if err := t.Status.Err; err != nil {
 			f.health.fail(t.Wrap(err))
 			f.observer.WorkerFailed("look")
-			if failures++; failures <= loggedFailures {
+			failures++
+			if failures <= loggedFailures {
 				f.log.Warn("cannot read a partition's status",
 					"topic", t.Ref.Topic, "partition", t.Ref.Partition, "error", err)
 			}

@@ -27,7 +27,9 @@ func (h *health) endTick() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.streak++
-	if h.last, h.current = h.current, nil; h.last == nil {
+	h.last = h.current
+	h.current = nil
+	if h.last == nil {
 		h.streak = 0
 	}
 	return h.streak

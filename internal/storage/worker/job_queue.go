@@ -95,7 +95,11 @@ func (q *jobQueue[J]) take(ctx context.Context) (taken []runningJob[J]) {
 	defer q.mu.Unlock()
 	var skipped []J
 	batchRunning := q.inBatch > 0
-	for len(q.waiting) > 0 && ctx.Err() == nil && (taken == nil || !batchRunning && q.inBatch > 0) {
+	for len(q.waiting) > 0 && ctx.Err() == nil {
+		fillingBatch := !batchRunning && q.inBatch > 0
+		if taken != nil && !fillingBatch {
+			break
+		}
 		next := q.waiting[0]
 		q.waiting = q.waiting[1:]
 		switch inBatch := q.batched != nil && q.batched(next); {
@@ -120,7 +124,9 @@ func (q *jobQueue[J]) take(ctx context.Context) (taken []runningJob[J]) {
 func (q *jobQueue[J]) begin(ctx context.Context, next J, inBatch bool) runningJob[J] {
 	ref := q.key(next)
 	jobCtx, cancel := context.WithCancelCause(ctx)
-	if q.current[ref], q.last = cancel, ref; inBatch {
+	q.current[ref] = cancel
+	q.last = ref
+	if inBatch {
 		q.inBatch++
 	}
 	return runningJob[J]{next, jobCtx, func(again bool) {

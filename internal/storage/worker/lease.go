@@ -90,14 +90,17 @@ func (b *bucketLeases) markProgress() time.Time {
 // they write, so that nothing is written under an expired lease. It returns leases.ErrLost if the lease has expired,
 // and a *redisstream.HeldError if other workers hold all buckets.
 func (b *bucketLeases) ensure(ctx context.Context) error {
-	now, l := b.markProgress(), b.current.Load()
+	now := b.markProgress()
+	l := b.current.Load()
 	switch {
 	case l.newest() == 0:
 		b.renewing.Lock()
 	case !now.Before(l.ends):
 		b.abandon()
 		return fmt.Errorf("%w: expired", leases.ErrLost)
-	case l.ends.Sub(now) > 2*b.session/3 && l.failing == (b.failing() != nil), !b.renewing.TryLock():
+	case l.ends.Sub(now) > 2*b.session/3 && l.failing == (b.failing() != nil): // the last heartbeat still stands
+		return nil
+	case !b.renewing.TryLock(): // a heartbeat is under way
 		return nil
 	}
 	defer b.renewing.Unlock()
@@ -127,11 +130,13 @@ func (b *bucketLeases) heartbeat(ctx context.Context) {
 // renew sends one heartbeat. The caller holds b.renewing.
 func (b *bucketLeases) renew(ctx context.Context) error {
 	before := b.current.Load()
-	after, request := *before, b.request(before, b.session)
+	after := *before
+	request := b.request(before, b.session)
 	if failure := b.failing(); failure != nil {
 		request.Failure = fmt.Sprintf("%.500s", failure.Error())
 	}
-	after.ends, after.failing = b.now().Add(b.session), request.Failure != ""
+	after.ends = b.now().Add(b.session)
+	after.failing = request.Failure != ""
 	limited, cancel := context.WithTimeout(ctx, max(b.session/heartbeats, minHeartbeatTimeout))
 	defer cancel()
 	fences, err := b.store.Lease(limited, request)
@@ -147,7 +152,8 @@ func (b *bucketLeases) renew(ctx context.Context) error {
 	}
 	// While the leases are unreachable the buckets are kept, so that work on other shards goes on. Should
 	// another worker reach the leases and take the buckets, the fencing numbers keep this one harmless.
-	if b.current.CompareAndSwap(before, &after) && after.fences != before.fences {
+	stored := b.current.CompareAndSwap(before, &after)
+	if stored && after.fences != before.fences {
 		b.onChange(func(ref partition.Ref) bool {
 			bucket := l0ref.Bucket(ref.Topic)
 			return before.fences[bucket] == 0 || before.fences[bucket] == after.fences[bucket]
@@ -174,8 +180,10 @@ func (b *bucketLeases) request(held *lease, length time.Duration) leases.Request
 // forgetFenced forgets a bucket whose fencing number was refused. If Redis still lists it as this worker's, as after a
 // failover that lost a handover, the next heartbeat gets a higher number.
 func (b *bucketLeases) forgetFenced(topic string, fence int64) {
-	before, bucket := b.current.Load(), l0ref.Bucket(topic)
-	if after := *before; after.fences[bucket] == fence {
+	before := b.current.Load()
+	bucket := l0ref.Bucket(topic)
+	if before.fences[bucket] == fence {
+		after := *before
 		after.fences[bucket] = 0
 		b.current.CompareAndSwap(before, &after) // otherwise the next refusal tries again
 	}

@@ -28,7 +28,8 @@ const (
 
 // planMerges returns the runs of copied segments to merge, each into one. It sends no commands.
 func planMerges(t *tick.Target, z *size) (runs [][]redisstream.Segment) {
-	c, copied := t.Config, t.VerifiedCopies()
+	c := t.Config
+	copied := t.VerifiedCopies()
 	if !c.RemoteStorage || len(copied) <= mergeAfter {
 		return nil
 	}
@@ -46,7 +47,8 @@ func planMerges(t *tick.Target, z *size) (runs [][]redisstream.Segment) {
 			}
 		}
 		if n > 1 {
-			runs, saved = append(runs, copied[:n]), saved+n-1
+			runs = append(runs, copied[:n])
+			saved += n - 1
 		}
 		copied = copied[n:]
 	}
@@ -108,7 +110,8 @@ func (m *merger) mergeRuns(ctx context.Context, t *tick.Target, runs [][]redisst
 			if err := m.leases.ensure(ctx); err != nil {
 				return err
 			}
-			if run, err = m.redis.MergeSegments(ctx, t.Keys, t.Claim(), run); err != nil {
+			run, err = m.redis.MergeSegments(ctx, t.Keys, t.Claim(), run)
+			if err != nil {
 				return err
 			}
 		}

@@ -176,7 +176,8 @@ func (r *retention) retainedStart(ctx context.Context, t *tick.Target, z *size) 
 		return start, nil
 	}
 	if cutoff, ok := t.Cutoff(); ok {
-		if start, err = r.startByTime(ctx, t, z, cutoff); err != nil {
+		start, err = r.startByTime(ctx, t, z, cutoff)
+		if err != nil {
 			return 0, err
 		}
 	}
@@ -197,8 +198,9 @@ func (r *retention) retainedStart(ctx context.Context, t *tick.Target, z *size) 
 // startByTime returns the first offset that retention.ms keeps.
 func (r *retention) startByTime(ctx context.Context, t *tick.Target, z *size, cutoff uint64) (int64, error) {
 	start, straddling, search := expiredStart(t, cutoff)
-	if !search || z.firstRetained.Ms >= cutoff && int64(z.firstRetained.Seq) <= t.Status.LogStart {
-		return start, nil // no search is needed, or the last one found a record that has not expired yet
+	lastSearchStands := z.firstRetained.Ms >= cutoff && int64(z.firstRetained.Seq) <= t.Status.LogStart
+	if !search || lastSearchStands {
+		return start, nil
 	}
 	id, found, err := r.redis.FirstAt(ctx, streamOf(t, straddling), cutoff)
 	if err != nil || !found { // not found: it was trimmed or sealed meanwhile
@@ -211,7 +213,8 @@ func (r *retention) startByTime(ctx context.Context, t *tick.Target, z *size, cu
 	if err != nil {
 		return 0, err
 	}
-	if z.firstRetained = id; found && first.Seq >= id.Seq { // earlier records were compacted: keep the log start
+	z.firstRetained = id
+	if found && first.Seq >= id.Seq { // earlier records were compacted: keep the log start
 		z.firstRetained.Seq = uint64(start)
 	}
 	return max(start, int64(z.firstRetained.Seq)), nil

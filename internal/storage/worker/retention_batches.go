@@ -17,7 +17,8 @@ const batchTrimStep = 16
 // It reads them, because an entry may hold any number of offsets. Streams with references are only dropped whole.
 func (r *retention) offsetAfterBytes(ctx context.Context, t *tick.Target, number, bytes int64) (int64, error) {
 	hasReferences := func(seg redisstream.Segment) bool { return seg.Number == number && seg.Referenced > 0 }
-	if number < 0 && t.Status.Referenced > 0 || slices.ContainsFunc(t.Status.Segments, hasReferences) {
+	openWithReferences := number < 0 && t.Status.Referenced > 0
+	if openWithReferences || slices.ContainsFunc(t.Status.Segments, hasReferences) {
 		return t.Status.LogStart, nil
 	}
 	from, found, err := r.redis.Seek(ctx, streamOf(t, number), t.Status.LogStart)

@@ -14,18 +14,18 @@ const defaultSegmentBytes = 128 << 20
 // both sides of the cutoff, search is true and the caller must find the first record to keep in segment straddling (-1
 // for the open segment).
 func expiredStart(t *tick.Target, cutoff uint64) (start int64, straddling int64, search bool) {
-	g := &t.Status
-	start = g.LogStart
-	for _, seg := range g.Segments {
+	status := &t.Status
+	start = status.LogStart
+	for _, seg := range status.Segments {
 		if seg.LastMs >= cutoff {
 			return start, seg.Number, seg.FirstMs < cutoff
 		}
 		start = max(start, seg.Last+1)
 	}
 	switch {
-	case g.Length == 0 || g.First.Ms >= cutoff:
+	case status.Length == 0 || status.First.Ms >= cutoff:
 		return start, 0, false
-	case g.Last.Ms < cutoff:
+	case status.Last.Ms < cutoff:
 		return max(start, t.End()), 0, false
 	}
 	return start, -1, true
@@ -35,12 +35,14 @@ func expiredStart(t *tick.Target, cutoff uint64) (start int64, straddling int64,
 // rest still reaches the limit. excess is the number of bytes that remain to be trimmed from segment number (-1 for the
 // open segment).
 func oversizeStart(t *tick.Target, z *size) (start int64, excess int64, number int64) {
-	g, limit := &t.Status, t.Config.RetentionBytes
-	start = g.LogStart
+	status := &t.Status
+	limit := t.Config.RetentionBytes
+	start = status.LogStart
 	if !t.Config.Delete || limit < 0 {
 		return start, 0, -1
 	}
-	rest, segments := z.open+g.Referenced, t.Uncopied() // table maintenance accounts for copied segments
+	rest := z.open + status.Referenced
+	segments := t.Uncopied() // table maintenance accounts for copied segments
 	for _, seg := range segments {
 		rest += t.BytesInLog(seg, z.sealed[seg.Number]+seg.Referenced)
 	}
@@ -70,19 +72,20 @@ func segmentBytes(t *tick.Target) int64 {
 }
 
 // droppable lists the oldest sealed segments that lie below the log start, or that are copied and past local retention.
-// Segments with reconciled references are always listed, since they keep L0 objects from being collected.
+// Segments with copied references are always listed, since they keep L0 objects from being collected.
 func droppable(t *tick.Target, z *size) []redisstream.Segment {
 	list := t.Status.Segments
-	n, rest := 0, z.total()
-	reconciled := 0
+	rest := z.total()
+	copiedReferences := 0
 	if t.Config.RemoteStorage {
-		reconciled = len(tick.ThroughReferences(t.VerifiedCopies()))
+		copiedReferences = len(tick.ThroughReferences(t.VerifiedCopies()))
 	}
+	n := 0
 	for ; n < len(list); n++ {
 		seg := list[n]
 		rest -= z.sealed[seg.Number]
 		retained := seg.Last >= t.Status.LogStart && !localRetentionExpired(t, seg, rest)
-		if n >= reconciled && retained && !t.HoldsErased(seg) {
+		if n >= copiedReferences && retained && !t.HoldsErased(seg) {
 			break
 		}
 	}
@@ -96,27 +99,28 @@ func localRetentionExpired(t *tick.Target, seg redisstream.Segment, rest int64) 
 	if !c.RemoteStorage || !t.Verified || seg.Last >= t.Status.TieredEnd {
 		return false
 	}
+	ms, bytes := c.LocalRetentionMs, c.LocalRetentionBytes
+	old := ms >= 0 && t.Status.Now > seg.LastMs+uint64(ms)
+	oversize := bytes >= 0 && rest >= bytes
 	if c.Compact { // the log's own limits may not apply, and a new leader's append times may be ahead of the clock
-		ms, bytes := c.LocalRetentionMs, c.LocalRetentionBytes
-		return ms == 0 || ms > 0 && t.Status.Now > seg.LastMs+uint64(ms) || bytes >= 0 && rest >= bytes
+		return ms == 0 || old || oversize
 	}
-	if ms := c.LocalRetentionMs; ms >= 0 && ms != c.RetentionMs && t.Status.Now > seg.LastMs+uint64(ms) {
+	if old && ms != c.RetentionMs {
 		return true
 	}
-	bytes := c.LocalRetentionBytes
-	return bytes >= 0 && bytes != c.RetentionBytes && rest >= bytes
+	return oversize && bytes != c.RetentionBytes
 }
 
 // trimDue returns the segment whose oldest entries lie below the log start and must be trimmed: the open segment (-1),
 // or a huge sealed segment in which at least segment.bytes can be freed.
 func trimDue(t *tick.Target, z *size) (number int64, due bool) {
-	g := &t.Status
-	for _, seg := range g.Segments {
-		if seg.Last < g.LogStart {
+	status := &t.Status
+	for _, seg := range status.Segments {
+		if seg.Last < status.LogStart {
 			continue
 		}
 		bytes := z.sealed[seg.Number]
 		return seg.Number, isHuge(t, bytes) && bytes-t.BytesInLog(seg, bytes) >= segmentBytes(t)
 	}
-	return -1, g.Length > 0 && int64(g.First.Seq) < g.LogStart
+	return -1, status.Length > 0 && int64(status.First.Seq) < status.LogStart
 }

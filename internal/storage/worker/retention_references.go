@@ -63,7 +63,8 @@ func (r *retention) referencesEnd(ctx context.Context, t *tick.Target, seg redis
 	}
 	scan.Open(t.Keys.Segment(seg.Number), redisstream.ID{})
 	for more := true; more && err == nil; {
-		if err = r.leases.ensure(ctx); err == nil {
+		err = r.leases.ensure(ctx)
+		if err == nil {
 			more, err = scan.Read(ctx, r.redis)
 		}
 	}

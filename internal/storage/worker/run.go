@@ -48,12 +48,15 @@ func (s *Storage) Run(ctx context.Context) {
 	next := time.NewTimer(0)
 	defer next.Stop()
 	watch, poll := time.Tick(watchEvery), time.Tick(pollEvery)
-	wake, paused := s.wakeups.signal, (<-chan time.Time)(nil) // wake is nil during the pause after a tick
+	wake := s.wakeups.signal // nil during the pause after a tick
+	var paused <-chan time.Time
 	runTick := func(only map[partition.Ref]struct{}) {
-		if wait := s.tickAndReport(ctx, only); only == nil {
-			next.Reset(max(wait, minTickPause))
+		untilNext := s.tickAndReport(ctx, only)
+		if only == nil {
+			next.Reset(max(untilNext, minTickPause))
 		}
-		wake, paused = nil, time.After(minTickPause)
+		wake = nil
+		paused = time.After(minTickPause)
 	}
 	for ctx.Err() == nil {
 		s.leases.markProgress()
@@ -131,7 +134,8 @@ func (s *Storage) provision(ctx context.Context) error {
 
 // tickAndReport runs one tick, reports its failure and returns how long to wait for the next.
 func (s *Storage) tickAndReport(ctx context.Context, only map[partition.Ref]struct{}) time.Duration {
-	err, wait := s.tick(ctx, only), s.interval
+	err := s.tick(ctx, only)
+	wait := s.planning.Tick
 	switch _, isHeld := errors.AsType[*redisstream.HeldError](err); {
 	case ctx.Err() != nil:
 	case err == nil:
@@ -150,7 +154,11 @@ func (s *Storage) tickAndReport(ctx context.Context, only map[partition.Ref]stru
 		s.observer.WorkerLeads(false)
 		s.log.Warn("storage worker: tick failed and will be retried", "error", err, "in", wait)
 	}
-	if only == nil && s.health.endTick() == 1 { // find out soon whether the failure lasts
+	if only != nil {
+		return wait
+	}
+	failedTicks := s.health.endTick()
+	if failedTicks == 1 { // find out soon whether the failure lasts
 		wait = min(wait, retryAfter)
 	}
 	return wait

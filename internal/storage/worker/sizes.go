@@ -68,12 +68,14 @@ func (all sizes) byTopic() map[string]int64 {
 }
 
 // outdated reports whether the open stream has changed since it was measured.
-func (z *size) outdated(g *redisstream.PartitionStatus) bool {
-	return z.number != g.Open || z.first != g.First || z.last != g.Last
+func (z *size) outdated(status *redisstream.PartitionStatus) bool {
+	return z.number != status.Open || z.first != status.First || z.last != status.Last
 }
 
-func (z *size) setOpen(g *redisstream.PartitionStatus, bytes int64, exact bool) {
-	z.number, z.first, z.last, z.open, z.exact = g.Open, g.First, g.Last, bytes, exact
+func (z *size) setOpen(status *redisstream.PartitionStatus, bytes int64, exact bool) {
+	z.number = status.Open
+	z.first, z.last = status.First, status.Last
+	z.open, z.exact = bytes, exact
 }
 
 type sizeRedis interface {
@@ -97,7 +99,8 @@ func (m *sizeTracker) forPlanner(t *tick.Target) planner.Partition {
 
 // measureByShard measures the readable targets. If one of several shards fails, its targets become unreadable.
 func (m *sizeTracker) measureByShard(ctx context.Context, targets []tick.Target) error {
-	byShard, names := map[string][]tick.Target{}, make([]string, len(targets))
+	byShard := map[string][]tick.Target{}
+	names := make([]string, len(targets))
 	for i, t := range targets {
 		if t.Readable() {
 			names[i] = m.redis.ShardOf(t.Keys.Stream)

@@ -28,9 +28,9 @@ type cachedStatus struct {
 
 // at returns the status with its clock advanced to a local time.
 func (st *cachedStatus) at(now time.Time) redisstream.PartitionStatus {
-	g := st.status
-	g.Now += uint64(max(0, now.Sub(st.doneAt).Milliseconds()))
-	return g
+	status := st.status
+	status.Now += uint64(max(0, now.Sub(st.doneAt).Milliseconds()))
+	return status
 }
 
 // statusCache holds the statuses of this worker's partitions. It is safe for concurrent use.
@@ -50,9 +50,12 @@ func (c *statusCache) load(t *tick.Target, now time.Time) (readAt time.Time, ok 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	st := c.statuses[t.Ref]
-	if st == nil || st.status.Err != nil || st.identity != t.Identity || st.fence != t.Fence ||
-		!sameRetention(st.config, t.Config) ||
-		!st.readAt.After(c.allChanged) || !st.readAt.After(c.changing[activity.IDOf(t.Ref)]) {
+	if st == nil || st.status.Err != nil {
+		return time.Time{}, false
+	}
+	sameConditions := st.identity == t.Identity && st.fence == t.Fence && sameRetention(st.config, t.Config)
+	unchanged := st.readAt.After(c.allChanged) && st.readAt.After(c.changing[activity.IDOf(t.Ref)])
+	if !sameConditions || !unchanged {
 		return time.Time{}, false
 	}
 	t.Status = st.at(now)

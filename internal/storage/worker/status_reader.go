@@ -43,7 +43,8 @@ func (r *statusReader) pollActivity(ctx context.Context) {
 		active, complete = r.activity.Poll(ctx)
 	}
 	until := r.now().Add(activity.Lasts)
-	if r.cache.invalidate(until, active...); !complete {
+	r.cache.invalidate(until, active...)
+	if !complete {
 		r.cache.invalidateAll(until)
 	}
 }
@@ -62,9 +63,11 @@ func (r *statusReader) load(ctx context.Context, targets []tick.Target, audit in
 	for i := range targets {
 		t := &targets[i]
 		t.Identity = r.redis.IdentityOf(t.Keys.Stream)
-		var readAt time.Time
-		if readAt, t.Idle = r.cache.load(t, now); t.Idle {
-			t.Verified, idle = r.verified(t.Ref), append(idle, cached{t, readAt})
+		readAt, current := r.cache.load(t, now)
+		t.Idle = current
+		if current {
+			t.Verified = r.verified(t.Ref)
+			idle = append(idle, cached{t, readAt})
 		} else {
 			outdated = append(outdated, t)
 		}
@@ -83,7 +86,8 @@ func (r *statusReader) load(ctx context.Context, targets []tick.Target, audit in
 func (r *statusReader) read(ctx context.Context, targets ...*tick.Target) error {
 	keys := make([]redisstream.Keys, len(targets))
 	for i, t := range targets {
-		keys[i], t.Identity = t.Keys, r.redis.IdentityOf(t.Keys.Stream)
+		keys[i] = t.Keys
+		t.Identity = r.redis.IdentityOf(t.Keys.Stream)
 	}
 	began := r.now()
 	statuses, err := r.redis.ReadStatuses(ctx, keys)
@@ -95,7 +99,8 @@ func (r *statusReader) read(ctx context.Context, targets ...*tick.Target) error 
 	}
 	done := r.now()
 	for i, t := range targets {
-		t.Status, t.Verified = statuses[i], r.verified(t.Ref)
+		t.Status = statuses[i]
+		t.Verified = r.verified(t.Ref)
 		r.cache.store(t, began, done)
 	}
 	return nil

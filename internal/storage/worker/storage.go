@@ -29,7 +29,6 @@ type Storage struct {
 	Maintainer Maintainer
 	Gone       func(owner string) bool
 
-	interval    time.Duration // between ticks
 	planning    planner.Settings
 	provisioner Provisioner
 	absent      func(owner string) bool
@@ -63,7 +62,7 @@ type Storage struct {
 func NewStorage(set Settings, d Dependencies) *Storage {
 	s := &Storage{
 		Copier: d.Copier, Maintainer: d.Maintainer, Gone: d.Gone,
-		interval: set.Tick, provisioner: d.Provisioner, absent: d.Absent, ticked: d.Ticked,
+		provisioner: d.Provisioner, absent: d.Absent, ticked: d.Ticked,
 		observer: d.Observer, log: d.Log, now: time.Now, wakeups: newWakeups(),
 		planning: planner.Settings{Tick: set.Tick, HighWater: set.HighWater, InlineBytes: set.InlineBytes},
 	}
@@ -177,7 +176,10 @@ func (s *Storage) Backlogs(visit func(partition.Ref, redisstream.Backlog)) {
 // mayReplace reports whether another worker's lease need not be waited for. Under memory pressure producers would stop
 // for that time, so missing heartbeats are reason enough. If the worker still runs, fencing keeps it harmless.
 func (s *Storage) mayReplace(owner string) bool {
-	return s.Gone != nil && s.Gone(owner) || s.absent != nil && s.pressure.active() && s.absent(owner)
+	if s.Gone != nil && s.Gone(owner) {
+		return true
+	}
+	return s.absent != nil && s.pressure.active() && s.absent(owner)
 }
 
 // bucketsChanged cancels the background jobs of buckets that were lost, or taken again under another fencing number.

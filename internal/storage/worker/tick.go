@@ -116,7 +116,8 @@ func (s *Storage) maintenanceJobs(targets []tick.Target) (jobs []upkeep.Job) {
 			continue
 		}
 		fence := s.leases.fence(topic.Name)
-		if fence == 0 || len(partitions[topic.ID]) == 0 && !topic.Config.RemoteStorage {
+		mayHaveTable := len(partitions[topic.ID]) > 0 || topic.Config.RemoteStorage
+		if fence == 0 || !mayHaveTable {
 			continue
 		}
 		jobs = append(jobs, upkeep.Job{

@@ -39,6 +39,7 @@ func (w *wakeups) take() map[partition.Ref]struct{} {
 	if w.all {
 		refs = nil
 	}
-	w.refs, w.all = map[partition.Ref]struct{}{}, false
+	w.refs = map[partition.Ref]struct{}{}
+	w.all = false
 	return refs
 }

@@ -56,10 +56,12 @@ func (f *Feed) Poll(ctx context.Context) (active []ID, complete bool) {
 		case len(reports) > 0 && reports[0].ID == f.cursor:
 			reports = reports[1:]
 		default: // it was trimmed, or lost in a failover
-			f.cursor, complete = "", false
+			f.cursor = ""
+			complete = false
 		}
 		for _, r := range reports {
-			f.cursor, f.lastReport[r.Broker] = r.ID, time.Now()
+			f.cursor = r.ID
+			f.lastReport[r.Broker] = time.Now()
 			for b := []byte(r.Partitions); len(b) >= idBytes; b = b[idBytes:] {
 				active = append(active, ID(binary.BigEndian.Uint64(b)))
 			}

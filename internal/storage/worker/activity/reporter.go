@@ -73,7 +73,8 @@ func (r *Reporter) Touch(ref partition.Ref) {
 	if time.Since(r.touched[id]) < period {
 		return
 	}
-	r.touched[id], r.pending[id] = time.Now(), struct{}{}
+	r.touched[id] = time.Now()
+	r.pending[id] = struct{}{}
 	wait.Notify(r.wake)
 }
 

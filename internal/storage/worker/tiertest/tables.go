@@ -84,7 +84,9 @@ func (c *Rig) Rows(p *workertest.Part) (all []datafile.Row) {
 			next, done, err = file.Read(c.Context(), src, datafile.Request{Offset: next, Bytes: 1 << 20},
 				func(r *datafile.Row) bool {
 					row := *r
-					row.Key, row.Value, row.Headers = bytes.Clone(r.Key), bytes.Clone(r.Value), bytes.Clone(r.Headers)
+					row.Key = bytes.Clone(r.Key)
+					row.Value = bytes.Clone(r.Value)
+					row.Headers = bytes.Clone(r.Headers)
 					all = append(all, row)
 					return true
 				})

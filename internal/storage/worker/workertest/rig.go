@@ -41,7 +41,8 @@ func OpenLocalStore(t testing.TB, uri string) *redisstream.Store {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o.WriteConnections, o.ReadConnections, o.DialTimeout = 1, 2, 20*time.Second
+	o.WriteConnections, o.ReadConnections = 1, 2
+	o.DialTimeout = 20 * time.Second
 	s := redisstream.NewStore(redisio.Open(o, slog.New(slog.DiscardHandler)))
 	t.Cleanup(s.Close)
 	return s

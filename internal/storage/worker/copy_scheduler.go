@@ -29,9 +29,9 @@ type copyScheduler struct {
 	wake     func(...partition.Ref)
 	log      *slog.Logger
 
-	queue       *jobQueue[copying.Job]
-	verified    chan struct{}      // signals that more segments have verified copies
-	reconciling map[uuid.UUID]bool // topics with references, which are copied even with copying turned off
+	queue          *jobQueue[copying.Job]
+	verified       chan struct{}      // signals that more segments have verified copies
+	withReferences map[uuid.UUID]bool // these topics are copied even with copying turned off
 }
 
 func newCopyQueue() *jobQueue[copying.Job] {
@@ -60,8 +60,8 @@ func (c *copyScheduler) start(ctx context.Context, jobs []copying.Job) {
 			return t.Status.Layout == record.SharedLayout
 		})
 		if j.Shared {
-			j.Changed = func(ref partition.Ref) { c.wake(ref) } // reconciled references are dropped at once
-			c.reconciling[j.Topic.ID] = true
+			j.Changed = func(ref partition.Ref) { c.wake(ref) } // copied references are dropped at once
+			c.withReferences[j.Topic.ID] = true
 		}
 	}
 	jobs = slices.DeleteFunc(jobs, func(j copying.Job) bool { return len(j.Targets) == 0 })
@@ -111,7 +111,7 @@ func (c *copyScheduler) jobs(targets []tick.Target) []copying.Job {
 	return jobs
 }
 
-// runRound copies one topic, or reconciles a batch of topics with references, and finishes their jobs.
+// runRound copies one topic, or a batch of topics with references, and finishes their jobs.
 func (c *copyScheduler) runRound(ctx context.Context, taken []runningJob[copying.Job]) {
 	tasks := make([]*copying.Task, len(taken))
 	for i, p := range taken {
@@ -152,10 +152,10 @@ func (c *copyScheduler) reportRound(ctx context.Context, j *copying.Job, err err
 // cancelObsolete cancels the copies of topics that were deleted or must no longer be copied.
 func (c *copyScheduler) cancelObsolete() {
 	topics := c.topics.ownedByID()
-	maps.DeleteFunc(c.reconciling, func(id uuid.UUID, _ bool) bool { return topics[id] == nil })
+	maps.DeleteFunc(c.withReferences, func(id uuid.UUID, _ bool) bool { return topics[id] == nil })
 	c.queue.retain(func(ref partition.Ref) bool {
 		t := topics[ref.ID]
-		return t != nil && t.Config.RemoteStorage && (!t.Config.RemoteCopyDisable || c.reconciling[t.ID])
+		return t != nil && t.Config.RemoteStorage && (!t.Config.RemoteCopyDisable || c.withReferences[t.ID])
 	})
 }
 

@@ -60,7 +60,8 @@ func (r *passRunner) load(ctx context.Context, topics []*metadata.Topic, audit i
 // loadShard is load for the partitions on one shard. It also measures them.
 func (r *passRunner) loadShard(ctx context.Context, topics []*metadata.Topic, audit int,
 	shard string) ([]tick.Target, error) {
-	targets, err := r.load(ctx, topics, audit, func(t tick.Target) bool { return r.redis.ShardOf(t.Keys.Stream) == shard })
+	onShard := func(t tick.Target) bool { return r.redis.ShardOf(t.Keys.Stream) == shard }
+	targets, err := r.load(ctx, topics, audit, onShard)
 	if err != nil {
 		return nil, err
 	}

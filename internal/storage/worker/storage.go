@@ -122,7 +122,7 @@ func (s *Storage) buildSchedulers(set Settings, d Dependencies) {
 	s.copies = &copyScheduler{
 		copier: func() *copying.Copier { return s.Copier }, leases: s.leases, topics: s.topics, statuses: s.statuses,
 		failures: s.failures, pressure: s.pressure, wake: s.Wake, log: d.Log,
-		queue: newCopyQueue(), verified: make(chan struct{}, 1), reconciling: map[uuid.UUID]bool{},
+		queue: newCopyQueue(), verified: make(chan struct{}, 1), withReferences: map[uuid.UUID]bool{},
 	}
 	s.passes = &passRunner{
 		settings: &s.planning, redis: d.Redis, leases: s.leases, topics: s.topics, statuses: s.statuses, sizes: s.sizes,

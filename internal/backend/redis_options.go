@@ -72,6 +72,7 @@ func connectError(o redisconn.Options, err error) error {
 		return wrong
 	}
 	if redisconn.Permanent(err) {
+		//lint:ignore ST1005 Redis is a name
 		return fmt.Errorf("Redis at %s refuses the connection; check user and password, and the database number, "+
 			"in the Redis settings: %w", o, err)
 	}

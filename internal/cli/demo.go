@@ -36,6 +36,8 @@ type demoFlags struct {
 	redisURI, dataDir   string
 	layout              string
 	verbose             bool
+	machines            int
+	machineSettings     []string // given to the process of one machine
 }
 
 func newDemo(e *env) *cobra.Command {
@@ -50,7 +52,11 @@ Orders also go to the Avro topic "purchases", whose table has nested columns.
 
 With --redis-uri there is no table, and records expire after a minute.
 With --layout shared, batches go to L0 objects in the data directory and Redis holds only references;
-the view shows them being reconciled into the table and collected.`,
+the view shows them being reconciled into the table and collected.
+
+With --machines 3, it starts a replicated cluster as three processes with consecutive ports. It kills and revives one at
+a time, every other time the primary, and shows their roles and whether every acknowledged record is read. Each run
+begins empty, and deletes its data unless it fails.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), e) },
 	}
@@ -68,10 +74,16 @@ the view shows them being reconciled into the table and collected.`,
 		"`directory` for Redis's data and the table (default: korvet/demo in the user's data directory)")
 	flags.StringVar(&f.layout, "layout", "record", "storage layout of new records: record, batch or shared")
 	flags.BoolVar(&f.verbose, "verbose", false, "print the broker's log instead of the live view")
+	flags.IntVar(&f.machines, "machines", 1, "3, 5 or 7 for a replicated cluster whose machines are killed in turn")
+	flags.StringArrayVar(&f.machineSettings, machineSettingFlag, nil, "run one machine of --machines with this setting")
+	_ = flags.MarkHidden(machineSettingFlag) // it exists
 	return cmd
 }
 
 func (f *demoFlags) run(ctx context.Context, e *env) error {
+	if len(f.machineSettings) > 0 {
+		return runDemoMachine(ctx, e, f.machineSettings)
+	}
 	if f.records < 0 || f.rate < 0 || f.timeout < 0 {
 		return usageError{errors.New("--records, --rate and --timeout must not be negative")}
 	}
@@ -85,6 +97,16 @@ func (f *demoFlags) run(ctx context.Context, e *env) error {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, f.timeout)
 		defer cancel()
+	}
+	if f.dataDir == "" {
+		var err error
+		f.dataDir, err = redisproc.DefaultDir("demo")
+		if err != nil {
+			return fmt.Errorf("%w: name one with --data-dir", err)
+		}
+	}
+	if f.machines != 1 {
+		return f.runCluster(ctx, e)
 	}
 	o, err := f.options(e)
 	if err != nil {
@@ -117,13 +139,6 @@ func (f *demoFlags) run(ctx context.Context, e *env) error {
 
 // options builds the broker's options from the flags alone, so that the demo behaves the same everywhere.
 func (f *demoFlags) options(e *env) (app.Options, error) {
-	if f.dataDir == "" {
-		var err error
-		f.dataDir, err = redisproc.DefaultDir("demo")
-		if err != nil {
-			return app.Options{}, fmt.Errorf("%w: name one with --data-dir", err)
-		}
-	}
 	settings := []string{
 		"korvet.broker.host=127.0.0.1", "korvet.broker.port=" + strconv.Itoa(f.kafkaPort),
 		"korvet.http.host=127.0.0.1", "korvet.http.port=" + strconv.Itoa(f.httpPort),
@@ -203,10 +218,7 @@ func (f *demoFlags) stream(ctx context.Context, e *env, broker *app.Broker, c *c
 	if broker.HasTier() {
 		endpoints.Catalog = "http://" + endpoints.HTTP + "/iceberg"
 	}
-	var terminal *demo.Terminal
-	if screen, ok := e.rawOut.(*os.File); ok && !f.verbose {
-		terminal = demo.OpenTerminal(screen, variable(e.vars, "TERM"))
-	}
+	terminal := f.openTerminal(e)
 	if terminal == nil {
 		fmt.Fprintf(e.out, "kafka %s, http %s, redis %s, topic %s\n", endpoints.Kafka, endpoints.HTTP,
 			endpoints.Redis, demo.Topic)
@@ -236,6 +248,14 @@ func (f *demoFlags) stream(ctx context.Context, e *env, broker *app.Broker, c *c
 	}
 	f.summary(e.out, acked)
 	return f.outcome(ctx, acked)
+}
+
+// openTerminal returns nil if the demo is to print plain lines.
+func (f *demoFlags) openTerminal(e *env) *demo.Terminal {
+	if screen, ok := e.rawOut.(*os.File); ok && !f.verbose {
+		return demo.OpenTerminal(screen, variable(e.vars, "TERM"))
+	}
+	return nil
 }
 
 func (f *demoFlags) summary(out io.Writer, acked int64) {

@@ -1,5 +1,5 @@
 // Package demo produces sample shop events to a broker, consumes them in a group, and shows the traffic and the storage
-// tiers.
+// tiers. RunCluster shows a replicated cluster whose machines fail instead.
 package demo
 
 import (
@@ -232,7 +232,7 @@ func (r *run) produce(ctx context.Context) {
 	shop := NewShop(r.opt.Random)
 	began := r.opt.Now()
 	for sent := int64(0); ctx.Err() == nil && (r.opt.Records == 0 || sent < r.opt.Records); sent++ {
-		if !r.pace(ctx, began, sent) {
+		if !pace(ctx, r.opt.Rate, sent, r.opt.Now().Sub(began)) {
 			return
 		}
 		now := r.opt.Now()
@@ -251,13 +251,13 @@ func (r *run) produce(ctx context.Context) {
 	}
 }
 
-// pace waits until the next record is due. It returns false if ctx ends first.
-func (r *run) pace(ctx context.Context, began time.Time, sent int64) bool {
-	if r.opt.Rate <= 0 {
+// pace waits until the next record is due at a rate per second. It returns false if ctx ends first.
+func pace(ctx context.Context, rate float64, sent int64, elapsed time.Duration) bool {
+	if rate <= 0 {
 		return true
 	}
-	due := began.Add(time.Duration(float64(sent) / r.opt.Rate * float64(time.Second)))
-	early := due.Sub(r.opt.Now())
+	due := time.Duration(float64(sent) / rate * float64(time.Second))
+	early := due - elapsed
 	if early <= 0 {
 		return true
 	}

@@ -8,11 +8,16 @@ COPY internal internal
 RUN go build -trimpath -tags disable_grpc_modules -ldflags='-s -w' -o /korvet ./cmd/korvet
 
 FROM debian:bookworm-slim
+# For the members of a replicated cluster, and for a broker that is given no Redis.
+RUN apt-get update && apt-get install -y --no-install-recommends redis-server && rm -r /var/lib/apt/lists/*
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /korvet /usr/bin/korvet
 RUN useradd --uid 10001 --user-group --create-home --home-dir /var/lib/korvet korvet
 USER 10001:10001
 WORKDIR /var/lib/korvet
-EXPOSE 9092 8080
+# That Redis keeps its data below HOME.
+ENV HOME=/var/lib/korvet
+VOLUME /var/lib/korvet
+EXPOSE 9092 9093 8080
 ENTRYPOINT ["korvet"]
 CMD ["server"]

@@ -1,5 +1,6 @@
 # All settings: /usr/share/doc/korvet/docs/reference/settings.md
 # Set up TLS and users (docs/guides/security.md) before you listen on other addresses.
+# For a replicated cluster, replace these settings with those in docs/guides/installing.md.
 korvet:
   broker:
     host: 127.0.0.1

@@ -69,6 +69,7 @@ test-race: redis ## the race detector on the concurrent packages
 
 .PHONY: test-long
 test-long: deps ## the long runs: more and new seeds, more crashes, two minutes of each fuzz test
+	scripts/deploy-tools.sh kubernetes
 	$(NEW_SEED) KORVET_TEST_LONG=1 go test -timeout 180m -p 2 ./...
 	scripts/fuzz.sh 2m
 

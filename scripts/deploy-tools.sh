@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Puts helm and promtool in .cache/tools/bin, where a package manager has them. Tests that lack one are skipped.
+# With the argument "kubernetes", it adds the control plane that `make test-long` installs the chart on.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 tools=$PWD/.cache/tools
@@ -10,6 +11,10 @@ cd "$tools"
 if ! command -v helm >/dev/null && command -v micromamba >/dev/null; then
   micromamba create -q -y -p "$tools/helm" -c conda-forge kubernetes-helm
   ln -sf ../helm/bin/helm bin/helm
+fi
+if [[ ${1:-} == kubernetes ]] && ! command -v kube-apiserver >/dev/null && command -v micromamba >/dev/null; then
+  micromamba create -q -y -p "$tools/kubernetes" -c conda-forge kubernetes-server etcd
+  ln -sf ../kubernetes/bin/{etcd,kube-apiserver,kube-controller-manager} bin
 fi
 # The package is only unpacked, because installing it would start a server.
 if ! command -v promtool >/dev/null && { apt-get download -q promtool || apt-get download -q prometheus; } 2>/dev/null; then

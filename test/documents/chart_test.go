@@ -5,6 +5,7 @@ import (
 	"io"
 	"os/exec"
 	"path"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -17,6 +18,7 @@ const chart = deployDir + "helm/korvet"
 
 // manifest has the fields of the chart's resources that the tests read.
 type manifest struct {
+	Kind     string
 	Metadata struct {
 		Name        string
 		Annotations map[string]string
@@ -28,6 +30,7 @@ type manifest struct {
 			Port     int
 			NodePort int `yaml:"nodePort"`
 		}
+		Claims   []any `yaml:"volumeClaimTemplates"`
 		Template struct {
 			Spec struct{ Containers []container }
 		}
@@ -35,8 +38,13 @@ type manifest struct {
 }
 
 type container struct {
-	Args []string
-	Env  []struct {
+	Image  string
+	Args   []string
+	Mounts []struct {
+		Name string
+		Path string `yaml:"mountPath"`
+	} `yaml:"volumeMounts"`
+	Env []struct {
 		Name, Value string
 		From        struct {
 			Field struct {
@@ -46,37 +54,64 @@ type container struct {
 	}
 }
 
-// renderChart returns the settings and the external Service of the pod with index 2, on a node at 192.0.2.7.
-func renderChart(t *testing.T, values string) (*config.Config, manifest) {
+// rendering is the output of the chart for the release k in the namespace n.
+type rendering struct {
+	files    map[string]string // of the ConfigMap
+	secret   string            // in base64; empty if none is generated
+	pod      container
+	volumes  int      // claimed by each pod
+	external manifest // the Service of the pod with index 2
+}
+
+func render(t *testing.T, args ...string) (r rendering) {
 	t.Helper()
-	deployTool(t, "helm", "lint", "--strict", chart, "--set", values)
-	rendered := deployTool(t, "helm", "template", "k", chart, "--namespace", "n", "--set", values)
-	var files map[string]string
-	var pod container
-	var service manifest
+	rendered := deployTool(t, "helm", append([]string{"template", "k", chart, "--namespace", "n"}, args...)...)
 	for manifests := yaml.NewDecoder(bytes.NewReader(rendered)); ; {
 		var m manifest
 		if err := manifests.Decode(&m); err == io.EOF {
-			break
+			return r
 		} else if err != nil {
 			t.Fatal(err)
 		}
-		switch containers := m.Spec.Template.Spec.Containers; {
-		case m.Data != nil:
-			files = m.Data
-		case len(containers) > 0:
-			pod = containers[0]
+		switch {
+		case m.Kind == "ConfigMap":
+			r.files = m.Data
+		case m.Kind == "Secret":
+			r.secret = m.Data["secret"]
+		case m.Kind == "StatefulSet":
+			r.pod = m.Spec.Template.Spec.Containers[0]
+			r.volumes = len(m.Spec.Claims)
 		case m.Spec.Selector["apps.kubernetes.io/pod-index"] == "2":
-			service = m
+			r.external = m
 		}
 	}
-	expand := strings.NewReplacer("$(KORVET_BROKER_ID)", "2").Replace
-	fields := map[string]string{"metadata.labels['apps.kubernetes.io/pod-index']": "2", "status.hostIP": "192.0.2.7"}
-	sources := config.Sources{File: tempFile(t, files[path.Base(expand(pod.Args[2]))])}
-	for _, v := range pod.Env {
-		sources.Env = append(sources.Env, v.Name+"="+expand(v.Value)+fields[v.From.Field.Path])
+}
+
+// process returns the arguments and the variables of a pod on a node at 192.0.2.7.
+func (r rendering) process(index int) (args, env []string) {
+	expand := strings.NewReplacer("$(KORVET_BROKER_ID)", strconv.Itoa(index)).Replace
+	fields := map[string]string{"metadata.labels['apps.kubernetes.io/pod-index']": strconv.Itoa(index), "status.hostIP": "192.0.2.7"}
+	for _, arg := range r.pod.Args {
+		args = append(args, expand(arg))
 	}
-	return mustLoad(t, sources), service
+	for _, v := range r.pod.Env {
+		env = append(env, v.Name+"="+expand(v.Value)+fields[v.From.Field.Path])
+	}
+	return args, env
+}
+
+func (r rendering) settings(t *testing.T, index int) *config.Config {
+	t.Helper()
+	args, env := r.process(index)
+	return mustLoad(t, config.Sources{File: tempFile(t, r.files[path.Base(args[2])]), Env: env})
+}
+
+// renderChart returns the settings and the external Service of the pod with index 2.
+func renderChart(t *testing.T, values string) (*config.Config, manifest) {
+	t.Helper()
+	deployTool(t, "helm", "lint", "--strict", chart, "--set", values)
+	r := render(t, "--set", values)
+	return r.settings(t, 2), r.external
 }
 
 func TestTheChartRendersValidSettings(t *testing.T) {
@@ -99,7 +134,7 @@ func TestTheChartAdvertisesEachBrokersLoadBalancer(t *testing.T) {
 
 func TestTheChartAdvertisesEachBrokersNodePort(t *testing.T) {
 	c, service := renderChart(t, "external.enabled=true,external.type=NodePort,external.allowAnonymous=true,"+
-		"korvet.broker.listeners[0].name=own,korvet.broker.listeners[0].port=9093")
+		"korvet.redis.uri=redis://r,korvet.broker.listeners[0].name=own,korvet.broker.listeners[0].port=9093")
 	l := c.Broker.ExtraListeners[1]
 	if l.AdvertisedHost != "192.0.2.7" || l.AdvertisedPort != 31092 || service.Spec.Ports[0].NodePort != 31092 {
 		t.Errorf("listener %+v behind %+v", l, service)

@@ -1,3 +1,4 @@
+# The number of brokers. In a replicated cluster, those beyond peers.members run no Redis.
 replicas: 3
 
 # Build deploy/Dockerfile and push it to your registry.
@@ -7,19 +8,30 @@ image:
   pullSecrets: []
 
 # The contents of korvet.yml, written nested. The chart sets each broker's id and advertised host.
-# It installs neither Redis nor an object store: add storage.remote.path for tiered topics.
-# With storage.remote.overflow: true, the largest topics are also tiered when Redis runs short.
+# It installs no object store: add storage.remote.path for tiered topics.
+# To use a Redis of your own, set redis.uri. With storage.remote.overflow: true, the largest topics are then tiered when
+# it runs short, as they are in a replicated cluster.
 korvet:
-  memory-budget: 1GB
   broker:
     port: 9092
   http:
     port: 8080
     tls: false
-  redis:
-    uri: redis://redis:6379
   log:
     format: json
+
+# A replicated cluster, whose members each run a Redis. members, port and volume are fixed at installation.
+peers:
+  enabled: auto # true, unless the settings name a Redis or the installed release uses one
+  members: 3 # or 5 or 7
+  port: 9093
+  volume:
+    size: 10Gi # at least three times Redis's memory, for its file and the copies that it writes
+    storageClass: "" # the default is the cluster's
+    group: 10001 # the image's; use null where the platform assigns one, as OpenShift does
+  antiAffinity: required # a node for each pod; with "preferred", losing one node may stop the cluster
+  # A Secret of yours with the key "secret". Tools that run `helm template` need it, or each run generates a new one.
+  existingSecret: ""
 
 # A second listener for clients outside the Kubernetes cluster, with one Service for each broker.
 # In host and annotations, {id} stands for the broker's id.
@@ -43,6 +55,8 @@ mountedSecrets: []
 
 serviceAccountName: default
 clusterDomain: cluster.local
+# A member gives a third of its memory to Redis and a third to the broker, unless you set korvet.redis.child-maxmemory
+# and korvet.memory-budget. The rest is for Redis's forks and replication buffers.
 resources:
   requests: {cpu: "1", memory: 1536Mi}
   limits: {memory: 1536Mi}

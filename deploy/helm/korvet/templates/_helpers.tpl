@@ -3,6 +3,24 @@ app.kubernetes.io/name: korvet
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
+{{/* A broker's name in the cluster's DNS. The argument is a list of the root and the broker's id. */}}
+{{- define "korvet.host" -}}
+{{- $root := first . -}}
+{{ $root.Release.Name }}-{{ last . }}.{{ $root.Release.Name }}-brokers.{{ $root.Release.Namespace }}.svc.{{ $root.Values.clusterDomain }}
+{{- end }}
+
+{{/* Helm reads an unquoted 20260131 as a float, which a template would print as 2.0260131e+07. */}}
+{{- define "korvet.imageTag" -}}
+{{- $tag := .Values.image.tag }}
+{{- if and (kindIs "float64" $tag) (ge $tag 1e15) }}
+{{- fail "image.tag was read as a number, and has lost digits: put it in quotes" }}
+{{- else if or (kindIs "float64" $tag) (kindIs "int64" $tag) }}
+{{- toJson $tag }}
+{{- else }}
+{{- $tag | default .Chart.AppVersion }}
+{{- end }}
+{{- end }}
+
 {{- define "korvet.scheme" -}}
 {{ if .Values.korvet.http.tls }}HTTPS{{ else }}HTTP{{ end }}
 {{- end }}

@@ -16,7 +16,10 @@ metadata:
   labels: {{- include "korvet.labels" . | nindent 4 }}
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true # a broker leads partitions before its first probe
+  publishNotReadyAddresses: true # members must find each other to become ready, and a broker leads partitions before its first probe
   selector: {{- include "korvet.labels" . | nindent 4 }}
   ports:
     - {name: kafka, port: {{ .Values.korvet.broker.port }}}
+    {{- if include "korvet.replicated" . }}
+    - {name: peers, port: {{ .Values.peers.port }}}
+    {{- end }}

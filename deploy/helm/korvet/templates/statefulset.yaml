@@ -1,20 +1,26 @@
-# Brokers keep no data. The StatefulSet gives them stable ids and host names.
+{{- $replicated := include "korvet.replicated" . }}
+{{- if $replicated }}{{ include "korvet.checkPeers" . }}{{ end }}
+# The StatefulSet gives the brokers stable ids and host names, and the members of a replicated cluster their volumes.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ .Release.Name }}
   labels: {{- include "korvet.labels" . | nindent 4 }}
+  {{- if $replicated }}
+  annotations:
+    korvet/peers: {{ include "korvet.peers" . | quote }} # so that an upgrade can refuse to change them
+  {{- end }}
 spec:
   serviceName: {{ .Release.Name }}-brokers
   replicas: {{ .Values.replicas }}
-  podManagementPolicy: Parallel
+  podManagementPolicy: Parallel # no member is ready before the others run
   selector:
     matchLabels: {{- include "korvet.labels" . | nindent 6 }}
   template:
     metadata:
       labels: {{- include "korvet.labels" . | nindent 8 }}
       annotations:
-        checksum/config: {{ list .Values.korvet .Values.external | toYaml | sha256sum | quote }}
+        checksum/config: {{ list (include "korvet.settings" .) .Values.external | toYaml | sha256sum | quote }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       enableServiceLinks: false # their variables would look like settings
@@ -29,12 +35,35 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {{- include "korvet.labels" . | nindent 14 }}
+        {{- if $replicated }}
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{- include "korvet.labels" . | nindent 14 }}
+      affinity:
+        podAntiAffinity:
+          {{- $selector := dict "matchLabels" (include "korvet.labels" . | fromYaml) }}
+          {{- $sameNode := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector }}
+          {{- if eq .Values.peers.antiAffinity "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - {{ toJson $sameNode }}
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - {weight: 100, podAffinityTerm: {{ toJson $sameNode }}}
+          {{- end }}
+      terminationGracePeriodSeconds: 90 # to finish requests, hand over the primary's role and flush Redis's file
+        {{- end }}
       securityContext:
         runAsNonRoot: true
         seccompProfile: {type: RuntimeDefault}
+        {{- if and $replicated .Values.peers.volume.group }}
+        fsGroup: {{ int64 .Values.peers.volume.group }}
+        fsGroupChangePolicy: OnRootMismatch
+        {{- end }}
       containers:
         - name: korvet
-          image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+          image: "{{ .Values.image.repository }}:{{ include "korvet.imageTag" . }}"
           args: [server, --config, "/etc/korvet/korvet{{ if .Values.external.enabled }}-$(KORVET_BROKER_ID){{ end }}.yml"]
           workingDir: /etc/korvet # so that commands such as korvet doctor read the settings
           env:
@@ -44,7 +73,7 @@ spec:
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
             - name: KORVET_BROKER_ADVERTISED_HOST
-              value: {{ .Release.Name }}-$(KORVET_BROKER_ID).{{ .Release.Name }}-brokers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+              value: {{ include "korvet.host" (list . "$(KORVET_BROKER_ID)") }}
             {{- if and .Values.external.enabled (not .Values.external.host) }}
             - name: KORVET_BROKER_LISTENERS_{{ len (.Values.korvet.broker.listeners | default list) }}_ADVERTISED_HOST
               valueFrom:
@@ -60,6 +89,13 @@ spec:
             {{- if .Values.external.enabled }}
             - {name: external, containerPort: {{ .Values.external.port }}}
             {{- end }}
+            {{- if $replicated }}
+            - {name: peers, containerPort: {{ .Values.peers.port }}}
+          startupProbe: # /livez answers only when Redis has loaded its data
+            httpGet: {path: /livez, port: http, scheme: {{ include "korvet.scheme" . }}}
+            periodSeconds: 2
+            failureThreshold: 1800
+            {{- end }}
           livenessProbe:
             httpGet: {path: /livez, port: http, scheme: {{ include "korvet.scheme" . }}}
             timeoutSeconds: 5
@@ -74,6 +110,10 @@ spec:
           volumeMounts:
             - {name: config, mountPath: /etc/korvet}
             - {name: scratch, mountPath: /tmp}
+            {{- if $replicated }}
+            - {name: data, mountPath: /var/lib/korvet}
+            - {name: peers, mountPath: /etc/korvet-peers} # the whole directory, since a subPath would never be updated
+            {{- end }}
             {{- range $i, $name := .Values.mountedSecrets }}
             - {name: secret-{{ $i }}, mountPath: /etc/korvet-secrets/{{ $name }}}
             {{- end }}
@@ -82,7 +122,27 @@ spec:
           configMap: {name: {{ .Release.Name }}}
         - name: scratch
           emptyDir: {}
+        {{- if $replicated }}
+        - name: peers
+          secret:
+            secretName: {{ include "korvet.peerSecret" . }}
+            items: [{key: secret, path: secret}]
+        {{- end }}
         {{- range $i, $name := .Values.mountedSecrets }}
         - name: secret-{{ $i }}
           secret: {secretName: {{ $name }}}
         {{- end }}
+  {{- if $replicated }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.peers.volume.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ .Values.peers.volume.size }}}
+  {{- end }}

@@ -1,0 +1,107 @@
+package documents
+
+import (
+	"encoding/base64"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/korvet-io/korvet/internal/config"
+)
+
+// lastChartWithoutPeers is the commit of 0.3.0.
+const lastChartWithoutPeers = "992d2be0"
+
+func TestTheChartOnKubernetes(t *testing.T) {
+	if os.Getenv("KORVET_TEST_LONG") == "" {
+		t.Skip("starts a Kubernetes control plane: set KORVET_TEST_LONG=1")
+	}
+	dir := t.TempDir()
+	archive := filepath.Join(dir, "chart.tar")
+	deployTool(t, "git", "-C", "../..", "archive", "--output", archive, lastChartWithoutPeers, "deploy/helm")
+	deployTool(t, "tar", "-C", dir, "-xf", archive)
+	released := filepath.Join(dir, "deploy/helm/korvet")
+	k := startControlPlane(t)
+
+	t.Run("default values", func(t *testing.T) { checkReplicatedRelease(t, k.newRelease(t)) })
+	t.Run("other values", func(t *testing.T) {
+		r := k.newRelease(t)
+		out := r.helm("install", chart, "--values", tempFile(t, "image: {tag: 20260131}"), "--set",
+			"replicas=5,peers.members=5,peers.antiAffinity=preferred,peers.existingSecret=mine,peers.volume.storageClass=fast,"+
+				"peers.volume.group=null,external.enabled=true,external.type=NodePort,external.allowAnonymous=true")
+		if !strings.Contains(out, "image.tag was read as the number 20260131") {
+			t.Errorf("no warning in %s", out)
+		}
+		r.awaitCount("pods", 5)
+		r.awaitCount("secrets?fieldSelector=type%3DOpaque", 0)
+	})
+	t.Run("a Redis in the environment", func(t *testing.T) {
+		r := k.newRelease(t)
+		k.call(t, http.MethodPost, r.path("secrets"), `{"metadata": {"name": "e"}, "stringData": {"KORVET_REDIS_URI": "redis://mine"}}`, nil)
+		r.helm("install", chart, "--set", "environmentSecret=e")
+		checkUsesRedis(t, r, "redis://redis:6379") // which the variable overrides
+	})
+	named := []string{"--set", "korvet.redis.uri=redis://mine"}
+	for name, c := range map[string]struct {
+		install, upgrade []string
+		uri              string
+	}{
+		"default Redis":    {uri: "redis://redis:6379"},
+		"named Redis":      {install: named, upgrade: named, uri: "redis://mine"},
+		"reused values":    {install: named, upgrade: []string{"--reuse-values"}, uri: "redis://mine"},
+		"forgotten values": {install: named, upgrade: []string{"--reset-values"}, uri: "redis://mine"},
+	} {
+		t.Run("from 0.3.0 with "+name, func(t *testing.T) {
+			r := k.newRelease(t)
+			r.helm("install", slices.Concat([]string{released}, c.install)...)
+			for range 2 {
+				r.helm("upgrade", slices.Concat([]string{chart}, c.upgrade)...)
+				checkUsesRedis(t, r, c.uri)
+			}
+			r.refusesUpgrade("peers.enabled=true", "cannot become a replicated cluster")
+			r.helm("rollback", "1")
+		})
+	}
+}
+
+func checkUsesRedis(t *testing.T, r release, uri string) {
+	t.Helper()
+	c := mustLoad(t, config.Sources{File: tempFile(t, r.data("configmaps/k", "korvet.yml"))})
+	if c.Redis.URI != uri || c.Redis.Peers.Enabled() {
+		t.Errorf("the Redis is %q with the peers %q, want %s", c.Redis.URI, c.Redis.Peers.List, uri)
+	}
+	r.awaitCount("pods", 3)
+	r.awaitCount("persistentvolumeclaims", 0)
+}
+
+func checkReplicatedRelease(t *testing.T, r release) {
+	r.helm("install", chart)
+	r.awaitCount("pods", 3) // although none becomes ready
+	r.awaitCount("persistentvolumeclaims", 3)
+	generated := r.data("secrets/k-peers", "secret")
+	settings := r.data("configmaps/k", "korvet.yml")
+
+	r.helm("upgrade", chart)
+	if got := r.data("secrets/k-peers", "secret"); got != generated || got == "" || r.generation() != 1 {
+		t.Errorf("an upgrade has turned the secret %q into %q, in generation %d", generated, got, r.generation())
+	}
+	edited := base64.StdEncoding.EncodeToString([]byte("the-first-of-two-secrets\nthe-second-of-two-secrets\n"))
+	r.plane.call(t, http.MethodPatch, r.path("secrets/k-peers"), `{"data": {"secret": "`+edited+`"}}`, nil)
+	r.helm("upgrade", chart, "--set", "replicas=4,image.tag=next")
+	if got := r.data("secrets/k-peers", "secret"); got != edited {
+		t.Errorf("an upgrade has replaced the edited secret with %q", got)
+	}
+	r.awaitCount("pods", 4)
+
+	r.refusesUpgrade("replicas=2", "needs all of its 3 members")
+	r.refusesUpgrade("replicas=5,peers.members=5", "an upgrade cannot change peers.members")
+	r.refusesUpgrade("korvet.redis.uri=redis://mine", "this release is a replicated cluster")
+	if got := r.data("configmaps/k", "korvet.yml"); got != settings {
+		t.Errorf("the settings have changed from\n%s\nto\n%s", settings, got)
+	}
+	r.helm("uninstall")
+	r.awaitCount("persistentvolumeclaims", 4)
+}

@@ -26,7 +26,7 @@ func TestGuidesWorkInReadingOrder(t *testing.T) {
 		if strings.HasSuffix(page, "/migrating.md") { // test/ecosystem runs it against Apache Kafka
 			continue
 		}
-		if strings.HasSuffix(page, "/replicated.md") { // it needs three machines
+		if strings.HasSuffix(page, "/replicated.md") { // TestReplicatedGuide runs it on three machines
 			continue
 		}
 		if strings.HasSuffix(page, "/security.md") {

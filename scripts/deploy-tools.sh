@@ -14,7 +14,7 @@ if ! command -v helm >/dev/null && command -v micromamba >/dev/null; then
 fi
 if [[ ${1:-} == kubernetes ]] && ! command -v kube-apiserver >/dev/null && command -v micromamba >/dev/null; then
   micromamba create -q -y -p "$tools/kubernetes" -c conda-forge kubernetes-server etcd
-  ln -sf ../kubernetes/bin/{etcd,kube-apiserver,kube-controller-manager} bin
+  ln -sf ../kubernetes/bin/{etcd,kube-apiserver,kube-controller-manager,kube-scheduler} bin
 fi
 # The package is only unpacked, because installing it would start a server.
 if ! command -v promtool >/dev/null && { apt-get download -q promtool || apt-get download -q prometheus; } 2>/dev/null; then

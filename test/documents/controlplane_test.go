@@ -14,8 +14,8 @@ import (
 	"testing"
 )
 
-// controlPlane is an API server on loopback, with the controllers that make a StatefulSet's pods and claims. It has no
-// nodes, so nothing runs.
+// controlPlane is an API server on loopback, with the scheduler and the controllers that a StatefulSet needs. It has no
+// kubelet, so nothing runs.
 type controlPlane struct {
 	url, token, dir string
 	client          *http.Client
@@ -50,10 +50,11 @@ func startControlPlane(t *testing.T) *controlPlane {
 		"--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.96.0.0/16",
 		"--cert-dir="+file("certificates"), "--token-auth-file="+file("tokens"), "--authorization-mode=RBAC",
 		"--service-account-issuer="+k.url, "--service-account-key-file="+file("accounts.key"),
-		"--service-account-signing-key-file="+file("accounts.key"))
+		"--service-account-signing-key-file="+file("accounts.key"), "--disable-admission-plugins=TaintNodesByCondition")
 	awaitOK(t, k.url+"/readyz")
 	start("kube-controller-manager", "--kubeconfig="+file("kubeconfig"), "--secure-port=0", "--leader-elect=false",
-		"--controllers=statefulset,serviceaccount,disruption")
+		"--controllers=statefulset,serviceaccount,disruption,persistentvolume-binder")
+	start("kube-scheduler", "--kubeconfig="+file("kubeconfig"), "--secure-port=0", "--leader-elect=false")
 	return k
 }
 
@@ -65,9 +66,15 @@ func (k *controlPlane) variables() []string {
 // call sends JSON to the API, and decodes the response unless into is nil.
 func (k *controlPlane) call(t *testing.T, method, path, body string, into any) {
 	t.Helper()
+	if err := k.try(t, method, path, body, into); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (k *controlPlane) try(t *testing.T, method, path, body string, into any) error {
 	request, err := http.NewRequestWithContext(t.Context(), method, k.url+path, strings.NewReader(body))
 	if err != nil {
-		t.Fatal(err)
+		return err
 	}
 	request.Header.Set("Authorization", "Bearer "+k.token)
 	request.Header.Set("Content-Type", "application/json")
@@ -76,7 +83,7 @@ func (k *controlPlane) call(t *testing.T, method, path, body string, into any) {
 	}
 	response, err := k.client.Do(request)
 	if err != nil {
-		t.Fatal(err)
+		return err
 	}
 	defer response.Body.Close()
 	content, err := io.ReadAll(response.Body)
@@ -84,8 +91,25 @@ func (k *controlPlane) call(t *testing.T, method, path, body string, into any) {
 		err = json.Unmarshal(content, into)
 	}
 	if err != nil || response.StatusCode >= http.StatusMultipleChoices {
-		t.Fatalf("%s %s: %s, %v\n%s", method, path, response.Status, err, content)
+		return fmt.Errorf("%s %s: %s, %v\n%s", method, path, response.Status, err, content)
 	}
+	return nil
+}
+
+// addNode registers a node with room for many pods.
+func (k *controlPlane) addNode(t *testing.T, name string) {
+	t.Helper()
+	const node = `{"metadata": {"name": %[1]q, "labels": {"kubernetes.io/hostname": %[1]q}},
+	  "status": {"capacity": {"cpu": "64", "memory": "256Gi", "pods": "100"}}}`
+	k.call(t, http.MethodPost, "/api/v1/nodes", fmt.Sprintf(node, name), nil)
+}
+
+// addVolume registers a volume that any node can use.
+func (k *controlPlane) addVolume(t *testing.T, name, class string) {
+	t.Helper()
+	const volume = `{"metadata": {"name": %q}, "spec": {"storageClassName": %q, "capacity": {"storage": "10Gi"},
+	  "accessModes": ["ReadWriteOnce"], "hostPath": {"path": "/unused"}}}`
+	k.call(t, http.MethodPost, "/api/v1/persistentvolumes", fmt.Sprintf(volume, name, class), nil)
 }
 
 // release is the Helm release k in a namespace of its own, which admits only restricted pods.

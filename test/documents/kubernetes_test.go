@@ -2,6 +2,8 @@ package documents
 
 import (
 	"encoding/base64"
+	"encoding/json"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -27,6 +29,7 @@ func TestTheChartOnKubernetes(t *testing.T) {
 	k := startControlPlane(t)
 
 	t.Run("default values", func(t *testing.T) { checkReplicatedRelease(t, k.newRelease(t)) })
+	t.Run("placement", func(t *testing.T) { checkPlacement(t, k.newRelease(t)) })
 	t.Run("other values", func(t *testing.T) {
 		r := k.newRelease(t)
 		out := r.helm("install", chart, "--values", tempFile(t, "image: {tag: 20260131}"), "--set",
@@ -75,6 +78,43 @@ func checkUsesRedis(t *testing.T, r release, uri string) {
 	}
 	r.awaitCount("pods", 3)
 	r.awaitCount("persistentvolumeclaims", 0)
+}
+
+// checkPlacement requires a node for each member, and that only one is evicted at a time.
+func checkPlacement(t *testing.T, r release) {
+	k := r.plane
+	pods := []string{"k-0", "k-1", "k-2"}
+	for _, pod := range pods {
+		k.addVolume(t, pod, "placed")
+	}
+	k.addNode(t, "first")
+	k.addNode(t, "second")
+	r.helm("install", chart, "--set", "peers.volume.storageClass=placed")
+	await(t, func() error {
+		var waiting json.RawMessage
+		k.call(t, http.MethodGet, r.path("pods?fieldSelector=spec.nodeName%3D"), "", &waiting)
+		if !strings.Contains(string(waiting), "2 node(s) didn't match pod anti-affinity rules") {
+			return fmt.Errorf("no pod waits for a third node: %s", waiting)
+		}
+		return nil
+	})
+	k.addNode(t, "third")
+	for _, node := range []string{"first", "second", "third"} {
+		r.awaitCount("pods?fieldSelector=spec.nodeName%3D"+node, 1)
+	}
+
+	const ready = `{"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}`
+	for _, pod := range pods {
+		k.call(t, http.MethodPatch, r.path("pods/"+pod+"/status"), ready, nil)
+	}
+	evict := func(pod string) error {
+		const eviction = `{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": %q}}`
+		return k.try(t, http.MethodPost, r.path("pods/"+pod+"/eviction"), fmt.Sprintf(eviction, pod), nil)
+	}
+	await(t, func() error { return evict("k-0") })
+	if err := evict("k-1"); err == nil || !strings.Contains(err.Error(), "disruption budget") {
+		t.Errorf("a second eviction: %v", err)
+	}
 }
 
 func checkReplicatedRelease(t *testing.T, r release) {

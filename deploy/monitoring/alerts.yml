@@ -98,3 +98,46 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires soon or cannot be reloaded."
           description: Replace its files.
+  # Only the members of a replicated cluster have these metrics. Each reports its own view of all members.
+  - name: korvet-peers
+    rules:
+      - alert: KorvetNoPrimary
+        expr: max(korvet_peers_primary_up) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The replicated cluster has no usable primary."
+          description: Run korvet cluster info, which says why.
+      - alert: KorvetPossibleLoss
+        expr: max(korvet_peers_loss_epoch) > (max(max_over_time(korvet_peers_loss_epoch[1d] offset 15m)) or vector(0))
+        labels: {severity: critical}
+        annotations:
+          summary: "The primary of epoch {{ $value }} may lack acknowledged writes."
+          description: Produce or change again what is missing, then run korvet cluster acknowledge-losses.
+      - alert: KorvetNoFailureTolerated
+        expr: max(korvet_peers_tolerated_failures) == 0 and max(korvet_peers_primary_up) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The replicated cluster stops if one more machine fails."
+          description: Run korvet doctor, and restart no other machine.
+      - alert: KorvetMemberNotInSync
+        expr: count by (member) (korvet_peers_member_role) unless count by (member) (korvet_peers_member_role{role=~"primary|follower"})
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Member {{ $labels.member }} is down or does not catch up."
+          description: Run korvet doctor.
+      - alert: KorvetMemberMismatch
+        expr: max by (member) (korvet_peers_member_mismatch) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The settings or data of {{ $labels.member }} and another member conflict."
+          description: Run korvet doctor, which names the conflict.
+      - alert: KorvetFrequentElections
+        expr: max(korvet_peers_epoch) - max(korvet_peers_epoch offset 30m) > 7
+        labels: {severity: warning}
+        annotations:
+          summary: "There were {{ $value }} elections in 30 minutes."
+          description: The members log each reason. Check their network, disks and load.

@@ -42,6 +42,7 @@ type Broker struct {
 	probes      *directoryProbes   // nil unless a replicated cluster keeps its tables in a directory
 	objectStore *storeHealth
 	lossCheck   *lossCheck
+	lossLogged  sync.Once
 	parts       atomic.Pointer[parts] // nil until Redis was reached
 
 	cancel context.CancelFunc // stops the background goroutines
@@ -89,7 +90,7 @@ func (b *Broker) open(ctx context.Context) error {
 	if err := b.ports.open(); err != nil {
 		return err
 	}
-	b.metrics = newMetrics(b.opt, b.current)
+	b.metrics = newMetrics(b.process, b.current)
 	var err error
 	b.auth, err = newAuthentication(b.process)
 	if err != nil {
@@ -239,10 +240,15 @@ func (b *Broker) connectWithRetry(ctx context.Context) (*parts, error) {
 			return p, nil
 		}
 		p.closePartial()
-		if ctx.Err() != nil || !isTransient(err) {
+		awaitsRecovery := b.member != nil && errors.Is(err, errLost) // that needs the members' Redis servers
+		if ctx.Err() != nil || !(isTransient(err) || awaitsRecovery) {
 			return nil, err
 		}
-		b.reportWaiting(err)
+		if awaitsRecovery {
+			b.reportAwaitingRecovery(err)
+		} else {
+			b.reportWaiting(err)
+		}
 		if !wait.Sleep(ctx, pause) {
 			return nil, ctx.Err()
 		}
@@ -267,6 +273,14 @@ func (b *Broker) reportWaiting(err error) {
 	if first && b.member == nil { // a member logs the cause itself
 		b.log.Error(message, "error", err)
 	}
+}
+
+// reportAwaitingRecovery shows in /readyz that a member's cluster must be recovered, and logs that once.
+func (b *Broker) reportAwaitingRecovery(err error) {
+	b.state.set(reasonRedis, err.Error())
+	b.lossLogged.Do(func() {
+		b.log.Error("clients are served as soon as the cluster is recovered; keep the machines running", "error", err)
+	})
 }
 
 // current returns the parts, or nil until Redis was reached.

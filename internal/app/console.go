@@ -87,6 +87,7 @@ func (h *httpService) runConsole(ctx context.Context, p *parts) {
 		ACLs: p.acls,
 		Durability: durability.Source{
 			Namespace: h.cfg.Namespace, Stale: h.cfg.Broker.StaleAfter, Metadata: p.redis, Messages: p.messages,
+			Peers: h.peerSource(),
 		},
 		Storage:  inspect.Live{Namespace: h.cfg.Namespace, Messages: p.localStore, Tier: p.tier},
 		Registry: newRegistry(p, h.cfg.SchemaRegistry.Level()),

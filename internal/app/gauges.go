@@ -10,8 +10,13 @@ import (
 // gauges reads what a scrape reports about the parts. It reports nothing until Redis was reached.
 type gauges struct{ current func() *parts }
 
-func newMetrics(o Options, current func() *parts) *metrics.Metrics {
+func newMetrics(p *process, current func() *parts) *metrics.Metrics {
+	o := p.opt
 	g := gauges{current}
+	var peers func() metrics.Peers
+	if p.cfg.IsPeer() {
+		peers = p.peerGauges
+	}
 	return metrics.New(metrics.Options{
 		Version:    o.Version,
 		MaxTopics:  o.Config.Metrics.MaxTopics,
@@ -22,6 +27,7 @@ func newMetrics(o Options, current func() *parts) *metrics.Metrics {
 		Waiting:    g.waitingPartitions,
 		Cache:      g.cacheUsage,
 		RedisUp:    g.redisUp,
+		Peers:      peers,
 	})
 }
 

@@ -256,6 +256,7 @@ func (p *parts) run(ctx context.Context) {
 	p.running.Go(func() { p.guards.watch(ctx) })
 	p.running.Go(func() { p.followPlacement(ctx) })
 	p.running.Go(func() { p.losses.run(ctx, p.logs, p.localStore.Identity) })
+	p.running.Go(func() { p.recordLossyElections(ctx) })
 	p.running.Go(func() { p.watchClock(ctx) })
 	p.running.Go(func() { p.deletions.Run(ctx, cleanupInterval) })
 	p.running.Go(func() { p.runExpiry(ctx, cleanupInterval) })

@@ -21,6 +21,21 @@ func Peers(r config.Redis) (peers.Cluster, error) {
 	return peers.Cluster{Addresses: r.Peers.Addresses(), Secret: secret, Namespace: r.Namespace}, nil
 }
 
+// PeerStatus returns a function that asks the members for their status, or nil if the settings name no replicated
+// cluster.
+func PeerStatus(r config.Redis) func(context.Context) (peers.Status, error) {
+	if !r.Peers.Enabled() {
+		return nil
+	}
+	return func(ctx context.Context) (peers.Status, error) {
+		cluster, err := Peers(r)
+		if err != nil {
+			return peers.Status{}, err
+		}
+		return cluster.Status(ctx)
+	}
+}
+
 // peerOptions makes a client connect through korvet's peers, and wait for a majority of them.
 func peerOptions(o *redisconn.Options, r config.Redis) {
 	o.Address = r.Peers.List

@@ -32,7 +32,8 @@ func newCluster(e *env) *cobra.Command {
 		Use:   "info",
 		Short: "Show brokers, Redis shards and replicas, partition leaders and storage workers",
 		Long: `Show brokers, Redis shards and replicas, the failures that they survive, lost records, partition leaders and storage
-workers. It reads Redis with a broker's settings, changes nothing, and needs no running broker.
+workers. It reads Redis with a broker's settings, changes nothing, and needs no running broker. Of a replicated cluster
+it also shows the members and the latest election, or why there is no primary.
 Exit code 1: something could not be read; the rest is still shown.` + settingsHelp,
 		Example: `  korvet cluster info --config korvet.yml
   korvet cluster info --redis-uri redis://localhost:6379 --partitions`,
@@ -45,9 +46,13 @@ Exit code 1: something could not be read; the rest is still shown.` + settingsHe
 	flags.BoolVar(&f.partitions, "partitions", false, "list each partition's leader and shard")
 	flags.BoolVar(&f.json, "json", false, "print JSON, with all partitions")
 	flags.DurationVar(&f.timeout, "timeout", 10*time.Second, "time limit for reading, once connected")
-	cmd := &cobra.Command{Use: "cluster info|acknowledge-losses", Short: "Show the cluster, and acknowledge lost records", Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
-	cmd.AddCommand(info, newAcknowledgeLosses(e))
+	cmd := &cobra.Command{
+		Use:   "cluster info|elect|acknowledge-losses",
+		Short: "Show the cluster, elect a primary, and acknowledge lost records",
+		Args:  noArgs,
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(info, newElect(e), newAcknowledgeLosses(e))
 	return cmd
 }
 
@@ -71,6 +76,9 @@ func (f *clusterFlags) run(ctx context.Context, e *env) error {
 }
 
 func (f *clusterFlags) print(out io.Writer, info *clusterinfo.Info) error {
+	if p := info.Durability.Peers; p != nil && p.Problem != "" {
+		return printPeersOnly(out, p)
+	}
 	state := map[bool]string{true: "up", false: "down"}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	if info.ClusterID != "" {

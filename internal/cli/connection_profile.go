@@ -89,9 +89,12 @@ func (f *connectionFlags) announceAt(e *env, kind, address string) {
 
 // announceRedis is announce for a command that changes Redis directly.
 func (e *env) announceRedis(r config.Redis) {
-	if r.Sentinel.Master != "" {
+	switch {
+	case r.Peers.Enabled():
+		e.announce("cluster", r.Peers.List)
+	case r.Sentinel.Master != "":
 		e.announce("Redis", r.Sentinel.Master+" of the Sentinels "+r.Sentinel.Nodes)
-	} else {
+	default:
 		e.announce("Redis", cmp.Or(redact.URI(r.URI), r.Address()))
 	}
 }

@@ -75,8 +75,22 @@ run it on a primary that may be cut off from its replicas: a failover would lose
 	})
 }
 
-// printDurability writes the replicas as a table, and then what the installation survives and has lost.
+// printDurability writes the replicas or members as a table, and then what the installation survives and has lost.
 func printDurability(w io.Writer, r *durability.Report) {
+	if r.Peers != nil {
+		fmt.Fprintln(w)
+		printMembers(w, r.Peers)
+	} else {
+		printReplicas(w, r)
+		fmt.Fprintln(w)
+	}
+	fmt.Fprintln(w, r.Survives)
+	for _, loss := range r.Losses {
+		fmt.Fprintln(w, escape.Line(durability.Describe(loss)))
+	}
+}
+
+func printReplicas(w io.Writer, r *durability.Report) {
 	if r.Replicated() {
 		fmt.Fprintln(w, "\nREPLICA\tOF\tSTATE\tLAG\tLAST REPORT")
 	}
@@ -88,9 +102,5 @@ func printDurability(w io.Writer, r *durability.Report) {
 		for range p.Missing() {
 			fmt.Fprintf(w, "-\t%s\tmissing\t-\t-\n", p.Address)
 		}
-	}
-	fmt.Fprintf(w, "\n%s\n", r.Survives)
-	for _, loss := range r.Losses {
-		fmt.Fprintln(w, escape.Line(durability.Describe(loss)))
 	}
 }

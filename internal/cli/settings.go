@@ -24,7 +24,7 @@ const serviceFile = "/etc/korvet/korvet.yml"
 // namesInstallation matches the flags and variables that select a Redis or a store. The service's credentials and
 // namespace must not be applied to those.
 var namesInstallation = regexp.MustCompile(
-	`(?i)^(--)?korvet.((storage.local.)?redis.(uri|host|port|child=|sentinel.nodes|data.dir)|storage.remote.path)`)
+	`(?i)^(--)?korvet.((storage.local.)?redis.(uri|host|port|child=|sentinel.nodes|data.dir)|storage.remote.path)|^--korvet.peers=`)
 
 // redisFlags select the settings of a command that works on Redis or the store directly.
 type redisFlags struct {

@@ -94,6 +94,15 @@ func (c *Config) UsePeers(p Peers) {
 	c.Redis.Configured = true
 }
 
+// AdoptPeers is UsePeers for settings that were loaded without korvet.peers. It also shortens the default time after
+// which a broker counts as dead, as that setting would have.
+func (c *Config) AdoptPeers(p Peers) {
+	c.UsePeers(p)
+	if c.Broker.StaleAfter == Defaults().Broker.StaleAfter {
+		c.Broker.StaleAfter = peerStaleAfter
+	}
+}
+
 // derivePeers sets what follows from korvet.peers, and reports the settings that contradict it.
 func (c *Config) derivePeers(chosen map[string]entry, values *Values) (problems Problems) {
 	p := c.Redis.Peers

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
@@ -96,6 +97,12 @@ func findPeers(c *config.Config) (p config.Peers, found bool) {
 	}
 	p = config.Peers{List: recorded.Peers, SecretFile: recorded.SecretFile}
 	return p, p.Enabled()
+}
+
+// IsMember reports whether the settings' data directory is that of a member of the cluster that they name.
+func IsMember(c *config.Config) bool {
+	p, found := findPeers(c)
+	return found && slices.Equal(p.Addresses(), c.Redis.Peers.Addresses())
 }
 
 // forgetPeers removes the record of a cluster that the data directory never joined.

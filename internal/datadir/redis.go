@@ -120,7 +120,7 @@ func Dir(c *config.Config) (string, error) {
 // is named. A member's data directory leads to its cluster.
 func WithRunningChild(c config.Config) *config.Config {
 	if p, isMember := findPeers(&c); isMember && !c.Redis.Configured {
-		c.UsePeers(p)
+		c.AdoptPeers(p)
 	}
 	if c.Redis.Peers.Enabled() {
 		return &c

@@ -17,7 +17,10 @@ func (k keyspace) nodes() string    { return string(k) + ":broker:nodes" }
 func (k keyspace) boots() string    { return string(k) + ":broker:boots" }
 func (k keyspace) configs() string  { return string(k) + ":configs" }
 func (k keyspace) losses() string   { return string(k) + ":storage:losses" }
-func (k keyspace) tables() string   { return string(k) + ":storage:tables" }
+
+// lossEpoch holds the latest epoch for which a LossyElection was recorded.
+func (k keyspace) lossEpoch() string { return k.losses() + ":epoch" }
+func (k keyspace) tables() string    { return string(k) + ":storage:tables" }
 
 func (k keyspace) deleted(topic uuid.UUID) string {
 	return string(k) + ":topics:deleted:" + topic.String()

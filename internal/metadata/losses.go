@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+	"time"
 
 	"github.com/redis/rueidis"
 
@@ -19,6 +21,8 @@ const (
 	LostRecords = "records"
 	// RedisRewound is a Redis server that lacked writes which its predecessor had confirmed.
 	RedisRewound = "rewind"
+	// LossyElection is an election in a replicated cluster whose winner may have lacked acknowledged writes.
+	LossyElection = "election"
 )
 
 // Loss is a loss of acknowledged data. It stays in korvet:storage:losses until an operator acknowledges it.
@@ -39,6 +43,9 @@ type Loss struct {
 	Redis string `json:"redis,omitempty"`
 	// Brokers did not outlive it, so nobody has restored or counted what their partitions lost.
 	Brokers []int32 `json:"brokers,omitempty"`
+
+	// This describes LossyElection.
+	Epoch int64 `json:"epoch,omitempty"`
 }
 
 // RecordLoss stores a loss, and replaces one with the same id. After ErrNotDurable it is stored too, but a failover
@@ -58,6 +65,26 @@ func (s *Store) RecordLoss(ctx context.Context, loss Loss) error {
 	if !written { // a loss matters most while replicas are missing
 		err = errors.Join(err, write())
 	}
+	if err != nil {
+		return fmt.Errorf("record loss: %w", err)
+	}
+	return nil
+}
+
+// RecordLossyElection stores the possible loss of an epoch, unless that of this or a later one was ever stored.
+func (s *Store) RecordLossyElection(ctx context.Context, epoch int64) error {
+	number := strconv.FormatInt(epoch, 10)
+	loss := Loss{ID: "election:" + number, Kind: LossyElection, TimeMs: time.Now().UnixMilli(), Epoch: epoch}
+	entry, err := json.Marshal(loss)
+	if err != nil {
+		return fmt.Errorf("encode loss: %w", err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.conn.timeout)
+	defer cancel()
+	keys := []string{s.conn.keys.losses(), s.conn.keys.lossEpoch()} // a replicated cluster has no slots
+	err = redisconn.Durably(ctx, s.conn.redis, keys[0], func() error {
+		return s.conn.scripts.lossElection.Exec(ctx, s.conn.redis, keys, []string{loss.ID, string(entry), number}).Error()
+	})
 	if err != nil {
 		return fmt.Errorf("record loss: %w", err)
 	}

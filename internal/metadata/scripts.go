@@ -63,10 +63,13 @@ var tableForgetLua string
 //go:embed scripts/loss_add.lua
 var lossAddLua string
 
+//go:embed scripts/loss_election.lua
+var lossElectionLua string
+
 // scripts holds the Lua scripts. They run by SHA, and are sent in full if Redis does not know them. Each uses a single
 // key, so it works in a Redis Cluster.
 type scripts struct {
-	layout, configAlter, lossAdd                                     *rueidis.Lua
+	layout, configAlter, lossAdd, lossElection                       *rueidis.Lua
 	topicPrepare, topicCreate, topicAlter, topicRestore, topicRemove *rueidis.Lua
 	deletionList, deletionRecord, deletionSchedule, deletionExpired  *rueidis.Lua
 	nodeRead, nodeBoot, nodeHeartbeat, nodeList, nodeLeave           *rueidis.Lua
@@ -84,6 +87,7 @@ func newScripts() scripts {
 		deletionList:   rueidis.NewLuaScript(deletionListLua),
 		deletionRecord: rueidis.NewLuaScript(deletionRecordLua),
 		lossAdd:        rueidis.NewLuaScript(lossAddLua),
+		lossElection:   rueidis.NewLuaScript(lossElectionLua),
 		configAlter:    rueidis.NewLuaScript(configAlterLua),
 		nodeRead:       rueidis.NewLuaScript(nodeReadLua),
 		nodeHeartbeat:  rueidis.NewLuaScript(nodeHeartbeatLua),

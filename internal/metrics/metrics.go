@@ -31,6 +31,8 @@ type Options struct {
 	RedisUp func() bool
 	// Waiting counts the partitions that Redis has lost and that are waiting for the remote tier. It may be nil.
 	Waiting func() int
+	// Peers describes the replicated cluster of which this process is a member. If nil, its metrics are omitted.
+	Peers func() Peers
 }
 
 // Metrics records the broker's measurements. All methods are safe for concurrent use and do not block.
@@ -126,6 +128,9 @@ func New(o Options) *Metrics {
 	}
 	if o.Groups != nil {
 		m.addGroups(o)
+	}
+	if o.Peers != nil {
+		m.addPeers(o.Peers)
 	}
 	return m
 }

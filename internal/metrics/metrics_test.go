@@ -33,6 +33,7 @@ func full() Options {
 		Partitions: func() []Partition { return nil },
 		Groups:     func() []Group { return nil },
 		RedisUp:    func() bool { return true },
+		Peers:      func() Peers { return Peers{} },
 	}
 }
 

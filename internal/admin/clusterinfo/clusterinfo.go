@@ -84,9 +84,21 @@ type Worker struct {
 	Failure string `json:"failure,omitempty"`
 }
 
+func newInfo() *Info {
+	return &Info{Brokers: []Broker{}, Shards: []Shard{}, Topics: []Topic{}, Workers: []Worker{}, Problems: []string{}}
+}
+
+// WithoutPrimary describes a replicated cluster whose Redis cannot be read.
+func WithoutPrimary(p *durability.Peers) *Info {
+	info := newInfo()
+	info.Durability = p.Report()
+	info.Problems = []string{"brokers, topics and losses cannot be read without a primary"}
+	return info
+}
+
 // Read describes the installation. Its parts are read concurrently, so that an unreachable shard hides only what it holds.
 func (s Source) Read(ctx context.Context) *Info {
-	info := &Info{Brokers: []Broker{}, Shards: []Shard{}, Topics: []Topic{}, Workers: []Worker{}, Problems: []string{}}
+	info := newInfo()
 	var marker metadata.Marker
 	var brokers metadata.Brokers
 	var topics map[string]*metadata.Topic
@@ -147,7 +159,8 @@ func (s Source) place(info *Info, brokers metadata.Brokers, topics map[string]*m
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
 		topic := Topic{Name: name, Partitions: []Partition{}}
 		for i := range topics[name].Partitions {
-			p := Partition{Partition: i, Leader: -1, Shard: s.Messages.ShardOf(redisstream.StreamKey(s.Namespace, name, i))}
+			shard := s.Messages.ShardOf(redisstream.StreamKey(s.Namespace, name, i))
+			p := Partition{Partition: i, Leader: -1, Shard: info.Durability.Server(shard)}
 			if id, ok := metadata.Leader(brokers.Live, topics[name].ID, i); ok {
 				p.Leader = id
 			}
@@ -165,6 +178,8 @@ func (s Source) place(info *Info, brokers metadata.Brokers, topics map[string]*m
 	}
 	slices.SortFunc(info.Brokers, func(a, b Broker) int { return cmp.Compare(a.ID, b.ID) })
 	for i := range info.Shards {
-		info.Shards[i].Partitions = held[info.Shards[i].Address]
+		shard := &info.Shards[i]
+		shard.Address = info.Durability.Server(shard.Address)
+		shard.Partitions = held[shard.Address]
 	}
 }

@@ -30,7 +30,7 @@ func CheckRedis(ctx context.Context, c *config.Config) ([]RedisReport, error) {
 	}
 	if same {
 		return checkPrimaries(ctx, c.Redis, "metadata and messages",
-			redischeck.Use{Namespace: c.Namespace, Messages: true})
+			redischeck.Use{Namespace: c.Namespace, Messages: true, Peers: c.Redis.Peers.Enabled()})
 	}
 	metadata, err := checkPrimaries(ctx, c.Redis, "metadata",
 		redischeck.Use{Namespace: c.Namespace})

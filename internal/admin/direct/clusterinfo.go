@@ -13,8 +13,17 @@ import (
 )
 
 // ClusterInfo connects to Redis with a broker's settings and describes the installation. What takes longer than timeout
-// to read is left out.
+// to read is left out. Of a replicated cluster without a primary, only the members are described.
 func ClusterInfo(ctx context.Context, c *config.Config, timeout time.Duration) (*clusterinfo.Info, error) {
+	if c.Redis.Peers.Enabled() {
+		cluster, err := Peers(ctx, c, timeout)
+		if err != nil {
+			return nil, err
+		}
+		if cluster.Problem != "" {
+			return clusterinfo.WithoutPrimary(cluster), nil
+		}
+	}
 	options, err := backend.StreamOptions(c.Messages, c.Storage)
 	if err != nil {
 		return nil, err

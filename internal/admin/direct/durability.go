@@ -2,6 +2,7 @@ package direct
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 
@@ -20,7 +21,7 @@ func OpenDurability(c *config.Config) (s durability.Source, closeClients func(),
 	if err != nil {
 		return s, nil, err
 	}
-	s = durability.Source{Namespace: c.Namespace, Stale: c.Broker.StaleAfter}
+	s = durability.Source{Namespace: c.Namespace, Stale: c.Broker.StaleAfter, Peers: backend.PeerStatus(c.Redis)}
 	s.Metadata, err = backend.Client(c.Redis)
 	if err != nil {
 		return s, nil, err
@@ -48,6 +49,10 @@ func AcknowledgeLosses(ctx context.Context, c *config.Config) ([]metadata.Loss, 
 
 // RecountReplicas makes korvet expect the replicas that respond now. It returns their number for each primary.
 func RecountReplicas(ctx context.Context, c *config.Config) (map[string]int, error) {
+	if c.Redis.Peers.Enabled() {
+		return nil, errors.New("the replicas of a replicated cluster are the machines in korvet.peers, and are not " +
+			"counted: see 'Changing the machines' in docs/guides/replicated.md")
+	}
 	if c.Redis.Replicas != redisconn.CountReplicas && c.Messages.Replicas != redisconn.CountReplicas {
 		return nil, fmt.Errorf("korvet.redis.replicas is set to %d, and wins over the count: change or remove that setting",
 			c.Redis.Replicas)

@@ -41,7 +41,8 @@ type RecoverOptions struct {
 // Recover reads the tables and the backup and compares them with Redis. Unless it is a dry run, it then restores what
 // Redis lost. With recovery.ErrRefused it still returns the complete plan.
 func Recover(ctx context.Context, c *config.Config, o RecoverOptions) (*recovery.Plan, error) {
-	if c.Storage.Remote.Path != "" && c.Redis.URI == "" { // a broker that refuses to start stops its child Redis
+	mayUseChild := c.Redis.URI == "" && !c.Redis.Peers.Enabled()
+	if c.Storage.Remote.Path != "" && mayUseChild { // a broker that refuses to start stops its child Redis
 		c = new(*c) // ChooseRedis changes the settings
 		quiet := slog.New(slog.DiscardHandler)
 		child, err := datadir.ChooseRedis(ctx, c, datadir.Options{Log: quiet, ChildLog: quiet, Out: o.Out})

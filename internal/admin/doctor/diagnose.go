@@ -19,6 +19,9 @@ type diagnosis struct {
 func Diagnose(ctx context.Context, c *config.Config, timeout time.Duration, asClient bool) []Finding {
 	d := diagnosis{new(*c), timeout}
 	d.Redis.Timeout, d.Messages.Timeout = timeout, timeout
+	if d.Redis.Peers.Enabled() {
+		return d.replicated(ctx)
+	}
 	if !d.Redis.Configured && d.Redis.URI == "" && (asClient || !backend.RedisResponds(ctx, d.Redis.Address())) {
 		check := Check{Area: "redis"}
 		report := check.Fail
@@ -28,6 +31,11 @@ func Diagnose(ctx context.Context, c *config.Config, timeout time.Duration, asCl
 		return append(d.store(ctx), report("the settings name no Redis, and no broker of this user runs its own",
 			"give the broker's settings with --config or --redis-uri, or start 'korvet server'"))
 	}
+	return d.withRedis(ctx)
+}
+
+// withRedis runs all checks.
+func (d diagnosis) withRedis(ctx context.Context) []Finding {
 	return Run(ctx, d.redis, d.durability, d.memory, d.disk, d.overflow, d.store, d.missingStore, d.tables,
 		d.recovery, d.damagedEnds, d.columns, d.brokers)
 }

@@ -10,10 +10,19 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
 
+// childDir returns the data directory, if the Redis of the settings has one on this machine.
+func (d diagnosis) childDir() (dir string, found bool) {
+	dir, err := datadir.Dir(d.Config)
+	if d.Redis.Peers.Enabled() {
+		return dir, datadir.IsMember(d.Config)
+	}
+	return dir, d.Redis.Child && err == nil
+}
+
 // disk checks the free space of a child Redis.
 func (d diagnosis) disk(context.Context) []Finding {
-	dir, err := datadir.Dir(d.Config)
-	if !d.Redis.Child || err != nil {
+	dir, found := d.childDir()
+	if !found {
 		return nil
 	}
 	check := Check{Area: "disk", Subject: dir}
@@ -31,14 +40,19 @@ func (d diagnosis) disk(context.Context) []Finding {
 
 // damagedEnds reports the writes that a child Redis has lost, until the operator deletes the copies of the damage.
 func (d diagnosis) damagedEnds(context.Context) (findings []Finding) {
-	dir, err := datadir.Dir(d.Config)
-	if !d.Redis.Child || err != nil {
+	dir, found := d.childDir()
+	if !found {
 		return nil
+	}
+	effect := "the last writes before that start are lost"
+	fix := "produce the lost records again if you can, then delete this file"
+	if d.Redis.Peers.Enabled() {
+		effect = "this member needed the primary's data; nothing is lost unless a loss is reported too"
+		fix = "check the disk unless the machine lost power, then delete this file"
 	}
 	for _, path := range redisproc.DamagedEnds(dir) {
 		findings = append(findings, Check{Area: "disk", Subject: path}.Warn(
-			"this damaged end was cut off the append-only file, so the last writes before that start are lost",
-			"produce the lost records again if you can, then delete this file"))
+			"this damaged end was cut off the append-only file, so "+effect, fix))
 	}
 	return findings
 }

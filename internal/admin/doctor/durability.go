@@ -13,16 +13,18 @@ import (
 // maxLosses bounds the losses that get a finding each.
 const maxLosses = 10
 
-// Durability reports the replicas, the failures that they cover, and the losses that no operator has acknowledged.
+// Durability reports the replicas or members, the failures that they cover, and the losses that no operator has
+// acknowledged.
 func Durability(r *durability.Report) (findings []Finding) {
-	for _, p := range r.Primaries {
-		for _, replica := range p.Replicas {
-			findings = append(findings, replicaFinding(p, replica))
-		}
+	fix := "bring the replicas back; if they were removed on purpose, run 'korvet redis recount-replicas'; " +
+		"see docs/guides/durability.md"
+	if r.Peers != nil {
+		findings = Members(r.Peers)
+		fix = membersFix
+	} else {
+		findings = replicaFindings(r.Primaries)
 	}
 	c := Check{Area: "durability"}
-	const fix = "bring the replicas back; if they were removed on purpose, run 'korvet redis recount-replicas'; " +
-		"see docs/guides/durability.md"
 	switch {
 	case r.Refusing():
 		findings = append(findings, c.Fail(r.Survives, fix))
@@ -32,6 +34,15 @@ func Durability(r *durability.Report) (findings []Finding) {
 		findings = append(findings, c.Pass(r.Survives))
 	}
 	return append(findings, c.losses(r.Losses)...)
+}
+
+func replicaFindings(primaries []durability.Primary) (findings []Finding) {
+	for _, p := range primaries {
+		for _, replica := range p.Replicas {
+			findings = append(findings, replicaFinding(p, replica))
+		}
+	}
+	return findings
 }
 
 func replicaFinding(p durability.Primary, r durability.Replica) Finding {

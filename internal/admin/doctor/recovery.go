@@ -43,11 +43,11 @@ func (d diagnosis) recovery(ctx context.Context) []Finding {
 		}
 		return nil
 	}
-	findings := slices.Concat(strandedTables(ctx, s), d.rewound(ctx, s, found))
+	findings := slices.Concat(d.strandedTables(ctx, s), d.rewound(ctx, s, found))
 	return append(findings, d.backupState(ctx, s, found))
 }
 
-func strandedTables(ctx context.Context, s *direct.Storage) (findings []Finding) {
+func (d diagnosis) strandedTables(ctx context.Context, s *direct.Storage) (findings []Finding) {
 	stranded, err := recovery.FindStranded(ctx, s.RecoverySource(), s.Metadata(""))
 	if err != nil {
 		check := Check{Area: "recovery"}
@@ -56,6 +56,9 @@ func strandedTables(ctx context.Context, s *direct.Storage) (findings []Finding)
 	for _, t := range stranded {
 		message := "Redis has lost this topic, whose records are in " + t.Location
 		fix := "stop the brokers and run 'korvet recover', or remove that folder to give the records up"
+		if d.Redis.Peers.Enabled() { // its Redis stops with its brokers
+			fix = "follow 'In a replicated cluster' in docs/guides/recovering.md, or remove that folder to give the records up"
+		}
 		if t.Conflict != recovery.NoConflict {
 			fix = "follow 'A log that restarted at offset 0' in docs/guides/recovering.md"
 		}

@@ -1,5 +1,6 @@
 // Package durability describes how safe an installation's acknowledged writes are: the replicas of each Redis primary,
-// the failures that they cover, and the losses that no operator has acknowledged.
+// or the members of a replicated cluster, the failures that they cover, and the losses that no operator has
+// acknowledged.
 package durability
 
 import (
@@ -24,6 +25,7 @@ type Source struct {
 	Stale     time.Duration // korvet.broker.stale-after
 	Metadata  rueidis.Client
 	Messages  rueidis.Client // nil if that is the Redis for metadata
+	Peers     PeerSource     // nil unless it is a replicated cluster
 }
 
 // Report is the durability of an installation. Its lists are never nil.
@@ -31,6 +33,18 @@ type Report struct {
 	Survives  string          `json:"survives" doc:"One sentence that says which failures the installation survives."`
 	Primaries []Primary       `json:"primaries"`
 	Losses    []metadata.Loss `json:"losses" doc:"Those that no operator has acknowledged, oldest first."`
+	Peers     *Peers          `json:"peers,omitempty" doc:"Only in a replicated cluster."`
+}
+
+func newReport() *Report { return &Report{Primaries: []Primary{}, Losses: []metadata.Loss{}} }
+
+// Server returns the address to show for a Redis. Clients know the primary of a replicated cluster only by the list of
+// all members.
+func (r *Report) Server(address string) string {
+	if r.Peers == nil {
+		return address
+	}
+	return cmp.Or(r.Peers.Primary, address)
 }
 
 // Primary is a Redis primary with its replicas.
@@ -64,6 +78,28 @@ type Replica struct {
 
 // Read describes the installation. After an error the report has what could be read.
 func (s Source) Read(ctx context.Context) (*Report, error) {
+	if s.Peers == nil {
+		return s.readRedis(ctx)
+	}
+	cluster, err := s.Peers.Read(ctx)
+	if err != nil {
+		r := newReport()
+		r.Survives = "Which failures this cluster survives is not known, because no member responds."
+		return r, err
+	}
+	if cluster.Problem != "" {
+		return cluster.Report(), nil
+	}
+	r, err := s.readRedis(ctx)
+	r.Peers = cluster
+	r.Survives = cluster.Survives()
+	for i := range r.Primaries {
+		r.Primaries[i].Address = cluster.Primary
+	}
+	return r, err
+}
+
+func (s Source) readRedis(ctx context.Context) (*Report, error) {
 	nodes := s.Metadata.Nodes()
 	if s.Messages != nil {
 		maps.Copy(nodes, s.Messages.Nodes())
@@ -78,7 +114,8 @@ func (s Source) Read(ctx context.Context) (*Report, error) {
 	brokers, brokerErr := metadata.ReadBrokers(ctx, s.Metadata, s.Namespace, s.Stale)
 	reading.Wait()
 
-	r := &Report{Primaries: []Primary{}, Losses: append([]metadata.Loss{}, losses...)}
+	r := newReport()
+	r.Losses = append(r.Losses, losses...)
 	for i, p := range primaries {
 		if failures[i] == nil {
 			r.Primaries = append(r.Primaries, p)

@@ -44,11 +44,17 @@ func (r *Report) weakest() Primary {
 
 // Refusing reports that a primary refuses writes for lack of replicas.
 func (r *Report) Refusing() bool {
+	if r.Peers != nil {
+		return r.Peers.Refusing()
+	}
 	return slices.ContainsFunc(r.Primaries, func(p Primary) bool { return p.spare() < 0 })
 }
 
 // AtRisk reports that the installation is less safe than its replicas could make it.
 func (r *Report) AtRisk() bool {
+	if r.Peers != nil {
+		return r.Peers.AtRisk()
+	}
 	return slices.ContainsFunc(r.Primaries, func(p Primary) bool {
 		lacksReplicas := p.waits() && p.InSync() < p.Expected
 		return p.unprotected() || lacksReplicas

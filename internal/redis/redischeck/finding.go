@@ -35,6 +35,7 @@ type Finding struct {
 type Use struct {
 	Namespace string // prefix of korvet's keys
 	Messages  bool   // whether it holds the streams
+	Peers     bool   // whether it is the primary of a replicated cluster
 }
 
 // check evaluates one aspect of a Redis. It returns no finding if it has nothing to report.
@@ -49,6 +50,11 @@ func startupChecks() []check {
 func Judge(f Facts, u Use) []Finding {
 	all := run(f, u, append(startupChecks(), trimsUntested, configAccess, disk, memory, fragmentation, nodes, role,
 		coverage, replicas, latency, clients, forks, users, workerCommands, workerHealth))
+	if u.Peers {
+		for i := range all {
+			all[i] = forPeers(all[i])
+		}
+	}
 	rank := map[Level]int{Error: 0, Warning: 1, OK: 2}
 	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(rank[a.Level], rank[b.Level]) })
 	return all

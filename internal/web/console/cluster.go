@@ -92,6 +92,9 @@ func getCluster(q *request) (*overview, error) {
 	o.addBrokers(q)
 	o.Largest = largestTopics(q.Full(), q.access)
 	running.Wait()
+	for i := range o.Redis {
+		o.Redis[i].Address = o.Durability.Server(o.Redis[i].Address)
+	}
 	o.Warning = q.warning(cmp.Or(workersErr, durabilityErr))
 	return o, nil
 }

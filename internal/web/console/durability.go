@@ -3,8 +3,10 @@ package console
 import (
 	"context"
 	"math"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/admin/durability"
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
@@ -27,6 +29,7 @@ type lossNotice struct {
 	Lines   []string
 	More    int
 	Records int64
+	Certain bool  // not all losses are only possible ones
 	UntilMs int64 // of the newest
 }
 
@@ -40,6 +43,7 @@ func (o *overview) LossNotice() *lossNotice {
 	for _, loss := range losses[:min(len(losses), shownLosses)] {
 		n.Lines = append(n.Lines, durability.Describe(loss))
 	}
+	n.Certain = slices.ContainsFunc(losses, func(l metadata.Loss) bool { return l.Kind != metadata.LossyElection })
 	n.More = len(losses) - len(n.Lines)
 	return n
 }

@@ -115,6 +115,28 @@ components:
         old: {description: The line's number in the compared version., type: integer}
         text: {type: string}
       type: object
+    DurabilityMember:
+      properties:
+        address: {type: string}
+        complete: {description: It has every write that it has confirmed. False from a crash until it has caught up., type: boolean}
+        id: {type: integer}
+        lag_bytes: {description: What it has not reported to the primary yet. Null if that is not known., format: int64, nullable: true, type: integer}
+        max_bytes: {description: 'The maxmemory of its Redis. 0 without one, or if it is not known.', format: int64, type: integer}
+        mismatch: {description: 'The problem is a conflict of settings or data, which only an operator can resolve.', type: boolean}
+        problem: {type: string}
+        role: {description: 'primary, follower, catching-up, waiting or unreachable.', type: string}
+        version: {type: string}
+      type: object
+    DurabilityPeers:
+      properties:
+        epoch: {description: Rises with each election., format: int64, type: integer}
+        loss_epoch: {description: 'The latest epoch whose primary may have lacked acknowledged writes, or 0.', format: int64, type: integer}
+        members: {items: {$ref: '#/components/schemas/DurabilityMember'}, type: array}
+        primary: {description: Its address. Empty while none can be used., type: string}
+        problem: {description: Why no primary can be used., type: string}
+        reason: {description: Why the latest election was called., type: string}
+        tolerated_failures: {description: How many more machines may fail while writes go on., type: integer}
+      type: object
     DurabilityPrimary:
       properties:
         address: {type: string}
@@ -132,6 +154,7 @@ components:
     DurabilityReport:
       properties:
         losses: {description: 'Those that no operator has acknowledged, oldest first.', items: {$ref: '#/components/schemas/MetadataLoss'}, type: array}
+        peers: {allOf: [{$ref: '#/components/schemas/DurabilityPeers'}], description: Only in a replicated cluster.}
         primaries: {items: {$ref: '#/components/schemas/DurabilityPrimary'}, type: array}
         survives: {description: One sentence that says which failures the installation survives., type: string}
       type: object
@@ -307,6 +330,7 @@ components:
     MetadataLoss:
       properties:
         brokers: {items: {type: integer}, type: array}
+        epoch: {format: int64, type: integer}
         from: {format: int64, type: integer}
         id: {type: string}
         kind: {type: string}

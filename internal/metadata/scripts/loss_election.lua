@@ -1,0 +1,10 @@
+-- Records the possible loss of an election once, so that it does not return after it was acknowledged. It also works on
+-- a full Redis. KEYS: korvet:storage:losses, korvet:storage:losses:epoch
+-- ARGV: 1 id  2 JSON of the loss  3 epoch
+-- Returns {'OK'}.
+if tonumber(redis.call('GET', KEYS[2]) or 0) < tonumber(ARGV[3]) then
+  redis.call('DEL', KEYS[2]) -- after this write a full Redis accepts the next ones
+  redis.call('SET', KEYS[2], ARGV[3])
+  redis.call('HSET', KEYS[1], ARGV[1], ARGV[2])
+end
+return {'OK'}

@@ -1,0 +1,26 @@
+package redischeck
+
+import "strings"
+
+// forPeers adapts a finding to the primary of a replicated cluster. korvet runs that server, which has no redis.conf,
+// listens only on its own machine, and has the other members as its replicas.
+func forPeers(f Finding) Finding {
+	switch {
+	case f.Check == "users":
+		return Finding{Check: f.Check, Level: OK, Seen: "only holders of the peer secret and users of the machines reach it"}
+	case f.Check == "persistence" && f.Level == OK:
+		f.Seen = strings.Replace(f.Seen, "a crash or power cut loses", "a power cut of all machines loses", 1)
+	case f.Check == "replicas" && f.Level != OK:
+		f.Cure = "bring the members back; 'korvet cluster info' lists them"
+	case f.Check == "maxmemory" && len(f.Settings) > 0:
+		f.Cure = "set korvet.redis.child-maxmemory on all machines to at most half of their memory"
+	case f.Check == "maxclients":
+		f.Cure = "close the connections that native readers do not need"
+	case f.Level == OK && len(f.Settings) > 0: // a suggestion that cannot be followed
+		f.Why = ""
+	case len(f.Settings) > 0:
+		f.Cure = "restart korvet on the primary's machine, which starts Redis afresh with korvet's settings"
+	}
+	f.Settings = nil
+	return f
+}

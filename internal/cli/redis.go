@@ -16,12 +16,12 @@ import (
 
 func newRedis(e *env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "redis check|recount-replicas",
-		Short: "Check the Redis that stores the records, and count its replicas",
+		Use:   "redis check|proxy|recount-replicas",
+		Short: "Check the Redis that stores the records, reach it, and count its replicas",
 		Args:  noArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newRedisCheck(e), newRecountReplicas(e))
+	cmd.AddCommand(newRedisCheck(e), newRedisProxy(e), newRecountReplicas(e))
 	return cmd
 }
 

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/korvet-io/korvet/internal/backup"
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/extcatalog"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
@@ -173,7 +175,9 @@ func (f *externalCatalog) serves(t *testing.T, engine string, s engineSettings) 
 		if _, err := f.table(location, &skew).State(t.Context()); err == nil || !strings.Contains(err.Error(), chain.ErrNoTable.Error()) {
 			return fmt.Errorf("the catalog has the table: %v", err)
 		}
-		if left, err := f.objects().Folders(t.Context(), f.path+"/korvet/"); err != nil || len(left) > 0 {
+		left, err := f.objects().Folders(t.Context(), f.path+"/korvet/")
+		left = slices.DeleteFunc(left, func(name string) bool { return name == backup.Folder }) // it is no table's
+		if err != nil || len(left) > 0 {
 			return fmt.Errorf("%v are left, %v", left, err)
 		}
 		return nil

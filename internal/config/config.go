@@ -130,7 +130,7 @@ type Redis struct {
 	Configured bool
 	// DataDir is the data directory of a child Redis, if one is started.
 	DataDir string
-	// ChildMaxMemory is the maxmemory of a child Redis; 0: half of the available memory.
+	// ChildMaxMemory is the maxmemory of a child Redis; 0: a share of the available memory.
 	ChildMaxMemory Bytes
 	// ChildSocket is the Unix socket of the child Redis that this process has started. It is not a setting.
 	ChildSocket string

@@ -24,8 +24,8 @@ func memorySettings() []setting {
 		{name: memoryBudgetName, def: formatBytes(defaultMemoryBudget),
 			field: func(c *Config) any { return &c.Memory.Budget }, check: between(minMemoryBudget, 1<<40),
 			doc: "Total memory for requests, fetch responses, caches, copying and compaction, divided into " +
-				"[shares](../guides/memory.md#the-broker). The default is at most the cgroup's memory limit, or half " +
-				"of it if no Redis is configured. It also sets Go's soft memory limit, unless `GOMEMLIMIT` is set."},
+				"[shares](../guides/memory.md#the-broker). The default is at most the cgroup's memory limit, or a part " +
+				"of it beside a child Redis. It also sets Go's soft memory limit, unless `GOMEMLIMIT` is set."},
 	}
 }
 
@@ -44,12 +44,15 @@ var memoryShares = map[string]int64{
 	"korvet.storage.worker.compaction.memory-bytes":              1 << 40,
 }
 
-// fitMemory lowers the default budget to the process's memory limit. A child Redis would take half of that.
+// fitMemory lowers the default budget to the process's memory limit. A child Redis would take a part of that.
 func (c *Config) fitMemory(limit int64, chosen map[string]entry, values *Values) {
 	if _, explicit := chosen[memoryBudgetName]; explicit || limit <= 0 {
 		return
 	}
-	if !c.Redis.Configured || c.IsPeer() {
+	switch {
+	case c.IsPeer():
+		limit /= 3
+	case !c.Redis.Configured:
 		limit /= 2
 	}
 	if limit < defaultMemoryBudget {

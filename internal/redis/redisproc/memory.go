@@ -24,8 +24,12 @@ func (p *Process) limitMemory(ctx context.Context, c *child) error {
 	field := func(name string) int64 { return infoNumber(info, name) }
 	wanted := p.opt.MaxMemory
 	if wanted == 0 {
-		// The other half is for the broker, and for the fork that rewrites the AOF.
-		wanted = min(field("total_system_memory"), cgroup.MemoryLimit()) / 2
+		// The rest is for the broker, and for the fork that rewrites the AOF.
+		available := min(field("total_system_memory"), cgroup.MemoryLimit())
+		wanted = available / 2
+		if p.opt.Detached { // it may also fork for a replica, and buffer that replica's writes
+			wanted = available / 3
+		}
 		if wanted == 0 || field("maxmemory") > 0 {
 			return nil
 		}

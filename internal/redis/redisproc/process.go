@@ -30,8 +30,8 @@ type Options struct {
 	Port   int                                       // 0 means a free one; an adopted server keeps its own
 	Binary func(ctx context.Context) (string, error) // finds the server binary; not called if one is adopted
 	Log    *slog.Logger
-	// MaxMemory is the server's maxmemory in bytes; 0 means half of what the machine or cgroup has. It is raised if the
-	// server already holds more.
+	// MaxMemory is the server's maxmemory in bytes; 0 means half of what the machine or cgroup has, or a third if it
+	// is Detached. It is raised if the server already holds more.
 	MaxMemory int64
 	// Detached starts the server as a replica of nothing, so that it takes no writes until it is given a role.
 	Detached bool

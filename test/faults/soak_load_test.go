@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -128,7 +129,12 @@ func (s *soak) startBank() *soakBank {
 	cfg.Options = s.clientOptions
 	live, err := bank.StartReader(s.t.Context(), cfg)
 	s.must(err)
-	b := &soakBank{bank.Start(cfg), cfg, live}
+	log := &clientLog{}
+	s.keepLog("clients-bank", log.String)
+	now := func() string { return time.Now().Format("15:04:05.000 ") }
+	logged := cfg
+	logged.Options = append(slices.Clone(cfg.Options), kgo.WithLogger(kgo.BasicLogger(log, kgo.LogLevelInfo, now)))
+	b := &soakBank{bank.Start(logged), cfg, live}
 	s.t.Cleanup(b.Abort)
 	s.watches = append(s.watches, func() func() []string { return b.Watch(live) })
 	return b

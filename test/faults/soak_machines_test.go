@@ -45,14 +45,21 @@ func TestMainJobSurvivesOneBadMachine(t *testing.T) {
 // survive requires every workload to make progress while a machine's fault lasts, and again after it.
 func (s *soak) survive(machine int, inject func(machine int) (end func())) {
 	end := inject(machine)
+	s.requireProgressDuring(fmt.Sprint("the fault of machine ", machine))
+	s.heal(end)
+}
+
+// requireProgressDuring requires every workload to make progress, and returns how long that took.
+func (s *soak) requireProgressDuring(fault string) time.Duration {
 	began := time.Now()
 	last, late, err := pollProgress(s.startWatches())
 	s.must(err)
-	s.logf("progress everywhere after %v, last: %s", time.Since(began).Round(soakPoll), strings.Join(last, ", "))
+	took := time.Since(began).Round(soakPoll)
+	s.logf("progress during the fault after %v, last: %s", took, strings.Join(last, ", "))
 	if len(late) > 0 {
-		s.t.Errorf("stalled for %v with machine %d down: %s", stallLimit, machine, strings.Join(late, ", "))
+		s.t.Errorf("stalled for %v during %s: %s", stallLimit, fault, strings.Join(late, ", "))
 	}
-	s.heal(end)
+	return took
 }
 
 // machineFaults returns faults that strike a random machine. Only with Sentinel can one be cut off, because the bus of

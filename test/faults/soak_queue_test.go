@@ -25,6 +25,7 @@ func (s *soak) startQueues() {
 		}
 		q, err := queue.Start(s.t.Context(), queue.Config{
 			Brokers: s.Seeds(), Group: "queue-" + topic.name, Topic: topic.name, Partitions: soakPartitions, Seed: s.rnd.Uint64(),
+			Options: s.clientOptions,
 		})
 		s.must(err)
 		s.t.Cleanup(q.Abort)

@@ -3,7 +3,6 @@ package faults
 import (
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -42,19 +41,28 @@ type soak struct {
 	slowest       time.Duration            // recovery from a fault, by the clock
 }
 
-// KORVET_TEST_SOAK is how long faults are injected. It also selects the full load.
+// soakSettings returns for how long faults are injected, and at which pace. KORVET_TEST_SOAK sets the length, and
+// selects the full pace unless KORVET_TEST_SOAK_PACE is "light".
+func soakSettings(t *testing.T, defaultSeconds int) (time.Duration, pace) {
+	text := os.Getenv("KORVET_TEST_SOAK")
+	if text == "" {
+		return time.Duration(rounds(defaultSeconds)) * time.Second, lightPace
+	}
+	length, err := time.ParseDuration(text)
+	if err != nil {
+		t.Fatalf("KORVET_TEST_SOAK: %v", err)
+	}
+	if os.Getenv("KORVET_TEST_SOAK_PACE") == "light" {
+		return length, lightPace
+	}
+	return length, fullPace
+}
+
 func TestSoak(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
-	length, pace := time.Duration(rounds(45))*time.Second, lightPace
-	if text := os.Getenv("KORVET_TEST_SOAK"); text != "" {
-		parsed, err := time.ParseDuration(text)
-		if err != nil {
-			t.Fatalf("KORVET_TEST_SOAK: %v", err)
-		}
-		length, pace = parsed, fullPace
-	}
+	length, pace := soakSettings(t, 45)
 	for _, topology := range []harness.Topology{harness.Sentinel, harness.Cluster} {
 		t.Run(topology.String(), func(t *testing.T) {
 			t.Parallel()
@@ -164,6 +172,11 @@ func (s *soak) heal(ends ...func()) {
 	}
 	s.Deployment.AwaitHealthy()
 	s.logf("faults ended")
+	s.requireRecovery()
+}
+
+// requireRecovery requires progress, and waits until every broker is ready.
+func (s *soak) requireRecovery() {
 	ended := time.Now()
 	last, late := s.awaitProgress()
 	took := time.Since(ended).Round(soakPoll)
@@ -195,7 +208,9 @@ func (s *soak) startWatches() (watches []func() []string) {
 // silentBrokers lists the brokers that do not respond on /livez.
 func (s *soak) silentBrokers() (silent []string) {
 	for _, b := range s.Brokers {
-		resp, err := (&http.Client{Timeout: time.Second}).Head(b.URL("/livez"))
+		client := b.HTTPClient()
+		client.Timeout = time.Second
+		resp, err := client.Head(b.URL("/livez"))
 		if err != nil || resp.Body.Close() != nil {
 			silent = append(silent, "the broker at "+b.Addr)
 		}

@@ -10,6 +10,7 @@
 package harness
 
 import (
+	"cmp"
 	"crypto/tls"
 	"fmt"
 	"net"
@@ -50,6 +51,10 @@ type Options struct {
 	Binary string
 	// HTTPS is the client configuration for a broker whose Args enable korvet.http.tls.
 	HTTPS *tls.Config
+	// Host is the address of the listeners; default 127.0.0.1.
+	Host string
+	// Launcher is a command that replaces itself with its arguments, such as Network.Launcher.
+	Launcher []string
 }
 
 // Broker is a running korvet process or, with KORVET_TEST_BOOTSTRAP, an external broker. Its methods are not safe for
@@ -88,24 +93,25 @@ func Prepare(t testing.TB, o Options) *Broker {
 		binary = Binary(t)
 	}
 	kafkaPort, httpPort := redistest.FreePort(t), redistest.FreePort(t)
+	host := cmp.Or(o.Host, "127.0.0.1")
 	b := &Broker{
-		Addr:     loopback(kafkaPort),
-		HTTPAddr: loopback(httpPort),
+		Addr:     net.JoinHostPort(host, strconv.Itoa(kafkaPort)),
+		HTTPAddr: net.JoinHostPort(host, strconv.Itoa(httpPort)),
 		t:        t,
 		https:    o.HTTPS,
 	}
-	args := slices.Concat([]string{
-		"server",
-		"--korvet.broker.host=127.0.0.1",
+	command := slices.Concat(o.Launcher, []string{
+		binary, "server",
+		"--korvet.broker.host=" + host,
 		"--korvet.broker.port=" + strconv.Itoa(kafkaPort),
-		"--korvet.http.host=127.0.0.1",
+		"--korvet.http.host=" + host,
 		"--korvet.http.port=" + strconv.Itoa(httpPort),
 	}, b.prepareRedis(o), o.Args)
 	env := o.Env
 	if _, measuring := t.(*testing.B); !measuring {
 		env = append([]string{buffer.PoisonVariable + "=1"}, env...)
 	}
-	b.proc = newProcess(t, "korvet", binary, args, env)
+	b.proc = newProcess(t, "korvet", command[0], command[1:], env)
 	return b
 }
 

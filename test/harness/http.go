@@ -15,10 +15,13 @@ func (b *Broker) URL(path string) string {
 	return "http://" + b.HTTPAddr + path
 }
 
+// direct ignores the environment's HTTP proxy, which Go does by itself only for loopback addresses.
+var direct = &http.Transport{}
+
 // HTTPClient returns a client that trusts the broker's HTTP port.
 func (b *Broker) HTTPClient() *http.Client {
 	if b.https == nil {
-		return &http.Client{}
+		return &http.Client{Transport: direct}
 	}
 	return &http.Client{Transport: &http.Transport{TLSClientConfig: b.https, DisableKeepAlives: true}}
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -20,7 +21,7 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
-// Peers is a replicated cluster on loopback ports, with default settings. It ends with the test.
+// Peers is a replicated cluster on loopback ports or on a Network, with default settings. It ends with the test.
 type Peers struct {
 	Machines   []*Machine // by id
 	Addresses  []string
@@ -28,7 +29,8 @@ type Peers struct {
 	// Settings are the flags that name the cluster, for commands and further brokers.
 	Settings []string
 
-	t testing.TB
+	t       testing.TB
+	network *Network // nil on loopback
 }
 
 // Machine is a broker with its child Redis and its disk.
@@ -53,12 +55,22 @@ func StartPeers(t testing.TB, size int, args ...string) *Peers {
 // NewPeers chooses the addresses and the secret of a cluster. The caller fills Machines.
 func NewPeers(t testing.TB, size int) *Peers {
 	t.Helper()
-	p := &Peers{t: t, Machines: make([]*Machine, size), SecretFile: filepath.Join(t.TempDir(), "secret")}
+	return NewPeersOn(t, nil, size)
+}
+
+// NewPeersOn is NewPeers for the machines of a network.
+func NewPeersOn(t testing.TB, network *Network, size int) *Peers {
+	t.Helper()
+	p := &Peers{t: t, network: network, Machines: make([]*Machine, size), SecretFile: filepath.Join(t.TempDir(), "secret")}
 	if err := os.WriteFile(p.SecretFile, []byte(rand.Text()+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for range size {
-		p.Addresses = append(p.Addresses, loopback(redistest.FreePort(t)))
+	for id := range size {
+		host := "127.0.0.1"
+		if network != nil {
+			host = network.Host(id)
+		}
+		p.Addresses = append(p.Addresses, net.JoinHostPort(host, strconv.Itoa(redistest.FreePort(t))))
 	}
 	p.Settings = []string{"--korvet.peers=" + strings.Join(p.Addresses, ","), "--korvet.peer-secret-file=" + p.SecretFile}
 	return p
@@ -73,6 +85,11 @@ func (p *Peers) NewMachine(id int, dataDir string, args ...string) *Machine {
 	o := Options{DataDir: dataDir, Args: slices.Concat(own, p.Settings, args)}
 	if server := os.Getenv("KORVET_TEST_REDIS_SERVER"); server != "" {
 		o.Env = []string{"PATH=" + filepath.Dir(server)}
+	}
+	if p.network != nil {
+		o.Host = p.network.Host(id)
+		o.Launcher = p.network.Launcher(id)
+		o.Env = append(o.Env, "NO_PROXY=*")
 	}
 	m.Broker = Prepare(p.t, o)
 	return m

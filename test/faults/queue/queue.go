@@ -39,6 +39,7 @@ type Config struct {
 	Group, Topic string
 	Partitions   int
 	Seed         uint64
+	Options      []kgo.Opt // of the members
 }
 
 // Queue is a running share group. It is safe for concurrent use.
@@ -85,8 +86,10 @@ func Start(ctx context.Context, cfg Config) (_ *Queue, err error) {
 }
 
 func (q *Queue) newClient() (*kgo.Client, error) {
-	return kgo.NewClient(kgo.SeedBrokers(q.cfg.Brokers...), kgo.MetadataMinAge(pause),
-		kgo.RetryBackoffFn(func(int) time.Duration { return pause }))
+	options := []kgo.Opt{
+		kgo.SeedBrokers(q.cfg.Brokers...), kgo.MetadataMinAge(pause), kgo.RetryBackoffFn(func(int) time.Duration { return pause }),
+	}
+	return kgo.NewClient(append(options, q.cfg.Options...)...)
 }
 
 func (q *Queue) create(ctx context.Context) error {

@@ -16,7 +16,7 @@ const (
 	windowChunks = 256
 )
 
-// Proxy forwards connections from a free loopback port to one upstream address.
+// Proxy forwards connections from a free port to one upstream address.
 type Proxy struct {
 	listener net.Listener
 	upstream string
@@ -35,7 +35,12 @@ type chunk struct {
 
 // Start starts a proxy that holds everything sent to upstream, a host:port, for delay. Responses are not delayed.
 func Start(upstream string, delay time.Duration) (*Proxy, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	return StartOn("127.0.0.1", upstream, delay)
+}
+
+// StartOn is Start for another address of this machine.
+func StartOn(host, upstream string, delay time.Duration) (*Proxy, error) {
+	l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 	if err != nil {
 		return nil, fmt.Errorf("listen: %w", err)
 	}

@@ -1,0 +1,189 @@
+package harness
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"os/exec"
+	"runtime"
+	"strings"
+	"testing"
+)
+
+// The last bytes of the addresses in a Network. Machines count from 1.
+const (
+	testHostByte = 100
+	routerByte   = 254
+)
+
+// Network gives each machine a network namespace. A router, in a further namespace, connects them with each other and
+// with the test, and with nothing else. It ends with the test.
+type Network struct {
+	t      testing.TB
+	subnet int           // the third byte of its addresses
+	cuts   map[Route]int // how many cuts include a route
+}
+
+// Route is one direction of the link between two machines.
+type Route struct{ From, To int }
+
+// NewNetwork creates the namespaces of a number of machines. It skips the test where that is not possible.
+func NewNetwork(t testing.TB, machines int) *Network {
+	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skip("network namespaces need Linux")
+	}
+	if _, err := exec.LookPath("nsenter"); err != nil {
+		t.Skipf("cannot enter network namespaces: %v", err)
+	}
+	n := &Network{t: t, cuts: map[Route]int{}}
+	if err := n.startRouter(); err != nil {
+		t.Skipf("cannot make network namespaces, which needs root and iproute2: %v", err)
+	}
+	if err := n.connect("", n.name("test"), testHostByte); err != nil {
+		t.Skipf("cannot connect network namespaces: %v", err)
+	}
+	// A namespace that still has sockets outlives its name, and with it this link and its route.
+	t.Cleanup(func() { n.report(ip("", "link delete "+n.name("test"))) })
+	for id := range machines {
+		n.must(n.addNamespace(n.name(id)))
+		n.must(ip(n.name(id), "link set lo up"))
+		n.must(n.connect(n.name(id), "eth0", id+1))
+	}
+	return n
+}
+
+// startRouter chooses a subnet. The name of the router's namespace reserves it against other tests.
+func (n *Network) startRouter() error {
+	for _, subnet := range rand.Perm(256) {
+		n.subnet = subnet
+		if n.overlapsLocalNetwork() {
+			continue
+		}
+		err := n.addNamespace(n.name("router"))
+		if err != nil && strings.Contains(err.Error(), "File exists") {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		return runTool("", "nsenter", n.enter("router"), "sh", "-c", "echo 1 > /proc/sys/net/ipv4/ip_forward")
+	}
+	return fmt.Errorf("no subnet like that of %s is free", n.TestHost())
+}
+
+func (n *Network) overlapsLocalNetwork() bool {
+	addresses, err := net.InterfaceAddrs()
+	n.must(err)
+	for _, address := range addresses {
+		local, ok := address.(*net.IPNet)
+		if ok && local.Contains(net.ParseIP(n.TestHost())) {
+			return true
+		}
+	}
+	return false
+}
+
+func (n *Network) addNamespace(name string) error {
+	if err := runTool("", "ip", "netns", "add", name); err != nil {
+		return err
+	}
+	n.t.Cleanup(func() { n.report(runTool("", "ip", "netns", "delete", name)) })
+	return nil
+}
+
+// connect links a namespace, or the test's own with "", to the router.
+func (n *Network) connect(namespace, device string, lastByte int) error {
+	own, router := n.address(lastByte), n.address(routerByte)
+	port := fmt.Sprint("port", lastByte)
+	err := ip(namespace,
+		fmt.Sprintf("link add %s type veth peer name %s netns %s", device, port, n.name("router")),
+		fmt.Sprintf("address add %s peer %s dev %s", own, router, device),
+		fmt.Sprintf("link set %s up", device),
+		fmt.Sprintf("route add %s/24 via %s", n.address(0), router))
+	if err != nil {
+		return err
+	}
+	return ip(n.name("router"),
+		fmt.Sprintf("address add %s peer %s dev %s", router, own, port),
+		fmt.Sprintf("link set %s up", port))
+}
+
+// Host returns the address of a machine.
+func (n *Network) Host(machine int) string { return n.address(machine + 1) }
+
+// TestHost returns the address at which the machines reach the test.
+func (n *Network) TestHost() string { return n.address(testHostByte) }
+
+// Launcher returns the command that runs its arguments on a machine, as the same process.
+func (n *Network) Launcher(machine int) []string { return []string{"nsenter", n.enter(machine)} }
+
+// Cut makes the router drop the packets on some routes, without telling the sender. Cuts may overlap.
+func (n *Network) Cut(routes ...Route) (end func()) {
+	n.t.Helper()
+	var rules []string
+	for _, r := range routes {
+		n.cuts[r]++
+		if n.cuts[r] == 1 {
+			rules = append(rules, "rule add "+n.dropRule(r))
+		}
+	}
+	n.must(ip(n.name("router"), rules...))
+	return func() { n.mend(routes) }
+}
+
+func (n *Network) mend(routes []Route) {
+	var rules []string
+	for _, r := range routes {
+		n.cuts[r]--
+		if n.cuts[r] == 0 {
+			rules = append(rules, "rule delete "+n.dropRule(r))
+		}
+	}
+	n.must(ip(n.name("router"), rules...))
+}
+
+func (n *Network) dropRule(r Route) string {
+	return fmt.Sprintf("from %s to %s priority 100 blackhole", n.Host(r.From), n.Host(r.To))
+}
+
+func (n *Network) address(lastByte int) string {
+	return fmt.Sprintf("10.213.%d.%d", n.subnet, lastByte)
+}
+
+// name names a namespace or a device, for which 15 characters are allowed.
+func (n *Network) name(part any) string { return fmt.Sprintf("korvet%d-%v", n.subnet, part) }
+
+func (n *Network) enter(part any) string { return "--net=/var/run/netns/" + n.name(part) }
+
+func (n *Network) must(err error) {
+	n.t.Helper()
+	if err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+func (n *Network) report(err error) {
+	if err != nil {
+		n.t.Error(err)
+	}
+}
+
+// ip runs commands of iproute2 in a namespace, or in the test's own with "".
+func ip(namespace string, commands ...string) error {
+	args := []string{"-batch", "-"}
+	if namespace != "" {
+		args = append([]string{"-netns", namespace}, args...)
+	}
+	return runTool(strings.Join(commands, "\n")+"\n", "ip", args...)
+}
+
+func runTool(input, name string, args ...string) error {
+	cmd := exec.Command(name, args...)
+	cmd.Env = append(Environ(), "LC_ALL=C")
+	cmd.Stdin = strings.NewReader(input)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%v: %w: %s%s", cmd, err, out, input)
+	}
+	return nil
+}

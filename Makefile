@@ -18,6 +18,8 @@ NEW_SEED = seed=$${KORVET_TEST_SEED:-$$(date +%s)}; echo "KORVET_TEST_SEED=$$see
 ARGS ?=
 # Which benchmarks of test/production PROFILE=production runs.
 BENCH ?= MainJob
+# The options that PROFILE=replicated begins with.
+REPLICATED := -replicated -systems batch,kafka -measures produce,tail,half -partitions 12 -producers 1 -rounds 3
 # The length of each run of the soak test, and the number of runs.
 SOAK ?= 10m
 RUNS ?= 3
@@ -104,7 +106,7 @@ ifeq ($(PROFILE),production)
 	env -u KORVET_BENCH_KAFKA KORVET_TEST_BINARY=$(CURDIR)/bin/korvet go test ./test/production -run '^$$' -bench '$(BENCH)' -benchtime 1x -timeout 1h $(ARGS)
 else
 	$(GO_BUILD) -o bin/bench ./test/bench
-	bin/bench $(ARGS)
+	bin/bench $(if $(filter replicated,$(PROFILE)),$(REPLICATED)) $(ARGS)
 endif
 
 .PHONY: clean

@@ -30,12 +30,12 @@ const (
 )
 
 // writeChart draws the layouts beside Kafka for the last size and number of partitions, if the batch layout was
-// measured.
+// measured on one broker.
 func (r *runner) writeChart(out io.Writer) error {
 	shape := scenario{
 		Size: r.Sizes[len(r.Sizes)-1], Partitions: r.Partitions[len(r.Partitions)-1], Producers: r.Producers[0],
 	}
-	if _, ok := r.samples.summary(subject{"produce.rate", "batch", shape}); !ok {
+	if _, ok := r.samples.summary(subject{"produce.rate", "batch", shape}); !ok || r.Replicated {
 		return nil
 	}
 	path := filepath.Join(r.out, "layouts.svg")

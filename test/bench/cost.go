@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/test/bench/proc"
+	"github.com/korvet-io/korvet/test/bench/system"
 )
 
 // cost measures the CPU and memory that a system's processes use during a load.
@@ -33,17 +34,24 @@ func (c *cost) abandon() {
 	}
 }
 
-// stop calls each with every process's CPU seconds since the start and its peak resident memory in bytes.
-func (c *cost) stop(each func(part string, cpu float64, peak int64)) error {
+// stop calls each with every program's CPU seconds since the start and its peak resident memory in bytes. In a cluster,
+// both are sums over the machines.
+func (c *cost) stop(each func(program string, cpu float64, peak int64)) error {
 	var failed error
-	for part, pid := range c.processes {
+	cpu, peaks := map[string]float64{}, map[string]int64{}
+	for role, pid := range c.processes {
 		after, err := proc.CPU(pid)
-		peak := c.peaks[part]()
+		peak := c.peaks[role]()
 		if err != nil {
 			failed = err
 			continue
 		}
-		each(part, after-c.before[part], peak)
+		program, _ := system.SplitRole(role)
+		cpu[program] += after - c.before[role]
+		peaks[program] += peak
+	}
+	for program := range cpu {
+		each(program, cpu[program], peaks[program])
 	}
 	return failed
 }

@@ -90,7 +90,7 @@ func (m *measurement) spec(role, topic string) load.Spec {
 func (m *measurement) withTopic(ctx context.Context, do func(topic string) error) error {
 	m.topics++
 	topic := fmt.Sprintf("bench-%d", m.topics)
-	if err := load.CreateTopic(ctx, m.system.Address(), topic, int32(m.shape.Partitions),
+	if err := load.CreateTopic(ctx, m.system.Address(), topic, int32(m.shape.Partitions), m.replicas(),
 		m.system.TopicSettings()); err != nil {
 		return err
 	}

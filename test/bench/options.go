@@ -40,6 +40,8 @@ type options struct {
 	AOF              string          `json:"aof"`
 	TLS              bool            `json:"tls"`
 	Socket           bool            `json:"socket"`
+	Replicated       bool            `json:"replicated,omitempty"`
+	IdleFor          time.Duration   `json:"idle_for"`
 	Profile          string          `json:"profile,omitempty"`
 	ProfileFor       time.Duration   `json:"profile_for,omitempty"`
 	KorvetSettings   []string        `json:"korvet_settings,omitempty"`
@@ -150,6 +152,10 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 		"how long the profile is taken; the load must last longer (-records)")
 	flags.BoolVar(&o.TLS, "tls", false, "producers and consumers connect over TLS")
 	flags.BoolVar(&o.Socket, "socket", false, "korvet reaches Redis through a Unix socket, as it does a child Redis")
+	flags.BoolVar(&o.Replicated, "replicated", false,
+		"measure clusters of three with replication factor 3, and their idle memory; supports the measures "+
+			strings.Join(replicatedMeasures, ", "))
+	flags.DurationVar(&o.IdleFor, "idle-for", 10*time.Second, "how long a new cluster idles before its memory is read")
 	flags.BoolVar(&o.details, "details", false, "print every metric; the JSON file has them in any case")
 	flags.StringVar(&o.out, "out", "test/bench/out", "folder for results and profiles")
 	flags.StringVar(&o.korvet, "korvet-program", "bin/korvet", "korvet's binary")
@@ -160,6 +166,11 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 
 // complete validates the options and fills in dependent defaults.
 func (o *options) complete() error {
+	if o.Replicated {
+		if err := o.completeReplicated(); err != nil {
+			return err
+		}
+	}
 	if o.Profile != "" {
 		if len(o.Systems) > 1 {
 			o.Systems = []string{"korvet"}

@@ -41,6 +41,9 @@ func newRunner(o *options) (*runner, error) {
 		}
 	}
 	ports := system.NewPorts(o.ports)
+	if o.Replicated {
+		return r, r.addClusters(ports)
+	}
 	first, err := ports.Take(8)
 	if err != nil {
 		return nil, err
@@ -65,17 +68,20 @@ func newRunner(o *options) (*runner, error) {
 			}
 			r.systems = append(r.systems, k)
 		case "kafka":
-			if o.kafka == "" {
-				r.note("Apache Kafka is left out: KORVET_BENCH_KAFKA names no script that runs it")
-				continue
-			}
-			r.systems = append(r.systems, &system.Kafka{
-				Script: o.kafka, Dir: filepath.Join(dir, "kafka"), Port: first + 4,
-				TLS: system.TLS{Certificate: r.certificate, Port: first + 7},
-			})
+			r.addKafka(&system.Kafka{Port: first + 4, TLS: system.TLS{Certificate: r.certificate, Port: first + 7}})
 		}
 	}
 	return r, nil
+}
+
+func (r *runner) addKafka(k *system.Kafka) {
+	if r.kafka == "" {
+		r.note("Apache Kafka is left out: KORVET_BENCH_KAFKA names no script that runs it")
+		return
+	}
+	k.Script = r.kafka
+	k.Dir = filepath.Join(r.dir, "kafka")
+	r.systems = append(r.systems, k)
 }
 
 func (r *runner) note(format string, args ...any) {
@@ -131,6 +137,13 @@ func (r *runner) scenarios() []scenario {
 }
 
 func (r *runner) runAll(ctx context.Context) error {
+	if r.Replicated {
+		for _, s := range r.systems {
+			if err := r.measureMachines(ctx, s); err != nil {
+				return fmt.Errorf("%s, idle machines: %w", s.Name(), err)
+			}
+		}
+	}
 	if r.wanted["start"] { // first, because it stops brokers that should stay warm later
 		for round := -r.Warmup; round < r.Rounds; round++ {
 			for _, s := range rotated(r.brokers(), round+r.Warmup) {

@@ -127,6 +127,7 @@ var metrics = slices.Concat(
 		{"start.first", "process start to first accepted produce", seconds, false},
 		{"start.resident.broker", "resident memory when idle, broker", megabytes, false},
 	},
+	machineMetrics,
 	rateMetrics("produce", "produce, records acknowledged"),
 	rateMetrics("cached", "consume what was just produced, records read"),
 	rateMetrics("catchup", "catch-up consume, records read"),

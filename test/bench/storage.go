@@ -70,7 +70,7 @@ func (m *measurement) withStored(ctx context.Context, do func(topic string) erro
 	for i := 0; i < len(settings); i += 2 {
 		all[settings[i]] = &settings[i+1]
 	}
-	if err := load.CreateTopic(ctx, m.system.Address(), topic, 1, all); err != nil {
+	if err := load.CreateTopic(ctx, m.system.Address(), topic, 1, m.replicas(), all); err != nil {
 		return err
 	}
 	if err := do(topic); err != nil {

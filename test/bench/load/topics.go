@@ -11,14 +11,14 @@ import (
 
 // CreateTopic creates a topic and waits until every partition has a leader. The broker decides how to treat unknown
 // settings.
-func CreateTopic(ctx context.Context, address, topic string, partitions int32, settings map[string]*string) error {
+func CreateTopic(ctx context.Context, address, topic string, partitions int32, replicas int16, settings map[string]*string) error {
 	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.MetadataMinAge(10*time.Millisecond))
 	if err != nil {
 		return fmt.Errorf("make admin client: %w", err)
 	}
 	defer client.Close()
 	admin := kadm.NewClient(client)
-	if _, err := admin.CreateTopic(ctx, partitions, 1, settings, topic); err != nil {
+	if _, err := admin.CreateTopic(ctx, partitions, replicas, settings, topic); err != nil {
 		return fmt.Errorf("create topic %s: %w", topic, err)
 	}
 	for {

@@ -56,15 +56,15 @@ func (k *Korvet) start(ctx context.Context) error {
 		return err
 	}
 	k.broker = started
-	return started.await(ctx, k.ready)
+	return started.await(ctx, func() error { return ready(k.HTTPPort) })
 }
 
 // Log is the file that the broker's output goes to.
 func (k *Korvet) Log() string { return filepath.Join(filepath.Dir(k.Dir), "korvet.log") }
 
-func (k *Korvet) ready() error {
+func ready(httpPort int) error {
 	client := http.Client{Timeout: time.Second}
-	resp, err := client.Get(k.URL("/readyz"))
+	resp, err := client.Get("http://" + local(httpPort) + "/readyz")
 	if err != nil {
 		return err
 	}
@@ -118,9 +118,11 @@ func (k *Korvet) Processes() map[string]int {
 }
 
 // TopicSettings implements System.
-func (k *Korvet) TopicSettings() map[string]*string {
-	if k.Layout == "" {
+func (k *Korvet) TopicSettings() map[string]*string { return layoutSettings(k.Layout) }
+
+func layoutSettings(layout string) map[string]*string {
+	if layout == "" {
 		return nil
 	}
-	return map[string]*string{"storage.layout": &k.Layout}
+	return map[string]*string{"storage.layout": &layout}
 }

@@ -2,7 +2,11 @@
 // it is available. All listen on loopback only.
 package system
 
-import "context"
+import (
+	"context"
+	"strconv"
+	"strings"
+)
 
 // System is a Kafka broker under test. Its methods are not safe for concurrent use.
 type System interface {
@@ -21,8 +25,18 @@ type System interface {
 	Address() string
 	// LoadAddress is the bootstrap server of producers and consumers: the TLS listener if there is one.
 	LoadAddress() string
-	// Processes returns the pids whose resources are measured, by role: broker or redis.
+	// Processes returns the pids whose resources are measured, by role: broker or redis, or a Role in a cluster.
 	Processes() map[string]int
 	// TopicSettings are what a topic needs to leave nothing behind when it is deleted.
 	TopicSettings() map[string]*string
+}
+
+// Role names a program, broker or redis, on one machine of a cluster.
+func Role(program string, machine int) string { return program + "/" + strconv.Itoa(machine) }
+
+// SplitRole is the reverse of Role. A role without a machine is on machine 0.
+func SplitRole(role string) (program string, machine int) {
+	program, number, _ := strings.Cut(role, "/")
+	machine, _ = strconv.Atoi(number)
+	return program, machine
 }

@@ -1,0 +1,148 @@
+package system
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+)
+
+// Machines is the size of a replicated cluster.
+const Machines = 3
+
+// A machine's ports, from its first one on.
+const (
+	kafkaPort = iota
+	httpPort
+	redisPort
+	peerPort
+	portsPerMachine
+)
+
+// PeersPorts is the number of consecutive ports that Peers takes.
+const PeersPorts = Machines * portsPerMachine
+
+var errNotInCluster = errors.New("a replicated cluster is not restarted")
+
+// Peers is a replicated korvet cluster, in which each broker runs a child Redis. Each Open starts it empty.
+type Peers struct {
+	Program  string
+	Dir      string
+	Port     int      // the first
+	Settings []string // more --korvet.x=y
+	Layout   string   // of its topics; empty for the default
+
+	brokers   []*process
+	processes map[string]int
+}
+
+// Name implements System.
+func (p *Peers) Name() string { return cmp.Or(p.Layout, "korvet") }
+
+// Open implements System.
+func (p *Peers) Open(ctx context.Context) error {
+	if err := os.MkdirAll(p.Dir, 0o755); err != nil {
+		return fmt.Errorf("make folder of korvet: %w", err)
+	}
+	if err := os.WriteFile(p.secretFile(), []byte(rand.Text()), 0o600); err != nil {
+		return fmt.Errorf("write the peers' secret: %w", err)
+	}
+	for id := range Machines {
+		broker, err := startProcess(p.dataDir(id)+".log", p.Program, p.arguments(id)...)
+		if err != nil {
+			return err
+		}
+		p.brokers = append(p.brokers, broker)
+	}
+	p.processes = map[string]int{}
+	for id, broker := range p.brokers {
+		if err := broker.await(ctx, func() error { return ready(p.port(id, httpPort)) }); err != nil {
+			return err
+		}
+		redis, err := childPID(p.dataDir(id))
+		if err != nil {
+			return err
+		}
+		p.processes[Role("broker", id)] = broker.pid()
+		p.processes[Role("redis", id)] = redis
+	}
+	return nil
+}
+
+func (p *Peers) arguments(id int) []string {
+	var addresses []string
+	for peer := range Machines {
+		addresses = append(addresses, local(p.port(peer, peerPort)))
+	}
+	return append([]string{
+		"server",
+		fmt.Sprint("--korvet.broker.id=", id),
+		"--korvet.peers=" + strings.Join(addresses, ","),
+		"--korvet.peer-secret-file=" + p.secretFile(),
+		"--korvet.broker.host=127.0.0.1",
+		fmt.Sprint("--korvet.broker.port=", p.port(id, kafkaPort)),
+		"--korvet.http.host=127.0.0.1",
+		fmt.Sprint("--korvet.http.port=", p.port(id, httpPort)),
+		fmt.Sprint("--korvet.redis.port=", p.port(id, redisPort)),
+		"--korvet.redis.data-dir=" + p.dataDir(id),
+	}, p.Settings...)
+}
+
+func (p *Peers) port(id, kind int) int { return p.Port + id*portsPerMachine + kind }
+
+func (p *Peers) dataDir(id int) string { return filepath.Join(p.Dir, strconv.Itoa(id)) }
+
+func (p *Peers) secretFile() string { return filepath.Join(p.Dir, "secret") }
+
+// childPID returns the process id of the Redis in a data directory.
+func childPID(dataDir string) (int, error) {
+	var state struct{ PID int }
+	content, err := os.ReadFile(filepath.Join(dataDir, "redis.json"))
+	if err == nil {
+		err = json.Unmarshal(content, &state)
+	}
+	if err != nil {
+		return 0, fmt.Errorf("find the child Redis: %w", err)
+	}
+	return state.PID, nil
+}
+
+// Cold implements System. It always fails.
+func (p *Peers) Cold(context.Context) error { return errNotInCluster }
+
+// Restart implements System. It always fails.
+func (p *Peers) Restart(context.Context, func()) error { return errNotInCluster }
+
+// Close implements System. It discards the scenario's data.
+func (p *Peers) Close() error {
+	errs := make([]error, len(p.brokers))
+	var stopping sync.WaitGroup
+	for id, broker := range p.brokers {
+		stopping.Go(func() { errs[id] = broker.stop() })
+	}
+	stopping.Wait()
+	p.brokers = nil
+	return errors.Join(append(errs, os.RemoveAll(p.Dir))...)
+}
+
+// Shutdown implements System.
+func (p *Peers) Shutdown() error { return p.Close() }
+
+// Address implements System.
+func (p *Peers) Address() string { return local(p.port(0, kafkaPort)) }
+
+// LoadAddress implements System.
+func (p *Peers) LoadAddress() string { return p.Address() }
+
+// Processes implements System.
+func (p *Peers) Processes() map[string]int { return p.processes }
+
+// TopicSettings implements System.
+func (p *Peers) TopicSettings() map[string]*string { return layoutSettings(p.Layout) }

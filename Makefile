@@ -76,7 +76,7 @@ test-long: deps ## the long runs: more and new seeds, more crashes, two minutes 
 	scripts/fuzz.sh 2m
 
 .PHONY: soak
-soak: deps ## seeded faults over Sentinel and Redis Cluster side by side, then in a replicated cluster, RUNS (3) times for SOAK (10m)
+soak: deps ## seeded faults in a replicated cluster, then over Sentinel and Redis Cluster side by side, RUNS (3) times for SOAK (10m)
 	for _ in $$(seq $(RUNS)); do $(NEW_SEED) KORVET_TEST_SOAK=$(SOAK) go test ./test/faults -run '^Test(Replicated)?Soak$$' -v -count 1 -timeout 0 $(ARGS); done
 
 .PHONY: test-redis

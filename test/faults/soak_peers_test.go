@@ -53,7 +53,6 @@ func TestReplicatedSoak(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
-	t.Parallel()
 	length, pace := soakSettings(t, 25)
 	s := startPeerSoak(t, maxMemoryFor(length))
 	s.pace, s.clientOptions = pace, impatient

@@ -103,8 +103,9 @@ func (v View) choose(present []int) (*State, string) {
 	})
 	working := v.members(func(_ int, r *Report) bool { return r.Fault == "" })
 	awaitsVotes := len(voters) < len(working) && !v.Overdue
+	underWay := fmt.Sprintf("an election is under way, in which %d of %d members have voted", len(voters), len(v.Reports))
 	if len(voters) < v.State.Majority() || awaitsVotes {
-		return nil, fmt.Sprintf("an election is under way, in which %d of %d members have voted", len(voters), len(v.Reports))
+		return nil, underWay
 	}
 	complete := slices.DeleteFunc(slices.Clone(voters), func(i int) bool { return !v.Reports[i].Complete })
 	if bar, known := v.safePosition(complete); known {
@@ -116,6 +117,10 @@ func (v View) choose(present []int) (*State, string) {
 		highest := v.Reports[slices.MaxFunc(voters, v.compare)].Position
 		best := slices.DeleteFunc(voters, func(i int) bool { return v.Reports[i].Position != highest })
 		return v.elect(best, v.State.Winner.Epoch > 0)
+	}
+	// An operator must not be told to accept a loss while another vote may avoid it, or before anything can be lost.
+	if len(voters) < len(present) || v.State.Winner.Epoch == 0 {
+		return nil, underWay
 	}
 	return nil, fmt.Sprintf("no member is known to have every acknowledged write: %d of %d respond, and %d of those "+
 		"crashed, are new or have not caught up. Bring the others back, or run `korvet cluster elect --accept-data-loss`",

@@ -80,7 +80,7 @@ func (o *overlapping) expectCommitted(level kgo.IsolationLevel) {
 		}
 	}
 	if !slices.Equal(offsets, o.committed) {
-		o.t.Errorf("read %d records, want the %d committed ones", len(offsets), len(o.committed))
+		o.t.Errorf("read %d records, want the %d committed ones:\n%.400s\n%.400s", len(offsets), len(o.committed), fmt.Sprint(offsets), fmt.Sprint(o.committed))
 	}
 }
 

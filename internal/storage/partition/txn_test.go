@@ -306,3 +306,29 @@ func TestMarkersWaitOnlyForTheirOwnProducersUploads(t *testing.T) {
 	f.expectErr(<-marked, nil)
 	f.expectCommitted(f.ref, 0, 4, "0=a", "2=b")
 }
+
+// The table has no markers. A client that misses an abort's marker drops the producer's next transaction too.
+func TestAResponseWithAbortedRecordsDoesNotContinueInTheTable(t *testing.T) {
+	h, remote, ref := &hookedStore{}, &fakeRemote{}, newRef("t")
+	remote.set(nil, func(offset int64) bool { return offset != 1 })
+	f := hooked(t, redistest.Start(t), h, func(s *partition.Settings) { s.ReadAhead = 0 },
+		partition.Dependencies{Remote: remote})
+	f.sendTxn(ref, 7, 1, 0, "0")
+	f.mustAppend(ref, "1")
+	f.endTxn(ref, 7, 1, false)
+	f.roll(ref, 0)
+	f.sendTxn(ref, 7, 2, 1, "3")
+	f.endTxn(ref, 7, 2, true)
+
+	// The header keeps the appended batches from being used, so the cache has only what this read loads: offset 0.
+	req := partition.ReadRequest{Committed: true, AppendTimeHeader: true, AtLeastOne: true, MaxBytes: 1}
+	f.read(ref, req)
+	h.onRange = func() {
+		h.onRange = nil
+		f.dropSealed(ref)
+	}
+	req.MaxBytes = 1 << 20
+	if got, _ := f.consume(ref, req); !same(got, []string{"1=1", "3=3"}) {
+		t.Errorf("read %v, want offsets 1 and 3", got)
+	}
+}

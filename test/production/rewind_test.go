@@ -352,6 +352,8 @@ func TestTablesThatConflictWithLaterRecordsAreKeptAndReported(t *testing.T) {
 	b.Restart()
 	r.continues(earlier)
 	r.must(manualClient(t, r.Seeds()).ProduceSync(t.Context(), &kgo.Record{Topic: "tiered"}).FirstErr())
+	// The broker logs a comparison only after one has failed, and the first may still be retrying its requests.
+	redistest.Eventually(t, "a comparison to fail", func() bool { return strings.Contains(b.Logs(), "cannot check whether") })
 	r.must(os.Remove(hidden))
 	r.must(os.Rename(hidden+".away", hidden))
 	redistest.Eventually(t, "the comparison", func() bool { return strings.Contains(b.Logs(), "has been compared") })

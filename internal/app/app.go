@@ -107,7 +107,7 @@ func (b *Broker) open(ctx context.Context) error {
 // openDataDir starts a child Redis and chooses the tier beside it, if the settings call for them.
 func (b *Broker) openDataDir(ctx context.Context) (err error) {
 	b.child, err = datadir.ChooseRedis(ctx, &b.cfg, datadir.Options{
-		Log: b.log, ChildLog: b.log.With(componentKey, "redis"), Out: b.opt.Out,
+		Log: b.log, ChildLog: func() *slog.Logger { return b.log.With(componentKey, "redis") }, Out: b.opt.Out,
 	})
 	if err != nil {
 		return err

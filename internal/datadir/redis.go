@@ -18,9 +18,10 @@ import (
 
 // Options say where ChooseRedis and the child Redis report.
 type Options struct {
-	Log      *slog.Logger
-	ChildLog *slog.Logger // for the child's own events
-	Out      io.Writer    // receives instructions for installing a Redis server, if one is missing
+	Log *slog.Logger
+	// ChildLog returns the logger for the child's own events. Making one adds it to the loggers that clients see.
+	ChildLog func() *slog.Logger
+	Out      io.Writer // receives instructions for installing a Redis server, if one is missing
 }
 
 // ChooseRedis selects the configured Redis, or else one that responds at the default address, and returns nil. If there
@@ -88,7 +89,7 @@ func startChild(ctx context.Context, c *config.Config, o Options) (*redisproc.Pr
 		MaxMemory: int64(r.ChildMaxMemory),
 		Detached:  c.IsPeer(),
 		Binary:    redisproc.System(o.Out).Ensure,
-		Log:       o.ChildLog,
+		Log:       o.ChildLog(),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("run a child Redis: %w", err)

@@ -45,7 +45,8 @@ func Recover(ctx context.Context, c *config.Config, o RecoverOptions) (*recovery
 	if c.Storage.Remote.Path != "" && mayUseChild { // a broker that refuses to start stops its child Redis
 		c = new(*c) // ChooseRedis changes the settings
 		quiet := slog.New(slog.DiscardHandler)
-		child, err := datadir.ChooseRedis(ctx, c, datadir.Options{Log: quiet, ChildLog: quiet, Out: o.Out})
+		childLog := func() *slog.Logger { return quiet }
+		child, err := datadir.ChooseRedis(ctx, c, datadir.Options{Log: quiet, ChildLog: childLog, Out: o.Out})
 		if err != nil {
 			return nil, err
 		}

@@ -8,7 +8,8 @@ export KORVET_TEST_TIMES=$results/packages
 touch "$KORVET_TEST_TIMES"
 
 # stage NAME COMMAND... runs a command and records its output, times and exit status. It succeeds even if the command fails.
-stage() {
+# In a subshell of its own, its CPU time includes no other stage that ends meanwhile.
+stage() (
   local name=$1 began=$SECONDS status=0 TIMEFORMAT='%0R %0U %0S'
   shift
   touch "$results/$name.log"
@@ -20,7 +21,7 @@ stage() {
   else
     echo "== $name FAILED, $SECONDS s after the start"
   fi
-}
+)
 
 report_times() {
   echo

@@ -71,15 +71,10 @@ func TestConcurrentReadsShareOneLogStartRefresh(t *testing.T) {
 	<-asked
 	over, cancel := context.WithCancel(t.Context())
 	cancel()
-	begun.Add(1)
-	all.Go(func() {
-		begun.Done()
-		if _, err := f.Read(over, ref, partition.ReadRequest{Offset: 19, MaxBytes: 1000, AtLeastOne: true},
-			nil); err != nil {
-			t.Errorf("a cancelled read: %v", err)
-		}
-	})
-	begun.Wait()
+	// It does not wait for the refresh, which is still blocked, and so finds its record in the cache.
+	if _, err := f.Read(over, ref, partition.ReadRequest{Offset: 19, MaxBytes: 1000, AtLeastOne: true}, nil); err != nil {
+		t.Errorf("a cancelled read: %v", err)
+	}
 	close(answer)
 	all.Wait()
 	if n := len(asked); n > 0 {

@@ -1,9 +1,11 @@
 package config
 
 import (
+	"net"
 	"net/netip"
 	"net/url"
 	"regexp"
+	"strconv"
 	"strings"
 )
 
@@ -22,6 +24,21 @@ func bareHost(text string) string {
 		return ""
 	}
 	return "must be one host name or IP address, without a scheme or a port"
+}
+
+// withPort adds a port to an address that has none.
+func withPort(address, port string) string {
+	if _, _, err := net.SplitHostPort(address); err == nil {
+		return address
+	}
+	return net.JoinHostPort(strings.Trim(address, "[]"), port)
+}
+
+// isHostPort reports whether an address is one host with a port that can be dialed.
+func isHostPort(address string) bool {
+	host, port, _ := net.SplitHostPort(address)
+	number, err := strconv.ParseUint(port, 10, 16)
+	return err == nil && number > 0 && bareHost(host) == ""
 }
 
 // parseURI parses a URI that may hold a password. It fails if an unescaped # or ? has cut the password in two, which

@@ -47,11 +47,7 @@ func (p Peers) Enabled() bool { return p.List != "" }
 // Addresses lists the machines as host:port, in lower case.
 func (p Peers) Addresses() (addresses []string) {
 	for _, peer := range units.SplitList(p.List) {
-		peer = strings.ToLower(peer)
-		if _, _, err := net.SplitHostPort(peer); err != nil {
-			peer = net.JoinHostPort(strings.Trim(peer, "[]"), defaultPeerPort)
-		}
-		addresses = append(addresses, peer)
+		addresses = append(addresses, withPort(strings.ToLower(peer), defaultPeerPort))
 	}
 	return addresses
 }
@@ -59,11 +55,10 @@ func (p Peers) Addresses() (addresses []string) {
 func peerList(v any) string {
 	addresses := Peers{List: v.(string)}.Addresses()
 	for i, address := range addresses {
-		host, port, _ := net.SplitHostPort(address)
-		number, err := strconv.ParseUint(port, 10, 16)
+		host, _, _ := net.SplitHostPort(address)
 		ip, _ := netip.ParseAddr(host)
 		switch {
-		case err != nil || number == 0 || bareHost(host) != "":
+		case !isHostPort(address):
 			return "must be host:port,host:port,host:port"
 		case ip.IsUnspecified():
 			return "must list the addresses at which the machines reach each other, not " + host

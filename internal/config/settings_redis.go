@@ -1,10 +1,8 @@
 package config
 
 import (
-	"net"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/config/units"
@@ -102,10 +100,7 @@ func redisURIs(v any) string {
 // Addresses lists the distinct Sentinels as host:port.
 func (s RedisSentinel) Addresses() (addresses []string) {
 	for _, node := range units.SplitList(s.Nodes) {
-		node = strings.TrimPrefix(node, "redis://")
-		if _, _, err := net.SplitHostPort(node); err != nil {
-			node = net.JoinHostPort(strings.Trim(node, "[]"), "26379")
-		}
+		node = withPort(strings.TrimPrefix(node, "redis://"), "26379")
 		if !slices.Contains(addresses, node) {
 			addresses = append(addresses, node)
 		}
@@ -115,8 +110,7 @@ func (s RedisSentinel) Addresses() (addresses []string) {
 
 func (s RedisSentinel) valid() bool {
 	for _, address := range s.Addresses() {
-		host, port, _ := net.SplitHostPort(address)
-		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || bareHost(host) != "" {
+		if !isHostPort(address) {
 			return false
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/peers"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/wait"
 )
 
@@ -76,13 +77,11 @@ func (d *directoryProbes) check(ctx context.Context, members []peers.MemberStatu
 // reported by then. A member keeps voting meanwhile.
 func (b *Broker) awaitSharedDirectory(ctx context.Context) error {
 	const pause = 250 * time.Millisecond
-	cluster, err := backend.Peers(b.cfg.Redis)
-	if err != nil {
-		return err
-	}
+	readStatus := b.peerSource()
 	for {
-		status, err := cluster.Status(ctx)
-		if _, wrong := errors.AsType[peers.MismatchError](err); wrong && b.member == nil {
+		status, err := readStatus(ctx)
+		_, mismatch := errors.AsType[peers.MismatchError](err)
+		if mismatch || redisconn.Permanent(err) {
 			return err
 		}
 		if err == nil && status.Problem == "" {

@@ -21,14 +21,20 @@ func Peers(r config.Redis) (peers.Cluster, error) {
 	return peers.Cluster{Addresses: r.Peers.Addresses(), Secret: secret, Namespace: r.Namespace}, nil
 }
 
+// peersOnce calls Peers at its first use only, since deriving the keys is slow. The Cluster follows changes of the secret.
+func peersOnce(r config.Redis) func() (peers.Cluster, error) {
+	return sync.OnceValues(func() (peers.Cluster, error) { return Peers(r) })
+}
+
 // PeerStatus returns a function that asks the members for their status, or nil if the settings name no replicated
 // cluster.
 func PeerStatus(r config.Redis) func(context.Context) (peers.Status, error) {
 	if !r.Peers.Enabled() {
 		return nil
 	}
+	load := peersOnce(r)
 	return func(ctx context.Context) (peers.Status, error) {
-		cluster, err := Peers(r)
+		cluster, err := load()
 		if err != nil {
 			return peers.Status{}, err
 		}
@@ -44,7 +50,7 @@ func peerOptions(o *redisconn.Options, r config.Redis) {
 	if o.Dial != nil {
 		return
 	}
-	load := sync.OnceValues(func() (peers.Cluster, error) { return Peers(r) })
+	load := peersOnce(r)
 	o.Dial = func(ctx context.Context) (net.Conn, error) {
 		cluster, err := load()
 		if err != nil {

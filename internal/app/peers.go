@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"net/netip"
 	"strconv"
 
+	"github.com/korvet-io/korvet/internal/admin/doctor"
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/datadir"
 )
@@ -54,13 +54,13 @@ func (b *Broker) joinPeers(ctx context.Context) (err error) {
 func listenForPeers(address string) (net.Listener, error) {
 	host, portText, _ := net.SplitHostPort(address) // the settings were checked
 	port, _ := strconv.Atoi(portText)
-	if ip, _ := netip.ParseAddr(host); !ip.IsLoopback() && host != "localhost" {
+	if !doctor.IsLoopback(host) {
 		host = "0.0.0.0"
 	}
 	return listen("port in korvet.peers", host, port)
 }
 
-// memberProblems lists why a member is not ready. One that is catching up is not, so that a rolling restart waits for it.
+// memberProblems lists why a member is not ready. Catching up is such a reason, so that a rolling restart waits for it.
 func (p *process) memberProblems() []string {
 	if p.member == nil {
 		return nil

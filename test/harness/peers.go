@@ -156,17 +156,13 @@ func (m *Machine) signalRedis(s syscall.Signal) {
 }
 
 // KillRedis kills the machine's Redis. A running broker starts it again.
-func (m *Machine) KillRedis() { m.signalRedis(syscall.SIGKILL) }
+func (m *Machine) KillRedis() { redisproc.Kill(m.DataDir) }
 
 // Crash kills the broker and its Redis, and returns when both have exited.
 func (m *Machine) Crash() {
 	m.t.Helper()
 	m.Kill9()
-	for deadline := time.Now().Add(stopTimeout); ; time.Sleep(pollInterval) {
-		if _, running := redisproc.RunningAddr(m.DataDir); !running {
-			return
-		}
-		m.KillRedis()
+	for deadline := time.Now().Add(stopTimeout); redisproc.Kill(m.DataDir); time.Sleep(pollInterval) {
 		if time.Now().After(deadline) {
 			m.t.Fatalf("the Redis of machine %d has not exited", m.ID)
 		}

@@ -2,7 +2,6 @@ package model
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -73,10 +72,10 @@ func (nopObserver) ValueCorrupt(partition.Ref)                 {}
 const lease = 100 * time.Millisecond
 
 // startBroker starts a broker instance. With a tiny cache, it reads even its own writes from Redis.
-func (w *world) startBroker(id int) *broker { return w.startBrokerAt(id, 0) }
+func (w *world) startBroker(id int) *broker { return w.startBrokerWith(id, nil) }
 
-// startBrokerAt starts a broker that uses ms as Redis's time. With 0 it asks Redis.
-func (w *world) startBrokerAt(id int, ms uint64) *broker {
+// startBrokerWith starts a broker on the given clock, or on the real one if that is nil.
+func (w *world) startBrokerWith(id int, clock *partition.Clock) *broker {
 	w.instances++
 	b := &broker{localStore: w.connectTo(w.uri.Address), owner: fmt.Sprintf("%d/%06d", id, w.instances)}
 	settings := partition.DefaultSettings()
@@ -95,15 +94,9 @@ func (w *world) startBrokerAt(id int, ms uint64) *broker {
 		LocalStore: b.localStore, Remote: b.remote, Tiered: func(ref partition.Ref) bool {
 			return w.store.Tables.TableMayHave(ref.ID, ref.Partition)
 		},
-		Dictionaries: b.dictionaries, Observer: nopObserver{}, Log: log, OwnerDead: w.isDead,
+		Dictionaries: b.dictionaries, Observer: nopObserver{}, Log: log, OwnerDead: w.isDead, Clock: clock,
 	}
 	d.L0 = w.openL0(ctx, log)
-	if ms > 0 {
-		start := time.Now()
-		d.Clock = &partition.Clock{
-			Now: func() time.Duration { return time.Since(start) }, RedisTime: ms, Token: rand.Text,
-		}
-	}
 	b.Manager = partition.NewManager(settings, d)
 	return b
 }

@@ -66,6 +66,9 @@ func liveOffsets(files *tables.Files, partition int32) (map[int64]bool, error) {
 // checkRemoved checks that a record may be missing from the table's rows, and from its hidden files unless readable.
 func (w *world) checkRemoved(r *Record, superseded, readable bool, now uint64) error {
 	c := &w.topic.Config
+	// Without a lag no record is too young, although a new leader's append times can be ahead of the clock.
+	tooYoung := c.MinCompactionLagMs > 0 && now < r.AppendMs+uint64(c.MinCompactionLagMs)
+
 	switch {
 	case r.Compacted && readable:
 		return errors.New("a compacted record is back in a hidden file")
@@ -75,7 +78,7 @@ func (w *world) checkRemoved(r *Record, superseded, readable bool, now uint64) e
 		return errors.New("the table lacks the newest value of a key")
 	case readable || r.Compacted:
 		return nil
-	case now < r.AppendMs+uint64(c.MinCompactionLagMs) && (!r.Hidden || r.Value != nil):
+	case tooYoung && (!r.Hidden || r.Value != nil):
 		return errors.New("a record was compacted before min.compaction.lag.ms")
 	case !superseded && (!c.Compact || r.LeftRedis == 0 || now-r.LeftRedis < uint64(c.DeleteRetentionMs)):
 		return errors.New("a tombstone was removed before delete.retention.ms")

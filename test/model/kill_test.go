@@ -22,6 +22,9 @@ type scenario struct {
 // longAgo is the age of the first part of each scenario.
 const longAgo = time.Hour
 
+// neverKilled is a number of commands that no tick reaches.
+const neverKilled = 1 << 30
+
 var scenarios = map[string]scenario{
 	// Two segments have expired, the log start falls inside the third, and the open segment is idle.
 	"segments": {
@@ -69,7 +72,7 @@ var scenarios = map[string]scenario{
 	"compaction": {
 		settings: map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0"},
 		set: func(w *world) error {
-			return w.present(w.fillWith(200, 0), w.seal, w.fill(900), w.seal, w.fill(900), w.seal, w.fill(900), w.awaitNextMs, w.fill(10))
+			return w.present(w.fillWith(200, 0), w.seal, w.fill(900), w.seal, w.fill(900), w.seal, w.fill(900), w.newTerm, w.fill(10))
 		},
 	},
 	// Batches of two streams lose some of their records, and those of a third all.
@@ -79,13 +82,13 @@ var scenarios = map[string]scenario{
 			compact := func() error {
 				return w.alterTo(map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0"})
 			}
-			return w.present(w.fillWith(100, 0), w.seal, w.fill(200), w.seal, w.fill(200), compact, w.fill(100), w.awaitNextMs, w.fill(10))
+			return w.present(w.fillWith(100, 0), w.seal, w.fill(200), w.seal, w.fill(200), compact, w.fill(100), w.newTerm, w.fill(10))
 		},
 	},
 	// Compaction is disabled after a worker crashed during a pass, so no worker resumes that pass.
 	"compaction that is given up": {
 		settings: map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0"},
-		set:      func(w *world) error { return w.present(w.fill(1500), w.awaitNextMs, w.fill(10)) },
+		set:      func(w *world) error { return w.present(w.fill(1500), w.newTerm, w.fill(10)) },
 		then: func(w *world) error {
 			return w.alterTo(map[string]string{"cleanup.policy": "delete", "retention.ms": "-1"})
 		},
@@ -93,7 +96,7 @@ var scenarios = map[string]scenario{
 	"compaction and retention": {
 		settings: map[string]string{"cleanup.policy": "compact,delete", "min.cleanable.dirty.ratio": "0", "retention.ms": "1800000"},
 		set: func(w *world) error {
-			return errors.Join(w.past(w.fill(300), w.seal, w.fill(300)), w.present(w.fill(900), w.seal, w.fill(900), w.awaitNextMs, w.fill(10)))
+			return errors.Join(w.past(w.fill(300), w.seal, w.fill(300)), w.present(w.fill(900), w.seal, w.fill(900), w.newTerm, w.fill(10)))
 		},
 	},
 }
@@ -114,7 +117,7 @@ func TestStorageWorkerCrashAfterAnyCommand(t *testing.T) {
 			s := newFixture(t)
 			s.layout = harness.Layout(seed)
 			t.Logf("KORVET_TEST_LAYOUT=%s", s.layout)
-			commands, whole, err := s.kill(t, scenario, 1<<30)
+			commands, whole, err := s.kill(t, scenario, neverKilled)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -173,22 +176,7 @@ func (s *fixture) kill(t *testing.T, scenario scenario, limit int) (commands int
 }
 
 // past runs steps on a broker whose clock is behind, so that its records are old.
-func (w *world) past(steps ...func() error) error {
-	now, err := w.now()
-	if err != nil {
-		return err
-	}
-	b := w.startBrokerAt(3, now-uint64(longAgo.Milliseconds()))
-	before := w.brokers[w.active]
-	w.brokers[w.active] = b
-	defer func() { w.brokers[w.active] = before }()
-	for _, step := range steps {
-		if err := step(); err != nil {
-			return err
-		}
-	}
-	return b.stop(w.ctx)
-}
+func (w *world) past(steps ...func() error) error { return w.withClockOffset(-longAgo, steps...) }
 
 func (w *world) present(steps ...func() error) error {
 	for _, step := range steps {
@@ -231,13 +219,6 @@ func (w *world) seal() error {
 	return err
 }
 
-// awaitNextMs waits until Redis's clock has passed the newest append. Compaction skips records that share the newest
-// append time, so the next append must get a new one.
-func (w *world) awaitNextMs() error {
-	newest := w.log.Records[len(w.log.Records)-1].AppendMs
-	for {
-		if now, err := w.now(); err != nil || now > newest {
-			return err
-		}
-	}
-}
+// newTerm restarts the leader, whose fence puts the next append's time above all earlier ones, whatever the clocks say.
+// Compaction skips the records that share the newest append time.
+func (w *world) newTerm() error { return w.restartBroker() }

@@ -17,17 +17,24 @@ import (
 
 // restart gracefully restarts the active broker, and continues with either broker.
 func (w *world) restart() (Allowed, error) {
-	old := w.active
-	w.trace("restart broker %d", old+1)
-	if err := w.broker().stop(w.ctx); err != nil {
-		return Allowed{}, fmt.Errorf("stop broker: %w", err)
+	if err := w.restartBroker(); err != nil {
+		return Allowed{}, err
 	}
-	w.brokers[old] = w.startBroker(old + 1)
+
 	if w.rnd.IntN(2) == 0 {
-		w.active = 1 - old
+		w.active = 1 - w.active
 		w.trace("continue with broker %d", w.active+1)
 	}
 	return Allowed{}, w.lead()
+}
+
+func (w *world) restartBroker() error {
+	w.trace("restart broker %d", w.active+1)
+	if err := w.broker().stop(w.ctx); err != nil {
+		return fmt.Errorf("stop broker: %w", err)
+	}
+	w.brokers[w.active] = w.startBroker(w.active + 1)
+	return nil
 }
 
 // takeOver switches to the other broker while the leader keeps running, so the leader's lease must expire first.

@@ -1,23 +1,26 @@
 #!/usr/bin/env bash
-# Puts helm and promtool in .cache/tools/bin, where a package manager has them. Tests that lack one are skipped.
+# Puts helm and promtool in .cache/tools/bin, where a package manager has them.
 # With the argument "kubernetes", it adds the control plane that `make test-long` installs the chart on.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
+# shellcheck source=scripts/packages.sh
+source scripts/packages.sh
 tools=$PWD/.cache/tools
 PATH=$PATH:$tools/bin
 mkdir -p "$tools/bin"
 cd "$tools"
 
 if ! command -v helm >/dev/null && command -v micromamba >/dev/null; then
-  micromamba create -q -y -p "$tools/helm" -c conda-forge kubernetes-helm
+  install_from_conda_forge "$tools/helm" kubernetes-helm
   ln -sf ../helm/bin/helm bin/helm
 fi
 if [[ ${1:-} == kubernetes ]] && ! command -v kube-apiserver >/dev/null && command -v micromamba >/dev/null; then
-  micromamba create -q -y -p "$tools/kubernetes" -c conda-forge kubernetes-server etcd
+  install_from_conda_forge "$tools/kubernetes" kubernetes-server etcd
   ln -sf ../kubernetes/bin/{etcd,kube-apiserver,kube-controller-manager,kube-scheduler} bin
 fi
 # The package is only unpacked, because installing it would start a server.
 if ! command -v promtool >/dev/null && { apt-get download -q promtool || apt-get download -q prometheus; } 2>/dev/null; then
-  dpkg-deb --fsys-tarfile prom*.deb | tar -x --strip-components=2 ./usr/bin/promtool
+  dpkg-deb --fsys-tarfile prom*.deb | tar -x --strip-components=3 ./usr/bin/promtool
+  mv promtool bin/ # only a whole file may be found in PATH
   rm prom*.deb
 fi

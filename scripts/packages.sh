@@ -19,3 +19,20 @@ install_package() {
     "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "$1"
   } >&2
 }
+
+# install_from_conda_forge PREFIX PACKAGE... installs packages in a folder of their own, unless they are there already.
+# The programs know their path, so they are installed in place, and a marker tells a whole install from an interrupted one.
+install_from_conda_forge() {
+  local prefix=$1
+  shift
+  if [[ -f $prefix/complete ]]; then return; fi
+  if ! command -v micromamba >/dev/null; then
+    echo "$1 comes from conda-forge: please install micromamba" >&2
+    exit 1
+  fi
+
+  rm -rf "$prefix"
+  mkdir -p "$(dirname "$prefix")"
+  micromamba create -q -y -p "$prefix" --override-channels -c conda-forge "$@" >&2
+  touch "$prefix/complete"
+}

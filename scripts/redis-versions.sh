@@ -12,13 +12,7 @@ home=${KORVET_REDIS_HOME:-${XDG_CACHE_HOME:-$HOME/.cache}/korvet/redis}
 from_conda_forge() { # from_conda_forge PROGRAM VERSION: sets server; the package has the program's name
   local prefix=$home/$1-$2
   server=$prefix/bin/$1
-  [[ -x $server ]] && return
-  if ! command -v micromamba >/dev/null; then
-    echo "$1 $2 comes from conda-forge: please install micromamba" >&2
-    exit 1
-  fi
-  mkdir -p "$home"
-  micromamba create -q -y -p "$prefix" --override-channels -c conda-forge "$1=$2" >&2
+  install_from_conda_forge "$prefix" "$1=$2"
 }
 
 install() { # prints the path

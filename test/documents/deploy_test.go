@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/test/harness"
 )
 
 const deployDir = "../../deploy/"
@@ -23,7 +24,7 @@ func deployToolPath(t *testing.T, name string) string {
 	path, err := exec.LookPath(name)
 	if err != nil {
 		if path, err = exec.LookPath("../../.cache/tools/bin/" + name); err != nil {
-			t.Skipf("%s is not installed", name)
+			harness.MissingPrerequisite(t, "%s is not installed", name)
 		}
 	}
 	return path

@@ -22,7 +22,7 @@ func TestAFullDiskUnderTheChildRedis(t *testing.T) {
 	t.Parallel()
 	d := ownFileSystem(t, 128<<20)
 	if d == nil {
-		t.Skip("cannot mount a file system; internal/storage/pressure tests the reserve on a fake one")
+		harness.MissingPrerequisite(t, "this machine does not let the test mount a file system")
 	}
 	ballast, wrapper := filepath.Join(d.dir, "ballast"), filepath.Join(t.TempDir(), "korvet")
 	script := fmt.Sprintf("#!/bin/sh\nexec %s %q \"$@\"\n", d.enter, harness.Binary(t))

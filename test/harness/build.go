@@ -9,8 +9,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
+
+	"github.com/korvet-io/korvet/internal/testcache"
 )
 
 const profileVariable = "KORVET_PROFILE"
@@ -34,24 +35,8 @@ var build = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	binary := filepath.Join(root, ".cache", "bin", "korvet")
-	return binary, whileLocked(binary, func() error { return compile(root, binary) })
+	return binary, testcache.WhileLocked(binary, func() error { return compile(root, binary) })
 })
-
-// whileLocked calls f while no other test process builds the binary.
-func whileLocked(binary string, f func() error) error {
-	if err := os.MkdirAll(filepath.Dir(binary), 0o755); err != nil {
-		return fmt.Errorf("create folder for the binary: %w", err)
-	}
-	lock, err := os.Create(binary + ".lock")
-	if err != nil {
-		return fmt.Errorf("open build lock: %w", err)
-	}
-	defer func() { _ = lock.Close() }()
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
-		return fmt.Errorf("take build lock: %w", err)
-	}
-	return f()
-}
 
 // compile builds the korvet of a source tree, at a lower priority than running tests. The go command does not link again
 // when the binary is up to date, so the tests of all packages share one link.

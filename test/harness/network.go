@@ -27,21 +27,21 @@ type Network struct {
 // Route is one direction of the link between two machines.
 type Route struct{ From, To int }
 
-// NewNetwork creates the namespaces of a number of machines. It skips the test where that is not possible.
+// NewNetwork creates the namespaces of a number of machines. That needs Linux, root and iproute2.
 func NewNetwork(t testing.TB, machines int) *Network {
 	t.Helper()
 	if runtime.GOOS != "linux" {
-		t.Skip("network namespaces need Linux")
+		MissingPrerequisite(t, "network namespaces need Linux")
 	}
 	if _, err := exec.LookPath("nsenter"); err != nil {
-		t.Skipf("cannot enter network namespaces: %v", err)
+		MissingPrerequisite(t, "cannot enter network namespaces: %v", err)
 	}
 	n := &Network{t: t, cuts: map[Route]int{}}
 	if err := n.startRouter(); err != nil {
-		t.Skipf("cannot make network namespaces, which needs root and iproute2: %v", err)
+		MissingPrerequisite(t, "cannot make network namespaces, which needs root and iproute2: %v", err)
 	}
 	if err := n.connect("", n.name("test"), testHostByte); err != nil {
-		t.Skipf("cannot connect network namespaces: %v", err)
+		MissingPrerequisite(t, "cannot connect network namespaces: %v", err)
 	}
 	// A namespace that still has sockets outlives its name, and with it this link and its route.
 	t.Cleanup(func() { n.report(ip("", "link delete "+n.name("test"))) })

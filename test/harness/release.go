@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/objstore/storetest"
+	"github.com/korvet-io/korvet/internal/testcache"
 )
 
 // The released commits, named after the newest storage format that each writes.
@@ -21,14 +21,18 @@ const (
 	LastRelease = Format4
 )
 
-var errNoHistory = errors.New("not in this checkout: run git fetch --unshallow")
+// Releases lists the released commits, oldest first.
+func Releases() []string { return []string{Format1, Format2, Format3, Format4} }
 
-// Release returns the path of a released commit's korvet. It skips the test in a checkout without that history.
+// ErrNoHistory means that a shallow checkout lacks a released commit.
+var ErrNoHistory = errors.New("not in this checkout: run git fetch --unshallow")
+
+// Release returns the path of a released commit's korvet. That commit is a prerequisite of the test.
 func Release(t testing.TB, commit string) string {
 	t.Helper()
 	binary, err := BuildRelease(commit)
-	if errors.Is(err, errNoHistory) {
-		t.Skip(err)
+	if errors.Is(err, ErrNoHistory) {
+		MissingPrerequisite(t, "%v", err)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -44,23 +48,12 @@ func BuildRelease(commit string) (string, error) {
 		return "", err
 	}
 	if exec.Command("git", "-C", root, "cat-file", "-e", commit).Run() != nil {
-		return "", fmt.Errorf("commit %s is %w", commit, errNoHistory)
+		return "", fmt.Errorf("commit %s is %w", commit, ErrNoHistory)
 	}
-	cache, err := storetest.CacheDir()
-	if err != nil {
-		return "", err
-	}
-	binary := filepath.Join(cache, "releases", "korvet-"+commit[:7])
-	err = whileLocked(binary, func() error {
-		if _, err := os.Stat(binary); err == nil {
-			return nil
-		}
+
+	return testcache.Program(filepath.Join("releases", "korvet-"+commit[:7]), func(binary string) error {
 		return compileCommit(root, commit, binary)
 	})
-	if err != nil {
-		return "", fmt.Errorf("build commit %s: %w", commit, err)
-	}
-	return binary, nil
 }
 
 // compileCommit unpacks a commit of the repository in a temporary folder, and builds its korvet.
@@ -79,11 +72,7 @@ func compileCommit(repository, commit, binary string) error {
 			return fmt.Errorf("%v: %w\n%s", args, err, out)
 		}
 	}
-	partial := binary + ".partial" // an interrupted build must not stay in the cache
-	if err := compile(source, partial); err != nil {
-		return err
-	}
-	return os.Rename(partial, binary)
+	return compile(source, binary)
 }
 
 // Upgrade restarts the broker with the korvet under test, on the same addresses and with the same settings.

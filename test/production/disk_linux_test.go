@@ -37,7 +37,7 @@ func smallDisk(t *testing.T, size string) string {
 		return dir
 	}
 	if err := exec.Command("unshare", "-rm", "mount", "-t", "tmpfs", "none", dir).Run(); err != nil {
-		t.Skipf("this machine does not let the test mount a file system: %v", err)
+		harness.MissingPrerequisite(t, "this machine does not let the test mount a file system: %v", err)
 	}
 	inner := exec.Command("unshare", "-rm", os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
 	inner.Env = append(os.Environ(), privateMounts+"=1", "KORVET_TEST_BINARY="+harness.Binary(t))

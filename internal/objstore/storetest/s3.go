@@ -9,8 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -19,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/testcache"
 )
 
 // versitygw is the S3 server that tests use.
@@ -70,7 +69,7 @@ func Start(t testing.TB) *Server {
 	if testing.Short() {
 		t.Skip("needs an S3 server")
 	}
-	binary, err := install()
+	binary, err := BuildServer()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,54 +90,29 @@ func Start(t testing.TB) *Server {
 	return nil
 }
 
-// CacheDir returns the folder in which tests keep the programs that they download or build. All checkouts share it.
-func CacheDir() (string, error) {
-	if dir := os.Getenv("KORVET_TEST_CACHE"); dir != "" {
-		return dir, nil
-	}
-	user, err := os.UserCacheDir()
-	if err != nil {
-		return "", fmt.Errorf("find cache folder: %w", err)
-	}
-	return filepath.Join(user, "korvet-test"), nil
-}
-
-// install builds the server, which takes two minutes, unless it is cached.
-var install = sync.OnceValues(func() (string, error) {
+// BuildServer returns the path of the S3 server. Unless it is cached, it builds it, which takes two minutes.
+func BuildServer() (string, error) {
 	if binary := os.Getenv("KORVET_TEST_S3_SERVER"); binary != "" {
 		return binary, nil
 	}
-	cache, err := CacheDir()
-	if err != nil {
-		return "", err
-	}
-	dir := filepath.Join(cache, "s3-"+versitygw[strings.LastIndexByte(versitygw, '@')+1:])
-	binary := filepath.Join(dir, "versitygw")
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", fmt.Errorf("create cache folder: %w", err)
-	}
-	lock, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o644)
-	if err != nil {
-		return "", fmt.Errorf("open lock: %w", err)
-	}
-	defer func() { _ = lock.Close() }()
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil { // packages are tested in parallel
-		return "", fmt.Errorf("lock cache folder: %w", err)
-	}
-	if _, err := os.Stat(binary); err == nil {
-		return binary, nil
-	}
+	_, version, _ := strings.Cut(versitygw, "@")
+	return testcache.Program(filepath.Join("s3", version, "versitygw"), compileServer)
+}
+
+func compileServer(binary string) error {
 	args := []string{"-n", "5", "go", "install", "-ldflags=-w", "-gcflags=all=-dwarf=false"}
 	for _, sdk := range []string{"aws", "Azure", "AzureAD", "hashicorp"} { // large and hardly run, so not worth optimising
 		args = append(args, "-gcflags=github.com/"+sdk+"/...=-dwarf=false -N -l")
 	}
+
 	cmd := exec.Command("nice", append(args, versitygw)...)
-	cmd.Dir, cmd.Env = os.TempDir(), append(os.Environ(), "GOBIN="+dir, "GOFLAGS=", "GOGC=400")
+	cmd.Dir = os.TempDir()
+	cmd.Env = append(os.Environ(), "GOBIN="+filepath.Dir(binary), "GOFLAGS=", "GOGC=400")
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("install S3 server: %w\n%s", err, out)
+		return fmt.Errorf("go install: %w\n%s", err, out)
 	}
-	return binary, nil
-})
+	return nil
+}
 
 func (s *Server) start(t testing.TB, binary, data string) error {
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -78,8 +78,8 @@ test-long: deps ## the long runs: more and new seeds, more crashes, two minutes 
 	scripts/fuzz.sh 2m
 
 .PHONY: soak
-soak: deps ## seeded faults in a replicated cluster, then over Sentinel and Redis Cluster side by side, RUNS (3) times for SOAK (10m)
-	for _ in $$(seq $(RUNS)); do $(NEW_SEED) KORVET_TEST_SOAK=$(SOAK) go test ./test/faults -run '^Test(Replicated)?Soak$$' -v -count 1 -timeout 0 $(ARGS); done
+soak: deps ## seeded faults in a replicated cluster, then over Sentinel and Redis Cluster, RUNS (3) times for SOAK (10m)
+	for _ in $$(seq $(RUNS)); do $(NEW_SEED) KORVET_TEST_SOAK=$(SOAK) go test ./test/faults -run 'Soak$$|OneBadMachine$$' -parallel 1 -v -count 1 -timeout 0 $(ARGS); done
 
 .PHONY: test-redis
 test-redis: deps ## the storage tests on each supported Redis and Valkey

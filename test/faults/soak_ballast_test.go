@@ -81,7 +81,7 @@ func (s *peerSoak) memoryPercent() int {
 }
 
 func (s *peerSoak) usedMemory() (bytes int, err error) {
-	ctx, cancel := context.WithTimeout(s.t.Context(), stallLimit)
+	ctx, cancel := context.WithTimeout(s.t.Context(), adminTimeout)
 	defer cancel()
 	conn, err := s.peers.Cluster().DialPrimary(ctx)
 	if err != nil {

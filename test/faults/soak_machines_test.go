@@ -58,7 +58,7 @@ func (s *soak) requireProgressDuring(fault string) time.Duration {
 	took := time.Since(began).Round(soakPoll)
 	s.logf("progress during the fault after %v, last: %s", took, strings.Join(last, ", "))
 	if len(late) > 0 {
-		s.t.Errorf("stalled for %v during %s: %s", stallLimit, fault, strings.Join(late, ", "))
+		s.t.Errorf("stalled for %v during %s: %s", stallLimit(), fault, strings.Join(late, ", "))
 	}
 	return took
 }

@@ -219,7 +219,7 @@ func (s *peerSoak) requireProgressOrReason(bystander *harness.Machine) {
 	}})
 	s.must(err)
 	if len(late) > 0 {
-		s.t.Errorf("stalled for %v while %v gave no reason: %s", stallLimit, bystander, strings.Join(late, ", "))
+		s.t.Errorf("stalled for %v while %v gave no reason: %s", stallLimit(), bystander, strings.Join(late, ", "))
 	}
 	s.logf("the reason of %v not to be ready: %q", bystander, reason)
 }
@@ -272,7 +272,7 @@ func (s *peerSoak) recover(mayAccept bool) {
 }
 
 func (s *peerSoak) status() (peers.Status, error) {
-	ctx, cancel := context.WithTimeout(s.t.Context(), stallLimit)
+	ctx, cancel := context.WithTimeout(s.t.Context(), adminTimeout)
 	defer cancel()
 	return s.peers.Cluster().Status(ctx)
 }
@@ -284,7 +284,7 @@ func asksForOperator(status peers.Status) bool {
 }
 
 func (s *peerSoak) acceptLoss(asking peers.Status) {
-	ctx, cancel := context.WithTimeout(s.t.Context(), stallLimit)
+	ctx, cancel := context.WithTimeout(s.t.Context(), adminTimeout)
 	defer cancel()
 	status, err := s.peers.Cluster().AcceptLoss(ctx)
 	s.logf("the operator elects (error %v), because %s", err, asking.Problem)

@@ -20,10 +20,19 @@ import (
 )
 
 const (
-	// stallLimit is how soon after a fault every partition must make progress.
-	stallLimit = 15 * time.Second
-	soakPoll   = 100 * time.Millisecond
+	soakPoll = 100 * time.Millisecond
+	// adminTimeout limits one request of the test to the cluster.
+	adminTimeout = 15 * time.Second
 )
+
+// stallLimit returns how long a workload may go without progress. `make soak` holds the brokers to their target. Other
+// runs must pass on a slow machine too, so only a real stall reaches their limit.
+func stallLimit() time.Duration {
+	if os.Getenv("KORVET_TEST_SOAK") != "" {
+		return 15 * time.Second
+	}
+	return time.Minute
+}
 
 // soak is a cluster on the production profile under load.
 type soak struct {
@@ -191,7 +200,7 @@ func (s *soak) requireRecovery() {
 	s.slowest = max(s.slowest, took)
 	s.logf("progress everywhere after %v, last: %s", took, strings.Join(last, ", "))
 	if len(late) > 0 {
-		s.t.Errorf("stalled for %v after the faults ended: %s", stallLimit, strings.Join(late, ", "))
+		s.t.Errorf("stalled for %v after the faults ended: %s", stallLimit(), strings.Join(late, ", "))
 	}
 	for _, b := range s.Brokers {
 		b.AwaitReady()
@@ -235,7 +244,7 @@ func pollProgress(watches []func() []string) (last, late []string, err error) {
 			stalled = append(stalled, list()...)
 		}
 		took := time.Since(began)
-		if took >= stallLimit && late == nil {
+		if took >= stallLimit() && late == nil {
 			if late = slices.Concat(last, stalled); late == nil {
 				late = []string{"a poll for progress"}
 			}
@@ -262,7 +271,7 @@ func TestSoakCountsTheTimeOfPollsThatBlock(t *testing.T) {
 				if polls--; polls < 0 {
 					return nil
 				}
-				time.Sleep(stallLimit / 3)
+				time.Sleep(stallLimit() / 3)
 				return []string{"broker"}
 			}
 			if _, late, err := pollProgress([]func() []string{hung}); err != nil || !slices.Equal(late, want) {

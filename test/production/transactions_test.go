@@ -23,18 +23,25 @@ import (
 type ledger struct {
 	*fleet
 	options  []kgo.Opt
-	outcomes sync.Map // name → whether it was committed
+	outcomes sync.Map    // name → whether it was committed
+	watchdog *time.Timer // cancels the fleet's context after ledgerStall
 }
+
+// ledgerStall is how long a ledger may go without meeting a condition that it awaits.
+const ledgerStall = 2 * time.Minute
 
 func startLedger(t *testing.T, profile harness.Profile) *ledger {
 	if testing.Short() {
 		t.Skip("starts three brokers")
 	}
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, cancel := context.WithCancel(t.Context())
 	t.Cleanup(cancel)
 	profile.Brokers, profile.FileTier = 3, true
-	return &ledger{fleet: &fleet{Production: harness.StartProduction(t, profile), t: t, ctx: ctx}}
+	return &ledger{
+		fleet:    &fleet{Production: harness.StartProduction(t, profile), t: t, ctx: ctx},
+		watchdog: time.AfterFunc(ledgerStall, cancel),
+	}
 }
 
 func (l *ledger) connect(layout string, options ...kgo.Opt) {
@@ -58,6 +65,7 @@ func (l *ledger) await(what string, condition func() bool) {
 			l.t.Fatalf("timed out waiting for %s", what)
 		}
 	}
+	l.watchdog.Reset(ledgerStall)
 }
 
 func (l *ledger) producer(id string, options ...kgo.Opt) *kgo.Client {

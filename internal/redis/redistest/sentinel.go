@@ -13,6 +13,10 @@ import (
 // MasterName is the name under which the Sentinels monitor the primary.
 const MasterName = "korvet"
 
+// staggerMs separates the Sentinels' timeouts, because two that notice a failure at once may split their vote. One that has
+// noticed asks the others every second, so no two timeouts may differ by a whole second either.
+const staggerMs = 333
+
 // Sentinel is a primary with replicas and three Sentinels.
 type Sentinel struct {
 	members
@@ -37,6 +41,7 @@ func StartSentinel(t testing.TB, spec Spec) *Sentinel {
 	}
 	d.await("the replicas to be online", func() bool { return len(d.replicasOf(primary)) == spec.Replicas })
 	for i := range 3 {
+		downAfterMs := spec.failureTimeoutMs() + int64(i)*staggerMs
 		d.Sentinels = append(d.Sentinels, startWithConfig(t, []string{"--sentinel"}, func(s *Server) string {
 			if spec.Proxy != nil {
 				s.announced = spec.Proxy(s.Addr())
@@ -49,7 +54,7 @@ sentinel auth-pass %[1]s %[4]s
 sentinel sentinel-user default
 sentinel sentinel-pass %[4]s
 sentinel announce-port %[5]s
-`, MasterName, primary.announcedPort(), spec.failureTimeoutMs(), MachineName(i), s.announcedPort())
+`, MasterName, primary.announcedPort(), downAfterMs, MachineName(i), s.announcedPort())
 		}))
 	}
 	d.AwaitHealthy()

@@ -8,6 +8,7 @@
 #   race         the concurrent packages with the race detector
 #   race-model   test/model with the race detector
 #   newer-redis  what Debian's Redis cannot show
+#   compile      no test, but what they would compile: themselves, the race build, the S3 server and the releases
 # If KORVET_TEST_TIMES names a file, no result comes from Go's cache, and each package appends its times to the file.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -62,7 +63,7 @@ run_skipped() {
   names=$(sed -nE 's/^ *--- SKIP: (Test[^ /]+).*/\1/p' "$log" | sort -u | paste -sd '|' -)
   packages=$(awk '/^ *--- SKIP: Test/ { skipped = 1 } /^(ok +|FAIL)\t/ { if (skipped) print $2; skipped = 0 }' "$log")
   # shellcheck disable=SC2086 # import paths have no spaces
-  go_test -p 2 -parallel 4 -run "^($names)\$" $packages || status=$?
+  go_test -p 1 -parallel 4 -run "^($names)\$" $packages || status=$?
   return "$status"
 }
 
@@ -70,6 +71,13 @@ run_skipped() {
 list_rest() {
   echo skipped
   find test -name '*_test.go' | grep -vE '^test/(production|layout)/[^/]+$' | cut -d / -f 2 | sort -u
+}
+
+# compile fills the caches, so that no test competes with a compiler. go list -export compiles tests without linking them.
+compile() {
+  GOGC=400 go list -export -test ./... github.com/twmb/franz-go/pkg/{kgo,kadm} >/dev/null
+  GOGC=400 go list -export -test "${race[@]}" "${concurrent[@]}" ./test/model >/dev/null
+  go run ./test/harness/cmd/prepare
 }
 
 run_main_job() {
@@ -106,6 +114,8 @@ for part in "$@"; do
     race) go_test -p 2 -short "${race[@]}" "${concurrent[@]}" ;;
     race-model) go_test -short "${race[@]}" ./test/model ;;
     newer-redis) run_newer_redis ;;
+    compile) compile ;;
+    faults | replicated) go_test -p 1 -parallel 1 "./test/$part/..." ;; # each of these tests needs the machine to itself
     *)
       [[ -n $part && -d test/$part ]] || usage
       go_test -p 1 "./test/$part/..."

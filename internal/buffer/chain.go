@@ -35,6 +35,22 @@ func (c *Chain) Take(other *Chain) {
 	*other = Chain{}
 }
 
+// Truncate keeps the first size bytes, and releases the buffers that hold none of them.
+func (c *Chain) Truncate(size int) {
+	for c.len > size {
+		last := &c.links[len(c.links)-1]
+		cut := min(c.len-size, len(last.bytes))
+		last.bytes = last.bytes[:len(last.bytes)-cut]
+		c.len -= cut
+
+		if len(last.bytes) == 0 {
+			c.pinned -= last.buffer.Cap()
+			last.buffer.Release()
+			c.links = c.links[:len(c.links)-1]
+		}
+	}
+}
+
 // Len returns the number of bytes.
 func (c *Chain) Len() int { return c.len }
 

@@ -15,6 +15,8 @@ import (
 type identity struct {
 	id       int64 // -1: none
 	sequence int32
+
+	transactional bool
 }
 
 // Byte positions in a record batch header (magic 2).
@@ -24,6 +26,8 @@ const (
 	atProducer   = 43
 	atSequence   = 53
 )
+
+const transactionalBit = 0x10
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -40,6 +44,9 @@ func encode(records []Record, by identity) (*batch.Batch, error) {
 		}
 	}
 	raw := b.Finish()
+	if by.transactional {
+		raw[atAttributes+1] |= transactionalBit
+	}
 	if by.id >= 0 {
 		binary.BigEndian.PutUint64(raw[atProducer:], uint64(by.id))
 		binary.BigEndian.PutUint16(raw[atProducer+8:], 0)

@@ -22,6 +22,7 @@ import (
 type broker struct {
 	*partition.Manager
 	localStore   *redisstream.Store
+	pages        *interruptibleReads // wraps localStore
 	dictionaries *dictionary.Registry
 	remote       *remote.Reader
 	owner        string
@@ -90,8 +91,9 @@ func (w *world) startBrokerWith(id int, clock *partition.Clock) *broker {
 	ctx, b.end = context.WithCancel(w.ctx)
 	go b.dictionaries.Run(ctx)
 	b.remote = remote.NewReader(w.openTier(log).Tier, w.remote.reads, nil)
+	b.pages = &interruptibleReads{Store: b.localStore}
 	d := partition.Dependencies{
-		LocalStore: b.localStore, Remote: b.remote, Tiered: func(ref partition.Ref) bool {
+		LocalStore: b.pages, Remote: b.remote, Tiered: func(ref partition.Ref) bool {
 			return w.store.Tables.TableMayHave(ref.ID, ref.Partition)
 		},
 		Dictionaries: b.dictionaries, Observer: nopObserver{}, Log: log, OwnerDead: w.isDead, Clock: clock,

@@ -12,6 +12,9 @@
 // each record up to its end exactly once, or one row per live key if it is compacted, and that the live table does so up
 // to the log's end. After a complete tick, the keys, sizes and dictionaries left in Redis are checked too.
 //
+// Further programs write transactions, and read them through franz-go's read_committed filter with fetches of random
+// sizes. Parts of the cache are evicted meanwhile, and segments move to the table between and within fetches.
+//
 // KORVET_TEST_SEED reproduces a program's random choices. Time-dependent results are checked against Redis's clock
 // before and after the step, so a rerun may end differently, but must never diverge from the model.
 package model

@@ -53,7 +53,7 @@ func (r *logReader) read(ctx context.Context, req ReadRequest) (PinnedResult, er
 		res.Batches.Release()
 	}
 	if len(from.aborts) > 0 {
-		res.Aborted = abortsIn(res.Batches.Parts, from.aborts)
+		res.listAborts(from.aborts)
 	}
 	r.env.observer.ReadDone(from.tier, res.Batches.Len(), r.env.now()-began, err)
 	return res, err

@@ -74,6 +74,48 @@ func (r *logReader) findAborts(ctx context.Context, s *snapshot, req *ReadReques
 	return nil, readError(err)
 }
 
+// listAborts sets the aborts of an assembled response, and ends it before it passes one's marker without holding it.
+//
+// A consumer drops a producer's batches from a listed abort until it sees the marker, so it would drop committed ones
+// too. A marker can be missing because the batches come from several sources: the cache may still have records whose
+// marker has been compacted, or has left Redis for the table, which stores none. The consumer's next request begins
+// after those records, and no longer lists their abort.
+func (res *PinnedResult) listAborts(candidates []Abort) {
+	res.Aborted = abortsIn(res.Batches.Parts, candidates)
+	if len(res.Aborted) == 0 {
+		return
+	}
+
+	size, next := untilMissingMarker(res.Batches.Parts, res.Aborted)
+	if size < res.Batches.Len() {
+		res.Batches.Truncate(size)
+		res.Next = next
+		res.Aborted = abortsIn(res.Batches.Parts, candidates)
+	}
+}
+
+// untilMissingMarker returns the bytes of the batches before the first marker that is missing among them, and the offset
+// after those batches. That includes the first batch, since each of the aborts has a batch at or before its marker.
+func untilMissingMarker(parts iter.Seq[[]byte], aborts []Abort) (size int, next int64) {
+	due := slices.SortedFunc(slices.Values(aborts), func(a, b Abort) int { return cmp.Compare(a.Marker, b.Marker) })
+	for batches := range parts {
+		for h, ok := batch.Peek(batches); ok; h, ok = batch.Peek(batches) {
+			if len(due) > 0 && h.LastOffset >= due[0].Marker {
+				isMarker := h.BaseOffset == due[0].Marker && batch.TxnOf(batches).ProducerID == due[0].ProducerID
+				if !isMarker {
+					return size, next
+				}
+				due = due[1:]
+			}
+
+			size += h.Size
+			next = h.LastOffset + 1
+			batches = batches[h.Size:]
+		}
+	}
+	return size, next
+}
+
 // abortsIn returns the candidates that have records or their marker among the batches. No other may be listed: a client
 // that never sees an abort's marker drops the producer's later transactions too.
 func abortsIn(parts iter.Seq[[]byte], candidates []Abort) (found []Abort) {

@@ -86,12 +86,9 @@ func (r *logReader) fillUp(
 		default:
 			// Unlike the store, Redis sends a batch even if it does not fit. Cache that one for the next response.
 			req.AtLeastOne = q.Cheap
-			b, next, from, err := r.load(ctx, *s, req, &q, load)
-			// The segment may just have left Redis. The table lacks the markers of the aborts that the response lists,
-			// and the consumer would then drop those producers' later transactions.
-			fromRedis := err == nil && from.tier == localTier
+			b, next, _, err := r.load(ctx, *s, req, &q, load)
 			h, ok := batch.Peek(b.Bytes())
-			if fromRedis && ok && h.BaseOffset >= req.Offset && len(b.Bytes()) <= req.MaxBytes {
+			if err == nil && ok && h.BaseOffset >= req.Offset && len(b.Bytes()) <= req.MaxBytes {
 				res.Batches.Add(b, b.Bytes())
 				res.Next = next
 			}

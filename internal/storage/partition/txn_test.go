@@ -307,28 +307,39 @@ func TestMarkersWaitOnlyForTheirOwnProducersUploads(t *testing.T) {
 	f.expectCommitted(f.ref, 0, 4, "0=a", "2=b")
 }
 
-// The table has no markers. A client that misses an abort's marker drops the producer's next transaction too.
-func TestAResponseWithAbortedRecordsDoesNotContinueInTheTable(t *testing.T) {
-	h, remote, ref := &hookedStore{}, &fakeRemote{}, newRef("t")
-	remote.set(nil, func(offset int64) bool { return offset != 1 })
-	f := hooked(t, redistest.Start(t), h, func(s *partition.Settings) { s.ReadAhead = 0 },
-		partition.Dependencies{Remote: remote})
-	f.sendTxn(ref, 7, 1, 0, "0")
-	f.mustAppend(ref, "1")
-	f.endTxn(ref, 7, 1, false)
-	f.roll(ref, 0)
-	f.sendTxn(ref, 7, 2, 1, "3")
-	f.endTxn(ref, 7, 2, true)
+// A client that misses an abort's marker drops the producer's next transaction too.
+func TestAResponseNeverPassesAnAbortWithoutItsMarker(t *testing.T) {
+	for name, c := range map[string]struct {
+		inTable int64 // the offset of the table's only row
+		want    []string
+	}{
+		"the table has a row":  {1, []string{"1=1", "3=3"}},
+		"the table has no row": {-1, []string{"3=3"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, remote, ref := &hookedStore{}, &fakeRemote{}, newRef("t")
+			remote.set(nil, func(offset int64) bool { return offset != c.inTable })
+			f := hooked(t, redistest.Start(t), h, func(s *partition.Settings) { s.ReadAhead = 0 },
+				partition.Dependencies{Remote: remote})
+			f.sendTxn(ref, 7, 1, 0, "0")
+			f.mustAppend(ref, "1")
+			f.endTxn(ref, 7, 1, false)
+			f.roll(ref, 0)
+			f.sendTxn(ref, 7, 2, 1, "3")
+			f.endTxn(ref, 7, 2, true)
 
-	// The header keeps the appended batches from being used, so the cache has only what this read loads: offset 0.
-	req := partition.ReadRequest{Committed: true, AppendTimeHeader: true, AtLeastOne: true, MaxBytes: 1}
-	f.read(ref, req)
-	h.onRange = func() {
-		h.onRange = nil
-		f.dropSealed(ref)
-	}
-	req.MaxBytes = 1 << 20
-	if got, _ := f.consume(ref, req); !same(got, []string{"1=1", "3=3"}) {
-		t.Errorf("read %v, want offsets 1 and 3", got)
+			// The header keeps the appended batches from being used, so the cache has only what this read loads: offset 0.
+			req := partition.ReadRequest{Committed: true, AppendTimeHeader: true, AtLeastOne: true, MaxBytes: 1}
+			f.read(ref, req)
+			h.onRange = func() {
+				h.onRange = nil
+				f.dropSealed(ref)
+			}
+
+			req.MaxBytes = 1 << 20
+			if got, _ := f.consume(ref, req); !same(got, c.want) {
+				t.Errorf("read %v, want %v", got, c.want)
+			}
+		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/objstore/storetest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/security/securitytest"
 	"github.com/korvet-io/korvet/test/harness"
 )
@@ -92,14 +93,15 @@ func TestSQLLogsInLikeOtherCommands(t *testing.T) {
 	t.Parallel()
 	const password, shared = `it's "s3cret"; --`, "let-me-in"
 	ca, issuer := securitytest.NewCA(t), securitytest.NewIssuer(t)
-	b := harness.Start(t, harness.Options{Own: true, HTTPS: ca.ClientConfig(), Args: slices.Concat(
+	redis := redistest.Start(t)
+	harness.CreateUser(t, redis, "ann", password)
+	b := harness.Start(t, harness.Options{Own: true, Redis: redis, HTTPS: ca.ClientConfig(), Args: slices.Concat(
 		harness.TLSSettings(ca), issuer.Settings(), []string{
 			"--korvet.storage.remote.path=file://" + t.TempDir(), "--korvet.storage.remote.catalog.token=" + shared,
 			"--korvet.http.tls", "--korvet.http.trust-cert-file=" + ca.File, "--korvet.broker.sasl.enabled",
 			"--korvet.broker.sasl.mechanisms=SCRAM-SHA-256,OAUTHBEARER", "--korvet.broker.acl.enabled",
 			"--korvet.broker.super-users=User:ann;User:CN=report;User:catalog-token",
 		})})
-	harness.CreateUser(t, b.Redis, "ann", password)
 	s, trust := newShell(t, b), "--tls-ca-file="+ca.File
 	s.run("", "profile", "create", "ann", "-b", b.Addr, "--schema-registry", b.URL(""), trust, "--sasl-username=ann",
 		"--sasl-password-file="+securitytest.WriteFile(t, password))

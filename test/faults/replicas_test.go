@@ -140,6 +140,7 @@ func TestFailoverLosesNoAcksAllRecord(t *testing.T) {
 	if strings.Contains(r.broker.Logs(), lostRecords) {
 		t.Errorf("the log says %q", lostRecords)
 	}
+	r.broker.ExpectNoRestore()
 	r.verify()
 }
 

@@ -47,6 +47,9 @@ func (s *soak) check(b *soakBank) {
 	}
 	s.checkQueues()
 	s.checkTransfers(b, transfers)
+	for _, broker := range s.Brokers {
+		broker.ExpectNoRestore()
+	}
 }
 
 func (s *soak) logErrors(workload string, counts map[string]int) {

@@ -96,13 +96,6 @@ func TestReplicatedSoak(t *testing.T) {
 	}
 	s.check(transfers)
 	s.checkBallast(ballast)
-	for _, m := range s.peers.Machines {
-		for _, alarm := range []string{"went back in time", "older than the newest backup"} {
-			if strings.Contains(m.Logs(), alarm) {
-				t.Errorf("%v has logged %q", m, alarm)
-			}
-		}
-	}
 }
 
 func startPeerSoak(t *testing.T, maxMemory int) *peerSoak {

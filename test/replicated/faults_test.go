@@ -1,7 +1,6 @@
 package replicated
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/peers"
@@ -56,9 +55,7 @@ func requireNoLoss(t *testing.T, p *harness.Peers) {
 		t.Errorf("the cluster reports a possible loss in epoch %d", s.LossEpoch)
 	}
 	for _, m := range p.Machines {
-		if strings.Contains(m.Logs(), "went back in time") {
-			t.Errorf("%v saw Redis go back in time", m)
-		}
+		m.ExpectNoRestore()
 	}
 }
 

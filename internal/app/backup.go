@@ -35,6 +35,9 @@ func (w *workerRole) openBackup() {
 		LogRanges: p.localStore.LogRanges, Activity: w.activityFeed().Poll, ArchiveSchemas: p.schemas.ArchiveAll,
 		Shares: p.shareStore.Read, Format: p.store.Format, Rewound: p.rewind.Recheck,
 	}
+	if p.guards.messages != p.guards.metadata {
+		sources.Messages = p.messages
+	}
 	archive := backup.NewArchive(p.tier.Store, p.tier.NamespaceFolder())
 	w.backup = backup.NewWriter(settings, sources, archive, p.metrics, p.log.With(componentKey, "worker"))
 }

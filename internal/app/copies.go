@@ -17,7 +17,7 @@ func (w *workerRole) newCopier() *copying.Copier {
 	}
 	w.peers = newCopyPeers(w)
 	d := copying.Dependencies{
-		Redis: p.localStore, Tables: copying.NewTables(p.tier, p.store.Tables, remote.CreateTable),
+		Redis: p.localStore, Tables: copying.NewTables(p.tier, p.confirmedTables(), remote.CreateTable),
 		Settings: func() copying.Settings {
 			return copySettings(p.effective.Load())
 		},

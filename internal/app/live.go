@@ -25,8 +25,8 @@ func (p *parts) newLiveTables() *live.Tables {
 		},
 	}
 	d := live.Dependencies{
-		Tier: p.tier, Topics: p.store.Topics, Registry: p.store.Tables, Redis: p.localStore, Batches: p.shared.Cache,
-		Dictionaries: p.dictionaries, RequestCopy: p.requestCopy, Held: p.rewind.Held,
+		Tier: p.tier, Topics: p.store.Topics, Registry: p.confirmedTables(), Redis: p.localStore,
+		Batches: p.shared.Cache, Dictionaries: p.dictionaries, RequestCopy: p.requestCopy, Held: p.rewind.Held,
 		DiskLow:  func() bool { return r.InDataDir && p.disk.Space().Low() },
 		Observer: p.metrics, Log: p.log.With(componentKey, "catalog"),
 	}

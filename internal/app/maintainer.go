@@ -38,6 +38,9 @@ func (w *workerRole) newMaintainer(copier *copying.Copier, log *slog.Logger) *up
 			return p.tier.Table(entry), true
 		},
 	}
+	if p.replicas != nil {
+		d.Replicas = p.replicas
+	}
 	d.Erase = w.newEraser(log).Continue
 	if w.announcer != nil {
 		d.Events = w.announcer

@@ -111,6 +111,7 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 	p.rewind = p.newRewindWatcher()
 	if p.rewind != nil {
 		metadataOptions.AwaitCatchUp = p.rewind.AwaitTopic
+		metadataOptions.CaughtUp = p.rewind.Compared
 	}
 	p.store, err = metadata.Open(ctx, p.redis, metadataOptions)
 	if err != nil {
@@ -150,7 +151,7 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 	p.countReplicas(ctx)
 	p.users = direct.NewUserStore(p.redis, &p.cfg, p.log.With(componentKey, "metadata"))
 	p.deletions = deletion.New(p.store.Deletions, p.logs, p.workerLog())
-	p.deletions.AfterTables(p.store.Tables, p.objects())
+	p.deletions.AfterTables(p.confirmedTables(), p.objects())
 	p.openAccess()
 	if p.cfg.Broker.Enabled {
 		p.kafka = newKafkaRole(p, schema)
@@ -171,7 +172,7 @@ func (p *parts) openLogs(options redisio.Options) {
 	p.replicas = redisio.NewReplicas(p.localStore.Client)
 	if p.tier != nil {
 		p.reader = remote.NewReader(p.tier, p.readerSettings(), p.metrics.IndexCache)
-		p.provisioner = remote.NewProvisioner(p.tier, p.store.Tables, p.workerLog())
+		p.provisioner = remote.NewProvisioner(p.tier, p.confirmedTables(), p.workerLog())
 	}
 	p.refusals = &refusals{log: p.log, now: time.Now, count: p.metrics.WriteRefused, full: p.wakeWorker}
 	p.dictionaries = dictionary.New(dictionary.NewSettings(&p.cfg), dictionary.Dependencies{

@@ -61,6 +61,22 @@ func (p *parts) objects() deletion.Objects {
 	return p.tier
 }
 
+// confirmedTables is the registry for the components that create and delete tables in the store.
+type confirmedTables struct {
+	*metadata.TableRegistry
+	confirmed *metadata.Confirmed
+}
+
+func (p *parts) confirmedTables() confirmedTables {
+	return confirmedTables{p.store.Tables, p.store.Confirmed}
+}
+
+func (t confirmedTables) DroppedTables() []metadata.Table { return t.confirmed.DroppedTables() }
+
+func (t confirmedTables) EnsureTable(ctx context.Context, topic *metadata.Topic) (metadata.Table, error) {
+	return t.confirmed.EnsureTable(ctx, topic)
+}
+
 // topics wakes the storage worker when the remote tier of a topic is turned on or off.
 type topics struct {
 	*metadata.Topics

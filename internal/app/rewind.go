@@ -42,6 +42,7 @@ func (p *parts) newRewindWatcher() *rewind.Watcher {
 		},
 		RemoveDeletedLogs: func(ctx context.Context) error { return p.catchUp().RemoveDeletedLogs(ctx) },
 		Topics:            func() []*metadata.Topic { return p.store.Topics.All() },
+		ConfirmedTopics:   func() []*metadata.Topic { return p.store.Confirmed.Topics() },
 		Tables:            func() []metadata.Table { return p.store.Tables.Tables() },
 		Wait:              p.cfg.Storage.Remote.EndWait, Log: p.log.With(componentKey, "metadata"),
 	})

@@ -61,7 +61,7 @@ func (w *workerRole) runCollector(ctx context.Context, every time.Duration) {
 	collector := &collection.Collector{
 		Namespace: p.cfg.Namespace, Epoch: c.Epoch, Grace: c.Grace, Objects: p.shared.objects,
 		Backlog: p.shared.backlog,
-		Redis:   p.localStore, Topics: p.store.Topics.ReadAll, Observer: p.metrics,
+		Redis:   p.localStore, Replicas: p.replicas, Topics: p.store.Topics.ReadAll, Observer: p.metrics,
 		Log: p.workerLog(), Now: time.Now,
 	}
 	p.running.Go(func() { collector.Run(ctx, every, func() bool { return w.storage.Holds(collectorBucket) }) })

@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/redis/rueidis"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/share/sharestore"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -39,13 +41,15 @@ type Metadata interface {
 // Groups reads committed offsets without claiming their groups.
 type Groups interface {
 	Names(ctx context.Context) ([]string, error)
-	Committed(ctx context.Context, name string) ([]groupcoord.Offset, error)
+	Committed(ctx context.Context, name string) ([]groupcoord.Offset, groupcoord.Writers, error)
 	ShareTopics(ctx context.Context, name string) (map[uuid.UUID]int32, error)
 }
 
 // Sources is where the state is read. One goroutine at a time uses it.
 type Sources struct {
-	Redis    Redis
+	Redis Redis
+	// Messages is the Redis that has the logs, if that is another one.
+	Messages rueidis.Client
 	Metadata Metadata
 	Groups   Groups
 	// Shares is sharestore.Store.Read.
@@ -67,6 +71,7 @@ type Sources struct {
 type collector struct {
 	Sources
 	withUsers bool
+	readFrom  string // the servers that the state was read from
 
 	topics          []*metadata.Topic
 	configsRevision string // of Metadata, when the hash was read
@@ -88,6 +93,24 @@ func newCollector(s Sources, withUsers bool) *collector {
 		Sources: s, withUsers: withUsers, hashes: map[string][]Field{}, revisions: map[string]string{},
 		bounds: map[uuid.UUID][]Bounds{}, activeUntil: map[activity.ID]time.Time{},
 	}
+}
+
+// servers identifies the primaries that are read now.
+func (c *collector) servers() string {
+	return redisconn.Servers(c.Redis.Client) + " " + redisconn.Servers(c.Messages)
+}
+
+// confirm waits until the replicas of every shard have the state that was read.
+func (c *collector) confirm(ctx context.Context) error {
+	for _, client := range []rueidis.Client{c.Redis.Client, c.Messages} {
+		if err := redisconn.ReplicasOf(client).ConfirmAll(ctx); err != nil {
+			return err
+		}
+	}
+	if c.servers() != c.readFrom {
+		return errServersChanged
+	}
+	return nil
 }
 
 // readSettings updates the topics and hashes, and reports whether they may have changed, even with an error.
@@ -177,8 +200,9 @@ func (c *collector) readGroups(ctx context.Context) error {
 	reading.SetLimit(groupsAtOnce)
 	for i, name := range names {
 		reading.Go(func() error {
-			committed, err := c.Groups.Committed(ctx, name)
+			committed, writers, err := c.Groups.Committed(ctx, name)
 			groups[i] = GroupOf(name, committed)
+			groups[i].Writers = writers
 			if err == nil && len(committed) == 0 {
 				groups[i].Shares, err = c.readShares(ctx, name)
 			}
@@ -199,7 +223,7 @@ func GroupOf(name string, committed []groupcoord.Offset) Group {
 	})
 	g := Group{Name: Text(name), Offsets: make([]Offset, len(committed))}
 	for i, o := range committed {
-		g.Offsets[i] = Offset{o.TopicID, o.Partition, o.Offset, o.LeaderEpoch, Text(o.Metadata)}
+		g.Offsets[i] = Offset{o.TopicID, o.Partition, o.Offset, o.LeaderEpoch, Text(o.Metadata), o.CommitMs}
 	}
 	return g
 }
@@ -235,7 +259,9 @@ func (c *collector) readBounds(ctx context.Context, all bool) error {
 		case e.Unknown || e.End < 0: // its shard is down, or a fence came in between: try again next time
 			c.activeUntil[activity.IDOf(ref)] = time.Now().Add(activity.Lasts)
 		case e.TopicID == ref.TopicID():
-			bounds[ref.ID][ref.Partition] = Bounds{Start: e.Start, End: max(e.Start, e.End), Trimmed: e.Trimmed}
+			bounds[ref.ID][ref.Partition] = Bounds{
+				Start: e.Start, End: max(e.Start, e.End), Trimmed: e.Trimmed, NextEpoch: e.Epoch + 1,
+			}
 		}
 	}
 	return nil

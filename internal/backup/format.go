@@ -87,7 +87,13 @@ func (s *State) validate() error {
 // digest identifies content together with the users that are stored beside it. It never leaves the process.
 func digest(c *Content, users []Field) (sum [sha256.Size]byte) {
 	h := sha256.New()
-	_ = json.NewEncoder(h).Encode([]any{c, users}) // these types always encode
+	encoder := json.NewEncoder(h)
+	rest := *c
+	rest.Groups = nil
+	_ = encoder.Encode([]any{rest, users}) // these types always encode
+	for _, g := range c.Groups {
+		_ = encoder.Encode(g.withoutOrder()) // committing the same offsets again needs no new version
+	}
 	h.Sum(sum[:0])
 	return sum
 }

@@ -3,7 +3,6 @@ package backup
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	_ "embed"
 	"fmt"
 	"slices"
@@ -76,7 +75,7 @@ func (r Redis) RestoreHash(ctx context.Context, hash string, fields []Field) err
 			return fmt.Errorf("restore %s: %w", key, err)
 		}
 	}
-	revision := metadata.NewRevision(rand.Text())
+	revision := metadata.NewReviser().Stamp()
 	set := r.Client.B().Hset().Key(key).FieldValue().FieldValue(revisionField, revision).Build()
 	if err := r.Client.Do(ctx, set).Error(); err != nil {
 		return fmt.Errorf("restore %s: %w", key, err)
@@ -102,8 +101,8 @@ func (r Redis) Progress(ctx context.Context) (Progress, error) {
 }
 
 // reserve takes the number next if last is still the last one reserved. It fails to do so on a Redis that was emptied
-// or rewound, and after another writer took over. It waits for the replicas, which then also have what was read before.
-// Otherwise a primary that is cut off could be backed up, and its successor would seem to have been rewound.
+// or rewound, and after another writer took over. It waits for the replicas, because a successor that lacked the number
+// would seem to have been rewound.
 func (r Redis) reserve(ctx context.Context, generation string, last, next int64) (reserved bool, err error) {
 	expected := ""
 	if last > 0 {

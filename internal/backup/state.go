@@ -5,11 +5,14 @@ package backup
 
 import (
 	"encoding/base64"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 )
 
 // The hashes that are copied field by field. Each name follows the namespace in a Redis key.
@@ -66,6 +69,8 @@ type Bounds struct {
 	End   int64 `json:"end,omitempty"`
 	// Trimmed is the offset below which DeleteRecords has removed records, also from a table that outlives the log.
 	Trimmed int64 `json:"trimmed,omitempty"`
+	// NextEpoch is one above the log's leader epoch, or 0 if that is unknown.
+	NextEpoch int32 `json:"next_epoch,omitempty"`
 }
 
 // Field is the name and the value of a hash's field.
@@ -76,15 +81,28 @@ type Group struct {
 	Name    Text     `json:"name"`
 	Offsets []Offset `json:"offsets"`
 	Shares  []Share  `json:"shares,omitempty"`
+	// Writers and the commit times order the offsets against those in Redis. Versions before 0.5.0 stored neither.
+	Writers groupcoord.Writers `json:"writers,omitempty"`
 }
 
-// Offset is a committed offset. It has no commit time, so that committing it again needs no new version.
+// Offset is a committed offset.
 type Offset struct {
 	TopicID     uuid.UUID `json:"topic_id"`
 	Partition   int32     `json:"partition"`
 	Offset      int64     `json:"offset"`
 	LeaderEpoch int32     `json:"leader_epoch"`
 	Metadata    Text      `json:"metadata,omitempty"`
+	CommitMs    int64     `json:"commit_ms,omitempty"`
+}
+
+// withoutOrder returns a copy without writers and commit times.
+func (g Group) withoutOrder() Group {
+	g.Writers = nil
+	g.Offsets = slices.Clone(g.Offsets)
+	for i := range g.Offsets {
+		g.Offsets[i].CommitMs = 0
+	}
+	return g
 }
 
 // Text is a string that a client chose. JSON would replace invalid UTF-8, so such a string is stored in base64.

@@ -28,6 +28,8 @@ const (
 // errNumberTaken means that Redis's last backup number is not the one that this writer knows.
 var errNumberTaken = errors.New("redis was rewound, or another worker has written a backup")
 
+var errServersChanged = errors.New("redis restarted or failed over while it was read")
+
 // errRewound keeps a rewound Redis from displacing the backups that it is to be brought up to date from.
 var errRewound = errors.New("redis is older than the newest backup, which has not been restored yet")
 
@@ -109,7 +111,7 @@ func (w *Writer) Flush(ctx context.Context) error {
 	}
 	defer w.running.Release(1)
 	err := w.round(ctx, time.Now(), true)
-	if errors.Is(err, errNumberTaken) {
+	if errors.Is(err, errNumberTaken) || errors.Is(err, errServersChanged) {
 		err = w.round(ctx, time.Now(), true)
 	}
 	return err
@@ -123,7 +125,8 @@ func (w *Writer) round(ctx context.Context, now time.Time, all bool) error {
 		w.state = newCollector(w.sources, w.Key != "")
 		w.failureNoted = true
 	}
-	all = all || w.state.offsetsRead.IsZero()
+	servers := w.state.servers() // an earlier primary may have had changes that are now lost
+	all = all || servers != w.state.readFrom
 	offsetsDue := all || now.Sub(w.state.offsetsRead) >= w.Interval
 	changed, err := w.state.readSettings(ctx, now, all)
 	w.dirty = w.dirty || changed
@@ -131,8 +134,12 @@ func (w *Writer) round(ctx context.Context, now time.Time, all bool) error {
 		changed, err = w.state.readOffsets(ctx, now, all)
 		w.dirty = w.dirty || changed
 	}
-	if err != nil || !w.dirty {
+	if err != nil {
 		return err
+	}
+	w.state.readFrom = servers
+	if !w.dirty {
+		return nil
 	}
 	if err := w.write(ctx, now); err != nil {
 		w.stored = nil
@@ -170,6 +177,9 @@ func (w *Writer) write(ctx context.Context, now time.Time) error {
 	}
 	// A shard that was emptied before or while it was read fails this check.
 	if err := redisconn.VerifyAll(ctx, w.sources.Redis.Client); err != nil {
+		return err
+	}
+	if err := w.state.confirm(ctx); err != nil {
 		return err
 	}
 	s.Number = known.reserved + 1

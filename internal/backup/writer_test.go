@@ -15,8 +15,8 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/storetest"
-	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/internal/redis/replicatest"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/activity"
 )
@@ -200,23 +200,45 @@ func TestAGoodBackupOutlivesARewoundOrEmptyRedis(t *testing.T) {
 // The next primary would lack the backup's number, and so would seem to have been rewound.
 func TestAPrimaryThatIsCutOffFromItsReplicasIsNotBackedUp(t *testing.T) {
 	r := newRig(t, 1)
-	replica := r.redis.Replica()
-	client, err := redisconn.NewClient(redisconn.Options{
-		Network: "tcp", Address: r.redis.Addr(), DialTimeout: 5 * time.Second,
-		Durability: redisconn.Durability{Namespace: "korvet", Replicas: 1, MinReplicas: 1},
-	}, time.Minute)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(client.Close)
-	r.writer.sources.Redis.Client = client
+	pair := replicatest.Start(t, r.redis)
+	r.writer.sources.Redis.Client = pair.Client
 	r.expect("with the replica", 0, 1)
 
-	replica.Do("REPLICAOF", "NO", "ONE")
+	pair.Cut()
 	r.addACL(1)
 	r.expect("without it", hashPoll, 0)
-	if stored, known := r.newest().Number, replica.Text("HGET", "korvet:meta", "backup"); fmt.Sprint(stored) != known {
+	if stored, known := r.newest().Number, pair.Replica.Text("HGET", "korvet:meta", "backup"); fmt.Sprint(stored) != known {
 		t.Errorf("the store has backup %d, and the new primary knows of %s", stored, known)
+	}
+}
+
+func TestABackupWaitsForTheReplicasOfTheLogs(t *testing.T) {
+	r := newRig(t, 1)
+	messages := replicatest.Start(t, redistest.Start(t))
+	r.writer.sources.Messages = messages.Client
+	r.expect("with the replica", 0, 1)
+
+	messages.Cut()
+	r.commit(1, 1)
+	r.expect("without it", r.writer.Interval, 0)
+}
+
+func TestStateOfAnEarlierPrimaryIsNotBackedUp(t *testing.T) {
+	r := newRig(t, 1)
+	pair := replicatest.Start(t, r.redis)
+	r.writer.sources.Redis.Client = pair.Client
+	r.expect("with the replica", 0, 1)
+
+	pair.Cut()
+	r.addACL(1)
+	r.expect("without it", hashPoll, 0)
+
+	successor := replicatest.Start(t, pair.Replica).Client
+	r.writer.sources.Redis.Client = successor
+	r.writer.state.Redis.Client = successor
+	r.expect("on the successor, which lacks the change", 0, 0)
+	if r.writer.failures > 0 {
+		t.Errorf("the backup still fails:\n%s", &r.log)
 	}
 }
 

@@ -21,7 +21,7 @@ const (
 	hashPollInterval = time.Second
 	// hashMaxAge is the age at which a cached hash is stale. It bounds how long revoked access keeps working.
 	hashMaxAge = 2 * time.Second
-	// revisionField gets a random value with every write, so a failover that rewinds Redis also shows as a change.
+	// revisionField gets a unique value with every write, so a failover that rewinds Redis also shows as a change.
 	revisionField = ":rev"
 )
 
@@ -42,10 +42,11 @@ type HashOptions struct {
 
 // CachedHash is an in-memory copy of one Redis hash, decoded into a T. It is safe for concurrent use.
 type CachedHash[T any] struct {
-	opt    HashOptions
-	redis  rueidis.Client
-	script *redisconn.Script
-	decode func(fields map[string]string) (T, error)
+	opt     HashOptions
+	redis   rueidis.Client
+	script  *redisconn.Script
+	reviser Reviser
+	decode  func(fields map[string]string) (T, error)
 
 	state   atomic.Pointer[hashState[T]]
 	reads   atomic.Uint64 // how many reads have begun
@@ -73,8 +74,8 @@ func NewCachedHash[T any](
 		opt.Now = time.Now
 	}
 	h := &CachedHash[T]{
-		opt: opt, redis: client, script: redisconn.NewScript(hashUpdateLua), decode: decode,
-		loading: make(chan struct{}, 1), wake: make(chan struct{}, 1),
+		opt: opt, redis: client, script: redisconn.NewScript(revisionLua + hashUpdateLua), decode: decode,
+		reviser: NewReviser(), loading: make(chan struct{}, 1), wake: make(chan struct{}, 1),
 	}
 	h.state.Store(&hashState[T]{replaced: make(chan struct{})})
 	return h

@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"context"
-	"crypto/rand"
 	_ "embed"
 	"fmt"
 	"maps"
@@ -51,8 +50,7 @@ func (h *CachedHash[T]) Update(
 
 // swap writes fields if they still have their expected values, and brings the copy up to date either way.
 func (h *CachedHash[T]) swap(ctx context.Context, expected, writes map[string]string) (done bool, err error) {
-	revision := NewRevision(rand.Text())
-	args := []string{revision}
+	args := []string{h.reviser.Stamp()}
 	for field, value := range writes {
 		args = append(args, field, expected[field], value)
 	}
@@ -77,7 +75,7 @@ func (h *CachedHash[T]) swap(ctx context.Context, expected, writes map[string]st
 				fields[field] = value
 			}
 		}
-		s.revision = revision
+		s.revision = text(reply, 2)
 		h.setFields(s, fields)
 		return nil
 	})

@@ -44,6 +44,7 @@ type Configs struct {
 	conn     *conn
 	topics   *topicCache
 	brokerID int32
+	reviser  Reviser
 
 	current atomic.Pointer[configSnapshot]
 
@@ -65,7 +66,7 @@ type resourceConfig struct {
 }
 
 func newConfigs(conn *conn, topics *topicCache, opt Options) *Configs {
-	c := &Configs{conn: conn, topics: topics, brokerID: opt.BrokerID}
+	c := &Configs{conn: conn, topics: topics, brokerID: opt.BrokerID, reviser: NewReviser()}
 	c.current.Store(&configSnapshot{})
 	return c
 }
@@ -140,17 +141,13 @@ func (c *Configs) compareAndSwap(
 		}
 		next = string(encoded)
 	}
-	revision, err := c.conn.newRevision()
-	if err != nil {
-		return false, err
-	}
 	reply, err := c.conn.write(ctx, c.conn.scripts.configAlter, c.conn.keys.configs(),
-		resource, expected, next, revision)
+		resource, expected, next, c.reviser.Stamp())
 	if err != nil {
 		return false, fmt.Errorf("alter settings of %s: %w", resource, err)
 	}
 	if text(reply, 0) == "OK" {
-		c.put(resource, next, revisionChange{text(reply, 1), revision})
+		c.put(resource, next, revisionChange{text(reply, 1), text(reply, 2)})
 		return true, nil
 	}
 	c.put(resource, text(reply, 1), revisionChange{})

@@ -128,13 +128,14 @@ func (c *conn) confirmEmpty(ctx context.Context, key, revision string) error {
 	return confirmEmpty(ctx, c.redis, key, revision)
 }
 
-// newRevision returns the revision for a change of a hash. See NewRevision.
+// newRevision returns the revision for a change of the topics or the tables. It is random, so that it does not repeat
+// after a failover.
 func (c *conn) newRevision() (string, error) {
 	r, err := uuid.NewRandomFromReader(c.random)
 	if err != nil {
 		return "", fmt.Errorf("generate revision: %w", err)
 	}
-	return NewRevision(r.String()), nil
+	return r.String(), nil
 }
 
 // revisionChange holds a hash's revision before and after a write by this process. The zero value stands for an entry

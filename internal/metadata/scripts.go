@@ -88,7 +88,7 @@ func newScripts() scripts {
 		deletionRecord: rueidis.NewLuaScript(deletionRecordLua),
 		lossAdd:        rueidis.NewLuaScript(lossAddLua),
 		lossElection:   rueidis.NewLuaScript(lossElectionLua),
-		configAlter:    rueidis.NewLuaScript(configAlterLua),
+		configAlter:    rueidis.NewLuaScript(revisionLua + configAlterLua),
 		nodeRead:       rueidis.NewLuaScript(nodeReadLua),
 		nodeHeartbeat:  rueidis.NewLuaScript(nodeHeartbeatLua),
 		nodeBoot:       rueidis.NewLuaScript(nodeBootLua),

@@ -38,6 +38,9 @@ type Options struct {
 	// AwaitCatchUp, if set, is called before a topic is created or altered or gets a table. It returns once Redis cannot
 	// have forgotten anything of that name that the object store knows, or else ErrUnavailable.
 	AwaitCatchUp func(ctx context.Context, topic string) error
+	// CaughtUp, if set, reports whether Redis has been compared with the object store. AwaitCatchUp does not wait for a
+	// store that is down.
+	CaughtUp func() bool
 
 	Schema *topicconfig.Schema
 	Log    *slog.Logger
@@ -55,6 +58,9 @@ func (o *Options) setDefaults() {
 	if o.AwaitCatchUp == nil {
 		o.AwaitCatchUp = func(context.Context, string) error { return nil }
 	}
+	if o.CaughtUp == nil {
+		o.CaughtUp = func() bool { return true }
+	}
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -68,6 +74,7 @@ type Store struct {
 	Configs   *Configs
 	Tables    *TableRegistry
 	Deletions *Deletions
+	Confirmed *Confirmed
 
 	opt    Options
 	conn   *conn
@@ -94,6 +101,7 @@ func Open(ctx context.Context, client rueidis.Client, opt Options) (*Store, erro
 	s.Deletions = newDeletions(conn, cache, opt)
 	s.Tables = newTableRegistry(conn, cache, s.Deletions, opt)
 	s.Topics = newTopics(conn, cache, s.Deletions, s.Tables, opt)
+	s.Confirmed = newConfirmed(conn, cache, s.Configs, s.Tables)
 	if err := s.Cluster.identify(ctx); err != nil {
 		return nil, err
 	}

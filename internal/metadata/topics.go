@@ -6,6 +6,8 @@ import (
 	"strconv"
 
 	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 // Topics finds, creates, alters and deletes topics. Reads are served from memory, and fall back to Redis on a miss.
@@ -15,11 +17,12 @@ type Topics struct {
 	misses    *missLimiter
 	deletions *Deletions
 	tables    *TableRegistry
+	caughtUp  func() bool
 }
 
 func newTopics(conn *conn, cache *topicCache, deletions *Deletions, tables *TableRegistry, opt Options) *Topics {
 	misses := newMissLimiter(opt.MissInterval, opt.Now)
-	return &Topics{conn: conn, cache: cache, misses: misses, deletions: deletions, tables: tables}
+	return &Topics{conn: conn, cache: cache, misses: misses, deletions: deletions, tables: tables, caughtUp: opt.CaughtUp}
 }
 
 // All returns the cached topics, sorted by name. The caller must not modify the result.
@@ -29,9 +32,13 @@ func (ts *Topics) All() []*Topic { return ts.cache.snapshot().all }
 func (ts *Topics) RefreshTopics(ctx context.Context) error { return ts.cache.refresh(ctx) }
 
 // ReadAll reads all topics from Redis. Unlike All it is never stale, and fails if it cannot decode an entry, so a
-// caller may conclude that any other topic does not exist.
-func (ts *Topics) ReadAll(ctx context.Context) ([]*Topic, error) {
-	topics, _, invalid, err := ts.cache.readAll(ctx)
+// caller may conclude that any other topic does not exist, even after a failover.
+func (ts *Topics) ReadAll(ctx context.Context) (topics []*Topic, err error) {
+	var invalid []error
+	err = redisconn.Durably(ctx, ts.conn.redis, ts.conn.keys.topics(), func() (err error) {
+		topics, _, invalid, err = ts.cache.readAll(ctx)
+		return err
+	})
 	if len(invalid) > 0 {
 		return nil, fmt.Errorf("read topics: %w", invalid[0])
 	}
@@ -147,6 +154,10 @@ func (ts *Topics) alter(ctx context.Context, t *Topic, partitions int32, configs
 	next := *t
 	next.Partitions, next.Configs = partitions, configs
 	next.Version++
+	next.Unchecked = nil
+	if !ts.caughtUp() {
+		next.Unchecked = t.uncheckedAfter(configs)
+	}
 	encoded, revision, err := ts.encodeChange(&next)
 	if err != nil {
 		return nil, err

@@ -20,6 +20,7 @@ type Topic struct {
 	Configs    map[string]string `json:"configs"` // only the explicit settings
 	Version    int64             `json:"version"`
 	CreatedMs  int64             `json:"created"`
+	Unchecked  *Unchecked        `json:"unchecked,omitempty"`
 
 	// Config holds the effective settings, resolved from Configs and the server's topic patterns and defaults.
 	Config topicconfig.Effective `json:"-"`

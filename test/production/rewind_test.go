@@ -30,7 +30,16 @@ type rewindRig struct {
 }
 
 func startRewindRig(t *testing.T, profile harness.Profile) *rewindRig {
-	p := startTopology(t, profile)
+	return newRewindRig(t, startTopology(t, profile))
+}
+
+// startSmallRewindRig starts one broker, also in a short run.
+func startSmallRewindRig(t *testing.T, args ...string) *rewindRig {
+	t.Parallel()
+	return newRewindRig(t, harness.StartProduction(t, harness.Profile{FileTier: true, Args: args}))
+}
+
+func newRewindRig(t *testing.T, p *harness.Production) *rewindRig {
 	_, tier, _ := strings.Cut(p.Settings[len(p.Settings)-1], "file://")
 	return &rewindRig{t, p, tier}
 }
@@ -255,15 +264,11 @@ func TestSchemasSettingsACLsAndCommitsOutliveARewindOfRedis(t *testing.T) {
 		r.must(err)
 		return id
 	}
-	commit := func(group, topic string, offset int64) {
-		client := manualClient(t, r.Seeds())
-		redistest.Eventually(t, "a commit", func() bool { return commitOffset(t, client, group, topic, offset) == nil })
-	}
 	events, plain := r.topic("events", 1, tierOn, shortLag), r.topic("plain", 1)
 	_, err := admin.CreateACLs(ctx, allow("User:revoked"))
 	r.must(err)
 	register("removed")
-	commit("old", "events", 10)
+	r.commit("old", "events", 10)
 	format := r.Redis.Text("HGET", "korvet:meta", "format")
 	r.Redis.Do("HSET", "korvet:meta", "format", "3") // as before an upgrade
 	r.Redis.Do("SAVE")
@@ -280,8 +285,8 @@ func TestSchemasSettingsACLsAndCommitsOutliveARewindOfRedis(t *testing.T) {
 	_, err = registry.DeleteSubject(ctx, "removed", sr.SoftDelete)
 	r.must(err)
 	id := register("forgotten")
-	commit("old", "events", 90)
-	commit("new", "plain", 80) // beyond the records that Redis will have
+	r.commit("old", "events", 90)
+	r.commit("new", "plain", 80) // beyond the records that Redis will have
 	r.awaitBackup("the last changes", func(s *backup.State) bool {
 		return len(s.Groups) == 2 && strings.Contains(fmt.Sprint(s.Hashes[backup.Schemas]), ":forgotten")
 	})
@@ -350,19 +355,10 @@ func TestTablesThatConflictWithLaterRecordsAreKeptAndReported(t *testing.T) {
 	later := r.topic("replaced", 1, tierOn, shortLag)
 	awaitTiered(t, r.Redis, tiered, later)
 
-	b.Kill9()
-	hidden := r.tier + "/korvet"
-	r.must(os.Rename(hidden, hidden+".away"))
-	r.must(os.Symlink(hidden, hidden)) // a loop, which fails every request
-	r.Redis.Restart()
-	b.Restart()
+	catchUp := r.rewindWithoutStore()
 	r.continues(earlier)
 	r.must(manualClient(t, r.Seeds()).ProduceSync(t.Context(), &kgo.Record{Topic: "tiered"}).FirstErr())
-	// The broker logs a comparison only after one has failed, and the first may still be retrying its requests.
-	redistest.Eventually(t, "a comparison to fail", func() bool { return strings.Contains(b.Logs(), "cannot check whether") })
-	r.must(os.Remove(hidden))
-	r.must(os.Rename(hidden+".away", hidden))
-	redistest.Eventually(t, "the comparison", func() bool { return strings.Contains(b.Logs(), "has been compared") })
+	catchUp()
 	earlier.Verify(t)
 	out := r.doctor()
 	if !strings.Contains(out, "forgotten a table of this topic") || !strings.Contains(out, "returned to an earlier topic") {

@@ -58,7 +58,7 @@ func TestRecoveryRestoresTheBackupWhereverItIsInterrupted(t *testing.T) {
 		} {
 			bounds = append(bounds, v.LogStart, redisstream.EndOffset(v.LastSeq))
 		}
-		committed, _ := w.target.groups().Committed(t.Context(), "g")
+		committed, _, _ := w.target.groups().Committed(t.Context(), "g")
 		for _, o := range backup.GroupOf("g", committed).Offsets {
 			bounds = append(bounds, o.Offset)
 		}
@@ -102,6 +102,19 @@ func TestRetentionIsSuspendedUnlessItIsKnown(t *testing.T) {
 		got := found.Topics["a"].Configs["retention.ms"]
 		if !maps.Equal(plan.Topics[0].Suspended, c.want) || (got == "-1") != (c.want != nil) {
 			t.Errorf("%s: suspended %v, retention.ms %q; want %v", name, plan.Topics[0].Suspended, got, c.want)
+		}
+	}
+}
+
+func TestTheHigherVersionOfATopicWinsWhateverTheTimes(t *testing.T) {
+	for version, want := range map[int64]string{1: "table", 3: "backup"} {
+		for _, skew := range []int64{-1000, 1000} {
+			topic := Topic{Configs: map[string]string{"from": "table"}, UpdatedMs: appended + skew, version: 2}
+			saved := backup.Topic{Configs: map[string]string{"from": "backup"}, Version: version}
+			topic.merge(saved, &Backup{Time: time.UnixMilli(appended), Outdated: true})
+			if got := topic.Configs["from"]; got != want {
+				t.Errorf("version %d in the backup, skew %d: the settings are from the %s", version, skew, got)
+			}
 		}
 	}
 }

@@ -68,7 +68,7 @@ func (p *Plan) planGroups(ctx context.Context, t Target) error {
 	names := slices.Sorted(maps.Keys(saved))
 	groups := make([]Group, len(names))
 	err = inParallel(ctx, len(names), func(ctx context.Context, i int) error {
-		committed, err := store.Committed(ctx, names[i])
+		committed, _, err := store.Committed(ctx, names[i])
 		if shares := saved[names[i]].Shares; err == nil && len(committed) == 0 && len(shares) > 0 {
 			groups[i], err = planShareGroup(ctx, t, names[i], shares, topics)
 		} else {
@@ -123,21 +123,23 @@ func (g *Group) restore(ctx context.Context, store *groupcoord.RedisStore) error
 	if err != nil {
 		return err
 	}
-	return g.commit(ctx, store, token)
-}
 
-// commit commits the offsets as of now, so that they do not expire before the group's members are back.
-func (g *Group) commit(ctx context.Context, store *groupcoord.RedisStore, token groupcoord.Token) error {
 	offsets := make([]groupcoord.Offset, len(g.Offsets))
 	for i, o := range g.Offsets {
-		offsets[i] = groupcoord.Offset{
-			TopicPartition: groupcoord.TopicPartition{Topic: o.Topic, Partition: o.Partition}, TopicID: o.saved.TopicID,
-			Offset: o.Offset, LeaderEpoch: o.saved.LeaderEpoch, Metadata: string(o.saved.Metadata),
-			CommitMs: time.Now().UnixMilli(),
-		}
-		if o.Offset != o.Committed {
-			offsets[i].LeaderEpoch = -1
-		}
+		offsets[i] = o.commit(time.Now()) // so that it does not expire before the group's members are back
 	}
 	return store.Commit(ctx, g.Name, token, offsets, nil)
+}
+
+// commit returns the offset as it is stored, with its saved commit time unless that is earlier than notBefore.
+func (o *Offset) commit(notBefore time.Time) groupcoord.Offset {
+	c := groupcoord.Offset{
+		TopicPartition: groupcoord.TopicPartition{Topic: o.Topic, Partition: o.Partition}, TopicID: o.saved.TopicID,
+		Offset: o.Offset, LeaderEpoch: o.saved.LeaderEpoch, Metadata: string(o.saved.Metadata),
+		CommitMs: max(o.saved.CommitMs, notBefore.UnixMilli()),
+	}
+	if o.Offset != o.Committed {
+		c.LeaderEpoch = -1
+	}
+	return c
 }

@@ -96,7 +96,7 @@ func (a *attempt) earlierLogs(
 			continue
 		}
 		// A leader on another Redis server begins a new epoch, unless it is the partition's first.
-		newEpoch := endAt(&log, createdMs) < redisstream.EndOffset(log.LastSeq)
+		newEpoch := endAt(&log, epochAt(createdMs)) < redisstream.EndOffset(log.LastSeq)
 		if log.TopicID > hexID(t.ID) || newEpoch || lastAppendMs(&log) > createdMs+appendLead.Milliseconds() {
 			return nil, false, nil
 		}
@@ -105,11 +105,11 @@ func (a *attempt) earlierLogs(
 	return earlier, true, nil
 }
 
-// endAt returns the end of a log without the leader epochs that began after a time.
-func endAt(log *redisstream.PartitionStatus, ms int64) int64 {
+// endAt returns the end of a log without the leader epochs after last.
+func endAt(log *redisstream.PartitionStatus, last int32) int64 {
 	end := redisstream.EndOffset(log.LastSeq)
 	for _, e := range log.Epochs {
-		if e.Epoch > epochAt(ms) {
+		if e.Epoch > last {
 			end = min(end, e.Start)
 		}
 	}

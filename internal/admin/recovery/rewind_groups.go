@@ -1,9 +1,10 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"path"
-	"slices"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -25,35 +26,51 @@ func (a *attempt) restoreGroups(ctx context.Context) error {
 	}
 	store := a.groups()
 	return inParallel(ctx, len(a.saved.Groups), func(ctx context.Context, i int) error {
-		saved := a.saved.Groups[i]
-		name := string(saved.Name)
-		committed, err := store.Committed(ctx, name)
-		if err != nil {
-			return err
-		}
-		if len(committed) == 0 && len(saved.Shares) > 0 {
-			g, err := planShareGroup(ctx, a.Target, name, saved.Shares, topics)
-			if err != nil || g.Action == Keep {
-				return err
-			}
-			return g.restoreShares(ctx, store, a.shares())
-		}
-		g := planGroup(name, nil, saved.Offsets, topics)
-		g.Offsets = a.forgotten(g.Offsets, committed)
-		if len(g.Offsets) == 0 {
-			return nil
-		}
-		token, claimed, err := store.Claim(ctx, name)
-		if err != nil {
-			return err
-		}
-		g.Offsets = a.forgotten(g.Offsets, claimed.Offsets) // members could commit until the claim
-		return g.commit(ctx, store, token)
+		return a.restoreGroup(ctx, store, &a.saved.Groups[i], topics)
 	})
 }
 
-// forgotten returns the offsets of the backup that Redis lacks, and that no later commit has replaced.
-func (a *attempt) forgotten(saved []Offset, committed []groupcoord.Offset) []Offset {
+func (a *attempt) restoreGroup(
+	ctx context.Context, store *groupcoord.RedisStore, saved *backup.Group, topics map[uuid.UUID]*Topic,
+) error {
+	name := string(saved.Name)
+	committed, writers, err := store.Committed(ctx, name)
+	if err != nil {
+		return err
+	}
+	if len(committed) == 0 && len(saved.Shares) > 0 {
+		g, err := planShareGroup(ctx, a.Target, name, saved.Shares, topics)
+		if err != nil || g.Action == Keep {
+			return err
+		}
+		return g.restoreShares(ctx, store, a.shares())
+	}
+
+	// A claim makes the coordinator load the group again, so the first read spares the groups that lack nothing.
+	planned := planGroup(name, nil, saved.Offsets, topics).Offsets
+	lost, doubtful := a.forgotten(planned, committed, writers.ForkFrom(saved.Writers))
+	if doubtful > 0 {
+		a.note("check them with 'korvet groups describe'", "%d commits of group %q were kept although the backup has "+
+			"others with a later time, because they may have been made since", doubtful, name)
+	}
+	if len(lost) == 0 {
+		return nil
+	}
+
+	// Members can commit until the claim, so only what is read after it decides.
+	token, claimed, err := store.Claim(ctx, name)
+	if err != nil {
+		return err
+	}
+	lost, _ = a.forgotten(planned, claimed.Offsets, claimed.Writers.ForkFrom(saved.Writers))
+	return store.Commit(ctx, name, token, lost, nil)
+}
+
+// forgotten returns the offsets of the backup for which Redis has no commit, or an earlier one. It counts the commits
+// that only a clock calls earlier as doubtful.
+func (a *attempt) forgotten(
+	planned []Offset, committed []groupcoord.Offset, fork groupcoord.Fork,
+) (lost []groupcoord.Offset, doubtful int) {
 	type place struct {
 		topic     uuid.UUID
 		partition int32
@@ -62,11 +79,29 @@ func (a *attempt) forgotten(saved []Offset, committed []groupcoord.Offset) []Off
 	for _, c := range committed {
 		inRedis[place{c.TopicID, c.Partition}] = c
 	}
-	return slices.DeleteFunc(saved, func(o Offset) bool {
-		c, exists := inRedis[place{o.saved.TopicID, o.Partition}]
-		later := c.CommitMs >= a.saved.OffsetsTime.UnixMilli()
-		return exists && (later || c.Offset == o.Offset)
-	})
+
+	for _, o := range planned {
+		saved := groupcoord.Offset{Offset: o.Committed, CommitMs: cmp.Or(o.saved.CommitMs, a.saved.OffsetsTime.UnixMilli())}
+		stored, exists := inRedis[place{o.saved.TopicID, o.Partition}]
+		if exists && stored.Offset == o.Offset {
+			continue
+		}
+		if exists && !fork.Outdated(&stored, &saved) {
+			if stored.CommitMs < saved.CommitMs {
+				doubtful++
+			}
+			continue
+		}
+
+		// The commit must be recent enough not to expire. A later one that a coordinator remembers should still replace
+		// it, unless even this one lay beyond the records that survive.
+		notBefore := time.Now()
+		if o.Offset == o.Committed {
+			notBefore = notBefore.Add(-groupcoord.CommitMemory)
+		}
+		lost = append(lost, o.commit(notBefore))
+	}
+	return lost, doubtful
 }
 
 // survivingLogs returns the bounds of the records that the backup's groups may have read, and that still exist.
@@ -96,12 +131,16 @@ func (a *attempt) survivingLogs(ctx context.Context) (map[uuid.UUID]*Topic, erro
 	for _, table := range redis.Tables {
 		tables[table.TopicID] = table
 	}
+	saved := map[uuid.UUID][]backup.Bounds{}
+	for _, t := range a.saved.Topics {
+		saved[t.ID] = t.Logs
+	}
 	return byID, inParallel(ctx, len(list), func(ctx context.Context, i int) error {
-		return a.readSurviving(ctx, list[i], tables[list[i].ID].Location)
+		return a.readSurviving(ctx, list[i], saved[list[i].ID], tables[list[i].ID].Location)
 	})
 }
 
-func (a *attempt) readSurviving(ctx context.Context, t *Topic, tableLocation string) error {
+func (a *attempt) readSurviving(ctx context.Context, t *Topic, saved []backup.Bounds, tableLocation string) error {
 	table := a.table(ctx, path.Base(tableLocation))
 	for p := range t.Partitions {
 		log, err := a.Messages.ReadStatus(ctx, redisstream.NewKeys(a.Namespace, t.Name, p))
@@ -109,7 +148,11 @@ func (a *attempt) readSurviving(ctx context.Context, t *Topic, tableLocation str
 			return err
 		}
 		// Records that were appended after the backup may have the offsets of lost ones.
-		end := max(log.LogStart, endAt(&log, a.saved.Time.UnixMilli()))
+		lastEpoch := epochAt(a.saved.Time.UnixMilli())
+		if int(p) < len(saved) && saved[p].NextEpoch > 0 {
+			lastEpoch = saved[p].NextEpoch - 1
+		}
+		end := max(log.LogStart, endAt(&log, lastEpoch))
 		if table != nil && table.Err == nil && agree(&log, table.State.Ends[p], table.State.Epochs[p]) {
 			end = max(end, table.State.Ends[p])
 		}

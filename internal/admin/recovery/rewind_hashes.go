@@ -34,7 +34,7 @@ func (a *attempt) restoreHash(ctx context.Context, name string) error {
 	if err != nil || revision == savedRevision {
 		return err
 	}
-	later := metadata.RevisionTime(savedRevision).After(metadata.RevisionTime(revision))
+	later := metadata.RevisionFollows(savedRevision, revision)
 	saved := a.saved.Hashes[name]
 	if name == backup.Users {
 		saved, err = a.saved.OpenUsers(a.Key)
@@ -67,7 +67,7 @@ func (a *attempt) restoreSchemas(ctx context.Context) error {
 			return err
 		}
 		savedRevision = a.saved.Revisions[backup.Schemas]
-		if a.behindBackup() || metadata.RevisionTime(savedRevision).After(metadata.RevisionTime(revision)) {
+		if a.behindBackup() || metadata.RevisionFollows(savedRevision, revision) {
 			index = fieldMap(a.saved.Hashes[backup.Schemas])
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"strings"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -33,23 +34,27 @@ func (a *attempt) updateTopic(ctx context.Context, v *versions) error {
 			return err
 		}
 	}
-	laterInBackup := v.saved != nil && v.saved.ID == have.ID && v.saved.Version > have.Version
-	laterInTable := table != nil && table.About.TopicVersion > have.Version
+	laterInBackup := v.saved != nil && v.saved.ID == have.ID && v.saved.Version > have.CheckedVersion()
+	laterInTable := table != nil && table.About.TopicVersion > have.CheckedVersion()
 	morePartitions := table != nil && table.About.Partitions > have.Partitions
 	if !attach && !laterInBackup && !laterInTable && !morePartitions {
-		return nil
+		return a.markChecked(ctx, have)
 	}
 	t, err := a.describe(ctx, v, have.ID, table)
 	if err != nil {
 		return err
 	}
 	next := *have
+	next.Unchecked = nil
 	next.Partitions = max(have.Partitions, t.Partitions)
 	next.Version = max(have.Version+1, t.version)
+	if have.Unchecked != nil { // the result may differ from the store's version too
+		next.Version++
+	}
 	if laterInBackup || laterInTable {
-		next.Configs = t.Configs
+		next.Configs = have.WithUnchecked(t.Configs)
 	} else if attach && !topicconfig.Tiered(have.Configs) {
-		next.Configs = table.About.Configs
+		next.Configs = have.WithUnchecked(table.About.Configs)
 	}
 	// Logs that Redis has continue after the table at their next takeover.
 	for _, l := range t.Logs {
@@ -64,15 +69,29 @@ func (a *attempt) updateTopic(ctx context.Context, v *versions) error {
 		return err
 	}
 	changed := next.Partitions != have.Partitions || !maps.Equal(next.Configs, have.Configs)
-	if !changed && t.version <= have.Version {
-		return nil
+	if !changed && t.version <= have.CheckedVersion() {
+		return a.markChecked(ctx, have)
 	}
 	if err := a.Metadata.Alter(ctx, have, &next); err != nil {
 		return err
 	}
 	a.Log.Warn("restored the partitions and settings of a topic that Redis had forgotten",
 		"topic", v.name, "partitions", next.Partitions)
+	if have.Unchecked != nil && len(have.Unchecked.Settings) > 0 {
+		a.note("check them with 'korvet topics describe "+v.name+"'", "the restored settings of topic %s were combined "+
+			"with changes made while the store was down: %s", v.name, strings.Join(have.Unchecked.Settings, ", "))
+	}
 	return nil
+}
+
+// markChecked records that the store has no later settings of a topic.
+func (a *attempt) markChecked(ctx context.Context, t *metadata.Topic) error {
+	if t.Unchecked == nil {
+		return nil
+	}
+	next := *t
+	next.Unchecked = nil
+	return a.Metadata.Alter(ctx, t, &next)
 }
 
 // coverTable records again which partitions have been copied, so that their logs wait for the store if it fails.

@@ -96,7 +96,7 @@ func (g *Group) restoreShares(ctx context.Context, store *groupcoord.RedisStore,
 		}
 	}
 	for ref, w := range g.share.windows {
-		if err := shares.Replace(ctx, g.Name, ref, w); err != nil {
+		if err := shares.Restore(ctx, g.Name, ref, w); err != nil {
 			return err
 		}
 	}

@@ -92,14 +92,15 @@ func (t *Topic) grow(partitions int32) {
 	}
 }
 
-// merge adds the backup's information to a topic that has a table. New settings reach the table at the worker's next
-// tick but the backup within seconds, so the backup's settings win unless it is outdated or has an earlier version.
+// merge adds the backup's information to a topic that has a table. The settings of the higher version win. Without
+// versions the backup's do, unless it is outdated: changes reach it within seconds, and the table only at the next tick.
 func (t *Topic) merge(saved backup.Topic, b *Backup) {
 	t.inBackup = true
 	laterInTable := saved.Version > 0 && t.version > saved.Version
+	laterInBackup := t.version > 0 && saved.Version > t.version
 	t.version = max(t.version, saved.Version)
 	t.otherConfigs = saved.Configs
-	tableIsNewer := t.UpdatedMs > b.Time.UnixMilli()
+	tableIsNewer := !laterInBackup && t.UpdatedMs > b.Time.UnixMilli()
 	justTiered := topicconfig.Tiered(t.Configs) && !topicconfig.Tiered(saved.Configs)
 	tableWins := laterInTable || tableIsNewer && (b.Outdated || justTiered)
 	if !tableWins {

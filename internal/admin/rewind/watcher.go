@@ -47,6 +47,8 @@ type Dependencies struct {
 	// Topics and Tables return the process's caches.
 	Topics func() []*metadata.Topic
 	Tables func() []metadata.Table
+	// ConfirmedTopics is metadata.Confirmed.Topics.
+	ConfirmedTopics func() []*metadata.Topic
 	// Wait is how long a store that does not answer holds everything back.
 	Wait time.Duration
 	Log  *slog.Logger
@@ -209,7 +211,7 @@ func (w *Watcher) AwaitTopic(ctx context.Context, topic string) error {
 	return nil
 }
 
-// All returns the topics that are not held back, for the storage worker. It blocks while all are.
+// All returns the confirmed topics that are not held back, for the storage worker. It blocks while all are.
 func (w *Watcher) All() []*metadata.Topic {
 	for {
 		w.mu.Lock()
@@ -220,7 +222,7 @@ func (w *Watcher) All() []*metadata.Topic {
 			time.Sleep(holdPoll)
 			continue
 		}
-		topics := w.d.Topics()
+		topics := w.d.ConfirmedTopics()
 		if !done {
 			topics = slices.DeleteFunc(slices.Clone(topics), func(t *metadata.Topic) bool { return w.Held(t.Name) })
 		}

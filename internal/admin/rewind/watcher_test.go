@@ -50,7 +50,8 @@ func inBubble(t *testing.T, test func(*rig)) {
 		succeed := func(context.Context) error { return nil }
 		r.Watcher = New(Dependencies{
 			Servers: locked(r, &r.servers), Topics: locked(r, &r.topics), Tables: locked(r, &r.tables),
-			Ping: succeed, RemoveDeletedLogs: succeed, CatchUp: r.catchUp, Wait: patience, Log: slog.New(slog.DiscardHandler),
+			ConfirmedTopics: locked(r, &r.topics),
+			Ping:            succeed, RemoveDeletedLogs: succeed, CatchUp: r.catchUp, Wait: patience, Log: slog.New(slog.DiscardHandler),
 		})
 		r.expect("before the first comparison", true, true)
 		go r.Watcher.Run(t.Context())

@@ -40,6 +40,7 @@ type entry struct {
 
 	claimed      bool // whether token is set
 	token        Token
+	writers      Writers   // token, and the writers before it
 	server       string    // that it was loaded from; see Dependencies.Server
 	takenOver    time.Time // when it was loaded; zero if Redis did not have it
 	checked      uint64    // the membership generation in which the claim was last known to be the newest

@@ -36,7 +36,7 @@ func (c *Coordinator) Run(ctx context.Context) {
 				checked = server
 			}
 		case <-check.C:
-			c.recent.expire(c.Now().Add(-commitMemory))
+			c.recent.expire(c.Now().Add(-CommitMemory))
 			c.Expire(ctx)
 		case <-mirror:
 			c.mirror(ctx)

@@ -28,12 +28,12 @@ func (e *entry) load() {
 	if e.state == loading {
 		e.state, e.checked = loaded, generation
 		e.group, e.offsets = r.group, r.offsets
-		e.token, e.claimed = r.token, r.claimed
 		if r.claimed {
+			e.setClaim(r.token, r.writers)
 			e.takenOver = e.c.Now()
 		}
 		e.applyPending(PendingChanges{Added: r.pending})
-		e.restoreCommits(server)
+		e.restoreCommits(r.writers, server)
 		if r.unreadable != nil {
 			e.push(&op{save: r.unreadable, done: func(*entry, error) {}})
 		}
@@ -66,6 +66,7 @@ type loadedGroup struct {
 	pending []PendingOffset
 	claimed bool
 	token   Token
+	writers Writers
 	// unreadable removes the stored members if they could not be decoded. Otherwise it is nil.
 	unreadable *group.Changes
 }
@@ -100,6 +101,7 @@ func (e *entry) read() (loadedGroup, error) {
 	}
 	r.token, r.claimed = token, true
 	r.pending = found.Pending
+	r.writers = found.Writers
 	for _, o := range found.Offsets {
 		r.offsets[o.TopicPartition] = o
 	}

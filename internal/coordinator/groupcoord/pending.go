@@ -135,32 +135,6 @@ func (c *Coordinator) writePending(ctx context.Context, name string, plan func(*
 	return err
 }
 
-// preparePending completes an operation that is about to be stored. A pending offset must never replace one that was
-// written after it, so commit times are raised where the clock does not show that order.
-func (e *entry) preparePending(o *op) {
-	for i := range o.set {
-		e.orderAfterPending(&o.set[i])
-	}
-	w := o.pending
-	if w == nil {
-		return
-	}
-	for i := range w.Added {
-		added := &w.Added[i].Offset
-		added.CommitMs = max(added.CommitMs, e.offsets[added.TopicPartition].CommitMs)
-		e.orderAfterPending(added)
-	}
-	if w.marker != nil {
-		w.PendingChanges = e.resolve(w.marker)
-	}
-}
-
-func (e *entry) orderAfterPending(o *Offset) {
-	for _, p := range e.pending[o.TopicPartition] {
-		o.CommitMs = max(o.CommitMs, p.CommitMs+1)
-	}
-}
-
 // resolve returns the effect of a marker.
 func (e *entry) resolve(m *txn.Marker) (c PendingChanges) {
 	for partition, list := range e.pending {

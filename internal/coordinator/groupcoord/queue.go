@@ -52,8 +52,9 @@ func (e *entry) write() {
 			e.mu.Unlock()
 			return
 		}
-		for _, o := range batch {
-			e.preparePending(o)
+		e.orderCommits(batch)
+		if w := batch[0].pending; w != nil && w.marker != nil {
+			w.PendingChanges = e.resolve(w.marker)
 		}
 		e.began, e.storing = e.c.Now(), batch
 		claimed, token := e.claimed, e.token
@@ -161,9 +162,16 @@ func (e *entry) claimNew() (Token, error) {
 		return 0, ErrStale
 	}
 	e.mu.Lock()
-	e.token, e.claimed = token, true
+	e.setClaim(token, found.Writers)
+	e.orderCommits(e.storing)
 	e.mu.Unlock()
 	return token, nil
+}
+
+// setClaim records the entry's claim, and the writers before it.
+func (e *entry) setClaim(token Token, earlier Writers) {
+	e.token, e.claimed = token, true
+	e.writers = append(Writers{token}, earlier...)
 }
 
 // mergeCommits merges a batch of commits. The last change to a partition wins.
@@ -273,7 +281,7 @@ func unchangedAfter(batch []*op, err error) bool {
 // apply applies a stored op to the entry.
 func (e *entry) apply(o *op) {
 	if o.commits() || o.remove {
-		e.c.recent.note(e.name, o, e.c.Server())
+		e.c.recent.note(e.name, o, e.writers, e.c.Server())
 	}
 	if o.pending != nil {
 		e.applyPending(o.pending.PendingChanges)

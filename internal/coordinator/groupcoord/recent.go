@@ -9,8 +9,8 @@ import (
 	"github.com/korvet-io/korvet/internal/coordinator/group"
 )
 
-// commitMemory is how long a commit is kept for storing it again.
-const commitMemory = 5 * time.Minute
+// CommitMemory is how long a commit is kept for storing it again.
+const CommitMemory = 5 * time.Minute
 
 var errRedisChanged = fmt.Errorf("%w: redis has restarted or failed over", group.ErrCoordinatorUnavailable)
 
@@ -24,11 +24,12 @@ type recentCommits struct {
 
 type recentCommit struct {
 	Offset
-	server string // that is known to have it
+	writers Writers // its own claim, and those before it
+	server  string  // that is known to have it
 }
 
 // note takes in an op that a server has stored.
-func (r *recentCommits) note(name string, o *op, server string) {
+func (r *recentCommits) note(name string, o *op, writers Writers, server string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if o.remove {
@@ -48,22 +49,25 @@ func (r *recentCommits) note(name string, o *op, server string) {
 			commits = map[TopicPartition]recentCommit{}
 			r.byGroup[name] = commits
 		}
-		commits[offset.TopicPartition] = recentCommit{offset, server}
+		commits[offset.TopicPartition] = recentCommit{offset, writers, server}
 	}
 }
 
 // lost compares a group's commits with the offsets that a server has, and returns those that it has lost. On the
 // server that stored a commit, only another coordinator can have removed it.
-func (r *recentCommits) lost(name string, stored map[TopicPartition]Offset, server string) (lost []Offset) {
+func (r *recentCommits) lost(
+	name string, stored map[TopicPartition]Offset, writers Writers, server string,
+) (lost []Offset) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	commits := r.byGroup[name]
 	for p, commit := range commits {
 		found, exists := stored[p]
+		outdated := !exists || writers.ForkFrom(commit.writers).Outdated(&found, &commit.Offset)
 		switch {
 		case exists && found.CommitMs == commit.CommitMs && found.Offset == commit.Offset.Offset:
-			commits[p] = recentCommit{found, server}
-		case found.CommitMs <= commit.CommitMs && commit.server != server:
+			commits[p] = recentCommit{found, commit.writers, server}
+		case outdated && commit.server != server:
 			lost = append(lost, commit.Offset)
 		default:
 			delete(commits, p)
@@ -100,9 +104,9 @@ func (r *recentCommits) expire(before time.Time) {
 }
 
 // restoreCommits queues the commits that Redis has lost, ahead of the group's first request.
-func (e *entry) restoreCommits(server string) {
+func (e *entry) restoreCommits(writers Writers, server string) {
 	e.server = server
-	lost := e.c.recent.lost(e.name, e.offsets, server)
+	lost := e.c.recent.lost(e.name, e.offsets, writers, server)
 	if len(lost) > 0 {
 		e.c.Log.Warn("redis went back in time: storing a group's commits again", "group", e.name, "offsets", len(lost))
 		e.push(&op{set: lost, done: func(e *entry, err error) {
@@ -115,7 +119,7 @@ func (e *entry) restoreCommits(server string) {
 
 // checkCommits loads the groups again whose commits a new Redis server may lack. It reports whether there were none.
 func (c *Coordinator) checkCommits(server string) (done bool) {
-	c.recent.expire(c.Now().Add(-commitMemory))
+	c.recent.expire(c.Now().Add(-CommitMemory))
 	names := c.recent.unchecked(server)
 	for _, name := range names {
 		c.with(name, func(e *entry, err error) {

@@ -52,9 +52,9 @@ func TestCommitsThatRedisLostAreStoredAgain(t *testing.T) {
 
 func TestOffsetThatWasDeletedElsewhereStaysDeleted(t *testing.T) {
 	r := recentCommits{byGroup: map[string]map[TopicPartition]recentCommit{}}
-	r.note("g", &op{set: []Offset{offset(0, 1)}}, "a")
+	r.note("g", &op{set: []Offset{offset(0, 1)}}, nil, "a")
 	for _, server := range []string{"a", "b"} {
-		if lost := r.lost("g", nil, server); len(lost) > 0 {
+		if lost := r.lost("g", nil, nil, server); len(lost) > 0 {
 			t.Errorf("on server %s, %v are restored", server, lost)
 		}
 	}

@@ -21,6 +21,7 @@ const (
 	fieldToken       = ":token"
 	fieldIncarnation = ":life"
 	fieldGeneration  = ":gen"
+	fieldWriters     = ":writers"
 	fieldGroup       = ":group"
 	memberPrefix     = "m:"
 )
@@ -91,7 +92,7 @@ func (s *RedisStore) Exists(ctx context.Context, name string) (bool, error) {
 	defer cancel()
 	commits, b := s.commitsKey(name), s.client.B
 	replies := s.client.DoMulti(ctx,
-		b().Hmget().Key(commits).Field(fieldOwner, fieldToken, fieldIncarnation, fieldGeneration).Build(),
+		b().Hmget().Key(commits).Field(fieldOwner, fieldToken, fieldIncarnation, fieldGeneration, fieldWriters).Build(),
 		b().Hlen().Key(commits).Build(),
 		b().Hmget().Key(s.groupKey(name)).Field(fieldIncarnation, fieldGroup).Build())
 	header, err := replies[0].ToArray()

@@ -7,12 +7,12 @@ import (
 	"slices"
 )
 
-// Committed reads a group's committed offsets without claiming it, in no order. Commits may happen meanwhile. Fields
-// that cannot be read are left out, as the coordinator does.
-func (s *RedisStore) Committed(ctx context.Context, name string) ([]Offset, error) {
+// Committed reads a group's committed offsets, in no order, and their writers, without claiming it. Commits may happen
+// meanwhile. Fields that cannot be read are left out, as the coordinator does.
+func (s *RedisStore) Committed(ctx context.Context, name string) ([]Offset, Writers, error) {
 	l := loader{offsets: map[TopicPartition]Offset{}}
 	if err := s.scan(ctx, s.commitsKey(name), offsetScanCount, l.offset); err != nil {
-		return nil, fmt.Errorf("read offsets of group %q: %w", name, err)
+		return nil, nil, fmt.Errorf("read offsets of group %q: %w", name, err)
 	}
-	return slices.Collect(maps.Values(l.offsets)), nil
+	return slices.Collect(maps.Values(l.offsets)), l.loaded.Writers, nil
 }

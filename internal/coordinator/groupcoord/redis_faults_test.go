@@ -175,7 +175,7 @@ func TestFullRedisRefusesGrowthAndAcceptsRemovals(t *testing.T) {
 	mustStore(t, s.Save(t.Context(), "g", token,
 		&group.Changes{Generation: 2, Group: []byte("empty"), Gone: []string{"m", "n"}}))
 	token, l = claimed(t, s, "g")
-	want := Loaded{group.Stored{Generation: 2, Group: []byte("empty")}, []Offset{someOffset(1, 1)}, nil}
+	want := Loaded{group.Stored{Generation: 2, Group: []byte("empty")}, []Offset{someOffset(1, 1)}, nil, nil}
 	if !reflect.DeepEqual(l, want) {
 		t.Errorf("found %+v, want %+v", l, want)
 	}
@@ -313,7 +313,8 @@ func TestCommitOfUnknownOutcomeIsDecidedByTheNextClaim(t *testing.T) {
 		info, err := reply.ToString()
 		return err == nil && strings.Contains(info, "cmdstat_evalsha:calls=5,")
 	})
-	if now := storedOf(t, redis); !reflect.DeepEqual(now, then) || len(l.Offsets) != len(then[0])-3 {
+	_, stored := then[0]["orders:0"]
+	if now := storedOf(t, redis); !reflect.DeepEqual(now, then) || (len(l.Offsets) == 1) != stored {
 		t.Errorf("claimed with %d offsets; Redis had %v, then %v", len(l.Offsets), then, now)
 	}
 }

@@ -68,6 +68,9 @@ func (l *loader) offset(field, value string) {
 	if strings.HasPrefix(field, pendingPrefix) {
 		l.pending(field, value)
 	}
+	if field == fieldWriters {
+		l.loaded.Writers = parseWriters(value)
+	}
 	if strings.HasPrefix(field, ":") {
 		return
 	}

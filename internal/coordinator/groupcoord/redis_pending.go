@@ -22,6 +22,7 @@ func (s *RedisStore) ChangePending(ctx context.Context, name string, t Token, c 
 	w := newWrite(t, len(c.Added)+len(c.Committed), len(c.Removed))
 	w.allowWhenFull = !slices.ContainsFunc(c.Added,
 		func(p PendingOffset) bool { return len(p.Metadata) > maxMetadataWhenFull })
+	w.commits = len(c.Added) > 0
 	for _, p := range c.Added {
 		w.set(pendingField(&p), pendingValue(&p))
 	}

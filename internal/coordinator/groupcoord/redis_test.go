@@ -55,6 +55,7 @@ func claimed(t *testing.T, s *RedisStore, name string) (Token, Loaded) {
 	slices.SortFunc(l.Offsets, func(a, b Offset) int {
 		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
+	l.Writers = nil // they differ from run to run, and have a test of their own
 	return token, l
 }
 
@@ -116,7 +117,7 @@ func TestClaimLoadsStateOfEarlierClaim(t *testing.T) {
 			Members: map[string][]byte{"m-2": {}, ":gen": {0, 255}, "m-3": []byte("three")},
 		},
 		[]Offset{someOffset(0, 7), extreme},
-		nil,
+		nil, nil,
 	}
 	if !reflect.DeepEqual(l, want) {
 		t.Errorf("found %+v, want %+v", l, want)
@@ -262,7 +263,7 @@ func TestGroupsMayHaveAnyName(t *testing.T) {
 		want := Loaded{
 			group.Stored{Generation: int32(i), Group: []byte(name), Members: map[string][]byte{name: []byte("1")}},
 			[]Offset{someOffset(0, int64(i))},
-			nil,
+			nil, nil,
 		}
 		if !reflect.DeepEqual(l, want) {
 			t.Errorf("group %q: %+v, want %+v", name, l, want)

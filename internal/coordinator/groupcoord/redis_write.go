@@ -19,6 +19,7 @@ func (s *RedisStore) Commit(ctx context.Context, name string, t Token, set []Off
 		w.set(offsetField(set[i].TopicPartition), offsetValue(&set[i]))
 	}
 	w.allowWhenFull = len(set) == 0
+	w.commits = len(set) > 0
 	for _, p := range removed {
 		w.remove(offsetField(p))
 	}
@@ -112,12 +113,13 @@ func (s *RedisStore) deleteRest(ctx context.Context, name, token string) error {
 // write collects the arguments of one call of write.lua.
 type write struct {
 	allowWhenFull bool
+	commits       bool     // it stores offsets, which makes its claim one of the Writers
 	args          []string // scriptArgs header arguments, then field-value pairs, then fields to remove
 	pairs         int      // number of arguments in field-value pairs
 }
 
 // scriptArgs is the number of arguments before the field-value pairs.
-const scriptArgs = 3
+const scriptArgs = 4
 
 func newWrite(t Token, pairs, removals int) *write {
 	w := &write{args: make([]string, scriptArgs, scriptArgs+2*pairs+removals)}
@@ -139,6 +141,9 @@ func (s *RedisStore) write(ctx context.Context, key string, w *write) (stale boo
 	w.args[1], w.args[2] = "0", strconv.Itoa(w.pairs)
 	if w.allowWhenFull {
 		w.args[1] = "1"
+	}
+	if w.commits {
+		w.args[3] = "1"
 	}
 	reply, err := s.runDurably(ctx, s.scripts.write, key, w.args...)
 	return err == nil && replyString(reply, 0) != "OK", err

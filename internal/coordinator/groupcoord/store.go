@@ -50,4 +50,5 @@ type Loaded struct {
 	Group   group.Stored
 	Offsets []Offset
 	Pending []PendingOffset // may contain duplicates
+	Writers Writers
 }

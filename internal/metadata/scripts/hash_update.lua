@@ -1,6 +1,6 @@
 -- Changes fields of a cached hash, all or none. KEYS: the hash
--- ARGV: 1 new revision (random), then for each field: name, expected value, new value. '' stands for an absent field.
--- Returns {'OK', previous revision}, or {'CONFLICT', ''} if a field does not have the expected value.
+-- ARGV: 1 stamp, then for each field: name, expected value, new value. '' stands for an absent field.
+-- Returns {'OK', previous revision, new revision}, or {'CONFLICT', ''} if a field does not have the expected value.
 -- HDEL comes first because a full Redis accepts HSET only after a write, and revoking access must work then.
 redis.call('HDEL', KEYS[1], ':')
 for i = 2, #ARGV, 3 do
@@ -13,6 +13,4 @@ for i = 2, #ARGV, 3 do
     redis.call('HSET', KEYS[1], ARGV[i], ARGV[i + 2])
   end
 end
-local before = redis.call('HGET', KEYS[1], ':rev') or ''
-redis.call('HSET', KEYS[1], ':rev', ARGV[1])
-return {'OK', before}
+return {'OK', revise(KEYS[1], ARGV[1])}

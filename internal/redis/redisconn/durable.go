@@ -28,6 +28,8 @@ func ReplicasOf(c rueidis.Client) *Replicas {
 
 // Durably calls write, which changes key through c, and waits until the change is as durable as the options of
 // NewClient demand. With any other client it only calls write. An error of write is returned unchanged.
+//
+// write may also just read the key. No failover can then undo what it saw.
 func Durably(ctx context.Context, c rueidis.Client, key string, write func() error) error {
 	r := ReplicasOf(c)
 	if r == nil || !r.Awaited(key) {
@@ -46,6 +48,23 @@ func Durably(ctx context.Context, c rueidis.Client, key string, write func() err
 	}
 	if err := r.confirmKey(ctx, key, before); err != nil {
 		return fmt.Errorf("%w: %v", ErrNotDurable, err)
+	}
+	return nil
+}
+
+// ConfirmAll waits until the replicas of every primary have all that it has accepted so far. That covers earlier reads
+// only if the primaries have not changed since. r may be nil.
+func (r *Replicas) ConfirmAll(ctx context.Context) error {
+	if r == nil {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, durableTimeout)
+	defer cancel()
+	for _, e := range r.topology.Primaries() {
+		if err := r.await(ctx, e, request{identity: e.Identity()}); err != nil {
+			return fmt.Errorf("wait for the replicas of %s: %w", e.Address(), err)
+		}
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/schema"
 )
 
@@ -187,15 +188,38 @@ func (s *Store) ArchiveAll(ctx context.Context) error {
 	return s.archive(ctx, state, state.entries)
 }
 
+// confirm waits until Redis's replicas have some entries. A schema that only the archive has would be restored.
+func (s *Store) confirm(ctx context.Context, entries []*Entry) error {
+	var current *State
+	err := redisconn.Durably(ctx, s.redis, s.opt.Namespace+":"+IndexHash, func() (err error) {
+		current, err = s.Current(ctx)
+		return err
+	})
+	if err != nil {
+		return unavailable("confirm schemas", err)
+	}
+
+	for _, e := range entries {
+		if kept := current.entries[e.ID]; kept == nil || kept.Fingerprint != e.Fingerprint {
+			return unavailable("confirm schemas", fmt.Errorf("redis has lost schema %d", e.ID))
+		}
+	}
+	return nil
+}
+
 func (s *Store) archive(ctx context.Context, state *State, entries map[int32]*Entry) error {
 	a := s.opt.Archive
 	if a == nil || len(entries) == 0 {
 		return nil
 	}
 	missing, err := a.missing(ctx, entries)
-	if err != nil {
+	if err != nil || len(missing) == 0 {
 		return err
 	}
+	if err := s.confirm(ctx, missing); err != nil {
+		return err
+	}
+
 	writes, ctx := errgroup.WithContext(ctx)
 	writes.SetLimit(requestsAtOnce)
 	for _, e := range missing {

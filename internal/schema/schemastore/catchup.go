@@ -39,7 +39,7 @@ func (s *Store) catchUp(ctx context.Context, saved map[string]string, revision s
 	if err != nil {
 		return nil, err
 	}
-	later := saved != nil && metadata.RevisionTime(revision).After(metadata.RevisionTime(stored[revisionField]))
+	later := saved != nil && metadata.RevisionFollows(revision, stored[revisionField])
 	delete(stored, revisionField)
 	kept := maps.Clone(stored)
 	if later {

@@ -16,6 +16,7 @@ import (
 	"github.com/korvet-io/korvet/internal/objstore/storetest"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/internal/redis/replicatest"
 	"github.com/korvet-io/korvet/internal/schema"
 )
 
@@ -270,5 +271,19 @@ func TestForgottenSchemasReturnFromTheArchive(t *testing.T) {
 	must(s.Schema(t.Context(), id))
 	if versions := s.Cached().Versions("Outer"); len(versions) != 1 || versions[0].ID != id.Number {
 		t.Errorf("the subject has %v", versions)
+	}
+}
+
+func TestASchemaThatTheReplicasLackIsNotArchived(t *testing.T) {
+	redis, archive := redistest.Start(t), newArchive(t)()
+	pair := replicatest.Start(t, redis)
+	pair.Cut()
+	id := must(add(t, open(t, redis, nil), "a", `"int"`))
+
+	worker := open(t, redis, archive)
+	worker.redis = pair.Client
+	err := worker.ArchiveAll(t.Context())
+	if stored := must(archive.read(t.Context(), id)); err == nil || stored != nil {
+		t.Errorf("the archive has %v, %v", stored, err)
 	}
 }

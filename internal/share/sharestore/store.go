@@ -104,6 +104,20 @@ func (s *Store) Replace(ctx context.Context, group string, ref partition.Ref, w 
 	return s.runDurably(ctx, s.replace, s.keys(ref), []string{ref.TopicID(), group, encoded})
 }
 
+// Restore is Replace, unless the group has readable state in the partition by now.
+func (s *Store) Restore(ctx context.Context, group string, ref partition.Ref, w *delivery.Window) error {
+	found := s.Read(ctx, group, []partition.Ref{ref})[0]
+	if found.Err != nil && !errors.Is(found.Err, delivery.ErrCorrupt) {
+		return found.Err
+	}
+	if found.Window != nil {
+		return nil
+	}
+
+	args := []string{ref.TopicID(), group, w.Encode(delivery.NoLeaderEpoch), found.encoded}
+	return s.runDurably(ctx, s.replace, s.keys(ref), args)
+}
+
 func (s *Store) runDurably(ctx context.Context, script *redisconn.Script, keys, args []string) error {
 	err := redisconn.Durably(ctx, s.client, keys[0], func() error {
 		_, err := s.run(ctx, script, keys, args)
@@ -133,7 +147,8 @@ func (s *Store) run(ctx context.Context, script *redisconn.Script, keys, args []
 // State is the result of reading one partition. Its window is nil if the group has no state there, or with an error.
 type State struct {
 	delivery.Stored
-	Err error
+	Err     error
+	encoded string
 }
 
 // Read reads a group's state in partitions, without claiming it.
@@ -158,6 +173,7 @@ func stateOf(reply rueidis.RedisResult, ref partition.Ref) (s State) {
 	case err != nil:
 		s.Err = fmt.Errorf("%w: %w", ErrUnavailable, err)
 	case fields[0] == ref.TopicID() && fields[1] != "":
+		s.encoded = fields[1]
 		s.Stored, s.Err = delivery.Decode(fields[1])
 	}
 	return s

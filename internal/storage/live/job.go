@@ -87,6 +87,9 @@ func (j *job) readTable(ctx context.Context) (err error) {
 	j.table = j.Tier.Table(j.entry)
 	j.base, err = j.table.State(ctx)
 	if errors.Is(err, chain.ErrNoTable) && !j.entry.MayHave(0) { // an empty table must never hide the loss of records
+		if _, err := j.Registry.EnsureTable(ctx, j.topic); err != nil { // it waits until the replicas have the entry
+			return err
+		}
 		if err := remote.CreateTable(ctx, j.table, j.topic); err != nil {
 			return err
 		}

@@ -54,6 +54,7 @@ type LogRange struct {
 	TopicID    string
 	Start, End int64 // End is -1 if a fence happened during the read
 	Trimmed    int64 // see PartitionStatus
+	Epoch      int32 // the leader epoch
 	Unknown    bool  // its shard cannot be read
 }
 
@@ -80,7 +81,7 @@ func (s *Store) logRanges(ctx context.Context, keys []Keys) ([]LogRange, error) 
 			return ranges, err
 		}
 		for i, leader := range leaders {
-			e := LogRange{TopicID: leader.TopicID, End: -1}
+			e := LogRange{TopicID: leader.TopicID, Epoch: leader.Epoch, End: -1}
 			e.Start, e.Trimmed, err = parseStarts(replies[2*i])
 			if err != nil {
 				return ranges, redisio.WrapError("read log start", err)

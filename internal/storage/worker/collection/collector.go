@@ -53,6 +53,7 @@ type Collector struct {
 	Objects      *l0.Objects
 	Backlog      *l0.Backlog // measured after each round
 	Redis        Redis
+	Replicas     *redisio.Replicas // may be nil
 	// Topics returns every topic that exists now, or an error.
 	Topics   func(ctx context.Context) ([]*metadata.Topic, error)
 	Observer Observer

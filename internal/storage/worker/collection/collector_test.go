@@ -13,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/objstore/storetest"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/internal/redis/replicatest"
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/workertest"
@@ -53,6 +54,24 @@ func TestFailoverRestartsTheGracePeriod(t *testing.T) {
 	r.expectFiles(2)
 	r.collectAfter(grace)
 	r.expectFiles(0)
+}
+
+func TestAPrimaryThatIsCutOffFromItsReplicasDeletesNothing(t *testing.T) {
+	redis := redistest.Start(t)
+	pair := replicatest.Start(t, redis)
+	r := newRig(t, redis)
+	r.write(r.create("t"))
+	r.topics = nil
+	r.collectAfter(grace)
+	r.elapsed += 2 * grace
+
+	pair.Cut()
+	c := r.collector(r.localStore, r.store)
+	c.Replicas = pair.Replicas()
+	if _, err := c.Collect(t.Context()); err == nil {
+		t.Error("the round succeeded")
+	}
+	r.expectFiles(2)
 }
 
 func TestIncompleteScanDeletesNothing(t *testing.T) {

@@ -63,6 +63,10 @@ func (c *Collector) scan(ctx context.Context) (began uint64, _ l0.Scan, _ error)
 			}
 		}
 	}
+	// A failover must not bring back a reference, and a primary that is cut off lacks those of its successor.
+	if err := c.Replicas.ConfirmAll(ctx); err != nil {
+		return 0, l0.Scan{}, err
+	}
 	if c.Redis.Identity() != c.identity {
 		return 0, l0.Scan{}, errFailover
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/internal/redis/replicatest"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/remote"
@@ -416,5 +417,24 @@ func (w *rewound) rewinds(how string, i, j int) {
 		if end := w.tableEnd(); end != int64(len(w.log)-3) {
 			w.Fatalf("%s: the table ends at %d, want %d\n%s", what, end, len(w.log)-3, w.Rig.Logged)
 		}
+	}
+}
+
+func TestAPrimaryThatIsCutOffFromItsReplicasTruncatesNoTable(t *testing.T) {
+	w := &rewound{Rig: tiertest.New(t)}
+	w.open()
+	w.begin("t")
+	for _, step := range w.steps()[:3] {
+		step()
+	}
+
+	pair := replicatest.Start(t, w.Redis)
+	pair.Cut()
+	w.Do("HSET", w.part.Keys.Epochs, fmt.Sprint(w.epoch+1), "4") // a history of its own
+	w.Storage.Copier = w.Copier(w.LocalStore)
+	w.Storage.Copier.Replicas = pair
+	w.try()
+	if end := w.tableEnd(); end != 10 || !strings.Contains(w.Logged.String(), "wait for replicas") {
+		t.Errorf("the table ends at %d, want 10 and a warning:\n%s", end, w.Logged)
 	}
 }

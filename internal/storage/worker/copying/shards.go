@@ -34,6 +34,18 @@ func (c *Copier) limitToReplicated(ctx context.Context, j *Job, plans map[int32]
 	return failures
 }
 
+// awaitReplicated waits until the replicas have the statuses of all the job's partitions. A primary that is cut off has a
+// history of its own, from which its successor's table would seem to diverge.
+func (c *Copier) awaitReplicated(ctx context.Context, j *Job) error {
+	shards := replicas.NewShards(c.Replicas, j.Topic.Config.MinInsyncReplicas)
+	for i := range j.Targets {
+		if err := shards.Wait(ctx, j.Targets[i].Identity); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // withoutMoved removes the files of partitions whose shard failed over or changed during the round. The next round
 // copies them again.
 func (c *Copier) withoutMoved(j *Job, files []tables.Added) []tables.Added {

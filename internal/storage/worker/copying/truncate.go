@@ -90,6 +90,11 @@ func (c *Copier) truncateDiverged(
 	if err := c.checkSameRedis(j); err != nil || len(j.Targets) == 0 {
 		return state, rewound, err
 	}
+	if len(cuts)+len(missingEpochs) > 0 {
+		if err := c.awaitReplicated(ctx, j); err != nil {
+			return nil, rewound, c.failed(ctx, "commit", err)
+		}
+	}
 	state, err = truncation{copier: c, job: j, table: table, cuts: cuts}.run(ctx, state)
 	if err != nil {
 		return nil, rewound, c.failed(ctx, "commit", err)

@@ -15,6 +15,29 @@ type Confirmer interface {
 	Confirm(id redisio.Identity, minInSync int, done func(error))
 }
 
+// Shards confirms reads that were all made before its first use, with one wait for each shard. It is not safe for
+// concurrent use.
+type Shards struct {
+	confirmer Confirmer
+	minInSync int
+	outcomes  map[redisio.Identity]error
+}
+
+// NewShards takes the arguments of Wait.
+func NewShards(r Confirmer, minInSync int) *Shards {
+	return &Shards{confirmer: r, minInSync: minInSync, outcomes: map[redisio.Identity]error{}}
+}
+
+// Wait returns the outcome of the wait for a shard.
+func (s *Shards) Wait(ctx context.Context, id redisio.Identity) error {
+	err, asked := s.outcomes[id]
+	if !asked {
+		err = Wait(ctx, s.confirmer, id, s.minInSync)
+		s.outcomes[id] = err
+	}
+	return err
+}
+
 // Wait waits until the writes accepted by the Redis with this identity are as safe as an acknowledged record of a topic
 // with this min.insync.replicas. It returns at once if r is nil.
 func Wait(ctx context.Context, r Confirmer, id redisio.Identity, minInSync int) error {

@@ -18,6 +18,7 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/lifecycle"
+	"github.com/korvet-io/korvet/internal/storage/worker/replicas"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
 
@@ -102,6 +103,7 @@ type Observer interface {
 // Dependencies holds the components that a Maintainer uses.
 type Dependencies struct {
 	Redis    Redis
+	Replicas replicas.Confirmer                  // may be nil
 	Tables   func(topic uuid.UUID) (Table, bool) // returns false if the topic has no table
 	Times    AppendTimes
 	Settings func() Settings // returns the current settings
@@ -245,6 +247,7 @@ func (m *Maintainer) round(ctx context.Context, jobs []Job) {
 	exists := map[uuid.UUID]bool{}
 	snapshots, bytes := map[string]int64{}, map[string]int64{}
 	files, deletes := map[string]int64{}, map[string]int64{}
+	shards := replicas.NewShards(m.Replicas, 1)
 	for i := range jobs {
 		job := &jobs[i]
 		table, ok := m.Tables(job.Topic.ID)
@@ -262,6 +265,10 @@ func (m *Maintainer) round(ctx context.Context, jobs []Job) {
 		topic.poll = (i+m.rounds)%pollEvery == 0 || job.ActiveUntil.After(topic.polled)
 		topic.polled = time.Now()
 		m.trackOwnership(topic, job.Fence)
+		if err := job.confirm(ctx, shards); err != nil {
+			m.report(job.Topic.Name, &topic.failed, "table", err)
+			continue
+		}
 		operation, err := m.maintainTable(ctx, table, job, topic)
 		if s := m.Settings(); s.DiskLow && !s.NoDelete { // also after a failure, which a full disk may have caused
 			err = errors.Join(err, m.reportStep(ctx, job, &topic.shedFailed, "reclaim", m.shed(ctx, table, job, topic)))
@@ -290,6 +297,17 @@ func (m *Maintainer) round(ctx context.Context, jobs []Job) {
 	m.Observer.TablesKept(snapshots, files, deletes, bytes)
 	m.reportKeys(jobs)
 	m.maintainInTurn(ctx, ready)
+}
+
+// confirm waits until the replicas have the job's log starts. Rows must not leave the table for a trim that a failover
+// undoes.
+func (j *Job) confirm(ctx context.Context, shards *replicas.Shards) error {
+	for i := range j.Partitions {
+		if err := shards.Wait(ctx, j.Partitions[i].Identity); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // fenced reports whether an error means that another worker has taken over the topic.

@@ -11,7 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 )
 
-// These errors reject an engine's commit and guarantee that nothing was changed. After any other error, the outcome is
+// These errors reject an engine's commit and guarantee that it was not applied. After any other error, the outcome is
 // unknown.
 var (
 	// ErrRefused means that the commit makes a change that engines may not make. Retrying does not help.
@@ -115,18 +115,19 @@ func firstUnmet(m table.Metadata, requirements table.Requirements) error {
 func (c *committer) commitForEngine(
 	ctx context.Context, base *State, updates table.Updates, after table.Metadata,
 ) (*State, error) {
+	if err := c.protectReturnedFiles(ctx, base, after); err != nil {
+		return nil, err
+	}
 	updates, after, err := c.backfillEngineFiles(ctx, base, updates, after)
 	if err != nil {
 		return nil, asConflict(err)
 	}
-	v, err := c.chain.CommitUpdates(ctx, base.version, updates, after)
+
+	s, err := c.commitUpdates(ctx, base, updates, after)
 	if errors.Is(err, chain.ErrConflict) {
 		return nil, fmt.Errorf("%w: %w", errRaced, err)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return parseState(v)
+	return s, err
 }
 
 // update applies updates to metadata. It recovers from panics, because the library does not validate updates.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -125,7 +126,23 @@ func (c *committer) change(ctx context.Context, base *State, updates []table.Upd
 	if err != nil {
 		return nil, fmt.Errorf("update table metadata: %w", err)
 	}
-	v, err := c.chain.CommitUpdates(ctx, base.version, updates, m)
+	return c.commitUpdates(ctx, base, updates, m)
+}
+
+// commitUpdates commits updates whose result is after, and maintains the guardTag. Every commit of korvet or of an
+// engine ends here.
+func (c *committer) commitUpdates(
+	ctx context.Context, base *State, updates []table.Update, after table.Metadata,
+) (_ *State, err error) {
+	if guard := guardUpdates(base.version.Metadata, after); len(guard) > 0 {
+		updates = slices.Concat(updates, guard)
+		after, err = update(base.version.Metadata, updates, base.version.Location)
+		if err != nil {
+			return nil, fmt.Errorf("set tag %s: %w", guardTag, err)
+		}
+	}
+
+	v, err := c.chain.CommitUpdates(ctx, base.version, updates, after)
 	if err != nil {
 		return nil, err
 	}

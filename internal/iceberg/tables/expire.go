@@ -38,13 +38,13 @@ func (t *Table) Expire(ctx context.Context, base *State, fence int64, r Rules) (
 	}
 	ids, due := expired(m, r.besides(len(kept), base), keep, now)
 	checkpoint := checkpointDue(m, r, kept, due, now)
-	if !due && !checkpoint && len(updates) == 0 {
+	guarded := len(guardUpdates(m, m)) == 0
+	if !due && !checkpoint && len(updates) == 0 && guarded {
 		return base, 0, nil
 	}
+
 	if len(ids) > 0 {
-		updates = append(updates, table.NewRemoveSnapshotsUpdate(ids, false))
-		// Only these snapshots show which sequence numbers are korvet's own, so record that before they go.
-		updates = append(updates, table.NewSetPropertiesUpdate(base.checkedProperties()))
+		updates = append(updates, base.expiring(ids)...)
 	}
 	var s *State
 	var err error
@@ -57,6 +57,12 @@ func (t *Table) Expire(ctx context.Context, base *State, fence int64, r Rules) (
 		return nil, 0, fmt.Errorf("expire snapshots: %w", err)
 	}
 	return s, len(ids), nil
+}
+
+// expiring returns the updates that remove snapshots. Only snapshots show which sequence numbers are korvet's own, so
+// the updates also record that.
+func (s *State) expiring(ids []int64) []table.Update {
+	return []table.Update{table.NewRemoveSnapshotsUpdate(ids, false), table.NewSetPropertiesUpdate(s.checkedProperties())}
 }
 
 // forever stands for ages that a time.Duration cannot hold, such as Java's Long.MAX_VALUE.
@@ -103,39 +109,40 @@ func (r Rules) besides(checkpoints int, s *State) Rules {
 	return r
 }
 
+// retained returns the newest part of a line of snapshots that the rules keep.
+func (r Rules) retained(line ancestry, now time.Time) ancestry {
+	for i, s := range line {
+		withinLimits := i < r.MaxCount && now.Sub(time.UnixMilli(s.TimestampMs)) <= r.MaxAge
+		if i >= r.MinCount && !withinLimits {
+			return line[:i]
+		}
+	}
+	return line
+}
+
 // expired returns the snapshots to remove, and whether that is worth a commit: they are a tenth of the snapshots that
-// are not checkpoints, or one of them is an hour overdue.
+// are not checkpoints, or one of them is an hour overdue or lies behind a gap in the history.
 func expired(m table.Metadata, r Rules, keep map[int64]bool, now time.Time) (ids []int64, due bool) {
 	all := m.Snapshots()
-	byID := make(map[int64]*table.Snapshot, len(all))
-	for i := range all {
-		byID[all[i].SnapshotID] = &all[i]
+	line := ancestors(m.CurrentSnapshot(), all)
+	retained := r.retained(line, now)
+	for _, s := range retained {
+		keep[s.SnapshotID] = true
 	}
-	onMain := map[int64]bool{}
-	count := 0
-	for s := m.CurrentSnapshot(); s != nil && !onMain[s.SnapshotID]; count++ {
-		onMain[s.SnapshotID] = true
-		withinLimits := count < r.MaxCount && now.Sub(time.UnixMilli(s.TimestampMs)) <= r.MaxAge
-		if count < r.MinCount || withinLimits {
-			keep[s.SnapshotID] = true
-		}
-		if s.ParentSnapshotID == nil {
-			break
-		}
-		s = byID[*s.ParentSnapshotID]
-	}
+
 	others := 0
 	for _, s := range all {
 		if !isCheckpoint(&s) {
 			others++
 		}
 		age := now.Sub(time.UnixMilli(s.TimestampMs))
-		youngOffMain := !onMain[s.SnapshotID] && !isCheckpoint(&s) && age <= r.MaxAge
-		if keep[s.SnapshotID] || youngOffMain {
+		// A reverted truncation, for example, lies beside the retained line and not behind it.
+		besideLine := !isCheckpoint(&s) && !retained.strands(&s)
+		if keep[s.SnapshotID] || besideLine && age <= r.MaxAge {
 			continue
 		}
 		ids = append(ids, s.SnapshotID)
-		due = due || age > r.MaxAge+time.Hour
+		due = due || age > r.MaxAge+time.Hour || line.strands(&s)
 	}
 	return ids, len(ids) > 0 && (due || len(ids)*10 >= others)
 }

@@ -3,6 +3,7 @@ package tables
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
@@ -27,6 +28,14 @@ func parseList(location string, raw []byte) (list []iceberg.ManifestFile, err er
 
 // readManifest reads a manifest's live entries. It returns chain.ErrCorrupt if the manifest does not decode.
 func readManifest(io fileio.IO, m iceberg.ManifestFile) ([]iceberg.ManifestEntry, error) {
+	entries, err := readAllEntries(io, m)
+	return slices.DeleteFunc(entries, isRemoval), err
+}
+
+func isRemoval(e iceberg.ManifestEntry) bool { return e.Status() == iceberg.EntryStatusDELETED }
+
+// readAllEntries is readManifest with the entries of removed files.
+func readAllEntries(io fileio.IO, m iceberg.ManifestFile) ([]iceberg.ManifestEntry, error) {
 	raw, err := io.ReadFile(m.FilePath())
 	if err != nil {
 		return nil, fmt.Errorf("read manifest: %w", err)
@@ -36,7 +45,7 @@ func readManifest(io fileio.IO, m iceberg.ManifestFile) ([]iceberg.ManifestEntry
 
 func parseManifest(m iceberg.ManifestFile, raw []byte) (entries []iceberg.ManifestEntry, err error) {
 	defer chain.Corrupted(m.FilePath(), &err)
-	for e, err := range m.Entries(fileio.Held{m.FilePath(): raw}, true) {
+	for e, err := range m.Entries(fileio.Held{m.FilePath(): raw}, false) {
 		if err != nil {
 			return nil, err
 		}

@@ -4,18 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/record/epoch"
 )
 
 // A compacted partition cannot be truncated: the rows that its last records superseded are gone, and their keys would
-// vanish. It returns to its files of an earlier version instead, and the copier continues from there.
+// vanish. It returns to its rows of an earlier version instead, and the copier continues from there.
 
 // ErrCannotRewind means that a compacted partition has diverged from its log, and that no version can replace it.
 var ErrCannotRewind = errors.New("the compacted table has diverged from the log and cannot be rewound")
@@ -23,45 +25,115 @@ var ErrCannotRewind = errors.New("the compacted table has diverged from the log 
 // rewindCompacted carries out the cuts below a partition's CompactedEnd, in one commit. It returns the other cuts.
 func (t *Table) rewindCompacted(
 	ctx context.Context, base *State, fence int64, cuts map[int32]Cut, check func(context.Context) error,
+	o datafile.Options,
 ) (after *State, removed []File, others map[int32]Cut, err error) {
-	others = map[int32]Cut{}
-	c := commitDetails{
-		fence: fence, operation: table.OpOverwrite, properties: iceberg.Properties{}, check: check, compacted: true,
-	}
-	var current, next version
-	for p, cut := range cuts {
-		if cut.At >= base.CompactedEnd(p) {
-			others[p] = cut
-			continue
-		}
-		if current.files == nil {
-			current, err = t.reader.readVersion(ctx, base)
-			if err != nil {
-				return nil, nil, nil, err
-			}
-			next = current
-		}
-		earlier, v, err := t.versionBelow(ctx, base, p, cut)
-		if err != nil {
-			return nil, nil, nil, fmt.Errorf("partition %d, offset %d: %w", p, cut.At, err)
-		}
-		next = version{next.files.withPartition(p, v.files), &Hidden{
-			Tombstones: next.hidden.Tombstones.withPartition(p, v.hidden.Tombstones),
-			Recent:     next.hidden.Recent.withPartition(p, v.hidden.Recent),
-		}}
-		cut.End = max(cut.End, earlier.Ends[p])
-		cut.At = min(cut.At, cut.End)
-		cut.setProperties(c.properties, base, p)
-		from, to, end := earlier.progress(p)
-		setProgress(c.properties, p, from, to, end)
-	}
-	if current.files == nil {
+	others = maps.Clone(cuts)
+	maps.DeleteFunc(others, func(p int32, cut Cut) bool { return cut.At < base.CompactedEnd(p) })
+	if len(others) == len(cuts) {
 		return base, nil, others, nil
 	}
-	stays := next.files.locations()
+
+	current, err := t.reader.readVersion(ctx, base)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	r := &rewind{table: t, base: base, options: o, next: current, properties: iceberg.Properties{}}
+	for p, cut := range cuts {
+		if _, other := others[p]; other {
+			continue
+		}
+		if err := r.addPartition(ctx, p, cut); err != nil {
+			t.writer.discard(ctx, r.written)
+			return nil, nil, nil, fmt.Errorf("partition %d, offset %d: %w", p, cut.At, err)
+		}
+	}
+
+	stays := r.next.files.locations()
 	removed, _ = current.files.split(func(f *File) bool { return !stays[f.Location] })
-	after, err = t.committer.commitVersion(ctx, base, current, next, c)
+	after, err = t.committer.commitVersion(ctx, base, current, r.next, commitDetails{
+		fence: fence, operation: table.OpOverwrite, properties: r.properties, check: check, compacted: true,
+	})
+	t.writer.discardUnlessCommitted(ctx, r.written, err)
 	return after, removed, others, err
+}
+
+// rewind collects the commit that returns partitions to earlier versions.
+type rewind struct {
+	table   *Table
+	base    *State
+	options datafile.Options
+
+	next       version
+	properties iceberg.Properties
+	written    []Added // the data files that may have been uploaded
+}
+
+// addPartition returns a partition to its last version below a cut.
+func (r *rewind) addPartition(ctx context.Context, p int32, cut Cut) error {
+	earlier, v, err := r.table.versionBelow(ctx, r.base, p, cut)
+	if err != nil {
+		return cannotRewindIfMissing(err)
+	}
+	files, written, err := r.rewriteRemoved(ctx, p, v.files)
+	r.written = append(r.written, written...)
+	if err != nil {
+		return cannotRewindIfMissing(err)
+	}
+
+	r.next = version{r.next.files.withPartition(p, files), &Hidden{
+		Tombstones: r.next.hidden.Tombstones.withPartition(p, v.hidden.Tombstones),
+		Recent:     r.next.hidden.Recent.withPartition(p, v.hidden.Recent),
+	}}
+	cut.End = max(cut.End, earlier.Ends[p])
+	cut.At = min(cut.At, cut.End)
+	cut.setProperties(r.properties, r.base, p)
+	from, to, end := earlier.progress(p)
+	setProgress(r.properties, p, from, to, end)
+	maps.Copy(r.properties, compactDeletes(earlier, written))
+	return nil
+}
+
+// cannotRewindIfMissing explains an error about a file of an earlier version, which an engine may have expired.
+func cannotRewindIfMissing(err error) error {
+	if errors.Is(err, objstore.ErrNotFound) {
+		return fmt.Errorf("%w: %w", ErrCannotRewind, err)
+	}
+	return err
+}
+
+// rewriteRemoved returns files with a partition's rows of an earlier version. An engine that expires snapshots may
+// delete any file that has left the table, so the rows that depend on one are written to new files. After an error, it
+// still returns those that may exist.
+func (r *rewind) rewriteRemoved(ctx context.Context, p int32, earlier *Files) (_ *Files, written []Added, _ error) {
+	live := r.next.files.locations()
+	deletesRemoved := func(d *Deletes) bool { return !live[d.Location] }
+	needsRemoved := func(f File) bool {
+		return !live[f.Location] || slices.ContainsFunc(earlier.DeletesOf(&f), deletesRemoved)
+	}
+
+	var data []File
+	rules := &MergeRules{TargetBytes: 1 << 60, Options: r.options}
+	for group := range Overlapping(earlier.Data[p]) {
+		if !slices.ContainsFunc(group, needsRemoved) {
+			data = append(data, group...)
+			continue
+		}
+		g := &mergeGroup{partition: p, files: group}
+		added, err := r.table.writer.mergeGroup(ctx, fixedColumns(r.base), earlier, g, rules)
+		written = append(written, added...)
+		if err != nil {
+			return nil, written, err
+		}
+		files, err := uncommittedFiles(added, r.base.version.Metadata)
+		if err != nil {
+			return nil, written, err
+		}
+		data = append(data, files...)
+	}
+
+	partition := map[int32][]File{p: data}
+	needed, err := new(editor).deleteRows(ctx, &Files{Data: partition, Deletes: earlier.Deletes}, nil, "")
+	return &Files{Data: partition, Deletes: needed}, written, err
 }
 
 // versionBelow finds the newest version in which a partition has no record from a cut on, and from whose end Redis has

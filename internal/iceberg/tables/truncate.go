@@ -35,7 +35,7 @@ func (t *Table) Truncate(
 	if err := base.checkFence(fence); err != nil {
 		return nil, nil, fmt.Errorf("truncate table: %w", err)
 	}
-	s, removed, others, err := t.rewindCompacted(ctx, base, fence, cuts, check)
+	s, removed, others, err := t.rewindCompacted(ctx, base, fence, cuts, check, o)
 	if err == nil && (len(others) > 0 || len(cuts) == 0) {
 		var more []File
 		s, more, err = t.truncate(ctx, s, fence, others, check, o)
@@ -108,15 +108,11 @@ func (t *Table) Untruncate(ctx context.Context, before, after *State, fence int6
 	if s := before.version.Metadata.CurrentSnapshot(); s != nil {
 		updates = append(updates, moveMain(after.version.Metadata, s.SnapshotID))
 	}
-	m, err := update(after.version.Metadata, updates, after.version.Location)
+	reverted, err := t.committer.change(ctx, after, updates)
 	if err != nil {
 		return nil, fmt.Errorf("revert truncation: %w", err)
 	}
-	v, err := t.chain.CommitUpdates(ctx, after.version, updates, m)
-	if err != nil {
-		return nil, fmt.Errorf("revert truncation: %w", err)
-	}
-	return parseState(v)
+	return reverted, nil
 }
 
 // rewriteBelowCuts writes the removed files' rows below the cuts to new files. After an error it returns the files that

@@ -33,7 +33,7 @@ type fileChange struct {
 	renews bool
 }
 
-// add lists a file. One that returns from an earlier version keeps its sequence number, and so its deletes.
+// add lists a file. One that already has a sequence number keeps it, and so its deletes.
 func (c *fileChange) add(f iceberg.DataFile, sequence int64) {
 	number := &sequence
 	if sequence == unsequenced {

@@ -1,0 +1,102 @@
+package tables
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/korvet-io/korvet/internal/iceberg/fileio"
+	"github.com/korvet-io/korvet/internal/objstore"
+)
+
+// When Iceberg Java expires a snapshot, it can delete the files that the snapshot removed without checking whether they
+// have returned to the table. Engines can add a file again, and so did the rewinds of korvet up to 0.4.0.
+
+// protectReturnedFiles fails an engine's commit, whose result is after, if it expires a snapshot that removed a live
+// file. It expires such snapshots itself, which deletes nothing, so that the engine's next attempt is safe.
+func (c *committer) protectReturnedFiles(ctx context.Context, base *State, after table.Metadata) error {
+	ids, err := c.reader.unsafeToExpire(ctx, base.version.Metadata, after)
+	if err != nil {
+		return asConflict(err)
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	if slices.Contains(ids, base.Snapshot()) {
+		return refused("snapshot %d may not expire in the commit that adds its removed files again", base.Snapshot())
+	}
+
+	if _, err := c.change(ctx, base, base.expiring(ids)); err != nil {
+		return asConflict(err)
+	}
+	return fmt.Errorf("%w: korvet has expired snapshots %v, whose removed files are live again", errObsolete, ids)
+}
+
+// unsafeToExpire returns the ancestors that a commit expires, and that removed a file which is live after it.
+func (fr *fileReader) unsafeToExpire(ctx context.Context, before, after table.Metadata) (ids []int64, _ error) {
+	line := ancestors(before.CurrentSnapshot(), before.Snapshots())
+	candidates := slices.DeleteFunc(line, func(s *table.Snapshot) bool {
+		onlyAdds := s.Summary != nil && s.Summary.Operation == table.OpAppend
+		return onlyAdds || after.SnapshotByID(s.SnapshotID) != nil
+	})
+	if len(candidates) == 0 {
+		return nil, nil
+	}
+	live, err := fr.readFileSet(ctx, after.CurrentSnapshot(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	unsafe := make([]bool, len(candidates))
+	var reads errgroup.Group
+	reads.SetLimit(manifestThreads)
+	for i, s := range candidates {
+		reads.Go(func() (err error) {
+			unsafe[i], err = removedAnyOf(fileio.New(ctx, fr.store), s, live)
+			return err
+		})
+	}
+	if err := reads.Wait(); err != nil {
+		return nil, err
+	}
+
+	for i, s := range candidates {
+		if unsafe[i] {
+			ids = append(ids, s.SnapshotID)
+		}
+	}
+	return ids, nil
+}
+
+// removedAnyOf reports whether a snapshot removed one of a set's files. A missing manifest or manifest list counts as
+// empty, so that a damaged snapshot can still expire.
+func removedAnyOf(io fileio.IO, s *table.Snapshot, set *fileSet) (bool, error) {
+	manifests, err := readList(io, s)
+	if err != nil && !errors.Is(err, objstore.ErrNotFound) {
+		return false, err
+	}
+
+	for _, m := range manifests {
+		if m.SnapshotID() != s.SnapshotID || m.DeletedDataFiles() == 0 {
+			continue
+		}
+		entries, err := readAllEntries(io, m)
+		if err != nil && !errors.Is(err, objstore.ErrNotFound) {
+			return false, err
+		}
+		if slices.ContainsFunc(entries, set.hasRemoved) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// hasRemoved reports whether an entry records the removal of a file that the set has.
+func (s *fileSet) hasRemoved(e iceberg.ManifestEntry) bool {
+	return isRemoval(e) && s.files[objstore.Plain(e.DataFile().FilePath())] != nil
+}

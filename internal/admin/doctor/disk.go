@@ -38,7 +38,8 @@ func (d diagnosis) disk(context.Context) []Finding {
 	return []Finding{check.Pass(humanize.IBytes(uint64(s.Free)) + " are free")}
 }
 
-// damagedEnds reports the writes that a child Redis has lost, until the operator deletes the copies of the damage.
+// damagedEnds reports the writes that a child Redis has or may have lost, until the operator deletes the files that
+// record the damage.
 func (d diagnosis) damagedEnds(context.Context) (findings []Finding) {
 	dir, found := d.childDir()
 	if !found {
@@ -53,6 +54,13 @@ func (d diagnosis) damagedEnds(context.Context) (findings []Finding) {
 	for _, path := range redisproc.DamagedEnds(dir) {
 		findings = append(findings, Check{Area: "disk", Subject: path}.Warn(
 			"this damaged end was cut off the append-only file, so "+effect, fix))
+	}
+	for _, path := range redisproc.UnconfirmedHoles(dir) {
+		findings = append(findings, Check{Area: "disk", Subject: path}.Warn(
+			"zeros between two commands of the append-only file were skipped: a full disk leaves them without loss, "+
+				"but they may have replaced writes",
+			"if the machine lost power or the disk filled up repeatedly, check the records from that time; "+
+				"then delete this file"))
 	}
 	return findings
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"math"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -17,7 +18,7 @@ import (
 
 // A power failure can leave the end of the append-only file cut off, or filled with zeros or other data. Like Kafka, the
 // broker then starts with the intact part. Commands that follow the damage would be lost too, so that is left to the
-// operator.
+// operator. The exception is the hole that a full disk leaves: see aof_hole.go.
 
 const (
 	aofDir      = "appendonlydir"
@@ -31,10 +32,17 @@ const (
 const restoreAdvice = "Restore the data directory from a backup"
 
 // DamagedEnds returns the paths of the damaged ends that were cut off the append-only file, oldest first.
-func DamagedEnds(dir string) (paths []string) {
+func DamagedEnds(dir string) []string { return filesWithPrefix(dir, damagedPrefix) }
+
+// reportPath names a new file in the data directory that reports damage of another file.
+func reportPath(dir, prefix, damaged string) string {
+	return filepath.Join(dir, prefix+time.Now().UTC().Format("20060102T150405.000Z-")+filepath.Base(damaged))
+}
+
+func filesWithPrefix(dir, prefix string) (paths []string) {
 	entries, _ := os.ReadDir(dir) // a missing directory has none
 	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), damagedPrefix) {
+		if strings.HasPrefix(e.Name(), prefix) {
 			paths = append(paths, filepath.Join(dir, e.Name()))
 		}
 	}
@@ -61,22 +69,28 @@ func commandFiles(dir string) (paths []string, _ error) {
 type cut struct {
 	path     string
 	at, size int64
-	commands bool // it has commands after the damage
+	commands bool  // it has commands after the damage
+	hole     *hole // in the part before it; may be nil
 }
 
-// repairAOF removes a damaged end of the append-only file, and fails if the damage is followed by commands. No server may
-// be running in the directory.
+// repairAOF fills the holes of the append-only file and removes a damaged end. It fails if other damage is followed by
+// commands. No server may be running in the directory.
 func repairAOF(dir string, log *slog.Logger) error {
 	paths, err := commandFiles(dir)
 	if err != nil {
 		return fmt.Errorf("check the append-only file: %w", err)
 	}
+
 	var cuts []cut
+	var holes []*hole
 	inMiddle := false
 	for _, path := range paths {
-		c, err := findCut(path, len(cuts) > 0)
+		c, err := findCut(dir, path, len(cuts) > 0)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a new directory has none, and Redis reports a lost one
 			return fmt.Errorf("check the append-only file: %w", err)
+		}
+		if c.hole != nil {
+			holes = append(holes, c.hole)
 		}
 		if c.at < c.size {
 			cuts = append(cuts, c)
@@ -85,6 +99,12 @@ func repairAOF(dir string, log *slog.Logger) error {
 	}
 	if inMiddle {
 		return damageError(dir, cuts)
+	}
+
+	for _, h := range holes {
+		if err := h.repair(dir, log); err != nil {
+			return fmt.Errorf("fill a hole in the append-only file: %w", err)
+		}
 	}
 	for _, c := range cuts {
 		if err := c.apply(dir, log); err != nil {
@@ -95,7 +115,7 @@ func repairAOF(dir string, log *slog.Logger) error {
 }
 
 // findCut checks a file. All of it is cut if it follows a damaged one.
-func findCut(path string, afterDamage bool) (cut, error) {
+func findCut(dir, path string, afterDamage bool) (cut, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return cut{}, err
@@ -105,23 +125,49 @@ func findCut(path string, afterDamage bool) (cut, error) {
 	if err != nil {
 		return cut{}, err
 	}
+
 	c := cut{path: path, size: info.Size()}
-	from := func(offset int64) io.Reader { return io.NewSectionReader(f, offset, c.size-offset) }
 	var damage int64
 	if !afterDamage {
-		start, err := commandsStart(f, c.size)
+		damage, err = c.skipIntact(dir, f)
 		if err != nil {
 			return cut{}, err
 		}
-		intact, stopped, err := scanCommands(from(start))
-		if err != nil {
-			return cut{}, err
-		}
-		c.at, damage = start+intact, start+stopped
 	}
-	next, err := find(from(damage), commandStart)
+
+	next, err := find(readFrom(f, damage), commandStart)
 	c.commands = next >= 0
 	return c, err
+}
+
+// skipIntact moves the cut past the file's whole commands and its first hole. It returns the offset of the first
+// unexpected byte after them, or of the end.
+func (c *cut) skipIntact(dir string, f *os.File) (damage int64, _ error) {
+	start, err := commandsStart(f, c.size)
+	if err != nil {
+		return 0, err
+	}
+	intact, stopped, err := scanCommands(readFrom(f, start))
+	c.at = start + intact
+	if err != nil || filepath.Base(c.path) == singleAOF {
+		return start + stopped, err
+	}
+
+	h, err := findHole(dir, f, c.at)
+	if err != nil || h == nil {
+		return start + stopped, err
+	}
+	intact, stopped, err = scanCommands(readFrom(f, h.end))
+	if intact > 0 { // Otherwise the hole is part of the damage.
+		c.hole = h
+		c.at = h.end + intact
+	}
+	return h.end + stopped, err
+}
+
+// readFrom returns a file's content from an offset on.
+func readFrom(f *os.File, offset int64) io.Reader {
+	return io.NewSectionReader(f, offset, math.MaxInt64-offset)
 }
 
 const firstCommand = "*2\r\n$6\r\nSELECT\r\n"
@@ -154,8 +200,7 @@ func (c cut) apply(dir string, log *slog.Logger) error {
 		return err
 	}
 	defer f.Close()
-	name := damagedPrefix + time.Now().UTC().Format("20060102T150405.000Z-") + filepath.Base(c.path)
-	kept := filepath.Join(dir, name)
+	kept := reportPath(dir, damagedPrefix, c.path)
 	err = writeFile(kept, io.NewSectionReader(f, c.at, c.size-c.at))
 	if err != nil && !diskIsFull(err) { // on a full disk, a part of the copy must do
 		return err

@@ -42,6 +42,26 @@ func scanCommands(in io.Reader) (intact, stopped int64, _ error) {
 	}
 }
 
+// resumesCommands reports whether in begins with a whole command that is not within a transaction.
+func resumesCommands(in *bufio.Reader) (bool, error) {
+	if next, _ := in.Peek(1); string(next) == "#" {
+		return false, nil
+	}
+
+	s := commandScanner{in: in}
+	for whole := 0; ; whole++ {
+		name, err := s.command()
+		switch {
+		case errors.Is(err, errMalformed), errors.Is(err, io.EOF):
+			return whole > 0, nil
+		case err != nil:
+			return false, err
+		case name != otherCommand:
+			return name == multiCommand, nil
+		}
+	}
+}
+
 // commandName distinguishes the commands that enclose a transaction.
 type commandName int
 

@@ -83,7 +83,7 @@ func TestDamagedEndIsCutOffAndKept(t *testing.T) {
 
 func TestDamageThatCommandsFollowIsRefused(t *testing.T) {
 	for name, files := range map[string][]string{
-		"a hole":            {intact + zeros(scanBuffer-10) + set},
+		"many zeros":        {intact + zeros(scanBuffer-10) + set},
 		"a wrong length":    {intact + strings.Replace(set, "$7", "$4", 1) + set},
 		"in an older file":  {intact + set[:9], set},
 		"in a transaction ": {intact + command("MULTI") + "?" + set[1:] + command("EXEC")},

@@ -87,6 +87,7 @@ func Start(ctx context.Context, opt Options) (*Process, error) {
 	running, cancel := context.WithCancel(context.Background())
 	p.stopping = cancel
 	go p.supervise(running, p.first)
+	go p.watchHoles(running)
 	return p, nil
 }
 

@@ -28,6 +28,8 @@ type Peers struct {
 	SecretFile string
 	// Settings are the flags that name the cluster, for commands and further brokers.
 	Settings []string
+	// Binary is the korvet that new machines run instead of the one under test.
+	Binary string
 
 	t       testing.TB
 	network *Network // nil on loopback
@@ -44,12 +46,18 @@ type Machine struct {
 func StartPeers(t testing.TB, size int, args ...string) *Peers {
 	t.Helper()
 	p := NewPeers(t, size)
-	for id := range size {
-		p.Machines[id] = p.NewMachine(id, t.TempDir(), args...)
+	p.Start(args...)
+	return p
+}
+
+// Start fills Machines with new ones, and returns when all are ready. args go to each `korvet server`.
+func (p *Peers) Start(args ...string) {
+	p.t.Helper()
+	for id := range p.Machines {
+		p.Machines[id] = p.NewMachine(id, p.t.TempDir(), args...)
 		p.Machines[id].Launch()
 	}
 	p.AwaitHealthy()
-	return p
 }
 
 // NewPeers chooses the addresses and the secret of a cluster. The caller fills Machines.
@@ -82,7 +90,7 @@ func (p *Peers) NewMachine(id int, dataDir string, args ...string) *Machine {
 	m := &Machine{ID: id, DataDir: dataDir}
 	p.t.Cleanup(m.KillRedis) // it outlives a broker that was killed
 	own := []string{"--korvet.broker.id=" + strconv.Itoa(id)}
-	o := Options{DataDir: dataDir, Args: slices.Concat(own, p.Settings, args)}
+	o := Options{Binary: p.Binary, DataDir: dataDir, Args: slices.Concat(own, p.Settings, args)}
 	if server := os.Getenv("KORVET_TEST_REDIS_SERVER"); server != "" {
 		o.Env = []string{"PATH=" + filepath.Dir(server)}
 	}

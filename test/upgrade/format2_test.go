@@ -12,8 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/redis/redistest"
-	"github.com/korvet-io/korvet/test/faults/bank"
-	"github.com/korvet-io/korvet/test/faults/checker"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -175,47 +173,19 @@ func TestFormat2BrokersAreUpgradedOneByOneUnderLoad(t *testing.T) {
 	old, tier := oldRelease(t, harness.Format2), "--korvet.storage.remote.path=file://"+t.TempDir()
 	redis := redistest.Start(t)
 	var brokers []*harness.Broker
-	accounts := bank.Config{Partitions: 3, Interval: 200 * time.Millisecond, Seed: 1}
+	var seeds []string
 	for id := range 3 {
 		args := []string{tier, secondTicks, fmt.Sprint("--korvet.broker.id=", id)}
 		b := harness.Start(t, harness.Options{Own: true, Binary: old, Redis: redis, Args: args})
-		brokers, accounts.Brokers = append(brokers, b), append(accounts.Brokers, b.Addr)
-	}
-	jobs, cold := layoutJobs(t, accounts.Brokers...)
-	for _, layout := range layouts {
-		job := &harness.Job{Seeds: accounts.Brokers, Topic: "accounts-" + layout, Partitions: accounts.Partitions}
-		job.Create(t, strings.Fields(coldSettings+" storage.layout="+layout)...)
-		accounts.Topics = append(accounts.Topics, job.Topic)
-	}
-	live, transfers := must(bank.StartReader(t.Context(), accounts))(t), bank.Start(accounts)
-	defer transfers.Abort()
-	admin := kadm.NewClient(connect(t, brokers[0].Addr))
-	exercise := func() {
-		stalled := transfers.Watch(live)
-		for _, job := range jobs {
-			job.Produce(t, 1e5)
-		}
-		redistest.Eventually(t, "a transfer in every account", func() bool { return len(stalled()) == 0 })
-		awaitCold(t, admin, int64(jobs[0].Records/jobs[0].Partitions), cold...)
-	}
-	exercise()
-	for _, b := range brokers {
-		b.Stop()
-		b.Upgrade()
-		exercise()
+		brokers = append(brokers, b)
+		seeds = append(seeds, b.Addr)
 	}
 
-	history, _, err := transfers.Finish(t.Context())
-	check(t, err)
-	readers := map[string][]checker.Posting{}
-	for name, r := range map[string]*bank.Reader{"live": live, "replay": must(bank.StartReader(t.Context(), accounts))(t)} {
-		redistest.Eventually(t, "the accounts to be read", func() bool { return len(transfers.Unread(r)) == 0 })
-		readers[name] = r.Postings()
+	l := startLoad(t, seeds)
+	l.exercise(t)
+	for _, b := range brokers {
+		b.Upgrade()
+		l.exercise(t)
 	}
-	if faults := checker.CheckTransfers(history, readers); len(faults) > 0 {
-		t.Errorf("%d faults of transfers, first %+v", len(faults), faults[0])
-	}
-	for _, job := range jobs {
-		job.Verify(t)
-	}
+	l.finish(t)
 }

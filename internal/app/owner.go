@@ -16,8 +16,9 @@ const maxOwners = 32
 // ownerLock proves that earlier brokers on this machine have stopped. Each broker writes its name into the file and
 // holds the file's lock while it runs. The holder of the lock therefore knows that all others in the file have ended.
 type ownerLock struct {
-	file *os.File
-	gone map[string]bool
+	file  *os.File
+	gone  map[string]bool
+	epoch *savedEpoch
 }
 
 // lockOwner locks the file of a cluster's broker id and appends owner to it. It fails if another process holds the lock
@@ -40,15 +41,16 @@ func lockOwner(dir, cluster string, broker int32, owner string) (*ownerLock, err
 		l.release()
 		return nil, fmt.Errorf("read lock file: %w", err)
 	}
-	earlier := strings.Fields(string(data))
+	earlier, epoch := splitEpoch(strings.Fields(string(data)))
 	earlier = earlier[max(0, len(earlier)-maxOwners):]
 	for _, name := range earlier {
 		l.gone[name] = true
 	}
 	text := strings.Join(append(slices.Clone(earlier), owner), "\n") + "\n"
+	l.epoch = &savedEpoch{file: f, position: int64(len(text)), inherited: epoch}
 	err = f.Truncate(0)
 	if err == nil {
-		_, err = f.WriteAt([]byte(text), 0)
+		_, err = f.WriteAt([]byte(text+epochLine(epoch)), 0)
 	}
 	if err != nil {
 		l.release()

@@ -2,7 +2,10 @@ package app
 
 import (
 	"fmt"
+	"os"
 	"testing"
+
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 func TestLockProvesThatEarlierOwnersStopped(t *testing.T) {
@@ -63,5 +66,31 @@ func TestOwnerFilesStaySmall(t *testing.T) {
 func TestWithoutALockNoOwnerIsProvenGone(t *testing.T) {
 	if (*ownerLock)(nil).isGone("a") {
 		t.Error("gone without a lock")
+	}
+}
+
+func TestLaterOwnersInheritTheHighestEpoch(t *testing.T) {
+	dir := t.TempDir()
+	first, err := lockOwner(dir, "cluster", 0, "first")
+	if err != nil {
+		t.Fatal(err)
+	}
+	first.epoch.SaveEpoch(7)
+	first.epoch.SaveEpoch(1234)
+	redistest.Eventually(t, "the epoch to be saved", func() bool {
+		data, _ := os.ReadFile(first.file.Name())
+		return string(data) == "first\nepoch=1234\n"
+	})
+	first.release()
+
+	for _, name := range []string{"second", "third"} {
+		l, err := lockOwner(dir, "cluster", 0, name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := l.epoch.InheritedEpoch(); got != 1234 {
+			t.Errorf("the %s owner inherits epoch %d", name, got)
+		}
+		l.release()
 	}
 }

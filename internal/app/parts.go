@@ -108,6 +108,7 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 		return err
 	}
 	metadataOptions := p.metadataOptions(schema, listeners)
+	metadataOptions.LogServers = func() string { return p.logs.Servers() }
 	p.rewind = p.newRewindWatcher()
 	if p.rewind != nil {
 		metadataOptions.AwaitCatchUp = p.rewind.AwaitTopic
@@ -186,10 +187,16 @@ func (p *parts) openLogs(options redisio.Options) {
 		Observer:         observer{p.metrics, p.refusals},
 		OnLogStartRaised: p.logStartRaised,
 		Placement:        p.placement,
+		PlacedOn:         p.placedOn,
+		CreatedOn:        p.createdOn,
+		AssignsEpochs:    p.assignsEpochs,
 		Log:              p.log.With(componentKey, "partition"),
 		OwnerDead:        p.owner.isGone,
 		OnLoss:           p.losses.recordsLost,
 		MinReplicas:      func(ref partition.Ref) int { return minReplicas(p.store, ref) },
+	}
+	if p.owner != nil {
+		d.EpochMemory = p.owner.epoch
 	}
 	if p.replicas != nil {
 		d.Replicas = p.replicas

@@ -41,6 +41,8 @@ type Options struct {
 	// CaughtUp, if set, reports whether Redis has been compared with the object store. AwaitCatchUp does not wait for a
 	// store that is down.
 	CaughtUp func() bool
+	// LogServers, if set, identifies the Redis servers that hold the logs now.
+	LogServers func() string
 
 	Schema *topicconfig.Schema
 	Log    *slog.Logger
@@ -54,6 +56,9 @@ func (o *Options) setDefaults() {
 	o.MissInterval = cmp.Or(o.MissInterval, 50*time.Millisecond)
 	if o.Random == nil {
 		o.Random = rand.Reader
+	}
+	if o.LogServers == nil {
+		o.LogServers = func() string { return "" }
 	}
 	if o.AwaitCatchUp == nil {
 		o.AwaitCatchUp = func(context.Context, string) error { return nil }

@@ -17,12 +17,17 @@ type Topics struct {
 	misses    *missLimiter
 	deletions *Deletions
 	tables    *TableRegistry
-	caughtUp  func() bool
+
+	caughtUp   func() bool
+	logServers func() string
 }
 
 func newTopics(conn *conn, cache *topicCache, deletions *Deletions, tables *TableRegistry, opt Options) *Topics {
 	misses := newMissLimiter(opt.MissInterval, opt.Now)
-	return &Topics{conn: conn, cache: cache, misses: misses, deletions: deletions, tables: tables, caughtUp: opt.CaughtUp}
+	return &Topics{
+		conn: conn, cache: cache, misses: misses, deletions: deletions, tables: tables,
+		caughtUp: opt.CaughtUp, logServers: opt.LogServers,
+	}
 }
 
 // All returns the cached topics, sorted by name. The caller must not modify the result.
@@ -70,6 +75,7 @@ func (ts *Topics) create(ctx context.Context, t *Topic) (*Topic, error) {
 		return nil, err
 	}
 	t.CreatedMs = nowMs
+	t.CreatedOn = ts.logServers()
 	key := ts.conn.keys.topics()
 	for {
 		t.ID, err = newID(nowMs, ts.conn.random, above...)

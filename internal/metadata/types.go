@@ -21,6 +21,8 @@ type Topic struct {
 	Version    int64             `json:"version"`
 	CreatedMs  int64             `json:"created"`
 	Unchecked  *Unchecked        `json:"unchecked,omitempty"`
+	// CreatedOn is Options.LogServers at the creation. It is empty if the topic was restored, or written by 0.4.0 or older.
+	CreatedOn string `json:"created_on,omitempty"`
 
 	// Config holds the effective settings, resolved from Configs and the server's topic patterns and defaults.
 	Config topicconfig.Effective `json:"-"`

@@ -114,6 +114,14 @@ func (s localStore) Identity() redisio.Identity { return s.b.w.identity }
 
 func (s localStore) IdentityOf(string) redisio.Identity { return s.Identity() }
 
+// AssignEpochs runs immediately, at the simulated time.
+func (s localStore) AssignEpochs(ctx context.Context, requests []redisstream.EpochRequest) ([]int32, error) {
+	for i := range requests {
+		requests[i].NowMs = s.b.w.redisMs
+	}
+	return s.Store.AssignEpochs(ctx, requests)
+}
+
 // Delete runs immediately, regardless of the caller's deadline.
 func (s localStore) Delete(_ context.Context, keys redisstream.Keys, topicID string) error {
 	if w := s.b.w; w.opt.Without == RuleEarlier {

@@ -113,7 +113,7 @@ func (f *fetch) add(p *fetchPartition, res *partition.PinnedResult, err error) e
 		return f.readError(p, err)
 	}
 	p.bounds = res.Bounds
-	if err := checkLeaderEpoch(p.params.leaderEpoch, res.LeaderEpoch); err != nil {
+	if err := f.checkEpochOfRead(p, res.LeaderEpoch); err != nil {
 		return err
 	}
 	if p.records.Len() == 0 {
@@ -129,6 +129,18 @@ func (f *fetch) add(p *fetchPartition, res *partition.PinnedResult, err error) e
 		p.records.Take(&res.Batches)
 	}
 	return nil
+}
+
+// checkEpochOfRead is checkLeaderEpoch for a read, which may be served from memory. If the client knows a later epoch,
+// Bounds makes the partition look for it in Redis, so that the retry succeeds.
+func (f *fetch) checkEpochOfRead(p *fetchPartition, epoch int32) error {
+	if p.params.leaderEpoch > epoch {
+		_, err := f.api.logs.Bounds(f.call.ctx, p.view.ref(p.partition))
+		if err != nil {
+			return err
+		}
+	}
+	return checkLeaderEpoch(p.params.leaderEpoch, epoch)
 }
 
 // readError replaces an out-of-range error with a leader epoch error if the client's epoch does not match.

@@ -51,6 +51,6 @@ type LeaderEpochs interface {
 	// LeaderEpoch returns the partition's leader epoch from memory. If this broker has not opened the partition, it
 	// returns -1, which clients treat as unknown (KIP-320).
 	LeaderEpoch(p partition.Ref) int32
-	// LeaderEpochs returns each partition's leader epoch, asking the store where necessary; -1 if that fails.
+	// LeaderEpochs returns the epoch that each partition's leader serves, or -1 if the store cannot tell.
 	LeaderEpochs(ctx context.Context, refs []partition.Ref) []int32
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
@@ -21,50 +20,6 @@ func (m *Manager) status(ref Ref) status {
 		return status{}
 	}
 	return p.status()
-}
-
-// LeaderEpoch returns the leader epoch if it is known without asking Redis, otherwise -1.
-func (m *Manager) LeaderEpoch(ref Ref) int32 {
-	if s := m.status(ref); s.known {
-		return s.LeaderEpoch
-	}
-	return -1
-}
-
-// epochsWait bounds how long LeaderEpochs waits for Redis, because clients need metadata most when Redis is down.
-const epochsWait = 500 * time.Millisecond
-
-// LeaderEpochs returns the leader epoch of each partition, wherever it is placed: from memory while this broker holds
-// the lease, otherwise from Redis, since clients discard metadata with an outdated epoch. A partition that nobody has
-// led has epoch 0. If Redis does not respond, the result is that of LeaderEpoch.
-func (m *Manager) LeaderEpochs(ctx context.Context, refs []Ref) []int32 {
-	epochs := make([]int32, len(refs))
-	var unknown []int
-	var keys []redisstream.Keys
-	for i, ref := range refs {
-		epochs[i] = m.LeaderEpoch(ref)
-		if epochs[i] < 0 || !m.status(ref).leased {
-			unknown = append(unknown, i)
-			keys = append(keys, redisstream.NewKeys(m.env.Namespace, ref.Topic, ref.Partition))
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, epochsWait)
-	defer cancel()
-	leaders, err := m.env.localStore.Leaders(ctx, keys)
-	if err != nil {
-		m.env.log.Debug("cannot read leader epochs", "error", err)
-	}
-	for n, leader := range leaders {
-		if leader.Unknown {
-			continue
-		}
-		i := unknown[n]
-		epochs[i] = 0
-		if leader.TopicID == refs[i].TopicID() {
-			epochs[i] = leader.Epoch
-		}
-	}
-	return epochs
 }
 
 // StoredBounds reads LogStart and LogEnd from Redis, wherever the partitions are placed and without taking their

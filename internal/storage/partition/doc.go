@@ -30,6 +30,7 @@
 //   - Memory changes only after Redis has accepted the whole append.
 //   - Everything in memory but the history belongs to one Redis server, and is reloaded when the server changes.
 //   - No offset of the history is given to another record.
+//   - A leader epoch is begun by one process on one Redis server. Metadata and reads use it from before that fence.
 //
 // # Lock order
 //

@@ -26,6 +26,7 @@ type LocalStore interface {
 	// RoundTripOf returns how far away the primary that holds a stream is, or 0 if that is unknown.
 	RoundTripOf(stream string) time.Duration
 	Leaders(ctx context.Context, keys []redisstream.Keys) ([]redisstream.Leader, error)
+	AssignEpochs(ctx context.Context, requests []redisstream.EpochRequest) ([]int32, error)
 	LogRanges(ctx context.Context, keys []redisstream.Keys) ([]redisstream.LogRange, error)
 	ReadStatus(ctx context.Context, keys redisstream.Keys) (redisstream.PartitionStatus, error)
 	redisstream.PageReader
@@ -133,6 +134,11 @@ type env struct {
 	tailRefresh  tailRefreshPolicy
 	takeovers    takeoverLimit
 
+	placedOn      func(Ref) string
+	createdOn     func(Ref) string // may be nil
+	assignsEpochs func() bool
+	usedEpochs    *usedEpochs
+
 	now          func() time.Duration // monotonic
 	redisTime    uint64               // overrides Redis's time unless 0
 	token        func() string        // returns a unique random fence token
@@ -142,4 +148,32 @@ type env struct {
 	remoteWait   atomic.Int64 // RemoteMaxWait and RemoteSearch, which may change
 	remoteSearch atomic.Int64
 	schedule     func(*Partition) // requests ticks for a partition that is waiting for something
+}
+
+// setDefaults fills in the optional dependencies.
+func (e *env) setDefaults() {
+	if e.mirrored == nil {
+		e.mirrored = func(Ref) bool { return false }
+	}
+	if e.minReplicas == nil {
+		e.minReplicas = func(Ref) int { return 1 }
+	}
+	if e.placement == nil {
+		e.placement = func(Ref) error { return nil }
+	}
+	if e.placedOn == nil {
+		e.placedOn = func(Ref) string { return e.Owner }
+	}
+	if e.assignsEpochs == nil {
+		e.assignsEpochs = func() bool { return true }
+	}
+	if e.l0 == nil {
+		e.l0 = noL0{}
+	}
+	if e.held == nil {
+		e.held = func(Ref) bool { return false }
+	}
+	if e.tiered == nil {
+		e.tiered = func(Ref) bool { return e.remote != nil }
+	}
 }

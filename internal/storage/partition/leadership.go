@@ -93,6 +93,11 @@ func (l *leadership) current() bool {
 // holds reports whether the term of a token is still running.
 func (l *leadership) holds(token string) bool { return l.phase == leading && l.term.token == token }
 
+// outdatedBy reports whether clients have been told that this broker serves a later epoch than its term's.
+func (l *leadership) outdatedBy(a redisstream.Assignment) bool {
+	return a.Epoch > l.term.epoch && a.IsFor(l.env.Owner, l.term.identity)
+}
+
 // needsTerm reports whether to fence although there is nothing to append.
 func (l *leadership) needsTerm(acksWaiting bool) bool {
 	return l.phase == standby && (l.wanted || acksWaiting)

@@ -129,11 +129,15 @@ type status struct {
 	Bounds        // as last known
 	known    bool // Bounds are still valid
 	current  bool // and this broker leads
-	leased   bool // and its lease has not expired, so no other broker has replaced it
 	logLost  bool
 	closeErr error
 	server   redisio.Identity // of the last term
 	epochs   []redisstream.Epoch
+}
+
+// ledOnOther reports whether the last term was on another server, so that the next one needs a new leader epoch.
+func (s status) ledOnOther(server redisio.Identity) bool {
+	return s.server != redisio.Identity{} && s.server != server
 }
 
 // minEnd returns an offset that the log is known to have reached.
@@ -173,6 +177,10 @@ func endOfEpoch(epochs []redisstream.Epoch, current, requested int32, end int64)
 	if requested == current {
 		return requested, end
 	}
+	if len(epochs) == 0 || epochs[len(epochs)-1].Epoch < current { // no fence has begun the current epoch yet
+		epochs = append(slices.Clip(epochs), redisstream.Epoch{Epoch: current, Start: end})
+	}
+
 	i, found := slices.BinarySearchFunc(epochs, requested, func(e redisstream.Epoch, a int32) int {
 		return cmp.Compare(e.Epoch, a)
 	})

@@ -41,6 +41,14 @@ type Dependencies struct {
 	// Placement returns nil for a partition that is placed on this broker, ErrNotLeader for one placed elsewhere, and
 	// ErrUnknownPartition if its topic is deleted. It must not block. Without it, every partition is placed here.
 	Placement func(Ref) error
+	// PlacedOn returns the owner that a partition is placed on, without I/O. If it is nil, that is this broker.
+	PlacedOn func(Ref) string
+	// CreatedOn returns, without I/O, what Manager.Servers was when a topic was created, or "" if that is unknown. If it
+	// is nil, a partition of which Redis has no trace counts as new.
+	CreatedOn func(Ref) string
+	// AssignsEpochs reports, without I/O, whether leader epochs may be assigned ahead of takeovers. Nil means always.
+	AssignsEpochs func() bool
+	EpochMemory   EpochMemory // may be nil
 	// OwnerDead reports whether an owner's process is known to be dead, so that its lease need not be waited for.
 	OwnerDead func(owner string) bool
 	// MinReplicas returns a topic's min.insync.replicas.
@@ -110,6 +118,11 @@ func NewManager(s Settings, d Dependencies) *Manager {
 		now:          func() time.Duration { return time.Since(start) },
 		token:        rand.Text,
 		schedule:     m.schedule,
+
+		placedOn:      d.PlacedOn,
+		createdOn:     d.CreatedOn,
+		assignsEpochs: d.AssignsEpochs,
+		usedEpochs:    newUsedEpochs(d.EpochMemory),
 	}
 	m.SetProducerExpiry(s.ProducerExpiry)
 	m.SetRemoteWaits(s.RemoteMaxWait, s.RemoteSearch)
@@ -122,24 +135,7 @@ func NewManager(s Settings, d Dependencies) *Manager {
 	m.env.cache = batchcache.New(batchcache.Settings{
 		Bytes: s.TailCacheBytes, ReadAhead: s.ReadAhead, ReadAheadTTL: s.ReadAheadTTL,
 	}, m.env.now)
-	if m.env.mirrored == nil {
-		m.env.mirrored = func(Ref) bool { return false }
-	}
-	if m.env.minReplicas == nil {
-		m.env.minReplicas = func(Ref) int { return 1 }
-	}
-	if m.env.placement == nil {
-		m.env.placement = func(Ref) error { return nil }
-	}
-	if m.env.l0 == nil {
-		m.env.l0 = noL0{}
-	}
-	if m.env.held == nil {
-		m.env.held = func(Ref) bool { return false }
-	}
-	if m.env.tiered == nil {
-		m.env.tiered = func(Ref) bool { return d.Remote != nil }
-	}
+	m.env.setDefaults()
 	if d.Clock == nil {
 		go m.sweep()
 	} else {

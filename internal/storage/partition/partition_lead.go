@@ -67,7 +67,8 @@ func (p *Partition) onFenced(t *takeover) {
 	}
 	before, confirmed := p.log, p.log.watermarks
 	fx.wake = true
-	fx.wakeAll = before.known && p.leader.term.epoch != t.result.Epoch
+	newEpoch := p.leader.term.epoch != t.result.Epoch
+	fx.wakeAll = before.known && newEpoch
 	p.leader.beginTerm(t.conn, t.request.Token, t.result, now, &fx)
 	p.roller.beginTerm(t.stored == nil)
 	if t.stored != nil {
@@ -81,7 +82,7 @@ func (p *Partition) onFenced(t *takeover) {
 	if end < before.logEnd && t.result.Found >= t.result.Reserved {
 		p.logger.Warn("redis lost records that were not acknowledged yet", "end", end, "before", before.logEnd)
 	}
-	if p.log.logEnd != end || !before.known {
+	if p.log.logEnd != end || !before.known || newEpoch {
 		p.cache.clear()
 	}
 	p.log.resume(p.producers.open.watermarks(end), confirmed, p.replication.awaited())

@@ -164,6 +164,9 @@ func (p *Partition) applyBoundaries(stored redisstream.Boundaries, token string,
 	if stored.Token != token && p.leader.holds(token) && p.queue.inFlight == nil {
 		p.stepDown(fx) // another broker has fenced
 	}
+	if p.leader.holds(token) && p.leader.outdatedBy(stored.Assigned) {
+		p.stepDown(fx) // the next fence begins the assigned epoch
+	}
 }
 
 func (p *Partition) raiseStart(start int64, fx *effects) {

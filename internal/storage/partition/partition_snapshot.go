@@ -19,10 +19,8 @@ func (p *Partition) status() status {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	l := &p.leader
-	current := p.currentLocked()
 	return status{
-		Bounds: p.log.bounds(l.term.epoch), known: p.log.known, current: current,
-		leased:  current && l.term.leased(p.env.now()),
+		Bounds: p.log.bounds(l.term.epoch), known: p.log.known, current: p.currentLocked(),
 		logLost: l.logLost, closeErr: l.closeErr, server: l.term.identity, epochs: p.log.epochs,
 	}
 }
@@ -96,6 +94,11 @@ func (p *Partition) loadWithoutLeading(ctx context.Context) (snapshot, error) {
 	if err != nil {
 		return s, err
 	}
+	s.epoch, err = p.epochBeforeTakeover(ctx, s.registry.Leader())
+	if err != nil {
+		return snapshot{}, err
+	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.replication.awaited() || s.logEnd < known.End {

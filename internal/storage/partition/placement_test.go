@@ -56,7 +56,9 @@ func TestMovedPartitionIsDrainedAndReleased(t *testing.T) {
 func TestPartitionPlacedElsewhereIsRefusedButDescribed(t *testing.T) {
 	s, ref, ctx := redistest.Start(t), newRef("t"), t.Context()
 	var moved atomic.Bool
-	f := newBroker(t, s, "1/a", longLease, movable(&moved))
+	d := movable(&moved)
+	d.PlacedOn = placedOn("2/b")
+	f := newBroker(t, s, "1/a", longLease, d)
 	f.mustAppend(ref, "a")
 	moved.Store(true)
 	f.Rebalance()
@@ -98,7 +100,8 @@ func TestBatchCannotOvertakeOneRefusedForPlacement(t *testing.T) {
 
 func TestReplacedLeaderServesItsSuccessorsRecords(t *testing.T) {
 	s, ref := redistest.Start(t), newRef("t")
-	old, pass := manualBroker(t, s)
+	clock, pass := manualClock()
+	old := newBroker(t, s, "1/a", nil, partition.Dependencies{Clock: clock, PlacedOn: placedOn("2/b")})
 	old.mustAppend(ref, "a")
 	newBroker(t, s, "2/b", nil, partition.Dependencies{OwnerDead: func(string) bool { return true }}).mustAppend(ref,
 		"b")

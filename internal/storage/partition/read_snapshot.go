@@ -43,6 +43,7 @@ func (r *logReader) recheckEnd(ctx context.Context, s snapshot) (snapshot, error
 	if err := r.source.overtaken(s.logEnd); err != nil {
 		return s, err
 	}
+	stored.epoch = max(stored.epoch, s.epoch) // no fence may have begun the epoch of s yet
 	return stored, nil
 }
 

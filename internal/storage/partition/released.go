@@ -101,7 +101,7 @@ func (p *Partition) loadReleased(ctx context.Context, req *ReadRequest) (snapsho
 	r, registry := &p.released, s.registry
 	switch {
 	case err != nil, !p.maySkipTakeover(), registry.TopicID != p.topicID, !registry.Released(server),
-		req.Offset > s.logEnd:
+		req.Offset > s.logEnd, p.epochNeedsFence(&s):
 		p.seekLeadership(&fx)
 	case r.state == nil:
 		p.cache.bindTo(server)
@@ -118,6 +118,11 @@ func (p *Partition) loadReleased(ctx context.Context, req *ReadRequest) (snapsho
 	p.run(&fx)
 	p.env.schedule(p)
 	return s, err
+}
+
+// epochNeedsFence reports whether a released log is served in an epoch that older brokers name only after a fence.
+func (p *Partition) epochNeedsFence(s *snapshot) bool {
+	return s.epoch != s.registry.Epoch && !p.env.assignsEpochs()
 }
 
 func (p *Partition) checkReleasedInBackground(s *snapshot) {
@@ -140,7 +145,7 @@ func (p *Partition) onReleasedChecked(s *snapshot, b redisstream.Boundaries, err
 	valid = p.releasedLocked() == s
 	switch {
 	case !valid, err != nil:
-	case s.registry.Unchanged(b):
+	case s.registry.Unchanged(b) && b.Assigned.Epoch <= s.epoch && !p.epochNeedsFence(s):
 		p.cache.positions.sizes.Seed(s.registry)
 	default:
 		valid = false

@@ -61,7 +61,7 @@ func (r *restarted) awaitTakeover() {
 
 func TestReleasedPartitionIsReadWithoutAFenceUntilItIsWritten(t *testing.T) {
 	r := restartAfter(t, cleanStop)
-	if b := r.bounds(r.ref); b.LogEnd != 10 || b.LeaderEpoch != r.epoch {
+	if b := r.bounds(r.ref); b.LogEnd != 10 || b.LeaderEpoch <= r.epoch {
 		t.Errorf("bounds %+v", b)
 	}
 	r.expect(0, 10)
@@ -156,6 +156,7 @@ func TestReadersOfAReleasedPartitionShareOneReadUntilItIsTrimmed(t *testing.T) {
 
 func TestFirstReadOfAReleasedPartitionTakesFewCommands(t *testing.T) {
 	r := restartAfter(t, cleanStop)
+	r.namedFrom(r.ref, r.epoch+1) // TestNamingEpochsOfIdlePartitionsTakesFewCommands counts the assignment
 	r.redis.Do("CONFIG", "RESETSTAT")
 	r.LeaderEpochs(t.Context(), []partition.Ref{r.ref})
 	res, err := r.Read(t.Context(), r.ref, partition.ReadRequest{MaxBytes: 1 << 20}, nil)
@@ -163,13 +164,19 @@ func TestFirstReadOfAReleasedPartitionTakesFewCommands(t *testing.T) {
 		t.Fatalf("read: %+v, %v", res, err)
 	}
 	r.Watch(r.ref, 10, func() {})
-	stats, commands := r.redis.Text("INFO", "commandstats"), 0
-	for _, m := range regexp.MustCompile(`cmdstat_(?:[hx]|eval)[^:]*:calls=(\d+)`).FindAllStringSubmatch(stats, -1) {
-		calls, _ := strconv.Atoi(m[1])
-		commands += calls
-	}
+	commands, stats := dataCommands(r.redis)
 	// The epoch takes one, the status five and the records one. A test that stalls for a second adds four for sizes.
 	if commands != 7 && commands != 11 {
 		t.Errorf("%d commands, including those of scripts:\n%s", commands, stats)
 	}
+}
+
+// dataCommands counts the scripts and the commands on hashes and streams since CONFIG RESETSTAT.
+func dataCommands(s *redistest.Server) (commands int, stats string) {
+	stats = s.Text("INFO", "commandstats")
+	for _, m := range regexp.MustCompile(`cmdstat_(?:[hx]|eval)[^:]*:calls=(\d+)`).FindAllStringSubmatch(stats, -1) {
+		calls, _ := strconv.Atoi(m[1])
+		commands += calls
+	}
+	return commands, stats
 }

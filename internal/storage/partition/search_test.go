@@ -273,12 +273,13 @@ func TestEpochsEndWhereTheNextBegins(t *testing.T) {
 	last := newFixture(t, s, "3/c", nil)
 	last.mustAppend(ref, "x")
 	for name, f := range map[string]*fixture{"owner": last, "another": newFixture(t, s, "4/d", nil)} {
+		current := f.bounds(ref).LeaderEpoch
 		for _, c := range []struct {
 			asked, epoch int32
 			end          int64
 		}{
-			{0, 0, 10}, {1, 0, 10}, {epochs[1], epochs[1], 20}, {epochs[2], epochs[2], 31}, {epochs[2] + 1, -1, -1},
-			{-1, -1, -1},
+			{0, 0, 10}, {1, 0, 10}, {epochs[1], epochs[1], 20}, {epochs[2], epochs[2], 31}, {current, current, 31},
+			{current + 1, -1, -1}, {-1, -1, -1},
 		} {
 			epoch, end, err := f.EndOfEpoch(t.Context(), ref, c.asked)
 			if epoch != c.epoch || end != c.end || err != nil {

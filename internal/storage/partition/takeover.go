@@ -61,7 +61,9 @@ func (t *takeover) onConnected(c redisio.Conn, err error) {
 	q.LastEpoch = last.LeaderEpoch
 	q.Tiered = t.env.tiered(t.ref)
 	q.MinEnd = last.minEnd()
-	q.NewEpoch = last.server != redisio.Identity{} && last.server != c.Identity()
+	q.NewEpoch = last.ledOnOther(c.Identity())
+	q.UnusedEpoch = t.env.usedEpochs.unusedOn(c.Identity())
+	q.MayBeForgotten = t.env.mayBeForgotten(t.ref, c.Identity())
 	if t.env.remote == nil || last.server == c.Identity() {
 		t.fence()
 		return
@@ -88,7 +90,8 @@ func (t *takeover) askRemoteAndFence() {
 	t.request.RemoteChecked = err == nil
 	t.remoteErr = err
 	remoteKnowsLog := held != nil && (held.End > 0 || len(held.Epochs) > 0)
-	if err != nil || remoteKnowsLog {
+	remoteMayKnowLog := err != nil && t.request.Tiered
+	if remoteKnowsLog || remoteMayKnowLog {
 		t.request.NewEpoch = true // an epoch that the remote tier knows must not be reused for other records
 	}
 	t.fence()
@@ -145,6 +148,8 @@ func (t *takeover) accept(f redisstream.FenceResult) {
 		t.logger.Warn("cannot check the remote tier for records that Redis may have lost: "+
 			"the log continues at Redis's end offset", "err", t.remoteErr)
 	}
+	t.env.usedEpochs.add(f.Epoch)
+
 	p := t.partition
 	var fx effects
 	p.mu.Lock()
@@ -159,7 +164,8 @@ func (t *takeover) accept(f redisstream.FenceResult) {
 	if end := redisstream.EndOffset(f.LastSeq); !f.SameOwner || end < p.log.inherited {
 		p.log.inherited = end
 	}
-	valid := successive && p.log.known && !f.EndMismatch && f.Found >= f.Reserved
+	sameEpoch := f.Epoch == p.leader.term.epoch
+	valid := successive && sameEpoch && p.log.known && !f.EndMismatch && f.Found >= f.Reserved
 	p.mu.Unlock()
 	p.run(&fx)
 	t.result, t.successive = f, successive

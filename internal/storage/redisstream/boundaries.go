@@ -21,6 +21,7 @@ type Boundaries struct {
 	// Token is the current fence's token. Open is the number of the open segment, and OpenEntries its length.
 	Token             string
 	Open, OpenEntries int64
+	Assigned          Assignment
 }
 
 // ReadBoundaries reads a partition's boundaries. The offsets are zero if the keys belong to another topic id.
@@ -48,7 +49,7 @@ const boundariesCommands = 3
 func boundariesQuery(keys Keys) []byte {
 	request := resp.AppendCommand(nil, "HMGET", keys.Segments,
 		"topic", "start", cleanField, tieredField, localField, "open")
-	request = resp.AppendCommand(request, "HGET", keys.Leader, "token")
+	request = resp.AppendCommand(request, "HMGET", keys.Leader, "token", assignedField)
 	return resp.AppendCommand(request, "XLEN", keys.Stream)
 }
 
@@ -56,8 +57,14 @@ func parseBoundaries(v []resp.Value, topicID string) (Boundaries, error) {
 	if err := cmp.Or(v[0].Err(), v[1].Err(), v[2].Err()); err != nil {
 		return Boundaries{}, fmt.Errorf("read log start: %w", err)
 	}
+	if len(v[1].Elems) != 2 {
+		return Boundaries{}, fmt.Errorf("read log start: %w", resp.ErrProtocol)
+	}
+
 	s, err := parseBoundaryOffsets(v[0], topicID)
-	s.Token, s.OpenEntries = v[1].Str, v[2].Int
+	s.Token = v[1].Elems[0].Str
+	s.Assigned = parseAssignment(v[1].Elems[1].Str).of(topicID)
+	s.OpenEntries = v[2].Int
 	return s, err
 }
 

@@ -30,6 +30,11 @@ type FenceRequest struct {
 	Clock *redisio.Clock // filters Redis's own time; may be nil
 	// LastEpoch is the highest leader epoch that this process has had for the partition. A new epoch must be higher.
 	LastEpoch int32
+	// UnusedEpoch is above the epochs that Redis may have lost, as far as the caller knows them. It is the minimum for
+	// an epoch that has not been assigned yet.
+	UnusedEpoch int32
+	// MayBeForgotten means that the partition may have had a leader, and so epoch 0, even if Redis has no trace of it.
+	MayBeForgotten bool
 	// Remote describes the partition in the remote tier. It is nil if that has nothing or was not checked.
 	Remote *RemoteLog
 	// Tiered means that the remote tier may have records of the partition.
@@ -193,7 +198,7 @@ func fenceWithRetries(c redisio.Conn, keys Keys, q FenceRequest, tries int, done
 			attempt.MinLastSeq = SeqBefore(max(EndOffset(attempt.MinLastSeq), q.Known.Start))
 		}
 		args := attempt.args(oldToken, owner, open, start, info.lastIDArg())
-		args = append(args, attempt.rewindArgs(log.Epochs, logStart, known)...)
+		args = append(args, attempt.rewindArgs(c.Identity(), log.Epochs, logStart, known)...)
 		fenceScript.Run(c, k, args, func(v resp.Value, err error) {
 			if err == nil {
 				err = v.Err()
@@ -242,7 +247,7 @@ func (q FenceRequest) args(oldToken, owner, open, start, end string) []string {
 }
 
 // rewindArgs returns the script's arguments from 16 on, which continue a log whose end Redis has lost.
-func (q FenceRequest) rewindArgs(log epoch.History, start int64, known comparison) []string {
+func (q FenceRequest) rewindArgs(server redisio.Identity, log epoch.History, start int64, known comparison) []string {
 	remoteEnd, remoteLast := "", ""
 	var lost epoch.History
 	if q.Remote != nil {
@@ -258,6 +263,7 @@ func (q FenceRequest) rewindArgs(log epoch.History, start int64, known compariso
 	args := []string{
 		remoteEnd, remoteLast, strconv.Itoa(int(minEpoch) + 1), marksFor(q.Layout), redisio.Decimal(start),
 		strconv.FormatUint(SeqBefore(known.reserved), 10), flag(q.Repair), redisio.Decimal(known.trimmed),
+		assignee(q.Owner, server), strconv.Itoa(int(q.UnusedEpoch)), flag(q.MayBeForgotten),
 	}
 	return append(args, pairs...)
 }
@@ -342,7 +348,7 @@ func parseFenced(v resp.Value) (FenceResult, error) {
 // Release ends a token's lease early. maxSentMs is the largest append time that was ever sent. done reports whether the
 // token was still current.
 func Release(c redisio.Conn, keys Keys, token string, maxSentMs uint64, done func(bool, error)) {
-	args := []string{token, strconv.FormatUint(maxSentMs, 10), releaseMark(token, c.Identity())}
+	args := []string{token, strconv.FormatUint(maxSentMs, 10), ServerMark(token, c.Identity())}
 	releaseScript.Run(c, []string{keys.Leader, keys.State(token)}, args, func(v resp.Value, err error) {
 		if err == nil {
 			err = v.Err()

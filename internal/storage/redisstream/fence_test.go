@@ -29,7 +29,10 @@ func TestFirstFenceCreatesAnEmptyLog(t *testing.T) {
 	if got := b.lastID(b.keys.Stream); got != "1-18446744073709551615" {
 		t.Errorf("the stream's last id is %s", got)
 	}
-	leader := map[string]string{"owner": "1/a", "token": token, "topic": incarnationOne, "epoch": "0"}
+	leader := map[string]string{
+		"owner": "1/a", "token": token, "topic": incarnationOne, "epoch": "0",
+		"assigned": "0 " + assignee("1/a", b.conn.Identity()) + " " + incarnationOne,
+	}
 	if got := b.hash(b.keys.Leader); !reflect.DeepEqual(got, leader) {
 		t.Errorf("leader %v, want %v", got, leader)
 	}

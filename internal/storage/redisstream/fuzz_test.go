@@ -135,7 +135,7 @@ func FuzzStatusFields(f *testing.F) {
 			return v
 		}
 		var v PartitionStatus
-		if token, err := v.parseLeader(list(topic, owner, epoch, recorded)); err == nil && token != recorded {
+		if token, err := v.parseLeader(list(topic, owner, epoch, recorded, value)); err == nil && token != recorded {
 			t.Fatalf("token %q instead of %q", token, recorded)
 		}
 		v, err := parseSecondTrip(v, [4]resp.Value{

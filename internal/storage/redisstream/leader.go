@@ -12,10 +12,22 @@ import (
 
 // Leader is a partition's stored leadership. It is zero for a partition that has never had a leader.
 type Leader struct {
-	TopicID string
-	Epoch   int32
-	Unknown bool // its shard cannot be read
-	token   string
+	TopicID  string
+	Owner    string
+	Epoch    int32 // of the last fence
+	Assigned Assignment
+	Unknown  bool // its shard cannot be read
+	token    string
+}
+
+// Leader returns the status's leadership.
+func (ps *PartitionStatus) Leader() Leader {
+	return Leader{TopicID: ps.TopicID, Owner: ps.Owner, Epoch: ps.Epoch, Assigned: ps.assigned}
+}
+
+// appendLeaderQuery appends the command whose reply parseLeader takes.
+func appendLeaderQuery(request []byte, keys Keys) []byte {
+	return resp.AppendCommand(request, "HMGET", keys.Leader, "topic", "owner", "epoch", "token", assignedField)
 }
 
 // leadersPerRequest bounds one pipeline of Leaders.
@@ -31,7 +43,7 @@ func (s *Store) leaders(ctx context.Context, keys []Keys) ([]Leader, error) {
 	for page := range slices.Chunk(keys, leadersPerRequest) {
 		var request []byte
 		for _, k := range page {
-			request = resp.AppendCommand(request, "HMGET", k.Leader, "topic", "owner", "epoch", "token")
+			request = appendLeaderQuery(request, k)
 		}
 		replies := make([]resp.Value, len(page))
 		if err := s.ReadAll(ctx, request, replies); err != nil {
@@ -43,7 +55,9 @@ func (s *Store) leaders(ctx context.Context, keys []Keys) ([]Leader, error) {
 			if err != nil {
 				return leaders, err
 			}
-			leaders = append(leaders, Leader{TopicID: status.TopicID, Epoch: status.Epoch, token: token})
+			leader := status.Leader()
+			leader.token = token
+			leaders = append(leaders, leader)
 		}
 	}
 	return leaders, nil

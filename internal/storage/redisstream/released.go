@@ -9,14 +9,14 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/resp"
 )
 
-// releasedField is the field of the state hash in which a leader that releases its lease leaves a releaseMark.
+// releasedField is the field of the state hash in which a leader that releases its lease leaves the ServerMark of its
+// token. Fences keep the field, and replicas copy it, but it then no longer matches.
 const releasedField = "released"
 
-// releaseMark identifies a token and the server on which it was released. Fences keep the field, and replicas copy it,
-// but it then no longer matches.
-func releaseMark(token string, server redisio.Identity) string {
+// ServerMark is a short hash of a name and a server, for state that is valid only on the server that it was written to.
+func ServerMark(name string, server redisio.Identity) string {
 	h := fnv.New64a()
-	_, _ = h.Write([]byte(token + " " + server.RunID + " " + server.ReplID)) // cannot fail
+	_, _ = h.Write([]byte(name + " " + server.RunID + " " + server.ReplID)) // cannot fail
 	return strconv.FormatUint(h.Sum64(), 36)
 }
 
@@ -39,7 +39,7 @@ func parseLeaderState(token string, v resp.Value) *leaderState {
 // did. No append can land before the next fence, and no record has been lost. It needs a status from ReadStatus.
 func (ps *PartitionStatus) Released(server redisio.Identity) bool {
 	l := ps.leader
-	if l == nil || l.released != releaseMark(l.token, server) {
+	if l == nil || l.released != ServerMark(l.token, server) {
 		return false
 	}
 	last, err := ParseID(l.last)

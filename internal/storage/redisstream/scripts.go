@@ -9,6 +9,12 @@ import (
 //go:embed scripts/fence.lua
 var fenceLua string
 
+//go:embed scripts/next_epoch.lua
+var nextEpochLua string
+
+//go:embed scripts/assign_epoch.lua
+var assignEpochLua string
+
 //go:embed scripts/release.lua
 var releaseLua string
 
@@ -76,7 +82,8 @@ var restoreLua string
 var dropRewriteLua string
 
 var (
-	fenceScript         = redisio.NewScript(fenceLua)
+	fenceScript         = redisio.NewScript(nextEpochLua + fenceLua)
+	assignEpochScript   = redisio.NewScript(nextEpochLua + assignEpochLua)
 	releaseScript       = redisio.NewScript(releaseLua)
 	deleteScript        = redisio.NewScript(deleteLua)
 	rollScript          = redisio.NewScript(firstOffsetLua + rollLua)

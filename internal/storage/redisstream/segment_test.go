@@ -433,6 +433,7 @@ func TestStatusOfAMissingPartition(t *testing.T) {
 		Epochs: []Epoch{{Epoch: 0, Start: 0}},
 	}
 	want.lastGenerated = ID{f.Floor, BeforeFirst}
+	want.assigned = Assignment{assignee: assignee("1/a", b.conn.Identity()), topicID: incarnationOne}
 	want.leader = &leaderState{token: token, last: want.lastGenerated.String()}
 	if v := b.readStatus(); !reflect.DeepEqual(v, want) || f.Epoch != 0 {
 		t.Errorf("an empty partition: %+v, want %+v", v, want)

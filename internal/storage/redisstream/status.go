@@ -52,6 +52,7 @@ type PartitionStatus struct {
 
 	stable        int64 // see LastStable
 	stableKnown   bool
+	assigned      Assignment
 	lastGenerated ID           // the open stream's last generated id
 	leader        *leaderState // only ReadStatus sets it
 }
@@ -61,7 +62,7 @@ type PartitionStatus struct {
 func (s *Store) ReadStatus(ctx context.Context, keys Keys) (PartitionStatus, error) {
 	status := PartitionStatus{LastSeq: BeforeFirst}
 	var leader [1]resp.Value
-	err := s.ReadAll(ctx, resp.AppendCommand(nil, "HMGET", keys.Leader, "topic", "owner", "epoch", "token"), leader[:])
+	err := s.ReadAll(ctx, appendLeaderQuery(nil, keys), leader[:])
 	if err != nil {
 		return PartitionStatus{}, err
 	}
@@ -122,15 +123,16 @@ func (ps *PartitionStatus) setStream(info *streamInfo, state resp.Value) {
 	ps.LastSeq = last.Seq
 }
 
-// parseLeader parses the leader hash's topic, owner and epoch, and returns its token.
+// parseLeader parses the leader hash's topic, owner and epochs, and returns its token.
 func (ps *PartitionStatus) parseLeader(f resp.Value) (token string, err error) {
 	if e, ok := f.Err().(resp.Error); ok {
 		return "", fmt.Errorf("read leader: %w", redisio.ParseRefusal(e))
 	}
-	if len(f.Elems) != 4 {
+	if len(f.Elems) != 5 {
 		return "", fmt.Errorf("read leader: %w", resp.ErrProtocol)
 	}
 	ps.TopicID, ps.Owner = f.Elems[0].Str, f.Elems[1].Str
+	ps.assigned = parseAssignment(f.Elems[4].Str)
 	if !f.Elems[2].Null {
 		epoch, err := strconv.ParseInt(f.Elems[2].Str, 10, 32)
 		if err != nil {

@@ -57,7 +57,7 @@ func (s *Store) readStatusBatch(
 	var request []byte
 	for i, k := range page {
 		request = resp.AppendCommand(request, "HGET", k.Segments, "open")
-		request = resp.AppendCommand(request, "HMGET", k.Leader, "topic", "owner", "epoch")
+		request = appendLeaderQuery(request, k)
 		request = appendStateQuery(request, k, tokens[i])
 		request = appendStreamInfoQuery(request, k.Stream) // after the state, so that it is at least as new
 		request = resp.AppendCommand(request, "HGETALL", k.Segments)
@@ -131,8 +131,7 @@ func (ps *PartitionStatus) parse(v []resp.Value) error {
 			return redisio.ParseRefusal(refused)
 		}
 	}
-	leader := resp.Value{Elems: append(v[1].Elems, resp.Value{})} // the token was read before
-	if _, err := ps.parseLeader(leader); err != nil {
+	if _, err := ps.parseLeader(v[1]); err != nil {
 		return err
 	}
 	info, err := parseStreamInfo(v[3])

@@ -117,8 +117,9 @@ func TestStatusReadDuringARollIsRejected(t *testing.T) {
 	text := func(s string) resp.Value { return resp.Value{Kind: '$', Str: s} }
 	list := func(v ...resp.Value) resp.Value { return resp.Value{Kind: '*', Elems: v} }
 	now := list(text("1"), text("0"))
+	leader := list(text("a"), text("1/b"), text("0"), text("token"), text(""))
 	answers := []resp.Value{
-		text("1"), list(text("a"), text("1/b"), text("0")), text("5-4"), list(), list(text("open"), text("2")), now,
+		text("1"), leader, text("5-4"), list(), list(text("open"), text("2")), now,
 		{Kind: ':', Int: 1}, {Kind: ':', Int: 3}, list(),
 	}
 	if g := parseStatus(answers); !errors.Is(g.Err, ErrRolled) {

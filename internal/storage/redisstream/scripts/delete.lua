@@ -13,7 +13,7 @@
 --         {'MORE'} after a partial step
 --         {'OTHER', topic id} if the keys or the tombstone belong to a later topic, so there is nothing to do
 --         {'STALE', token} if a fence or a roll happened since the caller's read, so KEYS may be incomplete
-local f = redis.call('HMGET', KEYS[2], 'owner', 'token', 'topic', 'floor', 'deleted')
+local f = redis.call('HMGET', KEYS[2], 'owner', 'token', 'topic', 'floor', 'deleted', 'assigned')
 if f[3] and f[3] > ARGV[2] then return {'OTHER', f[3]} end
 if f[5] and ARGV[2] < f[5] then return {'OTHER', f[5]} end -- a delayed deletion of an earlier topic
 if (f[2] or '') ~= ARGV[1] or (redis.call('HGET', KEYS[5], 'open') or '0') ~= ARGV[3] then
@@ -32,5 +32,7 @@ end
 redis.call('UNLINK', KEYS[1], KEYS[3], KEYS[4])
 for k = 5, #KEYS do redis.call('UNLINK', KEYS[k]) end
 redis.call('HDEL', KEYS[2], 'owner', 'token', 'topic', 'epoch')
+local assignedTopic = string.match(f[6] or '', '%x*$') -- a later topic may have its leader epoch already
+if assignedTopic <= ARGV[2] then redis.call('HDEL', KEYS[2], 'assigned') end
 redis.call('HSET', KEYS[2], 'deleted', ARGV[2], 'floor', string.format('%.0f', floor))
 return {'OK'}

@@ -1,5 +1,6 @@
 -- Fences a partition: raises its floor, so that Redis rejects every append sent earlier, and grants a lease under a new
 -- token. It runs on creation and takeover, on every new connection, and after an append of unknown outcome.
+-- It uses the definitions of next_epoch.lua.
 --
 -- The caller first reads the token, the open segment's number and the log start, so that it can declare every key. The
 -- script returns STALE if they have changed. The caller also reads the stream's last id, because XINFO returns two
@@ -29,7 +30,10 @@
 --      21 the last sequence that has been acknowledged or served, and must not be given to another record
 --      22 '1' = the caller will append the records up to it again, so the log's end stays below it
 --      23 the offset of this owner's last DeleteRecords, as far as it applies to the log
---      24... the leader epochs of the offsets that the log lacks, as pairs of epoch and preceding sequence
+--      24 the assignee that stands for this owner on this server
+--      25 minimum for a new leader epoch that has not been assigned yet
+--      26 '1' = Redis may have forgotten an earlier leader, so the first epoch must not be 0
+--      27... the leader epochs of the offsets that the log lacks, as pairs of epoch and preceding sequence
 -- Returns {'OK', floor, last sequence, expiry, same owner, now, leader epoch, last id found, mismatch,
 --          landed, restored, last sequence before any offsets were skipped}
 --           mismatch: 1 = the stream did not end at the id recorded in the state hash
@@ -57,7 +61,7 @@ if not now then
   now = t[1] * 1000 + math.floor(t[2] / 1000)
 end
 local lease = tonumber(ARGV[5])
-local f = redis.call('HMGET', KEYS[2], 'owner', 'token', 'topic', 'deleted', 'floor', 'epoch', 'closed')
+local f = redis.call('HMGET', KEYS[2], 'owner', 'token', 'topic', 'deleted', 'floor', 'epoch', 'closed', 'assigned')
 local owner, token, topic, deleted, tombstone, epoch = f[1], f[2] or '', f[3], f[4], f[5], f[6]
 if (deleted and ARGV[4] <= deleted) or (topic and ARGV[4] < topic) then return {'DELETED'} end
 if topic and ARGV[4] > topic then return {'UNFINISHED', topic} end
@@ -177,7 +181,7 @@ if restored then
   redis.call('HSET', KEYS[6], 'topic', ARGV[4], 'tiered', ARGV[16], 'local', ARGV[16])
 end
 if restored or short then
-  for k = 24, #ARGV, 2 do redis.call('HSET', KEYS[5], ARGV[k], ARGV[k + 1]) end
+  for k = 27, #ARGV, 2 do redis.call('HSET', KEYS[5], ARGV[k], ARGV[k + 1]) end
 end
 if seq ~= foundSeq then -- without an open transaction, the last stable offset follows the end
   local stable = redis.call('HGET', KEYS[4], 'stable')
@@ -190,20 +194,24 @@ if ARGV[23] ~= '0' and after(ARGV[23], redis.call('HGET', KEYS[6], 'trimmed') or
   redis.call('HSET', KEYS[6], 'topic', ARGV[4], 'trimmed', ARGV[23])
 end
 local reserving = short and (not epoch or redis.call('HGET', KEYS[5], epoch) ~= ARGV[21])
-local newEpoch = ARGV[8] == '1' or restored or reserving
-if not epoch and not newEpoch then
+local assignment = f[8]
+local epochs = parseEpochs(epoch, assignment, ARGV[4])
+local newEpoch = ARGV[8] == '1' or restored or reserving or awaitsFence(epochs, ARGV[24])
+local firstLeader = not epoch and not epochs.assignee and ARGV[26] ~= '1'
+if epoch and sameOwner and not newEpoch then -- an epoch that is assigned to the next leader stays assigned
+  epoch = epochs.fenced
+elseif firstLeader and not newEpoch then
   epoch = 0
-elseif not sameOwner or newEpoch then
-  -- Epochs are at least the seconds since 2024, because a plain counter would repeat after a failover rewinds it.
-  epoch = math.max(tonumber(epoch or '0') + 1, math.floor(now / 1000) - 1704067200, tonumber(ARGV[18]))
 else
-  epoch = tonumber(epoch)
+  epoch = nextEpoch(epochs, ARGV[24], tonumber(ARGV[18]), tonumber(ARGV[25]), now)
 end
+if epoch >= epochs.assigned then assignment = formatAssignment(epoch, ARGV[24], ARGV[4]) end
 for mark in string.gmatch(ARGV[19], '%S+') do -- the value is above every log start, so no version prunes the mark
   redis.call('HSET', KEYS[5], mark, '18446744073709551614')
 end
 redis.call('HSETNX', KEYS[5], decimal(epoch), short and ARGV[21] or seq) -- this epoch starts after that sequence
-redis.call('HSET', KEYS[2], 'owner', ARGV[1], 'token', ARGV[3], 'topic', ARGV[4], 'epoch', decimal(epoch))
+redis.call('HSET', KEYS[2], 'owner', ARGV[1], 'token', ARGV[3], 'topic', ARGV[4], 'epoch', decimal(epoch),
+  'assigned', assignment)
 redis.call('HDEL', KEYS[2], 'floor', 'closed')
 redis.call('PERSIST', KEYS[2]) -- version 0.2.0 gives tombstones a TTL, which must not expire the new leader hash
 return {

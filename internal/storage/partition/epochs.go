@@ -41,7 +41,7 @@ func (m *Manager) LeaderEpochs(ctx context.Context, refs []Ref) []int32 {
 	}
 
 	assigning := m.env.assignsEpochs()
-	var missing []missingEpoch
+	missing := map[redisio.Identity][]*missingEpoch{}
 	for i, stored := range m.readLeaders(ctx, keys) {
 		if stored.Unknown {
 			continue
@@ -52,13 +52,18 @@ func (m *Manager) LeaderEpochs(ctx context.Context, refs []Ref) []int32 {
 		switch {
 		case ok:
 		case assigning:
-			missing = append(missing, missingEpoch{q, &epochs[i]})
+			missing[q.Server] = append(missing[q.Server], &missingEpoch{q, &epochs[i]})
 		case stored.AwaitsFence(): // the leader may serve a lower epoch, so clients must forget the assigned one
 			epochs[i] = -1
 		}
 	}
-	m.assignMissing(ctx, missing)
 
+	for _, list := range missing { // a shard that fails affects only its own partitions
+		err := m.assignMissing(ctx, list)
+		if err != nil {
+			m.env.log.Debug("cannot assign leader epochs", "error", err)
+		}
+	}
 	m.env.usedEpochs.add(epochs...)
 	return epochs
 }
@@ -80,24 +85,20 @@ type missingEpoch struct {
 	result  *int32
 }
 
-// assignMissing goes server by server, so that a shard that fails affects only its own partitions.
-func (m *Manager) assignMissing(ctx context.Context, missing []missingEpoch) {
-	byServer := map[redisio.Identity][]missingEpoch{}
-	for _, e := range missing {
-		byServer[e.request.Server] = append(byServer[e.request.Server], e)
+// assignMissing assigns epochs on one server, and stops at the first page that fails.
+func (m *Manager) assignMissing(ctx context.Context, missing []*missingEpoch) error {
+	err := m.confirmPrimary(ctx, &missing[0].request)
+	if err != nil {
+		return err
 	}
 
-	for _, list := range byServer {
-		err := m.confirmPrimary(ctx, &list[0].request)
-		for page := range slices.Chunk(list, assignmentsPerPage) {
-			if err == nil {
-				err = m.assignPage(ctx, page)
-			}
-		}
+	for page := range slices.Chunk(missing, assignmentsPerPage) {
+		err = m.assignPage(ctx, page)
 		if err != nil {
-			m.env.log.Debug("cannot assign leader epochs", "error", err)
+			return err
 		}
 	}
+	return nil
 }
 
 // confirmPrimary fails unless the replicas still follow a request's server. A replaced primary would assign epochs
@@ -116,7 +117,7 @@ func (m *Manager) confirmPrimary(ctx context.Context, q *redisstream.EpochReques
 	return err
 }
 
-func (m *Manager) assignPage(ctx context.Context, page []missingEpoch) error {
+func (m *Manager) assignPage(ctx context.Context, page []*missingEpoch) error {
 	requests := make([]redisstream.EpochRequest, len(page))
 	for i := range page {
 		requests[i] = page[i].request

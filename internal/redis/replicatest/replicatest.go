@@ -32,7 +32,10 @@ func Start(t testing.TB, primary *redistest.Server) Pair {
 	t.Cleanup(client.Close)
 
 	p := Pair{replica, client}
-	p.Replicas().Count(t.Context())
+	redistest.Eventually(t, "the replica to be in sync", func() bool {
+		p.Replicas().Count(t.Context())
+		return p.Replicas().ConfirmAll(t.Context()) == nil
+	})
 	return p
 }
 

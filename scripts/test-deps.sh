@@ -12,7 +12,10 @@ need redis-cli redis-tools
 need kcat kcat
 need zstd zstd
 need chromium chromium
-if [[ $OSTYPE == linux* ]]; then need ip iproute2; fi
+if [[ $OSTYPE == linux* ]]; then
+  need ip iproute2
+  need mkfs.ext4 e2fsprogs
+fi
 test/clients/install.sh >/dev/null
 for system in kafka spark rsyslog; do test/ecosystem/install.sh "$system" >/dev/null; done
 for part in engines cli data serializers; do test/readers/install.sh "$part" >/dev/null; done

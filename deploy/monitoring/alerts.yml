@@ -128,6 +128,13 @@ groups:
         annotations:
           summary: "Member {{ $labels.member }} is down or does not catch up."
           description: Run korvet doctor.
+      - alert: KorvetMemberDiskUnhealthy
+        expr: max by (member) (korvet_peers_member_health{health=~"disk-.*"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.member }} is full, hangs or refuses writes."
+          description: Run korvet doctor, which says which.
       - alert: KorvetMemberMismatch
         expr: max by (member) (korvet_peers_member_mismatch) == 1
         for: 2m

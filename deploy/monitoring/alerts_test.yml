@@ -55,3 +55,13 @@ tests:
         exp_samples:
           - {labels: '{alertname="KorvetMemberMismatch"}', value: 1}
           - {labels: '{alertname="KorvetFrequentElections"}', value: 1}
+  - name: one member's disk hangs
+    interval: 1m
+    input_series:
+      - {series: 'korvet_peers_member_health{instance="a",member="a:9093",health="healthy"}', values: 1x5}
+      - {series: 'korvet_peers_member_health{instance="a",member="c:9093",health="disk-failing"}', values: 1x5}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="KorvetMemberDiskUnhealthy"}', value: 1}

@@ -108,6 +108,7 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 		return err
 	}
 	metadataOptions := p.metadataOptions(schema, listeners)
+	metadataOptions.OffDuty = p.offDuty
 	metadataOptions.LogServers = func() string { return p.logs.Servers() }
 	p.rewind = p.newRewindWatcher()
 	if p.rewind != nil {

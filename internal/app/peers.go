@@ -9,12 +9,14 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/doctor"
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/datadir"
+	"github.com/korvet-io/korvet/internal/peers/election"
 )
 
 // joinPeers connects the process to the replicated cluster that its settings name.
 func (b *Broker) joinPeers(ctx context.Context) (err error) {
 	o := datadir.PeerOptions{
 		Child: b.child, Labels: map[string]string{"version": b.opt.Version}, Log: b.log.With(componentKey, "peers"),
+		DiskFull: func() bool { return b.disk.Space().Full() },
 	}
 	if !b.HasTier() {
 		b.log.Warn(backend.RemotePathSetting + " is not set, so topics have no tables and must fit in the memory of " +
@@ -60,6 +62,9 @@ func listenForPeers(address string) (net.Listener, error) {
 	return listen("port in korvet.peers", host, port)
 }
 
+// offDuty implements metadata.Options.OffDuty.
+func (p *process) offDuty() bool { return p.member != nil && !p.member.OnDuty() }
+
 // memberProblems lists why a member is not ready. Catching up is such a reason, so that a rolling restart waits for it.
 func (p *process) memberProblems() []string {
 	if p.member == nil {
@@ -70,6 +75,8 @@ func (p *process) memberProblems() []string {
 	switch {
 	case status.Problem != "":
 		return []string{"the cluster has no usable primary: " + status.Problem}
+	case status.OutOfSpace && own.Health == election.DiskFull: // Clients must reach a broker to delete records.
+		return nil
 	case own.Problem != "":
 		return []string{"this member is not in sync: " + own.Problem}
 	case !own.InSync():

@@ -26,8 +26,9 @@ func (p *process) peerGauges() metrics.Peers {
 		Tolerates: cluster.Tolerates,
 	}
 	for _, m := range cluster.Members {
-		gauges.Members = append(gauges.Members,
-			metrics.Member{Address: m.Address, Role: string(m.Role), LagBytes: m.LagBytes, Mismatch: m.Mismatch})
+		gauges.Members = append(gauges.Members, metrics.Member{
+			Address: m.Address, Role: string(m.Role), Health: string(m.Health), LagBytes: m.LagBytes, Mismatch: m.Mismatch,
+		})
 	}
 	return gauges
 }

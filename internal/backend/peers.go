@@ -18,7 +18,7 @@ func Peers(r config.Redis) (peers.Cluster, error) {
 	if err != nil {
 		return peers.Cluster{}, redisconn.SettingError(err.Error())
 	}
-	return peers.Cluster{Addresses: r.Peers.Addresses(), Secret: secret, Namespace: r.Namespace}, nil
+	return peers.Cluster{Addresses: r.Peers.Addresses(), Names: link.NewNames(), Secret: secret, Namespace: r.Namespace}, nil
 }
 
 // peersOnce calls Peers at its first use only. The Cluster follows changes of the secret, and outlasts a damaged file.

@@ -23,6 +23,7 @@ const peerSettingsFile = "settings.json"
 type PeerOptions struct {
 	Child    *redisproc.Process
 	Listener net.Listener // on the peer port
+	DiskFull func() bool
 	Labels   map[string]string
 	Log      *slog.Logger
 }
@@ -40,7 +41,7 @@ func JoinPeers(c *config.Config, o PeerOptions) (*peers.Node, error) {
 	}
 	node, err := peers.Start(peers.Options{
 		Cluster: cluster, ID: int(c.Broker.ID), Listener: o.Listener, DataDir: o.Child.Dir(), DialRedis: o.Child.Dial,
-		Labels: o.Labels, Log: o.Log,
+		DiskFull: o.DiskFull, Labels: o.Labels, Log: o.Log,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("join the peers: %w", err)

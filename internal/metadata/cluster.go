@@ -26,6 +26,7 @@ type Cluster struct {
 	generation atomic.Uint64          // see MembershipGeneration
 	joined     atomic.Bool            // this broker sends heartbeats; see Store.Join
 	cutOff     atomic.Bool            // see CutOff
+	offDuty    atomic.Bool            // see OffDuty
 	changes    chan struct{}          // capacity 1
 
 	// registration makes Leave wait for the heartbeats in flight, which would register this broker again.
@@ -109,6 +110,10 @@ func (c *Cluster) newBootID(ctx context.Context, nowMs int64, running uuid.UUID)
 // sendHeartbeat renews this broker's registration and updates the live brokers from the reply. It does nothing after
 // Leave.
 func (c *Cluster) sendHeartbeat(ctx context.Context, format int) error {
+	if c.opt.OffDuty() {
+		return c.stayOffDuty(ctx)
+	}
+
 	self := c.self
 	self.Format, self.MaxFormat = format, NewestFormat
 	entry, err := json.Marshal(self)
@@ -141,6 +146,7 @@ func (c *Cluster) sendHeartbeat(ctx context.Context, format int) error {
 	}
 	c.confirmStanding(ctx, requestedAt)
 	c.setNodes(requestedAt, integer(reply, 1), reply[2:])
+	c.setOffDuty(false)
 	return nil
 }
 
@@ -149,11 +155,16 @@ func (c *Cluster) Leave(ctx context.Context) error {
 	if c.opt.NoBroker {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.conn.timeout)
-	defer cancel()
 	c.registration.Lock()
 	defer c.registration.Unlock()
 	c.left = true
+	return c.deregister(ctx)
+}
+
+func (c *Cluster) deregister(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, c.conn.timeout)
+	defer cancel()
+
 	args := []string{c.field(), c.self.BootID.String()}
 	err := c.conn.scripts.nodeLeave.Exec(ctx, c.conn.redis, []string{c.conn.keys.nodes()}, args).Error()
 	if err != nil {

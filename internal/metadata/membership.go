@@ -68,7 +68,7 @@ func (m *membership) live(nodes []Node, requestedAt time.Time, redisMs int64, st
 }
 
 // setNodes stores the live brokers, unless a more recent list has arrived first. This broker counts as live until it
-// hands over. Invalid entries are ignored.
+// hands over, unless it is off duty. Invalid entries are ignored.
 func (c *Cluster) setNodes(requestedAt time.Time, redisMs int64, entries []rueidis.RedisMessage) {
 	var nodes []Node
 	for i := range entries {
@@ -85,7 +85,7 @@ func (c *Cluster) setNodes(requestedAt time.Time, redisMs int64, entries []rueid
 	previous, registered := c.members.beats[c.self.ID]
 	late := registered && c.opt.Now().Sub(previous.local) > (c.opt.Heartbeat+c.opt.Stale)/2
 	nodes = c.members.live(nodes, requestedAt, redisMs, c.opt.Stale)
-	lacksSelf := !c.handedOver && !slices.ContainsFunc(nodes, c.isSelf)
+	lacksSelf := !c.handedOver && !c.OffDuty() && !slices.ContainsFunc(nodes, c.isSelf)
 	if len(nodes) == 0 || lacksSelf {
 		nodes = append(nodes, c.self)
 	}

@@ -41,6 +41,8 @@ type Options struct {
 	// CaughtUp, if set, reports whether Redis has been compared with the object store. AwaitCatchUp does not wait for a
 	// store that is down.
 	CaughtUp func() bool
+	// OffDuty, if set, is asked at each heartbeat whether this broker should leave its partitions and groups to others.
+	OffDuty func() bool
 	// LogServers, if set, identifies the Redis servers that hold the logs now.
 	LogServers func() string
 
@@ -65,6 +67,9 @@ func (o *Options) setDefaults() {
 	}
 	if o.CaughtUp == nil {
 		o.CaughtUp = func() bool { return true }
+	}
+	if o.OffDuty == nil {
+		o.OffDuty = func() bool { return false }
 	}
 	if o.Now == nil {
 		o.Now = time.Now

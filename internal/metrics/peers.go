@@ -13,16 +13,16 @@ type Peers struct {
 
 // Member is one machine of a replicated cluster.
 type Member struct {
-	Address, Role string
-	LagBytes      *int64 // nil if it is not known
-	Mismatch      bool
+	Address, Role, Health string
+	LagBytes              *int64 // nil if it is not known
+	Mismatch              bool
 }
 
 // peerSeries collects at scrape time, so that earlier roles and reasons leave no stale series.
 type peerSeries struct {
 	read                                           func() Peers
 	primary, epoch, election, lossEpoch, tolerated *prometheus.Desc
-	role, lag, mismatch                            *prometheus.Desc
+	role, health, lag, mismatch                    *prometheus.Desc
 }
 
 func (m *Metrics) addPeers(read func() Peers) {
@@ -41,6 +41,9 @@ func (m *Metrics) addPeers(read func() Peers) {
 		tolerated: describe("korvet_peers_tolerated_failures", "How many more machines may fail while writes go on."),
 		role: describe("korvet_peers_member_role",
 			"Always 1; role is primary, follower, catching-up, waiting or unreachable.", "member", "role"),
+		health: describe("korvet_peers_member_health",
+			"Always 1; health is healthy, unheard, disk-failing, disk-full, redis-failing, waiting, syncing or lagging.",
+			"member", "health"),
 		lag: describe("korvet_peers_member_lag_bytes",
 			"Bytes of the replication stream that a member has not reported to the primary yet.", "member"),
 		mismatch: describe("korvet_peers_member_mismatch",
@@ -51,7 +54,7 @@ func (m *Metrics) addPeers(read func() Peers) {
 // Describe implements prometheus.Collector.
 func (s *peerSeries) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		s.primary, s.epoch, s.election, s.lossEpoch, s.tolerated, s.role, s.lag, s.mismatch,
+		s.primary, s.epoch, s.election, s.lossEpoch, s.tolerated, s.role, s.health, s.lag, s.mismatch,
 	} {
 		to <- d
 	}
@@ -72,6 +75,7 @@ func (s *peerSeries) Collect(to chan<- prometheus.Metric) {
 	}
 	for _, m := range p.Members {
 		gauge(s.role, 1, m.Address, m.Role)
+		gauge(s.health, 1, m.Address, m.Health)
 		gauge(s.mismatch, number(m.Mismatch), m.Address)
 		if m.LagBytes != nil {
 			gauge(s.lag, float64(*m.LagBytes), m.Address)

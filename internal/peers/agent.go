@@ -3,8 +3,6 @@ package peers
 import (
 	"context"
 	"errors"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/peers/election"
@@ -16,8 +14,6 @@ const (
 	confirmLimit = 250 * time.Millisecond
 	// drainLimit bounds how long a stopping primary waits for its followers to receive its last writes.
 	drainLimit = 300 * time.Millisecond
-	// transferFile is where Redis leaves the copy that it has received from a primary.
-	transferFile = "dump.rdb"
 )
 
 // agent carries out the steps of an election.Member on this machine's Redis and disk, and publishes its report.
@@ -34,6 +30,9 @@ type agent struct {
 	reading reading
 	readAt  time.Time
 	uplink  *uplink // nil unless Redis follows
+
+	offsets      offsetHistory // since Redis became a primary
+	recentOffset int64
 }
 
 func newAgent(o *Options, m *election.Member, d *disk, b *board, c *caller) *agent {
@@ -83,11 +82,27 @@ func (a *agent) advance(ctx context.Context, state election.State) (acted bool, 
 	step := a.member.Next(state)
 	switch step.Action {
 	case election.Rest:
-		return false, nil
+		return false, a.yield(ctx)
 	case election.Save:
 		return true, a.save(step)
 	}
 	return true, a.command(ctx, step)
+}
+
+var errYields = errors.New("its disk takes no more records")
+
+// yield returns a fault, on which the others elect a new primary, for as long as this one should be replaced.
+func (a *agent) yield(ctx context.Context) error {
+	v := a.board.view()
+	if !v.leads() || !v.health.MustYield(v.self) {
+		return nil
+	}
+
+	// With writes that its successor lacks, this Redis would need a full copy, for which its disk has no room.
+	if v.hasServingPrimary() {
+		a.drain(ctx)
+	}
+	return errYields
 }
 
 // rest waits for the next reading, a newer state or the request to leave.
@@ -118,6 +133,11 @@ func (a *agent) read(ctx context.Context) error {
 	}
 	a.reading = r
 	a.readAt = time.Now()
+
+	if !r.isPrimary {
+		a.offsets = nil
+	}
+	a.recentOffset = a.offsets.add(r.Offset, a.readAt)
 	return nil
 }
 
@@ -139,14 +159,10 @@ func (a *agent) observe(ctx context.Context) error {
 }
 
 func (a *agent) save(step election.Step) error {
-	before := a.disk.read().Record
 	if err := a.disk.change(func(s *stored) { s.Record = step.Record }); err != nil {
 		return err
 	}
 	a.member.Done(step, a.reading.Server)
-	if step.Record.CompleteRun != before.CompleteRun || step.Record.StoppedAt.HasData {
-		_ = os.Remove(filepath.Join(a.opt.DataDir, transferFile)) // Redis starts from its append-only file
-	}
 	return nil
 }
 
@@ -214,7 +230,13 @@ func (a *agent) drain(ctx context.Context) {
 
 func (a *agent) publish(fault error) {
 	a.board.publish(func(r *report) {
+		vitals := r.Vitals
+		vitals.Unlinked = a.reading.unlinked
+		vitals.RecentOffset = a.recentOffset
+
 		r.Report = a.member.Report()
+		r.Vitals = vitals
+		r.Draining = r.Draining && r.Leaving
 		r.Replicas = a.reading.replicas
 		r.MaxMemory = a.reading.maxMemory
 		if fault != nil {

@@ -43,7 +43,9 @@ func parseRaftAddress(address raft.ServerAddress) (id int, identity string, err 
 
 // openAgreement starts a member's Raft. With found, it begins a new one whose only voter is this member. commit is
 // called once the files are ready, and before the member can vote.
-func openAgreement(o *Options, d *disk, b *board, c *caller, found bool, commit func() error) (_ *agreement, err error) {
+func openAgreement(
+	ctx context.Context, o *Options, d *disk, b *board, c *caller, found bool, commit func() error,
+) (_ *agreement, err error) {
 	self := raftServer(o.ID, d.read().Identity)
 	logger := hclog.New(&hclog.LoggerOptions{Level: hclog.Info, Output: debugWriter{o.Log}, DisableTime: true})
 	config := raft.DefaultConfig()
@@ -63,7 +65,10 @@ func openAgreement(o *Options, d *disk, b *board, c *caller, found bool, commit 
 	if err != nil {
 		return nil, fmt.Errorf("open Raft's log: %w", err)
 	}
-	a.transport = raft.NewNetworkTransportWithLogger(a.streams, 2, silenceLimit, logger)
+	a.transport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		Stream: a.streams, MaxPool: 2, Timeout: silenceLimit, Logger: logger,
+		MaxRPCsInFlight: 1, // The library's pipeline can deadlock after a follower's disk has stalled.
+	})
 	defer func() {
 		if err != nil {
 			a.close()
@@ -79,8 +84,11 @@ func openAgreement(o *Options, d *disk, b *board, c *caller, found bool, commit 
 	if err := commit(); err != nil {
 		return nil, err
 	}
+
+	store := &raftStore{LogStore: a.store, StableStore: a.store, ctx: ctx}
+	store.stalled = func(change int) { b.publish(func(r *report) { r.RaftStalls += change }) }
 	machine := &stateMachine{state: election.Initial(len(o.Addresses)), board: b}
-	a.raft, err = raft.NewRaft(config, machine, a.store, a.store, snapshots, a.transport)
+	a.raft, err = raft.NewRaft(config, machine, store, store, snapshots, a.transport)
 	if err != nil {
 		return nil, fmt.Errorf("start Raft: %w", err)
 	}

@@ -21,11 +21,14 @@ type board struct {
 	closed  bool
 }
 
-func newBoard(self int, own report) *board {
+func newBoard(self int, addresses []string, own report) *board {
 	size := len(own.State.Members)
 	own.Fault = "it is starting"
-	v := &view{self: self, state: own.State, reports: make([]*report, size), failures: make([]error, size)}
+	v := &view{
+		self: self, addresses: addresses, state: own.State, reports: make([]*report, size), failures: make([]error, size),
+	}
 	v.reports[self] = &own
+	v.health = election.Assess(v.forElection())
 	return &board{current: v, changed: make(chan struct{}), held: map[*heldConn]struct{}{}}
 }
 
@@ -68,11 +71,16 @@ func (b *board) update(change func(next *view, own *report)) {
 	own := *next.own()
 	next.reports[next.self] = &own
 	change(&next, &own)
+
+	situation := next.forElection()
+	own.Hears = situation.Runs()
 	own.Isolated = !next.hearsMajority()
 	own.Complaint = election.Judge(own.State, next.primaryReport(own.State))
+	next.health = election.Assess(situation)
 	if before := b.current.own(); reflect.DeepEqual(&own, before) {
 		next.reports[next.self] = before // so that a new pointer means new content
 	}
+
 	b.current = &next
 	close(b.changed)
 	b.changed = make(chan struct{})

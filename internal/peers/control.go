@@ -42,7 +42,8 @@ func newControl(o *Options) *control { return &control{opt: o} }
 type reading struct {
 	election.Server
 	isPrimary   bool
-	primaryPort int // that it replicates from
+	primaryPort int  // that it replicates from
+	unlinked    bool // it is a replica that has not synchronized
 	replicas    []redisconn.Replica
 	maxMemory   int64
 }
@@ -67,7 +68,7 @@ func (c *control) call(ctx context.Context, commands ...[]string) ([]resp.Value,
 		refusal, refused := errors.AsType[resp.Error](reply.Err())
 		switch {
 		case refused && refusal.Code() == "LOADING":
-			return nil, errors.New("it is loading data")
+			return nil, errors.New(election.Loading)
 		case refused:
 			return nil, fmt.Errorf("it refuses %s: %w", commands[i][0], refusal)
 		}
@@ -93,6 +94,7 @@ func (c *control) read(ctx context.Context) (reading, error) {
 	r := reading{
 		isPrimary:   redisconn.InfoField(info, "role") == "master",
 		primaryPort: int(number(redisconn.InfoField(info, "master_port"))),
+		unlinked:    redisconn.InfoField(info, "master_link_status") == "down",
 		replicas:    redisconn.ListReplicas(info),
 		maxMemory:   number(redisconn.InfoField(info, "maxmemory")),
 	}

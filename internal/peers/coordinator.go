@@ -66,7 +66,7 @@ func (c *coordinator) enter(ctx context.Context) *agreement {
 			e = chooseEntry(c.board.view(), c.opt.Addresses)
 		}
 		if e.blocked == "" {
-			a, err := c.open(e)
+			a, err := c.open(ctx, e)
 			if err == nil {
 				return a
 			}
@@ -79,9 +79,9 @@ func (c *coordinator) enter(ctx context.Context) *agreement {
 	}
 }
 
-func (c *coordinator) open(e entry) (*agreement, error) {
+func (c *coordinator) open(ctx context.Context, e entry) (*agreement, error) {
 	cluster := cmp.Or(e.join, rand.Text())
-	a, err := openAgreement(c.opt, c.disk, c.board, c.caller, e.found, func() error {
+	a, err := openAgreement(ctx, c.opt, c.disk, c.board, c.caller, e.found, func() error {
 		if c.disk.read().Cluster == cluster {
 			return nil
 		}
@@ -155,12 +155,17 @@ func (c *coordinator) resign(ctx context.Context) {
 	if a == nil || !a.isLeader() {
 		return
 	}
+
 	v := c.board.view()
+	successor := election.None
 	for id, r := range v.reports {
 		stays := r != nil && id != v.self && !r.Leaving && v.failures[id] == nil
-		if stays && r.Identity == v.state.Members[id] {
-			a.transferTo(ctx, id, r.Identity)
-			return
+		canLead := stays && r.Identity == v.state.Members[id] && r.runsRaft()
+		if canLead && (successor == election.None || v.health[successor] != election.Healthy) {
+			successor = id
 		}
+	}
+	if successor != election.None {
+		a.transferTo(ctx, successor, v.state.Members[successor])
 	}
 }

@@ -18,6 +18,7 @@ const (
 	folder     = "peers"
 	memberFile = "member.json"
 	raftFile   = "raft.db"
+	probeFile  = "probe"
 	// snapshotFolder is where the Raft library keeps its snapshots.
 	snapshotFolder = "snapshots"
 )

@@ -1,7 +1,6 @@
 package peers
 
 import (
-	"context"
 	"log/slog"
 	"time"
 
@@ -17,22 +16,6 @@ type journal struct {
 	before       Status
 	problemSince time.Time // zero while there is a primary to use
 	problem      string    // the last that was logged
-}
-
-func (n *Node) logChanges(ctx context.Context) {
-	j := journal{log: n.opt.Log, before: n.Status()}
-	for {
-		v, changed := n.board.follow()
-		if v.own().Leaving {
-			return
-		}
-		j.note(v.status(n.opt.Addresses), time.Now())
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return
-		}
-	}
 }
 
 func (j *journal) note(s Status, now time.Time) {
@@ -62,9 +45,13 @@ func (j *journal) noteMember(before, m *MemberStatus) {
 	switch {
 	case m.Mismatch && m.Problem != before.Problem:
 		j.log.Error("a peer cannot be used", "peer", m.Address, "reason", m.Problem)
-	case m.Role == before.Role:
+	case m.Health == before.Health:
 	case m.Role == RoleUnreachable:
 		j.log.Warn("a peer does not respond", "peer", m.Address, "reason", m.Problem)
+	case m.Health.OfDisk():
+		j.log.Error("a member is not healthy", "peer", m.Address, "reason", m.Problem)
+	case m.Health == election.Lagging:
+		j.log.Warn("a member is not healthy", "peer", m.Address, "reason", m.Problem)
 	case m.Role == RoleFollower:
 		j.log.Info("a member is in sync", "peer", m.Address)
 	}

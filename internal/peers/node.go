@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/peers/election"
@@ -25,11 +26,14 @@ const (
 	silenceLimit = 2 * time.Second
 	// handoverLimit bounds how long a stopping primary waits for its successor.
 	handoverLimit = 3 * time.Second
+	// catchUpLimit bounds how long a stopping member waits for others to catch up.
+	catchUpLimit = 30 * time.Second
 )
 
 // Cluster names a cluster's machines, and holds what a process needs to reach them.
 type Cluster struct {
 	Addresses []string // host:port of each machine; its position is its id
+	Names     *link.Names
 	Secret    *link.Secret
 	Namespace string
 }
@@ -42,6 +46,8 @@ type Options struct {
 	DataDir  string       // of the child Redis
 	// DialRedis connects to this machine's Redis, which must have started as a replica of nothing.
 	DialRedis func(context.Context) (net.Conn, error)
+	// DiskFull reports whether only the reserve of the disk is free.
+	DiskFull func() bool
 	// Labels are passed to the other members, and appear in their Status.
 	Labels map[string]string
 	Log    *slog.Logger
@@ -55,6 +61,7 @@ type Node struct {
 	caller      *caller
 	agent       *agent
 	coordinator *coordinator
+	onDuty      atomic.Bool
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -69,7 +76,7 @@ func Start(o Options) (*Node, error) {
 	stored := d.read()
 	member := election.NewMember(o.ID, stored.Identity, rand.Text(), stored.Record)
 	n := &Node{opt: o, disk: d}
-	n.board = newBoard(o.ID, report{Report: member.Report(), Labels: o.Labels})
+	n.board = newBoard(o.ID, o.Addresses, report{Report: member.Report(), Labels: o.Labels})
 	n.caller = &caller{Cluster: o.Cluster, id: o.ID, disk: d}
 	n.agent = newAgent(&n.opt, member, d, n.board, n.caller)
 	n.coordinator = newCoordinator(&n.opt, d, n.board, n.caller)
@@ -80,7 +87,8 @@ func Start(o Options) (*Node, error) {
 	n.running.Go(func() { server.run(ctx) })
 	n.running.Go(func() { n.agent.run(ctx) })
 	n.running.Go(func() { n.coordinator.run(ctx) })
-	n.running.Go(func() { n.logChanges(ctx) })
+	n.running.Go(func() { n.followHealth(ctx) })
+	n.running.Go(func() { watchDisk(ctx, n.probeDisk, n.reportDisk) })
 	n.running.Go(func() { n.followSecret(ctx) })
 	for id := range o.Addresses {
 		if id != o.ID {
@@ -93,6 +101,8 @@ func Start(o Options) (*Node, error) {
 // Stop hands this machine's duties to the others, detaches its Redis and closes all connections. The caller stops Redis
 // afterwards.
 func (n *Node) Stop() {
+	n.awaitOthers()
+
 	ctx, cancel := context.WithTimeout(context.Background(), handoverLimit)
 	defer cancel()
 	n.coordinator.resign(ctx)
@@ -103,8 +113,48 @@ func (n *Node) Stop() {
 	n.running.Wait()
 }
 
+// awaitOthers keeps this member's Redis at work while the members that must take its place catch up.
+func (n *Node) awaitOthers() {
+	mayLeave := func(v *view) bool { return !v.health.MustStay(v.self) }
+	if mayLeave(n.board.view()) {
+		return
+	}
+
+	n.opt.Log.Info("stopping: waiting for the other members to catch up", "at_most", catchUpLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), catchUpLimit)
+	defer cancel()
+	if _, err := n.board.await(ctx, mayLeave); err != nil {
+		n.opt.Log.Warn("stopping: writes pause until the other members have caught up")
+	}
+}
+
+// OnDuty reports whether this machine's broker should lead partitions and coordinate groups.
+func (n *Node) OnDuty() bool { return n.onDuty.Load() }
+
+// followHealth keeps OnDuty current and logs what changes, until the member leaves.
+func (n *Node) followHealth(ctx context.Context) {
+	var d duty
+	j := journal{log: n.opt.Log, before: n.Status()}
+	for {
+		v, changed := n.board.follow()
+		if v.own().Leaving {
+			return
+		}
+
+		d.note(v.health, v.self, time.Now())
+		n.onDuty.Store(d.state == onDuty)
+		j.note(v.status(), time.Now())
+
+		select {
+		case <-changed: // at least every probeInterval
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
 // Status describes the cluster as this member sees it.
-func (n *Node) Status() Status { return n.board.view().status(n.opt.Addresses) }
+func (n *Node) Status() Status { return n.board.view().status() }
 
 // DialPrimary connects to the primary's Redis, and waits for an election to end if necessary. The connection is closed
 // as soon as this member knows that another is or will be the primary, or no longer hears from it.

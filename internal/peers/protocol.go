@@ -24,7 +24,7 @@ const (
 	acceptLoss   purpose = "accept-loss" // nothing
 )
 
-// callLimit bounds the time from dialing a member to its answer.
+// callLimit bounds the time from dialing a member to its answer. Resolving its name does not count.
 const callLimit = 2 * time.Second
 
 type request struct {
@@ -104,9 +104,15 @@ func (c *caller) call(ctx context.Context, to int, r request) (*link.Conn, answe
 		own := c.disk.read()
 		r.Identity, r.Cluster = own.Identity, own.Cluster
 	}
+
+	addresses, err := c.Names.Resolve(ctx, c.Addresses[to])
+	if err != nil {
+		return nil, answer{}, fmt.Errorf("resolve its name: %w", callError(ctx, err))
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
-	conn, err := link.Dial(ctx, c.Addresses[to], c.Secret)
+	conn, err := link.Dial(ctx, addresses, c.Secret)
 	if err != nil {
 		return nil, answer{}, callError(ctx, err)
 	}

@@ -121,7 +121,7 @@ func (s *server) dispatch(ctx context.Context, c *link.Conn, r *request) error {
 }
 
 func (s *server) sendStatus(c *link.Conn) error {
-	status := s.board.view().status(s.opt.Addresses)
+	status := s.board.view().status()
 	return c.Send(answer{Status: &status})
 }
 
@@ -155,7 +155,7 @@ func (s *server) serveClient(ctx context.Context, c *link.Conn) error {
 	defer cancel()
 	v, err := s.board.await(waiting, func(v *view) bool { return v.leads() && v.hasServingPrimary() })
 	if err != nil {
-		if problem := v.status(s.opt.Addresses).Problem; problem != "" {
+		if problem := v.status().Problem; problem != "" {
 			return errors.New(problem)
 		}
 		return errNotPrimary

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 
 	"github.com/korvet-io/korvet/internal/peers/election"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
@@ -22,6 +23,8 @@ type Status struct {
 	LossEpoch int64 `json:"lossEpoch,omitempty"`
 	// Tolerates is how many more machines may fail while writes go on.
 	Tolerates int `json:"tolerates"`
+	// OutOfSpace says that records are refused, because too few members have room on their disks.
+	OutOfSpace bool `json:"outOfSpace,omitempty"`
 	// Problem says why the primary cannot be used from this member. It is empty if it can.
 	Problem string `json:"problem,omitempty"`
 }
@@ -34,16 +37,17 @@ const (
 	RolePrimary     Role = "primary"
 	RoleFollower    Role = "follower"    // it is in sync
 	RoleCatchingUp  Role = "catching-up" // it follows, but is not in sync yet
-	RoleWaiting     Role = "waiting"     // for an election, for its admission or for its Redis
+	RoleWaiting     Role = "waiting"     // for an election, its admission, its disk or its Redis
 	RoleUnreachable Role = "unreachable"
 )
 
 // MemberStatus describes one machine.
 type MemberStatus struct {
-	ID          int    `json:"id"`
-	Address     string `json:"address"`
-	Role        Role   `json:"role"`
-	Coordinator bool   `json:"coordinator,omitempty"` // it leads Raft
+	ID          int             `json:"id"`
+	Address     string          `json:"address"`
+	Role        Role            `json:"role"`
+	Health      election.Health `json:"health,omitempty"`
+	Coordinator bool            `json:"coordinator,omitempty"` // it leads Raft
 	// Complete says that it has every write that it has confirmed. It is false after a crash until it has caught up.
 	Complete  bool              `json:"complete"`
 	Position  election.Position `json:"position"`
@@ -55,72 +59,94 @@ type MemberStatus struct {
 	Mismatch bool `json:"mismatch,omitempty"`
 }
 
-// InSync reports whether the member has the data and could take part in an election.
-func (m *MemberStatus) InSync() bool { return m.Role == RolePrimary || m.Role == RoleFollower }
+// InSync reports whether the member is healthy. It does not read Health, which version 0.4.0 leaves empty.
+func (m *MemberStatus) InSync() bool {
+	return (m.Role == RolePrimary || m.Role == RoleFollower) && m.Problem == ""
+}
 
-func (v *view) status(addresses []string) Status {
-	s := Status{Self: v.self, Primary: v.state.Primary(), Epoch: v.state.Epoch, Reason: v.state.Reason, LossEpoch: v.state.LossEpoch}
-	inSync := 0
-	for id, address := range addresses {
-		m := v.memberStatus(id, address)
-		if m.InSync() {
-			inSync++
-		}
-		s.Members = append(s.Members, m)
+func (v *view) status() Status {
+	s := Status{
+		Self: v.self, Primary: v.state.Primary(), Epoch: v.state.Epoch, Reason: v.state.Reason, LossEpoch: v.state.LossEpoch,
+		Tolerates: v.health.Tolerates(), OutOfSpace: v.health.OutOfSpace(),
 	}
-	s.Tolerates = max(inSync-v.state.Majority(), 0)
+	for id := range v.addresses {
+		s.Members = append(s.Members, v.memberStatus(id))
+	}
 	if !v.hasServingPrimary() {
 		s.Problem = v.problem(s.Members)
 	}
 	return s
 }
 
-func (v *view) memberStatus(id int, address string) MemberStatus {
-	m := MemberStatus{ID: id, Address: address, Role: RoleUnreachable}
+func (v *view) memberStatus(id int) MemberStatus {
+	m := MemberStatus{ID: id, Address: v.addresses[id], Role: v.role(id), Health: v.health[id], Problem: v.memberProblem(id)}
 	r := v.reports[id]
 	if r == nil {
-		m.Problem = cmp.Or(v.failures[id], errNoAnswer).Error()
 		m.Mismatch = isMismatch(v.failures[id])
 		return m
 	}
-	m.Coordinator = r.Coordinator
+
+	m.Coordinator = r.Coordinator && r.runsRaft()
 	m.Complete = r.Complete
 	m.Position = r.Position
+	m.LagBytes = v.replica(id).LagBytes
 	m.MaxMemory = r.MaxMemory
 	m.Labels = r.Labels
-	m.Problem = r.Blocked
-	if r.Fault != "" {
-		m.Problem = "its Redis cannot be used: " + r.Fault
-	}
-	replica, listed := v.replica(address)
-	m.LagBytes = replica.LagBytes
-	current := r.State.Epoch == v.state.Epoch
-	switch {
-	case current && r.Role == election.Serving && r.Fault == "":
-		m.Role = RolePrimary
-	case !current || r.Role != election.Following:
-		m.Role = RoleWaiting
-	case listed && replica.Responding() && r.Complete && r.Fault == "" && r.Position.Epoch == v.state.Epoch:
-		m.Role = RoleFollower
-	default:
-		m.Role = RoleCatchingUp
-	}
 	return m
 }
 
-// replica returns what the primary's Redis lists about a member's.
-func (v *view) replica(address string) (redisconn.Replica, bool) {
+func (v *view) role(id int) Role {
+	health := v.health[id]
+	isPrimary := id == v.state.Primary()
+	switch {
+	case health == election.Unheard:
+		return RoleUnreachable
+	case isPrimary && (health == election.Healthy || v.hasServingPrimary()):
+		return RolePrimary
+	case health == election.Healthy:
+		return RoleFollower
+	case health.CatchingUp():
+		return RoleCatchingUp
+	}
+	return RoleWaiting
+}
+
+// memberProblem explains a member's health, where its role does not.
+func (v *view) memberProblem(id int) string {
+	r := v.reports[id]
+	switch health := v.health[id]; {
+	case r == nil:
+		return cmp.Or(v.failures[id], errNoAnswer).Error()
+	case health == election.Unheard:
+		var others []string
+		for _, other := range v.forElection().MissedBy(id) {
+			others = append(others, v.addresses[other])
+		}
+		return strings.Join(others, " and ") + " cannot reach it"
+	case health.OfDisk():
+		return r.DiskProblem
+	case health == election.Lagging:
+		return fmt.Sprintf("it is lagging more than %v behind the primary", lagLimit)
+	case r.Fault != "":
+		return "its Redis cannot be used: " + r.Fault
+	}
+	return r.Blocked
+}
+
+// replica returns what the primary's Redis lists about a member's, or the zero value.
+func (v *view) replica(id int) redisconn.Replica {
 	primary := v.state.Primary()
 	if primary == election.None || v.reports[primary] == nil {
-		return redisconn.Replica{}, false
+		return redisconn.Replica{}
 	}
-	announced := net.JoinHostPort(announce(address))
-	list := v.reports[primary].Replicas
-	i := slices.IndexFunc(list, func(r redisconn.Replica) bool { return r.Address == announced })
-	if i < 0 {
-		return redisconn.Replica{}, false
+
+	announced := net.JoinHostPort(announce(v.addresses[id]))
+	for _, r := range v.reports[primary].Replicas {
+		if r.Address == announced {
+			return r
+		}
 	}
-	return list[i], true
+	return redisconn.Replica{}
 }
 
 // announce returns the host and port under which a member's Redis appears in the primary's list of replicas.
@@ -162,6 +188,8 @@ func (v *view) problem(members []MemberStatus) string {
 		return "an election is under way"
 	case v.reports[primary] == nil:
 		return fmt.Sprintf("the primary, %s, does not respond: %s", members[primary].Address, members[primary].Problem)
+	case v.reports[primary].Fault != "":
+		return fmt.Sprintf("the primary, %s, has failed: %s", members[primary].Address, members[primary].Problem)
 	case v.reports[primary].Role == election.Promoted:
 		return fmt.Sprintf("the new primary, %s, waits for the others to catch up", members[primary].Address)
 	}

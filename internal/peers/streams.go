@@ -34,7 +34,10 @@ func (s *streams) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, e
 	if err != nil || id < 0 || id >= len(s.caller.Addresses) {
 		return nil, fmt.Errorf("no member has the Raft address %q", address)
 	}
-	responds := func(v *view) bool { return v.reports[id] != nil && v.reports[id].Identity == identity }
+	responds := func(v *view) bool {
+		r := v.reports[id]
+		return r != nil && r.Identity == identity && r.runsRaft() && v.own().runsRaft()
+	}
 	ready := func(v *view) bool { return responds(v) && v.failures[id] == nil && v.reports[id].Cluster != "" }
 	ctx, cancel := context.WithTimeout(s.ctx, absenceWait)
 	defer cancel()
@@ -50,6 +53,7 @@ func (s *streams) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, e
 
 // serve gives an incoming connection to Raft, and returns when Raft has closed it.
 func (s *streams) serve(ctx context.Context, c net.Conn) {
+	c = s.board.hold(c, func(v *view) bool { return v.own().runsRaft() })
 	closed := make(chan struct{})
 	select {
 	case s.incoming <- &servedConn{Conn: c, closed: sync.OnceFunc(func() { close(closed) })}:

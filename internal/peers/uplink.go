@@ -6,11 +6,16 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/peers/election"
 	"github.com/korvet-io/korvet/internal/peers/link"
 	"github.com/korvet-io/korvet/internal/wait"
 )
+
+// badDiskPause is the least time between two connections of a Redis whose disk is full or failing. Each may make the
+// primary fork and send a copy that cannot be stored.
+const badDiskPause = 30 * time.Second
 
 // uplink is the loopback port from which a follower's Redis replicates. It leads to the primary of one epoch, and to no
 // other. Its methods accept a nil uplink.
@@ -63,12 +68,20 @@ func (u *uplink) close() {
 }
 
 func (u *uplink) accept(ctx context.Context) {
+	var forwardedAt time.Time
 	for ctx.Err() == nil {
 		redis, err := u.listener.Accept()
 		if err != nil {
 			wait.Sleep(ctx, reportInterval)
 			continue
 		}
+
+		v := u.board.view()
+		if v.health.MustYield(v.self) && time.Since(forwardedAt) < badDiskPause {
+			_ = redis.Close()
+			continue
+		}
+		forwardedAt = time.Now()
 		u.running.Go(func() { u.forward(ctx, redis) })
 	}
 }

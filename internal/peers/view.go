@@ -13,18 +13,25 @@ type report struct {
 	Blocked     string `json:"blocked,omitempty"`     // why it does not join a cluster
 	Draining    bool   `json:"draining,omitempty"`    // it is the primary, and takes no more clients
 	Isolated    bool   `json:"isolated,omitempty"`    // it does not hear from a majority
+	DiskProblem string `json:"diskProblem,omitempty"` // explains Disk
+	RaftStalls  int    `json:"raftStalls,omitempty"`  // how many writes of its Raft wait for the disk
 
 	Replicas  []redisconn.Replica `json:"replicas,omitempty"` // as its Redis lists them
 	MaxMemory int64               `json:"maxMemory"`
 	Labels    map[string]string   `json:"labels,omitempty"`
 }
 
+// runsRaft reports whether the member's Raft may be connected to the others'. See raftStore.
+func (r *report) runsRaft() bool { return r.RaftStalls <= 0 && r.Disk != election.DiskFailing }
+
 // view is what a member knows at one moment. It is immutable once the board has published it.
 type view struct {
-	self     int
-	state    election.State // the newest that is known to be committed
-	reports  []*report      // by id; nil for a member that is silent
-	failures []error        // why the last connection to each member ended; nil once a report has arrived
+	self      int
+	addresses []string
+	health    election.Assessment // follows from the other fields
+	state     election.State      // the newest that is known to be committed
+	reports   []*report           // by id; nil for a member that is silent
+	failures  []error             // why the last connection to each member ended; nil once a report has arrived
 }
 
 func (v *view) own() *report { return v.reports[v.self] }
@@ -43,15 +50,18 @@ func (v *view) primaryReport(s election.State) *election.Report {
 	return nil
 }
 
-// forElection returns the part of the view that elections depend on.
+// forElection returns the part of the view that elections and health depend on.
 func (v *view) forElection() election.View {
-	reports := make([]*election.Report, len(v.reports))
+	e := election.View{State: v.state, Reports: make([]*election.Report, len(v.reports))}
 	for id, r := range v.reports {
 		if r != nil {
-			reports[id] = &r.Report
+			e.Reports[id] = &r.Report
+		}
+		if v.replica(id).Responding() {
+			e.Replicating = append(e.Replicating, id)
 		}
 	}
-	return election.View{State: v.state, Reports: reports}
+	return e
 }
 
 // count returns how many members respond, are admitted and match.
@@ -77,7 +87,7 @@ func (v *view) hasServingPrimary() bool {
 	}
 	r := v.reports[primary]
 	serving := r.Role == election.Serving && r.State.Epoch == v.state.Epoch
-	return serving && !r.Draining && !r.Isolated
+	return serving && !r.Draining && !r.Isolated && r.Fault == ""
 }
 
 // servedIn is the condition on which a connection to the primary of an epoch stays open.

@@ -22,6 +22,7 @@ type Network struct {
 	t      testing.TB
 	subnet int           // the third byte of its addresses
 	cuts   map[Route]int // how many cuts include a route
+	names  *NameServer   // nil unless ServeNames was called
 }
 
 // Route is one direction of the link between two machines.
@@ -95,7 +96,7 @@ func (n *Network) addNamespace(name string) error {
 // connect links a namespace, or the test's own with "", to the router.
 func (n *Network) connect(namespace, device string, lastByte int) error {
 	own, router := n.address(lastByte), n.address(routerByte)
-	port := fmt.Sprint("port", lastByte)
+	port := routerPort(lastByte)
 	err := ip(namespace,
 		fmt.Sprintf("link add %s type veth peer name %s netns %s", device, port, n.name("router")),
 		fmt.Sprintf("address add %s peer %s dev %s", own, router, device),
@@ -116,7 +117,25 @@ func (n *Network) Host(machine int) string { return n.address(machine + 1) }
 func (n *Network) TestHost() string { return n.address(testHostByte) }
 
 // Launcher returns the command that runs its arguments on a machine, as the same process.
-func (n *Network) Launcher(machine int) []string { return []string{"nsenter", n.enter(machine)} }
+func (n *Network) Launcher(machine int) []string {
+	command := []string{"nsenter", n.enter(machine)}
+	if n.names != nil {
+		command = append(command, n.names.launcher()...)
+	}
+	return command
+}
+
+// LimitInbound limits the rate at which a machine receives, in kbit/s.
+func (n *Network) LimitInbound(machine, kbit int) (end func()) {
+	n.t.Helper()
+	tc := func(command string) { n.must(runTool(command+"\n", "tc", "-netns", n.name("router"), "-batch", "-")) }
+	port := routerPort(machine + 1)
+
+	tc(fmt.Sprintf("qdisc add dev %s root tbf rate %dkbit burst 64k latency 100ms", port, kbit))
+	return func() { tc("qdisc delete dev " + port + " root") }
+}
+
+func routerPort(lastByte int) string { return fmt.Sprint("port", lastByte) }
 
 // Cut makes the router drop the packets on some routes, without telling the sender. Cuts may overlap.
 func (n *Network) Cut(routes ...Route) (end func()) {

@@ -99,8 +99,20 @@ func (p *Peers) NewMachine(id int, dataDir string, args ...string) *Machine {
 		o.Launcher = p.network.Launcher(id)
 		o.Env = append(o.Env, "NO_PROXY=*")
 	}
+	if p.network != nil && p.network.names != nil {
+		o.Args = append(o.Args, "--korvet.peers="+p.namedAddresses(), "--korvet.broker.advertised-host="+o.Host)
+	}
 	m.Broker = Prepare(p.t, o)
 	return m
+}
+
+// namedAddresses lists the peers by the names that only they can resolve.
+func (p *Peers) namedAddresses() string {
+	var list []string
+	for id, address := range p.Addresses {
+		list = append(list, strings.Replace(address, p.network.Host(id), machineName(id), 1))
+	}
+	return strings.Join(list, ",")
 }
 
 // Seeds returns the Kafka addresses of all machines.
@@ -118,7 +130,7 @@ func (p *Peers) Cluster() peers.Cluster {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	return peers.Cluster{Addresses: p.Addresses, Secret: secret, Namespace: "korvet"}
+	return peers.Cluster{Addresses: p.Addresses, Names: link.NewNames(), Secret: secret, Namespace: "korvet"}
 }
 
 // Await returns the first status of the cluster for which a condition holds.

@@ -13,7 +13,9 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/durability"
 	"github.com/korvet-io/korvet/internal/peers"
+	"github.com/korvet-io/korvet/internal/peers/election"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
+	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
 
 const (
@@ -82,6 +84,12 @@ func memberFinding(m durability.Member) Finding {
 		return c.Fail(message, mismatchFix)
 	case m.InSync():
 		return c.Pass(message)
+	case m.Health == election.DiskFull:
+		return c.Fail(message, pressure.DiskFix)
+	case m.Health == election.DiskFailing:
+		return c.Fail(message, "repair that disk, or replace the machine; see docs/guides/replicated.md")
+	case m.Health == election.Lagging:
+		return c.Warn(message, "check the network, disk and load of that machine, and restart no other")
 	case m.Role == peers.RoleUnreachable:
 		return c.Warn(message, "start korvet on that machine, or replace it, and check that the others reach this port")
 	case m.Role == peers.RoleCatchingUp:

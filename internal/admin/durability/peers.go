@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/korvet-io/korvet/internal/peers"
+	"github.com/korvet-io/korvet/internal/peers/election"
 )
 
 // PeerSource returns the status of a replicated cluster. It needs neither Redis nor a primary.
@@ -23,15 +24,16 @@ type Peers struct {
 
 // Member is one machine of a replicated cluster.
 type Member struct {
-	ID       int        `json:"id"`
-	Address  string     `json:"address"`
-	Role     peers.Role `json:"role" doc:"primary, follower, catching-up, waiting or unreachable."`
-	LagBytes *int64     `json:"lag_bytes" doc:"What it has not reported to the primary yet. Null if that is not known."`
-	Complete bool       `json:"complete" doc:"It has every write that it has confirmed. False from a crash until it has caught up."`
-	MaxBytes int64      `json:"max_bytes" doc:"The maxmemory of its Redis. 0 without one, or if it is not known."`
-	Version  string     `json:"version"`
-	Problem  string     `json:"problem,omitempty"`
-	Mismatch bool       `json:"mismatch" doc:"The problem is a conflict of settings or data, which only an operator can resolve."`
+	ID       int             `json:"id"`
+	Address  string          `json:"address"`
+	Role     peers.Role      `json:"role" doc:"primary, follower, catching-up, waiting or unreachable."`
+	Health   election.Health `json:"health,omitempty" doc:"healthy, unheard, disk-failing, disk-full, redis-failing, waiting, syncing or lagging."`
+	LagBytes *int64          `json:"lag_bytes" doc:"What it has not reported to the primary yet. Null if that is not known."`
+	Complete bool            `json:"complete" doc:"It has every write that it has confirmed. False from a crash until it has caught up."`
+	MaxBytes int64           `json:"max_bytes" doc:"The maxmemory of its Redis. 0 without one, or if it is not known."`
+	Version  string          `json:"version"`
+	Problem  string          `json:"problem,omitempty"`
+	Mismatch bool            `json:"mismatch" doc:"The problem is a conflict of settings or data, which only an operator can resolve."`
 }
 
 // NewPeers converts a member's view of its cluster.
@@ -44,13 +46,16 @@ func NewPeers(s peers.Status) *Peers {
 	primaryResponds := s.Primary >= 0 && s.Members[s.Primary].Role != peers.RoleUnreachable
 	for _, status := range s.Members {
 		m := Member{
-			ID: status.ID, Address: status.Address, Role: status.Role, Complete: status.Complete,
+			ID: status.ID, Address: status.Address, Role: status.Role, Health: status.Health, Complete: status.Complete,
 			MaxBytes: status.MaxMemory, Version: status.Labels["version"], Problem: status.Problem, Mismatch: status.Mismatch,
 		}
 		cutOffPrimary := m.Role == peers.RolePrimary && s.Problem != ""
 		followsNobody := m.Role == peers.RoleCatchingUp && !primaryResponds
 		if cutOffPrimary || followsNobody {
 			m.Role = peers.RoleWaiting
+		}
+		if cutOffPrimary && m.Health == election.Healthy {
+			m.Health = election.Waiting
 		}
 		measured := m.Role == peers.RoleCatchingUp && status.LagBytes > 0
 		if m.Role == peers.RoleFollower || measured {
@@ -70,8 +75,11 @@ func (s PeerSource) Read(ctx context.Context) (*Peers, error) {
 	return NewPeers(status), nil
 }
 
-// InSync reports whether the member has the data and could take part in an election.
-func (m Member) InSync() bool { return m.Role == peers.RolePrimary || m.Role == peers.RoleFollower }
+// InSync reports whether the member is healthy.
+func (m Member) InSync() bool {
+	status := peers.MemberStatus{Role: m.Role, Problem: m.Problem}
+	return status.InSync()
+}
 
 // Note says what is wrong with a member. It is empty if nothing is known.
 func (m Member) Note() string {

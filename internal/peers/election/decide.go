@@ -6,11 +6,13 @@ import (
 	"slices"
 )
 
-// View is what the coordinator knows.
+// View is what one member knows.
 type View struct {
 	State State
 	// Reports holds each member's latest report, or nil if the member has been silent for too long.
 	Reports []*Report
+	// Replicating lists the members whose Redis the primary's lists as online and responding.
+	Replicating []int
 	// Overdue says that the election has lasted so long that it should end without the members that have not voted.
 	Overdue bool
 	// AcceptLoss is an operator's permission to choose a primary that may lack acknowledged writes.
@@ -28,6 +30,10 @@ func Judge(state State, primary *Report) string {
 		return "the primary was stopped"
 	case primary.Run != state.Winner.Run:
 		return "the primary restarted"
+	case primary.Fault != "" && primary.Disk == DiskFull:
+		return "the primary's disk was full"
+	case primary.Fault != "" && primary.Disk == DiskFailing:
+		return "the primary's disk failed"
 	case primary.Fault != "":
 		return "the primary's Redis failed: " + primary.Fault
 	}
@@ -74,7 +80,8 @@ func (v View) complaint(present []int) string {
 	}
 	content := v.members(func(_ int, r *Report) bool { return r.State.Winner != v.State.Winner || r.Complaint == "" })
 	supporters := len(content)
-	if !slices.Contains(present, primary) && supporters > 0 { // they hear from it
+	// The coordinator cannot reach the primary, but these members can, so it counts too.
+	if !slices.Contains(present, primary) && supporters > 0 {
 		supporters++
 	}
 	if supporters >= v.State.Majority() {
@@ -101,7 +108,7 @@ func (v View) choose(present []int) (*State, string) {
 	voters := v.members(func(_ int, r *Report) bool {
 		return r.Role == Detached && r.Fault == "" && r.State.Epoch == v.State.Epoch
 	})
-	working := v.members(func(_ int, r *Report) bool { return r.Fault == "" })
+	working := v.members(func(_ int, r *Report) bool { return r.Fault == "" && r.Disk != DiskFailing })
 	awaitsVotes := len(voters) < len(working) && !v.Overdue
 	underWay := fmt.Sprintf("an election is under way, in which %d of %d members have voted", len(voters), len(v.Reports))
 	if len(voters) < v.State.Majority() || awaitsVotes {
@@ -155,7 +162,12 @@ func (v View) elect(candidates []int, lossy bool) (*State, string) {
 	if len(candidates) == 0 {
 		return nil, "the only member that can be the primary is stopping"
 	}
-	winner := slices.MaxFunc(candidates, v.compare)
+
+	hasGoodDisk := func(i int) bool { return !v.Reports[i].Disk.OfDisk() }
+	winner := slices.MaxFunc(candidates, func(a, b int) int {
+		return cmp.Or(compareBools(hasGoodDisk(a), hasGoodDisk(b)), v.compare(a, b))
+	})
+
 	next := v.State.next()
 	next.Winner = Winner{Epoch: next.Epoch, Member: winner, Run: v.Reports[winner].Run}
 	if lossy {

@@ -14,6 +14,8 @@ func TestAnElectionEndsOnlyWithASafeWinner(t *testing.T) {
 	leaving, loading := vote(9, true), vote(9, true)
 	leaving.Leaving = true
 	loading.Fault = "it is loading data"
+	full := vote(9, true)
+	full.Disk = DiskFull
 	const operator = "--accept-data-loss"
 	for name, c := range map[string]struct {
 		reports    []*Report // the first is the last primary's
@@ -24,6 +26,8 @@ func TestAnElectionEndsOnlyWithASafeWinner(t *testing.T) {
 	}{
 		"the higher of two followers":         {reports: []*Report{nil, vote(5, true), vote(7, true)}, winner: 2},
 		"not one that is stopping":            {reports: []*Report{leaving, vote(8, true), vote(7, true)}, winner: 1},
+		"not one with a full disk":            {reports: []*Report{full, vote(8, true), vote(7, true)}, winner: 1},
+		"a full disk, if no other is safe":    {reports: []*Report{nil, full, vote(7, true)}, winner: 1},
 		"not one that has crashed":            {reports: []*Report{vote(9, false), vote(8, true), vote(7, true)}, winner: 1},
 		"the last primary, if it is complete": {reports: []*Report{vote(9, true), vote(3, false), nil}, winner: 0},
 		"the highest after a power failure":   {reports: []*Report{vote(5, false), vote(6, false), vote(4, false)}, winner: 1, lossy: true},

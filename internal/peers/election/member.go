@@ -128,7 +128,7 @@ func (m *Member) Done(step Step, after Server) {
 	m.Observe(after)
 }
 
-// Report describes the member. The caller adds Fault and Complaint.
+// Report describes the member. The caller adds Fault, Complaint and Vitals.
 func (m *Member) Report() Report {
 	return Report{
 		Identity: m.identity, Run: m.run(), State: m.record.State, Role: m.role,

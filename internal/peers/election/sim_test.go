@@ -180,6 +180,42 @@ func TestWritesGoOnWhileAMinorityFails(t *testing.T) {
 	}
 }
 
+// agreesOn reports whether every machine finds one member in a given health, and all others healthy.
+func (w *world) agreesOn(sick *machine, health election.Health) bool {
+	want := slices.Repeat(election.Assessment{election.Healthy}, len(w.machines))
+	want[sick.id] = health
+	return !slices.ContainsFunc(w.machines, func(m *machine) bool { return !slices.Equal(w.health(m), want) })
+}
+
+func TestAllMembersNameASickMachine(t *testing.T) {
+	t.Parallel()
+	for health, strike := range map[election.Health]func(*world, *machine){
+		election.DiskFailing: (*world).hangDisk,
+		election.DiskFull:    (*world).fillDisk,
+		election.Lagging:     (*world).slowDown,
+		election.Unheard:     (*world).moveAway,
+	} {
+		for seed := range seeds() / 10 {
+			w := newWorld(seed, sizeOf(seed), keepAllRules)
+			m := w.pick()
+			await := func(want election.Health) {
+				if !w.takesWrites() || !w.runUntil(func() bool { return w.agreesOn(m, want) }) {
+					t.Fatalf("%s, seed %d: writes stop, or member %d is not %s: %v", health, seed, m.id, want, w.health(m))
+				}
+			}
+
+			await(election.Healthy)
+			for health == election.Lagging && m.redis.primary {
+				m = w.pick()
+			}
+			strike(w, m)
+			await(health)
+			w.heal(m)
+			await(election.Healthy)
+		}
+	}
+}
+
 func TestNothingIsLostSilentlyWhateverFails(t *testing.T) {
 	t.Parallel()
 	epochs := 0

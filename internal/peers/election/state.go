@@ -112,7 +112,7 @@ type Report struct {
 	Role  Role   `json:"role"`
 
 	Position Position `json:"position"`
-	// Offset is Redis's replication offset. It only breaks ties, so that the losers need no full synchronization.
+	// Offset is Redis's replication offset. In an election it only breaks ties, so that the losers need no full copy.
 	Offset int64 `json:"offset"`
 	// Complete says that Redis still has every write that this member has ever confirmed.
 	Complete bool `json:"complete"`
@@ -121,4 +121,17 @@ type Report struct {
 	Fault string `json:"fault,omitempty"`
 	// Complaint is the result of Judge for State.
 	Complaint string `json:"complaint,omitempty"`
+
+	Vitals
+}
+
+// Vitals are the parts of a Report that bear only on Health. Version 0.4.0 sends none, so zero values mean no fault.
+type Vitals struct {
+	Disk Health `json:"disk,omitempty"` // DiskFailing, DiskFull or empty
+	// Hears holds the Run in the latest report of each member, or "" for one that is silent.
+	Hears []string `json:"hears,omitempty"`
+	// Unlinked says that a follower's Redis does not apply the primary's writes yet.
+	Unlinked bool `json:"unlinked,omitempty"`
+	// RecentOffset is the Offset that a primary had a moment ago.
+	RecentOffset int64 `json:"recentOffset,omitempty"`
 }

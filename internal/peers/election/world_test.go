@@ -2,6 +2,7 @@ package election_test
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 
@@ -58,6 +59,10 @@ type machine struct {
 	record   election.Record // on disk
 	redis    redis
 
+	disk       election.Health // empty while it works
+	unresolved bool            // the others cannot connect to it, and so get none of its reports
+	slow       bool            // its Redis receives nothing from the primary's, but stays connected
+
 	member  *election.Member // nil while korvet is down
 	state   election.State
 	reports []*election.Report // by member; its own is the one that it has published
@@ -113,11 +118,11 @@ func (w *world) linked(a, b *machine) bool {
 func (w *world) reachesMajority(m *machine) bool {
 	reached := 0
 	for _, other := range w.machines {
-		if other == m || w.linked(m, other) {
+		if other == m || (w.linked(m, other) && other.disk != election.DiskFailing) {
 			reached++
 		}
 	}
-	return reached >= w.latest().Majority()
+	return reached >= w.latest().Majority() && m.disk != election.DiskFailing
 }
 
 // act lets one random machine do one thing.
@@ -154,10 +159,19 @@ func (w *world) reading(m *machine) election.Server {
 
 // step does what the agent does: it reads Redis, carries out one step and publishes a report.
 func (w *world) step(m *machine) {
-	if m.redis.loading {
-		w.publish(m, "it is loading data")
+	if m.disk == election.DiskFailing {
+		w.publish(m, "it does not respond")
 		return
 	}
+	if m.redis.loading {
+		w.publish(m, election.Loading)
+		return
+	}
+	if m.member.Report().Role == election.Serving && w.health(m).MustYield(m.id) {
+		w.publish(m, "it yields")
+		return
+	}
+
 	m.member.Observe(w.reading(m))
 	state := m.state
 	if w.broken == winnerKeepsRun {
@@ -212,9 +226,25 @@ func (w *world) confirmed(r *redis) int {
 	return lengths[len(lengths)-w.latest().Majority()]
 }
 
+// recentWrites is how many writes a primary takes in a moment.
+const recentWrites = 20
+
+// health returns a machine's judgement of all members.
+func (w *world) health(m *machine) election.Assessment {
+	v := election.View{State: m.state, Reports: m.reports}
+	if primary := m.state.Primary(); primary != election.None {
+		v.Replicating = slices.Collect(maps.Keys(w.machines[primary].redis.acked))
+	}
+	return election.Assess(v)
+}
+
 func (w *world) publish(m *machine, fault string) {
 	report := m.member.Report()
 	report.Fault = fault
+	report.Vitals = election.Vitals{
+		Disk: m.disk, Hears: election.View{Reports: m.reports}.Runs(), Unlinked: !m.redis.connected,
+		RecentOffset: report.Offset - recentWrites,
+	}
 	if w.broken == preferHighest {
 		report.Position.Marker, report.Offset = 0, 0
 	}
@@ -226,10 +256,10 @@ func (w *world) publish(m *machine, fault string) {
 
 func (w *world) sendReports(m *machine) {
 	for _, other := range w.machines {
-		if other != m && m.reports[m.id] != nil {
+		if other != m && m.reports[m.id] != nil && !m.unresolved {
 			w.network = append(w.network, message{from: m.id, to: other.id, report: *m.reports[m.id]})
 		}
-		if other != m && !w.linked(m, other) && w.random.IntN(3) == 0 {
+		if other != m && (other.unresolved || !w.linked(m, other)) && w.random.IntN(3) == 0 {
 			m.reports[other.id] = nil // it has been silent for too long
 		}
 	}
@@ -286,10 +316,14 @@ func (w *world) replicate(m *machine) {
 	}
 	p := w.machines[r.upstream]
 	accepted := p.redis.primary && p.redis.epoch == r.epoch && p.state.Members[m.id] == m.identity
-	if !accepted || !w.linked(m, p) {
+	if !accepted || !w.linked(m, p) || p.unresolved {
 		r.connected, r.loading = false, false // a load that fails leaves Redis empty
 		return
 	}
+	if m.slow || m.disk == election.DiskFailing || p.disk == election.DiskFailing {
+		return
+	}
+
 	source := p.redis.log
 	switch {
 	case r.loading:
@@ -314,7 +348,7 @@ func (w *world) replicate(m *machine) {
 // serveClient acknowledges what a primary's followers have confirmed, and takes another write.
 func (w *world) serveClient(m *machine) {
 	r := &m.redis
-	if !r.primary || m.member.Report().Role != election.Serving {
+	if !r.primary || m.member.Report().Role != election.Serving || m.disk.OfDisk() {
 		return
 	}
 	length := w.confirmed(r)
@@ -397,12 +431,31 @@ func (w *world) cutOff(m *machine) {
 	}
 }
 
+func (w *world) hangDisk(m *machine) { m.disk = election.DiskFailing }
+
+func (w *world) fillDisk(m *machine) { m.disk = election.DiskFull }
+
+func (w *world) slowDown(m *machine) { m.slow = true }
+
+// moveAway restarts a machine at an address that the others cannot resolve yet. Its own connections work.
+func (w *world) moveAway(m *machine) {
+	w.stop(m)
+	w.start(m)
+	m.unresolved = true
+}
+
 func (w *world) strike(m *machine) {
-	faults := []func(*machine){w.killKorvet, w.crashRedis, w.crashMachine, w.loseDisk, w.stop, w.cutOff, w.cutOff}
+	faults := []func(*machine){
+		w.killKorvet, w.crashRedis, w.crashMachine, w.loseDisk, w.stop, w.cutOff, w.cutOff,
+		w.hangDisk, w.fillDisk, w.slowDown, w.moveAway,
+	}
 	faults[w.random.IntN(len(faults))](m)
 }
 
 func (w *world) heal(m *machine) {
+	m.disk = ""
+	m.slow = false
+	m.unresolved = false
 	for _, other := range w.machines {
 		w.cut[m.id][other.id], w.cut[other.id][m.id] = false, false
 	}

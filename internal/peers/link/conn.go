@@ -12,6 +12,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -29,14 +30,44 @@ type Conn struct {
 	secret *Secret
 }
 
-// Dial connects to a peer's address.
-func Dial(ctx context.Context, address string, secret *Secret) (*Conn, error) {
-	dialer := net.Dialer{KeepAlive: keepAlive}
-	socket, err := dialer.DialContext(ctx, "tcp", address)
+// Dial connects to a peer at whichever of its addresses answers first.
+func Dial(ctx context.Context, addresses []string, secret *Secret) (*Conn, error) {
+	socket, err := dialAny(ctx, addresses)
 	if err != nil {
 		return nil, err
 	}
 	return handshake(ctx, tls.Client(socket, secret.tlsConfig()), secret)
+}
+
+func dialAny(ctx context.Context, addresses []string) (net.Conn, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	first := make(chan net.Conn, 1)
+	failures := make([]error, len(addresses))
+	var dialing sync.WaitGroup
+	for i, address := range addresses {
+		dialing.Go(func() {
+			dialer := net.Dialer{KeepAlive: keepAlive}
+			socket, err := dialer.DialContext(ctx, "tcp", address)
+			if err != nil {
+				failures[i] = err
+				return
+			}
+			select {
+			case first <- socket:
+				cancel()
+			default:
+				_ = socket.Close()
+			}
+		})
+	}
+	dialing.Wait()
+
+	if len(first) == 0 {
+		return nil, failures[0]
+	}
+	return <-first, nil
 }
 
 // Accept authenticates an incoming connection. It closes the socket if that fails.

@@ -51,7 +51,7 @@ func converse(t *testing.T, client, server *Secret) (clientErr, serverErr error)
 		}
 		served <- err
 	}()
-	c, clientErr := Dial(t.Context(), listener.Addr().String(), client)
+	c, clientErr := Dial(t.Context(), []string{listener.Addr().String()}, client)
 	if clientErr == nil {
 		defer c.Close()
 		var message string

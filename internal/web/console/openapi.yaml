@@ -137,6 +137,7 @@ components:
       properties:
         address: {type: string}
         complete: {description: It has every write that it has confirmed. False from a crash until it has caught up., type: boolean}
+        health: {description: 'healthy, unheard, disk-failing, disk-full, redis-failing, waiting, syncing or lagging.', type: string}
         id: {type: integer}
         lag_bytes: {description: What it has not reported to the primary yet. Null if that is not known., format: int64, nullable: true, type: integer}
         max_bytes: {description: 'The maxmemory of its Redis. 0 without one, or if it is not known.', format: int64, type: integer}

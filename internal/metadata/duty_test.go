@@ -1,0 +1,33 @@
+package metadata
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/korvet-io/korvet/internal/redis/redistest"
+)
+
+func TestNoBrokerPlacesPartitionsOnOneThatIsOffDuty(t *testing.T) {
+	redis := redistest.Start(t)
+	off := false
+	opt := options(t, 2)
+	opt.OffDuty = func() bool { return off }
+	sick := open(t, redis, opt)
+	other := open(t, redis, options(t, 1))
+
+	for _, want := range []int{2, 1, 1, 2} {
+		off = want == 1
+		if err := errors.Join(sick.Heartbeat(t.Context()), other.Heartbeat(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+
+		for _, c := range []*Cluster{sick.Cluster, other.Cluster} {
+			if nodes := c.Nodes(); len(nodes) != want || nodes[0].ID != 1 || c.CutOff() {
+				t.Errorf("broker %d lists %+v, want the first %d; cut off: %t", c.Self().ID, nodes, want, c.CutOff())
+			}
+		}
+		if sick.Cluster.OffDuty() != off {
+			t.Errorf("OffDuty is not %t", off)
+		}
+	}
+}

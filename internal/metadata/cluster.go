@@ -146,7 +146,7 @@ func (c *Cluster) sendHeartbeat(ctx context.Context, format int) error {
 	}
 	c.confirmStanding(ctx, requestedAt)
 	c.setNodes(requestedAt, integer(reply, 1), reply[2:])
-	c.setOffDuty(false)
+	c.setOffDuty(c.opt.OffDuty())
 	return nil
 }
 

@@ -1,30 +1,53 @@
 package metadata
 
-import "context"
+import (
+	"context"
+
+	"github.com/korvet-io/korvet/internal/wait"
+)
 
 // OffDuty reports that this broker is not registered, because of Options.OffDuty. It still answers clients, and sends
 // them to the other brokers.
 func (c *Cluster) OffDuty() bool { return c.offDuty.Load() }
 
+// watchDuty takes the broker off duty without waiting for a heartbeat, whose round trips can take many seconds on a
+// congested link. It returns when ctx ends.
+func (c *Cluster) watchDuty(ctx context.Context) {
+	for wait.Sleep(ctx, pauseTick) {
+		if c.joined.Load() && c.opt.OffDuty() && !c.OffDuty() {
+			_ = c.stayOffDuty(ctx) // The heartbeats repeat it, and report a failure.
+		}
+	}
+}
+
 // stayOffDuty takes the place of a heartbeat. It deregisters the broker each time, since a failover may undo that.
 func (c *Cluster) stayOffDuty(ctx context.Context) error {
+	c.setOffDuty(true)
+
 	requestedAt := c.opt.Now()
 	if err := c.deregister(ctx); err != nil {
 		c.members.interrupted.Store(true)
 		return err
 	}
 
-	c.setOffDuty(true)
 	c.confirmStanding(ctx, requestedAt)
 	return c.readNodes(ctx, c.opt.Now())
 }
 
 func (c *Cluster) setOffDuty(off bool) {
 	wasOff := c.offDuty.Swap(off)
-	switch {
-	case off && !wasOff:
+	if off == wasOff {
+		return
+	}
+
+	c.mu.Lock()
+	c.publishNodes()
+	c.mu.Unlock()
+	c.notify()
+
+	if off {
 		c.conn.log.Info("this broker leaves its partitions and groups to the others until its machine is healthy")
-	case wasOff && !off:
+	} else {
 		c.conn.log.Info("this broker takes its partitions and groups")
 	}
 }

@@ -101,11 +101,12 @@ func (c *Cluster) hasStanding() bool {
 	return now.Sub(c.members.standing) <= c.opt.Stale+grace || now.Sub(c.members.excused) <= grace
 }
 
-// publishNodes makes the listed brokers the result of Nodes. Without standing it leaves this one out, so that its
-// clients are sent where the other brokers send theirs. mu is held.
+// publishNodes makes the listed brokers the result of Nodes. Without standing or off duty it leaves this one out, so
+// that its clients are sent where the other brokers send theirs. mu is held.
 func (c *Cluster) publishNodes() {
 	nodes, cutOff := c.listed, !c.hasStanding()
-	if cutOff {
+	relieved := c.OffDuty() && slices.ContainsFunc(nodes, c.isOther)
+	if cutOff || relieved {
 		nodes = slices.DeleteFunc(slices.Clone(nodes), c.isSelf)
 	}
 	before := *c.nodes.Swap(&nodes)

@@ -41,7 +41,7 @@ type Options struct {
 	// CaughtUp, if set, reports whether Redis has been compared with the object store. AwaitCatchUp does not wait for a
 	// store that is down.
 	CaughtUp func() bool
-	// OffDuty, if set, is asked at each heartbeat whether this broker should leave its partitions and groups to others.
+	// OffDuty, if set, reports whether this broker should leave its partitions and groups to others.
 	OffDuty func() bool
 	// LogServers, if set, identifies the Redis servers that hold the logs now.
 	LogServers func() string
@@ -148,6 +148,7 @@ func (s *Store) Healthy() bool { return s.conn.healthy.Load() }
 func (s *Store) Run(ctx context.Context) error {
 	if !s.opt.NoBroker {
 		go s.Cluster.watchPauses(ctx)
+		go s.Cluster.watchDuty(ctx)
 	}
 	tick := time.NewTicker(s.opt.Heartbeat)
 	defer tick.Stop()

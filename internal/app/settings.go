@@ -12,7 +12,7 @@ import (
 
 func apiSettings(c *config.Config, kafka []config.KafkaSetting) api.Settings {
 	s := api.NewSettings(c)
-	s.Broker = brokerSettings(kafka)
+	s.Broker = append(brokerSettings(kafka), api.BrokerFacts(c)...)
 	return s
 }
 

@@ -90,15 +90,30 @@ func (p topicsPrinter) describe(list []describedTopic) error {
 		}
 		fmt.Fprintf(p.out, "topic %s, %s, id %s\n", t.Topic, count(len(t.Partitions), "partition"), t.ID)
 		p.settings(t)
-		w := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', tabwriter.AlignRight)
-		fmt.Fprint(w, "  partition\tleader\tepoch\tlog start\tlog end\toffsets\t\n")
-		for _, one := range t.Partitions {
-			fmt.Fprintf(w, "  %d\t%d\t%d\t%d\t%d\t%d\t%s\n", one.Partition, one.Leader, one.LeaderEpoch, one.LogStart,
-				one.LogEnd, one.LogEnd-one.LogStart, one.Error)
-		}
-		if err := w.Flush(); err != nil {
+		if err := p.partitions(t.Partitions); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (p topicsPrinter) partitions(list []topics.Partition) error {
+	replicated := slices.ContainsFunc(list, func(one topics.Partition) bool { return len(one.Replicas) > 0 })
+
+	w := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprint(w, "  partition\tleader\tepoch\tlog start\tlog end\toffsets\t")
+	if replicated {
+		fmt.Fprint(w, "in sync\t")
+	}
+	fmt.Fprintln(w)
+
+	for _, one := range list {
+		fmt.Fprintf(w, "  %d\t%d\t%d\t%d\t%d\t%d\t", one.Partition, one.Leader, one.LeaderEpoch, one.LogStart,
+			one.LogEnd, one.LogEnd-one.LogStart)
+		if replicated {
+			fmt.Fprintf(w, "%d/%d\t", len(one.InSync), len(one.Replicas))
+		}
+		fmt.Fprintln(w, one.Error)
+	}
+	return w.Flush()
 }

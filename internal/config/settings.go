@@ -142,7 +142,8 @@ func brokerSettings() []setting {
 			doc: "Default partition count of new topics."},
 		{name: "korvet.broker.min-insync-replicas", def: "1",
 			field: func(c *Config) any { return &c.Broker.MinInsyncReplicas }, check: between(1, 101),
-			doc: "Default [`min.insync.replicas`](../guides/durability.md#replicas) of all topics."},
+			doc: "Default [`min.insync.replicas`](../guides/durability.md#replicas) of all topics. " +
+				"With `korvet.peers`, it defaults to a majority of the machines, which every write needs."},
 		{name: "korvet.broker.lease-duration", def: "3s",
 			field: func(c *Config) any { return &c.Broker.LeaseDuration }, check: between(500, 600_000),
 			doc: "How long a broker holds a partition after its last append. If the broker dies, " +

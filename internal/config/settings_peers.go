@@ -124,6 +124,10 @@ func (c *Config) derivePeers(chosen map[string]entry, values *Values) (problems 
 	if isDefault("korvet.broker.stale-after", staleAfter) {
 		c.Broker.StaleAfter = staleAfter
 	}
+	majority := int32(c.Redis.MinReplicas + 1)
+	if isDefault("korvet.broker.min-insync-replicas", majority) {
+		c.Broker.MinInsyncReplicas = majority
+	}
 	if !c.IsPeer() {
 		return problems
 	}

@@ -40,6 +40,10 @@ type Partition struct {
 	LogStart    int64  `json:"log_start_offset"`
 	LogEnd      int64  `json:"log_end_offset"`
 	Error       string `json:"error,omitempty"`
+
+	// Replicas and InSync are empty if the leader is the only replica.
+	Replicas []int32 `json:"replicas,omitempty"`
+	InSync   []int32 `json:"in_sync_replicas,omitempty"`
 }
 
 // topicID writes an id as Kafka's own tools do: base64 for URLs, without padding.
@@ -130,6 +134,9 @@ func withOffsets(ctx context.Context, client *kadm.Client, details kadm.TopicDet
 			end, _ := l.Ends.Lookup(d.Topic, p.Partition)
 			description := Partition{Partition: p.Partition, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch,
 				LogStart: start.Offset, LogEnd: end.Offset}
+			if len(p.Replicas) > 1 {
+				description.Replicas, description.InSync = p.Replicas, p.ISR
+			}
 			if err := cmp.Or(p.Err, start.Err, end.Err); err != nil {
 				description.Error = err.Error()
 			}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -23,7 +22,12 @@ import (
 
 func (a *API) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
 	resp := kmsg.NewPtrMetadataResponse()
-	nodes, listed := a.cluster.Nodes(), a.cluster.Listed()
+	placed := a.placement()
+	if c.version() == 0 { // as in Kafka, because these clients expect every replica among the brokers
+		placed.omitOffline()
+	}
+
+	listed := a.cluster.Listed()
 	reachable := metadata.NodesOn(listed, c.req.Conn.Listener)
 	for _, n := range reachable {
 		b := kmsg.NewMetadataResponseBroker()
@@ -37,7 +41,7 @@ func (a *API) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
 	if req.IncludeClusterAuthorizedOperations {
 		resp.AuthorizedOperations = c.clusterOperations()
 	}
-	resp.Topics = a.metadataTopics(c, req, nodes)
+	resp.Topics = a.metadataTopics(c, req, placed)
 	if len(reachable) < len(listed) {
 		hideUnreachableLeaders(c, resp.Topics, reachable)
 	}
@@ -60,14 +64,14 @@ func (a *API) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
 	return resp
 }
 
-func (a *API) metadataTopics(c *call, req *kmsg.MetadataRequest, nodes []metadata.Node) []kmsg.MetadataResponseTopic {
+func (a *API) metadataTopics(c *call, req *kmsg.MetadataRequest, placed placement) []kmsg.MetadataResponseTopic {
 	emptyMeansAll := c.version() == 0 && len(req.Topics) == 0
 	if req.Topics == nil || emptyMeansAll {
 		all := a.topics.All()
 		list := make([]kmsg.MetadataResponseTopic, 0, len(all))
 		for _, t := range all {
 			if c.allowed(acl.Topic, t.Name) {
-				list = append(list, a.describeTopic(t, nodes))
+				list = append(list, a.describeTopic(t, placed))
 			}
 		}
 		return list
@@ -83,18 +87,18 @@ func (a *API) metadataTopics(c *call, req *kmsg.MetadataRequest, nodes []metadat
 		}
 		if !seen[key] {
 			seen[key] = true
-			list = append(list, a.metadataTopic(c, t, create, nodes))
+			list = append(list, a.metadataTopic(c, t, create, placed))
 		}
 	}
 	return list
 }
 
 func (a *API) metadataTopic(
-	c *call, requested *kmsg.MetadataRequestTopic, create bool, nodes []metadata.Node,
+	c *call, requested *kmsg.MetadataRequestTopic, create bool, placed placement,
 ) kmsg.MetadataResponseTopic {
 	t, err := a.metadataFind(c, requested, create)
 	if err == nil {
-		return a.describeTopic(t, nodes)
+		return a.describeTopic(t, placed)
 	}
 	r := kmsg.NewMetadataResponseTopic()
 	r.Topic, r.TopicID = requested.Topic, requested.TopicID
@@ -159,9 +163,8 @@ func (a *API) autoCreate(c *call, name string) (*metadata.Topic, error) {
 	return nil, err
 }
 
-// describeTopic lists a topic's partitions and their leaders. The leader is the only replica, because Redis handles
-// replication.
-func (a *API) describeTopic(t *metadata.Topic, nodes []metadata.Node) kmsg.MetadataResponseTopic {
+// describeTopic lists a topic's partitions with their leaders and replicas.
+func (a *API) describeTopic(t *metadata.Topic, placed placement) kmsg.MetadataResponseTopic {
 	r := kmsg.NewMetadataResponseTopic()
 	r.Topic, r.TopicID = &t.Name, t.ID
 	r.IsInternal = t.Internal()
@@ -170,22 +173,12 @@ func (a *API) describeTopic(t *metadata.Topic, nodes []metadata.Node) kmsg.Metad
 		p := &r.Partitions[i]
 		p.Default()
 		p.Partition = int32(i)
-		p.Leader, p.ErrorCode = leaderOf(t, p.Partition, nodes)
-		if p.ErrorCode == 0 {
-			p.Replicas = []int32{p.Leader}
-			p.ISR = p.Replicas
-		}
+
+		set := placed.of(t.ID, p.Partition)
+		p.Leader, p.ErrorCode = set.leader, set.errorCode
+		p.Replicas, p.ISR, p.OfflineReplicas = set.replicas, set.inSync, set.offline
 	}
 	return r
-}
-
-// leaderOf returns a partition's leader, or an error code if it has none.
-func leaderOf(t *metadata.Topic, p int32, nodes []metadata.Node) (id int32, code int16) {
-	id, ok := metadata.Leader(nodes, t.ID, p)
-	if !ok {
-		return -1, kerr.LeaderNotAvailable.Code
-	}
-	return id, 0
 }
 
 // hideUnreachableLeaders sets an error on the partitions whose leader lacks the client's listener, which happens while
@@ -198,7 +191,7 @@ func hideUnreachableLeaders(c *call, topics []kmsg.MetadataResponseTopic, reacha
 	for _, t := range topics {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
-			if !slices.ContainsFunc(reachable, func(n metadata.Node) bool { return n.ID == p.Leader }) {
+			if !hasNode(reachable, p.Leader) {
 				p.Leader, p.ErrorCode = -1, code
 			}
 		}

@@ -14,8 +14,8 @@ import (
 
 // CreateTopics (key 19), versions 0 to 7.
 //
-// v5 returns the settings (KIP-525) and v7 the topic id (KIP-516). A replication factor above 1 is accepted and
-// reported as 1, because Redis handles replication. Versions 0 and 1, which Kafka 4 dropped, are kept for old clients.
+// v5 returns the settings (KIP-525) and v7 the topic id (KIP-516). Any positive replication factor is accepted, and the
+// response has the one that Metadata shows. Versions 0 and 1, which Kafka 4 dropped, are kept for old clients.
 
 func (a *API) createTopics(c *call, req *kmsg.CreateTopicsRequest) kmsg.Response {
 	resp := kmsg.NewPtrCreateTopicsResponse()
@@ -87,7 +87,8 @@ func (a *API) createOne(
 	}
 	r := kmsg.NewCreateTopicsResponseTopic()
 	r.Topic, r.TopicID = created.Name, created.ID
-	r.NumPartitions, r.ReplicationFactor = created.Partitions, 1
+	r.NumPartitions = created.Partitions
+	r.ReplicationFactor = int16(max(1, a.memberCount()))
 	r.Configs = a.createdConfigs(created)
 	return r
 }

@@ -2,11 +2,10 @@ package api
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/korvet-io/korvet/internal/metadata"
 )
 
 // AlterReplicaLogDirs (key 34), versions 1 to 2 (KIP-113). A broker's only log directory is Redis. A move to it is a
@@ -41,7 +40,7 @@ func (a *API) moveToDir(ctx context.Context, dir, topic string, p int32) error {
 	if err != nil {
 		return err
 	}
-	if id, ok := metadata.Leader(a.cluster.Nodes(), view.ID, p); !ok || id != a.cluster.Self().ID {
+	if !slices.Contains(a.placement().of(view.ID, p).replicas, a.cluster.Self().ID) {
 		return kerr.ReplicaNotAvailable
 	}
 	return nil

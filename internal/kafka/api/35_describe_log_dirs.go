@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,7 +13,7 @@ import (
 )
 
 // DescribeLogDirs (key 35), versions 0 to 5 (KIP-113), reports Redis as the only directory, with the bytes used by each
-// partition that this broker leads. v4 adds the volume size (KIP-827), which is unknown here and reported as -1.
+// replica on this broker. v4 adds the volume size (KIP-827), which is unknown here and reported as -1.
 // Version 0, which Kafka 4 dropped, is kept for old clients.
 
 // logDir is the name of the one directory.
@@ -50,14 +51,14 @@ func (a *API) describeLogDirs(c *call, req *kmsg.DescribeLogDirsRequest) kmsg.Re
 	return resp
 }
 
-// localPartitions lists the requested partitions that this broker leads, grouped by topic. A null list requests all.
-// Unknown topics and partitions are omitted.
+// localPartitions lists the requested partitions that have a replica on this broker, grouped by topic. A null list
+// requests all. Unknown topics and partitions are omitted.
 func (a *API) localPartitions(ctx context.Context, req *kmsg.DescribeLogDirsRequest) []partition.Ref {
 	var refs []partition.Ref
-	nodes := a.cluster.Nodes()
+	placed := a.placement()
 	self := a.cluster.Self().ID
 	add := func(t *metadata.Topic, p int32) {
-		if id, ok := metadata.Leader(nodes, t.ID, p); ok && id == self {
+		if slices.Contains(placed.of(t.ID, p).replicas, self) {
 			refs = append(refs, partition.Ref{Topic: t.Name, ID: t.ID, Partition: p})
 		}
 	}

@@ -2,11 +2,10 @@ package api
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/korvet-io/korvet/internal/metadata"
 )
 
 // AlterPartitionReassignments (key 45), versions 0 to 1 (KIP-455). Brokers compute partition placement themselves and
@@ -49,7 +48,10 @@ func (a *API) reassign(ctx context.Context, topic string, p int32, replicas []in
 	if err := a.checkAssignment(replicas); err != nil {
 		return err
 	}
-	if leader, ok := metadata.Leader(a.cluster.Nodes(), view.ID, p); ok && len(replicas) == 1 && replicas[0] == leader {
+
+	current := a.placement().of(view.ID, p)
+	adds := slices.ContainsFunc(replicas, func(id int32) bool { return !slices.Contains(current.replicas, id) })
+	if replicas[0] == current.leader && len(replicas) == len(current.replicas) && !adds {
 		return nil
 	}
 	return notSupported("Partitions cannot be moved: placement is automatic, and Redis handles replication.")

@@ -26,7 +26,7 @@ func (a *API) describeTopicPartitions(c *call, req *kmsg.DescribeTopicPartitions
 		return resp
 	}
 	remaining := int(max(1, min(req.ResponsePartitionLimit, maxDescribedPartitions)))
-	nodes := a.cluster.Nodes()
+	placed := a.placement()
 	var epochs epochFields
 	defer epochs.fill(c.ctx, a.epochs)
 	for _, name := range a.describedNames(c, req) {
@@ -48,7 +48,7 @@ func (a *API) describeTopicPartitions(c *call, req *kmsg.DescribeTopicPartitions
 			continue
 		}
 		end := min(int(t.Partitions), int(from)+remaining)
-		described := a.describePartitions(t, int(from), end, nodes)
+		described := a.describePartitions(t, int(from), end, placed)
 		described.AuthorizedOperations = c.access.Operations(acl.Topic, name)
 		for i := range described.Partitions {
 			epochs.add(t.Name, t.ID, described.Partitions[i].Partition, &described.Partitions[i].LeaderEpoch)
@@ -86,7 +86,7 @@ func (a *API) describedNames(c *call, req *kmsg.DescribeTopicPartitionsRequest) 
 }
 
 func (a *API) describePartitions(
-	t *metadata.Topic, from, end int, nodes []metadata.Node,
+	t *metadata.Topic, from, end int, placed placement,
 ) kmsg.DescribeTopicPartitionsResponseTopic {
 	r := kmsg.NewDescribeTopicPartitionsResponseTopic()
 	r.Topic, r.TopicID = &t.Name, t.ID
@@ -94,11 +94,10 @@ func (a *API) describePartitions(
 	for i := from; i < end; i++ {
 		p := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
 		p.Partition = int32(i)
-		p.LeaderID, p.ErrorCode = leaderOf(t, p.Partition, nodes)
-		if p.ErrorCode == 0 {
-			p.Replicas = []int32{p.LeaderID}
-			p.ISR = p.Replicas
-		}
+
+		set := placed.of(t.ID, p.Partition)
+		p.LeaderID, p.ErrorCode = set.leader, set.errorCode
+		p.Replicas, p.ISR, p.OfflineReplicas = set.replicas, set.inSync, set.offline
 		p.EligibleLeaderReplicas, p.LastKnownELR = []int32{}, []int32{}
 		r.Partitions = append(r.Partitions, p)
 	}

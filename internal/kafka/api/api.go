@@ -12,7 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
-// Deps holds the API's dependencies. All fields but ACLs and History are required.
+// Deps holds the API's dependencies. All fields but ACLs, History and Members are required.
 type Deps struct {
 	Logs       Logs
 	Tier       Tier
@@ -31,6 +31,7 @@ type Deps struct {
 	Users      Users
 	Validator  Validator
 	Replicas   func() int // how many replicas each Redis primary has at least
+	Members    Members
 	History    HistoryReader
 	Schema     *topicconfig.Schema
 	Now        func() time.Time
@@ -58,6 +59,7 @@ type API struct {
 	users      Users
 	validator  Validator
 	replicas   func() int
+	members    Members
 	history    HistoryReader
 	schema     *topicconfig.Schema
 	now        func() time.Time
@@ -96,6 +98,7 @@ func New(d Deps, s Settings) *API {
 		users:      d.Users,
 		validator:  d.Validator,
 		replicas:   d.Replicas,
+		members:    d.Members,
 		history:    d.History,
 		schema:     d.Schema,
 		now:        d.Now,

@@ -46,6 +46,10 @@ type Cluster interface {
 	AwaitPropagation(ctx context.Context)
 }
 
+// Members says for each member of a replicated cluster, by broker id, whether its Redis is in sync. The list is empty in
+// any other set-up, and the caller must not modify it. It is safe for concurrent use and does not block.
+type Members func() []bool
+
 // LeaderEpochs provides the leader epochs for Metadata responses.
 type LeaderEpochs interface {
 	// LeaderEpoch returns the partition's leader epoch from memory. If this broker has not opened the partition, it

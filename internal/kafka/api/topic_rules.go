@@ -89,7 +89,9 @@ func (a *API) checkAssignment(replicas []int32) error {
 				"The manual partition assignment includes the broker %d more than once.", id)
 		}
 		seen[id] = true
-		if !a.isLive(id) {
+
+		isMember := id >= 0 && id < a.memberCount()
+		if !isMember && !a.isLive(id) {
 			return refuse(kerr.InvalidReplicaAssignment,
 				"The manual partition assignment includes broker %d, but no such broker is registered.", id)
 		}
@@ -97,14 +99,7 @@ func (a *API) checkAssignment(replicas []int32) error {
 	return nil
 }
 
-func (a *API) isLive(broker int32) bool {
-	for _, n := range a.cluster.Nodes() {
-		if n.ID == broker {
-			return true
-		}
-	}
-	return false
-}
+func (a *API) isLive(broker int32) bool { return hasNode(a.cluster.Nodes(), broker) }
 
 // repeated returns the keys that occur more than once.
 func repeated[E any](list []E, key func(*E) string) map[string]bool {

@@ -42,6 +42,10 @@ func (p *parts) openMemory() {
 // runMemory follows Redis's memory in the background, and lets topics overflow, until ctx ends.
 func (p *parts) runMemory(ctx context.Context) {
 	p.running.Go(func() { p.memory.Run(ctx) })
+	if p.cfg.Redis.Peers.Enabled() && p.cfg.Broker.Enabled {
+		p.running.Go(func() { p.helpFollowers(ctx) })
+	}
+
 	if !p.cfg.Overflows() {
 		return
 	}

@@ -28,6 +28,7 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/live"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
+	"github.com/korvet-io/korvet/internal/storage/pressure/catchup"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/storage/segmentevents"
@@ -52,6 +53,8 @@ type parts struct {
 	refusals   *refusals
 	losses     *lossRecorder
 	memory     *pressure.Shards
+
+	followerHelp atomic.Pointer[catchup.Decision] // nil except in a broker of a replicated cluster
 
 	store      *metadata.Store
 	schemas    *schemastore.Store

@@ -31,8 +31,9 @@ func (p *parts) knownReplicas() int {
 	return p.replicas.Fewest()
 }
 
-// replicaNotes says which writes are refused for lack of replicas.
-func (p *parts) replicaNotes() (notes []string) {
+// replicaNotes says which writes are slowed down or refused for lack of replicas.
+func (p *parts) replicaNotes() []string {
+	notes := p.catchUpNotes()
 	if r := redisconn.ReplicasOf(p.redis); r != nil {
 		if short := r.Shortages(1); len(short) > 0 {
 			notes = append(notes, "Redis has too few replicas, so groups, offset commits and topic changes are refused: "+

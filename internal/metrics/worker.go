@@ -16,6 +16,7 @@ type worker struct {
 	sealed, dropped, trimmed, freed prometheus.Counter
 	evicted, throttled              prometheus.Counter
 	overflows                       prometheus.Counter
+	catchUpRate                     prometheus.Gauge
 	localBytes                      *prometheus.GaugeVec
 	share                           *shareCollector
 	maxTopics                       int
@@ -39,8 +40,11 @@ func newWorker(m *Metrics, maxTopics int) worker {
 		).WithLabelValues(),
 		overflows: m.counter("korvet_storage_overflows_total",
 			"Topics that this process tiered because Redis ran short of memory.").WithLabelValues(),
+		catchUpRate: m.gauge("korvet_broker_catch_up_limit_bytes_per_second",
+			"The rate to which a replicated cluster's writes are limited so that a member catches up; 0 for no limit.",
+		).WithLabelValues(),
 		throttled: m.counter("korvet_broker_produce_throttled_seconds_total",
-			"Time that batches waited because Redis was close to its maxmemory, or its disk almost full.",
+			"Time that batches waited because Redis was close to its maxmemory, its disk almost full, or a member catching up.",
 		).WithLabelValues(),
 		trimmed: m.counter("korvet_storage_worker_records_trimmed_total",
 			"Records trimmed from streams, excluding dropped segments.").WithLabelValues(),
@@ -92,6 +96,9 @@ func (m *Metrics) TopicOverflowed() { m.worker.overflows.Inc() }
 
 // ProduceThrottled adds the time that a batch waited for memory in Redis.
 func (m *Metrics) ProduceThrottled(delay time.Duration) { m.worker.throttled.Add(delay.Seconds()) }
+
+// CatchUpRate sets the limit on writes while a member catches up, or 0.
+func (m *Metrics) CatchUpRate(bytesPerSecond float64) { m.worker.catchUpRate.Set(bytesPerSecond) }
 
 // RecordsTrimmed counts records trimmed from the head of a stream.
 func (m *Metrics) RecordsTrimmed(records int64) { m.worker.trimmed.Add(float64(records)) }

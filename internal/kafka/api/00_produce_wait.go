@@ -88,6 +88,8 @@ func (p *produceCall) reserve(part *producePartition, b *batch.Batch) (err error
 	switch {
 	case errors.Is(err, pressure.ErrDiskFull):
 		return partition.ErrDiskFull
+	case errors.Is(err, pressure.ErrRateLimited):
+		return fmt.Errorf("%w: %w", partition.ErrTimeout, err)
 	case errors.Is(err, pressure.ErrTransactionTooLarge): // Java's producer would split the batch on MESSAGE_TOO_LARGE
 		p.call.log().Warn("a transaction fails because it is too large", "transactional_id", string(p.transactionalID),
 			"topic", v.Name, "error", err)

@@ -39,6 +39,7 @@ type Options struct {
 type Shards struct {
 	redis     Primaries
 	admission admission
+	limiter   *limiter
 
 	mu     sync.RWMutex
 	shards []*shard
@@ -61,6 +62,7 @@ func (s *shard) Memory(ctx context.Context) (used, limit int64, err error) {
 func NewShards(redis Primaries, o Options) *Shards {
 	s := &Shards{redis: redis}
 	s.admission.Options = o
+	s.limiter = newLimiter(&s.admission)
 	for _, name := range redis.Shards() {
 		s.add(name)
 	}
@@ -150,9 +152,13 @@ func (s *Shards) fullest() (fullest Usage) {
 }
 
 // Admit delays a write while its primary is short of memory, and returns ErrHeldBack if its topic has no room in time.
-// Likewise for the disk, with ErrDiskFull. ErrTransactionTooLarge means that waiting is in vain. Otherwise Done
-// of the ticket must be called when the write has ended.
+// Likewise for the disk, with ErrDiskFull, and for LimitRate, with ErrRateLimited. ErrTransactionTooLarge means that
+// waiting is in vain. Otherwise Done of the ticket must be called when the write has ended.
 func (s *Shards) Admit(ctx context.Context, w Write) (Ticket, error) {
+	if err := s.limiter.admit(ctx, w); err != nil {
+		return Ticket{}, err
+	}
+
 	delayed, err := s.admission.Disk.Admit(ctx, w)
 	if delayed > 0 {
 		s.admission.Delayed(delayed)

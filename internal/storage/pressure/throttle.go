@@ -57,6 +57,11 @@ func (w *Write) deadline(brief bool) time.Time {
 	if w.Tiered && !brief && !w.SharedConnection {
 		delay = longDelay
 	}
+	return w.after(delay)
+}
+
+// after returns when the write has waited for a delay, or for most of the client's timeout if that is sooner.
+func (w *Write) after(delay time.Duration) time.Time {
 	if w.Timeout > 0 {
 		delay = min(delay, w.Timeout*3/4)
 	}
@@ -95,6 +100,14 @@ type admission struct {
 	waiting atomic.Int64 // bytes of the requests that wait
 }
 
+// beginWaiting counts a request as waiting until endWaiting, and reports whether too many wait with it.
+func (a *admission) beginWaiting(w Write) (tooMany bool) {
+	total := a.waiting.Add(int64(w.Bytes))
+	return total > int64(w.Bytes) && total > a.MaxWaitingBytes
+}
+
+func (a *admission) endWaiting(w Write) { a.waiting.Add(-int64(w.Bytes)) }
+
 // admit delays a write as memory runs out, and refuses it if its topic has no room by its deadline or when ctx ends.
 func (t *throttle) admit(ctx context.Context, w Write) (Ticket, error) {
 	ticket := Ticket{monitor: t.monitor, cost: w.Cost}
@@ -128,9 +141,8 @@ func (t *throttle) admitThrottled(ctx context.Context, w Write) (admitted bool) 
 	if held && waitsBriefly && !t.mayFit(topic, w.Cost) {
 		return false
 	}
-	others := t.waiting.Add(int64(w.Bytes)) - int64(w.Bytes)
-	defer t.waiting.Add(-int64(w.Bytes))
-	tooManyWait := others > 0 && others+int64(w.Bytes) > t.MaxWaitingBytes
+	tooManyWait := t.beginWaiting(w)
+	defer t.endWaiting(w)
 	if deadline.Before(w.Began) || tooManyWait {
 		deadline = w.Began
 	}

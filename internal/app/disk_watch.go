@@ -25,7 +25,7 @@ type diskWatch struct {
 
 func (w diskWatch) run(ctx context.Context) {
 	for every := time.Tick(diskCheckInterval); ctx.Err() == nil; {
-		w.check(ctx)
+		w.check()
 		select {
 		case <-ctx.Done():
 		case <-every:
@@ -33,7 +33,7 @@ func (w diskWatch) run(ctx context.Context) {
 	}
 }
 
-func (w diskWatch) check(ctx context.Context) {
+func (w diskWatch) check() {
 	s := w.disk.Space()
 	ballast := redisproc.Ballast{Dir: w.child.Dir(), Log: w.log}
 	switch {
@@ -42,12 +42,8 @@ func (w diskWatch) check(ctx context.Context) {
 	case s.NeedsBallast():
 		ballast.Release()
 	}
-	if !s.Low() {
-		return
-	}
-	w.wakeWorker()
-	if err := w.child.ShrinkAOF(ctx, s.RoomToFree()); err != nil {
-		w.log.Debug("cannot shrink the append-only file", "error", err)
+	if s.Low() {
+		w.wakeWorker()
 	}
 }
 

@@ -16,6 +16,9 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
 
+// stopLimit bounds a graceful stop, in which Redis flushes its append-only file, and a member's then saves a snapshot.
+const stopLimit = 30 * time.Second
+
 // Options say where ChooseRedis and the child Redis report.
 type Options struct {
 	Log *slog.Logger
@@ -80,7 +83,8 @@ func startChild(ctx context.Context, c *config.Config, o Options) (*redisproc.Pr
 	if err != nil {
 		return nil, err
 	}
-	if pressure.NewDisk(dir, int64(r.ChildDiskReserve)).Space().NeedsBallast() {
+	disk := pressure.NewDisk(dir, int64(r.ChildDiskReserve))
+	if disk.Space().NeedsBallast() {
 		redisproc.Ballast{Dir: dir, Log: o.Log}.Release()
 	}
 	child, err := redisproc.Start(ctx, redisproc.Options{
@@ -88,8 +92,12 @@ func startChild(ctx context.Context, c *config.Config, o Options) (*redisproc.Pr
 		Port:      r.ChildPort,
 		MaxMemory: int64(r.ChildMaxMemory),
 		Detached:  c.IsPeer(),
-		Binary:    redisproc.System(o.Out).Ensure,
-		Log:       o.ChildLog(),
+		Room: func() (redisproc.Room, bool) {
+			s := disk.Space()
+			return redisproc.Room{Spare: s.Spare(), Most: s.RoomToFree()}, s != pressure.Space{}
+		},
+		Binary: redisproc.System(o.Out).Ensure,
+		Log:    o.ChildLog(),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("run a child Redis: %w", err)
@@ -102,7 +110,7 @@ func StopChild(child *redisproc.Process, log *slog.Logger) {
 	if child == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second) // a graceful stop flushes the AOF
+	ctx, cancel := context.WithTimeout(context.Background(), stopLimit)
 	defer cancel()
 	child.Stop(ctx)
 	log.Info("stopped the child Redis", "dir", child.Dir())

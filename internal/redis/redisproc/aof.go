@@ -28,8 +28,13 @@ const (
 	damagedPrefix = "damaged-"
 )
 
-// restoreAdvice is the cure that keeps all data.
-const restoreAdvice = "Restore the data directory from a backup"
+// aofPath returns the folder of the append-only file, or for Redis 6.2 the file itself.
+func aofPath(dir string) string {
+	if _, err := os.Stat(filepath.Join(dir, aofDir)); err != nil {
+		return filepath.Join(dir, singleAOF)
+	}
+	return filepath.Join(dir, aofDir)
+}
 
 // DamagedEnds returns the paths of the damaged ends that were cut off the append-only file, oldest first.
 func DamagedEnds(dir string) []string { return filesWithPrefix(dir, damagedPrefix) }
@@ -98,7 +103,7 @@ func repairAOF(dir string, log *slog.Logger) error {
 		}
 	}
 	if inMiddle {
-		return damageError(dir, cuts)
+		return damageBeforeCommands(dir, cuts)
 	}
 
 	for _, h := range holes {
@@ -225,30 +230,3 @@ func writeFile(path string, content io.Reader) error {
 }
 
 func diskIsFull(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) }
-
-// damageError describes damage that commands follow, and the cures.
-func damageError(dir string, cuts []cut) error {
-	var lost int64
-	var commands []string
-	for _, c := range cuts {
-		lost += c.size - c.at
-		quoted := "'" + strings.ReplaceAll(c.path, "'", `'\''`) + "'"
-		commands = append(commands, fmt.Sprintf("truncate -s %d %s", c.at, quoted))
-	}
-	return fmt.Errorf("the append-only file %s is damaged after byte %d, and later writes follow. Nothing was changed. "+
-		"%s. Or give up the %d bytes of writes from the damage on: keep a copy of %s, run %s, and start again",
-		cuts[0].path, cuts[0].at, restoreAdvice, lost, dir, strings.Join(commands, " && "))
-}
-
-// loadFailure matches the log of a server that has refused its files.
-var loadFailure = regexp.MustCompile(`(?i)Bad file format|Unknown command .* reading the append|RDB preamble|` +
-	`RDB base file|RDB CRC error|Internal error in RDB|Unexpected end of file|AOF manifest|append log file .* exist`)
-
-// loadAdvice returns the cures for the damage that only Redis finds, if its log shows such damage.
-func loadAdvice(log string) string {
-	if !loadFailure.MatchString(log) {
-		return ""
-	}
-	return "\nIts append-only file is damaged. " + restoreAdvice +
-		", or see 'A damaged append-only file' in docs/guides/recovering.md"
-}

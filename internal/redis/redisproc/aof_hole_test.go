@@ -110,8 +110,8 @@ func TestRewritesAreRepeatedUntilOneCoversTheLastWriteError(t *testing.T) {
 		finished  = "* Background AOF rewrite finished successfully\n"
 		tooLarge  = 1 << 62
 	)
-	w := &holeWatch{dir: t.TempDir()}
-	var now time.Time
+	w := &fileWatch{dir: t.TempDir(), log: discard, room: func() Room { return Room{Spare: 1 << 30, Most: 1 << 30} }}
+	now := time.Unix(0, 0)
 	for _, step := range []struct {
 		name, logged string
 		after        time.Duration
@@ -121,19 +121,25 @@ func TestRewritesAreRepeatedUntilOneCoversTheLastWriteError(t *testing.T) {
 		{name: "an error of an earlier run", logged: recovered + "# Server initialized\n"},
 		{name: "half a line", logged: recovered[:20]},
 		{name: "a recovery without room", logged: recovered[20:], memory: tooLarge, want: true},
-		{name: "the pause after a failure"},
-		{name: "still no room", after: holeRetryPause, memory: tooLarge},
-		{name: "room", after: holeRetryPause, want: true},
+		{name: "the pause after a failure", after: sizeCheckInterval},
+		{name: "still no room", after: firstRetryPause, memory: tooLarge},
+		{name: "room", after: firstRetryPause, want: true},
+		{name: "a longer pause", after: firstRetryPause},
+		{name: "its end", after: firstRetryPause, want: true},
 		{name: "an error during the rewrite", logged: recovered + finished, want: true},
-		{name: "success", logged: finished, after: holeRetryPause},
+		{name: "success", logged: finished, after: firstRetryPause},
 	} {
 		appendTo(t, filepath.Join(w.dir, logFile), step.logged)
 		now = now.Add(step.after)
-		w.rewrite = func(_ context.Context, wanted func(aofStatus) bool) (bool, error) {
-			return wanted(aofStatus{memory: step.memory}), nil
+		started := false
+		w.send = func(_ context.Context, command string) (string, error) {
+			started = command == "BGREWRITEAOF"
+			return fmt.Sprintf("\r\naof_enabled:1\r\naof_last_write_status:ok\r\naof_last_bgrewrite_status:ok\r\n"+
+				"used_memory:%[1]d\r\naof_current_size:%[1]d\r\n", step.memory), nil
 		}
 
-		started, err := w.check(t.Context(), now)
+		must(t, w.readLog())
+		err := w.check(t.Context(), now)
 		if err != nil || started != step.want {
 			t.Errorf("%s: started %v, error %v", step.name, started, err)
 		}

@@ -167,20 +167,20 @@ func TestDamagedSnapshotIsExplained(t *testing.T) {
 	}
 }
 
-func TestDeletedKeysLeaveTheAppendOnlyFile(t *testing.T) {
+func TestAMemberIsToldToCopyFromTheOthers(t *testing.T) {
 	t.Parallel()
-	p := start(t, t.TempDir())
-	do(t, p, "SET", "k", strings.Repeat("x", 12<<20))
-	do(t, p, "DEL", "k")
-	size := func() int64 { return infoNumber(do(t, p, "INFO", "persistence"), "aof_current_size") }
-	must(t, p.ShrinkAOF(t.Context(), 1000))
-	if info := do(t, p, "INFO", "persistence"); infoNumber(info, "aof_rewrite_in_progress") != 0 || size() < 12<<20 {
-		t.Error("the file is rewritten without room")
+	dir := damageRealAOF(t, 10)
+	_, err := Start(t.Context(), memberOptions(dir))
+	_, cure, found := strings.Cut(fmt.Sprint(err), ", move ")
+	if !found || strings.Contains(err.Error(), restoreAdvice) {
+		t.Fatal(err)
 	}
-	eventually(t, "the file to shrink", func() bool {
-		must(t, p.ShrinkAOF(t.Context(), 100<<20))
-		return size() < 1<<20
-	})
+
+	path, _, _ := strings.Cut(cure, " away")
+	must(t, os.Rename(path, filepath.Join(t.TempDir(), "kept")))
+	if keys := do(t, startWith(t, memberOptions(dir)), "DBSIZE"); keys != "0" {
+		t.Errorf("%s keys", keys)
+	}
 }
 
 func FuzzScanCommands(f *testing.F) {

@@ -5,12 +5,13 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/korvet-io/korvet/internal/wait"
 )
@@ -18,8 +19,10 @@ import (
 const (
 	// holeCheckInterval is how often the server's log is read.
 	holeCheckInterval = 250 * time.Millisecond
-	// holeRetryPause is the least time between two rewrites for the same write error.
-	holeRetryPause = 10 * time.Second
+	// sizeCheckInterval is how often the server is asked about its files, unless the log shows a hole.
+	sizeCheckInterval = time.Second
+	// roomWarningInterval is the least time between two warnings that a rewrite has no room.
+	roomWarningInterval = 10 * time.Minute
 )
 
 // holeState says where a write error may have left a hole in the append-only file.
@@ -48,52 +51,91 @@ func (s holeState) after(line string) holeState {
 	return s
 }
 
-// holeWatch rewrites the append-only file after Redis has recovered from a write error. It follows the server's log,
-// because INFO does not show an error that began and ended between two polls, or before the server was adopted.
-type holeWatch struct {
-	dir     string
-	rewrite func(context.Context, func(aofStatus) bool) (started bool, _ error)
+// fileWatch starts the rewrites of the append-only file, and removes a member's received copies. It follows the server's
+// log, because INFO does not show a write error that began and ended between two polls, or before the server was adopted.
+type fileWatch struct {
+	dir    string
+	member bool
+	send   func(ctx context.Context, command string) (reply string, _ error)
+	room   func() Room
+	log    *slog.Logger
 
-	state     holeState
-	logOffset int64
-	retryAt   time.Time
+	hole        holeState
+	logOffset   int64
+	checkedAt   time.Time
+	attemptedAt time.Time
+	warnedAt    time.Time
+	retries     int
+	stagger     float64
 }
 
-// watchHoles runs a holeWatch until ctx ends.
-func (p *Process) watchHoles(ctx context.Context) {
-	w := &holeWatch{dir: p.dir, rewrite: p.rewriteAOF}
+// watchFiles runs a fileWatch until ctx ends.
+func (p *Process) watchFiles(ctx context.Context) {
+	w := &fileWatch{dir: p.dir, member: p.opt.Detached, room: p.room, log: p.opt.Log, stagger: drawStagger()}
+	w.send = func(ctx context.Context, command string) (string, error) { return call(ctx, p.port, command) }
+
 	for wait.Sleep(ctx, holeCheckInterval) {
-		started, err := w.check(ctx, time.Now())
-		if err != nil {
-			p.opt.Log.Debug("cannot clear the append-only file of holes", "error", err)
-		}
-		if started {
-			p.opt.Log.Info("rewriting the append-only file of the child Redis after a write error", "dir", p.dir)
+		logErr := w.readLog()
+		if err := errors.Join(logErr, w.check(ctx, time.Now())); err != nil {
+			w.log.Debug("cannot check the files of the child Redis", "error", err)
 		}
 	}
 }
 
-// check starts a rewrite if one is due. The first one does not wait for room, since it closes the file even if it fails.
-func (w *holeWatch) check(ctx context.Context, now time.Time) (started bool, _ error) {
-	if err := w.readLog(); err != nil {
-		return false, err
+func drawStagger() float64 { return rand.Float64() * maxStagger }
+
+// check reads the server's state if that is due, and acts on it.
+func (w *fileWatch) check(ctx context.Context, now time.Time) error {
+	if w.hole != holeInOpenFile && now.Sub(w.checkedAt) < sizeCheckInterval {
+		return nil
 	}
-	urgent := w.state == holeInOpenFile
-	retry := w.state == holeInClosedFile && !now.Before(w.retryAt)
-	if !urgent && !retry {
-		return false, nil
+	w.checkedAt = now
+
+	info, err := w.send(ctx, "INFO")
+	if err != nil {
+		return err
+	}
+	if w.member {
+		removeReceivedCopy(w.dir, info)
 	}
 
-	w.retryAt = now.Add(holeRetryPause)
-	started, err := w.rewrite(ctx, func(s aofStatus) bool { return urgent || hasRoom(w.dir, s.memory) })
-	if started {
-		w.state = holeInClosedFile
+	facts := rewriteFacts{
+		aofStatus: parseAOFStatus(info), room: w.room(), hole: w.hole,
+		sinceLast: now.Sub(w.attemptedAt), retries: w.retries, stagger: w.stagger,
 	}
-	return started, err
+	decision := facts.decide()
+	if decision == rewriteFile {
+		return w.rewrite(ctx, facts, now)
+	}
+	if decision == awaitRoom && now.Sub(w.warnedAt) >= roomWarningInterval {
+		w.warnedAt = now
+		w.log.Warn("the disk has no room to rewrite the append-only file of the child Redis: free space on it, or trim "+
+			"or delete topics", "dir", w.dir, "file_bytes", facts.size, "missing_bytes", facts.snapshotSize()-facts.room.Most)
+	}
+	return nil
+}
+
+func (w *fileWatch) rewrite(ctx context.Context, facts rewriteFacts, now time.Time) error {
+	w.attemptedAt = now
+	w.stagger = drawStagger()
+	w.retries = 0
+	if facts.lastAttemptFailed() && w.hole != holeInOpenFile {
+		w.retries = facts.retries + 1
+		w.log.Warn("a rewrite of the append-only file of the child Redis failed: trying again", "dir", w.dir, "log", logFile)
+	}
+
+	if _, err := w.send(ctx, "BGREWRITEAOF"); err != nil {
+		return err
+	}
+	if w.hole == holeInOpenFile {
+		w.hole = holeInClosedFile
+		w.log.Info("rewriting the append-only file of the child Redis after a write error", "dir", w.dir)
+	}
+	return nil
 }
 
 // readLog applies the whole lines that the server has logged since the last call.
-func (w *holeWatch) readLog() error {
+func (w *fileWatch) readLog() error {
 	f, err := os.Open(filepath.Join(w.dir, logFile))
 	if err != nil {
 		return err
@@ -116,13 +158,21 @@ func (w *holeWatch) readLog() error {
 			return err
 		}
 		w.logOffset += int64(len(line))
-		w.state = w.state.after(line)
+		w.hole = w.hole.after(line)
 	}
 }
 
-// hasRoom reports whether the disk of a directory has a number of bytes free.
-func hasRoom(dir string, bytes int64) bool {
-	var s unix.Statfs_t
-	err := unix.Statfs(dir, &s)
-	return err == nil && int64(s.Bavail)*int64(s.Bsize) >= bytes
+// setBackstop leaves the rewrites to the fileWatch until the file has reached backstopSize.
+func (c *child) setBackstop(ctx context.Context) error {
+	info, err := call(ctx, c.port, "INFO", "memory")
+	if err != nil {
+		return err
+	}
+
+	size := strconv.FormatInt(backstopSize(infoNumber(info, "maxmemory")), 10)
+	if _, err := call(ctx, c.port, "CONFIG", "SET", "auto-aof-rewrite-min-size", size); err != nil {
+		return err
+	}
+	_, err = call(ctx, c.port, "CONFIG", "SET", "auto-aof-rewrite-percentage", "100")
+	return err
 }

@@ -24,15 +24,16 @@ const pollPause = 10 * time.Millisecond
 
 // child is a running Redis server.
 type child struct {
-	pid     int
-	port    int
-	adopted bool
-	exited  chan struct{} // closed when the process has exited
+	pid      int
+	port     int
+	adopted  bool
+	resuming bool          // it was started from a snapshot, with its append-only file off
+	exited   chan struct{} // closed when the process has exited
 }
 
 // spawn starts a server on a port and returns once it responds. The caller has checked that no server uses the
 // directory.
-func spawn(ctx context.Context, binary, dir string, port int, more []string) (*child, error) {
+func spawn(ctx context.Context, binary, dir string, port int, resuming bool, more []string) (*child, error) {
 	lock, err := tryLock(filepath.Join(dir, childFile))
 	if err != nil {
 		return nil, err
@@ -43,7 +44,7 @@ func spawn(ctx context.Context, binary, dir string, port int, more []string) (*c
 		return nil, err
 	}
 	defer out.Close()
-	if err := writeState(dir, state{Port: port}); err != nil {
+	if err := writeState(dir, state{Port: port, Resuming: resuming}); err != nil {
 		return nil, err
 	}
 	cmd := exec.Command(binary, append(arguments(dir, port), more...)...)
@@ -54,12 +55,12 @@ func spawn(ctx context.Context, binary, dir string, port int, more []string) (*c
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", binary, err)
 	}
-	c := &child{pid: cmd.Process.Pid, port: port, exited: make(chan struct{})}
+	c := &child{pid: cmd.Process.Pid, port: port, resuming: resuming, exited: make(chan struct{})}
 	go func() {
 		_ = cmd.Wait() // the reason is in the server's log
 		close(c.exited)
 	}()
-	if err := writeState(dir, state{Port: port, PID: c.pid}); err != nil {
+	if err := writeState(dir, state{Port: port, PID: c.pid, Resuming: resuming}); err != nil {
 		c.terminate(ctx)
 		return nil, err
 	}
@@ -74,7 +75,7 @@ func arguments(dir string, port int) []string {
 	return []string{
 		"--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--protected-mode", "yes", "--daemonize", "no",
 		"--dir", dir, "--appendonly", "yes", "--appendfsync", "everysec", "--save", "",
-		"--maxmemory-policy", "noeviction",
+		"--maxmemory-policy", "noeviction", "--auto-aof-rewrite-percentage", "0",
 	}
 }
 
@@ -90,8 +91,7 @@ func (c *child) await(ctx context.Context, dir string) error {
 		}
 		select {
 		case <-c.exited:
-			log := logTail(dir)
-			return fmt.Errorf("start redis: it exited with this log:\n%s%s", log, loadAdvice(log))
+			return exitError(logTail(dir), c.resuming)
 		case <-ctx.Done():
 			return fmt.Errorf("start redis: %w; its log is %s", ctx.Err(), filepath.Join(dir, logFile))
 		case <-time.After(pollPause):
@@ -108,7 +108,7 @@ func adopt(ctx context.Context, dir string) (*child, error) {
 		}
 		pid, serverDir, err := identify(ctx, s.Port)
 		if err == nil && serverDir == dir {
-			c := &child{pid: pid, port: s.Port, adopted: true, exited: make(chan struct{})}
+			c := &child{pid: pid, port: s.Port, adopted: true, resuming: s.Resuming, exited: make(chan struct{})}
 			go c.watch(dir)
 			return c, nil
 		}
@@ -130,7 +130,7 @@ func (c *child) watch(dir string) {
 
 // terminate stops the server gracefully, and kills it if ctx ends first.
 func (c *child) terminate(ctx context.Context) {
-	for ctx.Err() == nil {
+	for ctx.Err() == nil && !c.hasExited() {
 		_ = syscall.Kill(c.pid, syscall.SIGTERM) // flushes the AOF like SHUTDOWN; fails if it has already exited
 		select {
 		case <-c.exited:
@@ -139,8 +139,24 @@ func (c *child) terminate(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
-	_ = syscall.Kill(c.pid, syscall.SIGKILL)
+	c.kill()
+}
+
+// kill ends the server and its forks at once.
+func (c *child) kill() {
+	if !c.hasExited() {
+		_ = syscall.Kill(-c.pid, syscall.SIGKILL) // It may just have exited.
+	}
 	<-c.exited
+}
+
+func (c *child) hasExited() bool {
+	select {
+	case <-c.exited:
+		return true
+	default:
+		return false
+	}
 }
 
 const commandTimeout = 2 * time.Second

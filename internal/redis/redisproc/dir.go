@@ -39,6 +39,8 @@ func (e *InUseError) Error() string {
 type state struct {
 	Port int `json:"port"`
 	PID  int `json:"pid"` // 0 until the server was started
+	// Resuming means that the server was started from a snapshot, and its append-only file may not be on yet.
+	Resuming bool `json:"resuming,omitempty"`
 }
 
 // DefaultDir returns the directory for a child's data, below the user's data directory.
@@ -104,14 +106,20 @@ func tryLock(path string) (*os.File, error) {
 	return f, nil
 }
 
-// childAlive reports whether a Redis server, or a process that it forked, uses the directory.
+// childAlive reports whether a Redis server, or a process that it forked, uses the directory. It also works on a
+// read-only disk.
 func childAlive(dir string) bool {
-	f, err := tryLock(filepath.Join(dir, childFile))
+	f, err := os.Open(filepath.Join(dir, childFile))
 	if err != nil {
-		return errors.Is(err, unix.EWOULDBLOCK)
+		return false
 	}
-	_ = f.Close()
-	return false
+	defer f.Close()
+
+	err = unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB)
+	if err == nil { // Closing would not release the lock while a concurrent fork has a copy of the descriptor.
+		_ = unix.Flock(int(f.Fd()), unix.LOCK_UN)
+	}
+	return errors.Is(err, unix.EWOULDBLOCK)
 }
 
 func readState(dir string) (state, error) {

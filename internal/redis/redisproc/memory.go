@@ -3,21 +3,15 @@ package redisproc
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"strconv"
 
 	"github.com/korvet-io/korvet/internal/config/cgroup"
 )
 
 // limitMemory sets maxmemory once the server has loaded its data. An adopted server keeps the limit that it has.
-func (p *Process) limitMemory(ctx context.Context, c *child) error {
-	client, err := connect(c.port)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
-	defer cancel()
-	info, err := client.Do(ctx, client.B().Info().Section("memory").Build()).ToString()
+func (p *Process) limitMemory(ctx context.Context, c *child, log *slog.Logger) error {
+	info, err := call(ctx, c.port, "INFO", "memory")
 	if err != nil {
 		return fmt.Errorf("read memory use: %w", err)
 	}
@@ -37,13 +31,12 @@ func (p *Process) limitMemory(ctx context.Context, c *child) error {
 	limit := wanted
 	if used := field("used_memory"); used > wanted {
 		limit = used + used/10
-		p.opt.Log.Warn("the child Redis holds more data than its memory limit: raising the limit", "used", used,
+		log.Warn("the child Redis holds more data than its memory limit: raising the limit", "used", used,
 			"limit", wanted)
 	}
-	set := client.B().ConfigSet().ParameterValue().ParameterValue("maxmemory", strconv.FormatInt(limit, 10)).Build()
-	if err := client.Do(ctx, set).Error(); err != nil {
+	if _, err := call(ctx, c.port, "CONFIG", "SET", "maxmemory", strconv.FormatInt(limit, 10)); err != nil {
 		return fmt.Errorf("set maxmemory: %w", err)
 	}
-	p.opt.Log.Info("limited the memory of the child Redis", "maxmemory", limit)
+	log.Info("limited the memory of the child Redis", "maxmemory", limit)
 	return nil
 }

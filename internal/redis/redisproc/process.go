@@ -15,11 +15,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/wait"
+	"golang.org/x/sys/unix"
 )
-
-// restartPause is the delay before restarting a server that exited unexpectedly.
-const restartPause = time.Second
 
 // slowStart is how long a start may take before it is logged.
 const slowStart = 3 * time.Second
@@ -33,8 +30,11 @@ type Options struct {
 	// MaxMemory is the server's maxmemory in bytes; 0 means half of what the machine or cgroup has, or a third if it
 	// is Detached. It is raised if the server already holds more.
 	MaxMemory int64
-	// Detached starts the server as a replica of nothing, so that it takes no writes until it is given a role.
+	// Detached starts the server as a replica of nothing, so that it takes no writes until it is given a role. If it
+	// is detached again before Stop, it keeps its replication id and offset for the next Start.
 	Detached bool
+	// Room measures the disk. It may be nil, and must be safe for concurrent use.
+	Room func() (_ Room, known bool)
 }
 
 // Process is a running server that is restarted on the same port when it exits. It is safe for concurrent use.
@@ -60,11 +60,11 @@ type Process struct {
 func Start(ctx context.Context, opt Options) (*Process, error) {
 	dir, err := prepare(opt.Dir)
 	if err != nil {
-		return nil, err
+		return nil, explainReadOnly(err)
 	}
 	owner, err := lockOwner(dir)
 	if err != nil {
-		return nil, err
+		return nil, explainReadOnly(err)
 	}
 	slow := time.AfterFunc(slowStart, func() { opt.Log.Info("waiting for Redis to load its data", "dir", dir) })
 	defer slow.Stop()
@@ -76,7 +76,7 @@ func Start(ctx context.Context, opt Options) (*Process, error) {
 		return nil, fmt.Errorf("open data directory: %w", err)
 	}
 	p.socket = socketPath(p.openDir)
-	p.first, err = p.launch(ctx)
+	p.first, err = p.launch(ctx, opt.Log)
 	if err != nil {
 		_ = owner.Close()
 		_ = p.openDir.Close()
@@ -87,7 +87,6 @@ func Start(ctx context.Context, opt Options) (*Process, error) {
 	running, cancel := context.WithCancel(context.Background())
 	p.stopping = cancel
 	go p.supervise(running, p.first)
-	go p.watchHoles(running)
 	return p, nil
 }
 
@@ -115,36 +114,77 @@ func (p *Process) Stop(ctx context.Context) {
 	}
 }
 
-// launch adopts or starts a server and limits its memory.
-func (p *Process) launch(ctx context.Context) (*child, error) {
-	c, err := p.adoptOrSpawn(ctx)
-	if err != nil {
-		return nil, err
+// launch adopts or starts a server, and sets its limits. routine receives the messages that every start repeats.
+func (p *Process) launch(ctx context.Context, routine *slog.Logger) (*child, error) {
+	c, err := p.adoptOrSpawn(ctx, routine)
+	if errors.Is(err, errResume) && ctx.Err() == nil {
+		p.opt.Log.Warn("the child Redis starts from its append-only file, so it will copy all data from the primary",
+			"error", err, "log", logFile)
+		c, err = p.adoptOrSpawn(ctx, routine)
 	}
-	if err := p.limitMemory(ctx, c); err != nil {
-		p.opt.Log.Error("cannot limit the memory of the child Redis", "error", err)
+	if p.opt.Detached {
+		err = adviseMember(err, p.dir)
+	}
+	if err != nil {
+		return nil, explainReadOnly(err)
+	}
+
+	if err := p.limitMemory(ctx, c, routine); err != nil {
+		routine.Error("cannot limit the memory of the child Redis", "error", err)
+	}
+	if err := c.setBackstop(ctx); err != nil {
+		routine.Error("cannot limit the append-only file of the child Redis", "error", err)
 	}
 	return c, nil
 }
 
-func (p *Process) adoptOrSpawn(ctx context.Context) (*child, error) {
+// adoptOrSpawn returns a server that has loaded its data and writes its append-only file.
+func (p *Process) adoptOrSpawn(ctx context.Context, routine *slog.Logger) (*child, error) {
 	c, err := adopt(ctx, p.dir)
-	if c != nil || err != nil {
-		return c, err
+	if err == nil && c == nil {
+		c, err = p.spawnFromFiles(ctx, routine)
 	}
+	if err == nil && c.resuming {
+		err = p.finishResume(ctx, c)
+	}
+	return c, err
+}
+
+// spawnFromFiles starts a server from the snapshot of its last stop, or else from its append-only file.
+func (p *Process) spawnFromFiles(ctx context.Context, routine *slog.Logger) (*child, error) {
 	binary, err := p.opt.Binary(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := repairAOF(p.dir, p.opt.Log); err != nil {
+	if err := checkDisk(p.dir); errors.Is(err, unix.EROFS) {
 		return nil, err
 	}
-	more := p.socketArguments()
+
+	p.removeLeftovers()
+	more := p.socketArguments(routine)
 	if p.opt.Detached {
 		more = append(more, "--replicaof", "127.0.0.1", "0")
 	}
+
+	if p.claimSnapshot() {
+		more = append(more, "--appendonly", "no", "--rdbcompression", "no")
+		c, err := p.spawnOnPort(ctx, binary, true, more)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", errResume, err)
+		}
+		return c, nil
+	}
+
+	if err := repairAOF(p.dir, p.opt.Log); err != nil {
+		return nil, err
+	}
+	return p.spawnOnPort(ctx, binary, false, more)
+}
+
+// spawnOnPort starts a server on the process's port, or on a free one if it has none yet.
+func (p *Process) spawnOnPort(ctx context.Context, binary string, resuming bool, more []string) (*child, error) {
 	if p.port != 0 {
-		return spawn(ctx, binary, p.dir, p.port, more)
+		return spawn(ctx, binary, p.dir, p.port, resuming, more)
 	}
 	last, _ := readState(p.dir) // prefer the previous port, so that users' redis-cli commands keep working
 	var problem error
@@ -154,54 +194,13 @@ func (p *Process) adoptOrSpawn(ctx context.Context) (*child, error) {
 			problem = errors.Join(problem, err)
 			continue
 		}
-		c, err = spawn(ctx, binary, p.dir, port, more)
+		c, err := spawn(ctx, binary, p.dir, port, resuming, more)
 		if err == nil || ctx.Err() != nil || portFree(port) {
 			return c, err // the port was not the problem, so another one would not help
 		}
 		problem = errors.Join(problem, err)
 	}
 	return nil, problem
-}
-
-// supervise keeps the server running until ctx ends, and then stops it.
-func (p *Process) supervise(ctx context.Context, c *child) {
-	defer close(p.done)
-	defer p.owner.Close()
-	defer p.openDir.Close()
-	for {
-		select {
-		case <-ctx.Done():
-			p.shutDown(c)
-			return
-		case <-c.exited:
-		}
-		for restarted := false; !restarted; {
-			p.opt.Log.Error("the child Redis exited: restarting it", "dir", p.dir, "log", logFile)
-			if !wait.Sleep(ctx, restartPause) {
-				return
-			}
-			next, err := p.launch(ctx)
-			if err != nil {
-				p.opt.Log.Error("cannot start the child Redis", "error", err)
-				continue
-			}
-			c, restarted = next, true
-			p.pid.Store(int64(c.pid))
-		}
-	}
-}
-
-func (p *Process) shutDown(c *child) {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	go func() {
-		select {
-		case <-p.force:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
-	c.terminate(ctx)
 }
 
 // freePort returns want if it is free. For 0 it returns any port that is currently free.

@@ -42,7 +42,12 @@ func options(dir string) Options {
 
 func start(t *testing.T, dir string) *Process {
 	t.Helper()
-	p, err := Start(t.Context(), options(dir))
+	return startWith(t, options(dir))
+}
+
+func startWith(t *testing.T, o Options) *Process {
+	t.Helper()
+	p, err := Start(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,9 +1,7 @@
 package redisproc
 
 import (
-	"errors"
 	"net"
-	"path/filepath"
 	"strconv"
 
 	"golang.org/x/sys/unix"
@@ -15,11 +13,7 @@ func RunningAddr(dir string) (addr string, ok bool) {
 	if err != nil {
 		return "", false
 	}
-	lock, err := tryLock(filepath.Join(dir, childFile))
-	if err == nil {
-		_ = lock.Close()
-	}
-	return net.JoinHostPort("127.0.0.1", strconv.Itoa(s.Port)), errors.Is(err, unix.EWOULDBLOCK)
+	return net.JoinHostPort("127.0.0.1", strconv.Itoa(s.Port)), childAlive(dir)
 }
 
 // Kill sends SIGKILL to the server that is using a data directory and to its forks, and reports whether there were any.

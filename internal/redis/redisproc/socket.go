@@ -3,6 +3,7 @@ package redisproc
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -26,11 +27,11 @@ func socketPath(dir *os.File) string {
 
 // socketArguments returns the arguments that make a server listen on the socket. It returns none if it cannot bind that
 // itself, as on some network file systems, where the server would exit. No server may be running in the directory.
-func (p *Process) socketArguments() []string {
+func (p *Process) socketArguments(log *slog.Logger) []string {
 	_ = os.Remove(p.socket) // left by a killed server; if it stays, listening fails
 	l, err := net.Listen("unix", p.socket)
 	if err != nil {
-		p.opt.Log.Info("the data directory cannot hold a Unix socket: connecting to the child Redis over TCP",
+		log.Info("the data directory cannot hold a Unix socket: connecting to the child Redis over TCP",
 			"dir", p.dir, "error", err)
 		return nil
 	}

@@ -31,7 +31,10 @@ var ErrDiskFull = errors.New("only the reserve is free")
 type Space struct{ Free, Reserve int64 }
 
 // Low reports whether producers are slowed down.
-func (s Space) Low() bool { return s.Reserve > 0 && s.Free < 2*s.Reserve }
+func (s Space) Low() bool { return s.Reserve > 0 && s.Spare() < 0 }
+
+// Spare returns the bytes that can be written before the disk is low.
+func (s Space) Spare() int64 { return s.Free - 2*s.Reserve }
 
 // Full reports whether records are refused.
 func (s Space) Full() bool { return s.Reserve > 0 && s.Free < s.Reserve }

@@ -1,0 +1,71 @@
+package redisproc
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strconv"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
+)
+
+// replyLimit bounds the wait for a reply. A server can be silent for long while it forks or writes a snapshot.
+const replyLimit = time.Minute
+
+// call sends one command to the server on a port, and returns the text of the reply. A refusal is a resp.Error.
+func call(ctx context.Context, port int, command ...string) (string, error) {
+	dialer := net.Dialer{Timeout: commandTimeout}
+	conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
+	if err != nil {
+		return "", fmt.Errorf("connect to redis: %w", err)
+	}
+	session := redisconn.NewSession(conn, conn)
+	defer session.Close()
+
+	replies, err := session.Call(ctx, replyLimit, command)
+	if err == nil {
+		err = replies[0].Err()
+	}
+	if err != nil {
+		return "", fmt.Errorf("send %s to redis: %w", command[0], err)
+	}
+	return replies[0].Str, nil
+}
+
+// infoNumber returns a field of INFO, or 0 if it is missing.
+func infoNumber(info, name string) int64 {
+	n, _ := strconv.ParseInt(redisconn.InfoField(info, name), 10, 64)
+	return n
+}
+
+// aofStatus is what Redis reports about its append-only file. Sizes are in bytes.
+type aofStatus struct {
+	size     int64 // of all its parts
+	baseSize int64 // after the last rewrite
+	data     int64 // the memory in use, without the buffers of clients and replication
+
+	writing       bool // the file is on, and its last write succeeded
+	rewriting     bool // a rewrite is running or scheduled
+	rewriteFailed bool
+	saving        bool // a fork is writing a snapshot, to a replica or to the disk
+	receiving     bool // the server is receiving or loading a full copy
+}
+
+func parseAOFStatus(info string) aofStatus {
+	isSet := func(field string) bool { return infoNumber(info, field) == 1 }
+	isOK := func(field string) bool { return redisconn.InfoField(info, field) == "ok" }
+	return aofStatus{
+		size:          infoNumber(info, "aof_current_size"),
+		baseSize:      infoNumber(info, "aof_base_size"),
+		data:          max(0, infoNumber(info, "used_memory")-infoNumber(info, "used_memory_overhead")),
+		writing:       isSet("aof_enabled") && isOK("aof_last_write_status") && !isSet("loading"),
+		rewriting:     isSet("aof_rewrite_in_progress") || isSet("aof_rewrite_scheduled"),
+		rewriteFailed: !isOK("aof_last_bgrewrite_status"),
+		saving:        isSet("rdb_bgsave_in_progress"),
+		receiving:     isSet("master_sync_in_progress") || isSet("loading"),
+	}
+}
+
+// snapshotSize estimates the most that a rewrite or a snapshot writes.
+func (s aofStatus) snapshotSize() int64 { return min(s.data, s.size) }

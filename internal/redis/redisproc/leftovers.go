@@ -1,0 +1,44 @@
+package redisproc
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// dumpFile is where Redis saves a snapshot, and where it leaves the copy that it has received from a primary.
+const dumpFile = "dump.rdb"
+
+// removeLeftovers removes the files of interrupted copies, snapshots and rewrites, which Redis never reads or removes.
+// No server may be running in the directory.
+func (p *Process) removeLeftovers() {
+	patterns := []string{"temp-[0-9]*.rdb", "temp-rewriteaof-*.aof", aofDir + "/temp-*"}
+	if p.opt.Detached { // On a single machine, only its operator can have made this file.
+		patterns = append(patterns, dumpFile)
+	}
+
+	for _, pattern := range patterns {
+		names, _ := fs.Glob(os.DirFS(p.dir), pattern) // The patterns are valid.
+		for _, name := range names {
+			if err := os.Remove(filepath.Join(p.dir, name)); err == nil {
+				p.opt.Log.Debug("removed a file that the child Redis had left behind", "file", name)
+			}
+		}
+	}
+}
+
+// removeReceivedCopy removes a full copy that Redis has loaded, given its current INFO. It keeps the result of a BGSAVE.
+func removeReceivedCopy(dir, info string) {
+	path := filepath.Join(dir, dumpFile)
+	file, err := os.Stat(path)
+	if err != nil {
+		return
+	}
+
+	status := parseAOFStatus(info)
+	hasSaved := infoNumber(info, "rdb_last_bgsave_time_sec") >= 0
+	savedHere := hasSaved && file.ModTime().Unix() <= infoNumber(info, "rdb_last_save_time")
+	if !status.receiving && !status.saving && !savedHere {
+		_ = os.Remove(path) // The next check tries again.
+	}
+}

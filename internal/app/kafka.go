@@ -25,12 +25,11 @@ type kafkaRole struct {
 	groups       *groupcoord.Coordinator
 	transactions *txncoord.Coordinator
 	shares       shareParts
-	members      *memberWatch
 }
 
 // newKafkaRole sends no request to Redis.
 func newKafkaRole(p *parts, schema *topicconfig.Schema) *kafkaRole {
-	k := &kafkaRole{parts: p, members: newMemberWatch(p.process)}
+	k := &kafkaRole{parts: p}
 	k.openGroups()
 	transactions := k.openTransactions()
 	shares := k.openShareGroups()
@@ -43,7 +42,7 @@ func newKafkaRole(p *parts, schema *topicconfig.Schema) *kafkaRole {
 		ACLs: p.acls, Quotas: p.quotas, Txns: transactions, Shares: shares,
 		Users: p.users, Now: time.Now, Random: rand.Reader, Log: p.log.With(componentKey, "api"),
 		Metrics: p.metrics, Validator: validation.New(p.schemas, p.metrics), Replicas: p.knownReplicas,
-		History: tables.History, Members: k.members.inSync,
+		History: tables.History, Members: p.members.inSync,
 	}, apiSettings(&p.cfg, p.opt.Kafka))
 	k.server = server.New(server.Options{
 		Handler: k.handler, Responses: k.handler.FetchMemory(), Settings: server.NewSettings(&p.cfg),
@@ -55,7 +54,7 @@ func newKafkaRole(p *parts, schema *topicconfig.Schema) *kafkaRole {
 // run starts the background tasks that only a broker has. They run until ctx ends.
 func (k *kafkaRole) run(ctx context.Context) {
 	p := k.parts
-	p.running.Go(func() { k.members.run(ctx) })
+	p.running.Go(func() { p.members.run(ctx) })
 	p.running.Go(func() { p.publisher.Run(ctx) })
 	p.running.Go(func() { p.activity.Run(ctx) })
 	p.running.Go(func() { p.dictionaries.Run(ctx) })

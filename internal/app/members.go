@@ -23,6 +23,8 @@ type memberWatch struct {
 	source   durability.PeerSource // nil unless the cluster is replicated
 	interval time.Duration
 	latest   atomic.Pointer[[]bool]
+
+	outOfSpace atomic.Bool // see peers.Status
 }
 
 // newMemberWatch assumes that all members are in sync until the first answer, so that a start raises no false alarm.
@@ -60,4 +62,5 @@ func (w *memberWatch) refresh(ctx context.Context) {
 		inSync[id] = status.Members[id].InSync()
 	}
 	w.latest.Store(&inSync)
+	w.outOfSpace.Store(status.OutOfSpace)
 }

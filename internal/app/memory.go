@@ -33,6 +33,7 @@ func (p *parts) openMemory() {
 		Refusing:        p.refusals.recentlyFull,
 		Log:             p.log,
 		Disk:            p.disk,
+		OutOfSpace:      p.members.outOfSpace.Load,
 		Delayed:         p.metrics.ProduceThrottled,
 		MaxWaitingBytes: int64(min(p.cfg.Broker.ResumePendingBytes, p.cfg.Broker.MaxDecompressedBytes/2)),
 		InlineBytes:     int64(p.cfg.Storage.Shared.InlineBytes),

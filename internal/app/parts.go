@@ -53,6 +53,7 @@ type parts struct {
 	refusals   *refusals
 	losses     *lossRecorder
 	memory     *pressure.Shards
+	members    *memberWatch
 
 	followerHelp atomic.Pointer[catchup.Decision] // nil except in a broker of a replicated cluster
 
@@ -80,7 +81,7 @@ type parts struct {
 }
 
 func newParts(shared *process, objectStore *storeHealth) *parts {
-	p := &parts{process: shared, objectStore: objectStore}
+	p := &parts{process: shared, objectStore: objectStore, members: newMemberWatch(shared)}
 	p.losses = newLossRecorder(p.log, p.cfg.Broker.StaleAfter)
 	p.effective.Store(&p.cfg)
 	return p

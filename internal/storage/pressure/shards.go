@@ -27,6 +27,8 @@ type Options struct {
 	Refusing  func() bool // whether Redis has just refused a write for lack of memory
 	Log       *slog.Logger
 	Disk      *Disk // may be nil
+	// OutOfSpace, if set, reports that the disks of other machines cannot take more records.
+	OutOfSpace func() bool
 	// MaxWaitingBytes bounds the requests that wait, whose memory is missing for reading and decompressing others.
 	MaxWaitingBytes int64
 	// SharedBytes measures all shared topics on a shard. AdmitInline keeps them within InlineBytes.
@@ -155,6 +157,9 @@ func (s *Shards) fullest() (fullest Usage) {
 // Likewise for the disk, with ErrDiskFull, and for LimitRate, with ErrRateLimited. ErrTransactionTooLarge means that
 // waiting is in vain. Otherwise Done of the ticket must be called when the write has ended.
 func (s *Shards) Admit(ctx context.Context, w Write) (Ticket, error) {
+	if s.admission.OutOfSpace != nil && s.admission.OutOfSpace() {
+		return Ticket{}, ErrDiskFull
+	}
 	if err := s.limiter.admit(ctx, w); err != nil {
 		return Ticket{}, err
 	}

@@ -49,12 +49,13 @@ func (b blow) String() string {
 	return b.name + " of a follower"
 }
 
-// The load of TestSoak runs beside registrations of schemas and users. The only settings are the bucket and a small
-// maxmemory, of which a topic that is not tiered fills three quarters.
+// The load of TestSoak runs beside registrations of schemas, users and ACLs. The only settings are ACLs, the bucket and
+// a small maxmemory, of which a topic that is not tiered fills three quarters.
 //
 // In three rounds of four, one machine is stopped, killed or frozen, loses its disk or its last writes, or loses only
-// its korvet or its Redis. Or a router drops its packets to the others, from them, both, or on one link. The load must
-// make progress while the fault lasts, and again afterwards.
+// its korvet or its Redis. Or a router drops its packets to the others, from them, both, or on one link. Or its disk hangs
+// or fills up, its link is slow, or it restarts while names are stale or slow. The load must make
+// progress while the fault lasts, and again afterwards.
 //
 // The fourth round strikes two machines. A fault that removes data is paired only with a stop, a freeze or a cut. The
 // cluster must then make progress or give a reason in the third machine's /readyz, and make progress afterwards. The
@@ -71,7 +72,7 @@ func TestReplicatedSoak(t *testing.T) {
 	s.startGroups()
 	s.startQueues()
 	transfers := s.startBank()
-	registers := []*register{s.startSchemas(), s.startUsers()}
+	registers := []*register{s.startSchemas(), s.startUsers(), s.startDenials()}
 	s.awaitProgress()
 
 	began := time.Now()
@@ -99,30 +100,29 @@ func TestReplicatedSoak(t *testing.T) {
 }
 
 func startPeerSoak(t *testing.T, maxMemory int) *peerSoak {
-	network := harness.NewNetwork(t, peerCount)
+	site := newSite(t)
 	t.Logf("KORVET_TEST_SEED=%d", seed())
 	s := &peerSoak{
 		soak:      &soak{world: &world{t: t, rnd: rand.New(rand.NewPCG(seed(), peerCount))}},
-		kinds:     peerFaults(network, 200_000),
+		kinds:     append(peerFaults(site.network, 200_000), site.sicknesses()...),
+		peers:     site.Peers,
 		maxMemory: maxMemory,
 		pauses:    map[string]time.Duration{},
 	}
 	store := storetest.Start(t)
-	storeLink, err := latency.StartOn(network.TestHost(), strings.TrimPrefix(store.Endpoint, "http://"), harness.S3Delay)
+	storeLink, err := latency.StartOn(site.network.TestHost(), strings.TrimPrefix(store.Endpoint, "http://"), harness.S3Delay)
 	s.must(err)
 	t.Cleanup(storeLink.Close)
 
-	args := append(harness.S3Settings(store, "http://"+storeLink.Addr()), fmt.Sprint("--korvet.redis.child-maxmemory=", maxMemory))
-	s.peers = harness.NewPeersOn(t, network, peerCount)
-	s.Production = &harness.Production{S3: store, Settings: s.peers.Settings}
-	for id := range peerCount {
-		m := s.peers.NewMachine(id, t.TempDir(), args...)
-		s.peers.Machines[id] = m
+	args := append(harness.S3Settings(store, "http://"+storeLink.Addr()), "--korvet.broker.acl.enabled=true")
+	site.start(append(args, fmt.Sprint("--korvet.redis.child-maxmemory=", maxMemory))...)
+	s.Production = &harness.Production{S3: store, Settings: site.Settings}
+	for id, m := range site.Machines {
 		s.Brokers = append(s.Brokers, m.Broker)
 		s.keepLog(brokerName(id), m.Logs)
-		m.Launch()
 	}
-	s.peers.AwaitHealthy()
+
+	s.grantAccess(args)
 	return s
 }
 
@@ -217,7 +217,7 @@ func (s *peerSoak) requireProgressOrReason(bystander *harness.Machine) {
 	s.logf("the reason of %v not to be ready: %q", bystander, reason)
 }
 
-// refusal returns why a machine is not ready, or "" if it does not say so.
+// refusal returns why a machine is not ready or takes no records, or "" if it does not say so.
 func refusal(m *harness.Machine) string {
 	client := m.HTTPClient()
 	client.Timeout = time.Second
@@ -227,7 +227,8 @@ func refusal(m *harness.Machine) string {
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
-	if err != nil || resp.StatusCode == http.StatusOK {
+	refuses := resp.StatusCode != http.StatusOK || strings.Contains(string(body), "records are refused")
+	if err != nil || !refuses {
 		return ""
 	}
 	return strings.TrimSpace(string(body))

@@ -163,15 +163,24 @@ func callRegistry(ctx context.Context, b *harness.Broker, method, path string, r
 	return json.Unmarshal(content, response)
 }
 
+// eachBroker returns a connection to each broker, by id.
+func (s *soak) eachBroker() (brokers []*kgo.Broker) {
+	for _, seed := range s.Seeds() {
+		brokers = append(brokers, s.connectTo(seed))
+	}
+	return brokers
+}
+
+func (s *soak) connectTo(address string) *kgo.Broker {
+	client, err := kgo.NewClient(kgo.SeedBrokers(address))
+	s.must(err)
+	s.t.Cleanup(client.Close)
+	return client.SeedBrokers()[0]
+}
+
 // startUsers creates a user for each entry. Its value is the number of iterations of the password's hash.
 func (s *soak) startUsers() *register {
-	var brokers []*kgo.Broker
-	for _, seed := range s.Seeds() {
-		client, err := kgo.NewClient(kgo.SeedBrokers(seed))
-		s.must(err)
-		s.t.Cleanup(client.Close)
-		brokers = append(brokers, client.SeedBrokers()[0])
-	}
+	brokers := s.eachBroker()
 	current := 0
 	write := func(ctx context.Context, n int) (int, error) {
 		user := kmsg.AlterUserSCRAMCredentialsRequestUpsertion{

@@ -53,7 +53,7 @@ var advice = map[string]string{
 		"clients retry until memory is freed. If this lasts, run korvet doctor",
 	"not_saved": "Redis cannot save its data to disk (MISCONF) and refuses writes, which clients retry: " +
 		"check its log and its free disk space",
-	"disk_full": "the disk of a data directory is almost full, so records are refused, which clients retry: " +
+	"disk_full": "the disk of the data directory is almost full, so records are refused, which clients retry: " +
 		pressure.DiskFix,
 }
 

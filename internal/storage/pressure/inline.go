@@ -79,7 +79,7 @@ func (s *inlineShare) reserve(cost int64, brokers int) bool {
 // called when the write has ended.
 func (s *Shards) AdmitInline(w Write) (t Ticket, admitted bool) {
 	sh := s.holding(w.Topic, w.Partition)
-	if sh == nil || s.limiter.active() || sh.monitor.estimate().Throttled() {
+	if sh == nil || s.outOfSpace() || s.limiter.active() || sh.monitor.estimate().Throttled() {
 		return Ticket{}, false
 	}
 	brokers := sh.Brokers()

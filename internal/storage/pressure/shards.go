@@ -153,11 +153,13 @@ func (s *Shards) fullest() (fullest Usage) {
 	return fullest
 }
 
+func (s *Shards) outOfSpace() bool { return s.admission.OutOfSpace != nil && s.admission.OutOfSpace() }
+
 // Admit delays a write while its primary is short of memory, and returns ErrHeldBack if its topic has no room in time.
 // Likewise for the disk, with ErrDiskFull, and for LimitRate, with ErrRateLimited. ErrTransactionTooLarge means that
 // waiting is in vain. Otherwise Done of the ticket must be called when the write has ended.
 func (s *Shards) Admit(ctx context.Context, w Write) (Ticket, error) {
-	if s.admission.OutOfSpace != nil && s.admission.OutOfSpace() {
+	if s.outOfSpace() {
 		return Ticket{}, ErrDiskFull
 	}
 	if err := s.limiter.admit(ctx, w); err != nil {

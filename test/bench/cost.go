@@ -17,7 +17,7 @@ type cost struct {
 func watch(processes map[string]int) (*cost, error) {
 	c := &cost{processes: processes, before: map[string]float64{}, peaks: map[string]func() int64{}}
 	for part, pid := range processes {
-		cpu, err := proc.CPU(pid)
+		cpu, err := cpuOf(part, pid)
 		if err != nil {
 			c.abandon()
 			return nil, err
@@ -26,6 +26,15 @@ func watch(processes map[string]int) (*cost, error) {
 		c.peaks[part] = proc.Peak(pid, 50*time.Millisecond)
 	}
 	return c, nil
+}
+
+// cpuOf includes the children that Redis forks for snapshots and rewrites. A broker's child is Redis, which has its own
+// role.
+func cpuOf(role string, pid int) (float64, error) {
+	if program, _ := system.SplitRole(role); program == "redis" {
+		return proc.CPUWithChildren(pid)
+	}
+	return proc.CPU(pid)
 }
 
 func (c *cost) abandon() {
@@ -40,7 +49,7 @@ func (c *cost) stop(each func(program string, cpu float64, peak int64)) error {
 	var failed error
 	cpu, peaks := map[string]float64{}, map[string]int64{}
 	for role, pid := range c.processes {
-		after, err := proc.CPU(pid)
+		after, err := cpuOf(role, pid)
 		peak := c.peaks[role]()
 		if err != nil {
 			failed = err

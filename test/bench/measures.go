@@ -219,8 +219,15 @@ func (m *measurement) observe(ctx context.Context, measure string, j job) (load.
 	}
 	million := float64(result.Records) / 1e6
 	m.add(measure+".cpu.client", result.ClientCPU/million)
-	return result, cost.stop(func(part string, cpu float64, peak int64) {
+
+	total := 0.0
+	err = cost.stop(func(part string, cpu float64, peak int64) {
+		total += cpu
 		m.add(measure+".cpu."+part, cpu/million)
 		m.add(measure+".resident."+part, float64(peak))
 	})
+	if gigabytes := float64(result.Records) * float64(m.shape.Size) / 1e9; gigabytes > 0 {
+		m.add(measure+".cpu.gb", total/gigabytes)
+	}
+	return result, err
 }

@@ -90,7 +90,7 @@ func (r *runner) printFigures(out io.Writer) {
 		for _, shape := range shapes {
 			if row := r.row(metric, shape); row != "" {
 				if !printed {
-					fmt.Fprintf(table, "\n%s\t%s\tkorvet/raw\tkorvet/kafka\tbatch/kafka\t\n",
+					fmt.Fprintf(table, "\n%s\t%s\tkorvet/raw\tkorvet/kafka\tbatch/kafka\tdefault/kafka\t\n",
 						metric.label, strings.Join(shownSystems, "\t"))
 					printed = true
 				}
@@ -116,7 +116,7 @@ func (r *runner) row(metric metric, shape scenario) string {
 	if len(medians) == 0 {
 		return ""
 	}
-	for _, pair := range [][2]string{{"korvet", "raw"}, {"korvet", "kafka"}, {"batch", "kafka"}} {
+	for _, pair := range [][2]string{{"korvet", "raw"}, {"korvet", "kafka"}, {"batch", "kafka"}, {"default", "kafka"}} {
 		if ours, ok := medians[pair[0]]; ok && medians[pair[1]] > 0 {
 			cells = append(cells, fmt.Sprintf("%.2f", ours/medians[pair[1]]))
 		} else {

@@ -43,7 +43,7 @@ func newRunner(o *options) (*runner, error) {
 	if o.Replicated {
 		return r, r.addClusters(ports)
 	}
-	first, err := ports.Take(8)
+	first, err := ports.Take(8 + system.DefaultPorts)
 	if err != nil {
 		return nil, err
 	}
@@ -64,6 +64,8 @@ func newRunner(o *options) (*runner, error) {
 				k.Layout = name
 			}
 			r.systems = append(r.systems, k)
+		case "default":
+			r.addDefault(first + 8)
 		case "kafka":
 			r.addKafka(&system.Kafka{Port: first + 4, TLS: system.TLS{Certificate: r.certificate, Port: first + 7}})
 		}
@@ -72,6 +74,16 @@ func newRunner(o *options) (*runner, error) {
 		return r, r.addPrevious()
 	}
 	return r, nil
+}
+
+func (r *runner) addDefault(port int) {
+	if r.TLS {
+		r.note("the default set-up is left out: it has no TLS")
+		return
+	}
+
+	dir := filepath.Join(r.dir, "default")
+	r.systems = append(r.systems, &system.Default{Program: r.korvet, Dir: dir, Port: port, Settings: r.KorvetSettings})
 }
 
 func (r *runner) addKafka(k *system.Kafka) {

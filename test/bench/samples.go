@@ -121,7 +121,7 @@ func (u unit) format(value float64) string {
 	}
 }
 
-// metrics lists every metric, in report order. CPU is in seconds per million records.
+// metrics lists every metric, in report order.
 var metrics = slices.Concat(
 	[]metric{
 		{"start.first", "process start to first accepted produce", seconds, false},
@@ -158,6 +158,7 @@ func rateMetrics(name, label string) []metric {
 
 func costMetrics(name, label string, detail bool) []metric {
 	return []metric{
+		{name + ".cpu.gb", label + ": CPU per GB of values, all processes", seconds, detail},
 		{name + ".cpu.broker", label + ": CPU per million records, broker", seconds, detail},
 		{name + ".cpu.redis", label + ": CPU per million records, redis", seconds, detail},
 		{name + ".cpu.client", label + ": CPU per million records, client", seconds, true},

@@ -15,29 +15,80 @@ const ticksPerSecond = 100
 
 // CPU returns the seconds that a process has spent in user and kernel mode, in steps of 10 ms.
 func CPU(pid int) (float64, error) {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return 0, fmt.Errorf("read CPU time: %w", err)
-	}
-	return parseCPU(stat)
+	s, err := readStat(pid)
+	return s.own, err
 }
 
-func parseCPU(stat []byte) (float64, error) {
-	// The second field is the program's name in parentheses, which may hold anything.
-	end := bytes.LastIndexByte(stat, ')')
-	fields := bytes.Fields(stat[end+1:])
-	if end < 0 || len(fields) < 13 {
-		return 0, fmt.Errorf("read CPU time: unexpected %.80q", stat)
-	}
-	ticks := 0.0
-	for _, field := range fields[11:13] { // utime and stime
-		n, err := strconv.ParseFloat(string(field), 64)
+// CPUWithChildren is CPU for a process and its children, both those that run and those that have ended.
+func CPUWithChildren(pid int) (float64, error) {
+	for {
+		before, err := readStat(pid)
 		if err != nil {
-			return 0, fmt.Errorf("read CPU time: %w", err)
+			return 0, err
 		}
-		ticks += n
+		running, err := runningChildrenCPU(pid)
+		if err != nil {
+			return 0, err
+		}
+
+		// A child that has ended meanwhile could be counted twice.
+		after, err := readStat(pid)
+		if err != nil || after.endedChildren == before.endedChildren {
+			return after.own + after.endedChildren + running, err
+		}
 	}
-	return ticks / ticksPerSecond, nil
+}
+
+// runningChildrenCPU visits all processes, because not every kernel lists a process's children.
+func runningChildrenCPU(parent int) (seconds float64, err error) {
+	entries, err := os.ReadDir("/proc")
+	if err != nil {
+		return 0, fmt.Errorf("list processes: %w", err)
+	}
+
+	for _, entry := range entries {
+		pid, err := strconv.Atoi(entry.Name())
+		if err != nil {
+			continue
+		}
+		if s, err := readStat(pid); err == nil && s.parent == parent {
+			seconds += s.own
+		}
+	}
+	return seconds, nil
+}
+
+// stat is a process's parent, and CPU times in seconds.
+type stat struct {
+	parent             int
+	own, endedChildren float64
+}
+
+func readStat(pid int) (stat, error) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	if err != nil {
+		return stat{}, fmt.Errorf("read CPU time: %w", err)
+	}
+	return parseStat(text)
+}
+
+func parseStat(text []byte) (stat, error) {
+	// The second field is the program's name in parentheses, which may hold anything.
+	end := bytes.LastIndexByte(text, ')')
+	fields := bytes.Fields(text[end+1:])
+	if end < 0 || len(fields) < 15 {
+		return stat{}, fmt.Errorf("read CPU time: unexpected %.80q", text)
+	}
+
+	var parent int
+	var user, kernel, childrenUser, childrenKernel float64
+	wanted := fmt.Sprintf("%s %s", fields[1], bytes.Join(fields[11:15], []byte(" ")))
+	if _, err := fmt.Sscan(wanted, &parent, &user, &kernel, &childrenUser, &childrenKernel); err != nil {
+		return stat{}, fmt.Errorf("read CPU time: %w", err)
+	}
+	return stat{
+		parent: parent, own: (user + kernel) / ticksPerSecond, endedChildren: (childrenUser + childrenKernel) / ticksPerSecond,
+	}, nil
 }
 
 // Resident returns a process's resident memory in bytes.

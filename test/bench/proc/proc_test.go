@@ -3,12 +3,13 @@ package proc
 import "testing"
 
 func TestCPUTimeIsParsedAfterAnyProgramName(t *testing.T) {
-	stat := []byte("42 (a) b (c)) S 1 2 3 4 5 6 7 8 9 10 150 50 0 0 20 0 1 0 5 6 7")
-	if got, err := parseCPU(stat); err != nil || got != 2 {
-		t.Fatalf("got %v, error %v, want 2 seconds", got, err)
+	text := []byte("42 (a) b (c)) S 1 2 3 4 5 6 7 8 9 10 150 50 200 100 20 0 1 0 5 6 7")
+	want := stat{parent: 1, own: 2, endedChildren: 3}
+	if got, err := parseStat(text); err != nil || got != want {
+		t.Fatalf("got %v, error %v, want %v", got, err, want)
 	}
-	for _, broken := range []string{"", "42 (a)", "42 (a) S 1 2 3 4 5 6 7 8 9 10 x y"} {
-		if _, err := parseCPU([]byte(broken)); err == nil {
+	for _, broken := range []string{"", "42 (a)", "42 (a) S 1 2 3 4 5 6 7 8 9 10 x y 0 0"} {
+		if _, err := parseStat([]byte(broken)); err == nil {
 			t.Errorf("%q was accepted", broken)
 		}
 	}

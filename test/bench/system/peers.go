@@ -81,18 +81,25 @@ func (p *Peers) arguments(id int) []string {
 	for peer := range Machines {
 		addresses = append(addresses, local(p.port(peer, peerPort)))
 	}
-	return append([]string{
-		"server",
+	arguments := append(machineArguments(p.port(id, kafkaPort), p.dataDir(id)),
 		fmt.Sprint("--korvet.broker.id=", id),
-		"--korvet.peers=" + strings.Join(addresses, ","),
-		"--korvet.peer-secret-file=" + p.secretFile(),
+		"--korvet.peers="+strings.Join(addresses, ","),
+		"--korvet.peer-secret-file="+p.secretFile(),
+	)
+	return append(arguments, p.Settings...)
+}
+
+// machineArguments start a broker with a child Redis on loopback.
+func machineArguments(firstPort int, dataDir string) []string {
+	return []string{
+		"server",
 		"--korvet.broker.host=127.0.0.1",
-		fmt.Sprint("--korvet.broker.port=", p.port(id, kafkaPort)),
+		fmt.Sprint("--korvet.broker.port=", firstPort+kafkaPort),
 		"--korvet.http.host=127.0.0.1",
-		fmt.Sprint("--korvet.http.port=", p.port(id, httpPort)),
-		fmt.Sprint("--korvet.redis.port=", p.port(id, redisPort)),
-		"--korvet.redis.data-dir=" + p.dataDir(id),
-	}, p.Settings...)
+		fmt.Sprint("--korvet.http.port=", firstPort+httpPort),
+		fmt.Sprint("--korvet.redis.port=", firstPort+redisPort),
+		"--korvet.redis.data-dir=" + dataDir,
+	}
 }
 
 func (p *Peers) port(id, kind int) int { return p.Port + id*portsPerMachine + kind }

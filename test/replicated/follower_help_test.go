@@ -65,8 +65,4 @@ func TestAFurtherBrokerSlowsDownForACopyUntilItIsStuck(t *testing.T) {
 			return nil
 		})
 	}
-
-	askPrimaryRedis(t, p, "CONFIG", "SET", "rdb-key-save-delay", "0")
-	askPrimaryRedis(t, p, "CLIENT", "KILL", "TYPE", "replica")
-	p.AwaitHealthy()
 }

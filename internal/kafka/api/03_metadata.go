@@ -176,7 +176,9 @@ func (a *API) describeTopic(t *metadata.Topic, placed placement) kmsg.MetadataRe
 
 		set := placed.of(t.ID, p.Partition)
 		p.Leader, p.ErrorCode = set.leader, set.errorCode
-		p.Replicas, p.ISR, p.OfflineReplicas = set.replicas, set.inSync, set.offline
+		p.Replicas = set.replicas
+		p.ISR = set.inSync
+		p.OfflineReplicas = set.offline
 	}
 	return r
 }

@@ -97,7 +97,9 @@ func (a *API) describePartitions(
 
 		set := placed.of(t.ID, p.Partition)
 		p.LeaderID, p.ErrorCode = set.leader, set.errorCode
-		p.Replicas, p.ISR, p.OfflineReplicas = set.replicas, set.inSync, set.offline
+		p.Replicas = set.replicas
+		p.ISR = set.inSync
+		p.OfflineReplicas = set.offline
 		p.EligibleLeaderReplicas, p.LastKnownELR = []int32{}, []int32{}
 		r.Partitions = append(r.Partitions, p)
 	}

@@ -139,7 +139,8 @@ func (a *attempt) measureFrom(r *reading) {
 // loop, so a busy primary makes a healthy follower slow. The next window therefore has next to no writes.
 func (a *attempt) measureSpeed(r *reading) {
 	elapsed := r.now.Sub(a.window.now)
-	measurable := a.stage == draining || a.stage == receiving && r.Sent > 0
+	countsSnapshot := a.stage == receiving && r.Sent > 0
+	measurable := a.stage == draining || countsSnapshot
 	if elapsed < speedWindow || !measurable {
 		return
 	}

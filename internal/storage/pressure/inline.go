@@ -79,7 +79,8 @@ func (s *inlineShare) reserve(cost int64, brokers int) bool {
 // called when the write has ended.
 func (s *Shards) AdmitInline(w Write) (t Ticket, admitted bool) {
 	sh := s.holding(w.Topic, w.Partition)
-	if sh == nil || s.outOfSpace() || s.limiter.active() || sh.monitor.estimate().Throttled() {
+	lacksDisk := s.outOfSpace() || s.admission.Disk.Space().Low()
+	if sh == nil || lacksDisk || s.limiter.active() || sh.monitor.estimate().Throttled() {
 		return Ticket{}, false
 	}
 	brokers := sh.Brokers()

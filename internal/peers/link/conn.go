@@ -20,15 +20,14 @@ const (
 	// maxMessageBytes bounds one message.
 	maxMessageBytes = 256 << 10
 	keepAlive       = 5 * time.Second
+	// spliceBytes is the size of each of the two buffers of Splice.
+	spliceBytes = 64 << 10
 )
 
 // Conn is an encrypted connection to a process that knows the secret.
 type Conn struct {
 	*tls.Conn
 	secret *Secret
-	socket *batchedSocket
-
-	reading, writing sync.Mutex
 }
 
 // Dial connects to a peer at whichever of its addresses answers first.
@@ -37,7 +36,7 @@ func Dial(ctx context.Context, addresses []string, secret *Secret) (*Conn, error
 	if err != nil {
 		return nil, err
 	}
-	return handshake(ctx, tls.Client, socket, secret)
+	return handshake(ctx, tls.Client(socket, secret.tlsConfig()), secret)
 }
 
 func dialAny(ctx context.Context, addresses []string) (net.Conn, error) {
@@ -73,14 +72,11 @@ func dialAny(ctx context.Context, addresses []string) (net.Conn, error) {
 
 // Accept authenticates an incoming connection. It closes the socket if that fails.
 func Accept(ctx context.Context, socket net.Conn, secret *Secret) (*Conn, error) {
-	return handshake(ctx, tls.Server, socket, secret)
+	return handshake(ctx, tls.Server(socket, secret.tlsConfig()), secret)
 }
 
-func handshake(
-	ctx context.Context, side func(net.Conn, *tls.Config) *tls.Conn, socket net.Conn, secret *Secret,
-) (*Conn, error) {
-	c := &Conn{secret: secret, socket: &batchedSocket{Conn: socket}}
-	c.Conn = side(c.socket, secret.tlsConfig())
+func handshake(ctx context.Context, secured *tls.Conn, secret *Secret) (*Conn, error) {
+	c := &Conn{Conn: secured, secret: secret}
 	if err := c.HandshakeContext(ctx); err != nil {
 		_ = c.Close()
 		return nil, explain(err)
@@ -148,7 +144,7 @@ func Splice(ctx context.Context, a, b net.Conn) {
 	defer context.AfterFunc(ctx, closeBoth)()
 	forward := func(to io.Writer, from io.Reader) {
 		// The wrappers hide ReadFrom and WriteTo, which would use a smaller buffer.
-		_, _ = io.CopyBuffer(struct{ io.Writer }{to}, struct{ io.Reader }{from}, make([]byte, batchBytes))
+		_, _ = io.CopyBuffer(struct{ io.Writer }{to}, struct{ io.Reader }{from}, make([]byte, spliceBytes))
 		closeBoth()
 	}
 	done := make(chan struct{})

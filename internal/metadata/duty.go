@@ -40,8 +40,11 @@ func (c *Cluster) setOffDuty(off bool) {
 		return
 	}
 
+	// Before its first heartbeat is confirmed, the broker would be published as cut off.
 	c.mu.Lock()
-	c.publishNodes()
+	if c.hasStanding() {
+		c.publishNodes()
+	}
 	c.mu.Unlock()
 	c.notify()
 

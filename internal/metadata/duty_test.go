@@ -2,6 +2,8 @@ package metadata
 
 import (
 	"errors"
+	"log/slog"
+	"strings"
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/redis/redistest"
@@ -29,5 +31,20 @@ func TestNoBrokerPlacesPartitionsOnOneThatIsOffDuty(t *testing.T) {
 		if sick.Cluster.OffDuty() != off {
 			t.Errorf("OffDuty is not %t", off)
 		}
+	}
+}
+
+func TestABrokerThatStartsOffDutyIsNotCutOff(t *testing.T) {
+	redis := redistest.Start(t)
+	open(t, redis, options(t, 1))
+
+	var log strings.Builder
+	opt := options(t, 2)
+	opt.OffDuty = func() bool { return true }
+	opt.Log = slog.New(slog.NewTextHandler(&log, nil))
+	nodes := open(t, redis, opt).Cluster.Nodes()
+
+	if len(nodes) != 1 || strings.Contains(log.String(), "cut off") {
+		t.Errorf("it lists %+v, want only the other broker, and has logged:\n%s", nodes, &log)
 	}
 }

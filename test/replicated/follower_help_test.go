@@ -40,6 +40,7 @@ func TestAFurtherBrokerSlowsDownForACopyUntilItIsStuck(t *testing.T) {
 	askPrimaryRedis(t, p, "CONFIG", "SET", "client-output-buffer-limit", "replica 16mb 0 0")
 	askPrimaryRedis(t, p, "CONFIG", "SET", "rdb-key-save-delay", "60000000") // in microseconds
 	follower.Launch()
+	defer follower.Stop() // The other members would put off their stops for its copy.
 	eventually(t, func() error {
 		if !strings.Contains(askPrimaryRedis(t, p, "INFO"), "rdb_bgsave_in_progress:1") {
 			return errors.New("the copy has not begun")

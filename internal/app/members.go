@@ -24,7 +24,9 @@ type memberWatch struct {
 	interval time.Duration
 	latest   atomic.Pointer[[]bool]
 
-	outOfSpace atomic.Bool // see peers.Status
+	// These are from peers.Status.
+	outOfSpace atomic.Bool
+	shortage   atomic.Pointer[string]
 }
 
 // newMemberWatch assumes that all members are in sync until the first answer, so that a start raises no false alarm.
@@ -63,4 +65,16 @@ func (w *memberWatch) refresh(ctx context.Context) {
 	}
 	w.latest.Store(&inSync)
 	w.outOfSpace.Store(status.OutOfSpace)
+	w.shortage.Store(new(status.Shortage()))
+}
+
+// notes says how the other members hold up this broker's writes.
+func (w *memberWatch) notes() []string {
+	if w.outOfSpace.Load() {
+		return []string{"too few members have room on their disks, so records are refused"}
+	}
+	if causes := w.shortage.Load(); causes != nil && *causes != "" {
+		return []string{"too few members are healthy, so writes are slow or refused: " + *causes}
+	}
+	return nil
 }

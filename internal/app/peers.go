@@ -2,7 +2,6 @@ package app
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"strconv"
 
@@ -77,10 +76,8 @@ func (p *process) memberProblems() []string {
 		return []string{"the cluster has no usable primary: " + status.Problem}
 	case status.OutOfSpace && own.Health == election.DiskFull: // Clients must reach a broker to delete records.
 		return nil
-	case own.Problem != "":
-		return []string{"this member is not in sync: " + own.Problem}
 	case !own.InSync():
-		return []string{fmt.Sprintf("this member is not in sync: it is %s", own.Role)}
+		return []string{"this member is not in sync: " + own.Cause()}
 	}
 	return nil
 }

@@ -67,10 +67,7 @@ func (h health) notes() []string {
 	if down := p.localStore.Unavailable(); len(down) > 0 && h.cfg.Messages.Cluster {
 		list = append(list, "Redis shards are unavailable, and so are their partitions: "+strings.Join(down, ", "))
 	}
-	if p.members.outOfSpace.Load() {
-		list = append(list, "too few members have room on their disks, so records are refused")
-	}
-	list = append(list, p.memoryNotes()...)
+	list = slices.Concat(list, p.members.notes(), p.memoryNotes())
 	return slices.Concat(list, p.replicaNotes(), p.rewindNotes(), p.aclFailure(), p.workerFailure())
 }
 

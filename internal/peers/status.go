@@ -64,6 +64,24 @@ func (m *MemberStatus) InSync() bool {
 	return (m.Role == RolePrimary || m.Role == RoleFollower) && m.Problem == ""
 }
 
+// Cause says why a member is not in sync.
+func (m *MemberStatus) Cause() string { return cmp.Or(m.Problem, "it is "+string(m.Role)) }
+
+// Shortage lists the unhealthy members with their causes if the healthy ones are no majority, and is empty otherwise.
+func (s *Status) Shortage() string {
+	var causes []string
+	for _, m := range s.Members {
+		if !m.InSync() {
+			causes = append(causes, m.Address+": "+m.Cause())
+		}
+	}
+
+	if 2*len(causes) < len(s.Members) {
+		return ""
+	}
+	return strings.Join(causes, "; ")
+}
+
 func (v *view) status() Status {
 	s := Status{
 		Self: v.self, Primary: v.state.Primary(), Epoch: v.state.Epoch, Reason: v.state.Reason, LossEpoch: v.state.LossEpoch,

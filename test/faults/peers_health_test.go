@@ -161,6 +161,28 @@ func TestAStoppingPrimaryWaitsForALaggingFollower(t *testing.T) {
 	h.finish()
 }
 
+func TestAPrimaryWithoutAHealthyFollowerNamesTheCauses(t *testing.T) {
+	h := startHealthTest(t)
+	primary := h.Primary()
+	stopped, hung := h.follower(1), h.follower(2)
+
+	stopped.Stop()
+	end := h.hangDisk(hung)
+	eventually(t, "the primary to name both followers", func() error {
+		said := refusal(primary)
+		for _, want := range []string{"too few members are healthy", "its disk has not finished a write", "; "} {
+			if !strings.Contains(said, want) {
+				return fmt.Errorf("it says %q", said)
+			}
+		}
+		return nil
+	})
+
+	end()
+	stopped.Launch()
+	h.finish()
+}
+
 func TestTopicsCanBeDeletedWhileMostDisksAreFull(t *testing.T) {
 	h := startHealthTest(t)
 	h.must(probe.Broker(h.Seeds()[0]).CreateTopic("old", 1, nil))

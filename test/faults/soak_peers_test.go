@@ -217,7 +217,7 @@ func (s *peerSoak) requireProgressOrReason(bystander *harness.Machine) {
 	s.logf("the reason of %v not to be ready: %q", bystander, reason)
 }
 
-// refusal returns why a machine is not ready or takes no records, or "" if it does not say so.
+// refusal returns why a machine is not ready or lacks the members for writes, or "" if it does not say so.
 func refusal(m *harness.Machine) string {
 	client := m.HTTPClient()
 	client.Timeout = time.Second
@@ -227,7 +227,7 @@ func refusal(m *harness.Machine) string {
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
-	refuses := resp.StatusCode != http.StatusOK || strings.Contains(string(body), "records are refused")
+	refuses := resp.StatusCode != http.StatusOK || strings.Contains(string(body), "too few members")
 	if err != nil || !refuses {
 		return ""
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/sys/unix"
+	"github.com/korvet-io/korvet/internal/forksafe"
 )
 
 // maxOwners bounds the earlier brokers that a lock file lists. Only recent ones can still hold leases.
@@ -16,7 +16,7 @@ const maxOwners = 32
 // ownerLock proves that earlier brokers on this machine have stopped. Each broker writes its name into the file and
 // holds the file's lock while it runs. The holder of the lock therefore knows that all others in the file have ended.
 type ownerLock struct {
-	file  *os.File
+	file  *forksafe.LockedFile
 	gone  map[string]bool
 	epoch *savedEpoch
 }
@@ -27,13 +27,9 @@ func lockOwner(dir, cluster string, broker int32, owner string) (*ownerLock, err
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create the directory for lock files: %w", err)
 	}
-	f, err := os.OpenFile(filepath.Join(dir, fmt.Sprintf("%s-%d.lock", cluster, broker)), os.O_RDWR|os.O_CREATE, 0o600)
+	f, err := forksafe.TryLock(filepath.Join(dir, fmt.Sprintf("%s-%d.lock", cluster, broker)), os.O_RDWR|os.O_CREATE)
 	if err != nil {
-		return nil, fmt.Errorf("open lock file: %w", err)
-	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		_ = f.Close()
-		return nil, fmt.Errorf("lock %s: %w", f.Name(), err)
+		return nil, err
 	}
 	l := &ownerLock{file: f, gone: map[string]bool{}}
 	data, err := os.ReadFile(f.Name())
@@ -47,7 +43,7 @@ func lockOwner(dir, cluster string, broker int32, owner string) (*ownerLock, err
 		l.gone[name] = true
 	}
 	text := strings.Join(append(slices.Clone(earlier), owner), "\n") + "\n"
-	l.epoch = &savedEpoch{file: f, position: int64(len(text)), inherited: epoch}
+	l.epoch = &savedEpoch{file: f.File, position: int64(len(text)), inherited: epoch}
 	err = f.Truncate(0)
 	if err == nil {
 		_, err = f.WriteAt([]byte(text+epochLine(epoch)), 0)
@@ -64,7 +60,7 @@ func (l *ownerLock) isGone(owner string) bool { return l != nil && l.gone[owner]
 
 func (l *ownerLock) release() {
 	if l != nil {
-		_ = l.file.Close() // closing unlocks
+		_ = l.file.Close()
 	}
 }
 

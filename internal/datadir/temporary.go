@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/forksafe"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 
@@ -27,7 +28,7 @@ const (
 type Temporary struct {
 	Path string
 
-	lock     *os.File
+	lock     *forksafe.LockedFile
 	watchdog *exec.Cmd
 	lifeline io.WriteCloser // the watchdog's input
 }
@@ -39,7 +40,7 @@ func NewTemporary(cleanup []string) (*Temporary, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create a temporary directory: %w", err)
 	}
-	lock, err := lockDirectory(unlocked)
+	lock, err := forksafe.TryLock(unlocked, os.O_RDONLY)
 	if err != nil {
 		return nil, errors.Join(err, os.Remove(unlocked))
 	}
@@ -99,7 +100,7 @@ func RemoveLeftovers() error {
 			continue
 		}
 		path := filepath.Join(os.TempDir(), entry.Name())
-		lock, err := lockDirectory(path)
+		lock, err := forksafe.TryLock(path, os.O_RDONLY)
 		if err != nil {
 			continue // it is in use, or was removed meanwhile
 		}
@@ -116,19 +117,6 @@ func isOwnDirectory(entry os.DirEntry) bool {
 	}
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	return ok && int(stat.Uid) == os.Geteuid()
-}
-
-// lockDirectory takes a lock that lasts until the file is closed. It fails if another process has it.
-func lockDirectory(path string) (*os.File, error) {
-	dir, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	if err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		_ = dir.Close()
-		return nil, fmt.Errorf("lock %s: %w", path, err)
-	}
-	return dir, nil
 }
 
 func removeWithRedis(path string) error {

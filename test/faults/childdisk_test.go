@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -26,7 +27,7 @@ func TestAFullDiskUnderTheChildRedis(t *testing.T) {
 	}
 	ballast, wrapper := filepath.Join(d.dir, "ballast"), filepath.Join(t.TempDir(), "korvet")
 	script := fmt.Sprintf("#!/bin/sh\nexec %s %q \"$@\"\n", d.enter, harness.Binary(t))
-	if err := errors.Join(os.WriteFile(ballast, make([]byte, 48<<20), 0o600), os.WriteFile(wrapper, []byte(script), 0o700)); err != nil {
+	if err := errors.Join(os.WriteFile(ballast, make([]byte, 48<<20), 0o600), writeScript(wrapper, script)); err != nil {
 		t.Fatal(err)
 	}
 	b := harness.Start(t, harness.Options{
@@ -81,4 +82,11 @@ func produceUntilRefused(t *testing.T, b *harness.Broker, job *harness.Job) {
 			t.Fatalf("after %d records: %v", job.Records, err)
 		}
 	}
+}
+
+// writeScript holds off forks while it writes, because a script cannot be started while a child has it open for writing.
+func writeScript(path, script string) error {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	return os.WriteFile(path, []byte(script), 0o700)
 }

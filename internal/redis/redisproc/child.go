@@ -34,11 +34,6 @@ type child struct {
 // spawn starts a server on a port and returns once it responds. The caller has checked that no server uses the
 // directory.
 func spawn(ctx context.Context, binary, dir string, port int, resuming bool, more []string) (*child, error) {
-	lock, err := tryLock(filepath.Join(dir, childFile))
-	if err != nil {
-		return nil, err
-	}
-	defer lock.Close() // the server keeps its own copy
 	out, err := openLog(dir)
 	if err != nil {
 		return nil, err
@@ -49,10 +44,9 @@ func spawn(ctx context.Context, binary, dir string, port int, resuming bool, mor
 	}
 	cmd := exec.Command(binary, append(arguments(dir, port), more...)...)
 	cmd.Stdout, cmd.Stderr = out, out
-	cmd.ExtraFiles = []*os.File{lock}
 	// Use a separate process group, so that Ctrl-C reaches only korvet, which stops the server last.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if err := cmd.Start(); err != nil {
+	if err := startLocked(ctx, cmd, dir); err != nil {
 		return nil, fmt.Errorf("start %s: %w", binary, err)
 	}
 	c := &child{pid: cmd.Process.Pid, port: port, resuming: resuming, exited: make(chan struct{})}
@@ -69,6 +63,18 @@ func spawn(ctx context.Context, binary, dir string, port int, resuming bool, mor
 		return nil, err
 	}
 	return c, nil
+}
+
+// startLocked starts a server that holds the directory's child lock for as long as it runs.
+func startLocked(ctx context.Context, cmd *exec.Cmd, dir string) error {
+	lock, err := lockChild(ctx, dir)
+	if err != nil {
+		return err
+	}
+	defer lock.HandOver()
+
+	cmd.ExtraFiles = []*os.File{lock.File}
+	return cmd.Start()
 }
 
 func arguments(dir string, port int) []string {

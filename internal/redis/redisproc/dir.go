@@ -1,6 +1,7 @@
 package redisproc
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,7 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
+	"github.com/korvet-io/korvet/internal/forksafe"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Files that korvet adds to a data directory.
@@ -73,9 +75,9 @@ func prepare(dir string) (string, error) {
 }
 
 // lockOwner makes this process the directory's only user until the file is closed or the process ends.
-func lockOwner(dir string) (*os.File, error) {
-	f, err := tryLock(filepath.Join(dir, ownerFile))
-	if errors.Is(err, unix.EWOULDBLOCK) {
+func lockOwner(dir string) (*forksafe.LockedFile, error) {
+	f, err := forksafe.TryLock(filepath.Join(dir, ownerFile), os.O_RDWR|os.O_CREATE)
+	if errors.Is(err, forksafe.ErrLocked) {
 		pid, _ := os.ReadFile(filepath.Join(dir, ownerFile)) // optional in the message
 		return nil, &InUseError{Dir: dir, PID: strings.TrimSpace(string(pid))}
 	}
@@ -93,33 +95,24 @@ func lockOwner(dir string) (*os.File, error) {
 	return f, nil
 }
 
-// tryLock opens and locks a file. It returns unix.EWOULDBLOCK if the file is already locked.
-func tryLock(path string) (*os.File, error) {
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return nil, fmt.Errorf("open lock file: %w", err)
+// lockChild takes the lock that the next server inherits. No server runs, but the lock may still be held for a moment:
+// by childAlive in another process, or by a fork that has a copy of the last server's descriptor.
+func lockChild(ctx context.Context, dir string) (*forksafe.LockedFile, error) {
+	for {
+		f, err := forksafe.TryLock(filepath.Join(dir, childFile), os.O_RDWR|os.O_CREATE)
+		if !errors.Is(err, forksafe.ErrLocked) {
+			return f, err
+		}
+		if !wait.Sleep(ctx, pollPause) {
+			return nil, fmt.Errorf("%w: %w", err, ctx.Err())
+		}
 	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		_ = f.Close()
-		return nil, fmt.Errorf("lock %s: %w", path, err)
-	}
-	return f, nil
 }
 
 // childAlive reports whether a Redis server, or a process that it forked, uses the directory. It also works on a
 // read-only disk.
 func childAlive(dir string) bool {
-	f, err := os.Open(filepath.Join(dir, childFile))
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-
-	err = unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB)
-	if err == nil { // Closing would not release the lock while a concurrent fork has a copy of the descriptor.
-		_ = unix.Flock(int(f.Fd()), unix.LOCK_UN)
-	}
-	return errors.Is(err, unix.EWOULDBLOCK)
+	return forksafe.IsLocked(filepath.Join(dir, childFile))
 }
 
 func readState(dir string) (state, error) {

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/korvet-io/korvet/internal/forksafe"
 )
 
 // slowStart is how long a start may take before it is logged.
@@ -41,7 +43,7 @@ type Options struct {
 type Process struct {
 	opt   Options
 	dir   string
-	owner *os.File
+	owner *forksafe.LockedFile
 	port  int
 	first *child
 	pid   atomic.Int64
@@ -189,7 +191,7 @@ func (p *Process) spawnOnPort(ctx context.Context, binary string, resuming bool,
 	last, _ := readState(p.dir) // prefer the previous port, so that users' redis-cli commands keep working
 	var problem error
 	for _, want := range []int{last.Port, 0, 0, 0} { // a free port may be taken before the server listens
-		port, err := freePort(want)
+		port, err := forksafe.FreePort(want)
 		if err != nil {
 			problem = errors.Join(problem, err)
 			continue
@@ -203,17 +205,7 @@ func (p *Process) spawnOnPort(ctx context.Context, binary string, resuming bool,
 	return nil, problem
 }
 
-// freePort returns want if it is free. For 0 it returns any port that is currently free.
-func freePort(want int) (int, error) {
-	l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(want)))
-	if err != nil {
-		return 0, fmt.Errorf("find a free port: %w", err)
-	}
-	port := l.Addr().(*net.TCPAddr).Port
-	return port, l.Close()
-}
-
 func portFree(port int) bool {
-	_, err := freePort(port)
+	_, err := forksafe.FreePort(port)
 	return err == nil
 }

@@ -5,6 +5,8 @@ import (
 	"net"
 	"strconv"
 	"testing"
+
+	"github.com/korvet-io/korvet/internal/forksafe"
 )
 
 // FreePort reserves a loopback TCP port until the test ends, so that a server can restart on it while other tests run.
@@ -21,8 +23,7 @@ func FreePort(t testing.TB) int {
 			continue
 		}
 		t.Cleanup(func() { _ = reservation.Close() })
-		if l, err := net.Listen("tcp", address); err == nil {
-			_ = l.Close()
+		if _, err := forksafe.FreePort(port); err == nil {
 			return port
 		}
 	}

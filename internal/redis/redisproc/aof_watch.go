@@ -91,12 +91,13 @@ func (w *fileWatch) check(ctx context.Context, now time.Time) error {
 	}
 	w.checkedAt = now
 
+	dump := statDump(w.dir)
 	info, err := w.send(ctx, "INFO")
 	if err != nil {
 		return err
 	}
 	if w.member {
-		removeReceivedCopy(w.dir, info)
+		removeReceivedCopy(w.dir, dump, info)
 	}
 
 	facts := rewriteFacts{

@@ -27,11 +27,17 @@ func (p *Process) removeLeftovers() {
 	}
 }
 
-// removeReceivedCopy removes a full copy that Redis has loaded, given its current INFO. It keeps the result of a BGSAVE.
-func removeReceivedCopy(dir, info string) {
-	path := filepath.Join(dir, dumpFile)
-	file, err := os.Stat(path)
-	if err != nil {
+// statDump describes the directory's dumpFile, or returns nil if there is none.
+func statDump(dir string) fs.FileInfo {
+	file, _ := os.Stat(filepath.Join(dir, dumpFile))
+	return file
+}
+
+// removeReceivedCopy removes a full copy that Redis has loaded. It keeps the result of a BGSAVE. before is the file as it
+// was before Redis was asked for info, which says nothing about a file that has appeared since.
+func removeReceivedCopy(dir string, before fs.FileInfo, info string) {
+	file := statDump(dir)
+	if !os.SameFile(before, file) { // also if either is nil
 		return
 	}
 
@@ -39,6 +45,6 @@ func removeReceivedCopy(dir, info string) {
 	hasSaved := infoNumber(info, "rdb_last_bgsave_time_sec") >= 0
 	savedHere := hasSaved && file.ModTime().Unix() <= infoNumber(info, "rdb_last_save_time")
 	if !status.receiving && !status.saving && !savedHere {
-		_ = os.Remove(path) // The next check tries again.
+		_ = os.Remove(filepath.Join(dir, dumpFile)) // The next check tries again.
 	}
 }

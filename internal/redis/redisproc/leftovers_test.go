@@ -1,6 +1,7 @@
 package redisproc
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -44,9 +45,34 @@ func TestOnlyALoadedCopyIsRemoved(t *testing.T) {
 		must(t, os.WriteFile(path, nil, 0o600))
 		must(t, os.Chtimes(path, time.Time{}, time.Unix(100, 0)))
 
-		removeReceivedCopy(dir, fmt.Sprintf("\r\n%s\r\n", info))
+		removeReceivedCopy(dir, statDump(dir), fmt.Sprintf("\r\n%s\r\n", info))
 		if exists(dir, dumpFile) != kept {
 			t.Errorf("%q: want kept %v", info, kept)
+		}
+	}
+}
+
+func TestASnapshotThatIsNewerThanTheInfoIsKept(t *testing.T) {
+	for _, replaces := range []bool{false, true} {
+		dir := t.TempDir()
+		save := func() {
+			temporary := filepath.Join(dir, "temp-1.rdb")
+			must(t, os.WriteFile(temporary, nil, 0o600))
+			must(t, os.Rename(temporary, filepath.Join(dir, dumpFile)))
+		}
+		if replaces {
+			save()
+		}
+
+		w := &fileWatch{dir: dir, member: true, room: func() Room { return Room{} }}
+		w.send = func(context.Context, string) (string, error) {
+			save() // while the reply is on its way
+			return "\r\nrdb_last_bgsave_time_sec:-1\r\n", nil
+		}
+		must(t, w.check(t.Context(), time.Now()))
+
+		if !exists(dir, dumpFile) {
+			t.Errorf("the snapshot was removed; it replaced another: %v", replaces)
 		}
 	}
 }

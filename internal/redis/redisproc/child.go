@@ -22,6 +22,9 @@ import (
 // pollPause is the interval for polling a server that is starting or was adopted.
 const pollPause = 10 * time.Millisecond
 
+// errPortTaken marks a start that failed because another process had the port, even if only for a moment.
+var errPortTaken = errors.New("the port is taken")
+
 // child is a running Redis server.
 type child struct {
 	pid      int
@@ -93,16 +96,24 @@ func (c *child) await(ctx context.Context, dir string) error {
 			return nil
 		}
 		if err == nil {
-			return fmt.Errorf("start redis: port %d belongs to process %d", c.port, pid)
+			return fmt.Errorf("start redis on port %d: %w by process %d", c.port, errPortTaken, pid)
 		}
 		select {
 		case <-c.exited:
-			return exitError(logTail(dir), c.resuming)
+			return c.startError(logTail(dir))
 		case <-ctx.Done():
 			return fmt.Errorf("start redis: %w; its log is %s", ctx.Err(), filepath.Join(dir, logFile))
 		case <-time.After(pollPause):
 		}
 	}
+}
+
+// startError explains why the server exited while it started, given the end of its log.
+func (c *child) startError(log string) error {
+	if strings.Contains(log, fmt.Sprintf("listening socket 127.0.0.1:%d:", c.port)) {
+		return fmt.Errorf("start redis on port %d: %w, according to its log:\n%s", c.port, errPortTaken, log)
+	}
+	return exitError(log, c.resuming)
 }
 
 // adopt returns the orphaned server that uses the directory, or nil if there is none or it exits meanwhile.

@@ -197,15 +197,10 @@ func (p *Process) spawnOnPort(ctx context.Context, binary string, resuming bool,
 			continue
 		}
 		c, err := spawn(ctx, binary, p.dir, port, resuming, more)
-		if err == nil || ctx.Err() != nil || portFree(port) {
+		if !errors.Is(err, errPortTaken) || ctx.Err() != nil {
 			return c, err // the port was not the problem, so another one would not help
 		}
 		problem = errors.Join(problem, err)
 	}
 	return nil, problem
-}
-
-func portFree(port int) bool {
-	_, err := forksafe.FreePort(port)
-	return err == nil
 }

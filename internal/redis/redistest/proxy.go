@@ -2,10 +2,11 @@ package redistest
 
 import (
 	"bytes"
-	"io"
 	"net"
 	"sync/atomic"
 	"testing"
+
+	"github.com/korvet-io/korvet/internal/redis/resp"
 )
 
 // Proxy is one address in front of servers that fail over, like a DNS name: new connections go to the current target,
@@ -14,6 +15,7 @@ type Proxy struct {
 	listener net.Listener
 	target   atomic.Pointer[Server]
 	hidden   []string
+	before   atomic.Pointer[func()]
 }
 
 // StartProxy starts a proxy that ends with the test. It hides the named fields of INFO, as hosted services do.
@@ -40,16 +42,17 @@ func (p *Proxy) URI() string { return "redis://" + p.listener.Addr().String() }
 // Point sends new connections to another server.
 func (p *Proxy) Point(target *Server) { p.target.Store(target) }
 
+// BeforeCommand makes the proxy call f before it forwards each command, even within a pipeline.
+func (p *Proxy) BeforeCommand(f func()) { p.before.Store(&f) }
+
 func (p *Proxy) serve(client net.Conn) {
 	defer client.Close()
 	server, err := net.Dial("tcp", p.target.Load().Addr())
 	if err != nil {
 		return
 	}
-	go func() {
-		_, _ = io.Copy(server, client)
-		_ = server.Close()
-	}()
+	go p.forwardCommands(client, server)
+
 	buf := make([]byte, 64<<10) // holds an INFO reply whole
 	for {
 		n, err := server.Read(buf)
@@ -58,6 +61,28 @@ func (p *Proxy) serve(client net.Conn) {
 			reply = bytes.ReplaceAll(reply, []byte("\n"+field+":"), []byte("\n_"+field[1:]+":"))
 		}
 		if _, failed := client.Write(reply); err != nil || failed != nil {
+			return
+		}
+	}
+}
+
+func (p *Proxy) forwardCommands(client, server net.Conn) {
+	defer server.Close()
+	commands := resp.NewReader(client)
+	for {
+		command, err := commands.Value()
+		if err != nil {
+			return
+		}
+		if before := p.before.Load(); before != nil {
+			(*before)()
+		}
+
+		request := resp.AppendArray(nil, len(command.Elems))
+		for _, arg := range command.Elems {
+			request = resp.AppendBulk(request, arg.Str)
+		}
+		if _, err := server.Write(request); err != nil {
 			return
 		}
 	}

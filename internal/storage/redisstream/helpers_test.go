@@ -20,7 +20,10 @@ const (
 	incarnationTwo = "0198c0de000070008000000000000002"
 )
 
-func testOptions(t testing.TB, s *redistest.Server) redisio.Options {
+// endpoint is a server or a proxy.
+type endpoint interface{ URI() string }
+
+func testOptions(t testing.TB, s endpoint) redisio.Options {
 	t.Helper()
 	o, err := redisio.ParseURI(s.URI())
 	if err != nil {
@@ -31,7 +34,7 @@ func testOptions(t testing.TB, s *redistest.Server) redisio.Options {
 	return o
 }
 
-func openStore(t testing.TB, s *redistest.Server) *Store {
+func openStore(t testing.TB, s endpoint) *Store {
 	t.Helper()
 	o := testOptions(t, s)
 	o.Durability = oneReplica

@@ -25,6 +25,8 @@ const (
 	// profileTTL is how long a reader caches a size profile. The profile stays valid, but compaction may begin at any
 	// time.
 	profileTTL = time.Second
+	// profileAttempts bounds the round trips for a size profile: one learns the token, one reads, and fences may spoil two.
+	profileAttempts = 4
 	// scriptGain is how many plain replies one reply of the script must replace to be worth its cost in Redis. Plain
 	// replies of plainEntries entries are always preferred.
 	scriptGain   = 8
@@ -157,11 +159,15 @@ func (s *Store) readByScript(
 	return page, err
 }
 
-// loadSizes reads the size profile and whether compaction has removed entries: one round trip, or two after a fence.
+// loadSizes reads the size profile and whether compaction has removed entries. It takes one round trip if k has the
+// current token.
+//
+// A fence renames the state hash, and a broker's first read of a partition often runs beside its own fence. The token is
+// therefore read after the profile: if it is still the same, the profile came from the current hash.
 func (s *Store) loadSizes(ctx context.Context, keys Keys, k *knownSizes) error {
-	for range 2 {
-		request := resp.AppendCommand(nil, "HGET", keys.Leader, "token")
-		request = resp.AppendCommand(request, "HGET", keys.State(k.token), SizesField)
+	for range profileAttempts {
+		request := resp.AppendCommand(nil, "HGET", keys.State(k.token), SizesField)
+		request = resp.AppendCommand(request, "HGET", keys.Leader, "token")
 		// The clean field is written when a pass ends. During the first pass only the dense fields exist.
 		request = resp.AppendCommand(request, "HSCAN", keys.Segments, "0", "MATCH", "dense:*", "COUNT", "1000")
 		request = resp.AppendCommand(request, "HEXISTS", keys.Segments, cleanField)
@@ -169,17 +175,22 @@ func (s *Store) loadSizes(ctx context.Context, keys Keys, k *knownSizes) error {
 		if err := s.ReadAll(ctx, request, v[:]); err != nil {
 			return err
 		}
-		if err := cmp.Or(v[0].Err(), v[1].Err(), v[2].Err(), v[3].Err()); err != nil || len(v[2].Elems) != 2 {
+		profile, token, dense, clean := v[0], v[1], v[2], v[3]
+		if err := cmp.Or(profile.Err(), token.Err(), dense.Err(), clean.Err()); err != nil || len(dense.Elems) != 2 {
 			return redisio.WrapError("read entry sizes", err)
 		}
-		k.profile = parseSizeProfile(v[1].Str)
-		k.loaded = s.now()
-		k.compacted = len(v[2].Elems[1].Elems) > 0 || v[3].Int == 1
-		if k.token == v[0].Str {
-			break
+
+		if token.Str == k.token {
+			k.profile = parseSizeProfile(profile.Str)
+			k.compacted = len(dense.Elems[1].Elems) > 0 || clean.Int == 1
+			k.loaded = s.now()
+			return nil
 		}
-		k.token = v[0].Str
+		k.token = token.Str
 	}
+
+	// This page is read without a profile, and the next one tries again.
+	*k = knownSizes{token: k.token, mean: k.mean}
 	return nil
 }
 

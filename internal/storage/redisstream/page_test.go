@@ -8,9 +8,12 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/testseed"
 )
 
@@ -114,6 +117,72 @@ func TestEvenEntriesAreReadInFullPagesWithoutScripts(t *testing.T) {
 	}
 	if stats := b.text("INFO", "commandstats"); !strings.Contains(stats, "cmdstat_evalsha:calls=1,") {
 		t.Errorf("want one script call, which finds the end of the stream:\n%s", stats)
+	}
+}
+
+// fencedReader reads a log's first page while fences rename the state hash.
+type fencedReader struct {
+	*fixture
+	proxy *redistest.Proxy
+	store *Store // behind the proxy; its clock stands still
+}
+
+func newFencedReader(t *testing.T) *fencedReader {
+	r := &fencedReader{fixture: newFixture(t)}
+	r.appendSizes(repeat(950, 2000))
+	r.proxy = redistest.StartProxy(t, r.Server)
+	r.store = openStore(t, r.proxy)
+	now := time.Now()
+	r.store.now = func() time.Time { return now }
+	return r
+}
+
+// read returns the entries of the page, and the number of commands sent. fenceBefore selects commands, counting from 1.
+func (r *fencedReader) read(sizes *SizeCache, fenceBefore func(command int64) bool) (entries int, commands int64) {
+	r.Helper()
+	var sent atomic.Int64
+	r.proxy.BeforeCommand(func() {
+		command := sent.Add(1)
+		if !fenceBefore(command) {
+			return
+		}
+		if _, _, err := r.fence(nil); err != nil {
+			r.Errorf("fence: %v", err)
+		}
+	})
+	defer r.proxy.BeforeCommand(func() {})
+
+	q := PageRequest{Stream: r.keys.Stream, Bytes: 1 << 20}
+	page, err := r.store.ReadPage(r.Context(), r.keys, sizes, q, &entryCollector{})
+	if err != nil {
+		r.Fatal(err)
+	}
+	return page.Entries, sent.Load()
+}
+
+func noFence(int64) bool { return false }
+
+func TestAFenceAtAnyPointOfAReadLeavesThePageFull(t *testing.T) {
+	r := newFencedReader(t)
+	full, commands := r.read(new(SizeCache), noFence)
+
+	for at := int64(1); at <= commands; at++ {
+		got, _ := r.read(new(SizeCache), func(command int64) bool { return command == at })
+		if got != full {
+			t.Errorf("with a fence before command %d: %d entries, want %d", at, got, full)
+		}
+	}
+}
+
+func TestConstantFencesNeitherStopAReadNorShortenTheNext(t *testing.T) {
+	r := newFencedReader(t)
+	full, _ := r.read(new(SizeCache), noFence)
+
+	var sizes SizeCache
+	during, _ := r.read(&sizes, func(int64) bool { return true })
+	after, _ := r.read(&sizes, noFence)
+	if during == 0 || after != full {
+		t.Errorf("%d entries during the fences and %d after them; a full page has %d", during, after, full)
 	}
 }
 

@@ -82,6 +82,18 @@ func TestConcurrentReadsShareOneLogStartRefresh(t *testing.T) {
 	}
 }
 
+func TestAReadUsesARefreshThatEndedAfterItsSnapshot(t *testing.T) {
+	f, pass := manualBroker(t, redistest.Start(t))
+	ref := newRef("t")
+	f.mustAppend(ref, numbers(0, 20)...)
+	f.raise(ref, 5)
+	pass(time.Minute)
+
+	readDeleted := func() { f.expectErr(f.readAt(ref, 4), partition.ErrOffsetOutOfRange) }
+	f.expectErr(f.InterruptNextRead(ref, readDeleted), nil)
+	readDeleted()
+}
+
 func TestReadersLearnWithinASecondOfALogStartThatRose(t *testing.T) {
 	f, pass := manualBroker(t, redistest.Start(t))
 	ref := newRef("t")

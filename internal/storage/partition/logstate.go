@@ -47,6 +47,13 @@ type snapshot struct {
 	extraPages int    // that a reply from Redis may hold beyond the usual one
 }
 
+// updateBoundaries copies what a refresh may have changed in the partition's state.
+func (s *snapshot) updateBoundaries(log *logState) {
+	s.logStart = max(s.logStart, log.logStart)
+	s.localStartOffset, s.tieredEnd = log.localStartOffset, log.tieredEnd
+	s.firstDirty, s.maxClean = log.firstDirty, log.maxClean
+}
+
 // restore initializes the state from the registry of a log that ends at end.
 func (s *logState) restore(status *redisstream.PartitionStatus, end int64) {
 	s.epochs = status.Epochs

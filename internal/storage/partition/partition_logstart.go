@@ -84,6 +84,7 @@ func (r *startRefresh) join(now time.Duration, tailing bool) (start bool, done c
 func (p *Partition) refreshForRead(ctx context.Context, offset int64, s *snapshot) {
 	now := p.env.now()
 	p.mu.Lock()
+	s.updateBoundaries(&p.log) // the latest refresh may have ended after the snapshot was taken
 	if offset == s.high {
 		p.refresh.end, p.refresh.endAt = offset, now
 	}
@@ -120,9 +121,9 @@ func (p *Partition) refreshForRead(ctx context.Context, offset int64, s *snapsho
 	case done != nil:
 		select {
 		case <-done:
-			now := p.status()
-			s.logStart = max(s.logStart, now.logStart())
-			s.setTierBounds(now.LocalStart, now.TieredEnd)
+			p.mu.Lock()
+			s.updateBoundaries(&p.log)
+			p.mu.Unlock()
 		case <-ctx.Done():
 		}
 	}
@@ -142,9 +143,8 @@ func (p *Partition) refreshStart(ctx context.Context, s *snapshot) {
 		p.applyBoundaries(stored, token, appendedRange{before, p.cache.appended + p.queue.entriesSent()}, &fx)
 	}
 	// Update the snapshot even if a concurrent refresh has made this broker step down.
-	s.logStart = max(s.logStart, p.log.logStart, stored.LogStart)
-	s.localStartOffset, s.tieredEnd = p.log.localStartOffset, p.log.tieredEnd
-	s.firstDirty, s.maxClean = p.log.firstDirty, p.log.maxClean
+	s.updateBoundaries(&p.log)
+	s.logStart = max(s.logStart, stored.LogStart)
 	p.mu.Unlock()
 	p.run(&fx)
 }

@@ -18,7 +18,8 @@ type Pair struct {
 	Client rueidis.Client
 }
 
-// Start gives a server a replica.
+// Start gives a server a replica. That changes the server's replication id, which looks like a failover to the clients
+// that connected before.
 func Start(t testing.TB, primary *redistest.Server) Pair {
 	t.Helper()
 	replica := primary.Replica()
@@ -41,12 +42,6 @@ func Start(t testing.TB, primary *redistest.Server) Pair {
 
 // Replicas confirms the primary's writes.
 func (p Pair) Replicas() *redisconn.Replicas { return redisconn.ReplicasOf(p.Client) }
-
-// Confirm is that of Replicas for other clients of the primary. One that connected before the replica did knows the
-// primary by an earlier replication id.
-func (p Pair) Confirm(_ redisconn.Identity, minInSync int, done func(error)) {
-	p.Replicas().Confirm(redisconn.IdentityOf(p.Client, ""), minInSync, done)
-}
 
 // Cut promotes the replica, while the primary goes on accepting writes.
 func (p Pair) Cut() { p.Replica.Do("REPLICAOF", "NO", "ONE") }

@@ -23,7 +23,6 @@ import (
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
-	"github.com/korvet-io/korvet/internal/redis/replicatest"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/remote"
@@ -421,18 +420,18 @@ func (w *rewound) rewinds(how string, i, j int) {
 }
 
 func TestAPrimaryThatIsCutOffFromItsReplicasTruncatesNoTable(t *testing.T) {
-	w := &rewound{Rig: tiertest.New(t)}
+	rig, pair := tiertest.WithReplica(t)
+	w := &rewound{Rig: rig}
 	w.open()
 	w.begin("t")
 	for _, step := range w.steps()[:3] {
 		step()
 	}
 
-	pair := replicatest.Start(t, w.Redis)
 	pair.Cut()
 	w.Do("HSET", w.part.Keys.Epochs, fmt.Sprint(w.epoch+1), "4") // a history of its own
 	w.Storage.Copier = w.Copier(w.LocalStore)
-	w.Storage.Copier.Replicas = pair
+	w.Storage.Copier.Replicas = pair.Replicas()
 	w.try()
 	if end := w.tableEnd(); end != 10 || !strings.Contains(w.Logged.String(), "wait for replicas") {
 		t.Errorf("the table ends at %d, want 10 and a warning:\n%s", end, w.Logged)

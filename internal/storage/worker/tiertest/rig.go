@@ -9,6 +9,8 @@ import (
 
 	objectstore "github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/storetest"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/internal/redis/replicatest"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker"
@@ -33,11 +35,24 @@ type Rig struct {
 // New returns a rig with its own Redis, which is started with args.
 func New(t *testing.T, args ...string) *Rig {
 	t.Helper()
-	plain, err := objectstore.Open(t.Context(), "file:///", objectstore.S3{})
+	return inDirectory(workertest.New(t, args...))
+}
+
+// WithReplica is like New for a Redis that has a replica.
+func WithReplica(t *testing.T) (*Rig, replicatest.Pair) {
+	t.Helper()
+	redis := redistest.Start(t)
+	pair := replicatest.Start(t, redis)
+	return inDirectory(workertest.On(t, redis)), pair
+}
+
+func inDirectory(r *workertest.Rig) *Rig {
+	r.Helper()
+	plain, err := objectstore.Open(r.Context(), "file:///", objectstore.S3{})
 	if err != nil {
-		t.Fatal(err)
+		r.Fatal(err)
 	}
-	return On(workertest.New(t, args...), "file://"+t.TempDir(), plain)
+	return On(r, "file://"+r.TempDir(), plain)
 }
 
 // On returns a rig on an existing Redis and object store.

@@ -3,15 +3,15 @@ package upkeep_test
 import (
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/redis/replicatest"
+	"github.com/korvet-io/korvet/internal/storage/worker/tiertest"
 	"github.com/korvet-io/korvet/internal/storage/worker/upkeep"
 )
 
 func TestRowsLeaveTheTableOnlyForATrimThatTheReplicasHave(t *testing.T) {
-	r := newRig(t, nil)
-	pair := replicatest.Start(t, r.Redis)
+	tiers, pair := tiertest.WithReplica(t)
+	r := newRigOn(tiers, nil)
 	r.copySegments(3, 10)
-	r.Storage.Maintainer.(*upkeep.Maintainer).Replicas = pair
+	r.Storage.Maintainer.(*upkeep.Maintainer).Replicas = pair.Replicas()
 
 	r.deleteRecords(r.part, 10)
 	r.ticks(2)

@@ -43,7 +43,11 @@ var fileOptions = datafile.Options{PageBytes: 4000, RowGroupBytes: 100_000}
 
 // newRig has a target file size at which no test file counts as cheap to rewrite.
 func newRig(t *testing.T, configs map[string]string) *rig {
-	r := &rig{Rig: tiertest.New(t), now: time.Now(), done: map[string]int{}}
+	return newRigOn(tiertest.New(t), configs)
+}
+
+func newRigOn(tiers *tiertest.Rig, configs map[string]string) *rig {
+	r := &rig{Rig: tiers, now: time.Now(), done: map[string]int{}}
 	r.part = r.Tiered("t", configs)
 	r.settings = upkeep.Settings{
 		Snapshots: tables.Rules{MaxAge: time.Hour, MinCount: 1, MaxCount: 100}, NoDelete: true,

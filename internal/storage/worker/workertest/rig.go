@@ -51,7 +51,13 @@ func OpenLocalStore(t testing.TB, uri string) *redisstream.Store {
 // New returns a rig with its own Redis, which is started with args.
 func New(t *testing.T, args ...string) *Rig {
 	t.Helper()
-	r := &Rig{T: t, Redis: redistest.Start(t, args...), Seen: &Observer{}, Logged: &strings.Builder{}}
+	return On(t, redistest.Start(t, args...))
+}
+
+// On returns a rig on an existing Redis.
+func On(t *testing.T, redis *redistest.Server) *Rig {
+	t.Helper()
+	r := &Rig{T: t, Redis: redis, Seen: &Observer{}, Logged: &strings.Builder{}}
 	r.Client = r.Redis.Client()
 	schema, problems := topicconfig.New(topicconfig.Options{})
 	if len(problems) > 0 {

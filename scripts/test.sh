@@ -4,7 +4,7 @@
 #   rest         these parts, whose names `list` prints:
 #     skipped    what the last quick run skipped
 #     SUITE      a directory in test/, such as faults
-#   main-job     on real servers: from a producer to a query, a crash of the primary, and the releases' data
+#   main-job     on real servers: from a producer to a query, a small Redis, a crash of the primary, and the releases' data
 #   race         the concurrent packages with the race detector
 #   race-model   test/model with the race detector
 #   newer-redis  what Debian's Redis cannot show
@@ -82,6 +82,7 @@ compile() {
 
 run_main_job() {
   go_test -run '^TestMainJob$' ./test/readers
+  go_test -run '^TestMoreThanRedisHoldsPassesThroughBothTiers$' ./test/production
   go_test -run '^TestWritesGoOnWhenThePrimaryCrashes$' ./test/replicated
   go_test -run '^TestFormat.*OpensWhole$' ./test/upgrade
 }

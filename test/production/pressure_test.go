@@ -40,6 +40,9 @@ func awaitPage(t *testing.T, b *harness.Broker, path, text string, present bool)
 
 // Without idempotence, a refused or timed-out write would show as a reordered or duplicated record.
 func TestMoreThanRedisHoldsPassesThroughBothTiers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs the machine to itself: a Redis that is short of CPU misses the default produce timeout")
+	}
 	p := harness.StartProduction(t, harness.Profile{FileTier: true})
 	job := tieredJob(t, p, 12)
 	job.Options = []kgo.Opt{kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(5)}

@@ -91,7 +91,10 @@ func (e *Endpoint) open(ctx context.Context) (*Conn, error) {
 			_ = c.Close()
 		}
 	}
-	e.failing.Store(err != nil)
+	cancelled := err != nil && errors.Is(ctx.Err(), context.Canceled)
+	if !cancelled {
+		e.failing.Store(err != nil)
+	}
 	return c, err
 }
 

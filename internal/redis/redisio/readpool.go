@@ -135,6 +135,9 @@ func (p *readPool) connect(ctx context.Context, c *readConn) error {
 	}
 	raw, err := n.endpoint.Dial(ctx)
 	if err != nil {
+		if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, errReadTimeout) { // the caller gave up
+			return cause
+		}
 		return errors.Join(ErrUnavailable, err)
 	}
 	n.mu.Lock()

@@ -297,6 +297,7 @@ func TestCommitOfUnknownOutcomeIsDecidedByTheNextClaim(t *testing.T) {
 	s, patient := storeOf(t, redis), storeOf(t, redis)
 	token, _ := claimed(t, s, "g")
 	s.timeout = 50 * time.Millisecond
+	s.client = lostReplies{s.client}
 	redis.Pause()
 	if err := s.Commit(t.Context(), "g", token, []Offset{someOffset(0, 5)}, nil); !errors.Is(err,
 		context.DeadlineExceeded) {
@@ -317,6 +318,15 @@ func TestCommitOfUnknownOutcomeIsDecidedByTheNextClaim(t *testing.T) {
 	if now := storedOf(t, redis); !reflect.DeepEqual(now, then) || (len(l.Offsets) == 1) != stored {
 		t.Errorf("claimed with %d offsets; Redis had %v, then %v", len(l.Offsets), then, now)
 	}
+}
+
+// lostReplies sends each command, even after its caller's deadline, and never returns the reply.
+type lostReplies struct{ rueidis.Client }
+
+func (c lostReplies) Do(ctx context.Context, command rueidis.Completed) rueidis.RedisResult {
+	go c.Client.Do(context.WithoutCancel(ctx), command)
+	<-ctx.Done()
+	return rueidis.NewErrorResult(ctx.Err())
 }
 
 // steps counts a client's calls from 1 and lets a test do something before each, or let it fail unsent.

@@ -175,7 +175,8 @@ func (s *Store) loadSizes(ctx context.Context, keys Keys, k *knownSizes) error {
 		if err := s.ReadAll(ctx, request, v[:]); err != nil {
 			return err
 		}
-		profile, token, dense, clean := v[0], v[1], v[2], v[3]
+		profile, token := v[0], v[1]
+		dense, clean := v[2], v[3]
 		if err := cmp.Or(profile.Err(), token.Err(), dense.Err(), clean.Err()); err != nil || len(dense.Elems) != 2 {
 			return redisio.WrapError("read entry sizes", err)
 		}

@@ -107,7 +107,10 @@ func (f files) withFile(ctx context.Context, location string, do func(*os.File) 
 	}
 	o, err := os.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = cmp.Or(f.checkRoot(), err)
+		if err := f.checkRoot(); err != nil {
+			return wrap("read", location, err)
+		}
+		o, err = os.Open(name) // the root may have returned just before the check
 	}
 	if err != nil {
 		return wrap("read", location, err)
@@ -136,7 +139,7 @@ func (f files) List(ctx context.Context, folder string, each func(Object) error)
 	}
 	err = filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) { // removed concurrently, or never written
-			return nil
+			return f.checkRoot()
 		}
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return err
@@ -146,7 +149,7 @@ func (f files) List(ctx context.Context, folder string, each func(Object) error)
 		}
 		info, err := d.Info()
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil
+			return f.checkRoot()
 		}
 		if err != nil {
 			return err
@@ -170,7 +173,7 @@ func (f files) Folders(ctx context.Context, folder string) (names []string, err 
 	}
 	entries, err := os.ReadDir(root)
 	if errors.Is(err, fs.ErrNotExist) { // never written
-		return nil, nil
+		err = f.checkRoot()
 	}
 	for _, e := range entries {
 		if e.IsDir() {

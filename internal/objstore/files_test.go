@@ -68,6 +68,21 @@ func TestMissingRootIsNotRecreated(t *testing.T) {
 	}
 }
 
+func TestAListingFailsIfItsRootGoesAway(t *testing.T) {
+	for _, next := range []string{"b", "b/c"} {
+		dir := filepath.Join(t.TempDir(), "mount")
+		root := "file://" + dir + "/"
+		s := open(t, root, objstore.S3{})
+		must(t, s.PutIfAbsent(t.Context(), root+"a", nil))
+		must(t, s.PutIfAbsent(t.Context(), root+next, nil))
+
+		err := s.List(t.Context(), root, func(objstore.Object) error { return os.Rename(dir, dir+".away") })
+		if !errors.Is(err, objstore.ErrGone) {
+			t.Errorf("before %s: %v, want ErrGone", next, err)
+		}
+	}
+}
+
 func TestReadOnlyDirectoryIsDenied(t *testing.T) {
 	if os.Getuid() == 0 { // root ignores modes, so use a file in place of a directory
 		dir := t.TempDir()

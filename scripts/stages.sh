@@ -45,8 +45,8 @@ report_times() {
     END { printf "%7d %7d %7d  in all\n", 0, seconds, cpu }'
 }
 
-# report prints the times, the output of each stage that did not pass, and last the names of what failed. It fails if
-# any stage did.
+# report prints the times, the output of each stage that did not pass, and last the messages and names of the tests
+# that failed. It fails if any stage did.
 report() {
   local log name failed=()
   report_times
@@ -65,6 +65,7 @@ report() {
   fi
   for name in "${failed[@]}"; do
     echo "== $name FAILED: $results/$name.log"
+    grep -aE '^ +[[:alnum:]_]+\.go:[0-9]+: ' "$results/$name.log" | head -n 10 | cut -c 1-500 || true
     grep -aE '^( *--- FAIL|FAIL[[:space:]]|panic: )' "$results/$name.log" | head -n 20 || true
   done
   return 1

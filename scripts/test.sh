@@ -37,13 +37,17 @@ go_test() {
   go test -vet=off -timeout 60m -toolexec 'env GOGC=400 nice -n 5' ${timed[@]+"${timed[@]}"} "$@"
 }
 
-# summarize reduces the output of go test -v to one line for each package that passed.
+# summarize reduces the output of go test -v to one line for each package that passed. Of a package that failed, it
+# leaves out what its passing tests logged.
 summarize() {
-  awk '/^(ok|\?) +\t/ { if (/^ok/) print; held = ""; fflush(); next }
-    /^=== |^ *--- (PASS|SKIP)/ { next }
-    { held = held $0 "\n" }
-    /^FAIL\t/ { printf "%s", held; held = "" }
-    END { printf "%s", held }'
+  awk 'function reset() { held = 0; split("", passed); test = ""; fflush() }
+    function show() { for (i = 1; i <= held; i++) if (!(owner[i] in passed)) print line[i] }
+    /^(ok|\?) +\t/ { if (/^ok/) print; reset(); next }
+    /^=== / { test = $3; next }
+    /^ *--- (PASS|SKIP)/ { passed[$3]; test = ""; next }
+    { line[++held] = $0; owner[held] = (/^    / && !/^ *--- /) ? test : "" }
+    /^FAIL\t/ { show(); reset() }
+    END { show() }'
 }
 
 # Most of these tests wait for servers, so more packages run at once than two cores suggest.

@@ -28,8 +28,10 @@ func (r *rewindRig) rewindWithoutStore() (catchUp func()) {
 	return func() {
 		// The broker logs a comparison only after one has failed, and the first may still be retrying its requests.
 		awaitLog("cannot check whether")
-		r.must(os.Remove(hidden))
-		r.must(os.Rename(hidden+".away", hidden))
+
+		// One rename ends the outage. If the loop were removed first, the store would be empty for a moment.
+		r.must(os.Symlink(hidden+".away", hidden+".back"))
+		r.must(os.Rename(hidden+".back", hidden))
 		awaitLog("has been compared")
 	}
 }

@@ -33,7 +33,7 @@ func (w *workerRole) openBackup() {
 		Metadata:  backupMetadata{p.store.Topics, p.store.Configs},
 		Groups:    groupcoord.NewRedisStore(p.redis, p.cfg.Namespace, "", p.cfg.Redis.Timeout),
 		LogRanges: p.localStore.LogRanges, Activity: w.activityFeed().Poll, ArchiveSchemas: p.schemas.ArchiveAll,
-		Shares: p.shareStore.Read, Format: p.store.Format, Rewound: p.rewind.Recheck,
+		Shares: p.shareStore.Read, Format: p.store.Format, Unchecked: p.rewind.Unchecked, Rewound: p.rewind.Recheck,
 	}
 	if p.guards.messages != p.guards.metadata {
 		sources.Messages = p.messages

@@ -62,6 +62,8 @@ type Sources struct {
 	ArchiveSchemas func(ctx context.Context) error
 	// Format returns the installation's storage format.
 	Format func() int
+	// Unchecked is rewind.Watcher.Unchecked. Nothing is read or written while it returns an error.
+	Unchecked func() error
 	// Rewound is called when the archive has a later backup than Redis knows of. No backup is written until
 	// Redis.CaughtUp was called. It must not block.
 	Rewound func()

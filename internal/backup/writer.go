@@ -126,6 +126,13 @@ func (w *Writer) round(ctx context.Context, now time.Time, all bool) error {
 		w.failureNoted = true
 	}
 	servers := w.state.servers() // an earlier primary may have had changes that are now lost
+
+	// The backup's number does not show every rewind: it is on one shard of a Cluster.
+	if err := w.sources.Unchecked(); err != nil {
+		w.state, w.stored = nil, nil // the comparison may change what was read
+		return err
+	}
+
 	all = all || servers != w.state.readFrom
 	offsetsDue := all || now.Sub(w.state.offsetsRead) >= w.Interval
 	changed, err := w.state.readSettings(ctx, now, all)

@@ -35,6 +35,8 @@ type rig struct {
 	ranges  int // partitions read
 	failing bool
 	rewound bool
+
+	unchecked error
 }
 
 func (r *rig) All() []*metadata.Topic              { return r.topics }
@@ -65,8 +67,9 @@ func newRig(t *testing.T, topics int) *rig {
 			active, r.active = r.active, nil
 			return active, true
 		},
-		Format:  func() int { return metadata.NewestFormat },
-		Rewound: func() { r.rewound = true },
+		Format:    func() int { return metadata.NewestFormat },
+		Unchecked: func() error { return r.unchecked },
+		Rewound:   func() { r.rewound = true },
 	}
 	settings := Settings{ClusterID: "c", Generation: "1", Interval: 30 * time.Second}
 	archive := NewArchive(r.store, "file://"+t.TempDir()+"/")
@@ -194,6 +197,29 @@ func TestAGoodBackupOutlivesARewoundOrEmptyRedis(t *testing.T) {
 	}
 	if older := r.newest(); older.Number != good.Number-1 || len(older.Corrupt) != 1 {
 		t.Errorf("fell back from %d to %d, past %v", good.Number, older.Number, older.Corrupt)
+	}
+}
+
+func TestNoBackupIsWrittenBeforeRedisIsComparedWithTheStore(t *testing.T) {
+	r := newRig(t, 1)
+	r.addACL(1)
+	r.expect("the first round", 0, 1)
+
+	r.unchecked = errors.New("not compared")
+	r.redis.Do("DEL", "korvet:acls") // as after a rewind of that shard alone
+	for range 2 {
+		r.expect("before the comparison", hashPoll, 0)
+	}
+	if !r.failing || !strings.Contains(r.log.String(), "not compared") {
+		t.Errorf("the backup counts as failing: %v\n%s", r.failing, &r.log)
+	}
+
+	r.addACL(1)
+	r.addACL(2)
+	r.unchecked = nil
+	r.expect("after the comparison", 0, 1)
+	if acls := r.newest().Hashes[ACLs]; len(acls) != 2 || r.failing {
+		t.Errorf("the backup has %v, and counts as failing: %v", acls, r.failing)
 	}
 }
 

@@ -180,6 +180,22 @@ func (w *Watcher) Compared() bool {
 	return w.currentLocked().compared
 }
 
+// Unchecked returns an error for as long as everything would be held back if Wait had no end.
+func (w *Watcher) Unchecked() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	r := w.currentLocked()
+	switch {
+	case r.released:
+		return nil
+	case r.failure != nil:
+		return fmt.Errorf("%w: %w", errUnchecked, r.failure)
+	}
+	return errUnchecked
+}
+
+var errUnchecked = errors.New("redis has not been compared with the object store yet")
+
 // Failure returns why the last attempt failed, or nil.
 func (w *Watcher) Failure() error {
 	w.mu.Lock()

@@ -17,6 +17,8 @@ import (
 
 const patience = 2 * time.Second
 
+var errStoreDown = errors.New("the store is down")
+
 // rig is a running watcher with a scripted store, in a synctest bubble.
 type rig struct {
 	*testing.T
@@ -64,7 +66,7 @@ func inBubble(t *testing.T, test func(*rig)) {
 func (r *rig) catchUp(ctx context.Context, answered func()) (recovery.Outcome, error) {
 	r.change(func() { r.runs++ })
 	if locked(r, &r.storeDown)() {
-		return recovery.Outcome{}, errors.New("the store is down")
+		return recovery.Outcome{}, errStoreDown
 	}
 	answered()
 	select {
@@ -131,6 +133,24 @@ func TestOnlyTopicsKnownToBeForgottenWaitForAStoreThatIsDown(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRedisStaysUncheckedUntilTheStoreAnswers(t *testing.T) {
+	inBubble(t, func(r *rig) {
+		r.change(func() { r.storeDown = true })
+		r.change(func() { r.servers.Metadata = "b" })
+		time.Sleep(time.Minute)
+		if err := r.Unchecked(); !errors.Is(err, errStoreDown) {
+			r.Errorf("during the outage: %v, want the store's error", err)
+		}
+
+		r.change(func() { r.unsettled = "tiered" })
+		r.change(func() { r.storeDown = false })
+		time.Sleep(3 * retryPause)
+		if err := r.Unchecked(); err != nil {
+			r.Errorf("with one table unreadable: %v", err)
+		}
+	})
 }
 
 func TestATopicThatCannotBeRestoredHoldsUpNoOther(t *testing.T) {

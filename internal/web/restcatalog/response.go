@@ -1,12 +1,13 @@
 package restcatalog
 
 import (
-	"compress/gzip"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/record/compress"
 )
 
 // writeJSON encodes v and sends it as the response.
@@ -23,20 +24,15 @@ func (q *call) write(body []byte) error {
 	h := q.w.Header()
 	h.Set("Content-Type", "application/json")
 	h.Set("Vary", "Accept-Encoding")
-	if !wantsGzip(q.r) {
-		h.Set("Content-Length", strconv.Itoa(len(body)))
-		q.w.WriteHeader(http.StatusOK)
-		_, _ = q.w.Write(body) // the client may be gone
-		return nil
+	if wantsGzip(q.r) {
+		const fastest = 1
+		body = compress.AppendGzip(nil, body, fastest)
+		h.Set("Content-Encoding", "gzip")
 	}
-	h.Set("Content-Encoding", "gzip")
+
+	h.Set("Content-Length", strconv.Itoa(len(body)))
 	q.w.WriteHeader(http.StatusOK)
-	z, err := gzip.NewWriterLevel(q.w, gzip.BestSpeed)
-	if err != nil {
-		panic("catalog: " + err.Error()) // unreachable: the level is valid
-	}
-	_, _ = z.Write(body)
-	_ = z.Close()
+	_, _ = q.w.Write(body) // the client may be gone
 	return nil
 }
 

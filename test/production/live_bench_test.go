@@ -16,6 +16,8 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
+const liveFilesWritten = "korvet_catalog_live_written_files_total"
+
 var dashboardLength = flag.Duration("dashboard", 90*time.Second, "length of the benchmark of a dashboard")
 
 // shop is a broker with its tier in a directory, and a topic of JSON events of about 300 bytes.
@@ -28,10 +30,10 @@ type shop struct {
 	produced int // bytes of keys and values
 }
 
-func startShop(b *testing.B) *shop {
+func startShop(b *testing.B, redisArgs ...string) *shop {
 	s := &shop{B: b, folder: b.TempDir(), random: rand.New(rand.NewPCG(1, 1))}
 	s.broker = harness.Start(b, harness.Options{
-		Own: true, RedisArgs: []string{"--appendfsync", "everysec"},
+		Own: true, RedisArgs: append(redisArgs, "--appendfsync", "everysec"),
 		Args: []string{"--korvet.storage.remote.path=file://" + s.folder},
 	})
 	var err error
@@ -44,18 +46,22 @@ func startShop(b *testing.B) *shop {
 	return s
 }
 
-func (s *shop) produce(n int) {
+func (s *shop) event() *kgo.Record {
 	const event = `{"event_id":"%016x%016x","event_time":"%s","customer_id":"%s","country":"C%d","event_type":"type_%d",` +
 		`"session_id":"%012x","page":"/products/%d","user_agent":"Mozilla/5.0 (X11; Linux) Chrome/%d.0",` +
 		`"quantity":%d,"amount":%d.5}`
 	r := s.random
+	key := fmt.Appendf(nil, "cus_%06d", r.IntN(100_000))
+	value := fmt.Appendf(nil, event, r.Uint64(), r.Uint64(), time.Now().UTC().Format(time.RFC3339), key, r.IntN(20),
+		r.IntN(8), r.Uint64()>>16, r.IntN(2000), 140+r.IntN(6), 1+r.IntN(3), r.IntN(200))
+	s.produced += len(key) + len(value)
+	return &kgo.Record{Key: key, Value: value}
+}
+
+func (s *shop) produce(n int) {
 	records := make([]*kgo.Record, n)
 	for i := range records {
-		key := fmt.Appendf(nil, "cus_%06d", r.IntN(100_000))
-		value := fmt.Appendf(nil, event, r.Uint64(), r.Uint64(), time.Now().UTC().Format(time.RFC3339), key, r.IntN(20),
-			r.IntN(8), r.Uint64()>>16, r.IntN(2000), 140+r.IntN(6), 1+r.IntN(3), r.IntN(200))
-		records[i] = &kgo.Record{Key: key, Value: value}
-		s.produced += len(key) + len(value)
+		records[i] = s.event()
 	}
 	if err := s.client.ProduceSync(s.Context(), records...).FirstErr(); err != nil {
 		s.Fatal(err)
@@ -109,16 +115,15 @@ func BenchmarkLiveLoadOf10000NewRecords(b *testing.B) {
 }
 
 func BenchmarkLiveLoadOfAnUnchangedTable(b *testing.B) {
-	const written = "korvet_catalog_live_written_files_total"
 	s := startShop(b)
 	s.produce(10_000)
 	s.load()
-	files, cpu := s.broker.Metric(written), s.cpuSeconds()
+	files, cpu := s.broker.Metric(liveFilesWritten), s.cpuSeconds()
 	for b.Loop() {
 		s.load()
 	}
 	b.ReportMetric(1000*(s.cpuSeconds()-cpu)/float64(b.N), "broker-cpu-ms/op")
-	b.ReportMetric(s.broker.Metric(written)-files, "files-written")
+	b.ReportMetric(s.broker.Metric(liveFilesWritten)-files, "files-written")
 }
 
 // The topic gets 120 records a second. Run it with -benchtime=1x, and with -dashboard=10m to include copies.

@@ -46,7 +46,7 @@ func (o *Overlay) View(
 	if err := o.writeMasks(ctx, options); err != nil {
 		return nil, err
 	}
-	w := &viewWriter{overlay: o, schema: schema}
+	w := &viewWriter{overlay: o, schema: schema, turns: options.Turns}
 	view, err := w.write(ctx, o.change(added))
 	if err != nil {
 		return nil, fmt.Errorf("write snapshot: %w", err)
@@ -93,6 +93,7 @@ type viewWriter struct {
 	snapshotWriter
 	overlay *Overlay
 	schema  *iceberg.Schema
+	turns   datafile.Turns
 }
 
 func (w *viewWriter) write(ctx context.Context, change *fileChange) (*View, error) {
@@ -173,13 +174,15 @@ func (w *viewWriter) keptManifests(ctx context.Context, removed []iceberg.DataFi
 	return kept, nil
 }
 
-// encodeAdded encodes a group's added entries with the view's schema.
-func (w *viewWriter) encodeAdded(g *manifestGroup) (iceberg.ManifestFile, error) {
+// encodeAdded encodes a group's added entries with the view's schema. That is most of the work for a small tail.
+func (w *viewWriter) encodeAdded(g *manifestGroup) (manifest iceberg.ManifestFile, err error) {
 	spec, err := w.overlay.spec(g.kind.spec)
 	if err != nil {
 		return nil, err
 	}
-	return w.encodeManifestOf(spec, w.schema, g.kind.content, g.added, nil)
+
+	w.turns.Do(func() { manifest, err = w.encodeManifestOf(spec, w.schema, g.kind.content, g.added, nil) })
+	return manifest, err
 }
 
 // encodeMetadata encodes a view (Iceberg spec, "Table Metadata Fields"). current is nil for an empty table.

@@ -79,7 +79,7 @@ func TestLoadsThatWaitForTheirTurnShareOneWrite(t *testing.T) {
 	var waiting []*refresh
 	for range 20 {
 		send(p, "=v")
-		waiting = append(waiting, r.live.nextRefresh(entry))
+		waiting = append(waiting, r.live.nextRefresh(entry, nil))
 	}
 	var running sync.WaitGroup
 	running.Go(func() { r.live.runRefreshes(g, entry) })
@@ -193,18 +193,5 @@ func TestSyncReservesNoTableForACallerThatMayNotReadIt(t *testing.T) {
 	}
 	if got := r.entry(); got.Topic != "events" {
 		t.Errorf("a reader got %+v", got)
-	}
-}
-
-func TestPollingRestsOnlyAfterABurst(t *testing.T) {
-	g := newGate()
-	if rest := g.restAfter(false, time.Minute); rest != 0 {
-		t.Errorf("the first refresh is followed by a rest of %v", rest)
-	}
-	for range 10_000 {
-		g.restAfter(false, longestPoll)
-	}
-	if g.restAfter(false, time.Millisecond) == 0 {
-		t.Error("constant polling gets no rest")
 	}
 }

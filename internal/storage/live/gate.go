@@ -8,7 +8,6 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/wait"
 )
 
 const (
@@ -17,11 +16,6 @@ const (
 	// After a burst, a table's files are written at most writesPerSecond times a second. Loads wait for their turn.
 	writesPerSecond = 2
 	writeBurst      = 30
-	// After a burst, the refreshes that write nothing take at most half of the time. None counts as longer than
-	// longestPoll.
-	pollTimePerSecond = 500 * time.Millisecond
-	pollBurst         = 500 * time.Millisecond
-	longestPoll       = 100 * time.Millisecond
 	// requestEvery is the least time between two requests for a copy of a table.
 	requestEvery = 5 * time.Second
 )
@@ -35,27 +29,29 @@ type gate struct {
 
 	// These belong to the goroutine that runs the refreshes.
 	writes      *rate.Limiter
-	polls       *rate.Limiter // in nanoseconds
-	restsUntil  time.Time
 	requestedAt time.Time
+	overtakenAt time.Time // when records last left Redis while a refresh read them
 }
 
 func newGate() *gate {
-	return &gate{
-		writes: rate.NewLimiter(writesPerSecond, writeBurst),
-		polls:  rate.NewLimiter(rate.Limit(pollTimePerSecond), int(pollBurst)),
-	}
+	return &gate{writes: rate.NewLimiter(writesPerSecond, writeBurst)}
 }
 
 // refresh is one comparison of a table with its logs. The loads that arrive before it begins share it.
 type refresh struct {
-	done chan struct{}
-	view *tables.View
-	err  error
+	oldest *due // of the loads that share it; nil if it is the first attempt of all
+	done   chan struct{}
+
+	// These may be read once it is done.
+	view    *tables.View
+	err     error
+	found   *due          // nil if it failed before it could trust the logs
+	skipped map[int]int64 // by partition, where the view ends although the log goes on
 }
 
-// nextRefresh returns a refresh that begins after the call.
-func (l *Tables) nextRefresh(entry metadata.Table) *refresh {
+// nextRefresh returns a refresh that begins after the call. owed is nil until a refresh has found what is due to the
+// load.
+func (l *Tables) nextRefresh(entry metadata.Table, owed *due) *refresh {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.ctx.Err(); err != nil {
@@ -70,8 +66,9 @@ func (l *Tables) nextRefresh(entry metadata.Table) *refresh {
 	}
 	g.used = l.now()
 	if g.next == nil {
-		g.next = &refresh{done: make(chan struct{})}
+		g.next = &refresh{done: make(chan struct{}), skipped: map[int]int64{}}
 	}
+	g.next.oldest = older(g.next.oldest, owed)
 	if !g.running {
 		g.running = true
 		l.running.Go(func() { l.runRefreshes(g, entry) })
@@ -82,29 +79,24 @@ func (l *Tables) nextRefresh(entry metadata.Table) *refresh {
 // runRefreshes runs a table's refreshes until no load is waiting.
 func (l *Tables) runRefreshes(g *gate, entry metadata.Table) {
 	for {
-		if rest := time.Until(g.restsUntil); rest > 0 {
-			wait.Sleep(l.ctx, rest)
-		}
 		r := l.takeRefresh(g)
 		if r == nil {
 			return
 		}
-		began := time.Now()
+
 		ctx, cancel := context.WithTimeout(l.ctx, refreshTimeout)
-		job := &job{Tables: l, gate: g, entry: entry}
+		job := &job{Tables: l, refresh: r, gate: g, entry: entry}
 		r.view, r.err = job.run(ctx)
 		cancel()
 		close(r.done)
-		g.restsUntil = time.Now().Add(g.restAfter(job.writes, time.Since(began)))
-	}
-}
 
-// restAfter counts a refresh, and returns how long the next one has to wait.
-func (g *gate) restAfter(wrote bool, took time.Duration) time.Duration {
-	if wrote {
-		return g.writes.Reserve().Delay()
+		// A refresh is paid for afterwards, so that it delays only later ones. These waits fail only once the process
+		// stops, and the next refresh then does too.
+		_ = l.budget.spend(l.ctx, job.work())
+		if job.writes {
+			_ = g.writes.Wait(l.ctx)
+		}
 	}
-	return g.polls.ReserveN(time.Now(), int(min(took, longestPoll))).Delay()
 }
 
 func (l *Tables) takeRefresh(g *gate) *refresh {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
@@ -12,12 +13,19 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
 
-// earlyShare divides a tail's limit to give the size at which a copy is requested, so that loads rarely have to wait.
-const earlyShare = 4
+const (
+	// earlyShare divides a tail's limit to give the size at which a copy is requested, so that loads rarely have to wait.
+	earlyShare = 4
+	// For overtakenFor after a copy has overtaken a refresh, overtakenShare divides the limit. The worker is then copying
+	// all the time, so a larger tail would be outdated before it is written, and would only slow the copies down.
+	overtakenShare = 32
+	overtakenFor   = 30 * time.Second
+)
 
 // job is the work of one refresh.
 type job struct {
 	*Tables
+	*refresh
 	gate  *gate
 	entry metadata.Table
 
@@ -41,17 +49,26 @@ func (j *job) run(ctx context.Context) (*tables.View, error) {
 		return nil, err
 	}
 	defer j.closeTail()
+
+	j.skipCopiedLogs()
 	if err := j.confirm(ctx); err != nil {
 		return nil, err
 	}
+	j.found = j.dueNow()
 	if j.tail.view != nil && !j.behind() {
 		return j.tail.view, nil
 	}
+
 	if err := j.becomeBuilder(ctx); err != nil {
 		return nil, err
 	}
 	defer j.builders.Release(1)
-	if err := j.extend(ctx); err != nil {
+
+	err := j.extend(ctx)
+	if leftRedis(err) {
+		j.gate.overtakenAt = j.now()
+	}
+	if err != nil {
 		return nil, err
 	}
 	return j.publish(ctx)
@@ -137,11 +154,17 @@ func (j *job) checkSize(ctx context.Context) error {
 	exceeds := func(share int64) bool {
 		return bytes > j.settings.MaxTailBytes/share || keys > j.settings.keyBytes()/share
 	}
+
 	copies := !j.topic.Config.RemoteCopyDisable
-	if exceeds(earlyShare) && copies {
+	overtaken := j.now().Sub(j.gate.overtakenAt) < overtakenFor
+	leavesToCopy := copies && overtaken && exceeds(overtakenShare)
+	if leavesToCopy || (copies && exceeds(earlyShare)) {
 		j.requestCopy(ctx, "its tail is large")
 	}
+
 	switch {
+	case leavesToCopy:
+		return errCopying
 	case !exceeds(1):
 		return nil
 	case copies:

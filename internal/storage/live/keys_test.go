@@ -17,6 +17,7 @@ func (r *rig) unpaced() {
 	unlimited.writes.SetLimit(rate.Inf)
 	r.live.gates[r.entry().Location] = unlimited
 	r.live.uploads.SetLimit(rate.Inf)
+	r.live.budget.work.SetLimit(rate.Inf)
 }
 
 func TestACompactedTopicHasTheNewestRowOfEachKey(t *testing.T) {

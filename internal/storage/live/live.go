@@ -4,10 +4,12 @@
 package live
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -126,6 +128,7 @@ type Tables struct {
 	builders *semaphore.Weighted
 	writers  *semaphore.Weighted
 	uploads  *rate.Limiter
+	budget   *budget
 	index    *keyindex.Index
 	marked   atomic.Bool // some table is known to have files
 
@@ -144,7 +147,7 @@ func New(s Settings, d Dependencies) *Tables {
 		Dependencies: d, settings: s, now: time.Now,
 		builders: semaphore.NewWeighted(builders), writers: semaphore.NewWeighted(writers),
 		uploads: rate.NewLimiter(uploadsPerSecond, uploadBurst), index: keyindex.New(s.MemoryBytes / 4),
-		gates: map[string]*gate{},
+		budget: newBudget(runtime.GOMAXPROCS(0)), gates: map[string]*gate{},
 		tails: lru.New[string](lru.Options[*tail]{
 			MaxBytes: s.MemoryBytes / 4, Size: func(t *tail) int64 { return t.weight }, KeepNewest: true,
 		}),
@@ -154,11 +157,21 @@ func New(s Settings, d Dependencies) *Tables {
 }
 
 // Sync makes this process know the current topics, and the tables of those that a name may stand for. An empty name
-// stands for all. It reserves missing tables, but only of the topics that the caller may read.
+// stands for all. It reserves missing tables, but only of the topics that the caller may read. Every request begins
+// with it, so this is where greedy clients wait for their turn.
 func (l *Tables) Sync(ctx context.Context, name string, mayRead func(topic string) bool) error {
+	work := requestWork
+	if name == "" {
+		work += time.Duration(len(l.Topics.All())) * listedWork
+	}
+	if err := l.budget.spend(ctx, work); err != nil {
+		return err
+	}
+
 	if err := l.Topics.RefreshTopics(ctx); err != nil {
 		return err
 	}
+
 	wanted := metadata.TableName(name)
 	for _, topic := range l.Topics.All() {
 		if _, known := l.Registry.TableOf(topic.ID); known || !topic.Config.RemoteStorage {
@@ -190,20 +203,29 @@ func (l *Tables) Load(ctx context.Context, entry metadata.Table) (*tables.View, 
 }
 
 func (l *Tables) load(ctx context.Context, entry metadata.Table) (*tables.View, error) {
+	var owed *due
 	var cause error
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
-		r := l.nextRefresh(entry)
+		r := l.nextRefresh(entry, owed)
 		select {
 		case <-r.done:
 		case <-ctx.Done():
-			if cause != nil {
-				return nil, cause
-			}
-			return nil, errors.Join(errStillReading, ctx.Err())
+			return nil, cmp.Or(cause, errors.Join(errStillReading, ctx.Err()))
 		}
-		if !mayPass(r.err) || !wait.Sleep(ctx, pause) {
-			return r.view, r.err
+
+		owed = cmp.Or(owed, r.found)
+		switch {
+		case r.err == nil && r.shows(owed):
+			return r.view, nil
+		case r.err == nil:
+			continue // the view was for an older load
+		case !mayPass(r.err):
+			return nil, r.err
 		}
+
 		cause = r.err
+		if !wait.Sleep(ctx, pause) {
+			return nil, cause
+		}
 	}
 }

@@ -19,8 +19,9 @@ type partitionLog struct {
 	identity redisio.Identity // of its Redis, before the status was read
 	status   redisstream.PartitionStatus
 
-	// Queries see the table's rows from tableStart on, and the log's records in [from, end).
-	tableStart, from, end int64
+	// Queries see the table's rows from tableStart on, and the log's records in [from, end). Those below stable are
+	// readable, and end is lower only if the refresh skips the log.
+	tableStart, from, end, stable int64
 }
 
 // sealedBytesFrom estimates the size of the sealed segments that begin at or after an offset and may be shown.
@@ -76,6 +77,7 @@ func (j *job) readLogs(ctx context.Context) error {
 		if err := j.fitToTable(ctx, log); err != nil {
 			return fmt.Errorf("partition %d: %w", i, err)
 		}
+		log.stable = log.end
 	}
 	return j.checkHistory(ctx)
 }
@@ -137,8 +139,7 @@ func (j *job) fitToTable(ctx context.Context, log *partitionLog) error {
 // checkLocal fails unless Redis has every record from an offset on.
 func checkLocal(status *redisstream.PartitionStatus, from int64) error {
 	if status.LocalStart > from {
-		return fmt.Errorf("%w: offsets %d to %d are neither in the table nor in Redis",
-			errUnsettled, from, status.LocalStart-1)
+		return fmt.Errorf("%w: offsets %d to %d %w", errUnsettled, from, status.LocalStart-1, errNotLocal)
 	}
 	if status.Compaction.Moving {
 		return fmt.Errorf("%w: compaction is moving its records", errUnsettled)

@@ -93,6 +93,10 @@ func (j *job) appendPiece(ctx context.Context, p piece, c *chunk, deleted [][][]
 	t := j.tail
 	t.lastPiece++
 	p.id = t.lastPiece
+	for _, r := range c.runs {
+		t.parts[r.partition].begun = true
+	}
+
 	if j.topic.Config.Compact {
 		t.view = nil
 		if err := j.supersede(ctx, &p, c, deleted); err != nil {

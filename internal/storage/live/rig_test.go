@@ -184,7 +184,7 @@ func (r *rig) load() *tables.View {
 
 // refresh makes one attempt of a load.
 func (r *rig) refresh() error {
-	attempt := r.live.nextRefresh(r.entry())
+	attempt := r.live.nextRefresh(r.entry(), nil)
 	<-attempt.done
 	return attempt.err
 }

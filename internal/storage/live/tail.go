@@ -62,6 +62,7 @@ type part struct {
 	tableStart int64
 	from       int64        // the first offset that the pieces have from the log
 	next       int64        // the offset after the last one that they cover
+	begun      bool         // some piece has had its records, even if that has been dropped
 	keys       keyindex.Set // of a compacted topic: the newest row of each key in the pieces
 }
 

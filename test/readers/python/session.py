@@ -10,6 +10,7 @@ For each ENGINE there is a module use_ENGINE beside this file with a class Engin
   find(table, time)              -> (partition, offset) of the rows with that timestamp, a text in UTC with milliseconds
   where(table, condition)        -> the same of the rows that a filters.Filter selects
   select(table, columns)         -> those columns of all rows, as dictionaries
+  offsets(table)                 -> the result of ORDER BY offset
   delete(table, partition, low, high), insert(table), update(table), overwrite(table, changed), maintain(table), run(statement)
 """
 
@@ -36,7 +37,7 @@ def run(engine, command):
             return rows.summary(answer, dump and lines)
     if do in ("find", "where"):
         return {"found": sorted([int(p), int(o)] for p, o in answer)}
-    if do == "select":
+    if do in ("select", "offsets"):
         return {"selected": nested.plain(answer)}
     return {}
 

@@ -50,6 +50,11 @@ class Engine:
         names = ", ".join(f"`{c}`" for c in columns)
         return self.query(f"SELECT {names} FROM korvet.`{rows.qualified(table)}`").to_pylist(maps_as_pydicts="strict")
 
+    def offsets(self, table: str) -> list[int]:
+        """With one thread, a stream reads several files."""
+        sql = f"SELECT `offset` FROM korvet.`{rows.qualified(table)}` ORDER BY `offset` SETTINGS max_threads = 1"
+        return self.query(sql).column("offset").to_pylist()
+
     def where(self, table: str, condition: filters.Filter) -> list[tuple[int, int]]:
         sql = condition.sql(f"korvet.`korvet.{table}`", timestamptz="toDateTime64('{}', 6, 'UTC')", date="toDate32('{}')")
         if "." in condition.column:  # it cannot read a subcolumn from the files of an earlier schema

@@ -100,14 +100,31 @@ func (o *Overlay) Small() bool {
 }
 
 // LacksValues reports whether rows of the base have values that belong in some typed columns, and are not in them.
-func (o *Overlay) LacksValues(ctx context.Context, columns []jsoncolumns.Column) (bool, error) {
+// absent has the ids of the columns that a file with such rows does not have at all.
+func (o *Overlay) LacksValues(
+	ctx context.Context, columns []jsoncolumns.Column,
+) (lacks bool, absent map[int]bool, _ error) {
 	files, err := o.Files(ctx)
 	if err != nil {
-		return false, err
+		return false, nil, err
 	}
+
 	newInput := jsoncolumns.HasNewInput(typedColumns(o.base.version.Metadata), columns)
-	lacking := func(f *File) bool { return newInput || f.NeedsBackfill(columns, o.base.UntypedUntil()) }
-	return anyFile(files.Data, lacking), nil
+	untyped := o.base.UntypedUntil()
+	absent = map[int]bool{}
+	for _, partition := range files.Data {
+		for i := range partition {
+			f := &partition[i]
+			if !newInput && !f.NeedsBackfill(columns, untyped) {
+				continue
+			}
+			lacks = true
+			for _, c := range columns {
+				absent[c.ID] = absent[c.ID] || !f.counts(c.ID)
+			}
+		}
+	}
+	return lacks, absent, nil
 }
 
 // HideBefore hides the base's rows of a partition below an offset.

@@ -24,7 +24,7 @@ func (j *job) newColumns() *jsoncolumns.Set {
 }
 
 // prepare decides whether the tail replaces the table's rows, and lets wider columns take over if it can. It runs for a
-// new tail, and whenever the columns have changed.
+// new tail, and whenever the columns or the table's files have changed.
 func (j *job) prepare(ctx context.Context) error {
 	t := j.tail
 	if t.prepared {
@@ -34,8 +34,9 @@ func (j *job) prepare(ctx context.Context) error {
 	if dirty && !t.overlay.Small() {
 		return errCompacting
 	}
+
 	if !t.replacesBase && t.overlay.Small() {
-		lacking, err := j.lacksValues(ctx)
+		lacking, _, err := j.lacksValues(ctx)
 		if err != nil {
 			return err
 		}
@@ -43,6 +44,7 @@ func (j *job) prepare(ctx context.Context) error {
 			j.replaceBase()
 		}
 	}
+
 	widens := slices.ContainsFunc(t.columns.Columns(), isPending)
 	if widens && (t.replacesBase || !j.widensTable()) {
 		inTable := map[int]bool{}
@@ -51,6 +53,15 @@ func (j *job) prepare(ctx context.Context) error {
 		}
 		t.columns = t.columns.Promoted().Pruned(func(id int) bool { return inTable[id] })
 		t.dropPieces(0)
+	}
+
+	t.unfilled = nil
+	if !t.overlay.Small() {
+		_, absent, err := j.lacksValues(ctx)
+		if err != nil {
+			return err
+		}
+		t.unfilled = absent
 	}
 	t.prepared = true
 	return nil
@@ -64,10 +75,10 @@ func (j *job) dirty() bool {
 	})
 }
 
-func (j *job) lacksValues(ctx context.Context) (bool, error) {
+func (j *job) lacksValues(ctx context.Context) (lacks bool, absent map[int]bool, _ error) {
 	columns := jsoncolumns.Without(jsoncolumns.Retired, j.tail.columns.Columns())
 	if len(columns) == 0 {
-		return false, nil
+		return false, nil, nil
 	}
 	return j.tail.overlay.LacksValues(ctx, jsoncolumns.Without(jsoncolumns.Pending, columns))
 }
@@ -102,25 +113,30 @@ func (j *job) widensTable() bool {
 	})
 }
 
-// shownColumns returns the typed columns of a view. A column that is being widened lacks values, so it gives up its
-// name. Queries that use it then fail instead of giving wrong results.
-func (j *job) shownColumns() []jsoncolumns.Column {
+// shownColumns returns the typed columns of a view. A column that is being widened or filled lacks values, so it gives
+// up its name. Queries that use it then fail instead of giving wrong results. awaitsCopy means that this work cannot
+// begin before the tail's records are copied.
+func (j *job) shownColumns() (columns []jsoncolumns.Column, awaitsCopy bool) {
 	set := j.tail.columns
 	if set == nil {
 		set = j.base.Columns(j.settings.Columns)
 	}
-	columns := set.Columns()
+
+	columns = set.Columns()
 	for i, c := range columns {
-		if !slices.ContainsFunc(columns, func(pending jsoncolumns.Column) bool { return replaces(pending, c) }) {
+		wider := slices.IndexFunc(columns, func(pending jsoncolumns.Column) bool { return replaces(pending, c) })
+		if wider < 0 && !j.tail.unfilled[c.ID] {
 			continue
 		}
+		awaitsCopy = awaitsCopy || c.New || (wider >= 0 && columns[wider].New)
+
 		name := c.Name + "_incomplete"
 		for slices.ContainsFunc(columns, func(o jsoncolumns.Column) bool { return strings.EqualFold(o.Name, name) }) {
 			name += "_"
 		}
 		columns[i].Name = name
 	}
-	return columns
+	return columns, awaitsCopy
 }
 
 // onlyAdds reports whether files that were written with some columns can be read with later ones as they are.

@@ -3,10 +3,14 @@ package live
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
+	"slices"
 	"testing"
 
 	"github.com/apache/iceberg-go"
 
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/schema"
 	"github.com/korvet-io/korvet/internal/storage/worker/workertest"
 )
@@ -93,6 +97,10 @@ func TestAColumnOfALargeTableLosesItsNameWhileItWidens(t *testing.T) {
 				t.Errorf("copied %t: %s is a %v, want %v", copied, name, got, want)
 			}
 		}
+		if n := r.requests.Load(); n != 1 {
+			t.Errorf("copied %t: %d requests for a copy, want 1", copied, n)
+		}
+		r.ahead.Add(int64(requestEvery))
 	}
 
 	r.alter(p, compacted)
@@ -109,6 +117,44 @@ func TestRawRowsOfASmallTableGetColumns(t *testing.T) {
 	r.alter(p, asJSON)
 	send(p, `={"n":2}`)
 	r.expect("n", "1", "2")
+}
+
+func TestAColumnOfALargeTableLosesItsNameUntilRawRowsHaveIt(t *testing.T) {
+	r := newRig(t)
+	p := r.topic(1)[0]
+	send(p, `={"n":1}`)
+	r.pretendLarge(p)
+	r.alter(p, asJSON)
+	send(p, `={"n":2}`)
+	r.load()
+	send(p, `={"n":0.5}`) // the tail's own column widens
+	for _, copied := range []bool{false, true} {
+		if copied {
+			r.copyAll(p)
+		}
+		if r.columnType("n") != nil || r.columnType("n_incomplete") == nil || r.requests.Load() != 1 {
+			t.Errorf("copied %t: n is a %v, after %d requests for a copy", copied, r.columnType("n"), r.requests.Load())
+		}
+		r.ahead.Add(int64(requestEvery))
+	}
+
+	rules := tables.MergeRules{
+		Typed: true, Format: jsoncolumns.Format(p.Topic.Config.ColumnFormat()), Limits: r.Set.JSON,
+		TargetBytes: 128 << 20, MaxBytes: 1 << 30, MinFiles: 2, Options: r.live.settings.Files,
+	}
+	_, state := r.Files(p)
+	if _, _, err := r.Opened(p).Merge(t.Context(), state, math.MaxInt64, rules); err != nil {
+		t.Fatal(err)
+	}
+	if r.columnType("n") == nil {
+		t.Error("n lacks its name after the backfill")
+	}
+
+	send(p, `={"added":3}`) // no older record has this field
+	values := slices.Compact(r.query(r.load(), "n", "added"))
+	if want := []string{"0.5 <nil>", "1 <nil>", "2 <nil>", "<nil> 3", "<nil> <nil>"}; !slices.Equal(values, want) {
+		t.Errorf("after the backfill: got %q, want %q", values, want)
+	}
 }
 
 func TestRecordsGetColumnsOnceTheirSchemaIsRegistered(t *testing.T) {

@@ -202,8 +202,14 @@ func (j *job) publish(ctx context.Context) (*tables.View, error) {
 	if t.view != nil {
 		return t.view, nil
 	}
+
+	columns, awaitsCopy := j.shownColumns()
+	if awaitsCopy && !j.topic.Config.RemoteCopyDisable {
+		j.requestCopy(ctx, "a column lacks values")
+	}
+
 	before := t.store.written.Load()
-	view, err := t.overlay.View(ctx, t.files(), j.shownColumns(), j.settings.Files)
+	view, err := t.overlay.View(ctx, t.files(), columns, j.settings.Files)
 	j.writes = j.writes || err != nil || t.store.written.Load() > before
 	t.view = view
 	return view, err

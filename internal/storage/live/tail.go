@@ -30,7 +30,8 @@ type tail struct {
 
 	// replacesBase means that the pieces hold the table's rows too, because those need other columns or compaction.
 	replacesBase bool
-	prepared     bool             // replacesBase fits the columns
+	prepared     bool             // replacesBase and unfilled fit the columns and the table
+	unfilled     map[int]bool     // by id, the columns that lack the values of some of the table's files
 	columns      *jsoncolumns.Set // nil if the topic has only raw values
 	missing      []schema.ID      // some of the schemas that records named and the registry did not have
 
@@ -101,6 +102,7 @@ func (j *job) resume(t *tail) {
 	if snapshot := j.base.Snapshot(); t.basis.snapshot != snapshot {
 		t.basis.snapshot = snapshot
 		t.overlay = j.newOverlay(t.store)
+		t.prepared = false
 		t.view = nil
 	}
 	t.overlay.Resume(j.base)

@@ -56,7 +56,7 @@ func oneQuery(_ *cobra.Command, args []string) error {
 }
 
 func (f *sqlFlags) run(ctx context.Context, e *env, args []string) error {
-	session := duckdb.Session{Vars: e.vars, In: e.in, Out: e.rawOut, Err: e.err}
+	session := duckdb.Session{Vars: e.vars, In: e.in, Out: e.rawOut, Err: e.err, Warn: e.warn}
 	switch {
 	case f.csv && f.json:
 		return usageError{errors.New("give --csv or --json, not both")}

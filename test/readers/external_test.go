@@ -165,6 +165,7 @@ func (f *externalCatalog) serves(t *testing.T, engine string, s engineSettings) 
 	if d := e.do(t, "read", map[string]any{"table": table, "snapshot": nil}).differs(w.below(w.ends())); d != "" {
 		t.Errorf("%s: %s", engine, d)
 	}
+	f.lacksLiveTables(t, w, s)
 	w.awaitConsumed(t)
 	f.cleaned(t, w, tb, &skew)
 	f.recovered(t, w)
@@ -182,6 +183,25 @@ func (f *externalCatalog) serves(t *testing.T, engine string, s engineSettings) 
 		}
 		return nil
 	})
+}
+
+// lacksLiveTables checks that the broker's catalog has the live table, and the external one only the ordinary table.
+func (f *externalCatalog) lacksLiveTables(t *testing.T, w *world, external engineSettings) {
+	t.Helper()
+	read := object{"table": "korvet_live." + table, "snapshot": nil}
+	w.produce(w.maker.make(100))
+
+	own := external
+	own.URI = w.uri()
+	if d := newEngine(t, "duckdb", own).do(t, "read", read).differs(summarize(w.produced)); d != "" {
+		t.Errorf("the live table: %s", d)
+	}
+
+	_, err := newEngine(t, "duckdb", external).try("read", read)
+	if err == nil || !strings.Contains(err.Error(), "does not exist") {
+		t.Errorf("reading a live table from the external catalog returned %v", err)
+	}
+	w.awaitCopied()
 }
 
 // withConcurrentWriter makes another writer commit to the table while records are copied.

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -218,4 +219,29 @@ func (w *world) readsLatestRows(t *testing.T, all []*engine) {
 	put(4, nil)
 	put(2, object{"count": 7})
 	compare("after changes of copied rows, and a new field")
+}
+
+// refusesLiveStatements tries to change the table of readsLatestRows, and to read its past. The engines must be able to
+// write to the store, or that refuses first.
+func refusesLiveStatements(t *testing.T, all []*engine) {
+	const live = "korvet.korvet_live.stock"
+	statements := map[string]map[string]string{
+		"duckdb": {"DELETE FROM " + live + " WHERE id = 2": "read-only"},
+		"spark": {
+			"DELETE FROM " + live + " WHERE id = 2":            "read-only",
+			"INSERT INTO " + live + " TABLE " + live:           "read-only",
+			"SELECT * FROM " + live + " TIMESTAMP AS OF now()": "Cannot find a snapshot",
+		},
+		"trino": {
+			"DELETE FROM " + live + " WHERE id = 2":                                        "read-only",
+			"SELECT * FROM " + live + " FOR TIMESTAMP AS OF (now() - INTERVAL '1' SECOND)": "No version history",
+		},
+	}
+	for _, e := range all {
+		for statement, why := range statements[e.name] {
+			if err := e.run(statement); err == nil || !strings.Contains(err.Error(), why) {
+				t.Errorf("%s: %s returned %v, want %q", e.name, statement, err, why)
+			}
+		}
+	}
 }

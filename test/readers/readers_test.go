@@ -8,6 +8,7 @@
 package readers_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"slices"
@@ -68,6 +69,10 @@ func TestEnginesReadWhatWasProduced(t *testing.T) {
 					t.Errorf("an earlier snapshot: %s", d)
 				}
 			}
+			if e.name == "clickhouse" {
+				checkSortsByOffset(t, e, table)
+				checkSortsByOffset(t, e, "korvet_live."+table)
+			}
 			marked := w.maker.next[0] - 2
 			if a = e.do(t, "find", map[string]any{"table": table, "time": wanted}); fmt.Sprint(a.Found) != fmt.Sprintf("[[0 %d]]", marked) {
 				t.Errorf("found %v at %s, want offset %d", a.Found, wanted, marked)
@@ -75,6 +80,7 @@ func TestEnginesReadWhatWasProduced(t *testing.T) {
 		})
 	}
 	t.Run("live tables", func(t *testing.T) { w.readsLiveTables(t, all) })
+	t.Run("what live tables refuse", func(t *testing.T) { refusesLiveStatements(t, all) })
 	t.Run("one partition", func(t *testing.T) { w.readsOnePartition(t, all, last) })
 	t.Run("what engines may not do", func(t *testing.T) { w.refuses(t, all) })
 	t.Run("rows that engines delete", func(t *testing.T) { w.deletes(t, all) })
@@ -82,6 +88,17 @@ func TestEnginesReadWhatWasProduced(t *testing.T) {
 	last = w.awaitCopied()
 	w.broker.Stop()
 	t.Run("without a broker", func(t *testing.T) { w.byPath(t, all, "polars", last) })
+}
+
+// checkSortsByOffset checks ORDER BY offset on files whose offsets overlap.
+func checkSortsByOffset(t *testing.T, e *engine, table string) {
+	var offsets []int64
+	for _, offset := range e.do(t, "offsets", object{"table": table}).Selected {
+		offsets = append(offsets, must(offset.(json.Number).Int64())(t))
+	}
+	if len(offsets) == 0 || !slices.IsSorted(offsets) {
+		t.Errorf("the %d offsets of %s are not in order", len(offsets), table)
+	}
 }
 
 // readWhileCopying produces while engines read. Each must see a complete prefix of each partition.

@@ -89,6 +89,24 @@ func TestSQLQueriesLiveTables(t *testing.T) {
 	s.with("PATH="+t.TempDir()).expectFailure(1, "https://duckdb.org/install", "sql", "SELECT 1")
 }
 
+func TestSQLSaysWhyAStatementFails(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{Own: true, Args: []string{
+		"--korvet.storage.remote.path=file://" + t.TempDir(), "--korvet.storage.remote.catalog.live-max-bytes=1MB",
+	}})
+	s := newShell(t, b)
+	s.fill()
+	s.expectFailure(1, "read-only", "sql", "DELETE FROM trips")
+	s.expectTrips()
+
+	s.run("", "topics", "create", "large", "--table", "raw", "--config", "remote.log.copy.disable=true")
+	s.run(strings.Repeat(strings.Repeat("x", 100_000)+"\n", 200), "produce", "large")
+	_, problems, status := s.try("", "sql", "FROM large")
+	if status != 1 || strings.Count(problems, "remote.log.copy.disable is set") != 1 {
+		t.Errorf("a tail that is too large gave status %d and: %s", status, problems)
+	}
+}
+
 func TestSQLLogsInLikeOtherCommands(t *testing.T) {
 	t.Parallel()
 	const password, shared = `it's "s3cret"; --`, "let-me-in"

@@ -26,6 +26,11 @@ type Catalog struct {
 	Authorize func(*http.Request) error // adds the login
 }
 
+// errorBody is the error format of the Iceberg REST specification.
+type errorBody struct {
+	Error struct{ Message string }
+}
+
 // Refusal is an error response of the catalog.
 type Refusal struct {
 	Status  int
@@ -79,7 +84,7 @@ func (c *Catalog) namespaces(ctx context.Context) (names []string, _ error) {
 	defer func() { _ = response.Body.Close() }()
 	var body struct {
 		Namespaces [][]string
-		Error      struct{ Message string }
+		errorBody
 	}
 	err = json.NewDecoder(io.LimitReader(response.Body, maxResponse)).Decode(&body)
 	if response.StatusCode != http.StatusOK {

@@ -1,6 +1,7 @@
 package duckdb
 
 import (
+	"bytes"
 	"crypto/rand"
 	"crypto/subtle"
 	"encoding/json"
@@ -10,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httputil"
+	"sync"
 	"time"
 )
 
@@ -19,14 +21,19 @@ const loopback = "127.0.0.1"
 type relay struct {
 	url, token string
 	server     *http.Server
+	warn       func(string)
+
+	mu     sync.Mutex // serializes the calls of warn
+	warned string     // the cause in the last response, if it had one
 }
 
-func startRelay(c *Catalog) (*relay, error) {
+// startRelay calls warn with the cause of each response that DuckDB reports only as "HTTP 503".
+func startRelay(c *Catalog, warn func(string)) (*relay, error) {
 	listener, err := net.Listen("tcp", net.JoinHostPort(loopback, "0"))
 	if err != nil {
 		return nil, fmt.Errorf("listen for DuckDB: %w", err)
 	}
-	r := &relay{url: "http://" + listener.Addr().String(), token: rand.Text()}
+	r := &relay{url: "http://" + listener.Addr().String(), token: rand.Text(), warn: warn}
 	quiet := log.New(io.Discard, "", 0) // the terminal belongs to DuckDB, which reports failed requests
 	proxy := &httputil.ReverseProxy{
 		Transport: c,
@@ -35,6 +42,7 @@ func startRelay(c *Catalog) (*relay, error) {
 			p.SetURL(c.URL)
 			p.Out.Header.Del("Authorization")
 		},
+		ModifyResponse: r.reportCause,
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
 			writeError(w, http.StatusBadGateway, "ServiceUnavailableException", "korvet sql: "+err.Error())
 		},
@@ -45,6 +53,31 @@ func startRelay(c *Catalog) (*relay, error) {
 }
 
 func (r *relay) close() { _ = r.server.Close() }
+
+// reportCause shows why the catalog is unavailable. DuckDB repeats such a request, so a cause is shown only once in a row.
+func (r *relay) reportCause(response *http.Response) error {
+	var cause string
+	if response.StatusCode == http.StatusServiceUnavailable {
+		body, err := io.ReadAll(io.LimitReader(response.Body, maxResponse))
+		_ = response.Body.Close()
+		if err != nil {
+			return err
+		}
+		response.Body = io.NopCloser(bytes.NewReader(body))
+
+		var refusal errorBody
+		_ = json.Unmarshal(body, &refusal) // a proxy's response has no cause
+		cause = refusal.Error.Message
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if cause != "" && cause != r.warned {
+		r.warn(cause)
+	}
+	r.warned = cause
+	return nil
+}
 
 func (r *relay) requireToken(next http.Handler) http.Handler {
 	want := []byte("Bearer " + r.token)

@@ -40,11 +40,12 @@ type Session struct {
 	Vars      []string // the environment
 	In        io.Reader
 	Out, Err  io.Writer
+	Warn      func(message string) // is called while DuckDB runs
 }
 
 // Run returns DuckDB's exit status, which is 128 plus the number of a signal that killed it.
 func (s *Session) Run() (status int, _ error) {
-	relay, err := startRelay(s.Catalog)
+	relay, err := startRelay(s.Catalog, s.Warn)
 	if err != nil {
 		return 0, err
 	}

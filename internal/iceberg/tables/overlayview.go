@@ -201,6 +201,7 @@ func (o *Overlay) encodeMetadata(schema *iceberg.Schema, current *table.Snapshot
 		"partition-specs": append(slices.Clone(m.PartitionSpecs()), o.mixed), "default-spec-id": m.DefaultPartitionSpec(),
 		"last-partition-id": m.LastPartitionSpecID(),
 		"sort-orders":       m.SortOrders(), "default-sort-order-id": m.DefaultSortOrder(),
+		// Without a snapshot log, most engines refuse to travel to a time.
 		"snapshots": []any{}, "snapshot-log": []any{}, "metadata-log": []any{},
 	}
 	if current != nil {
@@ -211,7 +212,6 @@ func (o *Overlay) encodeMetadata(schema *iceberg.Schema, current *table.Snapshot
 		maps.Copy(fields, map[string]any{
 			"current-snapshot-id": only.SnapshotID, "snapshots": []*table.Snapshot{&only},
 			"last-sequence-number": max(m.LastSequenceNumber(), only.SequenceNumber),
-			"snapshot-log":         []table.SnapshotLogEntry{{SnapshotID: only.SnapshotID, TimestampMs: atMs}},
 			"refs": map[string]table.SnapshotRef{
 				table.MainBranch: {SnapshotID: only.SnapshotID, SnapshotRefType: table.BranchRef},
 			},
@@ -234,5 +234,9 @@ func viewProperties(m table.Metadata) iceberg.Properties {
 		}
 	}
 	properties["gc.enabled"] = "false"
+
+	// Engines name a mode that they do not know, and stop before they write a file. DuckDB would otherwise fail on the
+	// tail's partition spec, with an error that reads like damage.
+	properties["write.delete.mode"] = "read-only"
 	return properties
 }

@@ -41,7 +41,9 @@ func (h *httpService) catalog() http.Handler {
 			"korvet.storage.remote.catalog.token or korvet.storage.remote.catalog.read-only, "+
 			"or bind korvet.http.host to loopback", "address", addr.String())
 	}
-	return restcatalog.Observe(restcatalog.New(s, h.tier, h.log.With(componentKey, "catalog")), h.metrics)
+
+	log := limitRepeats(h.log.With(componentKey, "catalog")) // a polling client repeats its failure
+	return restcatalog.Observe(restcatalog.New(s, h.tier, log), h.metrics)
 }
 
 // guardCatalog runs the catalog's guard, if there is one, in the background. It returns after the first check, which

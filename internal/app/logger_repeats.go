@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// Within repeatWindow, a failure's message is logged once for each topic and partition, and maxRepeats times in all.
+// Within repeatWindow, a failure's message is logged once for each topic, table or path, and maxRepeats times in
+// all.
 const (
 	repeatWindow = time.Minute
 	maxRepeats   = 20
@@ -42,7 +43,7 @@ func (l repeatLimiter) Handle(ctx context.Context, r slog.Record) error {
 		switch a.Key {
 		case "error":
 			failure = true
-		case "topic", "partition", "operation":
+		case "topic", "partition", "operation", "table", "path":
 			subject += a.Value.String() + " "
 		}
 		return true

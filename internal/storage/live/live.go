@@ -41,6 +41,8 @@ const (
 	// A load that cannot succeed yet is repeated after a pause that doubles from firstPause to longestPause.
 	firstPause   = 20 * time.Millisecond
 	longestPause = 500 * time.Millisecond
+	// syncTimeout bounds Sync's requests to Redis.
+	syncTimeout = 5 * time.Second
 )
 
 // Settings configure Tables.
@@ -168,6 +170,8 @@ func (l *Tables) Sync(ctx context.Context, name string, mayRead func(topic strin
 		return err
 	}
 
+	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
+	defer cancel()
 	if err := l.Topics.RefreshTopics(ctx); err != nil {
 		return err
 	}

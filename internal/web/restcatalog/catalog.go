@@ -25,9 +25,6 @@ import (
 // readTimeout bounds a read from the object store. It is shorter than the HTTP server's write timeout.
 const readTimeout = 20 * time.Second
 
-// syncTimeout bounds the refresh of the topics that precedes a read in the live namespace.
-const syncTimeout = 5 * time.Second
-
 // Settings configures a Catalog.
 type Settings struct {
 	Namespace       string // of the tables

@@ -36,7 +36,7 @@ func (c *Catalog) isLive(namespace string) bool {
 }
 
 // syncLive lets a request in the live namespace find a table that another broker has just created.
-func (c *Catalog) syncLive(q *call, name string) error {
+func (c *Catalog) syncLive(ctx context.Context, q *call, name string) error {
 	if !c.isLive(q.names[0]) {
 		return nil
 	}
@@ -48,14 +48,14 @@ func (c *Catalog) syncLive(q *call, name string) error {
 		return err
 	}
 	mayRead := func(topic string) bool { return access.Allows(acl.Read, acl.Topic, topic) }
-	ctx, cancel := context.WithTimeout(q.r.Context(), syncTimeout)
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	return c.settings.Live().Sync(ctx, name, mayRead)
 }
 
 // findLive returns the table that a request in the live namespace names, if the caller may read it.
-func (c *Catalog) findLive(q *call) (metadata.Table, error) {
-	if err := c.syncLive(q, q.names[1]); err != nil {
+func (c *Catalog) findLive(ctx context.Context, q *call) (metadata.Table, error) {
+	if err := c.syncLive(ctx, q, q.names[1]); err != nil {
 		return metadata.Table{}, err
 	}
 	_, entry, err := c.findAuthorized(q, acl.Read, q.names[0], q.names[1])
@@ -63,12 +63,13 @@ func (c *Catalog) findLive(q *call) (metadata.Table, error) {
 }
 
 func (c *Catalog) loadLive(q *call) error {
-	entry, err := c.findLive(q)
+	ctx, cancel := context.WithTimeout(q.r.Context(), readTimeout)
+	defer cancel()
+
+	entry, err := c.findLive(ctx, q)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(q.r.Context(), readTimeout)
-	defer cancel()
 	view, err := c.settings.Live().Load(ctx, entry)
 	if err != nil {
 		return err

@@ -64,7 +64,7 @@ func (c *Catalog) listTables(q *call) error {
 	if err := c.checkNamespace(q.names[0]); err != nil {
 		return err
 	}
-	if err := c.syncLive(q, ""); err != nil {
+	if err := c.syncLive(q.r.Context(), q, ""); err != nil {
 		return err
 	}
 	list, err := c.readable(q)
@@ -132,7 +132,7 @@ func (c *Catalog) writeTable(q *call, location string, metadata []byte) error {
 func (c *Catalog) headTable(q *call) error {
 	var err error
 	if c.isLive(q.names[0]) {
-		_, err = c.findLive(q)
+		_, err = c.findLive(q.r.Context(), q)
 	} else {
 		_, err = c.state(q)
 	}

@@ -119,7 +119,7 @@ func BenchmarkLiveGreedyClients(b *testing.B) {
 	}
 }
 
-// produceAtFullSpeed returns the MB of keys and values that a topic has taken in a second.
+// produceAtFullSpeed returns the rate at which a topic takes keys and values, in MB/s.
 func (s *shop) produceAtFullSpeed(topic string) float64 {
 	events := make([]*kgo.Record, 20_000)
 	for i := range events {
@@ -131,7 +131,8 @@ func (s *shop) produceAtFullSpeed(topic string) float64 {
 	for time.Since(began) < 2*greedyPhase {
 		for _, e := range events {
 			bytes += len(e.Key) + len(e.Value)
-			s.client.Produce(s.Context(), &kgo.Record{Topic: topic, Key: e.Key, Value: e.Value}, func(_ *kgo.Record, err error) {
+			record := &kgo.Record{Topic: topic, Key: e.Key, Value: e.Value}
+			s.client.Produce(s.Context(), record, func(_ *kgo.Record, err error) {
 				if err != nil {
 					s.Error(err)
 				}
@@ -149,22 +150,27 @@ func (s *shop) produceAtFullSpeed(topic string) float64 {
 func BenchmarkLiveGreedyClientsOfASaturatedTopic(b *testing.B) {
 	s := startShop(b, "--maxmemory", "256mb")
 	createJSONTopic(b, s.client, "busy", 12, "storage.layout=batch")
+	peakAlone := proc.Peak(s.broker.Pid(), 100*time.Millisecond)
 	s.produceAtFullSpeed("busy")
+	bytesAlone := peakAlone()
 
-	var alone, beside float64
+	var alone, beside, seconds float64
 	var loads int64
 	peak := proc.Peak(s.broker.Pid(), 100*time.Millisecond)
 	for b.Loop() {
 		alone += s.produceAtFullSpeed("busy")
 
+		began := time.Now()
 		stop := s.loadGreedily([]string{"busy"})
 		beside += s.produceAtFullSpeed("busy")
 		loads += stop()
+		seconds += time.Since(began).Seconds()
 	}
 
 	b.ReportMetric(alone/float64(b.N), "MB/s-alone")
 	b.ReportMetric(beside/float64(b.N), "MB/s")
-	b.ReportMetric(float64(loads)/greedyClients/float64(b.N), "loads/client")
+	b.ReportMetric(seconds*greedyClients/float64(loads), "s/load")
 	b.ReportMetric(s.broker.Metric("korvet_catalog_live_written_bytes_total")/1e6/float64(b.N), "tail-MB")
+	b.ReportMetric(float64(bytesAlone)/1e6, "peak-MB-alone")
 	b.ReportMetric(float64(peak())/1e6, "peak-MB")
 }

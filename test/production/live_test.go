@@ -1,25 +1,29 @@
 package production
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/live/livetest"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
 const liveTables = "/iceberg/v1/namespaces/korvet_live/tables/"
 
-// liveRows loads a live table as engines do, which repeat a request after a 503, and reads some of its columns.
-func liveRows(t testing.TB, broker *harness.Broker, table string, columns ...string) []string {
+// loadLive returns a live table's metadata. Like engines, it repeats a request after a 503.
+func loadLive(t testing.TB, broker *harness.Broker, table string) []byte {
 	t.Helper()
 	status, body := broker.Get(liveTables + table)
 	for attempt := 1; status == http.StatusServiceUnavailable && attempt < 5; attempt++ {
@@ -29,7 +33,13 @@ func liveRows(t testing.TB, broker *harness.Broker, table string, columns ...str
 	if err := json.Unmarshal([]byte(body), &loaded); err != nil || status != http.StatusOK {
 		t.Fatalf("load %s: %d, %.500s", table, status, body)
 	}
-	return livetest.Rows(t, loaded.Metadata, columns...)
+	return loaded.Metadata
+}
+
+// liveRows reads some columns of a live table.
+func liveRows(t testing.TB, broker *harness.Broker, table string, columns ...string) []string {
+	t.Helper()
+	return livetest.Rows(t, loadLive(t, broker, table), columns...)
 }
 
 // createJSONTopic creates a tiered topic with typed columns, and further settings of the form name=value.
@@ -113,6 +123,44 @@ func TestALargeTailIsCopiedByTheWorkerOfAnotherProcess(t *testing.T) {
 		}
 		if broker.Metric("korvet_catalog_live_copy_requests_total") == 0 || readTotals(t, broker, "large").Rows == 0 {
 			t.Errorf("broker %d has not waited for a copy", round)
+		}
+	}
+}
+
+// The producer keeps Redis full, so records leave it as soon as they are copied, and never stops while a load runs.
+func TestTheLiveTableOfASaturatedTopicLoads(t *testing.T) {
+	if testing.Short() {
+		t.Skip("keeps both cores busy")
+	}
+	p := harness.StartProduction(t, harness.Profile{Brokers: 2})
+	client := manualClient(t, p.Seeds())
+	const partitions = 12
+	createJSONTopic(t, client, "busy", partitions, "storage.layout=batch")
+
+	var sent, acknowledged atomic.Int64
+	ctx, stop := context.WithCancel(t.Context())
+	var producer sync.WaitGroup
+	defer producer.Wait()
+	defer stop()
+	producer.Go(func() {
+		value := prices(0)
+		for ctx.Err() == nil {
+			i := int(sent.Add(1))
+			record := &kgo.Record{Topic: "busy", Partition: int32(i % partitions), Value: value(i)}
+			client.Produce(ctx, record, func(_ *kgo.Record, err error) {
+				if err == nil {
+					acknowledged.Add(1)
+				}
+			})
+		}
+	})
+	redistest.Eventually(t, "the first copy", func() bool { return readTotals(t, p.Brokers[0], "busy").Rows > 0 })
+
+	for round := range 4 {
+		least := acknowledged.Load()
+		totals := livetest.Open(t, loadLive(t, p.Brokers[round%2], "busy")).CurrentSnapshot().Summary.Properties
+		if rows := totals.GetInt64("total-records", 0); rows < least || rows > sent.Load() {
+			t.Errorf("load %d has %d rows, want %d to %d", round, rows, least, sent.Load())
 		}
 	}
 }

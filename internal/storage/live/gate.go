@@ -30,7 +30,7 @@ type gate struct {
 	// These belong to the goroutine that runs the refreshes.
 	writes      *rate.Limiter
 	requestedAt time.Time
-	overtakenAt time.Time // when records last left Redis while a refresh read them
+	overtakenAt time.Time // when a tail last failed to keep up with the logs
 }
 
 func newGate() *gate {

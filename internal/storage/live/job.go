@@ -16,8 +16,8 @@ import (
 const (
 	// earlyShare divides a tail's limit to give the size at which a copy is requested, so that loads rarely have to wait.
 	earlyShare = 4
-	// For overtakenFor after a copy has overtaken a refresh, overtakenShare divides the limit. The worker is then copying
-	// all the time, so a larger tail would be outdated before it is written, and would only slow the copies down.
+	// For overtakenFor after a copy has overtaken a refresh, or a tail has reached its limit, overtakenShare divides that.
+	// The worker is then copying all the time, so a larger tail would be written in vain, and only slow the copies down.
 	overtakenShare = 32
 	overtakenFor   = 30 * time.Second
 )
@@ -65,7 +65,7 @@ func (j *job) run(ctx context.Context) (*tables.View, error) {
 	defer j.builders.Release(1)
 
 	err := j.extend(ctx)
-	if leftRedis(err) {
+	if leftRedis(err) || errors.Is(err, errTooLarge) {
 		j.gate.overtakenAt = j.now()
 	}
 	if err != nil {
@@ -163,7 +163,7 @@ func (j *job) checkSize(ctx context.Context) error {
 	}
 
 	switch {
-	case leavesToCopy:
+	case leavesToCopy && !exceeds(1):
 		return errCopying
 	case !exceeds(1):
 		return nil

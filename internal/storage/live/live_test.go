@@ -257,4 +257,10 @@ func TestALargeTailWaitsForACopy(t *testing.T) {
 	if rows := r.query(r.load(), "offset"); len(rows) != 15 {
 		t.Errorf("%d rows after the copy", len(rows))
 	}
+
+	send(p, large)
+	send(p, large)
+	if err := r.refresh(); !errors.Is(err, errCopying) {
+		t.Errorf("a tail that grows again at once gave %v", err)
+	}
 }

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Within repeatWindow, a failure's message is logged once for each topic, table or path, and maxRepeats times in
-// all.
+// Within repeatWindow, a failure's message is logged once for each subject, such as a topic and partition or a
+// request's path, and maxRepeats times in all.
 const (
 	repeatWindow = time.Minute
 	maxRepeats   = 20

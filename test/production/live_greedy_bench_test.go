@@ -21,39 +21,59 @@ const (
 	greedyPhase   = 10 * time.Second
 )
 
-// loadGreedily makes clients load some live tables without a pause. stop returns how many loads have succeeded.
-func (s *shop) loadGreedily(tables []string) (stop func() int64) {
+// greedyLoads counts the loads that have succeeded.
+type greedyLoads struct{ count, nanoseconds atomic.Int64 }
+
+// loadGreedily makes clients load some live tables without a pause. stop cancels their loads, so that the next phase
+// does not find Redis drained.
+func (s *shop) loadGreedily(tables []string, loads *greedyLoads) (stop func()) {
 	ctx, cancel := context.WithCancel(s.Context())
 	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: greedyClients}}
 	var clients sync.WaitGroup
-	var begun, loaded atomic.Int64
+	var begun atomic.Int64
 
 	for range greedyClients {
 		clients.Go(func() {
-			for ctx.Err() == nil {
+			for {
 				table := tables[begun.Add(1)%int64(len(tables))]
-				response, err := client.Get(s.broker.URL(liveTables + table))
+				began := time.Now()
+				err := getAndDiscard(ctx, client, s.broker.URL(liveTables+table))
+				if ctx.Err() != nil {
+					return
+				}
 				if err != nil {
 					s.Error(err)
 					return
 				}
-				body, _ := io.ReadAll(response.Body)
-				_ = response.Body.Close()
-				if response.StatusCode != http.StatusOK {
-					s.Errorf("load %s: %d, %s", table, response.StatusCode, body)
-					return
-				}
-				loaded.Add(1)
+				loads.count.Add(1)
+				loads.nanoseconds.Add(int64(time.Since(began)))
 			}
 		})
 	}
 
-	return func() int64 {
+	return func() {
 		cancel()
 		clients.Wait()
 		client.CloseIdleConnections()
-		return loaded.Load()
 	}
+}
+
+func getAndDiscard(ctx context.Context, client *http.Client, url string) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return err
+	}
+	response, err := client.Do(request)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = response.Body.Close() }()
+
+	body, err := io.ReadAll(response.Body)
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("get %s: %d, %s", url, response.StatusCode, body)
+	}
+	return err
 }
 
 // timeAcknowledgements sends 200 records a second to some topics in turn, and returns the latency of each in ns.
@@ -91,7 +111,7 @@ func BenchmarkLiveGreedyClients(b *testing.B) {
 			s.timeAcknowledgements(producer, topics) // gives each table a tail
 
 			var alone, beside []int64
-			var loads int64
+			var loads greedyLoads
 			var cpu, seconds float64
 			peak := proc.Peak(s.broker.Pid(), 100*time.Millisecond)
 			for b.Loop() {
@@ -99,9 +119,9 @@ func BenchmarkLiveGreedyClients(b *testing.B) {
 
 				cpuBefore := s.cpuSeconds()
 				began := time.Now()
-				stop := s.loadGreedily(topics)
+				stop := s.loadGreedily(topics, &loads)
 				beside = append(beside, s.timeAcknowledgements(producer, topics[:c.busy])...)
-				loads += stop()
+				stop()
 				cpu += s.cpuSeconds() - cpuBefore
 				seconds += time.Since(began).Seconds()
 			}
@@ -111,7 +131,7 @@ func BenchmarkLiveGreedyClients(b *testing.B) {
 			b.ReportMetric(is.P50, "p50-ms")
 			b.ReportMetric(was.P99, "p99-ms-alone")
 			b.ReportMetric(is.P99, "p99-ms")
-			b.ReportMetric(float64(loads)/seconds, "loads/s")
+			b.ReportMetric(float64(loads.count.Load())/seconds, "loads/s")
 			b.ReportMetric(cpu/seconds, "broker-cores")
 			b.ReportMetric(s.broker.Metric(liveFilesWritten)/seconds, "files/s")
 			b.ReportMetric(float64(peak())/1e6, "peak-MB")
@@ -154,22 +174,20 @@ func BenchmarkLiveGreedyClientsOfASaturatedTopic(b *testing.B) {
 	s.produceAtFullSpeed("busy")
 	bytesAlone := peakAlone()
 
-	var alone, beside, seconds float64
-	var loads int64
+	var alone, beside float64
+	var loads greedyLoads
 	peak := proc.Peak(s.broker.Pid(), 100*time.Millisecond)
 	for b.Loop() {
 		alone += s.produceAtFullSpeed("busy")
 
-		began := time.Now()
-		stop := s.loadGreedily([]string{"busy"})
+		stop := s.loadGreedily([]string{"busy"}, &loads)
 		beside += s.produceAtFullSpeed("busy")
-		loads += stop()
-		seconds += time.Since(began).Seconds()
+		stop()
 	}
 
 	b.ReportMetric(alone/float64(b.N), "MB/s-alone")
 	b.ReportMetric(beside/float64(b.N), "MB/s")
-	b.ReportMetric(seconds*greedyClients/float64(loads), "s/load")
+	b.ReportMetric(float64(loads.nanoseconds.Load())/1e9/float64(loads.count.Load()), "s/load")
 	b.ReportMetric(s.broker.Metric("korvet_catalog_live_written_bytes_total")/1e6/float64(b.N), "tail-MB")
 	b.ReportMetric(float64(bytesAlone)/1e6, "peak-MB-alone")
 	b.ReportMetric(float64(peak())/1e6, "peak-MB")

@@ -54,7 +54,7 @@ func startRelay(c *Catalog, warn func(string)) (*relay, error) {
 
 func (r *relay) close() { _ = r.server.Close() }
 
-// reportCause shows why the catalog is unavailable. DuckDB repeats such a request, so a cause is shown only once in a row.
+// reportCause shows why the catalog is unavailable. DuckDB repeats the request, so it skips a repeated cause.
 func (r *relay) reportCause(response *http.Response) error {
 	var cause string
 	if response.StatusCode == http.StatusServiceUnavailable {

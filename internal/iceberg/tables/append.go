@@ -128,8 +128,8 @@ func planAppend(base *State, fence int64, files []Added) (*appendPlan, error) {
 
 // newDataFile builds a file's manifest entry. It has no bounds for values, and for keys only if they were measured.
 //
-// It does not name the sort order, which is optional. If all files do, ClickHouse 26.9 leaves out the sorting for ORDER BY
-// offset and returns one file after another (ClickHouse/ClickHouse#112981).
+// It does not name the sort order, which is optional. If all files do, ClickHouse 26.9 leaves out the sorting for
+// ORDER BY offset, and returns one file after another.
 func newDataFile(f *Added, m table.Metadata) (iceberg.DataFile, error) {
 	b, err := iceberg.NewDataFileBuilder(m.PartitionSpec(), iceberg.EntryContentData, f.Location, iceberg.ParquetFile,
 		map[int]any{partitionFieldID: f.Partition}, nil, nil, f.Rows, f.Bytes)

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// After a burst of five seconds' worth, the requests and refreshes of all live tables take a tenth of each processor, so
-// that polling leaves the rest to producers. The count of processors is bounded, since Redis's share runs on only one.
+// After a burst of five seconds' worth, the requests and refreshes of all live tables take a tenth of each processor,
+// so that polling leaves the rest to producers. The processors are capped, because Redis does its part on only one.
 const (
 	workPerProcessor = 100 * time.Millisecond // in a second
 	minProcessors    = 2

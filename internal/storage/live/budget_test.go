@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// spendGreedily has clients ask for work until a minute has passed on the test's clock. Each request gives up after five
-// seconds. It returns the work that they were allowed.
+// spendGreedily has clients ask for work until a minute has passed on the test's clock. Each request gives up after
+// five seconds. It returns the work that they were allowed.
 func spendGreedily(b *budget, clients int, work time.Duration) time.Duration {
 	minute, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

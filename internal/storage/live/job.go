@@ -16,7 +16,7 @@ import (
 const (
 	// earlyShare divides a tail's limit to give the size at which a copy is requested, so that loads rarely have to wait.
 	earlyShare = 4
-	// For overtakenFor after a copy has overtaken a refresh, or a tail has reached its limit, overtakenShare divides that.
+	// For overtakenFor after a copy has overtaken a refresh, or a tail has reached its limit, overtakenShare divides it.
 	// The worker is then copying all the time, so a larger tail would be written in vain, and only slow the copies down.
 	overtakenShare = 32
 	overtakenFor   = 30 * time.Second

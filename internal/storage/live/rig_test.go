@@ -34,7 +34,7 @@ type rig struct {
 	seen     *observer
 	requests atomic.Int64 // for copies
 	diskLow  atomic.Bool
-	ahead    atomic.Int64 // of the live tables' clock
+	ahead    atomic.Int64 // of the live tables' clock, which otherwise stands still
 }
 
 func newRig(t *testing.T) *rig {
@@ -63,7 +63,8 @@ func (r *rig) newProcess() *Tables {
 		Held: func(string) bool { return false }, DiskLow: r.diskLow.Load, Observer: r.seen,
 		Log: slog.New(slog.DiscardHandler),
 	})
-	l.now = func() time.Time { return time.Now().Add(time.Duration(r.ahead.Load())) }
+	began := time.Now()
+	l.now = func() time.Time { return began.Add(time.Duration(r.ahead.Load())) }
 	r.Cleanup(func() {
 		l.stop()
 		l.running.Wait()

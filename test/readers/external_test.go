@@ -177,9 +177,13 @@ func (f *externalCatalog) serves(t *testing.T, engine string, s engineSettings) 
 			return fmt.Errorf("the catalog has the table: %v", err)
 		}
 		left, err := f.objects().Folders(t.Context(), f.path+"/korvet/")
-		left = slices.DeleteFunc(left, func(name string) bool { return name == backup.Folder }) // it is no table's
+		shared := []string{backup.Folder, tables.LiveMarkers}
+		left = slices.DeleteFunc(left, func(name string) bool { return slices.Contains(shared, name) })
 		if err != nil || len(left) > 0 {
 			return fmt.Errorf("%v are left, %v", left, err)
+		}
+		if _, err := f.objects().Size(t.Context(), tables.LiveMarker(location)); !errors.Is(err, objstore.ErrNotFound) {
+			return fmt.Errorf("the marker of the live table is left: %v", err)
 		}
 		return nil
 	})

@@ -29,6 +29,7 @@ func (h *httpService) catalog() http.Handler {
 		MaxRequestBytes: int64(r.Catalog.MaxRequestBytes), CompareBytes: int64(r.Catalog.CompareBytes),
 		CommitTimeout: r.Catalog.CommitTimeout,
 		Vended:        vended(r), Committed: h.tableChanged, Access: h.access, Live: h.liveTables,
+		Revalidate: func(ctx context.Context) { h.current().store.Tables.Revalidate(ctx) },
 	}
 	if needsCatalogGuard(&h.cfg) {
 		h.catalogGuard = &catalogGuard{namespace: h.cfg.Namespace, log: h.log.With(componentKey, "catalog")}

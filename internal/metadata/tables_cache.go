@@ -40,6 +40,20 @@ func (reg *TableRegistry) put(t Table, change revisionChange) {
 	reg.current.Store(newTableSnapshot(append(others, t), cur.dropped, change.appliedTo(cur.revision)))
 }
 
+// Revalidate lets the cache have the tables that other processes have added since the last heartbeat. If Redis does not
+// respond within refreshWait, the cache stays as it is.
+func (reg *TableRegistry) Revalidate(ctx context.Context) {
+	if reg.conn.ready() != nil {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, refreshWait)
+	defer cancel()
+	if err := reg.refresh(ctx); err != nil {
+		reg.conn.log.Debug("cannot refresh tables", "error", err) // the heartbeat reports outages
+	}
+}
+
 // refresh reloads the tables if any have changed.
 func (reg *TableRegistry) refresh(ctx context.Context) error {
 	revision, _, err := reg.conn.readField(ctx, reg.conn.keys.tables(), revisionField)

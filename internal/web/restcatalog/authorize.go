@@ -31,7 +31,13 @@ func (c *Catalog) findAuthorized(
 	if err != nil {
 		return nil, metadata.Table{}, err
 	}
+
 	tier, entry, err := c.find(namespace, name)
+	if err != nil {
+		c.revalidate(q.r.Context(), namespace)
+		tier, entry, err = c.find(namespace, name)
+	}
+
 	if err != nil && (c.checkNamespace(namespace) != nil || access.AllowsTopic(name)) {
 		return nil, metadata.Table{}, err
 	}

@@ -41,6 +41,9 @@ type Settings struct {
 	Committed func(metadata.Table)
 	// Access returns the rights of the caller in a request's context. Nil allows everything.
 	Access func(context.Context) (acl.Access, error)
+	// Revalidate brings the tier's registry up to date, if it can. It is called only once there is a remote tier, and
+	// may be nil.
+	Revalidate func(context.Context)
 	// Live returns the live tables. It is called only once there is a remote tier. Nil turns their namespace off.
 	Live func() LiveTables
 }

@@ -1,6 +1,7 @@
 package restcatalog
 
 import (
+	"context"
 	"net/http"
 	"strings"
 
@@ -46,6 +47,15 @@ func (c *Catalog) list() (*remote.Tier, []metadata.Table, error) {
 		return nil, nil, err
 	}
 	return tier, tier.Registry.Tables(), nil
+}
+
+// revalidate lets a request in the ordinary namespace find a table that another process has just added. Requests in the
+// live namespace have begun with syncLive.
+func (c *Catalog) revalidate(ctx context.Context, namespace string) {
+	ordinary := c.checkNamespace(namespace) == nil && !c.isLive(namespace)
+	if ordinary && c.settings.Revalidate != nil && c.tier() != nil {
+		c.settings.Revalidate(ctx)
+	}
 }
 
 // find looks a table up by its name, then by its topic's name, then by its name ignoring case. An unknown namespace is

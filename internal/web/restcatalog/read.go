@@ -67,6 +67,7 @@ func (c *Catalog) listTables(q *call) error {
 	if err := c.syncLive(q.r.Context(), q, ""); err != nil {
 		return err
 	}
+	c.revalidate(q.r.Context(), q.names[0])
 	list, err := c.readable(q)
 	if err != nil {
 		return err

@@ -121,12 +121,13 @@ func (p postgres) sql(statements string) (string, error) {
 
 const (
 	createCustomers = `CREATE TABLE customers (id int PRIMARY KEY, name text, born date, seen timestamptz,
-		opened timestamp, price numeric(10,2), ref uuid, tags text[], active boolean, visits bigint)`
+		opened timestamp, price numeric(10,2), ref uuid, tags text[], active boolean, visits bigint, fee numeric)`
 	insertCustomers = `INSERT INTO customers SELECT i, 'Zoë ' || i, date '1969-12-01' + i,
 		timestamptz '2026-01-02 03:04:05.123456+02' + i * interval '1 hour', timestamp '2026-01-02 03:04:05.000001' + i * interval '1 day',
-		(i - 10) * 1.25, gen_random_uuid(), ARRAY['a', 't' || i], i %% 2 = 0, i::bigint << 33 FROM generate_series(%d, %d) i`
+		(i - 10) * 1.25, gen_random_uuid(), ARRAY['a', 't' || i], i %% 2 = 0, i::bigint << 33, (i - 10) * 1.01
+		FROM generate_series(%d, %d) i`
 	// selectCustomers gives the form of python/nested.py.
-	selectCustomers = `SELECT jsonb_agg(jsonb_strip_nulls(to_jsonb(c) || jsonb_build_object('price', price::text,
+	selectCustomers = `SELECT jsonb_agg(jsonb_strip_nulls(to_jsonb(c) || jsonb_build_object('price', price::text, 'fee', fee::text,
 		'seen', to_char(seen, 'YYYY-MM-DD"T"HH24:MI:SS.US'), 'opened', to_char(opened, 'YYYY-MM-DD"T"HH24:MI:SS.US')))) FROM customers c`
 )
 
@@ -175,7 +176,7 @@ func TestDebeziumTablesEqualTheirSource(t *testing.T) {
 	w.createTiered("cdc_avro", changeEvents...)
 	w.createTiered("cdc_envelope", changeEvents...)
 	w.createTiered("cdc_plain", append(slices.Clone(changeEvents),
-		"remote.storage.iceberg.columns=born:date,seen:timestamp,opened:timestamp_us,price:decimal_bytes(10,2)")...)
+		"remote.storage.iceberg.columns=born:date,seen:timestamp,opened:timestamp_us,price:decimal_bytes(10,2),fee:decimal(10,2)")...)
 	must(p.sql(createCustomers + ";" + fmt.Sprintf(insertCustomers, 1, 20)))(t)
 	capture := exec.Command("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
 		"-cp", filepath.Join(home, "debezium", "*"), "java/debezium/Capture.java", p.port, w.broker.Addr, w.registryURL())

@@ -11,10 +11,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/apache/iceberg-go/table"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/decode"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/schema"
 	"github.com/korvet-io/korvet/test/harness"
@@ -28,10 +31,6 @@ type typedTables struct {
 }
 
 type describedTable struct {
-	Columns []struct {
-		ID               int
-		Name, Type, Role string
-	}
 	Data []struct {
 		Location string
 		Deletes  bool
@@ -62,18 +61,38 @@ func (f wholeFile) ReadRange(_ context.Context, p []byte, off int64) error {
 	return nil
 }
 
-// rows formats the string and int cells in a table's data files, in offset order.
-func (tt *typedTables) rows(topic string) string {
-	table := tt.describe(topic)
-	var typed []datafile.Column
-	for _, c := range table.Columns {
-		kind := map[string]datafile.Kind{"string": datafile.String, "int": datafile.Int}[c.Type]
-		if c.Role == "primary" {
-			typed = append(typed, datafile.Column{ID: c.ID, Name: c.Name, Kind: kind})
+// columns returns a table's typed columns as the catalog has them.
+func (tt *typedTables) columns(topic string) (typed []datafile.Column) {
+	status, body := tt.broker.Get("/iceberg/v1/namespaces/korvet/tables/" + topic)
+	if status == http.StatusNotFound {
+		return nil
+	}
+
+	var loaded struct{ Metadata json.RawMessage }
+	check(tt.T, json.Unmarshal([]byte(body), &loaded))
+	m := must(table.ParseMetadataBytes(loaded.Metadata))(tt.T)
+	for _, c := range jsoncolumns.NewSet(m.CurrentSchema(), m.LastColumnID(), jsoncolumns.Limits{}).Columns() {
+		if c.Role == jsoncolumns.Primary {
+			typed = append(typed, c.Column)
 		}
 	}
+	return typed
+}
+
+func cellText(column *datafile.Column, c *datafile.Cell) string {
+	text, _ := decode.Value{Type: decode.ColumnType(column), Cell: c}.Text(nil)
+	if column.Kind == datafile.Int || column.Kind == datafile.Long {
+		return fmt.Sprintf("%s=int(%s)", column.Name, text.Bytes)
+	}
+	return fmt.Sprintf("%s=%s", column.Name, text.Bytes)
+}
+
+// rows formats the cells in a table's data files, in offset order.
+func (tt *typedTables) rows(topic string) string {
+	files := tt.describe(topic).Data
+	typed := tt.columns(topic)
 	var rows []string
-	for _, f := range table.Data {
+	for _, f := range files {
 		if f.Deletes {
 			continue
 		}
@@ -82,10 +101,8 @@ func (tt *typedTables) rows(topic string) string {
 		_, _, err := file.Read(tt.Context(), data, datafile.Request{Bytes: 1 << 30}, func(row *datafile.Row) bool {
 			var cells []string
 			for i, c := range row.Cells {
-				if c.Valid && typed[i].Kind == datafile.Int {
-					cells = append(cells, fmt.Sprintf("%s=int(%d)", typed[i].Name, c.Int))
-				} else if c.Valid {
-					cells = append(cells, fmt.Sprintf("%s=%s", typed[i].Name, c.Bytes))
+				if c.Valid {
+					cells = append(cells, cellText(&typed[i], &c))
 				}
 			}
 			slices.Sort(cells)
@@ -122,9 +139,12 @@ func (tt *typedTables) request(method, path string, body map[string]any) []byte 
 
 // register adds a version of Connect's Protobuf and returns the prefix of its records.
 func (tt *typedTables) register(topic, fields string) []byte {
-	text := `syntax = "proto3"; message Value { ` + fields + ` }`
-	body := map[string]any{"schemaType": "PROTOBUF", "schema": text}
-	return append(tt.request(http.MethodPost, "/subjects/"+topic+"-value/versions", body), 0)
+	return append(tt.registerAs(topic, "PROTOBUF", `syntax = "proto3"; message Value { `+fields+` }`), 0)
+}
+
+func (tt *typedTables) registerAs(topic, format, text string) []byte {
+	body := map[string]any{"schemaType": format, "schema": text}
+	return slices.Clip(tt.request(http.MethodPost, "/subjects/"+topic+"-value/versions", body))
 }
 
 func (tt *typedTables) create(topic, settings string) {
@@ -191,5 +211,46 @@ func TestColumnsThatFormat3FilledWronglyAreRepaired(t *testing.T) {
 	tt.awaitRows("late", "wing=west")
 	if out := tt.doctor(); strings.Contains(out, "no columns") {
 		t.Errorf("doctor still reports records without columns:\n%s", out)
+	}
+}
+
+func TestColumnsOfFormat4KeepTheirTypesAndAreCompleted(t *testing.T) {
+	tt := &typedTables{T: t, tier: "--korvet.storage.remote.path=file://" + t.TempDir()}
+	tt.broker = harness.Start(t, harness.Options{
+		Own: true, Binary: oldRelease(t, harness.Format4), Args: []string{tt.tier, secondTicks},
+	})
+	for _, topic := range []string{"sales", "fees", "levels", "loans"} {
+		tt.create(topic, "remote.storage.iceberg.value.format=schema")
+	}
+
+	const card = `{"type":"record","name":"Card","fields":[{"name":"issuer","type":"string"}]}`
+	fee := append(tt.register("fees", `VariableScaleDecimal fee = 1;
+		message VariableScaleDecimal { int32 scale = 1; bytes value = 2; }`), "\x0a\x06\x08\x02\x12\x02\x04\xd2"...)
+	level := append(tt.registerAs("levels", "JSON", `{"properties":{"level":{"enum":[1,2]}},
+		"if":{"required":["level"]},"then":{"properties":{"n":{"type":"integer"}}}}`), `{"level":2,"n":3}`...)
+	tt.produce("sales", "a", append(tt.registerAs("sales", "AVRO", card), "\x02a"...))
+	tt.produce("sales", "b", append(tt.registerAs("sales", "AVRO", `[`+card+`,"long"]`), "\x00\x02b"...))
+	tt.produce("fees", "a", fee)
+	tt.produce("levels", "a", level)
+	tt.produce("loans", "a", []byte(`{"payload":{"due":20000},"schema":{"type":"struct",
+		"fields":[{"field":"due","type":"int32","name":"org.apache.kafka.connect.data.Date"}]}}`))
+
+	const feeRow = `fee={"scale":2,"value":"BNI="}`
+	for topic, want := range map[string]string{
+		"sales": `issuer=a; Card={"issuer":"b"}`, "fees": feeRow, "levels": "level=2", "loans": "",
+	} {
+		redistest.Eventually(t, "the old release copies "+topic, func() bool {
+			return len(tt.describe(topic).Data) > 0 && tt.rows(topic) == want
+		})
+	}
+
+	tt.broker.Upgrade()
+	tt.awaitRows("sales", `Card={"issuer":"a"} issuer=a; Card={"issuer":"b"} issuer=b`)
+	tt.awaitRows("levels", "level=2 n=int(3)")
+	tt.awaitRows("loans", "due=2024-10-04")
+	tt.produce("fees", "b", fee)
+	tt.awaitRows("fees", feeRow+"; "+feeRow)
+	if kind := tt.columns("fees")[0].Kind; kind != datafile.Struct {
+		t.Errorf("the column fee has become of kind %v", kind)
 	}
 }

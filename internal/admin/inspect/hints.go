@@ -25,13 +25,20 @@ var (
 )
 
 // Hints names the columns that were renamed because their field's name is taken, and those whose
-// text looks like times.
+// text looks like times or like Connect's envelope.
 func (t *Table) Hints() []Hint {
 	hints := []Hint{}
 	if t.files == nil {
 		return hints
 	}
 	columns := t.found.State.Columns(jsoncolumns.Limits{}).Columns()
+	if holdsEnvelopes(columns) {
+		hints = append(hints, Hint{
+			Message: "the values look like Kafka Connect's envelope, so their fields are JSON text in the column payload",
+			Fix:     "run 'korvet topics alter' with --table schema, or with --table debezium for change events",
+		})
+	}
+
 	var times, declarations []string
 	for _, c := range columns {
 		if c.Role != jsoncolumns.Primary {
@@ -58,6 +65,14 @@ func (t *Table) Hints() []Hint {
 	}
 	message := fmt.Sprintf("the values in %s look like times, but are compared as text", strings.Join(times, ", "))
 	return append(hints, Hint{Message: message, Fix: fix})
+}
+
+// holdsEnvelopes reports whether plain JSON has had no other fields than schema and payload.
+func holdsEnvelopes(columns []jsoncolumns.Column) bool {
+	other := func(c jsoncolumns.Column) bool {
+		return c.FromSchema() || !c.Unbounded || !slices.Contains([]string{"schema", "payload"}, c.Field)
+	}
+	return len(columns) == 2 && !slices.ContainsFunc(columns, other)
 }
 
 // hasLostItsName reports whether a query for the column's field would read another column.

@@ -1,6 +1,7 @@
 package decode
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 
@@ -39,6 +40,9 @@ func (known avroCompiler) compile(t *schema.AvroType) *avroNode {
 		known[t] = n
 	}
 	switch t.Kind {
+	case schema.AvroNull:
+		n.typ.Null = true
+		return n
 	case schema.AvroRecord:
 		n.typ.Fields = make([]Field, len(t.Fields))
 		for i, f := range t.Fields {
@@ -53,6 +57,9 @@ func (known avroCompiler) compile(t *schema.AvroType) *avroNode {
 	case schema.AvroArray:
 		n.children = []*avroNode{known.compile(t.Element)}
 		n.typ = listOf(n.children[0].typ)
+		if isConnectMapEntry(t.Element) {
+			n.typ.refineAsMap()
+		}
 	case schema.AvroMap:
 		n.children = []*avroNode{known.compile(t.Element)}
 		n.typ = mapOf(primitive(datafile.String), n.children[0].typ)
@@ -63,7 +70,17 @@ func (known avroCompiler) compile(t *schema.AvroType) *avroNode {
 	if interpreted := avroLogical(t, n.typ); interpreted != nil {
 		n.typ, n.logical = interpreted, true
 	}
+	n.typ.Branch = branchOf(t)
 	return n
+}
+
+func branchOf(t *schema.AvroType) *Branch {
+	name := cmp.Or(t.Name, t.Kind.String())
+	return &Branch{Name: name[strings.LastIndexByte(name, '.')+1:], FullName: name, Aliases: t.Aliases}
+}
+
+func isConnectMapEntry(t *schema.AvroType) bool {
+	return t.Name == "io.confluent.connect.avro.MapEntry" || t.Props["connect.internal.type"] == "MapEntry"
 }
 
 // union gives a union the type of its only branch besides null, or else a field for each.
@@ -77,10 +94,7 @@ func (known avroCompiler) union(n *avroNode, t *schema.AvroType) {
 		if b.Kind == schema.AvroNull {
 			continue
 		}
-		name := b.Name[strings.LastIndexByte(b.Name, '.')+1:]
-		if name == "" {
-			name = b.Kind.String()
-		}
+		name := branchOf(b).Name
 		if taken[name] && b.Name != "" {
 			name = b.Name
 		}
@@ -89,7 +103,7 @@ func (known avroCompiler) union(n *avroNode, t *schema.AvroType) {
 	}
 	switch len(n.typ.Fields) {
 	case 0:
-		n.typ, n.slots = primitive(datafile.String), nil
+		n.typ, n.slots = &Type{Kind: datafile.String, Null: true}, nil
 	case 1:
 		n.typ, n.slots = n.typ.Fields[0].Type, nil
 	}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/jsonscan"
 )
 
 const connectDecimalName = "org.apache.kafka.connect.data.Decimal"
@@ -16,17 +17,8 @@ func connectLogical(name string, parameters map[string]any, encoded *Type) *Type
 	switch name {
 	case connectDecimalName:
 		return connectDecimal(parameters, encoded)
-	case "io.debezium.data.VariableScaleDecimal":
-		if !encoded.hasFields(datafile.Int, datafile.Binary) {
-			return nil
-		}
-		return logical(datafile.String, encoded, func(c *datafile.Cell) {
-			if scale, value := &c.Items[0], &c.Items[1]; scale.Valid && value.Valid {
-				*c = decimalText(value.Bytes, scale.Int)
-			} else {
-				*c = lost
-			}
-		})
+	case variableScaleName:
+		return variableScale(encoded)
 	case "io.debezium.data.Uuid":
 		return uuidFrom(encoded)
 	case connect + "Date", debezium + "Date", debezium + "IsoDate":
@@ -120,6 +112,28 @@ func (s *connectSchema) compile(depth int) *Type {
 // keyKind reports whether a type can be that of a map's keys.
 func keyKind(t *Type) bool {
 	return t.Kind == datafile.String || t.Kind == datafile.Bool || t.integer()
+}
+
+// Envelope decodes a key or value that Connect's JsonConverter has wrapped with its schema. It returns the zero Value
+// if the data is no such envelope, or does not match its schema. Outcome says which.
+func (d *Decoder) Envelope(data []byte) Value {
+	var schemaText, payload []byte
+	isObject := jsonscan.Members(jsonscan.TrimBOM(data), func(name, raw []byte) {
+		switch string(name) {
+		case "schema":
+			schemaText = raw
+		case "payload":
+			payload = raw
+		}
+	})
+
+	hasSchema := schemaText != nil && schemaText[0] == '{'
+	wrapped := isObject && hasSchema && payload != nil
+	d.outcome = Outcome{Named: wrapped, Known: wrapped}
+	if !wrapped {
+		return Value{}
+	}
+	return d.Connect(schemaText, payload)
 }
 
 // Connect decodes the members schema and payload of Connect's JSON envelope, which are valid JSON. It returns the zero

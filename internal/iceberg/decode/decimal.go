@@ -59,7 +59,7 @@ func ValidDecimal(precision, scale int) bool {
 func DecimalFromBytes(precision, scale int) *Type {
 	encoded := primitive(datafile.Binary)
 	if !ValidDecimal(precision, scale) {
-		return logical(datafile.String, encoded, func(c *datafile.Cell) { *c = decimalText(c.Bytes, int64(scale)) })
+		return numericText(encoded, func(c *datafile.Cell) { *c = decimalText(c.Bytes, int64(scale)) })
 	}
 	t := logical(datafile.Decimal, encoded, func(c *datafile.Cell) {
 		if !c.SetUnscaled(c.Bytes) || !hasPrecision(c, precision) {
@@ -68,6 +68,13 @@ func DecimalFromBytes(precision, scale int) *Type {
 		c.Bytes = nil
 	})
 	t.Precision, t.Scale = precision, scale
+	return t
+}
+
+// numericText returns the type of decimals that interpret turns into text.
+func numericText(encoded *Type, interpret func(*datafile.Cell)) *Type {
+	t := logical(datafile.String, encoded, interpret)
+	t.Numeric = true
 	return t
 }
 

@@ -58,13 +58,13 @@ type Decoder struct {
 
 // Outcome says with which schema a key or value was decoded, or why it was not.
 type Outcome struct {
-	Named  bool      // the data names a schema
+	Named  bool      // the data names a schema, or includes one
 	ID     schema.ID // as the data names it
-	Known  bool      // the registry has that schema
+	Known  bool      // the registry or the data has that schema
 	Writer *Writer   // nil unless the schema is Avro or Protobuf
 }
 
-// Outcome describes the last call of Decode.
+// Outcome describes the last call of Decode or Envelope.
 func (d *Decoder) Outcome() Outcome { return d.outcome }
 
 // writer is a registered schema, prepared for decoding.

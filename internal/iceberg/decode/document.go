@@ -77,8 +77,11 @@ func (d *Documents) structType() *Type {
 	d.shape = d.shape[:0]
 	for _, f := range d.fields {
 		kind := f.typ.Kind
-		if f.typ == nestedType {
+		switch f.typ { // these are Strings too
+		case nestedType:
 			kind = datafile.Struct
+		case decimalType:
+			kind = datafile.Decimal
 		}
 		d.shape = binary.AppendUvarint(append(d.shape, byte(kind)), uint64(len(f.name)))
 		d.shape = append(d.shape, f.name...)

@@ -22,6 +22,7 @@ var (
 	longType      = primitive(datafile.Long)
 	doubleType    = primitive(datafile.Double)
 	textType      = primitive(datafile.String)
+	decimalType   = &Type{Kind: datafile.String, Numeric: true}
 	binaryType    = primitive(datafile.Binary)
 	uuidType      = primitive(datafile.UUID)
 	timestampType = primitive(datafile.Timestamp)
@@ -31,7 +32,7 @@ var (
 // wrapperTypes has the types of the wrappers whose only member is their value. A Decimal128 is text, because it has no
 // fixed scale.
 var wrapperTypes = map[string]*Type{
-	"$oid": textType, "$symbol": textType, "$numberDecimal": textType, "$uuid": uuidType,
+	"$oid": textType, "$symbol": textType, "$numberDecimal": decimalType, "$uuid": uuidType,
 	"$numberInt": longType, "$numberLong": longType, "$numberDouble": doubleType,
 }
 

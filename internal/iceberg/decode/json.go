@@ -35,6 +35,11 @@ func (a *Arena) readJSON(t *Type, raw []byte, c *datafile.Cell, depth int) {
 		return
 	case t.encoded != nil && t.encoded.Kind == datafile.Binary && jsonscan.IsNumber(raw): // decimal.format=NUMERIC
 		*c = readPrimitive(t, raw)
+	case t.Kind == datafile.Decimal && raw[0] == '{':
+		*c = lost
+		if number := VariableScaleNumber(raw); number != nil {
+			*c = readNumber(t, number)
+		}
 	case t.encoded != nil:
 		a.readJSON(t.encoded, raw, c, depth)
 		t.finish(c)

@@ -1,6 +1,7 @@
 package decode
 
 import (
+	"bytes"
 	"fmt"
 	"math"
 	"strings"
@@ -84,7 +85,7 @@ func ParseTimestamp(text []byte) datafile.Cell {
 
 // parseDate reads a date, or a time's date in its own zone.
 func parseDate(text []byte) datafile.Cell {
-	t, ok := parseTime(text)
+	t, ok := parseTime(bytes.TrimSuffix(text, []byte("Z"))) // Debezium appends Z to a date too
 	if !ok {
 		return lost
 	}
@@ -135,10 +136,8 @@ func timestampFrom(k datafile.Kind, encoded *Type, u unit) *Type {
 
 func dateFrom(encoded *Type) *Type {
 	switch {
-	case encoded.Kind == datafile.String: // Debezium appends Z
-		return logical(datafile.Date, encoded, func(c *datafile.Cell) {
-			*c = parseDate([]byte(strings.TrimSuffix(string(c.Bytes), "Z")))
-		})
+	case encoded.Kind == datafile.String:
+		return logical(datafile.Date, encoded, func(c *datafile.Cell) { *c = parseDate(c.Bytes) })
 	case encoded.integer():
 		return logical(datafile.Date, encoded, func(c *datafile.Cell) { *c = dateCell(c.Int) })
 	}

@@ -195,15 +195,7 @@ func (d *Decoder) completeRepeated(f *protoField, c *datafile.Cell) {
 	for i := range c.Items {
 		d.complete(f.message, f.element, &c.Items[i])
 	}
-	if !f.isMap {
-		return
-	}
-	entries := c.Items
-	c.Items, c.Valid = d.Take(2 * len(entries))
-	if c.Valid {
-		for i := range entries {
-			copy(c.Items[2*i:], entries[i].Items)
-		}
-		uniqueKeys(c)
+	if f.isMap {
+		d.flattenEntries(c, c)
 	}
 }

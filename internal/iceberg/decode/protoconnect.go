@@ -57,6 +57,12 @@ func hasConnectOption(d protoreflect.MessageDescriptor) bool {
 	return false
 }
 
+// isConnectMap reports whether a repeated field may be a map. The converter does not mark its entries as such.
+func isConnectMap(d protoreflect.FieldDescriptor) bool {
+	entry := d.Message()
+	return entry != nil && strings.HasSuffix(string(entry.Name()), "Entry") && fromConnect(d.ContainingMessage())
+}
+
 // tagOf returns what a field keeps when it is renamed: its message, its number and the family of its type.
 func tagOf(d protoreflect.FieldDescriptor) string {
 	family := d.Kind().String()
@@ -93,5 +99,6 @@ func namedByOption(d protoreflect.FieldDescriptor, encoded *Type) *Type {
 		named.finish(c)
 	})
 	t.Precision, t.Scale = named.Precision, named.Scale
+	t.Numeric = named.Numeric
 	return t
 }

@@ -139,7 +139,11 @@ func (f *protoField) compile(known map[protoreflect.MessageDescriptor]*message, 
 	case d.IsMap():
 		return mapOf(f.element.Fields[0].Type, f.element.Fields[1].Type)
 	case d.IsList():
-		return listOf(f.element)
+		list := listOf(f.element)
+		if isConnectMap(d) {
+			list.refineAsMap()
+		}
+		return list
 	}
 	return f.element
 }
@@ -164,9 +168,9 @@ func wellKnown(name protoreflect.FullName, t *Type) *Type {
 			*c = timeCell(c.Items[0].Int*3600+c.Items[1].Int*60+c.Items[2].Int, c.Items[3].Int)
 		})
 	case name == confluentDecimal && t.hasFields(datafile.Binary, long, integer):
-		return logical(datafile.String, t, func(c *datafile.Cell) {
-			*c = decimalText(c.Items[0].Bytes, c.Items[2].Int)
-		})
+		return numericText(t, func(c *datafile.Cell) { *c = decimalText(c.Items[0].Bytes, c.Items[2].Int) })
+	case name.Name() == "VariableScaleDecimal" && t.hasFields(integer, datafile.Binary): // Connect drops its package
+		t.refineAsVariableScale()
 	case google && (name.Name() == "Struct" || name.Name() == "ListValue" || name.Name() == "Value"):
 		t.Union, t.Opaque = true, true
 		if i := t.Index("null_value"); i >= 0 {

@@ -2,6 +2,7 @@ package decode
 
 import (
 	"encoding/base64"
+	"math"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -22,7 +23,7 @@ func (t *Type) Plain() bool { return !t.Kind.Nested() && !t.verbatim }
 // Text returns a value for a String column: a primitive without quotes, and anything else as JSON. It appends to dst,
 // which it also returns. The result is lost once dst exceeds MaxText.
 func (v Value) Text(dst []byte) (datafile.Cell, []byte) {
-	for v.Cell.Valid && v.Type.Union && !v.Type.Opaque {
+	for v.Cell.Valid && v.Type.HasBranches() {
 		v = v.branch()
 	}
 	isText := v.Cell.Valid && v.Type.Kind == datafile.String && !v.Type.verbatim
@@ -104,9 +105,9 @@ func (v Value) appendPrimitive(dst []byte) []byte {
 	case datafile.Bool:
 		return strconv.AppendBool(dst, c.Int != 0)
 	case datafile.Float:
-		return strconv.AppendFloat(dst, c.Float, 'g', -1, 32)
+		return appendFloat(dst, c.Float, 32)
 	case datafile.Double:
-		return strconv.AppendFloat(dst, c.Float, 'g', -1, 64)
+		return appendFloat(dst, c.Float, 64)
 	case datafile.Decimal:
 		unscaled := c.Unscaled()
 		return appendDecimal(dst, unscaled[:], v.Type.Scale)
@@ -124,6 +125,15 @@ func (v Value) appendPrimitive(dst []byte) []byte {
 		return time.UnixMicro(c.Int).UTC().AppendFormat(dst, `"2006-01-02T15:04:05.999999"`)
 	}
 	return strconv.AppendInt(dst, v.Cell.Int, 10)
+}
+
+// appendFloat writes an exponent only where JavaScript does, so that 1500000 has the same text in every numeric type.
+func appendFloat(dst []byte, f float64, bits int) []byte {
+	size := math.Abs(f)
+	if size != 0 && (size < 1e-6 || size >= 1e21) {
+		return strconv.AppendFloat(dst, f, 'e', -1, bits)
+	}
+	return strconv.AppendFloat(dst, f, 'f', -1, bits)
 }
 
 // appendQuoted appends valid UTF-8 as a JSON string.

@@ -16,12 +16,26 @@ type Type struct {
 	Opaque bool
 	// Positional marks a Protobuf message whose fields have the numbers from 1 on, without a gap.
 	Positional bool
+	// Numeric marks a String that is the text of a decimal for which no Decimal is wide enough.
+	Numeric bool
+	// Null marks a String that is always null.
+	Null bool
+	// Branch is set for each type of Avro that is neither null nor a union, also outside a union.
+	Branch *Branch
 
+	refined  *Type // see For
 	verbatim bool  // a cell's Bytes hold the value's JSON text
 	encoded  *Type // of a logical type: the type that is read first
 	// interpret turns a cell of the encoded type, which is not null, into one of this type.
 	interpret func(*datafile.Cell)
 	byName    map[string]int // the indexes of Fields, for JSON
+}
+
+// Branch is what tells a type from the others in an Avro union.
+type Branch struct {
+	Name     string   // without a namespace; that of the kind, such as long, if the type has none
+	FullName string   // the same with the namespace
+	Aliases  []string // earlier full names
 }
 
 // Field is a part of a nested type.
@@ -54,6 +68,12 @@ func (t *Type) finish(c *datafile.Cell) {
 		t.interpret(c)
 	}
 }
+
+// IsRecord reports whether the type is a Struct whose fields can all have values.
+func (t *Type) IsRecord() bool { return t.Kind == datafile.Struct && !t.Union }
+
+// HasBranches reports whether the type is an Avro union of several types besides null, which are its Fields.
+func (t *Type) HasBranches() bool { return t.Union && !t.Opaque }
 
 // Index returns the position of the field with a name, or -1.
 func (t *Type) Index(name string) int {

@@ -2,45 +2,66 @@ package jsoncolumns
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
 )
 
-// assignment decides which columns hold the fields of a writer's struct, and then gives the columns the entries with
+// assignment decides which columns hold the slots of a writer's type, and then gives the columns the entries with
 // which match reaches the same result.
 type assignment struct {
 	*pairing
+	slots
 	writer     string
-	fields     []decode.Field
-	identities []*identity // by field; nil without a writer
+	identities []*identity // by slot; nil without a writer
+
+	inline       *decode.Type // whose fields are the struct's own; nil if each branch is one field
+	inlineBranch int
+	ambiguous    map[string]bool // names of branches
 }
 
-// assign finds the fields' columns among the existing ones.
-func assign(columns []knownAs, fields []decode.Field, h history) *assignment {
-	a := &assignment{pairing: newPairing(columns, fields, h.writer), writer: h.writer, fields: fields}
+// assign finds the slots' columns among the existing ones.
+func assign(columns []knownAs, at level, t *decode.Type, h history) *assignment {
+	a := &assignment{slots: at.slots(t), writer: h.writer, inline: t, inlineBranch: none}
+	a.pairing = newPairing(columns, a.fields, h.writer)
 	if h.writer == "" {
-		a.matched = match(columns, fields, "")
+		a.matched = match(columns, a.fields, "")
 		return a
 	}
-	l, fieldOf := traceFields(h), map[*identity]int{}
-	for i, f := range fields {
+
+	u := traceUnion(columns, at, t, h)
+	a.inline, a.inlineBranch = u.inlineOf(h.writer, t)
+	a.ambiguous = u.ambiguous(h.writer)
+	l, fieldOf := u.lineage(), map[*identity]int{}
+	for i, f := range a.fields {
 		id := l.byUse[use{h.writer, f.Name}]
-		if id == nil { // the field without a name of a whole source
+		if id == nil { // a field of a branch that is not inline
 			id = &identity{}
-			l.all = append(l.all, id)
 		}
-		a.identities, fieldOf[id] = append(a.identities, id), i
+		a.identities = append(a.identities, id)
+		fieldOf[id] = i
 	}
+
 	owned := a.pairByIdentity(l, fieldOf)
 	for _, id := range l.all { // the older field gets a column whose name both have had
 		if field, ok := fieldOf[id]; ok {
 			a.pairByName(field, owned)
 		}
 	}
-	for field := range fields {
-		a.pairByHint(field, owned, l)
+	for field := range a.fields {
+		if a.needsColumn(field) {
+			a.pairByHint(field, owned, l)
+		}
 	}
 	return a
+}
+
+// needsColumn reports whether a slot is an inline field or another branch. The rest repeat their values, and only fill
+// columns that exist.
+func (a *assignment) needsColumn(field int) bool {
+	place := a.places[field]
+	inline := a.inline != nil && place.branch == a.inlineBranch
+	return place.isBranch != inline
 }
 
 // pairByIdentity pairs the fields with the columns that hold other versions of them. It returns which columns hold any
@@ -76,10 +97,10 @@ func (a *assignment) pairByName(field int, owned []bool) {
 	}
 }
 
-// pairByHint follows a rename whose earlier version the subject no longer has.
+// pairByHint follows a rename or a change of a union whose earlier version the subject no longer has.
 func (a *assignment) pairByHint(field int, owned []bool, l *lineage) {
 	f := &a.fields[field]
-	for _, alias := range f.Aliases {
+	for _, alias := range append([]string{a.places[field].name}, f.Aliases...) {
 		a.pairFirst(field, func(column int) bool { return !owned[column] && a.columns[column].hasHeld(alias) })
 	}
 	a.pairFirst(field, func(column int) bool {
@@ -124,8 +145,11 @@ func (a *assignment) entries() []knownAs {
 		own := use{writer: a.writer}
 		if holds {
 			own.name = a.fields[field].Name
+		} else if _, hasUnnamed := byName[""]; hasUnnamed {
+			own.name = noSlot
 		}
-		if holds && !slices.Contains(names, own.name) && (holders[own.name] == 0 || a.writer == "") {
+		free := holders[own.name] == 0 && !a.isAmbiguous(own.name)
+		if holds && !slices.Contains(names, own.name) && (free || a.writer == "") {
 			names = append(names, own.name)
 			holders[own.name]++
 		}
@@ -133,7 +157,7 @@ func (a *assignment) entries() []knownAs {
 			_, present := byName[name]
 			return present && name != own.name
 		})
-		if own.name != "" && a.writer != "" {
+		if holds && a.writer != "" {
 			sole := holders[own.name] == 1 && slices.Contains(names, own.name)
 			needed = needed || !sole || !a.identities[field].linkedTo(names, own.name)
 		}
@@ -143,6 +167,13 @@ func (a *assignment) entries() []knownAs {
 		all[column] = names
 	}
 	return all
+}
+
+// isAmbiguous reports whether another writer may have a slot of this name that needs no column. A column that took the
+// name for all writers would be filled from that slot too.
+func (a *assignment) isAmbiguous(name string) bool {
+	branch, _, _ := strings.Cut(name, branchSeparator)
+	return a.ambiguous[name] || a.ambiguous[branch]
 }
 
 // linkedTo reports whether a column states that it holds the identity under a name.

@@ -6,16 +6,20 @@ import (
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
-	"github.com/korvet-io/korvet/internal/jsonscan"
 )
 
 // conversion is how a writer's cell becomes a column's.
 type conversion uint8
 
 const (
-	copied conversion = iota
-	nested            // field by field
+	absent conversion = iota // nothing fills the column
+	copied
+	byFields
+	byEntries
+	byBranch // a union fills a column that is no struct
+	refined  // through the refined form of its type
 	asText
+	asUTF8  // as Avro reads bytes for a string, unless they are no text
 	viaJSON // the rare pairs of types
 )
 
@@ -23,40 +27,70 @@ const (
 type binding struct {
 	conversion conversion
 	from       *decode.Type
-	source     int          // the writer's field that fills it; negative if there is none
-	fields     []binding    // by the column's fields
-	unmatched  []int        // the writer's fields without a column
+	source     slot         // where the value is, if it fills a field of a struct or a top-level column
+	parts      []binding    // by the column's fields or the union's branches, or the one of the refined form
+	unheld     []slot       // the parts of the value without a column
 	leaves     int          // of the column
 	json       *decode.Type // reads the column's cells
+	widestID   int          // the column's id, if it is a decimal of the highest precision
 }
 
-func bind(from *decode.Type, source int, to *datafile.Column, writer string) binding {
-	b := binding{from: from, source: source, leaves: to.Leaves()}
+func bind(from *decode.Type, to *datafile.Column, writer string) binding {
+	b := binding{from: from, leaves: to.Leaves()}
+	fillsStruct := to.Kind == datafile.Struct && (from.IsRecord() || inStruct.branches(from) != nil)
 	switch {
-	case to.Kind == datafile.Struct && from.Kind == to.Kind && !from.Opaque:
-		b.conversion, b.fields = nested, make([]binding, len(to.Fields))
-		for i := range b.fields {
-			b.fields[i].source = -1
-		}
-		for field, i := range match(fieldNames(to.Fields), from.Fields, writer) {
-			if i < 0 {
-				b.unmatched = append(b.unmatched, field)
-			} else {
-				b.fields[i] = bind(from.Fields[field].Type, field, &to.Fields[i], writer)
-			}
+	case fillsStruct:
+		b.bindFields(to, writer)
+	case from.For(to.Kind) != from:
+		b.conversion = refined
+		b.parts = []binding{bind(from.For(to.Kind), to, writer)}
+	case from.HasBranches():
+		b.conversion = byBranch
+		for _, branch := range from.Fields {
+			b.parts = append(b.parts, bind(branch.Type, to, writer))
 		}
 	case to.Kind.Nested() && from.Kind == to.Kind && !from.Opaque:
-		b.conversion = nested
+		b.conversion = byEntries
 		for i := range to.Fields {
-			b.fields = append(b.fields, bind(from.Fields[i].Type, i, &to.Fields[i], writer))
+			b.parts = append(b.parts, bind(from.Fields[i].Type, &to.Fields[i], writer))
 		}
 	case sameCells(from, to):
+		b.conversion = copied
+	case to.Kind == datafile.String && from.Branch != nil && family(from) == datafile.String:
+		b.conversion = asUTF8
 	case to.Kind == datafile.String:
 		b.conversion = asText
 	default:
-		b.conversion, b.json = viaJSON, decode.ColumnType(to)
+		b.bindJSON(to)
 	}
 	return b
+}
+
+func (b *binding) bindFields(to *datafile.Column, writer string) {
+	slots := inStruct.slots(b.from)
+	matched := match(fieldNames(to.Fields), slots.fields, writer)
+	if b.from.Kind != datafile.Struct && matched[0] == none { // it is no branch of the struct
+		b.bindJSON(to)
+		return
+	}
+
+	b.conversion = byFields
+	b.parts = make([]binding, len(to.Fields))
+	b.unheld = slots.unheld(matched)
+	for field, i := range matched {
+		if i != none {
+			b.parts[i] = bind(slots.fields[field].Type, &to.Fields[i], writer)
+			b.parts[i].source = slots.places[field]
+		}
+	}
+}
+
+func (b *binding) bindJSON(to *datafile.Column) {
+	b.conversion = viaJSON
+	b.json = decode.ColumnType(to)
+	if to.Precision == datafile.MaxPrecision {
+		b.widestID = to.ID
+	}
 }
 
 // sameCells reports whether every cell of a type is also the column's cell for that value.
@@ -72,105 +106,10 @@ func sameCells(from *decode.Type, to *datafile.Column) bool {
 	return from.Plain() && from.Kind == to.Kind && from.Scale == to.Scale && from.Precision <= to.Precision
 }
 
-// converter holds the memory of one record's converted cells.
-type converter struct {
-	arena decode.Arena
-	text  []byte
-	bytes int // that the cells hold
-	lost  int // values that the cells lack
-}
-
-func (v *converter) reset(size int) {
-	v.arena.Reset(size)
-	v.text, v.bytes = v.text[:0], 0
-	if cap(v.text) > 1<<20 {
-		v.text = nil
-	}
-}
-
-func (v *converter) exceeded() bool { return v.arena.Exceeded() || v.bytes > decode.MaxText }
-
-func (v *converter) convert(b *binding, from, to *datafile.Cell) {
-	switch {
-	case b.conversion == copied || !from.Valid:
-		*to = *from
-	case b.conversion == asText:
-		*to, v.text = decode.Value{Type: b.from, Cell: from}.Text(v.text)
-	case b.conversion == viaJSON:
-		if raw := v.json(b.from, from); raw != nil {
-			v.arena.ReadJSON(b.json, raw, to)
-		} else {
-			*to = datafile.Cell{Lost: true}
-		}
-	case b.from.Kind == datafile.Struct:
-		v.convertStruct(b, from, to)
-	default:
-		v.convertEntries(b, from, to)
-	}
-	v.bytes += len(to.Bytes)
-	if to.Lost {
-		v.lost++
-	}
-}
-
-// json returns a value's JSON text, or nil if it is too long.
-func (v *converter) json(t *decode.Type, c *datafile.Cell) []byte {
-	from := len(v.text)
-	v.text = decode.Value{Type: t, Cell: c}.AppendJSON(v.text)
-	if len(v.text) > decode.MaxText {
-		return nil
-	}
-	return jsonscan.Value(v.text[from:len(v.text):len(v.text)])
-}
-
-func (v *converter) convertStruct(b *binding, from, to *datafile.Cell) {
-	*to = datafile.Cell{}
-	to.Items, to.Valid = v.arena.Take(len(b.fields))
-	if !to.Valid {
-		return
-	}
-	for i := range b.fields {
-		if f := &b.fields[i]; f.source >= 0 {
-			v.convert(f, &from.Items[f.source], &to.Items[i])
-		}
-	}
-	v.countUnmatched(b.unmatched, from.Items)
-}
-
-func (v *converter) countUnmatched(fields []int, cells []datafile.Cell) {
-	for _, i := range fields {
-		if cells[i].Valid || cells[i].Lost {
-			v.lost++
-		}
-	}
-}
-
-// convertEntries converts a list or a map. A null entry takes a value in each of the column's leaves, so it is charged
-// for those.
-func (v *converter) convertEntries(b *binding, from, to *datafile.Cell) {
-	*to = datafile.Cell{Lost: from.Lost}
-	width := len(b.fields)
-	items, ok := v.arena.Take(len(from.Items))
-	kept := 0
-	for i := 0; ok && i < len(items); i += width {
-		for j := range b.fields {
-			v.convert(&b.fields[j], &from.Items[i+j], &items[kept+j])
-		}
-		if last := width - 1; !items[kept+last].Valid {
-			ok = v.arena.Spend(b.fields[last].leaves - 1)
-		}
-		if width == 1 || items[kept].Valid { // a map has no null keys
-			kept += width
-		}
-	}
-	to.Valid, to.Items = ok, items[:kept]
-}
-
 // rootBinding fills the columns of a source from one writer's type.
 type rootBinding struct {
-	whole     bool // the value is the only field
-	columns   []columnBinding
-	unmatched []int
+	columns []columnBinding
+	unheld  []slot
 }
 
 type columnBinding struct {
@@ -199,38 +138,62 @@ func withLatestNames(columns, latest []Column, source Source) []Column {
 }
 
 func bindRoot(columns []Column, source Source, t *decode.Type, writer string) *rootBinding {
-	fields, whole := fieldsOf(source, t)
-	r := &rootBinding{whole: whole}
+	slots := levelOf(source).slots(t)
 	targets, names := targetsOf(columns, source)
-	fieldOf, isTarget := map[string]int{}, map[int]bool{}
-	for _, position := range targets {
-		isTarget[position] = true
-	}
-	for field, i := range match(names, fields, writer) {
-		if i >= 0 {
-			fieldOf[columns[targets[i]].Field] = field
+	matched := match(names, slots.fields, writer)
+	fieldOf := map[string]int{}
+	for field, i := range matched {
+		if i == none {
+			continue
 		}
-		if i < 0 || columns[targets[i]].input == plainJSON {
-			r.unmatched = append(r.unmatched, field)
+		fieldOf[columns[targets[i]].Field] = field
+		if columns[targets[i]].input == plainJSON {
+			matched[field] = none
 		}
 	}
+
+	r := &rootBinding{unheld: slots.unheld(matched)}
 	for position := range columns {
 		c := &columns[position]
 		if c.Source != source || c.input == plainJSON {
 			continue
 		}
-		b := columnBinding{position: position, target: isTarget[position]}
+
+		b := columnBinding{position: position, target: slices.Contains(targets, position)}
 		field, ok := fieldOf[c.Field]
-		for i := 0; !ok && c.path && i < len(fields); i++ {
-			b.path, ok = strings.CutPrefix(c.Field, fields[i].Name+".")
-			field = i
+		if !ok && c.path {
+			field, b.path, ok = startOfPath(&slots, matched, c.Field)
 		}
 		if ok {
-			b.binding = bind(fields[field].Type, field, &c.Column, writer)
-			declaredOtherwise := c.origin == declared && (b.conversion == viaJSON || c.kind == kindJSON)
-			b.coerced = b.path != "" || declaredOtherwise
+			b.binding = bind(slots.fields[field].Type, &c.Column, writer)
+			b.source = slots.places[field]
+			b.coerced = b.path != "" || c.takesJSONOf(&b.binding)
 			r.columns = append(r.columns, b)
 		}
 	}
 	return r
+}
+
+// startOfPath returns the slot with which a declared path begins, and the rest of the path.
+func startOfPath(slots *slots, matched []int, path string) (field int, rest string, ok bool) {
+	for i, place := range slots.places {
+		rest, begins := strings.CutPrefix(path, place.name+".")
+		hasThatName := place.name == slots.fields[i].Name || matched[i] != none
+		if begins && hasThatName {
+			return i, rest, true
+		}
+	}
+	return none, "", false
+}
+
+// takesJSONOf reports whether the column is declared with another type than a binding's values have.
+func (c *Column) takesJSONOf(b *binding) bool {
+	if c.origin != declared {
+		return false
+	}
+
+	if c.kind == kindString {
+		return b.conversion == asUTF8 || b.conversion == byBranch // bytes are base64 in JSON
+	}
+	return c.kind == kindJSON || b.conversion != copied
 }

@@ -108,6 +108,8 @@ func (m *member) coerce(k kind) datafile.Cell {
 		return datafile.Cell{Valid: true, Bytes: m.raw}
 	case m.kind == kindString:
 		return coerceText(m.cell.Bytes, k)
+	case m.kind == kindJSON && (k == kindLong || k == kindDouble):
+		return coerceText(decode.VariableScaleNumber(m.raw), k)
 	case !m.number() || math.IsInf(m.cell.Float, 0):
 	case k == kindDouble:
 		return m.cell

@@ -15,7 +15,7 @@ import (
 // zero Format is that of plain JSON values.
 type Format struct {
 	RawValues   bool // values add none
-	ValueSchema bool // values are decoded with their registered schemas
+	ValueSchema bool // values are decoded with their registered schemas, or those in Connect's envelope
 	KeySchema   bool // likewise keys
 	Debezium    bool // values are change events in any encoding, and their rows add the columns
 	Paths       bool // a declared name with dots is also a path into nested objects
@@ -58,9 +58,28 @@ type part struct {
 	writer  *decode.Writer // of its type, if that has a history
 }
 
+// decode reads a key or value with the registered schema that it names.
+func (p *part) decode(
+	ctx context.Context, d *decode.Decoder, schemas schema.Source, as schema.Part, data, headers []byte,
+) (err error) {
+	p.Value, err = d.Decode(ctx, schemas, as, data, headers)
+	p.outcome = d.Outcome()
+	p.writer = p.outcome.Writer
+	return err
+}
+
+// openEnvelope reads a key or value that names no schema with the one in Connect's envelope, if it has that.
+func (p *part) openEnvelope(d *decode.Decoder, data []byte) {
+	if !p.outcome.Named {
+		p.Value = d.Envelope(data)
+		p.outcome = d.Outcome()
+	}
+}
+
 // reader finds the parts of records. They are valid until it reads the next record.
 type reader struct {
 	decodesKeys, decodesValues, unwraps bool
+	opensEnvelopes                      bool // of all values, not only of change events
 
 	keys, values decode.Decoder
 	documents    decode.Documents
@@ -76,36 +95,36 @@ func (r *reader) wants(source Source, decoded bool) {
 	if source == Row || source == Operation {
 		r.unwraps = true
 	}
-	wantsValue := decoded && source == Value
-	if wantsValue || r.unwraps {
+	if decoded && source == Value {
+		r.opensEnvelopes = true
+	}
+	if r.opensEnvelopes || r.unwraps {
 		r.decodesValues = true
 	}
 }
 
 // read fails only if the registry cannot be read.
-func (r *reader) read(ctx context.Context, schemas schema.Source, in *record.Record) (err error) {
+func (r *reader) read(ctx context.Context, schemas schema.Source, in *record.Record) error {
 	r.parts = [sources]part{}
 	key, value := &r.parts[Key], &r.parts[Value]
 	if r.decodesKeys && in.Key != nil {
 		key.present = true
-		key.Value, err = r.keys.Decode(ctx, schemas, schema.Key, in.Key, in.Headers)
-		if err != nil {
+		if err := key.decode(ctx, &r.keys, schemas, schema.Key, in.Key, in.Headers); err != nil {
 			return err
 		}
-		key.outcome = r.keys.Outcome()
-		key.writer = key.outcome.Writer
+		key.openEnvelope(&r.keys, in.Key)
 	}
 	if in.Value == nil {
 		return nil
 	}
 	value.object, value.present = payload(in.Value), len(in.Value) > 0
 	if r.decodesValues {
-		value.Value, err = r.values.Decode(ctx, schemas, schema.Value, in.Value, in.Headers)
-		if err != nil {
+		if err := value.decode(ctx, &r.values, schemas, schema.Value, in.Value, in.Headers); err != nil {
 			return err
 		}
-		value.outcome = r.values.Outcome()
-		value.writer = value.outcome.Writer
+		if r.opensEnvelopes {
+			value.openEnvelope(&r.values, in.Value)
+		}
 	} else {
 		_, unnamed := schema.Parse(schema.Value, in.Value, in.Headers)
 		value.outcome.Named = unnamed == nil
@@ -199,14 +218,6 @@ func payload(value []byte) []byte {
 		value = value[5:]
 	}
 	return jsonscan.TrimBOM(value)
-}
-
-// fieldsOf returns the fields that get columns. A key, and a value that is not a record, are one field without a name.
-func fieldsOf(source Source, t *decode.Type) (fields []decode.Field, whole bool) {
-	if source == Key || t.Kind != datafile.Struct || t.Opaque {
-		return []decode.Field{{Type: t}}, true
-	}
-	return t.Fields, false
 }
 
 // wholeNames are the names of the columns that hold a whole source.

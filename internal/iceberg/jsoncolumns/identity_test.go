@@ -3,7 +3,6 @@ package jsoncolumns
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/decode"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/schema"
 	"github.com/korvet-io/korvet/test/testseed"
@@ -44,24 +44,32 @@ func (s *subject) commit(t *testing.T, set *Set, records ...*record.Record) *Set
 	return next
 }
 
-// texts returns the strings in a record's cells, by the path of their column.
+// texts returns the values in a record's cells, by the path of their column. Of a list or a map, it takes the last.
 func (s *subject) texts(t *testing.T, sh *Shredder, in *record.Record) map[string]string {
 	cells, _, err := sh.Split(t.Context(), s, in)
 	if err != nil {
 		t.Fatal(err)
 	}
 	found := map[string]string{}
-	var visit func(path string, columns []datafile.Column, cells []datafile.Cell)
-	visit = func(path string, columns []datafile.Column, cells []datafile.Cell) {
-		for i, c := range cells {
-			if c.Valid && columns[i].Kind == datafile.Struct {
-				visit(columns[i].Name+".", columns[i].Fields, c.Items)
-			} else if c.Valid {
-				found[path+columns[i].Name] = string(c.Bytes)
+	var visit func(path string, column *datafile.Column, c *datafile.Cell)
+	visit = func(path string, column *datafile.Column, c *datafile.Cell) {
+		switch {
+		case !c.Valid, column.Kind.Nested() && len(c.Items) == 0:
+		case column.Kind == datafile.Struct:
+			for i := range c.Items {
+				visit(path+"."+column.Fields[i].Name, &column.Fields[i], &c.Items[i])
 			}
+		case column.Kind.Nested():
+			visit(path+"[]", &column.Fields[len(column.Fields)-1], &c.Items[len(c.Items)-1])
+		case column.Kind == datafile.String || column.Kind == datafile.Binary:
+			found[path] = string(c.Bytes)
+		default:
+			found[path] = string(decode.Value{Type: decode.ColumnType(column), Cell: c}.AppendJSON(nil))
 		}
 	}
-	visit("", sh.Typed(), cells)
+	for i, column := range sh.Typed() {
+		visit(column.Name, &column, &cells[i])
+	}
 	return found
 }
 
@@ -70,6 +78,10 @@ type trueField struct {
 	name, value string
 	number      int
 	aliases     []string
+}
+
+func (f trueField) avro() string {
+	return fmt.Sprintf(`{"name":%q,"type":"string","aliases":%s}`, f.name, encode(append([]string{}, f.aliases...)))
 }
 
 // dialect is a way of writing schemas.
@@ -86,8 +98,7 @@ func (d dialect) write(t *testing.T, s *subject, fields []trueField) *record.Rec
 	for _, f := range fields {
 		switch d.format {
 		case schema.Avro:
-			aliases, _ := json.Marshal(append([]string{}, f.aliases...))
-			declared = append(declared, fmt.Sprintf(`{"name":%q,"type":"string","aliases":%s}`, f.name, aliases))
+			declared = append(declared, f.avro())
 			top, inner = avro(top, f.value), avro(inner, "inner "+f.value)
 		case schema.Protobuf:
 			declared = append(declared, fmt.Sprintf("string %s = %d;", f.name, f.number+1))
@@ -128,6 +139,15 @@ type evolution struct {
 	fields  []trueField
 	lastHad map[string]string // by name: the value of the field that had it last
 	count   int
+}
+
+func newEvolution(d dialect, random *rand.Rand) *evolution {
+	e := &evolution{dialect: d, random: random, lastHad: map[string]string{}}
+	for range 3 {
+		e.insert()
+	}
+	e.numberByPosition()
+	return e
 }
 
 func (e *evolution) fresh() string {
@@ -217,11 +237,7 @@ func TestEachFieldHasExactlyOneColumnInRandomHistories(t *testing.T) {
 }
 
 func checkRandomHistory(t *testing.T, d dialect, seed uint64) {
-	e := &evolution{dialect: d, random: rand.New(rand.NewPCG(seed, 36)), lastHad: map[string]string{}}
-	for range 3 {
-		e.insert()
-	}
-	e.numberByPosition()
+	e := newEvolution(d, rand.New(rand.NewPCG(seed, 36)))
 	s, set := &subject{}, newSet(Format{ValueSchema: true})
 	var records []*record.Record
 	var versions [][]trueField

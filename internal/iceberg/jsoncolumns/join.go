@@ -23,8 +23,21 @@ type joiner struct {
 	onlySchemas, widened bool // how the top-level column is filled, and how it got its type
 }
 
-// admits reports whether a field's name allows it a column.
-func (j *joiner) admits(f decode.Field) bool { return f.Name != "" && len(f.Name) <= j.nameBytes }
+// admits reports whether a field may have a column. One that is always null waits until it has a type.
+func (j *joiner) admits(f decode.Field) bool {
+	return f.Name != "" && len(f.Name) <= j.nameBytes && !f.Type.Null
+}
+
+// adds reports whether a slot that has no field in a struct gets one.
+func (j *joiner) adds(a *assignment, field int) bool {
+	return a.needsColumn(field) && j.admits(decode.Field{Name: a.places[field].name, Type: a.fields[field].Type})
+}
+
+// enter adds a level to j.around, until leave is called. t is nil for a struct of branches.
+func (j *joiner) enter(t *decode.Type) (leave func()) {
+	j.around = append(j.around, t)
+	return func() { j.around = j.around[:len(j.around)-1] }
+}
 
 // create returns a column for a type, or false if the table is full. A type with too many fields is JSON text.
 func (j *joiner) create(name string, t *decode.Type, h history) (datafile.Column, bool) {
@@ -43,6 +56,7 @@ func (j *joiner) create(name string, t *decode.Type, h history) (datafile.Column
 
 // unroll makes JSON text of a type that is recursive, too deep or without fields. It gives up once j.leaves is negative.
 func (j *joiner) unroll(name string, t *decode.Type, h history) datafile.Column {
+	t = t.For(0)
 	c := datafile.Column{Name: name, Kind: t.Kind, Precision: t.Precision, Scale: t.Scale}
 	if j.staysText(t) {
 		c.Kind = datafile.String
@@ -51,9 +65,7 @@ func (j *joiner) unroll(name string, t *decode.Type, h history) datafile.Column 
 		j.leaves--
 		return c
 	}
-	j.around = append(j.around, t)
 	c.Fields = j.unrollFields(t, h)
-	j.around = j.around[:len(j.around)-1]
 	return c
 }
 
@@ -69,15 +81,16 @@ func (j *joiner) staysText(t *decode.Type) bool {
 }
 
 func (j *joiner) unrollFields(t *decode.Type, h history) (columns []datafile.Column) {
+	defer j.enter(t)()
 	if t.Kind != datafile.Struct {
 		for i, f := range t.Fields {
 			columns = append(columns, j.unroll(f.Name, f.Type, h.within(t.Kind, i)))
 		}
 		return columns
 	}
-	a := assign(nil, t.Fields, h)
-	for i, f := range t.Fields {
-		if j.leaves >= 0 && j.admits(f) {
+	a := assign(nil, inStruct, t, h)
+	for i, f := range a.fields {
+		if j.leaves >= 0 && j.adds(a, i) {
 			columns = append(columns, j.unroll(fieldName(columns, f.Name), f.Type, a.history(i)))
 			a.addColumn(i)
 		}
@@ -130,15 +143,27 @@ func (j *joiner) restore(c datafile.Column, t *decode.Type, h history) (_ datafi
 
 // join returns a column that holds both its own values and those of a type. It does not modify c's fields.
 func (j *joiner) join(c datafile.Column, t *decode.Type, h history) datafile.Column {
-	if restored, ok := j.restore(c, t, h); ok {
-		return restored
-	}
-	if c.Kind.Nested() && c.Kind == t.Kind && !t.Opaque {
-		j.around = append(j.around, t)
-		c.Fields = j.joinFields(slices.Clone(c.Fields), t, h)
-		j.around = j.around[:len(j.around)-1]
+	if t.Null {
 		return c
 	}
+	if restored, ok := j.restore(c, t.For(c.Kind), h); ok {
+		return restored
+	}
+
+	if c.Kind == datafile.Struct && !t.Opaque {
+		a := assign(fieldNames(c.Fields), inStruct, structForm(t), h)
+		if a.inline == nil || a.inline.IsRecord() {
+			c.Fields = j.joinFields(c.Fields, a)
+			return c
+		}
+	}
+
+	t = t.For(c.Kind)
+	if c.Kind == t.Kind && (c.Kind == datafile.List || c.Kind == datafile.Map) {
+		c.Fields = j.joinEntries(c.Fields, t, h)
+		return c
+	}
+
 	wider := commonType(&c, t)
 	if wider.Kind == c.Kind && wider.Precision == c.Precision && wider.Scale == c.Scale {
 		return c
@@ -152,73 +177,28 @@ func (j *joiner) join(c datafile.Column, t *decode.Type, h history) datafile.Col
 	return c
 }
 
-// promotes reports whether Iceberg can widen a column in place.
-func promotes(c, wider *datafile.Column) bool {
-	switch c.Kind {
-	case datafile.Int:
-		return wider.Kind == datafile.Long
-	case datafile.Float:
-		return wider.Kind == datafile.Double
-	case datafile.Decimal:
-		return wider.Kind == datafile.Decimal && c.Scale == wider.Scale
+func (j *joiner) joinEntries(columns []datafile.Column, t *decode.Type, h history) []datafile.Column {
+	defer j.enter(t)()
+	columns = slices.Clone(columns)
+	for i := range columns {
+		columns[i] = j.join(columns[i], t.Fields[i].Type, h.within(t.Kind, i))
 	}
-	return false
+	return columns
 }
 
-func (j *joiner) joinFields(columns []datafile.Column, t *decode.Type, h history) []datafile.Column {
-	if t.Kind != datafile.Struct {
-		for i := range columns {
-			columns[i] = j.join(columns[i], t.Fields[i].Type, h.within(t.Kind, i))
-		}
-		return columns
-	}
-	a := assign(fieldNames(columns), t.Fields, h)
-	for field, f := range t.Fields {
-		if i := a.matched[field]; i >= 0 {
+func (j *joiner) joinFields(columns []datafile.Column, a *assignment) []datafile.Column {
+	defer j.enter(a.inline)()
+	columns = slices.Clone(columns)
+	for field, f := range a.fields {
+		if i := a.matched[field]; i != none {
 			columns[i] = j.join(columns[i], f.Type, a.history(field))
-		} else if j.admits(f) && j.leaves > 0 {
-			c, _ := j.create(fieldName(columns, f.Name), f.Type, a.history(field))
+		} else if j.adds(a, field) && j.leaves > 0 {
+			c, _ := j.create(fieldName(columns, a.places[field].name), f.Type, a.history(field))
 			columns = append(columns, c)
 			a.addColumn(field)
 		}
 	}
+
 	j.name(columns, a)
 	return columns
-}
-
-// commonKinds lists primitive kinds that have a common one other than String, in the order of the first that applies.
-var commonKinds = []struct {
-	common datafile.Kind
-	of     []datafile.Kind
-}{
-	{datafile.Long, []datafile.Kind{datafile.Int, datafile.Long}},
-	{datafile.Double, []datafile.Kind{datafile.Int, datafile.Long, datafile.Float, datafile.Double}},
-	{datafile.Decimal, []datafile.Kind{datafile.Int, datafile.Long, datafile.Decimal}},
-	{datafile.LocalTimestamp, []datafile.Kind{datafile.Date, datafile.LocalTimestamp}},
-	{datafile.Timestamp, []datafile.Kind{datafile.Date, datafile.LocalTimestamp, datafile.Timestamp}},
-}
-
-// commonType returns the narrowest primitive type that holds the values of a column and of a type.
-func commonType(c *datafile.Column, t *decode.Type) datafile.Column {
-	common := datafile.String
-	for _, rule := range slices.Backward(commonKinds) {
-		if slices.Contains(rule.of, c.Kind) && slices.Contains(rule.of, t.Kind) {
-			common = rule.common
-		}
-	}
-	samePrimitive := c.Kind == t.Kind && !c.Kind.Nested()
-	textInBinary := c.Kind == datafile.Binary && t.Kind == datafile.String
-	if samePrimitive || textInBinary {
-		common = c.Kind
-	}
-	if common != datafile.Decimal {
-		return datafile.Column{Kind: common}
-	}
-	digits := map[datafile.Kind]int{datafile.Int: 10, datafile.Long: 19}
-	scale := max(c.Scale, t.Scale)
-	precision := scale + max(digits[c.Kind], digits[t.Kind], c.Precision-c.Scale, t.Precision-t.Scale)
-	if precision > datafile.MaxPrecision {
-		return datafile.Column{Kind: datafile.String}
-	}
-	return datafile.Column{Kind: datafile.Decimal, Precision: precision, Scale: scale}
 }

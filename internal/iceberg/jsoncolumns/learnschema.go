@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
 	"github.com/korvet-io/korvet/internal/schema"
 )
@@ -47,13 +46,10 @@ func (s *Set) learnType(ctx context.Context, schemas schema.Source, source Sourc
 	return nil
 }
 
-// historyOf returns the history of the struct whose fields get a source's columns. own is the writer's type for it.
+// historyOf returns the history of the type whose slots get a source's columns. own is the writer's type for it.
 func historyOf(source Source, writer decode.Writer, own *decode.Type, versions []decode.Version) history {
 	h := history{writer: writer.String()}
 	add := func(v decode.Version, t *decode.Type) {
-		if fields, whole := fieldsOf(source, t); whole {
-			t = &decode.Type{Kind: datafile.Struct, Fields: fields}
-		}
 		h.versions = append(h.versions, version{v.Writer.String(), v.Number, t})
 	}
 	if !slices.ContainsFunc(versions, func(v decode.Version) bool { return v.Writer == writer }) {
@@ -76,11 +72,7 @@ func historyOf(source Source, writer decode.Writer, own *decode.Type, versions [
 func (s *Set) learnSchema(source Source, t *decode.Type, h history) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	fields, whole := fieldsOf(source, t)
-	j := joiner{nameBytes: s.limits.NameBytes, leaves: leavesPerColumn * s.limits.Columns, around: []*decode.Type{t}}
-	if whole {
-		j.around[0] = nil
-	}
+	j := joiner{nameBytes: s.limits.NameBytes, leaves: leavesPerColumn * s.limits.Columns}
 	for key := range s.fields {
 		if c := s.target(key); c != nil {
 			j.leaves -= c.Leaves()
@@ -91,16 +83,26 @@ func (s *Set) learnSchema(source Source, t *decode.Type, h history) {
 	for i, position := range targets {
 		keys[i] = s.list[position].key()
 	}
-	a := assign(names, fields, h)
-	for i, f := range fields {
+
+	a := assign(names, levelOf(source), t, h)
+	for i, f := range a.fields {
+		place := a.places[i]
+		j.around = []*decode.Type{a.inline}
+		if place.field == none {
+			j.around[0] = nil
+		}
 		j.changed, j.replaced = false, false
 		if column := a.matched[i]; column >= 0 {
 			s.extend(&j, s.target(keys[column]), f.Type, a.history(i))
 			continue
 		}
-		if !whole && !s.canAddColumn(len(f.Name)) {
+
+		whole := place.field == none && !place.isBranch
+		allowed := whole || s.canAddColumn(len(place.name))
+		if !allowed || !a.needsColumn(i) || f.Type.Null {
 			continue
 		}
+		f.Name = place.name
 		if key, ok := s.addDecoded(&j, source, f, a.history(i)); ok {
 			keys = append(keys, key)
 			a.addColumn(i)

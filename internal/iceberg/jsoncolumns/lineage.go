@@ -28,8 +28,14 @@ type version struct {
 func (h history) within(kind datafile.Kind, part int) history {
 	inner := history{writer: h.writer, unproven: h.unproven}
 	for _, v := range h.versions {
-		if v.typ.Kind == kind {
-			inner.versions = append(inner.versions, version{v.writer, v.number, v.typ.Fields[part].Type})
+		candidates := []decode.Field{{Type: v.typ}}
+		if v.typ.HasBranches() {
+			candidates = v.typ.Fields
+		}
+		for _, f := range candidates {
+			if t := f.Type.For(kind); t.Kind == kind {
+				inner.versions = append(inner.versions, version{v.writer, v.number, t.Fields[part].Type})
+			}
 		}
 	}
 	return inner
@@ -58,21 +64,15 @@ type lineage struct {
 	previous *version
 }
 
-func traceFields(h history) *lineage {
-	l := &lineage{byUse: map[use]*identity{}, byName: map[string]*identity{}}
-	for i := range h.versions {
-		if v := &h.versions[i]; v.typ.Kind == datafile.Struct {
-			l.add(v)
-		}
-	}
-	return l
+func newLineage() *lineage {
+	return &lineage{byUse: map[use]*identity{}, byName: map[string]*identity{}}
 }
 
-// add continues the identities with the next version.
-func (l *lineage) add(v *version) {
+// add continues the identities with the next version. The names of its fields' slots begin with prefix.
+func (l *lineage) add(v *version, prefix string, rules []rule) {
 	fields := v.typ.Fields
 	found, taken := make([]*identity, len(fields)), map[*identity]bool{}
-	for _, rule := range l.rules(v) {
+	for _, rule := range rules {
 		for i := range fields {
 			if found[i] != nil {
 				continue
@@ -86,7 +86,7 @@ func (l *lineage) add(v *version) {
 		id.live = false
 	}
 	for i, f := range fields {
-		id, u := found[i], use{v.writer, f.Name}
+		id, u := found[i], use{v.writer, prefix + f.Name}
 		if id == nil {
 			id = &identity{}
 			l.all = append(l.all, id)

@@ -12,13 +12,16 @@ import (
 //
 //	town             the column holds a field of this name, unless an entry for the writer says otherwise
 //	schema 7: town   in the records of this writer, it holds the field town
-//	schema 9:        in the records of this writer, it holds no field
+//	schema 9:        in the records of this writer, it holds no field, or the value that has no fields
+//	schema 9: /      it does not hold that value either
+//	Card/town        as town, for another kind of slot
 //	formerly: city   version 0.3.0 filled it from a field of this name, perhaps wrongly
 type knownAs []string
 
 const (
 	writerPrefix = "schema "
 	formerPrefix = "formerly: "
+	noSlot       = branchSeparator
 )
 
 // namesOf returns a column's entries. Without any, it holds the field of the given name.
@@ -83,7 +86,7 @@ func (k knownAs) hasHeld(name string) bool {
 // latest returns the name that the column has learned last.
 func (k knownAs) latest() string {
 	for _, u := range slices.Backward(k.uses()) {
-		if u.name != "" {
+		if u.name != "" && u.name != noSlot {
 			return u.name
 		}
 	}

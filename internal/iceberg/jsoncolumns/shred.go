@@ -170,20 +170,22 @@ func (s *Shredder) putPart(source Source, p *part, b *rootBinding) (fits bool) {
 // returns false if the value as a whole is lost.
 func (s *Shredder) putDecoded(source Source, value decode.Value, r *rootBinding) (unfit int, ok bool) {
 	v := &s.converter
-	fields := value.Cell.Items
-	if r.whole {
-		fields = []datafile.Cell{*value.Cell}
-	} else if !value.Cell.Valid {
-		return lostCount(value.Cell), !value.Cell.Lost
+	if !value.Cell.Valid {
+		whole := source == Key || value.Type.Kind != datafile.Struct // then it is one value, like a field
+		return lostCount(value.Cell), whole || !value.Cell.Lost
 	}
+
 	v.lost = 0
-	v.countUnmatched(r.unmatched, fields)
+	v.countUnheld(r.unheld, value.Cell)
 	for i := range r.columns {
 		b, before := &r.columns[i], v.lost
-		if from := &fields[b.source]; b.coerced && from.Valid {
+		if from := b.source.in(value.Cell); b.coerced && from.Valid {
 			s.coerce(b, from)
 		} else {
 			v.convert(&b.binding, from, &s.cells[b.position])
+		}
+		if v.overflowed != 0 {
+			s.learnOverflow(&s.columns[b.position])
 		}
 		if !b.target {
 			v.lost = before
@@ -196,6 +198,14 @@ func (s *Shredder) putDecoded(source Source, value decode.Value, r *rootBinding)
 	return v.lost, true
 }
 
+// learnOverflow has the set widen a column in which a decimal has just overflowed.
+func (s *Shredder) learnOverflow(c *Column) {
+	if _, decoded := s.format.adds(c.Source); decoded && s.set != nil {
+		s.set.overflow(c.key(), s.converter.overflowed)
+	}
+	s.converter.overflowed = 0
+}
+
 func lostCount(c *datafile.Cell) int {
 	if c.Lost {
 		return 1
@@ -206,6 +216,9 @@ func lostCount(c *datafile.Cell) int {
 // coerce fills a declared column from the JSON text of a decoded field.
 func (s *Shredder) coerce(b *columnBinding, from *datafile.Cell) {
 	raw := s.converter.json(b.from, from)
+	if b.from.Numeric && s.columns[b.position].kind == kindDecimalBytes { // in quotes, it would be read as base64
+		raw = jsonscan.Value(from.Bytes)
+	}
 	if raw == nil {
 		s.converter.lost++
 		return

@@ -34,6 +34,10 @@ const (
 	maxCounted = 1024
 )
 
+// Revision rises when records with schemas come to give other cells, so that files of a lower one are filled again.
+// Tables store it.
+const Revision = 1
+
 // Tally counts what the typed columns of one data file lack.
 type Tally struct {
 	Format   Format         // which the records were read with

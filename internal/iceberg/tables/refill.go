@@ -16,7 +16,7 @@ const missedSchemasProperty = "korvet.missed-schemas"
 // Refills selects the files that have the table's columns, but whose cells would be better if they were derived again.
 // The zero value selects none.
 type Refills struct {
-	untallied  bool               // korvet's files without a tally, as version 0.3.0 wrote them
+	outdated   bool               // korvet's files without a tally, or of an earlier jsoncolumns.Revision
 	engines    bool               // engines' files, which may have copied the nulls of a missing schema
 	format     int64              // files with unfilled records that were written with another format; 0 means none
 	registered map[schema.ID]bool // files that missed one of these schemas
@@ -25,8 +25,8 @@ type Refills struct {
 // Refills returns the selection that follows from the table alone, without the topic's settings and the registry.
 func (s *State) Refills() Refills {
 	return Refills{
-		untallied: slices.ContainsFunc(typedColumns(s.version.Metadata), jsoncolumns.Column.FromSchema),
-		engines:   s.Property(missedSchemasProperty) == "true",
+		outdated: slices.ContainsFunc(typedColumns(s.version.Metadata), jsoncolumns.Column.FromSchema),
+		engines:  s.Property(missedSchemasProperty) == "true",
 	}
 }
 
@@ -35,7 +35,7 @@ func refillsFor(
 	ctx context.Context, s *State, files *Files, format jsoncolumns.Format, schemas schema.Source,
 ) Refills {
 	r := s.Refills()
-	r.untallied = r.untallied || format.Decodes()
+	r.outdated = r.outdated || format.Decodes()
 	r.format = formatCode(format)
 	r.registered = registered(ctx, schemas, files.MissingSchemas())
 	return r
@@ -46,10 +46,11 @@ func (r *Refills) Needs(f *File) bool {
 	if !f.Own() {
 		return r.engines
 	}
-	format := f.tally()[tallyID]
-	if format == 0 {
-		return r.untallied
+	if r.outdated && f.tally()[revisionID] < jsoncolumns.Revision {
+		return true
 	}
+
+	format := f.tally()[tallyID]
 	if r.format != 0 && format != r.format && f.Unfilled() != [jsoncolumns.Reasons]int64{} {
 		return true
 	}

@@ -15,6 +15,7 @@ import (
 // docs/adr/typed-columns.md.
 const (
 	tallyID    = 2_000_000_000 // the format that the file was written with; a file without it has no tally
+	revisionID = tallyID + 1   // jsoncolumns.Revision; version 0.4.0 wrote none
 	unfilledID = tallyID + 100 // + reason
 	missingID  = tallyID + 200 // + idWords × index + word
 
@@ -35,7 +36,7 @@ func formatCode(f jsoncolumns.Format) int64 {
 }
 
 func encodeTally(t *jsoncolumns.Tally) map[int]int64 {
-	counts := map[int]int64{tallyID: formatCode(t.Format)}
+	counts := map[int]int64{tallyID: formatCode(t.Format), revisionID: jsoncolumns.Revision}
 	for reason, n := range t.Unfilled {
 		if n > 0 {
 			counts[unfilledID+reason] = n
@@ -61,7 +62,7 @@ func (f *File) tally() map[int]int64 {
 
 // Unfilled returns how many of the file's keys and values got no typed columns, by reason. Deleted rows count too.
 func (f *File) Unfilled() (counts [jsoncolumns.Reasons]int64) {
-	if tally := f.tally(); len(tally) > 1 {
+	if tally := f.tally(); len(tally) > 0 {
 		for reason := range counts {
 			counts[reason] = tally[unfilledID+reason]
 		}

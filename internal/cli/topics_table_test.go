@@ -45,20 +45,37 @@ func TestTopicsTableSetsWhatATableNeeds(t *testing.T) {
 	}
 }
 
-func TestTablesDescribePointsOutRenamedColumnsAndTimes(t *testing.T) {
-	t.Parallel()
+const shortLag = "remote.storage.iceberg.target.lag.ms=1000"
+
+// eventsTable has the commands for the topic events on a broker of its own.
+type eventsTable struct {
+	change  func(action, table, setting string)
+	produce func(lines string)
+	await   func(want, notWant string) // in the table's description
+}
+
+func startEventsTable(t *testing.T) (e eventsTable) {
 	h := newHome(t)
 	broker := h.startEphemeral(nil)
-	change := func(action, setting string) {
+
+	e.change = func(action, table, setting string) {
 		t.Helper()
-		code, _, stderr := h.run("topics", action, "events", "--table", "json", "--config", setting, "-b", broker.BootstrapServers)
+		code, _, stderr := h.run("topics", action, "events", "--table", table, "--config", setting, "-b", broker.BootstrapServers)
 		if code != 0 {
 			t.Fatal(stderr)
 		}
 	}
-	var described output
-	await := func(want, notWant string) {
+	e.produce = func(lines string) {
 		t.Helper()
+		produce := h.command("produce", "events", "-b", broker.BootstrapServers)
+		produce.Stdin = strings.NewReader(lines)
+		if out, err := produce.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	e.await = func(want, notWant string) {
+		t.Helper()
+		var described output
 		eventually(t, want+" in:\n", &described, func() bool {
 			_, out, stderr := h.run("tables", "describe", "events", "--korvet.redis.uri="+broker.Redis,
 				"--korvet.storage.remote.path=file://"+broker.DataDir+"/tier")
@@ -67,16 +84,30 @@ func TestTablesDescribePointsOutRenamedColumnsAndTimes(t *testing.T) {
 			return strings.Contains(out, want) && !strings.Contains(out, notWant)
 		})
 	}
-	change("create", "remote.storage.iceberg.target.lag.ms=1000")
-	produce := h.command("produce", "events", "-b", broker.BootstrapServers)
-	produce.Stdin = strings.NewReader(`{"timestamp":"2026-03-01T10:00:00.123456Z","born":"1990-05-17","note":"2026-03-01","a-b":1}
+	return e
+}
+
+func TestTablesDescribePointsOutRenamedColumnsAndTimes(t *testing.T) {
+	t.Parallel()
+	e := startEventsTable(t)
+	e.change("create", "json", shortLag)
+	e.produce(`{"timestamp":"2026-03-01T10:00:00.123456Z","born":"1990-05-17","note":"2026-03-01","a-b":1}
 {"timestamp":"2026-03-02 11:59:59+02:00","born":"2001-12-31","note":"later"}
 `)
-	if out, err := produce.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	await(`the field "timestamp" is in the column value_timestamp`, `the field "a-b"`)
-	await("set remote.storage.iceberg.columns=timestamp:timestamp,born:date on the topic", "note:")
-	change("alter", "remote.storage.iceberg.columns=timestamp:timestamp")
-	await("add born:date to the topic's remote.storage.iceberg.columns", "timestamp:timestamp")
+	e.await(`the field "timestamp" is in the column value_timestamp`, `the field "a-b"`)
+	e.await("set remote.storage.iceberg.columns=timestamp:timestamp,born:date on the topic", "note:")
+
+	e.change("alter", "json", "remote.storage.iceberg.columns=timestamp:timestamp")
+	e.await("add born:date to the topic's remote.storage.iceberg.columns", "timestamp:timestamp")
+}
+
+func TestTablesDescribeLeadsFromConnectsEnvelopeToItsColumns(t *testing.T) {
+	t.Parallel()
+	e := startEventsTable(t)
+	e.change("create", "json", shortLag)
+	e.produce(`{"schema":{"type":"struct","fields":[{"field":"shelf","type":"int32"}]},"payload":{"shelf":7}}`)
+	e.await("with --table schema", "shelf")
+
+	e.change("alter", "schema", shortLag)
+	e.await("shelf", "envelope")
 }

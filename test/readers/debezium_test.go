@@ -124,7 +124,7 @@ const (
 		opened timestamp, price numeric(10,2), ref uuid, tags text[], active boolean, visits bigint, fee numeric)`
 	insertCustomers = `INSERT INTO customers SELECT i, 'Zoë ' || i, date '1969-12-01' + i,
 		timestamptz '2026-01-02 03:04:05.123456+02' + i * interval '1 hour', timestamp '2026-01-02 03:04:05.000001' + i * interval '1 day',
-		(i - 10) * 1.25, gen_random_uuid(), ARRAY['a', 't' || i], i %% 2 = 0, i::bigint << 33, (i - 10) * 1.01
+		(i - 10) * 1.25, gen_random_uuid(), ARRAY['a', 't' || i], i %% 2 = 0, i::bigint << 33, i - 10.25
 		FROM generate_series(%d, %d) i`
 	// selectCustomers gives the form of python/nested.py.
 	selectCustomers = `SELECT jsonb_agg(jsonb_strip_nulls(to_jsonb(c) || jsonb_build_object('price', price::text, 'fee', fee::text,

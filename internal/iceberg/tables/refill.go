@@ -18,7 +18,7 @@ const missedSchemasProperty = "korvet.missed-schemas"
 type Refills struct {
 	outdated   bool               // korvet's files without a tally, or of an earlier jsoncolumns.Revision
 	engines    bool               // engines' files, which may have copied the nulls of a missing schema
-	format     int64              // files with unfilled records that were written with another format; 0 means none
+	format     int64              // files of another format whose records this one may fill; 0 means none
 	registered map[schema.ID]bool // files that missed one of these schemas
 }
 
@@ -51,7 +51,10 @@ func (r *Refills) Needs(f *File) bool {
 	}
 
 	format := f.tally()[tallyID]
-	if r.format != 0 && format != r.format && f.Unfilled() != [jsoncolumns.Reasons]int64{} {
+	otherFormat := r.format != 0 && format != 0 && format != r.format
+	// Read as plain JSON, an envelope or a change event counts as filled although its fields have no columns.
+	undecoded := r.format&^format&formatCode(jsoncolumns.Format{ValueSchema: true, Debezium: true}) != 0
+	if otherFormat && (undecoded || f.Unfilled() != [jsoncolumns.Reasons]int64{}) {
 		return true
 	}
 	return slices.ContainsFunc(f.missingSchemas(), func(id schema.ID) bool { return r.registered[id] })

@@ -114,6 +114,10 @@ func (b *Broker) openDataDir(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if warning := b.cfg.MemoryWarning(b.child != nil); warning != "" {
+		b.log.Warn(warning)
+	}
+
 	if b.child != nil && !b.cfg.Messages.Configured {
 		b.disk = pressure.NewDisk(b.child.Dir(), int64(b.cfg.Redis.ChildDiskReserve))
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/korvet-io/korvet/internal/app"
 	"github.com/korvet-io/korvet/internal/cli/demo"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/config/cgroup"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
@@ -157,7 +158,7 @@ func (f *demoFlags) options(e *env) (app.Options, error) {
 	if !f.verbose {
 		settings = append(settings, "korvet.log.level=warn")
 	}
-	c, values, err := config.Load(config.Sources{NoFile: true, Flags: settings})
+	c, values, err := config.Load(config.Sources{NoFile: true, Flags: settings, MemoryLimit: cgroup.MemoryLimit()})
 	if err != nil {
 		return app.Options{}, err
 	}

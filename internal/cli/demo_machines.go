@@ -14,6 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/app"
 	"github.com/korvet-io/korvet/internal/cli/demo"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/config/cgroup"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 
@@ -77,7 +78,7 @@ func runDemoMachine(ctx context.Context, e *env, settings []string) error {
 		_, _ = io.Copy(io.Discard, e.in) // an error also ends it
 		stop()
 	}()
-	c, values, err := config.Load(config.Sources{NoFile: true, Flags: settings})
+	c, values, err := config.Load(config.Sources{NoFile: true, Flags: settings, MemoryLimit: cgroup.MemoryLimit()})
 	if err != nil {
 		return err
 	}

@@ -188,8 +188,7 @@ func redisSettings(group, parent string, of func(*Config) *Redis) []setting {
 				"localhost:6379. The default is `korvet/server` in the user's data directory."},
 		{name: "child-maxmemory", def: "0",
 			field: func(c *Config) any { return &of(c).ChildMaxMemory }, check: atLeast(0),
-			doc: "`maxmemory` of a child Redis. 0 means half of the machine's or cgroup's memory, or a third with `korvet.peers`. " +
-				"If Redis holds more at start, the limit is a tenth above that."},
+			doc: "`maxmemory` of a child Redis. 0 means a [part of the available memory](../guides/memory.md#the-machine)."},
 	}
 	if parent != "" {
 		rows = rows[:len(rows)-2] // one child Redis holds both metadata and messages

@@ -11,6 +11,7 @@ const (
 
 // Memory is the memory budget and those shares of it that have no setting of their own.
 type Memory struct {
+	Limit            Bytes // for this process and its children together; 0 if it is unknown
 	Budget           Bytes
 	FetchResponses   Bytes
 	ArrivingRequests Bytes // requests below 1 MiB while they are read
@@ -24,7 +25,7 @@ func memorySettings() []setting {
 		{name: memoryBudgetName, def: formatBytes(defaultMemoryBudget),
 			field: func(c *Config) any { return &c.Memory.Budget }, check: between(minMemoryBudget, 1<<40),
 			doc: "Total memory for requests, fetch responses, caches, copying and compaction, divided into " +
-				"[shares](../guides/memory.md#the-broker). The default is at most the cgroup's memory limit, or a part " +
+				"[shares](../guides/memory.md#the-broker). The default is at most the available memory, or a part " +
 				"of it beside a child Redis. It also sets Go's soft memory limit, unless `GOMEMLIMIT` is set."},
 	}
 }
@@ -42,24 +43,6 @@ var memoryShares = map[string]int64{
 	"korvet.storage.remote.catalog.compare-bytes":                64 << 30,
 	"korvet.storage.shared.cache-bytes":                          1 << 40,
 	"korvet.storage.worker.compaction.memory-bytes":              1 << 40,
-}
-
-// fitMemory lowers the default budget to the process's memory limit. A child Redis would take a part of that.
-func (c *Config) fitMemory(limit int64, chosen map[string]entry, values *Values) {
-	if _, explicit := chosen[memoryBudgetName]; explicit || limit <= 0 {
-		return
-	}
-	switch {
-	case c.IsPeer():
-		limit /= 3
-	case !c.Redis.Configured:
-		limit /= 2
-	}
-	if limit < defaultMemoryBudget {
-		budget := max(limit>>20<<20, minMemoryBudget)
-		c.Memory.Budget = Bytes(budget)
-		values.put(Value{Name: memoryBudgetName, Text: formatBytes(budget), Origin: "from the cgroup's memory limit"})
-	}
 }
 
 // divideMemory scales every share that was not set explicitly from the default budget to the chosen one.

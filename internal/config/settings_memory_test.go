@@ -36,9 +36,9 @@ func TestDefaultBudgetFollowsALowerMemoryLimit(t *testing.T) {
 		flags []string
 		want  Bytes
 	}{
-		{0, nil, 1 << 30}, {math.MaxInt64, nil, 1 << 30}, {2 << 30, nil, 1 << 30}, {1 << 30, nil, 512 << 20},
+		{0, nil, 1 << 30}, {math.MaxInt64, nil, 1 << 30}, {3 << 30, nil, 1 << 30}, {1536 << 20, nil, 512 << 20},
 		{1 << 30, []string{external}, 1 << 30}, {512<<20 + 4096, []string{external}, 512 << 20},
-		{1536 << 20, []string{"--korvet.peers=a,b,c", "--korvet.peer-secret-file=secret"}, 512 << 20},
+		{2 << 30, []string{"--korvet.peers=a,b,c", "--korvet.peer-secret-file=secret"}, 512 << 20},
 		{64 << 20, nil, 128 << 20}, {256 << 20, []string{"--korvet.memory-budget=1GB"}, 1 << 30},
 	} {
 		got, _, err := Load(Sources{NoFile: true, Flags: c.flags, MemoryLimit: c.limit})

@@ -41,7 +41,7 @@ func JoinPeers(c *config.Config, o PeerOptions) (*peers.Node, error) {
 	}
 	node, err := peers.Start(peers.Options{
 		Cluster: cluster, ID: int(c.Broker.ID), Listener: o.Listener, DataDir: o.Child.Dir(), DialRedis: o.Child.Dial,
-		DiskFull: o.DiskFull, Labels: o.Labels, Log: o.Log,
+		ReplicaBuffer: c.Memory.ReplicaBuffer, DiskFull: o.DiskFull, Labels: o.Labels, Log: o.Log,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("join the peers: %w", err)

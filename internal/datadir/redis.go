@@ -87,10 +87,12 @@ func startChild(ctx context.Context, c *config.Config, o Options) (*redisproc.Pr
 	if disk.Space().NeedsBallast() {
 		redisproc.Ballast{Dir: dir, Log: o.Log}.Release()
 	}
+
+	settings := *c // The caller goes on changing c, while a restart of Redis reads this.
 	child, err := redisproc.Start(ctx, redisproc.Options{
 		Dir:       dir,
 		Port:      r.ChildPort,
-		MaxMemory: int64(r.ChildMaxMemory),
+		MaxMemory: settings.ChildMemory,
 		Detached:  c.IsPeer(),
 		Room: func() (redisproc.Room, bool) {
 			s := disk.Space()

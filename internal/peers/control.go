@@ -22,9 +22,6 @@ const (
 	backlogShare    = 16
 	minBacklogBytes = 1 << 20
 	maxBacklogBytes = 512 << 20
-	// A follower's output buffer holds the writes that arrive during such a copy. Redis does not count it as used.
-	bufferShare    = 4
-	minBufferBytes = 256 << 20
 )
 
 // writeEpochLua also works on a full Redis, which accepts any write of a script after a deletion.
@@ -115,7 +112,7 @@ func number(text string) int64 {
 func (c *control) detach(ctx context.Context, maxMemory int64) error {
 	host, port := announce(c.opt.Addresses[c.opt.ID])
 	backlog := min(max(maxMemory/backlogShare, minBacklogBytes), maxBacklogBytes)
-	buffer := max(maxMemory/bufferShare, minBufferBytes)
+	buffer := c.opt.ReplicaBuffer(maxMemory)
 	set := func(name string, value any) []string { return []string{"CONFIG", "SET", name, fmt.Sprint(value)} }
 	// Redis 8 would copy its data over a second connection, and a follower gets only one. Others refuse the setting.
 	_, _ = c.call(ctx, set("repl-rdb-channel", "no"))

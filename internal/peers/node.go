@@ -46,6 +46,8 @@ type Options struct {
 	DataDir  string       // of the child Redis
 	// DialRedis connects to this machine's Redis, which must have started as a replica of nothing.
 	DialRedis func(context.Context) (net.Conn, error)
+	// ReplicaBuffer returns the size of a follower's output buffer, which holds the writes that arrive during a full copy.
+	ReplicaBuffer func(maxMemory int64) int64
 	// DiskFull reports whether only the reserve of the disk is free.
 	DiskFull func() bool
 	// Labels are passed to the other members, and appear in their Status.

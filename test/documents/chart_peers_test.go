@@ -15,10 +15,11 @@ import (
 func TestTheChartsMembersShareTheirMemory(t *testing.T) {
 	t.Parallel()
 	for values, want := range map[string][2]int64{
-		"replicas=3":                    {512, 512},
-		"resources.limits.memory=1.5Gi": {512, 512},
-		"resources.limits=null,resources.requests.memory=6G":           {1907, 1907},
-		"resources.limits.memory=6Gi,korvet.redis.child-maxmemory=3GB": {2048, 3072},
+		"replicas=3":                                                   {512, 512},
+		"resources.limits.memory=1.5Gi":                                {384, 384},
+		"resources.limits.memory=256Mi":                                {1024, 0}, // korvet reads the limit itself
+		"resources.limits=null,resources.requests.memory=6G":           {1430, 1430},
+		"resources.limits.memory=6Gi,korvet.redis.child-maxmemory=3GB": {1536, 3072},
 	} {
 		c := render(t, "--set", values).settings(t, 0)
 		if got := [2]int64{int64(c.Memory.Budget) >> 20, int64(c.Redis.ChildMaxMemory) >> 20}; got != want {

@@ -55,11 +55,11 @@ mountedSecrets: []
 
 serviceAccountName: default
 clusterDomain: cluster.local
-# A member gives a third of its memory to Redis and a third to the broker, unless you set korvet.redis.child-maxmemory
+# A member gives a quarter of its memory each to Redis and the broker, unless you set korvet.redis.child-maxmemory
 # and korvet.memory-budget. The rest is for Redis's forks and replication buffers.
 resources:
-  requests: {cpu: "1", memory: 1536Mi}
-  limits: {memory: 1536Mi}
+  requests: {cpu: "1", memory: 2Gi}
+  limits: {memory: 2Gi}
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []

@@ -5,38 +5,105 @@ import (
 	"fmt"
 	"log/slog"
 	"strconv"
+	"time"
 
-	"github.com/korvet-io/korvet/internal/config/cgroup"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
-// limitMemory sets maxmemory once the server has loaded its data. An adopted server keeps the limit that it has.
-func (p *Process) limitMemory(ctx context.Context, c *child, log *slog.Logger) error {
-	info, err := call(ctx, c.port, "INFO", "memory")
+// lowerInterval is how often a raised limit follows the data down.
+const lowerInterval = time.Second
+
+// memoryStatus describes a server's memory, in bytes.
+type memoryStatus struct {
+	used      int64
+	limit     int64 // the maxmemory in force
+	wanted    int64
+	receiving bool // a full copy, for which a replica drops its data
+}
+
+// firstLimit leaves a server that is over its limit room for the writes with which records are moved or deleted. One
+// that is merely full has that room, because brokers stop at 96%.
+func (s memoryStatus) firstLimit() int64 {
+	if s.used > s.wanted-s.wanted/50 {
+		return s.used + s.used/10
+	}
+	return s.wanted
+}
+
+// nextLimit keeps the data at two thirds of a raised limit. At that level the worker goes on moving records to their
+// tables, and producers are not slowed down.
+func (s memoryStatus) nextLimit() int64 { return max(s.wanted, min(s.limit, s.used+s.used/2)) }
+
+func (p *Process) readMemory(ctx context.Context, port int) (memoryStatus, error) {
+	info, err := call(ctx, port, "INFO")
 	if err != nil {
-		return fmt.Errorf("read memory use: %w", err)
+		return memoryStatus{}, fmt.Errorf("read memory use: %w", err)
 	}
-	field := func(name string) int64 { return infoNumber(info, name) }
-	wanted := p.opt.MaxMemory
-	if wanted == 0 {
-		// The rest is for the broker, and for the fork that rewrites the AOF.
-		available := min(field("total_system_memory"), cgroup.MemoryLimit())
-		wanted = available / 2
-		if p.opt.Detached { // it may also fork for a replica, and buffer that replica's writes
-			wanted = available / 3
-		}
-		if wanted == 0 || field("maxmemory") > 0 {
-			return nil
-		}
-	}
-	limit := wanted
-	if used := field("used_memory"); used > wanted {
-		limit = used + used/10
-		log.Warn("the child Redis holds more data than its memory limit: raising the limit", "used", used,
-			"limit", wanted)
-	}
-	if _, err := call(ctx, c.port, "CONFIG", "SET", "maxmemory", strconv.FormatInt(limit, 10)); err != nil {
+	return memoryStatus{
+		used:      infoNumber(info, "used_memory"),
+		limit:     infoNumber(info, "maxmemory"),
+		wanted:    p.opt.MaxMemory(infoNumber(info, "total_system_memory")),
+		receiving: parseAOFStatus(info).receiving,
+	}, nil
+}
+
+func (p *Process) setLimit(ctx context.Context, port int, limit, wanted int64) error {
+	if _, err := call(ctx, port, "CONFIG", "SET", "maxmemory", strconv.FormatInt(limit, 10)); err != nil {
 		return fmt.Errorf("set maxmemory: %w", err)
+	}
+
+	if limit > wanted {
+		p.raisedLimit.Store(limit)
+	} else {
+		p.raisedLimit.Store(0)
+	}
+	return nil
+}
+
+// limitMemory sets maxmemory once the server has loaded its data.
+func (p *Process) limitMemory(ctx context.Context, c *child, log *slog.Logger) error {
+	if p.opt.MaxMemory == nil {
+		return nil
+	}
+	s, err := p.readMemory(ctx, c.port)
+	if err != nil || s.wanted == 0 {
+		return err
+	}
+
+	limit := s.firstLimit()
+	if limit > s.wanted {
+		log.Warn("the child Redis holds more data than its memory limit: raising the limit until the data fits",
+			"used", s.used, "limit", s.wanted)
+	}
+	if err := p.setLimit(ctx, c.port, limit, s.wanted); err != nil {
+		return err
 	}
 	log.Info("limited the memory of the child Redis", "maxmemory", limit)
 	return nil
+}
+
+// watchMemory takes a raised limit back as the data shrinks, until ctx ends.
+func (p *Process) watchMemory(ctx context.Context) {
+	for wait.Sleep(ctx, lowerInterval) {
+		if err := p.lowerLimit(ctx); err != nil {
+			p.opt.Log.Debug("cannot lower the memory limit of the child Redis", "error", err)
+		}
+	}
+}
+
+func (p *Process) lowerLimit(ctx context.Context) error {
+	raised := p.raisedLimit.Load()
+	if raised == 0 {
+		return nil
+	}
+	s, err := p.readMemory(ctx, p.port)
+	if err != nil {
+		return err
+	}
+
+	setByOperator := s.limit != raised
+	if setByOperator || s.receiving || s.nextLimit() == s.limit {
+		return nil
+	}
+	return p.setLimit(ctx, p.port, s.nextLimit(), s.wanted)
 }

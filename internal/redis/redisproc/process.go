@@ -29,9 +29,9 @@ type Options struct {
 	Port   int                                       // 0 means a free one; an adopted server keeps its own
 	Binary func(ctx context.Context) (string, error) // finds the server binary; not called if one is adopted
 	Log    *slog.Logger
-	// MaxMemory is the server's maxmemory in bytes; 0 means half of what the machine or cgroup has, or a third if it
-	// is Detached. It is raised if the server already holds more.
-	MaxMemory int64
+	// MaxMemory returns the server's maxmemory, given the machine's memory or 0, in bytes. Nil or a result of 0 means
+	// no limit. The limit is higher for as long as the server holds more.
+	MaxMemory func(machine int64) int64
 	// Detached starts the server as a replica of nothing, so that it takes no writes until it is given a role. If it
 	// is detached again before Stop, it keeps its replication id and offset for the next Start.
 	Detached bool
@@ -47,6 +47,8 @@ type Process struct {
 	port  int
 	first *child
 	pid   atomic.Int64
+
+	raisedLimit atomic.Int64 // the maxmemory in force if it exceeds the wanted one, or 0
 
 	openDir *os.File // socket may depend on its descriptor
 	socket  string

@@ -44,6 +44,7 @@ func (p *Process) supervise(ctx context.Context, c *child) {
 
 	var watching sync.WaitGroup
 	watching.Go(func() { p.watchFiles(ctx) })
+	watching.Go(func() { p.watchMemory(ctx) })
 	c = p.keepRunning(ctx, c)
 	watching.Wait() // The watch would take the last snapshot for a received copy.
 

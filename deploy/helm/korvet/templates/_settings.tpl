@@ -4,7 +4,7 @@
 {{- if include "korvet.replicated" . }}
 {{- $redis := dict "data-dir" "/var/lib/korvet/data" }}
 {{- $added = dict "peers" (include "korvet.peers" .) "peer-secret-file" "/etc/korvet-peers/secret" "redis" $redis }}
-{{- with include "korvet.thirdOfMemory" . }}
+{{- with include "korvet.quarterOfMemory" . }}
 {{- $_ := set $added "memory-budget" . }}
 {{- $_ = set $redis "child-maxmemory" . }}
 {{- end }}
@@ -33,14 +33,15 @@ redis://redis:6379
 {{- end }}
 {{- end }}
 
-{{/* A third of the container's memory, as a korvet size, or nothing if it has neither a limit nor a request. */}}
-{{- define "korvet.thirdOfMemory" -}}
+{{/* A quarter of the container's memory limit or request, as a korvet size. Below 512Mi, korvet divides the limit itself. */}}
+{{- define "korvet.quarterOfMemory" -}}
 {{- $resources := .Values.resources | default dict }}
 {{- with get ($resources.limits | default dict) "memory" | default (get ($resources.requests | default dict) "memory") }}
 {{- $units := dict "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
 {{- $unit := regexFind "[A-Za-z]*$" (toString .) }}
 {{- if and $unit (not (hasKey $units $unit)) }}{{ fail (printf "resources: write the memory %v as in 1536Mi" .) }}{{ end }}
 {{- $bytes := mulf (trimSuffix $unit (toString .)) (get $units $unit | default 1) }}
-{{- divf $bytes 3 1048576 | int64 }}MB
+{{- $quarter := divf $bytes 4 1048576 | int64 }}
+{{- if ge $quarter 128 }}{{ $quarter }}MB{{ end }}
 {{- end }}
 {{- end }}

@@ -8,5 +8,6 @@ import (
 )
 
 func main() {
+	cli.KeepOwnerAccess()
 	os.Exit(cli.Run(os.Args[1:], os.Environ(), os.Stdin, os.Stdout, os.Stderr))
 }

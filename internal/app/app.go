@@ -27,7 +27,7 @@ type Options struct {
 	Log     *slog.Logger
 	// Out receives instructions for installing a Redis server, if one is needed and missing.
 	Out io.Writer
-	// LockDir holds the brokers' lock files. The default is in the user's cache directory.
+	// LockDir holds the brokers' lock files. lockDirs has the default.
 	LockDir string
 }
 

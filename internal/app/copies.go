@@ -1,7 +1,9 @@
 package app
 
 import (
+	"cmp"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/datadir"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
 	"github.com/korvet-io/korvet/internal/iceberg/keyindex"
 	"github.com/korvet-io/korvet/internal/storage/l0"
@@ -46,7 +48,7 @@ func copySettings(c *config.Config) copying.Settings {
 		Threads:     r.CopyThreads,
 		MemoryBytes: int64(c.Memory.Copying), MaxBytesPerSecond: r.CopyMaxBytes,
 		MaxValueBytes: int(c.Broker.MaxBatchDecompressedBytes),
-		SpillBytes:    int64(c.Storage.Worker.SpillBytes), SpillDir: c.Storage.Worker.SpillDir,
+		SpillBytes:    int64(c.Storage.Worker.SpillBytes), SpillDir: cmp.Or(c.Storage.Worker.SpillDir, datadir.Scratch(c)),
 		JSON: jsoncolumns.Limits{Columns: r.JSON.Columns, NameBytes: r.JSON.NameBytes},
 	}
 }

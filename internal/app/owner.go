@@ -1,12 +1,15 @@
 package app
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/datadir"
 	"github.com/korvet-io/korvet/internal/forksafe"
 )
 
@@ -64,14 +67,30 @@ func (l *ownerLock) release() {
 	}
 }
 
-// lockDir returns the directory of the lock files: the chosen one, or else one in the user's cache directory.
-func lockDir(chosen string) (string, error) {
+// lockDirs lists the places for the lock files, best first: the chosen one, or else the user's cache directory and the
+// data directory.
+func lockDirs(chosen string, c *config.Config) (dirs []string) {
 	if chosen != "" {
-		return chosen, nil
+		return []string{chosen}
 	}
-	base, err := os.UserCacheDir()
-	if err != nil {
-		return "", fmt.Errorf("find the user's cache directory: %w", err)
+
+	if cache, err := os.UserCacheDir(); err == nil {
+		dirs = append(dirs, filepath.Join(cache, "korvet", "locks"))
 	}
-	return filepath.Join(base, "korvet", "locks"), nil
+	if data, err := datadir.Dir(c); err == nil {
+		dirs = append(dirs, filepath.Join(data, "locks"))
+	}
+	return dirs
+}
+
+// lockOwnerInAny is lockOwner in the first of the directories that can be written.
+func lockOwnerInAny(dirs []string, cluster string, broker int32, owner string) (l *ownerLock, err error) {
+	err = errors.New("neither HOME nor korvet.redis.data-dir is set")
+	for _, dir := range dirs {
+		l, err = lockOwner(dir, cluster, broker, owner)
+		if err == nil || errors.Is(err, forksafe.ErrLocked) {
+			break
+		}
+	}
+	return l, err
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
@@ -92,5 +93,22 @@ func TestLaterOwnersInheritTheHighestEpoch(t *testing.T) {
 			t.Errorf("the %s owner inherits epoch %d", name, got)
 		}
 		l.release()
+	}
+}
+
+func TestTheLockIsInTheDataDirectoryWithoutAUsableHome(t *testing.T) {
+	t.Setenv("XDG_CACHE_HOME", "")
+	for _, home := range []string{"", "/dev/null"} {
+		t.Setenv("HOME", home)
+		dirs := lockDirs("", &config.Config{Redis: config.Redis{DataDir: t.TempDir()}})
+
+		first, _ := lockOwnerInAny(dirs, "c", 0, "first")
+		first.release()
+		second, err := lockOwnerInAny(dirs, "c", 0, "second")
+		second.release()
+
+		if !second.isGone("first") {
+			t.Errorf("HOME=%s: the first broker is not known to have stopped: %v", home, err)
+		}
 	}
 }

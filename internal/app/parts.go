@@ -245,13 +245,9 @@ func (p *parts) metadataRedis(ctx context.Context) (rueidis.Client, error) {
 // lockOwner takes the lock file that proves that earlier brokers on this machine have stopped. If that fails, it
 // returns nil, and the broker waits for their leases to expire.
 func (p *parts) lockOwner(cluster string, id int32, owner string) *ownerLock {
-	dir, err := lockDir(p.opt.LockDir)
+	l, err := lockOwnerInAny(lockDirs(p.opt.LockDir, &p.cfg), cluster, id, owner)
 	if err == nil {
-		var l *ownerLock
-		l, err = lockOwner(dir, cluster, id, owner)
-		if err == nil {
-			return l
-		}
+		return l
 	}
 	p.log.Info("cannot determine whether the previous broker with this id has stopped: "+
 		"waiting for its leases to expire", "reason", err)

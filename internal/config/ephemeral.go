@@ -1,7 +1,6 @@
 package config
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 )
@@ -27,8 +26,8 @@ func (s Sources) ephemeralEntries(given []entry) ([]entry, Problems) {
 			kept = append(kept, e)
 		case e.origin == "flag":
 			problems = append(problems, e.problem("cannot be used with --ephemeral, which has its own Redis and tables"))
-		case s.Warn != nil:
-			s.Warn(fmt.Sprintf("%s (%s) is ignored, because --ephemeral has its own Redis and tables", e.shown, e.origin))
+		default:
+			s.warnf("%s (%s) is ignored, because --ephemeral has its own Redis and tables", e.shown, e.origin)
 		}
 	}
 	return slices.Concat(s.ephemeralDefaults(kept), kept), problems

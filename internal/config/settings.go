@@ -227,7 +227,8 @@ func otherSettings() []setting {
 		{name: "korvet.storage.worker.spill.directory",
 			field: func(c *Config) any { return &c.Storage.Worker.SpillDir },
 			doc: "Local directory in which the reconciler keeps L0 objects during a round; " +
-				"by default the system's temporary directory. It should be on a disk, not in memory."},
+				"by default the system's temporary directory, or `korvet.redis.data-dir` if that is not writable. " +
+				"It should be on a disk, not in memory."},
 		{name: "korvet.storage.worker.spill.max-bytes", def: "2GB",
 			field: func(c *Config) any { return &c.Storage.Worker.SpillBytes }, check: between(16<<20, 1<<40),
 			doc: "Disk space for one round of the reconciler. A larger backlog takes several rounds, " +

@@ -68,10 +68,18 @@ func (s Sources) read() ([]entry, Problems, error) {
 	case err == nil:
 		entries, problems = parseFile(path, data)
 	case optional && os.IsNotExist(err):
+	case optional && workDirIsClosed():
+		s.warnf("%s is not read, because this user may not enter the working directory", DefaultFile)
 	default:
 		return nil, nil, fmt.Errorf("read settings: %w", err)
 	}
 	return slices.Concat(entries, parseEnv(s.Env), parseFlags(s.Flags)), problems, nil
+}
+
+// workDirIsClosed reports whether this user may not enter the working directory, as after sudo -u in root's home.
+func workDirIsClosed() bool {
+	_, err := os.Stat(".")
+	return os.IsPermission(err)
 }
 
 // envName returns the environment variable of a setting, or the prefix of a group.

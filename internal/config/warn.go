@@ -20,26 +20,29 @@ var lookalikeFiles = []string{
 
 var placeholder = regexp.MustCompile(`\$\{[A-Za-z_][^}]*\}|^\$\([A-Z_][A-Z0-9_]*\)$`)
 
+func (s Sources) warnf(format string, args ...any) {
+	if s.Warn != nil {
+		s.Warn(fmt.Sprintf(format, args...))
+	}
+}
+
 // warn reports input that probably does not do what its author expects.
 func (s Sources) warn(entries []entry) {
-	if s.Warn == nil {
-		return
-	}
 	if s.File == "" && !s.NoFile {
 		for _, name := range lookalikeFiles {
 			if _, err := os.Stat(name); err == nil {
-				s.Warn(fmt.Sprintf("%s is not read: settings come from %s, or from the YAML file named by --config",
-					name, DefaultFile))
+				s.warnf("%s is not read: settings come from %s, or from the YAML file named by --config",
+					name, DefaultFile)
 			}
 		}
 	}
 	for _, e := range entries {
 		if e.name != "" && placeholder.MatchString(e.text) {
-			s.Warn(fmt.Sprintf("%s (%s) holds a placeholder, which is not expanded: put the value in the variable %s",
-				e.shown, e.origin, envName(e.name)))
+			s.warnf("%s (%s) holds a placeholder, which is not expanded: put the value in the variable %s",
+				e.shown, e.origin, envName(e.name))
 		}
 		if warning := e.warning(); warning != "" {
-			s.Warn(fmt.Sprintf("%s (%s) %s", e.shown, e.origin, warning))
+			s.warnf("%s (%s) %s", e.shown, e.origin, warning)
 		}
 	}
 }

@@ -38,13 +38,14 @@ func ChooseRedis(ctx context.Context, c *config.Config, o Options) (*redisproc.P
 	if r.Configured || !c.Broker.Enabled { // a standalone worker uses the brokers' Redis, never a child
 		return nil, nil
 	}
+
 	dir, err := Dir(c)
-	if err != nil {
-		return nil, err
+	if err == nil { // Only a child needs the directory, so startChild reports that there is none.
+		if err := checkAlone(dir); err != nil {
+			return nil, err
+		}
 	}
-	if err := checkAlone(dir); err != nil {
-		return nil, err
-	}
+
 	if !r.Child && backend.RedisResponds(ctx, r.Address()) {
 		o.Log.Info("korvet.redis.uri is not set: using the Redis at the default address", "redis", r.Address())
 		if _, err := os.Stat(dir); err == nil {
@@ -123,7 +124,12 @@ func Dir(c *config.Config) (string, error) {
 	if c.Redis.DataDir != "" {
 		return c.Redis.DataDir, nil
 	}
-	return redisproc.DefaultDir("server")
+
+	dir, err := redisproc.DefaultDir("server")
+	if err != nil {
+		return "", fmt.Errorf("%w: set korvet.redis.data-dir", err)
+	}
+	return dir, nil
 }
 
 // WithRunningChild points settings that name no Redis at a broker's child Redis, if one is running, and at the tier

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/forksafe"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
@@ -33,12 +35,14 @@ type Temporary struct {
 	lifeline io.WriteCloser // the watchdog's input
 }
 
-// NewTemporary creates a data directory in the system's temporary directory. If this process ends without calling
-// Remove, a shell runs cleanup, which must be a command that calls RemoveLeftovers.
+// NewTemporary creates a data directory among the temporary files. If this process ends without calling Remove, a
+// shell runs cleanup, which must be a command that calls RemoveLeftovers.
 func NewTemporary(cleanup []string) (*Temporary, error) {
-	unlocked, err := os.MkdirTemp("", unlockedPrefix)
+	parent := temporaryParent()
+	_ = os.MkdirAll(parent, 0o700) // The next step reports a failure.
+	unlocked, err := os.MkdirTemp(parent, unlockedPrefix)
 	if err != nil {
-		return nil, fmt.Errorf("create a temporary directory: %w", err)
+		return nil, fmt.Errorf("create a temporary directory: %w: set TMPDIR to a writable one", err)
 	}
 	lock, err := forksafe.TryLock(unlocked, os.O_RDONLY)
 	if err != nil {
@@ -50,6 +54,9 @@ func NewTemporary(cleanup []string) (*Temporary, error) {
 	}
 	return t, nil
 }
+
+// temporaryParent does not depend on the settings, because RemoveLeftovers runs without them.
+func temporaryParent() string { return Scratch(&config.Config{}) }
 
 // adopt gives the locked directory its final name, and starts the watchdog.
 func (t *Temporary) adopt(cleanup []string) error {
@@ -69,6 +76,9 @@ func (t *Temporary) adopt(cleanup []string) error {
 	t.lifeline, err = watchdog.StdinPipe()
 	if err == nil {
 		err = watchdog.Start()
+	}
+	if errors.Is(err, fs.ErrNotExist) { // In an image without a shell, the next start cleans up.
+		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("start the shell that cleans up after a kill: %w", err)
@@ -90,8 +100,9 @@ func (t *Temporary) Remove() error {
 
 // RemoveLeftovers deletes this user's temporary data directories whose processes have ended, with their Redis servers.
 func RemoveLeftovers() error {
-	entries, err := os.ReadDir(os.TempDir())
-	if err != nil {
+	parent := temporaryParent()
+	entries, err := os.ReadDir(parent)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("look for leftovers: %w", err)
 	}
 	var problems []error
@@ -99,7 +110,7 @@ func RemoveLeftovers() error {
 		if !strings.HasPrefix(entry.Name(), temporaryPrefix) || !isOwnDirectory(entry) {
 			continue
 		}
-		path := filepath.Join(os.TempDir(), entry.Name())
+		path := filepath.Join(parent, entry.Name())
 		lock, err := forksafe.TryLock(path, os.O_RDONLY)
 		if err != nil {
 			continue // it is in use, or was removed meanwhile

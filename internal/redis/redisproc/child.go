@@ -46,6 +46,8 @@ func spawn(ctx context.Context, binary, dir string, port int, resuming bool, mor
 		return nil, err
 	}
 	cmd := exec.Command(binary, append(arguments(dir, port), more...)...)
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), "LC_ALL=C") // From 7.2 on, Redis exits if the locale is not installed.
 	cmd.Stdout, cmd.Stderr = out, out
 	// Use a separate process group, so that Ctrl-C reaches only korvet, which stops the server last.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

@@ -21,7 +21,7 @@ type Installer struct {
 // System returns the Installer for this machine. Its commands write their output to out.
 func System(out io.Writer) Installer {
 	return Installer{
-		LookPath: exec.LookPath,
+		LookPath: lookPath,
 		Root:     os.Geteuid() == 0,
 		Out:      out,
 		Run: func(ctx context.Context, command []string) error {
@@ -31,6 +31,18 @@ func System(out io.Writer) Installer {
 			return cmd.Run()
 		},
 	}
+}
+
+// lookPath is exec.LookPath. Without a PATH, it searches the usual directories, as a shell does.
+func lookPath(name string) (string, error) {
+	if _, isSet := os.LookupEnv("PATH"); !isSet {
+		for _, dir := range []string{"/usr/local/bin/", "/usr/bin/", "/bin/"} {
+			if path, err := exec.LookPath(dir + name); err == nil {
+				return path, nil
+			}
+		}
+	}
+	return exec.LookPath(name)
 }
 
 // manager is a package manager and how it installs a Redis server.

@@ -5,14 +5,15 @@ import (
 	"fmt"
 	"net"
 	"strconv"
-	"strings"
 	"syscall"
+
+	"github.com/korvet-io/korvet/internal/config/location"
 )
 
 // listen opens a listener. setting is the name of the port's setting, for messages.
 func listen(setting, host string, port int) (net.Listener, error) {
-	bind := strings.Trim(host, "[]")
-	if ip := net.ParseIP(bind); ip != nil && ip.IsUnspecified() {
+	bind := host
+	if location.IsWildcard(host) {
 		bind = "" // all addresses of both families: clients may resolve localhost to either
 	}
 	l, err := net.Listen("tcp", net.JoinHostPort(bind, strconv.Itoa(port)))

@@ -8,13 +8,13 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
 
@@ -63,9 +63,7 @@ func connectError(bootstrap string, err error) error {
 func seedBrokers(list string) []string {
 	seeds := units.SplitList(list)
 	for i, seed := range seeds {
-		if _, address, ok := strings.Cut(seed, "://"); ok && !strings.Contains(address, "@") {
-			seeds[i] = strings.TrimSuffix(address, "/")
-		}
+		seeds[i] = location.WithoutScheme(seed)
 	}
 	return seeds
 }
@@ -79,11 +77,12 @@ func shareBroker(a, b string) bool {
 
 // canonical returns one spelling of a broker's address.
 func canonical(seed string) string {
-	return net.JoinHostPort(canonicalHost(seed), cmp.Or((&url.URL{Host: seed}).Port(), "9092"))
+	_, port, _ := net.SplitHostPort(seed) // It may have none.
+	return net.JoinHostPort(canonicalHost(seed), cmp.Or(port, "9092"))
 }
 
 func canonicalHost(address string) string {
-	if host := (&url.URL{Host: strings.ToLower(address)}).Hostname(); host != "127.0.0.1" && host != "::1" {
+	if host := location.HostOf(strings.ToLower(address)); host != "127.0.0.1" && host != "::1" {
 		return host
 	}
 	return "localhost"

@@ -14,6 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/cli/clientconfig"
 	"github.com/korvet-io/korvet/internal/cli/profiles"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/config/redact"
 	"github.com/korvet-io/korvet/internal/config/secretfile"
 )
@@ -72,9 +73,9 @@ type commandConfigFlag struct{ *connectionFlags }
 func (v commandConfigFlag) String() string { return v.commandConfig }
 func (v commandConfigFlag) Type() string   { return "string" }
 
-func (v commandConfigFlag) Set(path string) error {
-	v.commandConfig = path
-	return nil
+func (v commandConfigFlag) Set(text string) (err error) {
+	v.commandConfig, err = location.Path(text)
+	return err
 }
 
 // resolveConnections completes the connection flags of a command, before it runs.

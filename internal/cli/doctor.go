@@ -62,7 +62,7 @@ func (f *doctorFlags) run(ctx context.Context, e *env, hasAddress bool) error {
 	if c != nil {
 		findings = append(findings, doctor.Diagnose(ctx, c, f.timeout, hasAddress)...)
 		if !hasAddress {
-			f.bootstrap = net.JoinHostPort(strings.Trim(c.Broker.AdvertisedHost, "[]"),
+			f.bootstrap = net.JoinHostPort(c.Broker.AdvertisedHost,
 				strconv.Itoa(cmp.Or(c.Broker.AdvertisedPort, c.Broker.Port)))
 		}
 	}

@@ -9,14 +9,17 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/korvet-io/korvet/internal/admin/topics"
+	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
 
 // useCommonParsers makes every number and duration flag of a command tree use package units. On its own, pflag reads
-// 0100 as octal and does not know 7d.
+// 0100 as octal and does not know 7d. Paths are read by package location.
 func useCommonParsers(cmd *cobra.Command) {
 	wrap := func(f *pflag.Flag) {
 		switch kind := strings.TrimPrefix(f.Value.Type(), "u"); {
+		case takesPath(f):
+			f.Value = normalizedFlag{f.Value, location.Path}
 		case kind == "duration":
 			f.Value = normalizedFlag{f.Value, normalizeDuration}
 		case strings.HasPrefix(kind, "int") && strings.HasSuffix(kind, "Slice"):
@@ -35,6 +38,14 @@ func useCommonParsers(cmd *cobra.Command) {
 	for _, sub := range cmd.Commands() {
 		useCommonParsers(sub)
 	}
+}
+
+// takesPath reports whether a flag's help calls its value a file or directory. A commandConfigFlag is found by its type,
+// so it cannot be wrapped, and reads its path itself.
+func takesPath(f *pflag.Flag) bool {
+	_, readsItself := f.Value.(commandConfigFlag)
+	name, _ := pflag.UnquoteUsage(f)
+	return !readsItself && (name == "file" || name == "directory")
 }
 
 // normalizedFlag rewrites a value into the form that pflag reads correctly.

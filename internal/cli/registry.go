@@ -18,6 +18,7 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/schemas"
 	"github.com/korvet-io/korvet/internal/cli/clientconfig"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
 
@@ -79,7 +80,7 @@ func (f *connectionFlags) httpAddress(e *env, flag, value string) (*url.URL, err
 	if list := units.SplitList(given); len(list) > 0 {
 		address = list[0]
 	} else if seeds := seedBrokers(f.bootstrap); len(seeds) > 0 {
-		address = net.JoinHostPort((&url.URL{Host: seeds[0]}).Hostname(), "8080")
+		address = net.JoinHostPort(strings.ReplaceAll(location.HostOf(seeds[0]), "%", "%25"), "8080")
 	}
 	if !strings.Contains(address, "://") {
 		scheme := "http://"
@@ -88,7 +89,7 @@ func (f *connectionFlags) httpAddress(e *env, flag, value string) (*url.URL, err
 		}
 		address = scheme + address
 	}
-	parsed, err := url.Parse(strings.TrimSuffix(address, "/"))
+	parsed, err := url.Parse(strings.TrimRight(address, "/"))
 	isHTTP := err == nil && (parsed.Scheme == "http" || parsed.Scheme == "https")
 	if !isHTTP || parsed.Host == "" {
 		return nil, errors.New(flag + " must be a URL such as http://broker:8080")

@@ -2,36 +2,26 @@ package config
 
 import (
 	"net"
-	"net/netip"
 	"net/url"
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/config/location"
 )
 
 // The messages here never repeat the value or a parser's error: both may hold a password.
 
 const escapeHint = "; percent-encode /, ?, #, % and spaces in a password"
 
-var (
-	hostName = regexp.MustCompile(`^[\pL\pN_.-]+$`)
-	mysqlDSN = regexp.MustCompile(`^(?:.*@)?(?:\w+(?:\([^)]*\))?)?/[^/]*$`)
-)
+var mysqlDSN = regexp.MustCompile(`^(?:.*@)?(?:\w+(?:\([^)]*\))?)?/[^/]*$`)
 
 // bareHost refuses a URL, a host with a port, a list and an unexpanded variable.
 func bareHost(text string) string {
-	if _, err := netip.ParseAddr(strings.Trim(text, "[]")); err == nil || hostName.MatchString(text) {
+	if location.IsHost(text) {
 		return ""
 	}
 	return "must be one host name or IP address, without a scheme or a port"
-}
-
-// withPort adds a port to an address that has none.
-func withPort(address, port string) string {
-	if _, _, err := net.SplitHostPort(address); err == nil {
-		return address
-	}
-	return net.JoinHostPort(strings.Trim(address, "[]"), port)
 }
 
 // isHostPort reports whether an address is one host with a port that can be dialed.

@@ -37,6 +37,7 @@ Flags override environment variables, which override the configuration file.
 - **Flags**: ` + "`--korvet.broker.port=9093`" + ` for ` + "`korvet server`" + ` and the other commands that read settings.
 
 A size is a number of bytes or ` + "`512KB`, `1.5GB`, `10Gi`" + ` (all powers of 1024). A duration is ` + "`500ms`, `3s`, `1m`, `2h`, `7d`, `1h30m`, `1.5 hours`, `PT1H`" + ` or a number of milliseconds. Units may be in any case, but 6M is refused: it could mean months.
+A host has no scheme or port. A path may begin with ~/ or be a file URL, unless something exists under that literal name.
 Unknown names and invalid values prevent startup, and all of them are reported. ` + "`korvet config`" + ` prints each effective value and its source, with secrets masked.
 Dynamic settings can be changed at run time with ` + "`kafka-configs --entity-type brokers`" + `.
 `

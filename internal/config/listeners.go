@@ -3,11 +3,12 @@ package config
 import (
 	"cmp"
 	"fmt"
-	"net"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/config/location"
 )
 
 // Listener is one Kafka port.
@@ -50,7 +51,7 @@ func (b *Broker) listener(name, group string) Listener {
 }
 
 func defaultAdvertisedHost(host string) string {
-	if ip := net.ParseIP(strings.Trim(host, "[]")); ip != nil && ip.IsUnspecified() {
+	if location.IsWildcard(host) {
 		return "localhost"
 	}
 	return host

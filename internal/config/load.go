@@ -67,6 +67,8 @@ func Load(sources Sources) (*Config, *Values, error) {
 		entries, foreign = sources.ephemeralEntries(entries)
 		problems = append(problems, foreign...)
 	}
+	entries, badPaths := sources.resolvePaths(entries)
+	problems = append(problems, badPaths...)
 	entries, unreadable := readSecrets(entries)
 	sources.warn(entries)
 	problems = append(problems, unreadable...)

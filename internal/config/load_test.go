@@ -98,8 +98,8 @@ func sections(text string) map[string]string {
 
 func TestDefaultsAreValidValuesOfTheirSettings(t *testing.T) {
 	for _, row := range settings() {
-		if row.def == "" && row.check != nil && row.name != "korvet.broker.advertised-host" && row.name != peersName &&
-			!strings.HasSuffix(row.name, ".uri") && !strings.HasPrefix(row.name, "korvet.storage.remote.") {
+		derived := row.name == "korvet.broker.advertised-host"
+		if row.def == "" && row.check != nil && row.problemWith("") != "" && !derived {
 			t.Errorf("%s: no default", row.name)
 		}
 		if message := row.problemWith(row.def); row.def != "" && message != "" {

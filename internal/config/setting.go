@@ -3,13 +3,13 @@ package config
 import (
 	"fmt"
 	"math"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 	"unicode"
 
+	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/config/redact"
 )
 
@@ -102,9 +102,7 @@ func listenHost(v any) string {
 // advertisedHost refuses addresses that clients cannot connect to.
 func advertisedHost(v any) string {
 	text := v.(string)
-	ip := net.ParseIP(strings.Trim(text, "[]"))
-	unspecified := ip != nil && ip.IsUnspecified()
-	if strings.TrimSpace(text) == "" || strings.ContainsFunc(text, unicode.IsSpace) || unspecified {
+	if strings.TrimSpace(text) == "" || strings.ContainsFunc(text, unicode.IsSpace) || location.IsWildcard(text) {
 		return "must be a name or an address that clients can connect to, not blank, 0.0.0.0 or ::"
 	}
 	return bareHost(text)
@@ -119,7 +117,7 @@ func redisURI(v any) string {
 	if !valid {
 		return "must be redis://[user:password@]host[:port][/database]" + escapeHint
 	}
-	if u.Scheme == "redis+unix" && u.Path != "" {
+	if u.Scheme == "redis+unix" && location.HasLocalPath(u) {
 		return ""
 	}
 	overTCP := u.Scheme == "redis" || u.Scheme == "rediss"

@@ -3,6 +3,8 @@ package config
 import (
 	"math"
 	"sync"
+
+	"github.com/korvet-io/korvet/internal/config/location"
 )
 
 // settings returns the table of all settings, in display order.
@@ -46,12 +48,12 @@ func brokerSettings() []setting {
 			field: func(c *Config) any { return &c.Broker.ID }, check: between(0, math.MaxInt32),
 			doc: "Unique id of the broker. If two brokers share an id, the older one exits."},
 		{name: "korvet.broker.host", def: "0.0.0.0",
-			field: func(c *Config) any { return &c.Broker.Host }, check: listenHost,
+			field: func(c *Config) any { return &c.Broker.Host }, check: listenHost, canonical: location.Host,
 			doc: "Address that the Kafka listener binds."},
 		{name: "korvet.broker.port", def: "9092", field: func(c *Config) any { return &c.Broker.Port }, check: port,
 			doc: "Port of the Kafka listener; 0 picks a free one."},
 		{name: "korvet.broker.advertised-host",
-			field: func(c *Config) any { return &c.Broker.AdvertisedHost }, check: advertisedHost,
+			field: func(c *Config) any { return &c.Broker.AdvertisedHost }, check: advertisedHost, canonical: location.Host,
 			doc: "Host that clients connect to. The default is `korvet.broker.host`, " +
 				"or localhost if that is a wildcard address."},
 		{name: "korvet.broker.advertised-port", def: "0",
@@ -164,7 +166,8 @@ func redisSettings(group, parent string, of func(*Config) *Redis) []setting {
 			file: func(c *Config) *string { return &of(c).Files.URI },
 			doc: "`redis://[user:password@]host[:port][/database]`; `rediss://` for TLS; " +
 				"`redis+unix:///path` for a socket."},
-		{name: "host", def: "localhost", field: func(c *Config) any { return &of(c).Host }, check: listenHost,
+		{name: "host", def: "localhost",
+			field: func(c *Config) any { return &of(c).Host }, check: listenHost, canonical: location.Host,
 			doc: "Host, when there is no uri."},
 		{name: "port", def: "6379", field: func(c *Config) any { return &of(c).Port }, check: between(1, 65535),
 			doc: "Port, when there is no uri."},
@@ -247,7 +250,7 @@ func otherSettings() []setting {
 			field: func(c *Config) any { return &c.Storage.Worker.CompactionThreads }, check: between(1, 64),
 			doc: "Number of partitions compacted concurrently."},
 		{name: "korvet.http.host", def: "0.0.0.0",
-			field: func(c *Config) any { return &c.HTTP.Host }, check: listenHost,
+			field: func(c *Config) any { return &c.HTTP.Host }, check: listenHost, canonical: location.Host,
 			doc: "Address that the HTTP listener (console, catalog, health checks and metrics) binds."},
 		{name: "korvet.http.port", def: "8080", field: func(c *Config) any { return &c.HTTP.Port }, check: port,
 			doc: "Port of the HTTP listener; 0 picks a free one."},

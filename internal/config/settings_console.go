@@ -1,8 +1,10 @@
 package config
 
 import (
+	"strings"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
 
@@ -14,9 +16,13 @@ type Console struct {
 	SessionLifetime time.Duration
 }
 
-// Hosts splits AllowedHosts.
-func (c Console) Hosts() []string {
-	return units.SplitList(c.AllowedHosts)
+// Hosts splits AllowedHosts, whose entries may have been copied from a browser's address bar.
+func (c Console) Hosts() (hosts []string) {
+	for _, address := range units.SplitList(c.AllowedHosts) {
+		host, _, _ := strings.Cut(location.WithoutScheme(address), "/")
+		hosts = append(hosts, host)
+	}
+	return hosts
 }
 
 func consoleSettings() []setting {

@@ -3,12 +3,12 @@ package config
 import (
 	"fmt"
 	"net"
-	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
 
@@ -47,7 +47,7 @@ func (p Peers) Enabled() bool { return p.List != "" }
 // Addresses lists the machines as host:port, in lower case.
 func (p Peers) Addresses() (addresses []string) {
 	for _, peer := range units.SplitList(p.List) {
-		addresses = append(addresses, withPort(strings.ToLower(peer), defaultPeerPort))
+		addresses = append(addresses, location.WithPort(strings.ToLower(peer), defaultPeerPort))
 	}
 	return addresses
 }
@@ -56,11 +56,10 @@ func peerList(v any) string {
 	addresses := Peers{List: v.(string)}.Addresses()
 	for i, address := range addresses {
 		host, _, _ := net.SplitHostPort(address)
-		ip, _ := netip.ParseAddr(host)
 		switch {
 		case !isHostPort(address):
 			return "must be host:port,host:port,host:port"
-		case ip.IsUnspecified():
+		case location.IsWildcard(host):
 			return "must list the addresses at which the machines reach each other, not " + host
 		case slices.Contains(addresses[:i], address):
 			return "lists " + address + " twice"

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
 
@@ -65,8 +66,17 @@ func redisTopologySettings(of func(*Config) *Redis) []setting {
 		{name: "key-password", field: func(c *Config) any { return &of(c).TLS.KeyPassword }, secret: true,
 			doc: "Password of that key, if it is encrypted."},
 		{name: "tls-server-name", field: func(c *Config) any { return &of(c).TLS.ServerName },
+			check: serverName, canonical: location.Host,
 			doc: "Name that every server's certificate must have. The default is the host that is dialed."},
 	}
+}
+
+// serverName also allows the name of a wildcard certificate.
+func serverName(v any) string {
+	if v == "" {
+		return ""
+	}
+	return bareHost(strings.TrimPrefix(v.(string), "*."))
 }
 
 // nextRedisURI finds the commas between URIs. Others may belong to a password.
@@ -100,7 +110,7 @@ func redisURIs(v any) string {
 // Addresses lists the distinct Sentinels as host:port.
 func (s RedisSentinel) Addresses() (addresses []string) {
 	for _, node := range units.SplitList(s.Nodes) {
-		node = withPort(strings.TrimPrefix(node, "redis://"), "26379")
+		node = location.WithPort(strings.TrimPrefix(node, "redis://"), "26379")
 		if !slices.Contains(addresses, node) {
 			addresses = append(addresses, node)
 		}

@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/config/units"
 )
 
 // Remote holds the settings of the remote tier.
@@ -64,7 +66,7 @@ func remoteSettings() []setting {
 	of := func(c *Config) *Remote { return &c.Storage.Remote }
 	const group = "korvet.storage.remote."
 	return []setting{
-		{name: group + "path", field: func(c *Config) any { return &of(c).Path }, check: remotePath,
+		{name: remotePathName, field: func(c *Config) any { return &of(c).Path }, check: remotePath,
 			doc: "Location of the [remote tier](../guides/tiered-storage.md#object-stores): `file:///directory`, " +
 				"`s3://bucket/prefix`, `gs://bucket/prefix` or " +
 				"`abfs://container@account.dfs.core.windows.net/prefix`. " +
@@ -185,6 +187,8 @@ func remotePath(v any) string {
 		return "must not be the root directory"
 	case (u.Scheme == "s3" || u.Scheme == "gs") && u.Host == "":
 		return "must name a bucket: " + u.Scheme + "://bucket/prefix"
+	case u.Scheme == "s3" && u.Port() != "":
+		return "must name a bucket: the server belongs in korvet.storage.remote.s3.endpoint"
 	case u.Scheme != "file" && u.Scheme != "s3" && u.Scheme != "gs":
 		return form
 	}
@@ -203,7 +207,7 @@ func endpoint(v any) string {
 	if text == "" {
 		return ""
 	}
-	if u, err := url.Parse(text); err != nil || !isHTTP(u) || u.User != nil {
+	if u, err := url.Parse(text); err != nil || !isHTTP(u) || u.User != nil || units.Trim(text) != text {
 		return "must be http://host[:port] or https://host[:port]"
 	}
 	return ""

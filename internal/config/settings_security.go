@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/config/redact"
+	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
 
@@ -94,6 +94,7 @@ func saslSettings() []setting {
 			field: func(c *Config) any { return &c.Broker.SASL.Mechanisms }, check: saslMechanisms,
 			doc: "List of SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER and PLAIN. PLAIN requires TLS."},
 		{name: oauthGroup + "jwks-endpoint-url", field: func(c *Config) any { return &c.Login.OAuth.KeysURL },
+			check: keysURL, canonical: units.Trim,
 			doc: "URL of the OAuth provider's keys: https, http or `file:///path`."},
 		{name: oauthGroup + "jwks-endpoint-refresh-ms", def: "5m",
 			field: func(c *Config) any { return &c.Login.OAuth.KeysRefresh }, check: atLeast(1000),
@@ -148,6 +149,21 @@ func saslMechanisms(v any) string {
 	return ""
 }
 
+func keysURL(v any) string {
+	text := v.(string)
+	if strings.HasPrefix(text, "file:") {
+		if _, err := location.FromFileURL(text); err != nil {
+			return err.Error()
+		}
+		return ""
+	}
+
+	if endpoint(text) != "" {
+		return "must be an https, http or file URL without credentials"
+	}
+	return ""
+}
+
 // Authenticates reports whether any Kafka listener identifies its clients.
 func (c *Config) Authenticates() bool {
 	return slices.ContainsFunc(c.Broker.Listeners(), func(l Listener) bool {
@@ -174,8 +190,6 @@ func (c *Config) validateSecurity(add problemFunc) {
 	c.HTTP.TLS.validate(httpGroup, add)
 	if o.KeysURL != "" {
 		const required = "must be set with " + oauthGroup + "jwks-endpoint-url"
-		add(endpoint(o.KeysURL) != "" && !strings.HasPrefix(o.KeysURL, "file:/"), oauthGroup+"jwks-endpoint-url",
-			redact.URI(o.KeysURL), "must be an https, http or file URL without credentials")
 		add(o.Issuer == "", oauthGroup+"expected-issuer", "", required)
 		add(len(o.Audiences()) == 0 && !o.AllowMissingAudience, oauthGroup+"expected-audience", "",
 			required+"; if the tokens have no aud, list their client ids or set "+oauthGroup+"allow-missing-audience")

@@ -69,6 +69,8 @@ func (e entry) warning() string {
 		}
 	case strings.HasSuffix(e.name, ".properties") && semicolonPair.MatchString(text):
 		return "has a semicolon, which counts as part of a value: separate properties with commas"
+	case strings.HasSuffix(e.name, ".advertised-host") && strings.Contains(text, "%"):
+		return "has a zone, which names an interface of this machine and means nothing to clients on others"
 	case row.kind() == "text":
 		return units.PaddingWarning(text)
 	case row.kind() == "duration" && !strings.HasSuffix(e.name, "-ms"):

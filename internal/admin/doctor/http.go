@@ -97,7 +97,7 @@ func (d diagnosis) httpSteps(nodes []metadata.Node, clusterID string) (steps []S
 		scheme = "https://"
 	}
 	for _, n := range nodes {
-		host := strings.Trim(d.HTTP.Host, "[]")
+		host := d.HTTP.Host
 		if net.ParseIP(host).IsUnspecified() {
 			host = strings.Trim(n.Host, "[]")
 		}

@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/magiconair/properties"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/config/secretfile"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
@@ -32,7 +34,30 @@ func Load(path string) (Properties, error) {
 	if err != nil {
 		return nil, fmt.Errorf("parse %s: %w", path, err)
 	}
+
+	p.resolvePaths()
 	return p, nil
+}
+
+// resolvePaths replaces each path with the one that it means. An invalid one stays, and fails only if it is used, since
+// the file may also serve other programs.
+func (p Properties) resolvePaths() {
+	for name, value := range p {
+		prefix := ""
+		switch {
+		case name == TokenEndpoint && strings.HasPrefix(value, "file:"):
+			prefix = "file:"
+			if _, err := os.Stat(value[len(prefix):]); err == nil {
+				continue
+			}
+		case !strings.HasSuffix(name, ".location"):
+			continue
+		}
+
+		if path, err := location.Path(value); err == nil {
+			p[name] = prefix + path
+		}
+	}
 }
 
 func parse(data []byte) (Properties, error) {

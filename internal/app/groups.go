@@ -4,8 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -97,75 +95,6 @@ type groupObserver struct {
 func (o groupObserver) Stored(err error) {
 	o.refusals.note(err)
 	o.activity.Touch(backup.GroupActivity)
-}
-
-// boundsWait is how long a scrape waits for Redis to report the ends of logs.
-const boundsWait = time.Second
-
-// knownGroups lists the groups with their lag, for metrics.
-func (k *kafkaRole) knownGroups() []metrics.Group {
-	ctx, cancel := context.WithTimeout(context.Background(), boundsWait)
-	defer cancel()
-	bounds := k.logBounds(ctx)
-	var list []metrics.Group
-	k.groups.Known(func(name string, state group.State, members int, offsets []groupcoord.Offset) {
-		g := metrics.Group{Name: name, State: string(state), Members: members}
-		for _, o := range k.withUncommitted(offsets) {
-			log := bounds(refOf(o))
-			g.Offsets = append(g.Offsets, metrics.GroupOffset{
-				Topic: o.Topic, Partition: o.Partition, Offset: o.Offset, LogStart: log.LogStart, LogEnd: log.LogEnd,
-			})
-		}
-		list = append(list, g)
-	})
-	k.addShareOffsets(ctx, list)
-	return list
-}
-
-// withUncommitted adds the other partitions of the committed topics, at offset -1, since their records are lag too.
-func (k *kafkaRole) withUncommitted(committed []groupcoord.Offset) []groupcoord.Offset {
-	p := k.parts
-	known, topics := map[partition.Ref]bool{}, map[string]uuid.UUID{}
-	for _, o := range committed {
-		known[partition.Ref{Topic: o.Topic, Partition: o.Partition}] = true
-		topics[o.Topic] = o.TopicID
-	}
-	all := slices.Clip(committed)
-	for name, id := range topics {
-		t := topicNamed(p.store, name)
-		if t == nil || t.ID != id {
-			continue
-		}
-		for index := range t.Partitions {
-			if !known[partition.Ref{Topic: name, Partition: index}] {
-				place := groupcoord.TopicPartition{Topic: name, Partition: index}
-				all = append(all, groupcoord.Offset{TopicPartition: place, TopicID: id, Offset: -1})
-			}
-		}
-	}
-	return all
-}
-
-// logBounds reads the bounds of every log of the topics that this broker's groups have committed to, and returns a
-// lookup whose LogEnd is -1 where they are unknown. It queries Redis even for partitions led here, because retention
-// moves their start without notice. The cached bounds are the fallback.
-func (k *kafkaRole) logBounds(ctx context.Context) func(partition.Ref) partition.Bounds {
-	p := k.parts
-	known := map[partition.Ref]partition.Bounds{}
-	p.logs.EachKnownBounds(func(ref partition.Ref, b partition.Bounds) { known[ref] = b })
-	refs := map[partition.Ref]bool{}
-	k.groups.Known(func(_ string, _ group.State, _ int, offsets []groupcoord.Offset) {
-		for _, o := range k.withUncommitted(offsets) {
-			refs[refOf(o)] = true
-		}
-	})
-	maps.Copy(known, p.logs.StoredBounds(ctx, slices.Collect(maps.Keys(refs))))
-	return func(ref partition.Ref) partition.Bounds {
-		if b, ok := known[ref]; ok {
-			return b
-		}
-		return partition.Bounds{LogEnd: -1}
-	}
 }
 
 // nativeGroups mirrors commits to Redis stream groups.

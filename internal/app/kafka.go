@@ -15,6 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/schema/validation"
+	"github.com/korvet-io/korvet/internal/storage/caughtup"
 )
 
 // kafkaRole holds the components that serve Kafka clients. A standalone worker has none.
@@ -25,11 +26,12 @@ type kafkaRole struct {
 	groups       *groupcoord.Coordinator
 	transactions *txncoord.Coordinator
 	shares       shareParts
+	caughtUp     *caughtup.Tracker
 }
 
 // newKafkaRole sends no request to Redis.
 func newKafkaRole(p *parts, schema *topicconfig.Schema) *kafkaRole {
-	k := &kafkaRole{parts: p}
+	k := &kafkaRole{parts: p, caughtUp: &caughtup.Tracker{Measure: p.logs.MeasureGap, Now: time.Now}}
 	k.openGroups()
 	transactions := k.openTransactions()
 	shares := k.openShareGroups()

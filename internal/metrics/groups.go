@@ -72,6 +72,14 @@ type GroupOffset struct {
 	Offset    int64
 	LogStart  int64
 	LogEnd    int64 // -1 if unknown
+	CaughtUp  bool  // the offsets up to LogEnd hold no record to consume
+}
+
+func (o GroupOffset) lag() int64 {
+	if o.CaughtUp {
+		return 0
+	}
+	return max(o.LogEnd-max(o.Offset, o.LogStart), 0)
 }
 
 // groupSeries collects at scrape time, so that deleted groups and topics leave no stale series.
@@ -99,8 +107,9 @@ func (m *Metrics) addGroups(o Options) {
 		offset: describe("korvet_group_offset", "Committed offset, or a share group's start offset.",
 			"group", "topic", "partition"),
 		lag: describe("korvet_group_lag",
-			"Log end offset minus committed offset, in records. Records below the log start do not count, nor do "+
-				"those that a share group has finished.", "group", "topic", "partition"),
+			"Log end offset minus committed offset, or 0 if only markers and aborted or removed records remain. "+
+				"Records below the log start do not count, nor do those that a share group has finished.",
+			"group", "topic", "partition"),
 		inFlight: describe("korvet_share_group_in_flight", "Records that a share group's members have acquired.",
 			"group", "topic", "partition"),
 		redeliveries: prometheus.NewDesc(redeliveries, redeliveriesHelp, partitionLabels, nil),
@@ -139,7 +148,7 @@ func (s *groupSeries) Collect(to chan<- prometheus.Metric) {
 				gauge(s.offset, float64(o.Offset), name, o.Topic, partition)
 			}
 			if o.LogEnd >= 0 {
-				gauge(s.lag, float64(max(o.LogEnd-max(o.Offset, o.LogStart), 0)), name, o.Topic, partition)
+				gauge(s.lag, float64(o.lag()), name, o.Topic, partition)
 			}
 		}
 		s.collectShares(to, name, g.Shares)

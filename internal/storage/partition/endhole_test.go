@@ -35,6 +35,12 @@ func TestConsumersPassAHoleAtTheEndOfTheLog(t *testing.T) {
 				c := rewrite.Writer{Store: f.localStore, Keys: keys, Claim: claim, Open: v.Open}
 				must(c.Remove(t.Context(), 5, redisstream.Density{}, []redisstream.ID{id}))
 			}
+			for from, want := range map[int64]partition.Gap{58: {End: 58, RecordFollows: true}, 59: {End: 60}} {
+				if got, err := f.MeasureGap(t.Context(), ref, from); err != nil || got != want {
+					t.Errorf("the gap from %d is %+v (%v), want %+v", from, got, err, want)
+				}
+			}
+
 			res, err := f.Read(t.Context(), ref, partition.ReadRequest{Offset: 59, MaxBytes: 1000, AtLeastOne: true},
 				nil)
 			must(res, err)

@@ -77,7 +77,7 @@ func TestDeletedKeysLeaveTheAppendOnlyFile(t *testing.T) {
 
 func TestAnAdoptedServerRewritesByItselfOnlyAtTheBackstop(t *testing.T) {
 	o := options(t.TempDir())
-	o.MaxMemory = 1 << 30
+	o.MaxMemory = func(int64) int64 { return 1 << 30 }
 	orphan(t, o.Dir)
 
 	got := do(t, startWith(t, o), "CONFIG", "GET", "auto-aof-rewrite-*")

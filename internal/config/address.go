@@ -52,6 +52,8 @@ func catalogURIProblem(kind, uri string) string {
 		return "must be http://host[:port] or https://host[:port]" + escapeHint
 	case kind == "hive" && (!valid || u.Host == ""):
 		return "must be thrift://host:port"
+	case kind == "sql" && scheme == "sqlite" && meansHome(rest):
+		return "must be sqlite:///absolute/path, without ~"
 	case kind != "sql", scheme == "sqlite" && rest != "":
 	case scheme == "postgres", scheme == "postgresql":
 		if !valid || strings.Contains(u.EscapedPath(), "@") {
@@ -62,6 +64,12 @@ func catalogURIProblem(kind, uri string) string {
 			"mysql://user:password@tcp(host:port)/database"
 	}
 	return ""
+}
+
+// meansHome reports whether the source of an SQLite database begins with a ~ that is not the name of a folder.
+func meansHome(source string) bool {
+	file, _, _ := strings.Cut(source, "?")
+	return strings.HasPrefix(strings.TrimPrefix(file, "/"), "~/") && !location.Exists(file)
 }
 
 // isHTTP reports whether u names a host, with the scheme http or https.

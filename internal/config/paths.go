@@ -2,7 +2,6 @@ package config
 
 import (
 	"cmp"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -50,19 +49,20 @@ func (s Sources) resolvePath(e entry) (string, error) {
 	return path, err
 }
 
-// resolveTier reads the URL of a remote tier in a directory. Tables refer to their files by that text, so it does not
-// change if the directory exists. Other locations are left to remotePath.
+// resolveTier reads the URL of the remote tier. Tables refer to their files by that text, so it does not change where
+// some may exist. An invalid one is left to remotePath.
 func resolveTier(text string) (string, error) {
-	if literal, isFile := strings.CutPrefix(text, "file:"); isFile {
-		if _, err := os.Lstat(literal); err == nil {
-			return text, nil
-		}
-	}
-
-	trimmed := units.Trim(text)
-	if !strings.HasPrefix(strings.ToLower(trimmed), "file:") || remotePath(trimmed) != "" {
+	scheme, rest, _ := strings.Cut(text, ":")
+	scheme = strings.ToLower(units.Trim(scheme))
+	literal := scheme + ":" + rest
+	if remotePath(literal) != "" {
 		return text, nil
 	}
+	if scheme != "file" || location.Exists(rest) {
+		return literal, nil
+	}
+
+	trimmed := units.Trim(literal)
 	_, err := location.Path(trimmed)
-	return "file:" + trimmed[len("file:"):], err
+	return trimmed, err
 }

@@ -51,6 +51,7 @@ func TestPathSettingsMeanWhatWasMeantOrAreRefused(t *testing.T) {
 		{"storage.remote.path", "File:///no/Tier ", "file:///no/Tier"},
 		{"storage.remote.path", "file:/no/tier/", "file:/no/tier/"},
 		{"storage.remote.path", "file:///~/tier", ""},
+		{"storage.remote.path", "S3://b/Tier", "s3://b/Tier"},
 		{"storage.remote.path", "s3://minio:9000/bucket", ""},
 		{"storage.remote.s3.endpoint", "http://minio:9000/ ", "http://minio:9000/"},
 		{"redis.uri", "redis+unix://run/redis.sock", ""},

@@ -42,6 +42,7 @@ func TestUnusableAddressesAreRefusedWithoutShowingPasswords(t *testing.T) {
 		"storage.remote.catalog.type=rest storage.remote.catalog.uri=h:8181": false,
 		sql + "mysql://u:a/b@tcp(h:3306)/db?tls=true":                        true, sql + "sqlite:///x.db": true,
 		sql + "postgresql://u:p@h/db":                            true,
+		sql + "sqlite://~/x.db":                                  false,
 		"broker.advertised-host=fe80::1 redis.host=my_redis.svc": true,
 	} {
 		var flags []string

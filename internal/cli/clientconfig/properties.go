@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -47,7 +46,7 @@ func (p Properties) resolvePaths() {
 		switch {
 		case name == TokenEndpoint && strings.HasPrefix(value, "file:"):
 			prefix = "file:"
-			if _, err := os.Stat(value[len(prefix):]); err == nil {
+			if location.Exists(value[len(prefix):]) {
 				continue
 			}
 		case !strings.HasSuffix(name, ".location"):

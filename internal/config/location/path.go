@@ -18,10 +18,16 @@ var (
 // Path returns the file or directory that text means. It removes padding, expands ~ and decodes a file: URL. A relative
 // path stays relative. If something exists under the literal text, the result is that text, because it may hold data.
 func Path(text string) (string, error) {
-	if _, err := os.Lstat(text); err == nil {
+	if Exists(text) {
 		return text, nil
 	}
 	return interpret(text)
+}
+
+// Exists reports whether there is something under a literal path.
+func Exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
 }
 
 // IsPlain reports whether a path can only be read literally.

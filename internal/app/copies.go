@@ -2,6 +2,7 @@ package app
 
 import (
 	"cmp"
+
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/datadir"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"

@@ -28,6 +28,14 @@ type Confirmed struct {
 func newConfirmed(conn *conn, topics *topicCache, configs *Configs, tables *TableRegistry) *Confirmed {
 	c := &Confirmed{conn: conn, topics: topics, configs: configs, tables: tables}
 	c.lastTopics.Store(&topicSnapshot{})
+
+	// The first question about a shard starts the count of its replicas. If that came while the shard is down, nobody
+	// could tell that it has none, and no topic would be confirmed until it returns.
+	if replicas := redisconn.ReplicasOf(conn.redis); replicas != nil {
+		for _, key := range []string{conn.keys.configs(), conn.keys.topics(), conn.keys.tables()} {
+			replicas.Awaited(key)
+		}
+	}
 	return c
 }
 

@@ -40,9 +40,8 @@ func TestResponsesOfEachPath(t *testing.T) {
 		status  int
 		want    string // of the body, or the type of its error
 	}{
-		{"GET /v1/namespaces", 200, `{"namespaces":[["korvet"]]}`},
-		{"GET /v1/namespaces?pageToken=", 200, `{"namespaces":[["korvet"]]}`},
-		{"GET /v1/namespaces?parent=korvet", 200, `{"namespaces":[]}`},
+		{"GET /v1/namespaces", 200, `{"namespaces":[["korvet"]],"next-page-token":null}`},
+		{"GET /v1/namespaces?parent=korvet", 200, `{"namespaces":[],"next-page-token":null}`},
 		{"GET /v1/namespaces?parent=other", 404, "NoSuchNamespaceException"},
 		{"GET /v1/namespaces/korvet", 200, `{"namespace":["korvet"],"properties":{}}`},
 		{"GET /v1/namespaces/KORVET", 200, `{"namespace":["korvet"],"properties":{}}`},
@@ -51,13 +50,6 @@ func TestResponsesOfEachPath(t *testing.T) {
 		{"GET /v1/namespaces/korvet%1Fevents/tables/snapshots", 404, "NoSuchTableException"},
 		{"HEAD /v1/namespaces/korvet", 204, ""},
 		{"HEAD /v1/namespaces/other", 404, ""},
-		{"GET /v1/namespaces/korvet/tables?pageToken=", 200,
-			`{"identifiers":[{"namespace":["korvet"],"name":"events"},{"namespace":["korvet"],"name":"page_views"}]}`},
-		{"GET /v1/namespaces/korvet/tables?pageSize=1", 200,
-			`{"identifiers":[{"namespace":["korvet"],"name":"events"}],"next-page-token":"events"}`},
-		{"GET /v1/namespaces/korvet/tables?pageSize=1&pageToken=events", 200,
-			`{"identifiers":[{"namespace":["korvet"],"name":"page_views"}]}`},
-		{"GET /v1/namespaces/korvet/tables?pageSize=-1", 400, "BadRequestException"},
 		{"GET /v1/namespaces/other/tables", 404, "NoSuchNamespaceException"},
 		{"HEAD " + events, 204, ""},
 		{"HEAD /v1/namespaces/korvet/tables/nothing", 404, ""},

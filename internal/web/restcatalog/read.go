@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
@@ -26,15 +25,22 @@ func (c *Catalog) getConfig(q *call) error {
 }
 
 func (c *Catalog) listNamespaces(q *call) error {
-	list := [][]string{}
+	var names []string
 	if parent := q.r.URL.Query().Get("parent"); parent == "" {
-		for _, name := range c.namespaces() {
-			list = append(list, []string{name})
-		}
+		names = c.namespaces()
 	} else if err := c.checkNamespace(parent); err != nil {
 		return err
 	}
-	return q.writeJSON(map[string]any{"namespaces": list})
+	names, next, err := q.page(names)
+	if err != nil {
+		return err
+	}
+
+	list := [][]string{}
+	for _, name := range names {
+		list = append(list, []string{name})
+	}
+	return q.writeJSON(map[string]any{"namespaces": list, "next-page-token": next})
 }
 
 func (c *Catalog) getNamespace(q *call) error {
@@ -58,8 +64,7 @@ type identifier struct {
 	Name      string   `json:"name"`
 }
 
-// listTables lists the tables sorted by name, in pages if requested. A page token is the last name of the previous
-// page.
+// listTables lists the tables that the caller may read.
 func (c *Catalog) listTables(q *call) error {
 	if err := c.checkNamespace(q.names[0]); err != nil {
 		return err
@@ -72,27 +77,21 @@ func (c *Catalog) listTables(q *call) error {
 	if err != nil {
 		return err
 	}
-	query := q.r.URL.Query()
-	size := len(list)
-	if text := query.Get("pageSize"); text != "" {
-		size, err = strconv.Atoi(text)
-		if err != nil || size < 1 {
-			return badRequest("pageSize must be a number above 0")
-		}
-	}
-	names := []identifier{}
+
+	var names []string
 	for _, t := range list {
-		names = append(names, identifier{Namespace: []string{c.spelled(q.names[0])}, Name: t.Name})
+		names = append(names, t.Name)
 	}
-	slices.SortFunc(names, func(a, b identifier) int { return strings.Compare(a.Name, b.Name) })
-	if after := query.Get("pageToken"); after != "" {
-		names = slices.DeleteFunc(names, func(n identifier) bool { return n.Name <= after })
+	names, next, err := q.page(names)
+	if err != nil {
+		return err
 	}
-	page := map[string]any{"identifiers": names[:min(size, len(names))]}
-	if size < len(names) {
-		page["next-page-token"] = names[size-1].Name
+
+	identifiers := []identifier{}
+	for _, name := range names {
+		identifiers = append(identifiers, identifier{Namespace: []string{c.spelled(q.names[0])}, Name: name})
 	}
-	return q.writeJSON(page)
+	return q.writeJSON(map[string]any{"identifiers": identifiers, "next-page-token": next})
 }
 
 // state reads the latest state of the table that a request names.

@@ -40,10 +40,10 @@ func hasStranded(m table.Metadata) bool {
 	return slices.ContainsFunc(all, func(s table.Snapshot) bool { return line.strands(&s) })
 }
 
-// ancestry is an unbroken line of snapshots, from the current one back through its parents.
+// ancestry is an unbroken line of snapshots, from a branch's newest one back through its parents.
 type ancestry []*table.Snapshot
 
-// ancestors returns the history of branch main up to the first gap.
+// ancestors returns the history of a snapshot up to the first gap.
 func ancestors(current *table.Snapshot, all []table.Snapshot) (line ancestry) {
 	unvisited := make(map[int64]*table.Snapshot, len(all))
 	for i := range all {

@@ -95,10 +95,12 @@ func (c *cleaner) spareBytes(ctx context.Context, s *State) (bytes int64, _ erro
 	return bytes, err
 }
 
-// cutHistory commits a version that has only the snapshots of refs, and with which the table's history begins.
+// cutHistory commits a version that has only the snapshots of refs, and with which the table's history begins. It
+// overrides the retention of branches.
 func (c *cleaner) cutHistory(ctx context.Context, base *State) (*State, error) {
 	m := base.version.Metadata
-	keep, updates := expireRefs(m, c.chain.Now())
+	refs, updates := expireRefs(m, c.chain.Now())
+	keep := heads(refs)
 	var ids []int64
 	for _, s := range m.Snapshots() {
 		if !keep[s.SnapshotID] {

@@ -16,8 +16,9 @@ type deleteRow struct {
 // deleteGroupRows bounds a row group of position deletes, which is held in memory.
 const deleteGroupRows = 1 << 20
 
-// WriteDeletes writes a position delete file for one data file, whose location must be spelled as in its manifest.
-func WriteDeletes(dst io.Writer, location string, positions *Positions, o Options) (err error) {
+// WriteDeletes writes a position delete file for one data file, whose location must be spelled as in its manifest. It
+// returns the bytes of each column, by field id.
+func WriteDeletes(dst io.Writer, location string, positions *Positions, o Options) (sizes map[int]int64, err error) {
 	w := parquet.NewGenericWriter[deleteRow](dst, parquet.Compression(&pageCodec{}),
 		parquet.ColumnIndexSizeLimit(func([]string) int { return len(location) }), // engines filter by the whole path
 		parquet.MaxRowsPerRowGroup(deleteGroupRows), parquet.DataPageStatistics(false),
@@ -35,7 +36,7 @@ func WriteDeletes(dst io.Writer, location string, positions *Positions, o Option
 		err = w.Close()
 	}
 	if err != nil {
-		return fmt.Errorf("write position deletes: %w", err)
+		return nil, fmt.Errorf("write position deletes: %w", err)
 	}
-	return nil
+	return columnSizes(w.File().Metadata()), nil
 }

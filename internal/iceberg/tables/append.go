@@ -139,7 +139,7 @@ func newDataFile(f *Added, m table.Metadata) (iceberg.DataFile, error) {
 	return withStatistics(b, f, f.Partition).Build(), nil
 }
 
-// withStatistics adds the bounds and counts of a file with rows of the partitions from f.Partition to last.
+// withStatistics adds the bounds, counts and sizes of a file with rows of the partitions from f.Partition to last.
 func withStatistics(b *iceberg.DataFileBuilder, f *Added, last int32) *iceberg.DataFileBuilder {
 	low, high := map[int][]byte{}, map[int][]byte{}
 	bound := func(id int, least, most int64) {
@@ -161,5 +161,5 @@ func withStatistics(b *iceberg.DataFileBuilder, f *Added, last int32) *iceberg.D
 		b.NaNValueCounts(encodeTally(f.Tally))
 	}
 	return b.LowerBoundValues(low).UpperBoundValues(high).ValueCounts(counts).NullValueCounts(nulls).
-		SplitOffsets(f.RowGroups)
+		ColumnSizes(f.ColumnSizes).SplitOffsets(f.RowGroups)
 }

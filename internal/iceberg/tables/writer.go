@@ -174,7 +174,8 @@ func (fw *fileWriter) uploadDeletes(
 	positions *datafile.Positions, o datafile.Options,
 ) (iceberg.DataFile, error) {
 	var body bytes.Buffer
-	if err := datafile.WriteDeletes(&body, f.Location, positions, o); err != nil {
+	sizes, err := datafile.WriteDeletes(&body, f.Location, positions, o)
+	if err != nil {
 		return nil, err
 	}
 	b, err := iceberg.NewDataFileBuilder(spec, iceberg.EntryContentPosDeletes, location,
@@ -186,5 +187,6 @@ func (fw *fileWriter) uploadDeletes(
 		return nil, err
 	}
 	bounds := map[int][]byte{datafile.DeletePathID: []byte(f.Location)} // only these reach a v2 manifest
+	b.ColumnSizes(sizes)
 	return b.ReferencedDataFile(f.Location).LowerBoundValues(bounds).UpperBoundValues(bounds).Build(), nil
 }

@@ -296,7 +296,7 @@ func (w *snapshotWriter) encodeManifestOf(
 		return nil, err
 	}
 	for _, e := range added {
-		if err := out.Add(e); err != nil {
+		if err := out.Add(withColumnSizes(e, spec)); err != nil {
 			return nil, err
 		}
 	}
@@ -305,7 +305,7 @@ func (w *snapshotWriter) encodeManifestOf(
 		if w.removes(e) {
 			write = out.Delete
 		}
-		if err := write(e); err != nil {
+		if err := write(withColumnSizes(e, spec)); err != nil {
 			return nil, err
 		}
 	}

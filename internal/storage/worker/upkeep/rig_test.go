@@ -247,7 +247,10 @@ func (r *rig) deletePosition(f tables.File, position int64) {
 	r.engineCommits(func(e *engine, tx *table.Transaction) error {
 		var body bytes.Buffer
 		positions := datafile.NewPositions(f.Rows)
-		err := errors.Join(positions.Add(position), datafile.WriteDeletes(&body, f.Location, positions, fileOptions))
+		err := positions.Add(position)
+		if err == nil {
+			_, err = datafile.WriteDeletes(&body, f.Location, positions, fileOptions)
+		}
 		if err != nil {
 			return err
 		}

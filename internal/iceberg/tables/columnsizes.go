@@ -1,0 +1,36 @@
+package tables
+
+import "github.com/apache/iceberg-go"
+
+// withColumnSizes returns an entry whose column sizes are empty instead of null, on which PyIceberg's entries table
+// fails. Some engines leave them out, and so does korvet up to 0.4.0, also when it helps with a copy.
+func withColumnSizes(e iceberg.ManifestEntry, spec iceberg.PartitionSpec) iceberg.ManifestEntry {
+	f := e.DataFile()
+	foreign := checkSpec(spec) != nil || f.ContentType() == iceberg.EntryContentEqDeletes || len(f.KeyMetadata()) > 0
+	if foreign || len(f.ColumnSizes()) > 0 {
+		return e
+	}
+
+	b, err := iceberg.NewDataFileBuilder(spec, f.ContentType(), f.FilePath(), f.FileFormat(), f.Partition(), nil, nil,
+		f.Count(), f.FileSizeBytes())
+	if err != nil { // the entry is valid without sizes
+		return e
+	}
+	b.ColumnSizes(map[int]int64{}).LowerBoundValues(f.LowerBoundValues()).UpperBoundValues(f.UpperBoundValues())
+	b.ValueCounts(f.ValueCounts()).NullValueCounts(f.NullValueCounts()).NaNValueCounts(f.NaNValueCounts())
+	if offsets := f.SplitOffsets(); len(offsets) > 0 {
+		b.SplitOffsets(offsets)
+	}
+	if id := f.SortOrderID(); id != nil {
+		b.SortOrderID(*id)
+	}
+	if location := f.ReferencedDataFile(); location != nil {
+		b.ReferencedDataFile(*location)
+	}
+
+	var sequence *int64 // a new file inherits its snapshot's
+	if e.SequenceNum() >= 0 {
+		sequence = new(e.SequenceNum())
+	}
+	return iceberg.NewManifestEntry(e.Status(), new(e.SnapshotID()), sequence, e.FileSequenceNum(), b.Build())
+}

@@ -58,6 +58,8 @@ func (c *committer) commitAppend(
 	if len(plan.change.added) == 0 {
 		return c.appendWithoutRows(ctx, base, plan.properties, plan.summary)
 	}
+
+	plan.change.total = c.reader.totalsAfter(ctx, base, &plan.change)
 	// This is no edit, which would list the table's files. Copying must not depend on their number or their health.
 	s, err := c.commitFiles(ctx, base, &plan.change, &commitDetails{
 		fence: fence, operation: table.OpAppend, properties: plan.properties, summary: plan.summary, columns: columns,

@@ -83,14 +83,8 @@ func (t *Table) apply(
 	if len(updates) == 0 { // no new version is needed
 		return base, nil
 	}
-	if len(sent) > 0 {
-		updates = base.resumingMerges(updates)
-	}
-	after, err := update(before, updates, base.version.Location)
+	updates, after, err := checks.accept(ctx, base, updates)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrRefused, err)
-	}
-	if err := checks.validateCommit(ctx, base, after); err != nil {
 		return nil, err
 	}
 	if ctx.Err() != nil {
@@ -99,6 +93,29 @@ func (t *Table) apply(
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ApplyTimeout)
 	defer cancel()
 	return t.committer.commitForEngine(ctx, base, updates, after)
+}
+
+// accept validates updates that are based on the newest state. It returns the updates to commit, and their result.
+func (v *validator) accept(
+	ctx context.Context, base *State, updates table.Updates,
+) (table.Updates, table.Metadata, error) {
+	after, err := update(base.version.Metadata, updates, base.version.Location)
+	if err != nil {
+		return nil, nil, refused("%w", err)
+	}
+	if err := v.validateCommit(ctx, base, after); err != nil {
+		return nil, nil, err
+	}
+	if len(v.totals) == 0 { // no snapshot is added
+		return updates, after, nil
+	}
+
+	updates = base.resumingMerges(correctTotals(updates, v.totals))
+	after, err = update(base.version.Metadata, updates, base.version.Location)
+	if err != nil {
+		return nil, nil, refused("%w", err)
+	}
+	return updates, after, nil
 }
 
 // firstUnmet returns the error of the first requirement that does not hold, or nil.

@@ -9,8 +9,8 @@ import (
 )
 
 // Expire removes snapshots from the table's history and returns their number. It also adds a checkpoint when one is
-// due. It changes only metadata, and returns base if there is too little to do. Reclaim deletes the files later, once
-// they are unreferenced and no reader can be using them.
+// due, or to correct the totals. It changes only metadata, and returns base if there is too little to do. Reclaim
+// deletes the files later, once they are unreferenced and no reader can be using them.
 func (t *Table) Expire(ctx context.Context, base *State, fence int64, r Rules) (*State, int, error) {
 	if err := base.checkFence(fence); err != nil {
 		return nil, 0, fmt.Errorf("expire snapshots: %w", err)
@@ -30,7 +30,7 @@ func (t *Table) Expire(ctx context.Context, base *State, fence int64, r Rules) (
 	}
 
 	ids, due := expired(m, mainRules.MaxAge, keep, r.histories(base, refs, len(kept), now), now)
-	checkpoint := checkpointDue(m, mainRules, kept, due, now)
+	checkpoint := checkpointDue(m, mainRules, kept, due, now) || t.reader.hasWrongTotals(ctx, base)
 	guarded := len(guardUpdates(m, m)) == 0
 	if !due && !checkpoint && len(updates) == 0 && guarded {
 		return base, 0, nil

@@ -102,9 +102,10 @@ func (w *viewWriter) write(ctx context.Context, change *fileChange) (*View, erro
 	w.snapshotWriter = snapshotWriter{
 		store: o.writer.store, reader: o.reader, metadata: m, encoded: map[string][]byte{},
 		rules:    manifestRules{folder: folder},
-		snapshot: snapshotWithSameFiles(m, folder, table.Summary{Properties: iceberg.Properties{}}),
+		snapshot: newSnapshot(m, folder, table.Summary{Properties: iceberg.Properties{}}),
 	}
 	w.snapshot.ParentSnapshotID = nil
+	change.total = o.reader.totalsAfter(ctx, o.base, change)
 	summarize(w.snapshot.Summary, change)
 	kept, err := w.keptManifests(ctx, change.removed)
 	if err != nil {

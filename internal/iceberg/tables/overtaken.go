@@ -69,6 +69,9 @@ func isRepeat(m table.Metadata, sent []*table.Snapshot) bool {
 		if stored == nil {
 			return false
 		}
+		if n := countedTotals(stored); n != nil && n.contradicts(s) { // the catalog has corrected them
+			s = withTotals(s, n)
+		}
 		replayed := stored.Summary != nil && stored.Summary.Properties[replayedProperty] == s.ManifestList
 		if !stored.Equals(*s) && (!replayed || s.ManifestList == "") {
 			return false

@@ -47,9 +47,10 @@ func (c *committer) promote(
 	if m.CurrentSnapshot() == nil {
 		return c.change(ctx, base, updates)
 	}
-	s := snapshotWithSameFiles(m, base.Location()+"/metadata", table.Summary{
+	s := newSnapshot(m, base.Location()+"/metadata", table.Summary{
 		Operation: table.OpReplace, Properties: iceberg.Properties{fenceProperty: number},
 	})
+	setTotals(s.Summary.Properties, c.reader.totals(ctx, base))
 	if err := c.takeOverFiles(ctx, m, s); err != nil {
 		return nil, fmt.Errorf("rewrite manifests: %w", err)
 	}

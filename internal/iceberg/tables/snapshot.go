@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
-	"strings"
 	"time"
 
 	"github.com/apache/iceberg-go"
@@ -15,25 +14,15 @@ import (
 	"github.com/google/uuid"
 )
 
-// snapshotWithSameFiles describes a successor of the current snapshot with the same totals. Its manifest list belongs
-// in a folder.
-func snapshotWithSameFiles(m table.Metadata, folder string, summary table.Summary) *table.Snapshot {
+// newSnapshot describes a successor of the current snapshot. Its manifest list belongs in a folder.
+func newSnapshot(m table.Metadata, folder string, summary table.Summary) *table.Snapshot {
 	s := &table.Snapshot{
 		SnapshotID: 1 + rand.Int64N(math.MaxInt64), SequenceNumber: m.LastSequenceNumber() + 1,
 		TimestampMs: m.LastUpdatedMillis(), SchemaID: &m.CurrentSchema().ID, Summary: &summary,
 	}
 	s.ManifestList = fmt.Sprintf("%s/snap-%d-0-%s.avro", folder, s.SnapshotID, uuid.New())
-	parent := m.CurrentSnapshot()
-	if parent == nil {
-		return s
-	}
-	s.ParentSnapshotID = &parent.SnapshotID
-	if parent.Summary != nil {
-		for name, value := range parent.Summary.Properties {
-			if strings.HasPrefix(name, "total-") {
-				summary.Properties[name] = value
-			}
-		}
+	if parent := m.CurrentSnapshot(); parent != nil {
+		s.ParentSnapshotID = &parent.SnapshotID
 	}
 	return s
 }
@@ -101,7 +90,8 @@ func (c *committer) commitSameFiles(
 	ctx context.Context, base *State, summary table.Summary, updates ...table.Update,
 ) (*State, error) {
 	m := base.version.Metadata
-	s := snapshotWithSameFiles(m, base.Location()+"/metadata", summary)
+	s := newSnapshot(m, base.Location()+"/metadata", summary)
+	setTotals(s.Summary.Properties, c.reader.totals(ctx, base))
 	s.TimestampMs = max(s.TimestampMs, time.Now().UnixMilli())
 	manifests, err := c.reader.currentManifests(ctx, m)
 	if err != nil {

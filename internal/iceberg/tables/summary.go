@@ -30,18 +30,6 @@ func (n *fileCounts) add(f iceberg.DataFile) {
 	}
 }
 
-// totals returns the counts as the totals of a summary.
-func (n *fileCounts) totals() map[string]int64 {
-	return map[string]int64{
-		"total-data-files":       n.dataFiles,
-		"total-records":          n.records,
-		"total-delete-files":     n.deleteFiles,
-		"total-position-deletes": n.positions,
-		"total-equality-deletes": 0,
-		"total-files-size":       n.bytes,
-	}
-}
-
 // changeCounts counts the files of a change, or those of one of its partitions.
 type changeCounts struct{ added, removed fileCounts }
 
@@ -93,40 +81,27 @@ func (c *fileChange) files() iter.Seq2[iceberg.DataFile, bool] {
 	}
 }
 
-// summarize sets the counts of a summary that has its parent's totals, and its operation if it has none. Some engines
-// answer count(*) from the totals.
-func summarize(s *table.Summary, change *fileChange) {
-	var counts changeCounts
-	for f, added := range change.files() {
+// counts counts the files that a change adds and removes.
+func (c *fileChange) counts() *changeCounts {
+	counts := &changeCounts{}
+	for f, added := range c.files() {
 		counts.add(f, added)
 	}
+	return counts
+}
+
+// summarize sets the counts of a summary, and its operation if it has none.
+func summarize(s *table.Summary, change *fileChange) {
+	counts := change.counts()
 	maps.Copy(s.Properties, counts.properties())
-	if change.total != nil {
-		for name, total := range change.total.totals() {
-			s.Properties[name] = strconv.FormatInt(total, 10)
-		}
-	} else {
-		advanceTotals(s.Properties, &counts)
-	}
+	setTotals(s.Properties, change.total)
+
 	switch {
 	case s.Operation != "":
 	case counts.added.deleteFiles == 0 && len(change.removed) == 0:
 		s.Operation = table.OpAppend
 	default:
 		s.Operation = table.OpOverwrite
-	}
-}
-
-// advanceTotals applies a change to the totals of the parent, which an engine may have written.
-func advanceTotals(summary iceberg.Properties, counts *changeCounts) {
-	removed := counts.removed.totals()
-	for name, added := range counts.added.totals() {
-		total := summary.GetInt64(name, 0) + added - removed[name]
-		if total < 0 {
-			delete(summary, name)
-		} else {
-			summary[name] = strconv.FormatInt(total, 10)
-		}
 	}
 }
 

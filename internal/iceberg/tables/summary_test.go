@@ -42,14 +42,14 @@ func TestEachKindOfCommitHasItsSummary(t *testing.T) {
 
 	s, err := tb.Append(ctx, state(t, tb), 2, []Added{put(t, tb, 0, 300, 400), put(t, tb, 1, 50, 60)})
 	expect(s, err, "append added-data-files=2 added-files-size added-records=110 changed-partition-count=2 "+
-		"iceberg-version korvet.fence=2 korvet.range.0=300-400 korvet.range.1=50-60 total-data-files=6 "+
+		"iceberg-version korvet.counted=true korvet.fence=2 korvet.range.0=300-400 korvet.range.1=50-60 total-data-files=6 "+
 		"total-delete-files=0 total-equality-deletes=0 total-files-size total-position-deletes=0 total-records=460")
 
 	files, err := tb.Files(ctx, s)
 	requireOK(t, err)
 	s, err = tb.DeleteBefore(ctx, 2, map[int32]int64{0: 30, 1: 7}, []File{files.Data[0][0], files.Data[1][0]}, options)
 	expect(s, err, "delete added-delete-files=2 added-files-size added-position-delete-files=2 "+
-		"added-position-deletes=37 changed-partition-count=2 iceberg-version korvet.fence=2 total-data-files=6 "+
+		"added-position-deletes=37 changed-partition-count=2 iceberg-version korvet.counted=true korvet.fence=2 total-data-files=6 "+
 		"total-delete-files=2 total-equality-deletes=0 total-files-size total-position-deletes=37 total-records=460")
 	files, err = tb.Files(ctx, s)
 	requireOK(t, err)
@@ -62,14 +62,14 @@ func TestEachKindOfCommitHasItsSummary(t *testing.T) {
 
 	s, _, err = tb.DropBefore(ctx, s, 2, map[int32]int64{0: 100})
 	expect(s, err, "delete changed-partition-count=1 deleted-data-files=1 deleted-records=100 iceberg-version "+
-		"korvet.fence=2 removed-delete-files=1 removed-files-size removed-position-delete-files=1 "+
+		"korvet.counted=true korvet.fence=2 removed-delete-files=1 removed-files-size removed-position-delete-files=1 "+
 		"removed-position-deletes=30 total-data-files=5 total-delete-files=1 total-equality-deletes=0 "+
 		"total-files-size total-position-deletes=7 total-records=360")
 
 	passes := func(context.Context) error { return nil }
 	s, _, err = tb.Truncate(ctx, s, 2, map[int32]Cut{0: {At: 350, End: 350}}, passes, options)
 	expect(s, err, "overwrite added-data-files=1 added-files-size added-records=50 changed-partition-count=1 "+
-		"deleted-data-files=1 deleted-records=100 iceberg-version korvet.fence=2 removed-files-size "+
+		"deleted-data-files=1 deleted-records=100 iceberg-version korvet.counted=true korvet.fence=2 removed-files-size "+
 		"total-data-files=5 total-delete-files=1 total-equality-deletes=0 total-files-size "+
 		"total-position-deletes=7 total-records=310")
 
@@ -77,7 +77,7 @@ func TestEachKindOfCommitHasItsSummary(t *testing.T) {
 	rules.MinFiles = 3
 	s, _, err = tb.Merge(ctx, s, 2, rules)
 	expect(s, err, "replace added-data-files=1 added-files-size added-records=250 changed-partition-count=1 "+
-		"deleted-data-files=3 deleted-records=250 iceberg-version korvet.fence=2 removed-files-size "+
+		"deleted-data-files=3 deleted-records=250 iceberg-version korvet.counted=true korvet.fence=2 removed-files-size "+
 		"total-data-files=3 total-delete-files=1 total-equality-deletes=0 total-files-size "+
 		"total-position-deletes=7 total-records=310")
 

@@ -17,6 +17,8 @@ type validator struct {
 	schemas  schema.Source // may be nil
 	compared *swapCache    // of the table
 	turns    *Turns
+
+	totals map[int64]*fileCounts // of the snapshots that validateFiles has accepted, by id
 }
 
 // validateCommit refuses a commit that would add or change a row, remove rows without saying so, or block later
@@ -55,6 +57,7 @@ func (v *validator) validateFiles(
 	if err != nil {
 		return fmt.Errorf("%w: the table cannot be read: %w", ErrConflict, err)
 	}
+	v.totals = map[int64]*fileCounts{}
 	parent := original
 	for _, s := range added {
 		set, err := v.reader.readFileSet(ctx, s, parent)
@@ -74,6 +77,7 @@ func (v *validator) validateFiles(
 			return refused("snapshot %d returns to the manifests of an earlier snapshot: "+
 				"consumers have read later records", s.SnapshotID)
 		}
+		v.totals[s.SnapshotID] = set.totals()
 		parent = set
 	}
 	return nil

@@ -27,7 +27,7 @@ const manifestThreads = 32
 type fileChange struct {
 	added   []iceberg.ManifestEntry
 	removed []iceberg.DataFile
-	// total counts all files of the snapshot. If it is nil, the totals follow from the parent's summary.
+	// total counts all files of the snapshot. If it is nil, the summary has no totals.
 	total *fileCounts
 	// renews replaces all manifests by ones that list only live files.
 	renews bool
@@ -169,7 +169,7 @@ type snapshotWriter struct {
 
 // encode prepares a snapshot with a change. Unless that removes files, it reads only the manifests that it merges.
 func (w *snapshotWriter) encode(ctx context.Context, change *fileChange, summary table.Summary) error {
-	w.snapshot = snapshotWithSameFiles(w.metadata, w.rules.folder, summary)
+	w.snapshot = newSnapshot(w.metadata, w.rules.folder, summary)
 	w.snapshot.SnapshotID = cmp.Or(w.id, w.snapshot.SnapshotID)
 	w.snapshot.TimestampMs = max(w.snapshot.TimestampMs, time.Now().UnixMilli())
 	w.encoded = map[string][]byte{}

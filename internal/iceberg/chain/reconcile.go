@@ -86,6 +86,9 @@ func applied(base, want, now table.Metadata) bool {
 	return true
 }
 
+// SameContent reports whether two versions have the same schemas, snapshots, refs, statistics and properties.
+func SameContent(a, b table.Metadata) bool { return maps.Equal(flatten(a), flatten(b)) }
+
 // flatten lists what a commit without a new snapshot can change. No value is empty.
 func flatten(m table.Metadata) map[string]string {
 	parts := map[string]string{"current schema": m.CurrentSchema().String()}

@@ -65,7 +65,7 @@ func (t *Table) apply(
 	sent := sentSnapshots(updates)
 	unmet := firstUnmet(before, requirements)
 	switch {
-	case unmet != nil && isRepeat(before, sent):
+	case unmet != nil && t.isRepeat(ctx, base, requirements, updates):
 		return base, nil
 	case unmet != nil && !mayReplay(before, requirements, sent):
 		return nil, fmt.Errorf("%w: %w", ErrConflict, unmet)
@@ -83,7 +83,15 @@ func (t *Table) apply(
 	if len(updates) == 0 { // no new version is needed
 		return base, nil
 	}
-	updates, after, err := checks.accept(ctx, base, updates)
+
+	after, err := update(before, updates, base.version.Location)
+	if err != nil && t.isRepeat(ctx, base, requirements, updates) {
+		return base, nil
+	}
+	if err != nil {
+		return nil, refused("%w", err)
+	}
+	updates, after, err = checks.accept(ctx, base, updates, after)
 	if err != nil {
 		return nil, err
 	}
@@ -95,14 +103,10 @@ func (t *Table) apply(
 	return t.committer.commitForEngine(ctx, base, updates, after)
 }
 
-// accept validates updates that are based on the newest state. It returns the updates to commit, and their result.
+// accept validates updates that lead from base to after. It returns the updates to commit, and their result.
 func (v *validator) accept(
-	ctx context.Context, base *State, updates table.Updates,
+	ctx context.Context, base *State, updates table.Updates, after table.Metadata,
 ) (table.Updates, table.Metadata, error) {
-	after, err := update(base.version.Metadata, updates, base.version.Location)
-	if err != nil {
-		return nil, nil, refused("%w", err)
-	}
 	if err := v.validateCommit(ctx, base, after); err != nil {
 		return nil, nil, err
 	}
@@ -111,7 +115,7 @@ func (v *validator) accept(
 	}
 
 	updates = base.resumingMerges(correctTotals(updates, v.totals))
-	after, err = update(base.version.Metadata, updates, base.version.Location)
+	after, err := update(base.version.Metadata, updates, base.version.Location)
 	if err != nil {
 		return nil, nil, refused("%w", err)
 	}

@@ -46,6 +46,12 @@ func decodeAs[T any](from any) (fields T, ok bool) {
 	return fields, err == nil
 }
 
+// refRequirement is the fields of assert-ref-snapshot-id. Snapshot is 0 if the ref must not exist.
+type refRequirement struct {
+	Ref      string `json:"ref"`
+	Snapshot int64  `json:"snapshot-id"`
+}
+
 // sentSnapshots returns the snapshots that updates add, or none if one of them is malformed.
 func sentSnapshots(updates table.Updates) (list []*table.Snapshot) {
 	for _, u := range updates {
@@ -61,25 +67,6 @@ func sentSnapshots(updates table.Updates) (list []*table.Snapshot) {
 	return list
 }
 
-// isRepeat reports whether the table already has the snapshots that a commit sends. A client or proxy may repeat a
-// commit whose response was lost; after a conflict the engine would delete files that the table uses.
-func isRepeat(m table.Metadata, sent []*table.Snapshot) bool {
-	for _, s := range sent {
-		stored := m.SnapshotByID(s.SnapshotID)
-		if stored == nil {
-			return false
-		}
-		if n := countedTotals(stored); n != nil && n.contradicts(s) { // the catalog has corrected them
-			s = withTotals(s, n)
-		}
-		replayed := stored.Summary != nil && stored.Summary.Properties[replayedProperty] == s.ManifestList
-		if !stored.Equals(*s) && (!replayed || s.ManifestList == "") {
-			return false
-		}
-	}
-	return len(sent) > 0
-}
-
 // mayReplay reports whether a commit's snapshots form a line, and its only failed requirement is that main is at the
 // snapshot on which that line is built.
 func mayReplay(m table.Metadata, requirements table.Requirements, sent []*table.Snapshot) bool {
@@ -93,10 +80,6 @@ func mayReplay(m table.Metadata, requirements table.Requirements, sent []*table.
 		if orZero(s.ParentSnapshotID) != sent[i].SnapshotID || s.SequenceNumber <= sent[i].SequenceNumber {
 			return false
 		}
-	}
-	type refRequirement struct {
-		Ref      string `json:"ref"`
-		Snapshot int64  `json:"snapshot-id"`
 	}
 	atParent := refRequirement{table.MainBranch, *sent[0].ParentSnapshotID}
 	return !slices.ContainsFunc(requirements, func(r table.Requirement) bool {

@@ -113,7 +113,7 @@ func asConflict(err error) error {
 
 // commit makes one attempt on a state.
 func (r *replay) commit(ctx context.Context, s *State) (*State, error) {
-	if isRepeat(s.version.Metadata, r.sent) {
+	if hasSnapshot(s.version.Metadata, r.sent[len(r.sent)-1]) {
 		return s, nil
 	}
 	if err := r.checkHistory(s); err != nil {

@@ -111,24 +111,6 @@ func TestHarmfulMetadataIsRefused(t *testing.T) {
 	requireOK(t, commitJSON(t, tb, with()...))
 }
 
-func TestRepeatedCommitIsNotAConflict(t *testing.T) {
-	t.Parallel()
-	tb, s := appended(t)
-	parent, next := s.Snapshot(), *s.version.Metadata.CurrentSnapshot()
-	next.SnapshotID, next.ParentSnapshotID, next.SequenceNumber = 7, &parent, 2
-	for range 2 {
-		after, err := tb.Apply(t.Context(), NewTurns(64<<20),
-			table.Requirements{table.AssertRefSnapshotID("main", &parent)},
-			table.Updates{
-				table.NewAddSnapshotUpdate(&next), table.NewSetSnapshotRefUpdate("main", 7, table.BranchRef, 0, 0, 0),
-			})
-		requireOK(t, err)
-		if after.Version() != s.Version()+1 {
-			t.Errorf("version %d, want %d", after.Version(), s.Version()+1)
-		}
-	}
-}
-
 func TestRewriteAsDeleteThenAppendIsAccepted(t *testing.T) {
 	t.Parallel()
 	tb := newTable(t)

@@ -125,7 +125,7 @@ func checkTotals(state *tables.State, files *tables.Files) error {
 	for _, s := range state.Snapshots() {
 		got := s.Summary["total-records"] + " " + s.Summary["total-position-deletes"]
 		want := strconv.FormatInt(records, 10) + " " + strconv.FormatInt(deletes, 10)
-		if s.Current && s.Own && state.Compacted() && got != want {
+		if s.Current && s.Own && got != want {
 			return fmt.Errorf("the snapshot counts %s records and position deletes, want %s", got, want)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/apache/iceberg-go/table"
 )
 
-// Some engines answer count(*) from the totals in a snapshot's summary. Others write wrong ones, and korvet up to 0.4.0
-// carried those forward. So only totals that go back to a count of the files are continued.
+// Some engines answer count(*) from the totals in a snapshot's summary. Others leave some out, which korvet up to
+// 0.4.0 took for 0 and carried forward. So only totals that go back to a count of the files are continued.
 
 // countedProperty marks such totals in a summary.
 const countedProperty = "korvet.counted"

@@ -29,7 +29,7 @@ type committer struct {
 // commitDetails is what a commit changes apart from files.
 type commitDetails struct {
 	fence      int64
-	operation  table.Operation             // empty: an append, or an overwrite if rows are deleted
+	operation  table.Operation             // empty: it follows from the files; see encodeSnapshots
 	properties iceberg.Properties          // table properties to set; may be nil
 	summary    iceberg.Properties          // may be nil
 	columns    []jsoncolumns.Column        // the new typed columns; nil keeps the schema
@@ -75,7 +75,8 @@ func (c *committer) commitFiles(
 		summarizePartitions(summary.Properties, change, m)
 		maps.Copy(summary.Properties, iceberg.EnvironmentContext())
 	}
-	if err := w.encode(ctx, change, summary); err != nil {
+	earlier, err := w.encodeSnapshots(ctx, base, change, summary)
+	if err != nil {
 		return nil, fmt.Errorf("write manifests: %w", err)
 	}
 	base, err = c.uploadAndCheckBase(ctx, w, base)
@@ -85,7 +86,7 @@ func (c *committer) commitFiles(
 	if err := d.runCheck(ctx); err != nil {
 		return nil, err
 	}
-	return c.commitSnapshot(ctx, base, w.snapshot, updates...)
+	return c.commitSnapshot(ctx, base, w.snapshot, slices.Concat(updates, earlier)...)
 }
 
 // uploadAndCheckBase uploads a snapshot's manifests and meanwhile checks that base is still the newest state, which

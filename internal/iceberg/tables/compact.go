@@ -87,7 +87,7 @@ type CompactRules struct {
 }
 
 // AppendCompacted is Append for a compacted topic. The same commit deletes every row that a record of the files
-// supersedes, and hides the records that delete their keys, so each snapshot has one row per live key. It commits on
+// supersedes, and hides the records that delete their keys, so each version has one row per live key. It commits on
 // the newest state, provided that the partitions' ends are those of base.
 //
 // It returns the committed files, some of which replace given ones. A partition whose files cannot be read is left out:

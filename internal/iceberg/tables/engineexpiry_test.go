@@ -1,9 +1,7 @@
 package tables
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -13,8 +11,6 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/korvet-io/korvet/internal/iceberg/fileio"
-	"github.com/korvet-io/korvet/internal/iceberg/keyindex"
-	"github.com/korvet-io/korvet/internal/record"
 )
 
 // requireSafeCleanup fails if an engine that loaded an earlier state could now delete a live file. It assumes the worst
@@ -211,17 +207,8 @@ func TestAnEngineRetriesTheExpiryOfASnapshotWhoseFilesHaveReturned(t *testing.T)
 // rows, and whose offsets 14 to 23 supersede all.
 func supersedeThrice(t *testing.T) *Table {
 	tb := newTable(t)
-	rules := &CompactRules{
-		DeletesKey: func(context.Context, *record.Record) (bool, error) { return false, nil },
-		Index:      keyindex.New(0).Table(""), KeyBytes: 1 << 20, TargetBytes: 1 << 20, Options: mergeRules(0).Options,
-	}
-	for _, span := range [][2]int64{{0, 10}, {10, 12}, {12, 14}, {14, 24}} {
-		rows := sameRows(span[0], span[1])
-		for i := range rows {
-			rows[i].Key = fmt.Append(nil, rows[i].Offset%10)
-		}
-		_, _, err := tb.AppendCompacted(t.Context(), state(t, tb), 1, []Added{putRows(t, tb, 0, rows...)}, rules)
-		requireOK(t, err)
+	for _, keys := range [][]int64{sequence(0, 10), {0, 1}, {2, 3}, {4, 5, 6, 7, 8, 9, 0, 1, 2, 3}} {
+		copyKeys(t, tb, keys...)
 	}
 	return tb
 }

@@ -102,7 +102,7 @@ func (t *Table) findParent(ctx context.Context, s *State, child *table.Snapshot)
 		if parent := m.SnapshotByID(*child.ParentSnapshotID); parent != nil {
 			return parent, nil
 		}
-		since := m.LastSequenceNumber() - child.SequenceNumber + 1 // each of korvet's snapshots has taken a version
+		since := s.fewestVersions(m.LastSequenceNumber() - child.SequenceNumber + 1)
 		if since <= 0 || s.Version()-since < start || s.changedByEngine(child.SequenceNumber-1) {
 			break
 		}

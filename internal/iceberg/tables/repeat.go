@@ -63,7 +63,7 @@ func (t *Table) hadSnapshot(ctx context.Context, s *State, sent *table.Snapshot)
 		}
 
 		var err error
-		s, err = t.At(ctx, s.Version()-int64(len(line)))
+		s, err = t.At(ctx, s.Version()-s.fewestVersions(int64(len(line))))
 		if err != nil {
 			return false
 		}

@@ -169,24 +169,33 @@ type snapshotWriter struct {
 
 // encode prepares a snapshot with a change. Unless that removes files, it reads only the manifests that it merges.
 func (w *snapshotWriter) encode(ctx context.Context, change *fileChange, summary table.Summary) error {
+	current, err := w.reader.currentManifests(ctx, w.metadata)
+	if err != nil {
+		return err
+	}
+	if err := w.findOutdated(ctx, current, change.removed); err != nil {
+		return err
+	}
+
 	w.snapshot = newSnapshot(w.metadata, w.rules.folder, summary)
 	w.snapshot.SnapshotID = cmp.Or(w.id, w.snapshot.SnapshotID)
 	w.snapshot.TimestampMs = max(w.snapshot.TimestampMs, time.Now().UnixMilli())
 	w.encoded = map[string][]byte{}
-	summarize(w.snapshot.Summary, change)
+	return w.encodeChange(ctx, current, change)
+}
+
+// encodeChange completes w.snapshot, given its parent's manifests.
+func (w *snapshotWriter) encodeChange(
+	ctx context.Context, current []iceberg.ManifestFile, change *fileChange,
+) (err error) {
 	if len(change.added) > 0 {
 		if err := checkSpec(w.metadata.PartitionSpec()); err != nil {
 			return err
 		}
 	}
-	current, err := w.reader.currentManifests(ctx, w.metadata)
-	if err != nil {
-		return err
-	}
+	summarize(w.snapshot.Summary, change)
 	w.renews = change.renews
-	if err := w.findOutdated(ctx, current, change.removed); err != nil {
-		return err
-	}
+
 	var manifests []iceberg.ManifestFile
 	for _, g := range groupByKind(change.added, current) {
 		list, err := w.encodeGroup(ctx, g)

@@ -1,0 +1,88 @@
+package tables
+
+import (
+	"context"
+	"slices"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
+)
+
+// Incremental readers take only the files of append snapshots, and those may not delete rows. A copy that supersedes
+// rows therefore commits two snapshots at once. See docs/adr/compacted-tables.md.
+
+// uncompactedProperty marks the first of them in its summary. It still has the superseded rows, and is never current.
+const uncompactedProperty = "korvet.uncompacted"
+
+// split divides a change into new data files and the change of delete files. It returns nil unless the change
+// has both and nothing else.
+func (c *fileChange) split() (appends, deletes *fileChange) {
+	counts := c.counts()
+	onlyAddsData := counts.added.dataFiles > 0 && counts.removed.dataFiles == 0
+	changesDeletes := counts.added.deleteFiles+counts.removed.deleteFiles > 0
+	if !onlyAddsData || !changesDeletes {
+		return nil, nil
+	}
+
+	appends = &fileChange{}
+	deletes = &fileChange{removed: c.removed, total: c.total}
+	for _, e := range c.added {
+		if e.DataFile().ContentType() == iceberg.EntryContentData {
+			appends.added = append(appends.added, e)
+		} else {
+			deletes.added = append(deletes.added, e)
+		}
+	}
+	return appends, deletes
+}
+
+// encodeSnapshots prepares the snapshots of a commit, and returns the updates that add all but w.snapshot.
+func (w *snapshotWriter) encodeSnapshots(
+	ctx context.Context, base *State, change *fileChange, summary table.Summary,
+) ([]table.Update, error) {
+	appends, deletes := change.split()
+	isCopy := summary.Operation == ""
+	if !isCopy || appends == nil {
+		return nil, w.encode(ctx, change, summary)
+	}
+
+	appends.total = w.reader.totalsAfter(ctx, base, appends)
+	properties := iceberg.Properties{fenceProperty: summary.Properties[fenceProperty], uncompactedProperty: "true"}
+	if err := w.encode(ctx, appends, table.Summary{Operation: table.OpAppend, Properties: properties}); err != nil {
+		return nil, err
+	}
+	updates := []table.Update{table.NewAddSnapshotUpdate(w.snapshot)}
+
+	summary.Operation = table.OpDelete
+	return updates, w.encodeDeletes(ctx, deletes, summary)
+}
+
+// encodeDeletes prepares a child of w.snapshot that changes only delete files, and makes it w.snapshot.
+func (w *snapshotWriter) encodeDeletes(ctx context.Context, change *fileChange, summary table.Summary) error {
+	parent := w.snapshot
+	current, err := parseList(parent.ManifestList, w.encoded[parent.ManifestList])
+	if err != nil {
+		return err
+	}
+	// The parent's new data manifests are not uploaded yet, so they cannot be read.
+	ofDeletes := slices.DeleteFunc(slices.Clone(current), func(m iceberg.ManifestFile) bool {
+		return m.ManifestContent() == iceberg.ManifestContentData
+	})
+	if err := w.findOutdated(ctx, ofDeletes, change.removed); err != nil {
+		return err
+	}
+
+	w.snapshot = newSnapshot(w.metadata, w.rules.folder, summary)
+	w.snapshot.ParentSnapshotID = &parent.SnapshotID
+	w.snapshot.SequenceNumber = parent.SequenceNumber + 1
+	w.snapshot.TimestampMs = parent.TimestampMs
+	return w.encodeChange(ctx, current, change)
+}
+
+// fewestVersions returns how many versions korvet has needed at least to add a number of snapshots.
+func (s *State) fewestVersions(snapshots int64) int64 {
+	if s.Compacted() {
+		return (snapshots + 1) / 2
+	}
+	return snapshots
+}

@@ -11,6 +11,8 @@ For each ENGINE there is a module use_ENGINE beside this file with a class Engin
   where(table, condition)        -> the same of the rows that a filters.Filter selects
   select(table, columns)         -> those columns of all rows, as dictionaries
   offsets(table)                 -> the result of ORDER BY offset
+  appended(table, after)         -> (partition, offset) of an incremental scan after a snapshot
+  new_rows(table, recipe, column), inspect(table)
   delete(table, partition, low, high), insert(table), update(table), overwrite(table, changed), maintain(table), run(statement)
 """
 
@@ -35,9 +37,9 @@ def run(engine, command):
     if do in ("read", "read_partition", "by_path"):
         with open(dump or os.devnull, "w", encoding="ascii") as lines:
             return rows.summary(answer, dump and lines)
-    if do in ("find", "where"):
+    if do in ("find", "where", "appended"):
         return {"found": sorted([int(p), int(o)] for p, o in answer)}
-    if do in ("select", "offsets"):
+    if do in ("select", "offsets", "new_rows"):
         return {"selected": nested.plain(answer)}
     return {}
 

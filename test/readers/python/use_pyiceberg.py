@@ -30,6 +30,7 @@ class Engine:
     def __init__(self, settings):
         self.settings = settings
         self.version = pyiceberg.__version__
+        self.seen = {}
 
     def table(self, name):
         properties = {"type": "rest", "uri": self.settings["uri"]}
@@ -50,6 +51,22 @@ class Engine:
 
     def select(self, table: str, columns: list[str]) -> list[dict]:
         return self.table(table).scan(selected_fields=tuple(columns)).to_arrow().to_pylist(maps_as_pydicts="strict")
+
+    def new_rows(self, table: str, recipe: str, column: str) -> list:
+        """Runs the guide's recipe, and returns a column's sorted values."""
+        defined = {}
+        exec(recipe, defined)
+        return sorted(defined["new_rows"](self.table(table), self.seen)[column].to_pylist())
+
+    def appended(self, table: str, after: int) -> list[tuple[int, int]]:
+        return rows.positions(self.table(table).incremental_append_scan(from_snapshot_id_exclusive=after).to_arrow())
+
+    def inspect(self, table: str) -> None:
+        """Reads every metadata table."""
+        tables = self.table(table).inspect
+        for name in dir(type(tables)):
+            if not name.startswith("_"):
+                getattr(tables, name)()
 
     def where(self, table: str, condition: filters.Filter) -> list[tuple[int, int]]:
         compare = {"=": EqualTo, "<": LessThan, ">=": GreaterThanOrEqual}.get(condition.op)

@@ -30,10 +30,11 @@ type Summary struct {
 	MinTimestamp, MaxTimestamp int64 // of the records, ms
 	NullValues                 int64
 	MinAppendMs, MaxAppendMs   int64
-	RowGroups                  []int64       // the file position of each row group; set by Close
-	ColumnSizes                map[int]int64 // the bytes in the file of each primitive field, by id; set by Close
-	Typed                      []Column      // the typed columns, and the primitive fields that are not in a list or a map
-	TypedBounds                []Bounds      // one per column of Typed; complete after Close
+	RowGroups                  []int64  // the file position of each row group; set by Close
+	Typed                      []Column // the typed columns, and the primitive fields that are not in a list or a map
+	TypedBounds                []Bounds // one per column of Typed; complete after Close
+
+	ColumnSizes map[int]int64 // the bytes in the file of each primitive field, by id; set by Close
 }
 
 // DefaultPageBytes is the page size, before encoding, that keeps both a file and its index small. See

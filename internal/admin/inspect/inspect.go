@@ -335,5 +335,5 @@ func (t *Table) History() []tables.Snapshot {
 	if t.found == nil || t.found.State == nil {
 		return []tables.Snapshot{}
 	}
-	return t.found.State.Snapshots()
+	return t.found.State.Commits()
 }

@@ -2,7 +2,9 @@ package tables
 
 import (
 	"context"
+	"maps"
 	"slices"
+	"strconv"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
@@ -75,8 +77,38 @@ func (w *snapshotWriter) encodeDeletes(ctx context.Context, change *fileChange, 
 	w.snapshot = newSnapshot(w.metadata, w.rules.folder, summary)
 	w.snapshot.ParentSnapshotID = &parent.SnapshotID
 	w.snapshot.SequenceNumber = parent.SequenceNumber + 1
-	w.snapshot.TimestampMs = parent.TimestampMs
+	// Some versions of DuckDB search all snapshots for a time, not the log, and would take either of two equal ones.
+	w.snapshot.TimestampMs = parent.TimestampMs + 1
 	return w.encodeChange(ctx, current, change)
+}
+
+// Commits is Snapshots for people who choose one to read. It shows the two snapshots of a copy as one overwrite, with
+// the id of the second.
+func (s *State) Commits() (list []Snapshot) {
+	appends := map[int64]Snapshot{}
+	for _, snapshot := range s.Snapshots() {
+		if snapshot.Summary[uncompactedProperty] != "" {
+			appends[snapshot.ID] = snapshot
+			continue
+		}
+		if first, isSecond := appends[snapshot.Parent]; isSecond {
+			snapshot.absorb(first)
+		}
+		list = append(list, snapshot)
+	}
+	return list
+}
+
+// absorb makes a snapshot also describe the append before it.
+func (s *Snapshot) absorb(first Snapshot) {
+	s.Parent = first.Parent
+	s.Operation = string(table.OpOverwrite)
+
+	s.Summary = maps.Clone(s.Summary)
+	for _, name := range []string{"added-data-files", "added-records", "added-files-size"} {
+		sum := iceberg.Properties(first.Summary).GetInt64(name, 0) + iceberg.Properties(s.Summary).GetInt64(name, 0)
+		s.Summary[name] = strconv.FormatInt(sum, 10)
+	}
 }
 
 // fewestVersions returns how many versions korvet has needed at least to add a number of snapshots.

@@ -65,6 +65,23 @@ func TestACompactedCopyAddsItsRowsInAnAppendSnapshot(t *testing.T) {
 	}
 }
 
+func TestNeitherAListNorALaterTimeLeadsToTheUncompactedSnapshot(t *testing.T) {
+	t.Parallel()
+	tb := newTable(t)
+	first := copyKeys(t, tb, 0, 1, 2, 3).Snapshot()
+	s := copyKeys(t, tb, 0, 4)
+
+	if all := s.Snapshots(); all[1].AtMs >= all[2].AtMs {
+		t.Errorf("the append does not precede the delete: %+v", all)
+	}
+	commits := s.Commits()
+	last := commits[len(commits)-1]
+	got := fmt.Sprintln(len(commits), last.ID, last.Parent, last.Operation, last.Summary["added-records"])
+	if want := fmt.Sprintln(2, s.Snapshot(), first, "overwrite", 2); got != want {
+		t.Errorf("the commits end with %s, want %s", got, want)
+	}
+}
+
 // describeRows lists a snapshot's operation, the rows that its manifests add, its totals and its offsets.
 func describeRows(t *testing.T, tb *Table, s *table.Snapshot) string {
 	var added fileCounts

@@ -28,7 +28,7 @@ func upkeepSettings() []setting {
 				"The table property `history.expire.min-snapshots-to-keep` overrides it."},
 		{name: group + "snapshot-max-count", def: "200",
 			field: func(c *Config) any { return &of(c).SnapshotMaxCount }, check: between(1, 10_000),
-			doc: "Maximum snapshots per table; every commit rewrites their list. " +
+			doc: "Maximum snapshots of a branch without its own retention; every commit rewrites their list. " +
 				"The oldest also expire while the metadata file exceeds 512 KiB. Up to a fifth are " +
 				"[checkpoints](../guides/querying.md#time-travel), which last until `snapshot-max-age`."},
 		{name: group + "orphan-max-age", def: "72h",

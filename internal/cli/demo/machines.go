@@ -71,6 +71,7 @@ func NewMachines(o MachineOptions) (*Machines, error) {
 		return nil, fmt.Errorf("write the machines' secret: %w", err)
 	}
 	m.cluster.Namespace = "korvet"
+	m.cluster.Names = link.NewNames()
 	m.cluster.Secret, err = link.LoadSecret(m.secretFile())
 	return m, err
 }

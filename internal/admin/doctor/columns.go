@@ -14,15 +14,8 @@ import (
 // maxColumnFindings bounds the findings about records without columns: a wrong default can affect every topic.
 const maxColumnFindings = 10
 
-// columns reports the records that got no typed columns. Other checks report a Redis or a store that cannot be opened.
-func (d diagnosis) columns(ctx context.Context) (findings []Finding) {
-	ctx, cancel := context.WithTimeout(ctx, d.timeout)
-	defer cancel()
-	s, err := direct.OpenMetadata(ctx, d.Config)
-	if err != nil {
-		return nil
-	}
-	defer s.Close()
+// columns reports the records that got no typed columns.
+func (d diagnosis) columns(ctx context.Context, s *direct.Storage) (findings []Finding) {
 	topics, _ := backend.ResolvedTopics(ctx, d.Config, s.Redis)
 	typed := map[string]uuid.UUID{}
 	for _, t := range topics {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 )
@@ -38,8 +39,44 @@ func Diagnose(ctx context.Context, c *config.Config, timeout time.Duration, asCl
 
 // withRedis runs all checks.
 func (d diagnosis) withRedis(ctx context.Context) []Finding {
-	return Run(ctx, d.redis, d.durability, d.memory, d.disk, d.connected(d.overflow), d.store,
-		d.missingStore, d.tables, d.recovery, d.damagedEnds, d.columns, d.connected(d.layouts), d.brokers)
+	return Run(ctx,
+		d.redis,
+		d.durability,
+		d.opened(openRedis, d.memory),
+		d.disk,
+		d.connected(d.overflow),
+		d.store,
+		d.missingStore,
+		d.opened(openRedis, d.tables),
+		d.opened(direct.OpenMetadata, d.recovery),
+		d.damagedEnds,
+		d.opened(direct.OpenMetadata, d.columns),
+		d.connected(d.layouts),
+		d.brokers,
+	)
+}
+
+// opener opens the parts of the storage that a check needs.
+type opener func(context.Context, *config.Config) (*direct.Storage, error)
+
+func openRedis(_ context.Context, c *config.Config) (*direct.Storage, error) {
+	return direct.OpenRedis(c)
+}
+
+// opened gives a check its storage. Other checks report a Redis or a store that is not set or cannot be opened.
+func (d diagnosis) opened(open opener, check func(context.Context, *direct.Storage) []Finding) Step {
+	return func(ctx context.Context) []Finding {
+		ctx, cancel := context.WithTimeout(ctx, d.timeout)
+		defer cancel()
+
+		s, err := open(ctx, d.Config)
+		if err != nil {
+			return nil
+		}
+		defer s.Close()
+
+		return check(ctx, s)
+	}
 }
 
 // connected gives a check a client of the Redis for metadata. Other checks report a Redis that cannot be read.

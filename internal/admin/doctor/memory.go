@@ -29,16 +29,9 @@ func (c Check) memoryUse(s *pressure.Snapshot) []Finding {
 }
 
 // memory reports what fills the primaries that are short of memory. It needs no running broker.
-func (d diagnosis) memory(ctx context.Context) (findings []Finding) {
-	ctx, cancel := context.WithTimeout(ctx, d.timeout)
-	defer cancel()
-	s, err := direct.OpenRedis(d.Config)
-	if err != nil {
-		return nil // redisHealth reports this and the next error
-	}
-	defer s.Close()
+func (d diagnosis) memory(ctx context.Context, s *direct.Storage) (findings []Finding) {
 	if _, _, err := s.Messages.Memory(ctx); err != nil {
-		return nil
+		return nil // redisHealth reports it
 	}
 	for _, shard := range s.Messages.Shards() {
 		used, limit, err := s.Messages.MemoryOf(ctx, shard)

@@ -15,19 +15,8 @@ import (
 // backupLag is the age at which a topic must be in the backup.
 const backupLag = time.Minute
 
-// recovery checks whether Redis has lost data, and whether it could be recovered. Other checks report a Redis or a
-// store that cannot be opened.
-func (d diagnosis) recovery(ctx context.Context) []Finding {
-	if d.Storage.Remote.Path == "" {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, d.timeout)
-	defer cancel()
-	s, err := direct.OpenMetadata(ctx, d.Config)
-	if err != nil {
-		return nil
-	}
-	defer s.Close()
+// recovery checks whether Redis has lost data, and whether it could be recovered.
+func (d diagnosis) recovery(ctx context.Context, s *direct.Storage) []Finding {
 	found, err := s.Metadata("").ReadState(ctx)
 	if err != nil {
 		return nil

@@ -52,14 +52,7 @@ func (c Check) StaleTables(reasons map[string]freshness.Reason) (findings []Find
 }
 
 // tables reports why the tables of tiered topics are stale. It needs no running broker.
-func (d diagnosis) tables(ctx context.Context) []Finding {
-	ctx, cancel := context.WithTimeout(ctx, d.timeout)
-	defer cancel()
-	s, err := direct.OpenRedis(d.Config)
-	if err != nil {
-		return nil // redisHealth reports this and the next error
-	}
-	defer s.Close()
+func (d diagnosis) tables(ctx context.Context, s *direct.Storage) []Finding {
 	topics, _ := backend.ResolvedTopics(ctx, d.Config, s.Redis)
 	topics = slices.DeleteFunc(topics, func(t *metadata.Topic) bool { return !t.Config.RemoteStorage })
 	if len(topics) == 0 {

@@ -16,6 +16,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/schema/validation"
 	"github.com/korvet-io/korvet/internal/storage/caughtup"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // kafkaRole holds the components that serve Kafka clients. A standalone worker has none.
@@ -67,10 +68,17 @@ func (k *kafkaRole) run(ctx context.Context) {
 	p.running.Go(func() { p.metrics.RecordTraffic(ctx) })
 	layouts := layoutadvice.Watcher{
 		Store: p.layoutAdvice(), RedisCPU: p.localStore.CPUTimes, Log: p.log,
+		Brokers: p.store.Cluster.Nodes,
+		ShardOf: p.shardOf,
 		Traffic: func() map[string]metrics.Traffic { return p.metrics.TopicTraffic(nil) },
 		Topic:   func(name string) *metadata.Topic { return topicNamed(p.store, name) },
 	}
 	p.running.Go(func() { layouts.Run(ctx) })
+}
+
+// shardOf returns the address of the primary that holds a partition.
+func (p *parts) shardOf(topic string, partition int32) string {
+	return p.localStore.ShardOf(redisstream.StreamKey(p.cfg.Namespace, topic, partition))
 }
 
 func (p *parts) layoutAdvice() layoutadvice.Store {

@@ -30,7 +30,7 @@ type Advice struct {
 	RecordsPerSecond int64     `json:"records_per_second"`
 	RecordsPerBatch  int64     `json:"records_per_batch"`
 	RecordBytes      int64     `json:"record_bytes"`      // as sent
-	RedisCPUPercent  int64     `json:"redis_cpu_percent"` // of the busiest primary's main thread
+	RedisCPUPercent  int64     `json:"redis_cpu_percent"` // of the main thread of the topic's busiest primary
 }
 
 // Reason says what was observed.

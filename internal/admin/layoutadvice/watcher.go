@@ -12,7 +12,7 @@ import (
 // Interval is the time between checks, over which Redis's CPU use is averaged.
 const Interval = 5 * time.Second
 
-// A topic gets advice if its traffic through one broker, and Redis, are beyond all of these.
+// A topic gets advice if its traffic, and a primary that holds it, are beyond all of these.
 const (
 	minRecordsPerSecond = 10_000
 	minRecordsPerBatch  = 20
@@ -20,12 +20,18 @@ const (
 	minRedisCPUPercent  = 50
 )
 
+// minTopicAge keeps a new topic from being judged by the traffic of a deleted one, which is counted under the same name.
+const minTopicAge = metrics.TopicTrafficWindow + metrics.TrafficInterval
+
 // Watcher finds the topics that need advice. It asks Redis nothing until some topic's traffic has the shape.
 type Watcher struct {
 	Store   Store
 	Traffic func() map[string]metrics.Traffic // by topic, in the last metrics.TopicTrafficWindow
 	Topic   func(name string) *metadata.Topic // nil if it does not exist
-	// RedisCPU returns the CPU time that each primary's main thread has used.
+	Brokers func() []metadata.Node
+	// ShardOf returns the address of the primary that holds a partition.
+	ShardOf func(topic string, partition int32) string
+	// RedisCPU returns the CPU time that each primary's main thread has used, by address.
 	RedisCPU func(context.Context) (map[string]time.Duration, error)
 	Log      *slog.Logger
 
@@ -66,44 +72,77 @@ func (w *Watcher) check(ctx context.Context, now time.Time) (err error) {
 	if err != nil {
 		return err
 	}
-	percent := busiest(before, w.last)
-	if percent < minRedisCPUPercent {
+
+	load := cpuPercents(before, w.last)
+	var list []Advice
+	for _, c := range candidates {
+		percent := w.busiest(c.topic, load)
+		if percent >= minRedisCPUPercent {
+			c.advice.RedisCPUPercent = percent
+			list = append(list, c.advice)
+		}
+	}
+	if len(list) == 0 {
 		return nil
 	}
-	for i := range candidates {
-		candidates[i].RedisCPUPercent = percent
-	}
-	return w.Store.Put(ctx, candidates, now)
+
+	return w.Store.Put(ctx, list, now)
+}
+
+// candidate is a topic with the advice that it gets if Redis is busy.
+type candidate struct {
+	topic  *metadata.Topic
+	advice Advice
 }
 
 // candidates returns the topics that have just got many large batches of small records.
-func (w *Watcher) candidates(now time.Time) (list []Advice) {
+func (w *Watcher) candidates(now time.Time) (list []candidate) {
 	for name, traffic := range w.Traffic() {
 		if traffic.Batches == 0 || traffic.Records == 0 {
 			continue
 		}
-		a := Advice{
-			Topic: name, TimeMs: now.UnixMilli(),
-			RecordsPerSecond: int64(float64(traffic.Records) / metrics.TopicTrafficWindow.Seconds()),
-			RecordsPerBatch:  traffic.Records / traffic.Batches, RecordBytes: traffic.BytesIn / traffic.Records,
-		}
-		if a.RecordsPerSecond < minRecordsPerSecond || a.RecordsPerBatch < minRecordsPerBatch ||
-			a.RecordBytes > maxRecordBytes {
+
+		t := w.Topic(name)
+		if t == nil || !canSwitch(t) {
 			continue
 		}
-		if t := w.Topic(name); t != nil && canSwitch(t) {
-			a.TopicID = t.ID
-			list = append(list, a)
+		if now.Sub(time.UnixMilli(t.CreatedMs)) < minTopicAge {
+			continue
+		}
+
+		a := Advice{
+			Topic:            name,
+			TopicID:          t.ID,
+			TimeMs:           now.UnixMilli(),
+			RecordsPerSecond: int64(float64(traffic.Records) / metrics.TopicTrafficWindow.Seconds()),
+			RecordsPerBatch:  traffic.Records / traffic.Batches,
+			RecordBytes:      traffic.BytesIn / traffic.Records,
+		}
+
+		// A broker sees only the partitions that it leads, but at least one leader takes an even share of the topic.
+		leaders := min(int64(len(w.Brokers())), int64(t.Partitions))
+		heavy := a.RecordsPerSecond*leaders >= minRecordsPerSecond
+		if heavy && a.RecordsPerBatch >= minRecordsPerBatch && a.RecordBytes <= maxRecordBytes {
+			list = append(list, candidate{t, a})
 		}
 	}
 	return list
 }
 
-// busiest returns the highest share of the time between two samples that a primary has worked, in percent.
-func busiest(before, after sample) (percent int64) {
+// busiest returns the highest load among the primaries that hold a topic.
+func (w *Watcher) busiest(t *metadata.Topic, load map[string]int64) (percent int64) {
+	for partition := range t.Partitions {
+		percent = max(percent, load[w.ShardOf(t.Name, partition)])
+	}
+	return percent
+}
+
+// cpuPercents returns the share of the time between two samples that each primary has worked.
+func cpuPercents(before, after sample) map[string]int64 {
+	percents := map[string]int64{}
 	for primary, earlier := range before.redisCPU {
 		used := after.redisCPU[primary] - earlier
-		percent = max(percent, int64(100*used/after.at.Sub(before.at)))
+		percents[primary] = min(int64(100*used/after.at.Sub(before.at)), 100)
 	}
-	return min(percent, 100)
+	return percents
 }

@@ -34,6 +34,8 @@ func newRig(t *testing.T) *rig {
 		Store:   Store{Redis: redistest.Start(t).Client(), Namespace: "korvet"},
 		Traffic: func() map[string]metrics.Traffic { return r.traffic },
 		Topic:   func(name string) *metadata.Topic { return r.topics[name] },
+		Brokers: func() []metadata.Node { return make([]metadata.Node, 3) },
+		ShardOf: func(string, int32) string { return "busy" },
 		RedisCPU: func(context.Context) (map[string]time.Duration, error) {
 			r.cpuReads++
 			return map[string]time.Duration{"idle": 0, "busy": r.cpu}, nil
@@ -43,7 +45,7 @@ func newRig(t *testing.T) *rig {
 }
 
 func (r *rig) create(name string, config topicconfig.Effective) {
-	r.topics[name] = &metadata.Topic{Name: name, ID: uuid.New(), Config: config}
+	r.topics[name] = &metadata.Topic{Name: name, ID: uuid.New(), Partitions: 1, Config: config}
 }
 
 // run lets three seconds pass, with the given traffic of ten seconds and share of Redis's CPU.
@@ -63,6 +65,20 @@ func (r *rig) expect(want ...Advice) {
 	got, err := r.watcher.Store.Current(r.Context(), slices.Collect(maps.Values(r.topics)), r.now)
 	if err != nil || !slices.Equal(got, want) {
 		r.Fatalf("got %+v, error %v; want %+v", got, err, want)
+	}
+}
+
+// expectTopics checks which topics have advice.
+func (r *rig) expectTopics(want ...string) {
+	r.Helper()
+	list, err := r.watcher.Store.Current(r.Context(), slices.Collect(maps.Values(r.topics)), r.now)
+
+	var got []string
+	for _, a := range list {
+		got = append(got, a.Topic)
+	}
+	if err != nil || !slices.Equal(got, want) {
+		r.Fatalf("got advice for %v, error %v; want %v", got, err, want)
 	}
 }
 
@@ -118,4 +134,40 @@ func TestAdviceLastsFromABusyRedisUntilItNoLongerApplies(t *testing.T) {
 	if left, err := r.watcher.Store.all(t.Context()); err != nil || len(left) > 0 {
 		t.Errorf("expired advice stays in Redis: %v, error %v", left, err)
 	}
+}
+
+func TestATopicThatIsSpreadOverBrokersGetsAdvice(t *testing.T) {
+	r := newRig(t)
+	r.create("single", topicconfig.Effective{})
+	r.create("spread", topicconfig.Effective{})
+	r.topics["spread"].Partitions = 6
+
+	third := metrics.Traffic{Batches: 100, Records: 40_000, BytesIn: 4_000_000}
+	r.run(80, map[string]metrics.Traffic{"single": third, "spread": third})
+	r.expectTopics("spread")
+}
+
+func TestOnlyTheTopicsOfABusyShardGetAdvice(t *testing.T) {
+	r := newRig(t)
+	r.watcher.ShardOf = func(_ string, partition int32) string { return []string{"idle", "busy"}[partition] }
+	r.create("on-idle", topicconfig.Effective{})
+	r.create("on-both", topicconfig.Effective{})
+	r.topics["on-both"].Partitions = 2
+
+	r.run(80, map[string]metrics.Traffic{"on-idle": smallRecords, "on-both": smallRecords})
+	r.expectTopics("on-both")
+}
+
+func TestANewTopicIsNotJudgedByTheTrafficOfADeletedOne(t *testing.T) {
+	r := newRig(t)
+	r.create("clicks", topicconfig.Effective{})
+	r.topics["clicks"].CreatedMs = r.now.UnixMilli()
+	traffic := map[string]metrics.Traffic{"clicks": smallRecords}
+
+	r.run(80, traffic)
+	r.expectTopics()
+
+	r.now = r.now.Add(minTopicAge)
+	r.run(80, traffic)
+	r.expectTopics("clicks")
 }

@@ -27,7 +27,7 @@ func TestLayoutAdviceIsShownUntilItIsFollowed(t *testing.T) {
 	check(t, err)
 	p.Redis.Do("HSET", "korvet:broker:advice", "clicks", string(advice))
 
-	const reason = "250000 records a second of about 110 bytes, in batches of 900, while Redis was 85% busy"
+	const reason = "250000 records a second of about 110 bytes as sent, in batches of 900, while Redis was 85% busy"
 	a.expect("GET /cluster", 200, reason, "lose the fields key, value and headers")
 	if status, page := p.Brokers[0].Get("/"); status != 200 || !strings.Contains(page, reason) {
 		t.Errorf("the overview lacks the advice: %d %s", status, page)

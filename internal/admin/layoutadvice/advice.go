@@ -35,23 +35,29 @@ type Advice struct {
 
 // Reason says what was observed.
 func (a Advice) Reason() string {
-	return fmt.Sprintf("at %s, a broker took %d records a second of about %d bytes, in batches of %d, while Redis was "+
-		"%d%% busy; the record layout costs Redis a command for each record, and the batch layout one for each batch",
+	return fmt.Sprintf("at %s, a broker took %d records a second of about %d bytes as sent, in batches of %d, while "+
+		"Redis was %d%% busy; the record layout costs Redis a command for each record, and the batch layout one for "+
+		"each batch",
 		time.UnixMilli(a.TimeMs).UTC().Format("2006-01-02 15:04 MST"),
 		a.RecordsPerSecond, a.RecordBytes, a.RecordsPerBatch, a.RedisCPUPercent)
 }
 
 // Fix says what to do, and at what price.
 func (a Advice) Fix() string {
-	return "run 'korvet topics alter " + a.Topic + " --config storage.layout=batch'. Kafka clients and tables are " +
-		"unaffected. Programs that read the Redis stream itself lose the fields key, value and headers: each new " +
-		"entry is a whole Kafka batch, which they must decode"
+	return "run 'korvet topics alter " + a.Topic + " --config storage.layout=batch'. Kafka clients and tables get " +
+		"the same records. Programs that read the Redis stream itself lose the fields key, value and headers: each " +
+		"new entry is a whole Kafka batch, which they must decode. To keep the layout and dismiss this advice, set " +
+		"storage.layout=record"
 }
 
 func (a Advice) expired(now time.Time) bool { return now.Sub(time.UnixMilli(a.TimeMs)) > lifetime }
 
-// canSwitch reports whether a topic has the record layout without needing it.
+// canSwitch reports whether a topic has the record layout without needing it or having asked for it.
 func canSwitch(t *metadata.Topic) bool {
+	if t.Configs["storage.layout"] != "" {
+		return false
+	}
+
 	compactedInRedis := t.Config.Compact && !t.Config.RemoteStorage
 	return t.Config.Layout == record.RecordLayout && !compactedInRedis && !topicconfig.Internal(t.Name)
 }

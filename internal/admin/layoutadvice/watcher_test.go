@@ -171,3 +171,13 @@ func TestANewTopicIsNotJudgedByTheTrafficOfADeletedOne(t *testing.T) {
 	r.run(80, traffic)
 	r.expectTopics("clicks")
 }
+
+func TestChoosingTheRecordLayoutDismissesAdvice(t *testing.T) {
+	r := newRig(t)
+	r.create("clicks", topicconfig.Effective{})
+	r.run(80, map[string]metrics.Traffic{"clicks": smallRecords})
+	r.expectTopics("clicks")
+
+	r.topics["clicks"].Configs = map[string]string{"storage.layout": "record"}
+	r.expectTopics()
+}

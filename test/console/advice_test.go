@@ -16,16 +16,34 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-func TestLayoutAdviceIsShownUntilItIsFollowed(t *testing.T) {
-	p, a := start(t, harness.Profile{FileTier: true})
-	topic, err := kadm.NewClient(kafka(t, p)).CreateTopic(t.Context(), 1, 1, nil, "clicks")
+// createWithAdvice creates a topic, and stores the advice that a broker would at the given rate.
+func createWithAdvice(t *testing.T, p *harness.Production, name string, recordsPerSecond int64) {
+	topic, err := kadm.NewClient(kafka(t, p)).CreateTopic(t.Context(), 1, 1, nil, name)
 	check(t, err)
+
 	advice, err := json.Marshal(layoutadvice.Advice{
-		Topic: "clicks", TopicID: [16]byte(topic.ID), TimeMs: time.Now().UnixMilli(),
-		RecordsPerSecond: 250_000, RecordsPerBatch: 900, RecordBytes: 110, RedisCPUPercent: 85,
+		Topic: name, TopicID: [16]byte(topic.ID), TimeMs: time.Now().UnixMilli(),
+		RecordsPerSecond: recordsPerSecond, RecordsPerBatch: 900, RecordBytes: 110, RedisCPUPercent: 85,
 	})
 	check(t, err)
-	p.Redis.Do("HSET", "korvet:broker:advice", "clicks", string(advice))
+	p.Redis.Do("HSET", "korvet:broker:advice", name, string(advice))
+}
+
+func TestTheOverviewShowsOnlyTheBusiestTopicsAdvice(t *testing.T) {
+	p, _ := start(t, harness.Profile{FileTier: true})
+	createWithAdvice(t, p, "clicks", 20_000)
+	createWithAdvice(t, p, "views", 90_000)
+
+	_, page := p.Brokers[0].Get("/")
+	onlyBusiest := strings.Contains(page, "alter views") && !strings.Contains(page, "alter clicks")
+	if !onlyBusiest || !strings.Contains(page, "lists 1 more") {
+		t.Errorf("want the advice for views, and a count of the rest: %s", page)
+	}
+}
+
+func TestLayoutAdviceIsShownUntilItIsFollowed(t *testing.T) {
+	p, a := start(t, harness.Profile{FileTier: true})
+	createWithAdvice(t, p, "clicks", 250_000)
 
 	const reason = "250000 records a second of about 110 bytes as sent, in batches of 900, while Redis was 85% busy"
 	a.expect("GET /cluster", 200, reason, "lose the fields key, value and headers")

@@ -55,6 +55,19 @@ func TestLayoutAdviceIsShownUntilItIsFollowed(t *testing.T) {
 	a.awaitNone("GET /cluster", "layout_advice")
 }
 
+func TestLayoutAdviceOmitsTopicsThatTheCallerMayNotSee(t *testing.T) {
+	p, a := start(t, harness.Profile{FileTier: true, Args: []string{
+		"--korvet.broker.acl.enabled", "--korvet.broker.allow-everyone-if-no-acl-found",
+	}})
+	createWithAdvice(t, p, "clicks", 20_000)
+	createWithAdvice(t, p, "payroll", 90_000)
+	a.await("GET /cluster", "alter payroll")
+
+	harness.Command(t, "acls", "add", "--allow-principal", "User:hr", "--topic", "payroll", "-b", p.Seeds()[0])
+	a.awaitNone("GET /cluster", "payroll")
+	a.expect("GET /cluster", 200, "alter clicks")
+}
+
 func TestABusyRedisBringsLayoutAdvice(t *testing.T) {
 	if os.Getenv("KORVET_TEST_LONG") == "" {
 		t.Skip("needs a whole core for Redis: set KORVET_TEST_LONG=1")

@@ -77,7 +77,8 @@ func (w *Watcher) check(ctx context.Context, now time.Time) (err error) {
 	var list []Advice
 	for _, c := range candidates {
 		percent := w.busiest(c.topic, load)
-		if percent >= minRedisCPUPercent {
+		age := now.Sub(time.UnixMilli(c.topic.CreatedMs))
+		if percent >= minRedisCPUPercent && age >= minTopicAge {
 			c.advice.RedisCPUPercent = percent
 			list = append(list, c.advice)
 		}
@@ -104,9 +105,6 @@ func (w *Watcher) candidates(now time.Time) (list []candidate) {
 
 		t := w.Topic(name)
 		if t == nil || !canSwitch(t) {
-			continue
-		}
-		if now.Sub(time.UnixMilli(t.CreatedMs)) < minTopicAge {
 			continue
 		}
 

@@ -10,15 +10,10 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 	"github.com/korvet-io/korvet/internal/storage/worker/leases"
-	"github.com/korvet-io/korvet/internal/wait"
 )
 
-const (
-	// helpingFormat: the first release that supports this storage format is also the first whose workers take tasks.
-	helpingFormat = 5
-	// alonePoll is how often a worker checks, in memory, whether it is still the only one.
-	alonePoll = 100 * time.Millisecond
-)
+// helpingFormat: the first release that supports this storage format is also the first whose workers take tasks.
+const helpingFormat = 5
 
 // copyPeers implements copying.Peers with the workers' leases and mailboxes.
 type copyPeers struct {
@@ -28,7 +23,7 @@ type copyPeers struct {
 
 func newCopyPeers(w *workerRole) *copyPeers {
 	p := w.parts
-	prefix := p.cfg.Namespace + ":storage:mailbox:"
+	prefix := leases.MailboxPrefix(p.cfg.Namespace)
 	return &copyPeers{w, mailbox.NewNamed[copying.Request, copying.Response](p.redis, prefix, w.name(), p.workerLog())}
 }
 
@@ -75,10 +70,13 @@ func (c *copyPeers) alone() bool {
 // serve reads the worker's mailbox until ctx ends. It begins once there is another worker.
 func (c *copyPeers) serve(ctx context.Context, copier *copying.Copier) {
 	for c.alone() {
-		if !wait.Sleep(ctx, alonePoll) {
+		select {
+		case <-c.role.storage.Rebalanced():
+		case <-ctx.Done():
 			return
 		}
 	}
+
 	helper := copying.NewHelper(ctx, copier)
 	c.mailbox.Serve(ctx, helper.Handle)
 	helper.Wait()

@@ -19,6 +19,7 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 	"github.com/korvet-io/korvet/internal/storage/worker/leases"
 	"github.com/korvet-io/korvet/internal/storage/worker/planner"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Storage is the storage worker of one process. It runs the ticks and leaves each task to a component. Unless a
@@ -40,6 +41,7 @@ type Storage struct {
 	tickedFences [l0ref.Buckets]int64 // fencing numbers at the last tick over all partitions
 
 	wakeups      *wakeups
+	rebalanced   chan struct{}
 	health       health
 	leases       *bucketLeases
 	topics       *topicView
@@ -63,7 +65,7 @@ func NewStorage(set Settings, d Dependencies) *Storage {
 	s := &Storage{
 		Copier: d.Copier, Maintainer: d.Maintainer, Gone: d.Gone,
 		provisioner: d.Provisioner, absent: d.Absent, ticked: d.Ticked,
-		observer: d.Observer, log: d.Log, now: time.Now, wakeups: newWakeups(),
+		observer: d.Observer, log: d.Log, now: time.Now, wakeups: newWakeups(), rebalanced: make(chan struct{}, 1),
 		planning: planner.Settings{Tick: set.Tick, HighWater: set.HighWater, InlineBytes: set.InlineBytes},
 	}
 	s.buildState(set, d)
@@ -159,6 +161,9 @@ func (s *Storage) Owns(topic string) bool { return s.leases.fence(topic) != 0 }
 // Buckets returns how many buckets this worker holds. It is safe for concurrent use.
 func (s *Storage) Buckets() int { return s.leases.buckets() }
 
+// Rebalanced signals to a single receiver that a heartbeat has changed this worker's buckets.
+func (s *Storage) Rebalanced() <-chan struct{} { return s.rebalanced }
+
 // Failing returns why the worker keeps failing, or nil if it works or another process holds the lease. It does not
 // block.
 func (s *Storage) Failing() error { return s.health.failing() }
@@ -187,6 +192,7 @@ func (s *Storage) mayReplace(owner string) bool {
 func (s *Storage) bucketsChanged(kept func(partition.Ref) bool) {
 	s.compactions.queue.retain(kept)
 	s.copies.queue.retain(kept)
+	wait.Notify(s.rebalanced)
 }
 
 // leaseLost cancels all background jobs.

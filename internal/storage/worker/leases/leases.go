@@ -30,6 +30,9 @@ var ErrLost = errors.New("the worker's lease was lost")
 // Key returns the key of the hash of all leases.
 func Key(namespace string) string { return namespace + ":storage:worker" }
 
+// MailboxPrefix returns the key of a worker's mailbox without the worker's name.
+func MailboxPrefix(namespace string) string { return namespace + ":storage:mailbox:" }
+
 // Request is the heartbeat of a storage worker.
 type Request struct {
 	Key      string // the hash of all leases; a standby on another shard replaces it while its shard is down

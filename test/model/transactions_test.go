@@ -23,6 +23,9 @@ func TestConsumersGetExactlyTheCommittedRecords(t *testing.T) {
 	if moves == 0 || s.done.dropped.Load() == 0 {
 		t.Error("no segment left Redis during a fetch")
 	}
+	if _, helped := s.done.upkeep.Load("copied task"); !helped {
+		t.Error("no other worker wrote a file")
+	}
 	t.Logf("%d moves during fetches: %v", moves, &s.done)
 }
 

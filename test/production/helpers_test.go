@@ -16,12 +16,12 @@ import (
 const failedTasks = `korvet_storage_archive_tasks_total{result="failed"}`
 
 // busyTopic creates a tiered topic of JSON whose fields change as it goes on.
-func busyTopic(t *testing.T, seeds []string, name string) *harness.Job {
+func busyTopic(t *testing.T, seeds []string, name string, partitions int, settings ...string) *harness.Job {
 	text := hexValues(400)
-	job := &harness.Job{Seeds: seeds, Topic: name, Partitions: 4, Value: func(i int) []byte {
+	job := &harness.Job{Seeds: seeds, Topic: name, Partitions: partitions, Value: func(i int) []byte {
 		return fmt.Appendf(nil, `{"id":%d,"text":"%s","field%d":true}`, i, text(i), i/50_000)
 	}}
-	job.Create(t, "remote.storage.enable=true", "storage.layout=batch")
+	job.Create(t, append(settings, "remote.storage.enable=true", "storage.layout=batch")...)
 	return job
 }
 
@@ -40,31 +40,32 @@ func topicHeldBy(redis *redistest.Server, standalone bool) string {
 	}
 }
 
-// The topic is larger than Redis, so producing it takes the copies of a Redis that is nearly full.
+// The copy lag holds back a backlog until Redis is full. A backlog is shared however slowly it arrived, and a single
+// partition gives each helper one task, so that none is too busy for it.
 func TestThreeBrokersShareTheCopiesOfOneTopic(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
 	t.Parallel()
-	p := harness.StartProduction(t, harness.Profile{Brokers: 3, FileTier: true, MaxMemory: "48mb"})
+	p := harness.StartProduction(t, harness.Profile{Brokers: 3, FileTier: true, MaxMemory: "512mb"})
 	awaitShares(t, p.Redis, 21, 21, 22)
-	job := busyTopic(t, p.Seeds(), "busy")
-	produced := job.Produce(t, 80<<20)
+	job := busyTopic(t, p.Seeds(), "busy", 1, "segment.bytes=8388608", "remote.copy.lag.ms=3600000")
+	job.Produce(t, 80<<20)
+
+	p.Redis.Do("CONFIG", "SET", "maxmemory", "48mb")
+	written := make([]float64, len(p.Brokers))
+	redistest.Eventually(t, "a commit with files of every broker", func() bool {
+		for i, b := range p.Brokers {
+			written[i] = b.Metric("korvet_storage_archive_bytes_total")
+		}
+		return slices.Min(written) > 0
+	})
+
 	job.Verify(t)
-	rate := produced.MBPerSecond()
-	if rate < 2.5 {
-		t.Skipf("this machine produced only %.1f MB/s, which is no busy topic", rate)
-	}
-	var written []float64
-	for _, b := range p.Brokers {
-		written = append(written, b.Metric("korvet_storage_archive_bytes_total"))
-	}
-	total, failed := written[0]+written[1]+written[2], p.Metric(failedTasks)
-	t.Logf("the brokers wrote %.0f bytes at %.1f MB/s, and %.0f tasks failed", written, rate, failed)
-	// On a starved machine, the owner copies some rounds alone: they arrive too slowly, or a helper is too slow.
-	starved := rate < 6 || failed > 0
-	if slices.Min(written) == 0 || !starved && slices.Max(written) > total/2 {
-		t.Error("the copies were not shared evenly")
+	total := written[0] + written[1] + written[2]
+	failed := p.Metric(failedTasks)
+	if slices.Max(written) > total/2 || failed > 0 {
+		t.Errorf("the brokers wrote %.0f bytes, and %.0f tasks failed", written, failed)
 	}
 }
 
@@ -78,7 +79,7 @@ func TestCopiesGoOnWhileHelpersStallAndDie(t *testing.T) {
 	stalling := harness.StartWorker(t, p.Redis, p.Settings...)
 	dying := harness.StartWorker(t, p.Redis, p.Settings...)
 	awaitShares(t, p.Redis, 21, 21, 22)
-	job := busyTopic(t, p.Seeds(), topicHeldBy(p.Redis, false))
+	job := busyTopic(t, p.Seeds(), topicHeldBy(p.Redis, false), 4)
 	job.Produce(t, 60<<20)
 	if !strings.Contains(owner.Logs(), "other workers help to copy a busy topic") {
 		t.Errorf("no worker has helped:\n%s", owner.Logs())
@@ -94,7 +95,7 @@ func TestCopiesGoOnWhileHelpersStallAndDie(t *testing.T) {
 		t.Errorf("no failure was logged:\n%s", owner.Logs())
 	}
 	redistest.Eventually(t, "the dead worker's mailbox to expire", func() bool {
-		reply := p.Redis.Do("KEYS", "korvet:storage:mailbox:*")
+		reply := p.Redis.Do("KEYS", leases.MailboxPrefix("korvet")+"*")
 		keys, err := reply.AsStrSlice()
 		return err == nil && len(keys) == 0
 	})
@@ -112,7 +113,7 @@ func TestWorkersOfAnEarlierReleaseGetNoTasks(t *testing.T) {
 	})
 	first, second := harness.StartWorker(t, redis, tier), harness.StartWorker(t, redis, tier)
 	awaitShares(t, redis, 21, 21, 22)
-	job := busyTopic(t, []string{old.Addr}, topicHeldBy(redis, true))
+	job := busyTopic(t, []string{old.Addr}, topicHeldBy(redis, true), 4)
 	job.Produce(t, 100<<20)
 	job.Verify(t)
 	logs := first.Logs() + second.Logs()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/objstore/storetest"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 	"github.com/korvet-io/korvet/internal/storage/worker/tiertest"
 	"github.com/korvet-io/korvet/internal/storage/worker/workertest"
 )
@@ -85,4 +86,37 @@ func TestWorkerThatDiesBetweenAnyTwoOperationsCopiesAllOnce(t *testing.T) {
 		tiertest.AtEachCrash(t, tiertest.CrashPoints{Every: 1, Least: 10}, tiertest.CrashPoints{Every: 1, Least: 10},
 			try)
 	})
+}
+
+func TestOwnerThatDiesWhileOthersHelpCopiesAllOnce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	t.Parallel()
+	r := newCrewRig(tiertest.New(t), "a", "b")
+	number := 0
+	try := func(commands, operations int, how storetest.How) (died bool) {
+		number++
+		p := r.topic(fmt.Sprint("t", number), 1, 90)[0]
+		r.Topics.List = r.Topics.List[len(r.Topics.List)-1:]
+
+		dying := r.NewCrashingWorker(commands, operations, how)
+		d := dying.Storage.Copier.Dependencies
+		d.Sharing = r.crew.Sharing(dying.Store)
+		dying.Storage.Copier = copying.New(d)
+		before := r.crew.Tasks("copied")
+		died = dying.RunTicks(r.Rig, 1)
+		if !died && r.crew.Tasks("copied") != before+2 {
+			t.Errorf("try %d: the helpers did not copy a task each", number)
+		}
+		expectNoLoss(r.Rig, p, 90)
+
+		r.Storage = r.Worker("1/next")
+		r.Storage.Gone = func(string) bool { return true }
+		r.Storage.Copier = r.Copier(r.LocalStore)
+		r.Tick()
+		r.Holds(p, 0, 90)
+		return died
+	}
+	tiertest.AtEachCrash(t, tiertest.CrashPoints{Every: 6, Least: 10}, tiertest.CrashPoints{Every: 1, Least: 5}, try)
 }

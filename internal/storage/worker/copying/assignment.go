@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
@@ -15,25 +16,30 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
 
-// carryOut writes the files of another worker's task. It changes neither Redis nor the table's metadata.
-func carryOut(ctx context.Context, c *Copier, a *Assignment) *taskResult {
+// carryOut writes the files of another worker's task into a folder. It changes neither Redis nor the table's metadata.
+func carryOut(ctx context.Context, c *Copier, a *Assignment, into *folder) *taskResult {
 	result := &taskResult{}
-	err := a.write(ctx, c, result)
+	err := a.write(ctx, c, into, result)
 	switch {
 	case errors.Is(err, errOutgrown):
 		result.Outgrown = true
 	case errors.Is(err, errLogChanged):
-		result.Changed = true
+		return &taskResult{Changed: true}
 	case err != nil:
 		result.Failure = err.Error()
 	}
 	return result
 }
 
-func (a *Assignment) write(ctx context.Context, c *Copier, result *taskResult) (err error) {
+func (a *Assignment) write(ctx context.Context, c *Copier, into *folder, result *taskResult) error {
+	t, err := a.target(ctx, c)
+	if err != nil {
+		return err
+	}
 	if _, err := c.Sharing.Store.Size(ctx, a.Metadata); err != nil {
 		return fmt.Errorf("find the table, which must be in the same store: %w", err)
 	}
+
 	var columns *jsoncolumns.Set
 	if a.Columns != nil {
 		columns, err = a.Columns.Set()
@@ -41,11 +47,8 @@ func (a *Assignment) write(ctx context.Context, c *Copier, result *taskResult) (
 			return err
 		}
 	}
-	t, err := a.target(ctx, c)
-	if err != nil {
-		return err
-	}
-	p := &partitionCopy{copier: c, table: folder{c.Sharing.Store, a.Table}, target: t, plan: a.plan(), helping: true}
+
+	p := &partitionCopy{copier: c, table: into, target: t, plan: a.plan(), helping: true}
 	files, err := p.run(ctx, columns, c.now().Add(a.Length))
 	for _, f := range files {
 		f.Epochs = nil // the owner has them
@@ -55,7 +58,11 @@ func (a *Assignment) write(ctx context.Context, c *Copier, result *taskResult) (
 		result.Unfit = columns.Unfit.Load()
 	}
 	result.Redis = t.Identity
-	if c.Redis.IdentityOf(t.Keys.Stream) != t.Identity {
+
+	// The topic may have been deleted meanwhile, and a new one of its name has the same keys.
+	_, checkErr := a.target(ctx, c)
+	failedOver := c.Redis.IdentityOf(t.Keys.Stream) != t.Identity
+	if failedOver || errors.Is(checkErr, errLogChanged) {
 		return errLogChanged
 	}
 	return err
@@ -104,14 +111,31 @@ func (a *Assignment) target(ctx context.Context, c *Copier) (*tick.Target, error
 }
 
 // folder is a table as far as a helper needs it. Looking it up could register a table for a topic that has just lost its
-// own.
+// own. It is not safe for concurrent use.
 type folder struct {
 	store    Store
 	location string
+	uploads  []string // including failed ones, whose files may exist
 }
 
-func (f folder) Location() string { return f.location }
+func (f *folder) Location() string { return f.location }
 
-func (f folder) Put(ctx context.Context, location string, body io.Reader) error {
+func (f *folder) Put(ctx context.Context, location string, body io.Reader) error {
+	f.uploads = append(f.uploads, location)
 	return f.store.Put(ctx, location, body)
+}
+
+// deleteExcept deletes the files that were put into the folder, apart from some.
+func (f *folder) deleteExcept(ctx context.Context, kept []writtenFile) error {
+	orphans := slices.DeleteFunc(slices.Clone(f.uploads), func(location string) bool {
+		return slices.ContainsFunc(kept, func(w writtenFile) bool { return w.Added.Location == location })
+	})
+	if len(orphans) == 0 {
+		return nil
+	}
+
+	if err := f.store.Delete(ctx, orphans); err != nil {
+		return fmt.Errorf("delete %s: %w", orphans[0], err)
+	}
+	return nil
 }

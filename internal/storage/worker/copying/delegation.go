@@ -35,6 +35,7 @@ type delegation struct {
 
 	slot    int64 // memory of the owner's slot that was taken for the rest
 	hasSlot bool
+	failure error // which the helper met in its copy
 }
 
 func (d *delegation) run(ctx context.Context) {
@@ -57,6 +58,25 @@ func (d *delegation) run(ctx context.Context) {
 	}
 	defer slots.release(d.slot)
 	d.copyRest(ctx, d.piece)
+
+	switch {
+	case d.failure == nil:
+	case d.piece.err == nil:
+		d.blame(d.failure)
+	default: // The owner has failed too, as with a damaged record, so the helper is still fit for other topics.
+		d.crew.Observer.CopyTaskEnded("returned")
+	}
+}
+
+// blame reports a failure of the helper, which then gets no tasks for a while. A failover of Redis excuses it.
+func (d *delegation) blame(err error) {
+	t := d.piece.target
+	if d.copier.Redis.IdentityOf(t.Keys.Stream) != t.Identity {
+		d.crew.Observer.CopyTaskEnded("returned")
+		return
+	}
+
+	d.crew.failed(d.piece.helper, t.Ref.Topic, fmt.Errorf("partition %d: %w", t.Ref.Partition, err))
 }
 
 // offer gives the rest of the piece to its helper, again after each change of the columns. It reports whether nothing is
@@ -77,8 +97,11 @@ func (d *delegation) offer(ctx context.Context) (finished bool) {
 			d.crew.Observer.CopyTaskEnded("returned")
 			return false
 		case err != nil:
-			d.crew.failed(p.helper, p.target.Ref.Topic, fmt.Errorf("partition %d: %w", p.target.Ref.Partition, err))
-			return complete
+			d.blame(err)
+			return false
+		case result.Failure != "" && !complete:
+			d.failure = errors.New(result.Failure)
+			return false
 		case complete, !result.Outgrown:
 			d.crew.copied(p.helper)
 			return true
@@ -164,7 +187,7 @@ func (d *delegation) overdue(started time.Time) bool {
 // errLogChanged means that the helper did not read the log that the owner planned with.
 var errLogChanged = errors.New("the log has changed")
 
-// accept adds the files of a result to the piece, if they are fit to be committed. It then returns the result's failure.
+// accept adds the files of a result to the piece, if they are fit to be committed.
 func (d *delegation) accept(ctx context.Context, result *taskResult) error {
 	p := d.piece
 	if result.Changed {
@@ -192,9 +215,6 @@ func (d *delegation) accept(ctx context.Context, result *taskResult) error {
 	p.files = append(p.files, files...)
 	if d.columns != nil {
 		d.columns.Unfit.Add(result.Unfit)
-	}
-	if result.Failure != "" {
-		return errors.New(result.Failure)
 	}
 	return nil
 }

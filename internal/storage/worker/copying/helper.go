@@ -3,7 +3,6 @@ package copying
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 )
@@ -25,8 +24,10 @@ type task struct {
 	done    chan struct{}
 
 	response Response // valid once done is closed
-	// delivered means that the owner may have the result, and discarded that it never will. Helper.mu guards both.
-	delivered, discarded bool
+
+	// Helper.mu guards these.
+	wantedUntil time.Time // from then on, the owner cannot get the result
+	delivered   bool      // the owner may have the result
 }
 
 // NewHelper returns the helper of a Copier that has Sharing. Its tasks end with ctx.
@@ -81,14 +82,18 @@ func (h *Helper) start(ctx context.Context, id string, a *Assignment) *task {
 	}
 	wanted, cancel := context.WithCancel(h.ctx)
 	t := &task{abandon: time.AfterFunc(c.Sharing.Patience, cancel), done: make(chan struct{})}
+	t.wantedUntil = c.now().Add(c.Sharing.Patience)
 	h.tasks[id] = t
+
 	h.running.Go(func() {
 		defer cancel()
-		result := carryOut(wanted, c, a)
+		into := &folder{store: c.Sharing.Store, location: a.Table}
+		result := carryOut(wanted, c, a, into)
 		c.slots.release(memory)
 		t.finish(result)
+
 		<-wanted.Done()
-		h.forget(id, t, result)
+		h.forget(id, t, into, result.Files)
 	})
 	return t
 }
@@ -104,49 +109,47 @@ func (t *task) finish(result *taskResult) {
 
 // await returns a task's result, or the zero Response if ctx ends first.
 func (h *Helper) await(ctx context.Context, t *task) Response {
-	t.abandon.Reset(h.copier.Sharing.Patience)
 	select {
 	case <-t.done:
 	case <-ctx.Done():
 	}
+
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	// A process that was suspended may get here before its timer fires, with a call that the owner gave up long ago.
+	now := h.copier.now()
+	if now.After(t.wantedUntil) {
+		return Response{Failure: errAbandoned.Error()}
+	}
+
+	patience := h.copier.Sharing.Patience
+	t.wantedUntil = now.Add(patience)
+	t.abandon.Reset(patience)
+
 	select {
 	case <-t.done:
+		t.delivered = true
+		return t.response
 	default:
 		return Response{}
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if t.discarded {
-		return Response{Failure: errAbandoned.Error()}
-	}
-	t.delivered = true
-	return t.response
 }
 
-// forget ends a task. If the owner cannot have learned of its files, it deletes them: their table may be gone, or rows
-// that they hold may have been erased from it.
-func (h *Helper) forget(id string, t *task, result *taskResult) {
+// forget ends a task, and deletes the files that the owner cannot have learned of: their table may be gone, or rows that
+// they hold may have been erased from it.
+func (h *Helper) forget(id string, t *task, written *folder, reported []writtenFile) {
 	h.mu.Lock()
 	delete(h.tasks, id)
-	discard := !t.delivered
-	t.discarded = discard
+	t.wantedUntil = time.Time{}
+	if !t.delivered {
+		reported = nil
+	}
 	h.mu.Unlock()
-	if !discard {
-		return
-	}
-	var locations []string
-	for _, f := range result.Files {
-		if !f.Added.Empty() {
-			locations = append(locations, f.Added.Location)
-		}
-	}
-	if len(locations) == 0 {
-		return
-	}
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(h.ctx), callTimeout)
 	defer cancel()
-	if err := h.copier.Sharing.Store.Delete(ctx, locations); err != nil {
-		h.copier.Log.Info("files that were written for another worker stay as orphans", "error",
-			fmt.Errorf("delete %s: %w", locations[0], err))
+	if err := written.deleteExcept(ctx, reported); err != nil {
+		h.copier.Log.Info("files that were written for another worker stay as orphans", "error", err)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 	"github.com/korvet-io/korvet/internal/storage/worker/tiertest"
 	"github.com/korvet-io/korvet/internal/storage/worker/workertest"
+	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // ownDisk is the store of a worker whose directory no other worker sees. It may hold a copy of the table.
@@ -211,6 +212,119 @@ func TestStalledHelperIsGivenUpAndDeletesItsFiles(t *testing.T) {
 	redistest.Eventually(t, "the helper to delete its file", func() bool {
 		return storedFiles(r.Rig, p) == len(committed)
 	})
+}
+
+// afterUpload is a store that calls a function after each complete upload, and returns its error.
+type afterUpload struct {
+	copying.Store
+	call func() error
+}
+
+func (s afterUpload) Put(ctx context.Context, location string, body io.Reader) error {
+	if err := s.Store.Put(ctx, location, body); err != nil {
+		return err
+	}
+	return s.call()
+}
+
+// expectNoOrphans ends the helpers' tasks, and checks that the store holds only committed files.
+func (r *crewRig) expectNoOrphans(p *workertest.Part) {
+	r.Helper()
+	r.crew.Stop()
+
+	committed, _ := r.Files(p)
+	if stored := storedFiles(r.Rig, p); stored != len(committed) {
+		r.Errorf("%d files are stored, and %d committed", stored, len(committed))
+	}
+}
+
+func TestHelperDeletesAFileWhoseUploadSeemedToFail(t *testing.T) {
+	t.Parallel()
+	r := newCrewRig(tiertest.New(t))
+	r.addHelper(t.Context(), "a", func(d *copying.Dependencies) {
+		d.Sharing.Store = afterUpload{r.Plain, func() error { return io.ErrUnexpectedEOF }}
+	})
+	p := r.topic("t", 1, 100)[0]
+
+	r.Tick()
+
+	r.Holds(p, 0, 100)
+	r.expectTasks(0, 0, 1)
+	r.expectNoOrphans(p)
+}
+
+func TestSuspendedHelperDeletesItsFilesDespiteAnOldCall(t *testing.T) {
+	t.Parallel()
+	r := newCrewRig(tiertest.New(t))
+	var suspended atomic.Int64
+	helper := r.addHelper(t.Context(), "a", func(d *copying.Dependencies) {
+		d.Sharing.Store = afterUpload{r.Plain, func() error {
+			suspended.Add(int64(time.Hour))
+			return nil
+		}}
+	})
+	helper.SetClock(func() time.Time { return time.Now().Add(time.Duration(suspended.Load())) }, wait.Sleep)
+	p := r.topic("t", 1, 100)[0]
+
+	r.Tick()
+
+	r.Holds(p, 0, 100)
+	r.expectTasks(0, 0, 1)
+	r.expectNoOrphans(p)
+}
+
+func TestHelperDeletesItsFilesOfADeletedTopic(t *testing.T) {
+	t.Parallel()
+	r := newCrewRig(tiertest.New(t))
+	p := r.topic("t", 1, 100)[0]
+	r.addHelper(t.Context(), "a", func(d *copying.Dependencies) {
+		d.Sharing.Store = afterUpload{r.Plain, func() error {
+			r.Do("DEL", p.Keys.Segments)
+			return nil
+		}}
+	})
+
+	r.Tick()
+
+	r.expectTasks(0, 1, 0)
+	r.expectNoOrphans(p)
+}
+
+func TestHelperIsNotBlamedForADamagedRecord(t *testing.T) {
+	t.Parallel()
+	r := newCrewRig(tiertest.New(t), "a")
+	p := r.Tiered("damaged", nil)
+	p.Add(200, 0, 20)
+	p.AddEntry(1, 0, "batch", []byte("damaged"))
+	p.AddSealed(10, 0, 20)
+	r.Tick()
+	r.Holds(p, 0, 200)
+
+	r.topic("healthy", 1, 100)
+	r.Tick()
+
+	r.expectTasks(1, 1, 0)
+}
+
+func TestHelperIsNotBlamedForAFailover(t *testing.T) {
+	t.Parallel()
+	r := newCrewRig(tiertest.New(t), "a")
+	var failedOver atomic.Bool
+	r.Storage.Copier.Redis = otherRedis{LocalTier: r.LocalStore, identity: func() redisio.Identity {
+		if failedOver.Load() {
+			return redisio.Identity{RunID: "promoted", ReplID: "x"}
+		}
+		return r.LocalStore.Identity()
+	}}
+	r.crew.Deliver = func(string, copying.Request) tiertest.Delivery {
+		failedOver.Store(true)
+		return tiertest.RequestLost
+	}
+	r.topic("t", 1, 100)
+
+	r.Tick()
+
+	r.expectTasks(0, 1, 0)
 }
 
 func TestFailingPartitionIsNotSharedAgain(t *testing.T) {

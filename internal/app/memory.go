@@ -8,16 +8,13 @@ import (
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/storage/overflow"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
-	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
 // openMemory connects the view of Redis's memory to the producers' throttle and to the storage worker.
 func (p *parts) openMemory() {
 	source := direct.MemorySource(p.cfg.Namespace, p.redis, p.localStore)
 	p.memory = pressure.NewShards(p.localStore, pressure.Options{
-		ShardOf: func(topic string, index int32) string {
-			return p.localStore.ShardOf(redisstream.StreamKey(p.cfg.Namespace, topic, index))
-		},
+		ShardOf: p.shardOf,
 		Measure: func(ctx context.Context, shard string) (*pressure.Snapshot, error) {
 			return source.Snapshot(ctx, shard, p.store.Topics.All())
 		},

@@ -81,3 +81,18 @@ func TestMigratingSlotsAndDeadShardsAffectOnlyTheirPartitions(t *testing.T) {
 	added.Kill()
 	check("with a dead shard", true)
 }
+
+func TestCPUTimesLeaveOutAShardThatIsDown(t *testing.T) {
+	cluster := redistest.StartShards(t, redistest.Spec{Shards: 2})
+	s := openCluster(t, cluster)
+	redistest.Eventually(t, "both shards to report", func() bool {
+		times, _ := s.CPUTimes(t.Context())
+		return len(times) == 2
+	})
+
+	cluster.Primaries()[0].Kill()
+
+	if times, err := s.CPUTimes(t.Context()); err != nil || len(times) != 1 {
+		t.Errorf("CPU times %v, want those of one shard: %v", times, err)
+	}
+}

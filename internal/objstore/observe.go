@@ -53,7 +53,12 @@ func Kind(err error) string {
 func (o *observed) Put(ctx context.Context, location string, body io.Reader) error {
 	began, counted := o.now(), &countingReader{r: body}
 	err := o.Store.Put(ctx, location, counted)
-	o.report("write", counted.n, began, err)
+
+	outcome := err
+	if counted.failed { // the caller could not supply the body, which says nothing about the store
+		outcome = context.Canceled
+	}
+	o.report("write", counted.n, began, outcome)
 	return err
 }
 
@@ -129,12 +134,16 @@ func (o *observed) Delete(ctx context.Context, locations []string) error {
 }
 
 type countingReader struct {
-	r io.Reader
-	n int64
+	r      io.Reader
+	n      int64
+	failed bool
 }
 
 func (c *countingReader) Read(p []byte) (int, error) {
 	n, err := c.r.Read(p)
 	c.n += int64(n)
+	if err != nil && err != io.EOF {
+		c.failed = true
+	}
 	return n, err
 }

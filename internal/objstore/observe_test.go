@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 )
 
@@ -64,9 +65,12 @@ func TestObserverReceivesEachRequest(t *testing.T) {
 	if names, err := s.Folders(t.Context(), dir+"/none/"); len(names) > 0 || err != nil {
 		t.Errorf("a missing folder: %v, %v", names, err)
 	}
+	if err := s.Put(t.Context(), dir+"/a/3", iotest.ErrReader(enough)); !errors.Is(err, enough) {
+		t.Errorf("a body that fails: %v", err)
+	}
 	want := requestLog{
 		"write 5", "write 3", "write 3 exists", "read 2", "read 0 short", "read 0 not_found",
-		"size 0", "list 0", "list 0", "list 0", "delete 0", "list 0 canceled", "list 0",
+		"size 0", "list 0", "list 0", "list 0", "delete 0", "list 0 canceled", "list 0", "write 0 canceled",
 	}
 	if !slices.Equal(requests, want) {
 		t.Errorf("observed\n%q, want\n%q", requests, want)

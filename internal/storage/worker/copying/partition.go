@@ -90,10 +90,17 @@ func (p *partitionCopy) learn(ctx context.Context, columns *jsoncolumns.Set) {
 	}
 }
 
-// dropped reports whether retention or DeleteRecords has moved the log start into the planned segments.
+// dropped reports whether the planned records were removed on purpose: the topic was deleted, or retention or
+// DeleteRecords has moved the log start into them.
 func (p *partitionCopy) dropped(ctx context.Context) bool {
-	now, err := p.copier.Redis.ReadStatuses(ctx, []redisstream.Keys{p.target.Keys})
-	return err == nil && now[0].Err == nil && now[0].LogStart > p.plan.segments[0].Base
+	statuses, err := p.copier.Redis.ReadStatuses(ctx, []redisstream.Keys{p.target.Keys})
+	if err != nil || statuses[0].Err != nil {
+		return false
+	}
+
+	now := &statuses[0]
+	topicDeleted := !now.Exists || now.TopicID != p.target.TopicID
+	return topicDeleted || now.LogStart > p.plan.segments[0].Base
 }
 
 // copyFile uploads the next records as one data file of about the target size. It returns nil if no records are left.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"hash/maphash"
 	"log/slog"
+	"runtime"
 	"sync"
 	"time"
 
@@ -27,6 +28,7 @@ type node struct {
 	commands *readPool // small commands
 	fetches  *readPool // entries for clients
 	scans    *readPool // entries for copying and compaction
+	farScans *readPool // the same, while the server is distant
 	clock    Clock
 	distance distance
 	drained  chan struct{} // signals that a write connection has read its last reply
@@ -57,7 +59,8 @@ func newNode(c *Client, e *redisconn.Endpoint, address string) *node {
 	}
 	n.commands = newReadPool(n, commandConnections, pipelineBuffer)
 	n.fetches = newReadPool(n, n.opts.ReadConnections, pageBuffer)
-	n.scans = newReadPool(n, scanConnections, pageBuffer)
+	n.scans = newReadPool(n, nearScanConnections(runtime.GOMAXPROCS(0)), pageBuffer)
+	n.farScans = newReadPool(n, scanConnections, pageBuffer)
 	return n
 }
 
@@ -91,6 +94,7 @@ func (n *node) close() {
 	n.commands.close()
 	n.fetches.close()
 	n.scans.close()
+	n.farScans.close()
 	n.running.Wait()
 }
 

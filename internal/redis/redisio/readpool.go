@@ -31,6 +31,11 @@ const (
 	scanConnections    = 4
 )
 
+// nearScanConnections returns the size of the pool for scans of a server that is not distant. Redis reads only 16 KiB
+// of an append before it serves each other connection again, so every concurrent scan delays a large append many times.
+// One connection reads about as fast as two processors copy.
+func nearScanConnections(processors int) int { return min(max(processors/2, 1), scanConnections) }
+
 // pageBuffer is the read buffer's size, enough for a typical page of entries.
 const pageBuffer = 256 << 10
 

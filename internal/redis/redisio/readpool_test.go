@@ -5,7 +5,9 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"runtime"
 	"testing"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/redis/resp"
@@ -30,5 +32,17 @@ func TestAReadCancelledDuringItsHandshakeDoesNotBlameRedis(t *testing.T) {
 	err := client.Read(ctx, FetchPool, "s", resp.AppendCommand(nil, "XLEN", "s"), func(*resp.Reader) error { return nil })
 	if !errors.Is(err, context.Canceled) || errors.Is(err, ErrUnavailable) {
 		t.Errorf("got %v, want only the cancellation", err)
+	}
+}
+
+func TestASmallMachineScansANearServerOnOneConnection(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
+	n := openClient(t, redistest.Start(t)).nodeOf("k")
+
+	for roundTrip, want := range map[time.Duration]int{100 * time.Microsecond: 1, time.Millisecond: scanConnections} {
+		n.distance.shortest.Store(int64(roundTrip))
+		if got := cap(n.pool(ScanPool).slots); got != want {
+			t.Errorf("%d concurrent scans with a round trip of %v, want %d", got, roundTrip, want)
+		}
 	}
 }

@@ -222,11 +222,15 @@ const (
 func (c *Client) Read(
 	ctx context.Context, pool Pool, key string, request []byte, parse func(*resp.Reader) error,
 ) error {
-	return c.followRedirects(ctx, func() error {
-		n := c.nodeOf(key)
-		if pool == ScanPool {
-			return n.scans.do(ctx, request, parse)
-		}
-		return n.fetches.do(ctx, request, parse)
-	})
+	return c.followRedirects(ctx, func() error { return c.nodeOf(key).pool(pool).do(ctx, request, parse) })
+}
+
+func (n *node) pool(kind Pool) *readPool {
+	switch {
+	case kind == FetchPool:
+		return n.fetches
+	case n.distance.far():
+		return n.farScans
+	}
+	return n.scans
 }

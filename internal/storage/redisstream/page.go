@@ -51,7 +51,8 @@ type PageRequest struct {
 	Bytes   int // the reply size to aim at
 	// Extra is how many MiB the reply may have beyond the usual bound, to save round trips.
 	Extra int
-	// Background reads on connections that fetches do not use, so that neither waits for the other.
+	// Background reads on connections that fetches do not use, so that neither waits for the other. Bytes above
+	// PageBytes then apply only to a distant Redis.
 	Background bool
 }
 
@@ -94,6 +95,10 @@ func (c *SizeCache) store(k knownSizes) {
 func (s *Store) ReadPage(
 	ctx context.Context, keys Keys, cache *SizeCache, q PageRequest, sink EntrySink,
 ) (Page, error) {
+	if q.Background && !s.distant(q.Stream) {
+		q.Bytes = min(q.Bytes, PageBytes)
+	}
+
 	k := cache.load()
 	limit, covered := k.profile.limit(q.From, q.Inclusive, k.compacted)
 	reloadMayCover := !covered && !k.partial

@@ -64,6 +64,10 @@ func (b *fixture) scanAll(pageBytes int) (entries int, m *measuredPages, err err
 	return entries, m, err
 }
 
+func (b *fixture) setDistant(distant bool) {
+	b.localStore.distant = func(string) bool { return distant }
+}
+
 func repeat(size, n int) []int { return slices.Repeat([]int{size}, n) }
 
 func TestRepliesAreBoundedInBytes(t *testing.T) {
@@ -95,6 +99,7 @@ func TestRepliesAreBoundedInBytes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newFixture(t)
+			b.setDistant(true)
 			token, ms := b.appendSizes(c.sizes)
 			if c.change != nil {
 				c.change(b, token, ms)
@@ -109,6 +114,7 @@ func TestRepliesAreBoundedInBytes(t *testing.T) {
 
 func TestEvenEntriesAreReadInFullPagesWithoutScripts(t *testing.T) {
 	b := newFixture(t)
+	b.setDistant(true)
 	b.appendSizes(repeat(950, 8000)) // just under 8 MiB
 	b.Do("CONFIG", "RESETSTAT")
 	entries, m, err := b.scanAll(1 << 20)
@@ -117,6 +123,18 @@ func TestEvenEntriesAreReadInFullPagesWithoutScripts(t *testing.T) {
 	}
 	if stats := b.text("INFO", "commandstats"); !strings.Contains(stats, "cmdstat_evalsha:calls=1,") {
 		t.Errorf("want one script call, which finds the end of the stream:\n%s", stats)
+	}
+}
+
+func TestANearRedisIsScannedInSmallPages(t *testing.T) {
+	b := newFixture(t)
+	b.setDistant(false)
+	b.appendSizes(repeat(950, 8000))
+
+	entries, m, err := b.scanAll(1 << 20)
+
+	if err != nil || entries != 8000 || m.largest > PageBytes*11/10 {
+		t.Errorf("%d entries in replies of up to %d bytes: %v", entries, m.largest, err)
 	}
 }
 

@@ -10,8 +10,11 @@ import (
 type Store struct {
 	*redisio.Client
 	now          func() time.Time
+	distant      func(key string) bool
 	mirrorLimits mirrorLimits
 }
 
 // NewStore returns the local tier in the Redis that client reaches.
-func NewStore(client *redisio.Client) *Store { return &Store{Client: client, now: time.Now} }
+func NewStore(client *redisio.Client) *Store {
+	return &Store{Client: client, now: time.Now, distant: client.Distant}
+}

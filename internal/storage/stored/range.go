@@ -11,7 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
-// ReplyBytes is the size of the replies that a Reader asks for. With a remote Redis, round trips limit its speed.
+// ReplyBytes is the size of the replies that a Reader gets from a distant Redis, where round trips limit its speed.
 const ReplyBytes = 1 << 20
 
 // Log is the Redis that holds the records; redisstream.Store implements it. It is safe for concurrent use.

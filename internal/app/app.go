@@ -58,7 +58,12 @@ const cleanupInterval = time.Minute
 // Start opens the ports, starts a child Redis if necessary, and continues in the background. Ready signals when clients
 // are served, and Failed reports a fatal error. If Start returns an error, nothing is left running.
 func Start(ctx context.Context, o Options) (*Broker, error) {
-	b := &Broker{process: newProcess(o), ready: make(chan struct{})}
+	p, err := newProcess(o)
+	if err != nil {
+		return nil, err
+	}
+
+	b := &Broker{process: p, ready: make(chan struct{})}
 	b.ports = &ports{process: b.process}
 	b.objectStore = &storeHealth{process: b.process}
 	b.lossCheck = &lossCheck{cfg: &b.cfg}
@@ -67,6 +72,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	if err := b.open(ctx); err != nil {
 		b.ports.close()
 		b.stopRedis()
+		_ = b.yielder.Close()
 		return nil, err
 	}
 	background, cancel := context.WithCancel(context.Background())
@@ -178,6 +184,7 @@ func (b *Broker) Stop() {
 			p.close()
 		}
 		b.stopRedis()
+		_ = b.yielder.Close()
 	})
 }
 

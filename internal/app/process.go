@@ -10,6 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/peers"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
+	"github.com/korvet-io/korvet/internal/yield"
 )
 
 // process is what all components of one running broker share. Its settings do not change once Start has returned.
@@ -18,23 +19,30 @@ type process struct {
 	cfg     config.Config
 	log     *slog.Logger
 	metrics *metrics.Metrics
-	disk    *pressure.Disk // of the child Redis; nil without one
-	member  *peers.Node    // nil unless the child Redis is one of a replicated cluster
-	turns   datafile.Turns // limits concurrent encoding and decoding of data files
+	disk    *pressure.Disk  // of the child Redis; nil without one
+	member  *peers.Node     // nil unless the child Redis is one of a replicated cluster
+	turns   *datafile.Turns // limits concurrent encoding and decoding of data files
+	yielder *yield.Yielder
 	state   readiness
 
 	running sync.WaitGroup // the background goroutines
 	failed  chan error     // receives the fatal error; capacity 1
 }
 
-func newProcess(o Options) *process {
+func newProcess(o Options) (*process, error) {
+	yielder, err := yield.New()
+	if err != nil {
+		return nil, err
+	}
+
+	p := &process{opt: o, cfg: *o.Config, log: o.Log, yielder: yielder, failed: make(chan error, 1)}
 	processors := runtime.GOMAXPROCS(0)
 	if o.Config.Broker.Enabled { // leave one processor for serving clients
-		processors--
+		p.turns = datafile.NewTurns(max(1, processors-1), yielder.Yield)
+	} else {
+		p.turns = datafile.NewTurns(processors, func() {})
 	}
-	return &process{
-		opt: o, cfg: *o.Config, log: o.Log, turns: datafile.NewTurns(max(1, processors)), failed: make(chan error, 1),
-	}
+	return p, nil
 }
 
 // fail reports a fatal error through Broker.Failed.

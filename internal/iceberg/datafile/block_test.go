@@ -23,7 +23,7 @@ func blockRows(t *testing.T, m *memory, rows int64) (all []Row) {
 		for n < len(stretches) && stretches[0].SameGroup(&stretches[n]) {
 			n++
 		}
-		err := f.ReadBlocks(context.Background(), m, stretches[:n], 1<<20, NewTurns(1), func(b *Block) bool {
+		err := f.ReadBlocks(context.Background(), m, stretches[:n], 1<<20, NewTurns(1, func() {}), func(b *Block) bool {
 			b.Sort()
 			for k := range b.Len() {
 				row := Row{AppendMs: b.AppendMs[k], Position: b.Position(k)}

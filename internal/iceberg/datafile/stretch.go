@@ -98,7 +98,7 @@ func (g *group) maxTime(leaf int, s *Stretch) int64 {
 // ReadBlocks reads consecutive stretches of one row group in one fetch. It passes each to sink as soon as it is
 // decoded, until sink returns false. turns limits concurrent decoding.
 func (f *File) ReadBlocks(
-	ctx context.Context, src Source, list []Stretch, gap int64, turns Turns, sink func(*Block) bool,
+	ctx context.Context, src Source, list []Stretch, gap int64, turns *Turns, sink func(*Block) bool,
 ) error {
 	if len(list) == 0 {
 		return nil

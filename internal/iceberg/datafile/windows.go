@@ -60,7 +60,7 @@ func (f *File) Windows(ctx context.Context, src Source, stretches []Stretch, byt
 const windowRowOverhead = 7 * 8
 
 // readWindow collects the rows of a window from the stretches that may have some.
-func (f *File) readWindow(ctx context.Context, src Source, w *Stretch, gap int64, turns Turns) (*Block, error) {
+func (f *File) readWindow(ctx context.Context, src Source, w *Stretch, gap int64, turns *Turns) (*Block, error) {
 	window := new(Block)
 	overlaps := func(s *Stretch) bool { return s.Most >= w.Least && s.Least <= w.Most }
 	for left := w.sources; len(left) > 0; {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/parquet-go/parquet-go/compress/zstd"
 
@@ -19,7 +20,7 @@ type Options struct {
 	KeyBounds     bool // measure the keys too, as the last of Summary.Typed
 	Dense         bool // typed columns get pages of their own size, and all are compressed at a higher level
 	CreatedBy     string
-	Turns         Turns    // limits concurrent encoding; nil means no limit
+	Turns         *Turns   // limits concurrent encoding; nil means no limit
 	Typed         []Column // in addition to the fixed columns
 }
 
@@ -64,6 +65,9 @@ func (c *pageCodec) Encode(dst, src []byte) ([]byte, error) {
 // batchRows is how many rows are written between checks of the size of each column's page.
 const batchRows = 512
 
+// clockBytes is how many bytes of rows are written between checks of whether the time slice is over.
+const clockBytes = 16 << 10
+
 // Writer writes one data file. Pages of all columns begin at the same rows, so that one row is in one page of each.
 // With Options.Dense, that holds only for the fixed columns.
 type Writer struct {
@@ -77,6 +81,8 @@ type Writer struct {
 	page      int // bytes in the open page
 	rowGroup  int
 	summary   Summary
+
+	sliceBegan time.Time
 }
 
 // NewWriter begins a data file of one partition.
@@ -93,7 +99,7 @@ func newWriter(dst io.Writer, o Options, sortedBy string) *Writer {
 	if o.KeyBloom {
 		options.Filtered = KeyColumn.Name
 	}
-	w := &Writer{options: o, file: pagewriter.New(dst, schemaWith(o.Typed), options)}
+	w := &Writer{options: o, file: pagewriter.New(dst, schemaWith(o.Typed), options), sliceBegan: time.Now()}
 	w.columns = w.file.Columns
 	l := layOut(o.Typed)
 	w.typed = l.roots
@@ -115,6 +121,8 @@ func (w *Writer) Write(r *Row) error {
 	}
 	w.begun = true
 	w.previous = r.Offset
+
+	before := w.page
 	w.columns[partitionColumn].Int32(0, w.partition)
 	w.columns[offsetColumn].Int64(0, r.Offset)
 	w.columns[timestampColumn].Int64(0, Micros(r.Timestamp))
@@ -127,6 +135,12 @@ func (w *Writer) Write(r *Row) error {
 	w.cells(r.Cells)
 	w.updateSummary(r)
 	w.page += 8
+
+	// Callers parse each row outside a turn, which takes longer than compressing it.
+	if w.page/clockBytes != before/clockBytes {
+		w.sliceBegan = w.options.Turns.yieldIfDue(w.sliceBegan)
+	}
+
 	if w.page >= w.options.PageBytes {
 		return w.endFullPage()
 	}

@@ -93,7 +93,7 @@ type viewWriter struct {
 	snapshotWriter
 	overlay *Overlay
 	schema  *iceberg.Schema
-	turns   datafile.Turns
+	turns   *datafile.Turns
 }
 
 func (w *viewWriter) write(ctx context.Context, change *fileChange) (*View, error) {

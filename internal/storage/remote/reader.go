@@ -19,14 +19,14 @@ import (
 
 // ReaderSettings bound a reader's memory and concurrency.
 type ReaderSettings struct {
-	IndexBytes int64          // memory for the indexes of data files (remote.log.index.file.cache.total.size.bytes)
-	CacheBytes int64          // memory for decoded blocks, including read-ahead
-	Stale      time.Duration  // maximum age of the table version that reads are served from
-	Loads      int            // concurrent reads of data files
-	BlockBytes int64          // target size of a block, in bytes of the data file
-	BlockRows  int64          // target size of a block in rows; the first target reached ends the block
-	AheadBytes int64          // maximum read-ahead for one consumer, in decoded bytes
-	Turns      datafile.Turns // limits concurrent decoding; nil means no limit beyond Loads
+	IndexBytes int64           // memory for the indexes of data files (remote.log.index.file.cache.total.size.bytes)
+	CacheBytes int64           // memory for decoded blocks, including read-ahead
+	Stale      time.Duration   // maximum age of the table version that reads are served from
+	Loads      int             // concurrent reads of data files
+	BlockBytes int64           // target size of a block, in bytes of the data file
+	BlockRows  int64           // target size of a block in rows; the first target reached ends the block
+	AheadBytes int64           // maximum read-ahead for one consumer, in decoded bytes
+	Turns      *datafile.Turns // limits concurrent decoding; nil means no limit beyond Loads
 }
 
 // NewReaderSettings returns the settings for a configuration. The caller may add Turns.

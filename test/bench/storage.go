@@ -55,15 +55,31 @@ func (m *measurement) storageSpec(role, topic string, records int) load.Spec {
 	}
 }
 
+// pacedSpec is a producer of rate records per second, whose latency counts after one second. It lacks the topic.
+func (m *measurement) pacedSpec(rate float64) load.Spec {
+	spec := m.storageSpec("produce", "", int(rate*(m.StorageFor.Seconds()+1)))
+	spec.Rate = rate
+	spec.StampEvery = max(1, int(rate/2000))
+	spec.Unmeasured = int(rate) / spec.StampEvery
+	return spec
+}
+
 // withStored calls do with a new topic of one partition and these settings, and deletes it afterwards.
 func (m *measurement) withStored(ctx context.Context, do func(topic string) error, settings ...string) error {
+	return m.withPartitions(ctx, 1, do, settings...)
+}
+
+// withPartitions is withStored for any number of partitions.
+func (m *measurement) withPartitions(
+	ctx context.Context, partitions int32, do func(topic string) error, settings ...string,
+) error {
 	m.topics++
 	topic := fmt.Sprintf("bench-%d", m.topics)
 	all := map[string]*string{}
 	for i := 0; i < len(settings); i += 2 {
 		all[settings[i]] = &settings[i+1]
 	}
-	if err := load.CreateTopic(ctx, m.system.Address(), topic, 1, m.replicas(), all); err != nil {
+	if err := load.CreateTopic(ctx, m.system.Address(), topic, partitions, m.replicas(), all); err != nil {
 		return err
 	}
 	if err := do(topic); err != nil {

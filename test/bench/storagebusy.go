@@ -85,9 +85,8 @@ func (m *measurement) paceWithBackground(
 				if err := m.slowlog(ctx); err != nil {
 					return err
 				}
-				spec := m.storageSpec("produce", topic, int(rate*seconds))
-				spec.Rate, spec.StampEvery = rate, max(1, int(rate/2000))
-				spec.Unmeasured = int(rate) / spec.StampEvery
+				spec := m.pacedSpec(rate)
+				spec.Topic = topic
 				background := m.storageSpec("produce", keyed, int(backgroundRate*seconds))
 				background.Rate, background.Keys = backgroundRate, 10_000
 				trimmed := background

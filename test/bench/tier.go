@@ -161,69 +161,6 @@ func (m *measurement) seekTier(ctx context.Context, topic string, end int64) err
 	return nil
 }
 
-// latencyWithTier measures acknowledgement latency at a fraction of the broker's capacity, in four variants: without
-// the remote tier, while records are copied and evicted, with a cold reader at the produce rate as well, and with an
-// unthrottled cold reader.
-func (m *measurement) latencyWithTier(ctx context.Context, old load.Spec, round int) error {
-	capacity, err := m.storedCapacity(ctx)
-	if err != nil {
-		return err
-	}
-	p99 := map[string]float64{}
-	for _, name := range rotated([]string{"quiet", "copied", "busy", "flatout"}, round) {
-		settings := []string{"segment.bytes", "4194304"}
-		if name != "quiet" {
-			settings = append(settings, "remote.storage.enable", "true", "local.retention.ms", "1")
-		}
-		err := m.withStored(ctx, func(topic string) error {
-			rate := capacityFraction * capacity
-			spec := m.storageSpec("produce", topic, int(rate*(m.StorageFor.Seconds()+1)))
-			spec.Rate, spec.StampEvery = rate, max(1, int(rate/2000))
-			spec.Unmeasured = int(rate) / spec.StampEvery
-			stop := func() error { return nil }
-			switch name {
-			case "busy":
-				stop = readRepeatedly(ctx, old, rate)
-			case "flatout":
-				stop = readRepeatedly(ctx, old, 0)
-			}
-			result, err := m.client(ctx, fmt.Sprintf("tier: %.0f records/s, %s", rate, name), spec)
-			m.add("tier."+name+".ack.p50", result.Acknowledged.P50)
-			m.add("tier."+name+".ack.p99", result.Acknowledged.P99)
-			p99[name] = result.Acknowledged.P99
-			return errors.Join(err, stop())
-		}, settings...)
-		if err != nil {
-			return err
-		}
-	}
-	m.add("tier.copied.ratio", p99["copied"]/p99["quiet"])
-	m.add("tier.p99.ratio", p99["busy"]/p99["quiet"])
-	m.add("tier.flatout.ratio", p99["flatout"]/p99["quiet"])
-	return nil
-}
-
-// readRepeatedly reads a log repeatedly until stop is called, at rate records per second, or unthrottled if rate is 0.
-func readRepeatedly(ctx context.Context, spec load.Spec, rate float64) (stop func() error) {
-	reading, cancel := context.WithCancel(ctx)
-	spec.Role, spec.Rate = "consume", rate
-	done := make(chan error, 1)
-	go func() {
-		var err error
-		for err == nil {
-			_, err = load.Run(reading, spec)
-		}
-		if reading.Err() != nil {
-			err = nil
-		}
-		done <- err
-	}()
-	return func() error {
-		cancel()
-		return <-done
-	}
-}
-
 // tierMetrics lists what the tier measure records.
 func tierMetrics() []metric {
 	return []metric{
@@ -259,5 +196,8 @@ func tierMetrics() []metric {
 			"tier.flatout.ratio", "tier: p99 with copying and a cold reader as fast as it can, of that without", count,
 			false,
 		},
+		{"tier.json.ack.p99", "tier: acknowledgement p99 of JSON in 12 partitions, no tier", milliseconds, false},
+		{"tier.typed.ack.p99", "tier: acknowledgement p99 of JSON in 12 partitions, typed columns", milliseconds, false},
+		{"tier.typed.ratio", "tier: p99 with copying into typed columns, of that without", count, false},
 	}
 }

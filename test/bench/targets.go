@@ -175,6 +175,8 @@ func (j *targetSet) tier() {
 		j.add("cold sequential consume", value, 0.7, true, "of tail")
 	}
 	j.atMost("cold seek, p99", "tier.seek.first.p99", scenario{}, 1, 10, "ms")
+	j.atMost("p99 at 30 % of capacity while copying", "tier.copied.ratio", scenario{}, 1, 1.5, "of none")
+	j.atMost("p99 at 30 % of capacity while copying into columns", "tier.typed.ratio", scenario{}, 1, 1.5, "of none")
 	j.atMost("p99 at 30 % of capacity while copying and with a cold reader", "tier.p99.ratio",
 		scenario{}, 1, 2, "of none")
 }

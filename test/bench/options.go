@@ -56,7 +56,7 @@ type options struct {
 
 var (
 	// shownSystems have a column in the report.
-	shownSystems = []string{"raw", "korvet", "batch", "shared", "default", "kafka"}
+	shownSystems = []string{"raw", "korvet", "batch", "shared", "default", "default-batch", "kafka"}
 	allSystems   = append(slices.Clone(shownSystems), "previous")
 	allMeasures  = []string{
 		"start", "joins", "idle", "commits", "transactions", "produce", "cached", "catchup", "tail", "paced", "half",
@@ -114,7 +114,8 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.StringVar(&l.systems, "systems", strings.Join(allSystems, ","),
 		"what to measure: korvet uses the record layout, batch and shared the others; kafka needs KORVET_BENCH_KAFKA; "+
-			"default is korvet without settings, with its child Redis and append-only file; "+
+			"default is korvet without settings, with its child Redis and append-only file, "+
+			"and default-batch the same with topics in the batch layout; "+
 			"previous adds the last release in the same layouts, and lists what became slower")
 	flags.StringVar(&l.measures, "measures", strings.Join(allMeasures, ","), "what to measure of each")
 	flags.StringVar(&l.sizes, "sizes", "100,1024", "bytes of a record's value")

@@ -65,7 +65,9 @@ func newRunner(o *options) (*runner, error) {
 			}
 			r.systems = append(r.systems, k)
 		case "default":
-			r.addDefault(first + 8)
+			r.addDefault(first+8, "")
+		case "default-batch":
+			r.addDefault(first+8, "batch")
 		case "kafka":
 			r.addKafka(&system.Kafka{Port: first + 4, TLS: system.TLS{Certificate: r.certificate, Port: first + 7}})
 		}
@@ -76,14 +78,15 @@ func newRunner(o *options) (*runner, error) {
 	return r, nil
 }
 
-func (r *runner) addDefault(port int) {
+func (r *runner) addDefault(port int, layout string) {
 	if r.TLS {
 		r.note("the default set-up is left out: it has no TLS")
 		return
 	}
 
-	dir := filepath.Join(r.dir, "default")
-	r.systems = append(r.systems, &system.Default{Program: r.korvet, Dir: dir, Port: port, Settings: r.KorvetSettings})
+	r.systems = append(r.systems, &system.Default{
+		Program: r.korvet, Dir: filepath.Join(r.dir, "default"), Port: port, Settings: r.KorvetSettings, Layout: layout,
+	})
 }
 
 func (r *runner) addKafka(k *system.Kafka) {
@@ -130,8 +133,7 @@ func (r *runner) close() error {
 // brokers returns the systems for the measures that do not depend on the layout.
 func (r *runner) brokers() []system.System {
 	return slices.DeleteFunc(slices.Clone(r.systems), func(s system.System) bool {
-		k, ok := s.(*system.Korvet)
-		return ok && k.Layout != ""
+		return s.TopicSettings()["storage.layout"] != nil
 	})
 }
 

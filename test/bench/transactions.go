@@ -92,7 +92,8 @@ func transactionMetrics() []metric {
 // transactions compares commit latency with Kafka's, and transactional throughput with idempotent.
 func (j *targetSet) transactions() {
 	for _, of := range j.samples.order {
-		hasTargets := of.System != "kafka" && of.System != "default" && !strings.HasSuffix(of.System, system.PreviousSuffix)
+		hasChildRedis := strings.HasPrefix(of.System, "default")
+		hasTargets := of.System != "kafka" && !hasChildRedis && !strings.HasSuffix(of.System, system.PreviousSuffix)
 		if of.Metric != "transactions.ratio" || !hasTargets {
 			continue
 		}

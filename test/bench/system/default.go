@@ -18,13 +18,19 @@ type Default struct {
 	Dir      string
 	Port     int      // the first
 	Settings []string // more --korvet.x=y
+	Layout   string   // of its topics; empty for the default
 
 	broker   *process
 	redisPID int
 }
 
 // Name implements System.
-func (d *Default) Name() string { return "default" }
+func (d *Default) Name() string {
+	if d.Layout == "" {
+		return "default"
+	}
+	return "default-" + d.Layout
+}
 
 // Open implements System.
 func (d *Default) Open(ctx context.Context) (err error) {
@@ -81,4 +87,4 @@ func (d *Default) Processes() map[string]int {
 }
 
 // TopicSettings implements System.
-func (d *Default) TopicSettings() map[string]*string { return nil }
+func (d *Default) TopicSettings() map[string]*string { return layoutSettings(d.Layout) }

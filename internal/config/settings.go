@@ -152,10 +152,12 @@ func brokerSettings() []setting {
 				"writes wait for the lease to expire."},
 		{name: "korvet.broker.heartbeat-interval", def: "2s",
 			field: func(c *Config) any { return &c.Broker.HeartbeatInterval }, check: between(100, 600_000),
-			doc: "Interval between a broker's heartbeats to Redis."},
+			doc: "Interval between a broker's heartbeats to Redis. With `korvet.peers`, the default is " +
+				peerHeartbeat.String() + "."},
 		{name: "korvet.broker.stale-after", def: "6s",
 			field: func(c *Config) any { return &c.Broker.StaleAfter }, check: between(200, 3_600_000),
-			doc: "Time without a heartbeat after which a broker counts as dead."},
+			doc: "Time without a heartbeat after which a broker counts as dead. With `korvet.peers`, the default is " +
+				peerStaleAfter.String() + ", or two heartbeat intervals if that is longer."},
 	}
 }
 

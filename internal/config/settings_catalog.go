@@ -52,7 +52,7 @@ func catalogSettings() []setting {
 				"another catalog may reference them. `gc.enabled=false` does the same for one table."},
 		{name: group + "enabled", def: "true", field: func(c *Config) any { return &of(c).Enabled },
 			doc: "Serves an Iceberg REST catalog at `/iceberg` on the HTTP port. " +
-				"It requires `korvet.storage.remote.path`. See [querying](../guides/querying.md)."},
+				"It requires a remote tier. See [querying](../guides/querying.md)."},
 		{name: group + "token", field: func(c *Config) any { return &of(c).Token }, secret: true,
 			doc: "Shared bearer token of the REST catalog. Without it or " +
 				"[authentication](authentication.md#the-http-port), " +

@@ -30,8 +30,21 @@ func TestDocumentationMatchesTheTable(t *testing.T) {
 }
 
 func renderPage() string {
-	var b strings.Builder
-	b.WriteString(`# Topic settings
+	var kafkas, own strings.Builder
+	var inactive []string
+	for _, s := range table() {
+		switch {
+		case s.Effect != Active:
+			inactive = append(inactive, s.Name)
+		case s.Product:
+			own.WriteString(row(s))
+		default:
+			kafkas.WriteString(row(s))
+		}
+	}
+
+	const header = "| setting | type | default | meaning |\n|---|---|---|---|\n"
+	return `# Topic settings
 
 <!-- Written by go test ./internal/config/topicconfig -update from the table in internal/config/topicconfig/table.go. -->
 
@@ -39,16 +52,24 @@ A value set on the topic overrides the first matching pattern in ` + "`korvet.to
 broker's default. Every setting of Apache Kafka 4.4 is accepted and validated as in Kafka. Times are in
 milliseconds, sizes in bytes.
 
-Settings whose effect is **none** are only validated and stored, so that tools which set them keep working.
+## korvet's own
 
-| setting | type | default | Kafka's default | effect | meaning |
-|---|---|---|---|---|---|
-`)
-	for _, s := range table() {
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s | %s |\n", s.Name, strings.ToLower(s.Type.String()),
-			shown(s.Default), kafkaDefault(s), effectWord(s.Effect), s.Doc+creationOnly(s))
+` + header + own.String() + `
+## Kafka's
+
+` + header + kafkas.String() + `
+## Without effect
+
+Redis does the flushing, indexing, replication and failover. These settings have Kafka's defaults, and are only validated
+and stored, so that tools which set them keep working: ` + "`" + strings.Join(inactive, "`, `") + "`.\n"
+}
+
+func row(s Setting) string {
+	def := shown(s.Default)
+	if s.KafkaDefault != "" {
+		def += " (Kafka: " + s.KafkaDefault + ")"
 	}
-	return b.String()
+	return fmt.Sprintf("| `%s` | %s | %s | %s |\n", s.Name, strings.ToLower(s.Type.String()), def, s.Doc+creationOnly(s))
 }
 
 func shown(v string) string {
@@ -59,23 +80,6 @@ func shown(v string) string {
 		return "9223372036854775807 (no limit)"
 	}
 	return v
-}
-
-func kafkaDefault(s Setting) string {
-	if s.Product {
-		return "(not in Kafka)"
-	}
-	if s.KafkaDefault == "" {
-		return "the same"
-	}
-	return s.KafkaDefault
-}
-
-func effectWord(e Effect) string {
-	if e == Active {
-		return "active"
-	}
-	return "none"
 }
 
 func creationOnly(s Setting) string {

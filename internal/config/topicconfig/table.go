@@ -143,8 +143,7 @@ func table() []Setting {
 		{Name: remoteDeleteOnDisable, Type: Boolean, Default: "false", Effect: Active,
 			Doc: "Allows `remote.storage.enable` to be turned off, and deletes the remote data then."},
 		{Name: remoteStorageEnable, Type: Boolean, Default: "false", AtCreation: true, Effect: Active,
-			Doc: "Copies sealed segments to the [remote tier](../guides/tiered-storage.md). Requires " +
-				"`korvet.storage.remote.path`. A pattern's " +
+			Doc: "Copies sealed segments to the [remote tier](../guides/tiered-storage.md), which the broker must have. A pattern's " +
 				"`remote-storage-enabled` sets it at creation. An unsegmented topic gets the default segments."},
 		{Name: clusterBy, Type: String, Default: "", Product: true, Effect: Active, check: checkClusterBy,
 			Doc: "The column by which merges [split the table's files](../guides/table-maintenance.md#clustering)."},

@@ -66,12 +66,11 @@ func renderProtocolPage(kafka []advertised) string {
 
 <!-- Written by go test ./internal/kafka/api -update from the route table in internal/kafka/api/routes.go. -->
 
-This table compares korvet's API versions with those that Apache Kafka 4.4 advertises. Some APIs, such as those for
-delegation tokens, only return errors; see the [differences from Kafka](compatibility.md). The last column has the operations
-that an API checks; [ACLs](acls.md#operations) explains how they combine.
+korvet serves the API versions of Apache Kafka 4.4, except as noted. Some APIs
+[only return errors](compatibility.md). [ACLs](acls.md#operations) explains how the operations in the last column combine.
 
-| key | API | korvet | Kafka 4.4 | difference | ACLs |
-|---|---|---|---|---|---|
+| key | API | versions | ACLs |
+|---|---|---|---|
 `)
 	served := newRoutes()
 	var missing []string
@@ -81,35 +80,27 @@ that an API checks; [ACLs](acls.md#operations) explains how they combine.
 			missing = append(missing, fmt.Sprintf("%s (%d)", k.name, k.key))
 			continue
 		}
-		fmt.Fprintf(&b, "| %d | %s | %s | %s | %s | %s |\n", r.key, r.name, span(r.min, r.max), span(k.min, k.max),
-			difference(r, k), describeNeeds(r.needs))
+		fmt.Fprintf(&b, "| %d | %s | %s | %s |\n", r.key, r.name, describeVersions(r, k), describeNeeds(r.needs))
 	}
 	b.WriteString(`
 As in Kafka, any other API or version is logged and closes the connection. The exception is ApiVersions, which returns
 UNSUPPORTED_VERSION and the supported range in a version 0 response.
 
 `)
-	fmt.Fprintf(&b, "Not served in this version of korvet: %s.\n", strings.Join(missing, ", "))
+	fmt.Fprintf(&b, "Not served: %s.\n", strings.Join(missing, ", "))
 	return b.String()
 }
 
-func difference(r *route, k advertised) string {
-	var words []string
-	switch {
-	case r.key == 0:
-		words = append(words, "versions 0 to 2 are served; Kafka only advertises them")
-	case r.min < k.min:
-		words = append(words, "older clients' "+span(r.min, k.min-1)+" too")
-	case r.min > k.min:
-		words = append(words, "not "+span(k.min, r.min-1))
+// describeVersions formats a route's versions, and Kafka's if they differ.
+func describeVersions(r *route, k advertised) string {
+	if r.key == kmsg.Produce.Int16() {
+		k.min = 3 // Kafka advertises the earlier versions, but refuses them.
 	}
-	switch {
-	case r.max > k.max:
-		words = append(words, "newer "+span(k.max+1, r.max)+" too")
-	case r.max < k.max:
-		words = append(words, "not "+span(r.max+1, k.max))
+
+	if r.min == k.min && r.max == k.max {
+		return span(r.min, r.max)
 	}
-	return strings.Join(words, "; ")
+	return fmt.Sprintf("%s (Kafka: %s)", span(r.min, r.max), span(k.min, k.max))
 }
 
 // span formats a range of versions.

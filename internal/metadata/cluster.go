@@ -25,6 +25,7 @@ type Cluster struct {
 	nodes      atomic.Pointer[[]Node] // the live brokers, sorted by id
 	generation atomic.Uint64          // see MembershipGeneration
 	joined     atomic.Bool            // this broker sends heartbeats; see Store.Join
+	introduced atomic.Bool            // its first heartbeat has succeeded or failed
 	cutOff     atomic.Bool            // see CutOff
 	offDuty    atomic.Bool            // see OffDuty
 	changes    chan struct{}          // capacity 1

@@ -40,11 +40,8 @@ func (c *Cluster) setOffDuty(off bool) {
 		return
 	}
 
-	// Before its first heartbeat is confirmed, the broker would be published as cut off.
 	c.mu.Lock()
-	if c.hasStanding() {
-		c.publishNodes()
-	}
+	c.publishNodes()
 	c.mu.Unlock()
 	c.notify()
 

@@ -94,7 +94,7 @@ func (c *Cluster) checkStanding() {
 // hasStanding reports whether the other brokers may still count this one as live. After a failover they wait half of
 // Stale longer for it, and while Redis is down for all of them they declare nobody dead. mu is held.
 func (c *Cluster) hasStanding() bool {
-	if !c.joined.Load() || !slices.ContainsFunc(c.listed, c.isOther) {
+	if !c.introduced.Load() || !slices.ContainsFunc(c.listed, c.isOther) {
 		return true
 	}
 	now, grace := c.opt.Now(), c.opt.Stale/2

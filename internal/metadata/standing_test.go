@@ -1,9 +1,12 @@
 package metadata
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 func TestBrokerDropsOthersOnlyWhileItIsWithTheMajority(t *testing.T) {
@@ -39,5 +42,49 @@ func TestBrokerDropsOthersOnlyWhileItIsWithTheMajority(t *testing.T) {
 		if !slices.Equal(live, c.want) || m.standing.Unix() != c.standing {
 			t.Errorf("%s: brokers %v with a standing at %d, want %v and %d", name, live, m.standing.Unix(), c.want, c.standing)
 		}
+	}
+}
+
+func TestABrokerIsNotCutOffWhileItsFirstHeartbeatIsUnderWay(t *testing.T) {
+	redis := redistest.Start(t)
+	open(t, redis, options(t, 1))
+
+	// A heartbeat begins by calling OffDuty, which here stands in for a tick of watchPauses.
+	var starting *Store
+	var cutOff []bool
+	opt := options(t, 2)
+	opt.OffDuty = func() bool {
+		starting.Cluster.checkStanding()
+		cutOff = append(cutOff, starting.Cluster.CutOff())
+		return false
+	}
+	starting, err := Open(t.Context(), redis.Client(), opt)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if err := starting.Join(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+
+	if len(cutOff) == 0 || slices.Contains(cutOff, true) {
+		t.Errorf("cut off during the first heartbeat: %v", cutOff)
+	}
+}
+
+func TestABrokerWhoseFirstHeartbeatFailsIsCutOff(t *testing.T) {
+	redis := redistest.Start(t)
+	open(t, redis, options(t, 1))
+	starting, err := Open(t.Context(), redis.Client(), options(t, 2))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	err = starting.Join(ctx)
+
+	if err == nil || !starting.Cluster.CutOff() {
+		t.Errorf("Join returned %v; cut off: %t", err, starting.Cluster.CutOff())
 	}
 }

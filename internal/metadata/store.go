@@ -127,8 +127,14 @@ func (s *Store) Join(ctx context.Context) error {
 	if s.opt.NoBroker {
 		return nil
 	}
+
 	s.Cluster.joined.Store(true)
-	return s.Heartbeat(ctx)
+	err := s.Heartbeat(ctx)
+
+	// Only a heartbeat gives a broker its standing, so it is not judged before the first one has ended.
+	s.Cluster.introduced.Store(true)
+	s.Cluster.checkStanding()
+	return err
 }
 
 // Schema returns the schema that validates and resolves topic settings.

@@ -51,7 +51,7 @@ func newWorker(m *Metrics, maxTopics int) worker {
 		freed: m.counter("korvet_storage_worker_bytes_freed_total",
 			"Redis memory freed by dropping segments and trimming streams.").WithLabelValues(),
 		full: m.gauge("korvet_storage_worker_redis_full",
-			"1 while Redis is full and retention cannot free memory, so large topics are held back.").WithLabelValues(),
+			"1 while Redis is full and this worker's topics have nothing to free.").WithLabelValues(),
 		localBytes: m.gauge("korvet_storage_local_bytes",
 			"Redis memory used by a topic's records. Reported by the topic's storage worker.", "topic"),
 		share:     newShareCollector(m, maxTopics),

@@ -66,8 +66,9 @@ func (m *stuckMonitor) check(ctx context.Context, exhausted bool) (full bool, er
 	}
 	switch changed := m.state.update(m.now(), used, limit, exhausted); {
 	case changed && m.state.stuck:
-		m.log.Error("Redis is full and retention cannot free any memory: large topics are held back. "+
-			"Raise maxmemory, set remote.storage.enable=true on large topics, "+
+		m.log.Error("Redis is full and retention cannot free any memory in this worker's topics: "+
+			"large topics are held back. If that lasts, "+
+			"raise maxmemory, set remote.storage.enable=true on large topics, "+
 			"check that copying to the remote tier works, or lower retention",
 			"used", used, "maxmemory", limit)
 	case changed:

@@ -1,4 +1,4 @@
-package clients_test
+package documents
 
 import (
 	"os"
@@ -13,15 +13,12 @@ import (
 
 func TestTheExamplesOfTheTestingGuidePass(t *testing.T) {
 	t.Parallel()
-	guide, err := os.ReadFile("../../docs/guides/testing.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	guide := []byte(read(t, "../../docs/guides/testing.md"))
 	programs := t.TempDir()
 	if err := os.Symlink(harness.Binary(t), filepath.Join(programs, "korvet")); err != nil {
 		t.Fatal(err)
 	}
-	python := filepath.Join(install(t), "python", "bin", "python")
+	python := filepath.Join(installClients(t), "python", "bin", "python")
 	for _, example := range []struct {
 		language, file string
 		command        []string
@@ -42,4 +39,17 @@ func TestTheExamplesOfTheTestingGuidePass(t *testing.T) {
 			t.Errorf("%s: %v\n%s", example.language, err, out)
 		}
 	}
+}
+
+// installClients returns the folder with the clients of other languages.
+func installClients(t *testing.T) string {
+	t.Helper()
+	install := exec.CommandContext(t.Context(), "../clients/install.sh")
+	install.Stderr = t.Output()
+
+	out, err := install.Output()
+	if err != nil {
+		t.Fatalf("install clients: %v", err)
+	}
+	return strings.TrimSpace(string(out))
 }

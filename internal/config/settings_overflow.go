@@ -61,3 +61,7 @@ func (c *Config) Overflows() bool {
 	automatic := r.Overflow == "auto" && (inChild || c.Redis.Peers.Enabled())
 	return r.Path != "" && (r.Overflow == "true" || automatic)
 }
+
+// IsTablePath reports whether tables can refer to their files by an absolute path. Engines disagree on how to read
+// characters such as %, # and ? in a location, whether or not they are escaped.
+func IsTablePath(dir string) bool { return remotePath("file://"+dir) == "" }

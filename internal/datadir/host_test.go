@@ -54,3 +54,17 @@ func TestOnlyAChildRedisNeedsADataDirectory(t *testing.T) {
 		t.Errorf("the error does not name the setting: %v", err)
 	}
 }
+
+func TestAnEphemeralServerAvoidsAPathThatTablesCannotUse(t *testing.T) {
+	root := t.TempDir()
+	for tmp, want := range map[string]string{root + "/a b": root + "/a b", root + "/%#?": "/tmp"} {
+		if err := os.Mkdir(tmp, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		t.Setenv("TMPDIR", tmp)
+
+		if got := temporaryParent(); got != want {
+			t.Errorf("TMPDIR=%s: got %s, want %s", tmp, got, want)
+		}
+	}
+}

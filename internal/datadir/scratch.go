@@ -13,8 +13,10 @@ import (
 // many containers. It is then a folder of the data directory, which may not exist yet.
 func Scratch(c *config.Config) string {
 	dir, err := Dir(c)
-	if err != nil || unix.Access(os.TempDir()+"/", unix.W_OK|unix.X_OK) == nil {
+	if err != nil || isWritable(os.TempDir()) {
 		return os.TempDir()
 	}
 	return filepath.Join(dir, "tmp")
 }
+
+func isWritable(dir string) bool { return unix.Access(dir+"/", unix.W_OK|unix.X_OK) == nil }

@@ -56,7 +56,16 @@ func NewTemporary(cleanup []string) (*Temporary, error) {
 }
 
 // temporaryParent does not depend on the settings, because RemoveLeftovers runs without them.
-func temporaryParent() string { return Scratch(&config.Config{}) }
+func temporaryParent() string {
+	parent := Scratch(&config.Config{})
+
+	// A path that tables cannot use would need a link in the user's own data directory.
+	absolute, err := filepath.Abs(parent)
+	if err == nil && !config.IsTablePath(absolute) && isWritable("/tmp") {
+		return "/tmp"
+	}
+	return parent
+}
 
 // adopt gives the locked directory its final name, and starts the watchdog.
 func (t *Temporary) adopt(cleanup []string) error {

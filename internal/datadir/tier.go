@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -125,12 +126,20 @@ func ChooseTier(ctx context.Context, c *config.Config, hasChild bool, log *slog.
 // useLocalTier does without the tier if it cannot be used and holds no tables.
 func useLocalTier(ctx context.Context, c *config.Config, log *slog.Logger) error {
 	t, err := findLocalTier(c)
-	if err == nil {
-		err = t.checkKept(c)
-	}
-	if err != nil || !c.MayTierInDataDir() {
+	if err != nil {
 		return err
 	}
+
+	if c.MayTierInDataDir() || t.hasTables(c.Namespace) {
+		if err := t.link(); err != nil {
+			log.Warn("tables need a link to the data directory, because of the characters in its path: "+
+				"set XDG_DATA_HOME to a writable directory", "error", err)
+		}
+	}
+	if err := t.checkKept(c); err != nil || !c.MayTierInDataDir() {
+		return err
+	}
+
 	switch err := t.use(ctx, c); {
 	case err == nil:
 		log.Info(backend.RemotePathSetting+" is not set: tables are kept in the data directory", "dir", t.dir,
@@ -161,7 +170,9 @@ func hasLocalTier(c *config.Config) bool {
 
 // DefaultTier returns the location that a broker with a child Redis would use for lack of a remote path, or "".
 func DefaultTier(c config.Config) string {
-	if t, err := findLocalTier(&c); err == nil && c.MayTierInDataDir() && c.TierInDataDir(t.location()) == nil {
+	t, err := findLocalTier(&c)
+	t.dir = cmp.Or(t.linkPath(), t.dir)
+	if err == nil && c.MayTierInDataDir() && c.TierInDataDir(t.location()) == nil {
 		return t.location()
 	}
 	return ""

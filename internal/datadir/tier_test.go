@@ -50,6 +50,7 @@ func TestTheTierIsInTheDataDirectoryUnlessThatCannotWork(t *testing.T) {
 	expectTier(t, dir, "s3://bucket", "--korvet.storage.remote.path=s3://bucket")
 	expectTier(t, dir, "", "--korvet.storage.remote.use-data-dir=false")
 	expectTier(t, dir, "", "--korvet.namespace=a+b")
+	t.Setenv("XDG_DATA_HOME", dir+"/100%") // A link there would be no better.
 	expectTier(t, dir+"/100%", "")
 	expectNoStart(t, dir+"/100%", "needs korvet.storage.remote.path", "--korvet.storage.layout=shared")
 
@@ -86,4 +87,32 @@ func TestTablesInTheDataDirectoryAreNeverLeftBehind(t *testing.T) {
 		t.Fatal(err)
 	}
 	expectTier(t, third, tier)
+}
+
+func TestAPathThatTablesCannotUseGetsALink(t *testing.T) {
+	home := t.TempDir()
+	t.Setenv("XDG_DATA_HOME", home)
+	dir := filepath.Join(t.TempDir(), "a %41#b?c*")
+	settings := *load(t, "--korvet.redis.data-dir="+dir)
+	tier := DefaultTier(settings)
+	link := strings.TrimPrefix(tier, "file://")
+
+	expectTier(t, dir, tier)
+	if target, err := os.Readlink(link); target != dir+"/tier" || !strings.HasPrefix(link, home) {
+		t.Fatalf("%q leads to %q: %v", link, target, err)
+	}
+	if got := WithRunningChild(settings).Storage.Remote.Path; got != tier {
+		t.Errorf("a command finds %q, want %q", got, tier)
+	}
+
+	// A lost link is made again.
+	if err := errors.Join(os.MkdirAll(link+"/korvet/events-01234567-89abcdef", 0o700), os.Remove(link)); err != nil {
+		t.Fatal(err)
+	}
+	expectTier(t, dir, tier)
+
+	if err := os.CopyFS(dir+"copy", os.DirFS(dir)); err != nil {
+		t.Fatal(err)
+	}
+	expectNoStart(t, dir+"copy", "was moved or copied")
 }

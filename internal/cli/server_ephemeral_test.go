@@ -124,6 +124,7 @@ func TestAnEphemeralServerNeverUsesTheDevelopersStorage(t *testing.T) {
 	}
 	e := h.startEphemeral([]string{"KORVET_REDIS_URI=" + redis.URI(), "KORVET_STORAGE_REMOTE_PATH=file://" + tier})
 	e.says("KORVET_REDIS_URI (environment) is ignored")
+	e.says("korvet.yml is ignored")
 	if code, _, stderr := h.run("topics", "create", "events", "--table", "json", "-b", e.BootstrapServers); code != 0 {
 		t.Fatal(stderr)
 	}

@@ -3,6 +3,8 @@ package config
 import (
 	"regexp"
 	"slices"
+
+	"github.com/korvet-io/korvet/internal/config/location"
 )
 
 // ContainerVariable is set in korvet's image, where a listener on loopback could not be reached. It is not a setting.
@@ -11,17 +13,26 @@ const ContainerVariable = "KORVET_IN_CONTAINER"
 const originEphemeral = "from --ephemeral"
 
 // namesStorage matches the settings that lead to a Redis, a store or a catalog, or that log in there.
-var namesStorage = regexp.MustCompile(`^korvet\.(peer|redis\.|storage\.local\.redis\.|` +
-	`storage\.remote\.(path$|s3\.|catalog\.(type|uri|properties)))`)
+var namesStorage = regexp.MustCompile(`^korvet\.(peer|redis\.|storage\.local\.redis\.|storage\.worker\.spill\.directory|` +
+	`storage\.remote\.(path$|use-data-dir|s3\.|catalog\.(type|uri|properties|vended)))`)
+
+// namesAddress matches the settings that would open a listener to the network, or send its clients to another broker.
+var namesAddress = regexp.MustCompile(`^korvet\.(http|broker)\.(listeners\[\d+\]\.)?(host|advertised-(host|port))$`)
 
 // ephemeralEntries confines the settings to the directory s.Ephemeral, and puts defaults for tests before them. A flag
 // that names other storage is a problem. The environment and a file may be meant for other commands too, so what they
-// say about storage is only ignored.
+// say about storage is only ignored. So are their addresses, except in a container, whose environment is its own.
 func (s Sources) ephemeralEntries(given []entry) ([]entry, Problems) {
+	if s.File == "" && location.Exists(DefaultFile) {
+		s.warnf("%s is ignored, because --ephemeral reads only the file named by --config", DefaultFile)
+	}
+
 	var kept []entry
 	var problems Problems
 	for _, e := range given {
 		switch {
+		case namesAddress.MatchString(e.name) && e.origin != "flag" && !s.inContainer():
+			s.warnf("%s (%s) is ignored, because --ephemeral takes this address only from a flag", e.shown, e.origin)
 		case !namesStorage.MatchString(e.name) || e.name == "korvet.redis.child-maxmemory":
 			kept = append(kept, e)
 		case e.origin == "flag":
@@ -46,7 +57,7 @@ func (s Sources) ephemeralDefaults(given []entry) []entry {
 	set("korvet.broker.rebalance-delay", "0s")
 	set("korvet.broker.group-consumer-assignment-interval-ms", "0")
 	set("korvet.log.level", "warn")
-	if !slices.Contains(s.Env, ContainerVariable+"=true") {
+	if !s.inContainer() {
 		set("korvet.broker.host", "127.0.0.1")
 		set("korvet.http.host", "127.0.0.1")
 	}
@@ -55,6 +66,8 @@ func (s Sources) ephemeralDefaults(given []entry) []entry {
 	}
 	return defaults
 }
+
+func (s Sources) inContainer() bool { return slices.Contains(s.Env, ContainerVariable+"=true") }
 
 // lastText returns the text of the entry that decides a setting, or "".
 func lastText(entries []entry, name string) string {

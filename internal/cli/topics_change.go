@@ -19,7 +19,10 @@ func (f *topicsFlags) runAlter(
 	admin := kadm.NewClient(client)
 	results, err := topics.Alter(ctx, admin, f.topics, o)
 	if !f.dryRun {
-		warnOfMissingTables(ctx, admin, results, configs, p.err)
+		f.warnOfMissingTables(ctx, admin, results, configs, p.err)
+	}
+	if configs["remote.storage.enable"] != nil {
+		warnOfCollidingTables(ctx, admin, results, p.err)
 	}
 	return p.doneWithLosses(results, losses, err)
 }

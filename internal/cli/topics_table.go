@@ -6,11 +6,13 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/korvet-io/korvet/internal/admin/topics"
 	"github.com/korvet-io/korvet/internal/config/units"
+	"github.com/korvet-io/korvet/internal/metadata"
 )
 
 // withTable returns the settings of --config together with those that --table stands for.
@@ -37,8 +39,8 @@ func (f *topicsFlags) withTable(configs map[string]*string) (map[string]*string,
 }
 
 // warnOfMissingTables warns about each changed topic that got a setting for a table, but has no table.
-func warnOfMissingTables(ctx context.Context, admin *kadm.Client, changed []topics.Result, configs map[string]*string,
-	stderr io.Writer) {
+func (f *topicsFlags) warnOfMissingTables(ctx context.Context, admin *kadm.Client, changed []topics.Result,
+	configs map[string]*string, stderr io.Writer) {
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(configs)), topics.IsTableSetting) {
 		return
 	}
@@ -46,9 +48,56 @@ func warnOfMissingTables(ctx context.Context, admin *kadm.Client, changed []topi
 		if result.Error != "" {
 			continue
 		}
-		settings, _ := topics.Settings(ctx, admin, result.Topic) // the user may not be allowed to read them
-		if warning := topics.TableWarning(settings); warning != "" {
+		settings, err := topics.Settings(ctx, admin, result.Topic)
+		if err != nil {
+			continue // The user may not be allowed to read the settings.
+		}
+
+		if result.Done == "exists" && f.table != "" && !topics.HasTable(settings) {
+			printWarning(stderr, noTableAdvice(result.Topic, f.table))
+		} else if warning := topics.TableWarning(settings); warning != "" {
 			printWarning(stderr, "topic "+result.Topic+": "+warning)
 		}
 	}
+}
+
+func noTableAdvice(topic, kind string) string {
+	return fmt.Sprintf("topic %s has no table: give it one with 'korvet topics alter %[1]s --table %s'", topic, kind)
+}
+
+// warnOfCollidingTables warns about each changed topic whose table would have the same name as another topic's.
+func warnOfCollidingTables(ctx context.Context, admin *kadm.Client, changed []topics.Result, stderr io.Writer) {
+	byTable := topicsByTableName(ctx, admin)
+	lacksTable := func(topic string) bool {
+		settings, _ := topics.Settings(ctx, admin, topic) // The user may not be allowed to read the settings.
+		return !topics.HasTable(settings)
+	}
+
+	for _, result := range changed {
+		name := metadata.TableName(result.Topic)
+		if result.Error != "" || len(byTable[name]) < 2 || lacksTable(result.Topic) {
+			continue
+		}
+
+		colliding := slices.DeleteFunc(byTable[name], lacksTable)
+		delete(byTable, name) // One warning names all of these topics.
+		if len(colliding) > 1 {
+			printWarning(stderr, fmt.Sprintf("only one of the topics %s can have the table %s, and the next gets "+
+				"a name such as %[2]s_2: 'korvet tables list' shows which", strings.Join(colliding, ", "), name))
+		}
+	}
+}
+
+// topicsByTableName groups the topics by the name that their tables would prefer. It serves only warnings, so the
+// result is empty after an error.
+func topicsByTableName(ctx context.Context, admin *kadm.Client) map[string][]string {
+	list, _ := topics.List(ctx, admin)
+	byTable := map[string][]string{}
+	for _, t := range list {
+		if !t.Internal {
+			name := metadata.TableName(t.Topic)
+			byTable[name] = append(byTable[name], t.Topic)
+		}
+	}
+	return byTable
 }

@@ -27,6 +27,12 @@ func TestTopicsTableSetsWhatATableNeeds(t *testing.T) {
 		{"alter plain --config remote.storage.iceberg.value.format=schema", 0, []string{noTable}, "error"},
 		{"describe plain", 0, []string{noTable}, "error"},
 		{"alter plain --table json", 0, []string{"topic plain altered"}, noTable},
+		{"create page.views", 0, []string{"created"}, "warning"},
+		{"create page.views --if-not-exists --table raw", 0, []string{"'korvet topics alter page.views --table raw'"}, "created"},
+		{"create page-views --table json", 0, []string{"created"}, "warning"},
+		{"alter page.views --table json", 0, []string{"topics page-views, page.views can have the table page_views,"}, "error"},
+		{"create Events --table json", 0, []string{"topics Events, events can have the table events,"}, "error"},
+		{"create EVENTS", 0, []string{"created"}, "warning"},
 		{"create other --table avro", 2, []string{"json, schema, debezium or raw"}, "created"},
 		{"create other --table json --config remote.storage.enable=false", 2, []string{"contradicts"}, "created"},
 		{"--list --table json", 2, []string{"only to create and alter"}, "events"},
@@ -95,7 +101,7 @@ func TestTablesDescribePointsOutRenamedColumnsAndTimes(t *testing.T) {
 {"timestamp":"2026-03-02 11:59:59+02:00","born":"2001-12-31","note":"later"}
 `)
 	e.await(`the field "timestamp" is in the column value_timestamp`, `the field "a-b"`)
-	e.await("set remote.storage.iceberg.columns=timestamp:timestamp,born:date on the topic", "note:")
+	e.await("set remote.storage.iceberg.columns=timestamp:timestamp,born:date on the topic; leave out a field", "note:")
 
 	e.change("alter", "json", "remote.storage.iceberg.columns=timestamp:timestamp")
 	e.await("add born:date to the topic's remote.storage.iceberg.columns", "timestamp:timestamp")

@@ -63,6 +63,9 @@ func (t *Table) Hints() []Hint {
 	if slices.ContainsFunc(columns, jsoncolumns.Column.Declared) {
 		fix = fmt.Sprintf("add %s to the topic's %s", list, declaredColumns)
 	}
+	// The bounds are too short to tell a time from a log line that begins with one.
+	fix += "; leave out a field that holds more than a time, because its column would become null"
+
 	message := fmt.Sprintf("the values in %s look like times, but are compared as text", strings.Join(times, ", "))
 	return append(hints, Hint{Message: message, Fix: fix})
 }

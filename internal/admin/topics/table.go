@@ -2,6 +2,7 @@ package topics
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
@@ -45,17 +46,19 @@ func IsTableSetting(name string) bool { return strings.HasPrefix(name, tablePref
 func TableWarning(settings []Setting) string {
 	var unused string
 	for _, s := range settings {
-		if s.Name == tieringSetting && s.Value == "true" {
-			return ""
-		}
 		// The target lag is set when a topic becomes tiered, and stays when that ends.
 		chosen := s.Source == "topic" && s.Name != tablePrefix+"target.lag.ms"
 		if chosen && IsTableSetting(s.Name) {
 			unused = s.Name
 		}
 	}
-	if unused == "" {
+	if unused == "" || HasTable(settings) {
 		return ""
 	}
 	return fmt.Sprintf("%s has no effect, because the topic has no table: set %s=true", unused, tieringSetting)
+}
+
+// HasTable reports whether a topic with these settings has a table.
+func HasTable(settings []Setting) bool {
+	return slices.ContainsFunc(settings, func(s Setting) bool { return s.Name == tieringSetting && s.Value == "true" })
 }

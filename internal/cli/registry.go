@@ -75,7 +75,7 @@ func (f *connectionFlags) httpClient(
 // httpAddress returns the URL of a broker's HTTP port. A flag's value takes precedence over the environment and the
 // profile.
 func (f *connectionFlags) httpAddress(e *env, flag, value string) (*url.URL, error) {
-	given := cmp.Or(value, f.variable(e, config.RegistryVariable), f.properties[clientconfig.RegistryURL])
+	given := f.givenHTTPAddress(e, value)
 	var address string
 	if list := units.SplitList(given); len(list) > 0 {
 		address = list[0]
@@ -95,6 +95,11 @@ func (f *connectionFlags) httpAddress(e *env, flag, value string) (*url.URL, err
 		return nil, errors.New(flag + " must be a URL such as http://broker:8080")
 	}
 	return parsed, nil
+}
+
+// givenHTTPAddress returns "" if the address of the HTTP port follows from that of the brokers.
+func (f *connectionFlags) givenHTTPAddress(e *env, flagValue string) string {
+	return cmp.Or(flagValue, f.variable(e, config.RegistryVariable), f.properties[clientconfig.RegistryURL])
 }
 
 // registryAdvice returns what to do about an error of the registry's client, or "".

@@ -7,12 +7,20 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/admin/topics"
 	"github.com/korvet-io/korvet/internal/cli/duckdb"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/metadata"
 )
+
+// explainTimeout is how long a query may be held up to find out why a table is missing.
+const explainTimeout = 3 * time.Second
 
 type sqlFlags struct {
 	connectionFlags
@@ -86,11 +94,33 @@ func (f *sqlFlags) run(ctx context.Context, e *env, args []string) error {
 		e.warn("this catalog has no live tables, so queries lack the records that are not yet copied")
 	}
 	session.Namespace = namespace
+	session.Explain = func(table string) string { return f.explainMissing(context.WithoutCancel(ctx), e, table) }
 	status, err := session.Run()
 	if err == nil && status != exitOK {
 		return childStatus(status)
 	}
 	return err
+}
+
+// explainMissing returns advice if a missing table's name is that of a topic without a table, and "" otherwise.
+func (f *sqlFlags) explainMissing(ctx context.Context, e *env, table string) (advice string) {
+	if !f.named && f.givenHTTPAddress(e, f.catalog) != "" {
+		return "" // The broker at the default address may belong to another cluster than the catalog.
+	}
+
+	// Queries need no Kafka port, so a failure here is not reported.
+	_ = f.withClient(ctx, "korvet-sql", explainTimeout, func(ctx context.Context, client *kgo.Client) error {
+		admin := kadm.NewClient(client)
+		for _, topic := range topicsByTableName(ctx, admin)[metadata.TableName(table)] {
+			settings, err := topics.Settings(ctx, admin, topic)
+			if err == nil && !topics.HasTable(settings) {
+				advice = noTableAdvice(topic, "json") + " (or schema, debezium or raw)"
+				break
+			}
+		}
+		return nil
+	})
+	return advice
 }
 
 func (f *sqlFlags) openCatalog(ctx context.Context, e *env) (*duckdb.Catalog, error) {

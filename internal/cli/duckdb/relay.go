@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httputil"
+	"path"
 	"sync"
 	"time"
 )
@@ -22,18 +23,24 @@ type relay struct {
 	url, token string
 	server     *http.Server
 	warn       func(string)
+	explain    func(table string) string
 
-	mu     sync.Mutex // serializes the calls of warn
-	warned string     // the cause in the last response, if it had one
+	mu        sync.Mutex      // serializes the calls of warn
+	warned    string          // the cause in the last response, if it had one
+	explained map[string]bool // the missing tables that explain was called for
 }
 
-// startRelay calls warn with the cause of each response that DuckDB reports only as "HTTP 503".
-func startRelay(c *Catalog, warn func(string)) (*relay, error) {
+// startRelay calls warn with the cause of each response that DuckDB reports only as "HTTP 503", and with what
+// explain says about a missing table.
+func startRelay(c *Catalog, warn func(string), explain func(table string) string) (*relay, error) {
 	listener, err := net.Listen("tcp", net.JoinHostPort(loopback, "0"))
 	if err != nil {
 		return nil, fmt.Errorf("listen for DuckDB: %w", err)
 	}
-	r := &relay{url: "http://" + listener.Addr().String(), token: rand.Text(), warn: warn}
+	r := &relay{
+		url: "http://" + listener.Addr().String(), token: rand.Text(),
+		warn: warn, explain: explain, explained: map[string]bool{},
+	}
 	quiet := log.New(io.Discard, "", 0) // the terminal belongs to DuckDB, which reports failed requests
 	proxy := &httputil.ReverseProxy{
 		Transport: c,
@@ -42,7 +49,10 @@ func startRelay(c *Catalog, warn func(string)) (*relay, error) {
 			p.SetURL(c.URL)
 			p.Out.Header.Del("Authorization")
 		},
-		ModifyResponse: r.reportCause,
+		ModifyResponse: func(response *http.Response) error {
+			r.reportMissingTable(response)
+			return r.reportCause(response)
+		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
 			writeError(w, http.StatusBadGateway, "ServiceUnavailableException", "korvet sql: "+err.Error())
 		},
@@ -53,6 +63,25 @@ func startRelay(c *Catalog, warn func(string)) (*relay, error) {
 }
 
 func (r *relay) close() { _ = r.server.Close() }
+
+// reportMissingTable explains each missing table once.
+func (r *relay) reportMissingTable(response *http.Response) {
+	folder, table := path.Split(response.Request.URL.Path)
+	if response.StatusCode != http.StatusNotFound || path.Base(folder) != "tables" {
+		return
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.explained[table] {
+		return
+	}
+	r.explained[table] = true
+
+	if warning := r.explain(table); warning != "" {
+		r.warn(warning)
+	}
+}
 
 // reportCause shows why the catalog is unavailable. DuckDB repeats the request, so it skips a repeated cause.
 func (r *relay) reportCause(response *http.Response) error {

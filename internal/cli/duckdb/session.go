@@ -41,11 +41,14 @@ type Session struct {
 	In        io.Reader
 	Out, Err  io.Writer
 	Warn      func(message string) // is called while DuckDB runs
+	// Explain returns a warning about a name that the catalog has no table for, or "". DuckDB also asks the catalog for
+	// the names of files and of its own views.
+	Explain func(table string) string
 }
 
 // Run returns DuckDB's exit status, which is 128 plus the number of a signal that killed it.
 func (s *Session) Run() (status int, _ error) {
-	relay, err := startRelay(s.Catalog, s.Warn)
+	relay, err := startRelay(s.Catalog, s.Warn, s.Explain)
 	if err != nil {
 		return 0, err
 	}

@@ -17,9 +17,13 @@ import (
 
 // tablesPrinter prints the results of korvet tables as text or JSON.
 type tablesPrinter struct {
-	out  io.Writer
-	json bool
+	out      io.Writer
+	json     bool
+	allFiles bool // the text lists every file, as JSON always does
 }
+
+// maxListedFiles is the number of files in a table's description without --all.
+const maxListedFiles = 20
 
 // tableDescription is a table with its snapshots and files.
 type tableDescription struct {
@@ -145,7 +149,6 @@ func printReconciled(w io.Writer, d *tableDescription) {
 	}
 }
 
-// printColumns lists a table's columns, the records without any, and the remaining backfill.
 func printColumns(w io.Writer, d *tableDescription) {
 	heading := "JSON FIELD"
 	if slices.ContainsFunc(d.Columns, func(c inspect.Column) bool { return c.FromSchema }) {
@@ -165,6 +168,13 @@ func printColumns(w io.Writer, d *tableDescription) {
 			role += ", declared"
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", c.Name, cmp.Or(c.FullType, c.Type), field, role)
+	}
+}
+
+// printNotes lists what the user may have to act on. It comes last, where long lists cannot push it off the screen.
+func printNotes(w io.Writer, d *tableDescription) {
+	if r := d.Stale; r != nil {
+		fmt.Fprintf(w, "\nstale: %s\n  fix: %s\n", escape.Line(r.Message), r.Fix)
 	}
 	for _, u := range d.Unfilled {
 		fmt.Fprintf(w, "\n%s\n  fix: %s\n", u.Message, u.Fix)
@@ -216,9 +226,6 @@ func clusteringLines(c *inspect.Clustering) string {
 func (p tablesPrinter) one(d *tableDescription) error {
 	fmt.Fprintf(p.out, "table %s, %s: topic %s, id %s\n%s\n", orDash(d.Name), d.State, orDash(d.Topic), d.TopicID,
 		orDash(d.Location))
-	if r := d.Stale; r != nil {
-		fmt.Fprintf(p.out, "stale: %s\n  fix: %s\n", escape.Line(r.Message), r.Fix)
-	}
 	fmt.Fprintf(p.out, "metadata v%d, %s, changed %s, %s, fence %d\n", d.Version, sizeText(int64(d.MetadataBytes)),
 		when(d.UpdatedMs), count(d.Snapshots, "snapshot"), d.Fence)
 	fmt.Fprintf(p.out, "%s, %d rows, %s; %s of deletes\n%s\n", count(d.Files, "data file"), d.Rows, sizeText(d.Bytes),
@@ -246,8 +253,22 @@ func (p tablesPrinter) one(d *tableDescription) error {
 		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", s.ID, when(s.At), s.Operation, by,
 			changed(s.Summary, "added"), changed(s.Summary, "deleted"), ranges(s.Summary), mark)
 	}
+	p.printFiles(w, d)
+	printNotes(w, d)
+	if err := w.Flush(); err != nil {
+		return err
+	}
+	return p.problems([]*inspect.Table{d.Table})
+}
+
+func (p tablesPrinter) printFiles(w io.Writer, d *tableDescription) {
+	files := d.Data
+	if !p.allFiles {
+		files = files[:min(len(files), maxListedFiles)]
+	}
+
 	fmt.Fprintln(w, "\nFILE\tOFFSETS\tROWS\tBYTES\tTIMES")
-	for _, f := range d.Data {
+	for _, f := range files {
 		rows := fmt.Sprint(f.Rows)
 		times := "-"
 		if f.Deletes {
@@ -259,10 +280,10 @@ func (p tablesPrinter) one(d *tableDescription) error {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", within(f.Location, d.Location), span(f.First, f.Last), rows,
 			sizeText(f.Bytes), times)
 	}
-	if err := w.Flush(); err != nil {
-		return err
+
+	if more := len(d.Data) - len(files); more > 0 {
+		fmt.Fprintf(w, "and %d more, which --all lists\n", more)
 	}
-	return p.problems([]*inspect.Table{d.Table})
 }
 
 func logCells(l *inspect.Log) string {

@@ -70,8 +70,7 @@ func newTablesList(e *env) *cobra.Command {
 
 func newTablesDescribe(e *env) *cobra.Command {
 	var f tablesFlags
-	var all bool
-	cmd := f.subcommand(&cobra.Command{
+	return f.subcommand(&cobra.Command{
 		Use:   "describe TOPIC",
 		Short: "Describe a topic's table: partitions, snapshots and files",
 		Long: "Show a table's columns, offsets, snapshots and files, and why it is stale if it is.\n" +
@@ -84,13 +83,10 @@ func newTablesDescribe(e *env) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return tablesPrinter{out: e.out, json: f.json, allFiles: all}.describe(list)
+				return tablesPrinter{out: e.out, json: f.json}.describe(list)
 			})
 		},
 	}, 5*time.Minute)
-	cmd.Flags().BoolVarP(&all, "all", "a", false,
-		fmt.Sprintf("list every file, as --json does, instead of the first %d", maxListedFiles))
-	return cmd
 }
 
 func newTablesVerify(e *env) *cobra.Command {

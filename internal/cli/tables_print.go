@@ -17,13 +17,9 @@ import (
 
 // tablesPrinter prints the results of korvet tables as text or JSON.
 type tablesPrinter struct {
-	out      io.Writer
-	json     bool
-	allFiles bool // the text lists every file, as JSON always does
+	out  io.Writer
+	json bool
 }
-
-// maxListedFiles is the number of files in a table's description without --all.
-const maxListedFiles = 20
 
 // tableDescription is a table with its snapshots and files.
 type tableDescription struct {
@@ -253,7 +249,7 @@ func (p tablesPrinter) one(d *tableDescription) error {
 		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", s.ID, when(s.At), s.Operation, by,
 			changed(s.Summary, "added"), changed(s.Summary, "deleted"), ranges(s.Summary), mark)
 	}
-	p.printFiles(w, d)
+	printFiles(w, d)
 	printNotes(w, d)
 	if err := w.Flush(); err != nil {
 		return err
@@ -261,14 +257,9 @@ func (p tablesPrinter) one(d *tableDescription) error {
 	return p.problems([]*inspect.Table{d.Table})
 }
 
-func (p tablesPrinter) printFiles(w io.Writer, d *tableDescription) {
-	files := d.Data
-	if !p.allFiles {
-		files = files[:min(len(files), maxListedFiles)]
-	}
-
+func printFiles(w io.Writer, d *tableDescription) {
 	fmt.Fprintln(w, "\nFILE\tOFFSETS\tROWS\tBYTES\tTIMES")
-	for _, f := range files {
+	for _, f := range d.Data {
 		rows := fmt.Sprint(f.Rows)
 		times := "-"
 		if f.Deletes {
@@ -279,10 +270,6 @@ func (p tablesPrinter) printFiles(w io.Writer, d *tableDescription) {
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", within(f.Location, d.Location), span(f.First, f.Last), rows,
 			sizeText(f.Bytes), times)
-	}
-
-	if more := len(d.Data) - len(files); more > 0 {
-		fmt.Fprintf(w, "and %d more, which --all lists\n", more)
 	}
 }
 

@@ -21,9 +21,7 @@ func (f *topicsFlags) runAlter(
 	if !f.dryRun {
 		f.warnOfMissingTables(ctx, admin, results, configs, p.err)
 	}
-	if configs["remote.storage.enable"] != nil {
-		warnOfCollidingTables(ctx, admin, results, p.err)
-	}
+	warnOfCollidingTables(ctx, admin, results, configs, p.err)
 	return p.doneWithLosses(results, losses, err)
 }
 

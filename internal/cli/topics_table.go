@@ -66,7 +66,12 @@ func noTableAdvice(topic, kind string) string {
 }
 
 // warnOfCollidingTables warns about each changed topic whose table would have the same name as another topic's.
-func warnOfCollidingTables(ctx context.Context, admin *kadm.Client, changed []topics.Result, stderr io.Writer) {
+func warnOfCollidingTables(ctx context.Context, admin *kadm.Client, changed []topics.Result,
+	configs map[string]*string, stderr io.Writer) {
+	if configs["remote.storage.enable"] == nil {
+		return // Listing every topic is too costly for a change that asks for no table.
+	}
+
 	byTable := topicsByTableName(ctx, admin)
 	lacksTable := func(topic string) bool {
 		settings, _ := topics.Settings(ctx, admin, topic) // The user may not be allowed to read the settings.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/santhosh-tekuri/jsonschema/v6"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/korvet-io/korvet/internal/schema"
@@ -21,7 +20,8 @@ const (
 )
 
 // Template returns indented JSON with a placeholder for each field, to be edited and encoded. For Protobuf it describes
-// the first message. It ignores most constraints of a JSON schema, and is empty if the schema is too large.
+// the first message. It is empty if the schema is too large. Of a JSON schema it meets the bounds and common formats,
+// but not patterns, conditions or uniqueItems.
 func Template(s *schema.Schema, now time.Time) string {
 	t := &templater{jsonWriter: jsonWriter{limit: maxTemplateBytes}, schema: s, now: now.UTC().Truncate(time.Second)}
 	switch s.Format() {
@@ -46,6 +46,7 @@ type templater struct {
 	schema *schema.Schema
 	now    time.Time
 	path   []any // the types that enclose the current value
+	gaps   int   // how often null was written for a type that ends
 }
 
 // ends reports whether a type must not be written, because it would contain itself or the template is too large.
@@ -59,9 +60,31 @@ func (t *templater) enter(node any) func() {
 	return func() { t.path = t.path[:len(t.path)-1] }
 }
 
+// gap writes null for a type that ends, which the schema may not allow.
+func (t *templater) gap() {
+	t.raw("null")
+	t.gaps++
+}
+
+// optional keeps what write adds only if it has no gap, and reports whether it did. Discarded bytes count towards the
+// limit, which therefore also bounds the work.
+func (t *templater) optional(write func()) bool {
+	start := len(t.out)
+	gaps := t.gaps
+	write()
+	if t.gaps == gaps {
+		return true
+	}
+
+	t.limit -= len(t.out) - start
+	t.out = t.out[:start]
+	t.gaps = gaps
+	return false
+}
+
 func (t *templater) avro(node *schema.AvroType) {
 	if t.ends(node) {
-		t.raw("null")
+		t.gap()
 		return
 	}
 	defer t.enter(node)()
@@ -75,21 +98,35 @@ func (t *templater) avro(node *schema.AvroType) {
 		t.raw("}")
 	case schema.AvroArray:
 		t.raw("[")
-		if !t.ends(node.Element) {
-			t.avro(node.Element)
-		}
+		t.optional(func() { t.avro(node.Element) })
 		t.raw("]")
 	case schema.AvroMap:
 		t.raw("{}")
 	case schema.AvroUnion:
-		usable := func(branch *schema.AvroType) bool { return branch.Kind != schema.AvroNull && !t.ends(branch) }
-		if i := slices.IndexFunc(node.Branches, usable); i >= 0 {
-			t.avro(node.Branches[i])
-		} else {
-			t.raw("null")
-		}
+		t.avroUnion(node)
 	default:
 		t.avroScalar(node)
+	}
+}
+
+// avroUnion prefers a branch other than null, because it shows the field's type.
+func (t *templater) avroUnion(node *schema.AvroType) {
+	nullable := false
+	for _, branch := range node.Branches {
+		if branch.Kind == schema.AvroNull {
+			nullable = true
+			continue
+		}
+		written := t.optional(func() { t.avro(branch) })
+		if written {
+			return
+		}
+	}
+
+	if nullable {
+		t.raw("null")
+	} else {
+		t.gap()
 	}
 }
 
@@ -181,91 +218,4 @@ func (t *templater) protobufValue(field protoreflect.FieldDescriptor) {
 	default:
 		t.raw("0")
 	}
-}
-
-func (t *templater) json(node *jsonschema.Schema) {
-	if t.ends(node) {
-		t.raw("null")
-		return
-	}
-	defer t.enter(node)()
-	if literal, ok := statedValue(node); ok {
-		t.out = append(t.out, literal...)
-		return
-	}
-	switch kind := jsonType(node); kind {
-	case "object":
-		t.raw("{")
-		for _, name := range t.schema.JSONProperties(node) {
-			if property := node.Properties[name]; property != nil && !t.ends(property) && !t.ends(property.Ref) {
-				t.key(name)
-				t.json(property)
-			}
-		}
-		t.raw("}")
-	case "":
-		t.jsonAlternative(node)
-	default:
-		t.jsonScalar(node, kind)
-	}
-}
-
-// jsonAlternative writes the first of the schemas that stand for one without a type.
-func (t *templater) jsonAlternative(node *jsonschema.Schema) {
-	for _, other := range slices.Concat([]*jsonschema.Schema{node.Ref}, node.AllOf, node.OneOf, node.AnyOf) {
-		if other != nil && !t.ends(other) && jsonType(other) != "null" {
-			t.json(other)
-			return
-		}
-	}
-	t.raw("null")
-}
-
-func (t *templater) jsonScalar(node *jsonschema.Schema, kind string) {
-	isNumber := kind == "integer" || kind == "number"
-	switch {
-	case isNumber && node.Minimum != nil && node.Minimum.IsInt():
-		t.raw(node.Minimum.RatString())
-	case isNumber:
-		t.raw("0")
-	case kind == "string":
-		format, _ := t.schema.JSONKeywords(node)["format"].(string)
-		layouts := map[string]string{"date-time": time.RFC3339, "date": time.DateOnly}
-		t.string(t.now.Format(layouts[format]))
-	default:
-		t.raw(map[string]string{"array": "[]", "boolean": "false", "null": "null"}[kind])
-	}
-}
-
-// statedValue returns a value that the schema itself gives.
-func statedValue(node *jsonschema.Schema) ([]byte, bool) {
-	var value any
-	switch {
-	case node.Const != nil:
-		value = *node.Const
-	case node.Default != nil:
-		value = *node.Default
-	case node.Enum != nil && len(node.Enum.Values) > 0:
-		value = node.Enum.Values[0]
-	default:
-		return nil, false
-	}
-	text, err := json.Marshal(value)
-	return text, err == nil
-}
-
-// jsonType returns one of a schema's types, which is null only if there is no other, or "" if it has none.
-func jsonType(node *jsonschema.Schema) (kind string) {
-	if len(node.Properties) > 0 {
-		return "object"
-	}
-	if node.Types == nil {
-		return ""
-	}
-	for _, name := range node.Types.ToStrings() {
-		if kind == "" || kind == "null" {
-			kind = name
-		}
-	}
-	return kind
 }

@@ -56,4 +56,8 @@ func TestRecordsWithSchemasInChromium(t *testing.T) {
 	a.expect(produce+`{"value":"`+long+`"}`, 200, "not encoded")
 	b.visit("/topics/orders/messages?filter=" + url.QueryEscape(`value.last contains "a/b"`))
 	b.see("summary .field", markup)
+
+	b.click("details button", "Produce again")
+	b.submit("#again", "topic", "alarms")
+	b.see("#produced:not(.hint)", "but the value is not encoded with subject alarms-value")
 }

@@ -572,6 +572,7 @@ components:
         offset: {format: int64, type: integer}
         partition: {type: integer}
         topic: {type: string}
+        warning: {description: 'The topic has a subject, but the record is not encoded.', type: string}
       type: object
     RedisShard:
       properties:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -79,6 +80,7 @@ type recordPosition struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Offset    int64  `json:"offset"`
+	Warning   string `json:"warning,omitempty" doc:"The topic has a subject, but the record is not encoded."`
 }
 
 // produceAgain copies a record's key, value and headers byte for byte. The copy has the current time.
@@ -104,7 +106,9 @@ func produceAgain(q *request, to produceAgainRequest) (p recordPosition, err err
 	if err := q.write(r); err != nil {
 		return p, err
 	}
-	return recordPosition{t.Name, r.Partition, r.Offset}, nil
+
+	warning := strings.Join(q.unencodedParts(r), "; ")
+	return recordPosition{t.Name, r.Partition, r.Offset, warning}, nil
 }
 
 // write produces a record of any size. A large one is compressed, since it may have passed max.message.bytes only in

@@ -60,13 +60,14 @@ export const recordForms = {
   },
   async produceAgain(path, { record, topic, partition }) {
     const response = await call("POST", `${path}/${record}/produce`, { topic, partition: optionalNumber(partition) });
-    /** @type {Position} */
+    /** @type {Position & {warning?: string}} */
     const copy = parse(await response.text());
     const link = element("a", "", `${copy.topic}, partition ${copy.partition}, offset ${copy.offset}`);
     link.setAttribute("href", linkTo(copy));
     find("#again", HTMLDialogElement).close();
     const notice = find("#produced", HTMLElement);
-    notice.replaceChildren("Produced the record to ", link, ".");
+    notice.replaceChildren("Produced the record to ", link, copy.warning ? `, but ${copy.warning}.` : ".");
+    notice.classList.toggle("hint", !copy.warning);
     notice.scrollIntoView({ block: "nearest" });
   },
   async emptyTopic(path, { topic }) {

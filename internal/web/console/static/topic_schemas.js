@@ -17,7 +17,8 @@ export async function openProduce(topic) {
   try {
     const { key, value } = await schemasOf(topic);
     unencoded.textContent = value ? `Consumers expect the schema of ${value.subject}. This format does not encode the value with it.` : "";
-    openDialog("produce", { key: key?.template, keySubject: key?.subject, value: value?.template, encoding: value && "schema" });
+    const keyLine = key?.template.replace(/\n */g, "");
+    openDialog("produce", { key: keyLine, keySubject: key?.subject, value: value?.template, encoding: value && "schema" });
     const text = find("#produce [name=value]", HTMLTextAreaElement);
     text.setSelectionRange(0, 0);
     text.scrollTop = 0;

@@ -2,6 +2,7 @@ package console
 
 import (
 	"math"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,6 +19,7 @@ func TestUnusualDataAndOutagesInChromium(t *testing.T) {
 	pageThroughRecords(b, a, client)
 	openOddGroups(b, a, kadm.NewClient(client))
 	keepFocusDuringUpdates(b, a)
+	suggestColumns(b, a)
 
 	b.visit("/topics/t/messages")
 	b.click("button", "Live tail")
@@ -50,6 +52,29 @@ func pageThroughRecords(b tab, a api, client *kgo.Client) {
 	b.see("#status", "62 shown, newest first. Nothing older remains.")
 	b.see("details:nth-child(51) :focus", `{"n":11}`)
 	b.see("details:last-child", `{"n":0}`)
+}
+
+func suggestColumns(b tab, a api) {
+	value := `{\"after\":{\"url\":\"` + strings.Repeat("u", 60) + `\"},\"trace\":\"` + strings.Repeat("x", 3000) +
+		`\",\"a\u202eb\":1}`
+	a.expect(`POST /topics {"topic":"changes"}`, 200)
+	a.expect(`POST /topics/changes/messages {"key":"k","value":"`+value+`"}`, 200)
+	a.expect(`POST /topics/changes/messages {"key":"k","value":null}`, 200)
+
+	b.visit("/topics/changes/messages")
+	b.see("#status", "2 shown")
+	b.click("#spread", "Fields as columns")
+	b.click("summary .field", "uuu")
+	const want = `value["a\u202eb"], value.after.url`
+	if got := b.MustElement("[name=fields]").MustText(); got != want {
+		b.t.Errorf("columns %q, want %q", got, want)
+	}
+
+	b.see(".contents", "trace")
+	width := func(selector string) int { return b.MustElement(selector).MustProperty("clientWidth").Int() }
+	if width(".contents") > width("#list") {
+		b.t.Error("an open record is wider than the visible part of the list")
+	}
 }
 
 func openOddGroups(b tab, a api, admin *kadm.Client) {

@@ -7,6 +7,7 @@ import { element, find, visible } from "./dom.js";
 const maxSuggested = 8;
 /** A longer value wraps. */
 const maxCharacters = 48;
+const maxSuggestedCharacters = 4 * maxCharacters;
 
 /** @type {Map<string, number>} the characters of the longest value, by the field's name */
 let widths = new Map();
@@ -31,28 +32,53 @@ export function fitColumns({ fields = [] }) {
   list.style.setProperty("--fields-width", `${pixels.reduce((sum, n) => sum + n + 18, 0)}px`);
 }
 
+/** @param {unknown} value */
+const isObject = (value) => value instanceof Object && !Array.isArray(value);
+
 /**
- * Returns the names in a JSON object. Nested values make rows tall, so they count only if there are no others.
+ * Returns an object's members, each with its path as one would type it.
+ * @param {string} parent
+ * @param {object} object
+ */
+const membersOf = (parent, object) =>
+  Object.entries(object).map(([name, value]) => {
+    const step = /^[a-z_]\w*$/i.test(name) ? `.${name}` : `[${visible(JSON.stringify(name))}]`;
+    return { path: parent + step, value };
+  });
+
+/**
+ * Returns the paths of a JSON object's fields, followed by those of the objects in it. Lists and long texts make rows
+ * tall, so they count only if there is nothing else.
  * @param {string | null} text
  */
-function membersOf(text) {
+function pathsOf(text) {
+  let parsed;
   try {
-    const value = JSON.parse(text ?? "");
-    const names = Array.isArray(value) || !(value instanceof Object) ? [] : Object.keys(value);
-    const flat = names.filter((name) => !(value[name] instanceof Object));
-    return flat.length > 0 ? flat : names;
+    parsed = JSON.parse(text ?? "");
   } catch {
     return [];
   }
+  if (!isObject(parsed)) return [];
+
+  const outer = membersOf("value", parsed);
+  const inner = outer.flatMap(({ path, value }) => (isObject(value) ? membersOf(path, value) : []));
+  const scalars = [...outer, ...inner].filter(({ value }) => !(value instanceof Object));
+  const short = scalars.filter(({ value }) => `${value}`.length <= maxSuggestedCharacters);
+  return (short.length > 0 ? short : outer).map(({ path }) => path);
 }
 
+/** @param {Message} [m] */
+const valueTextOf = (m) => m?.value_decoded?.json ?? m?.value ?? null;
+
 /**
- * Returns the first fields of a record's value, as one would type them.
- * @param {Message} [m]
+ * Returns the first fields of the first record whose value is an object.
+ * @param {(Message | undefined)[]} messages
  */
-export async function fieldsOfValue(m) {
-  const whole = m?.truncated ? await wholeRecord(m) : m;
-  const names = membersOf(whole?.value_decoded?.json ?? whole?.value ?? null).slice(0, maxSuggested);
-  if (names.length === 0) throw new Error("The first record has no fields: its value is not a JSON object, and has no schema.");
-  return names.map((name) => (/^[a-z_]\w*$/i.test(name) ? `value.${name}` : `value[${JSON.stringify(name)}]`)).join(", ");
+export async function suggestFields(messages) {
+  const first = messages.find((m) => /^\s*\{\s*"/.test(valueTextOf(m) ?? ""));
+  const whole = first?.truncated ? await wholeRecord(first) : first;
+
+  const paths = pathsOf(valueTextOf(whole));
+  if (paths.length === 0) throw new Error("No fields were found. They need a value that is a JSON object or has a schema.");
+  return paths.slice(0, maxSuggested).join(", ");
 }

@@ -1,6 +1,6 @@
 // The page of messages: search, continuation and live tail.
 import { explain, isTemporary, read, sleep } from "./api.js";
-import { fieldsOfValue, fitColumns } from "./columns.js";
+import { fitColumns, suggestFields } from "./columns.js";
 import { count, fieldsOf, fill, find, setQuery } from "./dom.js";
 import { openExport } from "./export.js";
 import { messageOf, recordRow, redraw } from "./record.js";
@@ -165,8 +165,8 @@ part("open-export").onclick = () => form.reportValidity() && openExport({ ...que
 part("open-syntax").onclick = () => find("#syntax", HTMLDialogElement).showModal();
 part("spread").onclick = async () => {
   try {
-    const first = records.firstElementChild;
-    find("[name=fields]", HTMLInputElement, form).value = await fieldsOfValue(first ? messageOf.get(first) : undefined);
+    const messages = [...records.children].map((row) => messageOf.get(row));
+    find("[name=fields]", HTMLInputElement, form).value = await suggestFields(messages);
     form.requestSubmit();
   } catch (error) {
     part("failure").textContent = explain(error);

@@ -148,6 +148,14 @@ type tableDetail struct {
 	Kind    string `json:"-"` // as in topicChange.Table
 }
 
+// AwaitsFirstCopy reports whether the table is empty only because its target lag has not yet passed.
+func (d *tableDetail) AwaitsFirstCopy() bool {
+	t := d.Table
+	onSchedule := t.Problem == "" && t.Stale == nil && t.TargetLagMs > 0
+	hasBacklog := t.Totals != nil && t.Totals.Lag > 0
+	return onSchedule && hasBacklog && t.Files == 0
+}
+
 type snapshot struct {
 	ID        string `json:"id"` // too large for JavaScript's numbers
 	AtMs      int64  `json:"at"`

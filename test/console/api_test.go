@@ -73,6 +73,13 @@ func TestOneBrokerServesASecuredClusterWithTheCallersRights(t *testing.T) {
 		alice.expect(request, 403)
 	}
 
+	describeOnly := kadm.NewACLs().Allow("User:alice").AllowHosts("127.0.0.1").
+		Topics("private").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpDescribe)
+	_, err = client.CreateACLs(t.Context(), describeOnly)
+	check(t, err)
+	alice.await("GET /topics", `"total":2}`)
+	alice.expect("GET /tables/private/rows", 403)
+
 	b := openBrowser(t, alice.broker)
 	b.visit("/topics/orders/messages")
 	b.submit("#login", "user", "alice", "password", "guess")

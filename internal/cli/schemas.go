@@ -181,7 +181,9 @@ unless --permanent is set.`,
 		address, _ := f.registry.url(e, &f.connection) // bind has checked it
 		f.connection.announceAt(e, "registry", address.String())
 		deleted, err := r.Delete(ctx, subject, number, *permanent)
-		if err != nil {
+		if schemas.IsSoftDeleted(err) {
+			return fmt.Errorf("delete from subject %s: already deleted; --permanent also stops serving it by id", subject)
+		} else if err != nil {
 			return fmt.Errorf("delete from subject %s: %w", subject, err)
 		}
 		if f.json {

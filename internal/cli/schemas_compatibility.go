@@ -61,7 +61,8 @@ three with _TRANSITIVE, which compares with all earlier versions. A subject with
 	})
 }
 
-// warnOfEmptySubject points out a name that may be mistyped, since a subject can have a level before it has a schema.
+// warnOfEmptySubject points out a name that may be mistyped. A subject without a schema can have a level, and every
+// schema is compatible with it.
 func warnOfEmptySubject(ctx context.Context, e *env, r schemas.Registry, subject string) {
 	if _, err := r.SubjectVersions(ctx, subject); schemas.IsNotFound(err) {
 		e.warn("subject " + subject + " has no schema")

@@ -120,9 +120,12 @@ func newSchemasCheck(e *env) *cobra.Command {
 	}
 	return f.bind(e, cmd, func(ctx context.Context, r schemas.Registry, subject string, s schemas.Document) error {
 		result, err := r.Check(ctx, subject, s)
-		switch {
-		case err != nil:
+		if err != nil {
 			return fmt.Errorf("check against subject %s: %w", subject, err)
+		}
+		warnOfEmptySubject(ctx, e, r, subject)
+
+		switch {
 		case f.json:
 			reasons := append([]string{}, result.Messages...)
 			err = printJSON(e.out, map[string]any{"subject": subject, "compatible": result.Is, "reasons": reasons})

@@ -40,6 +40,7 @@ func TestSchemasEncodeAndDecodeRecords(t *testing.T) {
 	s.expect(orderV1, "schemas register orders-value -"+registry, exitUsage, "--type")
 	s.expect("", "schemas check orders-value"+file("broken.avsc", orderBroken), exitError, "not compatible", "boolean")
 	s.expect("", "schemas register orders-value"+file("broken.avsc", orderBroken), exitError, "compatible")
+	s.expect("", "schemas check order-value"+file("broken.avsc", orderBroken), exitOK, "order-value has no schema")
 	const level = "schemas compatibility "
 	s.expect("", level+"orders-value --set none"+registry, exitOK, "of subject orders-value is NONE")
 	s.expect("", "schemas check orders-value"+file("broken.avsc", orderBroken), exitOK, "is compatible")
@@ -88,6 +89,7 @@ func TestSchemasEncodeAndDecodeRecords(t *testing.T) {
 	s.expect("", "schemas delete money"+registry, exitError, "referenc")
 	s.expect("", "schemas delete orders-value --version latest --permanent --json"+registry, exitOK, `\[\s*2\s*\]`)
 	s.expect("", "schemas delete orders-value"+registry, exitOK, "Deleted 1 version")
+	s.expect("", "schemas delete orders-value"+registry, exitError, "already deleted; --permanent")
 	s.prints("consume orders -n 1 -e -d"+registry, berlin+"\n")
 	s.expect("", "schemas delete orders-value --permanent"+registry, exitOK, "Deleted 1 version")
 	s.expect("", "consume orders -e -d --schema-registry 127.0.0.1:"+freePort(t), exitError, "KORVET_SCHEMA_REGISTRY")

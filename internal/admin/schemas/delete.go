@@ -24,13 +24,14 @@ func (r Registry) Delete(ctx context.Context, subject string, version int, perma
 		return []int{version}, r.DeleteSchema(ctx, subject, version, how)
 	}
 	deleted, err := remove(sr.SoftDelete)
-	if permanent && (err == nil || isSoftDeleted(err)) {
+	if permanent && (err == nil || IsSoftDeleted(err)) {
 		return remove(sr.HardDelete)
 	}
 	return deleted, err
 }
 
-func isSoftDeleted(err error) bool {
+// IsSoftDeleted reports whether the subject or version was already deleted, but not permanently.
+func IsSoftDeleted(err error) bool {
 	failure, ok := errors.AsType[*sr.ResponseError](err)
 	return ok && (failure.ErrorCode == sr.ErrSubjectSoftDeleted.Code ||
 		failure.ErrorCode == sr.ErrSchemaVersionSoftDeleted.Code)

@@ -14,12 +14,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/peers"
 	"github.com/korvet-io/korvet/test/faults/probe"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
 const (
-	pausePartitions = 6
+	pauseTopic      = "pauses"
+	pausePartitions = 24  // enough for each machine to lead some
 	pauseRate       = 200 // records a second
 	// pauseRecordBytes is more than kcat reads at a time, so that no record waits in its buffer.
 	pauseRecordBytes = 1100
@@ -37,41 +39,58 @@ func BenchmarkPauses(b *testing.B) {
 	if _, err := exec.LookPath("kcat"); err != nil {
 		b.Skip(err)
 	}
-	network := harness.NewNetwork(b, peerCount)
-	p := harness.NewPeersOn(b, network, peerCount)
-	for id := range peerCount {
-		p.Machines[id] = p.NewMachine(id, b.TempDir())
-		p.Machines[id].Launch()
-	}
-	p.AwaitHealthy()
-	if err := probe.Broker(p.Seeds()[0]).CreateTopic("pauses", pausePartitions, nil); err != nil {
-		b.Fatal(err)
-	}
 
-	fmt.Printf("%-26s %16s %16s\n", "longest pause, s", "during the fault", "after its end")
+	network := harness.NewNetwork(b, peerCount)
 	wanted := []string{"sigterm", "kill", "lost-disk", "freeze", "cut", "reboot"}
 	for _, kind := range peerFaults(network, pauseRate*pauseRecordBytes) {
 		if !slices.Contains(wanted, kind.name) {
 			continue
 		}
 		for distance := range 2 {
-			machine := p.Machines[(p.Primary().ID+distance)%peerCount]
-			// A new producer, because librdkafka's pause between connection attempts grows from one fault to the next.
-			writer := startKcat(b, p.Seeds(), "pauses")
-			writer.awaitSteady()
-			writer.takeLongestPause()
-			end := kind.strike(machine)
-			time.Sleep(shortestFault)
-			writer.awaitSteady()
-			during := writer.takeLongestPause()
-			end()
-			p.AwaitHealthy()
-			time.Sleep(2 * steadyFor) // partitions move back
-			writer.awaitSteady()
-			fmt.Printf("%-26s %16.1f %16.1f\n", blow{kind, distance}, during.Seconds(), writer.takeLongestPause().Seconds())
-			writer.stop()
+			b.Run(blow{kind, distance}.String(), func(b *testing.B) { measurePauses(b, network, kind, distance) })
 		}
 	}
+}
+
+// measurePauses strikes the machine at a distance from the primary. It takes a new cluster and producer, because both
+// wait longer for a machine after each of its faults.
+func measurePauses(b *testing.B, network *harness.Network, kind peerFault, distance int) {
+	p := harness.NewPeersOn(b, network, peerCount)
+	for id := range peerCount {
+		p.Machines[id] = p.NewMachine(id, b.TempDir())
+		p.Machines[id].Launch()
+	}
+	p.AwaitHealthy()
+	if err := probe.Broker(p.Seeds()[0]).CreateTopic(pauseTopic, pausePartitions, nil); err != nil {
+		b.Fatal(err)
+	}
+	awaitAllLeading(p)
+
+	writer := startKcat(b, p.Seeds(), pauseTopic)
+	defer writer.stop()
+	writer.awaitSteady()
+	writer.takeLongestPause()
+
+	end := kind.strike(p.Machines[(p.Primary().ID+distance)%peerCount])
+	time.Sleep(shortestFault)
+	writer.awaitSteady()
+	b.ReportMetric(writer.takeLongestPause().Seconds(), "during-s")
+
+	end()
+	p.AwaitHealthy()
+	awaitAllLeading(p)
+	time.Sleep(2 * steadyFor) // the producer learns that partitions have moved back
+	writer.awaitSteady()
+	b.ReportMetric(writer.takeLongestPause().Seconds(), "return-s")
+	b.ReportMetric(0, "ns/op")
+}
+
+// awaitAllLeading waits until each machine leads a partition, which is some seconds after it has become healthy.
+func awaitAllLeading(p *harness.Peers) {
+	p.Await("every machine to lead a partition", func(peers.Status) bool {
+		leaders, err := probe.Broker(p.Seeds()[0]).Leaders(pauseTopic)
+		return err == nil && len(leaders) == peerCount
+	})
 }
 
 // kcatWriter is an idempotent librdkafka producer that writes to all partitions in turn.

@@ -40,6 +40,26 @@ func (b Broker) CreateTopic(topic string, partitions int, settings map[string]st
 	return kerr.ErrorForCode(resp.(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode)
 }
 
+// Leaders returns the set of the brokers that lead a topic's partitions.
+func (b Broker) Leaders(topic string) (map[int32]bool, error) {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Version = 4
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+	resp, err := request(b, req)
+	if err != nil {
+		return nil, err
+	}
+
+	described := resp.(*kmsg.MetadataResponse).Topics[0]
+	leaders := map[int32]bool{}
+	for _, p := range described.Partitions {
+		if p.Leader >= 0 {
+			leaders[p.Leader] = true
+		}
+	}
+	return leaders, kerr.ErrorForCode(described.ErrorCode)
+}
+
 // Produce sends one record in a plain batch to partition 0 and returns the offset it was acknowledged at.
 func (b Broker) Produce(topic, value string, acks int16) (int64, error) {
 	return b.produce(topic, acks, Batch(value, -1, -1, -1))

@@ -94,3 +94,39 @@ func TestBatchDoesNotOvertakeAnUnreplicatedOneThatRedisLost(t *testing.T) {
 	f.play(t, ref, 7, step{seq: 2, err: partition.ErrNotEnoughReplicasAfter}, step{seq: 1, want: 2},
 		step{seq: 2, want: 3})
 }
+
+// The replaced server can never confirm the batch, and no further request comes to cause a fence on the new one.
+func TestBatchThatAwaitsReplicasIsDecidedAfterAFailover(t *testing.T) {
+	for name, survives := range map[string]bool{"it survives": true, "it is lost": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := redistest.Start(t)
+			ref := newRef("t")
+			g := &gate{connected: 1, answer: ok}
+			seen := &countingObserver{}
+			patient := func(s *partition.Settings) { s.ProduceTimeout = 0 }
+			f := newBroker(t, s, "1/a", patient, partition.Dependencies{Replicas: g, Observer: seen})
+			f.play(t, ref, 7, step{seq: 0, want: 0})
+			s.Do("SAVE")
+
+			g.open(nil)
+			waiting := f.appendAsync(ref, step{seq: 1}.batch(t, 7), both)
+			redistest.Eventually(t, "a request for a confirmation", func() bool { return g.waiting() > 0 })
+			if survives {
+				s.Do("SAVE")
+			}
+
+			fences := seen.fencesOf("ok")
+			s.Restart()
+			g.open(func() error { return redisio.ErrReplicasBehind })
+			redistest.Eventually(t, "a fence on the new server", func() bool { return seen.fencesOf("ok") > fences })
+			g.open(ok)
+
+			if survives {
+				wantOffset(t, waiting, 1)
+			} else if o := <-waiting; !errors.Is(o.err, partition.ErrNotEnoughReplicasAfter) {
+				t.Errorf("got %+v, want too few replicas after the append", o)
+			}
+		})
+	}
+}

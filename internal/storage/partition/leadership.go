@@ -100,6 +100,10 @@ func (l *leadership) outdatedBy(a redisstream.Assignment) bool {
 
 // needsTerm reports whether to fence although there is nothing to append.
 func (l *leadership) needsTerm(acksWaiting bool) bool {
+	// A replaced Redis server confirms nothing. Only a fence on its successor decides the batches that wait for that.
+	if l.phase == leading {
+		return acksWaiting && !l.current()
+	}
 	return l.phase == standby && (l.wanted || acksWaiting)
 }
 

@@ -87,7 +87,7 @@ func (h *httpService) runConsole(ctx context.Context, p *parts) {
 	}
 	h.console.Store(&console.Cluster{
 		Running: ctx, Metadata: p.store, Client: kafka.Client, Full: p.memory.FullSnapshots, Freshness: p.freshness(),
-		ACLs: p.acls, Advice: p.layoutAdvice(),
+		ACLs: p.acls, Advice: p.layoutAdvice(), RequestCopy: p.requestCopy,
 		Durability: durability.Source{
 			Namespace: h.cfg.Namespace, Stale: h.cfg.Broker.StaleAfter, Metadata: p.redis, Messages: p.messages,
 			Peers: h.peerSource(),

@@ -36,7 +36,7 @@ func (p *parts) newLiveTables() *live.Tables {
 	return live.New(settings, d)
 }
 
-// requestCopy passes a live table's request to the topic's storage worker, in whichever process that runs.
+// requestCopy passes a request for a copy to the topic's storage worker, in whichever process that runs.
 func (p *parts) requestCopy(ctx context.Context, topic *metadata.Topic) error {
 	if p.worker != nil && p.worker.storage.Owns(topic.Name) {
 		p.worker.copyRequests.Add(topic.ID)

@@ -172,6 +172,10 @@ func printNotes(w io.Writer, d *tableDescription) {
 	if r := d.Stale; r != nil {
 		fmt.Fprintf(w, "\nstale: %s\n  fix: %s\n", escape.Line(r.Message), r.Fix)
 	}
+	if d.Snapshots == 0 && d.Problem == "" {
+		fmt.Fprintf(w, "\ntyped columns and their hints appear with the first copy; until then, use: "+
+			"korvet sql 'DESCRIBE \"%s\"'\n", d.Name)
+	}
 	for _, u := range d.Unfilled {
 		fmt.Fprintf(w, "\n%s\n  fix: %s\n", u.Message, u.Fix)
 	}

@@ -112,9 +112,7 @@ func createTable(b tab, a api) {
 	b.visit("/topics/returns")
 	b.click("button", "Create table")
 	b.submit("#table", "table", "JSON columns")
-	b.see("#rows", "None yet")
-	b.see("#first-copy", "within 5 min")
-	a.expect(`PATCH /topics/returns {"configs":{"remote.storage.iceberg.target.lag.ms":"1000"}}`, 200)
+	// The topic has the default target lag, so only the page's request can cause this copy.
 	b.see("#rows th:nth-child(5)", "value_timestamp")
 	b.see("#rows td:nth-child(6)", "9007199254740993")
 	b.see("#rows td:nth-child(7)", markup)

@@ -11,7 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
 
-// forRequests seals and copies the topics whose live tables have asked for that, ahead of their target lag.
+// forRequests seals and copies the topics that a live table or the console has asked for, ahead of their target lag.
 func (r *passRunner) forRequests(ctx context.Context) error {
 	requested := r.requests.Take()
 	if requested == nil {

@@ -66,6 +66,8 @@ type Cluster struct {
 	Status func(ctx context.Context, broker int32, topic string) (BrokerStatus, error)
 	// Full returns the reports of the Redis primaries that are full. It does not block.
 	Full func() []*pressure.Snapshot
+	// RequestCopy asks a topic's storage worker to copy all its records now. The request may be lost.
+	RequestCopy func(context.Context, *metadata.Topic) error
 }
 
 // BrokerStatus is what only a broker itself knows.

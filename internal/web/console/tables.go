@@ -166,6 +166,22 @@ type snapshot struct {
 	Deleted   int64  `json:"deleted_rows"`
 }
 
+// tablePage has a new table's records copied at once, so that its rows, columns and hints need not wait for the target
+// lag.
+func tablePage(q *request) (*tableDetail, error) {
+	d, err := getTable(q)
+	if err != nil || !d.AwaitsFirstCopy() {
+		return d, err
+	}
+
+	topic, err := q.topic(acl.Read)
+	if err != nil {
+		return nil, err
+	}
+	_ = q.RequestCopy(q.ctx, topic) // The page's next refresh repeats it, and the target lag holds in any case.
+	return d, nil
+}
+
 func getTable(q *request) (*tableDetail, error) {
 	topic, err := q.topic(acl.Read)
 	if err != nil {

@@ -173,7 +173,7 @@ func printNotes(w io.Writer, d *tableDescription) {
 		fmt.Fprintf(w, "\nstale: %s\n  fix: %s\n", escape.Line(r.Message), r.Fix)
 	}
 	if d.Snapshots == 0 && d.Problem == "" {
-		fmt.Fprintf(w, "\ntyped columns and their hints appear with the first copy; until then, use: "+
+		fmt.Fprintf(w, "\nany typed columns and their hints appear with the first copy; until then, use: "+
 			"korvet sql 'DESCRIBE \"%s\"'\n", d.Name)
 	}
 	for _, u := range d.Unfilled {

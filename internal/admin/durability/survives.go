@@ -111,7 +111,8 @@ func (p Primary) survivesAlone() string {
 	case p.waitAOF:
 		return "survives a crash or power failure of any process or machine, but " + noReplica
 	case p.aof:
-		return "survives a crash of any broker or of Redis, but a power failure may lose the last seconds, and " +
+		// With everysec, Redis acknowledges writes that it keeps in memory while an earlier fsync is still running.
+		return "survives a crash of any broker, but a crash of Redis or a power failure may lose the last seconds, and " +
 			"Redis shows no replica that would cover the loss of its disk."
 	}
 	return "survives a crash of any broker, but not of Redis, which shows neither a replica nor an AOF."

@@ -34,7 +34,7 @@ func TestSentenceDescribesTheLeastSafePrimary(t *testing.T) {
 		{primary(0, 2, nil), 3, "may lose acknowledged records, because korvet does not require", true, false},
 		{primary(2, 2, func(p *Primary) { p.Minimum = 0 }), 3, "korvet.redis.min-replicas is 0", true, false},
 		{primary(0, 0, nil), 1, "neither a replica nor an AOF", false, false},
-		{primary(0, 0, func(p *Primary) { p.aof = true }), 1, "a power failure may lose the last seconds", false, false},
+		{primary(0, 0, func(p *Primary) { p.aof = true }), 1, "a crash of Redis or a power failure may lose", false, false},
 	} {
 		r := Report{Primaries: []Primary{primary(6, 6, nil), c.primary}}
 		got := survives(r.weakest(), c.brokers)

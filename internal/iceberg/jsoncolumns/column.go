@@ -171,3 +171,8 @@ func Without(role Role, columns []Column) []Column {
 
 // FromSchema reports whether records are decoded with their schemas to fill the column.
 func (c Column) FromSchema() bool { return c.input != plainJSON }
+
+// Adapts reports whether the column may have to change in order to hold a record's value.
+func (c Column) Adapts() bool {
+	return c.Role == Primary && (c.FromSchema() || (!c.Declared() && c.kind != kindString))
+}

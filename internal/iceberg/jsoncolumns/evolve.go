@@ -24,6 +24,10 @@ func (s *Set) Declare(types map[string]string) {
 			s.declare(c)
 		}
 	}
+	if s.format.RawValues { // the columns that are left from another format keep their types
+		return
+	}
+
 	for _, c := range slices.Clone(s.list) {
 		if c.Role != Primary || c.Source != source || types[c.Field] != "" {
 			continue
@@ -98,11 +102,25 @@ func (s *Set) replace(c Column) {
 }
 
 // Promoted returns a copy in which pending columns have taken over their fields' names.
-func (s *Set) Promoted() *Set {
+func (s *Set) Promoted() *Set { return s.promoted(func(*Column) bool { return true }) }
+
+// WithoutBackfill returns a copy in which a pending column has replaced each column that no data file contains. No row
+// has a value of such a field, so there is nothing to backfill. That does not hold for a path.
+func (s *Set) WithoutBackfill(inFiles func(id int) bool) *Set {
+	empty := map[field]bool{}
+	for _, c := range s.Columns() {
+		if c.Role == Primary && !inFiles(c.ID) {
+			empty[c.key()] = true
+		}
+	}
+	return s.promoted(func(c *Column) bool { return empty[c.key()] && !c.path }).Pruned(inFiles)
+}
+
+func (s *Set) promoted(ready func(pending *Column) bool) *Set {
 	p := s.filtered(func(Column) bool { return true })
 	for i := range p.list {
 		c := &p.list[i]
-		if c.Role != Pending {
+		if c.Role != Pending || !ready(c) {
 			continue
 		}
 		switch old := p.find(c.key(), Primary); {
@@ -169,4 +187,19 @@ func Evolve(schema *iceberg.Schema, columns []Column) *iceberg.Schema {
 		return untouched && typed[f.ID]
 	})
 	return iceberg.NewSchemaWithIdentifiers(schema.ID, schema.IdentifierFieldIDs, fields...)
+}
+
+// OnlyAdds reports whether files that were written with some columns, which had learned from all their records, are
+// complete under later ones. A column that was added since must be for a field that those records do not have.
+func OnlyAdds(before, after []Column) bool {
+	if len(after) < len(before) {
+		return false
+	}
+
+	same := func(a, b Column) bool {
+		return a.ID == b.ID && a.Name == b.Name && a.Comment() == b.Comment() && a.Type().Equals(b.Type())
+	}
+	holdsOlderValues := func(c Column) bool { return c.Role != Primary || c.Declared() }
+	kept, added := after[:len(before)], after[len(before):]
+	return slices.EqualFunc(before, kept, same) && !slices.ContainsFunc(added, holdsOlderValues)
 }

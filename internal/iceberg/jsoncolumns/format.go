@@ -11,8 +11,8 @@ import (
 	"github.com/korvet-io/korvet/internal/schema"
 )
 
-// Format says which parts of a topic's records add columns. Columns that a table already has are filled regardless. The
-// zero Format is that of plain JSON values.
+// Format says which parts of a topic's records add columns. Columns that a table already has are filled and widened
+// regardless. The zero Format is that of plain JSON values.
 type Format struct {
 	RawValues   bool // values add none
 	ValueSchema bool // values are decoded with their registered schemas, or those in Connect's envelope
@@ -45,6 +45,26 @@ func (f Format) adds(source Source) (plain, decoded bool) {
 		return values && !f.ValueSchema, values && f.ValueSchema
 	}
 	return f.Debezium && source == Row, f.Debezium
+}
+
+// AddsMoreThan reports whether records may have fields that get a column with this format, and none with another.
+func (f Format) AddsMoreThan(other Format) bool {
+	for source := range sources {
+		plain, decoded := f.adds(source)
+		otherPlain, otherDecoded := other.adds(source)
+		if (plain && !otherPlain) || (decoded && !otherDecoded) {
+			return true
+		}
+	}
+	return false
+}
+
+// Omits reports whether a column is left from another format: this one would not have added it.
+func (f Format) Omits(c Column) bool {
+	plain, decoded := f.adds(c.Source)
+	fromJSON := plain && c.input != schemaOnly
+	fromSchema := decoded && c.input != plainJSON
+	return !fromJSON && !fromSchema
 }
 
 // part is what a record has of one source. A value of a JSON schema has both forms.

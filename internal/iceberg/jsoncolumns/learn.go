@@ -16,15 +16,15 @@ import (
 // Learn adds and widens columns so that they hold values of plain JSON, and reports whether it changed any. It does not
 // retain the values.
 func (s *Set) Learn(values iter.Seq[[]byte]) bool {
-	return s.learnObjects(Value, func(yield func([]byte) bool) {
-		values(func(value []byte) bool { return yield(payload(value)) })
+	return s.learnObjects(func(yield func(Source, []byte) bool) {
+		values(func(value []byte) bool { return yield(Value, payload(value)) })
 	})
 }
 
-func (s *Set) learnObjects(source Source, objects iter.Seq[[]byte]) bool {
+func (s *Set) learnObjects(objects iter.Seq2[Source, []byte]) bool {
 	var needs, found []need
 	positions := map[field]int{}
-	for object := range objects {
+	for source, object := range objects {
 		found = s.unmet(found[:0], source, object)
 		for _, n := range found {
 			if i, ok := positions[n.field]; ok {
@@ -59,8 +59,12 @@ type need struct {
 func (s *Set) unmet(list []need, source Source, value []byte) []need {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
+	adds, _ := s.format.adds(source)
 	object := jsonscan.Members(value, func(name, raw []byte) {
 		c := s.target(field{source, string(name)})
+		if !adds && (c == nil || c.input == schemaOnly) {
+			return
+		}
 		if c == nil && (!s.canAddColumn(len(name)) || len(list) >= s.limits.Columns) {
 			return
 		}

@@ -46,6 +46,14 @@ func (s *Set) learnType(ctx context.Context, schemas schema.Source, source Sourc
 	return nil
 }
 
+// forgetWriters has the set learn each writer again, as one that is read from the table does. The columns of a later
+// writer may need entries for an earlier one.
+func (s *Set) forgetWriters() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.learned = nil
+}
+
 // historyOf returns the history of the type whose slots get a source's columns. own is the writer's type for it.
 func historyOf(source Source, writer decode.Writer, own *decode.Type, versions []decode.Version) history {
 	h := history{writer: writer.String()}
@@ -84,6 +92,7 @@ func (s *Set) learnSchema(source Source, t *decode.Type, h history) {
 		keys[i] = s.list[position].key()
 	}
 
+	_, adds := s.format.adds(source)
 	a := assign(names, levelOf(source), t, h)
 	for i, f := range a.fields {
 		place := a.places[i]
@@ -98,7 +107,7 @@ func (s *Set) learnSchema(source Source, t *decode.Type, h history) {
 		}
 
 		whole := place.field == none && !place.isBranch
-		allowed := whole || s.canAddColumn(len(place.name))
+		allowed := adds && (whole || s.canAddColumn(len(place.name)))
 		if !allowed || !a.needsColumn(i) || f.Type.Null {
 			continue
 		}

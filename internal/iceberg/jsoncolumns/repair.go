@@ -33,13 +33,12 @@ func withoutGuesses(c datafile.Column) (_ datafile.Column, had bool) {
 	return c, had
 }
 
-// dropGuesses applies withoutGuesses to the columns for which the set can learn the right entries.
+// dropGuesses applies withoutGuesses to the columns, so that the set learns the right entries.
 func (s *Set) dropGuesses() {
 	for i := range s.list {
 		c := &s.list[i]
-		_, decoded := s.format.adds(c.Source)
 		mayHaveGuesses := c.Aliases != nil || c.Fields != nil
-		if !decoded || !mayHaveGuesses {
+		if !c.FromSchema() || !mayHaveGuesses {
 			continue
 		}
 		if trusted, had := withoutGuesses(c.Column); had {

@@ -3,6 +3,7 @@ package jsoncolumns
 import (
 	"context"
 	"iter"
+	"slices"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
@@ -24,6 +25,9 @@ type Shredder struct {
 	set     *Set // learns from the records; nil if the columns are fixed
 	version int  // of the set when it had these columns
 	format  Format
+	// follows says which forms of each source the columns adapt to: those that the format adds columns for, and those
+	// that have columns already.
+	follows [sources]struct{ plain, decoded bool }
 
 	reader, ahead reader // for Split and for Learn
 	bindings      [sources]map[writerType]*rootBinding
@@ -46,6 +50,7 @@ func NewShredder(columns []Column) *Shredder {
 		columns: columns, cells: make([]datafile.Cell, len(columns)), types: make([]*decode.Type, len(columns)),
 	}
 	s.objects[Value] = map[string]*fieldColumns{}
+	s.follows[Value].plain = true
 	for i := range columns {
 		s.reader.wants(columns[i].Source, columns[i].input != plainJSON)
 		if columns[i].input != schemaOnly {
@@ -70,11 +75,19 @@ func (s *Shredder) Expect(f Format) {
 	s.format = f
 	for source := range sources {
 		plain, decoded := f.adds(source)
+		s.follows[source].plain, s.follows[source].decoded = plain, decoded
 		if plain || decoded {
 			s.reader.wants(source, decoded)
 		}
 		if plain && s.objects[source] == nil {
 			s.objects[source] = map[string]*fieldColumns{}
+		}
+	}
+	for i := range s.columns {
+		if c := &s.columns[i]; c.FromSchema() {
+			s.follows[c.Source].decoded = true
+		} else {
+			s.follows[c.Source].plain = true
 		}
 	}
 	s.ahead = s.reader
@@ -135,30 +148,39 @@ func (s *Shredder) begin(size int) {
 // counts as one.
 func (s *Shredder) Unfit() int { return s.unfit }
 
-// putPart fills the cells of one source, and counts its unfit values if the topic's format wants columns for it.
-// b binds the part's type, if it has one.
+// putPart fills the cells of one source, and counts its unfit values if the columns follow it. b binds the part's type,
+// if it has one.
 func (s *Shredder) putPart(source Source, p *part, b *rootBinding) (fits bool) {
 	plain, decoded := s.format.adds(source)
-	unfit, fits := 1, true
-	hasColumns := false
+	follows := s.follows[source]
+	fits = true
+	var hasColumns, counted bool
+
 	if p.object != nil && s.objects[source] != nil {
-		n, objectFits, valid := s.putObject(source, p.object)
+		n, objectFits, valid := s.putObject(source, p.object, plain)
 		hasColumns = valid && (plain || len(s.objects[source]) > 0)
-		if plain {
-			unfit, fits = n, objectFits
+		fits = objectFits
+		counted = valid && follows.plain && (plain || p.Type == nil)
+		if counted {
+			s.unfit += n
 		}
 	}
 	if p.Type != nil {
 		n, ok := s.putDecoded(source, p.Value, b)
 		hasColumns = hasColumns || ok
-		if decoded {
-			unfit, fits = n, n == 0 || !s.Stale()
+		if follows.decoded {
+			fits = fits && (n == 0 || !s.Stale())
+			s.unfit += n
+			counted = true
 		}
 	}
 	if !plain && !decoded {
 		return fits
 	}
-	s.unfit += unfit
+
+	if !counted {
+		s.unfit++
+	}
 	lacksRow := source == Row && s.reader.lacksRow()
 	if !hasColumns || lacksRow {
 		s.reasons[source] = s.whyUnfilled(source, p)
@@ -200,7 +222,7 @@ func (s *Shredder) putDecoded(source Source, value decode.Value, r *rootBinding)
 
 // learnOverflow has the set widen a column in which a decimal has just overflowed.
 func (s *Shredder) learnOverflow(c *Column) {
-	if _, decoded := s.format.adds(c.Source); decoded && s.set != nil {
+	if s.set != nil {
 		s.set.overflow(c.key(), s.converter.overflowed)
 	}
 	s.converter.overflowed = 0
@@ -237,7 +259,7 @@ func (s *Shredder) binding(ctx context.Context, schemas schema.Source, source So
 	if r := s.bindings[source][key]; r != nil {
 		return r, nil
 	}
-	if _, decoded := s.format.adds(source); decoded && s.set != nil {
+	if s.follows[source].decoded && s.set != nil {
 		if err := s.set.learnType(ctx, schemas, source, p); err != nil {
 			return nil, err
 		}
@@ -273,23 +295,57 @@ func (s *Shredder) Learn(ctx context.Context, schemas schema.Source, records ite
 	if s.set == nil {
 		return false
 	}
-	before, main := s.set.Version(), s.format.valueSource()
-	s.set.learnObjects(main, func(yield func([]byte) bool) {
+	before := s.set.Version()
+	s.set.learnObjects(func(yield func(Source, []byte) bool) {
 		for r := range records {
 			if s.ahead.read(ctx, schemas, r) != nil {
 				return
 			}
 			for source := range sources {
-				switch plain, decoded := s.format.adds(source); {
-				case decoded && s.ahead.parts[source].Type != nil:
-					if _, err := s.binding(ctx, schemas, source, &s.ahead.parts[source]); err != nil {
+				p, follows := &s.ahead.parts[source], s.follows[source]
+				if follows.decoded && p.Type != nil {
+					if _, err := s.binding(ctx, schemas, source, p); err != nil {
 						return
 					}
-				case plain && !yield(s.ahead.parts[source].object):
+				}
+				if follows.plain && p.object != nil && !yield(source, p.object) {
 					return
 				}
 			}
 		}
 	})
 	return s.set.Version() > before
+}
+
+// SplitAndLearn is Split, and has the set learn from a record that does not fit. The cells lack values if the shredder
+// is stale afterwards.
+func (s *Shredder) SplitAndLearn(ctx context.Context, schemas schema.Source, r *record.Record) ([]datafile.Cell, error) {
+	cells, fits, err := s.Split(ctx, schemas, r)
+	if err == nil && !fits {
+		s.Learn(ctx, schemas, slices.Values([]*record.Record{r}))
+	}
+	return cells, err
+}
+
+// Fit changes the columns until they hold the records as well as they can, and reports whether it changed any. One pass
+// of Learn is not enough: a double may not hold what the long before it did, and only Split finds a decimal that
+// overflows. It fails only if the registry cannot be read.
+func (s *Set) Fit(ctx context.Context, schemas schema.Source, records iter.Seq[*record.Record]) (bool, error) {
+	for changed := false; ; changed = true {
+		shredder := s.Shredder()
+		for r := range records {
+			if _, err := shredder.SplitAndLearn(ctx, schemas, r); err != nil {
+				return changed, err
+			}
+			if shredder.Stale() {
+				break
+			}
+		}
+		if !shredder.Stale() {
+			return changed, nil
+		}
+
+		shredder.Learn(ctx, schemas, records)
+		s.forgetWriters()
+	}
 }

@@ -58,8 +58,8 @@ func (s *Shredder) index(position int) {
 }
 
 // putObject fills the cells of a JSON object. If a field is repeated, the last one wins, as in most JSON readers.
-// Anything but an object gives nulls, and counts as one unfit value.
-func (s *Shredder) putObject(source Source, object []byte) (unfit int, fits, valid bool) {
+// Anything but an object gives nulls, and counts as one unfit value. adds means that new fields get columns.
+func (s *Shredder) putObject(source Source, object []byte, adds bool) (unfit int, fits, valid bool) {
 	fields, fits := s.objects[source], true
 	start := &s.starts[source]
 	previous := start
@@ -80,7 +80,9 @@ func (s *Shredder) putObject(source Source, object []byte) (unfit int, fits, val
 			}
 		}
 		if held, fixed := s.putMember(f, raw); !held {
-			unfit, fits = unfit+1, fits && fixed
+			getsNoColumn := f == nil && !adds
+			fits = fits && (fixed || getsNoColumn)
+			unfit++
 		}
 	})
 	if !valid || s.converter.exceeded() {

@@ -34,9 +34,16 @@ const (
 	maxCounted = 1024
 )
 
-// Revision rises when records with schemas come to give other cells, so that files of a lower one are filled again.
-// Tables store it.
-const Revision = 1
+// The revision rises when records come to give other cells, so that the files concerned are filled again. Tables store
+// it.
+const (
+	// SchemaRevision is the last one that changed the cells of records with schemas.
+	SchemaRevision = 1
+	// AdaptingRevision is the first one whose columns adapt to records even if the format omits them.
+	AdaptingRevision = 2
+	// Revision is that of new files.
+	Revision = AdaptingRevision
+)
 
 // Tally counts what the typed columns of one data file lack.
 type Tally struct {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/apache/iceberg-go/table"
@@ -75,6 +76,9 @@ func (t *Table) apply(
 	}
 	if len(sent) > 0 && base.sweeping(t.chain.Now()) {
 		return nil, errSwept
+	}
+	if slices.ContainsFunc(sent, base.namesRemovedSchema) {
+		return nil, fmt.Errorf("%w: %w", ErrConflict, ErrColumns)
 	}
 	if unmet != nil {
 		r := &replay{committer: t.committer, checks: checks, requirements: requirements, updates: updates, sent: sent}

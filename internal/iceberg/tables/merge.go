@@ -43,7 +43,7 @@ type MergeRules struct {
 	Trim map[int32]bool
 	// Erase, if set, selects only the files that the erasure must rewrite.
 	Erase *Erasure
-	// Typed says that the topic has typed columns, within Limits and with the Declared types by field.
+	// Typed says that rows get typed columns, within Limits and with the Declared types by field.
 	Typed    bool
 	Limits   jsoncolumns.Limits
 	Declared map[string]string

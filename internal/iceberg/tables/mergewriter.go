@@ -3,11 +3,9 @@ package tables
 import (
 	"context"
 	"io"
-	"slices"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
-	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/schema"
 )
 
@@ -80,12 +78,9 @@ type typedRows struct {
 }
 
 func (t *typedRows) Write(r *datafile.Row) error {
-	cells, fits, err := t.shredder.Split(t.ctx, t.schemas, &r.Record)
+	cells, err := t.shredder.SplitAndLearn(t.ctx, t.schemas, &r.Record)
 	if err != nil {
 		return err
-	}
-	if !fits {
-		t.shredder.Learn(t.ctx, t.schemas, slices.Values([]*record.Record{&r.Record}))
 	}
 	t.shredder.Count(&t.tally)
 	row := *r

@@ -62,7 +62,7 @@ func NewOverlay(t *Table, base *State, store objstore.Store, index keyindex.Tabl
 // Release lets go of the base, which is most of the overlay's memory. The overlay is unusable until Resume.
 func (o *Overlay) Release() { o.base, o.files = nil, nil }
 
-// Resume continues on a version with the same snapshot and schema as the released one.
+// Resume continues on a version with the same snapshot as the released one.
 func (o *Overlay) Resume(base *State) { o.base = base }
 
 // Files lists the files of the base.
@@ -83,48 +83,31 @@ func (o *Overlay) Files(ctx context.Context) (*Files, error) {
 	return files, nil
 }
 
-// Small reports, without a request, whether the base is within the limits of a table that is widened in one commit.
-func (o *Overlay) Small() bool {
-	current := o.base.version.Metadata.CurrentSnapshot()
-	if current == nil {
-		return true
+// Small reports whether the base is within the limits of a table that is widened in one commit. It lists the files only
+// after an engine's commit, whose summary may lack totals.
+func (o *Overlay) Small(ctx context.Context) (bool, error) {
+	n := countedTotals(o.base.version.Metadata.CurrentSnapshot())
+	if n == nil {
+		files, err := o.Files(ctx)
+		if err != nil {
+			return false, err
+		}
+		n = files.totals()
 	}
-	if current.Summary == nil {
-		return false
-	}
-	within := func(total string, limit int64) bool {
-		return current.Summary.Properties.GetInt64(total, limit+1) <= limit
-	}
-	return within("total-data-files", widenMaxFiles) && within("total-records", widenMaxRows) &&
-		within("total-files-size", widenMaxBytes)
+	return n.dataFiles <= widenMaxFiles && n.records <= widenMaxRows && n.bytes <= widenMaxBytes, nil
 }
 
-// LacksValues reports whether rows of the base have values that belong in some typed columns, and are not in them.
-// absent has the ids of the columns that a file with such rows does not have at all.
+// LacksValues is Files.LacksValues for the base.
 func (o *Overlay) LacksValues(
-	ctx context.Context, columns []jsoncolumns.Column,
-) (lacks bool, absent map[int]bool, _ error) {
+	ctx context.Context, format jsoncolumns.Format,
+) (lacks bool, incomplete map[int]bool, _ error) {
 	files, err := o.Files(ctx)
 	if err != nil {
 		return false, nil, err
 	}
 
-	newInput := jsoncolumns.HasNewInput(typedColumns(o.base.version.Metadata), columns)
-	untyped := o.base.UntypedUntil()
-	absent = map[int]bool{}
-	for _, partition := range files.Data {
-		for i := range partition {
-			f := &partition[i]
-			if !newInput && !f.NeedsBackfill(columns, untyped) {
-				continue
-			}
-			lacks = true
-			for _, c := range columns {
-				absent[c.ID] = absent[c.ID] || !f.counts(c.ID)
-			}
-		}
-	}
-	return lacks, absent, nil
+	lacks, incomplete = files.LacksValues(o.base, format)
+	return lacks, incomplete, nil
 }
 
 // HideBefore hides the base's rows of a partition below an offset.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/apache/iceberg-go/table"
 
@@ -78,7 +79,8 @@ func (c *committer) checkRewrite(ctx context.Context, s *State, r *rewrite) erro
 	if err != nil {
 		return err
 	}
-	if !s.owns(r.columns) {
+	lostColumn := r.columns == nil && slices.ContainsFunc(r.written, s.lacksColumnOf)
+	if lostColumn || !s.owns(r.columns) {
 		return errObsolete
 	}
 	if r.base != nil {

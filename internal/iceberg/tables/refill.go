@@ -16,16 +16,19 @@ const missedSchemasProperty = "korvet.missed-schemas"
 // Refills selects the files that have the table's columns, but whose cells would be better if they were derived again.
 // The zero value selects none.
 type Refills struct {
-	outdated   bool               // korvet's files without a tally, or of an earlier jsoncolumns.Revision
-	engines    bool               // engines' files, which may have copied the nulls of a missing schema
-	format     int64              // files of another format whose records this one may fill; 0 means none
-	registered map[schema.ID]bool // files that missed one of these schemas
+	outdated   bool                 // korvet's files without a tally, or from before jsoncolumns.SchemaRevision
+	engines    bool                 // engines' files, which may have copied the nulls of a missing schema
+	format     *jsoncolumns.Format  // files of another format whose records this one may fill
+	columns    []jsoncolumns.Column // files for which one of these was not widened
+	registered map[schema.ID]bool   // files that missed one of these schemas
 }
 
 // Refills returns the selection that follows from the table alone, without the topic's settings and the registry.
 func (s *State) Refills() Refills {
+	columns := typedColumns(s.version.Metadata)
 	return Refills{
-		outdated: slices.ContainsFunc(typedColumns(s.version.Metadata), jsoncolumns.Column.FromSchema),
+		columns:  columns,
+		outdated: slices.ContainsFunc(columns, jsoncolumns.Column.FromSchema),
 		engines:  s.Property(missedSchemasProperty) == "true",
 	}
 }
@@ -36,7 +39,7 @@ func refillsFor(
 ) Refills {
 	r := s.Refills()
 	r.outdated = r.outdated || format.Decodes()
-	r.format = formatCode(format)
+	r.format = &format
 	r.registered = registered(ctx, schemas, files.MissingSchemas())
 	return r
 }
@@ -46,15 +49,14 @@ func (r *Refills) Needs(f *File) bool {
 	if !f.Own() {
 		return r.engines
 	}
-	if r.outdated && f.tally()[revisionID] < jsoncolumns.Revision {
+	outdated := r.outdated && f.tally()[revisionID] < jsoncolumns.SchemaRevision
+	if outdated || len(f.missedChanges(r.columns)) > 0 {
 		return true
 	}
 
-	format := f.tally()[tallyID]
-	otherFormat := r.format != 0 && format != 0 && format != r.format
-	// Read as plain JSON, an envelope or a change event counts as filled although its fields have no columns.
-	undecoded := r.format&^format&formatCode(jsoncolumns.Format{ValueSchema: true, Debezium: true}) != 0
-	if otherFormat && (undecoded || f.Unfilled() != [jsoncolumns.Reasons]int64{}) {
+	written := f.tally()[tallyID]
+	otherFormat := r.format != nil && written != 0 && written != formatCode(*r.format)
+	if otherFormat && (f.missedFields(*r.format) || f.Unfilled() != [jsoncolumns.Reasons]int64{}) {
 		return true
 	}
 	return slices.ContainsFunc(f.missingSchemas(), func(id schema.ID) bool { return r.registered[id] })

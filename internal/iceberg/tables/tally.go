@@ -27,12 +27,25 @@ const (
 // formatCode is never 0.
 func formatCode(f jsoncolumns.Format) int64 {
 	code := int64(1)
-	for bit, set := range []bool{f.RawValues, f.ValueSchema, f.KeySchema, f.Debezium} {
-		if set {
+	for bit, flag := range formatFlags(&f) {
+		if *flag {
 			code |= 2 << bit
 		}
 	}
 	return code
+}
+
+// format returns the format that the file was written with, if it has a tally.
+func (f *File) format() (format jsoncolumns.Format, known bool) {
+	code := f.tally()[tallyID]
+	for bit, flag := range formatFlags(&format) {
+		*flag = code&(2<<bit) != 0
+	}
+	return format, code != 0
+}
+
+func formatFlags(f *jsoncolumns.Format) [4]*bool {
+	return [...]*bool{&f.RawValues, &f.ValueSchema, &f.KeySchema, &f.Debezium}
 }
 
 func encodeTally(t *jsoncolumns.Tally) map[int]int64 {

@@ -77,10 +77,13 @@ func (fr *fileReader) totals(ctx context.Context, s *State) *fileCounts {
 	if err != nil {
 		return nil
 	}
+	return files.totals()
+}
 
+func (f *Files) totals() *fileCounts {
 	n := &fileCounts{}
-	for f := range files.entries() {
-		n.add(f)
+	for entry := range f.entries() {
+		n.add(entry)
 	}
 	return n
 }

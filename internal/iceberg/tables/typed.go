@@ -30,6 +30,23 @@ func (s *State) Columns(limits jsoncolumns.Limits) *jsoncolumns.Set {
 	return set
 }
 
+// HasTypedColumns reports whether the table has columns that new rows must fill, whatever its topic's format is now.
+func (s *State) HasTypedColumns() bool { return len(typedColumns(s.version.Metadata)) > 0 }
+
+// ColumnsFor returns the typed columns for new rows, given a topic's format and its declared types by field. It returns
+// nil if the rows have only raw values.
+func (s *State) ColumnsFor(
+	limits jsoncolumns.Limits, format jsoncolumns.Format, declared map[string]string,
+) *jsoncolumns.Set {
+	set := s.Columns(limits)
+	set.SetFormat(format)
+	set.Declare(declared)
+	if format.RawValues && !format.KeySchema && len(set.Columns()) == 0 {
+		return nil
+	}
+	return set
+}
+
 // Schema returns the state's current schema. The caller must not modify it.
 func (s *State) Schema() *iceberg.Schema { return s.version.Metadata.CurrentSchema() }
 

@@ -20,14 +20,21 @@ const (
 	widenThreads  = 8
 )
 
-// Widen changes the types of a small table's columns and backfills them in one commit, if set has new pending columns.
+// AwaitsWidening reports whether a set that was read from the state has a pending column whose backfill has not begun.
+func (s *State) AwaitsWidening(set *jsoncolumns.Set) bool {
+	return slices.ContainsFunc(set.Columns(), func(c jsoncolumns.Column) bool {
+		return pending(c) && s.AddedAfterSnapshot(c.ID)
+	})
+}
+
+// Widen changes the types of a small table's columns and backfills them in one commit, if base awaits that.
 // incoming are files that were written with set and are about to be appended: Widen deletes them and returns
 // replacements with the columns of the new state. A nil state without an error means that nothing was changed, and that
 // the backfill is left to Merge.
 func (t *Table) Widen(
 	ctx context.Context, base *State, fence int64, set *jsoncolumns.Set, incoming []Added, o datafile.Options,
 ) (*State, []Added, error) {
-	if !slices.ContainsFunc(set.Columns(), func(c jsoncolumns.Column) bool { return c.New && pending(c) }) {
+	if !base.AwaitsWidening(set) {
 		return nil, nil, nil
 	}
 	files, err := t.Files(ctx, base)

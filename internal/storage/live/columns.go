@@ -2,68 +2,129 @@ package live
 
 import (
 	"context"
+	"errors"
+	"iter"
 	"slices"
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+	"github.com/korvet-io/korvet/internal/record"
 )
 
-// A tail learns columns as a copy does, but their field ids hold only within its own views. The table gets its ids
-// later, from the storage worker.
+// The table's schema alone says which field has which column. If records need other columns, a refresh commits those
+// and begins again. Every other process and the later copy then start from the same decision, in whichever order they
+// meet the records.
 
-// newColumns returns the table's typed columns with the topic's declarations, or nil if the topic has only raw values.
-func (j *job) newColumns() *jsoncolumns.Set {
-	config := &j.topic.Config
-	if !config.RemoteTypedColumns {
-		return nil
-	}
-	set := j.base.Columns(j.settings.Columns)
-	set.SetFormat(jsoncolumns.Format(config.ColumnFormat()))
-	set.Declare(config.DeclaredColumns())
-	return set
+// errNewColumns means that the table has other columns than when the refresh read it.
+var errNewColumns = errors.New("the columns have changed")
+
+func (j *job) format() jsoncolumns.Format { return jsoncolumns.Format(j.topic.Config.ColumnFormat()) }
+
+// tableColumns returns the table's typed columns with the topic's declarations, or nil if it has only raw values.
+func (j *job) tableColumns() *jsoncolumns.Set {
+	return j.base.ColumnsFor(j.settings.Columns, j.format(), j.topic.Config.DeclaredColumns())
 }
 
-// prepare decides whether the tail replaces the table's rows, and lets wider columns take over if it can. It runs for a
-// new tail, and whenever the columns or the table's files have changed.
+// learn has the table's columns hold some records. It returns errNewColumns unless they did already.
+func (j *job) learn(ctx context.Context, records iter.Seq[*record.Record]) error {
+	set := j.tableColumns()
+	changed, err := set.Fit(ctx, j.Tier.Schemas, records)
+	if err != nil || !changed {
+		return err
+	}
+
+	// A change that the schema cannot express would be committed again by every attempt.
+	stored, err := set.Portable(j.base.Schema()).Set()
+	if err != nil {
+		return err
+	}
+	changesAgain, err := stored.Fit(ctx, j.Tier.Schemas, records)
+	if err != nil || changesAgain {
+		return err
+	}
+	return j.commitColumns(ctx, set)
+}
+
+// commitColumns stores the changes of a set, and returns errNewColumns if there were any.
+func (j *job) commitColumns(ctx context.Context, set *jsoncolumns.Set) error {
+	if set == nil || set.Version() == 0 {
+		return nil
+	}
+	if j.DiskLow() {
+		return errDiskLow
+	}
+
+	j.writes = true
+	changed, err := j.table.CommitColumns(ctx, j.base, set)
+	if changed {
+		return errNewColumns
+	}
+	return err
+}
+
+// prepare gives the tail the table's columns, and decides whether it replaces the table's rows. It runs for a new tail,
+// and whenever the table's columns or files have changed.
 func (j *job) prepare(ctx context.Context) error {
 	t := j.tail
 	if t.prepared {
 		return nil
 	}
-	dirty := j.dirty()
-	if dirty && !t.overlay.Small() {
-		return errCompacting
+	set := j.tableColumns()
+	if err := j.commitColumns(ctx, set); err != nil {
+		return err
+	}
+	if err := j.completeRows(ctx, set.Columns()); err != nil {
+		return err
 	}
 
-	if !t.replacesBase && t.overlay.Small() {
-		lacking, _, err := j.lacksValues(ctx)
-		if err != nil {
-			return err
-		}
-		if dirty || lacking || j.widensTable() {
-			j.replaceBase()
-		}
+	if t.replacesBase && slices.ContainsFunc(set.Columns(), isPending) { // as the storage worker will widen the table
+		set = set.Promoted().Pruned(func(int) bool { return false })
 	}
+	t.useColumns(set)
+	t.prepared = true
+	return nil
+}
 
-	widens := slices.ContainsFunc(t.columns.Columns(), isPending)
-	if widens && (t.replacesBase || !j.widensTable()) {
-		inTable := map[int]bool{}
-		for _, c := range t.columns.Columns() {
-			inTable[c.ID] = !c.New && !t.replacesBase
-		}
-		t.columns = t.columns.Promoted().Pruned(func(id int) bool { return inTable[id] })
+// useColumns sets the columns of the next pieces, and drops the earlier ones if they lack values for them.
+func (t *tail) useColumns(set *jsoncolumns.Set) {
+	if !jsoncolumns.OnlyAdds(t.written, set.Columns()) {
 		t.dropPieces(0)
 	}
+	t.columns = set
+	t.written = set.Columns()
+	t.view = nil
+}
 
+// completeRows deals with rows of the table that await compaction or a backfill. Those of a small table join the tail.
+// For a large one, it notes the columns that lack values.
+func (j *job) completeRows(ctx context.Context, columns []jsoncolumns.Column) (err error) {
+	t := j.tail
 	t.unfilled = nil
-	if !t.overlay.Small() {
-		_, absent, err := j.lacksValues(ctx)
+	if t.replacesBase {
+		return nil
+	}
+
+	var lacking bool
+	if len(columns) > 0 {
+		lacking, t.unfilled, err = t.overlay.LacksValues(ctx, j.format())
 		if err != nil {
 			return err
 		}
-		t.unfilled = absent
 	}
-	t.prepared = true
+	dirty := j.dirty()
+	if !dirty && !lacking && !slices.ContainsFunc(columns, isPending) {
+		return nil
+	}
+
+	small, err := t.overlay.Small(ctx)
+	switch {
+	case err != nil:
+		return err
+	case small:
+		j.replaceBase()
+	case dirty:
+		return errCompacting
+	}
 	return nil
 }
 
@@ -75,19 +136,12 @@ func (j *job) dirty() bool {
 	})
 }
 
-func (j *job) lacksValues(ctx context.Context) (lacks bool, absent map[int]bool, _ error) {
-	columns := jsoncolumns.Without(jsoncolumns.Retired, j.tail.columns.Columns())
-	if len(columns) == 0 {
-		return false, nil, nil
-	}
-	return j.tail.overlay.LacksValues(ctx, jsoncolumns.Without(jsoncolumns.Pending, columns))
-}
-
 // replaceBase starts the tail again, with the table's own rows.
 func (j *job) replaceBase() {
 	t := j.tail
 	t.dropPieces(0)
 	t.replacesBase = true
+	t.unfilled = nil
 	t.view = nil
 	for i := range t.parts {
 		if start := j.logs[i].tableStart; start < j.base.Ends[int32(i)] {
@@ -104,31 +158,24 @@ func replaces(pending, primary jsoncolumns.Column) bool {
 	return sameField && isPending(pending) && primary.Role == jsoncolumns.Primary
 }
 
-// widensTable reports whether a pending column lacks values that the table's rows may have.
-func (j *job) widensTable() bool {
-	columns := j.tail.columns.Columns()
-	return slices.ContainsFunc(columns, func(pending jsoncolumns.Column) bool {
-		onlyInTail := func(primary jsoncolumns.Column) bool { return replaces(pending, primary) && primary.New }
-		return isPending(pending) && !slices.ContainsFunc(columns, onlyInTail)
+// awaitsBackfill reports whether a column lacks values that the storage worker may not know of. It does not read the
+// table of an idle topic at every tick.
+func (j *job) awaitsBackfill() bool {
+	return slices.ContainsFunc(j.tail.columns.Columns(), func(c jsoncolumns.Column) bool {
+		lacksValues := isPending(c) || j.tail.unfilled[c.ID]
+		return lacksValues && j.base.AddedAfterSnapshot(c.ID)
 	})
 }
 
 // shownColumns returns the typed columns of a view. A column that is being widened or filled lacks values, so it gives
-// up its name. Queries that use it then fail instead of giving wrong results. awaitsCopy means that this work cannot
-// begin before the tail's records are copied.
-func (j *job) shownColumns() (columns []jsoncolumns.Column, awaitsCopy bool) {
-	set := j.tail.columns
-	if set == nil {
-		set = j.base.Columns(j.settings.Columns)
-	}
-
-	columns = set.Columns()
+// up its name. Queries that use it then fail instead of giving wrong results.
+func (t *tail) shownColumns() []jsoncolumns.Column {
+	columns := t.columns.Columns()
 	for i, c := range columns {
-		wider := slices.IndexFunc(columns, func(pending jsoncolumns.Column) bool { return replaces(pending, c) })
-		if wider < 0 && !j.tail.unfilled[c.ID] {
+		widens := slices.ContainsFunc(columns, func(pending jsoncolumns.Column) bool { return replaces(pending, c) })
+		if !widens && !t.unfilled[c.ID] {
 			continue
 		}
-		awaitsCopy = awaitsCopy || c.New || (wider >= 0 && columns[wider].New)
 
 		name := c.Name + "_incomplete"
 		for slices.ContainsFunc(columns, func(o jsoncolumns.Column) bool { return strings.EqualFold(o.Name, name) }) {
@@ -136,15 +183,5 @@ func (j *job) shownColumns() (columns []jsoncolumns.Column, awaitsCopy bool) {
 		}
 		columns[i].Name = name
 	}
-	return columns, awaitsCopy
-}
-
-// onlyAdds reports whether files that were written with some columns can be read with later ones as they are.
-func onlyAdds(before, after []jsoncolumns.Column) bool {
-	if len(after) < len(before) {
-		return false
-	}
-	return slices.EqualFunc(before, after[:len(before)], func(a, b jsoncolumns.Column) bool {
-		return a.ID == b.ID && a.Type().Equals(b.Type())
-	})
+	return columns
 }

@@ -3,7 +3,6 @@ package live
 import (
 	"encoding/binary"
 	"fmt"
-	"math"
 	"slices"
 	"testing"
 
@@ -22,11 +21,11 @@ func TestNewFieldsHaveColumnsBeforeTheirCopy(t *testing.T) {
 	r.expect("a user_id", "1 7")
 	send(p[1], `={"b":"x","a":2}`)
 	r.expect("a b", "1 <nil>", "2 x")
-	if _, state := r.Files(p[0]); state.Version() != 1 {
-		t.Errorf("loads have committed version %d", state.Version())
+	if _, state := r.Files(p[0]); state.Snapshot() != 0 {
+		t.Error("loads have committed a snapshot")
 	}
 
-	r.copyAll(p[1]) // the table gives the fields other ids
+	r.copyAll(p[1])
 	r.expect("a b user_id", "1 <nil> 7", "2 x <nil>")
 	r.copyAll(p[0])
 	send(p[0], `={"c":true}`)
@@ -64,6 +63,19 @@ func TestAColumnOfASmallTableWidens(t *testing.T) {
 		t.Errorf("%d files after the copy", n)
 	}
 	r.expect("n", "3", "4", "5", "6", "0.5")
+}
+
+// backfill rewrites the files that lack values, as the worker's maintenance does.
+func (r *rig) backfill(p *workertest.Part) {
+	r.Helper()
+	rules := tables.MergeRules{
+		Typed: true, Format: jsoncolumns.Format(p.Topic.Config.ColumnFormat()), Limits: r.Set.JSON, RepairOnly: true,
+		Declared: p.Topic.Config.DeclaredColumns(), TargetBytes: 128 << 20, MaxBytes: 1 << 30, Options: r.live.settings.Files,
+	}
+	_, state := r.Files(p)
+	if _, _, err := r.Opened(p).Merge(r.Context(), state, state.Fence, rules); err != nil {
+		r.Fatal(err)
+	}
 }
 
 // pretendLarge makes a table count as too large to be rewritten for a load.
@@ -138,14 +150,7 @@ func TestAColumnOfALargeTableLosesItsNameUntilRawRowsHaveIt(t *testing.T) {
 		r.ahead.Add(int64(requestEvery))
 	}
 
-	rules := tables.MergeRules{
-		Typed: true, Format: jsoncolumns.Format(p.Topic.Config.ColumnFormat()), Limits: r.Set.JSON,
-		TargetBytes: 128 << 20, MaxBytes: 1 << 30, MinFiles: 2, Options: r.live.settings.Files,
-	}
-	_, state := r.Files(p)
-	if _, _, err := r.Opened(p).Merge(t.Context(), state, math.MaxInt64, rules); err != nil {
-		t.Fatal(err)
-	}
+	r.backfill(p)
 	if r.columnType("n") == nil {
 		t.Error("n lacks its name after the backfill")
 	}
@@ -159,7 +164,7 @@ func TestAColumnOfALargeTableLosesItsNameUntilRawRowsHaveIt(t *testing.T) {
 
 func TestRecordsGetColumnsOnceTheirSchemaIsRegistered(t *testing.T) {
 	r := newRig(t)
-	p := r.topic(1, "remote.storage.iceberg.value.format=schema")[0]
+	p := r.topic(1, asSchema)[0]
 	avro := func(id int32, n int64) string {
 		return fmt.Sprintf("=%s", binary.AppendVarint(schema.AppendID(nil, schema.ID{Number: id}), n))
 	}
@@ -177,4 +182,49 @@ func TestRecordsGetColumnsOnceTheirSchemaIsRegistered(t *testing.T) {
 	if err := r.refresh(); err == nil {
 		t.Error("a record was shown without its schema")
 	}
+}
+
+func TestColumnsAreFilledAndWidenedWhateverTheFormatBecomes(t *testing.T) {
+	for _, setting := range []string{"format=raw", "format=schema", "unwrap=debezium"} {
+		t.Run(setting, func(t *testing.T) {
+			r := newRig(t)
+			p := r.topic(1, asJSON)[0]
+			send(p, `={"price":1}`)
+			r.copyAll(p)
+
+			r.alter(p, "remote.storage.iceberg.value."+setting)
+			send(p, `={"price":2,"late":1}`)
+			r.expect("price", "1", "2")
+			send(p, `={"price":0.5}`)
+			r.copyAll(p)
+			r.expect("price", "1", "2", "0.5")
+			send(p, `={"price":"n/a"}`)
+			r.expect("price", "1", "2", "0.5", "n/a")
+			r.copyAll(p)
+			if r.columnType("late") != nil {
+				t.Error("a new field got a column")
+			}
+
+			r.alter(p, asJSON, "remote.storage.iceberg.value.unwrap=none")
+			want := []string{"1 <nil>", "2 1", "0.5 <nil>", "n/a <nil>"}
+			r.expect("price late", want...)
+			r.backfill(p)
+			if n := r.filesWritten(func() { r.expect("price late", want...) }); n > 0 {
+				t.Errorf("a load wrote %d files after the backfill", n)
+			}
+		})
+	}
+}
+
+func TestColumnsFollowTheirSchemaAfterTheFormatIsRemoved(t *testing.T) {
+	r := newRig(t)
+	p := r.topic(1, asSchema)[0]
+	send(p, "="+r.avro(`"name":"city","type":"int"`)(1))
+	r.copyAll(p)
+
+	r.alter(p, "remote.storage.iceberg.value.format=raw")
+	renamed := r.avro(`"name":"town","type":"long","aliases":["city"]`, `"name":"late","type":"long"`)
+	send(p, "="+renamed(1<<40))
+	r.copyAll(p)
+	r.expect("city", "1", fmt.Sprint(float64(1<<40)))
 }

@@ -3,6 +3,7 @@ package live
 import (
 	"errors"
 
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/l0"
@@ -36,6 +37,7 @@ func mayPass(err error) bool {
 	}
 	for _, passing := range []error{
 		errTooLarge, errCopying, errCompacting, errUnsettled, redisio.ErrUnavailable, redisio.ErrReplicasBehind,
+		chain.ErrConflict,    // other commits came before that of new columns
 		objstore.ErrNotFound, // a merge has replaced the file
 	} {
 		if errors.Is(err, passing) {

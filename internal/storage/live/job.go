@@ -37,8 +37,19 @@ type job struct {
 	writes bool // it has read records or written files
 }
 
-// run brings the table's tail up to date. The table is read before the logs, so that they end at or after it.
+// run brings the table's tail up to date.
 func (j *job) run(ctx context.Context) (*tables.View, error) {
+	for {
+		view, err := j.attempt(ctx)
+		if !errors.Is(err, errNewColumns) {
+			return view, err
+		}
+		clear(j.skipped)
+	}
+}
+
+// attempt is run for one version of the table. That is read before the logs, so that they end at or after it.
+func (j *job) attempt(ctx context.Context) (*tables.View, error) {
 	if err := j.readTable(ctx); err != nil {
 		return nil, err
 	}
@@ -203,13 +214,12 @@ func (j *job) publish(ctx context.Context) (*tables.View, error) {
 		return t.view, nil
 	}
 
-	columns, awaitsCopy := j.shownColumns()
-	if awaitsCopy && !j.topic.Config.RemoteCopyDisable {
+	if j.awaitsBackfill() && !j.topic.Config.RemoteCopyDisable {
 		j.requestCopy(ctx, "a column lacks values")
 	}
 
 	before := t.store.written.Load()
-	view, err := t.overlay.View(ctx, t.files(), columns, j.settings.Files)
+	view, err := t.overlay.View(ctx, t.files(), t.shownColumns(), j.settings.Files)
 	j.writes = j.writes || err != nil || t.store.written.Load() > before
 	t.view = view
 	return view, err

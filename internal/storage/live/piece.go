@@ -10,14 +10,12 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
-	"github.com/korvet-io/korvet/internal/record"
 )
 
-// errOutgrown means that a record has changed the tail's columns.
-var errOutgrown = errors.New("the columns have changed")
+// errOutgrown means that a record does not fit the columns of the file that is being encoded.
+var errOutgrown = errors.New("a record needs other columns")
 
-// addPiece reads a chunk and adds it to the tail. If the records need other columns than the tail's files have, it
-// drops those instead.
+// addPiece reads a chunk and adds it to the tail. If the records need other columns, it commits those instead.
 func (j *job) addPiece(ctx context.Context, level int) error {
 	if j.DiskLow() {
 		return errDiskLow
@@ -32,6 +30,11 @@ func (j *job) addPiece(ctx context.Context, level int) error {
 	}
 	var deleted [][][]byte
 	if j.topic.Config.Compact {
+		if j.tail.columns != nil { // a copy also learns from the records that give no row
+			if err := j.learn(ctx, c.records()); err != nil {
+				return err
+			}
+		}
 		deleted, err = j.compactChunk(ctx, c)
 		if err != nil {
 			return err
@@ -123,27 +126,24 @@ type encoder struct {
 	tally   jsoncolumns.Tally
 }
 
-// encode writes the file with the tail's columns. If a record changes those, it adapts the tail to the whole chunk and
-// returns errOutgrown.
+// encode writes the file with the tail's columns. If a record needs others, it adapts the table to the whole chunk and
+// returns errNewColumns. It returns errOutgrown if only the tail's columns have changed.
 func (e *encoder) encode(ctx context.Context) error {
 	j, t := e.job, e.job.tail
 	if t.columns == nil {
 		return e.write(ctx, nil)
 	}
-	before, shredder := t.columns.Columns(), t.columns.Shredder()
+	shredder := t.columns.Shredder()
 	err := e.write(ctx, shredder)
 	if !shredder.Stale() {
 		return err
 	}
-	t.columns.Shredder().Learn(ctx, j.Tier.Schemas, e.chunk.records())
-	t.prepared = false
-	t.view = nil
-	if !onlyAdds(before, t.columns.Columns()) {
-		t.dropPieces(0)
-	}
-	if err := j.prepare(ctx); err != nil {
+
+	if err := j.learn(ctx, e.chunk.records()); err != nil {
+		t.prepared = false
 		return err
 	}
+	t.useColumns(t.columns)
 	return errOutgrown
 }
 
@@ -174,13 +174,9 @@ func (e *encoder) writeRow(
 	if shredder == nil {
 		return file.Write(row)
 	}
-	schemas := e.job.Tier.Schemas
-	cells, fits, err := shredder.Split(ctx, schemas, &row.Record)
+	cells, err := shredder.SplitAndLearn(ctx, e.job.Tier.Schemas, &row.Record)
 	if err != nil {
 		return err
-	}
-	if !fits {
-		shredder.Learn(ctx, schemas, slices.Values([]*record.Record{&row.Record}))
 	}
 	if shredder.Stale() {
 		return errOutgrown

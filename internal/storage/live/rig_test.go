@@ -101,6 +101,7 @@ func (*observer) L0BlockRead(string)     {}
 
 const (
 	asJSON    = "remote.storage.iceberg.value.format=json"
+	asSchema  = "remote.storage.iceberg.value.format=schema"
 	compacted = "cleanup.policy=compact"
 )
 

@@ -30,10 +30,11 @@ type tail struct {
 
 	// replacesBase means that the pieces hold the table's rows too, because those need other columns or compaction.
 	replacesBase bool
-	prepared     bool             // replacesBase and unfilled fit the columns and the table
-	unfilled     map[int]bool     // by id, the columns that lack the values of some of the table's files
-	columns      *jsoncolumns.Set // nil if the topic has only raw values
-	missing      []schema.ID      // some of the schemas that records named and the registry did not have
+	prepared     bool                 // replacesBase, unfilled and columns fit the table
+	unfilled     map[int]bool         // by id, the columns that lack the values of some of the table's files
+	columns      *jsoncolumns.Set     // nil if the table has only raw values
+	written      []jsoncolumns.Column // the columns for which the pieces have all values
+	missing      []schema.ID          // some of the schemas that records named and the registry did not have
 
 	parts     []part // by partition
 	pieces    []piece
@@ -105,6 +106,11 @@ func (j *job) resume(t *tail) {
 		t.prepared = false
 		t.view = nil
 	}
+	if schema := j.base.Schema().ID; t.basis.schema != schema {
+		t.basis.schema = schema
+		t.prepared = false
+		t.view = nil
+	}
 	t.overlay.Resume(j.base)
 	for i := range t.parts {
 		p, log := &t.parts[i], &j.logs[i]
@@ -130,7 +136,7 @@ func (j *job) closeTail() {
 func (j *job) continues(t *tail) bool {
 	was, is := t.basis, j.basis()
 	sameTopic := was.topicVersion == is.topicVersion && len(t.parts) == len(j.logs)
-	sameEnds := maps.Equal(was.ends, is.ends) && was.schema == is.schema
+	sameEnds := maps.Equal(was.ends, is.ends)
 	usesRows := t.replacesBase || j.topic.Config.Compact
 	rowsFit := !usesRows || was.snapshot == is.snapshot
 	if !sameTopic || !sameEnds || !rowsFit || j.now().Sub(t.created) > reuseFor {
@@ -155,7 +161,7 @@ func (j *job) registeredSince(ctx context.Context, t *tail) bool {
 
 func (j *job) newTail() *tail {
 	t := &tail{
-		created: j.now(), basis: j.basis(), columns: j.newColumns(), parts: make([]part, len(j.logs)),
+		created: j.now(), basis: j.basis(), parts: make([]part, len(j.logs)),
 		store: &tailStore{Store: j.Tier.Store, live: j.Tables, table: j.entry.Location},
 	}
 	t.overlay = j.newOverlay(t.store)

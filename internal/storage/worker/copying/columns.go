@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
@@ -18,16 +19,26 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
-// columns returns the typed columns for a round, or nil if the topic stores only raw values.
+// columns returns the typed columns for a round, or nil if the table stores only raw values.
 func (c *Copier) columns(j *Job, state *tables.State) *jsoncolumns.Set {
-	if !j.Topic.Config.RemoteTypedColumns {
-		return nil
-	}
-	set := state.Columns(c.Settings().JSON)
-	set.SetFormat(jsoncolumns.Format(j.Topic.Config.ColumnFormat()))
-	set.Declare(j.Topic.Config.DeclaredColumns())
+	config := &j.Topic.Config
 	c.warnOfPaths(j.Topic)
-	return set
+	return state.ColumnsFor(c.Settings().JSON, jsoncolumns.Format(config.ColumnFormat()), config.DeclaredColumns())
+}
+
+// columnsOn returns the columns to commit on a state, for files that were written with a set. A live table may have
+// added columns meanwhile, which need not cost the round its files.
+func columnsOn(state *tables.State, set *jsoncolumns.Set) []jsoncolumns.Column {
+	written := set.Columns()
+	if len(written) == 0 || written[0].Schema == state.Schema().ID {
+		return written
+	}
+
+	latest := state.Columns(jsoncolumns.Limits{}).Columns()
+	if jsoncolumns.OnlyAdds(written, latest) {
+		return latest
+	}
+	return written
 }
 
 // warnOfPaths logs once that declared names with dots are not paths yet. They are not refused, because earlier versions
@@ -47,37 +58,66 @@ func (c *Copier) warnOfPaths(topic *metadata.Topic) {
 	}
 }
 
+// widenAhead backfills a small table for the columns that a live table has widened, before the round's files can make
+// it a large one. It returns the columns for the round.
+func (c *Copier) widenAhead(ctx context.Context, j *Job, r *round) (*jsoncolumns.Set, error) {
+	set := c.columns(j, r.state)
+	after, _, err := c.widenTable(ctx, j, r.table, r.state, nil, set)
+	if after == nil {
+		return set, err
+	}
+	if !maps.Equal(after.Ends, r.state.Ends) {
+		return nil, fmt.Errorf("widen columns: %w", chain.ErrConflict)
+	}
+
+	r.state = after
+	return c.columns(j, after), nil
+}
+
 // widen backfills a small table before files that widen a column are appended, so that no query sees the column
 // incomplete. It returns the files and columns to commit.
 func (c *Copier) widen(
 	ctx context.Context, j *Job, table Table, state *tables.State, files []copied, set *jsoncolumns.Set,
 ) ([]copied, *jsoncolumns.Set, error) {
-	if set == nil || set.Version() == 0 {
-		return files, set, nil
+	list := make([]tables.Added, len(files))
+	for i := range files {
+		list[i] = files[i].Added
+	}
+	after, list, err := c.widenTable(ctx, j, table, state, list, set)
+	if after == nil {
+		return files, set, err
+	}
+
+	for i := range files {
+		files[i].Added = list[i]
+	}
+	widened := c.columns(j, after)
+	widened.Unfit.Store(set.Unfit.Load())
+	return files, widened, nil
+}
+
+// widenTable is Table.Widen on one of the copier's threads.
+func (c *Copier) widenTable(
+	ctx context.Context, j *Job, table Table, state *tables.State, incoming []tables.Added, set *jsoncolumns.Set,
+) (*tables.State, []tables.Added, error) {
+	if !state.AwaitsWidening(set) {
+		return nil, nil, nil
 	}
 	s := c.Settings()
 	if err := c.slots.acquire(ctx, s, s.RowGroupBytes); err != nil { // a backfill encodes files, as a copy does
 		return nil, nil, err
 	}
 	defer c.slots.release(s.RowGroupBytes)
-	list := make([]tables.Added, len(files))
-	for i := range files {
-		list[i] = files[i].Added
-	}
-	after, list, err := table.Widen(ctx, state, j.fence(), set, list, c.fileOptions())
+
+	after, replacements, err := table.Widen(ctx, state, j.fence(), set, incoming, c.fileOptions())
 	if errors.Is(err, tables.ErrFenced) {
 		err = fmt.Errorf("%w: %w", redisstream.ErrFenced, err)
 	}
-	if after == nil {
-		return files, set, err
+	if after != nil {
+		c.Log.Info("changed column types and backfilled the table", "topic", j.Topic.Name,
+			"columns", after.Columns(s.JSON).String())
 	}
-	for i := range files {
-		files[i].Added = list[i]
-	}
-	widened := c.columns(j, after)
-	widened.Unfit.Store(set.Unfit.Load())
-	c.Log.Info("changed column types and backfilled the table", "topic", j.Topic.Name, "columns", widened.String())
-	return files, widened, nil
+	return after, replacements, err
 }
 
 // columns splits the records of one partition into typed columns. A nil *columns does nothing.

@@ -123,10 +123,10 @@ func TestColumnsStayOverTicksAndWhenTheFormatIsRawAgain(t *testing.T) {
 	step("raw", `{"city":"Oslo"}`)
 	step("json", `{"a":1,"b":2,"c":3,"d":4,"city":"Bern","e":5,"f":6,"g":7}`, `{"city":1,"f":1}`)
 	files, rows := typed(c, p)
-	if want := []string{"11 city", "", "11 city, 12 a, 13 b, 14 c, 15 d, 16 e"}; !slices.Equal(files, want) {
+	if want := []string{"11 city", "11 city", "11 city, 12 a, 13 b, 14 c, 15 d, 16 e"}; !slices.Equal(files, want) {
 		t.Errorf("files with columns %q, want %q", files, want)
 	}
-	if want := []string{"city=Rome", "", "city=Bern a=1 b=2 c=3 d=4 e=5", "city=1"}; !slices.Equal(rows, want) {
+	if want := []string{"city=Rome", "city=Oslo", "city=Bern a=1 b=2 c=3 d=4 e=5", "city=1"}; !slices.Equal(rows, want) {
 		t.Errorf("rows %q, want %q", rows, want)
 	}
 	if c.Copied.Unfit != 3 {

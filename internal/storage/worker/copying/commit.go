@@ -52,7 +52,7 @@ func (c *Copier) commit(
 		if len(list) == 0 {
 			return errRedisChanged
 		}
-		state, list, err = c.appendFiles(ctx, j, table, state, list, columns.Columns())
+		state, list, err = c.appendFiles(ctx, j, table, state, list, columnsOn(state, columns))
 		switch {
 		case state != nil:
 			c.cacheEnds(j, state)
@@ -64,7 +64,7 @@ func (c *Copier) commit(
 				return partialCommitError{err}
 			}
 			return nil
-		case errors.Is(err, tables.ErrColumns): // maintenance changed the columns: the next round starts at once
+		case errors.Is(err, tables.ErrColumns): // maintenance or a live table changed them: the next round starts at once
 			return nil
 		case errors.Is(err, tables.ErrFenced):
 			return fmt.Errorf("%w: %w", redisstream.ErrFenced, err)

@@ -36,9 +36,6 @@ func (c *Copier) CompactRules(topic *metadata.Topic, targets []tick.Target) *tab
 		Index:      c.Keys.Table(topic.ID.String()), KeyBytes: defaultKeyBytes,
 		TargetBytes: s.TargetFileBytes, Options: c.fileOptions(), Throttle: c.Throttle, Admit: c.Admit,
 	}
-	if topic.Config.RemoteTypedColumns {
-		r.Format = new(jsoncolumns.Format(topic.Config.ColumnFormat()))
-	}
 	if s.MemoryBytes > 0 {
 		r.KeyBytes = min(s.MemoryBytes/keyShare, maxKeyBytes)
 	}
@@ -67,6 +64,9 @@ func (c *Copier) appendFiles(
 		return state, files, err
 	}
 	rules := c.CompactRules(j.Topic, j.Targets)
+	if j.Topic.Config.RemoteTypedColumns || len(columns) > 0 {
+		rules.Format = new(jsoncolumns.Format(j.Topic.Config.ColumnFormat()))
+	}
 	rules.Check = func(context.Context) error { // the search for superseded rows takes a while
 		if len(c.withoutMoved(j, slices.Clone(files))) < len(files) {
 			return errRedisChanged

@@ -41,7 +41,11 @@ type round struct {
 
 // execute writes a round's files and commits them.
 func (c *Copier) execute(ctx context.Context, j *Job, r *round) (more bool, err error) {
-	columns := c.columns(j, r.state)
+	columns, err := c.widenAhead(ctx, j, r)
+	if err != nil {
+		return false, c.failed(ctx, "commit", err)
+	}
+
 	defer c.emit(ctx, j.fence(), lifecycle.Event{
 		State: lifecycle.CopiesEnded, Topic: j.Topic.Name, TopicID: j.Topic.ID,
 	})

@@ -12,8 +12,9 @@ import (
 
 // Schemas is a schema registry in memory. Add must not be called during a tick.
 type Schemas struct {
-	Down atomic.Bool // makes every read fail
-	list []*schema.Schema
+	Down     atomic.Bool // makes every read fail
+	list     []*schema.Schema
+	versions []schema.Version // of the only subject
 }
 
 // Schema implements schema.Source.
@@ -36,4 +37,34 @@ func (s *Schemas) Add(t testing.TB, format schema.Format, text string) []byte {
 	}
 	s.list = append(s.list, compiled)
 	return slices.Clip(schema.AppendID(nil, schema.ID{Number: int32(len(s.list))}))
+}
+
+// AddVersion is Add for the next version of the registry's only subject.
+func (s *Schemas) AddVersion(t testing.TB, format schema.Format, text string) []byte {
+	t.Helper()
+	prefix := s.Add(t, format, text)
+	s.versions = append(s.versions, schema.Version{Number: int32(len(s.versions) + 1), ID: int32(len(s.list))})
+	return prefix
+}
+
+// Numbers implements schema.History.
+func (s *Schemas) Numbers(ctx context.Context, ids []schema.ID) (map[schema.ID]int32, error) {
+	numbers := map[schema.ID]int32{}
+	for _, id := range ids {
+		_, err := s.Schema(ctx, id)
+		if err == nil {
+			numbers[id] = id.Number
+		} else if !errors.Is(err, schema.ErrNotFound) {
+			return nil, err
+		}
+	}
+	return numbers, nil
+}
+
+// Versions implements schema.History.
+func (s *Schemas) Versions(_ context.Context, id int32, _ string) ([]schema.Version, error) {
+	if !slices.ContainsFunc(s.versions, func(v schema.Version) bool { return v.ID == id }) {
+		return nil, nil
+	}
+	return s.versions, nil
 }

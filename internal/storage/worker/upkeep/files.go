@@ -81,7 +81,7 @@ func (m *Maintainer) maintainFiles(
 	settings := m.Settings()
 	fence := job.Fence
 	settings.Merge.Yield = yield
-	settings.Merge.Typed = job.Topic.Config.RemoteTypedColumns
+	settings.Merge.Typed = job.Topic.Config.RemoteTypedColumns || s.HasTypedColumns()
 	settings.Merge.Declared = job.Topic.Config.DeclaredColumns()
 	settings.Merge.Format = jsoncolumns.Format(job.Topic.Config.ColumnFormat())
 	settings.Merge.Cluster = clusterRules(job, s, settings)

@@ -1,0 +1,102 @@
+package tables
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
+
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+	"github.com/korvet-io/korvet/internal/iceberg/keyindex"
+)
+
+// commitColumnsFor commits the columns that some values need on top of a state.
+func commitColumnsFor(t *testing.T, tb *Table, base *State, values ...string) {
+	t.Helper()
+	set := base.Columns(limits)
+	learn(set, values...)
+	changed, err := tb.CommitColumns(t.Context(), base, set)
+	if !changed || err != nil {
+		t.Errorf("changed %t, %v", changed, err)
+	}
+}
+
+func TestTheFirstCommitOfColumnsDecides(t *testing.T) {
+	tb := newTable(t)
+	base := state(t, tb)
+	commitColumnsFor(t, tb, base, `{"userId":1}`)
+	commitColumnsFor(t, tb, base, `{"userID":"x"}`)
+	if got := state(t, tb).Columns(limits).String(); got != "userId long" {
+		t.Errorf("the columns are %s", got)
+	}
+}
+
+func TestAMergeDoesNotCommitAColumnThatWasReplacedMeanwhile(t *testing.T) {
+	tb := newTable(t)
+	for range 4 {
+		appendValues(t, tb, 0, `{"a":1}`)
+	}
+	commitColumnsFor(t, tb, state(t, tb), `{"n":1}`)
+
+	_, _, err := tb.Merge(t.Context(), state(t, tb), 1, during(mergeRules(1<<20), func() {
+		commitColumnsFor(t, tb, state(t, tb), `{"n":0.5}`)
+	}))
+	if got := state(t, tb).Columns(limits).String(); got != "a long, n double" || !errors.Is(err, chain.ErrConflict) {
+		t.Errorf("the columns are %s, and the merge gave %v", got, err)
+	}
+}
+
+func TestATableIsSmallAlthoughItsSummaryHasNoTotals(t *testing.T) {
+	tb := newTable(t)
+	appendWithoutCounts(t, tb, putValues(t, tb, 0, 0, nil, "{}"))
+	s := state(t, tb)
+	if size, stated := s.version.Metadata.CurrentSnapshot().Summary.Properties["total-files-size"]; stated {
+		t.Fatalf("the summary states %s bytes", size)
+	}
+
+	small, err := NewOverlay(tb, s, tb.chain.Store, keyindex.New(0).Table("")).Small(t.Context())
+	if !small || err != nil {
+		t.Errorf("small: %t, %v", small, err)
+	}
+}
+
+// Version 0.5.0 wrote no columns once the format was raw, and did not widen them once it was another one.
+func TestColumnsThatAChangedFormatLeftIncompleteAreFilled(t *testing.T) {
+	for _, format := range []jsoncolumns.Format{{RawValues: true}, {ValueSchema: true}} {
+		tb := newTable(t)
+		appendValues(t, tb, 0, `{"price":10}`)
+		set := state(t, tb).Columns(limits)
+		id := set.Columns()[0].ID
+		tally := map[int]int64{tallyID: formatCode(format), revisionID: jsoncolumns.SchemaRevision}
+		if format.RawValues {
+			set, tally = nil, nil
+		}
+		appendWithTally(t, tb, putValues(t, tb, 1, 0, set, `{"price":0.5}`), tally)
+
+		if _, incomplete := currentFiles(t, tb).LacksValues(state(t, tb), format); !incomplete[id] {
+			t.Errorf("%+v: the column looks complete", format)
+		}
+		r := repairRules()
+		r.Format = format
+		r.MaxBytes = 1 << 20
+		mustMerge(t, tb, r)
+		expectColumn(t, tb, "price", "double 10 0.5")
+		if lacks, _ := currentFiles(t, tb).LacksValues(state(t, tb), format); lacks {
+			t.Errorf("%+v: the column stays incomplete", format)
+		}
+	}
+}
+
+func appendWithTally(t *testing.T, tb *Table, a Added, tally map[int]int64) {
+	t.Helper()
+	entry, err := iceberg.NewDataFileBuilder(newSpec(), iceberg.EntryContentData, a.Location, iceberg.ParquetFile,
+		map[int]any{partitionFieldID: a.Partition}, nil, nil, a.Rows, a.Bytes)
+	requireOK(t, err)
+
+	change := &fileChange{}
+	change.add(withStatistics(entry, &a, a.Partition).NaNValueCounts(tally).Build(), unsequenced)
+	_, err = tb.committer.commitFiles(t.Context(), state(t, tb), change, &commitDetails{operation: table.OpAppend})
+	requireOK(t, err)
+}

@@ -1,0 +1,57 @@
+package tables
+
+import "github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+
+// This file finds, from the manifests alone, what typed columns lack because a topic's format has changed.
+
+// LacksValues reports whether rows of a state may have values that belong in typed columns under a format, and are not
+// in them. incomplete has the ids of the columns concerned. A Merge fills them.
+func (f *Files) LacksValues(s *State, format jsoncolumns.Format) (lacks bool, incomplete map[int]bool) {
+	columns := fixedColumns(s)
+	incomplete = map[int]bool{}
+	for file := range f.all() {
+		missedFields := file.NeedsBackfill(columns.list, columns.untypedUntil) || file.missedFields(format)
+		lacks = lacks || missedFields
+
+		missedChanges := file.missedChanges(columns.list)
+		for _, id := range missedChanges {
+			incomplete[id] = true
+		}
+		for i := 0; missedFields && i < len(columns.list); i++ {
+			if id := columns.list[i].ID; !file.counts(id) {
+				incomplete[id] = true
+			}
+		}
+	}
+	return lacks || len(incomplete) > 0, incomplete
+}
+
+// missedFields reports whether the file was written with a format that adds fewer columns than another.
+func (f *File) missedFields(format jsoncolumns.Format) bool {
+	written, known := f.format()
+	return known && format.AddsMoreThan(written)
+}
+
+// missedChanges returns the ids of the columns that may have nulls where they should have been widened. Up to version
+// 0.5.0, a column that the format omitted was filled but never changed.
+func (f *File) missedChanges(columns []jsoncolumns.Column) (ids []int) {
+	written, known := f.format()
+	if !known || f.tally()[revisionID] >= jsoncolumns.AdaptingRevision {
+		return nil
+	}
+
+	for _, c := range columns {
+		if written.Omits(c) && c.Adapts() && f.counts(c.ID) {
+			ids = append(ids, c.ID)
+		}
+	}
+	return ids
+}
+
+// Values returns in how many rows a typed column or the raw value is not null, for a file that korvet wrote.
+func (f *File) Values(id int) int64 {
+	if !f.counts(id) {
+		return 0
+	}
+	return f.Rows - f.entry.NullValueCounts()[id]
+}

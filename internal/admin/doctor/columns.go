@@ -4,40 +4,48 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/google/uuid"
-
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/inspect"
 	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+	"github.com/korvet-io/korvet/internal/metadata"
 )
 
 // maxColumnFindings bounds the findings about records without columns: a wrong default can affect every topic.
 const maxColumnFindings = 10
 
-// columns reports the records that got no typed columns.
+// columns reports the records that got no typed columns, and the columns that lack values or do not fit the format.
 func (d diagnosis) columns(ctx context.Context, s *direct.Storage) (findings []Finding) {
 	topics, _ := backend.ResolvedTopics(ctx, d.Config, s.Redis)
-	typed := map[string]uuid.UUID{}
+	tiered := map[string]*metadata.Topic{}
+	typed := false
 	for _, t := range topics {
-		if t.Config.RemoteStorage && t.Config.RemoteTypedColumns {
-			typed[t.Name] = t.ID
+		if t.Config.RemoteStorage {
+			tiered[t.Name] = t
+			typed = typed || t.Config.RemoteTypedColumns
 		}
 	}
-	if len(typed) == 0 {
+	if len(tiered) == 0 {
 		return nil
 	}
 	check := Check{Area: "columns"}
 	source := inspect.Source{Settings: s.Settings, Store: s.Store}
-	list, err := source.Tables(ctx, func(_, topic string) bool { return typed[topic] != uuid.Nil })
-	if err != nil {
+	list, err := source.Tables(ctx, func(_, topic string) bool { return tiered[topic] != nil })
+	if err != nil && typed {
 		return []Finding{check.Warn("cannot check whether records got columns: "+err.Error(), storeFirst)}
 	}
 	for _, t := range list {
-		if t.TopicID == typed[t.Topic] {
+		topic := tiered[t.Topic]
+		if topic == nil || t.TopicID != topic.ID {
+			continue
+		}
+		gaps := t.ColumnGaps(jsoncolumns.Format(topic.Config.ColumnFormat()))
+		findings = append(findings, gapFindings(topic, gaps)...)
+		if topic.Config.RemoteTypedColumns {
 			findings = append(findings, unfilledFindings(t)...)
 		}
 	}
-	if len(findings) == 0 {
+	if len(findings) == 0 && typed {
 		return []Finding{check.Pass("no table reports records without columns")}
 	}
 	if hidden := len(findings) - maxColumnFindings; hidden > 0 {
@@ -54,6 +62,31 @@ func unfilledFindings(t *inspect.Table) (findings []Finding) {
 	}
 	for _, u := range t.Unfilled() {
 		findings = append(findings, check.Warn(u.Message, u.Fix))
+	}
+	return findings
+}
+
+func gapFindings(topic *metadata.Topic, gaps inspect.ColumnGaps) (findings []Finding) {
+	check := Check{Area: "columns", Subject: topic.Name}
+	if len(gaps.Incomplete) > 0 {
+		findings = append(findings, check.Warn("these columns lack the values of some rows: "+firstNames(gaps.Incomplete),
+			"wait for the backfill, which 'korvet tables describe' shows; if the topic's format was removed, "+
+				"only a storage worker of version 0.6.0 or later does it"))
+	}
+
+	_, chosen := topic.Configs["remote.storage.iceberg.value.format"]
+	formatRemoved := topic.Config.ColumnFormat().RawValues && !chosen
+	leftover := firstNames(gaps.Leftover)
+	switch {
+	case gaps.Abandoned:
+		findings = append(findings, check.Warn(
+			"these columns are from an earlier format, and the newest records do not fill them: "+leftover,
+			"query the columns of the current format, which 'korvet tables describe' lists, or correct the format"))
+	case formatRemoved && leftover != "":
+		findings = append(findings, check.Warn(
+			"the table's format was removed, so new fields get no columns; these are still filled: "+leftover,
+			"run 'korvet topics alter "+topic.Name+" --table json' (or schema, debezium or raw), "+
+				"and add its settings to any tool that manages the topic"))
 	}
 	return findings
 }

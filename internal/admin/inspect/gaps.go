@@ -1,0 +1,64 @@
+package inspect
+
+import (
+	"slices"
+
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+	"github.com/korvet-io/korvet/internal/iceberg/tables"
+)
+
+// ColumnGaps names the typed columns that do not fit a topic's format.
+type ColumnGaps struct {
+	Incomplete []string // some files lack their values until they are backfilled
+	Leftover   []string // the format would not add them
+	// Abandoned means that the newest records do not fill the leftover columns, so they have changed too.
+	Abandoned bool
+}
+
+// ColumnGaps compares the table's columns and files with its topic's format.
+func (t *Table) ColumnGaps(format jsoncolumns.Format) (gaps ColumnGaps) {
+	if t.files == nil {
+		return gaps
+	}
+	_, incomplete := t.files.LacksValues(t.found.State, format)
+
+	var leftover []int
+	for _, c := range t.found.State.Columns(jsoncolumns.Limits{}).Columns() {
+		if incomplete[c.ID] {
+			gaps.Incomplete = append(gaps.Incomplete, c.Name)
+		}
+		if c.Role == jsoncolumns.Primary && format.Omits(c) {
+			gaps.Leftover = append(gaps.Leftover, c.Name)
+			leftover = append(leftover, c.ID)
+		}
+	}
+
+	newest := t.newestOwnFile()
+	if newest == nil || len(leftover) == 0 || len(incomplete) > 0 {
+		return gaps
+	}
+
+	// A merge may have joined the records from before and after a change of format, so one column must be filled by all
+	// of them. Without a format, the records need have no field in common.
+	needed := newest.Values(datafile.ValueID)
+	if format.RawValues {
+		needed = min(needed, 1)
+	}
+	gaps.Abandoned = !slices.ContainsFunc(leftover, func(id int) bool { return newest.Values(id) >= needed })
+	return gaps
+}
+
+// newestOwnFile returns the newest of korvet's files that end a partition, or nil.
+func (t *Table) newestOwnFile() (newest *tables.File) {
+	for _, files := range t.files.Data {
+		if len(files) == 0 {
+			continue
+		}
+		last := &files[len(files)-1]
+		if last.Own() && (newest == nil || last.MaxAppendMs > newest.MaxAppendMs) {
+			newest = last
+		}
+	}
+	return newest
+}

@@ -75,7 +75,7 @@ func newTopics(e *env) *cobra.Command {
 	flags.BoolVar(&f.ifNotExists, "if-not-exists", false, "do not fail if a topic already exists")
 	flags.BoolVarP(&f.all, "all", "a", false, "describe every effective setting and its source")
 	flags.BoolVarP(&f.long, "long", "l", false, "also list each topic's partition count and its size in Redis")
-	flags.BoolVar(&f.dryRun, "dry-run", false, "change nothing, and show how much of a table's history would be deleted")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "change nothing, and show what it would do to a table and its history")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	flags.DurationVar(&f.timeout, "timeout", 15*time.Second, "time limit of the command")
 	f.addActions(cmd)

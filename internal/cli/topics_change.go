@@ -17,6 +17,7 @@ func (f *topicsFlags) runAlter(
 	}
 	losses := topics.HistoryLostByAlter(ctx, client, f.topics, o.Configs)
 	admin := kadm.NewClient(client)
+	f.warnOfOutdatedRows(ctx, admin, configs, p.err)
 	results, err := topics.Alter(ctx, admin, f.topics, o)
 	if !f.dryRun {
 		f.warnOfMissingTables(ctx, admin, results, configs, p.err)

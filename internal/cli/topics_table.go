@@ -61,6 +61,20 @@ func (f *topicsFlags) warnOfMissingTables(ctx context.Context, admin *kadm.Clien
 	}
 }
 
+// warnOfOutdatedRows warns about each table of latest rows that is about to get more partitions.
+func (f *topicsFlags) warnOfOutdatedRows(
+	ctx context.Context, admin *kadm.Client, configs map[string]*string, stderr io.Writer,
+) {
+	if f.partitions == 0 {
+		return
+	}
+	for _, topic := range f.topics {
+		if warning := topics.PartitionsWarning(ctx, admin, topic, configs); warning != "" {
+			printWarning(stderr, warning)
+		}
+	}
+}
+
 func noTableAdvice(topic, kind string) string {
 	return fmt.Sprintf("topic %s has no table: give it one with 'korvet topics alter %[1]s --table %s'", topic, kind)
 }

@@ -69,8 +69,9 @@ type documentedSetting struct {
 }
 
 type settingsView struct {
-	Topic    topicSummary
-	Sections []section[documentedSetting]
+	Topic             topicSummary
+	Sections          []section[documentedSetting]
+	PartitionsWarning string
 }
 
 // settingsPage also searches the settings' descriptions.
@@ -94,7 +95,11 @@ func settingsPage(q *request) (*settingsView, error) {
 	}
 	order := []string{setOnTopic, retentionGroup, compactionGroup, tableGroup, storageGroup, recordsGroup,
 		compressionGroup, unusedGroup}
-	return &settingsView{all.Topic, sections(rows, order, documentedSetting.group)}, nil
+	view := &settingsView{Topic: all.Topic, Sections: sections(rows, order, documentedSetting.group)}
+	if topics.HasLatestRows(all.Settings) {
+		view.PartitionsWarning = topicconfig.MorePartitionsWarning
+	}
+	return view, nil
 }
 
 // The groups of topic settings.

@@ -32,17 +32,22 @@ func (j migrateJob) plan(ctx context.Context) error {
 	return nil
 }
 
-// warnOfHistory warns if the source's table has rows that have left the log, since a copy ends with the deletion of its
-// source.
-func (j migrateJob) warnOfHistory(ctx context.Context) {
+// warnOfHistory warns if the source's table has rows that have left the log, and reports whether it has.
+func (j migrateJob) warnOfHistory(ctx context.Context) bool {
 	source := j.options.Source
 	loss := topics.HistoryLostByDelete(ctx, j.options.From.Client, []string{source})[source]
-	if loss == nil {
-		return
+	if loss != nil {
+		printWarning(j.print.err, loss.NotCopied(source))
 	}
+	return loss != nil
+}
 
-	printWarning(j.print.err, fmt.Sprintf(
-		"topic %s: its table's history is not copied, so deleting the topic loses %s", source, loss.History))
+func (j migrateJob) sayCaughtUp(leavesHistory bool) {
+	done := "everything is copied"
+	if leavesHistory {
+		done = "the records are copied, but not the history that only a table has"
+	}
+	j.print.say(done + "; finish with --cutover, or keep copying with --run")
 }
 
 // run copies records. A signal is not an error, because the next run resumes.
@@ -51,10 +56,11 @@ func (j migrateJob) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	leavesHistory := j.warnOfHistory(ctx)
 	err = m.Copy(ctx, !j.flags.stopWhenCaughtUp)
 	switch {
 	case err == nil:
-		j.print.say("everything is copied; finish with --cutover, or keep copying with --run")
+		j.sayCaughtUp(leavesHistory)
 	case ctx.Err() != nil:
 		j.print.say("stopped; repeat --run to resume")
 	case errors.Is(err, migrate.ErrTakenOver):
@@ -73,6 +79,7 @@ func (j migrateJob) cutover(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	j.warnOfHistory(ctx)
 	result, err := m.Cutover(ctx, migrate.CutoverOptions{
 		Quiet: j.flags.quiet, Timeout: j.flags.timeout, SkipActive: j.flags.skipActive,
 		Ready: func() {
@@ -83,7 +90,6 @@ func (j migrateJob) cutover(ctx context.Context) error {
 	if result == nil {
 		return err
 	}
-	j.warnOfHistory(ctx)
 	return errors.Join(j.print.cutover(result, j.options.From.Name, j.options.To.Name), err)
 }
 

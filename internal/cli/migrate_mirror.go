@@ -207,6 +207,11 @@ func (j migrateJob) planMirror(ctx context.Context, m *mirror.Move) error {
 
 // copyMirror copies records. A signal is not an error, because the next run resumes.
 func (j migrateJob) copyMirror(ctx context.Context, m *mirror.Move) error {
+	history := m.HistoryLeft(ctx)
+	for _, left := range history {
+		printWarning(j.print.err, left)
+	}
+
 	switch err := m.Copy(ctx, !j.flags.stopWhenCaughtUp); {
 	case ctx.Err() != nil:
 		j.print.say("stopped; repeat --run to resume")
@@ -215,7 +220,7 @@ func (j migrateJob) copyMirror(ctx context.Context, m *mirror.Move) error {
 	case err != nil:
 		return err
 	default:
-		j.print.say("everything is copied; finish with --cutover, or keep copying with --run")
+		j.sayCaughtUp(len(history) > 0)
 	}
 	if j.print.json {
 		return printJSON(j.print.out, m.Progress())

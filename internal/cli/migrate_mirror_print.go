@@ -163,6 +163,7 @@ func (p migratePrinter) mirrorCutover(r *mirror.CutoverResult, complete bool, to
 	if err := p.mirrorGroups(r.Groups); err != nil || !complete {
 		return err
 	}
+	p.section("not moved", r.NotMoved)
 	fmt.Fprintf(p.out, "\nthe topics are cut over and writable: start the clients on %s\n", to)
 	return nil
 }

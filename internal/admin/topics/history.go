@@ -32,6 +32,11 @@ func (l *HistoryLoss) Warning(topic string) string {
 	return "topic " + topic + ": this deletes " + what + " that only its table has: " + l.History.String()
 }
 
+// NotCopied describes the loss at the source of a migration, which ends with the deletion of that source.
+func (l *HistoryLoss) NotCopied(topic string) string {
+	return "topic " + topic + ": its table's history is not copied, so deleting the topic loses " + l.History.String()
+}
+
 // HistoryLosses holds losses by topic name.
 type HistoryLosses map[string]*HistoryLoss
 

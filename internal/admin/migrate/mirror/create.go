@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/admin/topics"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 )
 
@@ -77,6 +78,9 @@ func (m *Move) addPartitions(ctx context.Context, t *topic) error {
 		return fmt.Errorf("add partitions to topic %s: %w", t.name, err)
 	case one.Err == nil:
 		m.notices.add("topic "+t.name, "topic %s now has %d partitions", t.name, len(t.parts))
+		if warning := topics.PartitionsWarning(ctx, m.o.To.Admin, t.name, nil); warning != "" {
+			m.notices.add("partitions "+t.name, "%s", warning)
+		}
 	case !strings.Contains(one.ErrMessage, "already has"):
 		return kafkaadmin.TopicError("add partitions to", t.name, one.Err, one.ErrMessage)
 	}
@@ -85,12 +89,8 @@ func (m *Move) addPartitions(ctx context.Context, t *topic) error {
 
 // overriding returns the settings that apply Options.Configs to a topic and keep them from following the source.
 func (m *Move) overriding(t *topic) map[string]string {
-	values := map[string]string{}
-	names := slices.Clone(t.overrides)
-	for name, value := range m.o.Configs {
-		values[name] = *value
-		names = append(names, name)
-	}
+	values := m.chosen(t)
+	names := slices.AppendSeq(slices.Clone(t.overrides), maps.Keys(values))
 	if len(names) > 0 {
 		slices.Sort(names)
 		values[topicconfig.MirrorOverrides] = strings.Join(slices.Compact(names), ",")
@@ -101,6 +101,7 @@ func (m *Move) overriding(t *topic) map[string]string {
 // creation is a topic to create.
 type creation struct {
 	*topic
+	from    settings // of the source
 	configs map[string]string
 	left    []string          // the source's own settings that are not copied
 	values  map[string]string // all settings, as the target has last reported them
@@ -127,6 +128,7 @@ func (m *Move) planCreations(ctx context.Context, topics []*topic) ([]*creation,
 		var changes map[string]string
 		changes, c.left = differences(from[c.name], settings{values: c.values}, slices.Collect(maps.Keys(c.configs)))
 		maps.Copy(c.configs, changes)
+		c.from = from[c.name]
 	}
 	return creations, nil
 }

@@ -24,9 +24,10 @@ type CutoverOptions struct {
 
 // CutoverResult is what a cutover has done.
 type CutoverResult struct {
-	Checked []Checked     `json:"verified"`
-	Topics  []TopicStatus `json:"topics"` // that this run has cut over, with their offsets at that time
-	Groups  []Group       `json:"groups"`
+	Checked  []Checked     `json:"verified"`
+	Topics   []TopicStatus `json:"topics"` // that this run has cut over, with their offsets at that time
+	Groups   []Group       `json:"groups"`
+	NotMoved []string      `json:"not_moved"` // see Move.HistoryLeft
 }
 
 // Cutover ends the move: it copies the rest, waits until the sources are no longer written to, verifies the mirrors,
@@ -37,6 +38,11 @@ func (m *Move) Cutover(ctx context.Context, o CutoverOptions) (*CutoverResult, e
 		return nil, errNotStarted
 	}
 	result := &CutoverResult{Checked: []Checked{}, Topics: []TopicStatus{}, Groups: []Group{}}
+	result.NotMoved = m.HistoryLeft(ctx)
+	for _, left := range result.NotMoved { // before the producers have to stop
+		m.notices.add(left, "warning: %s", left)
+	}
+
 	c := &cutover{move: m, o: o}
 	if err := c.checkReady(ctx); err != nil {
 		return nil, err

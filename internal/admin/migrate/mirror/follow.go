@@ -36,7 +36,7 @@ func newFollowers(m *Move) *followers {
 	}
 	often := min(m.o.Refresh, time.Second)
 	add("log starts", often, m.clusters.followStarts)
-	add("settings", m.o.Refresh, (&settingsFollower{m.clusters, map[string]map[string]string{}}).follow)
+	add("settings", m.o.Refresh, (&settingsFollower{m.clusters, m.notices, map[string]map[string]string{}}).follow)
 	add("commits", often, (&groupFollower{m.clusters, map[commitKey]int64{}}).follow)
 	if m.o.ACLs {
 		add("ACLs", m.o.Refresh, (&aclFollower{clusters: m.clusters}).follow)

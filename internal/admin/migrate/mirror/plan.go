@@ -64,6 +64,7 @@ func (m *Move) Plan(ctx context.Context) (*Plan, error) {
 	if err := p.addOddRecords(ctx, m); err != nil {
 		return nil, err
 	}
+	p.NotMoved = append(p.NotMoved, m.HistoryLeft(ctx)...)
 	p.addGroups(ctx, m)
 	p.addUsers(ctx, m)
 	return p, ctx.Err()
@@ -116,10 +117,14 @@ func (p *Plan) addTopics(ctx context.Context, m *Move, topics []*topic) error {
 		} else if t.state() == Mirroring {
 			c.configs, c.left = differences(from[t.name], to[t.name], t.overrides)
 			c.values = to[t.name].values
-			maps.Copy(c.configs, m.overriding(&topic{}))
+			c.from = from[t.name]
+			maps.Copy(c.configs, m.chosen(t))
 			c.err = cmp.Or(from[t.name].err, m.clusters.checkMirror(ctx, t, c.configs))
 		}
 		p.addTopic(c)
+
+		overrides := topicconfig.SplitList(m.overriding(t)[topicconfig.MirrorOverrides])
+		p.Notes = append(p.Notes, inheritedLimits(t.name, c.from, overrides)...)
 	}
 	return nil
 }

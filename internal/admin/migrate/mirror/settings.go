@@ -26,7 +26,7 @@ type settings struct {
 
 func (s settings) origin() string { return s.values[topicconfig.MirrorSource] }
 
-func (s settings) compacted() bool { return strings.Contains(s.values["cleanup.policy"], "compact") }
+func (s settings) compacted() bool { return strings.Contains(s.values[cleanupPolicy], "compact") }
 
 // readSettings reads the named settings of topics, or all of them.
 func (cs clusters) readSettings(
@@ -125,6 +125,7 @@ func alter(ctx context.Context, request alterRequest, topic string, values map[s
 // settingsFollower copies changed settings.
 type settingsFollower struct {
 	clusters clusters
+	notices  *notices
 	// applied holds each topic's last change. One that the target stores in another spelling is not repeated.
 	applied map[string]map[string]string
 }
@@ -146,6 +147,10 @@ func (f *settingsFollower) follow(ctx context.Context, mirrors []topic) error {
 	for _, name := range list {
 		err := cmp.Or(from[name].err, to[name].err)
 		overrides := topicconfig.SplitList(to[name].values[topicconfig.MirrorOverrides])
+		if notes := inheritedLimits(name, from[name], overrides); len(notes) > 0 {
+			f.notices.add("limits "+name, "%s", strings.Join(notes, "; "))
+		}
+
 		changes, _ := differences(from[name], to[name], overrides)
 		isNew := len(changes) > 0 && !maps.Equal(changes, f.applied[name])
 		if err == nil && isNew && topicconfig.Mirror(to[name].values) {

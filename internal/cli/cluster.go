@@ -57,7 +57,7 @@ Exit code 1: something could not be read; the rest is still shown.` + settingsHe
 }
 
 func (f *clusterFlags) run(ctx context.Context, e *env) error {
-	c, err := f.load(e)
+	c, err := f.loadToInspect(e)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"strings"
 	"time"
 
@@ -34,6 +35,9 @@ type connectionFlags struct {
 	protocol   clientconfig.Protocol
 	named      bool  // a flag, the environment, the file or the profile names the brokers
 	invalid    error // why the flags cannot be used to connect
+
+	onCommandLine bool     // a flag or the file names the brokers
+	onlyHTTP      *url.URL // the HTTP port, if that is named and the brokers are not
 
 	profile        *profiles.Profile // nil if none applies
 	ignoredProfile string            // the current one, if it is for other brokers
@@ -83,8 +87,17 @@ func (e *env) resolveConnections(flags *pflag.FlagSet) {
 	flags.VisitAll(func(flag *pflag.Flag) {
 		if v, ok := flag.Value.(commandConfigFlag); ok && !v.saving {
 			v.invalid = v.resolve(e, flags.Changed)
+			registry, _ := flags.GetString("schema-registry") // empty if there is no such flag
+			v.noteOnlyHTTP(e, registry)
 		}
 	})
+}
+
+// noteOnlyHTTP sets onlyHTTP, given the value of the flag for the HTTP port.
+func (f *connectionFlags) noteOnlyHTTP(e *env, value string) {
+	if !f.named && f.givenHTTPAddress(e, value) != "" {
+		f.onlyHTTP, _ = f.httpAddress(e, "", value) // the commands that use an invalid address report it
+	}
 }
 
 // resolve reads the files that the flags name and chooses the brokers. Each file is read once, because it may be a
@@ -93,6 +106,7 @@ func (f *connectionFlags) resolve(e *env, changed func(string) bool) (err error)
 	fileFlag := "--" + f.prefix + "command-config"
 	source := "--" + f.prefix + "bootstrap-server"
 	f.named = changed(f.prefix + "bootstrap-server")
+	f.onCommandLine = f.named
 	if address := f.variable(e, config.BootstrapVariable); !f.named && f.prefix == "" && address != "" {
 		f.bootstrap, f.named = address, true
 		source = config.BootstrapVariable
@@ -112,6 +126,7 @@ func (f *connectionFlags) resolve(e *env, changed func(string) bool) (err error)
 		return fmt.Errorf("%s: %w", fileFlag, err)
 	case inFile != "" && !f.named:
 		f.bootstrap, f.named = inFile, true
+		f.onCommandLine = true
 	case inFile != "" && !shareBroker(f.bootstrap, inFile):
 		e.warn(fmt.Sprintf("connecting to %s from %s, not to %s from bootstrap.servers in %s",
 			redact.Text(f.bootstrap), source, redact.Text(inFile), f.commandConfig))
@@ -167,7 +182,15 @@ func (f *connectionFlags) connect(ctx context.Context, clientID string, more ...
 	} else if err != nil && f.profile != nil {
 		err = fmt.Errorf("%w (profile %s)", err, f.profile.Name)
 	}
-	return client, err
+	if err != nil {
+		return nil, err
+	}
+
+	if err := f.checkDefaultBroker(ctx, client); err != nil {
+		client.Close()
+		return nil, err
+	}
+	return client, nil
 }
 
 // withOptionalTimeout is context.WithTimeout for a --timeout of which 0 means no limit.

@@ -89,14 +89,21 @@ func (f *connectionFlags) announceAt(e *env, kind, address string) {
 
 // announceRedis is announce for a command that changes Redis directly.
 func (e *env) announceRedis(r config.Redis) {
+	kind := "Redis"
+	if r.Peers.Enabled() {
+		kind = "cluster"
+	}
+	e.announce(kind, redisName(r))
+}
+
+func redisName(r config.Redis) string {
 	switch {
 	case r.Peers.Enabled():
-		e.announce("cluster", r.Peers.List)
+		return r.Peers.List
 	case r.Sentinel.Master != "":
-		e.announce("Redis", r.Sentinel.Master+" of the Sentinels "+r.Sentinel.Nodes)
-	default:
-		e.announce("Redis", cmp.Or(redact.URI(r.URI), r.Address()))
+		return r.Sentinel.Master + " of the Sentinels " + r.Sentinel.Nodes
 	}
+	return cmp.Or(redact.URI(r.URI), r.Address())
 }
 
 func (e *env) announce(kind, address string) {

@@ -87,6 +87,7 @@ func (f *consumeFlags) define(flags *pflag.FlagSet) {
 	flags.StringVarP(&f.format, "format", "f", "", "print each record with this `template`, such as '%o %k %v\\n'")
 	flags.BoolVarP(&f.decode, "decode", "d", false, "print keys and values that name a registered schema as JSON")
 	f.registry.define(flags)
+	f.registry.forRecords = true
 	f.filter.define(flags)
 	flags.DurationVar(&f.timeout, "timeout", 0,
 		"stop after this time, with an error if --num or --exit-at-end was not reached")

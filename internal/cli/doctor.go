@@ -60,6 +60,7 @@ func (f *doctorFlags) run(ctx context.Context, e *env, hasAddress bool) error {
 	defer e.startProgress("running checks").stop()
 	c, findings := f.loadSettings(e, hasAddress)
 	if c != nil {
+		findings = append(findings, f.checkSameCluster(e, c)...)
 		findings = append(findings, doctor.Diagnose(ctx, c, f.timeout, hasAddress)...)
 		if !hasAddress {
 			f.bootstrap = net.JoinHostPort(c.Broker.AdvertisedHost,
@@ -95,6 +96,17 @@ func (f *doctorFlags) loadSettings(e *env, asClient bool) (_ *config.Config, fin
 			check.Fail(err.Error(), "correct the settings; docs/reference/settings.md lists them"))
 	}
 	return c, append(findings, check.Pass("the settings are valid"))
+}
+
+// checkSameCluster warns if the checks of Redis and the store are about another cluster than the named one.
+func (f *doctorFlags) checkSameCluster(e *env, c *config.Config) []doctor.Finding {
+	if !c.Redis.Configured && c.Redis.URI == "" && f.named { // a client's checks assume no Redis
+		return nil
+	}
+	if err := f.checkRedis(e, c, &f.connectionFlags); err != nil {
+		return []doctor.Finding{doctor.Check{Area: "settings"}.Warn(err.Error(), "run it with that cluster's settings")}
+	}
+	return nil
 }
 
 func (f *doctorFlags) checkClient(ctx context.Context) []doctor.Finding {

@@ -20,6 +20,7 @@ type encodeFlags struct {
 
 func (f *encodeFlags) define(flags *pflag.FlagSet) {
 	f.registry.define(flags)
+	f.registry.forRecords = true
 	flags.StringVar(&f.subject, "subject", "", "encode each value, which is JSON, with the schema of this `subject`")
 	flags.StringVar(&f.keySubject, "key-subject", "", "encode each key with the latest schema of this `subject`")
 	flags.StringVar(&f.version, "schema-version", "latest", "the `version` of --subject")

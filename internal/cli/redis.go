@@ -53,7 +53,7 @@ The exit code is 1 if it finds an error.` + settingsHelp,
 }
 
 func (f *redisCheckFlags) run(ctx context.Context, e *env) error {
-	c, err := f.load(e)
+	c, err := f.loadToInspect(e)
 	if err != nil {
 		return err
 	}

@@ -44,7 +44,7 @@ func (f *redisProxyFlags) run(ctx context.Context, e *env) error {
 	if err := redisproxy.CheckAddress(f.listen); err != nil {
 		return usageError{fmt.Errorf("--listen: %w", err)}
 	}
-	c, err := f.load(e)
+	c, err := f.loadToInspect(e)
 	if err != nil {
 		return err
 	}

@@ -26,14 +26,20 @@ import (
 const registryTimeout = 30 * time.Second
 
 // registryFlag is the address of the schema registry.
-type registryFlag struct{ address string }
+type registryFlag struct {
+	address string
+	// forRecords means that the command only looks up the schemas of records. Several clusters may share a registry for
+	// that.
+	forRecords bool
+}
 
 func (f *registryFlag) define(flags *pflag.FlagSet) {
 	flags.StringVar(&f.address, "schema-registry", "",
 		"`URL` of a broker's HTTP port; overrides $"+config.RegistryVariable+" (default: port 8080 of the first broker)")
 }
 
-// open returns a client that uses the TLS settings and the login of c. It sends no request.
+// open returns a client that uses the TLS settings and the login of c. It makes requests only to check an address that
+// the flag does not name.
 func (f *registryFlag) open(ctx context.Context, e *env, c *connectionFlags) (schemas.Registry, error) {
 	if c.invalid != nil {
 		return schemas.Registry{}, usageError{c.invalid}
@@ -46,6 +52,14 @@ func (f *registryFlag) open(ctx context.Context, e *env, c *connectionFlags) (sc
 	if err != nil {
 		return schemas.Registry{}, usageError{err}
 	}
+
+	err = c.checkHTTPAddress(ctx, e, address, "--schema-registry", f.address)
+	if err != nil && f.forRecords && c.inheritsHTTPAddress(e) {
+		e.warn(err.Error())
+	} else if err != nil {
+		return schemas.Registry{}, err
+	}
+
 	client.Timeout = registryTimeout
 	registry, err := sr.NewClient(sr.URLs(address.String()), sr.HTTPClient(client), sr.PreReq(authorize),
 		sr.UserAgent("korvet"))
@@ -80,7 +94,7 @@ func (f *connectionFlags) httpAddress(e *env, flag, value string) (*url.URL, err
 	if list := units.SplitList(given); len(list) > 0 {
 		address = list[0]
 	} else if seeds := seedBrokers(f.bootstrap); len(seeds) > 0 {
-		address = net.JoinHostPort(strings.ReplaceAll(location.HostOf(seeds[0]), "%", "%25"), "8080")
+		address = net.JoinHostPort(strings.ReplaceAll(location.HostOf(seeds[0]), "%", "%25"), e.httpPort)
 	}
 	if !strings.Contains(address, "://") {
 		scheme := "http://"

@@ -39,6 +39,8 @@ type env struct {
 	err      io.Writer
 
 	serviceFile string // the installed service's settings; empty: none
+	serviceVars int    // how many variables at the end of vars are the service's
+	httpPort    string // of a broker whose HTTP port is not named
 }
 
 // usageError reports an invalid command line.
@@ -55,7 +57,7 @@ func Run(args, vars []string, in io.Reader, out, stderr io.Writer) int {
 	settings, args := config.SplitFlags(args)
 	checked := &checkedWriter{out: out}
 	root := newRoot(&env{vars: vars, settings: settings, in: in, out: escape.Writer(checked), rawOut: out, err: stderr,
-		serviceFile: serviceFile})
+		serviceFile: serviceFile, httpPort: "8080"})
 	root.SetArgs(args)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()

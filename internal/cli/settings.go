@@ -44,15 +44,36 @@ func (f *redisFlags) findFile(e *env) string {
 		return cmp.Or(f.file, config.DefaultFile)
 	}
 	_, err := os.Stat(e.serviceFile)
-	if errors.Is(err, fs.ErrNotExist) || f.uri != "" ||
-		slices.ContainsFunc(slices.Concat(e.settings, e.vars), namesInstallation.MatchString) {
+	if errors.Is(err, fs.ErrNotExist) || f.namesRedis(e) {
 		return ""
 	}
 	return e.serviceFile
 }
 
-// load reads the settings. A user who may not read the service's file gets a warning and the defaults.
+// load reads the settings for a command that changes a cluster. It fails if the environment or the profile names
+// another cluster than they lead to.
 func (f *redisFlags) load(e *env) (*config.Config, error) {
+	c, err := f.loadUnchecked(e)
+	if err != nil {
+		return nil, err
+	}
+	return c, f.checkRedis(e, c, nil)
+}
+
+// loadToInspect is load for a command that changes nothing, and so only warns of another cluster.
+func (f *redisFlags) loadToInspect(e *env) (*config.Config, error) {
+	c, err := f.loadUnchecked(e)
+	if err != nil {
+		return nil, err
+	}
+	if err := f.checkRedis(e, c, nil); err != nil {
+		e.warn(err.Error())
+	}
+	return c, nil
+}
+
+// loadUnchecked reads the settings. A user who may not read the service's file gets a warning and the defaults.
+func (f *redisFlags) loadUnchecked(e *env) (*config.Config, error) {
 	file := f.file
 	if file == "" && e.serviceFile != "" && f.findFile(e) == e.serviceFile {
 		if _, err := secretfile.Read(e.serviceFile); err != nil {
@@ -110,6 +131,7 @@ func (e *env) addVariables(path string) error {
 			value = value[1 : n-1]
 		}
 		e.vars = append(e.vars, name+"="+value)
+		e.serviceVars++
 		if !strings.HasPrefix(name, "KORVET_") { // cloud SDKs read the process's environment
 			err = errors.Join(err, os.Setenv(name, value))
 		}

@@ -86,6 +86,9 @@ func (f *sqlFlags) run(ctx context.Context, e *env, args []string) error {
 	if err != nil {
 		return err
 	}
+	if err := f.checkHTTPAddress(ctx, e, session.Catalog.URL, "--catalog", f.catalog); err != nil {
+		return withCatalogAdvice(err)
+	}
 	namespace, live, err := session.Catalog.Namespace(ctx)
 	if err != nil {
 		return withCatalogAdvice(err)

@@ -108,7 +108,7 @@ the records that are still in Redis byte for byte. The exit code is 1 if it find
 
 // with opens Redis and the store for the duration of do.
 func (f *tablesFlags) with(ctx context.Context, e *env, do func(context.Context, *inspect.Source) error) error {
-	c, err := f.load(e)
+	c, err := f.loadToInspect(e)
 	if err != nil {
 		return err
 	}

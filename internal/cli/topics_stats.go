@@ -87,7 +87,7 @@ func (f *statsFlags) run(ctx context.Context, e *env, s kafkaadmin.Selection) er
 }
 
 func (f *statsFlags) measureRedis(ctx context.Context, e *env, report *topicstats.Report) error {
-	c, err := f.load(e)
+	c, err := f.loadUnchecked(e) // any Redis can measure a sample, also of a topic in Apache Kafka
 	if err != nil {
 		return err
 	}

@@ -77,11 +77,14 @@ func (f *usersFlags) withDirectory(
 		e.serviceFile = "" // that broker may belong to another cluster
 	}
 	if !viaBroker {
-		c, err := f.redis.load(e)
+		c, err := f.redis.loadUnchecked(e)
 		if err != nil {
 			return err
 		}
 		if viaRedis || c.Redis.Configured {
+			if err := f.redis.checkRedis(e, c, &f.broker); err != nil {
+				return err
+			}
 			if f.destructive {
 				e.announceRedis(c.Redis)
 			}

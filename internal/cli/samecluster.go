@@ -1,0 +1,148 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/admin/doctor"
+	"github.com/korvet-io/korvet/internal/cli/clientconfig"
+	"github.com/korvet-io/korvet/internal/config"
+)
+
+// A command that is given one address of a cluster takes the others from defaults, and on a host with two clusters
+// those may belong to the other one. So it compares the cluster ids behind them before it acts, or sends a login.
+// Addresses that the user has named together are not compared.
+
+// identifyTimeout bounds each request for a cluster's id.
+const identifyTimeout = 10 * time.Second
+
+// clusterID asks a broker which cluster it belongs to. That needs no permission.
+func clusterID(ctx context.Context, client *kgo.Client) (string, error) {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{}
+
+	// The brokers' advertised addresses may be unreachable from here, or lead to another cluster.
+	failure := errors.New("the broker does not name its cluster")
+	for _, seed := range client.SeedBrokers() {
+		resp, err := req.RequestWith(ctx, seed)
+		if err == nil && resp.ClusterID != nil {
+			return *resp.ClusterID, nil
+		}
+		failure = cmp.Or(err, failure)
+	}
+	return "", failure
+}
+
+// brokerCluster returns the id of the brokers' cluster.
+func (f connectionFlags) brokerCluster(ctx context.Context) (id string, err error) {
+	err = f.withClient(ctx, "korvet", identifyTimeout, func(ctx context.Context, client *kgo.Client) (err error) {
+		id, err = clusterID(ctx, client)
+		return err
+	})
+	if f.protocol.SASL && errors.Is(err, kerr.IllegalSaslState) { // the login is only for the HTTP port
+		f.protocol.SASL = false
+		return f.brokerCluster(ctx)
+	}
+	return id, err
+}
+
+// httpCluster returns the id of the cluster behind an HTTP port, or "" if that is no broker's. It sends no login.
+func (f *connectionFlags) httpCluster(ctx context.Context, address *url.URL) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, identifyTimeout)
+	defer cancel()
+	client, _, err := f.properties.HTTP(ctx, clientconfig.Protocol{TLS: f.protocol.TLS})
+	if err != nil {
+		return "", err
+	}
+	defer client.CloseIdleConnections()
+
+	ready := url.URL{Scheme: address.Scheme, Host: address.Host, Path: "/readyz"}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, ready.String(), nil)
+	if err != nil {
+		return "", err
+	}
+	resp, err := client.Do(req)
+	if err != nil {
+		return "", err
+	}
+	return resp.Header.Get(doctor.ClusterHeader), resp.Body.Close()
+}
+
+// checkHTTPAddress fails if the HTTP port was not named together with the brokers, and may belong to another cluster.
+// value is that of the flag for the port.
+func (f *connectionFlags) checkHTTPAddress(ctx context.Context, e *env, address *url.URL, flag, value string) error {
+	guessed := f.givenHTTPAddress(e, value) == ""
+	inherited := value == "" && f.inheritsHTTPAddress(e)
+	if !guessed && !inherited {
+		return nil
+	}
+
+	found, err := f.httpCluster(ctx, address)
+	failure, _ := errors.AsType[*net.OpError](err)
+	closed := failure != nil && failure.Op == "dial" // the first request reports that, if the command makes one
+	foreignRegistry := found == "" && inherited
+	if closed || foreignRegistry {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	wanted, err := f.brokerCluster(ctx)
+	advice := "name the cluster's HTTP port with " + flag
+	switch {
+	case err != nil && !f.named: // the user has named no cluster that the port could differ from
+		return nil
+	case err != nil:
+		return fmt.Errorf("cannot check that %s belongs to the cluster of %s, so %s: %w", address.Host, f.bootstrap,
+			advice, err)
+	case found == "":
+		return fmt.Errorf("%s does not identify itself as a broker of the cluster of %s: %s", address.Host,
+			f.bootstrap, advice)
+	case found != wanted:
+		return otherClusterError(address.Host, f.bootstrap, advice)
+	}
+	return nil
+}
+
+// inheritsHTTPAddress reports whether the HTTP port comes from a variable, a file or a profile whose brokers the
+// command has replaced.
+func (f *connectionFlags) inheritsHTTPAddress(e *env) bool {
+	if f.variable(e, config.RegistryVariable) != "" {
+		return f.onCommandLine && !shareBroker(f.bootstrap, f.variable(e, config.BootstrapVariable))
+	}
+
+	brokers, _ := f.properties.Bootstrap() // an invalid list names none
+	return f.properties[clientconfig.RegistryURL] != "" && brokers != "" && !shareBroker(f.bootstrap, brokers)
+}
+
+// checkDefaultBroker fails if the user has named only an HTTP port, and the default broker belongs to another cluster.
+func (f *connectionFlags) checkDefaultBroker(ctx context.Context, client *kgo.Client) error {
+	if f.onlyHTTP == nil {
+		return nil
+	}
+	wanted, _ := f.httpCluster(ctx, f.onlyHTTP) // it may be another product's registry, which the command never uses
+	if wanted == "" {
+		return nil
+	}
+
+	found, err := clusterID(ctx, client)
+	if err == nil && found != wanted {
+		return otherClusterError(f.bootstrap, f.onlyHTTP.Host, "name the brokers with --bootstrap-server")
+	}
+	return err
+}
+
+func otherClusterError(assumed, named, advice string) error {
+	return fmt.Errorf("%s belongs to another cluster than %s: %s", assumed, named, advice)
+}

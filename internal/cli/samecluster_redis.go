@@ -1,0 +1,82 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/korvet-io/korvet/internal/admin/direct"
+	"github.com/korvet-io/korvet/internal/config"
+)
+
+const redisAdvice = "name the cluster's settings with --config or --redis-uri"
+
+// ambientConnection returns the cluster that the environment or the current profile names, for a command without
+// connection flags.
+func (e *env) ambientConnection() *connectionFlags {
+	f := &connectionFlags{bootstrap: defaultBootstrap}
+	f.invalid = f.resolve(e, func(string) bool { return false })
+	f.noteOnlyHTTP(e, "")
+	return f
+}
+
+// namesRedis reports whether a flag or one of the user's variables selects the installation.
+func (f *redisFlags) namesRedis(e *env) bool {
+	own := e.vars[:len(e.vars)-e.serviceVars]
+	inSettings := slices.ContainsFunc(slices.Concat(e.settings, own), namesInstallation.MatchString)
+	return f.file != "" || f.uri != "" || inSettings
+}
+
+// checkRedis fails if the user has named a cluster but no Redis, and the settings that were found lead to another
+// cluster. named is nil for a command without connection flags.
+func (f *redisFlags) checkRedis(e *env, c *config.Config, named *connectionFlags) error {
+	if f.namesRedis(e) {
+		return nil
+	}
+	if named == nil {
+		named = e.ambientConnection()
+	}
+	if !named.named && named.onlyHTTP == nil {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), identifyTimeout)
+	defer cancel()
+	brokers, found, _ := direct.Brokers(ctx, c) // the command itself reports a Redis that cannot be read
+	if found == "" {
+		return nil
+	}
+
+	redis := "the Redis at " + redisName(c.Redis)
+	address, wanted, err := named.namedCluster(ctx)
+	if err == nil && wanted != "" && wanted != found {
+		return otherClusterError(redis, address, redisAdvice)
+	}
+	if err == nil {
+		return nil
+	}
+
+	// These commands must work while the brokers are down, and without a login. If a default Redis has brokers and the
+	// named ones are down, however, those are probably not its own.
+	doubt := fmt.Sprintf("cannot check that %s belongs to the cluster of %s", redis, address)
+	if !c.Redis.Configured && len(brokers.Live) > 0 && errors.As(err, new(unreachableError)) {
+		return fmt.Errorf("%s, so %s: %w", doubt, redisAdvice, err)
+	}
+	e.warn(doubt)
+	return nil
+}
+
+// namedCluster returns the address that the user has named, and the id of its cluster if it has one.
+func (f *connectionFlags) namedCluster(ctx context.Context) (address, id string, err error) {
+	if f.onlyHTTP != nil {
+		id, err = f.httpCluster(ctx, f.onlyHTTP)
+		return f.onlyHTTP.Host, id, err
+	}
+
+	id, err = f.brokerCluster(ctx)
+	if f.profile != nil {
+		return "profile " + f.profile.Name, id, err
+	}
+	return f.bootstrap, id, err
+}

@@ -1,0 +1,120 @@
+package cli
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/korvet-io/korvet/internal/security/securitytest"
+)
+
+// defaults stand in for the addresses that a command assumes.
+type defaults struct{ kafka, http, settings string }
+
+// run executes a command line, which may begin with variables, and returns its warnings and its error.
+func (d defaults) run(t *testing.T, line string) (warnings string, _ error) {
+	t.Helper()
+	address, err := url.Parse(d.http)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out, stderr output
+	e := &env{
+		in: strings.NewReader(""), out: &out, rawOut: &out, err: &stderr, httpPort: address.Port(), serviceFile: d.settings,
+	}
+	args := strings.Fields(line)
+	for strings.Contains(args[0], "=") {
+		e.vars = append(e.vars, args[0])
+		args = args[1:]
+	}
+
+	root := newRoot(e)
+	cmd, _, _ := root.Find(args) // executing it reports an unknown command
+	if flag := cmd.Flags().Lookup("bootstrap-server"); flag != nil {
+		_ = flag.Value.Set(d.kafka) // it takes any text, and does not count as given
+	}
+	root.SetArgs(args)
+	err = root.ExecuteContext(t.Context())
+	return stderr.String() + out.String(), err
+}
+
+func TestACommandDoesNotMixTheAddressesOfTwoClusters(t *testing.T) {
+	skipIfShort(t)
+	usual, named := newHome(t).startEphemeral(nil), newHome(t).startEphemeral(nil)
+	d := defaults{usual.BootstrapServers, usual.SchemaRegistry, securitytest.WriteFile(t, "korvet.redis.uri: "+usual.Redis)}
+	home := t.TempDir()
+	if err := os.WriteFile(filepath.Join(home, "duckdb"), []byte("#!/bin/sh\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", home)
+	t.Setenv("XDG_DATA_HOME", home)
+	names := strings.NewReplacer(
+		"$usualHTTP", usual.SchemaRegistry, "$usualRedis", usual.Redis, "$usual", usual.BootstrapServers,
+		"$namedHTTP", named.SchemaRegistry, "$named", named.BootstrapServers, "$down", "127.0.0.1:"+freePort(t),
+		"BROKERS=", "KORVET_BOOTSTRAP_SERVER=", "HTTP=", "KORVET_SCHEMA_REGISTRY=", "$profiles", "XDG_CONFIG_HOME="+home,
+		"$token", securitytest.WriteFile(t, "token"),
+	)
+
+	const other, unknown = "belongs to another cluster", "cannot check that"
+	for _, c := range []struct{ line, failure, warning string }{
+		{line: "topics create t"},
+		{line: "topics create t -b $named"},
+
+		{line: "sql DELETE"},
+		{line: "sql DELETE -b $usual"},
+		{line: "sql DELETE -b $usual --sasl-token-file $token"},
+		{line: "sql DELETE -b $down --catalog $namedHTTP"},
+		{line: "sql DELETE -b $named", failure: other},
+		{line: "sql DELETE -b $down", failure: unknown},
+		{line: "BROKERS=$named schemas delete s", failure: other},
+		{line: "produce t -b $named --subject s", failure: other},
+		{line: "consume t -b $named --decode --exit-at-end", failure: other},
+
+		{line: "HTTP=$namedHTTP sql DELETE -b $named"},
+		{line: "HTTP=$usualHTTP BROKERS=$usual sql DELETE -b $named", failure: other},
+		{line: "HTTP=$usualHTTP consume t -b $named --decode --exit-at-end", warning: other},
+
+		{line: "HTTP=$usualHTTP topics list"},
+		{line: "HTTP=$namedHTTP topics delete t", failure: other},
+		{line: "consume t --schema-registry $namedHTTP --decode --exit-at-end", failure: other},
+
+		{line: "BROKERS=$usual upgrade"},
+		{line: "BROKERS=$named upgrade --redis-uri $usualRedis"},
+		{line: "BROKERS=$down upgrade", warning: unknown},
+		{line: "BROKERS=$named upgrade", failure: other},
+		{line: "BROKERS=$named tables erase t", failure: other},
+		{line: "HTTP=$namedHTTP cluster acknowledge-losses", failure: other},
+		{line: "BROKERS=$named cluster info", warning: other},
+
+		{line: "$profiles profile create p -b $named --schema-registry $namedHTTP"},
+		{line: "$profiles sql DELETE"},
+		{line: "$profiles sql DELETE --profile p -b $usual", failure: other},
+		{line: "$profiles recover", failure: other + " than profile p"},
+	} {
+		said, err := d.run(t, names.Replace(c.line))
+		if (err != nil) != (c.failure != "") || !strings.Contains(fmt.Sprint(err), c.failure) {
+			t.Errorf("%s: got the error %v, want %q", c.line, err, c.failure)
+		}
+		warned := strings.Contains(said, other) || strings.Contains(said, unknown)
+		if warned != (c.warning != "") || !strings.Contains(said, c.warning) {
+			t.Errorf("%s: said %q, want the warning %q", c.line, said, c.warning)
+		}
+	}
+
+	stranger := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/readyz" || r.Header.Get("Authorization") != "" {
+			t.Errorf("another program got a request for %s with the headers %v", r.URL, r.Header)
+		}
+	}))
+	defer stranger.Close()
+	d.http = stranger.URL
+	_, err := d.run(t, names.Replace("schemas delete s -b $named --sasl-token-file $token"))
+	if !strings.Contains(fmt.Sprint(err), "does not identify itself") {
+		t.Errorf("with another program on the default port: %v", err)
+	}
+}

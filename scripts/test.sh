@@ -93,13 +93,20 @@ run_main_job() {
 
 # Debian's Redis has no WAITAOF. volatile-lru is the eviction policy of the large hosted services.
 run_newer_redis() {
-  local newer newest status=0
+  local oldest older newer newest valkey status=0
+  oldest=$(scripts/redis-versions.sh install 6.2)
+  older=$(scripts/redis-versions.sh install 7.0)
   newer=$(scripts/redis-versions.sh install 7.4)
   newest=$(scripts/redis-versions.sh install 8.8)
+  valkey=$(scripts/redis-versions.sh install valkey-9.1)
   KORVET_TEST_REDIS_SERVER=$newer go_test -run WaitAOF ./test/production ./test/replicated || status=$?
   KORVET_TEST_REDIS_SERVER=$newest KORVET_TEST_REDIS_POLICY=volatile-lru \
     go_test -run '^(TestMainJob|TestNoKeyCanBeEvicted|TestWritesGoOnWhenThePrimaryCrashes)$' \
     ./test/readers ./test/production ./test/replicated || status=$?
+  KORVET_TEST_REDIS_UPGRADES="$older:$newest $older:$valkey" \
+    go_test -parallel 1 -run '^TestRedisUpgrade' ./test/replicated || status=$?
+  KORVET_TEST_REDIS_UPGRADES="$oldest:$newer $valkey:$newest $newest:$valkey" \
+    go_test -run '^TestRedisUpgradeCannotBeUndone' ./test/replicated || status=$?
   return "$status"
 }
 

@@ -142,6 +142,13 @@ groups:
         annotations:
           summary: "The settings or data of {{ $labels.member }} and another member conflict."
           description: Run korvet doctor, which names the conflict.
+      - alert: KorvetRedisVersionsConflict
+        expr: max(korvet_peers_redis_versions_conflict) == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Some members run a Redis that cannot load a full copy from another's.
+          description: Run korvet doctor, which names the versions, and finish the upgrade of Redis.
       - alert: KorvetFrequentElections
         expr: max(korvet_peers_epoch) - max(korvet_peers_epoch offset 30m) > 7
         labels: {severity: warning}

@@ -55,6 +55,13 @@ tests:
         exp_samples:
           - {labels: '{alertname="KorvetMemberMismatch"}', value: 1}
           - {labels: '{alertname="KorvetFrequentElections"}', value: 1}
+  - name: an upgrade of Redis is left unfinished
+    interval: 1m
+    input_series:
+      - {series: 'korvet_peers_redis_versions_conflict{instance="a"}', values: 1x40}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 10m, exp_samples: []}
+      - {expr: *firing, eval_time: 35m, exp_samples: [{labels: '{alertname="KorvetRedisVersionsConflict"}', value: 1}]}
   - name: one member's disk hangs
     interval: 1m
     input_series:

@@ -23,7 +23,7 @@ func (p *process) peerGauges() metrics.Peers {
 	cluster := durability.NewPeers(p.member.Status())
 	gauges := metrics.Peers{
 		HasPrimary: cluster.Problem == "", Epoch: cluster.Epoch, LossEpoch: cluster.LossEpoch, Reason: cluster.Reason,
-		Tolerates: cluster.Tolerates,
+		Tolerates: cluster.Tolerates, VersionsConflict: cluster.VersionWarning != "",
 	}
 	for _, m := range cluster.Members {
 		gauges.Members = append(gauges.Members, metrics.Member{

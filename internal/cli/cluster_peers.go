@@ -96,4 +96,7 @@ func printMembers(w io.Writer, p *durability.Peers) {
 			escape.Line(cmp.Or(m.Version, "-")), escape.Line(cmp.Or(m.Note(), "-")))
 	}
 	fmt.Fprintf(w, "\n%s\n", escape.Line(p.Election()))
+	if p.VersionWarning != "" {
+		fmt.Fprintf(w, "Warning: %s.\n", escape.Line(p.VersionWarning))
+	}
 }

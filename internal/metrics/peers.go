@@ -8,6 +8,7 @@ type Peers struct {
 	Epoch, LossEpoch int64
 	Reason           string
 	Tolerates        int
+	VersionsConflict bool
 	Members          []Member
 }
 
@@ -22,7 +23,7 @@ type Member struct {
 type peerSeries struct {
 	read                                           func() Peers
 	primary, epoch, election, lossEpoch, tolerated *prometheus.Desc
-	role, health, lag, mismatch                    *prometheus.Desc
+	role, health, lag, mismatch, versions          *prometheus.Desc
 }
 
 func (m *Metrics) addPeers(read func() Peers) {
@@ -42,19 +43,23 @@ func (m *Metrics) addPeers(read func() Peers) {
 		role: describe("korvet_peers_member_role",
 			"Always 1; role is primary, follower, catching-up, waiting or unreachable.", "member", "role"),
 		health: describe("korvet_peers_member_health",
-			"Always 1; health is healthy, unheard, disk-failing, disk-full, redis-failing, waiting, syncing or lagging.",
+			"Always 1; health is healthy, unheard, disk-failing, disk-full, redis-failing, waiting, incompatible, "+
+				"syncing or lagging.",
 			"member", "health"),
 		lag: describe("korvet_peers_member_lag_bytes",
 			"Bytes of the replication stream that a member has not reported to the primary yet.", "member"),
 		mismatch: describe("korvet_peers_member_mismatch",
-			"1 while a member's secret, list, id, namespace or cluster conflicts with this one's.", "member"),
+			"1 while a member's secret, list, id, namespace or cluster conflicts with this one's, or its health is "+
+				"incompatible.", "member"),
+		versions: describe("korvet_peers_redis_versions_conflict",
+			"1 while some member's Redis could not load a full copy from another's."),
 	})
 }
 
 // Describe implements prometheus.Collector.
 func (s *peerSeries) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		s.primary, s.epoch, s.election, s.lossEpoch, s.tolerated, s.role, s.health, s.lag, s.mismatch,
+		s.primary, s.epoch, s.election, s.lossEpoch, s.tolerated, s.role, s.health, s.lag, s.mismatch, s.versions,
 	} {
 		to <- d
 	}
@@ -70,6 +75,7 @@ func (s *peerSeries) Collect(to chan<- prometheus.Metric) {
 	gauge(s.epoch, float64(p.Epoch))
 	gauge(s.lossEpoch, float64(p.LossEpoch))
 	gauge(s.tolerated, float64(p.Tolerates))
+	gauge(s.versions, number(p.VersionsConflict))
 	if p.Reason != "" {
 		gauge(s.election, 1, p.Reason)
 	}

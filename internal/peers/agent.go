@@ -33,6 +33,7 @@ type agent struct {
 
 	offsets      offsetHistory // since Redis became a primary
 	recentOffset int64
+	handover     handoverTimer
 }
 
 func newAgent(o *Options, m *election.Member, d *disk, b *board, c *caller) *agent {
@@ -89,20 +90,33 @@ func (a *agent) advance(ctx context.Context, state election.State) (acted bool, 
 	return true, a.command(ctx, step)
 }
 
-var errYields = errors.New("its disk takes no more records")
+var (
+	errYields    = errors.New("its disk takes no more records")
+	errHandsOver = errors.New(election.HandsOver)
+)
 
 // yield returns a fault, on which the others elect a new primary, for as long as this one should be replaced.
 func (a *agent) yield(ctx context.Context) error {
 	v := a.board.view()
-	if !v.leads() || !v.health.MustYield(v.self) {
+	hasBetterSource := v.leads() && v.forElection().HasBetterSource(v.health)
+	handoverIsDue := a.handover.note(hasBetterSource, time.Now())
+
+	var fault error
+	switch {
+	case v.leads() && v.health.MustYield(v.self):
+		fault = errYields
+	case handoverIsDue:
+		fault = errHandsOver
+	default:
 		return nil
 	}
 
-	// With writes that its successor lacks, this Redis would need a full copy, for which its disk has no room.
+	// With writes that its successor lacks, this Redis would win again, or need a full copy for which its disk may have
+	// no room.
 	if v.hasServingPrimary() {
 		a.drain(ctx)
 	}
-	return errYields
+	return fault
 }
 
 // rest waits for the next reading, a newer state or the request to leave.
@@ -192,7 +206,7 @@ func (a *agent) send(ctx context.Context, step election.Step) (err error) {
 		a.closeUplink()
 		return a.control.detach(ctx, a.reading.maxMemory)
 	case election.Follow:
-		a.uplink, err = openUplink(a.board, a.caller, step.Primary, step.Epoch)
+		a.uplink, err = openUplink(a.board, a.caller, step.Primary, step.Epoch, a.reading.redis)
 		if err != nil {
 			return err
 		}
@@ -233,6 +247,8 @@ func (a *agent) publish(fault error) {
 		vitals := r.Vitals
 		vitals.Unlinked = a.reading.unlinked
 		vitals.RecentOffset = a.recentOffset
+		vitals.Redis = a.reading.redis
+		vitals.RefusedCopy = a.uplink.refusedCopy()
 
 		r.Report = a.member.Report()
 		r.Vitals = vitals

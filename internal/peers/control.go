@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/peers/election"
+	"github.com/korvet-io/korvet/internal/redis/rdb"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/resp"
 )
@@ -31,6 +32,7 @@ const writeEpochLua = "redis.call('DEL', KEYS[1]) return redis.call('SET', KEYS[
 type control struct {
 	opt     *Options
 	session *redisconn.Session // nil while it is not connected
+	server  rdb.Server         // zero until it has been identified on this session
 }
 
 func newControl(o *Options) *control { return &control{opt: o} }
@@ -38,6 +40,7 @@ func newControl(o *Options) *control { return &control{opt: o} }
 // reading is the state of Redis at one moment.
 type reading struct {
 	election.Server
+	redis       rdb.Server
 	isPrimary   bool
 	primaryPort int  // that it replicates from
 	unlinked    bool // it is a replica that has not synchronized
@@ -76,6 +79,7 @@ func (c *control) call(ctx context.Context, commands ...[]string) ([]resp.Value,
 func (c *control) close() {
 	c.session.Close()
 	c.session = nil
+	c.server = rdb.Server{}
 }
 
 func (c *control) read(ctx context.Context) (reading, error) {
@@ -88,7 +92,12 @@ func (c *control) read(ctx context.Context) (reading, error) {
 	if redisconn.InfoField(info, "aof_last_write_status") == "err" {
 		return reading{}, errors.New("it cannot write to its disk")
 	}
+	if err := c.identify(ctx, info); err != nil {
+		return reading{}, err
+	}
+
 	r := reading{
+		redis:       c.server,
 		isPrimary:   redisconn.InfoField(info, "role") == "master",
 		primaryPort: int(number(redisconn.InfoField(info, "master_port"))),
 		unlinked:    redisconn.InfoField(info, "master_link_status") == "down",
@@ -99,6 +108,30 @@ func (c *control) read(ctx context.Context) (reading, error) {
 	r.Offset = number(redisconn.InfoField(info, "master_repl_offset"))
 	r.Position = election.Position{HasData: replies[1].Int > 0, Epoch: number(replies[2].Str), Marker: number(replies[3].Str)}
 	return r, nil
+}
+
+// identify learns the server's release and snapshot format, once for each session.
+func (c *control) identify(ctx context.Context, info string) error {
+	if c.server.Known() {
+		return nil
+	}
+
+	release := rdb.Release{Version: redisconn.InfoField(info, "redis_version")}
+	if version := redisconn.InfoField(info, "valkey_version"); version != "" {
+		release = rdb.Release{Valkey: true, Version: version}
+	}
+	if release.Before("7.0") { // It has no FUNCTION command.
+		c.server = rdb.Server{Release: release, Format: rdb.Redis6}
+		return nil
+	}
+
+	// INFO does not name the format, but every dump does, and this one works on an empty replica too.
+	replies, err := c.call(ctx, []string{"FUNCTION", "DUMP"})
+	if err != nil {
+		return err
+	}
+	c.server = rdb.Server{Release: release, Format: rdb.DumpFormat([]byte(replies[0].Str))}
+	return nil
 }
 
 // number returns 0 for a key or field that is missing.

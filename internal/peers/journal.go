@@ -23,6 +23,9 @@ func (j *journal) note(s Status, now time.Time) {
 	for id := range s.Members {
 		j.noteMember(&j.before.Members[id], &s.Members[id])
 	}
+	if s.VersionWarning != "" && s.VersionWarning != j.before.VersionWarning {
+		j.log.Warn("the members run incompatible versions of Redis", "reason", s.VersionWarning)
+	}
 	j.noteProblem(s.Problem, now)
 	j.before = s
 }

@@ -27,6 +27,8 @@ type Status struct {
 	OutOfSpace bool `json:"outOfSpace,omitempty"`
 	// Problem says why the primary cannot be used from this member. It is empty if it can.
 	Problem string `json:"problem,omitempty"`
+	// VersionWarning names the members whose Redis could not load a full copy from another's, and the cure.
+	VersionWarning string `json:"versionWarning,omitempty"`
 }
 
 // Role says what a member does.
@@ -53,6 +55,7 @@ type MemberStatus struct {
 	Position  election.Position `json:"position"`
 	LagBytes  int64             `json:"lagBytes"` // of the replication stream
 	MaxMemory int64             `json:"maxMemory"`
+	Redis     string            `json:"redis,omitempty"` // its server's name and version
 	Labels    map[string]string `json:"labels,omitempty"`
 	Problem   string            `json:"problem,omitempty"`
 	// Mismatch says that Problem is a conflict of settings or data, which only an operator can resolve.
@@ -85,7 +88,7 @@ func (s *Status) Shortage() string {
 func (v *view) status() Status {
 	s := Status{
 		Self: v.self, Primary: v.state.Primary(), Epoch: v.state.Epoch, Reason: v.state.Reason, LossEpoch: v.state.LossEpoch,
-		Tolerates: v.health.Tolerates(), OutOfSpace: v.health.OutOfSpace(),
+		Tolerates: v.health.Tolerates(), OutOfSpace: v.health.OutOfSpace(), VersionWarning: v.versionWarning(),
 	}
 	for id := range v.addresses {
 		s.Members = append(s.Members, v.memberStatus(id))
@@ -110,6 +113,10 @@ func (v *view) memberStatus(id int) MemberStatus {
 	m.LagBytes = v.replica(id).LagBytes
 	m.MaxMemory = r.MaxMemory
 	m.Labels = r.Labels
+	m.Mismatch = m.Health == election.Incompatible
+	if r.Redis.Known() {
+		m.Redis = r.Redis.String()
+	}
 	return m
 }
 
@@ -145,6 +152,10 @@ func (v *view) memberProblem(id int) string {
 		return r.DiskProblem
 	case health == election.Lagging:
 		return fmt.Sprintf("it is lagging more than %v behind the primary", lagLimit)
+	case health == election.Incompatible:
+		return r.refusal()
+	case r.Fault == election.HandsOver:
+		return r.Fault
 	case r.Fault != "":
 		return "its Redis cannot be used: " + r.Fault
 	}
@@ -206,7 +217,7 @@ func (v *view) problem(members []MemberStatus) string {
 		return "an election is under way"
 	case v.reports[primary] == nil:
 		return fmt.Sprintf("the primary, %s, does not respond: %s", members[primary].Address, members[primary].Problem)
-	case v.reports[primary].Fault != "":
+	case v.reports[primary].Fault != "" && v.reports[primary].Fault != election.HandsOver:
 		return fmt.Sprintf("the primary, %s, has failed: %s", members[primary].Address, members[primary].Problem)
 	case v.reports[primary].Role == election.Promoted:
 		return fmt.Sprintf("the new primary, %s, waits for the others to catch up", members[primary].Address)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/peers/election"
 	"github.com/korvet-io/korvet/internal/peers/link"
+	"github.com/korvet-io/korvet/internal/redis/rdb"
 	"github.com/korvet-io/korvet/internal/wait"
 )
 
@@ -24,20 +25,22 @@ type uplink struct {
 	caller  *caller
 	primary int
 	epoch   int64
+	redis   rdb.Server // the follower's
 
 	listener net.Listener
 	position atomic.Pointer[election.Position] // the primary's, when Redis last connected
+	refused  atomic.Pointer[rdb.Server]        // the header of a full copy that Redis could not have loaded
 	stop     context.CancelFunc
 	running  sync.WaitGroup
 }
 
-func openUplink(b *board, c *caller, primary int, epoch int64) (*uplink, error) {
+func openUplink(b *board, c *caller, primary int, epoch int64, redis rdb.Server) (*uplink, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, fmt.Errorf("open a port for replication: %w", err)
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	u := &uplink{board: b, caller: c, primary: primary, epoch: epoch, listener: listener, stop: stop}
+	u := &uplink{board: b, caller: c, primary: primary, epoch: epoch, redis: redis, listener: listener, stop: stop}
 	u.running.Go(func() { u.accept(ctx) })
 	return u, nil
 }
@@ -56,6 +59,23 @@ func (u *uplink) goal() (election.Position, bool) {
 		return election.Position{}, false
 	}
 	return *u.position.Load(), true
+}
+
+// refusedCopy returns the header of the full copy that was kept from Redis, or the zero value.
+func (u *uplink) refusedCopy() rdb.Server {
+	if u == nil || u.refused.Load() == nil {
+		return rdb.Server{}
+	}
+	return *u.refused.Load()
+}
+
+// admitCopy reports whether Redis can load a full copy, and remembers it if not.
+func (u *uplink) admitCopy(header rdb.Server) bool {
+	loads := u.redis.Loads(header.Format)
+	if !loads {
+		u.refused.Store(&header)
+	}
+	return loads
 }
 
 // close returns when nothing passes any more.
@@ -77,7 +97,9 @@ func (u *uplink) accept(ctx context.Context) {
 		}
 
 		v := u.board.view()
-		if v.health.MustYield(v.self) && time.Since(forwardedAt) < badDiskPause {
+		pausesForDisk := v.health.MustYield(v.self) && time.Since(forwardedAt) < badDiskPause
+		// After a refusal, the primary would only fork for the same copy again. A restart of either Redis ends the uplink.
+		if pausesForDisk || u.refusedCopy().Known() {
 			_ = redis.Close()
 			continue
 		}
@@ -96,5 +118,5 @@ func (u *uplink) forward(ctx context.Context, redis net.Conn) {
 	u.position.Store(&a.Position)
 	// After a cut, a new connection works sooner than TCP would send again on the old one.
 	heard := func(v *view) bool { return v.state.Epoch == u.epoch && v.reports[u.primary] != nil }
-	link.Splice(ctx, redis, u.board.hold(primary, heard))
+	link.Splice(ctx, redis, guardCopy(u.board.hold(primary, heard), u.admitCopy))
 }

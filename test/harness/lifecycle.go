@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"path/filepath"
 	"syscall"
 	"time"
 )
@@ -15,6 +16,12 @@ func (b *Broker) Launch() {
 	if err := p.spawn(); err != nil {
 		b.t.Fatalf("launch %s: %v", p.name, err)
 	}
+}
+
+// InstallRedis makes the broker run a redis-server or valkey-server as its child, from its next start on.
+func (b *Broker) InstallRedis(server string) {
+	p := b.own("install Redis for")
+	p.env = append(p.env, "PATH="+filepath.Dir(server))
 }
 
 // AwaitReady waits until a launched broker is ready. It fails the test if the broker exits first.

@@ -31,7 +31,7 @@ func Diagnose(ctx context.Context, c *config.Config, timeout time.Duration, asCl
 		if asClient {
 			report = check.Warn
 		}
-		return append(d.store(ctx), report("the settings name no Redis, and no broker of this user runs its own",
+		return append(Run(ctx, d.store, d.foreignFiles), report("the settings name no Redis, and no broker of this user runs its own",
 			"give the broker's settings with --config or --redis-uri, or start 'korvet server'"))
 	}
 	return d.withRedis(ctx)
@@ -50,6 +50,7 @@ func (d diagnosis) withRedis(ctx context.Context) []Finding {
 		d.opened(openRedis, d.tables),
 		d.opened(direct.OpenMetadata, d.recovery),
 		d.damagedEnds,
+		d.foreignFiles,
 		d.opened(direct.OpenMetadata, d.columns),
 		d.connected(d.layouts),
 		d.brokers,

@@ -26,6 +26,8 @@ const (
 	// mismatchFix is the advice for a peers.MismatchError.
 	mismatchFix = "use the same korvet.peers, secret and korvet.namespace everywhere, and give each machine its own " +
 		"position as korvet.broker.id and its own data directory"
+	// versionsFix is the advice for members whose Redis cannot copy from another's.
+	versionsFix = "run the same version of Redis on all members; see 'Upgrading Redis' in docs/guides/upgrading.md"
 
 	// memoryTolerance is the share by which the members' maxmemory may differ. Machines of one type report slightly
 	// different amounts of memory.
@@ -36,10 +38,10 @@ const (
 func (d diagnosis) replicated(ctx context.Context) []Finding {
 	cluster, err := direct.Peers(ctx, d.Config, d.timeout)
 	if err != nil {
-		return append([]Finding{peersFailure(err)}, Run(ctx, d.disk, d.damagedEnds, d.store)...)
+		return append([]Finding{peersFailure(err)}, Run(ctx, d.disk, d.damagedEnds, d.foreignFiles, d.store)...)
 	}
 	if cluster.Problem != "" {
-		return append(Durability(cluster.Report()), Run(ctx, d.disk, d.damagedEnds, d.store)...)
+		return append(Durability(cluster.Report()), Run(ctx, d.disk, d.damagedEnds, d.foreignFiles, d.store)...)
 	}
 	findings := d.withRedis(ctx)
 	for i := range findings {
@@ -67,6 +69,9 @@ func Members(p *durability.Peers) (findings []Finding) {
 		findings = append(findings, memberFinding(m))
 	}
 	findings = append(findings, unequalMemory(p.Members)...)
+	if p.VersionWarning != "" {
+		findings = append(findings, Check{Area: "member"}.Warn(p.VersionWarning, versionsFix))
+	}
 	return append(findings, Check{Area: "election"}.Pass(p.Election()))
 }
 
@@ -80,6 +85,8 @@ func memberFinding(m durability.Member) Finding {
 		message += ": " + note
 	}
 	switch {
+	case m.Health == election.Incompatible:
+		return c.Fail(message, versionsFix)
 	case m.Mismatch:
 		return c.Fail(message, mismatchFix)
 	case m.InSync():

@@ -20,6 +20,8 @@ type Peers struct {
 	LossEpoch int64    `json:"loss_epoch" doc:"The latest epoch whose primary may have lacked acknowledged writes, or 0."`
 	Tolerates int      `json:"tolerated_failures" doc:"How many more machines may fail while writes go on."`
 	Members   []Member `json:"members"`
+
+	VersionWarning string `json:"version_warning,omitempty" doc:"Which members run a Redis that cannot copy from another's, and the cure."`
 }
 
 // Member is one machine of a replicated cluster.
@@ -27,18 +29,19 @@ type Member struct {
 	ID       int             `json:"id"`
 	Address  string          `json:"address"`
 	Role     peers.Role      `json:"role" doc:"primary, follower, catching-up, waiting or unreachable."`
-	Health   election.Health `json:"health,omitempty" doc:"healthy, unheard, disk-failing, disk-full, redis-failing, waiting, syncing or lagging."`
+	Health   election.Health `json:"health,omitempty" doc:"healthy, unheard, disk-failing, disk-full, redis-failing, waiting, incompatible, syncing or lagging."`
 	LagBytes *int64          `json:"lag_bytes" doc:"What it has not reported to the primary yet. Null if that is not known."`
 	Complete bool            `json:"complete" doc:"It has every write that it has confirmed. False from a crash until it has caught up."`
 	MaxBytes int64           `json:"max_bytes" doc:"The maxmemory of its Redis. 0 without one, or if it is not known."`
 	Version  string          `json:"version"`
+	Redis    string          `json:"redis,omitempty" doc:"The name and version of its Redis or Valkey, if known."`
 	Problem  string          `json:"problem,omitempty"`
 	Mismatch bool            `json:"mismatch" doc:"The problem is a conflict of settings or data, which only an operator can resolve."`
 }
 
 // NewPeers converts a member's view of its cluster.
 func NewPeers(s peers.Status) *Peers {
-	p := &Peers{Problem: s.Problem, Epoch: s.Epoch, Reason: s.Reason, LossEpoch: s.LossEpoch}
+	p := &Peers{Problem: s.Problem, Epoch: s.Epoch, Reason: s.Reason, LossEpoch: s.LossEpoch, VersionWarning: s.VersionWarning}
 	if s.Problem == "" {
 		p.Primary = s.Members[s.Primary].Address
 		p.Tolerates = s.Tolerates
@@ -48,6 +51,7 @@ func NewPeers(s peers.Status) *Peers {
 		m := Member{
 			ID: status.ID, Address: status.Address, Role: status.Role, Health: status.Health, Complete: status.Complete,
 			MaxBytes: status.MaxMemory, Version: status.Labels["version"], Problem: status.Problem, Mismatch: status.Mismatch,
+			Redis: status.Redis,
 		}
 		cutOffPrimary := m.Role == peers.RolePrimary && s.Problem != ""
 		followsNobody := m.Role == peers.RoleCatchingUp && !primaryResponds

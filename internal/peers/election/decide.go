@@ -30,6 +30,8 @@ func Judge(state State, primary *Report) string {
 		return "the primary was stopped"
 	case primary.Run != state.Winner.Run:
 		return "the primary restarted"
+	case primary.Fault == HandsOver:
+		return "not all members could copy from the primary's version of Redis"
 	case primary.Fault != "" && primary.Disk == DiskFull:
 		return "the primary's disk was full"
 	case primary.Fault != "" && primary.Disk == DiskFailing:
@@ -157,6 +159,7 @@ func (v View) compare(a, b int) int {
 	return cmp.Or(first.Position.Compare(second.Position), cmp.Compare(first.Offset, second.Offset))
 }
 
+// elect chooses among candidates that are equally safe, so none of its preferences can lose an acknowledged write.
 func (v View) elect(candidates []int, lossy bool) (*State, string) {
 	candidates = slices.DeleteFunc(candidates, func(i int) bool { return v.Reports[i].Leaving })
 	if len(candidates) == 0 {
@@ -165,7 +168,7 @@ func (v View) elect(candidates []int, lossy bool) (*State, string) {
 
 	hasGoodDisk := func(i int) bool { return !v.Reports[i].Disk.OfDisk() }
 	winner := slices.MaxFunc(candidates, func(a, b int) int {
-		return cmp.Or(compareBools(hasGoodDisk(a), hasGoodDisk(b)), v.compare(a, b))
+		return cmp.Or(compareBools(hasGoodDisk(a), hasGoodDisk(b)), v.compareAsSources(a, b), v.compare(a, b))
 	})
 
 	next := v.State.next()

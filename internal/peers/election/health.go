@@ -14,6 +14,7 @@ const (
 	DiskFull     Health = "disk-full"     // only the reserve of its disk is free
 	RedisFailing Health = "redis-failing" // its Redis is down, hangs or refuses commands
 	Waiting      Health = "waiting"       // for an election or for its admission
+	Incompatible Health = "incompatible"  // its Redis needs a full copy, and cannot load the primary's
 	Syncing      Health = "syncing"       // its Redis connects to the primary's, or copies its data
 	Lagging      Health = "lagging"       // its Redis receives the primary's writes, but late
 )
@@ -57,6 +58,8 @@ func (v View) healthOf(id int) Health {
 		return Unheard
 	case r.Disk.OfDisk():
 		return r.Disk
+	case r.Fault == HandsOver:
+		return Waiting
 	case r.Fault != "" && r.Fault != Loading:
 		return RedisFailing
 	case r.Leaving || r.State.Epoch != v.State.Epoch || v.State.Primary() == None:
@@ -79,6 +82,8 @@ func (v View) followerHealth(id int) Health {
 	// The primary lists a follower as soon as it has sent a copy, which the follower may not have loaded yet.
 	linked := slices.Contains(v.Replicating, id) && !r.Unlinked && r.Fault == ""
 	switch {
+	case r.RefusedCopy.Known():
+		return Incompatible
 	case !linked || !r.Complete || r.Position.Epoch != v.State.Epoch:
 		return Syncing
 	case r.Offset < primary.RecentOffset:

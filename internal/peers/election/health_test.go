@@ -29,6 +29,7 @@ func TestOnlyTheSickMemberIsBlamed(t *testing.T) {
 		"further behind":            {func(_ *View, r *Report) { r.Offset = 89 }, Lagging},
 		"its copy is not loaded":    {func(_ *View, r *Report) { r.Unlinked = true }, Syncing},
 		"it loads its copy":         {func(_ *View, r *Report) { r.Fault = Loading }, Syncing},
+		"it has refused a copy":     {func(_ *View, r *Report) { r.RefusedCopy.Format = 14 }, Incompatible},
 		"it has crashed":            {func(_ *View, r *Report) { r.Complete = false }, Syncing},
 		"not listed by the primary": {func(v *View, _ *Report) { v.Replicating = []int{1} }, Syncing},
 		"its Redis is down":         {func(_ *View, r *Report) { r.Fault = "it is not running" }, RedisFailing},

@@ -8,6 +8,8 @@ package election
 import (
 	"cmp"
 	"slices"
+
+	"github.com/korvet-io/korvet/internal/redis/rdb"
 )
 
 // None stands for no member.
@@ -125,7 +127,8 @@ type Report struct {
 	Vitals
 }
 
-// Vitals are the parts of a Report that bear only on Health. Version 0.4.0 sends none, so zero values mean no fault.
+// Vitals are the parts of a Report that bear only on Health and on the choice among safe candidates. Earlier versions
+// send fewer or none, so zero values mean no fault.
 type Vitals struct {
 	Disk Health `json:"disk,omitempty"` // DiskFailing, DiskFull or empty
 	// Hears holds the Run in the latest report of each member, or "" for one that is silent.
@@ -134,4 +137,8 @@ type Vitals struct {
 	Unlinked bool `json:"unlinked,omitempty"`
 	// RecentOffset is the Offset that a primary had a moment ago.
 	RecentOffset int64 `json:"recentOffset,omitempty"`
+	// Redis says which full copies the member's server sends and loads.
+	Redis rdb.Server `json:"redis,omitzero"`
+	// RefusedCopy is the header of the full copy that a follower needs from this primary and could not load.
+	RefusedCopy rdb.Server `json:"refusedCopy,omitzero"`
 }

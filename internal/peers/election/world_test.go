@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/korvet-io/korvet/internal/peers/election"
+	"github.com/korvet-io/korvet/internal/redis/rdb"
 )
 
 // rule is a safety rule that a run may break on purpose, by lying to the state machines or by skipping their steps.
@@ -36,13 +37,16 @@ type redis struct {
 	runID string
 	log   []entry
 
-	primary bool
-	acked   map[int]int // as a primary: the length of the log that each connected follower has confirmed
+	primary  bool
+	draining bool        // it takes no more writes, because it is about to hand over
+	acked    map[int]int // as a primary: the length of the log that each connected follower has confirmed
 
 	upstream  int // the member that it replicates from, or election.None
 	epoch     int64
 	connected bool
-	loading   bool // it is in a full synchronization, and answers nothing
+	needsCopy bool       // it has lost its replication id in a crash
+	loading   bool       // it is in a full synchronization, and answers nothing
+	refused   rdb.Server // the primary's, if it needs a full copy from it that it cannot load
 }
 
 func (r *redis) position() election.Position {
@@ -58,6 +62,7 @@ type machine struct {
 	identity string
 	record   election.Record // on disk
 	redis    redis
+	version  rdb.Server // of its Redis; zero if it reports none
 
 	disk       election.Health // empty while it works
 	unresolved bool            // the others cannot connect to it, and so get none of its reports
@@ -171,6 +176,9 @@ func (w *world) step(m *machine) {
 		w.publish(m, "it yields")
 		return
 	}
+	if w.handsOver(m) {
+		return
+	}
 
 	m.member.Observe(w.reading(m))
 	state := m.state
@@ -190,6 +198,7 @@ func (w *world) carryOut(m *machine, step election.Step) (done bool) {
 		m.record = step.Record
 	case election.Detach:
 		r.primary = false
+		r.refused = rdb.Server{}
 		if w.broken != detachToVote {
 			r.upstream = election.None
 		}
@@ -243,7 +252,7 @@ func (w *world) publish(m *machine, fault string) {
 	report.Fault = fault
 	report.Vitals = election.Vitals{
 		Disk: m.disk, Hears: election.View{Reports: m.reports}.Runs(), Unlinked: !m.redis.connected,
-		RecentOffset: report.Offset - recentWrites,
+		RecentOffset: report.Offset - recentWrites, Redis: m.version, RefusedCopy: m.redis.refused,
 	}
 	if w.broken == preferHighest {
 		report.Position.Marker, report.Offset = 0, 0
@@ -320,7 +329,7 @@ func (w *world) replicate(m *machine) {
 		r.connected, r.loading = false, false // a load that fails leaves Redis empty
 		return
 	}
-	if m.slow || m.disk == election.DiskFailing || p.disk == election.DiskFailing {
+	if m.slow || r.refused.Known() || m.disk == election.DiskFailing || p.disk == election.DiskFailing {
 		return
 	}
 
@@ -329,8 +338,11 @@ func (w *world) replicate(m *machine) {
 	case r.loading:
 		r.log = source
 		r.loading = false
+	case !r.connected && !m.version.CopiesFrom(p.version):
+		w.connectWithoutCopy(m, p)
 	case !r.connected:
 		r.connected = true
+		r.needsCopy = false
 		delete(p.redis.acked, m.id)
 		m.member.Connected(p.redis.position())
 		if !isPrefix(r.log, source) || w.random.IntN(3) == 0 {
@@ -356,7 +368,7 @@ func (w *world) serveClient(m *machine) {
 		length = len(r.log)
 	}
 	w.acknowledged(r.epoch, r.log[:length], w.states)
-	if len(r.log)-length < 4 {
+	if len(r.log)-length < 4 && !r.draining {
 		w.write(r, election.Position{Epoch: r.epoch, Marker: r.position().Marker + 1})
 	}
 }
@@ -394,6 +406,7 @@ func (w *world) killKorvet(m *machine) {
 func (w *world) crashRedis(m *machine) {
 	m.redis.log = m.redis.log[:max(len(m.redis.log)-w.random.IntN(8), 0)]
 	w.restartRedis(m)
+	m.redis.needsCopy = true
 }
 
 func (w *world) crashMachine(m *machine) {

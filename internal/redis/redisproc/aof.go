@@ -55,15 +55,27 @@ func filesWithPrefix(dir, prefix string) (paths []string) {
 }
 
 // commandFiles returns the files that hold commands, in the order in which Redis loads them.
-func commandFiles(dir string) (paths []string, _ error) {
-	manifest, err := os.ReadFile(filepath.Join(dir, aofDir, aofManifest))
+func commandFiles(dir string) ([]string, error) {
+	paths, err := manifestFiles(dir, incrementalFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return []string{filepath.Join(dir, singleAOF)}, nil
 	}
+	return paths, err
+}
+
+// The types of files in the manifest.
+const (
+	baseFile        = "b"
+	incrementalFile = "i"
+)
+
+// manifestFiles returns the files of one type that the manifest lists.
+func manifestFiles(dir, wanted string) (paths []string, _ error) {
+	manifest, err := os.ReadFile(filepath.Join(dir, aofDir, aofManifest))
 	for line := range strings.Lines(string(manifest)) {
 		var name, kind string
 		var sequence int
-		if n, _ := fmt.Sscanf(line, "file %s seq %d type %s", &name, &sequence, &kind); n == 3 && kind == "i" {
+		if n, _ := fmt.Sscanf(line, "file %s seq %d type %s", &name, &sequence, &kind); n == 3 && kind == wanted {
 			paths = append(paths, filepath.Join(dir, aofDir, filepath.Base(name)))
 		}
 	}

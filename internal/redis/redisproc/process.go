@@ -163,6 +163,9 @@ func (p *Process) spawnFromFiles(ctx context.Context, routine *slog.Logger) (*ch
 	if err := checkDisk(p.dir); errors.Is(err, unix.EROFS) {
 		return nil, err
 	}
+	if foreign := findForeignFiles(ctx, binary, p.dir, ""); foreign != nil {
+		return nil, p.foreignError(foreign)
+	}
 
 	p.removeLeftovers()
 	more := p.socketArguments(routine)
@@ -179,10 +182,23 @@ func (p *Process) spawnFromFiles(ctx context.Context, routine *slog.Logger) (*ch
 		return c, nil
 	}
 
+	return p.spawnFromAOF(ctx, binary, more)
+}
+
+// spawnFromAOF starts a server from its append-only file.
+func (p *Process) spawnFromAOF(ctx context.Context, binary string, more []string) (*child, error) {
 	if err := repairAOF(p.dir, p.opt.Log); err != nil {
 		return nil, err
 	}
-	return p.spawnOnPort(ctx, binary, false, more)
+
+	c, err := p.spawnOnPort(ctx, binary, false, more)
+	if _, refusedFiles := errors.AsType[*damageError](err); !refusedFiles {
+		return c, err
+	}
+	if foreign := findForeignFiles(ctx, binary, p.dir, logTail(p.dir)); foreign != nil {
+		return nil, p.foreignError(foreign)
+	}
+	return nil, err
 }
 
 // spawnOnPort starts a server on the process's port, or on a free one if it has none yet.

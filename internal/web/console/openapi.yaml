@@ -137,12 +137,13 @@ components:
       properties:
         address: {type: string}
         complete: {description: It has every write that it has confirmed. False from a crash until it has caught up., type: boolean}
-        health: {description: 'healthy, unheard, disk-failing, disk-full, redis-failing, waiting, syncing or lagging.', type: string}
+        health: {description: 'healthy, unheard, disk-failing, disk-full, redis-failing, waiting, incompatible, syncing or lagging.', type: string}
         id: {type: integer}
         lag_bytes: {description: What it has not reported to the primary yet. Null if that is not known., format: int64, nullable: true, type: integer}
         max_bytes: {description: 'The maxmemory of its Redis. 0 without one, or if it is not known.', format: int64, type: integer}
         mismatch: {description: 'The problem is a conflict of settings or data, which only an operator can resolve.', type: boolean}
         problem: {type: string}
+        redis: {description: 'The name and version of its Redis or Valkey, if known.', type: string}
         role: {description: 'primary, follower, catching-up, waiting or unreachable.', type: string}
         version: {type: string}
       type: object
@@ -155,6 +156,7 @@ components:
         problem: {description: Why no primary can be used., type: string}
         reason: {description: Why the latest election was called., type: string}
         tolerated_failures: {description: How many more machines may fail while writes go on., type: integer}
+        version_warning: {description: 'Which members run a Redis that cannot copy from another''s, and the cure.', type: string}
       type: object
     DurabilityPrimary:
       properties:

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/rueidis"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
@@ -280,7 +281,8 @@ func (c *collector) content() (content Content, users []Field) {
 	content = Content{Hashes: map[string][]Field{}, Groups: c.groups}
 	for _, t := range c.topics {
 		if !t.Internal() { // brokers create it again
-			content.Topics = append(content.Topics, Topic{t.Name, t.ID, t.Configs, c.boundsOf(t), t.Version})
+			configs, pins := topicconfig.SplitPins(t.Configs)
+			content.Topics = append(content.Topics, Topic{t.Name, t.ID, configs, c.boundsOf(t), t.Version, pins})
 		}
 	}
 	for hash, fields := range c.hashes {

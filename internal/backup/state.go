@@ -61,6 +61,7 @@ type Topic struct {
 	Configs map[string]string `json:"configs,omitempty"`
 	Logs    []Bounds          `json:"logs"` // one for each partition
 	Version int64             `json:"version,omitempty"`
+	Pinned  string            `json:"pinned,omitempty"` // see topicconfig.SplitPins
 }
 
 // Bounds are the log start offset and the log end offset of a partition.

@@ -17,7 +17,7 @@ type Topic struct {
 	Name       string            `json:"name"`
 	ID         uuid.UUID         `json:"id"` // UUIDv7 in Redis's time, higher than any earlier topic's
 	Partitions int32             `json:"partitions"`
-	Configs    map[string]string `json:"configs"` // only the explicit settings
+	Configs    map[string]string `json:"configs"` // only the explicit and the pinned settings
 	Version    int64             `json:"version"`
 	CreatedMs  int64             `json:"created"`
 	Unchecked  *Unchecked        `json:"unchecked,omitempty"`

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -17,6 +18,12 @@ func effectiveConfigs(ctx context.Context, c *Cluster, name string) (map[string]
 
 // topicConfigs reads all of a topic's settings or, with own, only its overrides.
 func topicConfigs(ctx context.Context, c *Cluster, name string, own bool) (map[string]string, error) {
+	return matchingConfigs(ctx, c, name, func(config kadm.Config) bool {
+		return !own || config.Source == kmsg.ConfigSourceDynamicTopicConfig
+	})
+}
+
+func matchingConfigs(ctx context.Context, c *Cluster, name string, match func(kadm.Config) bool) (map[string]string, error) {
 	described, err := c.Admin.DescribeTopicConfigs(ctx, name)
 	if err != nil {
 		return nil, fmt.Errorf("describe settings of %s: %w", name, err)
@@ -30,7 +37,7 @@ func topicConfigs(ctx context.Context, c *Cluster, name string, own bool) (map[s
 	}
 	values := map[string]string{}
 	for _, config := range one.Configs {
-		if !own || config.Source == kmsg.ConfigSourceDynamicTopicConfig {
+		if match(config) {
 			values[config.Key] = config.MaybeValue()
 		}
 	}
@@ -66,16 +73,15 @@ func (m *Migration) targetConfigs(ctx context.Context) (configs map[string]*stri
 	if codec := configs[codecSetting]; codec != nil && *codec != "zstd" && m.o.Configs[dictionarySetting] == nil {
 		delete(configs, dictionarySetting)
 	}
-	return configs, unknown, nil
+	return configs, unknown, m.addPinned(ctx, configs)
 }
 
 // unknownConfigs lists the settings that the target's cluster does not report for a new topic.
 func (m *Migration) unknownConfigs(ctx context.Context, own map[string]string) ([]string, error) {
-	created, err := m.o.To.Admin.ValidateCreateTopics(ctx, m.targetPartitions(), -1, nil, m.o.Target)
+	known, err := m.newTopicConfigs(ctx, nil)
 	if err != nil {
-		return nil, fmt.Errorf("read the settings that a new topic %s would have: %w", m.o.Target, err)
+		return nil, err
 	}
-	known := created[m.o.Target].Configs
 	var names []string
 	for name := range own {
 		if _, ok := known[name]; !ok && len(known) > 0 { // old brokers report none

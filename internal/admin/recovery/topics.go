@@ -78,7 +78,7 @@ func (p *Plan) untiered(saved backup.Topic) Topic {
 func configsOf(saved backup.Topic) map[string]string {
 	configs := map[string]string{}
 	maps.Copy(configs, saved.Configs)
-	return configs
+	return topicconfig.JoinPins(configs, saved.Pinned)
 }
 
 // grow adds empty partitions, up to a total.

@@ -29,6 +29,16 @@ func TestDocumentationMatchesTheTable(t *testing.T) {
 	}
 }
 
+const pinnedSection = "## Pinned settings\n\n" +
+	"korvet pins four defaults on a topic, so that a later change of the server's settings does not affect it: " +
+	"`storage.compression.type`, `storage.compression.dictionary.enabled`, a `remote.storage.enable` that comes from " +
+	"a pattern or the shared layout, and a tiered topic's `remote.storage.iceberg.target.lag.ms`. They are reported " +
+	"as defaults, and stay when a change omits or deletes them. Backups, tables and " +
+	"[copies](../guides/migrating.md#copying-a-topic) keep their values.\n\n" +
+	"Versions before 0.6.0 did not record who chose a value. On their topics, it counts as pinned if korvet would " +
+	"choose it today, or if it is the codec `none`. To correct that, set the value, which makes it the topic's own, " +
+	"or delete a codec, which pins it.\n"
+
 func renderPage() string {
 	var kafkas, own strings.Builder
 	var inactive []string
@@ -52,6 +62,7 @@ A value set on the topic overrides the first matching pattern in ` + "`korvet.to
 broker's default. Every setting of Apache Kafka 4.4 is accepted and validated as in Kafka. Times are in
 milliseconds, sizes in bytes.
 
+` + pinnedSection + `
 ## korvet's own
 
 ` + header + own.String() + `

@@ -182,9 +182,12 @@ func (s *Schema) Resolve(topic string, own map[string]string, setting *Setting) 
 
 // Shown is Resolve for DescribeConfigs. If the configured value cannot apply, the effective one is put before it. That
 // happens when the layout falls back, and when a tiered topic configured as a single stream gets the default segments
-// (see resolveRetention).
+// (see resolveRetention). A pinned value is shown as a default, before the built-in one.
 func (s *Schema) Shown(topic string, own map[string]string, setting *Setting) []Value {
 	values := s.Resolve(topic, own, setting)
+	if s.pinned(topic, own, setting.Name) {
+		return []Value{{values[0].Value, FromDefault}, {setting.Default, FromDefault}}
+	}
 	if setting.Name == storageLayout {
 		if layout, reason := s.layout(topic, own); reason != "" {
 			return append([]Value{{layout.String(), FromDefault}}, values...)

@@ -29,6 +29,7 @@ func (s *Schema) Create(topic string, given map[string]string) (map[string]strin
 	}
 	s.enableTierIfShared(topic, own, s.value(topic, own, storageLayout))
 	s.defaultTargetLag(topic, own, nil)
+	recordPins(own, given)
 	return own, s.checkConsistency(topic, own, nil)
 }
 
@@ -49,11 +50,13 @@ func (s *Schema) wantsRemote(topic string, own map[string]string) bool {
 }
 
 // Alter validates a change of a topic's overrides from old to wanted, and returns the overrides to store. wanted is the
-// complete set: omitted settings revert to their defaults, except that CreationOnly settings keep their values.
+// complete set: omitted settings revert to their defaults, except that pinned and CreationOnly settings keep their
+// values.
 func (s *Schema) Alter(topic string, old, wanted map[string]string) (map[string]string, error) {
 	if Overflowed(old) {
 		return s.alterOverflowed(topic, old, wanted)
 	}
+	wanted, _ = SplitPins(wanted)
 	own, problems := s.parseAll(wanted)
 	if len(problems) > 0 {
 		return nil, problems[0]
@@ -74,12 +77,14 @@ func (s *Schema) Alter(topic string, old, wanted map[string]string) (map[string]
 			own[setting.Name] = v
 		}
 	}
+	s.keepPins(topic, own, old)
 	requested := own[storageLayout]
 	if s.flag(topic, old, remoteStorageEnable) { // an inherited layout keeps the tier on, but does not turn it on
 		requested = s.value(topic, own, storageLayout)
 	}
 	s.enableTierIfShared(topic, own, requested)
 	s.defaultTargetLag(topic, own, old)
+	recordPins(own, wanted)
 	return own, s.checkConsistency(topic, own, old)
 }
 

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/google/uuid"
+
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 )
 
 // These properties describe the topic, so that it can be restored after Redis has lost it.
@@ -18,6 +20,8 @@ const (
 	PartitionsProperty = "korvet.partitions"
 	// ConfigsProperty is a JSON object of the topic's explicitly set configs.
 	ConfigsProperty = "korvet.topic-configs"
+	// pinsProperty says which of those configs korvet has pinned. See topicconfig.SplitPins.
+	pinsProperty = "korvet.topic-pinned"
 	// TopicVersionProperty is the version of the topic that had these partitions and configs.
 	TopicVersionProperty = "korvet.topic-version"
 	// DeletingProperty is set to "true" before the first of the table's objects is deleted, so that the remains are
@@ -71,6 +75,7 @@ func (s *State) About() (About, error) {
 			return fail(ConfigsProperty, err)
 		}
 	}
+	a.Configs = topicconfig.JoinPins(a.Configs, p[pinsProperty])
 	a.TopicVersion = s.TopicVersion()
 	if a.Topic == "" {
 		return fail(topicProperty, fmt.Errorf("it is missing"))
@@ -165,6 +170,7 @@ func (t *Table) At(ctx context.Context, version int64) (*State, error) {
 
 // TopicProperties returns the table properties that are needed to restore a topic after Redis has lost it.
 func TopicProperties(partitions int32, configs map[string]string, version int64) (map[string]string, error) {
+	configs, pins := topicconfig.SplitPins(configs)
 	if configs == nil {
 		configs = map[string]string{}
 	}
@@ -172,10 +178,15 @@ func TopicProperties(partitions int32, configs map[string]string, version int64)
 	if err != nil {
 		return nil, fmt.Errorf("encode topic configs: %w", err)
 	}
-	return map[string]string{
+
+	properties := map[string]string{
 		PartitionsProperty: strconv.Itoa(int(partitions)), ConfigsProperty: string(text),
 		TopicVersionProperty: strconv.FormatInt(version, 10),
-	}, nil
+	}
+	if pins != "" {
+		properties[pinsProperty] = pins
+	}
+	return properties, nil
 }
 
 // Describe updates the table's TopicProperties on top of base, and adds the isolation levels that releases before 0.5.0
@@ -187,9 +198,13 @@ func (t *Table) Describe(
 	if err != nil {
 		return nil, err
 	}
+	if wanted[pinsProperty] == "" && base.Property(pinsProperty) != "" {
+		wanted[pinsProperty] = "" // This clears it.
+	}
+
 	current := func(name string) bool { return base.Property(name) == wanted[name] }
 	missing := missingIsolation(base.version.Metadata.Properties())
-	if current(PartitionsProperty) && current(ConfigsProperty) && len(missing) == 0 {
+	if current(PartitionsProperty) && current(ConfigsProperty) && current(pinsProperty) && len(missing) == 0 {
 		return base, nil
 	}
 	maps.Copy(wanted, missing)

@@ -158,7 +158,7 @@ func (a *API) createdConfigs(t *metadata.Topic) []kmsg.CreateTopicsResponseTopic
 	settings := a.schema.Settings()
 	list := make([]kmsg.CreateTopicsResponseTopicConfig, 0, len(settings))
 	for i := range settings {
-		v := a.schema.Resolve(t.Name, t.Configs, &settings[i])[0]
+		v := a.schema.Shown(t.Name, t.Configs, &settings[i])[0]
 		c := kmsg.NewCreateTopicsResponseTopicConfig()
 		c.Name, c.Value = settings[i].Name, &v.Value
 		c.Source = int8(configSource(v.Source))

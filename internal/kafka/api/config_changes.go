@@ -84,7 +84,7 @@ func (c *configChange) check() error {
 func (a *API) changedConfigs(t *metadata.Topic, change *configChange) (map[string]string, error) {
 	wanted := map[string]string{}
 	if !change.replaceAll {
-		maps.Copy(wanted, t.Configs)
+		wanted = a.schema.Chosen(t.Name, t.Configs)
 	}
 	for _, s := range change.settings {
 		if err := a.changeSetting(t, wanted, s); err != nil {

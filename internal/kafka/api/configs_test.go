@@ -364,7 +364,7 @@ func TestAlterConfigsReplacesAllSettings(t *testing.T) {
 			if want == nil {
 				want = before
 			}
-			if got := b.topics.byName["x"].Configs; !maps.Equal(got, want) {
+			if got, _ := topicconfig.SplitPins(b.topics.byName["x"].Configs); !maps.Equal(got, want) {
 				t.Errorf("%s, v%d: afterwards %v, want %v", c.what, version, got, want)
 			}
 		}

@@ -3,6 +3,7 @@ package upgrade
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,15 +16,10 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-// The format number in Redis is set back, so that the old release runs like a broker that was paused during the upgrade.
-func TestFormat4RefusesAClusteredTable(t *testing.T) {
-	old, dir := oldRelease(t, harness.Format4), t.TempDir()
-	tier := "--korvet.storage.remote.path=file://" + dir
-	args := []string{
-		tier, secondTicks, "--korvet.storage.remote.iceberg.target-file-size=64KB",
-		"--korvet.storage.worker.lease-duration=5s",
-	}
-	b := harness.Start(t, harness.Options{Own: true, Args: args})
+const smallFiles = "--korvet.storage.remote.iceberg.target-file-size=64KB"
+
+// clusteredJob creates a topic whose table is clustered by key.
+func clusteredJob(t *testing.T, b *harness.Broker) *harness.Job {
 	job := &harness.Job{
 		Seeds: []string{b.Addr}, Topic: "users", Partitions: 1,
 		Key:   func(i int) []byte { return fmt.Append(nil, i*7919%1000) },
@@ -31,13 +27,32 @@ func TestFormat4RefusesAClusteredTable(t *testing.T) {
 	}
 	job.Create(t, "remote.storage.enable=true", "segment.ms=1000", "local.retention.ms=1",
 		"remote.storage.iceberg.cluster.by=key")
+	return job
+}
+
+// extendRuns produces more records, and waits until a merge has written a new clustered file.
+func extendRuns(t *testing.T, b *harness.Broker, tier string, job *harness.Job) {
+	clusteredFiles := func() []string {
+		out, _ := run(t, harness.Binary(t), "tables", "describe", job.Topic, tier, "--redis-uri", b.Redis.URI()) // A new topic has no table.
+		return regexp.MustCompile(`\S+-by5\.parquet`).FindAllString(out, -1)
+	}
+	before := clusteredFiles()
+
 	job.Produce(t, 400_000)
 	awaitCold(t, kadm.NewClient(connect(t, b.Addr)), int64(job.Records), job.Topic)
-	flags := []string{"--redis-uri", "redis://" + b.RedisAddr, tier}
-	redistest.Eventually(t, "the table has runs", func() bool {
-		out := harness.Command(t, append([]string{"tables", "describe", job.Topic}, flags...)...)
-		return strings.Contains(out, "-by5.parquet")
+	redistest.Eventually(t, "the table has a new run", func() bool {
+		return slices.ContainsFunc(clusteredFiles(), func(name string) bool { return !slices.Contains(before, name) })
 	})
+}
+
+// The format number in Redis is set back, so that the old release runs like a broker that was paused during the upgrade.
+func TestFormat4RefusesAClusteredTable(t *testing.T) {
+	old, dir := oldRelease(t, harness.Format4), t.TempDir()
+	tier := "--korvet.storage.remote.path=file://" + dir
+	args := []string{tier, secondTicks, smallFiles, "--korvet.storage.worker.lease-duration=5s"}
+	b := harness.Start(t, harness.Options{Own: true, Args: args})
+	job := clusteredJob(t, b)
+	extendRuns(t, b, tier, job)
 	b.Stop()
 
 	files := func() []string { return must(filepath.Glob(dir + "/*/*/metadata/*"))(t) }

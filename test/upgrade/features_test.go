@@ -47,6 +47,9 @@ func requireOpensWhole(t *testing.T, commit string, format int) {
 	if format >= 4 {
 		checks = append(checks, in.writeRuleSet())
 	}
+	if format >= 5 {
+		checks = append(checks, in.writeHistory())
+	}
 	for topic, offset := range in.cold {
 		awaitCold(t, in.admin, offset, topic)
 	}

@@ -141,7 +141,9 @@ func describeClusterState(t *testing.T, admin *kadm.Client) string {
 		must(admin.DescribeUserSCRAMs(ctx))(t),
 	)
 	for _, c := range must(admin.DescribeTopicConfigs(ctx, "hot-record"))(t)[0].Configs {
-		if c.Key == "retention.ms" || c.Source.String() == "DYNAMIC_TOPIC_CONFIG" {
+		// The releases report pinned settings as the topic's own, so only their values are compared.
+		pinned := c.Key == "storage.compression.type" || c.Key == "remote.storage.iceberg.target.lag.ms"
+		if pinned || c.Key == "retention.ms" || c.Source.String() == "DYNAMIC_TOPIC_CONFIG" {
 			text += fmt.Sprintln(c.Key, c.MaybeValue())
 		}
 	}

@@ -16,7 +16,7 @@ import (
 
 // The format number in Redis is set back, so that a release runs like a worker that was paused during the upgrade.
 // Without its mark in Redis, as after a failover, the table has to stop it alone.
-func TestTheLastReleaseDropsNoHistory(t *testing.T) {
+func TestFormat4DropsNoHistory(t *testing.T) {
 	old := oldRelease(t, harness.Format4)
 	dir := t.TempDir()
 	tier := "--korvet.storage.remote.path=file://" + dir

@@ -68,7 +68,9 @@ func TestFormat1OpensWhole(t *testing.T) {
 		text := harness.Command(t, "topics", "--bootstrap-server", b.Addr, "--describe")
 		return strings.Join(regexp.MustCompile(`(?m)^topic .*|^  \S+=.*`).FindAllString(text, -1), "\n")
 	}
-	before := describe()
+	// The release reports the settings that it has pinned as the topics' own.
+	pinned := strings.NewReplacer("\n  storage.compression.type=none", "", "\n  storage.compression.dictionary.enabled=true", "")
+	before := pinned.Replace(describe())
 
 	b.Kill9()
 	b.Upgrade()

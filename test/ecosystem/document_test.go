@@ -10,7 +10,10 @@ import (
 
 func TestTheDocumentNamesTheTestedVersions(t *testing.T) {
 	document := readFile(t, filepath.Join("..", "..", "docs", "reference", "ecosystem.md"))
-	for system, row := range map[string]string{"kafka": "| Kafka Streams | ", "spark": "| Spark Structured Streaming | "} {
+	for system, row := range map[string]string{
+		"kafka": "| Kafka Streams | ", "spark": "| Spark Structured Streaming | ", "flink": "| Flink | ",
+		"mirrormaker": "| MirrorMaker 2 | ",
+	} {
 		pom := readFile(t, filepath.Join("java", system, "pom.xml"))
 		version := regexp.MustCompile("<" + system + ".version>(.*)<").FindStringSubmatch(pom)
 		if version == nil || !strings.Contains(document, row+version[1]+" |") {

@@ -52,11 +52,11 @@ func TestKafkaStreamsCountsExactlyOnceOnSharedTopics(t *testing.T) {
 	w.checkCommitted()
 }
 
-// inTransaction reports whether the output has records of an undecided transaction.
-func (w *wordCount) inTransaction() bool {
+// hasOpenTransaction reports whether a topic has records of an undecided transaction.
+func (w *world) hasOpenTransaction(topic string) bool {
 	described, _ := w.admin.DescribeTransactions(w.context()) // after a failure the caller asks again
 	for _, d := range described {
-		if d.State == "Ongoing" && len(d.Topics[w.output]) > 0 {
+		if d.State == "Ongoing" && len(d.Topics[topic]) > 0 {
 			return true
 		}
 	}
@@ -65,7 +65,7 @@ func (w *wordCount) inTransaction() bool {
 
 func (w *wordCount) awaitOpenTransaction() {
 	w.await("an open transaction", func() error {
-		if w.write(scaled(3)); !w.inTransaction() {
+		if w.write(scaled(3)); !w.hasOpenTransaction(w.output) {
 			return errors.New("there is none")
 		}
 		return nil
@@ -74,7 +74,7 @@ func (w *wordCount) awaitOpenTransaction() {
 
 // killInTransaction freezes the application until it is caught with uncommitted output, and kills it then.
 func (w *wordCount) killInTransaction(app *child) {
-	for caught := false; !caught; caught = w.inTransaction() {
+	for caught := false; !caught; caught = w.hasOpenTransaction(w.output) {
 		app.signal(syscall.SIGCONT)
 		w.awaitOpenTransaction()
 		app.signal(syscall.SIGSTOP)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# install.sh kafka|spark: brings the Java systems that the tests of this folder run, in the versions pinned in java/, and prints their class path.
+# install.sh kafka|spark|flink|mirrormaker: brings the Java systems that the tests of this folder run, in the versions pinned in java/, and prints their class path.
 # Nothing is done when they are there already: jars in ${KORVET_TEST_CACHE:-${XDG_CACHE_HOME:-~/.cache}/korvet-test}/ecosystem-SYSTEM-<hash of the
 # pins>, classes in a folder of their sources' hash below it.
 # install.sh rsyslog: brings rsyslogd with its Kafka modules.
@@ -31,14 +31,14 @@ compile() { # source folder, folder of jars, target folder
   touch "$3/complete"
 }
 
-install_java() { # kafka or spark
+install_java() { # a folder of java/
   need javac default-jdk-headless
   need mvn maven
   local sources=$here/java/$1 dir classes
   dir=$cache/ecosystem-$1-$(hash_of "$sources/pom.xml")
   classes=$dir/classes-$(find "$sources" -type f -not -name pom.xml | sort | xargs cat | sha256sum | cut -c1-12)
   install_jars "$sources" "$dir"
-  compile "$sources" "$dir" "$classes"
+  if compgen -G "$sources/*.java" >/dev/null; then compile "$sources" "$dir" "$classes"; fi
   echo "$classes:$dir/lib/*"
 }
 
@@ -58,7 +58,7 @@ mkdir -p "$cache"
 exec 9>"$cache/ecosystem-install.lock"
 if command -v flock >/dev/null; then flock 9; fi # two test runs at once: the second waits for the first
 case ${1:-} in
-  kafka | spark) install_java "$1" ;;
+  kafka | spark | flink | mirrormaker) install_java "$1" ;;
   rsyslog) install_rsyslog ;;
-  *) echo "usage: install.sh kafka|spark|rsyslog" >&2; exit 2 ;;
+  *) echo "usage: install.sh kafka|spark|flink|mirrormaker|rsyslog" >&2; exit 2 ;;
 esac

@@ -24,14 +24,15 @@ type move struct {
 	from, to *world
 }
 
-func newMove(t *testing.T, prefix string) *move {
+func newMove(t *testing.T, prefix string, korvetArgs ...string) *move {
 	if testing.Short() {
 		t.Skip("starts Apache Kafka")
 	}
 	t.Parallel()
 	m := &move{t: t, kafka: startKafka(t, jvm("384m"))}
 	m.from = worldOf(t, &harness.Broker{Addr: m.kafka.addr})
-	m.to = worldOf(t, harness.Start(t, harness.Options{Own: true, Args: []string{"--korvet.storage.remote.path=file://" + t.TempDir()}}))
+	args := []string{"--korvet.storage.remote.path=file://" + t.TempDir()}
+	m.to = worldOf(t, harness.Start(t, harness.Options{Own: true, Args: append(args, korvetArgs...)}))
 	m.from.prefix, m.to.prefix = prefix, prefix
 	return m
 }

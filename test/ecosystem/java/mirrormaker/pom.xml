@@ -1,0 +1,33 @@
+<!-- MirrorMaker 2, fetched by ../../install.sh. -->
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>io.korvet.test</groupId>
+  <artifactId>ecosystem-mirrormaker</artifactId>
+  <version>1</version>
+  <packaging>pom</packaging>
+  <properties>
+    <mirrormaker.version>4.3.2</mirrormaker.version>
+    <slf4j.version>1.7.36</slf4j.version>
+    <build.dir>target</build.dir>
+  </properties>
+  <build>
+    <directory>${build.dir}</directory>
+  </build>
+  <dependencies>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>connect-mirror</artifactId>
+      <version>${mirrormaker.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-api</artifactId>
+      <version>${slf4j.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-simple</artifactId>
+      <version>${slf4j.version}</version>
+    </dependency>
+  </dependencies>
+</project>

@@ -69,6 +69,7 @@ type Broker struct {
 	ReadAheadKept          time.Duration
 
 	ProduceTimeout            time.Duration // cap on the requested timeout; 0 means none
+	ExplicitProduceTimeout    bool          // it is not the default
 	MaxBatchRecords           int
 	MaxBatchDecompressedBytes Bytes
 	ProducerIDExpiration      time.Duration

@@ -175,6 +175,7 @@ func (c *Config) derive(chosen map[string]entry, values *Values) {
 			Name: "korvet.broker.advertised-host", Text: c.Broker.AdvertisedHost, Origin: "from korvet.broker.host",
 		})
 	}
+	_, c.Broker.ExplicitProduceTimeout = chosen["korvet.broker.produce-timeout"]
 	c.Redis.Namespace, c.Messages.Namespace = c.Namespace, c.Namespace
 	c.Redis.Configured = c.Redis.Cluster || c.Redis.Sentinel.Master != ""
 	c.Messages.Configured = c.Messages.Cluster != c.Redis.Cluster || c.Messages.Sentinel != c.Redis.Sentinel

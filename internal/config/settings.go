@@ -124,6 +124,7 @@ func brokerSettings() []setting {
 			field: func(c *Config) any { return &c.Broker.ProduceTimeout }, check: atLeast(0),
 			doc: "Time a batch may wait in the queue, and again for Redis, before REQUEST_TIMED_OUT. A batch " +
 				"without idempotence waits four times as long for Redis, because its retry could duplicate it. " +
+				"Unless you set this, such a batch may queue for 30 s. " +
 				"The client's timeout applies if it is shorter or this is 0."},
 		{name: "korvet.broker.max-batch-records", def: "150000",
 			field: func(c *Config) any { return &c.Broker.MaxBatchRecords }, check: between(1, 1_000_000),

@@ -11,6 +11,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/buffer"
 	"github.com/korvet-io/korvet/internal/kafka/mirrorwire"
+	"github.com/korvet-io/korvet/internal/kafka/retryorder"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
@@ -44,6 +45,9 @@ type producePartition struct {
 	result   partition.Appended
 	err      error
 
+	attempt       *retryorder.Attempt // nil unless the batch's order depends on the connection
+	attemptBuffer *buffer.Buffer      // holds the batch for an attempt that was admitted
+
 	txnSerial int64 // of the verified transaction
 	txnErr    error // a retriable failure to verify it
 	schemaErr error // a retriable failure to read the schema registry
@@ -67,9 +71,6 @@ func (a *API) produce(c *call, reply func(server.Response, error)) {
 		return
 	}
 	p := &produceCall{produceRequest: req, api: a, call: c, reply: reply, began: a.now()}
-	if !p.abandoned() { // charging abandoned requests would throttle a backlog until all of it expired
-		a.charge(c, a.meter(c, quota.Produce), len(c.req.Body))
-	}
 	p.dropDuplicates()
 	producer, rejection := p.checkTransaction()
 	rejection = cmp.Or(rejection, p.checkAcks())
@@ -93,6 +94,13 @@ func (a *API) produce(c *call, reply func(server.Response, error)) {
 			}
 		}
 	}
+
+	// A backlog that is refused unseen costs no quota. It would otherwise be throttled until its retries expired too.
+	refusedBytes := p.checkOrder()
+	if !p.abandoned() {
+		a.charge(c, a.meter(c, quota.Produce), len(c.req.Body)-refusedBytes)
+	}
+
 	if producer != nil {
 		p.enlist(*producer)
 	}
@@ -186,6 +194,10 @@ func (p *produceCall) start(part *producePartition, rejection error) {
 		opt.Refusal = p.reserve(part, b)
 	}
 	opt.Client = p.patience()
+	if part.attempt != nil {
+		opt.Order = part.attempt
+	}
+	opt.Patient = b.ProducerID < 0 && !p.api.settings.ExplicitProduceTimeout
 	opt.Buffer = part.buffer
 	opt.AllReplicas = p.acks == -1 || b.Transactional
 	opt.TimeoutMs = int64(max(p.timeoutMs, 0))
@@ -251,11 +263,11 @@ func (p *produceCall) admit(part *producePartition, rejection error) (*batch.Bat
 
 // retain returns a partition's records in a buffer that the log may keep: the request's own if they fill most of it,
 // and otherwise a copy.
-func (p *produceCall) retain(part *producePartition) (records []byte) {
-	if part.records != nil {
-		part.buffer, records = p.call.req.Buffer.Share(part.records)
+func (p *produceCall) retain(part *producePartition) []byte {
+	if part.records != nil && part.buffer == nil {
+		part.buffer, part.records = p.call.req.Buffer.Share(part.records)
 	}
-	return records
+	return part.records
 }
 
 // finish records a partition's result. It is the callback of Logs.Append.
@@ -272,6 +284,11 @@ func (part *producePartition) finish(result partition.Appended, err error) {
 		p.api.failed(p.call, "produce", err)
 	} else {
 		p.api.metrics.Produced(part.view.Name, int(part.count), len(part.records), p.api.now().Sub(p.began))
+	}
+
+	if part.attemptBuffer != nil {
+		part.endAttempt()
+		return
 	}
 	p.done()
 }

@@ -29,11 +29,8 @@ func (a *API) admitRecords(v *topicView, raw []byte, version int16) (*batch.Batc
 	if batch.IsSingle(raw) && len(raw) > int(v.MaxMessageBytes) {
 		return nil, tooLarge(len(raw), v)
 	}
-	lim := batch.Limits{
-		MaxRecords:      a.settings.MaxBatchRecords,
-		MaxDecompressed: a.settings.MaxBatchDecompressedBytes,
-		AnyTimestamp:    v.LogAppendTime,
-	}
+	lim := a.settings.batchLimits()
+	lim.AnyTimestamp = v.LogAppendTime
 	if d := int(v.MaxDecompressedMessageBytes); d > 0 {
 		lim.MaxDecompressed = min(lim.MaxDecompressed, d)
 	}

@@ -61,7 +61,7 @@ func (a *API) offsetCommit(c *call, req *kmsg.OffsetCommitRequest, respond func(
 	}
 	a.offsets.Commit(req.Group, o.commit, func(err error) {
 		if errors.Is(err, groupcoord.ErrOldConnection) {
-			c.req.CloseConnection()
+			c.req.Conn.Drain()
 		}
 		o.finish(err)
 		respond(o.resp)

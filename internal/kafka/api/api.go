@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/kafka/retryorder"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
@@ -70,6 +71,7 @@ type API struct {
 	routes     routes
 	effective  effectiveCache
 	inlined    inlinePartitions
+	order      *retryorder.Guard
 	sessions   *fetchSessions
 	inflated   *sizeBudget // decompressed records of Produce requests
 	control    *sizeBudget // decoded control requests: all except Produce
@@ -108,6 +110,7 @@ func New(d Deps, s Settings) *API {
 		settings:   s,
 		routes:     newRoutes(),
 		sessions:   newFetchSessions(s.MaxFetchSessions, s.FetchSessionEvictAfter, d.Random),
+		order:      retryorder.NewGuard(s.RetryOrderBytes, s.batchLimits()),
 		inflated:   newSizeBudget(s.MaxDecompressedBytes, smallInflated),
 		control:    newSizeBudget(s.MaxControlRequestBytes, smallControl),
 		fetching:   newSizeBudget(maxFetchingBytes, smallFetching),

@@ -4,7 +4,11 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/record/batch"
 )
+
+// minRetryOrderBytes has room for librdkafka's default queue of 100,000 records, and for its retry.
+const minRetryOrderBytes = 8 << 20
 
 // Settings are the static broker settings that the API uses. Zero values are not defaults; start from NewSettings.
 type Settings struct {
@@ -16,6 +20,10 @@ type Settings struct {
 	// MaxBatchRecords and MaxBatchDecompressedBytes bound one batch. A larger one gets MESSAGE_TOO_LARGE.
 	MaxBatchRecords           int
 	MaxBatchDecompressedBytes int
+	// RetryOrderBytes bounds the memory for recognising the retries of producers without idempotence.
+	RetryOrderBytes int
+	// ExplicitProduceTimeout applies korvet.broker.produce-timeout to those producers too.
+	ExplicitProduceTimeout bool
 	// InlineBatches lets batches of shared topics go to Redis if waiting for uploads would limit their producer.
 	InlineBatches bool
 	// FetchMaxBytes bounds the records of one response (fetch.max.bytes).
@@ -41,6 +49,8 @@ func NewSettings(c *config.Config) Settings {
 		MaxDecompressedBytes:      int(c.Broker.MaxDecompressedBytes),
 		MaxBatchRecords:           c.Broker.MaxBatchRecords,
 		MaxBatchDecompressedBytes: int(c.Broker.MaxBatchDecompressedBytes),
+		RetryOrderBytes:           max(int(c.Broker.MaxPendingBytes/4), minRetryOrderBytes),
+		ExplicitProduceTimeout:    c.Broker.ExplicitProduceTimeout,
 		InlineBatches:             c.Storage.Shared.InlineBytes > 0,
 		FetchMaxBytes:             int(c.Broker.FetchMaxBytes),
 		FetchMemoryBytes:          int(c.Memory.FetchResponses),
@@ -64,3 +74,7 @@ func NewSettings(c *config.Config) Settings {
 
 // DefaultSettings returns the settings for the default configuration.
 func DefaultSettings() Settings { return NewSettings(config.Defaults()) }
+
+func (s *Settings) batchLimits() batch.Limits {
+	return batch.Limits{MaxRecords: s.MaxBatchRecords, MaxDecompressed: s.MaxBatchDecompressedBytes}
+}

@@ -170,6 +170,24 @@ func (c *conn) readError(err error) error {
 	return fmt.Errorf("read frame: %w", err)
 }
 
+// awaitInput waits until there is something to read or reading has ended. It returns false if the deadline passes
+// first.
+func (c *conn) awaitInput(deadline time.Time) bool {
+	c.setReadDeadline(deadline)
+	defer c.setReadDeadline(time.Time{})
+
+	_, err := c.in.Peek(1)
+	return !errors.Is(err, os.ErrDeadlineExceeded) || c.info.Draining.Err() != nil
+}
+
+// setReadDeadline sets a deadline, without undoing the one with which drain stops the reader.
+func (c *conn) setReadDeadline(deadline time.Time) {
+	_ = c.nc.SetReadDeadline(deadline) // fails only if the connection is closed, which also stops the reader
+	if c.info.Draining.Err() != nil {
+		c.drain()
+	}
+}
+
 // dispatch hands one frame to the handler, and releases it.
 func (c *conn) dispatch(frame *buffer.Buffer, lease Lease, sent time.Time) error {
 	size := len(frame.Bytes())

@@ -31,11 +31,10 @@ type Request struct {
 	slot *responseSlot // nil if the request did not arrive on a connection
 }
 
-// CloseConnection has the request's connection closed after the responses to the requests that were read from it.
-func (r *Request) CloseConnection() {
-	if r.Conn.drain != nil {
-		r.Conn.drain()
-	}
+// AwaitNext waits until the client begins another request, and returns false if the deadline passes first. It may be
+// called only during Serve.
+func (r *Request) AwaitNext(deadline time.Time) bool {
+	return r.slot != nil && r.slot.owner.conn.awaitInput(deadline)
 }
 
 // Free drops the body and returns its memory to the server's budgets before the response is ready. Call it for requests
@@ -66,10 +65,19 @@ type ConnInfo struct {
 	Produced RecentTopics
 	// Window belongs to the handler too, which tracks the requests that a producer has in flight.
 	Window any
+	// Order belongs to the handler too, which tracks the batches that a producer must retry.
+	Order any
 
 	socket     net.Conn // nil without a connection
 	drain      func()   // likewise
 	mutedUntil atomic.Pointer[time.Time]
+}
+
+// Drain has the connection closed after the responses to the requests that were read from it.
+func (c *ConnInfo) Drain() {
+	if c.drain != nil {
+		c.drain()
+	}
 }
 
 // RecentTopics remembers whether a connection is used for several topics.
@@ -98,6 +106,12 @@ type Encoded interface {
 // metrics.
 type Failed interface {
 	Failed() bool
+}
+
+// Tracked is implemented by a Response that needs to know when its turn has come.
+type Tracked interface {
+	// Writing is called just before the response is written, and so before the client can react to it.
+	Writing()
 }
 
 // Handler serves requests.

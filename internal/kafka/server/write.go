@@ -49,6 +49,9 @@ func (q *responseQueue) writeBatch(batch []*responseSlot) bool {
 		if slot.resp != nil {
 			q.conn.srv.metrics.Frame(DirectionOut, slot.key, out.add(slot))
 		}
+		if tracked, ok := slot.resp.(Tracked); ok {
+			tracked.Writing()
+		}
 	}
 	err := out.writeTo(q.conn)
 	now := q.conn.srv.now()

@@ -23,6 +23,11 @@ func IsSingle(raw []byte) bool {
 	return len(raw) > atMagic && raw[atMagic] == magicV2 && FrameSize(raw) == len(raw)
 }
 
+// HasProducer reports whether raw begins with the header of a batch of magic 2 that has a producer id.
+func HasProducer(raw []byte) bool {
+	return len(raw) >= HeaderSize && raw[atMagic] == magicV2 && int64At(raw, atProducerID) >= 0
+}
+
 // IsCompressed reports whether the attributes of a batch of magic 2 name a codec. It is false if raw ends before them.
 func IsCompressed(raw []byte) bool {
 	return len(raw) >= atLastOffsetDelta && int16At(raw, atAttributes)&codecMask != 0

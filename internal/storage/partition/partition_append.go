@@ -94,7 +94,8 @@ func (p *Partition) finishGroup(g *appendGroup) {
 // admit adds a batch to the group, or completes it at once as a duplicate or with an error.
 func (p *Partition) admit(g *appendGroup, pb *pendingBatch, v verdict, fx *effects) {
 	id := p.leader.term.identity
-	err := cmp.Or(pb.failure(), pb.abandoned(g.sentAt), p.replication.admit(pb, id), pb.checkDictionary(id))
+	err := cmp.Or(pb.failure(), pb.blocked(), pb.abandoned(g.sentAt),
+		p.replication.admit(pb, id), pb.checkDictionary(id))
 	switch {
 	case err != nil:
 		p.queue.fail(pb, err, fx)

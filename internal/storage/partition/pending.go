@@ -6,6 +6,9 @@ import (
 	"github.com/korvet-io/korvet/internal/record/batch"
 )
 
+// patientTimeout is the clients' default request timeout. It bounds how long their batches can hold the broker's memory.
+const patientTimeout = 30 * time.Second
+
 // pendingBatch is a batch whose producer is waiting for the response.
 type pendingBatch struct {
 	batch    *batch.Batch
@@ -26,6 +29,9 @@ func (pb *pendingBatch) span() int64 { return int64(pb.batch.Count) + int64(pb.b
 
 // setDeadline applies the shorter of the client's and the broker's timeout; 0 means none.
 func (pb *pendingBatch) setDeadline(timeout time.Duration) {
+	if pb.opt.Patient && pb.opt.TimeoutMs > 0 {
+		timeout = patientTimeout
+	}
 	if client := time.Duration(pb.opt.TimeoutMs) * time.Millisecond; client > 0 && (timeout == 0 || client < timeout) {
 		timeout = client
 	}
@@ -38,6 +44,14 @@ func (pb *pendingBatch) expired(now time.Duration) bool {
 	return pb.deadline > 0 && pb.deadline <= now && !pb.uploading()
 }
 
+// blocked returns the error of an earlier batch that this one must not overtake, or nil.
+func (pb *pendingBatch) blocked() error {
+	if pb.opt.Order == nil {
+		return nil
+	}
+	return pb.opt.Order.Blocked()
+}
+
 // restartTimeout gives a batch its full timeout again when it is first sent. Under overload, batches leave the queue
 // just before their deadline. Without this they would be written, reported as timed out, and written again by the
 // producer's retry.
@@ -45,7 +59,7 @@ func (pb *pendingBatch) expired(now time.Duration) bool {
 // Only idempotence makes that retry harmless. Other batches wait longer, within the client's own timeout, so that a
 // Redis that pauses for a fork or a slow disk does not duplicate them.
 func (pb *pendingBatch) restartTimeout(now time.Duration) {
-	const longerWithoutIdempotence = 4 // by default 25 s in all, below a client's request timeout of 30 s
+	const longerWithoutIdempotence = 4
 	if pb.deadline > 0 && !pb.sent {
 		timeout := pb.deadline - pb.began
 		if pb.batch.ProducerID < 0 {

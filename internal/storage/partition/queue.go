@@ -306,6 +306,10 @@ func (ps *producerState) overtakes(pb *pendingBatch) (failure, bool) {
 
 // failed records that a batch failed with a retriable error.
 func (ps *producerState) failed(pb *pendingBatch, err error) {
+	if pb.opt.Order != nil {
+		pb.opt.Order.Failed(err)
+	}
+
 	if _, later := ps.overtakes(pb); later || pb.batch.ProducerID < 0 {
 		return
 	}

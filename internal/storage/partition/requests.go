@@ -42,6 +42,10 @@ type AppendOptions struct {
 	LogAppendTime bool
 	// TimeoutMs bounds the wait for the outcome. If it is 0, only the broker's timeout applies.
 	TimeoutMs int64
+	// Patient replaces the broker's timeout with a longer one, if the client has a timeout of its own.
+	Patient bool
+	// Order links a batch without sequence numbers to its producer's other batches. It may be nil.
+	Order Order
 	// Client says when the producer gives up. A batch that has not been sent to Redis by then fails.
 	Client Patience
 	// Refusal is a retriable error that the batch fails with in its turn, so that later ones cannot overtake it.
@@ -61,6 +65,14 @@ type AppendOptions struct {
 	// TxnNewEpoch means that each transaction has its own epoch (KIP-890), so an unknown producer must begin at
 	// sequence 0.
 	TxnNewEpoch bool
+}
+
+// Order keeps a batch from overtaking an earlier one that has failed. Its methods are called under the partition's lock.
+type Order interface {
+	// Blocked returns the error of such an earlier batch, or nil.
+	Blocked() error
+	// Failed reports that this batch fails. It may be called again, also after the batch's response.
+	Failed(err error)
 }
 
 // Values says how a topic's values are stored in the local tier. Codec and Dictionary never change.

@@ -18,7 +18,7 @@ func TestJavaClientsContinueWhereRedisLostTheLog(t *testing.T) {
 		t.Skip("starts a JVM")
 	}
 	t.Parallel()
-	dir := install(t)
+	dir := harness.Clients(t)
 	b := harness.Start(t, harness.Options{Own: true, Redis: redistest.Start(t)})
 	job := &harness.Job{Seeds: []string{b.Addr}, Topic: "events", Partitions: 1}
 	job.Create(t)

@@ -56,7 +56,7 @@ func startLogins(t *testing.T, flags ...string) []login {
 }
 
 func TestClientsLogInByEveryMechanism(t *testing.T) {
-	dir, logins := install(t), startLogins(t)
+	dir, logins := harness.Clients(t), startLogins(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	run := func(input, program string, args ...string) {

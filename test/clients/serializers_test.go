@@ -11,7 +11,7 @@ import (
 
 func TestConfluentSerializersUseTheRegistryInEveryFormat(t *testing.T) {
 	t.Parallel()
-	python, b := filepath.Join(install(t), "python", "bin", "python"), harness.Start(t, harness.Options{Own: true})
+	python, b := filepath.Join(harness.Clients(t), "python", "bin", "python"), harness.Start(t, harness.Options{Own: true})
 	var stderr strings.Builder
 	cmd := exec.CommandContext(t.Context(), python, "-B", filepath.Join("python", "serializers.py"), b.Addr, b.URL(""))
 	cmd.Stderr = &stderr

@@ -19,7 +19,7 @@ func TestJavaShareConsumerUsesEveryAcknowledgement(t *testing.T) {
 		t.Skip("starts a JVM")
 	}
 	t.Parallel()
-	dir, b := install(t), harness.Start(t, harness.Options{})
+	dir, b := harness.Clients(t), harness.Start(t, harness.Options{})
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	types := []string{"ACCEPT", "RELEASE", "REJECT", "RENEW"}

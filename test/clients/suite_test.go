@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -67,7 +66,7 @@ func long() bool { return os.Getenv("KORVET_TEST_LONG") == "1" }
 
 func newSuite(t *testing.T) *suite {
 	t.Helper()
-	dir := install(t)
+	dir := harness.Clients(t)
 	flights, timeout := 5_000, time.Minute
 	if long() {
 		flights, timeout = 0, 15*time.Minute
@@ -99,19 +98,6 @@ func newSuite(t *testing.T) *suite {
 		table:     newTable(),
 		logs:      map[*client][]*topicLog{},
 	}
-}
-
-// install installs the clients and returns their folder.
-func install(t *testing.T) string {
-	t.Helper()
-	var stderr strings.Builder
-	cmd := exec.Command("bash", "install.sh")
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("install clients: %v\n%s", err, stderr.String())
-	}
-	return strings.TrimSpace(string(out))
 }
 
 // newLog makes an empty topic, or only a name when the producer is to create it.

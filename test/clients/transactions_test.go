@@ -14,7 +14,7 @@ import (
 // runTransactionPrograms runs the Java client, which has version 2 of the protocol, and librdkafka, which has version
 // 1.
 func runTransactionPrograms(t *testing.T, addr string, expected func(stdout, stderr string) bool) {
-	dir := install(t)
+	dir := harness.Clients(t)
 	for name, command := range map[string][]string{
 		"java":       {"java", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", filepath.Join(dir, "java/lib/*"), "java/transactions/Transactions.java"},
 		"librdkafka": {filepath.Join(dir, "python/bin/python"), "-B", "python/transactions_confluent.py"},

@@ -18,7 +18,7 @@ func TestTheExamplesOfTheTestingGuidePass(t *testing.T) {
 	if err := os.Symlink(harness.Binary(t), filepath.Join(programs, "korvet")); err != nil {
 		t.Fatal(err)
 	}
-	python := filepath.Join(installClients(t), "python", "bin", "python")
+	python := filepath.Join(harness.Clients(t), "python", "bin", "python")
 	for _, example := range []struct {
 		language, file string
 		command        []string
@@ -39,17 +39,4 @@ func TestTheExamplesOfTheTestingGuidePass(t *testing.T) {
 			t.Errorf("%s: %v\n%s", example.language, err, out)
 		}
 	}
-}
-
-// installClients returns the folder with the clients of other languages.
-func installClients(t *testing.T) string {
-	t.Helper()
-	install := exec.CommandContext(t.Context(), "../clients/install.sh")
-	install.Stderr = t.Output()
-
-	out, err := install.Output()
-	if err != nil {
-		t.Fatalf("install clients: %v", err)
-	}
-	return strings.TrimSpace(string(out))
 }

@@ -119,6 +119,11 @@ func (s *soak) startGroups() {
 	for _, g := range s.groups {
 		s.watches = append(s.watches, g.Watch)
 	}
+
+	watch, stop, err := s.topics[0].load.StartGroup(s.librdkafka("group"))
+	s.must(err)
+	s.t.Cleanup(stop)
+	s.watchReaders = watch
 }
 
 // startBank starts the last workload, and then the loads of all workloads' live tables.

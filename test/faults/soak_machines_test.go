@@ -31,12 +31,16 @@ func TestMainJobSurvivesOneBadMachine(t *testing.T) {
 	s.startGroups()
 	transfers := s.startBank()
 	s.awaitProgress()
-	for _, inject := range []func(int) func(){s.killMachine, s.freezeMachine, s.cutMachine} {
+	onEachMachine := func(inject func(int) func()) {
 		for machine := range s.Brokers {
 			s.Deployment.(*redistest.Sentinel).PreventSplitVote(machine) // no broker can shorten that wait
 			s.survive(machine, inject)
 		}
 	}
+	onEachMachine(s.killMachine)
+	onEachMachine(s.freezeMachine)
+	s.watches = append(s.watches, s.watchReaders) // a broker that is cut off responds, and must send it elsewhere
+	onEachMachine(s.cutMachine)
 	s.check(transfers)
 	if lost := s.Metric("korvet_storage_truncated_records_total"); lost != 0 {
 		t.Errorf("%v records are reported lost", lost)

@@ -48,7 +48,10 @@ type soak struct {
 	queues        map[*soakTopic]*queue.Queue
 	liveTables    *liveTables
 	watches       []func() func() []string // each starts to watch a workload for progress
-	slowest       time.Duration            // recovery from a fault, by the clock
+	// watchReaders is such a function for a librdkafka group. With its default timeouts, it waits a minute for a broker
+	// that does not respond, so it need not make progress during every fault.
+	watchReaders func() func() []string
+	slowest      time.Duration // recovery from a fault, by the clock
 }
 
 // soakSettings returns for how long faults are injected, and at which pace. KORVET_TEST_SOAK sets the length, and
@@ -210,7 +213,7 @@ func (s *soak) requireRecovery() {
 // awaitProgress waits until every broker responds and every workload has made progress. It lists the slowest, and
 // those that had made none at stallLimit.
 func (s *soak) awaitProgress() (last, late []string) {
-	last, late, err := pollProgress(append(s.startWatches(), s.silentBrokers))
+	last, late, err := pollProgress(append(s.startWatches(), s.watchReaders(), s.silentBrokers))
 	s.must(err)
 	return last, late
 }

@@ -114,13 +114,13 @@ func (w *world) topic(name string, settings map[string]string) {
 	}
 }
 
-// start puts load on the broker: three idempotent producers, two plain ones and two consumers unless change says
-// otherwise.
+// start puts load on the broker: three idempotent producers, two plain ones, librdkafka's and two consumers unless
+// change says otherwise.
 func (w *world) start(change func(*load.Config)) {
 	w.t.Helper()
 	cfg := load.Config{
 		Brokers: []string{w.broker.Addr}, Topic: "load", Partitions: 3, Idempotent: 3, Plain: 2, Consumers: 2, Rate: 150,
-		Acks: kgo.AllISRAcks(), Seed: seed(),
+		Acks: kgo.AllISRAcks(), Seed: seed(), Librdkafka: w.librdkafka("producer"),
 	}
 	if change != nil {
 		change(&cfg)
@@ -132,6 +132,13 @@ func (w *world) start(change func(*load.Config)) {
 		w.t.Fatalf("start load: %v", err)
 	}
 	w.t.Cleanup(w.load.Abort)
+}
+
+// librdkafka prepares a client whose log is kept under a name.
+func (w *world) librdkafka(name string) *load.Librdkafka {
+	log := &clientLog{}
+	w.keepLog("librdkafka-"+name, log.String)
+	return &load.Librdkafka{Python: filepath.Join(harness.Clients(w.t), "python", "bin", "python"), Log: log}
 }
 
 // progress waits until every producer had n more records acknowledged.
@@ -158,9 +165,8 @@ func (w *world) runBriefly() {
 // sleepUpTo sleeps for a random time. It sets the length of a fault; do not use it to wait for a condition.
 func (w *world) sleepUpTo(most time.Duration) { time.Sleep(time.Duration(w.rnd.Int64N(int64(most)))) }
 
-// verify stops the load and fails the test for every violated guarantee. The log must be the same after a broker
-// restart and in Redis itself.
-func (w *world) verify() *checker.Report {
+// finishLoad stops the load and returns its history.
+func (w *world) finishLoad() checker.Run {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(w.t.Context(), waitTimeout)
 	defer cancel()
@@ -171,21 +177,37 @@ func (w *world) verify() *checker.Report {
 	if err != nil {
 		w.t.Fatalf("finish load: %v", err)
 	}
+	return res.Run
+}
+
+// verify stops the load and fails the test for every violated guarantee. The log must be the same after a broker
+// restart and in Redis itself.
+func (w *world) verify() *checker.Report {
+	w.t.Helper()
+	run := w.finishLoad()
+
+	ctx, cancel := context.WithTimeout(w.t.Context(), waitTimeout)
+	defer cancel()
 	w.broker.Restart()
 	again, err := load.ReadAll(ctx, []string{w.broker.Addr}, "load")
 	if err != nil {
 		w.t.Fatalf("read the log after a restart: %v", err)
 	}
 	for p, entries := range again {
-		res.Run.Views = append(res.Run.Views, checker.View{Consumer: "reader after restart", Partition: p, Complete: true, Entries: entries})
-		res.Run.Views = append(res.Run.Views, stored(w.t, w.messages, "load", p))
+		run.Views = append(run.Views, checker.View{Consumer: "reader after restart", Partition: p, Complete: true, Entries: entries})
+		run.Views = append(run.Views, stored(w.t, w.messages, "load", p))
 	}
-	report := checker.Check(res.Run)
+	return w.requireGuarantees(run)
+}
+
+func (w *world) requireGuarantees(run checker.Run) *checker.Report {
+	w.t.Helper()
+	report := checker.Check(run)
 	w.t.Logf("%d faults: %s", w.faults, report)
 	if !report.OK() {
 		w.t.Errorf("the checker found violated guarantees")
 	}
-	requireOutcomes(w.t, res.Run.Producers)
+	requireOutcomes(w.t, run.Producers)
 	return report
 }
 

@@ -2,9 +2,7 @@ package harness
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 )
 
@@ -16,17 +14,6 @@ func DuckDB(t testing.TB) []string {
 		t.Skip("needs DuckDB")
 	}
 	Binary(t) // the go command needs the real home folder
-	root, err := ModuleRoot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	install := exec.CommandContext(t.Context(), filepath.Join(root, "test", "readers", "install.sh"), "cli")
-	var stderr strings.Builder
-	install.Stderr = &stderr
-	out, err := install.Output()
-	if err != nil {
-		t.Fatalf("install DuckDB: %v\n%s", err, stderr.String())
-	}
-	home := filepath.Join(strings.TrimSpace(string(out)), "cli")
+	home := filepath.Join(install(t, "readers", "cli"), "cli")
 	return []string{"HOME=" + home, "PATH=" + filepath.Join(home, "bin") + string(os.PathListSeparator) + os.Getenv("PATH")}
 }

@@ -47,15 +47,8 @@ type jvm struct {
 // startJVM brings the tools and starts a JVM that ends with the test.
 func startJVM(t *testing.T) *jvm {
 	t.Helper()
-	install := exec.Command("bash", "../clients/install.sh")
-	complaints := &strings.Builder{}
-	install.Stderr = complaints
-	dir, err := install.Output()
-	if err != nil {
-		t.Fatalf("install Kafka's tools: %v\n%s", err, complaints)
-	}
 	cmd := exec.Command("java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off",
-		"-cp", filepath.Join(strings.TrimSpace(string(dir)), "java", "lib", "*"), "Tools.java")
+		"-cp", filepath.Join(harness.Clients(t), "java", "lib", "*"), "Tools.java")
 	cmd.SysProcAttr = harness.EndWithParent()
 	in, err := cmd.StdinPipe()
 	if err != nil {

@@ -106,8 +106,8 @@ func checkAcked(s Sent, id ID, found []int64, r *Report) {
 	r.add(Misplaced, s.Partition, s.Offset, id, "acknowledged at this offset, found at %v", found)
 }
 
-// checkOrder checks the order of each record's first appearance. A plain producer sends a record only after the
-// previous one has an outcome, so no record may precede one that was acknowledged earlier. A record that the producer
+// checkOrder checks the order of each record's first appearance. No record of a plain producer may precede one that
+// it sent earlier and had acknowledged, however many requests it has in flight. A record that the producer
 // gave up on may still arrive late. An idempotent producer's sequence numbers rule that out.
 func checkOrder(producer Producer, places map[ID]*place, r *Report) {
 	type mark struct {

@@ -33,7 +33,7 @@ type Sent struct {
 // Producer is the history of one producer, in the order in which it sent.
 type Producer struct {
 	ID         int32
-	Idempotent bool // otherwise at-least-once ("plain"), with one request in flight
+	Idempotent bool // otherwise at-least-once ("plain")
 	Sent       []Sent
 }
 

@@ -22,6 +22,7 @@ type Config struct {
 	TopicConfig map[string]*string
 	Idempotent  int // number of producers of each kind
 	Plain       int
+	Librdkafka  *Librdkafka // if set, adds its default producer
 	Consumers   int
 	Rate        int // records a second of each producer
 	Acks        kgo.Acks
@@ -56,12 +57,17 @@ func Start(ctx context.Context, cfg Config) (*Load, error) {
 		}
 		l.consumers = append(l.consumers, c)
 	}
-	for i := range cfg.Idempotent + cfg.Plain {
+
+	libraries := make([]*Librdkafka, cfg.Idempotent+cfg.Plain) // nil stands for franz-go
+	if cfg.Librdkafka != nil {
+		libraries = append(libraries, cfg.Librdkafka)
+	}
+	for i, library := range libraries {
 		p, err := StartProducer(ProducerConfig{
 			Brokers: cfg.Brokers, Topic: cfg.Topic, Partitions: cfg.Partitions, ID: int32(i),
 			Idempotent: i < cfg.Idempotent,
 			Rate:       cfg.Rate, Acks: cfg.Acks, Seed: cfg.Seed, Timeout: cfg.Timeout, Interval: cfg.Interval,
-			Keys: cfg.Keys, Options: cfg.Options,
+			Keys: cfg.Keys, Options: cfg.Options, Librdkafka: library,
 		})
 		if err != nil {
 			l.Abort()

@@ -15,7 +15,8 @@ import (
 
 // ProducerConfig describes one producer.
 type ProducerConfig struct {
-	Options    []kgo.Opt // override the producer's own
+	Options    []kgo.Opt   // override the producer's own
+	Librdkafka *Librdkafka // if set, its default producer sends the records
 	Brokers    []string
 	Topic      string
 	Partitions int
@@ -40,7 +41,7 @@ const maxBuffered = 500
 // Producer sends until it is stopped and remembers every record's outcome.
 type Producer struct {
 	cfg    ProducerConfig
-	client *kgo.Client
+	client sender
 	slots  chan struct{}
 	stop   chan struct{}
 	done   chan struct{}
@@ -52,8 +53,18 @@ type Producer struct {
 	errors  map[string]int
 }
 
-// StartProducer begins to send.
-func StartProducer(cfg ProducerConfig) (*Producer, error) {
+// sender is the part of kgo.Client that a Producer uses.
+type sender interface {
+	Produce(context.Context, *kgo.Record, func(*kgo.Record, error))
+	Flush(context.Context) error
+	Close()
+}
+
+func newSender(cfg ProducerConfig) (sender, error) {
+	if cfg.Librdkafka != nil {
+		return cfg.Librdkafka.newSender(cfg)
+	}
+
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(cfg.Brokers...), kgo.AlwaysRetryEOF(),
 		kgo.ClientID(fmt.Sprintf("load-producer-%d", cfg.ID)),
@@ -72,7 +83,12 @@ func StartProducer(cfg ProducerConfig) (*Producer, error) {
 		opts = append(opts, kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(1),
 			kgo.RecordDeliveryTimeout(plainDeliveryTimeout))
 	}
-	client, err := kgo.NewClient(append(opts, cfg.Options...)...)
+	return kgo.NewClient(append(opts, cfg.Options...)...)
+}
+
+// StartProducer begins to send.
+func StartProducer(cfg ProducerConfig) (*Producer, error) {
+	client, err := newSender(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("create producer %d: %w", cfg.ID, err)
 	}

@@ -13,9 +13,7 @@ import (
 func (l *Load) Watch() func() []string {
 	sent := make([]int, len(l.producers))
 	for i, p := range l.producers {
-		p.mu.Lock()
-		sent[i] = len(p.history)
-		p.mu.Unlock()
+		sent[i] = p.sent()
 	}
 	return func() (stalled []string) {
 		for partition := range int32(l.cfg.Partitions) {
@@ -66,4 +64,33 @@ func (p *Producer) firstAcked(partition int32, from int) (offset int64, ok bool)
 		}
 	}
 	return 0, false
+}
+
+// StartGroup has a librdkafka group read the topic until stop is called. watch is Watch for that group alone.
+func (l *Load) StartGroup(with *Librdkafka) (watch func() func() []string, stop func(), _ error) {
+	group, err := with.startGroup(l.cfg.Brokers, l.cfg.Topic)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	producer := l.producers[0]
+	return func() func() []string {
+		sent := producer.sent()
+		return func() (stalled []string) {
+			for partition := range int32(l.cfg.Partitions) {
+				offset, acked := producer.firstAcked(partition, sent)
+				if !acked || group.position(partition) <= offset {
+					stalled = append(stalled, fmt.Sprintf("librdkafka's group on %s/%d", l.cfg.Topic, partition))
+				}
+			}
+			return stalled
+		}
+	}, group.stop, nil
+}
+
+// sent returns the number of records that the producer has sent.
+func (p *Producer) sent() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.history)
 }

@@ -1,0 +1,32 @@
+package harness
+
+import (
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// Clients installs the clients of other languages, and returns their folder.
+func Clients(t testing.TB) string {
+	t.Helper()
+	return install(t, "clients")
+}
+
+// install runs the install.sh of a suite, and returns the folder that it prints.
+func install(t testing.TB, suite string, args ...string) string {
+	t.Helper()
+	root, err := ModuleRoot()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	script := exec.CommandContext(t.Context(), filepath.Join(root, "test", suite, "install.sh"), args...)
+	var stderr strings.Builder
+	script.Stderr = &stderr
+	out, err := script.Output()
+	if err != nil {
+		t.Fatalf("install %s: %v\n%s", suite, err, stderr.String())
+	}
+	return strings.TrimSpace(string(out))
+}

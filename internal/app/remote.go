@@ -42,6 +42,7 @@ func (p *parts) openRemote(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	p.tier.Store = p.guardStore(p.tier.Store)
 	if p.cfg.Storage.Remote.InDataDir {
 		p.tier.Store = sharedDisk{p.tier.Store, p.disk}
 	}

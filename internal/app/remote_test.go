@@ -37,12 +37,18 @@ func TestUnusableRemotePathPreventsStartup(t *testing.T) {
 	}
 }
 
-func TestRemoteDirectoryIsCreatedAndLeftEmpty(t *testing.T) {
+func TestRemoteDirectoryIsCreatedAndGetsOnlyItsLabel(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a", "b")
 	redis := redistest.Start(t)
 	start(t, load(t, "--korvet.redis.uri="+redis.URI(), "--korvet.storage.remote.path=file://"+dir))
-	if entries, err := os.ReadDir(dir); err != nil || len(entries) != 0 {
-		t.Errorf("%v, %v", entries, err)
+	label := filepath.Join(dir, "korvet", "_cluster."+redis.Text("HGET", "korvet:meta", "cluster_id"))
+	redistest.Eventually(t, "the label", func() bool { return redis.Text("HEXISTS", "korvet:meta", "store_label") == "1" })
+
+	for _, only := range []string{label, filepath.Dir(label)} {
+		entries, err := os.ReadDir(filepath.Dir(only))
+		if err != nil || len(entries) != 1 || entries[0].Name() != filepath.Base(only) {
+			t.Errorf("%v, %v; want only %s", entries, err, only)
+		}
 	}
 }
 

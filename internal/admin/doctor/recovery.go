@@ -2,14 +2,17 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/admin/recovery"
 	"github.com/korvet-io/korvet/internal/backup"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/objstore"
 )
 
 // backupLag is the age at which a topic must be in the backup.
@@ -32,8 +35,25 @@ func (d diagnosis) recovery(ctx context.Context, s *direct.Storage) []Finding {
 		}
 		return nil
 	}
+	if label := d.missingLabel(ctx, s); label != "" {
+		return []Finding{check.Fail("the store lacks this cluster's data", backup.MissingLabelFix(label))}
+	}
 	findings := slices.Concat(d.strandedTables(ctx, s), d.rewound(ctx, s, found))
 	return append(findings, d.backupState(ctx, s, found))
+}
+
+// missingLabel returns the location of the store's label if it is not there, and otherwise "". Other checks report a
+// failure of Redis or the store.
+func (d diagnosis) missingLabel(ctx context.Context, s *direct.Storage) string {
+	label, _ := backup.Redis{Client: s.Redis, Namespace: d.Namespace}.LabelLocation(ctx)
+	if !strings.HasPrefix(label, s.Settings.NamespaceFolder()) {
+		return ""
+	}
+
+	if _, err := s.Store.Read(ctx, label); !errors.Is(err, objstore.ErrNotFound) {
+		return ""
+	}
+	return label
 }
 
 func (d diagnosis) strandedTables(ctx context.Context, s *direct.Storage) (findings []Finding) {

@@ -1,0 +1,139 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/redis/rueidis"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
+)
+
+// labelField is the field of korvet:meta with the location of the label, once that has been written.
+const labelField = "store_label"
+
+// Label is an empty object that tells a cluster's store from an empty one in its place, such as the directory under a
+// mount. A comparison with that would find nothing that Redis has forgotten, and the mount would later hide whatever
+// had been copied to it. See docs/adr/redis-loss.md. It is safe for concurrent use.
+type Label struct {
+	Store                 objstore.Store
+	Folder                string // the namespace's, with a trailing slash
+	Redis                 Redis
+	ClusterID, Generation string
+	// LacksTables reports whether Redis knows of tables while the store has none. It decides for a store that has never
+	// been labelled.
+	LacksTables func(context.Context) (bool, error)
+
+	once     sync.Once
+	first    *semaphore.Weighted
+	seen     atomic.Bool // by this process
+	recorded atomic.Bool // in Redis
+}
+
+func (l *Label) location() string { return l.Folder + "_cluster." + l.ClusterID }
+
+// Verify returns objstore.ErrGone unless the store is the cluster's. It labels a store on first use. If that fails,
+// only writing is refused, because a full or read-only store must still be read and cleaned up.
+func (l *Label) Verify(ctx context.Context, writing bool) error {
+	if !l.seen.Load() { // concurrent first requests write the label once
+		l.once.Do(func() { l.first = semaphore.NewWeighted(1) })
+		if err := l.first.Acquire(ctx, 1); err != nil {
+			return err
+		}
+		defer l.first.Release(1)
+	}
+
+	seenBefore := l.seen.Load()
+	mayBeUnmounted := strings.HasPrefix(l.Folder, "file:")
+	if !seenBefore || mayBeUnmounted {
+		labelled, err := l.find(ctx, seenBefore)
+		if err != nil {
+			return err
+		}
+
+		if !labelled {
+			err = l.Store.Put(ctx, l.location(), strings.NewReader(""))
+		}
+		if err != nil {
+			return onlyIf(writing, err)
+		}
+		l.seen.Store(true)
+	}
+
+	if l.recorded.Load() || (seenBefore && !writing) {
+		return nil
+	}
+	_, err := l.Redis.setProgress(ctx, l.Generation, labelField, "*", l.location())
+	l.recorded.Store(err == nil) // otherwise the next write tries again
+	return nil
+}
+
+func onlyIf(condition bool, err error) error {
+	if condition {
+		return err
+	}
+	return nil
+}
+
+// find reports whether the store has the label. It fails if the store should have it.
+func (l *Label) find(ctx context.Context, expected bool) (bool, error) {
+	found, err := l.exists(ctx)
+	if found || err != nil {
+		return found, err
+	}
+
+	if !expected {
+		expected, err = l.expected(ctx)
+	}
+	if !expected || err != nil {
+		return false, err
+	}
+
+	found, err = l.exists(ctx) // another process may have written and recorded it meanwhile
+	if found || err != nil {
+		return found, err
+	}
+	return false, fmt.Errorf("%w: %s lacks this cluster's data: %s", objstore.ErrGone, l.Folder, MissingLabelFix(l.location()))
+}
+
+func (l *Label) exists(ctx context.Context) (bool, error) {
+	_, err := l.Store.Read(ctx, l.location())
+	if errors.Is(err, objstore.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// expected reports whether Redis shows that the cluster has written to a store at this path.
+func (l *Label) expected(ctx context.Context) (bool, error) {
+	recorded, err := l.Redis.LabelLocation(ctx)
+	if err != nil {
+		return false, err
+	}
+
+	if recorded == l.location() {
+		return true, nil
+	}
+	return l.LacksTables(ctx)
+}
+
+// LabelLocation returns where the cluster has labelled a store, or "".
+func (r Redis) LabelLocation(ctx context.Context) (string, error) {
+	key := redisconn.InstallationKey(r.Namespace)
+	location, err := r.Client.Do(ctx, r.Client.B().Hget().Key(key).Field(labelField).Build()).ToString()
+	if err != nil && !rueidis.IsRedisNil(err) {
+		return "", fmt.Errorf("read %s: %w", key, err)
+	}
+	return location, nil
+}
+
+// MissingLabelFix is the advice for a store that lacks the label at a location.
+func MissingLabelFix(location string) string {
+	return "mount or restore it; if the data is lost for good, create the empty file " + location
+}

@@ -43,12 +43,14 @@ A storage worker does the work, and continues if the command is interrupted.
 The exit code is 0 if the erasure is complete, and 3 if the report lists a place that may still hold the rows:
   worker         the work has not finished within --timeout
   records        records that the DELETE has not seen; on a busy topic, check them with --filter or --search
+  check          --filter or --search could not have matched, or has narrowly missed some records
+  unreadable     records that they cannot read, such as binary ones without a registered schema
   tombstones     their keys, until delete.retention.ms has passed
   columns        names of typed columns that contain the text of --search
   refs           tags and branches of the table
   l0             the objects of the shared layout, for about two hours
   store          old versions of objects, and unfinished uploads
-  redis-files    the files of a Redis server that the command cannot rewrite, and copies of them
+  redis-files    the files of a Redis server that the command cannot rewrite, and older files beside them
   dead-letters   dead-letter topics
   mirror         the source of a mirror topic
 
@@ -57,12 +59,17 @@ The command needs write access to the object store and Redis, with a broker's se
   korvet tables erase orders --config korvet.yml --grace 15m --accept mirror --json`,
 		Args:        oneTopic,
 		Annotations: settingsAnnotation,
-		RunE:        func(cmd *cobra.Command, args []string) error { return f.run(cmd.Context(), e, args[0]) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := f.validate(cmd); err != nil {
+				return usageError{err}
+			}
+			return f.run(cmd.Context(), e, args[0])
+		},
 	}
 	flags := cmd.Flags()
 	f.define(flags)
 	flags.StringVar(&f.records.expression, "filter", "",
-		"check that no record satisfies this `expression`, as korvet consume takes it")
+		"check that no record satisfies this `expression`, nor a row inside a change event")
 	flags.StringVar(&f.records.filter.Value, "search", "",
 		"check that no key, value, header or column name contains this `text`")
 	flags.BoolVarP(&f.records.filter.IgnoreCase, "ignore-case", "i", false, "let --search ignore upper and lower case")
@@ -75,7 +82,13 @@ The command needs write access to the object store and Redis, with a broker's se
 	return cmd
 }
 
-func (f *eraseFlags) validate() error {
+func (f *eraseFlags) validate(cmd *cobra.Command) error {
+	for _, name := range []string{"filter", "search"} { // as after a shell variable that is not set
+		if flag := cmd.Flag(name); flag.Changed && strings.TrimSpace(flag.Value.String()) == "" {
+			return fmt.Errorf("--%s is empty, so it would check nothing", name)
+		}
+	}
+
 	for _, place := range f.options.Accept {
 		if !slices.Contains(erase.Acceptable, place) {
 			return fmt.Errorf("--accept %s: the places are %s", place, strings.Join(erase.Acceptable, ", "))
@@ -88,10 +101,6 @@ func (f *eraseFlags) validate() error {
 }
 
 func (f *eraseFlags) run(ctx context.Context, e *env, name string) error {
-	if err := f.validate(); err != nil {
-		return usageError{err}
-	}
-
 	c, err := f.load(e)
 	if err != nil {
 		return err
@@ -139,7 +148,11 @@ func printErasure(out io.Writer, r *erase.Report, asJSON bool) error {
 		return printJSON(out, r)
 	}
 
-	fmt.Fprintf(out, "Topic %s, rows deleted before %s\n", r.Topic, when(r.RequestedMs))
+	if r.RequestedMs == 0 {
+		fmt.Fprintf(out, "Topic %s: the erasure has not been requested.\n", r.Topic)
+	} else {
+		fmt.Fprintf(out, "Topic %s, rows deleted before %s\n", r.Topic, when(r.RequestedMs))
+	}
 	if r.Stage == tables.StageDone {
 		fmt.Fprintf(out, "The records have left Redis. In the store, %s rewritten and %s deleted.\n",
 			count(r.Rewritten, "file"), count(r.Deleted, "file"))
@@ -154,6 +167,9 @@ func printErasure(out io.Writer, r *erase.Report, asJSON bool) error {
 			state = "accepted"
 		}
 		fmt.Fprintf(out, "\n%s (%s): %s\n  ends: %s\n", left.Place, state, left.What, left.Ends)
+		if left.Where != "" {
+			fmt.Fprintf(out, "  rows: WHERE %s\n", left.Where)
+		}
 		if left.EndsMs > 0 {
 			fmt.Fprintf(out, "  expected: about %s\n", when(left.EndsMs))
 		}
@@ -165,6 +181,8 @@ func printErasure(out io.Writer, r *erase.Report, asJSON bool) error {
 	fmt.Fprintln(out, "\nThe erasure is complete. It does not cover your own backups, or what consumers have copied.")
 	if !r.Searched {
 		fmt.Fprintln(out, "Give --filter or --search to check that the DELETE has missed no record.")
+	} else if !r.Proven {
+		fmt.Fprintln(out, "The check has matched no deleted row in this run, so make sure that it is spelt correctly.")
 	}
 	return nil
 }

@@ -23,13 +23,19 @@ type Leftovers struct {
 // ErrLeftoversUnknown means that korvet cannot ask a kind of store for its leftovers.
 var ErrLeftoversUnknown = errors.New("korvet cannot list old or soft-deleted objects in this kind of store")
 
-// FindLeftovers counts those from before a time. The store must come from Open.
-func FindLeftovers(ctx context.Context, s Store, folder string, before time.Time) (Leftovers, error) {
+// Period selects leftovers by the store's clock.
+type Period struct {
+	WrittenBefore time.Time
+	DeletedBy     time.Time // objects that were deleted later do not count; zero for no limit
+}
+
+// FindLeftovers counts those of a period. The store must come from Open.
+func FindLeftovers(ctx context.Context, s Store, folder string, period Period) (Leftovers, error) {
 	switch s := s.(type) {
 	case files:
-		return s.leftovers(folder, before)
+		return s.leftovers(folder, period.WrittenBefore)
 	case *bucket:
-		return s.leftovers(ctx, folder, before)
+		return s.leftovers(ctx, folder, period)
 	}
 	return Leftovers{}, ErrLeftoversUnknown
 }
@@ -54,11 +60,13 @@ func (f files) leftovers(folder string, before time.Time) (l Leftovers, _ error)
 	return l, wrap("list", folder, err)
 }
 
-func (b *bucket) leftovers(ctx context.Context, folder string, before time.Time) (l Leftovers, _ error) {
+func (b *bucket) leftovers(ctx context.Context, folder string, period Period) (l Leftovers, _ error) {
 	name, prefix, err := splitLocation(folder)
 	if err != nil {
 		return l, wrapS3("list", folder, err)
 	}
+
+	deletedLater := map[string]bool{} // a key's delete marker is never on a later page than its versions
 	versions := s3.NewListObjectVersionsPaginator(b.client, &s3.ListObjectVersionsInput{Bucket: name, Prefix: prefix})
 	for versions.HasMorePages() {
 		page, err := versions.NextPage(ctx)
@@ -68,20 +76,28 @@ func (b *bucket) leftovers(ctx context.Context, folder string, before time.Time)
 		if err != nil {
 			return l, wrapS3("list the versions in", folder, err)
 		}
+
+		for _, marker := range page.DeleteMarkers { // newest first, so a key's first deletion decides
+			later := !period.DeletedBy.IsZero() && aws.ToTime(marker.LastModified).After(period.DeletedBy)
+			deletedLater[aws.ToString(marker.Key)] = later
+		}
 		for _, v := range page.Versions {
-			if !aws.ToBool(v.IsLatest) && aws.ToTime(v.LastModified).Before(before) {
+			inPeriod := aws.ToTime(v.LastModified).Before(period.WrittenBefore) && !deletedLater[aws.ToString(v.Key)]
+			if inPeriod && !aws.ToBool(v.IsLatest) {
 				l.Versions++
 			}
 		}
 	}
-	uploads := s3.NewListMultipartUploadsPaginator(b.client, &s3.ListMultipartUploadsInput{Bucket: name, Prefix: prefix})
+
+	// MinIO takes a prefix for a whole key, so the listing covers the bucket.
+	uploads := s3.NewListMultipartUploadsPaginator(b.client, &s3.ListMultipartUploadsInput{Bucket: name})
 	for uploads.HasMorePages() {
 		page, err := uploads.NextPage(ctx)
 		if err != nil {
 			return l, wrapS3("list the uploads in", folder, err)
 		}
 		for _, u := range page.Uploads {
-			if aws.ToTime(u.Initiated).Before(before) {
+			if strings.HasPrefix(aws.ToString(u.Key), *prefix) && aws.ToTime(u.Initiated).Before(period.WrittenBefore) {
 				l.Unfinished++
 			}
 		}

@@ -29,6 +29,8 @@ func TestErasureIsNotCompleteWhileBytesRemain(t *testing.T) {
 		"header":    listsAHeader,
 		"column":    listsAColumn,
 		"upload":    listsAnUnfinishedUpload,
+		"typo":      triesTheCheckOnTheDeletedRows,
+		"binary":    listsABinaryRecord,
 		"latecow":   func(x *erasing) { listsALateDelete(x, x.deleteByRewriting) },
 		"latemor":   func(x *erasing) { listsALateDelete(x, x.deleteByPosition) },
 	} {
@@ -65,6 +67,24 @@ func listsAHeader(x *erasing) {
 	x.addRecord(&kgo.Record{Key: []byte("1"), Value: []byte("{}"), Headers: headers})
 
 	x.requireRemaining(x.erase("--grace", "0", "--search", x.customer), erase.PlaceRecords)
+}
+
+func triesTheCheckOnTheDeletedRows(x *erasing) {
+	for _, deleteRows := range []func(){x.deleteByPosition, x.deleteByRewriting} {
+		x.add(6, true)
+		x.awaitCopied()
+		deleteRows()
+
+		x.requireRemaining(x.erase("--grace", "0", "--search", x.customer+"1"), erase.PlaceCheck)
+		x.requireRemaining(x.erase("--grace", "0", "--filter", `value.customer == "another"`), erase.PlaceCheck)
+		x.requireRemaining(x.erase("--grace", "0", "--search", x.customer))
+	}
+}
+
+func listsABinaryRecord(x *erasing) {
+	x.addRecord(&kgo.Record{Key: []byte("1"), Value: []byte("\x1f\x8b\x08")})
+
+	x.requireRemaining(x.erase("--grace", "0", "--search", x.customer), erase.PlaceUnreadable)
 }
 
 func listsAColumn(x *erasing) {

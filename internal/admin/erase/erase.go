@@ -23,6 +23,8 @@ import (
 const (
 	PlaceWorker      = "worker"
 	PlaceRecords     = "records"
+	PlaceCheck       = "check"
+	PlaceUnreadable  = "unreadable"
 	PlaceTombstones  = "tombstones"
 	PlaceColumns     = "columns"
 	PlaceRefs        = "refs"
@@ -35,9 +37,16 @@ const (
 
 // Acceptable lists the places that an operator may declare to be dealt with.
 var Acceptable = []string{
-	PlaceRecords, PlaceTombstones, PlaceColumns, PlaceRefs, PlaceL0, PlaceStore,
+	PlaceRecords, PlaceCheck, PlaceUnreadable, PlaceTombstones, PlaceColumns, PlaceRefs, PlaceL0, PlaceStore,
 	PlaceRedisFiles, PlaceDeadLetters, PlaceMirror,
 }
+
+// correctTheCheck is the advice for a search that could not have matched.
+const correctTheCheck = "correct --filter or --search, and repeat the command; if the topic has no such record, " +
+	"give --accept " + PlaceCheck
+
+// repeatForLonger is the advice for a command that was stopped.
+const repeatForLonger = "repeat it, if need be with a longer --timeout"
 
 // pollEvery is how often the table is read while the worker has work to do.
 const pollEvery = time.Second
@@ -48,6 +57,7 @@ type Remainder struct {
 	What     string `json:"what"`
 	Ends     string `json:"ends"`               // how it ends
 	EndsMs   int64  `json:"ends_at,omitempty"`  // about when, if it ends by itself
+	Where    string `json:"where,omitempty"`    // SQL that selects the first maxNamedRows rows
 	Accepted bool   `json:"accepted,omitempty"` // it does not count against Report.Complete
 }
 
@@ -61,6 +71,7 @@ type Report struct {
 	Deleted     int          `json:"files_deleted"`
 	RedisFiles  []string     `json:"redis_rewritten"` // the servers whose files on disk were written anew
 	Searched    bool         `json:"searched"`        // the table's records were compared with Options.Search
+	Proven      bool         `json:"search_proven"`   // it has matched where rows were deleted
 	Remaining   []Remainder  `json:"remaining"`
 }
 
@@ -88,6 +99,13 @@ type Target struct {
 
 // Run requests an erasure and waits for it. If ctx ends first, the worker continues, and the report says how far it is.
 func (t *Target) Run(ctx context.Context, o Options) (*Report, error) {
+	r := &Report{Topic: t.Topic.Name, RedisFiles: []string{}, Remaining: []Remainder{}}
+	places := &survey{Target: t, options: &o, check: newCheck(o.Search), report: r}
+	proceed, err := places.trySearch(ctx)
+	if !proceed {
+		return r, err
+	}
+
 	e, logEnds, err := t.request(ctx, o.Grace)
 	if err != nil {
 		return nil, err
@@ -103,12 +121,10 @@ func (t *Target) Run(ctx context.Context, o Options) (*Report, error) {
 		s, failure = t.await(ctx, &e, &o)
 	}
 
-	r := &Report{
-		Topic: t.Topic.Name, RequestedMs: cmp.Or(e.SinceMs, e.RequestedMs),
-		Stage: e.Stage, Rewritten: e.Rewritten, Deleted: e.Deleted,
-		RedisFiles: []string{}, Remaining: []Remainder{},
-	}
-	places := &survey{Target: t, state: s, erasure: &e, options: &o, report: r}
+	r.RequestedMs = cmp.Or(e.SinceMs, e.RequestedMs)
+	r.Stage = e.Stage
+	r.Rewritten, r.Deleted = e.Rewritten, e.Deleted
+	places.state, places.erasure = s, &e
 	if s == nil {
 		places.add(PlaceWorker, describeStage(&e, failure),
 			"the storage worker continues by itself; repeat the command to wait for it")
@@ -118,7 +134,7 @@ func (t *Target) Run(ctx context.Context, o Options) (*Report, error) {
 	err = places.run(ctx)
 	if ctx.Err() != nil {
 		places.add(PlaceWorker, "the command was stopped before it had checked the table and rewritten Redis's files",
-			"repeat it, if need be with a longer --timeout")
+			repeatForLonger)
 		return r, nil
 	}
 	if err != nil {
@@ -136,10 +152,14 @@ func (t *Target) conclude(ctx context.Context, r *Report, e tables.Erasure, acce
 		r.Complete = r.Complete && left.Accepted
 	}
 
-	if !r.Complete {
-		return nil
+	var err error
+	eraser := tables.Eraser{Table: t.Table}
+	if r.Complete {
+		err = eraser.Close(ctx, e)
+	} else {
+		err = eraser.Save(ctx, 0, &e, nil) // for its FirstCut
 	}
-	err := tables.Eraser{Table: t.Table}.Close(ctx, e)
+
 	// After a conflict, the next erasure of the same deletions only counts from an earlier time.
 	if err != nil && !errors.Is(err, tables.ErrReplaced) && !errors.Is(err, tables.ErrConflict) {
 		return fmt.Errorf("record the end of the erasure: %w", err)

@@ -3,17 +3,43 @@ package erase
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 )
+
+// trySearch reports whether the erasure may begin. With a search that has failed its trial it may not, because it would
+// destroy the only rows on which a corrected search can be tried.
+func (s *survey) trySearch(ctx context.Context) (proceed bool, _ error) {
+	if s.options.Search.isEmpty() {
+		return true, nil
+	}
+
+	s.options.Progress("trying the search on the deleted rows")
+	result, err := s.try(ctx, s.check)
+	switch {
+	case ctx.Err() != nil:
+		s.add(PlaceWorker, "the command was stopped before it had requested the erasure", repeatForLonger)
+		return false, nil
+	case err != nil:
+		return false, err
+	}
+
+	s.report.Proven = result == passed
+	if result != failed {
+		return true, nil
+	}
+
+	what := "the check matches none of the deleted rows, so it would not find a missed one either"
+	if flaw := s.check.flaw(); flaw != "" {
+		what += ": " + flaw
+	}
+	s.add(PlaceCheck, what, correctTheCheck)
+	return slices.Contains(s.options.Accept, PlaceCheck), nil
+}
 
 // checkRecords looks for records that the DELETE could not see, or that were deleted too late for the erasure.
 func (s *survey) checkRecords(ctx context.Context) error {
@@ -62,10 +88,7 @@ func (set fileSet) add(files *tables.Files) {
 
 func (s *survey) checkRows(ctx context.Context, files fileSet) error {
 	if s.options.Search.isEmpty() {
-		if s.erasure.Unseen {
-			s.add(PlaceRecords, "some records were not yet in the table when an engine last changed it, and may match",
-				"repeat the DELETE, and then this command with --filter or --search, which checks that none is left")
-		}
+		s.addUnsearched()
 		return nil
 	}
 
@@ -76,17 +99,48 @@ func (s *survey) checkRows(ctx context.Context, files fileSet) error {
 	}
 
 	s.report.Searched = true
-	if found.count > 0 {
-		s.add(PlaceRecords, found.describe("rows"), "repeat the DELETE, and then this command")
+	s.addRows(PlaceRecords, &found[matching], "matching rows", "delete them, and repeat the command")
+	s.addRows(PlaceCheck, &found[similar], "rows that have what you seek in another field, spelling or encoding",
+		"delete them and repeat the command; if they are somebody else's, give --accept "+PlaceCheck)
+	if flaw := s.check.flaw(); flaw != "" {
+		s.add(PlaceCheck, flaw, correctTheCheck)
+	}
+	if rows := &found[unreadable]; rows.count > 0 {
+		s.add(PlaceUnreadable, rows.describe("rows that are binary, or lack the structure that --filter expects"),
+			"use --search for plain text and key_number for a binary number; otherwise check them with a program "+
+				"that can decode them, and give --accept "+PlaceUnreadable)
 	}
 	return nil
+}
+
+func (s *survey) addRows(place string, rows *rowList, what, ends string) {
+	if rows.count > 0 {
+		left := s.add(place, rows.describe(what), ends)
+		left.Where = rows.condition()
+	}
+}
+
+// addUnsearched reports the records that a DELETE may have missed, if there is no search to rule that out.
+func (s *survey) addUnsearched() {
+	const ends = "repeat the DELETE, and then this command with --filter or --search, which checks that none is left"
+	switch {
+	case s.erasure.Unseen:
+		s.add(PlaceRecords, "some records were not yet in the table when an engine last changed it, and may match", ends)
+	case s.Topic.Config.ColumnFormat().Debezium:
+		s.add(PlaceRecords, "change events also hold a row's earlier state, which no column shows", ends)
+	}
 }
 
 func (s *survey) checkTombstones(ctx context.Context, files fileSet) error {
 	if s.options.Search.readsKeys() {
 		found, err := s.search(ctx, files)
-		if found.count > 0 {
-			s.addTombstones(found.describe("tombstones"))
+		switch {
+		case found[matching].count > 0:
+			s.addTombstones(found[matching].describe("matching tombstones"))
+		case found[similar].count > 0:
+			s.addTombstones(found[similar].describe("tombstones with a similar key"))
+		case found[unreadable].count > 0:
+			s.addTombstones(found[unreadable].describe("tombstones whose key cannot be read"))
 		}
 		return err
 	}
@@ -118,50 +172,11 @@ func (s *survey) addTombstones(what string) {
 	}
 }
 
-// matches counts records, and names the first.
-type matches struct {
-	count     int
-	partition int32
-	offset    int64
-}
-
-func (m matches) describe(what string) string {
-	return fmt.Sprintf("matching %s: %d, the first in partition %d at offset %d", what, m.count, m.partition, m.offset)
-}
-
-// search ignores position deletes, since the files still hold the bytes of those rows.
-func (s *survey) search(ctx context.Context, files fileSet) (found matches, _ error) {
-	for _, p := range slices.Sorted(maps.Keys(files)) {
-		err := s.Table.Rows(ctx, &tables.Files{}, files[p], func(row *datafile.Row) error {
-			match, err := s.matchesRow(ctx, p, row)
-			if !match {
-				return err
-			}
-
-			if found.count == 0 {
-				found = matches{partition: p, offset: row.Offset}
-			}
-			found.count++
-			return err
-		})
-		if err != nil {
-			return found, fmt.Errorf("search partition %d: %w", p, err)
-		}
-	}
-	return found, nil
-}
-
-func (s *survey) matchesRow(ctx context.Context, partition int32, row *datafile.Row) (bool, error) {
-	r := &kgo.Record{
-		Topic: s.Topic.Name, Partition: partition, Offset: row.Offset, Timestamp: time.UnixMilli(row.Timestamp),
-		Key: row.Key, Value: row.Value,
-	}
-	err := datafile.EachHeader(row.Headers, func(key, value []byte) {
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: string(key), Value: value})
+// search sorts the rows of files by their verdict.
+func (s *survey) search(ctx context.Context, files fileSet) (found [verdicts]rowList, _ error) {
+	err := s.scan(ctx, s.check, files, func(v verdict, r *kgo.Record) error {
+		found[v].add(r.Partition, r.Offset)
+		return nil
 	})
-	if err != nil {
-		return false, err
-	}
-
-	return s.options.Search.matches(ctx, r)
+	return found, err
 }

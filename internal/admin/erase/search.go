@@ -1,10 +1,7 @@
 package erase
 
 import (
-	"context"
 	"strings"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/filter"
 	"github.com/korvet-io/korvet/internal/admin/messages"
@@ -21,22 +18,7 @@ type Search struct {
 func (s *Search) isEmpty() bool { return s.Text == "" && s.Expression == nil }
 
 // readsKeys reports whether the search can recognize a tombstone, which has no value.
-func (s *Search) readsKeys() bool { return s.Text != "" || s.Expression.ReadsKey() }
-
-func (s *Search) matches(ctx context.Context, r *kgo.Record) (bool, error) {
-	for _, f := range []messages.Filter{{Key: s.Text}, {Value: s.Text}, {Header: s.Text}, {Expression: s.Expression}} {
-		if f == (messages.Filter{}) { // An empty filter would match every record.
-			continue
-		}
-
-		f.IgnoreCase = s.IgnoreCase
-		match, err := f.Matches(ctx, s.Decoder, r)
-		if match || err != nil {
-			return match, err
-		}
-	}
-	return false, nil
-}
+func (s *Search) readsKeys() bool { return s.Text != "" || s.Expression.Reads("key") }
 
 func (s *Search) matchesName(name string) bool {
 	if s.IgnoreCase {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/objstore"
@@ -14,12 +13,13 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 )
 
-// survey completes the report of an erasure that the worker has done.
+// survey fills the report of an erasure. state and erasure are set once the worker has done its part.
 type survey struct {
 	*Target
 	state   *tables.State
 	erasure *tables.Erasure
 	options *Options
+	check   *check
 	report  *Report
 }
 
@@ -29,6 +29,11 @@ func (s *survey) add(place, what, ends string) *Remainder {
 }
 
 func (s *survey) run(ctx context.Context) error {
+	erased, err := tables.Eraser{Table: s.Table}.ErasedObjects(ctx, s.state, s.erasure)
+	if err != nil {
+		return err
+	}
+
 	if err := s.checkRecords(ctx); err != nil {
 		return err
 	}
@@ -44,15 +49,16 @@ func (s *survey) run(ctx context.Context) error {
 		return err
 	}
 
-	folders := s.state.Folders()
 	if shared {
-		folders = append(folders, s.Folder+l0.Folder+"/")
 		if err := s.checkL0(ctx); err != nil {
 			return err
 		}
 	}
 
-	s.checkStore(ctx, folders)
+	listed := s.checkStore(ctx, erased, s.state.Folders()...)
+	if shared && listed { // L0 objects outlast an erasure, so they count whenever they were deleted
+		s.checkStore(ctx, objstore.Period{WrittenBefore: erased.WrittenBefore}, s.Folder+l0.Folder+"/")
+	}
 	if refs := s.erasure.Refs; len(refs) > 0 {
 		s.add(PlaceRefs, "tags or branches have kept earlier snapshots: "+strings.Join(refs, ", "),
 			"drop any that are left in an engine, and repeat the command")
@@ -113,24 +119,26 @@ func (s *survey) checkL0(ctx context.Context) error {
 	return nil
 }
 
-// checkStore looks for what the store keeps of deleted objects.
-func (s *survey) checkStore(ctx context.Context, folders []string) {
+// checkStore looks for what the store keeps of deleted objects, and reports whether it could.
+func (s *survey) checkStore(ctx context.Context, period objstore.Period, folders ...string) (listed bool) {
 	for _, folder := range folders {
-		left, err := objstore.FindLeftovers(ctx, s.Store, folder, time.UnixMilli(s.erasure.CutMs))
+		left, err := objstore.FindLeftovers(ctx, s.Store, folder, period)
 		if err != nil {
 			s.add(PlaceStore, "the store may keep versions of deleted objects: "+err.Error(),
 				"check its versioning and soft deletion yourself, and then give --accept "+PlaceStore)
-			return
+			return false
 		}
 		if left.Versions > 0 {
 			s.add(PlaceStore, fmt.Sprintf("the bucket keeps %d old versions of objects in %s", left.Versions, folder),
-				"delete them, or wait for the bucket's lifecycle rule")
+				"delete them or wait for the bucket's lifecycle rule, and repeat the command; if retention or "+
+					"compaction keeps removing rows, every run finds newer versions, so then give --accept "+PlaceStore)
 		}
 		if left.Unfinished > 0 {
 			s.add(PlaceStore, fmt.Sprintf("%d uploads in %s were never finished", left.Unfinished, folder),
 				"abort them, or in a directory delete the files .unfinished-*")
 		}
 	}
+	return true
 }
 
 // checkTopics names the other logs that may have copies of the records.

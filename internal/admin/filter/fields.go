@@ -74,9 +74,9 @@ func (x *Expression) Fields() []Field {
 	return fields
 }
 
-// ReadsKey reports whether the expression names a record's key. A nil expression does not.
-func (x *Expression) ReadsKey() bool {
-	return x != nil && ast.Find(x.tree, func(tree ast.Node) bool { return pathName(tree) == "key" }) != nil
+// Reads reports whether the expression names "key", "value" or "headers". A nil expression does not.
+func (x *Expression) Reads(part string) bool {
+	return x != nil && ast.Find(x.tree, func(tree ast.Node) bool { return pathName(tree) == part }) != nil
 }
 
 // pathFinder collects the paths in a syntax tree.

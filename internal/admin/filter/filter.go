@@ -82,9 +82,7 @@ type Decoder func(schema.Part) ([]byte, error)
 // Matches reports whether the result for a record is neither false nor null. It calls decode at most once for each part
 // that the expression reads, and fails with decode's error, the context's, or ErrTooCostly.
 func (x *Expression) Matches(ctx context.Context, r *kgo.Record, decode Decoder) (bool, error) {
-	e := evaluation{ctx: ctx, record: r, decode: decode}
-	result := x.root(&e)
-	return result.isTrue() && e.err == nil, e.err
+	return x.Explain(ctx, r, decode, nil)
 }
 
 // evaluation is the state of one call of Matches. After an error, every node yields null at once.
@@ -92,8 +90,9 @@ type evaluation struct {
 	ctx              context.Context
 	record           *kgo.Record
 	decode           Decoder
-	key, value       *value // nil until they are read
-	item             value  // # in a predicate
+	report           func(Probe) // may be nil
+	key, value       *value      // nil until they are read
+	item             value       // # in a predicate
 	steps, allocated int
 	err              error
 }

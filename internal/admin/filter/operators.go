@@ -29,13 +29,13 @@ func (c *compiler) binary(t *ast.BinaryNode) node {
 	if isNot(t.Left) && !operator.IsBoolean(t.Operator) {
 		return c.fail("a negation applies only to the next operand: write !(a %s b)", t.Operator)
 	}
-	left := c.operand(t.Left, t.Right)
+	left := probed(c.operand(t.Left, t.Right), t.Operator, t.Right)
 	if list, ok := t.Right.(*ast.ArrayNode); ok && t.Operator == "in" {
 		return c.inList(left, list)
 	} else if t.Operator == "matches" {
 		return c.matches(left, t.Right)
 	}
-	right := c.operand(t.Right, t.Left)
+	right := probed(c.operand(t.Right, t.Left), t.Operator, t.Left)
 	switch t.Operator {
 	case "&&", "and":
 		return func(e *evaluation) value { return boolean(left(e).isTrue() && right(e).isTrue()) }

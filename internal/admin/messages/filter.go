@@ -94,11 +94,19 @@ func (f Filter) contains(data []byte, text string) bool {
 	if bytes.IndexByte(data, '\\') < 0 || !escapable.MatchString(text) {
 		return false
 	}
-	return bytes.Contains(f.fold(jsonEscapes.ReplaceAllFunc(data, func(escapes []byte) []byte {
+	return bytes.Contains(f.fold(Unescape(data)), wanted)
+}
+
+// Unescape replaces JSON's escapes in any text with the characters that they stand for.
+func Unescape(data []byte) []byte {
+	if bytes.IndexByte(data, '\\') < 0 {
+		return data
+	}
+	return jsonEscapes.ReplaceAllFunc(data, func(escapes []byte) []byte {
 		var plain string
 		_ = json.Unmarshal([]byte(`"`+string(escapes)+`"`), &plain) // the pattern matches only valid escapes
 		return []byte(plain)
-	})), wanted)
+	})
 }
 
 // fold converts twice, because some letters have two forms in one case, like σ and ς.

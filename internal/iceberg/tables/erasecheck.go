@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
 
 	"github.com/korvet-io/korvet/internal/objstore"
 )
@@ -28,6 +30,106 @@ func (x Eraser) OldestKept(ctx context.Context, current *State, e *Erasure) (*St
 		return nil, nil
 	}
 	return parseState(v)
+}
+
+// EachDeletion calls each with the data files from which an engine's snapshot has deleted rows, by partition. It begins
+// with the newest snapshot, and omits those whose parent has expired.
+func (x Eraser) EachDeletion(ctx context.Context, s *State, each func(map[int32][]File) error) error {
+	for _, n := range slices.Backward(s.Snapshots()) {
+		if n.Own || n.Operation == string(table.OpReplace) {
+			continue
+		}
+
+		before, err := x.Table.reader.listSnapshot(ctx, s.version.Metadata.SnapshotByID(n.Parent))
+		if err != nil {
+			return err
+		}
+		after, err := x.Table.reader.listSnapshot(ctx, s.version.Metadata.SnapshotByID(n.ID))
+		if err != nil {
+			return err
+		}
+
+		files := filesWithFewerRows(before, after)
+		if len(files) == 0 {
+			continue
+		}
+		if err := each(files); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// filesWithFewerRows returns the data files that a snapshot has removed, or for which it has added a delete file.
+func filesWithFewerRows(before, after *Files) map[int32][]File {
+	was, is := before.locations(), after.locations()
+	files := map[int32][]File{}
+	for p, list := range before.Data {
+		for _, f := range list {
+			newDeletes := slices.ContainsFunc(after.DeletesOf(&f), func(d *Deletes) bool { return !was[d.Location] })
+			if newDeletes || !is[f.Location] {
+				files[p] = append(files[p], f)
+			}
+		}
+	}
+	return files
+}
+
+// ErasureCut is an erasure's CutMs, with what shows whether the table has lost rows since.
+type ErasureCut struct {
+	Ms         int64 `json:"at"`
+	DoneMs     int64 `json:"done"` // its files were deleted by then, on the store's clock
+	Removals   int64 `json:"removals"`
+	Tombstones int   `json:"tombstones"` // files
+}
+
+// removals returns a number that rises whenever rows may be removed without an engine: by a trim, by retention, or by a
+// later record with their key. logEnds may be nil.
+func (s *State) removals(logEnds map[int32]int64) (sum int64) {
+	for _, start := range s.Starts {
+		sum += start
+	}
+	if !s.Compacted() {
+		return sum
+	}
+
+	for _, end := range s.Ends {
+		sum += end
+	}
+	for p, end := range logEnds {
+		sum += max(0, end-s.Ends[p])
+	}
+	return sum
+}
+
+// ErasedObjects returns the period of the objects that may have held erased rows, and updates the erasure's FirstCut.
+// The erasure must be done in the state.
+//
+// Every erasure replaces objects, so in a versioned bucket it leaves old versions from before its own cut. A repeated
+// one would never find the bucket clean, unless it keeps the first one's period. That holds until more rows are removed.
+func (x Eraser) ErasedObjects(ctx context.Context, s *State, e *Erasure) (objstore.Period, error) {
+	if len(e.Refs) > 0 { // their files have outlasted the erasure
+		e.FirstCut = ErasureCut{}
+		return objstore.Period{WrittenBefore: time.UnixMilli(e.CutMs)}, nil
+	}
+
+	hidden, err := x.Table.Hidden(ctx, s)
+	if err != nil {
+		return objstore.Period{}, err
+	}
+
+	tombstones := len(hidden.Tombstones.list())
+	first := &e.FirstCut
+	holds := first.Ms != 0 && first.Removals == s.removals(nil) && first.Tombstones == tombstones
+	if !holds {
+		done, err := x.Table.cleaner.writtenAt(ctx, s)
+		if err != nil {
+			return objstore.Period{}, err
+		}
+		done = done.Add(storeClockStep)
+		*first = ErasureCut{Ms: e.CutMs, DoneMs: done.UnixMilli(), Removals: e.Removals, Tombstones: tombstones}
+	}
+	return objstore.Period{WrittenBefore: time.UnixMilli(first.Ms), DeletedBy: time.UnixMilli(first.DoneMs)}, nil
 }
 
 // earlierRefs returns the sorted names of the tags and branches that are not at the current snapshot.

@@ -40,6 +40,9 @@ type Erasure struct {
 	GraceMs  int64 `json:"grace"`
 	// Unseen means that the topic had records that the last change by an engine cannot have seen.
 	Unseen bool `json:"unseen,omitempty"`
+	// Removals is State.removals at the request. FirstCut is inherited from earlier requests for the same deletions.
+	Removals int64      `json:"removals,omitempty"`
+	FirstCut ErasureCut `json:"first_cut,omitzero"`
 
 	Stage   Stage  `json:"stage"`
 	StageMs int64  `json:"stage_since,omitempty"`
@@ -104,7 +107,10 @@ func (x Eraser) Request(
 		}
 		e = Erasure{
 			RequestedMs: max(now.UnixMilli(), previous.RequestedMs+1), GraceMs: grace.Milliseconds(),
-			Sequence: s.version.Metadata.LastSequenceNumber(), Stage: StageRequested,
+			Sequence: s.version.Metadata.LastSequenceNumber(), Stage: StageRequested, Removals: s.removals(logEnds),
+		}
+		if same {
+			e.FirstCut = previous.FirstCut
 		}
 		if same && previous.SinceMs != 0 {
 			e.SinceMs = previous.SinceMs

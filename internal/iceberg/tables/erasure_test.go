@@ -151,3 +151,32 @@ func TestAnErasureNamesATagThatIsDroppedTooLateForIt(t *testing.T) {
 		t.Errorf("after another cut, it names %q", e.Refs)
 	}
 }
+
+func TestARepeatedErasureKeepsTheFirstCutUntilMoreRowsAreRemoved(t *testing.T) {
+	t.Parallel()
+	tb, _ := appended(t)
+	x, ctx := Eraser{tb}, t.Context()
+	erase := func(cutMs, want int64) {
+		t.Helper()
+		e, err := x.Request(ctx, time.Now(), 0, nil)
+		requireOK(t, err)
+		e.Stage, e.CutMs = StageDone, cutMs
+		period, err := x.ErasedObjects(ctx, state(t, tb), &e)
+		requireOK(t, errors.Join(err, x.Save(ctx, 0, &e, nil)))
+		if got := period.WrittenBefore.UnixMilli(); got != want {
+			t.Errorf("the erasure with the cut at %d counts from %d, want %d", cutMs, got, want)
+		}
+	}
+
+	erase(1, 1)
+	copyMore(t, tb)
+	erase(2, 1)
+
+	_, err := tb.SetStarts(ctx, state(t, tb), 1, map[int32]int64{0: 3})
+	requireOK(t, err)
+	erase(3, 3)
+	erase(4, 3)
+
+	deletePositions(t, tb, 0, currentFiles(t, tb).Data[0][0].Location, 5)
+	erase(5, 5)
+}

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/korvet-io/korvet/internal/iceberg/fileio"
@@ -46,11 +47,15 @@ func (t *Table) Files(ctx context.Context, s *State) (*Files, error) {
 }
 
 func (fr *fileReader) listFiles(ctx context.Context, s *State) (*Files, error) {
+	return fr.listSnapshot(ctx, s.version.Metadata.CurrentSnapshot())
+}
+
+// listSnapshot is listFiles for any snapshot, or for nil.
+func (fr *fileReader) listSnapshot(ctx context.Context, current *table.Snapshot) (*Files, error) {
 	cache := &fr.files
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
 
-	current := s.version.Metadata.CurrentSnapshot()
 	if current == nil {
 		return &Files{}, nil
 	}

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
+	"github.com/korvet-io/korvet/internal/redis/redisfiles"
 )
 
 var errNoRoom = errors.New("its disk has no room for a new append-only file")
@@ -37,15 +37,16 @@ func RewriteFiles(ctx context.Context, o Options) (copies []string, _ error) {
 	if missing > 0 {
 		return nil, fmt.Errorf("%w: free %d bytes", errNoRoom, missing)
 	}
+
+	// The patterns also match what an operator has renamed, such as appendonlydir.old.
+	files, err := redisfiles.List(o.Dir, "*.rdb*", singleAOF+"*", aofDir+"*", damagedPrefix+"*")
+	if err != nil {
+		return nil, err
+	}
 	if err := server.RewriteAOF(ctx); err != nil {
 		return nil, err
 	}
-
-	copies = DamagedEnds(o.Dir)
-	if statDump(o.Dir) != nil {
-		copies = append(copies, filepath.Join(o.Dir, dumpFile))
-	}
-	return copies, nil
+	return files.Unchanged(), nil
 }
 
 // RewriteFiles calls the function of that name for this server.

@@ -2,6 +2,7 @@ package redisproc
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -43,5 +44,25 @@ func TestRewriteFilesDoesNotFillTheDisk(t *testing.T) {
 
 	if _, err := RewriteFiles(t.Context(), o); !errors.Is(err, errNoRoom) {
 		t.Errorf("%v, want errNoRoom", err)
+	}
+}
+
+func TestRewriteFilesNamesWhatRedisNoLongerUses(t *testing.T) {
+	t.Parallel()
+	p := start(t, t.TempDir())
+	var want []string
+	for _, name := range []string{singleAOF, aofDir + ".old/appendonly.aof.1.incr.aof", "temp-rewriteaof-17.aof"} {
+		path := filepath.Join(p.Dir(), name)
+		if _, err := os.Stat(path); err == nil { // Redis 6.2 uses it
+			continue
+		}
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte("old"), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		want = append(want, path)
+	}
+
+	if copies, err := p.RewriteFiles(t.Context()); err != nil || !slices.Equal(copies, want) {
+		t.Errorf("the copies are %q, %v; want %q", copies, err, want)
 	}
 }

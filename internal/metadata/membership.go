@@ -15,6 +15,7 @@ import (
 type membership struct {
 	lastRead time.Time // when the broker list was last requested
 	beats    map[int32]heartbeat
+	expired  []expiredNode
 
 	self          int32
 	needsStanding bool      // this process is a broker
@@ -90,6 +91,7 @@ func (c *Cluster) setNodes(requestedAt time.Time, redisMs int64, entries []rueid
 		nodes = append(nodes, c.self)
 	}
 	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
+	c.members.noteExpired(c.listed, nodes)
 	c.listed = nodes
 	c.publishNodes()
 	if late {

@@ -88,3 +88,29 @@ func TestABrokerWhoseFirstHeartbeatFailsIsCutOff(t *testing.T) {
 		t.Errorf("Join returned %v; cut off: %t", err, starting.Cluster.CutOff())
 	}
 }
+
+func TestOnlyABrokerThatHasNotLeftExpires(t *testing.T) {
+	const stale = 6 * time.Second
+	var m membership
+	var live []Node
+	for second := int64(100); second <= 115; second++ {
+		nodes := []Node{{ID: 0, SeenMs: second * 1000}, {ID: 1, SeenMs: 100_000}}
+		if second < 108 {
+			nodes = append(nodes, Node{ID: 2, SeenMs: second * 1000})
+		}
+		now, before := time.Unix(second, 0), live
+		live = m.live(nodes, now, second*1000, stale)
+		m.noteExpired(before, live)
+
+		var got, want []int32
+		for _, n := range m.expiredAt(now) {
+			got = append(got, n.ID)
+		}
+		if second >= 107 && second < 112 {
+			want = []int32{1}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("second %d: %v have expired, want %v", second, got, want)
+		}
+	}
+}

@@ -197,7 +197,8 @@ func (p *produceCall) start(part *producePartition, rejection error) {
 	if part.attempt != nil {
 		opt.Order = part.attempt
 	}
-	opt.Patient = b.ProducerID < 0 && !p.api.settings.ExplicitProduceTimeout
+	refusalHarms := part.attempt != nil || p.acks == 0 // it holds up the later batches, or loses this one
+	opt.Patient = refusalHarms && !p.api.settings.ExplicitProduceTimeout
 	opt.Buffer = part.buffer
 	opt.AllReplicas = p.acks == -1 || b.Transactional
 	opt.TimeoutMs = int64(max(p.timeoutMs, 0))
@@ -282,6 +283,7 @@ func (part *producePartition) finish(result partition.Appended, err error) {
 			part.result.LogStartOffset = result.LogStartOffset
 		}
 		p.api.failed(p.call, "produce", err)
+		p.api.noteMisdirected(p.call, part.view, part.index, err)
 	} else {
 		p.api.metrics.Produced(part.view.Name, int(part.count), len(part.records), p.api.now().Sub(p.began))
 	}

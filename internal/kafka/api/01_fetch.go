@@ -303,7 +303,7 @@ func (p *fetchPartition) updateSent() bool {
 	return changed || p.records.Len() > 0
 }
 
-// recordMetrics counts the partitions' errors and records one measurement per topic.
+// recordMetrics notes the partitions' errors and records one measurement per topic.
 func (f *fetch) recordMetrics() {
 	took := f.api.now().Sub(f.began)
 	sum := 0
@@ -311,6 +311,7 @@ func (f *fetch) recordMetrics() {
 		p := &f.partitions[i]
 		if p.err != nil {
 			f.api.failed(f.call, "fetch", p.err)
+			f.api.noteMisdirected(f.call, p.view, p.partition, p.err)
 		}
 		sum += p.records.Len()
 		last := i+1 == len(f.partitions) || f.partitions[i+1].view != p.view

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,7 +30,7 @@ func (a *API) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
 
 	listed := a.cluster.Listed()
 	reachable := metadata.NodesOn(listed, c.req.Conn.Listener)
-	for _, n := range reachable {
+	for _, n := range a.withExpired(c, req, reachable) {
 		b := kmsg.NewMetadataResponseBroker()
 		b.NodeID = n.ID
 		b.Host, b.Port = n.Host, n.Port
@@ -45,6 +46,7 @@ func (a *API) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
 	if len(reachable) < len(listed) {
 		hideUnreachableLeaders(c, resp.Topics, reachable)
 	}
+	a.hideLeadersOfStuckClient(c, resp.Topics)
 	var epochs epochFields
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
@@ -62,6 +64,21 @@ func (a *API) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
 		}
 	}
 	return resp
+}
+
+// withExpired adds the brokers that have just been declared dead, for producers and consumers. librdkafka can deadlock
+// if one response both drops a broker and moves its partitions. Admin clients name no topic, and would contact it.
+func (a *API) withExpired(c *call, req *kmsg.MetadataRequest, nodes []metadata.Node) []metadata.Node {
+	if len(req.Topics) == 0 {
+		return nodes
+	}
+
+	for _, n := range metadata.NodesOn(a.cluster.Expired(), c.req.Conn.Listener) {
+		if !hasNode(nodes, n.ID) {
+			nodes = append(slices.Clip(nodes), n)
+		}
+	}
+	return nodes
 }
 
 func (a *API) metadataTopics(c *call, req *kmsg.MetadataRequest, placed placement) []kmsg.MetadataResponseTopic {

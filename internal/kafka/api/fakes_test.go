@@ -403,8 +403,9 @@ func (s *fakeTopics) Delete(_ context.Context, t *metadata.Topic) error {
 
 // fakeCluster is a cluster whose brokers do not change.
 type fakeCluster struct {
-	nodes []metadata.Node
-	epoch int32
+	expired []metadata.Node
+	nodes   []metadata.Node
+	epoch   int32
 }
 
 func (c *fakeCluster) ID() string                               { return "AAAAAAAAAAAAAAAAAAAAAA" }
@@ -464,3 +465,5 @@ func (l *fakeLogs) Producers(_ context.Context, p partition.Ref) ([]partition.Pr
 }
 
 func (c *fakeCluster) Listed() []metadata.Node { return c.Nodes() }
+
+func (c *fakeCluster) Expired() []metadata.Node { return c.expired }

@@ -5,6 +5,7 @@ package server
 import (
 	"context"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -67,6 +68,8 @@ type ConnInfo struct {
 	Window any
 	// Order belongs to the handler too, which tracks the batches that a producer must retry.
 	Order any
+	// Misdirected belongs to the handler too, which tracks requests for partitions that other brokers lead.
+	Misdirected sync.Map
 
 	socket     net.Conn // nil without a connection
 	drain      func()   // likewise

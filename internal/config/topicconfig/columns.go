@@ -42,10 +42,18 @@ func (e *Effective) ColumnFormat() ColumnFormat {
 	return f
 }
 
+// AppliesDeleteEvents reports whether compaction takes Debezium's delete events for tombstones. A table that has columns
+// from change events keeps doing so until unwrap is set to none, because AlterConfigs removes every setting that a tool
+// does not list.
+func (e *Effective) AppliesDeleteEvents(hasEventColumns bool) bool {
+	return e.ColumnFormat().Debezium || (hasEventColumns && !e.unwrapChosen)
+}
+
 func (s *Schema) resolveColumns(e *Effective, topic string, own map[string]string) {
 	format, f := s.value(topic, own, valueFormat), &e.columnFormat
 	f.ValueSchema, f.KeySchema = format == "schema", s.value(topic, own, keyFormat) == "schema"
 	f.Debezium = s.value(topic, own, valueUnwrap) == "debezium"
+	e.unwrapChosen = s.isSet(topic, own, valueUnwrap)
 	f.RawValues = format == "raw" && e.remoteColumns == "" && !f.Debezium
 	e.RemoteTypedColumns, e.schema = !f.RawValues || f.KeySchema, s
 }

@@ -170,11 +170,12 @@ func table() []Setting {
 			Doc: "`raw` stores values only in the column `value`. `json` also stores the fields of JSON objects in " +
 				"[typed columns](../guides/querying.md#typed-columns). `schema` does so for " +
 				"[Avro, Protobuf and JSON Schema](../guides/schemas.md#columns-from-schemas). Rows that were copied earlier are " +
-				"backfilled."},
+				"backfilled. Columns that exist are filled under every format."},
 		{Name: valueUnwrap, Type: String, Default: "none", Product: true, Effect: Active,
 			Choices: []string{"none", "debezium"},
 			Doc: "`debezium` fills typed columns from the row in each [change event](../guides/schemas.md" +
-				"#debezium), in any encoding. On a compacted topic, a delete event removes its key's row."},
+				"#debezium), in any encoding. On a compacted topic, a delete event removes its key's row. " +
+				"Removing the setting does not end that, but setting it to `none` does."},
 		{Name: retentionBytes, Type: Long, Default: "-1", BrokerName: "log.retention.bytes", Effect: Active,
 			Doc: "Partition size above which the oldest records are deleted, counting Redis memory and, for copied " +
 				"records, data files. -1 means no limit."},

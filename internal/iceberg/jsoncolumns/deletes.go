@@ -27,11 +27,11 @@ func (d *DeleteEvents) Is(ctx context.Context, schemas schema.Source, in *record
 
 // DeletesKey returns the test of whether a record of a compacted topic deletes its key. Queries then see no row for the
 // key, and consumers get the record unchanged for delete.retention.ms. The test fails as DeleteEvents.Is does, and
-// caches as much.
-func DeletesKey(f Format, schemas schema.Source) func(context.Context, *record.Record) (bool, error) {
+// caches as much. Without byEvents, only tombstones delete.
+func DeletesKey(byEvents bool, schemas schema.Source) func(context.Context, *record.Record) (bool, error) {
 	events := &DeleteEvents{}
 	return func(ctx context.Context, r *record.Record) (bool, error) {
-		if r.Value == nil || !f.Debezium {
+		if r.Value == nil || !byEvents {
 			return r.Value == nil, nil
 		}
 		return events.Is(ctx, schemas, r)

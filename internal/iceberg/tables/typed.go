@@ -33,6 +33,13 @@ func (s *State) Columns(limits jsoncolumns.Limits) *jsoncolumns.Set {
 // HasTypedColumns reports whether the table has columns that new rows must fill, whatever its topic's format is now.
 func (s *State) HasTypedColumns() bool { return len(typedColumns(s.version.Metadata)) > 0 }
 
+// HasEventColumns reports whether the table has columns that are filled from change events.
+func (s *State) HasEventColumns() bool {
+	return slices.ContainsFunc(typedColumns(s.version.Metadata), func(c jsoncolumns.Column) bool {
+		return c.Source == jsoncolumns.Operation
+	})
+}
+
 // ColumnsFor returns the typed columns for new rows, given a topic's format and its declared types by field. It returns
 // nil if the rows have only raw values.
 func (s *State) ColumnsFor(

@@ -73,6 +73,28 @@ func TestADeleteEventRemovesItsRow(t *testing.T) {
 	r.expect("key city _op", "1 Bern u")
 }
 
+func TestDeleteEventsApplyUntilUnwrapIsSetToNone(t *testing.T) {
+	const unwrap = "remote.storage.iceberg.value.unwrap"
+	const created = `={"before":null,"after":{"n":1},"source":{},"op":"c"}`
+	const deleted = `={"before":{"n":1},"after":null,"source":{},"op":"d"}`
+	r := newRig(t)
+	p := r.topic(1, compacted, unwrap+"=debezium")[0]
+	send(p, "a"+created, "b"+created)
+	r.copyAll(p)
+
+	r.alter(p, unwrap)
+	send(p, "a"+deleted)
+	r.expect("key _op", "b c")
+	r.copyAll(p)
+	r.expect("key _op", "b c")
+
+	r.alter(p, unwrap+"=none")
+	send(p, "b"+deleted)
+	r.expect("key _op", "b d")
+	r.copyAll(p)
+	r.expect("key _op", "b d")
+}
+
 func TestASmallTableIsCompactedAsSoonAsItsTopicIs(t *testing.T) {
 	r := newRig(t)
 	p := r.topic(1)[0]

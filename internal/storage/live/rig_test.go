@@ -115,14 +115,18 @@ func (r *rig) topic(partitions int, settings ...string) []*workertest.Part {
 	return parts
 }
 
-// alter replaces the topic with its next version.
+// alter replaces the topic with its next version. A setting without a value is removed.
 func (r *rig) alter(p *workertest.Part, settings ...string) {
 	next := *p.Topic
 	next.Version++
 	next.Configs = maps.Clone(next.Configs)
 	for _, setting := range settings {
-		name, value, _ := strings.Cut(setting, "=")
-		next.Configs[name] = value
+		name, value, hasValue := strings.Cut(setting, "=")
+		if hasValue {
+			next.Configs[name] = value
+		} else {
+			delete(next.Configs, name)
+		}
 	}
 	next.Config = r.Schema.Effective(next.Name, next.Configs)
 	r.Topics.List[slices.Index(r.Topics.List, p.Topic)] = &next

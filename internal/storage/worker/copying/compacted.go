@@ -29,10 +29,10 @@ const (
 
 // CompactRules returns the rules by which some partitions of a topic are compacted in its table. They share the
 // copier's threads, memory and upload rate.
-func (c *Copier) CompactRules(topic *metadata.Topic, targets []tick.Target) *tables.CompactRules {
+func (c *Copier) CompactRules(topic *metadata.Topic, state *tables.State, targets []tick.Target) *tables.CompactRules {
 	s := c.Settings()
 	r := &tables.CompactRules{
-		DeletesKey: jsoncolumns.DeletesKey(jsoncolumns.Format(topic.Config.ColumnFormat()), c.Schemas),
+		DeletesKey: jsoncolumns.DeletesKey(topic.Config.AppliesDeleteEvents(state.HasEventColumns()), c.Schemas),
 		Index:      c.Keys.Table(topic.ID.String()), KeyBytes: defaultKeyBytes,
 		TargetBytes: s.TargetFileBytes, Options: c.fileOptions(), Throttle: c.Throttle, Admit: c.Admit,
 	}
@@ -63,7 +63,7 @@ func (c *Copier) appendFiles(
 		state, err := table.Append(ctx, state, j.fence(), files, columns...)
 		return state, files, err
 	}
-	rules := c.CompactRules(j.Topic, j.Targets)
+	rules := c.CompactRules(j.Topic, state, j.Targets)
 	if j.Topic.Config.RemoteTypedColumns || len(columns) > 0 {
 		rules.Format = new(jsoncolumns.Format(j.Topic.Config.ColumnFormat()))
 	}

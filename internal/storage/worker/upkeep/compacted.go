@@ -122,7 +122,7 @@ func (m *Maintainer) compactDirty(
 	if len(partitions) == 0 {
 		return s, nil
 	}
-	rules := m.CompactRules(job.Topic, targets)
+	rules := m.CompactRules(job.Topic, s, targets)
 	for {
 		after, err := table.Compact(ctx, s, job.Fence, partitions, merge.TargetBytes, rules)
 		if after == s || err != nil || merge.Yield() {

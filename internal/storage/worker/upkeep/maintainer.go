@@ -115,7 +115,7 @@ type Dependencies struct {
 	// RestoreSettings asks for the topics' settings to be restored from their tables. It must not block, and may be nil.
 	RestoreSettings func()
 	// CompactRules is copying.Copier's method. If it is nil, dirty rows stay.
-	CompactRules func(*metadata.Topic, []tick.Target) *tables.CompactRules
+	CompactRules func(*metadata.Topic, *tables.State, []tick.Target) *tables.CompactRules
 	// Erase continues a table's running erasure, with the settings for that table. It may be nil.
 	Erase func(context.Context, *Job, Settings) error
 }

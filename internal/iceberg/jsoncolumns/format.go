@@ -21,6 +21,9 @@ type Format struct {
 	Paths       bool // a declared name with dots is also a path into nested objects
 }
 
+// Format returns the format that the set learns by.
+func (s *Set) Format() Format { return s.format }
+
 // valueSource is the part of a value whose fields add columns.
 func (f Format) valueSource() Source {
 	if f.Debezium {

@@ -8,6 +8,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
+	"github.com/korvet-io/korvet/internal/iceberg/extcatalog"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
 	"github.com/korvet-io/korvet/internal/iceberg/keyindex"
 )
@@ -85,6 +86,43 @@ func TestColumnsThatAChangedFormatLeftIncompleteAreFilled(t *testing.T) {
 		expectColumn(t, tb, "price", "double 10 0.5")
 		if lacks, _ := currentFiles(t, tb).LacksValues(state(t, tb), format); lacks {
 			t.Errorf("%+v: the column stays incomplete", format)
+		}
+	}
+}
+
+func TestCompleteFilesOfAnEarlierRevisionAreNotRewritten(t *testing.T) {
+	for format, value := range map[jsoncolumns.Format]string{{}: `{}`, {Debezium: true}: `{"ts_ms":2}`} {
+		tb := newTable(t)
+		commitColumnsFor(t, tb, state(t, tb), `{"ts_ms":1}`)
+		tally := map[int]int64{tallyID: formatCode(format), revisionID: jsoncolumns.SchemaRevision}
+		appendWithTally(t, tb, putValues(t, tb, 0, 0, state(t, tb).Columns(limits), value), tally)
+
+		r := repairRules()
+		r.Format = format
+		_, merged, err := tb.Merge(t.Context(), state(t, tb), 1, r)
+		if merged.Files > 0 || err != nil {
+			t.Errorf("%+v: %d files were rewritten, %v", format, merged.Files, err)
+		}
+	}
+}
+
+func TestACopyCannotOverwriteColumnsInAnExternalCatalog(t *testing.T) {
+	for _, s := range []extcatalog.Settings{sqlSettings(t), {Type: "rest", URI: restCatalog(t, sqlSettings(t))}} {
+		location := "file://" + t.TempDir() + "/events"
+		broker, worker := openExternal(t, s, location), openExternal(t, s, location)
+		requireOK(t, worker.Create(t.Context(), Incarnation{Topic: "events", ID: "1"}, nil))
+		planned := state(t, worker)
+		set := planned.Columns(limits)
+		learn(set, `{"userID":"x"}`)
+		file := putValues(t, worker, 0, 0, set, `{"userID":"x"}`)
+
+		commitColumnsFor(t, broker, state(t, broker), `{"userId":1}`)
+		commitColumnsFor(t, broker, state(t, broker), `{"userId":0.5}`)
+		_, err := worker.Append(t.Context(), planned, 1, []Added{file}, set.Columns()...)
+
+		refused := errors.Is(err, chain.ErrConflict) || errors.Is(err, ErrColumns)
+		if got := state(t, worker).Columns(limits).String(); got != "userId double" || !refused {
+			t.Errorf("%s: the columns are %s, and the copy gave %v", s.Type, got, err)
 		}
 	}
 }

@@ -1,6 +1,9 @@
 package tables
 
-import "github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+import (
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+)
 
 // This file finds, from the manifests alone, what typed columns lack because a topic's format has changed.
 
@@ -41,7 +44,11 @@ func (f *File) missedChanges(columns []jsoncolumns.Column) (ids []int) {
 	}
 
 	for _, c := range columns {
-		if written.Omits(c) && c.Adapts() && f.counts(c.ID) {
+		if !written.Omits(c) || !c.Adapts() || !f.counts(c.ID) {
+			continue
+		}
+		// A column of plain JSON has no nested fields, so it is complete if every record has filled it.
+		if c.FromSchema() || f.Values(c.ID) < f.Values(datafile.ValueID) {
 			ids = append(ids, c.ID)
 		}
 	}

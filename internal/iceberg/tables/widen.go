@@ -20,8 +20,15 @@ const (
 	widenThreads  = 8
 )
 
-// AwaitsWidening reports whether a set that was read from the state has a pending column whose backfill has not begun.
-func (s *State) AwaitsWidening(set *jsoncolumns.Set) bool {
+// MayAwaitBackfill reports, without a request, whether Widen may have work for a set that was read from the state.
+// Besides pending columns, those that CommitColumns has added count: rows of an earlier format may have their fields.
+func (s *State) MayAwaitBackfill(set *jsoncolumns.Set) bool {
+	committedAhead := func(c jsoncolumns.Column) bool { return !c.New && s.AddedAfterSnapshot(c.ID) }
+	return s.awaitsWidening(set) || (s.Snapshot() != 0 && slices.ContainsFunc(set.Columns(), committedAhead))
+}
+
+// awaitsWidening reports whether a set has a pending column whose backfill has not begun.
+func (s *State) awaitsWidening(set *jsoncolumns.Set) bool {
 	return slices.ContainsFunc(set.Columns(), func(c jsoncolumns.Column) bool {
 		return pending(c) && s.AddedAfterSnapshot(c.ID)
 	})
@@ -34,7 +41,7 @@ func (s *State) AwaitsWidening(set *jsoncolumns.Set) bool {
 func (t *Table) Widen(
 	ctx context.Context, base *State, fence int64, set *jsoncolumns.Set, incoming []Added, o datafile.Options,
 ) (*State, []Added, error) {
-	if !base.AwaitsWidening(set) {
+	if !base.MayAwaitBackfill(set) {
 		return nil, nil, nil
 	}
 	files, err := t.Files(ctx, base)
@@ -57,6 +64,10 @@ func (t *Table) Widen(
 	if !small(groups) {
 		return nil, nil, nil
 	}
+	if lacks, _ := files.LacksValues(base, set.Format()); !lacks && !base.awaitsWidening(set) {
+		return nil, nil, nil
+	}
+
 	written, set := t.writer.rewritePromoted(ctx, files, groups, set, o)
 	if set == nil {
 		return nil, nil, nil

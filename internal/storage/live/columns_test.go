@@ -129,6 +129,14 @@ func TestRawRowsOfASmallTableGetColumns(t *testing.T) {
 	r.alter(p, asJSON)
 	send(p, `={"n":2}`)
 	r.expect("n", "1", "2")
+
+	r.pretendLarge(p)
+	if r.columnType("n") == nil {
+		t.Fatal("n lost its name in the copy that made the table large")
+	}
+	if values := slices.Compact(r.query(r.load(), "n")); !slices.Equal(values, []string{"1", "2", "<nil>"}) {
+		t.Errorf("after the copy, n has the values %q", values)
+	}
 }
 
 func TestAColumnOfALargeTableLosesItsNameUntilRawRowsHaveIt(t *testing.T) {

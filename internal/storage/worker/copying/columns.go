@@ -58,8 +58,8 @@ func (c *Copier) warnOfPaths(topic *metadata.Topic) {
 	}
 }
 
-// widenAhead backfills a small table for the columns that a live table has widened, before the round's files can make
-// it a large one. It returns the columns for the round.
+// widenAhead backfills a small table for the columns that a live table has added or widened, before the round's files
+// can make it a large one. It returns the columns for the round.
 func (c *Copier) widenAhead(ctx context.Context, j *Job, r *round) (*jsoncolumns.Set, error) {
 	set := c.columns(j, r.state)
 	after, _, err := c.widenTable(ctx, j, r.table, r.state, nil, set)
@@ -100,7 +100,7 @@ func (c *Copier) widen(
 func (c *Copier) widenTable(
 	ctx context.Context, j *Job, table Table, state *tables.State, incoming []tables.Added, set *jsoncolumns.Set,
 ) (*tables.State, []tables.Added, error) {
-	if !state.AwaitsWidening(set) {
+	if !state.MayAwaitBackfill(set) {
 		return nil, nil, nil
 	}
 	s := c.Settings()

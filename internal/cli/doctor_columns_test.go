@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestDoctorNamesTheColumnsOfAnEarlierFormat(t *testing.T) {
+func TestDoctorNamesWhatAChangedTopicLeavesInItsTable(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	h := newHome(t)
@@ -19,12 +19,13 @@ func TestDoctorNamesTheColumnsOfAnEarlierFormat(t *testing.T) {
 			t.Fatalf("%s: %s", line, &said)
 		}
 	}
-	await := func(line, want string) {
+	await := func(line, want string) (out string) {
 		t.Helper()
 		eventually(t, want, broker.out, func() bool {
-			_, out, _ := h.run(append(strings.Fields(line), port, "--korvet.redis.data-dir="+broker.DataDir)...)
+			_, out, _ = h.run(append(strings.Fields(line), port, "--korvet.redis.data-dir="+broker.DataDir)...)
 			return strings.Contains(out, want)
 		})
+		return out
 	}
 
 	client("topics create sales --table json -c remote.storage.iceberg.target.lag.ms=1000", "")
@@ -37,4 +38,16 @@ func TestDoctorNamesTheColumnsOfAnEarlierFormat(t *testing.T) {
 	client("topics alter sales --table debezium", "")
 	client("produce sales", `{"before":null,"after":{"price":2},"op":"c","source":{}}`)
 	await("doctor", "the newest records do not fill them: price")
+
+	client("topics create users --table json -c cleanup.policy=compact -c remote.storage.iceberg.target.lag.ms=1000", "")
+	client("topics alter users --partitions 2", "")
+	client("topics alter sales --partitions 2", "")
+	client("produce users --key ann", `{"city":"Oslo"}`)
+	await("tables describe users", "city")
+	if out := await("doctor", "sales"); strings.Contains(out, "partitions were added") {
+		t.Errorf("an empty topic or one that is not compacted got a warning:\n%s", out)
+	}
+
+	client("topics alter users --partitions 3", "")
+	await("doctor", "partitions were added")
 }

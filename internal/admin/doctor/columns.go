@@ -14,7 +14,8 @@ import (
 // maxColumnFindings bounds the findings about records without columns: a wrong default can affect every topic.
 const maxColumnFindings = 10
 
-// columns reports the records that got no typed columns, and the columns that lack values or do not fit the format.
+// columns reports the records that got no typed columns, the columns that lack values or do not fit the format, and the
+// tables that may have outdated rows.
 func (d diagnosis) columns(ctx context.Context, s *direct.Storage) (findings []Finding) {
 	topics, _ := backend.ResolvedTopics(ctx, d.Config, s.Redis)
 	tiered := map[string]*metadata.Topic{}
@@ -41,6 +42,7 @@ func (d diagnosis) columns(ctx context.Context, s *direct.Storage) (findings []F
 		}
 		gaps := t.ColumnGaps(jsoncolumns.Format(topic.Config.ColumnFormat()))
 		findings = append(findings, gapFindings(topic, gaps)...)
+		findings = append(findings, movedKeyFindings(topic, t)...)
 		if topic.Config.RemoteTypedColumns {
 			findings = append(findings, unfilledFindings(t)...)
 		}

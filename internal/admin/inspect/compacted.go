@@ -38,6 +38,22 @@ func (t *Table) addCompaction() {
 	t.Compaction = c
 }
 
+// HasRowsBefore reports whether a data file may have rows that were appended before a time, in ms.
+func (t *Table) HasRowsBefore(ms int64) bool {
+	if t.files == nil {
+		return false
+	}
+
+	for _, files := range t.files.Data {
+		for i := range files {
+			if files[i].MinAppendMs < ms {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // keyBytes bounds the memory for comparing the keys of a partition.
 const keyBytes = 256 << 20
 

@@ -109,9 +109,19 @@ func (h health) notReady() []string {
 	return why
 }
 
-// identify names the cluster in a response of /readyz, so that doctor can distinguish a broker from another process.
+// identify names the cluster and the Kafka ports in a response of /readyz, so that commands can distinguish a broker
+// from another process.
 func (h health) identify(header http.Header) {
-	if p := h.current(); p != nil && p.kafka != nil {
-		header.Set(doctor.ClusterHeader, p.store.Cluster.ID())
+	p := h.current()
+	if p == nil || p.kafka == nil {
+		return
 	}
+
+	self := p.store.Cluster.Self()
+	ports := []string{fmt.Sprint(self.Port)}
+	for _, listener := range self.Listeners {
+		ports = append(ports, fmt.Sprint(listener.Port))
+	}
+	header.Set(doctor.ClusterHeader, p.store.Cluster.ID())
+	header.Set(doctor.PortsHeader, strings.Join(ports, ","))
 }

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,6 +18,7 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/doctor"
 	"github.com/korvet-io/korvet/internal/cli/clientconfig"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/config/units"
 )
 
 // A command that is given one address of a cluster takes the others from defaults, and on a host with two clusters
@@ -25,6 +27,9 @@ import (
 
 // identifyTimeout bounds each request for a cluster's id.
 const identifyTimeout = 10 * time.Second
+
+// unusedPortTimeout replaces it for a port that the command may not need, so that most of --timeout is left.
+const unusedPortTimeout = 3 * time.Second
 
 // clusterID asks a broker which cluster it belongs to. That needs no permission.
 func clusterID(ctx context.Context, client *kgo.Client) (string, error) {
@@ -58,24 +63,38 @@ func (f connectionFlags) brokerCluster(ctx context.Context) (id string, err erro
 
 // httpCluster returns the id of the cluster behind an HTTP port, or "" if that is no broker's. It sends no login.
 func (f *connectionFlags) httpCluster(ctx context.Context, address *url.URL) (string, error) {
+	header, err := f.readyHeader(ctx, address)
+	return header.Get(doctor.ClusterHeader), err
+}
+
+// readyHeader returns the headers in which the process behind an HTTP port identifies itself.
+func (f *connectionFlags) readyHeader(ctx context.Context, address *url.URL) (http.Header, error) {
 	ctx, cancel := context.WithTimeout(ctx, identifyTimeout)
 	defer cancel()
 	client, _, err := f.properties.HTTP(ctx, clientconfig.Protocol{TLS: f.protocol.TLS})
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	defer client.CloseIdleConnections()
 
 	ready := url.URL{Scheme: address.Scheme, Host: address.Host, Path: "/readyz"}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, ready.String(), nil)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	resp, err := client.Do(req)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	return resp.Header.Get(doctor.ClusterHeader), resp.Body.Close()
+	return resp.Header, resp.Body.Close()
+}
+
+// namesBrokerAt reports whether the user has named a Kafka listener of the broker behind an HTTP port. That is weaker
+// evidence than a cluster id, but a user of that port may have no route to the listener, or lack its TLS or login.
+func (f *connectionFlags) namesBrokerAt(address *url.URL, header http.Header) bool {
+	return slices.ContainsFunc(units.SplitList(header.Get(doctor.PortsHeader)), func(port string) bool {
+		return shareBroker(f.bootstrap, net.JoinHostPort(address.Hostname(), port))
+	})
 }
 
 // checkHTTPAddress fails if the HTTP port was not named together with the brokers, and may belong to another cluster.
@@ -87,7 +106,8 @@ func (f *connectionFlags) checkHTTPAddress(ctx context.Context, e *env, address 
 		return nil
 	}
 
-	found, err := f.httpCluster(ctx, address)
+	header, err := f.readyHeader(ctx, address)
+	found := header.Get(doctor.ClusterHeader)
 	failure, _ := errors.AsType[*net.OpError](err)
 	closed := failure != nil && failure.Op == "dial" // the first request reports that, if the command makes one
 	foreignRegistry := found == "" && inherited
@@ -102,6 +122,8 @@ func (f *connectionFlags) checkHTTPAddress(ctx context.Context, e *env, address 
 	advice := "name the cluster's HTTP port with " + flag
 	switch {
 	case err != nil && !f.named: // the user has named no cluster that the port could differ from
+		return nil
+	case err != nil && f.namesBrokerAt(address, header):
 		return nil
 	case err != nil:
 		return fmt.Errorf("cannot check that %s belongs to the cluster of %s, so %s: %w", address.Host, f.bootstrap,
@@ -131,7 +153,11 @@ func (f *connectionFlags) checkDefaultBroker(ctx context.Context, client *kgo.Cl
 	if f.onlyHTTP == nil {
 		return nil
 	}
-	wanted, _ := f.httpCluster(ctx, f.onlyHTTP) // it may be another product's registry, which the command never uses
+
+	// The command may never use the port, which can be another product's registry or out of reach.
+	briefly, cancel := context.WithTimeout(ctx, unusedPortTimeout)
+	defer cancel()
+	wanted, _ := f.httpCluster(briefly, f.onlyHTTP)
 	if wanted == "" {
 		return nil
 	}

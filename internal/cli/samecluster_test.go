@@ -68,6 +68,8 @@ func TestACommandDoesNotMixTheAddressesOfTwoClusters(t *testing.T) {
 		{line: "sql DELETE"},
 		{line: "sql DELETE -b $usual"},
 		{line: "sql DELETE -b $usual --sasl-token-file $token"},
+		{line: "HTTP=$usualHTTP sql DELETE -b $usual --tls"}, // the listener has no TLS, so it cannot be asked
+		{line: "HTTP=$usualHTTP sql DELETE -b $named --tls", failure: unknown},
 		{line: "sql DELETE -b $down --catalog $namedHTTP"},
 		{line: "sql DELETE -b $named", failure: other},
 		{line: "sql DELETE -b $down", failure: unknown},

@@ -18,6 +18,9 @@ const httpFix = "check korvet.http.host, korvet.http.port and korvet.http.tls, "
 // ClusterHeader is the header of /readyz in which a broker names its cluster.
 const ClusterHeader = "Korvet-Cluster-Id"
 
+// PortsHeader is the header of /readyz in which a broker lists the advertised ports of its Kafka listeners.
+const PortsHeader = "Korvet-Kafka-Ports"
+
 // HTTP asks the broker at the URL in Subject for its own view of its health, compares its clock with ours and, if
 // catalog is set, checks its REST catalog. It checks nothing else of a process that is not a broker of the cluster.
 func (c Check) HTTP(ctx context.Context, clusterID string, catalog bool) []Finding {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -53,17 +54,33 @@ func (f *registryFlag) open(ctx context.Context, e *env, c *connectionFlags) (sc
 		return schemas.Registry{}, usageError{err}
 	}
 
-	err = c.checkHTTPAddress(ctx, e, address, "--schema-registry", f.address)
-	if err != nil && f.forRecords && c.inheritsHTTPAddress(e) {
-		e.warn(err.Error())
-	} else if err != nil {
-		return schemas.Registry{}, err
+	check := sync.OnceValue(func() error { return f.check(ctx, e, c, address) })
+	if !f.forRecords { // records may need no schema, and then it does not matter whose port it is
+		if err := check(); err != nil {
+			return schemas.Registry{}, err
+		}
+	}
+	prepare := func(r *http.Request) error {
+		if err := check(); err != nil {
+			return err
+		}
+		return authorize(r)
 	}
 
 	client.Timeout = registryTimeout
-	registry, err := sr.NewClient(sr.URLs(address.String()), sr.HTTPClient(client), sr.PreReq(authorize),
+	registry, err := sr.NewClient(sr.URLs(address.String()), sr.HTTPClient(client), sr.PreReq(prepare),
 		sr.UserAgent("korvet"))
 	return schemas.Registry{Client: registry}, err
+}
+
+// check is checkHTTPAddress, but only warns of a registry that clusters may share.
+func (f *registryFlag) check(ctx context.Context, e *env, c *connectionFlags, address *url.URL) error {
+	err := c.checkHTTPAddress(ctx, e, address, "--schema-registry", f.address)
+	if err != nil && f.forRecords && c.inheritsHTTPAddress(e) {
+		e.warn(err.Error())
+		return nil
+	}
+	return err
 }
 
 func (f *registryFlag) url(e *env, c *connectionFlags) (*url.URL, error) {

@@ -24,8 +24,9 @@ func (d defaults) run(t *testing.T, line string) (warnings string, _ error) {
 		t.Fatal(err)
 	}
 	var out, stderr output
+	framed := strings.NewReader("\x00\x00\x00\x00\x01x") // a value that names schema 1
 	e := &env{
-		in: strings.NewReader(""), out: &out, rawOut: &out, err: &stderr, httpPort: address.Port(), serviceFile: d.settings,
+		in: framed, out: &out, rawOut: &out, err: &stderr, httpPort: address.Port(), serviceFile: d.settings,
 	}
 	args := strings.Fields(line)
 	for strings.Contains(args[0], "=") {
@@ -75,11 +76,13 @@ func TestACommandDoesNotMixTheAddressesOfTwoClusters(t *testing.T) {
 		{line: "sql DELETE -b $down", failure: unknown},
 		{line: "BROKERS=$named schemas delete s", failure: other},
 		{line: "produce t -b $named --subject s", failure: other},
-		{line: "consume t -b $named --decode --exit-at-end", failure: other},
+		{line: "consume t -b $named --decode --exit-at-end"}, // no record needs a schema yet
+		{line: "produce t -b $named --format raw"},
+		{line: "consume t -b $named --decode --from-beginning --exit-at-end", failure: other},
 
 		{line: "HTTP=$namedHTTP sql DELETE -b $named"},
 		{line: "HTTP=$usualHTTP BROKERS=$usual sql DELETE -b $named", failure: other},
-		{line: "HTTP=$usualHTTP consume t -b $named --decode --exit-at-end", warning: other},
+		{line: "HTTP=$usualHTTP consume t -b $named --decode --from-beginning --exit-at-end", warning: other},
 
 		{line: "HTTP=$usualHTTP topics list"},
 		{line: "HTTP=$namedHTTP topics delete t", failure: other},

@@ -6,7 +6,7 @@ import (
 )
 
 // expiredFor is how long a broker counts among Expired. Its clients learn their new leaders within that time.
-const expiredFor = 5 * time.Second
+const expiredFor = 10 * time.Second
 
 // expiredNode is a broker whose heartbeats have stopped, although it has not left.
 type expiredNode struct {
@@ -18,12 +18,13 @@ type expiredNode struct {
 func (c *Cluster) Expired() []Node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.members.expiredAt(c.opt.Now())
+	return c.members.recentlyExpired()
 }
 
-func (m *membership) expiredAt(now time.Time) (nodes []Node) {
+// recentlyExpired counts time only while the list is read, since a broker may have returned after that.
+func (m *membership) recentlyExpired() (nodes []Node) {
 	for _, n := range m.expired {
-		if now.Sub(n.at) < expiredFor {
+		if m.lastRead.Sub(n.at) < expiredFor {
 			nodes = append(nodes, n.Node)
 		}
 	}

@@ -93,7 +93,7 @@ func TestOnlyABrokerThatHasNotLeftExpires(t *testing.T) {
 	const stale = 6 * time.Second
 	var m membership
 	var live []Node
-	for second := int64(100); second <= 115; second++ {
+	for second := int64(100); second <= 120; second++ {
 		nodes := []Node{{ID: 0, SeenMs: second * 1000}, {ID: 1, SeenMs: 100_000}}
 		if second < 108 {
 			nodes = append(nodes, Node{ID: 2, SeenMs: second * 1000})
@@ -103,10 +103,10 @@ func TestOnlyABrokerThatHasNotLeftExpires(t *testing.T) {
 		m.noteExpired(before, live)
 
 		var got, want []int32
-		for _, n := range m.expiredAt(now) {
+		for _, n := range m.recentlyExpired() {
 			got = append(got, n.ID)
 		}
-		if second >= 107 && second < 112 {
+		if second >= 107 && second < 117 {
 			want = []int32{1}
 		}
 		if !slices.Equal(got, want) {

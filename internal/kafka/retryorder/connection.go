@@ -1,7 +1,9 @@
 package retryorder
 
 import (
+	"cmp"
 	"context"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -15,6 +17,8 @@ type Key struct {
 	Partition int32
 }
 
+func (k Key) topic() string { return cmp.Or(k.Topic, k.TopicID.String()) }
+
 // Client is the sender of one request.
 type Client interface {
 	// Sent returns the earliest time at which the request may have been sent.
@@ -27,6 +31,7 @@ type Client interface {
 type Connection struct {
 	guard  *Guard
 	ctx    context.Context
+	log    *slog.Logger
 	hangUp func()
 
 	mu      sync.Mutex // also guards the streams and their attempts; no other lock is taken under it
@@ -36,8 +41,8 @@ type Connection struct {
 
 // Connection returns the state for a connection that lasts until ctx ends. If there is no room to remember refused
 // records, hangUp is called to end the connection, which makes the client send them all again from the oldest.
-func (g *Guard) Connection(ctx context.Context, hangUp func()) *Connection {
-	c := &Connection{guard: g, ctx: ctx, hangUp: hangUp, streams: map[Key]*stream{}}
+func (g *Guard) Connection(ctx context.Context, log *slog.Logger, hangUp func()) *Connection {
+	c := &Connection{guard: g, ctx: ctx, log: log, hangUp: hangUp, streams: map[Key]*stream{}}
 	c.settled.L = &c.mu
 	context.AfterFunc(ctx, c.close)
 	return c
@@ -61,6 +66,7 @@ func (c *Connection) Begin(key Key, raw []byte, client Client) (*Attempt, error)
 	defer c.mu.Unlock()
 
 	s := c.settledStream(key)
+	before := s.state
 	var ids []recordID
 	if s.state == awaitingRetries {
 		c.unlocked(func() { ids = c.guard.identify(a.raw) })
@@ -77,7 +83,14 @@ func (c *Connection) Begin(key Key, raw []byte, client Client) (*Attempt, error)
 		s.giveUp()
 	}
 
-	return a, s.begin(a, ids, client.Sent())
+	err := s.begin(a, ids, client.Sent())
+	if s.state == unordered && before != unordered {
+		c.unlocked(func() {
+			c.log.Info("a producer without idempotence has not retried a refused batch, so later ones may overtake it",
+				"topic", key.topic(), "partition", key.Partition)
+		})
+	}
+	return a, err
 }
 
 // settledStream returns a partition's stream. After a failure it first waits for the batches in flight, because their

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -36,7 +37,7 @@ func run(t *testing.T, test func(*rig)) {
 		ctx, cancel := context.WithCancel(t.Context())
 		r := &rig{T: t}
 		r.guard = NewGuard(room*recordBytes, batch.Limits{MaxRecords: 10 * room, MaxDecompressed: 1 << 20})
-		r.conn = r.guard.Connection(ctx, func() { r.hungUp = true })
+		r.conn = r.guard.Connection(ctx, slog.New(slog.DiscardHandler), func() { r.hungUp = true })
 		test(r)
 
 		cancel()

@@ -117,16 +117,13 @@ func (c *check) judgeExpression(ctx context.Context, content *content) (verdict,
 		return unrelated, nil
 	}
 
-	probes := probes{content: content, looked: map[string]bool{}}
-	for i, reading := range content.readings() {
-		hasField, err := c.noteFields(ctx, content.record, reading)
-		if err != nil {
-			return unrelated, err
-		}
-		if i > 0 && !hasField { // a negation would match it
-			continue
-		}
+	readings, err := c.intendedReadings(ctx, content)
+	if err != nil {
+		return unrelated, err
+	}
 
+	probes := probes{content: content, looked: map[string]bool{}}
+	for _, reading := range readings {
 		match, err := c.Expression.Explain(ctx, content.record, reading.decode, probes.add)
 		if match || err != nil {
 			return matching, err
@@ -147,20 +144,46 @@ func (c *check) judgeExpression(ctx context.Context, content *content) (verdict,
 // cannotRead reports whether the key or the value is binary, or is plain text although the expression names its fields.
 func (c *check) cannotRead(name string, p part) bool {
 	isPlainText := p.json == nil && len(p.text) > 0
-	namesFields := slices.ContainsFunc(c.fields, func(f filter.Field) bool { return strings.HasPrefix(f.Name, name) })
-	return p.binary || (isPlainText && namesFields)
+	return p.binary || (isPlainText && anyFieldOf(name, c.fields))
 }
 
-// noteFields records which of the expression's fields a reading has, and reports whether it has any.
-func (c *check) noteFields(ctx context.Context, r *kgo.Record, reading reading) (hasAny bool, _ error) {
-	values, err := filter.Values(ctx, c.fields, r, reading.decode)
-	for i, value := range values {
-		if value != nil {
-			c.seen[i] = true
-			hasAny = true
+// intendedReadings returns the readings in which the expression finds its fields, or else the record as it is. A
+// negation would match the others merely for lacking those fields.
+func (c *check) intendedReadings(ctx context.Context, content *content) ([]reading, error) {
+	all := content.readings()
+	var withValueField, withKeyField []reading
+	for _, r := range all {
+		values, err := filter.Values(ctx, c.fields, content.record, r.decode)
+		if err != nil {
+			return nil, err
+		}
+
+		var found []filter.Field
+		for i, value := range values {
+			if value != nil {
+				c.seen[i] = true
+				found = append(found, c.fields[i])
+			}
+		}
+		if anyFieldOf("value", found) {
+			withValueField = append(withValueField, r)
+		} else if anyFieldOf("key", found) {
+			withKeyField = append(withKeyField, r)
 		}
 	}
-	return hasAny, err
+
+	switch {
+	case len(withValueField) > 0:
+		return withValueField, nil
+	case len(withKeyField) > 0:
+		return withKeyField, nil
+	}
+	return all[:1], nil
+}
+
+// anyFieldOf reports whether any of the fields belongs to "key" or to "value".
+func anyFieldOf(part string, fields []filter.Field) bool {
+	return slices.ContainsFunc(fields, func(f filter.Field) bool { return strings.HasPrefix(f.Name, part) })
 }
 
 // flaw says why the expression could not have matched any of the records so far, or returns "".

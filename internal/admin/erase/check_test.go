@@ -52,6 +52,8 @@ func TestARecordThatACheckCouldNotMatchIsNotCalledUnrelated(t *testing.T) {
 		{filter: byColumn, value: `{"customer":"c-7","referrer":"c-1042"}`, want: unrelated},
 		{filter: byColumn, value: `{"guest":"c-10420"}`, want: unrelated},
 		{filter: byColumn, key: "\xff", value: `{"after":{"customer":"c-7"},"op":"c"}`, want: unrelated},
+		{filter: `value.customer != "c-1042"`, value: deleted, want: unrelated},
+		{filter: `key.id == 1 && value.before.customer != "c-1042"`, key: `{"id":1}`, value: deleted, want: unrelated},
 		{filter: `value.op != "d"`, value: deleted, want: unrelated},
 
 		{filter: byColumn, value: `{"Customer":"c-1042"}`, want: similar},

@@ -101,7 +101,7 @@ func (s *survey) checkRows(ctx context.Context, files fileSet) error {
 	s.report.Searched = true
 	s.addRows(PlaceRecords, &found[matching], "matching rows", "delete them, and repeat the command")
 	s.addRows(PlaceCheck, &found[similar], "rows that have what you seek in another field, spelling or encoding",
-		"delete them and repeat the command; if they are somebody else's, give --accept "+PlaceCheck)
+		"look at them, delete the person's and repeat the command; if only others' are left, give --accept "+PlaceCheck)
 	if flaw := s.check.flaw(); flaw != "" {
 		s.add(PlaceCheck, flaw, correctTheCheck)
 	}

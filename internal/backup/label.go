@@ -135,5 +135,5 @@ func (r Redis) LabelLocation(ctx context.Context) (string, error) {
 
 // MissingLabelFix is the advice for a store that lacks the label at a location.
 func MissingLabelFix(location string) string {
-	return "mount or restore it; if the data is lost for good, create the empty file " + location
+	return "mount or restore it; to go on with the store as it is, create the empty file " + location
 }

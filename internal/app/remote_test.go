@@ -41,10 +41,10 @@ func TestRemoteDirectoryIsCreatedAndGetsOnlyItsLabel(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a", "b")
 	redis := redistest.Start(t)
 	start(t, load(t, "--korvet.redis.uri="+redis.URI(), "--korvet.storage.remote.path=file://"+dir))
-	label := filepath.Join(dir, "korvet", "_cluster."+redis.Text("HGET", "korvet:meta", "cluster_id"))
+	label := filepath.Join(dir, "korvet", "_cluster", redis.Text("HGET", "korvet:meta", "cluster_id"))
 	redistest.Eventually(t, "the label", func() bool { return redis.Text("HEXISTS", "korvet:meta", "store_label") == "1" })
 
-	for _, only := range []string{label, filepath.Dir(label)} {
+	for _, only := range []string{label, filepath.Dir(label), filepath.Join(dir, "korvet")} {
 		entries, err := os.ReadDir(filepath.Dir(only))
 		if err != nil || len(entries) != 1 || entries[0].Name() != filepath.Base(only) {
 			t.Errorf("%v, %v; want only %s", entries, err, only)

@@ -15,6 +15,9 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
+// LabelFolder is the folder of the labels. A cluster id can have a dash, so beside the tables it would count as one.
+const LabelFolder = "_cluster"
+
 // labelField is the field of korvet:meta with the location of the label, once that has been written.
 const labelField = "store_label"
 
@@ -36,7 +39,7 @@ type Label struct {
 	recorded atomic.Bool // in Redis
 }
 
-func (l *Label) location() string { return l.Folder + "_cluster." + l.ClusterID }
+func (l *Label) location() string { return l.Folder + LabelFolder + "/" + l.ClusterID }
 
 // Verify returns objstore.ErrGone unless the store is the cluster's. It labels a store on first use. If that fails,
 // only writing is refused, because a full or read-only store must still be read and cleaned up.

@@ -156,7 +156,7 @@ func (w *world) replay(d *disk) (end func()) {
 func (d *disk) requireNoOrphans(t *testing.T) {
 	t.Helper()
 	folders, err := os.ReadDir(d.dir + "/korvet")
-	folders = slices.DeleteFunc(folders, func(f os.DirEntry) bool { return f.Name() == "_backup" })
+	folders = slices.DeleteFunc(folders, func(f os.DirEntry) bool { return f.Name() == "_backup" || f.Name() == "_cluster" })
 	if err != nil || len(folders) != 1 {
 		t.Fatalf("tables are in %v, %v", folders, err)
 	}

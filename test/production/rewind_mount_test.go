@@ -24,7 +24,7 @@ func (r *rewindRig) unmount() (mount func()) {
 }
 
 func (r *rewindRig) label() string {
-	return r.tier + "/korvet/_cluster." + r.Redis.Text("HGET", "korvet:meta", "cluster_id")
+	return r.tier + "/korvet/_cluster/" + r.Redis.Text("HGET", "korvet:meta", "cluster_id")
 }
 
 func TestAStoreThatIsMountedLateIsComparedWithRedis(t *testing.T) {
@@ -76,6 +76,7 @@ func TestAStoreThatVanishesIsNotUsedUntilTheOperatorGivesItUp(t *testing.T) {
 	}
 
 	r.must(os.Mkdir(r.tier+"/korvet", 0o700)) // fails if the broker has written there
+	r.must(os.Mkdir(filepath.Dir(r.label()), 0o700))
 	r.must(os.WriteFile(r.label(), nil, 0o600))
 	r.awaitBackupOf("after")
 }

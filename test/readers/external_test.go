@@ -177,7 +177,7 @@ func (f *externalCatalog) serves(t *testing.T, engine string, s engineSettings) 
 			return fmt.Errorf("the catalog has the table: %v", err)
 		}
 		left, err := f.objects().Folders(t.Context(), f.path+"/korvet/")
-		shared := []string{backup.Folder, tables.LiveMarkers}
+		shared := []string{backup.Folder, backup.LabelFolder, tables.LiveMarkers}
 		left = slices.DeleteFunc(left, func(name string) bool { return slices.Contains(shared, name) })
 		if err != nil || len(left) > 0 {
 			return fmt.Errorf("%v are left, %v", left, err)

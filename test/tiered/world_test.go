@@ -250,7 +250,7 @@ func (w *world) tables() (names []string) {
 		w.Fatal(err)
 	}
 	for _, e := range entries {
-		if e.Name() != "_backup" {
+		if e.Name() != "_backup" && e.Name() != "_cluster" {
 			names = append(names, e.Name())
 		}
 	}

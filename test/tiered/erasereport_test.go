@@ -75,7 +75,7 @@ func triesTheCheckOnTheDeletedRows(x *erasing) {
 		x.awaitCopied()
 		deleteRows()
 
-		x.requireRemaining(x.erase("--grace", "0", "--search", x.customer+"1"), erase.PlaceCheck)
+		x.requireRemaining(x.erase("--grace", "0", "--search", x.customer+"x"), erase.PlaceCheck)
 		x.requireRemaining(x.erase("--grace", "0", "--filter", `value.customer == "another"`), erase.PlaceCheck)
 		x.requireRemaining(x.erase("--grace", "0", "--search", x.customer))
 	}

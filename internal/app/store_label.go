@@ -14,11 +14,11 @@ import (
 // guardStore returns a store that counts as unavailable while an empty one stands in its place.
 func (p *parts) guardStore(objects objstore.Store) objstore.Store {
 	installation, _ := p.guards.metadata.Expected()
-	label := &backup.Label{
+	label := backup.NewLabel(backup.LabelSources{
 		Store: objects, Folder: p.tier.NamespaceFolder(), Redis: backup.Redis{Client: p.redis, Namespace: p.cfg.Namespace},
 		ClusterID: installation.ClusterID, Generation: installation.Generation,
 		LacksTables: func(ctx context.Context) (bool, error) { return p.lacksTables(ctx, objects) },
-	}
+	})
 
 	var wasGone atomic.Bool
 	return objstore.Guard(objects, func(ctx context.Context, writing bool) error {
@@ -32,7 +32,7 @@ func (p *parts) guardStore(objects objstore.Store) objstore.Store {
 	})
 }
 
-// lacksTables implements backup.Label.LacksTables.
+// lacksTables implements backup.LabelSources.LacksTables.
 func (p *parts) lacksTables(ctx context.Context, objects objstore.Store) (bool, error) {
 	folder := p.tier.NamespaceFolder()
 	for _, table := range p.store.Tables.Tables() {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"github.com/redis/rueidis"
@@ -25,6 +24,16 @@ const labelField = "store_label"
 // mount. A comparison with that would find nothing that Redis has forgotten, and the mount would later hide whatever
 // had been copied to it. See docs/adr/redis-loss.md. It is safe for concurrent use.
 type Label struct {
+	LabelSources
+	applying *semaphore.Weighted // a lock, so that concurrent first requests write the label once
+
+	seen       atomic.Bool // by this process
+	recorded   atomic.Bool // in Redis
+	unwritable atomic.Bool // the store was accepted, but could not be labelled
+}
+
+// LabelSources are what a Label compares.
+type LabelSources struct {
 	Store                 objstore.Store
 	Folder                string // the namespace's, with a trailing slash
 	Redis                 Redis
@@ -32,11 +41,11 @@ type Label struct {
 	// LacksTables reports whether Redis knows of tables while the store has none. It decides for a store that has never
 	// been labelled.
 	LacksTables func(context.Context) (bool, error)
+}
 
-	once     sync.Once
-	first    *semaphore.Weighted
-	seen     atomic.Bool // by this process
-	recorded atomic.Bool // in Redis
+// NewLabel returns a label. It sends no request.
+func NewLabel(s LabelSources) *Label {
+	return &Label{LabelSources: s, applying: semaphore.NewWeighted(1)}
 }
 
 func (l *Label) location() string { return l.Folder + LabelFolder + "/" + l.ClusterID }
@@ -44,44 +53,57 @@ func (l *Label) location() string { return l.Folder + LabelFolder + "/" + l.Clus
 // Verify returns objstore.ErrGone unless the store is the cluster's. It labels a store on first use. If that fails,
 // only writing is refused, because a full or read-only store must still be read and cleaned up.
 func (l *Label) Verify(ctx context.Context, writing bool) error {
-	if !l.seen.Load() { // concurrent first requests write the label once
-		l.once.Do(func() { l.first = semaphore.NewWeighted(1) })
-		if err := l.first.Acquire(ctx, 1); err != nil {
-			return err
-		}
-		defer l.first.Release(1)
+	if !l.seen.Load() {
+		return l.apply(ctx, writing)
 	}
 
-	seenBefore := l.seen.Load()
-	mayBeUnmounted := strings.HasPrefix(l.Folder, "file:")
-	if !seenBefore || mayBeUnmounted {
-		labelled, err := l.find(ctx, seenBefore)
-		if err != nil {
-			return err
-		}
-
-		if !labelled {
-			err = l.Store.Put(ctx, l.location(), strings.NewReader(""))
-		}
-		if err != nil {
-			return onlyIf(writing, err)
-		}
-		l.seen.Store(true)
+	if writing && !l.recorded.Load() {
+		l.record(ctx)
 	}
-
-	if l.recorded.Load() || (seenBefore && !writing) {
+	if !strings.HasPrefix(l.Folder, "file:") { // only a directory can be unmounted
 		return nil
 	}
-	_, err := l.Redis.setProgress(ctx, l.Generation, labelField, "*", l.location())
-	l.recorded.Store(err == nil) // otherwise the next write tries again
+	_, err := l.find(ctx, true)
+	return err
+}
+
+// apply finds the label for the first time, or writes it.
+func (l *Label) apply(ctx context.Context, writing bool) error {
+	if l.unwritable.Load() && !writing {
+		return nil
+	}
+	if err := l.applying.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer l.applying.Release(1)
+	if l.seen.Load() {
+		return nil
+	}
+
+	found, err := l.find(ctx, false)
+	if err != nil {
+		return err
+	}
+	if !found {
+		err = l.Store.Put(ctx, l.location(), strings.NewReader(""))
+	}
+
+	switch {
+	case err == nil:
+		l.seen.Store(true)
+		l.record(ctx)
+	case writing:
+		return err
+	default:
+		l.unwritable.Store(true)
+	}
 	return nil
 }
 
-func onlyIf(condition bool, err error) error {
-	if condition {
-		return err
-	}
-	return nil
+// record notes the label in Redis. If that fails, the next write to the store tries again.
+func (l *Label) record(ctx context.Context) {
+	_, err := l.Redis.setProgress(ctx, l.Generation, labelField, "*", l.location())
+	l.recorded.Store(err == nil)
 }
 
 // find reports whether the store has the label. It fails if the store should have it.

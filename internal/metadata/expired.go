@@ -38,7 +38,7 @@ func (m *membership) noteExpired(before, live []Node) {
 	}
 
 	m.expired = slices.DeleteFunc(m.expired, func(n expiredNode) bool {
-		_, registered := m.beats[n.ID]
-		return !registered || slices.ContainsFunc(live, func(other Node) bool { return other.ID == n.ID })
+		// A broker that has left has no heartbeat, and one that died before this process started has never renewed it.
+		return !m.beats[n.ID].renewed || slices.ContainsFunc(live, func(other Node) bool { return other.ID == n.ID })
 	})
 }

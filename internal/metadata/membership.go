@@ -33,6 +33,7 @@ func (c *Cluster) MembershipGeneration() uint64 { return c.generation.Load() }
 type heartbeat struct {
 	redisMs  int64
 	local    time.Time
+	renewed  bool // this process has also seen an earlier one
 	extended bool // local was moved ahead because Redis was unreachable
 }
 
@@ -49,7 +50,7 @@ func (m *membership) live(nodes []Node, requestedAt time.Time, redisMs int64, st
 			if known {
 				age = min(age, requestedAt.Sub(m.lastRead))
 			}
-			beat = heartbeat{redisMs: n.SeenMs, local: requestedAt.Add(-age)}
+			beat = heartbeat{redisMs: n.SeenMs, local: requestedAt.Add(-age), renewed: known}
 		}
 		if interrupted && wasLive && !beat.extended && requestedAt.Sub(beat.local) > stale/2 {
 			beat.local, beat.extended = requestedAt.Add(-stale/2), true

@@ -89,12 +89,12 @@ func TestABrokerWhoseFirstHeartbeatFailsIsCutOff(t *testing.T) {
 	}
 }
 
-func TestOnlyABrokerThatHasNotLeftExpires(t *testing.T) {
+func TestOnlyABrokerThatWasSeenRunningAndHasNotLeftExpires(t *testing.T) {
 	const stale = 6 * time.Second
 	var m membership
 	var live []Node
-	for second := int64(100); second <= 120; second++ {
-		nodes := []Node{{ID: 0, SeenMs: second * 1000}, {ID: 1, SeenMs: 100_000}}
+	for second := int64(99); second <= 120; second++ {
+		nodes := []Node{{ID: 0, SeenMs: second * 1000}, {ID: 1, SeenMs: min(second, 100) * 1000}, {ID: 3, SeenMs: 98_000}}
 		if second < 108 {
 			nodes = append(nodes, Node{ID: 2, SeenMs: second * 1000})
 		}

@@ -154,7 +154,7 @@ func TestAClientThatNeverRetriesIsRefusedOnlyBriefly(t *testing.T) {
 		fail(r.admitted(1))
 		time.Sleep(retryWithin - 1)
 		r.refused(2)
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		fail(r.admitted(3))
 		r.admitted(4).Finish()
 

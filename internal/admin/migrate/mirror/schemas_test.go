@@ -147,7 +147,7 @@ func TestPlanAndStatusNameEverySubjectThatWouldFailTheCutover(t *testing.T) {
 	plan, err := p.open(o).Plan(bounded(t))
 	check(t, err)
 	expectLines(t, "the plan's problems", plan.Problems, obstacles...)
-	expectLines(t, "not moved", plan.NotMoved[2:4], "context .test", "compatibilityGroup")
+	expectLines(t, "not moved", plan.NotMoved[:2], "context .test", "compatibilityGroup")
 	expectLines(t, "the target after the plan", p.to.liveVersions(), "tried-value")
 	expectError(t, p.catchUp(o), "subject xml")
 	status := p.status(o)

@@ -21,7 +21,7 @@ ARGS ?=
 # Which benchmarks of test/production PROFILE=production runs.
 BENCH ?= MainJob
 # The options that PROFILE=replicated begins with.
-REPLICATED := -replicated -systems korvet,batch,kafka -measures produce,tail,half -partitions 12 -producers 1 -warmup 4 -rounds 3
+REPLICATED := -replicated -systems korvet,batch,kafka -measures produce,tail,half -partitions 12 -producers 1 -warmup 0 -rounds 3
 # The length of each run of the soak test, and the number of runs.
 SOAK ?= 10m
 RUNS ?= 3

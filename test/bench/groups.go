@@ -17,17 +17,6 @@ const (
 	committedPartitions = 100
 )
 
-// groupScenarios returns the scenarios of the group measures.
-func (r *runner) groupScenarios() []scenario {
-	all := []scenario{{Members: r.GroupMembers}, {Groups: r.IdleGroups}}
-	for _, n := range r.Groups {
-		for _, partitions := range r.CommitPartitions {
-			all = append(all, scenario{Groups: n, Partitions: partitions})
-		}
-	}
-	return all
-}
-
 // runGroups measures the cost of consumer groups.
 func (r *runner) runGroups(ctx context.Context) error {
 	for round := -r.Warmup; round < r.Rounds; round++ {

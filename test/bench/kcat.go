@@ -51,18 +51,9 @@ func (r *runner) runKcat(ctx context.Context) error {
 	if err := writeKcatInput(input); err != nil {
 		return fmt.Errorf("write kcat's input: %w", err)
 	}
-	for round := -r.Warmup; round < r.Rounds; round++ {
-		for _, s := range rotated(r.systems, round+r.Warmup) {
-			err := r.withSystem(ctx, s, round >= 0, func(m *measurement, ctx context.Context) error {
-				m.shape = kcatShape
-				return m.withTopic(ctx, func(topic string) error { return m.kcat(ctx, topic, input) })
-			})
-			if err != nil {
-				return fmt.Errorf("round %d, %s, kcat: %w", round, s.Name(), err)
-			}
-		}
-	}
-	return nil
+	return r.compare(ctx, r.systems, workload{"kcat", kcatShape, func(m *measurement, ctx context.Context) error {
+		return m.withTopic(ctx, func(topic string) error { return m.kcat(ctx, topic, input) })
+	}})
 }
 
 // writeKcatInput writes one line "key:value" per record.

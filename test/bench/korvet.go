@@ -67,7 +67,8 @@ func (m *measurement) counter(ctx context.Context, name string) (float64, error)
 // startProfile takes a CPU profile of the broker if -profile selects measure. load names the profile's file. The
 // returned function waits for the profile.
 func (m *measurement) startProfile(ctx context.Context, measure, load string) (wait func() error) {
-	if m.Profile == "" || measure != m.Profile || !m.isKorvet() {
+	broker, isKorvet := m.system.(interface{ URL(path string) string })
+	if measure != m.Profile || !isKorvet {
 		return func() error { return nil }
 	}
 	name := fmt.Sprintf("%s-%s.prof", load, m.shape.slug())
@@ -75,13 +76,13 @@ func (m *measurement) startProfile(ctx context.Context, measure, load string) (w
 	done := make(chan error, 1)
 	go func() {
 		done <- saveProfile(ctx,
-			m.broker().URL(fmt.Sprintf("/debug/pprof/profile?seconds=%d", int(m.ProfileFor.Seconds()))), path)
+			broker.URL(fmt.Sprintf("/debug/pprof/profile?seconds=%d", int(m.ProfileFor.Seconds()))), path)
 	}()
 	return func() error {
 		if err := <-done; err != nil {
 			return fmt.Errorf("profile: %w", err)
 		}
-		m.note("profile: go tool pprof -top %s %s", m.broker().Program, path)
+		m.note("profile: go tool pprof -top %s %s", m.korvet, path)
 		return nil
 	}
 }

@@ -21,6 +21,8 @@ type options struct {
 	Producers        []int           `json:"producers"`
 	Rounds           int             `json:"rounds"`
 	Warmup           int             `json:"warmup"`
+	JVMWarmup        int             `json:"jvm_warmup"`
+	TableRecords     int             `json:"table_records"`
 	Records          map[int]int     `json:"records"`
 	TailRate         map[int]int     `json:"tail_rate"`
 	LatencyRate      int             `json:"latency_rate"`
@@ -58,14 +60,14 @@ var (
 	// shownSystems have a column in the report.
 	shownSystems = []string{"raw", "korvet", "batch", "shared", "default", "default-batch", "kafka"}
 	allSystems   = append(slices.Clone(shownSystems), "previous")
-	allMeasures  = []string{
+	allMeasures  = append([]string{
 		"start", "joins", "idle", "commits", "transactions", "produce", "cached", "catchup", "tail", "paced", "half",
-		"latency", "share", "stock", "kcat", "worker", "storage", "tier",
-	}
-	// onceMeasures run once per round, not for each record size and number of producers.
-	onceMeasures = []string{
-		"start", "joins", "idle", "commits", "transactions", "share", "kcat", "worker", "storage", "tier",
-	}
+		"latency", "share", "stock", "kcat", "worker", "storage", "tier", "table",
+	}, trafficMeasures...)
+	// onceMeasures have rounds of their own, and are not taken in every scenario.
+	onceMeasures = append([]string{
+		"start", "joins", "idle", "commits", "transactions", "share", "kcat", "worker", "storage", "tier", "table",
+	}, trafficMeasures...)
 )
 
 // defaultVolume is the bytes of values in one load, unless -records is given.
@@ -117,7 +119,8 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 			"default is korvet without settings, with its child Redis and append-only file, "+
 			"and default-batch the same with topics in the batch layout; "+
 			"previous adds the last release in the same layouts, and lists what became slower")
-	flags.StringVar(&l.measures, "measures", strings.Join(allMeasures, ","), "what to measure of each")
+	flags.StringVar(&l.measures, "measures", strings.Join(allMeasures, ","),
+		"what to measure of each; traffic stands for "+strings.Join(trafficMeasures, ","))
 	flags.StringVar(&l.sizes, "sizes", "100,1024", "bytes of a record's value")
 	flags.StringVar(&l.partitions, "partitions", "1,12", "numbers of partitions")
 	flags.StringVar(&l.producers, "producers", "1,4", "numbers of producers")
@@ -142,7 +145,10 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 	flags.StringVar(&l.settings, "korvet", "",
 		"more settings of korvet, separated by spaces: '--korvet.x=y --korvet.z=1'")
 	flags.IntVar(&o.Rounds, "rounds", 5, "rounds, in each of which every system is measured once")
-	flags.IntVar(&o.Warmup, "warmup", 1, "warm-up rounds, not counted")
+	flags.IntVar(&o.Warmup, "warmup", 1, "warm-up rounds of all systems, not counted; kcat, table and traffic need none")
+	flags.IntVar(&o.JVMWarmup, "jvm-warmup", 40,
+		"most rounds of a load that Kafka runs alone beforehand; they end when its CPU time levels off")
+	flags.IntVar(&o.TableRecords, "table-records", 1_500_000, "events in a round of the table measure")
 	flags.IntVar(&o.LatencyRate, "latency-rate", 1000, "records per second of the latency measure")
 	flags.DurationVar(&o.LatencyDuration, "latency-duration", 10*time.Second,
 		"how long latency is measured, after one second that is not counted")
@@ -153,7 +159,7 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 	flags.StringVar(&o.AOF, "aof", "off", "append-only file of each Redis: off, everysec, always")
 	flags.StringVar(&o.Profile, "profile", "",
 		"take a CPU profile of korvet's broker during this measure, and measure nothing else: produce, cached, "+
-			"catchup, tail, paced, latency, kcat, joins, idle, commits, share")
+			"catchup, tail, paced, latency, kcat, joins, idle, commits, share, table, "+strings.Join(trafficMeasures, ", "))
 	flags.DurationVar(&o.ProfileFor, "profile-for", 3*time.Second,
 		"how long the profile is taken; the load must last longer (-records)")
 	flags.BoolVar(&o.TLS, "tls", false, "producers and consumers connect over TLS")
@@ -161,7 +167,8 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 	flags.BoolVar(&o.Replicated, "replicated", false,
 		"measure clusters of three with replication factor 3, and their idle memory; supports the measures "+
 			strings.Join(replicatedMeasures, ", "))
-	flags.DurationVar(&o.IdleFor, "idle-for", 10*time.Second, "how long a new cluster idles before its memory is read")
+	flags.DurationVar(&o.IdleFor, "idle-for", 10*time.Second,
+		"how long a new cluster idles before its memory is read; 0 leaves that out")
 	flags.BoolVar(&o.details, "details", false, "print every metric; the JSON file has them in any case")
 	flags.StringVar(&o.out, "out", "test/bench/out", "folder for results and profiles")
 	flags.StringVar(&o.korvet, "korvet-program", "bin/korvet", "korvet's binary")
@@ -173,10 +180,8 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 
 // complete validates the options and fills in dependent defaults.
 func (o *options) complete() error {
-	if o.Replicated {
-		if err := o.completeReplicated(); err != nil {
-			return err
-		}
+	if i := slices.Index(o.Measures, "traffic"); i >= 0 {
+		o.Measures = slices.Replace(o.Measures, i, i+1, trafficMeasures...)
 	}
 	if o.Profile != "" {
 		if len(o.Systems) > 1 {
@@ -184,6 +189,11 @@ func (o *options) complete() error {
 		}
 		o.Measures, o.Rounds, o.Warmup = []string{o.Profile}, 1, 0
 		o.KorvetSettings = append(o.KorvetSettings, "--korvet.http.pprof=true")
+	}
+	if o.Replicated {
+		if err := o.completeReplicated(); err != nil {
+			return err
+		}
 	}
 	if err := onlyKnown("system", o.Systems, allSystems); err != nil {
 		return err
@@ -201,6 +211,9 @@ func (o *options) complete() error {
 	}
 	if o.Rounds < 1 || o.Warmup < 0 || o.Compressible < 0 || o.Compressible > 1 || o.LatencyRate < 1 {
 		return fmt.Errorf("rounds and latency-rate must be at least 1, warmup at least 0, compressible from 0 to 1")
+	}
+	if o.JVMWarmup < 0 || o.TableRecords < 1 {
+		return fmt.Errorf("jvm-warmup must be at least 0, table-records at least 1")
 	}
 	o.wanted = map[string]bool{}
 	for _, measure := range o.Measures {

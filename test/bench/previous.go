@@ -17,8 +17,12 @@ import (
 // noticeable is the factor by which a median must be worse than the last release's to be reported.
 const noticeable = 1.1
 
-// addPrevious adds the last release beside each korvet.
+// addPrevious adds the last release beside each korvet, if it is among the systems.
 func (r *runner) addPrevious() error {
+	if !slices.Contains(r.Systems, "previous") {
+		return nil
+	}
+
 	program := r.previous
 	if program == "" {
 		r.progress("building the last release, unless it is cached")
@@ -31,8 +35,19 @@ func (r *runner) addPrevious() error {
 	var systems []system.System
 	for _, s := range r.systems {
 		systems = append(systems, s)
-		if k, ok := s.(*system.Korvet); ok {
-			released := *k
+		switch s := s.(type) {
+		case *system.Korvet:
+			released := *s
+			released.Program = program
+			released.Previous = true
+			systems = append(systems, &released)
+		case *system.Default:
+			released := *s
+			released.Program = program
+			released.Previous = true
+			systems = append(systems, &released)
+		case *system.Peers:
+			released := *s
 			released.Program = program
 			released.Previous = true
 			systems = append(systems, &released)

@@ -12,10 +12,10 @@ import (
 	"github.com/korvet-io/korvet/test/bench/system"
 )
 
-// What -replicated supports. The other measures restart a broker, or look into a single one.
+// What -replicated supports. The other measures look into a single broker.
 var (
-	replicatedSystems  = []string{"korvet", "batch", "kafka"}
-	replicatedMeasures = []string{"produce", "cached", "tail", "paced", "half", "latency"}
+	replicatedSystems  = []string{"korvet", "batch", "kafka", "previous"}
+	replicatedMeasures = append([]string{"produce", "cached", "tail", "paced", "half", "latency"}, trafficMeasures...)
 )
 
 // machineMetrics are in ascending order of memory, since any machine may become the primary.
@@ -27,8 +27,8 @@ var machineMetrics = []metric{
 
 // completeReplicated validates the options of a run with -replicated.
 func (o *options) completeReplicated() error {
-	if o.TLS || o.Profile != "" {
-		return errors.New("-replicated supports neither -tls nor -profile")
+	if o.TLS {
+		return errors.New("-replicated does not support -tls")
 	}
 	o.AOF = "everysec" // as the child Redis has it
 	return errors.Join(
@@ -51,6 +51,9 @@ func (r *runner) addClusters(ports *system.Ports) error {
 		return err
 	}
 	for _, name := range r.Systems {
+		if name == "previous" {
+			continue
+		}
 		if name == "kafka" {
 			r.addKafka(&system.Kafka{Port: first + system.PeersPorts, Replicated: true})
 			continue
@@ -62,7 +65,7 @@ func (r *runner) addClusters(ports *system.Ports) error {
 		r.systems = append(r.systems, peers)
 	}
 	r.note("three machines on this one, with replication factor 3; CPU time and peak memory are their sums")
-	return nil
+	return r.addPrevious()
 }
 
 // measureMachines measures the memory of each machine of a new cluster that has had no client.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/test/bench/stats"
+	"github.com/korvet-io/korvet/test/bench/system"
 )
 
 // result is the JSON file of a run.
@@ -71,15 +72,18 @@ func (r *runner) report(out io.Writer) error {
 }
 
 func (r *runner) printFigures(out io.Writer) {
-	shapes := append(append([]scenario{{}}, r.groupScenarios()...), r.scenarios()...)
-	shapes = append(shapes, slices.DeleteFunc(r.transactionScenarios(), func(s scenario) bool {
-		return slices.Contains(shapes, s)
-	})...)
-	for _, shape := range append([]scenario{kcatShape}, shareScenarios...) {
-		if !slices.Contains(shapes, shape) {
-			shapes = append(shapes, shape)
+	var shapes []scenario
+	for _, of := range r.samples.order {
+		if !slices.Contains(shapes, of.Scenario) {
+			shapes = append(shapes, of.Scenario)
 		}
 	}
+
+	headings, ratios := r.columns()
+	for _, pair := range ratios {
+		headings = append(headings, pair[0]+"/"+pair[1])
+	}
+
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight|tabwriter.Debug)
 	defer table.Flush()
 	for _, metric := range metrics {
@@ -90,8 +94,7 @@ func (r *runner) printFigures(out io.Writer) {
 		for _, shape := range shapes {
 			if row := r.row(metric, shape); row != "" {
 				if !printed {
-					fmt.Fprintf(table, "\n%s\t%s\tkorvet/raw\tkorvet/kafka\tbatch/kafka\tdefault/kafka\t\n",
-						metric.label, strings.Join(shownSystems, "\t"))
+					fmt.Fprintf(table, "\n%s\t%s\t\n", metric.label, strings.Join(headings, "\t"))
 					printed = true
 				}
 				fmt.Fprintln(table, row)
@@ -100,11 +103,32 @@ func (r *runner) printFigures(out io.Writer) {
 	}
 }
 
+// columns returns the systems that were measured, and the pairs of them whose ratios are shown.
+func (r *runner) columns() (systems []string, ratios [][2]string) {
+	for _, shown := range shownSystems {
+		for _, name := range []string{shown, shown + system.PreviousSuffix} {
+			if slices.ContainsFunc(r.samples.order, func(of subject) bool { return of.System == name }) {
+				systems = append(systems, name)
+			}
+		}
+	}
+
+	for _, pair := range [][2]string{
+		{"korvet", "raw"}, {"korvet", "kafka"}, {"batch", "kafka"}, {"default", "kafka"}, {"default-batch", "kafka"},
+	} {
+		if slices.Contains(systems, pair[0]) && slices.Contains(systems, pair[1]) {
+			ratios = append(ratios, pair)
+		}
+	}
+	return systems, ratios
+}
+
 // row formats a metric in a scenario, or returns "" if it was not measured.
 func (r *runner) row(metric metric, shape scenario) string {
+	systems, ratios := r.columns()
 	medians := map[string]float64{}
 	cells := []string{shape.String()}
-	for _, system := range shownSystems {
+	for _, system := range systems {
 		summary, ok := r.samples.summary(subject{metric.name, system, shape})
 		if !ok {
 			cells = append(cells, "-")
@@ -116,7 +140,7 @@ func (r *runner) row(metric metric, shape scenario) string {
 	if len(medians) == 0 {
 		return ""
 	}
-	for _, pair := range [][2]string{{"korvet", "raw"}, {"korvet", "kafka"}, {"batch", "kafka"}, {"default", "kafka"}} {
+	for _, pair := range ratios {
 		if ours, ok := medians[pair[0]]; ok && medians[pair[1]] > 0 {
 			cells = append(cells, fmt.Sprintf("%.2f", ours/medians[pair[1]]))
 		} else {

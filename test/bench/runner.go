@@ -24,6 +24,7 @@ type runner struct {
 	// kafkaCapacity is Kafka's rate in the tail measure of the last warm-up round.
 	kafkaCapacity map[scenario]float64
 	notes         []string // what was left out, and why
+	freePorts     *system.Ports
 	topics        int
 	began         time.Time
 }
@@ -39,11 +40,11 @@ func newRunner(o *options) (*runner, error) {
 			return nil, err
 		}
 	}
-	ports := system.NewPorts(o.ports)
+	r.freePorts = system.NewPorts(o.ports)
 	if o.Replicated {
-		return r, r.addClusters(ports)
+		return r, r.addClusters(r.freePorts)
 	}
-	first, err := ports.Take(8 + system.DefaultPorts)
+	first, err := r.freePorts.Take(8 + system.DefaultPorts)
 	if err != nil {
 		return nil, err
 	}
@@ -72,10 +73,7 @@ func newRunner(o *options) (*runner, error) {
 			r.addKafka(&system.Kafka{Port: first + 4, TLS: system.TLS{Certificate: r.certificate, Port: first + 7}})
 		}
 	}
-	if slices.Contains(o.Systems, "previous") {
-		return r, r.addPrevious()
-	}
-	return r, nil
+	return r, r.addPrevious()
 }
 
 func (r *runner) addDefault(port int, layout string) {
@@ -169,7 +167,7 @@ func (r *runner) scenarios() []scenario {
 }
 
 func (r *runner) runAll(ctx context.Context) error {
-	if r.Replicated {
+	if r.Replicated && r.IdleFor > 0 {
 		for _, s := range r.systems {
 			if err := r.measureMachines(ctx, s); err != nil {
 				return fmt.Errorf("%s, idle machines: %w", s.Name(), err)
@@ -203,9 +201,29 @@ func (r *runner) runAll(ctx context.Context) error {
 	if err := r.runTier(ctx); err != nil {
 		return err
 	}
+	if err := r.compare(ctx, r.systems, r.trafficLoads()...); err != nil {
+		return err
+	}
+	if err := r.runScenarios(ctx); err != nil {
+		return err
+	}
+	return r.runTable(ctx) // last, because it leaves its topic in Kafka
+}
+
+// runScenarios runs the measures that are taken in every scenario.
+func (r *runner) runScenarios(ctx context.Context) error {
 	if !slices.ContainsFunc(r.Measures, func(measure string) bool { return !slices.Contains(onceMeasures, measure) }) {
 		return nil
 	}
+
+	var warming []workload // tailing runs the code of both producing and fetching
+	for _, shape := range r.scenarios() {
+		warming = append(warming, workload{"tail", shape, (*measurement).tail})
+	}
+	if err := r.warmKafka(ctx, r.systems, warming); err != nil {
+		return err
+	}
+
 	for round := -r.Warmup; round < r.Rounds; round++ {
 		for _, scenario := range r.scenarios() {
 			if err := r.runScenario(ctx, scenario, round); err != nil {

@@ -143,6 +143,8 @@ var metrics = slices.Concat(
 		{"stock.p50", "kafka-producer-perf-test, acknowledgement p50 at full load", milliseconds, true},
 		{"stock.p99", "kafka-producer-perf-test, acknowledgement p99 at full load", milliseconds, true},
 	},
+	trafficMetrics(),
+	tableMetrics(),
 	kcatMetrics(),
 	groupMetrics(),
 	transactionMetrics(),

@@ -24,7 +24,7 @@ func (m *measurement) share(ctx context.Context) error {
 	m.shape = scenario{Size: m.Sizes[0], Partitions: 1, Producers: 1}
 	return m.withTopic(ctx, func(topic string) error {
 		spec := m.spec("produce", topic)
-		spec.BatchBytes = 16 << 10 // Java's default: a member takes whole batches
+		spec.BatchBytes = javaBatchBytes // a member takes whole batches
 		if _, err := startClient(ctx, kafkaJob(spec)); err != nil {
 			return err
 		}

@@ -89,6 +89,8 @@ func judge(s *samples) []target {
 		j.ratio("end-to-end p99 at a low rate"+at, "latency.e2e.p99", "kafka", shape, 0.5, false)
 	}
 	j.batch()
+	j.traffic()
+	j.table()
 	j.machines()
 	j.kcat()
 	j.groups()

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# install.sh kafka|spark|flink|mirrormaker: brings the Java systems that the tests of this folder run, in the versions pinned in java/, and prints their class path.
+# install.sh kafka|spark|flink|mirrormaker|sink: brings the Java systems that the tests of this folder run, in the versions pinned in java/, and prints their class path.
 # Nothing is done when they are there already: jars in ${KORVET_TEST_CACHE:-${XDG_CACHE_HOME:-~/.cache}/korvet-test}/ecosystem-SYSTEM-<hash of the
 # pins>, classes in a folder of their sources' hash below it.
 # install.sh rsyslog: brings rsyslogd with its Kafka modules.
@@ -58,7 +58,7 @@ mkdir -p "$cache"
 exec 9>"$cache/ecosystem-install.lock"
 if command -v flock >/dev/null; then flock 9; fi # two test runs at once: the second waits for the first
 case ${1:-} in
-  kafka | spark | flink | mirrormaker) install_java "$1" ;;
+  kafka | spark | flink | mirrormaker | sink) install_java "$1" ;;
   rsyslog) install_rsyslog ;;
-  *) echo "usage: install.sh kafka|spark|flink|mirrormaker|rsyslog" >&2; exit 2 ;;
+  *) echo "usage: install.sh kafka|spark|flink|mirrormaker|sink|rsyslog" >&2; exit 2 ;;
 esac

@@ -54,7 +54,7 @@ func TestMoreWordsCompressBetter(t *testing.T) {
 
 func TestJSONValuesHaveTheirSizeAndDiffer(t *testing.T) {
 	for _, size := range []int{400, 1024, 4096} {
-		c := NewJSON(size, 1)
+		c := NewJSON(size, 50, 1)
 		seen := map[string]bool{}
 		for range 50 {
 			value := c.Next()

@@ -15,10 +15,11 @@ var (
 	}
 )
 
-// NewJSON makes JSON order events of size bytes. Names and words repeat; ids, amounts and times do not.
-func NewJSON(size int, seed uint64) *Content {
+// NewJSON makes JSON order events of size bytes. Names and words repeat; ids, amounts and times do not. It prepares the
+// given number of events, up to 4 MiB, which is more than a codec sees at once. They are then used again.
+func NewJSON(size, events int, seed uint64) *Content {
 	random := rand.New(rand.NewPCG(seed, seed))
-	count := max(4<<20/max(size, 1), 1)
+	count := max(min(events, 4<<20/max(size, 1)), 1)
 	c := &Content{block: make([]byte, 0, count*size), size: size}
 	for n := range count {
 		c.block = appendEvent(c.block, n, len(c.block)+size, random)

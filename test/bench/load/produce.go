@@ -127,6 +127,10 @@ func (p *producer) run(ctx context.Context) error {
 		}
 		record := p.free.Get().(*kgo.Record)
 		*record = kgo.Record{Key: p.spec.key(i), Value: p.content.Next()}
+		if p.spec.Synchronous {
+			p.acknowledged(record, p.client.ProduceSync(ctx, record).FirstErr())
+			continue
+		}
 		p.client.Produce(ctx, record, p.acknowledged)
 	}
 	if err := errors.Join(p.client.Flush(ctx), p.commitAndBegin(ctx)); err != nil {

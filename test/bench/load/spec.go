@@ -39,6 +39,7 @@ type Spec struct {
 	Unmeasured   int           `json:"unmeasured"`   // stamped records that each producer sends before latencies count
 	CommitEvery  time.Duration `json:"commit_every"` // makes producers transactional
 	BatchBytes   int32         `json:"batch_bytes"`  // largest batch; 0: franz-go's default
+	Synchronous  bool          `json:"synchronous"`  // a producer waits for each acknowledgement
 	Consumers    int           `json:"consumers"`    // members of a share group
 }
 
@@ -127,7 +128,7 @@ func runTail(ctx context.Context, spec Spec) (Result, error) {
 
 func (s Spec) content(seed uint64) *Content {
 	if s.JSON {
-		return NewJSON(s.RecordSize, seed)
+		return NewJSON(s.RecordSize, s.Records/max(s.Producers, 1)+1, seed)
 	}
 	return NewContent(s.RecordSize, s.Compressible, seed)
 }

@@ -21,6 +21,20 @@ func CreateTopic(ctx context.Context, address, topic string, partitions int32, r
 	if _, err := admin.CreateTopic(ctx, partitions, replicas, settings, topic); err != nil {
 		return fmt.Errorf("create topic %s: %w", topic, err)
 	}
+	return awaitLeaders(ctx, admin, topic, partitions)
+}
+
+// AwaitLeaders waits until every partition of a topic has a leader that responds.
+func AwaitLeaders(ctx context.Context, address, topic string, partitions int32) error {
+	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.MetadataMinAge(10*time.Millisecond))
+	if err != nil {
+		return fmt.Errorf("make admin client: %w", err)
+	}
+	defer client.Close()
+	return awaitLeaders(ctx, kadm.NewClient(client), topic, partitions)
+}
+
+func awaitLeaders(ctx context.Context, admin *kadm.Client, topic string, partitions int32) error {
 	for {
 		ends, err := admin.ListEndOffsets(ctx, topic)
 		if err == nil && ends.Error() == nil && len(ends[topic]) == int(partitions) {

@@ -19,6 +19,7 @@ type Default struct {
 	Port     int      // the first
 	Settings []string // more --korvet.x=y
 	Layout   string   // of its topics; empty for the default
+	Previous bool     // Program is the last release
 
 	broker   *process
 	redisPID int
@@ -27,9 +28,9 @@ type Default struct {
 // Name implements System.
 func (d *Default) Name() string {
 	if d.Layout == "" {
-		return "default"
+		return versioned("default", d.Previous)
 	}
-	return "default-" + d.Layout
+	return versioned("default-"+d.Layout, d.Previous)
 }
 
 // Open implements System.
@@ -51,6 +52,9 @@ func (d *Default) Open(ctx context.Context) (err error) {
 	d.redisPID, err = childPID(dataDir)
 	return err
 }
+
+// URL is the address of a page of the broker's HTTP port.
+func (d *Default) URL(path string) string { return "http://" + local(d.Port+httpPort) + path }
 
 // Cold implements System.
 func (d *Default) Cold(ctx context.Context) error { return d.Restart(ctx, func() {}) }

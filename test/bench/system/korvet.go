@@ -29,9 +29,10 @@ type Korvet struct {
 const PreviousSuffix = "-previous"
 
 // Name implements System.
-func (k *Korvet) Name() string {
-	name := cmp.Or(k.Layout, "korvet")
-	if k.Previous {
+func (k *Korvet) Name() string { return versioned(cmp.Or(k.Layout, "korvet"), k.Previous) }
+
+func versioned(name string, previous bool) string {
+	if previous {
 		return name + PreviousSuffix
 	}
 	return name

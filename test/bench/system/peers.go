@@ -29,8 +29,6 @@ const (
 // PeersPorts is the number of consecutive ports that Peers takes.
 const PeersPorts = Machines * portsPerMachine
 
-var errNotInCluster = errors.New("a replicated cluster is not restarted")
-
 // Peers is a replicated korvet cluster, in which each broker runs a child Redis. Each Open starts it empty.
 type Peers struct {
 	Program  string
@@ -38,13 +36,14 @@ type Peers struct {
 	Port     int      // the first
 	Settings []string // more --korvet.x=y
 	Layout   string   // of its topics; empty for the default
+	Previous bool     // Program is the last release
 
 	brokers   []*process
 	processes map[string]int
 }
 
 // Name implements System.
-func (p *Peers) Name() string { return cmp.Or(p.Layout, "korvet") }
+func (p *Peers) Name() string { return versioned(cmp.Or(p.Layout, "korvet"), p.Previous) }
 
 // Open implements System.
 func (p *Peers) Open(ctx context.Context) error {
@@ -54,6 +53,10 @@ func (p *Peers) Open(ctx context.Context) error {
 	if err := os.WriteFile(p.secretFile(), []byte(rand.Text()), 0o600); err != nil {
 		return fmt.Errorf("write the peers' secret: %w", err)
 	}
+	return p.start(ctx)
+}
+
+func (p *Peers) start(ctx context.Context) error {
 	for id := range Machines {
 		broker, err := startProcess(p.dataDir(id)+".log", p.Program, p.arguments(id)...)
 		if err != nil {
@@ -121,14 +124,26 @@ func childPID(dataDir string) (int, error) {
 	return state.PID, nil
 }
 
-// Cold implements System. It always fails.
-func (p *Peers) Cold(context.Context) error { return errNotInCluster }
+// URL is the address of a page of the first member's HTTP port.
+func (p *Peers) URL(path string) string { return "http://" + local(p.port(0, httpPort)) + path }
 
-// Restart implements System. It always fails.
-func (p *Peers) Restart(context.Context, func()) error { return errNotInCluster }
+// Cold implements System.
+func (p *Peers) Cold(ctx context.Context) error { return p.Restart(ctx, func() {}) }
+
+// Restart implements System. All members restart together.
+func (p *Peers) Restart(ctx context.Context, began func()) error {
+	if err := p.stop(); err != nil {
+		return err
+	}
+
+	began()
+	return p.start(ctx)
+}
 
 // Close implements System. It discards the scenario's data.
-func (p *Peers) Close() error {
+func (p *Peers) Close() error { return errors.Join(p.stop(), os.RemoveAll(p.Dir)) }
+
+func (p *Peers) stop() error {
 	errs := make([]error, len(p.brokers))
 	var stopping sync.WaitGroup
 	for id, broker := range p.brokers {
@@ -136,7 +151,7 @@ func (p *Peers) Close() error {
 	}
 	stopping.Wait()
 	p.brokers = nil
-	return errors.Join(append(errs, os.RemoveAll(p.Dir))...)
+	return errors.Join(errs...)
 }
 
 // Shutdown implements System.

@@ -1,0 +1,217 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/korvet-io/korvet/test/bench/load"
+	"github.com/korvet-io/korvet/test/bench/system"
+	"github.com/korvet-io/korvet/test/harness"
+)
+
+// The table measure is korvet's main job: kcat sends JSON events, and the clock stops when all of them are committed
+// in typed columns of an Iceberg table. Kafka does that job with Iceberg's Connect sink.
+
+var tableShape = scenario{Size: load.ClickBytes, Partitions: 12, Producers: 1}
+
+// primingEvents are sent to a new system before the clock starts, so that creating the table is not measured.
+const primingEvents = 1000
+
+// clicks is a file of input for kcat.
+type clicks struct {
+	path   string
+	events int64
+	bytes  int64
+}
+
+func (r *runner) runTable(ctx context.Context) error {
+	if !r.wanted["table"] {
+		return nil
+	}
+	if _, err := exec.LookPath("kcat"); err != nil || r.TLS {
+		r.note("the table measure is left out: it needs kcat in PATH, and does not use TLS")
+		return nil
+	}
+
+	var lakes []system.System
+	for _, s := range r.systems {
+		switch s := s.(type) {
+		case system.Lake:
+			lakes = append(lakes, s)
+		case *system.Kafka:
+			connect, err := r.installConnect(ctx, s)
+			if err != nil {
+				return fmt.Errorf("install Iceberg's Connect sink: %w", err)
+			}
+			defer connect.StopWorker()
+			lakes = append(lakes, connect)
+		default:
+			r.note("the table measure covers the systems default, default-batch and kafka")
+		}
+	}
+
+	priming, err := r.writeClicks(primingEvents)
+	if err != nil {
+		return err
+	}
+	input, err := r.writeClicks(r.TableRecords)
+	if err != nil {
+		return err
+	}
+	return r.compare(ctx, lakes, workload{"table", tableShape, func(m *measurement, ctx context.Context) error {
+		return m.table(ctx, priming, input)
+	}})
+}
+
+func (r *runner) installConnect(ctx context.Context, kafka *system.Kafka) (*system.Connect, error) {
+	root, err := harness.ModuleRoot()
+	if err != nil {
+		return nil, err
+	}
+	install := exec.CommandContext(ctx, filepath.Join(root, "test", "ecosystem", "install.sh"), "sink")
+	install.Stderr = os.Stderr
+	classPath, err := install.Output()
+	if err != nil {
+		return nil, err
+	}
+
+	port, err := r.freePorts.Take(1)
+	return &system.Connect{Kafka: kafka, ClassPath: strings.TrimSpace(string(classPath)), RESTPort: port}, err
+}
+
+func (r *runner) writeClicks(events int) (clicks, error) {
+	file, err := os.CreateTemp(r.dir, "clicks-")
+	if err != nil {
+		return clicks{}, err
+	}
+	defer file.Close()
+
+	// Without the sync, the kernel would write the file during a measurement.
+	if err := errors.Join(load.WriteClicks(file, events), file.Sync()); err != nil {
+		return clicks{}, fmt.Errorf("write kcat's input: %w", err)
+	}
+	size, err := diskUsage(file.Name())
+	return clicks{path: file.Name(), events: int64(events), bytes: size}, err
+}
+
+func (m *measurement) table(ctx context.Context, priming, input clicks) error {
+	m.progress("%-7s %-8s %s", m.name, "table", m.shape)
+	lake := m.system.(system.Lake)
+	before, err := m.primeTable(ctx, lake, priming)
+	if err != nil {
+		return err
+	}
+	diskBefore, err := diskUsage(lake.DataDir())
+	if err != nil {
+		return err
+	}
+
+	cost, err := watch(m.processes())
+	if err != nil {
+		return err
+	}
+	profiled := m.startProfile(ctx, "table", "table")
+	after, err := m.timeTable(ctx, lake, input, before.rows+input.events)
+	if err := errors.Join(err, m.addTableCost(cost, input), profiled()); err != nil {
+		return err
+	}
+
+	diskAfter, err := diskUsage(lake.DataDir())
+	m.add("table.bytes", float64(after.bytes-before.bytes)/float64(input.events))
+	m.add("table.disk", float64(diskAfter-diskBefore)/float64(input.events))
+	return err
+}
+
+// primeTable returns the table's state once it has rows.
+func (m *measurement) primeTable(ctx context.Context, lake system.Lake, priming clicks) (tableState, error) {
+	create := func(topic string, partitions int32, settings map[string]*string) error {
+		return load.CreateTopic(ctx, lake.Address(), topic, partitions, 1, settings)
+	}
+	if err := lake.StartTable(create, int32(m.shape.Partitions)); err != nil {
+		return tableState{}, err
+	}
+
+	state, err := loadTable(ctx, lake)
+	if err != nil || state.rows > 0 {
+		return state, err
+	}
+	if err := priming.send(ctx, lake); err != nil {
+		return state, err
+	}
+	return awaitRows(ctx, lake, priming.events)
+}
+
+// timeTable sends the input and waits until the table has the given rows. A counted round lasts for another commit
+// interval, so that it pays for the work that follows a commit, and notices rows that are committed twice.
+func (m *measurement) timeTable(ctx context.Context, lake system.Lake, input clicks, rows int64) (tableState, error) {
+	began := time.Now()
+	if err := input.send(ctx, lake); err != nil {
+		return tableState{}, err
+	}
+	acknowledged := time.Now()
+
+	state, err := awaitRows(ctx, lake, rows)
+	if err != nil || !m.counted {
+		return state, err
+	}
+	m.add("table.rate", float64(input.events)/time.Since(began).Seconds())
+	m.add("table.tail", time.Since(acknowledged).Seconds())
+
+	if err := wait(ctx, system.CommitInterval); err != nil {
+		return state, err
+	}
+	return awaitRows(ctx, lake, rows)
+}
+
+func (m *measurement) addTableCost(cost *cost, input clicks) error {
+	gigabytes := float64(input.bytes) / 1e9
+	var seconds, resident float64
+	err := cost.stop(func(program string, cpu float64, peak int64) {
+		m.add("table.cpu."+program, cpu/gigabytes)
+		m.add("table.resident."+program, float64(peak))
+		seconds += cpu
+		resident += float64(peak)
+	})
+
+	m.add("table.cpu", seconds/gigabytes)
+	m.add("table.resident", resident)
+	return err
+}
+
+func (c clicks) send(ctx context.Context, to system.System) error {
+	out, err := exec.CommandContext(ctx, "kcat", "-P", "-b", to.Address(), "-t", system.LakeTopic, "-K|", "-z", "lz4",
+		"-X", "enable.idempotence=true", "-l", c.path).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("kcat: %w: %s", err, out)
+	}
+	return nil
+}
+
+func tableMetrics() []metric {
+	all := []metric{
+		{"table.rate", "from kcat to a table, rows committed", perSecond, false},
+		{"table.tail", "to a table: from the last acknowledgement to the last commit", seconds, false},
+		{"table.cpu", "to a table: CPU per GB, all processes", seconds, false},
+		{"table.resident", "to a table: peak resident memory, all processes", megabytes, false},
+		{"table.bytes", "to a table: bytes a row in the table", count, false},
+		{"table.disk", "to a table: bytes a row on disk, with the log", count, false},
+	}
+	for _, program := range []string{"broker", "redis", "connect"} {
+		all = append(all,
+			metric{"table.cpu." + program, "to a table: CPU per GB, " + program, seconds, true},
+			metric{"table.resident." + program, "to a table: peak resident memory, " + program, megabytes, true})
+	}
+	return all
+}
+
+// table compares both layouts with Kafka and its sink.
+func (j *targetSet) table() {
+	j.overKafka(subject{"table.rate", "default", tableShape}, 1)
+	j.overKafka(subject{"table.rate", "default-batch", tableShape}, 2.5)
+}

@@ -1,0 +1,113 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/korvet-io/korvet/test/bench/stats"
+	"github.com/korvet-io/korvet/test/bench/system"
+)
+
+// A JVM compiles for tens of rounds. It counts as warm once the median CPU time of its last levelWindow rounds is at
+// least levelRatio of that of the levelWindow rounds before them.
+const (
+	levelWindow = 4
+	levelRatio  = 0.97
+)
+
+// workload is a load that moves the same bytes each time that it runs.
+type workload struct {
+	name  string
+	shape scenario
+	run   func(*measurement, context.Context) error
+}
+
+// in runs the workload as part of a measurement.
+func (w workload) in(m *measurement, ctx context.Context) error {
+	m.shape = w.shape
+	if err := w.run(m, ctx); err != nil {
+		return fmt.Errorf("%s, %s, %s: %w", m.name, w.name, w.shape, err)
+	}
+	return nil
+}
+
+// compare warms Kafka, and then measures the workloads in interleaved rounds. korvet starts anew for each, so it has
+// nothing to warm.
+func (r *runner) compare(ctx context.Context, systems []system.System, loads ...workload) error {
+	if err := r.warmKafka(ctx, systems, loads); err != nil {
+		return err
+	}
+
+	for round := range r.Rounds {
+		for _, w := range loads {
+			for _, s := range rotated(systems, round) {
+				if err := r.withSystem(ctx, s, true, w.in); err != nil {
+					return fmt.Errorf("round %d: %w", round, err)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// warmKafka repeats each workload on Kafka, if it is among the systems, until its CPU time levels off. The workloads
+// take turns, because a new one makes the JVM discard code that it compiled for the others.
+func (r *runner) warmKafka(ctx context.Context, systems []system.System, loads []workload) error {
+	kafka := slices.IndexFunc(systems, func(s system.System) bool { return s.Name() == "kafka" })
+	if kafka < 0 || r.JVMWarmup == 0 {
+		return nil
+	}
+
+	cpu := make([][]float64, len(loads))
+	for range r.JVMWarmup {
+		for i, w := range loads {
+			if levelled(cpu[i]) {
+				continue
+			}
+			seconds, err := r.cpuFor(ctx, systems[kafka], w)
+			if err != nil {
+				return fmt.Errorf("warm up: %w", err)
+			}
+			cpu[i] = append(cpu[i], seconds)
+		}
+	}
+
+	for i, w := range loads {
+		verdict := "levelled off"
+		if !levelled(cpu[i]) {
+			verdict = "had not levelled off (-jvm-warmup)"
+		}
+		r.note("%s, %s: Kafka's CPU time %s after %s: %.2f s", w.name, w.shape, verdict,
+			counted(len(cpu[i]), "warm-up round"), cpu[i])
+	}
+	return nil
+}
+
+// cpuFor runs a workload without counting it, and returns the CPU seconds of the system's processes.
+func (r *runner) cpuFor(ctx context.Context, s system.System, w workload) (seconds float64, err error) {
+	err = r.withSystem(ctx, s, false, func(m *measurement, ctx context.Context) error {
+		cost, err := watch(m.processes())
+		if err != nil {
+			return err
+		}
+		if err := w.in(m, ctx); err != nil {
+			cost.abandon()
+			return err
+		}
+		return cost.stop(func(_ string, cpu float64, _ int64) { seconds += cpu })
+	})
+	return seconds, err
+}
+
+// levelled reports whether a series of CPU times has stopped falling.
+func levelled(cpu []float64) bool {
+	split := len(cpu) - levelWindow
+	if split < levelWindow {
+		return false
+	}
+
+	earlier := stats.Summarize(cpu[split-levelWindow : split])
+	latest := stats.Summarize(cpu[split:])
+	return latest.Median >= levelRatio*earlier.Median
+}

@@ -8,7 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"time"
 
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
@@ -16,15 +15,14 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
 
-// stopLimit bounds a graceful stop, in which Redis flushes its append-only file, and a member's then saves a snapshot.
-const stopLimit = 30 * time.Second
-
 // Options say where ChooseRedis and the child Redis report.
 type Options struct {
 	Log *slog.Logger
 	// ChildLog returns the logger for the child's own events. Making one adds it to the loggers that clients see.
 	ChildLog func() *slog.Logger
 	Out      io.Writer // receives instructions for installing a Redis server, if one is missing
+	// Progress is redisproc.Options.Progress.
+	Progress func(text string)
 }
 
 // ChooseRedis selects the configured Redis, or else one that responds at the default address, and returns nil. If there
@@ -89,6 +87,11 @@ func startChild(ctx context.Context, c *config.Config, o Options) (*redisproc.Pr
 		redisproc.Ballast{Dir: dir, Log: o.Log}.Release()
 	}
 
+	turn := 0
+	if c.IsPeer() {
+		turn = int(c.Broker.ID)
+	}
+
 	settings := *c // The caller goes on changing c, while a restart of Redis reads this.
 	child, err := redisproc.Start(ctx, redisproc.Options{
 		Dir:       dir,
@@ -98,6 +101,10 @@ func startChild(ctx context.Context, c *config.Config, o Options) (*redisproc.Pr
 		Room:      roomOn(disk),
 		Binary:    redisproc.System(o.Out).Ensure,
 		Log:       o.ChildLog(),
+		Progress:  o.Progress,
+
+		RewriteTurn:      turn,
+		StopRewriteLimit: rewriteLimitAtStop(dir, isStoppedByDocker()),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("run a child Redis: %w", err)
@@ -121,17 +128,6 @@ func RewriteChildFiles(ctx context.Context, c *config.Config) (copies []string, 
 
 	disk := pressure.NewDisk(dir, int64(c.Redis.ChildDiskReserve))
 	return redisproc.RewriteFiles(ctx, redisproc.Options{Dir: dir, Room: roomOn(disk)})
-}
-
-// StopChild stops the result of ChooseRedis, which may be nil.
-func StopChild(child *redisproc.Process, log *slog.Logger) {
-	if child == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), stopLimit)
-	defer cancel()
-	child.Stop(ctx)
-	log.Info("stopped the child Redis", "dir", child.Dir())
 }
 
 // Dir returns the data directory of the settings.

@@ -110,7 +110,7 @@ func TestRewritesAreRepeatedUntilOneCoversTheLastWriteError(t *testing.T) {
 		finished  = "* Background AOF rewrite finished successfully\n"
 		tooLarge  = 1 << 62
 	)
-	w := &fileWatch{dir: t.TempDir(), log: discard, room: func() Room { return Room{Spare: 1 << 30, Most: 1 << 30} }}
+	w := newTestWatch(t.TempDir(), 1<<30)
 	now := time.Unix(0, 0)
 	for _, step := range []struct {
 		name, logged string
@@ -132,8 +132,8 @@ func TestRewritesAreRepeatedUntilOneCoversTheLastWriteError(t *testing.T) {
 		appendTo(t, filepath.Join(w.dir, logFile), step.logged)
 		now = now.Add(step.after)
 		started := false
-		w.send = func(_ context.Context, command string) (string, error) {
-			started = command == "BGREWRITEAOF"
+		w.send = func(_ context.Context, command ...string) (string, error) {
+			started = started || command[0] == "BGREWRITEAOF"
 			return fmt.Sprintf("\r\naof_enabled:1\r\naof_last_write_status:ok\r\naof_last_bgrewrite_status:ok\r\n"+
 				"used_memory:%[1]d\r\naof_current_size:%[1]d\r\n", step.memory), nil
 		}

@@ -3,7 +3,7 @@ package redisproc
 import "time"
 
 // Redis would rewrite its append-only file whenever that doubles, although a growing log has nothing to drop. This
-// file decides instead. See docs/adr/child-redis.md.
+// file decides instead, by the space and the replay time that a rewrite saves. See docs/adr/child-redis.md.
 
 const (
 	// minGain is the least space that is worth a rewrite while the disk has room.
@@ -17,6 +17,12 @@ const (
 	// maxStagger is the largest part by which a server exceeds the gain that it waits for.
 	maxStagger = 0.25
 
+	// minReplay is the least replay time that is worth a rewrite.
+	minReplay = 2 * time.Second
+	// ampleRoom is how many times the data must fit on the disk for a rewrite without compression. That leaves room for
+	// the file to grow, and for a compressed rewrite after it.
+	ampleRoom = 3
+
 	// The pause after a failed rewrite doubles with each attempt, up to maxRetryDoublings times.
 	firstRetryPause   = 10 * time.Second
 	maxRetryDoublings = 5
@@ -28,6 +34,8 @@ type rewriteDecision int
 const (
 	keepFile rewriteDecision = iota
 	rewriteFile
+	// shortenStart is a rewrite that only saves replay time.
+	shortenStart
 	// awaitRoom means that a rewrite is due, but might fill the disk.
 	awaitRoom
 )
@@ -42,6 +50,13 @@ type rewriteFacts struct {
 	// stagger is a random number up to maxStagger. The members of a cluster get the same writes, and would otherwise
 	// all fork at the same moment.
 	stagger float64
+
+	member bool
+	turn   int           // Options.RewriteTurn
+	replay time.Duration // that a start would take for the file's commands
+	pace   pace
+	// overLimit means that the server holds more than its share of the memory, so a fork's may be missing.
+	overLimit bool
 }
 
 func (f rewriteFacts) decide() rewriteDecision {
@@ -64,6 +79,8 @@ func (f rewriteFacts) decide() rewriteDecision {
 		return rewriteFile
 	case due:
 		return awaitRoom
+	case f.savesEnoughTime() && f.pace.allows(f.cost(), f.turn):
+		return shortenStart
 	}
 	return keepFile
 }
@@ -71,8 +88,7 @@ func (f rewriteFacts) decide() rewriteDecision {
 // lastAttemptFailed is meaningful only while no rewrite is running.
 func (f rewriteFacts) lastAttemptFailed() bool { return f.rewriteFailed || f.hole == holeInClosedFile }
 
-// freesEnough reports whether a rewrite frees at least as much as it writes. The framing of commands counts as gain, so
-// this also limits the number of commands that a start replays.
+// freesEnough reports whether a rewrite frees at least as much as it writes. The framing of commands counts as gain.
 func (f rewriteFacts) freesEnough() bool {
 	wanted := max(f.data, minGain)
 	if f.sinceLast < calmInterval {
@@ -87,6 +103,35 @@ func (f rewriteFacts) runsOutOfRoom() bool {
 	possibleGain := f.size - min(f.data, f.baseSize)
 	spare := f.room.Spare - f.snapshotSize()
 	return possibleGain >= max(spare, f.snapshotSize()/4, minTightGain)
+}
+
+// compresses reports whether a rewrite trades time for space. A member's never does, because its full copies would too.
+func (f rewriteFacts) compresses() bool { return !f.member && f.data > f.room.Spare/ampleRoom }
+
+// cost estimates the CPU time of a rewrite.
+func (f rewriteFacts) cost() time.Duration {
+	cost := time.Duration(f.data) * byteRewriteTime
+	if f.compresses() {
+		return compressionCost * cost
+	}
+	return cost
+}
+
+// savesEnoughTime reports whether a rewrite saves a start more time than it takes, and needs nothing that is scarce.
+// A member without a primary waits, because it is about to send or receive a full copy.
+func (f rewriteFacts) savesEnoughTime() bool {
+	affordable := f.snapshotSize() <= f.room.Spare && !f.overLimit
+	occupied := f.rewriting || f.saving || f.unlinked
+	return affordable && !occupied && f.replay >= max(f.cost(), minReplay)
+}
+
+// shortensRestart reports whether a stop should wait for a rewrite, which may be running already. The server takes no
+// more writes, so its fork needs no memory.
+func (f rewriteFacts) shortensRestart(limit time.Duration) bool {
+	canBegin := !f.saving && f.snapshotSize() <= f.room.Most
+	possible := f.writing && !f.rewriteFailed && (f.rewriting || canBegin)
+	remaining := f.cost()*3/2 - f.rewritingFor // A third of the time is spent waiting for the disk.
+	return possible && remaining < min(f.replay, limit)
 }
 
 // backstopSize returns the file size from which Redis applies its own rule. It lies beyond the sizes that decide allows,

@@ -5,14 +5,15 @@ import (
 	"context"
 	"errors"
 	"io"
-	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/wait"
 )
 
@@ -51,15 +52,17 @@ func (s holeState) after(line string) holeState {
 	return s
 }
 
-// fileWatch starts the rewrites of the append-only file, and removes a member's received copies. It follows the server's
-// log, because INFO does not show a write error that began and ended between two polls, or before the server was adopted.
+// fileWatch starts the rewrites of the append-only file, reports loads, and removes a member's received copies. It
+// follows the server's log, because INFO does not show a write error that began and ended between two polls, or before
+// the server was adopted.
 type fileWatch struct {
-	dir    string
-	member bool
-	send   func(ctx context.Context, command string) (reply string, _ error)
-	room   func() Room
-	log    *slog.Logger
+	dir         string
+	opt         Options
+	send        sender
+	raisedLimit *atomic.Int64 // that of the Process
 
+	replay      replayMeter
+	pace        pace
 	hole        holeState
 	logOffset   int64
 	checkedAt   time.Time
@@ -71,13 +74,12 @@ type fileWatch struct {
 
 // watchFiles runs a fileWatch until ctx ends.
 func (p *Process) watchFiles(ctx context.Context) {
-	w := &fileWatch{dir: p.dir, member: p.opt.Detached, room: p.opt.room, log: p.opt.Log, stagger: drawStagger()}
-	w.send = func(ctx context.Context, command string) (string, error) { return call(ctx, p.port, command) }
+	w := &fileWatch{dir: p.dir, opt: p.opt, send: p.send, raisedLimit: &p.raisedLimit, stagger: drawStagger()}
 
 	for wait.Sleep(ctx, holeCheckInterval) {
 		logErr := w.readLog()
 		if err := errors.Join(logErr, w.check(ctx, time.Now())); err != nil {
-			w.log.Debug("cannot check the files of the child Redis", "error", err)
+			w.opt.Log.Debug("cannot check the files of the child Redis", "error", err)
 		}
 	}
 }
@@ -93,24 +95,32 @@ func (w *fileWatch) check(ctx context.Context, now time.Time) error {
 
 	dump := statDump(w.dir)
 	info, err := w.send(ctx, "INFO")
+	w.opt.reportProgress(redisconn.LoadingProgress(info))
 	if err != nil {
 		return err
 	}
-	if w.member {
+	if w.opt.Detached {
 		removeReceivedCopy(w.dir, dump, info)
 	}
 
 	facts := rewriteFacts{
-		aofStatus: parseAOFStatus(info), room: w.room(), hole: w.hole,
+		aofStatus: parseAOFStatus(info), room: w.opt.room(), hole: w.hole,
 		sinceLast: now.Sub(w.attemptedAt), retries: w.retries, stagger: w.stagger,
+		member: w.opt.Detached, turn: w.opt.RewriteTurn, replay: w.replay.measure(w.dir), overLimit: w.raisedLimit.Load() > 0,
 	}
+	w.pace = w.pace.after(now, cpuTime(info), facts.savesEnoughTime())
+	facts.pace = w.pace
+
 	decision := facts.decide()
-	if decision == rewriteFile {
+	if decision == shortenStart {
+		w.pace = w.pace.afterRewrite(facts.cost())
+	}
+	if decision == rewriteFile || decision == shortenStart {
 		return w.rewrite(ctx, facts, now)
 	}
 	if decision == awaitRoom && now.Sub(w.warnedAt) >= roomWarningInterval {
 		w.warnedAt = now
-		w.log.Warn("the disk has no room to rewrite the append-only file of the child Redis: free space on it, or trim "+
+		w.opt.Log.Warn("the disk has no room to rewrite the append-only file of the child Redis: free space on it, or trim "+
 			"or delete topics", "dir", w.dir, "file_bytes", facts.size, "missing_bytes", facts.snapshotSize()-facts.room.Most)
 	}
 	return nil
@@ -122,17 +132,35 @@ func (w *fileWatch) rewrite(ctx context.Context, facts rewriteFacts, now time.Ti
 	w.retries = 0
 	if facts.lastAttemptFailed() && w.hole != holeInOpenFile {
 		w.retries = facts.retries + 1
-		w.log.Warn("a rewrite of the append-only file of the child Redis failed: trying again", "dir", w.dir, "log", logFile)
+		w.opt.Log.Warn("a rewrite of the append-only file of the child Redis failed: trying again", "dir", w.dir, "log", logFile)
 	}
 
-	if _, err := w.send(ctx, "BGREWRITEAOF"); err != nil {
+	if err := startRewrite(ctx, w.send, facts); err != nil {
 		return err
 	}
 	if w.hole == holeInOpenFile {
 		w.hole = holeInClosedFile
-		w.log.Info("rewriting the append-only file of the child Redis after a write error", "dir", w.dir)
+		w.opt.Log.Info("rewriting the append-only file of the child Redis after a write error", "dir", w.dir)
 	}
 	return nil
+}
+
+// startRewrite makes the server fork. The fork keeps the setting for compression, so that is turned on again at once,
+// for the rewrites and snapshots of others who do not know how much room there is.
+func startRewrite(ctx context.Context, send sender, facts rewriteFacts) error {
+	if facts.member {
+		_, err := send(ctx, "BGREWRITEAOF")
+		return err
+	}
+
+	compression := "no"
+	if facts.compresses() {
+		compression = "yes"
+	}
+	_, setErr := send(ctx, "CONFIG", "SET", "rdbcompression", compression)
+	_, err := send(ctx, "BGREWRITEAOF")
+	_, resetErr := send(ctx, "CONFIG", "SET", "rdbcompression", "yes")
+	return errors.Join(setErr, err, resetErr)
 }
 
 // readLog applies the whole lines that the server has logged since the last call.

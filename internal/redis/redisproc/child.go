@@ -22,6 +22,11 @@ import (
 // pollPause is the interval for polling a server that is starting or was adopted.
 const pollPause = 10 * time.Millisecond
 
+// pollPauseSince grows with the time that a server has been at work, so that polling does not slow a long task down.
+func pollPauseSince(began time.Time) time.Duration {
+	return min(pollPause+time.Since(began)/50, 10*pollPause)
+}
+
 // errPortTaken marks a start that failed because another process had the port, even if only for a moment.
 var errPortTaken = errors.New("the port is taken")
 
@@ -92,7 +97,7 @@ func arguments(dir string, port int) []string {
 
 // await returns when the child responds and has loaded its data.
 func (c *child) await(ctx context.Context, dir string) error {
-	for {
+	for began := time.Now(); ; {
 		pid, _, err := identify(ctx, c.port)
 		if err == nil && pid == c.pid {
 			return nil
@@ -105,7 +110,7 @@ func (c *child) await(ctx context.Context, dir string) error {
 			return c.startError(logTail(dir))
 		case <-ctx.Done():
 			return fmt.Errorf("start redis: %w; its log is %s", ctx.Err(), filepath.Join(dir, logFile))
-		case <-time.After(pollPause):
+		case <-time.After(pollPauseSince(began)):
 		}
 	}
 }

@@ -33,6 +33,20 @@ func call(ctx context.Context, port int, command ...string) (string, error) {
 	return replies[0].Str, nil
 }
 
+// sender is call for one server.
+type sender func(ctx context.Context, command ...string) (reply string, _ error)
+
+func (p *Process) send(ctx context.Context, command ...string) (string, error) {
+	return call(ctx, p.port, command...)
+}
+
+// cpuTime returns what a server has used since its start, without its forks.
+func cpuTime(info string) time.Duration {
+	user, _ := time.ParseDuration(redisconn.InfoField(info, "used_cpu_user") + "s")
+	system, _ := time.ParseDuration(redisconn.InfoField(info, "used_cpu_sys") + "s")
+	return user + system
+}
+
 // infoNumber returns a field of INFO, or 0 if it is missing.
 func infoNumber(info, name string) int64 {
 	n, _ := strconv.ParseInt(redisconn.InfoField(info, name), 10, 64)
@@ -50,6 +64,9 @@ type aofStatus struct {
 	rewriteFailed bool
 	saving        bool // a fork is writing a snapshot, to a replica or to the disk
 	receiving     bool // the server is receiving or loading a full copy
+	unlinked      bool // it is a replica without a primary
+
+	rewritingFor time.Duration
 }
 
 func parseAOFStatus(info string) aofStatus {
@@ -64,8 +81,11 @@ func parseAOFStatus(info string) aofStatus {
 		rewriteFailed: !isOK("aof_last_bgrewrite_status"),
 		saving:        isSet("rdb_bgsave_in_progress"),
 		receiving:     isSet("master_sync_in_progress") || isSet("loading"),
+		unlinked:      redisconn.InfoField(info, "master_link_status") == "down",
+		rewritingFor:  time.Duration(max(0, infoNumber(info, "aof_current_rewrite_time_sec"))) * time.Second,
 	}
 }
 
-// snapshotSize estimates the most that a rewrite or a snapshot writes.
+// snapshotSize estimates the most that a rewrite or a snapshot writes. It can be too low for an uncompressed rewrite of
+// a compressed file, which is therefore done only with ample room.
 func (s aofStatus) snapshotSize() int64 { return min(s.data, s.size) }

@@ -64,8 +64,9 @@ func TestASnapshotThatIsNewerThanTheInfoIsKept(t *testing.T) {
 			save()
 		}
 
-		w := &fileWatch{dir: dir, member: true, room: func() Room { return Room{} }}
-		w.send = func(context.Context, string) (string, error) {
+		w := newTestWatch(dir, 0)
+		w.opt.Detached = true
+		w.send = func(context.Context, ...string) (string, error) {
 			save() // while the reply is on its way
 			return "\r\nrdb_last_bgsave_time_sec:-1\r\n", nil
 		}

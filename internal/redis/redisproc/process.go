@@ -20,9 +20,6 @@ import (
 	"github.com/korvet-io/korvet/internal/forksafe"
 )
 
-// slowStart is how long a start may take before it is logged.
-const slowStart = 3 * time.Second
-
 // Options configure a Process.
 type Options struct {
 	Dir    string
@@ -37,6 +34,14 @@ type Options struct {
 	Detached bool
 	// Room measures the disk. It may be nil, and must be safe for concurrent use.
 	Room func() (_ Room, known bool)
+	// RewriteTurn is the number of members that rewrite their append-only files before this one, if all are due.
+	RewriteTurn int
+	// StopRewriteLimit is how long Stop may rewrite the append-only file to shorten the next start. A detached server
+	// saves its snapshot instead.
+	StopRewriteLimit time.Duration
+	// Progress is told about once a second how far the server is with loading its data, or "" if it is not loading.
+	// It may be nil.
+	Progress func(text string)
 }
 
 // Process is a running server that is restarted on the same port when it exits. It is safe for concurrent use.
@@ -70,8 +75,6 @@ func Start(ctx context.Context, opt Options) (*Process, error) {
 	if err != nil {
 		return nil, explainReadOnly(err)
 	}
-	slow := time.AfterFunc(slowStart, func() { opt.Log.Info("waiting for Redis to load its data", "dir", dir) })
-	defer slow.Stop()
 	p := &Process{opt: opt, dir: dir, owner: owner, force: make(chan struct{}), done: make(chan struct{})}
 	p.port = opt.Port
 	p.openDir, err = os.Open(dir)
@@ -80,7 +83,10 @@ func Start(ctx context.Context, opt Options) (*Process, error) {
 		return nil, fmt.Errorf("open data directory: %w", err)
 	}
 	p.socket = socketPath(p.openDir)
+
+	stopFollowing := p.followStart(ctx)
 	p.first, err = p.launch(ctx, opt.Log)
+	stopFollowing()
 	if err != nil {
 		_ = owner.Close()
 		_ = p.openDir.Close()

@@ -155,7 +155,12 @@ func (c *child) enableAOF(ctx context.Context) error {
 	if _, err := call(ctx, c.port, "CONFIG", "SET", "appendonly", "yes"); err != nil {
 		return err
 	}
-	for wait.Sleep(ctx, pollPause) {
+	return c.awaitRewrite(ctx)
+}
+
+// awaitRewrite returns once the running or scheduled rewrite has ended.
+func (c *child) awaitRewrite(ctx context.Context) error {
+	for began := time.Now(); wait.Sleep(ctx, pollPauseSince(began)); {
 		info, err := call(ctx, c.port, "INFO")
 		if err != nil {
 			return err

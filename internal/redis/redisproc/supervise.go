@@ -118,6 +118,9 @@ func (p *Process) shutDown(c *child) {
 			p.opt.Log.Warn("the child Redis stops without a snapshot, so it will copy all data from the primary",
 				"error", err, "log", logFile)
 		}
+	} else if err := p.rewriteBeforeStop(ctx, c); err != nil {
+		p.opt.Log.Warn("the child Redis stops with its old append-only file: nothing is lost, but its next start takes longer",
+			"error", err, "log", logFile)
 	}
 	c.terminate(ctx)
 }

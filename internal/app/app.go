@@ -70,6 +70,9 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	b.health = health{process: b.process, objectStore: b.objectStore, current: b.current}
 	b.state.set(reasonStarting, "starting")
 	if err := b.open(ctx); err != nil {
+		if b.http != nil {
+			b.http.server.Close()
+		}
 		b.ports.close()
 		b.stopRedis()
 		_ = b.yielder.Close()
@@ -79,11 +82,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	b.cancel = cancel
 	b.ports.watchCertificates(background)
 	b.auth.watchKeys(background)
-	b.running.Go(func() {
-		if err := b.http.server.Serve(b.ports.http); err != nil {
-			b.fail(err)
-		}
-	})
+	b.running.Go(func() { b.followExternalLoads(background) })
 	b.running.Go(func() { b.objectStore.await(background) })
 	b.running.Go(func() {
 		if err := b.serve(background); err != nil && background.Err() == nil {
@@ -93,7 +92,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	return b, nil
 }
 
-// open runs the startup steps that must succeed before any goroutine starts.
+// open runs the startup steps that must succeed before Start returns. Only the health checks are served meanwhile.
 func (b *Broker) open(ctx context.Context) error {
 	if err := b.ports.open(); err != nil {
 		return err
@@ -104,18 +103,25 @@ func (b *Broker) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	b.http = &httpService{process: b.process, ports: b.ports, health: b.health, current: b.current}
+	b.http.start(b.auth)
+
 	if err := b.openDataDir(ctx); err != nil {
 		return err
 	}
-	b.http = &httpService{process: b.process, ports: b.ports, health: b.health, current: b.current}
+	if err := b.objectStore.checkAtStart(ctx); err != nil {
+		return err
+	}
 	b.http.open(b.auth)
-	return b.objectStore.checkAtStart(ctx)
+	return nil
 }
 
 // openDataDir starts a child Redis and chooses the tier beside it, if the settings call for them.
 func (b *Broker) openDataDir(ctx context.Context) (err error) {
 	b.child, err = datadir.ChooseRedis(ctx, &b.cfg, datadir.Options{
 		Log: b.log, ChildLog: func() *slog.Logger { return b.log.With(componentKey, "redis") }, Out: b.opt.Out,
+		Progress: func(text string) { b.childLoad.note(text, time.Now(), b.log) },
 	})
 	if err != nil {
 		return err

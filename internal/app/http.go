@@ -24,13 +24,24 @@ type httpService struct {
 	console      atomic.Pointer[console.Cluster] // nil until Redis was reached
 }
 
-// open creates the server.
+// start begins to answer the health checks, which need nothing from the data directory.
+func (h *httpService) start(a *authentication) {
+	h.server = web.New(h.withProgress(h.state.list), a.logins.httpErrorLog())
+	h.running.Go(func() {
+		if err := h.server.Serve(h.ports.http); err != nil {
+			h.fail(err)
+		}
+	})
+}
+
+// open adds the other routes.
 func (h *httpService) open(a *authentication) {
 	auth := a.httpAuth(h.ports.httpAddr())
-	h.server = web.New(web.Options{
-		NotReady: h.health.notReady, Notes: h.health.notes, Metrics: h.metrics.Handler(), Profiles: h.cfg.HTTP.Pprof,
+	h.server.Open(web.Options{
+		NotReady: h.withProgress(h.health.notReady), Notes: h.health.notes,
+		Metrics: h.metrics.Handler(), Profiles: h.cfg.HTTP.Pprof,
 		Catalog: h.catalog(), Access: h.access,
-		Auth: auth, ErrorLog: a.logins.httpErrorLog(), Console: h.consoleRoutes(auth),
+		Auth: auth, Console: h.consoleRoutes(auth),
 		Identify: h.health.identify, Registry: h.schemaAPI(),
 	})
 }

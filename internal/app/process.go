@@ -25,6 +25,9 @@ type process struct {
 	yielder *yield.Yielder
 	state   readiness
 
+	childLoad    loadProgress
+	externalLoad loadProgress
+
 	running sync.WaitGroup // the background goroutines
 	failed  chan error     // receives the fatal error; capacity 1
 }

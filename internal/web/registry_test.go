@@ -9,7 +9,7 @@ import (
 
 func TestRegistryClientsGetErrorsInJSON(t *testing.T) {
 	console := func(mux *http.ServeMux) { mux.Handle("/", http.NotFoundHandler()) }
-	handler := New(Options{Metrics: http.NotFoundHandler(), Console: console}).http.Handler
+	handler := (&Options{Metrics: http.NotFoundHandler(), Console: console}).routes()
 	for _, c := range []struct {
 		path, accept string
 		registry     bool

@@ -4,16 +4,11 @@ package web
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"io"
-	"log"
-	"net"
 	"net/http"
 	"net/http/pprof"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/korvet-io/korvet/internal/config/redact"
 	"github.com/korvet-io/korvet/internal/security/acl"
@@ -42,8 +37,6 @@ type Options struct {
 	Auth *Auth
 	// Access returns the rights of the caller in a request's context. Nil allows everything.
 	Access func(context.Context) (acl.Access, error)
-	// ErrorLog receives the errors of net/http, such as failed TLS handshakes; nil: the standard logger.
-	ErrorLog *log.Logger
 }
 
 // serviceRoots are the first segments of the other paths that are not the console's.
@@ -71,13 +64,8 @@ func (o *Options) withConsole(services http.Handler) http.Handler {
 	})
 }
 
-// Server serves one listener.
-type Server struct {
-	http *http.Server
-}
-
-// New returns a server. Call Serve to start it.
-func New(o Options) *Server {
+// healthChecks returns the routes that need no login.
+func (o *Options) healthChecks() *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok") })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
@@ -94,6 +82,11 @@ func New(o Options) *Server {
 		}
 		writeText(w, http.StatusOK, strings.Join(lines, "\n"))
 	})
+	return mux
+}
+
+func (o *Options) routes() http.Handler {
+	mux := o.healthChecks()
 	mux.Handle("GET /metrics", o.metrics())
 	if o.Profiles {
 		mux.HandleFunc("GET /debug/pprof/", o.onCluster(acl.Alter, pprof.Index))
@@ -104,30 +97,7 @@ func New(o Options) *Server {
 	if o.Catalog != nil {
 		mux.Handle("/iceberg/", http.StripPrefix("/iceberg", o.Catalog))
 	}
-	return &Server{http: &http.Server{
-		Handler:           o.withRegistry(o.withConsole(o.Auth.protect(mux))),
-		ErrorLog:          o.ErrorLog,
-		ReadHeaderTimeout: 5 * time.Second,
-		ReadTimeout:       10 * time.Second,
-		WriteTimeout:      30 * time.Second,
-		IdleTimeout:       time.Minute,
-		MaxHeaderBytes:    16 << 10,
-	}}
-}
-
-// Serve serves requests on l until Shutdown, then closes l and returns nil.
-func (s *Server) Serve(l net.Listener) error {
-	if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("serve http: %w", err)
-	}
-	return nil
-}
-
-// Shutdown waits for running requests to finish. If ctx ends first, it closes their connections.
-func (s *Server) Shutdown(ctx context.Context) {
-	if s.http.Shutdown(ctx) != nil {
-		_ = s.http.Close() // the server is stopping, so an error does not matter
-	}
+	return o.withRegistry(o.withConsole(o.Auth.protect(mux)))
 }
 
 func writeText(w http.ResponseWriter, status int, text string) {

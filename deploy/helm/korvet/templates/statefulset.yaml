@@ -91,7 +91,7 @@ spec:
             {{- end }}
             {{- if $replicated }}
             - {name: peers, containerPort: {{ .Values.peers.port }}}
-          startupProbe: # /livez answers only when Redis has loaded its data
+          startupProbe: # before 0.6.0, /livez answers only when Redis has loaded its data
             httpGet: {path: /livez, port: http, scheme: {{ include "korvet.scheme" . }}}
             periodSeconds: 2
             failureThreshold: 1800

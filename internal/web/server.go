@@ -1,0 +1,93 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"net"
+	"net/http"
+	"time"
+)
+
+const (
+	readTimeout  = 10 * time.Second
+	writeTimeout = 30 * time.Second
+)
+
+// Server serves one listener. Until Open, it answers only the health checks, and other requests wait.
+type Server struct {
+	http   *http.Server
+	opened chan struct{}
+	routes http.Handler // set before opened is closed
+}
+
+// New returns a server. Call Serve to start it. starting stands in for Options.NotReady until Open. errorLog receives
+// the errors of net/http, such as failed TLS handshakes; nil means the standard logger.
+func New(starting func() []string, errorLog *log.Logger) *Server {
+	s := &Server{opened: make(chan struct{})}
+	early := (&Options{NotReady: starting}).healthChecks()
+	early.HandleFunc("/", s.serveOnceOpen)
+
+	s.http = &http.Server{
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			select {
+			case <-s.opened:
+				s.routes.ServeHTTP(w, r)
+			default:
+				early.ServeHTTP(w, r)
+			}
+		}),
+		ErrorLog:          errorLog,
+		ReadHeaderTimeout: 5 * time.Second,
+		ReadTimeout:       readTimeout,
+		WriteTimeout:      writeTimeout,
+		IdleTimeout:       time.Minute,
+		MaxHeaderBytes:    16 << 10,
+	}
+	return s
+}
+
+// Open begins to serve all routes. It must be called at most once.
+func (s *Server) Open(o Options) {
+	s.routes = o.routes()
+	close(s.opened)
+}
+
+// serveOnceOpen holds a request until Open. Its timeouts begin then.
+func (s *Server) serveOnceOpen(w http.ResponseWriter, r *http.Request) {
+	setDeadlines(w, time.Time{}, time.Time{})
+	select {
+	case <-s.opened:
+		setDeadlines(w, time.Now().Add(readTimeout), time.Now().Add(writeTimeout))
+		s.routes.ServeHTTP(w, r)
+	case <-r.Context().Done():
+		writeText(w, http.StatusServiceUnavailable, "starting")
+	}
+}
+
+func setDeadlines(w http.ResponseWriter, read, write time.Time) {
+	c := http.NewResponseController(w)
+	_ = c.SetReadDeadline(read) // These fail only if the client is gone.
+	_ = c.SetWriteDeadline(write)
+}
+
+// Serve serves requests on l until Shutdown or Close, then closes l and returns nil.
+func (s *Server) Serve(l net.Listener) error {
+	if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+		return fmt.Errorf("serve http: %w", err)
+	}
+	return nil
+}
+
+// Shutdown waits for running requests to finish. If ctx ends first, it closes their connections.
+func (s *Server) Shutdown(ctx context.Context) {
+	if s.http.Shutdown(ctx) != nil {
+		s.Close()
+	}
+}
+
+// Close closes all connections at once.
+func (s *Server) Close() {
+	_ = s.http.Close() // The server is stopping, so an error does not matter.
+}

@@ -1,0 +1,35 @@
+package web
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"testing/synctest"
+)
+
+func TestOnlyHealthChecksAreAnsweredBeforeOpen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := New(func() []string { return []string{"loading"} }, nil)
+		request := func(path string) *httptest.ResponseRecorder {
+			w := httptest.NewRecorder()
+			go s.http.Handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
+			synctest.Wait()
+			return w
+		}
+		expect := func(w *httptest.ResponseRecorder, status int, body string) {
+			t.Helper()
+			if w.Code != status || w.Body.String() != body {
+				t.Errorf("got %d %q, want %d %q", w.Code, w.Body, status, body)
+			}
+		}
+
+		expect(request("/livez"), http.StatusOK, "ok\n")
+		expect(request("/readyz"), http.StatusServiceUnavailable, "loading\n")
+		held := request("/metrics")
+
+		metrics := func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "up 1") }
+		s.Open(Options{NotReady: func() []string { return nil }, Metrics: http.HandlerFunc(metrics)})
+		expect(request("/readyz"), http.StatusOK, "ok\n")
+		expect(held, http.StatusOK, "up 1\n")
+	})
+}

@@ -64,7 +64,7 @@ func TestWrongOptionsAreRefused(t *testing.T) {
 		"-systems redpanda", "-measures speed", "-sizes 0", "-sizes a", "-records 100", "-records 100=x", "-rounds 0",
 		"-compressible 2", "-aof sometimes", "-profile nothing", "leftover",
 		"-groups 0", "-group-members 0", "-idle-groups 0", "-commit-partitions x", "-commit-rate 0", "-groups-for 1ms",
-		"-storage-for 1ms", "-storage-volume 1000",
+		"-storage-for 1ms", "-storage-volume 1000", "-restart-records 0", "-overflow-memory 1000",
 	} {
 		if _, err := parseOptions(strings.Fields(args)); err == nil {
 			t.Errorf("%q was accepted", args)
@@ -85,6 +85,7 @@ func TestEveryMetricOfATargetIsInTheReport(t *testing.T) {
 		"latency.ack.p50", "latency.e2e.p50", "latency.e2e.p99", "start.resident.broker", "start.first",
 		"storage.p99.ratio", "storage.slowest", "storage.json.produce.ratio", "storage.json.catchup.ratio", "storage.compaction.rate",
 		"tier.copy", "tier.read.ratio", "tier.seek.first.p99", "tier.p99.ratio", "tier.typed.ratio",
+		"restart.clean", "restart.killed", "overflow.ratio",
 	} {
 		if !known[name] {
 			t.Errorf("metric %s is in no report", name)

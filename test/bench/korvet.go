@@ -40,7 +40,11 @@ var errNoMetric = errors.New("korvet's /metrics has no")
 // counter returns the sum of a korvet metric over all labels. A labelled metric that has not counted anything yet is
 // absent, which gives errNoMetric.
 func (m *measurement) counter(ctx context.Context, name string) (float64, error) {
-	resp, err := get(ctx, m.broker().URL("/metrics"))
+	return readCounter(ctx, m.broker().URL("/metrics"), name)
+}
+
+func readCounter(ctx context.Context, url, name string) (float64, error) {
+	resp, err := get(ctx, url)
 	if err != nil {
 		return 0, err
 	}

@@ -23,6 +23,9 @@ type options struct {
 	Warmup           int             `json:"warmup"`
 	JVMWarmup        int             `json:"jvm_warmup"`
 	TableRecords     int             `json:"table_records"`
+	RestartRecords   int             `json:"restart_records"`
+	QuietFor         time.Duration   `json:"quiet_for"`
+	OverflowMemory   int             `json:"overflow_memory"`
 	Records          map[int]int     `json:"records"`
 	TailRate         map[int]int     `json:"tail_rate"`
 	LatencyRate      int             `json:"latency_rate"`
@@ -62,11 +65,12 @@ var (
 	allSystems   = append(slices.Clone(shownSystems), "previous")
 	allMeasures  = append([]string{
 		"start", "joins", "idle", "commits", "transactions", "produce", "cached", "catchup", "tail", "paced", "half",
-		"latency", "share", "stock", "kcat", "worker", "storage", "tier", "table",
+		"latency", "share", "stock", "kcat", "worker", "storage", "tier", "table", "restart", "overflow",
 	}, trafficMeasures...)
 	// onceMeasures have rounds of their own, and are not taken in every scenario.
 	onceMeasures = append([]string{
 		"start", "joins", "idle", "commits", "transactions", "share", "kcat", "worker", "storage", "tier", "table",
+		"restart", "overflow",
 	}, trafficMeasures...)
 )
 
@@ -149,6 +153,11 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 	flags.IntVar(&o.JVMWarmup, "jvm-warmup", 40,
 		"most rounds of a load that Kafka runs alone beforehand; they end when its CPU time levels off")
 	flags.IntVar(&o.TableRecords, "table-records", 1_500_000, "events in a round of the table measure")
+	flags.IntVar(&o.RestartRecords, "restart-records", 2_000_000, "records of 200 B that the restart measure stores")
+	flags.DurationVar(&o.QuietFor, "quiet-for", 15*time.Second,
+		"how long the restart measure waits after filling; 0 restarts straight after the burst, once it is on disk")
+	flags.IntVar(&o.OverflowMemory, "overflow-memory", 512<<20,
+		"bytes of Redis's maxmemory in the overflow measure, which produces three times as many")
 	flags.IntVar(&o.LatencyRate, "latency-rate", 1000, "records per second of the latency measure")
 	flags.DurationVar(&o.LatencyDuration, "latency-duration", 10*time.Second,
 		"how long latency is measured, after one second that is not counted")
@@ -159,7 +168,7 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 	flags.StringVar(&o.AOF, "aof", "off", "append-only file of each Redis: off, everysec, always")
 	flags.StringVar(&o.Profile, "profile", "",
 		"take a CPU profile of korvet's broker during this measure, and measure nothing else: produce, cached, "+
-			"catchup, tail, paced, latency, kcat, joins, idle, commits, share, table, "+strings.Join(trafficMeasures, ", "))
+			"catchup, tail, paced, latency, kcat, joins, idle, commits, share, table, overflow, "+strings.Join(trafficMeasures, ", "))
 	flags.DurationVar(&o.ProfileFor, "profile-for", 3*time.Second,
 		"how long the profile is taken; the load must last longer (-records)")
 	flags.BoolVar(&o.TLS, "tls", false, "producers and consumers connect over TLS")
@@ -214,6 +223,9 @@ func (o *options) complete() error {
 	}
 	if o.JVMWarmup < 0 || o.TableRecords < 1 {
 		return fmt.Errorf("jvm-warmup must be at least 0, table-records at least 1")
+	}
+	if o.RestartRecords < 1 || o.OverflowMemory < 32<<20 {
+		return fmt.Errorf("restart-records must be at least 1, overflow-memory at least 32 MiB")
 	}
 	o.wanted = map[string]bool{}
 	for _, measure := range o.Measures {

@@ -15,7 +15,7 @@ import (
 // What -replicated supports. The other measures look into a single broker.
 var (
 	replicatedSystems  = []string{"korvet", "batch", "kafka", "previous"}
-	replicatedMeasures = append([]string{"produce", "cached", "tail", "paced", "half", "latency"}, trafficMeasures...)
+	replicatedMeasures = append([]string{"produce", "cached", "tail", "paced", "half", "latency", "restart"}, trafficMeasures...)
 )
 
 // machineMetrics are in ascending order of memory, since any machine may become the primary.

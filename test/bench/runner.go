@@ -183,6 +183,12 @@ func (r *runner) runAll(ctx context.Context) error {
 			}
 		}
 	}
+	if err := r.runRestarts(ctx); err != nil {
+		return err
+	}
+	if err := r.runOverflow(ctx); err != nil {
+		return err
+	}
 	if err := r.runGroups(ctx); err != nil {
 		return err
 	}

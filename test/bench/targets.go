@@ -91,6 +91,8 @@ func judge(s *samples) []target {
 	j.batch()
 	j.traffic()
 	j.table()
+	j.restarts()
+	j.overflow()
 	j.machines()
 	j.kcat()
 	j.groups()

@@ -39,7 +39,7 @@ func (d *Default) Open(ctx context.Context) (err error) {
 		return fmt.Errorf("make folder of korvet: %w", err)
 	}
 
-	dataDir := filepath.Join(d.Dir, "data")
+	dataDir := d.dataDir()
 	arguments := append(machineArguments(d.Port, dataDir), "--korvet.redis.child=true")
 	d.broker, err = startProcess(dataDir+".log", d.Program, append(arguments, d.Settings...)...)
 	if err != nil {
@@ -52,6 +52,8 @@ func (d *Default) Open(ctx context.Context) (err error) {
 	d.redisPID, err = childPID(dataDir)
 	return err
 }
+
+func (d *Default) dataDir() string { return filepath.Join(d.Dir, "data") }
 
 // URL is the address of a page of the broker's HTTP port.
 func (d *Default) URL(path string) string { return "http://" + local(d.Port+httpPort) + path }

@@ -58,12 +58,21 @@ func (p *Peers) Open(ctx context.Context) error {
 
 func (p *Peers) start(ctx context.Context) error {
 	for id := range Machines {
-		broker, err := startProcess(p.dataDir(id)+".log", p.Program, p.arguments(id)...)
+		broker, err := p.startMember(id)
 		if err != nil {
 			return err
 		}
 		p.brokers = append(p.brokers, broker)
 	}
+	return p.awaitMembers(ctx)
+}
+
+func (p *Peers) startMember(id int) (*process, error) {
+	return startProcess(p.dataDir(id)+".log", p.Program, p.arguments(id)...)
+}
+
+// awaitMembers returns once all are ready, and notes their processes.
+func (p *Peers) awaitMembers(ctx context.Context) error {
 	p.processes = map[string]int{}
 	for id, broker := range p.brokers {
 		if err := broker.await(ctx, func() error { return ready(p.port(id, httpPort)) }); err != nil {

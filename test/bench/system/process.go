@@ -49,7 +49,7 @@ func (p *process) pid() int { return p.command.Process.Pid }
 
 // await calls ready until it succeeds, the process ends or ctx does.
 func (p *process) await(ctx context.Context, ready func() error) error {
-	for {
+	for began := time.Now(); ; {
 		err := ready()
 		if err == nil {
 			return nil
@@ -59,12 +59,15 @@ func (p *process) await(ctx context.Context, ready func() error) error {
 			return fmt.Errorf("%s ended: %w: %s", p.name, err, p.logTail())
 		case <-ctx.Done():
 			return fmt.Errorf("%s is not ready: %w: %s", p.name, err, p.logTail())
-		case <-time.After(2 * time.Millisecond):
+		case <-time.After(2*time.Millisecond + time.Since(began)/100): // Frequent polls would slow a long start.
 		}
 	}
 }
 
-// stop asks the process to end and kills it when it takes longer than ten seconds.
+// stopLimit is that of korvet's systemd unit.
+const stopLimit = 90 * time.Second
+
+// stop asks the process to end and kills it when it takes longer than stopLimit.
 func (p *process) stop() error {
 	if p == nil {
 		return nil
@@ -75,11 +78,11 @@ func (p *process) stop() error {
 	select {
 	case <-p.exited:
 		return nil
-	case <-time.After(10 * time.Second):
+	case <-time.After(stopLimit):
 	}
 	_ = p.command.Process.Kill() // it may just have ended
 	<-p.exited
-	return fmt.Errorf("stop %s: killed after 10 s: %s", p.name, p.logTail())
+	return fmt.Errorf("stop %s: killed after %v: %s", p.name, stopLimit, p.logTail())
 }
 
 // logTail returns the end of the process's output.

@@ -66,10 +66,11 @@ func (a *API) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
 	return resp
 }
 
-// withExpired adds the brokers that have just been declared dead, for producers and consumers. librdkafka can deadlock
-// if one response both drops a broker and moves its partitions. Admin clients name no topic, and would contact it.
+// withExpired adds the brokers that have just been declared dead, for librdkafka's producers and consumers. They can
+// deadlock if one response both drops a broker and moves its partitions. Other libraries, and admin clients, which name
+// no topic, would send requests to such a broker and wait for their timeout.
 func (a *API) withExpired(c *call, req *kmsg.MetadataRequest, nodes []metadata.Node) []metadata.Node {
-	if len(req.Topics) == 0 {
+	if len(req.Topics) == 0 || !c.req.Conn.Librdkafka.Load() {
 		return nodes
 	}
 

@@ -17,6 +17,9 @@ import (
 // softwareName matches the client software names and versions that Kafka accepts.
 var softwareName = regexp.MustCompile(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
 
+// librdkafka matches the software name and version of that library and of its bindings.
+var librdkafka = regexp.MustCompile(`rdkafka|^confluent-kafka-`)
+
 func (a *API) apiVersions(c *call, req *kmsg.ApiVersionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	if err := a.checkApiVersions(c, req); err != nil {
@@ -24,6 +27,10 @@ func (a *API) apiVersions(c *call, req *kmsg.ApiVersionsRequest) kmsg.Response {
 		resp.ErrorCode = errorCode(err)
 		return resp
 	}
+	if librdkafka.MatchString(req.ClientSoftwareName + " " + req.ClientSoftwareVersion) {
+		c.req.Conn.Librdkafka.Store(true)
+	}
+
 	for _, r := range a.routes {
 		if !r.silent {
 			resp.ApiKeys = append(resp.ApiKeys, r.advertised())

@@ -68,6 +68,8 @@ type ConnInfo struct {
 	Window any
 	// Order belongs to the handler too, which tracks the batches that a producer must retry.
 	Order any
+	// Librdkafka belongs to the handler too, which sets it if the client says that it is built on that library.
+	Librdkafka atomic.Bool
 	// Misdirected belongs to the handler too, which tracks requests for partitions that other brokers lead.
 	Misdirected sync.Map
 

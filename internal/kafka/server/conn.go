@@ -3,6 +3,7 @@ package server
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/buffer"
+	"github.com/korvet-io/korvet/internal/netio"
 	"github.com/korvet-io/korvet/internal/security"
 )
 
@@ -26,7 +28,7 @@ import (
 const readBuffer = 16 << 10
 
 // conn is a client connection. One goroutine, the reader, reads frames and passes them to the handler. Responses are
-// written in request order, either by the reader or by a short-lived goroutine (see responseQueue).
+// written in request order, either by the reader or by one of the server's writers (see responseQueue).
 type conn struct {
 	srv        *Server
 	nc         net.Conn
@@ -60,9 +62,9 @@ type conn struct {
 }
 
 func newConn(s *Server, l *Listener, nc net.Conn, ip netip.Addr) *conn {
-	c := &conn{srv: s, nc: nc, ip: ip, listener: l}
+	c := &conn{srv: s, nc: netio.Wrap(nc), ip: ip, listener: l}
 	if l.TLS != nil {
-		c.nc = newTLSConn(nc, l.TLS)
+		c.nc = netio.NewTLS(c.nc, tls.Server, l.TLS)
 	}
 	c.in = bufio.NewReaderSize(c.nc, readBuffer)
 	c.ctx, c.cancel = context.WithCancel(context.Background())

@@ -74,7 +74,7 @@ func (q *responseQueue) push(req *Request, size int, lease Lease, now time.Time)
 }
 
 // reply stores the handler's result. It never blocks: if the response is next in order and the reader is not about to
-// flush, it starts a goroutine that writes the ready responses and exits.
+// flush, another goroutine writes the ready responses.
 func (slot *responseSlot) reply(resp Response, err error) {
 	q := slot.owner
 	q.mu.Lock()
@@ -110,7 +110,7 @@ func (slot *responseSlot) reply(resp Response, err error) {
 	case closed:
 		slot.releaseResponse()
 	case write:
-		go q.write()
+		q.conn.srv.writers.start(q)
 	}
 }
 

@@ -37,6 +37,7 @@ type Server struct {
 	large     *Pool   // larger frames, until the handler replies
 	logins    *Pool   // frames of connections that have not logged in, while they are read
 	responses *Pool
+	writers   *writers
 	quota     *quota
 	limitLog  *rate.Limiter // allows one warning per second about accepting connections
 	connID    atomic.Uint64
@@ -73,6 +74,7 @@ func New(o Options) *Server {
 		listeners: make(map[net.Listener]struct{}),
 		conns:     make(map[*conn]struct{}),
 	}
+	s.writers = &writers{work: make(chan *responseQueue), closing: s.closing}
 	s.pending.onChange = s.metrics.Pending
 	s.pending.onPause = s.metrics.Backpressure
 	return s

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"net"
 	"sync"
+
+	"github.com/korvet-io/korvet/internal/netio"
 )
 
 // writeChunk bounds one write, so that the watchdog can see a slow client's progress.
@@ -113,25 +115,11 @@ func (o *outBuffer) writeTo(c *conn) error {
 	for parts := o.parts; len(parts) > 0; {
 		o.vec, parts = nextChunk(o.vec[:0], parts)
 		c.writeSince.Store(c.srv.now().UnixNano())
-		if err := o.writeVec(c.nc); err != nil {
+		if err := netio.WriteBuffers(c.nc, o.vec); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func (o *outBuffer) writeVec(nc net.Conn) error {
-	if t, ok := nc.(*tlsConn); ok {
-		return t.writeBuffers(o.vec)
-	}
-	vec := o.vec
-	if len(vec) == 1 {
-		_, err := nc.Write(vec[0])
-		return err
-	}
-	_, err := o.vec.WriteTo(nc)
-	o.vec = vec // WriteTo consumes the slice
-	return err
 }
 
 // nextChunk moves up to writeChunk bytes from parts to vec. It shortens a part that it splits.

@@ -14,19 +14,19 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/netio"
 )
 
 const (
 	// maxMessageBytes bounds one message.
 	maxMessageBytes = 256 << 10
 	keepAlive       = 5 * time.Second
-	// spliceBytes is the size of each of the two buffers of Splice.
-	spliceBytes = 64 << 10
 )
 
 // Conn is an encrypted connection to a process that knows the secret.
 type Conn struct {
-	*tls.Conn
+	*netio.TLS
 	secret *Secret
 }
 
@@ -36,7 +36,7 @@ func Dial(ctx context.Context, addresses []string, secret *Secret) (*Conn, error
 	if err != nil {
 		return nil, err
 	}
-	return handshake(ctx, tls.Client(socket, secret.tlsConfig()), secret)
+	return handshake(ctx, netio.NewTLS(socket, tls.Client, secret.tlsConfig()), secret)
 }
 
 func dialAny(ctx context.Context, addresses []string) (net.Conn, error) {
@@ -72,11 +72,11 @@ func dialAny(ctx context.Context, addresses []string) (net.Conn, error) {
 
 // Accept authenticates an incoming connection. It closes the socket if that fails.
 func Accept(ctx context.Context, socket net.Conn, secret *Secret) (*Conn, error) {
-	return handshake(ctx, tls.Server(socket, secret.tlsConfig()), secret)
+	return handshake(ctx, netio.NewTLS(socket, tls.Server, secret.tlsConfig()), secret)
 }
 
-func handshake(ctx context.Context, secured *tls.Conn, secret *Secret) (*Conn, error) {
-	c := &Conn{Conn: secured, secret: secret}
+func handshake(ctx context.Context, secured *netio.TLS, secret *Secret) (*Conn, error) {
+	c := &Conn{TLS: secured, secret: secret}
 	if err := c.HandshakeContext(ctx); err != nil {
 		_ = c.Close()
 		return nil, explain(err)
@@ -133,25 +133,4 @@ func readMessage(r io.Reader, v any) error {
 		return fmt.Errorf("decode message: %w", err)
 	}
 	return nil
-}
-
-// Splice copies bytes both ways until either connection or ctx ends. It closes both connections.
-func Splice(ctx context.Context, a, b net.Conn) {
-	closeBoth := func() {
-		_ = a.Close()
-		_ = b.Close()
-	}
-	defer context.AfterFunc(ctx, closeBoth)()
-	forward := func(to io.Writer, from io.Reader) {
-		// The wrappers hide ReadFrom and WriteTo, which would use a smaller buffer.
-		_, _ = io.CopyBuffer(struct{ io.Writer }{to}, struct{ io.Reader }{from}, make([]byte, spliceBytes))
-		closeBoth()
-	}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		forward(a, b)
-	}()
-	forward(b, a)
-	<-done
 }

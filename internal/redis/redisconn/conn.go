@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/netio"
 	"github.com/korvet-io/korvet/internal/redis/resp"
 )
 
@@ -104,12 +105,12 @@ func connectAs(ctx context.Context, o *Options, login Credentials) (*Conn, error
 	if err != nil {
 		return nil, fmt.Errorf("connect to redis: %w", err)
 	}
-	c := &Conn{Conn: raw, socket: raw}
+	c := &Conn{Conn: netio.Wrap(raw), socket: raw}
 	if o.TLS != nil {
 		config := o.TLS.Clone()
 		host, _, _ := net.SplitHostPort(o.Address)
 		config.ServerName = cmp.Or(config.ServerName, host)
-		c.Conn = tls.Client(raw, config)
+		c.Conn = netio.NewTLS(c.Conn, tls.Client, config)
 	}
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	c.server, err = handshake(c, o, login)

@@ -7,6 +7,8 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+
+	"github.com/korvet-io/korvet/internal/netio"
 )
 
 // socketFile is the server's Unix socket. The server binds it relative to its directory, whose path may be too long
@@ -47,7 +49,7 @@ func (p *Process) Socket() string { return p.socket }
 func (p *Process) Dial(ctx context.Context) (net.Conn, error) {
 	var d net.Dialer
 	if c, err := d.DialContext(ctx, "unix", p.socket); err == nil {
-		return c, nil
+		return netio.Wrap(c), nil
 	}
 	return d.DialContext(ctx, "tcp", p.Addr())
 }

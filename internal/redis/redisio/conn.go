@@ -11,12 +11,13 @@ import (
 // Conn is one pipelined connection to Redis. Replies arrive in request order, and a request is never resent. It is safe
 // for concurrent use.
 type Conn interface {
-	// Send sends one request. It calls write at most once, before it returns. write may emit the request in several
-	// pieces, and if it fails the connection is closed. reply is completed exactly once, possibly before Send returns.
+	// Send queues one request. write is called at most once, possibly later and on another goroutine, so its data must
+	// not change until reply is completed. It may emit the request in many small pieces, and if it fails the connection
+	// is closed. reply is completed exactly once, possibly before Send returns.
 	Send(write func(io.Writer) error, reply Reply)
 	// Close closes the connection. The outcome of requests that have no reply yet is unknown.
 	Close(cause error)
-	// Identity identifies the Redis server at the other end.
+	// Alive reports whether the connection is open.
 	Alive() bool
 	// Identity is that of the Redis this connection reached.
 	Identity() Identity

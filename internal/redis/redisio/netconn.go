@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -17,27 +18,33 @@ import (
 // ErrConnClosed is the cause given when a connection is closed on purpose.
 var ErrConnClosed = redisconn.ErrClosed
 
-// netConn is a pipelined connection. Senders write under a lock, and one goroutine reads the replies in order.
+// netConn is a pipelined connection. One goroutine writes the queued requests, and another reads the replies in order.
+// Senders therefore never wait for Redis to read, and requests that are queued together share a system call.
 type netConn struct {
-	raw          net.Conn
-	identity     Identity
-	writeTimeout time.Duration // for writing one request
-	onLost       func(*netConn, error)
+	raw      net.Conn
+	identity Identity
+	onLost   func(*netConn, error)
 
 	markerCheck func(key string) ([]string, func(resp.Value)) // see redisconn.Conn
 
 	unanswered atomic.Int64    // requests whose reply has not been read to its end
 	drained    chan<- struct{} // signalled when they reach zero
 
-	writing sync.Mutex // keeps replies in the order of the writes
+	wake       chan struct{} // wakes the writer
+	writerDone chan struct{} // closed once nothing more is written
+	out        output        // belongs to the writer until then
 
-	mu       sync.Mutex // guards the fields below; lock order: writing, then mu
-	replies  []Reply    // replies[head:] are pending, oldest first
-	head     int
-	sent     int  // number of requests sent
-	taken    int  // number of requests whose reply has been or is being read
-	partial  bool // the newest request was written only in part, so nothing may follow it
+	mu       sync.Mutex
+	requests []*request // those whose reply is not being read yet, oldest first
+	begun    int        // how many of them the writer has taken
 	closeErr error
+}
+
+// request is one call of Send.
+type request struct {
+	write func(io.Writer) error
+	reply Reply
+	end   int64 // position in the output after its last byte; belongs to the writer, like the output
 }
 
 // dial opens a pipelined connection.
@@ -46,16 +53,33 @@ func (n *node) dial(ctx context.Context, onLost func(*netConn, error)) (*netConn
 	if err != nil {
 		return nil, err
 	}
-	c := &netConn{raw: raw, identity: raw.Identity, writeTimeout: n.opts.DialTimeout, onLost: onLost}
-	c.markerCheck, c.drained = raw.MarkerCheck, n.drained
-	in := resp.NewReaderSize(raw, pipelineBuffer)
-	in.OnError = n.topology.Observe
-	go c.readLoop(in)
+
+	c := newNetConn(raw, n.opts.DialTimeout)
+	c.identity = raw.Identity
+	c.markerCheck = raw.MarkerCheck
+	c.onLost = onLost
+	c.drained = n.drained
+	c.start(n.topology.Observe)
 	return c, nil
+}
+
+func newNetConn(raw net.Conn, writeTimeout time.Duration) *netConn {
+	return &netConn{
+		raw: raw, out: output{conn: raw, timeout: writeTimeout},
+		wake: make(chan struct{}, 1), writerDone: make(chan struct{}),
+	}
 }
 
 // pipelineBuffer is the read buffer's size, enough for the replies to many appends.
 const pipelineBuffer = 32 << 10
+
+// start runs the connection's goroutines until it is closed. onError sees every error reply, and may be nil.
+func (c *netConn) start(onError func(resp.Error)) {
+	in := resp.NewReaderSize(c.raw, pipelineBuffer)
+	in.OnError = onError
+	go c.readLoop(in)
+	go c.writeLoop()
+}
 
 func (c *netConn) Identity() Identity { return c.identity }
 
@@ -66,38 +90,56 @@ func (c *netConn) Alive() bool {
 }
 
 func (c *netConn) Send(write func(io.Writer) error, reply Reply) {
-	c.writing.Lock()
 	c.mu.Lock()
-	if c.closeErr != nil || c.partial {
-		err := notSent(c.closeErr)
-		c.mu.Unlock()
-		c.writing.Unlock()
-		reply.Lost(err)
+	closeErr := c.closeErr
+	if closeErr == nil {
+		c.requests = append(c.requests, &request{write: write, reply: reply, end: math.MaxInt64})
+		c.unanswered.Add(1)
+	}
+	c.mu.Unlock()
+
+	if closeErr != nil {
+		reply.Lost(notSent(closeErr))
 		return
 	}
-	c.replies = append(c.replies, reply)
-	c.sent++
-	c.unanswered.Add(1)
-	c.mu.Unlock()
-	_ = c.raw.SetWriteDeadline(time.Now().Add(c.writeTimeout)) // a frozen Redis must not block the sender forever
-	err := write(c.raw)
-	if err != nil {
-		c.mu.Lock()
-		c.partial = true
-		c.mu.Unlock()
+	wait.Notify(c.wake)
+}
+
+// notSent returns the error for a request that was not written completely.
+func notSent(cause error) error { return fmt.Errorf("%w: %w", ErrNotSent, cause) }
+
+func (c *netConn) writeLoop() {
+	var err error
+	for err == nil && c.Alive() {
+		<-c.wake
+		err = c.writeQueued()
 	}
-	c.writing.Unlock()
+
+	close(c.writerDone)
 	if err != nil {
 		c.Close(fmt.Errorf("write to redis: %w", err))
 	}
 }
 
-// notSent returns the error for a request that was not written completely.
-func notSent(cause error) error {
-	if cause == nil {
-		cause = ErrConnClosed
+func (c *netConn) writeQueued() error {
+	for r := c.nextToWrite(); r != nil; r = c.nextToWrite() {
+		if err := r.write(&c.out); err != nil {
+			return err
+		}
+		r.end = c.out.accepted
 	}
-	return fmt.Errorf("%w: %w", ErrNotSent, cause)
+	return c.out.flush()
+}
+
+func (c *netConn) nextToWrite() *request {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closeErr != nil || c.begun == len(c.requests) {
+		return nil
+	}
+
+	c.begun++
+	return c.requests[c.begun-1]
 }
 
 func (c *netConn) Close(cause error) {
@@ -107,93 +149,70 @@ func (c *netConn) Close(cause error) {
 		return
 	}
 	c.closeErr = cause
+	lost := c.requests
+	c.requests = nil
 	c.mu.Unlock()
+
 	_ = c.raw.Close()
-	lost, partial := c.takePending()
+	wait.Notify(c.wake)
 	if c.onLost != nil {
 		c.onLost(c, cause)
 	}
-	for i, r := range lost {
-		if partial && i == len(lost)-1 {
-			r.Lost(notSent(cause))
-			return
-		}
-		r.Lost(cause)
+	for _, r := range lost {
+		c.lose(r, cause)
 	}
 }
 
-// awaitWriter waits for the write in progress on a closed connection. That write uses its request's batches until it
-// fails, so they must not be released earlier.
-func (c *netConn) awaitWriter() {
-	c.writing.Lock()
-	defer c.writing.Unlock()
+// lose completes a request of a closed connection. It first waits for the writer, which may still be using the
+// request's batches, and which alone knows whether the whole request can have reached Redis.
+func (c *netConn) lose(r *request, cause error) {
+	<-c.writerDone
+	if r.end > c.out.sent {
+		cause = notSent(cause)
+	}
+	r.reply.Lost(cause)
 }
 
-// takePending removes the pending replies of a closed connection. It also reports whether the last request was written
-// only in part.
-func (c *netConn) takePending() (lost []Reply, partial bool) {
-	c.awaitWriter()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	lost = c.replies[c.head:]
-	c.replies, c.head = nil, 0
-	return lost, c.partial
-}
-
-// readingPartial reports whether the reply being read belongs to a partly written request. Redis replies to a request's
-// first commands before it has received the rest.
-func (c *netConn) readingPartial() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.partial && c.taken == c.sent
-}
-
-func (c *netConn) readLoop(r *resp.Reader) {
+func (c *netConn) readLoop(in *resp.Reader) {
 	defer c.unanswered.Store(0)
 	for {
-		if len(r.Buffered()) == 0 {
-			if err := r.More(1); err != nil {
+		if len(in.Buffered()) == 0 {
+			if err := in.More(1); err != nil {
 				c.Close(fmt.Errorf("read from redis: %w", err))
 				return
 			}
 		}
-		reply := c.takeReply()
-		if reply == nil {
+
+		r := c.nextToRead()
+		if r == nil {
 			c.Close(fmt.Errorf("%w: reply without a request", resp.ErrProtocol))
 			return
 		}
-		if err := reply.Read(r); err != nil {
+		if err := r.reply.Read(in); err != nil {
 			err = fmt.Errorf("read reply from redis: %w", err)
 			c.Close(err)
-			c.awaitWriter() // Close does not wait if the connection was already closed
-			if c.readingPartial() {
-				err = notSent(err)
-			}
-			reply.Lost(err)
+			c.lose(r, err)
 			return
 		}
+
 		if c.unanswered.Add(-1) == 0 {
-			c.signalDrained()
+			wait.Notify(c.drained)
 		}
 	}
 }
 
-func (c *netConn) signalDrained() {
-	wait.Notify(c.drained)
-}
-
-func (c *netConn) takeReply() Reply {
+// nextToRead removes the oldest request. The writer may still be at it, because Redis replies to a request's first
+// commands before it has received the rest.
+func (c *netConn) nextToRead() *request {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.closeErr != nil || c.head == len(c.replies) {
+	if c.closeErr != nil || c.begun == 0 {
 		return nil
 	}
-	reply := c.replies[c.head]
-	c.replies[c.head] = nil
-	c.head++
-	c.taken++
-	if c.head == len(c.replies) || c.head == 1024 {
-		c.replies, c.head = append(c.replies[:0], c.replies[c.head:]...), 0
-	}
-	return reply
+
+	r := c.requests[0]
+	c.requests[0] = nil
+	c.requests = c.requests[1:]
+	c.begun--
+	return r
 }

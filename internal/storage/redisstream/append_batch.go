@@ -8,9 +8,6 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 )
 
-// directBytes is the size from which a batch is written without being copied. An extra system call is then cheaper.
-const directBytes = 64 << 10
-
 // referencedField is the registry field that sums the lengths of the open segment's references. It can be too high,
 // after a trim or a fenced append, but never too low.
 const referencedField = "referenced"
@@ -40,7 +37,7 @@ func (a *Append) referenced() (bytes int64) {
 	return bytes
 }
 
-// encodeSingleEntry appends the XADD of a batch or a reference to dst, which it may flush to w.
+// encodeSingleEntry writes dst and the XADD of a batch or a reference, and returns the buffer to continue with.
 func (ap *Appender) encodeSingleEntry(w io.Writer, dst []byte, s *Source, id ID) ([]byte, error) {
 	name, value := batchField, s.Batch
 	if s.Ref != nil {
@@ -53,9 +50,7 @@ func (ap *Appender) encodeSingleEntry(w io.Writer, dst []byte, s *Source, id ID)
 	ap.enc.next()
 	ap.sizes.next = id
 	ap.sizes.add(ap.enc.replySize(len(dst) - before + len(value) + len("\r\n")))
-	if len(value) < directBytes {
-		return flushChunk(w, append(append(dst, value...), "\r\n"...))
-	}
+
 	_, err := w.Write(dst)
 	if err == nil {
 		_, err = w.Write(value)

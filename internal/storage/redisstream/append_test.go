@@ -292,7 +292,6 @@ func TestPartlyWrittenAppendToAFrozenRedisIsNotSent(t *testing.T) {
 		Sources: []Source{{Records: large, Count: len(large.list)}},
 	}, func(err error) { torn <- err })
 	NewAppender(b.keys).Send(b.conn, appendAt(token, f.Floor+1, 102, values(2)), func(err error) { behind <- err })
-	b.Resume()
 	if err := <-whole; !errors.Is(err, ErrUnknownOutcome) || errors.Is(err, redisio.ErrNotSent) {
 		t.Errorf("the earlier append: %v, want an unknown outcome", err)
 	}
@@ -301,5 +300,6 @@ func TestPartlyWrittenAppendToAFrozenRedisIsNotSent(t *testing.T) {
 			t.Errorf("the append sent %s: %v, want not sent", what, err)
 		}
 	}
+	b.Resume()
 	redistest.Eventually(t, "the first append", func() bool { return b.text("XLEN", b.keys.Stream) == "2" })
 }

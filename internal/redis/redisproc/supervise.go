@@ -45,6 +45,7 @@ func (p *Process) supervise(ctx context.Context, c *child) {
 	var watching sync.WaitGroup
 	watching.Go(func() { p.watchFiles(ctx) })
 	watching.Go(func() { p.watchMemory(ctx) })
+	go p.writeBack(ctx) // not awaited, since a stalled disk can block it
 	c = p.keepRunning(ctx, c)
 	watching.Wait() // The watch would take the last snapshot for a received copy.
 

@@ -30,11 +30,11 @@ const (
 	SlotBytes = 2 << 20
 	// entryOverhead is the memory charged for an entry in addition to its buffer.
 	entryOverhead = 256
-	// scanBytes is how much the cache keeps of cheap loads while no partition has a second reader to use them. It keeps
+	// scanBytes is how much the cache keeps of cheap loads in logs that have no second reader to use them. It keeps
 	// up to unreadBytes rather than evict a load that the first reader has yet to get.
 	scanBytes   = 4 << 20
 	unreadBytes = 32 << 20
-	// rereadLasts is how long a second reader lifts those limits.
+	// rereadLasts is how long a second reader exempts its log from those limits.
 	rereadLasts = 10 * time.Minute
 )
 
@@ -46,8 +46,8 @@ type Cache struct {
 	mu                    sync.Mutex
 	lent                  int64
 	appended, read, ahead queue
-	slots                 int           // taken by the entries of ahead, and by loads that will join it
-	rereadUntil           time.Duration // scanBytes does not apply before this time
+	scanned               queue // replaces read for the loads that scanBytes limits
+	slots                 int   // taken by the entries of ahead, and by loads that will join it
 }
 
 // New returns an empty cache.
@@ -65,7 +65,7 @@ func (c *Cache) Usage() Usage {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.expireLocked()
-	return Usage{c.appended.bytes, c.read.bytes, c.ahead.bytes, c.limit()}
+	return Usage{c.appended.bytes, c.readBytes(), c.ahead.bytes, c.limit()}
 }
 
 // Lend sets the bytes that the cache may use in addition to Settings.Bytes. If they are fewer than before, it evicts at
@@ -76,15 +76,14 @@ func (c *Cache) Lend(bytes int64) {
 	c.lent = bytes
 	c.expireLocked()
 	for e := c.victim(); e != nil; e = c.victim() {
-		b := e.buffer.Retain()
-		c.removeLocked(e)
-		b.Discard()
+		e.index.remove(e)
+		c.discardLocked(e)
 	}
 }
 
 func (c *Cache) limit() int64 { return c.settings.Bytes + c.lent }
 
-func (c *Cache) noteSecondReaderLocked() { c.rereadUntil = c.now() + rereadLasts }
+func (c *Cache) readBytes() int64 { return c.read.bytes + c.scanned.bytes }
 
 // victim returns the entry to evict, or nil if the cache is within its limits. In a full cache that is the oldest of
 // the larger queue. Readers of old records can therefore take at most half of the cache from recent appends, and
@@ -92,21 +91,29 @@ func (c *Cache) noteSecondReaderLocked() { c.rereadUntil = c.now() + rereadLasts
 func (c *Cache) victim() *entry {
 	switch {
 	case c.overScanLimit():
+		return c.scanned.oldest
+	case c.secondReaderHasLeft():
 		return c.read.oldest
-	case c.appended.bytes+c.read.bytes <= c.limit():
+	case c.appended.bytes+c.readBytes() <= c.limit():
 		return nil
-	case c.read.bytes >= c.appended.bytes:
-		return c.read.oldest
+	case c.appended.bytes > c.readBytes():
+		return c.appended.oldest
+	case c.scanned.bytes > c.read.bytes:
+		return c.scanned.oldest
 	}
-	return c.appended.oldest
+	return c.read.oldest
 }
 
 func (c *Cache) overScanLimit() bool {
-	oldest := c.read.oldest
-	if c.read.bytes <= scanBytes || !oldest.cheap || c.now() < c.rereadUntil {
+	if c.scanned.bytes <= scanBytes {
 		return false
 	}
-	return !oldest.unread || c.read.bytes > unreadBytes
+	return !c.scanned.oldest.unread || c.scanned.bytes > unreadBytes
+}
+
+func (c *Cache) secondReaderHasLeft() bool {
+	oldest := c.read.oldest
+	return oldest != nil && oldest.cheap && c.now() >= oldest.rereadUntil
 }
 
 func (c *Cache) evictLocked() {
@@ -135,6 +142,14 @@ func (c *Cache) freeLocked(e *entry) {
 	e.buffer, e.batches = nil, nil
 }
 
+// discardLocked is freeLocked for entries that leave in bulk. In a pool, their buffers would count as live data of the
+// rest of the process, and the cache would be lent that much less.
+func (c *Cache) discardLocked(e *entry) {
+	b := e.buffer.Retain()
+	c.freeLocked(e)
+	b.Discard()
+}
+
 // entry holds every record with an offset in [from, next), as whole batches. The first may begin below from.
 type entry struct {
 	from, next int64
@@ -152,6 +167,7 @@ type entry struct {
 	// Guarded by Cache.mu alone.
 	queue        *queue // nil once removed
 	older, newer *entry
+	rereadUntil  time.Duration // the log's, when the entry was first read
 }
 
 func (e *entry) cost() int64 { return int64(e.buffer.Cap()) + entryOverhead }

@@ -6,10 +6,12 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/korvet-io/korvet/internal/buffer"
 	"github.com/korvet-io/korvet/internal/record"
@@ -219,7 +221,37 @@ func TestCacheGrowsForReadsFromRedisOnlyWhileOneReaderFollowsAnother(t *testing.
 	expect("a reader waited for another's load", 14)
 	f.now.Add(int64(rereadLasts))
 	f.sibling().scan(0, 200, false)
-	expect("one reader of the store", 100)
+	expect("one reader of the store, beside that of Redis", 100+4)
+}
+
+func TestASecondReaderOfOneLogLetsNoOtherScanEvictAppends(t *testing.T) {
+	popular := newFixture(32<<20, 0)
+	popular.scan(0, 20, true)
+	popular.scan(0, 20, true)
+	popular.Clear()
+
+	popular.sibling().scan(0, 200, true)
+
+	if read := popular.cache.Usage().Read; read != scanBytes {
+		t.Errorf("a lone reader keeps %d MiB", read>>20)
+	}
+}
+
+func TestTheMemoryOfADeletedLogIsFreeAfterOneCollection(t *testing.T) {
+	f := newFixture(1<<20, 0)
+	f.append(0, 2)
+	f.load(10, 12)
+	appended := weak.Make(f.cache.appended.oldest.buffer)
+	loaded := weak.Make(f.cache.read.oldest.buffer)
+
+	f.Clear()
+	f.DropRetired(0)
+	runtime.GC()
+
+	if appended.Value() != nil || loaded.Value() != nil {
+		t.Error("a buffer still counts as live data, which the cache cannot borrow")
+	}
+	runtime.KeepAlive(f)
 }
 
 func TestALoneReaderKeepsALoadThatItHasYetToRead(t *testing.T) {

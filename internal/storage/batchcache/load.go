@@ -34,7 +34,7 @@ func (l *Log[E]) Begin(q *Query[E], mayWait bool) (*Load[E], <-chan struct{}) {
 	if mayWait && q.Generation == l.generation {
 		if other := l.loadingLocked(q.Encoding, q.Offset); other != nil {
 			if other.slots == 0 { // a lone reader waits only for what is read ahead
-				l.cache.noteSecondReaderLocked()
+				l.noteSecondReaderLocked()
 			}
 			return nil, other.done
 		}
@@ -97,11 +97,27 @@ func (l *Log[E]) beginLocked(q *Query[E], from int64, slots int) *Load[E] {
 		return load
 	}
 	if x := l.loaded[q.Encoding]; x != nil && from < x.reached { // this reader follows another
-		l.cache.noteSecondReaderLocked()
+		l.noteSecondReaderLocked()
 	}
 	load.End = l.gapEndLocked(q, from)
 	l.loads = append(l.loads, load)
 	return load
+}
+
+func (l *Log[E]) noteSecondReaderLocked() { l.rereadUntil = l.cache.now() + rereadLasts }
+
+// queueLocked adds a loaded entry to the queue that decides how long it stays.
+func (l *Log[E]) queueLocked(e *entry) {
+	c := l.cache
+	e.rereadUntil = l.rereadUntil
+	switch {
+	case e.slots > 0:
+		c.ahead.push(e)
+	case e.cheap && c.now() >= e.rereadUntil:
+		c.scanned.push(e)
+	default:
+		c.read.push(e)
+	}
 }
 
 // gapEndLocked returns the first offset above from at which the reader can expect a hit.
@@ -144,9 +160,7 @@ func (load *Load[E]) Finish(b *buffer.Buffer, next int64, aborts []redisstream.A
 	e := &entry{from: load.From, next: next, batches: b.Bytes(), buffer: b, aborts: aborts, cheap: load.cheap}
 	e.rebuilt = load.Rebuilt
 	e.unread = load.Unread
-	to := &c.read
 	if load.slots > 0 { // a single large batch can exceed the slots that were reserved
-		to = &c.ahead
 		e.slots = max(load.slots, slotsFor(len(e.batches)))
 		e.expires = c.now() + c.settings.ReadAheadTTL
 	} else if e.cost() > c.limit() {
@@ -157,7 +171,7 @@ func (load *Load[E]) Finish(b *buffer.Buffer, next int64, aborts []redisstream.A
 	if inserted {
 		x.reached = max(x.reached, next)
 		b.Retain()
-		to.push(e)
+		l.queueLocked(e)
 		c.slots += e.slots
 		c.evictLocked()
 	}

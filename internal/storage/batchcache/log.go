@@ -21,7 +21,9 @@ type Log[E comparable] struct {
 	retired    index
 	loaded     map[E]*index
 
-	loads []*Load[E] // in progress; guarded by Cache.mu alone
+	// Guarded by Cache.mu alone.
+	loads       []*Load[E]    // in progress
+	rereadUntil time.Duration // the log counts as having a second reader before this time
 }
 
 // NewLog adds an empty log to a cache.
@@ -136,7 +138,7 @@ func (l *Log[E]) dropLoadedLocked(below int64, match func(E) bool) {
 
 func (l *Log[E]) dropLocked(x *index, below int64) {
 	for _, e := range x.removeBelow(below) {
-		l.cache.freeLocked(e)
+		l.cache.discardLocked(e)
 	}
 }
 

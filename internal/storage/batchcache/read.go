@@ -80,15 +80,17 @@ func (l *Log[E]) markUsed(entries []*entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, e := range entries {
-		if e.queue == &c.ahead {
-			c.ahead.remove(e)
-			c.read.push(e)
-			c.slots -= e.slots
-		}
+		slots := e.slots
 		l.mu.Lock()
 		e.slots, e.expires = 0, 0
 		e.unread = false
 		l.mu.Unlock()
+
+		if e.queue == &c.ahead {
+			c.ahead.remove(e)
+			l.queueLocked(e)
+			c.slots -= slots
+		}
 	}
 	c.evictLocked()
 }

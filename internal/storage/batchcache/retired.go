@@ -50,6 +50,6 @@ func (l *Log[E]) DropRetired(from int64) {
 	count := len(l.retired.entries)
 	l.retired.cut(count-len(dropped), count)
 	for _, e := range dropped {
-		l.cache.freeLocked(e)
+		l.cache.discardLocked(e)
 	}
 }

@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/google/uuid"
 
@@ -69,6 +70,8 @@ func (req *produceRequest) decodeTopic(r *wireReader, version int16) error {
 	if len(req.partitions)+t.count > maxProducePartitions {
 		return fmt.Errorf("%w: more than %d partitions", errMalformed, maxProducePartitions)
 	}
+
+	req.partitions = slices.Grow(req.partitions, max(t.count, 0))
 	for i := 0; i < t.count && !r.failed; i++ {
 		p := producePartition{index: r.int32(), records: r.bytes(), topic: len(req.topics)}
 		if value, found := r.tagged(mirrorwire.Tag); found {

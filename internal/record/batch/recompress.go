@@ -1,5 +1,7 @@
 package batch
 
+import "bytes"
+
 // Recompress converts a batch to the codec of a topic's compression.type. As in Kafka, a batch that already has that
 // codec is returned unchanged, whatever its level. It takes ownership of b: only the returned batch may be used
 // afterwards.
@@ -10,11 +12,14 @@ func Recompress(b *Batch, codec Codec, level int) (*Batch, error) {
 	if codec == b.Codec {
 		return b, nil
 	}
+
+	scratch := newBuffer()
+	defer scratch.release()
+	scratch.b = codec.compress(append(scratch.b, b.Raw[:HeaderSize]...), b.records, level)
+
 	out := *b
 	out.Codec = codec
-	out.Raw = make([]byte, HeaderSize, HeaderSize+len(b.records))
-	copy(out.Raw, b.Raw)
-	out.Raw = codec.compress(out.Raw, b.records, level)
+	out.Raw = bytes.Clone(scratch.b)
 	putInt32(out.Raw, atLength, int32(len(out.Raw)-lengthOverhead))
 	putInt16(out.Raw, atAttributes, int16At(out.Raw, atAttributes)&^codecMask|int16(codec))
 	sealCRC(out.Raw)

@@ -114,6 +114,7 @@ func (g *appendGroup) addRetry(pb *pendingBatch, base int64) bool {
 
 // finish completes the append with the records, their dictionaries and the state fields.
 func (g *appendGroup) finish(lastDictionary uint32, fields []field) {
+	g.append.Sources = make([]redisstream.Source, 0, len(g.items))
 	for i := range g.items {
 		it := &g.items[i]
 		source := g.source(it)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -122,6 +123,8 @@ func (ps *producerState) appendFields(fields []field, staged map[int64]*producer
 	if len(staged) == 0 {
 		return fields
 	}
+
+	fields = slices.Grow(fields, 2*len(staged)+1)
 	for id, p := range staged {
 		fields = append(fields, field{Name: producerField(id), Value: p.encode()},
 			field{Name: timestampField(id), Value: strconv.FormatInt(p.timestamp, 10)})

@@ -67,6 +67,7 @@ func (r *replication) acknowledge(pb *pendingBatch, result Appended, high int64,
 }
 
 func (r *replication) acknowledgeGroup(g *appendGroup, log *logState, fx *effects) {
+	fx.responses = slices.Grow(fx.responses, len(g.items))
 	for i := range g.items {
 		it := &g.items[i]
 		result := it.first.result(it.base, int64(g.append.Ms), log.logStart)

@@ -16,7 +16,7 @@ const Interval = 5 * time.Second
 const (
 	minRecordsPerSecond = 10_000
 	minRecordsPerBatch  = 20
-	maxRecordBytes      = 1024
+	maxRecordBytes      = 2048 // as sent, which leaves a value of 1 KiB room for its key, headers and framing
 	minRedisCPUPercent  = 50
 )
 

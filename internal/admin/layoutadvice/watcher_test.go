@@ -104,6 +104,20 @@ func TestOtherTrafficCostsRedisNothing(t *testing.T) {
 	}
 }
 
+func TestValuesOfOneKiBGetAdviceDespiteTheirFraming(t *testing.T) {
+	r := newRig(t)
+	r.create("events", topicconfig.Effective{})
+	traffic := map[string]metrics.Traffic{"events": {Batches: 1000, Records: 800_000, BytesIn: 800_000 * (1024 + 36 + 11)}}
+
+	r.run(90, traffic)
+	r.run(90, traffic)
+
+	r.expect(Advice{
+		Topic: "events", TopicID: r.topics["events"].ID, TimeMs: r.now.UnixMilli(),
+		RecordsPerSecond: 80_000, RecordsPerBatch: 800, RecordBytes: 1071, RedisCPUPercent: 90,
+	})
+}
+
 func TestAdviceLastsFromABusyRedisUntilItNoLongerApplies(t *testing.T) {
 	r := newRig(t)
 	r.create("clicks", topicconfig.Effective{})

@@ -32,8 +32,7 @@ func (w workload) in(m *measurement, ctx context.Context) error {
 	return nil
 }
 
-// compare warms Kafka, and then measures the workloads in interleaved rounds. korvet starts anew for each, so it has
-// nothing to warm.
+// compare warms Kafka, and then measures the workloads in interleaved rounds. korvet starts anew for each.
 func (r *runner) compare(ctx context.Context, systems []system.System, loads ...workload) error {
 	if err := r.warmKafka(ctx, systems, loads); err != nil {
 		return err

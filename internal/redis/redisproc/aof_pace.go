@@ -59,6 +59,6 @@ func (p pace) afterRewrite(cost time.Duration) pace {
 // allows reports whether a rewrite may begin. A busy server earns it first, so a burst that grows the data faster than
 // that is never interrupted. Members get the same writes, so each leaves time for those with an earlier turn.
 func (p pace) allows(cost time.Duration, turn int) bool {
-	others := time.Duration(turn) * (2*cost + turnGap)
+	others := time.Duration(turn) * (elapsedPerCost*cost + turnGap)
 	return p.quietDue > others || p.due > rewriteDuty*cost+others
 }

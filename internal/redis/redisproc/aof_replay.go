@@ -14,6 +14,8 @@ const (
 	// byteRewriteTime is the CPU time of a rewrite for each byte of data. Compression makes it compressionCost times that.
 	byteRewriteTime = 3 * time.Nanosecond
 	compressionCost = 3
+	// elapsedPerCost is how many times its CPU time a rewrite lasts, since it also waits for the disk.
+	elapsedPerCost = 2
 )
 
 const (

@@ -110,7 +110,7 @@ func TestAStopRewritesOnlyIfTheRestartGetsShorter(t *testing.T) {
 		"a long one is half done": {func(f *rewriteFacts) {
 			f.data = 6e9
 			f.rewriting = true
-			f.rewritingFor = 14 * time.Second
+			f.rewritingFor = 18 * time.Second
 		}, true},
 	} {
 		facts := rewriteFacts{

@@ -130,7 +130,7 @@ func (f rewriteFacts) savesEnoughTime() bool {
 func (f rewriteFacts) shortensRestart(limit time.Duration) bool {
 	canBegin := !f.saving && f.snapshotSize() <= f.room.Most
 	possible := f.writing && !f.rewriteFailed && (f.rewriting || canBegin)
-	remaining := f.cost()*3/2 - f.rewritingFor // A third of the time is spent waiting for the disk.
+	remaining := elapsedPerCost*f.cost() - f.rewritingFor
 	return possible && remaining < min(f.replay, limit)
 }
 

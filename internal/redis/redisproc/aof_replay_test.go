@@ -39,15 +39,30 @@ func TestReplayTimeFollowsTheCommandsInTheFiles(t *testing.T) {
 	expect("a cut", each)
 }
 
-// manyEntries is how many entries writeManyArguments appends to the stream "log".
+// manyEntries is how many entries startWithManyArguments appends to the stream "log".
 const manyEntries = 13_000
 
-// writeManyArguments makes a file that is slow to replay by the estimate, but too small to be rewritten for its size.
-func writeManyArguments(t *testing.T, p *Process) {
+// startWithManyArguments returns a server whose file is slow to replay by the estimate, but too small to be rewritten
+// for its size. Its turn to rewrite does not come while it runs.
+func startWithManyArguments(t *testing.T, o Options) *Process {
+	if testing.Short() {
+		t.Skip("writes millions of arguments")
+	}
+	o.RewriteTurn = 1000
+	p := startWith(t, o)
+
+	const scripts = 100 // A single one would keep the server from answering for too long.
 	const script = "local f = {} for i = 1, 200 do f[i] = 'x' end " +
 		"for i = 1, ARGV[1] do redis.call('XADD', 'log', '*', unpack(f)) end return 0"
-	do(t, p, "EVAL", script, "0", strconv.Itoa(manyEntries))
-	eventually(t, "the commands to reach the file", func() bool { return replayTime(p) >= minReplay })
+	do(t, p, "CONFIG", "SET", "appendfsync", "no") // Redis then never postpones a write.
+	for range scripts {
+		do(t, p, "EVAL", script, "0", strconv.Itoa(manyEntries/scripts))
+	}
+
+	if replay := replayTime(p); replay < minReplay {
+		t.Fatalf("the replay time is only %v", replay)
+	}
+	return p
 }
 
 func replayTime(p *Process) time.Duration { return new(replayMeter).measure(p.dir) }
@@ -60,13 +75,8 @@ func requireManyEntries(t *testing.T, dir string) {
 }
 
 func TestAQuietServerRewritesTheFileOfACrash(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits until the server counts as quiet")
-	}
 	t.Parallel()
-	p := start(t, t.TempDir())
-	writeManyArguments(t, p)
-	do(t, p, "PING")
+	p := startWithManyArguments(t, options(t.TempDir()))
 	Kill(p.dir)
 	p.Stop(t.Context())
 
@@ -138,11 +148,10 @@ func TestARewriteAtAStopLosesNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			o := options(t.TempDir())
 			o.StopRewriteLimit = c.limit
-			p := startWith(t, o)
+			p := startWithManyArguments(t, o)
 			if c.slow {
 				do(t, p, "CONFIG", "SET", "rdb-key-save-delay", slowKeyDelay)
 			}
-			writeManyArguments(t, p)
 
 			if c.kills {
 				go p.Stop(context.Background())

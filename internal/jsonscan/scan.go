@@ -15,23 +15,6 @@ func Value(text []byte) []byte {
 	return nil
 }
 
-// Members calls f for each member of a JSON object in order, and reports whether text is a valid object. If it is not,
-// f may have been called anyway. raw is the member's unparsed value; name and raw may alias text. Members whose name is
-// not valid UTF-8 are skipped.
-func Members(text []byte, f func(name, raw []byte)) bool {
-	return Fields(text, func(name, raw []byte, _ bool) { f(name, raw) })
-}
-
-// Fields is Members that also says whether a value is a Plain string, whose text is raw without the quotes.
-func Fields(text []byte, f func(name, raw []byte, plain bool)) bool {
-	at := SkipSpace(text, 0)
-	if at == len(text) || text[at] != '{' {
-		return false
-	}
-	at = skipMembers(text, at, 0, f)
-	return at >= 0 && SkipSpace(text, at) == len(text)
-}
-
 // Elements calls f for each element of a valid JSON value, and reports whether that is an array.
 func Elements(raw []byte, f func(raw []byte)) bool {
 	return raw[0] == '[' && skipElements(raw, 0, 0, f) >= 0
@@ -73,7 +56,7 @@ func skipValue(b []byte, at, depth int) int {
 	case '"':
 		return ifValid(String(b, at))
 	case '{':
-		return skipMembers(b, at, depth, nil)
+		return skipMembers(b, at, depth)
 	case '[':
 		return skipElements(b, at, depth, nil)
 	case 't':
@@ -93,37 +76,20 @@ func skipValue(b []byte, at, depth int) int {
 	return skipWord(b, at, "-Infinity")
 }
 
-// skipMembers skips an object; f is called for each of its members.
-func skipMembers(b []byte, at, depth int, f func(name, raw []byte, plain bool)) int {
+// skipMembers skips an object.
+func skipMembers(b []byte, at, depth int) int {
 	at = SkipSpace(b, at+1)
 	if at < len(b) && b[at] == '}' {
 		return at + 1
 	}
 	for {
-		if at >= len(b) || b[at] != '"' {
+		_, _, next := skipName(b, at)
+		if next < 0 {
 			return -1
 		}
-		nameEnd, form := String(b, at)
-		if !form.Valid() {
-			return -1
-		}
-		colon := SkipSpace(b, nameEnd)
-		if colon >= len(b) || b[colon] != ':' {
-			return -1
-		}
-		value := SkipSpace(b, colon+1)
-		end, plain := skipField(b, value, depth+1)
+		end := skipValue(b, SkipSpace(b, next), depth+1)
 		if end < 0 {
 			return -1
-		}
-		if f != nil {
-			name, named := b[at+1:nameEnd-1], true
-			if form != Plain {
-				name, named = Unquote(b[at:nameEnd])
-			}
-			if named {
-				f(name, b[value:end], plain)
-			}
 		}
 		at = SkipSpace(b, end)
 		if at >= len(b) {
@@ -137,15 +103,6 @@ func skipMembers(b []byte, at, depth int, f func(name, raw []byte, plain bool)) 
 		}
 		at = SkipSpace(b, at+1)
 	}
-}
-
-// skipField is skipValue that also reports whether the value is a Plain string.
-func skipField(b []byte, at, depth int) (end int, plain bool) {
-	if at < len(b) && b[at] == '"' && depth <= maxDepth {
-		end, form := String(b, at)
-		return ifValid(end, form), form == Plain
-	}
-	return skipValue(b, at, depth), false
 }
 
 func skipElements(b []byte, at, depth int, f func(raw []byte)) int {

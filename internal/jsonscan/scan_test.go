@@ -60,3 +60,17 @@ func TestStringClassifiesEachByteAtEachPosition(t *testing.T) {
 		}
 	}
 }
+
+func FuzzMembersAcceptsTheObjectsThatValueDoes(f *testing.F) {
+	for _, seed := range []string{
+		` { "a" : 1 , "b" : {"c":[]} } `, `{}`, `{} x`, `{,"a":1}`, `{"a":1,}`, `{"a":1"b":2}`, `{"a":}`, `{"\x":1}`, `}`, ``, `[]`,
+	} {
+		f.Add([]byte(seed))
+	}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		want := bytes.HasPrefix(Value(text), []byte("{"))
+		if got := Members(text, func(_, _ []byte) {}); got != want {
+			t.Fatalf("%q is an object: %v, want %v", text, got, want)
+		}
+	})
+}

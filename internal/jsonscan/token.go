@@ -34,7 +34,7 @@ func SkipSpace(b []byte, at int) int {
 // string is UTF-8.
 func String(b []byte, at int) (end int, form Form) {
 	for at++; at+8 <= len(b); at += 8 {
-		if special := specialBytes(binary.LittleEndian.Uint64(b[at:])); special != 0 {
+		if special := specialBytes(binary.LittleEndian.Uint64(b[at : at+8 : at+8])); special != 0 {
 			at += bits.TrailingZeros64(special) / 8
 			break
 		}

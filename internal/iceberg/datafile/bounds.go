@@ -3,6 +3,7 @@ package datafile
 import (
 	"bytes"
 	"encoding/binary"
+	"math/bits"
 	"unicode/utf8"
 )
 
@@ -21,14 +22,49 @@ type Bounds struct {
 	Nulls       int64
 	Least, Most Cell // cut by Column.Shorten; unknown unless Valid
 	cut         bool // Most is a prefix of a longer value
+
+	leastHead, mostHead head // of byte arrays, until close
+}
+
+// head is the first 16 bytes of a value as a big-endian number, padded with zeros. Values with different heads are
+// ordered as those are, and so are their bounds, which keep at least that many bytes.
+type head struct{ high, low uint64 }
+
+func headOf(value []byte) (h head) {
+	n := min(len(value), 16)
+	if n >= 8 { // the second word overlaps the first, and the shift drops what they share
+		return head{binary.BigEndian.Uint64(value), binary.BigEndian.Uint64(value[n-8:]) << uint(8*(16-n))}
+	}
+
+	for _, c := range value {
+		h.high = h.high<<8 | uint64(c)
+	}
+	h.high <<= uint(8 * (8 - n))
+	return h
+}
+
+func (h head) below(other head) bool {
+	_, borrow := bits.Sub64(h.low, other.low, 0)
+	_, borrow = bits.Sub64(h.high, other.high, borrow)
+	return borrow != 0
 }
 
 // add updates the statistics with a cell that is not null, of a column that is Bounded.
 func (b *Bounds) add(k Kind, c *Cell) {
-	if k == String || k == Binary {
+	switch k {
+	case String, Binary:
 		b.addBytes(k, c.Bytes)
 		return
+	case Double, Float:
+		if b.Least.Valid && b.Least.Float <= c.Float && c.Float <= b.Most.Float {
+			return
+		}
+	case Int, Long, Timestamp:
+		if b.Least.Valid && b.Least.Int <= c.Int && c.Int <= b.Most.Int {
+			return
+		}
 	}
+
 	if !b.Least.Valid || compare(k, c, &b.Least) < 0 {
 		b.Least.setNumber(c)
 	}
@@ -44,11 +80,23 @@ func (c *Cell) setNumber(from *Cell) {
 }
 
 func (b *Bounds) addBytes(k Kind, value []byte) {
+	h := headOf(value)
+	aboveLeast := b.leastHead.below(h)
+	belowMost := h.below(b.mostHead)
+	if aboveLeast && belowMost {
+		return
+	}
+
 	short := value[:shortLength(k, value)]
 	cut := len(short) < len(value)
-	if !b.Least.Valid || bytes.Compare(short, b.Least.Bytes) < 0 {
+	if !b.Least.Valid || !aboveLeast && bytes.Compare(short, b.Least.Bytes) < 0 {
 		b.Least.setBytes(short)
+		b.leastHead = h
 	}
+	if belowMost {
+		return
+	}
+
 	order := 1
 	if b.Most.Valid {
 		order = bytes.Compare(short, b.Most.Bytes)
@@ -56,6 +104,7 @@ func (b *Bounds) addBytes(k Kind, value []byte) {
 	switch {
 	case order > 0:
 		b.Most.setBytes(short)
+		b.mostHead = h
 		b.cut = cut
 	case order == 0:
 		b.cut = b.cut || cut
@@ -111,6 +160,7 @@ func shortLength(k Kind, value []byte) int {
 
 // close turns a truncated maximum into a valid upper bound.
 func (b *Bounds) close(k Kind) {
+	b.leastHead, b.mostHead = head{}, head{}
 	if b.cut {
 		b.Most.Bytes = BoundAbove(k, b.Most.Bytes)
 		b.Most.Valid = b.Most.Bytes != nil

@@ -46,3 +46,26 @@ func TestAWriterYieldsWhileItsCallerPreparesRows(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyLargePagesWaitForATurn(t *testing.T) {
+	for size, waits := range map[int]bool{smallPageBytes / 2: false, 2 * smallPageBytes: true} {
+		synctest.Test(t, func(t *testing.T) {
+			turns := NewTurns(1, func() {})
+			w := NewWriter(io.Discard, 0, Options{PageBytes: size, RowGroupBytes: 16 << 20, Turns: turns})
+			var row Row
+			row.Value = make([]byte, size)
+
+			written := make(chan error, 1)
+			turns.Do(func() {
+				go func() { written <- w.Write(&row) }()
+				synctest.Wait()
+				if waiting := len(written) == 0; waiting != waits {
+					t.Errorf("a page of %d bytes waits: %v", size, waiting)
+				}
+			})
+			if err := <-written; err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
+}

@@ -7,10 +7,16 @@ const entryBytes = 4
 func (w *Writer) cells(cells []Cell) {
 	for i := range w.typed {
 		n := &w.typed[i]
-		if i < len(cells) {
-			w.cell(n, &cells[i], 0)
-		} else {
+		switch {
+		case i >= len(cells):
 			w.null(n, 0)
+		case n.Kind == String && n.bounded && cells[i].Valid: // the most common cell, without the calls of the others
+			text := cells[i].Bytes
+			w.summary.TypedBounds[n.bounds].addBytes(String, text)
+			w.columns[n.leaf].Bytes(0, text)
+			w.page += len(text)
+		default:
+			w.cell(n, &cells[i], 0)
 		}
 	}
 	w.page += len(w.columns) - fixedLeaves // null cells take memory too

@@ -68,6 +68,10 @@ const batchRows = 512
 // clockBytes is how many bytes of rows are written between checks of whether the time slice is over.
 const clockBytes = 16 << 10
 
+// smallPageBytes is the size of a page that is compressed within a time slice, and so needs no turn. If each column
+// queued for one, all writers would wait together while processors were idle.
+const smallPageBytes = 64 << 10
+
 // Writer writes one data file. Pages of all columns begin at the same rows, so that one row is in one page of each.
 // With Options.Dense, that holds only for the fixed columns.
 type Writer struct {
@@ -202,6 +206,11 @@ func (w *Writer) updateSummary(r *Row) {
 
 // endPage ends a column's page. That happens in memory: nothing is written before the row group ends.
 func (w *Writer) endPage(c *pagewriter.Column) (err error) {
+	if c.PageBytes() <= smallPageBytes {
+		w.sliceBegan = w.options.Turns.yieldIfDue(w.sliceBegan)
+		return c.EndPage()
+	}
+
 	w.options.Turns.Do(func() { err = c.EndPage() })
 	return err
 }

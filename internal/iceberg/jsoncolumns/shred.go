@@ -20,6 +20,7 @@ type Shredder struct {
 	columns []Column
 	objects [sources]map[string]*fieldColumns // for plain JSON; nil if a source has no use for it
 	starts  [sources]fieldColumns             // come before the first member of an object
+	unnamed fieldColumns                      // stands for a member whose name is not UTF-8, which is skipped
 	types   []*decode.Type                    // by column: reads plain JSON, unless member does
 
 	set     *Set // learns from the records; nil if the columns are fixed

@@ -1,6 +1,8 @@
 package jsoncolumns
 
 import (
+	"bytes"
+
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
 	"github.com/korvet-io/korvet/internal/jsonscan"
@@ -14,11 +16,16 @@ type fieldColumns struct {
 	// integers is the kind of variant that takes integers up to 2^53: that of the field's oldest numeric column.
 	integers kind
 	paths    []int // columns of paths that begin with the member's name
-	text     bool  // the target is the only column, and takes a string as it is
-	// next is the member that followed this one last time. Most records repeat an order, and comparing a name is faster
-	// than looking it up.
+	only     kind  // of the target, if that is the only column and no variant (else neither a string nor a number)
+
+	// next is the member that followed this one last time, and gap the text from this one's value through the colon of
+	// that. Most records repeat an order, and comparing the gap is faster than scanning a name and looking it up.
 	next *fieldColumns
+	gap  []byte
 }
+
+// maxGap bounds the bytes that a fieldColumns remembers.
+const maxGap = 256
 
 // index lets plain JSON fill a column.
 func (s *Shredder) index(position int) {
@@ -38,7 +45,10 @@ func (s *Shredder) index(position int) {
 		if c.Role != Variant { // a pending column comes after the primary
 			f.target = position
 		}
-		f.text = len(f.all) == 1 && c.Role != Variant && c.kind == kindString
+		f.only = kindTyped
+		if len(f.all) == 1 && c.Role != Variant {
+			f.only = c.kind
+		}
 		if f.integers == 0 && (c.kind == kindLong || c.kind == kindDouble) {
 			f.integers = c.kind
 		}
@@ -60,23 +70,48 @@ func (s *Shredder) index(position int) {
 // putObject fills the cells of a JSON object. If a field is repeated, the last one wins, as in most JSON readers.
 // Anything but an object gives nulls, and counts as one unfit value. adds means that new fields get columns.
 func (s *Shredder) putObject(source Source, object []byte, adds bool) (unfit int, fits, valid bool) {
-	fields, fits := s.objects[source], true
-	start := &s.starts[source]
-	previous := start
-	valid = jsonscan.Fields(object, func(name, raw []byte, plain bool) {
-		f := previous.next
-		if f == nil || f.name != string(name) {
-			f = fields[string(name)]
+	fits = true
+	filled := false
+	previous := &s.starts[source]
+	at := 0
+	for {
+		var f *fieldColumns
+		if previous != nil && previous.next != nil && bytes.HasPrefix(object[at:], previous.gap) {
+			f = previous.next
+			at += len(previous.gap)
+		} else {
+			f, at = s.nextField(source, previous, object, at)
 		}
+		if at < 0 {
+			break
+		}
+
+		begin, end, plain := jsonscan.MemberValue(object, at)
+		at = end
+		if at < 0 {
+			break
+		}
+		raw := object[begin:end]
+		previous = f
+		if f == &s.unnamed {
+			previous = nil
+			continue
+		}
+
 		if f != nil {
-			previous.next = f
-			previous = f
+			filled = true
 			if len(f.paths) > 0 {
-				unfit += s.putPaths(f, len(name), raw)
+				unfit += s.putPaths(f, raw)
 			}
-			if plain && f.text {
-				s.cells[f.target] = datafile.Cell{Valid: true, Bytes: raw[1 : len(raw)-1]}
-				return
+			cell := &s.cells[f.target]
+			if plain && f.only == kindString {
+				cell.Valid = true
+				cell.Bytes = raw[1 : len(raw)-1]
+				continue
+			}
+			numeric := f.only == kindLong || f.only == kindDouble
+			if numeric && putShortNumber(cell, f.only, raw) {
+				continue
 			}
 		}
 		if held, fixed := s.putMember(f, raw); !held {
@@ -84,14 +119,31 @@ func (s *Shredder) putObject(source Source, object []byte, adds bool) (unfit int
 			fits = fits && (fixed || getsNoColumn)
 			unfit++
 		}
-	})
-	if !valid || s.converter.exceeded() {
-		if previous != start {
+	}
+
+	if at == jsonscan.Invalid || s.converter.exceeded() {
+		if filled {
 			s.clear(source)
 		}
 		return 1, true, false
 	}
 	return unfit, fits, true
+}
+
+// nextField is jsonscan.NextMember that returns the member's columns, or nil if it has none. The member before it, which
+// may be nil too, remembers them.
+func (s *Shredder) nextField(source Source, previous *fieldColumns, object []byte, at int) (f *fieldColumns, next int) {
+	name, next := jsonscan.NextMember(object, at)
+	if name == nil {
+		return &s.unnamed, next
+	}
+
+	f = s.objects[source][string(name)]
+	if previous != nil && next-at <= maxGap {
+		previous.next = f
+		previous.gap = append(previous.gap[:0], object[at:next]...)
+	}
+	return f, next
 }
 
 // putMember fills the cells of one field. If they do not hold the value, fixed reports that no wider column would.
@@ -112,9 +164,9 @@ func (s *Shredder) putMember(f *fieldColumns, raw []byte) (held, fixed bool) {
 }
 
 // putPaths fills the cells of the paths into a field, and returns how many values did not convert.
-func (s *Shredder) putPaths(f *fieldColumns, nameBytes int, raw []byte) (unfit int) {
+func (s *Shredder) putPaths(f *fieldColumns, raw []byte) (unfit int) {
 	for _, i := range f.paths {
-		if found := jsonscan.Find(raw, s.columns[i].Field[nameBytes+1:]); found != nil && !s.putCoerced(i, found) {
+		if found := jsonscan.Find(raw, s.columns[i].Field[len(f.name)+1:]); found != nil && !s.putCoerced(i, found) {
 			unfit++
 		}
 	}

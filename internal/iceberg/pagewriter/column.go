@@ -30,7 +30,7 @@ type Column struct {
 type page struct {
 	count, nulls int
 	repetitions  []byte
-	definitions  []byte
+	definitions  []byte   // up to the last null, until the page ends
 	values       []byte   // in the machine's byte order; a boolean is one bit
 	offsets      []uint32 // 0, and the end of each byte array
 }
@@ -101,7 +101,8 @@ func (p *page) capacity() int {
 // PageBytes returns the size of the open page before encoding. It counts four bytes more for each value or null, so that
 // a page of booleans or nulls is bounded too.
 func (c *Column) PageBytes() int {
-	return len(c.repetitions) + len(c.definitions) + len(c.values) + 4*len(c.offsets) + 4*c.count
+	definitions := c.count * int(min(c.maxDefinition, 1))
+	return len(c.repetitions) + definitions + len(c.values) + 4*len(c.offsets) + 4*c.count
 }
 
 // Shrink lets go of buffers that are far larger than the last page needed. Without it, a file's memory would be the sum
@@ -113,19 +114,33 @@ func (c *Column) Shrink() {
 	}
 }
 
-func (c *Column) levels(repetition, definition byte) {
+func (c *Column) addLevel(repetition byte) {
 	c.count++
 	if c.maxRepetition > 0 {
 		c.repetitions = append(c.repetitions, repetition)
 	}
-	if c.maxDefinition > 0 {
-		c.definitions = append(c.definitions, definition)
+}
+
+// fillDefinitions appends the definition levels of the values since the last null.
+func (c *Column) fillDefinitions() {
+	if c.maxDefinition == 0 {
+		return
 	}
+
+	levels := c.definitions
+	for len(levels) < c.count {
+		levels = append(levels, c.maxDefinition)
+	}
+	c.definitions = levels
 }
 
 // Null appends levels without a value. The definition level must be below the column's highest.
 func (c *Column) Null(repetition, definition byte) {
-	c.levels(repetition, definition)
+	if len(c.definitions) < c.count {
+		c.fillDefinitions()
+	}
+	c.definitions = append(c.definitions, definition)
+	c.addLevel(repetition)
 	c.nulls++
 }
 
@@ -138,18 +153,18 @@ func (c *Column) Bool(repetition byte, v bool) {
 	if v {
 		c.values[len(c.values)-1] |= 1 << bit
 	}
-	c.levels(repetition, c.maxDefinition)
+	c.addLevel(repetition)
 }
 
 // Int32 appends a number.
 func (c *Column) Int32(repetition byte, v int32) {
-	c.levels(repetition, c.maxDefinition)
+	c.addLevel(repetition)
 	c.values = binary.NativeEndian.AppendUint32(c.values, uint32(v))
 }
 
 // Int64 appends a number.
 func (c *Column) Int64(repetition byte, v int64) {
-	c.levels(repetition, c.maxDefinition)
+	c.addLevel(repetition)
 	c.values = binary.NativeEndian.AppendUint64(c.values, uint64(v))
 }
 
@@ -161,13 +176,13 @@ func (c *Column) Double(repetition byte, v float64) { c.Int64(repetition, int64(
 
 // Bytes appends a copy of a byte array.
 func (c *Column) Bytes(repetition byte, v []byte) {
-	c.levels(repetition, c.maxDefinition)
+	c.addLevel(repetition)
 	c.values = append(c.values, v...)
 	c.offsets = append(c.offsets, uint32(len(c.values)))
 }
 
 // Fixed appends a copy of a byte array of the column's fixed length.
 func (c *Column) Fixed(repetition byte, v []byte) {
-	c.levels(repetition, c.maxDefinition)
+	c.addLevel(repetition)
 	c.values = append(c.values, v...)
 }

@@ -36,6 +36,7 @@ func (c *Column) EndPage() error {
 	if c.count == 0 {
 		return nil
 	}
+	c.fillDefinitions()
 	e := encodedPages.Get().(*encodedPage)
 	err := c.encode(e)
 	if err == nil {

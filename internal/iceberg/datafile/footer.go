@@ -22,6 +22,7 @@ type footer struct {
 	schema    []element
 	groups    []rowGroup
 	createdBy string
+	encoded   []byte // all of it
 }
 
 // element is a node of the schema, which lists them depth first.
@@ -51,7 +52,7 @@ type chunkMeta struct {
 type area struct{ off, size int64 }
 
 func readFooter(b []byte) (*footer, error) {
-	t, f := thrift{b: b}, &footer{}
+	t, f := thrift{b: b}, &footer{encoded: b}
 	t.structure(wireStruct, func(id int16, kind byte) bool {
 		switch id {
 		case 2:

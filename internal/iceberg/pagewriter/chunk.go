@@ -22,10 +22,10 @@ type chunk struct {
 	repetitionCounts, definitionCounts []int64
 }
 
-// pageIndex describes the pages of a chunk.
-type pageIndex struct {
-	bounds  *format.ColumnIndex // nil unless the column has bounds
-	offsets format.OffsetIndex
+// PageIndex describes the pages of a chunk.
+type PageIndex struct {
+	Bounds  *format.ColumnIndex // nil unless the column has bounds
+	Offsets format.OffsetIndex
 }
 
 var chunkBuffers = parquet.NewBufferPool()
@@ -115,7 +115,7 @@ func (c *Column) addBounds() {
 }
 
 // writeChunk writes the column's pages, which must be at least one, and begins a new chunk.
-func (c *Column) writeChunk(out *output) (format.ColumnMetaData, pageIndex, error) {
+func (c *Column) writeChunk(out *output) (format.ColumnMetaData, PageIndex, error) {
 	meta, index := c.describeChunk(out.position)
 	pages := c.chunk.pages
 	defer chunkBuffers.PutBuffer(pages)
@@ -128,7 +128,7 @@ func (c *Column) writeChunk(out *output) (format.ColumnMetaData, pageIndex, erro
 }
 
 // describeChunk returns the metadata of the chunk, given its position in the file.
-func (c *Column) describeChunk(position int64) (format.ColumnMetaData, pageIndex) {
+func (c *Column) describeChunk(position int64) (format.ColumnMetaData, PageIndex) {
 	k := &c.chunk
 	meta := k.meta
 	meta.Type = format.Type(c.typ.Kind())
@@ -149,14 +149,14 @@ func (c *Column) describeChunk(position int64) (format.ColumnMetaData, pageIndex
 		meta.Statistics.MinValue, meta.Statistics.MaxValue = k.least.Bytes(), k.most.Bytes()
 	}
 
-	index := pageIndex{offsets: format.OffsetIndex{PageLocations: k.locations}}
+	index := PageIndex{Offsets: format.OffsetIndex{PageLocations: k.locations}}
 	for i := range k.locations {
-		index.offsets.PageLocations[i].Offset += position
+		index.Offsets.PageLocations[i].Offset += position
 	}
 	if k.indexer != nil {
-		index.bounds = new(k.indexer.ColumnIndex())
-		index.bounds.RepetitionLevelHistogram = k.repetitionCounts
-		index.bounds.DefinitionLevelHistogram = k.definitionCounts
+		index.Bounds = new(k.indexer.ColumnIndex())
+		index.Bounds.RepetitionLevelHistogram = k.repetitionCounts
+		index.Bounds.DefinitionLevelHistogram = k.definitionCounts
 	}
 	return meta, index
 }

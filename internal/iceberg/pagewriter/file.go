@@ -34,7 +34,7 @@ type File struct {
 	out     output
 	meta    format.FileMetaData
 	sorting []format.SortingColumn
-	indexes []pageIndex // by row group and column
+	indexes []PageIndex // by row group and column
 }
 
 // New begins a file. Its schema must not ask for dictionaries.
@@ -148,14 +148,14 @@ func (f *File) encodeTail() ([]byte, error) {
 		return &f.meta.RowGroups[index/len(f.Columns)].Columns[index%len(f.Columns)]
 	}
 	for i, index := range f.indexes {
-		if index.bounds != nil {
+		if index.Bounds != nil {
 			chunkOf(i).ColumnIndexOffset = f.out.position + int64(tail.Len())
-			chunkOf(i).ColumnIndexLength = tail.add(index.bounds)
+			chunkOf(i).ColumnIndexLength = tail.add(index.Bounds)
 		}
 	}
 	for i, index := range f.indexes {
 		chunkOf(i).OffsetIndexOffset = f.out.position + int64(tail.Len())
-		chunkOf(i).OffsetIndexLength = tail.add(&index.offsets)
+		chunkOf(i).OffsetIndexLength = tail.add(&index.Offsets)
 	}
 	length := tail.add(&f.meta)
 	return append(binary.LittleEndian.AppendUint32(tail.Bytes(), uint32(length)), magic...), tail.err

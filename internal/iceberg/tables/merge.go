@@ -57,6 +57,7 @@ type MergeRules struct {
 	refills      Refills              // further files that are rewritten like those that need a backfill
 	columns      fileColumns          // for the new files
 	admits       bool                 // each group waits for Admit
+	joins        bool                 // groups are joined where that is possible
 }
 
 func (r *MergeRules) columnsOf(s *State) *jsoncolumns.Set {
@@ -174,6 +175,7 @@ func (t *Table) mergeStep(
 		return base, m, nil
 	}
 	r.admits = r.Sparse && r.Admit != nil && files.Bloated(r.TargetBytes)
+	r.joins = r.Erase == nil && !base.Compacted()
 	threads := 1
 	if r.admits {
 		threads = len(groups)

@@ -70,6 +70,13 @@ func (fw *fileWriter) mergeGroup(
 	if err != nil {
 		return nil, err
 	}
+
+	if r.joins {
+		written, err = fw.joinGroup(ctx, g, deleted, r)
+		if written != nil || err != nil {
+			return written, err
+		}
+	}
 	return fw.writeGroup(ctx, columns, g, deleted, r)
 }
 
@@ -106,29 +113,40 @@ func (fw *fileWriter) writeGroup(
 			}
 			return written, err
 		}
-		a := Added{Partition: g.partition}
-		a.Location = fmt.Sprintf("%s/data/partition=%d/%020d-%d-%s.parquet",
-			folder, g.partition, row.Offset, g.files[len(g.files)-1].Last, strings.ToLower(rand.Text()[:13]))
-		written = append(written, a)
+		written = append(written, Added{Partition: g.partition, Location: g.newLocation(folder, row.Offset)})
 		if err := fw.mergeFile(ctx, columns, &written[len(written)-1], rows, r); err != nil {
 			return written, cmp.Or(rows.err, err)
 		}
 	}
 }
 
+// newLocation names a file of the group's rows from an offset on.
+func (g *mergeGroup) newLocation(folder string, first int64) string {
+	return fmt.Sprintf("%s/data/partition=%d/%020d-%d-%s.parquet",
+		folder, g.partition, first, g.files[len(g.files)-1].Last, strings.ToLower(rand.Text()[:13]))
+}
+
 // mergeFile writes the remaining rows to one file, and stops early at twice the target size.
 func (fw *fileWriter) mergeFile(
 	ctx context.Context, columns fileColumns, a *Added, rows *mergedRows, r *MergeRules,
 ) error {
+	return fw.upload(ctx, a, r, func(dst *countingWriter) error {
+		f := fw.newRowWriter(ctx, dst, columns, a, r.Options)
+		err := rows.copyTo(f, func() bool { return dst.n >= 2*r.TargetBytes })
+		if err == nil {
+			a.Summary, err = f.Close()
+		}
+		return err
+	})
+}
+
+// upload stores a data file while fill writes it and sets its summary. It sets the file's size and end.
+func (fw *fileWriter) upload(ctx context.Context, a *Added, r *MergeRules, fill func(*countingWriter) error) error {
 	read, write := io.Pipe()
 	sized := &countingWriter{w: write}
 	done := make(chan error, 1)
 	go func() {
-		f := fw.newRowWriter(ctx, sized, columns, a, r.Options)
-		err := rows.copyTo(f, func() bool { return sized.n >= 2*r.TargetBytes })
-		if err == nil {
-			a.Summary, err = f.Close()
-		}
+		err := fill(sized)
 		done <- err
 		_ = write.CloseWithError(err)
 	}()

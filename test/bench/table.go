@@ -16,7 +16,8 @@ import (
 )
 
 // The table measure is korvet's main job: kcat sends JSON events, and the clock stops when all of them are committed
-// in typed columns of an Iceberg table. Kafka does that job with Iceberg's Connect sink.
+// in typed columns of an Iceberg table. Kafka does that job with Iceberg's Connect sink. A round of korvet ends
+// before its first merge is due, and the sink never merges.
 
 var tableShape = scenario{Size: load.ClickBytes, Partitions: 12, Producers: 1}
 

@@ -23,6 +23,9 @@ const (
 	stepBits  = 3
 	classes   = (24-6)<<stepBits + 1
 	notPooled = -1
+
+	looseSize    = 1 << 20
+	looseClasses = 5
 )
 
 var pools [classes]sync.Pool
@@ -62,13 +65,29 @@ func New(size int) *Buffer {
 		return Wrap(make([]byte, size))
 	}
 	class, capacity := classOf(size)
-	b, _ := pools[class].Get().(*Buffer)
+	b := reuse(class, size)
 	if b == nil {
 		b = &Buffer{data: allocate(capacity), class: int32(class)}
 	}
 	b.data = b.data[:size]
 	b.refs.Store(1)
 	return b
+}
+
+// reuse returns a pooled buffer for size bytes, or nil. Above looseSize it may be of a larger class, up to about half as
+// large again. Requests of 1 to 10 MB would otherwise leave an idle buffer in every class, and 100 MB in all.
+func reuse(class, size int) *Buffer {
+	largest := class
+	if size > looseSize {
+		largest = min(class+looseClasses, classes-1)
+	}
+
+	for ; class <= largest; class++ {
+		if b, ok := pools[class].Get().(*Buffer); ok {
+			return b
+		}
+	}
+	return nil
 }
 
 // allocate returns memory whose capacity is all that the allocator gave for it.

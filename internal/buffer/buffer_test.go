@@ -30,6 +30,18 @@ func TestClassesRiseWithoutGapsAndWasteAtMostAnEighth(t *testing.T) {
 	}
 }
 
+func TestAReusedBufferIsSmallEnoughToBeShared(t *testing.T) {
+	for size := maxSize; size > looseSize/2; size -= size / 16 {
+		b := New(size)
+		shared, _ := b.Share(b.Bytes())
+		if shared != b || len(b.Bytes()) != size {
+			t.Errorf("%d bytes got %d of a buffer of %d", size, len(b.Bytes()), b.Cap())
+		}
+		shared.Release()
+		b.Release()
+	}
+}
+
 func TestOnlyTheLastReleasePoisons(t *testing.T) {
 	text := bytes.Repeat([]byte("x"), 10_000)
 	b := of(text)

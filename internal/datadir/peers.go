@@ -47,6 +47,7 @@ func JoinPeers(c *config.Config, o PeerOptions) (*peers.Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("join the peers: %w", err)
 	}
+	o.Child.YieldRewritesTo(node.AnyRewrites)
 	setDialer(c, node.DialPrimary)
 	if err := recordPeers(o.Child.Dir(), c.Redis.Peers); err != nil {
 		o.Log.Warn("commands on this machine need korvet.peers and korvet.peer-secret-file", "error", err)

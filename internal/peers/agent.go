@@ -255,6 +255,7 @@ func (a *agent) publish(fault error) {
 		r.Draining = r.Draining && r.Leaving
 		r.Replicas = a.reading.replicas
 		r.MaxMemory = a.reading.maxMemory
+		r.Rewriting = a.reading.rewriting && fault == nil // After a fault, the reading may be old.
 		if fault != nil {
 			r.Fault = fault.Error()
 		}

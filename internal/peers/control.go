@@ -46,6 +46,7 @@ type reading struct {
 	unlinked    bool // it is a replica that has not synchronized
 	replicas    []redisconn.Replica
 	maxMemory   int64
+	rewriting   bool // its append-only file
 }
 
 // call runs commands in one round trip, and fails if Redis refuses any.
@@ -101,6 +102,7 @@ func (c *control) read(ctx context.Context) (reading, error) {
 		isPrimary:   redisconn.InfoField(info, "role") == "master",
 		primaryPort: int(number(redisconn.InfoField(info, "master_port"))),
 		unlinked:    redisconn.InfoField(info, "master_link_status") == "down",
+		rewriting:   redisconn.InfoField(info, "aof_rewrite_in_progress") == "1",
 		replicas:    redisconn.ListReplicas(info),
 		maxMemory:   number(redisconn.InfoField(info, "maxmemory")),
 	}

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -135,6 +136,11 @@ func (n *Node) awaitOthers() {
 
 // OnDuty reports whether this machine's broker should lead partitions and coordinate groups.
 func (n *Node) OnDuty() bool { return n.onDuty.Load() }
+
+// AnyRewrites reports whether the Redis of a member that responds is rewriting its append-only file.
+func (n *Node) AnyRewrites() bool {
+	return slices.ContainsFunc(n.board.view().reports, func(r *report) bool { return r != nil && r.Rewriting })
+}
 
 // followHealth keeps OnDuty current and logs what changes, until the member leaves.
 func (n *Node) followHealth(ctx context.Context) {

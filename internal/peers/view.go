@@ -19,6 +19,8 @@ type report struct {
 	Replicas  []redisconn.Replica `json:"replicas,omitempty"` // as its Redis lists them
 	MaxMemory int64               `json:"maxMemory"`
 	Labels    map[string]string   `json:"labels,omitempty"`
+	// Rewriting says that its Redis rewrites its append-only file. Versions before 0.6.0 never set it.
+	Rewriting bool `json:"rewriting,omitempty"`
 }
 
 // runsRaft reports whether the member's Raft may be connected to the others'. See raftStore.

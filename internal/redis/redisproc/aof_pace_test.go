@@ -86,6 +86,7 @@ func TestARewriteForAShorterStartWaits(t *testing.T) {
 	for name, change := range map[string]func(*simulatedLog){
 		"for room that producers do not need": func(s *simulatedLog) { s.room.Spare = s.data - 1 },
 		"for memory":                          func(s *simulatedLog) { s.overLimit = true },
+		"for another member's":                func(s *simulatedLog) { s.peerRewriting = true },
 		"for a primary":                       func(s *simulatedLog) { s.unlinked = true },
 		"for an outgoing copy":                func(s *simulatedLog) { s.saving = true },
 		"for more commands":                   func(s *simulatedLog) { s.replay = s.cost() - 1 },

@@ -5,7 +5,6 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -13,7 +12,7 @@ import (
 func newTestWatch(dir string, room int64) *fileWatch {
 	o := options(dir)
 	o.Room = func() (Room, bool) { return Room{Spare: room, Most: room}, true }
-	return &fileWatch{dir: dir, opt: o, raisedLimit: new(atomic.Int64)}
+	return &fileWatch{dir: dir, opt: o, process: new(Process)}
 }
 
 func TestReplayTimeFollowsTheCommandsInTheFiles(t *testing.T) {

@@ -57,6 +57,8 @@ type rewriteFacts struct {
 	pace   pace
 	// overLimit means that the server holds more than its share of the memory, so a fork's may be missing.
 	overLimit bool
+	// peerRewriting means that another member is rewriting. With two slow members, every majority would be slow.
+	peerRewriting bool
 }
 
 func (f rewriteFacts) decide() rewriteDecision {
@@ -79,7 +81,7 @@ func (f rewriteFacts) decide() rewriteDecision {
 		return rewriteFile
 	case due:
 		return awaitRoom
-	case f.savesEnoughTime() && f.pace.allows(f.cost(), f.turn):
+	case f.savesEnoughTime() && f.pace.allows(f.cost(), f.turn) && !f.peerRewriting:
 		return shortenStart
 	}
 	return keepFile

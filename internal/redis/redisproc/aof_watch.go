@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
@@ -56,10 +55,10 @@ func (s holeState) after(line string) holeState {
 // follows the server's log, because INFO does not show a write error that began and ended between two polls, or before
 // the server was adopted.
 type fileWatch struct {
-	dir         string
-	opt         Options
-	send        sender
-	raisedLimit *atomic.Int64 // that of the Process
+	dir     string
+	opt     Options
+	send    sender
+	process *Process
 
 	replay      replayMeter
 	pace        pace
@@ -74,7 +73,7 @@ type fileWatch struct {
 
 // watchFiles runs a fileWatch until ctx ends.
 func (p *Process) watchFiles(ctx context.Context) {
-	w := &fileWatch{dir: p.dir, opt: p.opt, send: p.send, raisedLimit: &p.raisedLimit, stagger: drawStagger()}
+	w := &fileWatch{dir: p.dir, opt: p.opt, send: p.send, process: p, stagger: drawStagger()}
 
 	for wait.Sleep(ctx, holeCheckInterval) {
 		logErr := w.readLog()
@@ -106,7 +105,11 @@ func (w *fileWatch) check(ctx context.Context, now time.Time) error {
 	facts := rewriteFacts{
 		aofStatus: parseAOFStatus(info), room: w.opt.room(), hole: w.hole,
 		sinceLast: now.Sub(w.attemptedAt), retries: w.retries, stagger: w.stagger,
-		member: w.opt.Detached, turn: w.opt.RewriteTurn, replay: w.replay.measure(w.dir), overLimit: w.raisedLimit.Load() > 0,
+		member: w.opt.Detached, turn: w.opt.RewriteTurn, replay: w.replay.measure(w.dir),
+		overLimit: w.process.raisedLimit.Load() > 0,
+	}
+	if rewrites := w.process.peerRewrites.Load(); rewrites != nil {
+		facts.peerRewriting = (*rewrites)()
 	}
 	w.pace = w.pace.after(now, cpuTime(info), facts.savesEnoughTime())
 	facts.pace = w.pace

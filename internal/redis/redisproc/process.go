@@ -53,7 +53,8 @@ type Process struct {
 	first *child
 	pid   atomic.Int64
 
-	raisedLimit atomic.Int64 // the maxmemory in force if it exceeds the wanted one, or 0
+	raisedLimit  atomic.Int64                // the maxmemory in force if it exceeds the wanted one, or 0
+	peerRewrites atomic.Pointer[func() bool] // nil until YieldRewritesTo
 
 	openDir *os.File // socket may depend on its descriptor
 	socket  string
@@ -111,6 +112,10 @@ func (p *Process) PID() int { return int(p.pid.Load()) }
 
 // Dir is the data directory.
 func (p *Process) Dir() string { return p.dir }
+
+// YieldRewritesTo makes a rewrite that only shortens the next start wait while rewrites reports true, which must be
+// safe for concurrent use.
+func (p *Process) YieldRewritesTo(rewrites func() bool) { p.peerRewrites.Store(&rewrites) }
 
 // Stop shuts the server down gracefully and returns once it has exited. If ctx ends first, the server is killed.
 // Repeated calls also wait.

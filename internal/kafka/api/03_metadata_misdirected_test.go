@@ -44,7 +44,7 @@ func TestAClientThatKeepsComingToTheWrongBrokerSeesTheLeaderChange(t *testing.T)
 }
 
 func TestABrokerThatHasJustExpiredIsListedOnlyForLibrdkafkaWithNamedTopics(t *testing.T) {
-	for software, want := range map[string]int{"librdkafka": 2, "confluent-kafka-go": 2, "kgo": 1, "apache-kafka-java": 1} {
+	for software, want := range map[string]int{"librdkafka": 2, "confluent-kafka-go": 2, "ClickHouse": 2, "kgo": 1} {
 		b := newBroker(t, nil)
 		b.cluster.expired = []metadata.Node{{ID: 0, Host: "zero", Port: 9093}}
 		do[*kmsg.ApiVersionsResponse](b, &kmsg.ApiVersionsRequest{ClientSoftwareName: software, ClientSoftwareVersion: "2"}, 3)

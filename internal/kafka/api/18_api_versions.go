@@ -17,8 +17,8 @@ import (
 // softwareName matches the client software names and versions that Kafka accepts.
 var softwareName = regexp.MustCompile(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
 
-// librdkafka matches the software name and version of that library and of its bindings.
-var librdkafka = regexp.MustCompile(`rdkafka|^confluent-kafka-`)
+// librdkafka matches the software name and version of that library, of its bindings and of programs that rename it.
+var librdkafka = regexp.MustCompile(`rdkafka|^confluent-kafka-|^ClickHouse`)
 
 func (a *API) apiVersions(c *call, req *kmsg.ApiVersionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrApiVersionsResponse()

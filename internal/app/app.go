@@ -173,6 +173,10 @@ func (b *Broker) Stop() {
 	b.stop.Do(func() {
 		b.state.set(reasonStarting, "stopping")
 		b.metrics.Up(false)
+		if b.child != nil {
+			b.child.BeginStop(time.Now())
+		}
+
 		ctx, cancel := context.WithTimeout(context.Background(), b.shutdownTimeout())
 		defer cancel()
 		if p := b.current(); p != nil {

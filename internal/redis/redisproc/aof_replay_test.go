@@ -166,3 +166,17 @@ func TestARewriteAtAStopLosesNothing(t *testing.T) {
 		})
 	}
 }
+
+func TestAStopThatHasUsedUpItsTimeDoesNotRewrite(t *testing.T) {
+	t.Parallel()
+	o := options(t.TempDir())
+	o.StopRewriteLimit = time.Minute
+	p := startWithManyArguments(t, o)
+
+	p.BeginStop(time.Now().Add(-time.Minute))
+	p.Stop(t.Context())
+
+	if replayTime(p) == 0 {
+		t.Error("the file was rewritten")
+	}
+}

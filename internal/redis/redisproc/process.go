@@ -59,10 +59,11 @@ type Process struct {
 	openDir *os.File // socket may depend on its descriptor
 	socket  string
 
-	stopOnce sync.Once
-	stopping context.CancelFunc
-	force    chan struct{} // closed to kill the server instead of waiting for it
-	done     chan struct{} // closed when the server has exited and the directory is unlocked
+	stopBegan atomic.Pointer[time.Time]
+	stopOnce  sync.Once
+	stopping  context.CancelFunc
+	force     chan struct{} // closed to kill the server instead of waiting for it
+	done      chan struct{} // closed when the server has exited and the directory is unlocked
 }
 
 // Start starts a server, or adopts the one that still runs in the directory, and returns once it responds. The error is
@@ -120,6 +121,7 @@ func (p *Process) YieldRewritesTo(rewrites func() bool) { p.peerRewrites.Store(&
 // Stop shuts the server down gracefully and returns once it has exited. If ctx ends first, the server is killed.
 // Repeated calls also wait.
 func (p *Process) Stop(ctx context.Context) {
+	p.BeginStop(time.Now())
 	p.stopping()
 	select {
 	case <-p.done:

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/korvet-io/korvet/test/bench/load"
 )
@@ -135,14 +134,14 @@ func trafficMetrics() []metric {
 	)
 }
 
-// traffic compares the batch layout's rates with Kafka's.
+// traffic compares one machine's rates in the batch layout with Kafka's.
 func (j *targetSet) traffic() {
 	targets := map[string]float64{
 		"lz4.rate": 1.4, "small.rate": 1, "waiting.rate": 1.2, "large.rate": 0.8,
 		"backlog.first.rate": 1, "backlog.second.rate": 1, "backlog.rate": 1,
 	}
 	for _, of := range j.samples.order {
-		if wanted, ok := targets[of.Metric]; ok && strings.HasSuffix(of.System, "batch") {
+		if wanted, ok := targets[of.Metric]; ok && of.System == "default-batch" {
 			j.overKafka(of, wanted)
 		}
 	}

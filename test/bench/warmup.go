@@ -10,7 +10,8 @@ import (
 )
 
 // A JVM compiles for tens of rounds. It counts as warm once the median CPU time of its last levelWindow rounds is at
-// least levelRatio of that of the levelWindow rounds before them.
+// least levelRatio of that of the levelWindow rounds before them. Several brokers share each load, and so get a
+// window for each of them.
 const (
 	levelWindow = 4
 	levelRatio  = 0.97
@@ -58,10 +59,15 @@ func (r *runner) warmKafka(ctx context.Context, systems []system.System, loads [
 		return nil
 	}
 
+	window := levelWindow
+	if r.Replicated {
+		window *= system.Machines
+	}
+
 	cpu := make([][]float64, len(loads))
 	for range r.JVMWarmup {
 		for i, w := range loads {
-			if levelled(cpu[i]) {
+			if levelled(cpu[i], window) {
 				continue
 			}
 			seconds, err := r.cpuFor(ctx, systems[kafka], w)
@@ -74,7 +80,7 @@ func (r *runner) warmKafka(ctx context.Context, systems []system.System, loads [
 
 	for i, w := range loads {
 		verdict := "levelled off"
-		if !levelled(cpu[i]) {
+		if !levelled(cpu[i], window) {
 			verdict = "had not levelled off (-jvm-warmup)"
 		}
 		r.note("%s, %s: Kafka's CPU time %s after %s: %.2f s", w.name, w.shape, verdict,
@@ -100,13 +106,13 @@ func (r *runner) cpuFor(ctx context.Context, s system.System, w workload) (secon
 }
 
 // levelled reports whether a series of CPU times has stopped falling.
-func levelled(cpu []float64) bool {
-	split := len(cpu) - levelWindow
-	if split < levelWindow {
+func levelled(cpu []float64, window int) bool {
+	split := len(cpu) - window
+	if split < window {
 		return false
 	}
 
-	earlier := stats.Summarize(cpu[split-levelWindow : split])
+	earlier := stats.Summarize(cpu[split-window : split])
 	latest := stats.Summarize(cpu[split:])
 	return latest.Median >= levelRatio*earlier.Median
 }

@@ -12,7 +12,7 @@ func TestWarmingEndsWhenCPUTimeStopsFalling(t *testing.T) {
 		"falling, with an outlier": {[]float64{9, 8, 7, 6, 5, 4, 3, 30}, false},
 		"level after a fall":       {[]float64{9, 5, 2.1, 1.9, 2, 2, 1.9, 2.1, 2, 2}, true},
 	} {
-		if got := levelled(c.cpu); got != c.want {
+		if got := levelled(c.cpu, levelWindow); got != c.want {
 			t.Errorf("%s: levelled is %v", name, got)
 		}
 	}

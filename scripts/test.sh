@@ -17,7 +17,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 quick=(./test/production ./internal/{storage/{partition,redisstream},app,cli,iceberg/tables,admin/migrate} ./{cmd,internal}/... ./test/layout)
 concurrent=(
   ./internal/storage/{partition,redisstream,worker,remote,pressure,batchcache,dictionary,l0}
-  ./internal/{buffer,kafka/...,coordinator/{groupcoord,txncoord},metadata,redis/{redisconn,redisio,mailbox},security/...,web/console}
+  ./internal/{buffer,netio,kafka/...,coordinator/{groupcoord,txncoord},metadata,redis/{redisconn,redisio,mailbox},security/...,web/console}
 )
 # The race detector needs its own build of every dependency. These tags leave out the largest, which those tests do not use.
 race=(-race '-tags=disable_grpc_modules,noclouds,nocatalogs')

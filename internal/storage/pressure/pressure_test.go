@@ -170,6 +170,7 @@ func TestSmallTopicIsWrittenWhileOthersFloodRedis(t *testing.T) {
 		"restarted on a full Redis":     {map[string]Topic{"0": {Bytes: 232 * mib}}, 1},
 		"new topics on a full Redis":    {map[string]Topic{"old": {Bytes: 232 * mib}}, 3},
 		"foreign keys":                  {map[string]Topic{"": {Bytes: 235 * mib}}, 1},
+		"a new topic near the reserve":  {map[string]Topic{"old": {Bytes: 242 * mib}}, 1},
 		"the small one has old records": {map[string]Topic{"small": {Bytes: 6 * mib}}, 3},
 	} {
 		simulate(t, 3, c.before, func(w *world) {

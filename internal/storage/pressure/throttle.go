@@ -157,7 +157,7 @@ func (t *throttle) admitThrottled(ctx context.Context, w Write) (admitted bool) 
 		t.pace(waiting, topic, float64(w.Cost))
 	case <-waiting.Done():
 	}
-	for !t.monitor.reserve(w.Cost, t.limit(topic), t.Brokers()) {
+	for !t.monitor.reserve(w.Cost, t.limit(topic, w.Cost), t.Brokers()) {
 		t.topics.noteRoom(w.Transaction, false)
 		hopeless := waiting.Err() != nil && !t.mayFit(topic, w.Cost) // the next reading would not help
 		timeIsUp := settling.Err() != nil || hopeless
@@ -169,14 +169,14 @@ func (t *throttle) admitThrottled(ctx context.Context, w Write) (admitted bool) 
 	return true
 }
 
-func (t *throttle) limit(topic *topic) int64 {
-	return t.topics.limit(topic, t.monitor.Usage(), t.Brokers())
+func (t *throttle) limit(topic *topic, cost int64) int64 {
+	return t.topics.limit(topic, cost, t.monitor.Usage(), t.Brokers())
 }
 
 // mayFit reports whether a write fits by the last reading alone.
 func (t *throttle) mayFit(topic *topic, cost int64) bool {
 	u := t.monitor.Usage()
-	return u.Limit == 0 || u.Used+cost <= t.limit(topic)
+	return u.Limit == 0 || u.Used+cost <= t.limit(topic, cost)
 }
 
 // pace waits until the topic's part of the rate, which changes meanwhile, has covered bytes.
@@ -187,7 +187,7 @@ func (t *throttle) pace(ctx context.Context, topic *topic, bytes float64) {
 		topic.paid = earliest
 	}
 	for bytes > 0 && ctx.Err() == nil {
-		rate := t.monitor.estimate().rate(t.limit(topic)) / float64(t.pacing.Load())
+		rate := t.monitor.estimate().rate(t.limit(topic, 0)) / float64(t.pacing.Load())
 		topic.paid = topic.paid.Add(min(step, time.Duration(bytes/rate*float64(time.Second))))
 		bytes -= rate * step.Seconds()
 		if ahead := time.Until(topic.paid); ahead > 0 {

@@ -141,8 +141,9 @@ func (ts *topics) leave(t *topic, cost int64, admitted bool) {
 }
 
 // limit returns the usage up to which a topic is written, and asks for a snapshot. Until the first one, any topic may be
-// large. Other brokers are assumed to have added as much as this one.
-func (ts *topics) limit(t *topic, u Usage, brokers int) int64 {
+// large. Other brokers are assumed to have added as much as this one. The write of cost bytes counts as growth too, or a
+// new topic's first batch on each broker could take the last room.
+func (ts *topics) limit(t *topic, cost int64, u Usage, brokers int) int64 {
 	wait.Notify(ts.wanted)
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
@@ -150,5 +151,6 @@ func (ts *topics) limit(t *topic, u Usage, brokers int) int64 {
 		return u.LargeLimit()
 	}
 	size := t.Bytes + int64(brokers)*t.added
-	return u.limitFor(size, size-t.base)
+	growth := size - t.base + int64(brokers)*cost
+	return u.limitFor(size, growth)
 }

@@ -3,6 +3,7 @@ package datafile
 import (
 	"context"
 	"fmt"
+	"slices"
 )
 
 // Field IDs of a position delete file (Iceberg spec, "Position Delete Files").
@@ -17,11 +18,49 @@ var deleteColumns = []columnSpec{{id: DeletePathID, kind: kindBytes}, {id: Delet
 // calls of for the set to add the positions to; a nil set skips them. The name is as the engine wrote it, and one
 // object may have several spellings.
 func ReadDeletes(ctx context.Context, src Source, size int64, of func(file string) *Positions) error {
+	var to *Positions
+	var name string
+	begin := func(file string) error {
+		name = file
+		to = of(file)
+		return nil
+	}
+	add := func(position int64) error {
+		if to == nil {
+			return nil
+		}
+		if err := to.Add(position); err != nil {
+			return fmt.Errorf("deletes for %s: %w", name, err)
+		}
+		return nil
+	}
+	return (&deleteReader{onFile: begin, onPosition: add}).readAll(ctx, src, size)
+}
+
+// IsDeletes reports whether a Parquet file has the columns of position deletes.
+func IsDeletes(ctx context.Context, src Source, size int64) (bool, error) {
+	_, meta, err := readTail(ctx, src, size)
+	if err != nil {
+		return false, err
+	}
+	return slices.ContainsFunc(meta.schema, func(e element) bool { return e.id == DeletePathID }), nil
+}
+
+// deleteReader reads the rows of a delete file in order.
+type deleteReader struct {
+	onFile     func(file string) error // called before each run of rows that name the same data file
+	onPosition func(position int64) error
+
+	name           string
+	begun          bool
+	path, position column
+}
+
+func (d *deleteReader) readAll(ctx context.Context, src Source, size int64) error {
 	f, err := openFile(ctx, src, size, deleteColumns)
 	if err != nil {
 		return fmt.Errorf("open position deletes: %w", err)
 	}
-	d := deleteReader{of: of}
 	for _, g := range f.groups {
 		if err := g.findPages(ctx, src); err != nil {
 			return fmt.Errorf("read position deletes: %w", err)
@@ -35,15 +74,6 @@ func ReadDeletes(ctx context.Context, src Source, size int64, of func(file strin
 		}
 	}
 	return nil
-}
-
-// deleteReader adds the positions of a delete file to their data files' sets.
-type deleteReader struct {
-	of             func(file string) *Positions
-	name           string
-	begun          bool
-	to             *Positions
-	path, position column
 }
 
 func (d *deleteReader) read(ctx context.Context, src Source, g *group, from, to int64) error {
@@ -66,13 +96,12 @@ func (d *deleteReader) read(ctx context.Context, src Source, g *group, from, to 
 		}
 		if name := d.path.bytes(); !d.begun || string(name) != d.name {
 			d.name, d.begun = string(name), true
-			d.to = d.of(d.name)
-		}
-		position := d.position.int() // this advances the column, so it is read for every row
-		if d.to != nil {
-			if err := d.to.Add(position); err != nil {
-				return fmt.Errorf("deletes for %s: %w", d.name, err)
+			if err := d.onFile(d.name); err != nil {
+				return err
 			}
+		}
+		if err := d.onPosition(d.position.int()); err != nil {
+			return err
 		}
 	}
 	return nil

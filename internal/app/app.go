@@ -222,7 +222,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	if b.disk != nil {
 		b.running.Go(func() { diskWatch{b.disk, b.child, p.wakeWorker, b.log}.run(ctx) })
 	}
-	b.http.guardCatalog(ctx, p.redis)
+	b.http.runCatalog(ctx, p.redis)
 	if p.rewind != nil {
 		b.running.Go(func() { p.rewind.Run(ctx) })
 		if err := p.rewind.Await(ctx); err != nil {

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"net"
-	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/redis/rueidis"
 
@@ -15,14 +15,19 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/remote"
+	"github.com/korvet-io/korvet/internal/web"
 	"github.com/korvet-io/korvet/internal/web/restcatalog"
+	"github.com/korvet-io/korvet/internal/web/tablefiles"
 )
 
-// catalog returns the handler of the Iceberg REST catalog, or nil if it is disabled.
-func (h *httpService) catalog() http.Handler {
+// servedFilesShare divides korvet.memory-budget into the memory for the translated files of served tables.
+const servedFilesShare = 16
+
+// addCatalog adds the handlers of the Iceberg REST catalog to o, unless it is disabled.
+func (h *httpService) addCatalog(o *web.Options, a *authentication) {
 	r := &h.cfg.Storage.Remote
 	if r.Path == "" || !r.Catalog.Enabled {
-		return nil
+		return
 	}
 	s := restcatalog.Settings{
 		Namespace: h.cfg.Namespace, Token: r.Catalog.Token, ReadOnly: r.Catalog.ReadOnly,
@@ -44,12 +49,30 @@ func (h *httpService) catalog() http.Handler {
 	}
 
 	log := limitRepeats(h.log.With(componentKey, "catalog")) // a polling client repeats its failure
-	return restcatalog.Observe(restcatalog.New(s, h.tier, log), h.metrics)
+	policy := filePolicy{
+		cfg: &h.cfg, listeners: h.ports.kafka,
+		stamp: func(user string) (string, error) { return a.users.Load().Stamp(user) }, // It is set before the tier.
+	}
+	h.files = tablefiles.New(tablefiles.Settings{
+		Tier: h.tier, Revalidate: s.Revalidate, Access: s.Access, Login: policy.login, Admit: policy.admit,
+		RequireCertificate: h.cfg.HTTP.TLS.ClientAuthRequired, MemoryBytes: int64(h.cfg.Memory.Budget) / servedFilesShare,
+		Observe: h.metrics.CatalogRequest, Now: time.Now, Log: log,
+	})
+
+	catalog := restcatalog.New(s, h.tier, log)
+	o.Catalog = restcatalog.Observe(catalog, h.metrics)
+	o.RemoteCatalog = restcatalog.Observe(catalog.Remote(h.files), h.metrics)
+	if h.cfg.Broker.Enabled && strings.HasPrefix(r.Path, "file:") {
+		o.Files = h.files
+	}
 }
 
-// guardCatalog runs the catalog's guard, if there is one, in the background. It returns after the first check, which
-// must precede the worker's report that it is ready.
-func (h *httpService) guardCatalog(ctx context.Context, redis rueidis.Client) {
+// runCatalog starts the catalog's background work. If there is a guard, it returns after its first check, which must
+// precede the worker's report that it is ready.
+func (h *httpService) runCatalog(ctx context.Context, redis rueidis.Client) {
+	if h.files != nil {
+		h.running.Go(func() { h.files.Run(ctx) })
+	}
 	if g := h.catalogGuard; g != nil {
 		g.check(ctx, redis)
 		h.running.Go(func() { g.run(ctx, redis) })

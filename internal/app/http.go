@@ -9,6 +9,7 @@ import (
 	"github.com/korvet-io/korvet/internal/security/acl"
 	"github.com/korvet-io/korvet/internal/web"
 	"github.com/korvet-io/korvet/internal/web/console"
+	"github.com/korvet-io/korvet/internal/web/tablefiles"
 )
 
 // httpService serves the HTTP port: health, metrics, the catalog, the console and the schema registry. It responds
@@ -21,6 +22,7 @@ type httpService struct {
 
 	server       *web.Server
 	catalogGuard *catalogGuard                   // nil unless a standalone worker serves the catalog without a login
+	files        *tablefiles.Server              // nil without a catalog
 	console      atomic.Pointer[console.Cluster] // nil until Redis was reached
 }
 
@@ -37,13 +39,14 @@ func (h *httpService) start(a *authentication) {
 // open adds the other routes.
 func (h *httpService) open(a *authentication) {
 	auth := a.httpAuth(h.ports.httpAddr())
-	h.server.Open(web.Options{
+	o := web.Options{
 		NotReady: h.withProgress(h.health.notReady), Notes: h.health.notes,
 		Metrics: h.metrics.Handler(), Profiles: h.cfg.HTTP.Pprof,
-		Catalog: h.catalog(), Access: h.access,
-		Auth: auth, Console: h.consoleRoutes(auth),
+		Access: h.access, Auth: auth, Console: h.consoleRoutes(auth),
 		Identify: h.health.identify, Registry: h.schemaAPI(),
-	})
+	}
+	h.addCatalog(&o, a)
+	h.server.Open(o)
 }
 
 // access returns the rights of an HTTP request's caller.

@@ -36,8 +36,9 @@ func newSQL(e *env) *cobra.Command {
 		Long: `Run your duckdb on the live tables, which have every acknowledged record of the tiered topics. Without a query,
 DuckDB prompts for statements or reads them from standard input. The exit status is DuckDB's.
 
-DuckDB reads the tables' files itself. A directory must be on this machine. For S3 it uses what the catalog vends,
-its own secrets, or $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY, $AWS_REGION and $AWS_ENDPOINT_URL.`,
+If the tables are in a directory that you cannot read, the broker serves their files, and they are read-only. For S3,
+DuckDB uses what the catalog vends, its own secrets, or $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY, $AWS_REGION and
+$AWS_ENDPOINT_URL.`,
 		Example: `  korvet sql 'SELECT city, count(*) FROM trips GROUP BY city'
   korvet sql --profile production --csv < report.sql`,
 		Args: oneQuery,
@@ -134,11 +135,8 @@ func (f *sqlFlags) openCatalog(ctx context.Context, e *env) (*duckdb.Catalog, er
 	if err != nil {
 		return nil, err
 	}
-	if !strings.HasSuffix(address.Path, "/iceberg") {
-		address.Path += "/iceberg" // JoinPath would leave an empty path without its leading slash
-	}
 	client, authorize, err := f.httpClient(ctx, e, address)
-	return &duckdb.Catalog{URL: address, Client: client, Authorize: authorize}, err
+	return &duckdb.Catalog{URL: duckdb.CatalogURL(*address), Client: client, Authorize: authorize}, err
 }
 
 // withCatalogAdvice adds what to do about a failed request to the catalog.

@@ -17,6 +17,7 @@ import (
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/oauth"
 	"github.com/korvet-io/korvet/internal/security/users"
+	"github.com/korvet-io/korvet/internal/web/endpoint"
 )
 
 const (
@@ -53,7 +54,8 @@ func (a *Auth) protect(routes http.Handler) http.Handler {
 	if a != nil {
 		mux.Handle("/livez", routes)
 		mux.Handle("/readyz", routes)
-		mux.HandleFunc("POST /iceberg/v1/oauth/tokens", a.serveToken)
+		mux.HandleFunc("POST "+endpoint.Catalog+"/v1/oauth/tokens", a.serveToken)
+		mux.HandleFunc("POST "+endpoint.RemoteCatalog+"/v1/oauth/tokens", a.serveToken)
 		if a.AnonymousMetrics {
 			mux.Handle("/metrics", routes)
 		}
@@ -92,6 +94,7 @@ func (a *Auth) require(
 				return
 			}
 			caller.Principal = id.Principal
+			ctx = withProof(ctx, mechanism, id)
 			if mechanism == sessionMechanism {
 				ctx = context.WithValue(ctx, sessionKey{}, true)
 			}

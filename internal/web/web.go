@@ -11,7 +11,9 @@ import (
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/config/redact"
+	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/web/endpoint"
 )
 
 // Options configures a Server.
@@ -29,11 +31,15 @@ type Options struct {
 	Profiles bool
 	// Catalog serves the paths below /iceberg, with that prefix stripped. It may be nil.
 	Catalog http.Handler
+	// RemoteCatalog does the same for /iceberg/remote. It may be nil.
+	RemoteCatalog http.Handler
+	// Files serves the requests of S3 clients, and authenticates them itself. It may be nil.
+	Files http.Handler
 	// Registry serves the paths of the schema registry. It may be nil.
 	Registry http.Handler
 	// Console adds the routes of the web console, which gets all paths that belong to nothing else. It may be nil.
 	Console func(*http.ServeMux)
-	// Auth protects everything except the health checks; nil: all requests are anonymous.
+	// Auth protects everything except the health checks and Files; nil: all requests are anonymous.
 	Auth *Auth
 	// Access returns the rights of the caller in a request's context. Nil allows everything.
 	Access func(context.Context) (acl.Access, error)
@@ -95,9 +101,26 @@ func (o *Options) routes() http.Handler {
 		mux.HandleFunc("GET /debug/pprof/symbol", o.onCluster(acl.Alter, pprof.Symbol))
 	}
 	if o.Catalog != nil {
-		mux.Handle("/iceberg/", http.StripPrefix("/iceberg", o.Catalog))
+		mux.Handle(endpoint.Catalog+"/", http.StripPrefix(endpoint.Catalog, o.Catalog))
 	}
-	return o.withRegistry(o.withConsole(o.Auth.protect(mux)))
+	if o.RemoteCatalog != nil {
+		mux.Handle(endpoint.RemoteCatalog+"/", http.StripPrefix(endpoint.RemoteCatalog, o.RemoteCatalog))
+	}
+	return o.withFiles(o.withRegistry(o.withConsole(o.Auth.protect(mux))))
+}
+
+// withFiles passes the requests of S3 clients to Files. They have a signature in place of a login.
+func (o *Options) withFiles(others http.Handler) http.Handler {
+	if o.Files == nil {
+		return others
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if endpoint.IsForFiles(r) {
+			o.Files.ServeHTTP(w, r.WithContext(security.WithCaller(r.Context(), anonymousCaller(r))))
+		} else {
+			others.ServeHTTP(w, r)
+		}
+	})
 }
 
 func writeText(w http.ResponseWriter, status int, text string) {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -28,6 +29,8 @@ type engineSettings struct {
 
 	Credential string `json:"credential"` // user:password, for the OAuth2 client-credentials flow
 	CA         string `json:"ca"`         // file of the authority behind an https URI
+
+	Launcher []string `json:"-"` // a command that runs the engine
 }
 
 // keys give an engine direct access to a store.
@@ -97,7 +100,9 @@ func newEngine(t testing.TB, name string, s engineSettings) *engine {
 		t.Fatal(err)
 	}
 	defer func() { _ = stderr.Close() }()
-	e.cmd = exec.Command(filepath.Join(s.Home, "python", "bin", "python"), "-B", script, name, string(settings))
+	python := filepath.Join(s.Home, "python", "bin", "python")
+	command := slices.Concat(s.Launcher, []string{python, "-B", script, name, string(settings)})
+	e.cmd = exec.Command(command[0], command[1:]...)
 	e.cmd.Dir, e.cmd.Stderr, e.cmd.SysProcAttr = dir, stderr, harness.EndWithParent()
 	stdout, err := e.cmd.StdoutPipe()
 	if err == nil {

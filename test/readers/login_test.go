@@ -12,7 +12,8 @@ import (
 
 // Engines get only the catalog's URL and a user's name and password. Their broker serves the table of an unsecured one.
 func TestEnginesLogInWithClientCredentials(t *testing.T) {
-	w := newWorld(t, "file://"+t.TempDir(), "")
+	dir := t.TempDir()
+	w := newWorld(t, "file://"+dir, "")
 	w.produce(w.maker.make(100))
 	w.awaitCopied()
 	w.broker.Stop()
@@ -22,6 +23,7 @@ func TestEnginesLogInWithClientCredentials(t *testing.T) {
 		[]string{"--korvet.http.tls", "--korvet.broker.sasl.enabled", "--korvet.broker.acl.enabled", "--korvet.broker.super-users=User:analyst"})})
 	settings := engineSettings{URI: b.URL("/iceberg"), Credential: "analyst:s3cret+%", CA: ca.File, Home: install(t, "engines")}
 	t.Setenv("REQUESTS_CA_BUNDLE", ca.File) // for PyIceberg
+	t.Setenv("SSL_CERT_FILE", ca.File)      // for its S3 client
 	names := []string{"pyiceberg", "duckdb"}
 	if long() {
 		install(t, "spark")
@@ -33,11 +35,18 @@ func TestEnginesLogInWithClientCredentials(t *testing.T) {
 		t.Setenv("JAVA_TOOL_OPTIONS", "-Djavax.net.ssl.trustStorePassword=changeit -Djavax.net.ssl.trustStore="+store)
 	}
 	for _, name := range names {
-		t.Run(name, func(t *testing.T) {
-			read := newEngine(t, name, settings).do(t, "read", map[string]any{"table": table, "snapshot": nil})
-			if d := read.differs(summarize(w.produced)); d != "" {
-				t.Error(d)
-			}
-		})
+		t.Run(name, func(t *testing.T) { w.readAll(t, []*engine{newEngine(t, name, settings)}, "") })
+	}
+
+	served := servedBy(t, b, dir)
+	served.Credential = settings.Credential
+	served.CA = settings.CA
+	served.Home = settings.Home
+	if long() {
+		install(t, "trino")
+		names = append(names, "trino")
+	}
+	for _, name := range names {
+		t.Run(name+" without the directory", func(t *testing.T) { w.readAll(t, []*engine{newEngine(t, name, served)}, "") })
 	}
 }

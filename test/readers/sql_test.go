@@ -15,21 +15,28 @@ import (
 
 // shell runs korvet's commands against one broker, with a real DuckDB and profiles of its own.
 type shell struct {
-	t    *testing.T
-	vars []string
+	t        testing.TB
+	vars     []string
+	launcher []string
 }
 
-func newShell(t *testing.T, b *harness.Broker) *shell {
+func newShell(t testing.TB, b *harness.Broker) *shell {
 	vars := slices.Concat([]string{"XDG_CONFIG_HOME=" + t.TempDir(), "KORVET_BOOTSTRAP_SERVER=" + b.Addr,
 		"KORVET_SCHEMA_REGISTRY=" + b.URL("")}, harness.DuckDB(t))
-	return &shell{t, vars}
+	return &shell{t: t, vars: vars}
 }
 
-func (s *shell) with(vars ...string) *shell { return &shell{s.t, slices.Concat(s.vars, vars)} }
+func (s *shell) with(vars ...string) *shell {
+	return &shell{s.t, slices.Concat(s.vars, vars), s.launcher}
+}
+
+// without returns a shell whose commands cannot see a directory.
+func (s *shell) without(dir string) *shell { return &shell{s.t, s.vars, hiding(s.t, dir)} }
 
 func (s *shell) try(input string, args ...string) (stdout, stderr string, status int) {
 	s.t.Helper()
-	cmd := exec.CommandContext(s.t.Context(), harness.Binary(s.t), args...)
+	command := slices.Concat(s.launcher, []string{harness.Binary(s.t)}, args)
+	cmd := exec.CommandContext(s.t.Context(), command[0], command[1:]...)
 	var out, problems strings.Builder
 	cmd.Env, cmd.Stdin = s.vars, strings.NewReader(input)
 	cmd.Stdout, cmd.Stderr = &out, &problems
@@ -112,10 +119,11 @@ func TestSQLLogsInLikeOtherCommands(t *testing.T) {
 	const password, shared = `it's "s3cret"; --`, "let-me-in"
 	ca, issuer := securitytest.NewCA(t), securitytest.NewIssuer(t)
 	redis := redistest.Start(t)
+	dir := t.TempDir()
 	harness.CreateUser(t, redis, "ann", password)
 	b := harness.Start(t, harness.Options{Own: true, Redis: redis, HTTPS: ca.ClientConfig(), Args: slices.Concat(
 		harness.TLSSettings(ca), issuer.Settings(), []string{
-			"--korvet.storage.remote.path=file://" + t.TempDir(), "--korvet.storage.remote.catalog.token=" + shared,
+			"--korvet.storage.remote.path=file://" + dir, "--korvet.storage.remote.catalog.token=" + shared,
 			"--korvet.http.tls", "--korvet.http.trust-cert-file=" + ca.File, "--korvet.broker.sasl.enabled",
 			"--korvet.broker.sasl.mechanisms=SCRAM-SHA-256,OAUTHBEARER", "--korvet.broker.acl.enabled",
 			"--korvet.broker.super-users=User:ann;User:CN=report;User:catalog-token",
@@ -134,6 +142,16 @@ func TestSQLLogsInLikeOtherCommands(t *testing.T) {
 	anonymous.expectFailure(1, "certificate", "sql", "SELECT 1")
 	anonymous.expectFailure(1, "403", "sql", trust, "FROM trips",
 		"--sasl-token-file="+securitytest.WriteFile(t, issuer.Token("stranger", nil)))
+
+	t.Run("without the directory", func(t *testing.T) {
+		s := (&shell{t: t, vars: s.vars}).without(dir)
+		s.expectTrips()
+		anonymous := s.with("KORVET_PROFILE=none")
+		anonymous.expectTrips(trust, "--tls-cert-file="+cert, "--tls-key-file="+key)
+		anonymous.expectTrips(trust, "--sasl-token-file="+securitytest.WriteFile(t, issuer.Token("ann", nil)))
+		anonymous.expectFailure(1, "log in as a user", "sql", trust, "FROM trips",
+			"--sasl-token-file="+securitytest.WriteFile(t, shared))
+	})
 }
 
 func TestSQLReadsFromS3(t *testing.T) {
@@ -153,6 +171,7 @@ func TestSQLReadsFromS3(t *testing.T) {
 			s := newShell(t, b).with(c.vars...)
 			s.fill()
 			s.expectTrips()
+			s.expectTrips("--catalog", b.URL("/iceberg/remote"))
 		})
 	}
 }

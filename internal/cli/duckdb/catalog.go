@@ -9,7 +9,10 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/web/endpoint"
 )
 
 const (
@@ -24,6 +27,23 @@ type Catalog struct {
 	URL       *url.URL // without /v1
 	Client    *http.Client
 	Authorize func(*http.Request) error // adds the login
+}
+
+// root returns the URL of the HTTP port, with any path that a proxy puts before the broker's own.
+func (c *Catalog) root() *url.URL {
+	prefix, isRemote := strings.CutSuffix(c.URL.Path, endpoint.RemoteCatalog)
+	if !isRemote {
+		prefix = strings.TrimSuffix(prefix, endpoint.Catalog)
+	}
+	return &url.URL{Scheme: c.URL.Scheme, Host: c.URL.Host, Path: prefix}
+}
+
+// CatalogURL adds the catalog's path to the URL of an HTTP port, unless that already names one of the catalogs.
+func CatalogURL(port url.URL) *url.URL {
+	if !strings.HasSuffix(port.Path, endpoint.Catalog) && !strings.HasSuffix(port.Path, endpoint.RemoteCatalog) {
+		port.Path += endpoint.Catalog // JoinPath would leave an empty path without its leading slash.
+	}
+	return &port
 }
 
 // errorBody is the error format of the Iceberg REST specification.

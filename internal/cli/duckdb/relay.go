@@ -1,7 +1,6 @@
 package duckdb
 
 import (
-	"bytes"
 	"crypto/rand"
 	"crypto/subtle"
 	"encoding/json"
@@ -12,13 +11,17 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"path"
+	"strings"
 	"sync"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/web/endpoint"
 )
 
 const loopback = "127.0.0.1"
 
-// relay serves a catalog on loopback, to those who have its token. See docs/adr/sql-command.md.
+// relay serves a catalog on loopback to those who have its token, and the files that the broker serves. See
+// docs/adr/sql-command.md.
 type relay struct {
 	url, token string
 	server     *http.Server
@@ -30,7 +33,7 @@ type relay struct {
 	explained map[string]bool // the missing tables that explain was called for
 }
 
-// startRelay calls warn with the cause of each response that DuckDB reports only as "HTTP 503", and with what
+// startRelay calls warn with the cause of each response that DuckDB reports only by its status, and with what
 // explain says about a missing table.
 func startRelay(c *Catalog, warn func(string), explain func(table string) string) (*relay, error) {
 	listener, err := net.Listen("tcp", net.JoinHostPort(loopback, "0"))
@@ -41,13 +44,26 @@ func startRelay(c *Catalog, warn func(string), explain func(table string) string
 		url: "http://" + listener.Addr().String(), token: rand.Text(),
 		warn: warn, explain: explain, explained: map[string]bool{},
 	}
+
 	quiet := log.New(io.Discard, "", 0) // the terminal belongs to DuckDB, which reports failed requests
-	proxy := &httputil.ReverseProxy{
-		Transport: c,
-		ErrorLog:  quiet,
+	mux := http.NewServeMux()
+	mux.Handle("/", r.requireToken(r.catalogProxy(c, quiet)))
+	mux.Handle(endpoint.Files, requireSignature(r.fileProxy(c, quiet)))
+
+	r.server = &http.Server{Handler: mux, ReadHeaderTimeout: time.Minute, ErrorLog: quiet}
+	go func() { _ = r.server.Serve(listener) }() // until close
+	return r, nil
+}
+
+func (r *relay) catalogProxy(c *Catalog, errorLog *log.Logger) http.Handler {
+	return &httputil.ReverseProxy{
+		Transport: &chooser{catalog: c, warn: r.report},
+		ErrorLog:  errorLog,
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.SetURL(c.URL)
 			p.Out.Header.Del("Authorization")
+			p.Out.Header.Del("Accept-Encoding") // The transport then decompresses what the relay has to read.
+			p.Out.Header.Set(endpoint.RelayHeader, p.In.Host)
 		},
 		ModifyResponse: func(response *http.Response) error {
 			r.reportMissingTable(response)
@@ -57,9 +73,30 @@ func startRelay(c *Catalog, warn func(string), explain func(table string) string
 			writeError(w, http.StatusBadGateway, "ServiceUnavailableException", "korvet sql: "+err.Error())
 		},
 	}
-	r.server = &http.Server{Handler: r.requireToken(proxy), ReadHeaderTimeout: time.Minute, ErrorLog: quiet}
-	go func() { _ = r.server.Serve(listener) }() // until close
-	return r, nil
+}
+
+func (r *relay) fileProxy(c *Catalog, errorLog *log.Logger) http.Handler {
+	return &httputil.ReverseProxy{
+		Transport:  newFileTransport(c.Client),
+		ErrorLog:   errorLog,
+		BufferPool: &copyBuffers{},
+		Rewrite: func(p *httputil.ProxyRequest) {
+			p.SetURL(c.root())
+			p.Out.Header.Set(endpoint.RelayHeader, p.In.Host)
+		},
+		ModifyResponse: func(response *http.Response) error {
+			if response.StatusCode != http.StatusNotFound { // DuckDB also looks for files that it is about to write.
+				r.report(response.Header.Get(endpoint.CauseHeader))
+			}
+			return nil
+		},
+		ErrorHandler: func(w http.ResponseWriter, request *http.Request, err error) {
+			if request.Context().Err() == nil {
+				r.report("cannot reach the broker: " + err.Error())
+			}
+			w.WriteHeader(http.StatusBadGateway)
+		},
+	}
 }
 
 func (r *relay) close() { _ = r.server.Close() }
@@ -83,29 +120,48 @@ func (r *relay) reportMissingTable(response *http.Response) {
 	}
 }
 
-// reportCause shows why the catalog is unavailable. DuckDB repeats the request, so it skips a repeated cause.
+// reportCause shows why the catalog is unavailable or refuses a table.
 func (r *relay) reportCause(response *http.Response) error {
 	var cause string
-	if response.StatusCode == http.StatusServiceUnavailable {
-		body, err := io.ReadAll(io.LimitReader(response.Body, maxResponse))
-		_ = response.Body.Close()
+	refusesRead := response.Request.Method == http.MethodGet &&
+		(response.StatusCode == http.StatusForbidden || response.StatusCode == http.StatusBadRequest)
+	if refusesRead || response.StatusCode == http.StatusServiceUnavailable {
+		body, err := peekBody(response)
 		if err != nil {
 			return err
 		}
-		response.Body = io.NopCloser(bytes.NewReader(body))
 
 		var refusal errorBody
 		_ = json.Unmarshal(body, &refusal) // a proxy's response has no cause
 		cause = refusal.Error.Message
 	}
 
+	r.report(cause)
+	return nil
+}
+
+// report shows the cause of a failed request, or takes "" for a success. DuckDB repeats requests, so it skips a
+// repeated cause.
+func (r *relay) report(cause string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if cause != "" && cause != r.warned {
 		r.warn(cause)
 	}
 	r.warned = cause
-	return nil
+}
+
+// requireSignature keeps other users of this machine from sending anything but S3 requests with the user's client
+// certificate. The broker checks the signature.
+func requireSignature(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		signed := strings.HasPrefix(request.Header.Get("Authorization"), endpoint.SignatureScheme)
+		if !signed || strings.Contains(request.URL.Path, "..") {
+			http.Error(w, "this port serves one run of korvet sql", http.StatusForbidden)
+			return
+		}
+		next.ServeHTTP(w, request)
+	})
 }
 
 func (r *relay) requireToken(next http.Handler) http.Handler {

@@ -81,3 +81,18 @@ func (s *Store) open(purpose, token string) (*user, *tokenClaims, error) {
 	}
 	return u, &claims, nil
 }
+
+// Stamp returns a secret value that changes when a user is deleted or gets a new password, or "" for an unknown user.
+// During a Redis outage it uses the last known users, as open connections do. The error is security.ErrUnavailable.
+func (s *Store) Stamp(name string) (string, error) {
+	snap := s.hash.Last()
+	if snap == nil {
+		return "", fmt.Errorf("%w: the users are not loaded yet", security.ErrUnavailable)
+	}
+
+	u := snap.users[name]
+	if u == nil {
+		return "", nil
+	}
+	return string(SHA256.HMAC(u.Credentials[0].StoredKey, "stamp\x00"+u.ID)), nil
+}

@@ -134,10 +134,14 @@ func TestSnippetsSetUpS3(t *testing.T) {
 		http: &http.Request{Host: "localhost:1"}}
 	for i, want := range []string{"CREATE SECRET", "s3.access-key-id", "iceberg-aws-bundle"} {
 		onS3, onDisk := q.snippets("t", "s3://b/t")[i].Code, q.snippets("t", "file:///t")[i].Code
-		if !strings.Contains(onS3, want) || strings.Contains(onDisk, want) ||
-			!strings.Contains(onS3, "http://localhost:1/iceberg") || strings.Contains(onS3, "%!") ||
-			!strings.Contains(onS3, "ns_live") {
-			t.Errorf("want %s only in the first of:\n%s\n%s", want, onS3, onDisk)
+		if !strings.Contains(onS3, want) || !strings.Contains(onS3, "http://localhost:1/iceberg") ||
+			strings.Contains(onS3, "%!") || !strings.Contains(onS3, "ns_live") {
+			t.Errorf("want %s in:\n%s", want, onS3)
+		}
+
+		needsBundle := want == "iceberg-aws-bundle"
+		if strings.Contains(onDisk, want) != needsBundle || !strings.Contains(onDisk, "http://localhost:1/iceberg/remote") {
+			t.Errorf("want the remote catalog and no keys in:\n%s", onDisk)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/web"
+	"github.com/korvet-io/korvet/internal/web/endpoint"
 )
 
 const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; " +
@@ -39,9 +40,7 @@ func isAPI(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, apiPrefi
 
 func (c *Console) refusal(r *http.Request) string {
 	caller := security.CallerFrom(r.Context())
-	proxied := slices.ContainsFunc([]string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host",
-		"X-Forwarded-Proto", "X-Real-Ip"},
-		func(name string) bool { return r.Header.Get(name) != "" })
+	proxied := endpoint.IsProxied(r)
 	switch {
 	case c.opt.Auth == nil && !c.opt.AllowRemote && (proxied || !caller.Address.IsLoopback()):
 		return "without authentication the console serves only the broker's own machine: enable authentication, " +

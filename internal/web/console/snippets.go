@@ -3,6 +3,8 @@ package console
 import (
 	"fmt"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/web/endpoint"
 )
 
 type snippet struct {
@@ -33,7 +35,7 @@ print(table.scan(limit=10).to_arrow())`
 	sparkOption = "\n  --conf spark.sql.catalog.k.%s \\"
 )
 
-// storeSetup is what each engine needs to read data files, which do not pass through the broker.
+// storeSetup is what each engine needs to read data files.
 type storeSetup struct{ duckDB, pyIceberg, spark string }
 
 func storeSetupOf(location string) storeSetup {
@@ -48,6 +50,8 @@ func storeSetupOf(location string) storeSetup {
     **{"s3.access-key-id": "KEY_ID", "s3.secret-access-key": "SECRET_KEY", "s3.region": "REGION"}`,
 			fmt.Sprintf(bundle, "aws"),
 		}
+	case "file": // The broker serves the directory as a bucket.
+		return storeSetup{spark: fmt.Sprintf(bundle, "aws")}
 	case "gs":
 		return storeSetup{spark: fmt.Sprintf(bundle, "gcp")}
 	case "abfs", "abfss":
@@ -62,10 +66,7 @@ func (q *request) snippets(table, location string) []snippet {
 	if !q.opt.Catalog {
 		return nil
 	}
-	scheme := "http"
-	if q.http.TLS != nil || q.http.Header.Get("X-Forwarded-Proto") == "https" {
-		scheme = "https"
-	}
+
 	var duckDB, pyIceberg, spark string // each engine's login
 	switch {
 	case q.opt.Auth != nil:
@@ -79,7 +80,12 @@ func (q *request) snippets(table, location string) []snippet {
 	default:
 		duckDB = "AUTHORIZATION_TYPE 'none'"
 	}
-	uri := scheme + "://" + q.http.Host + "/iceberg"
+
+	catalog := endpoint.Catalog
+	if strings.HasPrefix(location, "file:") { // Even a browser on localhost may be outside the broker's container.
+		catalog = endpoint.RemoteCatalog
+	}
+	uri := endpoint.Origin(q.http).String() + catalog
 	namespace := q.Storage.Namespace + "_live"
 	store := storeSetupOf(location)
 	return []snippet{

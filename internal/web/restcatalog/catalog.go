@@ -20,6 +20,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
 	"github.com/korvet-io/korvet/internal/storage/remote"
+	"github.com/korvet-io/korvet/internal/web/tablefiles"
 )
 
 // readTimeout bounds a read from the object store. It is shorter than the HTTP server's write timeout.
@@ -56,6 +57,7 @@ type Catalog struct {
 	token    [sha256.Size]byte
 	config   []byte // Vended as JSON
 	turns    *tables.Turns
+	files    *tablefiles.Server // nil unless this is the remote catalog
 }
 
 // New returns a catalog. tier returns nil until the broker has loaded its tables.

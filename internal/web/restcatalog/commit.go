@@ -14,6 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/web/tablefiles"
 )
 
 // change is the body of a commit to one table.
@@ -117,6 +118,10 @@ func (c *Catalog) commit(q *call, namespace, name string, ch *change) (*tables.S
 			"korvet.storage.remote.catalog.read-only is set: this broker does not accept commits",
 		}
 	}
+	if c.servesFiles(entry) {
+		return nil, problem{http.StatusForbidden, "ForbiddenException", tablefiles.WriteAdvice}
+	}
+
 	q.extendDeadline(c.settings.CommitTimeout + tables.ApplyTimeout + 5*time.Second)
 	ctx, cancel := context.WithTimeout(q.r.Context(), c.settings.CommitTimeout)
 	defer cancel()

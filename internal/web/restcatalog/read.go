@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
@@ -95,38 +96,43 @@ func (c *Catalog) listTables(q *call) error {
 }
 
 // state reads the latest state of the table that a request names.
-func (c *Catalog) state(q *call) (*tables.State, error) {
+func (c *Catalog) state(q *call) (metadata.Table, *tables.State, error) {
 	tier, entry, err := c.findAuthorized(q, acl.Read, q.names[0], q.names[1])
 	if err != nil {
-		return nil, err
+		return entry, nil, err
 	}
+
 	ctx, cancel := context.WithTimeout(q.r.Context(), readTimeout)
 	defer cancel()
-	return tier.Table(entry).State(ctx)
+	s, err := tier.Table(entry).State(ctx)
+	return entry, s, err
 }
 
-// loadTable responds with the table's metadata file unchanged. It ignores the snapshots parameter and includes them
-// all.
+// loadTable responds with the table's metadata file. It ignores the snapshots parameter and includes them all.
 func (c *Catalog) loadTable(q *call) error {
 	if c.isLive(q.names[0]) {
 		return c.loadLive(q)
 	}
-	s, err := c.state(q)
+	entry, s, err := c.state(q)
 	if err != nil {
 		return err
 	}
-	return c.writeTable(q, s.MetadataLocation(), s.Raw())
+	return c.writeTable(q, entry, s.MetadataLocation(), s.Raw())
 }
 
 // writeTable responds with a table's metadata, unless the client has it.
-func (c *Catalog) writeTable(q *call, location string, metadata []byte) error {
+func (c *Catalog) writeTable(q *call, entry metadata.Table, location string, raw []byte) error {
+	if c.servesFiles(entry) {
+		return c.writeServedTable(q, entry, location, raw)
+	}
+
 	tag := c.etag(location)
 	q.w.Header().Set("ETag", tag)
 	if matchesETag(q.r.Header.Values("If-None-Match"), tag) {
 		q.w.WriteHeader(http.StatusNotModified)
 		return nil
 	}
-	return q.write(tableBody(location, metadata, c.config))
+	return q.write(tableBody(location, raw, c.config))
 }
 
 func (c *Catalog) headTable(q *call) error {
@@ -134,7 +140,7 @@ func (c *Catalog) headTable(q *call) error {
 	if c.isLive(q.names[0]) {
 		_, err = c.findLive(q.r.Context(), q)
 	} else {
-		_, err = c.state(q)
+		_, _, err = c.state(q)
 	}
 	if err != nil {
 		return err

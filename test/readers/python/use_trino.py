@@ -42,6 +42,8 @@ def catalog(settings):
     yield from ("connector.name=iceberg", "iceberg.catalog.type=rest", f"iceberg.rest-catalog.uri={settings['uri']}")
     if settings["token"]:
         yield from ("iceberg.rest-catalog.security=OAUTH2", f"iceberg.rest-catalog.oauth2.token={settings['token']}")
+    if settings.get("credential"):
+        yield from ("iceberg.rest-catalog.security=OAUTH2", f"iceberg.rest-catalog.oauth2.credential={settings['credential']}")
     if settings["vended"]:  # it takes keys from a catalog, and no address
         endpoint = settings["server"]
         yield from ("iceberg.rest-catalog.vended-credentials-enabled=true", "fs.native-s3.enabled=true", f"s3.endpoint={endpoint}",

@@ -1,0 +1,101 @@
+package app
+
+import (
+	"errors"
+	"net"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/web"
+	"github.com/korvet-io/korvet/internal/web/endpoint"
+	"github.com/korvet-io/korvet/internal/web/tablefiles"
+)
+
+// revocableLifetime is the least lifetime of credentials that end with their login anyway. Most engines cannot renew
+// them during a query.
+const revocableLifetime = 12 * time.Hour
+
+var (
+	errFilesOfWorker  = errors.New("this process is a storage worker: use a broker's HTTP port")
+	errFilesForToken  = errors.New("the catalog's token gives no access to records: log in as a user")
+	errFilesInBrowser = errors.New("without authentication, a browser must name the broker by its IP address")
+	errFilesNoRoute   = errors.New("no Kafka listener would accept it at this address and with this login: " +
+		"see korvet.broker.host and the listeners' authentication")
+)
+
+// filePolicy decides who gets credentials for the files of a directory's tables, beyond the ACLs. It admits only those
+// who can also read records from this process, through a Kafka listener or the console.
+type filePolicy struct {
+	cfg       *config.Config
+	listeners []kafkaListener
+	// stamp is users.Store.Stamp.
+	stamp func(user string) (string, error)
+}
+
+// login implements tablefiles.Settings.Login. Credentials end when the password or the catalog's token changes, and
+// when authentication is turned on.
+func (p filePolicy) login(principal security.Principal) (tablefiles.Login, error) {
+	lifetime := max(p.cfg.Login.TokenLifetime, revocableLifetime)
+	if !p.cfg.AuthenticatesHTTP() {
+		return tablefiles.Login{Stamp: "token " + p.cfg.Storage.Remote.Catalog.Token, Lifetime: lifetime}, nil
+	}
+
+	stamp, err := p.stamp(principal.Name())
+	if stamp == "" { // The broker does not learn when a provider or a certificate authority removes a user.
+		lifetime = p.cfg.Login.TokenLifetime
+	}
+	return tablefiles.Login{Stamp: "user " + stamp, Lifetime: lifetime}, err
+}
+
+// admit implements tablefiles.Settings.Admit.
+func (p filePolicy) admit(r *http.Request) error {
+	hasLogin := p.cfg.AuthenticatesHTTP()
+	consoleIsOpen := p.cfg.Console.Enabled && (hasLogin || p.cfg.Console.AllowRemote)
+	accepts := func(l kafkaListener) bool { return reaches(r, l) && p.couldLogIn(r, l) }
+
+	switch {
+	case !p.cfg.Broker.Enabled:
+		return errFilesOfWorker
+	case security.CallerFrom(r.Context()).Principal == security.User(web.SharedTokenUser):
+		return errFilesForToken
+	case !hasLogin && endpoint.MayBeRebound(r):
+		return errFilesInBrowser
+	case !consoleIsOpen && !slices.ContainsFunc(p.listeners, accepts):
+		return errFilesNoRoute
+	}
+	return nil
+}
+
+// reaches reports whether a listener is bound to an address that the client of a request can connect to.
+func reaches(r *http.Request, l kafkaListener) bool {
+	bound := l.socket.Addr().(*net.TCPAddr).IP
+	if bound.IsUnspecified() {
+		return true
+	}
+
+	local, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
+	return ok && !endpoint.IsProxied(r) && (local.IP.Equal(bound) || local.IP.IsLoopback())
+}
+
+// couldLogIn reports whether a listener takes the kind of credentials that a request came with.
+func (p filePolicy) couldLogIn(r *http.Request, l kafkaListener) bool {
+	hasCertificate := r.TLS != nil && len(r.TLS.VerifiedChains) > 0
+	trusted := hasCertificate && l.TLS.TrustCertFile == p.cfg.HTTP.TLS.TrustCertFile
+	if l.TLS.ClientAuthRequired && !trusted {
+		return false
+	}
+	if !l.SASL.Enabled {
+		return true
+	}
+
+	proof := web.ProofOf(r.Context())
+	return slices.ContainsFunc(l.SASL.Names(), func(mechanism string) bool {
+		if mechanism == "OAUTHBEARER" {
+			return proof == web.ProviderToken
+		}
+		return proof == web.Password
+	})
+}

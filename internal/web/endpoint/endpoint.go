@@ -1,0 +1,87 @@
+// Package endpoint has the paths and headers by which query engines and korvet sql reach the tables on the HTTP port.
+package endpoint
+
+import (
+	"cmp"
+	"net"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const (
+	// Catalog is the path of the catalog that gives engines the store's own locations.
+	Catalog = "/iceberg"
+	// RemoteCatalog is the path of the catalog for engines that cannot open the broker's directory.
+	RemoteCatalog = Catalog + "/remote"
+	// Files is the path below which that directory's tables are served. To an S3 client, its first segment is the bucket.
+	Files = Catalog + "/files/"
+
+	// SignatureScheme begins the Authorization header of an S3 client.
+	SignatureScheme = "AWS4-HMAC-SHA256 "
+	// RelayHeader has the host and port of the relay of korvet sql. A proxy behind it would replace X-Forwarded-Host.
+	RelayHeader = "X-Korvet-Relay"
+	// CauseHeader repeats why a request for a file has failed, because the response to HEAD has no body.
+	CauseHeader = "X-Korvet-Cause"
+)
+
+// IsForFiles reports whether a request is for a table's file, or is an S3 client's request for the whole bucket.
+func IsForFiles(r *http.Request) bool {
+	forBucket := strings.TrimSuffix(r.URL.Path, "/") == Catalog
+	signed := strings.HasPrefix(r.Header.Get("Authorization"), SignatureScheme)
+	return strings.HasPrefix(r.URL.Path, Files) || forBucket && signed
+}
+
+// IsProxied reports whether a proxy says that it has passed a request on.
+func IsProxied(r *http.Request) bool {
+	headers := []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"}
+	return slices.ContainsFunc(headers, func(name string) bool { return r.Header.Get(name) != "" })
+}
+
+// MayBeRebound reports whether a browser has sent a request to a host name. A page can point its own site's name at the
+// broker, and its requests then have no Origin. Browsers always send Accept-Language, and engines do not.
+func MayBeRebound(r *http.Request) bool {
+	_, hasLanguage := r.Header["Accept-Language"]
+	fromBrowser := hasLanguage || strings.HasPrefix(r.UserAgent(), "Mozilla/")
+	host := (&url.URL{Host: r.Host}).Hostname()
+	return fromBrowser && host != "localhost" && net.ParseIP(host) == nil
+}
+
+var hostAndPort = regexp.MustCompile(`^([\w.-]+|\[[0-9A-Fa-f:.]+\])(:\d+)?$`)
+
+// Origin returns the scheme and host that the client has used, before any proxy or port mapping. The client can choose
+// them freely, so they must not decide what it may do.
+func Origin(r *http.Request) *url.URL {
+	if relay := r.Header.Get(RelayHeader); hostAndPort.MatchString(relay) {
+		return &url.URL{Scheme: "http", Host: relay}
+	}
+
+	origin := &url.URL{Scheme: "http", Host: r.Host}
+	if r.TLS != nil {
+		origin.Scheme = "https"
+	}
+	if scheme := forwarded(r.Header, "proto"); scheme == "http" || scheme == "https" {
+		origin.Scheme = scheme
+	}
+	if host := forwarded(r.Header, "host"); hostAndPort.MatchString(host) {
+		origin.Host = host
+	}
+	return origin
+}
+
+// forwarded returns what the first proxy has put into a parameter of Forwarded (RFC 7239), or into its older header.
+func forwarded(h http.Header, parameter string) string {
+	var standard string
+	first, _, _ := strings.Cut(h.Get("Forwarded"), ",")
+	for pair := range strings.SplitSeq(first, ";") {
+		name, value, _ := strings.Cut(strings.TrimSpace(pair), "=")
+		if strings.EqualFold(name, parameter) {
+			standard = strings.Trim(value, `"`)
+		}
+	}
+
+	older, _, _ := strings.Cut(h.Get("X-Forwarded-"+parameter), ",")
+	return cmp.Or(standard, strings.TrimSpace(older))
+}

@@ -1,0 +1,106 @@
+package tablefiles
+
+import (
+	"os"
+	"sync"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/iceberg/relocate"
+	"github.com/korvet-io/korvet/internal/lru"
+)
+
+const (
+	// sweepInterval is how long the translation of a deleted file stays in memory. It is not served meanwhile, because
+	// every request opens the source.
+	sweepInterval = 10 * time.Second
+	// maxIdle is how long an unused translation is kept.
+	maxIdle = 10 * time.Minute
+	// entryBytes is the approximate memory of a cache entry without its path and content.
+	entryBytes = 256
+)
+
+// translation is a file with the bucket's paths.
+type translation struct {
+	id   fileID
+	data []byte
+	etag string
+	used time.Time // guarded by cache.mu
+}
+
+// outline is what is remembered of a file for longer than its translation. It holds nothing of any record.
+type outline struct {
+	id   fileID
+	kind relocate.Kind
+	size int64 // of the translation; 0 until one was made
+}
+
+// cache holds translations and outlines. It is safe for concurrent use.
+type cache struct {
+	now func() time.Time
+
+	mu           sync.Mutex
+	translations *lru.Cache[fileID, *translation]
+	outlines     *lru.Cache[fileID, outline]
+}
+
+func newCache(translationBytes, outlineBytes int64, now func() time.Time) *cache {
+	return &cache{
+		now: now,
+		translations: lru.New[fileID](lru.Options[*translation]{
+			MaxBytes:   translationBytes,
+			KeepNewest: true, // An engine reads a large file in many ranges.
+			Size:       func(t *translation) int64 { return int64(entryBytes + len(t.id.path) + cap(t.data)) },
+		}),
+		outlines: lru.New[fileID](lru.Options[outline]{
+			MaxBytes: outlineBytes,
+			Size:     func(o outline) int64 { return int64(entryBytes + len(o.id.path)) },
+		}),
+	}
+}
+
+func (c *cache) outline(id fileID) (outline, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.outlines.Get(id)
+}
+
+func (c *cache) addOutline(o outline) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.outlines.Add(o.id, o)
+}
+
+func (c *cache) translation(id fileID) (*translation, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	t, ok := c.translations.Get(id)
+	if ok {
+		t.used = c.now()
+	}
+	return t, ok
+}
+
+func (c *cache) addTranslation(t *translation) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	t.used = c.now()
+	c.translations.Add(t.id, t)
+}
+
+// sweep drops the translations that are unused, or whose source is gone. Manifests hold the bounds of columns, so an
+// erasure must reach them here too, and any process may have made it.
+func (c *cache) sweep() {
+	c.mu.Lock()
+	all := c.translations.Values()
+	c.mu.Unlock()
+
+	for _, t := range all {
+		_, err := os.Stat(t.id.path)
+
+		c.mu.Lock()
+		if err != nil || c.now().Sub(t.used) > maxIdle {
+			c.translations.Remove(t.id)
+		}
+		c.mu.Unlock()
+	}
+}

@@ -1,0 +1,172 @@
+package tablefiles
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+	"golang.org/x/sync/singleflight"
+
+	"github.com/korvet-io/korvet/internal/iceberg/relocate"
+)
+
+// maxTranslating is how many requests translate at once. It bounds their working memory and processor time.
+const maxTranslating = 2
+
+// translations translates files when they are first requested. A manifest list records the lengths of its manifests,
+// and those the lengths of their delete files, so a request translates at most one snapshot.
+type translations struct {
+	cache   *cache
+	turns   *semaphore.Weighted
+	flights singleflight.Group // by path; only those who have a turn enter it
+
+	// sending counts the bytes of the translations that responses hold, which the cache may have dropped.
+	sending    *semaphore.Weighted
+	maxSending int64
+}
+
+func newTranslations(memoryBytes int64, now func() time.Time) *translations {
+	quarter := memoryBytes / 4
+	return &translations{
+		cache: newCache(2*quarter, quarter, now), turns: semaphore.NewWeighted(maxTranslating),
+		sending: semaphore.NewWeighted(quarter), maxSending: quarter,
+	}
+}
+
+// object is a file as engines see it.
+type object struct {
+	content io.ReadSeeker
+	etag    string // Its dash tells S3 clients that it is not an MD5 sum.
+	release func()
+}
+
+// open returns the file itself if it holds no paths, and otherwise its translation.
+func (t *translations) open(ctx context.Context, s *source) (object, error) {
+	known, err := t.classify(s)
+	if err != nil {
+		return object{}, err
+	}
+	if known.kind == relocate.KindPlain {
+		return object{s.file, fmt.Sprintf("%x-%x", s.id.modifiedNs, s.id.size), func() {}}, nil
+	}
+
+	// The source's size stands in for that of a translation that has yet to be made. No response takes more than half of
+	// the memory, so that one slow client does not hold up the others.
+	weight := min(max(known.size, s.id.size), t.maxSending/2)
+	if err := t.sending.Acquire(ctx, weight); err != nil {
+		return object{}, err
+	}
+	release := func() { t.sending.Release(weight) }
+
+	translated, err := t.await(ctx, s, known.kind)
+	if err != nil {
+		release()
+		return object{}, err
+	}
+	return object{bytes.NewReader(translated.data), translated.etag, release}, nil
+}
+
+// classify returns what is known of a file, which is at least its kind.
+func (t *translations) classify(s *source) (outline, error) {
+	if known, ok := t.cache.outline(s.id); ok {
+		return known, nil
+	}
+
+	kind, err := relocate.KindOf(s.location, s.file, s.id.size)
+	if err != nil {
+		return outline{}, err
+	}
+	known := outline{id: s.id, kind: kind}
+	t.cache.addOutline(known)
+	return known, nil
+}
+
+// await returns a translation, and waits for a turn unless it is cached. Work that has begun goes on after ctx ends, so
+// that a client that timed out finds it done when it tries again.
+func (t *translations) await(ctx context.Context, s *source, kind relocate.Kind) (*translation, error) {
+	if cached, ok := t.cache.translation(s.id); ok {
+		return cached, nil
+	}
+
+	if err := t.turns.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	defer t.turns.Release(1)
+	return t.get(s, kind)
+}
+
+// get returns a translation. The caller has a turn.
+func (t *translations) get(s *source, kind relocate.Kind) (*translation, error) {
+	result, err, _ := t.flights.Do(s.id.path, func() (any, error) {
+		if cached, ok := t.cache.translation(s.id); ok {
+			return cached, nil
+		}
+		data, err := t.translate(s, kind)
+		if err != nil {
+			return nil, fmt.Errorf("translate %s: %w", s.location, err)
+		}
+
+		made := &translation{id: s.id, data: data, etag: fmt.Sprintf("%.16x-1", sha256.Sum256(data))}
+		t.cache.addOutline(outline{id: s.id, kind: kind, size: int64(len(data))})
+		t.cache.addTranslation(made)
+		return made, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return result.(*translation), nil
+}
+
+func (t *translations) translate(s *source, kind relocate.Kind) ([]byte, error) {
+	mapping := s.folder.mapping
+	if kind == relocate.KindPositionDeletes {
+		var out bytes.Buffer
+		err := mapping.PositionDeletes(&out, s.file, s.id.size)
+		return out.Bytes(), err
+	}
+
+	data, err := s.readAll()
+	if err != nil {
+		return nil, err
+	}
+	switch kind {
+	case relocate.KindManifestList:
+		return mapping.ManifestList(data, t.sizer(s.folder, relocate.KindManifest))
+	case relocate.KindManifest:
+		return mapping.Manifest(data, t.sizer(s.folder, relocate.KindPositionDeletes))
+	default:
+		return mapping.Metadata(data)
+	}
+}
+
+// sizer measures the translations of the files that another refers to. It insists on their kind: a delete file that was
+// served as it is would silently delete nothing, and files that refer to each other would never finish.
+func (t *translations) sizer(f *folder, want relocate.Kind) relocate.Sizer {
+	return func(location string) (int64, error) {
+		s, err := f.openLocation(location)
+		if err != nil {
+			return 0, err
+		}
+		defer s.close()
+
+		known, err := t.classify(s)
+		switch {
+		case err != nil:
+			return 0, err
+		case known.kind != want:
+			return 0, fmt.Errorf("%s is not the kind of file that it is listed as", location)
+		case known.size > 0:
+			return known.size, nil
+		}
+
+		translated, err := t.get(s, want)
+		if err != nil {
+			return 0, err
+		}
+		return int64(len(translated.data)), nil
+	}
+}

@@ -27,6 +27,7 @@ const (
 
 var (
 	errOutbid       = errors.New("another writer holds a higher ballot")
+	errDecided      = errors.New("another writer has written the agreed content")
 	errStaleListing = errors.New("the object store has neither conditional writes (If-None-Match) nor consistent " +
 		"listings, so commits could be lost: use another store or an external catalog")
 )
@@ -56,13 +57,8 @@ func (b ballotBox) putIfAbsent(ctx context.Context, location string, body []byte
 		// Names sort by round; the random part makes each ballot unique.
 		v := &ballot{store: b.store, location: location, name: fmt.Sprintf("%020d-%s", round, rand.Text())}
 		err := v.run(ctx, body)
-		if err == nil || errors.Is(err, ErrExists) {
-			_ = b.store.Delete(ctx, v.listed) // leftovers are swept as orphans
-		}
-		if errors.Is(err, ErrExists) { // another writer may have completed this one's proposal
-			if stored, readErr := b.store.Read(ctx, location); readErr == nil && bytes.Equal(stored, body) {
-				return nil
-			}
+		if errors.Is(err, errDecided) {
+			return v.accept(ctx, body)
 		}
 		if !errors.Is(err, errOutbid) {
 			return err
@@ -101,13 +97,35 @@ func (v *ballot) run(ctx context.Context, body []byte) error {
 	if err := v.cast(ctx, proposalSuffix, content); err != nil {
 		return err
 	}
-	if err := v.store.Put(ctx, v.location, bytes.NewReader(content)); err != nil {
+	if err := v.publish(ctx, content); err != nil {
 		return err
 	}
 	if !bytes.Equal(content, body) {
 		return fmt.Errorf("write %s: %w", v.location, ErrExists)
 	}
 	return nil
+}
+
+// publish writes the agreed content to the location, and deletes the ballots.
+func (v *ballot) publish(ctx context.Context, content []byte) error {
+	if err := v.store.Put(ctx, v.location, bytes.NewReader(content)); err != nil {
+		return err
+	}
+	_ = v.store.Delete(ctx, v.listed) // leftovers are swept as orphans
+	return nil
+}
+
+// accept ends a ballot that has found the location written. A replicated store may show an object that has reached only
+// one node, so other writers may not find it yet. The proposals stay, because they tell those writers what was agreed.
+func (v *ballot) accept(ctx context.Context, body []byte) error {
+	stored, err := v.store.Read(ctx, v.location)
+	if err == nil && bytes.Equal(stored, body) { // another writer has adopted this one's proposal
+		return v.publish(ctx, body)
+	}
+
+	promises := slices.DeleteFunc(v.listed, func(location string) bool { return strings.HasSuffix(location, proposalSuffix) })
+	_ = v.store.Delete(ctx, promises) // leftovers are swept as orphans
+	return fmt.Errorf("write %s: %w", v.location, ErrExists)
 }
 
 // highestProposal returns the content of the highest listed proposal, or own if there is none.
@@ -142,10 +160,10 @@ func (v *ballot) cast(ctx context.Context, suffix string, content []byte) error 
 		return err
 	}
 	slices.Sort(v.listed)
-	// Ballots are deleted only once the location exists. If it is still absent, the listing missed none.
+	// Proposals are deleted only once every reader finds the location. If it is still absent, the listing missed none.
 	switch _, err := v.store.Size(ctx, v.location); {
 	case err == nil:
-		return fmt.Errorf("write %s: %w", v.location, ErrExists)
+		return errDecided
 	case !errors.Is(err, ErrNotFound):
 		return err
 	case !slices.Contains(v.listed, own):

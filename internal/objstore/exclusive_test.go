@@ -116,3 +116,39 @@ func TestConditionalWritesAreProbedOnce(t *testing.T) {
 		}
 	}
 }
+
+// ahead is a node of a replicated store. It shows an object whose write has not reached the other nodes yet.
+type ahead struct {
+	objstore.Store
+	content []byte
+}
+
+func (a ahead) Size(context.Context, string) (int64, error) { return int64(len(a.content)), nil }
+
+func (a ahead) Read(context.Context, string) ([]byte, error) { return a.content, nil }
+
+// While the last write of a has reached only one node, b asks that node, and then c asks the others.
+func TestBallotsAgreeWhileAWriteHasReachedOnlyOneNode(t *testing.T) {
+	const lastWrite = 7
+	server := inMemory(t)
+	lose := func(node objstore.Store, body string) {
+		err := exclusive(&unconditional{Store: node}).PutIfAbsent(t.Context(), contested, []byte(body))
+		if !errors.Is(err, objstore.ErrExists) {
+			t.Errorf("%s got %v, want ErrExists", body, err)
+		}
+	}
+
+	requests := 0
+	a := exclusive(&unconditional{Store: server, before: func() error {
+		requests++
+		if requests == lastWrite {
+			lose(ahead{server, []byte("a")}, "b")
+			lose(server, "c")
+		}
+		return nil
+	}})
+	must(t, a.PutIfAbsent(t.Context(), contested, []byte("a")))
+	if requests != lastWrite {
+		t.Errorf("a made %d requests, want %d", requests, lastWrite)
+	}
+}

@@ -30,17 +30,17 @@ var partBuffers = sync.Pool{New: func() any { return new([partBytes]byte) }}
 func (b *bucket) put(ctx context.Context, name, key *string, body io.Reader) error {
 	head := smallBuffers.Get().(*[smallBytes]byte)
 	defer smallBuffers.Put(head)
-	n, err := io.ReadFull(body, head[:])
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+	n, err := fillPart(body, head[:])
+	if errors.Is(err, errBodyEnded) {
 		_, err := b.client.PutObject(ctx, b.putInput(name, key, head[:n]))
 		return err
 	} else if err != nil {
 		return fmt.Errorf("read the data to upload: %w", err)
 	}
 	first := partBuffers.Get().(*[partBytes]byte)
-	n, err = io.ReadFull(io.MultiReader(bytes.NewReader(head[:]), body), first[:])
+	n, err = fillPart(io.MultiReader(bytes.NewReader(head[:]), body), first[:])
 	switch {
-	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
+	case errors.Is(err, errBodyEnded):
 		defer partBuffers.Put(first)
 		_, err := b.client.PutObject(ctx, b.putInput(name, key, first[:n]))
 		return err
@@ -63,6 +63,22 @@ func (b *bucket) put(ctx context.Context, name, key *string, body io.Reader) err
 		return errors.Join(err, u.abort(ctx))
 	}
 	return nil
+}
+
+var errBodyEnded = errors.New("the body has ended")
+
+// fillPart reads until p is full, or returns errBodyEnded. With io.ReadFull, the end of a body would look like the
+// io.ErrUnexpectedEOF of one that was cut off, and half an object would be stored.
+func fillPart(body io.Reader, p []byte) (n int, err error) {
+	for n < len(p) && err == nil {
+		var read int
+		read, err = body.Read(p[n:])
+		n += read
+	}
+	if err == io.EOF { // readers do not wrap it, unless it is a failure's cause
+		err = errBodyEnded
+	}
+	return n, err
 }
 
 // smallBytes is the size below which an object needs no part buffer. Many small manifests are written at a time.
@@ -92,9 +108,9 @@ func (u *upload) finish(ctx context.Context, part []byte, body io.Reader) error 
 		})
 		part = partBuffers.Get().(*[partBytes]byte)[:]
 		var n int
-		n, readErr = io.ReadFull(body, part)
+		n, readErr = fillPart(body, part)
 		part = part[:n]
-		if errors.Is(readErr, io.EOF) || errors.Is(readErr, io.ErrUnexpectedEOF) {
+		if errors.Is(readErr, errBodyEnded) {
 			readErr = nil
 		}
 	}

@@ -18,7 +18,8 @@ type Store interface {
 	// taken effect even if it returns an error.
 	Put(ctx context.Context, location string, body io.Reader) error
 	// PutIfAbsent writes a small object, or returns ErrExists. Exactly one of several concurrent writers succeeds. A
-	// write whose response is lost is retried, so after ErrExists the object may be the caller's own.
+	// write whose response is lost is retried, so after ErrExists the object may be the caller's own. Writers of
+	// equal bodies may all succeed.
 	PutIfAbsent(ctx context.Context, location string, body []byte) error
 	// ReadRange fills p, starting at byte off. It returns ErrShort if the object ends earlier.
 	ReadRange(ctx context.Context, location string, p []byte, off int64) error

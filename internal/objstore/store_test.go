@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"gocloud.dev/blob/fileblob"
 	"gocloud.dev/blob/memblob"
@@ -23,6 +24,7 @@ import (
 // Google's and Azure's.
 func each(t *testing.T, test func(t *testing.T, s objstore.Store, at string)) {
 	eachConditional(t, test)
+	onGiven(t, func(t *testing.T, nodes []objstore.Store, at string) { test(t, nodes[0], at) })
 	t.Run("blob in files", func(t *testing.T) {
 		bucket, err := fileblob.OpenBucket(t.TempDir(), nil)
 		must(t, err)
@@ -121,24 +123,27 @@ func TestObjectsAreReadAsTheyWereWritten(t *testing.T) {
 }
 
 func TestExactlyOneConcurrentWriterSucceeds(t *testing.T) {
-	eachExclusive(t, func(t *testing.T, s objstore.Store, at string) {
+	// Real metadata is too large for a store to keep it inline with the object's name.
+	content := func(writer int) []byte { return fmt.Appendf(nil, "writer %-8000d", writer) }
+
+	eachCluster(t, func(t *testing.T, nodes []objstore.Store, at string) {
 		for round := range 20 {
 			name, won := fmt.Sprintf("%s/v%d.json", at, round), make([]bool, 8)
 			var writers sync.WaitGroup
 			for w := range won {
 				writers.Go(func() {
-					err := s.PutIfAbsent(t.Context(), name, fmt.Appendf(nil, "writer %d", w))
+					err := nodes[w%len(nodes)].PutIfAbsent(t.Context(), name, content(w))
 					if won[w] = err == nil; err != nil && !errors.Is(err, objstore.ErrExists) {
 						t.Error(err)
 					}
 				})
 			}
 			writers.Wait()
-			got, err := s.Read(t.Context(), name)
+			got, err := nodes[round%len(nodes)].Read(t.Context(), name)
 			must(t, err)
 			first := slices.Index(won, true)
-			if first < 0 || slices.Contains(won[first+1:], true) || string(got) != fmt.Sprintf("writer %d", first) {
-				t.Errorf("round %d: winners %v, content %q", round, won, got)
+			if first < 0 || slices.Contains(won[first+1:], true) || !bytes.Equal(got, content(first)) {
+				t.Errorf("round %d: winners %v, content %.8q", round, won, got)
 			}
 		}
 	})
@@ -184,6 +189,29 @@ func TestListingsHaveAllObjects(t *testing.T) {
 		}
 		if got := list(at + "/none/"); got != nil {
 			t.Errorf("a missing folder contains %q", got)
+		}
+	})
+}
+
+func TestAClearedFolderLeavesNothing(t *testing.T) {
+	each(t, func(t *testing.T, s objstore.Store, at string) {
+		for _, name := range []string{"/t/data/p=0/x", "/t/metadata/x", "/t2/x"} {
+			must(t, s.Put(t.Context(), at+name, strings.NewReader("x")))
+		}
+		must(t, s.Clear(t.Context(), at+"/t/"))
+
+		if got := listing(t, s, at+"/"); !slices.Equal(got, []string{at + "/t2/x"}) {
+			t.Errorf("listed %q", got)
+		}
+		names, err := s.Folders(t.Context(), at+"/")
+		if !slices.Equal(names, []string{"t2"}) || err != nil {
+			t.Errorf("folders %q, %v", names, err)
+		}
+
+		left, err := objstore.FindLeftovers(t.Context(), s, at+"/", objstore.Period{WrittenBefore: time.Now().Add(time.Hour)})
+		failed := err != nil && !errors.Is(err, objstore.ErrLeftoversUnknown)
+		if failed || left != (objstore.Leftovers{}) {
+			t.Errorf("leftovers %+v, %v", left, err)
 		}
 	})
 }
@@ -262,9 +290,9 @@ func (f *failing) Read(p []byte) (int, error) {
 }
 
 func TestFailingBodyLeavesNoObject(t *testing.T) {
-	broken := errors.New("the body broke")
+	broken := fmt.Errorf("the body broke: %w", io.ErrUnexpectedEOF) // as a download that is cut off
 	each(t, func(t *testing.T, s objstore.Store, at string) {
-		for _, n := range []int{100, 20 << 20} {
+		for _, n := range []int{100, 1 << 20, 20 << 20} {
 			err := s.Put(t.Context(), at+"/half", &failing{bytes.NewReader(noise(n)), broken})
 			if !errors.Is(err, broken) {
 				t.Errorf("%d bytes: %v", n, err)

@@ -3,6 +3,7 @@ package schemastore
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -84,7 +85,8 @@ func (a *Archive) reserveBlock(ctx context.Context, from int64) (int64, error) {
 }
 
 func (a *Archive) claimBlock(ctx context.Context, block int64) (won bool, err error) {
-	err = a.store.PutIfAbsent(ctx, a.root+blocksFolder+strconv.FormatInt(block, 10), []byte("reserved\n"))
+	claim := []byte("reserved by " + rand.Text() + "\n") // a store may take equal claims for one writer's
+	err = a.store.PutIfAbsent(ctx, a.root+blocksFolder+strconv.FormatInt(block, 10), claim)
 	if err != nil && !errors.Is(err, objstore.ErrExists) {
 		return false, unavailable("reserve schema ids in the object store", err)
 	}

@@ -1,6 +1,7 @@
 package schemastore
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -285,5 +286,23 @@ func TestASchemaThatTheReplicasLackIsNotArchived(t *testing.T) {
 	err := worker.ArchiveAll(t.Context())
 	if stored := must(archive.read(t.Context(), id)); err == nil || stored != nil {
 		t.Errorf("the archive has %v, %v", stored, err)
+	}
+}
+
+// overwriting is a server that ignores If-None-Match.
+type overwriting struct{ objstore.Store }
+
+func (o overwriting) PutIfAbsent(ctx context.Context, location string, body []byte) error {
+	return o.Put(ctx, location, bytes.NewReader(body))
+}
+
+func TestABlockOfIDsHasOneOwnerWithoutConditionalWrites(t *testing.T) {
+	archive := newArchive(t)()
+	archive.store = objstore.Exclusive(overwriting{archive.store}, slog.New(slog.DiscardHandler))
+
+	first := must(archive.claimBlock(t.Context(), 1))
+	second := must(archive.claimBlock(t.Context(), 1))
+	if !first || second {
+		t.Errorf("the first claim won: %t; the second: %t", first, second)
 	}
 }

@@ -20,8 +20,8 @@ import (
 
 // openClient connects to the first broker in a list of host:port that responds.
 func openClient(ctx context.Context, bootstrap, id string, more ...kgo.Opt) (*kgo.Client, error) {
-	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(seedBrokers(bootstrap)...), kgo.ClientID(id),
-		kgo.RequestRetries(3)}, more...)...)
+	seeds := kgo.SeedBrokers(reachableSeeds(ctx, bootstrap)...)
+	client, err := kgo.NewClient(append([]kgo.Opt{seeds, kgo.ClientID(id), kgo.RequestRetries(3)}, more...)...)
 	if err != nil {
 		return nil, usageError{fmt.Errorf("--bootstrap-server %s: %w", bootstrap, err)}
 	}

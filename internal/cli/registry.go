@@ -110,8 +110,8 @@ func (f *connectionFlags) httpAddress(e *env, flag, value string) (*url.URL, err
 	var address string
 	if list := units.SplitList(given); len(list) > 0 {
 		address = list[0]
-	} else if seeds := seedBrokers(f.bootstrap); len(seeds) > 0 {
-		address = net.JoinHostPort(strings.ReplaceAll(location.HostOf(seeds[0]), "%", "%25"), e.httpPort)
+	} else if len(seedBrokers(f.bootstrap)) > 0 {
+		address = net.JoinHostPort(strings.ReplaceAll(location.HostOf(f.httpBroker()), "%", "%25"), e.httpPort)
 	}
 	if !strings.Contains(address, "://") {
 		scheme := "http://"
@@ -126,6 +126,14 @@ func (f *connectionFlags) httpAddress(e *env, flag, value string) (*url.URL, err
 		return nil, errors.New(flag + " must be a URL such as http://broker:8080")
 	}
 	return parsed, nil
+}
+
+// httpBroker returns the broker whose HTTP port is the default: the first one that is up.
+func (f *connectionFlags) httpBroker() string {
+	if f.saving { // a profile's values are only validated
+		return seedBrokers(f.bootstrap)[0]
+	}
+	return reachableSeeds(context.Background(), f.bootstrap)[0]
 }
 
 // givenHTTPAddress returns "" if the address of the HTTP port follows from that of the brokers.

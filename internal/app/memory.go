@@ -44,6 +44,10 @@ func (p *parts) runMemory(ctx context.Context) {
 		p.running.Go(func() { p.helpFollowers(ctx) })
 	}
 
+	if p.cfg.Redis.Peers.Enabled() && p.tier == nil {
+		p.running.Go(func() { p.logCapacity(ctx) })
+	}
+
 	if !p.cfg.Overflows() {
 		return
 	}
@@ -53,6 +57,12 @@ func (p *parts) runMemory(ctx context.Context) {
 		Overflowed: p.metrics.TopicOverflowed, Log: p.workerLog(),
 	}
 	p.running.Go(func() { w.Run(ctx) })
+}
+
+// logCapacity warns that a replicated cluster, unlike a single machine, has no store for its topics to overflow to.
+func (p *parts) logCapacity(ctx context.Context) {
+	capacity, _ := pressure.ReadCapacity(ctx, p.localStore) // after a failure, the notice only lacks the size
+	p.log.Warn(capacity.Notice())
 }
 
 // memoryNotes returns a line for each full primary. /readyz needs no login, so it names nothing if access is limited.

@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"github.com/korvet-io/korvet/internal/admin/doctor"
-	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/datadir"
 	"github.com/korvet-io/korvet/internal/peers/election"
 )
@@ -16,10 +15,6 @@ func (b *Broker) joinPeers(ctx context.Context) (err error) {
 	o := datadir.PeerOptions{
 		Child: b.child, Labels: map[string]string{"version": b.opt.Version}, Log: b.log.With(componentKey, "peers"),
 		DiskFull: func() bool { return b.disk.Space().Full() },
-	}
-	if !b.HasTier() {
-		b.log.Warn(backend.RemotePathSetting + " is not set, so topics have no tables and must fit in the memory of " +
-			"one machine: name a bucket, or a directory that all machines share")
 	}
 	b.probes, err = openDirectoryProbes(ctx, &b.cfg)
 	if err != nil {

@@ -47,6 +47,7 @@ func (d diagnosis) withRedis(ctx context.Context) []Finding {
 		d.connected(d.overflow),
 		d.store,
 		d.missingStore,
+		d.opened(openRedis, d.capacity),
 		d.opened(openRedis, d.tables),
 		d.opened(direct.OpenMetadata, d.recovery),
 		d.damagedEnds,

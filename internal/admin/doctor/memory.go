@@ -48,6 +48,19 @@ func (d diagnosis) memory(ctx context.Context, s *direct.Storage) (findings []Fi
 	return findings
 }
 
+// capacity says how much a cluster without an object store can hold.
+func (d diagnosis) capacity(ctx context.Context, s *direct.Storage) []Finding {
+	if d.Storage.Remote.Path != "" {
+		return nil
+	}
+	if _, _, err := s.Messages.Memory(ctx); err != nil { // this also finds the primaries
+		return nil // redisHealth reports it
+	}
+
+	capacity, _ := pressure.ReadCapacity(ctx, s.Messages) // after a failure, the notice only lacks the size
+	return []Finding{Check{Area: "store"}.Pass(capacity.Notice())}
+}
+
 func (d diagnosis) snapshot(ctx context.Context, s *direct.Storage, shard string) (*pressure.Snapshot, error) {
 	topics, err := backend.ResolvedTopics(ctx, d.Config, s.Redis)
 	if err != nil {

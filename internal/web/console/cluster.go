@@ -14,6 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/security/acl"
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
+	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/storage/worker/leases"
 )
 
@@ -25,6 +26,7 @@ type overview struct {
 	Tables     int                `json:"tables" doc:"Those that the caller may list."`
 	Brokers    []broker           `json:"brokers"`
 	Redis      []redisShard       `json:"redis"`
+	Capacity   int64              `json:"capacity_bytes,omitempty" doc:"The Redis memory that topics can fill. Only with maxmemory and without an object store."`
 	Durability *durability.Report `json:"durability"`
 	Largest    []largeTopic       `json:"largest_topics,omitempty" doc:"What fills the Redis primaries that are full."`
 	Advice     []layoutAdvice     `json:"layout_advice,omitempty" doc:"Topics that would cost Redis less in the batch layout."`
@@ -82,6 +84,14 @@ type redisShard struct {
 	Problem string `json:"problem,omitempty"`
 }
 
+func capacityOf(shards []redisShard) int64 {
+	var limits []int64
+	for _, shard := range shards {
+		limits = append(limits, shard.Limit)
+	}
+	return int64(pressure.CapacityOf(limits))
+}
+
 type worker struct {
 	Name    string `json:"name"`
 	Buckets int    `json:"buckets"`
@@ -128,6 +138,9 @@ func getCluster(q *request) (*overview, error) {
 	running.Wait()
 	for i := range o.Redis {
 		o.Redis[i].Address = o.Durability.Server(o.Redis[i].Address)
+	}
+	if q.Storage.Tier == nil {
+		o.Capacity = capacityOf(o.Redis)
 	}
 	o.Warning = q.warning(cmp.Or(workersErr, durabilityErr, adviceErr))
 	return o, nil

@@ -461,6 +461,7 @@ components:
       properties:
         brokers: {items: {$ref: '#/components/schemas/Broker'}, type: array}
         buckets: {type: integer}
+        capacity_bytes: {description: The Redis memory that topics can fill. Only with maxmemory and without an object store., format: int64, type: integer}
         cluster_id: {type: string}
         durability: {$ref: '#/components/schemas/DurabilityReport'}
         internal: {allOf: [{$ref: '#/components/schemas/TopicCount'}], description: The internal topics' share of these.}

@@ -67,7 +67,7 @@ func TestThePackageListensOnLoopback(t *testing.T) {
 
 func TestThePackageTakesTheGuidesSettingsForAMember(t *testing.T) {
 	_, section, _ := strings.Cut(read(t, "../../docs/guides/installing.md"), "### A replicated cluster")
-	c := mustLoad(t, config.Sources{File: tempFile(t, codeBlocks(section)[0])})
+	c := mustLoad(t, config.Sources{File: tempFile(t, harness.GuideSteps(section)[0])})
 	writable := strings.HasPrefix(c.Redis.DataDir, "/var/lib/korvet/")
 	if !c.IsPeer() || c.Broker.AdvertisedHost != "a" || !writable {
 		t.Errorf("broker at %s of %q, with its data in %s", c.Broker.AdvertisedHost, c.Redis.Peers.List, c.Redis.DataDir)

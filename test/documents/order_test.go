@@ -30,6 +30,9 @@ func TestGuidesWorkInReadingOrder(t *testing.T) {
 		if strings.HasSuffix(page, "/replicated.md") { // TestReplicatedGuide runs it on three machines
 			continue
 		}
+		if strings.HasSuffix(page, "/own-store.md") { // test/stores runs it
+			continue
+		}
 		if strings.HasSuffix(page, "/security.md") {
 			b.Stop()
 			followSecurityGuide(t, b.RedisAddr)

@@ -4,21 +4,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/korvet-io/korvet/test/harness"
 )
-
-// codeBlocks returns a page's blocks of commands and settings, without the indentation of a list.
-func codeBlocks(page string) (blocks []string) {
-	for _, found := range regexp.MustCompile("(?s)( *)```(?:sh|yaml)(\n.*?)```").FindAllStringSubmatch(page, -1) {
-		blocks = append(blocks, strings.TrimSpace(strings.ReplaceAll(found[2], "\n"+found[1], "\n"))+"\n")
-	}
-	return blocks
-}
 
 // guideMachine is a home directory with ports of its own.
 type guideMachine struct {
@@ -64,16 +55,7 @@ func TestReplicatedGuide(t *testing.T) {
 		machines = append(machines, m)
 		names = append(names, name+":9092", "localhost:"+m.kafka, name+":9093", "localhost:"+m.peer)
 	}
-	blocks := codeBlocks(strings.NewReplacer(names...).Replace(read(t, "../../docs/guides/replicated.md")))
-	step := func(text string) string {
-		t.Helper()
-		if len(blocks) == 0 || !strings.Contains(blocks[0], text) {
-			t.Fatalf("the next step is not %q: %q", text, blocks)
-		}
-		block := blocks[0]
-		blocks = blocks[1:]
-		return block
-	}
+	steps := harness.GuideSteps(strings.NewReplacer(names...).Replace(read(t, "../../docs/guides/replicated.md")))
 	a := machines[0]
 	distribute := func(file string) {
 		for _, m := range machines[1:] {
@@ -81,9 +63,9 @@ func TestReplicatedGuide(t *testing.T) {
 		}
 	}
 
-	a.run(t, step("> secret"))
+	a.run(t, steps.Next(t, "> secret"))
 	distribute("secret")
-	server := step("korvet server")
+	server := steps.Next(t, "korvet server")
 	for id, m := range machines {
 		m.start(t, server, id)
 	}
@@ -91,20 +73,20 @@ func TestReplicatedGuide(t *testing.T) {
 		awaitOK(t, "http://127.0.0.1:"+m.http+"/readyz")
 	}
 
-	a.run(t, step("openssl req"))
+	a.run(t, steps.Next(t, "openssl req"))
 	distribute("broker.pem")
 	distribute("broker.key")
 	noBroker := "export KORVET_BOOTSTRAP_SERVER=127.0.0.1:" + freePort(t) + "\n" // so it must reach Redis
-	a.run(t, noBroker+step("users create admin"))
-	settings := step("tls: true")
+	a.run(t, noBroker+steps.Next(t, "users create admin"))
+	settings := steps.Next(t, "tls: true")
 	for id, m := range machines {
 		write(t, filepath.Join(m.dir, "korvet.yml"), settings)
 		m.stop()
 		m.start(t, server, id)
 		awaitOK(t, "https://127.0.0.1:"+m.http+"/readyz")
 	}
-	a.run(t, step("acls add"))
-	if got := a.run(t, step("korvet produce")); got != "hello\nsales\n" {
+	a.run(t, steps.Next(t, "acls add"))
+	if got := a.run(t, steps.Next(t, "korvet produce")); got != "hello\nsales\n" {
 		t.Errorf("the application got %q", got)
 	}
 	for _, m := range machines {

@@ -13,6 +13,15 @@ func Clients(t testing.TB) string {
 	return install(t, "clients")
 }
 
+// Store installs an object store that test/stores knows, and returns the folder of its programs.
+func Store(t testing.TB, name string) string {
+	t.Helper()
+	if _, err := exec.LookPath("micromamba"); err != nil {
+		MissingPrerequisite(t, "cannot install object stores: %v", err)
+	}
+	return install(t, "stores", name)
+}
+
 // install runs the install.sh of a suite, and returns the folder that it prints.
 func install(t testing.TB, suite string, args ...string) string {
 	t.Helper()
@@ -29,4 +38,10 @@ func install(t testing.TB, suite string, args ...string) string {
 		t.Fatalf("install %s: %v\n%s", suite, err, stderr.String())
 	}
 	return strings.TrimSpace(string(out))
+}
+
+// Python installs the query engines for Python, and returns the path of their interpreter.
+func Python(t testing.TB) string {
+	t.Helper()
+	return filepath.Join(install(t, "readers", "engines"), "python", "bin", "python")
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -29,6 +30,8 @@ type Job struct {
 	Key func(i int) []byte
 	// Options are further options of the producer.
 	Options []kgo.Opt
+	// Dial, if set, opens the connections of all clients.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Records counts those produced so far.
 	Records int
 }
@@ -62,6 +65,9 @@ func (p *Progress) add(r *kgo.Record) {
 
 func (j *Job) client(t testing.TB, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
+	if j.Dial != nil {
+		options = append(options, kgo.Dialer(j.Dial))
+	}
 	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(j.Seeds...),
 		kgo.MetadataMinAge(100*time.Millisecond))...)
 	if err != nil {

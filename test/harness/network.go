@@ -6,8 +6,11 @@ import (
 	"net"
 	"os/exec"
 	"runtime"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 )
 
 // The last bytes of the addresses in a Network. Machines count from 1.
@@ -123,6 +126,25 @@ func (n *Network) Launcher(machine int) []string {
 		command = append(command, n.names.launcher()...)
 	}
 	return command
+}
+
+// KillProcesses kills what the test has started on a machine, with all children, and returns when they have exited.
+func (n *Network) KillProcesses(machine int) {
+	n.t.Helper()
+	for {
+		pids, err := exec.Command("ip", "netns", "pids", n.name(machine)).Output()
+		n.must(err)
+		if len(pids) == 0 {
+			return
+		}
+
+		for field := range strings.FieldsSeq(string(pids)) {
+			pid, err := strconv.Atoi(field)
+			n.must(err)
+			_ = syscall.Kill(pid, syscall.SIGKILL) // it may just have exited
+		}
+		time.Sleep(pollInterval)
+	}
 }
 
 // LimitInbound limits the rate at which a machine receives, in kbit/s.

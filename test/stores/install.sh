@@ -1,0 +1,37 @@
+#!/usr/bin/env bash
+# install.sh garage|seaweedfs|minio|azurite installs a store, unless it is there already, and prints the folder of its
+# programs. The stores are kept in ${KORVET_TEST_CACHE:-${XDG_CACHE_HOME:-~/.cache}/korvet-test}/stores.
+set -euo pipefail
+
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+cache=${KORVET_TEST_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/korvet-test}/stores
+# shellcheck source=scripts/packages.sh
+source "$here/../../scripts/packages.sh"
+
+from_conda_forge() { # from_conda_forge PACKAGE VERSION
+  install_from_conda_forge "$cache/$1-$2" "$1=$2"
+  echo "$cache/$1-$2/bin"
+}
+
+from_npm() { # from_npm PACKAGE VERSION
+  local prefix=$cache/$1-$2
+  if [[ ! -f $prefix/complete ]]; then
+    need npm npm
+    rm -rf "$prefix"
+    npm install --prefix "$prefix" --ignore-scripts --no-audit --no-fund "$1@$2" >&2
+    touch "$prefix/complete"
+  fi
+  echo "$prefix/node_modules/.bin"
+}
+
+mkdir -p "$cache"
+exec 9>"$cache/install.lock"
+flock 9 # of two test runs at once, the second waits for the first
+
+case ${1:-} in
+  garage) from_conda_forge garage 2.2.0 ;;
+  seaweedfs) from_conda_forge seaweedfs 4.18 ;;
+  minio) from_conda_forge minio-server 2025.01.20.14.49.07 ;;
+  azurite) from_npm azurite 3.35.0 ;; # this version runs on Node.js 20
+  *) echo 'usage: install.sh garage|seaweedfs|minio|azurite' >&2; exit 2 ;;
+esac

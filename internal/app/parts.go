@@ -34,6 +34,7 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/segmentevents"
 	"github.com/korvet-io/korvet/internal/storage/worker/activity"
 	"github.com/korvet-io/korvet/internal/storage/worker/deletion"
+	"github.com/korvet-io/korvet/internal/tiermove"
 )
 
 // parts holds the components that are created once Redis is reachable, and that both a broker and a worker use.
@@ -50,6 +51,7 @@ type parts struct {
 	localStore *redisstream.Store
 	replicas   *redisio.Replicas // nil: appends wait for neither replicas nor the AOF
 	guards     *guards
+	follower   *tiermove.Follower
 	refusals   *refusals
 	losses     *lossRecorder
 	memory     *pressure.Shards
@@ -107,6 +109,9 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 	}
 	p.redis, err = p.metadataRedis(ctx)
 	if err != nil {
+		return err
+	}
+	if err := p.openFollower(ctx); err != nil {
 		return err
 	}
 	if err := check.checkAtStart(ctx, p.redis, "metadata"); err != nil {
@@ -289,6 +294,9 @@ func (p *parts) join(ctx context.Context) error {
 		p.kafka.run(ctx)
 	}
 	p.runShared(ctx)
+
+	// A move that finished during this start could not see the process yet.
+	p.running.Go(func() { _ = p.stopIfWrongStore(p.follower.Check(ctx)) })
 	return nil
 }
 

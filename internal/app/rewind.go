@@ -38,6 +38,10 @@ func (p *parts) newRewindWatcher() *rewind.Watcher {
 			return ping(ctx, p.redis, keys)
 		},
 		CatchUp: func(ctx context.Context, answered func()) (recovery.Outcome, error) {
+			if err := p.follower.Follow(ctx); err != nil {
+				return recovery.Outcome{}, p.stopIfWrongStore(err)
+			}
+
 			c := p.catchUp()
 			c.TableAhead = p.tableAhead.Swap(false)
 			return c.Run(ctx, answered)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/tiermove/movestate"
 	"github.com/korvet-io/korvet/internal/wait"
 )
 
@@ -38,6 +39,7 @@ func (s *storeHealth) checkAtStart(ctx context.Context) error {
 	err = s.check(ctx, objects)
 	switch {
 	case err == nil:
+		return s.checkNotMoved(ctx, objects)
 	case objstore.Unusable(err):
 		return fmt.Errorf("%s=%s: %w%s", backend.RemotePathSetting, r.Path, err, storeHint(err))
 	default:
@@ -45,6 +47,18 @@ func (s *storeHealth) checkAtStart(ctx context.Context) error {
 			backend.RemotePathSetting, r.Path, "error", err)
 		s.failing.Store(true)
 		s.down = objects
+	}
+	return nil
+}
+
+// checkNotMoved refuses the wrong store of a move before Redis is reached, which can take long.
+func (s *storeHealth) checkNotMoved(ctx context.Context, objects objstore.Store) error {
+	ctx, cancel := context.WithTimeout(ctx, remoteCheckTimeout)
+	defer cancel()
+
+	_, err := movestate.Place{Store: objects, Folder: tablesLocation(&s.cfg) + "/"}.Check(ctx)
+	if errors.Is(err, movestate.ErrWrongStore) {
+		return err
 	}
 	return nil
 }

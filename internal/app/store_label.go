@@ -11,7 +11,8 @@ import (
 	"github.com/korvet-io/korvet/internal/objstore"
 )
 
-// guardStore returns a store that counts as unavailable while an empty one stands in its place.
+// guardStore returns a store that counts as unavailable while an empty one stands in its place, and that refuses
+// the stores from which the tier has moved.
 func (p *parts) guardStore(objects objstore.Store) objstore.Store {
 	installation, _ := p.guards.metadata.Expected()
 	label := backup.NewLabel(backup.LabelSources{
@@ -21,7 +22,11 @@ func (p *parts) guardStore(objects objstore.Store) objstore.Store {
 	})
 
 	var wasGone atomic.Bool
-	return objstore.Guard(objects, func(ctx context.Context, writing bool) error {
+	return objstore.Guard(objects, func(ctx context.Context, writing bool, locations ...string) error {
+		if err := p.follower.Verify(ctx, writing, locations...); err != nil {
+			return p.stopIfWrongStore(err)
+		}
+
 		err := label.Verify(ctx, writing)
 		gone := errors.Is(err, objstore.ErrGone)
 		reported := wasGone.Swap(gone)

@@ -21,13 +21,13 @@ type tablesFlags struct {
 
 func newTables(e *env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "tables list|describe|verify|erase",
+		Use:     "tables list|describe|verify|erase|move",
 		Aliases: []string{"table"},
-		Short:   "List, describe and verify Iceberg tables, and erase deleted rows",
+		Short:   "List, describe, verify and move Iceberg tables, and erase deleted rows",
 		Args:    noArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newTablesList(e), newTablesDescribe(e), newTablesVerify(e), newTablesErase(e))
+	cmd.AddCommand(newTablesList(e), newTablesDescribe(e), newTablesVerify(e), newTablesErase(e), newTablesMove(e))
 	return cmd
 }
 
@@ -114,6 +114,10 @@ func (f *tablesFlags) with(ctx context.Context, e *env, do func(context.Context,
 	}
 	ctx, cancel := withOptionalTimeout(ctx, f.timeout)
 	defer cancel()
+	if err := direct.CheckDirectory(ctx, c); err != nil {
+		e.warn(err.Error())
+	}
+
 	f.status = e.startProgress("reading tables")
 	defer f.status.stop()
 	source, closeAll, err := direct.Inspector(ctx, c, version(), !f.noRedis)

@@ -49,7 +49,7 @@ The exit code is 0 if the erasure is complete, and 3 if the report lists a place
   columns        names of typed columns that contain the text of --search
   refs           tags and branches of the table
   l0             the objects of the shared layout, for about two hours
-  store          old versions of objects, and unfinished uploads
+  store          old versions of objects, unfinished uploads, and the other store of a move
   redis-files    the files of a Redis server that the command cannot rewrite, and older files beside them
   dead-letters   dead-letter topics
   mirror         the source of a mirror topic
@@ -178,7 +178,8 @@ func printErasure(out io.Writer, r *erase.Report, asJSON bool) error {
 	if !r.Complete {
 		return nil
 	}
-	fmt.Fprintln(out, "\nThe erasure is complete. It does not cover your own backups, or what consumers have copied.")
+	fmt.Fprintln(out, "\nThe erasure is complete. It does not cover your own backups, former buckets, "+
+		"or what consumers have copied.")
 	if !r.Searched {
 		fmt.Fprintln(out, "Give --filter or --search to check that the DELETE has missed no record.")
 	} else if !r.Proven {

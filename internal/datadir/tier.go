@@ -15,6 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/tiermove/movestate"
 )
 
 const (
@@ -59,7 +60,12 @@ func (t localTier) isAt(path string) bool {
 }
 
 // hasTables reports whether a broker has left tables of a namespace here. Only their folders have a dash in the name.
+// Tables that have moved to another store do not count.
 func (t localTier) hasTables(namespace string) bool {
+	if _, err := os.Stat(filepath.Join(t.dir, namespace, string(movestate.Closed))); err == nil {
+		return false
+	}
+
 	folders, _ := os.ReadDir(filepath.Join(t.dir, namespace)) // missing until something is stored
 	return t.recorded != "" &&
 		slices.ContainsFunc(folders, func(f os.DirEntry) bool { return strings.Contains(f.Name(), "-") })
@@ -74,11 +80,13 @@ func (t localTier) checkKept(c *config.Config) error {
 		return fmt.Errorf("the data directory was moved or copied, and its tables refer to their files in %s: move it "+
 			"back, or make that path a symbolic link to %s", t.recorded, t.dir)
 	case c.IsPeer() && path != t.location():
-		return fmt.Errorf("topics have tables in %s: share that directory with the other machines at the same path, "+
+		return fmt.Errorf("topics have tables in %s: move them to a bucket with 'korvet tables move', or "+
+			"share that directory with the other machines at the same path, "+
 			"and set %s=%s on all", t.dir, backend.RemotePathSetting, t.location())
 	case !c.MayTierInDataDir() && path != t.location():
 		return fmt.Errorf("topics have tables in %s, which these settings do not use: remove %s and "+
-			"korvet.storage.remote.use-data-dir; see 'Moving to another store' in docs/guides/tiered-storage.md",
+			"korvet.storage.remote.use-data-dir, or first run 'korvet tables move' with --finish; "+
+			"see 'Moving to another store' in docs/guides/tiered-storage.md",
 			t.dir, backend.RemotePathSetting)
 	}
 	return nil

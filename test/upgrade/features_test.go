@@ -33,6 +33,11 @@ type installation struct {
 // requireOpensWhole has a release store data with each feature of its format. Each of the writing functions returns the
 // check that the korvet under test reads that data and continues it.
 func requireOpensWhole(t *testing.T, commit string, format int) {
+	requireWholeAfter(t, commit, format, func(*installation) {})
+}
+
+// requireWholeAfter is requireOpensWhole with a step just before the upgrade.
+func requireWholeAfter(t *testing.T, commit string, format int, step func(*installation)) {
 	in := &installation{release: oldRelease(t, commit), cold: map[string]int64{}}
 	in.typedTables = &typedTables{T: t, tier: "--korvet.storage.remote.path=file://" + t.TempDir()}
 	in.broker = harness.Start(t, harness.Options{Own: true, Binary: in.release, Redis: redistest.Start(t), Args: []string{
@@ -54,6 +59,7 @@ func requireOpensWhole(t *testing.T, commit string, format int) {
 		awaitCold(t, in.admin, offset, topic)
 	}
 
+	step(in)
 	in.broker.Upgrade()
 	for _, verify := range checks {
 		verify()

@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"os"
 	"fmt"
 	"strings"
 	"testing"
@@ -13,6 +14,16 @@ import (
 )
 
 func TestFormat5OpensWhole(t *testing.T) { requireOpensWhole(t, harness.Format5, 5) }
+
+func TestTheTierOfFormat5MovesWhole(t *testing.T) {
+	requireWholeAfter(t, harness.Format5, 5, func(in *installation) {
+		target := "--korvet.storage.remote.path=file://" + t.TempDir() + "/a/longer/path"
+		harness.MoveTier(t, []string{in.tier, "--redis-uri", in.broker.Redis.URI()}, []string{target}, in.broker)
+
+		check(t, os.RemoveAll(strings.TrimPrefix(in.tier, "--korvet.storage.remote.path=file://")))
+		in.tier = target
+	})
+}
 
 // writeHistory leaves rows in a table whose records have expired.
 func (in *installation) writeHistory() func() {

@@ -25,6 +25,10 @@ import (
 
 // EraseTarget finds a topic and its table, by the name of either.
 func (s *Storage) EraseTarget(ctx context.Context, name, version string) (*erase.Target, error) {
+	if err := s.Follower().Follow(ctx); err != nil {
+		return nil, err
+	}
+
 	restorer := s.Metadata(version)
 	stored, err := restorer.ReadState(ctx)
 	if err != nil {

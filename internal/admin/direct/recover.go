@@ -57,6 +57,15 @@ func Recover(ctx context.Context, c *config.Config, o RecoverOptions) (*recovery
 		return nil, err
 	}
 	defer s.Close()
+
+	follow := s.Follower().Follow
+	if o.DryRun {
+		follow = s.Follower().Check
+	}
+	if err := follow(ctx); err != nil {
+		return nil, err
+	}
+
 	source := s.RecoverySource()
 	source.Backup = o.Backup
 	source.Schema, err = backend.TopicSchema(c)

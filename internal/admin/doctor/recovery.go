@@ -13,6 +13,7 @@ import (
 	"github.com/korvet-io/korvet/internal/backup"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/tiermove/movestate"
 )
 
 // backupLag is the age at which a topic must be in the backup.
@@ -26,6 +27,9 @@ func (d diagnosis) recovery(ctx context.Context, s *direct.Storage) []Finding {
 	}
 	check := Check{Area: "recovery"}
 	const fix = "run 'korvet recover' with the brokers' settings; see docs/guides/recovering.md"
+	if err := s.Follower().Check(ctx); errors.Is(err, movestate.ErrWrongStore) {
+		return []Finding{check.Fail(err.Error(), "see 'Moving to another store' in docs/guides/tiered-storage.md")}
+	}
 	if found.Recovering {
 		return []Finding{check.Fail("a recovery is unfinished", fix)}
 	}
@@ -38,8 +42,20 @@ func (d diagnosis) recovery(ctx context.Context, s *direct.Storage) []Finding {
 	if label := d.missingLabel(ctx, s); label != "" {
 		return []Finding{check.Fail("the store lacks this cluster's data", backup.MissingLabelFix(label))}
 	}
-	findings := slices.Concat(d.strandedTables(ctx, s), d.rewound(ctx, s, found))
+	findings := slices.Concat(d.strandedTables(ctx, s), d.rewound(ctx, s, found), unfinishedMove(ctx, s))
 	return append(findings, d.backupState(ctx, s, found))
+}
+
+// unfinishedMove warns of a copy that retention and erasures do not reach. Other checks report a failure of the store.
+func unfinishedMove(ctx context.Context, s *direct.Storage) []Finding {
+	move, _ := s.Place().Read(ctx, movestate.Leaving)
+	if move == nil {
+		return nil
+	}
+
+	check := Check{Area: "recovery"}
+	return []Finding{check.Warn("a move of the tier to "+movestate.PathOf(move.To)+" is unfinished",
+		"run 'korvet tables move' with --finish or --cancel")}
 }
 
 // missingLabel returns the location of the store's label if it is not there, and otherwise "". Other checks report a

@@ -11,6 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/l0"
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
+	"github.com/korvet-io/korvet/internal/tiermove/movestate"
 )
 
 // survey fills the report of an erasure. state and erasure are set once the worker has done its part.
@@ -62,6 +63,10 @@ func (s *survey) run(ctx context.Context) error {
 	if refs := s.erasure.Refs; len(refs) > 0 {
 		s.add(PlaceRefs, "tags or branches have kept earlier snapshots: "+strings.Join(refs, ", "),
 			"drop any that are left in an engine, and repeat the command")
+	}
+
+	if err := s.checkMoves(ctx); err != nil {
+		return err
 	}
 
 	s.checkTopics()
@@ -139,6 +144,31 @@ func (s *survey) checkStore(ctx context.Context, period objstore.Period, folders
 		}
 	}
 	return true
+}
+
+// checkMoves finds the copies that moves of the tier have left. Of the former stores, it can only see directories.
+func (s *survey) checkMoves(ctx context.Context) error {
+	place := movestate.Place{Store: s.Store, Folder: s.Folder}
+	leaving, err := place.Read(ctx, movestate.Leaving)
+	if err != nil {
+		return err
+	}
+	if leaving != nil {
+		s.add(PlaceStore, "an unfinished move may have copied the rows to "+leaving.To,
+			"run 'korvet tables move' with --finish or --cancel, and repeat the command")
+	}
+
+	arrival, err := place.Arrival(ctx)
+	if arrival == nil {
+		return err
+	}
+	for _, folder := range arrival.Former {
+		former, isDirectory := movestate.Directory(ctx, folder)
+		if isDirectory && errors.Is(former.CheckNotClosed(ctx), movestate.ErrWrongStore) {
+			s.add(PlaceStore, "the tier has moved from "+folder+", which still exists", "delete that folder")
+		}
+	}
+	return nil
 }
 
 // checkTopics names the other logs that may have copies of the records.

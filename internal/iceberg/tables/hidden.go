@@ -27,11 +27,14 @@ type Hidden struct {
 	Recent *Files
 }
 
+// HiddenFolders is the folder, next to the tables, that has the HiddenFolder of each.
+const HiddenFolders = "_hidden"
+
 // HiddenFolder returns the folder of a table's hidden files, without a trailing slash. It lies outside the table's
 // location, where engines would remove the files as orphans.
 func HiddenFolder(location string) string {
 	slash := strings.LastIndexByte(location, '/')
-	return location[:slash] + "/_hidden" + location[slash:]
+	return location[:slash] + "/" + HiddenFolders + location[slash:]
 }
 
 // With returns a partition's hidden files together with its data files, sorted by first offset.

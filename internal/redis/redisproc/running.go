@@ -2,9 +2,13 @@ package redisproc
 
 import (
 	"net"
+	"os"
+	"path/filepath"
 	"strconv"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/korvet-io/korvet/internal/forksafe"
 )
 
 // RunningAddr returns the address of the server that is using a data directory, if there is one.
@@ -15,6 +19,18 @@ func RunningAddr(dir string) (addr string, ok bool) {
 	}
 	return net.JoinHostPort("127.0.0.1", strconv.Itoa(s.Port)), childAlive(dir)
 }
+
+// WasUsed reports whether a korvet has ever used a data directory.
+func WasUsed(dir string) bool {
+	f, err := os.Open(filepath.Join(dir, ownerFile)) // Without the right to open it, HasOwner could not tell.
+	if err == nil {
+		_ = f.Close() // nothing was written
+	}
+	return err == nil
+}
+
+// HasOwner reports whether a korvet is using a data directory.
+func HasOwner(dir string) bool { return forksafe.IsLocked(filepath.Join(dir, ownerFile)) }
 
 // Kill sends SIGKILL to the server that is using a data directory and to its forks, and reports whether there were any.
 // A korvet that still uses the directory starts the server again.

@@ -65,11 +65,16 @@ func TableFolders(ctx context.Context, s Settings, objects objstore.Store) (loca
 		return nil, fmt.Errorf("list tables: %w", err)
 	}
 	for _, name := range names {
-		if strings.Contains(name, "-") || !strings.HasPrefix(name, "_") { // not a folder such as _l0
+		if MayHoldTable(name) {
 			locations = append(locations, folder+name)
 		}
 	}
 	return locations, nil
+}
+
+// MayHoldTable tells a table's folder from those such as _l0, by its name.
+func MayHoldTable(name string) bool {
+	return strings.Contains(name, "-") || !strings.HasPrefix(name, "_")
 }
 
 // DiscoverAt reads the table at a location. Found.Err is chain.ErrNoTable if there is none.

@@ -9,6 +9,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/storage/worker/lifecycle"
+	"github.com/korvet-io/korvet/internal/tiermove/movestate"
 )
 
 const (
@@ -84,7 +85,7 @@ func (a *Announcer) finishIfDeleted(ctx context.Context, topic *metadata.Topic, 
 
 func (a *Announcer) hasObject(ctx context.Context, location string) (bool, error) {
 	_, err := a.Objects.Size(ctx, location)
-	if errors.Is(err, objstore.ErrNotFound) {
+	if errors.Is(err, objstore.ErrNotFound) || errors.Is(err, movestate.ErrFormerStore) {
 		return false, nil
 	}
 	return true, err
@@ -96,6 +97,9 @@ func (a *Announcer) hasAny(ctx context.Context, folder string) (bool, error) {
 	err := a.Objects.List(ctx, folder, func(objstore.Object) error { return found })
 	if errors.Is(err, found) {
 		return true, nil
+	}
+	if errors.Is(err, movestate.ErrFormerStore) { // A move leaves behind what is being deleted.
+		return false, nil
 	}
 	return false, err
 }

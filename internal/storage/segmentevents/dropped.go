@@ -3,6 +3,7 @@ package segmentevents
 import (
 	"context"
 	"errors"
+	"path"
 	"strconv"
 	"strings"
 
@@ -17,11 +18,12 @@ func (a *Announcer) announceDroppedTables(
 	ctx context.Context, topic *metadata.Topic, all []metadata.Table, checkpoints map[string]string,
 ) error {
 	dropped := a.Topics.DroppedTables()
-	live, deleting := locations(all), locations(dropped)
+	live, deleting := folderNames(all), folderNames(dropped)
 	for key, text := range checkpoints {
 		pos, ok := parsePosition(text)
-		awaitsDeletion := pos.version == versionDropped && deleting[pos.table]
-		if !ok || !a.owns(pos.topic) || live[pos.table] || awaitsDeletion {
+		folder := path.Base(pos.table)
+		awaitsDeletion := pos.version == versionDropped && deleting[folder]
+		if !ok || !a.owns(pos.topic) || live[folder] || awaitsDeletion {
 			continue
 		}
 		checkpoint := Checkpoint{Key: key, Expected: text}
@@ -31,7 +33,7 @@ func (a *Announcer) announceDroppedTables(
 			}
 			continue
 		}
-		if deleting[pos.table] {
+		if deleting[folder] {
 			checkpoint.Next = position{versionDropped, pos.topic, pos.table}.String()
 		}
 		if err := a.announceDropped(ctx, topic, checkpoint, pos); err != nil {
@@ -41,10 +43,11 @@ func (a *Announcer) announceDroppedTables(
 	return a.announceDroppedWithoutCheckpoint(ctx, topic, all, dropped, checkpoints)
 }
 
-func locations(list []metadata.Table) map[string]bool {
+// folderNames identifies tables by the part of their locations that stays when the tier moves.
+func folderNames(list []metadata.Table) map[string]bool {
 	all := map[string]bool{}
 	for _, t := range list {
-		all[t.Location] = true
+		all[path.Base(t.Location)] = true
 	}
 	return all
 }

@@ -1,0 +1,107 @@
+package direct
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/backup"
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/tiermove"
+	"github.com/korvet-io/korvet/internal/tiermove/movestate"
+)
+
+// Place returns the namespace's folder in the store.
+func (s *Storage) Place() movestate.Place {
+	return movestate.Place{Store: s.Store, Folder: s.Settings.NamespaceFolder()}
+}
+
+// Follower returns what checks that the store is still the cluster's.
+func (s *Storage) Follower() *tiermove.Follower {
+	return &tiermove.Follower{Place: s.Place(), Redis: s.Metadata("")}
+}
+
+// CheckDirectory fails if the tier has left the settings' directory. Commands find the one in the data directory by
+// themselves, and would show its outdated tables.
+func CheckDirectory(ctx context.Context, c *config.Config) error {
+	settings := backend.RemoteSettings(c)
+	place, isDirectory := movestate.Directory(ctx, settings.NamespaceFolder())
+	if !isDirectory {
+		return nil
+	}
+
+	if err := place.CheckNotClosed(ctx); errors.Is(err, movestate.ErrWrongStore) {
+		return err
+	}
+	return nil
+}
+
+// NewMover prepares a move from the store of a cluster's settings to another one.
+func NewMover(ctx context.Context, c *config.Config, to *config.Remote) (*tiermove.Mover, error) {
+	if c.Storage.Remote.Catalog.Type != "korvet" || to.Catalog.Type != "korvet" {
+		return nil, errors.New("tables in an external catalog cannot be moved, because that catalog owns their locations")
+	}
+
+	source, err := OpenTables(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	afterwards := *c
+	afterwards.Storage.Remote = *to
+	target, err := OpenTables(ctx, &afterwards)
+	if err != nil {
+		return nil, fmt.Errorf("open the target: %w", err)
+	}
+
+	probe := &stopProbe{cfg: c, source: source.Place()}
+	return &tiermove.Mover{Source: source.Place(), Target: target.Place(), Running: probe.running}, nil
+}
+
+// CheckMove fails if brokers could not use a move's target, or if Redis shows that the source is not the cluster's
+// whole tier. A Redis that cannot be reached may have stopped with its broker.
+func CheckMove(ctx context.Context, c *config.Config, m *tiermove.Mover) error {
+	if err := objstore.Check(ctx, m.Target.Store, m.Target.Folder); objstore.Unusable(err) {
+		return fmt.Errorf("use the target: %w", err)
+	}
+	if c.Redis.Peers.Enabled() {
+		if running, _ := runningMembers(ctx, c.Redis.Peers.Addresses()); running == "" {
+			return nil // a client would wait for a primary
+		}
+	}
+
+	s, err := OpenRedis(c)
+	if err != nil {
+		return nil
+	}
+	defer s.Close()
+	ctx, cancel := context.WithTimeout(ctx, c.Redis.Timeout)
+	defer cancel()
+	folders, _ := s.Metadata("").TableFolders(ctx)
+
+	known := []string{m.Source.Folder, m.Target.Folder}
+	if arrival, _ := m.Source.Arrival(ctx); arrival != nil { // The move itself reports a failure.
+		known = append(known, arrival.Former...)
+	}
+	for _, folder := range folders {
+		if !slices.Contains(known, folder) {
+			return fmt.Errorf("the cluster has tables in %s, but %s is %s", folder, backend.RemotePathSetting,
+				movestate.PathOf(m.Source.Folder))
+		}
+	}
+	return nil
+}
+
+// isLabelledFor reports whether a store has a cluster's label. Up to 0.5.0, stores have none.
+func isLabelledFor(ctx context.Context, p movestate.Place, clusterID string) (bool, error) {
+	var labels []string
+	folder := p.Folder + backup.LabelFolder + "/"
+	err := p.Store.List(ctx, folder, func(o objstore.Object) error {
+		labels = append(labels, strings.TrimPrefix(o.Location, folder))
+		return nil
+	})
+	return clusterID != "" && (len(labels) == 0 || slices.Contains(labels, clusterID)), err
+}

@@ -1,0 +1,46 @@
+package app
+
+import (
+	"context"
+	"errors"
+
+	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/tiermove"
+	"github.com/korvet-io/korvet/internal/tiermove/movestate"
+)
+
+// openFollower fails if the tier has moved to another store than the settings name. If it has moved to theirs, the
+// tables' locations in Redis are updated before the process reads them.
+func (p *parts) openFollower(ctx context.Context) (err error) {
+	p.follower = &tiermove.Follower{Redis: &metadata.Restorer{Redis: p.redis, Namespace: p.cfg.Namespace}}
+	if settings := backend.RemoteSettings(&p.cfg); settings.Path != "" {
+		p.follower.Place.Folder = settings.NamespaceFolder()
+		p.follower.Place.Store, err = objstore.Open(ctx, settings.Path, settings.S3)
+		if err != nil {
+			return err
+		}
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, remoteCheckTimeout)
+	defer cancel()
+	if p.objectStore.failing.Load() { // The start does not wait for it a second time.
+		err = p.follower.CheckRedis(ctx)
+	} else {
+		err = p.follower.Follow(ctx)
+	}
+
+	if errors.Is(err, movestate.ErrWrongStore) {
+		return err
+	}
+	return nil // The check is repeated before the store is used.
+}
+
+// stopIfWrongStore ends the process if an error of the follower shows that the tier is elsewhere. It returns the error.
+func (p *parts) stopIfWrongStore(err error) error {
+	if errors.Is(err, movestate.ErrWrongStore) {
+		p.fail(err)
+	}
+	return err
+}

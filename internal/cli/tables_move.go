@@ -1,0 +1,201 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/korvet-io/korvet/internal/admin/direct"
+	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/tiermove"
+	"github.com/korvet-io/korvet/internal/wait"
+)
+
+// moveLogInterval is how often a move prints its progress if standard error is no terminal.
+const moveLogInterval = 10 * time.Second
+
+type moveFlags struct {
+	redisFlags
+	to, toConfig                        string
+	finish, cancel, assumeStopped, json bool
+}
+
+func newTablesMove(e *env) *cobra.Command {
+	var f moveFlags
+	cmd := &cobra.Command{
+		Use:   "move --to LOCATION | --to-config FILE",
+		Short: "Move the whole remote tier to another directory or bucket",
+		Long: `Copy all tables with their snapshots and tags, the backups, the schemas and the L0 objects to an empty target,
+while the cluster runs. Every file is read back. The command can be interrupted, and a later run copies what has changed.
+
+With --finish it then waits until you have stopped all brokers and workers, copies the last changes, and makes the target
+the cluster's store. Start them with the new korvet.storage.remote.path. The old store is never deleted.
+
+Run it as the brokers' user, with their present settings. See docs/guides/growing.md.` + settingsHelp,
+		Example: `  korvet tables move --to file:///mnt/tier
+  korvet tables move --config korvet.yml --to-config bucket.yml --finish`,
+		Args:        noArgs,
+		Annotations: settingsAnnotation,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := f.validate(); err != nil {
+				return usageError{err}
+			}
+			return f.run(cmd.Context(), e)
+		},
+	}
+
+	flags := cmd.Flags()
+	f.define(flags)
+	flags.StringVar(&f.to, "to", "", "the new korvet.storage.remote.path, a `location` that the present S3 settings reach")
+	flags.StringVar(&f.toConfig, "to-config", "",
+		"YAML `file` with the target's korvet.storage.remote.path and S3 settings; variables and flags do not override it")
+	flags.BoolVar(&f.finish, "finish", false, "wait until the cluster has stopped, and switch to the target")
+	flags.BoolVar(&f.assumeStopped, "assume-stopped", false,
+		"let --finish go on if it cannot reach Redis or the members; a broker that still runs would lose records")
+	flags.BoolVar(&f.cancel, "cancel", false, "give an unfinished move up, and delete its copy")
+	flags.BoolVar(&f.json, "json", false, "print JSON")
+	return cmd
+}
+
+func (f *moveFlags) validate() error {
+	switch {
+	case (f.to == "") == (f.toConfig == ""):
+		return errors.New("give the target with either --to or --to-config")
+	case f.cancel && (f.finish || f.json):
+		return errors.New("--cancel cannot be combined with --finish or --json")
+	case f.assumeStopped && !f.finish:
+		return errors.New("--assume-stopped needs --finish")
+	}
+	return nil
+}
+
+// target returns the settings of the store to move to.
+func (f *moveFlags) target(e *env, present *config.Config) (*config.Remote, error) {
+	sources := config.Sources{File: f.toConfig, Warn: e.warn}
+	if f.to != "" {
+		sources = config.Sources{NoFile: true, Flags: []string{"--" + backend.RemotePathSetting + "=" + f.to}}
+	}
+	c, _, err := config.Load(sources)
+	if err != nil {
+		return nil, fmt.Errorf("read the target: %w", err)
+	}
+
+	target := &c.Storage.Remote
+	if target.Path == "" {
+		return nil, fmt.Errorf("%q does not set %s", cmp.Or(f.toConfig, f.to), backend.RemotePathSetting)
+	}
+	if c.Namespace != present.Namespace && c.Namespace != config.Defaults().Namespace {
+		return nil, fmt.Errorf("a move cannot change korvet.namespace from %s to %s", present.Namespace, c.Namespace)
+	}
+
+	if f.to != "" {
+		target.S3 = present.Storage.Remote.S3
+	}
+	return target, nil
+}
+
+func (f *moveFlags) run(ctx context.Context, e *env) error {
+	c, err := f.load(e)
+	if err != nil {
+		return err
+	}
+	target, err := f.target(e, c)
+	if err != nil {
+		return err
+	}
+	mover, err := direct.NewMover(ctx, c, target)
+	if err != nil {
+		return err
+	}
+
+	if f.cancel {
+		if err := mover.Cancel(ctx); err != nil {
+			return err
+		}
+		fmt.Fprintf(e.out, "No move is under way. The tier stays in %s.\n", c.Storage.Remote.Path)
+		return nil
+	}
+
+	if err := direct.CheckMove(ctx, c, mover); err != nil {
+		return err
+	}
+	result, err := f.move(ctx, e, mover)
+	if err != nil {
+		return err
+	}
+	return printMove(e.out, result, f.json)
+}
+
+func (f *moveFlags) move(ctx context.Context, e *env, mover *tiermove.Mover) (tiermove.Result, error) {
+	defer showMoveProgress(ctx, e, &mover.Progress)()
+	if !f.finish {
+		return mover.Copy(ctx)
+	}
+
+	probe := mover.Running
+	mover.Running = func(ctx context.Context) (string, error) {
+		running, err := probe(ctx)
+		if err != nil && !f.assumeStopped {
+			return "", fmt.Errorf("%w: give the brokers' settings, or --assume-stopped if you are sure", err)
+		}
+		return running, nil
+	}
+	mover.AskToStop = func(running string) {
+		fmt.Fprintf(e.err, "The copy is up to date. Now stop %s.\n", running)
+	}
+	return mover.Finish(ctx)
+}
+
+// showMoveProgress shows a status line, or without a terminal prints the status whenever it has changed.
+func showMoveProgress(ctx context.Context, e *env, p *tiermove.Progress) (stop func()) {
+	text := func() string {
+		s := p.Status()
+		if s.TotalFiles == 0 {
+			return cmp.Or(s.Activity, "checking the stores")
+		}
+		return fmt.Sprintf("%s: %d of %d files, %s of %s", s.Activity, s.Files, s.TotalFiles,
+			sizeText(s.Bytes), sizeText(s.TotalBytes))
+	}
+
+	line := e.startProgress("")
+	line.follow(text)
+	if line.terminal != nil {
+		return line.stop
+	}
+
+	ctx, stop = context.WithCancel(ctx)
+	go func() {
+		for printed := ""; wait.Sleep(ctx, moveLogInterval); {
+			if now := text(); now != printed {
+				fmt.Fprintln(e.err, now)
+				printed = now
+			}
+		}
+	}()
+	return stop
+}
+
+func printMove(out io.Writer, r tiermove.Result, asJSON bool) error {
+	if asJSON {
+		return printJSON(out, r)
+	}
+
+	if r.Files > 0 {
+		fmt.Fprintf(out, "%s has %s in %s, with %s. This run copied %s.\n", r.To, count(r.Tables, "table"),
+			count(int(r.Files), "file"), sizeText(r.Bytes), sizeText(r.CopiedBytes))
+	}
+	if !r.Finished {
+		fmt.Fprintf(out, "The cluster still uses %s. To switch, repeat the command with --finish.\n", r.From)
+		return nil
+	}
+
+	fmt.Fprintf(out, "The tier has moved. Start all brokers and workers with %s=%s.\n", backend.RemotePathSetting, r.To)
+	fmt.Fprintf(out, "Then delete %s, which retention and erasures no longer reach.\n", r.FormerFolder)
+	return nil
+}

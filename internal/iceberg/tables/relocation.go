@@ -1,0 +1,217 @@
+package tables
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"strconv"
+
+	"github.com/apache/iceberg-go/table"
+
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
+	"github.com/korvet-io/korvet/internal/iceberg/relocate"
+)
+
+// Role is what a file is to its table. A file refers only to files with lower roles.
+type Role int
+
+// The roles. Files of the first two hold no paths.
+const (
+	RoleStatistics Role = iota // optional, and never read by korvet
+	RoleData
+	RoleDeletes
+	RoleManifest
+	RoleManifestList
+	RoleHiddenList
+)
+
+// Resolver is called for each file that another refers to. It returns the length of that file's copy.
+type Resolver func(location string, role Role) (int64, error)
+
+// Relocation translates a table for another location. It adds korvet's own files and properties to package relocate.
+type Relocation struct {
+	visible, hidden relocate.Mapping
+}
+
+// NewRelocation returns the translation between two locations of a table.
+func NewRelocation(from, to string) *Relocation {
+	return &Relocation{
+		visible: relocate.Mapping{From: from, To: to},
+		hidden:  relocate.Mapping{From: HiddenFolder(from), To: HiddenFolder(to)},
+	}
+}
+
+// MappingOf returns the mapping for a file of the table, and for the paths in it.
+func (r *Relocation) MappingOf(location string) relocate.Mapping {
+	if inFolder(r.hidden.From, location) {
+		return r.hidden
+	}
+	return r.visible
+}
+
+// CheckNewest returns chain.ErrCorrupt if a missing metadata file hides later versions than a state.
+func (t *Table) CheckNewest(ctx context.Context, s *State) error {
+	_, err := t.chain.Past(ctx, s.version)
+	return err
+}
+
+// Roots returns the files that a state's metadata file refers to, except earlier versions.
+func (s *State) Roots() map[string]Role {
+	m := s.version.Metadata
+	roots := map[string]Role{}
+	for f := range m.Statistics() {
+		roots[f.StatisticsPath] = RoleStatistics
+	}
+	for f := range m.PartitionStatistics() {
+		roots[f.StatisticsPath] = RoleStatistics
+	}
+
+	for _, snapshot := range m.Snapshots() {
+		roots[snapshot.ManifestList] = RoleManifestList
+	}
+	if list := s.Property(hiddenProperty); list != "" {
+		roots[list] = RoleHiddenList
+	}
+	return roots
+}
+
+// List translates a file that lists others: one with RoleManifest or above.
+func (r *Relocation) List(role Role, data []byte, resolve Resolver) ([]byte, error) {
+	as := func(role Role) relocate.Sizer {
+		return func(location string) (int64, error) { return resolve(location, role) }
+	}
+
+	switch role {
+	case RoleManifest:
+		return r.visible.ManifestWith(data, as(RoleDeletes), func(location string, _ int64) error {
+			_, err := resolve(location, RoleData)
+			return err
+		})
+	case RoleManifestList:
+		return r.visible.ManifestList(data, as(RoleManifest))
+	}
+	return r.hiddenList(data, resolve)
+}
+
+func (r *Relocation) hiddenList(data []byte, resolve Resolver) (_ []byte, err error) {
+	var list hiddenList
+	if err := json.Unmarshal(data, &list); err != nil {
+		return nil, fmt.Errorf("%w: %w", chain.ErrCorrupt, err)
+	}
+
+	var paths []*string
+	for _, files := range [][]hiddenFile{list.Tombstones, list.Recent} {
+		for i := range files {
+			if _, err := resolve(files[i].Location, RoleData); err != nil {
+				return nil, err
+			}
+			paths = append(paths, &files[i].Location)
+		}
+	}
+	for i := range list.Deletes {
+		d := &list.Deletes[i]
+		d.Bytes, err = resolve(d.Location, RoleDeletes)
+		if err != nil {
+			return nil, err
+		}
+		paths = append(paths, &d.Location, &d.Of)
+	}
+
+	for _, path := range paths {
+		*path, err = r.optionalPath(*path)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return json.Marshal(list)
+}
+
+func (r *Relocation) optionalPath(location string) (string, error) {
+	if location == "" {
+		return "", nil
+	}
+	return r.MappingOf(location).Path(location)
+}
+
+// Chain returns the files, by new location, of a metadata chain that begins with a state. That version keeps its
+// number and all its snapshots.
+func (r *Relocation) Chain(s *State) (map[string][]byte, error) {
+	location, err := r.visible.Path(s.MetadataLocation())
+	if err != nil {
+		return nil, err
+	}
+	metadata, err := r.metadata(s)
+	if err != nil {
+		return nil, err
+	}
+
+	hint := r.visible.To + "/metadata/" + chain.HintFile
+	return map[string][]byte{location: metadata, hint: strconv.AppendInt(nil, s.Version(), 10)}, nil
+}
+
+func (r *Relocation) metadata(s *State) ([]byte, error) {
+	properties, err := r.properties(s)
+	if err != nil {
+		return nil, err
+	}
+
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal(s.Raw(), &fields); err != nil {
+		return nil, err
+	}
+	changed := map[string]any{"properties": properties, "snapshots": uncounted(s), "metadata-log": []any{}}
+	for name, value := range changed {
+		fields[name], err = json.Marshal(value)
+		if err != nil {
+			return nil, err
+		}
+	}
+
+	raw, err := json.Marshal(fields)
+	if err != nil {
+		return nil, err
+	}
+	return r.visible.Metadata(raw)
+}
+
+// properties translates the properties that hold a location. Engines cannot set any of them.
+func (r *Relocation) properties(s *State) (_ map[string]string, err error) {
+	properties := maps.Clone(s.version.Metadata.Properties())
+	for _, name := range []string{hiddenProperty, table.WriteDataPathKey, table.WriteMetadataPathKey} {
+		if properties[name] == "" {
+			continue
+		}
+		properties[name], err = r.optionalPath(properties[name])
+		if err != nil {
+			return nil, err
+		}
+	}
+
+	erasure := s.Erasure()
+	if erasure.Stage == "" {
+		return properties, nil
+	}
+	erasure.FirstCut = ErasureCut{} // Its times say nothing about the objects of another store.
+	erasure.CutVersion, err = r.optionalPath(erasure.CutVersion)
+	maps.Copy(properties, erasure.properties())
+	return properties, err
+}
+
+// uncounted returns a state's snapshots. Translated delete files have other sizes, so the snapshots that have any lose
+// countedProperty, and the next commit counts the files again.
+func uncounted(s *State) []table.Snapshot {
+	snapshots := append([]table.Snapshot{}, s.version.Metadata.Snapshots()...)
+	for i := range snapshots {
+		totals := countedTotals(&snapshots[i])
+		if totals == nil || totals.deleteFiles == 0 {
+			continue
+		}
+
+		summary := *snapshots[i].Summary
+		summary.Properties = maps.Clone(summary.Properties)
+		delete(summary.Properties, countedProperty)
+		snapshots[i].Summary = &summary
+	}
+	return snapshots
+}

@@ -1,0 +1,63 @@
+package tiermove
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"hash"
+	"hash/crc32"
+	"io"
+
+	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/tiermove/movestate"
+)
+
+// rangeBytes is the most that one request reads.
+const rangeBytes = 8 << 20
+
+// errChanged is an object that is gone, or shorter than it was.
+var errChanged = errors.New("the object has changed")
+
+// content is the bytes of a file, in memory or in a store.
+type content interface {
+	io.ReaderAt
+	Size() int64
+}
+
+// object is content in a store, bound to the context of one copy.
+type object struct {
+	ctx      context.Context
+	store    objstore.Store
+	location string
+	size     int64
+}
+
+func openObject(ctx context.Context, p movestate.Place, name string, size int64) content {
+	return object{ctx: ctx, store: p.Store, location: p.Folder + name, size: size}
+}
+
+func (o object) Size() int64 { return o.size }
+
+func (o object) ReadAt(p []byte, off int64) (int, error) {
+	err := o.store.ReadRange(o.ctx, o.location, p, off)
+	switch {
+	case err == nil:
+		return len(p), nil
+	case errors.Is(err, objstore.ErrNotFound), errors.Is(err, objstore.ErrShort):
+		return 0, errChanged
+	}
+	return 0, err
+}
+
+// stream reads content from its start, in large ranges.
+func stream(c content) io.Reader {
+	return bufio.NewReaderSize(io.NewSectionReader(c, 0, c.Size()), int(min(c.Size(), rangeBytes)))
+}
+
+func newChecksum() hash.Hash32 { return crc32.New(crc32.MakeTable(crc32.Castagnoli)) }
+
+func checksum(c content) (uint32, error) {
+	sum := newChecksum()
+	_, err := io.Copy(sum, stream(c))
+	return sum.Sum32(), err
+}

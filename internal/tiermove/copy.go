@@ -1,0 +1,160 @@
+package tiermove
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+
+	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/tiermove/movestate"
+)
+
+// errLacksChild is a manifest or list that cannot be translated, because a file in it was not copied.
+var errLacksChild = errors.New("a file that it names is missing")
+
+// copier writes a plan's files to the target, and reads each one back.
+type copier struct {
+	source, target movestate.Place
+	progress       *Progress
+	// compared has the source's objstore.Object, by name, of the replaceable files that this run has verified.
+	compared sync.Map
+}
+
+// copyAll goes through the files by role, so that a manifest or a list can record the new lengths of its files.
+func (c *copier) copyAll(ctx context.Context, p *plan, present listing) error {
+	var files, size int64
+	for name, f := range p.files {
+		f.copied = c.isVerified(f, present)
+		f.size = present[name].Size
+		if !f.copied {
+			files++
+			size += f.listed.Size
+		}
+	}
+	c.progress.begin("copying", files, size)
+
+	for role := range roleChain + 1 {
+		err := forEach(ctx, p.withRole(role), func(ctx context.Context, f *file) error {
+			if f.copied {
+				return nil
+			}
+			defer c.progress.advance(f.listed.Size)
+			return c.copyOrSkip(ctx, p, f, present)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isVerified reports whether an earlier pass has read a file's copy back, and neither side has changed since.
+func (c *copier) isVerified(f *file, present listing) bool {
+	existing, exists := present[f.name]
+	if !exists || !existing.Modified.Before(present[string(movestate.Verified)].Modified) {
+		return false
+	}
+
+	switch {
+	case f.role == roleChain:
+		return false
+	case f.isReplaceable():
+		compared, _ := c.compared.Load(f.name)
+		return compared == f.listed
+	}
+	return f.role > tables.RoleData || existing.Size == f.listed.Size
+}
+
+// isReplaceable reports whether the source may get other content under a file's name.
+func (f *file) isReplaceable() bool { return f.table == nil && !strings.HasSuffix(f.name, ".l0") }
+
+// copyOrSkip copies a file, unless the source has deleted or replaced it, or one that it names, during the pass.
+func (c *copier) copyOrSkip(ctx context.Context, p *plan, f *file, present listing) error {
+	err := c.copy(ctx, p, f, present)
+	f.missing = errors.Is(err, errChanged)
+	if f.missing || errors.Is(err, errLacksChild) {
+		// An unverified copy must not outlast the pass, or the next one would trust it.
+		err = c.target.Store.Delete(ctx, []string{c.target.Folder + f.name})
+	}
+	if err != nil {
+		return fmt.Errorf("copy %s: %w", f.name, err)
+	}
+
+	if f.copied && f.isReplaceable() {
+		c.compared.Store(f.name, f.listed)
+	}
+	return nil
+}
+
+// copy makes sure that the target has a file's translation. An interrupted run may have written it already.
+func (c *copier) copy(ctx context.Context, p *plan, f *file, present listing) error {
+	content, err := c.translate(ctx, p, f)
+	if err != nil {
+		return err
+	}
+	f.size = content.Size()
+
+	if existing, exists := present[f.name]; exists && existing.Size == f.size {
+		want, err := checksum(content)
+		if err != nil {
+			return err
+		}
+		f.copied, err = c.targetHas(ctx, f, want)
+		if f.copied || err != nil {
+			return err
+		}
+	}
+
+	want := newChecksum()
+	if err := c.target.Store.Put(ctx, c.target.Folder+f.name, io.TeeReader(stream(content), want)); err != nil {
+		return err
+	}
+	c.progress.wrote(f.size)
+
+	f.copied, err = c.targetHas(ctx, f, want.Sum32())
+	if err == nil && !f.copied {
+		err = errors.New("the target returns other bytes than were written")
+	}
+	return err
+}
+
+func (c *copier) targetHas(ctx context.Context, f *file, want uint32) (bool, error) {
+	got, err := checksum(openObject(ctx, c.target, f.name, f.size))
+	if errors.Is(err, errChanged) {
+		return false, nil
+	}
+	return err == nil && got == want, err
+}
+
+// translate returns a file's content for the target. That is in memory only if the file holds paths.
+func (c *copier) translate(ctx context.Context, p *plan, f *file) (content, error) {
+	original := openObject(ctx, c.source, f.name, f.listed.Size)
+	switch f.role {
+	case tables.RoleStatistics, tables.RoleData:
+		return original, nil
+	case roleChain:
+		return bytes.NewReader(f.content), nil
+	case tables.RoleDeletes:
+		var translated bytes.Buffer
+		err := f.table.MappingOf(f.listed.Location).PositionDeletes(&translated, original, original.Size())
+		return bytes.NewReader(translated.Bytes()), err
+	}
+
+	data, err := io.ReadAll(stream(original))
+	if err != nil {
+		return nil, err
+	}
+	translated, err := f.table.List(f.role, data, func(location string, _ tables.Role) (int64, error) {
+		name, _ := f.table.nameOf(location) // the planner has checked it
+		child := p.files[name]
+		if child == nil || !child.copied {
+			return 0, errLacksChild
+		}
+		return child.size, nil
+	})
+	return bytes.NewReader(translated), err
+}

@@ -1,0 +1,96 @@
+package tiermove
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/storage/remote"
+)
+
+// roleChain is a table's metadata file or version hint. They are written last, so that no half table appears.
+const roleChain = tables.RoleHiddenList + 1
+
+// file is an object that the target must have.
+type file struct {
+	name    string // below the namespace's folder, in both stores
+	role    tables.Role
+	table   *table          // nil for backups, schemas and other objects beside the tables
+	listed  objstore.Object // in the source
+	content []byte          // only with roleChain
+
+	missing bool  // the source has lost it
+	copied  bool  // the target has it
+	size    int64 // in the target
+}
+
+// table translates one table.
+type table struct {
+	*tables.Relocation
+	targetFolder string
+}
+
+// nameOf returns the name of a file that the table refers to. It refuses one outside the table's folders.
+func (t *table) nameOf(location string) (string, error) {
+	translated, err := t.MappingOf(location).Path(location)
+	return strings.TrimPrefix(translated, t.targetFolder), err
+}
+
+// reference is a file that a manifest or a list names. Successive manifests repeat most of them, so they are interned.
+type reference struct {
+	name string
+	role tables.Role
+}
+
+// plan is the files that the target must have. Of a table, those are the files of its current version with all its
+// snapshots. Orphans, live tables and the files of superseded versions stay behind, and so do the rows that an
+// unfinished erasure is about to delete by their age.
+type plan struct {
+	tables int
+	files  map[string]*file // by name
+}
+
+// add adds a file. An engine can register any file of its table as statistics, so the higher role wins.
+func (p *plan) add(f file) {
+	if known := p.files[f.name]; known == nil || known.role < f.role {
+		p.files[f.name] = new(f)
+	}
+}
+
+func (p *plan) withRole(role tables.Role) (files []*file) {
+	for _, f := range p.files {
+		if f.role == role && !f.missing {
+			files = append(files, f)
+		}
+	}
+	slices.SortFunc(files, func(a, b *file) int { return strings.Compare(a.name, b.name) })
+	return files
+}
+
+// missing returns the names of the selected files that the source lacks.
+func (p *plan) missing(selects func(*file) bool) (names []string) {
+	for name, f := range p.files {
+		if f.missing && f.role != tables.RoleStatistics && selects(f) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// addListing adds the objects beside the tables, and notes which files exist.
+func (p *plan) addListing(objects listing) {
+	for name := range objects {
+		folder := topFolder(name)
+		ofTables := remote.MayHoldTable(folder) || folder == tables.HiddenFolders || folder == tables.LiveMarkers
+		if folder != "" && !ofTables {
+			p.add(file{name: name, role: tables.RoleData})
+		}
+	}
+
+	for name, f := range p.files {
+		var exists bool
+		f.listed, exists = objects[name]
+		f.missing = f.missing || (!exists && f.role != roleChain)
+	}
+}

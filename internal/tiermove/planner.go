@@ -1,0 +1,154 @@
+package tiermove
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"unique"
+
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
+	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/storage/remote"
+	"github.com/korvet-io/korvet/internal/tiermove/movestate"
+)
+
+// ownFolder matches the names of korvet's folders. A listing shows a symbolic link in their place as an object, and
+// the files behind it would silently stay behind.
+var ownFolder = regexp.MustCompile(`^(_\w+|\w+-[0-9a-f]{8}-[0-9a-f]{8})$`)
+
+// planner makes plans from the source. Manifests and lists never change, so it reads each one once.
+type planner struct {
+	source       movestate.Place
+	targetFolder string
+
+	mu         sync.Mutex // guards references and the plan that is being made
+	references map[string][]unique.Handle[reference]
+}
+
+func newPlanner(source movestate.Place, targetFolder string) *planner {
+	return &planner{source: source, targetFolder: targetFolder, references: map[string][]unique.Handle[reference]{}}
+}
+
+func (pl *planner) plan(ctx context.Context, withMetadata bool) (*plan, error) {
+	folders, err := pl.source.Store.Folders(ctx, pl.source.Folder)
+	if err != nil {
+		return nil, err
+	}
+
+	p := &plan{files: map[string]*file{}}
+	folders = slices.DeleteFunc(folders, func(name string) bool { return !remote.MayHoldTable(name) })
+	err = forEach(ctx, folders, func(ctx context.Context, folder string) error {
+		return pl.addTable(ctx, p, folder, withMetadata)
+	})
+	for role := tables.RoleHiddenList; role >= tables.RoleManifest && err == nil; role-- {
+		err = forEach(ctx, p.withRole(role), func(ctx context.Context, f *file) error { return pl.expand(ctx, p, f) })
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	// The listing comes after the tables were read, so that it has every file of theirs that still exists.
+	objects, err := list(ctx, pl.source)
+	if err != nil {
+		return nil, err
+	}
+	for name, o := range objects {
+		if ownFolder.MatchString(name) {
+			return nil, fmt.Errorf("%q is not a folder: replace a symbolic link by a bind mount", o.Location)
+		}
+	}
+
+	p.addListing(objects)
+	return p, nil
+}
+
+// addTable adds the files that a table's metadata names. A table that is being deleted stays behind.
+func (pl *planner) addTable(ctx context.Context, p *plan, folder string, withMetadata bool) error {
+	found := remote.DiscoverAt(ctx, remote.Settings{}, pl.source.Store, pl.source.Folder+folder)
+	err := found.Err
+	if err == nil && !found.About.Deleting {
+		err = found.Open.CheckNewest(ctx, found.State)
+	}
+	if errors.Is(err, chain.ErrNoTable) || found.About.Deleting {
+		return nil
+	}
+
+	if err == nil {
+		t := &table{tables.NewRelocation(found.Location, pl.targetFolder+folder), pl.targetFolder}
+		err = pl.addVersion(p, t, found.State, withMetadata)
+	}
+	if err != nil {
+		return fmt.Errorf("table %s: %w", found.Name, err)
+	}
+	return nil
+}
+
+func (pl *planner) addVersion(p *plan, t *table, state *tables.State, withMetadata bool) error {
+	metadata, err := t.Chain(state) // in every pass, so that a refusal comes before the cluster is stopped
+	if err != nil {
+		return err
+	}
+
+	pl.mu.Lock()
+	defer pl.mu.Unlock()
+	p.tables++
+	for location, role := range state.Roots() {
+		name, err := t.nameOf(location)
+		if err != nil {
+			return err
+		}
+		p.add(file{name: name, role: role, table: t})
+	}
+
+	if withMetadata {
+		for location, content := range metadata {
+			p.add(file{name: strings.TrimPrefix(location, pl.targetFolder), role: roleChain, content: content})
+		}
+	}
+	return nil
+}
+
+// expand adds the files that a manifest or a list names.
+func (pl *planner) expand(ctx context.Context, p *plan, f *file) (err error) {
+	pl.mu.Lock()
+	references, known := pl.references[f.name]
+	pl.mu.Unlock()
+
+	if !known {
+		references, err = pl.readReferences(ctx, f)
+	}
+	if errors.Is(err, objstore.ErrNotFound) {
+		f.missing = true
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("%s%s: %w", pl.source.Folder, f.name, err)
+	}
+
+	pl.mu.Lock()
+	defer pl.mu.Unlock()
+	pl.references[f.name] = references
+	for _, r := range references {
+		p.add(file{name: r.Value().name, role: r.Value().role, table: f.table})
+	}
+	return nil
+}
+
+func (pl *planner) readReferences(ctx context.Context, f *file) (references []unique.Handle[reference], _ error) {
+	data, err := pl.source.Store.Read(ctx, pl.source.Folder+f.name)
+	if err != nil {
+		return nil, err
+	}
+
+	_, err = f.table.List(f.role, data, func(location string, role tables.Role) (int64, error) {
+		name, err := f.table.nameOf(location)
+		references = append(references, unique.Make(reference{name, role}))
+		return 0, err
+	})
+	return references, err
+}

@@ -30,7 +30,7 @@ func TestGuidesWorkInReadingOrder(t *testing.T) {
 		if strings.HasSuffix(page, "/replicated.md") { // TestReplicatedGuide runs it on three machines
 			continue
 		}
-		if strings.HasSuffix(page, "/own-store.md") { // test/stores runs it
+		if strings.HasSuffix(page, "/own-store.md") || strings.HasSuffix(page, "/growing.md") { // test/stores runs them
 			continue
 		}
 		if strings.HasSuffix(page, "/security.md") {

@@ -56,9 +56,9 @@ func TestAMoveThatDiesAtAnyRequestCanBeFinishedOrCanceled(t *testing.T) {
 
 func TestALaterPassCopiesChangesAndDropsWhatTheSourceDoesNotNeed(t *testing.T) {
 	r := newRig(t)
-	const collected, kept = "_l0/1/a.l0", "_l0/2/b.l0"
+	const collected, kept, secret = "_l0/1/a.l0", "_l0/2/b.l0", "_served/key"
 	orphan := r.dataFile() + ".orphan"
-	for _, name := range []string{collected, kept, orphan} {
+	for _, name := range []string{collected, kept, orphan, secret} {
 		put(t, r.source, name, "records")
 	}
 	check(t, errorOf(r.mover().Copy(t.Context())))
@@ -73,7 +73,7 @@ func TestALaterPassCopiesChangesAndDropsWhatTheSourceDoesNotNeed(t *testing.T) {
 	r.finish()
 
 	got := contents(t, r.target)
-	if got[collected]+got[orphan] != "" || got[kept] != "records" {
+	if got[collected]+got[orphan]+got[secret] != "" || got[kept] != "records" {
 		t.Errorf("the target has %v", slices.Sorted(maps.Keys(got)))
 	}
 }

@@ -78,12 +78,15 @@ func (p *plan) missing(selects func(*file) bool) (names []string) {
 	return names
 }
 
+// unlistedFolders are not copied whole. Hidden files go with their table. The signing key stays behind, because engines
+// may be able to read the target.
+var unlistedFolders = []string{tables.HiddenFolders, tables.LiveMarkers, remote.ServedFolder}
+
 // addListing adds the objects beside the tables, and notes which files exist.
 func (p *plan) addListing(objects listing) {
 	for name := range objects {
 		folder := topFolder(name)
-		ofTables := remote.MayHoldTable(folder) || folder == tables.HiddenFolders || folder == tables.LiveMarkers
-		if folder != "" && !ofTables {
+		if folder != "" && !remote.MayHoldTable(folder) && !slices.Contains(unlistedFolders, folder) {
 			p.add(file{name: name, role: tables.RoleData})
 		}
 	}

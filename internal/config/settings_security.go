@@ -137,7 +137,8 @@ func httpSecuritySettings() []setting {
 			doc:   "Serves /metrics without a login when [authentication](authentication.md#the-http-port) is on."},
 		setting{name: httpGroup + "token-lifetime", def: "1h",
 			field: func(c *Config) any { return &c.Login.TokenLifetime }, check: atLeast(1000),
-			doc: "Lifetime of the access tokens that query engines get for a user's name and password."})
+			doc: "Lifetime of the access tokens that query engines get for a user's name and password. " +
+				"Their keys for [served tables](../guides/querying.md#from-another-machine) last at least as long."})
 }
 
 func saslMechanisms(v any) string {

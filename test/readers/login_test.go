@@ -47,6 +47,10 @@ func TestEnginesLogInWithClientCredentials(t *testing.T) {
 		names = append(names, "trino")
 	}
 	for _, name := range names {
-		t.Run(name+" without the directory", func(t *testing.T) { w.readAll(t, []*engine{newEngine(t, name, served)}, "") })
+		t.Run(name+" without the directory", func(t *testing.T) {
+			e := newEngine(t, name, served)
+			w.readAll(t, []*engine{e}, "")
+			refusesServedDelete(t, e)
+		})
 	}
 }

@@ -33,6 +33,14 @@ func servedBy(t testing.TB, b *harness.Broker, dir string) engineSettings {
 	return engineSettings{URI: b.URL("/iceberg/remote"), Vended: true, Server: b.URL(""), Launcher: hiding(t, dir)}
 }
 
+func refusesServedDelete(t *testing.T, e *engine) {
+	t.Helper()
+	_, err := e.try("delete", object{"table": table, "partition": 0, "low": 10, "high": 1950})
+	if err == nil || !strings.Contains(err.Error(), writeAdvice) {
+		t.Errorf("a delete returned %v", err)
+	}
+}
+
 func TestEnginesReadADirectoryThroughTheBroker(t *testing.T) {
 	dir := t.TempDir()
 	w := newWorld(t, "file://"+dir, "")
@@ -65,13 +73,8 @@ func TestEnginesReadADirectoryThroughTheBroker(t *testing.T) {
 					t.Errorf("snapshot %d: %s", snapshot, d)
 				}
 			}
-			if e.name == "clickhouse" { // It does not write.
-				return
-			}
-
-			_, err := e.try("delete", object{"table": table, "partition": 0, "low": 1900, "high": 1950})
-			if err == nil || !strings.Contains(err.Error(), writeAdvice) {
-				t.Errorf("a delete returned %v", err)
+			if e.name != "clickhouse" { // It does not write.
+				refusesServedDelete(t, e)
 			}
 		})
 	}

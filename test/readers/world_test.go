@@ -62,7 +62,7 @@ func newWorld(t *testing.T, path, token string, args ...string) *world {
 }
 
 // eventually waits until a condition holds.
-func eventually(t *testing.T, condition func() error) {
+func eventually(t testing.TB, condition func() error) {
 	t.Helper()
 	deadline := time.Now().Add(waitTimeout)
 	for err := condition(); err != nil; err = condition() {

@@ -15,7 +15,9 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/storage/remote"
+	"github.com/korvet-io/korvet/internal/web/tablefiles"
 )
 
 // entries is a registry of tables.
@@ -69,7 +71,20 @@ func newFixture(t testing.TB, s Settings, topics ...string) *fixture {
 		s.MaxRequestBytes = 1 << 20
 	}
 	s.CompareBytes, s.CommitTimeout = 64<<20, time.Minute
-	server := httptest.NewServer(New(s, func() *remote.Tier { return w.tier }, slog.New(slog.DiscardHandler)))
+
+	tier := func() *remote.Tier { return w.tier }
+	catalog := New(s, tier, slog.New(slog.DiscardHandler))
+	served := http.StripPrefix("/remote", catalog.Remote(tablefiles.New(tablefiles.Settings{
+		Tier: tier, Now: time.Now, Admit: func(*http.Request) error { return nil },
+		Login: func(security.Principal) (tablefiles.Login, error) { return tablefiles.Login{}, nil },
+	})))
+	server := httptest.NewServer(http.HandlerFunc(func(response http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/remote/") {
+			served.ServeHTTP(response, r)
+		} else {
+			catalog.ServeHTTP(response, r)
+		}
+	}))
 	t.Cleanup(server.Close)
 	w.url = server.URL
 	return w

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -43,5 +44,44 @@ func (c *Catalog) writeServedTable(q *call, entry metadata.Table, location strin
 	if err := errors.Join(pathErr, err); err != nil {
 		return badRequest("the table can be read only on the broker's machine: " + err.Error())
 	}
+
+	if isRecentJavaClient(q.r) {
+		raw, err = withWriteAdvice(raw)
+		if err != nil {
+			return fmt.Errorf("add table property: %w", err)
+		}
+	}
 	return q.write(tableBody(location, raw, config))
+}
+
+// locationProvider is the table property that names the Java class which chooses the paths of new files.
+const locationProvider = "write.location-provider.impl"
+
+// isRecentJavaClient reports whether a request is from Iceberg's Java library 1.9 or later. These versions are known to
+// read a table whose location provider they cannot load.
+func isRecentJavaClient(r *http.Request) bool {
+	var major, minor int
+	_, err := fmt.Sscanf(r.Header.Get("X-Client-Version"), "Apache Iceberg %d.%d", &major, &minor)
+	return err == nil && major == 1 && minor >= 9
+}
+
+// withWriteAdvice makes the advice a table's location provider. Spark and Trino show why an upload was refused only in
+// a stack trace, but they quote a provider that they cannot load, and stop before they write.
+func withWriteAdvice(raw []byte) (_ []byte, err error) {
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal(raw, &fields); err != nil {
+		return nil, err
+	}
+	var stored map[string]string
+	if err := json.Unmarshal(fields["properties"], &stored); err != nil {
+		return nil, err
+	}
+
+	properties := map[string]string{locationProvider: "(" + tablefiles.WriteAdvice + ")"}
+	maps.Copy(properties, stored)
+	fields["properties"], err = json.Marshal(properties)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(fields)
 }

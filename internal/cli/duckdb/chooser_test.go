@@ -1,0 +1,87 @@
+package duckdb
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+type transportFunc func(*http.Request) (*http.Response, error)
+
+func (f transportFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+
+func respond(status int, body string) *http.Response {
+	w := httptest.NewRecorder()
+	http.Error(w, body, status)
+	return w.Result()
+}
+
+func TestRemoteCatalogIsUsedOnlyForFilesOutOfReach(t *testing.T) {
+	missing := "file://" + t.TempDir() + "/v1.metadata.json"
+	for name, c := range map[string]struct {
+		location     string
+		remoteStatus int
+		want         string // what two loads cause
+	}{
+		"a readable file": {"file://" + os.DevNull, 200, "local local"},
+		"a bucket":        {"s3://lake/v1.metadata.json", 200, "local local"},
+		"a missing file":  {missing, 200, "local remote remote"},
+		"an older broker": {missing, 404, "local remote warning local remote warning"},
+	} {
+		var events []string
+		broker := transportFunc(func(r *http.Request) (*http.Response, error) {
+			if r.URL.Path == "/proxy/iceberg/remote/v1/namespaces/n/tables/t" {
+				events = append(events, "remote")
+				return respond(c.remoteStatus, "{}"), nil
+			}
+			events = append(events, "local")
+			return respond(http.StatusOK, fmt.Sprintf(`{"metadata-location":%q}`, c.location)), nil
+		})
+		catalog := &Catalog{
+			URL:    CatalogURL(url.URL{Scheme: "http", Host: "broker", Path: "/proxy"}),
+			Client: &http.Client{Transport: broker}, Authorize: func(*http.Request) error { return nil },
+		}
+		transport := &chooser{catalog: catalog, warn: func(string) { events = append(events, "warning") }}
+
+		for range 2 {
+			load := httptest.NewRequest(http.MethodGet, catalog.URL.String()+"/v1/namespaces/n/tables/t", nil)
+			response, err := transport.RoundTrip(load)
+			if err != nil || response.StatusCode != http.StatusOK {
+				t.Fatalf("%s: got %v, %v", name, response, err)
+			}
+		}
+		if got := strings.Join(events, " "); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestAReadWaitsForARestartButNotForEver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		refused := errors.New("connection refused")
+		responses := []*http.Response{nil, respond(503, "starting"), respond(206, "rows")}
+		transport := fileTransport{transportFunc(func(*http.Request) (next *http.Response, _ error) {
+			if len(responses) > 0 {
+				next, responses = responses[0], responses[1:]
+			}
+			if next == nil {
+				return nil, refused
+			}
+			return next, nil
+		})}
+
+		read := httptest.NewRequest(http.MethodGet, "/", nil)
+		if response, err := transport.RoundTrip(read); err != nil || response.StatusCode != http.StatusPartialContent {
+			t.Errorf("during a restart: %v, %v", response, err)
+		}
+		if _, err := transport.RoundTrip(read); !errors.Is(err, refused) {
+			t.Errorf("without a broker: %v", err)
+		}
+	})
+}

@@ -55,6 +55,25 @@ func TestCheckExplainsAnUnusableBucket(t *testing.T) {
 	}
 }
 
+func TestCheckRefusesAMissingBucket(t *testing.T) {
+	test := func(t *testing.T, at string, o objstore.S3) {
+		at = strings.Replace(at, "://", "://no-", 1)
+		s := open(t, at, o)
+		if err := objstore.Check(t.Context(), s, at+"/korvet"); !errors.Is(err, objstore.ErrNoBucket) {
+			t.Errorf("check: %v, want ErrNoBucket", err)
+		}
+		if _, err := s.Read(t.Context(), at+"/x"); err == nil || errors.Is(err, objstore.ErrNotFound) {
+			t.Errorf("read: %v, which must not look like a missing object", err)
+		}
+	}
+
+	t.Run("s3", func(t *testing.T) {
+		server := storetest.Start(t)
+		test(t, server.Location(), server.Options(""))
+	})
+	onGiven(t, func(t *testing.T, _ []objstore.Store, at string) { test(t, at, givenNodes()[0]) })
+}
+
 func TestCheckExplainsAnUnusableDirectory(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	must(t, os.WriteFile(file, nil, 0o600))

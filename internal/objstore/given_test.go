@@ -20,11 +20,18 @@ func onGiven(t *testing.T, test func(t *testing.T, nodes []objstore.Store, at st
 
 	t.Run("given", func(t *testing.T) {
 		var nodes []objstore.Store
-		for endpoint := range strings.SplitSeq(os.Getenv("KORVET_TEST_STORE_ENDPOINTS"), ",") {
-			nodes = append(nodes, open(t, root, objstore.S3{Endpoint: endpoint, PathStyle: true}))
+		for _, options := range givenNodes() {
+			nodes = append(nodes, open(t, root, options))
 		}
 		test(t, nodes, root+"/"+rand.Text())
 	})
+}
+
+func givenNodes() (nodes []objstore.S3) {
+	for endpoint := range strings.SplitSeq(os.Getenv("KORVET_TEST_STORE_ENDPOINTS"), ",") {
+		nodes = append(nodes, objstore.S3{Endpoint: endpoint, PathStyle: true})
+	}
+	return nodes
 }
 
 // eachCluster runs a test on the stores whose PutIfAbsent is atomic, with a client for each of their nodes.

@@ -30,7 +30,7 @@ type Store interface {
 	// List calls each for every object below a folder, in no particular order. A folder's location ends in a slash.
 	List(ctx context.Context, folder string, each func(Object) error) error
 	// Folders returns the sorted names, without slashes, of a folder's direct subfolders. It does not list their
-	// contents.
+	// contents, and may include empty ones.
 	Folders(ctx context.Context, folder string) ([]string, error)
 	// Clear deletes every object below a folder, and the remains of unfinished writes there.
 	Clear(ctx context.Context, folder string) error

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# install.sh garage|seaweedfs|minio|azurite installs a store, unless it is there already, and prints the folder of its
-# programs. The stores are kept in ${KORVET_TEST_CACHE:-${XDG_CACHE_HOME:-~/.cache}/korvet-test}/stores.
+# install.sh garage|seaweedfs|minio|azurite|adlfs installs a store or a client, unless it is there already, and prints
+# the folder of its programs. They are kept in ${KORVET_TEST_CACHE:-${XDG_CACHE_HOME:-~/.cache}/korvet-test}/stores.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -24,6 +24,17 @@ from_npm() { # from_npm PACKAGE VERSION
   echo "$prefix/node_modules/.bin"
 }
 
+from_pypi() { # from_pypi PACKAGE VERSION: prints a folder for PYTHONPATH, to use with the engines of test/readers
+  local prefix=$cache/$1-$2 engines
+  if [[ ! -f $prefix/complete ]]; then
+    engines=$("$here/../readers/install.sh" engines)
+    rm -rf "$prefix"
+    "$engines/python/bin/pip" install -q --disable-pip-version-check --target "$prefix" "$1==$2" >&2
+    touch "$prefix/complete"
+  fi
+  echo "$prefix"
+}
+
 mkdir -p "$cache"
 exec 9>"$cache/install.lock"
 flock 9 # of two test runs at once, the second waits for the first
@@ -33,5 +44,6 @@ case ${1:-} in
   seaweedfs) from_conda_forge seaweedfs 4.18 ;;
   minio) from_conda_forge minio-server 2025.01.20.14.49.07 ;;
   azurite) from_npm azurite 3.35.0 ;; # this version runs on Node.js 20
-  *) echo 'usage: install.sh garage|seaweedfs|minio|azurite' >&2; exit 2 ;;
+  adlfs) from_pypi adlfs 2026.8.0 ;; # PyIceberg reads from Azure with it
+  *) echo 'usage: install.sh garage|seaweedfs|minio|azurite|adlfs' >&2; exit 2 ;;
 esac

@@ -1,8 +1,8 @@
 package upgrade
 
 import (
-	"os"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 

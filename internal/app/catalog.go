@@ -64,6 +64,16 @@ func (h *httpService) addCatalog(o *web.Options, a *authentication) {
 	o.RemoteCatalog = restcatalog.Observe(catalog.Remote(h.files), h.metrics)
 	if h.cfg.Broker.Enabled && strings.HasPrefix(r.Path, "file:") {
 		o.Files = h.files
+		h.noteOpenFiles()
+	}
+}
+
+// noteOpenFiles tells an operator who has protected only the Kafka port with a firewall that this is not enough.
+func (h *httpService) noteOpenFiles() {
+	anonymous := !h.cfg.AuthenticatesHTTP() && h.cfg.Storage.Remote.Catalog.Token == ""
+	if addr := h.ports.httpAddr(); anonymous && !addr.IP.IsLoopback() {
+		h.log.Info("the HTTP port serves the tables' rows without a login, at the addresses of the Kafka listeners: "+
+			"to restrict that, set korvet.storage.remote.catalog.token", "address", addr.String())
 	}
 }
 

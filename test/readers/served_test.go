@@ -1,11 +1,14 @@
 package readers_test
 
 import (
+	"encoding/json"
 	"math/rand/v2"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -94,6 +97,31 @@ func TestEnginesReadADirectoryThroughTheBroker(t *testing.T) {
 	})
 }
 
+// runsSnippets runs the console's code for the topic Trips as it stands. Spark's would download its packages.
+func runsSnippets(t *testing.T, b *harness.Broker, s *shell) {
+	var page struct {
+		Snippets []struct{ Engine, Code string }
+	}
+	_, body := b.Get("/api/v1/tables/Trips")
+	if err := json.Unmarshal([]byte(body), &page); err != nil {
+		t.Fatal(err)
+	}
+	code := map[string]string{}
+	for _, snippet := range page.Snippets {
+		code[snippet.Engine] = snippet.Code
+	}
+
+	python := filepath.Join(install(t, "engines"), "python", "bin", "python")
+	for engine, program := range map[string]string{"DuckDB": "duckdb", "PyIceberg": python} {
+		command := slices.Concat(s.launcher, []string{program, "-c", code[engine]})
+		cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
+		cmd.Env = s.vars
+		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "Aquila") {
+			t.Errorf("the snippet for %s: %v: %s", engine, err, out)
+		}
+	}
+}
+
 func TestSQLQueriesADefaultBrokerWithoutItsFiles(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -105,6 +133,13 @@ func TestSQLQueriesADefaultBrokerWithoutItsFiles(t *testing.T) {
 	s.with("HTTP_PROXY="+b.URL(""), "http_proxy="+b.URL("")).expectTrips() // The broker is no proxy.
 	s.with("AWS_ENDPOINT_URL="+b.URL("/other"), "AWS_ACCESS_KEY_ID=a", "AWS_SECRET_ACCESS_KEY=b").expectTrips()
 	local.expectTrips("--catalog", b.URL("/iceberg/remote"))
+
+	runsSnippets(t, b, s)
+
+	const cached = "SELECT current_setting('enable_external_file_cache') AS c"
+	if out := s.run("", "sql", "--csv", cached) + s.run(cached, "sql", "--csv"); out != "c\nfalse\nc\ntrue\n" {
+		t.Errorf("the cache's setting for one query and for a script is %q", out)
+	}
 
 	// This proxy changes the host and the path, and does not say so.
 	target := must(url.Parse(b.URL("")))(t)

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/web/endpoint"
@@ -27,6 +28,8 @@ type Catalog struct {
 	URL       *url.URL // without /v1
 	Client    *http.Client
 	Authorize func(*http.Request) error // adds the login
+
+	inDirectory atomic.Bool // set by Namespace
 }
 
 // root returns the URL of the HTTP port, with any path that a proxy puts before the broker's own.
@@ -110,6 +113,8 @@ func (c *Catalog) namespaces(ctx context.Context) (names []string, _ error) {
 	if response.StatusCode != http.StatusOK {
 		return nil, &Refusal{Status: response.StatusCode, Message: body.Error.Message}
 	}
+
+	c.inDirectory.Store(response.Header.Get(endpoint.StoreHeader) == "file")
 	for _, levels := range body.Namespaces {
 		if len(levels) == 1 {
 			names = append(names, levels[0])

@@ -18,6 +18,11 @@ func (s *Session) setup(endpoint string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if s.Query != "" && s.Catalog.inDirectory.Load() {
+		// DuckDB would keep every served byte in memory for later queries, and there are none.
+		store += "SET enable_external_file_cache = false; "
+	}
+
 	database := "k"
 	if strings.EqualFold(strings.TrimSuffix(s.Namespace, liveSuffix), database) { // k.events would be ambiguous
 		database = "korvet"

@@ -23,6 +23,8 @@ const (
 	SignatureScheme = "AWS4-HMAC-SHA256 "
 	// RelayHeader has the host and port of the relay of korvet sql. A proxy behind it would replace X-Forwarded-Host.
 	RelayHeader = "X-Korvet-Relay"
+	// StoreHeader comes with the list of namespaces, and has the scheme of the tables' store, such as file or s3.
+	StoreHeader = "X-Korvet-Store"
 	// CauseHeader repeats why a request for a file has failed, because the response to HEAD has no body.
 	CauseHeader = "X-Korvet-Cause"
 )

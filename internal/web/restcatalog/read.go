@@ -12,6 +12,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/web/endpoint"
 )
 
 // getConfig lists the supported endpoints. The warehouse parameter is ignored.
@@ -35,6 +36,11 @@ func (c *Catalog) listNamespaces(q *call) error {
 	names, next, err := q.page(names)
 	if err != nil {
 		return err
+	}
+
+	if tier := c.tier(); tier != nil {
+		scheme, _, _ := strings.Cut(tier.Path, ":")
+		q.w.Header().Set(endpoint.StoreHeader, scheme)
 	}
 
 	list := [][]string{}

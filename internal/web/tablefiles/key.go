@@ -15,7 +15,7 @@ import (
 const (
 	// keyFile is in the namespace's folder, outside every table. So all brokers that share the tables share the key, and
 	// it outlasts restarts and whatever happens to Redis.
-	keyFile  = "_served/key"
+	keyFile  = remote.ServedFolder + "/key"
 	keyBytes = 32
 )
 

@@ -2,7 +2,6 @@ package objstore
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -21,7 +20,6 @@ var (
 	ErrNoBucket  = errors.New("there is no such bucket: create it, or correct korvet.storage.remote.path")
 	ErrElsewhere = errors.New("the bucket is in another region or at another endpoint than configured")
 	ErrNoStore   = errors.New("the endpoint is not an object store, or it needs path-style access")
-	ErrBackslash = errors.New("this store does not list objects whose path has a backslash: choose a path without one")
 	ErrDirectory = errors.New("cannot store files in this directory: " +
 		"choose one that this user can create or write to, on a file system with hard links")
 )
@@ -35,7 +33,7 @@ type checker interface {
 	check(ctx context.Context, folder string) error
 }
 
-// Check tests cheaply whether a folder of the store is usable. See Unusable for the errors that are permanent;
+// Check tests with one request whether a folder of the store is usable. See Unusable for the errors that are permanent;
 // any other may be a temporary outage.
 func Check(ctx context.Context, s Store, folder string) error {
 	if c, ok := s.(checker); ok {
@@ -46,7 +44,7 @@ func Check(ctx context.Context, s Store, folder string) error {
 
 // Unusable reports whether an error of Check persists until an operator acts.
 func Unusable(err error) bool {
-	for _, kind := range []error{ErrDenied, ErrNoBucket, ErrElsewhere, ErrNoStore, ErrBackslash, ErrDirectory} {
+	for _, kind := range []error{ErrDenied, ErrNoBucket, ErrElsewhere, ErrNoStore, ErrDirectory} {
 		if errors.Is(err, kind) {
 			return true
 		}
@@ -99,37 +97,7 @@ func (b *bucket) check(ctx context.Context, folder string) error {
 	if err == nil {
 		return out.Body.Close()
 	}
-
-	err = classifyS3Check(folder, err)
-	if err == nil && strings.Contains(folder, `\`) {
-		return b.checkBackslash(ctx, folder)
-	}
-	return err
-}
-
-// checkBackslash detects a server that stores a backslash as a slash, as SeaweedFS does. Its listings of the folder are
-// empty, so recovery would find neither tables nor backups.
-func (b *bucket) checkBackslash(ctx context.Context, folder string) error {
-	probes := strings.TrimRight(folder, "/") + "/_probe/"
-	probe := probes + rand.Text()
-	err := b.Put(ctx, probe, strings.NewReader("probe"))
-	if errors.Is(err, ErrDenied) { // the key may be meant only for reading
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	defer func() { _ = b.Delete(ctx, []string{probe}) }()
-
-	listed := false
-	err = b.List(ctx, probes, func(o Object) error {
-		listed = listed || o.Location == probe
-		return nil
-	})
-	if err == nil && !listed {
-		return ErrBackslash
-	}
-	return err
+	return classifyS3Check(folder, err)
 }
 
 // wrongEndpointCodes are S3's codes for a bucket in another region or at another endpoint.

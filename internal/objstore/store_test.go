@@ -249,22 +249,6 @@ func TestUnusualCharactersAreKept(t *testing.T) {
 	})
 }
 
-// A store may treat a backslash as a slash. korvet's own names have none, but the configured path may.
-func TestABackslashIsKeptOrRefused(t *testing.T) {
-	each(t, func(t *testing.T, s objstore.Store, at string) {
-		folder := at + `/a\b/`
-		must(t, s.Put(t.Context(), folder+"x", strings.NewReader("x")))
-
-		var want error
-		if !slices.Equal(listing(t, s, folder), []string{folder + "x"}) {
-			want = objstore.ErrBackslash
-		}
-		if err := objstore.Check(t.Context(), s, folder); !errors.Is(err, want) {
-			t.Errorf("check: %v, want %v", err, want)
-		}
-	})
-}
-
 func TestMissingObjectIsNotFound(t *testing.T) {
 	each(t, func(t *testing.T, s objstore.Store, at string) {
 		_, err := s.Read(t.Context(), at+"/none")

@@ -124,7 +124,7 @@ var (
 	onOneNode   = []string{
 		"TestCheckAcceptsAWorkingStore", "TestCheckRefusesAMissingBucket", "TestObjectsAreReadAsTheyWereWritten",
 		"TestListingsHaveAllObjects", "TestAClearedFolderLeavesNothing", "TestUnusualCharactersAreKept",
-		"TestMissingObjectIsNotFound", "TestFailingBodyLeavesNoObject", "TestABackslashIsKeptOrRefused",
+		"TestMissingObjectIsNotFound", "TestFailingBodyLeavesNoObject",
 	}
 )
 

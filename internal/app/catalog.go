@@ -62,7 +62,7 @@ func (h *httpService) addCatalog(o *web.Options, a *authentication) {
 	catalog := restcatalog.New(s, h.tier, log)
 	o.Catalog = restcatalog.Observe(catalog, h.metrics)
 	o.RemoteCatalog = restcatalog.Observe(catalog.Remote(h.files), h.metrics)
-	if h.cfg.Broker.Enabled && strings.HasPrefix(r.Path, "file:") {
+	if h.cfg.Broker.Enabled && r.Catalog.ServeFiles && strings.HasPrefix(r.Path, "file:") {
 		o.Files = h.files
 		h.noteOpenFiles()
 	}

@@ -19,6 +19,7 @@ import (
 const revocableLifetime = 12 * time.Hour
 
 var (
+	errFilesOff       = errors.New("korvet.storage.remote.catalog.serve-files is false")
 	errFilesOfWorker  = errors.New("this process is a storage worker: use a broker's HTTP port")
 	errFilesForToken  = errors.New("the catalog's token gives no access to records: log in as a user")
 	errFilesInBrowser = errors.New("without authentication, a browser must name the broker by its IP address")
@@ -57,6 +58,8 @@ func (p filePolicy) admit(r *http.Request) error {
 	accepts := func(l kafkaListener) bool { return reaches(r, l) && p.couldLogIn(r, l) }
 
 	switch {
+	case !p.cfg.Storage.Remote.Catalog.ServeFiles:
+		return errFilesOff
 	case !p.cfg.Broker.Enabled:
 		return errFilesOfWorker
 	case security.CallerFrom(r.Context()).Principal == security.User(web.SharedTokenUser):

@@ -43,6 +43,7 @@ func TestFilesAreServedOnlyToThoseWhoCanReadRecords(t *testing.T) {
 		"the shared token":          {kafka: anywhere, flags: []string{sasl}, user: "catalog-token", want: errFilesForToken},
 		"a certificate for HTTP":    {kafka: anywhere, flags: []string{sasl, noConsole}, user: "CN=a", want: errFilesNoRoute},
 		"Kafka needs a certificate": {kafka: anywhere, flags: []string{noConsole}, mutualTLS: true, want: errFilesNoRoute},
+		"turned off":                {flags: []string{"--korvet.storage.remote.catalog.serve-files=false"}, want: errFilesOff},
 		"a worker":                  {flags: []string{"--korvet.broker.enabled=false"}, want: errFilesOfWorker},
 	} {
 		cfg := load(t, c.flags...)

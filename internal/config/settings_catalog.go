@@ -12,6 +12,7 @@ type Catalog struct {
 	Enabled         bool
 	Token           string // shared bearer token; empty means none is required
 	ReadOnly        bool
+	ServeFiles      bool // of the tables in a directory
 	MaxRequestBytes Bytes
 	CompareBytes    Bytes // memory for comparing a commit's rows
 	CommitTimeout   time.Duration
@@ -57,6 +58,8 @@ func catalogSettings() []setting {
 			doc: "Shared bearer token of the REST catalog. Without it or " +
 				"[authentication](authentication.md#the-http-port), " +
 				"anyone who can reach the HTTP port may use the catalog."},
+		{name: group + "serve-files", def: "true", field: func(c *Config) any { return &of(c).ServeFiles },
+			doc: "Serves the tables of a directory to [engines on other machines](../guides/querying.md#from-another-machine)."},
 		{name: group + "read-only", def: "false", field: func(c *Config) any { return &of(c).ReadOnly },
 			doc: "Refuses all engine commits through this broker."},
 		{name: group + "max-request-bytes", def: "4MB",

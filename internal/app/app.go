@@ -216,6 +216,9 @@ func (b *Broker) serve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if b.child != nil && b.member == nil {
+		datadir.RecordStore(b.child.Dir(), &b.cfg)
+	}
 	b.auth.users.Store(p.users)
 	b.parts.Store(p)
 	p.run(ctx)

@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -25,16 +26,20 @@ func (p *parts) openFollower(ctx context.Context) (err error) {
 
 	ctx, cancel := context.WithTimeout(ctx, remoteCheckTimeout)
 	defer cancel()
-	if p.objectStore.failing.Load() { // The start does not wait for it a second time.
-		err = p.follower.CheckRedis(ctx)
-	} else {
-		err = p.follower.Follow(ctx)
+	errRedis := p.follower.CheckRedis(ctx)
+	isElsewhere := errors.Is(errRedis, movestate.ErrWrongStore)
+	if p.objectStore.failing.Load() && !isElsewhere {
+		return nil // The start does not wait for the store a second time. It is checked before it is used.
 	}
 
-	if errors.Is(err, movestate.ErrWrongStore) {
+	err = p.follower.Follow(ctx)
+	switch {
+	case errors.Is(err, movestate.ErrWrongStore):
 		return err
+	case err != nil && isElsewhere:
+		return fmt.Errorf("%w, unless it has moved on to this store, which cannot be checked: %v", errRedis, err)
 	}
-	return nil // The check is repeated before the store is used.
+	return nil
 }
 
 // stopIfWrongStore ends the process if an error of the follower shows that the tier is elsewhere. It returns the error.

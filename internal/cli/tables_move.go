@@ -109,7 +109,7 @@ func (f *moveFlags) run(ctx context.Context, e *env) error {
 	if err != nil {
 		return err
 	}
-	mover, err := direct.NewMover(ctx, c, target)
+	mover, err := direct.NewMover(ctx, c, target, direct.MoveOptions{Cancel: f.cancel, AssumeStopped: f.assumeStopped})
 	if err != nil {
 		return err
 	}
@@ -122,9 +122,6 @@ func (f *moveFlags) run(ctx context.Context, e *env) error {
 		return nil
 	}
 
-	if err := direct.CheckMove(ctx, c, mover); err != nil {
-		return err
-	}
 	result, err := f.move(ctx, e, mover)
 	if err != nil {
 		return err
@@ -138,14 +135,6 @@ func (f *moveFlags) move(ctx context.Context, e *env, mover *tiermove.Mover) (ti
 		return mover.Copy(ctx)
 	}
 
-	probe := mover.Running
-	mover.Running = func(ctx context.Context) (string, error) {
-		running, err := probe(ctx)
-		if err != nil && !f.assumeStopped {
-			return "", fmt.Errorf("%w: give the brokers' settings, or --assume-stopped if you are sure", err)
-		}
-		return running, nil
-	}
 	mover.AskToStop = func(running string) {
 		fmt.Fprintf(e.err, "The copy is up to date. Now stop %s.\n", running)
 	}

@@ -89,7 +89,7 @@ func (r *Restorer) RecordMove(ctx context.Context, move TierMove, former []strin
 	}
 
 	recorded, err := r.LastMove(ctx)
-	if err != nil || recorded == move {
+	if err != nil || recorded.Number >= move.Number {
 		return err
 	}
 	installation, err := ReadInstallation(ctx, r.Redis, r.Namespace)

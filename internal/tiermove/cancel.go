@@ -9,12 +9,20 @@ import (
 )
 
 // ErrCopyRemains means that a move was canceled, but that its copy could not be deleted.
-var ErrCopyRemains = errors.New("the move is canceled, but you must delete its copy yourself")
+var ErrCopyRemains = errors.New("the move is canceled, but you must delete any copy yourself")
 
 // Cancel gives an unfinished move up: the source stays the cluster's store, and the copy is deleted.
 func (m *Mover) Cancel(ctx context.Context) (err error) {
 	m.move, err = m.findMove(ctx)
-	if m.move == nil {
+	if err != nil {
+		return err
+	}
+	if m.move == nil { // The settings may name the target by mistake.
+		_, err := m.Source.Check(ctx)
+		return err
+	}
+
+	if err := m.takeOver(ctx); err != nil {
 		return err
 	}
 	if err := m.reopenSource(ctx); err != nil {
@@ -39,12 +47,6 @@ func (m *Mover) reopenSource(ctx context.Context) error {
 		return err
 	}
 
-	if err := m.checkTarget(ctx); err != nil {
-		return err
-	}
-	if err := m.takeOver(ctx); err != nil {
-		return err
-	}
 	if err := m.checkOwner(ctx); err != nil {
 		return err
 	}
@@ -53,7 +55,7 @@ func (m *Mover) reopenSource(ctx context.Context) error {
 
 // deleteCopy empties the target. Its step Arriving goes last, since that keeps brokers from using the rest.
 func (m *Mover) deleteCopy(ctx context.Context) error {
-	if err := m.checkTarget(ctx); err != nil {
+	if err := m.checkOwner(ctx); err != nil {
 		return err
 	}
 	present, err := list(ctx, m.Target)

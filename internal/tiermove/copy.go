@@ -20,6 +20,7 @@ var errLacksChild = errors.New("a file that it names is missing")
 type copier struct {
 	source, target movestate.Place
 	progress       *Progress
+	checkRun       func(context.Context) error // precedes each file, so that a canceled move stops uploading
 	// compared has the source's objstore.Object, by name, of the replaceable files that this run has verified.
 	compared sync.Map
 }
@@ -42,6 +43,10 @@ func (c *copier) copyAll(ctx context.Context, p *plan, present listing) error {
 			if f.copied {
 				return nil
 			}
+			if err := c.checkRun(ctx); err != nil {
+				return err
+			}
+
 			defer c.progress.advance(f.listed.Size)
 			return c.copyOrSkip(ctx, p, f, present)
 		})

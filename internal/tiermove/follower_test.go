@@ -8,6 +8,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/objstore/storetest"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/tiermove"
 	"github.com/korvet-io/korvet/internal/tiermove/movestate"
@@ -22,6 +24,7 @@ func redisWithTables(t *testing.T, p movestate.Place) *metadata.Restorer {
 	_, err := redis.Table(t.Context(), metadata.Table{Name: "a", TopicID: uuid.New(), Location: p.Folder + "a-1"})
 	check(t, err)
 	check(t, redis.DroppedTable(t.Context(), metadata.Table{Name: "b", TopicID: uuid.New(), Location: p.Folder + "b-1"}))
+	server.Do("HSET", "korvet:meta", "store_label", p.Folder+"_cluster/cluster")
 	server.Do("CONFIG", "SET", "maxmemory", "1")
 	return redis
 }
@@ -78,4 +81,29 @@ func TestNoProcessWritesToAFormerStore(t *testing.T) {
 	moved := &tiermove.Follower{Place: target, Redis: redis}
 	check(t, moved.Verify(t.Context(), true, target.Folder+"a-1/file"))
 	requireError(t, moved.Verify(t.Context(), false, source.Folder+"a-1/file"), "the tier has moved")
+}
+
+func TestAnEmptyDirectoryIsNotTakenForTheTargetOfAMove(t *testing.T) {
+	t.Parallel()
+	redis := redisWithTables(t, movestate.Place{Folder: "s3://lake/korvet/"})
+	unmounted := &tiermove.Follower{Place: newPlace(t), Redis: redis}
+	requireError(t, unmounted.Follow(t.Context()), "its tables are in s3://lake")
+
+	put(t, unmounted.Place, "_cluster/cluster", "") // as the error advises for a store that is lost
+	check(t, unmounted.Follow(t.Context()))
+}
+
+func TestAProcessThatOutlivesAMoveLeavesItsBucket(t *testing.T) {
+	t.Parallel()
+	server := storetest.Start(t)
+	bucket, err := objstore.Open(t.Context(), server.Location(), server.Options(""))
+	check(t, err)
+	source := movestate.Place{Store: bucket, Folder: server.Location() + "/korvet/"}
+	put(t, source, backupName, "backup")
+	survivor := &tiermove.Follower{Place: source, Redis: redisWithTables(t, source)}
+	check(t, survivor.Follow(t.Context()))
+
+	check(t, errorOf(stoppedMover(source, newPlace(t)).Finish(t.Context())))
+	check(t, survivor.Follow(t.Context())) // Redis is back, and does not know of the move yet.
+	requireError(t, survivor.Verify(t.Context(), true, source.Folder+"a-1/file"), "the tier has moved")
 }

@@ -5,13 +5,10 @@ package tiermove
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/tiermove/movestate"
 	"github.com/korvet-io/korvet/internal/wait"
 )
@@ -24,7 +21,7 @@ const (
 
 var (
 	errFinished  = errors.New("the move is already finished")
-	errTakenOver = errors.New("another run of the command has taken the move over, or a store has lost its record of it")
+	errTakenOver = errors.New("another run of the command has taken the move over, or the source has lost its record of it")
 )
 
 // Mover is one run of a move. Each of its methods can be interrupted at any point, and repeated by a new Mover.
@@ -84,138 +81,6 @@ func (m *Mover) result(err error) (Result, error) {
 		return r, nil
 	}
 	return r, err
-}
-
-// begin starts the move or takes it over, and records that in both stores.
-func (m *Mover) begin(ctx context.Context) (err error) {
-	m.move, err = m.findMove(ctx)
-	if err != nil {
-		return err
-	}
-
-	isNew := m.move == nil
-	if isNew {
-		m.move, err = m.newMove(ctx)
-		if err != nil {
-			return err
-		}
-	}
-	if err := m.checkTarget(ctx); err != nil {
-		return err
-	}
-
-	if isNew {
-		if err := m.Source.Write(ctx, movestate.Leaving, m.move); err != nil {
-			return err
-		}
-	}
-	m.planner = newPlanner(m.Source, m.Target.Folder)
-	m.copier = &copier{source: m.Source, target: m.Target, progress: &m.Progress}
-	return m.takeOver(ctx)
-}
-
-// findMove returns the move that the source is in, or nil.
-func (m *Mover) findMove(ctx context.Context) (*movestate.Move, error) {
-	move, err := m.Source.Read(ctx, movestate.Leaving)
-	if move != nil && move.To != m.Target.Folder {
-		return nil, fmt.Errorf("a move to %s has begun: continue it, or give that target with --cancel",
-			movestate.PathOf(move.To))
-	}
-	return move, err
-}
-
-func (m *Mover) newMove(ctx context.Context) (*movestate.Move, error) {
-	from := objstore.Plain(m.Source.Folder)
-	to := objstore.Plain(m.Target.Folder)
-	if from != to && (strings.HasPrefix(from, to) || strings.HasPrefix(to, from)) {
-		return nil, fmt.Errorf("%s and %s lie inside each other", m.Source.Folder, m.Target.Folder)
-	}
-
-	object, err := anyObject(ctx, m.Source)
-	if err != nil {
-		return nil, err
-	}
-	if object == "" {
-		return nil, fmt.Errorf("%s is empty: give the brokers' present settings", m.Source.Folder)
-	}
-
-	move := &movestate.Move{ID: rand.Text(), To: m.Target.Folder}
-	earlier, err := m.Source.Check(ctx)
-	if earlier != nil {
-		move.Former = earlier.Former
-	}
-	move.Former = append(move.Former, m.Source.Folder)
-	return move, err
-}
-
-// checkTarget fails unless the target is empty or belongs to this move, because a pass deletes all else in it.
-func (m *Mover) checkTarget(ctx context.Context) error {
-	arriving, err := m.Target.Read(ctx, movestate.Arriving)
-	if err != nil {
-		return err
-	}
-	if arriving != nil && arriving.ID == m.move.ID {
-		return m.checkNotOpened(ctx)
-	}
-
-	// The real target of a closed source may be in use, and newer than a second copy would be.
-	closed, err := m.Source.Read(ctx, movestate.Closed)
-	if err != nil {
-		return err
-	}
-	if closed != nil {
-		return fmt.Errorf("%s does not hold the copy that the tier has moved to: check its settings or its mount",
-			m.Target.Folder)
-	}
-
-	object, err := anyObject(ctx, m.Target)
-	if object != "" {
-		return fmt.Errorf("the target is not empty, so a cluster may be using it: it has %q", object)
-	}
-	return err
-}
-
-func (m *Mover) checkNotOpened(ctx context.Context) error {
-	opened, err := m.Target.Read(ctx, movestate.Opened)
-	if opened != nil {
-		return errFinished
-	}
-	return err
-}
-
-// anyObject returns the location of an object in a place, or "".
-func anyObject(ctx context.Context, p movestate.Place) (location string, _ error) {
-	errFound := errors.New("found")
-	err := p.Store.List(ctx, p.Folder, func(o objstore.Object) error {
-		location = o.Location
-		return errFound
-	})
-	if location != "" {
-		return location, nil
-	}
-	return "", err
-}
-
-func (m *Mover) takeOver(ctx context.Context) error {
-	m.move.Run = rand.Text()
-	return m.Target.Write(ctx, movestate.Arriving, m.move)
-}
-
-// checkOwner precedes every deletion and decision. It stops a run that another has overtaken, and one whose source or
-// target has been replaced by an empty directory.
-func (m *Mover) checkOwner(ctx context.Context) error {
-	leaving, errSource := m.Source.Read(ctx, movestate.Leaving)
-	arriving, errTarget := m.Target.Read(ctx, movestate.Arriving)
-	if err := errors.Join(errSource, errTarget); err != nil {
-		return err
-	}
-
-	ownsSource := leaving != nil && leaving.ID == m.move.ID
-	ownsTarget := arriving != nil && arriving.Run == m.move.Run
-	if !ownsSource || !ownsTarget {
-		return errTakenOver
-	}
-	return m.checkNotOpened(ctx)
 }
 
 // copyUntilStopped keeps the target nearly complete, so that little is left to do once the cluster has stopped.

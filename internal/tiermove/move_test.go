@@ -37,7 +37,9 @@ func TestAMoveThatDiesAtAnyRequestCanBeFinishedOrCanceled(t *testing.T) {
 			if decided {
 				requireError(t, r.mover().Cancel(t.Context()), "already finished")
 			} else if (n+int(how))%2 == 0 {
-				check(t, r.mover().Cancel(t.Context()))
+				if err := r.mover().Cancel(t.Context()); err != nil { // The target may not have been claimed yet.
+					requireError(t, err, "holds no copy")
+				}
 				if !isUsable(t, r.source) || len(contents(t, r.target)) > 0 {
 					t.Fatalf("after request %d, canceling does not undo the move", n)
 				}
@@ -157,7 +159,7 @@ func TestAMoveToALostTargetCanBeCanceled(t *testing.T) {
 
 	r.target = newPlace(t)
 	requireError(t, errorOf(r.mover().Copy(t.Context())), "has begun")
-	requireError(t, first.Cancel(t.Context()), "delete its copy yourself")
+	requireError(t, first.Cancel(t.Context()), "delete any copy yourself")
 	r.finish()
 }
 
@@ -240,6 +242,33 @@ func TestFinishCopiesUntilTheClusterStops(t *testing.T) {
 
 	check(t, errorOf(m.Finish(t.Context())))
 	r.finish()
+}
+
+func TestCancelDoesNotClaimWhatItHasNotDone(t *testing.T) {
+	r := newRig(t)
+	check(t, errorOf(r.mover().Copy(t.Context())))
+	requireError(t, stoppedMover(r.target, r.target).Cancel(t.Context()), "the former store")
+
+	check(t, r.Plain.Clear(t.Context(), r.target.Folder)) // as if it were not mounted
+	requireError(t, r.mover().Cancel(t.Context()), "delete any copy yourself")
+}
+
+func TestAMoveCannotFinishWhileItIsCanceled(t *testing.T) {
+	r := newRig(t)
+	m := r.mover()
+	m.Running = func(context.Context) (string, error) {
+		ctx, kill := context.WithCancel(t.Context())
+		defer kill()
+		canceler := r.mover()
+		canceler.Target.Store = objstore.Guard(r.Plain, func(context.Context, bool, ...string) error {
+			kill() // at its first request to the target
+			return ctx.Err()
+		})
+		_ = canceler.Cancel(ctx)
+		return "", nil
+	}
+
+	requireError(t, errorOf(m.Finish(t.Context())), "taken the move over")
 }
 
 func TestAnOvertakenRunDeletesNothing(t *testing.T) {

@@ -1,6 +1,7 @@
 package tiered
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -184,4 +185,33 @@ func TestAMoveDoesNotUndoAnErasure(t *testing.T) {
 	x.continueOn(target)
 	x.requireRemaining(x.erase("--grace", "1s"))
 	x.requireWorking()
+}
+
+func TestAMoveFinishesOnlyIfItsOwnClusterHasStopped(t *testing.T) {
+	t.Parallel()
+	source, target := places["file"](t), places["file"](t)
+	own, trial := t.TempDir(), t.TempDir()
+	b := harness.Start(t, harness.Options{Own: true, DataDir: own, Args: source.args})
+	harness.Start(t, harness.Options{Own: true, DataDir: trial}).Stop()
+	other := harness.Start(t, harness.Options{Own: true})
+	finish := slices.Clip(append(harness.MoveArgs(t, source.args, target.args), "--finish"))
+	inDataDir := func(dir string) []string {
+		return []string{"--korvet.redis.child=true", "--korvet.redis.data-dir=" + dir, fmt.Sprint("--korvet.redis.port=", redistest.FreePort(t))}
+	}
+
+	for want, settings := range map[string][]string{
+		"is not known to use": inDataDir(trial),
+		"another cluster":     {"--redis-uri", other.Redis.URI(), "--assume-stopped"},
+		"cannot tell":         {"--redis-uri", fmt.Sprint("redis://127.0.0.1:", redistest.FreePort(t))},
+	} {
+		out, err := exec.Command(harness.Binary(t), append(finish, settings...)...).CombinedOutput()
+		if err == nil || !strings.Contains(string(out), want) {
+			t.Errorf("with %v: %v: %s", settings, err, out)
+		}
+	}
+
+	b.Stop()
+	if out := harness.Command(t, append(finish, inDataDir(own)...)...); !strings.Contains(out, "has moved") {
+		t.Errorf("with the broker's own directory: %s", out)
+	}
 }

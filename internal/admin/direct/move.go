@@ -11,6 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/backup"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/tiermove"
 	"github.com/korvet-io/korvet/internal/tiermove/movestate"
 )
@@ -40,8 +41,11 @@ func CheckDirectory(ctx context.Context, c *config.Config) error {
 	return nil
 }
 
+// MoveOptions say what a mover is for.
+type MoveOptions struct{ Cancel, AssumeStopped bool }
+
 // NewMover prepares a move from the store of a cluster's settings to another one.
-func NewMover(ctx context.Context, c *config.Config, to *config.Remote) (*tiermove.Mover, error) {
+func NewMover(ctx context.Context, c *config.Config, to *config.Remote, o MoveOptions) (*tiermove.Mover, error) {
 	if c.Storage.Remote.Catalog.Type != "korvet" || to.Catalog.Type != "korvet" {
 		return nil, errors.New("tables in an external catalog cannot be moved, because that catalog owns their locations")
 	}
@@ -50,20 +54,29 @@ func NewMover(ctx context.Context, c *config.Config, to *config.Remote) (*tiermo
 	if err != nil {
 		return nil, err
 	}
-	afterwards := *c
-	afterwards.Storage.Remote = *to
-	target, err := OpenTables(ctx, &afterwards)
+	probe := &stopProbe{cfg: c, source: source.Place(), assumeStopped: o.AssumeStopped}
+	m := &tiermove.Mover{Source: source.Place(), Running: probe.running}
+
+	target := remote.Settings{Path: to.Path, Namespace: c.Namespace}
+	if directory, ok := movestate.Directory(ctx, target.NamespaceFolder()); ok && o.Cancel {
+		m.Target = directory // Opening it would fail if it is lost and cannot be created.
+		return m, nil
+	}
+
+	m.Target.Folder = target.NamespaceFolder()
+	m.Target.Store, err = objstore.Open(ctx, to.Path, backend.StoreOptions(&to.S3))
 	if err != nil {
 		return nil, fmt.Errorf("open the target: %w", err)
 	}
-
-	probe := &stopProbe{cfg: c, source: source.Place()}
-	return &tiermove.Mover{Source: source.Place(), Target: target.Place(), Running: probe.running}, nil
+	if o.Cancel {
+		return m, nil
+	}
+	return m, checkMove(ctx, c, m)
 }
 
-// CheckMove fails if brokers could not use a move's target, or if Redis shows that the source is not the cluster's
+// checkMove fails if brokers could not use a move's target, or if Redis shows that the source is not the cluster's
 // whole tier. A Redis that cannot be reached may have stopped with its broker.
-func CheckMove(ctx context.Context, c *config.Config, m *tiermove.Mover) error {
+func checkMove(ctx context.Context, c *config.Config, m *tiermove.Mover) error {
 	if err := objstore.Check(ctx, m.Target.Store, m.Target.Folder); objstore.Unusable(err) {
 		return fmt.Errorf("use the target: %w", err)
 	}
@@ -103,5 +116,5 @@ func isLabelledFor(ctx context.Context, p movestate.Place, clusterID string) (bo
 		labels = append(labels, strings.TrimPrefix(o.Location, folder))
 		return nil
 	})
-	return clusterID != "" && (len(labels) == 0 || slices.Contains(labels, clusterID)), err
+	return len(labels) == 0 || slices.Contains(labels, clusterID), err
 }

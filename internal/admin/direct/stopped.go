@@ -21,10 +21,14 @@ import (
 // memberDialTimeout bounds the attempt to connect to a member's peer port.
 const memberDialTimeout = 2 * time.Second
 
+var errOtherCluster = errors.New("the settings lead to the Redis of another cluster")
+
 // stopProbe finds the processes that may still write to a store.
 type stopProbe struct {
 	cfg    *config.Config
 	source movestate.Place
+	// assumeStopped takes a cluster that cannot be reached for stopped. It ends once a process was seen.
+	assumeStopped bool
 }
 
 // running implements tiermove.Mover.Running.
@@ -38,8 +42,13 @@ func (p *stopProbe) running(ctx context.Context) (running string, err error) {
 		running, err = p.registered(ctx, p.cfg)
 	}
 
-	if err != nil {
-		return "", fmt.Errorf("cannot tell whether the cluster has stopped: %w", err)
+	p.assumeStopped = p.assumeStopped && running == ""
+	switch {
+	case errors.Is(err, errOtherCluster):
+		return "", err
+	case err != nil && !p.assumeStopped:
+		return "", fmt.Errorf("cannot tell whether the cluster has stopped: %w: give the brokers' settings, "+
+			"or stop all processes first and give --assume-stopped", err)
 	}
 	return running, nil
 }
@@ -66,6 +75,10 @@ func (p *stopProbe) runningOnChild(ctx context.Context, dir string) (string, err
 	// The Redis of a killed broker keeps running, and other processes may use it.
 	if _, alive := redisproc.RunningAddr(dir); alive {
 		return p.registered(ctx, datadir.WithRunningChild(*p.cfg))
+	}
+
+	if !datadir.UsesStore(dir, p.cfg) { // It may be left from a trial, while the cluster runs elsewhere.
+		return "", fmt.Errorf("the broker of %s is not known to use %s", dir, p.source.Folder)
 	}
 	return "", nil
 }
@@ -109,12 +122,15 @@ func (p *stopProbe) registered(ctx context.Context, c *config.Config) (string, e
 		return "", err
 	}
 
+	if state.ClusterID == "" {
+		return "", fmt.Errorf("the Redis at %s is empty", backend.RedisAddress(c.Redis))
+	}
 	labelled, err := isLabelledFor(ctx, p.source, state.ClusterID)
 	if err != nil {
 		return "", err
 	}
 	if !labelled {
-		return "", fmt.Errorf("the Redis at %s does not hold the cluster of %s", backend.RedisAddress(c.Redis), p.source.Folder)
+		return "", fmt.Errorf("%w, at %s", errOtherCluster, backend.RedisAddress(c.Redis))
 	}
 
 	var names []string

@@ -40,13 +40,11 @@ func (m Mapping) ManifestList(data []byte, manifestSize Sizer) ([]byte, error) {
 // Manifest translates a manifest. It asks only for the sizes of live position delete files, because a removed one may
 // not exist any more.
 func (m Mapping) Manifest(data []byte, deleteFileSize Sizer) ([]byte, error) {
-	return m.ManifestWith(data, deleteFileSize, func(string, int64) error { return nil })
+	return m.ManifestWith(data, deleteFileSize, func(string) error { return nil })
 }
 
 // ManifestWith is Manifest, and also calls visit for each live file that needs no translation.
-func (m Mapping) ManifestWith(
-	data []byte, deleteFileSize Sizer, visit func(source string, size int64) error,
-) ([]byte, error) {
+func (m Mapping) ManifestWith(data []byte, deleteFileSize Sizer, visit func(source string) error) ([]byte, error) {
 	return rewriteAvro(data, func(entry record) error {
 		file, _ := entry["data_file"].(record)
 		source, err := m.replacePath(file, "file_path")
@@ -63,8 +61,7 @@ func (m Mapping) ManifestWith(
 		case file["content"] == int32(iceberg.EntryContentPosDeletes):
 			return resize(file, source, deleteFileSize)
 		}
-		size, _ := file["file_size_in_bytes"].(int64)
-		return visit(source, size)
+		return visit(source)
 	})
 }
 

@@ -84,7 +84,7 @@ func (r *Relocation) List(role Role, data []byte, resolve Resolver) ([]byte, err
 
 	switch role {
 	case RoleManifest:
-		return r.visible.ManifestWith(data, as(RoleDeletes), func(location string, _ int64) error {
+		return r.visible.ManifestWith(data, as(RoleDeletes), func(location string) error {
 			_, err := resolve(location, RoleData)
 			return err
 		})

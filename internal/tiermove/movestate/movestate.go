@@ -38,7 +38,7 @@ var (
 // Move describes one move.
 type Move struct {
 	ID string `json:"id"` // pairs the stores, whose paths can be equal on different servers
-	// Run identifies the run of the command that wrote the step. Only the latest one in Arriving continues.
+	// Run identifies the run of the command that wrote the step. Only the one in Leaving continues.
 	Run string `json:"run"`
 	// Former lists the namespace's folders in all earlier stores. The last one is the source.
 	Former []string `json:"former"`
@@ -123,7 +123,8 @@ func (p Place) Arrival(ctx context.Context) (*Move, error) {
 
 	opened, err := p.Read(ctx, Opened)
 	if opened == nil && err == nil {
-		err = fmt.Errorf("%w: the move from %s to %s is unfinished: run 'korvet tables move' with --finish or --cancel",
+		err = fmt.Errorf("%w: the move from %s to %s is unfinished: run 'korvet tables move' with --finish or --cancel, "+
+			"and with the settings of the former store",
 			ErrWrongStore, PathOf(arriving.From()), PathOf(p.Folder))
 	}
 	return opened, err

@@ -12,6 +12,13 @@ const (
 	DeletePositionID = 2147483545
 )
 
+// PathBoundIDs returns the field ids under which a manifest may hold the bounds of a delete file's paths. DuckDB uses
+// that of the metadata column _file. Both ids are reserved, so neither is a user's column.
+func PathBoundIDs() []int {
+	const fileColumnID = 2147483646
+	return []int{DeletePathID, fileColumnID}
+}
+
 var deleteColumns = []columnSpec{{id: DeletePathID, kind: kindBytes}, {id: DeletePositionID, kind: kindInt64}}
 
 // ReadDeletes reads a position delete file, one window at a time. For each run of rows that name the same data file, it

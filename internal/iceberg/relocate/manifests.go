@@ -84,8 +84,18 @@ func (m Mapping) replaceReferences(file record) error {
 		}
 	}
 
-	lower := takePathBound(file, "lower_bounds")
-	upper := takePathBound(file, "upper_bounds")
+	for _, id := range datafile.PathBoundIDs() {
+		if err := m.replacePathBounds(file, int32(id)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// replacePathBounds translates the bounds of a column of paths, or drops them.
+func (m Mapping) replacePathBounds(file record, id int32) error {
+	lower := takeBound(file, "lower_bounds", id)
+	upper := takeBound(file, "upper_bounds", id)
 	if lower == nil || !bytes.Equal(lower, upper) {
 		// Bounds that differ may be truncated, and are then no paths. Without bounds, engines read the file to find out.
 		return nil
@@ -96,20 +106,19 @@ func (m Mapping) replaceReferences(file record) error {
 		return err
 	}
 
-	bound := record{"key": int32(datafile.DeletePathID), "value": []byte(translated)}
+	bound := record{"key": id, "value": []byte(translated)}
 	for _, field := range []string{"lower_bounds", "upper_bounds"} {
 		file[field] = append(file[field].([]any), bound)
 	}
 	return nil
 }
 
-// takePathBound removes the bound of a delete file's path column from a list of bounds, and returns it or nil. That
-// column's id is reserved, so it is never a user's.
-func takePathBound(file record, field string) []byte {
+// takeBound removes a column's bound from a list of bounds, and returns it or nil.
+func takeBound(file record, field string, id int32) []byte {
 	bounds, _ := file[field].([]any)
 	for i, b := range bounds {
 		bound, _ := b.(record)
-		if bound["key"] == int32(datafile.DeletePathID) {
+		if bound["key"] == id {
 			file[field] = slices.Delete(bounds, i, i+1)
 			value, _ := bound["value"].([]byte)
 			return value

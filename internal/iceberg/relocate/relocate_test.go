@@ -97,19 +97,22 @@ func TestDataFileKeepsBoundsThatLookLikePaths(t *testing.T) {
 }
 
 func TestDeleteFileStillNamesItsDataFile(t *testing.T) {
-	const id = datafile.DeletePathID
-	got := translateEntry(fileWithBounds(iceberg.EntryContentPosDeletes, id, from+"/a", from+"/a"))
-	javas := record{"referenced_data_file": from + "/a"} // the Go library omits this field in version 2
-	must(0, mapping.replaceReferences(javas))
+	for engine, id := range map[string]int{"Java": datafile.DeletePathID, "DuckDB": 2147483646} {
+		got := translateEntry(fileWithBounds(iceberg.EntryContentPosDeletes, id, from+"/a", from+"/a"))
 
-	names := []any{string(got.LowerBoundValues()[id]), string(got.UpperBoundValues()[id]), javas["referenced_data_file"]}
-	for _, name := range names {
-		if name != to+"/a" {
-			t.Errorf("got the names %q", names)
+		lower, upper := string(got.LowerBoundValues()[id]), string(got.UpperBoundValues()[id])
+		if lower != to+"/a" || upper != to+"/a" {
+			t.Errorf("%s: got the bounds %q and %q", engine, lower, upper)
+		}
+		if got.FileSizeBytes() != 777 || len(got.SplitOffsets()) != 0 {
+			t.Errorf("%s: got %d bytes, split at %v", engine, got.FileSizeBytes(), got.SplitOffsets())
 		}
 	}
-	if got.FileSizeBytes() != 777 || len(got.SplitOffsets()) != 0 {
-		t.Errorf("got %d bytes, split at %v", got.FileSizeBytes(), got.SplitOffsets())
+
+	entry := record{"referenced_data_file": from + "/a"} // the Go library omits this field in version 2
+	must(0, mapping.replaceReferences(entry))
+	if entry["referenced_data_file"] != to+"/a" {
+		t.Errorf("got %v", entry)
 	}
 }
 

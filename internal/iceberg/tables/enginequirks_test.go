@@ -55,7 +55,7 @@ func TestPropertiesOfEnginesDoNotStopCopying(t *testing.T) {
 
 func TestADeleteRewritesOnlyTheFileThatItsBoundsName(t *testing.T) {
 	t.Parallel()
-	for engine, id := range map[string]int{"Java": datafile.DeletePathID, "DuckDB": fileColumnID} {
+	for engine, id := range map[string]int{"Java": datafile.DeletePathID, "DuckDB": 2147483646} {
 		tb, _ := appended(t)
 		before := offsets(t, tb, state(t, tb), 0)
 		target := currentFiles(t, tb).Data[0][0].Location

@@ -77,9 +77,6 @@ func newDeletes(partition int32, e iceberg.ManifestEntry) Deletes {
 	}
 }
 
-// fileColumnID is the field id of the metadata column _file. DuckDB stores the bounds of a delete file's paths under it.
-const fileColumnID = 2147483646
-
 // onlyTarget returns the data file that all rows of a delete file name, or "" if its entry does not say so. In that
 // case, applying the deletes rewrites every older file of the partition.
 func onlyTarget(d iceberg.DataFile) string {
@@ -88,14 +85,12 @@ func onlyTarget(d iceberg.DataFile) string {
 	}
 
 	low, high := d.LowerBoundValues(), d.UpperBoundValues()
-	id := datafile.DeletePathID
-	if low[id] == nil {
-		id = fileColumnID
+	for _, id := range datafile.PathBoundIDs() {
+		if low[id] != nil && bytes.Equal(low[id], high[id]) {
+			return string(low[id])
+		}
 	}
-	if !bytes.Equal(low[id], high[id]) {
-		return ""
-	}
-	return string(low[id])
+	return ""
 }
 
 // newFile converts a manifest entry. If the entry has no offset bounds, Last is below First.

@@ -12,7 +12,7 @@ import (
 // their other work.
 var ErrUndeletable = errors.New("the store refuses to delete an object")
 
-// deleteBatch is S3's limit for one DeleteObjects request.
+// deleteBatch is how many listed objects are collected before they are deleted.
 const deleteBatch = 1000
 
 // Failures collects the errors of many deletions in bounded memory. It is safe for concurrent use.

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -75,4 +76,15 @@ func listing(t *testing.T, s objstore.Store, folder string) (locations []string)
 		return nil
 	}))
 	return locations
+}
+
+// withoutDeleted drops the deleted objects that a store of several nodes may list. Other listings must be exact.
+func withoutDeleted(t *testing.T, s objstore.Store, listed []string) []string {
+	if !strings.Contains(os.Getenv("KORVET_TEST_STORE_ENDPOINTS"), ",") {
+		return listed
+	}
+	return slices.DeleteFunc(listed, func(location string) bool {
+		_, err := s.Size(t.Context(), location)
+		return errors.Is(err, objstore.ErrNotFound)
+	})
 }

@@ -10,6 +10,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 )
 
+// keysPerDelete is the size of a DeleteObjects request. S3 allows 1,000 keys, but Garage writes each deletion to disk
+// in turn, even a repeated one. A request that outlasts the timeout would then do so on every attempt.
+const keysPerDelete = 100
+
 func (b *bucket) Clear(ctx context.Context, folder string) error {
 	return DeleteListed(ctx, b, folder, func(Object) bool { return true })
 }
@@ -25,7 +29,7 @@ func (b *bucket) Delete(ctx context.Context, locations []string) error {
 	}
 	var failures Failures
 	for name, keys := range byBucket {
-		for batch := range slices.Chunk(keys, deleteBatch) {
+		for batch := range slices.Chunk(keys, keysPerDelete) {
 			b.deleteObjects(ctx, name, batch, &failures)
 		}
 	}

@@ -28,6 +28,7 @@ type Store interface {
 	// Size returns an object's size in bytes.
 	Size(ctx context.Context, location string) (int64, error)
 	// List calls each for every object below a folder, in no particular order. A folder's location ends in a slash.
+	// A replicated store may also list deleted objects until all its nodes have caught up. Reading one gives ErrNotFound.
 	List(ctx context.Context, folder string, each func(Object) error) error
 	// Folders returns the sorted names, without slashes, of a folder's direct subfolders. It does not list their
 	// contents, and may include empty ones.

@@ -6,10 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/tiermove/movestate"
 )
 
@@ -23,13 +26,24 @@ type copier struct {
 	checkRun       func(context.Context) error // precedes each file, so that a canceled move stops uploading
 	// compared has the source's objstore.Object, by name, of the replaceable files that this run has verified.
 	compared sync.Map
+	// found has the names of the files that this run has found in the target, other than by a listing.
+	found sync.Map
 }
 
 // copyAll goes through the files by role, so that a manifest or a list can record the new lengths of its files.
 func (c *copier) copyAll(ctx context.Context, p *plan, present listing) error {
+	err := forEach(ctx, slices.Collect(maps.Values(p.files)), func(ctx context.Context, f *file) (err error) {
+		if c.isVerified(f, present) {
+			f.copied, err = c.exists(ctx, f.name)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+
 	var files, size int64
 	for name, f := range p.files {
-		f.copied = c.isVerified(f, present)
 		f.size = present[name].Size
 		if !f.copied {
 			files++
@@ -74,8 +88,26 @@ func (c *copier) isVerified(f *file, present listing) bool {
 	return f.role > tables.RoleData || existing.Size == f.listed.Size
 }
 
+// exists confirms a file that the target lists, once in a run. The listing may still show a canceled move's copy.
+func (c *copier) exists(ctx context.Context, name string) (bool, error) {
+	if _, found := c.found.Load(name); found {
+		return true, nil
+	}
+
+	_, err := c.target.Store.Size(ctx, c.target.Folder+name)
+	if errors.Is(err, objstore.ErrNotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+
+	c.found.Store(name, true)
+	return true, nil
+}
+
 // isReplaceable reports whether the source may get other content under a file's name.
-func (f *file) isReplaceable() bool { return f.table == nil && !strings.HasSuffix(f.name, ".l0") }
+func (f *file) isReplaceable() bool { return !f.isOfTable() && !strings.HasSuffix(f.name, ".l0") }
 
 // copyOrSkip copies a file, unless the source has deleted or replaced it, or one that it names, during the pass.
 func (c *copier) copyOrSkip(ctx context.Context, p *plan, f *file, present listing) error {
@@ -83,12 +115,16 @@ func (c *copier) copyOrSkip(ctx context.Context, p *plan, f *file, present listi
 	f.missing = errors.Is(err, errChanged)
 	if f.missing || errors.Is(err, errLacksChild) {
 		// An unverified copy must not outlast the pass, or the next one would trust it.
+		c.found.Delete(f.name)
 		err = c.target.Store.Delete(ctx, []string{c.target.Folder + f.name})
 	}
 	if err != nil {
 		return fmt.Errorf("copy %s: %w", f.name, err)
 	}
 
+	if f.copied {
+		c.found.Store(f.name, true)
+	}
 	if f.copied && f.isReplaceable() {
 		c.compared.Store(f.name, f.listed)
 	}
@@ -103,7 +139,7 @@ func (c *copier) copy(ctx context.Context, p *plan, f *file, present listing) er
 	}
 	f.size = content.Size()
 
-	if existing, exists := present[f.name]; exists && existing.Size == f.size {
+	if existing, exists := present[f.name]; exists && existing.Size == f.size && f.size > 0 {
 		want, err := checksum(content)
 		if err != nil {
 			return err

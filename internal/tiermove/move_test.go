@@ -106,6 +106,51 @@ func TestAChangedCopyIsReplaced(t *testing.T) {
 	r.finish()
 }
 
+// lagging also lists objects that have been deleted, as Garage does while one of its nodes is behind.
+type lagging struct {
+	objstore.Store
+	deleted []objstore.Object
+}
+
+func (l lagging) List(ctx context.Context, folder string, each func(objstore.Object) error) error {
+	for _, o := range l.deleted {
+		if !strings.HasPrefix(o.Location, folder) {
+			continue
+		}
+		if err := each(o); err != nil {
+			return err
+		}
+	}
+	return l.Store.List(ctx, folder, each)
+}
+
+func TestADeletedCopyThatIsStillListedIsWrittenAgain(t *testing.T) {
+	r := newRig(t)
+	put(t, r.source, "_cluster/id", "")
+	check(t, errorOf(r.mover().Copy(t.Context())))
+
+	store := lagging{Store: r.target.Store}
+	copies := contents(t, r.target)
+	for name, data := range copies {
+		store.deleted = append(store.deleted, objstore.Object{Location: r.target.Folder + name, Size: int64(len(data))})
+		check(t, store.Delete(t.Context(), []string{r.target.Folder + name}))
+	}
+
+	check(t, errorOf(r.moverOn(store).Copy(t.Context())))
+	if got := contents(t, r.target); !maps.Equal(got, copies) {
+		t.Errorf("the target has %d of %d files", len(got), len(copies))
+	}
+}
+
+func TestADeletedBackupThatIsStillListedPostponesTheMove(t *testing.T) {
+	r := newRig(t)
+	deleted := objstore.Object{Location: r.source.Folder + "_backup/cluster/000000000000.backup", Size: 5}
+	store := lagging{r.target.Store, []objstore.Object{deleted}}
+
+	requireError(t, errorOf(r.moverOn(store).Finish(t.Context())), "repeat the command")
+	r.finish()
+}
+
 // faulty changes how data files are written and read.
 type faulty struct {
 	objstore.Store

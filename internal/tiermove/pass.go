@@ -34,7 +34,7 @@ func (m *Mover) catchUp(ctx context.Context) error {
 			return err
 		}
 
-		missed := p.missing(func(f *file) bool { return f.table != nil })
+		missed := p.missing((*file).isOfTable)
 		for _, name := range missed {
 			if slices.Contains(missedBefore, name) {
 				return m.missingError(name)
@@ -54,9 +54,14 @@ func (m *Mover) complete(ctx context.Context) error {
 		return err
 	}
 
-	if missed := p.missing(func(*file) bool { return true }); len(missed) > 0 {
+	if missed := p.missing((*file).isOfTable); len(missed) > 0 {
 		return m.missingError(missed[0])
 	}
+	if missed := p.missing(func(*file) bool { return true }); len(missed) > 0 {
+		return fmt.Errorf("%q is not as the store has listed it: repeat the command once all brokers and workers "+
+			"have stopped, and all nodes of the store are in sync", m.Source.Folder+missed[0])
+	}
+
 	if err := m.renewLatestBackup(ctx, p); err != nil {
 		return err
 	}

@@ -25,6 +25,8 @@ type file struct {
 	size    int64 // in the target
 }
 
+func (f *file) isOfTable() bool { return f.table != nil }
+
 // table translates one table.
 type table struct {
 	*tables.Relocation

@@ -145,6 +145,7 @@ func TestAReplacedMachineLetsAnotherOneFail(t *testing.T) {
 	steps := section(t, storeGuide, "When a machine fails")
 	s.c.startGarage(t)
 	s.a.run(t, steps.Next(t, "--replace"))
+	s.c.run(t, steps.Next(t, "until"))
 	s.c.start(t, s.c.adapt(server))
 	s.c.awaitReady(t)
 	s.c.await(t, "garage -c store/garage.toml layout history | tee /dev/stderr | grep 'stable state'")

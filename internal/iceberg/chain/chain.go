@@ -11,6 +11,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -116,10 +117,7 @@ func (c *Chain) Current(ctx context.Context) (*Version, error) {
 	}
 	newest, err := c.readNewest(ctx, max(known, 1))
 	if errors.Is(err, objstore.ErrNotFound) { // the hinted version, or the whole table, does not exist
-		known, err = c.highestListed(ctx)
-		if err == nil {
-			newest, err = c.readNewest(ctx, known)
-		}
+		newest, err = c.readListed(ctx)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("find table's metadata: %w", err)
@@ -203,19 +201,34 @@ func (c *Chain) readHintFile(ctx context.Context) int64 {
 	return n
 }
 
-// highestListed finds the highest number by listing the metadata folder.
-func (c *Chain) highestListed(ctx context.Context) (int64, error) {
-	highest := int64(0)
-	err := c.Store.List(ctx, c.folder(), func(o objstore.Object) error {
-		if n, ok := c.numberOf(o.Location); ok {
-			highest = max(highest, n)
+// readListed finds the newest version by listing the metadata folder. A listed version may have been deleted, before
+// the listing or after it. So the table counts as missing only when a listing shows nothing but deleted versions.
+func (c *Chain) readListed(ctx context.Context) (*Version, error) {
+	deleted := map[int64]bool{}
+	for {
+		var numbers []int64
+		err := c.Store.List(ctx, c.folder(), func(o objstore.Object) error {
+			if n, ok := c.numberOf(o.Location); ok && !deleted[n] {
+				numbers = append(numbers, n)
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
 		}
-		return nil
-	})
-	if err == nil && highest == 0 {
-		err = ErrNoTable
+		if len(numbers) == 0 {
+			return nil, ErrNoTable
+		}
+
+		slices.Sort(numbers)
+		for _, n := range slices.Backward(numbers) {
+			newest, err := c.readNewest(ctx, n)
+			if !errors.Is(err, objstore.ErrNotFound) {
+				return newest, err
+			}
+			deleted[n] = true
+		}
 	}
-	return highest, err
 }
 
 // Create writes the first version of a table. It returns ErrConflict if the table exists.

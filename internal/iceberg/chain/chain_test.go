@@ -14,6 +14,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/objstore/storetest"
 )
 
 // memHint is an in-memory Hint.
@@ -169,6 +170,14 @@ func TestCommitOnStaleBaseIsRejected(t *testing.T) {
 	c.Now = func() time.Time { return time.Now().Add(maxAge + time.Minute) }
 	if _, err := c.Commit(t.Context(), v, with(t, v, "a", "1")); !errors.Is(err, ErrStale) {
 		t.Errorf("%v, want ErrStale", err)
+	}
+}
+
+func TestADeletedTableThatIsStillListedIsNoTable(t *testing.T) {
+	c := newChain(t)
+	c.Store = storetest.Lagging{Store: c.Store, Deleted: []objstore.Object{{Location: c.location(7)}}}
+	if _, err := c.Current(t.Context()); !errors.Is(err, ErrNoTable) {
+		t.Errorf("%v, want ErrNoTable", err)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"os"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +17,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/storetest"
+	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/storage/worker/tiertest"
 	"github.com/korvet-io/korvet/internal/tiermove/movestate"
 )
@@ -91,6 +93,19 @@ func TestATableThatIsBeingDeletedLeavesTheTarget(t *testing.T) {
 	}
 }
 
+func TestAnErasureCutsTheHistoryAgainInTheTarget(t *testing.T) {
+	r := newRig(t)
+	r.setProperty("korvet.erasure", `{"requested":1,"stage":"grace","cut":2}`)
+	r.finish()
+
+	location := r.target.Folder + path.Base(r.Tables.List[0].Location)
+	moved := remote.DiscoverAt(t.Context(), remote.Settings{}, r.target.Store, location)
+	check(t, moved.Err)
+	if e := moved.State.Erasure(); e.RequestedMs != 1 || e.Stage != tables.StageFiles {
+		t.Errorf("the target has the erasure %+v", e)
+	}
+}
+
 func (r *rig) setProperty(name, value string) {
 	_, state := r.Files(r.part)
 	_, err := r.Opened(r.part).SetProperties(r.Context(), state, map[string]string{name: value})
@@ -106,33 +121,15 @@ func TestAChangedCopyIsReplaced(t *testing.T) {
 	r.finish()
 }
 
-// lagging also lists objects that have been deleted, as Garage does while one of its nodes is behind.
-type lagging struct {
-	objstore.Store
-	deleted []objstore.Object
-}
-
-func (l lagging) List(ctx context.Context, folder string, each func(objstore.Object) error) error {
-	for _, o := range l.deleted {
-		if !strings.HasPrefix(o.Location, folder) {
-			continue
-		}
-		if err := each(o); err != nil {
-			return err
-		}
-	}
-	return l.Store.List(ctx, folder, each)
-}
-
 func TestADeletedCopyThatIsStillListedIsWrittenAgain(t *testing.T) {
 	r := newRig(t)
 	put(t, r.source, "_cluster/id", "")
 	check(t, errorOf(r.mover().Copy(t.Context())))
 
-	store := lagging{Store: r.target.Store}
+	store := storetest.Lagging{Store: r.target.Store}
 	copies := contents(t, r.target)
 	for name, data := range copies {
-		store.deleted = append(store.deleted, objstore.Object{Location: r.target.Folder + name, Size: int64(len(data))})
+		store.Deleted = append(store.Deleted, objstore.Object{Location: r.target.Folder + name, Size: int64(len(data))})
 		check(t, store.Delete(t.Context(), []string{r.target.Folder + name}))
 	}
 
@@ -145,7 +142,7 @@ func TestADeletedCopyThatIsStillListedIsWrittenAgain(t *testing.T) {
 func TestADeletedBackupThatIsStillListedPostponesTheMove(t *testing.T) {
 	r := newRig(t)
 	deleted := objstore.Object{Location: r.source.Folder + "_backup/cluster/000000000000.backup", Size: 5}
-	store := lagging{r.target.Store, []objstore.Object{deleted}}
+	store := storetest.Lagging{Store: r.target.Store, Deleted: []objstore.Object{deleted}}
 
 	requireError(t, errorOf(r.moverOn(store).Finish(t.Context())), "repeat the command")
 	r.finish()

@@ -192,6 +192,11 @@ func (r *Relocation) properties(s *State) (_ map[string]string, err error) {
 	if erasure.Stage == "" {
 		return properties, nil
 	}
+
+	if erasure.Stage == StageGrace {
+		// The final check searches the version in which the history was cut. That one stays behind, so cut again.
+		erasure.Stage = StageFiles
+	}
 	erasure.FirstCut = ErasureCut{} // Its times say nothing about the objects of another store.
 	erasure.CutVersion, err = r.optionalPath(erasure.CutVersion)
 	maps.Copy(properties, erasure.properties())

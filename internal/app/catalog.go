@@ -50,8 +50,9 @@ func (h *httpService) addCatalog(o *web.Options, a *authentication) {
 
 	log := limitRepeats(h.log.With(componentKey, "catalog")) // a polling client repeats its failure
 	policy := filePolicy{
-		cfg: &h.cfg, listeners: h.ports.kafka,
-		stamp: func(user string) (string, error) { return a.users.Load().Stamp(user) }, // It is set before the tier.
+		cfg: &h.cfg, listeners: h.ports.kafka, clients: h.ports.clients,
+		alwaysServed: func(ctx context.Context) bool { return h.current().hasAlwaysServed(ctx) },
+		stamp:        func(user string) (string, error) { return a.users.Load().Stamp(user) }, // It is set before the tier.
 	}
 	h.files = tablefiles.New(tablefiles.Settings{
 		Tier: h.tier, Revalidate: s.Revalidate, Access: s.Access, Login: policy.login, Admit: policy.admit,
@@ -62,7 +63,7 @@ func (h *httpService) addCatalog(o *web.Options, a *authentication) {
 	catalog := restcatalog.New(s, h.tier, log)
 	o.Catalog = restcatalog.Observe(catalog, h.metrics)
 	o.RemoteCatalog = restcatalog.Observe(catalog.Remote(h.files), h.metrics)
-	if h.cfg.Broker.Enabled && r.Catalog.ServeFiles && strings.HasPrefix(r.Path, "file:") {
+	if h.cfg.Broker.Enabled && r.Catalog.ServeFiles != "false" && strings.HasPrefix(r.Path, "file:") {
 		o.Files = h.files
 		h.noteOpenFiles()
 	}
@@ -72,7 +73,7 @@ func (h *httpService) addCatalog(o *web.Options, a *authentication) {
 func (h *httpService) noteOpenFiles() {
 	anonymous := !h.cfg.AuthenticatesHTTP() && h.cfg.Storage.Remote.Catalog.Token == ""
 	if addr := h.ports.httpAddr(); anonymous && !addr.IP.IsLoopback() {
-		h.log.Info("the HTTP port serves the tables' rows without a login, at the addresses of the Kafka listeners: "+
+		h.log.Info("the HTTP port can serve the tables' rows without a login, at the addresses of the Kafka listeners: "+
 			"to restrict that, set korvet.storage.remote.catalog.token", "address", addr.String())
 	}
 }

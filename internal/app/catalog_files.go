@@ -1,6 +1,7 @@
 package app
 
 import (
+	"context"
 	"errors"
 	"net"
 	"net/http"
@@ -25,6 +26,9 @@ var (
 	errFilesInBrowser = errors.New("without authentication, a browser must name the broker by its IP address")
 	errFilesNoRoute   = errors.New("no Kafka listener would accept it at this address and with this login: " +
 		"see korvet.broker.host and the listeners' authentication")
+	errFilesAfterUpgrade = errors.New("this cluster began without served tables, so it serves only " +
+		"machines that have connected to its Kafka port: to serve all that reach the HTTP port, " +
+		"set korvet.storage.remote.catalog.serve-files=true")
 )
 
 // filePolicy decides who gets credentials for the files of a directory's tables, beyond the ACLs. It admits only those
@@ -32,6 +36,9 @@ var (
 type filePolicy struct {
 	cfg       *config.Config
 	listeners []kafkaListener
+	clients   kafkaClients
+	// alwaysServed reports whether the cluster has served its tables from its first start.
+	alwaysServed func(context.Context) bool
 	// stamp is users.Store.Stamp.
 	stamp func(user string) (string, error)
 }
@@ -58,7 +65,7 @@ func (p filePolicy) admit(r *http.Request) error {
 	accepts := func(l kafkaListener) bool { return reaches(r, l) && p.couldLogIn(r, l) }
 
 	switch {
-	case !p.cfg.Storage.Remote.Catalog.ServeFiles:
+	case p.cfg.Storage.Remote.Catalog.ServeFiles == "false":
 		return errFilesOff
 	case !p.cfg.Broker.Enabled:
 		return errFilesOfWorker
@@ -68,8 +75,16 @@ func (p filePolicy) admit(r *http.Request) error {
 		return errFilesInBrowser
 	case !consoleIsOpen && !slices.ContainsFunc(p.listeners, accepts):
 		return errFilesNoRoute
+	case !consoleIsOpen && p.mayBypassFirewall(r):
+		return errFilesAfterUpgrade
 	}
 	return nil
+}
+
+// mayBypassFirewall reports whether the operator may rely on a request's machine not reaching the Kafka port.
+func (p filePolicy) mayBypassFirewall(r *http.Request) bool {
+	allowed := p.cfg.Storage.Remote.Catalog.ServeFiles == "true" || p.clients.include(r)
+	return !allowed && !p.alwaysServed(r.Context())
 }
 
 // reaches reports whether a listener is bound to an address that the client of a request can connect to.

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -24,11 +25,15 @@ func (b boundTo) Addr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(b.ip)} }
 func TestFilesAreServedOnlyToThoseWhoCanReadRecords(t *testing.T) {
 	const anywhere, public, loopback = "0.0.0.0", "192.0.2.1", "127.0.0.1"
 	const sasl, noConsole = "--korvet.broker.sasl.enabled=true", "--korvet.console.enabled=false"
+	const serveFiles = "--korvet.storage.remote.catalog.serve-files="
+	const client, stranger = "192.0.2.8", "192.0.2.9"
 	for name, c := range map[string]struct {
 		kafka, http  string // where Kafka is bound, and where the request has arrived
 		flags        []string
 		header, user string
 		mutualTLS    bool
+		upgraded     bool
+		from         string
 		want         error
 	}{
 		"by default":                {kafka: anywhere, http: public, header: "Via"},
@@ -43,8 +48,15 @@ func TestFilesAreServedOnlyToThoseWhoCanReadRecords(t *testing.T) {
 		"the shared token":          {kafka: anywhere, flags: []string{sasl}, user: "catalog-token", want: errFilesForToken},
 		"a certificate for HTTP":    {kafka: anywhere, flags: []string{sasl, noConsole}, user: "CN=a", want: errFilesNoRoute},
 		"Kafka needs a certificate": {kafka: anywhere, flags: []string{noConsole}, mutualTLS: true, want: errFilesNoRoute},
-		"turned off":                {flags: []string{"--korvet.storage.remote.catalog.serve-files=false"}, want: errFilesOff},
+		"turned off":                {flags: []string{serveFiles + "false"}, want: errFilesOff},
 		"a worker":                  {flags: []string{"--korvet.broker.enabled=false"}, want: errFilesOfWorker},
+
+		"upgraded":                   {kafka: anywhere, upgraded: true, want: errFilesAfterUpgrade},
+		"upgraded, a Kafka client":   {kafka: anywhere, upgraded: true, from: client},
+		"upgraded, the same machine": {kafka: anywhere, upgraded: true, from: loopback},
+		"upgraded, through a proxy":  {kafka: anywhere, upgraded: true, from: client, header: "Via", want: errFilesAfterUpgrade},
+		"upgraded, a user":           {kafka: anywhere, upgraded: true, flags: []string{sasl}, user: "ann"},
+		"upgraded, turned on":        {kafka: anywhere, upgraded: true, flags: []string{serveFiles + "true"}},
 	} {
 		cfg := load(t, c.flags...)
 		listener := kafkaListener{cfg.Broker.Listeners()[0], boundTo{ip: c.kafka}}
@@ -54,8 +66,13 @@ func TestFilesAreServedOnlyToThoseWhoCanReadRecords(t *testing.T) {
 		ctx = security.WithCaller(ctx, security.Caller{Principal: security.User(c.user)})
 		r := httptest.NewRequestWithContext(ctx, http.MethodGet, "http://broker/", nil)
 		r.Header.Set(c.header, "1")
+		r.RemoteAddr = cmp.Or(c.from, stranger) + ":2000"
 
-		policy := filePolicy{cfg: cfg, listeners: []kafkaListener{listener}}
+		policy := filePolicy{
+			cfg: cfg, listeners: []kafkaListener{listener}, clients: newKafkaClients(),
+			alwaysServed: func(context.Context) bool { return !c.upgraded },
+		}
+		policy.clients.add(client + ":1000")
 		if err := policy.admit(r); !errors.Is(err, c.want) {
 			t.Errorf("%s: got %v, want %v", name, err, c.want)
 		}

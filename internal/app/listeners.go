@@ -33,6 +33,7 @@ func listenerLabel(name string) string { return cmp.Or(name, "default") }
 type ports struct {
 	*process
 	kafka        []kafkaListener // the default listener first; empty in a standalone worker
+	clients      kafkaClients
 	http         net.Listener
 	certificates map[string]*tlsconfig.Server // by listener name
 }
@@ -109,7 +110,8 @@ func (p *ports) serveKafka(ctx context.Context, l kafkaListener, kafka *server.S
 			"because the broker advertises localhost: set korvet.broker.advertised-host")
 	}
 	served := &server.Listener{
-		Listener: l.socket, Name: l.Name, Mechanisms: auth.mechanisms(l.SASL), OnLogin: auth.logins.record,
+		Listener: recordingListener{l.socket, p.clients}, Name: l.Name,
+		Mechanisms: auth.mechanisms(l.SASL), OnLogin: auth.logins.record,
 	}
 	if l.TLS.Enabled {
 		served.TLS = p.certificates[l.Name].Config()

@@ -152,6 +152,7 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 	if err := p.openRemote(ctx); err != nil {
 		return err
 	}
+	p.saveAlwaysServed(ctx)
 	p.openSchemas()
 	p.markSchemaServer(ctx, isNew)
 	p.openLogs(options)

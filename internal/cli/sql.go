@@ -7,11 +7,13 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/topics"
 	"github.com/korvet-io/korvet/internal/cli/duckdb"
@@ -19,8 +21,8 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 )
 
-// explainTimeout is how long a query may be held up to find out why a table is missing.
-const explainTimeout = 3 * time.Second
+// sqlKafkaTimeout is how long requests to the Kafka port may hold a query up.
+const sqlKafkaTimeout = 3 * time.Second
 
 type sqlFlags struct {
 	connectionFlags
@@ -106,14 +108,30 @@ func (f *sqlFlags) run(ctx context.Context, e *env, args []string) error {
 	return err
 }
 
-// explainMissing returns advice if a missing table's name is that of a topic without a table, and "" otherwise.
-func (f *sqlFlags) explainMissing(ctx context.Context, e *env, table string) (advice string) {
+// tryKafka uses the cluster's Kafka port. Queries can do without it, so a failure is not reported.
+func (f *sqlFlags) tryKafka(ctx context.Context, e *env, use func(context.Context, *kgo.Client)) {
 	if !f.named && f.givenHTTPAddress(e, f.catalog) != "" {
-		return "" // The broker at the default address may belong to another cluster than the catalog.
+		return // The broker at the default address may belong to another cluster than the catalog.
 	}
 
-	// Queries need no Kafka port, so a failure here is not reported.
-	_ = f.withClient(ctx, "korvet-sql", explainTimeout, func(ctx context.Context, client *kgo.Client) error {
+	_ = f.withClient(ctx, "korvet-sql", sqlKafkaTimeout, func(ctx context.Context, client *kgo.Client) error {
+		use(ctx, client)
+		return nil
+	})
+}
+
+// pingSeeds sends a request to each broker that the user has named.
+func pingSeeds(ctx context.Context, client *kgo.Client) {
+	var pings sync.WaitGroup
+	for _, broker := range client.SeedBrokers() {
+		pings.Go(func() { _, _ = broker.Request(ctx, kmsg.NewPtrApiVersionsRequest()) })
+	}
+	pings.Wait()
+}
+
+// explainMissing returns advice if a missing table's name is that of a topic without a table, and "" otherwise.
+func (f *sqlFlags) explainMissing(ctx context.Context, e *env, table string) (advice string) {
+	f.tryKafka(ctx, e, func(ctx context.Context, client *kgo.Client) {
 		admin := kadm.NewClient(client)
 		for _, topic := range topicsByTableName(ctx, admin)[metadata.TableName(table)] {
 			settings, err := topics.Settings(ctx, admin, topic)
@@ -122,7 +140,6 @@ func (f *sqlFlags) explainMissing(ctx context.Context, e *env, table string) (ad
 				break
 			}
 		}
-		return nil
 	})
 	return advice
 }
@@ -136,7 +153,10 @@ func (f *sqlFlags) openCatalog(ctx context.Context, e *env) (*duckdb.Catalog, er
 		return nil, err
 	}
 	client, authorize, err := f.httpClient(ctx, e, address)
-	return &duckdb.Catalog{URL: duckdb.CatalogURL(*address), Client: client, Authorize: authorize}, err
+	return &duckdb.Catalog{
+		URL: duckdb.CatalogURL(*address), Client: client, Authorize: authorize,
+		PingKafka: func(ctx context.Context) { f.tryKafka(ctx, e, pingSeeds) },
+	}, err
 }
 
 // withCatalogAdvice adds what to do about a failed request to the catalog.

@@ -12,7 +12,7 @@ type Catalog struct {
 	Enabled         bool
 	Token           string // shared bearer token; empty means none is required
 	ReadOnly        bool
-	ServeFiles      bool // of the tables in a directory
+	ServeFiles      string // of the tables in a directory: auto, true or false
 	MaxRequestBytes Bytes
 	CompareBytes    Bytes // memory for comparing a commit's rows
 	CommitTimeout   time.Duration
@@ -58,8 +58,10 @@ func catalogSettings() []setting {
 			doc: "Shared bearer token of the REST catalog. Without it or " +
 				"[authentication](authentication.md#the-http-port), " +
 				"anyone who can reach the HTTP port may use the catalog."},
-		{name: group + "serve-files", def: "true", field: func(c *Config) any { return &of(c).ServeFiles },
-			doc: "Serves the tables of a directory to [engines on other machines](../guides/querying.md#from-another-machine)."},
+		{name: group + "serve-files", def: "auto",
+			field: func(c *Config) any { return &of(c).ServeFiles }, check: oneOf("auto", "true", "false"),
+			doc: "Serves the tables of a directory to [engines on other machines](../guides/querying.md#from-another-machine). " +
+				"With `auto`, a cluster from before 0.6.0 serves only machines that could already read its records."},
 		{name: group + "read-only", def: "false", field: func(c *Config) any { return &of(c).ReadOnly },
 			doc: "Refuses all engine commits through this broker."},
 		{name: group + "max-request-bytes", def: "4MB",

@@ -27,6 +27,7 @@ type Installation struct {
 	Recovered    bool // korvet recover began this generation
 	ShardMarkers bool // each shard of a Redis Cluster was given a copy of the marker
 	ShardLost    bool // some of those copies are missing
+	AlwaysServed bool // the cluster began on a release that serves tables' files; a recovery clears it
 }
 
 // Incomplete reports that Redis is empty, or has an empty shard.
@@ -52,6 +53,7 @@ func ReadInstallation(ctx context.Context, client rueidis.Client, namespace stri
 	i := Installation{Recovered: f["recovered"] != "", ShardMarkers: f["shard_markers"] != "" && isCluster(client)}
 	i.ClusterID, i.Generation = f["cluster_id"], f["generation"]
 	i.Recovering = f["recovering"] != ""
+	i.AlwaysServed = f["always_served"] != ""
 	if i.ShardMarkers && !i.Recovering {
 		shards, _ := redisconn.ReadInstallations(ctx, client, redisconn.ShardMarkerKeys(namespace)...)
 		i.ShardLost = slices.ContainsFunc(shards, func(s redisconn.Installation) bool { return s != i.Installation })

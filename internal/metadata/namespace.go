@@ -54,7 +54,7 @@ func claim(
 	if kind != "none" && kind != "hash" {
 		return "", false, foreignKeyError(namespace, key, "is a "+kind)
 	}
-	mode := ""
+	mode := "new"
 	if recovery {
 		mode = "1"
 	}

@@ -28,6 +28,8 @@ type Catalog struct {
 	URL       *url.URL // without /v1
 	Client    *http.Client
 	Authorize func(*http.Request) error // adds the login
+	// PingKafka connects to the brokers' Kafka ports. An upgraded cluster serves files only to machines that have done so.
+	PingKafka func(context.Context)
 
 	inDirectory atomic.Bool // set by Namespace
 }

@@ -24,7 +24,7 @@ type chooser struct {
 // RoundTrip implements http.RoundTripper for requests below the catalog's URL.
 func (c *chooser) RoundTrip(r *http.Request) (*http.Response, error) {
 	if c.remote.Load() {
-		return c.catalog.RoundTrip(c.toRemote(r))
+		return c.askRemote(r)
 	}
 
 	response, err := c.catalog.RoundTrip(r)
@@ -40,7 +40,7 @@ func (c *chooser) RoundTrip(r *http.Request) (*http.Response, error) {
 		return response, nil
 	}
 
-	served, err := c.catalog.RoundTrip(c.toRemote(r))
+	served, err := c.askRemote(r)
 	if err != nil {
 		return nil, err
 	}
@@ -52,6 +52,18 @@ func (c *chooser) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	c.remote.Store(served.StatusCode == http.StatusOK)
 	return served, nil
+}
+
+// askRemote sends a request to the remote catalog. It repeats a refused read after Catalog.PingKafka.
+func (c *chooser) askRemote(r *http.Request) (*http.Response, error) {
+	response, err := c.catalog.RoundTrip(c.toRemote(r))
+	if err != nil || response.StatusCode != http.StatusForbidden || r.Method != http.MethodGet {
+		return response, err
+	}
+
+	_ = response.Body.Close()
+	c.catalog.PingKafka(r.Context())
+	return c.catalog.RoundTrip(c.toRemote(r))
 }
 
 func (c *chooser) toRemote(r *http.Request) *http.Request {

@@ -1,6 +1,7 @@
 package duckdb
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -29,10 +30,11 @@ func TestRemoteCatalogIsUsedOnlyForFilesOutOfReach(t *testing.T) {
 		remoteStatus int
 		want         string // what two loads cause
 	}{
-		"a readable file": {"file://" + os.DevNull, 200, "local local"},
-		"a bucket":        {"s3://lake/v1.metadata.json", 200, "local local"},
-		"a missing file":  {missing, 200, "local remote remote"},
-		"an older broker": {missing, 404, "local remote warning local remote warning"},
+		"a readable file":     {"file://" + os.DevNull, 200, "local local"},
+		"a bucket":            {"s3://lake/v1.metadata.json", 200, "local local"},
+		"a missing file":      {missing, 200, "local remote remote"},
+		"an older broker":     {missing, 404, "local remote warning local remote warning"},
+		"an upgraded cluster": {missing, 403, "local remote ping remote remote"},
 	} {
 		var events []string
 		broker := transportFunc(func(r *http.Request) (*http.Response, error) {
@@ -46,6 +48,10 @@ func TestRemoteCatalogIsUsedOnlyForFilesOutOfReach(t *testing.T) {
 		catalog := &Catalog{
 			URL:    CatalogURL(url.URL{Scheme: "http", Host: "broker", Path: "/proxy"}),
 			Client: &http.Client{Transport: broker}, Authorize: func(*http.Request) error { return nil },
+			PingKafka: func(context.Context) {
+				events = append(events, "ping")
+				c.remoteStatus = http.StatusOK
+			},
 		}
 		transport := &chooser{catalog: catalog, warn: func(string) { events = append(events, "warning") }}
 

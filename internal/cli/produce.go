@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -36,9 +38,14 @@ func newProduce(e *env) *cobra.Command {
 		Short: "Send records from standard input or a file",
 		Long: `Send each line of standard input or a file as a record. Empty lines are skipped. With --subject or
 --format json, a record may span lines. A missing topic is created if the broker allows that. The command stops at the
-first error, and exits with 0 only if every record was acknowledged.`,
+first error, and exits with 0 only if every record was acknowledged.
+
+With --format csv or --format documents, each row of a CSV or JSON file becomes a JSON object. It is encoded with the
+schema of --subject, or with the topic's own if its table or validation uses one.`,
 		Example: `  echo hello | korvet produce greetings
   korvet produce orders --file orders.txt --key-separator : --header source=import
+  korvet produce trips --file trips.csv --format csv --key-field id
+  korvet produce trips --file trips.json --format documents
   echo '{"id":7}' | korvet produce orders --subject orders-value
   korvet consume orders --exit-at-end --json | korvet produce orders-copy --format json`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -91,21 +98,32 @@ func (f *produceFlags) run(ctx context.Context, e *env, topic string) (err error
 		return err
 	}
 	defer p.client.Close()
+
+	if err := f.useTopicSchemas(ctx, e, p); err != nil {
+		return err
+	}
 	f.input.encoders, err = f.encode.encoders(ctx, e, &f.connectionFlags)
 	if err != nil {
 		return err
 	}
+	f.input.topicLimit = sync.OnceValue(func() int { return p.findLimit(ctx) })
+	f.input.checksColumns = p.destination.hasColumns() && f.input.encoders.Value == nil && !f.input.readsRows()
+
 	if isTerminal(in) {
 		fmt.Fprintln(e.err, "Type one record per line. Ctrl-D ends the input.")
 	} else {
 		status := e.startProgress("producing")
 		defer status.stop()
-		status.follow(p.summary)
+		status.follow(func() string { return p.summary() + shareRead(in) })
 	}
 	err = p.run(ctx, func(send func(line int, r *kgo.Record) error) error { return f.input.read(in, send) })
 	if err == nil && ctx.Err() != nil && !isTerminal(in) {
 		err = errors.New("interrupted: the rest of the input was not sent")
 	}
+	if err != nil && f.input.readsRows() {
+		err = fmt.Errorf("%w (%s already sent)", err, count(int(p.acked.Load()), "record"))
+	}
+
 	if f.json {
 		return errors.Join(err,
 			printJSON(e.out, map[string]any{"topic": topic, "records": p.acked.Load(), "bytes": p.bytes.Load()}))
@@ -114,13 +132,29 @@ func (f *produceFlags) run(ctx context.Context, e *env, topic string) (err error
 	return err
 }
 
-// openProducer reads the topic's size limit, and then connects with the options that depend on it.
+// shareRead says how much of a file has been read, or returns "" for a stream of unknown size.
+func shareRead(in io.Reader) string {
+	file, ok := in.(*os.File)
+	if !ok {
+		return ""
+	}
+	info, err := file.Stat()
+	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
+		return ""
+	}
+
+	position, _ := file.Seek(0, io.SeekCurrent) // A regular file always has one.
+	return fmt.Sprintf(", %d%% of the file read", 100*position/info.Size())
+}
+
+// openProducer reads the topic's settings, and then connects with the options that depend on them.
 func (f *produceFlags) openProducer(ctx context.Context, topic string) (*producer, error) {
 	client, err := f.awaitBroker(ctx)
 	if err != nil {
 		return nil, err
 	}
-	p := &producer{topic: topic, timeout: f.timeout, limit: readLimit(ctx, client, topic)}
+	d := readDestination(ctx, client, topic)
+	p := &producer{topic: topic, timeout: f.timeout, destination: d, limit: d.limit()}
 	client.Close()
 	p.client, err = f.connect(ctx, "korvet-produce", p.options(producerCodecs[f.compression])...)
 	return p, err

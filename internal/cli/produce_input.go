@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"encoding/json"
@@ -18,31 +17,34 @@ import (
 	"golang.org/x/text/transform"
 
 	"github.com/korvet-io/korvet/internal/admin/messages"
+	"github.com/korvet-io/korvet/internal/cli/rows"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
-
-// maxRecordBytes is the broker's default limit for a decompressed batch.
-const maxRecordBytes = 16 << 20
-
-var errRecordTooLong = fmt.Errorf("the record is longer than %s: split it", sizeText(maxRecordBytes))
 
 // recordInput turns the input of korvet produce into records.
 type recordInput struct {
 	format, key, separator string
-	headerFlags            []string
+	headerFlags, keyFields []string
 	partition              int32
 	tombstones             bool
+	csv                    csvFlags
 
 	hasKey, hasPartition bool
 	headers              []kgo.RecordHeader
 	encoders             messages.Encoders
+	rowKey               *rows.Key    // nil without --key-field
+	topicLimit           func() int   // returns max.message.bytes; may be nil
+	checksColumns        bool         // a value that cannot fill the table still needs a warning
 	warn                 func(string) // may be nil
 	warned               []string     // the kinds of warnings given
 }
 
 func (f *recordInput) define(flags *pflag.FlagSet) {
 	flags.StringVar(&f.format, "format", "lines",
-		"input `format`: lines, json (the output of consume --json) or raw (all input is one value)")
+		"input `format`: lines, csv (with a header), documents (JSON objects, or an array of them), "+
+			"json (the output of consume --json) or raw (all input is one value)")
+	f.csv.define(flags)
+	flags.StringSliceVar(&f.keyFields, "key-field", nil, "take each key from the CSV columns or JSON fields with these `names`")
 	flags.StringVarP(&f.key, "key", "k", "", "`key` of every record")
 	flags.StringVarP(&f.separator, "key-separator", "K", "",
 		"split each line into key and value at the first `text`; \\t is a tab")
@@ -60,10 +62,12 @@ func (f *recordInput) validate(changed func(string) bool) error {
 	f.separator = expandTabs(f.separator)
 	f.format = strings.ToLower(f.format)
 	switch {
-	case !slices.Contains([]string{"lines", "json", "raw"}, f.format):
-		return fmt.Errorf("--format must be lines, json or raw, not %q", f.format)
+	case !slices.Contains([]string{"lines", "csv", "documents", "json", "raw"}, f.format):
+		return fmt.Errorf("--format must be lines, csv, documents, json or raw, not %q", f.format)
 	case f.separator != "" && (f.hasKey || f.format != "lines"):
-		return errors.New("--key-separator cannot be combined with --key, --format json or --format raw")
+		return errors.New("--key-separator cannot be combined with --key or another --format than lines")
+	case len(f.keyFields) > 0 && (f.hasKey || f.separator != ""):
+		return errors.New("--key-field cannot be combined with --key or --key-separator")
 	case f.partition < messages.AnyPartition:
 		return fmt.Errorf("--partition must be -1 or more, not %d", f.partition)
 	}
@@ -77,13 +81,20 @@ func (f *recordInput) validate(changed func(string) bool) error {
 		}
 		f.headers = append(f.headers, kgo.RecordHeader{Key: header[:i], Value: []byte(header[i+1:])})
 	}
-	return nil
+	return f.csv.validate(f.format, changed)
 }
+
+// readsRows reports whether the format makes a JSON object of each row.
+func (f *recordInput) readsRows() bool { return f.format == "csv" || f.format == "documents" }
 
 func expandTabs(text string) string { return strings.ReplaceAll(text, `\t`, "\t") }
 
 // read calls each as soon as a record is complete.
 func (f *recordInput) read(in io.Reader, each func(line int, r *kgo.Record) error) error {
+	if len(f.keyFields) > 0 {
+		f.rowKey = rows.NewKey(f.keyFields, acceptedKinds(f.encoders.Key))
+	}
+
 	emit := func(line int, text []byte) error {
 		r, err := f.parse(text)
 		if err == nil {
@@ -95,14 +106,28 @@ func (f *recordInput) read(in io.Reader, each func(line int, r *kgo.Record) erro
 		if warning := units.TimestampWarning(r.Timestamp.UnixMilli()); warning != "" {
 			f.warnOnce("timestamp", fmt.Sprintf("line %d: the timestamp %d %s", line, r.Timestamp.UnixMilli(), warning))
 		}
+		f.warnOfEmptyColumns(line, r)
 		return each(line, r)
 	}
-	if f.format == "raw" {
+
+	sink := rows.Sink{Row: emit, CheckSize: f.checkSize, Warn: f.warnOnce}
+	switch f.format {
+	case "raw":
 		return f.readWhole(in, emit)
+	case "documents":
+		return rows.ReadDocuments(in, sink)
+	case "csv":
+		f.csv.Accepts = acceptedKinds(f.encoders.Value)
+		return f.csv.Read(in, sink)
 	}
+	return f.readByLine(in, emit)
+}
+
+// readByLine makes a record of each line, or of the lines of one value if that must be JSON.
+func (f *recordInput) readByLine(in io.Reader, emit func(line int, text []byte) error) error {
 	isJSON := f.format == "json" || f.encoders.Value != nil
-	var open spanningJSON
-	err := readLines(in, func(line int, text []byte) error {
+	open := spanningJSON{checkSize: f.checkSize}
+	err := readLines(in, f.checkSize, func(line int, text []byte) error {
 		switch {
 		case open.text == nil && f.skips(text, isJSON):
 			return nil
@@ -133,11 +158,17 @@ func (f *recordInput) readWhole(in io.Reader, emit func(line int, text []byte) e
 	if f.encoders.Value != nil { // it is text
 		in = transform.NewReader(in, unicode.BOMOverride(transform.Nop))
 	}
-	value, err := io.ReadAll(io.LimitReader(in, maxRecordBytes+1))
-	if err != nil || len(value) > maxRecordBytes {
-		return cmp.Or(err, errRecordTooLong)
+
+	var value bytes.Buffer
+	for {
+		n, err := value.ReadFrom(io.LimitReader(in, ordinaryRecordBytes))
+		if err := cmp.Or(err, f.checkSize(value.Len())); err != nil {
+			return err
+		}
+		if n < ordinaryRecordBytes {
+			return emit(1, value.Bytes())
+		}
 	}
-	return emit(1, value)
 }
 
 // warnOnce gives only the first warning of each kind, since the other lines usually have the same.
@@ -151,8 +182,8 @@ func (f *recordInput) warnOnce(kind, text string) {
 // encode applies the schemas of --subject and --key-subject.
 func (f *recordInput) encode(line int, r *kgo.Record) error {
 	warnings, err := f.encoders.Encode(r)
-	if err != nil && f.encoders.Value != nil && isArrayOfObjects(r.Value) {
-		return fmt.Errorf("%w; to send each item of an array, unpack it with jq '.[]'", err)
+	if err != nil && f.encoders.Value != nil && rows.IsArrayOfObjects(r.Value) {
+		return fmt.Errorf("%w; to send each item of an array, use --format documents", err)
 	}
 	for _, w := range warnings {
 		f.warnOnce(w.Kind, fmt.Sprintf("line %d: %s", line, w.Text))
@@ -160,21 +191,17 @@ func (f *recordInput) encode(line int, r *kgo.Record) error {
 	return err
 }
 
-func isArrayOfObjects(text []byte) bool {
-	items, isArray := bytes.CutPrefix(bytes.TrimSpace(text), []byte("["))
-	return isArray && bytes.HasPrefix(bytes.TrimSpace(items), []byte("{"))
-}
-
 func (f *recordInput) parse(text []byte) (r *kgo.Record, err error) {
 	r = &kgo.Record{Value: text, Partition: messages.AnyPartition}
 	if f.format == "json" {
 		if bytes.HasPrefix(bytes.TrimSpace(text), []byte("[")) {
-			return nil, errors.New("--format json takes JSON objects, not an array: unpack it with jq '.[]'")
+			return nil, errors.New("--format json takes JSON objects, not an array: unpack it with jq '.[]', " +
+				"or send each item as a value with --format documents")
 		}
 		r, err = parseJSONRecord(text)
 		if err != nil {
 			return nil, fmt.Errorf(`%w; --format json takes records like {"key":"text","value":"text"}, `+
-				`so leave it out to send each line as a value`, err)
+				`so use --format documents to send each object as a value`, err)
 		}
 	}
 	if f.separator != "" {
@@ -187,6 +214,12 @@ func (f *recordInput) parse(text []byte) (r *kgo.Record, err error) {
 	}
 	if f.hasKey {
 		r.Key = []byte(f.key)
+	}
+	if f.rowKey != nil {
+		r.Key, err = f.rowKey.Of(r.Value)
+		if err != nil {
+			return nil, err
+		}
 	}
 	if f.hasPartition {
 		r.Partition = f.partition
@@ -216,61 +249,4 @@ func parseJSONRecord(text []byte) (*kgo.Record, error) {
 		return nil, err
 	}
 	return r.ToKafka()
-}
-
-// readLines decodes the input by its byte order mark, if it has one, and otherwise leaves the bytes as they are.
-func readLines(in io.Reader, each func(line int, text []byte) error) error {
-	buffered := bufio.NewReader(in)
-	first, err := buffered.Peek(1) // waiting for three bytes would hold back a short first line
-	if err == io.EOF {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	in = buffered
-	if first[0] >= 0xef { // it may begin a byte order mark
-		in = transform.NewReader(in, unicode.BOMOverride(transform.Nop))
-	}
-	scanner := bufio.NewScanner(in)
-	scanner.Buffer(make([]byte, 64<<10), maxRecordBytes)
-	scanner.Split(lineSplitter())
-	line := 1
-	for ; scanner.Scan() && scanner.Err() == nil; line++ { // after a read error, the last line is incomplete
-		if line == 1 && isBinary(scanner.Bytes()) {
-			return errors.New("the input is compressed, binary, or UTF-16 without a byte order mark: " +
-				"convert it to UTF-8 text, or send it as one record with --format raw")
-		}
-		if err := each(line, scanner.Bytes()); err != nil {
-			return err
-		}
-	}
-	if errors.Is(scanner.Err(), bufio.ErrTooLong) {
-		return fmt.Errorf("line %d: %w", line, errRecordTooLong)
-	}
-	return scanner.Err()
-}
-
-// isBinary recognizes binary files and UTF-16 by a NUL or a signature in the first line.
-func isBinary(line []byte) bool {
-	return bytes.IndexByte(line, 0) >= 0 ||
-		slices.ContainsFunc([]string{"\x1f\x8b", "PK\x03\x04", "\x28\xb5\x2f\xfd", "\x89PNG", "%PDF-"},
-			func(magic string) bool { return bytes.HasPrefix(line, []byte(magic)) })
-}
-
-// lineSplitter splits at LF or CRLF, and at CR in an input without any LF.
-func lineSplitter() bufio.SplitFunc {
-	end := []byte("\n")
-	first := true
-	return func(data []byte, atEOF bool) (int, []byte, error) {
-		if first && (atEOF || len(data) >= maxRecordBytes) && !bytes.Contains(data, end) {
-			end = []byte("\r")
-		}
-		line, rest, found := bytes.Cut(data, end)
-		incomplete := !found && !atEOF
-		if len(data) == 0 || incomplete {
-			return 0, nil, nil
-		}
-		first = false
-		return len(data) - len(rest), bytes.TrimSuffix(line, []byte("\r")), nil
-	}
 }

@@ -29,7 +29,7 @@ func TestRecordInput(t *testing.T) {
 		{recordInput{}, "\x7fELF\x02\x01\x01\x00\n", "", "--format raw"},
 		{recordInput{}, "\x89PNG\r\n\x1a\n", "", "--format raw"},
 		{keyed, "a:1\n\nb\nc:3", "a=1;", `line 3: "b" has no ":"`},
-		{keyed, "a:1\nb:" + strings.Repeat("x", maxRecordBytes), "a=1;", "line 2: the record is longer"},
+		{keyed, "a:1\nb:" + strings.Repeat("x", ordinaryRecordBytes), "a=1;", "line 2: the record is longer"},
 		{recordInput{hasKey: true, key: "k", tombstones: true}, "\n", "k=;", ""},
 		{recordInput{format: "raw"}, "\xff\xfe\r\n\n", "=\xff\xfe\r\n\n;", ""},
 		{asJSON, `{"key":"a","value":"/w==","value_encoding":"base64"}` + "\n \n", "a=\xff;", ""},
@@ -87,7 +87,7 @@ func TestJSONForASchemaMaySpanLines(t *testing.T) {
 		{recordInput{format: "raw"}, "\xff\xfe{\x00\n\x00}\x00", "1={};", ""},
 		{recordInput{}, "{}\n{\"a\":1\n{}\n{}", "1={};", "line 2: the value does not match"},
 		{recordInput{}, "{\"a\":\"b}\n{}", "", "line 1: "},
-		{recordInput{}, "[\n  {}\n]", "", "jq '.[]'"},
+		{recordInput{}, "[\n  {}\n]", "", "--format documents"},
 	} {
 		got := ""
 		c.flags.encoders.Value = &messages.Encoder{Schema: s}

@@ -8,6 +8,8 @@ import (
 
 // spanningJSON collects the lines of a JSON value until its brackets are closed.
 type spanningJSON struct {
+	checkSize func(int) error
+
 	line  int    // where the value begins
 	text  []byte // nil between values
 	depth int
@@ -18,14 +20,14 @@ type spanningJSON struct {
 func (j *spanningJSON) add(line int, text []byte, separator string, emit func(line int, text []byte) error) error {
 	value := text
 	if j.text == nil {
-		*j = spanningJSON{line: line, text: []byte{}}
+		*j = spanningJSON{checkSize: j.checkSize, line: line, text: []byte{}}
 		_, value, _ = bytes.Cut(text, []byte(separator))
 	} else {
 		j.text = append(j.text, '\n')
 	}
 	j.text = append(j.text, text...)
-	if len(j.text) > maxRecordBytes {
-		return fmt.Errorf("line %d: %w", j.line, errRecordTooLong)
+	if err := j.checkSize(len(j.text)); err != nil {
+		return fmt.Errorf("line %d: %w", j.line, err)
 	}
 	if j.continues(value) {
 		return nil

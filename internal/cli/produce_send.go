@@ -6,18 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/admin/messages"
-	"github.com/korvet-io/korvet/internal/admin/topics"
 )
 
 const interruptGrace = 3 * time.Second // for records in flight
@@ -27,6 +24,7 @@ type producer struct {
 	client             *kgo.Client
 	topic              string
 	timeout            time.Duration
+	destination        destination
 	limit              int // the topic's max.message.bytes; 0 if it is unknown
 	chunks             chunker
 	refusal            lastRefusal
@@ -36,25 +34,13 @@ type producer struct {
 func (p *producer) options(codec kgo.CompressionCodec) []kgo.Opt {
 	options := []kgo.Opt{
 		messages.Partitioner(), kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(250 * time.Millisecond),
-		kgo.StopProducerOnDataLossDetected(), kgo.MaxBufferedBytes(2 * maxRecordBytes),
+		kgo.StopProducerOnDataLossDetected(),
 		kgo.ProducerBatchCompression(codec), kgo.WithLogger(&p.refusal),
-		kgo.ProducerBatchMaxBytesFn(func(string) int32 { return int32(cmp.Or(p.limit, maxRecordBytes)) }),
 	}
 	if p.limit == 0 {
 		options = append(options, kgo.ManualFlushing(), kgo.MaxBufferedRecords(maxChunkRecords))
 	}
-	return options
-}
-
-// readLimit returns a topic's max.message.bytes, or 0 if the topic is new or the user may not read its settings.
-func readLimit(ctx context.Context, client *kgo.Client, topic string) int {
-	settings, _ := topics.Settings(ctx, kadm.NewClient(client), topic)
-	for _, s := range settings {
-		if n, err := strconv.Atoi(s.Value); err == nil && s.Name == "max.message.bytes" {
-			return min(n, maxRecordBytes)
-		}
-	}
-	return 0
+	return append(options, p.sizeOptions()...)
 }
 
 func (p *producer) summary() string {
@@ -82,6 +68,7 @@ func (p *producer) run(ctx context.Context, read func(send func(line int, r *kgo
 	p.chunks.client, p.chunks.ctx = p.client, waiting
 	go func() {
 		stopReading(cmp.Or(read(func(line int, r *kgo.Record) error {
+			p.makeRoom(reading, messages.Size(r))
 			if reading.Err() == nil {
 				p.send(line, r, fail)
 			}
@@ -134,7 +121,7 @@ func (p *producer) send(line int, r *kgo.Record, fail func(error)) {
 func (p *producer) explain(line int, err error, message string) error {
 	switch {
 	case errors.Is(err, kerr.InvalidRecord):
-		message = "the broker rejected the record's batch; a compacted topic needs keys, from --key or " +
+		message = "the broker rejected the record's batch; a compacted topic needs keys, from --key, --key-field or " +
 			"--key-separator, and one that validates schemas needs --subject"
 	case errors.Is(err, kerr.PolicyViolation): // kgo drops the broker's message
 		message = "a policy refuses the record; a mirror topic is read-only until 'korvet migrate --cutover'"

@@ -105,6 +105,16 @@ func TestFirstQueries(t *testing.T) {
 	}
 }
 
+func TestLoadingAFile(t *testing.T) {
+	run := runner(t, startWithDuckDB(t))
+	page := read(t, "../../docs/guides/loading-files.md")
+	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```\n\n```\n(.*?)```").FindStringSubmatch(page)
+	if blocks == nil {
+		t.Fatal("the page has no example with its output")
+	}
+	checkOutputs(t, run, []typed{{"cd " + t.TempDir() + "\n" + blocks[1], blocks[2]}})
+}
+
 // korvetAt is the shell command that runs korvet against a broker.
 func korvetAt(t *testing.T, b *harness.Broker) string {
 	return "KORVET_BOOTSTRAP_SERVER=" + b.Addr + " KORVET_SCHEMA_REGISTRY=" + b.HTTPAddr + " " + harness.Binary(t)

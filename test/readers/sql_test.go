@@ -96,6 +96,22 @@ func TestSQLQueriesLiveTables(t *testing.T) {
 	s.with("PATH="+t.TempDir()).expectFailure(1, "https://duckdb.org/install", "sql", "SELECT 1")
 }
 
+func TestCodesInCSVStayExactInSQL(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{Own: true, Args: []string{"--korvet.storage.remote.path=file://" + t.TempDir()}})
+	s := newShell(t, b)
+	s.run("", "topics", "create", "parts", "--table", "json")
+
+	// The codes come long after the rows from which the types are inferred.
+	file := "zip;version;lot;id;price\r\n" + strings.Repeat("7;1.10;5;1;0,50\r\n", 12_000) + "007;1.1;1E5;12345678901234567891;1,25"
+	s.run(file, "produce", "parts", "--format", "csv")
+
+	got := s.run("", "sql", "--csv", "SELECT zip, version, lot, id, sum(price) AS sum FROM parts GROUP BY ALL ORDER BY zip")
+	if want := "zip,version,lot,id,sum\n007,1.1,1E5,12345678901234567891,1.25\n7,1.10,5,1,6000.0\n"; got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
 func TestSQLSaysWhyAStatementFails(t *testing.T) {
 	t.Parallel()
 	b := harness.Start(t, harness.Options{Own: true, Args: []string{

@@ -36,10 +36,10 @@ func ReadAll(name string, r io.Reader) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if bytes.HasPrefix(data, []byte("\xff\xfe\x00\x00")) || bytes.HasPrefix(data, []byte("\x00\x00\xfe\xff")) {
+	if IsUTF32(data) {
 		return nil, fmt.Errorf("%s is in UTF-32: save it as UTF-8", name)
 	}
-	if order, ok := utf16Order(data); ok {
+	if order, ok := UTF16Order(data); ok {
 		data, err = unicode.UTF16(order, unicode.UseBOM).NewDecoder().Bytes(data)
 		if err != nil {
 			return nil, fmt.Errorf("decode %s as UTF-16: %w", name, err)
@@ -51,8 +51,13 @@ func ReadAll(name string, r io.Reader) ([]byte, error) {
 	return bytes.TrimPrefix(data, []byte("\ufeff")), nil
 }
 
-// utf16Order recognizes UTF-16 by its byte order mark, or else by two leading Latin characters.
-func utf16Order(data []byte) (order unicode.Endianness, ok bool) {
+// IsUTF32 recognizes UTF-32 by its byte order mark, which UTF16Order can mistake for that of UTF-16.
+func IsUTF32(data []byte) bool {
+	return bytes.HasPrefix(data, []byte("\xff\xfe\x00\x00")) || bytes.HasPrefix(data, []byte("\x00\x00\xfe\xff"))
+}
+
+// UTF16Order recognizes UTF-16 by its byte order mark, or else by two leading Latin characters.
+func UTF16Order(data []byte) (order unicode.Endianness, ok bool) {
 	latin := func(low, high int) bool {
 		return len(data) >= 4 && data[high] == 0 && data[high+2] == 0 && data[low] != 0 && data[low+2] != 0
 	}

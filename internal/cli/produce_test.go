@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func TestProduceLoadsFiles(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	port := freePort(t)
+	s, _ := startShell(t, "--korvet.http.port="+port)
+	registry := " --schema-registry 127.0.0.1:" + port
+
+	s.expect("", "topics create plain --table json", exitOK)
+	s.expect("[\n{\"a\": 1}\n]", "produce plain --format documents", exitOK, "^produced 1 record")
+	s.expect("a;b\n007;1,5\n\n8\n9;2", "produce plain --format csv --key-field a", exitError,
+		`line 4: .*\(1 record already sent\)`)
+	s.prints("consume plain -e -K =", `={"a":1}`+"\n"+`007={"a":"007","b":1.5}`+"\n")
+
+	s.expect("{}\n", "produce plain", exitOK, "^produced")
+	s.expect("a,b\n1,2", "produce untyped", exitOK, "^produced")
+	s.expect("a,b\n1,2", "produce plain", exitOK, "^korvet: warning: line 1: .*--format csv.*\nproduced 2 records")
+	s.expect("{}\n[{}]", "produce plain", exitOK, "warning: line 2: .*--format documents")
+	s.expect("", "produce plain --delimiter ;", exitUsage, "needs --format csv")
+
+	s.expect("", "topics create orders --table schema", exitOK)
+	s.expect("", "produce orders --format csv"+registry, exitOK, "orders-value has no schema")
+	s.expect(orderV1, "schemas register orders-value - --type avro"+registry, exitOK)
+	s.expect("city,id\n12,9007199254740993\nUlm,", "produce orders --format csv"+registry, exitError, `line 3: .*"id"`)
+	s.prints("consume orders -e --decode"+registry, `{"id":9007199254740993,"city":"12"}`+"\n")
+}
+
+func TestEveryFormatReadsRecordsUpToTheTopicsLimit(t *testing.T) {
+	t.Parallel()
+	text := strings.Repeat("x", 20<<20)
+	object := `{"value":"` + text + `"}`
+	for format, c := range map[string]struct{ input, want string }{
+		"lines": {text + "\r\n", text}, "raw": {text, text}, "json": {object, text},
+		"documents": {object, object}, "csv": {"value\n" + text, object},
+	} {
+		for limit, want := range map[int]string{1 << 20: "", 30 << 20: c.want} {
+			input := recordInput{format: format, topicLimit: func() int { return limit }}
+			var got string
+			err := input.read(strings.NewReader(c.input), func(_ int, r *kgo.Record) error {
+				got += string(r.Value)
+				return nil
+			})
+			if got != want || (err != nil) != (want == "") {
+				t.Errorf("%s with a limit of %d: %d bytes, %v", format, limit, len(got), err)
+			}
+		}
+	}
+}

@@ -1,0 +1,252 @@
+package rows
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/jsonscan"
+	"github.com/korvet-io/korvet/internal/schema/codec"
+)
+
+// missingValues are what databases, R and spreadsheets write in place of a number.
+var missingValues = []string{"NA", "N/A", "n/a", "#N/A", "NULL", "null", "None", `\N`, "NaN", "nan"}
+
+// booleans are the spellings for a field that is known to be boolean.
+var booleans = map[string]string{
+	"true": "true", "t": "true", "yes": "true", "y": "true", "1": "true",
+	"false": "false", "f": "false", "no": "false", "n": "false", "0": "false",
+}
+
+// The reasons why a cell is not taken for a number. Each follows the cell's text in a message.
+var (
+	errNoNumber  = errors.New("is not a number")
+	errAmbiguous = errors.New("depends on the decimal mark, which --decimal-mark names")
+	errCode      = errors.New("would not stay exact as a number")
+	errVersion   = errors.New("is among values like 1.9 and 1.10, which may be codes")
+	errOtherKind = errors.New("is of another type than the values above it")
+)
+
+// column converts the cells of one CSV column to JSON.
+type column struct {
+	name    string
+	unnamed bool // its cell in the header is blank
+	warn    func(kind, text string)
+
+	stated   codec.Kinds // by a schema or a flag; if it is empty, the kind is inferred
+	inferred codec.Kinds // none at first, then Number or Boolean, and Text for good once a cell is anything else
+
+	mark         byte // the decimal mark that the user or a cell has settled, or 0
+	assumedMark  byte // the one that the rest of the file suggests, or 0
+	commaIsList  bool // "1,2" does not settle the mark
+	fractions    fractions
+	sawNullAlias bool
+}
+
+// convert returns a cell's JSON, or nil to leave the field out.
+func (c *column) convert(line int, cell string) ([]byte, error) {
+	trimmed := strings.TrimSpace(cell)
+	switch {
+	case c.unnamed && trimmed == "":
+		return nil, nil
+	case c.stated != 0:
+		return c.convertStated(line, cell)
+	case cell == "":
+		return []byte("null"), nil
+	case c.inferred == codec.Text:
+		return appendString(nil, cell), nil
+	case trimmed == "", c.inferred != 0 && c.isNullAlias(line, trimmed):
+		return []byte("null"), nil
+	}
+
+	value, err := c.infer(trimmed)
+	if err == nil && c.fractions.areCodes() {
+		err = errVersion
+	}
+	if err != nil {
+		c.becomeText(line, trimmed, err)
+		return appendString(nil, cell), nil
+	}
+	return value, nil
+}
+
+// learn infers the kind from the first rows before any is sent, so that 10115 is text if 01067 follows it.
+func (c *column) learn(sample []row, index int) {
+	var lastZero row
+	for _, r := range sample {
+		text := sampleCell(r, index)
+		if text == "" {
+			continue
+		}
+		if _, err := c.infer(text); err != nil {
+			if err == errNoNumber && isMostlyNumbers(sample, index) {
+				c.inferred = codec.Number // The user expects numbers, and needs the warning.
+			}
+			c.becomeText(r.line, text, err)
+			return
+		}
+		if strings.HasSuffix(text, "0") && strings.Contains(text, ".") {
+			lastZero = r
+		}
+	}
+
+	if c.fractions.areCodes() {
+		c.becomeText(lastZero.line, sampleCell(lastZero, index), errVersion)
+	}
+}
+
+func isMostlyNumbers(sample []row, index int) bool {
+	numbers := 0
+	for _, r := range sample {
+		if looksNumeric(sampleCell(r, index)) {
+			numbers++
+		}
+	}
+	return numbers > len(sample)/2
+}
+
+// learnMark settles the decimal mark if the first rows have only numbers, and one of them shows it.
+func (c *column) learnMark(sample []row, index int) {
+	stated := c.mark
+	for _, r := range sample {
+		text := sampleCell(r, index)
+		if text != "" && !looksNumeric(text) {
+			c.mark = stated
+			return
+		}
+		c.settleMark(text)
+	}
+}
+
+// sampleCell returns "" for a cell that says nothing about its column's kind.
+func sampleCell(r row, index int) string {
+	if index >= len(r.cells) {
+		return ""
+	}
+	text := strings.TrimSpace(r.cells[index])
+	if slices.Contains(missingValues, text) {
+		return ""
+	}
+	return text
+}
+
+// infer converts a cell that is a number or a boolean like those above it.
+func (c *column) infer(text string) ([]byte, error) {
+	if strings.EqualFold(text, "true") || strings.EqualFold(text, "false") {
+		return []byte(booleans[strings.ToLower(text[:1])]), c.keepKind(codec.Boolean)
+	}
+
+	n, err := c.number(text)
+	switch {
+	case err != nil && c.inferred == codec.Boolean:
+		return nil, errOtherKind
+	case err != nil:
+		return nil, err
+	case n.isCode():
+		return nil, errCode
+	case c.mark != ',':
+		c.fractions.add(n)
+	}
+	return n.json(), c.keepKind(codec.Number)
+}
+
+func (c *column) keepKind(kind codec.Kinds) error {
+	c.inferred = cmp.Or(c.inferred, kind)
+	if c.inferred != kind {
+		return errOtherKind
+	}
+	return nil
+}
+
+// becomeText warns unless the column has been plainly text, or codes such as 007, from its first value on.
+func (c *column) becomeText(line int, text string, cause error) {
+	message := fmt.Sprintf("line %d: column %q is text, because %.40q %v", line, c.name, text, cause)
+	if cause == errCode || cause == errVersion {
+		message += "; choose its type with --number-column or --text-column"
+	}
+	if c.inferred != 0 || cause == errAmbiguous {
+		c.warn("text "+c.name, message)
+	}
+	c.inferred = codec.Text
+}
+
+func (c *column) isNullAlias(line int, text string) bool {
+	isAlias := slices.Contains(missingValues, text)
+	if isAlias && !c.sawNullAlias {
+		c.sawNullAlias = true
+		c.warn("null", fmt.Sprintf("line %d: %q is read as a missing value in column %q, and in others that are not text",
+			line, text, c.name))
+	}
+	return isAlias
+}
+
+func (c *column) settleMark(text string) {
+	if c.mark != 0 || !strings.ContainsAny(text, ".,") {
+		return
+	}
+	if mark := evidentMark(text); mark == '.' || !c.commaIsList {
+		c.mark = mark
+	}
+}
+
+// number accepts thousands separators only once the column's own mark is settled, since ids and addresses have groups
+// of three digits too.
+func (c *column) number(text string) (number, error) {
+	c.settleMark(text)
+	mark := cmp.Or(c.mark, c.assumedMark)
+	n, ok := parseNumber(text, cmp.Or(mark, '.'))
+	switch {
+	case !ok && (c.mark != 0 || !looksNumeric(text)):
+		return n, errNoNumber
+	case !ok, n.grouped && c.mark == 0, n.fraction != "" && mark == 0:
+		return n, errAmbiguous
+	case n.fraction != "":
+		c.mark = mark
+	}
+	return n, nil
+}
+
+// convertStated writes a cell as a kind that the column takes. What fits none is a string, which the schema refuses.
+func (c *column) convertStated(line int, cell string) ([]byte, error) {
+	text := strings.TrimSpace(cell)
+	takesStrings := c.stated.Has(codec.Text | codec.Symbol)
+	isMissing := cell == "" || (text == "" && !c.stated.Has(codec.Text))
+	if !takesStrings && c.stated.Has(codec.Null) && c.isNullAlias(line, text) {
+		isMissing = true
+	}
+
+	switch {
+	case isMissing && c.stated.Has(codec.Null):
+		return []byte("null"), nil
+	case isMissing && !c.stated.Has(codec.Text):
+		return nil, nil // The field gets its default, if it has one.
+	case c.stated.Has(codec.Nested) && isNested(text):
+		return []byte(text), nil
+	}
+
+	if c.stated.Has(codec.Number) {
+		n, err := c.number(text)
+		staysText := takesStrings && n.isCode()
+		if err == nil && !staysText {
+			return n.json(), nil
+		}
+		isSpecial := text == "NaN" || strings.TrimPrefix(text, "-") == "Infinity"
+		if c.stated&^codec.Null == codec.Number && !isSpecial {
+			return nil, fmt.Errorf("column %q: %.40q %w", c.name, text, err)
+		}
+	}
+
+	if c.stated.Has(codec.Boolean) {
+		value := booleans[strings.ToLower(text)]
+		if value != "" && (!takesStrings || value == text) {
+			return []byte(value), nil
+		}
+	}
+	return appendString(nil, cell), nil
+}
+
+func isNested(text string) bool {
+	return (strings.HasPrefix(text, "{") || strings.HasPrefix(text, "[")) && jsonscan.Value([]byte(text)) != nil
+}

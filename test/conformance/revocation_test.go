@@ -121,17 +121,17 @@ func TestHTTPRoutesFollowTheACLs(t *testing.T) {
 		{"reader", "GET", tables, 200, `[{"namespace":["korvet"],"name":"shop_orders"}]`},
 		{"cleaner", "GET", tables, 200, `"identifiers":[]`},
 		{"reader", "GET", tables + "/shop_orders", 200, "metadata-location"},
-		{"namesake", "GET", tables + "/shop_orders", 403, "ForbiddenException"},
+		{"namesake", "GET", tables + "/shop_orders", 404, "NoSuchTableException"},
 		{"cleaner", "GET", tables + "/shop_orders", 403, "needs READ"},
-		{"reader", "GET", tables + "/WAGES", 403, "needs READ"},
-		{"reader", "HEAD", tables + "/wages", 403, ""},
-		{"reader", "GET", tables + "/missing", 403, "needs READ"},
+		{"reader", "GET", tables + "/WAGES", 404, "NoSuchTableException"},
+		{"reader", "HEAD", tables + "/wages", 404, ""},
+		{"reader", "GET", tables + "/missing", 404, "NoSuchTableException"},
 		{"reader", "GET", tables + "/planned", 404, "NoSuchTableException"},
 		{"reader", "GET", live, 200, `[{"namespace":["korvet_live"],"name":"shop_orders"}]`},
 		{"reader", "GET", live + "/shop_orders", 200, "metadata-location"},
-		{"namesake", "GET", live + "/shop_orders", 403, "needs READ"},
-		{"reader", "HEAD", live + "/wages", 403, ""},
-		{"reader", "GET", live + "/missing", 403, "needs READ"},
+		{"namesake", "GET", live + "/shop_orders", 404, "NoSuchTableException"},
+		{"reader", "HEAD", live + "/wages", 404, ""},
+		{"reader", "GET", live + "/missing", 404, "NoSuchTableException"},
 		{"cleaner", "POST", live + "/shop_orders", 403, "read-only"},
 		{"reader", "POST", tables + "/shop_orders", 403, "needs DELETE"},
 		{"reader", "POST", transaction, 403, "needs DELETE"},
@@ -144,6 +144,14 @@ func TestHTTPRoutesFollowTheACLs(t *testing.T) {
 	} {
 		if status, body := askHTTP(t, to, c.user, c.method, c.path); status != c.status || !strings.Contains(body, c.contains) {
 			t.Errorf("%+v: got %d, %.300s", c, status, body)
+		}
+	}
+
+	for _, request := range [][2]string{{"GET", tables}, {"GET", live}, {"POST", tables}} {
+		_, hidden := askHTTP(t, to, "reader", request[0], request[1]+"/wages")
+		_, missing := askHTTP(t, to, "reader", request[0], request[1]+"/bonus")
+		if strings.ReplaceAll(hidden, "wages", "bonus") != missing {
+			t.Errorf("%s reveals a table: %s, but %s", request, hidden, missing)
 		}
 	}
 }

@@ -90,7 +90,7 @@ func TestKeysOfAServedTableFollowTheUsersRights(t *testing.T) {
 	}
 
 	other := loadServed(t, first, "admin", "salaries", http.StatusOK)
-	loadServed(t, first, "ann", "salaries", http.StatusForbidden)
+	loadServed(t, first, "ann", "salaries", http.StatusNotFound)
 	other.Config = held["ann"].Config
 	if err := other.read(t, first, http.StatusForbidden); err != nil {
 		t.Errorf("with the keys of another table: %v", err)

@@ -156,7 +156,7 @@ func TestSQLLogsInLikeOtherCommands(t *testing.T) {
 	anonymous.expectTrips(trust, "--sasl-token-file="+securitytest.WriteFile(t, shared))
 	anonymous.expectFailure(1, "log in with a profile", "sql", trust, "SELECT 1")
 	anonymous.expectFailure(1, "certificate", "sql", "SELECT 1")
-	anonymous.expectFailure(1, "403", "sql", trust, "FROM trips",
+	anonymous.expectFailure(1, "does not exist", "sql", trust, "FROM trips",
 		"--sasl-token-file="+securitytest.WriteFile(t, issuer.Token("stranger", nil)))
 
 	t.Run("without the directory", func(t *testing.T) {

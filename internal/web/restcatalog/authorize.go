@@ -1,7 +1,6 @@
 package restcatalog
 
 import (
-	"cmp"
 	"net/http"
 	"slices"
 
@@ -22,8 +21,9 @@ func (c *Catalog) access(q *call) (acl.Access, error) {
 	return access, nil
 }
 
-// findAuthorized looks a table up and checks an operation on its topic. Only a caller that may describe a topic of that
-// name learns that a table does not exist.
+// findAuthorized looks a table up and checks an operation on its topic. A table whose topic the caller may not
+// describe gets the same response as a missing one. That must be 404, because engines also ask for the names of their own
+// views and of files, and give up after a 403.
 func (c *Catalog) findAuthorized(
 	q *call, op acl.Operation, namespace, name string,
 ) (*remote.Tier, metadata.Table, error) {
@@ -33,18 +33,22 @@ func (c *Catalog) findAuthorized(
 	}
 
 	tier, entry, err := c.find(namespace, name)
-	if err != nil {
+	if err != nil || !access.AllowsTopic(entry.Topic) { // A hidden table must not get a faster response either.
 		c.revalidate(q.r.Context(), namespace)
 		tier, entry, err = c.find(namespace, name)
 	}
-
-	if err != nil && (c.checkNamespace(namespace) != nil || access.AllowsTopic(name)) {
+	if err != nil {
 		return nil, metadata.Table{}, err
 	}
-	if denied := access.Check("catalog", op, acl.Topic, cmp.Or(entry.Topic, name)); denied != nil {
+
+	denied := access.Check("catalog", op, acl.Topic, entry.Topic)
+	switch {
+	case denied == nil:
+		return tier, entry, nil
+	case access.AllowsTopic(entry.Topic):
 		return nil, metadata.Table{}, problem{http.StatusForbidden, "ForbiddenException", denied.Error()}
 	}
-	return tier, entry, err
+	return nil, metadata.Table{}, noTable(namespace + "." + name)
 }
 
 // readable lists the tables that the caller may load. Some engines load every table that is listed.

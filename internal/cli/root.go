@@ -58,7 +58,7 @@ func Run(args, vars []string, in io.Reader, out, stderr io.Writer) int {
 	checked := &checkedWriter{out: out}
 	root := newRoot(&env{vars: vars, settings: settings, in: in, out: escape.Writer(checked), rawOut: out, err: stderr,
 		serviceFile: serviceFile, httpPort: "8080"})
-	root.SetArgs(args)
+	root.SetArgs(protectComments(root, args))
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	signals := make(chan os.Signal, 1)

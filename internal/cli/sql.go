@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"os"
+	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -26,8 +29,8 @@ const sqlKafkaTimeout = 3 * time.Second
 
 type sqlFlags struct {
 	connectionFlags
-	catalog   string
-	csv, json bool
+	catalog, file string
+	csv, json     bool
 }
 
 func newSQL(e *env) *cobra.Command {
@@ -35,14 +38,14 @@ func newSQL(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "sql [QUERY]",
 		Short: "Query topics with DuckDB",
-		Long: `Run your duckdb on the live tables, which have every acknowledged record of the tiered topics. Without a query,
-DuckDB prompts for statements or reads them from standard input. The exit status is DuckDB's.
+		Long: `Run your duckdb on the live tables, which have every acknowledged record of the tiered topics. Without a query
+or --file, DuckDB prompts for statements or reads them from standard input. The exit status is DuckDB's.
 
 If the tables are in a directory that you cannot read, the broker serves their files, and they are read-only. For S3,
 DuckDB uses what the catalog vends, its own secrets, or $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY, $AWS_REGION and
 $AWS_ENDPOINT_URL.`,
 		Example: `  korvet sql 'SELECT city, count(*) FROM trips GROUP BY city'
-  korvet sql --profile production --csv < report.sql`,
+  korvet sql --profile production --csv --file report.sql`,
 		Args: oneQuery,
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd.Context(), e, args) },
 	}
@@ -51,9 +54,36 @@ $AWS_ENDPOINT_URL.`,
 	flags.StringVar(&f.catalog, "catalog", "",
 		"`URL` of a broker's HTTP port (default: $"+config.RegistryVariable+", the profile's schema registry, "+
 			"or port 8080 of the first broker)")
+	flags.StringVarP(&f.file, "file", "f", "", "run the statements in this `file` until one fails; - is standard input")
 	flags.BoolVar(&f.csv, "csv", false, "print CSV")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	return cmd
+}
+
+// leadingComment matches an argument that starts with "--" and is no flag, because it has a space in its name or
+// several lines.
+var leadingComment = regexp.MustCompile(`^--([^=]*\s|.*[\r\n]\s*\S)`)
+
+// protectComments puts a space before a query that begins with a comment, so that it is not parsed as a flag.
+func protectComments(root *cobra.Command, args []string) []string {
+	cmd, _, err := root.Find(args)
+	if err != nil || cmd.Name() != "sql" {
+		return args
+	}
+
+	args = slices.Clone(args)
+	for i, arg := range args {
+		if leadingComment.MatchString(arg) {
+			args[i] = " " + arg
+		}
+	}
+	return args
+}
+
+// namesFile reports whether an argument is the name of a saved query instead of a query.
+func namesFile(arg string) bool {
+	_, err := os.Stat(arg)
+	return strings.HasSuffix(strings.ToLower(arg), ".sql") && (err == nil || len(strings.Fields(arg)) == 1)
 }
 
 func oneQuery(_ *cobra.Command, args []string) error {
@@ -71,15 +101,35 @@ func (f *sqlFlags) run(ctx context.Context, e *env, args []string) error {
 	switch {
 	case f.csv && f.json:
 		return usageError{errors.New("give --csv or --json, not both")}
+	case len(args) > 0 && f.file != "":
+		return usageError{errors.New("give a query or --file, not both")}
 	case f.csv:
 		session.Format = duckdb.CSV
 	case f.json:
 		session.Format = duckdb.JSON
 	}
-	if len(args) > 0 {
+
+	if len(args) > 0 && namesFile(args[0]) {
+		f.file = args[0]
+	} else if len(args) > 0 {
 		session.Query = args[0]
 	}
-	var err error
+	if f.file != "" && f.file != "-" {
+		file, err := os.Open(f.file)
+		if err != nil {
+			return fmt.Errorf("read statements: %w", err)
+		}
+		defer file.Close()
+		session.In = file
+	}
+
+	session.Bail = f.file != ""
+	session.InIsTerminal = isTerminal(session.In)
+	session.OutIsTerminal = isTerminal(session.Out)
+	return f.runSession(ctx, e, session)
+}
+
+func (f *sqlFlags) runSession(ctx context.Context, e *env, session duckdb.Session) (err error) {
 	// Ctrl-C ends ctx, but in DuckDB it ends only a statement, so logins must go on.
 	session.Catalog, err = f.openCatalog(context.WithoutCancel(ctx), e)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"path"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/web/endpoint"
@@ -27,6 +28,7 @@ type relay struct {
 	server     *http.Server
 	warn       func(string)
 	explain    func(table string) string
+	used       atomic.Bool // DuckDB has sent a request to the catalog
 
 	mu        sync.Mutex      // serializes the calls of warn
 	warned    string          // the cause in the last response, if it had one
@@ -60,6 +62,7 @@ func (r *relay) catalogProxy(c *Catalog, errorLog *log.Logger) http.Handler {
 		Transport: &chooser{catalog: c, warn: r.report},
 		ErrorLog:  errorLog,
 		Rewrite: func(p *httputil.ProxyRequest) {
+			r.used.Store(true)
 			p.SetURL(c.URL)
 			p.Out.Header.Del("Authorization")
 			p.Out.Header.Del("Accept-Encoding") // The transport then decompresses what the relay has to read.

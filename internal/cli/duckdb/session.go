@@ -2,13 +2,18 @@
 package duckdb
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"syscall"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/cli/textfile"
 )
 
 // Format is DuckDB's option for a format of results. The zero value leaves the choice to DuckDB.
@@ -20,15 +25,8 @@ const (
 	JSON Format = "-json"
 )
 
-// Find returns the path of the duckdb program. Its error says how to get one.
-func Find() (string, error) {
-	path, err := exec.LookPath("duckdb")
-	if errors.Is(err, exec.ErrNotFound) {
-		return "", errors.New("found no duckdb in PATH: install DuckDB 1.5 or later with 'brew install duckdb', " +
-			"with 'pipx install duckdb-cli' or from https://duckdb.org/install")
-	}
-	return path, err
-}
+// exitPatience bounds the wait for programs that DuckDB has left running with its standard error.
+const exitPatience = 5 * time.Second
 
 // Session is one run of DuckDB.
 type Session struct {
@@ -37,10 +35,13 @@ type Session struct {
 	Namespace string // selected at the start
 	Query     string // empty: statements come from In
 	Format    Format
-	Vars      []string // the environment
-	In        io.Reader
-	Out, Err  io.Writer
-	Warn      func(message string) // is called while DuckDB runs
+	Bail      bool // the first failed statement from In ends the run
+	// InIsTerminal and OutIsTerminal tell a person from a script.
+	InIsTerminal, OutIsTerminal bool
+	Vars                        []string // the environment
+	In                          io.Reader
+	Out, Err                    io.Writer
+	Warn                        func(message string) // is called while DuckDB runs
 	// Explain returns a warning about a name that the catalog has no table for, or "". DuckDB also asks the catalog for
 	// the names of files and of its own views.
 	Explain func(table string) string
@@ -53,21 +54,65 @@ func (s *Session) Run() (status int, _ error) {
 		return 0, err
 	}
 	defer relay.close()
+
+	proxyVars, proxyLogin := s.proxySettings()
 	setup, err := s.setup(relay.url)
 	if err != nil {
 		return 0, err
 	}
-	cmd := exec.Command(s.Program, "-cmd", setup)
-	if s.Format != "" {
-		cmd.Args = append(cmd.Args, string(s.Format))
-	}
-	if s.Query != "" {
-		cmd.Args = append(cmd.Args, "-c", s.Query)
-	}
-	cmd.Env = s.environment(relay.token)
-	cmd.Stdin = s.In
+
+	running, abort := context.WithCancelCause(context.Background())
+	defer abort(nil)
+	cmd := exec.CommandContext(running, s.Program, s.arguments(proxyLogin+setup)...)
+	cmd.Env = slices.Concat(s.Vars, proxyVars, []string{tokenVariable + "=" + relay.token}) // A variable's last value counts.
+	cmd.WaitDelay = exitPatience
 	cmd.Stdout, cmd.Stderr = s.Out, s.Err
-	return runWithSignals(cmd)
+	var printed errorTail
+	if prompts := s.Query == "" && s.InIsTerminal; !prompts {
+		cmd.Stderr = io.MultiWriter(&printed, s.Err)
+	}
+	if err := s.connectInput(cmd, abort); err != nil {
+		return 0, err
+	}
+
+	status, err = runWithSignals(cmd)
+	switch {
+	case running.Err() != nil:
+		return 0, context.Cause(running)
+	case status == 1 && !relay.used.Load():
+		s.adviseOnInstallation()
+	case status != 0:
+		s.adviseOnStatements(printed.text)
+	}
+	return status, err
+}
+
+// connectInput decodes a script as it arrives. If that fails, it calls abort instead of ending the input, because DuckDB
+// would run the first half of a statement. Input beside a query is data, and stays as it is.
+func (s *Session) connectInput(cmd *exec.Cmd, abort func(error)) error {
+	if s.Query != "" || s.InIsTerminal {
+		cmd.Stdin = s.In
+		return nil
+	}
+
+	pipe, err := cmd.StdinPipe()
+	if err != nil {
+		return err
+	}
+	go func() { // It may outlive DuckDB, because reading standard input cannot be interrupted.
+		script, err := textfile.Decode(s.In)
+		if err == nil {
+			_, err = io.Copy(pipe, script)
+		}
+
+		hasExited := errors.Is(err, syscall.EPIPE) || errors.Is(err, os.ErrClosed)
+		if err != nil && !hasExited {
+			abort(fmt.Errorf("read statements: %w", err))
+			return
+		}
+		_ = pipe.Close()
+	}()
+	return nil
 }
 
 // runWithSignals runs a program and passes this process's stop signals on to it.
@@ -106,6 +151,9 @@ func hasTerminal() bool {
 }
 
 func exitStatus(err error) (int, error) {
+	if errors.Is(err, exec.ErrWaitDelay) {
+		return 0, nil
+	}
 	exit, ok := errors.AsType[*exec.ExitError](err)
 	if !ok {
 		return 0, err

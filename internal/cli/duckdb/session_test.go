@@ -1,6 +1,7 @@
 package duckdb
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"net/http"
@@ -95,6 +96,8 @@ func runScript(t *testing.T, s Session, script string) (out string, status int) 
 	}
 	var printed strings.Builder
 	s.Catalog, s.Out = newCatalog(t, ""), &printed
+	s.In = cmp.Or(s.In, io.Reader(strings.NewReader("")))
+	s.Err = io.Discard
 	status, err := s.Run()
 	if err != nil {
 		t.Fatal(err)
@@ -113,6 +116,31 @@ func TestArgumentsHoldNoSecretAndKeepNamesAsText(t *testing.T) {
 		if !strings.Contains(arguments, want) {
 			t.Errorf("want %q in:\n%s", want, arguments)
 		}
+	}
+}
+
+func TestOnlyScriptsAreDecoded(t *testing.T) {
+	const input = "\xff\xfea\x00\r\x00b\x00\r\x00\n\x00"
+	for query, want := range map[string]string{"": "a\nb\n", "FROM read_blob('/dev/stdin')": input} {
+		if got, _ := runScript(t, Session{Query: query, In: strings.NewReader(input), Vars: os.Environ()}, "cat"); got != want {
+			t.Errorf("with the query %q, DuckDB read %q", query, got)
+		}
+	}
+}
+
+func TestAProxysLoginStaysOutOfTheArguments(t *testing.T) {
+	s := Session{Vars: []string{"HTTP_PROXY=http://ann:p%40ss@proxy:3128/", "NO_PROXY=store"}}
+	out, _ := runScript(t, s, `echo "$HTTP_PROXY $no_proxy $`+proxyPasswordVariable+`"; echo "$@"`)
+	vars, arguments, _ := strings.Cut(out, "\n")
+	if vars != "http://proxy:3128 store,localhost,127.0.0.1 p@ss" || strings.Contains(arguments, "p@ss") {
+		t.Error(out)
+	}
+}
+
+func TestTheAdvisedVersionIsTheTestedOne(t *testing.T) {
+	pinned, err := os.ReadFile("../../../test/readers/python/cli.txt")
+	if err != nil || !strings.Contains(string(pinned), "duckdb-cli=="+testedVersion+"\n") {
+		t.Errorf("the tests do not install DuckDB %s: %s%v", testedVersion, pinned, err)
 	}
 }
 

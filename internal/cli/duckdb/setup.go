@@ -5,12 +5,47 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"slices"
+	"os"
+	"path/filepath"
+	"strconv"
 	"strings"
 )
 
 // tokenVariable passes the relay's token to DuckDB. Other users can read a command line, but not an environment.
 const tokenVariable = "KORVET_SQL_TOKEN"
+
+// arguments returns DuckDB's options, which it processes in order.
+func (s *Session) arguments(setup string) []string {
+	args := append(s.quietStart(), "-cmd", setup)
+	if s.Format != "" {
+		args = append(args, string(s.Format))
+	}
+	if s.Bail {
+		args = append(args, "-bail")
+	}
+	if s.Query != "" {
+		args = append(args, "-c", s.Query)
+	}
+	return args
+}
+
+// quietStart returns the options that apply ~/.duckdbrc without adding to a script's results. Such a file often creates
+// secrets, which prints a table, or turns the timer on.
+func (s *Session) quietStart() []string {
+	file := filepath.Join(s.variable("HOME"), ".duckdbrc")
+	_, err := os.Stat(file)
+	if err != nil || !filepath.IsAbs(file) || s.OutIsTerminal {
+		return nil
+	}
+
+	args := []string{"-no-init"}
+	for _, command := range []string{
+		".output " + os.DevNull, ".read " + strconv.Quote(file), ".echo off", ".timer off", ".changes off", ".output",
+	} {
+		args = append(args, "-cmd", command)
+	}
+	return args
+}
 
 // setup returns the statements that attach the catalog at endpoint and select the namespace.
 func (s *Session) setup(endpoint string) (string, error) {
@@ -27,9 +62,12 @@ func (s *Session) setup(endpoint string) (string, error) {
 	if strings.EqualFold(strings.TrimSuffix(s.Namespace, liveSuffix), database) { // k.events would be ambiguous
 		database = "korvet"
 	}
-	return fmt.Sprintf(
-		"INSTALL iceberg; LOAD iceberg; %sATTACH '' AS %s (TYPE iceberg, ENDPOINT %s, TOKEN getenv(%s)); USE %[2]s.%[5]s;",
-		store, database, literal(endpoint), literal(tokenVariable), identifier(s.Namespace)), nil
+
+	// DuckDB prints its warnings among the results, so they are only for a terminal. They are always off during ATTACH,
+	// because DuckDB 2.0 warns that ENDPOINT is now called URI, which 1.5 does not know.
+	return fmt.Sprintf("SET enable_logging = false; INSTALL iceberg; LOAD iceberg; "+
+		"%sATTACH '' AS %s (TYPE iceberg, ENDPOINT %s, TOKEN getenv(%s)); USE %[2]s.%[5]s; SET enable_logging = %t;",
+		store, database, literal(endpoint), literal(tokenVariable), identifier(s.Namespace), s.OutIsTerminal), nil
 }
 
 // storeSettings returns the statements for an S3 endpoint in the environment. DuckDB reads AWS's other variables by
@@ -46,18 +84,6 @@ func (s *Session) storeSettings() (string, error) {
 	}
 	return fmt.Sprintf("INSTALL httpfs; LOAD httpfs; SET s3_endpoint = %s; SET s3_url_style = 'path'; "+
 		"SET s3_use_ssl = %t; ", literal(u.Host+strings.TrimRight(u.Path, "/")), u.Scheme == "https"), nil
-}
-
-// environment returns DuckDB's variables. They keep requests to the relay away from any HTTP proxy.
-func (s *Session) environment(token string) []string {
-	direct := loopback
-	if given := cmp.Or(s.variable("no_proxy"), s.variable("NO_PROXY")); given == "*" {
-		direct = given
-	} else if given != "" {
-		direct = given + "," + loopback
-	}
-	own := []string{tokenVariable + "=" + token, "no_proxy=" + direct, "NO_PROXY=" + direct}
-	return slices.Concat(s.Vars, own) // the last value of a variable counts
 }
 
 func (s *Session) variable(name string) (value string) {

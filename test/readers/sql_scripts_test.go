@@ -48,6 +48,7 @@ func TestSQLInScripts(t *testing.T) {
 	s.expectCSV(result, "", "--file", s.save("report", utf16))
 	s.expectCSV(result, strings.ReplaceAll(query, "\n", "\r"))
 	s.expectFailure(1, "binary", "sql", s.save("packed.sql", "\x1f\x8b\x08\x00"))
+	s.expectFailure(1, "NUL", "sql", s.save("joined.sql", query+utf16))
 	if out, _, status := s.try("FROM absent;\n"+query, "sql", "--file", "-"); status != 1 || out != "" {
 		t.Errorf("a file went on after an error, with status %d: %s", status, out)
 	}

@@ -136,7 +136,7 @@ func (r *relay) reportCause(response *http.Response) error {
 
 		var refusal errorBody
 		_ = json.Unmarshal(body, &refusal) // a proxy's response has no cause
-		cause = refusal.Error.Message
+		cause = strings.ReplaceAll(refusal.Error.Message, "\n", ": ")
 	}
 
 	r.report(cause)

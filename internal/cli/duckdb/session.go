@@ -2,6 +2,7 @@
 package duckdb
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -102,7 +103,7 @@ func (s *Session) connectInput(cmd *exec.Cmd, abort func(error)) error {
 	go func() { // It may outlive DuckDB, because reading standard input cannot be interrupted.
 		script, err := textfile.Decode(s.In)
 		if err == nil {
-			_, err = io.Copy(pipe, script)
+			_, err = io.Copy(withoutNUL{pipe}, script)
 		}
 
 		hasExited := errors.Is(err, syscall.EPIPE) || errors.Is(err, os.ErrClosed)
@@ -113,6 +114,16 @@ func (s *Session) connectInput(cmd *exec.Cmd, abort func(error)) error {
 		_ = pipe.Close()
 	}()
 	return nil
+}
+
+// withoutNUL refuses a NUL byte, after which DuckDB would silently skip a part of the script.
+type withoutNUL struct{ out io.Writer }
+
+func (w withoutNUL) Write(p []byte) (int, error) {
+	if bytes.IndexByte(p, 0) >= 0 {
+		return 0, errors.New("the input has a NUL byte, so it is binary or changes its encoding: save it as UTF-8")
+	}
+	return w.out.Write(p)
 }
 
 // runWithSignals runs a program and passes this process's stop signals on to it.

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"slices"
@@ -43,9 +44,30 @@ func newRegistry(p *parts, defaultLevel string) *registry.Registry {
 	return registry.New(p.schemas, registry.Options{
 		DefaultLevel: defaultLevel,
 		AllowRules:   func() error { return p.store.Schema().Require(topicconfig.SchemaRules) },
+		TopicsNaming: p.topicsNaming,
 		AllowTwins: func() bool {
 			isOld := func(n metadata.Node) bool { return n.MaxFormat < topicconfig.SchemaRules.Format }
 			return !slices.ContainsFunc(p.store.Cluster.Nodes(), isOld)
 		},
 	})
+}
+
+// topicsNaming implements registry.Options.TopicsNaming.
+func (p *parts) topicsNaming(ctx context.Context, subject string) (found []registry.NamingTopic, _ error) {
+	if err := p.store.Topics.RefreshTopics(ctx); err != nil {
+		return nil, err
+	}
+
+	for _, t := range p.store.Topics.All() {
+		named := t.Config.Subjects()
+		for _, part := range []registry.NamingTopic{
+			{Topic: t.Name, Subject: named.Key, VersionsSetting: topicconfig.KeyVersions},
+			{Topic: t.Name, Subject: named.Value, VersionsSetting: topicconfig.ValueVersions},
+		} {
+			if part.Subject.Name == subject {
+				found = append(found, part)
+			}
+		}
+	}
+	return found, nil
 }

@@ -85,7 +85,7 @@ func (f *consumeFlags) define(flags *pflag.FlagSet) {
 	flags.BoolVar(&f.json, "json", false,
 		"print each record as a line of JSON, with its offset, timestamp, key and headers")
 	flags.StringVarP(&f.format, "format", "f", "", "print each record with this `template`, such as '%o %k %v\\n'")
-	flags.BoolVarP(&f.decode, "decode", "d", false, "print keys and values that name a registered schema as JSON")
+	flags.BoolVarP(&f.decode, "decode", "d", false, "print keys and values that have a registered schema as JSON")
 	f.registry.define(flags)
 	f.registry.forRecords = true
 	f.filter.define(flags)
@@ -139,7 +139,7 @@ func (f *consumeFlags) run(ctx context.Context, e *env) error {
 			return err
 		}
 		f.filter.decoder = messages.NewDecoder(registry)
-		out.decoder = &recordDecoder{decoder: f.filter.decoder, warn: e.warn}
+		out.decoder = &recordDecoder{decoder: f.filter.decoder, registry: registry, warn: e.warn}
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -162,6 +162,7 @@ func (f *consumeFlags) run(ctx context.Context, e *env) error {
 		return err
 	}
 	defer client.CloseAllowingRebalance()
+	out.decoder.useSubjects(ctx, client, f.topics)
 	outage.enabled.Store(true)
 	if f.share {
 		err = f.readShare(ctx, client, out, outage)

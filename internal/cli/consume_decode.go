@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/messages"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/schema"
 )
 
@@ -24,9 +25,20 @@ type decodedRecord struct {
 
 // recordDecoder decodes the records of one run of consume --decode.
 type recordDecoder struct {
-	decoder *messages.Decoder
-	warn    func(string)
-	warned  bool
+	decoder  *messages.Decoder
+	registry schema.Subjects
+	warn     func(string)
+	warned   bool
+}
+
+// useSubjects reads the subjects that some topics name for records without a schema id.
+func (d *recordDecoder) useSubjects(ctx context.Context, client *kgo.Client, topics []string) {
+	if d == nil {
+		return
+	}
+	for _, topic := range topics {
+		d.decoder.UseSubjects(d.registry, topic, readDestination(ctx, client, topic).subjects())
+	}
 }
 
 // decode returns a key or value as JSON with its schema's id, or nil if it must be printed as it is.
@@ -40,10 +52,13 @@ func (d *recordDecoder) decode(ctx context.Context, r *kgo.Record, part schema.P
 		return nil, "", err
 	case decoded != nil && decoded.Err == nil:
 		return decoded.JSON, decoded.ID.String(), nil
+	case decoded != nil && decoded.Subject != "":
+		d.warnOnce(r, fmt.Sprintf("the %s does not match subject %s (%v)", part, decoded.Subject, decoded.Err))
 	case decoded != nil:
 		d.warnOnce(r, fmt.Sprintf("the %s does not match schema %s (%v)", part, decoded.ID, decoded.Err))
 	case part == schema.Value && r.Value != nil:
-		d.warnOnce(r, "the value names no registered schema")
+		d.warnOnce(r, "the value names no registered schema (Avro or Protobuf without a schema id needs the topic "+
+			"setting "+topicconfig.ValueSubject+", and the right to read the topic's settings)")
 	}
 	return nil, "", nil
 }

@@ -99,6 +99,7 @@ func (f *produceFlags) run(ctx context.Context, e *env, topic string) (err error
 	}
 	defer p.client.Close()
 
+	f.useNamedSubjects(p.destination.subjects())
 	if err := f.useTopicSchemas(ctx, e, p); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -8,6 +9,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/messages"
 	"github.com/korvet-io/korvet/internal/admin/schemas"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/config/units"
 	"github.com/korvet-io/korvet/internal/schema"
 )
@@ -16,6 +18,8 @@ import (
 type encodeFlags struct {
 	registry                              registryFlag
 	subject, keySubject, version, message string
+
+	ofTopic topicconfig.Subjects // which the topic names for records without a schema id
 }
 
 func (f *encodeFlags) define(flags *pflag.FlagSet) {
@@ -52,5 +56,27 @@ func (f *encodeFlags) encoders(ctx context.Context, e *env, c *connectionFlags) 
 			err = usageError{errors.New("--message applies only to Protobuf schemas")}
 		}
 	}
-	return out, err
+	if err != nil {
+		return out, err
+	}
+	return out, out.FitTopic(ctx, registry, f.ofTopic)
+}
+
+// subjects returns those that the topic names for records without a schema id.
+func (d destination) subjects() topicconfig.Subjects {
+	return topicconfig.SubjectsIn(func(name string) string { return d[name] })
+}
+
+// useNamedSubjects notes the subjects that a topic names, and chooses them for the rows of a file unless flags name
+// others.
+func (f *produceFlags) useNamedSubjects(named topicconfig.Subjects) {
+	f.encode.ofTopic = named
+	if !f.input.readsRows() {
+		return
+	}
+
+	f.encode.subject = cmp.Or(f.encode.subject, named.Value.Name)
+	if len(f.input.keyFields) > 0 {
+		f.encode.keySubject = cmp.Or(f.encode.keySubject, named.Key.Name)
+	}
 }

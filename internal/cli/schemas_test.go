@@ -94,3 +94,51 @@ func TestSchemasEncodeAndDecodeRecords(t *testing.T) {
 	s.expect("", "schemas delete orders-value --permanent"+registry, exitOK, "Deleted 1 version")
 	s.expect("", "consume orders -e -d --schema-registry 127.0.0.1:"+freePort(t), exitError, "KORVET_SCHEMA_REGISTRY")
 }
+
+func TestRecordsWithoutASchemaIDUseTheirTopicsSubject(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	port := freePort(t)
+	s, _ := startShell(t, "--korvet.http.port="+port)
+	registry := " --schema-registry 127.0.0.1:" + port
+	register := "schemas register prices - --type protobuf --reference money.proto=money:1" + registry
+	s.expect(moneyProto, "schemas register money - --type protobuf"+registry, exitOK)
+	s.expect(priceProto, register, exitOK)
+	s.expect(`"string"`, "schemas register skus - --type avro"+registry, exitOK)
+
+	s.expect("", "topics create shelf -c schema.value.message=Price", exitError, "needs schema.value.subject")
+	s.expect("", "topics create shelf -c schema.value.subject=prices -c schema.value.message=Price "+
+		"-c schema.key.subject=skus -c schema.validation=both", exitOK)
+	const price = `"a"={"sku":"a","net":{"cents":5}}` + "\n"
+	s.expect(price, "produce shelf -K = --subject prices --key-subject skus"+registry, exitOK)
+	s.expect("text", "produce shelf", exitError, "INVALID_RECORD")
+	s.prints("consume shelf -e -K =", "\x02a=\x0a\x01a\x12\x02\x08\x05\n")
+	s.prints("consume shelf -e -K = -d --filter value.net.cents==5"+registry, price)
+
+	s.expect("sku\nb\n", "produce shelf --format csv"+registry, exitOK)
+	s.prints("consume shelf -e -o 1", "\x0a\x01b\n")
+
+	reused := strings.Replace(priceProto, "sku", "brand", 1)
+	s.expect(reused, register, exitError, "topic 'shelf' has records without a schema id")
+	s.expect("", "schemas compatibility prices --set none"+registry, exitOK)
+	s.expect(reused, register, exitOK)
+	s.expect("", "consume shelf -e -d"+registry, exitOK, "in different ways")
+
+	s.expect("", "topics alter shelf -c schema.value.versions=1", exitOK)
+	s.expect("", "schemas delete prices --permanent"+registry, exitError, "decodes the records of topic 'shelf'")
+	s.prints("consume shelf -e -n 1 -K = -d"+registry, price)
+
+	s.expect("", "topics alter shelf -c schema.value.subject= -c schema.value.message= -c schema.value.versions=", exitOK)
+	s.expect("", "consume shelf -e -d"+registry, exitOK, "needs the topic setting schema.value.subject")
+}
+
+func TestATopicNamesOnlyASubjectThatItsUserMayRead(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	s, _ := startShell(t, "--korvet.broker.acl.enabled=true", "--korvet.broker.allow-everyone-if-no-acl-found=true")
+	s.expect("", "acls add --allow-principal User:owner --topic salaries", exitOK)
+
+	s.expect("", "topics create mine -c schema.value.subject=salaries-value", exitError, "DESCRIBE on topic salaries")
+	s.expect("", "topics create mine -c schema.value.subject=public", exitOK)
+	s.expect("", "topics alter mine -c schema.key.subject=salaries-key", exitError, "DESCRIBE on topic salaries")
+}

@@ -123,10 +123,14 @@ func (f *eraseFlags) run(ctx context.Context, e *env, name string) error {
 		return err
 	}
 
+	registry := storage.Schemas()
+	decoder := messages.NewDecoder(registry)
+	decoder.UseSubjects(registry, target.Topic.Name, target.Topic.Config.Subjects())
+
 	filter := &f.records.filter
 	f.options.Search = erase.Search{
 		Text: filter.Value, IgnoreCase: filter.IgnoreCase, Expression: filter.Expression,
-		Decoder: messages.NewDecoder(storage.Schemas()),
+		Decoder: decoder,
 	}
 
 	report, err := target.Run(ctx, f.options)

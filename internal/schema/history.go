@@ -4,8 +4,17 @@ import "context"
 
 // Version is a schema's place in a subject.
 type Version struct {
-	Number int32
-	ID     int32
+	Number  int32
+	ID      int32
+	Deleted bool // softly; a client of the REST API does not know it
+}
+
+// Subjects is a Source that also finds schemas by their subject.
+type Subjects interface {
+	Source
+	// Subject returns a subject's versions in ascending order, with the softly deleted ones. An unknown subject has
+	// none. An error means that the caller should try again later.
+	Subject(ctx context.Context, name string) ([]Version, error)
 }
 
 // History is a Source that also knows how its schemas follow each other. Its errors mean that the caller should try

@@ -59,9 +59,17 @@ type Envelope struct {
 	ID ID
 	// Payload is the encoded data of an Avro or JSON schema. For Protobuf, call Schema.Message.
 	Payload []byte
+	// NoDefault lists Protobuf fields that have no value if they are absent, because the writer may not have had them.
+	NoDefault []protoreflect.FieldDescriptor
 	// indexes is what follows the id in a header.
 	indexes  []byte
 	inHeader bool
+	message  protoreflect.MessageDescriptor // set if the data has no indexes
+}
+
+// WithoutPrefix returns the envelope of data that does not name its schema. message is nil unless that is Protobuf.
+func WithoutPrefix(id ID, message protoreflect.MessageDescriptor, data []byte) Envelope {
+	return Envelope{ID: id, Payload: data, message: message}
 }
 
 // Parse finds the schema id of a key or value that is not null. headers is the record's header section, as in
@@ -70,7 +78,7 @@ func Parse(part Part, data, headers []byte) (Envelope, error) {
 	if len(headers) == 0 {
 		return ParseWithHeader(data, nil)
 	}
-	return ParseWithHeader(data, lastHeader(headers, part.Header()))
+	return ParseWithHeader(data, LastHeader(headers, part.Header()))
 }
 
 // ParseWithHeader is Parse for a caller that has the value of the last Part.Header, or nil if there is none.
@@ -94,8 +102,8 @@ func ParseWithHeader(data, header []byte) (Envelope, error) {
 	return e, nil
 }
 
-// lastHeader returns the value of the last header with a name, or nil.
-func lastHeader(section []byte, name string) (found []byte) {
+// LastHeader returns the value of the last header with a name in a record's header section, or nil.
+func LastHeader(section []byte, name string) (found []byte) {
 	count, n := binary.Varint(section)
 	if n <= 0 {
 		return nil
@@ -122,6 +130,10 @@ func lastHeader(section []byte, name string) (found []byte) {
 
 // Message returns the message type that an envelope selects in a Protobuf schema, and the encoded message.
 func (s *Schema) Message(e Envelope) (protoreflect.MessageDescriptor, []byte, error) {
+	if e.message != nil {
+		return e.message, e.Payload, nil
+	}
+
 	rest := e.Payload
 	if e.inHeader {
 		rest = e.indexes
@@ -171,4 +183,14 @@ func (s *Schema) AppendIndexes(dst []byte, message protoreflect.MessageDescripto
 		dst = binary.AppendVarint(dst, int64(index))
 	}
 	return dst
+}
+
+// TrimPrefix returns data that begins with the schema's id without that id and Protobuf's message indexes.
+func (s *Schema) TrimPrefix(data []byte) ([]byte, error) {
+	e, err := ParseWithHeader(data, nil)
+	if err != nil || s.Format() != Protobuf {
+		return e.Payload, err
+	}
+	_, payload, err := s.Message(e)
+	return payload, err
 }

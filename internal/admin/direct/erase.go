@@ -76,7 +76,7 @@ func findTable(list []metadata.Table, topics []*metadata.Topic, name string) (me
 }
 
 // Schemas returns the registry's schemas, including those that only the store still has.
-func (s *Storage) Schemas() schema.Source {
+func (s *Storage) Schemas() schema.Subjects {
 	return schemastore.New(s.Redis, schemastore.Options{
 		Namespace: s.cfg.Namespace, Timeout: s.cfg.Redis.Timeout, Log: slog.New(slog.DiscardHandler),
 		Archive: schemastore.NewArchive(s.Store, s.Settings.NamespaceFolder()),

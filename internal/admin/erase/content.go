@@ -54,6 +54,9 @@ func newPart(data []byte, decoded *messages.Decoded) part {
 		p.json = raw
 	}
 	p.binary = !utf8.Valid(data) || slices.ContainsFunc(data, func(b byte) bool { return b < '\t' })
+	if decoded != nil && p.json == nil { // Protobuf without a schema id can look like text.
+		p.binary = true
+	}
 	return p
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
 )
 
@@ -20,14 +21,16 @@ const (
 	keyFormat   = "remote.storage.iceberg.key.format"
 
 	importSchemas = "import each missing schema under its id, for example with 'korvet migrate'; " +
-		"the rows are then filled"
-	validate = "correct the producer; the topic setting schema.validation can refuse such records"
+		"the rows are then filled. Avro without a schema id can seem to have one, and needs "
+	registerVersion = "register the producer's Avro or Protobuf schema in that subject, or name its message in "
+	validate        = "correct the producer; the topic setting schema.validation can refuse such records"
 )
 
 var explanations = [jsoncolumns.Reasons]struct{ reason, cause, fix string }{
 	jsoncolumns.NotJSON: {
 		"not_json", "the value is not a JSON object",
-		"correct the producer, or set " + valueFormat + "=raw if the topic has no JSON",
+		"correct the producer, or set " + valueFormat + "=raw if the topic has no JSON; " +
+			"Avro or Protobuf without a schema id needs the format schema and " + topicconfig.ValueSubject,
 	},
 	jsoncolumns.UnreadSchema: {
 		"schema_not_read", "the value names a schema, but the topic expects plain JSON",
@@ -35,10 +38,13 @@ var explanations = [jsoncolumns.Reasons]struct{ reason, cause, fix string }{
 	},
 	jsoncolumns.NoSchema: {
 		"no_schema", "the value names no schema",
-		"use a serializer of the schema registry, or set " + valueFormat + "=json for plain JSON",
+		"set " + topicconfig.ValueSubject + " for Avro or Protobuf without a schema id, or " +
+			valueFormat + "=json for plain JSON",
 	},
-	jsoncolumns.UnknownSchema: {"unknown_schema", "the registry does not have the value's schema", importSchemas},
-	jsoncolumns.Mismatch:      {"mismatch", "the value does not match its schema, or exceeds a limit", validate},
+	jsoncolumns.UnknownSchema: {
+		"unknown_schema", "the registry does not have the value's schema", importSchemas + topicconfig.ValueSubject,
+	},
+	jsoncolumns.Mismatch: {"mismatch", "the value does not match its schema, or exceeds a limit", validate},
 	jsoncolumns.NotChange: {
 		"not_change_event", "the value is not one of Debezium's change events",
 		"remove the connector's flattening transformation, or run 'korvet topics alter' with --table schema " +
@@ -50,10 +56,28 @@ var explanations = [jsoncolumns.Reasons]struct{ reason, cause, fix string }{
 	},
 	jsoncolumns.KeyNoSchema: {
 		"key_no_schema", "the key names no schema",
-		"use a serializer of the schema registry for keys, or unset " + keyFormat,
+		"set " + topicconfig.KeySubject + " for Avro or Protobuf without a schema id, or unset " + keyFormat,
 	},
-	jsoncolumns.KeyUnknownSchema: {"key_unknown_schema", "the registry does not have the key's schema", importSchemas},
-	jsoncolumns.KeyMismatch:      {"key_mismatch", "the key does not match its schema, or exceeds a limit", validate},
+	jsoncolumns.KeyUnknownSchema: {
+		"key_unknown_schema", "the registry does not have the key's schema", importSchemas + topicconfig.KeySubject,
+	},
+	jsoncolumns.KeyMismatch: {"key_mismatch", "the key does not match its schema, or exceeds a limit", validate},
+	jsoncolumns.NoVersion: {
+		"no_version", "no version of " + topicconfig.ValueSubject + " reads the value exactly",
+		registerVersion + topicconfig.ValueMessage,
+	},
+	jsoncolumns.Ambiguous: {
+		"ambiguous", "the versions or messages of " + topicconfig.ValueSubject + " read the value in different ways",
+		"name those that producers use in " + topicconfig.ValueVersions + " or " + topicconfig.ValueMessage,
+	},
+	jsoncolumns.KeyNoVersion: {
+		"key_no_version", "no version of " + topicconfig.KeySubject + " reads the key exactly",
+		registerVersion + topicconfig.KeyMessage,
+	},
+	jsoncolumns.KeyAmbiguous: {
+		"key_ambiguous", "the versions or messages of " + topicconfig.KeySubject + " read the key in different ways",
+		"name those that producers use in " + topicconfig.KeyVersions + " or " + topicconfig.KeyMessage,
+	},
 }
 
 // Unfilled says how many records got no typed columns, and why.

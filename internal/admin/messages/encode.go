@@ -14,6 +14,8 @@ type Encoder struct {
 	Schema  *schema.Schema
 	ID      int32
 	Message string // of a Protobuf schema; empty for the first
+
+	unprefixed bool // the id is left out; see Encoders.FitTopic
 }
 
 // encode leaves null as it is, so that tombstones pass. So does a nil Encoder with any data.
@@ -28,7 +30,10 @@ func (e *Encoder) encode(part schema.Part, json []byte) ([]byte, []codec.Warning
 	for i := range warnings {
 		warnings[i].Text = fmt.Sprintf("in the %s, %s", part, warnings[i].Text)
 	}
-	return data, warnings, nil
+	if e.unprefixed {
+		data, err = e.Schema.TrimPrefix(data)
+	}
+	return data, warnings, err
 }
 
 // Encoders holds the encoders of a record's key and value. Either may be nil.

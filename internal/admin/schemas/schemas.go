@@ -2,10 +2,12 @@
 package schemas
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/sr"
@@ -19,7 +21,7 @@ const Latest = -1
 // Registry adds compilation to a client. It is safe for concurrent use.
 type Registry struct{ *sr.Client }
 
-var _ schema.Source = Registry{}
+var _ schema.Subjects = Registry{}
 
 // Schema implements schema.Source.
 func (r Registry) Schema(ctx context.Context, id schema.ID) (*schema.Schema, error) {
@@ -37,6 +39,22 @@ func (r Registry) Schema(ctx context.Context, id schema.ID) (*schema.Schema, err
 		return nil, err
 	}
 	return r.compile(ctx, found.Schema)
+}
+
+// Subject implements schema.Subjects.
+func (r Registry) Subject(ctx context.Context, name string) (versions []schema.Version, _ error) {
+	all, err := r.Schemas(sr.WithParams(ctx, sr.ShowDeleted), name)
+	if IsNotFound(err) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+
+	for _, v := range all {
+		versions = append(versions, schema.Version{Number: int32(v.Version), ID: int32(v.ID)})
+	}
+	slices.SortFunc(versions, func(a, b schema.Version) int { return cmp.Compare(a.Number, b.Number) })
+	return versions, nil
 }
 
 // Version compiles a version of a subject, and returns its id.

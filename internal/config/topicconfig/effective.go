@@ -65,6 +65,9 @@ type Effective struct {
 	RemoteCopyLagBytes int64
 	RemoteTargetLagMs  int64 // how long a record may take to reach the table
 
+	subjects                             Subjects
+	keySubjectChosen, valueSubjectChosen bool // the topic or the server has the setting, even if it is empty
+
 	KeepsHistory     bool  // rows stay in the table after they have left the log
 	TableRetentionMs int64 // for how long after their append, if KeepsHistory
 }
@@ -121,6 +124,7 @@ func (s *Schema) Effective(topic string, own map[string]string) Effective {
 	e.RemoteStorage = e.RemoteStorage && s.canTier(topic, own) // a default may have made it compacted later
 	s.resolveOverflow(&e, topic, own, overflowed)
 	s.resolveColumns(&e, topic, own)
+	s.resolveSubjects(&e, topic, own)
 	e.resolveHistory(own)
 	e.Layout, _ = s.layout(topic, own)
 	e.resolveRetention(s.isSet(topic, own, segmentMs))

@@ -21,6 +21,8 @@ var (
 	SchemaRules      = Feature{"schemas with a ruleSet", 4}
 	Clustering       = Feature{"clustered tables", 5}
 	TableHistory     = Feature{"tables that outlive their log", 5}
+
+	UnprefixedRecords = Feature{"subjects for records without a schema id", 6}
 )
 
 // SetFormat records the installation's storage format. It is safe for concurrent use.

@@ -182,11 +182,25 @@ func table() []Setting {
 		{Name: retentionMs, Type: Long, Default: "604800000", BrokerName: "log.retention.ms", Effect: Active,
 			check: atLeast(-1),
 			Doc:   "How long records are kept, by their append time. -1 means no limit."},
+		{Name: KeyMessage, Type: String, Product: true, Effect: Active, Doc: "As `schema.value.message`, for keys."},
+		{Name: KeySubject, Type: String, Product: true, Effect: Active, Doc: "As `schema.value.subject`, for keys."},
+		{Name: KeyVersions, Type: List, Product: true, Effect: Active, check: checkVersions,
+			Doc: "As `schema.value.versions`, for keys."},
 		{Name: SchemaValidationName, Type: String, Default: "none", Product: true, Effect: Active,
 			Choices: []string{"none", "key", "value", "both", "registered"},
 			Doc: "Which parts of a produced record must [match a schema](../guides/schemas.md#validation) of their " +
 				"subject: `key`, `value`, `both`, or with `registered` those whose subject exists. The default is " +
 				"`registered` if `korvet.schema-registry.validate-produce` is true."},
+		{Name: ValueMessage, Type: String, Product: true, Effect: Active,
+			Doc: "The Protobuf message of `schema.value.subject` that values have. By default, any message of the file " +
+				"that no other contains."},
+		{Name: ValueSubject, Type: String, Product: true, Effect: Active,
+			Doc: "The subject that decodes Avro or Protobuf values [without a schema id](../guides/schemas.md" +
+				"#records-without-a-schema-id). A table keeps its subject if the setting is removed, but not if it is " +
+				"set to an empty value."},
+		{Name: ValueVersions, Type: List, Product: true, Effect: Active, check: checkVersions,
+			Doc: "The versions of `schema.value.subject` that values without a schema id may have, such as `1,3-5,8-`. " +
+				"By default, all."},
 		{Name: segmentBytes, Type: Int, Default: "134217728", KafkaDefault: "1073741824",
 			BrokerName: "log.segment.bytes", Effect: Active, check: or("-1", atLeast(1<<20)),
 			Doc: "Redis memory at which a segment is sealed. -1 without `segment.ms` keeps a partition in one " +

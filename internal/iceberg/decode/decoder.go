@@ -11,6 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/jsonscan"
 	"github.com/korvet-io/korvet/internal/schema"
+	"github.com/korvet-io/korvet/internal/schema/unprefixed"
 )
 
 const (
@@ -48,6 +49,10 @@ func (v Value) Field(name string) Value {
 // Decoder is ready to use. It is not safe for concurrent use.
 type Decoder struct {
 	Arena
+	// Subject decodes the data that names no schema, if it has a name. Set it before the first call.
+	Subject unprefixed.Versions
+
+	versions *unprefixed.Reader // of Subject, once it is loaded
 	root     datafile.Cell
 	writers  map[schema.ID]*writer // nil for an id that the registry does not have
 	last     *writer
@@ -58,10 +63,12 @@ type Decoder struct {
 
 // Outcome says with which schema a key or value was decoded, or why it was not.
 type Outcome struct {
-	Named  bool      // the data names a schema, or includes one
+	Named  bool      // the data names a schema, includes one, or has one of the Decoder's subject
 	ID     schema.ID // as the data names it
 	Known  bool      // the registry or the data has that schema
 	Writer *Writer   // nil unless the schema is Avro or Protobuf
+
+	Ambiguous bool // the versions of the Decoder's subject read the data in different ways
 }
 
 // Outcome describes the last call of Decode or Envelope.
@@ -76,18 +83,16 @@ type writer struct {
 	messages map[protoreflect.MessageDescriptor]*message
 }
 
-// Decode decodes a key or value in Confluent's wire format with its writer's schema. headers is the record's header
-// section. It returns the zero Value if the data names no registered schema, does not match it, or exceeds a limit. Its
-// errors wrap ErrRegistry.
+// Decode decodes a key or value with its writer's schema. headers is the record's header section. It returns the zero
+// Value if that schema is unknown, or the data does not match it or exceeds a limit. Its errors wrap ErrRegistry.
 func (d *Decoder) Decode(
 	ctx context.Context, schemas schema.Source, part schema.Part, data, headers []byte,
 ) (Value, error) {
-	d.outcome = Outcome{}
-	envelope, err := schema.Parse(part, data, headers)
-	if err != nil {
-		return Value{}, nil
+	envelope, found, err := d.identify(ctx, schemas, data, schema.LastHeader(headers, part.Header()))
+	if !found {
+		return Value{}, err
 	}
-	d.outcome.Named, d.outcome.ID = true, envelope.ID
+
 	if d.last == nil || envelope.ID != d.lastID {
 		d.lastID = envelope.ID
 		d.last, err = d.writer(ctx, schemas, envelope.ID)
@@ -113,7 +118,7 @@ func (d *Decoder) Decode(
 		m.writer = &Writer{ID: d.last.ID, Message: descriptor.FullName()}
 	}
 	d.outcome.Writer = m.writer
-	return d.result(m.typ, d.protobuf(m, payload)), nil
+	return d.result(m.typ, d.protobuf(m, descriptor, envelope.NoDefault, payload)), nil
 }
 
 func (d *Decoder) begin(data []byte) {
@@ -134,7 +139,7 @@ func (d *Decoder) writer(ctx context.Context, schemas schema.Source, id schema.I
 		return w, nil
 	}
 	if schemas == nil {
-		return nil, fmt.Errorf("%w: it is not available in this process", ErrRegistry)
+		return nil, errNoRegistry
 	}
 	var w *writer
 	switch s, err := schemas.Schema(ctx, id); {

@@ -10,9 +10,12 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 )
 
-// protobuf decodes a message into the root.
-func (d *Decoder) protobuf(m *message, data []byte) bool {
+// protobuf decodes a message into the root. noDefault is that of its envelope.
+func (d *Decoder) protobuf(
+	m *message, descriptor protoreflect.MessageDescriptor, noDefault []protoreflect.FieldDescriptor, data []byte,
+) bool {
 	_, ok := d.message(m, data, &d.root, 0, 0)
+	dropDefaults(m, descriptor, noDefault, &d.root)
 	d.complete(m, m.typ, &d.root)
 	return ok
 }

@@ -33,6 +33,8 @@ type Set struct {
 	schema int
 	topic  string
 
+	decoding *Decoding // nil for the zero value
+
 	mu      sync.RWMutex
 	version int
 	nextID  int
@@ -80,6 +82,7 @@ func NewSet(schema *iceberg.Schema, lastID int, limits Limits) *Set {
 
 func (s *Set) insert(c Column) {
 	c.Schema = s.schema
+	c.decoding = s.decoding
 	s.fields[c.key()] = append(s.fields[c.key()], len(s.list))
 	s.list = append(s.list, c)
 }

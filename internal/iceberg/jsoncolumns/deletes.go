@@ -10,7 +10,10 @@ import (
 
 // DeleteEvents recognizes Debezium's delete events. It caches schemas, also unknown ones, so use it for one round only.
 // The zero value is ready to use, and is safe for concurrent use.
-type DeleteEvents struct{ readers sync.Pool }
+type DeleteEvents struct {
+	decoding Decoding
+	readers  sync.Pool
+}
 
 // Is reports whether a record is a delete event. It fails only if the record names a schema and the registry cannot be
 // read.
@@ -18,6 +21,7 @@ func (d *DeleteEvents) Is(ctx context.Context, schemas schema.Source, in *record
 	r, ok := d.readers.Get().(*reader)
 	if !ok {
 		r = &reader{}
+		r.use(d.decoding)
 		r.wants(Operation, true)
 	}
 	defer d.readers.Put(r)
@@ -28,8 +32,8 @@ func (d *DeleteEvents) Is(ctx context.Context, schemas schema.Source, in *record
 // DeletesKey returns the test of whether a record of a compacted topic deletes its key. Queries then see no row for the
 // key, and consumers get the record unchanged for delete.retention.ms. The test fails as DeleteEvents.Is does, and
 // caches as much. Without byEvents, only tombstones delete.
-func DeletesKey(byEvents bool, schemas schema.Source) func(context.Context, *record.Record) (bool, error) {
-	events := &DeleteEvents{}
+func DeletesKey(byEvents bool, d Decoding, schemas schema.Source) func(context.Context, *record.Record) (bool, error) {
+	events := &DeleteEvents{decoding: d}
 	return func(ctx context.Context, r *record.Record) (bool, error) {
 		if r.Value == nil || !byEvents {
 			return r.Value == nil, nil

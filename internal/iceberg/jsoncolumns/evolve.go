@@ -150,7 +150,7 @@ func (s *Set) filtered(keep func(Column) bool) *Set {
 	defer s.mu.RUnlock()
 	p := &Set{
 		limits: s.limits, format: s.format, schema: s.schema, nextID: s.nextID, version: s.version, topic: s.topic,
-		fields: map[field][]int{}, names: maps.Clone(s.names),
+		fields: map[field][]int{}, names: maps.Clone(s.names), decoding: s.decoding,
 	}
 	for _, c := range s.list {
 		if keep(c) {
@@ -197,7 +197,8 @@ func OnlyAdds(before, after []Column) bool {
 	}
 
 	same := func(a, b Column) bool {
-		return a.ID == b.ID && a.Name == b.Name && a.Comment() == b.Comment() && a.Type().Equals(b.Type())
+		sameDecoding := a.decoding.orZero().Generation == b.decoding.orZero().Generation
+		return sameDecoding && a.ID == b.ID && a.Name == b.Name && a.Comment() == b.Comment() && a.Type().Equals(b.Type())
 	}
 	holdsOlderValues := func(c Column) bool { return c.Role != Primary || c.Declared() }
 	kept, added := after[:len(before)], after[len(before):]

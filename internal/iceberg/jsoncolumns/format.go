@@ -93,7 +93,7 @@ func (p *part) decode(
 
 // openEnvelope reads a key or value that names no schema with the one in Connect's envelope, if it has that.
 func (p *part) openEnvelope(d *decode.Decoder, data []byte) {
-	if !p.outcome.Named {
+	if !p.outcome.Named && !p.outcome.Ambiguous {
 		p.Value = d.Envelope(data)
 		p.outcome = d.Outcome()
 	}
@@ -104,6 +104,7 @@ type reader struct {
 	decodesKeys, decodesValues, unwraps bool
 	opensEnvelopes                      bool // of all values, not only of change events
 
+	decoding     Decoding
 	keys, values decode.Decoder
 	documents    decode.Documents
 	operation    datafile.Cell

@@ -28,11 +28,7 @@ func (s *Set) learnType(ctx context.Context, schemas schema.Source, source Sourc
 	if known {
 		return nil
 	}
-	subject := schema.Value.Subject(s.topic)
-	if source == Key {
-		subject = schema.Key.Subject(s.topic)
-	}
-	versions, err := p.writer.History(ctx, schemas, subject)
+	versions, err := p.writer.History(ctx, schemas, s.subjectOf(source))
 	if err != nil {
 		return err
 	}

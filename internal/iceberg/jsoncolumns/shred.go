@@ -52,6 +52,9 @@ func NewShredder(columns []Column) *Shredder {
 	}
 	s.objects[Value] = map[string]*fieldColumns{}
 	s.follows[Value].plain = true
+	if len(columns) > 0 {
+		s.reader.use(columns[0].decoding.orZero())
+	}
 	for i := range columns {
 		s.reader.wants(columns[i].Source, columns[i].input != plainJSON)
 		if columns[i].input != schemaOnly {
@@ -67,6 +70,7 @@ func (s *Set) Shredder() *Shredder {
 	defer s.mu.RUnlock()
 	sh := NewShredder(s.list)
 	sh.set, sh.version = s, s.version
+	sh.reader.use(s.decoding.orZero())
 	sh.Expect(s.format)
 	return sh
 }

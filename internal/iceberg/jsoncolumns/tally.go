@@ -24,6 +24,10 @@ const (
 	KeyNoSchema
 	KeyUnknownSchema
 	KeyMismatch
+	NoVersion // no version of the subject that the topic names reads the value
+	Ambiguous // its versions read the value in different ways
+	KeyNoVersion
+	KeyAmbiguous
 	Reasons // one more than the highest reason
 )
 
@@ -47,10 +51,11 @@ const (
 
 // Tally counts what the typed columns of one data file lack.
 type Tally struct {
-	Format   Format         // which the records were read with
-	Unfilled [Reasons]int64 // keys and values without columns
-	Deletes  int64          // Debezium's delete events
-	missing  map[schema.ID]int64
+	Format     Format         // which the records were read with
+	Unfilled   [Reasons]int64 // keys and values without columns
+	Deletes    int64          // Debezium's delete events
+	Generation int64          // of the Decoding which the records were read with
+	missing    map[schema.ID]int64
 }
 
 func (t *Tally) countMissing(id schema.ID) {
@@ -79,13 +84,17 @@ func (t *Tally) Missing() []schema.ID {
 // Count adds the record of the last Split to a tally.
 func (s *Shredder) Count(t *Tally) {
 	t.Format = s.format
+	t.Generation = s.reader.decoding.Generation
 	for source, reason := range s.reasons {
 		if reason == filled {
 			continue
 		}
 		t.Unfilled[reason]++
-		if reason == UnknownSchema || reason == KeyUnknownSchema {
-			t.countMissing(s.reader.parts[source].outcome.ID)
+
+		outcome := s.reader.parts[source].outcome
+		mayBePrefixed := (reason == NoVersion || reason == KeyNoVersion) && outcome.Named
+		if reason == UnknownSchema || reason == KeyUnknownSchema || mayBePrefixed {
+			t.countMissing(outcome.ID)
 		}
 	}
 	if s.reader.operationIs("d") {
@@ -96,7 +105,12 @@ func (s *Shredder) Count(t *Tally) {
 // whyUnfilled explains a part that has filled no column although the format wants columns for it.
 func (s *Shredder) whyUnfilled(source Source, p *part) Reason {
 	_, decoded := s.format.adds(source)
+	hasSubject := s.reader.decoding.versionsOf(source).Name != ""
 	switch o := p.outcome; {
+	case source == Key && o.Ambiguous:
+		return KeyAmbiguous
+	case source == Key && hasSubject && !o.Known:
+		return KeyNoVersion
 	case source == Key && !o.Named:
 		return KeyNoSchema
 	case source == Key && !o.Known:
@@ -109,6 +123,10 @@ func (s *Shredder) whyUnfilled(source Source, p *part) Reason {
 		return NotJSON
 	case s.reader.parts[Operation].Type != nil && source == Row:
 		return NoRow
+	case o.Ambiguous:
+		return Ambiguous
+	case hasSubject && !o.Known:
+		return NoVersion
 	case o.Named && !o.Known:
 		return UnknownSchema
 	case o.Named && s.reader.parts[Value].Type == nil:

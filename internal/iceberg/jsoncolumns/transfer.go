@@ -14,11 +14,16 @@ type Portable struct {
 	Limits Limits
 	Format Format
 	Topic  string
+
+	Decoding Decoding
 }
 
 // Portable returns the set with its uncommitted changes. base is the schema that it was read from.
 func (s *Set) Portable(base *iceberg.Schema) *Portable {
-	return &Portable{Schema: Evolve(base, s.Columns()), Limits: s.limits, Format: s.format, Topic: s.topic}
+	return &Portable{
+		Schema: Evolve(base, s.Columns()), Limits: s.limits, Format: s.format, Topic: s.topic,
+		Decoding: s.decoding.orZero(),
+	}
 }
 
 // Set returns a set with the same columns, whose version is 0. The ids of columns that it adds may collide with those
@@ -29,6 +34,7 @@ func (p *Portable) Set() (*Set, error) {
 	}
 	s := NewSet(p.Schema, p.Schema.HighestFieldID(), p.Limits)
 	s.SetTopic(p.Topic)
+	s.SetDecoding(p.Decoding)
 	s.SetFormat(p.Format)
 	return s, nil
 }

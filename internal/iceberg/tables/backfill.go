@@ -40,12 +40,17 @@ type Untyped struct {
 	all int64
 	// engines is the last one at which an engine may have copied the nulls of a file that needed a backfill.
 	engines int64
+
+	generation, stableSince int64 // of the table's jsoncolumns.Decoding
 }
 
 // UntypedUntil says which files lack typed values because of their age.
 func (s *State) UntypedUntil() Untyped {
 	p := s.version.Metadata.Properties()
-	return Untyped{all: p.GetInt64(untypedUntilProperty, 0), engines: p.GetInt64(untypedEnginesProperty, 0)}
+	return Untyped{
+		all: p.GetInt64(untypedUntilProperty, 0), engines: p.GetInt64(untypedEnginesProperty, 0),
+		generation: s.Decoding.Generation, stableSince: s.Decoding.StableSince,
+	}
 }
 
 // backfillEngineFiles extends an engine's commit, whose result is after, so that its files cannot escape a backfill
@@ -72,9 +77,13 @@ func (c *committer) backfillEngineFiles(
 	return append(slices.Clip(updates), mark), after, err
 }
 
-// NeedsBackfill reports whether the file lacks a pending column, or was written before the topic had typed columns. An
-// engine's file counts as lacking every pending column, because the engine may have copied nulls from a file that did.
+// NeedsBackfill reports whether the file lacks a pending column, or was written before the topic had typed columns or
+// its decoding. An engine's file counts as lacking every pending column, because the engine may have copied nulls from a
+// file that did.
 func (f *File) NeedsBackfill(columns []jsoncolumns.Column, untyped Untyped) bool {
+	if f.decodedOtherwise(untyped) {
+		return true
+	}
 	if len(columns) == 0 {
 		return false
 	}

@@ -16,8 +16,9 @@ const typedPartSize = 64
 
 // typedColumns returns a table's typed columns, except the retired ones.
 func typedColumns(m table.Metadata) []jsoncolumns.Column {
-	return jsoncolumns.Without(jsoncolumns.Retired,
-		jsoncolumns.NewSet(m.CurrentSchema(), m.LastColumnID(), jsoncolumns.Limits{}).Columns())
+	set := jsoncolumns.NewSet(m.CurrentSchema(), m.LastColumnID(), jsoncolumns.Limits{})
+	set.SetDecoding(decodingOf(m))
+	return jsoncolumns.Without(jsoncolumns.Retired, set.Columns())
 }
 
 // typedPart is the typed columns of one comparison pass.

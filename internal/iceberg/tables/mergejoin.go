@@ -46,7 +46,7 @@ func (fw *fileWriter) joinGroup(ctx context.Context, g *mergeGroup, deleted rowS
 	a := Added{Partition: g.partition}
 	var tally map[int]int64
 	if r.Typed {
-		a.Tally = &jsoncolumns.Tally{Format: r.Format}
+		a.Tally = &jsoncolumns.Tally{Format: r.Format, Generation: r.untypedUntil.generation}
 		tally = encodeTally(a.Tally)
 	}
 	if !r.mayJoin(g, deleted, tally) {

@@ -2,6 +2,7 @@ package tables
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,6 +13,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
 	"github.com/korvet-io/korvet/internal/record/epoch"
 	"github.com/korvet-io/korvet/internal/schema"
 )
@@ -140,6 +142,8 @@ type State struct {
 	Erased map[int32]int64
 	// Epochs holds the leader epoch histories below the ends, for the partitions that have one stored.
 	Epochs map[int32]epoch.History
+	// Decoding says how records are read that do not describe themselves: see Table.Follow.
+	Decoding jsoncolumns.Decoding
 }
 
 // Snapshot returns the ID of the current snapshot, or 0 if there is none.
@@ -209,6 +213,9 @@ func (s *State) parseProperty(name, text string) (err error) {
 		s.Fence, err = strconv.ParseInt(text, 10, 64)
 		return err
 	}
+	if name == decodingProperty {
+		return json.Unmarshal([]byte(text), &s.Decoding)
+	}
 	if offsets, of := s.offsetProperty(name); offsets != nil {
 		p, err := strconv.ParseInt(of, 10, 32)
 		if err != nil {
@@ -217,7 +224,7 @@ func (s *State) parseProperty(name, text string) (err error) {
 		offsets[int32(p)], err = strconv.ParseInt(text, 10, 64)
 		return err
 	}
-	isMark := name == columnsMark || name == historyMark || name == runsMark
+	isMark := name == columnsMark || name == historyMark || name == runsMark || name == decodingMark
 	if of, ok := strings.CutPrefix(name, epochsProperty); ok && !isMark {
 		p, err := strconv.ParseInt(of, 10, 32)
 		if err != nil {

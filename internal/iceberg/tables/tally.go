@@ -14,10 +14,11 @@ import (
 // comes and goes with the file, and readers ignore it as they do the counts of dropped columns. See
 // docs/adr/typed-columns.md.
 const (
-	tallyID    = 2_000_000_000 // the format that the file was written with; a file without it has no tally
-	revisionID = tallyID + 1   // jsoncolumns.Revision; version 0.4.0 wrote none
-	unfilledID = tallyID + 100 // + reason
-	missingID  = tallyID + 200 // + idWords × index + word
+	tallyID      = 2_000_000_000 // the format that the file was written with; a file without it has no tally
+	revisionID   = tallyID + 1   // jsoncolumns.Revision; version 0.4.0 wrote none
+	generationID = tallyID + 2   // of the jsoncolumns.Decoding, unless it is 0
+	unfilledID   = tallyID + 100 // + reason
+	missingID    = tallyID + 200 // + idWords × index + word
 
 	// idWords is how many counts hold a schema's id: its number and its GUID, in 32 bits each. Some readers refuse
 	// negative counts.
@@ -50,6 +51,9 @@ func formatFlags(f *jsoncolumns.Format) [4]*bool {
 
 func encodeTally(t *jsoncolumns.Tally) map[int]int64 {
 	counts := map[int]int64{tallyID: formatCode(t.Format), revisionID: jsoncolumns.Revision}
+	if t.Generation > 0 {
+		counts[generationID] = t.Generation
+	}
 	for reason, n := range t.Unfilled {
 		if n > 0 {
 			counts[unfilledID+reason] = n

@@ -27,6 +27,7 @@ const columnsMark = epochsProperty + "needs-format-3"
 func (s *State) Columns(limits jsoncolumns.Limits) *jsoncolumns.Set {
 	set := jsoncolumns.NewSet(s.version.Metadata.CurrentSchema(), s.version.Metadata.LastColumnID(), limits)
 	set.SetTopic(s.Property(topicProperty))
+	set.SetDecoding(s.Decoding)
 	return set
 }
 

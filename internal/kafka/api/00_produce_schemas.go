@@ -12,8 +12,10 @@ import (
 type Validator interface {
 	// Check returns the ascending indexes of the records to refuse, and a reason for each. It knows every schema that
 	// was registered before the batch arrived, and keeps no reference to the batch. An error is retriable.
-	Check(ctx context.Context, topic string, mode topicconfig.Validation, b *batch.Batch, arrived time.Time) (
-		indexes []int32, reasons []string, err error)
+	Check(
+		ctx context.Context, topic string, mode topicconfig.Validation, named topicconfig.Subjects, b *batch.Batch,
+		arrived time.Time,
+	) (indexes []int32, reasons []string, err error)
 }
 
 // schemaError refuses records that each have their own reason.
@@ -30,7 +32,8 @@ func (p *produceCall) checkSchemas(part *producePartition, b *batch.Batch) error
 	if part.view.Validation == topicconfig.ValidateNone || part.view.Mirror {
 		return nil
 	}
-	indexes, reasons, err := p.api.validator.Check(p.call.ctx, part.view.Name, part.view.Validation, b, p.began)
+	topic := part.view
+	indexes, reasons, err := p.api.validator.Check(p.call.ctx, topic.Name, topic.Validation, topic.Subjects(), b, p.began)
 	part.schemaErr = err
 	if len(indexes) == 0 {
 		return nil

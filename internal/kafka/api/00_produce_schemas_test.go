@@ -17,7 +17,7 @@ import (
 type fakeValidator struct{ err error }
 
 func (v fakeValidator) Check(
-	_ context.Context, _ string, _ topicconfig.Validation, b *batch.Batch, _ time.Time,
+	_ context.Context, _ string, _ topicconfig.Validation, _ topicconfig.Subjects, b *batch.Batch, _ time.Time,
 ) (indexes []int32, reasons []string, err error) {
 	cursor, r := b.Cursor(), record.Record{}
 	for i := int32(0); cursor.Next(&r); i++ {

@@ -71,6 +71,12 @@ func (a *API) createOne(
 	if err := c.authorizeCreation(t.Topic); err != nil {
 		return createTopicFailed(t.Topic, err)
 	}
+	for _, setting := range t.Configs {
+		if err := c.authorizeSubject(t.Topic, setting.Name, setting.Value); err != nil {
+			return createTopicFailed(t.Topic, err)
+		}
+	}
+
 	plan, err := a.planRequested(c.ctx, t)
 	if err == nil && plan.partitions > remaining {
 		err = refuse(kerr.PolicyViolation, "Excessively large number of partitions per request.")

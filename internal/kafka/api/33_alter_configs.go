@@ -21,7 +21,7 @@ func (a *API) alterConfigs(c *call, req *kmsg.AlterConfigsRequest) kmsg.Response
 		var err error
 		if duplicates[resourceKey(change.kind, change.name)] {
 			err = errResourceTwice()
-		} else if err = c.authorizeConfigs(change.kind, change.name); err == nil {
+		} else if err = c.authorizeChange(change); err == nil {
 			err = a.changeConfigs(c.ctx, change, req.ValidateOnly)
 		}
 		r := kmsg.NewAlterConfigsResponseResource()

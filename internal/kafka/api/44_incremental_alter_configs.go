@@ -18,7 +18,7 @@ func (a *API) incrementalAlterConfigs(c *call, req *kmsg.IncrementalAlterConfigs
 		var err error
 		if duplicates[resourceKey(change.kind, change.name)] {
 			err = errResourceTwice()
-		} else if err = c.authorizeConfigs(change.kind, change.name); err == nil {
+		} else if err = c.authorizeChange(change); err == nil {
 			err = a.changeConfigs(c.ctx, change, req.ValidateOnly)
 		}
 		r := kmsg.NewIncrementalAlterConfigsResponseResource()

@@ -37,7 +37,7 @@ func (e Encoder) Accepts(field string) Kinds {
 		return jsonKinds(e.Schema.JSON(), field)
 	}
 
-	message, err := findMessage(e.Schema, e.Message)
+	message, err := FindMessage(e.Schema, e.Message)
 	if err != nil || field == "" { // Encode reports the error.
 		return Nested
 	}

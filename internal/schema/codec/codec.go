@@ -39,6 +39,16 @@ func Validate(s *schema.Schema, e schema.Envelope) error {
 	return validateJSON(s, e.Payload)
 }
 
+// MatchesExactly reports whether an Avro or Protobuf schema can have written some data. Unlike Validate, it refuses
+// Protobuf's unknown fields, and numbers that a field's type does not have.
+func MatchesExactly(s *schema.Schema, e schema.Envelope) bool {
+	if s.Format() != schema.Protobuf {
+		return Validate(s, e) == nil
+	}
+	c := protobufChecker{exact: true}
+	return c.check(s, e) == nil
+}
+
 // AppendJSON appends a key or value as JSON on one line. It returns dst unchanged with an error. For a JSON schema it
 // requires only well-formed JSON, so that a record that breaks a constraint can still be shown.
 func AppendJSON(dst []byte, s *schema.Schema, e schema.Envelope) ([]byte, error) {

@@ -3,6 +3,7 @@ package codec
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"unicode/utf8"
 
@@ -17,18 +18,22 @@ var (
 	errVarint        = errors.New("the integer has more than 64 bits")
 	errTag           = errors.New("a field's tag is invalid")
 	errRequiredField = errors.New("it is required, but missing")
+	errInexact       = errors.New("the schema cannot have written it")
 )
 
 // messagePlan is what checking needs of a message's descriptor, which is slow to query.
 type messagePlan struct {
-	fields   []fieldPlan // sorted by number
-	required int
+	fields     []fieldPlan // sorted by number
+	required   int
+	extensions protoreflect.FieldRanges
 }
 
 type fieldPlan struct {
 	number   protowire.Number
 	name     string
 	wire     protowire.Type
+	kind     protoreflect.Kind
+	enum     protoreflect.EnumDescriptor
 	packable bool
 	text     bool // must be UTF-8
 	required int  // its position among the required fields, counted from 1
@@ -58,14 +63,14 @@ func (plans messagePlans) add(message protoreflect.MessageDescriptor) *messagePl
 	if message == nil || plans[message] != nil {
 		return plans[message]
 	}
-	p := new(messagePlan)
+	p := &messagePlan{extensions: message.ExtensionRanges()}
 	plans[message] = p
 	for i := range message.Fields().Len() {
 		field := message.Fields().Get(i)
 		f := fieldPlan{
 			number: field.Number(), name: string(field.Name()), wire: schema.WireType(field.Kind()),
 			text:    field.Kind() == protoreflect.StringKind && field.Syntax() != protoreflect.Proto2,
-			message: plans.add(field.Message()),
+			message: plans.add(field.Message()), kind: field.Kind(), enum: field.Enum(),
 		}
 		f.packable = field.IsList() && f.wire != protowire.BytesType && f.message == nil
 		if field.Cardinality() == protoreflect.Required {
@@ -94,18 +99,24 @@ func (p *messagePlan) field(number protowire.Number) *fieldPlan {
 
 // protobufChecker accepts unknown fields, as every Protobuf parser does, but not a known field of another wire type.
 type protobufChecker struct {
-	values int // seen so far
+	values int  // seen so far
+	exact  bool // see MatchesExactly
 }
 
 // validateProtobuf also returns how many values the data has.
 func validateProtobuf(s *schema.Schema, e schema.Envelope) (values int, err error) {
+	var c protobufChecker
+	err = c.check(s, e)
+	return c.values, err
+}
+
+func (c *protobufChecker) check(s *schema.Schema, e schema.Envelope) error {
 	message, data, err := s.Message(e)
 	if err != nil {
-		return 0, err
+		return err
 	}
-	var c protobufChecker
 	_, err = c.message(plansOf(s)[message], data, 0, 0)
-	return c.values, err
+	return err
 }
 
 // message checks all of data or, if group is not 0, up to that group's end. It returns the rest.
@@ -128,6 +139,9 @@ func (c *protobufChecker) message(p *messagePlan, data []byte, group protowire.N
 		}
 		f := p.field(number)
 		if f == nil {
+			if c.exact && !p.extensions.Has(number) {
+				return nil, errInexact
+			}
 			size = protowire.ConsumeFieldValue(number, wire, data)
 			if size < 0 {
 				return nil, fmt.Errorf("the unknown field %d is malformed", number)
@@ -157,7 +171,7 @@ func (c *protobufChecker) field(f *fieldPlan, wire protowire.Type, data []byte, 
 	case wire == protowire.StartGroupType:
 		return c.message(f.message, data, f.number, depth+1)
 	case wire != protowire.BytesType:
-		return skipNumber(wire, data)
+		return c.number(f, data)
 	}
 	content, size := protowire.ConsumeBytes(data)
 	var err error
@@ -170,10 +184,37 @@ func (c *protobufChecker) field(f *fieldPlan, wire protowire.Type, data []byte, 
 		_, err = c.message(f.message, content, 0, depth+1)
 	case f.packable:
 		for ; len(content) > 0; c.values++ {
-			content, err = skipNumber(f.wire, content)
+			content, err = c.number(f, content)
 		}
 	}
 	return data[size:], err
+}
+
+// number checks one value of a numeric field, and returns the rest.
+func (c *protobufChecker) number(f *fieldPlan, data []byte) ([]byte, error) {
+	if c.exact && f.wire == protowire.VarintType {
+		value, _ := protowire.ConsumeVarint(data)
+		if !f.holds(value) {
+			return nil, errInexact
+		}
+	}
+	return skipNumber(f.wire, data)
+}
+
+// holds reports whether a varint is a value of the field's type. A parser would cut off any other.
+func (f *fieldPlan) holds(value uint64) bool {
+	isInt32 := int64(value) == int64(int32(value))
+	switch f.kind {
+	case protoreflect.BoolKind:
+		return value <= 1
+	case protoreflect.Int32Kind:
+		return isInt32
+	case protoreflect.Uint32Kind, protoreflect.Sint32Kind:
+		return value <= math.MaxUint32
+	case protoreflect.EnumKind:
+		return isInt32 && f.enum.Values().ByNumber(protoreflect.EnumNumber(value)) != nil
+	}
+	return true
 }
 
 func skipNumber(wire protowire.Type, data []byte) ([]byte, error) {

@@ -22,7 +22,7 @@ type protobufEncoder struct {
 }
 
 func encodeProtobuf(dst []byte, s *schema.Schema, name string, doc *document, found *warnings) ([]byte, error) {
-	descriptor, err := findMessage(s, name)
+	descriptor, err := FindMessage(s, name)
 	if err != nil {
 		return nil, err
 	}
@@ -36,7 +36,8 @@ func encodeProtobuf(dst []byte, s *schema.Schema, name string, doc *document, fo
 	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(s.AppendIndexes(dst, descriptor), message)
 }
 
-func findMessage(s *schema.Schema, name string) (protoreflect.MessageDescriptor, error) {
+// FindMessage returns the message of a Protobuf schema with a full or short name, or the first if the name is empty.
+func FindMessage(s *schema.Schema, name string) (protoreflect.MessageDescriptor, error) {
 	if name == "" {
 		return s.MessageAt(nil)
 	}

@@ -80,6 +80,7 @@ func printProtobuf(w *jsonWriter, s *schema.Schema, e schema.Envelope) error {
 	if err := (proto.UnmarshalOptions{DiscardUnknown: true, AllowPartial: true}).Unmarshal(data, message); err != nil {
 		return err
 	}
+	w.noDefault = e.NoDefault
 	w.message(message)
 	return nil
 }
@@ -93,7 +94,8 @@ func (w *jsonWriter) message(m protoreflect.Message) {
 	fields := m.Descriptor().Fields()
 	for i := 0; i < fields.Len() && !w.full(); i++ {
 		field := fields.Get(i)
-		if field.HasPresence() && !m.Has(field) {
+		hasDefault := !field.HasPresence() && !slices.Contains(w.noDefault, field)
+		if !hasDefault && !m.Has(field) {
 			continue
 		}
 		w.key(string(field.Name()))

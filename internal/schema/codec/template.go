@@ -22,7 +22,10 @@ const (
 // Template returns indented JSON with a placeholder for each field, to be edited and encoded. For Protobuf it describes
 // the first message. It is empty if the schema is too large. Of a JSON schema it meets the bounds and common formats,
 // but not patterns, conditions or uniqueItems.
-func Template(s *schema.Schema, now time.Time) string {
+func Template(s *schema.Schema, now time.Time) string { return MessageTemplate(s, "", now) }
+
+// MessageTemplate is Template for the Protobuf message with a name.
+func MessageTemplate(s *schema.Schema, name string, now time.Time) string {
 	t := &templater{jsonWriter: jsonWriter{limit: maxTemplateBytes}, schema: s, now: now.UTC().Truncate(time.Second)}
 	switch s.Format() {
 	case schema.Avro:
@@ -30,7 +33,7 @@ func Template(s *schema.Schema, now time.Time) string {
 	case schema.JSON:
 		t.json(s.JSON())
 	default:
-		if message, err := s.MessageAt(nil); err == nil {
+		if message, err := FindMessage(s, name); err == nil {
 			t.message(message)
 		}
 	}

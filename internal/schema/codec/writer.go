@@ -9,10 +9,14 @@ import (
 	"strconv"
 	"unicode"
 	"unicode/utf8"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
 // jsonWriter appends JSON. Its user checks full after each value.
 type jsonWriter struct {
+	noDefault []protoreflect.FieldDescriptor // see schema.Envelope
+
 	out   []byte
 	limit int
 }

@@ -155,17 +155,23 @@ func (v *View) Check(ctx context.Context, req Registration, number int32) ([]str
 	if err := p.checkFlaws(ctx, v); err != nil && !known {
 		return nil, err
 	}
-	return v.incompatibilities(ctx, v.effectiveConfig(subject), p.candidate, versions)
+	return v.incompatibilities(ctx, subject, p.candidate, versions)
 }
 
 // incompatibilities compares with the last of the versions or, at a transitive level, with each until one fails.
 func (v *View) incompatibilities(
-	ctx context.Context, config schemastore.Config, c *candidate, versions []schemastore.Version,
+	ctx context.Context, subject string, c *candidate, versions []schemastore.Version,
 ) ([]string, error) {
+	config := v.effectiveConfig(subject)
 	direction, transitive := strings.CutSuffix(config.Compatibility, transitiveSuffix)
 	if direction == levelNone {
 		return nil, nil
 	}
+	ambiguities, err := v.ambiguities(ctx, subject, c)
+	if err != nil || len(ambiguities) > 0 {
+		return ambiguities, err
+	}
+
 	opt := compat.Options{Lenient: config.Policy == policyLenient}
 	for _, version := range slices.Backward(versions) {
 		if format := v.EntryOf(version).Format; format != c.schema.Format() {

@@ -29,7 +29,7 @@ func (r *Registry) DeleteSubject(
 		case !permanent:
 			deleted = Live.apply(deleted)
 		}
-		return v.planDelete(e, deleted, permanent)
+		return v.planDelete(ctx, e, deleted, permanent)
 	})
 	return deleted, err
 }
@@ -57,17 +57,23 @@ func (r *Registry) DeleteVersion(
 			return Errorf(VersionDeleted, "Version %d of subject '%s' was soft deleted. Set permanent=true to delete "+
 				"it permanently.", deleted.Number, subject)
 		}
-		return v.planDelete(e, []schemastore.Version{deleted}, permanent)
+		return v.planDelete(ctx, e, []schemastore.Version{deleted}, permanent)
 	})
 	return deleted, err
 }
 
 // planDelete deletes versions of one subject. The subject's settings and mode go with its last live version.
-func (v *View) planDelete(e *edit, versions []schemastore.Version, permanent bool) error {
+func (v *View) planDelete(ctx context.Context, e *edit, versions []schemastore.Version, permanent bool) error {
 	subject := versions[0].Subject
 	if err := v.checkWritable(subject); err != nil {
 		return err
 	}
+	if permanent {
+		if err := v.checkNotDecoding(ctx, versions); err != nil {
+			return err
+		}
+	}
+
 	going := map[schemastore.Version]bool{}
 	for _, version := range versions {
 		going[version] = true

@@ -200,7 +200,7 @@ func (p *registration) chooseEntry(
 	ctx context.Context, v *View, e *edit, contract schema.Contract,
 ) (*schemastore.Entry, error) {
 	config := v.effectiveConfig(p.Subject)
-	reasons, err := v.incompatibilities(ctx, config, p.candidate, Live.apply(v.state.Versions(p.Subject)))
+	reasons, err := v.incompatibilities(ctx, p.Subject, p.candidate, Live.apply(v.state.Versions(p.Subject)))
 	if err != nil {
 		return nil, err
 	}

@@ -40,6 +40,8 @@ type Options struct {
 	AllowRules func() error
 	// AllowTwins reports whether all running brokers know that a twin belongs to a subject.
 	AllowTwins func() bool
+	// TopicsNaming returns the topics that name a subject for records without a schema id. It may be nil.
+	TopicsNaming func(ctx context.Context, subject string) ([]NamingTopic, error)
 }
 
 // New returns a registry.

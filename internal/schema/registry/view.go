@@ -128,6 +128,14 @@ func (v *View) Schema(ctx context.Context, id schema.ID) (*schema.Schema, error)
 	return v.registry.store.Compiled(ctx, v.state, e)
 }
 
+// Subject implements schema.Subjects. A subject that the caller may not read has no versions.
+func (v *View) Subject(_ context.Context, name string) ([]schema.Version, error) {
+	if !Allows(v.access, Read, name) {
+		return nil, nil
+	}
+	return v.state.History(name), nil
+}
+
 // Uses returns the versions that have a schema, in the readable subjects.
 func (v *View) Uses(id int32, filter Filter) []schemastore.Version {
 	return slices.DeleteFunc(filter.apply(v.state.Uses(id)), func(use schemastore.Version) bool {

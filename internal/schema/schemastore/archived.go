@@ -10,7 +10,7 @@ import (
 
 // Archived returns a source that gives out a schema only once the object store has it. Whatever is decoded with it into
 // a table can therefore be decoded again after korvet recover.
-func (s *Store) Archived() schema.Source { return archivedSource{s} }
+func (s *Store) Archived() schema.Subjects { return archivedSource{s} }
 
 type archivedSource struct{ store *Store }
 

@@ -39,9 +39,13 @@ func (a archivedSource) Versions(ctx context.Context, id int32, subject string) 
 	if !slices.ContainsFunc(uses, func(v Version) bool { return v.Subject == subject }) {
 		subject = uses[0].Subject
 	}
-	var versions []schema.Version
-	for _, v := range state.Versions(subject) {
-		versions = append(versions, schema.Version{Number: v.Number, ID: v.ID})
+	return state.History(subject), nil
+}
+
+func (a archivedSource) Subject(ctx context.Context, name string) ([]schema.Version, error) {
+	state, err := a.store.Current(ctx)
+	if err != nil {
+		return nil, err
 	}
-	return versions, nil
+	return state.History(name), nil
 }

@@ -108,6 +108,14 @@ func (s *State) Subjects() []string { return slices.Sorted(maps.Keys(s.subjects)
 // Versions returns a subject's versions in ascending order, including deleted ones.
 func (s *State) Versions(subject string) []Version { return s.subjects[subject] }
 
+// History is Versions in the form that decoders use.
+func (s *State) History(subject string) (versions []schema.Version) {
+	for _, v := range s.subjects[subject] {
+		versions = append(versions, schema.Version{Number: v.Number, ID: v.ID, Deleted: v.Deleted})
+	}
+	return versions
+}
+
 // Uses returns the versions that have a schema, including deleted ones, sorted by subject and number.
 func (s *State) Uses(id int32) []Version {
 	if e := s.entries[id]; e != nil && e.TwinOf != 0 {

@@ -18,6 +18,7 @@ import (
 	"github.com/korvet-io/korvet/internal/schema"
 	"github.com/korvet-io/korvet/internal/schema/codec"
 	"github.com/korvet-io/korvet/internal/schema/schemastore"
+	"github.com/korvet-io/korvet/internal/schema/unprefixed"
 )
 
 const (
@@ -48,9 +49,10 @@ func New(store *schemastore.Store, metrics Metrics) *Validator {
 // every schema that was registered before the batch arrived. An error means that the registry cannot be read. Nothing
 // refers to the batch afterwards.
 func (v *Validator) Check(
-	ctx context.Context, topic string, mode topicconfig.Validation, b *batch.Batch, arrived time.Time,
+	ctx context.Context, topic string, mode topicconfig.Validation, named topicconfig.Subjects, b *batch.Batch,
+	arrived time.Time,
 ) (indexes []int32, reasons []string, err error) {
-	c := check{store: v.store, topic: topic, mode: mode}
+	c := check{store: v.store, topic: topic, mode: mode, subjects: named}
 	state, err := v.states.recent(ctx, arrived)
 	if err == nil {
 		err = c.run(ctx, state, b)
@@ -77,9 +79,10 @@ func (v *Validator) Check(
 
 // check is the validation of one batch.
 type check struct {
-	store *schemastore.Store
-	topic string
-	mode  topicconfig.Validation
+	store    *schemastore.Store
+	topic    string
+	mode     topicconfig.Validation
+	subjects topicconfig.Subjects // that the topic names
 
 	state     *schemastore.State
 	checked   bool // a key or a value needs a schema
@@ -93,6 +96,7 @@ type subject struct {
 	part     schema.Part
 	name     string
 	versions []schemastore.Version
+	reader   *unprefixed.Reader // nil until it is needed, and unless the topic names the subject
 	// The ids that the batch has used so far. Nearly all batches have only one.
 	last   resolved
 	others map[schema.ID]*schema.Schema
@@ -163,7 +167,7 @@ func (c *check) records(ctx context.Context, cursor batch.Cursor, from, to int32
 
 // subject returns nil if the part is not validated.
 func (c *check) subject(part schema.Part) *subject {
-	name := part.Subject(c.topic)
+	name := unprefixed.SubjectName(c.subjects, c.topic, part)
 	versions := c.state.Versions(name)
 	switch c.mode {
 	case topicconfig.ValidateBoth, topicconfig.Validation(part):
@@ -182,10 +186,23 @@ func (c *check) part(ctx context.Context, s *subject, data, headers []byte) (rea
 	if s == nil || data == nil {
 		return "", nil
 	}
-	e, err := schema.Parse(s.part, data, headers)
-	if err != nil {
-		return fmt.Sprintf("the %s must have a schema of subject %q, but has %v", s.part, s.name, err), nil
+	if err := c.loadReader(ctx, s); err != nil {
+		return "", err
 	}
+
+	reading, err := s.reader.Parse(data, schema.LastHeader(headers, s.part.Header()))
+	switch {
+	case errors.Is(err, schema.ErrNoID):
+		return fmt.Sprintf("the %s must have a schema of subject %q, but has %v (Avro or Protobuf without one needs "+
+			"the topic setting schema.%[1]s.subject)", s.part, s.name, err), nil
+	case err != nil:
+		c.unknownID = true
+		return fmt.Sprintf("the %s does not match subject %q: %v", s.part, s.name, err), nil
+	case reading.Schema != nil:
+		return "", nil
+	}
+
+	e := reading.Envelope
 	if s.last.schema == nil || s.last.id != e.ID {
 		compiled, err := c.resolve(ctx, s, e.ID)
 		if err != nil {
@@ -201,6 +218,18 @@ func (c *check) part(ctx context.Context, s *subject, data, headers []byte) (rea
 		return fmt.Sprintf("the %s does not match schema %s: %v", s.part, e.ID, err), nil
 	}
 	return "", nil
+}
+
+// loadReader lets a subject that the topic names accept data without a schema id, by its versions that are not deleted.
+func (c *check) loadReader(ctx context.Context, s *subject) (err error) {
+	named := unprefixed.SubjectOf(c.subjects, s.part)
+	if named.Name == "" || s.reader != nil {
+		return nil
+	}
+
+	live := slices.DeleteFunc(c.state.History(s.name), func(v schema.Version) bool { return v.Deleted })
+	s.reader, err = unprefixed.Load(ctx, c.store, unprefixed.Versions{Subject: named}.With(live))
+	return err
 }
 
 // named returns the version's schema or its twin if that has the id, and otherwise nil.

@@ -33,6 +33,7 @@ type fixture struct {
 	t     *testing.T
 	redis *redistest.Server
 	other *schemastore.Store
+	named topicconfig.Subjects
 	close func() // the validator's connections
 }
 
@@ -85,7 +86,7 @@ func batchOf(records ...record.Record) *batch.Batch {
 }
 
 func (f *fixture) refused(mode topicconfig.Validation, arrived time.Time, records ...record.Record) []string {
-	indexes, reasons, err := f.Check(f.t.Context(), "t", mode, batchOf(records...), arrived)
+	indexes, reasons, err := f.Check(f.t.Context(), "t", mode, f.named, batchOf(records...), arrived)
 	if err != nil {
 		f.t.Error(err)
 	}
@@ -124,12 +125,14 @@ func TestEachRefusedRecordHasItsReason(t *testing.T) {
 		{Value: framed(4, "\x00")},
 		{Value: []byte{}},
 	}
-	key := `3: the key must have a schema of subject "t-key", but has no schema id at the start or in a header`
+	key := `3: the key must have a schema of subject "t-key", but has no schema id at the start or in a header ` +
+		`(Avro or Protobuf without one needs the topic setting schema.key.subject)`
 	values := []string{
 		`4: the value does not match schema 1: 7 is not a boolean`,
 		`5: the value has schema 3, which is no version of subject "t-value"`,
 		`6: the value has schema 4, which is no version of subject "t-value"`,
-		`7: the value must have a schema of subject "t-value", but has no schema id at the start or in a header`,
+		`7: the value must have a schema of subject "t-value", but has no schema id at the start or in a header ` +
+			`(Avro or Protobuf without one needs the topic setting schema.value.subject)`,
 	}
 	for mode, want := range map[topicconfig.Validation][]string{
 		topicconfig.ValidateValue: values, topicconfig.ValidateRegistered: values, topicconfig.ValidateKey: {key},
@@ -213,7 +216,7 @@ func TestAnUnreadableRegistryRefusesNoRecord(t *testing.T) {
 	f.refused(topicconfig.ValidateValue, time.Now(), record.Record{})
 	f.close()
 	b := batchOf(record.Record{Value: framed(1, "")})
-	indexes, _, err := f.Check(t.Context(), "t", topicconfig.ValidateValue, b, time.Now())
+	indexes, _, err := f.Check(t.Context(), "t", topicconfig.ValidateValue, f.named, b, time.Now())
 	if indexes != nil || !errors.Is(err, metadata.ErrUnavailable) {
 		t.Errorf("got %v, %v", indexes, err)
 	}
@@ -236,5 +239,20 @@ func TestATwinCountsAsItsVersion(t *testing.T) {
 		record.Record{Value: framed(11, "\x01")}, record.Record{Value: framed(12, "\x01")})
 	if len(got) != 1 || !strings.HasPrefix(got[0], "1: the value has schema 12") {
 		t.Errorf("refused %q", got)
+	}
+}
+
+func TestASubjectThatTheTopicNamesAcceptsRecordsWithoutAnID(t *testing.T) {
+	f := newFixture(t)
+	f.named.Value.Name = "words"
+	f.put("words", 1, `"string"`, false)
+	f.put("words", 2, `"boolean"`, true)
+
+	got := f.refused(topicconfig.ValidateRegistered, time.Now(),
+		record.Record{Value: []byte("\x02a")}, record.Record{Value: framed(1, "\x02a")}, record.Record{Value: []byte{1}})
+
+	want := []string{`2: the value does not match subject "words": no version of the subject reads it exactly`}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
 	}
 }

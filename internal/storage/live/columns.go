@@ -105,7 +105,7 @@ func (j *job) completeRows(ctx context.Context, columns []jsoncolumns.Column) (e
 	}
 
 	var lacking bool
-	if len(columns) > 0 {
+	if len(columns) > 0 || j.base.Decoding.Generation > 0 {
 		lacking, t.unfilled, err = t.overlay.LacksValues(ctx, j.format())
 		if err != nil {
 			return err

@@ -123,9 +123,14 @@ func (j *job) readTable(ctx context.Context) (err error) {
 		}
 		j.base, err = j.table.State(ctx)
 	}
-	if err == nil && j.base.Deleting() {
+	if err != nil {
+		return err
+	}
+	if j.base.Deleting() {
 		return chain.ErrNoTable
 	}
+
+	j.base, err = j.table.Follow(ctx, j.base, tables.TopicSettings{Config: &j.topic.Config, Version: j.topic.Version})
 	return err
 }
 

@@ -15,7 +15,8 @@ import (
 
 // compactChunk removes the rows that queries must not see, and returns for each run the keys that it deletes.
 func (j *job) compactChunk(ctx context.Context, c *chunk) (deleted [][][]byte, err error) {
-	deletesKey := jsoncolumns.DeletesKey(j.topic.Config.AppliesDeleteEvents(j.base.HasEventColumns()), j.Tier.Schemas)
+	byEvents := j.topic.Config.AppliesDeleteEvents(j.base.HasEventColumns())
+	deletesKey := jsoncolumns.DeletesKey(byEvents, j.base.Decoding, j.Tier.Schemas)
 	deleted = make([][][]byte, len(c.runs))
 	for i := range c.runs {
 		r := &c.runs[i]

@@ -50,10 +50,11 @@ type basis struct {
 	ends         map[int32]int64
 	schema       int
 	snapshot     int64
+	generation   int64 // of the table's decoding
 }
 
 func (j *job) basis() basis {
-	return basis{j.topic.Version, j.base.Ends, j.base.Schema().ID, j.base.Snapshot()}
+	return basis{j.topic.Version, j.base.Ends, j.base.Schema().ID, j.base.Snapshot(), j.base.Decoding.Generation}
 }
 
 // part is a tail's share of one partition.
@@ -135,7 +136,7 @@ func (j *job) closeTail() {
 // continues reports whether a tail's pieces fit the table and the logs as they are now.
 func (j *job) continues(t *tail) bool {
 	was, is := t.basis, j.basis()
-	sameTopic := was.topicVersion == is.topicVersion && len(t.parts) == len(j.logs)
+	sameTopic := was.topicVersion == is.topicVersion && was.generation == is.generation && len(t.parts) == len(j.logs)
 	sameEnds := maps.Equal(was.ends, is.ends)
 	usesRows := t.replacesBase || j.topic.Config.Compact
 	rowsFit := !usesRows || was.snapshot == is.snapshot

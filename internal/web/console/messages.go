@@ -104,6 +104,7 @@ func readMessages(q *request) error {
 	if err != nil {
 		return err
 	}
+	query.Decoder = q.decoder(t)
 	q.w.Header().Set("Content-Type", mediaLines)
 	q.w.Header().Set("X-Accel-Buffering", "no") // for nginx
 	out := json.NewEncoder(q.w)
@@ -133,7 +134,6 @@ func readMessages(q *request) error {
 }
 
 func (m messageQuery) read(q *request, partitions int32, send func(*message) error) (done readSummary, err error) {
-	m.Decoder = q.decoder()
 	convert := func(r *kgo.Record) (item *message, size int, err error) {
 		item = newMessage(r, m.truncate)
 		size = min(m.truncate, messages.Size(r)+len(r.Headers)*headerOverhead)
@@ -207,11 +207,15 @@ func produce(q *request, r produceRequest) (p producedRecord, err error) {
 	if err := cmp.Or(keyErr, valueErr); err != nil {
 		return p, err
 	}
-	doubtful, err := messages.Encoders{Key: key, Value: value}.Encode(record)
+	encoders := messages.Encoders{Key: key, Value: value}
+	if err := encoders.FitTopic(q.ctx, &callerSchemas{q: q}, t.Config.Subjects()); err != nil {
+		return p, err
+	}
+	doubtful, err := encoders.Encode(record)
 	if err != nil {
 		return p, invalid("%v", err)
 	}
-	warnings := q.unencodedParts(record)
+	warnings := q.unencodedParts(t, record)
 	for _, w := range doubtful {
 		warnings = append(warnings, w.Text)
 	}

@@ -10,13 +10,14 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/messages"
 	"github.com/korvet-io/korvet/internal/config/units"
+	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/schema"
 	"github.com/korvet-io/korvet/internal/schema/registry"
 )
 
 // decodedPart is a key or value that names a schema which the caller may read.
 type decodedPart struct {
-	SchemaID string `json:"schema_id"`
+	SchemaID string `json:"schema_id" doc:"Empty if the subject that the topic names cannot decode the bytes."`
 	JSON     string `json:"json,omitempty" doc:"The content as JSON text, cut like the record."`
 	Error    string `json:"error,omitempty" doc:"Why the bytes do not match the schema."`
 }
@@ -46,12 +47,25 @@ func (c *callerSchemas) Schema(ctx context.Context, id schema.ID) (_ *schema.Sch
 	return c.view.Schema(ctx, id)
 }
 
-// decoder returns nil if the registry is disabled.
-func (q *request) decoder() *messages.Decoder {
+// Subject implements schema.Subjects for one goroutine. It reads the index again.
+func (c *callerSchemas) Subject(ctx context.Context, name string) (_ []schema.Version, err error) {
+	c.view, err = c.q.Registry.View(ctx, c.q.access)
+	if err != nil {
+		return nil, err
+	}
+	return c.view.Subject(ctx, name)
+}
+
+// decoder returns the decoder of a topic's records, or nil if the registry is disabled.
+func (q *request) decoder(t *metadata.Topic) *messages.Decoder {
 	if !q.opt.Registry {
 		return nil
 	}
-	return messages.NewDecoder(&callerSchemas{q: q})
+
+	schemas := &callerSchemas{q: q}
+	decoder := messages.NewDecoder(schemas)
+	decoder.UseSubjects(schemas, t.Name, t.Config.Subjects())
+	return decoder
 }
 
 // decodeInto adds a record's decoded key and value to its message, each cut to limit bytes.
@@ -67,7 +81,10 @@ func (q *request) decodeInto(m *message, decoder *messages.Decoder, r *kgo.Recor
 			continue
 		}
 		text := strings.ToValidUTF8(string(decoded.JSON[:min(limit, len(decoded.JSON))]), "")
-		*field = &decodedPart{SchemaID: decoded.ID.String(), JSON: text}
+		*field = &decodedPart{JSON: text}
+		if decoded.Subject == "" {
+			(*field).SchemaID = decoded.ID.String()
+		}
 		if decoded.Err != nil {
 			(*field).Error = decoded.Err.Error()
 		}

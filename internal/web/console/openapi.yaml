@@ -118,7 +118,7 @@ components:
       properties:
         error: {description: Why the bytes do not match the schema., type: string}
         json: {description: 'The content as JSON text, cut like the record.', type: string}
-        schema_id: {type: string}
+        schema_id: {description: Empty if the subject that the topic names cannot decode the bytes., type: string}
       type: object
     DeletedSchemas:
       properties:
@@ -781,8 +781,8 @@ components:
       type: object
     TopicSchemas:
       properties:
-        key: {allOf: [{$ref: '#/components/schemas/PartSchema'}], description: Absent without the subject TOPIC-key.}
-        value: {allOf: [{$ref: '#/components/schemas/PartSchema'}], description: Absent without the subject TOPIC-value.}
+        key: {allOf: [{$ref: '#/components/schemas/PartSchema'}], description: 'Absent without the subject that the topic names, or else TOPIC-key.'}
+        value: {allOf: [{$ref: '#/components/schemas/PartSchema'}], description: 'Absent without the subject that the topic names, or else TOPIC-value.'}
       type: object
     TopicSettings:
       properties:

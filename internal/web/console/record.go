@@ -63,8 +63,13 @@ func getRecord(q *request) error {
 	if err != nil {
 		return err
 	}
+	t, err := q.topic(acl.Read)
+	if err != nil {
+		return err
+	}
+
 	m := &message{Record: messages.FromKafka(r), Size: messages.Size(r)}
-	if err := q.decodeInto(m, q.decoder(), r, math.MaxInt); err != nil {
+	if err := q.decodeInto(m, q.decoder(t), r, math.MaxInt); err != nil {
 		return err
 	}
 	writeJSON(q.w, http.StatusOK, m)
@@ -107,7 +112,7 @@ func produceAgain(q *request, to produceAgainRequest) (p recordPosition, err err
 		return p, err
 	}
 
-	warning := strings.Join(q.unencodedParts(r), "; ")
+	warning := strings.Join(q.unencodedParts(t, r), "; ")
 	return recordPosition{t.Name, r.Partition, r.Offset, warning}, nil
 }
 

@@ -31,8 +31,9 @@ const (
 // copier's threads, memory and upload rate.
 func (c *Copier) CompactRules(topic *metadata.Topic, state *tables.State, targets []tick.Target) *tables.CompactRules {
 	s := c.Settings()
+	byEvents := topic.Config.AppliesDeleteEvents(state.HasEventColumns())
 	r := &tables.CompactRules{
-		DeletesKey: jsoncolumns.DeletesKey(topic.Config.AppliesDeleteEvents(state.HasEventColumns()), c.Schemas),
+		DeletesKey: jsoncolumns.DeletesKey(byEvents, state.Decoding, c.Schemas),
 		Index:      c.Keys.Table(topic.ID.String()), KeyBytes: defaultKeyBytes,
 		TargetBytes: s.TargetFileBytes, Options: c.fileOptions(), Throttle: c.Throttle, Admit: c.Admit,
 	}

@@ -54,6 +54,8 @@ type Table interface {
 		ctx context.Context, base *tables.State, fence int64, files []tables.Added, r *tables.CompactRules,
 		columns ...jsoncolumns.Column,
 	) (*tables.State, []tables.Added, error)
+	// Follow applies the topic's settings and subjects to the table. It returns base if nothing has changed.
+	Follow(ctx context.Context, base *tables.State, topic tables.TopicSettings) (*tables.State, error)
 	// Files lists the files of a state.
 	Files(ctx context.Context, s *tables.State) (*tables.Files, error)
 	// Widen backfills a small table and the files that are about to be appended; a nil state means that it did not.

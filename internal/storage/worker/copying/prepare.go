@@ -85,6 +85,10 @@ func (c *Copier) loadTable(ctx context.Context, j *Job) (Table, *tables.State, e
 	if err != nil {
 		return nil, nil, c.failed(ctx, "table", fmt.Errorf("read table: %w", err))
 	}
+	state, err = table.Follow(ctx, state, tables.TopicSettings{Config: &j.Topic.Config, Version: j.Topic.Version})
+	if err != nil {
+		return nil, nil, c.failed(ctx, "table", err)
+	}
 	if state.Fence > j.fence() {
 		return nil, nil, fmt.Errorf("copy to table: %w: %d", redisstream.ErrFenced, state.Fence)
 	}

@@ -13,6 +13,7 @@ import (
 // Schemas is a schema registry in memory. Add must not be called during a tick.
 type Schemas struct {
 	Down     atomic.Bool // makes every read fail
+	Name     string      // of the only subject, if it is to be found by name
 	list     []*schema.Schema
 	versions []schema.Version // of the only subject
 }
@@ -64,6 +65,14 @@ func (s *Schemas) Numbers(ctx context.Context, ids []schema.ID) (map[schema.ID]i
 // Versions implements schema.History.
 func (s *Schemas) Versions(_ context.Context, id int32, _ string) ([]schema.Version, error) {
 	if !slices.ContainsFunc(s.versions, func(v schema.Version) bool { return v.ID == id }) {
+		return nil, nil
+	}
+	return s.versions, nil
+}
+
+// Subject implements schema.Subjects.
+func (s *Schemas) Subject(_ context.Context, name string) ([]schema.Version, error) {
+	if name != s.Name {
 		return nil, nil
 	}
 	return s.versions, nil

@@ -79,6 +79,13 @@ func (m *Maintainer) maintainFiles(
 		return "table", err
 	}
 	settings := m.Settings()
+	if topic.poll { // A subject costs a command to Redis, so idle tables take turns.
+		s, err = table.Follow(ctx, s, tables.TopicSettings{Config: &job.Topic.Config, Version: job.Topic.Version})
+		if ignoreConflict(err) != nil {
+			return "table", err
+		}
+	}
+
 	fence := job.Fence
 	settings.Merge.Yield = yield
 	settings.Merge.Typed = job.Topic.Config.RemoteTypedColumns || s.HasTypedColumns()

@@ -23,6 +23,7 @@ type mergeInput struct {
 	topicVersion int64
 	format       jsoncolumns.Format
 	lightFiles   int
+	generation   int64 // of the table's decoding
 }
 
 // Merge does not look for repairs again while nothing has changed, so that an idle tick's work does not grow with the
@@ -32,7 +33,7 @@ func (h historyMerger) Merge(
 ) (*tables.State, tables.Merged, error) {
 	input := mergeInput{
 		known: true, snapshot: s.Snapshot(), schema: s.Schema().ID, topicVersion: h.topicVersion, format: r.Format,
-		lightFiles: r.MaxLightFiles,
+		lightFiles: r.MaxLightFiles, generation: s.Decoding.Generation,
 	}
 	onlyRepairs := r.RepairOnly && len(r.Trim)+len(r.Skip) == 0
 	if onlyRepairs && input == *h.idle {

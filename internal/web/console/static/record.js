@@ -105,7 +105,8 @@ function blocks(title, m, part) {
   if (number) return [block(`${title} as a number`, m, () => [number]), stored];
   if (!decoded) return [stored];
   if (decoded.json) return [block(`${title}, schema ${decoded.schema_id}`, m, (r) => [r[`${part}_decoded`]?.json ?? null]), stored];
-  return [element("p", "block notice", `${title} does not match schema ${decoded.schema_id}: ${visible(decoded.error ?? "")}`), stored];
+  const expected = decoded.schema_id ? `schema ${decoded.schema_id}` : "the topic's subject";
+  return [element("p", "block notice", `${title} does not match ${expected}: ${visible(decoded.error ?? "")}`), stored];
 }
 
 /**

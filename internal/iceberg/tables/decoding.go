@@ -1,0 +1,102 @@
+package tables
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strconv"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
+
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+	"github.com/korvet-io/korvet/internal/schema"
+)
+
+const (
+	// decodingProperty holds the table's jsoncolumns.Decoding, unless that is the zero value.
+	decodingProperty = "korvet.decoding"
+	// decodingMark is like columnsMark, for the tables that Follow has changed.
+	decodingMark = epochsProperty + "needs-format-6-columns"
+)
+
+// TopicSettings is what Follow needs to know of a table's topic.
+type TopicSettings struct {
+	Config  *topicconfig.Effective
+	Version int64
+}
+
+// Follow brings the table's decoding up to date with its topic's settings and the schema registry. Any process may call
+// it: it adds no snapshot and needs no fence. It returns base if that is up to date, and otherwise the newest state.
+func (t *Table) Follow(ctx context.Context, base *State, topic TopicSettings) (*State, error) {
+	registry, ok := t.writer.schemas.(schema.Subjects)
+	if !ok {
+		return base, nil
+	}
+	updates, err := base.followUpdates(ctx, registry, topic)
+	if err != nil || len(updates) == 0 {
+		return base, err
+	}
+
+	after := base
+	err = t.committer.withLatest(ctx, func(s *State) error {
+		after = s
+		updates, err := s.followUpdates(ctx, registry, topic)
+		if err != nil || len(updates) == 0 {
+			return err
+		}
+
+		mark := iceberg.Properties{decodingMark: "korvet 0.5.0 and earlier cannot fill this table's columns"}
+		after, err = t.committer.change(ctx, s, append(updates, table.NewSetPropertiesUpdate(mark)))
+		return err
+	})
+	if err != nil {
+		return base, fmt.Errorf("apply the topic's schemas to its table: %w", err)
+	}
+	return after, nil
+}
+
+func (s *State) followUpdates(ctx context.Context, registry schema.Subjects, topic TopicSettings) ([]table.Update, error) {
+	if s.Deleting() {
+		return nil, nil
+	}
+	next, err := s.Decoding.Next(ctx, registry, topic.Config, topic.Version)
+	if err != nil {
+		return nil, err
+	}
+
+	return s.decodingUpdates(next), nil
+}
+
+func (s *State) decodingUpdates(next jsoncolumns.Decoding) []table.Update {
+	if next.Generation == s.Decoding.Generation {
+		return nil
+	}
+
+	text, _ := json.Marshal(next) // This type always encodes.
+	return []table.Update{table.NewSetPropertiesUpdate(iceberg.Properties{
+		decodingProperty: string(text),
+		// An engine's file has no tally that would say how its records were read.
+		untypedEnginesProperty: strconv.FormatInt(s.version.Metadata.LastSequenceNumber(), 10),
+	})}
+}
+
+// decodingOf returns the decoding in a table's metadata, which parseState has checked.
+func decodingOf(m table.Metadata) (d jsoncolumns.Decoding) {
+	if text, stored := m.Properties()[decodingProperty]; stored {
+		_ = json.Unmarshal([]byte(text), &d)
+	}
+	return d
+}
+
+// decodedOtherwise reports whether the file's records may give other cells with the table's current decoding.
+func (f *File) decodedOtherwise(current Untyped) bool {
+	if current.generation == 0 || f.tally()[tallyID] == 0 {
+		return false
+	}
+
+	written := f.tally()[generationID]
+	hasUnread := f.Unfilled() != [jsoncolumns.Reasons]int64{}
+	return written < current.stableSince || (written < current.generation && hasUnread)
+}

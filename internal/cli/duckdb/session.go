@@ -3,7 +3,6 @@ package duckdb
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -62,9 +61,7 @@ func (s *Session) Run() (status int, _ error) {
 		return 0, err
 	}
 
-	running, abort := context.WithCancelCause(context.Background())
-	defer abort(nil)
-	cmd := exec.CommandContext(running, s.Program, s.arguments(proxyLogin+setup)...)
+	cmd := exec.Command(s.Program, s.arguments(proxyLogin+setup)...)
 	cmd.Env = slices.Concat(s.Vars, proxyVars, []string{tokenVariable + "=" + relay.token}) // A variable's last value counts.
 	cmd.WaitDelay = exitPatience
 	cmd.Stdout, cmd.Stderr = s.Out, s.Err
@@ -72,14 +69,15 @@ func (s *Session) Run() (status int, _ error) {
 	if prompts := s.Query == "" && s.InIsTerminal; !prompts {
 		cmd.Stderr = io.MultiWriter(&printed, s.Err)
 	}
-	if err := s.connectInput(cmd, abort); err != nil {
+	unreadable := make(chan error, 1)
+	if err := s.connectInput(cmd, unreadable); err != nil {
 		return 0, err
 	}
 
 	status, err = runWithSignals(cmd)
 	switch {
-	case running.Err() != nil:
-		return 0, context.Cause(running)
+	case len(unreadable) > 0:
+		return 0, <-unreadable
 	case status == 1 && !relay.used.Load():
 		s.adviseOnInstallation()
 	case status != 0:
@@ -88,9 +86,9 @@ func (s *Session) Run() (status int, _ error) {
 	return status, err
 }
 
-// connectInput decodes a script as it arrives. If that fails, it calls abort instead of ending the input, because DuckDB
-// would run the first half of a statement. Input beside a query is data, and stays as it is.
-func (s *Session) connectInput(cmd *exec.Cmd, abort func(error)) error {
+// connectInput decodes a script as it arrives, and sends a failure to unreadable. Input beside a query is data, and stays
+// as it is.
+func (s *Session) connectInput(cmd *exec.Cmd, unreadable chan<- error) error {
 	if s.Query != "" || s.InIsTerminal {
 		cmd.Stdin = s.In
 		return nil
@@ -108,8 +106,9 @@ func (s *Session) connectInput(cmd *exec.Cmd, abort func(error)) error {
 
 		hasExited := errors.Is(err, syscall.EPIPE) || errors.Is(err, os.ErrClosed)
 		if err != nil && !hasExited {
-			abort(fmt.Errorf("read statements: %w", err))
-			return
+			unreadable <- fmt.Errorf("read statements: %w", err)
+			// DuckDB runs an unfinished statement when its input ends. An open bracket makes that a syntax error.
+			_, _ = io.WriteString(pipe, "\n( -- the rest cannot be read")
 		}
 		_ = pipe.Close()
 	}()

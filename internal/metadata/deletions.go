@@ -33,17 +33,10 @@ func (d *Deletions) wakeWorker() {
 // start commits the deletion of an existing topic and wakes the worker. It returns ErrUnknownTopic if another caller
 // deleted the topic first.
 func (d *Deletions) start(ctx context.Context, t *Topic) error {
-	if err := d.conn.ready(); err != nil {
+	if _, err := d.current(ctx, t); err != nil {
 		return err
 	}
-	exists, err := d.topicExists(ctx, t)
-	if err != nil {
-		return err
-	}
-	if !exists {
-		d.topics.evict(t)
-		return ErrUnknownTopic
-	}
+
 	_, deletedHere, err := d.commit(ctx, t)
 	if err != nil {
 		return err
@@ -55,17 +48,24 @@ func (d *Deletions) start(ctx context.Context, t *Topic) error {
 	return nil
 }
 
-// topicExists reports whether Redis has this incarnation of a topic.
-func (d *Deletions) topicExists(ctx context.Context, t *Topic) (bool, error) {
+// current returns the version of this incarnation of a topic that Redis has, or ErrUnknownTopic.
+func (d *Deletions) current(ctx context.Context, t *Topic) (*Topic, error) {
+	if err := d.conn.ready(); err != nil {
+		return nil, err
+	}
 	encoded, found, err := d.conn.readField(ctx, d.conn.keys.topics(), t.Name)
-	if !found {
-		return false, err
-	}
-	stored, err := d.topics.decode(t.Name, encoded)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
-	return stored.ID == t.ID, nil
+
+	if found {
+		stored, err := d.topics.decode(t.Name, encoded)
+		if err != nil || stored.ID == t.ID {
+			return stored, err
+		}
+	}
+	d.topics.evict(t)
+	return nil, ErrUnknownTopic
 }
 
 // CommitDeletion ensures that a topic with a pending deletion is removed from korvet:topics, and returns it with its

@@ -222,8 +222,17 @@ func (ts *Topics) encodeChange(t *Topic) (encoded, revision string, err error) {
 }
 
 // Delete commits the deletion of this incarnation of a topic. The storage worker removes its records later. Errors:
-// ErrUnknownTopic, ErrSuperseded, ErrUnavailable (the topic may have been deleted).
+// topicconfig.ErrProtected, ErrProtectionUnknown, ErrUnknownTopic, ErrSuperseded, ErrUnavailable (the topic may have
+// been deleted).
 func (ts *Topics) Delete(ctx context.Context, t *Topic) error {
+	if err := ts.checkUnprotected(ctx, t); err != nil {
+		return err
+	}
+	return ts.DeleteAgain(ctx, t)
+}
+
+// DeleteAgain repeats a deletion that Redis has forgotten. It ignores a protection, whose end was forgotten with it.
+func (ts *Topics) DeleteAgain(ctx context.Context, t *Topic) error {
 	if err := ts.deletions.start(ctx, t); err != nil {
 		return fmt.Errorf("delete topic %s: %w", t.Name, err)
 	}

@@ -212,7 +212,7 @@ func (a *attempt) tableAbsent(ctx context.Context, entry *metadata.Table) bool {
 }
 
 func (a *attempt) deleteTopic(ctx context.Context, t *metadata.Topic) error {
-	if err := a.Live.Topics.Delete(ctx, t); !errors.Is(err, metadata.ErrUnknownTopic) {
+	if err := a.Live.Topics.DeleteAgain(ctx, t); !errors.Is(err, metadata.ErrUnknownTopic) {
 		return err
 	}
 	return nil

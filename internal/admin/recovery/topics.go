@@ -188,13 +188,20 @@ func (t *Topic) suspendTableRetention() {
 
 // ResumeCommand returns the command that restores the topic's suspended retention limits.
 func (t *Topic) ResumeCommand() string {
-	words := []string{"korvet topics --alter --topic", t.Name}
+	alter := "korvet topics --alter --topic " + t.Name
+	words := []string{alter}
 	for _, name := range slices.Sorted(maps.Keys(t.Suspended)) {
 		if own := t.Suspended[name]; own != "" {
 			words = append(words, "--config", name+"="+own)
 		} else {
 			words = append(words, "--delete-config", name)
 		}
+	}
+
+	_, shortensHistory := t.Suspended[topicconfig.TableRetention]
+	if shortensHistory && topicconfig.Protected(t.Configs) {
+		const protection = "--config " + topicconfig.DeletionProtection
+		words = append(words, protection+"=false", "&&", alter, protection+"=true")
 	}
 	return strings.Join(words, " ")
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 )
 
 // Result is the outcome for one topic. Either Done or Error is set.
@@ -132,11 +133,31 @@ func PlanDelete(ctx context.Context, client *kadm.Client, names []string, ifExis
 	if err != nil {
 		return nil, fmt.Errorf("list topics: %w", err)
 	}
+	configs, err := visibleConfigs(ctx, client, names)
+	if err != nil {
+		return nil, fmt.Errorf("describe settings: %w", err)
+	}
+
 	responses := kadm.DeleteTopicResponses{}
 	for name, d := range details {
-		responses[name] = kadm.DeleteTopicResponse{Topic: name, Err: d.Err}
+		r := kadm.DeleteTopicResponse{Topic: name, Err: d.Err}
+		if topicconfig.Protected(valuesOf(configs, name)) {
+			r.Err = kerr.TopicDeletionDisabled
+			r.ErrMessage = topicconfig.ErrProtected.Error()
+		}
+		responses[name] = r
 	}
 	return deleteResults(responses, "would be deleted", ifExists)
+}
+
+// valuesOf returns a topic's settings by name. It has none if the topic was not described.
+func valuesOf(configs kadm.ResourceConfigs, topic string) map[string]string {
+	resource, _ := configs.On(topic, nil)
+	values := map[string]string{}
+	for _, c := range resource.Configs {
+		values[c.Key] = c.MaybeValue()
+	}
+	return values
 }
 
 func deleteResults(responses kadm.DeleteTopicResponses, done string, ifExists bool) ([]Result, error) {

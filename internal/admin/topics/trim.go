@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
@@ -179,11 +180,13 @@ func checkTrimmable(ctx context.Context, client *kadm.Client, topic string) erro
 	if err != nil {
 		return fmt.Errorf("describe settings: %w", err)
 	}
-	resource, _ := configs.On(topic, nil)
-	for _, c := range resource.Configs {
-		if c.Key == "cleanup.policy" && c.MaybeValue() == "compact" {
-			return fmt.Errorf("trim topic %s: %w", topic, ErrCompacted)
-		}
+
+	values := valuesOf(configs, topic)
+	switch {
+	case topicconfig.Protected(values):
+		return kafkaadmin.TopicError("trim", topic, kerr.PolicyViolation, topicconfig.ErrProtected.Error())
+	case values["cleanup.policy"] == "compact":
+		return fmt.Errorf("trim topic %s: %w", topic, ErrCompacted)
 	}
 	return nil
 }

@@ -23,6 +23,7 @@ var (
 	TableHistory     = Feature{"tables that outlive their log", 5}
 
 	UnprefixedRecords = Feature{"subjects for records without a schema id", 6}
+	Protection        = Feature{"protected topics", 6}
 )
 
 // SetFormat records the installation's storage format. It is safe for concurrent use.

@@ -43,6 +43,9 @@ func (s *Schema) alterOverflowed(topic string, old, wanted map[string]string) (m
 		return own, err
 	}
 	deletesTable := own[remoteStorageEnable] == "false" && s.flag(topic, own, remoteDeleteOnDisable)
+	if deletesTable && Protected(own) {
+		return nil, errProtectedTable
+	}
 	if own[remoteStorageEnable] == "true" || deletesTable {
 		return own, nil
 	}

@@ -59,6 +59,9 @@ func table() []Setting {
 			Effect: Active, check: atLeast(0),
 			Doc: "How long compaction keeps a tombstone, counted from the first pass that saw it, or in a tiered " +
 				"topic from when it left Redis."},
+		{Name: DeletionProtection, Type: Boolean, Default: "false", Product: true, Effect: Active,
+			Doc: "[Refuses requests that delete](../guides/retention.md#protecting-a-topic) the topic, its records or " +
+				"its table. Only setting it to `false` ends that."},
 		{Name: "errors.deadletterqueue.group.enable", Type: Boolean, Default: "false", Effect: Active,
 			Doc: "Whether share groups may use the topic as a dead-letter queue."},
 		{Name: "file.delete.delay.ms", Type: Long, Default: "60000", BrokerName: "log.segment.delete.delay.ms",

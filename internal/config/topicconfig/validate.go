@@ -98,6 +98,9 @@ func (s *Schema) checkConsistency(topic string, own, old map[string]string) erro
 	if s.flag(topic, own, storageDictionary) && s.value(topic, own, storageCompression) != "zstd" {
 		return fmt.Errorf("%s needs %s=zstd", storageDictionary, storageCompression)
 	}
+	if err := s.checkProtection(topic, own, old); err != nil {
+		return err
+	}
 	if err := s.checkColumnFormat(topic, own); err != nil {
 		return err
 	}

@@ -57,7 +57,7 @@ func (a *API) deleteTopics(c *call, req *kmsg.DeleteTopicsRequest) kmsg.Response
 			} else if err := authorizeDeletion(c, acl.Delete, t.Name); err != nil {
 				errs[i] = err
 			} else {
-				errs[i] = a.topics.Delete(c.ctx, t)
+				errs[i] = a.deleteTopic(c, t)
 			}
 		}
 		r.ErrorCode, r.ErrorMessage = errorCode(errs[i]), errorMessage(errs[i])
@@ -67,6 +67,20 @@ func (a *API) deleteTopics(c *call, req *kmsg.DeleteTopicsRequest) kmsg.Response
 		a.cluster.AwaitPropagation(c.ctx)
 	}
 	return resp
+}
+
+// deleteTopic logs the refusal of a protected topic, because responses have no message before v5.
+func (a *API) deleteTopic(c *call, t *metadata.Topic) error {
+	err := a.topics.Delete(c.ctx, t)
+	if errorCode(err) != kerr.TopicDeletionDisabled.Code {
+		return err
+	}
+
+	c.log().Warn("refused to delete a topic", "topic", t.Name, "error", err)
+	if c.version() < 3 { // These versions lack the code, and Kafka sends this one (KIP-322).
+		return refuse(kerr.InvalidRequest, "%v", err)
+	}
+	return err
 }
 
 func errDeletedTwice() error {

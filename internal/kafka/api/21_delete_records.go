@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
@@ -24,8 +25,8 @@ func (a *API) deleteRecords(c *call, req *kmsg.DeleteRecordsRequest) kmsg.Respon
 		out.Topic = t.Topic
 		out.Partitions = make([]kmsg.DeleteRecordsResponseTopicPartition, len(t.Partitions))
 		view, err := a.viewByName(c, t.Topic)
-		if err == nil && view.Compact && !view.Delete && !view.Mirror { // a mirror's source may start above 0
-			err = refuse(kerr.PolicyViolation, "topic %q is compacted only", t.Topic)
+		if err == nil {
+			err = checkRecordDeletion(c, view)
 		}
 		for j := range t.Partitions {
 			in, to := &t.Partitions[j], &out.Partitions[j]
@@ -34,6 +35,20 @@ func (a *API) deleteRecords(c *call, req *kmsg.DeleteRecordsRequest) kmsg.Respon
 	}
 	inParallel(work)
 	return resp
+}
+
+// checkRecordDeletion applies a topic's settings to a request that deletes its records.
+func checkRecordDeletion(c *call, v *topicView) error {
+	switch {
+	case v.Mirror: // Its log start follows that of its source.
+		return nil
+	case topicconfig.Protected(v.Configs):
+		c.log().Warn("refused to delete records", "topic", v.Name, "error", topicconfig.ErrProtected)
+		return refuse(kerr.PolicyViolation, "%v", topicconfig.ErrProtected)
+	case v.Compact && !v.Delete:
+		return refuse(kerr.PolicyViolation, "topic %q is compacted only", v.Name)
+	}
+	return nil
 }
 
 func (a *API) deleteBefore(

@@ -69,6 +69,8 @@ var errorCodes = []errorKind{
 	{metadata.ErrUnknownTopicID, kerr.UnknownTopicID, false},
 	{metadata.ErrVersionConflict, kerr.RequestTimedOut, true}, // every retry lost to a concurrent change
 	{metadata.ErrTableDropPending, kerr.InvalidConfig, false},
+	{topicconfig.ErrProtected, kerr.TopicDeletionDisabled, false},
+	{metadata.ErrProtectionUnknown, kerr.TopicDeletionDisabled, false},
 	{metadata.ErrTooManyConfigs, kerr.PolicyViolation, false},
 	{metadata.ErrSuperseded, kerr.NotLeaderForPartition, true},
 

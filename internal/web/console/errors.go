@@ -67,7 +67,8 @@ func kafkaStatus(code *kerr.Error) int {
 		return http.StatusForbidden
 	case code == kerr.UnknownTopicOrPartition, code == kerr.GroupIDNotFound:
 		return http.StatusNotFound
-	case code == kerr.TopicAlreadyExists, code == kerr.NonEmptyGroup, code == kerr.UnknownMemberID:
+	case code == kerr.TopicAlreadyExists, code == kerr.NonEmptyGroup, code == kerr.UnknownMemberID,
+		code == kerr.TopicDeletionDisabled:
 		return http.StatusConflict
 	case code.Retriable, code == kerr.UnknownServerError:
 		return http.StatusServiceUnavailable

@@ -48,7 +48,7 @@ func copySettings(c *config.Config) copying.Settings {
 		RowGroupBytes: int64(r.RowGroupSize), TargetFileBytes: int64(r.FileSize), KeyBloom: r.BloomFilter,
 		Threads:     r.CopyThreads,
 		MemoryBytes: int64(c.Memory.Copying), MaxBytesPerSecond: r.CopyMaxBytes,
-		MaxValueBytes: int(c.Broker.MaxBatchDecompressedBytes),
+		MaxValueBytes: c.MaxValueBytes(),
 		SpillBytes:    int64(c.Storage.Worker.SpillBytes), SpillDir: cmp.Or(c.Storage.Worker.SpillDir, datadir.Scratch(c)),
 		JSON: jsoncolumns.Limits{Columns: r.JSON.Columns, NameBytes: r.JSON.NameBytes},
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/config/location"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
@@ -21,7 +22,8 @@ import (
 // openClient connects to the first broker in a list of host:port that responds.
 func openClient(ctx context.Context, bootstrap, id string, more ...kgo.Opt) (*kgo.Client, error) {
 	seeds := kgo.SeedBrokers(reachableSeeds(ctx, bootstrap)...)
-	client, err := kgo.NewClient(append([]kgo.Opt{seeds, kgo.ClientID(id), kgo.RequestRetries(3)}, more...)...)
+	options := append(kafkaadmin.LargeFrames(), seeds, kgo.ClientID(id), kgo.RequestRetries(3))
+	client, err := kgo.NewClient(append(options, more...)...)
 	if err != nil {
 		return nil, usageError{fmt.Errorf("--bootstrap-server %s: %w", bootstrap, err)}
 	}

@@ -23,6 +23,12 @@ func (p topicsPrinter) done(all []topics.Result, failures error) error {
 	if all == nil {
 		return failures
 	}
+	for _, d := range all {
+		if d.Warning != "" {
+			printWarning(p.err, "topic "+d.Topic+": "+d.Warning)
+		}
+	}
+
 	if p.json {
 		return errors.Join(failures, printJSON(p.out, all))
 	}

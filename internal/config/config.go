@@ -72,6 +72,7 @@ type Broker struct {
 	ExplicitProduceTimeout    bool          // it is not the default
 	MaxBatchRecords           int
 	MaxBatchDecompressedBytes Bytes
+	Explicit                  ExplicitLimits
 	ProducerIDExpiration      time.Duration
 
 	AutoCreateTopics  bool
@@ -200,3 +201,6 @@ type TopicPattern struct {
 	Partitions *int32
 	Configs    map[string]string // topic settings by name; nil: none
 }
+
+// ExplicitLimits says which size limits an operator has set. The others follow the topics' max.message.bytes.
+type ExplicitLimits struct{ BatchBytes, BatchRecords, RequestBytes bool }

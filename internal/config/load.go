@@ -176,6 +176,9 @@ func (c *Config) derive(chosen map[string]entry, values *Values) {
 		})
 	}
 	_, c.Broker.ExplicitProduceTimeout = chosen["korvet.broker.produce-timeout"]
+	_, c.Broker.Explicit.BatchBytes = chosen["korvet.broker.max-batch-decompressed-bytes"]
+	_, c.Broker.Explicit.BatchRecords = chosen["korvet.broker.max-batch-records"]
+	_, c.Broker.Explicit.RequestBytes = chosen["korvet.broker.max-request-bytes"]
 	c.Redis.Namespace, c.Messages.Namespace = c.Namespace, c.Namespace
 	c.Redis.Configured = c.Redis.Cluster || c.Redis.Sentinel.Master != ""
 	c.Messages.Configured = c.Messages.Cluster != c.Redis.Cluster || c.Messages.Sentinel != c.Redis.Sentinel

@@ -61,7 +61,7 @@ func brokerSettings() []setting {
 			doc: "Port that clients connect to. 0 uses the listening port."},
 		{name: "korvet.broker.max-request-bytes", kafka: "socket.request.max.bytes", def: "100MB",
 			field: func(c *Config) any { return &c.Broker.MaxRequestBytes }, check: between(1024, math.MaxInt32),
-			doc: "A connection that sends a larger request is closed."},
+			doc: "A connection that sends a larger request is closed." + followsTopics},
 		{name: "korvet.broker.max-control-request-bytes", def: "8MB",
 			field: func(c *Config) any { return &c.Broker.MaxControlRequestBytes }, check: between(64<<10, 1<<30),
 			doc: "Size limit for requests other than Produce, which grow many times when decoded. " +
@@ -128,11 +128,10 @@ func brokerSettings() []setting {
 				"The client's timeout applies if it is shorter or this is 0."},
 		{name: "korvet.broker.max-batch-records", def: "150000",
 			field: func(c *Config) any { return &c.Broker.MaxBatchRecords }, check: between(1, 1_000_000),
-			doc: "A record batch with more records is refused with MESSAGE_TOO_LARGE."},
+			doc: "A record batch with more records is refused with MESSAGE_TOO_LARGE." + followsTopics},
 		{name: "korvet.broker.max-batch-decompressed-bytes", def: "16MB",
 			field: func(c *Config) any { return &c.Broker.MaxBatchDecompressedBytes }, check: between(1024, 1<<30),
-			doc: "A record batch that is larger when decompressed is refused with MESSAGE_TOO_LARGE. " +
-				"A stored value that decompresses to more counts as corrupt."},
+			doc: "A record batch that is larger when decompressed is refused with MESSAGE_TOO_LARGE." + followsTopics},
 		{name: "korvet.broker.producer-id-expiration-ms", kafka: "producer.id.expiration.ms", dynamic: true, def: "1d",
 			field: func(c *Config) any { return &c.Broker.ProducerIDExpiration }, check: atLeast(1),
 			doc: "Idle time after which an idempotent producer's state is removed."},
@@ -278,3 +277,6 @@ func otherSettings() []setting {
 
 // unsupportedGroups are prefixes of settings that this version does not support.
 var unsupportedGroups = []string{"korvet.admin.", "korvet.ui."}
+
+// followsTopics ends the description of each of the ExplicitLimits.
+const followsTopics = " Unless you set this, it [grows with `max.message.bytes`](../guides/memory.md#large-messages)."

@@ -1,6 +1,10 @@
 package config
 
-import "math"
+import (
+	"math"
+
+	"github.com/korvet-io/korvet/internal/record"
+)
 
 const (
 	memoryBudgetName    = "korvet.memory-budget"
@@ -85,4 +89,9 @@ func (c *Config) MemoryTotal() Bytes {
 		total += min(share, 1<<50) // the sum of unlimited shares must not overflow
 	}
 	return total
+}
+
+// MaxValueBytes bounds a stored value after decompression. Releases before 0.6.0 took any value within the batch limit.
+func (c *Config) MaxValueBytes() int {
+	return max(int(c.Broker.MaxBatchDecompressedBytes), record.MaxBytes)
 }

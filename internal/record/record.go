@@ -53,3 +53,7 @@ type Cursor interface {
 type Sink interface {
 	Put(r *Record) bool
 }
+
+// MaxBytes bounds a record, and a batch as it is sent. Every reader must take this size whatever the settings are, because
+// those may have been lowered since the record was acknowledged.
+const MaxBytes = 200 << 20

@@ -69,7 +69,7 @@ func (j *Job) client(t testing.TB, options ...kgo.Opt) *kgo.Client {
 		options = append(options, kgo.Dialer(j.Dial))
 	}
 	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(j.Seeds...),
-		kgo.MetadataMinAge(100*time.Millisecond))...)
+		kgo.MetadataMinAge(100*time.Millisecond), kgo.BrokerMaxWriteBytes(1<<30), kgo.BrokerMaxReadBytes(1<<30))...)
 	if err != nil {
 		t.Fatal(err)
 	}

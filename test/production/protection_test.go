@@ -2,7 +2,6 @@ package production
 
 import (
 	"errors"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -50,9 +49,9 @@ func (r *rewindRig) requireProtected(job *harness.Job) {
 		"delete", "delete --dry-run", "trim --keep 0", "alter --delete-config " + topicconfig.DeletionProtection,
 	} {
 		args := strings.Fields("topics " + command + " " + job.Topic + " -b " + r.Seeds()[0])
-		out, err := exec.CommandContext(r.Context(), harness.Binary(r.T), args...).CombinedOutput()
-		if err == nil || !strings.Contains(string(out), topicconfig.DeletionProtection) {
-			r.Fatalf("topics %s: error %v, output %s", command, err, out)
+		out, code := runCommand(r.T, nil, args...)
+		if code != 1 || !strings.Contains(out, topicconfig.DeletionProtection) {
+			r.Fatalf("topics %s: exit code %d, output %s", command, code, out)
 		}
 	}
 	job.Verify(r.T)

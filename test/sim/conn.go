@@ -57,6 +57,8 @@ func (c *conn) Close(cause error) {
 // Alive implements redisio.Conn.
 func (c *conn) Alive() bool { return !c.dead }
 
+func (c *conn) Transferring() bool { return false }
+
 // Identity implements redisio.Conn.
 func (c *conn) Identity() redisio.Identity { return c.identity }
 

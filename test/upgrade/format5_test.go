@@ -63,7 +63,19 @@ func TestFormat5MembersAreUpgradedOneByOneUnderLoad(t *testing.T) {
 	l.addFormat5Topic(t, cluster.Seeds())
 	l.exercise(t)
 
-	upgradeMembers(t, cluster, l, func() {})
+	protect := []string{"topics", "alter", "years", "--config", topicconfig.DeletionProtection + "=true",
+		"-b", strings.Join(cluster.Seeds(), ",")}
+	upgradeMembers(t, cluster, l, func() {
+		if out, err := run(t, harness.Binary(t), protect...); err == nil {
+			t.Fatalf("a topic is protected although an old member would delete it: %s", out)
+		}
+	})
+
+	if out := harness.Command(t, append([]string{"upgrade"}, cluster.Settings...)...); !strings.Contains(out, "from 5 to 6") {
+		t.Errorf("korvet upgrade: %s", out)
+	}
+	harness.Command(t, protect...)
+	l.exercise(t)
 
 	finishWithoutLoss(t, cluster, l)
 }

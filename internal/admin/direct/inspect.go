@@ -25,7 +25,7 @@ func Inspector(
 	if err != nil {
 		return nil, nil, err
 	}
-	s = &inspect.Source{Settings: o.Settings, Store: o.Store, MaxValueBytes: int(c.Broker.MaxBatchDecompressedBytes)}
+	s = &inspect.Source{Settings: o.Settings, Store: o.Store, MaxValueBytes: c.MaxValueBytes()}
 	if redis {
 		s.Metadata = o.Metadata(version)
 		s.Messages = o.Messages

@@ -43,6 +43,7 @@ func (d diagnosis) withRedis(ctx context.Context) []Finding {
 		d.redis,
 		d.durability,
 		d.opened(openRedis, d.memory),
+		d.opened(openRedis, d.messageSizes),
 		d.disk,
 		d.connected(d.overflow),
 		d.store,

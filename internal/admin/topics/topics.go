@@ -24,6 +24,7 @@ type Result struct {
 	Partitions int32  `json:"partitions,omitempty"`
 	Done       string `json:"done,omitempty"`
 	Error      string `json:"error,omitempty"`
+	Warning    string `json:"warning,omitempty" doc:"Why a setting that was accepted cannot take full effect."`
 
 	TableHistory *HistoryLoss `json:"table_history,omitempty" doc:"The rows below the log start that are deleted."`
 }
@@ -55,7 +56,9 @@ func Create(ctx context.Context, client *kadm.Client, names []string, o CreateOp
 	for _, r := range responses.Sorted() {
 		switch {
 		case r.Err == nil:
-			all = append(all, Result{Topic: r.Topic, ID: topicID(r.ID), Partitions: r.NumPartitions, Done: "created"})
+			all = append(all, Result{
+				Topic: r.Topic, ID: topicID(r.ID), Partitions: r.NumPartitions, Done: "created", Warning: r.ErrMessage,
+			})
 		case errors.Is(r.Err, kerr.TopicAlreadyExists) && o.IfNotExists:
 			all = append(all, Result{Topic: r.Topic, Done: "exists"})
 		default:
@@ -72,12 +75,12 @@ func Alter(ctx context.Context, client *kadm.Client, names []string, o AlterOpti
 	all := []Result{}
 	var problems []error
 	for _, topic := range names {
-		err := alterOne(ctx, client, topic, o)
+		warning, err := alterOne(ctx, client, topic, o)
 		switch {
 		case err == nil && o.DryRun:
-			all = append(all, Result{Topic: topic, Partitions: o.Partitions, Done: "would be altered"})
+			all = append(all, Result{Topic: topic, Partitions: o.Partitions, Done: "would be altered", Warning: warning})
 		case err == nil:
-			all = append(all, Result{Topic: topic, Partitions: o.Partitions, Done: "altered"})
+			all = append(all, Result{Topic: topic, Partitions: o.Partitions, Done: "altered", Warning: warning})
 		case errors.Is(err, kerr.UnknownTopicOrPartition) && o.IfExists:
 			all = append(all, Result{Topic: topic, Done: "does not exist"})
 		default:
@@ -89,7 +92,7 @@ func Alter(ctx context.Context, client *kadm.Client, names []string, o AlterOpti
 }
 
 // alterOne changes the settings first: they can be reverted, whereas partitions cannot be removed.
-func alterOne(ctx context.Context, client *kadm.Client, topic string, o AlterOptions) error {
+func alterOne(ctx context.Context, client *kadm.Client, topic string, o AlterOptions) (warning string, err error) {
 	alterConfigs, updatePartitions := client.AlterTopicConfigs, client.UpdatePartitions
 	if o.DryRun {
 		alterConfigs, updatePartitions = client.ValidateAlterTopicConfigs, client.ValidateUpdatePartitions
@@ -97,25 +100,26 @@ func alterOne(ctx context.Context, client *kadm.Client, topic string, o AlterOpt
 	if len(o.Configs) > 0 {
 		responses, err := alterConfigs(ctx, o.Configs, topic)
 		if err != nil {
-			return fmt.Errorf("alter topic %s: %w", topic, err)
+			return "", fmt.Errorf("alter topic %s: %w", topic, err)
 		}
 		for _, r := range responses {
 			if r.Err != nil {
-				return kafkaadmin.TopicError("alter", topic, r.Err, r.ErrMessage)
+				return "", kafkaadmin.TopicError("alter", topic, r.Err, r.ErrMessage)
 			}
+			warning = r.ErrMessage
 		}
 	}
 	if o.Partitions == 0 {
-		return nil
+		return warning, nil
 	}
 	responses, err := updatePartitions(ctx, int(o.Partitions), topic)
 	if err != nil {
-		return fmt.Errorf("alter topic %s: %w", topic, err)
+		return "", fmt.Errorf("alter topic %s: %w", topic, err)
 	}
 	if r := responses[topic]; r.Err != nil {
-		return kafkaadmin.TopicError("alter", topic, r.Err, r.ErrMessage)
+		return "", kafkaadmin.TopicError("alter", topic, r.Err, r.ErrMessage)
 	}
-	return nil
+	return warning, nil
 }
 
 // Delete deletes topics. With ifExists, a missing topic is not an error.

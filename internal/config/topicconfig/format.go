@@ -24,6 +24,7 @@ var (
 
 	UnprefixedRecords = Feature{"subjects for records without a schema id", 6}
 	Protection        = Feature{"protected topics", 6}
+	LargeBatches      = Feature{"batches above 16 MiB", 6}
 )
 
 // SetFormat records the installation's storage format. It is safe for concurrent use.

@@ -97,11 +97,12 @@ func table() []Setting {
 			Doc: "Longest time that a record may stay uncompacted after its append, regardless of the dirty ratio."},
 		{Name: "max.decompressed.message.bytes", Type: Int, Default: "2147483639",
 			BrokerName: "max.decompressed.message.bytes", Effect: Active, check: between(1, maxDecompressedBytes),
-			Doc: "Largest size of a batch after decompression; `korvet.broker.max-batch-decompressed-bytes` bounds " +
-				"it for the whole broker."},
+			Doc: "Largest size of a batch after decompression. It can only lower the " +
+				"[broker's limit](../guides/memory.md#large-messages)."},
 		{Name: "max.message.bytes", Type: Int, Default: "1048588", BrokerName: "message.max.bytes", Effect: Active,
 			check: atLeast(0),
-			Doc:   "Largest record batch as sent, its header included."},
+			Doc: "Largest record batch as sent, its header included. The broker's other limits " +
+				"[follow it](../guides/memory.md#large-messages)."},
 		{Name: "message.timestamp.after.max.ms", Type: Long, Default: "3600000",
 			BrokerName: "log.message.timestamp.after.max.ms", Effect: Active, check: atLeast(0),
 			Doc: "How far a record's timestamp may be ahead of the broker's clock (CreateTime only)."},

@@ -17,7 +17,7 @@ import (
 
 // These limit the sizes that a page header may claim.
 const (
-	maxPageBytes  = 256 << 20 // bytes, uncompressed; far more than a record
+	maxPageBytes  = 256 << 20 // bytes, uncompressed; more than record.MaxBytes
 	maxPageValues = 8 << 20
 	maxRatio      = 40_000  // compression ratio of a page above 1 MiB: zstd's maximum
 	brotliRatio   = 2 << 20 // Brotli stores a run of 16 MiB in about a dozen bytes

@@ -285,3 +285,14 @@ func (w *Writer) Close() (Summary, error) {
 	}
 	return w.summary, nil
 }
+
+// LargeRowMemory estimates what writing rows needs beyond a row group, in bytes, from their mean size. A row is never
+// split, so a large one is held as it was read, and in the page and the compressed chunk of each column that has it.
+func LargeRowMemory(bytes, rows int64) int64 {
+	const largeRow, copies = 1 << 20, 6
+	mean := bytes / max(rows, 1)
+	if mean < largeRow {
+		return 0
+	}
+	return copies * mean
+}

@@ -73,7 +73,12 @@ func (r *MergeRules) admit(ctx context.Context, g *mergeGroup) (release func(), 
 	if !r.admits {
 		return func() {}, nil
 	}
-	return r.Admit(ctx, readBuffers+writeMemory(&r.Options, g.bytes))
+
+	var largeRows int64
+	for _, f := range g.files {
+		largeRows = max(largeRows, datafile.LargeRowMemory(f.Bytes, f.Rows))
+	}
+	return r.Admit(ctx, readBuffers+writeMemory(&r.Options, g.bytes)+largeRows)
 }
 
 // For estimates of memory: the buffers that read one file, and how much larger rows are than their file.

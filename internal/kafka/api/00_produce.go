@@ -232,22 +232,15 @@ func (p *produceCall) admit(part *producePartition, rejection error) (*batch.Bat
 		return nil, fmt.Errorf("partition %d of %d: %w",
 			part.index, part.view.Partitions, partition.ErrUnknownPartition)
 	}
-	reserved := p.api.maxWorkingMemory(part.view, part.records, p.call.version())
-	if err := p.api.inflated.acquire(p.call.ctx, reserved); err != nil {
-		return nil, err
-	}
-	admit := (*API).admitRecords
-	if part.offsets != nil {
-		admit = (*API).admitMirrored
-	}
-	b, err := admit(p.api, part.view, p.retain(part), p.call.version())
+
+	parse := func(lim batch.Limits) (*batch.Batch, error) { return p.parse(part, lim) }
+	b, err := p.api.withinLimits(p.call.ctx, part.view, len(part.records), parse)
 	if err != nil {
-		p.api.inflated.release(reserved)
 		return nil, err
 	}
-	if reserved > 0 {
-		part.inflated = min(part.view.workingMemory(b), reserved)
-		p.api.inflated.shrink(reserved, part.inflated)
+	if err := checkReadable(b); err != nil {
+		b.Release()
+		return nil, err
 	}
 	if err := p.checkSchemas(part, b); err != nil {
 		b.Release()
@@ -258,6 +251,30 @@ func (p *produceCall) admit(part *producePartition, rejection error) (*batch.Bat
 		b.Release()
 		p.api.inflated.release(part.inflated)
 		part.inflated = 0
+	}
+	return b, nil
+}
+
+// parse waits for the memory that a partition's records may take within limits, and keeps what they do take.
+func (p *produceCall) parse(part *producePartition, lim batch.Limits) (*batch.Batch, error) {
+	reserved := p.api.maxWorkingMemory(part.view, part.records, p.call.version(), lim)
+	if err := p.api.inflated.acquire(p.call.ctx, reserved); err != nil {
+		return nil, err
+	}
+
+	admit := (*API).admitRecords
+	if part.offsets != nil {
+		admit = (*API).admitMirrored
+	}
+	b, err := admit(p.api, part.view, p.retain(part), p.call.version(), lim)
+	if err != nil {
+		p.api.inflated.release(reserved)
+		return nil, err
+	}
+
+	if reserved > 0 {
+		part.inflated = min(part.view.workingMemory(b), reserved)
+		p.api.inflated.shrink(reserved, part.inflated)
 	}
 	return b, nil
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -22,14 +23,13 @@ const (
 )
 
 // admitRecords validates records against their topic's settings, and recompresses them if the topic requires a codec.
-func (a *API) admitRecords(v *topicView, raw []byte, version int16) (*batch.Batch, error) {
+func (a *API) admitRecords(v *topicView, raw []byte, version int16, lim batch.Limits) (*batch.Batch, error) {
 	if raw == nil {
 		return nil, refuse(kerr.InvalidRecord, "records are null")
 	}
 	if batch.IsSingle(raw) && len(raw) > int(v.MaxMessageBytes) {
 		return nil, tooLarge(len(raw), v)
 	}
-	lim := a.settings.batchLimits()
 	lim.AnyTimestamp = v.LogAppendTime
 	if d := int(v.MaxDecompressedMessageBytes); d > 0 {
 		lim.MaxDecompressed = min(lim.MaxDecompressed, d)
@@ -59,26 +59,25 @@ func (a *API) admitRecords(v *topicView, raw []byte, version int16) (*batch.Batc
 	return b, nil
 }
 
-// inflatedSize returns an upper bound on the memory for the decompressed records, or 0 if the batch header says that
-// they are not compressed.
-func (a *API) inflatedSize(raw []byte, version int16) int {
-	if version >= 3 && !batch.IsCompressed(raw) {
-		return 0
+// maxWorkingMemory returns the memory to reserve for a batch, in addition to its request, until it is appended. That
+// covers the decompressed records and, if the topic compresses values, the compressed values.
+func (a *API) maxWorkingMemory(v *topicView, raw []byte, version int16, lim batch.Limits) int {
+	inflated := 0
+	if version < 3 || batch.IsCompressed(raw) {
+		inflated = lim.MaxDecompressed
 	}
-	return min(a.settings.MaxBatchDecompressedBytes, a.settings.MaxDecompressedBytes)
-}
+	needed := inflated
+	if v.values.Codec != compress.None {
+		needed += cmp.Or(inflated, min(len(raw), lim.MaxDecompressed))
+	}
 
-// maxWorkingMemory returns an upper bound on the memory that a batch needs, in addition to its request, until it is
-// appended. That covers the decompressed records and, if the topic compresses values, the compressed values.
-func (a *API) maxWorkingMemory(v *topicView, raw []byte, version int16) int {
-	inflated := a.inflatedSize(raw, version)
-	switch {
-	case v.values.Codec == compress.None:
-		return inflated
-	case inflated == 0:
-		return min(len(raw), a.settings.MaxDecompressedBytes)
+	budget := a.settings.MaxDecompressedBytes
+	if lim.MaxDecompressed > a.limits.Base.MaxDecompressed {
+		// A large batch that needed the whole budget would wait for as long as any others keep arriving. With three
+		// quarters, there is still only one such batch at a time.
+		budget = budget / 4 * 3
 	}
-	return min(2*inflated, a.settings.MaxDecompressedBytes)
+	return min(needed, budget)
 }
 
 // workingMemory returns how much of maxWorkingMemory a parsed batch needs. A compressed value exceeds the original by
@@ -102,7 +101,25 @@ func (v *topicView) redisCost(b *batch.Batch) int64 {
 }
 
 func tooLarge(size int, v *topicView) error {
-	return fmt.Errorf("%w: batch of %d bytes, max.message.bytes is %d", batch.ErrTooLarge, size, v.MaxMessageBytes)
+	return refuse(kerr.MessageTooLarge, "batch too large: batch of %d bytes, max.message.bytes is %d",
+		size, v.MaxMessageBytes)
+}
+
+// checkReadable refuses a batch that could be stored but not read back. Only an operator's own limit lets it get here.
+func checkReadable(b *batch.Batch) error {
+	largest := len(b.Raw)
+	if b.UncompressedLen > record.MaxBytes {
+		var r record.Record
+		for cursor := b.Cursor(); cursor.Next(&r); {
+			largest = max(largest, len(r.Key)+len(r.Value)+len(r.Headers))
+		}
+	}
+
+	if largest > record.MaxBytes {
+		return refuse(kerr.MessageTooLarge, "a record or batch has %d bytes, and korvet stores at most %d",
+			largest, record.MaxBytes)
+	}
+	return nil
 }
 
 // checkBatch applies the topic's rules to a well-formed batch.

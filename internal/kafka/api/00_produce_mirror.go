@@ -164,10 +164,8 @@ func (m *mirrorAppend) finish(offset int64, result partition.Appended, err error
 
 // admitMirrored is admitRecords for a batch of a mirror topic. The source has accepted it, perhaps under earlier
 // settings, so only the broker's own limits apply.
-func (a *API) admitMirrored(v *topicView, raw []byte, _ int16) (*batch.Batch, error) {
-	b, err := batch.ParseCopied(raw, batch.Limits{
-		MaxRecords: a.settings.MaxBatchRecords, MaxDecompressed: a.settings.MaxBatchDecompressedBytes,
-	})
+func (a *API) admitMirrored(v *topicView, raw []byte, _ int16, lim batch.Limits) (*batch.Batch, error) {
+	b, err := batch.ParseCopied(raw, lim)
 	if err != nil || !v.recompress {
 		return b, err
 	}

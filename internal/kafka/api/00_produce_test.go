@@ -304,7 +304,7 @@ func TestProduceHonoursTheTopicsSizeLimit(t *testing.T) {
 }
 
 func TestProduceRefusesTooManyRecords(t *testing.T) {
-	b := newBroker(t, func(s *Settings) { s.MaxBatchRecords = 2 })
+	b := newBroker(t, func(s *Settings) { s.Batches.Base.MaxRecords, s.Batches.Explicit.BatchRecords = 2, true })
 	if p := b.produce("t", 9, valuesOf("a", "b", "c")); codeName(p.ErrorCode) != "MESSAGE_TOO_LARGE" {
 		t.Fatalf("%+v", p)
 	}

@@ -28,8 +28,9 @@ func (a *API) FetchMemory() *server.Pool { return a.fetchMemory }
 // that.
 func (f *fetch) reserve(p *fetchPartition) (limit int, atLeastOne bool) {
 	if !f.starved && f.lease.Size() == 0 {
-		largestBatch := min(int(p.view.MaxMessageBytes), f.api.settings.MaxBatchDecompressedBytes)
-		f.starved = !f.acquire(largestBatch)
+		// Many topics allow far larger batches than they have. Reserving that much would let only one fetch run at a time.
+		usual := min(int(p.view.MaxMessageBytes), f.api.limits.Base.MaxDecompressed)
+		f.starved = !f.acquire(max(usual, p.view.largeBatch.get(f.api.now())))
 	}
 	if f.starved {
 		return 0, false
@@ -42,7 +43,9 @@ func (f *fetch) reserve(p *fetchPartition) (limit int, atLeastOne bool) {
 	}
 	tinyRest := limit < min(wanted, minPartialRead) && f.bytes > typicalRead/2
 	smallRestOfMuch := limit < min(wanted, typicalRead) && f.bytes > 4*typicalRead
-	if tinyRest || smallRestOfMuch {
+	largeBatch := p.view.largeBatch.get(f.api.now())
+	noRoomForAnother := limit < largeBatch && f.bytes > f.api.limits.Base.MaxDecompressed
+	if tinyRest || smallRestOfMuch || noRoomForAnother {
 		limit = 0 // a partial read would waste what was read ahead
 	}
 	return limit, f.bytes == 0 && len(f.reading) == 0

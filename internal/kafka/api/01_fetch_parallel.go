@@ -26,7 +26,11 @@ type backgroundRead struct {
 
 // readInBackground starts a read for collect to finish.
 func (f *fetch) readInBackground(p *fetchPartition) {
-	if len(f.reading) == maxParallel {
+	parallel := maxParallel
+	if p.view.largeBatch.get(f.api.now()) > 0 { // Each read could load a batch far beyond the memory that it reserves.
+		parallel = 1
+	}
+	for len(f.reading) >= parallel {
 		f.collect()
 	}
 	limit, atLeastOne := f.reserve(p)

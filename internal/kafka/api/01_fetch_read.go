@@ -122,6 +122,9 @@ func (f *fetch) add(p *fetchPartition, res *partition.PinnedResult, err error) e
 			return err
 		}
 	}
+	if size := res.Batches.Len(); size > max(f.partitionLimit(p), f.api.limits.Base.MaxDecompressed) {
+		p.view.largeBatch.note(size, f.api.now()) // Only a single batch can exceed the partition's limit.
+	}
 	if res.Batches.Len() > 0 {
 		f.bytes += res.Batches.Len()
 		f.pinned += res.Batches.Pinned()

@@ -96,6 +96,7 @@ func (a *API) createOne(
 	r.NumPartitions = created.Partitions
 	r.ReplicationFactor = int16(max(1, a.memberCount()))
 	r.Configs = a.createdConfigs(created)
+	r.ErrorMessage = a.warnOfMessageSize(c, plan.name, a.schema.Effective(plan.name, plan.configs))
 	return r
 }
 

@@ -27,6 +27,9 @@ func (a *API) alterConfigs(c *call, req *kmsg.AlterConfigsRequest) kmsg.Response
 		r := kmsg.NewAlterConfigsResponseResource()
 		r.ResourceType, r.ResourceName = requested.ResourceType, requested.ResourceName
 		r.ErrorCode, r.ErrorMessage = errorCode(err), errorMessage(err)
+		if err == nil {
+			r.ErrorMessage = a.warnOfChangedMessageSize(c, change)
+		}
 		resp.Resources = append(resp.Resources, r)
 	}
 	return resp

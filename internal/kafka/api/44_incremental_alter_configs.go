@@ -24,6 +24,9 @@ func (a *API) incrementalAlterConfigs(c *call, req *kmsg.IncrementalAlterConfigs
 		r := kmsg.NewIncrementalAlterConfigsResponseResource()
 		r.ResourceType, r.ResourceName = requested.ResourceType, requested.ResourceName
 		r.ErrorCode, r.ErrorMessage = errorCode(err), errorMessage(err)
+		if err == nil {
+			r.ErrorMessage = a.warnOfChangedMessageSize(c, change)
+		}
 		resp.Resources = append(resp.Resources, r)
 	}
 	return resp

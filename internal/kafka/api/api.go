@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/kafka/batchlimit"
 	"github.com/korvet-io/korvet/internal/kafka/retryorder"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/security/acl"
@@ -33,6 +34,7 @@ type Deps struct {
 	Validator  Validator
 	Replicas   func() int // how many replicas each Redis primary has at least
 	Members    Members
+	Primaries  batchlimit.Primaries
 	History    HistoryReader
 	Schema     *topicconfig.Schema
 	Now        func() time.Time
@@ -71,6 +73,7 @@ type API struct {
 	routes     routes
 	effective  effectiveCache
 	inlined    inlinePartitions
+	limits     *batchlimit.Policy
 	order      *retryorder.Guard
 	sessions   *fetchSessions
 	inflated   *sizeBudget // decompressed records of Produce requests
@@ -110,7 +113,8 @@ func New(d Deps, s Settings) *API {
 		settings:   s,
 		routes:     newRoutes(),
 		sessions:   newFetchSessions(s.MaxFetchSessions, s.FetchSessionEvictAfter, d.Random),
-		order:      retryorder.NewGuard(s.RetryOrderBytes, s.batchLimits()),
+		order:      retryorder.NewGuard(s.RetryOrderBytes, s.Batches.Largest()),
+		limits:     &batchlimit.Policy{Settings: s.Batches, Schema: d.Schema, Redis: d.Primaries},
 		inflated:   newSizeBudget(s.MaxDecompressedBytes, smallInflated),
 		control:    newSizeBudget(s.MaxControlRequestBytes, smallControl),
 		fetching:   newSizeBudget(maxFetchingBytes, smallFetching),

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/kafka/batchlimit"
 )
 
 // minRetryOrderBytes has room for librdkafka's default queue of 100,000 records, and for its retry.
@@ -17,9 +17,8 @@ type Settings struct {
 	MaxControlRequestBytes int
 	// MaxDecompressedBytes bounds the decompressed records of all batches that wait to be appended.
 	MaxDecompressedBytes int
-	// MaxBatchRecords and MaxBatchDecompressedBytes bound one batch. A larger one gets MESSAGE_TOO_LARGE.
-	MaxBatchRecords           int
-	MaxBatchDecompressedBytes int
+	// Batches bounds one batch. A larger one gets MESSAGE_TOO_LARGE.
+	Batches batchlimit.Settings
 	// RetryOrderBytes bounds the memory for recognising the retries of producers without idempotence.
 	RetryOrderBytes int
 	// ExplicitProduceTimeout applies korvet.broker.produce-timeout to those producers too.
@@ -45,19 +44,18 @@ type Settings struct {
 // NewSettings returns the settings for a configuration. The caller adds Broker.
 func NewSettings(c *config.Config) Settings {
 	return Settings{
-		MaxControlRequestBytes:    int(c.Broker.MaxControlRequestBytes),
-		MaxDecompressedBytes:      int(c.Broker.MaxDecompressedBytes),
-		MaxBatchRecords:           c.Broker.MaxBatchRecords,
-		MaxBatchDecompressedBytes: int(c.Broker.MaxBatchDecompressedBytes),
-		RetryOrderBytes:           max(int(c.Broker.MaxPendingBytes/4), minRetryOrderBytes),
-		ExplicitProduceTimeout:    c.Broker.ExplicitProduceTimeout,
-		InlineBatches:             c.Storage.Shared.InlineBytes > 0,
-		FetchMaxBytes:             int(c.Broker.FetchMaxBytes),
-		FetchMemoryBytes:          int(c.Memory.FetchResponses),
-		FetchMaxWait:              c.Broker.FetchMaxWait,
-		FetchPartitionMaxBytes:    int(c.Broker.FetchPartitionMaxBytes),
-		MaxFetchSessions:          c.Broker.FetchSessions,
-		FetchSessionEvictAfter:    2 * time.Minute,
+		MaxControlRequestBytes: int(c.Broker.MaxControlRequestBytes),
+		MaxDecompressedBytes:   int(c.Broker.MaxDecompressedBytes),
+		Batches:                batchlimit.NewSettings(c),
+		RetryOrderBytes:        max(int(c.Broker.MaxPendingBytes/4), minRetryOrderBytes),
+		ExplicitProduceTimeout: c.Broker.ExplicitProduceTimeout,
+		InlineBatches:          c.Storage.Shared.InlineBytes > 0,
+		FetchMaxBytes:          int(c.Broker.FetchMaxBytes),
+		FetchMemoryBytes:       int(c.Memory.FetchResponses),
+		FetchMaxWait:           c.Broker.FetchMaxWait,
+		FetchPartitionMaxBytes: int(c.Broker.FetchPartitionMaxBytes),
+		MaxFetchSessions:       c.Broker.FetchSessions,
+		FetchSessionEvictAfter: 2 * time.Minute,
 		TopicSettings: TopicSettings{
 			AutoCreate:          c.Broker.AutoCreateTopics,
 			NumPartitions:       c.Broker.NumPartitions,
@@ -74,7 +72,3 @@ func NewSettings(c *config.Config) Settings {
 
 // DefaultSettings returns the settings for the default configuration.
 func DefaultSettings() Settings { return NewSettings(config.Defaults()) }
-
-func (s *Settings) batchLimits() batch.Limits {
-	return batch.Limits{MaxRecords: s.MaxBatchRecords, MaxDecompressed: s.MaxBatchDecompressedBytes}
-}

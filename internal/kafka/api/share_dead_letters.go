@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/share/deadletter"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
@@ -68,7 +69,9 @@ func (d DeadLetterTopics) Append(ctx context.Context, topic uuid.UUID, index int
 	if err != nil {
 		return err
 	}
-	b, err := a.admitRecords(v, raw, produceVersion)
+	b, err := a.withinLimits(ctx, v, len(raw), func(lim batch.Limits) (*batch.Batch, error) {
+		return a.admitRecords(v, raw, produceVersion, lim)
+	})
 	if err != nil {
 		return refusedUnlessRetriable(err)
 	}

@@ -20,6 +20,8 @@ type topicView struct {
 	level      int
 	// values is how the topic's values are stored.
 	values partition.Values
+	// largeBatch tells fetches how much memory to reserve.
+	largeBatch recentSize
 }
 
 // ref names one of the topic's partitions.

@@ -140,7 +140,7 @@ func (c *conn) readRequests() error {
 		if c.info.Draining.Err() != nil {
 			return errDraining
 		}
-		size, err := readSize(c.in, c.maxFrameBytes())
+		size, err := c.readSize()
 		if err != nil {
 			var bad *sizeError
 			if errors.As(err, &bad) {
@@ -162,6 +162,16 @@ func (c *conn) readRequests() error {
 		}
 		c.backlog.stalled(c.srv.now().Sub(began), queued)
 	}
+}
+
+// readSize reads the next frame's size. A size that is refused stays unread, so it can be tried against another limit.
+func (c *conn) readSize() (int, error) {
+	size, err := readSize(c.in, c.maxFrameBytes())
+	_, refused := errors.AsType[*sizeError](err)
+	if refused && !c.login.pending && c.srv.largest != nil {
+		return readSize(c.in, c.srv.largest())
+	}
+	return size, err
 }
 
 // readError distinguishes the read deadline set by drain from other failures.

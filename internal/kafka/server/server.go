@@ -22,12 +22,15 @@ type Options struct {
 	Now      func() time.Time
 	// Responses is the pool from which the handler's Encoded responses lease memory. It may be nil.
 	Responses *Pool
+	// LargestRequest, if set, returns a limit that replaces Settings.MaxRequestBytes. It is called only for larger frames.
+	LargestRequest func() int
 }
 
 // Server serves Kafka connections of one or more listeners.
 type Server struct {
 	handler   Handler
 	set       Settings
+	largest   func() int // see Options.LargestRequest
 	log       *slog.Logger
 	metrics   Metrics
 	now       func() time.Time
@@ -59,6 +62,7 @@ func New(o Options) *Server {
 	s := &Server{
 		handler:   o.Handler,
 		set:       o.Settings,
+		largest:   o.LargestRequest,
 		log:       o.Log,
 		metrics:   o.Metrics,
 		now:       o.Now,

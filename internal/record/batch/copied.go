@@ -22,7 +22,7 @@ func ParseCopied(raw []byte, lim Limits) (*Batch, error) {
 	case !h.Codec.known():
 		return nil, refuse(ErrUnsupportedCompression, "%v", h.Codec)
 	case int(h.Count) > lim.MaxRecords:
-		return nil, refuse(ErrTooLarge, "%d records, at most %d are allowed", h.Count, lim.MaxRecords)
+		return nil, refuse(ErrTooManyRecords, "%d records, at most %d are allowed", h.Count, lim.MaxRecords)
 	}
 	b := &Batch{
 		Raw: raw, Codec: h.Codec, BaseTimestamp: int64At(raw, atBaseTimestamp), ProducerID: -1, ProducerEpoch: -1,

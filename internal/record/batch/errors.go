@@ -17,6 +17,8 @@ var (
 	ErrInvalidTimestamp = errors.New("invalid timestamp")
 	// ErrTooLarge means that the batch exceeds Limits.
 	ErrTooLarge = errors.New("batch too large")
+	// ErrTooManyRecords is the case of ErrTooLarge in which the batch exceeds Limits.MaxRecords.
+	ErrTooManyRecords = fmt.Errorf("%w", ErrTooLarge)
 )
 
 // RecordError rejects a batch because of specific records (KIP-467).

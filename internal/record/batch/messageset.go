@@ -95,7 +95,7 @@ func (c *converter) index() int32 { return int32(c.out.Count()) }
 
 func (c *converter) put(m *message) error {
 	if c.out.Count() == c.lim.MaxRecords {
-		return refuse(ErrTooLarge, "more than %d messages", c.lim.MaxRecords)
+		return refuse(ErrTooManyRecords, "more than %d messages", c.lim.MaxRecords)
 	}
 	r := record.Record{Offset: int64(c.out.Count()), Timestamp: m.timestamp, Key: m.key, Value: m.value}
 	if !c.out.Put(&r) {

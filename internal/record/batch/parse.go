@@ -88,7 +88,7 @@ func (b *Batch) checkHeader(lim Limits) error {
 	case !b.Codec.known():
 		return refuse(ErrUnsupportedCompression, "%v", b.Codec)
 	case int(b.Count) > lim.MaxRecords:
-		return refuse(ErrTooLarge, "%d records, at most %d are allowed", b.Count, lim.MaxRecords)
+		return refuse(ErrTooManyRecords, "%d records, at most %d are allowed", b.Count, lim.MaxRecords)
 	}
 	return nil
 }

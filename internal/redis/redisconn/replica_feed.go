@@ -43,29 +43,36 @@ func ReadFeed(ctx context.Context, node rueidis.Client) (Feed, error) {
 	return parseFeed(info, settings[setting]), nil
 }
 
-// parseFeed reads a reply to INFO, and buffer limits such as "normal 0 0 0 slave 268435456 0 0".
+// parseFeed reads a reply to INFO, and the value of client-output-buffer-limit.
 func parseFeed(info, limits string) Feed {
 	number := func(field string) int64 {
 		n, _ := strconv.ParseInt(InfoField(info, field), 10, 64) // a missing field counts as 0
 		return n
 	}
-	f := Feed{
+	return Feed{
 		ID:       InfoField(info, "master_replid"),
 		Offset:   number("master_repl_offset"),
 		Replicas: ListReplicas(info),
 		Sending:  number("rdb_bgsave_in_progress") == 1,
 		Sent:     number("total_net_repl_output_bytes"),
+		Limit:    OutputLimit(limits, "replica"),
 		Used:     number("used_memory"),
 		// From Redis 7 on, the backlog grows to hold what any replica still needs. Before, each has its own buffer.
 		Buffered: max(number("repl_backlog_histlen"), number("mem_clients_slaves")),
 	}
+}
 
-	words := strings.Fields(limits)
-	class := max(slices.Index(words, "slave"), slices.Index(words, "replica"))
-	if class >= 0 && class+1 < len(words) {
-		f.Limit, _ = strconv.ParseInt(words[class+1], 10, 64)
+// OutputLimit returns the hard limit of a class of clients, or 0, from a value of client-output-buffer-limit such as
+// "normal 0 0 0 slave 268435456 0 0".
+func OutputLimit(limits, class string) int64 {
+	words := strings.Fields(strings.ReplaceAll(limits, "slave", "replica"))
+	at := slices.Index(words, class)
+	if at < 0 || at+1 == len(words) {
+		return 0
 	}
-	return f
+
+	limit, _ := strconv.ParseInt(words[at+1], 10, 64)
+	return limit
 }
 
 // Applied returns the offset that a replica has reported, or 0 until it has loaded its snapshot.

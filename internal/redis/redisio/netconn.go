@@ -83,6 +83,8 @@ func (c *netConn) start(onError func(resp.Error)) {
 
 func (c *netConn) Identity() Identity { return c.identity }
 
+func (c *netConn) Transferring() bool { return c.out.transferring() }
+
 func (c *netConn) Alive() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -123,6 +125,7 @@ func (c *netConn) writeLoop() {
 
 func (c *netConn) writeQueued() error {
 	for r := c.nextToWrite(); r != nil; r = c.nextToWrite() {
+		c.out.requestStart = c.out.accepted
 		if err := r.write(&c.out); err != nil {
 			return err
 		}

@@ -114,3 +114,19 @@ func TestARequestIsNotLostWhileItIsBeingEncoded(t *testing.T) {
 		p.expect(t, "not sent")
 	})
 }
+
+func TestALargeRequestTimesOutOnlyWithoutProgress(t *testing.T) {
+	withPipeline(t, func(t *testing.T, p *pipeline) {
+		p.send(string(make([]byte, 10*stepBytes)))
+		for step := range 5 {
+			time.Sleep(900 * time.Millisecond)
+			p.receive(stepBytes)
+			if !p.Alive() || !p.Transferring() {
+				t.Fatalf("step %d: alive %v, transferring %v", step, p.Alive(), p.Transferring())
+			}
+		}
+
+		time.Sleep(time.Second)
+		p.expect(t, "not sent")
+	})
+}

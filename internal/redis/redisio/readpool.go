@@ -23,6 +23,20 @@ type readPool struct {
 type readConn struct {
 	raw net.Conn // nil: not connected
 	in  *resp.Reader
+
+	extend   func() // restarts the timeout of the current request
+	received int    // bytes since the timeout began
+}
+
+// Read restarts the timeout whenever a reply has advanced by a step.
+func (c *readConn) Read(p []byte) (int, error) {
+	n, err := c.raw.Read(p)
+	c.received += n
+	if c.received >= stepBytes {
+		c.received = 0
+		c.extend()
+	}
+	return n, err
 }
 
 // Sizes of the pools for small commands and for background scans. Connections are opened when they are needed.
@@ -56,8 +70,15 @@ func (p *readPool) do(ctx context.Context, request []byte, read func(*resp.Reade
 		return errReadTimeout
 	}
 	p.node.yield(ctx, maxYield)
-	ctx, cancel := context.WithTimeoutCause(ctx, p.node.opts.DialTimeout, errReadTimeout)
-	defer cancel()
+
+	// Waiting and connecting have a fixed deadline. That of the reply moves for as long as a large one keeps arriving.
+	connecting, stop := context.WithTimeoutCause(ctx, p.node.opts.DialTimeout, errReadTimeout)
+	defer stop()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	timeout := time.AfterFunc(p.node.opts.DialTimeout, func() { cancel(errReadTimeout) })
+	defer timeout.Stop()
+
 	select {
 	case p.slots <- struct{}{}:
 	case <-ctx.Done():
@@ -67,13 +88,20 @@ func (p *readPool) do(ctx context.Context, request []byte, read func(*resp.Reade
 	}
 	c := p.take()
 	defer p.release(c)
-	reused := c.raw != nil
-	err := p.try(ctx, c, request, read)
-	// An idle connection may have died long ago, and repeating a read is harmless.
-	if reused && c.raw == nil && ctx.Err() == nil {
-		err = p.try(ctx, c, request, read)
+	c.received = 0
+	c.extend = func() { timeout.Reset(p.node.opts.DialTimeout) }
+
+	if c.raw != nil {
+		err := p.try(ctx, c, request, read)
+		// An idle connection may have died long ago, and repeating a read is harmless.
+		if c.raw != nil || connecting.Err() != nil || ctx.Err() != nil {
+			return err
+		}
 	}
-	return err
+	if err := p.connect(connecting, c); err != nil {
+		return err
+	}
+	return p.try(ctx, c, request, read)
 }
 
 // take returns an idle connection, or else a new one that is not connected yet.
@@ -94,11 +122,6 @@ func (p *readPool) release(c *readConn) {
 }
 
 func (p *readPool) try(ctx context.Context, c *readConn, request []byte, read func(*resp.Reader) error) error {
-	if c.raw == nil {
-		if err := p.connect(ctx, c); err != nil {
-			return err
-		}
-	}
 	raw := c.raw
 	expire := func() { _ = raw.SetDeadline(time.Unix(1, 0)) }
 	stop, stopClosing := context.AfterFunc(ctx, expire), context.AfterFunc(p.node.ctx, expire)
@@ -148,7 +171,7 @@ func (p *readPool) connect(ctx context.Context, c *readConn) error {
 	n.mu.Lock()
 	n.markReachable()
 	n.mu.Unlock()
-	c.raw, c.in = raw, resp.NewReaderSize(raw, p.buffer)
+	c.raw, c.in = raw, resp.NewReaderSize(c, p.buffer)
 	return nil
 }
 

@@ -10,9 +10,9 @@ import (
 	"math/bits"
 )
 
-// Limits of a reply. Redis allows bulk strings of 512 MB, but no reply to korvet comes near these limits.
+// Limits of a reply. A bulk string may be as long as Redis allows by default, which is well above the largest record.
 const (
-	maxBulk     = 64 << 20
+	maxBulk     = 512 << 20
 	maxItem     = maxBulk + 1024
 	maxElements = 1 << 20
 	maxDepth    = 8
@@ -109,7 +109,9 @@ func (r *Reader) reserve(n int) {
 		r.r = 0
 		return
 	}
-	grown := make([]byte, min(1<<bits.Len(uint(n-1)), maxItem))
+
+	// The next power of two would waste much beside a large record.
+	grown := make([]byte, min(1<<bits.Len(uint(n-1)), n+max(n/8, keepBuffer)))
 	r.w = copy(grown, r.buf[r.r:r.w])
 	r.buf, r.r = grown, 0
 }

@@ -11,7 +11,7 @@ import (
 
 func TestReaderEnforcesItsLimits(t *testing.T) {
 	for name, reply := range map[string]string{
-		"a bulk string of 64 MiB and one byte": "$67108865\r\n",
+		"a bulk string of 512 MiB and one byte": "$536870913\r\n",
 		"an array of 2^20 and one elements":    "*1048577\r\n",
 		"arrays nested nine deep":              strings.Repeat("*1\r\n", 9) + ":1\r\n",
 		"a line of 100 KB":                     "+" + strings.Repeat("x", 100_000) + "\r\n",

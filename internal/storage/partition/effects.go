@@ -138,3 +138,10 @@ func (p *Partition) removeStale(fx *effects) {
 		redisstream.RemoveStates(conn, p.keys, fx.staleTokens)
 	}
 }
+
+// disconnectSilent closes a connection whose reply is overdue, unless a large batch of any partition explains the delay.
+func (fx *effects) disconnectSilent(conn redisio.Conn) {
+	if conn != nil && !conn.Transferring() {
+		fx.disconnect(conn, errNoReply)
+	}
+}

@@ -103,7 +103,7 @@ func NewSettings(c *config.Config) Settings {
 		ReadAheadTTL:    c.Broker.ReadAheadKept,
 		MaxGroupRecords: 1000,
 		MaxGroupBytes:   1 << 20,
-		MaxValueBytes:   int(c.Broker.MaxBatchDecompressedBytes),
+		MaxValueBytes:   c.MaxValueBytes(),
 		RemoteMaxWait:   c.Storage.Remote.FetchMaxWait,
 		RemoteEndWait:   c.Storage.Remote.EndWait,
 		RemoteRetry:     time.Second,

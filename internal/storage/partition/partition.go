@@ -111,10 +111,10 @@ func (p *Partition) tick() (busy bool) {
 	p.queue.expireSent(now, &fx)
 	p.replication.expire(now, &fx)
 	if p.queue.stalled(now, timeout) || p.roller.stalled(now, timeout) {
-		fx.disconnect(p.leader.term.conn, errNoReply)
+		fx.disconnectSilent(p.leader.term.conn)
 	}
 	if p.leader.stalled(now, timeout) {
-		fx.disconnect(p.leader.attempt.conn, errNoReply)
+		fx.disconnectSilent(p.leader.attempt.conn)
 	}
 	p.queue.expireWaiting(now, &fx)
 	p.advance(now, &fx)

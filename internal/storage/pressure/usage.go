@@ -68,3 +68,11 @@ func (u Usage) rate(limit int64) float64 {
 	free := float64(max(0, limit-u.Used))
 	return max(minRate, zonesPerSecond*free*free/float64(max(1, u.throttleZone())))
 }
+
+// LargestWrite returns the size of the largest batch for which tiering always makes room, or 0 without a maxmemory.
+// Nothing is freed below the high-water mark, so a larger batch could wait for ever. A third of the room above that mark
+// is left for Redis's overhead and for other topics.
+func LargestWrite(maxMemory int64, highWaterPercent int) int64 {
+	room := Usage{Limit: maxMemory}.LargeLimit() - maxMemory*int64(highWaterPercent)/100
+	return room / 3 * 2
+}

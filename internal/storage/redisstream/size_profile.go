@@ -46,6 +46,15 @@ func (p *sizeProfile) end() int64 {
 	return EndOffset(p.open.last.Seq)
 }
 
+// largest returns the bytes of the largest entry described.
+func (p *sizeProfile) largest() int {
+	largest := p.open.largest
+	for _, r := range p.runs {
+		largest = max(largest, r.largest)
+	}
+	return largest
+}
+
 // continueAt prepares for the entry with this id. Entries before it that the profile has not seen become an unknown
 // run.
 func (p *sizeProfile) continueAt(first ID) {

@@ -15,9 +15,12 @@ import (
 // other clients in between.
 const keysPerPipeline = 256
 
-// statusBatchSize bounds how many partitions' statuses one pipeline reads. The reply includes the first and the last
-// entry of each, and Redis buffers it until it is read.
-const statusBatchSize = 32
+// A status's reply includes the partition's first and last entry, and Redis buffers it until it is read. One pipeline
+// therefore reads at most statusBatchSize partitions, whose largest entries add up to at most statusBatchBytes.
+const (
+	statusBatchSize  = 32
+	statusBatchBytes = 32 << 20
+)
 
 // statusCommands is the number of commands that read one partition's status.
 const statusCommands = 9
@@ -39,8 +42,13 @@ func (s *Store) readNodeStatuses(ctx context.Context, keys []Keys) ([]PartitionS
 		if err != nil {
 			return nil, err
 		}
-		for i := 0; i < len(page); i += statusBatchSize {
-			n := min(len(page), i+statusBatchSize)
+		largest, err := s.largestEntries(ctx, page, tokens)
+		if err != nil {
+			return nil, err
+		}
+
+		for i, n := 0, 0; i < len(page); i = n {
+			n = i + statusBatchLength(largest[i:])
 			all, err = s.readStatusBatch(ctx, page[i:n], tokens[i:n], all)
 			if err != nil {
 				return nil, err
@@ -48,6 +56,41 @@ func (s *Store) readNodeStatuses(ctx context.Context, keys []Keys) ([]PartitionS
 		}
 	}
 	return all, nil
+}
+
+// largestEntries returns the bytes of each partition's largest entry, or 0 where that is unknown or does not matter.
+func (s *Store) largestEntries(ctx context.Context, keys []Keys, tokens []string) ([]int, error) {
+	largest := make([]int, len(keys))
+	if len(keys) == 1 {
+		return largest, nil
+	}
+
+	var request []byte
+	for i, k := range keys {
+		request = resp.AppendCommand(request, "HGET", k.State(tokens[i]), SizesField)
+	}
+	replies := make([]resp.Value, len(keys))
+	if err := s.ReadAll(ctx, request, replies); err != nil {
+		return nil, err
+	}
+
+	for i, v := range replies {
+		profile := parseSizeProfile(v.Str)
+		largest[i] = profile.largest()
+	}
+	return largest, nil
+}
+
+// statusBatchLength returns how many partitions, at least one, the next pipeline reads.
+func statusBatchLength(largestEntries []int) int {
+	total := 0
+	for i, bytes := range largestEntries {
+		total += bytes
+		if i == statusBatchSize || total > statusBatchBytes {
+			return max(i, 1)
+		}
+	}
+	return len(largestEntries)
 }
 
 // readStatusBatch reads the status of a few partitions in one pipeline and appends them to all.

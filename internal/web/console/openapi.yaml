@@ -84,6 +84,7 @@ components:
         partitions: {type: integer}
         table_history: {allOf: [{$ref: '#/components/schemas/TopicsHistoryLoss'}], description: The rows below the log start that are deleted.}
         topic: {type: string}
+        warning: {description: Why a setting that was accepted cannot take full effect., type: string}
         warnings: {description: 'Values that were stored, but are probably not what was meant.', items: {type: string}, type: array}
       type: object
     ChangedUser:
@@ -824,6 +825,7 @@ components:
         partitions: {type: integer}
         table_history: {allOf: [{$ref: '#/components/schemas/TopicsHistoryLoss'}], description: The rows below the log start that are deleted.}
         topic: {type: string}
+        warning: {description: Why a setting that was accepted cannot take full effect., type: string}
       type: object
     TopicsSetting:
       properties:

@@ -119,13 +119,13 @@ func produceAgain(q *request, to produceAgainRequest) (p recordPosition, err err
 // write produces a record of any size. A large one is compressed, since it may have passed max.message.bytes only in
 // that form.
 func (q *request) write(r *kgo.Record) error {
-	const largeBytes, maxBatchBytes = 64 << 10, 64 << 20
+	const largeBytes = 64 << 10
 	codec := kgo.NoCompression()
 	if messages.Size(r) > largeBytes {
 		codec = kgo.GzipCompression() // which every client can read
 	}
 	client, err := q.Client(security.CallerFrom(q.ctx), append(clientOptions(),
-		kgo.ProducerBatchMaxBytes(maxBatchBytes), kgo.ProducerBatchCompression(codec))...)
+		kgo.ProducerBatchMaxBytes(kafkaadmin.MaxFrameBytes), kgo.ProducerBatchCompression(codec))...)
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/admin/messages"
 	"github.com/korvet-io/korvet/internal/config/units"
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -94,9 +95,10 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, op operation) (res
 }
 
 func clientOptions() []kgo.Opt {
-	return []kgo.Opt{kgo.ClientID("korvet-console"), kgo.RequestRetries(4), kgo.MetadataMinAge(250 * time.Millisecond),
+	return append(kafkaadmin.LargeFrames(),
+		kgo.ClientID("korvet-console"), kgo.RequestRetries(4), kgo.MetadataMinAge(250*time.Millisecond),
 		messages.Partitioner(), kgo.ProducerLinger(0), kgo.ProducerBatchMaxBytes(maxBodyBytes),
-		kgo.ProducerBatchCompression(kgo.NoCompression())}
+		kgo.ProducerBatchCompression(kgo.NoCompression()))
 }
 
 // semaphores returns the limits that apply to a request. Tails have a lower one, so that they cannot block all

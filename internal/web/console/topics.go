@@ -197,6 +197,13 @@ type changedTopic struct {
 	Warnings []string `json:"warnings,omitempty" doc:"Values that were stored, but are probably not what was meant."`
 }
 
+func (c changedTopic) withBrokerWarning() changedTopic {
+	if c.Warning != "" {
+		c.Warnings = append(c.Warnings, c.Warning)
+	}
+	return c
+}
+
 func createTopic(q *request, t newTopic) (c changedTopic, err error) {
 	o := topics.CreateOptions{Partitions: t.Partitions, ReplicationFactor: -1}
 	o.Configs, c.Warnings, err = t.settings()
@@ -204,7 +211,7 @@ func createTopic(q *request, t newTopic) (c changedTopic, err error) {
 		return c, err
 	}
 	c.Result, err = only(topics.Create(q.ctx, q.admin, []string{units.Trim(t.Name)}, o))
-	return c, err
+	return c.withBrokerWarning(), err
 }
 
 func alterTopic(q *request, change topicChange) (c changedTopic, err error) {
@@ -233,7 +240,7 @@ func alterTopic(q *request, change topicChange) (c changedTopic, err error) {
 	losses := topics.HistoryLostByAlter(q.ctx, q.kafka, names, o.Configs)
 	results, err := topics.Alter(q.ctx, q.admin, names, o)
 	c.Result, err = only(losses.AddTo(results), err)
-	return c, err
+	return c.withBrokerWarning(), err
 }
 
 func deleteTopic(q *request) (topics.Result, error) {

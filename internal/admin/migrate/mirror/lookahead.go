@@ -86,8 +86,8 @@ func (p *Plan) addOddRecords(ctx context.Context, m *Move) error {
 		parts = append(parts, t.parts...)
 		limit, _ := strconv.Atoi(limits[t.name].values["max.message.bytes"]) // 0 if it is unknown
 		if limit > batch.DefaultMaxDecompressed {
-			add(&p.Notes, "topic %s allows records of %d bytes: if it has any above %d, %s", t.name, limit,
-				batch.DefaultMaxDecompressed, raiseLimit)
+			add(&p.Notes, "topic %s allows records of %d bytes: once its mirror exists, 'korvet doctor' at the "+
+				"target says whether they fit there", t.name, limit)
 		}
 	}
 	var mu sync.Mutex

@@ -1,6 +1,7 @@
 package copying
 
 import (
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/stored"
@@ -29,18 +30,19 @@ func (p *copyPlan) span(t *tick.Target) stored.Range {
 func (p *copyPlan) memory(rowGroupBytes int64, layout record.Layout) int64 {
 	const buffers, uploadParts = 8 << 20, 16 << 20
 	most := rowGroupBytes + uploadParts
-	var data int64
+	var data, records int64
 	for _, seg := range p.segments {
 		if seg.Bytes < 0 { // unknown
 			return buffers + most
 		}
 		data += seg.Bytes + seg.Referenced
+		records += seg.Last - seg.Base + 1
 	}
 	if layout != record.RecordLayout { // the producer may have compressed its batches
 		const ratio = 4
 		data *= ratio
 	}
-	return buffers + min(2*data, most)
+	return buffers + min(2*data, most) + datafile.LargeRowMemory(data, records)
 }
 
 // uncopied returns the sealed segments that hold records at or above both the log start and the table's end.

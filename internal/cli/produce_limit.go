@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 )
 
 const (
@@ -15,7 +17,7 @@ const (
 	// also decompresses a batch of this size.
 	ordinaryRecordBytes = 16 << 20
 	// largestRecordBytes is the most that kgo sends in one request.
-	largestRecordBytes = 1 << 30
+	largestRecordBytes = kafkaadmin.MaxFrameBytes
 	// jsonExpansion is the most bytes that JSON takes for one byte of a record, as in \u0000.
 	jsonExpansion = 6
 	// slowLinkRate is the speed, in bytes per second, at which a large record must still arrive in time.
@@ -48,7 +50,6 @@ func (p *producer) sizeOptions() []kgo.Opt {
 	return []kgo.Opt{
 		kgo.ProducerBatchMaxBytes(int32(max(limit, 512))), // kgo allows no less.
 		kgo.MaxBufferedBytes(max(limit, 2*ordinaryRecordBytes)),
-		kgo.BrokerMaxWriteBytes(largestRecordBytes),
 		kgo.RequestTimeoutOverhead(time.Duration(10+p.limit/slowLinkRate) * time.Second),
 	}
 }

@@ -32,6 +32,8 @@ func (e *sizeError) Error() string {
 	case e.size == 'G'<<24|'E'<<16|'T'<<8|' ' || e.size == 'P'<<24|'O'<<16|'S'<<8|'T' ||
 		e.size == 'H'<<24|'E'<<16|'A'<<8|'D':
 		hint = " (the client seems to speak HTTP)"
+	case int(int32(e.size)) > e.max && e.max > largeFrame:
+		hint = " (see korvet.broker.max-request-bytes, and 'korvet doctor' for topics with large batches)"
 	}
 	return fmt.Sprintf("frame of %d bytes is outside the bounds of %d to %d%s", int32(e.size), minFrame, e.max, hint)
 }

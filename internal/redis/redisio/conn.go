@@ -19,7 +19,7 @@ type Conn interface {
 	Close(cause error)
 	// Alive reports whether the connection is open.
 	Alive() bool
-	// Transferring reports whether Redis is receiving a large request, or has just done so. Replies may then be late.
+	// Transferring reports whether a large request or reply has made progress lately. Replies may then be late.
 	Transferring() bool
 	// Identity is that of the Redis this connection reached.
 	Identity() Identity

@@ -33,6 +33,7 @@ type netConn struct {
 	wake       chan struct{} // wakes the writer
 	writerDone chan struct{} // closed once nothing more is written
 	out        output        // belongs to the writer until then
+	replies    progress      // belongs to the reader
 
 	mu       sync.Mutex
 	requests []*request // those whose reply is not being read yet, oldest first
@@ -75,7 +76,7 @@ const pipelineBuffer = 32 << 10
 
 // start runs the connection's goroutines until it is closed. onError sees every error reply, and may be nil.
 func (c *netConn) start(onError func(resp.Error)) {
-	in := resp.NewReaderSize(c.raw, pipelineBuffer)
+	in := resp.NewReaderSize(progressReader{c.raw, &c.replies}, pipelineBuffer)
 	in.OnError = onError
 	go c.readLoop(in)
 	go c.writeLoop()
@@ -83,7 +84,9 @@ func (c *netConn) start(onError func(resp.Error)) {
 
 func (c *netConn) Identity() Identity { return c.identity }
 
-func (c *netConn) Transferring() bool { return c.out.transferring() }
+func (c *netConn) Transferring() bool {
+	return c.out.progress.steppedWithin(c.out.timeout) || c.replies.steppedWithin(c.out.timeout)
+}
 
 func (c *netConn) Alive() bool {
 	c.mu.Lock()
@@ -125,7 +128,7 @@ func (c *netConn) writeLoop() {
 
 func (c *netConn) writeQueued() error {
 	for r := c.nextToWrite(); r != nil; r = c.nextToWrite() {
-		c.out.requestStart = c.out.accepted
+		c.out.progress.begin()
 		if err := r.write(&c.out); err != nil {
 			return err
 		}
@@ -179,6 +182,7 @@ func (c *netConn) lose(r *request, cause error) {
 func (c *netConn) readLoop(in *resp.Reader) {
 	defer c.unanswered.Store(0)
 	for {
+		c.replies.begin()
 		if len(in.Buffered()) == 0 {
 			if err := in.More(1); err != nil {
 				c.Close(fmt.Errorf("read from redis: %w", err))

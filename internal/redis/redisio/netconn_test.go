@@ -130,3 +130,18 @@ func TestALargeRequestTimesOutOnlyWithoutProgress(t *testing.T) {
 		p.expect(t, "not sent")
 	})
 }
+
+func TestALargeReplyCountsAsATransferUntilItStalls(t *testing.T) {
+	withPipeline(t, func(t *testing.T, p *pipeline) {
+		p.send("request")
+		p.receive(100)
+		_, _ = p.server.Write(append([]byte("$9000000\r\n"), make([]byte, stepBytes)...))
+		synctest.Wait()
+		arriving := p.Transferring()
+
+		time.Sleep(time.Second)
+		if !arriving || p.Transferring() {
+			t.Errorf("transferring is %v at first and %v after the timeout", arriving, p.Transferring())
+		}
+	})
+}

@@ -3,16 +3,11 @@ package redisio
 import (
 	"net"
 	"slices"
-	"sync/atomic"
 	"time"
 )
 
 // directBytes is the size from which bytes are written without being copied. An extra system call is then cheaper.
 const directBytes = 64 << 10
-
-// stepBytes is the progress for which a large request or reply gets its whole timeout again. A large record on a slow
-// link would otherwise time out at every attempt.
-const stepBytes = 2 << 20
 
 // output buffers a connection's requests, and knows how much of them Redis may have received. It must not be written
 // to after an error.
@@ -23,9 +18,7 @@ type output struct {
 
 	accepted int64 // bytes passed to Write
 	sent     int64 // the most bytes that can have left
-
-	requestStart int64                     // the value of accepted when the current request began
-	largeSentAt  atomic.Pointer[time.Time] // when Redis last took a part of a request beyond its first step
+	progress progress
 }
 
 func (o *output) Write(p []byte) (int, error) {
@@ -59,17 +52,9 @@ func (o *output) send(p []byte) error {
 		if err := o.sendStep(step); err != nil {
 			return err
 		}
-		if o.sent-o.requestStart >= stepBytes {
-			o.largeSentAt.Store(new(time.Now()))
-		}
+		o.progress.add(len(step))
 	}
 	return nil
-}
-
-// transferring reports whether a large request has made progress within the timeout. Any goroutine may call it.
-func (o *output) transferring() bool {
-	at := o.largeSentAt.Load()
-	return at != nil && time.Since(*at) < o.timeout
 }
 
 func (o *output) sendStep(p []byte) error {

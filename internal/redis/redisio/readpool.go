@@ -21,22 +21,9 @@ type readPool struct {
 
 // readConn is a connection for one request at a time.
 type readConn struct {
-	raw net.Conn // nil: not connected
-	in  *resp.Reader
-
-	extend   func() // restarts the timeout of the current request
-	received int    // bytes since the timeout began
-}
-
-// Read restarts the timeout whenever a reply has advanced by a step.
-func (c *readConn) Read(p []byte) (int, error) {
-	n, err := c.raw.Read(p)
-	c.received += n
-	if c.received >= stepBytes {
-		c.received = 0
-		c.extend()
-	}
-	return n, err
+	raw     net.Conn // nil: not connected
+	in      *resp.Reader
+	replies progress
 }
 
 // Sizes of the pools for small commands and for background scans. Connections are opened when they are needed.
@@ -88,8 +75,8 @@ func (p *readPool) do(ctx context.Context, request []byte, read func(*resp.Reade
 	}
 	c := p.take()
 	defer p.release(c)
-	c.received = 0
-	c.extend = func() { timeout.Reset(p.node.opts.DialTimeout) }
+	c.replies.begin()
+	c.replies.onStep = func() { timeout.Reset(p.node.opts.DialTimeout) }
 
 	if c.raw != nil {
 		err := p.try(ctx, c, request, read)
@@ -171,7 +158,7 @@ func (p *readPool) connect(ctx context.Context, c *readConn) error {
 	n.mu.Lock()
 	n.markReachable()
 	n.mu.Unlock()
-	c.raw, c.in = raw, resp.NewReaderSize(c, p.buffer)
+	c.raw, c.in = raw, resp.NewReaderSize(progressReader{raw, &c.replies}, p.buffer)
 	return nil
 }
 

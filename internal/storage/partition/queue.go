@@ -168,6 +168,10 @@ func (q *appendQueue) expireSent(now time.Duration, fx *effects) {
 	if g == nil {
 		return
 	}
+	if g == q.inFlight && g.conn.Transferring() { // A retry would only send a large batch once more.
+		return
+	}
+
 	for i := range g.items {
 		for pb := range g.items[i].waiters {
 			if pb.done != nil && pb.expired(now) {

@@ -61,7 +61,18 @@ func (s *Session) Run() (status int, _ error) {
 		return 0, err
 	}
 
-	cmd := exec.Command(s.Program, s.arguments(proxyLogin+setup)...)
+	initFile, err := s.quietInitFile()
+	if err != nil {
+		return 0, err
+	}
+
+	cmd := exec.Command(s.Program)
+	if initFile != nil {
+		defer initFile.Close()
+		cmd.ExtraFiles = append(cmd.ExtraFiles, initFile)
+		cmd.Args = append(cmd.Args, quietStart()...)
+	}
+	cmd.Args = append(cmd.Args, s.arguments(proxyLogin+setup)...)
 	cmd.Env = slices.Concat(s.Vars, proxyVars, []string{tokenVariable + "=" + relay.token}) // A variable's last value counts.
 	cmd.WaitDelay = exitPatience
 	cmd.Stdout, cmd.Stderr = s.Out, s.Err

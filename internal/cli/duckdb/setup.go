@@ -5,9 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"os"
-	"path/filepath"
-	"strconv"
 	"strings"
 )
 
@@ -16,7 +13,7 @@ const tokenVariable = "KORVET_SQL_TOKEN"
 
 // arguments returns DuckDB's options, which it processes in order.
 func (s *Session) arguments(setup string) []string {
-	args := append(s.quietStart(), "-cmd", setup)
+	args := []string{"-cmd", setup}
 	if s.Format != "" {
 		args = append(args, string(s.Format))
 	}
@@ -25,24 +22,6 @@ func (s *Session) arguments(setup string) []string {
 	}
 	if s.Query != "" {
 		args = append(args, "-c", s.Query)
-	}
-	return args
-}
-
-// quietStart returns the options that apply ~/.duckdbrc without adding to a script's results. Such a file often creates
-// secrets, which prints a table, or turns the timer on.
-func (s *Session) quietStart() []string {
-	file := filepath.Join(s.variable("HOME"), ".duckdbrc")
-	_, err := os.Stat(file)
-	if err != nil || !filepath.IsAbs(file) || s.OutIsTerminal {
-		return nil
-	}
-
-	args := []string{"-no-init"}
-	for _, command := range []string{
-		".output " + os.DevNull, ".read " + strconv.Quote(file), ".echo off", ".timer off", ".changes off", ".output",
-	} {
-		args = append(args, "-cmd", command)
 	}
 	return args
 }

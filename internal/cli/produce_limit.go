@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/admin/messages"
 )
 
 const (
@@ -52,6 +53,13 @@ func (p *producer) sizeOptions() []kgo.Opt {
 		kgo.MaxBufferedBytes(max(limit, 2*ordinaryRecordBytes)),
 		kgo.RequestTimeoutOverhead(time.Duration(10+p.limit/slowLinkRate) * time.Second),
 	}
+}
+
+// mayBeTooLarge reports whether a record within the topic's limit can still be refused: for its framing, or by a limit
+// of the broker.
+func (p *producer) mayBeTooLarge(r *kgo.Record) bool {
+	const batchFraming, headerFraming = 128, 10
+	return messages.Size(r)+batchFraming+headerFraming*len(r.Headers) > min(p.limit, ordinaryRecordBytes)
 }
 
 // makeRoom keeps batches of small records at an ordinary size on a topic that allows huge ones, so that only a large

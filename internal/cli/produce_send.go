@@ -111,9 +111,13 @@ func (p *producer) send(line int, r *kgo.Record, fail func(error)) {
 		p.bytes.Add(int64(size))
 		p.acked.Add(1)
 	}
-	if p.limit == 0 {
+
+	switch {
+	case p.limit == 0:
 		p.chunks.add(r, done)
-	} else {
+	case p.mayBeTooLarge(r): // No later record may be stored if this one is refused.
+		done(p.client.ProduceSync(context.Background(), r).FirstErr())
+	default:
 		p.client.Produce(context.Background(), r, func(_ *kgo.Record, err error) { done(err) })
 	}
 }

@@ -20,6 +20,9 @@ func TestProduceLoadsFiles(t *testing.T) {
 		`line 4: .*\(1 record already sent\)`)
 	s.prints("consume plain -e -K =", `={"a":1}`+"\n"+`007={"a":"007","b":1.5}`+"\n")
 
+	s.expect("{}\n"+strings.Repeat("x", 1_048_560)+strings.Repeat("\n{}", 500), "produce plain", exitError,
+		"produced 1 record ")
+
 	s.expect("{}\n", "produce plain", exitOK, "^produced")
 	s.expect("a,b\n1,2", "produce untyped", exitOK, "^produced")
 	s.expect("a,b\n1,2", "produce plain", exitOK, "^korvet: warning: line 1: .*--format csv.*\nproduced 2 records")

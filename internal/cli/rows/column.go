@@ -22,17 +22,20 @@ var booleans = map[string]string{
 
 // The reasons why a cell is not taken for a number. Each follows the cell's text in a message.
 var (
-	errNoNumber  = errors.New("is not a number")
-	errAmbiguous = errors.New("depends on the decimal mark, which --decimal-mark names")
-	errCode      = errors.New("would not stay exact as a number")
-	errVersion   = errors.New("is among values like 1.9 and 1.10, which may be codes")
-	errOtherKind = errors.New("is of another type than the values above it")
+	errNoNumber    = errors.New("is not a number")
+	errAmbiguous   = errors.New("depends on the decimal mark, which --decimal-mark names")
+	errCode        = errors.New("would not stay exact as a number")
+	errVersion     = errors.New("is among values like 1.9 and 1.10, which may be codes")
+	errOtherKind   = errors.New("is of another type than the values above it")
+	errNumericDate = errors.New("may be a spreadsheet's date: write it as in 2026-01-31, or pass --number-column " +
+		"if it is in the schema's unit")
 )
 
 // column converts the cells of one CSV column to JSON.
 type column struct {
 	name    string
 	unnamed bool // its cell in the header is blank
+	isKey   bool // it converts the fields of finished values, and not cells
 	warn    func(kind, text string)
 
 	stated   codec.Kinds // by a schema or a flag; if it is empty, the kind is inferred
@@ -229,6 +232,9 @@ func (c *column) convertStated(line int, cell string) ([]byte, error) {
 	if c.stated.Has(codec.Number) {
 		n, err := c.number(text)
 		staysText := takesStrings && n.isCode()
+		if err == nil && c.stated.Has(codec.Time) && !c.isKey && n.mayBeSpreadsheetDate() {
+			return nil, fmt.Errorf("column %q: %q %w", c.name, text, errNumericDate)
+		}
 		if err == nil && !staysText {
 			return n.json(), nil
 		}

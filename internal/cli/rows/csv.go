@@ -166,11 +166,13 @@ func (t *table) learn(sample []row, delimiter rune) {
 	}
 
 	// Spreadsheets use semicolons where the decimal mark is a comma. There, 1.5 in one column may be a code, and does not
-	// show what 1.500 means in another.
+	// show what 1.500 means in another. With tabs or a single column, only the cells can tell.
+	commaSeparated := delimiter == ',' && len(t.columns) > 1
+	suggestsPoint := commaSeparated || (shown['.'] && delimiter != ';')
 	var assumed byte
 	if shown[','] && !shown['.'] {
 		assumed = ','
-	} else if !shown[','] && delimiter != ';' {
+	} else if !shown[','] && suggestsPoint {
 		assumed = '.'
 	}
 

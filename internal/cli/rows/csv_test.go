@@ -29,6 +29,9 @@ func TestCSVAsItIsSaved(t *testing.T) {
 		{"a,b\n\"1,2\",1.250", `2{"a":"1,2","b":1.250}`, "--decimal-mark"},
 		{"\na,b\n\"x\r\n\r\n\"\"y\",\n\n5\" disk, z\n", `3{"a":"x\n\n\"y","b":null} 7{"a":"5\" disk","b":" z"}`},
 		{",a,a,a_2\n1,2,3,4", `2{"column_1":1,"a":2,"a_3":3,"a_2":4}`, `repeats "a"`},
+		{"a\tb\nx\t1.500", `2{"a":"x","b":"1.500"}`, "--decimal-mark"},
+		{"a\tb\n0.5\t1.500", `2{"a":0.5,"b":1.500}`},
+		{"a\n1.500", `2{"a":"1.500"}`, "--decimal-mark"},
 		{"a,b\n", ""},
 		{"", ""},
 		{"x,1\ny,2", `2{"x":"y","1":2}`, "taken for the header"},
@@ -140,6 +143,15 @@ func TestASchemaGivesColumnsTheirTypes(t *testing.T) {
 	}
 }
 
+func TestASpreadsheetsDateIsNotTakenForDaysSince1970(t *testing.T) {
+	dates := CSV{Accepts: accepts(t, schema.Avro,
+		`{"type":"record","name":"R","fields":[{"name":"d","type":{"type":"int","logicalType":"date"}}]}`)}
+	expect(t, dates.Read, "d\n2024-01-02\n45293", `2{"d":"2024-01-02"}`, `error: line 3: column "d": "45293" may be`)
+
+	dates.NumberColumns = []string{"d"}
+	expect(t, dates.Read, "d\n19724", `2{"d":19724}`, "")
+}
+
 func TestKeysComeFromFields(t *testing.T) {
 	for _, c := range []struct {
 		key  *Key
@@ -153,7 +165,7 @@ func TestKeysComeFromFields(t *testing.T) {
 		{NewKey([]string{"none"}, nil), ""},
 		{NewKey([]string{"absent"}, nil), ""},
 	} {
-		got, err := c.key.Of([]byte(`{"s":5,"n":"007","user":{"id":1.10},"none":null}`))
+		got, err := c.key.Of([]byte(`{"s":5,"n":" 007","user":{"id":1.10},"none":null}`))
 		if string(got) != c.want || (err != nil) != (c.want == "") {
 			t.Errorf("got %s and %v, want %s", got, err, c.want)
 		}

@@ -1,6 +1,7 @@
 package rows
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 
@@ -30,7 +31,8 @@ func NewKey(fields []string, accepts func(field string) codec.Kinds) *Key {
 		if k.isObject {
 			kinds = accepts(name)
 		}
-		k.fields = append(k.fields, column{name: name, stated: cmp.Or(kinds&^codec.Null, codec.Text), mark: '.'})
+		kinds &^= codec.Null
+		k.fields = append(k.fields, column{name: name, isKey: true, stated: cmp.Or(kinds, codec.Text), mark: '.'})
 	}
 	return k
 }
@@ -40,6 +42,9 @@ func (k *Key) Of(value []byte) ([]byte, error) {
 	object := []byte{'{'}
 	for _, field := range k.fields {
 		text := fieldText(value, field.name)
+		if trimmed := bytes.TrimSpace(text); looksNumeric(string(trimmed)) {
+			text = trimmed // In a column of numbers, the cell would have lost its padding too.
+		}
 		if len(text) == 0 {
 			return nil, fmt.Errorf("the key's field %q is missing or empty in %.100s", field.name, value)
 		}

@@ -120,6 +120,9 @@ func (n number) isCode() bool {
 	return err != nil || value > maxExactInteger
 }
 
+// mayBeSpreadsheetDate recognizes days since 1900, such as 45293, and dates such as 20240102.
+func (n number) mayBeSpreadsheetDate() bool { return len(n.whole) == 5 || len(n.whole) == 8 }
+
 // fitsDouble reports whether the nearest double has all of the number's digits.
 func (n number) fitsDouble() bool {
 	if n.exponent == "" && len(n.whole)+len(n.fraction) <= maxExactDigits {

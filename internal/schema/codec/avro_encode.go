@@ -73,7 +73,7 @@ func (e *avroEncoder) step(n int) error {
 	if !e.steps.spend(n) {
 		return errTooCostly
 	}
-	if len(e.out) > maxOutput {
+	if len(e.out) > maxOutput+len(e.text) {
 		return errTooLarge
 	}
 	return nil

@@ -198,8 +198,7 @@ func (t *Topic) ResumeCommand() string {
 		}
 	}
 
-	_, shortensHistory := t.Suspended[topicconfig.TableRetention]
-	if shortensHistory && topicconfig.Protected(t.Configs) {
+	if topicconfig.Protected(t.Configs) { // The protection refuses a lower retention.
 		const protection = "--config " + topicconfig.DeletionProtection
 		words = append(words, protection+"=false", "&&", alter, protection+"=true")
 	}

@@ -60,7 +60,7 @@ func (s *Schema) checkHistory(topic string, own, old map[string]string) error {
 		}
 		return nil
 	}
-	if Mirror(own) && !OwnRetention(SplitList(own[MirrorOverrides])) {
+	if FollowsSource(own) {
 		return refuse("this mirror deletes what its source expires: it needs its own %s", retentionMs)
 	}
 

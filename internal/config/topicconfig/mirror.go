@@ -27,6 +27,11 @@ func (s *Schema) resolveMirror(e *Effective, topic string, own map[string]string
 // Mirror reports whether a topic's overrides make it a mirror, which is never inherited.
 func Mirror(own map[string]string) bool { return own[MirrorEnable] == "true" }
 
+// FollowsSource reports whether a topic's overrides make it a mirror that keeps just the records that its source keeps.
+func FollowsSource(own map[string]string) bool {
+	return Mirror(own) && !OwnRetention(SplitList(own[MirrorOverrides]))
+}
+
 // checkNewMirror refuses a mirror while older brokers, which would let producers write to it, may still run.
 func (s *Schema) checkNewMirror(topic string, own map[string]string) error {
 	if err := s.Require(Mirrors); err != nil && Mirror(own) {

@@ -34,20 +34,33 @@ func (s *Schema) checkProtection(topic string, own, old map[string]string) error
 		return nil
 	case Tiered(old) && !Tiered(own):
 		return errProtectedTable
-	case s.shortensHistory(topic, own, old):
-		return fmt.Errorf("lowering %s deletes history, and %w", TableRetention, ErrProtected)
+	case Tiered(old) && !FollowsSource(old) && s.keepsFewerRows(topic, own, old):
+		return fmt.Errorf("this retention or cleanup policy deletes history from the table, and %w", ErrProtected)
 	}
 	return nil
 }
 
 var errProtectedTable = fmt.Errorf("turning the tier off deletes the table, and %w", ErrProtected)
 
-func (s *Schema) shortensHistory(topic string, own, old map[string]string) bool {
-	if !WantsHistory(old) {
-		return false
-	}
+// keepsFewerRows reports whether a change lets rows leave a topic's table that would have stayed.
+func (s *Schema) keepsFewerRows(topic string, own, old map[string]string) bool {
+	before := s.Effective(topic, old)
+	after := s.Effective(topic, own)
+	msBefore, bytesBefore := before.rowLimits()
+	msAfter, bytesAfter := after.rowLimits()
 
-	before := s.number(topic, old, TableRetention)
-	after := s.number(topic, own, TableRetention)
-	return after != -1 && (before == -1 || after < before)
+	lowered := func(from, to int64) bool { return to >= 0 && (from < 0 || to < from) }
+	startsCompacting := after.Compact && !before.Compact
+	return startsCompacting || lowered(msBefore, msAfter) || lowered(bytesBefore, bytesAfter)
+}
+
+// rowLimits returns the age and the size above which rows leave the table. -1 means no limit.
+func (e *Effective) rowLimits() (ms, bytes int64) {
+	switch {
+	case !e.Delete:
+		return -1, -1
+	case e.KeepsHistory:
+		return e.TableRetentionMs, -1
+	}
+	return e.RetentionMs, e.RetentionBytes
 }

@@ -40,12 +40,10 @@ func (a *API) deleteRecords(c *call, req *kmsg.DeleteRecordsRequest) kmsg.Respon
 // checkRecordDeletion applies a topic's settings to a request that deletes its records.
 func checkRecordDeletion(c *call, v *topicView) error {
 	switch {
-	case v.Mirror: // Its log start follows that of its source.
-		return nil
-	case topicconfig.Protected(v.Configs):
+	case topicconfig.Protected(v.Configs) && !topicconfig.FollowsSource(v.Configs):
 		c.log().Warn("refused to delete records", "topic", v.Name, "error", topicconfig.ErrProtected)
 		return refuse(kerr.PolicyViolation, "%v", topicconfig.ErrProtected)
-	case v.Compact && !v.Delete:
+	case v.Compact && !v.Delete && !v.Mirror: // A mirror's source may start above 0.
 		return refuse(kerr.PolicyViolation, "topic %q is compacted only", v.Name)
 	}
 	return nil

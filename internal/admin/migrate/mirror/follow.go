@@ -98,6 +98,10 @@ func (cs clusters) followStarts(ctx context.Context, mirrors []topic) error {
 	req := kmsg.NewPtrDeleteRecordsRequest()
 	parts := map[partitionKey]*partition{}
 	for i := range mirrors {
+		if mirrors[i].protected && mirrors[i].ownRetention() {
+			continue // The broker would refuse, so its log keeps a gap before the first record.
+		}
+
 		t := kmsg.DeleteRecordsRequestTopic{Topic: mirrors[i].name}
 		for _, p := range mirrors[i].onTarget() {
 			start := p.sourceStart.Load()

@@ -72,7 +72,7 @@ func (cs clusters) offer(ctx context.Context, p *partition, r record.Record) {
 	}
 }
 
-const raiseLimit = "raise korvet.broker.max-batch-decompressed-bytes at the target"
+const raiseLimit = "raise the limit that the target's log names"
 
 // addOddRecords names the records that will not be copied as they are, as far as that needs no reading of the logs.
 func (p *Plan) addOddRecords(ctx context.Context, m *Move) error {

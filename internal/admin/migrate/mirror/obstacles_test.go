@@ -91,7 +91,7 @@ func TestARecordThatTheTargetRefusesIsNamedAndCanBeSkipped(t *testing.T) {
 	p.from.put("t", "c=3")
 
 	o := p.options("t")
-	const advice = "max-batch-decompressed-bytes at the target; to continue without it, pass --skip-records t:0:2-2"
+	const advice = "the limit that the target's log names; to continue without it, pass --skip-records t:0:2-2"
 	expectLines(t, "before the first run", p.status(o).Problems, "begin with --run")
 	expectError(t, p.catchUp(o), advice)
 	expectLines(t, "the status of another process", p.status(o).Problems, advice)
@@ -128,4 +128,29 @@ func TestPlanAndStatusNameMissingRightsAndDeletedRecords(t *testing.T) {
 	to.deleteBefore("trimmed", 0, 2)
 	expectLines(t, "the status", p.status(p.options("trimmed")).Problems,
 		"offsets 0 to 1 were deleted at the target", "lacks DELETE on the topics trimmed", "lacks ALTER_CONFIGS")
+}
+
+func TestAMirrorKeepsItsProtection(t *testing.T) {
+	const protection = "deletion.protection.enable"
+	parallel(t)
+	p := startPair(t)
+	for _, topic := range []string{"follows", "longer"} {
+		p.from.create(topic, 1)
+		p.from.fill(topic, 1, 20)
+		p.from.deleteBefore(topic, 0, 5)
+	}
+
+	check(t, p.catchUp(p.options("follows")))
+	check(t, p.to.alter("follows", protection, "true"))
+	p.from.deleteBefore("follows", 0, 10)
+	o := p.options("longer")
+	o.Configs = configs("retention.ms=-1", protection+"=true")
+	check(t, p.catchUp(o))
+	_, err := p.open(p.options("*")).Cutover(bounded(t), mirror.CutoverOptions{})
+	check(t, err)
+
+	check(t, p.sameBounds("follows"))
+	if got := p.to.setting("follows", protection) + " " + p.to.setting("longer", protection); got != "true true" {
+		t.Errorf("the protections are %s", got)
+	}
 }

@@ -87,6 +87,7 @@ func differences(from, to settings, overrides []string) (changes map[string]stri
 		ownOnlyAtSource := own && !slices.Contains(to.own, name)
 		switch {
 		case slices.Contains(overrides, name):
+		case name == topicconfig.DeletionProtection && have == "true": // Only a person lifts it.
 		case local || !known:
 			if own {
 				left = append(left, name+"="+value)

@@ -39,6 +39,7 @@ type topic struct {
 	targetParts int
 
 	mirror     bool
+	protected  bool     // against deletion, at the target
 	overrides  []string // the settings that do not follow the source
 	overridden bool     // this run's Options.Configs have been applied
 
@@ -119,7 +120,7 @@ func (m *Move) describe(ctx context.Context) error {
 		return err
 	}
 	settings, err := m.clusters.readSettings(ctx, target, slices.Sorted(maps.Keys(listed[target])),
-		topicconfig.MirrorEnable, topicconfig.MirrorSource, topicconfig.MirrorOverrides)
+		topicconfig.MirrorEnable, topicconfig.MirrorSource, topicconfig.MirrorOverrides, topicconfig.DeletionProtection)
 	if err != nil {
 		return err
 	}
@@ -203,6 +204,7 @@ func (m *Move) updateTopic(name string, described [2]*kmsg.MetadataResponseTopic
 		t.targetParts = len(d.Partitions)
 		t.setLeaders(target, d.Partitions)
 		t.mirror = own.values[topicconfig.MirrorEnable] == "true"
+		t.protected = topicconfig.Protected(own.values)
 		t.overrides = topicconfig.SplitList(own.values[topicconfig.MirrorOverrides])
 		t.conflict = cmp.Or(own.err, m.checkOrigin(t, own.origin()))
 	}

@@ -68,7 +68,8 @@ func newTopics(e *env) *cobra.Command {
 		"accepted for compatibility; replication is configured in Redis")
 	flags.StringArrayVarP(&f.configs, "config", "c", nil, "topic setting as `name=value`; repeatable")
 	flags.StringVar(&f.table, "table", "",
-		"give the topic a table, with columns from this `kind` of values: json, schema, debezium, or raw for none")
+		"give the topic a table, with columns from this `kind` of values: json, schema, debezium, debezium-flat, "+
+			"or raw for none")
 	flags.StringArrayVar(&f.deleteConfigs, "delete-config", nil,
 		"`name` of a setting to reset to its default; repeatable")
 	flags.BoolVar(&f.ifExists, "if-exists", false, "do not fail if a topic does not exist")

@@ -37,7 +37,7 @@ func TestTopicsTableSetsWhatATableNeeds(t *testing.T) {
 		{"alter events -p 3 -c cleanup.policy=compact --dry-run", 0, []string{"keeps its old row"}, "error"},
 		{"create users --table debezium -c cleanup.policy=compact", 0, []string{"created"}, "warning"},
 		{"alter users --partitions 2", 0, []string{"warning: topic users", "keeps its old row"}, "error"},
-		{"create other --table avro", 2, []string{"json, schema, debezium or raw"}, "created"},
+		{"create other --table avro", 2, []string{"json, schema, debezium, debezium-flat or raw"}, "created"},
 		{"create other --table json --config remote.storage.enable=false", 2, []string{"contradicts"}, "created"},
 		{"--list --table json", 2, []string{"only to create and alter"}, "events"},
 	} {

@@ -122,7 +122,7 @@ func createTable(b tab, a api) {
 	b.submit("#table", "table", "Debezium")
 	b.see("[data-table=debezium]", "Change")
 
-	a.expect(`PATCH /topics/returns {"table":"csv"}`, 400, "json, schema, debezium or raw")
+	a.expect(`PATCH /topics/returns {"table":"csv"}`, 400, "json, schema, debezium, debezium-flat or raw")
 	a.expect(`PATCH /topics/returns {"table":"json","configs":{"remote.storage.enable":null}}`, 400, "contradicts")
 	b.visit("/")
 	b.see("#topics", "2 and 1 internal")

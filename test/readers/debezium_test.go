@@ -120,6 +120,8 @@ func (p postgres) sql(statements string) (string, error) {
 }
 
 const (
+	plainTypes = "remote.storage.iceberg.columns=born:date,seen:timestamp,opened:timestamp_us,price:decimal_bytes(10,2),fee:decimal(10,2)"
+
 	createCustomers = `CREATE TABLE customers (id int PRIMARY KEY, name text, born date, seen timestamptz,
 		opened timestamp, price numeric(10,2), ref uuid, tags text[], active boolean, visits bigint, fee numeric)`
 	insertCustomers = `INSERT INTO customers SELECT i, 'Zoë ' || i, date '1969-12-01' + i,
@@ -131,8 +133,8 @@ const (
 		'seen', to_char(seen, 'YYYY-MM-DD"T"HH24:MI:SS.US'), 'opened', to_char(opened, 'YYYY-MM-DD"T"HH24:MI:SS.US')))) FROM customers c`
 )
 
-// compareWithSource compares the tables of Capture.java's topics with PostgreSQL's.
-func compareWithSource(t *testing.T, e *engine, p postgres, namespace string) error {
+// compareWithSource compares the tables of Capture.java's topics with PostgreSQL's. prefix has their namespace.
+func compareWithSource(t *testing.T, e *engine, p postgres, prefix string) error {
 	var rows, plain []object
 	decoder := json.NewDecoder(strings.NewReader(must(p.sql(selectCustomers))(t)))
 	decoder.UseNumber()
@@ -146,12 +148,21 @@ func compareWithSource(t *testing.T, e *engine, p postgres, namespace string) er
 		}
 		plain = append(plain, row)
 	}
-	for table, want := range map[string][]object{"cdc_avro": rows, "cdc_envelope": rows, "cdc_plain": plain} {
-		if err := compareRows(t, e, namespace+"."+table, want); err != nil {
+	for table, want := range map[string][]object{"_avro": rows, "_envelope": rows, "_plain": plain} {
+		if err := compareRows(t, e, prefix+table, want); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// startCapture runs Capture.java, which describes the flattenings.
+func (w *world) startCapture(t *testing.T, home string, p postgres, flattenings ...string) {
+	capture := exec.Command("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+		"-cp", filepath.Join(home, "debezium", "*"), "java/debezium/Capture.java", p.port, w.broker.Addr, w.registryURL())
+	capture.Args = append(capture.Args, flattenings...)
+	capture.SysProcAttr = harness.EndWithParent()
+	background(t, capture, os.Kill)
 }
 
 // awaitProduced waits until the first partition of each topic has a number of records.
@@ -175,13 +186,9 @@ func TestDebeziumTablesEqualTheirSource(t *testing.T) {
 	w, p := newWorld(t, "file://"+t.TempDir(), ""), startPostgres(t, home)
 	w.createTiered("cdc_avro", changeEvents...)
 	w.createTiered("cdc_envelope", changeEvents...)
-	w.createTiered("cdc_plain", append(slices.Clone(changeEvents),
-		"remote.storage.iceberg.columns=born:date,seen:timestamp,opened:timestamp_us,price:decimal_bytes(10,2),fee:decimal(10,2)")...)
+	w.createTiered("cdc_plain", append(slices.Clone(changeEvents), plainTypes)...)
 	must(p.sql(createCustomers + ";" + fmt.Sprintf(insertCustomers, 1, 20)))(t)
-	capture := exec.Command("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
-		"-cp", filepath.Join(home, "debezium", "*"), "java/debezium/Capture.java", p.port, w.broker.Addr, w.registryURL())
-	capture.SysProcAttr = harness.EndWithParent()
-	background(t, capture, os.Kill)
+	w.startCapture(t, home, p)
 	all := slices.DeleteFunc(w.nestedEngines(), func(e *engine) bool { return !slices.Contains(short, e.name) })
 	duckdb := all[slices.IndexFunc(all, func(e *engine) bool { return e.name == "duckdb" })]
 	captured := []string{"cdc_avro", "cdc_envelope", "cdc_plain"}
@@ -200,14 +207,14 @@ func TestDebeziumTablesEqualTheirSource(t *testing.T) {
 		must(p.sql(step.sql))(t)
 		events += step.events
 		w.awaitProduced(events, captured...)
-		if err := compareWithSource(t, duckdb, p, "korvet_live"); err != nil {
+		if err := compareWithSource(t, duckdb, p, "korvet_live.cdc"); err != nil {
 			t.Errorf("live, after %d events: %v", events, err)
 		}
 		for _, table := range captured {
 			w.awaitEnd(table, events)
 		}
 		for _, e := range all {
-			if err := compareWithSource(t, e, p, "korvet"); err != nil {
+			if err := compareWithSource(t, e, p, "korvet.cdc"); err != nil {
 				t.Errorf("after %d events: %v", events, err)
 			}
 		}
@@ -219,11 +226,11 @@ func TestDebeziumTablesEqualTheirSource(t *testing.T) {
 		must(p.sql(statement))(t)
 		events++
 		w.awaitProduced(events, captured...)
-		if err := compareWithSource(t, duckdb, p, "korvet_live"); err != nil {
+		if err := compareWithSource(t, duckdb, p, "korvet_live.cdc"); err != nil {
 			t.Errorf("live, after %s: %v", statement, err)
 		}
 	}
-	if compareWithSource(t, duckdb, p, "korvet") == nil {
+	if compareWithSource(t, duckdb, p, "korvet.cdc") == nil {
 		t.Error("the changes were copied, so the live tables had nothing to add")
 	}
 }

@@ -18,6 +18,7 @@ import (
 func TestFormat5RefusesTablesThatItWouldDecodeOtherwise(t *testing.T) {
 	settings := map[string]string{
 		"unprefixed": "schema.value.subject=words",
+		"flattened":  "remote.storage.iceberg.value.unwrap=debezium-flat",
 	}
 	old, dir := oldRelease(t, harness.Format5), t.TempDir()
 	args := []string{"--korvet.storage.remote.path=file://" + dir, secondTicks}

@@ -39,6 +39,13 @@ func (t *Table) Hints() []Hint {
 		})
 	}
 
+	if t.ignoresDeleteMarkers(columns) {
+		hints = append(hints, Hint{
+			Message: "the values look like Debezium's flattened events, but rows that are marked as deleted stay in the table",
+			Fix:     "run 'korvet topics alter' with --table debezium-flat to remove them",
+		})
+	}
+
 	var times, declarations []string
 	for _, c := range columns {
 		if c.Role != jsoncolumns.Primary {
@@ -76,6 +83,13 @@ func holdsEnvelopes(columns []jsoncolumns.Column) bool {
 		return c.FromSchema() || !c.Unbounded || !slices.Contains([]string{"schema", "payload"}, c.Field)
 	}
 	return len(columns) == 2 && !slices.ContainsFunc(columns, other)
+}
+
+// ignoresDeleteMarkers reports whether a compacted table treats Debezium's marker like any other field.
+func (t *Table) ignoresDeleteMarkers(columns []jsoncolumns.Column) bool {
+	isMarker := func(c jsoncolumns.Column) bool { return c.Source == jsoncolumns.Value && c.Field == "__deleted" }
+	state := t.found.State
+	return state.Compacted() && !state.Decoding.Flattening.On && slices.ContainsFunc(columns, isMarker)
 }
 
 // hasLostItsName reports whether a query for the column's field would read another column.

@@ -47,8 +47,8 @@ var explanations = [jsoncolumns.Reasons]struct{ reason, cause, fix string }{
 	jsoncolumns.Mismatch: {"mismatch", "the value does not match its schema, or exceeds a limit", validate},
 	jsoncolumns.NotChange: {
 		"not_change_event", "the value is not one of Debezium's change events",
-		"remove the connector's flattening transformation, or run 'korvet topics alter' with --table schema " +
-			"(--table json for rows without a schema)",
+		"run 'korvet topics alter' with --table debezium-flat if the connector flattens its events, " +
+			"and otherwise with --table schema or --table json",
 	},
 	jsoncolumns.NoRow: {
 		"no_row", "the change event does not have the row after the change",

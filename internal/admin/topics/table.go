@@ -15,15 +15,15 @@ const (
 	unwrapSetting  = tablePrefix + "value.unwrap"
 )
 
-// TableSettings returns the topic settings that give a topic a table of one kind: json, schema, debezium or raw.
+// TableSettings returns the topic settings that give a topic a table of one kind.
 func TableSettings(kind string) (map[string]string, error) {
 	switch kind {
 	case "json", "schema", "raw":
 		return map[string]string{tieringSetting: "true", formatSetting: kind, unwrapSetting: "none"}, nil
-	case "debezium": // change events are recognized in any encoding
+	case "debezium", topicconfig.FlattenedUnwrap: // change events are recognized in any encoding
 		return map[string]string{tieringSetting: "true", unwrapSetting: kind}, nil
 	}
-	return nil, fmt.Errorf("the kind of table must be json, schema, debezium or raw, not %q", kind)
+	return nil, fmt.Errorf("the kind of table must be json, schema, debezium, debezium-flat or raw, not %q", kind)
 }
 
 // TableKind returns the kind of table that a topic's settings amount to.
@@ -31,6 +31,8 @@ func TableKind(c *topicconfig.Effective) string {
 	switch format := c.ColumnFormat(); {
 	case format.Debezium:
 		return "debezium"
+	case format.Flattened:
+		return topicconfig.FlattenedUnwrap
 	case format.ValueSchema:
 		return "schema"
 	case format.RawValues || !c.RemoteTypedColumns:

@@ -23,19 +23,25 @@ var (
 // maxPrecision is the most digits of an Iceberg decimal.
 const maxPrecision = 38
 
+// FlattenedUnwrap is the value of remote.storage.iceberg.value.unwrap for the events of ExtractNewRecordState.
+const FlattenedUnwrap = "debezium-flat"
+
 // ColumnFormat says which parts of a topic's records add typed columns.
 type ColumnFormat struct {
 	RawValues   bool // values add none
 	ValueSchema bool // values are decoded with their registered schemas
 	KeySchema   bool // likewise keys
 	Debezium    bool // values are change events, and their rows add the columns
+	Flattened   bool // values are the rows of change events in any encoding, and add columns
 	Paths       bool // a declared name with dots is also a path into nested objects
 }
 
 // ColumnFormat returns what the topic's settings and the storage format allow now.
 func (e *Effective) ColumnFormat() ColumnFormat {
 	f := e.columnFormat
-	if e.schema != nil && e.schema.Require(SchemaColumns) != nil { // a server default may ask for more
+	f.Flattened = f.Flattened && e.Allows(FlattenedEvents)
+	f.RawValues = f.RawValues && !f.Flattened
+	if !e.Allows(SchemaColumns) { // a server default may ask for more
 		return ColumnFormat{RawValues: f.RawValues || f.ValueSchema || f.Debezium}
 	}
 	f.Paths = true
@@ -49,13 +55,47 @@ func (e *Effective) AppliesDeleteEvents(hasEventColumns bool) bool {
 	return e.ColumnFormat().Debezium || (hasEventColumns && !e.unwrapChosen)
 }
 
+// Flattening says whether values are flattened change events, and what marks a deletion. Tables store it as JSON.
+type Flattening struct {
+	On      bool   `json:"on"`
+	Markers string `json:"markers"` // a list of the names of fields and headers
+}
+
+// Flattening returns the flattening for a table that has used another so far. As with AppliesDeleteEvents, only another
+// value of unwrap ends it.
+func (e *Effective) Flattening(used Flattening) Flattening {
+	switch {
+	case e.ColumnFormat().Flattened:
+		return Flattening{On: true, Markers: e.deleteMarkers}
+	case e.unwrapChosen && !e.columnFormat.Flattened:
+		return Flattening{}
+	}
+	return used
+}
+
 func (s *Schema) resolveColumns(e *Effective, topic string, own map[string]string) {
 	format, f := s.value(topic, own, valueFormat), &e.columnFormat
 	f.ValueSchema, f.KeySchema = format == "schema", s.value(topic, own, keyFormat) == "schema"
 	f.Debezium = s.value(topic, own, valueUnwrap) == "debezium"
+	f.Flattened = s.value(topic, own, valueUnwrap) == FlattenedUnwrap
+	e.deleteMarkers = s.value(topic, own, deleteMarkers)
 	e.unwrapChosen = s.isSet(topic, own, valueUnwrap)
 	f.RawValues = format == "raw" && e.remoteColumns == "" && !f.Debezium
-	e.RemoteTypedColumns, e.schema = !f.RawValues || f.KeySchema, s
+	e.RemoteTypedColumns = !f.RawValues || f.KeySchema || f.Flattened
+	e.schema = s
+}
+
+// checkFlattening refuses the settings while older processes, which would keep deleted rows, may run.
+func (s *Schema) checkFlattening(topic string, own map[string]string) error {
+	err := s.Require(FlattenedEvents)
+	_, hasMarkers := own[deleteMarkers]
+	switch {
+	case err != nil && own[valueUnwrap] == FlattenedUnwrap:
+		return s.refuse(topic, own, valueUnwrap, "%s", err)
+	case err != nil && hasMarkers:
+		return s.refuse(topic, own, deleteMarkers, "%s", err)
+	}
+	return nil
 }
 
 // checkColumnFormat refuses the settings that the storage format is too old for. Names with dots are not refused,

@@ -58,6 +58,7 @@ type Effective struct {
 	RemoteCopyLagMs    int64
 	RemoteTypedColumns bool // fields of records also become table columns
 	columnFormat       ColumnFormat
+	deleteMarkers      string  // see Flattening
 	unwrapChosen       bool    // the topic or the server names a value for unwrap, even if it is none
 	schema             *Schema // knows the storage format, which can rise while these settings are cached
 	remoteColumns      string  // see DeclaredColumns

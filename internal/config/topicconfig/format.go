@@ -25,6 +25,7 @@ var (
 	UnprefixedRecords = Feature{"subjects for records without a schema id", 6}
 	Protection        = Feature{"protected topics", 6}
 	LargeBatches      = Feature{"batches above 16 MiB", 6}
+	FlattenedEvents   = Feature{"flattened change events", 6}
 )
 
 // SetFormat records the installation's storage format. It is safe for concurrent use.

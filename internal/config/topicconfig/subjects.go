@@ -59,15 +59,19 @@ func (e *Effective) Subjects() Subjects {
 // that it decodes. It keeps one until the setting is explicitly empty, because AlterConfigs removes every setting that
 // a tool does not list.
 func (e *Effective) TableSubjects(used Subjects) Subjects {
+	if !e.Allows(UnprefixedRecords) { // This process has yet to learn of the upgrade.
+		return used
+	}
+
 	format := e.ColumnFormat()
 	decodesKeys := format.KeySchema || used.Key.Name != ""
-	decodesValues := format.ValueSchema || format.Debezium || used.Value.Name != ""
+	decodesValues := format.ValueSchema || format.Debezium || format.Flattened || used.Value.Name != ""
 
 	if decodesKeys && e.keySubjectChosen {
-		used.Key = e.Subjects().Key
+		used.Key = e.subjects.Key
 	}
 	if decodesValues && e.valueSubjectChosen {
-		used.Value = e.Subjects().Value
+		used.Value = e.subjects.Value
 	}
 	return used
 }

@@ -16,6 +16,7 @@ const (
 	valueFormat           = "remote.storage.iceberg.value.format"
 	keyFormat             = "remote.storage.iceberg.key.format"
 	valueUnwrap           = "remote.storage.iceberg.value.unwrap"
+	deleteMarkers         = "remote.storage.iceberg.value.delete.markers"
 	targetLagMs           = "remote.storage.iceberg.target.lag.ms"
 	remoteColumns         = "remote.storage.iceberg.columns"
 	clusterBy             = "remote.storage.iceberg.cluster.by"
@@ -169,6 +170,9 @@ func table() []Setting {
 				"early enough to meet this target. With -1, only `segment.ms` and `segment.bytes` seal it. A topic " +
 				"that becomes tiered and has no `segment.ms` gets 300000 (five minutes). `remote.copy.lag.ms` still " +
 				"delays the copy."},
+		{Name: deleteMarkers, Type: List, Default: "__op,__deleted", Product: true, Effect: Active,
+			Doc: "With `debezium-flat`, the fields or headers that [mark a deletion](../guides/schemas.md#flattened-events). " +
+				"The first one that a record has decides: `d` and `true` delete its key's row."},
 		{Name: valueFormat, Type: String, Default: "raw", Product: true, Effect: Active, check: valueFormats,
 			Choices: []string{"raw", "json", "schema"},
 			Doc: "`raw` stores values only in the column `value`. `json` also stores the fields of JSON objects in " +
@@ -176,9 +180,10 @@ func table() []Setting {
 				"[Avro, Protobuf and JSON Schema](../guides/schemas.md#columns-from-schemas). Rows that were copied earlier are " +
 				"backfilled. Columns that exist are filled under every format."},
 		{Name: valueUnwrap, Type: String, Default: "none", Product: true, Effect: Active,
-			Choices: []string{"none", "debezium"},
+			Choices: []string{"none", "debezium", FlattenedUnwrap},
 			Doc: "`debezium` fills typed columns from the row in each [change event](../guides/schemas.md" +
-				"#debezium), in any encoding. On a compacted topic, a delete event removes its key's row. " +
+				"#debezium), in any encoding, and `debezium-flat` from [flattened events](../guides/schemas.md" +
+				"#flattened-events). On a compacted topic, a delete event removes its key's row. " +
 				"Removing the setting does not end that, but setting it to `none` does."},
 		{Name: retentionBytes, Type: Long, Default: "-1", BrokerName: "log.retention.bytes", Effect: Active,
 			Doc: "Partition size above which the oldest records are deleted, counting Redis memory and, for copied " +

@@ -104,6 +104,9 @@ func (s *Schema) checkConsistency(topic string, own, old map[string]string) erro
 	if err := s.checkColumnFormat(topic, own); err != nil {
 		return err
 	}
+	if err := s.checkFlattening(topic, own); err != nil {
+		return err
+	}
 	if err := s.checkSubjects(topic, own); err != nil {
 		return err
 	}

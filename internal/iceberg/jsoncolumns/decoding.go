@@ -12,8 +12,9 @@ import (
 // Decoding is what a table must know to read records that do not describe themselves. The table stores it as JSON, so
 // that every process and every rewrite reads a record in the same way. Most tables have the zero value.
 type Decoding struct {
-	Key   unprefixed.Versions `json:"key,omitzero"`
-	Value unprefixed.Versions `json:"value,omitzero"`
+	Key        unprefixed.Versions    `json:"key,omitzero"`
+	Value      unprefixed.Versions    `json:"value,omitzero"`
+	Flattening topicconfig.Flattening `json:"flattening,omitzero"`
 
 	// Generation counts the changes. A file's tally has the one that it was written with.
 	Generation int64 `json:"generation"`
@@ -34,6 +35,7 @@ func (d Decoding) Next(
 	if topicVersion >= d.TopicVersion {
 		next.TopicVersion = topicVersion
 		subjects = config.TableSubjects(subjects)
+		next.Flattening = config.Flattening(d.Flattening)
 	}
 
 	keysStable, err := follow(ctx, registry, &next.Key, subjects.Key)
@@ -45,7 +47,7 @@ func (d Decoding) Next(
 		return d, err
 	}
 
-	stable := keysStable && valuesStable
+	stable := keysStable && valuesStable && next.Flattening == d.Flattening
 	if stable && next.Key.Equal(d.Key) && next.Value.Equal(d.Value) {
 		return d, nil
 	}
@@ -124,4 +126,8 @@ func (r *reader) use(d Decoding) {
 	r.decoding = d
 	r.keys.Subject = d.Key
 	r.values.Subject = d.Value
+	if d.Flattening.On {
+		r.wants(Value, true)
+		r.markers = topicconfig.SplitList(d.Flattening.Markers)
+	}
 }

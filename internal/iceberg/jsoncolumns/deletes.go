@@ -22,17 +22,20 @@ func (d *DeleteEvents) Is(ctx context.Context, schemas schema.Source, in *record
 	if !ok {
 		r = &reader{}
 		r.use(d.decoding)
-		r.wants(Operation, true)
+		if !d.decoding.Flattening.On { // A flattened row may have columns named op and after.
+			r.wants(Operation, true)
+		}
 	}
 	defer d.readers.Put(r)
 	err := r.read(ctx, schemas, in)
-	return err == nil && r.operationIs("d"), err
+	return err == nil && r.deletesRow(), err
 }
 
 // DeletesKey returns the test of whether a record of a compacted topic deletes its key. Queries then see no row for the
 // key, and consumers get the record unchanged for delete.retention.ms. The test fails as DeleteEvents.Is does, and
-// caches as much. Without byEvents, only tombstones delete.
+// caches as much. Without byEvents or flattened events, only tombstones delete.
 func DeletesKey(byEvents bool, d Decoding, schemas schema.Source) func(context.Context, *record.Record) (bool, error) {
+	byEvents = byEvents || d.Flattening.On
 	events := &DeleteEvents{decoding: d}
 	return func(ctx context.Context, r *record.Record) (bool, error) {
 		if r.Value == nil || !byEvents {

@@ -18,6 +18,7 @@ type Format struct {
 	ValueSchema bool // values are decoded with their registered schemas, or those in Connect's envelope
 	KeySchema   bool // likewise keys
 	Debezium    bool // values are change events in any encoding, and their rows add the columns
+	Flattened   bool // values are the rows of change events in any encoding, and add columns
 	Paths       bool // a declared name with dots is also a path into nested objects
 }
 
@@ -35,7 +36,7 @@ func (f Format) valueSource() Source {
 // Decodes reports whether keys or values are decoded with schemas or as change events.
 func (f Format) Decodes() bool {
 	decodesValues := f.ValueSchema && !f.RawValues
-	return f.KeySchema || f.Debezium || decodesValues
+	return f.KeySchema || f.Debezium || f.Flattened || decodesValues
 }
 
 // adds reports whether a source adds columns if it is plain JSON, and if it has a schema.
@@ -44,11 +45,17 @@ func (f Format) adds(source Source) (plain, decoded bool) {
 	case Key:
 		return false, f.KeySchema
 	case Value:
+		if f.Flattened {
+			return true, true
+		}
 		values := !f.RawValues && !f.Debezium
 		return values && !f.ValueSchema, values && f.ValueSchema
 	}
 	return f.Debezium && source == Row, f.Debezium
 }
+
+// prefersSchema reports whether a part adds columns only by its schema, although the format also takes plain JSON.
+func (f Format) prefersSchema(p *part) bool { return f.Flattened && p.outcome.Known }
 
 // AddsMoreThan reports whether records may have fields that get a column with this format, and none with another.
 func (f Format) AddsMoreThan(other Format) bool {
@@ -107,6 +114,8 @@ type reader struct {
 	decoding     Decoding
 	keys, values decode.Decoder
 	documents    decode.Documents
+	markers      markers
+	deleted      bool // the record is a flattened event that deletes its row
 	operation    datafile.Cell
 	parts        [sources]part
 }
@@ -130,6 +139,7 @@ func (r *reader) wants(source Source, decoded bool) {
 // read fails only if the registry cannot be read.
 func (r *reader) read(ctx context.Context, schemas schema.Source, in *record.Record) error {
 	r.parts = [sources]part{}
+	r.deleted = false
 	key, value := &r.parts[Key], &r.parts[Value]
 	if r.decodesKeys && in.Key != nil {
 		key.present = true
@@ -152,6 +162,9 @@ func (r *reader) read(ctx context.Context, schemas schema.Source, in *record.Rec
 	} else {
 		_, unnamed := schema.Parse(schema.Value, in.Value, in.Headers)
 		value.outcome.Named = unnamed == nil
+	}
+	if r.decoding.Flattening.On {
+		r.readFlattened(value, in.Headers)
 	}
 	if r.unwraps {
 		r.unwrap(value)

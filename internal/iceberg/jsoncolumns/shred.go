@@ -157,6 +157,7 @@ func (s *Shredder) Unfit() int { return s.unfit }
 // if it has one.
 func (s *Shredder) putPart(source Source, p *part, b *rootBinding) (fits bool) {
 	plain, decoded := s.format.adds(source)
+	plain = plain && !s.format.prefersSchema(p)
 	follows := s.follows[source]
 	fits = true
 	var hasColumns, counted bool
@@ -313,7 +314,8 @@ func (s *Shredder) Learn(ctx context.Context, schemas schema.Source, records ite
 						return
 					}
 				}
-				if follows.plain && p.object != nil && !yield(source, p.object) {
+				isPlain := p.object != nil && !s.format.prefersSchema(p)
+				if follows.plain && isPlain && !yield(source, p.object) {
 					return
 				}
 			}

@@ -97,7 +97,7 @@ func (s *Shredder) Count(t *Tally) {
 			t.countMissing(outcome.ID)
 		}
 	}
-	if s.reader.operationIs("d") {
+	if s.reader.deletesRow() {
 		t.Deletes++
 	}
 }

@@ -45,8 +45,8 @@ func (f *File) format() (format jsoncolumns.Format, known bool) {
 	return format, code != 0
 }
 
-func formatFlags(f *jsoncolumns.Format) [4]*bool {
-	return [...]*bool{&f.RawValues, &f.ValueSchema, &f.KeySchema, &f.Debezium}
+func formatFlags(f *jsoncolumns.Format) [5]*bool {
+	return [...]*bool{&f.RawValues, &f.ValueSchema, &f.KeySchema, &f.Debezium, &f.Flattened}
 }
 
 func encodeTally(t *jsoncolumns.Tally) map[int]int64 {

@@ -135,3 +135,34 @@ func TestALoadSucceedsAfterTheStoreFailedAtAnyRequest(t *testing.T) {
 		r.expect("key value", want...)
 	}
 }
+
+func TestFlattenedEventsDeleteRowsOnlyWhileTheTopicSaysSo(t *testing.T) {
+	const unwrap = "remote.storage.iceberg.value.unwrap"
+	r := newRig(t)
+	p := r.topic(1, compacted, asJSON)[0]
+	send(p, `a={"n":1}`, `b={"n":2,"__deleted":"true"}`, `c={"n":3}`, `d={"n":4}`)
+	r.copyAll(p)
+	r.expect("n", "1", "2", "3", "4")
+
+	r.alter(p, unwrap+"=debezium-flat")
+	r.expect("n", "1", "3", "4")
+	r.backfill(p)
+	_, state := r.Files(p)
+	rules := r.Copier(r.LocalStore).CompactRules(p.Topic, state, nil)
+	if _, err := r.Opened(p).Compact(t.Context(), state, state.Fence, []int32{0}, 1<<30, rules); err != nil {
+		t.Fatal(err)
+	}
+	r.expectThroughout(p, "n", "1", "3", "4")
+
+	r.alter(p, "remote.storage.iceberg.value.delete.markers=cdc_op")
+	send(p, `a={"n":5,"__deleted":"true"}`, `c={"n":3,"cdc_op":"d"}`)
+	r.expectThroughout(p, "n", "4", "5")
+
+	r.alter(p, unwrap)
+	send(p, "d=null")
+	r.expectThroughout(p, "n", "5")
+
+	r.alter(p, unwrap+"=none")
+	send(p, `e={"n":6,"cdc_op":"d"}`)
+	r.expectThroughout(p, "n", "5", "6")
+}

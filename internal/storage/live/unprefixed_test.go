@@ -17,7 +17,7 @@ func (r *rig) addTrip(fields string) string {
 	return string(r.Tables.Schemas.AddVersion(r.T, schema.Protobuf, text)) + "\x00"
 }
 
-// expectThroughout checks the live table, and again after a copy and a backfill. It returns the table's only file.
+// expectThroughout checks the live table, and again after a copy and a backfill. It returns the table's first file.
 func (r *rig) expectThroughout(p *workertest.Part, columns string, want ...string) *tables.File {
 	r.Helper()
 	r.expect(columns, want...)

@@ -2,6 +2,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.apicurio.registry.utils.converter.avro.AvroData;
 import io.debezium.embedded.Connect;
 import io.debezium.engine.DebeziumEngine;
+import io.debezium.transforms.ExtractNewRecordState;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.URI;
@@ -9,7 +10,9 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.concurrent.ExecutionException;
@@ -21,16 +24,24 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.connect.json.JsonConverter;
 import org.apache.kafka.connect.source.SourceRecord;
+import org.apache.kafka.connect.storage.SimpleHeaderConverter;
+import org.apache.kafka.connect.transforms.Cast;
+import org.apache.kafka.connect.transforms.ReplaceField;
+import org.apache.kafka.connect.transforms.Transformation;
 
 /**
- * Capture POSTGRES-PORT BOOTSTRAP REGISTRY-URL: runs Debezium until it is killed, and produces each change event as
- * Avro, as JSON with Connect's schema envelope, and as plain JSON.
+ * Capture POSTGRES-PORT BOOTSTRAP REGISTRY-URL [NAME;SETTING=VALUE;...]...: runs Debezium until it is killed, and
+ * produces each change event as Avro, as JSON with Connect's schema envelope, and as plain JSON. The topics' names
+ * begin with cdc. With further arguments they begin with each NAME, and ExtractNewRecordState flattens their events
+ * with its settings. The setting exclude then removes fields, and spec casts them.
  */
 public final class Capture {
   private final JsonConverter envelope = converter(true);
   private final JsonConverter plain = converter(false);
   private final AvroData avro = new AvroData(10);
   private final Map<Schema, Integer> ids = new HashMap<>();
+  private final SimpleHeaderConverter headers = new SimpleHeaderConverter();
+  private final Map<String, List<Transformation<SourceRecord>>> transformations = new HashMap<>();
   private final KafkaProducer<byte[], byte[]> producer;
   private final String registry;
 
@@ -41,6 +52,7 @@ public final class Capture {
   }
 
   public static void main(String[] args) {
+    boolean flattens = args.length > 3;
     Properties settings = new Properties();
     settings.putAll(Map.of(
         "name", "capture",
@@ -52,8 +64,14 @@ public final class Capture {
         "database.dbname", "postgres",
         "plugin.name", "pgoutput",
         "topic.prefix", "shop",
-        "tombstones.on.delete", "false")); // the delete event alone must remove the row
+        "tombstones.on.delete", String.valueOf(flattens))); // a whole delete event alone must remove the row
     Capture capture = new Capture(args[1], args[2]);
+    for (int i = 3; i < args.length; i++) {
+      capture.addFlattening(args[i].split(";"));
+    }
+    if (!flattens) {
+      capture.transformations.put("cdc", List.of());
+    }
     DebeziumEngine.create(Connect.class).using(settings).notifying(event -> capture.send(event.value())).build().run();
   }
 
@@ -63,25 +81,61 @@ public final class Capture {
     return converter;
   }
 
-  private void send(SourceRecord event) {
+  private void addFlattening(String[] words) {
+    Map<String, String> settings = new HashMap<>(Map.of("replace.null.with.default", "false"));
+    for (int i = 1; i < words.length; i++) {
+      String[] setting = words[i].split("=", 2);
+      settings.put(setting[0], setting[1]);
+    }
+
+    List<Transformation<SourceRecord>> steps = new ArrayList<>();
+    steps.add(new ExtractNewRecordState<>());
+    if (settings.containsKey("exclude")) {
+      steps.add(new ReplaceField.Value<>());
+    }
+    if (settings.containsKey("spec")) {
+      steps.add(new Cast.Value<>());
+    }
+    steps.forEach(step -> step.configure(settings));
+    transformations.put(words[0], steps);
+  }
+
+  private void send(SourceRecord original) {
+    transformations.forEach((name, steps) -> {
+      // A transformation adds its headers to the record that it is given.
+      SourceRecord event = original.newRecord(original.topic(), null, original.keySchema(), original.key(),
+          original.valueSchema(), original.value(), null, original.headers().duplicate());
+      for (Transformation<SourceRecord> step : steps) {
+        event = event == null ? null : step.apply(event);
+      }
+      if (event != null) {
+        send(name, event);
+      }
+    });
+  }
+
+  private void send(String name, SourceRecord event) {
     byte[] key = plain.fromConnectData("", event.keySchema(), event.key());
     try {
-      Map<String, byte[]> values = Map.of(
-          "cdc_avro", toAvro(event),
-          "cdc_envelope", envelope.fromConnectData("", event.valueSchema(), event.value()),
-          "cdc_plain", plain.fromConnectData("", event.valueSchema(), event.value()));
+      Map<String, byte[]> values = new HashMap<>();
+      values.put(name + "_avro", event.value() == null ? null : toAvro(name + "_avro-value", event));
+      values.put(name + "_envelope", envelope.fromConnectData("", event.valueSchema(), event.value()));
+      values.put(name + "_plain", plain.fromConnectData("", event.valueSchema(), event.value()));
       for (Map.Entry<String, byte[]> value : values.entrySet()) {
-        producer.send(new ProducerRecord<>(value.getKey(), key, value.getValue())).get();
+        ProducerRecord<byte[], byte[]> record = new ProducerRecord<>(value.getKey(), key, value.getValue());
+        event.headers().forEach(
+            h -> record.headers().add(h.key(), headers.fromConnectHeader("", h.key(), h.schema(), h.value())));
+        producer.send(record).get();
       }
     } catch (IOException | InterruptedException | ExecutionException e) {
       throw new IllegalStateException(e);
     }
   }
 
-  private byte[] toAvro(SourceRecord event) throws IOException, InterruptedException {
+  private byte[] toAvro(String subject, SourceRecord event) throws IOException, InterruptedException {
     Schema schema = avro.fromConnectSchema(event.valueSchema());
     if (!ids.containsKey(schema)) {
-      ids.put(schema, register(schema));
+      ids.put(schema, register(subject, schema));
     }
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     out.write(ByteBuffer.allocate(5).put((byte) 0).putInt(ids.get(schema)).array());
@@ -90,9 +144,9 @@ public final class Capture {
     return out.toByteArray();
   }
 
-  private int register(Schema schema) throws IOException, InterruptedException {
+  private int register(String subject, Schema schema) throws IOException, InterruptedException {
     ObjectMapper json = new ObjectMapper();
-    HttpRequest request = HttpRequest.newBuilder(URI.create(registry + "/subjects/cdc_avro-value/versions"))
+    HttpRequest request = HttpRequest.newBuilder(URI.create(registry + "/subjects/" + subject + "/versions"))
         .header("Content-Type", "application/vnd.schemaregistry.v1+json")
         .POST(HttpRequest.BodyPublishers.ofString(json.writeValueAsString(Map.of("schema", schema.toString()))))
         .build();

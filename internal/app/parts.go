@@ -185,7 +185,7 @@ func (p *parts) openLogs(options redisio.Options) {
 	p.replicas = redisio.NewReplicas(p.localStore.Client)
 	if p.tier != nil {
 		p.reader = remote.NewReader(p.tier, p.readerSettings(), p.metrics.IndexCache)
-		p.provisioner = remote.NewProvisioner(p.tier, p.confirmedTables(), p.workerLog())
+		p.provisioner = remote.NewProvisioner(p.tier, p.confirmedTables(), copySettings(&p.cfg).JSON, p.workerLog())
 	}
 	p.refusals = &refusals{log: p.log, now: time.Now, count: p.metrics.WriteRefused, full: p.wakeWorker}
 	p.dictionaries = dictionary.New(dictionary.NewSettings(&p.cfg), dictionary.Dependencies{

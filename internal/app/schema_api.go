@@ -10,7 +10,9 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/schema"
 	"github.com/korvet-io/korvet/internal/schema/registry"
+	"github.com/korvet-io/korvet/internal/schema/unprefixed"
 	"github.com/korvet-io/korvet/internal/web/schemaapi"
 )
 
@@ -45,6 +47,7 @@ func newRegistry(p *parts, defaultLevel string) *registry.Registry {
 		DefaultLevel: defaultLevel,
 		AllowRules:   func() error { return p.store.Schema().Require(topicconfig.SchemaRules) },
 		TopicsNaming: p.topicsNaming,
+		Added:        p.expectColumns,
 		AllowTwins: func() bool {
 			isOld := func(n metadata.Node) bool { return n.MaxFormat < topicconfig.SchemaRules.Format }
 			return !slices.ContainsFunc(p.store.Cluster.Nodes(), isOld)
@@ -70,4 +73,26 @@ func (p *parts) topicsNaming(ctx context.Context, subject string) (found []regis
 		}
 	}
 	return found, nil
+}
+
+// expectColumns gives the empty tables that use a subject its columns, so that a query may follow a registration. After
+// a failure, the storage worker or the next load of a live table does that.
+func (p *parts) expectColumns(ctx context.Context, subject string) {
+	if p.provisioner == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, createTablesTimeout)
+	defer cancel()
+	_ = p.store.Topics.RefreshTopics(ctx)
+
+	var using []*metadata.Topic
+	for _, t := range p.store.Topics.All() {
+		uses := func(part schema.Part) bool {
+			return unprefixed.SubjectName(t.Config.Subjects(), t.Name, part) == subject
+		}
+		if t.Config.RemoteTypedColumns && (uses(schema.Key) || uses(schema.Value)) {
+			using = append(using, t)
+		}
+	}
+	_ = p.provisioner.Create(ctx, using)
 }

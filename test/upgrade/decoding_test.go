@@ -39,12 +39,16 @@ func TestFormat5RefusesTablesThatItWouldDecodeOtherwise(t *testing.T) {
 		topics = append(topics, topic)
 	}
 	awaitCold(t, kadm.NewClient(connect(t, b.Addr)), 1, topics...)
+
+	must(registry.CreateSchema(t.Context(), "empty-value", sr.Schema{Schema: `"string"`}))(t)
+	empty := &harness.Job{Seeds: []string{b.Addr}, Topic: "empty", Partitions: 1}
+	empty.Create(t, strings.Fields(coldSettings+" remote.storage.iceberg.value.format=schema")...)
 	b.Stop()
 	before := dataFiles()
 
 	b.Redis.Text("HSET", "korvet:meta", "format", "5")
 	b = harness.Start(t, harness.Options{Own: true, Binary: old, Redis: b.Redis, Args: args})
-	for _, topic := range topics {
+	for _, topic := range append(topics, empty.Topic) {
 		produce(topic)
 		redistest.Eventually(t, "the old release refuses to copy "+topic, func() bool {
 			return slices.ContainsFunc(strings.Split(b.Logs(), "\n"), func(line string) bool {
@@ -61,4 +65,5 @@ func TestFormat5RefusesTablesThatItWouldDecodeOtherwise(t *testing.T) {
 	b.Redis.Text("HSET", "korvet:meta", "format", "6")
 	b.Upgrade()
 	awaitCold(t, kadm.NewClient(connect(t, b.Addr)), 2, topics...)
+	awaitCold(t, kadm.NewClient(connect(t, b.Addr)), 1, empty.Topic)
 }

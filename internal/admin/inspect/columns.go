@@ -10,7 +10,7 @@ type Column struct {
 	FullType string `json:"full_type,omitempty"` // of a nested typed column, with its fields
 	Field    string `json:"field,omitempty"`     // the field that fills a typed column
 	Source   string `json:"source,omitempty"`    // of a typed column: value, key, or a change event's row or operation
-	Role     string `json:"role,omitempty"`      // of a typed column: primary, variant, pending or retired
+	Role     string `json:"role,omitempty"`      // of a typed column: primary, variant, pending, retired or expected
 	Declared bool   `json:"declared,omitempty"`
 	// FromSchema is set if the column is filled from records that are decoded with a schema.
 	FromSchema bool `json:"from_schema,omitempty"`
@@ -38,6 +38,9 @@ func (t *Table) Columns() []Column {
 	}
 	for _, f := range t.found.State.Schema().Fields() {
 		c := typed[f.ID]
+		if source, expected := jsoncolumns.ExpectedFrom(f); expected {
+			c = Column{Source: source.String(), Role: "expected", FromSchema: true}
+		}
 		c.ID, c.Name = f.ID, f.Name
 		c.Type = f.Type.Type()
 		if full := jsoncolumns.TypeName(f.Type); c.Role != "" && full != c.Type {

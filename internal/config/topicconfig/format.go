@@ -26,6 +26,7 @@ var (
 	Protection        = Feature{"protected topics", 6}
 	LargeBatches      = Feature{"batches above 16 MiB", 6}
 	FlattenedEvents   = Feature{"flattened change events", 6}
+	ExpectedColumns   = Feature{"columns before the first record", 6}
 )
 
 // SetFormat records the installation's storage format. It is safe for concurrent use.

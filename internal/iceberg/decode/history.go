@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/korvet-io/korvet/internal/schema"
+	"github.com/korvet-io/korvet/internal/schema/unprefixed"
 )
 
 const (
@@ -132,4 +133,18 @@ func findMessage(messages protoreflect.MessageDescriptors, name protoreflect.Ful
 		}
 	}
 	return nil
+}
+
+// TypeOf returns the type of a schema's records and their writer, which is nil for a JSON schema. For Protobuf it takes
+// the first of the messages that unprefixed.Messages selects by a name. The type is nil if there is none.
+func TypeOf(s *schema.Schema, id schema.ID, message string) (*Type, *Writer) {
+	if s.Format() == schema.JSON {
+		return compileJSONSchema(s), nil
+	}
+
+	w := &Writer{ID: id}
+	if messages := unprefixed.Messages(s, message); len(messages) > 0 {
+		w.Message = messages[0].FullName()
+	}
+	return rootType(s, w.Message), w
 }

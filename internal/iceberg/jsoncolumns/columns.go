@@ -59,7 +59,7 @@ func NewSet(schema *iceberg.Schema, lastID int, limits Limits) *Set {
 		limits: limits, schema: schema.ID, nextID: lastID + 1, fields: map[field][]int{}, names: map[string]bool{},
 	}
 	byID := slices.SortedFunc(slices.Values(schema.Fields()), func(a, b iceberg.NestedField) int { return a.ID - b.ID })
-	for _, f := range byID {
+	for _, f := range slices.DeleteFunc(byID, isExpected) {
 		s.names[strings.ToLower(f.Name)] = true
 		c, ok := parseColumn(f)
 		if !ok {

@@ -163,13 +163,14 @@ func (s *Set) filtered(keep func(Column) bool) *Set {
 }
 
 // Evolve returns a schema whose typed columns are replaced by those of a Set that was read from it. Names keep their
-// positions.
+// positions, and the columns that are still expected come last.
 func Evolve(schema *iceberg.Schema, columns []Column) *iceberg.Schema {
 	typed := map[int]bool{}
 	for _, c := range NewSet(schema, 0, Limits{}).list {
 		typed[c.ID] = true
 	}
-	fields, positions := slices.Clone(schema.Fields()), map[string]int{}
+	fields := withoutReplaced(schema.Fields(), columns)
+	positions := map[string]int{}
 	for i, f := range fields {
 		positions[f.Name] = i
 	}
@@ -186,7 +187,8 @@ func Evolve(schema *iceberg.Schema, columns []Column) *iceberg.Schema {
 		_, untouched := positions[f.Name]
 		return untouched && typed[f.ID]
 	})
-	return iceberg.NewSchemaWithIdentifiers(schema.ID, schema.IdentifierFieldIDs, fields...)
+	actual, expected := splitExpected(fields)
+	return iceberg.NewSchemaWithIdentifiers(schema.ID, schema.IdentifierFieldIDs, append(actual, expected...)...)
 }
 
 // OnlyAdds reports whether files that were written with some columns, which had learned from all their records, are

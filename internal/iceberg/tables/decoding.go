@@ -25,10 +25,12 @@ const (
 type TopicSettings struct {
 	Config  *topicconfig.Effective
 	Version int64
+	Limits  jsoncolumns.Limits
 }
 
-// Follow brings the table's decoding up to date with its topic's settings and the schema registry. Any process may call
-// it: it adds no snapshot and needs no fence. It returns base if that is up to date, and otherwise the newest state.
+// Follow brings the table's decoding and expected columns up to date with its topic's settings and the schema registry.
+// Any process may call it: it adds no snapshot and needs no fence. It returns base if that is up to date, and otherwise
+// the newest state.
 func (t *Table) Follow(ctx context.Context, base *State, topic TopicSettings) (*State, error) {
 	registry, ok := t.writer.schemas.(schema.Subjects)
 	if !ok {
@@ -66,7 +68,32 @@ func (s *State) followUpdates(ctx context.Context, registry schema.Subjects, top
 		return nil, err
 	}
 
-	return s.decodingUpdates(next), nil
+	expected, err := s.expectedUpdates(ctx, registry, topic, next)
+	return append(s.decodingUpdates(next), expected...), err
+}
+
+// expectedUpdates gives a table without rows the columns of its topic's schemas. A table that has rows gets none,
+// since they would be null until its backfill.
+func (s *State) expectedUpdates(
+	ctx context.Context, registry schema.Subjects, topic TopicSettings, decoding jsoncolumns.Decoding,
+) ([]table.Update, error) {
+	format := jsoncolumns.Format(topic.Config.ColumnFormat())
+	awaitsRecords := s.Snapshot() == 0 && format.Decodes() && topic.Config.Allows(topicconfig.ExpectedColumns)
+	if !awaitsRecords && !jsoncolumns.HasExpected(s.Schema()) {
+		return nil, nil
+	}
+
+	set := s.Columns(topic.Limits)
+	set.SetDecoding(decoding)
+	set.SetFormat(format)
+	set.Declare(topic.Config.DeclaredColumns())
+	changed, err := set.Expect(ctx, registry, s.Schema())
+	if changed == nil {
+		return nil, err
+	}
+
+	_, updates, err := s.withSchema(changed)
+	return updates, err
 }
 
 func (s *State) decodingUpdates(next jsoncolumns.Decoding) []table.Update {

@@ -59,6 +59,9 @@ func (r *Registry) Register(ctx context.Context, access acl.Access, req Registra
 		}
 	}
 	err = r.update(ctx, access, func(v *View, e *edit) error { return p.plan(ctx, v, e) })
+	if err == nil && r.opt.Added != nil {
+		r.opt.Added(ctx, req.Subject)
+	}
 	return p.result, err
 }
 

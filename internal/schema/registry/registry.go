@@ -42,6 +42,8 @@ type Options struct {
 	AllowTwins func() bool
 	// TopicsNaming returns the topics that name a subject for records without a schema id. It may be nil.
 	TopicsNaming func(ctx context.Context, subject string) ([]NamingTopic, error)
+	// Added is called after a subject has got a version, before the response. It may be nil.
+	Added func(ctx context.Context, subject string)
 }
 
 // New returns a registry.

@@ -130,7 +130,8 @@ func (j *job) readTable(ctx context.Context) (err error) {
 		return chain.ErrNoTable
 	}
 
-	j.base, err = j.table.Follow(ctx, j.base, tables.TopicSettings{Config: &j.topic.Config, Version: j.topic.Version})
+	topic := tables.TopicSettings{Config: &j.topic.Config, Version: j.topic.Version, Limits: j.settings.Columns}
+	j.base, err = j.table.Follow(ctx, j.base, topic)
 	return err
 }
 

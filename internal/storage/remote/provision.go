@@ -11,6 +11,8 @@ import (
 	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/wait"
 )
@@ -32,6 +34,7 @@ type TableReserver interface {
 type Provisioner struct {
 	tier     *Tier
 	registry TableReserver
+	limits   jsoncolumns.Limits
 	log      *slog.Logger
 	running  sync.WaitGroup
 
@@ -41,11 +44,12 @@ type Provisioner struct {
 }
 
 // NewProvisioner returns a provisioner for the tables of a tier.
-func NewProvisioner(tier *Tier, registry TableReserver, log *slog.Logger) *Provisioner {
-	return &Provisioner{tier: tier, registry: registry, log: log, exists: map[uuid.UUID]bool{}}
+func NewProvisioner(tier *Tier, registry TableReserver, limits jsoncolumns.Limits, log *slog.Logger) *Provisioner {
+	return &Provisioner{tier: tier, registry: registry, limits: limits, log: log, exists: map[uuid.UUID]bool{}}
 }
 
-// Create creates the tables of the given topics that are tiered. It tries all and returns the first error.
+// Create creates the tables of the given topics that are tiered, and gives the empty ones the columns of their
+// registered schemas. It tries all and returns the first error.
 func (p *Provisioner) Create(ctx context.Context, topics []*metadata.Topic) error {
 	return p.each(topics, func(t *metadata.Topic) error { return p.create(ctx, t) })
 }
@@ -116,5 +120,16 @@ func (p *Provisioner) create(ctx context.Context, topic *metadata.Topic) error {
 	if err != nil || entry.MayHave(0) { // an empty table must never hide the loss of one that had records
 		return err
 	}
-	return CreateTable(ctx, p.tier.Table(entry), topic)
+	table := p.tier.Table(entry)
+	err = CreateTable(ctx, table, topic)
+	if err != nil || !jsoncolumns.Format(topic.Config.ColumnFormat()).Decodes() {
+		return err
+	}
+
+	state, err := table.Remembered(ctx)
+	if err != nil {
+		return err
+	}
+	_, err = table.Follow(ctx, state, tables.TopicSettings{Config: &topic.Config, Version: topic.Version, Limits: p.limits})
+	return err
 }

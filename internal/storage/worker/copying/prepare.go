@@ -85,7 +85,8 @@ func (c *Copier) loadTable(ctx context.Context, j *Job) (Table, *tables.State, e
 	if err != nil {
 		return nil, nil, c.failed(ctx, "table", fmt.Errorf("read table: %w", err))
 	}
-	state, err = table.Follow(ctx, state, tables.TopicSettings{Config: &j.Topic.Config, Version: j.Topic.Version})
+	topic := tables.TopicSettings{Config: &j.Topic.Config, Version: j.Topic.Version, Limits: c.Settings().JSON}
+	state, err = table.Follow(ctx, state, topic)
 	if err != nil {
 		return nil, nil, c.failed(ctx, "table", err)
 	}

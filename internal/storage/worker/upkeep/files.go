@@ -80,7 +80,9 @@ func (m *Maintainer) maintainFiles(
 	}
 	settings := m.Settings()
 	if topic.poll { // A subject costs a command to Redis, so idle tables take turns.
-		s, err = table.Follow(ctx, s, tables.TopicSettings{Config: &job.Topic.Config, Version: job.Topic.Version})
+		s, err = table.Follow(ctx, s, tables.TopicSettings{
+			Config: &job.Topic.Config, Version: job.Topic.Version, Limits: settings.Merge.Limits,
+		})
 		if ignoreConflict(err) != nil {
 			return "table", err
 		}

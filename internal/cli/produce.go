@@ -108,7 +108,7 @@ func (f *produceFlags) run(ctx context.Context, e *env, topic string) (err error
 		return err
 	}
 	f.input.topicLimit = sync.OnceValue(func() int { return p.findLimit(ctx) })
-	f.input.checksColumns = p.destination.hasColumns() && f.input.encoders.Value == nil && !f.input.readsRows()
+	f.input.checksColumns = p.destination.hasColumns() && f.input.encoders.Value == nil && !f.input.readsRows() && f.encode.ofTopic.Value.Name == ""
 
 	if isTerminal(in) {
 		fmt.Fprintln(e.err, "Type one record per line. Ctrl-D ends the input.")

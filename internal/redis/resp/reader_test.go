@@ -12,10 +12,10 @@ import (
 func TestReaderEnforcesItsLimits(t *testing.T) {
 	for name, reply := range map[string]string{
 		"a bulk string of 512 MiB and one byte": "$536870913\r\n",
-		"an array of 2^20 and one elements":    "*1048577\r\n",
-		"arrays nested nine deep":              strings.Repeat("*1\r\n", 9) + ":1\r\n",
-		"a line of 100 KB":                     "+" + strings.Repeat("x", 100_000) + "\r\n",
-		"a number of 19 digits":                ":1234567890123456789\r\n",
+		"an array of 2^20 and one elements":     "*1048577\r\n",
+		"arrays nested nine deep":               strings.Repeat("*1\r\n", 9) + ":1\r\n",
+		"a line of 100 KB":                      "+" + strings.Repeat("x", 100_000) + "\r\n",
+		"a number of 19 digits":                 ":1234567890123456789\r\n",
 	} {
 		if _, err := NewReader(strings.NewReader(reply)).Value(); !errors.Is(err, ErrProtocol) {
 			t.Errorf("%s: %v, want a protocol error", name, err)

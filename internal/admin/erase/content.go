@@ -27,9 +27,10 @@ type content struct {
 
 // part is a key or a value.
 type part struct {
-	json   []byte // nil unless it is a JSON object or array, or has a schema
-	text   []byte
-	binary bool // it is neither text nor decoded, so it may hold anything
+	json      []byte // nil unless it is a JSON object or array, or has a schema
+	text      []byte
+	binary    bool // it is neither text nor decoded, so it may hold anything
+	undecoded bool // the subject that its topic names cannot read it
 }
 
 func readContent(ctx context.Context, decoder *messages.Decoder, r *kgo.Record) (*content, error) {
@@ -49,7 +50,7 @@ func newPart(data []byte, decoded *messages.Decoded) part {
 		return part{json: decoded.JSON, text: decoded.JSON}
 	}
 
-	p := part{text: data}
+	p := part{text: data, undecoded: decoded != nil && decoded.Subject != ""}
 	if raw := jsonscan.Value(jsonscan.TrimBOM(data)); raw != nil && (raw[0] == '{' || raw[0] == '[') {
 		p.json = raw
 	}
@@ -74,7 +75,9 @@ func idText(data []byte) []byte {
 }
 
 // keyUnreadable reports whether the key is binary, and no integer or UUID.
-func (c *content) keyUnreadable() bool { return c.key.binary && idText(c.record.Key) == nil }
+func (c *content) keyUnreadable() bool {
+	return c.key.binary && (c.key.undecoded || idText(c.record.Key) == nil)
+}
 
 // texts returns everything in the record that could name a person.
 func (c *content) texts() [][]byte {

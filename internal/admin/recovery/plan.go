@@ -57,10 +57,13 @@ type Topic struct {
 	// Suspended has the retention limits that are set to -1, each with the topic's own value or "" for the default.
 	Suspended map[string]string `json:"retention_suspended,omitempty"`
 
-	version      int64 // the highest that the table or the backup has
-	inBackup     bool
-	otherConfigs map[string]string // the settings of the table or the backup, whichever was not chosen
-	existing     *metadata.Topic   // as Redis has it, or nil
+	version int64 // the highest that the table or the backup has
+	// decodingVersion is the least version to restore. A table can get a decoding before the settings that it is from,
+	// and then ignores all settings of a lower version.
+	decodingVersion int64
+	inBackup        bool
+	otherConfigs    map[string]string // the settings of the table or the backup, whichever was not chosen
+	existing        *metadata.Topic   // as Redis has it, or nil
 	// overTombstones is set if the topic may have been deleted while Redis had forgotten its table. No broker runs, so
 	// no late write depends on the tombstones.
 	overTombstones bool
@@ -159,6 +162,7 @@ func topicOf(ctx context.Context, f *remote.Found) (Topic, error) {
 	t := Topic{
 		Name: f.Topic, ID: f.TopicID, Partitions: f.About.Partitions, Configs: f.About.Configs, Table: f.Table,
 		Fence: f.State.Fence, UpdatedMs: f.About.UpdatedMs, Action: Restore, version: f.About.TopicVersion,
+		decodingVersion: f.State.Decoding.TopicVersion,
 	}
 	for partition := range t.Partitions {
 		t.Logs = append(t.Logs, logOf(partition, f.State, files, hidden))

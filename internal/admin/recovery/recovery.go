@@ -360,7 +360,7 @@ func (t *Topic) restoreLog(ctx context.Context, namespace string, messages *redi
 // taken for a change that Redis has forgotten.
 func (t *Topic) definition() *metadata.Topic {
 	return &metadata.Topic{
-		Name: t.Name, ID: t.ID, Partitions: t.Partitions, Configs: t.Configs, Version: max(t.version, 1),
+		Name: t.Name, ID: t.ID, Partitions: t.Partitions, Configs: t.Configs, Version: max(t.version, t.decodingVersion, 1),
 		CreatedMs: metadata.CreatedMs(t.ID),
 	}
 }

@@ -37,7 +37,8 @@ func (a *attempt) updateTopic(ctx context.Context, v *versions) error {
 	laterInBackup := v.saved != nil && v.saved.ID == have.ID && v.saved.Version > have.CheckedVersion()
 	laterInTable := table != nil && table.About.TopicVersion > have.CheckedVersion()
 	morePartitions := table != nil && table.About.Partitions > have.Partitions
-	if !attach && !laterInBackup && !laterInTable && !morePartitions {
+	laterDecoding := table != nil && table.State.Decoding.TopicVersion > have.Version
+	if !attach && !laterInBackup && !laterInTable && !laterDecoding && !morePartitions {
 		return a.markChecked(ctx, have)
 	}
 	t, err := a.describe(ctx, v, have.ID, table)
@@ -47,7 +48,7 @@ func (a *attempt) updateTopic(ctx context.Context, v *versions) error {
 	next := *have
 	next.Unchecked = nil
 	next.Partitions = max(have.Partitions, t.Partitions)
-	next.Version = max(have.Version+1, t.version)
+	next.Version = max(have.Version+1, t.version, t.decodingVersion)
 	if have.Unchecked != nil { // the result may differ from the store's version too
 		next.Version++
 	}
@@ -69,7 +70,7 @@ func (a *attempt) updateTopic(ctx context.Context, v *versions) error {
 		return err
 	}
 	changed := next.Partitions != have.Partitions || !maps.Equal(next.Configs, have.Configs)
-	if !changed && t.version <= have.CheckedVersion() {
+	if !changed && !laterDecoding && t.version <= have.CheckedVersion() {
 		return a.markChecked(ctx, have)
 	}
 	if err := a.Metadata.Alter(ctx, have, &next); err != nil {

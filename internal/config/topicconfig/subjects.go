@@ -56,8 +56,7 @@ func (e *Effective) Subjects() Subjects {
 }
 
 // TableSubjects returns the subjects for a table that has used others so far. The table takes a subject only for a part
-// that it decodes. It keeps one until the setting is explicitly empty, because AlterConfigs removes every setting that
-// a tool does not list.
+// that it decodes. It keeps one until the setting is explicitly empty, because Redis may have forgotten the setting.
 func (e *Effective) TableSubjects(used Subjects) Subjects {
 	if !e.Allows(UnprefixedRecords) { // This process has yet to learn of the upgrade.
 		return used
@@ -97,6 +96,17 @@ func (s *Schema) checkSubjects(topic string, own map[string]string) error {
 			if value != "" && s.value(topic, own, names[0]) == "" {
 				return s.refuse(topic, own, name, "it needs %s", names[0])
 			}
+		}
+	}
+	return nil
+}
+
+// checkSubjectRemoval refuses a change that merely leaves a subject out. The table would go on using it, while the
+// registry would no longer protect its versions, and erasure would no longer decode the records.
+func checkSubjectRemoval(own, old map[string]string) error {
+	for _, name := range []string{KeySubject, ValueSubject} {
+		if _, isSet := own[name]; !isSet && old[name] != "" {
+			return fmt.Errorf("%s cannot be removed or omitted: keep it at %s, or set it to an empty value", name, old[name])
 		}
 	}
 	return nil

@@ -35,3 +35,14 @@ func TestVersionsAreNumbersAndRanges(t *testing.T) {
 		}
 	}
 }
+
+func TestASubjectEndsOnlyExplicitly(t *testing.T) {
+	s := schema(t, Options{})
+	for _, name := range []string{KeySubject, ValueSubject} {
+		_, omitted := s.Alter("t", map[string]string{name: "a"}, nil)
+		_, emptied := s.Alter("t", map[string]string{name: "a"}, map[string]string{name: ""})
+		if omitted == nil || emptied != nil {
+			t.Errorf("omitting %s: %v; emptying it: %v", name, omitted, emptied)
+		}
+	}
+}

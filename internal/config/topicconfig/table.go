@@ -205,8 +205,7 @@ func table() []Setting {
 				"that no other contains."},
 		{Name: ValueSubject, Type: String, Product: true, Effect: Active,
 			Doc: "The subject that decodes Avro or Protobuf values [without a schema id](../guides/schemas.md" +
-				"#records-without-a-schema-id). A table keeps its subject if the setting is removed, but not if it is " +
-				"set to an empty value."},
+				"#records-without-a-schema-id). To end that, set it to an empty value. Removing it is refused."},
 		{Name: ValueVersions, Type: List, Product: true, Effect: Active, check: checkVersions,
 			Doc: "The versions of `schema.value.subject` that values without a schema id may have, such as `1,3-5,8-`. " +
 				"By default, all."},

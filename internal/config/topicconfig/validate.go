@@ -101,6 +101,9 @@ func (s *Schema) checkConsistency(topic string, own, old map[string]string) erro
 	if err := s.checkProtection(topic, own, old); err != nil {
 		return err
 	}
+	if err := checkSubjectRemoval(own, old); err != nil {
+		return err
+	}
 	if err := s.checkColumnFormat(topic, own); err != nil {
 		return err
 	}

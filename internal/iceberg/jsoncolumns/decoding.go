@@ -16,7 +16,7 @@ type Decoding struct {
 	Value      unprefixed.Versions    `json:"value,omitzero"`
 	Flattening topicconfig.Flattening `json:"flattening,omitzero"`
 
-	// Generation counts the changes. A file's tally has the one that it was written with.
+	// Generation rises with each change. A file's tally has the one that it was written with.
 	Generation int64 `json:"generation"`
 	// StableSince is the last generation that may have changed the result for a record that had one. Later ones only
 	// read more records.
@@ -51,7 +51,11 @@ func (d Decoding) Next(
 	if stable && next.Key.Equal(d.Key) && next.Value.Equal(d.Value) {
 		return d, nil
 	}
-	next.Generation++
+
+	// An external catalog lets two processes replace the same decoding. The one that knows more must get the higher
+	// generation, or files written with the other's would look current.
+	addedVersions := max(0, len(next.Key.IDs)-len(d.Key.IDs)) + max(0, len(next.Value.IDs)-len(d.Value.IDs))
+	next.Generation += max(1, int64(addedVersions)+next.TopicVersion-d.TopicVersion)
 	if !stable {
 		next.StableSince = next.Generation
 	}

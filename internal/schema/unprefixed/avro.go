@@ -12,6 +12,7 @@ type avroComparison struct {
 	seen         map[avroPair]bool
 	otherLayout  bool // the readers may get out of step
 	otherMeaning bool
+	otherUnit    bool
 	otherLength  bool // one has more fields at the end of the data
 }
 
@@ -20,17 +21,18 @@ type avroPair struct {
 	last           bool // nothing follows them in the data
 }
 
-func compareAvro(earlier, later *schema.AvroType) difference {
+func compareAvro(earlier, later *schema.AvroType) comparison {
 	c := avroComparison{seen: map[avroPair]bool{}}
 	c.types(earlier, later, true)
 
+	result := comparison{otherUnit: c.otherUnit}
 	switch {
 	case c.otherLayout, c.otherMeaning && c.otherLength:
-		return mayDiffer
+		result.difference = mayDiffer
 	case c.otherMeaning:
-		return conflicts
+		result.difference = conflicts
 	}
-	return agrees
+	return result
 }
 
 // encodedAs maps the kinds whose values are encoded like those of a wider kind.
@@ -66,7 +68,8 @@ func (c *avroComparison) types(a, b *schema.AvroType, last bool) {
 	}
 	symbols := min(len(a.Symbols), len(b.Symbols))
 	sameSymbols := slices.Equal(a.Symbols[:symbols], b.Symbols[:symbols])
-	if meaning(a) != meaning(b) || a.Scale != b.Scale || !sameSymbols {
+	c.otherUnit = c.otherUnit || meaning(a) != meaning(b)
+	if c.otherUnit || a.Scale != b.Scale || !sameSymbols {
 		c.otherMeaning = true
 	}
 

@@ -20,6 +20,7 @@ const (
 
 type comparison struct {
 	difference difference
+	otherUnit  bool                           // an Avro field has another logical type, which the JSON of its values may not show
 	noDefault  []protoreflect.FieldDescriptor // the earlier one's fields whose defaults the later one lacks
 }
 
@@ -30,7 +31,7 @@ func compare(earlier, later *candidate) comparison {
 	case earlier.message != nil:
 		return compareProtobuf(earlier.message, later.message)
 	}
-	return comparison{difference: compareAvro(earlier.schema.Avro(), later.schema.Avro())}
+	return compareAvro(earlier.schema.Avro(), later.schema.Avro())
 }
 
 // Extends reports whether all data that the first versions decoded is certain to keep its values with the reader's

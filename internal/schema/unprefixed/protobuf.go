@@ -124,7 +124,7 @@ func widest(kind protoreflect.Kind) protoreflect.Kind {
 func sameField(a, b protoreflect.FieldDescriptor) bool {
 	sameType := widest(a.Kind()) == widest(b.Kind()) && a.IsList() == b.IsList() && a.IsMap() == b.IsMap()
 	switch {
-	case a.Name() != b.Name() || !sameType:
+	case a.Name() != b.Name() || !sameType || !sameConnectType(a, b):
 		return false
 	case a.Enum() != nil:
 		return sameSymbols(a.Enum().Values(), b.Enum().Values())
@@ -138,6 +138,12 @@ func sameField(a, b protoreflect.FieldDescriptor) bool {
 	first, second := string(a.Message().FullName()), string(b.Message().FullName())
 	wellKnown := strings.HasPrefix(first, "google.") || strings.HasPrefix(second, "google.")
 	return first == second || !wellKnown
+}
+
+// sameConnectType compares Kafka Connect's logical types, which give a number its unit or scale.
+func sameConnectType(a, b protoreflect.FieldDescriptor) bool {
+	first, second := schema.FieldParams(a), schema.FieldParams(b)
+	return first["connect.name"] == second["connect.name"] && first["scale"] == second["scale"]
 }
 
 func options(f protoreflect.FieldDescriptor) []byte {

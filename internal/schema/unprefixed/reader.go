@@ -100,7 +100,7 @@ func (r *Reader) Parse(data, header []byte) (Reading, error) {
 
 	first := slices.IndexFunc(r.candidates, func(c candidate) bool { return c.reads(data) })
 	switch {
-	case first < 0 && unnamed == nil:
+	case first < 0 && unnamed == nil && r.trustsPrefix(named.ID):
 		return Reading{Envelope: named}, nil
 	case first < 0:
 		return Reading{}, ErrNoVersion
@@ -108,6 +108,16 @@ func (r *Reader) Parse(data, header []byte) (Reading, error) {
 		return Reading{}, ErrAmbiguous
 	}
 	return r.confirm(first, data)
+}
+
+// trustsPrefix reports whether data that no version reads may be decoded by the id that it seems to begin with. Protobuf
+// cannot begin with a zero byte. Avro of a version that is not registered yet can, and another subject's schema might
+// read it with wrong values.
+func (r *Reader) trustsPrefix(id schema.ID) bool {
+	_, isVersion := r.schemas[id]
+	isGUID := id != schema.ID{Number: id.Number}
+	isProtobuf := slices.ContainsFunc(r.candidates, func(c candidate) bool { return c.message != nil })
+	return isVersion || isGUID || isProtobuf
 }
 
 // matchesPrefix reports whether data is also valid as a version's id and a record of that version. Avro often begins
@@ -126,7 +136,7 @@ func (r *Reader) confirm(first int, data []byte) (Reading, error) {
 		if c.difference == agrees || !other.reads(data) {
 			continue
 		}
-		if c.difference != dropsDefaults && !sameValues(chosen, other, data) {
+		if c.otherUnit || (c.difference != dropsDefaults && !sameValues(chosen, other, data)) {
 			return Reading{}, ErrAmbiguous
 		}
 		reading.NoDefault = append(reading.NoDefault, c.noDefault...)

@@ -59,6 +59,11 @@ func avro(fields ...string) string {
 
 func trip(fields string) string { return "message Trip { string city = 1; " + fields + " }" }
 
+func debeziumTime(name string) string {
+	return `import "confluent/meta.proto"; ` + trip(`int64 at = 2 [(confluent.field_meta) = {
+		params: [{key: "connect.name", value: "io.debezium.time.`+name+`"}]}];`)
+}
+
 func read(r *Reader, data string) string {
 	reading, err := r.Parse([]byte(data), nil)
 	switch {
@@ -109,6 +114,12 @@ var changes = []struct {
 	{"an alias", avro(`a:"int"`), avro(`b:"int","aliases":["a"]`), agrees, map[string]string{"\x02": `{"a":1}`}},
 	{"another unit", avro(`a:{"type":"long","logicalType":"timestamp-millis"}`),
 		avro(`a:{"type":"long","logicalType":"timestamp-micros"}`), conflicts, map[string]string{"\x02": "ambiguous"}},
+	{"another unit of Debezium's", avro(`a:{"type":"long","connect.name":"io.debezium.time.Timestamp"}`),
+		avro(`a:{"type":"long","connect.name":"io.debezium.time.MicroTimestamp"}`), conflicts,
+		map[string]string{"\x02": "ambiguous"}},
+	{"another unit in Protobuf", debeziumTime("Timestamp"), debeziumTime("MicroTimestamp"), conflicts,
+		map[string]string{"\x10\x07": "ambiguous"}},
+	{"another subject's id", avro(`a:"int"`), avro(`a:"long"`), agrees, map[string]string{"\x00\x00\x00\x00\x09\x02x": "none"}},
 	{"an inserted field", avro(`s:"string"`), avro(`n:"int"`, `s:"string"`), mayDiffer, map[string]string{
 		"\x02x": `{"s":"x"}`, "\x0e\x02x": `{"n":7,"s":"x"}`, "\x04\x02x": "ambiguous",
 	}},

@@ -5,8 +5,10 @@ import "time"
 // Attempt is one batch on its way to the log. It is safe for concurrent use.
 type Attempt struct {
 	stream *stream
-	number int64 // its position among the stream's admitted batches
-	from   int32 // the ledger's next record when it was admitted
+	number int64   // its position among the stream's admitted batches
+	from   int32   // the ledger's next record when it was admitted
+	to     int32   // the one after its own records
+	ledger *ledger // that these numbers belong to
 	raw    original
 	ended  bool
 
@@ -50,6 +52,10 @@ func (a *Attempt) Finish() {
 	c := a.stream.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
+	if a.ledger != nil {
+		a.ledger.finish(a.from, a.to)
+	}
 	a.stream.end(a)
 }
 

@@ -117,6 +117,22 @@ func TestANewBatchWaitsForThoseThatFailBeforeIt(t *testing.T) {
 	})
 }
 
+// A batch can time out after its append while the next one is acknowledged, as when a frozen replica resumes.
+func TestARetryThatSucceedsBehindAFailedOneIsNotExpectedAgain(t *testing.T) {
+	run(t, func(r *rig) {
+		fail(r.admitted(1, 2, 3, 4))
+		first, second := r.admitted(1), r.admitted(2)
+		fail(first)
+		second.Finish()
+
+		r.refused(3)
+		r.admitted(1).Finish()
+		r.refused(4)
+		r.admitted(3).Finish()
+		r.admitted(4, 5).Finish()
+	})
+}
+
 func TestOtherPartitionsGoOn(t *testing.T) {
 	run(t, func(r *rig) {
 		fail(r.admitted(1))

@@ -83,7 +83,8 @@ func (s *stream) checkRetry(a *Attempt, ids []recordID, sent time.Time) error {
 	next, overtaken := s.ledger.follow(ids)
 	switch {
 	case overtaken == nil && next < s.ledger.size():
-		a.from = s.ledger.next
+		a.ledger = s.ledger
+		a.from, a.to = s.ledger.next, next
 		s.ledger.next = next
 		s.expireLater()
 	case overtaken == nil: // every refused record is back
@@ -136,6 +137,7 @@ func (s *stream) remember(a *Attempt) {
 // end takes a batch out of flight.
 func (s *stream) end(a *Attempt) {
 	a.ended = true
+	a.ledger = nil
 	a.raw = original{}
 	s.inFlight--
 	if s.inFlight == 0 && s.firstFailed != nil {

@@ -58,7 +58,7 @@ func TestUpgradeWaitsForOldProcesses(t *testing.T) {
 	if err := setLayout(t, b.Addr, "orders", "batch"); err != nil {
 		t.Fatal(err)
 	}
-	expect(current, "upgrade", "already 5", false) // in both servers
+	expect(current, "upgrade", "already 6", false) // in both servers
 	expect(old, worker, "format 6 is newer than 1", true)
 	job.Produce(t, 1e5)
 	b.Restart()

@@ -37,6 +37,7 @@ type Connection struct {
 	mu      sync.Mutex // also guards the streams and their attempts; no other lock is taken under it
 	settled sync.Cond  // signalled when a stream with a failure has no more batches in flight
 	streams map[Key]*stream
+	retries bool // the client has sent a refused record again
 }
 
 // Connection returns the state for a connection that lasts until ctx ends. If there is no room to remember refused
@@ -71,6 +72,7 @@ func (c *Connection) Begin(key Key, raw []byte, client Client) (*Attempt, error)
 	if s.state == awaitingRetries {
 		c.unlocked(func() { ids = c.guard.identify(a.raw) })
 		s = c.settledStream(key)
+		c.retries = c.retries || !s.lastRefusalSeen(ids).IsZero()
 	}
 
 	// A client that does not retry may be waiting for this very response. One that does retry speaks up soon.

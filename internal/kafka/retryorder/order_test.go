@@ -133,6 +133,24 @@ func TestARetryThatSucceedsBehindAFailedOneIsNotExpectedAgain(t *testing.T) {
 	})
 }
 
+func TestAClientThatRetriesMayBeSlowToReadARefusal(t *testing.T) {
+	for name, next := range map[string][]int{"it catches up": {1, 2, 3}, "it has dropped the first record": {2, 3}} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(r *rig) {
+				fail(r.admitted(1, 2))
+				time.Sleep(time.Second)
+				fail(r.admitted(1))
+
+				time.Sleep(retryWithin)
+				r.refused(2)
+				time.Sleep(retryWithin)
+				r.refused(3)
+				r.admitted(next...).Finish()
+			})
+		})
+	}
+}
+
 func TestOtherPartitionsGoOn(t *testing.T) {
 	run(t, func(r *rig) {
 		fail(r.admitted(1))

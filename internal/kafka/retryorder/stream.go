@@ -10,6 +10,8 @@ const (
 	// retryWithin is how long after a refusal was written a client may still send batches without knowing of it. It
 	// also exceeds the clients' longest default pause before a retry, which is one second.
 	retryWithin = 2 * time.Second
+	// maxLag is how far a client that does retry may be behind in reading its responses.
+	maxLag = 30 * time.Second
 	// forgetAfter is how long a stream waits for retries, which may have gone to another broker, or stays unordered.
 	forgetAfter = time.Minute
 )
@@ -47,11 +49,36 @@ func (s *stream) retryDue(ids []recordID, sent time.Time) (deadline time.Time, d
 	}
 
 	_, overtaken := s.ledger.follow(ids)
-	if overtaken == nil || !overtaken.answeredBy(sent) || overtaken.restampedAs(ids) {
+	if overtaken == nil || !overtaken.answeredBy(sent) || overtaken.restampedAs(ids) || s.mayLag(ids, overtaken) {
 		return time.Time{}, false
 	}
 	deadline = overtaken.answeredAt.Add(retryWithin)
 	return deadline, sent.Before(deadline)
+}
+
+// mayLag reports whether a client that retries may not have read a refusal yet, as on a busy machine. Refusing its batch
+// settles that: responses arrive in order, so once this batch returns, the client has read the earlier refusal too.
+func (s *stream) mayLag(ids []recordID, refusal *Attempt) bool {
+	recent := time.Since(refusal.answeredAt) < maxLag
+	return s.conn.retries && recent && s.lastRefusalSeen(ids).Before(refusal.answeredAt)
+}
+
+// lastRefusalSeen returns when the latest refusal of any of these records was written, or the zero time.
+func (s *stream) lastRefusalSeen(ids []recordID) (last time.Time) {
+	if s.state != awaitingRetries {
+		return last
+	}
+
+	for _, id := range ids {
+		number, known := s.ledger.numbers[id]
+		if !known {
+			continue
+		}
+		if refusal := s.ledger.refusals[number]; refusal != nil && refusal.answeredAt.After(last) {
+			last = refusal.answeredAt
+		}
+	}
+	return last
 }
 
 // begin admits or refuses a batch. It needs the ids only while it awaits retries.
@@ -91,6 +118,8 @@ func (s *stream) checkRetry(a *Attempt, ids []recordID, sent time.Time) error {
 		s.forget()
 	case overtaken.answeredBy(sent) && overtaken.restampedAs(ids):
 		s.forget()
+	case s.mayLag(ids, overtaken):
+		return overtaken.err
 	case overtaken.answeredBy(sent.Add(-2 * retryWithin)): // in so long a pause, it may have retried elsewhere
 		s.forget()
 	case overtaken.answeredBy(sent.Add(-retryWithin)): // it has kept sending, but not the refused record

@@ -8,10 +8,10 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
-	"github.com/korvet-io/korvet/internal/admin/recovery"
-	"github.com/korvet-io/korvet/internal/admin/rewind"
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/recovery"
+	"github.com/korvet-io/korvet/internal/recovery/rewind"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/korvet-io/korvet/internal/backup"
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/recovery/backup"
 )
 
 // guardStore returns a store that counts as unavailable while an empty one stands in its place, and that refuses

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
-	"github.com/korvet-io/korvet/internal/admin/recovery"
+	"github.com/korvet-io/korvet/internal/recovery"
 )
 
 type recoverFlags struct {

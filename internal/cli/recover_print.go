@@ -7,9 +7,9 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/admin/recovery"
-	"github.com/korvet-io/korvet/internal/backup"
 	"github.com/korvet-io/korvet/internal/cli/escape"
+	"github.com/korvet-io/korvet/internal/recovery"
+	"github.com/korvet-io/korvet/internal/recovery/backup"
 )
 
 // recovered is the output of korvet recover.

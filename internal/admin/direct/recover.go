@@ -5,11 +5,11 @@ import (
 	"io"
 	"log/slog"
 
-	"github.com/korvet-io/korvet/internal/admin/recovery"
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/datadir"
 	"github.com/korvet-io/korvet/internal/objstore"
+	"github.com/korvet-io/korvet/internal/recovery"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 )
 

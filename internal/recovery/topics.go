@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/korvet-io/korvet/internal/backup"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/recovery/backup"
 )
 
 // untieredGap is how far above its last known end an untiered log continues. Records may have been appended after the

@@ -9,8 +9,8 @@ import (
 
 	"github.com/apache/iceberg-go"
 
-	"github.com/korvet-io/korvet/internal/backup"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/recovery/backup"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/admin/recovery"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/recovery"
 	"github.com/korvet-io/korvet/internal/wait"
 )
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/korvet-io/korvet/internal/backup"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/recovery/backup"
 )
 
 // restoreHashes replaces the dynamic settings, ACLs, quotas and users of which the backup has a later revision.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/apache/iceberg-go"
 
-	"github.com/korvet-io/korvet/internal/backup"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/recovery/backup"
 )
 
 func TestRecoveryNeverShortensATablesRetention(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/korvet-io/korvet/internal/backup"
+	"github.com/korvet-io/korvet/internal/recovery/backup"
 	"github.com/korvet-io/korvet/internal/schema/schemastore"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/backup"
+	"github.com/korvet-io/korvet/internal/recovery/backup"
 )
 
 // staleAfter is how much newer than a backup a copied record must be to prove that the backup had stopped. It is

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/admin/migrate"
 	"github.com/korvet-io/korvet/internal/config/units"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // migrateFlags are the flags of korvet migrate.

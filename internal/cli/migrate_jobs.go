@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/korvet-io/korvet/internal/admin/migrate"
 	"github.com/korvet-io/korvet/internal/admin/topics"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // migrateJob runs one action of korvet migrate.

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/korvet-io/korvet/internal/admin/migrate"
-	"github.com/korvet-io/korvet/internal/admin/migrate/mirror"
 	"github.com/korvet-io/korvet/internal/config/units"
+	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/migrate/mirror"
 )
 
 // mirrorFlags are the flags of korvet migrate --keep-offsets.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/admin/migrate/mirror"
 	"github.com/korvet-io/korvet/internal/cli/escape"
+	"github.com/korvet-io/korvet/internal/migrate/mirror"
 )
 
 // behindText describes how far a copy is behind.

@@ -9,8 +9,8 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/admin/migrate"
 	"github.com/korvet-io/korvet/internal/cli/escape"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // migratePrinter prints the results of korvet migrate as text or JSON. Progress goes to err.

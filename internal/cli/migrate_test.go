@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/admin/migrate"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 func (w *groupsWorld) migrate(args ...string) (code int, out, stderr string) {

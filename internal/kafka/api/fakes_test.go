@@ -93,7 +93,7 @@ func (l *fakeLogs) Append(
 	go l.append(p, b, opt, done)
 }
 
-// Skip is tested with real logs, in internal/admin/migrate/mirror.
+// Skip is tested with real logs, in internal/migrate/mirror.
 func (l *fakeLogs) Skip(_ partition.Ref, _, _ int64, _ partition.AppendOptions, done func(partition.Appended, error)) {
 	done(partition.Appended{}, partition.ErrNotLeader)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/admin/migrate/mirror"
+	"github.com/korvet-io/korvet/internal/migrate/mirror"
 )
 
 // put produces key=value pairs to partition 0. A key without a value is a tombstone.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/admin/migrate/schemacopy"
+	"github.com/korvet-io/korvet/internal/migrate/schemacopy"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/schema"

@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/admin/migrate"
-	"github.com/korvet-io/korvet/internal/admin/migrate/mirror"
+	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/migrate/mirror"
 )
 
 func TestStatusNamesTheClientsThatFailTheCutover(t *testing.T) {

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/korvet-io/korvet/internal/admin/migrate/mirror"
 	"github.com/korvet-io/korvet/internal/admin/schemas"
+	"github.com/korvet-io/korvet/internal/migrate/mirror"
 	"github.com/korvet-io/korvet/internal/schema"
 )
 

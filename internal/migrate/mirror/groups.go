@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
-	"github.com/korvet-io/korvet/internal/admin/migrate"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // Group is a consumer group with commits for the moved topics.

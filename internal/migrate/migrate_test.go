@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/admin/migrate"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 func TestTopicIsCopiedUnchanged(t *testing.T) {

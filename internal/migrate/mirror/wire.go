@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
-	"github.com/korvet-io/korvet/internal/admin/migrate"
 	"github.com/korvet-io/korvet/internal/kafka/mirrorwire"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // clusters holds the source and the target, by side. Its methods make the requests of a move, and keep no state.

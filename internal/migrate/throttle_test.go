@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
-	"github.com/korvet-io/korvet/internal/admin/migrate"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // A broker answers a client that is far beyond its quota without partitions. That is not the end of the journal.

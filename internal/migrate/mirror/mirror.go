@@ -22,8 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
-	"github.com/korvet-io/korvet/internal/admin/migrate"
-	"github.com/korvet-io/korvet/internal/admin/migrate/schemacopy"
+	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/migrate/schemacopy"
 )
 
 // Options describe a move.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
-	"github.com/korvet-io/korvet/internal/admin/migrate"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/migrate"
 	"github.com/korvet-io/korvet/internal/wait"
 )
 

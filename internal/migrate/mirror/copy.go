@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
-	"github.com/korvet-io/korvet/internal/admin/migrate"
 	"github.com/korvet-io/korvet/internal/kafka/mirrorwire"
+	"github.com/korvet-io/korvet/internal/migrate"
 	"github.com/korvet-io/korvet/internal/wait"
 )
 

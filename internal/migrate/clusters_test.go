@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/admin/migrate"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // Two clusters, each with its own Redis. The topic keeps its name and gets another codec and more partitions. One run

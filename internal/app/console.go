@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/admin/durability"
-	"github.com/korvet-io/korvet/internal/admin/inspect"
 	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/health/durability"
+	"github.com/korvet-io/korvet/internal/health/inspect"
 	"github.com/korvet-io/korvet/internal/kafka/relay"
 	"github.com/korvet-io/korvet/internal/redis/mailbox"
 	"github.com/korvet-io/korvet/internal/web"

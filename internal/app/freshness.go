@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/korvet-io/korvet/internal/admin/freshness"
 	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/health/freshness"
 )
 
 const (

@@ -5,11 +5,11 @@ import (
 	"crypto/rand"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/admin/inspect"
-	"github.com/korvet-io/korvet/internal/admin/layoutadvice"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/coordinator/txncoord"
+	"github.com/korvet-io/korvet/internal/health/inspect"
+	"github.com/korvet-io/korvet/internal/health/layoutadvice"
 	"github.com/korvet-io/korvet/internal/kafka/api"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/metadata"

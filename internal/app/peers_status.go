@@ -3,8 +3,8 @@ package app
 import (
 	"context"
 
-	"github.com/korvet-io/korvet/internal/admin/durability"
 	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/health/durability"
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/peers"
 	"github.com/korvet-io/korvet/internal/wait"

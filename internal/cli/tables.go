@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
-	"github.com/korvet-io/korvet/internal/admin/inspect"
+	"github.com/korvet-io/korvet/internal/health/inspect"
 )
 
 // tablesFlags are the flags that the subcommands of korvet tables share.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/admin/inspect"
+	"github.com/korvet-io/korvet/internal/health/inspect"
 )
 
 func TestALargeTablesDescriptionEndsWithItsHints(t *testing.T) {

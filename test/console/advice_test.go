@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/admin/layoutadvice"
+	"github.com/korvet-io/korvet/internal/health/layoutadvice"
 	"github.com/korvet-io/korvet/test/harness"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/korvet-io/korvet/internal/admin/inspect"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/health/inspect"
 	"github.com/korvet-io/korvet/internal/recovery/backup"
 	"github.com/korvet-io/korvet/test/faults/probe"
 	"github.com/korvet-io/korvet/test/harness"

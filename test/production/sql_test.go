@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/admin/inspect"
+	"github.com/korvet-io/korvet/internal/health/inspect"
 	"github.com/korvet-io/korvet/test/harness"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/admin/inspect"
+	"github.com/korvet-io/korvet/internal/health/inspect"
 	"github.com/korvet-io/korvet/test/harness"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"github.com/korvet-io/korvet/internal/admin/durability"
+	"github.com/korvet-io/korvet/internal/health/durability"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"

@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"github.com/korvet-io/korvet/internal/admin/freshness"
-	"github.com/korvet-io/korvet/internal/admin/inspect"
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/health/freshness"
+	"github.com/korvet-io/korvet/internal/health/inspect"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )

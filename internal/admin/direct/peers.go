@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/admin/durability"
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/health/durability"
 	"github.com/korvet-io/korvet/internal/peers"
 )
 

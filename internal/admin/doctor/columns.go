@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
-	"github.com/korvet-io/korvet/internal/admin/inspect"
 	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/health/inspect"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
 	"github.com/korvet-io/korvet/internal/metadata"
 )

@@ -6,8 +6,8 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"github.com/korvet-io/korvet/internal/admin/layoutadvice"
 	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/health/layoutadvice"
 )
 
 // layouts reports the topics that would do better in the batch layout.

@@ -3,7 +3,7 @@ package doctor
 import (
 	"time"
 
-	"github.com/korvet-io/korvet/internal/admin/inspect"
+	"github.com/korvet-io/korvet/internal/health/inspect"
 	"github.com/korvet-io/korvet/internal/metadata"
 )
 

@@ -3,7 +3,7 @@ package doctor
 import (
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/admin/durability"
+	"github.com/korvet-io/korvet/internal/health/durability"
 	"github.com/korvet-io/korvet/internal/peers"
 	"github.com/korvet-io/korvet/internal/redis/redischeck"
 )

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
-	"github.com/korvet-io/korvet/internal/admin/freshness"
 	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/health/freshness"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )

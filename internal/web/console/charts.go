@@ -5,7 +5,7 @@ import (
 	"math"
 	"strings"
 
-	"github.com/korvet-io/korvet/internal/admin/inspect"
+	"github.com/korvet-io/korvet/internal/health/inspect"
 	"github.com/korvet-io/korvet/internal/metrics"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/korvet-io/korvet/internal/admin/durability"
 	"github.com/korvet-io/korvet/internal/config/redact"
+	"github.com/korvet-io/korvet/internal/health/durability"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/security/acl"

@@ -11,10 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/admin/durability"
-	"github.com/korvet-io/korvet/internal/admin/freshness"
-	"github.com/korvet-io/korvet/internal/admin/inspect"
-	"github.com/korvet-io/korvet/internal/admin/layoutadvice"
+	"github.com/korvet-io/korvet/internal/health/durability"
+	"github.com/korvet-io/korvet/internal/health/freshness"
+	"github.com/korvet-io/korvet/internal/health/inspect"
+	"github.com/korvet-io/korvet/internal/health/layoutadvice"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/schema/registry"

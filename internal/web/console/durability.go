@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/korvet-io/korvet/internal/admin/durability"
+	"github.com/korvet-io/korvet/internal/health/durability"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )

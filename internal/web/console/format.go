@@ -15,7 +15,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"github.com/korvet-io/korvet/internal/admin/freshness"
+	"github.com/korvet-io/korvet/internal/health/freshness"
 )
 
 const noValue = "–"

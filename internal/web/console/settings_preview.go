@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/admin/inspect"
 	"github.com/korvet-io/korvet/internal/admin/topics"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/config/units"
+	"github.com/korvet-io/korvet/internal/health/inspect"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/admin/inspect"
+	"github.com/korvet-io/korvet/internal/health/inspect"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )

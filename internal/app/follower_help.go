@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
-	"github.com/korvet-io/korvet/internal/storage/pressure/catchup"
+	"github.com/korvet-io/korvet/internal/storage/pressure/followerpace"
 	"github.com/korvet-io/korvet/internal/wait"
 )
 
@@ -21,8 +21,8 @@ const (
 
 // helpFollowers slows producers down while a follower of a replicated cluster needs that to catch up, until ctx ends.
 func (p *parts) helpFollowers(ctx context.Context) {
-	var governor catchup.Governor
-	var before catchup.Decision
+	var governor followerpace.Governor
+	var before followerpace.Decision
 	var readAt time.Time
 	log := p.log.With(componentKey, "peers")
 
@@ -45,7 +45,7 @@ func (p *parts) helpFollowers(ctx context.Context) {
 	}
 }
 
-func logCatchUp(log *slog.Logger, before, now catchup.Decision) {
+func logCatchUp(log *slog.Logger, before, now followerpace.Decision) {
 	for _, address := range now.For {
 		if !slices.Contains(before.For, address) {
 			log.Warn("slowing producers down until a member has caught up", "member", address)

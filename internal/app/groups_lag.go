@@ -11,7 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/metrics"
-	"github.com/korvet-io/korvet/internal/storage/caughtup"
+	"github.com/korvet-io/korvet/internal/storage/consumerlag"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
@@ -41,8 +41,8 @@ func (k *kafkaRole) knownGroups() []metrics.Group {
 
 // markCaughtUp finds the committed offsets that no record follows.
 func (k *kafkaRole) markCaughtUp(ctx context.Context, groups []metrics.Group) {
-	positions := map[*metrics.GroupOffset]caughtup.Position{}
-	ends := map[caughtup.Position]int64{}
+	positions := map[*metrics.GroupOffset]consumerlag.Position{}
+	ends := map[consumerlag.Position]int64{}
 	for _, g := range groups {
 		for i, o := range g.Offsets {
 			next := max(o.Offset, o.LogStart)
@@ -50,7 +50,7 @@ func (k *kafkaRole) markCaughtUp(ctx context.Context, groups []metrics.Group) {
 			if t == nil || next >= o.LogEnd {
 				continue
 			}
-			position := caughtup.Position{Ref: partition.Ref{Topic: t.Name, ID: t.ID, Partition: o.Partition}, Offset: next}
+			position := consumerlag.Position{Ref: partition.Ref{Topic: t.Name, ID: t.ID, Partition: o.Partition}, Offset: next}
 			positions[&g.Offsets[i]] = position
 			ends[position] = o.LogEnd
 		}

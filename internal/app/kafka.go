@@ -15,7 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/schema/validation"
-	"github.com/korvet-io/korvet/internal/storage/caughtup"
+	"github.com/korvet-io/korvet/internal/storage/consumerlag"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
@@ -27,12 +27,12 @@ type kafkaRole struct {
 	groups       *groupcoord.Coordinator
 	transactions *txncoord.Coordinator
 	shares       shareParts
-	caughtUp     *caughtup.Tracker
+	caughtUp     *consumerlag.Tracker
 }
 
 // newKafkaRole sends no request to Redis.
 func newKafkaRole(p *parts, schema *topicconfig.Schema) *kafkaRole {
-	k := &kafkaRole{parts: p, caughtUp: &caughtup.Tracker{Measure: p.logs.MeasureGap, Now: time.Now}}
+	k := &kafkaRole{parts: p, caughtUp: &consumerlag.Tracker{Measure: p.logs.MeasureGap, Now: time.Now}}
 	k.openGroups()
 	transactions := k.openTransactions()
 	shares := k.openShareGroups()

@@ -28,7 +28,7 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/live"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
-	"github.com/korvet-io/korvet/internal/storage/pressure/catchup"
+	"github.com/korvet-io/korvet/internal/storage/pressure/followerpace"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/storage/segmentevents"
@@ -57,7 +57,7 @@ type parts struct {
 	memory     *pressure.Shards
 	members    *memberWatch
 
-	followerHelp atomic.Pointer[catchup.Decision] // nil except in a broker of a replicated cluster
+	followerHelp atomic.Pointer[followerpace.Decision] // nil except in a broker of a replicated cluster
 
 	store      *metadata.Store
 	schemas    *schemastore.Store

@@ -1,4 +1,4 @@
-package caughtup
+package consumerlag
 
 import (
 	"context"

@@ -1,6 +1,6 @@
-// Package caughtup finds the consumers that have no record left to read, although their offset is below the log's end.
+// Package consumerlag finds the consumers that have no record left to read, although their offset is below the log's end.
 // Most commit the offset after their last record, and so never pass the transaction marker that follows it.
-package caughtup
+package consumerlag
 
 import (
 	"context"

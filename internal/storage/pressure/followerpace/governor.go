@@ -1,7 +1,7 @@
-// Package catchup decides how fast a replicated cluster may be written while a follower catches up. The primary buffers
+// Package followerpace decides how fast a replicated cluster may be written while a follower catches up. The primary buffers
 // the writes that the follower has not received, and drops the follower when that buffer is full. The package does no
 // I/O and reads no clock; see docs/adr/memory-pressure.md.
-package catchup
+package followerpace
 
 import (
 	"maps"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/redis/mailbox"
-	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
+	"github.com/korvet-io/korvet/internal/storage/topicbucket"
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 	"github.com/korvet-io/korvet/internal/storage/worker/leases"
 )
@@ -35,7 +35,7 @@ func (c *copyPeers) List(ctx context.Context) (names []string, err error) {
 	p := c.role.parts
 	workers, nowMs, err := leases.Store{Client: p.localStore.Client}.Workers(ctx, leases.Key(p.cfg.Namespace))
 	for _, w := range workers {
-		listens := w.Buckets > 0 && w.Buckets < l0ref.Buckets && w.UntilMs > nowMs
+		listens := w.Buckets > 0 && w.Buckets < topicbucket.Count && w.UntilMs > nowMs
 		if listens && w.Owner != c.role.name() && c.takesTasks(ctx, w) {
 			names = append(names, w.Owner)
 		}
@@ -64,7 +64,7 @@ func (c *copyPeers) Call(
 // alone reports whether this worker does not share the buckets with another.
 func (c *copyPeers) alone() bool {
 	held := c.role.storage.Buckets()
-	return held == 0 || held == l0ref.Buckets
+	return held == 0 || held == topicbucket.Count
 }
 
 // serve reads the worker's mailbox until ctx ends. It begins once there is another worker.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/topicbucket"
 )
 
 // restart gracefully restarts the active broker, and continues with either broker.
@@ -162,7 +162,7 @@ func (w *world) roll() (Allowed, error) {
 
 // fence is the newest worker's fence number; 0: none has run yet.
 func (w *world) fence() (int64, error) {
-	field := fmt.Sprint("b:", l0ref.Bucket(w.ref.Topic)) // one worker's buckets can have different numbers
+	field := fmt.Sprint("b:", topicbucket.Of(w.ref.Topic)) // one worker's buckets can have different numbers
 	if held, err := w.redis.Do(w.ctx,
 		w.redis.B().Hget().Key("korvet:storage:worker").Field(field).Build()).ToString(); err == nil {
 		number, _, _ := strings.Cut(held, " ")

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/redis/redistest"
-	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
+	"github.com/korvet-io/korvet/internal/storage/topicbucket"
 	"github.com/korvet-io/korvet/internal/storage/worker/leases"
 	"github.com/korvet-io/korvet/test/harness"
 )
@@ -33,7 +33,7 @@ func topicHeldBy(redis *redistest.Server, standalone bool) string {
 	for n := 0; ; n++ {
 		name := fmt.Sprint("busy-", n)
 		if slices.ContainsFunc(workers, func(w leases.Worker) bool {
-			return leases.Standalone(w.Owner) == standalone && w.Holds(l0ref.Bucket(name))
+			return leases.Standalone(w.Owner) == standalone && w.Holds(topicbucket.Of(name))
 		}) {
 			return name
 		}

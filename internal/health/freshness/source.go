@@ -16,8 +16,8 @@ import (
 	"github.com/korvet-io/korvet/internal/coordinator/txncoord"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
-	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/topicbucket"
 	"github.com/korvet-io/korvet/internal/storage/worker/leases"
 )
 
@@ -65,7 +65,7 @@ func (s Source) Explain(
 			return oldestTransaction(open(), t.ID, partition, access)
 		}}
 		i := slices.IndexFunc(workers, func(w leases.Worker) bool {
-			return w.UntilMs > nowMs && w.Holds(l0ref.Bucket(t.Name))
+			return w.UntilMs > nowMs && w.Holds(topicbucket.Of(t.Name))
 		})
 		f.hasWorker = i >= 0
 		if f.hasWorker && access.Allows(acl.Describe, acl.Cluster, acl.ClusterName) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
+	"github.com/korvet-io/korvet/internal/storage/topicbucket"
 )
 
 // objectHeader begins every object, and ends with the format's version. Record batches follow it without gaps.
@@ -41,7 +42,7 @@ func layOut(object l0ref.Object, uploads []Upload) (net.Buffers, []l0ref.Ref) {
 		if a.Topic == b.Topic {
 			return cmp.Compare(a.Partition, b.Partition)
 		}
-		return cmp.Or(cmp.Compare(l0ref.Bucket(a.Topic), l0ref.Bucket(b.Topic)), cmp.Compare(a.Topic, b.Topic))
+		return cmp.Or(cmp.Compare(topicbucket.Of(a.Topic), topicbucket.Of(b.Topic)), cmp.Compare(a.Topic, b.Topic))
 	})
 	contents := append(make(net.Buffers, 0, 1+len(uploads)), []byte(objectHeader))
 	refs := make([]l0ref.Ref, len(uploads))

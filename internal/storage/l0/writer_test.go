@@ -17,6 +17,7 @@ import (
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
+	"github.com/korvet-io/korvet/internal/storage/topicbucket"
 )
 
 type noObserver struct{}
@@ -116,7 +117,7 @@ func TestOneObjectHoldsManyPartitionsSortedByBucket(t *testing.T) {
 				r.Errorf("batch %d is not at its reference", i)
 			}
 			order[refs[i].Position/refs[i].Length] = fmt.Sprintf("%02d %s %d %02d",
-				l0ref.Bucket(u.Topic), u.Topic, u.Partition, i)
+				topicbucket.Of(u.Topic), u.Topic, u.Partition, i)
 		}
 		if !slices.IsSorted(order) {
 			r.Errorf("order %q", order)

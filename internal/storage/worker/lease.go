@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/redis/redisio"
-	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/topicbucket"
 	"github.com/korvet-io/korvet/internal/storage/worker/leases"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
@@ -27,9 +27,9 @@ const (
 
 // lease is this worker's share of the buckets. A value is never changed once it is stored.
 type lease struct {
-	fences  [l0ref.Buckets]int64 // 0: not held
-	ends    time.Time            // by this process's clock
-	failing bool                 // the last heartbeat published a failure
+	fences  [topicbucket.Count]int64 // 0: not held
+	ends    time.Time                // by this process's clock
+	failing bool                     // the last heartbeat published a failure
 }
 
 // newest returns the highest fencing number, which rises whenever a bucket is taken; 0 if none is held.
@@ -74,7 +74,9 @@ func (b *bucketLeases) holds(bucket int) bool {
 func (b *bucketLeases) buckets() int { return b.current.Load().buckets() }
 
 // fence returns the fencing number of a topic's bucket, or 0 if the bucket is not held.
-func (b *bucketLeases) fence(topic string) int64 { return b.current.Load().fences[l0ref.Bucket(topic)] }
+func (b *bucketLeases) fence(topic string) int64 {
+	return b.current.Load().fences[topicbucket.Of(topic)]
+}
 
 // moved reports whether a target's bucket has been given up since the target was listed.
 func (b *bucketLeases) moved(t *tick.Target) bool { return b.fence(t.Ref.Topic) != t.Fence }
@@ -155,11 +157,11 @@ func (b *bucketLeases) renew(ctx context.Context) error {
 	stored := b.current.CompareAndSwap(before, &after)
 	if stored && after.fences != before.fences {
 		b.onChange(func(ref partition.Ref) bool {
-			bucket := l0ref.Bucket(ref.Topic)
+			bucket := topicbucket.Of(ref.Topic)
 			return before.fences[bucket] == 0 || before.fences[bucket] == after.fences[bucket]
 		})
 		b.log.Info("storage worker: this process has the lease",
-			"buckets", after.buckets(), "of", l0ref.Buckets, "fence", after.newest())
+			"buckets", after.buckets(), "of", topicbucket.Count, "fence", after.newest())
 	}
 	return nil
 }
@@ -181,7 +183,7 @@ func (b *bucketLeases) request(held *lease, length time.Duration) leases.Request
 // failover that lost a handover, the next heartbeat gets a higher number.
 func (b *bucketLeases) forgetFenced(topic string, fence int64) {
 	before := b.current.Load()
-	bucket := l0ref.Bucket(topic)
+	bucket := topicbucket.Of(topic)
 	if before.fences[bucket] == fence {
 		after := *before
 		after.fences[bucket] = 0

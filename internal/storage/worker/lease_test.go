@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
+	"github.com/korvet-io/korvet/internal/storage/topicbucket"
 	"github.com/korvet-io/korvet/internal/storage/worker/leases"
 	"github.com/korvet-io/korvet/internal/storage/worker/workertest"
 )
@@ -19,7 +19,7 @@ func (r *rig) balance(workers ...*Storage) (shares []int) {
 		if err := w.leases.renew(r.Context()); err != nil && !held(err) {
 			r.Fatal(err)
 		}
-		for bucket := range l0ref.Buckets {
+		for bucket := range topicbucket.Count {
 			if w.Holds(bucket) && slices.ContainsFunc(workers,
 				func(other *Storage) bool { return other != w && other.Holds(bucket) }) {
 				r.Fatalf("two workers hold bucket %d", bucket)

@@ -12,10 +12,10 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/record"
-	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/topicbucket"
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 	"github.com/korvet-io/korvet/internal/storage/worker/leases"
 	"github.com/korvet-io/korvet/internal/storage/worker/planner"
@@ -38,7 +38,7 @@ type Storage struct {
 	log         *slog.Logger
 	now         func() time.Time
 
-	tickedFences [l0ref.Buckets]int64 // fencing numbers at the last tick over all partitions
+	tickedFences [topicbucket.Count]int64 // fencing numbers at the last tick over all partitions
 
 	wakeups      *wakeups
 	rebalanced   chan struct{}

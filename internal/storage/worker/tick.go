@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/topicbucket"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 	"github.com/korvet-io/korvet/internal/storage/worker/upkeep"
 )
@@ -41,7 +41,7 @@ func (s *Storage) tick(ctx context.Context, only map[partition.Ref]struct{}) err
 		s.tickedFences = held.fences
 		s.statuses.cache.keepOnly(targets, began)
 	}
-	if err := s.statuses.load(ctx, targets, max(1, auditSize*held.buckets()/l0ref.Buckets)); err != nil {
+	if err := s.statuses.load(ctx, targets, max(1, auditSize*held.buckets()/topicbucket.Count)); err != nil {
 		return err
 	}
 	if err := s.maintain(ctx, targets, only == nil); err != nil {

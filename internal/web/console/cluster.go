@@ -13,8 +13,8 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
 	"github.com/korvet-io/korvet/internal/security/acl"
-	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
+	"github.com/korvet-io/korvet/internal/storage/topicbucket"
 	"github.com/korvet-io/korvet/internal/storage/worker/leases"
 )
 
@@ -116,7 +116,7 @@ func getCluster(q *request) (*overview, error) {
 	if err := q.access.Check("console", acl.Describe, acl.Cluster, acl.ClusterName); err != nil {
 		return nil, err
 	}
-	o := &overview{ID: q.Metadata.Cluster.ID(), Buckets: l0ref.Buckets, Workers: []worker{}, Traffic: []trafficPoint{}}
+	o := &overview{ID: q.Metadata.Cluster.ID(), Buckets: topicbucket.Count, Workers: []worker{}, Traffic: []trafficPoint{}}
 	o.addCounts(q)
 	ctx, cancel := context.WithTimeout(q.ctx, detailTimeout)
 	defer cancel()

@@ -2,7 +2,6 @@ package l0ref
 
 import (
 	"fmt"
-	"hash/crc32"
 	"strconv"
 	"time"
 )
@@ -39,9 +38,3 @@ type Object struct {
 
 // Name returns the object's path below the L0 folder.
 func (o Object) Name() string { return fmt.Sprintf("%s/%016x.l0", o.Epoch.Folder(), o.ID) }
-
-// Buckets is the number of groups of topics that workers divide among themselves. All processes must agree on it.
-const Buckets = 64
-
-// Bucket returns the bucket of a topic. An L0 object keeps the batches of one bucket together.
-func Bucket(topic string) int { return int(crc32.ChecksumIEEE([]byte(topic)) % Buckets) }

@@ -21,9 +21,6 @@ func TestStoredFormIsStable(t *testing.T) {
 	if got := sample.Object.Name(); got != "1800001200/0102030405060708.l0" {
 		t.Errorf("name %s", got)
 	}
-	if got := Bucket("123456789"); got != 0xcbf43926%Buckets {
-		t.Errorf("bucket %d", got)
-	}
 }
 
 func TestEveryTimestampSurvivesEncoding(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/topicbucket"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
 
@@ -67,7 +67,7 @@ type Input struct {
 }
 
 // ownPart returns this worker's part of some of the shard's bytes. Other workers count on the rest.
-func (in *Input) ownPart(bytes int64) int64 { return bytes * int64(in.Buckets) / l0ref.Buckets }
+func (in *Input) ownPart(bytes int64) int64 { return bytes * int64(in.Buckets) / topicbucket.Count }
 
 // Plan says which segments to seal and which to remove. Its partitions are indexes into Input.Partitions.
 type Plan struct {

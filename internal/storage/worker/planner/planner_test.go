@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
-	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/topicbucket"
 	"github.com/korvet-io/korvet/internal/storage/worker/tick"
 )
 
@@ -102,7 +102,7 @@ func check(t *testing.T, reasons Reason, scenarios map[string]scenario) {
 	for name, s := range scenarios {
 		in := Input{
 			Settings: Settings{Tick: minute, HighWater: 60, InlineBytes: 200 * mib}, Reasons: reasons,
-			Memory: pressure.Usage{Used: s.used * mib, Limit: 1000 * mib}, Buckets: cmp.Or(s.buckets, l0ref.Buckets),
+			Memory: pressure.Usage{Used: s.used * mib, Limit: 1000 * mib}, Buckets: cmp.Or(s.buckets, topicbucket.Count),
 		}
 		for _, p := range s.parts {
 			in.Partitions = append(in.Partitions, p.build())
@@ -153,7 +153,7 @@ func TestMemoryPressureSealsTheLargestOpenSegments(t *testing.T) {
 		"a third":               {used: 700, parts: []part{{open: 100}}, want: "seal 0 for memory"},
 		"the smallest stay":     {used: 700, parts: []part{{open: 10}, {open: 75}, {open: 15}}, want: "seal 1 for memory"},
 		"at most a quarter":     {used: 700, parts: []part{{open: 26}, {open: 74}}, want: "seal 0 for memory, seal 1 for memory"},
-		"beside another worker": {used: 700, buckets: l0ref.Buckets / 2, parts: []part{{open: 50}}, want: "seal 0 for memory"},
+		"beside another worker": {used: 700, buckets: topicbucket.Count / 2, parts: []part{{open: 50}}, want: "seal 0 for memory"},
 		"copying is off":        {used: 700, parts: []part{{open: 500, config: notCopied}}},
 		"full, but too little":  {used: 905, parts: []part{{open: 3}}},
 		"full and pinned": {
@@ -176,7 +176,7 @@ func TestInlineBatchesAreSealedAtAQuarterOfTheirShare(t *testing.T) {
 	check(t, InlineShare, map[string]scenario{
 		"a quarter":             {parts: []part{inline(50)}},
 		"above it":              {parts: []part{inline(5), inline(46)}, want: "seal 1 for inline"},
-		"beside another worker": {buckets: l0ref.Buckets / 2, parts: []part{inline(26)}, want: "seal 0 for inline"},
+		"beside another worker": {buckets: topicbucket.Count / 2, parts: []part{inline(26)}, want: "seal 0 for inline"},
 		"plain records":         {parts: []part{{open: 100}}},
 		"a small backlog":       {parts: []part{waiting(50)}},
 		"a large backlog":       {parts: []part{waiting(51)}, want: "backlog"},

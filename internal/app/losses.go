@@ -18,7 +18,7 @@ import (
 // lossInterval is how often a broker looks for a new Redis server, and stores the losses that it has found.
 const lossInterval = 500 * time.Millisecond
 
-// countingFormat is the newest storage format of the first version that counts on the replication marker. Older brokers
+// countingFormat is the newest storage format of the first version that raises the replication counter. Older brokers
 // set it to 1, which looks like a rewind.
 const countingFormat = 4
 

@@ -22,7 +22,7 @@ func (p *process) peerSource() durability.PeerSource {
 func (p *process) peerGauges() metrics.Peers {
 	cluster := durability.NewPeers(p.member.Status())
 	gauges := metrics.Peers{
-		HasPrimary: cluster.Problem == "", Epoch: cluster.Epoch, LossEpoch: cluster.LossEpoch, Reason: cluster.Reason,
+		HasPrimary: cluster.Problem == "", ElectionEpoch: cluster.ElectionEpoch, LossEpoch: cluster.LossEpoch, Reason: cluster.Reason,
 		Tolerates: cluster.Tolerates, VersionsConflict: cluster.VersionWarning != "",
 	}
 	for _, m := range cluster.Members {

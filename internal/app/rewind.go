@@ -100,7 +100,7 @@ func (p *parts) catchUp() *recovery.CatchUp {
 	}
 	c.Schema = p.store.Schema()
 	if p.guards.messages != p.guards.metadata {
-		c.MessagesMarker = restorer(p.messages)
+		c.MessagesRestorer = restorer(p.messages)
 	}
 	return c
 }

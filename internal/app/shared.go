@@ -29,7 +29,7 @@ func (p *parts) openShared() *sharedStore {
 	objects := l0.NewObjects(p.tier.Store, p.tier.NamespaceFolder())
 	backlog := l0.NewBacklog(objects, int64(c.MaxBacklog), p.metrics, p.log.With(componentKey, "remote"))
 	settings := l0.WriterSettings{
-		FlushInterval: c.FlushInterval, ObjectBytes: int(c.ObjectBytes), Epoch: c.Epoch,
+		FlushInterval: c.FlushInterval, ObjectBytes: int(c.ObjectBytes), UploadEpoch: c.UploadEpoch,
 		Uploads: int(p.cfg.Memory.L0Uploads / uploadBufferBytes), UploadTimeout: c.UploadTimeout,
 		// The listener normally stops reading first, but it no longer counts batches that failed while they were
 		// queued.
@@ -47,7 +47,7 @@ func (p *parts) runShared(ctx context.Context) {
 	if p.shared == nil {
 		return
 	}
-	every := min(p.cfg.Storage.Shared.Epoch, time.Minute)
+	every := min(p.cfg.Storage.Shared.UploadEpoch, time.Minute)
 	p.running.Go(func() { p.shared.backlog.Run(ctx, every) })
 	if p.worker != nil {
 		p.worker.runCollector(ctx, every)
@@ -59,7 +59,7 @@ func (w *workerRole) runCollector(ctx context.Context, every time.Duration) {
 	p := w.parts
 	c := &p.cfg.Storage.Shared
 	collector := &collection.Collector{
-		Namespace: p.cfg.Namespace, Epoch: c.Epoch, Grace: c.Grace, Objects: p.shared.objects,
+		Namespace: p.cfg.Namespace, UploadEpoch: c.UploadEpoch, Grace: c.Grace, Objects: p.shared.objects,
 		Backlog: p.shared.backlog,
 		Redis:   p.localStore, Replicas: p.replicas, Topics: p.store.Topics.ReadAll, Observer: p.metrics,
 		Log: p.workerLog(), Now: time.Now,

@@ -69,8 +69,8 @@ func acceptLoss(ctx context.Context, out io.Writer, cluster peers.Cluster) error
 		return errors.New("a primary was elected, but the next election has begun: see 'korvet cluster info'")
 	}
 	fmt.Fprintf(out, "elected %s in epoch %d; it serves once most members have its data\n",
-		s.Members[s.Primary].Address, s.Epoch)
-	if s.LossEpoch == s.Epoch {
+		s.Members[s.Primary].Address, s.ElectionEpoch)
+	if s.LossEpoch == s.ElectionEpoch {
 		fmt.Fprintln(out, "the possible loss is reported until you run 'korvet cluster acknowledge-losses'")
 	}
 	return nil

@@ -9,7 +9,7 @@ type Shared struct {
 	InlineBytes   Bytes
 	UploadTimeout time.Duration
 	CacheBytes    Bytes
-	Epoch         time.Duration
+	UploadEpoch   time.Duration
 	Grace         time.Duration
 	MaxBacklog    Bytes
 }
@@ -37,7 +37,7 @@ func sharedSettings() []setting {
 			field: func(c *Config) any { return &of(c).CacheBytes }, check: between(4<<20, 1<<40),
 			doc: "Memory for L0 objects that consumers read while they catch up."},
 		{name: group + "epoch", def: "10m",
-			field: func(c *Config) any { return &of(c).Epoch }, check: between(1000, 86_400_000),
+			field: func(c *Config) any { return &of(c).UploadEpoch }, check: between(1000, 86_400_000),
 			doc: "L0 objects uploaded within one epoch are deleted together. " +
 				"It is also the interval between rounds of collection."},
 		{name: group + "collection-grace", def: "1h",

@@ -28,8 +28,8 @@ func checkFormat(namespace string, format int) error {
 	return nil
 }
 
-// markerWatcher follows korvet:meta from one heartbeat to the next.
-type markerWatcher struct {
+// installationWatcher follows korvet:meta from one heartbeat to the next.
+type installationWatcher struct {
 	conn      *conn
 	opt       Options
 	clusterID string
@@ -38,16 +38,16 @@ type markerWatcher struct {
 	identity atomic.Value // string: the cluster id and generation at the last check
 }
 
-func newMarkerWatcher(conn *conn, clusterID string, opt Options) *markerWatcher {
-	return &markerWatcher{conn: conn, opt: opt, clusterID: clusterID}
+func newInstallationWatcher(conn *conn, clusterID string, opt Options) *installationWatcher {
+	return &installationWatcher{conn: conn, opt: opt, clusterID: clusterID}
 }
 
-func (w *markerWatcher) currentFormat() int { return max(1, int(w.format.Load())) }
+func (w *installationWatcher) currentFormat() int { return max(1, int(w.format.Load())) }
 
-// check reads the storage format. If the marker's cluster id or generation has changed, the client's redisconn.Guard
-// decides whether to halt. If it does not, check restores a marker or a format upgrade that Redis has lost: brokers
-// refuse to start on a namespace that has data but no marker.
-func (w *markerWatcher) check(ctx context.Context) error {
+// check reads the storage format. If the installation marker's cluster id or generation has changed, the client's
+// redisconn.Guard decides whether to halt. If it does not, check restores an installation marker or a format upgrade
+// that Redis has lost: brokers refuse to start on a namespace that has data but no installation marker.
+func (w *installationWatcher) check(ctx context.Context) error {
 	key := metaKey(w.opt.Namespace)
 	ctx, cancel := context.WithTimeout(ctx, w.conn.timeout)
 	defer cancel()
@@ -79,27 +79,27 @@ func (w *markerWatcher) check(ctx context.Context) error {
 	return nil
 }
 
-// Marker is a namespace's korvet:meta in one Redis.
-type Marker struct {
+// InstallationMarker is a namespace's korvet:meta in one Redis.
+type InstallationMarker struct {
 	Format    int
 	ClusterID string
 }
 
-// ReadMarker fails unless the namespace holds an installation that this version supports.
-func ReadMarker(ctx context.Context, client rueidis.Client, namespace string) (Marker, error) {
+// ReadInstallationMarker fails unless the namespace holds an installation that this version supports.
+func ReadInstallationMarker(ctx context.Context, client rueidis.Client, namespace string) (InstallationMarker, error) {
 	fields, err := client.Do(ctx, client.B().Hgetall().Key(metaKey(namespace)).Build()).AsStrMap()
 	if err != nil {
-		return Marker{}, fmt.Errorf("read %s: %w", metaKey(namespace), err)
+		return InstallationMarker{}, fmt.Errorf("read %s: %w", metaKey(namespace), err)
 	}
 	format, err := strconv.Atoi(fields["format"])
 	if err != nil {
-		return Marker{}, fmt.Errorf(
+		return InstallationMarker{}, fmt.Errorf(
 			"namespace %s of this Redis holds no korvet installation: use the brokers' settings", namespace)
 	}
-	return Marker{format, fields["cluster_id"]}, checkFormat(namespace, format)
+	return InstallationMarker{format, fields["cluster_id"]}, checkFormat(namespace, format)
 }
 
-// RaiseFormat sets a marker to NewestFormat. It works even if Redis is full.
+// RaiseFormat sets an installation marker to NewestFormat. It works even if Redis is full.
 func RaiseFormat(ctx context.Context, client rueidis.Client, namespace, clusterID string) error {
 	args := []string{strconv.Itoa(NewestFormat), clusterID, "korvet upgrade", "raise"}
 	if err := newScripts().layout.Exec(ctx, client, []string{metaKey(namespace)}, args).Error(); err != nil {

@@ -18,13 +18,13 @@ func TestHeartbeatsFollowTheFormat(t *testing.T) {
 		command []string
 		want    int
 	}{
-		{[]string{"DEL", "korvet:meta"}, 1}, // losing the marker is no upgrade
+		{[]string{"DEL", "korvet:meta"}, 1}, // losing the installation marker is no upgrade
 		{[]string{"HSET", "korvet:meta", "format", "2"}, 2},
 		{[]string{"HSET", "korvet:meta", "format", "1"}, 2}, // a failover lost the upgrade
 	} {
 		redis.Do(step.command...)
 		beat := s.Heartbeat(t.Context())
-		marker, err := ReadMarker(t.Context(), redis.Client(), "korvet")
+		marker, err := ReadInstallationMarker(t.Context(), redis.Client(), "korvet")
 		_, refused := opt.Schema.Create("t", map[string]string{"storage.layout": "batch"})
 		if beat != nil || err != nil || marker.Format != step.want || (refused == nil) != (step.want == 2) {
 			t.Errorf("after %v: marker %+v, errors %v, %v; batch layout: %v", step.command, marker, beat, err, refused)

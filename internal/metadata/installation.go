@@ -21,11 +21,12 @@ var generationLua string
 //go:embed scripts/marker_set.lua
 var markerSetLua string
 
-// Installation describes a namespace according to the markers in one Redis. It is zero if korvet:meta is missing.
+// Installation describes a namespace according to the installation markers in one Redis. It is zero if korvet:meta is
+// missing.
 type Installation struct {
 	redisconn.Installation
 	Recovered    bool // korvet recover began this generation
-	ShardMarkers bool // each shard of a Redis Cluster was given a copy of the marker
+	ShardMarkers bool // each shard of a Redis Cluster was given a copy of the installation marker
 	ShardLost    bool // some of those copies are missing
 	AlwaysServed bool // the cluster began on a release that serves tables' files; a recovery clears it
 }
@@ -39,7 +40,7 @@ func (i Installation) Began() time.Time {
 	return time.UnixMicro(us)
 }
 
-// ReadInstallation reads the markers. It writes nothing. Shards that do not respond count as complete: a
+// ReadInstallation reads the installation markers. It writes nothing. Shards that do not respond count as complete: a
 // redisconn.Guard checks them when they return.
 func ReadInstallation(ctx context.Context, client rueidis.Client, namespace string) (Installation, error) {
 	key := metaKey(namespace)
@@ -82,7 +83,8 @@ func setGeneration(ctx context.Context, client rueidis.Client, namespace, mode s
 	return i, nil
 }
 
-// MarkShards copies the marker to every shard of a Cluster unless that was done, and then sets i.ShardMarkers.
+// MarkShards copies the installation marker to every shard of a Cluster unless that was done, and then sets
+// i.ShardMarkers.
 func (i *Installation) MarkShards(ctx context.Context, client rueidis.Client, namespace string) error {
 	if i.ShardMarkers || !isCluster(client) {
 		return nil
@@ -91,18 +93,18 @@ func (i *Installation) MarkShards(ctx context.Context, client rueidis.Client, na
 	group.SetLimit(16)
 	for _, key := range redisconn.ShardMarkerKeys(namespace) {
 		group.Go(func() error {
-			return setMarker(ctx, client, key, "", "cluster_id", i.ClusterID, "generation", i.Generation)
+			return setInstallationMarker(ctx, client, key, "", "cluster_id", i.ClusterID, "generation", i.Generation)
 		})
 	}
 	err := group.Wait()
 	if err == nil {
-		err = setMarker(ctx, client, metaKey(namespace), i.Generation, "shard_markers", "1")
+		err = setInstallationMarker(ctx, client, metaKey(namespace), i.Generation, "shard_markers", "1")
 	}
 	i.ShardMarkers = err == nil
 	return err
 }
 
-func setMarker(ctx context.Context, client rueidis.Client, key, generation string, fields ...string) error {
+func setInstallationMarker(ctx context.Context, client rueidis.Client, key, generation string, fields ...string) error {
 	args := append([]string{generation}, fields...)
 	done, err := rueidis.NewLuaScript(markerSetLua).Exec(ctx, client, []string{key}, args).AsBool()
 	if err == nil && !done {

@@ -18,7 +18,7 @@ func (k keyspace) boots() string    { return string(k) + ":broker:boots" }
 func (k keyspace) configs() string  { return string(k) + ":configs" }
 func (k keyspace) losses() string   { return string(k) + ":storage:losses" }
 
-// lossEpoch holds the latest epoch for which a LossyElection was recorded.
+// lossEpoch holds the latest election epoch for which a LossyElection was recorded.
 func (k keyspace) lossEpoch() string { return k.losses() + ":epoch" }
 func (k keyspace) tables() string    { return string(k) + ":storage:tables" }
 

@@ -45,7 +45,7 @@ type Loss struct {
 	Brokers []int32 `json:"brokers,omitempty"`
 
 	// This describes LossyElection.
-	Epoch int64 `json:"epoch,omitempty"`
+	ElectionEpoch int64 `json:"epoch,omitempty"`
 }
 
 // RecordLoss stores a loss, and replaces one with the same id. After ErrNotDurable it is stored too, but a failover
@@ -71,10 +71,11 @@ func (s *Store) RecordLoss(ctx context.Context, loss Loss) error {
 	return nil
 }
 
-// RecordLossyElection stores the possible loss of an epoch, unless that of this or a later one was ever stored.
+// RecordLossyElection stores the possible loss of an election epoch, unless that of this or a later one was ever
+// stored.
 func (s *Store) RecordLossyElection(ctx context.Context, epoch int64) error {
 	number := strconv.FormatInt(epoch, 10)
-	loss := Loss{ID: "election:" + number, Kind: LossyElection, TimeMs: time.Now().UnixMilli(), Epoch: epoch}
+	loss := Loss{ID: "election:" + number, Kind: LossyElection, TimeMs: time.Now().UnixMilli(), ElectionEpoch: epoch}
 	entry, err := json.Marshal(loss)
 	if err != nil {
 		return fmt.Errorf("encode loss: %w", err)

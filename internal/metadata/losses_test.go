@@ -20,7 +20,7 @@ func TestALossyElectionIsRecordedOnceEvenInAFullRedis(t *testing.T) {
 		losses, err := ReadLosses(t.Context(), s.conn.redis, "korvet")
 		var got []int64
 		for _, loss := range losses {
-			got = append(got, loss.Epoch)
+			got = append(got, loss.ElectionEpoch)
 		}
 		if err != nil || !slices.Equal(got, want) {
 			t.Fatalf("after recording epoch %d the losses are %v (%v), want %v", epoch, got, err, want)

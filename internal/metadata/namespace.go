@@ -36,7 +36,7 @@ func claim(
 ) (id string, recovering bool, err error) {
 	key := metaKey(namespace)
 	kind, err := keyType(ctx, client, key)
-	partial := recovery && isCluster(client) // only the marker's shard may have been lost
+	partial := recovery && isCluster(client) // only the installation marker's shard may have been lost
 	if err == nil && kind == "none" && !partial {
 		var found string
 		found, err = findForeignKey(ctx, client, namespace, recovery)
@@ -124,8 +124,8 @@ func findForeignKey(ctx context.Context, client rueidis.Client, namespace string
 				if recovery && slices.ContainsFunc(transientKeys, hasPrefix) {
 					continue
 				}
-				aboutReplicas := strings.HasPrefix(key, redisconn.MarkerKey(namespace)) ||
-					strings.HasPrefix(key, redisconn.ReplicaCountKey(namespace)) || key == redisconn.EpochKey(namespace)
+				aboutReplicas := strings.HasPrefix(key, redisconn.ReplicationCounterKey(namespace)) ||
+					strings.HasPrefix(key, redisconn.ReplicaCountKey(namespace)) || key == redisconn.ElectionEpochKey(namespace)
 				if key != UsersKey(namespace) && !aboutReplicas {
 					return key, nil
 				}

@@ -58,14 +58,14 @@ func (r *Restorer) ReadState(ctx context.Context) (*StoredState, error) {
 		}
 	}
 	found := &StoredState{Topics: map[string]*Topic{}, Deleting: map[uuid.UUID]bool{}, Dropped: map[string]bool{}}
-	var errMarker error
-	found.Installation, errMarker = ReadInstallation(ctx, r.Redis, r.Namespace)
+	var errInstallation error
+	found.Installation, errInstallation = ReadInstallation(ctx, r.Redis, r.Namespace)
 	topics, errTopics := replies[0].AsStrMap()
 	deleting, errDeleting := replies[1].AsStrSlice()
 	tables, errTables := replies[2].AsStrMap()
 	nodes, errNodes := replies[3].AsStrSlice()
 	clock, errClock := replies[4].AsIntSlice()
-	err := errors.Join(errMarker, errTopics, errDeleting, errTables, errNodes, errClock)
+	err := errors.Join(errInstallation, errTopics, errDeleting, errTables, errNodes, errClock)
 	if err == nil && len(clock) == 0 {
 		err = errors.New("empty reply to TIME")
 	}

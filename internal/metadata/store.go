@@ -86,9 +86,9 @@ type Store struct {
 	Deletions *Deletions
 	Confirmed *Confirmed
 
-	opt    Options
-	conn   *conn
-	marker *markerWatcher
+	opt          Options
+	conn         *conn
+	installation *installationWatcher
 }
 
 // Open claims or checks the namespace and loads the metadata. It refuses a namespace that holds foreign data or a newer
@@ -105,7 +105,7 @@ func Open(ctx context.Context, client rueidis.Client, opt Options) (*Store, erro
 	}
 	conn := newConn(client, opt)
 	cache := newTopicCache(conn, opt.Schema)
-	s := &Store{opt: opt, conn: conn, marker: newMarkerWatcher(conn, clusterID, opt)}
+	s := &Store{opt: opt, conn: conn, installation: newInstallationWatcher(conn, clusterID, opt)}
 	s.Cluster = newCluster(conn, cache, clusterID, opt)
 	s.Configs = newConfigs(conn, cache, opt)
 	s.Deletions = newDeletions(conn, cache, opt)
@@ -141,10 +141,10 @@ func (s *Store) Join(ctx context.Context) error {
 func (s *Store) Schema() *topicconfig.Schema { return s.opt.Schema }
 
 // Format returns the installation's storage format as of the last heartbeat.
-func (s *Store) Format() int { return s.marker.currentFormat() }
+func (s *Store) Format() int { return s.installation.currentFormat() }
 
 // Require fails if the installation's storage format is too old for a feature.
-func (s *Store) Require(f topicconfig.Feature) error { return s.marker.opt.Schema.Require(f) }
+func (s *Store) Require(f topicconfig.Feature) error { return s.installation.opt.Schema.Require(f) }
 
 // Healthy reports whether the last heartbeat succeeded. In a Redis Cluster, one responding shard is enough.
 func (s *Store) Healthy() bool { return s.conn.healthy.Load() }
@@ -195,15 +195,15 @@ func (s *Store) heartbeatInterval(outage bool) time.Duration {
 // ErrNewerFormat, ErrUnavailable.
 func (s *Store) Heartbeat(ctx context.Context) error {
 	sharded := isCluster(s.conn.redis)
-	steps := []func(context.Context) error{s.marker.check, s.Configs.refresh, s.Topics.RefreshTopics, s.Tables.refresh}
+	steps := []func(context.Context) error{s.installation.check, s.Configs.refresh, s.Topics.RefreshTopics, s.Tables.refresh}
 	renew := func(ctx context.Context) error { return s.Cluster.sendHeartbeat(ctx, s.Format()) }
 	switch {
 	case s.opt.NoBroker:
 	case !s.Cluster.joined.Load():
 		steps = append(steps, func(ctx context.Context) error { return s.Cluster.readNodes(ctx, s.opt.Now()) })
-	case sharded: // the marker's shard must not delay the heartbeat
+	case sharded: // the installation marker's shard must not delay the heartbeat
 		steps = slices.Insert(steps, 0, renew)
-	default: // check the marker first, so that nothing is written to a Redis that was flushed
+	default: // check the installation marker first, so that nothing is written to a Redis that was flushed
 		steps = slices.Insert(steps, 1, renew)
 	}
 	var err error

@@ -98,7 +98,7 @@ func (r *Restorer) RecordMove(ctx context.Context, move TierMove, former []strin
 	}
 
 	value, _ := json.Marshal(move) // plain data cannot fail to encode
-	return setMarker(ctx, r.Redis, metaKey(r.Namespace), installation.Generation, moveField, string(value))
+	return setInstallationMarker(ctx, r.Redis, metaKey(r.Namespace), installation.Generation, moveField, string(value))
 }
 
 // moveTables reports whether it found any table in a former folder.

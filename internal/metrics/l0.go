@@ -8,12 +8,12 @@ import (
 
 // l0 measures the L0 objects of shared topics.
 type l0 struct {
-	uploadSeconds                *prometheus.HistogramVec
-	uploadBytes, uploadBatches   prometheus.Counter
-	blockReads, collections      *prometheus.CounterVec
-	inline                       *prometheus.CounterVec
-	stored, backlog, oldest      prometheus.Gauge
-	delay, refused, deletedEpoch prometheus.Counter
+	uploadSeconds              *prometheus.HistogramVec
+	uploadBytes, uploadBatches prometheus.Counter
+	blockReads, collections    *prometheus.CounterVec
+	inline                     *prometheus.CounterVec
+	stored, backlog, oldest    prometheus.Gauge
+	delay, refused, collected  prometheus.Counter
 }
 
 func newL0(m *Metrics) l0 {
@@ -39,7 +39,7 @@ func newL0(m *Metrics) l0 {
 			"Uploads refused because the L0 backlog was at its limit.").WithLabelValues(),
 		collections: m.counter("korvet_storage_l0_collections_total",
 			"Rounds of L0 collection; result is ok or error.", "result"),
-		deletedEpoch: m.counter("korvet_storage_l0_collected_epochs_total",
+		collected: m.counter("korvet_storage_l0_collected_epochs_total",
 			"Folders of L0 objects that were deleted.").WithLabelValues(),
 		oldest: m.gauge("korvet_storage_l0_oldest_reference_seconds",
 			"Age of the oldest segment with references at the last collection. Reported by the worker that collects.",
@@ -85,7 +85,7 @@ func (m *Metrics) L0Throttled(delay time.Duration, refused bool) {
 // L0Collected records a round of collection.
 func (m *Metrics) L0Collected(epochs int, err error) {
 	m.l0.collections.WithLabelValues(result(err)).Inc()
-	m.l0.deletedEpoch.Add(float64(epochs))
+	m.l0.collected.Add(float64(epochs))
 }
 
 // L0OldestReference records the age of the oldest live reference.

@@ -4,12 +4,12 @@ import "github.com/prometheus/client_golang/prometheus"
 
 // Peers is a snapshot of a replicated cluster, as this member sees it.
 type Peers struct {
-	HasPrimary       bool
-	Epoch, LossEpoch int64
-	Reason           string
-	Tolerates        int
-	VersionsConflict bool
-	Members          []Member
+	HasPrimary               bool
+	ElectionEpoch, LossEpoch int64
+	Reason                   string
+	Tolerates                int
+	VersionsConflict         bool
+	Members                  []Member
 }
 
 // Member is one machine of a replicated cluster.
@@ -72,7 +72,7 @@ func (s *peerSeries) Collect(to chan<- prometheus.Metric) {
 	}
 	p := s.read()
 	gauge(s.primary, number(p.HasPrimary))
-	gauge(s.epoch, float64(p.Epoch))
+	gauge(s.epoch, float64(p.ElectionEpoch))
 	gauge(s.lossEpoch, float64(p.LossEpoch))
 	gauge(s.tolerated, float64(p.Tolerates))
 	gauge(s.versions, number(p.VersionsConflict))

@@ -164,7 +164,7 @@ func (a *agent) observe(ctx context.Context) error {
 	r, own := &a.reading, a.member.Report()
 	asExpected := !r.isPrimary && r.primaryPort == a.uplink.port()
 	if own.Role == election.Promoted || own.Role == election.Serving {
-		asExpected = r.isPrimary && r.Position.Epoch == own.State.Epoch
+		asExpected = r.isPrimary && r.Position.ElectionEpoch == own.State.ElectionEpoch
 	}
 	if !asExpected {
 		a.member.Doubt()
@@ -206,15 +206,15 @@ func (a *agent) send(ctx context.Context, step election.Step) (err error) {
 		a.closeUplink()
 		return a.control.detach(ctx, a.reading.maxMemory)
 	case election.Follow:
-		a.uplink, err = openUplink(a.board, a.caller, step.Primary, step.Epoch, a.reading.redis)
+		a.uplink, err = openUplink(a.board, a.caller, step.Primary, step.ElectionEpoch, a.reading.redis)
 		if err != nil {
 			return err
 		}
 		return a.control.follow(ctx, a.uplink.port(), cluster)
 	case election.Promote:
-		return a.control.promote(ctx, step.Epoch, a.reading.RunID, cluster)
+		return a.control.promote(ctx, step.ElectionEpoch, a.reading.RunID, cluster)
 	}
-	confirmed, err := a.control.confirm(ctx, step.Epoch, len(a.opt.Addresses)/2, confirmLimit)
+	confirmed, err := a.control.confirm(ctx, step.ElectionEpoch, len(a.opt.Addresses)/2, confirmLimit)
 	if err == nil && !confirmed {
 		return errUnconfirmed
 	}
@@ -239,7 +239,7 @@ func (a *agent) drain(ctx context.Context) {
 			followers++
 		}
 	}
-	_, _ = a.control.confirm(ctx, own.State.Epoch, followers, drainLimit) // nothing acknowledged depends on it
+	_, _ = a.control.confirm(ctx, own.State.ElectionEpoch, followers, drainLimit) // nothing acknowledged depends on it
 }
 
 func (a *agent) publish(fault error) {

@@ -101,7 +101,7 @@ func (c Cluster) Status(ctx context.Context) (Status, error) {
 		return Status{}, fmt.Errorf("ask the peers for their status: %w", c.failure(others))
 	}
 	best := slices.MaxFunc(answered, func(a, b *reply) int {
-		return cmp.Or(cmp.Compare(a.Status.Epoch, b.Status.Epoch), cmp.Compare(a.Status.reachable(), b.Status.reachable()))
+		return cmp.Or(cmp.Compare(a.Status.ElectionEpoch, b.Status.ElectionEpoch), cmp.Compare(a.Status.reachable(), b.Status.reachable()))
 	})
 	return *best.Status, nil
 }

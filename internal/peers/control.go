@@ -84,8 +84,8 @@ func (c *control) close() {
 }
 
 func (c *control) read(ctx context.Context) (reading, error) {
-	epochKey, markerKey := redisconn.EpochKey(c.opt.Namespace), redisconn.MarkerKey(c.opt.Namespace)
-	replies, err := c.call(ctx, []string{"INFO"}, []string{"DBSIZE"}, []string{"GET", epochKey}, []string{"GET", markerKey})
+	epochKey, counterKey := redisconn.ElectionEpochKey(c.opt.Namespace), redisconn.ReplicationCounterKey(c.opt.Namespace)
+	replies, err := c.call(ctx, []string{"INFO"}, []string{"DBSIZE"}, []string{"GET", epochKey}, []string{"GET", counterKey})
 	if err != nil {
 		return reading{}, err
 	}
@@ -108,7 +108,7 @@ func (c *control) read(ctx context.Context) (reading, error) {
 	}
 	r.RunID = redisconn.InfoField(info, "run_id")
 	r.Offset = number(redisconn.InfoField(info, "master_repl_offset"))
-	r.Position = election.Position{HasData: replies[1].Int > 0, Epoch: number(replies[2].Str), Marker: number(replies[3].Str)}
+	r.Position = election.Position{HasData: replies[1].Int > 0, ElectionEpoch: number(replies[2].Str), Counter: number(replies[3].Str)}
 	return r, nil
 }
 
@@ -176,7 +176,7 @@ func (c *control) follow(ctx context.Context, port int, cluster string) error {
 	return err
 }
 
-// promote makes Redis the primary of an epoch. It fails if Redis is no longer the run that was elected.
+// promote makes Redis the primary of an election epoch. It fails if Redis is no longer the run that was elected.
 func (c *control) promote(ctx context.Context, epoch int64, runID, cluster string) error {
 	r, err := c.read(ctx) // on the connection that the commands below use
 	if err != nil {
@@ -194,7 +194,7 @@ func (c *control) promote(ctx context.Context, epoch int64, runID, cluster strin
 }
 
 func (c *control) writeEpoch(epoch int64) []string {
-	return []string{"EVAL", writeEpochLua, "1", redisconn.EpochKey(c.opt.Namespace), strconv.FormatInt(epoch, 10)}
+	return []string{"EVAL", writeEpochLua, "1", redisconn.ElectionEpochKey(c.opt.Namespace), strconv.FormatInt(epoch, 10)}
 }
 
 // confirm reports whether a number of followers have received everything that the primary has, within a time. WAIT

@@ -84,8 +84,8 @@ func (s *server) catchUp(ctx context.Context) error {
 	}
 }
 
-// hasReached compares replication offsets, which mean the same only within one epoch.
+// hasReached compares replication offsets, which mean the same only within one election epoch.
 func (r *reading) hasReached(primary *reading) bool {
-	follows := !r.unlinked && r.Position.Epoch == primary.Position.Epoch
+	follows := !r.unlinked && r.Position.ElectionEpoch == primary.Position.ElectionEpoch
 	return follows && r.Offset >= primary.Offset
 }

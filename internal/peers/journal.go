@@ -31,11 +31,11 @@ func (j *journal) note(s Status, now time.Time) {
 }
 
 func (j *journal) noteElection(s Status) {
-	if s.Epoch != j.before.Epoch && s.Primary == election.None {
-		j.log.Info("electing a primary", "epoch", s.Epoch, "reason", s.Reason)
+	if s.ElectionEpoch != j.before.ElectionEpoch && s.Primary == election.None {
+		j.log.Info("electing a primary", "epoch", s.ElectionEpoch, "reason", s.Reason)
 	}
-	if s.Problem == "" && (j.before.Problem != "" || s.Epoch != j.before.Epoch) {
-		j.log.Info("using the primary", "epoch", s.Epoch, "primary", s.Members[s.Primary].Address,
+	if s.Problem == "" && (j.before.Problem != "" || s.ElectionEpoch != j.before.ElectionEpoch) {
+		j.log.Info("using the primary", "epoch", s.ElectionEpoch, "primary", s.Members[s.Primary].Address,
 			"elected_because", s.Reason)
 	}
 	if s.LossEpoch != j.before.LossEpoch && s.Primary != election.None {

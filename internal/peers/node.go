@@ -183,7 +183,7 @@ func (n *Node) DialPrimary(ctx context.Context) (net.Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to the primary: %w", err)
 	}
-	return n.board.hold(c, servedIn(v.state.Epoch)), nil
+	return n.board.hold(c, servedIn(v.state.ElectionEpoch)), nil
 }
 
 // NoPrimaryError means that the cluster has no primary that can be used from here.

@@ -35,11 +35,11 @@ type request struct {
 	To        int      `json:"to"`
 
 	// The remaining fields are set by members.
-	From       int    `json:"from"` // election.None for any other process
-	Identity   string `json:"identity,omitempty"`
-	Cluster    string `json:"cluster,omitempty"`
-	ToIdentity string `json:"toIdentity,omitempty"` // for runRaft
-	Epoch      int64  `json:"epoch,omitempty"`      // for replicate
+	From          int    `json:"from"` // election.None for any other process
+	Identity      string `json:"identity,omitempty"`
+	Cluster       string `json:"cluster,omitempty"`
+	ToIdentity    string `json:"toIdentity,omitempty"` // for runRaft
+	ElectionEpoch int64  `json:"epoch,omitempty"`      // for replicate
 }
 
 type answer struct {

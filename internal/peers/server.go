@@ -166,7 +166,7 @@ func (s *server) serveClient(ctx context.Context, c *link.Conn) error {
 	if err != nil {
 		return fmt.Errorf("connect to the primary's Redis: %w", err)
 	}
-	redis = s.board.hold(redis, servedIn(v.state.Epoch))
+	redis = s.board.hold(redis, servedIn(v.state.ElectionEpoch))
 	_ = c.Send(answer{}) // after a failure, Splice ends at once
 	link.Splice(ctx, c, redis)
 	return nil
@@ -177,7 +177,7 @@ var errNotPrimary = errors.New("it is not the primary")
 func (s *server) serveReplica(ctx context.Context, c *link.Conn, r *request) error {
 	mayFollow := func(v *view) bool {
 		admitted := r.From != election.None && v.state.Members[r.From] == r.Identity
-		return admitted && v.state.Epoch == r.Epoch && v.leads()
+		return admitted && v.state.ElectionEpoch == r.ElectionEpoch && v.leads()
 	}
 	waiting, cancel := context.WithTimeout(ctx, roleWait)
 	defer cancel()

@@ -16,10 +16,10 @@ type Status struct {
 	Self    int            `json:"self"` // the member that says so
 	Members []MemberStatus `json:"members"`
 	Primary int            `json:"primary"` // election.None during an election
-	// Epoch rises with each election, and Reason says why the latest was called.
-	Epoch  int64  `json:"epoch"`
-	Reason string `json:"reason,omitempty"`
-	// LossEpoch is the latest epoch whose primary may have lacked acknowledged writes, or 0.
+	// ElectionEpoch rises with each election, and Reason says why the latest was called.
+	ElectionEpoch int64  `json:"epoch"`
+	Reason        string `json:"reason,omitempty"`
+	// LossEpoch is the latest election epoch whose primary may have lacked acknowledged writes, or 0.
 	LossEpoch int64 `json:"lossEpoch,omitempty"`
 	// Tolerates is how many more machines may fail while writes go on.
 	Tolerates int `json:"tolerates"`
@@ -87,7 +87,7 @@ func (s *Status) Shortage() string {
 
 func (v *view) status() Status {
 	s := Status{
-		Self: v.self, Primary: v.state.Primary(), Epoch: v.state.Epoch, Reason: v.state.Reason, LossEpoch: v.state.LossEpoch,
+		Self: v.self, Primary: v.state.Primary(), ElectionEpoch: v.state.ElectionEpoch, Reason: v.state.Reason, LossEpoch: v.state.LossEpoch,
 		Tolerates: v.health.Tolerates(), OutOfSpace: v.health.OutOfSpace(), VersionWarning: v.versionWarning(),
 	}
 	for id := range v.addresses {
@@ -206,7 +206,7 @@ func (v *view) problem(members []MemberStatus) string {
 	situation.Overdue = true
 	_, obstacle := election.Decide(situation)
 	switch {
-	case v.state.Epoch > 0 && v.newDisks() >= v.state.Majority():
+	case v.state.ElectionEpoch > 0 && v.newDisks() >= v.state.Majority():
 		return "most machines have lost their data directories: " + lossOfMostAdvice
 	case obstacle != "":
 		return obstacle

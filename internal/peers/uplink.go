@@ -18,8 +18,8 @@ import (
 // primary fork and send a copy that cannot be stored.
 const badDiskPause = 30 * time.Second
 
-// uplink is the loopback port from which a follower's Redis replicates. It leads to the primary of one epoch, and to no
-// other. Its methods accept a nil uplink.
+// uplink is the loopback port from which a follower's Redis replicates. It leads to the primary of one election epoch,
+// and to no other. Its methods accept a nil uplink.
 type uplink struct {
 	board   *board
 	caller  *caller
@@ -111,12 +111,12 @@ func (u *uplink) accept(ctx context.Context) {
 // forward connects Redis to the primary. After a failure, Redis tries again within a second.
 func (u *uplink) forward(ctx context.Context, redis net.Conn) {
 	defer redis.Close()
-	primary, a, err := u.caller.call(ctx, u.primary, request{Purpose: replicate, Epoch: u.epoch})
+	primary, a, err := u.caller.call(ctx, u.primary, request{Purpose: replicate, ElectionEpoch: u.epoch})
 	if err != nil {
 		return
 	}
 	u.position.Store(&a.Position)
 	// After a cut, a new connection works sooner than TCP would send again on the old one.
-	heard := func(v *view) bool { return v.state.Epoch == u.epoch && v.reports[u.primary] != nil }
+	heard := func(v *view) bool { return v.state.ElectionEpoch == u.epoch && v.reports[u.primary] != nil }
 	link.Splice(ctx, redis, guardCopy(u.board.hold(primary, heard), u.admitCopy))
 }

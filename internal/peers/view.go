@@ -88,20 +88,20 @@ func (v *view) hasServingPrimary() bool {
 		return false
 	}
 	r := v.reports[primary]
-	serving := r.Role == election.Serving && r.State.Epoch == v.state.Epoch
+	serving := r.Role == election.Serving && r.State.ElectionEpoch == v.state.ElectionEpoch
 	return serving && !r.Draining && !r.Isolated && r.Fault == ""
 }
 
-// servedIn is the condition on which a connection to the primary of an epoch stays open.
+// servedIn is the condition on which a connection to the primary of an election epoch stays open.
 func servedIn(epoch int64) func(*view) bool {
-	return func(v *view) bool { return v.state.Epoch == epoch && v.hasServingPrimary() }
+	return func(v *view) bool { return v.state.ElectionEpoch == epoch && v.hasServingPrimary() }
 }
 
-// leads reports whether this member's Redis is the primary of the newest epoch.
+// leads reports whether this member's Redis is the primary of the newest election epoch.
 func (v *view) leads() bool {
 	own := v.own()
 	promoted := own.Role == election.Promoted || own.Role == election.Serving
-	return promoted && own.State.Epoch == v.state.Epoch
+	return promoted && own.State.ElectionEpoch == v.state.ElectionEpoch
 }
 
 // successors returns how many other members could take this one's place.

@@ -40,8 +40,8 @@ func (s Source) Archive() *backup.Archive { return backup.NewArchive(s.Store, s.
 type Target struct {
 	Metadata *metadata.Restorer
 	Messages *redisstream.Store
-	// MessagesMarker marks the Redis for messages. It is nil if that also holds the metadata.
-	MessagesMarker *metadata.Restorer
+	// MessagesRestorer marks the Redis for messages. It is nil if that also holds the metadata.
+	MessagesRestorer *metadata.Restorer
 }
 
 func (t Target) backupRedis() backup.Redis {
@@ -106,7 +106,7 @@ func (p *Plan) inspect(ctx context.Context, t Target) (*metadata.StoredState, er
 		return nil, err
 	}
 	messages := found.Installation
-	if m := t.MessagesMarker; m != nil {
+	if m := t.MessagesRestorer; m != nil {
 		messages, err = metadata.ReadInstallation(ctx, m.Redis, m.Namespace)
 		if err != nil {
 			return nil, err
@@ -117,7 +117,7 @@ func (p *Plan) inspect(ctx context.Context, t Target) (*metadata.StoredState, er
 		return nil, fmt.Errorf("the Redis for messages belongs to cluster %s, and the one for metadata to %s: check "+
 			"korvet.storage.local.redis and korvet.redis", messages.ClusterID, p.Cluster)
 	}
-	// Earlier releases set no generation, and restore the marker of a Redis that was emptied.
+	// Earlier releases set no generation, and restore the installation marker of a Redis that was emptied.
 	damaged := func(i metadata.Installation) bool { return i.Incomplete() || i.Recovering || i.Generation == "" }
 	p.metadataLost = damaged(found.Installation)
 	p.lost = p.metadataLost || damaged(messages)
@@ -267,7 +267,7 @@ type sequence []func(context.Context) error
 // a recovery that is interrupted anywhere can be planned and applied again.
 func (p *Plan) phases(namespace string, t Target) [][]sequence {
 	var begin, end sequence
-	for _, redis := range []*metadata.Restorer{t.Metadata, t.MessagesMarker} {
+	for _, redis := range []*metadata.Restorer{t.Metadata, t.MessagesRestorer} {
 		if redis != nil {
 			begin = append(begin, func(ctx context.Context) (err error) {
 				p.Cluster, err = redis.Begin(ctx, p.Cluster)

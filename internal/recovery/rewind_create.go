@@ -141,7 +141,7 @@ func (a *attempt) protectRecords(t *Topic) {
 // RemoveDeletedLogs deletes the logs of deleted topics whose keys a later topic needs. They return when the Redis for
 // messages, or a shard, is rewound and the metadata is not.
 func (c *CatchUp) RemoveDeletedLogs(ctx context.Context) error {
-	if c.MessagesMarker == nil && !c.Metadata.Sharded() {
+	if c.MessagesRestorer == nil && !c.Metadata.Sharded() {
 		return nil
 	}
 	var keys []redisstream.Keys

@@ -89,8 +89,8 @@ func (a *attempt) restoreFormat(ctx context.Context) error {
 	if !a.behindBackup() || a.saved.Format <= a.Live.Format() {
 		return nil
 	}
-	if a.MessagesMarker != nil {
-		if err := a.MessagesMarker.Format(ctx, a.ClusterID, a.saved.Format); err != nil {
+	if a.MessagesRestorer != nil {
+		if err := a.MessagesRestorer.Format(ctx, a.ClusterID, a.saved.Format); err != nil {
 			return err
 		}
 	}

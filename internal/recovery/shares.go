@@ -25,8 +25,8 @@ type sharePlan struct {
 
 func (t Target) shares() *sharestore.Store {
 	redis := t.Metadata
-	if t.MessagesMarker != nil {
-		redis = t.MessagesMarker
+	if t.MessagesRestorer != nil {
+		redis = t.MessagesRestorer
 	}
 	return sharestore.New(redis.Redis, redis.Namespace, "recover", groupTimeout)
 }

@@ -244,7 +244,7 @@ func (s *peerSoak) recover(mayAccept bool) {
 		status, err := s.status()
 		if err == nil && status.Problem == "" && status.Tolerates == peerCount/2 {
 			s.logf("in sync after %v: epoch %d (%s), primary %d, Redis %d%% full",
-				time.Since(began).Round(soakPoll), status.Epoch, status.Reason, status.Primary, s.memoryPercent())
+				time.Since(began).Round(soakPoll), status.ElectionEpoch, status.Reason, status.Primary, s.memoryPercent())
 			if status.LossEpoch > s.lossEpoch {
 				s.t.Errorf("the cluster reports a possible loss in epoch %d, which nobody has accepted", status.LossEpoch)
 				s.lossEpoch = status.LossEpoch
@@ -282,6 +282,6 @@ func (s *peerSoak) acceptLoss(asking peers.Status) {
 	defer cancel()
 	status, err := s.peers.Cluster().AcceptLoss(ctx)
 	s.logf("the operator elects (error %v), because %s", err, asking.Problem)
-	s.lossEpoch = max(asking.Epoch, status.Epoch)
+	s.lossEpoch = max(asking.ElectionEpoch, status.ElectionEpoch)
 	s.accepted++
 }

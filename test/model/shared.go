@@ -22,7 +22,7 @@ func (t *tier) objects() *l0.Objects { return l0.NewObjects(t.Store, t.Namespace
 func (w *world) openL0(ctx context.Context, log *slog.Logger) partition.L0 {
 	objects := w.openTier(log).objects()
 	settings := l0.WriterSettings{
-		FlushInterval: time.Millisecond, ObjectBytes: 256 << 10, Epoch: 10 * time.Minute, Uploads: 2,
+		FlushInterval: time.Millisecond, ObjectBytes: 256 << 10, UploadEpoch: 10 * time.Minute, Uploads: 2,
 		UploadTimeout: retryTimeout, QueuedBytes: 1 << 30,
 	}
 	writer := l0.NewWriter(settings, objects, l0.NewBacklog(objects, 1<<40, nopObserver{}, log), nopObserver{})

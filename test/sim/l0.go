@@ -43,10 +43,10 @@ func (w *world) finishUpload() bool {
 	}
 	header, _ := batch.Peek(u.Raw)
 	object := l0ref.Object{
-		Epoch: l0ref.Epoch(max(w.redisMs, u.AppendMs) / 1000), ID: uint64(len(s.objects)), Size: int64(len(u.Raw)),
+		UploadEpoch: l0ref.UploadEpoch(max(w.redisMs, u.AppendMs) / 1000), ID: uint64(len(s.objects)), Size: int64(len(u.Raw)),
 	}
 	if w.chance(0.8) {
-		object.Epoch++
+		object.UploadEpoch++
 	}
 	s.objects = append(s.objects, bytes.Clone(u.Raw))
 	u.Done(l0ref.Ref{Object: object, Length: object.Size, Count: header.Count}, nil)
@@ -60,7 +60,7 @@ func (w *world) referencedRecords(id redisstream.ID, encoded string) []seenRecor
 		w.violation("a reference without a successful upload")
 		return nil
 	}
-	if id.Ms >= ref.Object.Epoch.Deadline() {
+	if id.Ms >= ref.Object.UploadEpoch.Deadline() {
 		w.violation("a reference was appended after its deadline")
 	}
 	raw := bytes.Clone(w.store.objects[ref.Object.ID])

@@ -99,11 +99,14 @@ func WithoutPrimary(p *durability.Peers) *Info {
 // Read describes the installation. Its parts are read concurrently, so that an unreachable shard hides only what it holds.
 func (s Source) Read(ctx context.Context) *Info {
 	info := newInfo()
-	var marker metadata.Marker
+	var installation metadata.InstallationMarker
 	var brokers metadata.Brokers
 	var topics map[string]*metadata.Topic
 	reads := []func() error{
-		func() (err error) { marker, err = metadata.ReadMarker(ctx, s.Metadata, s.Namespace); return err },
+		func() (err error) {
+			installation, err = metadata.ReadInstallationMarker(ctx, s.Metadata, s.Namespace)
+			return err
+		},
 		func() (err error) {
 			brokers, err = metadata.ReadBrokers(ctx, s.Metadata, s.Namespace, s.Stale)
 			return err
@@ -127,7 +130,7 @@ func (s Source) Read(ctx context.Context) *Info {
 			info.Problems = append(info.Problems, err.Error())
 		}
 	}
-	info.ClusterID, info.Format = marker.ClusterID, marker.Format
+	info.ClusterID, info.Format = installation.ClusterID, installation.Format
 	s.place(info, brokers, topics)
 	return info
 }

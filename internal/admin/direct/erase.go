@@ -58,7 +58,7 @@ func (s *Storage) EraseTarget(ctx context.Context, name, version string) (*erase
 	return &erase.Target{
 		Namespace: s.cfg.Namespace, Topic: topic, Topics: topics, Table: tables.Open(c),
 		Store: s.Store, Folder: s.Settings.NamespaceFolder(), Messages: s.Messages, Servers: s.messageServers,
-		L0Epoch: shared.Epoch, L0Grace: shared.Grace,
+		UploadEpoch: shared.UploadEpoch, L0Grace: shared.Grace,
 	}, nil
 }
 

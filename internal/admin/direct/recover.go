@@ -78,12 +78,12 @@ func Recover(ctx context.Context, c *config.Config, o RecoverOptions) (*recovery
 	}
 	target := recovery.Target{Metadata: s.Metadata(o.Version), Messages: s.Messages}
 	if !same {
-		target.MessagesMarker = s.Metadata(o.Version)
-		target.MessagesMarker.Redis, err = backend.Client(c.Messages)
+		target.MessagesRestorer = s.Metadata(o.Version)
+		target.MessagesRestorer.Redis, err = backend.Client(c.Messages)
 		if err != nil {
 			return nil, backend.MessagesError(err)
 		}
-		defer target.MessagesMarker.Redis.Close()
+		defer target.MessagesRestorer.Redis.Close()
 	}
 	plan, err := recovery.Make(ctx, source, target)
 	if err != nil || o.DryRun {

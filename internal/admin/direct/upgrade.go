@@ -45,16 +45,16 @@ func Upgrade(ctx context.Context, c *config.Config, dryRun bool) (result Upgrade
 		return result, err
 	}
 	defer u.messages.Close()
-	marker, err := u.readMarkers(ctx)
+	installation, err := u.readInstallation(ctx)
 	if err != nil {
 		return result, err
 	}
-	result = Upgraded{From: marker.Format, To: metadata.NewestFormat, DryRun: dryRun}
+	result = Upgraded{From: installation.Format, To: metadata.NewestFormat, DryRun: dryRun}
 	if _, err := u.checkProcesses(ctx); err != nil || dryRun {
 		return result, err
 	}
 	for _, client := range []rueidis.Client{u.messages, u.meta} { // brokers act on the latter
-		if err := metadata.RaiseFormat(ctx, client, c.Namespace, marker.ClusterID); err != nil {
+		if err := metadata.RaiseFormat(ctx, client, c.Namespace, installation.ClusterID); err != nil {
 			return result, err
 		}
 	}
@@ -64,18 +64,18 @@ func Upgrade(ctx context.Context, c *config.Config, dryRun bool) (result Upgrade
 	return result, nil
 }
 
-// readMarkers returns the cluster's id and the lower of the two servers' formats.
-func (u *upgrade) readMarkers(ctx context.Context) (metadata.Marker, error) {
-	marker, err := metadata.ReadMarker(ctx, u.meta, u.cfg.Namespace)
+// readInstallation returns the cluster's id and the lower of the two servers' formats.
+func (u *upgrade) readInstallation(ctx context.Context) (metadata.InstallationMarker, error) {
+	installation, err := metadata.ReadInstallationMarker(ctx, u.meta, u.cfg.Namespace)
 	if err != nil {
-		return marker, err
+		return installation, err
 	}
-	other, err := metadata.ReadMarker(ctx, u.messages, u.cfg.Namespace)
-	if err == nil && other.ClusterID != marker.ClusterID {
-		err = fmt.Errorf("the Redis for messages belongs to cluster %s, not to %s", other.ClusterID, marker.ClusterID)
+	other, err := metadata.ReadInstallationMarker(ctx, u.messages, u.cfg.Namespace)
+	if err == nil && other.ClusterID != installation.ClusterID {
+		err = fmt.Errorf("the Redis for messages belongs to cluster %s, not to %s", other.ClusterID, installation.ClusterID)
 	}
-	marker.Format = min(marker.Format, other.Format)
-	return marker, err
+	installation.Format = min(installation.Format, other.Format)
+	return installation, err
 }
 
 // checkProcesses names every live broker and worker that does not support the newest format.

@@ -202,8 +202,8 @@ func (d diagnosis) readBrokers(ctx context.Context) (brokers metadata.Brokers, c
 		return brokers, "", err
 	}
 	slices.SortFunc(brokers.Live, func(a, b metadata.Node) int { return cmp.Compare(a.ID, b.ID) })
-	marker, err := metadata.ReadMarker(ctx, client, d.Namespace)
-	return brokers, marker.ClusterID, err
+	installation, err := metadata.ReadInstallationMarker(ctx, client, d.Namespace)
+	return brokers, installation.ClusterID, err
 }
 
 func (d diagnosis) kafkaSteps(nodes []metadata.Node, clusterID string) (steps []Step) {

@@ -18,11 +18,11 @@ func (d diagnosis) messageSizes(ctx context.Context, s *direct.Storage) (finding
 	if err != nil {
 		return nil
 	}
-	marker, err := metadata.ReadMarker(ctx, s.Redis, d.Namespace)
+	installation, err := metadata.ReadInstallationMarker(ctx, s.Redis, d.Namespace)
 	if err != nil {
 		return nil
 	}
-	schema.SetFormat(marker.Format)
+	schema.SetFormat(installation.Format)
 	topics, _ := metadata.ReadResolvedTopics(ctx, s.Redis, d.Namespace, schema)
 	if _, _, err := s.Messages.Memory(ctx); err != nil { // This also finds the primaries.
 		return nil

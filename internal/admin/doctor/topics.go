@@ -43,7 +43,7 @@ func firstNames(topics []string) string {
 
 // overflow reports the topics that have overflowed.
 func (d diagnosis) overflow(ctx context.Context, client rueidis.Client) []Finding {
-	marker, err := metadata.ReadMarker(ctx, client, d.Namespace)
+	installation, err := metadata.ReadInstallationMarker(ctx, client, d.Namespace)
 	if err != nil {
 		return nil
 	}
@@ -56,7 +56,7 @@ func (d diagnosis) overflow(ctx context.Context, client rueidis.Client) []Findin
 		return nil
 	}
 	check := Check{Area: "overflow"}
-	if marker.Format < topicconfig.Overflow.Format {
+	if installation.Format < topicconfig.Overflow.Format {
 		return []Finding{check.Warn("no topic can overflow to the remote tier in this storage format",
 			"update all brokers and workers, then run 'korvet upgrade'")}
 	}

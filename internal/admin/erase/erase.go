@@ -93,8 +93,8 @@ type Target struct {
 	Folder    string // the namespace's, in the store
 	Messages  *redisstream.Store
 	// Servers returns the Redis servers that hold records, primaries first.
-	Servers          func(context.Context) ([]Server, error)
-	L0Epoch, L0Grace time.Duration
+	Servers              func(context.Context) ([]Server, error)
+	UploadEpoch, L0Grace time.Duration
 }
 
 // Run requests an erasure and waits for it. If ctx ends first, the worker continues, and the report says how far it is.
@@ -178,7 +178,7 @@ func (t *Target) request(ctx context.Context, grace time.Duration) (tables.Erasu
 	now := time.Now()
 	for p, status := range statuses {
 		ends[p] = redisstream.EndOffset(status.LastSeq)
-		now = time.UnixMilli(int64(status.Now)) // the clock of append times and L0 epochs
+		now = time.UnixMilli(int64(status.Now)) // the clock of append times and upload epochs
 	}
 
 	for {

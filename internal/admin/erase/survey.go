@@ -93,7 +93,7 @@ func (s *survey) checkLogs(ctx context.Context) (shared bool, _ error) {
 
 var errFound = errors.New("found")
 
-// checkL0 looks for the objects of epochs that had begun when the rows were deleted.
+// checkL0 looks for the objects of upload epochs that had begun when the rows were deleted.
 func (s *survey) checkL0(ctx context.Context) error {
 	root := s.Folder + l0.Folder + "/"
 	names, err := s.Store.Folders(ctx, root)
@@ -101,8 +101,8 @@ func (s *survey) checkL0(ctx context.Context) error {
 		return err
 	}
 
-	last := l0ref.EpochAt(uint64(s.report.RequestedMs), s.L0Epoch)
-	newest := l0ref.Epoch(0)
+	last := l0ref.UploadEpochAt(uint64(s.report.RequestedMs), s.UploadEpoch)
+	newest := l0ref.UploadEpoch(0)
 	for _, name := range names {
 		epoch, ok := l0ref.ParseFolder(name)
 		if !ok || epoch > last {
@@ -119,7 +119,7 @@ func (s *survey) checkL0(ctx context.Context) error {
 	if newest > 0 {
 		left := s.add(PlaceL0, "L0 objects, which the topic shares with others, may hold the records",
 			"they are collected once all shared topics have been copied; repeat the command then")
-		left.EndsMs = int64(newest.Deadline()) + (s.L0Grace + 2*s.L0Epoch).Milliseconds()
+		left.EndsMs = int64(newest.Deadline()) + (s.L0Grace + 2*s.UploadEpoch).Milliseconds()
 	}
 	return nil
 }

@@ -74,7 +74,7 @@ func (v *clusterView) show(s peers.Status, t Tally) {
 		return
 	}
 	fmt.Fprintf(v.out, "%6v roles=%s epoch=%d acknowledged=%d read=%d repeated=%d longest_wait=%s\n", v.elapsed(),
-		strings.Join(v.roles(s), ","), s.Epoch, t.Acknowledged, t.Read, t.Repeated, withoutSpaces(latency(t.LongestWait)))
+		strings.Join(v.roles(s), ","), s.ElectionEpoch, t.Acknowledged, t.Read, t.Repeated, withoutSpaces(latency(t.LongestWait)))
 }
 
 // roles returns each machine's role, as the cluster reports it for those that run.
@@ -102,7 +102,7 @@ func (v *clusterView) lines(s peers.Status, t Tally) []string {
 	for id, role := range v.roles(s) {
 		out = append(out, fmt.Sprintf(row, id, role, v.kafka[id], "http://"+v.http[id]+"/"))
 	}
-	state := fmt.Sprintf("epoch %d; machines that may still fail: %d", s.Epoch, s.Tolerates)
+	state := fmt.Sprintf("epoch %d; machines that may still fail: %d", s.ElectionEpoch, s.Tolerates)
 	if s.Problem != "" {
 		state = "writes wait: " + s.Problem
 	}

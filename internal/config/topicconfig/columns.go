@@ -57,8 +57,8 @@ func (e *Effective) AppliesDeleteEvents(hasEventColumns bool) bool {
 
 // Flattening says whether values are flattened change events, and what marks a deletion. Tables store it as JSON.
 type Flattening struct {
-	On      bool   `json:"on"`
-	Markers string `json:"markers"` // a list of the names of fields and headers
+	On            bool   `json:"on"`
+	DeleteMarkers string `json:"markers"` // a list of the names of fields and headers
 }
 
 // Flattening returns the flattening for a table that has used another so far. As with AppliesDeleteEvents, only another
@@ -66,7 +66,7 @@ type Flattening struct {
 func (e *Effective) Flattening(used Flattening) Flattening {
 	switch {
 	case e.ColumnFormat().Flattened:
-		return Flattening{On: true, Markers: e.deleteMarkers}
+		return Flattening{On: true, DeleteMarkers: e.deleteMarkers}
 	case e.unwrapChosen && !e.columnFormat.Flattened:
 		return Flattening{}
 	}

@@ -119,7 +119,7 @@ func (s *Schema) Effective(topic string, own map[string]string) Effective {
 		RemoteTargetLagMs:           num(targetLagMs),
 		remoteColumns:               text(remoteColumns),
 	}
-	if _, marked := own[storageDictionary]; !marked { // without this marker, values are stored uncompressed
+	if _, marked := own[storageDictionary]; !marked { // without this setting, values are stored uncompressed
 		e.StorageCompression = "none"
 	}
 	e.RemoteStorage = e.RemoteStorage && s.canTier(topic, own) // a default may have made it compacted later

@@ -14,7 +14,7 @@ func Describe(l metadata.Loss) string {
 	when := time.UnixMilli(l.TimeMs).UTC().Format("2006-01-02 15:04:05 UTC")
 	if l.Kind == metadata.LossyElection {
 		return fmt.Sprintf("%s: no member was known to have every acknowledged write in the election of epoch %d, so "+
-			"the last records, commits and changes before it may be lost", when, l.Epoch)
+			"the last records, commits and changes before it may be lost", when, l.ElectionEpoch)
 	}
 	if l.Kind == metadata.RedisRewound {
 		text := fmt.Sprintf("%s: Redis at %s went back in time, and may have lost changes of topics, transactions, "+

@@ -13,13 +13,13 @@ type PeerSource func(context.Context) (peers.Status, error)
 
 // Peers describes the machines of a replicated cluster.
 type Peers struct {
-	Primary   string   `json:"primary" doc:"Its address. Empty while none can be used."`
-	Problem   string   `json:"problem,omitempty" doc:"Why no primary can be used."`
-	Epoch     int64    `json:"epoch" doc:"Rises with each election."`
-	Reason    string   `json:"reason" doc:"Why the latest election was called."`
-	LossEpoch int64    `json:"loss_epoch" doc:"The latest epoch whose primary may have lacked acknowledged writes, or 0."`
-	Tolerates int      `json:"tolerated_failures" doc:"How many more machines may fail while writes go on."`
-	Members   []Member `json:"members"`
+	Primary       string   `json:"primary" doc:"Its address. Empty while none can be used."`
+	Problem       string   `json:"problem,omitempty" doc:"Why no primary can be used."`
+	ElectionEpoch int64    `json:"epoch" doc:"Rises with each election."`
+	Reason        string   `json:"reason" doc:"Why the latest election was called."`
+	LossEpoch     int64    `json:"loss_epoch" doc:"The latest epoch whose primary may have lacked acknowledged writes, or 0."`
+	Tolerates     int      `json:"tolerated_failures" doc:"How many more machines may fail while writes go on."`
+	Members       []Member `json:"members"`
 
 	VersionWarning string `json:"version_warning,omitempty" doc:"Which members run a Redis that cannot copy from another's, and the cure."`
 }
@@ -41,7 +41,7 @@ type Member struct {
 
 // NewPeers converts a member's view of its cluster.
 func NewPeers(s peers.Status) *Peers {
-	p := &Peers{Problem: s.Problem, Epoch: s.Epoch, Reason: s.Reason, LossEpoch: s.LossEpoch, VersionWarning: s.VersionWarning}
+	p := &Peers{Problem: s.Problem, ElectionEpoch: s.ElectionEpoch, Reason: s.Reason, LossEpoch: s.LossEpoch, VersionWarning: s.VersionWarning}
 	if s.Problem == "" {
 		p.Primary = s.Members[s.Primary].Address
 		p.Tolerates = s.Tolerates
@@ -130,10 +130,10 @@ func (p *Peers) Survives() string {
 
 // Election describes the latest election, and the latest that may have lost writes.
 func (p *Peers) Election() string {
-	if p.Epoch == 0 {
+	if p.ElectionEpoch == 0 {
 		return "There has been no election yet."
 	}
-	text := fmt.Sprintf("The election of epoch %d was called because %s.", p.Epoch, p.Reason)
+	text := fmt.Sprintf("The election of epoch %d was called because %s.", p.ElectionEpoch, p.Reason)
 	if p.LossEpoch > 0 {
 		text += fmt.Sprintf(" The primary of epoch %d may have lacked acknowledged writes.", p.LossEpoch)
 	}

@@ -132,6 +132,6 @@ func (r *reader) use(d Decoding) {
 	r.values.Subject = d.Value
 	if d.Flattening.On {
 		r.wants(Value, true)
-		r.markers = topicconfig.SplitList(d.Flattening.Markers)
+		r.deleteMarkers = topicconfig.SplitList(d.Flattening.DeleteMarkers)
 	}
 }

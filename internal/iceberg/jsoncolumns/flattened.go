@@ -10,7 +10,7 @@ import (
 )
 
 // Debezium's ExtractNewRecordState replaces a change event with its row. A deletion is then a tombstone, a row that is
-// null, or the old row with a marker.
+// null, or the old row with a delete marker.
 
 // readFlattened finds out whether a flattened event deletes its row.
 func (r *reader) readFlattened(value *part, headers []byte) {
@@ -22,17 +22,17 @@ func (r *reader) readFlattened(value *part, headers []byte) {
 	}
 
 	nullRow := value.Type != nil && !value.Cell.Valid && !value.Cell.Lost
-	r.deleted = nullRow || r.markers.delete(value, headers)
+	r.deleted = nullRow || r.deleteMarkers.delete(value, headers)
 }
 
 // deletesRow reports whether the record is a delete event, flattened or not.
 func (r *reader) deletesRow() bool { return r.deleted || r.operationIs("d") }
 
-// markers are the names of the fields or headers that say whether an event is a deletion.
-type markers []string
+// deleteMarkers are the names of the fields or headers that say whether an event is a deletion.
+type deleteMarkers []string
 
-// delete lets the first marker decide that a record has.
-func (m markers) delete(value *part, headers []byte) bool {
+// delete lets the first delete marker decide that a record has.
+func (m deleteMarkers) delete(value *part, headers []byte) bool {
 	for _, name := range m {
 		text := fieldText(value, name)
 		if len(text) == 0 {

@@ -8,7 +8,7 @@ import (
 	"github.com/korvet-io/korvet/internal/schema"
 )
 
-var flattened = Decoding{Generation: 1, Flattening: topicconfig.Flattening{On: true, Markers: "__op,__deleted"}}
+var flattened = Decoding{Generation: 1, Flattening: topicconfig.Flattening{On: true, DeleteMarkers: "__op,__deleted"}}
 
 const flatEnvelope = `{"schema":{"type":"struct","optional":true,"fields":[{"field":"id","type":"int64"},
 	{"field":"__deleted","type":"string"}]},"payload":`

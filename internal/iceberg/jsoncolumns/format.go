@@ -111,13 +111,13 @@ type reader struct {
 	decodesKeys, decodesValues, unwraps bool
 	opensEnvelopes                      bool // of all values, not only of change events
 
-	decoding     Decoding
-	keys, values decode.Decoder
-	documents    decode.Documents
-	markers      markers
-	deleted      bool // the record is a flattened event that deletes its row
-	operation    datafile.Cell
-	parts        [sources]part
+	decoding      Decoding
+	keys, values  decode.Decoder
+	documents     decode.Documents
+	deleteMarkers deleteMarkers
+	deleted       bool // the record is a flattened event that deletes its row
+	operation     datafile.Cell
+	parts         [sources]part
 }
 
 // wants makes the reader look for a source, with or without a schema.

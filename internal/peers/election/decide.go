@@ -48,9 +48,9 @@ func Decide(v View) (next *State, obstacle string) {
 	size, majority := len(v.Reports), v.State.Majority()
 	present := v.members(func(int, *Report) bool { return true })
 	switch {
-	case v.State.Epoch == 0 && len(present) < size:
+	case v.State.ElectionEpoch == 0 && len(present) < size:
 		return nil, fmt.Sprintf("a new cluster needs all %d machines, and %d have joined", size, len(present))
-	case v.State.Epoch == 0:
+	case v.State.ElectionEpoch == 0:
 		return v.callElection("the cluster is new"), ""
 	case len(present) < majority:
 		return nil, fmt.Sprintf("%d of %d members respond, and %d must", len(present), size, majority)
@@ -96,10 +96,10 @@ func (v View) callElection(reason string) *State {
 	next := v.State.next()
 	for _, r := range v.Reports { // the data may come from an earlier cluster
 		if r != nil {
-			next.Epoch = max(next.Epoch, r.Position.Epoch)
+			next.ElectionEpoch = max(next.ElectionEpoch, r.Position.ElectionEpoch)
 		}
 	}
-	next.Epoch++
+	next.ElectionEpoch++
 	next.Reason = reason
 	return &next
 }
@@ -108,7 +108,7 @@ func (v View) callElection(reason string) *State {
 // primary can have a write confirmed.
 func (v View) choose(present []int) (*State, string) {
 	voters := v.members(func(_ int, r *Report) bool {
-		return r.Role == Detached && r.Fault == "" && r.State.Epoch == v.State.Epoch
+		return r.Role == Detached && r.Fault == "" && r.State.ElectionEpoch == v.State.ElectionEpoch
 	})
 	working := v.members(func(_ int, r *Report) bool { return r.Fault == "" && r.Disk != DiskFailing })
 	awaitsVotes := len(voters) < len(working) && !v.Overdue
@@ -125,10 +125,10 @@ func (v View) choose(present []int) (*State, string) {
 	if allUnclean || v.AcceptLoss {
 		highest := v.Reports[slices.MaxFunc(voters, v.compare)].Position
 		best := slices.DeleteFunc(voters, func(i int) bool { return v.Reports[i].Position != highest })
-		return v.elect(best, v.State.Winner.Epoch > 0)
+		return v.elect(best, v.State.Winner.ElectionEpoch > 0)
 	}
 	// An operator must not be told to accept a loss while another vote may avoid it, or before anything can be lost.
-	if len(voters) < len(present) || v.State.Winner.Epoch == 0 {
+	if len(voters) < len(present) || v.State.Winner.ElectionEpoch == 0 {
 		return nil, underWay
 	}
 	return nil, fmt.Sprintf("no member is known to have every acknowledged write: %d of %d respond, and %d of those "+
@@ -144,7 +144,7 @@ func (v View) safePosition(complete []int) (bar Position, known bool) {
 		ascending := slices.SortedFunc(slices.Values(complete), v.compare)
 		bars = append(bars, v.Reports[ascending[majority-1]].Position)
 	}
-	if last := v.State.Winner; last.Epoch > 0 && slices.Contains(complete, last.Member) {
+	if last := v.State.Winner; last.ElectionEpoch > 0 && slices.Contains(complete, last.Member) {
 		bars = append(bars, v.Reports[last.Member].Position)
 	}
 	if len(bars) == 0 {
@@ -172,9 +172,9 @@ func (v View) elect(candidates []int, lossy bool) (*State, string) {
 	})
 
 	next := v.State.next()
-	next.Winner = Winner{Epoch: next.Epoch, Member: winner, Run: v.Reports[winner].Run}
+	next.Winner = Winner{ElectionEpoch: next.ElectionEpoch, Member: winner, Run: v.Reports[winner].Run}
 	if lossy {
-		next.LossEpoch = next.Epoch
+		next.LossEpoch = next.ElectionEpoch
 	}
 	return &next, ""
 }

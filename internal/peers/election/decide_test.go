@@ -8,9 +8,9 @@ import (
 )
 
 func TestAnElectionEndsOnlyWithASafeWinner(t *testing.T) {
-	state := State{Members: []string{"m", "m", "m"}, Epoch: 2, Winner: Winner{Epoch: 1, Member: 0}}
-	vote := func(marker int64, complete bool) *Report {
-		position := Position{Epoch: 1, Marker: marker, HasData: true}
+	state := State{Members: []string{"m", "m", "m"}, ElectionEpoch: 2, Winner: Winner{ElectionEpoch: 1, Member: 0}}
+	vote := func(counter int64, complete bool) *Report {
+		position := Position{ElectionEpoch: 1, Counter: counter, HasData: true}
 		return &Report{Identity: "m", State: state, Role: Detached, Position: position, Complete: complete}
 	}
 	leaving, loading := vote(9, true), vote(9, true)
@@ -22,8 +22,8 @@ func TestAnElectionEndsOnlyWithASafeWinner(t *testing.T) {
 		r.Redis.Format = format
 		return r
 	}
-	older := func(marker int64, complete bool) *Report { return running(10, vote(marker, complete)) }
-	newer := func(marker int64, complete bool) *Report { return running(14, vote(marker, complete)) }
+	older := func(counter int64, complete bool) *Report { return running(10, vote(counter, complete)) }
+	newer := func(counter int64, complete bool) *Report { return running(14, vote(counter, complete)) }
 	const operator = "--accept-data-loss"
 	for name, c := range map[string]struct {
 		reports    []*Report // the first is the last primary's

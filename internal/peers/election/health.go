@@ -62,7 +62,7 @@ func (v View) healthOf(id int) Health {
 		return Waiting
 	case r.Fault != "" && r.Fault != Loading:
 		return RedisFailing
-	case r.Leaving || r.State.Epoch != v.State.Epoch || v.State.Primary() == None:
+	case r.Leaving || r.State.ElectionEpoch != v.State.ElectionEpoch || v.State.Primary() == None:
 		return Waiting
 	case r.Role == Serving && r.Fault == "":
 		return Healthy
@@ -84,7 +84,7 @@ func (v View) followerHealth(id int) Health {
 	switch {
 	case r.RefusedCopy.Known():
 		return Incompatible
-	case !linked || !r.Complete || r.Position.Epoch != v.State.Epoch:
+	case !linked || !r.Complete || r.Position.ElectionEpoch != v.State.ElectionEpoch:
 		return Syncing
 	case r.Offset < primary.RecentOffset:
 		return Lagging

@@ -8,10 +8,10 @@ import (
 // healthyView has member 0 as its primary.
 func healthyView() View {
 	runs := []string{"a", "b", "c"}
-	v := View{State: State{Members: runs, Epoch: 2, Winner: Winner{Epoch: 2, Run: "a"}}, Replicating: []int{1, 2}}
+	v := View{State: State{Members: runs, ElectionEpoch: 2, Winner: Winner{ElectionEpoch: 2, Run: "a"}}, Replicating: []int{1, 2}}
 	for _, run := range runs {
 		v.Reports = append(v.Reports, &Report{
-			Identity: run, Run: run, State: v.State, Role: Following, Position: Position{Epoch: 2}, Offset: 100, Complete: true,
+			Identity: run, Run: run, State: v.State, Role: Following, Position: Position{ElectionEpoch: 2}, Offset: 100, Complete: true,
 			Vitals: Vitals{Hears: slices.Clone(runs), RecentOffset: 90},
 		})
 	}

@@ -26,17 +26,17 @@ const (
 	Rest    Action = iota // nothing is to be done
 	Save                  // write Step.Record to disk
 	Detach                // make Redis a replica of nothing
-	Follow                // make Redis a replica of Step.Primary, for as long as that is the primary of Step.Epoch
-	Promote               // make Redis a primary, write Step.Epoch to it, and then accept replicas
+	Follow                // make Redis a replica of Step.Primary, for as long as that is the primary of Step.ElectionEpoch
+	Promote               // make Redis a primary, write Step.ElectionEpoch to it, and then accept replicas
 	Confirm               // wait until a majority of the servers have that epoch
 )
 
 // Step is one thing that a member must do.
 type Step struct {
-	Action  Action
-	Record  Record
-	Epoch   int64
-	Primary int
+	Action        Action
+	Record        Record
+	ElectionEpoch int64
+	Primary       int
 }
 
 // Member decides what one machine's Redis does. Its caller carries out the step that Next returns, and reports the
@@ -91,14 +91,14 @@ func (m *Member) Next(state State) Step {
 	}
 	wanted := m.wantedRole(state)
 	sameRole := m.role == wanted || (m.role == Serving && wanted == Promoted)
-	keepsRole := sameRole && state.Epoch == m.record.State.Epoch
+	keepsRole := sameRole && state.ElectionEpoch == m.record.State.ElectionEpoch
 	if m.role != Detached && !keepsRole {
 		return Step{Action: Detach}
 	}
 	if record := m.wantedRecord(state, wanted); !record.equal(m.record) {
 		return Step{Action: Save, Record: record}
 	}
-	step := Step{Epoch: state.Epoch, Primary: state.Primary()}
+	step := Step{ElectionEpoch: state.ElectionEpoch, Primary: state.Primary()}
 	switch {
 	case m.role == Detached && wanted == Following:
 		step.Action = Follow

@@ -85,7 +85,7 @@ func (w *world) takesWrites() bool {
 func (w *world) allInSync() bool {
 	return !slices.ContainsFunc(w.machines, func(m *machine) bool {
 		r := m.member.Report()
-		current := r.State.Version == w.latest().Version && m.redis.position().Epoch == r.State.Epoch
+		current := r.State.Version == w.latest().Version && m.redis.position().ElectionEpoch == r.State.ElectionEpoch
 		return !current || !r.Complete || m.record.CompleteRun != m.redis.runID
 	})
 }

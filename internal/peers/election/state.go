@@ -21,21 +21,21 @@ type State struct {
 	// Members holds the identity of each machine, by its position in the list of peers. It is empty until the machine is
 	// admitted. A machine that has lost its disk returns with a new identity.
 	Members []string `json:"members"`
-	// Epoch rises with each election. It has at most one primary.
-	Epoch  int64  `json:"epoch"`
-	Reason string `json:"reason,omitempty"` // why the election of this epoch was called
+	// ElectionEpoch rises with each election. It has at most one primary.
+	ElectionEpoch int64  `json:"epoch"`
+	Reason        string `json:"reason,omitempty"` // why the election of this epoch was called
 
-	// Winner won the latest election that has ended. It is the primary only if that was the election of Epoch.
+	// Winner won the latest election that has ended. It is the primary only if that was the election of ElectionEpoch.
 	Winner Winner `json:"winner"`
-	// LossEpoch is the latest epoch whose primary may have lacked acknowledged writes, or 0.
+	// LossEpoch is the latest election epoch whose primary may have lacked acknowledged writes, or 0.
 	LossEpoch int64 `json:"lossEpoch,omitempty"`
 }
 
 // Winner is the result of an election. It is zero before the first.
 type Winner struct {
-	Epoch  int64  `json:"epoch"`
-	Member int    `json:"member"`
-	Run    string `json:"run"` // the Report.Run with which it was chosen
+	ElectionEpoch int64  `json:"epoch"`
+	Member        int    `json:"member"`
+	Run           string `json:"run"` // the Report.Run with which it was chosen
 }
 
 // Initial returns the state of a new cluster.
@@ -43,7 +43,7 @@ func Initial(size int) State { return State{Members: make([]string, size)} }
 
 // Primary returns the primary's position, or None during an election.
 func (s State) Primary() int {
-	if s.Epoch == 0 || s.Winner.Epoch != s.Epoch {
+	if s.ElectionEpoch == 0 || s.Winner.ElectionEpoch != s.ElectionEpoch {
 		return None
 	}
 	return s.Winner.Member
@@ -69,16 +69,16 @@ func (s State) Admit(member int, identity string) State {
 // Position says how much of the cluster's history a Redis holds. Both numbers are keys in Redis, so they are replicated
 // in order with the data and outlast a restart.
 type Position struct {
-	Epoch   int64 `json:"epoch"`   // written by each primary before anything else
-	Marker  int64 `json:"marker"`  // raised before any write is confirmed
-	HasData bool  `json:"hasData"` // Redis has keys, which a server that ran alone has without an epoch
+	ElectionEpoch int64 `json:"epoch"`   // written by each primary before anything else
+	Counter       int64 `json:"marker"`  // raised before any write is confirmed
+	HasData       bool  `json:"hasData"` // Redis has keys, which a server that ran alone has without an election epoch
 }
 
 // Compare orders positions. A Redis has every acknowledged write that one at a lower position has.
 func (p Position) Compare(other Position) int {
 	return cmp.Or(
-		cmp.Compare(p.Epoch, other.Epoch),
-		cmp.Compare(p.Marker, other.Marker),
+		cmp.Compare(p.ElectionEpoch, other.ElectionEpoch),
+		cmp.Compare(p.Counter, other.Counter),
 		compareBools(p.HasData, other.HasData),
 	)
 }

@@ -14,7 +14,7 @@ const olderFormat, newerFormat rdb.Format = 10, 14
 // its followers a moment, and reports a fault.
 func (w *world) handsOver(m *machine) bool {
 	own := m.member.Report()
-	leads := own.Role == election.Serving && own.State.Epoch == m.state.Epoch
+	leads := own.Role == election.Serving && own.State.ElectionEpoch == m.state.ElectionEpoch
 	view := election.View{State: m.state, Reports: m.reports}
 	m.redis.draining = leads && m.version.Known() && view.HasBetterSource(w.health(m))
 	if m.redis.draining && w.random.IntN(4) == 0 {

@@ -203,18 +203,18 @@ func (w *world) carryOut(m *machine, step election.Step) (done bool) {
 			r.upstream = election.None
 		}
 	case election.Follow:
-		r.upstream, r.epoch = step.Primary, step.Epoch
+		r.upstream, r.epoch = step.Primary, step.ElectionEpoch
 		r.connected = false
 	case election.Promote:
-		r.primary, r.epoch = true, step.Epoch
+		r.primary, r.epoch = true, step.ElectionEpoch
 		r.upstream = election.None
 		r.acked = map[int]int{}
-		w.write(r, election.Position{Epoch: step.Epoch, Marker: r.position().Marker})
+		w.write(r, election.Position{ElectionEpoch: step.ElectionEpoch, Counter: r.position().Counter})
 	case election.Confirm:
 		if w.confirmed(r) < len(r.log) && w.broken != confirmBeforeServe {
 			return false
 		}
-		w.served(step.Epoch, r.log, w.states)
+		w.served(step.ElectionEpoch, r.log, w.states)
 	}
 	return true
 }
@@ -255,7 +255,7 @@ func (w *world) publish(m *machine, fault string) {
 		RecentOffset: report.Offset - recentWrites, Redis: m.version, RefusedCopy: m.redis.refused,
 	}
 	if w.broken == preferHighest {
-		report.Position.Marker, report.Offset = 0, 0
+		report.Position.Counter, report.Offset = 0, 0
 	}
 	m.reports[m.id] = &report
 	if primary := report.State.Primary(); primary != election.None {
@@ -369,7 +369,7 @@ func (w *world) serveClient(m *machine) {
 	}
 	w.acknowledged(r.epoch, r.log[:length], w.states)
 	if len(r.log)-length < 4 && !r.draining {
-		w.write(r, election.Position{Epoch: r.epoch, Marker: r.position().Marker + 1})
+		w.write(r, election.Position{ElectionEpoch: r.epoch, Counter: r.position().Counter + 1})
 	}
 }
 

@@ -27,8 +27,8 @@ type slotRange struct {
 	primary     string
 }
 
-// compareViews orders views by age. A failover or slot import raises the epoch of the node that gains slots, so among
-// nodes that have heard of the same epoch, that node is the best informed.
+// compareViews orders views by age. A failover or slot import raises the configuration epoch of the node that gains
+// slots, so among nodes that have heard of the same epoch, that node is the best informed.
 func compareViews(a, b clusterView) int {
 	return cmp.Or(cmp.Compare(a.currentEpoch, b.currentEpoch), cmp.Compare(a.ownEpoch, b.ownEpoch))
 }

@@ -41,12 +41,12 @@ type Endpoint struct {
 	probing chan struct{}
 	probe   probe
 
-	mu         sync.Mutex
-	server     serverInfo // the server that the open connections lead to
-	identity   Identity
-	generation int // how often the server was replaced
-	conns      map[*Conn]struct{}
-	markers    []string // the marker keys that the Guard last read in full
+	mu               sync.Mutex
+	server           serverInfo // the server that the open connections lead to
+	identity         Identity
+	generation       int // how often the server was replaced
+	conns            map[*Conn]struct{}
+	installationKeys []string // those that the Guard last read in full
 }
 
 // Open starts monitoring an address and returns at once.

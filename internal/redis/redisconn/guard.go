@@ -52,10 +52,11 @@ func (h *Halt) trigger(cause error) error {
 	return h.cause
 }
 
-// Installation identifies the data in a Redis, as its marker records it. It is zero if there is no marker.
+// Installation identifies the data in a Redis, as its marker records it. It is zero if there is no installation marker.
 type Installation struct {
 	ClusterID string
-	// Generation changes whenever the data is rebuilt. It is empty in a marker that an earlier release wrote.
+	// Generation changes whenever the data is rebuilt. It is empty in an installation marker that an earlier release
+	// wrote.
 	Generation string
 	Recovering bool
 }
@@ -74,8 +75,8 @@ type Expectation struct {
 	Installation
 	// ShardMarkers is set if the Cluster has the keys that ShardMarkerKeys lists.
 	ShardMarkers bool
-	// OnEmpty, if set, is called in place of halting when the marker is missing, and the generation is then ignored.
-	// It must not block.
+	// OnEmpty, if set, is called in place of halting when the installation marker is missing, and the generation is
+	// then ignored. It must not block.
 	OnEmpty func()
 
 	seenMs *atomic.Int64
@@ -127,7 +128,7 @@ func (g *Guard) unwatch(e *Endpoint) {
 	}
 }
 
-// mismatch returns an error if a marker on the server at address is not the expected one.
+// mismatch returns an error if an installation marker on the server at address is not the expected one.
 func (x *Expectation) mismatch(address string, found Installation) error {
 	switch {
 	case found.ClusterID == "" && x.OnEmpty != nil:
@@ -146,7 +147,7 @@ func (x *Expectation) mismatch(address string, found Installation) error {
 	return nil
 }
 
-// enforce halts the clients unless a marker on a primary is the expected one.
+// enforce halts the clients unless an installation marker on a primary is the expected one.
 func (g *Guard) enforce(address string, found Installation) error {
 	if err := g.expected.Load().mismatch(address, found); err != nil {
 		return g.halt.trigger(err)

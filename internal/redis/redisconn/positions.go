@@ -2,8 +2,8 @@ package redisconn
 
 import "sync"
 
-// positions holds the highest confirmed value of each marker. Replication is ordered, so a server with a lower one has
-// lost confirmed writes. It is safe for concurrent use.
+// positions holds the highest confirmed value of each replication counter. Replication is ordered, so a server with a
+// lower one has lost confirmed writes. It is safe for concurrent use.
 type positions struct {
 	mu    sync.Mutex
 	byKey map[string]position
@@ -23,8 +23,8 @@ func (p *positions) confirm(key string, server Identity, value int64) {
 	p.byKey[key] = position{server, value}
 }
 
-// rewound reports whether another server has confirmed a higher value of a marker than this one holds. It reports
-// that only once.
+// rewound reports whether another server has confirmed a higher value of a replication counter than this one holds. It
+// reports that only once.
 func (p *positions) rewound(key string, server Identity, value int64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

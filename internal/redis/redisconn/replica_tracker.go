@@ -18,7 +18,7 @@ const (
 	countInterval = time.Second
 	// shortCountInterval applies instead while writes are refused.
 	shortCountInterval = 200 * time.Millisecond
-	// joinWait is how long a replica has to confirm a marker in order to be in sync. After a diskless
+	// joinWait is how long a replica has to confirm a write in order to be in sync. After a diskless
 	// synchronization it is online for up to a second before it receives anything.
 	joinWait = 2 * time.Second
 )
@@ -34,14 +34,14 @@ type replicaTracker struct {
 	state    atomic.Pointer[replicaState]
 
 	busy     chan struct{} // a lock, held during I/O, that guards the fields below
-	conn     markerConn
+	conn     counterConn
 	promoted bool // the address led to this server's primary before, and it has had no replica since
 }
 
 func newReplicaTracker(t *Topology, e *Endpoint, p *positions) *replicaTracker {
 	r := &replicaTracker{
 		topology: t, endpoint: e, positions: p, busy: make(chan struct{}, 1),
-		conn: markerConn{topology: t, endpoint: e},
+		conn: counterConn{topology: t, endpoint: e},
 	}
 	d := &t.opts.Durability
 	r.state.Store(&replicaState{Durability: d, known: max(d.Replicas, 0)})
@@ -109,7 +109,7 @@ type listing struct {
 	info               string // the reply to INFO replication
 	online, responding int
 	countKey, count    string // ReplicaCountKey and its value
-	position           int64  // the marker's value; -1 if it could not be read
+	position           int64  // the replication counter's value; -1 if it could not be read
 }
 
 func (r *replicaTracker) list(ctx context.Context) (listing, error) {
@@ -181,7 +181,7 @@ func (r *replicaTracker) inspectNewServer(previous Identity, l listing) {
 	}
 }
 
-// probe returns how many replicas confirm a new marker, if more respond than are in sync. A server that refuses WAIT
+// probe returns how many replicas confirm a new write, if more respond than are in sync. A server that refuses WAIT
 // is used without it, unless the settings ask for replicas or the AOF.
 func (r *replicaTracker) probe(ctx context.Context, responding int, s *replicaState) (
 	confirmed int, noWait bool, err error,
@@ -204,7 +204,7 @@ func (r *replicaTracker) probe(ctx context.Context, responding int, s *replicaSt
 	return result.replicas, false, err
 }
 
-// known returns how many replicas the primary should have. At first contact those are the ones that confirmed a marker.
+// known returns how many replicas the primary should have. At first contact those are the ones that confirmed a write.
 func (r *replicaTracker) known(l listing, before *replicaState, confirmed int) int {
 	stored, found := decodeReplicaCount(l.count, r.endpoint.Address(), l.info, r.topology.opts.Cluster)
 	switch {

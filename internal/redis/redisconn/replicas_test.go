@@ -71,9 +71,9 @@ func TestWritesWaitForEveryReplicaThatIsInSync(t *testing.T) {
 	if s.inSync != 1 || r.Admit(s.identity, 2) != nil || r.Admit(s.identity, 3) == nil {
 		t.Errorf("with one replica frozen, min.insync.replicas must admit 2 and refuse 3: %+v", s)
 	}
-	marker := primary.Text("GET", MarkerKey("korvet"))
+	counter := primary.Text("GET", ReplicationCounterKey("korvet"))
 	err := r.await(t.Context(), r.topology.Owner(""), request{identity: s.identity, minInSync: 3})
-	if !errors.Is(err, ErrReplicasBehind) || primary.Text("GET", MarkerKey("korvet")) != marker {
+	if !errors.Is(err, ErrReplicasBehind) || primary.Text("GET", ReplicationCounterKey("korvet")) != counter {
 		t.Errorf("a write that needs the frozen replica must fail without a WAIT, which would delay others: %v", err)
 	}
 

@@ -24,7 +24,7 @@ type request struct {
 type waiter struct {
 	*replicaTracker
 	kick chan struct{}
-	conn markerConn // belongs to run
+	conn counterConn // belongs to run
 
 	mu     sync.Mutex
 	queue  []request
@@ -34,7 +34,7 @@ type waiter struct {
 func newWaiter(t *Topology, e *Endpoint, p *positions) *waiter {
 	return &waiter{
 		replicaTracker: newReplicaTracker(t, e, p), kick: make(chan struct{}, 1),
-		conn: markerConn{topology: t, endpoint: e},
+		conn: counterConn{topology: t, endpoint: e},
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 const (
 	// sentinelPoll is the interval of the queries that catch missed events.
 	sentinelPoll = time.Second
-	// reportTTL is how long the report of an unreachable Sentinel outranks those with a lower epoch.
+	// reportTTL is how long the report of an unreachable Sentinel outranks those with a lower configuration epoch.
 	reportTTL = 30 * time.Second
 	// promotionPause bounds how long the primary is not used after Sentinel has chosen its successor.
 	promotionPause = 3 * time.Second
@@ -26,11 +26,11 @@ const (
 
 // sentinelReport is one Sentinel's view of the primary.
 type sentinelReport struct {
-	sentinel string
-	at       time.Time
-	primary  string
-	epoch    int64
-	err      error
+	sentinel    string
+	at          time.Time
+	primary     string
+	configEpoch int64
+	err         error
 
 	reached     time.Time // when the Sentinel last had a reply from the primary
 	failingOver bool
@@ -133,17 +133,17 @@ func (w *sentinelWatcher) run(ctx context.Context) {
 
 // choose routes to the best reported primary. If no Sentinel responds, the current one stays.
 func (w *sentinelWatcher) choose(now time.Time) {
-	best := sentinelReport{primary: w.primary, epoch: -1}
+	best := sentinelReport{primary: w.primary, configEpoch: -1}
 	for _, r := range w.latest {
-		confirmsPrimary := r.epoch == best.epoch && r.primary == w.primary
-		if now.Sub(r.at) < reportTTL && (r.epoch > best.epoch || confirmsPrimary) {
+		confirmsPrimary := r.configEpoch == best.configEpoch && r.primary == w.primary
+		if now.Sub(r.at) < reportTTL && (r.configEpoch > best.configEpoch || confirmsPrimary) {
 			best = r
 		}
 	}
 	t := w.topology
 	t.reports.Store(new(slices.Collect(maps.Values(w.latest))))
 	if best.primary != w.primary {
-		t.log.Info("Sentinel names a primary", "redis", best.primary, "epoch", best.epoch)
+		t.log.Info("Sentinel names a primary", "redis", best.primary, "epoch", best.configEpoch)
 		w.primary, w.pausedUntil = best.primary, time.Time{}
 	}
 	if now.Before(w.pausedUntil) {
@@ -199,7 +199,7 @@ func querySentinel(ctx context.Context, n *topologySource, master string) sentin
 		replies[0].Pairs(func(field string, value resp.Value) {
 			switch field {
 			case "config-epoch":
-				r.epoch, _ = strconv.ParseInt(value.Text(), 10, 64)
+				r.configEpoch, _ = strconv.ParseInt(value.Text(), 10, 64)
 			case "last-ok-ping-reply":
 				ageMs, _ := strconv.ParseInt(value.Text(), 10, 64)
 				r.reached = asked.Add(-time.Duration(ageMs) * time.Millisecond)

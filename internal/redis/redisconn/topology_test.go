@@ -74,7 +74,7 @@ func TestSentinelWithTheHighestEpochNamesThePrimary(t *testing.T) {
 	w, now := &sentinelWatcher{topology: topology, latest: map[string]sentinelReport{}}, time.Now()
 	report := func(sentinel, primary string, epoch int64, want, why string) {
 		t.Helper()
-		w.latest[sentinel] = sentinelReport{at: now, primary: primary, epoch: epoch}
+		w.latest[sentinel] = sentinelReport{at: now, primary: primary, configEpoch: epoch}
 		w.choose(now)
 		got := ""
 		if e := topology.Owner("key"); e != nil {

@@ -9,7 +9,7 @@ func CheckInstallation(c Conn, key string) {
 	if !ok {
 		return
 	}
-	command, judge := own.markerCheck(key)
+	command, judge := own.installationCheck(key)
 	if command == nil {
 		return
 	}

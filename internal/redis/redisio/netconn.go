@@ -25,7 +25,7 @@ type netConn struct {
 	identity Identity
 	onLost   func(*netConn, error)
 
-	markerCheck func(key string) ([]string, func(resp.Value)) // see redisconn.Conn
+	installationCheck func(key string) ([]string, func(resp.Value)) // see redisconn.Conn
 
 	unanswered atomic.Int64    // requests whose reply has not been read to its end
 	drained    chan<- struct{} // signalled when they reach zero
@@ -57,7 +57,7 @@ func (n *node) dial(ctx context.Context, onLost func(*netConn, error)) (*netConn
 
 	c := newNetConn(raw, n.opts.DialTimeout)
 	c.identity = raw.Identity
-	c.markerCheck = raw.MarkerCheck
+	c.installationCheck = raw.InstallationCheck
 	c.onLost = onLost
 	c.drained = n.drained
 	c.start(n.topology.Observe)

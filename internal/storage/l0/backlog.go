@@ -31,7 +31,7 @@ type Backlog struct {
 	log      *slog.Logger
 
 	measuring sync.Mutex
-	folders   map[l0ref.Epoch]folderSize // guarded by measuring
+	folders   map[l0ref.UploadEpoch]folderSize // guarded by measuring
 
 	mu        sync.Mutex
 	stored    int64 // bytes at the last measurement
@@ -44,7 +44,7 @@ type Backlog struct {
 type folderSize struct {
 	bytes  int64
 	newest uint64 // ms
-	final  bool   // listed after the epoch's deadline
+	final  bool   // listed after the upload epoch's deadline
 }
 
 // NewBacklog returns a backlog with a limit in bytes.
@@ -102,11 +102,11 @@ func (b *Backlog) Measure(ctx context.Context) error {
 }
 
 func (b *Backlog) listFolders(ctx context.Context) error {
-	epochs, err := b.objects.Epochs(ctx)
+	epochs, err := b.objects.UploadEpochs(ctx)
 	if err != nil {
 		return err
 	}
-	folders := make(map[l0ref.Epoch]folderSize, len(epochs))
+	folders := make(map[l0ref.UploadEpoch]folderSize, len(epochs))
 	for _, epoch := range epochs {
 		f := b.folders[epoch]
 		if !f.final {

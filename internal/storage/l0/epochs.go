@@ -11,13 +11,13 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 )
 
-// Epochs lists the epochs that have a folder, oldest first.
-func (o *Objects) Epochs(ctx context.Context) ([]l0ref.Epoch, error) {
+// UploadEpochs lists the upload epochs that have a folder, oldest first.
+func (o *Objects) UploadEpochs(ctx context.Context) ([]l0ref.UploadEpoch, error) {
 	names, err := o.store.Folders(ctx, o.root)
 	if err != nil {
 		return nil, fmt.Errorf("list L0 epochs: %w", err)
 	}
-	var epochs []l0ref.Epoch
+	var epochs []l0ref.UploadEpoch
 	for _, name := range names {
 		if e, ok := l0ref.ParseFolder(name); ok {
 			epochs = append(epochs, e)
@@ -26,12 +26,12 @@ func (o *Objects) Epochs(ctx context.Context) ([]l0ref.Epoch, error) {
 	return epochs, nil
 }
 
-// DeleteEpoch deletes an epoch's objects and unfinished uploads. It may be repeated.
-func (o *Objects) DeleteEpoch(ctx context.Context, e l0ref.Epoch) error {
+// DeleteUploadEpoch deletes an upload epoch's objects and unfinished uploads. It may be repeated.
+func (o *Objects) DeleteUploadEpoch(ctx context.Context, e l0ref.UploadEpoch) error {
 	return o.store.Clear(ctx, o.folder(e))
 }
 
-func (o *Objects) folder(e l0ref.Epoch) string { return o.root + e.Folder() + "/" }
+func (o *Objects) folder(e l0ref.UploadEpoch) string { return o.root + e.Folder() + "/" }
 
 // progressName is the object that holds the Progress. Losing it only delays collection.
 const progressName = "collection.json"

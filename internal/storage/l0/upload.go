@@ -16,16 +16,16 @@ import (
 // objectHeader begins every object, and ends with the format's version. Record batches follow it without gaps.
 const objectHeader = "KORVL0\x00\x01"
 
-// splitByEpoch normally puts all batches into the current epoch. A partition whose append times are far ahead of the
-// clock needs a later deadline, which must not delay the collection of other partitions' batches.
-func splitByEpoch(uploads []Upload, nowMs uint64, length time.Duration) map[l0ref.Epoch][]Upload {
-	current := l0ref.EpochAt(nowMs, length)
+// splitByUploadEpoch normally puts all batches into the current upload epoch. A partition whose append times are far
+// ahead of the clock needs a later deadline, which must not delay the collection of other partitions' batches.
+func splitByUploadEpoch(uploads []Upload, nowMs uint64, length time.Duration) map[l0ref.UploadEpoch][]Upload {
+	current := l0ref.UploadEpochAt(nowMs, length)
 	margin := uint64(length.Milliseconds()) / 2
-	groups := map[l0ref.Epoch][]Upload{current: uploads[:0]}
+	groups := map[l0ref.UploadEpoch][]Upload{current: uploads[:0]}
 	for _, u := range uploads {
 		epoch := current
 		if u.AppendMs+margin >= current.Deadline() {
-			epoch = l0ref.EpochAt(u.AppendMs, length)
+			epoch = l0ref.UploadEpochAt(u.AppendMs, length)
 		}
 		groups[epoch] = append(groups[epoch], u)
 	}

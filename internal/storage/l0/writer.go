@@ -27,7 +27,7 @@ const (
 type WriterSettings struct {
 	FlushInterval time.Duration // longest time that a batch waits for others
 	ObjectBytes   int           // objects stay below this size, unless a single batch is larger
-	Epoch         time.Duration
+	UploadEpoch   time.Duration
 	Uploads       int           // PUTs in flight
 	UploadTimeout time.Duration // bounds a PUT, and separately the wait for its turn
 	QueuedBytes   int64         // further batches are refused while this much is waiting
@@ -149,8 +149,8 @@ func (w *Writer) flushLocked() {
 	g := w.open
 	g.timer.Stop()
 	w.open, w.flushed = nil, time.Now()
-	for epoch, uploads := range splitByEpoch(g.uploads, uint64(w.flushed.UnixMilli()), w.settings.Epoch) {
-		go w.write(l0ref.Object{Epoch: epoch, ID: w.lastID.Add(1)}, uploads)
+	for epoch, uploads := range splitByUploadEpoch(g.uploads, uint64(w.flushed.UnixMilli()), w.settings.UploadEpoch) {
+		go w.write(l0ref.Object{UploadEpoch: epoch, ID: w.lastID.Add(1)}, uploads)
 	}
 }
 

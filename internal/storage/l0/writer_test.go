@@ -63,7 +63,7 @@ func simulate(t *testing.T, test func(r *rig)) {
 		store := &slowStore{storetest.NewCounting(files), 30 * time.Millisecond}
 		objects := NewObjects(store, dir+"/")
 		settings := WriterSettings{
-			FlushInterval: 250 * time.Millisecond, ObjectBytes: 8 << 20, Epoch: 10 * time.Minute, Uploads: 2,
+			FlushInterval: 250 * time.Millisecond, ObjectBytes: 8 << 20, UploadEpoch: 10 * time.Minute, Uploads: 2,
 			UploadTimeout: 10 * time.Second, QueuedBytes: 1 << 30,
 		}
 		test(&rig{t, NewWriter(settings, objects,
@@ -157,8 +157,8 @@ func TestPartitionAheadOfTheClockGetsItsOwnEpoch(t *testing.T) {
 		uploads := batches(2, 10)
 		uploads[0].AppendMs = uint64(time.Now().Add(24 * time.Hour).UnixMilli())
 		refs := r.upload(uploads)
-		if refs[0].Object.Epoch.Deadline() <= uploads[0].AppendMs ||
-			refs[1].Object.Epoch != l0ref.EpochAt(uint64(time.Now().UnixMilli()), r.settings.Epoch) {
+		if refs[0].Object.UploadEpoch.Deadline() <= uploads[0].AppendMs ||
+			refs[1].Object.UploadEpoch != l0ref.UploadEpochAt(uint64(time.Now().UnixMilli()), r.settings.UploadEpoch) {
 			r.Errorf("references %+v", refs)
 		}
 	})
@@ -191,7 +191,7 @@ func TestBacklogSlowsThenRefusesUploadsUntilItIsReconciled(t *testing.T) {
 		if _, err := r.tryUpload(batches(1, 10)); !errors.Is(err, errBacklog) {
 			r.Errorf("at the limit: %v", err)
 		}
-		reconciled := Progress{Scans: []Scan{{Bound: ref.Object.Epoch.Deadline() + 1}}}
+		reconciled := Progress{Scans: []Scan{{Bound: ref.Object.UploadEpoch.Deadline() + 1}}}
 		if err := errors.Join(r.objects.SaveProgress(r.Context(), reconciled),
 			r.backlog.Measure(r.Context())); err != nil {
 			r.Fatal(err)

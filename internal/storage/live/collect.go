@@ -21,7 +21,7 @@ const (
 	keepOnLowDisk = reuseFor + 2*time.Minute
 
 	checkEvery = time.Minute
-	// collectEvery applies while some table has files. Otherwise the markers are listed once in lookEvery.
+	// collectEvery applies while some table has files. Otherwise the live markers are listed once in lookEvery.
 	collectEvery = 5 * time.Minute
 	lookEvery    = time.Hour
 )
@@ -47,7 +47,7 @@ func (l *Tables) Run(ctx context.Context) {
 	l.running.Wait()
 }
 
-// collect deletes the old files of all tables that have a marker.
+// collect deletes the old files of all tables that have a live marker.
 func (l *Tables) collect(ctx context.Context) error {
 	l.marked.Store(false)
 	var markers []objstore.Object
@@ -69,7 +69,7 @@ func (l *Tables) collect(ctx context.Context) error {
 	return failures.Err()
 }
 
-// collectTable deletes a table's old files, and its marker once no tail can be in use.
+// collectTable deletes a table's old files, and its live marker once no tail can be in use.
 func (l *Tables) collectTable(ctx context.Context, table string, marker objstore.Object) error {
 	keep := keepFor
 	if l.DiskLow() {

@@ -22,7 +22,7 @@ import (
 
 var asShared = partition.AppendOptions{Layout: record.SharedLayout}
 
-const farEpoch = l0ref.Epoch(math.MaxUint32)
+const farEpoch = l0ref.UploadEpoch(math.MaxUint32)
 
 // fakeL0 keeps one batch per object. The test finishes each upload.
 type fakeL0 struct {
@@ -49,9 +49,9 @@ func (s *fakeL0) Read(ctx context.Context, refs []l0ref.Ref) (batches [][]byte, 
 	return batches, nil
 }
 
-func (s *fakeL0) finish(u l0.Upload, epoch l0ref.Epoch) {
+func (s *fakeL0) finish(u l0.Upload, epoch l0ref.UploadEpoch) {
 	s.mu.Lock()
-	object := l0ref.Object{Epoch: epoch, ID: uint64(len(s.objects)), Size: int64(len(u.Raw))}
+	object := l0ref.Object{UploadEpoch: epoch, ID: uint64(len(s.objects)), Size: int64(len(u.Raw))}
 	s.objects = append(s.objects, bytes.Clone(u.Raw))
 	s.mu.Unlock()
 	header, _ := batch.Peek(u.Raw)
@@ -141,7 +141,7 @@ func TestFailedUploadIsRetriableAndIsNotOvertaken(t *testing.T) {
 func TestBatchPastItsEpochIsUploadedAgain(t *testing.T) {
 	f := newShared(t, 1)
 	result := f.send(0, asShared)
-	f.store.finish(<-f.store.uploads, l0ref.Epoch(time.Now().Unix()-1))
+	f.store.finish(<-f.store.uploads, l0ref.UploadEpoch(time.Now().Unix()-1))
 	f.store.finish(<-f.store.uploads, farEpoch)
 	f.expectAt(0, result)
 	f.store.objects[0] = nil // collected

@@ -112,7 +112,7 @@ func (p *Partition) awaitsUpload(now time.Duration, fx *effects) bool {
 // pastEpoch reports whether the batch has a reference that must not be appended at time ms.
 func (pb *pendingBatch) pastEpoch(ms uint64) bool {
 	u := pb.upload
-	return u != nil && u.done && u.err == nil && ms >= u.ref.Object.Epoch.Deadline()
+	return u != nil && u.done && u.err == nil && ms >= u.ref.Object.UploadEpoch.Deadline()
 }
 
 // waitsFor reports whether a batch must be left for a later group. A failed one waits for the outcome of earlier

@@ -49,14 +49,14 @@ func (r Ref) Append(dst []byte) []byte {
 		first |= appendTimeFlag
 	}
 	dst = append(dst, first)
-	dst = binary.BigEndian.AppendUint32(dst, uint32(r.Object.Epoch))
+	dst = binary.BigEndian.AppendUint32(dst, uint32(r.Object.UploadEpoch))
 	dst = binary.BigEndian.AppendUint64(dst, r.Object.ID)
 	dst = binary.BigEndian.AppendUint32(dst, r.CRC)
 	for _, n := range [...]int64{r.Object.Size, r.Position, r.Length, int64(r.Count)} {
 		dst = binary.AppendUvarint(dst, uint64(n))
 	}
 	// Timestamps are usually close to the deadline. An overflow here is undone by the one in Parse.
-	return binary.AppendVarint(dst, r.MaxTimestamp-int64(r.Object.Epoch.Deadline()))
+	return binary.AppendVarint(dst, r.MaxTimestamp-int64(r.Object.UploadEpoch.Deadline()))
 }
 
 // Parse decodes a reference. Its errors wrap ErrInvalid.
@@ -69,7 +69,7 @@ func Parse(b []byte) (Ref, error) {
 	}
 	r := Ref{
 		LogAppendTime: b[0]&appendTimeFlag != 0,
-		Object:        Object{Epoch: Epoch(binary.BigEndian.Uint32(b[1:])), ID: binary.BigEndian.Uint64(b[5:])},
+		Object:        Object{UploadEpoch: UploadEpoch(binary.BigEndian.Uint32(b[1:])), ID: binary.BigEndian.Uint64(b[5:])},
 		CRC:           binary.BigEndian.Uint32(b[13:]),
 	}
 	b = b[fixedSize:]
@@ -90,7 +90,7 @@ func Parse(b []byte) (Ref, error) {
 	if n <= 0 || n != len(b) {
 		return Ref{}, fmt.Errorf("%w: it does not end with a timestamp", ErrInvalid)
 	}
-	r.MaxTimestamp = delta + int64(r.Object.Epoch.Deadline())
+	r.MaxTimestamp = delta + int64(r.Object.UploadEpoch.Deadline())
 	if r.Count == 0 || r.Length == 0 || r.End() > r.Object.Size {
 		return Ref{}, fmt.Errorf("%w: %d records at bytes %d to %d of %d",
 			ErrInvalid, r.Count, r.Position, r.End(), r.Object.Size)

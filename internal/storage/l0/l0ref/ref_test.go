@@ -9,7 +9,7 @@ import (
 )
 
 var sample = Ref{
-	Object:   Object{Epoch: 1_800_001_200, ID: 0x0102030405060708, Size: 300_000},
+	Object:   Object{UploadEpoch: 1_800_001_200, ID: 0x0102030405060708, Size: 300_000},
 	Position: 200_000, Length: 1200, Count: 10, MaxTimestamp: 1_800_000_300_000, CRC: 0xa1b2c3d4,
 }
 
@@ -49,7 +49,7 @@ func TestDamagedReferencesAreRefused(t *testing.T) {
 
 func TestDeadlineIsOneLengthAfterTheEpoch(t *testing.T) {
 	for now, want := range map[uint64]uint64{600_000: 1_800_000, 1_199_999: 1_800_000, 1_200_000: 2_400_000} {
-		if got := EpochAt(now, 10*time.Minute).Deadline(); got != want {
+		if got := UploadEpochAt(now, 10*time.Minute).Deadline(); got != want {
 			t.Errorf("at %d: %d, want %d", now, got, want)
 		}
 	}

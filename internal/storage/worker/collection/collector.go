@@ -22,7 +22,7 @@ import (
 const (
 	// stuckAfter is the age at which a reference is reported. Shared topics are copied several times within it.
 	stuckAfter = time.Hour
-	// scansPerGrace bounds how many scans are stored when epochs are much shorter than the grace period.
+	// scansPerGrace bounds how many scans are stored when upload epochs are much shorter than the grace period.
 	scansPerGrace = 16
 	// roundTimeout ends a round that waits for an unresponsive server.
 	roundTimeout = 10 * time.Minute
@@ -48,12 +48,12 @@ type Observer interface {
 
 // Collector deletes folders of L0 objects. It is not safe for concurrent use, but several collectors may run at once.
 type Collector struct {
-	Namespace    string
-	Epoch, Grace time.Duration
-	Objects      *l0.Objects
-	Backlog      *l0.Backlog // measured after each round
-	Redis        Redis
-	Replicas     *redisio.Replicas // may be nil
+	Namespace          string
+	UploadEpoch, Grace time.Duration
+	Objects            *l0.Objects
+	Backlog            *l0.Backlog // measured after each round
+	Redis              Redis
+	Replicas           *redisio.Replicas // may be nil
 	// Topics returns every topic that exists now, or an error.
 	Topics   func(ctx context.Context) ([]*metadata.Topic, error)
 	Observer Observer
@@ -65,8 +65,8 @@ type Collector struct {
 	identity redisio.Identity // for which idle is valid
 }
 
-// Run collects once per epoch while responsible reports true, until ctx ends. It checks that, and retries a failed
-// round, at the given interval.
+// Run collects once per upload epoch while responsible reports true, until ctx ends. It checks that, and retries a
+// failed round, at the given interval.
 func (c *Collector) Run(ctx context.Context, every time.Duration, responsible func() bool) {
 	var last time.Time
 	for wait.Sleep(ctx, every) {
@@ -74,7 +74,7 @@ func (c *Collector) Run(ctx context.Context, every time.Duration, responsible fu
 			c.Observer.L0OldestReference(0)
 			continue
 		}
-		if time.Since(last) < c.Epoch {
+		if time.Since(last) < c.UploadEpoch {
 			continue
 		}
 		deleted, err := c.Collect(ctx)
@@ -91,11 +91,11 @@ func (c *Collector) Run(ctx context.Context, every time.Duration, responsible fu
 	}
 }
 
-// Collect runs one round and returns how many epochs it deleted. Without L0 objects it sends Redis no command.
+// Collect runs one round and returns how many upload epochs it deleted. Without L0 objects it sends Redis no command.
 func (c *Collector) Collect(ctx context.Context) (deleted int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
-	epochs, err := c.Objects.Epochs(ctx)
+	epochs, err := c.Objects.UploadEpochs(ctx)
 	if err != nil || len(epochs) == 0 {
 		return 0, err
 	}
@@ -116,14 +116,14 @@ func (c *Collector) Collect(ctx context.Context) (deleted int, err error) {
 		progress = l0.Progress{Redis: identity}
 	}
 	bound := c.advance(&progress, began, scan)
-	due := slices.DeleteFunc(slices.Clone(epochs), func(e l0ref.Epoch) bool { return e.Deadline() >= bound })
+	due := slices.DeleteFunc(slices.Clone(epochs), func(e l0ref.UploadEpoch) bool { return e.Deadline() >= bound })
 	if len(due) == len(epochs) { // before the folders, since no round would delete it afterwards
 		progress = l0.Progress{}
 	}
-	var failures objstore.Failures // neither a full store nor one epoch may prevent the other deletions
+	var failures objstore.Failures // neither a full store nor one upload epoch may prevent the other deletions
 	failures.Add(c.Objects.SaveProgress(ctx, progress))
 	for _, epoch := range due {
-		err := c.Objects.DeleteEpoch(ctx, epoch)
+		err := c.Objects.DeleteUploadEpoch(ctx, epoch)
 		failures.Add(err)
 		if err == nil {
 			deleted++

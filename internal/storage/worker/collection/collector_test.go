@@ -98,11 +98,11 @@ func TestUndeletableObjectKeepsOnlyItsOwnEpoch(t *testing.T) {
 	c := r.collector(r.localStore, storetest.Locked{
 		Store: r.store, IsLocked: func(l string) bool { return l == locked },
 	})
-	for epoch := range l0ref.Epoch(3) {
-		location := c.Objects.Location(l0ref.Object{Epoch: epoch})
+	for epoch := range l0ref.UploadEpoch(3) {
+		location := c.Objects.Location(l0ref.Object{UploadEpoch: epoch})
 		r.must(nil, r.store.Put(t.Context(), location, strings.NewReader("orphan")))
 	}
-	locked = c.Objects.Location(l0ref.Object{Epoch: 0})
+	locked = c.Objects.Location(l0ref.Object{UploadEpoch: 0})
 	r.collectAfter(0)
 	r.elapsed += 2 * grace
 	if deleted, err := c.Collect(t.Context()); deleted != 2 || !errors.Is(err, objstore.ErrUndeletable) {
@@ -224,8 +224,8 @@ func TestKilledCollectorDeletesNothingReferenced(t *testing.T) {
 		live, idle := r.create("live"), r.create("idle")
 		m, c := r.write(live), r.collector(p.localStore, p.store)
 		r.must(r.write(idle).DeleteBefore(r.Context(), idle, 1))
-		for epoch := range l0ref.Epoch(2) {
-			location := c.Objects.Location(l0ref.Object{Epoch: epoch})
+		for epoch := range l0ref.UploadEpoch(2) {
+			location := c.Objects.Location(l0ref.Object{UploadEpoch: epoch})
 			r.must(nil, r.store.Put(r.Context(), location, strings.NewReader("orphan")))
 		}
 		r.collectAfter(0)

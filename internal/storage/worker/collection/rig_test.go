@@ -99,7 +99,7 @@ func (r *rig) create(name string) partition.Ref {
 func (r *rig) broker(localStore *redisstream.Store, store objstore.Store) *partition.Manager {
 	objects := l0.NewObjects(store, r.dir)
 	writing := l0.WriterSettings{
-		FlushInterval: time.Millisecond, ObjectBytes: 1 << 20, Epoch: epochLength,
+		FlushInterval: time.Millisecond, ObjectBytes: 1 << 20, UploadEpoch: epochLength,
 		UploadTimeout: time.Minute, QueuedBytes: 1 << 20,
 	}
 	writer := l0.NewWriter(writing, objects, l0.NewBacklog(objects, 1<<30, noObserver{}, discard), noObserver{})
@@ -173,7 +173,7 @@ func (l later) ReadStatuses(ctx context.Context, keys []redisstream.Keys) ([]red
 func (r *rig) collector(localStore *redisstream.Store, store objstore.Store) *Collector {
 	objects := l0.NewObjects(store, r.dir)
 	return &Collector{
-		Namespace: "korvet", Epoch: epochLength, Grace: grace, Objects: objects,
+		Namespace: "korvet", UploadEpoch: epochLength, Grace: grace, Objects: objects,
 		Backlog: l0.NewBacklog(objects, 1<<30, noObserver{}, discard), Redis: later{localStore, &r.elapsed},
 		Topics:   func(context.Context) ([]*metadata.Topic, error) { return r.topics, nil },
 		Observer: noObserver{}, Log: discard, Now: func() time.Time { return time.Now().Add(r.elapsed) },

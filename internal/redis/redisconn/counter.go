@@ -12,26 +12,27 @@ import (
 	"github.com/korvet-io/korvet/internal/wait"
 )
 
-//go:embed scripts/marker.lua
-var markerLua string
+//go:embed scripts/counter.lua
+var counterLua string
 
 const (
-	// markerAttempts allows for a full Redis and for markers whose slots have moved.
-	markerAttempts = 5
+	// counterAttempts allows for a full Redis and for replication counters whose slots have moved.
+	counterAttempts = 5
 	// aofWait is the minimum timeout of WAITAOF: with appendfsync everysec, Redis may put off a sync for two seconds.
 	aofWait = 2500 * time.Millisecond
 )
 
-// MarkerKey is the counter that is raised before each WAIT. In a Cluster it is the prefix of one key per primary.
-func MarkerKey(namespace string) string { return namespace + ":storage:wait" }
+// ReplicationCounterKey is the counter that is raised before each WAIT. In a Cluster it is the prefix of one key per
+// primary.
+func ReplicationCounterKey(namespace string) string { return namespace + ":storage:wait" }
 
-// EpochKey holds, in a replicated cluster, the epoch of the primary that a Redis's data comes from.
-func EpochKey(namespace string) string { return namespace + ":storage:epoch" }
+// ElectionEpochKey holds, in a replicated cluster, the election epoch of the primary that a Redis's data comes from.
+func ElectionEpochKey(namespace string) string { return namespace + ":storage:epoch" }
 
-// markerConn is a connection that writes a marker and waits for it. WAIT covers only what precedes its own
-// connection's last write, and replication is ordered, so a replica with the marker has every earlier write. It is
-// not safe for concurrent use.
-type markerConn struct {
+// counterConn is a connection that raises the replication counter and waits for the replicas. WAIT covers only what
+// precedes its own connection's last write, and replication is ordered, so a replica with the new value has every
+// earlier write. It is not safe for concurrent use.
+type counterConn struct {
 	topology *Topology
 	endpoint *Endpoint
 	session  *Session // nil while it is not connected
@@ -49,7 +50,7 @@ type waitRequest struct {
 
 // waited is the result of a wait.
 type waited struct {
-	replicas int  // that have the marker
+	replicas int  // that have the counter's new value
 	unsynced bool // the primary's own AOF lacks it
 	position int64
 	checks   []resp.Value
@@ -61,7 +62,7 @@ type waitError struct{ error }
 func (e waitError) Unwrap() error { return e.error }
 
 // connect makes sure that the connection leads to the endpoint's current server.
-func (m *markerConn) connect(ctx context.Context) error {
+func (m *counterConn) connect(ctx context.Context) error {
 	if m.session != nil && m.identity == m.endpoint.Identity() {
 		return nil
 	}
@@ -72,17 +73,17 @@ func (m *markerConn) connect(ctx context.Context) error {
 	}
 	m.session = NewSession(c, c)
 	m.identity = c.Identity
-	m.key = m.topology.keyOn(m.endpoint, MarkerKey(m.topology.opts.Durability.Namespace), -1)
+	m.key = m.topology.keyOn(m.endpoint, ReplicationCounterKey(m.topology.opts.Durability.Namespace), -1)
 	return nil
 }
 
-func (m *markerConn) close() {
+func (m *counterConn) close() {
 	m.session.Close()
 	m.session = nil
 }
 
 // use calls f with the connection open. If an idle connection has ended, it calls f again with a new one.
-func (m *markerConn) use(ctx context.Context, f func() error) error {
+func (m *counterConn) use(ctx context.Context, f func() error) error {
 	for mayHaveEnded := m.session != nil; ; mayHaveEnded = false {
 		err := m.connect(ctx)
 		if err == nil {
@@ -98,12 +99,12 @@ func (m *markerConn) use(ctx context.Context, f func() error) error {
 	}
 }
 
-func (m *markerConn) call(ctx context.Context, commands ...[]string) ([]resp.Value, error) {
+func (m *counterConn) call(ctx context.Context, commands ...[]string) ([]resp.Value, error) {
 	return m.session.Call(ctx, m.endpoint.opts.DialTimeout, commands...)
 }
 
-// await runs the checks, raises the marker and waits for it, in one round trip.
-func (m *markerConn) await(ctx context.Context, w waitRequest) (waited, error) {
+// await runs the checks, raises the replication counter and waits for it, in one round trip.
+func (m *counterConn) await(ctx context.Context, w waitRequest) (waited, error) {
 	waitCommand := []string{"WAIT"}
 	if w.aof {
 		waitCommand = []string{"WAITAOF", "1"}
@@ -111,11 +112,11 @@ func (m *markerConn) await(ctx context.Context, w waitRequest) (waited, error) {
 	}
 	waitCommand = append(waitCommand, strconv.Itoa(w.replicas), strconv.FormatInt(w.timeout.Milliseconds(), 10))
 	for attempt, full := 1, false; ; attempt++ {
-		mark := []string{"INCR", m.key}
+		raise := []string{"INCR", m.key}
 		if full {
-			mark = []string{"EVAL", markerLua, "1", m.key}
+			raise = []string{"EVAL", counterLua, "1", m.key}
 		}
-		commands := append(slices.Clip(w.checks), mark, waitCommand)
+		commands := append(slices.Clip(w.checks), raise, waitCommand)
 		replies, err := m.session.Call(ctx, w.timeout+m.endpoint.opts.DialTimeout, commands...)
 		if err != nil {
 			return waited{}, fmt.Errorf("wait for replicas: %w", err)
@@ -128,15 +129,15 @@ func (m *markerConn) await(ctx context.Context, w waitRequest) (waited, error) {
 			return parseWaited(replies[:len(w.checks)], marked, replies[len(w.checks)+1])
 		case refusal.Code() == "OOM" && !full:
 			full = true
-		case Redirected(refusal) && attempt < markerAttempts && wait.Sleep(ctx, minPoll):
-			m.key = m.topology.keyOn(m.endpoint, MarkerKey(m.topology.opts.Durability.Namespace), Slot(m.key))
+		case Redirected(refusal) && attempt < counterAttempts && wait.Sleep(ctx, minPoll):
+			m.key = m.topology.keyOn(m.endpoint, ReplicationCounterKey(m.topology.opts.Durability.Namespace), Slot(m.key))
 		default:
-			return waited{}, fmt.Errorf("write replication marker: %w", refusal)
+			return waited{}, fmt.Errorf("raise replication counter: %w", refusal)
 		}
 	}
 }
 
-// parseWaited reads the replies to the marker and to WAIT or WAITAOF.
+// parseWaited reads the replies to the replication counter and to WAIT or WAITAOF.
 func parseWaited(checks []resp.Value, marked, reply resp.Value) (waited, error) {
 	if err := reply.Err(); err != nil {
 		return waited{}, fmt.Errorf("wait for replicas: %w", waitError{err})

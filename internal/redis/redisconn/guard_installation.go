@@ -14,11 +14,11 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/resp"
 )
 
-// shardMarkers is the number of copies of the installation's marker in a Cluster. Each stands for an equal range of
+// shardMarkers is the number of copies of the installation marker in a Cluster. Each stands for an equal range of
 // slots. They migrate with their slots, so a shard that was added has some, and one that was emptied lacks them.
 const shardMarkers = 128
 
-var markerFields = []string{"cluster_id", "generation", "recovering"}
+var installationFields = []string{"cluster_id", "generation", "recovering"}
 
 // shardMarkerTags has the lowest numeric hash tag in each range of slots.
 var shardMarkerTags = sync.OnceValue(func() (tags [shardMarkers]string) {
@@ -35,7 +35,7 @@ var shardMarkerTags = sync.OnceValue(func() (tags [shardMarkers]string) {
 // InstallationKey is the hash that marks a namespace as an installation's.
 func InstallationKey(namespace string) string { return namespace + ":meta" }
 
-// ShardMarkerKeys lists the copies of the marker in a Cluster, by slot.
+// ShardMarkerKeys lists the copies of the installation marker in a Cluster, by slot.
 func ShardMarkerKeys(namespace string) []string {
 	keys := make([]string, shardMarkers)
 	for i := range keys {
@@ -48,8 +48,8 @@ func shardMarkerKey(namespace string, i int) string {
 	return InstallationKey(namespace) + ":{" + shardMarkerTags()[i] + "}"
 }
 
-// markersOn lists the markers that a primary should hold.
-func (g *Guard) markersOn(e *Endpoint, x *Expectation) []string {
+// installationKeysOn lists the installation markers that a primary should hold.
+func (g *Guard) installationKeysOn(e *Endpoint, x *Expectation) []string {
 	keys := []string{InstallationKey(g.namespace)}
 	if !e.opts.Cluster {
 		return keys
@@ -60,9 +60,9 @@ func (g *Guard) markersOn(e *Endpoint, x *Expectation) []string {
 	return slices.DeleteFunc(keys, func(key string) bool { return e.opts.topology.Owner(key) != e })
 }
 
-// markerNear returns a marker on the primary that holds key, from the same range of slots if possible. It returns "" if
-// there is none or the Guard is not active.
-func (g *Guard) markerNear(e *Endpoint, key string) string {
+// installationKeyNear returns an installation marker on the primary that holds key, from the same range of slots if
+// possible. It returns "" if there is none or the Guard is not active.
+func (g *Guard) installationKeyNear(e *Endpoint, key string) string {
 	x := g.expectation()
 	if x == nil || e == nil {
 		return ""
@@ -72,37 +72,39 @@ func (g *Guard) markerNear(e *Endpoint, key string) string {
 			return near
 		}
 	}
-	if keys := g.markersOn(e, x); len(keys) > 0 {
+	if keys := g.installationKeysOn(e, x); len(keys) > 0 {
 		return keys[0]
 	}
 	return ""
 }
 
-func markerCommand(key string) []string { return append([]string{"HMGET", key}, markerFields...) }
+func installationCommand(key string) []string {
+	return append([]string{"HMGET", key}, installationFields...)
+}
 
-func parseMarker(v resp.Value) (Installation, error) {
+func parseInstallation(v resp.Value) (Installation, error) {
 	if err := v.Err(); err != nil {
 		return Installation{}, err
 	}
-	if len(v.Elems) != len(markerFields) {
+	if len(v.Elems) != len(installationFields) {
 		return Installation{}, resp.ErrProtocol
 	}
 	return Installation{v.Elems[0].Str, v.Elems[1].Str, v.Elems[2].Str != ""}, nil
 }
 
-// check reads the markers on a new connection. A server that cannot show them, such as one that is loading, is
-// accepted only if it is the one that the endpoint's other connections lead to.
+// check reads the installation markers on a new connection. A server that cannot show them, such as one that is
+// loading, is accepted only if it is the one that the endpoint's other connections lead to.
 func (e *Endpoint) check(ctx context.Context, c *Conn) error {
 	g := e.opts.Guard
 	x := g.expectation()
 	if x == nil {
 		return nil
 	}
-	keys := g.markersOn(e, x)
+	keys := g.installationKeysOn(e, x)
 	e.mu.Lock()
 	known := !c.server.hidden() && c.server.sameAs(e.server)
 	owned := keys
-	if known && slices.Equal(keys, e.markers) && len(keys) > 0 { // FLUSHALL removes all of them
+	if known && slices.Equal(keys, e.installationKeys) && len(keys) > 0 { // FLUSHALL removes all of them
 		keys = keys[:1]
 	}
 	e.mu.Unlock()
@@ -111,7 +113,7 @@ func (e *Endpoint) check(ctx context.Context, c *Conn) error {
 	}
 	commands := make([][]string, len(keys))
 	for i, key := range keys {
-		commands[i] = markerCommand(key)
+		commands[i] = installationCommand(key)
 	}
 	replies, err := NewSession(c.Conn, c.socket).Call(ctx, e.opts.DialTimeout, commands...)
 	if err != nil {
@@ -123,9 +125,9 @@ func (e *Endpoint) check(ctx context.Context, c *Conn) error {
 	_ = c.SetDeadline(time.Time{}) // a failure shows at the first use
 	var readErr error
 	for _, reply := range replies {
-		found, err := parseMarker(reply)
+		found, err := parseInstallation(reply)
 		switch {
-		case err != nil && errorReply(err).Code() == "ASK": // the marker is migrating
+		case err != nil && errorReply(err).Code() == "ASK": // the installation marker is migrating
 		case err != nil:
 			readErr = err
 			if e.opts.Cluster {
@@ -146,23 +148,23 @@ func (e *Endpoint) check(ctx context.Context, c *Conn) error {
 	if readErr == nil {
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		e.markers = owned
+		e.installationKeys = owned
 	}
 	return nil
 }
 
-// MarkerCheck returns a command that repeats the Guard's check on this connection, for the shard that holds key, and a
-// function that handles its reply. On a mismatch that function closes all connections. The command is nil if there is
-// nothing to check.
-func (c *Conn) MarkerCheck(key string) (command []string, handleReply func(resp.Value)) {
+// InstallationCheck returns a command that repeats the Guard's check on this connection, for the shard that holds key,
+// and a function that handles its reply. On a mismatch that function closes all connections. The command is nil if
+// there is nothing to check.
+func (c *Conn) InstallationCheck(key string) (command []string, handleReply func(resp.Value)) {
 	g := c.endpoint.opts.Guard
-	marker := g.markerNear(c.endpoint, key)
+	marker := g.installationKeyNear(c.endpoint, key)
 	if marker == "" {
 		return nil, nil
 	}
-	return markerCommand(marker), func(reply resp.Value) {
+	return installationCommand(marker), func(reply resp.Value) {
 		// after an error, the caller's next command fails in the same way
-		if found, err := parseMarker(reply); err == nil {
+		if found, err := parseInstallation(reply); err == nil {
 			_ = g.enforce(c.endpoint.Address(), found) // after a halt, the caller's next command fails too
 		}
 	}
@@ -176,7 +178,7 @@ func Verify(ctx context.Context, c rueidis.Client, key string) error {
 		return nil
 	}
 	g, e := own.topology.opts.Guard, own.topology.Owner(key)
-	marker := g.markerNear(e, key)
+	marker := g.installationKeyNear(e, key)
 	if marker == "" {
 		return g.halted()
 	}
@@ -201,15 +203,15 @@ func VerifyAll(ctx context.Context, c rueidis.Client) error {
 	return nil
 }
 
-// ReadInstallations reads markers. After an error it returns those that could be read.
+// ReadInstallations reads installation markers. After an error it returns those that could be read.
 func ReadInstallations(ctx context.Context, c rueidis.Client, keys ...string) (found []Installation, failure error) {
 	commands := make([]rueidis.Completed, len(keys))
 	for i, key := range keys {
-		commands[i] = c.B().Hmget().Key(key).Field(markerFields...).Build()
+		commands[i] = c.B().Hmget().Key(key).Field(installationFields...).Build()
 	}
 	for i, reply := range c.DoMulti(ctx, commands...) {
 		f, err := reply.AsStrSlice()
-		if err == nil && len(f) != len(markerFields) {
+		if err == nil && len(f) != len(installationFields) {
 			err = errors.New("wrong number of fields")
 		}
 		if err != nil {

@@ -5,12 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/record/compress"
 	"github.com/korvet-io/korvet/internal/storage/l0"
-	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/stored"
 )
@@ -18,7 +16,7 @@ import (
 // logReader compares a partition's records below the table's end with those in Redis, in offset order.
 type logReader struct {
 	localStore *redisstream.Store
-	objects    l0Resolver
+	objects    *l0.Objects
 	keys       redisstream.Keys
 	from, end  int64 // the first offset that Redis serves, and the table's end
 
@@ -46,7 +44,7 @@ func (s *Source) openLog(t *Table, p *Part) *logReader {
 	}
 	return &logReader{
 		localStore:   s.Messages,
-		objects:      l0Resolver{l0.NewObjects(s.Store, s.NamespaceFolder())},
+		objects:      l0.NewObjects(s.Store, s.NamespaceFolder()),
 		keys:         redisstream.NewKeys(s.Namespace, t.Topic, p.Partition),
 		from:         l.LocalStart,
 		end:          p.End,
@@ -173,7 +171,7 @@ func (l *logReader) begin(ctx context.Context) error {
 	}
 	l.from = max(l.from, status.LocalStart)
 	span := stored.Range{Keys: l.keys, Status: &status, From: l.from, End: l.end}
-	l.records = stored.NewReader(l.localStore, l.objects, span)
+	l.records = stored.NewReader(l.localStore, stored.Resolver{Source: l.objects}, span)
 	l.records.KeepAborted = true
 	return nil
 }
@@ -183,17 +181,4 @@ func (l *logReader) add(r *stored.Record) {
 	kept := *r
 	l.arena.Keep(&kept.Record)
 	l.page = append(l.page, kept)
-}
-
-// l0Resolver implements stored.Resolver with one request for each reference.
-type l0Resolver struct{ objects *l0.Objects }
-
-func (l0Resolver) Prefetch(l0ref.Ref) {}
-
-func (r l0Resolver) Resolve(ctx context.Context, e *redisstream.Entry, buffer []byte) ([]byte, error) {
-	raw := slices.Grow(buffer[:0], int(e.Ref.Length))[:e.Ref.Length]
-	if err := r.objects.ReadRange(ctx, e.Ref.Object, raw, e.Ref.Position); err != nil {
-		return nil, err
-	}
-	return raw, r.objects.Verify(e.Ref, raw)
 }

@@ -58,8 +58,7 @@ func NewCache(objects *Objects, bytes int64, observer Observer) *Cache {
 	return c
 }
 
-// Read returns verified copies of the batches for a prefix of refs: at least one, or else an error. Cached batches are
-// returned even if ctx has ended.
+// Read implements l0ref.Source, with copies that the caller may keep. It returns cached batches even if ctx has ended.
 func (c *Cache) Read(ctx context.Context, refs []l0ref.Ref) ([][]byte, error) {
 	c.mu.Lock()
 	exact := c.reuse.exact()

@@ -37,6 +37,19 @@ func NewObjects(store objstore.Store, namespaceFolder string) *Objects {
 // Location returns the URL of an object.
 func (o *Objects) Location(object l0ref.Object) string { return o.root + object.Name() }
 
+// Read implements l0ref.Source with one request, for the first reference.
+func (o *Objects) Read(ctx context.Context, refs []l0ref.Ref) ([][]byte, error) {
+	ref := refs[0]
+	raw := make([]byte, ref.Length)
+	if err := o.ReadRange(ctx, ref.Object, raw, ref.Position); err != nil {
+		return nil, err
+	}
+	if err := o.Verify(ref, raw); err != nil {
+		return nil, err
+	}
+	return [][]byte{raw}, nil
+}
+
 // ReadRange fills p from a position of the object, with one request.
 func (o *Objects) ReadRange(ctx context.Context, object l0ref.Object, p []byte, position int64) error {
 	err := o.store.ReadRange(ctx, o.Location(object), p, position)

@@ -17,6 +17,9 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/stored"
 )
 
+// resolveBytes bounds the batches of a shared topic that are downloaded together, unless the first is larger.
+const resolveBytes = 2 << 20
+
 const (
 	// readers is how many partitions of a chunk are read at a time.
 	readers = 4
@@ -150,7 +153,7 @@ func (r *runReader) readLog(ctx context.Context, into *run) (err error) {
 		return err
 	}
 	span := stored.Range{Keys: log.keys, Status: &log.status, From: into.from, End: log.end}
-	reader := stored.NewReader(j.Redis, &resolver{batches: j.Batches}, span)
+	reader := stored.NewReader(j.Redis, stored.Resolver{Source: j.Batches, MaxBytes: resolveBytes}, span)
 	for more := true; more; {
 		first := len(into.rows)
 		encoded := false // all records of a page agree in this

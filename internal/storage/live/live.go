@@ -88,12 +88,6 @@ type Replicas interface {
 	ConfirmMajority(ctx context.Context, key string) error
 }
 
-// Batches reads L0 objects; l0.Cache implements it.
-type Batches interface {
-	// Read returns verified copies of the batches for a prefix of refs: at least one, or else an error.
-	Read(ctx context.Context, refs []l0ref.Ref) ([][]byte, error)
-}
-
 // Observer receives metrics. Its methods must not block.
 type Observer interface {
 	// LiveLoaded counts a load: result is ok, too_large, compacting, disk_low, unsettled or failed.
@@ -110,7 +104,7 @@ type Dependencies struct {
 	Registry     Registry
 	Redis        Redis
 	Replicas     Replicas // may be nil
-	Batches      Batches
+	Batches      l0ref.Source
 	Dictionaries *dictionary.Registry // may be nil: values with dictionaries are then unreadable
 	// RequestCopy asks the topic's storage worker to copy all its records now.
 	RequestCopy func(context.Context, *metadata.Topic) error

@@ -37,7 +37,7 @@ type assembler struct {
 	txn           record.Txn // of the current entry
 	epochEnd      int64      // offset at which the epoch of opt ends
 	values        valueDecoder
-	refs          resolver
+	refs          refQueue
 
 	request   ReadRequest
 	lastBatch int // size of the latest batch that was copied whole
@@ -76,7 +76,7 @@ func (a *assembler) take(e *redisstream.Entry) bool {
 	case redisstream.ControlEntry:
 		return a.takeMarker(e)
 	case redisstream.RefEntry, redisstream.ForeignEntry, redisstream.UnsupportedEntry:
-		fallthrough // the resolver and the scanFilter do not pass these on
+		fallthrough // the refQueue and the scanFilter do not pass these on
 	default:
 		a.fail(e, e.KindError())
 		return false

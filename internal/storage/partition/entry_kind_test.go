@@ -49,8 +49,8 @@ func TestUnknownEntryKindFailsScansAndSearches(t *testing.T) {
 		err  *error
 	}{
 		"scan":              {filter.PutEntry, &filter.err},
-		"timestamp search":  {(&resolver{sink: &byTime, skip: byTime.skips}).take, &byTime.err},
-		"largest timestamp": {(&resolver{sink: &largest, skip: largest.skips}).take, &largest.err},
+		"timestamp search":  {(&refQueue{sink: &byTime, skip: byTime.skips}).take, &byTime.err},
+		"largest timestamp": {(&refQueue{sink: &largest, skip: largest.skips}).take, &largest.err},
 	} {
 		more := reader.take(entryOfKind(redisstream.NumEntryKinds))
 		if more || !errors.Is(*reader.err, redisstream.ErrUnsupportedEntry) {

@@ -274,7 +274,7 @@ func (r *logReader) scanValues(ctx context.Context, s snapshot, offset int64, a 
 // scanBatches wraps scan for a fetch. It ends after the first run of references.
 func (r *logReader) scanBatches(ctx context.Context, s snapshot, offset int64, a *assembler) error {
 	q := &a.refs
-	*q = resolver{
+	*q = refQueue{
 		sink: a, maxBytes: int64(min(a.limit, maxRefBytes)), atLeastOne: a.atLeastOne, expectRefs: r.sawRefs.Load(),
 		held: q.held[:0],
 	}

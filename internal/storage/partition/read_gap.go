@@ -83,7 +83,7 @@ func (r *logReader) localGap(ctx context.Context, s snapshot, from int64) (Gap, 
 	g.aborts = aborts
 	g.byProducer = redisstream.NewAbortSet(aborts)
 
-	err = r.search(ctx, s, from, s.high, resolver{sink: &g, skip: g.outsideAborts, maxBytes: maxRefBytes})
+	err = r.search(ctx, s, from, s.high, refQueue{sink: &g, skip: g.outsideAborts, maxBytes: maxRefBytes})
 	endsEarly := err == nil && g.wantsMore() && g.End < s.high
 	if endsEarly && r.deletedToEnd(ctx, s, g.End) {
 		g.End = s.high

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/record/epoch"
 	"github.com/korvet-io/korvet/internal/storage/l0"
-	"github.com/korvet-io/korvet/internal/storage/l0/l0ref"
-	"github.com/korvet-io/korvet/internal/storage/redisstream"
+	"github.com/korvet-io/korvet/internal/storage/stored"
 )
 
 const (
@@ -42,17 +42,20 @@ func (r *logReader) l0Deadline(req ReadRequest, bytes int64) time.Time {
 // resolve downloads the batches of the first held references and passes them to the sink. It returns the next offset,
 // and whether the sink wants more.
 func (r *logReader) resolve(
-	ctx context.Context, s snapshot, offset int64, q *resolver, deadline time.Time,
+	ctx context.Context, s snapshot, offset int64, q *refQueue, deadline time.Time,
 ) (next int64, more bool, _ error) {
-	refs := make([]l0ref.Ref, 0, len(q.held))
-	for i := range q.held {
-		if q.held[i].Kind == redisstream.RefEntry {
-			refs = append(refs, q.held[i].Ref)
-		}
+	resolver := stored.Resolver{
+		Source:   r.env.l0,
+		MaxBytes: math.MaxInt64, // the queue has already bounded what it holds
+		LeaderEpoch: func(offset int64) int32 {
+			leaderEpoch, _ := epochOf(s.epochs, offset)
+			return leaderEpoch
+		},
 	}
+
 	waiting, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	batches, err := r.env.l0.Read(waiting, refs)
+	ready, err := resolver.Resolve(waiting, q.held)
 	switch {
 	case errors.Is(err, l0.ErrMissing), errors.Is(err, l0.ErrDamaged):
 		return 0, false, r.fallBackToTable(ctx, s, max(offset, q.held[0].FirstOffset), err)
@@ -61,22 +64,15 @@ func (r *logReader) resolve(
 	case err != nil:
 		return 0, false, fmt.Errorf("%w: %w", ErrRemoteUnavailable, err)
 	}
-	var last *redisstream.Entry
-	for i := range q.held {
+
+	for i := range ready {
 		e := &q.held[i]
-		if e.Kind == redisstream.RefEntry {
-			if len(batches) == 0 {
-				break
-			}
-			leaderEpoch, _ := epochOf(s.epochs, e.FirstOffset)
-			e.Resolve(batches[0], leaderEpoch)
-			batches = batches[1:]
-		}
-		last = e
 		if !q.sink.take(e) {
 			return e.FirstOffset, false, nil
 		}
 	}
+
+	last := &q.held[ready-1]
 	r.cache.positions.save(last.LastOffset+1, last.ID)
 	return last.LastOffset + 1, true, nil
 }

@@ -103,7 +103,7 @@ func (r *logReader) offsetForTime(ctx context.Context, ms int64) (TimeOffset, er
 			end = s.high
 		}
 		search := timeSearch{ms: ms, from: first, end: end}
-		err := r.search(ctx, s, first, s.high, resolver{sink: &search, skip: search.skips})
+		err := r.search(ctx, s, first, s.high, refQueue{sink: &search, skip: search.skips})
 		if s.followMove(err) { // the records left Redis during the search
 			from = max(from, s.logStart)
 			continue
@@ -181,7 +181,7 @@ func (r *logReader) largestLocal(ctx context.Context, s snapshot) (best maxSearc
 		if c.end == 0 || c.end > s.high {
 			c.end = s.high
 		}
-		q := resolver{sink: &search, skip: search.skips, maxBytes: maxRefBytes}
+		q := refQueue{sink: &search, skip: search.skips, maxBytes: maxRefBytes}
 		if err := r.search(ctx, s, c.first, c.end, q); err != nil || search.err != nil {
 			return best, searchError(err, search.err)
 		}
@@ -212,7 +212,7 @@ func (r *logReader) largestCompacted(ctx context.Context, s snapshot) (best maxS
 	}
 	best.upperBound, best.from = kept.Ms, kept.Offset
 	if kept.Offset >= s.logStart {
-		err = r.search(ctx, s, kept.Offset, kept.Offset+1, resolver{sink: &best})
+		err = r.search(ctx, s, kept.Offset, kept.Offset+1, refQueue{sink: &best})
 	}
 	if !best.ok || best.found.Offset != kept.Offset {
 		return maxSearch{}, s.logStart, err
@@ -251,7 +251,7 @@ func (r *logReader) size(ctx context.Context) (int64, error) {
 }
 
 // search wraps scan for a timestamp search, which needs the batches of only some references.
-func (r *logReader) search(ctx context.Context, s snapshot, offset, end int64, q resolver) error {
+func (r *logReader) search(ctx context.Context, s snapshot, offset, end int64, q refQueue) error {
 	deadline, ok := ctx.Deadline()
 	if !ok {
 		deadline = time.Now().Add(time.Duration(r.env.remoteSearch.Load()))

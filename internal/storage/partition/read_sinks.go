@@ -66,9 +66,9 @@ func (f *scanFilter) PutEntry(e *redisstream.Entry) bool {
 	return true
 }
 
-// resolver wraps a sink and buffers a run of references, with the markers among them. Their batches are downloaded
+// refQueue wraps a sink and buffers a run of references, with the markers among them. Their batches are downloaded
 // after the scan, because the scan holds a connection to Redis.
-type resolver struct {
+type refQueue struct {
 	sink entrySink
 	// skip reports whether the sink can handle a reference without its batch. It may be nil.
 	skip       func(*redisstream.Entry) bool
@@ -81,7 +81,7 @@ type resolver struct {
 }
 
 // take implements entrySink. Entries other than references and markers go to the sink, which rejects unknown kinds.
-func (q *resolver) take(e *redisstream.Entry) bool {
+func (q *refQueue) take(e *redisstream.Entry) bool {
 	if e.Kind == redisstream.ControlEntry {
 		return q.takeMarker(e)
 	}
@@ -100,7 +100,7 @@ func (q *resolver) take(e *redisstream.Entry) bool {
 	return true
 }
 
-func (q *resolver) takeMarker(e *redisstream.Entry) bool {
+func (q *refQueue) takeMarker(e *redisstream.Entry) bool {
 	switch len(q.held) {
 	case 0:
 		return q.sink.take(e)
@@ -111,7 +111,7 @@ func (q *resolver) takeMarker(e *redisstream.Entry) bool {
 	return true
 }
 
-func (q *resolver) remaining() int {
+func (q *refQueue) remaining() int {
 	switch {
 	case len(q.held) >= maxRefs/2:
 		return -1

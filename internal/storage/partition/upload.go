@@ -14,8 +14,7 @@ import (
 type L0 interface {
 	// Upload does not block. It calls Done exactly once, within a bounded time, and in any order.
 	Upload(l0.Upload)
-	// Read returns copies of the batches of the first references: at least one, or else an error.
-	Read(ctx context.Context, refs []l0ref.Ref) ([][]byte, error)
+	l0ref.Source
 }
 
 // Route is how a batch of the shared layout reaches the log. Batches keep their order of arrival on any mix of routes.

@@ -56,23 +56,29 @@ func (r *Reader) decodeDeferred(ctx context.Context) error {
 // decodeEntry passes on the record of the next deferred entry, or opens its batch.
 func (r *Reader) decodeEntry(ctx context.Context) (err error) {
 	r.prefetch()
-	e := &r.deferred[r.decoded]
+	ahead := r.deferred[r.decoded:r.lookAheadEnd()]
+	e := &ahead[0]
 	r.decoded++
+
 	if e.Kind == redisstream.RefEntry {
-		r.resolved, err = r.resolver.Resolve(ctx, e, r.resolved)
-		if err != nil {
-			return err
-		}
-		e.Resolve(r.resolved, 0) // records have no leader epoch
-		if r.omits(e) {
-			return nil
+		if _, err := r.resolver.Resolve(ctx, ahead); err != nil {
+			return &UnresolvedError{Offset: e.FirstOffset, Err: err}
 		}
 	}
+	// One reply can refer to gigabytes, so an entry must not keep its batch in memory until the next reply.
+	defer func() { e.Batch = nil }()
+
+	// A reference does not name its producer. Only the resolved batch shows whether its transaction was aborted.
+	if e.Kind == redisstream.BatchEntry && r.omits(e) {
+		return nil
+	}
+
 	r.beginEntry(e)
 	if e.Kind == redisstream.RecordEntry {
 		r.pass()
 		return nil
 	}
+
 	r.batch, err = e.OpenBatch()
 	if err != nil {
 		return err
@@ -81,11 +87,16 @@ func (r *Reader) decodeEntry(ctx context.Context) (err error) {
 	return nil
 }
 
+func (r *Reader) lookAheadEnd() int { return min(len(r.deferred), r.decoded+lookAhead) }
+
 // prefetch announces the references among the next deferred entries.
 func (r *Reader) prefetch() {
-	for ; r.prefetched < min(len(r.deferred), r.decoded+prefetchRefs); r.prefetched++ {
+	if r.Prefetch == nil {
+		return
+	}
+	for ; r.prefetched < r.lookAheadEnd(); r.prefetched++ {
 		if e := &r.deferred[r.prefetched]; e.Kind == redisstream.RefEntry {
-			r.resolver.Prefetch(e.Ref)
+			r.Prefetch(e.Ref)
 		}
 	}
 }

@@ -15,8 +15,8 @@ const (
 	// pageRecords and pageBytes bound a page of decoded batches, whose records may be empty or highly compressed.
 	pageRecords = 4096
 	pageBytes   = ReplyBytes / 2
-	// prefetchRefs is how many entries ahead references are announced to the Resolver.
-	prefetchRefs = 256
+	// lookAhead is how many entries ahead references are prefetched or resolved.
+	lookAhead = 256
 )
 
 // ErrSegmentMissing means that a sealed segment was dropped or lost before it was read to its end.
@@ -32,14 +32,6 @@ type Record struct {
 	Aborted bool
 }
 
-// Resolver provides the batches that references point to.
-type Resolver interface {
-	// Prefetch announces a reference that will be resolved soon. It must not block.
-	Prefetch(ref l0ref.Ref)
-	// Resolve returns the verified batch of a RefEntry. It may reuse buffer, and the Reader changes the result.
-	Resolve(ctx context.Context, e *redisstream.Entry, buffer []byte) ([]byte, error)
-}
-
 // Reader iterates over the committed records of a Range in offset order, a page at a time. It follows the open segment
 // when that is sealed. Offsets that fall below the local start during the read may be skipped without an error.
 //
@@ -47,6 +39,8 @@ type Resolver interface {
 type Reader struct {
 	// KeepAborted, if set before the first Read, makes it pass aborted records too.
 	KeepAborted bool
+	// Prefetch, if set before the first Read, is told of each reference that will be resolved soon. It must not block.
+	Prefetch func(l0ref.Ref)
 
 	log      Log
 	resolver Resolver
@@ -64,7 +58,6 @@ type Reader struct {
 	arena      Arena // holds their bytes
 	decoded    int   // how many of them have been started
 	prefetched int
-	resolved   []byte       // the batch of the last reference
 	batch      *batch.Batch // the one that cursor is in, or nil
 	cursor     batch.Cursor
 
@@ -98,7 +91,7 @@ func (r *Reader) Omitted() bool { return r.omitted }
 // records agree in Encoded. add must not block, because a connection may be held. A record is valid until add returns.
 //
 // The records that were passed before an error are good. An error wraps redisstream.ErrUnsupportedEntry if an entry is
-// damaged. After ErrSegmentMissing or an error of the Resolver, a caller that tolerates the gap may read on.
+// damaged. After ErrSegmentMissing or an UnresolvedError, a caller that tolerates the gap may read on.
 func (r *Reader) Read(ctx context.Context, add func(*Record)) (more bool, err error) {
 	r.page = page{}
 	r.add = add

@@ -50,12 +50,12 @@ func TestCommittedRecordsAreReadUpToTheLastStableOffset(t *testing.T) {
 			l.Commit(1)
 			l.Send(3, "undecided")
 
-			r := stored.NewReader(rig.LocalStore, nil, stableRange(l.Part, 1))
+			r := stored.NewReader(rig.LocalStore, stored.Resolver{}, stableRange(l.Part, 1))
 			got, err := readAll(t.Context(), r)
 			if strings.Join(got, " ") != "1:b 5:c" || err != nil || !r.Omitted() {
 				t.Errorf("read %v, omitted %v, %v", got, r.Omitted(), err)
 			}
-			r = stored.NewReader(rig.LocalStore, nil, stableRange(l.Part, 0))
+			r = stored.NewReader(rig.LocalStore, stored.Resolver{}, stableRange(l.Part, 0))
 			r.KeepAborted = true
 			got, err = readAll(t.Context(), r)
 			if strings.Join(got, " ") != "0:a 1:b 2:x! 5:c" || err != nil {
@@ -91,7 +91,7 @@ func TestNoRecordIsLostWhenTheOpenSegmentIsSealedDuringTheRead(t *testing.T) {
 		p := rig.Create(fmt.Sprint("t", pages), nil)
 		p.Add(records, 0, 10<<10)
 		log := &sealingLog{Log: rig.LocalStore, pagesLeft: pages, seal: func() { p.Seal() }}
-		got, err := readAll(t.Context(), stored.NewReader(log, nil, stableRange(p, 7)))
+		got, err := readAll(t.Context(), stored.NewReader(log, stored.Resolver{}, stableRange(p, 7)))
 		var want []string
 		for offset := 7; offset < records; offset++ {
 			want = append(want, fmt.Sprintf("%d:", offset))
@@ -109,7 +109,7 @@ func TestAMissingSegmentIsAnErrorAfterWhichReadingCanGoOn(t *testing.T) {
 	for range 3 {
 		p.AddSealed(1, 0, 1)
 	}
-	r := stored.NewReader(rig.LocalStore, nil, stableRange(p, 0))
+	r := stored.NewReader(rig.LocalStore, stored.Resolver{}, stableRange(p, 0))
 	rig.Do("DEL", p.Keys.Segment(1))
 	got, err := readAll(t.Context(), r)
 	if fmt.Sprint(got) != "[0:]" || !errors.Is(err, stored.ErrSegmentMissing) || r.Segment() != 1 {
@@ -129,7 +129,7 @@ func TestALargeBatchIsSplitIntoPages(t *testing.T) {
 	l.Send(1, slices.Repeat([]string{"k=v"}, records)...)
 	l.Commit(1)
 	l.Seal()
-	r := stored.NewReader(rig.LocalStore, nil, stableRange(l.Part, 0))
+	r := stored.NewReader(rig.LocalStore, stored.Resolver{}, stableRange(l.Part, 0))
 	var next int64
 	for more := true; more; {
 		first := next

@@ -58,6 +58,7 @@ type reader struct {
 	stop  context.CancelFunc
 	page  *page
 	at    int
+	batch [1][]byte // the result of Read, whose memory is reused
 	// end is the offset up to which the partition was read. It is valid once peek has returned no record and no error.
 	end      int64
 	resolved atomic.Bool // a reference has been read
@@ -75,7 +76,10 @@ func newReader(ctx context.Context, redis LocalTier, t *tick.Target, plan copyPl
 		r.free <- r.own[i]
 	}
 	r.ctx, r.stop = context.WithCancel(ctx)
-	go r.run(stored.NewReader(redis, r, plan.span(t)))
+
+	records := stored.NewReader(redis, stored.Resolver{Source: r}, plan.span(t))
+	records.Prefetch = func(ref l0ref.Ref) { plan.spill.prefetch(ref) }
+	go r.run(records)
 	return r
 }
 
@@ -112,7 +116,10 @@ func (r *reader) run(records *stored.Reader) {
 		if errors.Is(err, redisstream.ErrUnsupportedEntry) {
 			err = fmt.Errorf("%w: %w", errUnreadable, err)
 		}
-		if err != nil && !errors.Is(err, errWindowEnds) {
+		unresolved, ok := errors.AsType[*stored.UnresolvedError](err)
+		if ok && errors.Is(err, errWindowEnds) { // the next round continues at this reference
+			r.end = max(unresolved.Offset, r.plan.from)
+		} else if err != nil {
 			p.err = fmt.Errorf("read segment %d: %w", records.Segment(), err)
 		}
 		select {
@@ -126,20 +133,15 @@ func (r *reader) run(records *stored.Reader) {
 	}
 }
 
-// Prefetch implements stored.Resolver.
-func (r *reader) Prefetch(ref l0ref.Ref) { r.plan.spill.prefetch(ref) }
-
-// Resolve implements stored.Resolver. A reference outside the round's window moves the reader's end.
-func (r *reader) Resolve(ctx context.Context, e *redisstream.Entry, buffer []byte) ([]byte, error) {
-	raw, err := r.plan.spill.read(ctx, e.Ref, buffer)
-	if errors.Is(err, errWindowEnds) {
-		r.end = max(e.FirstOffset, r.plan.from)
-	}
+// Read implements l0ref.Source with the round's spill file.
+func (r *reader) Read(ctx context.Context, refs []l0ref.Ref) (_ [][]byte, err error) {
+	r.batch[0], err = r.plan.spill.read(ctx, refs[0], r.batch[0])
 	if err != nil {
-		return nil, fmt.Errorf("offset %d: %w", e.FirstOffset, err)
+		return nil, err
 	}
+
 	r.resolved.Store(true)
-	return raw, nil
+	return r.batch[:], nil
 }
 
 // peek returns the next record without advancing. It returns nil after the last record, or with an error.

@@ -5,10 +5,10 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/korvet-io/korvet/internal/erasure"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
-	"github.com/korvet-io/korvet/internal/storage/worker/erasure"
 	"github.com/korvet-io/korvet/internal/storage/worker/upkeep"
 )
 

@@ -154,7 +154,7 @@ type topicState struct {
 	unreadable                        map[string]bool // locations of the files that merges skip
 	nextReread                        time.Time       // when the unreadable files are tried again
 	failed, filesFailed               string          // the last logged failures of maintainTable and maintainFiles
-	trimFailed, eraseFailed           string          // the same for the steps whose failure blocks no other step
+	trimFailed, deletesFailed         string          // the same for the steps whose failure blocks no other step
 	// The table's size when it was last read.
 	snapshots, files, deletes, bytes int64
 	keys                             *keyCounts // nil unless the topic is compacted

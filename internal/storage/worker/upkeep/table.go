@@ -19,7 +19,7 @@ func (m *Maintainer) maintainTable(
 	if topic.poll || slices.ContainsFunc(job.Partitions, func(p Partition) bool { return !p.Idle }) {
 		readState = table.Recent
 	}
-	if topic.failed != "" || topic.filesFailed != "" || topic.trimFailed != "" || topic.eraseFailed != "" {
+	if topic.failed != "" || topic.filesFailed != "" || topic.trimFailed != "" || topic.deletesFailed != "" {
 		readState = table.State
 	}
 	s, err := readState(ctx)
@@ -41,8 +41,8 @@ func (m *Maintainer) maintainTable(
 	if err != nil {
 		return "describe", err
 	}
-	s, err = m.erase(ctx, table, s, job)
-	if err := m.reportStep(ctx, job, &topic.eraseFailed, "erase", err); err != nil {
+	s, err = m.applyDeletes(ctx, table, s, job)
+	if err := m.reportStep(ctx, job, &topic.deletesFailed, "erase", err); err != nil {
 		return "erase", err
 	}
 	s, err = m.retain(ctx, table, s, job)

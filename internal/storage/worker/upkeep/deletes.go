@@ -12,10 +12,10 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
-// erase stops Redis from serving records that engines have deleted from the table. It raises the local start above
-// them, and the worker then drops their segments. The table records what is checked and what was found, so the work
-// survives a crash, a handover and a Redis failover.
-func (m *Maintainer) erase(ctx context.Context, table Table, s *tables.State, job *Job) (*tables.State, error) {
+// applyDeletes stops Redis from serving records that engines have deleted from the table. It raises the local start
+// above them, and the worker then drops their segments. The table records what is checked and what was found, so the
+// work survives a crash, a handover and a Redis failover.
+func (m *Maintainer) applyDeletes(ctx context.Context, table Table, s *tables.State, job *Job) (*tables.State, error) {
 	if !s.Unchecked() {
 		return s, m.raiseLocalStarts(ctx, s, job, job.Partitions, s.Erased)
 	}
@@ -39,7 +39,7 @@ func (m *Maintainer) erase(ctx context.Context, table Table, s *tables.State, jo
 		if p.commonEnd(s) < s.Ends[p.Ref.Partition] {
 			continue // Redis was rewound: a new leader or the copier resolves that first
 		}
-		end, err := m.findErased(ctx, table, s, p)
+		end, err := m.findDeleted(ctx, table, s, p)
 		if err != nil {
 			failed = errors.Join(failed, p.Wrap(err))
 			continue
@@ -79,9 +79,9 @@ func (m *Maintainer) reread(ctx context.Context, partitions []Partition) ([]Part
 	return slices.DeleteFunc(partitions, func(p Partition) bool { return !p.Readable() }), nil
 }
 
-// findErased finds the newest segment with a record that is missing from the table. It returns the offset up to which
+// findDeleted finds the newest segment with a record that is missing from the table. It returns the offset up to which
 // that segment is copied, or 0 if there is none.
-func (m *Maintainer) findErased(ctx context.Context, table Table, s *tables.State, p *Partition) (int64, error) {
+func (m *Maintainer) findDeleted(ctx context.Context, table Table, s *tables.State, p *Partition) (int64, error) {
 	from := max(p.Status.LocalStart, s.Starts[p.Ref.Partition])
 	to := s.Ends[p.Ref.Partition]
 	if from >= to {

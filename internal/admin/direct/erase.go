@@ -4,21 +4,17 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
-	"strconv"
 	"time"
-
-	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/admin/erase"
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/datadir"
+	"github.com/korvet-io/korvet/internal/erasure"
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
-	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/schema"
 	"github.com/korvet-io/korvet/internal/schema/schemastore"
 )
@@ -56,8 +52,8 @@ func (s *Storage) EraseTarget(ctx context.Context, name, version string) (*erase
 
 	shared := &s.cfg.Storage.Shared
 	return &erase.Target{
-		Namespace: s.cfg.Namespace, Topic: topic, Topics: topics, Table: tables.Open(c),
-		Store: s.Store, Folder: s.Settings.NamespaceFolder(), Messages: s.Messages, Servers: s.messageServers,
+		Client: erasure.Client{Namespace: s.cfg.Namespace, Topic: topic, Table: tables.Open(c), Messages: s.Messages},
+		Topics: topics, Store: s.Store, Folder: s.Settings.NamespaceFolder(), Servers: s.messageServers,
 		UploadEpoch: shared.UploadEpoch, L0Grace: shared.Grace,
 	}, nil
 }
@@ -84,7 +80,7 @@ func (s *Storage) Schemas() schema.Subjects {
 }
 
 // messageServers lists the primaries and replicas of the Redis for messages.
-func (s *Storage) messageServers(ctx context.Context) ([]erase.Server, error) {
+func (s *Storage) messageServers(ctx context.Context) ([]erasure.Server, error) {
 	if s.cfg.Messages.Peers.Enabled() {
 		return s.memberServers()
 	}
@@ -103,14 +99,14 @@ func (s *Storage) messageServers(ctx context.Context) ([]erase.Server, error) {
 	return servers, nil
 }
 
-func (s *Storage) memberServers() (servers []erase.Server, _ error) {
+func (s *Storage) memberServers() (servers []erasure.Server, _ error) {
 	cluster, err := backend.Peers(s.cfg.Messages)
 	if err != nil {
 		return nil, err
 	}
 
 	for id, address := range cluster.Addresses {
-		servers = append(servers, erase.Server{
+		servers = append(servers, erasure.Server{
 			Name:    address,
 			Rewrite: func(ctx context.Context) ([]string, error) { return cluster.RewriteFiles(ctx, id) },
 			Advice: "repeat the command when that member is healthy and upgraded; if its disk is destroyed, give --accept " +
@@ -120,45 +116,12 @@ func (s *Storage) memberServers() (servers []erase.Server, _ error) {
 	return servers, nil
 }
 
-func (s *Storage) discoverServers(ctx context.Context) (servers []erase.Server, _ error) {
+func (s *Storage) discoverServers(ctx context.Context) ([]erasure.Server, error) {
 	client, err := backend.Client(s.cfg.Messages)
 	if err != nil {
 		return nil, err
 	}
 	defer client.Close()
 
-	nodes := client.Nodes()
-	for _, address := range slices.Sorted(maps.Keys(nodes)) {
-		shard, err := shardServers(ctx, address, nodes[address])
-		if err != nil {
-			return nil, fmt.Errorf("list the replicas of %s: %w", address, err)
-		}
-		servers = append(servers, shard...)
-	}
-	return servers, nil
-}
-
-func shardServers(ctx context.Context, address string, node rueidis.Client) ([]erase.Server, error) {
-	o := redisconn.OptionsOf(node)
-	info, err := node.Do(ctx, node.B().Info().Section("replication").Build()).ToString()
-	_, refused := rueidis.IsRedisErr(err)
-	if err != nil && !refused {
-		return nil, err
-	}
-
-	offset, _ := strconv.ParseInt(redisconn.InfoField(info, "master_repl_offset"), 10, 64)
-	replication, err := redisconn.ReadReplication(ctx, node)
-	if err != nil {
-		return nil, err
-	}
-
-	servers := []erase.Server{erase.ExternalServer(o.At(address), 0)}
-	for i := range max(len(replication.Replicas), replication.Known) {
-		server := erase.MissingReplica(address)
-		if i < len(replication.Replicas) && replication.Replicas[i].Address != "" {
-			server = erase.ExternalServer(o.At(replication.Replicas[i].Address), offset)
-		}
-		servers = append(servers, server)
-	}
-	return servers, nil
+	return erasure.DiscoverServers(ctx, client)
 }

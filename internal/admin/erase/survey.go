@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/korvet-io/korvet/internal/erasure"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/record"
@@ -75,7 +76,7 @@ func (s *survey) run(ctx context.Context) error {
 
 // checkLogs finds records that a failover has brought back, and reports whether the topic has used L0 objects.
 func (s *survey) checkLogs(ctx context.Context) (shared bool, _ error) {
-	logs, err := s.readLogs(ctx)
+	logs, err := s.ReadLogs(ctx)
 	back := false
 	for p, status := range logs {
 		end := s.erasure.Ends[p]
@@ -188,4 +189,33 @@ func (s *survey) checkTopics() {
 		s.add(PlaceMirror, "the topic is or was a mirror, so its source cluster may have the records",
 			"erase them there, and then give --accept "+PlaceMirror)
 	}
+}
+
+// rewriteRedisFiles works on one server at a time, since each rewrite forks.
+func (s *survey) rewriteRedisFiles(ctx context.Context) error {
+	servers, err := s.Servers(ctx)
+	if err != nil {
+		return err
+	}
+
+	for _, server := range servers {
+		s.options.Progress("rewriting the files of Redis at " + server.Name)
+		copies, err := server.Rewrite(ctx)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+
+		if err == nil {
+			s.report.RedisFiles = append(s.report.RedisFiles, server.Name)
+		} else if !errors.Is(err, erasure.ErrNoFiles) {
+			s.add(PlaceRedisFiles, fmt.Sprintf("the files of Redis at %s were not rewritten: %v", server.Name, err),
+				server.Advice)
+		}
+
+		for _, path := range copies {
+			s.add(PlaceRedisFiles, fmt.Sprintf("Redis at %s has a copy of earlier data in %s", server.Name, path),
+				"delete that file")
+		}
+	}
+	return nil
 }

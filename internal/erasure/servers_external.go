@@ -1,4 +1,4 @@
-package erase
+package erasure
 
 import (
 	"cmp"
@@ -18,9 +18,9 @@ import (
 // catchUpLimit is how long a replica may take to get what its primary has.
 const catchUpLimit = 30 * time.Second
 
-// ExternalServer describes a server that korvet does not run. offset is the position in the replication stream that a
+// externalServer describes a server that korvet does not run. offset is the position in the replication stream that a
 // replica must reach first.
-func ExternalServer(o redisconn.Options, offset int64) Server {
+func externalServer(o redisconn.Options, offset int64) Server {
 	return Server{
 		Name:    o.Address,
 		Rewrite: func(ctx context.Context) ([]string, error) { return rewriteExternal(ctx, o, offset) },
@@ -59,7 +59,7 @@ func rewriteExternal(ctx context.Context, o redisconn.Options, offset int64) (co
 	server := &external{conn: conn, info: info}
 	server.listFiles(ctx)
 	err = server.rewrite(ctx)
-	if err != nil && !errors.Is(err, errNoFiles) {
+	if err != nil && !errors.Is(err, ErrNoFiles) {
 		return nil, err // its current files are unchanged too, and must not be offered for deletion
 	}
 	return server.files.Unchanged(), err
@@ -106,7 +106,7 @@ func (x *external) rewrite(ctx context.Context) error {
 	case hadAOF && x.files == nil:
 		return errors.New("it has written an append-only file, which it no longer uses")
 	case !saves:
-		return errNoFiles
+		return ErrNoFiles
 	}
 	return nil
 }

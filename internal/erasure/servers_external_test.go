@@ -1,4 +1,4 @@
-package erase
+package erasure
 
 import (
 	"bytes"
@@ -20,8 +20,8 @@ func TestASnapshotIsRewrittenIfRedisHasStartedFromIt(t *testing.T) {
 	if redis.Info("rdb_last_load_keys_loaded") == "" {
 		t.Skip("needs Redis 7")
 	}
-	server := ExternalServer(redisconn.Options{Network: "tcp", Address: redis.Addr(), DialTimeout: time.Minute}, 0)
-	if _, err := server.Rewrite(t.Context()); !errors.Is(err, errNoFiles) {
+	server := externalServer(redisconn.Options{Network: "tcp", Address: redis.Addr(), DialTimeout: time.Minute}, 0)
+	if _, err := server.Rewrite(t.Context()); !errors.Is(err, ErrNoFiles) {
 		t.Fatalf("before the first snapshot: %v", err)
 	}
 
@@ -62,7 +62,7 @@ func TestFilesOfAnEarlierRunAreRewrittenOrReported(t *testing.T) {
 				redis.Do("ACL", "SETUSER", "default", "-config")
 			}
 
-			server := ExternalServer(redisconn.Options{Network: "tcp", Address: redis.Addr(), DialTimeout: time.Minute}, 0)
+			server := externalServer(redisconn.Options{Network: "tcp", Address: redis.Addr(), DialTimeout: time.Minute}, 0)
 			copies, err := server.Rewrite(t.Context())
 			if err != nil || !slices.Equal(copies, want) {
 				t.Errorf("the copies are %v, %v; want %v", copies, err, want)

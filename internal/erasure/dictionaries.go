@@ -66,6 +66,9 @@ func (l *localLog) clearDictionaries(ctx context.Context, t *tick.Target) error 
 	if err != nil {
 		return err
 	}
+
+	// A broker that switched late has compressed records above the noted end with a retired dictionary. Those records
+	// must leave too, or the dictionary would stay until retention removes them.
 	if !use.Incomplete && !replaced(use.From, retired, t.Status.LocalStart) {
 		l.erasure.Ends[t.Ref.Partition] = t.End()
 	}

@@ -157,6 +157,9 @@ func (l *localLog) evictions(s *tables.State) map[int32]int64 {
 	for i := range l.partitions {
 		t := &l.partitions[i]
 		p := t.Ref.Partition
+
+		// A segment may leave Redis only if the table has the same records. After a rewind, the table can hold other
+		// records at those offsets, which only the leader epochs show.
 		common := epoch.Fork(t.Status.Epochs, t.End(), s.Epochs[p], s.Ends[p])
 		seg, held := l.lastHeld(t)
 		if held && seg.Last < common {

@@ -46,6 +46,7 @@ func rewriteExternal(ctx context.Context, o redisconn.Options, offset int64) (co
 	}
 	defer conn.Close()
 
+	// A replica that has not yet applied the deletions would write the erased records into its new files.
 	limited, cancel := context.WithTimeout(ctx, catchUpLimit)
 	defer cancel()
 	info, err := conn.AwaitInfo(limited, func(info string) bool { return infoNumber(info, "master_repl_offset") >= offset })

@@ -1,5 +1,3 @@
-// Package erasure carries out the requests of korvet tables erase: it removes the bytes of a table's deleted rows from
-// Redis and the object store. All progress is in the table, so any worker can continue. See docs/adr/erasure.md.
 package erasure
 
 import (
@@ -108,17 +106,21 @@ func (r *run) advance(ctx context.Context) error {
 		e.StageMs = time.Now().UnixMilli()
 	}
 
+	// Save fails if another worker has taken over or a newer request has replaced this one. Otherwise this progress
+	// could mark the newer request as done, although the stages ran before its rows were deleted.
 	if saveErr := r.eraser.Save(ctx, r.job.Fence, e, log.evictions); saveErr != nil {
 		return saveErr
 	}
 	return err
 }
 
-// work returns the stage that follows.
+// work carries out the current stage. It returns the next one, which counts only if there is no error.
 func (r *run) work(ctx context.Context, log *localLog) (tables.Stage, error) {
 	e := &r.erasure
 	switch e.Stage {
 	case tables.StageRequested:
+		// Dictionaries come first. A dictionary must stay while any record in Redis needs it, so it could never be
+		// removed if brokers went on using it above the noted ends.
 		hadDictionary, err := log.retireDictionaries(ctx)
 		if err != nil || hadDictionary {
 			return tables.StageDictionaries, err
@@ -131,7 +133,8 @@ func (r *run) work(ctx context.Context, log *localLog) (tables.Stage, error) {
 		return tables.StageRedis, log.recordEnds(ctx)
 	}
 
-	// Every later stage checks Redis again, since a failover can bring records back.
+	// Every later stage checks Redis again, because a failover to a lagging replica can bring back records and
+	// dictionaries that had left. The erasure would then be reported as done while Redis holds them.
 	lost, err := log.blankLost(ctx)
 	if lost || err != nil {
 		return tables.StageRequested, err
@@ -142,6 +145,8 @@ func (r *run) work(ctx context.Context, log *localLog) (tables.Stage, error) {
 
 	switch e.Stage {
 	case tables.StageRedis:
+		// The table now has every record that has left Redis, so no later copy can add a row that must be erased.
+		// BeginRewrites fixes the set of files here, which lets the next stage end on a table that keeps growing.
 		return tables.StageFiles, r.eraser.BeginRewrites(ctx, r.job.Fence, e, r.settings.Merge)
 	case tables.StageFiles:
 		return tables.StageGrace, r.rewriteFiles(ctx)
@@ -169,6 +174,7 @@ func (r *run) rewriteFiles(ctx context.Context) error {
 			return err
 		}
 		if merged.Files == 0 {
+			// Old snapshots keep the replaced files from being deleted, and old manifests hold their column bounds.
 			return r.eraser.CutHistory(ctx, r.job.Fence, &r.erasure)
 		}
 		r.erasure.Rewritten += merged.Files
@@ -178,12 +184,15 @@ func (r *run) rewriteFiles(ctx context.Context) error {
 	}
 }
 
+// deleteFiles deletes the replaced files after the grace period. Without that wait, a query or a fetch that had planned
+// its read before the history was cut would fail on a missing file.
 func (r *run) deleteFiles(ctx context.Context) error {
 	e := &r.erasure
 	grace := max(time.Duration(e.GraceMs)*time.Millisecond, r.worker.MinGrace)
 	if ends := time.UnixMilli(e.StageMs).Add(grace); time.Now().Before(ends) {
 		return waiting("running queries and fetches may finish until " + ends.UTC().Format(time.RFC3339))
 	}
+
 	err := r.eraser.DeleteFiles(ctx, r.job.Fence, e)
 	if errors.Is(err, objstore.ErrNotFound) { // an engine has expired snapshots since the cut, so cut again
 		e.Stage = tables.StageFiles

@@ -43,6 +43,8 @@ func (s *State) sweeping(now time.Time) bool {
 // DeleteFiles deletes every object from before the erasure's cut that no later version refers to. Queries that began
 // before the cut fail from then on. It adds the number of deleted objects to the erasure.
 func (x Eraser) DeleteFiles(ctx context.Context, fence int64, e *Erasure) error {
+	// An unreferenced file may belong to a commit that is still under way. Announcing the sweep first makes that commit
+	// fail, where it would otherwise add a snapshot that names a deleted file.
 	now := x.Table.chain.Now()
 	s, err := x.markSweep(ctx, fence, now.Add(2*sweepLimit).UnixMilli())
 	if err != nil {
@@ -89,6 +91,7 @@ func (c *cleaner) deleteBefore(ctx context.Context, s *State, cut time.Time) (de
 		}
 	}
 
+	// The references are read after the listing, so that a file which was committed meanwhile is kept.
 	newest, err := c.chain.Current(ctx)
 	if err != nil {
 		return 0, err

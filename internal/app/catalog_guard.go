@@ -9,7 +9,7 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"github.com/korvet-io/korvet/internal/admin/direct"
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
@@ -56,7 +56,7 @@ func (g *catalogGuard) run(ctx context.Context, redis rueidis.Client) {
 
 // check keeps the previous result if Redis fails.
 func (g *catalogGuard) check(ctx context.Context, redis rueidis.Client) {
-	ctx, cancel := context.WithTimeout(ctx, direct.UsersTimeout)
+	ctx, cancel := context.WithTimeout(ctx, backend.UsersTimeout)
 	defer cancel()
 	userFields, usersErr := redis.Do(ctx, redis.B().Hlen().Key(metadata.UsersKey(g.namespace)).Build()).AsInt64()
 	aclFields, aclsErr := redis.Do(ctx, redis.B().Hlen().Key(g.namespace+aclsSuffix).Build()).AsInt64()

@@ -7,7 +7,6 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -20,7 +19,7 @@ var errLost = errors.New("run korvet recover with the same settings to restore t
 // lossCheck searches the object store for data that Redis has lost. One goroutine at a time uses it.
 type lossCheck struct {
 	cfg    *config.Config
-	tables *direct.Storage // nil until the first search
+	source *recovery.Source // nil until the first search
 }
 
 // checkAtStart fails if a Redis is empty, or has an empty shard, while the object store has tables or a backup,
@@ -63,12 +62,12 @@ type evidenceSearch func(ctx context.Context, s recovery.Source, clusterID strin
 func (l *lossCheck) checkEvidence(ctx context.Context, usedFor, problem, clusterID string, search evidenceSearch) error {
 	ctx, cancel := context.WithTimeout(ctx, remoteCheckTimeout)
 	defer cancel()
-	tables, err := l.openStore(ctx)
+	source, err := l.openStore(ctx)
 	if err != nil {
 		return err
 	}
 	state := fmt.Sprintf("the Redis for %s %s in namespace %s", usedFor, problem, l.cfg.Namespace)
-	evidence, err := search(ctx, tables.EvidenceSource(), clusterID)
+	evidence, err := search(ctx, *source, clusterID)
 	if err != nil {
 		return &unverifiedLossError{state, err}
 	}
@@ -76,15 +75,19 @@ func (l *lossCheck) checkEvidence(ctx context.Context, usedFor, problem, cluster
 		return nil
 	}
 	return fmt.Errorf("%s, but %s holds %s: %w; to start empty, move that folder away, or choose another "+
-		"korvet.namespace or %s", state, tables.Settings.NamespaceFolder(), evidence, errLost, backend.RemotePathSetting)
+		"korvet.namespace or %s", state, source.Settings.NamespaceFolder(), evidence, errLost, backend.RemotePathSetting)
 }
 
 // openStore opens the store once.
-func (l *lossCheck) openStore(ctx context.Context) (_ *direct.Storage, err error) {
-	if l.tables == nil {
-		l.tables, err = direct.OpenTables(context.WithoutCancel(ctx), l.cfg)
+func (l *lossCheck) openStore(ctx context.Context) (*recovery.Source, error) {
+	if l.source == nil {
+		settings, store, err := backend.OpenStore(context.WithoutCancel(ctx), l.cfg)
+		if err != nil {
+			return nil, err
+		}
+		l.source = new(recovery.EvidenceSource(l.cfg, settings, store))
 	}
-	return l.tables, err
+	return l.source, nil
 }
 
 // unverifiedLossError means that Redis is empty and the store cannot be checked for data to recover.

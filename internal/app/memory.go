@@ -4,15 +4,15 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/health/memory"
 	"github.com/korvet-io/korvet/internal/storage/overflow"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
 
 // openMemory connects the view of Redis's memory to the producers' throttle and to the storage worker.
 func (p *parts) openMemory() {
-	source := direct.MemorySource(p.cfg.Namespace, p.redis, p.localStore)
+	source := memory.Source(p.cfg.Namespace, p.redis, p.localStore)
 	p.memory = pressure.NewShards(p.localStore, pressure.Options{
 		ShardOf: p.shardOf,
 		Measure: func(ctx context.Context, shard string) (*pressure.Snapshot, error) {

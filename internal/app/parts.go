@@ -11,7 +11,6 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
@@ -162,7 +161,7 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 		p.worker = newWorkerRole(p)
 	}
 	p.countReplicas(ctx)
-	p.users = direct.NewUserStore(p.redis, &p.cfg, p.log.With(componentKey, "metadata"))
+	p.users = backend.NewUserStore(p.redis, &p.cfg, p.log.With(componentKey, "metadata"))
 	p.deletions = deletion.New(p.store.Deletions, p.logs, p.workerLog())
 	p.deletions.AfterTables(p.confirmedTables(), p.objects())
 	p.openAccess()

@@ -5,7 +5,7 @@ import (
 	"net"
 	"strconv"
 
-	"github.com/korvet-io/korvet/internal/admin/doctor"
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/datadir"
 	"github.com/korvet-io/korvet/internal/peers/election"
 )
@@ -50,7 +50,7 @@ func (b *Broker) joinPeers(ctx context.Context) (err error) {
 func listenForPeers(address string) (net.Listener, error) {
 	host, portText, _ := net.SplitHostPort(address) // the settings were checked
 	port, _ := strconv.Atoi(portText)
-	if !doctor.IsLoopback(host) {
+	if !config.IsLoopback(host) {
 		host = "0.0.0.0"
 	}
 	return listen("port in korvet.peers", host, port)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/korvet-io/korvet/internal/admin/doctor"
+	"github.com/korvet-io/korvet/internal/web/endpoint"
 )
 
 // Kinds of reasons why a broker is not ready.
@@ -122,6 +122,6 @@ func (h health) identify(header http.Header) {
 	for _, listener := range self.Listeners {
 		ports = append(ports, fmt.Sprint(listener.Port))
 	}
-	header.Set(doctor.ClusterHeader, p.store.Cluster.ID())
-	header.Set(doctor.PortsHeader, strings.Join(ports, ","))
+	header.Set(endpoint.ClusterHeader, p.store.Cluster.ID())
+	header.Set(endpoint.PortsHeader, strings.Join(ports, ","))
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/redis/rueidis"
 
-	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/coordinator/groupcoord"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/recovery"
@@ -93,7 +92,7 @@ func (p *parts) catchUp() *recovery.CatchUp {
 	}
 	installation, _ := p.guards.metadata.Expected()
 	c := &recovery.CatchUp{
-		Source: direct.RecoverySource(&p.cfg, p.tier.Settings, p.tier.Store),
+		Source: recovery.NewSource(&p.cfg, p.tier.Settings, p.tier.Store),
 		Target: recovery.Target{Metadata: restorer(p.redis), Messages: p.localStore},
 		Live:   p.store, Schemas: p.schemas, ClusterID: installation.ClusterID, Generation: installation.Generation,
 		Log: p.log.With(componentKey, "metadata"),

@@ -1,6 +1,8 @@
 package backend
 
 import (
+	"context"
+	"fmt"
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/config"
@@ -12,6 +14,18 @@ import (
 
 // RemotePathSetting is the setting that messages about the remote tier's location refer to.
 const RemotePathSetting = "korvet.storage.remote.path"
+
+// OpenStore opens the object store of the remote tier. The settings that it returns include any external catalog.
+func OpenStore(ctx context.Context, c *config.Config) (remote.Settings, objstore.Store, error) {
+	settings := RemoteSettings(c)
+	store, err := objstore.Open(ctx, settings.Path, settings.S3)
+	if err != nil {
+		return settings, nil, fmt.Errorf("%s=%s: %w", RemotePathSetting, settings.Path, err)
+	}
+
+	settings.Catalog, err = ExternalCatalog(c, store)
+	return settings, store, err
+}
 
 // StoreOptions converts the settings of an S3 store.
 func StoreOptions(c *config.S3) objstore.S3 {

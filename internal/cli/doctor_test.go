@@ -20,6 +20,7 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redischeck"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/security/securitytest"
+	"github.com/korvet-io/korvet/internal/web/endpoint"
 )
 
 func expectDoctor(t *testing.T, settings []string, more string, code int, patterns ...string) string {
@@ -134,7 +135,7 @@ func TestDoctorComparesClocks(t *testing.T) {
 	for skew, want := range map[time.Duration]string{0: "ok.*agrees", 40 * time.Second: "warning.*ahead",
 		-time.Hour: "error.*behind.*NTP"} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set(doctor.ClusterHeader, "ours")
+			w.Header().Set(endpoint.ClusterHeader, "ours")
 			w.Header().Set("Date", time.Now().Add(skew).UTC().Format(http.TimeFormat))
 		}))
 		findings := doctor.Check{Subject: server.URL}.HTTP(t.Context(), "ours", false)

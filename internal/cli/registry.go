@@ -15,7 +15,6 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/korvet-io/korvet/internal/admin/doctor"
 	"github.com/korvet-io/korvet/internal/admin/schemas"
 	"github.com/korvet-io/korvet/internal/cli/clientconfig"
 	"github.com/korvet-io/korvet/internal/config"
@@ -97,7 +96,7 @@ func (f *connectionFlags) httpClient(
 			address.Host))
 		protocol.SASL = false
 	}
-	if protocol.SASL && address.Scheme == "http" && !doctor.IsLoopback(address.Hostname()) {
+	if protocol.SASL && address.Scheme == "http" && !config.IsLoopback(address.Hostname()) {
 		e.warn(fmt.Sprintf("sending the login to %s without TLS", address.Host))
 	}
 	return f.properties.HTTP(ctx, protocol)

@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/korvet-io/korvet/internal/admin/doctor"
 	"github.com/korvet-io/korvet/internal/cli/clientconfig"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/units"
+	"github.com/korvet-io/korvet/internal/web/endpoint"
 )
 
 // A command that is given one address of a cluster takes the others from defaults, and on a host with two clusters
@@ -64,7 +64,7 @@ func (f connectionFlags) brokerCluster(ctx context.Context) (id string, err erro
 // httpCluster returns the id of the cluster behind an HTTP port, or "" if that is no broker's. It sends no login.
 func (f *connectionFlags) httpCluster(ctx context.Context, address *url.URL) (string, error) {
 	header, err := f.readyHeader(ctx, address)
-	return header.Get(doctor.ClusterHeader), err
+	return header.Get(endpoint.ClusterHeader), err
 }
 
 // readyHeader returns the headers in which the process behind an HTTP port identifies itself.
@@ -92,7 +92,7 @@ func (f *connectionFlags) readyHeader(ctx context.Context, address *url.URL) (ht
 // namesBrokerAt reports whether the user has named a Kafka listener of the broker behind an HTTP port. That is weaker
 // evidence than a cluster id, but a user of that port may have no route to the listener, or lack its TLS or login.
 func (f *connectionFlags) namesBrokerAt(address *url.URL, header http.Header) bool {
-	return slices.ContainsFunc(units.SplitList(header.Get(doctor.PortsHeader)), func(port string) bool {
+	return slices.ContainsFunc(units.SplitList(header.Get(endpoint.PortsHeader)), func(port string) bool {
 		return shareBroker(f.bootstrap, net.JoinHostPort(address.Hostname(), port))
 	})
 }
@@ -107,7 +107,7 @@ func (f *connectionFlags) checkHTTPAddress(ctx context.Context, e *env, address 
 	}
 
 	header, err := f.readyHeader(ctx, address)
-	found := header.Get(doctor.ClusterHeader)
+	found := header.Get(endpoint.ClusterHeader)
 	failure, _ := errors.AsType[*net.OpError](err)
 	closed := failure != nil && failure.Op == "dial" // the first request reports that, if the command makes one
 	foreignRegistry := found == "" && inherited

@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"fmt"
+	"net"
 	"regexp"
 	"slices"
 	"strconv"
@@ -140,4 +141,9 @@ func (c *Config) validateListeners(add problemFunc) {
 		})
 		add(l.Port != 0 && (taken || l.Port == c.HTTP.Port), l.Group+"port", l.Port, "is used by another listener")
 	}
+}
+
+// IsLoopback reports whether a host name or IP address always means the caller's own machine.
+func IsLoopback(host string) bool {
+	return strings.EqualFold(host, "localhost") || net.ParseIP(strings.Trim(host, "[]")).IsLoopback()
 }

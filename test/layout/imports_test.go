@@ -63,8 +63,7 @@ func listedPackage(table map[string]packageRule, dir string) (string, bool) {
 func TestNothingImportsUpwards(t *testing.T) {
 	table := packageRules(t)
 	walk(t, func(file, content string) {
-		inProgram := strings.HasPrefix(file, "cmd/") || strings.HasPrefix(file, "internal/")
-		if !inProgram || !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go") {
+		if !isProgramSource(file) {
 			return
 		}
 		from, ok := listedPackage(table, path.Dir(file))
@@ -121,6 +120,27 @@ func TestNoPackageImportsTheWiring(t *testing.T) {
 			}
 		}
 	}
+}
+
+// internal/admin holds what the CLI and the console ask for. Whatever a broker runs by itself must live elsewhere.
+func TestOnlyCommandsAndTheConsoleImportAdmin(t *testing.T) {
+	clients := []string{"internal/admin/", "internal/cli/", "internal/migrate/", "internal/web/console/"}
+	walk(t, func(file, content string) {
+		isClient := slices.ContainsFunc(clients, func(dir string) bool { return strings.HasPrefix(file, dir) })
+		if !isProgramSource(file) || isClient {
+			return
+		}
+		for _, imported := range importsOf(t, file, content) {
+			if strings.HasPrefix(imported, "internal/admin/") {
+				t.Errorf("%s must not import %s: move what a broker needs out of admin", file, imported)
+			}
+		}
+	})
+}
+
+func isProgramSource(file string) bool {
+	inProgram := strings.HasPrefix(file, "cmd/") || strings.HasPrefix(file, "internal/")
+	return inProgram && strings.HasSuffix(file, ".go") && !strings.HasSuffix(file, "_test.go")
 }
 
 // importsOf lists the module's own packages that a file imports.

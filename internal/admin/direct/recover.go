@@ -8,26 +8,17 @@ import (
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/datadir"
-	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/recovery"
-	"github.com/korvet-io/korvet/internal/storage/remote"
 )
 
 // RecoverySource describes the store to package recovery.
-func (s *Storage) RecoverySource() recovery.Source { return RecoverySource(s.cfg, s.Settings, s.Store) }
-
-// RecoverySource describes an open store to package recovery.
-func RecoverySource(c *config.Config, settings remote.Settings, store objstore.Store) recovery.Source {
-	backup := &c.Storage.Remote.Backup
-	return recovery.Source{Settings: settings, Store: store, IgnoreBackups: !backup.Enabled, Key: backup.Key}
+func (s *Storage) RecoverySource() recovery.Source {
+	return recovery.NewSource(s.cfg, s.Settings, s.Store)
 }
 
-// EvidenceSource is where to look for signs that Redis has lost data. The tier in the data directory was not asked for,
-// so its backup alone does not stop a broker whose Redis was emptied.
+// EvidenceSource is where to look for signs that Redis has lost data.
 func (s *Storage) EvidenceSource() recovery.Source {
-	source := s.RecoverySource()
-	source.IgnoreBackups = source.IgnoreBackups || s.cfg.Storage.Remote.InDataDir
-	return source
+	return recovery.EvidenceSource(s.cfg, s.Settings, s.Store)
 }
 
 // RecoverOptions are the options of Recover.

@@ -5,7 +5,6 @@ package direct
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 
 	"github.com/redis/rueidis"
@@ -38,17 +37,11 @@ func OpenTables(ctx context.Context, c *config.Config) (*Storage, error) {
 	if c.Storage.Remote.Path == "" {
 		return nil, ErrNoTier
 	}
-	s := &Storage{cfg: c, Settings: backend.RemoteSettings(c)}
-	var err error
-	s.Store, err = objstore.Open(ctx, s.Settings.Path, s.Settings.S3)
-	if err != nil {
-		return nil, fmt.Errorf("%s=%s: %w", backend.RemotePathSetting, s.Settings.Path, err)
-	}
-	s.Settings.Catalog, err = backend.ExternalCatalog(c, s.Store)
+	settings, store, err := backend.OpenStore(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	return s, nil
+	return &Storage{cfg: c, Settings: settings, Store: store}, nil
 }
 
 // OpenStorage opens the store and Redis.

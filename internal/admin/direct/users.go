@@ -2,25 +2,11 @@ package direct
 
 import (
 	"log/slog"
-	"time"
-
-	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
-	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/users"
 )
-
-// UsersTimeout bounds a request for the users.
-const UsersTimeout = 6 * time.Second
-
-// NewUserStore returns the users in a Redis that is already connected.
-func NewUserStore(client rueidis.Client, c *config.Config, log *slog.Logger) *users.Store {
-	return users.NewStore(client, metadata.HashOptions{
-		Key: metadata.UsersKey(c.Namespace), Timeout: min(c.Redis.Timeout, UsersTimeout), Log: log,
-	})
-}
 
 // OpenUsers connects to the users in Redis, without a broker. It does not claim the namespace.
 func OpenUsers(c *config.Config, log *slog.Logger) (store *users.Store, disconnect func(), err error) {
@@ -28,5 +14,5 @@ func OpenUsers(c *config.Config, log *slog.Logger) (store *users.Store, disconne
 	if err != nil {
 		return nil, nil, err
 	}
-	return NewUserStore(client, c, log), client.Close, nil
+	return backend.NewUserStore(client, c, log), client.Close, nil
 }

@@ -42,11 +42,6 @@ func advertisedFix(settings string) string {
 		"advertised-host and advertised-port to an address at which clients reach this broker, and open that port"
 }
 
-// IsLoopback reports whether a host name or IP address always means the caller's own machine.
-func IsLoopback(host string) bool {
-	return strings.EqualFold(host, "localhost") || net.ParseIP(strings.Trim(host, "[]")).IsLoopback()
-}
-
 // Advertised connects, without credentials, to the address in Subject, which exactly one listener should advertise.
 func (c Check) Advertised(ctx context.Context, listeners []Listener) []Finding {
 	l, fix := listeners[0], advertisedFix(listeners[0].Settings)
@@ -71,7 +66,7 @@ func (c Check) Advertised(ctx context.Context, listeners []Listener) []Finding {
 	case clusterID != "" && l.ClusterID != "" && clusterID != l.ClusterID:
 		finding = c.Fail(fmt.Sprintf("broker %d advertises this address, but it belongs to another cluster, %s",
 			l.Broker, clusterID), fix)
-	case l.Public && IsLoopback(host):
+	case l.Public && config.IsLoopback(host):
 		finding = c.Warn(fmt.Sprintf(
 			"broker %d advertises a loopback address, so clients on other machines cannot use it", l.Broker),
 			"set "+l.Settings+"advertised-host to the machine's name, or "+l.Settings+"host to 127.0.0.1 for local use")
@@ -218,7 +213,7 @@ func (d diagnosis) kafkaSteps(nodes []metadata.Node, clusterID string) (steps []
 			address := net.JoinHostPort(strings.Trim(e.Host, "[]"), strconv.Itoa(int(e.Port)))
 			byAddress[address] = append(byAddress[address], Listener{
 				Broker: n.ID, ClusterID: clusterID, Settings: l.Group, TLS: l.TLS.Enabled, SASL: l.SASL.Enabled,
-				Public: !IsLoopback(l.Host),
+				Public: !config.IsLoopback(l.Host),
 			})
 		}
 	}

@@ -10,16 +10,11 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/web/endpoint"
 )
 
 const httpFix = "check korvet.http.host, korvet.http.port and korvet.http.tls, " +
 	"or run this check on the broker's machine"
-
-// ClusterHeader is the header of /readyz in which a broker names its cluster.
-const ClusterHeader = "Korvet-Cluster-Id"
-
-// PortsHeader is the header of /readyz in which a broker lists the advertised ports of its Kafka listeners.
-const PortsHeader = "Korvet-Kafka-Ports"
 
 // HTTP asks the broker at the URL in Subject for its own view of its health, compares its clock with ours and, if
 // catalog is set, checks its REST catalog. It checks nothing else of a process that is not a broker of the cluster.
@@ -30,7 +25,7 @@ func (c Check) HTTP(ctx context.Context, clusterID string, catalog bool) []Findi
 	if err != nil {
 		return []Finding{c.Warn(unchecked+err.Error(), httpFix)}
 	}
-	switch id := resp.Header.Get(ClusterHeader); {
+	switch id := resp.Header.Get(endpoint.ClusterHeader); {
 	case id == "":
 		return []Finding{c.Warn(unchecked+"the process on this port does not identify itself as a broker; "+
 			"it is another program, a storage worker or a broker of version 0.2 or older", httpFix)}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/health/memory"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 )
 
@@ -66,5 +67,5 @@ func (d diagnosis) snapshot(ctx context.Context, s *direct.Storage, shard string
 	if err != nil {
 		return nil, err
 	}
-	return direct.MemorySource(d.Namespace, s.Redis, s.Messages).Snapshot(ctx, shard, topics)
+	return memory.Source(d.Namespace, s.Redis, s.Messages).Snapshot(ctx, shard, topics)
 }

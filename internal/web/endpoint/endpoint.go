@@ -1,4 +1,4 @@
-// Package endpoint has the paths and headers by which query engines and korvet sql reach the tables on the HTTP port.
+// Package endpoint has the paths and headers by which query engines and korvet's commands use the HTTP port.
 package endpoint
 
 import (

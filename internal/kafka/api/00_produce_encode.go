@@ -125,23 +125,6 @@ type leaderHint struct {
 	epoch int32
 }
 
-// leaderHint returns the partition's leader if it is another broker and its epoch is known. Any other hint would be of
-// no use to the client.
-func (a *API) leaderHint(c *call, v *topicView, p int32) (leaderHint, bool) {
-	nodes := a.cluster.Nodes()
-	id, ok := metadata.Leader(nodes, v.ID, p)
-	epoch := a.epochs.LeaderEpoch(v.ref(p))
-	if !ok || epoch < 0 || id == a.cluster.Self().ID {
-		return leaderHint{}, false
-	}
-	for _, n := range nodes {
-		if n, ok := n.On(c.req.Conn.Listener); ok && n.ID == id {
-			return leaderHint{node: n, epoch: epoch}, true
-		}
-	}
-	return leaderHint{}, false
-}
-
 // leaderHints collects the brokers named by the hints in one response.
 type leaderHints struct{ nodes []metadata.Node }
 

@@ -241,11 +241,3 @@ func controllerID(nodes []metadata.Node) int32 {
 	}
 	return -1
 }
-
-// existingTopic validates a topic name and looks the topic up.
-func (a *API) existingTopic(ctx context.Context, name string) (*metadata.Topic, error) {
-	if err := checkTopicName(name); err != nil {
-		return nil, err
-	}
-	return a.topics.Topic(ctx, name)
-}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/coordinator/group"
@@ -40,15 +39,6 @@ func (a *API) checkMemberMetadata(req *kmsg.JoinGroupRequest) error {
 		size += protocolCost + len(req.Protocols[i].Name) + len(req.Protocols[i].Metadata)
 	}
 	return a.checkMemberSize(size)
-}
-
-// checkMemberSize rejects a member whose stored metadata would exceed MaxMemberMetadataBytes.
-func (a *API) checkMemberSize(size int) error {
-	if size > a.settings.MaxMemberMetadataBytes {
-		return refuse(kerr.InvalidRequest, "a member's protocols and subscription may have %d bytes, not %d",
-			a.settings.MaxMemberMetadataBytes, size)
-	}
-	return nil
 }
 
 // joinRequest converts the request, copying the bytes that the group retains.

@@ -83,18 +83,3 @@ func (a *API) describeConsumer(c *call, m *group.MemberDescription) kmsg.Consume
 	}
 	return r
 }
-
-// assignment converts an assignment and adds the topic names.
-func (a *API) assignment(c *call, list []group.TopicPartitions) kmsg.Assignment {
-	r := kmsg.NewAssignment()
-	for _, p := range list {
-		t, err := a.topics.TopicByID(c.ctx, p.Topic)
-		if err != nil {
-			continue // deleted, or the lookup failed
-		}
-		r.TopicPartitions = append(r.TopicPartitions, kmsg.AssignmentTopicPartition{
-			TopicID: t.ID, Topic: t.Name, Partitions: p.Partitions,
-		})
-	}
-	return r
-}

@@ -2,12 +2,10 @@ package api
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
@@ -113,45 +111,6 @@ func (c *call) clusterOperations() int32 {
 		return 0
 	}
 	return c.access.Operations(acl.Cluster, acl.ClusterName)
-}
-
-// authorizedTopic finds a topic by name or by id and checks the route's operation on it. A name is checked first, so
-// that a denial does not reveal whether the topic exists.
-func (a *API) authorizedTopic(c *call, byID bool, name string, id [16]byte) (*metadata.Topic, error) {
-	if byID {
-		t, err := a.topics.TopicByID(c.ctx, id)
-		if err != nil {
-			return nil, fmt.Errorf("find topic id %x: %w", id, err)
-		}
-		if err := c.authorize(acl.Topic, t.Name); err != nil {
-			return nil, err
-		}
-		return t, nil
-	}
-	if err := c.authorize(acl.Topic, name); err != nil {
-		return nil, err
-	}
-	t, err := a.topics.Topic(c.ctx, name)
-	if err != nil {
-		return nil, fmt.Errorf("find topic %q: %w", name, err)
-	}
-	return t, nil
-}
-
-// viewByName and viewByID look up and authorize a topic, and return it with its effective settings.
-func (a *API) viewByName(c *call, name string) (*topicView, error) {
-	return a.viewOf(a.authorizedTopic(c, false, name, [16]byte{}))
-}
-
-func (a *API) viewByID(c *call, id [16]byte) (*topicView, error) {
-	return a.viewOf(a.authorizedTopic(c, true, "", id))
-}
-
-func (a *API) viewOf(t *metadata.Topic, err error) (*topicView, error) {
-	if err != nil {
-		return nil, err
-	}
-	return a.view(t), nil
 }
 
 func isDenied(err error) bool {

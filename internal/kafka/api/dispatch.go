@@ -51,33 +51,6 @@ func (a *API) begin(c *call) (err error) {
 	return nil
 }
 
-// decode reads a control request's body into req, which aliases the body. The caller has checked its size.
-func (a *API) decode(c *call, req kmsg.Request) error {
-	req.SetVersion(c.version())
-	unsafe, ok := req.(interface{ UnsafeReadFrom([]byte) error })
-	if !ok {
-		return fmt.Errorf("decode %s: no decoder", c.route.name)
-	}
-	if err := unsafe.UnsafeReadFrom(c.req.Body); err != nil {
-		return malformed(c)
-	}
-	return nil
-}
-
-// malformed replaces kmsg's decoding error, whose text refers to a response.
-func malformed(c *call) error {
-	return fmt.Errorf("decode %s version %d: %w", c.route.name, c.version(), errMalformed)
-}
-
-// checkSize refuses a control request above the limit.
-func (a *API) checkSize(c *call) error {
-	if len(c.req.Body) > a.settings.MaxControlRequestBytes {
-		return fmt.Errorf("decode %s: %d bytes exceed the limit of %d for control requests",
-			c.route.name, len(c.req.Body), a.settings.MaxControlRequestBytes)
-	}
-	return nil
-}
-
 // kmsgResponse is a response that kmsg encodes.
 type kmsgResponse struct{ kmsg.Response }
 

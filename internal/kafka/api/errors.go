@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -238,16 +237,4 @@ func errorMessage(err error) *string {
 		text = strings.ToValidUTF8(text[:maxMessage], "") + "..."
 	}
 	return &text
-}
-
-// failed counts an error that is returned to a client. An unrecognized error is also logged, since it indicates a bug.
-func (a *API) failed(c *call, operation string, err error) {
-	code, kind := classify(err)
-	a.metrics.Failed(operation, code.Message)
-	switch {
-	case kind == &unknownKind:
-		c.log().Error("unexpected error", "operation", operation, "error_code", code.Message, "error", err)
-	case c.base.Enabled(c.ctx, slog.LevelDebug): // includes the details hidden from the client
-		c.log().Debug("request failed", "operation", operation, "error_code", code.Message, "error", err)
-	}
 }

@@ -63,13 +63,6 @@ func groupErrorCode(err error) int16 {
 	}
 }
 
-// groupFailed is like failed, but ignores the error if the connection has already closed.
-func (a *API) groupFailed(c *call, operation string, err error) {
-	if c.ctx.Err() == nil {
-		a.failed(c, operation, err)
-	}
-}
-
 // orDraining returns the callback for a request that waits for other members. respond is called once: with the
 // callback's first value, or with onDrain if the connection starts draining before that.
 func orDraining[T any](c *call, onDrain T, respond func(T)) (done func(T)) {
@@ -105,4 +98,13 @@ func eachInParallel(names []string, do func(i int, name string)) {
 		work[i] = func() { do(i, name) }
 	}
 	inParallel(work)
+}
+
+// checkMemberSize rejects a member whose stored metadata would exceed MaxMemberMetadataBytes.
+func (a *API) checkMemberSize(size int) error {
+	if size > a.settings.MaxMemberMetadataBytes {
+		return refuse(kerr.InvalidRequest, "a member's protocols and subscription may have %d bytes, not %d",
+			a.settings.MaxMemberMetadataBytes, size)
+	}
+	return nil
 }

@@ -97,3 +97,27 @@ func (a *API) memberCount() int32 {
 	}
 	return int32(len(a.members()))
 }
+
+func (a *API) isLive(broker int32) bool { return hasNode(a.cluster.Nodes(), broker) }
+
+// checkAssignment applies Kafka's rules to a replica list. A valid list is then ignored, since placement is automatic.
+func (a *API) checkAssignment(replicas []int32) error {
+	if len(replicas) == 0 {
+		return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.")
+	}
+	seen := make(map[int32]bool, len(replicas))
+	for _, id := range replicas {
+		if seen[id] {
+			return refuse(kerr.InvalidReplicaAssignment,
+				"The manual partition assignment includes the broker %d more than once.", id)
+		}
+		seen[id] = true
+
+		isMember := id >= 0 && id < a.memberCount()
+		if !isMember && !a.isLive(id) {
+			return refuse(kerr.InvalidReplicaAssignment,
+				"The manual partition assignment includes broker %d, but no such broker is registered.", id)
+		}
+	}
+	return nil
+}

@@ -1,8 +1,6 @@
 package api
 
 import (
-	"cmp"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/kafka/server"
@@ -172,24 +170,6 @@ func parked[T any, P request[T]](handle func(*API, *call, P, func(kmsg.Response)
 		handle(a, c, req, func(resp kmsg.Response) { replyWith(c, reply, resp) })
 		c.req.Free()
 	}
-}
-
-// decodeCopy acquires the request's size from API.control and decodes it. On success the caller must release the size.
-func decodeCopy[T any, P request[T]](a *API, c *call) (P, error) {
-	size := len(c.req.Body)
-	if err := cmp.Or(a.checkSize(c), c.authorizeAdmin()); err != nil {
-		return nil, err
-	}
-	if err := a.control.acquire(c.ctx, size); err != nil {
-		return nil, err
-	}
-	req := P(new(T))
-	req.SetVersion(c.version())
-	if err := req.ReadFrom(c.req.Body); err != nil {
-		a.control.release(size)
-		return nil, malformed(c)
-	}
-	return req, nil
 }
 
 func replyWith(c *call, reply func(server.Response, error), resp kmsg.Response) {

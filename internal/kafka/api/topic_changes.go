@@ -106,3 +106,20 @@ func (a *API) alterTopic(
 		}
 	}
 }
+
+// checkPartitions enforces the partition limits. count is the topic's new total, of which added are new.
+func (a *API) checkPartitions(count, added int32) error {
+	if count > a.settings.MaxPartitions {
+		return refuse(kerr.PolicyViolation, "%d partitions exceed the limit of %d for a topic",
+			count, a.settings.MaxPartitions)
+	}
+	total := int64(added)
+	for _, t := range a.topics.All() {
+		total += int64(t.Partitions)
+	}
+	if total > a.settings.MaxPartitionsTotal {
+		return refuse(kerr.PolicyViolation, "%d partitions of all topics exceed the limit of %d",
+			total, a.settings.MaxPartitionsTotal)
+	}
+	return nil
+}

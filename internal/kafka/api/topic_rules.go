@@ -60,47 +60,6 @@ func checkCollision(name string, topics []*metadata.Topic) error {
 	return nil
 }
 
-// checkPartitions enforces the partition limits. count is the topic's new total, of which added are new.
-func (a *API) checkPartitions(count, added int32) error {
-	if count > a.settings.MaxPartitions {
-		return refuse(kerr.PolicyViolation, "%d partitions exceed the limit of %d for a topic",
-			count, a.settings.MaxPartitions)
-	}
-	total := int64(added)
-	for _, t := range a.topics.All() {
-		total += int64(t.Partitions)
-	}
-	if total > a.settings.MaxPartitionsTotal {
-		return refuse(kerr.PolicyViolation, "%d partitions of all topics exceed the limit of %d",
-			total, a.settings.MaxPartitionsTotal)
-	}
-	return nil
-}
-
-// checkAssignment applies Kafka's rules to a replica list. A valid list is then ignored, since placement is automatic.
-func (a *API) checkAssignment(replicas []int32) error {
-	if len(replicas) == 0 {
-		return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.")
-	}
-	seen := make(map[int32]bool, len(replicas))
-	for _, id := range replicas {
-		if seen[id] {
-			return refuse(kerr.InvalidReplicaAssignment,
-				"The manual partition assignment includes the broker %d more than once.", id)
-		}
-		seen[id] = true
-
-		isMember := id >= 0 && id < a.memberCount()
-		if !isMember && !a.isLive(id) {
-			return refuse(kerr.InvalidReplicaAssignment,
-				"The manual partition assignment includes broker %d, but no such broker is registered.", id)
-		}
-	}
-	return nil
-}
-
-func (a *API) isLive(broker int32) bool { return hasNode(a.cluster.Nodes(), broker) }
-
 // repeated returns the keys that occur more than once.
 func repeated[E any](list []E, key func(*E) string) map[string]bool {
 	seen := make(map[string]bool, len(list))

@@ -6,7 +6,6 @@ import (
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/record/batch"
-	"github.com/korvet-io/korvet/internal/record/compress"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
@@ -40,37 +39,6 @@ type effectiveCache struct {
 // minCachedViews is the cache size below which it is never cleared. From that size on, it is cleared when it holds more
 // than twice as many views as there are topics.
 const minCachedViews = 128
-
-// view returns t with its effective settings.
-func (a *API) view(t *metadata.Topic) *topicView {
-	a.effective.mu.RLock()
-	v := a.effective.byName[t.Name]
-	a.effective.mu.RUnlock()
-	if v != nil && v.Topic == t {
-		return v
-	}
-	v = &topicView{Topic: t, Effective: a.schema.Effective(t.Name, t.Configs)}
-	if v.Compression != "producer" {
-		// The schema has validated the value, so parsing cannot fail.
-		if codec, err := batch.ParseCodec(v.Compression); err == nil {
-			v.recompress = true
-			v.codec, v.level = codec, v.levelOf(codec)
-		}
-	}
-	if codec, err := compress.Parse(v.StorageCompression); err == nil { // likewise
-		v.values = partition.Values{Codec: codec, Dictionary: v.StorageDictionary}
-		v.values.FetchUncompressed = codec != compress.None && v.recompress && v.codec == batch.None
-	}
-	a.effective.mu.Lock()
-	defer a.effective.mu.Unlock()
-	cached := len(a.effective.byName)
-	mostlyDeleted := cached >= minCachedViews && cached > 2*len(a.topics.All())
-	if a.effective.byName == nil || mostlyDeleted {
-		a.effective.byName = make(map[string]*topicView)
-	}
-	a.effective.byName[t.Name] = v
-	return v
-}
 
 // segment returns the policy for sealing a partition's open segment.
 func (v *topicView) segment() partition.SegmentPolicy {

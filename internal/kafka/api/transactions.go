@@ -2,6 +2,7 @@ package api
 
 import (
 	"errors"
+	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -54,4 +55,15 @@ func enlistError(err error, retry *kerr.Error, abortable bool) error {
 		return refuse(kerr.InvalidTxnState, "%v", kind)
 	}
 	return err
+}
+
+// admitTxnGroup checks that the caller may commit a group's offsets in a transaction.
+func (a *API) admitTxnGroup(c *call, transactionalID, name string) error {
+	if err := a.admitTransaction(c, transactionalID); err != nil {
+		return err
+	}
+	if len(name) > math.MaxInt16 { // the limit of Kafka's strings
+		return kerr.InvalidGroupID
+	}
+	return c.authorize(acl.Group, name)
 }

@@ -43,7 +43,7 @@ type deadLetterRouter struct {
 }
 
 func (r *deadLetterRouter) local() api.DeadLetterTopics {
-	return api.DeadLetterTopics{API: r.kafka.handler, AutoCreate: r.autoCreate}
+	return r.kafka.handler.DeadLetterTopics(r.autoCreate)
 }
 
 func (r *deadLetterRouter) find(ctx context.Context, name string) (deadletter.Topic, error) {

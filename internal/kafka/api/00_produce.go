@@ -40,7 +40,7 @@ type producePartition struct {
 	view     *topicView
 	buffer   *buffer.Buffer // holds the admitted batch, until Logs.Append takes it over
 	count    int32
-	inflated int // bytes held of API.inflated until the append finishes
+	inflated int // bytes held of produceHandler.inflated until the append finishes
 	memory   pressure.Ticket
 	result   partition.Appended
 	err      error
@@ -56,7 +56,7 @@ type producePartition struct {
 // produceCall is one Produce request. Its partitions are appended in parallel, and the last to finish sends the reply.
 type produceCall struct {
 	*produceRequest
-	api        *API
+	handler    *produceHandler
 	call       *call
 	began      time.Time
 	reply      func(server.Response, error)
@@ -64,13 +64,13 @@ type produceCall struct {
 	unfinished atomic.Int32 // unfinished partitions, plus 1 while produce runs
 }
 
-func (a *API) produce(c *call, reply func(server.Response, error)) {
+func (h *produceHandler) produce(c *call, reply func(server.Response, error)) {
 	req, err := decodeProduce(c.req.Body, c.version())
 	if err != nil {
 		reply(nil, fmt.Errorf("decode Produce version %d: %w", c.version(), err))
 		return
 	}
-	p := &produceCall{produceRequest: req, api: a, call: c, reply: reply, began: a.now()}
+	p := &produceCall{produceRequest: req, handler: h, call: c, reply: reply, began: h.now()}
 	p.dropDuplicates()
 	producer, rejection := p.checkTransaction()
 	rejection = cmp.Or(rejection, p.checkAcks())
@@ -80,7 +80,7 @@ func (a *API) produce(c *call, reply func(server.Response, error)) {
 		var view *topicView
 		err := rejection
 		if err == nil {
-			view, err = a.produceTopic(c, t)
+			view, err = h.produceTopic(c, t)
 		}
 		if err == nil {
 			p.noteTopic(view.Name)
@@ -98,7 +98,7 @@ func (a *API) produce(c *call, reply func(server.Response, error)) {
 	// A backlog that is refused unseen costs no quota. It would otherwise be throttled until its retries expired too.
 	refusedBytes := p.checkOrder()
 	if !p.abandoned() {
-		a.charge(c, a.meter(c, quota.Produce), len(c.req.Body)-refusedBytes)
+		h.throttle.charge(c, h.throttle.meter(c, quota.Produce), len(c.req.Body)-refusedBytes)
 	}
 
 	if producer != nil {
@@ -120,11 +120,11 @@ func (p *produceCall) checkAcks() error {
 }
 
 // produceTopic finds a topic by name, or by id from version 13 on.
-func (a *API) produceTopic(c *call, t *produceTopic) (*topicView, error) {
+func (h *produceHandler) produceTopic(c *call, t *produceTopic) (*topicView, error) {
 	if c.version() >= 13 {
-		return a.viewByID(c, t.id)
+		return h.lookup.viewByID(c, t.id)
 	}
-	return a.viewByName(c, t.name)
+	return h.lookup.viewByName(c, t.name)
 }
 
 // fewPartitions is the partition count up to which a pairwise search for duplicates is cheaper than a map.
@@ -198,13 +198,13 @@ func (p *produceCall) start(part *producePartition, rejection error) {
 		opt.Order = part.attempt
 	}
 	refusalHarms := part.attempt != nil || p.acks == 0 // it holds up the later batches, or loses this one
-	opt.Patient = refusalHarms && !p.api.settings.ExplicitProduceTimeout
+	opt.Patient = refusalHarms && !p.handler.explicitProduceTimeout
 	opt.Buffer = part.buffer
 	opt.AllReplicas = p.acks == -1 || b.Transactional
 	opt.TimeoutMs = int64(max(p.timeoutMs, 0))
 	opt.TxnSerial = part.txnSerial
 	opt.TxnNewEpoch = p.call.version() >= addingProduce
-	p.api.logs.Append(part.view.ref(part.index), b, opt, part.finish)
+	p.handler.logs.Append(part.view.ref(part.index), b, opt, part.finish)
 }
 
 // appendOptions returns the options that follow from the topic's settings.
@@ -234,7 +234,7 @@ func (p *produceCall) admit(part *producePartition, rejection error) (*batch.Bat
 	}
 
 	parse := func(lim batch.Limits) (*batch.Batch, error) { return p.parse(part, lim) }
-	b, err := p.api.withinLimits(p.call.ctx, part.view, len(part.records), parse)
+	b, err := p.handler.batches.withinLimits(p.call.ctx, part.view, len(part.records), parse)
 	if err != nil {
 		return nil, err
 	}
@@ -249,7 +249,7 @@ func (p *produceCall) admit(part *producePartition, rejection error) (*batch.Bat
 	if part.view.Layout != record.RecordLayout && b.Codec != batch.None {
 		// The batch is stored compressed: its records were decompressed only for validation.
 		b.Release()
-		p.api.inflated.release(part.inflated)
+		p.handler.inflated.release(part.inflated)
 		part.inflated = 0
 	}
 	return b, nil
@@ -257,24 +257,24 @@ func (p *produceCall) admit(part *producePartition, rejection error) (*batch.Bat
 
 // parse waits for the memory that a partition's records may take within limits, and keeps what they do take.
 func (p *produceCall) parse(part *producePartition, lim batch.Limits) (*batch.Batch, error) {
-	reserved := p.api.maxWorkingMemory(part.view, part.records, p.call.version(), lim)
-	if err := p.api.inflated.acquire(p.call.ctx, reserved); err != nil {
+	reserved := p.handler.maxWorkingMemory(part.view, part.records, p.call.version(), lim)
+	if err := p.handler.inflated.acquire(p.call.ctx, reserved); err != nil {
 		return nil, err
 	}
 
-	admit := (*API).admitRecords
+	admit := (*batchChecker).admitRecords
 	if part.offsets != nil {
-		admit = (*API).admitMirrored
+		admit = (*batchChecker).admitMirrored
 	}
-	b, err := admit(p.api, part.view, p.retain(part), p.call.version(), lim)
+	b, err := admit(p.handler.batches, part.view, p.retain(part), p.call.version(), lim)
 	if err != nil {
-		p.api.inflated.release(reserved)
+		p.handler.inflated.release(reserved)
 		return nil, err
 	}
 
 	if reserved > 0 {
 		part.inflated = min(part.view.workingMemory(b), reserved)
-		p.api.inflated.shrink(reserved, part.inflated)
+		p.handler.inflated.shrink(reserved, part.inflated)
 	}
 	return b, nil
 }
@@ -291,7 +291,7 @@ func (p *produceCall) retain(part *producePartition) []byte {
 // finish records a partition's result. It is the callback of Logs.Append.
 func (part *producePartition) finish(result partition.Appended, err error) {
 	p := part.call
-	p.api.inflated.release(part.inflated)
+	p.handler.inflated.release(part.inflated)
 	part.memory.Done()
 	part.result, part.err = result, err
 	if err != nil {
@@ -299,10 +299,10 @@ func (part *producePartition) finish(result partition.Appended, err error) {
 		if reportsLogStart(err) {
 			part.result.LogStartOffset = result.LogStartOffset
 		}
-		p.api.failed(p.call, "produce", err)
-		p.api.noteMisdirected(p.call, part.view, part.index, err)
+		p.handler.failures.failed(p.call, "produce", err)
+		p.handler.redirects.noteMisdirected(p.call, part.view, part.index, err)
 	} else {
-		p.api.metrics.Produced(part.view.Name, int(part.count), len(part.records), p.api.now().Sub(p.began))
+		p.handler.metrics.Produced(part.view.Name, int(part.count), len(part.records), p.handler.now().Sub(p.began))
 	}
 
 	if part.attemptBuffer != nil {

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/korvet-io/korvet/internal/kafka/batchlimit"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/record/compress"
@@ -22,8 +24,17 @@ const (
 	zstdFetch   = 10
 )
 
+// batchChecker validates batches against the size limits and their topic's settings.
+type batchChecker struct {
+	topics Topics
+	now    func() time.Time
+	log    *slog.Logger
+
+	limits *batchlimit.Policy
+}
+
 // admitRecords validates records against their topic's settings, and recompresses them if the topic requires a codec.
-func (a *API) admitRecords(v *topicView, raw []byte, version int16, lim batch.Limits) (*batch.Batch, error) {
+func (bc *batchChecker) admitRecords(v *topicView, raw []byte, version int16, lim batch.Limits) (*batch.Batch, error) {
 	if raw == nil {
 		return nil, refuse(kerr.InvalidRecord, "records are null")
 	}
@@ -42,7 +53,7 @@ func (a *API) admitRecords(v *topicView, raw []byte, version int16, lim batch.Li
 	if err != nil {
 		return nil, err
 	}
-	if err := a.checkBatch(v, b, version); err != nil {
+	if err := bc.checkBatch(v, b, version); err != nil {
 		b.Release()
 		return nil, err
 	}
@@ -61,7 +72,7 @@ func (a *API) admitRecords(v *topicView, raw []byte, version int16, lim batch.Li
 
 // maxWorkingMemory returns the memory to reserve for a batch, in addition to its request, until it is appended. That
 // covers the decompressed records and, if the topic compresses values, the compressed values.
-func (a *API) maxWorkingMemory(v *topicView, raw []byte, version int16, lim batch.Limits) int {
+func (h *produceHandler) maxWorkingMemory(v *topicView, raw []byte, version int16, lim batch.Limits) int {
 	inflated := 0
 	if version < 3 || batch.IsCompressed(raw) {
 		inflated = lim.MaxDecompressed
@@ -71,8 +82,8 @@ func (a *API) maxWorkingMemory(v *topicView, raw []byte, version int16, lim batc
 		needed += cmp.Or(inflated, min(len(raw), lim.MaxDecompressed))
 	}
 
-	budget := a.settings.MaxDecompressedBytes
-	if lim.MaxDecompressed > a.limits.Base.MaxDecompressed {
+	budget := h.maxDecompressedBytes
+	if lim.MaxDecompressed > h.limits.Base.MaxDecompressed {
 		// A large batch that needed the whole budget would wait for as long as any others keep arriving. With three
 		// quarters, there is still only one such batch at a time.
 		budget = budget / 4 * 3
@@ -123,7 +134,7 @@ func checkReadable(b *batch.Batch) error {
 }
 
 // checkBatch applies the topic's rules to a well-formed batch.
-func (a *API) checkBatch(v *topicView, b *batch.Batch, version int16) error {
+func (bc *batchChecker) checkBatch(v *topicView, b *batch.Batch, version int16) error {
 	if b.Codec == batch.Zstd && version < zstdProduce {
 		return fmt.Errorf("%w: zstd in Produce version %d", batch.ErrUnsupportedCompression, version)
 	}
@@ -137,7 +148,7 @@ func (a *API) checkBatch(v *topicView, b *batch.Batch, version int16) error {
 	if v.LogAppendTime {
 		return nil
 	}
-	return checkTimestamps(v, b, a.now().UnixMilli())
+	return checkTimestamps(v, b, bc.now().UnixMilli())
 }
 
 // checkTimestamps rejects records whose timestamps differ from now by more than message.timestamp.before.max.ms or
@@ -197,13 +208,13 @@ const logStartWait = time.Second
 
 // logStartFor returns the log start offset for a batch that was rejected before it reached the log, or -1.
 func (p *produceCall) logStartFor(part *producePartition, rejection error) int64 {
-	left := logStartWait - p.api.now().Sub(p.began)
+	left := logStartWait - p.handler.now().Sub(p.began)
 	if left <= 0 || !reportsLogStart(rejection) {
 		return -1
 	}
 	ctx, cancel := context.WithTimeout(p.call.ctx, left)
 	defer cancel()
-	bounds, err := p.api.logs.Bounds(ctx, part.view.ref(part.index))
+	bounds, err := p.handler.logs.Bounds(ctx, part.view.ref(part.index))
 	if err != nil {
 		return -1
 	}

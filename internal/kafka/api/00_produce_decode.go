@@ -13,7 +13,7 @@ import (
 const maxProducePartitions = 50_000
 
 // produceRequest is a Produce request of any version. Its records and transactional id alias the frame, so they are
-// valid only while API.produce runs.
+// valid only while produceHandler.produce runs.
 type produceRequest struct {
 	acks       int16
 	timeoutMs  int32

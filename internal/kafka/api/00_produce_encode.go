@@ -100,7 +100,7 @@ func (p *produceResponse) appendPartition(
 		return dst
 	}
 	if version >= 10 && errors.Is(part.err, partition.ErrNotLeader) {
-		if h, ok := p.api.leaderHint(p.call, part.view, part.index); ok {
+		if h, ok := p.handler.redirects.leaderHint(p.call, part.view, part.index); ok {
 			dst = appendUvarint(dst, 1)
 			return leaders.append(dst, 0, h)
 		}

@@ -26,7 +26,7 @@ type inlineRequest struct {
 
 // enterWindow adds the request to its connection's window. The partitions must have their views.
 func (p *produceCall) enterWindow() {
-	if !p.api.settings.InlineBatches || p.acks == 0 {
+	if !p.handler.inlineBatches || p.acks == 0 {
 		return
 	}
 	total, largest := 0, 0
@@ -52,13 +52,13 @@ func (p *produceCall) enterWindow() {
 // leaveWindow must precede the response, which lets the producer send its next request.
 func (p *produceCall) leaveWindow() {
 	if p.inline.window != nil {
-		p.inline.window.end(p.api.now())
+		p.inline.window.end(p.handler.now())
 	}
 }
 
 // routeShared chooses how a batch of a shared topic is stored, and reserves the memory of an inline batch.
 func (p *produceCall) routeShared(part *producePartition, b *batch.Batch) partition.Route {
-	if !p.api.settings.InlineBatches {
+	if !p.handler.inlineBatches {
 		return partition.Uploaded
 	}
 	ref := part.view.ref(part.index)
@@ -67,15 +67,15 @@ func (p *produceCall) routeShared(part *producePartition, b *batch.Batch) partit
 	}
 	// A partition appends in order of arrival, so another producer's upload would block the connection as well.
 	if p.inline.blocked {
-		p.api.inlined.mark(ref, p.began)
-	} else if !p.api.inlined.has(ref, p.began) {
+		p.handler.inlined.mark(ref, p.began)
+	} else if !p.handler.inlined.has(ref, p.began) {
 		return partition.Uploaded
 	}
 	if len(b.Raw) >= largeBatchBytes || part.txnErr != nil || p.abandoned() {
 		return partition.UploadedEarly
 	}
 	var admitted bool
-	part.memory, admitted = p.api.tier.AdmitInline(pressure.Write{
+	part.memory, admitted = p.handler.tier.AdmitInline(pressure.Write{
 		Topic: ref.Topic, Partition: ref.Partition, Cost: pressure.Cost(1, len(b.Raw)),
 		Request: pressure.Request{Bytes: len(b.Raw)},
 	})

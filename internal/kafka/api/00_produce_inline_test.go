@@ -17,7 +17,7 @@ import (
 // newSharedBroker returns a broker with the shared topic s, whose appends wait for sendWindow.
 func newSharedBroker(t *testing.T, change func(*Settings)) *broker {
 	b := newBroker(t, change)
-	b.api.view(b.create("s", 100, nil)).Layout = record.SharedLayout
+	b.api.handlers.produce.lookup.view(b.create("s", 100, nil)).Layout = record.SharedLayout
 	b.logs.hold = true
 	return b
 }
@@ -103,7 +103,7 @@ func TestBlockedConnectionStaysInlineForAWhileAndTakesItsPartitionsAlong(t *test
 	expect("another partition", b.sendWindow(1, batchesOf(10, 2)), partition.Uploaded)
 
 	b.conn = blocked
-	b.api.tier = fakeTier(func(w pressure.Write) error {
+	b.api.handlers.produce.tier = fakeTier(func(w pressure.Write) error {
 		if w.Cost > 10_000 {
 			return pressure.ErrHeldBack
 		}

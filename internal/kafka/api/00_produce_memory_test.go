@@ -55,7 +55,7 @@ func inflatable(t *testing.T) (*broker, []byte) {
 
 // inUse returns the bytes of decompressed records that are held, and whether a batch is waiting for the budget.
 func (b *broker) inUse() (used int, waits bool) {
-	budget := b.api.inflated
+	budget := b.api.handlers.produce.inflated
 	budget.mu.Lock()
 	defer budget.mu.Unlock()
 	return budget.used, budget.freed != nil

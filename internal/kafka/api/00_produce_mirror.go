@@ -70,7 +70,7 @@ func (p *produceCall) startMirrored(part *producePartition) {
 		}
 	}
 	if err == nil && next < part.offsets.To {
-		p.api.logs.Skip(part.view.ref(part.index), next, part.offsets.To, m.options(), m.expect(next))
+		p.handler.logs.Skip(part.view.ref(part.index), next, part.offsets.To, m.options(), m.expect(next))
 	}
 	m.finish(next, partition.Appended{LogStartOffset: -1}, err)
 }
@@ -100,7 +100,7 @@ func (m *mirrorAppend) appendBatch(raw []byte, at partition.Position) error {
 	part, p := m.part, m.part.call
 	one := &producePartition{index: part.index, records: raw, call: p, view: part.view, offsets: part.offsets}
 	release := func() {
-		p.api.inflated.release(one.inflated)
+		p.handler.inflated.release(one.inflated)
 		one.memory.Done()
 	}
 	b, err := p.admit(one, nil)
@@ -119,7 +119,7 @@ func (m *mirrorAppend) appendBatch(raw []byte, at partition.Position) error {
 	opt := m.options()
 	done := m.expect(at.LogEnd)
 	opt.At, opt.Buffer = &at, one.buffer
-	p.api.logs.Append(part.view.ref(part.index), b, opt, func(result partition.Appended, err error) {
+	p.handler.logs.Append(part.view.ref(part.index), b, opt, func(result partition.Appended, err error) {
 		release()
 		done(result, err)
 	})
@@ -164,7 +164,7 @@ func (m *mirrorAppend) finish(offset int64, result partition.Appended, err error
 
 // admitMirrored is admitRecords for a batch of a mirror topic. The source has accepted it, perhaps under earlier
 // settings, so only the broker's own limits apply.
-func (a *API) admitMirrored(v *topicView, raw []byte, _ int16, lim batch.Limits) (*batch.Batch, error) {
+func (bc *batchChecker) admitMirrored(v *topicView, raw []byte, _ int16, lim batch.Limits) (*batch.Batch, error) {
 	b, err := batch.ParseCopied(raw, lim)
 	if err != nil || !v.recompress {
 		return b, err

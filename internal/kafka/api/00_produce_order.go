@@ -53,7 +53,7 @@ func (p *produceCall) connectionOrder() *retryorder.Connection {
 	}
 
 	log := p.call.log()
-	order = p.api.order.Connection(p.call.ctx, log, func() {
+	order = p.handler.order.Connection(p.call.ctx, log, func() {
 		log.Warn("closing connection: too many refused records await their retry; enable the producer's idempotence")
 		conn.Drain()
 	})

@@ -33,7 +33,9 @@ func (p *produceCall) checkSchemas(part *producePartition, b *batch.Batch) error
 		return nil
 	}
 	topic := part.view
-	indexes, reasons, err := p.api.validator.Check(p.call.ctx, topic.Name, topic.Validation, topic.Subjects(), b, p.began)
+	indexes, reasons, err := p.handler.validator.Check(
+		p.call.ctx, topic.Name, topic.Validation, topic.Subjects(), b, p.began,
+	)
 	part.schemaErr = err
 	if len(indexes) == 0 {
 		return nil

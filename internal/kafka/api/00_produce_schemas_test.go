@@ -30,15 +30,15 @@ func (v fakeValidator) Check(
 
 func TestRecordsWithoutTheirSchemaAreRefusedWithTheirReasons(t *testing.T) {
 	b := newBroker(t, nil)
-	b.api.validator = fakeValidator{}
+	b.api.handlers.produce.validator = fakeValidator{}
 	b.create("checked", 1, map[string]string{"schema.validation": "value", "storage.layout": "batch"})
 	p := b.produce("checked", 8, compressed(batch.Zstd, strings.Repeat("x", 2*smallInflated), "bad a", "bad b"))
 	if codeName(p.ErrorCode) != "INVALID_RECORD" || len(p.ErrorRecords) != 2 || p.ErrorRecords[1].RelativeOffset != 2 ||
 		*p.ErrorRecords[1].ErrorMessage != "bad b" || !strings.HasSuffix(*p.ErrorMessage, "the first is 1: bad a") {
 		t.Errorf("%+v", p)
 	}
-	if len(b.logs.appends) > 0 || b.api.inflated.used != 0 {
-		t.Errorf("%d appends, %d bytes still held", len(b.logs.appends), b.api.inflated.used)
+	if len(b.logs.appends) > 0 || b.api.handlers.produce.inflated.used != 0 {
+		t.Errorf("%d appends, %d bytes still held", len(b.logs.appends), b.api.handlers.produce.inflated.used)
 	}
 	if p := b.produce("t", 8, valuesOf("bad")); p.ErrorCode != 0 {
 		t.Errorf("a topic without validation: %+v", p)
@@ -47,7 +47,7 @@ func TestRecordsWithoutTheirSchemaAreRefusedWithTheirReasons(t *testing.T) {
 
 func TestAnUnreadableRegistryFailsABatchInItsTurn(t *testing.T) {
 	b := newBroker(t, nil)
-	b.api.validator = fakeValidator{metadata.ErrUnavailable}
+	b.api.handlers.produce.validator = fakeValidator{metadata.ErrUnavailable}
 	b.create("checked", 1, map[string]string{"schema.validation": "value"})
 	p := b.produce("checked", 8, valuesOf("good"))
 	if codeName(p.ErrorCode) != "REQUEST_TIMED_OUT" || !errors.Is(b.logs.appends[0].Refusal, metadata.ErrUnavailable) {

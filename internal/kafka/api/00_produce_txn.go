@@ -43,7 +43,7 @@ func (p *produceCall) checkTransaction() (*txn.Producer, error) {
 	case len(p.transactionalID) == 0:
 		return nil, refuse(kerr.TransactionalIDAuthorizationFailed, "a transactional batch needs a transactional id")
 	}
-	return producer, p.api.admitTransaction(p.call, string(p.transactionalID))
+	return producer, p.handler.txns.admitTransaction(p.call, string(p.transactionalID))
 }
 
 // enlist finds the transaction of each transactional batch. It makes one call to the coordinator for all partitions on
@@ -59,7 +59,7 @@ func (p *produceCall) enlist(producer txn.Producer) {
 			!part.view.has(part.index) {
 			continue
 		}
-		part.txnSerial = p.api.txns.Logs.OpenTransaction(part.view.ref(part.index), producer.ID, producer.Epoch)
+		part.txnSerial = p.handler.txns.Logs.OpenTransaction(part.view.ref(part.index), producer.ID, producer.Epoch)
 		if part.txnSerial == 0 {
 			req.Participants.AddPartition(part.view.ID, part.index)
 			unverified = append(unverified, part)
@@ -68,7 +68,7 @@ func (p *produceCall) enlist(producer txn.Producer) {
 	if len(unverified) == 0 {
 		return
 	}
-	result, err := p.api.txns.Coordinator.Enlist(p.call.ctx, req)
+	result, err := p.handler.txns.Coordinator.Enlist(p.call.ctx, req)
 	for _, part := range unverified {
 		err := err
 		if err == nil && result.Missing.HasPartition(part.view.ID, part.index) {

@@ -35,7 +35,7 @@ func (p *produceCall) patience() partition.Patience {
 	if p.acks == 0 {
 		return partition.Patience{}
 	}
-	waited := p.call.req.Waited + p.api.now().Sub(p.began)
+	waited := p.call.req.Waited + p.handler.now().Sub(p.began)
 	return partition.Patience{Waited: waited, Limit: p.timeout() * 9 / 10, Closed: p.call.ctx.Done()}
 }
 
@@ -59,11 +59,11 @@ func (p *produceCall) noteTopic(name string) {
 }
 
 // leavesRedis reports whether memory pressure moves a topic's records to the remote tier.
-func (a *API) leavesRedis(v *topicView) bool {
+func (h *produceHandler) leavesRedis(v *topicView) bool {
 	if v.RemoteStorage && !v.RemoteCopyDisable {
 		return true
 	}
-	return v.MayOverflow && a.schema.Allows(topicconfig.Overflow)
+	return v.MayOverflow && h.schema.Allows(topicconfig.Overflow)
 }
 
 // reserve waits for the Redis memory that a batch needs. It returns a retriable error if there is none in time, or if
@@ -77,8 +77,8 @@ func (p *produceCall) reserve(part *producePartition, b *batch.Batch) (err error
 	if b.Transactional {
 		transaction = pressure.Transaction{Producer: b.ProducerID, Serial: part.txnSerial}
 	}
-	part.memory, err = p.api.tier.Admit(req.Conn.Draining, pressure.Write{
-		Topic: v.Name, Partition: part.index, Cost: v.redisCost(b), Tiered: p.api.leavesRedis(v),
+	part.memory, err = p.handler.tier.Admit(req.Conn.Draining, pressure.Write{
+		Topic: v.Name, Partition: part.index, Cost: v.redisCost(b), Tiered: p.handler.leavesRedis(v),
 		Transaction: transaction,
 		Request: pressure.Request{
 			Bytes: len(req.Body) + part.inflated, Sent: p.began.Add(-req.Waited), Began: p.began, Timeout: p.timeout(),

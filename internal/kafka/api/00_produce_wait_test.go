@@ -35,7 +35,7 @@ func (f fakeTier) AdmitInline(w pressure.Write) (pressure.Ticket, bool) {
 func TestHeldBackTopicFailsOnlyItsOwnPartition(t *testing.T) {
 	b := newBroker(t, nil)
 	var shared []bool
-	b.api.tier = fakeTier(func(w pressure.Write) error {
+	b.api.handlers.produce.tier = fakeTier(func(w pressure.Write) error {
 		if shared = append(shared, w.SharedConnection); w.Topic == "t" {
 			return pressure.ErrHeldBack
 		}
@@ -71,7 +71,10 @@ func TestRequestIsRefusedOnceItsClientHasGivenUp(t *testing.T) {
 		"acks=0 is not retried":  {inSocket: time.Hour, closed: true},
 	} {
 		b := newBroker(t, nil)
-		b.api.tier = fakeTier(func(pressure.Write) error { b.now.Add(c.inMemory.Milliseconds()); return nil })
+		b.api.handlers.produce.tier = fakeTier(func(pressure.Write) error {
+			b.now.Add(c.inMemory.Milliseconds())
+			return nil
+		})
 		ctx, closeConnection := context.WithCancel(t.Context())
 		if c.closed {
 			closeConnection()

@@ -48,7 +48,7 @@ type divergence struct {
 // fetch is one Fetch request. It reads the available records. If they are too few, it waits without a goroutine until a
 // partition wakes it or max_wait_ms expires. At most one goroutine runs it at a time.
 type fetch struct {
-	api            *API
+	handler        *fetchHandler
 	call           *call
 	plan           *fetchPlan
 	reply          func(server.Response, error)
@@ -77,8 +77,8 @@ type fetch struct {
 	done    bool
 }
 
-func (a *API) fetch(c *call, reply func(server.Response, error)) {
-	f, err := a.newFetch(c, reply)
+func (h *fetchHandler) fetch(c *call, reply func(server.Response, error)) {
+	f, err := h.newFetch(c, reply)
 	if err != nil {
 		reply(nil, err)
 		return
@@ -90,7 +90,7 @@ func (a *API) fetch(c *call, reply func(server.Response, error)) {
 		f.replyThrottled()
 		return
 	}
-	if err := a.fetching.acquire(c.ctx, f.weight()); err != nil {
+	if err := h.fetching.acquire(c.ctx, f.weight()); err != nil {
 		reply(nil, err)
 		return
 	}
@@ -99,27 +99,27 @@ func (a *API) fetch(c *call, reply func(server.Response, error)) {
 }
 
 // newFetch decodes and plans a fetch. It returns nil, nil if it rejected the request and has already replied.
-func (a *API) newFetch(c *call, reply func(server.Response, error)) (*fetch, error) {
-	if err := a.checkSize(c); err != nil {
+func (h *fetchHandler) newFetch(c *call, reply func(server.Response, error)) (*fetch, error) {
+	if err := h.decoder.checkSize(c); err != nil {
 		return nil, err
 	}
-	if err := a.control.acquire(c.ctx, len(c.req.Body)); err != nil {
+	if err := h.decoder.control.acquire(c.ctx, len(c.req.Body)); err != nil {
 		return nil, err
 	}
-	defer a.control.release(len(c.req.Body))
+	defer h.decoder.control.release(len(c.req.Body))
 	req := kmsg.NewPtrFetchRequest()
-	if err := a.decode(c, req); err != nil {
+	if err := decodeInPlace(c, req); err != nil {
 		return nil, err
 	}
-	plan, err := a.planFetch(req)
+	plan, err := h.planFetch(req)
 	if err != nil {
-		a.failed(c, "fetch", err)
+		h.failures.failed(c, "fetch", err)
 		reply(&rejectedFetch{version: c.version(), err: err, req: req}, nil)
 		return nil, nil
 	}
 	f := &fetch{
-		api: a, call: c, plan: plan, reply: reply, replica: req.ReplicaID, committed: req.IsolationLevel == 1,
-		began: a.now(), partitions: plan.partitions,
+		handler: h, call: c, plan: plan, reply: reply, replica: req.ReplicaID, committed: req.IsolationLevel == 1,
+		began: h.now(), partitions: plan.partitions,
 	}
 	if c.version() >= 15 {
 		f.replica = req.ReplicaState.ID
@@ -134,14 +134,14 @@ const (
 	maxFetchingBytes    = 256 << 20
 )
 
-// weight returns the bytes that the fetch holds of API.fetching.
+// weight returns the bytes that the fetch holds of fetchHandler.fetching.
 func (f *fetch) weight() int { return min(fetchPartitionBytes*len(f.partitions), maxFetchingBytes) }
 
 // run reads the due partitions until the response is ready or the fetch has to wait.
 func (f *fetch) run() {
 	defer f.recover()
 	for {
-		f.api.timed(f.call, f.readDue)
+		f.handler.throttle.timed(f.call, f.readDue)
 		if f.shouldRespond() {
 			f.finish()
 			return
@@ -218,7 +218,7 @@ func (f *fetch) shouldRespond() bool {
 // watch starts the max_wait_ms timer and watches the partitions that have been read to their end.
 func (f *fetch) watch() {
 	if f.timer == nil {
-		f.timer = time.AfterFunc(max(f.plan.maxWait-f.api.now().Sub(f.began), 0), f.expire)
+		f.timer = time.AfterFunc(max(f.plan.maxWait-f.handler.now().Sub(f.began), 0), f.expire)
 		f.stopDrainWatch = context.AfterFunc(f.call.req.Conn.Draining, f.expire)
 	}
 	for i := range f.partitions {
@@ -226,7 +226,7 @@ func (f *fetch) watch() {
 		if p.cancel == nil && p.err == nil && p.next >= p.bounds.End(f.committed) {
 			// The last stable offset moves when the high watermark passes a marker.
 			offset := max(p.next, p.bounds.HighWatermark)
-			p.cancel = f.api.logs.Watch(p.view.ref(p.partition), offset, func() { f.wake(i) })
+			p.cancel = f.handler.logs.Watch(p.view.ref(p.partition), offset, func() { f.wake(i) })
 		}
 	}
 }
@@ -235,7 +235,7 @@ func (f *fetch) watch() {
 func (f *fetch) finish() {
 	f.end()
 	f.reauthorize()
-	f.api.charge(f.call, f.meter, f.bytes)
+	f.handler.throttle.charge(f.call, f.meter, f.bytes)
 	f.recordMetrics()
 	f.reply(newFetchResponse(f, f.responsePartitions()), nil)
 }
@@ -249,7 +249,7 @@ func (f *fetch) end() {
 	if ended {
 		return
 	}
-	f.api.fetching.release(f.weight())
+	f.handler.fetching.release(f.weight())
 	if f.timer != nil {
 		f.timer.Stop()
 		f.stopDrainWatch()
@@ -305,18 +305,18 @@ func (p *fetchPartition) updateSent() bool {
 
 // recordMetrics notes the partitions' errors and records one measurement per topic.
 func (f *fetch) recordMetrics() {
-	took := f.api.now().Sub(f.began)
+	took := f.handler.now().Sub(f.began)
 	sum := 0
 	for i := range f.partitions {
 		p := &f.partitions[i]
 		if p.err != nil {
-			f.api.failed(f.call, "fetch", p.err)
-			f.api.noteMisdirected(f.call, p.view, p.partition, p.err)
+			f.handler.failures.failed(f.call, "fetch", p.err)
+			f.handler.redirects.noteMisdirected(f.call, p.view, p.partition, p.err)
 		}
 		sum += p.records.Len()
 		last := i+1 == len(f.partitions) || f.partitions[i+1].view != p.view
 		if last && sum > 0 && p.view != nil {
-			f.api.metrics.Fetched(p.view.Name, sum, took)
+			f.handler.metrics.Fetched(p.view.Name, sum, took)
 		}
 		if last {
 			sum = 0

@@ -10,7 +10,7 @@ import (
 // applyQuota limits the response to one second of the client's quota. It reports false, and the fetch reads nothing, if
 // the client is already more than a quota window ahead. That happens when a client reconnects instead of backing off.
 func (f *fetch) applyQuota() bool {
-	f.meter = f.api.meter(f.call, quota.Fetch)
+	f.meter = f.handler.throttle.meter(f.call, quota.Fetch)
 	if f.meter == nil {
 		return true
 	}
@@ -22,17 +22,17 @@ func (f *fetch) applyQuota() bool {
 // replyThrottled responds without partitions, as Kafka does. Clients do not take a new session from such a response.
 func (f *fetch) replyThrottled() {
 	if f.plan.session != nil && !f.plan.incremental {
-		f.api.sessions.close(f.plan.session.id)
+		f.handler.sessions.close(f.plan.session.id)
 		f.plan.session = nil
 	}
-	f.api.charge(f.call, f.meter, 0)
+	f.handler.throttle.charge(f.call, f.meter, 0)
 	f.reply(newFetchResponse(f, nil), nil)
 }
 
 // reauthorize drops the records that the caller lost access to while the fetch waited.
 func (f *fetch) reauthorize() {
 	c := f.call
-	access, stale := f.api.acls.Access(c.ctx, c.req.Conn.Caller)
+	access, stale := f.handler.acls.Access(c.ctx, c.req.Conn.Caller)
 	if stale == nil && access == c.access {
 		return
 	}

@@ -180,7 +180,7 @@ func (e *fetchEncoder) appendTags(p *fetchPartition) {
 	hinted := false
 	if e.version >= 16 && p.view != nil &&
 		(errors.Is(p.err, partition.ErrNotLeader) || errors.Is(p.err, partition.ErrFencedLeaderEpoch)) {
-		hint, hinted = e.fetch.api.leaderHint(e.fetch.call, p.view, p.partition)
+		hint, hinted = e.fetch.handler.redirects.leaderHint(e.fetch.call, p.view, p.partition)
 		// during a handover, a stale hint would misdirect the client
 		hinted = hinted && hint.epoch > p.params.leaderEpoch
 	}

@@ -3,8 +3,6 @@ package api
 import (
 	"context"
 	"time"
-
-	"github.com/korvet-io/korvet/internal/kafka/server"
 )
 
 // All Fetch responses share one memory pool. A fetch waits only for the memory of its first batch. It gets more while
@@ -21,16 +19,13 @@ const (
 	minPartialRead = 64 << 10
 )
 
-// FetchMemory returns the pool from which Fetch responses lease memory.
-func (a *API) FetchMemory() *server.Pool { return a.fetchMemory }
-
 // reserve leases memory for reading p. It returns how many bytes may be read, and whether the first batch may exceed
 // that.
 func (f *fetch) reserve(p *fetchPartition) (limit int, atLeastOne bool) {
 	if !f.starved && f.lease.Size() == 0 {
 		// Many topics allow far larger batches than they have. Reserving that much would let only one fetch run at a time.
-		usual := min(int(p.view.MaxMessageBytes), f.api.limits.Base.MaxDecompressed)
-		f.starved = !f.acquire(max(usual, p.view.largeBatch.get(f.api.now())))
+		usual := min(int(p.view.MaxMessageBytes), f.handler.limits.Base.MaxDecompressed)
+		f.starved = !f.acquire(max(usual, p.view.largeBatch.get(f.handler.now())))
 	}
 	if f.starved {
 		return 0, false
@@ -43,8 +38,8 @@ func (f *fetch) reserve(p *fetchPartition) (limit int, atLeastOne bool) {
 	}
 	tinyRest := limit < min(wanted, minPartialRead) && f.bytes > typicalRead/2
 	smallRestOfMuch := limit < min(wanted, typicalRead) && f.bytes > 4*typicalRead
-	largeBatch := p.view.largeBatch.get(f.api.now())
-	noRoomForAnother := limit < largeBatch && f.bytes > f.api.limits.Base.MaxDecompressed
+	largeBatch := p.view.largeBatch.get(f.handler.now())
+	noRoomForAnother := limit < largeBatch && f.bytes > f.handler.limits.Base.MaxDecompressed
 	if tinyRest || smallRestOfMuch || noRoomForAnother {
 		limit = 0 // a partial read would waste what was read ahead
 	}
@@ -62,13 +57,13 @@ func (f *fetch) grow(wanted int) int {
 // acquire waits for the memory of one batch, and reports whether it got it.
 func (f *fetch) acquire(batchBytes int) (ok bool) {
 	size := max(batchBytes, minPartialRead)
-	f.lease, ok = f.api.fetchMemory.TryAcquire(size, f.call.req.Responsive)
+	f.lease, ok = f.handler.fetchMemory.TryAcquire(size, f.call.req.Responsive)
 	if ok {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(f.call.req.Conn.Draining, fetchMemoryWait)
 	defer cancel()
-	lease, err := f.api.fetchMemory.Acquire(ctx, size)
+	lease, err := f.handler.fetchMemory.Acquire(ctx, size)
 	f.lease = lease
 	f.passBegan = time.Now() // the wait does not count against remote.fetch.max.wait.ms
 	return err == nil
@@ -89,5 +84,5 @@ func (f *fetch) shortOfMemory() bool {
 	if f.starved {
 		return true
 	}
-	return f.bytes > 0 && f.api.fetchMemory.Spare() < f.lease.Size()
+	return f.bytes > 0 && f.handler.fetchMemory.Spare() < f.lease.Size()
 }

@@ -27,7 +27,8 @@ type backgroundRead struct {
 // readInBackground starts a read for collect to finish.
 func (f *fetch) readInBackground(p *fetchPartition) {
 	parallel := maxParallel
-	if p.view.largeBatch.get(f.api.now()) > 0 { // Each read could load a batch far beyond the memory that it reserves.
+	// Each read could load a batch far beyond the memory that it reserves.
+	if p.view.largeBatch.get(f.handler.now()) > 0 {
 		parallel = 1
 	}
 	for len(f.reading) >= parallel {
@@ -47,7 +48,7 @@ func (f *fetch) readInBackground(p *fetchPartition) {
 				r.panicked = fmt.Sprintf("%v\n%s", cause, debug.Stack())
 			}
 		}()
-		r.res, r.err = f.api.logs.ReadPinned(f.call.ctx, p.view.ref(p.partition), r.req)
+		r.res, r.err = f.handler.logs.ReadPinned(f.call.ctx, p.view.ref(p.partition), r.req)
 	}()
 }
 

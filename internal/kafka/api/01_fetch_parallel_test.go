@@ -35,7 +35,7 @@ func TestFetchOverlapsStorageReads(t *testing.T) {
 	b.mustProduce("t3", valuesOf("a"), valuesOf("b"), valuesOf("c"))
 	var started sync.WaitGroup
 	started.Add(3)
-	b.api.logs = &storedLogs{b.logs, 0b111, func() { started.Done(); started.Wait() }}
+	b.api.handlers.fetch.logs = &storedLogs{b.logs, 0b111, func() { started.Done(); started.Wait() }}
 	req := fetchOf("t3", 0, 0, 0)
 	req.MaxBytes = 50 << 20
 	if got := summary(b.fetch(req, 12)); got != "0:[0-0] 1:[0-0] 2:[0-0]" {
@@ -63,9 +63,9 @@ func TestOverlappingReadsKeepTheFetchLimits(t *testing.T) {
 		for i := range req.Topics[0].Partitions {
 			req.Topics[0].Partitions[i].PartitionMaxBytes = random.Int32N(120_000)
 		}
-		b.api.logs = b.logs
+		b.api.handlers.fetch.logs = b.logs
 		want, _, _ := describe(b.fetch(req, 12))
-		b.api.logs = &storedLogs{b.logs, random.IntN(8), func() {}}
+		b.api.handlers.fetch.logs = &storedLogs{b.logs, random.IntN(8), func() {}}
 		first, total, partitions := describe(b.fetch(req, 12))
 		if first != want || partitions > 1 && total > int(req.MaxBytes) {
 			t.Fatalf("round %d: first partition and bytes %q, want %q; %d bytes with max_bytes %d",

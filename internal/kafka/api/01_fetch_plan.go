@@ -20,7 +20,7 @@ type fetchPlan struct {
 }
 
 // planFetch applies the request to its session (KIP-227). An error fails the whole request.
-func (a *API) planFetch(req *kmsg.FetchRequest) (*fetchPlan, error) {
+func (h *fetchHandler) planFetch(req *kmsg.FetchRequest) (*fetchPlan, error) {
 	if req.MaxBytes < 0 {
 		return nil, refuse(kerr.InvalidRequest, "max_bytes is %d", req.MaxBytes)
 	}
@@ -30,31 +30,31 @@ func (a *API) planFetch(req *kmsg.FetchRequest) (*fetchPlan, error) {
 	plan := &fetchPlan{
 		maxWait:  time.Duration(max(req.MaxWaitMillis, 0)) * time.Millisecond,
 		minBytes: int(req.MinBytes),
-		maxBytes: min(int(req.MaxBytes), a.settings.FetchMaxBytes),
+		maxBytes: min(int(req.MaxBytes), h.fetchMaxBytes),
 	}
-	if limit := a.settings.FetchMaxWait; limit > 0 {
+	if limit := h.fetchMaxWait; limit > 0 {
 		plan.maxWait = min(plan.maxWait, limit)
 	}
 	plan.minBytes = min(plan.minBytes, plan.maxBytes)
 	byID := req.Version >= 13
-	requested := a.requestedPartitions(req, byID)
+	requested := h.requestedPartitions(req, byID)
 	switch {
 	case req.Version < 7 || req.SessionEpoch == sessionEpochFinal:
-		a.sessions.close(req.SessionID)
+		h.sessions.close(req.SessionID)
 		plan.setPartitions(requested)
 	case req.SessionEpoch == sessionEpochInitial:
-		a.sessions.close(req.SessionID)
+		h.sessions.close(req.SessionID)
 		plan.setPartitions(requested)
-		plan.session = a.sessions.open(a.now(), byID, requested)
+		plan.session = h.sessions.open(h.now(), byID, requested)
 	default:
-		return plan, a.resume(plan, req, requested, byID)
+		return plan, h.resume(plan, req, requested, byID)
 	}
 	return plan, nil
 }
 
 // resume applies an incremental fetch, which lists only the changed partitions, to its session.
-func (a *API) resume(plan *fetchPlan, req *kmsg.FetchRequest, requested []*sessionPartition, byID bool) error {
-	fs, err := a.sessions.resume(a.now(), req.SessionID, req.SessionEpoch, byID)
+func (h *fetchHandler) resume(plan *fetchPlan, req *kmsg.FetchRequest, requested []*sessionPartition, byID bool) error {
+	fs, err := h.sessions.resume(h.now(), req.SessionID, req.SessionEpoch, byID)
 	if err != nil {
 		return err
 	}
@@ -62,10 +62,10 @@ func (a *API) resume(plan *fetchPlan, req *kmsg.FetchRequest, requested []*sessi
 	fs.update(requested)
 	fs.forget(forgottenPartitions(req, byID))
 	if len(fs.partitions) == 0 {
-		a.sessions.close(fs.id)
+		h.sessions.close(fs.id)
 		return nil
 	}
-	if !a.sessions.resized(fs, len(fs.partitions)) {
+	if !h.sessions.resized(fs, len(fs.partitions)) {
 		return refuse(kerr.FetchSessionIDNotFound, "fetch session %d exceeds the partition limit of the session cache",
 			fs.id)
 	}
@@ -84,7 +84,7 @@ func (plan *fetchPlan) setPartitions(partitions []*sessionPartition) {
 }
 
 // requestedPartitions lists the request's partitions in order. For a duplicate, the last entry's parameters apply.
-func (a *API) requestedPartitions(req *kmsg.FetchRequest, byID bool) []*sessionPartition {
+func (h *fetchHandler) requestedPartitions(req *kmsg.FetchRequest, byID bool) []*sessionPartition {
 	n := 0
 	for i := range req.Topics {
 		n += len(req.Topics[i].Partitions)

@@ -35,7 +35,7 @@ func (f *fetch) readDue() {
 		switch err := f.locate(p); {
 		case err != nil:
 			f.conclude(p, err)
-		case len(f.reading) > 0, !last && !f.api.logs.InMemory(p.view.ref(p.partition), p.next):
+		case len(f.reading) > 0, !last && !f.handler.logs.InMemory(p.view.ref(p.partition), p.next):
 			f.readInBackground(p)
 		default:
 			limit, atLeastOne := f.reserve(p)
@@ -102,7 +102,7 @@ func (f *fetch) request(p *fetchPartition, limit int, atLeastOne bool) partition
 
 // read reads a partition into the response.
 func (f *fetch) read(p *fetchPartition, req partition.ReadRequest) {
-	res, err := f.api.logs.ReadPinned(f.call.ctx, p.view.ref(p.partition), req)
+	res, err := f.handler.logs.ReadPinned(f.call.ctx, p.view.ref(p.partition), req)
 	f.conclude(p, f.add(p, &res, err))
 }
 
@@ -122,8 +122,8 @@ func (f *fetch) add(p *fetchPartition, res *partition.PinnedResult, err error) e
 			return err
 		}
 	}
-	if size := res.Batches.Len(); size > max(f.partitionLimit(p), f.api.limits.Base.MaxDecompressed) {
-		p.view.largeBatch.note(size, f.api.now()) // Only a single batch can exceed the partition's limit.
+	if size := res.Batches.Len(); size > max(f.partitionLimit(p), f.handler.limits.Base.MaxDecompressed) {
+		p.view.largeBatch.note(size, f.handler.now()) // Only a single batch can exceed the partition's limit.
 	}
 	if res.Batches.Len() > 0 {
 		f.bytes += res.Batches.Len()
@@ -138,7 +138,7 @@ func (f *fetch) add(p *fetchPartition, res *partition.PinnedResult, err error) e
 // Bounds makes the partition look for it in Redis, so that the retry succeeds.
 func (f *fetch) checkEpochOfRead(p *fetchPartition, epoch int32) error {
 	if p.params.leaderEpoch > epoch {
-		_, err := f.api.logs.Bounds(f.call.ctx, p.view.ref(p.partition))
+		_, err := f.handler.logs.Bounds(f.call.ctx, p.view.ref(p.partition))
 		if err != nil {
 			return err
 		}
@@ -151,7 +151,7 @@ func (f *fetch) readError(p *fetchPartition, err error) error {
 	if p.params.leaderEpoch < 0 || !errors.Is(err, partition.ErrOffsetOutOfRange) {
 		return err
 	}
-	bounds, berr := f.api.logs.Bounds(f.call.ctx, p.view.ref(p.partition))
+	bounds, berr := f.handler.logs.Bounds(f.call.ctx, p.view.ref(p.partition))
 	if berr != nil {
 		return berr
 	}
@@ -164,7 +164,7 @@ func (f *fetch) readError(p *fetchPartition, err error) error {
 // partitionLimit returns the maximum number of bytes to return for a partition.
 func (f *fetch) partitionLimit(p *fetchPartition) int {
 	limit := int(p.params.maxBytes)
-	if ours := f.api.settings.FetchPartitionMaxBytes; ours > 0 {
+	if ours := f.handler.fetchPartitionMaxBytes; ours > 0 {
 		limit = min(limit, ours)
 	}
 	return limit
@@ -176,9 +176,9 @@ func (f *fetch) locate(p *fetchPartition) (err error) {
 		return f.replicaError()
 	}
 	if f.call.version() >= 13 {
-		p.view, err = f.api.viewByID(f.call, p.id)
+		p.view, err = f.handler.lookup.viewByID(f.call, p.id)
 	} else {
-		p.view, err = f.api.viewByName(f.call, p.topic)
+		p.view, err = f.handler.lookup.viewByName(f.call, p.topic)
 	}
 	if err != nil {
 		return err
@@ -206,7 +206,7 @@ func (f *fetch) divergence(p *fetchPartition) (*divergence, error) {
 	if last < 0 || last == p.bounds.LeaderEpoch {
 		return nil, nil
 	}
-	epoch, end, err := f.api.logs.EndOfEpoch(f.call.ctx, p.view.ref(p.partition), last)
+	epoch, end, err := f.handler.logs.EndOfEpoch(f.call.ctx, p.view.ref(p.partition), last)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("find end of epoch %d: %w", last, err)

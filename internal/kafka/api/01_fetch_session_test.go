@@ -115,7 +115,7 @@ func TestSessionEndsWithItsLastPartition(t *testing.T) {
 	if resp := b.next(id, 3, nil); codeName(resp.ErrorCode) != "FETCH_SESSION_ID_NOT_FOUND" {
 		t.Fatalf("%+v", resp)
 	}
-	if n := b.api.sessions.partitions; n != 0 {
+	if n := b.api.handlers.fetch.sessions.partitions; n != 0 {
 		t.Fatalf("%d partitions are still counted", n)
 	}
 }
@@ -143,7 +143,7 @@ func TestSessionsAreBounded(t *testing.T) {
 			t.Fatalf("a full cache must return all partitions without a session: %+v", resp)
 		}
 	}
-	b.now.Add(b.api.settings.FetchSessionEvictAfter.Milliseconds() + 1)
+	b.now.Add(b.settings.FetchSessionEvictAfter.Milliseconds() + 1)
 	b.next(ids[0], 1, nil)
 	b.openSession("t", 0)
 	if resp := b.next(ids[0], 2, nil); resp.ErrorCode != 0 {

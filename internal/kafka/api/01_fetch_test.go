@@ -266,11 +266,11 @@ func TestFetchReleasesItsBatchesOnce(t *testing.T) {
 		for _, stored := range []int{0, 0b111} {
 			b := newBroker(t, nil)
 			b.mustProduce("t3", valuesOf("a"), valuesOf("b"), valuesOf("c"))
-			b.api.logs = &storedLogs{b.logs, stored, func() {}}
+			b.api.handlers.fetch.logs = &storedLogs{b.logs, stored, func() {}}
 			req := fetchOf("t3", 0, 0, 0)
 			change(req)
 			b.fetch(req, 12)
-			b.awaitThat("the response to be released", func() bool { return b.api.fetchMemory.Used() == 0 })
+			b.awaitThat("the response to be released", func() bool { return b.api.FetchMemory().Used() == 0 })
 			for _, pinned := range b.logs.pinned {
 				if n := pinned.References(); n != 1 {
 					t.Errorf("%s: %d references, want only the log's", name, n)

@@ -27,7 +27,7 @@ const (
 	earliestPendingTimestamp = -6 // v11
 )
 
-func (a *API) listOffsets(c *call, req *kmsg.ListOffsetsRequest) kmsg.Response {
+func (h *logHandler) listOffsets(c *call, req *kmsg.ListOffsetsRequest) kmsg.Response {
 	resp := kmsg.NewPtrListOffsetsResponse()
 	resp.Topics = make([]kmsg.ListOffsetsResponseTopic, len(req.Topics))
 	repeated := repeatedPartitions(req)
@@ -36,7 +36,7 @@ func (a *API) listOffsets(c *call, req *kmsg.ListOffsetsRequest) kmsg.Response {
 	var work []func()
 	for i := range req.Topics {
 		t := &req.Topics[i]
-		view, terr := a.viewByName(c, t.Topic)
+		view, terr := h.lookup.viewByName(c, t.Topic)
 		out := &resp.Topics[i]
 		out.Topic = t.Topic
 		out.Partitions = make([]kmsg.ListOffsetsResponseTopicPartition, len(t.Partitions))
@@ -46,7 +46,7 @@ func (a *API) listOffsets(c *call, req *kmsg.ListOffsetsRequest) kmsg.Response {
 			if repeated[partitionKey{t.Topic, in.Partition}] > 1 {
 				err = refuse(kerr.InvalidRequest, "partition %d is listed more than once", in.Partition)
 			}
-			work = append(work, func() { *to = a.listOffset(c, view, in, req.IsolationLevel == 1, err) })
+			work = append(work, func() { *to = h.listOffset(c, view, in, req.IsolationLevel == 1, err) })
 		}
 	}
 	inParallel(work)
@@ -83,17 +83,17 @@ func repeatedPartitions(req *kmsg.ListOffsetsRequest) map[partitionKey]int {
 }
 
 // listOffset builds the response for one partition. If err is not nil, the partition fails with it.
-func (a *API) listOffset(
+func (h *logHandler) listOffset(
 	c *call, view *topicView, in *kmsg.ListOffsetsRequestTopicPartition, committed bool, err error,
 ) kmsg.ListOffsetsResponseTopicPartition {
 	out := kmsg.NewListOffsetsResponseTopicPartition()
 	out.Partition = in.Partition
 	var found partition.TimeOffset
 	if err == nil {
-		found, err = a.findOffset(c.ctx, c.version(), view, in, committed)
+		found, err = h.findOffset(c.ctx, c.version(), view, in, committed)
 	}
 	if err != nil {
-		a.failed(c, "list_offsets", err)
+		h.failures.failed(c, "list_offsets", err)
 		out.ErrorCode = errorCode(err)
 		return out
 	}
@@ -104,7 +104,7 @@ func (a *API) listOffset(
 }
 
 // findOffset resolves the request's timestamp. The offset is -1 if there is no match.
-func (a *API) findOffset(
+func (h *logHandler) findOffset(
 	ctx context.Context, version int16, view *topicView, in *kmsg.ListOffsetsRequestTopicPartition, committed bool,
 ) (partition.TimeOffset, error) {
 	none := partition.TimeOffset{Offset: -1, Timestamp: -1, LeaderEpoch: -1}
@@ -115,7 +115,7 @@ func (a *API) findOffset(
 		return none, refuse(kerr.UnsupportedVersion, "timestamp %d in version %d", in.Timestamp, version)
 	}
 	ref := view.ref(in.Partition)
-	bounds, err := a.logs.Bounds(ctx, ref)
+	bounds, err := h.logs.Bounds(ctx, ref)
 	if err != nil {
 		return none, fmt.Errorf("find bounds: %w", err)
 	}
@@ -146,9 +146,9 @@ func (a *API) findOffset(
 		}
 		return partition.TimeOffset{Offset: pending, Timestamp: -1, LeaderEpoch: bounds.PendingEpoch}, nil
 	case maxTimestamp:
-		found, err = a.logs.MaxTimestamp(ctx, ref)
+		found, err = h.logs.MaxTimestamp(ctx, ref)
 	default:
-		found, err = a.logs.OffsetForTime(ctx, ref, in.Timestamp)
+		found, err = h.logs.OffsetForTime(ctx, ref, in.Timestamp)
 	}
 	if err != nil {
 		return none, fmt.Errorf("find offset of timestamp %d: %w", in.Timestamp, err)

@@ -21,32 +21,32 @@ import (
 // operations (KIP-430), v10 topic ids and v12 lookup by id (KIP-516). An auto-created topic is returned immediately,
 // where Kafka first responds with UNKNOWN_TOPIC_OR_PARTITION.
 
-func (a *API) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
+func (h *metadataHandler) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
 	resp := kmsg.NewPtrMetadataResponse()
-	placed := a.placement()
+	placed := h.brokers.placement()
 	if c.version() == 0 { // as in Kafka, because these clients expect every replica among the brokers
 		placed.omitOffline()
 	}
 
-	listed := a.cluster.Listed()
+	listed := h.cluster.Listed()
 	reachable := metadata.NodesOn(listed, c.req.Conn.Listener)
-	for _, n := range a.withExpired(c, req, reachable) {
+	for _, n := range h.withExpired(c, req, reachable) {
 		b := kmsg.NewMetadataResponseBroker()
 		b.NodeID = n.ID
 		b.Host, b.Port = n.Host, n.Port
 		resp.Brokers = append(resp.Brokers, b)
 	}
-	id := a.cluster.ID()
+	id := h.cluster.ID()
 	resp.ClusterID = &id
 	resp.ControllerID = controllerID(reachable)
 	if req.IncludeClusterAuthorizedOperations {
 		resp.AuthorizedOperations = c.clusterOperations()
 	}
-	resp.Topics = a.metadataTopics(c, req, placed)
+	resp.Topics = h.metadataTopics(c, req, placed)
 	if len(reachable) < len(listed) {
 		hideUnreachableLeaders(c, resp.Topics, reachable)
 	}
-	a.hideLeadersOfStuckClient(c, resp.Topics)
+	h.redirects.hideLeadersOfStuckClient(c, resp.Topics)
 	var epochs epochFields
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
@@ -54,7 +54,7 @@ func (a *API) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
 		}
 	}
 	if c.version() >= 7 {
-		epochs.fill(c.ctx, a.epochs)
+		epochs.fill(c.ctx, h.epochs)
 	}
 	if req.IncludeTopicAuthorizedOperations {
 		for i := range resp.Topics {
@@ -69,12 +69,12 @@ func (a *API) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Response {
 // withExpired adds the brokers that have just been declared dead, for librdkafka's producers and consumers. They can
 // deadlock if one response both drops a broker and moves its partitions. Other libraries, and admin clients, which name
 // no topic, would send requests to such a broker and wait for their timeout.
-func (a *API) withExpired(c *call, req *kmsg.MetadataRequest, nodes []metadata.Node) []metadata.Node {
+func (h *metadataHandler) withExpired(c *call, req *kmsg.MetadataRequest, nodes []metadata.Node) []metadata.Node {
 	if len(req.Topics) == 0 || !c.req.Conn.Librdkafka.Load() {
 		return nodes
 	}
 
-	for _, n := range metadata.NodesOn(a.cluster.Expired(), c.req.Conn.Listener) {
+	for _, n := range metadata.NodesOn(h.cluster.Expired(), c.req.Conn.Listener) {
 		if !hasNode(nodes, n.ID) {
 			nodes = append(slices.Clip(nodes), n)
 		}
@@ -82,14 +82,16 @@ func (a *API) withExpired(c *call, req *kmsg.MetadataRequest, nodes []metadata.N
 	return nodes
 }
 
-func (a *API) metadataTopics(c *call, req *kmsg.MetadataRequest, placed placement) []kmsg.MetadataResponseTopic {
+func (h *metadataHandler) metadataTopics(
+	c *call, req *kmsg.MetadataRequest, placed placement,
+) []kmsg.MetadataResponseTopic {
 	emptyMeansAll := c.version() == 0 && len(req.Topics) == 0
 	if req.Topics == nil || emptyMeansAll {
-		all := a.topics.All()
+		all := h.topics.All()
 		list := make([]kmsg.MetadataResponseTopic, 0, len(all))
 		for _, t := range all {
 			if c.allowed(acl.Topic, t.Name) {
-				list = append(list, a.describeTopic(t, placed))
+				list = append(list, h.describeTopic(t, placed))
 			}
 		}
 		return list
@@ -105,18 +107,18 @@ func (a *API) metadataTopics(c *call, req *kmsg.MetadataRequest, placed placemen
 		}
 		if !seen[key] {
 			seen[key] = true
-			list = append(list, a.metadataTopic(c, t, create, placed))
+			list = append(list, h.metadataTopic(c, t, create, placed))
 		}
 	}
 	return list
 }
 
-func (a *API) metadataTopic(
+func (h *metadataHandler) metadataTopic(
 	c *call, requested *kmsg.MetadataRequestTopic, create bool, placed placement,
 ) kmsg.MetadataResponseTopic {
-	t, err := a.metadataFind(c, requested, create)
+	t, err := h.metadataFind(c, requested, create)
 	if err == nil {
-		return a.describeTopic(t, placed)
+		return h.describeTopic(t, placed)
 	}
 	r := kmsg.NewMetadataResponseTopic()
 	r.Topic, r.TopicID = requested.Topic, requested.TopicID
@@ -131,58 +133,60 @@ func (a *API) metadataTopic(
 	return r
 }
 
-func (a *API) metadataFind(c *call, requested *kmsg.MetadataRequestTopic, create bool) (*metadata.Topic, error) {
+func (h *metadataHandler) metadataFind(
+	c *call, requested *kmsg.MetadataRequestTopic, create bool,
+) (*metadata.Topic, error) {
 	byID := requested.TopicID != [16]byte{}
 	switch {
 	case c.version() < 12 && (byID || requested.Topic == nil):
 		return nil, refuse(kerr.InvalidRequest, "Topic IDs are not supported in requests for version %d.", c.version())
 	case byID:
-		return a.authorizedTopic(c, true, "", requested.TopicID)
+		return h.lookup.authorizedTopic(c, true, "", requested.TopicID)
 	case requested.Topic == nil:
 		return nil, refuse(kerr.UnknownTopicID, "Neither topic name nor id were specified.")
 	}
 	if err := cmp.Or(c.authorize(acl.Topic, *requested.Topic), checkTopicName(*requested.Topic)); err != nil {
 		return nil, err
 	}
-	t, err := a.topics.Topic(c.ctx, *requested.Topic)
-	if errors.Is(err, metadata.ErrUnknownTopic) && create && a.mayCreate(*requested.Topic) {
-		return a.autoCreate(c, *requested.Topic)
+	t, err := h.topics.Topic(c.ctx, *requested.Topic)
+	if errors.Is(err, metadata.ErrUnknownTopic) && create && h.mayCreate(*requested.Topic) {
+		return h.autoCreate(c, *requested.Topic)
 	}
 	return t, err
 }
 
 // mayCreate reports whether a topic may be auto-created. Internal topics are created by the components that use them.
-func (a *API) mayCreate(name string) bool {
+func (h *metadataHandler) mayCreate(name string) bool {
 	if metadata.IsInternal(name) || name == clusterMetadataTopic {
 		return false
 	}
-	if create, decided := a.schema.AutoCreate(name); decided {
+	if create, decided := h.schema.AutoCreate(name); decided {
 		return create
 	}
-	return a.settings.AutoCreate
+	return h.autoCreateTopics
 }
 
-func (a *API) autoCreate(c *call, name string) (*metadata.Topic, error) {
+func (h *metadataHandler) autoCreate(c *call, name string) (*metadata.Topic, error) {
 	if err := c.authorizeCreation(name); err != nil {
 		return nil, err
 	}
-	plan, err := a.planTopic(c.ctx, name, -1, nil)
+	plan, err := h.editor.planTopic(c.ctx, name, -1, nil)
 	if err == nil {
 		var t *metadata.Topic
-		t, err = a.createTopic(c, plan)
+		t, err = h.editor.createTopic(c, plan)
 		if err == nil {
 			c.log().Info("created a topic on demand", "topic", t.Name, "partitions", t.Partitions)
 			return t, nil
 		}
 	}
 	if errorCode(err) == kerr.TopicAlreadyExists.Code { // created concurrently
-		return a.topics.Topic(c.ctx, name)
+		return h.topics.Topic(c.ctx, name)
 	}
 	return nil, err
 }
 
 // describeTopic lists a topic's partitions with their leaders and replicas.
-func (a *API) describeTopic(t *metadata.Topic, placed placement) kmsg.MetadataResponseTopic {
+func (h *metadataHandler) describeTopic(t *metadata.Topic, placed placement) kmsg.MetadataResponseTopic {
 	r := kmsg.NewMetadataResponseTopic()
 	r.Topic, r.TopicID = &t.Name, t.ID
 	r.IsInternal = t.Internal()

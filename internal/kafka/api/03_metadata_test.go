@@ -171,7 +171,8 @@ func TestTopicsAreCreatedOnDemand(t *testing.T) {
 		{"a b", true, true, 12, "INVALID_TOPIC_EXCEPTION", 0},
 	} {
 		b := newBroker(t, func(s *Settings) { s.AutoCreate, s.NumPartitions = c.setting, 2 })
-		b.api.schema, _ = topicconfig.New(topicconfig.Options{Patterns: patterns})
+		b.deps.Schema, _ = topicconfig.New(topicconfig.Options{Patterns: patterns})
+		b.rebuild()
 		req := metadataOf(c.name)
 		req.AllowAutoTopicCreation = c.allow
 		got := do[*kmsg.MetadataResponse](b, req, c.version).Topics[0]
@@ -186,7 +187,8 @@ func TestTopicsAreCreatedOnDemand(t *testing.T) {
 
 func TestMetadataIsServedFromMemoryWhileTheStoreIsUnavailable(t *testing.T) {
 	b := newBroker(t, nil)
-	b.api.topics = unavailableTopics{b.topics}
+	b.deps.Topics = unavailableTopics{b.topics}
+	b.rebuild()
 	got := outcomes(do[*kmsg.MetadataResponse](b, metadataOf("t", "none"), 12).Topics)
 	if got != "t:OK none:LEADER_NOT_AVAILABLE" {
 		t.Errorf("topics %s", got)

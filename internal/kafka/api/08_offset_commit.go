@@ -21,7 +21,7 @@ import (
 
 // commitCall is the state of one OffsetCommit or TxnOffsetCommit request.
 type commitCall struct {
-	api         *API
+	handler     *offsetHandler
 	call        *call
 	resp        *kmsg.OffsetCommitResponse
 	commit      groupcoord.CommitRequest
@@ -36,9 +36,9 @@ type commitCall struct {
 	pending, oversized []*kmsg.OffsetCommitResponseTopicPartition
 }
 
-func (a *API) offsetCommit(c *call, req *kmsg.OffsetCommitRequest, respond func(kmsg.Response)) {
+func (h *offsetHandler) offsetCommit(c *call, req *kmsg.OffsetCommitRequest, respond func(kmsg.Response)) {
 	o := &commitCall{
-		api: a, call: c, resp: kmsg.NewPtrOffsetCommitResponse(), now: a.now().UnixMilli(),
+		handler: h, call: c, resp: kmsg.NewPtrOffsetCommitResponse(), now: h.now().UnixMilli(),
 		retentionMs: req.RetentionTimeMillis,
 	}
 	o.operation = "offset_commit"
@@ -59,7 +59,7 @@ func (a *API) offsetCommit(c *call, req *kmsg.OffsetCommitRequest, respond func(
 		respond(o.resp)
 		return
 	}
-	a.offsets.Commit(req.Group, o.commit, func(err error) {
+	h.offsets.Commit(req.Group, o.commit, func(err error) {
 		if errors.Is(err, groupcoord.ErrOldConnection) {
 			c.req.Conn.Drain()
 		}
@@ -85,7 +85,7 @@ func (o *commitCall) topic(in *kmsg.OffsetCommitRequestTopic, out *kmsg.OffsetCo
 	var t *metadata.Topic
 	err := o.denied
 	if err == nil {
-		t, err = o.api.authorizedTopic(o.call, o.byID, in.Topic, in.TopicID)
+		t, err = o.handler.lookup.authorizedTopic(o.call, o.byID, in.Topic, in.TopicID)
 	}
 	for i := range in.Partitions {
 		p := &in.Partitions[i]
@@ -93,7 +93,7 @@ func (o *commitCall) topic(in *kmsg.OffsetCommitRequestTopic, out *kmsg.OffsetCo
 		to.Partition = p.Partition
 		switch {
 		case err != nil:
-			o.api.groupFailed(o.call, o.operation, err)
+			o.handler.failures.groupFailed(o.call, o.operation, err)
 			to.ErrorCode = groupErrorCode(err)
 		case p.Partition < 0 || p.Partition >= t.Partitions:
 			to.ErrorCode = kerr.UnknownTopicOrPartition.Code
@@ -108,7 +108,7 @@ func (o *commitCall) partition(
 ) {
 	o.pending = append(o.pending, out)
 	offsetMetadata := orEmpty(in.Metadata)
-	if longerThan(offsetMetadata, o.api.settings.OffsetMetadataMax) {
+	if longerThan(offsetMetadata, o.handler.offsetMetadataMax) {
 		o.oversized = append(o.oversized, out)
 		return
 	}
@@ -132,7 +132,7 @@ func (o *commitCall) partition(
 // finish sets the result of every pending partition. A group-level error applies to all of them.
 func (o *commitCall) finish(err error) {
 	if err != nil {
-		o.api.groupFailed(o.call, o.operation, err)
+		o.handler.failures.groupFailed(o.call, o.operation, err)
 	}
 	code := groupErrorCode(err)
 	for _, p := range o.pending {

@@ -21,10 +21,10 @@ import (
 // several groups (KIP-709), v9 member epochs (KIP-848) and v10 topic ids. Offsets committed for a deleted topic of the
 // same name are not returned.
 
-func (a *API) offsetFetch(c *call, req *kmsg.OffsetFetchRequest) kmsg.Response {
+func (h *offsetHandler) offsetFetch(c *call, req *kmsg.OffsetFetchRequest) kmsg.Response {
 	resp := kmsg.NewPtrOffsetFetchResponse()
 	if c.version() < 8 {
-		a.offsetFetchOne(c, req, resp)
+		h.offsetFetchOne(c, req, resp)
 		return resp
 	}
 	resp.Groups = make([]kmsg.OffsetFetchResponseGroup, len(req.Groups))
@@ -37,7 +37,7 @@ func (a *API) offsetFetch(c *call, req *kmsg.OffsetFetchRequest) kmsg.Response {
 			continue
 		}
 		seen[in.Group] = true
-		work = append(work, func() { *out = a.fetchOffsets(c, in, req.RequireStable) })
+		work = append(work, func() { *out = h.fetchOffsets(c, in, req.RequireStable) })
 	}
 	if len(work) > 0 {
 		inParallel(work)
@@ -46,7 +46,7 @@ func (a *API) offsetFetch(c *call, req *kmsg.OffsetFetchRequest) kmsg.Response {
 }
 
 // offsetFetchOne serves the versions that name one group.
-func (a *API) offsetFetchOne(c *call, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) {
+func (h *offsetHandler) offsetFetchOne(c *call, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) {
 	in := kmsg.NewOffsetFetchRequestGroup()
 	in.Group = req.Group
 	if req.Topics != nil {
@@ -55,7 +55,7 @@ func (a *API) offsetFetchOne(c *call, req *kmsg.OffsetFetchRequest, resp *kmsg.O
 			in.Topics[i].Topic, in.Topics[i].Partitions = req.Topics[i].Topic, req.Topics[i].Partitions
 		}
 	}
-	got := a.fetchOffsets(c, &in, req.RequireStable)
+	got := h.fetchOffsets(c, &in, req.RequireStable)
 	resp.ErrorCode = got.ErrorCode
 	if got.ErrorCode != 0 && c.version() < 2 {
 		got.Topics = noOffsets(in.Topics, got.ErrorCode)
@@ -72,7 +72,9 @@ func (a *API) offsetFetchOne(c *call, req *kmsg.OffsetFetchRequest, resp *kmsg.O
 }
 
 // fetchOffsets builds the response for one group.
-func (a *API) fetchOffsets(c *call, in *kmsg.OffsetFetchRequestGroup, stable bool) kmsg.OffsetFetchResponseGroup {
+func (h *offsetHandler) fetchOffsets(
+	c *call, in *kmsg.OffsetFetchRequestGroup, stable bool,
+) kmsg.OffsetFetchResponseGroup {
 	out := kmsg.NewOffsetFetchResponseGroup()
 	out.Group = in.Group
 	query := groupcoord.CommittedRequest{
@@ -82,26 +84,26 @@ func (a *API) fetchOffsets(c *call, in *kmsg.OffsetFetchRequestGroup, stable boo
 	switch {
 	case err != nil:
 	case in.Topics == nil:
-		out.Topics, err = a.fetchAllOffsets(c, in.Group, query)
+		out.Topics, err = h.fetchAllOffsets(c, in.Group, query)
 	default:
-		out.Topics, err = a.fetchSomeOffsets(c, in, query)
+		out.Topics, err = h.fetchSomeOffsets(c, in, query)
 	}
 	if err != nil {
-		a.groupFailed(c, "offset_fetch", err)
+		h.failures.groupFailed(c, "offset_fetch", err)
 		out.Topics, out.ErrorCode = nil, groupErrorCode(err)
 	}
 	return out
 }
 
 // fetchSomeOffsets returns the offsets of the requested partitions in request order, with -1 where none is committed.
-func (a *API) fetchSomeOffsets(
+func (h *offsetHandler) fetchSomeOffsets(
 	c *call, in *kmsg.OffsetFetchRequestGroup, query groupcoord.CommittedRequest,
 ) ([]kmsg.OffsetFetchResponseGroupTopic, error) {
 	query.Partitions = []groupcoord.TopicPartition{}
 	topics := make([]*metadata.Topic, len(in.Topics))
 	out := noOffsets(in.Topics, 0)
 	for i := range in.Topics {
-		t, err := a.authorizedTopic(c, c.version() >= 10, in.Topics[i].Topic, in.Topics[i].TopicID)
+		t, err := h.lookup.authorizedTopic(c, c.version() >= 10, in.Topics[i].Topic, in.Topics[i].TopicID)
 		switch {
 		case errors.Is(err, metadata.ErrUnknownTopicID), isDenied(err):
 			failOffsets(&out[i], errorCode(err))
@@ -115,7 +117,7 @@ func (a *API) fetchSomeOffsets(
 			}
 		}
 	}
-	found, err := a.offsets.Committed(c.ctx, in.Group, query)
+	found, err := h.offsets.Committed(c.ctx, in.Group, query)
 	if err != nil {
 		return nil, err
 	}
@@ -139,10 +141,10 @@ func (a *API) fetchSomeOffsets(
 }
 
 // fetchAllOffsets returns all offsets of a group, except those of topics that were since deleted or recreated.
-func (a *API) fetchAllOffsets(
+func (h *offsetHandler) fetchAllOffsets(
 	c *call, name string, query groupcoord.CommittedRequest,
 ) ([]kmsg.OffsetFetchResponseGroupTopic, error) {
-	found, err := a.offsets.Committed(c.ctx, name, query)
+	found, err := h.offsets.Committed(c.ctx, name, query)
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +155,7 @@ func (a *API) fetchAllOffsets(
 	var out []kmsg.OffsetFetchResponseGroupTopic
 	for i := 0; i < len(found); {
 		topic := found[i].Topic
-		t, err := a.topics.Topic(c.ctx, topic)
+		t, err := h.topics.Topic(c.ctx, topic)
 		if err != nil && !errors.Is(err, metadata.ErrUnknownTopic) {
 			return nil, err
 		}

@@ -18,10 +18,10 @@ const (
 	transactionKey = 1
 )
 
-func (a *API) findCoordinator(c *call, req *kmsg.FindCoordinatorRequest) kmsg.Response {
+func (h *groupHandler) findCoordinator(c *call, req *kmsg.FindCoordinatorRequest) kmsg.Response {
 	resp := kmsg.NewPtrFindCoordinatorResponse()
 	if c.version() < 4 {
-		one := a.findOneCoordinator(c, req.CoordinatorType, req.CoordinatorKey)
+		one := h.findOneCoordinator(c, req.CoordinatorType, req.CoordinatorKey)
 		resp.ErrorCode, resp.ErrorMessage = one.ErrorCode, one.ErrorMessage
 		resp.NodeID = one.NodeID
 		resp.Host, resp.Port = one.Host, one.Port
@@ -29,16 +29,16 @@ func (a *API) findCoordinator(c *call, req *kmsg.FindCoordinatorRequest) kmsg.Re
 	}
 	resp.Coordinators = make([]kmsg.FindCoordinatorResponseCoordinator, len(req.CoordinatorKeys))
 	for i, key := range req.CoordinatorKeys {
-		resp.Coordinators[i] = a.findOneCoordinator(c, req.CoordinatorType, key)
+		resp.Coordinators[i] = h.findOneCoordinator(c, req.CoordinatorType, key)
 	}
 	return resp
 }
 
-func (a *API) findOneCoordinator(c *call, kind int8, key string) kmsg.FindCoordinatorResponseCoordinator {
+func (h *groupHandler) findOneCoordinator(c *call, kind int8, key string) kmsg.FindCoordinatorResponseCoordinator {
 	r := kmsg.NewFindCoordinatorResponseCoordinator()
 	r.Key = key
-	if err := a.fillCoordinator(c, &r, kind, key); err != nil {
-		a.groupFailed(c, "find_coordinator", err)
+	if err := h.fillCoordinator(c, &r, kind, key); err != nil {
+		h.failures.groupFailed(c, "find_coordinator", err)
 		r.NodeID = -1
 		r.Host, r.Port = "", -1
 		r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
@@ -46,18 +46,20 @@ func (a *API) findOneCoordinator(c *call, kind int8, key string) kmsg.FindCoordi
 	return r
 }
 
-func (a *API) fillCoordinator(c *call, r *kmsg.FindCoordinatorResponseCoordinator, kind int8, key string) error {
-	lookup := a.groupAdmin.Coordinator
+func (h *groupHandler) fillCoordinator(
+	c *call, r *kmsg.FindCoordinatorResponseCoordinator, kind int8, key string,
+) error {
+	lookup := h.groupAdmin.Coordinator
 	switch kind {
 	case groupKey:
 		if err := c.authorize(acl.Group, key); err != nil {
 			return err
 		}
 	case transactionKey:
-		if err := a.admitTransaction(c, key); err != nil {
+		if err := h.txns.admitTransaction(c, key); err != nil {
 			return err
 		}
-		lookup = a.txns.Coordinator.Coordinator
+		lookup = h.txns.Coordinator.Coordinator
 	default:
 		return refuse(kerr.InvalidRequest, "coordinators of key type %d are not supported by this broker", kind)
 	}
@@ -65,7 +67,7 @@ func (a *API) fillCoordinator(c *call, r *kmsg.FindCoordinatorResponseCoordinato
 	if err != nil {
 		return err
 	}
-	for _, n := range a.cluster.Nodes() {
+	for _, n := range h.cluster.Nodes() {
 		if n, ok := n.On(c.req.Conn.Listener); ok && n.ID == id {
 			r.NodeID = n.ID
 			r.Host, r.Port = n.Host, n.Port

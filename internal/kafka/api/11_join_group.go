@@ -15,30 +15,30 @@ import (
 // v5 adds static members (KIP-345), v7 the protocol type in the response (KIP-559), v8 the reason (KIP-800) and v9
 // skip_assignment for the leader (KIP-814).
 
-func (a *API) joinGroup(c *call, req *kmsg.JoinGroupRequest, respond func(kmsg.Response)) {
+func (h *groupHandler) joinGroup(c *call, req *kmsg.JoinGroupRequest, respond func(kmsg.Response)) {
 	done := orDraining(c, group.JoinResponse{Err: group.ErrCoordinatorUnavailable, MemberID: req.MemberID},
-		func(r group.JoinResponse) { respond(a.joinResponse(c, r)) })
+		func(r group.JoinResponse) { respond(h.joinResponse(c, r)) })
 	err := c.authorizeMember(req.Group)
 	if err == nil {
-		err = a.checkMemberMetadata(req)
+		err = h.checkMemberMetadata(req)
 	}
 	if err != nil {
 		done(group.JoinResponse{Err: err, MemberID: req.MemberID})
 		return
 	}
-	a.groups.Join(req.Group, joinRequest(c, req), done)
+	h.groups.Join(req.Group, joinRequest(c, req), done)
 }
 
 // protocolCost is the overhead in bytes of storing one of a member's protocols, excluding its name and metadata.
 const protocolCost = 64
 
 // checkMemberMetadata enforces MaxMemberMetadataBytes on the protocols of a JoinGroup request.
-func (a *API) checkMemberMetadata(req *kmsg.JoinGroupRequest) error {
+func (h *groupHandler) checkMemberMetadata(req *kmsg.JoinGroupRequest) error {
 	size := 0
 	for i := range req.Protocols {
 		size += protocolCost + len(req.Protocols[i].Name) + len(req.Protocols[i].Metadata)
 	}
-	return a.checkMemberSize(size)
+	return checkMemberSize(size, h.maxMemberMetadataBytes)
 }
 
 // joinRequest converts the request, copying the bytes that the group retains.
@@ -66,11 +66,11 @@ func joinRequest(c *call, req *kmsg.JoinGroupRequest) group.JoinRequest {
 	return join
 }
 
-func (a *API) joinResponse(c *call, r group.JoinResponse) kmsg.Response {
+func (h *groupHandler) joinResponse(c *call, r group.JoinResponse) kmsg.Response {
 	resp := kmsg.NewPtrJoinGroupResponse()
 	resp.MemberID = r.MemberID
 	if r.Err != nil {
-		a.groupFailed(c, "join_group", r.Err)
+		h.failures.groupFailed(c, "join_group", r.Err)
 		resp.ErrorCode = groupErrorCode(r.Err)
 		resp.Generation = -1
 		return resp

@@ -8,11 +8,11 @@ import (
 
 // Heartbeat (key 12), versions 0 to 4. v3 adds static members (KIP-345).
 
-func (a *API) heartbeat(c *call, req *kmsg.HeartbeatRequest, respond func(kmsg.Response)) {
+func (h *groupHandler) heartbeat(c *call, req *kmsg.HeartbeatRequest, respond func(kmsg.Response)) {
 	done := func(err error) {
 		resp := kmsg.NewPtrHeartbeatResponse()
 		if err != nil {
-			a.groupFailed(c, "heartbeat", err)
+			h.failures.groupFailed(c, "heartbeat", err)
 			resp.ErrorCode = groupErrorCode(err)
 		}
 		respond(resp)
@@ -21,6 +21,6 @@ func (a *API) heartbeat(c *call, req *kmsg.HeartbeatRequest, respond func(kmsg.R
 		done(err)
 		return
 	}
-	a.groups.Heartbeat(req.Group,
+	h.groups.Heartbeat(req.Group,
 		group.MemberRef{MemberID: req.MemberID, InstanceID: orEmpty(req.InstanceID), Generation: req.Generation}, done)
 }

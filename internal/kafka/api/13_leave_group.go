@@ -9,14 +9,14 @@ import (
 // LeaveGroup (key 13), versions 0 to 5. v3 adds static members and several members per request, each with its own error
 // (KIP-345); before v3 the member's error is the top-level error. v5 adds the reason (KIP-800).
 
-func (a *API) leaveGroup(c *call, req *kmsg.LeaveGroupRequest, respond func(kmsg.Response)) {
-	done := func(left []group.LeftMember, err error) { respond(a.leaveResponse(c, req, left, err)) }
+func (h *groupHandler) leaveGroup(c *call, req *kmsg.LeaveGroupRequest, respond func(kmsg.Response)) {
+	done := func(left []group.LeftMember, err error) { respond(h.leaveResponse(c, req, left, err)) }
 	if err := c.authorizeMember(req.Group); err != nil {
 		done(nil, err)
 		return
 	}
 	if c.version() < 3 {
-		a.groups.Leave(req.Group, []group.LeavingMember{{MemberID: req.MemberID}}, done)
+		h.groups.Leave(req.Group, []group.LeavingMember{{MemberID: req.MemberID}}, done)
 		return
 	}
 	members := make([]group.LeavingMember, len(req.Members))
@@ -26,16 +26,18 @@ func (a *API) leaveGroup(c *call, req *kmsg.LeaveGroupRequest, respond func(kmsg
 			MemberID: m.MemberID, InstanceID: orEmpty(m.InstanceID), Reason: orEmpty(m.Reason),
 		}
 	}
-	a.groups.Leave(req.Group, members, done)
+	h.groups.Leave(req.Group, members, done)
 }
 
-func (a *API) leaveResponse(c *call, req *kmsg.LeaveGroupRequest, left []group.LeftMember, err error) kmsg.Response {
+func (h *groupHandler) leaveResponse(
+	c *call, req *kmsg.LeaveGroupRequest, left []group.LeftMember, err error,
+) kmsg.Response {
 	resp := kmsg.NewPtrLeaveGroupResponse()
 	if err == nil && c.version() < 3 && len(left) > 0 {
 		err = left[0].Err
 	}
 	if err != nil {
-		a.groupFailed(c, "leave_group", err)
+		h.failures.groupFailed(c, "leave_group", err)
 		resp.ErrorCode = groupErrorCode(err)
 		return resp
 	}
@@ -50,7 +52,7 @@ func (a *API) leaveResponse(c *call, req *kmsg.LeaveGroupRequest, left []group.L
 			m.MemberID, m.InstanceID = req.Members[i].MemberID, req.Members[i].InstanceID
 		}
 		if left[i].Err != nil {
-			a.groupFailed(c, "leave_group", left[i].Err)
+			h.failures.groupFailed(c, "leave_group", left[i].Err)
 		}
 		resp.Members = append(resp.Members, m)
 	}

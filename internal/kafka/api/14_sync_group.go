@@ -12,9 +12,9 @@ import (
 // SyncGroup (key 14), versions 0 to 5. v3 adds static members (KIP-345). v5 requires the protocol type and name
 // (KIP-559).
 
-func (a *API) syncGroup(c *call, req *kmsg.SyncGroupRequest, respond func(kmsg.Response)) {
+func (h *groupHandler) syncGroup(c *call, req *kmsg.SyncGroupRequest, respond func(kmsg.Response)) {
 	done := orDraining(c, group.SyncResponse{Err: group.ErrCoordinatorUnavailable},
-		func(r group.SyncResponse) { respond(a.syncResponse(c, r)) })
+		func(r group.SyncResponse) { respond(h.syncResponse(c, r)) })
 	err := c.authorizeMember(req.Group)
 	if err == nil && c.version() >= 5 && (req.ProtocolType == nil || req.Protocol == nil) {
 		err = fmt.Errorf("protocol type or name is null: %w", group.ErrInconsistentProtocol)
@@ -35,13 +35,13 @@ func (a *API) syncGroup(c *call, req *kmsg.SyncGroupRequest, respond func(kmsg.R
 	for i := range req.GroupAssignment {
 		sync.Assignments[req.GroupAssignment[i].MemberID] = bytes.Clone(req.GroupAssignment[i].MemberAssignment)
 	}
-	a.groups.Sync(req.Group, sync, done)
+	h.groups.Sync(req.Group, sync, done)
 }
 
-func (a *API) syncResponse(c *call, r group.SyncResponse) kmsg.Response {
+func (h *groupHandler) syncResponse(c *call, r group.SyncResponse) kmsg.Response {
 	resp := kmsg.NewPtrSyncGroupResponse()
 	if r.Err != nil {
-		a.groupFailed(c, "sync_group", r.Err)
+		h.failures.groupFailed(c, "sync_group", r.Err)
 		resp.ErrorCode = groupErrorCode(r.Err)
 		return resp
 	}

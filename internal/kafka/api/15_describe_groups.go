@@ -15,12 +15,12 @@ import (
 // v3 adds authorized operations (KIP-430) and v4 static members (KIP-345). An unknown group is reported with the state
 // Dead, and from v6 on also with an error (KIP-1043). Duplicate names get one entry.
 
-func (a *API) describeGroups(c *call, req *kmsg.DescribeGroupsRequest) kmsg.Response {
+func (h *groupHandler) describeGroups(c *call, req *kmsg.DescribeGroupsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeGroupsResponse()
 	names := distinct(req.Groups)
 	resp.Groups = make([]kmsg.DescribeGroupsResponseGroup, len(names))
 	eachInParallel(names, func(i int, name string) {
-		resp.Groups[i] = a.describeGroup(c, name)
+		resp.Groups[i] = h.describeGroup(c, name)
 		if req.IncludeAuthorizedOperations && resp.Groups[i].ErrorCode == 0 {
 			resp.Groups[i].AuthorizedOperations = c.access.Operations(acl.Group, name)
 		}
@@ -28,10 +28,10 @@ func (a *API) describeGroups(c *call, req *kmsg.DescribeGroupsRequest) kmsg.Resp
 	return resp
 }
 
-func (a *API) describeGroup(c *call, name string) kmsg.DescribeGroupsResponseGroup {
+func (h *groupHandler) describeGroup(c *call, name string) kmsg.DescribeGroupsResponseGroup {
 	r := kmsg.NewDescribeGroupsResponseGroup()
 	r.Group = name
-	d, err := a.authorizedGroup(c, name)
+	d, err := authorizedGroup(c, h.groupAdmin, name)
 	if err == nil && d.Type != group.Classic {
 		err = fmt.Errorf("group %q is not a classic group: %w", name, group.ErrNotFound)
 	}
@@ -43,7 +43,7 @@ func (a *API) describeGroup(c *call, name string) kmsg.DescribeGroupsResponseGro
 		}
 		return r
 	case err != nil:
-		a.groupFailed(c, "describe_groups", err)
+		h.failures.groupFailed(c, "describe_groups", err)
 		r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 		return r
 	}

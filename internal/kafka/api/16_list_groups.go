@@ -12,11 +12,11 @@ import (
 // ListGroups (key 16), versions 0 to 5, lists the groups that this broker coordinates. v4 filters by state (KIP-518)
 // and v5 by type (KIP-848). Filters ignore case, and an unknown value matches no group.
 
-func (a *API) listGroups(c *call, req *kmsg.ListGroupsRequest) kmsg.Response {
+func (h *groupHandler) listGroups(c *call, req *kmsg.ListGroupsRequest) kmsg.Response {
 	resp := kmsg.NewPtrListGroupsResponse()
-	all, err := a.groupAdmin.List(c.ctx)
+	all, err := h.groupAdmin.List(c.ctx)
 	if err != nil {
-		a.groupFailed(c, "list_groups", err)
+		h.failures.groupFailed(c, "list_groups", err)
 		resp.ErrorCode = groupErrorCode(err)
 		return resp
 	}

@@ -20,10 +20,10 @@ var softwareName = regexp.MustCompile(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9]
 // librdkafka matches the software name and version of that library, of its bindings and of programs that rename it.
 var librdkafka = regexp.MustCompile(`rdkafka|^confluent-kafka-|^ClickHouse`)
 
-func (a *API) apiVersions(c *call, req *kmsg.ApiVersionsRequest) kmsg.Response {
+func (h *clientHandler) apiVersions(c *call, req *kmsg.ApiVersionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrApiVersionsResponse()
-	if err := a.checkApiVersions(c, req); err != nil {
-		a.failed(c, "api_versions", err)
+	if err := h.checkApiVersions(c, req); err != nil {
+		h.failures.failed(c, "api_versions", err)
 		resp.ErrorCode = errorCode(err)
 		return resp
 	}
@@ -31,7 +31,7 @@ func (a *API) apiVersions(c *call, req *kmsg.ApiVersionsRequest) kmsg.Response {
 		c.req.Conn.Librdkafka.Store(true)
 	}
 
-	for _, r := range a.routes {
+	for _, r := range h.routes {
 		if !r.silent {
 			resp.ApiKeys = append(resp.ApiKeys, r.advertised())
 		}
@@ -42,7 +42,7 @@ func (a *API) apiVersions(c *call, req *kmsg.ApiVersionsRequest) kmsg.Response {
 }
 
 // checkApiVersions validates the client's software name and version, and the cluster and node that it expects.
-func (a *API) checkApiVersions(c *call, req *kmsg.ApiVersionsRequest) error {
+func (h *clientHandler) checkApiVersions(c *call, req *kmsg.ApiVersionsRequest) error {
 	if c.version() >= 3 &&
 		!(softwareName.MatchString(req.ClientSoftwareName) && softwareName.MatchString(req.ClientSoftwareVersion)) {
 		return refuse(kerr.InvalidRequest, "client software %q version %q",
@@ -52,22 +52,22 @@ func (a *API) checkApiVersions(c *call, req *kmsg.ApiVersionsRequest) error {
 	if c.version() < 5 || expectsAnyNode {
 		return nil
 	}
-	self := a.cluster.Self().ID
+	self := h.cluster.Self().ID
 	switch {
 	case req.ClusterID == nil || req.NodeID == -1:
 		return refuse(kerr.InvalidRequest, "cluster id and node id must be set together")
-	case *req.ClusterID != a.cluster.ID() || req.NodeID != self:
+	case *req.ClusterID != h.cluster.ID() || req.NodeID != self:
 		return refuse(kerr.RebootstrapRequired, "client expects node %d of cluster %q, this is node %d of %q",
-			req.NodeID, *req.ClusterID, self, a.cluster.ID())
+			req.NodeID, *req.ClusterID, self, h.cluster.ID())
 	}
 	return nil
 }
 
 // apiVersionsUnsupported builds the v0 response to an unsupported version of ApiVersions.
-func (a *API) apiVersionsUnsupported() kmsg.Response {
+func (h *clientHandler) apiVersionsUnsupported() kmsg.Response {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	resp.ErrorCode = kerr.UnsupportedVersion.Code
-	resp.ApiKeys = []kmsg.ApiVersionsResponseApiKey{a.routes[keyApiVersions].advertised()}
+	resp.ApiKeys = []kmsg.ApiVersionsResponseApiKey{h.routes[keyApiVersions].advertised()}
 	return resp
 }
 

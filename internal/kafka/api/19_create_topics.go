@@ -17,11 +17,11 @@ import (
 // v5 returns the settings (KIP-525) and v7 the topic id (KIP-516). Any positive replication factor is accepted, and the
 // response has the one that Metadata shows. Versions 0 and 1, which Kafka 4 dropped, are kept for old clients.
 
-func (a *API) createTopics(c *call, req *kmsg.CreateTopicsRequest) kmsg.Response {
+func (h *topicHandler) createTopics(c *call, req *kmsg.CreateTopicsRequest) kmsg.Response {
 	resp := kmsg.NewPtrCreateTopicsResponse()
 	duplicates := repeated(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic })
 	reported := map[string]bool{}
-	remaining := a.settings.MaxPartitions // as in Kafka, the limit also applies to the whole request
+	remaining := h.maxPartitions // as in Kafka, the limit also applies to the whole request
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		if duplicates[t.Topic] {
@@ -32,7 +32,7 @@ func (a *API) createTopics(c *call, req *kmsg.CreateTopicsRequest) kmsg.Response
 			}
 			continue
 		}
-		r := a.createOne(c, t, remaining, req.ValidateOnly)
+		r := h.createOne(c, t, remaining, req.ValidateOnly)
 		if r.ErrorCode == 0 {
 			remaining -= r.NumPartitions
 			if !c.access.Allows(acl.DescribeConfigs, acl.Topic, t.Topic) {
@@ -44,28 +44,28 @@ func (a *API) createTopics(c *call, req *kmsg.CreateTopicsRequest) kmsg.Response
 		resp.Topics = append(resp.Topics, r)
 	}
 	if !req.ValidateOnly {
-		a.createTables(c.ctx, resp.Topics)
+		h.createTables(c.ctx, resp.Topics)
 	}
 	return resp
 }
 
 // createTables creates the tables of the new tiered topics, so that a query may follow the response.
-func (a *API) createTables(ctx context.Context, results []kmsg.CreateTopicsResponseTopic) {
+func (h *topicHandler) createTables(ctx context.Context, results []kmsg.CreateTopicsResponseTopic) {
 	var tiered []*metadata.Topic
 	for i := range results {
 		if results[i].ErrorCode != 0 {
 			continue
 		}
-		if t, err := a.topics.TopicByID(ctx, results[i].TopicID); err == nil && t.Config.RemoteStorage {
+		if t, err := h.topics.TopicByID(ctx, results[i].TopicID); err == nil && t.Config.RemoteStorage {
 			tiered = append(tiered, t)
 		}
 	}
 	if len(tiered) > 0 {
-		a.tier.CreateTables(ctx, tiered)
+		h.tier.CreateTables(ctx, tiered)
 	}
 }
 
-func (a *API) createOne(
+func (h *topicHandler) createOne(
 	c *call, t *kmsg.CreateTopicsRequestTopic, remaining int32, validateOnly bool,
 ) kmsg.CreateTopicsResponseTopic {
 	if err := c.authorizeCreation(t.Topic); err != nil {
@@ -77,7 +77,7 @@ func (a *API) createOne(
 		}
 	}
 
-	plan, err := a.planRequested(c.ctx, t)
+	plan, err := h.planRequested(c.ctx, t)
 	if err == nil && plan.partitions > remaining {
 		err = refuse(kerr.PolicyViolation, "Excessively large number of partitions per request.")
 	}
@@ -86,7 +86,7 @@ func (a *API) createOne(
 	}
 	created := &metadata.Topic{Name: plan.name, Partitions: plan.partitions, Configs: plan.configs}
 	if !validateOnly {
-		created, err = a.createTopic(c, plan)
+		created, err = h.editor.createTopic(c, plan)
 		if err != nil {
 			return createTopicFailed(t.Topic, err)
 		}
@@ -94,14 +94,14 @@ func (a *API) createOne(
 	r := kmsg.NewCreateTopicsResponseTopic()
 	r.Topic, r.TopicID = created.Name, created.ID
 	r.NumPartitions = created.Partitions
-	r.ReplicationFactor = int16(max(1, a.memberCount()))
-	r.Configs = a.createdConfigs(created)
-	r.ErrorMessage = a.warnOfMessageSize(c, plan.name, a.schema.Effective(plan.name, plan.configs))
+	r.ReplicationFactor = int16(max(1, h.brokers.memberCount()))
+	r.Configs = h.createdConfigs(created)
+	r.ErrorMessage = h.batches.warnOfMessageSize(c, plan.name, h.schema.Effective(plan.name, plan.configs))
 	return r
 }
 
 // planRequested checks one topic of a request. Names are checked first, then the layout, as Kafka does.
-func (a *API) planRequested(ctx context.Context, t *kmsg.CreateTopicsRequestTopic) (*topicPlan, error) {
+func (h *topicHandler) planRequested(ctx context.Context, t *kmsg.CreateTopicsRequestTopic) (*topicPlan, error) {
 	configs := make(map[string]string, len(t.Configs))
 	for i := range t.Configs {
 		if t.Configs[i].Value == nil {
@@ -114,7 +114,7 @@ func (a *API) planRequested(ctx context.Context, t *kmsg.CreateTopicsRequestTopi
 	}
 	partitions := t.NumPartitions
 	if len(t.ReplicaAssignment) > 0 {
-		if err := a.checkAssignments(t); err != nil {
+		if err := h.checkAssignments(t); err != nil {
 			return nil, err
 		}
 		partitions = int32(len(t.ReplicaAssignment))
@@ -122,12 +122,12 @@ func (a *API) planRequested(ctx context.Context, t *kmsg.CreateTopicsRequestTopi
 		return nil, refuse(kerr.InvalidReplicationFactor,
 			"Replication factor must be larger than 0, or -1 to use the default value.")
 	}
-	return a.planTopic(ctx, t.Topic, partitions, configs)
+	return h.editor.planTopic(ctx, t.Topic, partitions, configs)
 }
 
 // checkAssignments applies Kafka's rules to a manual assignment: it replaces the partition count and the replication
 // factor, and numbers the partitions consecutively from 0.
-func (a *API) checkAssignments(t *kmsg.CreateTopicsRequestTopic) error {
+func (h *topicHandler) checkAssignments(t *kmsg.CreateTopicsRequestTopic) error {
 	if t.ReplicationFactor != -1 {
 		return refuse(kerr.InvalidRequest,
 			"A manual partition assignment was specified, but replication factor was not set to -1.")
@@ -144,7 +144,7 @@ func (a *API) checkAssignments(t *kmsg.CreateTopicsRequestTopic) error {
 		if sorted[i].Partition != int32(i) {
 			return refuse(kerr.InvalidReplicaAssignment, "partitions should be a consecutive 0-based integer sequence")
 		}
-		if err := a.checkAssignment(sorted[i].Replicas); err != nil {
+		if err := h.brokers.checkAssignment(sorted[i].Replicas); err != nil {
 			return err
 		}
 	}
@@ -161,11 +161,11 @@ func createTopicFailed(name string, err error) kmsg.CreateTopicsResponseTopic {
 }
 
 // createdConfigs lists all settings of a topic for the CreateTopics response.
-func (a *API) createdConfigs(t *metadata.Topic) []kmsg.CreateTopicsResponseTopicConfig {
-	settings := a.schema.Settings()
+func (h *topicHandler) createdConfigs(t *metadata.Topic) []kmsg.CreateTopicsResponseTopicConfig {
+	settings := h.schema.Settings()
 	list := make([]kmsg.CreateTopicsResponseTopicConfig, 0, len(settings))
 	for i := range settings {
-		v := a.schema.Shown(t.Name, t.Configs, &settings[i])[0]
+		v := h.schema.Shown(t.Name, t.Configs, &settings[i])[0]
 		c := kmsg.NewCreateTopicsResponseTopicConfig()
 		c.Name, c.Value = settings[i].Name, &v.Value
 		c.Source = int8(configSource(v.Source))

@@ -112,7 +112,8 @@ func TestTieredTopicsAreCheckedAsKafkaDoes(t *testing.T) {
 		{[]string{"cleanup.policy", "compact,delete", "remote.log.copy.disable", "true"}, "INVALID_CONFIG"},
 	} {
 		b := newBroker(t, nil)
-		b.api.schema, _ = topicconfig.New(topicconfig.Options{RemoteStorage: true})
+		b.deps.Schema, _ = topicconfig.New(topicconfig.Options{RemoteStorage: true})
+		b.rebuild()
 		got := b.createOutcome(newTopic("n", append(c.settings, "remote.storage.enable", "true")...))
 		if got != c.want {
 			t.Errorf("%v: %s, want %s", c.settings, got, c.want)
@@ -171,7 +172,7 @@ func TestCreateTopicsReturnsCountsIDAndAllSettings(t *testing.T) {
 		if version < 5 {
 			continue
 		}
-		if r.NumPartitions != 4 || r.ReplicationFactor != 1 || len(r.Configs) != len(b.api.schema.Settings()) {
+		if r.NumPartitions != 4 || r.ReplicationFactor != 1 || len(r.Configs) != len(b.deps.Schema.Settings()) {
 			t.Errorf("v%d: %d partitions, factor %d, %d settings",
 				version, r.NumPartitions, r.ReplicationFactor, len(r.Configs))
 		}

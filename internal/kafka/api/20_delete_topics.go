@@ -17,7 +17,7 @@ import (
 // topic. Records are removed in the background, and a new topic of the same name never sees them. Version 0, which
 // Kafka 4 dropped, is kept for old clients.
 
-func (a *API) deleteTopics(c *call, req *kmsg.DeleteTopicsRequest) kmsg.Response {
+func (h *topicHandler) deleteTopics(c *call, req *kmsg.DeleteTopicsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDeleteTopicsResponse()
 	requested := req.Topics
 	for i := range req.TopicNames {
@@ -30,7 +30,7 @@ func (a *API) deleteTopics(c *call, req *kmsg.DeleteTopicsRequest) kmsg.Response
 	occurrences := map[uuid.UUID]int{}
 	duplicates := repeated(requested, deletionKey)
 	for i := range requested {
-		found[i], errs[i] = a.findForDeletion(c, &requested[i])
+		found[i], errs[i] = h.findForDeletion(c, &requested[i])
 		if errs[i] == nil {
 			occurrences[found[i].ID]++
 		} else if hasNameOrID(&requested[i]) && duplicates[deletionKey(&requested[i])] {
@@ -57,21 +57,21 @@ func (a *API) deleteTopics(c *call, req *kmsg.DeleteTopicsRequest) kmsg.Response
 			} else if err := authorizeDeletion(c, acl.Delete, t.Name); err != nil {
 				errs[i] = err
 			} else {
-				errs[i] = a.deleteTopic(c, t)
+				errs[i] = h.deleteTopic(c, t)
 			}
 		}
 		r.ErrorCode, r.ErrorMessage = errorCode(errs[i]), errorMessage(errs[i])
 		resp.Topics = append(resp.Topics, r)
 	}
 	if slices.Contains(errs, nil) {
-		a.cluster.AwaitPropagation(c.ctx)
+		h.cluster.AwaitPropagation(c.ctx)
 	}
 	return resp
 }
 
 // deleteTopic logs the refusal of a protected topic, because responses have no message before v5.
-func (a *API) deleteTopic(c *call, t *metadata.Topic) error {
-	err := a.topics.Delete(c.ctx, t)
+func (h *topicHandler) deleteTopic(c *call, t *metadata.Topic) error {
+	err := h.topics.Delete(c.ctx, t)
 	if errorCode(err) != kerr.TopicDeletionDisabled.Code {
 		return err
 	}
@@ -87,7 +87,7 @@ func errDeletedTwice() error {
 	return refuse(kerr.InvalidRequest, "The topic was named more than once, by its name or its id.")
 }
 
-func (a *API) findForDeletion(c *call, t *kmsg.DeleteTopicsRequestTopic) (*metadata.Topic, error) {
+func (h *topicHandler) findForDeletion(c *call, t *kmsg.DeleteTopicsRequestTopic) (*metadata.Topic, error) {
 	byID := t.TopicID != [16]byte{}
 	switch {
 	case t.Topic == nil && !byID:
@@ -95,7 +95,7 @@ func (a *API) findForDeletion(c *call, t *kmsg.DeleteTopicsRequestTopic) (*metad
 	case t.Topic != nil && byID:
 		return nil, refuse(kerr.InvalidRequest, "You may not specify both topic name and topic id.")
 	case byID:
-		found, err := a.topics.TopicByID(c.ctx, t.TopicID)
+		found, err := h.topics.TopicByID(c.ctx, t.TopicID)
 		if err == nil && !c.allowed(acl.Topic, found.Name) {
 			err = authorizeDeletion(c, acl.Describe, found.Name)
 		}
@@ -107,7 +107,7 @@ func (a *API) findForDeletion(c *call, t *kmsg.DeleteTopicsRequestTopic) (*metad
 	if err := authorizeDeletion(c, acl.Describe, *t.Topic); err != nil {
 		return nil, err
 	}
-	return a.topics.Topic(c.ctx, *t.Topic)
+	return h.topics.Topic(c.ctx, *t.Topic)
 }
 
 // authorizeDeletion checks one step of a deletion: DESCRIBE to learn whether the topic exists, then DELETE. DELETE on

@@ -16,7 +16,7 @@ import (
 // toHighWatermark is the offset that stands for the high watermark.
 const toHighWatermark = -1
 
-func (a *API) deleteRecords(c *call, req *kmsg.DeleteRecordsRequest) kmsg.Response {
+func (h *logHandler) deleteRecords(c *call, req *kmsg.DeleteRecordsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDeleteRecordsResponse()
 	resp.Topics = make([]kmsg.DeleteRecordsResponseTopic, len(req.Topics))
 	var work []func()
@@ -24,13 +24,13 @@ func (a *API) deleteRecords(c *call, req *kmsg.DeleteRecordsRequest) kmsg.Respon
 		t, out := &req.Topics[i], &resp.Topics[i]
 		out.Topic = t.Topic
 		out.Partitions = make([]kmsg.DeleteRecordsResponseTopicPartition, len(t.Partitions))
-		view, err := a.viewByName(c, t.Topic)
+		view, err := h.lookup.viewByName(c, t.Topic)
 		if err == nil {
 			err = checkRecordDeletion(c, view)
 		}
 		for j := range t.Partitions {
 			in, to := &t.Partitions[j], &out.Partitions[j]
-			work = append(work, func() { *to = a.deleteBefore(c, view, in.Partition, in.Offset, err) })
+			work = append(work, func() { *to = h.deleteBefore(c, view, in.Partition, in.Offset, err) })
 		}
 	}
 	inParallel(work)
@@ -49,7 +49,7 @@ func checkRecordDeletion(c *call, v *topicView) error {
 	return nil
 }
 
-func (a *API) deleteBefore(
+func (h *logHandler) deleteBefore(
 	c *call, view *topicView, index int32, offset int64, err error,
 ) kmsg.DeleteRecordsResponseTopicPartition {
 	out := kmsg.NewDeleteRecordsResponseTopicPartition()
@@ -61,10 +61,10 @@ func (a *API) deleteBefore(
 	case offset < toHighWatermark:
 		err = fmt.Errorf("offset %d: %w", offset, partition.ErrOffsetOutOfRange)
 	default:
-		out.LowWatermark, err = a.logs.DeleteBefore(c.ctx, view.ref(index), offset)
+		out.LowWatermark, err = h.logs.DeleteBefore(c.ctx, view.ref(index), offset)
 	}
 	if err != nil {
-		a.failed(c, "delete_records", err)
+		h.failures.failed(c, "delete_records", err)
 		out.LowWatermark, out.ErrorCode = -1, errorCode(err)
 	}
 	return out

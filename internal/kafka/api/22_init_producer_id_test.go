@@ -24,7 +24,8 @@ func TestInitProducerIdGivesNewIds(t *testing.T) {
 
 func TestInitProducerIdErrors(t *testing.T) {
 	b := newBroker(t, nil)
-	b.api.txns = transactionsFailing(txn.ErrFenced)
+	b.deps.Txns = transactionsFailing(txn.ErrFenced)
+	b.rebuild()
 	for name, c := range map[string]struct {
 		change func(*kmsg.InitProducerIDRequest)
 		want   string

@@ -12,7 +12,7 @@ import (
 // OffsetForLeaderEpoch (key 23), versions 2 to 4 (KIP-320), returns the end offset of a leader epoch. Consumers use it
 // to detect log truncation.
 
-func (a *API) offsetForLeaderEpoch(c *call, req *kmsg.OffsetForLeaderEpochRequest) kmsg.Response {
+func (h *logHandler) offsetForLeaderEpoch(c *call, req *kmsg.OffsetForLeaderEpochRequest) kmsg.Response {
 	resp := kmsg.NewPtrOffsetForLeaderEpochResponse()
 	resp.Topics = make([]kmsg.OffsetForLeaderEpochResponseTopic, len(req.Topics))
 	if c.allowed(acl.Cluster, acl.ClusterName) { // followers need no ACLs on topics
@@ -23,33 +23,33 @@ func (a *API) offsetForLeaderEpoch(c *call, req *kmsg.OffsetForLeaderEpochReques
 		t, out := &req.Topics[i], &resp.Topics[i]
 		out.Topic = t.Topic
 		out.Partitions = make([]kmsg.OffsetForLeaderEpochResponseTopicPartition, len(t.Partitions))
-		view, err := a.viewByName(c, t.Topic)
+		view, err := h.lookup.viewByName(c, t.Topic)
 		for j := range t.Partitions {
 			in, to := &t.Partitions[j], &out.Partitions[j]
-			work = append(work, func() { *to = a.endOfEpoch(c, view, in, err) })
+			work = append(work, func() { *to = h.endOfEpoch(c, view, in, err) })
 		}
 	}
 	inParallel(work)
 	return resp
 }
 
-func (a *API) endOfEpoch(
+func (h *logHandler) endOfEpoch(
 	c *call, view *topicView, in *kmsg.OffsetForLeaderEpochRequestTopicPartition, err error,
 ) kmsg.OffsetForLeaderEpochResponseTopicPartition {
 	out := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
 	out.Partition = in.Partition
 	if err == nil {
-		out.LeaderEpoch, out.EndOffset, err = a.findEndOfEpoch(c, view, in)
+		out.LeaderEpoch, out.EndOffset, err = h.findEndOfEpoch(c, view, in)
 	}
 	if err != nil {
-		a.failed(c, "offset_for_leader_epoch", err)
+		h.failures.failed(c, "offset_for_leader_epoch", err)
 		out.ErrorCode = errorCode(err)
 		out.LeaderEpoch, out.EndOffset = -1, -1
 	}
 	return out
 }
 
-func (a *API) findEndOfEpoch(
+func (h *logHandler) findEndOfEpoch(
 	c *call, view *topicView, in *kmsg.OffsetForLeaderEpochRequestTopicPartition,
 ) (int32, int64, error) {
 	if !view.has(in.Partition) {
@@ -57,7 +57,7 @@ func (a *API) findEndOfEpoch(
 			in.Partition, view.Partitions, partition.ErrUnknownPartition)
 	}
 	ref := view.ref(in.Partition)
-	bounds, err := a.logs.Bounds(c.ctx, ref)
+	bounds, err := h.logs.Bounds(c.ctx, ref)
 	if err != nil {
 		return -1, -1, fmt.Errorf("find bounds: %w", err)
 	}
@@ -67,7 +67,7 @@ func (a *API) findEndOfEpoch(
 	if in.LeaderEpoch < 0 || in.LeaderEpoch > bounds.LeaderEpoch {
 		return -1, -1, nil
 	}
-	epoch, end, err := a.logs.EndOfEpoch(c.ctx, ref, in.LeaderEpoch)
+	epoch, end, err := h.logs.EndOfEpoch(c.ctx, ref, in.LeaderEpoch)
 	switch {
 	case err != nil:
 		return -1, -1, fmt.Errorf("find end of epoch %d: %w", in.LeaderEpoch, err)

@@ -16,10 +16,10 @@ import (
 // AddPartitionsToTxn (key 24), versions 0 to 5. All partitions are added or none. v2 has PRODUCER_FENCED. v4 and later
 // are Kafka's calls between brokers, with several transactions and verification (KIP-890), and need CLUSTER_ACTION.
 
-func (a *API) addPartitionsToTxn(c *call, req *kmsg.AddPartitionsToTxnRequest) kmsg.Response {
+func (h *transactionHandler) addPartitionsToTxn(c *call, req *kmsg.AddPartitionsToTxnRequest) kmsg.Response {
 	resp := kmsg.NewPtrAddPartitionsToTxnResponse()
 	if c.version() < 4 {
-		resp.Topics = a.addClientPartitions(c, req)
+		resp.Topics = h.addClientPartitions(c, req)
 		return resp
 	}
 	if err := c.authorize(acl.Cluster, acl.ClusterName); err != nil {
@@ -28,14 +28,14 @@ func (a *API) addPartitionsToTxn(c *call, req *kmsg.AddPartitionsToTxnRequest) k
 	}
 	for _, x := range req.Transactions {
 		resp.Transactions = append(resp.Transactions, kmsg.AddPartitionsToTxnResponseTransaction{
-			TransactionalID: x.TransactionalID, Topics: a.addTxnPartitions(c, &x, nil),
+			TransactionalID: x.TransactionalID, Topics: h.addTxnPartitions(c, &x, nil),
 		})
 	}
 	return resp
 }
 
 // addClientPartitions serves the versions with one transaction.
-func (a *API) addClientPartitions(
+func (h *transactionHandler) addClientPartitions(
 	c *call, req *kmsg.AddPartitionsToTxnRequest,
 ) (topics []kmsg.AddPartitionsToTxnResponseTopic) {
 	x := kmsg.AddPartitionsToTxnRequestTransaction{
@@ -44,7 +44,7 @@ func (a *API) addClientPartitions(
 	for _, t := range req.Topics {
 		x.Topics = append(x.Topics, kmsg.AddPartitionsToTxnRequestTransactionTopic(t))
 	}
-	for _, t := range a.addTxnPartitions(c, &x, a.admitTransaction(c, req.TransactionalID)) {
+	for _, t := range h.addTxnPartitions(c, &x, h.txns.admitTransaction(c, req.TransactionalID)) {
 		topic := kmsg.AddPartitionsToTxnResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
 			topic.Partitions = append(topic.Partitions, kmsg.AddPartitionsToTxnResponseTopicPartition(p))
@@ -54,7 +54,7 @@ func (a *API) addClientPartitions(
 	return topics
 }
 
-func (a *API) addTxnPartitions(
+func (h *transactionHandler) addTxnPartitions(
 	c *call, x *kmsg.AddPartitionsToTxnRequestTransaction, refused error,
 ) []kmsg.AddPartitionsToTxnResponseTransactionTopic {
 	req := txncoord.AddRequest{
@@ -66,7 +66,7 @@ func (a *API) addTxnPartitions(
 	outcome := refused
 	for i, t := range x.Topics {
 		topics[i].Topic = t.Topic
-		view, topicErr := a.topicToAdd(c, t.Topic, refused)
+		view, topicErr := h.topicToAdd(c, t.Topic, refused)
 		if topicErr == nil {
 			topicErr = view.mirrorError() // the marker would take an offset
 		}
@@ -87,9 +87,9 @@ func (a *API) addTxnPartitions(
 	}
 	var result txncoord.AddResult
 	if outcome == nil {
-		result, outcome = a.txns.Coordinator.Add(c.ctx, req)
+		result, outcome = h.txns.Coordinator.Add(c.ctx, req)
 	}
-	code := a.txnErrorCode(c, "add_partitions_to_txn", 2, outcome)
+	code := h.txnErrorCode(c, "add_partitions_to_txn", 2, outcome)
 	for i := range topics {
 		for j := range topics[i].Partitions {
 			p := &topics[i].Partitions[j]
@@ -102,14 +102,14 @@ func (a *API) addTxnPartitions(
 	return topics
 }
 
-func (a *API) topicToAdd(c *call, name string, refused error) (*topicView, error) {
+func (h *transactionHandler) topicToAdd(c *call, name string, refused error) (*topicView, error) {
 	switch {
 	case refused != nil:
 		return nil, refused
 	case metadata.IsInternal(name):
 		return nil, kerr.TopicAuthorizationFailed
 	case c.version() >= 4:
-		return a.viewOf(a.topics.Topic(c.ctx, name))
+		return h.lookup.viewOf(h.topics.Topic(c.ctx, name))
 	}
-	return a.viewByName(c, name)
+	return h.lookup.viewByName(c, name)
 }

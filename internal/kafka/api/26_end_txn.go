@@ -8,14 +8,14 @@ import (
 
 // EndTxn (key 26), versions 0 to 5. v2 has PRODUCER_FENCED. v5 returns a new epoch for the next transaction (KIP-890).
 
-func (a *API) endTxn(c *call, req *kmsg.EndTxnRequest) kmsg.Response {
+func (h *transactionHandler) endTxn(c *call, req *kmsg.EndTxnRequest) kmsg.Response {
 	next := txn.NoProducer()
-	err := a.admitTransaction(c, req.TransactionalID)
+	err := h.txns.admitTransaction(c, req.TransactionalID)
 	if err == nil {
 		producer := txn.Producer{ID: req.ProducerID, Epoch: req.ProducerEpoch}
-		next, err = a.txns.Coordinator.End(c.ctx, req.TransactionalID, producer, req.Commit, c.version() >= 5)
+		next, err = h.txns.Coordinator.End(c.ctx, req.TransactionalID, producer, req.Commit, c.version() >= 5)
 	}
 	return &kmsg.EndTxnResponse{
-		ErrorCode: a.txnErrorCode(c, "end_txn", 2, err), ProducerID: next.ID, ProducerEpoch: next.Epoch,
+		ErrorCode: h.txnErrorCode(c, "end_txn", 2, err), ProducerID: next.ID, ProducerEpoch: next.Epoch,
 	}
 }

@@ -21,37 +21,36 @@ import (
 // markerTimeout bounds a marker's time in a partition's queue, and a whole WriteTxnMarkers request.
 const markerTimeout = 30 * time.Second
 
-func (a *API) writeTxnMarkers(c *call, req *kmsg.WriteTxnMarkersRequest) kmsg.Response {
+func (h *transactionHandler) writeTxnMarkers(c *call, req *kmsg.WriteTxnMarkersRequest) kmsg.Response {
 	ctx, cancel := context.WithTimeout(c.ctx, markerTimeout)
 	defer cancel()
 	return markerResults(req, func(m *kmsg.WriteTxnMarkersRequestMarker, topic string, p int32) error {
-		view, err := a.existingPartition(ctx, topic, p)
+		view, err := h.lookup.existingPartition(ctx, topic, p)
 		switch {
 		case err != nil:
 			return err
 		case m.ProducerID < 0 || m.ProducerEpoch < 0:
 			return kerr.InvalidRequest
-		case view.Internal() || view.Mirror || a.txns.CheckFormat() != nil: // it cannot have a transaction
+		case view.Internal() || view.Mirror || h.txns.CheckFormat() != nil: // it cannot have a transaction
 			return kerr.InvalidTxnState
 		}
-		return a.writeMarker(ctx, view, p, partition.Marker{
+		return h.writeMarker(ctx, view, p, partition.Marker{
 			ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, Commit: m.Committed,
 			CoordinatorEpoch: m.CoordinatorEpoch, BumpsEpoch: m.TransactionVersion >= 2,
 		})
 	})
 }
 
-// MarkPartition writes a coordinator's marker to a partition on this broker. It returns nil once the marker is
-// replicated, or if the topic has been deleted.
-func (a *API) MarkPartition(ctx context.Context, topic uuid.UUID, index int32, m txn.Marker) error {
-	view, err := a.viewOf(a.topics.TopicByID(ctx, topic))
+// markPartition implements API.MarkPartition.
+func (h *transactionHandler) markPartition(ctx context.Context, topic uuid.UUID, index int32, m txn.Marker) error {
+	view, err := h.lookup.viewOf(h.topics.TopicByID(ctx, topic))
 	switch {
 	case errors.Is(err, metadata.ErrUnknownTopicID):
 		return nil
 	case err != nil:
 		return err
 	}
-	err = a.writeMarker(ctx, view, index, partition.Marker{
+	err = h.writeMarker(ctx, view, index, partition.Marker{
 		ProducerID: m.Producer.ID, ProducerEpoch: m.Producer.Epoch, Commit: m.Commit, Serial: m.Serial,
 	})
 	if err != nil {
@@ -60,7 +59,7 @@ func (a *API) MarkPartition(ctx context.Context, topic uuid.UUID, index int32, m
 	return nil
 }
 
-func (a *API) writeMarker(ctx context.Context, view *topicView, index int32, m partition.Marker) error {
+func (h *transactionHandler) writeMarker(ctx context.Context, view *topicView, index int32, m partition.Marker) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -68,7 +67,7 @@ func (a *API) writeMarker(ctx context.Context, view *topicView, index int32, m p
 	opt.AllReplicas = true
 	opt.TimeoutMs = markerTimeout.Milliseconds()
 	done := make(chan error, 1)
-	a.txns.Logs.WriteMarker(view.ref(index), m, opt, func(err error) { done <- err })
+	h.txns.Logs.WriteMarker(view.ref(index), m, opt, func(err error) { done <- err })
 	select {
 	case err := <-done:
 		return err

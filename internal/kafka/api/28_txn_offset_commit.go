@@ -19,12 +19,12 @@ import (
 // v2 adds leader epochs, v3 the member and its generation (KIP-447), and v4 TRANSACTION_ABORTABLE. v5 implicitly adds
 // the group to the transaction (KIP-890). v6 adds topic ids, GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH.
 
-func (a *API) txnOffsetCommit(c *call, req *kmsg.TxnOffsetCommitRequest) kmsg.Response {
+func (h *offsetHandler) txnOffsetCommit(c *call, req *kmsg.TxnOffsetCommitRequest) kmsg.Response {
 	o := &commitCall{
-		api: a, call: c, operation: "txn_offset_commit", byID: c.version() >= 6, leaderEpochs: c.version() >= 2,
+		handler: h, call: c, operation: "txn_offset_commit", byID: c.version() >= 6, leaderEpochs: c.version() >= 2,
 		retentionMs: -1,
 	}
-	o.denied = a.admitTxnGroup(c, req.TransactionalID, req.Group)
+	o.denied = h.txns.admitTxnGroup(c, req.TransactionalID, req.Group)
 	results := make([]kmsg.OffsetCommitResponseTopic, len(req.Topics))
 	for i, t := range req.Topics {
 		plain := kmsg.OffsetCommitRequestTopic{Topic: t.Topic, TopicID: t.TopicID}
@@ -37,7 +37,7 @@ func (a *API) txnOffsetCommit(c *call, req *kmsg.TxnOffsetCommitRequest) kmsg.Re
 		o.topic(&plain, &results[i])
 	}
 	if len(o.pending) > 0 {
-		o.finish(a.commitPending(c, req, o.commit.Offsets))
+		o.finish(h.commitPending(c, req, o.commit.Offsets))
 	}
 	resp := kmsg.NewPtrTxnOffsetCommitResponse()
 	for _, t := range results {
@@ -50,20 +50,20 @@ func (a *API) txnOffsetCommit(c *call, req *kmsg.TxnOffsetCommitRequest) kmsg.Re
 	return resp
 }
 
-func (a *API) commitPending(c *call, req *kmsg.TxnOffsetCommitRequest, offsets []groupcoord.Offset) error {
+func (h *offsetHandler) commitPending(c *call, req *kmsg.TxnOffsetCommitRequest, offsets []groupcoord.Offset) error {
 	name := strings.Clone(req.Group) // it outlives the request's frame
 	add := txncoord.AddRequest{
 		ID: txn.Name(req.TransactionalID), Producer: txn.Producer{ID: req.ProducerID, Epoch: req.ProducerEpoch},
 		Participants: txn.Group(name), VerifyOnly: c.version() < 5,
 	}
-	err := a.txns.Offsets.CommitPending(c.ctx, name, groupcoord.TxnCommitRequest{
+	err := h.txns.Offsets.CommitPending(c.ctx, name, groupcoord.TxnCommitRequest{
 		Member: group.MemberRef{
 			MemberID: req.MemberID, InstanceID: orEmpty(req.InstanceID), Generation: req.Generation,
 		},
 		ProducerID: req.ProducerID,
 		Offsets:    offsets,
 		Enlist: func(ctx context.Context) (int64, error) {
-			result, err := a.txns.Coordinator.Enlist(ctx, add)
+			result, err := h.txns.Coordinator.Enlist(ctx, add)
 			if err == nil && result.Missing.Len() > 0 {
 				err = txn.ErrNotAdded
 			}

@@ -12,11 +12,11 @@ import (
 // errNoAuthorizer is Kafka's error while ACLs are off.
 var errNoAuthorizer = refuse(kerr.SecurityDisabled, "No Authorizer is configured on the broker")
 
-func (a *API) describeACLs(c *call, req *kmsg.DescribeACLsRequest) kmsg.Response {
-	if a.acls == nil {
+func (h *securityHandler) describeACLs(c *call, req *kmsg.DescribeACLsRequest) kmsg.Response {
+	if h.acls == nil {
 		return failedWhole(req, errorCode(errNoAuthorizer), errorMessage(errNoAuthorizer))
 	}
-	found, err := a.acls.List(c.ctx, acl.Filter{
+	found, err := h.acls.List(c.ctx, acl.Filter{
 		ResourceType: req.ResourceType, ResourceName: req.ResourceName, ResourcePatternType: req.ResourcePatternType,
 		Principal: req.Principal, Host: req.Host, Operation: req.Operation, PermissionType: req.PermissionType,
 	})

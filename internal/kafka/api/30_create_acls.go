@@ -12,8 +12,8 @@ import (
 // CreateAcls (key 30), versions 1 to 3. The valid ACLs of a request are stored together, and all brokers apply them
 // before the response.
 
-func (a *API) createACLs(c *call, req *kmsg.CreateACLsRequest) kmsg.Response {
-	if a.acls == nil {
+func (h *securityHandler) createACLs(c *call, req *kmsg.CreateACLsRequest) kmsg.Response {
+	if h.acls == nil {
 		return failedEntries(req, errorCode(errNoAuthorizer), errorMessage(errNoAuthorizer))
 	}
 	var valid []acl.Binding
@@ -28,9 +28,9 @@ func (a *API) createACLs(c *call, req *kmsg.CreateACLsRequest) kmsg.Response {
 			valid = append(valid, b)
 		}
 	}
-	storeErr := a.acls.Create(c.ctx, valid)
+	storeErr := h.acls.Create(c.ctx, valid)
 	if storeErr == nil {
-		a.aclsChanged(c, "created ACLs", valid)
+		h.aclsChanged(c, "created ACLs", valid)
 	}
 	resp := kmsg.NewPtrCreateACLsResponse()
 	for _, err := range invalid {
@@ -43,11 +43,11 @@ func (a *API) createACLs(c *call, req *kmsg.CreateACLsRequest) kmsg.Response {
 }
 
 // aclsChanged logs a change with its first ACLs and waits for the other brokers.
-func (a *API) aclsChanged(c *call, message string, changed []acl.Binding) {
+func (h *securityHandler) aclsChanged(c *call, message string, changed []acl.Binding) {
 	const logged = 10
 	if n := len(changed); n > 0 {
 		c.log().Info(message, "principal", c.req.Conn.Caller.Principal.String(), "count", n,
 			"acls", fmt.Sprint(changed[:min(n, logged)]))
-		a.cluster.AwaitPropagation(c.ctx)
+		h.cluster.AwaitPropagation(c.ctx)
 	}
 }

@@ -10,19 +10,19 @@ import (
 
 // DeleteAcls (key 31), versions 1 to 3. An ACL that several filters match is reported for each, as in Kafka.
 
-func (a *API) deleteACLs(c *call, req *kmsg.DeleteACLsRequest) kmsg.Response {
-	if a.acls == nil {
+func (h *securityHandler) deleteACLs(c *call, req *kmsg.DeleteACLsRequest) kmsg.Response {
+	if h.acls == nil {
 		return failedEntries(req, errorCode(errNoAuthorizer), errorMessage(errNoAuthorizer))
 	}
 	filters := make([]acl.Filter, len(req.Filters))
 	for i, f := range req.Filters {
 		filters[i] = acl.Filter(f)
 	}
-	deleted, err := a.acls.Delete(c.ctx, filters)
+	deleted, err := h.acls.Delete(c.ctx, filters)
 	if err != nil {
 		return failedEntries(req, errorCode(err), errorMessage(err))
 	}
-	a.aclsChanged(c, "deleted ACLs", slices.Concat(deleted...))
+	h.aclsChanged(c, "deleted ACLs", slices.Concat(deleted...))
 	resp := kmsg.NewPtrDeleteACLsResponse()
 	for i := range filters {
 		err := filters[i].Validate()

@@ -26,7 +26,7 @@ const maxDescribedResources = 10_000
 // configs lists the settings of one resource in a response.
 type configs []kmsg.DescribeConfigsResponseResourceConfig
 
-func (a *API) describeConfigs(c *call, req *kmsg.DescribeConfigsRequest) kmsg.Response {
+func (h *configHandler) describeConfigs(c *call, req *kmsg.DescribeConfigsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeConfigsResponse()
 	seen := map[string]bool{}
 	deadline := time.Now().Add(historyWait)
@@ -34,10 +34,10 @@ func (a *API) describeConfigs(c *call, req *kmsg.DescribeConfigsRequest) kmsg.Re
 		requested := &req.Resources[i]
 		r := kmsg.NewDescribeConfigsResponseResource()
 		r.ResourceType, r.ResourceName = requested.ResourceType, requested.ResourceName
-		list, err := a.describeOnce(c, requested, seen)
+		list, err := h.describeOnce(c, requested, seen)
 		r.ErrorCode, r.ErrorMessage = errorCode(err), errorMessage(err)
 		if err == nil {
-			list = append(list, a.historyConfig(c.ctx, requested, deadline)...)
+			list = append(list, h.historyConfig(c.ctx, requested, deadline)...)
 		}
 		r.Configs = list.only(requested.ConfigNames)
 		if !req.IncludeSynonyms {
@@ -74,7 +74,9 @@ func (l configs) without(drop func(*kmsg.DescribeConfigsResponseResourceConfig))
 
 // describeOnce describes a resource. To bound the response, it rejects duplicates and resources beyond
 // maxDescribedResources.
-func (a *API) describeOnce(c *call, r *kmsg.DescribeConfigsRequestResource, seen map[string]bool) (configs, error) {
+func (h *configHandler) describeOnce(
+	c *call, r *kmsg.DescribeConfigsRequestResource, seen map[string]bool,
+) (configs, error) {
 	key := resourceKey(r.ResourceType, r.ResourceName)
 	if seen[key] {
 		return nil, errResourceTwice()
@@ -86,25 +88,25 @@ func (a *API) describeOnce(c *call, r *kmsg.DescribeConfigsRequestResource, seen
 	if err := c.authorizeConfigs(r.ResourceType, r.ResourceName); err != nil {
 		return nil, err
 	}
-	return a.describeResource(c.ctx, r)
+	return h.describeResource(c.ctx, r)
 }
 
-func (a *API) describeResource(ctx context.Context, r *kmsg.DescribeConfigsRequestResource) (configs, error) {
+func (h *configHandler) describeResource(ctx context.Context, r *kmsg.DescribeConfigsRequestResource) (configs, error) {
 	switch r.ResourceType {
 	case kmsg.ConfigResourceTypeTopic:
-		return a.topicConfigs(ctx, r.ResourceName)
+		return h.topicConfigs(ctx, r.ResourceName)
 	case kmsg.ConfigResourceTypeBroker:
 		if r.ResourceName == metadata.AllBrokers {
-			return a.allBrokersConfigs(), nil
+			return h.allBrokersConfigs(), nil
 		}
-		if err := a.checkBroker(r.ResourceName); err != nil {
+		if err := h.checkBroker(r.ResourceName); err != nil {
 			return nil, err
 		}
-		return a.brokerConfigs(), nil
+		return h.brokerConfigs(), nil
 	case kmsg.ConfigResourceTypeBrokerLogger:
-		return a.loggerConfigs(r.ResourceName)
+		return h.loggerConfigs(r.ResourceName)
 	case kmsg.ConfigResourceTypeGroupConfig:
-		return a.groupConfigs(r.ResourceName)
+		return h.groupConfigs(r.ResourceName)
 	case kmsg.ConfigResourceTypeClientMetrics: // there are no subscriptions
 		return nil, nil
 	}
@@ -112,12 +114,12 @@ func (a *API) describeResource(ctx context.Context, r *kmsg.DescribeConfigsReque
 }
 
 // checkBroker rejects any broker id but this broker's, since only a broker itself knows its static settings.
-func (a *API) checkBroker(name string) error {
+func (h *configHandler) checkBroker(name string) error {
 	id, err := strconv.ParseInt(name, 10, 32)
 	if err != nil {
 		return refuse(kerr.InvalidRequest, "Broker id must be an integer, but it is: %s", name)
 	}
-	if self := a.cluster.Self().ID; int32(id) != self {
+	if self := h.cluster.Self().ID; int32(id) != self {
 		return refuse(kerr.InvalidRequest, "Unexpected broker id, expected %d or empty string, but received %d",
 			self, id)
 	}
@@ -128,16 +130,16 @@ func unsupportedResource(t kmsg.ConfigResourceType) error {
 	return refuse(kerr.InvalidRequest, "Unsupported resource type: %s (%d)", t, t)
 }
 
-func (a *API) topicConfigs(ctx context.Context, name string) (configs, error) {
-	t, err := a.existingTopic(ctx, name)
+func (h *configHandler) topicConfigs(ctx context.Context, name string) (configs, error) {
+	t, err := h.lookup.existingTopic(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	settings := a.schema.Settings()
+	settings := h.schema.Settings()
 	list := make(configs, 0, len(settings))
 	for i := range settings {
 		s := &settings[i]
-		values := a.schema.Shown(t.Name, t.Configs, s)
+		values := h.schema.Shown(t.Name, t.Configs, s)
 		r := newConfig(s.Name, s.Type, values[0].Value, configSource(values[0].Source), s.Doc)
 		for _, v := range values {
 			r.ConfigSynonyms = append(r.ConfigSynonyms, synonym(s, v))

@@ -21,19 +21,21 @@ const historyWait = 5 * time.Second
 type HistoryReader func(ctx context.Context, topic *metadata.Topic) historywire.History
 
 // historyConfig returns the setting historywire.Name, if a resource asks for it and is a topic that keeps history.
-func (a *API) historyConfig(ctx context.Context, r *kmsg.DescribeConfigsRequestResource, deadline time.Time) configs {
+func (h *configHandler) historyConfig(
+	ctx context.Context, r *kmsg.DescribeConfigsRequestResource, deadline time.Time,
+) configs {
 	asked := r.ResourceType == kmsg.ConfigResourceTypeTopic && slices.Contains(r.ConfigNames, historywire.Name)
-	if !asked || a.history == nil {
+	if !asked || h.history == nil {
 		return nil
 	}
-	t, err := a.existingTopic(ctx, r.ResourceName)
+	t, err := h.lookup.existingTopic(ctx, r.ResourceName)
 	if err != nil || !t.Config.KeepsHistory {
 		return nil
 	}
 
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	value, _ := json.Marshal(a.history(ctx, t)) // it has only numbers and flags
+	value, _ := json.Marshal(h.history(ctx, t)) // it has only numbers and flags
 
 	setting := newConfig(historywire.Name, topicconfig.String, string(value), kmsg.ConfigSourceDefaultConfig,
 		"The rows of the topic's table that have left the log.")

@@ -7,7 +7,7 @@ import (
 
 // AlterConfigs (key 33), versions 0 to 2, replaces all settings of a resource.
 
-func (a *API) alterConfigs(c *call, req *kmsg.AlterConfigsRequest) kmsg.Response {
+func (h *configHandler) alterConfigs(c *call, req *kmsg.AlterConfigsRequest) kmsg.Response {
 	resp := kmsg.NewPtrAlterConfigsResponse()
 	duplicates := repeated(req.Resources, func(r *kmsg.AlterConfigsRequestResource) string {
 		return resourceKey(r.ResourceType, r.ResourceName)
@@ -22,13 +22,13 @@ func (a *API) alterConfigs(c *call, req *kmsg.AlterConfigsRequest) kmsg.Response
 		if duplicates[resourceKey(change.kind, change.name)] {
 			err = errResourceTwice()
 		} else if err = c.authorizeChange(change); err == nil {
-			err = a.changeConfigs(c.ctx, change, req.ValidateOnly)
+			err = h.changeConfigs(c.ctx, change, req.ValidateOnly)
 		}
 		r := kmsg.NewAlterConfigsResponseResource()
 		r.ResourceType, r.ResourceName = requested.ResourceType, requested.ResourceName
 		r.ErrorCode, r.ErrorMessage = errorCode(err), errorMessage(err)
 		if err == nil {
-			r.ErrorMessage = a.warnOfChangedMessageSize(c, change)
+			r.ErrorMessage = h.warnOfChangedMessageSize(c, change)
 		}
 		resp.Resources = append(resp.Resources, r)
 	}

@@ -11,8 +11,8 @@ import (
 // AlterReplicaLogDirs (key 34), versions 1 to 2 (KIP-113). A broker's only log directory is Redis. A move to it is a
 // no-op, and any other directory gets LOG_DIR_NOT_FOUND.
 
-func (a *API) alterReplicaLogDirs(c *call, req *kmsg.AlterReplicaLogDirsRequest) kmsg.Response {
-	return moveResults(req, func(dir, topic string, p int32) error { return a.moveToDir(c.ctx, dir, topic, p) })
+func (h *clusterHandler) alterReplicaLogDirs(c *call, req *kmsg.AlterReplicaLogDirsRequest) kmsg.Response {
+	return moveResults(req, func(dir, topic string, p int32) error { return h.moveToDir(c.ctx, dir, topic, p) })
 }
 
 func moveResults(req *kmsg.AlterReplicaLogDirsRequest, move func(dir, topic string, p int32) error) kmsg.Response {
@@ -32,15 +32,15 @@ func moveResults(req *kmsg.AlterReplicaLogDirsRequest, move func(dir, topic stri
 	return resp
 }
 
-func (a *API) moveToDir(ctx context.Context, dir, topic string, p int32) error {
+func (h *clusterHandler) moveToDir(ctx context.Context, dir, topic string, p int32) error {
 	if dir != logDir {
 		return kerr.LogDirNotFound
 	}
-	view, err := a.existingPartition(ctx, topic, p)
+	view, err := h.lookup.existingPartition(ctx, topic, p)
 	if err != nil {
 		return err
 	}
-	if !slices.Contains(a.placement().of(view.ID, p).replicas, a.cluster.Self().ID) {
+	if !slices.Contains(h.brokers.placement().of(view.ID, p).replicas, h.cluster.Self().ID) {
 		return kerr.ReplicaNotAvailable
 	}
 	return nil

@@ -22,12 +22,12 @@ const logDir = "redis"
 // maxSizeReads bounds the concurrent size lookups of one request.
 const maxSizeReads = 16
 
-func (a *API) describeLogDirs(c *call, req *kmsg.DescribeLogDirsRequest) kmsg.Response {
+func (h *logHandler) describeLogDirs(c *call, req *kmsg.DescribeLogDirsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeLogDirsResponse()
 	dir := kmsg.NewDescribeLogDirsResponseDir()
 	dir.Dir = logDir
-	refs := a.localPartitions(c.ctx, req)
-	sizes, err := a.sizes(c.ctx, refs)
+	refs := h.localPartitions(c.ctx, req)
+	sizes, err := h.sizes(c.ctx, refs)
 	if err != nil {
 		dir.ErrorCode = errorCode(err)
 		resp.Dirs = append(resp.Dirs, dir)
@@ -53,17 +53,17 @@ func (a *API) describeLogDirs(c *call, req *kmsg.DescribeLogDirsRequest) kmsg.Re
 
 // localPartitions lists the requested partitions that have a replica on this broker, grouped by topic. A null list
 // requests all. Unknown topics and partitions are omitted.
-func (a *API) localPartitions(ctx context.Context, req *kmsg.DescribeLogDirsRequest) []partition.Ref {
+func (h *logHandler) localPartitions(ctx context.Context, req *kmsg.DescribeLogDirsRequest) []partition.Ref {
 	var refs []partition.Ref
-	placed := a.placement()
-	self := a.cluster.Self().ID
+	placed := h.brokers.placement()
+	self := h.cluster.Self().ID
 	add := func(t *metadata.Topic, p int32) {
 		if slices.Contains(placed.of(t.ID, p).replicas, self) {
 			refs = append(refs, partition.Ref{Topic: t.Name, ID: t.ID, Partition: p})
 		}
 	}
 	if req.Topics == nil {
-		for _, t := range a.topics.All() {
+		for _, t := range h.topics.All() {
 			for p := range t.Partitions {
 				add(t, p)
 			}
@@ -72,7 +72,7 @@ func (a *API) localPartitions(ctx context.Context, req *kmsg.DescribeLogDirsRequ
 	}
 	seen := map[partition.Ref]bool{}
 	for i := range req.Topics {
-		t, err := a.topics.Topic(ctx, req.Topics[i].Topic)
+		t, err := h.topics.Topic(ctx, req.Topics[i].Topic)
 		if err != nil {
 			continue
 		}
@@ -88,7 +88,7 @@ func (a *API) localPartitions(ctx context.Context, req *kmsg.DescribeLogDirsRequ
 }
 
 // sizes looks up the partitions' sizes in parallel. A partition that was deleted concurrently has size -1.
-func (a *API) sizes(ctx context.Context, refs []partition.Ref) ([]int64, error) {
+func (h *logHandler) sizes(ctx context.Context, refs []partition.Ref) ([]int64, error) {
 	sizes := make([]int64, len(refs))
 	errs := make([]error, len(refs))
 	next := make(chan int)
@@ -96,7 +96,7 @@ func (a *API) sizes(ctx context.Context, refs []partition.Ref) ([]int64, error) 
 	for range min(maxSizeReads, len(refs)) {
 		wg.Go(func() {
 			for i := range next {
-				sizes[i], errs[i] = a.logs.Size(ctx, refs[i])
+				sizes[i], errs[i] = h.logs.Size(ctx, refs[i])
 				if errors.Is(errs[i], partition.ErrUnknownPartition) {
 					sizes[i], errs[i] = -1, nil
 				}

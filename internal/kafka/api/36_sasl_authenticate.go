@@ -7,7 +7,7 @@ import (
 
 // SaslAuthenticate (key 36), versions 0 to 2. Package server handles logins. A request gets here only outside of one.
 
-func (a *API) saslAuthenticate(_ *call, _ *kmsg.SASLAuthenticateRequest) kmsg.Response {
+func (h *securityHandler) saslAuthenticate(_ *call, _ *kmsg.SASLAuthenticateRequest) kmsg.Response {
 	resp := kmsg.NewPtrSASLAuthenticateResponse()
 	err := refuse(kerr.IllegalSaslState, "SaslAuthenticate request received after successful authentication")
 	resp.ErrorCode, resp.ErrorMessage = errorCode(err), errorMessage(err)

@@ -13,7 +13,7 @@ import (
 
 // CreatePartitions (key 37), versions 0 to 3 (KIP-195).
 
-func (a *API) createPartitions(c *call, req *kmsg.CreatePartitionsRequest) kmsg.Response {
+func (h *topicHandler) createPartitions(c *call, req *kmsg.CreatePartitionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrCreatePartitionsResponse()
 	duplicates := repeated(req.Topics, func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic })
 	reported := map[string]bool{}
@@ -27,13 +27,13 @@ func (a *API) createPartitions(c *call, req *kmsg.CreatePartitionsRequest) kmsg.
 			reported[t.Topic] = true
 			err = refuse(kerr.InvalidRequest, "Duplicate topic name.")
 		} else if err = c.authorize(acl.Topic, t.Topic); err == nil {
-			err = a.addPartitions(c.ctx, t, req.ValidateOnly)
+			err = h.addPartitions(c.ctx, t, req.ValidateOnly)
 		}
 		r := kmsg.NewCreatePartitionsResponseTopic()
 		r.Topic = t.Topic
 		r.ErrorCode, r.ErrorMessage = errorCode(err), errorMessage(err)
 		if err == nil {
-			r.ErrorMessage = a.warnOfOutdatedRows(c, t.Topic, req.ValidateOnly)
+			r.ErrorMessage = h.warnOfOutdatedRows(c, t.Topic, req.ValidateOnly)
 		}
 		resp.Topics = append(resp.Topics, r)
 	}
@@ -42,8 +42,8 @@ func (a *API) createPartitions(c *call, req *kmsg.CreatePartitionsRequest) kmsg.
 
 // warnOfOutdatedRows returns the message for a topic whose table keeps the old rows of keys that move, or nil. Kafka
 // lets a compacted topic grow, and has no warnings, so the message comes without an error code.
-func (a *API) warnOfOutdatedRows(c *call, name string, validateOnly bool) *string {
-	t, err := a.topics.Topic(c.ctx, name)
+func (h *topicHandler) warnOfOutdatedRows(c *call, name string, validateOnly bool) *string {
+	t, err := h.topics.Topic(c.ctx, name)
 	if err != nil || !t.Config.CompactsInTable() {
 		return nil
 	}
@@ -54,8 +54,10 @@ func (a *API) warnOfOutdatedRows(c *call, name string, validateOnly bool) *strin
 	return new(topicconfig.MorePartitionsWarning)
 }
 
-func (a *API) addPartitions(ctx context.Context, t *kmsg.CreatePartitionsRequestTopic, validateOnly bool) error {
-	return a.alterTopic(ctx, t.Topic, validateOnly, func(cur *metadata.Topic) (int32, map[string]string, error) {
+func (h *topicHandler) addPartitions(
+	ctx context.Context, t *kmsg.CreatePartitionsRequestTopic, validateOnly bool,
+) error {
+	return h.editor.alterTopic(ctx, t.Topic, validateOnly, func(cur *metadata.Topic) (int32, map[string]string, error) {
 		switch {
 		case t.Count == cur.Partitions:
 			return 0, nil, refuse(kerr.InvalidPartitions, "Topic already has %d partition(s).", cur.Partitions)
@@ -65,7 +67,7 @@ func (a *API) addPartitions(ctx context.Context, t *kmsg.CreatePartitionsRequest
 				t.Topic, cur.Partitions, t.Count)
 		}
 		added := t.Count - cur.Partitions
-		if err := a.checkPartitions(t.Count, added); err != nil {
+		if err := h.editor.checkPartitions(t.Count, added); err != nil {
 			return 0, nil, err
 		}
 		if t.Assignment == nil {
@@ -77,7 +79,7 @@ func (a *API) addPartitions(ctx context.Context, t *kmsg.CreatePartitionsRequest
 				added, len(t.Assignment))
 		}
 		for i := range t.Assignment {
-			if err := a.checkAssignment(t.Assignment[i].Replicas); err != nil {
+			if err := h.brokers.checkAssignment(t.Assignment[i].Replicas); err != nil {
 				return 0, nil, err
 			}
 		}

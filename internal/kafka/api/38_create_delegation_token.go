@@ -8,7 +8,7 @@ import (
 // CreateDelegationToken (key 38), versions 1 to 3 (KIP-48). Delegation tokens are not supported. The response is that
 // of a Kafka broker without a token secret key.
 
-func (a *API) createDelegationToken(c *call, _ *kmsg.CreateDelegationTokenRequest) kmsg.Response {
+func (h *securityHandler) createDelegationToken(c *call, _ *kmsg.CreateDelegationTokenRequest) kmsg.Response {
 	resp := kmsg.NewPtrCreateDelegationTokenResponse()
 	resp.ErrorCode = noTokensCode(c)
 	resp.PrincipalType, resp.PrincipalName = "User", c.req.Conn.Caller.Principal.Name()

@@ -1,12 +1,10 @@
 package api
 
-import (
-	"github.com/twmb/franz-go/pkg/kmsg"
-)
+import "github.com/twmb/franz-go/pkg/kmsg"
 
 // DescribeDelegationToken (key 41), versions 1 to 3, responds like a Kafka broker without a token secret key.
 
-func (a *API) describeDelegationToken(c *call, _ *kmsg.DescribeDelegationTokenRequest) kmsg.Response {
+func (h *securityHandler) describeDelegationToken(c *call, _ *kmsg.DescribeDelegationTokenRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeDelegationTokenResponse()
 	resp.ErrorCode = noTokensCode(c)
 	return resp

@@ -9,7 +9,7 @@ import (
 // DeleteGroups (key 42), versions 0 to 3 (KIP-229), deletes empty groups and their offsets. v3 adds error messages
 // (KIP-1043).
 
-func (a *API) deleteGroups(c *call, req *kmsg.DeleteGroupsRequest) kmsg.Response {
+func (h *groupHandler) deleteGroups(c *call, req *kmsg.DeleteGroupsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDeleteGroupsResponse()
 	names := distinct(req.Groups)
 	resp.Groups = make([]kmsg.DeleteGroupsResponseGroup, len(names))
@@ -18,10 +18,10 @@ func (a *API) deleteGroups(c *call, req *kmsg.DeleteGroupsRequest) kmsg.Response
 		r.Group = name
 		err := c.authorize(acl.Group, name)
 		if err == nil {
-			err = a.groupAdmin.Delete(c.ctx, name)
+			err = h.groupAdmin.Delete(c.ctx, name)
 		}
 		if err != nil {
-			a.groupFailed(c, "delete_groups", err)
+			h.failures.groupFailed(c, "delete_groups", err)
 			r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 		} else {
 			c.log().Info("deleted a group", "group", name)

@@ -13,12 +13,12 @@ import (
 
 const preferredElection, uncleanElection = 0, 1
 
-func (a *API) electLeaders(c *call, req *kmsg.ElectLeadersRequest) kmsg.Response {
+func (h *clusterHandler) electLeaders(c *call, req *kmsg.ElectLeadersRequest) kmsg.Response {
 	if req.ElectionType != preferredElection && req.ElectionType != uncleanElection {
 		invalid := refuse(kerr.InvalidRequest, "Unknown election type %d", req.ElectionType)
 		return electionResults(req, errorCode(invalid), func(string, int32) error { return invalid })
 	}
-	return electionResults(req, 0, func(topic string, p int32) error { return a.electionError(c.ctx, topic, p) })
+	return electionResults(req, 0, func(topic string, p int32) error { return h.electionError(c.ctx, topic, p) })
 }
 
 func electionResults(req *kmsg.ElectLeadersRequest, code int16, elect func(topic string, p int32) error) kmsg.Response {
@@ -37,8 +37,8 @@ func electionResults(req *kmsg.ElectLeadersRequest, code int16, elect func(topic
 }
 
 // electionError returns ELECTION_NOT_NEEDED, or the error from looking up the partition.
-func (a *API) electionError(ctx context.Context, topic string, p int32) error {
-	if _, err := a.existingPartition(ctx, topic, p); err != nil {
+func (h *clusterHandler) electionError(ctx context.Context, topic string, p int32) error {
+	if _, err := h.lookup.existingPartition(ctx, topic, p); err != nil {
 		return err
 	}
 	return kerr.ElectionNotNeeded

@@ -4,7 +4,7 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 
 // IncrementalAlterConfigs (key 44), versions 0 to 1 (KIP-339): only the settings named change.
 
-func (a *API) incrementalAlterConfigs(c *call, req *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
+func (h *configHandler) incrementalAlterConfigs(c *call, req *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
 	resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
 	duplicates := repeated(req.Resources, func(r *kmsg.IncrementalAlterConfigsRequestResource) string {
 		return resourceKey(r.ResourceType, r.ResourceName)
@@ -19,13 +19,13 @@ func (a *API) incrementalAlterConfigs(c *call, req *kmsg.IncrementalAlterConfigs
 		if duplicates[resourceKey(change.kind, change.name)] {
 			err = errResourceTwice()
 		} else if err = c.authorizeChange(change); err == nil {
-			err = a.changeConfigs(c.ctx, change, req.ValidateOnly)
+			err = h.changeConfigs(c.ctx, change, req.ValidateOnly)
 		}
 		r := kmsg.NewIncrementalAlterConfigsResponseResource()
 		r.ResourceType, r.ResourceName = requested.ResourceType, requested.ResourceName
 		r.ErrorCode, r.ErrorMessage = errorCode(err), errorMessage(err)
 		if err == nil {
-			r.ErrorMessage = a.warnOfChangedMessageSize(c, change)
+			r.ErrorMessage = h.warnOfChangedMessageSize(c, change)
 		}
 		resp.Resources = append(resp.Resources, r)
 	}

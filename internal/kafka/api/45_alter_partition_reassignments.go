@@ -12,9 +12,11 @@ import (
 // Redis handles replication, so only the current assignment is accepted. Invalid requests get the same errors as in
 // Kafka.
 
-func (a *API) alterPartitionReassignments(c *call, req *kmsg.AlterPartitionAssignmentsRequest) kmsg.Response {
+func (h *clusterHandler) alterPartitionReassignments(
+	c *call, req *kmsg.AlterPartitionAssignmentsRequest,
+) kmsg.Response {
 	return reassignmentResults(req, func(topic string, p int32, replicas []int32) error {
-		return a.reassign(c.ctx, topic, p, replicas)
+		return h.reassign(c.ctx, topic, p, replicas)
 	})
 }
 
@@ -37,19 +39,19 @@ func reassignmentResults(
 }
 
 // reassign validates one partition's requested replicas. Null replicas cancel a reassignment.
-func (a *API) reassign(ctx context.Context, topic string, p int32, replicas []int32) error {
-	view, err := a.existingPartition(ctx, topic, p)
+func (h *clusterHandler) reassign(ctx context.Context, topic string, p int32, replicas []int32) error {
+	view, err := h.lookup.existingPartition(ctx, topic, p)
 	if err != nil {
 		return err
 	}
 	if replicas == nil {
 		return kerr.NoReassignmentInProgress
 	}
-	if err := a.checkAssignment(replicas); err != nil {
+	if err := h.brokers.checkAssignment(replicas); err != nil {
 		return err
 	}
 
-	current := a.placement().of(view.ID, p)
+	current := h.brokers.placement().of(view.ID, p)
 	adds := slices.ContainsFunc(replicas, func(id int32) bool { return !slices.Contains(current.replicas, id) })
 	if replicas[0] == current.leader && len(replicas) == len(current.replicas) && !adds {
 		return nil

@@ -10,7 +10,7 @@ import (
 
 // OffsetDelete (key 47), version 0 (KIP-496), deletes a group's offsets for topics that no member subscribes to.
 
-func (a *API) offsetDelete(c *call, req *kmsg.OffsetDeleteRequest) kmsg.Response {
+func (h *offsetHandler) offsetDelete(c *call, req *kmsg.OffsetDeleteRequest) kmsg.Response {
 	resp := kmsg.NewPtrOffsetDeleteResponse()
 	if err := c.authorize(acl.Group, req.Group); err != nil {
 		resp.ErrorCode = errorCode(err)
@@ -23,13 +23,13 @@ func (a *API) offsetDelete(c *call, req *kmsg.OffsetDeleteRequest) kmsg.Response
 		in, out := &req.Topics[i], &resp.Topics[i]
 		out.Topic = in.Topic
 		out.Partitions = make([]kmsg.OffsetDeleteResponseTopicPartition, len(in.Partitions))
-		t, err := a.authorizedTopic(c, false, in.Topic, [16]byte{})
+		t, err := h.lookup.authorizedTopic(c, false, in.Topic, [16]byte{})
 		for j := range in.Partitions {
 			p, to := in.Partitions[j].Partition, &out.Partitions[j]
 			to.Partition = p
 			switch {
 			case err != nil:
-				a.groupFailed(c, "offset_delete", err)
+				h.failures.groupFailed(c, "offset_delete", err)
 				to.ErrorCode = groupErrorCode(err)
 			case p < 0 || p >= t.Partitions:
 				to.ErrorCode = kerr.UnknownTopicOrPartition.Code
@@ -39,15 +39,15 @@ func (a *API) offsetDelete(c *call, req *kmsg.OffsetDeleteRequest) kmsg.Response
 			}
 		}
 	}
-	if err := a.deleteOffsets(c, req.Group, partitions, pending); err != nil {
-		a.groupFailed(c, "offset_delete", err)
+	if err := h.deleteOffsets(c, req.Group, partitions, pending); err != nil {
+		h.failures.groupFailed(c, "offset_delete", err)
 		resp.Topics, resp.ErrorCode = nil, groupErrorCode(err)
 	}
 	return resp
 }
 
 // deleteOffsets deletes the partitions' offsets and stores each error code in the matching entry of pending.
-func (a *API) deleteOffsets(
+func (h *offsetHandler) deleteOffsets(
 	c *call, name string, partitions []groupcoord.TopicPartition, pending []*kmsg.OffsetDeleteResponseTopicPartition,
 ) error {
 	if err := checkGroupID(name); err != nil {
@@ -56,13 +56,13 @@ func (a *API) deleteOffsets(
 	if len(partitions) == 0 {
 		return nil
 	}
-	results, err := a.offsets.DeleteOffsets(c.ctx, name, partitions)
+	results, err := h.offsets.DeleteOffsets(c.ctx, name, partitions)
 	if err != nil {
 		return err
 	}
 	for i, err := range results {
 		if err != nil {
-			a.groupFailed(c, "offset_delete", err)
+			h.failures.groupFailed(c, "offset_delete", err)
 			pending[i].ErrorCode = groupErrorCode(err)
 		}
 	}

@@ -15,11 +15,11 @@ import (
 // The types of quota entities.
 const userEntity, clientEntity, ipEntity = "user", "client-id", "ip"
 
-func (a *API) describeClientQuotas(c *call, req *kmsg.DescribeClientQuotasRequest) kmsg.Response {
+func (h *securityHandler) describeClientQuotas(c *call, req *kmsg.DescribeClientQuotasRequest) kmsg.Response {
 	var all map[quota.Entity]map[quota.Kind]float64
 	err := checkQuotaFilter(req.Components)
 	if err == nil {
-		all, err = a.quotas.List(c.ctx)
+		all, err = h.quotas.List(c.ctx)
 	}
 	if err != nil {
 		return failedWhole(req, errorCode(err), errorMessage(err))

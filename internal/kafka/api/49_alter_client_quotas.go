@@ -15,7 +15,7 @@ import (
 var errIPCombined = refuse(kerr.InvalidRequest,
 	"Invalid quota entity combination, IP entity should not be combined with User or ClientId")
 
-func (a *API) alterClientQuotas(c *call, req *kmsg.AlterClientQuotasRequest) kmsg.Response {
+func (h *securityHandler) alterClientQuotas(c *call, req *kmsg.AlterClientQuotasRequest) kmsg.Response {
 	var valid []quota.Change
 	invalid := make([]error, len(req.Entries))
 	for i := range req.Entries {
@@ -25,7 +25,7 @@ func (a *API) alterClientQuotas(c *call, req *kmsg.AlterClientQuotasRequest) kms
 	}
 	var storeErr error
 	if len(valid) > 0 && !req.ValidateOnly {
-		storeErr = a.quotas.Alter(c.ctx, valid)
+		storeErr = h.quotas.Alter(c.ctx, valid)
 	}
 	resp := kmsg.NewPtrAlterClientQuotasResponse()
 	for i, err := range invalid {

@@ -12,11 +12,13 @@ import (
 
 // DescribeUserScramCredentials (key 50), version 0 (KIP-554). A null or empty list asks for all users.
 
-func (a *API) describeUserSCRAMCredentials(c *call, req *kmsg.DescribeUserSCRAMCredentialsRequest) kmsg.Response {
+func (h *securityHandler) describeUserSCRAMCredentials(
+	c *call, req *kmsg.DescribeUserSCRAMCredentialsRequest,
+) kmsg.Response {
 	resp := kmsg.NewPtrDescribeUserSCRAMCredentialsResponse()
-	all, err := a.users.List(c.ctx)
+	all, err := h.users.List(c.ctx)
 	if err != nil {
-		a.failed(c, "describe_user_scram_credentials", err)
+		h.failures.failed(c, "describe_user_scram_credentials", err)
 		resp.ErrorCode, resp.ErrorMessage = errorCode(err), errorMessage(err)
 		return resp
 	}

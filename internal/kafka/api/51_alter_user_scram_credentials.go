@@ -12,7 +12,7 @@ import (
 
 // AlterUserScramCredentials (key 51), version 0 (KIP-554). As in Kafka, a request may name a user only once.
 
-func (a *API) alterUserSCRAMCredentials(c *call, req *kmsg.AlterUserSCRAMCredentialsRequest) kmsg.Response {
+func (h *securityHandler) alterUserSCRAMCredentials(c *call, req *kmsg.AlterUserSCRAMCredentialsRequest) kmsg.Response {
 	changes := scramChanges(req)
 	var order []string
 	outcome := map[string]error{}
@@ -25,7 +25,7 @@ func (a *API) alterUserSCRAMCredentials(c *call, req *kmsg.AlterUserSCRAMCredent
 		order = append(order, change.User)
 		outcome[change.User] = checkSCRAMChange(&change)
 	}
-	a.storeSCRAMChanges(c, slices.DeleteFunc(changes, func(change users.Change) bool {
+	h.storeSCRAMChanges(c, slices.DeleteFunc(changes, func(change users.Change) bool {
 		return outcome[change.User] != nil
 	}), outcome)
 	resp := kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
@@ -68,10 +68,10 @@ func checkSCRAMChange(c *users.Change) error {
 }
 
 // storeSCRAMChanges records each failure in outcome.
-func (a *API) storeSCRAMChanges(c *call, changes []users.Change, outcome map[string]error) {
-	rejected, err := a.users.Apply(c.ctx, changes)
+func (h *securityHandler) storeSCRAMChanges(c *call, changes []users.Change, outcome map[string]error) {
+	rejected, err := h.users.Apply(c.ctx, changes)
 	if err != nil {
-		a.failed(c, "alter_user_scram_credentials", err)
+		h.failures.failed(c, "alter_user_scram_credentials", err)
 	}
 	added := false
 	for _, change := range changes {
@@ -89,7 +89,7 @@ func (a *API) storeSCRAMChanges(c *call, changes []users.Change, outcome map[str
 				"deleted", change.Delete, "by", c.req.Conn.Caller.Principal.String())
 		}
 	}
-	if added && len(a.cluster.Nodes()) > 1 {
-		a.users.AwaitPropagation(c.ctx)
+	if added && len(h.cluster.Nodes()) > 1 {
+		h.users.AwaitPropagation(c.ctx)
 	}
 }

@@ -6,7 +6,7 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 
 var errNoQuorum = notSupported("There is no metadata quorum: Redis holds the cluster's metadata.")
 
-func (a *API) describeQuorum(_ *call, _ *kmsg.DescribeQuorumRequest) kmsg.Response {
+func (h *clusterHandler) describeQuorum(_ *call, _ *kmsg.DescribeQuorumRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeQuorumResponse()
 	resp.ErrorCode, resp.ErrorMessage = errorCode(errNoQuorum), errorMessage(errNoQuorum)
 	return resp

@@ -12,7 +12,7 @@ import (
 // The values of UpgradeType.
 const featureUpgrade, featureUnsafeDowngrade = 1, 3
 
-func (a *API) updateFeatures(c *call, req *kmsg.UpdateFeaturesRequest) kmsg.Response {
+func (h *clusterHandler) updateFeatures(c *call, req *kmsg.UpdateFeaturesRequest) kmsg.Response {
 	resp := kmsg.NewPtrUpdateFeaturesResponse()
 	var first error
 	for i := range req.FeatureUpdates {

@@ -12,7 +12,7 @@ import (
 
 const brokerEndpoints, controllerEndpoints = 1, 2
 
-func (a *API) describeCluster(c *call, req *kmsg.DescribeClusterRequest) kmsg.Response {
+func (h *metadataHandler) describeCluster(c *call, req *kmsg.DescribeClusterRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeClusterResponse()
 	resp.EndpointType = req.EndpointType
 	if err := checkEndpointType(req.EndpointType); err != nil {
@@ -20,8 +20,8 @@ func (a *API) describeCluster(c *call, req *kmsg.DescribeClusterRequest) kmsg.Re
 		resp.EndpointType = brokerEndpoints
 		return resp
 	}
-	nodes := metadata.NodesOn(a.cluster.Nodes(), c.req.Conn.Listener)
-	resp.ClusterID = a.cluster.ID()
+	nodes := metadata.NodesOn(h.cluster.Nodes(), c.req.Conn.Listener)
+	resp.ClusterID = h.cluster.ID()
 	resp.ControllerID = controllerID(nodes)
 	for _, n := range nodes {
 		b := kmsg.NewDescribeClusterResponseBroker()

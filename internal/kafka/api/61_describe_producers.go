@@ -20,7 +20,7 @@ const (
 	maxDescribedProducers = 1_000_000
 )
 
-func (a *API) describeProducers(c *call, req *kmsg.DescribeProducersRequest) kmsg.Response {
+func (h *logHandler) describeProducers(c *call, req *kmsg.DescribeProducersRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeProducersResponse()
 	var work []func()
 	var described atomic.Int64
@@ -38,7 +38,7 @@ func (a *API) describeProducers(c *call, req *kmsg.DescribeProducersRequest) kms
 					out.ErrorMessage = responseFull
 					return
 				}
-				list, err := a.producersOf(c, t.Topic, p)
+				list, err := h.producersOf(c, t.Topic, p)
 				described.Add(int64(len(list)))
 				out.ErrorCode, out.ErrorMessage = errorCode(err), errorMessage(err)
 				out.ActiveProducers = activeProducers(list)
@@ -61,16 +61,16 @@ func activeProducers(list []partition.ProducerState) []kmsg.DescribeProducersRes
 	return active
 }
 
-func (a *API) producersOf(c *call, topic string, p int32) ([]partition.ProducerState, error) {
+func (h *logHandler) producersOf(c *call, topic string, p int32) ([]partition.ProducerState, error) {
 	if err := c.authorize(acl.Topic, topic); err != nil {
 		return nil, err
 	}
-	view, err := a.existingPartition(c.ctx, topic, p)
+	view, err := h.lookup.existingPartition(c.ctx, topic, p)
 	if err != nil {
 		return nil, err
 	}
-	if id, ok := metadata.Leader(a.cluster.Nodes(), view.ID, p); !ok || id != a.cluster.Self().ID {
+	if id, ok := metadata.Leader(h.cluster.Nodes(), view.ID, p); !ok || id != h.cluster.Self().ID {
 		return nil, kerr.NotLeaderForPartition
 	}
-	return a.logs.Producers(c.ctx, view.ref(p))
+	return h.logs.Producers(c.ctx, view.ref(p))
 }

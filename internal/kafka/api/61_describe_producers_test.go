@@ -22,7 +22,8 @@ func (l manyProducers) Producers(context.Context, partition.Ref) ([]partition.Pr
 func TestDescribeProducersServesWideTopics(t *testing.T) {
 	for _, c := range []struct{ producers, requests int }{{2, 1}, {1000, 2}} {
 		b := newBroker(t, nil)
-		b.api.logs = manyProducers{b.logs, c.producers}
+		b.deps.Logs = manyProducers{b.logs, c.producers}
+		b.rebuild()
 		b.create("wide", 1200, nil)
 		var left []int32
 		for p := range int32(1200) {

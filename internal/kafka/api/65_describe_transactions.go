@@ -15,7 +15,7 @@ import (
 // DescribeTransactions (key 65), version 0 (KIP-664). Topics that are deleted or that the caller may not describe are
 // left out.
 
-func (a *API) describeTransactions(c *call, req *kmsg.DescribeTransactionsRequest) kmsg.Response {
+func (h *transactionHandler) describeTransactions(c *call, req *kmsg.DescribeTransactionsRequest) kmsg.Response {
 	ids := distinct(req.TransactionalIDs)
 	resp := &kmsg.DescribeTransactionsResponse{
 		TransactionStates: make([]kmsg.DescribeTransactionsResponseTransactionState, len(ids)),
@@ -23,18 +23,20 @@ func (a *API) describeTransactions(c *call, req *kmsg.DescribeTransactionsReques
 	eachInParallel(ids, func(i int, id string) {
 		out := &resp.TransactionStates[i]
 		out.TransactionalID = id
-		code := a.txnErrorCode(c, "describe_transactions", 0, a.describeTransaction(c, out))
+		code := h.txnErrorCode(c, "describe_transactions", 0, h.describeTransaction(c, out))
 		// which Java retries
 		out.ErrorCode = replaceCode(code, kerr.ConcurrentTransactions, kerr.CoordinatorLoadInProgress)
 	})
 	return resp
 }
 
-func (a *API) describeTransaction(c *call, out *kmsg.DescribeTransactionsResponseTransactionState) error {
+func (h *transactionHandler) describeTransaction(
+	c *call, out *kmsg.DescribeTransactionsResponseTransactionState,
+) error {
 	if err := c.authorize(acl.TransactionalID, out.TransactionalID); err != nil {
 		return err
 	}
-	s, err := a.txns.Coordinator.Describe(c.ctx, out.TransactionalID)
+	s, err := h.txns.Coordinator.Describe(c.ctx, out.TransactionalID)
 	if err != nil {
 		return err
 	}
@@ -43,7 +45,7 @@ func (a *API) describeTransaction(c *call, out *kmsg.DescribeTransactionsRespons
 	out.StartTimestamp = s.StartMs
 	out.ProducerID, out.ProducerEpoch = s.Producer.ID, s.Producer.Epoch
 	for id, partitions := range s.Participants.Partitions {
-		switch t, err := a.topics.TopicByID(c.ctx, id); {
+		switch t, err := h.topics.TopicByID(c.ctx, id); {
 		case errors.Is(err, metadata.ErrUnknownTopicID):
 		case err != nil:
 			return err

@@ -16,7 +16,7 @@ import (
 // maxIDPattern bounds the bytes of a pattern, which is matched against every id.
 const maxIDPattern = 4096
 
-func (a *API) listTransactions(c *call, req *kmsg.ListTransactionsRequest) kmsg.Response {
+func (h *transactionHandler) listTransactions(c *call, req *kmsg.ListTransactionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrListTransactionsResponse()
 	matches, err := idMatcher(orEmpty(req.TransactionalIDPattern))
 	if err != nil {
@@ -30,17 +30,17 @@ func (a *API) listTransactions(c *call, req *kmsg.ListTransactionsRequest) kmsg.
 			resp.UnknownStateFilters = append(resp.UnknownStateFilters, state)
 		}
 	}
-	list, err := a.txns.Coordinator.List(c.ctx, func(id string) bool {
+	list, err := h.txns.Coordinator.List(c.ctx, func(id string) bool {
 		return c.allowed(acl.TransactionalID, id) && matches(id)
 	})
 	if err != nil {
-		a.groupFailed(c, "list_transactions", err)
+		h.failures.groupFailed(c, "list_transactions", err)
 		// Java's admin client retries no other error of this request
 		resp.ErrorCode = kerr.CoordinatorLoadInProgress.Code
 		return resp
 	}
 	slices.Sort(req.ProducerIDFilters)
-	nowMs := a.now().UnixMilli()
+	nowMs := h.now().UnixMilli()
 	for _, l := range list {
 		switch _, named := slices.BinarySearch(req.ProducerIDFilters, l.ProducerID); {
 		case len(req.ProducerIDFilters) > 0 && !named:

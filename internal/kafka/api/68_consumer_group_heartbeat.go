@@ -21,18 +21,20 @@ const (
 	leavingStaticEpoch = -2
 )
 
-func (a *API) consumerGroupHeartbeat(c *call, req *kmsg.ConsumerGroupHeartbeatRequest, respond func(kmsg.Response)) {
-	done := func(r group.HeartbeatResponse) { respond(a.consumerHeartbeatResponse(c, r)) }
+func (h *groupHandler) consumerGroupHeartbeat(
+	c *call, req *kmsg.ConsumerGroupHeartbeatRequest, respond func(kmsg.Response),
+) {
+	done := func(r group.HeartbeatResponse) { respond(h.consumerHeartbeatResponse(c, r)) }
 	err := c.authorize(acl.Group, req.Group)
 	if err == nil {
 		err = cmp.Or(c.authorizeTopics(req.SubscribedTopicNames), checkConsumerHeartbeat(c.version(), req),
-			a.checkMemberSize(subscriptionSize(req)))
+			checkMemberSize(subscriptionSize(req), h.maxMemberMetadataBytes))
 	}
 	if err != nil {
 		done(group.HeartbeatResponse{Err: err})
 		return
 	}
-	a.groups.ConsumerHeartbeat(req.Group, consumerHeartbeatRequest(c, req), done)
+	h.groups.ConsumerHeartbeat(req.Group, consumerHeartbeatRequest(c, req), done)
 }
 
 // checkConsumerHeartbeat performs the checks that do not depend on the group's state.
@@ -111,10 +113,10 @@ func consumerHeartbeatRequest(c *call, req *kmsg.ConsumerGroupHeartbeatRequest) 
 	return heartbeat
 }
 
-func (a *API) consumerHeartbeatResponse(c *call, r group.HeartbeatResponse) kmsg.Response {
+func (h *groupHandler) consumerHeartbeatResponse(c *call, r group.HeartbeatResponse) kmsg.Response {
 	resp := kmsg.NewPtrConsumerGroupHeartbeatResponse()
 	if r.Err != nil {
-		a.groupFailed(c, "consumer_group_heartbeat", r.Err)
+		h.failures.groupFailed(c, "consumer_group_heartbeat", r.Err)
 		resp.ErrorCode, resp.ErrorMessage = groupErrorCode(r.Err), errorMessage(r.Err)
 		return resp
 	}

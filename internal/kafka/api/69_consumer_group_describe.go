@@ -20,12 +20,12 @@ const (
 	consumerMember = 1
 )
 
-func (a *API) consumerGroupDescribe(c *call, req *kmsg.ConsumerGroupDescribeRequest) kmsg.Response {
+func (h *groupHandler) consumerGroupDescribe(c *call, req *kmsg.ConsumerGroupDescribeRequest) kmsg.Response {
 	resp := kmsg.NewPtrConsumerGroupDescribeResponse()
 	names := distinct(req.Groups)
 	resp.Groups = make([]kmsg.ConsumerGroupDescribeResponseGroup, len(names))
 	eachInParallel(names, func(i int, name string) {
-		resp.Groups[i] = a.describeConsumerGroup(c, name)
+		resp.Groups[i] = h.describeConsumerGroup(c, name)
 		if req.IncludeAuthorizedOperations && resp.Groups[i].ErrorCode == 0 {
 			resp.Groups[i].AuthorizedOperations = c.access.Operations(acl.Group, name)
 		}
@@ -33,15 +33,15 @@ func (a *API) consumerGroupDescribe(c *call, req *kmsg.ConsumerGroupDescribeRequ
 	return resp
 }
 
-func (a *API) describeConsumerGroup(c *call, name string) kmsg.ConsumerGroupDescribeResponseGroup {
+func (h *groupHandler) describeConsumerGroup(c *call, name string) kmsg.ConsumerGroupDescribeResponseGroup {
 	r := kmsg.NewConsumerGroupDescribeResponseGroup()
 	r.Group = name
-	d, err := a.authorizedGroup(c, name)
+	d, err := authorizedGroup(c, h.groupAdmin, name)
 	if err == nil && d.Type != group.Consumer {
 		err = fmt.Errorf("group %q is not a consumer group: %w", name, group.ErrNotFound)
 	}
 	if err != nil {
-		a.groupFailed(c, "consumer_group_describe", err)
+		h.failures.groupFailed(c, "consumer_group_describe", err)
 		r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 		return r
 	}
@@ -50,7 +50,7 @@ func (a *API) describeConsumerGroup(c *call, name string) kmsg.ConsumerGroupDesc
 	r.AssignorName = d.Protocol
 	r.Members = make([]kmsg.ConsumerGroupDescribeResponseGroupMember, len(d.Members))
 	for i := range d.Members {
-		r.Members[i] = a.describeConsumer(c, &d.Members[i])
+		r.Members[i] = h.describeConsumer(c, &d.Members[i])
 		if err := authorizeAssignments(c, &r.Members[i]); err != nil {
 			r = kmsg.NewConsumerGroupDescribeResponseGroup()
 			r.Group = name
@@ -70,13 +70,15 @@ func authorizeAssignments(c *call, m *kmsg.ConsumerGroupDescribeResponseGroupMem
 	return c.authorizeTopics(names)
 }
 
-func (a *API) describeConsumer(c *call, m *group.MemberDescription) kmsg.ConsumerGroupDescribeResponseGroupMember {
+func (h *groupHandler) describeConsumer(
+	c *call, m *group.MemberDescription,
+) kmsg.ConsumerGroupDescribeResponseGroupMember {
 	r := kmsg.NewConsumerGroupDescribeResponseGroupMember()
 	r.MemberID, r.MemberEpoch = m.MemberID, m.Epoch
 	r.InstanceID, r.RackID = nullIfEmpty(m.InstanceID), nullIfEmpty(m.Rack)
 	r.ClientID, r.ClientHost = m.Client.ID, m.Client.Host
 	r.SubscribedTopics, r.SubscribedTopicRegex = m.Topics, nullIfEmpty(m.Regexp)
-	r.Assignment, r.TargetAssignment = a.assignment(c, m.Assigned), a.assignment(c, m.Target)
+	r.Assignment, r.TargetAssignment = h.lookup.assignment(c, m.Assigned), h.lookup.assignment(c, m.Target)
 	r.MemberType = consumerMember
 	if m.Classic {
 		r.MemberType = classicMember

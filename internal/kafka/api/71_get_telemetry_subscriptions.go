@@ -14,12 +14,12 @@ const (
 	telemetryMaxBytes = 1 << 20
 )
 
-func (a *API) getTelemetrySubscriptions(c *call, req *kmsg.GetTelemetrySubscriptionsRequest) kmsg.Response {
+func (h *clientHandler) getTelemetrySubscriptions(c *call, req *kmsg.GetTelemetrySubscriptionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrGetTelemetrySubscriptionsResponse()
 	resp.ClientInstanceID = req.ClientInstanceID
 	if resp.ClientInstanceID == ([16]byte{}) {
-		if _, err := io.ReadFull(a.random, resp.ClientInstanceID[:]); err != nil {
-			a.failed(c, "get_telemetry_subscriptions", err)
+		if _, err := io.ReadFull(h.random, resp.ClientInstanceID[:]); err != nil {
+			h.failures.failed(c, "get_telemetry_subscriptions", err)
 			resp.ErrorCode = errorCode(err)
 			return resp
 		}

@@ -8,7 +8,7 @@ import (
 // PushTelemetry (key 72), version 0 (KIP-714). It is served but not advertised, and always fails because there are no
 // subscriptions.
 
-func (a *API) pushTelemetry(_ *call, req *kmsg.PushTelemetryRequest) kmsg.Response {
+func (h *clientHandler) pushTelemetry(_ *call, req *kmsg.PushTelemetryRequest) kmsg.Response {
 	resp := kmsg.NewPtrPushTelemetryResponse()
 	switch {
 	case req.ClientInstanceID == ([16]byte{}):

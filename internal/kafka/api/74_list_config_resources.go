@@ -13,7 +13,7 @@ import (
 // if none is given. v0 lists client metrics subscriptions (KIP-714), of which there are none. Only groups with settings
 // are listed.
 
-func (a *API) listConfigResources(c *call, req *kmsg.ListConfigResourcesRequest) kmsg.Response {
+func (h *configHandler) listConfigResources(c *call, req *kmsg.ListConfigResourcesRequest) kmsg.Response {
 	resp := kmsg.NewPtrListConfigResourcesResponse()
 	if c.version() == 0 {
 		return resp
@@ -30,7 +30,7 @@ func (a *API) listConfigResources(c *call, req *kmsg.ListConfigResourcesRequest)
 			continue
 		}
 		seen[kind] = true
-		names, err := a.configResources(kmsg.ConfigResourceType(kind))
+		names, err := h.configResources(kmsg.ConfigResourceType(kind))
 		if err != nil {
 			resp.ErrorCode, resp.ConfigResources = errorCode(err), nil
 			return resp
@@ -51,18 +51,18 @@ func configResources() []kmsg.ConfigResourceType {
 	}
 }
 
-func (a *API) configResources(kind kmsg.ConfigResourceType) (names []string, err error) {
+func (h *configHandler) configResources(kind kmsg.ConfigResourceType) (names []string, err error) {
 	switch kind {
 	case kmsg.ConfigResourceTypeTopic:
-		for _, t := range a.topics.All() {
+		for _, t := range h.topics.All() {
 			names = append(names, t.Name)
 		}
 	case kmsg.ConfigResourceTypeBroker, kmsg.ConfigResourceTypeBrokerLogger:
-		for _, n := range a.cluster.Nodes() {
+		for _, n := range h.cluster.Nodes() {
 			names = append(names, strconv.Itoa(int(n.ID)))
 		}
 	case kmsg.ConfigResourceTypeGroupConfig:
-		names = a.configs.Configured(metadata.GroupConfigs)
+		names = h.configs.Configured(metadata.GroupConfigs)
 	case kmsg.ConfigResourceTypeClientMetrics:
 	default:
 		return nil, kerr.UnsupportedVersion

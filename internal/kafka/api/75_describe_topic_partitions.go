@@ -16,20 +16,20 @@ import (
 // maxDescribedPartitions bounds the partitions of one response (max.request.partition.size.limit).
 const maxDescribedPartitions = 2000
 
-func (a *API) describeTopicPartitions(c *call, req *kmsg.DescribeTopicPartitionsRequest) kmsg.Response {
+func (h *metadataHandler) describeTopicPartitions(c *call, req *kmsg.DescribeTopicPartitionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeTopicPartitionsResponse()
 	if req.Cursor != nil && req.Cursor.Partition < 0 {
-		for _, name := range a.describedNames(c, req) {
+		for _, name := range h.describedNames(c, req) {
 			resp.Topics = append(resp.Topics,
 				describedTopicFailed(name, refuse(kerr.InvalidRequest, "cursor partition must be valid")))
 		}
 		return resp
 	}
 	remaining := int(max(1, min(req.ResponsePartitionLimit, maxDescribedPartitions)))
-	placed := a.placement()
+	placed := h.brokers.placement()
 	var epochs epochFields
-	defer epochs.fill(c.ctx, a.epochs)
-	for _, name := range a.describedNames(c, req) {
+	defer epochs.fill(c.ctx, h.epochs)
+	for _, name := range h.describedNames(c, req) {
 		from := int32(0)
 		if req.Cursor != nil && name == req.Cursor.Topic {
 			from = req.Cursor.Partition
@@ -41,14 +41,14 @@ func (a *API) describeTopicPartitions(c *call, req *kmsg.DescribeTopicPartitions
 		var t *metadata.Topic
 		err := c.authorize(acl.Topic, name)
 		if err == nil {
-			t, err = a.existingTopic(c.ctx, name)
+			t, err = h.lookup.existingTopic(c.ctx, name)
 		}
 		if err != nil {
 			resp.Topics = append(resp.Topics, describedTopicFailed(name, err))
 			continue
 		}
 		end := min(int(t.Partitions), int(from)+remaining)
-		described := a.describePartitions(t, int(from), end, placed)
+		described := h.describePartitions(t, int(from), end, placed)
 		described.AuthorizedOperations = c.access.Operations(acl.Topic, name)
 		for i := range described.Partitions {
 			epochs.add(t.Name, t.ID, described.Partitions[i].Partition, &described.Partitions[i].LeaderEpoch)
@@ -65,13 +65,13 @@ func (a *API) describeTopicPartitions(c *call, req *kmsg.DescribeTopicPartitions
 
 // describedNames returns the requested topic names from the cursor on, sorted and deduplicated. An empty request
 // selects all topics.
-func (a *API) describedNames(c *call, req *kmsg.DescribeTopicPartitionsRequest) []string {
+func (h *metadataHandler) describedNames(c *call, req *kmsg.DescribeTopicPartitionsRequest) []string {
 	var names []string
 	for i := range req.Topics {
 		names = append(names, req.Topics[i].Topic)
 	}
 	if len(req.Topics) == 0 {
-		for _, t := range a.topics.All() {
+		for _, t := range h.topics.All() {
 			if c.allowed(acl.Topic, t.Name) {
 				names = append(names, t.Name)
 			}
@@ -85,7 +85,7 @@ func (a *API) describedNames(c *call, req *kmsg.DescribeTopicPartitionsRequest) 
 	return names
 }
 
-func (a *API) describePartitions(
+func (h *metadataHandler) describePartitions(
 	t *metadata.Topic, from, end int, placed placement,
 ) kmsg.DescribeTopicPartitionsResponseTopic {
 	r := kmsg.NewDescribeTopicPartitionsResponseTopic()

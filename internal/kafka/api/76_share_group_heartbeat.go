@@ -12,16 +12,18 @@ import (
 // ShareGroupHeartbeat (key 76), version 1 (KIP-932). A null field means unchanged. A joining member gets its assignment
 // at once, where Kafka first has to initialize the partitions.
 
-func shareGroupHeartbeat(a *API, c *call, req *kmsg.ShareGroupHeartbeatRequest, respond func(kmsg.Response)) {
-	done := func(r group.HeartbeatResponse) { respond(shareHeartbeatResponse(a, c, r)) }
+func (h *shareGroupHandler) shareGroupHeartbeat(
+	c *call, req *kmsg.ShareGroupHeartbeatRequest, respond func(kmsg.Response),
+) {
+	done := func(r group.HeartbeatResponse) { respond(h.shareHeartbeatResponse(c, r)) }
 	size := len(orEmpty(req.RackID))
 	for _, name := range req.SubscribedTopicNames {
 		size += topicCost + len(name)
 	}
 	err := checkShareMember(c, &req.GroupID, &req.MemberID)
 	if err == nil {
-		err = cmp.Or(c.authorizeTopics(req.SubscribedTopicNames), checkShareHeartbeat(req), a.checkMemberSize(size),
-			a.shares.checkFormat())
+		err = cmp.Or(c.authorizeTopics(req.SubscribedTopicNames), checkShareHeartbeat(req),
+			checkMemberSize(size, h.maxMemberMetadataBytes), h.shares.checkFormat())
 	}
 	if err != nil {
 		done(group.HeartbeatResponse{Err: err})
@@ -33,7 +35,7 @@ func shareGroupHeartbeat(a *API, c *call, req *kmsg.ShareGroupHeartbeatRequest, 
 	if req.SubscribedTopicNames != nil {
 		heartbeat.Topics = &req.SubscribedTopicNames
 	}
-	a.shares.Heartbeat(req.GroupID, heartbeat, done)
+	h.shares.Heartbeat(req.GroupID, heartbeat, done)
 }
 
 func checkShareHeartbeat(req *kmsg.ShareGroupHeartbeatRequest) error {
@@ -48,10 +50,10 @@ func checkShareHeartbeat(req *kmsg.ShareGroupHeartbeatRequest) error {
 	return nil
 }
 
-func shareHeartbeatResponse(a *API, c *call, r group.HeartbeatResponse) kmsg.Response {
+func (h *shareGroupHandler) shareHeartbeatResponse(c *call, r group.HeartbeatResponse) kmsg.Response {
 	resp := kmsg.NewPtrShareGroupHeartbeatResponse()
 	if r.Err != nil {
-		a.groupFailed(c, "share_group_heartbeat", r.Err)
+		h.failures.groupFailed(c, "share_group_heartbeat", r.Err)
 		resp.ErrorCode, resp.ErrorMessage = groupErrorCode(r.Err), errorMessage(r.Err)
 		return resp
 	}

@@ -10,14 +10,14 @@ import (
 // ShareGroupDescribe (key 77), version 1 (KIP-932). Assignments include topic names, so deleted topics are omitted.
 // Duplicate group names get one entry.
 
-func shareGroupDescribe(a *API, c *call, req *kmsg.ShareGroupDescribeRequest) kmsg.Response {
+func (h *shareGroupHandler) shareGroupDescribe(c *call, req *kmsg.ShareGroupDescribeRequest) kmsg.Response {
 	resp := kmsg.NewPtrShareGroupDescribeResponse()
 	names := distinct(req.GroupIDs)
 	resp.Groups = make([]kmsg.ShareGroupDescribeResponseGroup, len(names))
 	eachInParallel(names, func(i int, name string) {
 		r := &resp.Groups[i]
-		if err := describeShareGroup(a, c, name, r); err != nil {
-			a.groupFailed(c, "share_group_describe", err)
+		if err := h.describeShareGroup(c, name, r); err != nil {
+			h.failures.groupFailed(c, "share_group_describe", err)
 			*r = kmsg.NewShareGroupDescribeResponseGroup()
 			r.GroupID = name
 			r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
@@ -28,11 +28,11 @@ func shareGroupDescribe(a *API, c *call, req *kmsg.ShareGroupDescribeRequest) km
 	return resp
 }
 
-func describeShareGroup(a *API, c *call, name string, r *kmsg.ShareGroupDescribeResponseGroup) error {
+func (h *shareGroupHandler) describeShareGroup(c *call, name string, r *kmsg.ShareGroupDescribeResponseGroup) error {
 	if err := c.authorizeMember(name); err != nil {
 		return err
 	}
-	d, err := a.groupAdmin.Describe(c.ctx, name)
+	d, err := h.groupAdmin.Describe(c.ctx, name)
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func describeShareGroup(a *API, c *call, name string, r *kmsg.ShareGroupDescribe
 			MemberID: m.MemberID, RackID: nullIfEmpty(m.Rack), MemberEpoch: m.Epoch, ClientID: m.Client.ID,
 			ClientHost: m.Client.Host, SubscribedTopicNames: m.Topics,
 		}
-		for _, t := range a.assignment(c, m.Assigned).TopicPartitions {
+		for _, t := range h.lookup.assignment(c, m.Assigned).TopicPartitions {
 			if err := c.authorize(acl.Topic, t.Topic); err != nil {
 				return err
 			}

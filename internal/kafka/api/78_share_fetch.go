@@ -28,7 +28,7 @@ const recordLimitMode = 1
 
 // shareFetch is one ShareFetch request.
 type shareFetch struct {
-	api     *API
+	handler *shareFetchHandler
 	call    *call
 	reply   func(server.Response, error)
 	limits  dispatch.Limits
@@ -37,15 +37,15 @@ type shareFetch struct {
 	starved bool
 }
 
-func serveShareFetch(a *API, c *call, reply func(server.Response, error)) {
+func (h *shareFetchHandler) shareFetch(c *call, reply func(server.Response, error)) {
 	size := len(c.req.Body)
-	req, err := decodeCopy[kmsg.ShareFetchRequest](a, c)
+	req, err := decodeCopy[kmsg.ShareFetchRequest](h.decoder, c)
 	if err != nil {
 		reply(nil, err)
 		return
 	}
-	defer a.control.release(size)
-	f := &shareFetch{api: a, call: c, reply: reply, began: a.now()}
+	defer h.decoder.control.release(size)
+	f := &shareFetch{handler: h, call: c, reply: reply, began: h.now()}
 	f.setLimits(req)
 	begun, err := f.begin(req)
 	c.req.Free()
@@ -57,18 +57,17 @@ func serveShareFetch(a *API, c *call, reply func(server.Response, error)) {
 }
 
 func (f *shareFetch) setLimits(req *kmsg.ShareFetchRequest) {
-	settings := &f.api.settings
 	l := &f.limits
 	*l = dispatch.Limits{
 		MaxWait: time.Duration(req.MaxWaitMillis) * time.Millisecond, MaxRecords: int64(req.MaxRecords),
-		MaxBytes: min(int(req.MaxBytes), settings.FetchMaxBytes), Strict: req.ShareAcquireMode == recordLimitMode,
+		MaxBytes: min(int(req.MaxBytes), f.handler.fetchMaxBytes), Strict: req.ShareAcquireMode == recordLimitMode,
 		Reserve: f.reserve,
 	}
-	if settings.FetchMaxWait > 0 {
-		l.MaxWait = min(l.MaxWait, settings.FetchMaxWait)
+	if f.handler.fetchMaxWait > 0 {
+		l.MaxWait = min(l.MaxWait, f.handler.fetchMaxWait)
 	}
 	// As in a Fetch, the response holds one second of the quota, or nothing if the client ignores being throttled.
-	if meter := f.api.meter(f.call, quota.Fetch); meter != nil {
+	if meter := f.handler.throttle.meter(f.call, quota.Fetch); meter != nil {
 		l.MaxBytes = int(min(float64(l.MaxBytes), max(meter.Rate, 1)))
 		if meter.Record(0, f.began) > quota.Window {
 			l.MaxRecords = 0
@@ -87,7 +86,7 @@ func (f *shareFetch) begin(req *kmsg.ShareFetchRequest) (*dispatch.Call, error) 
 	}
 	r := dispatch.Request{
 		Group: *req.GroupID, Member: *req.MemberID, Epoch: req.ShareSessionEpoch, Renew: req.IsRenewAck, Fetch: true,
-		Locate: shareLocator(f.api, f.call),
+		Locate: f.handler.shareLocator(f.call),
 	}
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
@@ -104,13 +103,13 @@ func (f *shareFetch) begin(req *kmsg.ShareFetchRequest) (*dispatch.Call, error) 
 			r.Forgotten = append(r.Forgotten, dispatch.Key{Topic: t.TopicID, Partition: p})
 		}
 	}
-	return f.api.shares.Dispatch.Begin(f.call.ctx, r)
+	return f.handler.shares.Dispatch.Begin(f.call.ctx, r)
 }
 
 // reject responds with an error of the whole request. As in Kafka, a client without a session first waits for
 // max_wait_ms, so that it does not retry in a tight loop.
 func (f *shareFetch) reject(err error) {
-	f.api.failed(f.call, "share_fetch", err)
+	f.handler.failures.failed(f.call, "share_fetch", err)
 	if errors.Is(err, dispatch.ErrSessionLimit) {
 		wait.Sleep(f.call.req.Conn.Draining, f.limits.MaxWait)
 	}
@@ -118,7 +117,7 @@ func (f *shareFetch) reject(err error) {
 }
 
 func (f *shareFetch) run(begun *dispatch.Call) {
-	a, c := f.api, f.call
+	h, c := f.handler, f.call
 	defer func() {
 		if r := recover(); r != nil {
 			f.lease.Release()
@@ -134,11 +133,11 @@ func (f *shareFetch) run(begun *dispatch.Call) {
 	for _, r := range results {
 		if r.To > r.From {
 			bytes += r.To - r.From
-			a.metrics.Fetched(r.Source.Topic, r.To-r.From, a.now().Sub(f.began))
+			h.metrics.Fetched(r.Source.Topic, r.To-r.From, h.now().Sub(f.began))
 		}
 	}
-	a.charge(c, a.meter(c, quota.Fetch), bytes)
-	resp.encode(a, c, begun.LockDuration(), results)
+	h.throttle.charge(c, h.throttle.meter(c, quota.Fetch), bytes)
+	resp.encode(h, c, begun.LockDuration(), results)
 	resp.lease, f.lease = f.lease, server.Lease{}
 	f.reply(resp, nil)
 }
@@ -151,11 +150,11 @@ func (f *shareFetch) reserve(bytes int) int {
 	}
 	if f.lease.Size() == 0 {
 		var ok bool
-		f.lease, ok = f.api.fetchMemory.TryAcquire(typicalRead, f.call.req.Responsive)
+		f.lease, ok = f.handler.fetchMemory.TryAcquire(typicalRead, f.call.req.Responsive)
 		if !ok {
 			ctx, cancel := context.WithTimeout(f.call.req.Conn.Draining, fetchMemoryWait)
 			defer cancel()
-			lease, err := f.api.fetchMemory.Acquire(ctx, typicalRead)
+			lease, err := f.handler.fetchMemory.Acquire(ctx, typicalRead)
 			f.lease = lease
 			f.starved = err != nil
 		}

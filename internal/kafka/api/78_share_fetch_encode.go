@@ -44,7 +44,9 @@ func (r *shareFetchResponse) AppendTo(dst []byte) []byte {
 	return dst
 }
 
-func (r *shareFetchResponse) encode(a *API, c *call, lockDuration time.Duration, results []dispatch.Result) {
+func (r *shareFetchResponse) encode(
+	h *shareFetchHandler, c *call, lockDuration time.Duration, results []dispatch.Result,
+) {
 	const flexible = true
 	out := noTags(make([]byte, 0, 64+64*len(results)), flexible) // response header
 	out = appendInt32(out, c.throttleMs())
@@ -55,7 +57,7 @@ func (r *shareFetchResponse) encode(a *API, c *call, lockDuration time.Duration,
 	for _, partitions := range topics {
 		out = appendArrayLen(append(out, partitions[0].Topic[:]...), len(partitions), flexible)
 		for i := range partitions {
-			out = r.appendPartition(out, &partitions[i], reportShareResult(a, c, "share_fetch", &partitions[i]))
+			out = r.appendPartition(out, &partitions[i], h.reportShareResult(c, "share_fetch", &partitions[i]))
 		}
 		out = noTags(out, flexible)
 	}

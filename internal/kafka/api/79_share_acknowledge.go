@@ -10,10 +10,10 @@ import (
 // ShareAcknowledge (key 79), versions 1 and 2 (KIP-932). v2 adds lock renewal (KIP-1222). A partition's
 // acknowledgements apply together or not at all, and are stored before the response.
 
-func shareAcknowledge(a *API, c *call, req *kmsg.ShareAcknowledgeRequest, respond func(kmsg.Response)) {
-	begun, err := beginShareAcknowledge(a, c, req)
+func (h *shareFetchHandler) shareAcknowledge(c *call, req *kmsg.ShareAcknowledgeRequest, respond func(kmsg.Response)) {
+	begun, err := h.beginShareAcknowledge(c, req)
 	if err != nil {
-		a.failed(c, "share_acknowledge", err)
+		h.failures.failed(c, "share_acknowledge", err)
 		respond(&kmsg.ShareAcknowledgeResponse{ErrorCode: errorCode(err), ErrorMessage: errorMessage(err)})
 		return
 	}
@@ -26,7 +26,7 @@ func shareAcknowledge(a *API, c *call, req *kmsg.ShareAcknowledgeRequest, respon
 				p := kmsg.ShareAcknowledgeResponseTopicPartition{
 					Partition: r.Partition, ErrorCode: fetchErrorCode(r.AckErr), ErrorMessage: errorMessage(r.AckErr),
 				}
-				leader := reportShareResult(a, c, "share_acknowledge", &r)
+				leader := h.reportShareResult(c, "share_acknowledge", &r)
 				p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = leader, leader
 				t.Partitions = append(t.Partitions, p)
 			}
@@ -36,13 +36,13 @@ func shareAcknowledge(a *API, c *call, req *kmsg.ShareAcknowledgeRequest, respon
 	}()
 }
 
-func beginShareAcknowledge(a *API, c *call, req *kmsg.ShareAcknowledgeRequest) (*dispatch.Call, error) {
+func (h *shareFetchHandler) beginShareAcknowledge(c *call, req *kmsg.ShareAcknowledgeRequest) (*dispatch.Call, error) {
 	if err := checkShareMember(c, req.GroupID, req.MemberID); err != nil {
 		return nil, err
 	}
 	r := dispatch.Request{
 		Group: *req.GroupID, Member: *req.MemberID, Epoch: req.ShareSessionEpoch, Renew: req.IsRenewAck,
-		Locate: shareLocator(a, c),
+		Locate: h.shareLocator(c),
 	}
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
@@ -54,5 +54,5 @@ func beginShareAcknowledge(a *API, c *call, req *kmsg.ShareAcknowledgeRequest) (
 			r.Partitions = append(r.Partitions, named)
 		}
 	}
-	return a.shares.Dispatch.Begin(c.ctx, r)
+	return h.shares.Dispatch.Begin(c.ctx, r)
 }

@@ -26,25 +26,27 @@ type (
 
 // shareOffsetsQuery describes one group of a request.
 type shareOffsetsQuery struct {
-	api          *API
+	handler      *shareGroupHandler
 	call         *call
 	withActivity bool
 	group        group.Description
 }
 
-func describeShareGroupOffsets(a *API, c *call, req *kmsg.DescribeShareGroupOffsetsRequest) kmsg.Response {
+func (h *shareGroupHandler) describeShareGroupOffsets(
+	c *call, req *kmsg.DescribeShareGroupOffsetsRequest,
+) kmsg.Response {
 	resp := kmsg.NewPtrDescribeShareGroupOffsetsResponse()
 	seen := map[string]bool{}
 	for _, g := range req.Groups {
 		r := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: g.GroupID}
 		err := error(kerr.InvalidRequest) // duplicates would multiply the size of the response
 		if !seen[g.GroupID] {
-			q := shareOffsetsQuery{api: a, call: c, withActivity: activity.Requested(&req.UnknownTags)}
+			q := shareOffsetsQuery{handler: h, call: c, withActivity: activity.Requested(&req.UnknownTags)}
 			r.Topics, err = q.describe(&g)
 		}
 		seen[g.GroupID] = true
 		if err != nil {
-			a.groupFailed(c, "describe_share_group_offsets", err)
+			h.failures.groupFailed(c, "describe_share_group_offsets", err)
 			r.Topics = nil
 			r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 		}
@@ -55,7 +57,7 @@ func describeShareGroupOffsets(a *API, c *call, req *kmsg.DescribeShareGroupOffs
 
 func (q *shareOffsetsQuery) describe(g *kmsg.DescribeShareGroupOffsetsRequestGroup) ([]describedShareTopic, error) {
 	var err error
-	q.group, err = q.api.authorizedGroup(q.call, g.GroupID)
+	q.group, err = authorizedGroup(q.call, q.handler.groupAdmin, g.GroupID)
 	if err != nil && !errors.Is(err, group.ErrNotFound) {
 		return nil, err
 	}
@@ -73,12 +75,12 @@ func (q *shareOffsetsQuery) describe(g *kmsg.DescribeShareGroupOffsetsRequestGro
 }
 
 func (q *shareOffsetsQuery) describeAll() (topics []describedShareTopic, err error) {
-	refs, err := q.api.shares.Offsets.Partitions(q.call.ctx, q.group.ShareTopics)
+	refs, err := q.handler.shares.Offsets.Partitions(q.call.ctx, q.group.ShareTopics)
 	if err != nil {
 		return nil, err
 	}
 	refs = slices.DeleteFunc(refs, func(ref partition.Ref) bool { return !q.call.allowed(acl.Topic, ref.Topic) })
-	for _, p := range q.api.shares.Offsets.Progress(q.call.ctx, &q.group, refs) {
+	for _, p := range q.handler.shares.Offsets.Progress(q.call.ctx, &q.group, refs) {
 		if p.Partition == 0 {
 			topics = append(topics, describedShareTopic{Topic: p.Topic, TopicID: p.ID})
 		}
@@ -90,7 +92,7 @@ func (q *shareOffsetsQuery) describeAll() (topics []describedShareTopic, err err
 
 func (q *shareOffsetsQuery) describeTopic(name string, partitions []int32) (describedShareTopic, error) {
 	r := describedShareTopic{Topic: name}
-	t, err := q.api.authorizedTopic(q.call, false, name, [16]byte{})
+	t, err := q.handler.lookup.authorizedTopic(q.call, false, name, [16]byte{})
 	switch {
 	case err == nil:
 		r.TopicID = t.ID
@@ -109,7 +111,7 @@ func (q *shareOffsetsQuery) describeTopic(name string, partitions []int32) (desc
 		r.Partitions = append(r.Partitions, q.partition(none))
 	}
 	if len(refs) > 0 {
-		for _, p := range q.api.shares.Offsets.Progress(q.call.ctx, &q.group, refs) {
+		for _, p := range q.handler.shares.Offsets.Progress(q.call.ctx, &q.group, refs) {
 			r.Partitions = append(r.Partitions, q.partition(p))
 		}
 	}

@@ -14,25 +14,25 @@ import (
 // AlterShareGroupOffsets (key 91), version 0 (KIP-932), sets start offsets of a share group without members, and
 // creates the group if necessary. Offset -1 makes share.auto.offset.reset apply again.
 
-func alterShareGroupOffsets(a *API, c *call, req *kmsg.AlterShareGroupOffsetsRequest) kmsg.Response {
+func (h *shareGroupHandler) alterShareGroupOffsets(c *call, req *kmsg.AlterShareGroupOffsetsRequest) kmsg.Response {
 	resp := kmsg.NewPtrAlterShareGroupOffsetsResponse()
 	err := c.authorizeMember(req.GroupID)
 	if err == nil {
-		err = cmp.Or(checkGroupResource(req.GroupID), a.shares.checkFormat())
+		err = cmp.Or(checkGroupResource(req.GroupID), h.shares.checkFormat())
 	}
 	if err == nil {
-		resp.Topics, err = resetShareOffsets(a, c, req)
+		resp.Topics, err = h.resetShareOffsets(c, req)
 	}
 	if err != nil {
-		a.groupFailed(c, "alter_share_group_offsets", err)
+		h.failures.groupFailed(c, "alter_share_group_offsets", err)
 		resp.Topics = nil
 		resp.ErrorCode, resp.ErrorMessage = groupErrorCode(err), errorMessage(err)
 	}
 	return resp
 }
 
-func resetShareOffsets(
-	a *API, c *call, req *kmsg.AlterShareGroupOffsetsRequest,
+func (h *shareGroupHandler) resetShareOffsets(
+	c *call, req *kmsg.AlterShareGroupOffsetsRequest,
 ) ([]kmsg.AlterShareGroupOffsetsResponseTopic, error) {
 	topics := make([]kmsg.AlterShareGroupOffsetsResponseTopic, len(req.Topics))
 	var starts []offsets.Start
@@ -41,7 +41,7 @@ func resetShareOffsets(
 		out := &topics[i]
 		out.Topic = t.Topic
 		out.Partitions = make([]kmsg.AlterShareGroupOffsetsResponseTopicPartition, len(t.Partitions))
-		view, topicErr := a.viewByName(c, t.Topic)
+		view, topicErr := h.lookup.viewByName(c, t.Topic)
 		if topicErr == nil {
 			out.TopicID = view.ID
 		}
@@ -62,7 +62,7 @@ func resetShareOffsets(
 			r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 		}
 	}
-	results, err := a.shares.Offsets.Reset(c.ctx, req.GroupID, starts)
+	results, err := h.shares.Offsets.Reset(c.ctx, req.GroupID, starts)
 	for i, err := range results {
 		pending[i].ErrorCode, pending[i].ErrorMessage = groupErrorCode(err), errorMessage(err)
 	}

@@ -8,22 +8,22 @@ import (
 // DeleteShareGroupOffsets (key 92), version 0 (KIP-932), deletes the offsets that a share group without members has in
 // whole topics.
 
-func deleteShareGroupOffsets(a *API, c *call, req *kmsg.DeleteShareGroupOffsetsRequest) kmsg.Response {
+func (h *shareGroupHandler) deleteShareGroupOffsets(c *call, req *kmsg.DeleteShareGroupOffsetsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDeleteShareGroupOffsetsResponse()
 	err := c.authorizeMember(req.GroupID)
 	if err == nil {
-		resp.Topics, err = deleteShareTopics(a, c, req)
+		resp.Topics, err = h.deleteShareTopics(c, req)
 	}
 	if err != nil {
-		a.groupFailed(c, "delete_share_group_offsets", err)
+		h.failures.groupFailed(c, "delete_share_group_offsets", err)
 		resp.Topics = nil
 		resp.ErrorCode, resp.ErrorMessage = groupErrorCode(err), errorMessage(err)
 	}
 	return resp
 }
 
-func deleteShareTopics(
-	a *API, c *call, req *kmsg.DeleteShareGroupOffsetsRequest,
+func (h *shareGroupHandler) deleteShareTopics(
+	c *call, req *kmsg.DeleteShareGroupOffsetsRequest,
 ) ([]kmsg.DeleteShareGroupOffsetsResponseTopic, error) {
 	names := make([]string, len(req.Topics))
 	for i, t := range req.Topics {
@@ -35,7 +35,7 @@ func deleteShareTopics(
 	var pending []*kmsg.DeleteShareGroupOffsetsResponseTopic
 	for i, name := range names {
 		r := &topics[i]
-		t, err := a.authorizedTopic(c, false, name, uuid.Nil)
+		t, err := h.lookup.authorizedTopic(c, false, name, uuid.Nil)
 		r.Topic = name
 		r.ErrorCode, r.ErrorMessage = groupErrorCode(err), errorMessage(err)
 		if err == nil {
@@ -44,7 +44,7 @@ func deleteShareTopics(
 			pending = append(pending, r)
 		}
 	}
-	results, err := a.shares.Offsets.DeleteTopics(c.ctx, req.GroupID, ids)
+	results, err := h.shares.Offsets.DeleteTopics(c.ctx, req.GroupID, ids)
 	for i, err := range results {
 		pending[i].ErrorCode, pending[i].ErrorMessage = groupErrorCode(err), errorMessage(err)
 	}

@@ -66,7 +66,8 @@ func manyValues(n int) []string {
 
 func TestProduceAllocatesNothingPerRecord(t *testing.T) {
 	b := newBroker(t, nil)
-	b.api.logs = &discardLogs{fakeLogs: b.logs}
+	b.deps.Logs = &discardLogs{fakeLogs: b.logs}
+	b.rebuild()
 	body := func(records int) []byte {
 		req := produceOf("t", valuesOf(manyValues(records)...))
 		req.SetVersion(9)
@@ -82,7 +83,8 @@ func TestProduceAllocatesNothingPerRecord(t *testing.T) {
 func TestFetchAllocatesNothingPerRecord(t *testing.T) {
 	b := newBroker(t, nil)
 	log := &discardLogs{fakeLogs: b.logs}
-	b.api.logs = log
+	b.deps.Logs = log
+	b.rebuild()
 	req := fetchOf("t", 0)
 	req.SetVersion(12)
 	body := req.AppendTo(nil)

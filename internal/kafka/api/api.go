@@ -1,15 +1,16 @@
-// Package api serves Kafka's API keys: one file per key, one route table that drives dispatch, ApiVersions and
-// docs/reference/protocol.md, and one place (errors.go) that turns error kinds into Kafka's error codes.
 package api
 
 import (
+	"context"
 	"io"
 	"log/slog"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/coordinator/txn"
 	"github.com/korvet-io/korvet/internal/kafka/batchlimit"
-	"github.com/korvet-io/korvet/internal/kafka/retryorder"
 	"github.com/korvet-io/korvet/internal/kafka/server"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
@@ -43,82 +44,53 @@ type Deps struct {
 	Metrics    Metrics
 }
 
-// API serves requests. It is safe for concurrent use.
+// API passes each request to the handler of its family. It is safe for concurrent use.
 type API struct {
-	logs       Logs
-	tier       Tier
-	topics     Topics
-	cluster    Cluster
-	epochs     LeaderEpochs
-	groups     Groups
-	offsets    GroupOffsets
-	groupAdmin GroupAdmin
-	txns       Transactions
-	shares     ShareGroups
-	configs    DynamicConfigs
-	loggers    Loggers
-	acls       *acl.Authorizer
-	quotas     Quotas
-	users      Users
-	validator  Validator
-	replicas   func() int
-	members    Members
-	history    HistoryReader
-	schema     *topicconfig.Schema
-	now        func() time.Time
-	random     io.Reader
-	log        *slog.Logger
-	metrics    Metrics
-	settings   Settings
-	routes     routes
-	effective  effectiveCache
-	inlined    inlinePartitions
-	limits     *batchlimit.Policy
-	order      *retryorder.Guard
-	sessions   *fetchSessions
-	inflated   *sizeBudget // decompressed records of Produce requests
-	control    *sizeBudget // decoded control requests: all except Produce
-	fetching   *sizeBudget // per-partition state of running fetches
+	cluster  Cluster
+	acls     *acl.Authorizer
+	log      *slog.Logger
+	throttle *throttler
 
-	fetchMemory *server.Pool // records in Fetch responses
+	routes      routes
+	handlers    *handlers
+	deadLetters DeadLetterTopics
 }
 
 // New returns an API.
 func New(d Deps, s Settings) *API {
-	return &API{
-		logs:       d.Logs,
-		tier:       d.Tier,
-		topics:     d.Topics,
-		cluster:    d.Cluster,
-		epochs:     d.Epochs,
-		groups:     d.Groups,
-		offsets:    d.Offsets,
-		groupAdmin: d.GroupAdmin,
-		txns:       d.Txns,
-		shares:     d.Shares,
-		configs:    d.Configs,
-		loggers:    d.Loggers,
-		acls:       d.ACLs,
-		quotas:     d.Quotas,
-		users:      d.Users,
-		validator:  d.Validator,
-		replicas:   d.Replicas,
-		members:    d.Members,
-		history:    d.History,
-		schema:     d.Schema,
-		now:        d.Now,
-		random:     d.Random,
-		log:        d.Log,
-		metrics:    d.Metrics,
-		settings:   s,
-		routes:     newRoutes(),
-		sessions:   newFetchSessions(s.MaxFetchSessions, s.FetchSessionEvictAfter, d.Random),
-		order:      retryorder.NewGuard(s.RetryOrderBytes, s.Batches.Largest()),
-		limits:     &batchlimit.Policy{Settings: s.Batches, Schema: d.Schema, Redis: d.Primaries},
-		inflated:   newSizeBudget(s.MaxDecompressedBytes, smallInflated),
-		control:    newSizeBudget(s.MaxControlRequestBytes, smallControl),
-		fetching:   newSizeBudget(maxFetchingBytes, smallFetching),
+	shared := newCollaborators(&d, &s)
+	h := newHandlers(&d, &s, shared)
+	table := newRoutes(h, shared.decoder)
+	h.clients.routes = table
 
-		fetchMemory: server.NewPool(s.FetchMemoryBytes),
+	return &API{
+		cluster:  d.Cluster,
+		acls:     d.ACLs,
+		log:      d.Log,
+		throttle: shared.throttle,
+
+		routes:      table,
+		handlers:    h,
+		deadLetters: newDeadLetterTopics(&d, shared),
 	}
+}
+
+// FetchMemory returns the pool from which Fetch responses lease memory.
+func (a *API) FetchMemory() *server.Pool { return a.handlers.fetch.fetchMemory }
+
+// LargestRequest returns the size in bytes up to which a request is read, so that every topic's batches fit.
+func (a *API) LargestRequest() int { return a.handlers.produce.batches.largestRequest() }
+
+// MarkPartition writes a coordinator's marker to a partition on this broker. It returns nil once the marker is
+// replicated, or if the topic has been deleted.
+func (a *API) MarkPartition(ctx context.Context, topic uuid.UUID, index int32, m txn.Marker) error {
+	return a.handlers.txns.markPartition(ctx, topic, index, m)
+}
+
+// DeadLetterTopics returns this broker's access to dead-letter topics. autoCreate is the value of
+// errors.deadletterqueue.auto.create.topics.enable.
+func (a *API) DeadLetterTopics(autoCreate bool) DeadLetterTopics {
+	topics := a.deadLetters
+	topics.autoCreate = autoCreate
+	return topics
 }

@@ -14,7 +14,7 @@ import (
 )
 
 func TestEveryRouteDeclaresItsAuthorization(t *testing.T) {
-	for key, r := range newRoutes() {
+	for key, r := range declaredRoutes() {
 		if !r.needs.declared() {
 			t.Errorf("%s declares no authorization", r.name)
 		}

@@ -20,15 +20,15 @@ import (
 // name.
 
 // brokerSetting looks up a broker setting by its Kafka name.
-func (a *API) brokerSetting(name string) (BrokerSetting, bool) {
-	if i := slices.IndexFunc(a.settings.Broker, func(s BrokerSetting) bool { return s.Name == name }); i >= 0 {
-		return a.settings.Broker[i], true
+func (h *configHandler) brokerSetting(name string) (BrokerSetting, bool) {
+	if i := slices.IndexFunc(h.brokerSettings, func(s BrokerSetting) bool { return s.Name == name }); i >= 0 {
+		return h.brokerSettings[i], true
 	}
-	s, ok := a.schema.BrokerSetting(name)
+	s, ok := h.schema.BrokerSetting(name)
 	if !ok {
 		return BrokerSetting{}, false
 	}
-	return topicDefault(a.schema, s), true
+	return topicDefault(h.schema, s), true
 }
 
 // topicDefault is the broker setting that gives a topic setting's default.
@@ -45,13 +45,13 @@ func topicDefault(schema *topicconfig.Schema, s *topicconfig.Setting) BrokerSett
 }
 
 // brokerConfigs lists this broker's settings, each with its synonyms in order of precedence.
-func (a *API) brokerConfigs() configs {
-	own := a.configs.Config(metadata.BrokerConfigs, strconv.Itoa(int(a.cluster.Self().ID)))
-	all := a.configs.Config(metadata.BrokerConfigs, metadata.AllBrokers)
-	shown := slices.Clone(a.settings.Broker)
-	for _, s := range a.schema.Settings() {
+func (h *configHandler) brokerConfigs() configs {
+	own := h.configs.Config(metadata.BrokerConfigs, strconv.Itoa(int(h.cluster.Self().ID)))
+	all := h.configs.Config(metadata.BrokerConfigs, metadata.AllBrokers)
+	shown := slices.Clone(h.brokerSettings)
+	for _, s := range h.schema.Settings() {
 		if s.BrokerName != "" {
-			shown = append(shown, topicDefault(a.schema, &s))
+			shown = append(shown, topicDefault(h.schema, &s))
 		}
 	}
 	list := make(configs, 0, len(shown))
@@ -83,11 +83,11 @@ func (a *API) brokerConfigs() configs {
 }
 
 // allBrokersConfigs lists the cluster-wide dynamic settings.
-func (a *API) allBrokersConfigs() configs {
+func (h *configHandler) allBrokersConfigs() configs {
 	var list configs
-	all := a.configs.Config(metadata.BrokerConfigs, metadata.AllBrokers)
+	all := h.configs.Config(metadata.BrokerConfigs, metadata.AllBrokers)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		s, ok := a.brokerSetting(name)
+		s, ok := h.brokerSetting(name)
 		if !ok { // stored by another korvet version
 			continue
 		}
@@ -118,32 +118,32 @@ func (s *BrokerSetting) config(
 }
 
 // changeBrokerConfigs changes the dynamic settings of this broker or the cluster-wide ones.
-func (a *API) changeBrokerConfigs(ctx context.Context, change *configChange, validateOnly bool) error {
+func (h *configHandler) changeBrokerConfigs(ctx context.Context, change *configChange, validateOnly bool) error {
 	if change.name != metadata.AllBrokers {
-		if err := a.checkBroker(change.name); err != nil {
+		if err := h.checkBroker(change.name); err != nil {
 			return err
 		}
 	}
-	return a.alterConfig(ctx, metadata.BrokerConfigs, change, validateOnly, func(wanted map[string]string) error {
+	return h.alterConfig(ctx, metadata.BrokerConfigs, change, validateOnly, func(wanted map[string]string) error {
 		for _, s := range change.settings {
-			if err := a.changeBrokerSetting(wanted, s); err != nil {
+			if err := h.changeBrokerSetting(wanted, s); err != nil {
 				return err
 			}
 		}
-		if err := a.checkPools(change.name, wanted); err != nil {
+		if err := h.checkPools(change.name, wanted); err != nil {
 			return err
 		}
-		return a.checkTopicDefaults(change.name, wanted)
+		return h.checkTopicDefaults(change.name, wanted)
 	})
 }
 
 // checkPools rejects a thread count below half or above twice the current one. As in Kafka's DynamicBrokerConfig, a
 // cluster-wide change is compared only with the broker that receives the request.
-func (a *API) checkPools(name string, wanted map[string]string) error {
-	own := a.configs.Config(metadata.BrokerConfigs, strconv.Itoa(int(a.cluster.Self().ID)))
-	all := a.configs.Config(metadata.BrokerConfigs, metadata.AllBrokers)
-	for i := range a.settings.Broker {
-		s := &a.settings.Broker[i]
+func (h *configHandler) checkPools(name string, wanted map[string]string) error {
+	own := h.configs.Config(metadata.BrokerConfigs, strconv.Itoa(int(h.cluster.Self().ID)))
+	all := h.configs.Config(metadata.BrokerConfigs, metadata.AllBrokers)
+	for i := range h.brokerSettings {
+		s := &h.brokerSettings[i]
 		if !s.Pool {
 			continue
 		}
@@ -183,11 +183,11 @@ func (s *BrokerSetting) threads(own, all map[string]string) int64 {
 var errNothingToStore = errors.New("nothing to store")
 
 // alterConfig changes the dynamic settings of a broker or group. apply edits a copy of the settings in place.
-func (a *API) alterConfig(
+func (h *configHandler) alterConfig(
 	ctx context.Context, kind metadata.ConfigKind, change *configChange, validateOnly bool,
 	apply func(map[string]string) error,
 ) error {
-	err := a.configs.AlterConfig(ctx, kind, change.name, func(current map[string]string) (map[string]string, error) {
+	err := h.configs.AlterConfig(ctx, kind, change.name, func(current map[string]string) (map[string]string, error) {
 		wanted := map[string]string{}
 		if !change.replaceAll {
 			maps.Copy(wanted, current)
@@ -195,7 +195,7 @@ func (a *API) alterConfig(
 		if err := apply(wanted); err != nil {
 			return nil, err
 		}
-		if err := a.checkValueLengths(wanted); err != nil {
+		if err := h.editor.checkValueLengths(wanted); err != nil {
 			return nil, err
 		}
 		if validateOnly || maps.Equal(wanted, current) {
@@ -209,8 +209,8 @@ func (a *API) alterConfig(
 	return err
 }
 
-func (a *API) changeBrokerSetting(wanted map[string]string, s settingChange) error {
-	setting, ok := a.brokerSetting(s.name)
+func (h *configHandler) changeBrokerSetting(wanted map[string]string, s settingChange) error {
+	setting, ok := h.brokerSetting(s.name)
 	switch {
 	case s.op == kmsg.IncrementalAlterConfigOpDelete && (!ok || setting.Parse != nil):
 		delete(wanted, s.name) // also removes settings stored by another korvet version
@@ -249,24 +249,24 @@ func withBrokerName(err error, name string) error {
 }
 
 // checkTopicDefaults checks that the topic defaults would be consistent with each other after the change.
-func (a *API) checkTopicDefaults(name string, wanted map[string]string) error {
-	d := topicconfig.Dynamic{Cluster: a.topicDefaults(a.configs.Config(metadata.BrokerConfigs, metadata.AllBrokers))}
+func (h *configHandler) checkTopicDefaults(name string, wanted map[string]string) error {
+	d := topicconfig.Dynamic{Cluster: h.topicDefaults(h.configs.Config(metadata.BrokerConfigs, metadata.AllBrokers))}
 	if name == metadata.AllBrokers {
-		d.Cluster = a.topicDefaults(wanted)
+		d.Cluster = h.topicDefaults(wanted)
 	} else {
-		d.Broker = a.topicDefaults(wanted)
+		d.Broker = h.topicDefaults(wanted)
 	}
-	if err := a.schema.CheckDynamic(d); err != nil {
+	if err := h.schema.CheckDynamic(d); err != nil {
 		return refuse(kerr.InvalidRequest, "%v", err)
 	}
 	return nil
 }
 
 // topicDefaults extracts the topic defaults from a broker's settings, keyed by topic setting name.
-func (a *API) topicDefaults(broker map[string]string) map[string]string {
+func (h *configHandler) topicDefaults(broker map[string]string) map[string]string {
 	defaults := map[string]string{}
 	for name, value := range broker {
-		if s, ok := a.schema.BrokerSetting(name); ok {
+		if s, ok := h.schema.BrokerSetting(name); ok {
 			defaults[s.Name] = value
 		}
 	}

@@ -17,11 +17,11 @@ import (
 func logLevels() []string { return []string{"TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"} }
 
 // loggerConfigs lists the loggers of this broker with their levels.
-func (a *API) loggerConfigs(broker string) (configs, error) {
-	if err := a.checkLoggerBroker(broker); err != nil {
+func (h *configHandler) loggerConfigs(broker string) (configs, error) {
+	if err := h.checkLoggerBroker(broker); err != nil {
 		return nil, err
 	}
-	levels := a.loggers.Levels()
+	levels := h.loggers.Levels()
 	var list configs
 	for _, name := range slices.Sorted(maps.Keys(levels)) {
 		list = append(list,
@@ -30,23 +30,23 @@ func (a *API) loggerConfigs(broker string) (configs, error) {
 	return list, nil
 }
 
-func (a *API) checkLoggerBroker(broker string) error {
+func (h *configHandler) checkLoggerBroker(broker string) error {
 	if broker == "" {
 		return refuse(kerr.InvalidRequest, "Broker id must not be empty")
 	}
-	return a.checkBroker(broker)
+	return h.checkBroker(broker)
 }
 
 // changeLoggers applies all level changes or none.
-func (a *API) changeLoggers(change *configChange, validateOnly bool) error {
-	if err := a.checkLoggerBroker(change.name); err != nil {
+func (h *configHandler) changeLoggers(change *configChange, validateOnly bool) error {
+	if err := h.checkLoggerBroker(change.name); err != nil {
 		return err
 	}
 	if change.replaceAll {
 		return refuse(kerr.InvalidRequest,
 			"Levels of loggers can only be changed one by one (IncrementalAlterConfigs).")
 	}
-	levels := a.loggers.Levels()
+	levels := h.loggers.Levels()
 	for _, s := range change.settings {
 		if err := checkLevelChange(levels, s); err != nil {
 			return err
@@ -57,9 +57,9 @@ func (a *API) changeLoggers(change *configChange, validateOnly bool) error {
 	}
 	for _, s := range change.settings {
 		if s.op == kmsg.IncrementalAlterConfigOpDelete {
-			a.loggers.ResetLevel(s.name)
+			h.loggers.ResetLevel(s.name)
 		} else {
-			a.loggers.SetLevel(s.name, *s.value)
+			h.loggers.SetLevel(s.name, *s.value)
 		}
 	}
 	return nil

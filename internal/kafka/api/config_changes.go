@@ -34,7 +34,7 @@ func resourceKey(kind kmsg.ConfigResourceType, name string) string {
 }
 
 // changeConfigs applies one resource's change atomically.
-func (a *API) changeConfigs(ctx context.Context, change *configChange, validateOnly bool) error {
+func (h *configHandler) changeConfigs(ctx context.Context, change *configChange, validateOnly bool) error {
 	if err := change.check(); err != nil {
 		return err
 	}
@@ -46,16 +46,17 @@ func (a *API) changeConfigs(ctx context.Context, change *configChange, validateO
 		if err := checkTopicName(change.name); err != nil {
 			return err
 		}
-		return a.alterTopic(ctx, change.name, validateOnly, func(t *metadata.Topic) (int32, map[string]string, error) {
-			configs, err := a.changedConfigs(t, change)
+		apply := func(t *metadata.Topic) (int32, map[string]string, error) {
+			configs, err := h.changedConfigs(t, change)
 			return t.Partitions, configs, err
-		})
+		}
+		return h.editor.alterTopic(ctx, change.name, validateOnly, apply)
 	case kmsg.ConfigResourceTypeBroker:
-		return a.changeBrokerConfigs(ctx, change, validateOnly)
+		return h.changeBrokerConfigs(ctx, change, validateOnly)
 	case kmsg.ConfigResourceTypeBrokerLogger:
-		return a.changeLoggers(change, validateOnly)
+		return h.changeLoggers(change, validateOnly)
 	case kmsg.ConfigResourceTypeGroupConfig:
-		return a.changeGroupConfigs(ctx, change, validateOnly)
+		return h.changeGroupConfigs(ctx, change, validateOnly)
 	case kmsg.ConfigResourceTypeClientMetrics:
 		return refuse(kerr.InvalidRequest,
 			"Metrics of clients are not collected in this version: there are no subscriptions.")
@@ -81,27 +82,27 @@ func (c *configChange) check() error {
 }
 
 // changedConfigs returns the topic's overrides after the change.
-func (a *API) changedConfigs(t *metadata.Topic, change *configChange) (map[string]string, error) {
+func (h *configHandler) changedConfigs(t *metadata.Topic, change *configChange) (map[string]string, error) {
 	wanted := map[string]string{}
 	if !change.replaceAll {
-		wanted = a.schema.Chosen(t.Name, t.Configs)
+		wanted = h.schema.Chosen(t.Name, t.Configs)
 	}
 	for _, s := range change.settings {
-		if err := a.changeSetting(t, wanted, s); err != nil {
+		if err := h.changeSetting(t, wanted, s); err != nil {
 			return nil, err
 		}
 	}
-	if err := a.checkValueLengths(wanted); err != nil {
+	if err := h.editor.checkValueLengths(wanted); err != nil {
 		return nil, err
 	}
-	stored, err := a.schema.Alter(t.Name, t.Configs, wanted)
+	stored, err := h.schema.Alter(t.Name, t.Configs, wanted)
 	if err != nil {
 		return nil, refuse(kerr.InvalidConfig, "%v", err)
 	}
 	return stored, nil
 }
 
-func (a *API) changeSetting(t *metadata.Topic, wanted map[string]string, s settingChange) error {
+func (h *configHandler) changeSetting(t *metadata.Topic, wanted map[string]string, s settingChange) error {
 	switch s.op {
 	case kmsg.IncrementalAlterConfigOpSet:
 		wanted[s.name] = *s.value
@@ -110,11 +111,11 @@ func (a *API) changeSetting(t *metadata.Topic, wanted map[string]string, s setti
 		delete(wanted, s.name)
 		return nil
 	}
-	setting, ok := a.schema.Setting(s.name)
+	setting, ok := h.schema.Setting(s.name)
 	if !ok {
 		return &topicconfig.InvalidError{Name: s.name}
 	}
-	value, err := changeList(setting.Type, a.schema.Resolve(t.Name, wanted, setting)[0].Value, s)
+	value, err := changeList(setting.Type, h.schema.Resolve(t.Name, wanted, setting)[0].Value, s)
 	if err == nil {
 		wanted[s.name] = value
 	}

@@ -43,7 +43,7 @@ func TestDescribeConfigsReportsErrorsPerResource(t *testing.T) {
 		want     string
 		count    int
 	}{
-		{topicResource, "t", nil, "OK", len(b.api.schema.Settings())},
+		{topicResource, "t", nil, "OK", len(b.deps.Schema.Settings())},
 		{topicResource, "t", []string{"retention.ms"}, "OK", 1},
 		{topicResource, "t", []string{"no.such"}, "OK", 0},
 		{topicResource, "none", nil, "UNKNOWN_TOPIC_OR_PARTITION", 0},
@@ -66,10 +66,11 @@ func TestDescribeConfigsReportsErrorsPerResource(t *testing.T) {
 
 func TestDescribeConfigsReturnsSourceTypeAndSynonymsInOrder(t *testing.T) {
 	b := newBroker(t, nil)
-	b.api.schema, _ = topicconfig.New(topicconfig.Options{
+	b.deps.Schema, _ = topicconfig.New(topicconfig.Options{
 		Defaults: map[string]string{"retention.ms": "3"},
 		Patterns: []topicconfig.Pattern{{Name: "*", Configs: map[string]string{"retention.ms": "2"}}},
 	})
+	b.rebuild()
 	b.create("own", 1, map[string]string{"retention.ms": "604800000"})
 	got := b.describe(topicResource, "own", "retention.ms").Configs[0]
 	if *got.Value != "604800000" || got.Source != kmsg.ConfigSourceDynamicTopicConfig || got.ConfigType != 5 ||
@@ -97,7 +98,7 @@ func TestDescribeConfigsInEveryVersion(t *testing.T) {
 		req := kmsg.NewPtrDescribeConfigsRequest()
 		req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: topicResource, ResourceName: "t"}}
 		r := do[*kmsg.DescribeConfigsResponse](b, req, version).Resources[0]
-		if len(r.Configs) != len(b.api.schema.Settings()) || len(r.Configs[0].ConfigSynonyms) != 0 ||
+		if len(r.Configs) != len(b.deps.Schema.Settings()) || len(r.Configs[0].ConfigSynonyms) != 0 ||
 			r.Configs[0].Documentation != nil {
 			t.Errorf("v%d: %d settings, the first %+v", version, len(r.Configs), r.Configs[0])
 		}
@@ -373,7 +374,8 @@ func TestAlterConfigsReplacesAllSettings(t *testing.T) {
 
 func TestConflictingChangesAreRetried(t *testing.T) {
 	b := newBroker(t, nil)
-	b.api.topics = &racingTopics{fakeTopics: b.topics, races: 3}
+	b.deps.Topics = &racingTopics{fakeTopics: b.topics, races: 3}
+	b.rebuild()
 	if got := b.alter(topicResource, "t", changes(change(opSet, "retention.ms", "1"))); got != "OK" {
 		t.Fatalf("response %s", got)
 	}
@@ -381,7 +383,8 @@ func TestConflictingChangesAreRetried(t *testing.T) {
 	if got := b.topics.byName["t"].Configs; !maps.Equal(got, want) {
 		t.Errorf("settings %v, want both changes: %v", got, want)
 	}
-	b.api.topics = &racingTopics{fakeTopics: b.topics, races: 1000}
+	b.deps.Topics = &racingTopics{fakeTopics: b.topics, races: 1000}
+	b.rebuild()
 	if got := b.alter(topicResource, "t", changes(change(opSet, "retention.ms", "2"))); got != "REQUEST_TIMED_OUT" {
 		t.Errorf("response %s after losing every race", got)
 	}

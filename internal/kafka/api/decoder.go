@@ -7,17 +7,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// requestDecoder bounds the size and the memory of control requests, which are all requests except Produce.
+type requestDecoder struct {
+	maxControlRequestBytes int
+
+	control *sizeBudget // decoded control requests
+}
+
 // checkSize refuses a control request above the limit.
-func (a *API) checkSize(c *call) error {
-	if len(c.req.Body) > a.settings.MaxControlRequestBytes {
+func (d *requestDecoder) checkSize(c *call) error {
+	if len(c.req.Body) > d.maxControlRequestBytes {
 		return fmt.Errorf("decode %s: %d bytes exceed the limit of %d for control requests",
-			c.route.name, len(c.req.Body), a.settings.MaxControlRequestBytes)
+			c.route.name, len(c.req.Body), d.maxControlRequestBytes)
 	}
 	return nil
 }
 
-// decode reads a control request's body into req, which aliases the body. The caller has checked its size.
-func (a *API) decode(c *call, req kmsg.Request) error {
+// decodeInPlace reads a control request's body into req, which aliases the body. The caller has checked its size.
+func decodeInPlace(c *call, req kmsg.Request) error {
 	req.SetVersion(c.version())
 	unsafe, ok := req.(interface{ UnsafeReadFrom([]byte) error })
 	if !ok {
@@ -29,19 +36,19 @@ func (a *API) decode(c *call, req kmsg.Request) error {
 	return nil
 }
 
-// decodeCopy acquires the request's size from API.control and decodes it. On success the caller must release the size.
-func decodeCopy[T any, P request[T]](a *API, c *call) (P, error) {
+// decodeCopy acquires the request's size from requestDecoder.control and decodes it. On success the caller must release the size.
+func decodeCopy[T any, P request[T]](d *requestDecoder, c *call) (P, error) {
 	size := len(c.req.Body)
-	if err := cmp.Or(a.checkSize(c), c.authorizeAdmin()); err != nil {
+	if err := cmp.Or(d.checkSize(c), c.authorizeAdmin()); err != nil {
 		return nil, err
 	}
-	if err := a.control.acquire(c.ctx, size); err != nil {
+	if err := d.control.acquire(c.ctx, size); err != nil {
 		return nil, err
 	}
 	req := P(new(T))
 	req.SetVersion(c.version())
 	if err := req.ReadFrom(c.req.Body); err != nil {
-		a.control.release(size)
+		d.control.release(size)
 		return nil, malformed(c)
 	}
 	return req, nil

@@ -22,7 +22,7 @@ func (a *API) Serve(ctx context.Context, req *server.Request, reply func(server.
 	}
 	if req.Version < r.min || req.Version > r.max {
 		if req.Key == keyApiVersions {
-			reply(kmsgResponse{a.apiVersionsUnsupported()}, nil)
+			reply(kmsgResponse{a.handlers.clients.apiVersionsUnsupported()}, nil)
 			return
 		}
 		reply(nil, fmt.Errorf("serve request: unsupported version %d of %s", req.Version, r.name))
@@ -35,7 +35,7 @@ func (a *API) Serve(ctx context.Context, req *server.Request, reply func(server.
 			return
 		}
 	}
-	a.timed(c, func() { r.serve(a, c, reply) })
+	a.throttle.timed(c, func() { r.serve(c, reply) })
 }
 
 // begin looks up the caller's rights and quota. Without current ACLs it fails, which closes the connection: clients
@@ -46,8 +46,8 @@ func (a *API) begin(c *call) (err error) {
 	if err != nil {
 		return err
 	}
-	c.timeMeter = a.meter(c, quota.Request)
-	a.charge(c, c.timeMeter, 0)
+	c.timeMeter = a.throttle.meter(c, quota.Request)
+	a.throttle.charge(c, c.timeMeter, 0)
 	return nil
 }
 

@@ -86,7 +86,7 @@ func TestBrokerSettingsThatCannotChangeAreRefused(t *testing.T) {
 	if got := b.describe(brokerResource, "1", "num.partitions").Configs[0]; !got.ReadOnly {
 		t.Error("num.partitions is not read-only")
 	}
-	if got := b.api.configs.Configured(metadata.BrokerConfigs); len(got) > 0 {
+	if got := b.deps.Configs.Configured(metadata.BrokerConfigs); len(got) > 0 {
 		t.Errorf("something was stored for %q", got)
 	}
 }
@@ -165,11 +165,11 @@ func TestAlterConfigsReplacesAllDynamicSettingsOfABroker(t *testing.T) {
 		if resp := do[*kmsg.AlterConfigsResponse](b, req, 2); resp.Resources[0].ErrorCode != 0 {
 			t.Fatalf("%+v", resp.Resources[0])
 		}
-		if _, still := b.api.configs.Config(metadata.BrokerConfigs, "1")["max.connections"]; still != dry {
+		if _, still := b.deps.Configs.Config(metadata.BrokerConfigs, "1")["max.connections"]; still != dry {
 			t.Errorf("dry run %v: the setting is there: %v", dry, still)
 		}
 	}
-	if got := b.api.configs.Config(metadata.BrokerConfigs, "1"); len(got) != 1 || got["log.retention.ms"] != "5" {
+	if got := b.deps.Configs.Config(metadata.BrokerConfigs, "1"); len(got) != 1 || got["log.retention.ms"] != "5" {
 		t.Errorf("broker 1 has %v", got)
 	}
 }
@@ -200,8 +200,8 @@ func TestLevelsOfLoggersChangeWhileTheBrokerRuns(t *testing.T) {
 		b.expectAlter(loggerResource, c.broker, c.op, c.logger, c.level, c.want)
 	}
 	got := b.alter(loggerResource, "1", changes(change(opSet, "server", "DEBUG"), change(opSet, "no.such", "DEBUG")))
-	if got != "INVALID_CONFIG" || b.api.loggers.Levels()["server"] == "DEBUG" {
-		t.Errorf("one good and one bad change: %s, and the level is %s", got, b.api.loggers.Levels()["server"])
+	if got != "INVALID_CONFIG" || b.deps.Loggers.Levels()["server"] == "DEBUG" {
+		t.Errorf("one good and one bad change: %s, and the level is %s", got, b.deps.Loggers.Levels()["server"])
 	}
 }
 

@@ -2,10 +2,15 @@ package api
 
 import "log/slog"
 
+// failureReporter counts and logs the errors that are returned to clients.
+type failureReporter struct {
+	metrics Metrics
+}
+
 // failed counts an error that is returned to a client. An unrecognized error is also logged, since it indicates a bug.
-func (a *API) failed(c *call, operation string, err error) {
+func (r *failureReporter) failed(c *call, operation string, err error) {
 	code, kind := classify(err)
-	a.metrics.Failed(operation, code.Message)
+	r.metrics.Failed(operation, code.Message)
 	switch {
 	case kind == &unknownKind:
 		c.log().Error("unexpected error", "operation", operation, "error_code", code.Message, "error", err)
@@ -15,8 +20,8 @@ func (a *API) failed(c *call, operation string, err error) {
 }
 
 // groupFailed is like failed, but ignores the error if the connection has already closed.
-func (a *API) groupFailed(c *call, operation string, err error) {
+func (r *failureReporter) groupFailed(c *call, operation string, err error) {
 	if c.ctx.Err() == nil {
-		a.failed(c, operation, err)
+		r.failed(c, operation, err)
 	}
 }

@@ -70,7 +70,7 @@ func FuzzProduceDecode(f *testing.F) {
 
 // FuzzServe sends any body to any API. There must be exactly one reply and no panic.
 func FuzzServe(f *testing.F) {
-	for key := range newRoutes() {
+	for key := range declaredRoutes() {
 		req := kmsg.RequestForKey(key)
 		for version := int16(0); version <= req.MaxVersion(); version += max(req.MaxVersion(), 1) {
 			req.SetVersion(version)

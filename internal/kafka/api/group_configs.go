@@ -70,11 +70,11 @@ func checkGroupResource(name string) error {
 }
 
 // groupConfigs lists a group's settings.
-func (a *API) groupConfigs(group string) (configs, error) {
+func (h *configHandler) groupConfigs(group string) (configs, error) {
 	if err := checkGroupResource(group); err != nil {
 		return nil, err
 	}
-	own := a.configs.Config(metadata.GroupConfigs, group)
+	own := h.configs.Config(metadata.GroupConfigs, group)
 	var list configs
 	for _, s := range groupSettings() {
 		r := newConfig(s.name, s.typ, s.value, kmsg.ConfigSourceDefaultConfig, "")
@@ -86,7 +86,7 @@ func (a *API) groupConfigs(group string) (configs, error) {
 				Name: s.name, Value: &v, Source: kmsg.ConfigSourceGroupConfig,
 			})
 		}
-		r.ConfigSynonyms = append(r.ConfigSynonyms, a.groupDefault(&s))
+		r.ConfigSynonyms = append(r.ConfigSynonyms, h.groupDefault(&s))
 		if len(r.ConfigSynonyms) == 1 {
 			r.Value, r.Source = r.ConfigSynonyms[0].Value, r.ConfigSynonyms[0].Source
 			r.IsDefault = r.Source == kmsg.ConfigSourceDefaultConfig
@@ -97,7 +97,7 @@ func (a *API) groupConfigs(group string) (configs, error) {
 }
 
 // groupDefault returns the synonym for a group setting's default, which comes from the broker setting if there is one.
-func (a *API) groupDefault(s *groupSetting) kmsg.DescribeConfigsResponseResourceConfigConfigSynonym {
+func (h *configHandler) groupDefault(s *groupSetting) kmsg.DescribeConfigsResponseResourceConfigConfigSynonym {
 	d := kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{
 		Name: s.broker, Value: &s.value, Source: kmsg.ConfigSourceDefaultConfig,
 	}
@@ -105,7 +105,7 @@ func (a *API) groupDefault(s *groupSetting) kmsg.DescribeConfigsResponseResource
 		d.Name = s.name
 		return d
 	}
-	for _, b := range a.settings.Broker {
+	for _, b := range h.brokerSettings {
 		if b.Name == s.broker {
 			d.Value = &b.Value
 			if b.Set {
@@ -117,11 +117,11 @@ func (a *API) groupDefault(s *groupSetting) kmsg.DescribeConfigsResponseResource
 }
 
 // changeGroupConfigs changes a group's settings. The group need not exist.
-func (a *API) changeGroupConfigs(ctx context.Context, change *configChange, validateOnly bool) error {
+func (h *configHandler) changeGroupConfigs(ctx context.Context, change *configChange, validateOnly bool) error {
 	if err := checkGroupResource(change.name); err != nil {
 		return err
 	}
-	err := a.alterConfig(ctx, metadata.GroupConfigs, change, validateOnly, func(wanted map[string]string) error {
+	err := h.alterConfig(ctx, metadata.GroupConfigs, change, validateOnly, func(wanted map[string]string) error {
 		for _, s := range change.settings {
 			if s.op == kmsg.IncrementalAlterConfigOpDelete {
 				delete(wanted, s.name)
@@ -130,7 +130,7 @@ func (a *API) changeGroupConfigs(ctx context.Context, change *configChange, vali
 			if s.op != kmsg.IncrementalAlterConfigOpSet {
 				return refuse(kerr.InvalidConfig, "Can't %s to key %s because its type is not LIST.", s.op, s.name)
 			}
-			canonical, err := parseGroupConfig(s.name, *s.value, a.settings.Broker)
+			canonical, err := parseGroupConfig(s.name, *s.value, h.brokerSettings)
 			if err != nil {
 				return err
 			}
@@ -140,7 +140,7 @@ func (a *API) changeGroupConfigs(ctx context.Context, change *configChange, vali
 	})
 	for _, s := range change.settings {
 		if err == nil && s.name == ignoredGroupSetting && s.op == kmsg.IncrementalAlterConfigOpSet {
-			a.log.Warn(ignoredGroupSetting+" has no effect: members of a share group get their partitions at once",
+			h.log.Warn(ignoredGroupSetting+" has no effect: members of a share group get their partitions at once",
 				"group", change.name)
 		}
 	}

@@ -12,11 +12,11 @@ import (
 )
 
 // authorizedGroup authorizes and describes a group.
-func (a *API) authorizedGroup(c *call, name string) (group.Description, error) {
+func authorizedGroup(c *call, groups GroupAdmin, name string) (group.Description, error) {
 	if err := c.authorize(acl.Group, name); err != nil {
 		return group.Description{}, err
 	}
-	return a.groupAdmin.Describe(c.ctx, name)
+	return groups.Describe(c.ctx, name)
 }
 
 // orEmpty converts a nullable string, returning "" for null.
@@ -100,11 +100,11 @@ func eachInParallel(names []string, do func(i int, name string)) {
 	inParallel(work)
 }
 
-// checkMemberSize rejects a member whose stored metadata would exceed MaxMemberMetadataBytes.
-func (a *API) checkMemberSize(size int) error {
-	if size > a.settings.MaxMemberMetadataBytes {
+// checkMemberSize rejects a member whose stored metadata would exceed the limit in bytes.
+func checkMemberSize(size, limit int) error {
+	if size > limit {
 		return refuse(kerr.InvalidRequest, "a member's protocols and subscription may have %d bytes, not %d",
-			a.settings.MaxMemberMetadataBytes, size)
+			limit, size)
 	}
 	return nil
 }

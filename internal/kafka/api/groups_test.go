@@ -130,13 +130,13 @@ func TestLargeCommitHoldsItsBudgetUntilItIsStored(t *testing.T) {
 	req := commitOf("t", 0, strings.Repeat("x", 70<<10))
 	req.Topics[0].Partitions = append(req.Topics[0].Partitions, commitOf("t", 0, "").Topics[0].Partitions...)
 	got := b.startRequest(req, 8)
-	if b.api.control.used == 0 {
+	if b.api.handlers.fetch.decoder.control.used == 0 {
 		t.Error("the request holds none of the budget")
 	}
 	b.groups.release()
 	b.await(got)
-	if b.api.control.used != 0 {
-		t.Errorf("%d bytes are not given back", b.api.control.used)
+	if b.api.handlers.fetch.decoder.control.used != 0 {
+		t.Errorf("%d bytes are not given back", b.api.handlers.fetch.decoder.control.used)
 	}
 }
 

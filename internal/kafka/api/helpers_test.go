@@ -36,6 +36,9 @@ type broker struct {
 	now     atomic.Int64 // ms
 	drain   context.CancelFunc
 	conn    *server.ConnInfo
+
+	deps     Deps
+	settings Settings
 }
 
 // newBroker makes a broker with two topics: t of one partition and t3 of three.
@@ -52,7 +55,8 @@ func newBroker(t *testing.T, change func(*Settings)) *broker {
 	if change != nil {
 		change(&set)
 	}
-	b.api = New(Deps{
+	b.settings = set
+	b.deps = Deps{
 		Tier: fakeTier(nil), Replicas: func() int { return 1 },
 		Logs: b.logs, Topics: b.topics, Cluster: b.cluster, Epochs: b.cluster, Schema: schema, Metrics: b.cluster,
 		Groups: b.groups, Offsets: fakeOffsets{b.groups}, GroupAdmin: fakeGroupAdmin{b.groups},
@@ -61,7 +65,8 @@ func newBroker(t *testing.T, change func(*Settings)) *broker {
 		Now:    func() time.Time { return time.UnixMilli(b.now.Load()) },
 		Random: &lockedRandom{r: rand.New(rand.NewSource(1))},
 		Log:    b.lines.logger(),
-	}, set)
+	}
+	b.rebuild()
 	draining, drain := context.WithCancel(context.Background())
 	t.Cleanup(drain)
 	b.drain = drain
@@ -72,6 +77,12 @@ func newBroker(t *testing.T, change func(*Settings)) *broker {
 	b.create("t3", 3, nil)
 	return b
 }
+
+// rebuild replaces the API, so that every handler sees a change of b.deps. The fakes keep their state.
+func (b *broker) rebuild() { b.api = New(b.deps, b.settings) }
+
+// declaredRoutes returns the route table without handlers, for tests that only read its declarations.
+func declaredRoutes() routes { return newRoutes(&handlers{}, nil) }
 
 func (b *broker) create(name string, partitions int32, configs map[string]string) *metadata.Topic {
 	b.t.Helper()

@@ -16,22 +16,22 @@ import (
 
 // withinLimits calls admit with the base limits, and if a batch exceeds those, again with the limits of its topic. The
 // ordinary batches of a topic that allows large ones thus reserve no more memory than any others.
-func (a *API) withinLimits(
+func (bc *batchChecker) withinLimits(
 	ctx context.Context, v *topicView, sentBytes int, admit func(batch.Limits) (*batch.Batch, error),
 ) (*batch.Batch, error) {
-	b, err := admit(a.limits.Base)
+	b, err := admit(bc.limits.Base)
 	if !errors.Is(err, batch.ErrTooLarge) {
 		return b, err
 	}
 
-	limits, remedy := a.limits.ForBatch(ctx, &v.Effective, sentBytes)
-	if limits != a.limits.Base {
+	limits, remedy := bc.limits.ForBatch(ctx, &v.Effective, sentBytes)
+	if limits != bc.limits.Base {
 		b, err = admit(limits)
 	}
 
 	switch {
 	case err == nil:
-		v.largeBatch.note(b.UncompressedLen, a.now())
+		v.largeBatch.note(b.UncompressedLen, bc.now())
 		return b, nil
 	case errors.Is(err, batch.ErrTooManyRecords):
 		remedy = "raise korvet.broker.max-batch-records"
@@ -43,23 +43,23 @@ func (a *API) withinLimits(
 
 	// Most clients show only the error code, which points at max.message.bytes.
 	err = fmt.Errorf("%w: %s", err, remedy)
-	a.log.Warn("refused a large batch", "topic", v.Name, "error", err)
+	bc.log.Warn("refused a large batch", "topic", v.Name, "error", err)
 	return nil, err
 }
 
-// LargestRequest returns the size in bytes up to which a request is read, so that every topic's batches fit.
-func (a *API) LargestRequest() int {
+// largestRequest implements API.LargestRequest.
+func (bc *batchChecker) largestRequest() int {
 	var largest int32
-	for _, t := range a.topics.All() {
+	for _, t := range bc.topics.All() {
 		largest = max(largest, t.Config.MaxMessageBytes)
 	}
-	return a.limits.ForRequest(int(largest))
+	return bc.limits.ForRequest(int(largest))
 }
 
 // warnOfMessageSize returns the message for settings whose max.message.bytes cannot work, or nil. Kafka accepts any
 // value, and applications set the highest to mean no limit, so the message comes without an error code.
-func (a *API) warnOfMessageSize(c *call, name string, settings topicconfig.Effective) *string {
-	warning := a.limits.Warning(c.ctx, &settings)
+func (bc *batchChecker) warnOfMessageSize(c *call, name string, settings topicconfig.Effective) *string {
+	warning := bc.limits.Warning(c.ctx, &settings)
 	if warning == "" {
 		return nil
 	}
@@ -69,7 +69,7 @@ func (a *API) warnOfMessageSize(c *call, name string, settings topicconfig.Effec
 }
 
 // warnOfChangedMessageSize is warnOfMessageSize for a valid change of a topic or a broker, which need not be stored.
-func (a *API) warnOfChangedMessageSize(c *call, change *configChange) *string {
+func (h *configHandler) warnOfChangedMessageSize(c *call, change *configChange) *string {
 	sizeSettings := []string{"max.message.bytes", "message.max.bytes", "max.decompressed.message.bytes", "storage.layout"}
 	if !slices.ContainsFunc(change.settings, func(s settingChange) bool { return slices.Contains(sizeSettings, s.name) }) {
 		return nil
@@ -82,15 +82,15 @@ func (a *API) warnOfChangedMessageSize(c *call, change *configChange) *string {
 				given[s.name] = *s.value
 			}
 		}
-		return a.warnOfMessageSize(c, change.name, a.schema.Effective("", a.topicDefaults(given)))
+		return h.batches.warnOfMessageSize(c, change.name, h.schema.Effective("", h.topicDefaults(given)))
 	}
 
-	t, err := a.topics.Topic(c.ctx, change.name)
+	t, err := h.topics.Topic(c.ctx, change.name)
 	if err != nil {
 		return nil
 	}
-	configs, _ := a.changedConfigs(t, change) // The change was validated, and applying it again gives the same result.
-	return a.warnOfMessageSize(c, t.Name, a.schema.Effective(t.Name, configs))
+	configs, _ := h.changedConfigs(t, change) // The change was validated, and applying it again gives the same result.
+	return h.batches.warnOfMessageSize(c, t.Name, h.schema.Effective(t.Name, configs))
 }
 
 // recentSizeLasts is how long after a large batch a topic is expected to have more.

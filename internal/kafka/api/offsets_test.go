@@ -246,7 +246,8 @@ func TestOffsetFetchErrors(t *testing.T) {
 	if v9.ErrorCode != 0 || v9.Offset != -1 {
 		t.Errorf("unknown name: %+v", v9)
 	}
-	b.api.topics = unavailableTopics{b.topics}
+	b.deps.Topics = unavailableTopics{b.topics}
+	b.rebuild()
 	result := do[*kmsg.OffsetFetchResponse](b, fetchOffsetsOf(unknown, 0), 9).Groups[0]
 	if codeName(result.ErrorCode) != "COORDINATOR_NOT_AVAILABLE" {
 		t.Errorf("topics cannot be read: %+v", result)

@@ -25,12 +25,18 @@ type replicaSet struct {
 	offline   []int32
 }
 
-func (a *API) placement() placement {
-	p := placement{nodes: a.cluster.Nodes(), byLeader: map[int32]replicaSet{}}
+// brokerRoster knows which brokers are live, and which are members of a replicated cluster.
+type brokerRoster struct {
+	cluster Cluster
+	members Members
+}
+
+func (r *brokerRoster) placement() placement {
+	p := placement{nodes: r.cluster.Nodes(), byLeader: map[int32]replicaSet{}}
 
 	var members []bool
-	if a.members != nil {
-		members = a.members()
+	if r.members != nil {
+		members = r.members()
 	}
 	for _, n := range p.nodes {
 		p.byLeader[n.ID] = newReplicaSet(n.ID, p.nodes, members)
@@ -91,17 +97,17 @@ func hasNode(nodes []metadata.Node, id int32) bool {
 }
 
 // memberCount returns the size of the replicated cluster, or 0 in any other set-up.
-func (a *API) memberCount() int32 {
-	if a.members == nil {
+func (r *brokerRoster) memberCount() int32 {
+	if r.members == nil {
 		return 0
 	}
-	return int32(len(a.members()))
+	return int32(len(r.members()))
 }
 
-func (a *API) isLive(broker int32) bool { return hasNode(a.cluster.Nodes(), broker) }
+func (r *brokerRoster) isLive(broker int32) bool { return hasNode(r.cluster.Nodes(), broker) }
 
 // checkAssignment applies Kafka's rules to a replica list. A valid list is then ignored, since placement is automatic.
-func (a *API) checkAssignment(replicas []int32) error {
+func (r *brokerRoster) checkAssignment(replicas []int32) error {
 	if len(replicas) == 0 {
 		return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.")
 	}
@@ -113,8 +119,8 @@ func (a *API) checkAssignment(replicas []int32) error {
 		}
 		seen[id] = true
 
-		isMember := id >= 0 && id < a.memberCount()
-		if !isMember && !a.isLive(id) {
+		isMember := id >= 0 && id < r.memberCount()
+		if !isMember && !r.isLive(id) {
 			return refuse(kerr.InvalidReplicaAssignment,
 				"The manual partition assignment includes broker %d, but no such broker is registered.", id)
 		}

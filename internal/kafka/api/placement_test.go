@@ -41,7 +41,8 @@ func TestReplicasCountTheRealCopies(t *testing.T) {
 
 func TestOfflineMembersAreDescribedAndAssignable(t *testing.T) {
 	b := newBroker(t, nil)
-	b.api.members = func() []bool { return []bool{false, true, false} }
+	b.deps.Members = func() []bool { return []bool{false, true, false} }
+	b.rebuild()
 	const want = "[1 2 0] [1] [2 0]"
 
 	for version, want := range map[int16]string{0: "[1] [1] []", 1: "[1 2 0] [1] []", 13: want} {
@@ -60,7 +61,7 @@ func TestOfflineMembersAreDescribedAndAssignable(t *testing.T) {
 	for want, replicas := range map[string][]int32{
 		"OK": {1, 0, 2}, "UNSUPPORTED_VERSION": {0, 1, 2}, "INVALID_REPLICA_ASSIGNMENT": {1, 2, 3},
 	} {
-		err := b.api.reassign(t.Context(), "t", 0, replicas)
+		err := b.api.handlers.cluster.reassign(t.Context(), "t", 0, replicas)
 		if got := codeName(errorCode(err)); got != want {
 			t.Errorf("reassigning to %v: %s, want %s", replicas, got, want)
 		}

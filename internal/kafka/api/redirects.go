@@ -21,13 +21,20 @@ const stuckAfter = 3 * time.Second
 // misdirection is a run of requests on one connection for a partition that this broker does not lead.
 type misdirection struct{ first, last time.Time }
 
+// redirector sends a client that has come to the wrong broker on to the partition's leader.
+type redirector struct {
+	cluster Cluster
+	epochs  LeaderEpochs
+	now     func() time.Time
+}
+
 // noteMisdirected records a partition's error, if that sends the client to another broker.
-func (a *API) noteMisdirected(c *call, v *topicView, index int32, err error) {
+func (r *redirector) noteMisdirected(c *call, v *topicView, index int32, err error) {
 	if v == nil || !errors.Is(err, partition.ErrNotLeader) {
 		return
 	}
 
-	now := a.now()
+	now := r.now()
 	run, found := c.misdirection(v.ref(index), now)
 	if !found {
 		run.first = now
@@ -44,9 +51,9 @@ func (c *call) misdirection(ref partition.Ref, now time.Time) (misdirection, boo
 }
 
 // hideLeadersOfStuckClient removes the leaders that the client has been told of in vain.
-func (a *API) hideLeadersOfStuckClient(c *call, topics []kmsg.MetadataResponseTopic) {
-	now := a.now()
-	self := a.cluster.Self().ID
+func (r *redirector) hideLeadersOfStuckClient(c *call, topics []kmsg.MetadataResponseTopic) {
+	now := r.now()
+	self := r.cluster.Self().ID
 	for _, t := range topics {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
@@ -63,11 +70,11 @@ func (a *API) hideLeadersOfStuckClient(c *call, topics []kmsg.MetadataResponseTo
 
 // leaderHint returns the partition's leader if it is another broker and its epoch is known. Any other hint would be of
 // no use to the client.
-func (a *API) leaderHint(c *call, v *topicView, p int32) (leaderHint, bool) {
-	nodes := a.cluster.Nodes()
+func (r *redirector) leaderHint(c *call, v *topicView, p int32) (leaderHint, bool) {
+	nodes := r.cluster.Nodes()
 	id, ok := metadata.Leader(nodes, v.ID, p)
-	epoch := a.epochs.LeaderEpoch(v.ref(p))
-	if !ok || epoch < 0 || id == a.cluster.Self().ID {
+	epoch := r.epochs.LeaderEpoch(v.ref(p))
+	if !ok || epoch < 0 || id == r.cluster.Self().ID {
 		return leaderHint{}, false
 	}
 	for _, n := range nodes {

@@ -72,7 +72,7 @@ korvet serves the API versions of Apache Kafka 4.4, except as noted. Some APIs
 | key | API | versions | ACLs |
 |---|---|---|---|
 `)
-	served := newRoutes()
+	served := declaredRoutes()
 	var missing []string
 	for _, k := range kafka {
 		r := served[k.key]
@@ -113,7 +113,7 @@ func span(from, to int16) string {
 
 func TestRoutesMatchKafka(t *testing.T) {
 	kafka := kafkaAdvertises(t)
-	for key, r := range newRoutes() {
+	for key, r := range declaredRoutes() {
 		if r.silent {
 			continue
 		}

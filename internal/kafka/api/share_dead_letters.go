@@ -24,21 +24,41 @@ const deadLetterTopicSetting = "errors.deadletterqueue.group.enable"
 // DeadLetterTopics creates and appends to dead-letter topics by the rules that apply to clients, apart from ACLs and
 // quotas. Its methods return deadletter.ErrRefused where a client would not retry.
 type DeadLetterTopics struct {
-	API *API
-	// AutoCreate is errors.deadletterqueue.auto.create.topics.enable.
-	AutoCreate bool
+	logs   Logs
+	tier   Tier
+	topics Topics
+	now    func() time.Time
+
+	lookup  *topicLookup
+	editor  *topicEditor
+	batches *batchChecker
+
+	autoCreate bool
+}
+
+func newDeadLetterTopics(d *Deps, shared *collaborators) DeadLetterTopics {
+	return DeadLetterTopics{
+		logs:   d.Logs,
+		tier:   d.Tier,
+		topics: d.Topics,
+		now:    d.Now,
+
+		lookup:  shared.lookup,
+		editor:  shared.editor,
+		batches: shared.batches,
+	}
 }
 
 // Find implements deadletter.Writer.Find.
 func (d DeadLetterTopics) Find(ctx context.Context, name string) (deadletter.Topic, error) {
-	t, err := d.API.topics.Topic(ctx, name)
+	t, err := d.topics.Topic(ctx, name)
 	if errors.Is(err, metadata.ErrUnknownTopic) {
 		t, err = d.create(ctx, name)
 	}
 	if err != nil {
 		return deadletter.Topic{}, err
 	}
-	v := d.API.view(t)
+	v := d.lookup.view(t)
 	if !v.DeadLetters || v.Internal() {
 		return deadletter.Topic{},
 			fmt.Errorf("%w: %s does not have %s=true", deadletter.ErrRefused, name, deadLetterTopicSetting)
@@ -47,16 +67,16 @@ func (d DeadLetterTopics) Find(ctx context.Context, name string) (deadletter.Top
 }
 
 func (d DeadLetterTopics) create(ctx context.Context, name string) (t *metadata.Topic, err error) {
-	if !d.AutoCreate {
+	if !d.autoCreate {
 		return nil, fmt.Errorf("%w: %s does not exist, and errors.deadletterqueue.auto.create.topics.enable is false",
 			deadletter.ErrRefused, name)
 	}
-	plan, err := d.API.planTopic(ctx, name, -1, map[string]string{deadLetterTopicSetting: "true"})
+	plan, err := d.editor.planTopic(ctx, name, -1, map[string]string{deadLetterTopicSetting: "true"})
 	if err == nil {
-		t, err = d.API.topics.Create(ctx, plan.name, plan.partitions, plan.configs)
+		t, err = d.topics.Create(ctx, plan.name, plan.partitions, plan.configs)
 	}
 	if errorCode(err) == kerr.TopicAlreadyExists.Code { // created concurrently
-		return d.API.topics.Topic(ctx, name)
+		return d.topics.Topic(ctx, name)
 	}
 	return t, refusedUnlessRetriable(err)
 }
@@ -64,19 +84,18 @@ func (d DeadLetterTopics) create(ctx context.Context, name string) (t *metadata.
 // Append appends a batch to a partition on this broker, and waits as for acks=all.
 func (d DeadLetterTopics) Append(ctx context.Context, topic uuid.UUID, index int32, raw []byte) error {
 	const produceVersion = zstdProduce
-	a := d.API
-	v, err := a.viewOf(a.topics.TopicByID(ctx, topic))
+	v, err := d.lookup.viewOf(d.topics.TopicByID(ctx, topic))
 	if err != nil {
 		return err
 	}
-	b, err := a.withinLimits(ctx, v, len(raw), func(lim batch.Limits) (*batch.Batch, error) {
-		return a.admitRecords(v, raw, produceVersion, lim)
+	b, err := d.batches.withinLimits(ctx, v, len(raw), func(lim batch.Limits) (*batch.Batch, error) {
+		return d.batches.admitRecords(v, raw, produceVersion, lim)
 	})
 	if err != nil {
 		return refusedUnlessRetriable(err)
 	}
-	now := a.now()
-	memory, err := a.tier.Admit(ctx, pressure.Write{
+	now := d.now()
+	memory, err := d.tier.Admit(ctx, pressure.Write{
 		Topic: v.Name, Partition: index, Cost: v.redisCost(b), Tiered: v.RemoteStorage && !v.RemoteCopyDisable,
 		Request: pressure.Request{Bytes: len(raw), Sent: now, Began: now, Timeout: deadLetterTimeout},
 	})
@@ -89,7 +108,7 @@ func (d DeadLetterTopics) Append(ctx context.Context, topic uuid.UUID, index int
 	opt := v.appendOptions()
 	opt.AllReplicas = true
 	opt.TimeoutMs = deadLetterTimeout.Milliseconds()
-	a.logs.Append(v.ref(index), b, opt, func(_ partition.Appended, err error) { done <- err })
+	d.logs.Append(v.ref(index), b, opt, func(_ partition.Appended, err error) { done <- err })
 	select {
 	case err := <-done:
 		return refusedUnlessRetriable(err)

@@ -14,21 +14,24 @@ import (
 
 // shareRoutes returns the routes of share groups. Kafka's keys 83 to 87 are for its share coordinator, which is not
 // needed here.
-func shareRoutes() []route {
+func shareRoutes(h *handlers, d *requestDecoder) []route {
 	return []route{
-		{key: 76, min: 1, max: 1, name: "ShareGroupHeartbeat", serve: async(shareGroupHeartbeat),
+		{key: 76, min: 1, max: 1, name: "ShareGroupHeartbeat", serve: async(d, h.shareGroups.shareGroupHeartbeat),
 			needs: needs{group: acl.Read, topic: acl.Describe}},
-		{key: 77, min: 1, max: 1, name: "ShareGroupDescribe", serve: inline(shareGroupDescribe),
+		{key: 77, min: 1, max: 1, name: "ShareGroupDescribe", serve: inline(d, h.shareGroups.shareGroupDescribe),
 			needs: needs{group: acl.Describe, topic: acl.Describe}},
-		{key: 78, min: 1, max: 2, name: "ShareFetch", serve: serveShareFetch,
+		{key: 78, min: 1, max: 2, name: "ShareFetch", serve: h.shareFetch.shareFetch,
 			needs: needs{group: acl.Read, topic: acl.Read}},
-		{key: 79, min: 1, max: 2, name: "ShareAcknowledge", serve: async(shareAcknowledge),
+		{key: 79, min: 1, max: 2, name: "ShareAcknowledge", serve: async(d, h.shareFetch.shareAcknowledge),
 			needs: needs{group: acl.Read, topic: acl.Read}},
-		{key: 90, min: 0, max: 1, name: "DescribeShareGroupOffsets", serve: inline(describeShareGroupOffsets),
+		{key: 90, min: 0, max: 1, name: "DescribeShareGroupOffsets",
+			serve: inline(d, h.shareGroups.describeShareGroupOffsets),
 			needs: needs{group: acl.Describe, topic: acl.Describe}},
-		{key: 91, min: 0, max: 0, name: "AlterShareGroupOffsets", serve: inline(alterShareGroupOffsets),
+		{key: 91, min: 0, max: 0, name: "AlterShareGroupOffsets",
+			serve: inline(d, h.shareGroups.alterShareGroupOffsets),
 			needs: needs{group: acl.Read, topic: acl.Read}},
-		{key: 92, min: 0, max: 0, name: "DeleteShareGroupOffsets", serve: inline(deleteShareGroupOffsets),
+		{key: 92, min: 0, max: 0, name: "DeleteShareGroupOffsets",
+			serve: inline(d, h.shareGroups.deleteShareGroupOffsets),
 			needs: needs{group: acl.Delete, topic: acl.Read}},
 	}
 }
@@ -59,13 +62,13 @@ func checkShareMember(c *call, group, member *string) error {
 }
 
 // shareLocator returns dispatch.Request.Locate for a call. It uses the caller's current rights, since a fetch may wait.
-func shareLocator(a *API, c *call) func(dispatch.Key) (share.Source, error) {
+func (h *shareFetchHandler) shareLocator(c *call) func(dispatch.Key) (share.Source, error) {
 	return func(key dispatch.Key) (_ share.Source, err error) {
-		c.access, err = a.acls.Access(c.ctx, c.req.Conn.Caller)
+		c.access, err = h.acls.Access(c.ctx, c.req.Conn.Caller)
 		if err != nil {
 			return share.Source{}, err
 		}
-		v, err := a.viewByID(c, key.Topic)
+		v, err := h.lookup.viewByID(c, key.Topic)
 		if err != nil {
 			return share.Source{}, err
 		}
@@ -97,10 +100,10 @@ func byTopic(results []dispatch.Result) (topics [][]dispatch.Result) {
 
 // reportShareResult counts a partition's errors, and returns the value of both fields of its CurrentLeader. A broker
 // does not know another leader's epoch, so -1 sends the client to Metadata. As in Kafka, the fields are otherwise 0.
-func reportShareResult(a *API, c *call, operation string, r *dispatch.Result) (leader int32) {
+func (h *shareFetchHandler) reportShareResult(c *call, operation string, r *dispatch.Result) (leader int32) {
 	for _, err := range []error{r.AckErr, r.Err} {
 		if err != nil {
-			a.groupFailed(c, operation, err)
+			h.failures.groupFailed(c, operation, err)
 		}
 		if fetchErrorCode(err) == kerr.NotLeaderForPartition.Code {
 			leader = -1

@@ -22,33 +22,40 @@ type Quotas interface {
 // wait for storage or memory, which the client did not cause.
 const maxChargedTime = 100 * time.Millisecond
 
-func (a *API) meter(c *call, kind quota.Kind) *quota.Meter {
-	return a.quotas.Meter(quota.Client{User: c.req.Conn.Caller.Principal.Name(), ID: c.req.ClientID}, kind)
+// throttler charges requests to their client's quotas.
+type throttler struct {
+	quotas  Quotas
+	now     func() time.Time
+	metrics Metrics
+}
+
+func (t *throttler) meter(c *call, kind quota.Kind) *quota.Meter {
+	return t.quotas.Meter(quota.Client{User: c.req.Conn.Caller.Principal.Name(), ID: c.req.ClientID}, kind)
 }
 
 // charge records usage with a meter, which may be nil. A client above its quota is throttled as in KIP-219: the
 // response reports the time without being delayed, and the connection is not read for that long.
-func (a *API) charge(c *call, m *quota.Meter, amount int) {
+func (t *throttler) charge(c *call, m *quota.Meter, amount int) {
 	if m == nil {
 		return
 	}
-	now := a.now()
+	now := t.now()
 	if wait := m.Record(float64(amount), now); wait > c.throttle {
-		a.metrics.Throttled(string(m.Kind()), wait-c.throttle)
+		t.metrics.Throttled(string(m.Kind()), wait-c.throttle)
 		c.throttle = wait
 		c.req.Conn.MuteUntil(now.Add(wait))
 	}
 }
 
 // timed runs work and counts its duration against request_percentage. The client's next request is throttled for it.
-func (a *API) timed(c *call, work func()) {
+func (t *throttler) timed(c *call, work func()) {
 	if c.timeMeter == nil {
 		work()
 		return
 	}
-	began := a.now()
+	began := t.now()
 	work()
-	now := a.now()
+	now := t.now()
 	c.timeMeter.Record(min(now.Sub(began), maxChargedTime).Seconds(), now)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
 )
 
@@ -17,8 +18,20 @@ type topicPlan struct {
 	configs    map[string]string // canonical
 }
 
+// topicEditor validates and stores new topics and changes of topics, by the same rules for every request.
+type topicEditor struct {
+	topics   Topics
+	replicas func() int
+	schema   *topicconfig.Schema
+
+	numPartitions       int32
+	maxPartitions       int32
+	maxPartitionsTotal  int64
+	maxConfigValueBytes int
+}
+
 // planTopic validates a new topic. A partition count of -1 selects the default of the topic's pattern or of the broker.
-func (a *API) planTopic(
+func (e *topicEditor) planTopic(
 	ctx context.Context, name string, partitions int32, configs map[string]string,
 ) (*topicPlan, error) {
 	if err := checkTopicName(name); err != nil {
@@ -27,28 +40,28 @@ func (a *API) planTopic(
 	if name == clusterMetadataTopic {
 		return nil, refuse(kerr.InvalidRequest, "Creation of internal topic %s is prohibited.", name)
 	}
-	if err := checkCollision(name, a.topics.All()); err != nil {
+	if err := checkCollision(name, e.topics.All()); err != nil {
 		return nil, err
 	}
-	switch _, err := a.topics.Topic(ctx, name); {
+	switch _, err := e.topics.Topic(ctx, name); {
 	case err == nil:
 		return nil, refuse(kerr.TopicAlreadyExists, "Topic '%s' already exists.", name)
 	case !errors.Is(err, metadata.ErrUnknownTopic):
 		return nil, err
 	}
 	if partitions == -1 {
-		partitions = a.schema.Partitions(name, a.settings.NumPartitions)
+		partitions = e.schema.Partitions(name, e.numPartitions)
 	}
 	if partitions < 1 {
 		return nil, refuse(kerr.InvalidPartitions, "Number of partitions was set to an invalid non-positive value.")
 	}
-	if err := a.checkPartitions(partitions, partitions); err != nil {
+	if err := e.checkPartitions(partitions, partitions); err != nil {
 		return nil, err
 	}
-	if err := a.checkValueLengths(configs); err != nil {
+	if err := e.checkValueLengths(configs); err != nil {
 		return nil, err
 	}
-	canonical, err := a.schema.Create(name, configs)
+	canonical, err := e.schema.Create(name, configs)
 	if err != nil {
 		return nil, refuse(kerr.InvalidConfig, "%v", err)
 	}
@@ -56,23 +69,23 @@ func (a *API) planTopic(
 }
 
 // createTopic commits a plan.
-func (a *API) createTopic(c *call, p *topicPlan) (*metadata.Topic, error) {
-	t, err := a.topics.Create(c.ctx, p.name, p.partitions, p.configs)
+func (e *topicEditor) createTopic(c *call, p *topicPlan) (*metadata.Topic, error) {
+	t, err := e.topics.Create(c.ctx, p.name, p.partitions, p.configs)
 	if err != nil {
 		return nil, err
 	}
-	e := a.schema.Effective(t.Name, t.Configs)
-	if have := 1 + a.replicas(); e.MinInsyncReplicas > have {
+	effective := e.schema.Effective(t.Name, t.Configs)
+	if have := 1 + e.replicas(); effective.MinInsyncReplicas > have {
 		c.log().Warn("min.insync.replicas counts only as far as Redis has replicas",
-			"topic", t.Name, "set", e.MinInsyncReplicas, "counts", have)
+			"topic", t.Name, "set", effective.MinInsyncReplicas, "counts", have)
 	}
 	return t, nil
 }
 
 // checkValueLengths bounds the length of each value. The limit is at most 32,767 bytes, because non-flexible protocol
 // versions encode a string's length in two bytes.
-func (a *API) checkValueLengths(configs map[string]string) error {
-	limit := min(a.settings.MaxConfigValueBytes, math.MaxInt16)
+func (e *topicEditor) checkValueLengths(configs map[string]string) error {
+	limit := min(e.maxConfigValueBytes, math.MaxInt16)
 	for name, value := range configs {
 		if len(value) > limit {
 			return refuse(kerr.InvalidConfig, "The value of configuration %s has %d bytes, more than %d.",
@@ -87,12 +100,12 @@ const maxAlterTries = 10
 
 // alterTopic changes a topic. change receives the latest version and returns the new partition count and settings, or
 // an error that aborts the change. It may be called several times. With validateOnly nothing is stored.
-func (a *API) alterTopic(
+func (e *topicEditor) alterTopic(
 	ctx context.Context, name string, validateOnly bool,
 	change func(*metadata.Topic) (partitions int32, configs map[string]string, err error),
 ) error {
 	for try := 1; ; try++ {
-		t, err := a.topics.Topic(ctx, name)
+		t, err := e.topics.Topic(ctx, name)
 		if err != nil {
 			return err
 		}
@@ -100,7 +113,7 @@ func (a *API) alterTopic(
 		if err != nil || validateOnly {
 			return err
 		}
-		_, err = a.topics.Alter(ctx, t, partitions, configs)
+		_, err = e.topics.Alter(ctx, t, partitions, configs)
 		if !errors.Is(err, metadata.ErrVersionConflict) || try == maxAlterTries {
 			return err
 		}
@@ -108,18 +121,18 @@ func (a *API) alterTopic(
 }
 
 // checkPartitions enforces the partition limits. count is the topic's new total, of which added are new.
-func (a *API) checkPartitions(count, added int32) error {
-	if count > a.settings.MaxPartitions {
+func (e *topicEditor) checkPartitions(count, added int32) error {
+	if count > e.maxPartitions {
 		return refuse(kerr.PolicyViolation, "%d partitions exceed the limit of %d for a topic",
-			count, a.settings.MaxPartitions)
+			count, e.maxPartitions)
 	}
 	total := int64(added)
-	for _, t := range a.topics.All() {
+	for _, t := range e.topics.All() {
 		total += int64(t.Partitions)
 	}
-	if total > a.settings.MaxPartitionsTotal {
+	if total > e.maxPartitionsTotal {
 		return refuse(kerr.PolicyViolation, "%d partitions of all topics exceed the limit of %d",
-			total, a.settings.MaxPartitionsTotal)
+			total, e.maxPartitionsTotal)
 	}
 	return nil
 }

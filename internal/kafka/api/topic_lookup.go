@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/coordinator/group"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/record/batch"
@@ -14,11 +15,19 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
+// topicLookup finds the topics that requests name, and caches their effective settings.
+type topicLookup struct {
+	topics Topics
+	schema *topicconfig.Schema
+
+	effective effectiveCache
+}
+
 // authorizedTopic finds a topic by name or by id and checks the route's operation on it. A name is checked first, so
 // that a denial does not reveal whether the topic exists.
-func (a *API) authorizedTopic(c *call, byID bool, name string, id [16]byte) (*metadata.Topic, error) {
+func (l *topicLookup) authorizedTopic(c *call, byID bool, name string, id [16]byte) (*metadata.Topic, error) {
 	if byID {
-		t, err := a.topics.TopicByID(c.ctx, id)
+		t, err := l.topics.TopicByID(c.ctx, id)
 		if err != nil {
 			return nil, fmt.Errorf("find topic id %x: %w", id, err)
 		}
@@ -30,7 +39,7 @@ func (a *API) authorizedTopic(c *call, byID bool, name string, id [16]byte) (*me
 	if err := c.authorize(acl.Topic, name); err != nil {
 		return nil, err
 	}
-	t, err := a.topics.Topic(c.ctx, name)
+	t, err := l.topics.Topic(c.ctx, name)
 	if err != nil {
 		return nil, fmt.Errorf("find topic %q: %w", name, err)
 	}
@@ -38,30 +47,30 @@ func (a *API) authorizedTopic(c *call, byID bool, name string, id [16]byte) (*me
 }
 
 // viewByName and viewByID look up and authorize a topic, and return it with its effective settings.
-func (a *API) viewByName(c *call, name string) (*topicView, error) {
-	return a.viewOf(a.authorizedTopic(c, false, name, [16]byte{}))
+func (l *topicLookup) viewByName(c *call, name string) (*topicView, error) {
+	return l.viewOf(l.authorizedTopic(c, false, name, [16]byte{}))
 }
 
-func (a *API) viewByID(c *call, id [16]byte) (*topicView, error) {
-	return a.viewOf(a.authorizedTopic(c, true, "", id))
+func (l *topicLookup) viewByID(c *call, id [16]byte) (*topicView, error) {
+	return l.viewOf(l.authorizedTopic(c, true, "", id))
 }
 
-func (a *API) viewOf(t *metadata.Topic, err error) (*topicView, error) {
+func (l *topicLookup) viewOf(t *metadata.Topic, err error) (*topicView, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.view(t), nil
+	return l.view(t), nil
 }
 
 // view returns t with its effective settings.
-func (a *API) view(t *metadata.Topic) *topicView {
-	a.effective.mu.RLock()
-	v := a.effective.byName[t.Name]
-	a.effective.mu.RUnlock()
+func (l *topicLookup) view(t *metadata.Topic) *topicView {
+	l.effective.mu.RLock()
+	v := l.effective.byName[t.Name]
+	l.effective.mu.RUnlock()
 	if v != nil && v.Topic == t {
 		return v
 	}
-	v = &topicView{Topic: t, Effective: a.schema.Effective(t.Name, t.Configs)}
+	v = &topicView{Topic: t, Effective: l.schema.Effective(t.Name, t.Configs)}
 	if v.Compression != "producer" {
 		// The schema has validated the value, so parsing cannot fail.
 		if codec, err := batch.ParseCodec(v.Compression); err == nil {
@@ -73,28 +82,28 @@ func (a *API) view(t *metadata.Topic) *topicView {
 		v.values = partition.Values{Codec: codec, Dictionary: v.StorageDictionary}
 		v.values.FetchUncompressed = codec != compress.None && v.recompress && v.codec == batch.None
 	}
-	a.effective.mu.Lock()
-	defer a.effective.mu.Unlock()
-	cached := len(a.effective.byName)
-	mostlyDeleted := cached >= minCachedViews && cached > 2*len(a.topics.All())
-	if a.effective.byName == nil || mostlyDeleted {
-		a.effective.byName = make(map[string]*topicView)
+	l.effective.mu.Lock()
+	defer l.effective.mu.Unlock()
+	cached := len(l.effective.byName)
+	mostlyDeleted := cached >= minCachedViews && cached > 2*len(l.topics.All())
+	if l.effective.byName == nil || mostlyDeleted {
+		l.effective.byName = make(map[string]*topicView)
 	}
-	a.effective.byName[t.Name] = v
+	l.effective.byName[t.Name] = v
 	return v
 }
 
 // existingTopic validates a topic name and looks the topic up.
-func (a *API) existingTopic(ctx context.Context, name string) (*metadata.Topic, error) {
+func (l *topicLookup) existingTopic(ctx context.Context, name string) (*metadata.Topic, error) {
 	if err := checkTopicName(name); err != nil {
 		return nil, err
 	}
-	return a.topics.Topic(ctx, name)
+	return l.topics.Topic(ctx, name)
 }
 
 // existingPartition finds the topic of a partition that a request names. The caller has authorized the request.
-func (a *API) existingPartition(ctx context.Context, topic string, p int32) (*topicView, error) {
-	view, err := a.viewOf(a.topics.Topic(ctx, topic))
+func (l *topicLookup) existingPartition(ctx context.Context, topic string, p int32) (*topicView, error) {
+	view, err := l.viewOf(l.topics.Topic(ctx, topic))
 	if err != nil {
 		return nil, fmt.Errorf("find topic %q: %w", topic, err)
 	}
@@ -106,10 +115,10 @@ func (a *API) existingPartition(ctx context.Context, topic string, p int32) (*to
 }
 
 // assignment converts an assignment and adds the topic names.
-func (a *API) assignment(c *call, list []group.TopicPartitions) kmsg.Assignment {
+func (l *topicLookup) assignment(c *call, list []group.TopicPartitions) kmsg.Assignment {
 	r := kmsg.NewAssignment()
 	for _, p := range list {
-		t, err := a.topics.TopicByID(c.ctx, p.Topic)
+		t, err := l.topics.TopicByID(c.ctx, p.Topic)
 		if err != nil {
 			continue // deleted, or the lookup failed
 		}

@@ -12,11 +12,11 @@ import (
 )
 
 // admitTransaction checks that the caller may use a transactional id, and that the installation can store transactions.
-func (a *API) admitTransaction(c *call, id string) error {
+func (t *Transactions) admitTransaction(c *call, id string) error {
 	if err := c.authorize(acl.TransactionalID, id); err != nil {
 		return err
 	}
-	err := a.txns.CheckFormat()
+	err := t.CheckFormat()
 	if err == nil {
 		return nil
 	}
@@ -32,11 +32,11 @@ func (a *API) admitTransaction(c *call, id string) error {
 
 // txnErrorCode counts an error of a request to the transaction coordinator and returns its code. fencedFrom is the
 // request's first version that has PRODUCER_FENCED (KIP-588).
-func (a *API) txnErrorCode(c *call, operation string, fencedFrom int16, err error) int16 {
+func (h *transactionHandler) txnErrorCode(c *call, operation string, fencedFrom int16, err error) int16 {
 	if err == nil {
 		return 0
 	}
-	a.groupFailed(c, operation, err)
+	h.failures.groupFailed(c, operation, err)
 	if c.version() < fencedFrom {
 		return replaceCode(groupErrorCode(err), kerr.ProducerFenced, kerr.InvalidProducerEpoch)
 	}
@@ -58,8 +58,8 @@ func enlistError(err error, retry *kerr.Error, abortable bool) error {
 }
 
 // admitTxnGroup checks that the caller may commit a group's offsets in a transaction.
-func (a *API) admitTxnGroup(c *call, transactionalID, name string) error {
-	if err := a.admitTransaction(c, transactionalID); err != nil {
+func (t *Transactions) admitTxnGroup(c *call, transactionalID, name string) error {
+	if err := t.admitTransaction(c, transactionalID); err != nil {
 		return err
 	}
 	if len(name) > math.MaxInt16 { // the limit of Kafka's strings

@@ -12,7 +12,8 @@ import (
 
 // onOldFormat makes the broker one whose installation has not been upgraded.
 func (b *broker) onOldFormat() *broker {
-	b.api.txns.CheckFormat = func() error { return errors.New("run korvet upgrade") }
+	b.deps.Txns.CheckFormat = func() error { return errors.New("run korvet upgrade") }
+	b.rebuild()
 	return b
 }
 
@@ -34,7 +35,8 @@ func TestUnreachableTransactionCoordinatorIsNeverAnAbort(t *testing.T) {
 		txn.ErrConcurrent: "CONCURRENT_TRANSACTIONS",
 	} {
 		b := newBroker(t, nil)
-		b.api.txns = transactionsFailing(cause)
+		b.deps.Txns = transactionsFailing(cause)
+		b.rebuild()
 		got := codeName(do[*kmsg.EndTxnResponse](b, &kmsg.EndTxnRequest{TransactionalID: "x", Commit: true},
 			5).ErrorCode)
 		if got != want {
@@ -59,7 +61,8 @@ func TestInspectingTransactionsFailsOnlyWithErrorsThatJavaRetries(t *testing.T) 
 		txn.ErrConcurrent:     "COORDINATOR_LOAD_IN_PROGRESS",
 	} {
 		b := newBroker(t, nil)
-		b.api.txns = transactionsFailing(cause)
+		b.deps.Txns = transactionsFailing(cause)
+		b.rebuild()
 		list := do[*kmsg.ListTransactionsResponse](b, kmsg.NewPtrListTransactionsRequest(), 2)
 		if got := codeName(list.ErrorCode); got != "COORDINATOR_LOAD_IN_PROGRESS" {
 			t.Errorf("ListTransactions after %q: %s", cause, got)

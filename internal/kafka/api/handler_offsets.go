@@ -1,0 +1,30 @@
+package api
+
+import "time"
+
+// offsetHandler commits, reads and deletes the offsets of consumer groups, also within a transaction.
+type offsetHandler struct {
+	topics  Topics
+	offsets GroupOffsets
+	txns    Transactions
+	now     func() time.Time
+
+	lookup   *topicLookup
+	failures *failureReporter
+
+	offsetMetadataMax int
+}
+
+func newOffsetHandler(d *Deps, s *Settings, shared *collaborators) *offsetHandler {
+	return &offsetHandler{
+		topics:  d.Topics,
+		offsets: d.Offsets,
+		txns:    d.Txns,
+		now:     d.Now,
+
+		lookup:   shared.lookup,
+		failures: shared.failures,
+
+		offsetMetadataMax: s.OffsetMetadataMax,
+	}
+}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 
 	"github.com/redis/rueidis"
 
@@ -50,7 +49,7 @@ func shardServers(ctx context.Context, address string, node rueidis.Client) ([]S
 		return nil, err
 	}
 
-	offset, _ := strconv.ParseInt(redisconn.InfoField(info, "master_repl_offset"), 10, 64)
+	offset := redisconn.InfoNumber(info, "master_repl_offset")
 	replication, err := redisconn.ReadReplication(ctx, node)
 	if err != nil {
 		return nil, err

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
@@ -49,7 +48,7 @@ func rewriteExternal(ctx context.Context, o redisconn.Options, offset int64) (co
 	// A replica that has not yet applied the deletions would write the erased records into its new files.
 	limited, cancel := context.WithTimeout(ctx, catchUpLimit)
 	defer cancel()
-	info, err := conn.AwaitInfo(limited, func(info string) bool { return infoNumber(info, "master_repl_offset") >= offset })
+	info, err := conn.AwaitInfo(limited, func(info string) bool { return redisconn.InfoNumber(info, "master_repl_offset") >= offset })
 	if err != nil {
 		return nil, fmt.Errorf("wait for it to catch up: %w", err)
 	}
@@ -88,7 +87,7 @@ func (x *external) listFiles(ctx context.Context) {
 }
 
 func (x *external) rewrite(ctx context.Context) error {
-	hasAOF := infoNumber(x.info, "aof_enabled") == 1
+	hasAOF := redisconn.InfoNumber(x.info, "aof_enabled") == 1
 	if hasAOF {
 		if err := x.conn.RewriteAOF(ctx); err != nil {
 			return err
@@ -100,7 +99,7 @@ func (x *external) rewrite(ctx context.Context) error {
 		err = x.conn.SaveSnapshot(ctx)
 	}
 
-	hadAOF := infoNumber(x.info, "aof_last_rewrite_time_sec") >= 0
+	hadAOF := redisconn.InfoNumber(x.info, "aof_last_rewrite_time_sec") >= 0
 	switch {
 	case err != nil, hasAOF:
 		return err
@@ -116,14 +115,14 @@ func (x *external) rewrite(ctx context.Context) error {
 // append-only file gets one only if it is known to have one, since it would load it after a restart.
 func (x *external) needsSnapshot(ctx context.Context, hasAOF bool) (bool, error) {
 	if x.files != nil {
-		return x.files[x.snapshot] != nil || infoNumber(x.info, "rdb_bgsave_in_progress") == 1, nil
+		return x.files[x.snapshot] != nil || redisconn.InfoNumber(x.info, "rdb_bgsave_in_progress") == 1, nil
 	}
 	if hasAOF { // it ignores an RDB file at its start, so no counter shows one from an earlier run
 		return true, nil
 	}
 
-	saved := infoNumber(x.info, "rdb_saves") > 0 || infoNumber(x.info, "rdb_last_bgsave_time_sec") >= 0
-	loaded := infoNumber(x.info, "rdb_last_load_keys_loaded") > 0
+	saved := redisconn.InfoNumber(x.info, "rdb_saves") > 0 || redisconn.InfoNumber(x.info, "rdb_last_bgsave_time_sec") >= 0
+	loaded := redisconn.InfoNumber(x.info, "rdb_last_load_keys_loaded") > 0
 	previousPrimary := strings.Trim(redisconn.InfoField(x.info, "master_replid2"), "0")
 	wasReplica := redisconn.InfoField(x.info, "role") != "master" || previousPrimary != ""
 	if saved || loaded || wasReplica {
@@ -147,10 +146,4 @@ func (x *external) setting(ctx context.Context, name string) (string, error) {
 		return "", nil
 	}
 	return v.Elems[1].Str, nil
-}
-
-// infoNumber returns a field of INFO, or 0 if it is missing.
-func infoNumber(info, name string) int64 {
-	n, _ := strconv.ParseInt(redisconn.InfoField(info, name), 10, 64)
-	return n
 }

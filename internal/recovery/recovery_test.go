@@ -23,6 +23,7 @@ import (
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/storetest"
 	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -55,10 +56,11 @@ func newFixture(t *testing.T) *fixture {
 	w := &fixture{T: t, redis: redistest.Start(t)}
 	w.source = Source{Settings: remote.Settings{Path: "file://" + t.TempDir(), Namespace: "korvet"}, Store: objects}
 	w.source.Schema, _ = topicconfig.New(topicconfig.Options{})
-	o, err := redisio.ParseURI(w.redis.URI())
+	parsed, err := redisconn.ParseURI(w.redis.URI())
 	if err != nil {
 		t.Fatal(err)
 	}
+	o := redisio.Options{Options: parsed}
 	o.WriteConnections, o.ReadConnections, o.DialTimeout = 1, 2, 5*time.Second
 	localStore := redisstream.NewStore(redisio.Open(o, slog.New(slog.DiscardHandler)))
 	t.Cleanup(localStore.Close)

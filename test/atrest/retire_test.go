@@ -10,11 +10,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/klauspost/compress/zstd"
+
 	"github.com/redis/rueidis"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/record/compress"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
@@ -70,11 +71,11 @@ func compareWithTool(t *testing.T, s *redistest.Server, redis rueidis.Client, co
 	}
 	for i := 0; i < len(frames); i += 100 {
 		args := []string{"-dc"}
-		id, err := compress.FrameDictionary(frames[i])
-		if err != nil {
+		var header zstd.Header
+		if err := header.Decode(frames[i]); err != nil {
 			t.Fatal(err)
 		}
-		if id > 0 {
+		if id := header.DictionaryID; id > 0 {
 			blob, err := do(t, redis, "HGET", partitionDictionaries, strconv.Itoa(int(id))).AsBytes()
 			if err != nil {
 				t.Fatalf("dictionary %d of entry %d: %v", id, i, err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/buffer"
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/dictionary"
@@ -79,7 +80,7 @@ func (w *world) startBroker(id int) *broker { return w.startBrokerWith(id, nil) 
 func (w *world) startBrokerWith(id int, clock *partition.Clock) *broker {
 	w.instances++
 	b := &broker{localStore: w.connectTo(w.uri.Address), owner: fmt.Sprintf("%d/%06d", id, w.instances)}
-	settings := partition.DefaultSettings()
+	settings := partition.NewSettings(config.Defaults())
 	settings.Owner, settings.Lease, settings.TailCacheBytes = b.owner, lease, w.cacheBytes
 	settings.RemoteMaxWait = time.Minute // reads must wait for the remote tier, not return empty
 	log := slog.New(slog.NewTextHandler(&b.log, &slog.HandlerOptions{Level: slog.LevelError}))
@@ -106,7 +107,7 @@ func (w *world) startBrokerWith(id int, clock *partition.Clock) *broker {
 // dictionarySettings make brokers find published dictionaries quickly. A program is too short for brokers to train
 // their own.
 func dictionarySettings() dictionary.Settings {
-	s := dictionary.DefaultSettings()
+	s := dictionary.NewSettings(config.Defaults())
 	s.Poll = 20 * time.Millisecond
 	return s
 }

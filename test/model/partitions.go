@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/klauspost/compress/zstd"
+
 	"github.com/korvet-io/korvet/internal/record/compress"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -163,7 +165,9 @@ func (w *world) checkDictionaries() error {
 			if frame == "" {
 				continue
 			}
-			id, err := compress.FrameDictionary([]byte(frame))
+			var header zstd.Header
+			err := header.Decode([]byte(frame))
+			id := header.DictionaryID
 			var blob []byte
 			if err == nil && id > 0 {
 				blob, err = w.external.PartitionDictionary(w.ctx, w.keys, id)

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
@@ -44,7 +45,7 @@ func (w *world) prepareTier() {
 	w.opened++
 	t := &w.remote
 	t.path, t.wanted = fmt.Sprintf("file://%s/%d", w.dir, w.opened), w.rnd.IntN(3) > 0 || w.compacted
-	t.reads = remote.DefaultReaderSettings()
+	t.reads = remote.NewReaderSettings(config.Defaults())
 	t.reads.BlockRows = int64(1 + w.rnd.IntN(40))
 	t.reads.CacheBytes = [...]int64{1, 64 << 10, 64 << 20}[w.rnd.IntN(3)]
 	group := [...]int64{1 << 10, 16 << 10, 1 << 20}[w.rnd.IntN(3)]
@@ -101,12 +102,12 @@ func (w *world) openTier(log *slog.Logger) *tier {
 
 // SeekAppend uses a new reader each time: a reader's cache may delay retention, and the model is exact.
 func (t *tier) SeekAppend(ctx context.Context, ref partition.Ref, ms, from int64) (int64, error) {
-	return remote.NewReader(t.Tier, remote.DefaultReaderSettings(), nil).SeekAppend(ctx, ref, ms, from)
+	return remote.NewReader(t.Tier, remote.NewReaderSettings(config.Defaults()), nil).SeekAppend(ctx, ref, ms, from)
 }
 
 // AfterAppend uses a new reader too.
 func (t *tier) AfterAppend(ctx context.Context, ref partition.Ref, ms, from int64) (int64, error) {
-	return remote.NewReader(t.Tier, remote.DefaultReaderSettings(), nil).AfterAppend(ctx, ref, ms, from)
+	return remote.NewReader(t.Tier, remote.NewReaderSettings(config.Defaults()), nil).AfterAppend(ctx, ref, ms, from)
 }
 
 // table opens the topic's table with nothing cached, or returns nil if there is none.

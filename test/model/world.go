@@ -14,6 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -34,10 +35,11 @@ type fixture struct {
 func newFixture(t *testing.T) *fixture {
 	// only the process is killed, so no fsync is needed
 	server := redistest.Start(t, "--appendonly", "yes", "--appendfsync", "no")
-	uri, err := redisio.ParseURI(server.URI())
+	parsed, err := redisconn.ParseURI(server.URI())
 	if err != nil {
 		t.Fatal(err)
 	}
+	uri := redisio.Options{Options: parsed}
 	// With several connections the client picks one at random, so killRedis could leave a broken one behind.
 	client, err := rueidis.NewClient(rueidis.ClientOption{
 		InitAddress: []string{server.Addr()}, DisableCache: true, DisableRetry: true, ForceSingleClient: true,

@@ -60,7 +60,7 @@ func registerAndEncode(t testing.TB, b *harness.Broker, subject string, def sche
 	check(store.Commit(t.Context(), state, change, def.Text))
 	compiled, err := schema.Compile(t.Context(), def, nil)
 	check(err)
-	value, err := codec.Encode(compiled, schema.ID{Number: id}, "", []byte(validatedOrder))
+	value, _, err := codec.Encoder{Schema: compiled, ID: schema.ID{Number: id}}.Encode([]byte(validatedOrder))
 	check(err)
 	return value
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -27,7 +28,7 @@ type broker struct {
 func newBroker(w *world, i int) *broker {
 	b := &broker{w: w, name: fmt.Sprintf("%d/boot", i), pace: 0.5 + w.rnd.Float64()}
 	b.issued = map[issuedOffset]bool{}
-	s := partition.DefaultSettings()
+	s := partition.NewSettings(config.Defaults())
 	s.Owner, s.Lease, s.ProduceTimeout = b.name, leaseMs*time.Millisecond, 0
 	s.RequestTimeout = time.Hour // the simulation decides when connections time out
 	d := partition.Dependencies{

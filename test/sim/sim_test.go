@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -38,10 +39,11 @@ type fixture struct {
 
 func newFixture(t *testing.T) fixture {
 	s := redistest.Start(t)
-	o, err := redisio.ParseURI(s.URI())
+	parsed, err := redisconn.ParseURI(s.URI())
 	if err != nil {
 		t.Fatal(err)
 	}
+	o := redisio.Options{Options: parsed}
 	o.WriteConnections, o.ReadConnections, o.DialTimeout = 1, 2, 5*time.Second
 	redis, err := dialRedis(s.Addr())
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -12,10 +13,11 @@ import (
 
 func TestTierReaderForgetsDroppedSegments(t *testing.T) {
 	redis := redistest.Start(t)
-	o, err := redisio.ParseURI(redis.URI())
+	parsed, err := redisconn.ParseURI(redis.URI())
 	if err != nil {
 		t.Fatal(err)
 	}
+	o := redisio.Options{Options: parsed}
 	o.WriteConnections, o.ReadConnections = 1, 1
 	o.DialTimeout = time.Minute
 	store := redisstream.NewStore(redisio.Open(o, slog.New(slog.DiscardHandler)))

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/redis/rueidis"
@@ -36,13 +35,12 @@ type RedisStore struct {
 	// use.
 	Log *slog.Logger
 
-	client     rueidis.Client
-	namespace  string
-	owner      string
-	timeout    time.Duration
-	scripts    scripts
-	unreadable atomic.Uint64
-	unlisted   unlistedNames
+	client    rueidis.Client
+	namespace string
+	owner     string
+	timeout   time.Duration
+	scripts   scripts
+	unlisted  unlistedNames
 }
 
 var _ Store = (*RedisStore)(nil)
@@ -55,9 +53,6 @@ func NewRedisStore(client rueidis.Client, namespace, owner string, timeout time.
 		scripts: newScripts(),
 	}
 }
-
-// Unreadable counts the malformed fields that were skipped since the start.
-func (s *RedisStore) Unreadable() uint64 { return s.unreadable.Load() }
 
 func (s *RedisStore) namesKey() string               { return s.namespace + ":broker:groups" }
 func (s *RedisStore) commitsKey(group string) string { return s.namespace + ":broker:commit:" + group }

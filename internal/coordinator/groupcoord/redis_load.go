@@ -13,7 +13,7 @@ const (
 	memberScanCount = 100
 )
 
-// load reads a claimed group. It logs, counts and skips malformed fields.
+// load reads a claimed group. It logs and skips malformed fields.
 func (s *RedisStore) load(ctx context.Context, name, generation string) (Loaded, error) {
 	l := loader{offsets: map[TopicPartition]Offset{}}
 	if generation != "" {
@@ -26,7 +26,6 @@ func (s *RedisStore) load(ctx context.Context, name, generation string) (Loaded,
 		return Loaded{}, fmt.Errorf("read members: %w", err)
 	}
 	if l.bad > 0 {
-		s.unreadable.Add(l.bad)
 		s.Log.Warn("skipped unreadable fields of a group", "group", name, "fields", l.bad, "first", l.firstBad)
 	}
 	for _, o := range l.offsets {

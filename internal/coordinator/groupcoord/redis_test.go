@@ -320,8 +320,8 @@ func TestFieldsThatCannotBeReadAreSkippedAndCounted(t *testing.T) {
 	if !slices.Equal(l.Offsets, []Offset{someOffset(0, 1)}) || l.Group.Generation != 6 {
 		t.Errorf("found %+v", l)
 	}
-	if s.Unreadable() != 3 || strings.Count(log.String(), "\n") != 1 || !strings.Contains(log.String(), "fields=3") {
-		t.Errorf("%d fields skipped, log %q", s.Unreadable(), &log)
+	if strings.Count(log.String(), "\n") != 1 || !strings.Contains(log.String(), "fields=3") {
+		t.Errorf("log %q", &log)
 	}
 }
 

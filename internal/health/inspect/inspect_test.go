@@ -19,6 +19,7 @@ import (
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/compress"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -46,10 +47,11 @@ func newFixture(t *testing.T) *fixture {
 		t.Fatal(err)
 	}
 	w := &fixture{T: t, redis: redistest.Start(t), keys: redisstream.NewKeys("korvet", "t", 0)}
-	o, err := redisio.ParseURI(w.redis.URI())
+	parsed, err := redisconn.ParseURI(w.redis.URI())
 	if err != nil {
 		t.Fatal(err)
 	}
+	o := redisio.Options{Options: parsed}
 	o.WriteConnections, o.ReadConnections, o.DialTimeout = 1, 2, 5*time.Second
 	localStore := redisstream.NewStore(redisio.Open(o, slog.New(slog.DiscardHandler)))
 	t.Cleanup(localStore.Close)

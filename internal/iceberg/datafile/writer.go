@@ -266,9 +266,6 @@ func (w *Writer) endFullPage() error {
 	return nil
 }
 
-// Summary returns the statistics of the rows written so far.
-func (w *Writer) Summary() Summary { return w.summary }
-
 // Close writes the last rows and the footer. It does not close the destination.
 func (w *Writer) Close() (Summary, error) {
 	if err := w.endPages(w.columns); err != nil {

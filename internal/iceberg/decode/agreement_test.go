@@ -74,9 +74,9 @@ func compileSamples(t testing.TB) (r sampleRegistry, values [][]byte) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		value, err := codec.Encode(s, schema.ID{Number: int32(i)}, "", []byte(sample.value))
-		if err != nil {
-			t.Fatal(err)
+		value, warnings, err := codec.Encoder{Schema: s, ID: schema.ID{Number: int32(i)}}.Encode([]byte(sample.value))
+		if err != nil || len(warnings) > 0 {
+			t.Fatal(err, warnings)
 		}
 		r = append(r, s)
 		values = append(values, value)

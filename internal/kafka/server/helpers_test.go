@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/config"
 )
 
 // waitTimeout bounds every wait for a condition. No test asserts how long a wait took.
@@ -80,7 +82,7 @@ func start(t *testing.T, h Handler, change func(*Settings)) *fixture {
 
 func startWithPool(t *testing.T, h Handler, change func(*Settings), responses *Pool) *fixture {
 	t.Helper()
-	set := DefaultSettings()
+	set := NewSettings(config.Defaults())
 	if change != nil {
 		change(&set)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/security"
 )
 
@@ -280,7 +281,7 @@ func FuzzLogin(f *testing.F) {
 		encode(authenticateRequest("x")), frame(1, "")))
 	f.Add(slices.Concat(encode(handshakeRequest(0, "A")), []byte("\x00\x00\x00\x04more\x00\x00\x00\x00"), frame(1, "")))
 	f.Fuzz(func(t *testing.T, input []byte) {
-		set, logs := DefaultSettings(), &logBuffer{}
+		set, logs := NewSettings(config.Defaults()), &logBuffer{}
 		set.FailedLoginDelay = 0
 		srv := New(Options{Settings: set, Now: time.Now, Log: slog.New(slog.NewTextHandler(logs, nil)),
 			Handler: handlerFunc(func(_ context.Context, req *Request, reply func(Response, error)) {

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/config"
 )
 
 func TestResponsesAreWrittenInRequestOrder(t *testing.T) {
@@ -269,7 +271,7 @@ func TestShutdownGivesUpWithItsContext(t *testing.T) {
 }
 
 func TestServeAfterShutdownFails(t *testing.T) {
-	s := New(Options{Handler: echo, Settings: DefaultSettings(), Now: time.Now})
+	s := New(Options{Handler: echo, Settings: NewSettings(config.Defaults()), Now: time.Now})
 	if err := s.Shutdown(context.Background()); err != nil {
 		t.Fatal(err)
 	}

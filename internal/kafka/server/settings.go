@@ -64,6 +64,3 @@ func NewSettings(c *config.Config) Settings {
 	}
 	return s
 }
-
-// DefaultSettings returns the settings for the default configuration.
-func DefaultSettings() Settings { return NewSettings(config.Defaults()) }

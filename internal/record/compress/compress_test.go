@@ -137,8 +137,9 @@ func TestDecodeReportsTheMissingDictionary(t *testing.T) {
 			t.Errorf("the error is %v", err)
 		}
 	}
-	if id, err := FrameDictionary(frame); id != 2 || err != nil {
-		t.Errorf("the frame names %d, %v", id, err)
+	var header zstd.Header
+	if err := header.Decode(frame); header.DictionaryID != 2 || err != nil {
+		t.Errorf("the frame names %d, %v", header.DictionaryID, err)
 	}
 	if size, err := FrameSize(frame); size != len(event(1)) || err != nil {
 		t.Errorf("the frame says that it holds %d bytes, %v", size, err)

@@ -22,15 +22,6 @@ const (
 
 var errFrame = errors.New("not one frame")
 
-// FrameDictionary returns the id of the dictionary that a zstd frame needs, or 0 if it needs none.
-func FrameDictionary(frame []byte) (uint32, error) {
-	var h zstd.Header
-	if err := h.Decode(frame); err != nil {
-		return 0, err
-	}
-	return h.DictionaryID, nil
-}
-
 // FrameSize returns the content size in a zstd frame's header. Frames from this package always have one.
 func FrameSize(frame []byte) (int, error) {
 	var h zstd.Header

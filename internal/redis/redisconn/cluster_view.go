@@ -37,8 +37,8 @@ func compareViews(a, b clusterView) int {
 func parseClusterView(source, info string, slots resp.Value) (clusterView, error) {
 	v := clusterView{source: source}
 	// hosted services may omit them
-	v.currentEpoch, _ = strconv.ParseInt(InfoField(info, "cluster_current_epoch"), 10, 64)
-	v.ownEpoch, _ = strconv.ParseInt(InfoField(info, "cluster_my_epoch"), 10, 64)
+	v.currentEpoch = InfoNumber(info, "cluster_current_epoch")
+	v.ownEpoch = InfoNumber(info, "cluster_my_epoch")
 	v.failedSlots, _ = strconv.Atoi(InfoField(info, "cluster_slots_fail"))
 	sourceHost, _, _ := net.SplitHostPort(source)
 	for _, r := range slots.Elems {

@@ -199,3 +199,9 @@ func readInfo(r *resp.Reader) (serverInfo, error) {
 		replica: InfoField(info, "role") == "slave", mode: mode, hasReplicas: len(ListReplicas(info)) > 0,
 	}, nil
 }
+
+// InfoNumber returns a field of INFO, or 0 if it is missing.
+func InfoNumber(info, name string) int64 {
+	n, _ := strconv.ParseInt(InfoField(info, name), 10, 64)
+	return n
+}

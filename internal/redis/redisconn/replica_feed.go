@@ -46,7 +46,7 @@ func ReadFeed(ctx context.Context, node rueidis.Client) (Feed, error) {
 // parseFeed reads a reply to INFO, and the value of client-output-buffer-limit.
 func parseFeed(info, limits string) Feed {
 	number := func(field string) int64 {
-		n, _ := strconv.ParseInt(InfoField(info, field), 10, 64) // a missing field counts as 0
+		n := InfoNumber(info, field) // a missing field counts as 0
 		return n
 	}
 	return Feed{

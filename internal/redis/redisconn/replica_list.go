@@ -24,7 +24,7 @@ func (r Replica) Responding() bool { return r.Online && r.LagSeconds <= maxLagSe
 func ListReplicas(info string) []Replica {
 	const maxReplicas = 1000
 	connected, _ := strconv.Atoi(InfoField(info, "connected_slaves"))
-	offset, _ := strconv.ParseInt(InfoField(info, "master_repl_offset"), 10, 64)
+	offset := InfoNumber(info, "master_repl_offset")
 	var list []Replica
 	for i := range min(connected, maxReplicas) {
 		list = append(list, parseReplica(InfoField(info, "slave"+strconv.Itoa(i)), offset))

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/redis/resp"
 )
@@ -133,10 +134,11 @@ func TestPasswordDatabaseAndUnixSocketAreUsed(t *testing.T) {
 		strings.Replace(s.URI(), "redis://", "redis://korvet:secret@", 1) + "/3",
 		"redis+unix://korvet:secret@" + path + "?db=3",
 	} {
-		o, err := ParseURI(uri)
+		parsed, err := redisconn.ParseURI(uri)
 		if err != nil {
 			t.Fatal(err)
 		}
+		o := Options{Options: parsed}
 		o.WriteConnections, o.ReadConnections, o.DialTimeout = 1, 1, 5*time.Second
 		client := Open(o, slog.New(slog.DiscardHandler))
 		v, err := client.Do(t.Context(), resp.AppendCommand(nil, "CLIENT", "INFO"))
@@ -145,7 +147,8 @@ func TestPasswordDatabaseAndUnixSocketAreUsed(t *testing.T) {
 		}
 		client.Close()
 	}
-	o, _ := ParseURI(strings.Replace(s.URI(), "redis://", "redis://korvet:wrong@", 1))
+	parsed, _ := redisconn.ParseURI(strings.Replace(s.URI(), "redis://", "redis://korvet:wrong@", 1))
+	o := Options{Options: parsed}
 	o.WriteConnections, o.ReadConnections, o.DialTimeout, o.Breaker = 1, 1, 5*time.Second, true
 	client := Open(o, slog.New(slog.DiscardHandler))
 	defer client.Close()
@@ -160,7 +163,7 @@ func TestURIErrorsDoNotRepeatThePassword(t *testing.T) {
 		"redis://user:secret@ho st:6379", "redis://user:secret@host:port", "http://user:secret@host",
 		"redis://user:secret@host/x",
 	} {
-		if _, err := ParseURI(uri); err == nil || strings.Contains(err.Error(), "secret") {
+		if _, err := redisconn.ParseURI(uri); err == nil || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: %v", uri, err)
 		}
 	}

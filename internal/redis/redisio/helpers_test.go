@@ -6,15 +6,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 func testOptions(t testing.TB, s *redistest.Server) Options {
 	t.Helper()
-	o, err := ParseURI(s.URI())
+	parsed, err := redisconn.ParseURI(s.URI())
 	if err != nil {
 		t.Fatal(err)
 	}
+	o := Options{Options: parsed}
 	o.WriteConnections, o.ReadConnections = 2, 2
 	o.DialTimeout, o.Breaker, o.OpenDuration = 5*time.Second, true, 50*time.Millisecond
 	return o

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/resp"
@@ -45,9 +44,9 @@ func (n *node) memory(ctx context.Context) (memoryUse, error) {
 		return memoryUse{}, fmt.Errorf("read memory: %w", err)
 	}
 	// A field that the server hides counts as 0.
-	used, _ := strconv.ParseInt(redisconn.InfoField(v.Str, "used_memory"), 10, 64)
-	limit, _ := strconv.ParseInt(redisconn.InfoField(v.Str, "maxmemory"), 10, 64)
+	used := redisconn.InfoNumber(v.Str, "used_memory")
+	limit := redisconn.InfoNumber(v.Str, "maxmemory")
 	// AOF and replica buffers do not count towards maxmemory.
-	exempt, _ := strconv.ParseInt(redisconn.InfoField(v.Str, "mem_not_counted_for_evict"), 10, 64)
+	exempt := redisconn.InfoNumber(v.Str, "mem_not_counted_for_evict")
 	return memoryUse{max(0, used-exempt), limit}, nil
 }

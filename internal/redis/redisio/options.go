@@ -15,9 +15,3 @@ type Options struct {
 	Breaker          bool          // fail fast while Redis cannot be reached
 	OpenDuration     time.Duration // longest pause between probes while the breaker is open
 }
-
-// ParseURI returns options with the address and credentials of a URI; see redisconn.ParseURI.
-func ParseURI(uri string) (Options, error) {
-	o, err := redisconn.ParseURI(uri)
-	return Options{Options: o}, err
-}

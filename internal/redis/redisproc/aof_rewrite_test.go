@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 func TestRewriteDependsOnGainAndRoom(t *testing.T) {
@@ -71,7 +73,7 @@ func TestDeletedKeysLeaveTheAppendOnlyFile(t *testing.T) {
 		strings.Repeat("x", 1<<20))
 	eventually(t, "the file to shrink", func() bool {
 		info := do(t, p, "INFO")
-		return infoNumber(info, "aof_last_rewrite_time_sec") >= 0 && parseAOFStatus(info).size < 1<<20
+		return redisconn.InfoNumber(info, "aof_last_rewrite_time_sec") >= 0 && parseAOFStatus(info).size < 1<<20
 	})
 }
 

@@ -201,7 +201,7 @@ func (c *child) setBackstop(ctx context.Context) error {
 		return err
 	}
 
-	size := strconv.FormatInt(backstopSize(infoNumber(info, "maxmemory")), 10)
+	size := strconv.FormatInt(backstopSize(redisconn.InfoNumber(info, "maxmemory")), 10)
 	if _, err := call(ctx, c.port, "CONFIG", "SET", "auto-aof-rewrite-min-size", size); err != nil {
 		return err
 	}

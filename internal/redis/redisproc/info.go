@@ -47,12 +47,6 @@ func cpuTime(info string) time.Duration {
 	return user + system
 }
 
-// infoNumber returns a field of INFO, or 0 if it is missing.
-func infoNumber(info, name string) int64 {
-	n, _ := strconv.ParseInt(redisconn.InfoField(info, name), 10, 64)
-	return n
-}
-
 // aofStatus is what Redis reports about its append-only file. Sizes are in bytes.
 type aofStatus struct {
 	size     int64 // of all its parts
@@ -70,19 +64,19 @@ type aofStatus struct {
 }
 
 func parseAOFStatus(info string) aofStatus {
-	isSet := func(field string) bool { return infoNumber(info, field) == 1 }
+	isSet := func(field string) bool { return redisconn.InfoNumber(info, field) == 1 }
 	isOK := func(field string) bool { return redisconn.InfoField(info, field) == "ok" }
 	return aofStatus{
-		size:          infoNumber(info, "aof_current_size"),
-		baseSize:      infoNumber(info, "aof_base_size"),
-		data:          max(0, infoNumber(info, "used_memory")-infoNumber(info, "used_memory_overhead")),
+		size:          redisconn.InfoNumber(info, "aof_current_size"),
+		baseSize:      redisconn.InfoNumber(info, "aof_base_size"),
+		data:          max(0, redisconn.InfoNumber(info, "used_memory")-redisconn.InfoNumber(info, "used_memory_overhead")),
 		writing:       isSet("aof_enabled") && isOK("aof_last_write_status") && !isSet("loading"),
 		rewriting:     isSet("aof_rewrite_in_progress") || isSet("aof_rewrite_scheduled"),
 		rewriteFailed: !isOK("aof_last_bgrewrite_status"),
 		saving:        isSet("rdb_bgsave_in_progress"),
 		receiving:     isSet("master_sync_in_progress") || isSet("loading"),
 		unlinked:      redisconn.InfoField(info, "master_link_status") == "down",
-		rewritingFor:  time.Duration(max(0, infoNumber(info, "aof_current_rewrite_time_sec"))) * time.Second,
+		rewritingFor:  time.Duration(max(0, redisconn.InfoNumber(info, "aof_current_rewrite_time_sec"))) * time.Second,
 	}
 }
 

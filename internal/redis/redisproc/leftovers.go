@@ -4,6 +4,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 // dumpFile is where Redis saves a snapshot, and where it leaves the copy that it has received from a primary.
@@ -42,8 +44,8 @@ func removeReceivedCopy(dir string, before fs.FileInfo, info string) {
 	}
 
 	status := parseAOFStatus(info)
-	hasSaved := infoNumber(info, "rdb_last_bgsave_time_sec") >= 0
-	savedHere := hasSaved && file.ModTime().Unix() <= infoNumber(info, "rdb_last_save_time")
+	hasSaved := redisconn.InfoNumber(info, "rdb_last_bgsave_time_sec") >= 0
+	savedHere := hasSaved && file.ModTime().Unix() <= redisconn.InfoNumber(info, "rdb_last_save_time")
 	if !status.receiving && !status.saving && !savedHere {
 		_ = os.Remove(filepath.Join(dir, dumpFile)) // The next check tries again.
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/wait"
 )
 
@@ -40,9 +41,9 @@ func (p *Process) readMemory(ctx context.Context, port int) (memoryStatus, error
 		return memoryStatus{}, fmt.Errorf("read memory use: %w", err)
 	}
 	return memoryStatus{
-		used:      infoNumber(info, "used_memory"),
-		limit:     infoNumber(info, "maxmemory"),
-		wanted:    p.opt.MaxMemory(infoNumber(info, "total_system_memory")),
+		used:      redisconn.InfoNumber(info, "used_memory"),
+		limit:     redisconn.InfoNumber(info, "maxmemory"),
+		wanted:    p.opt.MaxMemory(redisconn.InfoNumber(info, "total_system_memory")),
 		receiving: parseAOFStatus(info).receiving,
 	}, nil
 }

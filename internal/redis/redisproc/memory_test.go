@@ -1,6 +1,10 @@
 package redisproc
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
+)
 
 func TestMaxMemoryIsRaisedOnlyWhileTheDataExceedsIt(t *testing.T) {
 	const wanted = 8 << 20
@@ -11,7 +15,7 @@ func TestMaxMemoryIsRaisedOnlyWhileTheDataExceedsIt(t *testing.T) {
 
 	o.MaxMemory = func(int64) int64 { return wanted }
 	p = startWith(t, o)
-	field := func(name string) int64 { return infoNumber(do(t, p, "INFO", "memory"), name) }
+	field := func(name string) int64 { return redisconn.InfoNumber(do(t, p, "INFO", "memory"), name) }
 	if got, used := field("maxmemory"), field("used_memory"); got < used || got > 2*used {
 		t.Errorf("maxmemory %d with %d bytes in use", got, used)
 	}

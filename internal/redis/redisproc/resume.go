@@ -57,7 +57,7 @@ func (p *Process) stopWithSnapshot(ctx context.Context, c *child) error {
 	}
 	status := parseAOFStatus(info)
 	switch {
-	case infoNumber(info, "master_repl_offset") == 0:
+	case redisconn.InfoNumber(info, "master_repl_offset") == 0:
 		return nil
 	case redisconn.InfoField(info, "master_port") != "0":
 		return errors.New("it is not detached")
@@ -97,7 +97,7 @@ func (c *child) saveAndExit(ctx context.Context) error {
 		}
 
 		// A replica refuses to stop while it writes its first append-only file after a full copy.
-		if infoNumber(before, "aof_rewrite_in_progress") == 0 || !wait.Sleep(ctx, shutdownRetryPause) {
+		if redisconn.InfoNumber(before, "aof_rewrite_in_progress") == 0 || !wait.Sleep(ctx, shutdownRetryPause) {
 			return err
 		}
 	}

@@ -81,7 +81,7 @@ func TestARestartedMemberCopiesOnlyWhatItMissed(t *testing.T) {
 	do(t, a, "INCR", "count")
 	b = startWith(t, b.opt)
 	follow(t, b, a)
-	if copies := infoNumber(do(t, a, "INFO"), "sync_full"); copies != 1 {
+	if copies := redisconn.InfoNumber(do(t, a, "INFO"), "sync_full"); copies != 1 {
 		t.Errorf("the follower took %d full copies, want only its first", copies)
 	}
 
@@ -91,7 +91,7 @@ func TestARestartedMemberCopiesOnlyWhatItMissed(t *testing.T) {
 	do(t, b, "INCR", "count")
 	a = startWith(t, a.opt)
 	follow(t, a, b)
-	if copies := infoNumber(do(t, b, "INFO"), "sync_full"); copies != 0 {
+	if copies := redisconn.InfoNumber(do(t, b, "INFO"), "sync_full"); copies != 0 {
 		t.Errorf("the former primary took %d full copies", copies)
 	}
 	requireIntact(t, a, 5)

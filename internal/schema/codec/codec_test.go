@@ -150,7 +150,7 @@ func TestEncodeNamesTheField(t *testing.T) {
 		{j, `{"id":1,"note":"long"}`, `field "note": "long" does not satisfy "maxLength": 3`},
 		{j, `{"id":1,"x":{}}`, `field "x": the schema has no such field`},
 	} {
-		if _, err := Encode(c.s, schema.ID{}, "", []byte(c.json)); err == nil || err.Error() != c.want {
+		if _, err := encodeStrictly(c.s, schema.ID{}, "", []byte(c.json)); err == nil || err.Error() != c.want {
 			t.Errorf("%s: got %v, want %s", c.json, err, c.want)
 		}
 	}

@@ -1,7 +1,6 @@
 package codec
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/korvet-io/korvet/internal/schema"
@@ -58,15 +57,6 @@ func (e Encoder) encode(doc *document, found *warnings) ([]byte, error) {
 	}
 	err := w.compact(doc.text)
 	return w.out, err
-}
-
-// Encode is Encoder.Encode for generated JSON, for which a warning is an error.
-func Encode(s *schema.Schema, id schema.ID, message string, json []byte) ([]byte, error) {
-	data, found, err := Encoder{Schema: s, ID: id, Message: message}.Encode(json)
-	if len(found) > 0 {
-		return nil, errors.New(found[0].Text)
-	}
-	return data, err
 }
 
 // warnings holds the first warning of each kind in a document.

@@ -19,12 +19,9 @@ const (
 	maxTemplateDepth = 16
 )
 
-// Template returns indented JSON with a placeholder for each field, to be edited and encoded. For Protobuf it describes
-// the first message. It is empty if the schema is too large. Of a JSON schema it meets the bounds and common formats,
-// but not patterns, conditions or uniqueItems.
-func Template(s *schema.Schema, now time.Time) string { return MessageTemplate(s, "", now) }
-
-// MessageTemplate is Template for the Protobuf message with a name.
+// MessageTemplate returns indented JSON with a placeholder for each field, to be edited and encoded. For Protobuf it
+// describes the named message, or else the first. It is empty if the schema is too large. Of a JSON schema it meets the
+// bounds and common formats, but not patterns, conditions or uniqueItems.
 func MessageTemplate(s *schema.Schema, name string, now time.Time) string {
 	t := &templater{jsonWriter: jsonWriter{limit: maxTemplateBytes}, schema: s, now: now.UTC().Truncate(time.Second)}
 	switch s.Format() {

@@ -28,8 +28,8 @@ func TestTemplatesCanBeEncoded(t *testing.T) {
 			"size":{"enum":[9007199254740993]}}}`, "\"day\": \"2026-03-04\",\n  \"size\": 9007199254740993"},
 	} {
 		s := compile(t, c.format, c.text)
-		template := Template(s, now)
-		if _, err := Encode(s, schema.ID{Number: 1}, "", []byte(template)); err != nil ||
+		template := MessageTemplate(s, "", now)
+		if _, err := encodeStrictly(s, schema.ID{Number: 1}, "", []byte(template)); err != nil ||
 			!strings.Contains(template, c.want) {
 			t.Errorf("%v, want %s in:\n%s", err, c.want, template)
 		}
@@ -58,10 +58,10 @@ func TestTemplatesMeetTheConstraintsOfJSONSchemas(t *testing.T) {
 			`{"id":0,"owner":{"id":0}}`},
 	} {
 		s := compile(t, schema.JSON, c.text)
-		template := Template(s, time.Unix(0, 0))
+		template := MessageTemplate(s, "", time.Unix(0, 0))
 		got := strings.Join(strings.Fields(template), "")
 
-		_, err := Encode(s, schema.ID{Number: 1}, "", []byte(template))
+		_, err := encodeStrictly(s, schema.ID{Number: 1}, "", []byte(template))
 		if err != nil || got != c.want {
 			t.Errorf("%s: %s (%v), want %s", c.text, got, err, c.want)
 		}
@@ -74,7 +74,7 @@ func TestTemplateOfAnExponentialSchemaIsEmpty(t *testing.T) {
 		text = fmt.Sprintf(`{"type":"record","name":"R%d","fields":[{"name":"a","type":%s},{"name":"b","type":"R%[3]d"},
 			{"name":"c","type":"R%[3]d"},{"name":"d","type":"R%[3]d"}]}`, i, text, i-1)
 	}
-	if template := Template(compile(t, schema.Avro, text), time.Now()); template != "" {
+	if template := MessageTemplate(compile(t, schema.Avro, text), "", time.Now()); template != "" {
 		t.Errorf("a template of %d bytes", len(template))
 	}
 }

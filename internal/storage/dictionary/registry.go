@@ -70,9 +70,6 @@ func NewSettings(c *config.Config) Settings {
 	}
 }
 
-// DefaultSettings returns the settings for the default configuration.
-func DefaultSettings() Settings { return NewSettings(config.Defaults()) }
-
 // Dependencies are a registry's collaborators.
 type Dependencies struct {
 	Store    Store

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 )
 
@@ -64,7 +65,7 @@ func (r *fixture) DictionaryTrained(result string) { r.results = append(r.result
 
 func newFixture(t *testing.T, store *memory) *fixture {
 	r := &fixture{t: t, store: store, now: time.Unix(1_800_000_000, 0), alive: true}
-	s := DefaultSettings()
+	s := NewSettings(config.Defaults())
 	s.SampleRecords = 400
 	r.Registry = New(s, Dependencies{
 		Store: store, Observer: r, Log: slog.New(slog.DiscardHandler), Now: func() time.Time { return r.now },

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -22,10 +23,11 @@ func TestBrokerDisconnectsFromADemotedPrimary(t *testing.T) {
 		old, promoted := redistest.Start(t), (*redistest.Server)(nil)
 		promoted = old.Replica()
 		a := redistest.StartProxy(t, old)
-		o, err := redisio.ParseURI(a.URI())
+		parsed, err := redisconn.ParseURI(a.URI())
 		if err != nil {
 			t.Fatal(err)
 		}
+		o := redisio.Options{Options: parsed}
 		given := options(t, old)
 		o.WriteConnections, o.ReadConnections, o.DialTimeout, o.Breaker = 1, 1, given.DialTimeout, true
 		f := newBrokerOn(t, redisstream.NewStore(redisio.Open(o, slog.New(slog.DiscardHandler))), "1/a",

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/record/compress"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
@@ -81,7 +82,7 @@ func newDictionaries(t *testing.T) *dictionaries {
 		wrap: d.answers.wrap, Store: redisstream.NewStore(redisio.Open(options(t, d.redis),
 			slog.New(slog.DiscardHandler))),
 	}
-	d.registry = dictionary.New(dictionary.DefaultSettings(), dictionary.Dependencies{
+	d.registry = dictionary.New(dictionary.NewSettings(config.Defaults()), dictionary.Dependencies{
 		Store: dictionary.RedisStore{Local: h.Store}, Observer: trainingObserver{}, Log: slog.New(slog.DiscardHandler),
 		Now: time.Now, Alive: func(string, string) bool { return true },
 	})
@@ -227,7 +228,7 @@ func newDictionariesReader(d *dictionaries) *fixture {
 	d.t.Helper()
 	d.close()
 	localStore := redisstream.NewStore(redisio.Open(options(d.t, d.redis), slog.New(slog.DiscardHandler)))
-	registry := dictionary.New(dictionary.DefaultSettings(), dictionary.Dependencies{
+	registry := dictionary.New(dictionary.NewSettings(config.Defaults()), dictionary.Dependencies{
 		Store: dictionary.RedisStore{Local: localStore}, Observer: trainingObserver{},
 		Log: slog.New(slog.DiscardHandler),
 		Now: time.Now, Alive: func(string, string) bool { return true },

@@ -111,9 +111,6 @@ func NewSettings(c *config.Config) Settings {
 	}
 }
 
-// DefaultSettings returns the settings for the default configuration.
-func DefaultSettings() Settings { return NewSettings(config.Defaults()) }
-
 // env holds the settings and dependencies that a broker's partitions share. See Dependencies for their contracts.
 type env struct {
 	Settings

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/redis/resp"
@@ -106,7 +107,7 @@ func TestBatchSentJustBeforeItsDeadlineIsAcknowledged(t *testing.T) {
 	ref := newRef("t")
 	f, gate, first := appendInFlight(t, redistest.Start(t), ref, partition.Dependencies{Clock: clock})
 	queued := f.appendAsync(ref, makeBatch(t, -1, -1, -1, 1000, "c"), all)
-	pass(partition.DefaultSettings().ProduceTimeout - time.Millisecond)
+	pass(partition.NewSettings(config.Defaults()).ProduceTimeout - time.Millisecond)
 	gate.verdict <- nil
 	<-gate.arrived
 	pass(time.Second)

@@ -10,8 +10,10 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -36,10 +38,11 @@ type fixture struct {
 }
 
 func options(t testing.TB, s *redistest.Server) redisio.Options {
-	o, err := redisio.ParseURI(s.URI())
+	parsed, err := redisconn.ParseURI(s.URI())
 	if err != nil {
 		t.Fatal(err)
 	}
+	o := redisio.Options{Options: parsed}
 	o.WriteConnections, o.ReadConnections = 2, 2
 	o.DialTimeout, o.Breaker, o.OpenDuration = 2*time.Second, true, 30*time.Second
 	return o
@@ -69,7 +72,7 @@ func newBrokerOn(
 	if d.Observer == nil {
 		d.Observer = nopObserver{}
 	}
-	settings := partition.DefaultSettings()
+	settings := partition.NewSettings(config.Defaults())
 	settings.Owner = owner
 	if change != nil {
 		change(&settings)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/record/compress"
@@ -45,7 +46,7 @@ func zstdFixture(b *testing.B, ref partition.Ref, raw []byte, values partition.V
 	s := redistest.Start(b)
 	localStore := redisstream.NewStore(redisio.Open(options(b, s), slog.New(slog.DiscardHandler)))
 	c := trainingObserver{make(chan string, 1)}
-	r := dictionary.New(dictionary.DefaultSettings(), dictionary.Dependencies{
+	r := dictionary.New(dictionary.NewSettings(config.Defaults()), dictionary.Dependencies{
 		Store: dictionary.RedisStore{Local: localStore}, Observer: c, Log: slog.New(slog.DiscardHandler), Now: time.Now,
 		Alive: func(string, string) bool { return true },
 	})

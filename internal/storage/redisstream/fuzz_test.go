@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/resp"
 )
@@ -208,10 +209,11 @@ func FuzzParseURI(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, uri string) {
-		o, err := redisio.ParseURI(uri)
+		parsed, err := redisconn.ParseURI(uri)
 		if err != nil {
 			return
 		}
+		o := redisio.Options{Options: parsed}
 		if o.Address == "" || o.Network == "tcp" && strings.HasSuffix(o.Address, ":") ||
 			o.Network != "tcp" && o.Network != "unix" || o.DB < 0 {
 			t.Fatalf("%q gave %+v", uri, o)

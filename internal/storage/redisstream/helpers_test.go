@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
@@ -25,10 +26,11 @@ type endpoint interface{ URI() string }
 
 func testOptions(t testing.TB, s endpoint) redisio.Options {
 	t.Helper()
-	o, err := redisio.ParseURI(s.URI())
+	parsed, err := redisconn.ParseURI(s.URI())
 	if err != nil {
 		t.Fatal(err)
 	}
+	o := redisio.Options{Options: parsed}
 	o.WriteConnections, o.ReadConnections = 2, 2
 	o.DialTimeout, o.Breaker, o.OpenDuration = 5*time.Second, true, 50*time.Millisecond
 	return o

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
@@ -55,10 +56,11 @@ func TestReplicasConfirmWithoutAReplicationID(t *testing.T) {
 	t.Parallel()
 	s, log := redistest.Start(t), slog.New(slog.DiscardHandler)
 	s.Replica()
-	o, err := redisio.ParseURI(redistest.StartProxy(t, s, "master_replid").URI())
+	parsed, err := redisconn.ParseURI(redistest.StartProxy(t, s, "master_replid").URI())
 	if err != nil {
 		t.Fatal(err)
 	}
+	o := redisio.Options{Options: parsed}
 	o.WriteConnections, o.ReadConnections, o.DialTimeout = 2, 2, 30*time.Second
 	o.Durability = oneReplica
 	b := &fixture{TB: t, Server: s, localStore: NewStore(redisio.Open(o, log)), keys: NewKeys("korvet", "t", 0)}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
@@ -29,11 +30,11 @@ var workerOptions = datafile.Options{PageBytes: datafile.DefaultPageBytes, RowGr
 // BenchmarkColdSequentialRead reads 100-byte records from file:// sequentially, with an empty cache.
 func BenchmarkColdSequentialRead(b *testing.B) {
 	const n = 1_000_000
-	g := newRig(b, DefaultReaderSettings())
+	g := newRig(b, NewReaderSettings(config.Defaults()))
 	g.commit(g.write(span(0, n/2), hundredByteRow, workerOptions), g.write(span(n/2, n), hundredByteRow, workerOptions))
 	count := 0
 	for b.Loop() {
-		r := NewReader(g.tier, DefaultReaderSettings(), nil)
+		r := NewReader(g.tier, NewReaderSettings(config.Defaults()), nil)
 		for from := int64(0); from < n; {
 			bytes, err := 0, error(nil)
 			from, err = r.Read(context.Background(), g.ref, partition.RemoteRead{From: from, End: n, Bytes: 1 << 20},
@@ -57,11 +58,11 @@ func BenchmarkColdSequentialRead(b *testing.B) {
 // The table's file list is already loaded.
 func BenchmarkColdSeek(b *testing.B) {
 	const n = 1_000_000
-	g := newRig(b, DefaultReaderSettings())
+	g := newRig(b, NewReaderSettings(config.Defaults()))
 	g.commit(g.write(span(0, n), hundredByteRow, workerOptions))
 	at, took := int64(0), []time.Duration{}
 	for b.Loop() {
-		r := NewReader(g.tier, DefaultReaderSettings(), nil)
+		r := NewReader(g.tier, NewReaderSettings(config.Defaults()), nil)
 		r.indexes = g.reader.indexes
 		if _, err := r.snapshotOf(context.Background(), g.ref); err != nil {
 			b.Fatal(err)
@@ -86,7 +87,7 @@ func BenchmarkColdSeek(b *testing.B) {
 // time.
 func BenchmarkColdConsume(b *testing.B) {
 	const n = 1_000_000
-	w := newTieredLog(b, DefaultReaderSettings())
+	w := newTieredLog(b, NewReaderSettings(config.Defaults()))
 	w.commit(w.write(span(0, n/2), hundredByteRow, workerOptions), w.write(span(n/2, n), hundredByteRow, workerOptions))
 	w.redis.Do("HSET", w.keys.Leader, "topic", w.ref.TopicID())
 	// as after Redis was lost

@@ -3,13 +3,14 @@ package remote
 import (
 	"testing"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 )
 
 func TestReadAheadGrowsWithProgressAndIsSharedByActiveConsumers(t *testing.T) {
 	const mib = 1 << 20
 	var c cursors
-	settings, now := DefaultReaderSettings(), cursorLifetime
+	settings, now := NewReaderSettings(config.Defaults()), cursorLifetime
 	settings.CacheBytes = 128 * mib
 	read := func(p int32, offset int64) int64 {
 		at := cursor{partition.Ref{Partition: p}, offset}

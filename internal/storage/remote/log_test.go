@@ -14,10 +14,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -52,10 +54,11 @@ func newTieredLog(t testing.TB, s ReaderSettings) *tieredLog {
 }
 
 func (w *tieredLog) openLocalStore() *redisstream.Store {
-	o, err := redisio.ParseURI(w.redis.URI())
+	parsed, err := redisconn.ParseURI(w.redis.URI())
 	if err != nil {
 		w.Fatal(err)
 	}
+	o := redisio.Options{Options: parsed}
 	o.WriteConnections, o.ReadConnections, o.DialTimeout = 2, 2, 2*time.Second
 	localStore := redisstream.NewStore(redisio.Open(o, slog.New(slog.DiscardHandler)))
 	w.Cleanup(localStore.Close)
@@ -63,7 +66,7 @@ func (w *tieredLog) openLocalStore() *redisstream.Store {
 }
 
 func (w *tieredLog) broker(owner string) *partition.Manager {
-	s := partition.DefaultSettings()
+	s := partition.NewSettings(config.Defaults())
 	s.Owner, s.TailCacheBytes, s.RemoteMaxWait = owner, 20<<10, time.Minute
 	m := partition.NewManager(s, partition.Dependencies{
 		LocalStore: w.openLocalStore(), Remote: NewReader(w.tier, w.reader.ReaderSettings, nil), Observer: noObserver{},

@@ -42,9 +42,6 @@ func NewReaderSettings(c *config.Config) ReaderSettings {
 	}
 }
 
-// DefaultReaderSettings returns the settings for the default configuration.
-func DefaultReaderSettings() ReaderSettings { return NewReaderSettings(config.Defaults()) }
-
 const (
 	// loadTimeout bounds each read from the store, which continues after its readers have stopped waiting.
 	loadTimeout = time.Minute

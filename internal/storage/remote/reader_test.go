@@ -15,6 +15,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/parquet-go/parquet-go"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/record"
@@ -66,7 +67,7 @@ func TestConcurrentConsumers(t *testing.T) {
 }
 
 func TestRandomSeekRequestsAnIndexAndOneRange(t *testing.T) {
-	s := DefaultReaderSettings()
+	s := NewReaderSettings(config.Defaults())
 	g := newRig(t, s)
 	g.reader.gap = objectGap
 	g.commit(g.write(span(0, 20_000), plain,
@@ -301,9 +302,6 @@ func TestSearchesByTime(t *testing.T) {
 	if got, err := g.reader.SeekTime(t.Context(), g.ref, 1<<50, partition.RemoteRead{From: 0, End: 4000}); err != nil ||
 		got.Offset >= 0 || len(g.requests.Take()) > 0 {
 		t.Errorf("future timestamp: %+v, %v, and files were read", got, err)
-	}
-	if bytes, err := g.reader.Bytes(t.Context(), g.ref, 1500); err != nil || bytes <= 0 {
-		t.Errorf("%d bytes, %v", bytes, err)
 	}
 	if start, end, err := g.reader.Range(t.Context(), g.ref); err != nil || start != 0 || end != 4000 {
 		t.Errorf("the table has %d to %d, %v", start, end, err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
@@ -42,7 +43,7 @@ type rig struct {
 
 // small returns settings that divide a file of a few thousand records into many blocks.
 func small() ReaderSettings {
-	s := DefaultReaderSettings()
+	s := NewReaderSettings(config.Defaults())
 	s.BlockRows, s.AheadBytes = 100, 16<<10
 	return s
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/record"
@@ -69,7 +70,7 @@ func TestRunsAreReadInOrderWithAnyCache(t *testing.T) {
 
 func TestRunsAreReadAheadAsStored(t *testing.T) {
 	t.Parallel()
-	g := newRig(t, DefaultReaderSettings())
+	g := newRig(t, NewReaderSettings(config.Defaults()))
 	g.clusterByKey(1)
 	firstHalf := func(r *record.Record, _ int64) bool { return r.Offset < 3000 }
 	q := partition.RemoteRead{End: 6000, Bytes: 1 << 20}

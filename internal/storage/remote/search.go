@@ -136,23 +136,6 @@ func (r *Reader) snapshotOf(ctx context.Context, ref partition.Ref) (*snapshot, 
 	return s, nil
 }
 
-// Bytes returns the total size of a partition's data files that end at or after an offset.
-func (r *Reader) Bytes(ctx context.Context, ref partition.Ref, from int64) (int64, error) {
-	s, err := r.snapshotOf(ctx, ref)
-	if err != nil {
-		return 0, err
-	}
-	bytes := int64(0)
-	for _, c := range s.from(ref.Partition, from) {
-		for i := range c.files {
-			if c.files[i].Last >= from {
-				bytes += c.files[i].Bytes
-			}
-		}
-	}
-	return bytes, nil
-}
-
 // Range returns the first offset of a partition in the table, and the offset after the last one ever committed. They
 // are equal if the table holds no records of the partition.
 func (r *Reader) Range(ctx context.Context, ref partition.Ref) (start, end int64, err error) {

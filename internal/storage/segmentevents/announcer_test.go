@@ -20,6 +20,7 @@ import (
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -107,10 +108,11 @@ func newFixture(t *testing.T) *fixture {
 		t.Fatal(err)
 	}
 	w := &fixture{T: t, redis: redistest.Start(t), store: objects, logs: &logs{records: map[int32][]record.Record{}}}
-	o, err := redisio.ParseURI(w.redis.URI())
+	parsed, err := redisconn.ParseURI(w.redis.URI())
 	if err != nil {
 		t.Fatal(err)
 	}
+	o := redisio.Options{Options: parsed}
 	o.WriteConnections, o.ReadConnections, o.DialTimeout = 1, 2, 5*time.Second
 	localStore := redisstream.NewStore(redisio.Open(o, slog.New(slog.DiscardHandler)))
 	t.Cleanup(localStore.Close)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/record"
@@ -104,7 +105,7 @@ func (r *rig) broker(localStore *redisstream.Store, store objstore.Store) *parti
 	}
 	writer := l0.NewWriter(writing, objects, l0.NewBacklog(objects, 1<<30, noObserver{}, discard), noObserver{})
 	shared := sharedStore{&r.uploads, writer, l0.NewCache(objects, 1<<20, noObserver{})}
-	s := partition.DefaultSettings()
+	s := partition.NewSettings(config.Defaults())
 	s.Owner, s.TailCacheBytes = "1/"+uuid.Must(uuid.NewV7()).String(), 1
 	s.RemoteMaxWait, s.RemoteSearch = time.Minute, time.Minute
 	m := partition.NewManager(s, partition.Dependencies{

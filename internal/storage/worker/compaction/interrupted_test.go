@@ -53,10 +53,11 @@ func TestCopyIsRemovedOnAFullRedis(t *testing.T) {
 // awaitingReplicas makes a compactor that waits for the replicas of the log's Redis.
 func (l *keyedLog) awaitingReplicas() *Compactor {
 	l.Helper()
-	o, err := redisio.ParseURI(l.URI())
+	parsed, err := redisconn.ParseURI(l.URI())
 	if err != nil {
 		l.Fatal(err)
 	}
+	o := redisio.Options{Options: parsed}
 	o.WriteConnections, o.ReadConnections, o.DialTimeout = 1, 1, 20*time.Second
 	o.Durability = redisconn.Durability{Namespace: "korvet", Replicas: redisconn.CountReplicas, MinReplicas: -1}
 	client := redisio.Open(o, slog.New(slog.DiscardHandler))

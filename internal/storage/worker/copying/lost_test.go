@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/korvet-io/korvet/internal/config"
 	objectstore "github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -88,7 +89,7 @@ func TestPartitionThatIsNewNeedsNoStore(t *testing.T) {
 
 func TestBrokerWithoutRemoteTierDoesNotRestartATieredLog(t *testing.T) {
 	w := newLost(t)
-	s := partition.DefaultSettings()
+	s := partition.NewSettings(config.Defaults())
 	s.Owner = "9/b"
 	localStore := workertest.OpenLocalStore(t, w.Redis.URI())
 	t.Cleanup(localStore.Close)

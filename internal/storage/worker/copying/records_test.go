@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/compress"
@@ -144,7 +145,7 @@ func trained(t *testing.T, id uint32) *compress.Dictionary {
 
 func TestValuesWithDictionariesAreCopiedDecoded(t *testing.T) {
 	c := tiertest.New(t)
-	c.Storage.Copier.Dictionaries = dictionary.New(dictionary.DefaultSettings(), dictionary.Dependencies{
+	c.Storage.Copier.Dictionaries = dictionary.New(dictionary.NewSettings(config.Defaults()), dictionary.Dependencies{
 		Store: dictionary.RedisStore{Local: c.LocalStore}, Log: slog.New(slog.DiscardHandler),
 	})
 	p := c.Tiered("dictionaries", map[string]string{

@@ -17,6 +17,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/metadata"
 	objectstore "github.com/korvet-io/korvet/internal/objstore"
@@ -95,12 +96,12 @@ func (w *rewound) open() {
 	w.store = &flakyStore{Store: w.Plain}
 	tier.Store = w.store
 	w.brokers++
-	s := partition.DefaultSettings()
+	s := partition.NewSettings(config.Defaults())
 	s.Owner, s.Lease = fmt.Sprintf("%d/b", w.brokers), 200*time.Millisecond
 	s.RemoteRetry = 20 * time.Millisecond
 	localStore := workertest.OpenLocalStore(w, w.Redis.URI())
 	w.broker = partition.NewManager(s, partition.Dependencies{
-		LocalStore: localStore, Remote: remote.NewReader(tier, remote.DefaultReaderSettings(), nil),
+		LocalStore: localStore, Remote: remote.NewReader(tier, remote.NewReaderSettings(config.Defaults()), nil),
 		Observer: nopObserver{},
 		Log:      slog.New(slog.NewTextHandler(&w.logBuffer, nil)),
 		Tiered:   func(ref partition.Ref) bool { return w.Tables.MayHave(ref) },

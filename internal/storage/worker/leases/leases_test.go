@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -23,10 +24,11 @@ type fixture struct {
 func newFixture(t testing.TB) *fixture {
 	t.Helper()
 	server := redistest.Start(t)
-	o, err := redisio.ParseURI(server.URI())
+	parsed, err := redisconn.ParseURI(server.URI())
 	if err != nil {
 		t.Fatal(err)
 	}
+	o := redisio.Options{Options: parsed}
 	o.WriteConnections, o.ReadConnections, o.DialTimeout = 1, 1, 5*time.Second
 	client := redisio.Open(o, slog.New(slog.DiscardHandler))
 	t.Cleanup(client.Close)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore/storetest"
@@ -309,7 +310,7 @@ func TestReadsWithAnOutdatedLogStartGetNoHistory(t *testing.T) {
 	r := newRig(t, forever())
 	r.addAged(9, 1)
 	r.ticks(3)
-	reader := remote.NewReader(tiertest.Tier(r, r.Root, r.Tables, r.Plain), remote.DefaultReaderSettings(), nil)
+	reader := remote.NewReader(tiertest.Tier(r, r.Root, r.Tables, r.Plain), remote.NewReaderSettings(config.Defaults()), nil)
 	ref := partition.Ref{Topic: "t", ID: r.part.Topic.ID}
 	all := partition.RemoteRead{End: 200}
 	if found, err := reader.SeekTime(t.Context(), ref, 0, all); err != nil || found.Offset != 100 {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/objstore/storetest"
 	"github.com/korvet-io/korvet/internal/record"
@@ -67,7 +68,7 @@ func newAgedRig(t *testing.T, days int) *agedRig {
 	tier := r.tier()
 	r.Storage.Copier.Tables = r.TablesOn(r.store)
 	maintainer := r.Storage.Maintainer.(*upkeep.Maintainer)
-	maintainer.Times = remote.NewReader(tier, remote.DefaultReaderSettings(), nil)
+	maintainer.Times = remote.NewReader(tier, remote.NewReaderSettings(config.Defaults()), nil)
 	maintainer.Tables = func(topic uuid.UUID) (upkeep.Table, bool) {
 		entry, ok := r.Tables.Find(topic)
 		return tier.Table(entry), ok
@@ -121,7 +122,7 @@ func memoryOnce(do func() any) (allocated, retained int64) {
 
 // serve does what a broker does for a consumer that searches by time and reads the log from the table.
 func (r *agedRig) serve(tier *remote.Tier) *remote.Reader {
-	reader := remote.NewReader(tier, remote.DefaultReaderSettings(), nil)
+	reader := remote.NewReader(tier, remote.NewReaderSettings(config.Defaults()), nil)
 	ref := partition.Ref{Topic: "t", ID: r.part.Topic.ID}
 	log := partition.RemoteRead{From: r.part.Status().LogStart, End: r.part.Next}
 	found, err := reader.SeekTime(r.Context(), ref, 0, log)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	objectstore "github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/objstore/storetest"
@@ -27,7 +28,7 @@ func newMaintainer(c *tiertest.Rig, s objectstore.Store, redis *redisstream.Stor
 	c.Helper()
 	tier := tiertest.Tier(c, c.Root, c.Tables, s)
 	return upkeep.New(upkeep.Dependencies{
-		Redis: redis, Times: remote.NewReader(tier, remote.DefaultReaderSettings(), nil), Observer: nopObserver{},
+		Redis: redis, Times: remote.NewReader(tier, remote.NewReaderSettings(config.Defaults()), nil), Observer: nopObserver{},
 		Log: slog.New(slog.DiscardHandler),
 		Tables: func(topic uuid.UUID) (upkeep.Table, bool) {
 			e, ok := c.Tables.Find(topic)

@@ -16,6 +16,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 	"github.com/google/uuid"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/fileio"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
@@ -61,7 +62,7 @@ func newRigOn(tiers *tiertest.Rig, configs map[string]string) *rig {
 func (r *rig) restart() {
 	tier := tiertest.Tier(r, r.Root, r.Tables, r.Plain)
 	r.Storage.Copier = r.Copier(r.LocalStore)
-	reads := remote.DefaultReaderSettings()
+	reads := remote.NewReaderSettings(config.Defaults())
 	reads.Stale = 0
 	r.Storage.Maintainer = upkeep.New(upkeep.Dependencies{
 		Redis: r.LocalStore, Times: remote.NewReader(tier, reads, nil), Observer: r, Log: r.Logger(),

@@ -15,6 +15,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -37,10 +38,11 @@ type Rig struct {
 // OpenLocalStore opens the local tier on a Redis, and closes it when the test ends.
 func OpenLocalStore(t testing.TB, uri string) *redisstream.Store {
 	t.Helper()
-	o, err := redisio.ParseURI(uri)
+	parsed, err := redisconn.ParseURI(uri)
 	if err != nil {
 		t.Fatal(err)
 	}
+	o := redisio.Options{Options: parsed}
 	o.WriteConnections, o.ReadConnections = 1, 2
 	o.DialTimeout = 20 * time.Second
 	s := redisstream.NewStore(redisio.Open(o, slog.New(slog.DiscardHandler)))

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/partition"
@@ -31,7 +32,7 @@ func (unobserved) Fenced(string)                             {}
 
 // Lead takes the partition over until the test ends.
 func (p *Part) Lead(layout record.Layout) *Leader {
-	s := partition.DefaultSettings()
+	s := partition.NewSettings(config.Defaults())
 	s.Owner, s.ProduceTimeout = "1/x", 0
 	logs := partition.NewManager(s, partition.Dependencies{LocalStore: p.LocalStore, Observer: unobserved{},
 		Log: slog.New(slog.DiscardHandler)})

@@ -31,10 +31,11 @@ type fixture struct {
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	f := &fixture{Server: redistest.Start(t), t: t}
-	o, err := redisio.ParseURI(f.URI())
+	parsed, err := redisconn.ParseURI(f.URI())
 	if err != nil {
 		t.Fatal(err)
 	}
+	o := redisio.Options{Options: parsed}
 	o.WriteConnections, o.ReadConnections, o.DialTimeout = 1, 1, 5*time.Second
 	f.Store = redisstream.NewStore(redisio.Open(o, slog.New(slog.DiscardHandler)))
 	t.Cleanup(f.Store.Close)

@@ -273,9 +273,14 @@ func (c *Chain) CheckBase(ctx context.Context, base *Version) (_ *Version, err e
 }
 
 func (c *Chain) commit(ctx context.Context, base *Version, m table.Metadata) (*Version, error) {
+	// The put-if-absent alone is not enough, because it succeeds wherever a file is missing. If the table has been
+	// deleted, it would bring back a table without data files.
 	if _, err := c.CheckBase(ctx, base); err != nil {
 		return nil, err
 	}
+
+	// Old versions are deleted after a while. A writer that was paused for that long could write such a number again,
+	// and would believe in a commit that no reader ever sees.
 	if c.Now().Sub(base.read) > maxAge {
 		return nil, ErrStale
 	}
@@ -291,6 +296,8 @@ func (c *Chain) put(ctx context.Context, number int64, m table.Metadata) (*Versi
 		return nil, fmt.Errorf("write table's metadata: %w", err)
 	}
 	v := &Version{Number: number, Location: c.location(number), Raw: raw, Metadata: m, read: began}
+
+	// This is the commit point. Of several writers that planned on the same version, exactly one creates the next.
 	err = c.Store.PutIfAbsent(ctx, v.Location, raw)
 	if errors.Is(err, objstore.ErrExists) {
 		existing, readErr := c.Store.Read(ctx, v.Location)
@@ -305,6 +312,9 @@ func (c *Chain) put(ctx context.Context, number int64, m table.Metadata) (*Versi
 	if err != nil {
 		return nil, fmt.Errorf("write table's metadata: %w", err)
 	}
+
+	// The hints only save requests. Current reads forward from them until there is no next version, so a crash here
+	// loses nothing.
 	c.Cache.put(v)
 	c.recent.record(v, began)
 	_ = c.Hint.Store(ctx, c.Location, number)

@@ -79,9 +79,12 @@ type appendPlan struct {
 
 // planAppend checks the files of an append, and returns what it commits.
 func planAppend(base *State, fence int64, files []Added) (*appendPlan, error) {
+	// These checks are made on base, and the commit succeeds only if base is still the newest version. So they hold at
+	// the moment of the commit, without a lock.
 	if err := base.checkFence(fence); err != nil {
 		return nil, fmt.Errorf("append to table: %w", err)
 	}
+
 	var change fileChange
 	ends := maps.Clone(base.Ends)
 	firsts := map[int32]int64{}
@@ -90,6 +93,9 @@ func planAppend(base *State, fence int64, files []Added) (*appendPlan, error) {
 		if f.Empty() {
 			f.FirstOffset, f.LastOffset = ends[f.Partition], ends[f.Partition]
 		}
+
+		// Each offset enters the table once. A file that begins below the partition's end would give queries duplicate
+		// rows.
 		if f.FirstOffset < ends[f.Partition] || f.LastOffset < f.FirstOffset || f.End <= f.LastOffset {
 			return nil, fmt.Errorf("append to table: %w: partition %d, %d to %d, table's end %d",
 				ErrOverlap, f.Partition, f.FirstOffset, f.LastOffset, ends[f.Partition])
@@ -108,6 +114,9 @@ func planAppend(base *State, fence int64, files []Added) (*appendPlan, error) {
 		}
 		change.add(d, unsequenced)
 	}
+
+	// The new ends are committed together with the files, and the next round starts from them. If progress were stored
+	// anywhere else, a crash between the two writes would make it repeat or skip records.
 	number := strconv.FormatInt(fence, 10)
 	properties := iceberg.Properties{fenceProperty: number}
 	summary := iceberg.Properties{fenceProperty: number}

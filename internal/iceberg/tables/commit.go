@@ -65,6 +65,8 @@ func (c *committer) commitFiles(
 	if err != nil {
 		return nil, err
 	}
+
+	// The fencing number is stored with the commit. From then on, the table refuses any worker with an older lease.
 	updates = append(updates, table.NewSetPropertiesUpdate(d.fenced(d.properties)))
 	summary := table.Summary{Operation: d.operation, Properties: d.fenced(d.summary)}
 	w := &snapshotWriter{store: c.store, reader: c.reader, metadata: m}
@@ -79,6 +81,9 @@ func (c *committer) commitFiles(
 	if err != nil {
 		return nil, fmt.Errorf("write manifests: %w", err)
 	}
+
+	// Everything that the snapshot names is uploaded before the commit, so a reader never meets a missing file. A crash
+	// until then leaves only orphans, which table maintenance deletes.
 	base, err = c.uploadAndCheckBase(ctx, w, base)
 	if err != nil {
 		return nil, err

@@ -116,11 +116,15 @@ func (v View) choose(present []int) (*State, string) {
 	if len(voters) < v.State.Majority() || awaitsVotes {
 		return nil, underWay
 	}
+
 	complete := slices.DeleteFunc(slices.Clone(voters), func(i int) bool { return !v.Reports[i].Complete })
 	if bar, known := v.safePosition(complete); known {
 		safe := slices.DeleteFunc(complete, func(i int) bool { return v.Reports[i].Position.Compare(bar) < 0 })
 		return v.elect(safe, false)
 	}
+
+	// No position is known to be safe. If every member has crashed, as in a power cut, waiting cannot bring a better
+	// one. The highest then wins, and the possible loss is recorded.
 	allUnclean := len(voters) == len(v.Reports) && len(complete) == 0
 	if allUnclean || v.AcceptLoss {
 		highest := v.Reports[slices.MaxFunc(voters, v.compare)].Position

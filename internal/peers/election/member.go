@@ -86,18 +86,26 @@ func (m *Member) Leave() { m.leaving = true }
 
 // Next returns the next step, given the newest state that is known. Observe must have been called.
 func (m *Member) Next(state State) Step {
+	// A delayed message must not take the member back to a primary that it has already voted to replace.
 	if state.Version < m.record.State.Version {
 		state = m.record.State
 	}
+
+	// Redis is detached before the new election epoch is saved, and reports carry only what is saved. So by the time a
+	// vote is counted, its Redis confirms nothing for the old primary, and its position is final.
 	wanted := m.wantedRole(state)
 	sameRole := m.role == wanted || (m.role == Serving && wanted == Promoted)
 	keepsRole := sameRole && state.ElectionEpoch == m.record.State.ElectionEpoch
 	if m.role != Detached && !keepsRole {
 		return Step{Action: Detach}
 	}
+
+	// The vote reaches the disk before the member acts on it. After a crash, a member that had forgotten its vote could
+	// follow the old primary again, and give it a majority for writes that the new one lacks.
 	if record := m.wantedRecord(state, wanted); !record.equal(m.record) {
 		return Step{Action: Save, Record: record}
 	}
+
 	step := Step{ElectionEpoch: state.ElectionEpoch, Primary: state.Primary()}
 	switch {
 	case m.role == Detached && wanted == Following:
@@ -105,6 +113,8 @@ func (m *Member) Next(state State) Step {
 	case m.role == Detached && wanted == Promoted:
 		step.Action = Promote
 	case m.role == Promoted:
+		// The winner serves only once a majority have its election epoch. Until then, a later election could choose a
+		// server with other unconfirmed writes, and records that this one had served would disappear.
 		step.Action = Confirm
 	}
 	return step
@@ -167,10 +177,15 @@ func (m *Member) wantedRecord(state State, wanted Role) Record {
 	if !m.admitted(state) { // another disk has stood in for this one
 		return record
 	}
+
+	// Completeness belongs to one run of Redis. A crash can lose the end of the append-only file, and a member that
+	// still counted as complete would then vouch for writes that it no longer has.
 	isPrimary := m.role == Promoted || m.role == Serving
 	if m.complete() || m.reached(m.goal) || (isPrimary && m.server.Position.HasData) {
 		record.CompleteRun = m.server.RunID
 	}
+
+	// A detached Redis confirms nothing more, so a later run that has this position has lost nothing.
 	if record.CompleteRun != "" && wanted == Detached {
 		record.StoppedAt = m.server.Position
 	}

@@ -48,8 +48,10 @@ func (j *job) run(ctx context.Context) (*tables.View, error) {
 	}
 }
 
-// attempt is run for one version of the table. That is read before the logs, so that they end at or after it.
+// attempt builds a view on one version of the table.
 func (j *job) attempt(ctx context.Context) (*tables.View, error) {
+	// The table is read before the logs. In the other order, a copy in between could make the table end above the logs
+	// as they were read, which looks like a Redis that has lost records.
 	if err := j.readTable(ctx); err != nil {
 		return nil, err
 	}
@@ -62,9 +64,13 @@ func (j *job) attempt(ctx context.Context) (*tables.View, error) {
 	defer j.closeTail()
 
 	j.skipCopiedLogs()
+
+	// The ends were read from the primary, without asking the leaders for their high watermarks. Until the replicas
+	// have those records, a failover could remove rows that a query has already returned.
 	if err := j.confirm(ctx); err != nil {
 		return nil, err
 	}
+
 	j.found = j.dueNow()
 	if j.tail.view != nil && !j.behind() {
 		return j.tail.view, nil
@@ -75,6 +81,8 @@ func (j *job) attempt(ctx context.Context) (*tables.View, error) {
 	}
 	defer j.builders.Release(1)
 
+	// The worker may copy and drop records while they are being read. This version of the table lacks them, so the
+	// attempt fails instead of leaving a gap, and the load repeats it on the newer version.
 	err := j.extend(ctx)
 	if leftRedis(err) || errors.Is(err, errTooLarge) {
 		j.gate.overtakenAt = j.now()

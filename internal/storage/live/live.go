@@ -1,6 +1,12 @@
 // Package live shows a topic's table together with the records that have not been copied to it yet. It writes those to
 // files of their own, the table's tail, and returns metadata with a snapshot that is never committed. Any process can do
 // that, without the partitions' leaders or the storage worker. See docs/adr/live-tables.md.
+//
+// A view keeps three invariants, which job.attempt establishes step by step:
+//
+//   - No record is shown twice or left out. The tail begins exactly where one version of the table ends.
+//   - Nothing is shown that could be taken back. The tail ends at the last stable offset, and the replicas have it.
+//   - The view is fresh. It has every record that a consumer could read before the load began.
 package live
 
 import (
@@ -204,6 +210,8 @@ func (l *Tables) load(ctx context.Context, entry metadata.Table) (*tables.View, 
 	var owed *due
 	var cause error
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+		// Loads share a refresh, but only one that has not begun to read. A running one may have read the logs before
+		// the caller's last record was written.
 		r := l.nextRefresh(entry, owed)
 		select {
 		case <-r.done:
@@ -211,6 +219,8 @@ func (l *Tables) load(ctx context.Context, entry metadata.Table) (*tables.View, 
 			return nil, cmp.Or(cause, errors.Join(errStillReading, ctx.Err()))
 		}
 
+		// The load needs only the records that its first refresh found. If each attempt raised that goal, a load of a
+		// busy topic would never end.
 		owed = cmp.Or(owed, r.found)
 		switch {
 		case r.err == nil && r.shows(owed):

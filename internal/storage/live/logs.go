@@ -114,6 +114,9 @@ func (j *job) fitToTable(ctx context.Context, log *partitionLog) error {
 	if !status.Exists || status.TopicID != j.topicID() { // it has had no leader yet
 		return nil
 	}
+
+	// The leader epochs show up to which offset the log and the table hold the same records. If Redis has lost records
+	// and reused their offsets, joining the two would show a log that never existed.
 	logEnd := redisstream.EndOffset(status.LastSeq)
 	common := epoch.Fork(status.Epochs, logEnd, tableEpochs, tableEnd)
 	ledSince := len(tableEpochs) > 0 && epoch.History(status.Epochs).Newest() > tableEpochs.Newest()
@@ -122,12 +125,16 @@ func (j *job) fitToTable(ctx context.Context, log *partitionLog) error {
 		return fmt.Errorf("%w: Redis lost records from offset %d on, and the table is yet to be truncated",
 			errUnsettled, common)
 	}
+
+	// Redis also has records that are already copied. The tail starts at the table's end, so they are not shown twice.
 	log.tableStart = max(log.tableStart, min(j.firstShown(status), common))
 	log.from = max(tableEnd, status.LogStart)
 	log.end = log.from
 	if logEnd <= log.from { // if it ends earlier, its next leader continues at the table's end
 		return nil
 	}
+
+	// A record above the last stable offset may belong to a transaction that will be aborted.
 	stable, known := status.LastStable()
 	if !known {
 		return fmt.Errorf("%w: a new leader is taking over", errUnsettled)

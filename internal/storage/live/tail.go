@@ -135,6 +135,8 @@ func (j *job) closeTail() {
 
 // continues reports whether a tail's pieces fit the table and the logs as they are now.
 func (j *job) continues(t *tail) bool {
+	// After a copy has moved the table's ends, the table has rows that the pieces have too. Keeping the pieces would
+	// show those rows twice.
 	was, is := t.basis, j.basis()
 	sameTopic := was.topicVersion == is.topicVersion && was.generation == is.generation && len(t.parts) == len(j.logs)
 	sameEnds := maps.Equal(was.ends, is.ends)
@@ -145,6 +147,8 @@ func (j *job) continues(t *tail) bool {
 	}
 	for i := range t.parts {
 		p, log := &t.parts[i], &j.logs[i]
+
+		// After a failover or a trim, the pieces may hold records that the log no longer has.
 		sameLog := p.identity == log.identity && epoch.Fork(p.epochs, p.next, log.status.Epochs, log.end) == p.next
 		onlyHidesMore := p.tableStart < log.tableStart && !t.replacesBase
 		startFits := p.tableStart == log.tableStart || onlyHidesMore

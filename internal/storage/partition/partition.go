@@ -68,9 +68,12 @@ func newPartition(ref Ref, e *env) *Partition {
 
 // advance takes the next step that is possible now: resign, fence, repair, roll or send.
 func (p *Partition) advance(now time.Duration, fx *effects) {
+	// Only one append or fence is in flight. An append takes its offsets from the log end, so if Redis refused one and
+	// accepted the next, the log would have a hole.
 	if p.queue.inFlight != nil || p.leader.phase == fencing || p.leader.phase == closed {
 		return
 	}
+
 	if err := p.env.placement(p.ref); err != nil {
 		if !p.repair.pending() || !errors.Is(err, ErrNotLeader) {
 			p.repair = repair{}
@@ -82,14 +85,20 @@ func (p *Partition) advance(now time.Duration, fx *effects) {
 	if p.queue.idle() && !p.leader.needsTerm(p.replication.hasWaiters()) && !p.repair.pending() {
 		return
 	}
+
+	// While an append has an unknown outcome, the log end is unknown too, and the next append could reuse its offsets.
+	// Without a lease, another broker may have appended. A fence settles both.
 	if p.queue.unresolved != nil || !p.leader.mayWrite(now) {
 		p.fence(now, fx)
 		return
 	}
+
+	// Records that Redis has lost are stored again before any new one, because a stream only grows at its end.
 	if p.repair.active {
 		p.continueRepair(now, fx)
 		return
 	}
+
 	if len(p.queue.waiting) == 0 || p.awaitsUpload(now, fx) || p.rollFirst(now, fx) {
 		return
 	}

@@ -48,6 +48,10 @@ func (p *Partition) buildGroup(now time.Duration, fx *effects) (g *appendGroup, 
 	g = p.newGroup(now)
 	fx.staleFields = append(fx.staleFields, p.producers.expireIfDue(int64(g.append.Ms), p.env.expiryMs.Load())...)
 	maxWeight := p.roller.capacity(p.queue.waiting[0].opt.Segment)
+
+	// The group collects its changes to the producers' state apart from the partition's, and commit applies them. If
+	// they were applied here and the append failed, the producer's retry would be acknowledged as a duplicate of
+	// records that were never written.
 	taken := 0
 	for _, pb := range p.queue.waiting {
 		if g.waitsFor(pb) || !g.fits(pb, &p.env.Settings, maxWeight) {
@@ -62,6 +66,7 @@ func (p *Partition) buildGroup(now time.Duration, fx *effects) (g *appendGroup, 
 		p.admit(g, pb, v, fx)
 		taken++
 	}
+
 	p.queue.pop(taken)
 	if len(g.items) == 0 {
 		return nil, needsFence
@@ -88,6 +93,9 @@ func (p *Partition) finishGroup(g *appendGroup) {
 	}
 	g.finish(p.queue.dictionary, p.producers.appendFields(fields, g.producers))
 	p.roller.sent(g.weight, g.append.Ms)
+
+	// The time is noted before the send. The next fence puts its floor above it, so that this append cannot land after
+	// that fence has reported it as absent.
 	p.leader.recordSent(g.append.Ms)
 }
 
@@ -111,6 +119,7 @@ func (p *Partition) admit(g *appendGroup, pb *pendingBatch, v verdict, fx *effec
 	case pb.marker != nil: // the original lies somewhere below the log end
 		p.replication.acknowledge(pb, Appended{BaseOffset: p.log.logEnd - 1, Duplicate: true}, p.log.high, fx)
 	case !g.addRetry(pb, v.original.base):
+		// A retry is acknowledged under the same rules as its original, which the replicas may not have yet.
 		result := pb.result(v.original.base, v.original.ms, p.log.logStart)
 		result.Duplicate = true
 		p.replication.acknowledge(pb, result, p.log.high, fx)
@@ -123,6 +132,7 @@ func (p *Partition) onAppended(g *appendGroup, err error) {
 	var fx effects
 	p.mu.Lock()
 	p.queue.inFlight = nil
+
 	refused, isRefused := errors.AsType[*redisio.RefusedError](err)
 	switch {
 	case g.repairs:
@@ -134,12 +144,15 @@ func (p *Partition) onAppended(g *appendGroup, err error) {
 	case p.leader.phase == closed:
 		p.queue.failGroup(g, p.leader.closeErr, &fx)
 	case err == nil:
+		// The longer lease counts only now that Redis has stored it. A successor puts its floor at the stored expiry,
+		// and would not reject appends with a later time.
 		p.leader.term.renew(&g.append)
 		p.queue.dictionary = g.dictionary
 		p.commit(g, &fx)
 		p.checkPredecessor(&g.append, &fx)
 	case errors.Is(err, redisio.ErrNotSent),
 		isRefused && refused.Redirected() && !errors.Is(err, redisstream.ErrUnknownOutcome):
+		// Nothing was written, so the same batches can be sent again on the next connection.
 		p.queue.requeue(g)
 		p.leader.endTerm()
 	case isRefused && !errors.Is(err, redisstream.ErrUnknownOutcome):
@@ -149,6 +162,8 @@ func (p *Partition) onAppended(g *appendGroup, err error) {
 			p.leader.endTerm()
 		}
 	default:
+		// The append may have landed, or may still be on its way. Sending it again could store it twice, and so could
+		// an error that makes the producer retry. The batches wait until a fence has found out.
 		p.queue.markUnresolved(g)
 		p.leader.endTerm()
 	}
@@ -194,7 +209,8 @@ func (p *Partition) applyGroup(g *appendGroup) {
 	p.log.aborts.add(g)
 }
 
-// publish raises the high watermark to the log end, unless replicas must confirm the log first.
+// publish raises the high watermark to the log end, unless replicas must confirm the log first. A consumer must not
+// see a record that a failover could still take back.
 func (p *Partition) publish(fx *effects) {
 	if !p.replication.awaited() {
 		p.log.watermarks = p.producers.open.watermarks(p.log.logEnd)
@@ -220,6 +236,8 @@ func (p *Partition) awaitReplicas() {
 		return
 	}
 	p.replication.confirming = true
+
+	// The end is read before the replicas are asked. Their confirmation says nothing about appends that land later.
 	end := p.producers.open.watermarks(p.log.logEnd)
 	term := p.leader.term
 	minInSync := p.replication.minInSync
@@ -233,7 +251,9 @@ func (p *Partition) onReplicated(end watermarks, token string, err error) {
 	p.mu.Lock()
 	p.replication.confirming = false
 	switch {
-	case !p.leader.holds(token): // the log may have changed: ask again in the new term
+	case !p.leader.holds(token):
+		// The confirmation belongs to an earlier term. After a failover, the same offsets can hold other records that
+		// no replica has, so the new term asks again.
 	case err != nil:
 		p.replication.backOff(err, p.env.now(), &fx)
 	default:

@@ -65,6 +65,7 @@ func (p *Partition) onFenced(t *takeover) {
 		p.mu.Unlock()
 		return
 	}
+
 	before, confirmed := p.log, p.log.watermarks
 	fx.wake = true
 	newEpoch := p.leader.term.epoch != t.result.Epoch
@@ -78,13 +79,21 @@ func (p *Partition) onFenced(t *takeover) {
 	if t.result.Forked {
 		confirmed = watermarks{}
 	}
+
+	// The append of unknown outcome is settled before anything else is sent. If it is absent, its batches return to the
+	// head of the queue, which keeps each producer's order.
 	p.resolve(t.successive, &fx)
 	if end < before.logEnd && t.result.Found >= t.result.Reserved {
 		p.logger.Warn("redis lost records that were not acknowledged yet", "end", end, "before", before.logEnd)
 	}
+
+	// If the log has changed under this broker, cached batches may differ from the records that now have their offsets.
 	if p.log.logEnd != end || !before.known || newEpoch {
 		p.cache.clear()
 	}
+
+	// Records that the fence has found may be on the primary alone. Where replicas are awaited, the high watermark
+	// therefore resumes at what they are known to have.
 	p.log.resume(p.producers.open.watermarks(end), confirmed, p.replication.awaited())
 	p.compareWithHistory(&t.result, now, &fx)
 	p.replication.complete(p.log.high, &fx)

@@ -90,6 +90,7 @@ func (q *appendQueue) decide(found, sameServer, successive bool) {
 	switch g := q.unresolved; {
 	case g == nil, g.outcome != undecided && sameServer:
 	case !successive:
+		// Another broker or Redis server had the log in between, so the fence's finding may be about other entries.
 		g.outcome = unknowable
 	case found:
 		g.outcome = landed

@@ -30,6 +30,9 @@ type logReader struct {
 // read returns whole record batches below the high watermark. The Logs interface of kafka/api has the contract.
 func (r *logReader) read(ctx context.Context, req ReadRequest) (PinnedResult, error) {
 	began := r.env.now()
+
+	// A read holds no lock, so the storage worker can seal, drop or trim segments under it. The snapshot only says
+	// where to look first. scan notices when it is outdated.
 	s, err := r.source.readSnapshot(ctx, anyStart, req)
 	if err == nil && s.leading {
 		r.source.refreshForRead(ctx, req.Offset, &s)
@@ -37,8 +40,11 @@ func (r *logReader) read(ctx context.Context, req ReadRequest) (PinnedResult, er
 	if err == nil && req.Offset > s.logEnd {
 		s, err = r.recheckEnd(ctx, s)
 	}
+
+	// Every tier and cache stops at s.high. Records above it could be lost in a failover or, for read_committed,
+	// aborted.
 	res := PinnedResult{Bounds: s.bounds(s.epoch), Next: req.Offset}
-	s.high = res.End(req.Committed) // every tier and cache stops there
+	s.high = res.End(req.Committed)
 	switch {
 	case err != nil:
 		return res, err
@@ -48,6 +54,7 @@ func (r *logReader) read(ctx context.Context, req ReadRequest) (PinnedResult, er
 		// The fetch response is full: only bounds are needed.
 		return res, nil
 	}
+
 	from, err := r.readBatches(ctx, &s, req, &res)
 	if err != nil {
 		res.Batches.Release()
@@ -170,6 +177,8 @@ func (r *logReader) readTiers(
 	ctx context.Context, s snapshot, req ReadRequest, dst []byte,
 ) (out []byte, from origin, err error) {
 	for {
+		// Offsets below the local start come from the table. The worker raises the local start only after it has seen
+		// the commit that holds them, so every offset is in at least one tier at all times.
 		if local := min(s.localStart(), s.high); req.Offset < local {
 			out, next, err := r.readRemote(ctx, s, req, local, dst)
 			if errors.Is(err, ErrRemote) {
@@ -179,13 +188,16 @@ func (r *logReader) readTiers(
 				return out, origin{tier: RemoteTier, rebuilt: true}, err
 			}
 			req.Offset = next
-			if next < local { // it ended among deleted rows, and the consumer would retry them
+			if next < local {
+				// The read has ended among rows that an engine deleted. With an empty response, the consumer would ask
+				// for the same offset forever.
 				continue
 			}
 			if next >= s.high { // all remaining records were deleted
 				return s.skipToEnd(req, out), origin{tier: RemoteTier, skip: true}, nil
 			}
 		}
+
 		out = dst
 		from.tier = localTier
 		from.aborts, err = r.findAborts(ctx, &s, &req)
@@ -195,10 +207,16 @@ func (r *logReader) readTiers(
 		if errors.Is(err, errL0Pending) {
 			return dst, from, nil
 		}
+
+		// If no record follows, the consumer gets a batch that only moves its position. Its lag would otherwise never
+		// reach 0.
 		if err == nil && len(out) == len(dst) && req.AtLeastOne && !s.partial && r.deletedToEnd(ctx, s, req.Offset) {
 			out = s.skipToEnd(req, out)
 			from.skip = true
 		}
+
+		// If the segment has left Redis since the snapshot, its records are in the table by now, and the read starts
+		// again there. Records only move from Redis to the table, so this ends.
 		if !s.followMove(err) {
 			return out, from, err
 		}
@@ -311,6 +329,10 @@ func (r *logReader) scan(ctx context.Context, s snapshot, offset, end int64, sin
 			r.cache.positions.save(f.next, f.last)
 			continue
 		}
+
+		// The page is empty, or skips offsets. Compaction and deletes leave such holes, but a stream that was sealed or
+		// dropped after the registry was read looks the same. Taking that for a hole would silently skip a whole
+		// segment, so the registry is read again first.
 		if !f.anchored {
 			before := registry
 			registry, err = r.reload(ctx)
@@ -321,6 +343,8 @@ func (r *logReader) scan(ctx context.Context, s snapshot, offset, end int64, sin
 				continue
 			}
 		}
+
+		// The hole is real. Continue after it, or in the next segment.
 		switch segment := registry.SegmentOf(f.next); {
 		case f.gapEnd > 0:
 			f.holeEnd = f.gapEnd

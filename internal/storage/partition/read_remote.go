@@ -78,6 +78,9 @@ func (r *logReader) readRemote(
 	defer assemblers.Put(a)
 	for {
 		a.begin(s.epochs, req, dst, r.env.MaxValueBytes)
+
+		// After Redis has gone back in time, the table can hold other records at the log's offsets. The leader epochs
+		// let the remote tier tell them apart.
 		q := RemoteRead{From: req.Offset, End: end, Bytes: req.MaxBytes, Ahead: req.sequential, Epochs: s.epochs}
 		next, err = r.env.remote.Read(waiting, r.ref, q, a.takeRemote)
 		out = a.finish()

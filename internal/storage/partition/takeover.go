@@ -51,11 +51,15 @@ func (t *takeover) onConnected(c redisio.Conn, err error) {
 		t.partition.onFenceFailed(err)
 		return
 	}
+
+	// A new Redis server may be an old snapshot. Its topics are held until it has been compared with the object store,
+	// because records that were accepted before then could go to a topic that has since been deleted.
 	last := t.partition.status()
 	if last.server != c.Identity() && t.env.held(t.ref) {
 		t.partition.onFenceFailed(errHeld)
 		return
 	}
+
 	t.conn = c
 	q := &t.request
 	q.LastEpoch = last.LeaderEpoch
@@ -64,6 +68,8 @@ func (t *takeover) onConnected(c redisio.Conn, err error) {
 	q.NewEpoch = last.ledOnOther(c.Identity())
 	q.UnusedEpoch = t.env.usedEpochs.unusedOn(c.Identity())
 	q.MayBeForgotten = t.env.mayBeForgotten(t.ref, c.Identity())
+
+	// Only a server on which this process has not led yet needs to be compared with the table.
 	if t.env.remote == nil || last.server == c.Identity() {
 		t.fence()
 		return
@@ -164,10 +170,14 @@ func (t *takeover) accept(f redisstream.FenceResult) {
 	if end := redisstream.EndOffset(f.LastSeq); !f.SameOwner || end < p.log.inherited {
 		p.log.inherited = end
 	}
+
+	// The producers' sequences in memory are right only if nobody else has changed the log since this process's last
+	// term. With outdated ones, the partition would store a retry twice or refuse a valid batch.
 	sameEpoch := f.Epoch == p.leader.term.epoch
 	valid := successive && sameEpoch && p.log.known && !f.EndMismatch && f.Found >= f.Reserved
 	p.mu.Unlock()
 	p.run(&fx)
+
 	t.result, t.successive = f, successive
 	if valid {
 		t.finish(nil)

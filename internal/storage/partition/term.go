@@ -33,9 +33,13 @@ func (t *term) redisNow(now time.Duration) uint64 {
 	return t.beganMs + uint64(max(0, now-t.began)/time.Millisecond)
 }
 
-// nextMs returns the append time for the next append.
+// nextMs returns the append time for the next append. It is the first half of each entry's id, and Redis rejects an id
+// that does not rise, so it never falls, even if a clock does.
 func (t *term) nextMs(now time.Duration) uint64 { return max(t.redisNow(now), t.floor+1, t.lastMs) }
 
+// leased reports whether the next append time is below the lease's expiry. A successor raises the floor to that expiry,
+// so Redis rejects every append of this term from then on, however long it was delayed. The argument compares numbers
+// in ids, and holds even if redisNow is wrong.
 func (t *term) leased(now time.Duration) bool { return t.nextMs(now) < t.expiry }
 
 // writable reports whether an append sent now would be within the term.

@@ -133,11 +133,15 @@ func (ap *Appender) Send(c redisio.Conn, a *Append, done func(error)) {
 func (ap *Appender) encode(w io.Writer, a *Append) (err error) {
 	ap.writing.Lock()
 	defer ap.writing.Unlock()
+
+	// The records and the producers' state are in one MULTI. Otherwise a crash between them would leave records whose
+	// retry the next leader does not recognise. The HGET shows whether this server has the previous append.
 	dst := append(ap.buf[:0], "*1\r\n$5\r\nMULTI\r\n"...)
 	dst = resp.AppendCommand(dst, "HGET", ap.keys.State(a.Token), "last")
 	for i := range a.Dictionaries {
 		dst = ap.encodeDictionary(dst, &a.Dictionaries[i])
 	}
+
 	ap.enc.begin(a.Ms, a.Base)
 	ap.sizes.begin(ID{a.Ms, uint64(a.Base)})
 	var r record.Record
@@ -157,11 +161,15 @@ func (ap *Appender) encode(w io.Writer, a *Append) (err error) {
 			return err
 		}
 	}
+
 	if bytes := a.referenced(); bytes > 0 {
 		dst = resp.AppendCommand(dst, "HINCRBY", ap.keys.Segments, referencedField, redisio.Decimal(bytes))
 	} else if a.inline() {
 		dst = ap.encodeInlineMark(dst)
 	}
+
+	// MULTI has no rollback: Redis runs this HSET even if it has rejected the XADDs of a replaced leader. That is
+	// harmless because the key contains the token, and the successor's fence has moved the state to another key.
 	dst = ap.encodeState(dst, a)
 	_, err = w.Write(append(dst, "*1\r\n$4\r\nEXEC\r\n"...))
 	ap.buf = dst
@@ -339,6 +347,8 @@ func (ar *appendReply) exec(r *resp.Reader, multiErr, refusal string) (outcome, 
 			return ar.drain(r, n-1-i)
 		}
 	}
+
+	// Only an id for every entry proves success. A part of the append may be stored, which the next fence removes.
 	if ids != ar.entries || n != int64(ar.entries+ar.others) {
 		return fmt.Errorf("%w: %d of %d entries have an id", ErrUnknownOutcome, ids, ar.entries), nil
 	}

@@ -163,6 +163,8 @@ local floor = math.max(ms, tonumber(ARGV[6]) + 1, (owner and not sameOwner) and 
 local foundSeq, short = seq, after(ARGV[21], seq)
 if short and ARGV[22] ~= '1' then seq = ARGV[21] end
 local id = decimal(floor) .. '-' .. seq
+-- These two commands are the fence. After XSETID, Redis rejects the XADDs of every earlier term, because their ids are
+-- too low. After RENAME, the state that such a late append writes goes to a key that nobody reads.
 redis.call('XSETID', KEYS[1], id)
 if redis.call('EXISTS', KEYS[3]) == 1 then redis.call('RENAME', KEYS[3], KEYS[4]) end
 local expiry = math.max(now, floor) + lease

@@ -31,14 +31,20 @@ func (c *Copier) commit(
 		return err
 	}
 	files = append(files, empty...)
+
 	for try := 0; ; try++ {
 		state, err := table.State(ctx)
 		if err != nil {
 			return fmt.Errorf("read table: %w", err)
 		}
+
+		// A worker with a newer lease has committed, so this one no longer owns the topic.
 		if state.Fence > j.fence() {
 			return fmt.Errorf("commit to table: %w: %d", redisstream.ErrFenced, state.Fence)
 		}
+
+		// A partition whose end has moved was copied meanwhile, by another worker or by a commit whose response was
+		// lost. Committing its files too would duplicate rows.
 		var list []tables.Added
 		for _, f := range files {
 			if p := f.Partition; state.Ends[p] == planned.Ends[p] {
@@ -48,10 +54,13 @@ func (c *Copier) commit(
 		if len(list) == 0 {
 			return nil
 		}
+
+		// Records that were read from a Redis server which has since been replaced may not be in the log any more.
 		list = c.withoutMoved(j, list)
 		if len(list) == 0 {
 			return errRedisChanged
 		}
+
 		state, list, err = c.appendFiles(ctx, j, table, state, list, columnsOn(state, columns))
 		switch {
 		case state != nil:

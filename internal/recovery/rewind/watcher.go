@@ -1,6 +1,12 @@
-// Package rewind has a process compare Redis with the object store whenever it meets another Redis server, which may be
-// older. Until then it holds back whatever could reuse the offsets of copied records, or delete them. See
-// docs/adr/redis-loss.md.
+// Package rewind decides when a process must compare Redis with the object store, and what has to wait until it has.
+//
+// After a failover or a restart, Redis may be rewound: it lacks its latest writes. A process that trusted it could
+// reuse the offsets of records that are already in a table, or delete records by an outdated retention. So whenever the
+// process meets another Redis server, the Watcher begins a round. The round holds back partition takeovers, topic
+// changes, the storage worker and the backup, while recovery.CatchUp restores what Redis has forgotten. round.go has
+// the states of a round. See docs/adr/redis-loss.md.
+//
+// Deadlines and pauses all come from package time, so testing/synctest replaces them with one clock in tests.
 package rewind
 
 import (
@@ -8,7 +14,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -27,9 +32,6 @@ const (
 	retryPause = time.Second
 	// attemptTimeout bounds an attempt, and so how long a store that stops responding midway holds everything back.
 	attemptTimeout = time.Minute
-	// holdingAttempts is how many attempts hold everything back, as long as the store answers. A second one is needed
-	// when processes restore the same topic at once.
-	holdingAttempts = 2
 )
 
 // Servers identifies the primaries that a process is connected to.
@@ -59,26 +61,24 @@ type Watcher struct {
 	d    Dependencies
 	wake chan struct{} // capacity 1
 
-	mu        sync.Mutex
-	round     *round
-	compared  string // Servers.Metadata of the last round that needs no further attempt
-	before    cache  // as last seen on that server
-	restoring bool   // the store has answered the attempt that is running, which may be an earlier round's
-	stopped   bool
+	mu       sync.Mutex
+	round    *round
+	activity activity
+	caughtUp string // Servers.Metadata of the last server that has caught up with the store
+	before   cache  // as last seen on a server that had been compared, or else at the start
 }
 
-// round is the comparison of one set of servers with the store. It is guarded by Watcher.mu.
-type round struct {
-	servers   Servers
-	began     time.Time
-	answered  bool // the store answered the last attempt, so the next one is worth waiting for
-	released  bool // only single topics are still held back
-	compared  bool // see recovery.Outcome
-	done      bool
-	attempts  int
-	failure   error
-	unsettled map[string]bool
-}
+// activity is what Run is doing. It is not part of a round's state, because an attempt can outlast its round.
+type activity int
+
+const (
+	// watching means that no attempt is running, or that the store has not answered it yet.
+	watching activity = iota
+	// restoring lasts from the store's answer until the attempt's result is recorded. Then Run is watching again.
+	restoring
+	// stopped means that Run has returned. It is final.
+	stopped
+)
 
 // cache is the topics and tables that a process knows, each sorted by name.
 type cache struct {
@@ -89,36 +89,46 @@ type cache struct {
 // New returns a watcher, which holds everything back until Run has compared Redis with the store.
 func New(d Dependencies) *Watcher { return &Watcher{d: d, wake: make(chan struct{}, 1)} }
 
-// currentLocked returns the round for the servers that are in use now.
+// currentLocked returns the round for the servers that are in use now, and begins one if they have changed. Every query
+// goes through it. If only Run looked for changes, callers could use a rewound server until Run's next poll.
 func (w *Watcher) currentLocked() *round {
 	servers := w.d.Servers()
 	if w.round != nil && w.round.servers == servers {
 		return w.round
 	}
-	next := &round{servers: servers, began: time.Now(), unsettled: map[string]bool{}}
-	if w.round != nil {
-		maps.Copy(next.unsettled, w.round.unsettled)
-	}
-	w.round = next
-	w.signal()
-	return next
-}
 
-func (w *Watcher) signal() {
+	w.round = newRound(servers, w.round, time.Now())
 	wait.Notify(w.wake)
+	return w.round
 }
 
-// Recheck has Redis compared with the store again, although its server has not changed.
+// Recheck has Redis compared with the store again, although its server has not changed. If an attempt is running and
+// succeeds, no other follows, so callers repeat the call for as long as they find Redis behind the store.
 func (w *Watcher) Recheck() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.compared = ""
-	w.currentLocked().done = false
-	w.signal()
+
+	w.caughtUp = ""
+	r := w.currentLocked()
+	if r.state == settled {
+		r.state = released
+	}
+	wait.Notify(w.wake)
 }
 
+// holdsAllLocked reports whether a round holds everything back at this moment.
 func (w *Watcher) holdsAllLocked(r *round) bool {
-	return !w.stopped && !r.released && (w.restoring || r.answered || time.Since(r.began) < w.d.Wait)
+	switch {
+	case w.activity == stopped:
+		// No attempt will follow, so a caller that waited for one would block the shutdown.
+		return false
+	case r.state == awaitingStore:
+		// The time limit is meant for a store that is down. Once the store has answered, an attempt may be writing to
+		// Redis, even if it began in an earlier round, and callers must not act on half of what it restores.
+		return w.activity == restoring || time.Since(r.waitingSince) < w.d.Wait
+	default:
+		return r.state == retrying
+	}
 }
 
 // Holding reports whether everything is held back.
@@ -133,13 +143,16 @@ func (w *Watcher) Held(topic string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r := w.currentLocked()
-	if r.done {
+	if r.state == settled {
 		return false
 	}
-	if w.holdsAllLocked(r) || r.unsettled[metadata.TableName(topic)] {
+	if w.holdsAllLocked(r) || r.found.Unsettled[metadata.TableName(topic)] {
 		return true
 	}
-	return !r.compared && w.forgottenLocked(topic)
+
+	// The wait has ended without a comparison if the store is down. The process's own memory is then the only evidence
+	// of a rewind, and a topic that Redis has visibly forgotten keeps waiting.
+	return !r.found.Compared && w.forgottenLocked(topic)
 }
 
 // forgottenLocked reports whether this process has seen a topic with a table, and Redis now has an earlier state of
@@ -153,6 +166,8 @@ func (w *Watcher) forgottenLocked(name string) bool {
 	if !slices.ContainsFunc(w.before.tables, ofTopic) {
 		return false
 	}
+
+	// Topic ids rise with time. A higher id means that the topic was deleted and created again, which is no rewind.
 	now := named(w.d.Topics(), name)
 	if now != nil && now.ID.String() > before.ID.String() {
 		return false
@@ -160,6 +175,8 @@ func (w *Watcher) forgottenLocked(name string) bool {
 	if now == nil || now.ID != before.ID || now.Version < before.Version {
 		return true
 	}
+
+	// A later version may have turned tiering off. Only at the same version does a missing table show a rewind.
 	return now.Version == before.Version && !slices.ContainsFunc(w.d.Tables(), ofTopic)
 }
 
@@ -177,16 +194,17 @@ func named(topics []*metadata.Topic, name string) *metadata.Topic {
 func (w *Watcher) Compared() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.currentLocked().compared
+	return w.currentLocked().found.Compared
 }
 
-// Unchecked returns an error for as long as everything would be held back if Wait had no end.
+// Unchecked returns an error until the round is released, even after Dependencies.Wait has passed. The backup waits for
+// this, because a backup of a rewound Redis would displace the one that is needed to restore it.
 func (w *Watcher) Unchecked() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r := w.currentLocked()
 	switch {
-	case r.released:
+	case !r.unchecked():
 		return nil
 	case r.failure != nil:
 		return fmt.Errorf("%w: %w", errUnchecked, r.failure)
@@ -232,17 +250,22 @@ func (w *Watcher) All() []*metadata.Topic {
 	for {
 		w.mu.Lock()
 		r := w.currentLocked()
-		done, holding := r.done, w.holdsAllLocked(r)
+		done := r.state == settled
+		holding := w.holdsAllLocked(r)
 		w.mu.Unlock()
 		if holding {
 			time.Sleep(holdPoll)
 			continue
 		}
+
 		topics := w.d.ConfirmedTopics()
 		if !done {
 			topics = slices.DeleteFunc(slices.Clone(topics), func(t *metadata.Topic) bool { return w.Held(t.Name) })
 		}
-		if w.d.Servers() == r.servers { // otherwise the topics may be those of the next server
+
+		// After a failover since the check above, the topics may come from a server that has not been compared. The
+		// worker could then delete records by an outdated retention, so the loop starts again.
+		if w.d.Servers() == r.servers {
 			return topics
 		}
 	}
@@ -253,9 +276,14 @@ func (w *Watcher) Run(ctx context.Context) {
 	defer w.stop()
 	for ctx.Err() == nil {
 		pause := pollInterval
-		if r, due := w.due(); due && !w.attempt(ctx, r) {
-			pause = retryPause
+		r, due := w.due()
+		if due {
+			succeeded := w.attempt(ctx, r)
+			if !succeeded {
+				pause = retryPause
+			}
 		}
+
 		select {
 		case <-ctx.Done():
 		case <-w.wake:
@@ -267,45 +295,54 @@ func (w *Watcher) Run(ctx context.Context) {
 func (w *Watcher) stop() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.stopped = true
+	w.activity = stopped
 }
 
-// due returns the current round, and whether it needs an attempt. Otherwise it remembers the process's caches.
+// due returns the current round, and whether it needs an attempt. It also remembers the process's caches for
+// forgottenLocked.
 func (w *Watcher) due() (*round, bool) {
-	seen := cache{w.d.Topics(), w.d.Tables()} // first, so that they are not those of a later server
+	// The caches are read before the servers. In the other order, a failover in between would let a rewound server's
+	// topics replace the memory that reveals the rewind.
+	seen := cache{w.d.Topics(), w.d.Tables()}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r := w.currentLocked()
-	if r.compared || w.before.topics == nil {
+
+	if r.found.Compared || w.before.topics == nil {
 		w.before = seen
 	}
-	return r, !r.done
+	return r, r.state != settled
 }
 
-// attempt reports whether it succeeded, or was overtaken by another change of servers.
+// attempt tries once to settle a round. It reports whether it succeeded, or was overtaken by another change of servers.
 func (w *Watcher) attempt(ctx context.Context, r *round) bool {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	var outcome recovery.Outcome
+
+	// An idle connection may not have noticed a failover. Without the ping, the attempt could compare the new server,
+	// and credit the result to the former one.
 	err := w.d.Ping(ctx)
 	w.mu.Lock()
 	overtaken := w.currentLocked() != r
-	sameMetadata := w.compared == r.servers.Metadata
+	sameMetadata := w.caughtUp == r.servers.Metadata
 	w.mu.Unlock()
-	switch {
-	case overtaken:
+	if overtaken {
 		return true
+	}
+
+	var outcome recovery.Outcome
+	switch {
 	case err != nil:
 	case sameMetadata:
+		// The server for metadata has caught up already, so a failover of the messages need not wait for the store.
+		// Each log is compared with its table when a broker takes it over.
 		outcome.Compared = true
 	default:
-		outcome, err = w.d.CatchUp(ctx, func() {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			w.restoring = true
-		})
+		outcome, err = w.d.CatchUp(ctx, w.storeAnswered)
 	}
 	w.record(r, outcome, err)
+
+	// This step may read from every shard. It follows the release, so that a shard that is down holds up no other.
 	if err == nil {
 		err = w.d.RemoveDeletedLogs(ctx)
 	}
@@ -313,44 +350,55 @@ func (w *Watcher) attempt(ctx context.Context, r *round) bool {
 	return err == nil
 }
 
-// record releases what an attempt has settled.
+func (w *Watcher) storeAnswered() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.activity = restoring
+}
+
+// record releases what an attempt has restored.
 func (w *Watcher) record(r *round, outcome recovery.Outcome, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if outcome.Compared || err == nil {
-		clear(r.unsettled)
-	}
-	maps.Copy(r.unsettled, outcome.Unsettled)
-	r.compared = r.compared || outcome.Compared
-	if w.restoring {
-		r.attempts++
-	}
-	r.answered = w.restoring
-	w.restoring = false
-	r.released = r.released || err == nil || r.attempts >= holdingAttempts
+
+	// The result belongs to the round in which the attempt began. A server that has taken over since may lack what was
+	// restored, so its round needs an attempt of its own.
+	answered := w.activity == restoring
+	w.activity = watching
+	r.record(outcome, answered, err)
+
+	// A later round has spent its wait on this attempt. Without a new wait, it could stop holding everything back
+	// before it has even asked the store.
 	current := w.currentLocked()
-	if current != r && r.answered {
-		current.began = time.Now() // it has not had its turn yet
+	if current != r && answered {
+		current.waitingSince = time.Now()
 	}
+
 	if err == nil && current.servers.Metadata == r.servers.Metadata {
-		w.compared = r.servers.Metadata
+		w.caughtUp = r.servers.Metadata
 	}
 }
 
+// finish settles a round after a successful attempt, or else reports the failure.
 func (w *Watcher) finish(ctx context.Context, r *round, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	r.done = err == nil
-	switch {
-	case err == nil && r.failure != nil:
-		w.d.Log.Info("Redis has been compared with the object store")
-		r.failure = nil
-	case err == nil, errors.Is(ctx.Err(), context.Canceled), w.holdsAllLocked(r):
-	default:
-		if r.failure == nil {
-			w.d.Log.Warn("cannot check whether Redis has forgotten what the object store knows: trying again",
-				"error", err)
+
+	if err == nil {
+		if r.failure != nil {
+			w.d.Log.Info("Redis has been compared with the object store")
 		}
-		r.failure = err
+		r.state = settled
+		r.failure = nil
+		return
 	}
+
+	// Failures are usual during a shutdown or a failover. They matter once the process goes on without the comparison.
+	if errors.Is(ctx.Err(), context.Canceled) || w.holdsAllLocked(r) {
+		return
+	}
+	if r.failure == nil {
+		w.d.Log.Warn("cannot check whether Redis has forgotten what the object store knows: trying again", "error", err)
+	}
+	r.failure = err
 }

@@ -36,6 +36,8 @@ func (a *Assignment) write(ctx context.Context, c *Copier, into *folder, result 
 	if err != nil {
 		return err
 	}
+
+	// A helper that cannot see the table's metadata has another store, where no reader would find its files.
 	if _, err := c.Sharing.Store.Size(ctx, a.Metadata); err != nil {
 		return fmt.Errorf("find the table, which must be in the same store: %w", err)
 	}
@@ -59,7 +61,8 @@ func (a *Assignment) write(ctx context.Context, c *Copier, into *folder, result 
 	}
 	result.Redis = t.Identity
 
-	// The topic may have been deleted meanwhile, and a new one of its name has the same keys.
+	// The log is checked again, because the files may hold other records than the owner planned with: Redis may have
+	// failed over during the copy, or the topic may have been replaced by one with the same name and keys.
 	_, checkErr := a.target(ctx, c)
 	failedOver := c.Redis.IdentityOf(t.Keys.Stream) != t.Identity
 	if failedOver || errors.Is(checkErr, errLogChanged) {
@@ -96,10 +99,14 @@ func (a *Assignment) target(ctx context.Context, c *Copier) (*tick.Target, error
 			break
 		}
 	}
+
 	status := &t.Status
 	if !t.Readable() {
 		return nil, cmp.Or(status.Err, errLogChanged)
 	}
+
+	// The helper's Redis may be ahead of the owner's plan, or behind it. Records that are gone would leave a gap in the
+	// table, those of an open transaction may still be aborted, and other leader epochs mean other records.
 	stable, _ := status.LastStable()
 	present := max(status.LogStart, status.LocalStart) <= a.From && !status.Compaction.Moving
 	settled := min(t.SealedEnd(), stable) >= a.End

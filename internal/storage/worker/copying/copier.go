@@ -190,7 +190,7 @@ func New(d Dependencies) *Copier {
 		c.Keys = keyindex.New(0)
 	}
 	if d.Sharing != nil {
-		c.crew = newCrew(d.Sharing, d.Log)
+		c.crew = newCrew(d.Sharing, d.Log, c.now)
 	}
 	c.slots.freed = make(chan struct{})
 	return c

@@ -27,6 +27,7 @@ const (
 type crew struct {
 	*Sharing
 	log *slog.Logger
+	now func() time.Time // the copier's clock
 
 	mu        sync.Mutex
 	pauses    map[string]pause // of the workers whose last task failed
@@ -39,8 +40,8 @@ type pause struct {
 	length time.Duration
 }
 
-func newCrew(s *Sharing, log *slog.Logger) *crew {
-	return &crew{Sharing: s, log: log, pauses: map[string]pause{}, announced: map[uuid.UUID]time.Time{}}
+func newCrew(s *Sharing, log *slog.Logger, now func() time.Time) *crew {
+	return &crew{Sharing: s, log: log, now: now, pauses: map[string]pause{}, announced: map[uuid.UUID]time.Time{}}
 }
 
 // choose returns up to n helpers for a round of a topic.
@@ -50,15 +51,17 @@ func (c *crew) choose(ctx context.Context, topic *metadata.Topic, n int) []strin
 		c.log.Debug("cannot list the other workers: copying alone", "topic", topic.Name, "error", err)
 		return nil
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	maps.DeleteFunc(c.pauses, func(worker string, _ pause) bool { return !slices.Contains(workers, worker) })
-	maps.DeleteFunc(c.announced, func(_ uuid.UUID, at time.Time) bool { return time.Since(at) > announceEvery })
+	maps.DeleteFunc(c.announced, func(_ uuid.UUID, at time.Time) bool { return c.now().Sub(at) > announceEvery })
+
 	workers = slices.DeleteFunc(slices.Clone(workers), c.pausedLocked)
 	rand.Shuffle(len(workers), func(a, b int) { workers[a], workers[b] = workers[b], workers[a] })
 	workers = workers[:min(n, len(workers))]
 	if len(workers) > 0 && c.announced[topic.ID].IsZero() {
-		c.announced[topic.ID] = time.Now()
+		c.announced[topic.ID] = c.now()
 		c.log.Info("other workers help to copy a busy topic", "topic", topic.Name, "workers", workers)
 	}
 	return workers
@@ -71,18 +74,21 @@ func (c *crew) paused(worker string) bool {
 	return c.pausedLocked(worker)
 }
 
-func (c *crew) pausedLocked(worker string) bool { return time.Now().Before(c.pauses[worker].until) }
+func (c *crew) pausedLocked(worker string) bool { return c.now().Before(c.pauses[worker].until) }
 
 // failed records that a worker's task has failed. Its pause doubles with each round in which that happens.
 func (c *crew) failed(worker, topic string, err error) {
 	c.Observer.CopyTaskEnded("failed")
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
+	// One fault usually fails all of a worker's tasks at once. They must not each double the pause.
 	if c.pausedLocked(worker) {
 		return
 	}
+
 	length := min(max(c.Patience, 2*c.pauses[worker].length), maxPause)
-	c.pauses[worker] = pause{until: time.Now().Add(length), length: length}
+	c.pauses[worker] = pause{until: c.now().Add(length), length: length}
 	c.log.Warn("another worker failed to help with a copy: this one takes over its part", "topic", topic,
 		"worker", worker, "error", err, "next_task_in", length)
 }
@@ -92,6 +98,8 @@ func (c *crew) copied(worker string) {
 	c.Observer.CopyTaskEnded("copied")
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
+	// A task that succeeds during a pause began before the failure, so it does not show that the worker has recovered.
 	if _, failed := c.pauses[worker]; failed && !c.pausedLocked(worker) {
 		delete(c.pauses, worker)
 		c.log.Info("another worker helps with copies again", "worker", worker)

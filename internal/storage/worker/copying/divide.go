@@ -171,6 +171,9 @@ func join(pieces []*piece) (files []copied) {
 		for _, f := range p.files {
 			files = appendFile(files, f)
 		}
+
+		// The table records one end offset per partition, and Redis may drop what lies below it. Committing a file
+		// beyond a gap would therefore lose the records in the gap.
 		if p.reached() < p.plan.end() {
 			break
 		}

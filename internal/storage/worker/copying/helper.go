@@ -44,6 +44,7 @@ func (h *Helper) Handle(ctx context.Context, q Request) Response {
 		h.copier.Observer.SegmentsCopied(0, q.Committed)
 		return Response{}
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, q.Wait)
 	defer cancel()
 	h.mu.Lock()
@@ -52,12 +53,17 @@ func (h *Helper) Handle(ctx context.Context, q Request) Response {
 	if t != nil {
 		return h.await(ctx, t)
 	}
+
+	// The owner believes that the task is running, but this process has abandoned it or has restarted.
 	if q.Start == nil {
 		return Response{Failure: errAbandoned.Error()}
 	}
+
+	// Another version of korvet might write other columns for the same records, and the owner does not read the files.
 	if version := h.copier.Version; q.Start.Version != version {
 		return Response{Failure: "it runs another version of korvet, " + version}
 	}
+
 	t = h.start(ctx, q.ID, q.Start)
 	if t == nil {
 		return Response{Busy: true}
@@ -76,10 +82,15 @@ func (h *Helper) start(ctx context.Context, id string, a *Assignment) *task {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
+	// A duplicate of the request may have started the task while this one waited for a slot.
 	if repeated := h.tasks[id]; repeated != nil {
 		c.slots.release(memory)
 		return repeated
 	}
+
+	// The task lives only while the owner keeps calling, so an owner that dies cannot keep the slot. The timer ends the
+	// work, but wantedUntil, on the copier's clock, decides whether the result is still handed out.
 	wanted, cancel := context.WithCancel(h.ctx)
 	t := &task{abandon: time.AfterFunc(c.Sharing.Patience, cancel), done: make(chan struct{})}
 	t.wantedUntil = c.now().Add(c.Sharing.Patience)
@@ -92,6 +103,7 @@ func (h *Helper) start(ctx context.Context, id string, a *Assignment) *task {
 		c.slots.release(memory)
 		t.finish(result)
 
+		// The result is kept until the owner stops calling, because a response may be lost and its call repeated.
 		<-wanted.Done()
 		h.forget(id, t, into, result.Files)
 	})
@@ -129,6 +141,7 @@ func (h *Helper) await(ctx context.Context, t *task) Response {
 
 	select {
 	case <-t.done:
+		// From here on the owner may commit the files, so forget must not delete them.
 		t.delivered = true
 		return t.response
 	default:
@@ -139,6 +152,8 @@ func (h *Helper) await(ctx context.Context, t *task) Response {
 // forget ends a task, and deletes the files that the owner cannot have learned of: their table may be gone, or rows that
 // they hold may have been erased from it.
 func (h *Helper) forget(id string, t *task, written *folder, reported []writtenFile) {
+	// A result is either delivered or deleted, never both. Clearing wantedUntil under the lock makes a concurrent await
+	// fail. Otherwise the owner could commit files that are about to be deleted.
 	h.mu.Lock()
 	delete(h.tasks, id)
 	t.wantedUntil = time.Time{}

@@ -15,13 +15,13 @@ import (
 // unlimited is the time for which a piece that must reach its end starts new files.
 const unlimited = 24 * time.Hour
 
-// roundCopy writes the files of one round.
+// roundCopy writes the files of one round. All its times come from the copier's clock.
 type roundCopy struct {
 	copier  *Copier
 	job     *Job
 	round   *round
 	columns *jsoncolumns.Set
-	until   time.Time // by the copier's clock, when partitions stop starting new files
+	until   time.Time // when partitions stop starting new files
 
 	began    time.Time
 	ownEnded atomic.Pointer[time.Time] // when the owner finished the pieces that were planned for it
@@ -32,10 +32,12 @@ type roundCopy struct {
 // partition does not stop the others.
 func (r *roundCopy) run(ctx context.Context) (files []copied, failed error) {
 	pieces := r.pieces(ctx)
-	r.began = time.Now()
-	r.until = r.copier.now().Add(roundLength)
+	r.began = r.copier.now()
+	r.until = r.began.Add(roundLength)
+
+	// A helper's lane limits how many tasks are on offer to it at a time.
 	var offered sync.WaitGroup
-	lanes := map[string]chan struct{}{} // they limit the tasks on offer to each helper
+	lanes := map[string]chan struct{}{}
 	for _, p := range pieces {
 		if p.helper == "" {
 			continue
@@ -46,8 +48,12 @@ func (r *roundCopy) run(ctx context.Context) (files []copied, failed error) {
 		d := &delegation{roundCopy: r, crew: r.copier.crew, piece: p, lane: lanes[p.helper]}
 		offered.Go(func() { d.run(ctx) })
 	}
+
+	// The time that the owner needs for its own share is the measure by which a helper counts as slow.
 	r.copyOwn(ctx, pieces)
-	r.ownEnded.Store(new(time.Now()))
+	r.ownEnded.Store(new(r.copier.now()))
+
+	// Each piece belongs to one goroutine until here, which is why its files need no lock.
 	offered.Wait()
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
@@ -65,7 +71,8 @@ func (r *roundCopy) pieces(ctx context.Context) []*piece {
 		plan, due := r.round.plans[t.Ref.Partition]
 		switch {
 		case !due:
-		// What follows a failure that lasts would be written in every round, and never committed.
+		// A partition whose last copy failed is not divided. If the failure lasts, the pieces after it would be written
+		// in every round, and never committed.
 		case !mayShare, t.Status.Layout == record.SharedLayout, c.isStuck(t.Ref):
 			kept = append(kept, &piece{target: t, plan: plan})
 		default:
@@ -75,6 +82,7 @@ func (r *roundCopy) pieces(ctx context.Context) []*piece {
 	if len(divisible) == 0 {
 		return kept
 	}
+
 	var helpers []string
 	if workers := workersWorth(divisible, c.crew.MinShareBytes); workers > 1 {
 		helpers = c.crew.choose(ctx, r.job.Topic, workers-1)
@@ -112,6 +120,7 @@ func (r *roundCopy) memory(p *piece) int64 {
 
 // deadline returns the time until which a piece starts new files.
 func (r *roundCopy) deadline(p *piece) time.Time {
+	// If this piece stopped early, it would leave a gap, and the files of all later pieces could not be committed.
 	if p.continued {
 		return r.until.Add(unlimited)
 	}

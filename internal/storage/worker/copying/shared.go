@@ -79,9 +79,11 @@ func (s *sharedRound) execute(ctx context.Context) {
 		t.More, err = s.resume(t, spill)
 		t.Err = errors.Join(t.Err, err)
 	})
+
+	// A topic that copied nothing may have all its references beyond this window, so it joins the next round too.
 	if slices.ContainsFunc(s.tasks, func(t *Task) bool { return t.More }) {
 		for _, t := range s.tasks {
-			t.More = t.More || t.Err == nil // its references may all lie beyond the window
+			t.More = t.More || t.Err == nil
 		}
 	}
 }
@@ -107,7 +109,9 @@ func (s *sharedRound) resume(t *Task, spill *spill) (more bool, err error) {
 		return false, s.copier.failed(t.Context, "table", fmt.Errorf("read table: %w", err))
 	}
 	for p, plan := range r.plans {
-		if r.state.Ends[p] != r.ends[p] { // another worker has committed
+		// Another worker has committed since the plan was made. The plan's files would no longer begin at the table's
+		// end, so the partition waits for the next round.
+		if r.state.Ends[p] != r.ends[p] {
 			delete(r.plans, p)
 			continue
 		}
@@ -140,7 +144,10 @@ func (s *sharedRound) scanReferences(ctx context.Context, t *tick.Target, plan c
 	var penalty uint64
 	return plan.span(t).EachReference(ctx, s.copier.Redis, func(e *redisstream.Entry) bool {
 		fits := w.add(e.Ref, e.ID.Ms+penalty)
-		if stuck { // the first reference keeps its rank, as a trial
+
+		// The first reference of a failing partition keeps its rank, so that the copy is tried again. The others go
+		// last, so that they cannot crowd healthy partitions out of the window.
+		if stuck {
 			penalty = stuckRank
 		}
 		return fits

@@ -18,7 +18,11 @@ import (
 )
 
 // The owner of a busy topic lets other workers, its helpers, write some of a round's files, and commits them with its
-// own. This file has what they send each other. See docs/adr/copying.md.
+// own. divide.go cuts the round into pieces, delegation.go is the owner's side of one piece, and helper.go and
+// assignment.go are the helper's side. This file has what they send each other.
+//
+// Helpers change neither Redis nor the table's metadata. They therefore need no lease, and one that fails or is given
+// up leaves at most orphan files. See docs/adr/copying.md.
 
 // The values of Sharing's limits outside tests.
 const (

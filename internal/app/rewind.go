@@ -37,6 +37,8 @@ func (p *parts) newRewindWatcher() *rewind.Watcher {
 			return ping(ctx, p.redis, keys)
 		},
 		CatchUp: func(ctx context.Context, answered func()) (recovery.Outcome, error) {
+			// A rewound Redis may have forgotten that the remote tier was moved. That is repaired first, or the
+			// comparison would meet tables that are registered at their former location.
 			if err := p.follower.Follow(ctx); err != nil {
 				return recovery.Outcome{}, p.stopIfWrongStore(err)
 			}
@@ -55,11 +57,13 @@ func (p *parts) newRewindWatcher() *rewind.Watcher {
 
 // restoreSettings has Redis compared with every table once, even if it knows the newest backup.
 func (p *parts) restoreSettings() {
+	// The flag is set first, or the attempt that Recheck starts could miss it and skip the tables.
 	p.tableAhead.Store(true)
 	p.rewind.Recheck()
 }
 
-// serversOf identifies the primaries that hold some keys.
+// serversOf identifies the primaries that hold some keys. The run id reveals a restart or another server. The
+// replication id reveals a server that has been a replica in between, and may have taken over older data.
 func serversOf(client rueidis.Client, keys []string) string {
 	var servers strings.Builder
 	var last redisconn.Identity
@@ -126,6 +130,8 @@ type heldGroups struct {
 }
 
 func (g heldGroups) Exists(ctx context.Context, name string) (bool, error) {
+	// A group that Redis has forgotten would look new. Its consumers would find no commits, and could skip to the end
+	// of the log.
 	if err := g.rewind.Await(ctx); err != nil {
 		return false, err
 	}

@@ -1,4 +1,3 @@
-// Package recovery rebuilds a cluster whose Redis was lost, from its tables and its backup.
 package recovery
 
 import (

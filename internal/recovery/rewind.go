@@ -67,30 +67,45 @@ func (c *CatchUp) Run(ctx context.Context, answered func()) (Outcome, error) {
 		return outcome, err
 	}
 	answered()
+
 	if err := a.read(ctx); err != nil {
 		return outcome, err
 	}
+
+	// The storage format comes first, so that an earlier release never finds restored data that it would misread.
 	if err := a.restoreFormat(ctx); err != nil {
 		return outcome, err
 	}
+
+	// The dynamic settings precede the topics: a restored topic that met an outdated default retention could lose its
+	// records. The topics precede the groups, because commits are restored only for topics that exist. A failure with
+	// the schemas holds up none of them.
 	errSchemas := a.restoreSchemas(ctx)
 	err := a.restoreHashes(ctx)
-	if err == nil { // restored topics must not meet an outdated default retention
+	if err == nil {
 		err = a.restoreTopics(ctx)
 	}
 	if err == nil {
 		err = a.restoreGroups(ctx)
 	}
+
+	// The heartbeat reloads this process's caches. Without it, the callers that are released would use the rewound
+	// state.
 	err = errors.Join(errSchemas, err, a.report(ctx), c.Live.Heartbeat(ctx))
+
+	// The backup's number is recorded last. Redis then no longer looks older than the backup, so a step that had failed
+	// might never be repeated, and the next backup would lack its data.
 	if err == nil && a.behindBackup() {
 		err = a.backupRedis().CaughtUp(ctx, c.Generation, a.progress.Number, a.saved.Number)
 	}
+
 	outcome.Compared = errSchemas == nil
 	return outcome, errors.Join(err, errors.Join(a.unreadable...))
 }
 
-// list lists the store, and then reads Redis. Redis learns of a table or a backup before the store does, so whatever
-// it lacks in this order, it has forgotten.
+// list lists the store, and then reads Redis. A table or a backup is recorded in Redis before it appears in the store,
+// so Redis has forgotten any listed one that it lacks. In the other order, a table that was created between the two
+// reads would look forgotten.
 func (a *attempt) list(ctx context.Context) error {
 	var folders []string
 	var lists errgroup.Group
@@ -123,9 +138,14 @@ func (a *attempt) readRedis(ctx context.Context) (err error) {
 // read reads as much of the store as is needed to tell what Redis has forgotten. If Redis knows the newest backup and
 // every table, that is nothing.
 func (a *attempt) read(ctx context.Context) error {
+	// Reading every table would slow down each failover. It is needed only if there is a sign of a rewind, or no
+	// working backup whose number would reveal one.
 	behind := a.listing.Number > a.progress.Number
 	noBackup := a.IgnoreBackups || a.listing.Number == 0 || a.progress.Failure != ""
 	readAll := behind || noBackup || a.TableAhead || a.hasUncheckedTopic()
+
+	// The topic of a table that Redis cannot account for is unsettled from here on. It thus stays held back if the
+	// attempt fails before restoreTopics has examined it.
 	accounted := a.accountedFolders()
 	var folders []string
 	for folder := range a.tables {
@@ -136,6 +156,7 @@ func (a *attempt) read(ctx context.Context) error {
 			folders = append(folders, folder)
 		}
 	}
+
 	// In a Cluster, the shard with the backup's number may not be the one that was rewound.
 	needsBackup := behind || len(a.unsettled) > 0 || a.Metadata.Sharded()
 	if len(folders) == 0 && !needsBackup {
@@ -146,6 +167,7 @@ func (a *attempt) read(ctx context.Context) error {
 			return err
 		}
 	}
+
 	err := inParallel(ctx, len(folders), func(ctx context.Context, i int) error {
 		a.table(ctx, folders[i])
 		return ctx.Err()
@@ -153,7 +175,10 @@ func (a *attempt) read(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return a.readRedis(ctx) // so that no change made meanwhile looks forgotten
+
+	// Redis must be read after the store, as in list. Otherwise a change that has reached a table meanwhile would look
+	// forgotten.
+	return a.readRedis(ctx)
 }
 
 // hasUncheckedTopic reports whether a topic was changed before Redis could be compared with the store. Once it counts
@@ -182,16 +207,23 @@ func (a *attempt) accountedFolders() map[string]bool {
 }
 
 func (a *attempt) readBackup(ctx context.Context) error {
+	// A backup of another generation is from the other side of a korvet recover, and is no later state of this Redis.
 	found, err := a.Archive().Newest(ctx, a.ClusterID)
 	if err != nil || found.State == nil || found.Generation != a.Generation {
 		return err
 	}
 	a.saved, a.savedAt = found.State, found.Location
+
+	// This backup may have been written after the listing. Against the number read then, it would look like a rewind.
 	a.progress, err = a.backupRedis().Progress(ctx)
 	if err != nil || !a.behindBackup() {
 		return err
 	}
-	if location, err := a.Archive().Save(ctx, a.saved); err == nil { // a full or read-only store is no obstacle
+
+	// Later backups will displace this one, so a copy is kept for the operator. A failure is ignored, because a full or
+	// read-only store must not prevent the restoration.
+	location, err := a.Archive().Save(ctx, a.saved)
+	if err == nil {
 		a.savedAt = location
 	}
 	a.Log.Warn("Redis is older than the newest backup: restoring what it has forgotten", "backup", a.savedAt)
@@ -216,7 +248,7 @@ func (a *attempt) table(ctx context.Context, folder string) *remote.Found {
 	return found
 }
 
-// mayBecomeReadable reports whether a table failed to be read for a reason that passes.
+// mayBecomeReadable reports whether a table failed to be read for a reason that may be temporary.
 func mayBecomeReadable(f *remote.Found) bool {
 	lasting := errors.Is(f.Err, chain.ErrNoTable) || errors.Is(f.Err, chain.ErrCorrupt) ||
 		errors.Is(f.Err, chain.ErrForeign)

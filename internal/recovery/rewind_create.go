@@ -40,6 +40,9 @@ func (a *attempt) createTopic(ctx context.Context, v *versions, id uuid.UUID) er
 	if err != nil {
 		return err
 	}
+
+	// Topics of one name share their Redis keys, so restoring this one deletes the other. If clients have written to
+	// the other since, or its table has records, that would lose data, and an operator has to decide.
 	earlier, free, err := a.earlierLogs(ctx, v, &t)
 	if err != nil {
 		return err
@@ -49,6 +52,8 @@ func (a *attempt) createTopic(ctx context.Context, v *versions, id uuid.UUID) er
 			"topic", v.name, "id", id)
 		return nil
 	}
+
+	// The earlier topic must have been deleted before this one was created. These steps repeat that deletion.
 	if v.have != nil {
 		if err := a.deleteTopic(ctx, v.have); err != nil {
 			return err
@@ -64,6 +69,8 @@ func (a *attempt) createTopic(ctx context.Context, v *versions, id uuid.UUID) er
 			return err
 		}
 	}
+
+	// The steps restore the logs before the topic, so that no broker can start one of them at offset 0.
 	a.protectRecords(&t)
 	for _, step := range t.steps(a.Namespace, a.Target) {
 		if err := step(ctx); err != nil {
@@ -94,7 +101,10 @@ func (a *attempt) earlierLogs(
 		if log.TopicID == "" || log.TopicID == hexID(t.ID) {
 			continue
 		}
-		// A leader on another Redis server begins a new epoch, unless it is the partition's first.
+
+		// Leader epochs follow Redis's clock, and a leader on another Redis server begins a new one. Records in an
+		// epoch that began after this topic's creation were therefore appended after the rewind. A partition's first
+		// epoch does not show that, so the time of the last append is checked too.
 		newEpoch := endAt(&log, epochAt(createdMs)) < redisstream.EndOffset(log.LastSeq)
 		if log.TopicID > hexID(t.ID) || newEpoch || lastAppendMs(&log) > createdMs+appendLead.Milliseconds() {
 			return nil, false, nil
@@ -129,6 +139,9 @@ func (a *attempt) protectRecords(t *Topic) {
 	if known || !slices.ContainsFunc(t.Logs, func(l Log) bool { return l.End > 0 }) {
 		return
 	}
+
+	// The topic may have relied on a longer default retention, which Redis has forgotten too. The worker would then
+	// delete the records that have just been restored.
 	t.suspendRetention(a.Source)
 	if len(t.Suspended) == 0 {
 		return
@@ -141,9 +154,11 @@ func (a *attempt) protectRecords(t *Topic) {
 // RemoveDeletedLogs deletes the logs of deleted topics whose keys a later topic needs. They return when the Redis for
 // messages, or a shard, is rewound and the metadata is not.
 func (c *CatchUp) RemoveDeletedLogs(ctx context.Context) error {
+	// A single Redis rewinds its logs and its metadata together.
 	if c.MessagesRestorer == nil && !c.Metadata.Sharded() {
 		return nil
 	}
+
 	var keys []redisstream.Keys
 	var owners []string
 	for _, t := range c.Live.Topics.All() {
@@ -156,11 +171,16 @@ func (c *CatchUp) RemoveDeletedLogs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	for i, log := range logs {
+		// Only the log of an earlier topic, which has a lower id, is in the way. A missing log has no id.
 		id, err := uuid.Parse(log.TopicID)
-		if err != nil || log.TopicID >= owners[i] { // there is no log, or it is the topic's own
+		if err != nil || log.TopicID >= owners[i] {
 			continue
 		}
+
+		// A log is removed only if its topic's deletion is on record. Delete is given that topic's id, so that it
+		// spares a log that the later topic has created meanwhile.
 		deleted, err := c.Metadata.Deleted(ctx, id)
 		if err == nil && deleted {
 			err = c.Messages.Delete(ctx, keys[i], log.TopicID)

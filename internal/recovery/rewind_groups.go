@@ -20,6 +20,9 @@ func (a *attempt) restoreGroups(ctx context.Context) error {
 	if !a.behindBackup() || len(a.saved.Groups) == 0 {
 		return nil
 	}
+
+	// Commits are limited to the end of the records that survive. New records reuse the offsets of lost ones, so a
+	// group with a higher commit would skip new records.
 	topics, err := a.survivingLogs(ctx)
 	if err != nil {
 		return err
@@ -46,7 +49,8 @@ func (a *attempt) restoreGroup(
 		return g.restoreShares(ctx, store, a.shares())
 	}
 
-	// A claim makes the coordinator load the group again, so the first read spares the groups that lack nothing.
+	// Claiming a group makes its coordinator load it again. This first comparison needs no claim, so that groups that
+	// lack nothing are not disturbed.
 	planned := planGroup(name, nil, saved.Offsets, topics).Offsets
 	lost, doubtful := a.forgotten(planned, committed, writers.ForkFrom(saved.Writers))
 	if doubtful > 0 {
@@ -57,7 +61,8 @@ func (a *attempt) restoreGroup(
 		return nil
 	}
 
-	// Members can commit until the claim, so only what is read after it decides.
+	// Members can commit until the claim fences their coordinator. The comparison is repeated with what the claim
+	// returns, or else the backup could overwrite a commit that was made a moment ago.
 	token, claimed, err := store.Claim(ctx, name)
 	if err != nil {
 		return err
@@ -86,6 +91,9 @@ func (a *attempt) forgotten(
 		if exists && stored.Offset == o.Offset {
 			continue
 		}
+
+		// A commit in Redis is replaced only if it is known to be the earlier one. It may have been made after the
+		// rewind by a broker with a slow clock, and replacing it could make the group skip records.
 		if exists && !fork.Outdated(&stored, &saved) {
 			if stored.CommitMs < saved.CommitMs {
 				doubtful++
@@ -93,8 +101,9 @@ func (a *attempt) forgotten(
 			continue
 		}
 
-		// The commit must be recent enough not to expire. A later one that a coordinator remembers should still replace
-		// it, unless even this one lay beyond the records that survive.
+		// The restored commit gets a recent time, so that it does not expire at once. That time is set back by
+		// CommitMemory, so that a later commit that a coordinator remembers still replaces it. An offset that had to be
+		// moved to the surviving records is not set back, because the remembered one would miss them too.
 		notBefore := time.Now()
 		if o.Offset == o.Committed {
 			notBefore = notBefore.Add(-groupcoord.CommitMemory)
@@ -106,10 +115,12 @@ func (a *attempt) forgotten(
 
 // survivingLogs returns the bounds of the records that the backup's groups may have read, and that still exist.
 func (a *attempt) survivingLogs(ctx context.Context) (map[uuid.UUID]*Topic, error) {
+	// Redis is read again, to include the topics that this attempt has restored.
 	redis, err := a.Metadata.ReadState(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	used := map[uuid.UUID]bool{}
 	for _, g := range a.saved.Groups {
 		for _, o := range g.Offsets {
@@ -119,6 +130,7 @@ func (a *attempt) survivingLogs(ctx context.Context) (map[uuid.UUID]*Topic, erro
 			used[s.TopicID] = true
 		}
 	}
+
 	var list []*Topic
 	byID := map[uuid.UUID]*Topic{}
 	for _, t := range redis.Topics {
@@ -127,6 +139,7 @@ func (a *attempt) survivingLogs(ctx context.Context) (map[uuid.UUID]*Topic, erro
 			list = append(list, byID[t.ID])
 		}
 	}
+
 	tables := map[uuid.UUID]metadata.Table{}
 	for _, table := range redis.Tables {
 		tables[table.TopicID] = table
@@ -147,12 +160,16 @@ func (a *attempt) readSurviving(ctx context.Context, t *Topic, saved []backup.Bo
 		if err != nil {
 			return err
 		}
-		// Records that were appended after the backup may have the offsets of lost ones.
+
+		// Records that were appended after the backup may have the offsets of lost ones. The backup's groups have not
+		// read them, so only the leader epochs up to the backup count.
 		lastEpoch := epochAt(a.saved.Time.UnixMilli())
 		if int(p) < len(saved) && saved[p].NextEpoch > 0 {
 			lastEpoch = saved[p].NextEpoch - 1
 		}
 		end := max(log.LogStart, endAt(&log, lastEpoch))
+
+		// Records that Redis has lost survive in the table, unless the log has diverged from it.
 		if table != nil && table.Err == nil && agree(&log, table.State.Ends[p], table.State.Epochs[p]) {
 			end = max(end, table.State.Ends[p])
 		}

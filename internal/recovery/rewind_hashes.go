@@ -17,7 +17,9 @@ func (a *attempt) restoreHashes(ctx context.Context) error {
 	}
 	for _, name := range []string{backup.Configs, backup.ACLs, backup.Quotas, backup.Users} {
 		err := a.restoreHash(ctx, name)
-		if errors.Is(err, backup.ErrHashChanged) { // usually by another process that catches up
+
+		// Usually another process has just restored the same hash, and the second try finds nothing left to do.
+		if errors.Is(err, backup.ErrHashChanged) {
 			err = a.restoreHash(ctx, name)
 		}
 		if err != nil {
@@ -34,11 +36,17 @@ func (a *attempt) restoreHash(ctx context.Context, name string) error {
 	if err != nil || revision == savedRevision {
 		return err
 	}
+
+	// The backup wins only if its revision includes Redis's last write. Otherwise Redis may have been changed after the
+	// rewind, and replacing the hash could undo that change, such as the removal of an ACL.
 	later := metadata.RevisionFollows(savedRevision, revision)
 	saved := a.saved.Hashes[name]
 	if name == backup.Users {
 		saved, err = a.saved.OpenUsers(a.Key)
 	}
+
+	// Users are backed up only with an encryption key. Replacing them with an empty or unreadable list would delete
+	// them all.
 	unavailable := name == backup.Users && (err != nil || len(saved) == 0)
 	switch {
 	case unavailable && later:
@@ -71,6 +79,9 @@ func (a *attempt) restoreSchemas(ctx context.Context) error {
 			index = fieldMap(a.saved.Hashes[backup.Schemas])
 		}
 	}
+
+	// This runs without a backup too. Records name their schema by id, so an id that only the store knows must not be
+	// given to another schema.
 	restored, err := a.Schemas.CatchUp(ctx, index, savedRevision)
 	if err != nil {
 		return err

@@ -27,10 +27,10 @@ const (
 // versions is what Redis and the store know of one topic name. Any part may be nil.
 type versions struct {
 	name   string
-	have   *metadata.Topic
-	entry  *metadata.Table // of have
-	saved  *backup.Topic
-	tables []*remote.Found // readable, and not being deleted
+	have   *metadata.Topic // the topic in Redis
+	entry  *metadata.Table // the table that Redis has registered for that topic
+	saved  *backup.Topic   // the topic in the backup
+	tables []*remote.Found // the tables in the store that are readable, and not being deleted
 }
 
 // restoreTopics settles every topic name. A failure of one does not hold up the others.
@@ -39,6 +39,7 @@ func (a *attempt) restoreTopics(ctx context.Context) error {
 	if err := a.Live.Heartbeat(ctx); err != nil {
 		return err
 	}
+
 	all, blocked := a.groupByName()
 	problems := make([]error, len(all))
 	_ = inParallel(ctx, len(all), func(ctx context.Context, i int) error { // errors are in problems
@@ -47,6 +48,8 @@ func (a *attempt) restoreTopics(ctx context.Context) error {
 		}
 		return nil
 	})
+
+	// Every name has now been examined, so only those that were blocked or have failed stay held back.
 	clear(a.unsettled)
 	maps.Copy(a.unsettled, blocked)
 	for i, err := range problems {
@@ -58,7 +61,8 @@ func (a *attempt) restoreTopics(ctx context.Context) error {
 	return errors.Join(errors.Join(problems...), a.resumeTableDeletions(ctx))
 }
 
-// groupByName also returns the names that cannot be settled, because a table that Redis does not know is unreadable.
+// groupByName collects what Redis, the backup and the tables know of each topic name. It also returns the names that
+// cannot be settled, because a table that Redis does not know is unreadable.
 func (a *attempt) groupByName() (all []*versions, blocked map[string]bool) {
 	byName := map[string]*versions{}
 	named := func(name string) *versions {
@@ -80,6 +84,7 @@ func (a *attempt) groupByName() (all []*versions, blocked map[string]bool) {
 			named(a.saved.Topics[i].Name).saved = &a.saved.Topics[i]
 		}
 	}
+
 	blocked = map[string]bool{}
 	known := knownTables(a.redis)
 	accounted := a.accountedFolders()
@@ -87,10 +92,12 @@ func (a *attempt) groupByName() (all []*versions, blocked map[string]bool) {
 		switch {
 		case f == nil:
 		case mayBecomeReadable(f) && !known(folder):
+			// This table may hold the topic's latest records. Going on without it could reuse their offsets.
 			blocked[f.Name] = true
 			a.unreadable = append(a.unreadable, fmt.Errorf("read the table at %s: %w", f.Location, f.Err))
 		case f.Err != nil, f.About.Deleting:
-		case accounted[folder] && !named(f.Topic).owns(f): // Redis has dropped it
+		// Redis is deleting this table. Restoring it would undo a deletion that was asked for.
+		case accounted[folder] && !named(f.Topic).owns(f):
 		default:
 			named(f.Topic).tables = append(named(f.Topic).tables, f)
 		}
@@ -127,6 +134,8 @@ func (a *attempt) restoreTopic(ctx context.Context, v *versions) error {
 	case a.redis.Deleting[id]:
 		return nil
 	case v.saved == nil && a.behindBackup() && !v.have.Internal():
+		// The later backup lacks this topic, which may have been deleted. It is deleted again only if its table is gone
+		// too. Otherwise it stays: an operator may have restored an old snapshot to get it back.
 		if gone := a.tableGone(ctx, v); gone && v.tableOf(id) == nil {
 			a.Log.Warn("Redis had forgotten the deletion of a topic: deleting it again", "topic", v.name, "id", id)
 			return a.deleteTopic(ctx, v.have)
@@ -143,15 +152,22 @@ func (a *attempt) latestID(ctx context.Context, v *versions) (latest uuid.UUID, 
 	if v.have != nil {
 		latest = v.have.ID
 	}
+
+	// The backup's topic counts only if the backup, or the topic's id, is later than what Redis knows. An older backup
+	// may still list a topic that has been deleted since.
 	var candidates []uuid.UUID
 	if v.saved != nil && (a.behindBackup() || v.saved.ID.String() > a.redis.LastID) {
 		candidates = append(candidates, v.saved.ID)
 	}
 	for _, f := range v.tables {
-		if !a.listing.Shared { // otherwise it may be the other cluster's
+		// If another cluster uses the same folder, the table may be that cluster's, and both would write to it.
+		if !a.listing.Shared {
 			candidates = append(candidates, f.TopicID)
 		}
 	}
+
+	// Topic ids rise with time, so the highest one is the latest. A table outlives its topic for a while, and must not
+	// bring back a topic whose deletion is on record.
 	for _, id := range candidates {
 		if id.String() <= latest.String() || a.redis.Deleting[id] {
 			continue
@@ -186,8 +202,8 @@ func (a *attempt) tableGone(ctx context.Context, v *versions) bool {
 	return v.entry != nil && v.entry.MayHave(0) && a.tableAbsent(ctx, v.entry)
 }
 
-// tableInUse reports whether the table that Redis has for a topic may hold records. Redis may have forgotten its first
-// copy.
+// tableInUse reports whether the table that Redis has for a topic may hold records. It also asks the store, because
+// Redis may have forgotten the first copy. An unreadable table counts as in use, since callers drop an unused one.
 func (a *attempt) tableInUse(ctx context.Context, v *versions) bool {
 	if v.entry == nil || a.tableAbsent(ctx, v.entry) {
 		return false
@@ -201,7 +217,9 @@ func (a *attempt) tableInUse(ctx context.Context, v *versions) bool {
 
 func (a *attempt) tableAbsent(ctx context.Context, entry *metadata.Table) bool {
 	folder := path.Base(entry.Location)
-	if entry.Location != a.NamespaceFolder()+folder { // it may be in another store
+
+	// The listing says nothing about a table at another location. Calling it absent could get its topic deleted.
+	if entry.Location != a.NamespaceFolder()+folder {
 		return false
 	}
 	f := a.table(ctx, folder)

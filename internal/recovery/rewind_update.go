@@ -17,6 +17,9 @@ import (
 func (a *attempt) updateTopic(ctx context.Context, v *versions) error {
 	have := v.have
 	table := v.tableOf(have.ID)
+
+	// A forgotten table is attached only if the logs agree with it. Where they have diverged, the worker would truncate
+	// the table, which has the only copy of those records.
 	attach := table != nil && !v.owns(table)
 	if attach {
 		fits, err := a.tableFits(ctx, v, table)
@@ -34,6 +37,9 @@ func (a *attempt) updateTopic(ctx context.Context, v *versions) error {
 			return err
 		}
 	}
+
+	// Changes made to a rewound Redis while the store was down have raised the topic's version. CheckedVersion leaves
+	// them out, or else they would hide the store's later settings.
 	laterInBackup := v.saved != nil && v.saved.ID == have.ID && v.saved.Version > have.CheckedVersion()
 	laterInTable := table != nil && table.About.TopicVersion > have.CheckedVersion()
 	morePartitions := table != nil && table.About.Partitions > have.Partitions
@@ -41,15 +47,21 @@ func (a *attempt) updateTopic(ctx context.Context, v *versions) error {
 	if !attach && !laterInBackup && !laterInTable && !laterDecoding && !morePartitions {
 		return a.markChecked(ctx, have)
 	}
+
 	t, err := a.describe(ctx, v, have.ID, table)
 	if err != nil {
 		return err
 	}
+
+	// The version must not stay below the store's, or the topic would still look rewound. Settings that were changed
+	// while the store was down are the latest of all, so they go on top of the restored ones.
 	next := *have
 	next.Unchecked = nil
 	next.Partitions = max(have.Partitions, t.Partitions)
 	next.Version = max(have.Version+1, t.version, t.decodingVersion)
-	if have.Unchecked != nil { // the result may differ from the store's version too
+
+	// The combined settings may differ from the store's too, so they cannot have the same version.
+	if have.Unchecked != nil {
 		next.Version++
 	}
 	if laterInBackup || laterInTable {
@@ -57,7 +69,10 @@ func (a *attempt) updateTopic(ctx context.Context, v *versions) error {
 	} else if attach && !topicconfig.Tiered(have.Configs) {
 		next.Configs = have.WithUnchecked(table.About.Configs)
 	}
-	// Logs that Redis has continue after the table at their next takeover.
+
+	// The logs and the table are restored before the topic changes. Otherwise a broker could start a restored partition
+	// at offset 0, or the worker could create a second table. The logs of partitions that Redis knows need nothing
+	// here: they continue after the table at their next takeover.
 	for _, l := range t.Logs {
 		if l.Partition >= have.Partitions {
 			err = cmp.Or(err, t.restoreLog(ctx, a.Namespace, a.Messages, l))
@@ -69,10 +84,13 @@ func (a *attempt) updateTopic(ctx context.Context, v *versions) error {
 	if err != nil {
 		return err
 	}
+
 	changed := next.Partitions != have.Partitions || !maps.Equal(next.Configs, have.Configs)
 	if !changed && !laterDecoding && t.version <= have.CheckedVersion() {
 		return a.markChecked(ctx, have)
 	}
+
+	// Alter fails if the topic has changed since it was read, so it cannot overwrite a concurrent change.
 	if err := a.Metadata.Alter(ctx, have, &next); err != nil {
 		return err
 	}
@@ -132,7 +150,8 @@ func agree(log *redisstream.PartitionStatus, tableEnd int64, epochs epoch.Histor
 }
 
 func (a *attempt) attachTable(ctx context.Context, v *versions, table *remote.Found) error {
-	if v.entry != nil { // it is empty or deleted
+	// tableFits has found that the registered table is empty or deleted, so dropping it loses no records.
+	if v.entry != nil {
 		if err := a.Live.Tables.DropTable(ctx, *v.entry); err != nil {
 			return err
 		}

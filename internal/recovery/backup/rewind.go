@@ -52,8 +52,8 @@ func (a *Archive) Save(ctx context.Context, s *State) (string, error) {
 	return a.locationOf(saved), err
 }
 
-// ReplaceHash turns a hash that ReadHash returned into a backup's copy of it. The revision is written last: brokers
-// then load the whole change at once, and one that was interrupted is repeated. It may return ErrHashChanged.
+// ReplaceHash turns a hash that ReadHash returned into a backup's copy of it. It returns ErrHashChanged if the hash's
+// revision has changed since it was read.
 func (r Redis) ReplaceHash(
 	ctx context.Context, hash string, have []Field, revision string, saved []Field, savedRevision string,
 ) error {
@@ -68,10 +68,17 @@ func (r Redis) ReplaceHash(
 		}
 		delete(stored, f[0])
 	}
+
+	// An empty value deletes a field. Keeping the fields that the backup lacks would bring revoked access back.
 	for name := range stored {
 		changes = append(changes, Field{name, ""})
 	}
+
+	// The revision is written last. Brokers reload the hash when it changes, and so get the whole replacement at once.
+	// An interrupted replacement leaves the old revision, so the next attempt repeats it.
 	changes = append(changes, Field{revisionField, Text(savedRevision)})
+
+	// Each page is written only while the hash has the old revision, so that it cannot overwrite a concurrent change.
 	key := r.key(hash)
 	script := rueidis.NewLuaScript(replaceHashLua)
 	for page := range slices.Chunk(changes, fieldsAtOnce) {
@@ -90,8 +97,9 @@ func (r Redis) ReplaceHash(
 	return nil
 }
 
-// CaughtUp records that Redis, whose last number was last, has been given the content of a later backup. It skips a
-// number, so that the writer reads the state again. It does nothing if another process has recorded that already.
+// CaughtUp records that Redis has been given the content of the backup with the number restored. last is the number
+// that Redis had before; if another process has changed it, CaughtUp does nothing. One number is skipped, so that the
+// backup writer notices the change and reads the state again.
 func (r Redis) CaughtUp(ctx context.Context, generation string, last, restored int64) error {
 	_, err := r.reserve(ctx, generation, last, restored+1)
 	return err

@@ -14,7 +14,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 # In each list the slowest packages come first.
-quick=(./test/production ./internal/{storage/{partition,redisstream},app,cli,iceberg/tables,migrate} ./{cmd,internal}/... ./test/layout)
+quick=(./test/production ./internal/{storage/{partition,redisstream},app,cli,iceberg/tables,migrate/topiccopy} ./{cmd,internal}/... ./test/layout)
 concurrent=(
   ./internal/storage/{partition,redisstream,worker,remote,pressure,batchcache,dictionary,l0}
   ./internal/{buffer,netio,kafka/...,coordinator/{groupcoord,txncoord},metadata,redis/{redisconn,redisio,mailbox},security/...,web/console}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config/units"
 	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/migrate/topiccopy"
 )
 
 // migrateFlags are the flags of korvet migrate.
@@ -150,7 +151,7 @@ func (f *migrateFlags) start(ctx context.Context, e *env, configs map[string]*st
 	} else if f.cutover {
 		f.announce(e)
 	}
-	job := migrateJob{flags: f, print: p, options: migrate.Options{
+	job := migrateJob{flags: f, print: p, options: topiccopy.Options{
 		From: source, To: target, Source: f.topic, Target: f.to, Partitions: f.partitions, Configs: configs,
 		AppendTime: f.appendTime,
 		Follow:     500 * time.Millisecond, ReportEvery: 5 * time.Second, OnProgress: p.progress,
@@ -169,4 +170,19 @@ func (f *migrateFlags) start(ctx context.Context, e *env, configs map[string]*st
 	default:
 		return job.verify(ctx)
 	}
+}
+
+// migrateJob runs one action of korvet migrate.
+type migrateJob struct {
+	flags   *migrateFlags
+	options topiccopy.Options
+	print   migratePrinter
+}
+
+func (j migrateJob) sayCaughtUp(leavesHistory bool) {
+	done := "everything is copied"
+	if leavesHistory {
+		done = "the records are copied, but not the history that only a table has"
+	}
+	j.print.say(done + "; finish with --cutover, or keep copying with --run")
 }

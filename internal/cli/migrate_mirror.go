@@ -99,34 +99,6 @@ func (f *mirrorFlags) parseExceptions() error {
 	return nil
 }
 
-// checkCopyFlags checks what differs without --keep-offsets.
-func (f *migrateFlags) checkCopyFlags(changed func(string) bool) error {
-	for _, name := range []string{
-		"topics", "acls", "quotas", "from-schema-registry", "to-schema-registry", "skip-expired", "subjects",
-		"skip-records",
-	} {
-		if changed(name) {
-			return fmt.Errorf("--%s needs --keep-offsets", name)
-		}
-	}
-	creating := f.plan || f.run
-	switch {
-	case f.to == "":
-		return errors.New("--to is missing")
-	case f.topic == "" && (creating || f.cutover):
-		return errors.New("--topic is missing")
-	case f.topic == f.to && f.target.bootstrap == "" && f.target.invalid == nil && !f.target.hasSecurity():
-		return errors.New("--to must be another topic")
-	case (changed("partitions") || len(f.configs) > 0) && !creating:
-		return errors.New("--partitions and --config apply only to --plan and --run")
-	case changed("partitions") && f.partitions < 1:
-		return fmt.Errorf("--partitions must be at least 1, not %d", f.partitions)
-	case f.quick && !f.plan:
-		return errors.New("--quick applies only to --plan")
-	}
-	return nil
-}
-
 // registryLoginProperty holds user:password for a registry whose login is not that of its Kafka cluster.
 const registryLoginProperty = "basic.auth.user.info"
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/cli/escape"
-	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/migrate/topiccopy"
 )
 
 // migratePrinter prints the results of korvet migrate as text or JSON. Progress goes to err.
@@ -31,19 +31,19 @@ func (p migratePrinter) table(rows [][]string) error {
 
 func (p migratePrinter) say(text string) { fmt.Fprintln(p.err, escape.Line(text)) }
 
-func (p migratePrinter) progress(n migrate.Progress) {
+func (p migratePrinter) progress(n topiccopy.Progress) {
 	p.say(fmt.Sprintf("copied %d records, %d bytes; %d to go", n.Records, n.Bytes, n.Behind))
 }
 
 // copied prints the result of a run as JSON. Text output has already reported it as progress.
-func (p migratePrinter) copied(n migrate.Progress) error {
+func (p migratePrinter) copied(n topiccopy.Progress) error {
 	if p.json {
 		return printJSON(p.out, n)
 	}
 	return nil
 }
 
-func (p migratePrinter) plan(plan *migrate.Plan) error {
+func (p migratePrinter) plan(plan *topiccopy.Plan) error {
 	if p.json {
 		return printJSON(p.out, plan)
 	}
@@ -94,7 +94,7 @@ func (p migratePrinter) plan(plan *migrate.Plan) error {
 	return nil
 }
 
-func (p migratePrinter) status(s *migrate.Status) error {
+func (p migratePrinter) status(s *topiccopy.Status) error {
 	if p.json {
 		return printJSON(p.out, s)
 	}
@@ -123,7 +123,7 @@ func (p migratePrinter) status(s *migrate.Status) error {
 	return nil
 }
 
-func (p migratePrinter) checked(checked []migrate.Checked) error {
+func (p migratePrinter) checked(checked []topiccopy.Checked) error {
 	if p.json {
 		return printJSON(p.out, checked)
 	}
@@ -136,7 +136,7 @@ func (p migratePrinter) checked(checked []migrate.Checked) error {
 	return p.table(rows)
 }
 
-func (p migratePrinter) cutover(r *migrate.CutoverResult, from, to string) error {
+func (p migratePrinter) cutover(r *topiccopy.CutoverResult, from, to string) error {
 	if p.json {
 		return printJSON(p.out, r)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/migrate/topiccopy"
 )
 
 func (w *groupsWorld) migrate(args ...string) (code int, out, stderr string) {
@@ -30,9 +30,9 @@ func TestAMigrationIsPlannedKilledResumedAndCutOver(t *testing.T) {
 		}
 	}
 	run := w.home.start(append(append([]string{"migrate", "--bootstrap-server", w.broker}, copying...), "--run")...)
-	status := func() (s migrate.Status) {
+	status := func() (s topiccopy.Status) {
 		if _, out, _ := w.migrate("--status", "--to", "orders-v2", "--json"); json.Unmarshal([]byte(out), &s) != nil {
-			return migrate.Status{}
+			return topiccopy.Status{}
 		}
 		return s
 	}
@@ -54,7 +54,7 @@ func TestAMigrationIsPlannedKilledResumedAndCutOver(t *testing.T) {
 		t.Errorf("verify: exit %d, said %s%s", code, out, stderr)
 	}
 	code, out, stderr = w.migrate(strings.Fields("--cutover --topic orders --to orders-v2 --quiet 1ms --json")...)
-	var result migrate.CutoverResult
+	var result topiccopy.CutoverResult
 	if err := json.Unmarshal([]byte(out), &result); code != exitOK || err != nil || len(result.Groups) != 1 ||
 		result.Groups[0].Done != "translated" {
 		t.Fatalf("cutover: exit %d, %v, said %s%s", code, err, out, stderr)

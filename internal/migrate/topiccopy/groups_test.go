@@ -1,4 +1,4 @@
-package migrate_test
+package topiccopy_test
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/migrate/topiccopy"
 )
 
 func (w *fixture) commit(group, topic string, offsets map[int32]int64) {
@@ -95,7 +96,7 @@ func TestGroupOffsetsAreTranslatedAcrossGaps(t *testing.T) {
 }
 
 // checkGroup checks that a group will get all its unprocessed records, and as many duplicates as were reported.
-func (w *fixture) checkGroup(to *fixture, g migrate.GroupResult, target string, exact bool) {
+func (w *fixture) checkGroup(to *fixture, g topiccopy.GroupResult, target string, exact bool) {
 	w.t.Helper()
 	before, after := w.unprocessed(g.Name, "orders"), to.unprocessed(g.Name, target)
 	again := int64(len(after))
@@ -134,8 +135,8 @@ func TestGroupsWithMembersAreNotTranslated(t *testing.T) {
 	if err := member.CommitRecords(t.Context(), record.Records()...); err != nil {
 		t.Fatal(err)
 	}
-	open := func() *migrate.Migration {
-		m, err := migrate.Open(t.Context(), w.options(w.client, "orders", "copy", 0))
+	open := func() *topiccopy.Migration {
+		m, err := topiccopy.Open(t.Context(), w.options(w.client, "orders", "copy", 0))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -158,7 +159,7 @@ func TestGroupsWithMembersAreNotTranslated(t *testing.T) {
 	if err != nil || result.Groups[0].Offsets[0].Offset != 1 || result.Groups[1].Done != "translated before" {
 		t.Errorf("cutover again: %v, %+v", err, result)
 	}
-	status, err := migrate.ReadStatus(t.Context(), migrate.NewCluster(w.client), migrate.NewCluster(w.client), "copy")
+	status, err := topiccopy.ReadStatus(t.Context(), migrate.NewCluster(w.client), migrate.NewCluster(w.client), "copy")
 	if err != nil || status.Cutover == nil || !slices.Equal(status.Groups, []string{"idle", "busy"}) {
 		t.Errorf("status: %v, %+v", err, status)
 	}

@@ -1,4 +1,4 @@
-package migrate
+package topiccopy
 
 import (
 	"encoding/binary"
@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // transactional returns a transactional batch of one record at offset or, with control, an abort marker.
@@ -39,7 +41,7 @@ func TestAbortedRecordsAreNotRead(t *testing.T) {
 	p.RecordBatches = append(p.RecordBatches, transactional(t, 8, 1, "kept", false)...)
 	p.RecordBatches = append(p.RecordBatches, transactional(t, 7, 2, "", true)...)
 	p.AbortedTransactions = []kmsg.FetchResponseTopicPartitionAbortedTransaction{{ProducerID: 7, FirstOffset: 0}}
-	got, err := new(Cluster).decode(t.Context(), &topic{Name: "t"}, &p, 0)
+	got, err := decode(t.Context(), new(migrate.Cluster), &topic{Name: "t"}, &p, 0)
 	if err != nil || len(got.records) != 1 || string(got.records[0].Value) != "kept" {
 		t.Fatalf("read %+v, %v", got.records, err)
 	}
@@ -47,7 +49,7 @@ func TestAbortedRecordsAreNotRead(t *testing.T) {
 		t.Errorf("next %d and end %d, want both at the last stable offset 3", got.next, got.end)
 	}
 	p.LastStableOffset = -1
-	if got, err := new(Cluster).decode(t.Context(), &topic{Name: "t"}, &p, 0); err != nil || got.end != 9 {
+	if got, err := decode(t.Context(), new(migrate.Cluster), &topic{Name: "t"}, &p, 0); err != nil || got.end != 9 {
 		t.Errorf("a broker without transactions: ends at %d, %v", got.end, err)
 	}
 }

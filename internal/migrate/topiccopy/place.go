@@ -1,4 +1,4 @@
-package migrate
+package topiccopy
 
 import "github.com/twmb/franz-go/pkg/kgo"
 

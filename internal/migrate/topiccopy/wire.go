@@ -1,4 +1,4 @@
-package migrate
+package topiccopy
 
 import (
 	"context"
@@ -9,12 +9,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 const maxFetchBytes = 8 << 20 // of a Fetch response
@@ -24,18 +24,6 @@ var backoff = kafkaadmin.Backoff{Pause: 50 * time.Millisecond, MaxPause: time.Se
 
 // ErrTakenOver ends a run that a later one has fenced.
 var ErrTakenOver = errors.New("another run of this migration has taken over")
-
-// Cluster accesses a cluster through its Kafka port, with read_committed isolation. It is safe for concurrent use.
-type Cluster struct {
-	Client *kgo.Client
-	Admin  *kadm.Client
-	Name   string // for messages; may be empty
-}
-
-// NewCluster wraps a client, which the caller still has to close.
-func NewCluster(client *kgo.Client) *Cluster {
-	return &Cluster{Client: client, Admin: kadm.NewClient(client)}
-}
 
 type topic = kafkaadmin.Topic
 
@@ -52,7 +40,7 @@ func (e *missingTopic) Error() string {
 func (e *missingTopic) Is(target error) bool { return target == kerr.UnknownTopicOrPartition }
 
 // lookUp reads a topic's metadata from a broker, or returns kerr.UnknownTopicOrPartition.
-func (c *Cluster) lookUp(ctx context.Context, name string) (*topic, error) {
+func lookUp(ctx context.Context, c *migrate.Cluster, name string) (*topic, error) {
 	t, err := kafkaadmin.DescribeTopic(ctx, c.Client, name)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil, &missingTopic{name, c.Name}
@@ -64,11 +52,11 @@ func (c *Cluster) lookUp(ctx context.Context, name string) (*topic, error) {
 }
 
 // retry calls f until it succeeds or fails permanently, refreshing the topic's leaders between attempts.
-func (c *Cluster) retry(ctx context.Context, t *topic, operation string, f func(*topic) error) error {
+func retry(ctx context.Context, c *migrate.Cluster, t *topic, operation string, f func(*topic) error) error {
 	repeated := false
 	err := kafkaadmin.Retry(ctx, backoff, func() error {
 		if repeated {
-			fresh, err := c.lookUp(ctx, t.Name)
+			fresh, err := lookUp(ctx, c, t.Name)
 			if err == nil && fresh.ID == t.ID && len(fresh.Leaders) >= len(t.Leaders) {
 				t = fresh
 			}
@@ -82,10 +70,10 @@ func (c *Cluster) retry(ctx context.Context, t *topic, operation string, f func(
 	return nil
 }
 
-// offsets lists one offset of each partition. Only the records below kafkaadmin.LastStable can be copied.
-func (c *Cluster) offsets(ctx context.Context, t *topic, at kafkaadmin.LogOffset) ([]int64, error) {
+// listOffsets lists one offset of each partition. Only the records below kafkaadmin.LastStable can be copied.
+func listOffsets(ctx context.Context, c *migrate.Cluster, t *topic, at kafkaadmin.LogOffset) ([]int64, error) {
 	var offsets map[int32]int64
-	err := c.retry(ctx, t, "list offsets of", func(t *topic) (err error) {
+	err := retry(ctx, c, t, "list offsets of", func(t *topic) (err error) {
 		offsets, err = t.ListOffsets(ctx, c.Client, t.Partitions(), at)
 		return err
 	})
@@ -104,22 +92,22 @@ type fetched struct {
 	records  []*kgo.Record
 	next     int64            // the next offset to fetch, after the records and any gap that follows them
 	end      int64            // the last stable offset
-	repaired map[string]int64 // the first offset of each change that Repair has made
+	repaired map[string]int64 // the first offset of each change that migrate.Repair has made
 }
 
 // fetch reads partitions from the given offsets, waiting up to wait for the first record. A partition may return no
 // records, and has no result if its broker throttles the client. An offset below the log start skips to the log start.
-func (c *Cluster) fetch(
-	ctx context.Context, t *topic, from map[int32]int64, wait time.Duration,
+func fetch(
+	ctx context.Context, c *migrate.Cluster, t *topic, from map[int32]int64, wait time.Duration,
 ) (map[int32]fetched, error) {
 	options := kafkaadmin.FetchOptions{
 		Isolation: kafkaadmin.ReadCommitted, Bytes: maxFetchBytes, PartitionBytes: maxFetchBytes / 8, Wait: wait,
 	}
 	var mu sync.Mutex
 	all := map[int32]fetched{}
-	err := c.retry(ctx, t, "read", func(t *topic) error {
+	err := retry(ctx, c, t, "read", func(t *topic) error {
 		return t.Fetch(ctx, c.Client, remaining(from, all), options, func(p *kmsg.FetchResponseTopicPartition) error {
-			f, err := c.decode(ctx, t, p, from[p.Partition])
+			f, err := decode(ctx, c, t, p, from[p.Partition])
 			if err != nil {
 				return fmt.Errorf("partition %d at offset %d: %w", p.Partition, from[p.Partition], err)
 			}
@@ -134,11 +122,11 @@ func (c *Cluster) fetch(
 
 // fetchOne is fetch for one partition. It always has a result: a throttled fetch is repeated, which the client delays
 // for as long as the broker has asked.
-func (c *Cluster) fetchOne(
-	ctx context.Context, t *topic, partition int32, from int64, wait time.Duration,
+func fetchOne(
+	ctx context.Context, c *migrate.Cluster, t *topic, partition int32, from int64, wait time.Duration,
 ) (fetched, error) {
 	for {
-		got, err := c.fetch(ctx, t, map[int32]int64{partition: from}, wait)
+		got, err := fetch(ctx, c, t, map[int32]int64{partition: from}, wait)
 		if f, served := got[partition]; served || err != nil {
 			return f, err
 		}
@@ -154,11 +142,11 @@ func remaining[A, B any](requests map[int32]A, results map[int32]B) map[int32]A 
 	return left
 }
 
-func (c *Cluster) decode(
-	ctx context.Context, t *topic, p *kmsg.FetchResponseTopicPartition, from int64,
+func decode(
+	ctx context.Context, c *migrate.Cluster, t *topic, p *kmsg.FetchResponseTopicPartition, from int64,
 ) (fetched, error) {
 	if p.ErrorCode == kerr.OffsetOutOfRange.Code {
-		return c.skipToLogStart(ctx, t, p.Partition, from)
+		return skipToLogStart(ctx, c, t, p.Partition, from)
 	}
 	if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
 		return fetched{}, err
@@ -169,7 +157,7 @@ func (c *Cluster) decode(
 	}
 	repaired := map[string]int64{}
 	for _, r := range slices.Backward(records) {
-		for _, change := range Repair(r) {
+		for _, change := range migrate.Repair(r) {
 			repaired[change] = r.Offset
 		}
 	}
@@ -181,12 +169,12 @@ func (c *Cluster) decode(
 }
 
 // skipToLogStart handles OFFSET_OUT_OF_RANGE. It continues at the log start if that has passed from.
-func (c *Cluster) skipToLogStart(ctx context.Context, t *topic, partition int32, from int64) (fetched, error) {
-	starts, err := c.offsets(ctx, t, kafkaadmin.LogStart)
+func skipToLogStart(ctx context.Context, c *migrate.Cluster, t *topic, partition int32, from int64) (fetched, error) {
+	starts, err := listOffsets(ctx, c, t, kafkaadmin.LogStart)
 	if err != nil {
 		return fetched{}, err
 	}
-	ends, err := c.offsets(ctx, t, kafkaadmin.LastStable)
+	ends, err := listOffsets(ctx, c, t, kafkaadmin.LastStable)
 	if err != nil {
 		return fetched{}, err
 	}
@@ -198,9 +186,9 @@ func (c *Cluster) skipToLogStart(ctx context.Context, t *topic, partition int32,
 
 // produce appends one batch to each partition and returns their base offsets. It retries until the outcome is known,
 // which is safe because the broker deduplicates by sequence number.
-func (c *Cluster) produce(ctx context.Context, t *topic, batches map[int32][]byte) (map[int32]int64, error) {
+func produce(ctx context.Context, c *migrate.Cluster, t *topic, batches map[int32][]byte) (map[int32]int64, error) {
 	bases := map[int32]int64{}
-	err := c.retry(ctx, t, "write to", func(t *topic) error {
+	err := retry(ctx, c, t, "write to", func(t *topic) error {
 		appended, err := t.Produce(ctx, c.Client, remaining(batches, bases))
 		maps.Copy(bases, appended)
 		return err

@@ -1,4 +1,4 @@
-package migrate
+package topiccopy
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // Checked is what the verification of one partition of the target found. The checksums are SHA-256 over the records
@@ -29,7 +30,7 @@ type Checked struct {
 
 // verifier compares both topics batch by batch, following the journal. It reads everything from the brokers again.
 type verifier struct {
-	from, to       *Cluster
+	from, to       *migrate.Cluster
 	source, target *topic
 	reader         *journal
 	state          *state
@@ -47,7 +48,7 @@ type partitionCheck struct {
 	source, target hash.Hash
 }
 
-func newVerifier(ctx context.Context, from, to *Cluster, source, target *topic, j *topic) (*verifier, error) {
+func newVerifier(ctx context.Context, from, to *migrate.Cluster, source, target *topic, j *topic) (*verifier, error) {
 	configs, err := effectiveConfigs(ctx, to, target.Name)
 	if err != nil {
 		return nil, err
@@ -202,7 +203,7 @@ func content(r *kgo.Record, ignoreTimestamp bool) []byte {
 // checkAbsence reports a missing record as a problem, unless it is below the target's log start or the target is
 // compacted.
 func (v *verifier) checkAbsence(ctx context.Context, target int32, absent int64) error {
-	starts, err := v.to.offsets(ctx, v.target, kafkaadmin.LogStart)
+	starts, err := listOffsets(ctx, v.to, v.target, kafkaadmin.LogStart)
 	if err != nil {
 		return err
 	}

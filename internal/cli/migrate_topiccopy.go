@@ -7,17 +7,39 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/topics"
 	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/migrate/topiccopy"
 )
 
-// migrateJob runs one action of korvet migrate.
-type migrateJob struct {
-	flags   *migrateFlags
-	options migrate.Options
-	print   migratePrinter
+// checkCopyFlags checks what differs without --keep-offsets.
+func (f *migrateFlags) checkCopyFlags(changed func(string) bool) error {
+	for _, name := range []string{
+		"topics", "acls", "quotas", "from-schema-registry", "to-schema-registry", "skip-expired", "subjects",
+		"skip-records",
+	} {
+		if changed(name) {
+			return fmt.Errorf("--%s needs --keep-offsets", name)
+		}
+	}
+	creating := f.plan || f.run
+	switch {
+	case f.to == "":
+		return errors.New("--to is missing")
+	case f.topic == "" && (creating || f.cutover):
+		return errors.New("--topic is missing")
+	case f.topic == f.to && f.target.bootstrap == "" && f.target.invalid == nil && !f.target.hasSecurity():
+		return errors.New("--to must be another topic")
+	case (changed("partitions") || len(f.configs) > 0) && !creating:
+		return errors.New("--partitions and --config apply only to --plan and --run")
+	case changed("partitions") && f.partitions < 1:
+		return fmt.Errorf("--partitions must be at least 1, not %d", f.partitions)
+	case f.quick && !f.plan:
+		return errors.New("--quick applies only to --plan")
+	}
+	return nil
 }
 
 func (j migrateJob) plan(ctx context.Context) error {
-	plan, err := migrate.MakePlan(ctx, j.options, !j.flags.quick)
+	plan, err := topiccopy.MakePlan(ctx, j.options, !j.flags.quick)
 	if err != nil {
 		return err
 	}
@@ -42,17 +64,9 @@ func (j migrateJob) warnOfHistory(ctx context.Context) bool {
 	return loss != nil
 }
 
-func (j migrateJob) sayCaughtUp(leavesHistory bool) {
-	done := "everything is copied"
-	if leavesHistory {
-		done = "the records are copied, but not the history that only a table has"
-	}
-	j.print.say(done + "; finish with --cutover, or keep copying with --run")
-}
-
 // run copies records. A signal is not an error, because the next run resumes.
 func (j migrateJob) run(ctx context.Context) error {
-	m, err := migrate.Open(ctx, j.options)
+	m, err := topiccopy.Open(ctx, j.options)
 	if err != nil {
 		return err
 	}
@@ -63,7 +77,7 @@ func (j migrateJob) run(ctx context.Context) error {
 		j.sayCaughtUp(leavesHistory)
 	case ctx.Err() != nil:
 		j.print.say("stopped; repeat --run to resume")
-	case errors.Is(err, migrate.ErrTakenOver):
+	case errors.Is(err, topiccopy.ErrTakenOver):
 		j.print.say("stopped: a --cutover or a newer --run has taken over this migration; --status shows its progress")
 	default:
 		return err
@@ -72,10 +86,10 @@ func (j migrateJob) run(ctx context.Context) error {
 }
 
 func (j migrateJob) cutover(ctx context.Context) error {
-	if _, err := migrate.ReadStatus(ctx, j.options.From, j.options.To, j.flags.to); err != nil {
+	if _, err := topiccopy.ReadStatus(ctx, j.options.From, j.options.To, j.flags.to); err != nil {
 		return err
 	}
-	m, err := migrate.Open(ctx, j.options)
+	m, err := topiccopy.Open(ctx, j.options)
 	if err != nil {
 		return err
 	}
@@ -94,7 +108,7 @@ func (j migrateJob) cutover(ctx context.Context) error {
 }
 
 func (j migrateJob) status(ctx context.Context) error {
-	status, err := migrate.ReadStatus(ctx, j.options.From, j.options.To, j.flags.to)
+	status, err := topiccopy.ReadStatus(ctx, j.options.From, j.options.To, j.flags.to)
 	if err != nil {
 		return err
 	}
@@ -102,7 +116,7 @@ func (j migrateJob) status(ctx context.Context) error {
 }
 
 func (j migrateJob) verify(ctx context.Context) error {
-	checked, err := migrate.Verify(ctx, j.options.From, j.options.To, j.flags.to)
+	checked, err := topiccopy.Verify(ctx, j.options.From, j.options.To, j.flags.to)
 	if checked == nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package migrate
+package topiccopy
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // After maxEmptyFetches consecutive empty fetches below the log end, the rest of the log counts as a gap. Only entries
@@ -19,9 +20,9 @@ const maxEmptyFetches = 10
 // over, for which it returns ErrTakenOver.
 func (m *Migration) Copy(ctx context.Context, follow bool) error {
 	if m.state.cutover != nil {
-		return fmt.Errorf("copy topic %s: %w on %s", m.o.Source, ErrCutOver, m.state.cutover.At.Format(time.RFC3339))
+		return fmt.Errorf("copy topic %s: %w on %s", m.o.Source, migrate.ErrCutOver, m.state.cutover.At.Format(time.RFC3339))
 	}
-	goal, err := m.o.From.offsets(ctx, m.source, kafkaadmin.LastStable)
+	goal, err := listOffsets(ctx, m.o.From, m.source, kafkaadmin.LastStable)
 	if err != nil {
 		return err
 	}
@@ -62,7 +63,7 @@ func (m *Migration) read(ctx context.Context) (idle bool, err error) {
 			wait = 0
 		}
 	}
-	got, err := m.o.From.fetch(ctx, m.source, from, wait)
+	got, err := fetch(ctx, m.o.From, m.source, from, wait)
 	if err != nil {
 		return false, err
 	}
@@ -113,7 +114,7 @@ func (m *Migration) deliver(ctx context.Context, parts []Part, batches map[int32
 	if len(batches) == 0 {
 		return nil
 	}
-	bases, err := m.o.To.produce(ctx, m.target, batches)
+	bases, err := produce(ctx, m.o.To, m.target, batches)
 	if err != nil {
 		return err
 	}
@@ -131,7 +132,7 @@ func (m *Migration) deliver(ctx context.Context, parts []Part, batches map[int32
 // resume appends the batches that are in the journal but not in the target. The process that journaled them may still
 // be sending them too; the broker discards the duplicate.
 func (m *Migration) resume(ctx context.Context) error {
-	ends, err := m.o.To.offsets(ctx, m.target, kafkaadmin.LastStable)
+	ends, err := listOffsets(ctx, m.o.To, m.target, kafkaadmin.LastStable)
 	if err != nil {
 		return err
 	}
@@ -212,11 +213,11 @@ func (m *Migration) rereadSlice(ctx context.Context, b *roundBuilder, s Slice, w
 }
 
 // readRange reads the records that remain in a partition's offsets [from, to).
-func readRange(ctx context.Context, c *Cluster, t *topic, partition int32, from, to int64) ([]*kgo.Record, error) {
+func readRange(ctx context.Context, c *migrate.Cluster, t *topic, partition int32, from, to int64) ([]*kgo.Record, error) {
 	const wait = 100 * time.Millisecond
 	var records []*kgo.Record
 	for empty := 0; from < to && empty < maxEmptyFetches; {
-		f, err := c.fetchOne(ctx, t, partition, from, wait)
+		f, err := fetchOne(ctx, c, t, partition, from, wait)
 		if err != nil {
 			return nil, err
 		}

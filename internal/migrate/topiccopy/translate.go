@@ -1,4 +1,4 @@
-package migrate
+package topiccopy
 
 // translator computes a group's offsets in the target. It makes two passes over all pieces: find, then count.
 type translator struct {

@@ -1,4 +1,4 @@
-package migrate_test
+package topiccopy_test
 
 import (
 	"bytes"
@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/migrate/topiccopy"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -130,9 +131,9 @@ func (w *fixture) read(topic string) [][]*kgo.Record {
 // waitTimeout bounds every wait. Reaching it fails the test.
 const waitTimeout = 60 * time.Second
 
-func (w *fixture) options(c *kgo.Client, source, target string, partitions int32) migrate.Options {
+func (w *fixture) options(c *kgo.Client, source, target string, partitions int32) topiccopy.Options {
 	cluster := migrate.NewCluster(c)
-	return migrate.Options{
+	return topiccopy.Options{
 		From: cluster, To: cluster, Source: source, Target: target, Partitions: partitions,
 		Follow: 20 * time.Millisecond,
 	}
@@ -140,16 +141,16 @@ func (w *fixture) options(c *kgo.Client, source, target string, partitions int32
 
 // run opens a migration and copies the source up to its current end.
 func (w *fixture) run(ctx context.Context, c *kgo.Client, source, target string, partitions int32) error {
-	m, err := migrate.Open(ctx, w.options(c, source, target, partitions))
+	m, err := topiccopy.Open(ctx, w.options(c, source, target, partitions))
 	if err != nil {
 		return err
 	}
 	return m.Copy(ctx, false)
 }
 
-func (w *fixture) cutover(source, target string) *migrate.CutoverResult {
+func (w *fixture) cutover(source, target string) *topiccopy.CutoverResult {
 	w.t.Helper()
-	m, err := migrate.Open(w.t.Context(), w.options(w.client, source, target, 0))
+	m, err := topiccopy.Open(w.t.Context(), w.options(w.client, source, target, 0))
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package migrate_test
+package topiccopy_test
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/migrate/topiccopy"
 )
 
 // Two clusters, each with its own Redis. The topic keeps its name and gets another codec and more partitions. One run
@@ -23,18 +24,18 @@ func TestATopicMovesToAnotherClusterWhileItIsWritten(t *testing.T) {
 	from.fill("orders", 2, 400)
 	from.commit("billing", "orders", map[int32]int64{0: 50, 1: 70})
 	codec := "zstd"
-	options := func(partitions int32) migrate.Options {
+	options := func(partitions int32) topiccopy.Options {
 		o := from.options(from.client, "orders", "orders", partitions)
 		o.To, o.Configs = migrate.NewCluster(to.client), map[string]*string{"storage.compression.type": &codec}
 		return o
 	}
-	plan, err := migrate.MakePlan(t.Context(), options(3), true)
+	plan, err := topiccopy.MakePlan(t.Context(), options(3), true)
 	if err != nil || plan.Exists || len(plan.Problems) > 0 || plan.Configs["retention.ms"] != "123456789" {
 		t.Fatalf("plan: %v, %+v", err, plan)
 	}
 	from.cutShort(to, options(3))
 
-	follower, err := migrate.Open(t.Context(), options(3))
+	follower, err := topiccopy.Open(t.Context(), options(3))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +60,7 @@ func TestATopicMovesToAnotherClusterWhileItIsWritten(t *testing.T) {
 			}
 		}
 	}()
-	m, err := migrate.Open(t.Context(), options(0))
+	m, err := topiccopy.Open(t.Context(), options(0))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,7 +71,7 @@ func TestATopicMovesToAnotherClusterWhileItIsWritten(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := <-ended; !errors.Is(err, migrate.ErrTakenOver) {
+	if err := <-ended; !errors.Is(err, topiccopy.ErrTakenOver) {
 		t.Errorf("the follower: %v", err)
 	}
 	from.sameAt(to, "orders", "orders")
@@ -78,7 +79,7 @@ func TestATopicMovesToAnotherClusterWhileItIsWritten(t *testing.T) {
 		t.Fatalf("groups: %+v", result.Groups)
 	}
 	from.checkGroup(to, result.Groups[0], "orders", false)
-	from.wantNoTopic(migrate.JournalName("orders"))
+	from.wantNoTopic(topiccopy.JournalName("orders"))
 	settings, err := to.admin.DescribeTopicConfigs(t.Context(), "orders")
 	if err != nil {
 		t.Fatal(err)
@@ -92,7 +93,7 @@ func TestATopicMovesToAnotherClusterWhileItIsWritten(t *testing.T) {
 }
 
 // cutShort starts a copy over a connection to the target that breaks after a few writes.
-func (w *fixture) cutShort(to *fixture, o migrate.Options) {
+func (w *fixture) cutShort(to *fixture, o topiccopy.Options) {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(w.t.Context(), waitTimeout)
 	defer cancel()
@@ -101,7 +102,7 @@ func (w *fixture) cutShort(to *fixture, o migrate.Options) {
 	client := to.open(kgo.Dialer(c.dial))
 	defer client.Close()
 	o.To = migrate.NewCluster(client)
-	m, err := migrate.Open(ctx, o)
+	m, err := topiccopy.Open(ctx, o)
 	if err == nil {
 		err = m.Copy(ctx, true)
 	}

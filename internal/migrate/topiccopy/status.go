@@ -1,4 +1,4 @@
-package migrate
+package topiccopy
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // Status is the progress of a migration.
@@ -46,7 +47,7 @@ var ErrNoMigration = errors.New("there is no such migration")
 
 // readSnapshot reads a journal and calls each for the batches that are in the target. It changes nothing, so it may run
 // while another process copies.
-func readSnapshot(ctx context.Context, from, to *Cluster, target string, each func(intent) error) (*snapshot, error) {
+func readSnapshot(ctx context.Context, from, to *migrate.Cluster, target string, each func(intent) error) (*snapshot, error) {
 	j, err := openJournal(ctx, to, target)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil, fmt.Errorf("migration to %s: %w", target, ErrNoMigration)
@@ -61,28 +62,28 @@ func readSnapshot(ctx context.Context, from, to *Cluster, target string, each fu
 	if s.state.begin == nil || s.state.targetID == "" {
 		return nil, fmt.Errorf("migration to %s: %w: it has not begun", target, ErrNoMigration)
 	}
-	s.source, err = from.lookUp(ctx, s.state.begin.Source)
+	s.source, err = lookUp(ctx, from, s.state.begin.Source)
 	if err != nil {
 		return nil, err
 	}
-	s.target, err = to.lookUp(ctx, target)
+	s.target, err = lookUp(ctx, to, target)
 	if err != nil {
 		return nil, err
 	}
 	if s.source.IDText() != s.state.begin.SourceID || s.target.IDText() != s.state.targetID {
 		return nil, fmt.Errorf("migration to %s: a topic was deleted and created again", target)
 	}
-	s.ends, err = to.offsets(ctx, s.target, kafkaadmin.LastStable)
+	s.ends, err = listOffsets(ctx, to, s.target, kafkaadmin.LastStable)
 	return s, err
 }
 
 // ReadStatus returns the progress of the migration to a target.
-func ReadStatus(ctx context.Context, from, to *Cluster, target string) (*Status, error) {
+func ReadStatus(ctx context.Context, from, to *migrate.Cluster, target string) (*Status, error) {
 	s, err := readSnapshot(ctx, from, to, target, func(intent) error { return nil })
 	if err != nil {
 		return nil, err
 	}
-	ends, err := from.offsets(ctx, s.source, kafkaadmin.LastStable)
+	ends, err := listOffsets(ctx, from, s.source, kafkaadmin.LastStable)
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +105,7 @@ func ReadStatus(ctx context.Context, from, to *Cluster, target string) (*Status,
 
 // Verify compares the target with the source. It changes nothing, so it may run while another process copies, and after
 // the cutover for as long as the source exists.
-func Verify(ctx context.Context, from, to *Cluster, target string) ([]Checked, error) {
+func Verify(ctx context.Context, from, to *migrate.Cluster, target string) ([]Checked, error) {
 	s, err := readSnapshot(ctx, from, to, target, func(intent) error { return nil })
 	if err != nil {
 		return nil, err
@@ -116,7 +117,7 @@ func Verify(ctx context.Context, from, to *Cluster, target string) ([]Checked, e
 	if err := v.advance(ctx); err != nil {
 		return nil, err
 	}
-	ends, err := to.offsets(ctx, s.target, kafkaadmin.LastStable)
+	ends, err := listOffsets(ctx, to, s.target, kafkaadmin.LastStable)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package migrate
+package topiccopy
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // JournalPrefix, followed by the target's name, is the name of a journal topic.
@@ -27,7 +28,7 @@ const maxEntryBytes = 900_000
 // journal is a migration's write-ahead log, in a topic with one partition. Its writer is fenced by the producer epoch:
 // each run takes the next epoch, and the broker then rejects earlier runs.
 type journal struct {
-	cluster  *Cluster
+	cluster  *migrate.Cluster
 	topic    *topic
 	producer int64
 	epoch    int16
@@ -36,8 +37,8 @@ type journal struct {
 }
 
 // openJournal opens a journal. It returns kerr.UnknownTopicOrPartition if there is none.
-func openJournal(ctx context.Context, c *Cluster, target string) (*journal, error) {
-	t, err := c.lookUp(ctx, JournalName(target))
+func openJournal(ctx context.Context, c *migrate.Cluster, target string) (*journal, error) {
+	t, err := lookUp(ctx, c, JournalName(target))
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +46,7 @@ func openJournal(ctx context.Context, c *Cluster, target string) (*journal, erro
 }
 
 // createJournal creates the journal topic unless it exists.
-func createJournal(ctx context.Context, c *Cluster, target string) (*journal, error) {
+func createJournal(ctx context.Context, c *migrate.Cluster, target string) (*journal, error) {
 	name := JournalName(target)
 	configs := map[string]*string{
 		"cleanup.policy":    new("delete"),
@@ -63,7 +64,7 @@ func createJournal(ctx context.Context, c *Cluster, target string) (*journal, er
 // read calls each for the entries from j.next to the log end, advancing j.next.
 func (j *journal) read(ctx context.Context, each func(offset int64, e Entry) error) error {
 	for {
-		f, err := j.cluster.fetchOne(ctx, j.topic, 0, j.next, 0)
+		f, err := fetchOne(ctx, j.cluster, j.topic, 0, j.next, 0)
 		if err != nil {
 			return fmt.Errorf("read journal: %w", err)
 		}
@@ -139,7 +140,7 @@ func (j *journal) claim(ctx context.Context, run Run, each func(offset int64, e 
 // newProducer gets a new producer id from the cluster.
 func (j *journal) newProducer(ctx context.Context) (int64, error) {
 	id := int64(-1)
-	err := j.cluster.retry(ctx, j.topic, "get a producer id for", func(*topic) error {
+	err := retry(ctx, j.cluster, j.topic, "get a producer id for", func(*topic) error {
 		resp, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, j.cluster.Client)
 		if err != nil {
 			return err
@@ -175,7 +176,7 @@ func (j *journal) send(ctx context.Context, producer int64, epoch int16, e Entry
 	if err != nil {
 		return 0, err
 	}
-	bases, err := j.cluster.produce(ctx, j.topic, map[int32][]byte{0: raw})
+	bases, err := produce(ctx, j.cluster, j.topic, map[int32][]byte{0: raw})
 	if errors.Is(err, kerr.InvalidProducerEpoch) || errors.Is(err, kerr.ProducerFenced) ||
 		errors.Is(err, kerr.OutOfOrderSequenceNumber) {
 		return 0, fmt.Errorf("write journal: %w: %w", ErrTakenOver, err)
@@ -188,7 +189,7 @@ func (j *journal) send(ctx context.Context, producer int64, epoch int16, e Entry
 
 // takenOver reports whether another run has appended to the journal.
 func (j *journal) takenOver(ctx context.Context) (bool, error) {
-	ends, err := j.cluster.offsets(ctx, j.topic, kafkaadmin.LastStable)
+	ends, err := listOffsets(ctx, j.cluster, j.topic, kafkaadmin.LastStable)
 	if err != nil {
 		return false, err
 	}
@@ -208,7 +209,7 @@ func (j *journal) remove(ctx context.Context) error {
 }
 
 // List returns the targets of the migrations that have a journal in the cluster.
-func List(ctx context.Context, c *Cluster) ([]string, error) {
+func List(ctx context.Context, c *migrate.Cluster) ([]string, error) {
 	topics, err := c.Admin.ListTopicsWithInternal(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list topics: %w", err)

@@ -1,4 +1,4 @@
-package migrate
+package topiccopy
 
 import (
 	"context"
@@ -45,7 +45,7 @@ type SourcePlan struct {
 func MakePlan(ctx context.Context, o Options, read bool) (*Plan, error) {
 	m := &Migration{o: o}
 	var err error
-	m.source, err = o.From.lookUp(ctx, o.Source)
+	m.source, err = lookUp(ctx, o.From, o.Source)
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +98,7 @@ func (p *Plan) target(ctx context.Context, m *Migration) (map[string]string, err
 	if err != nil {
 		return nil, err
 	}
-	t, err := m.o.To.lookUp(ctx, m.o.Target)
+	t, err := lookUp(ctx, m.o.To, m.o.Target)
 	if err == nil {
 		p.Exists = true
 		p.Partitions = int32(len(t.Leaders))
@@ -133,11 +133,11 @@ func (p *Plan) target(ctx context.Context, m *Migration) (map[string]string, err
 
 // partitions measures the source.
 func (p *Plan) partitions(ctx context.Context, m *Migration, values map[string]string) error {
-	starts, err := m.o.From.offsets(ctx, m.source, kafkaadmin.LogStart)
+	starts, err := listOffsets(ctx, m.o.From, m.source, kafkaadmin.LogStart)
 	if err != nil {
 		return err
 	}
-	ends, err := m.o.From.offsets(ctx, m.source, kafkaadmin.LastStable)
+	ends, err := listOffsets(ctx, m.o.From, m.source, kafkaadmin.LastStable)
 	if err != nil {
 		return err
 	}
@@ -190,7 +190,7 @@ func (p *Plan) scan(ctx context.Context, m *Migration, one *SourcePlan, values m
 	one.Records, one.Bytes = 0, 0
 	noted := map[string]bool{}
 	for at := one.Start; at < one.End; {
-		f, err := m.o.From.fetchOne(ctx, m.source, one.Partition, at, 0)
+		f, err := fetchOne(ctx, m.o.From, m.source, one.Partition, at, 0)
 		if err != nil {
 			return err
 		}

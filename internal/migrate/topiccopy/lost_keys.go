@@ -1,4 +1,4 @@
-package migrate
+package topiccopy
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // lostKeys holds the keys whose newest verified value is only in the target, with that value's place in the source.
@@ -19,7 +20,7 @@ type sourcePlace struct {
 	offset    int64
 }
 
-func newLostKeys(ctx context.Context, from *Cluster, source *topic) (lostKeys, error) {
+func newLostKeys(ctx context.Context, from *migrate.Cluster, source *topic) (lostKeys, error) {
 	configs, err := effectiveConfigs(ctx, from, source.Name)
 	if err != nil || !strings.Contains(configs["cleanup.policy"], "compact") {
 		return nil, err
@@ -46,7 +47,7 @@ func (m *Migration) checkLostKeys(ctx context.Context, lost lostKeys) error {
 	if len(lost) == 0 {
 		return nil
 	}
-	starts, err := m.o.From.offsets(ctx, m.source, kafkaadmin.LogStart)
+	starts, err := listOffsets(ctx, m.o.From, m.source, kafkaadmin.LogStart)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-// Package migrate copies a topic to a new one with a different partition count or different settings, and translates
+// Package topiccopy copies a topic to a new one with a different partition count or different settings, and translates
 // the offsets of consumer groups. It uses only the Kafka protocol.
 //
 // It copies in rounds. A round reads from all source partitions, records in the journal which records it will append
@@ -6,7 +6,7 @@
 // offsets in advance and uses them as the producer's sequence numbers. A batch is therefore appended at its planned
 // offset or not at all, and only once, no matter which run sends it or how late. After a crash, the journal and the
 // target's end offsets show exactly what was copied, and the journal maps every source offset to a target offset.
-package migrate
+package topiccopy
 
 import (
 	"context"
@@ -21,11 +21,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // Options describe a migration.
 type Options struct {
-	From, To    *Cluster // may be the same
+	From, To    *migrate.Cluster // may be the same
 	Source      string
 	Target      string
 	Partitions  int32              // of the target; 0: as many as the source has
@@ -59,15 +60,12 @@ type Migration struct {
 	reportedAt time.Time
 }
 
-// ErrCutOver is returned by operations that are not possible after the cutover.
-var ErrCutOver = errors.New("it has been cut over")
-
 // Open starts a migration or takes over an existing one, fencing its previous run. It first sends any batches that are
 // in the journal but not in the target.
 func Open(ctx context.Context, o Options) (*Migration, error) {
 	m := &Migration{o: o, reportedAt: time.Now()}
 	var err error
-	m.source, err = o.From.lookUp(ctx, o.Source)
+	m.source, err = lookUp(ctx, o.From, o.Source)
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +129,7 @@ func (m *Migration) prepare(ctx context.Context) error {
 
 // begin journals what is being migrated.
 func (m *Migration) begin(ctx context.Context) error {
-	starts, err := m.o.From.offsets(ctx, m.source, kafkaadmin.LogStart)
+	starts, err := listOffsets(ctx, m.o.From, m.source, kafkaadmin.LogStart)
 	if err != nil {
 		return err
 	}
@@ -170,7 +168,7 @@ func (m *Migration) checkSource() error {
 
 // checkFresh checks that a migration without a journal can start: the target must be creatable, or exist and be empty.
 func (m *Migration) checkFresh(ctx context.Context) error {
-	t, err := m.o.To.lookUp(ctx, m.o.Target)
+	t, err := lookUp(ctx, m.o.To, m.o.Target)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return m.checkCreation(ctx)
 	}
@@ -203,7 +201,7 @@ func (m *Migration) checkEmpty(ctx context.Context, t *topic, partitions int32) 
 		return fmt.Errorf("topic %s exists with %d partitions, not %d: delete it, or pass --partitions %d", t.Name,
 			len(t.Leaders), partitions, len(t.Leaders))
 	}
-	ends, err := m.o.To.offsets(ctx, t, kafkaadmin.LastStable)
+	ends, err := listOffsets(ctx, m.o.To, t, kafkaadmin.LastStable)
 	if err != nil {
 		return err
 	}
@@ -216,7 +214,7 @@ func (m *Migration) checkEmpty(ctx context.Context, t *topic, partitions int32) 
 
 // openTarget creates the target, or finds the one that the journal names.
 func (m *Migration) openTarget(ctx context.Context) error {
-	t, err := m.o.To.lookUp(ctx, m.o.Target)
+	t, err := lookUp(ctx, m.o.To, m.o.Target)
 	missing := errors.Is(err, kerr.UnknownTopicOrPartition)
 	known := m.state.targetID
 	switch {
@@ -279,7 +277,7 @@ func (m *Migration) makeTarget(ctx context.Context, t *topic) (*topic, error) {
 		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 			return nil, err
 		}
-		t, err = m.o.To.lookUp(ctx, m.o.Target)
+		t, err = lookUp(ctx, m.o.To, m.o.Target)
 		if err != nil {
 			return nil, err
 		}

@@ -1,4 +1,4 @@
-package migrate_test
+package topiccopy_test
 
 import (
 	"bytes"
@@ -11,13 +11,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/migrate/topiccopy"
 )
 
 func TestASourceThatIsWrittenIsFollowedUntilTheCutover(t *testing.T) {
 	w := newFixture(t)
 	w.create("orders", 2)
 	w.fill("orders", 2, 100)
-	follower, err := migrate.Open(t.Context(), w.options(w.client, "orders", "copy", 3))
+	follower, err := topiccopy.Open(t.Context(), w.options(w.client, "orders", "copy", 3))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,13 +29,13 @@ func TestASourceThatIsWrittenIsFollowedUntilTheCutover(t *testing.T) {
 	}
 	cluster := migrate.NewCluster(w.client)
 	for behind := int64(1); behind > 0; {
-		status, err := migrate.ReadStatus(t.Context(), cluster, cluster, "copy")
+		status, err := topiccopy.ReadStatus(t.Context(), cluster, cluster, "copy")
 		if err != nil {
 			t.Fatal(err)
 		}
 		behind = status.Copied[0].Behind + status.Copied[1].Behind
 	}
-	m, err := migrate.Open(t.Context(), w.options(w.client, "orders", "copy", 0))
+	m, err := topiccopy.Open(t.Context(), w.options(w.client, "orders", "copy", 0))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +47,7 @@ func TestASourceThatIsWrittenIsFollowedUntilTheCutover(t *testing.T) {
 		t.Fatal(err)
 	}
 	<-written
-	if err := <-ended; !errors.Is(err, migrate.ErrTakenOver) {
+	if err := <-ended; !errors.Is(err, topiccopy.ErrTakenOver) {
 		t.Errorf("the follower: %v", err)
 	}
 	w.same("orders", "copy")
@@ -54,7 +55,7 @@ func TestASourceThatIsWrittenIsFollowedUntilTheCutover(t *testing.T) {
 		t.Errorf("a run after the cutover: %v", err)
 	}
 	w.fill("copy", 3, 10) // producers continue on the target
-	if checked, err := migrate.Verify(t.Context(), cluster, cluster, "copy"); err != nil {
+	if checked, err := topiccopy.Verify(t.Context(), cluster, cluster, "copy"); err != nil {
 		t.Errorf("verify after the cutover: %v, %+v", err, checked)
 	}
 }
@@ -63,7 +64,7 @@ func TestACutoverStopsWhileTheSourceIsWritten(t *testing.T) {
 	w := newFixture(t)
 	w.create("orders", 1)
 	w.fill("orders", 1, 10)
-	m, err := migrate.Open(t.Context(), w.options(w.client, "orders", "copy", 0))
+	m, err := topiccopy.Open(t.Context(), w.options(w.client, "orders", "copy", 0))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,12 +103,12 @@ func TestLargeRecordsAreCompressedOrReported(t *testing.T) {
 	o := w.options(w.client, "orders", "copy", 0)
 	limit := "50000"
 	o.Configs = map[string]*string{"max.message.bytes": &limit}
-	plan, err := migrate.MakePlan(t.Context(), o, true)
+	plan, err := topiccopy.MakePlan(t.Context(), o, true)
 	if err != nil || len(plan.Problems) != 0 || plan.From[0].Records != 1 ||
 		fmt.Sprint(plan.Changed) != "[max.message.bytes]" {
 		t.Fatalf("plan: %v, %+v", err, plan)
 	}
-	m, err := migrate.Open(t.Context(), o)
+	m, err := topiccopy.Open(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,7 +120,7 @@ func TestLargeRecordsAreCompressedOrReported(t *testing.T) {
 	if err := m.Copy(t.Context(), false); err == nil || !strings.Contains(err.Error(), "max.message.bytes") {
 		t.Errorf("a record that does not fit: %v", err)
 	}
-	if plan, err := migrate.MakePlan(t.Context(), o, true); err != nil || len(plan.Problems) != 1 ||
+	if plan, err := topiccopy.MakePlan(t.Context(), o, true); err != nil || len(plan.Problems) != 1 ||
 		!strings.Contains(plan.Problems[0], "orders-0 offset 1") {
 		t.Errorf("plan: %v, %+v", err, plan)
 	}
@@ -137,11 +138,11 @@ func TestLogAppendTimeTargetNeedsExplicitOption(t *testing.T) {
 	w.create("orders", 1, "message.timestamp.type", "LogAppendTime")
 	w.produce("orders", []byte("one"))
 	o := w.options(w.client, "orders", "copy", 0)
-	if _, err := migrate.Open(t.Context(), o); err == nil || !strings.Contains(err.Error(), "LogAppendTime") {
+	if _, err := topiccopy.Open(t.Context(), o); err == nil || !strings.Contains(err.Error(), "LogAppendTime") {
 		t.Errorf("refused: %v", err)
 	}
 	o.AppendTime = true
-	m, err := migrate.Open(t.Context(), o)
+	m, err := topiccopy.Open(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -157,12 +158,12 @@ func TestTheHeaderOfAppendTimesIsNotAddedTwice(t *testing.T) {
 	w.create("orders", 1, "log.append.timestamp.header", "true")
 	w.produce("orders", []byte("one"))
 	o := w.options(w.client, "orders", "copy", 0)
-	if _, err := migrate.Open(t.Context(), o); err == nil || !strings.Contains(err.Error(), "twice") {
+	if _, err := topiccopy.Open(t.Context(), o); err == nil || !strings.Contains(err.Error(), "twice") {
 		t.Errorf("refused: %v", err)
 	}
 	no := "false"
 	o.Target, o.Configs = "copy2", map[string]*string{"log.append.timestamp.header": &no}
-	m, err := migrate.Open(t.Context(), o)
+	m, err := topiccopy.Open(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -182,12 +183,12 @@ func TestVerifyDetectsMissingRecords(t *testing.T) {
 	}
 	cluster := migrate.NewCluster(w.client)
 	w.delete("orders", 0, 3) // missing from the source is not an error
-	checked, err := migrate.Verify(t.Context(), cluster, cluster, "copy")
+	checked, err := topiccopy.Verify(t.Context(), cluster, cluster, "copy")
 	if err != nil || checked[0].Records != 49 || checked[0].SourceGone != 1 {
 		t.Errorf("with a hole in the source: %v, %+v", err, checked)
 	}
 	w.delete("copy", 0, 7)
-	if _, err := migrate.Verify(t.Context(), cluster, cluster, "copy"); err == nil ||
+	if _, err := topiccopy.Verify(t.Context(), cluster, cluster, "copy"); err == nil ||
 		!strings.Contains(err.Error(), "copy-0 offset 7, which is missing") {
 		t.Errorf("with a hole in the target: %v", err)
 	}
@@ -202,7 +203,7 @@ func TestGapAtLogEndDoesNotBlockTheCopy(t *testing.T) {
 		t.Fatal(err)
 	}
 	cluster := migrate.NewCluster(w.client)
-	if checked, err := migrate.Verify(t.Context(), cluster, cluster, "copy"); err != nil || checked[0].Records != 19 {
+	if checked, err := topiccopy.Verify(t.Context(), cluster, cluster, "copy"); err != nil || checked[0].Records != 19 {
 		t.Errorf("verify: %v, %+v", err, checked)
 	}
 }
@@ -213,32 +214,32 @@ func TestInvalidTargetSettingsAreReported(t *testing.T) {
 	o := w.options(w.client, "orders", "copy", 0)
 	wrong := "12"
 	o.Configs = map[string]*string{"segment.bytes": &wrong}
-	plan, err := migrate.MakePlan(t.Context(), o, false)
+	plan, err := topiccopy.MakePlan(t.Context(), o, false)
 	if err != nil || len(plan.Problems) != 1 || !strings.Contains(plan.Problems[0], "must be at least") {
 		t.Errorf("plan: %v, %+v", err, plan)
 	}
-	m, err := migrate.Open(t.Context(), o)
+	m, err := topiccopy.Open(t.Context(), o)
 	if err == nil {
 		err = m.Copy(t.Context(), false)
 	}
 	if err == nil || !strings.Contains(err.Error(), "must be at least") {
 		t.Errorf("copy: %v", err)
 	}
-	w.wantNoTopic(migrate.JournalName("copy"))
+	w.wantNoTopic(topiccopy.JournalName("copy"))
 }
 
 // A run that dies between creating the journal and the target leaves a journal without a target.
 func TestARunThatCannotCreateTheTargetLeavesNoJournal(t *testing.T) {
 	w := newFixture(t)
 	w.create("orders", 2)
-	w.create(migrate.JournalName("copy"), 1)
+	w.create(topiccopy.JournalName("copy"), 1)
 	o := w.options(w.client, "orders", "copy", 3)
 	wrong := "12"
 	o.Configs = map[string]*string{"segment.bytes": &wrong}
-	if _, err := migrate.Open(t.Context(), o); err == nil || !strings.Contains(err.Error(), "must be at least") {
+	if _, err := topiccopy.Open(t.Context(), o); err == nil || !strings.Contains(err.Error(), "must be at least") {
 		t.Errorf("copy: %v", err)
 	}
-	w.wantNoTopic(migrate.JournalName("copy"))
+	w.wantNoTopic(topiccopy.JournalName("copy"))
 	if err := w.run(t.Context(), w.client, "orders", "copy", 4); err != nil {
 		t.Errorf("with other settings: %v", err)
 	}
@@ -258,13 +259,13 @@ func TestMissingSourceIsReported(t *testing.T) {
 	o := w.options(w.client, "nosuch", "copy", 0)
 	o.From.Name = "here:9092"
 	const want = "topic nosuch does not exist at here:9092"
-	if _, err := migrate.Open(t.Context(), o); err == nil || err.Error() != want {
+	if _, err := topiccopy.Open(t.Context(), o); err == nil || err.Error() != want {
 		t.Errorf("open: %v", err)
 	}
-	if _, err := migrate.MakePlan(t.Context(), o, false); err == nil || err.Error() != want {
+	if _, err := topiccopy.MakePlan(t.Context(), o, false); err == nil || err.Error() != want {
 		t.Errorf("plan: %v", err)
 	}
-	w.wantNoTopic(migrate.JournalName("copy"))
+	w.wantNoTopic(topiccopy.JournalName("copy"))
 }
 
 func TestATopicWithADictionaryGetsAnyOtherCodec(t *testing.T) {
@@ -274,10 +275,10 @@ func TestATopicWithADictionaryGetsAnyOtherCodec(t *testing.T) {
 	codec := "lz4"
 	o := w.options(w.client, "orders", "copy", 0)
 	o.Configs = map[string]*string{"storage.compression.type": &codec}
-	if plan, err := migrate.MakePlan(t.Context(), o, false); err != nil || len(plan.Problems) != 0 {
+	if plan, err := topiccopy.MakePlan(t.Context(), o, false); err != nil || len(plan.Problems) != 0 {
 		t.Errorf("plan: %v, %+v", err, plan)
 	}
-	m, err := migrate.Open(t.Context(), o)
+	m, err := topiccopy.Open(t.Context(), o)
 	if err == nil {
 		err = m.Copy(t.Context(), false)
 	}
@@ -291,7 +292,7 @@ func TestPlanWithoutReadingEstimatesBytes(t *testing.T) {
 	w := newFixture(t)
 	w.create("orders", 1)
 	w.produce("orders", []byte("value"))
-	plan, err := migrate.MakePlan(t.Context(), w.options(w.client, "orders", "copy", 0), false)
+	plan, err := topiccopy.MakePlan(t.Context(), w.options(w.client, "orders", "copy", 0), false)
 	if err != nil || plan.From[0].Records != 1 || plan.From[0].Bytes <= 0 {
 		t.Errorf("plan: %v, %+v", err, plan)
 	}
@@ -315,7 +316,7 @@ func TestACutoverRefusesKeysWhoseTombstonesWereMissed(t *testing.T) {
 	put("changed")
 	w.delete("users", 0, 1) // as compaction would
 	w.delete("users", 0, 0)
-	m, err := migrate.Open(t.Context(), w.options(w.client, "users", "copy", 0))
+	m, err := topiccopy.Open(t.Context(), w.options(w.client, "users", "copy", 0))
 	if err == nil {
 		_, err = m.Cutover(t.Context(), migrate.CutoverOptions{Quiet: time.Millisecond, Timeout: waitTimeout})
 	}

@@ -1,11 +1,11 @@
-package migrate_test
+package topiccopy_test
 
 import (
 	"fmt"
 	"strings"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/migrate/topiccopy"
 )
 
 func TestTopicIsCopiedUnchanged(t *testing.T) {
@@ -89,7 +89,7 @@ func TestNewRunFencesTheOldOne(t *testing.T) {
 	w := newFixture(t)
 	w.create("orders", 1)
 	w.fill("orders", 1, 10)
-	first, err := migrate.Open(t.Context(), w.options(w.client, "orders", "copy", 0))
+	first, err := topiccopy.Open(t.Context(), w.options(w.client, "orders", "copy", 0))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +97,7 @@ func TestNewRunFencesTheOldOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := first.Copy(t.Context(), true); err == nil ||
-		!strings.Contains(err.Error(), migrate.ErrTakenOver.Error()) {
+		!strings.Contains(err.Error(), topiccopy.ErrTakenOver.Error()) {
 		t.Errorf("the older run: %v", err)
 	}
 	w.same("orders", "copy")

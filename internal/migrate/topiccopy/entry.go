@@ -1,4 +1,4 @@
-package migrate
+package topiccopy
 
 import (
 	"encoding/json"

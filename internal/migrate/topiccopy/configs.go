@@ -1,4 +1,4 @@
-package migrate
+package topiccopy
 
 import (
 	"context"
@@ -9,21 +9,23 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // effectiveConfigs reads a topic's settings, including defaults.
-func effectiveConfigs(ctx context.Context, c *Cluster, name string) (map[string]string, error) {
+func effectiveConfigs(ctx context.Context, c *migrate.Cluster, name string) (map[string]string, error) {
 	return topicConfigs(ctx, c, name, false)
 }
 
 // topicConfigs reads all of a topic's settings or, with own, only its overrides.
-func topicConfigs(ctx context.Context, c *Cluster, name string, own bool) (map[string]string, error) {
+func topicConfigs(ctx context.Context, c *migrate.Cluster, name string, own bool) (map[string]string, error) {
 	return matchingConfigs(ctx, c, name, func(config kadm.Config) bool {
 		return !own || config.Source == kmsg.ConfigSourceDynamicTopicConfig
 	})
 }
 
-func matchingConfigs(ctx context.Context, c *Cluster, name string, match func(kadm.Config) bool) (map[string]string, error) {
+func matchingConfigs(ctx context.Context, c *migrate.Cluster, name string, match func(kadm.Config) bool) (map[string]string, error) {
 	described, err := c.Admin.DescribeTopicConfigs(ctx, name)
 	if err != nil {
 		return nil, fmt.Errorf("describe settings of %s: %w", name, err)

@@ -1,4 +1,4 @@
-package migrate_test
+package topiccopy_test
 
 import (
 	"crypto/rand"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/migrate"
+	"github.com/korvet-io/korvet/internal/migrate/topiccopy"
 )
 
 // A broker answers a client that is far beyond its quota without partitions. That is not the end of the journal.
@@ -51,7 +52,7 @@ func TestAThrottledClientReadsTheWholeJournal(t *testing.T) {
 		}
 	}
 	cluster := migrate.NewCluster(w.open(kgo.ClientID(clientID)))
-	status, err := migrate.ReadStatus(t.Context(), cluster, cluster, "copy")
+	status, err := topiccopy.ReadStatus(t.Context(), cluster, cluster, "copy")
 	if err != nil || status.Copied[0].Copied != 1 {
 		t.Fatalf("status %+v, %v", status, err)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -185,4 +186,19 @@ func (j migrateJob) sayCaughtUp(leavesHistory bool) {
 		done = "the records are copied, but not the history that only a table has"
 	}
 	j.print.say(done + "; finish with --cutover, or keep copying with --run")
+}
+
+// cutoverOptions returns the options of --cutover. source names what the producers must stop writing to.
+func (j migrateJob) cutoverOptions(source string) migrate.CutoverOptions {
+	done := "copied and verified"
+	if j.flags.quick {
+		done = "copied"
+	}
+	return migrate.CutoverOptions{
+		Quiet: j.flags.quiet, Timeout: j.flags.timeout, SkipActive: j.flags.skipActive,
+		Ready: func() {
+			j.print.say(fmt.Sprintf("all records so far are %s; waiting up to %v until nothing is written to %s for %v",
+				done, j.flags.timeout, source, j.flags.quiet))
+		},
+	}
 }

@@ -194,24 +194,13 @@ func (j migrateJob) copyMirror(ctx context.Context, m *mirror.Move) error {
 	default:
 		j.sayCaughtUp(len(history) > 0)
 	}
-	if j.print.json {
-		return printJSON(j.print.out, m.Progress())
-	}
-	return nil
+	return j.print.copied(m.Progress())
 }
 
 func (j migrateJob) cutOverMirror(ctx context.Context, m *mirror.Move) error {
-	done := "copied and verified"
-	if j.flags.quick {
-		done = "copied"
-	}
-	result, err := m.Cutover(ctx, mirror.CutoverOptions{Quick: j.flags.quick, CutoverOptions: migrate.CutoverOptions{
-		Quiet: j.flags.quiet, Timeout: j.flags.timeout, SkipActive: j.flags.skipActive,
-		Ready: func() {
-			j.print.say(fmt.Sprintf("all records so far are %s; waiting up to %v until nothing is written to the "+
-				"source for %v", done, j.flags.timeout, j.flags.quiet))
-		},
-	}})
+	result, err := m.Cutover(ctx, mirror.CutoverOptions{
+		CutoverOptions: j.cutoverOptions("the source"), Quick: j.flags.quick,
+	})
 	if result == nil {
 		return err
 	}

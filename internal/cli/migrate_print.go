@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/cli/escape"
+	"github.com/korvet-io/korvet/internal/migrate"
 	"github.com/korvet-io/korvet/internal/migrate/topiccopy"
 )
 
@@ -31,14 +32,14 @@ func (p migratePrinter) table(rows [][]string) error {
 
 func (p migratePrinter) say(text string) { fmt.Fprintln(p.err, escape.Line(text)) }
 
-func (p migratePrinter) progress(n topiccopy.Progress) {
+func (p migratePrinter) progress(n migrate.Progress) {
 	p.say(fmt.Sprintf("copied %d records, %d bytes; %d to go", n.Records, n.Bytes, n.Behind))
 }
 
 // copied prints the result of a run as JSON. Text output has already reported it as progress.
-func (p migratePrinter) copied(n topiccopy.Progress) error {
+func (p migratePrinter) copied(progress any) error {
 	if p.json {
-		return printJSON(p.out, n)
+		return printJSON(p.out, progress)
 	}
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/korvet-io/korvet/internal/admin/topics"
-	"github.com/korvet-io/korvet/internal/migrate"
 	"github.com/korvet-io/korvet/internal/migrate/topiccopy"
 )
 
@@ -94,13 +93,7 @@ func (j migrateJob) cutover(ctx context.Context) error {
 		return err
 	}
 	j.warnOfHistory(ctx)
-	result, err := m.Cutover(ctx, migrate.CutoverOptions{
-		Quiet: j.flags.quiet, Timeout: j.flags.timeout, SkipActive: j.flags.skipActive,
-		Ready: func() {
-			j.print.say(fmt.Sprintf("all records so far are copied and verified; waiting up to %v until nothing is "+
-				"written to %s for %v", j.flags.timeout, j.flags.topic, j.flags.quiet))
-		},
-	})
+	result, err := m.Cutover(ctx, j.cutoverOptions(j.flags.topic))
 	if result == nil {
 		return err
 	}

@@ -1,5 +1,5 @@
-// Package migrate holds what the two engines of `korvet migrate` share. Both use only the Kafka port, copy only
-// committed records, never write to the source topic, and may be killed at any point.
+// Package migrate holds what the two engines of `korvet migrate` share. Both copy only committed records,
+// through the Kafka port. They never write to the source topic, and may be killed at any point.
 //
 // # The engines
 //
@@ -22,4 +22,11 @@
 //   - A journal entry spans partitions, so topiccopy repeats a request until all of them are served, or ends the run.
 //     mirror sets a failed partition aside, and continues with the others.
 //   - topiccopy verifies by following its journal. mirror compares the records at equal offsets.
+//
+// # What they share
+//
+// This package reads settings (settings.go) and groups (groups.go), validates and creates targets (create.go), collects
+// a plan's sizes and findings (plan.go), retries (retry.go), reports progress (progress.go), waits for producers to
+// stop (cutover.go) and repairs the records that korvet would refuse (repair.go). Both engines fetch, append and list
+// offsets through kafkaadmin.Exchange.
 package migrate

@@ -18,6 +18,16 @@ type Group struct {
 // Active reports whether a group has members.
 func (g *Group) Active() bool { return HasMembers(g.State) }
 
+// Commits returns the offsets that the group has committed, by topic and partition.
+func (g *Group) Commits() (commits []kadm.Offset) {
+	for _, o := range g.Offsets.Sorted() {
+		if o.Err == nil && o.At >= 0 {
+			commits = append(commits, o.Offset)
+		}
+	}
+	return commits
+}
+
 // HasMembers reports whether a group in the given state has members.
 func HasMembers(state string) bool { return state != "Empty" && state != "Dead" }
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/migrate"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 )
@@ -75,7 +75,7 @@ func (c *comparison) stalled() {
 
 // compareStep refills the readers that are empty, and compares what both have. It reports whether any has advanced.
 func (cs clusters) compareStep(ctx context.Context, active []*comparison, partitionBytes int32) (advanced bool) {
-	options := kafkaadmin.FetchOptions{Bytes: maxFetchBytes, PartitionBytes: partitionBytes, Wait: fetchWait}
+	options := migrate.FetchOptions(partitionBytes, fetchWait)
 	for _, s := range []side{source, target} {
 		var parts []*partition
 		empty := map[*partition]*comparison{}

@@ -20,8 +20,8 @@ const (
 	// roundLength is how long records are copied before failures are handled and progress is reported.
 	roundLength = time.Second
 	// The lanes share allFetchBytes. Each holds the response that it appends, and the next.
-	allFetchBytes                = 32 << 20
-	minFetchBytes, maxFetchBytes = 1 << 20, 8 << 20
+	allFetchBytes = 32 << 20
+	minFetchBytes = 1 << 20
 	// fetchWait bounds a long poll, which would hold up the other lanes at the end of a round.
 	fetchWait = 200 * time.Millisecond
 	// A lane that has caught up pauses between its fetches, so that they carry more. The pause grows with its
@@ -53,18 +53,18 @@ func (m *Move) Copy(ctx context.Context, follow bool) error {
 	if err == nil {
 		err = errors.Join(m.stoppedError(), m.followers.runOnce(ctx))
 	}
-	m.report(true)
+	m.reporter.Flush()
 	return err
 }
 
 func (m *Move) copyRounds(ctx context.Context, follow bool) error {
 	ctx, endChecks := context.WithCancel(ctx)
 	defer endChecks()
-	for ; ctx.Err() == nil; m.report(false) {
+	for ; ctx.Err() == nil; m.reporter.Tick() {
 		m.waiting = nil
 		if time.Since(m.refreshedAt) >= m.o.Refresh {
 			m.waiting = m.refresh(ctx)
-			if m.waiting != nil && !retriable(m.waiting) {
+			if m.waiting != nil && !kafkaadmin.Retriable(m.waiting) {
 				return m.waiting
 			}
 			m.checkEnds(ctx)
@@ -85,7 +85,7 @@ func (m *Move) copyRounds(ctx context.Context, follow bool) error {
 			m.refreshedAt = time.Time{}
 		}
 		if checking || m.refreshedAt.IsZero() {
-			wait.Sleep(ctx, retryPause-time.Since(began)) // the loop checks ctx
+			wait.Sleep(ctx, migrate.RetryPause-time.Since(began)) // the loop checks ctx
 		}
 	}
 	return ctx.Err()
@@ -102,7 +102,7 @@ func (m *Move) round(ctx context.Context, parts []*partition, follow bool) {
 	for _, parts := range lanes {
 		l := &lane{
 			Move: m, parts: parts, follow: follow,
-			budget: int32(min(max(allFetchBytes/len(lanes), minFetchBytes), maxFetchBytes)),
+			budget: int32(min(max(allFetchBytes/len(lanes), minFetchBytes), migrate.MaxFetchBytes)),
 		}
 		all.Go(func() { l.run(ctx, until) })
 	}
@@ -163,9 +163,8 @@ func (l *lane) appended(p *partition, c chunk) {
 // read fetches once. The partitions that have waited longest come first, because only the first is sure to get a batch.
 func (l *lane) read(ctx context.Context) load {
 	slices.SortStableFunc(l.parts, func(a, b *partition) int { return cmp.Compare(a.served, b.served) })
-	limits := kafkaadmin.FetchOptions{
-		Bytes: l.budget, PartitionBytes: max(minFetchBytes, l.budget/int32(len(l.parts))), Wait: fetchWait,
-	}
+	limits := migrate.FetchOptions(max(minFetchBytes, l.budget/int32(len(l.parts))), fetchWait)
+	limits.Bytes = l.budget
 	got := load{chunks: map[*partition]chunk{}}
 	began := time.Now()
 	l.clusters.fetch(ctx, source, l.parts, reading{

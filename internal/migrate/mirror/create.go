@@ -9,15 +9,12 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/admin/topics"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
-
-// topicsPerRequest bounds the topics of one administrative request.
-const topicsPerRequest = 100
 
 // completeTarget creates the missing topics and partitions, and applies Options.Configs.
 func (m *Move) completeTarget(ctx context.Context) (changed bool, _ error) {
@@ -39,10 +36,10 @@ func (m *Move) completeTarget(ctx context.Context) (changed bool, _ error) {
 			m.refuse(t, err)
 		}
 	}
-	for topics := range slices.Chunk(missing, topicsPerRequest) {
+	for topics := range slices.Chunk(missing, migrate.TopicsPerRequest) {
 		creations, err := m.planCreations(ctx, topics)
 		if err == nil {
-			err = m.clusters.create(ctx, creations, false)
+			err = m.clusters.create(ctx, creations, migrate.Create)
 		}
 		if err != nil {
 			return changed, err
@@ -63,7 +60,7 @@ func (m *Move) completeTarget(ctx context.Context) (changed bool, _ error) {
 func (m *Move) refuse(t *topic, err error) {
 	switch {
 	case err == nil, errors.Is(err, kerr.TopicAlreadyExists):
-	case retriable(err):
+	case kafkaadmin.Retriable(err):
 		m.waiting = err
 	default:
 		t.refusal = err
@@ -101,7 +98,7 @@ func (m *Move) overriding(t *topic) map[string]string {
 // creation is a topic to create.
 type creation struct {
 	*topic
-	from    settings // of the source
+	from    migrate.Settings // of the source
 	configs map[string]string
 	left    []string          // the source's own settings that are not copied
 	values  map[string]string // all settings, as the target has last reported them
@@ -116,17 +113,18 @@ func (m *Move) planCreations(ctx context.Context, topics []*topic) ([]*creation,
 	}
 	var creations []*creation
 	for _, t := range topics {
-		c := &creation{topic: t, configs: m.overriding(t), err: from[t.name].err}
+		c := &creation{topic: t, configs: m.overriding(t), err: from[t.name].Err}
 		c.configs[topicconfig.MirrorEnable] = "true"
 		c.configs[topicconfig.MirrorSource] = m.origin(t)
 		creations = append(creations, c)
 	}
-	if err := m.clusters.create(ctx, creations, true); err != nil {
+	if err := m.clusters.create(ctx, creations, migrate.ValidateOnly); err != nil {
 		return nil, err
 	}
 	for _, c := range creations {
 		var changes map[string]string
-		changes, c.left = differences(from[c.name], settings{values: c.values}, slices.Collect(maps.Keys(c.configs)))
+		defaults := migrate.Settings{Values: c.values}
+		changes, c.left = differences(from[c.name], defaults, slices.Collect(maps.Keys(c.configs)))
 		maps.Copy(c.configs, changes)
 		c.from = from[c.name]
 	}
@@ -134,50 +132,37 @@ func (m *Move) planCreations(ctx context.Context, topics []*topic) ([]*creation,
 }
 
 // create creates or validates the topics that have no error yet.
-func (cs clusters) create(ctx context.Context, creations []*creation, validateOnly bool) error {
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.ValidateOnly = validateOnly
-	asked := map[string]*creation{}
+func (cs clusters) create(ctx context.Context, creations []*creation, mode migrate.CreateMode) error {
+	var asked []migrate.NewTopic
 	for _, c := range creations {
-		if c.err != nil {
-			continue
+		if c.err == nil {
+			asked = append(asked, migrate.NewTopic{Name: c.name, Partitions: int32(len(c.parts)), Configs: c.configs})
 		}
-		one := kmsg.CreateTopicsRequestTopic{Topic: c.name, NumPartitions: int32(len(c.parts)), ReplicationFactor: -1}
-		for name, value := range c.configs {
-			one.Configs = append(one.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
-		}
-		req.Topics = append(req.Topics, one)
-		asked[c.name] = c
 	}
-	if len(asked) == 0 {
-		return nil
-	}
-	resp, err := req.RequestWith(ctx, cs[target].Client)
+
+	results, err := cs[target].CreateTopics(ctx, mode, asked...)
 	if err != nil {
 		return fmt.Errorf("create topics: %w", err)
 	}
-	for i := range resp.Topics {
-		if c := asked[resp.Topics[i].Topic]; c != nil {
-			c.readResult(&resp.Topics[i])
+	for _, c := range creations {
+		if c.err == nil {
+			c.readResult(results[c.name])
 		}
 	}
 	return nil
 }
 
-func (c *creation) readResult(result *kmsg.CreateTopicsResponseTopic) {
-	message := text(result.ErrorMessage)
+func (c *creation) readResult(result migrate.CreateResult) {
+	message := result.Message
 	if strings.Contains(message, "Unknown topic config name: mirror.") {
 		message = "the target has no mirror topics: it must be a current version of korvet"
 	}
-	if err := kerr.ErrorForCode(result.ErrorCode); err != nil {
-		c.err = kafkaadmin.TopicError("create", c.name, err, message)
-	} else if err := kerr.ErrorForCode(result.ConfigErrorCode); err != nil {
-		c.err = kafkaadmin.TopicError("describe the settings of", c.name, err, "")
+	if result.Err != nil {
+		c.err = kafkaadmin.TopicError("create", c.name, result.Err, message)
+	} else if result.ValuesErr != nil {
+		c.err = kafkaadmin.TopicError("describe the settings of", c.name, result.ValuesErr, "")
 	}
-	c.values = map[string]string{}
-	for _, config := range result.Configs {
-		c.values[config.Name] = text(config.Value)
-	}
+	c.values = result.Values
 }
 
 func names(topics []*topic) (list []string) {
@@ -185,12 +170,4 @@ func names(topics []*topic) (list []string) {
 		list = append(list, t.name)
 	}
 	return list
-}
-
-// text returns a nullable string's value, or "".
-func text(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
 }

@@ -1,17 +1,16 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/migrate"
-	"github.com/korvet-io/korvet/internal/wait"
 )
 
 var errNotStarted = errors.New("the target has none of the topics: begin with --run")
@@ -56,7 +55,7 @@ func (m *Move) Cutover(ctx context.Context, o CutoverOptions) (*CutoverResult, e
 		return result, err
 	}
 	late := groupFollower{m.clusters, map[commitKey]int64{}}
-	if err := retry(ctx, func() error { return late.follow(ctx, m.copies(CutOver)) }); err != nil {
+	if err := migrate.RetryStep(ctx, func() error { return late.follow(ctx, m.copies(CutOver)) }); err != nil {
 		return result, err
 	}
 	var err error
@@ -79,13 +78,18 @@ func (c *cutover) checkReady(ctx context.Context) error {
 	return errors.Join(err, activeGroupsError(groups))
 }
 
-func activeGroupsError(groups []Group) error {
-	var active []string
+// activeAtSource names the groups that have members at the source.
+func activeAtSource(groups []Group) (active []string) {
 	for _, g := range groups {
 		if g.ActiveAtSource {
 			active = append(active, g.Name)
 		}
 	}
+	return active
+}
+
+func activeGroupsError(groups []Group) error {
+	active := activeAtSource(groups)
 	if len(active) == 0 {
 		return nil
 	}
@@ -139,19 +143,16 @@ func (m *Move) sourceEnds() sourceEnds {
 
 // awaitQuiet copies until no source has had a record for the quiet time, and none has an open transaction.
 func (c *cutover) awaitQuiet(ctx context.Context) (sourceEnds, error) {
-	for deadline := time.Now().Add(c.o.Timeout); ; {
-		if err := c.move.Copy(ctx, false); err != nil {
-			return nil, err
-		}
-		ends := c.move.sourceEnds()
-		wait.Sleep(ctx, c.o.Quiet) // the survey checks ctx
-		switch busy, err := c.busyTopics(ctx, ends); {
-		case err != nil, len(busy) == 0:
-			return ends, err
-		case time.Now().After(deadline):
-			return nil, stillWrittenError(busy)
-		}
+	var ends sourceEnds
+	catchUp := func() error {
+		err := c.move.Copy(ctx, false)
+		ends = c.move.sourceEnds()
+		return err
 	}
+	listBusy := func() ([]string, error) { return c.busyTopics(ctx, ends) }
+
+	busy, err := migrate.AwaitQuiet(ctx, c.o.CutoverOptions, catchUp, listBusy)
+	return ends, cmp.Or(err, stillWrittenError(busy))
 }
 
 // busyTopics lists the topics whose sources do not end at ends, or are not wholly copied.
@@ -185,7 +186,7 @@ var writable = map[string]string{topicconfig.MirrorEnable: "false"}
 func (c *cutover) checkPromotion(ctx context.Context) error {
 	validate := c.move.clusters[target].Admin.ValidateAlterTopicConfigs
 	for _, t := range c.move.sorted(Mirroring) {
-		err := retry(ctx, func() error { return alter(ctx, validate, t.name, writable) })
+		err := migrate.RetryStep(ctx, func() error { return alter(ctx, validate, t.name, writable) })
 		if err != nil {
 			return err
 		}
@@ -197,7 +198,7 @@ func (c *cutover) checkPromotion(ctx context.Context) error {
 func (c *cutover) promote(ctx context.Context, ends sourceEnds, result *CutoverResult) error {
 	parts := c.move.partitions()
 	for _, t := range c.move.sorted(Mirroring) {
-		err := retry(ctx, func() error { return c.move.clusters.alter(ctx, t.name, writable) })
+		err := migrate.RetryStep(ctx, func() error { return c.move.clusters.alter(ctx, t.name, writable) })
 		if err != nil {
 			return fmt.Errorf("%w; repeat --cutover", err)
 		}
@@ -220,7 +221,7 @@ func (c *cutover) promote(ctx context.Context, ends sourceEnds, result *CutoverR
 func (c *cutover) awaitWritable(ctx context.Context) error {
 	topics := names(c.move.sorted(CutOver))
 	c.move.writable = false
-	return retry(ctx, func() error {
+	return migrate.RetryStep(ctx, func() error {
 		if _, err := c.move.listTopics(ctx); err != nil {
 			return err
 		}
@@ -231,7 +232,7 @@ func (c *cutover) awaitWritable(ctx context.Context) error {
 				return err
 			}
 			for name, one := range described {
-				if topicconfig.Mirror(one.values) {
+				if topicconfig.Mirror(one.Values) {
 					return fmt.Errorf("broker %d still has topic %s as a mirror", id, name)
 				}
 			}

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/migrate"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
@@ -19,7 +19,7 @@ import (
 func (p *Plan) addSizes(ctx context.Context, m *Move) error {
 	topics := m.sorted(NotStarted, Mirroring)
 	var samples map[*topic]*sample
-	err := retry(ctx, func() (err error) {
+	err := migrate.RetryStep(ctx, func() (err error) {
 		samples, err = m.clusters.sampleTopics(ctx, topics)
 		if err != nil {
 			_ = m.refresh(ctx) // for the leaders; the next attempt reports a failure that lasts
@@ -74,7 +74,7 @@ func (s *sample) estimate(layout record.Layout, bytes int64) int64 {
 
 const (
 	sampleBytes   = 1 << 20
-	samplesAtOnce = maxFetchBytes / sampleBytes
+	samplesAtOnce = migrate.MaxFetchBytes / sampleBytes
 )
 
 func (cs clusters) sampleTopics(ctx context.Context, topics []*topic) (map[*topic]*sample, error) {
@@ -91,7 +91,7 @@ func (cs clusters) sampleTopics(ctx context.Context, topics []*topic) (map[*topi
 	length := func(p *partition) int64 { return p.sourceStable.Load() - p.sourceStart.Load() }
 	samples := map[*topic]*sample{}
 	for _, t := range topics {
-		samples[t] = &sample{tiered: tiers[t.name].values["remote.storage.enable"] == "true"}
+		samples[t] = &sample{tiered: tiers[t.name].Values["remote.storage.enable"] == "true"}
 		for _, p := range t.parts {
 			samples[t].offsets += length(p)
 		}
@@ -113,7 +113,7 @@ func (cs clusters) sampleTopics(ctx context.Context, topics []*topic) (map[*topi
 func (cs clusters) readSamples(ctx context.Context, parts []*partition, samples map[*topic]*sample) {
 	from := func(p *partition) int64 { return p.skips.after(p.sourceStart.Load(), p.sourceStable.Load()) }
 	r := reading{
-		FetchOptions: kafkaadmin.FetchOptions{Bytes: maxFetchBytes, PartitionBytes: sampleBytes, Wait: fetchWait},
+		FetchOptions: migrate.FetchOptions(sampleBytes, fetchWait),
 		offset:       from,
 		take: func(p *partition, resp *kmsg.FetchResponseTopicPartition) error {
 			return samples[p.topic].read(resp, from(p), p.skips)
@@ -150,17 +150,12 @@ func (s *sample) read(resp *kmsg.FetchResponseTopicPartition, from int64, skippe
 
 // sourceBytes returns the size of each topic's largest replicas. It is empty if the source does not tell.
 func (cs clusters) sourceBytes(ctx context.Context) map[string]int64 {
-	dirs, _ := cs[source].Admin.DescribeAllLogDirs(ctx, nil) // not every broker supports this, or allows it
-	largest := map[partitionKey]int64{}
+	sizes, _ := cs[source].PartitionSizes(ctx, nil) // a plan can do without sizes
 	bytes := map[string]int64{}
-	dirs.Each(func(d kadm.DescribedLogDir) {
-		d.Topics.Each(func(p kadm.DescribedLogDirPartition) {
-			key := partitionKey{topic: p.Topic, index: p.Partition}
-			largest[key] = max(largest[key], p.Size)
-		})
-	})
-	for key, size := range largest {
-		bytes[key.topic] += size
+	for name, partitions := range sizes {
+		for _, size := range partitions {
+			bytes[name] += size
+		}
 	}
 	return bytes
 }

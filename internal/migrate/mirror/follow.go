@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/migrate"
 	"github.com/korvet-io/korvet/internal/wait"
 )
 
@@ -70,7 +72,7 @@ func (all *followers) repeat(ctx context.Context, f *follower) {
 	for wait.Sleep(ctx, pause) {
 		began := time.Now()
 		err := f.follow(ctx, *all.mirrors.Load())
-		lasts := err != nil && ctx.Err() == nil && (failedBefore || !retriable(err))
+		lasts := err != nil && ctx.Err() == nil && (failedBefore || !kafkaadmin.Retriable(err))
 		f.failing.Store(lasts)
 		if lasts {
 			all.notices.add(f.what, "cannot copy %s, and will retry: %v", f.what, err)
@@ -84,7 +86,7 @@ func (all *followers) repeat(ctx context.Context, f *follower) {
 func (all *followers) runOnce(ctx context.Context) error {
 	var problems []error
 	for _, f := range all.list {
-		err := retry(ctx, func() error { return f.follow(ctx, *all.mirrors.Load()) })
+		err := migrate.RetryStep(ctx, func() error { return f.follow(ctx, *all.mirrors.Load()) })
 		f.failing.Store(err != nil)
 		if err != nil {
 			problems = append(problems, fmt.Errorf("copy %s: %w", f.what, err))

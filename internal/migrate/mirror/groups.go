@@ -60,9 +60,9 @@ func (cs clusters) readGroups(ctx context.Context, topics []topic) ([]Group, err
 	for _, g := range from {
 		other, exists := atTarget[g.Name]
 		one := Group{Name: g.Name, ActiveAtSource: g.Active(), ActiveAtTarget: exists && other.Active()}
-		for _, o := range g.Offsets.Sorted() {
-			if t := selected[o.Topic]; t != nil && o.Err == nil && o.At >= 0 && int(o.Partition) < len(t.parts) {
-				one.add(t, o.Offset, other.Offsets)
+		for _, o := range g.Commits() {
+			if t := selected[o.Topic]; t != nil && int(o.Partition) < len(t.parts) {
+				one.add(t, o, other.Offsets)
 			}
 		}
 		if len(one.commits) > 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/migrate"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
 )
@@ -179,7 +180,7 @@ func (k keyChecker) scan(ctx context.Context, visit func(*record.Record)) int64 
 	for progress := time.Now(); !ended && !p.failed(); {
 		at = p.skips.after(at, p.sourceStable.Load())
 		k.clusters.fetch(ctx, source, []*partition{p}, reading{
-			FetchOptions: kafkaadmin.FetchOptions{Bytes: maxFetchBytes, PartitionBytes: maxFetchBytes, Wait: fetchWait},
+			FetchOptions: migrate.FetchOptions(migrate.MaxFetchBytes, fetchWait),
 			offset:       func(*partition) int64 { return at },
 			take: func(_ *partition, resp *kmsg.FetchResponseTopicPartition) error {
 				batches, next, err := p.skips.committed(resp, at)

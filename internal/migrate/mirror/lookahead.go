@@ -25,7 +25,7 @@ func (m *Move) tryNext(ctx context.Context, parts []*partition) {
 		var mu sync.Mutex
 		large := map[*partition]record.Record{}
 		m.clusters.fetch(ctx, source, some, reading{
-			FetchOptions: kafkaadmin.FetchOptions{Bytes: maxFetchBytes, PartitionBytes: sampleBytes, Wait: fetchWait},
+			FetchOptions: migrate.FetchOptions(sampleBytes, fetchWait),
 			offset:       (*partition).fetchOffset,
 			take: func(p *partition, resp *kmsg.FetchResponseTopicPartition) error {
 				batches, _, err := p.skips.committed(resp, p.fetchOffset())
@@ -84,9 +84,9 @@ func (p *Plan) addOddRecords(ctx context.Context, m *Move) error {
 	var parts []*partition
 	for _, t := range topics {
 		parts = append(parts, t.parts...)
-		limit, _ := strconv.Atoi(limits[t.name].values["max.message.bytes"]) // 0 if it is unknown
+		limit, _ := strconv.Atoi(limits[t.name].Values["max.message.bytes"]) // 0 if it is unknown
 		if limit > batch.DefaultMaxDecompressed {
-			add(&p.Notes, "topic %s allows records of %d bytes: once its mirror exists, 'korvet doctor' at the "+
+			p.Notef("topic %s allows records of %d bytes: once its mirror exists, 'korvet doctor' at the "+
 				"target says whether they fit there", t.name, limit)
 		}
 	}
@@ -101,7 +101,7 @@ func (p *Plan) addOddRecords(ctx context.Context, m *Move) error {
 	for _, part := range parts {
 		part.failure.Store(nil) // the copy reports these records too
 		if offset, listed := first[part]; listed && offset >= 0 {
-			add(&p.Notes, "topic %s, partition %d, first at offset %d: %s", part.topic.name, part.index, offset,
+			p.Notef("topic %s, partition %d, first at offset %d: %s", part.topic.name, part.index, offset,
 				migrate.TimestampRepair)
 		}
 	}

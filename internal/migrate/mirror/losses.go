@@ -7,6 +7,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/topics"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // This file deals with the rows that a target lacks although every record was copied.
@@ -39,7 +40,7 @@ func (m *Move) chosen(t *topic) map[string]string {
 }
 
 // inheritedLimits describes the source's settings that remove records from a mirror with a retention of its own.
-func inheritedLimits(topic string, from settings, overrides []string) (notes []string) {
+func inheritedLimits(topic string, from migrate.Settings, overrides []string) (notes []string) {
 	if !topicconfig.OwnRetention(overrides) {
 		return nil
 	}
@@ -47,15 +48,15 @@ func inheritedLimits(topic string, from settings, overrides []string) (notes []s
 	note := func(name, cure string) {
 		if !slices.Contains(overrides, name) {
 			add(&notes, "topic %s also loses records to its source's %s=%s: --config %s=%s keeps them",
-				topic, name, from.values[name], name, cure)
+				topic, name, from.Values[name], name, cure)
 		}
 	}
 	for _, name := range []string{retentionMs, retentionBytes} {
-		if limit := from.values[name]; limit != "" && limit != "-1" {
+		if limit := from.Values[name]; limit != "" && limit != "-1" {
 			note(name, "-1")
 		}
 	}
-	if from.compacted() {
+	if from.Compacted() {
 		note(cleanupPolicy, "delete")
 	}
 	return notes
@@ -65,7 +66,7 @@ func inheritedLimits(topic string, from settings, overrides []string) (notes []s
 // not copy them.
 func (m *Move) HistoryLeft(ctx context.Context) []string {
 	left := []string{}
-	for some := range slices.Chunk(names(m.sorted()), topicsPerRequest) {
+	for some := range slices.Chunk(names(m.sorted()), migrate.TopicsPerRequest) {
 		losses := topics.HistoryLostByDelete(ctx, m.o.From.Client, some)
 		for _, name := range slices.Sorted(maps.Keys(losses)) {
 			left = append(left, losses[name].NotCopied(name))

@@ -23,7 +23,6 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/migrate"
-	"github.com/korvet-io/korvet/internal/migrate/schemacopy"
 )
 
 // Options describe a move.
@@ -117,7 +116,7 @@ type Move struct {
 	waiting       error     // the latest failure that is being retried
 
 	records, bytes atomic.Int64 // copied by this run
-	reports        reporter
+	reporter       migrate.Reporter[Progress]
 	followers      *followers
 	schemas        *schemaFollower // nil without registries
 }
@@ -130,7 +129,9 @@ func Open(ctx context.Context, o Options) (*Move, error) {
 		m.schemas = newSchemaFollower(o, m.notices)
 	}
 	m.followers = newFollowers(m)
-	if err := retry(ctx, func() error { return m.refresh(ctx) }); err != nil {
+	m.reporter = migrate.Reporter[Progress]{Measure: m.Progress, OnProgress: o.OnProgress, Every: o.ReportEvery}
+
+	if err := migrate.RetryStep(ctx, func() error { return m.refresh(ctx) }); err != nil {
 		return nil, err
 	}
 	for _, p := range o.Topics {
@@ -198,25 +199,6 @@ func (n *notices) add(subject, format string, args ...any) {
 	n.last[subject] = text
 }
 
-const (
-	retryPause   = 250 * time.Millisecond
-	retryTimeout = time.Minute // of an operation that a user waits for; the copy itself retries without limit
-)
-
-// retry calls f until it succeeds, fails permanently or has failed for retryTimeout.
-func retry(ctx context.Context, f func() error) error {
-	backoff := kafkaadmin.Backoff{Pause: retryPause, Timeout: retryTimeout}
-	return kafkaadmin.Retry(ctx, backoff, func() error {
-		err := f()
-		if schemacopy.IsFinal(err) {
-			return kafkaadmin.Permanent(err)
-		}
-		return err
-	})
-}
-
 func permanentf(format string, args ...any) error {
 	return kafkaadmin.Permanent(fmt.Errorf(format, args...))
 }
-
-func retriable(err error) bool { return kafkaadmin.Retriable(err) && !schemacopy.IsFinal(err) }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // partition is a partition on both sides. While records are copied, its plain fields belong to its lane.
@@ -206,7 +207,7 @@ func (m *Move) survey(ctx context.Context) error {
 	for _, p := range m.partitions() {
 		p.located = false
 	}
-	return retry(ctx, func() error {
+	return migrate.RetryStep(ctx, func() error {
 		m.waiting = nil
 		if err := m.refresh(ctx); err != nil {
 			return err

@@ -13,6 +13,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // Plan is what a move would do.
@@ -23,8 +24,7 @@ type Plan struct {
 	RedisBytes int64    `json:"redis_bytes"`
 	Copies     []string `json:"copies"`    // what moves besides topics and commits
 	NotMoved   []string `json:"not_moved"` // what the operator must move, or do without
-	Problems   []string `json:"problems"`  // reasons why the move would fail
-	Notes      []string `json:"notes"`
+	migrate.Findings
 
 	subjectsBehind int
 }
@@ -45,7 +45,7 @@ type TopicPlan struct {
 // Plan reports what the move would do, and changes nothing. It reads every schema, but only a sample of each
 // topic.
 func (m *Move) Plan(ctx context.Context) (*Plan, error) {
-	p := &Plan{Topics: []TopicPlan{}, Copies: []string{}, NotMoved: []string{}, Problems: []string{}, Notes: []string{}}
+	p := &Plan{Topics: []TopicPlan{}, Copies: []string{}, NotMoved: []string{}, Findings: migrate.NewFindings()}
 	if err := m.survey(ctx); err != nil {
 		return nil, err
 	}
@@ -72,13 +72,13 @@ func (m *Move) Plan(ctx context.Context) (*Plan, error) {
 
 // addChecks adds all that can have a problem. The status shares it, so that both foresee what the cutover would meet.
 func (p *Plan) addChecks(ctx context.Context, m *Move) error {
-	for topics := range slices.Chunk(m.sorted(), topicsPerRequest) {
-		if err := retry(ctx, func() error { return p.addTopics(ctx, m, topics) }); err != nil {
+	for topics := range slices.Chunk(m.sorted(), migrate.TopicsPerRequest) {
+		if err := migrate.RetryStep(ctx, func() error { return p.addTopics(ctx, m, topics) }); err != nil {
 			return err
 		}
 	}
 	var denied []string
-	err := retry(ctx, func() (err error) {
+	err := migrate.RetryStep(ctx, func() (err error) {
 		denied, err = m.missingRights(ctx, p.Groups)
 		return err
 	})
@@ -103,7 +103,7 @@ func (p *Plan) addTopics(ctx context.Context, m *Move, topics []*topic) error {
 	}
 	creations, err := m.planCreations(ctx, only(NotStarted))
 	if err == nil {
-		err = m.clusters.create(ctx, creations, true)
+		err = m.clusters.create(ctx, creations, migrate.ValidateOnly)
 	}
 	from, fromErr := m.clusters.readSettings(ctx, source, names(only(Mirroring)))
 	to, toErr := m.clusters.readSettings(ctx, target, names(only(Mirroring)))
@@ -116,10 +116,10 @@ func (p *Plan) addTopics(ctx context.Context, m *Move, topics []*topic) error {
 			c = creations[i]
 		} else if t.state() == Mirroring {
 			c.configs, c.left = differences(from[t.name], to[t.name], t.overrides)
-			c.values = to[t.name].values
+			c.values = to[t.name].Values
 			c.from = from[t.name]
 			maps.Copy(c.configs, m.chosen(t))
-			c.err = cmp.Or(from[t.name].err, m.clusters.checkMirror(ctx, t, c.configs))
+			c.err = cmp.Or(from[t.name].Err, m.clusters.checkMirror(ctx, t, c.configs))
 		}
 		p.addTopic(c)
 
@@ -157,25 +157,19 @@ func (p *Plan) addTopic(c *creation) {
 	}
 	p.Topics = append(p.Topics, one)
 	if c.err != nil {
-		add(&p.Problems, "topic %s: %v", c.name, c.err)
+		p.Problemf("topic %s: %v", c.name, c.err)
 	} else if len(c.left) > 0 {
 		add(&p.NotMoved, "settings of topic %s: %s", c.name, strings.Join(c.left, ", "))
 	}
 	if c.values["log.append.timestamp.header"] == "true" && topicconfig.Mirror(c.values) {
-		add(&p.Problems, "topic %s: log.append.timestamp.header=true would make its records differ from the source's",
+		p.Problemf("topic %s: log.append.timestamp.header=true would make its records differ from the source's",
 			c.name)
 	}
 }
 
 func (p *Plan) addGroups(ctx context.Context, m *Move) {
-	var active []string
-	for _, g := range p.Groups {
-		if g.ActiveAtSource {
-			active = append(active, g.Name)
-		}
-	}
-	if len(active) > 0 {
-		add(&p.Notes, "the groups %s have members at the source: stop them for the cutover, or pass "+
+	if active := activeAtSource(p.Groups); len(active) > 0 {
+		p.Notef("the groups %s have members at the source: stop them for the cutover, or pass "+
 			"--skip-active-groups", strings.Join(active, ", "))
 	}
 	listed, _ := m.o.From.Admin.ListGroups(ctx) // it has just succeeded
@@ -184,7 +178,7 @@ func (p *Plan) addGroups(ctx context.Context, m *Move) {
 		case "share":
 			add(&p.NotMoved, "the positions of share group %s", g.Group)
 		case "streams":
-			add(&p.Notes, "group %s keeps its commits, but needs group.protocol=classic at the target", g.Group)
+			p.Notef("group %s keeps its commits, but needs group.protocol=classic at the target", g.Group)
 		}
 	}
 	add(&p.NotMoved, "producer ids and open transactions: producers must stop for the cutover, and start anew")
@@ -242,13 +236,13 @@ func (p *Plan) addSchemas(ctx context.Context, m *Move) {
 	}
 	survey, err := m.schemas.Survey(ctx, names(m.sorted(NotStarted, Mirroring, Stopped)))
 	if err != nil {
-		add(&p.Problems, "%v", err)
+		p.Problemf("%v", err)
 		return
 	}
 	add(&p.Copies, "the schemas of %s", kafkaadmin.Count(survey.Subjects, "subject"))
 	p.NotMoved = append(p.NotMoved, survey.NotMoved...)
 	for _, problem := range survey.Problems {
-		add(&p.Problems, "%v", problem)
+		p.Problemf("%v", problem)
 	}
 	p.subjectsBehind = survey.Behind
 }
@@ -257,7 +251,7 @@ func (p *Plan) addSchemas(ctx context.Context, m *Move) {
 func (p *Plan) addOption(wanted bool, flag, what string, count int, err error) {
 	switch {
 	case wanted && err != nil:
-		add(&p.Problems, "%v", err)
+		p.Problemf("%v", err)
 	case wanted:
 		add(&p.Copies, "%s", what)
 	case count > 0:

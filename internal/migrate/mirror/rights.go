@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // missingRights names what the target would deny to a later step. It changes nothing.
@@ -67,7 +68,7 @@ func (m *Move) lackingOnTopics(ctx context.Context) (map[kmsg.ACLOperation][]str
 		return nil, fmt.Errorf("list the topics of the target: %w", err)
 	}
 	for _, described := range resp.Topics {
-		t := m.topics[text(described.Topic)]
+		t := m.topics[migrate.Text(described.Topic)]
 		if t == nil || t.state() != Mirroring || described.ErrorCode != 0 {
 			continue
 		}
@@ -77,7 +78,7 @@ func (m *Move) lackingOnTopics(ctx context.Context) (map[kmsg.ACLOperation][]str
 			}
 		}
 	}
-	for topics := range slices.Chunk(names(m.sorted(NotStarted)), topicsPerRequest) {
+	for topics := range slices.Chunk(names(m.sorted(NotStarted)), migrate.TopicsPerRequest) {
 		altered, alterErr := m.o.To.Admin.ValidateAlterTopicConfigs(ctx, nil, topics...)
 		grown, growErr := m.o.To.Admin.ValidateUpdatePartitions(ctx, 1, topics...)
 		if err := errors.Join(alterErr, growErr); err != nil {

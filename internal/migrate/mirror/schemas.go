@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/migrate"
 	"github.com/korvet-io/korvet/internal/migrate/schemacopy"
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
@@ -53,7 +55,12 @@ func (f *schemaFollower) follow(ctx context.Context, mirrors []topic) error {
 	for i := range mirrors {
 		list = append(list, mirrors[i].name)
 	}
-	return f.Copy(ctx, list)
+
+	err := f.Copy(ctx, list)
+	if schemacopy.IsFinal(err) {
+		return kafkaadmin.Permanent(err)
+	}
+	return err
 }
 
 // Data that is not in the wire format may look as if it named any id. So the keys or values of a topic get only a few
@@ -77,7 +84,7 @@ type misses struct {
 }
 
 // copyNamed copies the schemas that batches name, so that no consumer and no table meets a record before its schema.
-// After an error the batches must wait. They do so for at most retryTimeout, and not for a schema that is refused.
+// After an error the batches must wait, for at most migrate.RetryTimeout, and not for a schema that is refused.
 func (f *schemaFollower) copyNamed(ctx context.Context, topic string, batches []byte) error {
 	ids, err := namedSchemas(batches)
 	if err != nil {
@@ -139,7 +146,7 @@ func (f *schemaFollower) settle(id schema.ID, subject string, found bool, err er
 	} else if f.failingSince.IsZero() {
 		f.failingSince = time.Now()
 	}
-	if !f.failingSince.IsZero() && time.Since(f.failingSince) < retryTimeout {
+	if !f.failingSince.IsZero() && time.Since(f.failingSince) < migrate.RetryTimeout {
 		return false
 	}
 	if len(f.handled) == maxHandled {

@@ -10,60 +10,37 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
-
-// settings are a topic's settings on one side.
-type settings struct {
-	values map[string]string // including defaults
-	own    []string          // the names of its overrides
-	err    error
-}
-
-func (s settings) origin() string { return s.values[topicconfig.MirrorSource] }
-
-func (s settings) compacted() bool { return strings.Contains(s.values[cleanupPolicy], "compact") }
 
 // readSettings reads the named settings of topics, or all of them.
 func (cs clusters) readSettings(
 	ctx context.Context, s side, topics []string, only ...string,
-) (map[string]settings, error) {
+) (map[string]migrate.Settings, error) {
 	return readSettings(ctx, cs[s].Client, s, topics, only)
 }
 
-func readSettings(ctx context.Context, via kmsg.Requestor, s side, topics, only []string) (map[string]settings, error) {
-	all := map[string]settings{}
-	for chunk := range slices.Chunk(topics, topicsPerRequest) {
-		req := kmsg.NewPtrDescribeConfigsRequest()
-		for _, name := range chunk {
-			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
-				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: only,
-			})
-			all[name] = settings{err: fmt.Errorf("the %s did not describe the settings of topic %s", s, name)}
+// readSettings is migrate.ReadSettings with a result for every topic, and with errors that name the side.
+func readSettings(
+	ctx context.Context, via kmsg.Requestor, s side, topics, only []string,
+) (map[string]migrate.Settings, error) {
+	all, err := migrate.ReadSettings(ctx, via, migrate.SettingsQuery{Topics: topics, Only: only})
+	if err != nil {
+		return nil, fmt.Errorf("describe topic settings at the %s: %w", s, err)
+	}
+
+	for _, name := range topics {
+		one, described := all[name]
+		if !described {
+			one.Err = fmt.Errorf("the %s did not describe the settings of topic %s", s, name)
+		} else if one.Err != nil {
+			one.Err = kafkaadmin.TopicError("describe the settings of the "+s.String()+"'s", name, one.Err, "")
 		}
-		resp, err := req.RequestWith(ctx, via)
-		if err != nil {
-			return nil, fmt.Errorf("describe topic settings at the %s: %w", s, err)
-		}
-		for _, r := range resp.Resources {
-			one := settings{values: map[string]string{}}
-			if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-				one.err = kafkaadmin.TopicError("describe the settings of the "+s.String()+"'s", r.ResourceName, err, "")
-			}
-			for _, c := range r.Configs {
-				if c.Value != nil {
-					one.values[c.Name] = *c.Value
-				}
-				if c.Source == kmsg.ConfigSourceDynamicTopicConfig {
-					one.own = append(one.own, c.Name)
-				}
-			}
-			all[r.ResourceName] = one
-		}
+		all[name] = one
 	}
 	return all, nil
 }
@@ -77,14 +54,14 @@ var localSettings = []string{
 
 // differences returns the values that the target must get to behave like the source, whose own settings stay its own.
 // left lists the source's own settings that cannot be copied. Those that are overridden are in neither result.
-func differences(from, to settings, overrides []string) (changes map[string]string, left []string) {
+func differences(from, to migrate.Settings, overrides []string) (changes map[string]string, left []string) {
 	changes = map[string]string{}
-	for _, name := range slices.Sorted(maps.Keys(from.values)) {
-		value := from.values[name]
-		own := slices.Contains(from.own, name)
-		have, known := to.values[name]
+	for _, name := range slices.Sorted(maps.Keys(from.Values)) {
+		value := from.Values[name]
+		own := slices.Contains(from.Own, name)
+		have, known := to.Values[name]
 		local := slices.ContainsFunc(localSettings, func(p string) bool { return strings.HasPrefix(name, p) })
-		ownOnlyAtSource := own && !slices.Contains(to.own, name)
+		ownOnlyAtSource := own && !slices.Contains(to.Own, name)
 		switch {
 		case slices.Contains(overrides, name):
 		case name == topicconfig.DeletionProtection && have == "true": // Only a person lifts it.
@@ -146,15 +123,15 @@ func (f *settingsFollower) follow(ctx context.Context, mirrors []topic) error {
 	}
 	var problems []error
 	for _, name := range list {
-		err := cmp.Or(from[name].err, to[name].err)
-		overrides := topicconfig.SplitList(to[name].values[topicconfig.MirrorOverrides])
+		err := cmp.Or(from[name].Err, to[name].Err)
+		overrides := topicconfig.SplitList(to[name].Values[topicconfig.MirrorOverrides])
 		if notes := inheritedLimits(name, from[name], overrides); len(notes) > 0 {
 			f.notices.add("limits "+name, "%s", strings.Join(notes, "; "))
 		}
 
 		changes, _ := differences(from[name], to[name], overrides)
 		isNew := len(changes) > 0 && !maps.Equal(changes, f.applied[name])
-		if err == nil && isNew && topicconfig.Mirror(to[name].values) {
+		if err == nil && isNew && topicconfig.Mirror(to[name].Values) {
 			err = f.clusters.alter(ctx, name, changes)
 		}
 		if err == nil {

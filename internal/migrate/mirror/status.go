@@ -6,15 +6,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/migrate"
 	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // Progress is the progress of one run.
 type Progress struct {
-	Topics  int   `json:"topics"`  // that are being mirrored
-	Records int64 `json:"records"` // copied by this run
-	Bytes   int64 `json:"bytes"`
-	Behind  int64 `json:"behind"` // offsets of the source that are still to be copied
+	Topics int `json:"topics"` // that are being mirrored
+	migrate.Progress
 	// SecondsLeft estimates when the copy will have caught up. It is nil if the copy is not gaining on the source.
 	SecondsLeft *int64 `json:"seconds_left"`
 	Waiting     string `json:"waiting,omitempty"` // a failure that is being retried
@@ -22,16 +21,20 @@ type Progress struct {
 	Failing []string `json:"failing,omitempty"`
 }
 
-// reporter holds the last report.
-type reporter struct {
-	last Progress
-	at   time.Time
+// Same reports whether nothing but the bytes and the estimated time has changed since an earlier report.
+func (p Progress) Same(earlier Progress) bool {
+	samePosition := p.Records == earlier.Records && p.Behind == earlier.Behind && p.Topics == earlier.Topics
+	sameFailures := p.Waiting == earlier.Waiting && slices.Equal(p.Failing, earlier.Failing)
+	return samePosition && sameFailures
 }
 
 // Progress returns this run's progress.
 func (m *Move) Progress() Progress {
-	p := Progress{Topics: len(m.sorted(Mirroring)), Records: m.records.Load(), Bytes: m.bytes.Load(), Behind: m.behind()}
-	p.SecondsLeft = secondsLeft(m.reports.last.Behind, p.Behind, time.Since(m.reports.at))
+	p := Progress{
+		Topics:   len(m.sorted(Mirroring)),
+		Progress: migrate.Progress{Records: m.records.Load(), Bytes: m.bytes.Load(), Behind: m.behind()},
+	}
+	p.SecondsLeft = secondsLeft(m.reporter.Last.Behind, p.Behind, time.Since(m.reporter.LastAt))
 	if m.waiting != nil {
 		p.Waiting = m.waiting.Error()
 	}
@@ -62,22 +65,6 @@ func secondsLeft(before, now int64, between time.Duration) *int64 {
 		return nil
 	}
 	return new(int64(math.Ceil(min(float64(now)/float64(before-now)*between.Seconds(), math.MaxInt32))))
-}
-
-// report calls OnProgress if the progress has changed, either now or once ReportEvery has passed.
-func (m *Move) report(now bool) {
-	r := &m.reports
-	due := now || time.Since(r.at) >= m.o.ReportEvery
-	if m.o.OnProgress == nil || !due {
-		return
-	}
-	p := m.Progress()
-	moved := p.Records != r.last.Records || p.Behind != r.last.Behind || p.Topics != r.last.Topics
-	failsOtherwise := p.Waiting != r.last.Waiting || !slices.Equal(p.Failing, r.last.Failing)
-	if r.at.IsZero() || moved || failsOtherwise {
-		m.o.OnProgress(p)
-	}
-	r.last, r.at = p, time.Now()
 }
 
 // Status is the state of a move, as both clusters show it.
@@ -163,9 +150,9 @@ func (m *Move) Status(ctx context.Context, o StatusOptions) (*Status, error) {
 }
 
 func (s *Status) addProblems(ctx context.Context, m *Move) error {
-	checks := &Plan{Groups: s.Groups, Problems: []string{}}
+	checks := &Plan{Groups: s.Groups, Findings: migrate.NewFindings()}
 	if len(m.sorted(NotStarted)) == len(m.topics) {
-		add(&checks.Problems, "%v", errNotStarted)
+		checks.Problemf("%v", errNotStarted)
 	}
 	if len(m.sorted(CutOver)) < len(m.topics) { // afterwards both sides go their own ways
 		if err := checks.addChecks(ctx, m); err != nil {
@@ -198,7 +185,7 @@ func (t *topic) status() TopicStatus {
 
 // groups reads the groups of the topics in the given states.
 func (m *Move) groups(ctx context.Context, states ...State) (groups []Group, err error) {
-	err = retry(ctx, func() error {
+	err = migrate.RetryStep(ctx, func() error {
 		groups, err = m.clusters.readGroups(ctx, m.copies(states...))
 		return err
 	})

@@ -59,7 +59,8 @@ func (d *deletions) mayPass(t *topic, gapsEnd int64) bool {
 	return !t.compacted || gapsEnd <= d.checkedTo || time.Now().UnixMilli()-d.safeSince.Load() < t.tombstoneMs/2
 }
 
-// lastGapEnd returns an offset after the last one for which a response has no record or marker, or 0 for none.
+// lastGapEnd returns an offset after the last one for which a response has no record or transaction marker, or 0
+// for none.
 func lastGapEnd(resp *kmsg.FetchResponseTopicPartition, from int64) (end int64) {
 	data := resp.RecordBatches
 	if batch.BeginsWithOldMessage(data) { // compressed messages do not show their offsets

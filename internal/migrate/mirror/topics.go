@@ -15,7 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // State is how far a topic has moved.
@@ -134,12 +136,12 @@ func (m *Move) describe(ctx context.Context) error {
 		for name := range names {
 			from, to := listed[source][name], listed[target][name]
 			own := settings[name]
-			unrelated := from == nil && !strings.HasPrefix(own.origin(), m.sourceCluster+"/")
+			unrelated := from == nil && !strings.HasPrefix(own.Values[topicconfig.MirrorSource], m.sourceCluster+"/")
 			if unrelated || topics[name] != nil {
 				continue
 			}
-			if own.err != nil && retriable(own.err) { // its metadata and its settings disagree for a moment
-				return own.err
+			if own.Err != nil && kafkaadmin.Retriable(own.Err) { // its metadata and its settings disagree for a moment
+				return own.Err
 			}
 			topics[name] = m.updateTopic(name, [2]*kmsg.MetadataResponseTopic{from, to}, own)
 			topics[name].setCleanup(cleanup[name])
@@ -183,7 +185,7 @@ func (m *Move) listTopics(ctx context.Context) (listed [2]map[string]*kmsg.Metad
 }
 
 // updateTopic returns the topic that both sides describe. It is a new one if either side has been re-created.
-func (m *Move) updateTopic(name string, described [2]*kmsg.MetadataResponseTopic, own settings) *topic {
+func (m *Move) updateTopic(name string, described [2]*kmsg.MetadataResponseTopic, own migrate.Settings) *topic {
 	t := &topic{name: name}
 	for s, d := range described {
 		t.exists[s] = d != nil
@@ -203,17 +205,17 @@ func (m *Move) updateTopic(name string, described [2]*kmsg.MetadataResponseTopic
 	if d := described[target]; d != nil {
 		t.targetParts = len(d.Partitions)
 		t.setLeaders(target, d.Partitions)
-		t.mirror = own.values[topicconfig.MirrorEnable] == "true"
-		t.protected = topicconfig.Protected(own.values)
-		t.overrides = topicconfig.SplitList(own.values[topicconfig.MirrorOverrides])
-		t.conflict = cmp.Or(own.err, m.checkOrigin(t, own.origin()))
+		t.mirror = own.Values[topicconfig.MirrorEnable] == "true"
+		t.protected = topicconfig.Protected(own.Values)
+		t.overrides = topicconfig.SplitList(own.Values[topicconfig.MirrorOverrides])
+		t.conflict = cmp.Or(own.Err, m.checkOrigin(t, own.Values[topicconfig.MirrorSource]))
 	}
 	return t
 }
 
-func (t *topic) setCleanup(from settings) {
-	t.compacted = from.err != nil || from.compacted()
-	t.tombstoneMs, _ = strconv.ParseInt(from.values["delete.retention.ms"], 10, 64)
+func (t *topic) setCleanup(from migrate.Settings) {
+	t.compacted = from.Err != nil || from.Compacted()
+	t.tombstoneMs, _ = strconv.ParseInt(from.Values["delete.retention.ms"], 10, 64)
 }
 
 func (t *topic) setLeaders(s side, described []kmsg.MetadataResponseTopicPartition) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/migrate"
 	"github.com/korvet-io/korvet/internal/wait"
 )
 
@@ -45,14 +46,14 @@ func (m *Move) Verify(ctx context.Context) ([]Checked, error) {
 }
 
 // compareAll continues the comparison of each partition up to the target's end. It gives up only on failures that last
-// for retryTimeout without any progress.
+// for migrate.RetryTimeout without any progress.
 func (m *Move) compareAll(ctx context.Context) error {
 	for progress := time.Now(); ; {
 		if err := m.survey(ctx); err != nil {
 			return err
 		}
 		var all []*comparison
-		err := retry(ctx, func() (err error) {
+		err := migrate.RetryStep(ctx, func() (err error) {
 			all, err = m.comparisons(ctx)
 			return err
 		})
@@ -67,10 +68,10 @@ func (m *Move) compareAll(ctx context.Context) error {
 			return nil
 		case positions(all) > before:
 			progress = time.Now()
-		case time.Since(progress) > retryTimeout:
+		case time.Since(progress) > migrate.RetryTimeout:
 			return fmt.Errorf("verify: %w", m.waiting)
 		}
-		if !wait.Sleep(ctx, retryPause) {
+		if !wait.Sleep(ctx, migrate.RetryPause) {
 			return ctx.Err()
 		}
 	}
@@ -93,10 +94,10 @@ func (m *Move) comparisons(ctx context.Context) (all []*comparison, _ error) {
 			return nil, err
 		}
 		for name, one := range described {
-			if one.err != nil {
-				return nil, one.err
+			if one.Err != nil {
+				return nil, one.Err
 			}
-			compacted[name] = compacted[name] || one.compacted()
+			compacted[name] = compacted[name] || one.Compacted()
 		}
 	}
 	for _, p := range m.partitions() {

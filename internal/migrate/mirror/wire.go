@@ -38,7 +38,7 @@ func (p *partition) address(s side) kafkaadmin.Address {
 
 // codeError returns the error for a code and the broker's message, which may be nil.
 func codeError(code int16, message *string) error {
-	return explained(kerr.ErrorForCode(code), text(message))
+	return explained(kerr.ErrorForCode(code), migrate.Text(message))
 }
 
 func explained(code error, message string) error {
@@ -73,14 +73,14 @@ func (cs clusters) list(
 
 // reading describes a fetch of committed records. Its functions may be called concurrently for different partitions.
 type reading struct {
-	kafkaadmin.FetchOptions
+	kafkaadmin.FetchOptions // from migrate.FetchOptions
+
 	offset func(*partition) int64
 	take   func(*partition, *kmsg.FetchResponseTopicPartition) error
 }
 
 // fetch reads partitions. A leader serves them in the given order until the response is full.
 func (cs clusters) fetch(ctx context.Context, s side, parts []*partition, r reading) {
-	r.Isolation = kafkaadmin.ReadCommitted
 	take := func(p *partition, resp *kmsg.FetchResponseTopicPartition) error {
 		if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 			return err

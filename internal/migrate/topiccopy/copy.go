@@ -20,7 +20,8 @@ const maxEmptyFetches = 10
 // over, for which it returns ErrTakenOver.
 func (m *Migration) Copy(ctx context.Context, follow bool) error {
 	if m.state.cutover != nil {
-		return fmt.Errorf("copy topic %s: %w on %s", m.o.Source, migrate.ErrCutOver, m.state.cutover.At.Format(time.RFC3339))
+		return fmt.Errorf("copy topic %s: %w on %s", m.o.Source, migrate.ErrCutOver,
+			m.state.cutover.At.Format(time.RFC3339))
 	}
 	goal, err := listOffsets(ctx, m.o.From, m.source, kafkaadmin.LastStable)
 	if err != nil {
@@ -34,7 +35,7 @@ func (m *Migration) Copy(ctx context.Context, follow bool) error {
 		if err := m.sendRound(ctx, turn); err != nil {
 			return err
 		}
-		m.report(false)
+		m.reporter.Tick()
 		if !idle {
 			continue
 		}
@@ -46,7 +47,7 @@ func (m *Migration) Copy(ctx context.Context, follow bool) error {
 			return ErrTakenOver
 		}
 	}
-	m.report(true)
+	m.reporter.Flush()
 	return nil
 }
 
@@ -213,7 +214,9 @@ func (m *Migration) rereadSlice(ctx context.Context, b *roundBuilder, s Slice, w
 }
 
 // readRange reads the records that remain in a partition's offsets [from, to).
-func readRange(ctx context.Context, c *migrate.Cluster, t *topic, partition int32, from, to int64) ([]*kgo.Record, error) {
+func readRange(
+	ctx context.Context, c *migrate.Cluster, t *topic, partition int32, from, to int64,
+) ([]*kgo.Record, error) {
 	const wait = 100 * time.Millisecond
 	var records []*kgo.Record
 	for empty := 0; from < to && empty < maxEmptyFetches; {
@@ -237,22 +240,10 @@ func readRange(ctx context.Context, c *migrate.Cluster, t *topic, partition int3
 }
 
 // Progress returns this run's progress.
-func (m *Migration) Progress() Progress {
+func (m *Migration) Progress() migrate.Progress {
 	m.done.Behind = 0
 	for _, q := range m.queues {
 		m.done.Behind += max(0, q.end-q.from)
 	}
 	return m.done
-}
-
-// report calls OnProgress if the progress has changed, either now or once ReportEvery has passed.
-func (m *Migration) report(now bool) {
-	due := now || time.Since(m.reportedAt) >= m.o.ReportEvery
-	if m.o.OnProgress == nil || !due {
-		return
-	}
-	if m.Progress() != m.reported {
-		m.o.OnProgress(m.done)
-	}
-	m.reported, m.reportedAt = m.done, time.Now()
 }

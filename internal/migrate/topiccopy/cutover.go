@@ -10,7 +10,6 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/migrate"
-	"github.com/korvet-io/korvet/internal/wait"
 )
 
 // CutoverResult is what a cutover has done.
@@ -100,7 +99,7 @@ func (m *Migration) finishCopy(ctx context.Context, o migrate.CutoverOptions) ([
 	if o.Ready != nil {
 		o.Ready()
 	}
-	if err := m.waitForQuiet(ctx, o); err != nil {
+	if err := m.awaitQuiet(ctx, o); err != nil {
 		return nil, err
 	}
 	if err := v.advance(ctx); err != nil {
@@ -128,39 +127,31 @@ func (m *Migration) finishCopy(ctx context.Context, o migrate.CutoverOptions) ([
 	}})
 }
 
-// waitForQuiet copies until the source has had no new records for o.Quiet and has no open transaction.
-func (m *Migration) waitForQuiet(ctx context.Context, o migrate.CutoverOptions) error {
-	timeout := time.NewTimer(o.Timeout)
-	defer timeout.Stop()
-	for {
-		if err := m.Copy(ctx, false); err != nil {
-			return err
-		}
-		if !wait.Sleep(ctx, o.Quiet) {
-			return ctx.Err()
-		}
-		fresh, err := lookUp(ctx, m.o.From, m.source.Name)
-		if err != nil {
-			return err
-		}
-		m.source = fresh
-		if err := m.checkSource(); err != nil {
-			return err
-		}
-		ends, err := listOffsets(ctx, m.o.From, m.source, kafkaadmin.HighWatermark)
-		if err != nil {
-			return err
-		}
-		behind := m.behindPartitions(ends)
-		if len(behind) == 0 {
-			return nil
-		}
-		select {
-		case <-timeout.C:
-			return m.stillWrittenError(behind)
-		default:
-		}
+// awaitQuiet copies until the source has had no new records for o.Quiet and has no open transaction.
+func (m *Migration) awaitQuiet(ctx context.Context, o migrate.CutoverOptions) error {
+	catchUp := func() error { return m.Copy(ctx, false) }
+	listBusy := func() ([]int32, error) { return m.busyPartitions(ctx) }
+
+	busy, err := migrate.AwaitQuiet(ctx, o, catchUp, listBusy)
+	if len(busy) > 0 {
+		return m.stillWrittenError(busy)
 	}
+	return err
+}
+
+// busyPartitions checks that the source is still the same topic, and lists its partitions that are not wholly copied.
+func (m *Migration) busyPartitions(ctx context.Context) ([]int32, error) {
+	fresh, err := lookUp(ctx, m.o.From, m.source.Name)
+	if err != nil {
+		return nil, err
+	}
+	m.source = fresh
+	if err := m.checkSource(); err != nil {
+		return nil, err
+	}
+
+	ends, err := listOffsets(ctx, m.o.From, m.source, kafkaadmin.HighWatermark)
+	return m.behindPartitions(ends), err
 }
 
 func (m *Migration) stillWrittenError(behind []int32) error {

@@ -23,7 +23,7 @@ type Entry struct {
 // Run records that a process has taken over the migration. The broker then rejects entries from earlier runs.
 type Run struct {
 	Producer int64     `json:"producer"` // the producer id of all appends
-	Epoch    int16     `json:"epoch"`    // for the journal; the target always uses 0
+	Epoch    int16     `json:"epoch"`    // the producer epoch for the journal; the target always uses 0
 	Nonce    string    `json:"nonce"`    // distinguishes two runs that took the same epoch
 	At       time.Time `json:"at"`
 }

@@ -56,9 +56,9 @@ func groupsOf(ctx context.Context, c *migrate.Cluster, source string) ([]GroupPo
 	groups := []GroupPosition{}
 	for _, one := range all {
 		g := GroupPosition{Name: one.Name, State: one.State}
-		for _, p := range slices.Sorted(maps.Keys(one.Offsets[source])) {
-			if o := one.Offsets[source][p]; o.Err == nil && o.At >= 0 {
-				g.Offsets = append(g.Offsets, Position{Partition: p, Offset: o.At, Metadata: o.Metadata})
+		for _, o := range one.Commits() {
+			if o.Topic == source {
+				g.Offsets = append(g.Offsets, Position{Partition: o.Partition, Offset: o.At, Metadata: o.Metadata})
 			}
 		}
 		if len(g.Offsets) > 0 {

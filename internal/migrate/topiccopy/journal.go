@@ -1,11 +1,11 @@
 package topiccopy
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,11 +16,11 @@ import (
 	"github.com/korvet-io/korvet/internal/migrate"
 )
 
-// JournalPrefix, followed by the target's name, is the name of a journal topic.
-const JournalPrefix = "__korvet_migrate."
+// journalPrefix, followed by the target's name, is the name of a journal topic.
+const journalPrefix = "__korvet_migrate."
 
 // JournalName is the topic with the journal of the migration to a target.
-func JournalName(target string) string { return JournalPrefix + target }
+func JournalName(target string) string { return journalPrefix + target }
 
 // maxEntryBytes bounds a journal entry. It is well below the default of max.message.bytes.
 const maxEntryBytes = 900_000
@@ -48,13 +48,14 @@ func openJournal(ctx context.Context, c *migrate.Cluster, target string) (*journ
 // createJournal creates the journal topic unless it exists.
 func createJournal(ctx context.Context, c *migrate.Cluster, target string) (*journal, error) {
 	name := JournalName(target)
-	configs := map[string]*string{
-		"cleanup.policy":    new("delete"),
-		"retention.ms":      new("-1"),
-		"retention.bytes":   new("-1"),
-		"max.message.bytes": new("1048588"),
+	configs := map[string]string{
+		"cleanup.policy":    "delete",
+		"retention.ms":      "-1",
+		"retention.bytes":   "-1",
+		"max.message.bytes": "1048588",
 	}
-	_, err := c.Admin.CreateTopic(ctx, 1, -1, configs, name)
+	results, err := c.CreateTopics(ctx, migrate.Create, migrate.NewTopic{Name: name, Partitions: 1, Configs: configs})
+	err = cmp.Or(err, results[name].Err)
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 		return nil, fmt.Errorf("create topic %s: %w", name, err)
 	}
@@ -206,19 +207,4 @@ func (j *journal) remove(ctx context.Context) error {
 		return fmt.Errorf("delete topic %s: %w", j.topic.Name, err)
 	}
 	return nil
-}
-
-// List returns the targets of the migrations that have a journal in the cluster.
-func List(ctx context.Context, c *migrate.Cluster) ([]string, error) {
-	topics, err := c.Admin.ListTopicsWithInternal(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("list topics: %w", err)
-	}
-	var targets []string
-	for _, name := range topics.Names() {
-		if target, ok := strings.CutPrefix(name, JournalPrefix); ok {
-			targets = append(targets, target)
-		}
-	}
-	return targets, nil
 }

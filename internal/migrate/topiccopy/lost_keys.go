@@ -3,7 +3,6 @@ package topiccopy
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -21,8 +20,8 @@ type sourcePlace struct {
 }
 
 func newLostKeys(ctx context.Context, from *migrate.Cluster, source *topic) (lostKeys, error) {
-	configs, err := effectiveConfigs(ctx, from, source.Name)
-	if err != nil || !strings.Contains(configs["cleanup.policy"], "compact") {
+	settings, err := readSettings(ctx, from, source.Name)
+	if err != nil || !settings.Compacted() {
 		return nil, err
 	}
 	return lostKeys{}, nil

@@ -4,22 +4,13 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // addPinned adds the values that korvet has pinned on the source to a new topic's settings, where the target would pin
 // others. A target that is no korvet gets none.
-func (m *Migration) addPinned(ctx context.Context, configs map[string]*string) error {
-	// korvet describes a pinned value as a default that hides the built-in one.
-	pinned, err := matchingConfigs(ctx, m.o.From, m.source.Name, func(c kadm.Config) bool {
-		return c.Source == kmsg.ConfigSourceDefaultConfig && len(c.Synonyms) > 1
-	})
-	if err != nil {
-		return err
-	}
+func (m *Migration) addPinned(ctx context.Context, configs, pinned map[string]string) error {
 	known, err := m.newTopicConfigs(ctx, nil)
 	if _, isKorvet := known[codecSetting]; err != nil || !isKorvet {
 		return err
@@ -30,7 +21,8 @@ func (m *Migration) addPinned(ctx context.Context, configs map[string]*string) e
 
 	for _, name := range topicconfig.Pinnable() {
 		value, isPinned := pinned[name]
-		if !isPinned || configs[name] != nil {
+		_, isSet := configs[name]
+		if !isPinned || isSet {
 			continue
 		}
 
@@ -38,9 +30,8 @@ func (m *Migration) addPinned(ctx context.Context, configs map[string]*string) e
 		if err != nil {
 			return err
 		}
-		otherwise := defaults[name]
-		if otherwise.MaybeValue() != value {
-			configs[name] = &value
+		if defaults[name] != value {
+			configs[name] = value
 		}
 	}
 	return nil
@@ -48,10 +39,11 @@ func (m *Migration) addPinned(ctx context.Context, configs map[string]*string) e
 
 // newTopicConfigs returns all settings that the target would have if it were created with some. It returns none if the
 // cluster would refuse the topic, or is too old to tell.
-func (m *Migration) newTopicConfigs(ctx context.Context, given map[string]*string) (map[string]kadm.Config, error) {
-	created, err := m.o.To.Admin.ValidateCreateTopics(ctx, m.targetPartitions(), -1, given, m.o.Target)
+func (m *Migration) newTopicConfigs(ctx context.Context, given map[string]string) (map[string]string, error) {
+	target := migrate.NewTopic{Name: m.o.Target, Partitions: m.targetPartitions(), Configs: given}
+	created, err := m.o.To.CreateTopics(ctx, migrate.ValidateOnly, target)
 	if err != nil {
 		return nil, fmt.Errorf("read the settings that a new topic %s would have: %w", m.o.Target, err)
 	}
-	return created[m.o.Target].Configs, nil
+	return created[m.o.Target].Values, nil
 }

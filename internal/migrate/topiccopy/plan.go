@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/migrate"
 )
 
 // Plan is what a migration would do.
@@ -27,8 +28,7 @@ type Plan struct {
 	Read       bool              `json:"read"`           // whether the source was read; otherwise counts are estimates
 	From       []SourcePlan      `json:"partitions"`
 	Groups     []GroupPosition   `json:"groups"`
-	Problems   []string          `json:"problems"` // reasons why the migration would fail
-	Notes      []string          `json:"notes"`
+	migrate.Findings
 }
 
 // SourcePlan is a partition of the source.
@@ -50,7 +50,7 @@ func MakePlan(ctx context.Context, o Options, read bool) (*Plan, error) {
 		return nil, err
 	}
 	p := &Plan{
-		Source: o.Source, Target: o.Target, Read: read, Changed: []string{}, Problems: []string{}, Notes: []string{},
+		Source: o.Source, Target: o.Target, Read: read, Changed: []string{}, Findings: migrate.NewFindings(),
 	}
 	p.Partitions = m.targetPartitions()
 	values, err := p.target(ctx, m)
@@ -58,14 +58,14 @@ func MakePlan(ctx context.Context, o Options, read bool) (*Plan, error) {
 		return nil, err
 	}
 	if values["message.timestamp.type"] == logAppendTime && !o.AppendTime {
-		p.Problems = append(p.Problems, "message.timestamp.type=LogAppendTime: "+
+		p.Problemf("message.timestamp.type=LogAppendTime: " +
 			"all records would get the time of the migration; change it with --config, or pass --allow-log-append-time")
 	}
 	if err := m.checkAppendHeader(ctx, values); err != nil {
-		p.Problems = append(p.Problems, err.Error())
+		p.Problemf("%v", err)
 	}
 	if int(p.Partitions) != len(m.source.Leaders) {
-		p.Notes = append(p.Notes, "the number of partitions changes: records are partitioned by key, "+
+		p.Notef("the number of partitions changes: records are partitioned by key, " +
 			"each key keeps its order, and groups read some records again")
 	}
 	if err := p.partitions(ctx, m, values); err != nil {
@@ -77,8 +77,8 @@ func MakePlan(ctx context.Context, o Options, read bool) (*Plan, error) {
 	}
 	for _, g := range p.Groups {
 		if g.Active() {
-			p.Notes = append(p.Notes, fmt.Sprintf("group %s is %s: its members must stop before the cutover", g.Name,
-				g.State))
+			p.Notef("group %s is %s: its members must stop before the cutover", g.Name,
+				g.State)
 		}
 	}
 	return p, nil
@@ -88,13 +88,13 @@ func MakePlan(ctx context.Context, o Options, read bool) (*Plan, error) {
 // get.
 func (p *Plan) target(ctx context.Context, m *Migration) (map[string]string, error) {
 	if _, err := openJournal(ctx, m.o.To, m.o.Target); err == nil {
-		p.Notes = append(p.Notes, "the migration has begun: --run resumes it, and --status shows its progress")
+		p.Notef("the migration has begun: --run resumes it, and --status shows its progress")
 	} else if !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil, err
 	} else if err := m.checkFresh(ctx); err != nil {
-		p.Problems = append(p.Problems, err.Error())
+		p.Problemf("%v", err)
 	}
-	values, err := effectiveConfigs(ctx, m.o.From, m.source.Name)
+	source, err := readSettings(ctx, m.o.From, m.source.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -102,11 +102,9 @@ func (p *Plan) target(ctx context.Context, m *Migration) (map[string]string, err
 	if err == nil {
 		p.Exists = true
 		p.Partitions = int32(len(t.Leaders))
-		p.Configs, err = topicConfigs(ctx, m.o.To, t.Name, true)
-		if err != nil {
-			return nil, err
-		}
-		return effectiveConfigs(ctx, m.o.To, t.Name)
+		existing, err := readSettings(ctx, m.o.To, t.Name)
+		p.Configs = existing.Select(existing.Own)
+		return existing.Values, err
 	}
 	if !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil, err
@@ -116,16 +114,17 @@ func (p *Plan) target(ctx context.Context, m *Migration) (map[string]string, err
 		return nil, err
 	}
 	if len(unknown) > 0 {
-		p.Notes = append(p.Notes, fmt.Sprintf("settings of the source that the target's cluster does not know are "+
-			"left out: %s", strings.Join(unknown, ", ")))
+		p.Notef("settings of the source that the target's cluster does not know are "+
+			"left out: %s", strings.Join(unknown, ", "))
 	}
-	p.Configs = map[string]string{}
+
+	p.Configs = configs
+	values := source.Values
 	for name, value := range configs {
-		p.Configs[name] = *value
-		if values[name] != *value {
+		if values[name] != value {
 			p.Changed = append(p.Changed, name)
 		}
-		values[name] = *value
+		values[name] = value
 	}
 	slices.Sort(p.Changed)
 	return values, nil
@@ -141,10 +140,16 @@ func (p *Plan) partitions(ctx context.Context, m *Migration, values map[string]s
 	if err != nil {
 		return err
 	}
-	sizes := m.sizes(ctx)
+
+	asked := kadm.TopicsSet{}
+	asked.Add(m.source.Name, m.source.Partitions()...)
+	sizes, sizesErr := m.o.From.PartitionSizes(ctx, asked)
 	for n := range starts {
 		one := SourcePlan{
-			Partition: int32(n), Start: starts[n], End: ends[n], Records: ends[n] - starts[n], Bytes: sizes[n],
+			Partition: int32(n), Start: starts[n], End: ends[n], Records: ends[n] - starts[n], Bytes: -1,
+		}
+		if size, known := sizes[m.source.Name][one.Partition]; known && sizesErr == nil {
+			one.Bytes = size
 		}
 		if p.Read {
 			if err := p.scan(ctx, m, &one, values); err != nil {
@@ -156,37 +161,13 @@ func (p *Plan) partitions(ctx context.Context, m *Migration, values map[string]s
 	return nil
 }
 
-// sizes returns the source partitions' sizes as the brokers report them, or -1.
-func (m *Migration) sizes(ctx context.Context) []int64 {
-	sizes := make([]int64, len(m.source.Leaders))
-	asked := kadm.TopicsSet{}
-	for p := range sizes {
-		asked.Add(m.source.Name, int32(p))
-	}
-	described, err := m.o.From.Admin.DescribeAllLogDirs(ctx, asked)
-	for p := range sizes {
-		sizes[p] = -1
-		if err != nil {
-			continue // not every broker supports this, and it is only an estimate
-		}
-		described.Each(func(d kadm.DescribedLogDir) {
-			d.Topics.Each(func(one kadm.DescribedLogDirPartition) {
-				if one.Topic == m.source.Name && int(one.Partition) == p {
-					sizes[p] = max(sizes[p], one.Size)
-				}
-			})
-		})
-	}
-	return sizes
-}
-
 // scan reads a partition and reports the records that the target would reject.
 func (p *Plan) scan(ctx context.Context, m *Migration, one *SourcePlan, values map[string]string) error {
 	limit, err := strconv.Atoi(values["max.message.bytes"])
 	if err != nil {
 		return fmt.Errorf("read max.message.bytes: %w", err)
 	}
-	compacted := strings.Contains(values["cleanup.policy"], "compact")
+	compacted := migrate.Settings{Values: values}.Compacted()
 	one.Records, one.Bytes = 0, 0
 	noted := map[string]bool{}
 	for at := one.Start; at < one.End; {
@@ -197,8 +178,8 @@ func (p *Plan) scan(ctx context.Context, m *Migration, one *SourcePlan, values m
 		for _, change := range slices.Sorted(maps.Keys(f.repaired)) {
 			if !noted[change] {
 				noted[change] = true
-				p.Notes = append(p.Notes, fmt.Sprintf("%s-%d, first at offset %d: %s", m.source.Name, one.Partition,
-					f.repaired[change], change))
+				p.Notef("%s-%d, first at offset %d: %s", m.source.Name, one.Partition,
+					f.repaired[change], change)
 			}
 		}
 		for _, r := range f.records {
@@ -224,8 +205,8 @@ const maxProblems = 100
 
 func (p *Plan) check(r *kgo.Record, limit int, compacted bool) error {
 	if compacted && r.Key == nil {
-		p.refuse(fmt.Sprintf("%s-%d offset %d has no key, which a compacted topic refuses", r.Topic, r.Partition,
-			r.Offset))
+		p.refusef("%s-%d offset %d has no key, which a compacted topic refuses", r.Topic, r.Partition,
+			r.Offset)
 	}
 	var b batchBuilder
 	b.add(r, limit)
@@ -237,15 +218,15 @@ func (p *Plan) check(r *kgo.Record, limit int, compacted bool) error {
 		return err
 	}
 	if len(raw) > limit {
-		p.refuse(fmt.Sprintf("%s-%d offset %d makes a batch of %d bytes, compressed, above max.message.bytes %d",
-			r.Topic, r.Partition, r.Offset, len(raw), limit))
+		p.refusef("%s-%d offset %d makes a batch of %d bytes, compressed, above max.message.bytes %d",
+			r.Topic, r.Partition, r.Offset, len(raw), limit)
 	}
 	return nil
 }
 
-func (p *Plan) refuse(what string) {
+func (p *Plan) refusef(format string, args ...any) {
 	if len(p.Problems) < maxProblems {
-		p.Problems = append(p.Problems, what)
+		p.Problemf(format, args...)
 	}
 }
 

@@ -18,7 +18,8 @@ func TestTimestampsInOtherUnitsAreReadExactlyOrRepaired(t *testing.T) {
 	for offset, timestamp := range []int64{ms * 1e3, ms, ms*1e3 + 1, ms*1e6 + 7} {
 		b.Put(&record.Record{Offset: int64(offset), Timestamp: timestamp})
 	}
-	f, err := decode(t.Context(), new(migrate.Cluster), &topic{}, &kmsg.FetchResponseTopicPartition{RecordBatches: b.Finish()}, 1)
+	resp := &kmsg.FetchResponseTopicPartition{RecordBatches: b.Finish()}
+	f, err := decode(t.Context(), new(migrate.Cluster), &topic{}, resp, 1)
 	got := ""
 	for _, r := range f.records {
 		got += fmt.Sprintf("%d %s;", r.Timestamp.UnixMilli(), r.Headers)

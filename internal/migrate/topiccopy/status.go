@@ -47,7 +47,9 @@ var ErrNoMigration = errors.New("there is no such migration")
 
 // readSnapshot reads a journal and calls each for the batches that are in the target. It changes nothing, so it may run
 // while another process copies.
-func readSnapshot(ctx context.Context, from, to *migrate.Cluster, target string, each func(intent) error) (*snapshot, error) {
+func readSnapshot(
+	ctx context.Context, from, to *migrate.Cluster, target string, each func(intent) error,
+) (*snapshot, error) {
 	j, err := openJournal(ctx, to, target)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil, fmt.Errorf("migration to %s: %w", target, ErrNoMigration)

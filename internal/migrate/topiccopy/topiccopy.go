@@ -9,6 +9,7 @@
 package topiccopy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
@@ -29,41 +29,37 @@ type Options struct {
 	From, To    *migrate.Cluster // may be the same
 	Source      string
 	Target      string
-	Partitions  int32              // of the target; 0: as many as the source has
-	Configs     map[string]*string // settings of the target that differ from the source's own
-	AppendTime  bool               // allow a target that replaces timestamps by the time of the append
-	Follow      time.Duration      // how long a fetch waits for new records
-	ReportEvery time.Duration      // minimum time between calls of OnProgress
-	OnProgress  func(Progress)     // may be nil
-}
-
-// Progress is the progress of one run.
-type Progress struct {
-	Records int64 `json:"records"` // copied by this run
-	Bytes   int64 `json:"bytes"`
-	Behind  int64 `json:"behind"` // offsets of the source that are still to be copied
+	Partitions  int32                  // of the target; 0: as many as the source has
+	Configs     map[string]*string     // settings of the target that differ from the source's own
+	AppendTime  bool                   // allow a target that replaces timestamps by the time of the append
+	Follow      time.Duration          // how long a fetch waits for new records
+	ReportEvery time.Duration          // minimum time between calls of OnProgress
+	OnProgress  func(migrate.Progress) // may be nil
 }
 
 // Migration is a migration that this process performs.
 type Migration struct {
-	o          Options
-	source     *topic
-	target     *topic
-	journal    *journal
-	state      *state
-	place      *placer
-	limit      int     // the target's max.message.bytes
-	ends       []int64 // of the target
-	queues     []*queue
-	done       Progress
-	reported   Progress
-	reportedAt time.Time
+	o        Options
+	source   *topic
+	target   *topic
+	journal  *journal
+	state    *state
+	place    *placer
+	limit    int     // the target's max.message.bytes
+	ends     []int64 // of the target
+	queues   []*queue
+	done     migrate.Progress
+	reporter migrate.Reporter[migrate.Progress]
 }
 
 // Open starts a migration or takes over an existing one, fencing its previous run. It first sends any batches that are
 // in the journal but not in the target.
 func Open(ctx context.Context, o Options) (*Migration, error) {
-	m := &Migration{o: o, reportedAt: time.Now()}
+	m := &Migration{o: o}
+	m.reporter = migrate.Reporter[migrate.Progress]{
+		Measure: m.Progress, OnProgress: o.OnProgress, Every: o.ReportEvery, LastAt: time.Now(),
+	}
+
 	var err error
 	m.source, err = lookUp(ctx, o.From, o.Source)
 	if err != nil {
@@ -170,7 +166,7 @@ func (m *Migration) checkSource() error {
 func (m *Migration) checkFresh(ctx context.Context) error {
 	t, err := lookUp(ctx, m.o.To, m.o.Target)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return m.checkCreation(ctx)
+		return m.create(ctx, migrate.ValidateOnly, m.targetPartitions())
 	}
 	if err != nil {
 		return err
@@ -184,15 +180,6 @@ func (m *Migration) targetPartitions() int32 {
 		return m.o.Partitions
 	}
 	return int32(len(m.source.Leaders))
-}
-
-// checkCreation checks that the target could be created.
-func (m *Migration) checkCreation(ctx context.Context) error {
-	configs, _, err := m.targetConfigs(ctx)
-	if err != nil {
-		return err
-	}
-	return m.create(ctx, m.o.To.Admin.ValidateCreateTopics, m.targetPartitions(), configs)
 }
 
 // checkEmpty checks that an existing topic can be the target.
@@ -233,47 +220,42 @@ func (m *Migration) openTarget(ctx context.Context) error {
 	}
 	m.target = t
 	m.place = newPlacer(len(m.source.Leaders), len(t.Leaders))
-	configs, err := effectiveConfigs(ctx, m.o.To, m.o.Target)
+	settings, err := readSettings(ctx, m.o.To, m.o.Target)
 	if err != nil {
 		return err
 	}
-	m.limit, err = strconv.Atoi(configs["max.message.bytes"])
+	m.limit, err = strconv.Atoi(settings.Values["max.message.bytes"])
 	if err != nil {
 		return fmt.Errorf("read max.message.bytes of %s: %w", m.o.Target, err)
 	}
 	return nil
 }
 
-// creator is kadm's CreateTopics or ValidateCreateTopics.
-type creator func(context.Context, int32, int16, map[string]*string, ...string) (kadm.CreateTopicResponses, error)
-
 // create creates the target or validates its creation. Errors include the broker's message.
-func (m *Migration) create(ctx context.Context, by creator, partitions int32, configs map[string]*string) error {
-	created, err := by(ctx, partitions, -1, configs, m.o.Target)
+func (m *Migration) create(ctx context.Context, mode migrate.CreateMode, partitions int32) error {
+	configs, _, err := m.targetConfigs(ctx)
 	if err != nil {
-		return fmt.Errorf("create topic %s: %w", m.o.Target, err)
+		return err
 	}
-	one, err := created.On(m.o.Target, nil)
-	switch {
-	case err == nil && one.Err == nil:
-		return nil
-	case err == nil && one.ErrMessage != "":
-		return fmt.Errorf("create topic %s: %s: %w", m.o.Target, one.ErrMessage, one.Err)
+
+	target := migrate.NewTopic{Name: m.o.Target, Partitions: partitions, Configs: configs}
+	results, err := m.o.To.CreateTopics(ctx, mode, target)
+	result := results[target.Name]
+	switch err := cmp.Or(err, result.Err); {
 	case err == nil:
-		err = one.Err
+		return nil
+	case result.Message != "":
+		return fmt.Errorf("create topic %s: %s: %w", target.Name, result.Message, err)
+	default:
+		return fmt.Errorf("create topic %s: %w", target.Name, err)
 	}
-	return fmt.Errorf("create topic %s: %w", m.o.Target, err)
 }
 
 // makeTarget creates the target unless an empty one exists, and journals its id.
 func (m *Migration) makeTarget(ctx context.Context, t *topic) (*topic, error) {
 	if t == nil {
-		configs, _, err := m.targetConfigs(ctx)
-		if err != nil {
-			return nil, err
-		}
 		// A delayed request from a crashed run may have created it meanwhile.
-		err = m.create(ctx, m.o.To.Admin.CreateTopics, m.state.begin.Partitions, configs)
+		err := m.create(ctx, migrate.Create, m.state.begin.Partitions)
 		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 			return nil, err
 		}

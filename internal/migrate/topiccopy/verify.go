@@ -35,7 +35,7 @@ type verifier struct {
 	reader         *journal
 	state          *state
 	place          *placer
-	configs        map[string]string // of the target
+	settings       migrate.Settings // of the target
 	parts          []*partitionCheck
 	lost           lostKeys // may be nil
 	cached         *Round   // the round whose slices are in memory
@@ -49,12 +49,12 @@ type partitionCheck struct {
 }
 
 func newVerifier(ctx context.Context, from, to *migrate.Cluster, source, target *topic, j *topic) (*verifier, error) {
-	configs, err := effectiveConfigs(ctx, to, target.Name)
+	settings, err := readSettings(ctx, to, target.Name)
 	if err != nil {
 		return nil, err
 	}
 	v := &verifier{
-		from: from, to: to, source: source, target: target, configs: configs,
+		from: from, to: to, source: source, target: target, settings: settings,
 		place: newPlacer(len(source.Leaders), len(target.Leaders)),
 	}
 	v.reader = &journal{cluster: to, topic: j}
@@ -180,7 +180,7 @@ func (v *verifier) compare(original, copied *kgo.Record, p Piece, at int64) bool
 		return false
 	}
 	c.Records++
-	ignoreTimestamp := v.configs["message.timestamp.type"] == logAppendTime
+	ignoreTimestamp := v.settings.Values["message.timestamp.type"] == logAppendTime
 	a, b := content(original, ignoreTimestamp), content(copied, ignoreTimestamp)
 	c.source.Write(a)
 	c.target.Write(b)
@@ -207,7 +207,7 @@ func (v *verifier) checkAbsence(ctx context.Context, target int32, absent int64)
 	if err != nil {
 		return err
 	}
-	if absent >= starts[target] && !strings.Contains(v.configs["cleanup.policy"], "compact") {
+	if absent >= starts[target] && !v.settings.Compacted() {
 		v.parts[target].problem(fmt.Sprintf("%s-%d offset %d, which is missing", v.target.Name, target, absent))
 	}
 	return nil

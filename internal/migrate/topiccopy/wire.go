@@ -17,11 +17,6 @@ import (
 	"github.com/korvet-io/korvet/internal/migrate"
 )
 
-const maxFetchBytes = 8 << 20 // of a Fetch response
-
-// backoff applies to each request.
-var backoff = kafkaadmin.Backoff{Pause: 50 * time.Millisecond, MaxPause: time.Second, Attempts: 60}
-
 // ErrTakenOver ends a run that a later one has fenced.
 var ErrTakenOver = errors.New("another run of this migration has taken over")
 
@@ -54,7 +49,7 @@ func lookUp(ctx context.Context, c *migrate.Cluster, name string) (*topic, error
 // retry calls f until it succeeds or fails permanently, refreshing the topic's leaders between attempts.
 func retry(ctx context.Context, c *migrate.Cluster, t *topic, operation string, f func(*topic) error) error {
 	repeated := false
-	err := kafkaadmin.Retry(ctx, backoff, func() error {
+	err := migrate.RetryRequest(ctx, func() error {
 		if repeated {
 			fresh, err := lookUp(ctx, c, t.Name)
 			if err == nil && fresh.ID == t.ID && len(fresh.Leaders) >= len(t.Leaders) {
@@ -100,9 +95,7 @@ type fetched struct {
 func fetch(
 	ctx context.Context, c *migrate.Cluster, t *topic, from map[int32]int64, wait time.Duration,
 ) (map[int32]fetched, error) {
-	options := kafkaadmin.FetchOptions{
-		Isolation: kafkaadmin.ReadCommitted, Bytes: maxFetchBytes, PartitionBytes: maxFetchBytes / 8, Wait: wait,
-	}
+	options := migrate.FetchOptions(migrate.MaxFetchBytes/8, wait)
 	var mu sync.Mutex
 	all := map[int32]fetched{}
 	err := retry(ctx, c, t, "read", func(t *topic) error {

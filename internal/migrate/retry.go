@@ -1,8 +1,12 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 )
@@ -23,4 +27,24 @@ func RetryStep(ctx context.Context, step func() error) error {
 func RetryRequest(ctx context.Context, request func() error) error {
 	backoff := kafkaadmin.Backoff{Pause: 50 * time.Millisecond, MaxPause: time.Second, Attempts: 60}
 	return kafkaadmin.Retry(ctx, backoff, request)
+}
+
+// RetryUnknownTopic repeats a request about a topic that is known to exist, while the answer is that it does not.
+// Brokers learn of a new topic one after the other, and each request may reach another one. After about three seconds
+// the topic counts as deleted, and the last error is returned. Any other result is returned at once.
+func RetryUnknownTopic(ctx context.Context, request func() error) error {
+	backoff := kafkaadmin.Backoff{Pause: 50 * time.Millisecond, MaxPause: 500 * time.Millisecond, Attempts: 10}
+	var result error
+	err := kafkaadmin.Retry(ctx, backoff, func() error {
+		result = request()
+		if isUnknownTopic(result) {
+			return result
+		}
+		return nil
+	})
+	return cmp.Or(err, result)
+}
+
+func isUnknownTopic(err error) bool {
+	return errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID)
 }

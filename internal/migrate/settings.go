@@ -36,8 +36,26 @@ type SettingsQuery struct {
 	WithPinned bool     // fill Settings.Pinned, which takes a larger response
 }
 
-// ReadSettings reads settings through a client, or from one broker. The result lacks a topic that the broker omits.
+// ReadSettings reads the settings of topics that are known to exist, through a client or from one broker. The result
+// lacks a topic that the broker omits.
 func ReadSettings(ctx context.Context, via kmsg.Requestor, q SettingsQuery) (map[string]Settings, error) {
+	var all map[string]Settings
+	err := RetryUnknownTopic(ctx, func() (err error) {
+		all, err = readSettingsOnce(ctx, via, q)
+		for _, one := range all {
+			if isUnknownTopic(one.Err) {
+				return one.Err
+			}
+		}
+		return err
+	})
+	if err != nil && !isUnknownTopic(err) { // a deleted topic has that error in its own result
+		return nil, err
+	}
+	return all, nil
+}
+
+func readSettingsOnce(ctx context.Context, via kmsg.Requestor, q SettingsQuery) (map[string]Settings, error) {
 	all := map[string]Settings{}
 	for topics := range slices.Chunk(q.Topics, TopicsPerRequest) {
 		req := kmsg.NewPtrDescribeConfigsRequest()

@@ -48,6 +48,7 @@ func (m *Move) completeTarget(ctx context.Context) (changed bool, _ error) {
 			m.refuse(c.topic, c.err)
 			if c.err == nil {
 				changed = true
+				m.created = append(m.created, c.name)
 				m.notices.add("topic "+c.name, "created mirror topic %s with %s", c.name,
 					kafkaadmin.Count(len(c.parts), "partition"))
 			}

@@ -112,6 +112,7 @@ type Move struct {
 	sourceCluster string  // its id
 	targetBrokers []int32 // as of the last refresh
 	topics        map[string]*topic
+	created       []string  // the mirrors that this run has created, and has not found deleted
 	refreshedAt   time.Time // zero if a refresh is due
 	waiting       error     // the latest failure that is being retried
 

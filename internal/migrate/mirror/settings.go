@@ -89,15 +89,18 @@ func alter(ctx context.Context, request alterRequest, topic string, values map[s
 	for name, value := range values {
 		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: &value})
 	}
-	altered, err := request(ctx, changes, topic)
-	if err != nil {
-		return fmt.Errorf("change the settings of topic %s: %w", topic, err)
-	}
-	one, err := altered.On(topic, nil)
-	if err = cmp.Or(err, one.Err); err != nil {
-		return kafkaadmin.TopicError("change the settings of", topic, err, one.ErrMessage)
-	}
-	return nil
+
+	return migrate.RetryUnknownTopic(ctx, func() error {
+		altered, err := request(ctx, changes, topic)
+		if err != nil {
+			return fmt.Errorf("change the settings of topic %s: %w", topic, err)
+		}
+		one, err := altered.On(topic, nil)
+		if err = cmp.Or(err, one.Err); err != nil {
+			return kafkaadmin.TopicError("change the settings of", topic, err, one.ErrMessage)
+		}
+		return nil
+	})
 }
 
 // settingsFollower copies changed settings.

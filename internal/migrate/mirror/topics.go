@@ -117,7 +117,7 @@ func (m *Move) publish() {
 
 // describe brings m.topics up to date.
 func (m *Move) describe(ctx context.Context) error {
-	listed, err := m.listTopics(ctx)
+	listed, err := m.listWithCreated(ctx)
 	if err != nil {
 		return err
 	}
@@ -150,6 +150,26 @@ func (m *Move) describe(ctx context.Context) error {
 	m.topics = topics
 	return nil
 }
+
+// listWithCreated is listTopics, but asks again while the target omits a mirror that this run has created. Otherwise
+// one broker that has not heard of it yet would make it look not started, and a verification would leave it out.
+func (m *Move) listWithCreated(ctx context.Context) (listed [2]map[string]*kmsg.MetadataResponseTopic, _ error) {
+	isOmitted := func(name string) bool { return listed[target][name] == nil }
+	err := migrate.RetryUnknownTopic(ctx, func() (err error) {
+		listed, err = m.listTopics(ctx)
+		if err == nil && slices.ContainsFunc(m.created, isOmitted) {
+			return errMirrorOmitted
+		}
+		return err
+	})
+	if errors.Is(err, errMirrorOmitted) { // it is still missing, so it was deleted
+		m.created = slices.DeleteFunc(m.created, isOmitted)
+		return listed, nil
+	}
+	return listed, err
+}
+
+var errMirrorOmitted = fmt.Errorf("the target omits a new mirror: %w", kerr.UnknownTopicOrPartition)
 
 // listTopics returns the metadata of the selected topics on both sides.
 func (m *Move) listTopics(ctx context.Context) (listed [2]map[string]*kmsg.MetadataResponseTopic, _ error) {

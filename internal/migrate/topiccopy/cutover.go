@@ -141,7 +141,7 @@ func (m *Migration) awaitQuiet(ctx context.Context, o migrate.CutoverOptions) er
 
 // busyPartitions checks that the source is still the same topic, and lists its partitions that are not wholly copied.
 func (m *Migration) busyPartitions(ctx context.Context) ([]int32, error) {
-	fresh, err := lookUp(ctx, m.o.From, m.source.Name)
+	fresh, err := lookUpKnown(ctx, m.o.From, m.source.Name)
 	if err != nil {
 		return nil, err
 	}

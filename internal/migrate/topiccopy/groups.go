@@ -148,7 +148,9 @@ func (m *Migration) commit(ctx context.Context, r *GroupResult, starts []int64) 
 			Topic: m.target.Name, Partition: target, At: one.Offset, LeaderEpoch: -1, Metadata: one.Metadata,
 		})
 	}
-	if err := m.o.To.Admin.CommitAllOffsets(ctx, r.Name, offsets); err != nil {
+
+	err := migrate.RetryUnknownTopic(ctx, func() error { return m.o.To.Admin.CommitAllOffsets(ctx, r.Name, offsets) })
+	if err != nil {
 		if errors.Is(err, kerr.UnknownMemberID) {
 			err = errors.New("it has members, stop them, then repeat the cutover")
 		}

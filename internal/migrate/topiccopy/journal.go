@@ -59,7 +59,12 @@ func createJournal(ctx context.Context, c *migrate.Cluster, target string) (*jou
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 		return nil, fmt.Errorf("create topic %s: %w", name, err)
 	}
-	return openJournal(ctx, c, target)
+
+	t, err := lookUpKnown(ctx, c, name)
+	if err != nil {
+		return nil, err
+	}
+	return &journal{cluster: c, topic: t}, nil
 }
 
 // read calls each for the entries from j.next to the log end, advancing j.next.
@@ -199,10 +204,10 @@ func (j *journal) takenOver(ctx context.Context) (bool, error) {
 
 // remove deletes the journal.
 func (j *journal) remove(ctx context.Context) error {
-	deleted, err := j.cluster.Admin.DeleteTopic(ctx, j.topic.Name)
-	if err == nil {
-		err = deleted.Err
-	}
+	err := migrate.RetryUnknownTopic(ctx, func() error {
+		deleted, err := j.cluster.Admin.DeleteTopic(ctx, j.topic.Name)
+		return cmp.Or(err, deleted.Err)
+	})
 	if err != nil {
 		return fmt.Errorf("delete topic %s: %w", j.topic.Name, err)
 	}

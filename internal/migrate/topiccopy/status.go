@@ -64,11 +64,11 @@ func readSnapshot(
 	if s.state.begin == nil || s.state.targetID == "" {
 		return nil, fmt.Errorf("migration to %s: %w: it has not begun", target, ErrNoMigration)
 	}
-	s.source, err = lookUp(ctx, from, s.state.begin.Source)
+	s.source, err = lookUpKnown(ctx, from, s.state.begin.Source)
 	if err != nil {
 		return nil, err
 	}
-	s.target, err = lookUp(ctx, to, target)
+	s.target, err = lookUpKnown(ctx, to, target)
 	if err != nil {
 		return nil, err
 	}

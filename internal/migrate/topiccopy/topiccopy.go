@@ -201,9 +201,14 @@ func (m *Migration) checkEmpty(ctx context.Context, t *topic, partitions int32) 
 
 // openTarget creates the target, or finds the one that the journal names.
 func (m *Migration) openTarget(ctx context.Context) error {
-	t, err := lookUp(ctx, m.o.To, m.o.Target)
-	missing := errors.Is(err, kerr.UnknownTopicOrPartition)
 	known := m.state.targetID
+	find := lookUp
+	if known != "" {
+		find = lookUpKnown
+	}
+
+	t, err := find(ctx, m.o.To, m.o.Target)
+	missing := errors.Is(err, kerr.UnknownTopicOrPartition)
 	switch {
 	case err != nil && !missing:
 		return err
@@ -259,7 +264,7 @@ func (m *Migration) makeTarget(ctx context.Context, t *topic) (*topic, error) {
 		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 			return nil, err
 		}
-		t, err = lookUp(ctx, m.o.To, m.o.Target)
+		t, err = lookUpKnown(ctx, m.o.To, m.o.Target)
 		if err != nil {
 			return nil, err
 		}

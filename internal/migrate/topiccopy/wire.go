@@ -46,6 +46,15 @@ func lookUp(ctx context.Context, c *migrate.Cluster, name string) (*topic, error
 	return t, nil
 }
 
+// lookUpKnown is lookUp for a topic that is known to have been created, which a broker may not have heard of yet.
+func lookUpKnown(ctx context.Context, c *migrate.Cluster, name string) (t *topic, _ error) {
+	err := migrate.RetryUnknownTopic(ctx, func() (err error) {
+		t, err = lookUp(ctx, c, name)
+		return err
+	})
+	return t, err
+}
+
 // retry calls f until it succeeds or fails permanently, refreshing the topic's leaders between attempts.
 func retry(ctx context.Context, c *migrate.Cluster, t *topic, operation string, f func(*topic) error) error {
 	repeated := false

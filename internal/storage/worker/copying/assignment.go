@@ -68,7 +68,11 @@ func (a *Assignment) write(ctx context.Context, c *Copier, into *folder, result 
 	if failedOver || errors.Is(checkErr, errLogChanged) {
 		return errLogChanged
 	}
-	return err
+	if checkErr != nil { // Files that could not be checked are withheld, and the owner copies their records itself.
+		result.Files = nil
+		result.Unfit = 0
+	}
+	return cmp.Or(err, checkErr)
 }
 
 // plan has one segment that stands for all: the reader takes the real ones from the partition's status.

@@ -253,6 +253,39 @@ func TestHelperDeletesAFileWhoseUploadSeemedToFail(t *testing.T) {
 	r.expectNoOrphans(p)
 }
 
+// failingStatuses is a Redis whose statuses cannot be read once failing is set.
+type failingStatuses struct {
+	copying.LocalTier
+	failing atomic.Bool
+}
+
+func (s *failingStatuses) ReadStatuses(ctx context.Context, keys []redisstream.Keys) ([]redisstream.PartitionStatus, error) {
+	if s.failing.Load() {
+		return nil, io.ErrUnexpectedEOF
+	}
+	return s.LocalTier.ReadStatuses(ctx, keys)
+}
+
+func TestHelperWithholdsFilesWhoseLogItCannotCheckAgain(t *testing.T) {
+	t.Parallel()
+	r := newCrewRig(tiertest.New(t))
+	r.addHelper(t.Context(), "a", func(d *copying.Dependencies) {
+		redis := &failingStatuses{LocalTier: d.Redis}
+		d.Redis = redis
+		d.Sharing.Store = afterUpload{r.Plain, func() error {
+			redis.failing.Store(true)
+			return nil
+		}}
+	})
+	p := r.topic("t", 1, 100)[0]
+
+	r.Tick()
+
+	r.Holds(p, 0, 100)
+	r.expectTasks(0, 0, 1)
+	r.expectNoOrphans(p)
+}
+
 func TestSuspendedHelperDeletesItsFilesDespiteAnOldCall(t *testing.T) {
 	t.Parallel()
 	r := newCrewRig(tiertest.New(t))

@@ -36,7 +36,7 @@ type CatchUp struct {
 
 // Outcome is the result of one attempt to catch up.
 type Outcome struct {
-	// Compared is set once the store was read and its schemas are in Redis, even if a later step failed.
+	// Compared is set once every topic was examined and the store's schemas are in Redis, even if a later step failed.
 	Compared bool
 	// Unsettled has the topics that Redis may still have forgotten something of, as metadata.TableName spells them.
 	Unsettled map[string]bool
@@ -50,6 +50,7 @@ type attempt struct {
 	redis    *metadata.StoredState
 	saved    *backup.State // nil if the backup was not needed, or there is none of this generation
 	savedAt  string        // its location
+	examined bool          // restoreTopics has looked at every topic
 
 	mu         sync.Mutex               // guards what follows
 	tables     map[string]*remote.Found // by the name of each folder in the store; nil if it has not been read
@@ -71,6 +72,8 @@ func (c *CatchUp) Run(ctx context.Context, answered func()) (Outcome, error) {
 	if err := a.read(ctx); err != nil {
 		return outcome, err
 	}
+
+	a.holdOutdatedTopics()
 
 	// The storage format comes first, so that an earlier release never finds restored data that it would misread.
 	if err := a.restoreFormat(ctx); err != nil {
@@ -99,7 +102,7 @@ func (c *CatchUp) Run(ctx context.Context, answered func()) (Outcome, error) {
 		err = a.backupRedis().CaughtUp(ctx, c.Generation, a.progress.Number, a.saved.Number)
 	}
 
-	outcome.Compared = errSchemas == nil
+	outcome.Compared = errSchemas == nil && a.examined
 	return outcome, errors.Join(err, errors.Join(a.unreadable...))
 }
 
@@ -179,6 +182,25 @@ func (a *attempt) read(ctx context.Context) error {
 	// Redis must be read after the store, as in list. Otherwise a change that has reached a table meanwhile would look
 	// forgotten.
 	return a.readRedis(ctx)
+}
+
+// holdOutdatedTopics marks the topics that have later settings in the backup as unsettled. If the attempt fails before
+// it has restored them, the storage worker could otherwise delete their records by an outdated retention.
+func (a *attempt) holdOutdatedTopics() {
+	if a.saved == nil {
+		return
+	}
+	for i := range a.saved.Topics {
+		saved := &a.saved.Topics[i]
+		if isLaterInBackup(saved, a.redis.Topics[saved.Name]) {
+			a.unsettled[metadata.TableName(saved.Name)] = true
+		}
+	}
+}
+
+// isLaterInBackup reports whether the backup has a later version of Redis's topic. Either may be nil.
+func isLaterInBackup(saved *backup.Topic, have *metadata.Topic) bool {
+	return saved != nil && have != nil && saved.ID == have.ID && saved.Version > have.CheckedVersion()
 }
 
 // hasUncheckedTopic reports whether a topic was changed before Redis could be compared with the store. Once it counts

@@ -50,6 +50,7 @@ func (a *attempt) restoreTopics(ctx context.Context) error {
 	})
 
 	// Every name has now been examined, so only those that were blocked or have failed stay held back.
+	a.examined = true
 	clear(a.unsettled)
 	maps.Copy(a.unsettled, blocked)
 	for i, err := range problems {
@@ -215,6 +216,7 @@ func (a *attempt) tableInUse(ctx context.Context, v *versions) bool {
 	return f != nil && (f.Err != nil || len(f.State.Ends) > 0)
 }
 
+// tableAbsent reports whether the store lacks a table that Redis has, or is deleting it.
 func (a *attempt) tableAbsent(ctx context.Context, entry *metadata.Table) bool {
 	folder := path.Base(entry.Location)
 
@@ -222,7 +224,22 @@ func (a *attempt) tableAbsent(ctx context.Context, entry *metadata.Table) bool {
 	if entry.Location != a.NamespaceFolder()+folder {
 		return false
 	}
-	f := a.table(ctx, folder)
+	if !a.isAbsent(a.table(ctx, folder)) {
+		return false
+	}
+
+	// The store was read before Redis, and a worker may have created the table in between. Only a look at the store
+	// after Redis shows that the table was deleted. Without it, a new topic would be deleted with its records.
+	folders, err := remote.TableFolders(ctx, a.Settings, a.Store)
+	if err != nil {
+		return false
+	}
+	listed := slices.ContainsFunc(folders, func(location string) bool { return path.Base(location) == folder })
+	return !listed || a.isAbsent(remote.DiscoverAt(ctx, a.Settings, a.Store, entry.Location))
+}
+
+// isAbsent reports whether a folder has no table that will stay. f is nil if there is no such folder.
+func (a *attempt) isAbsent(f *remote.Found) bool {
 	if f == nil || f.About.Deleting {
 		return true
 	}

@@ -40,7 +40,7 @@ func (a *attempt) updateTopic(ctx context.Context, v *versions) error {
 
 	// Changes made to a rewound Redis while the store was down have raised the topic's version. CheckedVersion leaves
 	// them out, or else they would hide the store's later settings.
-	laterInBackup := v.saved != nil && v.saved.ID == have.ID && v.saved.Version > have.CheckedVersion()
+	laterInBackup := isLaterInBackup(v.saved, have)
 	laterInTable := table != nil && table.About.TopicVersion > have.CheckedVersion()
 	morePartitions := table != nil && table.About.Partitions > have.Partitions
 	laterDecoding := table != nil && table.State.Decoding.TopicVersion > have.Version

@@ -38,7 +38,7 @@ func newSQL(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "sql [QUERY]",
 		Short: "Query topics with DuckDB",
-		Long: `Run your duckdb on the live tables, which have every acknowledged record of the tiered topics. Without a query
+		Long: `Run your duckdb on the live tables, which have every committed record of the tiered topics. Without a query
 or --file, DuckDB prompts for statements or reads them from standard input. The exit status is DuckDB's.
 
 If the tables are in a directory that you cannot read, the broker serves their files, and they are read-only. For S3,

@@ -13,7 +13,8 @@ func (l *localLog) dictionaryKeys() dictionary.Keys {
 	return dictionary.NewKeys(l.namespace, l.job.Topic.Name, l.topicID())
 }
 
-// retireDictionaries makes brokers stop using the topic's zstd dictionaries, and reports whether it has any.
+// retireDictionaries makes brokers stop using the topic's zstd dictionaries, and reports whether it has any. It adds a
+// blank dictionary, which has no content, and every lower id counts as retired.
 func (l *localLog) retireDictionaries(ctx context.Context) (bool, error) {
 	if !l.job.Topic.Config.StorageDictionary {
 		return false, nil
@@ -26,8 +27,8 @@ func (l *localLog) retireDictionaries(ctx context.Context) (bool, error) {
 	return previous != 0, nil
 }
 
-// blankLost reports whether Redis has gone back to before the dictionaries were retired.
-func (l *localLog) blankLost(ctx context.Context) (bool, error) {
+// retirementLost reports whether Redis has gone back to before the dictionaries were retired.
+func (l *localLog) retirementLost(ctx context.Context) (bool, error) {
 	if l.erasure.Dictionary == 0 {
 		return false, nil
 	}

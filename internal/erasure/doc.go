@@ -6,9 +6,10 @@
 //  1. [Client] commits the request as a property of the table (client.go).
 //  2. [Worker], which table maintenance calls at each tick, takes it through the stages below (worker.go).
 //  3. When the worker is done, the command has each Redis [Server] rewrite its files (servers.go). That needs rights
-//     which brokers lack. Package admin/erase then reports the places that may still hold the rows.
+//     which brokers lack. Package admin/erase then reports the places that may still hold the rows, such as
+//     a shared topic's L0 objects, which stay until they are collected.
 //
-// Each stage closes a way by which the bytes could come back after the next one:
+// The order of the stages matters, because each removes a source that could undo the next:
 //
 //	requested     Retire the zstd dictionaries, which hold pieces of values (dictionaries.go).
 //	dictionaries  Wait until no broker compresses with them, and note the ends of the logs.

@@ -106,8 +106,9 @@ func (r *run) advance(ctx context.Context) error {
 		e.StageMs = time.Now().UnixMilli()
 	}
 
-	// Save fails if another worker has taken over or a newer request has replaced this one. Otherwise this progress
-	// could mark the newer request as done, although the stages ran before its rows were deleted.
+	// Save fails if the table has a newer request, or a commit by a later worker. Otherwise this progress could replace
+	// a request for rows that were deleted after these stages ran. An external catalog cannot make that check atomic,
+	// so Client.follow repeats a request that was overwritten.
 	if saveErr := r.eraser.Save(ctx, r.job.Fence, e, log.evictions); saveErr != nil {
 		return saveErr
 	}
@@ -135,7 +136,7 @@ func (r *run) work(ctx context.Context, log *localLog) (tables.Stage, error) {
 
 	// Every later stage checks Redis again, because a failover to a lagging replica can bring back records and
 	// dictionaries that had left. The erasure would then be reported as done while Redis holds them.
-	lost, err := log.blankLost(ctx)
+	lost, err := log.retirementLost(ctx)
 	if lost || err != nil {
 		return tables.StageRequested, err
 	}

@@ -81,8 +81,7 @@ func train(t *testing.T, client *kgo.Client, redis rueidis.Client, topic string,
 // records is the number of records measured for each size.
 const records = 2000
 
-// Measures Redis memory per JSON record, including key and timestamp, once the dictionary is trained. The bounds come
-// from docs/guides/layouts.md.
+// Measures Redis memory per JSON record, including key and timestamp, once the dictionary is trained.
 func TestMemoryPerRecordOfStructuredJSON(t *testing.T) {
 	_, client, redis := start(t)
 	for _, c := range []struct{ size, most int64 }{{240, 125}, {512, 173}, {1024, 270}, {2048, 424}, {4096, 768}, {6144, 1023}} {

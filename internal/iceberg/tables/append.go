@@ -60,7 +60,8 @@ func (c *committer) commitAppend(
 	}
 
 	plan.change.total = c.reader.totalsAfter(ctx, base, &plan.change)
-	// This is no edit, which would list the table's files. Copying must not depend on their number or their health.
+	// An append bypasses the type edit, which lists all of the table's files. Copying must not depend on their number
+	// or their health.
 	s, err := c.commitFiles(ctx, base, &plan.change, &commitDetails{
 		fence: fence, operation: table.OpAppend, properties: plan.properties, summary: plan.summary, columns: columns,
 	})
@@ -80,7 +81,8 @@ type appendPlan struct {
 // planAppend checks the files of an append, and returns what it commits.
 func planAppend(base *State, fence int64, files []Added) (*appendPlan, error) {
 	// These checks are made on base, and the commit succeeds only if base is still the newest version. So they hold at
-	// the moment of the commit, without a lock.
+	// the moment of the commit, without a lock. An external catalog compares only the snapshot and the schema, which is
+	// enough for the ends because every append adds a snapshot there.
 	if err := base.checkFence(fence); err != nil {
 		return nil, fmt.Errorf("append to table: %w", err)
 	}

@@ -45,6 +45,7 @@ func (f *File) format() (format jsoncolumns.Format, known bool) {
 	return format, code != 0
 }
 
+// formatFlags lists the flags that are stored with each file. Their positions are stored, so a new flag goes last.
 func formatFlags(f *jsoncolumns.Format) [5]*bool {
 	return [...]*bool{&f.RawValues, &f.ValueSchema, &f.KeySchema, &f.Debezium, &f.Flattened}
 }

@@ -82,7 +82,7 @@ func (v View) complaint(present []int) string {
 	}
 	content := v.members(func(_ int, r *Report) bool { return r.State.Winner != v.State.Winner || r.Complaint == "" })
 	supporters := len(content)
-	// The coordinator cannot reach the primary, but these members can, so it counts too.
+	// This member cannot reach the primary, but others can, so the primary counts as its own supporter.
 	if !slices.Contains(present, primary) && supporters > 0 {
 		supporters++
 	}
@@ -145,6 +145,7 @@ func (v View) choose(present []int) (*State, string) {
 func (v View) safePosition(complete []int) (bar Position, known bool) {
 	var bars []Position
 	if majority := v.State.Majority(); len(complete) >= majority {
+		// The members with the lowest positions are a majority too, so the best position among them is enough.
 		ascending := slices.SortedFunc(slices.Values(complete), v.compare)
 		bars = append(bars, v.Reports[ascending[majority-1]].Position)
 	}

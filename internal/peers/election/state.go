@@ -4,7 +4,7 @@
 // The members agree on a State through Raft. Decide derives the next State from their reports, and each Member derives
 // from the State what its own Redis must do. Reports and states may arrive late or never.
 //
-// An election loses no acknowledged write, for three reasons. A write is acknowledged only when a majority of the
+// An election loses no write with acks=all, for three reasons. Such a write is acknowledged only when a majority of the
 // servers have confirmed it. A majority stop confirming before a winner is chosen (Member.Next). Two majorities share a
 // member, so the best position among the voters includes that write, provided that they are complete: they still have
 // all that they ever confirmed (View.safePosition). See docs/adr/peers.md.

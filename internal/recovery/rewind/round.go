@@ -61,8 +61,8 @@ func newRound(servers Servers, previous *round, now time.Time) *round {
 	return r
 }
 
-// unchecked reports whether the round has yet to be released.
-func (r *round) unchecked() bool { return r.state == awaitingStore || r.state == retrying }
+// unreleased reports whether the round has yet to be released.
+func (r *round) unreleased() bool { return r.state == awaitingStore || r.state == retrying }
 
 // record takes the result of an attempt to catch up with the store.
 func (r *round) record(outcome recovery.Outcome, storeAnswered bool, err error) {
@@ -76,7 +76,7 @@ func (r *round) record(outcome recovery.Outcome, storeAnswered bool, err error) 
 		r.answered++
 	}
 
-	if !r.unchecked() {
+	if !r.unreleased() {
 		return
 	}
 	switch {

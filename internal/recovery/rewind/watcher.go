@@ -6,6 +6,10 @@
 // changes, the storage worker and the backup, while recovery.CatchUp restores what Redis has forgotten. round.go has
 // the states of a round. See docs/adr/redis-loss.md.
 //
+// The hold is limited, so that a failing store does not stop the cluster. It ends if the store is silent for
+// Dependencies.Wait, or after two failed attempts. Only the topics that are known to be outdated wait any longer, and a
+// process that starts while the store is down knows of none.
+//
 // Deadlines and pauses all come from package time, so testing/synctest replaces them with one clock in tests.
 package rewind
 
@@ -86,7 +90,7 @@ type cache struct {
 	tables []metadata.Table
 }
 
-// New returns a watcher, which holds everything back until Run has compared Redis with the store.
+// New returns a watcher, whose first round holds everything back like any other. The caller must call Run.
 func New(d Dependencies) *Watcher { return &Watcher{d: d, wake: make(chan struct{}, 1)} }
 
 // currentLocked returns the round for the servers that are in use now, and begins one if they have changed. Every query
@@ -198,13 +202,14 @@ func (w *Watcher) Compared() bool {
 }
 
 // Unchecked returns an error until the round is released, even after Dependencies.Wait has passed. The backup waits for
-// this, because a backup of a rewound Redis would displace the one that is needed to restore it.
+// this, because a backup of a rewound Redis would displace the one that is needed to restore it. After a release
+// without success, the backup's writer still refuses a Redis whose backup number is behind the store's.
 func (w *Watcher) Unchecked() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r := w.currentLocked()
 	switch {
-	case !r.unchecked():
+	case !r.unreleased():
 		return nil
 	case r.failure != nil:
 		return fmt.Errorf("%w: %w", errUnchecked, r.failure)

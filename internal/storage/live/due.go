@@ -37,8 +37,8 @@ func (j *job) dueNow() *due {
 	return d
 }
 
-// skipCopiedLogs leaves out the logs of which the table has all that is due to the oldest waiting load. A log that the
-// tail has begun stays, because the rows that its records hide stay hidden.
+// skipCopiedLogs skips a log if the table already has every record that the oldest waiting load needs from it. A log
+// that the tail has begun is kept, or superseded rows would be hidden without their replacements.
 func (j *job) skipCopiedLogs() {
 	if j.oldest == nil {
 		return

@@ -16,8 +16,9 @@ import (
 const (
 	// earlyShare divides a tail's limit to give the size at which a copy is requested, so that loads rarely have to wait.
 	earlyShare = 4
-	// For overtakenFor after a copy has overtaken a refresh, or a tail has reached its limit, overtakenShare divides it.
-	// The worker is then copying all the time, so a larger tail would be written in vain, and only slow the copies down.
+	// If a copy has overtaken a refresh, or a tail has reached its limit, the worker is copying all the time. A large
+	// tail would be written in vain, and only slow the copies down. So for the time overtakenFor, the limit is divided
+	// by overtakenShare.
 	overtakenShare = 32
 	overtakenFor   = 30 * time.Second
 )
@@ -82,7 +83,8 @@ func (j *job) attempt(ctx context.Context) (*tables.View, error) {
 	defer j.builders.Release(1)
 
 	// The worker may copy and drop records while they are being read. This version of the table lacks them, so the
-	// attempt fails instead of leaving a gap, and the load repeats it on the newer version.
+	// attempt fails instead of leaving a gap, and the load repeats it on the newer version. job.recheck notices such a
+	// gap.
 	err := j.extend(ctx)
 	if leftRedis(err) || errors.Is(err, errTooLarge) {
 		j.gate.overtakenAt = j.now()

@@ -6,7 +6,7 @@
 //
 //   - No record is shown twice or left out. The tail begins exactly where one version of the table ends.
 //   - Nothing is shown that could be taken back. The tail ends at the last stable offset, and the replicas have it.
-//   - The view is fresh. It has every record that a consumer could read before the load began.
+//   - The view is fresh. It has every record that a read_committed consumer could read before the load began.
 package live
 
 import (

@@ -34,6 +34,6 @@
 //
 // # Lock order
 //
-// Manager.mu, then Partition.mu, then the batch cache's locks. All other locks are leaves. No lock is held during I/O
-// or while a producer's or watcher's callback runs.
+// Manager.mu, then Partition.mu, then the batch cache's locks. docs/internals/architecture.md lists the locks of other
+// packages that may follow. No lock is held during I/O or while a producer's or watcher's callback runs.
 package partition

@@ -162,8 +162,9 @@ func (p *Partition) onAppended(g *appendGroup, err error) {
 			p.leader.endTerm()
 		}
 	default:
-		// The append may have landed, or may still be on its way. Sending it again could store it twice, and so could
-		// an error that makes the producer retry. The batches wait until a fence has found out.
+		// The append may have landed, or may still be on its way, so sending it again could store it twice. The batches
+		// wait for the next fence's finding. If the log has changed hands by then, they fail with a retriable error,
+		// and only idempotence keeps the producer's retry from being a duplicate.
 		p.queue.markUnresolved(g)
 		p.leader.endTerm()
 	}

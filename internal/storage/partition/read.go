@@ -41,8 +41,8 @@ func (r *logReader) read(ctx context.Context, req ReadRequest) (PinnedResult, er
 		s, err = r.recheckEnd(ctx, s)
 	}
 
-	// Every tier and cache stops at s.high. Records above it could be lost in a failover or, for read_committed,
-	// aborted.
+	// Every tier and cache stops at s.high, because a failover could lose later records. For read_committed, s.high is
+	// lowered here to the last stable offset.
 	res := PinnedResult{Bounds: s.bounds(s.epoch), Next: req.Offset}
 	s.high = res.End(req.Committed)
 	switch {
@@ -149,6 +149,8 @@ func (r *logReader) load(
 	}
 	expected := max(req.MaxBytes, req.wholeBytes) // a batch that is too large for the rest must fit too
 	b = buffer.Fill(min(expected, maxLoadBuffer), func(dst []byte) (out []byte) {
+		// The cache has the batches from load.End on, so only the gap is read. If that has no records, the read goes
+		// on.
 		if load != nil && load.End < q.End {
 			gap := s
 			gap.high, gap.partial = load.End, true
@@ -215,8 +217,8 @@ func (r *logReader) readTiers(
 			from.skip = true
 		}
 
-		// If the segment has left Redis since the snapshot, its records are in the table by now, and the read starts
-		// again there. Records only move from Redis to the table, so this ends.
+		// If the segment has left Redis since the snapshot, the read starts again in the table, unless retention has
+		// deleted the offset. Records only move from Redis to the table, so this loop ends.
 		if !s.followMove(err) {
 			return out, from, err
 		}

@@ -164,15 +164,21 @@ func (t *takeover) accept(f redisstream.FenceResult) {
 		redisstream.EndOffset(f.LastSeq) == p.log.logEnd
 	sameServer, successive := p.leader.acceptToken(t.request.Token, t.conn.Identity(), f)
 	p.queue.decide(f.Landed, sameServer, successive)
-	if !successive && !intact { // fail them now, since a retry after a failed load would be successive
+
+	// Acknowledgements that wait for the replicas fail now. If loading fails, the next fence finds this process's own
+	// token, and cannot tell that the log had changed hands.
+	if !successive && !intact {
 		p.replication.fail(fmt.Errorf("%w: another broker or Redis server took over", ErrNotEnoughReplicasAfter), &fx)
 	}
+
+	// The previous leader may have reported any end up to this one, and clients must not see the end move back.
 	if end := redisstream.EndOffset(f.LastSeq); !f.SameOwner || end < p.log.inherited {
 		p.log.inherited = end
 	}
 
 	// The producers' sequences in memory are right only if nobody else has changed the log since this process's last
-	// term. With outdated ones, the partition would store a retry twice or refuse a valid batch.
+	// term. With outdated ones, the partition would store a retry twice or refuse a valid batch. Found is below
+	// Reserved if Redis has lost records that were acknowledged.
 	sameEpoch := f.Epoch == p.leader.term.epoch
 	valid := successive && sameEpoch && p.log.known && !f.EndMismatch && f.Found >= f.Reserved
 	p.mu.Unlock()

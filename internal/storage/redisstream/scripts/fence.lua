@@ -75,7 +75,8 @@ if owner and not sameOwner then -- boot ids are UUIDv7: a newer process compares
   if id and id == callerId and boot > callerBoot then return {'SUPERSEDED', owner} end
 end
 -- A full Redis refuses a script's first write if that can take memory, but none after it. Fencing must work even then,
--- because only a fence can determine whether an unanswered append landed.
+-- because only a fence can determine whether an unanswered append landed. This HDEL deletes nothing: it is only there to
+-- be the first write.
 redis.call('HDEL', KEYS[2], ':')
 local s = redis.call('HMGET', KEYS[3], 'exp', 'last') -- lease expiry and last recorded id
 local exp, recorded = tonumber(s[1] or '0'), s[2]
@@ -195,6 +196,7 @@ end
 if ARGV[23] ~= '0' and after(ARGV[23], redis.call('HGET', KEYS[6], 'trimmed') or '0') then
   redis.call('HSET', KEYS[6], 'topic', ARGV[4], 'trimmed', ARGV[23])
 end
+-- Lost records are restored or skipped under a new leader epoch, unless an earlier fence has already begun one for them.
 local reserving = short and (not epoch or redis.call('HGET', KEYS[5], epoch) ~= ARGV[21])
 local assignment = f[8]
 local epochs = parseEpochs(epoch, assignment, ARGV[4])

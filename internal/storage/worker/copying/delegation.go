@@ -16,8 +16,7 @@ const (
 	callTimeout = 5 * time.Second
 	// A helper holds a call for a quarter of the round's age, within these bounds, while it waits for a thread.
 	minHold, maxHold = 50 * time.Millisecond, time.Second
-	// After its own part of a round, the owner waits for a task slowness times as long as that part took, and at least
-	// for Sharing.Patience.
+	// After its own part of a round, the owner waits for a task for max(Sharing.Patience, slowness × that part's time).
 	slowness = 2
 	// learningBytes is the memory of the pages that are read for their columns.
 	learningBytes = 8 << 20

@@ -26,6 +26,9 @@ func (c *Copier) prepare(ctx context.Context, j *Job) (*round, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	// Rows from a lost history of the log are removed before the table's ends are recorded. Otherwise Redis would drop
+	// its records at those offsets, although the table has different ones.
 	wasVerified := c.allVerified(j)
 	state, rewound, err := c.truncateDiverged(ctx, j, table, state)
 	if err != nil {
@@ -118,6 +121,8 @@ var errTableBehind = errors.New("the table lost committed records")
 func (c *Copier) recordTieredEnds(
 	ctx context.Context, j *Job, table Table, state *tables.State,
 ) (mismatched, err error) {
+	// This is the last check before Redis may drop the records. The state can come from a cache, so the store itself
+	// must show that it has this version.
 	if c.tieredEndsLag(j) {
 		if err := table.CheckStored(ctx, state); err != nil {
 			return nil, c.failed(ctx, "table", fmt.Errorf("read table: %w", err))

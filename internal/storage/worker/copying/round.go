@@ -54,7 +54,10 @@ func (c *Copier) execute(ctx context.Context, j *Job, r *round) (more bool, err 
 	if ctx.Err() != nil {
 		return false, context.Cause(ctx)
 	}
-	if len(files) > 0 { // the reader skipped records deleted meanwhile, and a failover must not restore them
+
+	// The reader has skipped any records that were deleted during the copy. The replicas must have those deletions
+	// before the commit, or a failover could bring back records that the table lacks.
+	if len(files) > 0 {
 		failed = errors.Join(failed, c.limitToReplicated(ctx, j, r.plans))
 		files = slices.DeleteFunc(files, func(f copied) bool {
 			_, planned := r.plans[f.Partition]

@@ -73,13 +73,17 @@ func (c *Copier) truncateDiverged(
 		ledSince := len(stored) > 0 && log.Newest() > stored.Newest()
 		switch {
 		case at < end && at == t.End() && !ledSince:
+			// The log is a prefix of the table, which has the only copy of the rest. The next leader continues after
+			// it.
 			problems = append(problems, t.Wrap(fmt.Errorf("%w: the log ends at %d, the table at %d",
 				errRewound, at, end)))
 			c.Observer.CopyFailed("table")
 			return true
 		case at < min(end, state.CompactedEnd(p)):
+			// The diverged rows have superseded others, which are gone, so cutting them off would lose those keys.
 			cuts[p] = tables.Cut{At: at, End: t.Status.LocalStart, Epochs: log, Start: t.Status.LogStart}
 		case at < end:
+			// The log has gone on with other records from this offset. Consumers may have read them, so the log wins.
 			cuts[p] = tables.Cut{At: at, End: max(at, t.Status.LocalStart), Epochs: log}
 		case end > 0 && len(stored) == 0 && len(log) > 0:
 			missingEpochs[p] = log

@@ -57,11 +57,15 @@ deps: ## install the clients, engines and servers that test-all needs
 	scripts/test-deps.sh
 
 .PHONY: test
-test: redis ## unit tests, Redis integration tests and an end-to-end pass through both tiers
+test: redis ## unit tests, and tests of the log and the broker on a real Redis
 	scripts/test.sh quick
 
+.PHONY: test-system
+test-system: redis ## the slower tests of the remote tier, the storage worker and the commands
+	scripts/test.sh system
+
 .PHONY: test-rest
-test-rest: deps ## what test-all adds to test: foreign clients, S3, engines, ecosystem and faults
+test-rest: deps ## what test-all adds to test: test-system, foreign clients, S3, engines, ecosystem and faults
 	scripts/test.sh rest
 
 .PHONY: test-all

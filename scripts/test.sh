@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # test.sh PART... runs parts of the tests, one after another. quick and rest together run every test once.
-#   quick        internal/, test/production and test/layout, with -short
+#   quick        internal/ and test/layout with -short, except for the packages of system
 #   rest         these parts, whose names `list` prints:
-#     skipped    what the last quick run skipped
+#     system     with -short, the slow packages: the remote tier, the storage worker, the commands and test/production
+#     skipped    what the last runs of quick and system skipped
 #     SUITE      a directory in test/, such as faults
 #   main-job     on real servers: from a producer to a query, a small Redis, a crash of the primary, and the releases' data
 #   race         the concurrent packages with the race detector
@@ -14,14 +15,20 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 # In each list the slowest packages come first.
-quick=(./test/production ./internal/{storage/{partition,redisstream},app,cli,iceberg/tables,migrate/topiccopy} ./{cmd,internal}/... ./test/layout)
+quick=(./internal/{storage/{partition,redisstream},app,redis/...} ./{cmd,internal}/... ./test/layout)
+system=(
+  ./test/production ./internal/{iceberg/tables,cli,storage/live,migrate/...,objstore,tiermove}
+  ./internal/{storage/{worker/...,remote,segmentevents},recovery,erasure,health/inspect,iceberg/extcatalog}
+  ./internal/{admin/{doctor,erase},backend,datadir}
+)
 concurrent=(
   ./internal/storage/{partition,redisstream,worker,remote,pressure,batchcache,dictionary,l0}
   ./internal/{buffer,netio,kafka/...,coordinator/{groupcoord,txncoord},metadata,redis/{redisconn,redisio,mailbox},security/...,web/console}
 )
-# The race detector needs its own build of every dependency. These tags leave out the largest, which those tests do not use.
-race=(-race '-tags=disable_grpc_modules,noclouds,nocatalogs')
-log=.cache/quick.log
+# These tags leave out the largest dependencies, which only system and the suites need. That halves the time to link a
+# test, and spares the race detector its own build of them.
+lean='-tags=disable_grpc_modules,noclouds,nocatalogs'
+race=(-race "$lean")
 
 # The go commands of this script share the build cache of the Makefile's.
 GOFLAGS=$(make -s --no-print-directory goflags)
@@ -50,22 +57,36 @@ summarize() {
     END { show() }'
 }
 
-# Most of these tests wait for servers, so more packages run at once than two cores suggest.
-run_quick() {
-  local status=0
-  mkdir -p "$(dirname "$log")"
+# run_short NAME ARGUMENT... runs tests with -short, and keeps their whole output in .cache/NAME.log. Most of them wait
+# for servers, so more packages run at once than two cores suggest. -s saves the linker the symbol table.
+run_short() {
+  local log=.cache/$1.log status=0
+  shift
+  mkdir -p .cache
   rm -f "$log"
-  go_test -p 4 -short -v "${quick[@]}" | tee "$log.partial" | summarize || status=$?
+  go_test -p 4 -short -v -ldflags=-s "$@" | tee "$log.partial" | summarize || status=$?
   mv "$log.partial" "$log"
   return "$status"
 }
 
-# run_skipped runs the tests that the last quick run skipped, in whole or in part.
+quick_packages() { go list "${quick[@]}" | grep -vxF "$(go list "${system[@]}")"; }
+
+run_quick() {
+  local packages
+  packages=$(quick_packages)
+  # shellcheck disable=SC2086 # import paths have no spaces
+  run_short quick "$lean" $packages
+}
+
+run_system() { run_short system "${system[@]}"; }
+
+# run_skipped runs the tests that the last runs of quick and system skipped, in whole or in part.
 run_skipped() {
-  local names packages status=0
-  [[ -f $log ]] || run_quick || status=$?
-  names=$(sed -nE 's/^ *--- SKIP: (Test[^ /]+).*/\1/p' "$log" | sort -u | paste -sd '|' -)
-  packages=$(awk '/^ *--- SKIP: Test/ { skipped = 1 } /^(ok +|FAIL)\t/ { if (skipped) print $2; skipped = 0 }' "$log")
+  local logs=(.cache/{system,quick}.log) names packages status=0
+  [[ -f .cache/quick.log ]] || run_quick || status=$?
+  [[ -f .cache/system.log ]] || run_system || status=$?
+  names=$(sed -nE 's/^ *--- SKIP: (Test[^ /]+).*/\1/p' "${logs[@]}" | sort -u | paste -sd '|' -)
+  packages=$(awk '/^ *--- SKIP: Test/ { skipped = 1 } /^(ok +|FAIL)\t/ { if (skipped) print $2; skipped = 0 }' "${logs[@]}")
   # shellcheck disable=SC2086 # import paths have no spaces
   go_test -p 1 -parallel 4 -run "^($names)\$" $packages || status=$?
   return "$status"
@@ -73,6 +94,7 @@ run_skipped() {
 
 # list_rest prints the parts that complete a quick run. It finds the suites in the tree, so that a new one is not left out.
 list_rest() {
+  echo system
   echo skipped
   find test -name '*_test.go' | grep -vE '^test/(production|layout)/[^/]+$' | cut -d / -f 2 | sort -u
 }
@@ -80,6 +102,7 @@ list_rest() {
 # compile fills the caches, so that no test competes with a compiler. go list -export compiles tests without linking them.
 compile() {
   GOGC=400 go list -export -test ./... github.com/twmb/franz-go/pkg/{kgo,kadm} >/dev/null
+  quick_packages | GOGC=400 xargs go list -export -test "$lean" >/dev/null
   GOGC=400 go list -export -test "${race[@]}" "${concurrent[@]}" ./test/model >/dev/null
   go run ./test/harness/cmd/prepare
 }
@@ -119,6 +142,7 @@ usage() {
 for part in "$@"; do
   case $part in
     quick) run_quick ;;
+    system) run_system ;;
     rest) list_rest | xargs -n 1 scripts/test.sh ;;
     list) list_rest ;;
     skipped) run_skipped ;;

@@ -69,11 +69,11 @@ func (c *CatchUp) Run(ctx context.Context, answered func()) (Outcome, error) {
 	}
 	answered()
 
-	if err := a.read(ctx); err != nil {
+	err := a.read(ctx)
+	a.holdOutdatedTopics()
+	if err != nil {
 		return outcome, err
 	}
-
-	a.holdOutdatedTopics()
 
 	// The storage format comes first, so that an earlier release never finds restored data that it would misread.
 	if err := a.restoreFormat(ctx); err != nil {
@@ -84,7 +84,7 @@ func (c *CatchUp) Run(ctx context.Context, answered func()) (Outcome, error) {
 	// records. The topics precede the groups, because commits are restored only for topics that exist. A failure with
 	// the schemas holds up none of them.
 	errSchemas := a.restoreSchemas(ctx)
-	err := a.restoreHashes(ctx)
+	err = a.restoreHashes(ctx)
 	if err == nil {
 		err = a.restoreTopics(ctx)
 	}
@@ -134,8 +134,13 @@ func (a *attempt) readRedis(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	a.redis, err = a.Metadata.ReadState(ctx)
-	return err
+
+	state, err := a.Metadata.ReadState(ctx)
+	if err != nil {
+		return err
+	}
+	a.redis = state
+	return nil
 }
 
 // read reads as much of the store as is needed to tell what Redis has forgotten. If Redis knows the newest backup and
@@ -184,9 +189,19 @@ func (a *attempt) read(ctx context.Context) error {
 	return a.readRedis(ctx)
 }
 
-// holdOutdatedTopics marks the topics that have later settings in the backup as unsettled. If the attempt fails before
+// holdOutdatedTopics marks the topics that have later settings in the store as unsettled. If the attempt fails before
 // it has restored them, the storage worker could otherwise delete their records by an outdated retention.
 func (a *attempt) holdOutdatedTopics() {
+	for _, f := range a.tables {
+		if f == nil || f.Err != nil {
+			continue
+		}
+		have := a.redis.Topics[f.Topic]
+		if have != nil && have.ID == f.TopicID && f.About.TopicVersion > have.CheckedVersion() {
+			a.unsettled[metadata.TableName(f.Topic)] = true
+		}
+	}
+
 	if a.saved == nil {
 		return
 	}

@@ -47,7 +47,11 @@ func (a *attempt) createTopic(ctx context.Context, v *versions, id uuid.UUID) er
 	if err != nil {
 		return err
 	}
-	if !free || a.tableInUse(ctx, v) {
+	inUse, err := a.tableInUse(ctx, v)
+	if err != nil {
+		return err
+	}
+	if !free || inUse {
 		a.Log.Error("Redis has forgotten a topic, but another one of that name is in use: run korvet doctor",
 			"topic", v.name, "id", id)
 		return nil

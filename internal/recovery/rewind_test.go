@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"context"
 	"log/slog"
 	"maps"
 	"os"
@@ -42,15 +43,25 @@ func TestATableThatIsCreatedAfterTheListingIsNotGone(t *testing.T) {
 
 	location := w.table("new", later1, 1, nil, run{0, 0, 50})
 	v := &versions{entry: &metadata.Table{Location: location, Copied: 2}}
-	if a.tableGone(t.Context(), v) || !a.tableInUse(t.Context(), v) {
-		t.Error("a table with records counts as gone or unused")
+	if gone, err := a.tableGone(t.Context(), v); gone || err != nil {
+		t.Errorf("a new table is gone: %v, %v", gone, err)
+	}
+	beforeTheCopy := &versions{entry: &metadata.Table{Location: location, Copied: 1}}
+	if inUse, err := a.tableInUse(t.Context(), beforeTheCopy); !inUse || err != nil {
+		t.Errorf("a table with records is in use: %v, %v", inUse, err)
 	}
 
 	if err := os.RemoveAll(strings.TrimPrefix(location, "file://")); err != nil {
 		t.Fatal(err)
 	}
-	if !a.tableGone(t.Context(), v) {
-		t.Error("a deleted table does not count as gone")
+	if gone, err := a.tableGone(t.Context(), v); !gone || err != nil {
+		t.Errorf("a deleted table is gone: %v, %v", gone, err)
+	}
+
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := a.tableInUse(canceled, v); err == nil {
+		t.Error("a listing that failed gave a verdict")
 	}
 }
 
@@ -74,5 +85,23 @@ func TestAnAttemptThatFailsBeforeTheTopicsHoldsTheOutdatedOnes(t *testing.T) {
 
 	if err == nil || outcome.Compared || !maps.Equal(outcome.Unsettled, map[string]bool{"outdated": true}) {
 		t.Errorf("outcome %+v, %v", outcome, err)
+	}
+}
+
+func TestATopicWithLaterSettingsInItsTableIsHeld(t *testing.T) {
+	for version, held := range map[int64]bool{1: false, 2: true} {
+		table := &remote.Found{Table: metadata.Table{Topic: "t", TopicID: later1}}
+		table.About.TopicVersion = version
+		a := &attempt{
+			redis:     &metadata.StoredState{Topics: map[string]*metadata.Topic{"t": {ID: later1, Version: 1}}},
+			tables:    map[string]*remote.Found{"t": table, "unread": nil},
+			unsettled: map[string]bool{},
+		}
+
+		a.holdOutdatedTopics()
+
+		if a.unsettled["t"] != held {
+			t.Errorf("with version %d in the table, held topics: %v", version, a.unsettled)
+		}
 	}
 }

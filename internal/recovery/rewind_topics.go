@@ -11,7 +11,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/recovery/backup"
 	"github.com/korvet-io/korvet/internal/storage/remote"
@@ -137,7 +136,11 @@ func (a *attempt) restoreTopic(ctx context.Context, v *versions) error {
 	case v.saved == nil && a.behindBackup() && !v.have.Internal():
 		// The later backup lacks this topic, which may have been deleted. It is deleted again only if its table is gone
 		// too. Otherwise it stays: an operator may have restored an old snapshot to get it back.
-		if gone := a.tableGone(ctx, v); gone && v.tableOf(id) == nil {
+		gone, err := a.tableGone(ctx, v)
+		if err != nil {
+			return err
+		}
+		if gone && v.tableOf(id) == nil {
 			a.Log.Warn("Redis had forgotten the deletion of a topic: deleting it again", "topic", v.name, "id", id)
 			return a.deleteTopic(ctx, v.have)
 		}
@@ -196,54 +199,6 @@ func (v *versions) tableOf(id uuid.UUID) (found *remote.Found) {
 		}
 	}
 	return found
-}
-
-// tableGone reports whether the table that Redis has for a topic had records, and has been deleted since.
-func (a *attempt) tableGone(ctx context.Context, v *versions) bool {
-	return v.entry != nil && v.entry.MayHave(0) && a.tableAbsent(ctx, v.entry)
-}
-
-// tableInUse reports whether the table that Redis has for a topic may hold records. It also asks the store, because
-// Redis may have forgotten the first copy. An unreadable table counts as in use, since callers drop an unused one.
-func (a *attempt) tableInUse(ctx context.Context, v *versions) bool {
-	if v.entry == nil || a.tableAbsent(ctx, v.entry) {
-		return false
-	}
-	f := a.table(ctx, path.Base(v.entry.Location))
-	if v.entry.MayHave(0) {
-		return true
-	}
-	return f != nil && (f.Err != nil || len(f.State.Ends) > 0)
-}
-
-// tableAbsent reports whether the store lacks a table that Redis has, or is deleting it.
-func (a *attempt) tableAbsent(ctx context.Context, entry *metadata.Table) bool {
-	folder := path.Base(entry.Location)
-
-	// The listing says nothing about a table at another location. Calling it absent could get its topic deleted.
-	if entry.Location != a.NamespaceFolder()+folder {
-		return false
-	}
-	if !a.isAbsent(a.table(ctx, folder)) {
-		return false
-	}
-
-	// The store was read before Redis, and a worker may have created the table in between. Only a look at the store
-	// after Redis shows that the table was deleted. Without it, a new topic would be deleted with its records.
-	folders, err := remote.TableFolders(ctx, a.Settings, a.Store)
-	if err != nil {
-		return false
-	}
-	listed := slices.ContainsFunc(folders, func(location string) bool { return path.Base(location) == folder })
-	return !listed || a.isAbsent(remote.DiscoverAt(ctx, a.Settings, a.Store, entry.Location))
-}
-
-// isAbsent reports whether a folder has no table that will stay. f is nil if there is no such folder.
-func (a *attempt) isAbsent(f *remote.Found) bool {
-	if f == nil || f.About.Deleting {
-		return true
-	}
-	return a.Catalog == nil && errors.Is(f.Err, chain.ErrNoTable)
 }
 
 func (a *attempt) deleteTopic(ctx context.Context, t *metadata.Topic) error {

@@ -127,9 +127,11 @@ func (a *attempt) coverTable(ctx context.Context, entry *metadata.Table, table *
 
 // tableFits reports whether a forgotten table can become a topic's without the loss of any copied record.
 func (a *attempt) tableFits(ctx context.Context, v *versions, table *remote.Found) (bool, error) {
-	if a.tableInUse(ctx, v) {
-		return false, nil
+	inUse, err := a.tableInUse(ctx, v)
+	if inUse || err != nil {
+		return false, err
 	}
+
 	for p, tableEnd := range table.State.Ends {
 		log, err := a.Messages.ReadStatus(ctx, redisstream.NewKeys(a.Namespace, v.name, p))
 		if err != nil {

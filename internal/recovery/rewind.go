@@ -251,6 +251,10 @@ func (a *attempt) readBackup(ctx context.Context) error {
 	}
 	a.saved, a.savedAt = found.State, found.Location
 
+	if err := a.holdTopicsIfDefaultsOutdated(ctx); err != nil {
+		return err
+	}
+
 	// This backup may have been written after the listing. Against the number read then, it would look like a rewind.
 	a.progress, err = a.backupRedis().Progress(ctx)
 	if err != nil || !a.behindBackup() {

@@ -9,6 +9,22 @@ import (
 	"github.com/korvet-io/korvet/internal/recovery/backup"
 )
 
+// holdTopicsIfDefaultsOutdated marks all topics as unsettled if the backup has later dynamic settings. These include
+// the default retention, by which the storage worker would delete records if the attempt failed before restoring it.
+func (a *attempt) holdTopicsIfDefaultsOutdated(ctx context.Context) error {
+	revision, err := a.backupRedis().Revision(ctx, backup.Configs)
+	if err != nil {
+		return err
+	}
+
+	if metadata.RevisionFollows(a.saved.Revisions[backup.Configs], revision) {
+		for name := range a.redis.Topics {
+			a.unsettled[metadata.TableName(name)] = true
+		}
+	}
+	return nil
+}
+
 // restoreHashes replaces the dynamic settings, ACLs, quotas and users of which the backup has a later revision.
 // Merging them would bring revoked access back.
 func (a *attempt) restoreHashes(ctx context.Context) error {

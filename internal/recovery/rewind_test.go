@@ -88,6 +88,47 @@ func TestAnAttemptThatFailsBeforeTheTopicsHoldsTheOutdatedOnes(t *testing.T) {
 	}
 }
 
+func TestTopicsAreHeldUntilTheDefaultRetentionIsRestored(t *testing.T) {
+	w := newFixture(t)
+	c := w.catchUp()
+	if _, err := c.Live.Topics.Create(t.Context(), "orders", 1, nil); err != nil {
+		t.Fatal(err)
+	}
+	keepForever := func(map[string]string) (map[string]string, error) {
+		return map[string]string{"log.retention.ms": "-1"}, nil
+	}
+	if err := c.Live.Configs.AlterConfig(t.Context(), metadata.BrokerConfigs, metadata.AllBrokers, keepForever); err != nil {
+		t.Fatal(err)
+	}
+	fields, revision, err := c.backupRedis().ReadHash(t.Context(), backup.Configs)
+	if err != nil {
+		t.Fatal(err)
+	}
+	saved := &backup.State{ClusterID: c.ClusterID, Number: 1, Revisions: map[string]string{backup.Configs: revision}}
+	saved.Hashes = map[string][]backup.Field{backup.Configs: fields}
+	if _, err := c.Archive().Write(t.Context(), saved); err != nil {
+		t.Fatal(err)
+	}
+	w.redis.Do("DEL", "korvet:configs")
+
+	w.redis.Do("CONFIG", "SET", "min-replicas-to-write", "1")
+	outcome, err := c.Run(t.Context(), func() {})
+	if err == nil || !outcome.Unsettled["orders"] {
+		t.Errorf("while Redis refuses writes: outcome %+v, %v", outcome, err)
+	}
+
+	// The worker frees no memory of a topic that is held, so the release must not need any.
+	w.redis.Do("CONFIG", "SET", "min-replicas-to-write", "0")
+	w.redis.Do("CONFIG", "SET", "maxmemory", "1")
+	outcome, err = c.Run(t.Context(), func() {})
+	if err != nil || !outcome.Compared || len(outcome.Unsettled) > 0 {
+		t.Errorf("on a full Redis: outcome %+v, %v", outcome, err)
+	}
+	if got := c.Live.Configs.Config(metadata.BrokerConfigs, metadata.AllBrokers); got["log.retention.ms"] != "-1" {
+		t.Errorf("restored settings: %v", got)
+	}
+}
+
 func TestATopicWithLaterSettingsInItsTableIsHeld(t *testing.T) {
 	for version, held := range map[int64]bool{1: false, 2: true} {
 		table := &remote.Found{Table: metadata.Table{Topic: "t", TopicID: later1}}

@@ -39,9 +39,17 @@ func atOrAfter(records []*kgo.Record, offset int64) []*kgo.Record {
 	return records[i:]
 }
 
+// markMissingTimestamp gives a message of magic 0 the timestamp -1, Kafka's value for none. kgo leaves it in the year 1.
+func markMissingTimestamp(r *kgo.Record) {
+	if r.Attrs.TimestampType() < 0 {
+		r.Timestamp = time.UnixMilli(-1)
+	}
+}
+
 // restoreTimestamps corrects the timestamps of records that kgo has decoded from batches.
 func restoreTimestamps(records []*kgo.Record, batches []byte) error {
 	for _, r := range records {
+		markMissingTimestamp(r)
 		if overflowed(r) { // this is all that messages of an old format get
 			r.Timestamp = unwrap(r.Timestamp)
 		}
@@ -79,6 +87,7 @@ func restoreTimestamps(records []*kgo.Record, batches []byte) error {
 // requests only if one has overflowed. A timestamp that cannot be read again becomes -1, Kafka's value for none, and
 // the error says so.
 func RereadTimestamps(ctx context.Context, client *kgo.Client, fetches kgo.Fetches) (err error) {
+	fetches.EachRecord(markMissingTimestamp)
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		if !slices.ContainsFunc(p.Records, overflowed) {
 			return

@@ -64,9 +64,6 @@ func convertMessages(data []byte, from int64) (batches []byte, next int64, err e
 		records, end, err = kafkaadmin.Decode("", message, next, kafkaadmin.ReadCommitted, decompressor)
 		for _, r := range records {
 			ms := r.Timestamp.UnixMilli()
-			if r.Attrs.TimestampType() < 0 { // magic 0 has none
-				ms = -1
-			}
 			out.put(&record.Record{Offset: r.Offset, Timestamp: ms, Key: r.Key, Value: r.Value}, batch.None)
 		}
 		out.finish()

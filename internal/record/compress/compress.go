@@ -76,8 +76,13 @@ func (c Codec) Decode(dst, frame []byte, limit int, d *Dictionary) ([]byte, erro
 	if len(frame) == 0 {
 		return dst, nil
 	}
+
 	start := len(dst)
-	out, err := c.decode(dst, frame, limit, d)
+	out, err := c.decode(dst, frame, min(limit, largeValue), d)
+	if errors.Is(err, ErrTooLong) && limit > largeValue {
+		out, err = c.decodeLarge(dst, frame, limit, d)
+	}
+
 	var unknown *UnknownDictionaryError
 	switch {
 	case err == nil && len(out)-start <= limit:

@@ -219,6 +219,10 @@ func (b *Broker) serve(ctx context.Context) error {
 	if b.child != nil && b.member == nil {
 		datadir.RecordStore(b.child.Dir(), &b.cfg)
 	}
+	if err := datadir.RecordChoice(&b.cfg); err != nil {
+		b.log.Warn("cannot note which Redis has the data: set korvet.redis.uri or korvet.redis.child", "error", err)
+	}
+
 	b.auth.users.Store(p.users)
 	b.parts.Store(p)
 	p.run(ctx)

@@ -3,10 +3,7 @@
 package backend
 
 import (
-	"context"
-	"net"
-	"strings"
-	"time"
+	"errors"
 
 	"github.com/redis/rueidis"
 
@@ -15,25 +12,13 @@ import (
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 )
 
-// probeTimeout bounds the check for a Redis at the default address.
-const probeTimeout = 300 * time.Millisecond
+// ErrChildStopped means that the settings lead to a child Redis whose address is not known.
+var ErrChildStopped = errors.New("the child Redis is not running, or its data directory belongs to another user: " +
+	"start the broker and run this as its user, or name another Redis in korvet.redis.uri")
 
-// RedisResponds reports whether a Redis runs at an address, even if it demands a password or is loading.
-func RedisResponds(ctx context.Context, address string) bool {
-	d := net.Dialer{Timeout: probeTimeout}
-	c, err := d.DialContext(ctx, "tcp", address)
-	if err != nil {
-		return false
-	}
-	defer c.Close()
-	reply := make([]byte, 64)
-	_ = c.SetDeadline(time.Now().Add(probeTimeout)) // a failure shows below
-	if _, err := c.Write([]byte("*1\r\n$4\r\nPING\r\n")); err != nil {
-		return false
-	}
-	n, _ := c.Read(reply)
-	text := string(reply[:n])
-	return strings.HasPrefix(text, "+PONG") || strings.HasPrefix(text, "-NOAUTH") || strings.HasPrefix(text, "-LOADING")
+// AwaitsChild reports whether the settings ask for a child Redis, and lack its address.
+func AwaitsChild(r config.Redis) bool {
+	return r.Child && r.URI == "" && r.ChildPort == 0 && !r.Peers.Enabled()
 }
 
 // RedisAddress names a Redis in logs and errors, without credentials.
@@ -66,6 +51,10 @@ func Client(r config.Redis) (rueidis.Client, error) {
 
 // AdjustedClient is Client with options that adjust has changed.
 func AdjustedClient(r config.Redis, adjust func(*redisconn.Options)) (rueidis.Client, error) {
+	if AwaitsChild(r) { // A Redis at the default address would be another one.
+		return nil, ErrChildStopped
+	}
+
 	o, err := StreamOptions(r, config.Storage{})
 	if err != nil {
 		return nil, err

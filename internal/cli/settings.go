@@ -103,7 +103,12 @@ func (f *redisFlags) loadFile(e *env, file string) (*config.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	return datadir.WithRunningChild(*c), nil
+
+	c, warning := datadir.Locate(*c)
+	if warning != "" {
+		e.warn(warning)
+	}
+	return c, nil
 }
 
 // addServiceVariables applies the systemd unit's EnvironmentFile if file is the service's.

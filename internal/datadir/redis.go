@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
 
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
@@ -25,16 +24,19 @@ type Options struct {
 	Progress func(text string)
 }
 
-// ChooseRedis selects the configured Redis, or else one that responds at the default address, and returns nil. If there
-// is neither, it starts a child Redis, writes its address into the settings and returns it. A member of a replicated
-// cluster always gets a child, which it uses only through JoinPeers.
+// ChooseRedis selects the configured Redis, or else the one that holds the installation: see candidates.prefersChild.
+// If that is the child Redis, it starts it, writes its address into the settings and returns it. A member of a
+// replicated cluster always gets a child, which it uses only through JoinPeers.
 func ChooseRedis(ctx context.Context, c *config.Config, o Options) (*redisproc.Process, error) {
 	r := &c.Redis
 	if c.IsPeer() {
 		return startChild(ctx, c, o)
 	}
-	if r.Configured || !c.Broker.Enabled { // a standalone worker uses the brokers' Redis, never a child
+	if r.Configured {
 		return nil, nil
+	}
+	if !c.Broker.Enabled {
+		return nil, checkWorker(ctx, c)
 	}
 
 	dir, err := Dir(c)
@@ -44,14 +46,10 @@ func ChooseRedis(ctx context.Context, c *config.Config, o Options) (*redisproc.P
 		}
 	}
 
-	if !r.Child && backend.RedisResponds(ctx, r.Address()) {
-		o.Log.Info("korvet.redis.uri is not set: using the Redis at the default address", "redis", r.Address())
-		if _, err := os.Stat(dir); err == nil {
-			o.Log.Warn("an earlier run kept its data in a child Redis, which is not used now: to use that data, "+
-				"stop the Redis at the default address and restart", "dir", dir)
-		}
+	if !r.Child && choosesDefault(ctx, c, o.Log) {
 		return nil, nil
 	}
+
 	child, err := startChild(ctx, c, o)
 	if err != nil {
 		return nil, err
@@ -62,7 +60,7 @@ func ChooseRedis(ctx context.Context, c *config.Config, o Options) (*redisproc.P
 	if child.Adopted() {
 		how = "adopted the child Redis of an earlier run"
 	}
-	why := "korvet.redis.uri is not set, and no Redis runs at the default address: "
+	why := "korvet.redis.uri is not set, and no installation was found at the default address: "
 	if r.Child {
 		why = "korvet.redis.child is set: "
 	}
@@ -74,6 +72,31 @@ func ChooseRedis(ctx context.Context, c *config.Config, o Options) (*redisproc.P
 		c.Messages.URI, c.Messages.ChildSocket = uri, r.ChildSocket
 	}
 	return child, nil
+}
+
+// choosesDefault reports whether a broker uses the Redis at the default address, and logs it if so.
+func choosesDefault(ctx context.Context, c *config.Config, log *slog.Logger) bool {
+	found := findCandidates(ctx, c)
+	if found.prefersChild() {
+		return false
+	}
+
+	log.Info("korvet.redis.uri is not set: using the Redis at the default address", "redis", c.Redis.Address())
+	if warning := found.warning(c); warning != "" {
+		log.Warn(warning)
+	}
+	return true
+}
+
+// checkWorker keeps a standalone worker, which starts no child, from beginning a second installation at the default
+// address. The broker would choose that one at its next start.
+func checkWorker(ctx context.Context, c *config.Config) error {
+	found := findCandidates(ctx, c)
+	if found.childHasData && found.atDefault == backend.NoInstallation {
+		return fmt.Errorf("the installation is in a broker's child Redis, and not in the Redis at %s: "+
+			"name the worker's Redis in korvet.redis.uri", c.Redis.Address())
+	}
+	return nil
 }
 
 func startChild(ctx context.Context, c *config.Config, o Options) (*redisproc.Process, error) {
@@ -141,50 +164,4 @@ func Dir(c *config.Config) (string, error) {
 		return "", fmt.Errorf("%w: set korvet.redis.data-dir", err)
 	}
 	return dir, nil
-}
-
-// WithRunningChild points settings that name no Redis at a broker's child Redis, if one is running, and at the tier
-// in its data directory. As for a broker, a Redis at the default address comes first, unless the child or its directory
-// is named. A member's data directory leads to its cluster.
-func WithRunningChild(c config.Config) *config.Config {
-	if p, isMember := findPeers(&c); isMember && !c.Redis.Configured {
-		c.AdoptPeers(p)
-	}
-	if c.Redis.Peers.Enabled() {
-		return &c
-	}
-	uri, running := RunningChild(c)
-	namesChild := running && c.Redis.URI == uri
-	if !namesChild && !prefersDataDir(&c, running) {
-		return &c
-	}
-	withLocalTier(&c)
-	if running {
-		c.Redis.URI, c.Redis.Child = uri, true
-		if !c.Messages.Configured {
-			c.Messages.URI = c.Redis.URI
-		}
-	}
-	return &c
-}
-
-// prefersDataDir reports whether a broker has used the data directory, and would use it again with these settings.
-func prefersDataDir(c *config.Config, childRuns bool) bool {
-	r := &c.Redis
-	if r.Configured {
-		return false
-	}
-	used := childRuns || hasLocalTier(c)
-	named := r.Child || r.DataDir != ""
-	return used && (named || !backend.RedisResponds(context.Background(), r.Address()))
-}
-
-// RunningChild returns the URI of the child Redis in the settings' data directory, if it is running.
-func RunningChild(c config.Config) (uri string, ok bool) {
-	dir, err := Dir(&c)
-	if err != nil {
-		return "", false
-	}
-	addr, ok := redisproc.RunningAddr(dir)
-	return "redis://" + addr, ok
 }

@@ -164,9 +164,8 @@ func useLocalTier(ctx context.Context, c *config.Config, log *slog.Logger) error
 // withLocalTier gives a command the tier that a broker has used in the settings' data directory, if there is one.
 func withLocalTier(c *config.Config) {
 	t, err := findLocalTier(c)
-	if err == nil && t.recorded == t.dir && c.Storage.Remote.Path == "" && c.Storage.Remote.UseDataDir &&
-		c.TierInDataDir(t.location()) == nil {
-		c.Redis.Child = true // these tables belong to no other Redis
+	if err == nil && t.recorded == t.dir && c.Storage.Remote.Path == "" && c.Storage.Remote.UseDataDir {
+		_ = c.TierInDataDir(t.location()) // A command that needs a tier reports that there is none.
 	}
 }
 

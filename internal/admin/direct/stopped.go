@@ -33,7 +33,7 @@ type stopProbe struct {
 
 // running implements tiermove.Mover.Running.
 func (p *stopProbe) running(ctx context.Context) (running string, err error) {
-	switch dir := p.dataDir(ctx); {
+	switch dir := p.dataDir(); {
 	case p.cfg.Redis.Peers.Enabled():
 		running, err = runningMembers(ctx, p.cfg.Redis.Peers.Addresses())
 	case dir != "":
@@ -54,14 +54,9 @@ func (p *stopProbe) running(ctx context.Context) (running string, err error) {
 }
 
 // dataDir returns the directory of the child Redis that a broker with these settings has used, or "".
-func (p *stopProbe) dataDir(ctx context.Context) string {
-	r := &p.cfg.Redis
+func (p *stopProbe) dataDir() string {
 	dir, err := datadir.Dir(p.cfg)
-	if err != nil || !redisproc.WasUsed(dir) {
-		return ""
-	}
-
-	if !r.Child && (r.Configured || backend.RedisResponds(ctx, r.Address())) {
+	if err != nil || !p.cfg.Redis.Child || !redisproc.WasUsed(dir) {
 		return ""
 	}
 	return dir
@@ -74,7 +69,8 @@ func (p *stopProbe) runningOnChild(ctx context.Context, dir string) (string, err
 
 	// The Redis of a killed broker keeps running, and other processes may use it.
 	if _, alive := redisproc.RunningAddr(dir); alive {
-		return p.registered(ctx, datadir.WithRunningChild(*p.cfg))
+		located, _ := datadir.Locate(*p.cfg)
+		return p.registered(ctx, located)
 	}
 
 	if !datadir.UsesStore(dir, p.cfg) { // It may be left from a trial, while the cluster runs elsewhere.

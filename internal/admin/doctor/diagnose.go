@@ -25,16 +25,30 @@ func Diagnose(ctx context.Context, c *config.Config, timeout time.Duration, asCl
 	if d.Redis.Peers.Enabled() {
 		return d.replicated(ctx)
 	}
-	if !d.Redis.Configured && d.Redis.URI == "" && (asClient || !backend.RedisResponds(ctx, d.Redis.Address())) {
-		check := Check{Area: "redis"}
-		report := check.Fail
-		if asClient {
-			report = check.Warn
-		}
-		return append(Run(ctx, d.store, d.foreignFiles), report("the settings name no Redis, and no broker of this user runs its own",
-			"give the broker's settings with --config or --redis-uri, or start 'korvet server'"))
+	if d.Redis.Configured || d.Redis.URI != "" {
+		return d.withRedis(ctx)
+	}
+	if asClient || backend.AwaitsChild(d.Redis) || !backend.RedisResponds(ctx, d.Redis.Address()) {
+		return d.withoutRedis(ctx, asClient)
 	}
 	return d.withRedis(ctx)
+}
+
+// withoutRedis runs the checks that need no Redis, and reports that there is none.
+func (d diagnosis) withoutRedis(ctx context.Context, asClient bool) []Finding {
+	check := Check{Area: "redis"}
+	report := check.Fail
+	if asClient {
+		report = check.Warn
+	}
+
+	missing := report("the settings name no Redis, and no broker of this user runs its own",
+		"give the broker's settings with --config or --redis-uri, or start 'korvet server'")
+	if dir, found := d.childDir(); found {
+		missing = report("no broker of this user runs the child Redis in "+dir,
+			"start the broker, or read its log if it does not start; run this check as its user")
+	}
+	return append(Run(ctx, d.store, d.disk, d.foreignFiles), missing)
 }
 
 // withRedis runs all checks.

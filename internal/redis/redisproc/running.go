@@ -29,6 +29,13 @@ func WasUsed(dir string) bool {
 	return err == nil
 }
 
+// HasFiles reports whether a server has been started in a data directory, or its append-only file was put there.
+func HasFiles(dir string) bool {
+	_, stateErr := os.Stat(filepath.Join(dir, stateFile))
+	_, aofErr := os.Stat(aofPath(dir))
+	return stateErr == nil || aofErr == nil
+}
+
 // HasOwner reports whether a korvet is using a data directory.
 func HasOwner(dir string) bool { return forksafe.IsLocked(filepath.Join(dir, ownerFile)) }
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # test-package.sh [COMMAND...] checks the output of `make dist`: it installs, runs, upgrades, removes and purges the .deb.
 # COMMAND runs while the package is installed, with KORVET_TEST_BINARY=/usr/bin/korvet.
-# It needs root on a Debian without korvet, and redis-server, curl, file, python3, rpm, systemd and bash-completion.
+# It needs root on a Debian without korvet, the git history, and redis-server, curl, file, python3, rpm, systemd and bash-completion.
 set -Eeuo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 root=$PWD arch=$(dpkg --print-architecture) unit=/usr/lib/systemd/system/korvet.service
@@ -49,6 +49,12 @@ stop_service() {
   wait "$service"
 }
 
+expect_record() {
+  start_service
+  korvet_as nobody consume greetings --exit-at-end -b "$kafka" | has '^hello$'
+  stop_service
+}
+
 echo '== archive and .rpm'
 (cd "$root/dist" && sha256sum --check --quiet SHA256SUMS)
 mkdir archive
@@ -71,15 +77,18 @@ bash -c 'source /usr/share/bash-completion/bash_completion; source /usr/share/ba
   __start_korvet 2>/dev/null; echo "${COMPREPLY[@]}"' | has '^describe'
 
 echo '== first record'
-redis=$(free_port) kafka=127.0.0.1:$(free_port) http=http://127.0.0.1:$(free_port)
-redis-server --bind 127.0.0.1 --port "$redis" >/dev/null &
-printf '%s\n' "KORVET_REDIS_URI=redis://127.0.0.1:$redis" "KORVET_BROKER_PORT=${kafka##*:}" "KORVET_HTTP_PORT=${http##*:}" >>/etc/korvet/environment
+kafka=127.0.0.1:$(free_port) http=http://127.0.0.1:$(free_port)
+ports=("KORVET_BROKER_PORT=${kafka##*:}" "KORVET_HTTP_PORT=${http##*:}")
+printf '%s\n' "${ports[@]}" >>/etc/korvet/environment
 start_service
 echo hello | korvet_as nobody produce greetings -b "$kafka"
 curl -fs "$http/topics" | has greetings
 curl -fs "$http/api/v1/topics/greetings/messages" | has '"hello"'
 korvet_as nobody topics create tiered --config remote.storage.enable=true -b "$kafka"
 korvet_as korvet doctor | has 'the catalog responds'
+korvet_as korvet redis check | has 'appendfsync everysec: a crash'
+korvet_as korvet redis check | has '^ok +maxmemory'
+echo first-password | korvet_as korvet users create admin --password-stdin
 korvet_as nobody doctor -b "$kafka" | has 'connected to broker 0'
 korvet_as korvet cluster info | has "$kafka"
 korvet_as korvet tables list | has tiered
@@ -93,13 +102,36 @@ dpkg-deb -Znone --build next next.deb >/dev/null
 dpkg --install next.deb >/dev/null
 has '^# edited' </etc/korvet/korvet.yml
 stop_service # fails if the upgrade stopped it
-start_service
-korvet_as nobody consume greetings --exit-at-end -b "$kafka" | has '^hello$'
-stop_service
+expect_record
 
 echo '== remove and purge'
 dpkg --remove korvet >/dev/null
 [[ ! -e /usr/bin/korvet && -e /etc/korvet/korvet.yml ]]
 dpkg --purge korvet >/dev/null
 [[ ! -e /etc/korvet && -d /var/lib/korvet/tables ]]
+dpkg --install "$deb" >/dev/null
+printf '%s\n' "${ports[@]}" >>/etc/korvet/environment
+expect_record
+dpkg --purge korvet >/dev/null
+rm -r /var/lib/korvet
+
+echo '== upgrade from the packaging of 0.6.0, whose unedited korvet.yml names a Redis'
+redis=$(free_port)
+redis-server --bind 127.0.0.1 --port "$redis" >/dev/null &
+dpkg-deb --raw-extract "$deb" old
+sed -i 's/^Version: .*/&~old/' old/DEBIAN/control
+git -C "$root" show b71c006c:deploy/package/postinstall.sh >old/DEBIAN/postinst
+git -C "$root" show b71c006c:deploy/package/korvet.yml | sed "s/:6379/:$redis/" >old/etc/korvet/korvet.yml
+echo /etc/korvet/korvet.yml >>old/DEBIAN/conffiles
+dpkg-deb -Znone --build old old.deb >/dev/null
+dpkg --install old.deb >/dev/null
+printf '%s\n' "${ports[@]}" >>/etc/korvet/environment
+start_service
+echo hello | korvet_as nobody produce greetings -b "$kafka"
+stop_service
+for package in "$deb" next.deb; do
+  dpkg --install "$package" >/dev/null
+  expect_record
+done
+[[ ! -e /var/lib/korvet/data ]]
 echo ok

@@ -7,10 +7,10 @@ korvet:
   http:
     host: 127.0.0.1
   redis:
-    # Records are as durable as this Redis: turn on appendonly there, and set maxmemory.
-    uri: redis://localhost:6379
+    # With `child: true`, korvet runs its own Redis in data-dir, with an append-only file and a memory limit.
+    # With `uri`, it uses yours (docs/guides/durability.md). Changing from one to the other moves no data.
+    child: true
+    data-dir: /var/lib/korvet/data
   storage:
     remote:
       path: file:///var/lib/korvet/tables
-      # Tiers the largest topics when Redis nears its maxmemory.
-      # overflow: true

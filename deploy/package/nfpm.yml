@@ -16,14 +16,19 @@ scripts:
   preinstall: deploy/package/preinstall.sh
   postinstall: deploy/package/postinstall.sh
   preremove: deploy/package/preremove.sh
+  postremove: deploy/package/postremove.sh
 contents:
   - {src: dist/stage/korvet, dst: /usr/bin/korvet}
   - {dst: /etc/korvet, type: dir} # rpm removes only the directories that it owns
+  - {dst: /usr/share/korvet, type: dir}
   - {dst: /usr/share/doc/korvet, type: dir}
   - {src: deploy/package/korvet.service, dst: /usr/lib/systemd/system/korvet.service}
   - src: deploy/package/korvet.yml
-    dst: /etc/korvet/korvet.yml
-    type: config|noreplace
+    dst: /usr/share/korvet/korvet.yml # postinstall.sh copies it to /etc/korvet
+    file_info: {group: korvet, mode: 0640}
+  - dst: /etc/korvet/korvet.yml
+    type: ghost # or rpm would delete the file of a release up to 0.6.0 in an upgrade
+    packager: rpm
     file_info: {group: korvet, mode: 0640}
   - src: deploy/package/environment
     dst: /etc/korvet/environment

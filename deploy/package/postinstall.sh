@@ -1,5 +1,52 @@
 #!/bin/sh
-# A running broker is not restarted, so that operators can upgrade a cluster one broker at a time.
+# korvet.yml says which Redis has the data. dpkg and rpm replace a packaged file that was not edited, so this script
+# writes it instead, once. It asks no Redis, because that may be down.
 set -e
-if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
+root=${DPKG_ROOT:-}
+settings=$root/etc/korvet/korvet.yml
+state=$root/var/lib/korvet
+
+# restore_saved FILE brings back what rpm has saved at a removal, unless the file has settings of its own.
+restore_saved() {
+  if [ -e "$1.rpmsave" ] && ! grep -qs '^[^#]' "$1"; then
+    mv -f "$1.rpmsave" "$1"
+    echo "korvet: restored $1 from the earlier installation"
+  fi
+}
+
+# ran_without_child succeeds if a service whose settings were deleted has left its files, and none of a child Redis.
+ran_without_child() {
+  [ ! -e "$state/data/redis.json" ] && { [ -d "$state/tables" ] || [ -d "$state/.cache/korvet" ]; }
+}
+
+write_settings() {
+  cp -p "$root/usr/share/korvet/korvet.yml" "$settings.new"
+  if ran_without_child; then
+    sed -i 's|^    child: true$|    uri: redis://localhost:6379|' "$settings.new"
+    echo "korvet: $state is from an installation with a separate Redis, so the settings name localhost:6379"
+  fi
+  mv "$settings.new" "$settings"
+}
+
+# Releases up to 0.6.0 had a comment that empties Redis if it is followed by editing redis.conf.
+correct_advice() {
+  harmful='# Records are as durable as this Redis: turn on appendonly there, and set maxmemory.'
+  safe='# Records are as durable as this Redis. Read docs/guides/durability.md before you edit its redis.conf.'
+  if grep -qsF "$harmful" "$settings"; then
+    sed -i --follow-symlinks "s|$harmful|$safe|" "$settings" || true # it may be read-only
+  fi
+}
+
+# Unless this is an upgrade, dpkg passes "configure" without a version, and rpm passes 1.
+case $1:${2:-} in
+  configure: | 1:)
+    restore_saved "$settings"
+    restore_saved "$root/etc/korvet/environment"
+    if [ ! -e "$settings" ] && [ ! -L "$settings" ]; then write_settings; fi
+    ;;
+esac
+correct_advice
+
+# A running broker is not restarted, so that operators can upgrade a cluster one broker at a time.
+if [ -d "$root/run/systemd/system" ]; then systemctl daemon-reload; fi
 echo 'korvet: review /etc/korvet/korvet.yml, then run: systemctl enable korvet && systemctl restart korvet'

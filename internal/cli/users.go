@@ -81,7 +81,10 @@ func (f *usersFlags) withDirectory(
 		if err != nil {
 			return err
 		}
-		if viaRedis || c.Redis.Configured {
+
+		// The first user of a packaged service must be written to its child Redis, because nobody can log in yet.
+		fileLeadsToChild := c.Redis.URI != "" && !f.broker.named && f.redis.findFile(e) != ""
+		if viaRedis || c.Redis.Configured || fileLeadsToChild {
 			if err := f.redis.checkRedis(e, c, &f.broker); err != nil {
 				return err
 			}

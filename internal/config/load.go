@@ -8,7 +8,10 @@ import (
 	"github.com/korvet-io/korvet/internal/config/units"
 )
 
-const originDefault = "default"
+const (
+	originDefault = "default"
+	originFlag    = "flag"
+)
 
 // Value is the effective value of one setting.
 type Value struct {
@@ -91,6 +94,8 @@ func Load(sources Sources) (*Config, *Values, error) {
 			chosen[row.name] = e
 		}
 	}
+	overrideChild(chosen)
+
 	c, values := &Config{}, &Values{index: map[string]int{}}
 	for i := range settings() {
 		c.set(&settings()[i], chosen, values)

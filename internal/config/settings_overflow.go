@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // overflowSettings returns the rows that let a broker without settings outgrow its Redis.
@@ -24,12 +25,26 @@ func childSettings() []setting {
 	return []setting{
 		{name: "korvet.redis.child", def: "false", field: func(c *Config) any { return &c.Redis.Child },
 			doc: "Starts the child Redis even if a Redis runs on localhost:6379. It listens on `korvet.redis.port` " +
-				"if that is set, and otherwise on a free port."},
+				"if that is set, and otherwise on a free port. A variable or flag that names a Redis overrides it in a file."},
 		{name: "korvet.redis.child-disk-reserve", def: "256MB",
 			field: func(c *Config) any { return &c.Redis.ChildDiskReserve }, check: atLeast(0),
 			doc: "Free space on the disk of `korvet.redis.data-dir` below which " +
 				"[records are refused](../guides/memory.md#when-the-disk-is-full). It counts as at most an eighth of " +
 				"the disk. 0 turns the check off."},
+	}
+}
+
+// overrideChild drops a file's korvet.redis.child if a variable or a flag names a Redis, since those take precedence.
+// The packages' file asks for the child, and their environment file may name another Redis.
+func overrideChild(chosen map[string]entry) {
+	overridesFile := func(field string) bool {
+		e := chosen["korvet.redis."+field]
+		return e.text != "" && (e.env || e.origin == originFlag)
+	}
+
+	namesRedis := slices.ContainsFunc([]string{"uri", "host", "sentinel.master"}, overridesFile)
+	if namesRedis && !overridesFile("child") {
+		delete(chosen, "korvet.redis.child")
 	}
 }
 

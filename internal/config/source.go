@@ -169,7 +169,7 @@ func parseFlags(flags []string) []entry {
 	var entries []entry
 	for _, flag := range flags {
 		name, text, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
-		entries = append(entries, entry{name: name, shown: "--" + name, text: text, origin: "flag"})
+		entries = append(entries, entry{name: name, shown: "--" + name, text: text, origin: originFlag})
 	}
 	return entries
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/backend"
-	"github.com/korvet-io/korvet/internal/health/durability"
 	"github.com/korvet-io/korvet/internal/health/inspect"
 	"github.com/korvet-io/korvet/internal/kafka/relay"
 	"github.com/korvet-io/korvet/internal/redis/mailbox"
@@ -88,12 +87,9 @@ func (h *httpService) runConsole(ctx context.Context, p *parts) {
 	h.console.Store(&console.Cluster{
 		Running: ctx, Metadata: p.store, Client: kafka.Client, Full: p.memory.FullSnapshots, Freshness: p.freshness(),
 		ACLs: p.acls, Advice: p.layoutAdvice(), RequestCopy: p.requestCopy,
-		Durability: durability.Source{
-			Namespace: h.cfg.Namespace, Stale: h.cfg.Broker.StaleAfter, Metadata: p.redis, Messages: p.messages,
-			Peers: h.peerSource(),
-		},
-		Storage:  inspect.Live{Namespace: h.cfg.Namespace, Messages: p.localStore, Tier: p.tier},
-		Registry: newRegistry(p, h.cfg.SchemaRegistry.Level()),
+		Durability: p.durability(),
+		Storage:    inspect.Live{Namespace: h.cfg.Namespace, Messages: p.localStore, Tier: p.tier},
+		Registry:   newRegistry(p, h.cfg.SchemaRegistry.Level()),
 		Status: func(ctx context.Context, broker int32, topic string) (console.BrokerStatus, error) {
 			if broker == self {
 				return status(ctx, topic), nil

@@ -45,7 +45,7 @@ func newKafkaRole(p *parts, schema *topicconfig.Schema) *kafkaRole {
 		ACLs: p.acls, Quotas: p.quotas, Txns: transactions, Shares: shares,
 		Users: p.users, Now: time.Now, Random: rand.Reader, Log: p.log.With(componentKey, "api"),
 		Metrics: p.metrics, Validator: validation.New(p.schemas, p.metrics), Replicas: p.knownReplicas,
-		History: tables.History, Members: p.members.inSync, Primaries: p.localStore,
+		History: tables.History, Reports: newReports(p), Members: p.members.inSync, Primaries: p.localStore,
 	}, apiSettings(&p.cfg, p.opt.Kafka))
 	k.server = server.New(server.Options{
 		Handler: k.handler, Responses: k.handler.FetchMemory(), Settings: server.NewSettings(&p.cfg),

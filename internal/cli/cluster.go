@@ -15,13 +15,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/korvet-io/korvet/internal/admin/clusterinfo"
 	"github.com/korvet-io/korvet/internal/admin/direct"
 	"github.com/korvet-io/korvet/internal/cli/escape"
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/health/clusterinfo"
+	"github.com/korvet-io/korvet/internal/kafka/reportwire"
 )
 
 type clusterFlags struct {
 	redisFlags
+	broker           connectionFlags
 	partitions, json bool
 	timeout          time.Duration
 }
@@ -34,8 +37,9 @@ func newCluster(e *env) *cobra.Command {
 		Long: `Show brokers, Redis shards and replicas, the failures that they survive, lost records, partition leaders and storage
 workers. It reads Redis with a broker's settings, changes nothing, and needs no running broker. Of a replicated cluster
 it also shows the members and the latest election, or why there is no primary.
-Exit code 1: something could not be read; the rest is still shown.` + settingsHelp,
-		Example: `  korvet cluster info --config korvet.yml
+Exit code 1: something could not be read; the rest is still shown.` + reportHelp + settingsHelp,
+		Example: `  korvet cluster info -b broker:9092
+  korvet cluster info --config korvet.yml
   korvet cluster info --redis-uri redis://localhost:6379 --partitions`,
 		Args:        noArgs,
 		Annotations: settingsAnnotation,
@@ -43,6 +47,7 @@ Exit code 1: something could not be read; the rest is still shown.` + settingsHe
 	}
 	flags := info.Flags()
 	f.define(flags)
+	f.broker.define(flags)
 	flags.BoolVar(&f.partitions, "partitions", false, "list each partition's leader and shard")
 	flags.BoolVar(&f.json, "json", false, "print JSON, with all partitions")
 	flags.DurationVar(&f.timeout, "timeout", 10*time.Second, "time limit for reading, once connected")
@@ -57,11 +62,11 @@ Exit code 1: something could not be read; the rest is still shown.` + settingsHe
 }
 
 func (f *clusterFlags) run(ctx context.Context, e *env) error {
-	c, err := f.loadToInspect(e)
-	if err != nil {
-		return err
-	}
-	info, err := direct.ClusterInfo(ctx, c, f.timeout)
+	info, err := report[*clusterinfo.Info]{
+		name: reportwire.Cluster, timeout: f.timeout, settings: &f.redisFlags, broker: &f.broker,
+		direct: func(c *config.Config) (*clusterinfo.Info, error) { return direct.ClusterInfo(ctx, c, f.timeout) },
+	}.read(ctx, e)
+
 	switch {
 	case err != nil:
 	case f.json:

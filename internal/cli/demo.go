@@ -22,7 +22,6 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/cgroup"
 	"github.com/korvet-io/korvet/internal/record"
-	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 
 // demoBroker is the demo's broker id with --redis-uri. Reusing the id of a broker in that cluster would stop that
@@ -98,7 +97,7 @@ func (f *demoFlags) run(ctx context.Context, e *env) error {
 	defer cancel()
 	if f.dataDir == "" {
 		var err error
-		f.dataDir, err = redisproc.DefaultDir("demo")
+		f.dataDir, err = demo.DefaultDir()
 		if err != nil {
 			return fmt.Errorf("%w: name one with --data-dir", err)
 		}

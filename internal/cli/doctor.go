@@ -95,6 +95,10 @@ func (f *doctorFlags) loadSettings(e *env, asClient bool) (_ *config.Config, fin
 		return nil, append(findings,
 			check.Fail(err.Error(), "correct the settings; docs/reference/settings.md lists them"))
 	}
+
+	if !asClient {
+		c = f.orDemo(e, c)
+	}
 	return c, append(findings, check.Pass("the settings are valid"))
 }
 

@@ -12,7 +12,9 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+	"golang.org/x/sys/unix"
 
+	"github.com/korvet-io/korvet/internal/cli/demo"
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/config/secretfile"
 	"github.com/korvet-io/korvet/internal/datadir"
@@ -62,14 +64,53 @@ func (f *redisFlags) load(e *env) (*config.Config, error) {
 
 // loadToInspect is load for a command that changes nothing, and so only warns of another cluster.
 func (f *redisFlags) loadToInspect(e *env) (*config.Config, error) {
+	c, err := f.loadOrDemo(e)
+	if err != nil {
+		return nil, err
+	}
+	f.warnOfOtherCluster(e, c)
+	return c, nil
+}
+
+func (f *redisFlags) warnOfOtherCluster(e *env, c *config.Config) {
+	if err := f.checkRedis(e, c, nil); err != nil {
+		e.warn(err.Error())
+	}
+}
+
+// usesDefaults reports whether neither a flag, a variable nor a readable file says where the installation is.
+func (f *redisFlags) usesDefaults(e *env) bool {
+	if len(e.settings) > 0 || f.namesRedis(e) {
+		return false
+	}
+	file := f.findFile(e)
+	return file == "" || unix.Access(file, unix.R_OK) != nil
+}
+
+func (f *redisFlags) loadOrDemo(e *env) (*config.Config, error) {
 	c, err := f.loadUnchecked(e)
 	if err != nil {
 		return nil, err
 	}
-	if err := f.checkRedis(e, c, nil); err != nil {
-		e.warn(err.Error())
+	return f.orDemo(e, c), nil
+}
+
+// orDemo returns the settings of the running demo if the user has named no cluster and c leads to none, and otherwise c.
+func (f *redisFlags) orDemo(e *env, c *config.Config) *config.Config {
+	settings := demo.RunningSettings()
+	if settings == nil || !f.usesDefaults(e) || e.ambientConnection().named || !datadir.FindsNothing(c) {
+		return c
 	}
-	return c, nil
+
+	ofDemo, _, err := config.Load(config.Sources{NoFile: true, Flags: settings})
+	if err != nil {
+		e.warn("cannot use the running demo: " + err.Error())
+		return c
+	}
+
+	fmt.Fprintln(e.err, "korvet: using the running demo in", ofDemo.Redis.DataDir)
+	located, _ := datadir.Locate(*ofDemo)
+	return located
 }
 
 // loadUnchecked reads the settings. A user who may not read the service's file gets a warning and the defaults.

@@ -2,18 +2,22 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/health/inspect"
+	"github.com/korvet-io/korvet/internal/kafka/reportwire"
 )
 
 // tablesFlags are the flags that the subcommands of korvet tables share.
 type tablesFlags struct {
 	redisFlags
+	broker        connectionFlags // of list and describe
 	noRedis, json bool
 	timeout       time.Duration
 	status        *progress
@@ -33,11 +37,10 @@ func newTables(e *env) *cobra.Command {
 
 const tablesHelp = `
 
-The command reads the object store and Redis directly, with a broker's settings. No broker has to be running.` + settingsHelp
+The command reads the object store and Redis directly, with a broker's settings. No broker has to be running.`
 
-// subcommand adds the common flags and help text.
+// subcommand adds the common flags.
 func (f *tablesFlags) subcommand(cmd *cobra.Command, timeout time.Duration) *cobra.Command {
-	cmd.Long += tablesHelp
 	cmd.Annotations = settingsAnnotation
 	flags := cmd.Flags()
 	f.define(flags)
@@ -47,30 +50,37 @@ func (f *tablesFlags) subcommand(cmd *cobra.Command, timeout time.Duration) *cob
 	return cmd
 }
 
+// reportCommand completes a subcommand that can also ask a broker.
+func (f *tablesFlags) reportCommand(cmd *cobra.Command) *cobra.Command {
+	cmd.Long += tablesHelp + reportHelp + settingsHelp
+	f.broker.define(cmd.Flags())
+	return f.subcommand(cmd, reportwire.Timeout)
+}
+
 func newTablesList(e *env) *cobra.Command {
 	var f tablesFlags
-	return f.subcommand(&cobra.Command{
+	return f.reportCommand(&cobra.Command{
 		Use:   "list",
 		Short: "List tables with their location, size and backlog",
 		Long:  "List tables with their location, their size and the records that are not yet copied.",
-		Example: `  korvet tables list --config korvet.yml
+		Example: `  korvet tables list -b broker:9092
+  korvet tables list --config korvet.yml
   korvet tables list --korvet.storage.remote.path=s3://bucket/prefix --no-redis --json`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return f.with(cmd.Context(), e, func(ctx context.Context, s *inspect.Source) error {
-				list, err := s.Tables(ctx, func(string, string) bool { return true })
-				if err != nil {
-					return err
-				}
-				return tablesPrinter{out: e.out, json: f.json}.list(list)
-			})
+			list, err := readTables(cmd.Context(), e, &f, reportwire.Tables,
+				func(ctx context.Context, s *inspect.Source) ([]*inspect.Table, error) { return s.All(ctx) })
+			if err != nil {
+				return err
+			}
+			return tablesPrinter{out: e.out, json: f.json}.list(list)
 		},
-	}, 5*time.Minute)
+	})
 }
 
 func newTablesDescribe(e *env) *cobra.Command {
 	var f tablesFlags
-	return f.subcommand(&cobra.Command{
+	return f.reportCommand(&cobra.Command{
 		Use:   "describe TOPIC",
 		Short: "Describe a topic's table: partitions, snapshots and files",
 		Long: "Show a table's columns, offsets, snapshots and files, and why it is stale if it is.\n" +
@@ -78,15 +88,16 @@ func newTablesDescribe(e *env) *cobra.Command {
 		Example: `  korvet tables describe orders --config korvet.yml`,
 		Args:    oneTopic,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.with(cmd.Context(), e, func(ctx context.Context, s *inspect.Source) error {
-				list, err := s.Describe(ctx, args[0])
-				if err != nil {
-					return err
-				}
-				return tablesPrinter{out: e.out, json: f.json}.describe(list)
-			})
+			list, err := readTables(cmd.Context(), e, &f, reportwire.TablePrefix+args[0],
+				func(ctx context.Context, s *inspect.Source) ([]inspect.Description, error) {
+					return s.Describe(ctx, args[0])
+				})
+			if err != nil {
+				return err
+			}
+			return tablesPrinter{out: e.out, json: f.json}.describe(list)
 		},
-	}, 5*time.Minute)
+	})
 }
 
 func newTablesVerify(e *env) *cobra.Command {
@@ -95,23 +106,51 @@ func newTablesVerify(e *env) *cobra.Command {
 		Use:   "verify TOPIC",
 		Short: "Check a topic's table for damaged or missing records",
 		Long: `Read every data file of a topic's table. Check it against the table's metadata, look for missing offsets, and compare
-the records that are still in Redis byte for byte. The exit code is 1 if it finds a problem.`,
+the records that are still in Redis byte for byte. The exit code is 1 if it finds a problem.` + tablesHelp + settingsHelp,
 		Example: `  korvet tables verify orders --config korvet.yml --json`,
 		Args:    oneTopic,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.with(cmd.Context(), e, func(ctx context.Context, s *inspect.Source) error {
+			c, err := f.loadToInspect(e)
+			if err != nil {
+				return err
+			}
+			return f.with(cmd.Context(), e, c, func(ctx context.Context, s *inspect.Source) error {
 				return f.verify(ctx, e, s, args[0])
 			})
 		},
 	}, 0)
 }
 
-// with opens Redis and the store for the duration of do.
-func (f *tablesFlags) with(ctx context.Context, e *env, do func(context.Context, *inspect.Source) error) error {
+// readTables gets the report of this name from a broker, or makes it with read.
+func readTables[T any](
+	ctx context.Context, e *env, f *tablesFlags, name string, read func(context.Context, *inspect.Source) (T, error),
+) (result T, _ error) {
+	r := report[T]{name: name, needsTier: true, timeout: f.timeout, settings: &f.redisFlags, broker: &f.broker}
+	r.direct = func(c *config.Config) (T, error) {
+		err := f.with(ctx, e, c, func(ctx context.Context, s *inspect.Source) (err error) {
+			result, err = read(ctx, s)
+			return err
+		})
+		return result, err
+	}
+	if !f.noRedis {
+		return r.read(ctx, e)
+	}
+
+	if r.namesBroker() {
+		return result, usageError{errors.New("--no-redis reads the store itself, so give its settings instead of a broker")}
+	}
 	c, err := f.loadToInspect(e)
 	if err != nil {
-		return err
+		return result, err
 	}
+	return r.direct(c)
+}
+
+// with opens Redis and the store for the duration of do.
+func (f *tablesFlags) with(
+	ctx context.Context, e *env, c *config.Config, do func(context.Context, *inspect.Source) error,
+) error {
 	ctx, cancel := withOptionalTimeout(ctx, f.timeout)
 	defer cancel()
 	if err := direct.CheckDirectory(ctx, c); err != nil {

@@ -21,29 +21,6 @@ type tablesPrinter struct {
 	json bool
 }
 
-// tableDescription is a table with its snapshots and files.
-type tableDescription struct {
-	*inspect.Table
-	History  []snapshotDescription `json:"history"`
-	Data     []inspect.File        `json:"data"`
-	Columns  []inspect.Column      `json:"columns"`
-	Backfill inspect.Backfill      `json:"backfill"`
-	Unfilled []inspect.Unfilled    `json:"unfilled"`
-	Hints    []inspect.Hint        `json:"hints"`
-
-	Clustering *inspect.Clustering `json:"clustering,omitempty"`
-}
-
-type snapshotDescription struct {
-	ID        int64             `json:"id"`
-	Parent    int64             `json:"parent,omitempty"`
-	At        int64             `json:"at"` // ms
-	Operation string            `json:"operation"`
-	Current   bool              `json:"current"`
-	Own       bool              `json:"own"` // committed by the storage worker
-	Summary   map[string]string `json:"summary"`
-}
-
 func (p tablesPrinter) list(list []*inspect.Table) error {
 	if p.json {
 		if list == nil {
@@ -107,17 +84,7 @@ func lagText(records, bytes, ms int64) string {
 		(time.Duration(ms) * time.Millisecond).Round(time.Second))
 }
 
-func (p tablesPrinter) describe(list []*inspect.Table) error {
-	all := []tableDescription{}
-	for _, t := range list {
-		d := tableDescription{Table: t, History: []snapshotDescription{}, Data: t.DataFiles(), Columns: t.Columns(),
-			Backfill: t.Backfill(), Unfilled: t.Unfilled(), Hints: t.Hints(), Clustering: t.Clustering()}
-		for _, s := range t.History() {
-			d.History = append(d.History, snapshotDescription{ID: s.ID, Parent: s.Parent, At: s.AtMs,
-				Operation: s.Operation, Current: s.Current, Own: s.Own, Summary: s.Summary})
-		}
-		all = append(all, d)
-	}
+func (p tablesPrinter) describe(all []inspect.Description) error {
 	if p.json {
 		return printJSON(p.out, all)
 	}
@@ -133,7 +100,7 @@ func (p tablesPrinter) describe(list []*inspect.Table) error {
 }
 
 // printReconciled lists the reconciler's progress at the partitions that have used the shared layout.
-func printReconciled(w io.Writer, d *tableDescription) {
+func printReconciled(w io.Writer, d *inspect.Description) {
 	header := "\nPARTITION\tLAST RECONCILED OFFSET\tLAG\tOLDEST\tL0 BYTES\n"
 	for _, part := range d.Partitions {
 		if l := part.Log; l != nil && l.LastReconciled != nil {
@@ -145,7 +112,7 @@ func printReconciled(w io.Writer, d *tableDescription) {
 	}
 }
 
-func printColumns(w io.Writer, d *tableDescription) {
+func printColumns(w io.Writer, d *inspect.Description) {
 	heading := "JSON FIELD"
 	if slices.ContainsFunc(d.Columns, func(c inspect.Column) bool { return c.FromSchema }) {
 		heading = "FIELD"
@@ -168,7 +135,7 @@ func printColumns(w io.Writer, d *tableDescription) {
 }
 
 // printNotes lists what the user may have to act on. It comes last, where long lists cannot push it off the screen.
-func printNotes(w io.Writer, d *tableDescription) {
+func printNotes(w io.Writer, d *inspect.Description) {
 	if r := d.Stale; r != nil {
 		fmt.Fprintf(w, "\nstale: %s\n  fix: %s\n", escape.Line(r.Message), r.Fix)
 	}
@@ -223,7 +190,7 @@ func clusteringLines(c *inspect.Clustering) string {
 	return c.Message + "\n"
 }
 
-func (p tablesPrinter) one(d *tableDescription) error {
+func (p tablesPrinter) one(d *inspect.Description) error {
 	fmt.Fprintf(p.out, "table %s, %s: topic %s, id %s\n%s\n", orDash(d.Name), d.State, orDash(d.Topic), d.TopicID,
 		orDash(d.Location))
 	fmt.Fprintf(p.out, "metadata v%d, %s, changed %s, %s, fence %d\n", d.Version, sizeText(int64(d.MetadataBytes)),
@@ -261,7 +228,7 @@ func (p tablesPrinter) one(d *tableDescription) error {
 	return p.problems([]*inspect.Table{d.Table})
 }
 
-func printFiles(w io.Writer, d *tableDescription) {
+func printFiles(w io.Writer, d *inspect.Description) {
 	fmt.Fprintln(w, "\nFILE\tOFFSETS\tROWS\tBYTES\tTIMES")
 	for _, f := range d.Data {
 		rows := fmt.Sprint(f.Rows)

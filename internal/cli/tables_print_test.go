@@ -9,7 +9,7 @@ import (
 )
 
 func TestALargeTablesDescriptionEndsWithItsHints(t *testing.T) {
-	d := &tableDescription{
+	d := &inspect.Description{
 		Table: &inspect.Table{},
 		Data:  slices.Repeat([]inspect.File{{Location: "a.parquet"}}, 50),
 		Hints: []inspect.Hint{{Message: "a hint", Fix: "a fix"}},

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/korvet-io/korvet/internal/admin/clusterinfo"
+	"github.com/korvet-io/korvet/internal/health/clusterinfo"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/test/harness"

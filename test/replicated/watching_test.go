@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/korvet-io/korvet/internal/admin/clusterinfo"
+	"github.com/korvet-io/korvet/internal/health/clusterinfo"
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"

@@ -5,9 +5,9 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/korvet-io/korvet/internal/admin/clusterinfo"
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/health/clusterinfo"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )

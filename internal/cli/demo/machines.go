@@ -84,7 +84,7 @@ func newDirectory(parent string) (string, error) {
 	if err := os.MkdirAll(parent, 0o700); err != nil {
 		return "", err
 	}
-	return os.MkdirTemp(parent, "machines-")
+	return os.MkdirTemp(parent, machinesPrefix)
 }
 
 func (m *Machines) secretFile() string { return filepath.Join(m.Dir, "secret") }
@@ -100,8 +100,8 @@ func (m *Machines) settings(id int) []string {
 		"korvet.broker.host=" + loopback, "korvet.broker.port=" + port(m.kafka[id]),
 		"korvet.http.host=" + loopback, "korvet.http.port=" + port(m.http[id]),
 		"korvet.redis.data-dir=" + m.dataDir(id),
-		"korvet.storage.remote.path=file://" + filepath.Join(m.Dir, "tier"), // for what overflows
-		"korvet.memory-budget=256MB", "korvet.redis.child-maxmemory=256MB",  // they share this machine
+		tierSetting(m.Dir),                                                 // for what overflows
+		"korvet.memory-budget=256MB", "korvet.redis.child-maxmemory=256MB", // they share this machine
 		"korvet.broker.shutdown-timeout=1s", // they stop only when the clients have finished
 	}
 }

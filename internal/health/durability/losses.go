@@ -56,3 +56,12 @@ func (s Source) Acknowledge(ctx context.Context, untilMs int64) ([]metadata.Loss
 	losses = slices.DeleteFunc(losses, func(l metadata.Loss) bool { return l.TimeMs > untilMs })
 	return losses, metadata.AcknowledgeLosses(ctx, s.Metadata, s.Namespace, losses)
 }
+
+// HideTopics removes from the losses the names of the topics that are not visible.
+func (r *Report) HideTopics(visible func(topic string) bool) {
+	for i, loss := range r.Losses {
+		if loss.Topic != "" && !visible(loss.Topic) {
+			r.Losses[i].Topic = "(hidden)"
+		}
+	}
+}

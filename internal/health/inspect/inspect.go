@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/korvet-io/korvet/internal/config/redact"
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/health/freshness"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
@@ -33,7 +34,11 @@ type Source struct {
 	MaxValueBytes int
 	// StaleReason explains a topic's table, from Redis. It may be nil.
 	StaleReason func(ctx context.Context, topic string) (*freshness.Reason, error)
+	// Hides reports whether a topic's tables are left out. It may be nil.
+	Hides func(topic string) bool
 }
+
+func (s *Source) hides(topic string) bool { return s.Hides != nil && s.Hides(topic) }
 
 // Table is a table and the logs of its topic.
 type Table struct {
@@ -98,6 +103,11 @@ type registry struct {
 	byLocation map[string]metadata.Table
 }
 
+// All describes every table, sorted by location.
+func (s *Source) All(ctx context.Context) ([]*Table, error) {
+	return s.Tables(ctx, func(string, string) bool { return true })
+}
+
 // Tables describes the tables for which wanted returns true, sorted by location.
 func (s *Source) Tables(ctx context.Context, wanted func(table, topic string) bool) ([]*Table, error) {
 	known, err := s.readRegistry(ctx)
@@ -111,7 +121,7 @@ func (s *Source) Tables(ctx context.Context, wanted func(table, topic string) bo
 		if registered {
 			f.Name = entry.Name
 		}
-		if wanted(f.Name, f.Topic) {
+		if wanted(f.Name, f.Topic) && !s.hides(cmp.Or(f.Topic, entry.Topic)) {
 			list = append(list, s.table(ctx, f, known, registered))
 		}
 		return nil
@@ -119,8 +129,10 @@ func (s *Source) Tables(ctx context.Context, wanted func(table, topic string) bo
 	if err != nil {
 		return nil, err
 	}
+
+	shown := func(table, topic string) bool { return wanted(table, topic) && !s.hides(topic) }
 	for _, entry := range known.byLocation { // registered, but not in the store
-		if wanted(entry.Name, entry.Topic) {
+		if shown(entry.Name, entry.Topic) {
 			t := &Table{
 				Name: entry.Name, Topic: entry.Topic, TopicID: entry.TopicID, Location: entry.Location,
 				State: StateReserved, Partitions: []Part{},
@@ -129,7 +141,7 @@ func (s *Source) Tables(ctx context.Context, wanted func(table, topic string) bo
 			list = append(list, t)
 		}
 	}
-	list = append(list, topicsWithoutTable(known.remains, list, wanted)...)
+	list = append(list, topicsWithoutTable(known.remains, list, shown)...)
 	slices.SortFunc(list, func(a, b *Table) int {
 		return cmp.Or(strings.Compare(a.Location, b.Location), strings.Compare(a.Topic, b.Topic))
 	})
@@ -246,7 +258,7 @@ func (t *Table) damaged(err error) {
 	if t.State != StateDeleting { // missing files are expected during a deletion
 		t.State = StateDamaged
 	}
-	t.Problem = err.Error()
+	t.Problem = redact.Text(err.Error())
 }
 
 func partOf(partition int32, end int64, files []tables.File) Part {
@@ -268,25 +280,6 @@ func (s *Source) Find(ctx context.Context, name string) ([]*Table, error) {
 	if err == nil && len(list) == 0 {
 		err = fmt.Errorf("there is no table or tiered topic named %s in %s: 'korvet tables list' shows the names",
 			name, s.NamespaceFolder())
-	}
-	return list, err
-}
-
-// Describe is Find with the reasons why the tables are stale. If the store cannot be read, the error also says why the
-// topic's copies fail.
-func (s *Source) Describe(ctx context.Context, name string) ([]*Table, error) {
-	if s.StaleReason == nil {
-		return s.Find(ctx, name)
-	}
-	reason, _ := s.StaleReason(ctx, name) // first, since a store that hangs uses up the time; errors recur below
-	list, err := s.Find(ctx, name)
-	if err != nil && reason != nil && reason.Cause == freshness.Failing {
-		return nil, fmt.Errorf("%w\ntopic %s: %s", err, name, reason.Message)
-	}
-	for _, t := range list {
-		if err == nil && t.State != StateDeleting && t.State != StateUnknown {
-			t.Stale, err = s.StaleReason(ctx, t.Topic)
-		}
 	}
 	return list, err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/kafka/reportwire"
 	"github.com/korvet-io/korvet/internal/metadata"
 )
 
@@ -27,6 +28,10 @@ const maxDescribedResources = 10_000
 type configs []kmsg.DescribeConfigsResponseResourceConfig
 
 func (h *configHandler) describeConfigs(c *call, req *kmsg.DescribeConfigsRequest) kmsg.Response {
+	if name, ok := reportwire.Requested(req); ok && h.reports != nil {
+		return h.describeReport(c, name)
+	}
+
 	resp := kmsg.NewPtrDescribeConfigsResponse()
 	seen := map[string]bool{}
 	deadline := time.Now().Add(historyWait)

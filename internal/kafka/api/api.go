@@ -37,6 +37,7 @@ type Deps struct {
 	Members    Members
 	Primaries  batchlimit.Primaries
 	History    HistoryReader
+	Reports    Reports
 	Schema     *topicconfig.Schema
 	Now        func() time.Time
 	Random     io.Reader // for session and producer ids; must be safe for concurrent use

@@ -13,6 +13,7 @@ type configHandler struct {
 	configs DynamicConfigs
 	loggers Loggers
 	history HistoryReader
+	reports Reports
 	schema  *topicconfig.Schema
 	log     *slog.Logger
 
@@ -30,6 +31,7 @@ func newConfigHandler(d *Deps, s *Settings, shared *collaborators) *configHandle
 		configs: d.Configs,
 		loggers: d.Loggers,
 		history: d.History,
+		reports: d.Reports,
 		schema:  d.Schema,
 		log:     d.Log,
 

@@ -16,11 +16,7 @@ const shownLosses = 10
 // readDurability hides the names of topics that the caller may not describe.
 func readDurability(ctx context.Context, q *request) (*durability.Report, error) {
 	report, err := q.Durability.Read(ctx)
-	for i, loss := range report.Losses {
-		if loss.Topic != "" && !q.access.Allows(acl.Describe, acl.Topic, loss.Topic) {
-			report.Losses[i].Topic = "(hidden)"
-		}
-	}
+	report.HideTopics(q.access.AllowsTopic)
 	return report, err
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/korvet-io/korvet/internal/config/redact"
 	"github.com/korvet-io/korvet/internal/health/durability"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
@@ -94,6 +95,19 @@ func WithoutPrimary(p *durability.Peers) *Info {
 	info.Durability = p.Report()
 	info.Problems = []string{"brokers, topics and losses cannot be read without a primary"}
 	return info
+}
+
+// Restrict prepares the description for a client: it leaves out the topics that are not visible, and masks secrets.
+func (info *Info) Restrict(visible func(topic string) bool) {
+	info.Topics = slices.DeleteFunc(info.Topics, func(t Topic) bool { return !visible(t.Name) })
+	info.Durability.HideTopics(visible)
+
+	for i, w := range info.Workers {
+		info.Workers[i].Failure = redact.Text(w.Failure)
+	}
+	for i, problem := range info.Problems {
+		info.Problems[i] = redact.Text(problem)
+	}
 }
 
 // Read describes the installation. Its parts are read concurrently, so that an unreachable shard hides only what it holds.

@@ -1,0 +1,105 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/config/redact"
+	"github.com/korvet-io/korvet/internal/health/clusterinfo"
+	"github.com/korvet-io/korvet/internal/health/durability"
+	"github.com/korvet-io/korvet/internal/health/freshness"
+	"github.com/korvet-io/korvet/internal/health/inspect"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/security/acl"
+)
+
+const (
+	// clusterReportTimeout is below the command's own, so that a shard that is down hides only what it holds.
+	clusterReportTimeout = 5 * time.Second
+	// maxTableReports run at a time, because each holds its tables' lists of files in memory.
+	maxTableReports = 2
+)
+
+// reports implements api.Reports with the code that the commands run on Redis and the store.
+type reports struct {
+	parts      *parts
+	tableSlots *semaphore.Weighted
+}
+
+func newReports(p *parts) reports { return reports{p, semaphore.NewWeighted(maxTableReports)} }
+
+func (p *parts) durability() durability.Source {
+	return durability.Source{
+		Namespace: p.cfg.Namespace, Stale: p.cfg.Broker.StaleAfter, Metadata: p.redis, Messages: p.messages,
+		Peers: p.peerSource(),
+	}
+}
+
+func (r reports) Cluster(ctx context.Context, access acl.Access) any {
+	ctx, cancel := context.WithTimeout(ctx, clusterReportTimeout)
+	defer cancel()
+
+	p := r.parts
+	info := clusterinfo.Source{
+		Namespace: p.cfg.Namespace, Stale: p.cfg.Broker.StaleAfter, Metadata: p.redis, Messages: p.localStore,
+		Durability: p.durability(),
+	}.Read(ctx)
+	info.Restrict(access.AllowsTopic)
+	return info
+}
+
+func (r reports) Tables(ctx context.Context, access acl.Access) (any, error) {
+	return r.inspect(ctx, access, func(s *inspect.Source) (any, error) { return s.All(ctx) })
+}
+
+func (r reports) Table(ctx context.Context, access acl.Access, name string) (any, error) {
+	return r.inspect(ctx, access, func(s *inspect.Source) (any, error) { return s.Describe(ctx, name) })
+}
+
+// inspect calls read with the tables whose topics the caller may read, as the REST catalog requires.
+func (r reports) inspect(ctx context.Context, access acl.Access, read func(*inspect.Source) (any, error)) (any, error) {
+	p := r.parts
+	if p.tier == nil {
+		return nil, errors.New("the broker has no tables, because " + backend.RemotePathSetting + " is not set")
+	}
+	if err := r.tableSlots.Acquire(ctx, 1); err != nil {
+		return nil, fmt.Errorf("wait for other reports: %w", err)
+	}
+	defer r.tableSlots.Release(1)
+
+	report, err := read(&inspect.Source{
+		Settings: p.tier.Settings, Store: p.tier.Store, Messages: p.localStore,
+		Metadata: &metadata.Restorer{Redis: p.redis, Namespace: p.cfg.Namespace, Stale: p.cfg.Broker.StaleAfter},
+		Hides:    func(topic string) bool { return !mayReadTable(access, topic) },
+		StaleReason: func(ctx context.Context, topic string) (*freshness.Reason, error) {
+			return r.staleReason(ctx, access, topic)
+		},
+	})
+	if err != nil {
+		return nil, errors.New(redact.Text(err.Error()))
+	}
+	return report, nil
+}
+
+// mayReadTable takes "" for a damaged table whose topic is not known, and to which any ACL might apply.
+func mayReadTable(access acl.Access, topic string) bool {
+	if topic == "" {
+		return access.Unrestricted()
+	}
+	return access.Allows(acl.Read, acl.Topic, topic)
+}
+
+func (r reports) staleReason(ctx context.Context, access acl.Access, name string) (*freshness.Reason, error) {
+	topic := topicNamed(r.parts.store, name)
+	if topic == nil || !mayReadTable(access, name) {
+		return nil, nil
+	}
+
+	reasons, err := r.parts.freshness().Explain(ctx, []*metadata.Topic{topic}, access)
+	return reasons[topic.ID], err
+}

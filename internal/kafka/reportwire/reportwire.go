@@ -1,0 +1,51 @@
+// Package reportwire defines korvet's extension of DescribeConfigs, with which a command that has only a broker's address
+// gets what it would otherwise read from Redis and the store. It uses the Kafka port because clients cannot discover the
+// HTTP port, and the console may be off or refuse other machines.
+//
+// A request names one report as the only setting of the cluster-wide broker resource. The setting's value is the report
+// in JSON. Other brokers ignore names that they do not know.
+package reportwire
+
+import (
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const prefix = "korvet.report."
+
+// The names of the reports.
+const (
+	Cluster     = prefix + "cluster" // korvet cluster info
+	Tables      = prefix + "tables"  // korvet tables list
+	TablePrefix = prefix + "table."  // korvet tables describe; the name of a topic or table follows
+)
+
+// Timeout is how long a broker works on a report at most.
+const Timeout = 5 * time.Minute
+
+// minVersion is the first version of DescribeConfigs whose strings can exceed 32 KiB.
+const minVersion = 4
+
+// Request returns the request for a report.
+func Request(name string) *kmsg.DescribeConfigsRequest {
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	req.Resources = []kmsg.DescribeConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeBroker, ConfigNames: []string{name}},
+	}
+	return req
+}
+
+// Requested returns the name of the report that a request asks for, if it asks for one.
+func Requested(req *kmsg.DescribeConfigsRequest) (name string, ok bool) {
+	if req.Version < minVersion || len(req.Resources) != 1 {
+		return "", false
+	}
+
+	r := &req.Resources[0]
+	if r.ResourceType != kmsg.ConfigResourceTypeBroker || r.ResourceName != "" || len(r.ConfigNames) != 1 {
+		return "", false
+	}
+	return r.ConfigNames[0], strings.HasPrefix(r.ConfigNames[0], prefix)
+}

@@ -106,6 +106,7 @@ func (g *guards) watch(ctx context.Context) {
 			emptied, resume = nil, time.After(emptyPause)
 			g.log.Error("Redis has lost its data, and without " + backend.RemotePathSetting + " there is nothing " +
 				"to recover it from: continuing with an empty Redis")
+			g.lossCheck.warnOfSnapshot(ctx, g.log)
 			for _, r := range g.all() {
 				expected, _ := r.Expected()
 				// the next check repeats it
@@ -121,6 +122,8 @@ func (g *guards) watch(ctx context.Context) {
 // clients get the retriable errors of a Redis that is unreachable.
 func (g *guards) awaitRecovery(ctx context.Context) {
 	g.log.Error("Redis does not hold this cluster's data: nothing is written to it any more", "error", g.halt.Err())
+	g.lossCheck.warnOfSnapshot(ctx, g.log)
+
 	for logged, tick := "", time.Tick(haltedPoll); ; {
 		var err error
 		for _, r := range g.all() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"github.com/redis/rueidis"
 
@@ -14,12 +15,15 @@ import (
 )
 
 // errLost marks a Redis that lacks data which the object store shows that it had.
-var errLost = errors.New("run korvet recover with the same settings to restore the cluster")
+var errLost = errors.New("bring its old data back if you can, and otherwise " +
+	"run korvet recover with the same settings to restore the cluster")
 
 // lossCheck searches the object store for data that Redis has lost. One goroutine at a time uses it.
 type lossCheck struct {
 	cfg    *config.Config
 	source *recovery.Source // nil until the first search
+
+	advised string // what warnOfSnapshot has logged last
 }
 
 // checkAtStart fails if a Redis is empty, or has an empty shard, while the object store has tables or a backup,
@@ -52,6 +56,15 @@ func (l *lossCheck) checkAtStart(ctx context.Context, client rueidis.Client, use
 		}
 	}
 	return nil
+}
+
+// warnOfSnapshot logs where an empty Redis may still have its data. It must precede the first write to that Redis.
+func (l *lossCheck) warnOfSnapshot(ctx context.Context, log *slog.Logger) {
+	advice := backend.SnapshotAdvice(ctx, l.cfg)
+	if advice != "" && advice != l.advised {
+		log.Warn("Redis holds no installation; " + advice)
+	}
+	l.advised = advice
 }
 
 // evidenceSearch is recovery.Evidence or recovery.BackupEvidence.

@@ -110,6 +110,7 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 	if err != nil {
 		return err
 	}
+	check.warnOfSnapshot(ctx, p.log)
 	if err := p.openFollower(ctx); err != nil {
 		return err
 	}

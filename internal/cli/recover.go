@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/recovery"
 )
 
@@ -51,6 +52,12 @@ func (f *recoverFlags) run(ctx context.Context, e *env) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
+
+	advice := backend.SnapshotAdvice(ctx, c)
+	if advice != "" {
+		e.warn(advice)
+	}
+
 	defer e.startProgress("recovering topics from their tables").stop()
 	options := direct.RecoverOptions{Version: version(), DryRun: f.dryRun, Backup: f.backup, Out: e.err}
 	plan, err := direct.Recover(ctx, c, options)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -108,15 +107,7 @@ func details(f redischeck.Finding) []string {
 	if f.Why != "" {
 		lines = append(lines, "why: "+f.Why)
 	}
-	fix := f.Cure
-	if len(f.Settings) > 0 {
-		if fix != "" {
-			fix += "; "
-		}
-		fix += "in redis.conf: " + strings.Join(f.Settings, ", ") + "; now: CONFIG SET " +
-			strings.Join(f.Settings, ", CONFIG SET ")
-	}
-	if fix != "" {
+	if fix := f.Remedy(); fix != "" {
 		lines = append(lines, "fix: "+fix)
 	}
 	return lines

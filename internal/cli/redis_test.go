@@ -21,7 +21,7 @@ func TestRedisCheckReportsProblemsWithFixes(t *testing.T) {
 	}
 	for _, want := range []string{
 		"Redis at " + redis.Addr() + ", for metadata and messages\nerror    eviction", "why: when memory runs out",
-		"fix: in redis.conf", "now: CONFIG SET maxmemory-policy noeviction",
+		"fix: run CONFIG SET maxmemory-policy noeviction, and put the same in redis.conf",
 		"warning  persistence", "ok       trims", "1 error, ",
 	} {
 		if !strings.Contains(out, want) {

@@ -141,7 +141,8 @@ func findForeignKey(ctx context.Context, client rueidis.Client, namespace string
 
 func foreignKeyError(namespace, key, problem string) error {
 	return fmt.Errorf("check namespace %s: key %s %s and is not in korvet's format (another product's data?): "+
-		"choose another korvet.namespace or another Redis, or remove the keys %s:*", namespace, key, problem, namespace)
+		"choose another korvet.namespace or another Redis; remove the keys %s:* only if no application needs them",
+		namespace, key, problem, namespace)
 }
 
 func escapeGlob(s string) string {

@@ -57,7 +57,8 @@ func openDisk(dataDir string, id, size int) (*disk, error) {
 	s, err := readStored(d.dir)
 	switch {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("%w: empty the data directory, and this machine copies the data from the others", err)
+		return nil, fmt.Errorf("%w: if the file is damaged and the other members have a primary, "+
+			"move the data directory away, and this machine copies the data from them", err)
 	case s.Cluster == "":
 		s = stored{ID: id, Record: election.Record{State: election.Initial(size)}}
 	case s.ID != id:

@@ -41,7 +41,7 @@ func chooseEntry(v *view, addresses []string) entry {
 	switch {
 	case len(members) > 0 && own.Position.HasData:
 		return entry{blocked: fmt.Sprintf("%s has data of its own, and does not join the cluster on %s: "+
-			"empty the data directories whose data is not wanted", addresses[v.self], list(members))}
+			"move away the data directories whose data is not wanted", addresses[v.self], list(members))}
 	case running != "":
 		return entry{join: running}
 	case len(members) > 0:
@@ -51,7 +51,7 @@ func chooseEntry(v *view, addresses []string) entry {
 		return entry{blocked: "a new cluster needs all of its machines: waiting for " + list(absent)}
 	case len(holders) > 1:
 		return entry{blocked: fmt.Sprintf("%s each have data, and a cluster can begin with that of only one: "+
-			"empty the data directories whose data is not wanted", list(holders))}
+			"move away the data directories whose data is not wanted", list(holders))}
 	case founder != v.self:
 		return entry{blocked: "waiting for " + addresses[founder] + " to begin the cluster"}
 	}

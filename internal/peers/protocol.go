@@ -86,7 +86,7 @@ func checkSameCluster(a, b string) error {
 		return nil
 	}
 	return mismatchf("the data directories belong to different clusters, %s and %s: "+
-		"empty the one whose data is not wanted", min(a, b), max(a, b))
+		"check korvet.peers, or move away the one whose data is not wanted", min(a, b), max(a, b))
 }
 
 // caller opens connections to members. It is safe for concurrent use.

@@ -49,6 +49,8 @@ func checkPrimaries(ctx context.Context, r config.Redis, usedFor string, use red
 		return nil, err
 	}
 	defer client.Close()
+
+	use.Child = r.Child
 	nodes := client.Nodes()
 	reports, failures := make([]RedisReport, len(nodes)), make([]error, len(nodes))
 	var wg sync.WaitGroup

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/admin/direct"
+	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore"
 	"github.com/korvet-io/korvet/internal/recovery"
@@ -35,7 +36,8 @@ func (d diagnosis) recovery(ctx context.Context, s *direct.Storage) []Finding {
 	}
 	if found.Incomplete() {
 		if evidence, _ := recovery.Evidence(ctx, s.EvidenceSource(), found.ClusterID); evidence != "" {
-			return []Finding{check.Fail("Redis has lost data: the store holds "+evidence, fix)}
+			return []Finding{check.Fail("Redis has lost data: the store holds "+evidence,
+				"bring its old data back if you can, and otherwise "+fix)}
 		}
 		return nil
 	}
@@ -44,6 +46,15 @@ func (d diagnosis) recovery(ctx context.Context, s *direct.Storage) []Finding {
 	}
 	findings := slices.Concat(d.strandedTables(ctx, s), d.rewound(ctx, s, found), unfinishedMove(ctx, s))
 	return append(findings, d.backupState(ctx, s, found))
+}
+
+// ignoredSnapshot says where an empty Redis may still have its data.
+func (d diagnosis) ignoredSnapshot(ctx context.Context) []Finding {
+	advice := backend.SnapshotAdvice(ctx, d.Config)
+	if advice == "" {
+		return nil
+	}
+	return []Finding{Check{Area: "recovery"}.Warn("Redis holds no installation", advice)}
 }
 
 // unfinishedMove warns of a copy that retention and erasures do not reach. Other checks report a failure of the store.

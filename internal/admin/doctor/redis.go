@@ -74,9 +74,6 @@ func sentinels(r config.Redis) Step {
 // Redis converts the findings of package redischeck, and only counts those that passed.
 func (c Check) Redis(all []redischeck.Finding) (findings []Finding) {
 	for _, f := range all {
-		if len(f.Settings) > 0 {
-			f.Cure = strings.TrimPrefix(f.Cure+"; set in redis.conf and with CONFIG SET", "; ")
-		}
 		if f.Level != redischeck.OK {
 			findings = append(findings,
 				Finding{c, f.Level, strings.TrimSuffix(f.Seen+"; "+f.Why, "; "), cmp.Or(f.Remedy(), RedisFix)})

@@ -122,7 +122,8 @@ func (m *Migration) deliver(ctx context.Context, parts []Part, batches map[int32
 	for _, p := range parts {
 		if bases[p.Target] != p.Base {
 			return fmt.Errorf("partition %d of %s: records are at offset %d, not at %d: "+
-				"another producer writes to it; delete it and %s, and start again", p.Target, m.target.Name,
+				"another producer writes to it; stop that producer and save its records, "+
+				"then delete the topic and %s, and start again", p.Target, m.target.Name,
 				bases[p.Target], p.Base, JournalName(m.o.Target))
 		}
 		m.ends[p.Target] = p.Base + p.Count

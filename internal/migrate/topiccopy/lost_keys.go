@@ -60,6 +60,6 @@ func (m *Migration) checkLostKeys(ctx context.Context, lost lostKeys) error {
 		return nil
 	}
 	return fmt.Errorf("%s keeps %s that %s has deleted, because the tombstones expired before they were copied: "+
-		"delete it and %s, and start again", m.target.Name, kafkaadmin.Count(count, "key"), m.source.Name,
+		"delete %[1]s and %[4]s, and start again", m.target.Name, kafkaadmin.Count(count, "key"), m.source.Name,
 		JournalName(m.o.Target))
 }

@@ -185,7 +185,7 @@ func (m *Migration) targetPartitions() int32 {
 // checkEmpty checks that an existing topic can be the target.
 func (m *Migration) checkEmpty(ctx context.Context, t *topic, partitions int32) error {
 	if int32(len(t.Leaders)) != partitions {
-		return fmt.Errorf("topic %s exists with %d partitions, not %d: delete it, or pass --partitions %d", t.Name,
+		return fmt.Errorf("topic %s exists with %d partitions, not %d: choose another name, or pass --partitions %d", t.Name,
 			len(t.Leaders), partitions, len(t.Leaders))
 	}
 	ends, err := listOffsets(ctx, m.o.To, t, kafkaadmin.LastStable)
@@ -194,7 +194,7 @@ func (m *Migration) checkEmpty(ctx context.Context, t *topic, partitions int32) 
 	}
 	if slices.Max(ends) > 0 {
 		return fmt.Errorf("topic %s holds records, or once did, that are not from a migration: "+
-			"delete it or choose another name", t.Name)
+			"choose another name, or delete it if nobody needs them", t.Name)
 	}
 	return nil
 }

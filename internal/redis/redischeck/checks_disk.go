@@ -17,7 +17,8 @@ func persistence(f Facts, _ Use) []Finding {
 			found.Seen = "neither an append-only file nor snapshots"
 		}
 		found.Why = "a crash loses the records acknowledged since the last snapshot"
-		found.Settings = []string{"appendonly yes", "appendfsync everysec"}
+		found.Cure = appendOnlyCure
+		found.Settings = []string{appendOnly, "appendfsync everysec"}
 	case fsync == "no":
 		found.Level, found.Seen = Warning, "append-only file, appendfsync no"
 		found.Why = "a power cut loses writes that were not yet flushed to disk, half a minute or more"

@@ -36,6 +36,26 @@ func eviction(f Facts, _ Use) []Finding {
 	return one(found)
 }
 
+const fullCure = "raise maxmemory if the machine has room, or give large topics a table; " +
+	"lower retention.ms and retention.bytes, or run 'korvet topics trim', only to delete records"
+
+// suggestLimit adds a maxmemory to a finding, unless Redis would at once refuse writes or evict streams under it.
+func suggestLimit(found *Finding, f Facts) {
+	limit := int64(4096 * mib)
+	if total := f.number("total_system_memory"); total > 0 {
+		limit = max(64*mib, total*6/10)
+	}
+
+	switch {
+	case strings.HasPrefix(f.Info["maxmemory_policy"], "allkeys-"):
+		found.Cure = "correct maxmemory-policy first, because a limit would make Redis evict records"
+	case f.number("used_memory")*10 >= limit*9:
+		found.Cure = "add memory or give large topics a table first, because a safe limit would stop all writes now"
+	default:
+		found.Settings = []string{fmt.Sprintf("maxmemory %dmb", limit/mib)}
+	}
+}
+
 // memory checks that maxmemory is set, fits the machine, and is not nearly reached.
 func memory(f Facts, _ Use) []Finding {
 	limit := f.number("maxmemory")
@@ -48,27 +68,23 @@ func memory(f Facts, _ Use) []Finding {
 		})
 	}
 	found := Finding{Check: "maxmemory", Level: OK, Seen: fmt.Sprintf("%s of %s are used", size(used), size(limit))}
-	suggested := "maxmemory 4gb"
-	if total > 0 {
-		suggested = fmt.Sprintf("maxmemory %dmb", max(64, total*6/10/mib))
-	}
 	switch {
 	case limit == 0:
 		found.Level, found.Seen = Warning, fmt.Sprintf("no maxmemory, %s are used", size(used))
 		found.Why = "Redis grows until the system kills it; with a limit, it refuses appends instead and loses nothing"
 		found.Cure = "allow at most 60 % of the machine's or container's memory, " +
 			"because snapshots and AOF rewrites need the rest"
-		found.Settings = []string{suggested}
+		suggestLimit(&found, f)
 	case used >= limit:
 		found.Level, found.Why = Error, "Redis is full: appends are refused until memory is freed"
-		found.Cure = "raise maxmemory, or lower retention.ms and retention.bytes, or trim topics (korvet topics trim)"
+		found.Cure = fullCure
 	case used*10 >= limit*9:
 		found.Level, found.Why = Warning, "above the limit appends are refused"
-		found.Cure = "raise maxmemory, or lower retention.ms and retention.bytes, or trim topics (korvet topics trim)"
+		found.Cure = fullCure
 	case total > 0 && limit > total:
 		found.Level, found.Seen = Warning, fmt.Sprintf("maxmemory is %s, the machine has %s", size(limit), size(total))
 		found.Why = "the system kills Redis before the limit is reached"
-		found.Settings = []string{suggested}
+		suggestLimit(&found, f)
 	}
 	return one(found)
 }
@@ -92,7 +108,7 @@ func fragmentation(f Facts, _ Use) []Finding {
 		found.Settings = []string{"activedefrag yes"}
 	case ratio < 0.9:
 		found.Level, found.Why = Warning, "part of Redis's memory is swapped out, and reading it blocks all clients"
-		found.Cure = "give it more memory, or lower maxmemory"
+		found.Cure = "give it more memory, or lower maxmemory, but not below what it uses"
 	}
 	return one(found)
 }
@@ -145,13 +161,13 @@ func forks(f Facts, _ Use) []Finding {
 			Seen: "transparent huge pages are not switched off (disable-thp no)",
 			Why: "after a fork each write copies 2 MB instead of 4 KB: " +
 				"appends stall and memory grows while a snapshot or AOF rewrite runs",
-			Cure: "it takes effect at the next start", Settings: []string{"disable-thp yes"}})
+			Cure: "it takes effect at the next start", Settings: []string{noHugePages}})
 	}
 	if took := f.number("latest_fork_usec"); took > 200_000 {
 		found = append(found, Finding{Check: "fork", Level: Warning,
 			Seen: fmt.Sprintf("the last fork paused Redis for %d ms", took/1000),
 			Why:  "every snapshot and AOF rewrite causes such a pause",
-			Cure: "use smaller instances, switch huge pages off, and save snapshots less often"})
+			Cure: "use smaller instances, switch huge pages off, and with an append-only file save snapshots less often"})
 	}
 	if waiting := f.number("lazyfree_pending_objects"); waiting > 10_000 {
 		found = append(found, Finding{Check: "lazyfree", Level: Warning,

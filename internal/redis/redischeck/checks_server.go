@@ -139,9 +139,10 @@ func replicas(f Facts, _ Use) []Finding {
 	switch {
 	case needed > int64(connected):
 		return one(Finding{Check: "replicas", Level: Error,
-			Seen:     fmt.Sprintf("%d connected, min-replicas-to-write is %d", connected, needed),
-			Why:      "it refuses every append (NOREPLICAS) while they are missing",
-			Cure:     "bring the replicas back, or lower the minimum",
+			Seen: fmt.Sprintf("%d connected, min-replicas-to-write is %d", connected, needed),
+			Why:  "it refuses every append (NOREPLICAS) while they are missing",
+			Cure: "bring the replicas back; the next step is only for replicas that were removed on purpose, " +
+				"since a failover loses what a cut-off primary accepts",
 			Settings: []string{"min-replicas-to-write " + strconv.Itoa(connected)}})
 	case expected.NoWait != nil:
 		return one(Finding{Check: "replicas", Level: Warning, Seen: "it refuses WAIT: " + expected.NoWait.Error(),
@@ -151,7 +152,8 @@ func replicas(f Facts, _ Use) []Finding {
 		return one(Finding{Check: "replicas", Level: Warning, Seen: seen,
 			Why: "topics with min.insync.replicas above " + strconv.Itoa(connected+1) + " refuse acks=all, " +
 				"and without a majority of the servers all writes stop",
-			Cure: "bring the replicas back, or run 'korvet redis recount-replicas' or lower korvet.redis.replicas"})
+			Cure: "bring the replicas back; only if they were removed on purpose, " +
+				"run 'korvet redis recount-replicas' or lower korvet.redis.replicas"})
 	case connected > 0 && expected.Known == 0:
 		return one(Finding{Check: "replicas", Level: Warning, Seen: seen,
 			Why:  "acks=all does not require replicas: what they have not received is lost when one is promoted",

@@ -33,7 +33,9 @@ func waitAOF(f Facts, _ Use) []Finding {
 		found.Seen, found.Cure = "Redis "+version+" has no WAITAOF",
 			"use Redis 7.2 or later, or appendfsync always in place of the setting"
 	case f.Info["aof_enabled"] == "0":
-		found.Seen, found.Settings = "it has no AOF", []string{"appendonly yes"}
+		found.Seen = "it has no AOF"
+		found.Cure = appendOnlyCure
+		found.Settings = []string{appendOnly}
 	case f.Config["appendfsync"] == "no":
 		found.Seen, found.Settings = "it never syncs its AOF", []string{"appendfsync everysec"}
 	default:

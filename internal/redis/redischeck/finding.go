@@ -27,7 +27,7 @@ type Finding struct {
 	Seen  string `json:"seen"`
 	Why   string `json:"why,omitempty"`  // why it matters
 	Cure  string `json:"cure,omitempty"` // the remedy, in prose
-	// Settings are the lines of redis.conf that fix the problem. CONFIG SET applies the same values immediately.
+	// Settings are the lines of redis.conf that fix the problem. Remedy says how to apply them.
 	Settings []string `json:"settings,omitempty"`
 }
 
@@ -35,6 +35,7 @@ type Finding struct {
 type Use struct {
 	Namespace string // prefix of korvet's keys
 	Messages  bool   // whether it holds the streams
+	Child     bool   // whether it is the child Redis of a single broker
 	Peers     bool   // whether it is the primary of a replicated cluster
 }
 
@@ -50,11 +51,14 @@ func startupChecks() []check {
 func Judge(f Facts, u Use) []Finding {
 	all := run(f, u, append(startupChecks(), trimsUntested, configAccess, disk, memory, fragmentation, nodes, role,
 		coverage, replicas, latency, clients, forks, users, workerCommands, workerHealth))
-	if u.Peers {
-		for i := range all {
+	for i := range all {
+		if u.Peers {
 			all[i] = forPeers(all[i])
+		} else if u.Child {
+			all[i] = forChild(all[i])
 		}
 	}
+
 	rank := map[Level]int{Error: 0, Warning: 1, OK: 2}
 	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(rank[a.Level], rank[b.Level]) })
 	return all
@@ -84,9 +88,6 @@ func Count(findings []Finding, level Level) int {
 
 // Brief formats the finding as one line.
 func (f Finding) Brief() string { return joined(f.Seen, f.Why, f.Remedy()) }
-
-// Remedy formats the fix as one line. It is empty if there is nothing to do.
-func (f Finding) Remedy() string { return joined(f.Cure, strings.Join(f.Settings, ", ")) }
 
 func joined(texts ...string) string {
 	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), ": ")

@@ -14,12 +14,9 @@ func forPeers(f Finding) Finding {
 		f.Cure = "bring the members back; 'korvet cluster info' lists them"
 	case f.Check == "maxmemory" && len(f.Settings) > 0:
 		f.Cure = "set korvet.redis.child-maxmemory on all machines to at most half of their memory"
-	case f.Check == "maxclients":
-		f.Cure = "close the connections that native readers do not need"
-	case f.Level == OK && len(f.Settings) > 0: // a suggestion that cannot be followed
-		f.Why = ""
-	case len(f.Settings) > 0:
-		f.Cure = "restart korvet on the primary's machine, which starts Redis afresh with korvet's settings"
+	default:
+		f = forChild(f)
+		f.Cure = strings.Replace(f.Cure, "restart korvet", "restart korvet on the primary's machine", 1)
 	}
 	f.Settings = nil
 	return f

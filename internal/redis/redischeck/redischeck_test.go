@@ -90,6 +90,14 @@ func TestEachFaultIsReportedWithItsRemedy(t *testing.T) {
 		"more than there is": {
 			info("total_system_memory", "2147483648"), "maxmemory", Warning, "maxmemory 1228mb",
 		},
+		"no safe limit holds the data": {func(f *Facts, _ *Use) {
+			f.Info["maxmemory"] = "0"
+			f.Info["used_memory"] = f.Info["total_system_memory"]
+		}, "maxmemory", Warning, "would stop all writes"},
+		"a full child": {func(f *Facts, u *Use) {
+			u.Child = true
+			f.Info["used_memory"] = f.Info["maxmemory"]
+		}, "maxmemory", Error, "raise korvet.redis.child-maxmemory"},
 		"holes": {
 			info("mem_fragmentation_ratio", "1.8"), "fragmentation", Warning, "activedefrag yes",
 		},

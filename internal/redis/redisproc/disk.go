@@ -39,7 +39,7 @@ func checkDisk(dir string) error {
 
 	var s unix.Statfs_t
 	if err := unix.Statfs(dir, &s); err == nil && s.Blocks > 0 && s.Bavail == 0 {
-		return errors.New("the disk of the data directory is full: free space on it")
+		return errors.New("the disk of the data directory is full: free space on it, but keep the files in that directory")
 	}
 	return nil
 }

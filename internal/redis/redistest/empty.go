@@ -16,3 +16,13 @@ func (s *Server) RestartEmpty() {
 	}
 	s.Restart()
 }
+
+// RestartWith stops the server in order, and starts it with further arguments, as after an edit of redis.conf.
+func (s *Server) RestartWith(args ...string) {
+	s.t.Helper()
+	if s.cmd != nil {
+		s.Shutdown()
+	}
+	s.args = append(s.args, args...)
+	s.Restart()
+}

@@ -43,7 +43,7 @@ func (s Space) Full() bool { return s.Reserve > 0 && s.Free < s.Reserve }
 func (s Space) Exhausted() bool { return s.Reserve > 0 && s.Free < s.Reserve/2 }
 
 // DiskFix is the advice for a data directory whose disk is almost full.
-const DiskFix = "free space on that disk, or trim or delete topics"
+const DiskFix = "free space on that disk, or trim or delete topics; never delete Redis's or the tables' files"
 
 // Problem describes the effect of a disk that is low on space, or returns "".
 func (s Space) Problem() string {

@@ -46,11 +46,15 @@ func PeerStatus(r config.Redis) func(context.Context) (peers.Status, error) {
 func peerOptions(o *redisconn.Options, r config.Redis) {
 	o.Address = r.Peers.List
 	o.Durability.Quorum = true
+	load := peersOnce(r)
+	if o.Managed == nil {
+		o.Managed = remotePeers(load)
+	}
+
 	o.Dial = r.DialPrimary
 	if o.Dial != nil {
 		return
 	}
-	load := peersOnce(r)
 	o.Dial = func(ctx context.Context) (net.Conn, error) {
 		cluster, err := load()
 		if err != nil {
@@ -58,6 +62,25 @@ func peerOptions(o *redisconn.Options, r config.Redis) {
 		}
 		return PeerDialer(cluster)(ctx)
 	}
+}
+
+// remotePeers implements redisconn.Managed for a process that is no member. It loads the cluster on first use.
+type remotePeers func() (peers.Cluster, error)
+
+func (load remotePeers) Sync(ctx context.Context) error {
+	cluster, err := load()
+	if err != nil {
+		return err
+	}
+	return cluster.Sync(ctx)
+}
+
+func (load remotePeers) Timeline(ctx context.Context) (string, error) {
+	cluster, err := load()
+	if err != nil {
+		return "", err
+	}
+	return cluster.Timeline(ctx)
 }
 
 // PeerDialer returns the function by which a process that is no member connects to a cluster's primary.

@@ -37,6 +37,7 @@ func ConnOptions(r config.Redis) (o redisconn.Options, err error) {
 	o.Socket = r.ChildSocket
 	o.DialTimeout = min(r.Timeout, 5*time.Second)
 	o.WaitAOF = r.WaitAOF
+	o.Managed = r.Managed
 	o.Durability = redisconn.Durability{Namespace: r.Namespace, Replicas: r.Replicas, MinReplicas: r.MinReplicas}
 	if r.Peers.Enabled() {
 		peerOptions(&o, r)

@@ -138,6 +138,11 @@ type Redis struct {
 	ChildSocket string
 	// DialPrimary connects through the member of a replicated cluster that this process runs. It is not a setting.
 	DialPrimary func(context.Context) (net.Conn, error)
+	// Managed is the redisconn.Managed of a Redis that korvet runs on this machine. It is not a setting.
+	Managed interface {
+		Sync(context.Context) error
+		Timeline(context.Context) (string, error)
+	}
 	// ChildDiskReserve is the free space below which records for a child Redis are refused.
 	ChildDiskReserve Bytes
 	// Child selects a child Redis. A broker or command also sets it when it falls back to one.

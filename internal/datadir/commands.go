@@ -31,6 +31,8 @@ func Locate(c config.Config) (_ *config.Config, warning string) {
 	withLocalTier(&c)
 	c.Redis.Child = true
 	if running {
+		dir, _ := Dir(&c) // RunningChild has found it.
+		c.Redis.Managed = redisproc.RunningFiles(dir)
 		c.Redis.URI = uri
 		if !c.Messages.Configured {
 			c.Messages.URI = uri

@@ -42,13 +42,14 @@ func JoinPeers(c *config.Config, o PeerOptions) (*peers.Node, error) {
 	node, err := peers.Start(peers.Options{
 		Cluster: cluster, ID: int(c.Broker.ID), Listener: o.Listener, DataDir: o.Child.Dir(), DialRedis: o.Child.Dial,
 		ReplicaBuffer: c.Memory.ReplicaBuffer, DiskFull: o.DiskFull, Labels: o.Labels, Log: o.Log,
-		RewriteFiles: o.Child.RewriteFiles,
+		RewriteFiles: o.Child.RewriteFiles, SyncFiles: o.Child.Files().Sync,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("join the peers: %w", err)
 	}
 	o.Child.YieldRewritesTo(node.AnyRewrites)
 	setDialer(c, node.DialPrimary)
+	c.Redis.Managed = node
 	if err := recordPeers(o.Child.Dir(), c.Redis.Peers); err != nil {
 		o.Log.Warn("commands on this machine need korvet.peers and korvet.peer-secret-file", "error", err)
 	}

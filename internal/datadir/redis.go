@@ -68,6 +68,7 @@ func ChooseRedis(ctx context.Context, c *config.Config, o Options) (*redisproc.P
 		"redis", child.Addr(), "dir", child.Dir(), "pid", child.PID(), "connect", "redis-cli -u "+uri)
 	r.Child = true
 	r.URI, r.ChildSocket = uri, child.Socket()
+	r.Managed = child.Files()
 	if !c.Messages.Configured {
 		c.Messages.URI, c.Messages.ChildSocket = uri, r.ChildSocket
 	}

@@ -48,10 +48,11 @@ type CachedHash[T any] struct {
 	reviser Reviser
 	decode  func(fields map[string]string) (T, error)
 
-	state   atomic.Pointer[hashState[T]]
-	reads   atomic.Uint64 // how many reads have begun
-	loading chan struct{} // held while the state is replaced; a channel, so that waiting can be cancelled
-	wake    chan struct{} // asks Run for an early refresh
+	state     atomic.Pointer[hashState[T]]
+	persisted atomic.Pointer[string] // the revision of the last Persist
+	reads     atomic.Uint64          // how many reads have begun
+	loading   chan struct{}          // held while the state is replaced; a channel, so that waiting can be cancelled
+	wake      chan struct{}          // asks Run for an early refresh
 }
 
 // hashState is immutable.

@@ -16,8 +16,8 @@ var hashUpdateLua string
 
 // Update changes fields atomically. change receives the current fields, which it must not modify, and returns the
 // fields to write; an empty value deletes its field. change is called again if one of those fields changed
-// concurrently, and its error is returned unwrapped. When Update returns, Get and the configured replicas have the
-// change. After ErrUnavailable the change may have been made.
+// concurrently, and its error is returned unwrapped. When Update returns, Get has the change, and it is as
+// safe as redisconn.Persistently makes it. After ErrUnavailable the change may have been made.
 func (h *CachedHash[T]) Update(
 	ctx context.Context, change func(fields map[string]string) (map[string]string, error),
 ) error {
@@ -32,8 +32,11 @@ func (h *CachedHash[T]) Update(
 			return current.invalid
 		}
 		writes, err := change(current.fields)
-		if err != nil || len(writes) == 0 {
+		if err != nil {
 			return err
+		}
+		if len(writes) == 0 { // It may be the retry of a change that was made but not confirmed.
+			return h.Persist(ctx)
 		}
 		if _, ok := writes[revisionField]; ok {
 			return fmt.Errorf("update %s: the name %s is reserved", h.opt.Key, revisionField)
@@ -48,6 +51,22 @@ func (h *CachedHash[T]) Update(
 	}
 }
 
+// Persist makes all that has been read of the hash as safe as a change by Update. It sends no command if that was done
+// for the same revision before.
+func (h *CachedHash[T]) Persist(ctx context.Context) error {
+	revision := h.state.Load().revision
+	if last := h.persisted.Load(); last != nil && *last == revision {
+		return nil
+	}
+
+	err := redisconn.Persistently(ctx, h.redis, h.opt.Key, func() error { return nil })
+	if err != nil {
+		return fmt.Errorf("confirm %s: %w: %w", h.opt.Key, ErrUnavailable, err)
+	}
+	h.persisted.Store(&revision)
+	return nil
+}
+
 // swap writes fields if they still have their expected values, and brings the copy up to date either way.
 func (h *CachedHash[T]) swap(ctx context.Context, expected, writes map[string]string) (done bool, err error) {
 	args := []string{h.reviser.Stamp()}
@@ -55,7 +74,7 @@ func (h *CachedHash[T]) swap(ctx context.Context, expected, writes map[string]st
 		args = append(args, field, expected[field], value)
 	}
 	var reply []rueidis.RedisMessage
-	err = redisconn.Durably(ctx, h.redis, h.opt.Key, func() (err error) {
+	err = redisconn.Persistently(ctx, h.redis, h.opt.Key, func() (err error) {
 		reply, err = h.script.Exec(ctx, h.redis, []string{h.opt.Key}, args).ToArray()
 		return err
 	})

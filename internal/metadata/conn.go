@@ -77,11 +77,11 @@ func (c *conn) run(
 	return reply, nil
 }
 
-// write is like run, but also waits for the configured replicas, so that the change survives a failover.
+// write is like run, but also waits for the replicas and the disk, as redisconn.Persistently does.
 func (c *conn) write(
 	ctx context.Context, script *rueidis.Lua, key string, args ...string,
 ) (reply []rueidis.RedisMessage, err error) {
-	err = redisconn.Durably(ctx, c.redis, key, func() (err error) {
+	err = redisconn.Persistently(ctx, c.redis, key, func() (err error) {
 		reply, err = c.run(ctx, script, key, args...)
 		return err
 	})

@@ -52,6 +52,8 @@ type Options struct {
 	// RewriteFiles removes deleted data from the files of this machine's Redis. It returns the paths of those that may
 	// still hold some, and must be safe for concurrent use.
 	RewriteFiles func(context.Context) (copies []string, _ error)
+	// SyncFiles puts the writes of this machine's Redis on disk. It must be safe for concurrent use.
+	SyncFiles func(context.Context) error
 	// DiskFull reports whether only the reserve of the disk is free.
 	DiskFull func() bool
 	// Labels are passed to the other members, and appear in their Status.

@@ -22,8 +22,14 @@ const (
 	useRedis     purpose = "redis"       // a client talks to the primary's Redis
 	readStatus   purpose = "status"      // nothing
 	acceptLoss   purpose = "accept-loss" // nothing
-	rewriteFiles purpose = "rewrite"     // the member sends a rewriteResult
+	rewriteFiles purpose = "rewrite"     // the member sends a result
+	syncFiles    purpose = "sync"        // the primary sends a result
 )
+
+// unknownPurpose refuses a request of a later version. Callers recognize it by its text, which must not change.
+func unknownPurpose(p purpose) error {
+	return fmt.Errorf("this version of korvet does not know the request %q", p)
+}
 
 // callLimit bounds the time from dialing a member to its answer. Resolving its name does not count.
 const callLimit = 2 * time.Second

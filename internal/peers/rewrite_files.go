@@ -10,12 +10,6 @@ import (
 	"github.com/korvet-io/korvet/internal/wait"
 )
 
-// rewriteResult ends a request for rewriteFiles.
-type rewriteResult struct {
-	Error  string   `json:"error,omitempty"`
-	Copies []string `json:"copies,omitempty"`
-}
-
 // RewriteFiles makes a member remove from its Redis's files what the primary has deleted so far, and waits for that. It
 // returns the paths, on the member's machine, of the files that may still hold such data.
 func (c Cluster) RewriteFiles(ctx context.Context, id int) (copies []string, _ error) {
@@ -25,38 +19,19 @@ func (c Cluster) RewriteFiles(ctx context.Context, id int) (copies []string, _ e
 	if err != nil {
 		return nil, err
 	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-
-	var result rewriteResult
-	if err := conn.Receive(&result); err != nil {
-		return nil, callError(ctx, err)
-	}
-	if result.Error != "" {
-		return nil, errors.New(result.Error)
-	}
-	return result.Copies, nil
+	return awaitResult(ctx, conn)
 }
 
 func (s *server) serveRewrite(ctx context.Context, c *link.Conn, r *request) error {
 	if r.To != s.opt.ID { // The caller could otherwise reach one member twice, and miss another.
 		return fmt.Errorf("the address leads to member %d, not %d: check korvet.peers", s.opt.ID, r.To)
 	}
-	if err := c.Send(answer{}); err != nil {
-		return err
-	}
-
-	var result rewriteResult
-	err := s.catchUp(ctx)
-	if err == nil {
-		result.Copies, err = s.opt.RewriteFiles(ctx)
-	}
-	if err != nil {
-		result.Error = err.Error()
-	}
-
-	_ = c.Send(result) // The caller reports a missing result.
-	return nil
+	return sendResult(c, func() ([]string, error) {
+		if err := s.catchUp(ctx); err != nil {
+			return nil, err
+		}
+		return s.opt.RewriteFiles(ctx)
+	})
 }
 
 // catchUp returns once this member's Redis has applied all that the primary had at the time of the call.

@@ -116,10 +116,12 @@ func (s *server) dispatch(ctx context.Context, c *link.Conn, r *request) error {
 		return s.sendStatus(c)
 	case rewriteFiles:
 		return s.serveRewrite(ctx, c, r)
+	case syncFiles:
+		return s.serveSync(ctx, c)
 	case readStatus:
 		return s.sendStatus(c)
 	}
-	return fmt.Errorf("this version of korvet does not know the request %q", r.Purpose)
+	return unknownPurpose(r.Purpose)
 }
 
 func (s *server) sendStatus(c *link.Conn) error {

@@ -101,14 +101,14 @@ func (r Redis) Progress(ctx context.Context) (Progress, error) {
 }
 
 // reserve takes the number next if last is still the last one reserved. It fails to do so on a Redis that was emptied
-// or rewound, and after another writer took over. It waits for the replicas, because a successor that lacked the number
-// would seem to have been rewound.
+// or rewound, and after another writer took over. It waits for the replicas and the disk, because a successor that
+// lacked the number would seem to have been rewound, and would get the offsets of transactions that it has lost.
 func (r Redis) reserve(ctx context.Context, generation string, last, next int64) (reserved bool, err error) {
 	expected := ""
 	if last > 0 {
 		expected = strconv.FormatInt(last, 10)
 	}
-	err = redisconn.Durably(ctx, r.Client, redisconn.InstallationKey(r.Namespace), func() (err error) {
+	err = redisconn.Persistently(ctx, r.Client, redisconn.InstallationKey(r.Namespace), func() (err error) {
 		reserved, err = r.setProgress(ctx, generation, numberField, expected, strconv.FormatInt(next, 10))
 		return err
 	})

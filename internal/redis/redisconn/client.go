@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/rueidis"
@@ -20,6 +21,7 @@ type client struct {
 	rueidis.Client
 	topology *Topology
 	replicas *Replicas // nil if writes wait for nothing
+	timeline atomic.Pointer[knownTimeline]
 }
 
 func (c *client) Close() {

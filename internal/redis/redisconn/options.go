@@ -31,6 +31,7 @@ type Options struct {
 
 	WaitAOF    bool // confirm writes with WAITAOF in place of WAIT
 	Durability Durability
+	Managed    Managed // nil unless korvet runs this Redis
 
 	DialTimeout time.Duration // for one attempt to connect, authenticate and identify the server
 

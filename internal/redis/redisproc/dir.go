@@ -18,9 +18,10 @@ import (
 const (
 	ownerFile = "korvet.lock" // locked by the korvet that uses the directory; holds its process id for error messages
 	// locked by the Redis server, which inherits the descriptor; unlocked means that none runs
-	childFile = "redis.lock"
-	stateFile = "redis.json" // where the server listens; written before it starts
-	logFile   = "redis.log"
+	childFile    = "redis.lock"
+	stateFile    = "redis.json" // where the server listens; written before it starts
+	logFile      = "redis.log"
+	timelineFile = "redis.timeline" // see timeline.go
 )
 
 // InUseError means that another korvet uses the data directory.

@@ -51,6 +51,7 @@ func cpuTime(info string) time.Duration {
 type aofStatus struct {
 	size     int64 // of all its parts
 	baseSize int64 // after the last rewrite
+	buffered int64 // commands that are not in the file yet
 	data     int64 // the memory in use, without the buffers of clients and replication
 
 	writing       bool // the file is on, and its last write succeeded
@@ -69,6 +70,7 @@ func parseAOFStatus(info string) aofStatus {
 	return aofStatus{
 		size:          redisconn.InfoNumber(info, "aof_current_size"),
 		baseSize:      redisconn.InfoNumber(info, "aof_base_size"),
+		buffered:      redisconn.InfoNumber(info, "aof_buffer_length"),
 		data:          max(0, redisconn.InfoNumber(info, "used_memory")-redisconn.InfoNumber(info, "used_memory_overhead")),
 		writing:       isSet("aof_enabled") && isOK("aof_last_write_status") && !isSet("loading"),
 		rewriting:     isSet("aof_rewrite_in_progress") || isSet("aof_rewrite_scheduled"),

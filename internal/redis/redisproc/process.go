@@ -48,6 +48,7 @@ type Options struct {
 type Process struct {
 	opt   Options
 	dir   string
+	files *Files
 	owner *forksafe.LockedFile
 	port  int
 	first *child
@@ -79,6 +80,7 @@ func Start(ctx context.Context, opt Options) (*Process, error) {
 	}
 	p := &Process{opt: opt, dir: dir, owner: owner, force: make(chan struct{}), done: make(chan struct{})}
 	p.port = opt.Port
+	p.files = newFiles(dir, p.Dial)
 	p.openDir, err = os.Open(dir)
 	if err != nil {
 		_ = owner.Close()
@@ -113,6 +115,9 @@ func (p *Process) PID() int { return int(p.pid.Load()) }
 
 // Dir is the data directory.
 func (p *Process) Dir() string { return p.dir }
+
+// Files returns the server's files.
+func (p *Process) Files() *Files { return p.files }
 
 // YieldRewritesTo makes a rewrite that only shortens the next start wait while rewrites reports true, which must be
 // safe for concurrent use.
@@ -181,6 +186,10 @@ func (p *Process) spawnFromFiles(ctx context.Context, routine *slog.Logger) (*ch
 	}
 
 	p.removeLeftovers()
+	if err := p.files.openTimeline(); err != nil {
+		return nil, fmt.Errorf("write %s: %w", timelineFile, err)
+	}
+
 	more := p.socketArguments(routine)
 	if p.opt.Detached {
 		more = append(more, "--replicaof", "127.0.0.1", "0")

@@ -29,9 +29,18 @@ const (
 // errResume marks a failed start from the snapshot. The server has exited, and the snapshot is not used again.
 var errResume = errors.New("resume from the snapshot")
 
-// resumePath returns the path of the snapshot that belongs to the append-only file as it is now. The name depends on the
-// names, sizes and times of the file's parts, so a snapshot is void once anyone has changed them.
+// resumePath returns the path of the snapshot that belongs to the append-only file as it is now. A snapshot is thus void
+// once anyone has changed that file.
 func resumePath(dir string) (string, error) {
+	fingerprint, err := aofFingerprint(dir)
+	if err != nil {
+		return "", err
+	}
+	return filepath.Join(dir, resumePrefix+fingerprint+".rdb"), nil
+}
+
+// aofFingerprint returns a hash of the names, sizes and times of the append-only file's parts.
+func aofFingerprint(dir string) (string, error) {
 	parts := append(filesWithPrefix(filepath.Join(dir, aofDir), singleAOF), filesWithPrefix(dir, singleAOF)...)
 	if len(parts) == 0 {
 		return "", errors.New("there is no append-only file")
@@ -45,7 +54,7 @@ func resumePath(dir string) (string, error) {
 		}
 		fmt.Fprintln(sum, file.Name(), file.Size(), file.ModTime().UnixNano())
 	}
-	return filepath.Join(dir, fmt.Sprintf("%s%.8x.rdb", resumePrefix, sum.Sum(nil))), nil
+	return fmt.Sprintf("%.8x", sum.Sum(nil)), nil
 }
 
 // stopWithSnapshot stops a member's server so that it can resume. It leaves the server running if that has never

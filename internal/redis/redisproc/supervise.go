@@ -123,5 +123,11 @@ func (p *Process) shutDown(c *child) {
 		p.opt.Log.Warn("the child Redis stops with its old append-only file: nothing is lost, but its next start takes longer",
 			"error", err, "log", logFile)
 	}
+
+	// A member's timeline is the cluster's.
+	whole := !p.opt.Detached && p.files.Sync(ctx) == nil
 	c.terminate(ctx)
+	if whole {
+		p.files.closeTimeline()
+	}
 }

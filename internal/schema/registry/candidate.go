@@ -110,9 +110,14 @@ func (v *View) Lookup(ctx context.Context, req Registration, filter Filter) (Reg
 	if err != nil {
 		return Registered{}, err
 	}
-	if entry, err := v.entryFor(ctx, version, p.candidate); err != nil || entry != nil {
-		return Registered{version, entry}, err
+	entry, err := v.entryFor(ctx, version, p.candidate)
+	if err != nil {
+		return Registered{}, err
 	}
+	if entry != nil {
+		return Registered{version, entry}, v.registry.store.Persist(ctx)
+	}
+
 	err = v.registry.update(ctx, v.access, func(v *View, e *edit) error {
 		version, err := find(v)
 		if err != nil {

@@ -54,8 +54,11 @@ func (r *Registry) Register(ctx context.Context, access acl.Access, req Registra
 	}
 	if found { // the usual case, which need not wait for changes
 		entry, err := v.entryFor(ctx, version, p.candidate)
-		if err != nil || entry != nil {
-			return Registered{version, entry}, err
+		if err != nil {
+			return Registered{}, err
+		}
+		if entry != nil {
+			return Registered{version, entry}, r.store.Persist(ctx)
 		}
 	}
 	err = r.update(ctx, access, func(v *View, e *edit) error { return p.plan(ctx, v, e) })

@@ -81,8 +81,11 @@ func (r *Registry) update(ctx context.Context, access acl.Access, plan func(*Vie
 			return err
 		}
 		e := edit{Change: schemastore.Change{}}
-		if err := plan(v, &e); err != nil || len(e.Change) == 0 {
+		if err := plan(v, &e); err != nil {
 			return err
+		}
+		if len(e.Change) == 0 {
+			return r.store.Persist(ctx)
 		}
 		if err := r.store.Commit(ctx, v.state, e.Change, e.texts...); !errors.Is(err, schemastore.ErrConflict) {
 			return err

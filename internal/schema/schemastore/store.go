@@ -110,6 +110,10 @@ func (s *Store) Commit(ctx context.Context, base *State, change Change, texts ..
 	return s.putTexts(ctx, texts) // a failover between the two writes may have lost the first
 }
 
+// Persist makes every state that has been read as safe as a Commit does. Call it before an id from a state goes to a
+// serializer, because the Commit that added the id may still be waiting, or may have failed to be confirmed.
+func (s *Store) Persist(ctx context.Context) error { return s.index.Persist(ctx) }
+
 // NextID issues an id that is above all in a state and has never been issued.
 func (s *Store) NextID(ctx context.Context, state *State) (int32, error) {
 	return s.ids.next(ctx, state.maxID)

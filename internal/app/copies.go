@@ -1,12 +1,15 @@
 package app
 
 import (
+	"context"
+
 	"cmp"
 
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/datadir"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
 	"github.com/korvet-io/korvet/internal/iceberg/keyindex"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/storage/l0"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
@@ -24,6 +27,7 @@ func (w *workerRole) newCopier() *copying.Copier {
 		Settings: func() copying.Settings {
 			return copySettings(p.effective.Load())
 		},
+		Sync:     func(ctx context.Context) error { return redisconn.Sync(ctx, p.recordsClient()) },
 		Observer: p.metrics, Log: p.workerLog(), Dictionaries: p.dictionaries,
 		Version: p.opt.Version, Turns: p.turns, Schemas: p.tier.Schemas,
 		Keys:    keyindex.New(int64(p.cfg.Storage.Worker.CompactionBytes) / 4 * 3),

@@ -23,6 +23,7 @@ func (k *kafkaRole) openTransactions() api.Transactions {
 		MaxOpen: c.MaxOpen,
 	}, txncoord.Dependencies{
 		Redis:   p.redis,
+		Storage: transactionStorage{p},
 		Cluster: p.store.Cluster,
 		MarkPartition: func(ctx context.Context, topic uuid.UUID, index int32, m txn.Marker) error {
 			return k.handler.MarkPartition(ctx, topic, index, m)

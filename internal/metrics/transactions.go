@@ -8,8 +8,8 @@ import (
 
 // transactions measures the transactions that this broker coordinates.
 type transactions struct {
-	completionSeconds *prometheus.HistogramVec
-	timeouts, retries prometheus.Counter
+	completionSeconds                *prometheus.HistogramVec
+	timeouts, interruptions, retries prometheus.Counter
 }
 
 func newTransactions(m *Metrics) transactions {
@@ -18,6 +18,8 @@ func newTransactions(m *Metrics) transactions {
 			"Time from a transaction's decision to its last marker; outcome is commit or abort.", seconds, "outcome"),
 		timeouts: m.counter("korvet_transaction_timeouts_total",
 			"Transactions aborted because they exceeded their timeout.").WithLabelValues(),
+		interruptions: m.counter("korvet_transaction_interruptions_total",
+			"Transactions that had to abort because Redis may have lost part of them.").WithLabelValues(),
 		retries: m.counter("korvet_transaction_marker_retries_total",
 			"Attempts that left some of a transaction's markers unwritten.").WithLabelValues(),
 	}
@@ -34,6 +36,9 @@ func (m *Metrics) TransactionCompleted(committed bool, markersTook time.Duration
 
 // TransactionTimedOut counts a transaction that the coordinator aborted.
 func (m *Metrics) TransactionTimedOut() { m.transactions.timeouts.Inc() }
+
+// TransactionInterrupted counts a transaction that must abort after a possible loss in Redis.
+func (m *Metrics) TransactionInterrupted() { m.transactions.interruptions.Inc() }
 
 // MarkersRetried counts a failed attempt to write a transaction's markers.
 func (m *Metrics) MarkersRetried() { m.transactions.retries.Inc() }

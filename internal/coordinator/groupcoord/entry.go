@@ -38,19 +38,20 @@ type entry struct {
 	pending   map[TopicPartition][]PendingOffset // at most one for each producer
 	enlisting map[*enlistment]bool
 
-	claimed      bool // whether token is set
-	token        Token
-	writers      Writers   // token, and the writers before it
-	server       string    // that it was loaded from; see Dependencies.Server
-	takenOver    time.Time // when it was loaded; zero if Redis did not have it
-	checked      uint64    // the membership generation in which the claim was last known to be the newest
-	queue        []*op
-	storing      []*op     // the batch being written
-	writing      bool      // a goroutine is storing the queue
-	began        time.Time // when that batch was started
-	saves        int       // saves that are not stored yet; responses wait for them
-	timersPaused bool      // a slow save has suspended the group's timeouts
-	overdue      int       // commits that timed out and whose outcome is still unknown
+	claimed       bool // whether token is set
+	token         Token
+	writers       Writers   // token, and the writers before it
+	server        string    // that it was loaded from; see Dependencies.Server
+	transactional bool      // it has had pending offsets since then
+	takenOver     time.Time // when it was loaded; zero if Redis did not have it
+	checked       uint64    // the membership generation in which the claim was last known to be the newest
+	queue         []*op
+	storing       []*op     // the batch being written
+	writing       bool      // a goroutine is storing the queue
+	began         time.Time // when that batch was started
+	saves         int       // saves that are not stored yet; responses wait for them
+	timersPaused  bool      // a slow save has suspended the group's timeouts
+	overdue       int       // commits that timed out and whose outcome is still unknown
 
 	timer *time.Timer
 	armed time.Time // when timer fires; zero if it is stopped
@@ -69,9 +70,13 @@ func newEntry(c *Coordinator, name string) *entry {
 // enter calls f with the entry locked, once it is loaded. It returns false if the entry was evicted.
 func (e *entry) enter(f entryFunc) bool {
 	e.mu.Lock()
+	if e.state == loaded && !e.writing && e.mayBeAhead() {
+		e.evict(errRedisChanged)
+	}
+
 	switch e.state {
 	case evicted:
-		e.mu.Unlock()
+		e.unlock()
 		return false
 	case closed:
 		e.mu.Unlock()

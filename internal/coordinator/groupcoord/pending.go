@@ -176,11 +176,16 @@ func (e *entry) applyPending(c PendingChanges) {
 		e.removePending(p)
 	}
 	for _, p := range c.Added {
+		e.transactional = true
 		e.removePending(p)
 		e.pending[p.TopicPartition] = append(e.pending[p.TopicPartition], p)
 	}
 	e.apply(&op{set: c.Committed, transactional: true})
 }
+
+// mayBeAhead reports whether the entry may hold the offsets of a transaction that Redis has lost. It must then be loaded
+// again, or the group would skip the input of records that are gone.
+func (e *entry) mayBeAhead() bool { return e.transactional && e.server != e.c.Server() }
 
 func (e *entry) removePending(p PendingOffset) {
 	rest := slices.DeleteFunc(e.pending[p.TopicPartition],

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -158,4 +159,24 @@ func FuzzParsePending(f *testing.F) {
 			t.Fatalf("%+v became %+v, %v", p, again, err)
 		}
 	})
+}
+
+func TestOffsetsOfALostTransactionAreForgotten(t *testing.T) {
+	w := newPendingFixture(t)
+	var server atomic.Value
+	server.Store("before")
+	w.current().Server = func() string { return server.Load().(string) }
+	w.stage(7, 1, 10)
+	w.mark(7, 1, true)
+	w.redis.Do("SAVE")
+	w.stage(7, 2, 20)
+	w.mark(7, 2, true)
+
+	w.redis.Restart()
+	server.Store("after")
+	redistest.Eventually(t, "the group to be loaded", func() bool {
+		_, err := committed(w.current(), "g", 0)
+		return err == nil
+	})
+	w.expect(10, false)
 }

@@ -1,6 +1,7 @@
 package groupcoord
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"maps"
@@ -234,7 +235,11 @@ func mergeChanges(a, b *group.Changes) *group.Changes {
 
 // stored applies a batch's outcome and completes its ops.
 func (e *entry) stored(batch []*op, err error) {
-	keep := err == nil || unchangedAfter(batch, err)
+	if e.mayBeAhead() { // This batch may have been the first to reach the new server.
+		err = cmp.Or(err, errRedisChanged)
+	}
+
+	keep := err == nil || unchangedAfter(batch, err) && !e.mayBeAhead()
 	if err != nil || slices.ContainsFunc(batch, (*op).writes) {
 		e.c.Observer.Stored(err)
 	}

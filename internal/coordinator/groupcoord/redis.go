@@ -54,8 +54,12 @@ func NewRedisStore(client rueidis.Client, namespace, owner string, timeout time.
 	}
 }
 
-func (s *RedisStore) namesKey() string               { return s.namespace + ":broker:groups" }
-func (s *RedisStore) commitsKey(group string) string { return s.namespace + ":broker:commit:" + group }
+func (s *RedisStore) namesKey() string { return s.namespace + ":broker:groups" }
+
+// CommitsKey returns the key of a group's committed and pending offsets.
+func CommitsKey(namespace, group string) string { return namespace + ":broker:commit:" + group }
+
+func (s *RedisStore) commitsKey(group string) string { return CommitsKey(s.namespace, group) }
 func (s *RedisStore) groupKey(group string) string   { return s.namespace + ":broker:group:" + group }
 
 // Names lists the groups that may exist, sorted. The name of a group whose deletion was interrupted remains until the

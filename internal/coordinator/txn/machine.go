@@ -10,6 +10,8 @@ type Env struct {
 // that the caller wants to replace (KIP-360). An ongoing transaction is aborted first: Init then returns ErrConcurrent and
 // must be repeated after Complete.
 func (s *State) Init(env Env, current Producer, timeoutMs int32) error {
+	s.adopt(current)
+
 	fresh := current == NoProducer()
 	switch {
 	case !s.Exists():
@@ -23,7 +25,7 @@ func (s *State) Init(env Env, current Producer, timeoutMs int32) error {
 		s.decide(env, false, true)
 		s.Previous, s.Reused = current, true // a producer that another one replaces must not come back
 		return ErrConcurrent
-	case fresh || current == s.Producer:
+	case fresh || current == s.Producer || s.Outdated:
 		s.bumpEpoch(env)
 		s.Previous, s.Reused = current, true
 	}
@@ -34,6 +36,7 @@ func (s *State) Init(env Env, current Producer, timeoutMs int32) error {
 
 // Add adds participants to the ongoing transaction, and begins one if there is none.
 func (s *State) Add(env Env, p Producer, more Participants) error {
+	s.adopt(p)
 	missing, err := s.Missing(p, more)
 	if err != nil {
 		return err
@@ -53,6 +56,16 @@ func (s *State) Add(env Env, p Producer, more Participants) error {
 	return nil
 }
 
+// Verify is Missing for a participant that has received a write. If Redis may have lost the request that added the
+// participant, it is added again.
+func (s *State) Verify(env Env, p Producer, asked Participants) (missing Participants, _ error) {
+	s.adopt(p)
+	if s.MustAbort {
+		return Participants{}, s.Add(env, p, asked)
+	}
+	return s.Missing(p, asked)
+}
+
 // Missing returns those of the given participants that are not part of the producer's ongoing transaction.
 func (s *State) Missing(p Producer, asked Participants) (Participants, error) {
 	if err := s.check(p); err != nil {
@@ -67,12 +80,15 @@ func (s *State) Missing(p Producer, asked Participants) (Participants, error) {
 // End decides the ongoing transaction, or confirms the decision to a repeated request. With bump, which is version 2 of the
 // protocol, the caller continues under a new identity in s.Producer.
 func (s *State) End(env Env, p Producer, commit, bump bool) error {
+	s.adopt(p)
 	if bump && s.Exists() && s.Phase != Empty && p == s.Previous && p != NoProducer() {
 		return s.confirm(commit)
 	}
 	switch err := s.check(p); {
 	case err != nil:
 		return err
+	case s.MustAbort:
+		return s.endInterrupted(env, commit, bump)
 	case s.Phase == Ongoing:
 	case !bump:
 		return s.confirm(commit)
@@ -88,12 +104,12 @@ func (s *State) End(env Env, p Producer, commit, bump bool) error {
 }
 
 // AbortIfOverdue aborts a transaction that has exceeded its timeout, and reports whether it did. The producer is fenced, but
-// can recover through Init.
+// can recover through Init. One that must abort anyway is not fenced: it may have ended this transaction in time.
 func (s *State) AbortIfOverdue(env Env) bool {
 	if s.Phase != Ongoing || env.NowMs < s.DueMs() {
 		return false
 	}
-	s.decide(env, false, true)
+	s.decide(env, false, !s.MustAbort)
 	return true
 }
 
@@ -128,7 +144,7 @@ func (s *State) check(p Producer) error {
 
 // confirm checks that the latest transaction had the given outcome.
 func (s *State) confirm(commit bool) error {
-	if committed := s.Phase == PrepareCommit || s.Phase == CompleteCommit; s.Phase == Empty || committed != commit {
+	if s.Phase == Empty || s.committed() != commit {
 		return ErrInvalidState
 	}
 	return nil
@@ -136,6 +152,7 @@ func (s *State) confirm(commit bool) error {
 
 func (s *State) begin(env Env) {
 	s.StartMs, s.Previous = env.NowMs, NoProducer()
+	s.Answered = false
 	s.Reused = s.Reused || s.Serial != 0
 	s.Serial = max(s.Serial+1, env.NowMs*1000)
 }
@@ -154,9 +171,15 @@ func (s *State) decide(env Env, commit, bump bool) {
 }
 
 func (s *State) bumpEpoch(env Env) {
+	step := int16(1)
+	if s.Outdated {
+		step = lostEpochs
+	}
+	s.MustAbort, s.Outdated = false, false
+
 	s.Previous = s.Producer
-	if s.Producer.Epoch < maxEpoch {
-		s.Producer.Epoch++
+	if s.Producer.Epoch <= maxEpoch-step {
+		s.Producer.Epoch += step
 	} else {
 		s.Producer = Producer{ID: env.NewProducerID()}
 	}

@@ -34,7 +34,59 @@ type sim struct {
 	partitions   [simPartitions]map[int64]*simProducerState
 	attempts     []*attempt
 
-	ignoreSerials bool // a planted fault
+	timeline int
+	restore  func() // returns to the last sync
+	simOptions
+}
+
+type simOptions struct {
+	losesWrites bool
+	// These are planted faults.
+	ignoreSerials, ignoreTimeline bool
+}
+
+// sync notes what the store and the partitions hold.
+func (s *sim) sync() {
+	stored := s.stored
+	var partitions [simPartitions]map[int64]simProducerState
+	for i, producers := range s.partitions {
+		partitions[i] = map[int64]simProducerState{}
+		for id, p := range producers {
+			partitions[i][id] = simProducerState{p.epoch, p.serial, slices.Clip(slices.Clone(p.open))}
+		}
+	}
+	records := map[*simRecord]simRecord{}
+	for _, a := range s.attempts {
+		for _, r := range a.records {
+			records[r] = *r
+		}
+	}
+
+	s.restore = func() {
+		s.stored = stored
+		for i, producers := range partitions {
+			clear(s.partitions[i])
+			for id, p := range producers {
+				s.partitions[i][id] = &p
+			}
+		}
+		for _, a := range s.attempts {
+			for _, r := range a.records {
+				*r = records[r]
+			}
+			a.sawCommitted = a.sawCommitted && a.records[0].committed // It may be lost, but only as a whole.
+		}
+	}
+}
+
+// cutPower loses all since the last sync. Only the producers go on.
+func (s *sim) cutPower() {
+	s.restore()
+	s.inFlight = nil
+	s.coordinators = [2]simCoordinator{}
+	if !s.ignoreTimeline {
+		s.timeline++
+	}
 }
 
 type simCoordinator struct {
@@ -105,6 +157,7 @@ func (s *sim) request(apply func(*State) error) (State, error) {
 		}
 	}
 	next, token := c.state, c.token
+	next.Follow(fmt.Sprint(s.timeline))
 	err := apply(&next)
 	changed := next.Revision != c.state.Revision
 	write := func() {
@@ -231,6 +284,9 @@ func (c *simClient) produce(a *attempt) {
 			respond(s, err)
 			return
 		}
+		if c.losesWrites && !c.version2 && len(a.records) == 1 {
+			c.sync()
+		}
 		c.send(func() { respond(s, c.appendRecord(index, p, s.Serial, r)) })
 	}, func(_ State, err error) {
 		if err == nil && c.rnd.IntN(2) == 0 {
@@ -253,7 +309,7 @@ func (c *simClient) end(a *attempt, commit bool) {
 	c.ask(func(respond func(State, error)) {
 		respond(c.request(func(s *State) error { return s.End(c.env(), p, commit, c.version2) }))
 	}, func(s State, err error) {
-		a.sawCommitted, a.sawAborted = commit && err == nil, commit && errors.Is(err, ErrInvalidState)
+		a.sawCommitted, a.sawAborted = commit && err == nil, commit && (errors.Is(err, ErrInvalidState) || errors.Is(err, ErrInterrupted))
 		if err != nil {
 			c.init(p)
 			return
@@ -267,18 +323,23 @@ func (s *sim) tick() {
 }
 
 // simulate returns how many commits were acknowledged, or the first broken invariant.
-func simulate(seed uint64, ignoreSerials bool) (commits int, err error) {
-	s := &sim{rnd: rand.New(rand.NewPCG(seed, 0)), nowMs: 1e12, ignoreSerials: ignoreSerials}
-	s.stored, _ = json.Marshal(State{Revision: 1, Phase: Empty, Producer: Producer{Epoch: maxEpoch - int16(s.rnd.IntN(40))}, Previous: NoProducer()})
+func simulate(seed uint64, options simOptions) (commits int, err error) {
+	s := &sim{rnd: rand.New(rand.NewPCG(seed, 0)), nowMs: 1e12, simOptions: options}
+	s.stored, _ = json.Marshal(State{Revision: 1, Timeline: "0", Phase: Empty, Producer: Producer{Epoch: maxEpoch - int16(s.rnd.IntN(40))}, Previous: NoProducer()})
 	for i := range s.partitions {
 		s.partitions[i] = map[int64]*simProducerState{}
 	}
+	s.sync()
 	clients := [2]simClient{{sim: s, version2: seed&1 == 0}, {sim: s, version2: seed&2 == 0}}
 	clients[0].init(NoProducer())
 	clients[1].init(NoProducer())
 	for step := range 2000 {
 		s.nowMs++
 		switch active := step / 500 % 2; {
+		case s.losesWrites && s.fault(60):
+			s.sync()
+		case s.losesWrites && s.fault(200):
+			s.cutPower()
 		case s.fault(100):
 			s.nowMs += s.rnd.Int64N(4*simTimeoutMs) - 2*simTimeoutMs
 		case s.fault(20):
@@ -326,12 +387,12 @@ func (s *sim) check() (commits int, err error) {
 }
 
 func TestSimulatedTransactionsAreAtomicAndNeverHang(t *testing.T) {
-	seeds, total := 150, 0
+	seeds, total := 300, 0
 	if os.Getenv("KORVET_TEST_LONG") == "1" {
 		seeds = 5000
 	}
 	for seed := range testseed.Range(seeds) {
-		commits, err := simulate(seed, false)
+		commits, err := simulate(seed, simOptions{losesWrites: seed&4 != 0})
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
@@ -344,9 +405,18 @@ func TestSimulatedTransactionsAreAtomicAndNeverHang(t *testing.T) {
 
 func TestSimulationFailsIfPartitionsIgnoreSerials(t *testing.T) {
 	for seed := range uint64(20) {
-		if _, err := simulate(seed, true); err != nil {
+		if _, err := simulate(seed, simOptions{ignoreSerials: true}); err != nil {
 			return
 		}
 	}
 	t.Error("late batches and repeated markers did no harm")
+}
+
+func TestSimulationFailsIfTheCoordinatorIgnoresLosses(t *testing.T) {
+	for seed := range uint64(20) {
+		if _, err := simulate(seed, simOptions{losesWrites: true, ignoreTimeline: true}); err != nil {
+			return
+		}
+	}
+	t.Error("lost writes did no harm")
 }

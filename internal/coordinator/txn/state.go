@@ -56,6 +56,16 @@ type State struct {
 	Marker       Marker       `json:"marker,omitzero"` // in the Prepare phases
 	// Reused records that the id has had a second producer or a second transaction.
 	Reused bool `json:"reused,omitzero"`
+
+	// The remaining fields deal with a Redis that loses writes. See timeline.go.
+	Timeline string `json:"timeline,omitzero"`
+	// MustAbort means that the timeline has changed since the producer last aborted or was initialized.
+	MustAbort bool `json:"must_abort,omitzero"`
+	// Outdated means that the timeline has changed since the epoch was raised. The producer may have a later epoch, and
+	// later sequences than its partitions know.
+	Outdated bool `json:"outdated,omitzero"`
+	// Answered means that the producer knows the outcome of the latest transaction.
+	Answered bool `json:"answered,omitzero"`
 }
 
 // SingleUse reports whether the id has had only one producer and at most one transaction. There is then no earlier
@@ -67,6 +77,8 @@ func (s *State) Exists() bool { return s.Phase != "" }
 
 // Decided reports whether Marker has yet to reach all Participants.
 func (s *State) Decided() bool { return s.Phase == PrepareCommit || s.Phase == PrepareAbort }
+
+func (s *State) committed() bool { return s.Phase == PrepareCommit || s.Phase == CompleteCommit }
 
 // Open reports whether a transaction has begun and is not complete.
 func (s *State) Open() bool { return s.Phase == Ongoing || s.Decided() }
@@ -93,6 +105,7 @@ const (
 	ErrFenced          Error = "the transaction timed out, or a newer producer has taken over the transactional id"
 	ErrInvalidState    Error = "the transaction is in no state for this request"
 	ErrNotAdded        Error = "the partition or group is not part of an ongoing transaction"
+	ErrInterrupted     Error = "the transaction must abort, because Redis may have lost part of it"
 	ErrNotFound        Error = "unknown transactional id"
 	ErrInvalidID       Error = "a transactional id must have 1 to 2048 bytes"
 	ErrInvalidTimeout  Error = "the transaction timeout must be between 1 ms and transaction.max.timeout.ms"

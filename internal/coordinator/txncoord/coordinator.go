@@ -43,12 +43,14 @@ type Cluster interface {
 type Observer interface {
 	TransactionCompleted(committed bool, markersTook time.Duration)
 	TransactionTimedOut()
+	TransactionInterrupted()
 	MarkersRetried()
 }
 
 // Dependencies are what a Coordinator works with. All are required and safe for concurrent use.
 type Dependencies struct {
 	Redis   rueidis.Client
+	Storage Storage
 	Cluster Cluster
 	// MarkPartition and MarkGroup write a marker to a participant that is placed on this broker. They return nil once the marker
 	// is durable or the participant is deleted, and return when ctx ends.

@@ -13,9 +13,11 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/redis/rueidis"
 
 	"github.com/korvet-io/korvet/internal/coordinator/txn"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
@@ -27,19 +29,21 @@ const (
 
 // world is three coordinators on one Redis, whose participants record their markers.
 type world struct {
-	t       *testing.T
-	redis   *redistest.Server
-	brokers [3]*Coordinator
-	stop    [3]func()
-	nodes   atomic.Pointer[[]metadata.Node]
-	aheadMs atomic.Int64
-	failing atomic.Bool // participants refuse markers
-	markers sync.Map    // partition index or group name → its latest txn.Marker
+	t        *testing.T
+	redis    *redistest.Server
+	brokers  [3]*Coordinator
+	stop     [3]func()
+	nodes    atomic.Pointer[[]metadata.Node]
+	aheadMs  atomic.Int64
+	failing  atomic.Bool // participants refuse markers
+	lossless atomic.Bool // a restart of Redis keeps the timeline
+	markers  sync.Map    // partition index or group name → its latest txn.Marker
 }
 
 type testBroker struct {
 	*world
-	id int32
+	id     int32
+	client rueidis.Client
 }
 
 func (b testBroker) Self() metadata.Node                    { return metadata.Node{ID: b.id} }
@@ -49,6 +53,30 @@ func (testBroker) Revalidate(context.Context)               {}
 func (testBroker) TransactionCompleted(bool, time.Duration) {}
 func (testBroker) TransactionTimedOut()                     {}
 func (testBroker) MarkersRetried()                          {}
+func (testBroker) TransactionInterrupted()                  {}
+
+func (testBroker) Reach(context.Context, txn.Participants) error { return nil }
+
+func (b testBroker) Timeline(ctx context.Context) (string, error) {
+	if b.lossless.Load() {
+		return "only", nil
+	}
+	return redisconn.Timeline(ctx, b.client)
+}
+
+func connect(t *testing.T, s *redistest.Server) rueidis.Client {
+	reply := s.Do("INFO", "cluster")
+	info, _ := reply.ToString()
+	client, err := redisconn.NewClient(redisconn.Options{
+		Network: "tcp", Address: s.Addr(), Seeds: []string{s.Addr()}, DialTimeout: time.Minute,
+		Cluster: redisconn.InfoNumber(info, "cluster_enabled") == 1,
+	}, time.Minute)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.Close)
+	return client
+}
 
 func (b testBroker) mark(participant any, owner int32, m txn.Marker) error {
 	if owner != b.id || b.failing.Load() {
@@ -69,9 +97,9 @@ func newWorldWith(t *testing.T, start func(testing.TB, ...string) *redistest.Ser
 	set := Settings{Namespace: "korvet", RedisTimeout: 10 * time.Second, MaxTimeout: time.Hour, IDExpiration: 24 * time.Hour, ScanInterval: 10 * time.Second, MaxIDs: 3, MaxOpen: 2}
 	change(&set)
 	for i := range w.brokers {
-		b := testBroker{w, int32(i)}
+		b := testBroker{w, int32(i), connect(t, w.redis)}
 		w.brokers[i] = New(set, Dependencies{
-			Redis: w.redis.Client(), Cluster: b, Observer: b, NewProducerID: rand.Int64, Log: slog.New(slog.DiscardHandler),
+			Redis: b.client, Storage: b, Cluster: b, Observer: b, NewProducerID: rand.Int64, Log: slog.New(slog.DiscardHandler),
 			Now: func() time.Time { return time.Now().Add(time.Duration(w.aheadMs.Load()) * time.Millisecond) },
 			MarkPartition: func(_ context.Context, topic uuid.UUID, index int32, m txn.Marker) error {
 				owner, _ := metadata.Leader(b.Nodes(), topic, index)
@@ -260,6 +288,7 @@ func TestRequestThatIsAbandonedDuringTheClaimChangesNothing(t *testing.T) {
 
 func TestCommitWithAnUnknownOutcomeIsRetriable(t *testing.T) {
 	w := newWorld(t, redistest.Start)
+	w.lossless.Store(true)
 	p := w.init(testID, minute, nil)
 	serial := w.add(testID, p, nil)
 	w.redis.Do("SAVE")

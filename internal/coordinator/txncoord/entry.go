@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/coordinator/txn"
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 const (
@@ -18,6 +19,8 @@ const (
 	completionDelay = 200 * time.Millisecond
 	// trustClaimFor is how long a confirmed claim needs no check for a result that may be stale.
 	trustClaimFor = 100 * time.Millisecond
+	// answerInTime is less than clients wait for a response before they repeat their request.
+	answerInTime = 3 * time.Second
 	// evictAfter is how long an id without a transaction stays in memory.
 	evictAfter = time.Minute
 )
@@ -29,7 +32,7 @@ type entry struct {
 	dropped chan struct{} // closed when the entry leaves Coordinator.entries
 
 	state     txn.State
-	token     string        // empty until an existing id is claimed
+	claim     claim         // without a token until an existing id is claimed
 	confirmed time.Time     // when Redis last accepted the token
 	unsaved   bool          // the state has a completion that Redis lacks
 	marking   chan struct{} // closed when the running delivery of markers ends; nil if none runs
@@ -53,6 +56,7 @@ type change struct {
 	// mayBeStale reports whether a successful result that changed nothing is harmless if the claim was lost. nil means no.
 	mayBeStale func() bool
 	flush      bool // store an unsaved completion
+	commits    bool // it is a request to commit
 }
 
 // update applies a change to an id and returns the resulting state once it is durable.
@@ -71,7 +75,7 @@ func (c *Coordinator) update(ctx context.Context, id string, ch change) (txn.Sta
 		state, marking := e.state, e.marking
 		e.unlock()
 		switch {
-		case errors.Is(err, errStale) && !reclaimed: // the id was on another broker for a while
+		case errors.Is(err, errStale) && !reclaimed: // the id was on another broker for a while, or Redis has changed
 			reclaimed = true
 		case errors.Is(err, txn.ErrConcurrent):
 			select {
@@ -114,10 +118,10 @@ func (c *Coordinator) acquire(ctx context.Context, id string) (*entry, error) {
 func (c *Coordinator) applyLocked(ctx context.Context, e *entry, ch change) error {
 	defer c.schedule(e)
 	began := c.deps.Now()
-	loading := e.token == ""
+	loading := e.claim.token == ""
 	var err error
 	if loading {
-		e.token, e.state, err = c.store.claim(c.work, e.id)
+		e.claim, e.state, err = c.store.claim(c.work, e.id)
 		if err != nil {
 			return c.storeFailed(e, err)
 		}
@@ -129,29 +133,58 @@ func (c *Coordinator) applyLocked(ctx context.Context, e *entry, ch change) erro
 			return txn.ErrUnavailable
 		}
 	}
+
+	timeline, err := c.timelineFor(e, ch)
+	if err != nil {
+		return c.storeFailed(e, err)
+	}
 	next := e.state
+	next.Follow(timeline)
+	interrupted := next.MustAbort && !e.state.MustAbort
 	result := ch.apply(&next, c.env())
+
 	mustFlush := ch.flush && e.unsaved
 	switch {
 	case next.Revision != e.state.Revision || mustFlush:
-		var token string
-		token, err = c.store.save(c.work, e.id, e.token, &next)
-		if err == nil {
-			e.token, e.state = token, next
-			e.unsaved = false
-		}
+		err = c.save(e, next)
 	case loading:
 	case errors.Is(result, txn.ErrConcurrent),
 		result == nil && ch.mayBeStale != nil && ch.mayBeStale() && began.Sub(e.confirmed) < trustClaimFor:
 		return result
 	default:
-		err = c.store.checkClaim(c.work, e.id, e.token)
+		err = c.store.checkClaim(c.work, e.id, e.claim)
 	}
 	if err != nil {
 		return c.storeFailed(e, err)
 	}
+
 	e.confirmed = began
+	if interrupted && (next.MustAbort || next.Open()) { // A new producer that follows an idle one loses nothing.
+		c.reportInterruption(e.id)
+	}
+	if ch.commits && result == nil && c.deps.Now().Sub(began) < answerInTime {
+		e.state.NoteAnswered()
+	}
 	return result
+}
+
+// save replaces the state of a locked entry.
+func (c *Coordinator) save(e *entry, next txn.State) error {
+	token, err := c.store.save(c.work, e.id, e.claim, &next)
+	if err != nil {
+		return err
+	}
+
+	before := e.state
+	e.claim.token, e.state = token, next
+	e.unsaved = false
+
+	// After a loss, the coordinator needs the timeline to notice it, and the producer id to recognize the producer.
+	essential := before.Timeline != next.Timeline || before.Producer.ID != next.Producer.ID
+	if before.Exists() && next.Exists() && essential {
+		return redisconn.Sync(c.work, c.deps.Redis)
+	}
+	return nil
 }
 
 // storeFailed drops an entry that may differ from Redis, and returns the error for the client.

@@ -33,6 +33,7 @@ func (c *Coordinator) complete(e *entry, m txn.Marker, to txn.Participants) {
 		c.deps.Observer.TransactionCompleted(m.Commit, c.deps.Now().Sub(began))
 		e.state.Complete(c.env())
 		e.unsaved = true
+		c.storeAnswer(e)
 		c.schedule(e)
 	}
 }
@@ -42,9 +43,18 @@ func (c *Coordinator) complete(e *entry, m txn.Marker, to txn.Participants) {
 func (c *Coordinator) deliver(e *entry, m txn.Marker, to txn.Participants) bool {
 	warnAt := c.deps.Now().Add(slowMarkers)
 	timeout := callTimeout
+	mark := c.markEverywhere
+	markAgain := func(timeout time.Duration, m txn.Marker, to txn.Participants) unmarked {
+		if err := c.confirmDecision(e); err != nil {
+			return unmarked{to, err.Error()}
+		}
+		return c.markEverywhere(timeout, m, to)
+	}
+
 	for pause := minRetryPause; ; pause = min(2*pause, maxRetryPause) {
 		began := c.deps.Now()
-		failed := c.markEverywhere(timeout, m, to)
+		failed := mark(timeout, m, to)
+		mark = markAgain
 		to = failed.Participants
 		if to.Len() == 0 {
 			return true

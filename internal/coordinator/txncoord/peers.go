@@ -34,7 +34,8 @@ func (c *Coordinator) Enlist(ctx context.Context, req AddRequest) (AddResult, er
 	case err != nil:
 		return AddResult{}, err
 	case broker == c.self:
-		return c.Add(ctx, req)
+		result, _, err := c.add(ctx, req)
+		return result, err
 	}
 	resp, err := c.call(ctx, broker, callTimeout, peerRequest{Add: &req})
 	return resp.Added, err
@@ -69,7 +70,7 @@ func (c *Coordinator) servePeer(ctx context.Context, req peerRequest) (resp peer
 		resp.Unmarked = c.markHere(ctx, *req.Marker, req.To)
 	case req.Add != nil:
 		var err error
-		resp.Added, err = c.Add(ctx, *req.Add)
+		resp.Added, _, err = c.add(ctx, *req.Add)
 		if err != nil && !errors.As(err, &resp.Error) {
 			resp.Error = txn.ErrUnavailable
 		}

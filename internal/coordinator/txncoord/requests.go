@@ -17,12 +17,17 @@ func (c *Coordinator) Init(ctx context.Context, id string, current txn.Producer,
 		return txn.NoProducer(), txn.ErrInvalidTimeout
 	}
 	init := func(s *txn.State, env txn.Env) error { return s.Init(env, current, timeoutMs) }
-	return producerOf(c.updateWithinLimit(ctx, id, change{apply: init}))
+	s, err := c.updateWithinLimit(ctx, id, change{apply: init})
+	if err == nil { // A power failure must not let the fenced producers return.
+		err = c.sync(ctx, id)
+	}
+	return producerOf(s, err)
 }
 
 // End serves EndTxn. It returns once the decision is durable; the markers follow. See txn.State.End.
 func (c *Coordinator) End(ctx context.Context, id string, p txn.Producer, commit, bump bool) (txn.Producer, error) {
-	return producerOf(c.update(ctx, id, change{apply: func(s *txn.State, env txn.Env) error { return s.End(env, p, commit, bump) }}))
+	end := func(s *txn.State, env txn.Env) error { return s.End(env, p, commit, bump) }
+	return producerOf(c.update(ctx, id, change{apply: end, commits: commit}))
 }
 
 func producerOf(s txn.State, err error) (txn.Producer, error) {
@@ -42,25 +47,40 @@ type AddRequest struct {
 
 // AddResult is the outcome of an AddRequest.
 type AddResult struct {
-	Serial  int64            `json:"serial"`           // of the transaction
-	Missing txn.Participants `json:"missing,omitzero"` // those that failed verification, sorted
+	Serial   int64            `json:"serial"`            // of the transaction
+	Missing  txn.Participants `json:"missing,omitzero"`  // those that failed verification, sorted
+	Outdated bool             `json:"outdated,omitzero"` // see txn.State
 }
 
-// Add serves AddPartitionsToTxn and AddOffsetsToTxn.
-func (c *Coordinator) Add(ctx context.Context, req AddRequest) (result AddResult, err error) {
+// Add serves AddPartitionsToTxn and AddOffsetsToTxn, which only clients with version 1 of the protocol send.
+func (c *Coordinator) Add(ctx context.Context, req AddRequest) (AddResult, error) {
+	result, extended, err := c.add(ctx, req)
+	if err == nil && !extended && !req.VerifyOnly {
+		err = c.syncBeginning(ctx, string(req.ID))
+	}
+	return result, err
+}
+
+// add applies a request on this broker. extended reports that it has added to a transaction that had begun before.
+func (c *Coordinator) add(ctx context.Context, req AddRequest) (result AddResult, extended bool, err error) {
 	s, err := c.update(ctx, string(req.ID), change{
 		apply: func(s *txn.State, env txn.Env) (err error) {
-			if !req.VerifyOnly {
-				return s.Add(env, req.Producer, req.Participants)
+			if req.VerifyOnly {
+				result.Missing, err = s.Verify(env, req.Producer, req.Participants)
+				return err
 			}
-			result.Missing, err = s.Missing(req.Producer, req.Participants)
+			before := s.Participants.Len()
+			err = s.Add(env, req.Producer, req.Participants)
+			extended = before > 0 && s.Participants.Len() > before
 			return err
 		},
 		// Participants refuse an outdated serial.
 		mayBeStale: func() bool { return result.Missing.Len() == 0 },
 	})
+
 	result.Serial = s.Serial
-	return result, err
+	result.Outdated = s.Outdated
+	return result, extended, err
 }
 
 // Describe returns an id's state, or txn.ErrNotFound.

@@ -24,8 +24,16 @@ var claimLua string
 //go:embed scripts/save.lua
 var saveLua string
 
-// errStale means that nothing was written, because another coordinator has claimed the id.
-var errStale = fmt.Errorf("%w: it has claimed the id", txn.ErrNotCoordinator)
+// errStale means that nothing was written, because another coordinator has claimed the id, or because the server
+// with the claim has been replaced.
+var errStale = fmt.Errorf("%w: this broker's claim has ended", txn.ErrNotCoordinator)
+
+// claim is the right to change an id. It holds only on the server that granted it, because a successor can have the same
+// token with an earlier state.
+type claim struct {
+	token  string
+	server redisconn.Identity
+}
 
 // pageSize is how many ids one command reads from an index.
 const pageSize = 500
@@ -58,15 +66,27 @@ func (s *store) key(id string) string { return s.prefix + "id:" + id }
 
 // claim invalidates earlier tokens and loads an id. The state it returns has reached the replicas, even if the coordinator that
 // wrote it never learned so.
-func (s *store) claim(ctx context.Context, id string) (token string, state txn.State, err error) {
-	token = rand.Text()
-	text, err := s.write(ctx, s.claimScript, id, token)
-	if err != nil || text == "" {
-		return "", state, err
+func (s *store) claim(ctx context.Context, id string) (c claim, state txn.State, err error) {
+	if s.server() == (redisconn.Identity{}) {
+		if err := s.do(ctx, s.client.B().Exists().Key(s.idsKey).Build()).Error(); err != nil {
+			return c, state, fmt.Errorf("connect: %w", err)
+		}
 	}
+
+	c.server = s.server()
+	token := rand.Text()
+	text, err := s.write(ctx, c.server, s.claimScript, id, token)
+	if err != nil || text == "" {
+		return c, state, err
+	}
+
+	c.token = token
 	state, err = s.decode(id, text)
-	return token, state, err
+	return c, state, err
 }
+
+// server identifies the primary that holds all ids.
+func (s *store) server() redisconn.Identity { return redisconn.IdentityOf(s.client, s.idsKey) }
 
 func (s *store) decode(id, text string) (state txn.State, err error) {
 	if err := json.Unmarshal([]byte(text), &state); err != nil {
@@ -80,7 +100,7 @@ func (s *store) decode(id, text string) (state txn.State, err error) {
 
 // save replaces an id's state, or deletes the id if the state is zero, and returns the token to continue with. After an error
 // that is not a txn.Error the outcome is unknown.
-func (s *store) save(ctx context.Context, id, token string, state *txn.State) (string, error) {
+func (s *store) save(ctx context.Context, id string, c claim, state *txn.State) (string, error) {
 	var text []byte
 	var due, maxOpen string
 	if state.Exists() {
@@ -96,11 +116,11 @@ func (s *store) save(ctx context.Context, id, token string, state *txn.State) (s
 	if state.Phase == txn.Ongoing {
 		maxOpen = strconv.Itoa(s.set.MaxOpen)
 	}
-	next := token
+	next := c.token
 	if next == "" {
 		next = rand.Text()
 	}
-	reply, err := s.write(ctx, s.saveScript, id, token, next, string(text),
+	reply, err := s.write(ctx, c.server, s.saveScript, id, c.token, next, string(text),
 		strconv.FormatInt(state.UpdatedMs, 10), due, strconv.Itoa(s.set.MaxIDs), maxOpen)
 	switch reply {
 	case "STALE":
@@ -114,13 +134,12 @@ func (s *store) save(ctx context.Context, id, token string, state *txn.State) (s
 }
 
 // write runs a script on an id and waits for the replicas.
-func (s *store) write(ctx context.Context, script *rueidis.Lua, id string, args ...string) (reply string, err error) {
-	key := s.key(id)
-	err = redisconn.Durably(ctx, s.client, key, func() (err error) {
-		ctx, cancel := context.WithTimeout(ctx, s.set.RedisTimeout)
-		defer cancel()
-		reply, err = script.Exec(ctx, s.client, []string{key, s.idsKey, s.openKey}, append([]string{id}, args...)).ToString()
-		return err
+func (s *store) write(
+	ctx context.Context, server redisconn.Identity, script *rueidis.Lua, id string, args ...string,
+) (string, error) {
+	keys := []string{s.key(id), s.idsKey, s.openKey}
+	reply, err := s.confirmed(ctx, server, func(ctx context.Context) rueidis.RedisResult {
+		return script.Exec(ctx, s.client, keys, append([]string{id}, args...))
 	})
 	if err != nil {
 		return "", fmt.Errorf("write transaction state: %w", cmp.Or(metadata.Refusal(err), err))
@@ -128,25 +147,42 @@ func (s *store) write(ctx context.Context, script *rueidis.Lua, id string, args 
 	return reply, nil
 }
 
-// checkClaim returns errStale unless token is the latest. It waits for the replicas, because a primary that is cut off
+// checkClaim returns errStale unless a claim is the latest. It waits for the replicas, because a primary that is cut off
 // from them still shows a token that has been replaced.
-func (s *store) checkClaim(ctx context.Context, id, token string) error {
-	key := s.key(id)
-	var stored string
-	err := redisconn.Durably(ctx, s.client, key, func() (err error) {
-		stored, err = s.do(ctx, s.client.B().Hget().Key(key).Field("token").Build()).ToString()
+func (s *store) checkClaim(ctx context.Context, id string, c claim) error {
+	stored, err := s.confirmed(ctx, c.server, func(ctx context.Context) rueidis.RedisResult {
+		return s.client.Do(ctx, s.client.B().Hget().Key(s.key(id)).Field("token").Build())
+	})
+	switch {
+	case err != nil:
+		return fmt.Errorf("check claim: %w", err)
+	case stored != c.token:
+		return errStale
+	}
+	return nil
+}
+
+// confirmed sends a command to no other server than the given one, and waits for the replicas. A nil reply is "".
+func (s *store) confirmed(
+	ctx context.Context, server redisconn.Identity, send func(context.Context) rueidis.RedisResult,
+) (reply string, err error) {
+	if s.server() != server {
+		return "", errStale
+	}
+
+	err = redisconn.Durably(ctx, s.client, s.idsKey, func() (err error) {
+		ctx, cancel := context.WithTimeout(ctx, s.set.RedisTimeout)
+		defer cancel()
+		ctx, release := redisconn.OnlyOn(ctx, s.client, s.idsKey, server)
+		defer release()
+
+		reply, err = send(ctx).ToString()
 		if rueidis.IsRedisNil(err) {
 			return nil
 		}
 		return err
 	})
-	switch {
-	case err != nil:
-		return fmt.Errorf("check claim: %w", err)
-	case stored != token:
-		return errStale
-	}
-	return nil
+	return reply, err
 }
 
 // before lists the ids of an index with a time up to ms. Concurrent changes can make it miss some beyond the first page.

@@ -30,6 +30,9 @@ func (h *clientHandler) apiVersions(c *call, req *kmsg.ApiVersionsRequest) kmsg.
 	if librdkafka.MatchString(req.ClientSoftwareName + " " + req.ClientSoftwareVersion) {
 		c.req.Conn.Librdkafka.Store(true)
 	}
+	if req.ClientSoftwareName == "apache-kafka-java" {
+		c.req.Conn.Java.Store(true)
+	}
 
 	for _, r := range h.routes {
 		if !r.silent {

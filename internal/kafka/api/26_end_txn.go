@@ -1,6 +1,8 @@
 package api
 
 import (
+	"errors"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/coordinator/txn"
@@ -14,6 +16,9 @@ func (h *transactionHandler) endTxn(c *call, req *kmsg.EndTxnRequest) kmsg.Respo
 	if err == nil {
 		producer := txn.Producer{ID: req.ProducerID, Epoch: req.ProducerEpoch}
 		next, err = h.txns.Coordinator.End(c.ctx, req.TransactionalID, producer, req.Commit, c.version() >= 5)
+	}
+	if errors.Is(err, txn.ErrInterrupted) {
+		err = interruptedCommit(c)
 	}
 	return &kmsg.EndTxnResponse{
 		ErrorCode: h.txnErrorCode(c, "end_txn", 2, err), ProducerID: next.ID, ProducerEpoch: next.Epoch,

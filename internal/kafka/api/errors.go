@@ -122,6 +122,7 @@ var errorCodes = []errorKind{
 	{txn.ErrFenced, kerr.ProducerFenced, false},
 	{txn.ErrInvalidState, kerr.InvalidTxnState, false},
 	{txn.ErrNotAdded, kerr.TransactionAbortable, false},
+	{txn.ErrInterrupted, kerr.TransactionAbortable, false},
 	{txn.ErrNotFound, kerr.TransactionalIDNotFound, false},
 	{txn.ErrInvalidID, kerr.InvalidRequest, false},
 	{txn.ErrInvalidTimeout, kerr.InvalidTransactionTimeout, false},

@@ -68,6 +68,10 @@ type ConnInfo struct {
 	Window any
 	// Order belongs to the handler too, which tracks the batches that a producer must retry.
 	Order any
+	// Gaps belongs to the handler too, which does the same for idempotent producers.
+	Gaps any
+	// Java belongs to the handler too, which sets it if the client says that it is Kafka's own.
+	Java atomic.Bool
 	// Librdkafka belongs to the handler too, which sets it if the client says that it is built on that library.
 	Librdkafka atomic.Bool
 	// Misdirected belongs to the handler too, which tracks requests for partitions that other brokers lead.

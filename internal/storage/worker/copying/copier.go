@@ -152,9 +152,12 @@ type Dependencies struct {
 	// Replicas confirms before a commit that Redis's replicas have the records, because a table must not hold records
 	// that a failover could lose. It may be nil.
 	Replicas replicas.Confirmer
-	Version  string          // korvet's version, recorded in data files
-	Turns    *datafile.Turns // limits concurrent encoding; nil means no limit
-	Sharing  *Sharing        // nil: every round is copied by its owner alone
+	// Sync puts what Redis has on disk, for the same reason: after a power failure, the table would keep its part of a
+	// transaction that Redis aborts. It may be nil.
+	Sync    func(context.Context) error
+	Version string          // korvet's version, recorded in data files
+	Turns   *datafile.Turns // limits concurrent encoding; nil means no limit
+	Sharing *Sharing        // nil: every round is copied by its owner alone
 }
 
 // Copier copies sealed segments to their topics' tables. Its in-memory state only saves requests, so any process can

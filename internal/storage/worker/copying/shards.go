@@ -22,6 +22,9 @@ func (c *Copier) limitToReplicated(ctx context.Context, j *Job, plans map[int32]
 		err, asked := outcomes[t.Identity]
 		if !asked {
 			err = replicas.Wait(ctx, c.Replicas, t.Identity, j.Topic.Config.MinInsyncReplicas)
+			if err == nil && c.Sync != nil {
+				err = c.Sync(ctx)
+			}
 			outcomes[t.Identity] = err
 			if err != nil {
 				failures = errors.Join(failures, t.Wrap(c.failed(ctx, "commit", err)))

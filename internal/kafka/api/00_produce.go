@@ -48,9 +48,10 @@ type producePartition struct {
 	attempt       *retryorder.Attempt // nil unless the batch's order depends on the connection
 	attemptBuffer *buffer.Buffer      // holds the batch for an attempt that was admitted
 
-	txnSerial int64 // of the verified transaction
-	txnErr    error // a retriable failure to verify it
-	schemaErr error // a retriable failure to read the schema registry
+	txnSerial   int64 // of the verified transaction
+	txnOutdated bool  // see txn.State.Outdated
+	txnErr      error // a retriable failure to verify it
+	schemaErr   error // a retriable failure to read the schema registry
 }
 
 // produceCall is one Produce request. Its partitions are appended in parallel, and the last to finish sends the reply.
@@ -177,7 +178,7 @@ func (p *produceCall) start(part *producePartition, rejection error) {
 		p.startMirrored(part)
 		return
 	}
-	b, err := p.admit(part, rejection)
+	b, err := p.admitInSequence(part, rejection)
 	if err != nil {
 		part.buffer.Release()
 		part.finish(partition.Appended{LogStartOffset: p.logStartFor(part, err)}, err)
@@ -203,6 +204,7 @@ func (p *produceCall) start(part *producePartition, rejection error) {
 	opt.AllReplicas = p.acks == -1 || b.Transactional
 	opt.TimeoutMs = int64(max(p.timeoutMs, 0))
 	opt.TxnSerial = part.txnSerial
+	opt.TxnOutdated = part.txnOutdated
 	opt.TxnNewEpoch = p.call.version() >= addingProduce
 	p.handler.logs.Append(part.view.ref(part.index), b, opt, part.finish)
 }
@@ -293,6 +295,9 @@ func (part *producePartition) finish(result partition.Appended, err error) {
 	p := part.call
 	p.handler.inflated.release(part.inflated)
 	part.memory.Done()
+	if errors.Is(err, partition.ErrTxnInterrupted) {
+		err = interruptedProduce(p.call)
+	}
 	part.result, part.err = result, err
 	if err != nil {
 		part.result = partition.Appended{BaseOffset: -1, LogStartOffset: -1, AppendTime: -1}

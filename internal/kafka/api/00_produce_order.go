@@ -10,11 +10,50 @@ import (
 	"github.com/korvet-io/korvet/internal/record/batch"
 )
 
-// A batch without idempotence must not overtake an earlier one that was refused. See docs/adr/produce-order.md.
+// A batch must not overtake an earlier one that was refused. See docs/adr/produce-order.md.
 
-// checkOrder refuses the batches that would overtake a retry, and returns their size.
+// errBehindGap has a code after which every client just retries, and knows that the batch is not stored.
+var errBehindGap = refuse(kerr.NotEnoughReplicas, "an earlier batch of this producer was refused: send this one again")
+
+// admitInSequence is admit, and also refuses an idempotent producer's batches behind one that admit has refused.
+func (p *produceCall) admitInSequence(part *producePartition, rejection error) (*batch.Batch, error) {
+	sequence, idempotent := batch.PeekSequence(part.records)
+	b, err := p.admit(part, rejection)
+	if !idempotent || !p.mayBePipelined() {
+		return b, err
+	}
+
+	gaps, key := p.connectionGaps(), p.orderKey(part)
+	if err == nil && !gaps.Admit(key, sequence) {
+		b.Release()
+		err = errBehindGap
+	}
+	if err != nil {
+		gaps.Refused(key, sequence)
+		return nil, err
+	}
+	return b, nil
+}
+
+func (p *produceCall) connectionGaps() *retryorder.Gaps {
+	conn := p.call.req.Conn
+	if conn.Gaps == nil {
+		conn.Gaps = new(retryorder.Gaps)
+	}
+	return conn.Gaps.(*retryorder.Gaps)
+}
+
+// mayBePipelined reports whether the client can retry, and can have other requests under way.
+func (p *produceCall) mayBePipelined() bool { return p.acks != 0 && !p.call.req.Conn.Opened.IsZero() }
+
+func (p *produceCall) orderKey(part *producePartition) retryorder.Key {
+	t := &p.topics[part.topic]
+	return retryorder.Key{Topic: t.name, TopicID: t.id, Partition: part.index}
+}
+
+// checkOrder refuses the batches without idempotence that would overtake a retry, and returns their size.
 func (p *produceCall) checkOrder() (refusedBytes int) {
-	if p.acks == 0 || p.call.req.Conn.Opened.IsZero() { // the client cannot retry, or has no other request under way
+	if !p.mayBePipelined() {
 		return 0
 	}
 
@@ -24,10 +63,8 @@ func (p *produceCall) checkOrder() (refusedBytes int) {
 			continue
 		}
 
-		t := &p.topics[part.topic]
-		key := retryorder.Key{Topic: t.name, TopicID: t.id, Partition: part.index}
 		var err error
-		part.attempt, err = p.connectionOrder().Begin(key, p.retain(part), (*produceClient)(p))
+		part.attempt, err = p.connectionOrder().Begin(p.orderKey(part), p.retain(part), (*produceClient)(p))
 		if err != nil {
 			part.err = fmt.Errorf("an earlier batch must be retried first: %w", err)
 			refusedBytes += len(part.records)

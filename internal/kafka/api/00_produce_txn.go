@@ -77,6 +77,7 @@ func (p *produceCall) enlist(producer txn.Producer) {
 		switch err = enlistError(err, kerr.NotEnoughReplicas, p.call.version() >= abortableProduce); {
 		case err == nil:
 			part.txnSerial = result.Serial
+			part.txnOutdated = result.Outdated
 		case kerr.IsRetriable(err):
 			part.txnErr = err
 		default:

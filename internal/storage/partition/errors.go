@@ -45,6 +45,11 @@ var (
 	ErrClosed            = errors.New("broker is shutting down")       // retry on another broker
 )
 
+// ErrTxnInterrupted means that Redis has lost earlier writes of a transactional producer, which must abort and continue
+// in a new epoch.
+var ErrTxnInterrupted = fmt.Errorf("%w: redis has lost earlier writes of the producer, so the transaction must abort",
+	ErrOutOfOrderSequence)
+
 // errHeld is the refusal of a partition for which Dependencies.Held is true.
 var errHeld = fmt.Errorf("%w: redis has not been compared with the object store yet", ErrNotLeader)
 

@@ -43,7 +43,7 @@ func TestProducersContinueAfterRedisLostTheirLastBatches(t *testing.T) {
 			s.Do("CONFIG", "SET", "maxmemory", "1") // a gap left by a failed batch is not a loss
 			f.play(t, ref, 2, step{seq: 2, err: partition.ErrNotLeader}, step{seq: 2, err: partition.ErrFull})
 			s.Do("CONFIG", "SET", "maxmemory", "0")
-			f.play(t, ref, 2, step{seq: 3, err: outOfOrder}, step{seq: 2, want: next + 2}, step{seq: 3, want: next + 3})
+			f.play(t, ref, 2, step{seq: 3, err: partition.ErrFull}, step{seq: 2, want: next + 2}, step{seq: 3, want: next + 3})
 		})
 	}
 }

@@ -283,7 +283,7 @@ func TestAfterARefusedBatchLaterSequencesWaitForItsRetry(t *testing.T) {
 			s.Do("CONFIG", "SET", "maxmemory", "1")
 			f.play(t, ref, 7, step{seq: seq, err: partition.ErrStorage})
 			s.Do("CONFIG", "SET", "maxmemory", "0")
-			f.play(t, ref, 7, step{seq: seq + 1, err: outOfOrder}, step{seq: seq + 2, err: outOfOrder},
+			f.play(t, ref, 7, step{seq: seq + 1, err: partition.ErrFull}, step{seq: seq + 2, err: partition.ErrFull},
 				step{seq: seq, want: end}, step{seq: seq + 1, want: end + 1}, step{seq: seq + 2, want: end + 2})
 		})
 	}

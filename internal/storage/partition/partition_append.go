@@ -103,7 +103,7 @@ func (p *Partition) finishGroup(g *appendGroup) {
 func (p *Partition) admit(g *appendGroup, pb *pendingBatch, v verdict, fx *effects) {
 	id := p.leader.term.identity
 	err := cmp.Or(pb.failure(), pb.blocked(), pb.abandoned(g.sentAt),
-		p.replication.admit(pb, id), pb.checkDictionary(id))
+		p.replication.admit(pb, id), pb.checkDictionary(id), pb.checkServer(id))
 	switch {
 	case err != nil:
 		p.queue.fail(pb, err, fx)

@@ -37,5 +37,5 @@ func TestLaterBatchDoesNotOvertakeOneThatWasHeldBack(t *testing.T) {
 	if o := <-held; !errors.Is(o.err, partition.ErrFull) {
 		t.Fatalf("got %+v, want the refusal", o)
 	}
-	f.play(t, ref, 7, step{seq: 1, err: outOfOrder}, step{seq: 0, want: 0}, step{seq: 1, want: 1})
+	f.play(t, ref, 7, step{seq: 1, err: partition.ErrFull}, step{seq: 0, want: 0}, step{seq: 1, want: 1})
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/redis/redisio"
 )
 
 // patientTimeout is the clients' default request timeout. It bounds how long their batches can hold the broker's memory.
@@ -12,9 +13,10 @@ const patientTimeout = 30 * time.Second
 // pendingBatch is a batch whose producer is waiting for the response.
 type pendingBatch struct {
 	batch    *batch.Batch
-	frames   *frames // its compressed values; nil if they are stored uncompressed
-	upload   *upload // nil unless it goes to an L0 object
-	marker   *Marker // if set, batch becomes its control batch
+	frames   *frames           // its compressed values; nil if they are stored uncompressed
+	upload   *upload           // nil unless it goes to an L0 object
+	marker   *Marker           // if set, batch becomes its control batch
+	server   *redisio.Identity // when a commit marker arrived; nil for all else
 	opt      AppendOptions
 	done     func(Appended, error) // nil once called
 	began    time.Duration

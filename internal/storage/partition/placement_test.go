@@ -95,7 +95,7 @@ func TestBatchCannotOvertakeOneRefusedForPlacement(t *testing.T) {
 	moved.Store(true)
 	f.play(t, ref, 7, step{seq: 0, err: partition.ErrNotLeader})
 	moved.Store(false)
-	f.play(t, ref, 7, step{seq: 1, err: outOfOrder}, step{seq: 0, want: 0}, step{seq: 1, want: 1})
+	f.play(t, ref, 7, step{seq: 1, err: partition.ErrNotLeader}, step{seq: 0, want: 0}, step{seq: 1, want: 1})
 }
 
 func TestReplacedLeaderServesItsSuccessorsRecords(t *testing.T) {

@@ -54,9 +54,6 @@ func (p *producer) dropVoid(v voidRange) bool {
 
 func lastSequence(b *batch.Batch) int32 { return (b.BaseSequence + b.Count - 1) & 0x7fffffff }
 
-// sequenceAfter reports whether sequence a comes after b. Sequences wrap at 2^31.
-func sequenceAfter(a, b int32) bool { return a != b && uint32(a-b)&0x7fffffff < 1<<30 }
-
 func nextSequence(last int32) int32 { return (last + 1) & 0x7fffffff }
 
 // lastBefore reports whether the producer's last batch lies below offset.

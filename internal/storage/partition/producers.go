@@ -14,8 +14,8 @@ import (
 // producerState is the idempotent producer state of one partition. It is guarded by Partition.mu.
 type producerState struct {
 	known map[int64]producer
-	// refused holds each producer's first failed batch. Even where any sequence would be accepted, the batches
-	// pipelined behind it must not overtake its retry.
+	// refused holds each producer's failed batches, until the last of them is stored. Even where any sequence would be
+	// accepted, the batches pipelined behind them must not overtake their retries.
 	refused   map[int64]failure
 	failover  failover
 	rewound   bool // records were lost although the server seemed the same, as behind a proxy
@@ -58,7 +58,7 @@ func (ps *producerState) stage(staged map[int64]*producer, id int64) *producer {
 func (ps *producerState) commit(staged map[int64]*producer) {
 	for id, p := range staged {
 		ps.known[id] = *p
-		if f, ok := ps.refused[id]; ok && !p.precedes(f.epoch, f.sequence) {
+		if f, ok := ps.refused[id]; ok && !p.precedes(f.epoch, f.last) {
 			delete(ps.refused, id)
 		}
 	}

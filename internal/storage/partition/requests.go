@@ -65,6 +65,8 @@ type AppendOptions struct {
 	// TxnNewEpoch means that each transaction has its own epoch (KIP-890), so an unknown producer must begin at
 	// sequence 0.
 	TxnNewEpoch bool
+	// TxnOutdated means that Redis may have lost batches of the producer's epoch, according to its coordinator.
+	TxnOutdated bool
 }
 
 // Order keeps a batch from overtaking an earlier one that has failed. Its methods are called under the partition's lock.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/batch"
+	"github.com/korvet-io/korvet/internal/redis/redisio"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 )
 
@@ -30,7 +31,21 @@ func (m *Manager) WriteMarker(ref Ref, marker Marker, opt AppendOptions, done fu
 		done(err)
 		return
 	}
-	p.enqueue(p.pendingMarker(marker, opt, func(_ Appended, err error) { done(err) }))
+
+	pb := p.pendingMarker(marker, opt, func(_ Appended, err error) { done(err) })
+	if marker.Commit {
+		pb.server = new(p.env.localStore.IdentityOf(p.keys.Stream))
+	}
+	p.enqueue(pb)
+}
+
+// checkServer refuses a commit marker that has waited through a restart or failover. The new server may lack the
+// decision and some of the records, so the coordinator must look again.
+func (pb *pendingBatch) checkServer(current redisio.Identity) error {
+	if pb.server == nil || *pb.server == current || *pb.server == (redisio.Identity{}) {
+		return nil
+	}
+	return fmt.Errorf("%w: redis has changed since the commit was decided", ErrNotLeader)
 }
 
 func (p *Partition) pendingMarker(marker Marker, opt AppendOptions, done func(Appended, error)) *pendingBatch {
@@ -91,12 +106,17 @@ func (t *txnState) ended(serial int64) bool {
 	return !t.open
 }
 
-// checkBatch refuses a batch that no marker would follow, and a plain batch inside a transaction.
-func (t *txnState) checkBatch(pb *pendingBatch) error {
+// checkBatch refuses a batch that no marker would follow, and a plain batch inside a transaction. mayLackMarker means
+// that the partition's server has changed since the producer's last batch.
+func (t *txnState) checkBatch(pb *pendingBatch, mayLackMarker bool) error {
 	switch b := pb.batch; {
 	case b.Transactional && (b.ProducerID < 0 || t.ended(pb.opt.TxnSerial)):
 		return fmt.Errorf("%w: the transaction of producer %d has ended on this partition", ErrInvalidTxnState,
 			b.ProducerID)
+	case b.Transactional && t.open && pb.opt.TxnSerial > t.serial && !mayLackMarker:
+		// The coordinator's server has lost this participant, so the abort did not come here. The next marker ends both
+		// transactions, and must not be a commit.
+		return ErrTxnInterrupted
 	case !b.Transactional && t.open:
 		return fmt.Errorf("%w: producer %d sent a non-transactional batch during a transaction", ErrInvalidTxnState,
 			b.ProducerID)

@@ -17,7 +17,9 @@ func TestATransactionCannotSkipABatchThatRedisLost(t *testing.T) {
 	f.sendTxn(ref, 7, 1, 1, "lost")
 	s.Restart()
 	f.appendOnce(ref, 8, 0, "other")
-	f.expectErr(f.produce(ref, txnBatch(t, 7, 0, 2, "torn"), inTxn(1)).err, partition.ErrOutOfOrderSequence)
+	for _, want := range []error{partition.ErrNotLeader, partition.ErrTxnInterrupted} {
+		f.expectErr(f.produce(ref, txnBatch(t, 7, 0, 2, "torn"), inTxn(1)).err, want)
+	}
 	f.endTxn(ref, 7, 1, false)
 	f.expectCommitted(ref, 0, 4, "2=other")
 }

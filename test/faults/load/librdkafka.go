@@ -25,6 +25,8 @@ var librdkafkaScript string
 type Librdkafka struct {
 	Python string    // an interpreter that has confluent-kafka
 	Log    io.Writer // for the library's log
+	// Idempotent applies to its producer, which then logs its sequence errors and epochs.
+	Idempotent bool
 }
 
 // outcome is a record that the script has produced or consumed.
@@ -74,7 +76,12 @@ type librdkafkaSender struct {
 
 func (l *Librdkafka) newSender(cfg ProducerConfig) (sender, error) {
 	s := &librdkafkaSender{promises: map[int]func(*kgo.Record, error){}}
-	input, stop, err := l.start("produce", cfg.Brokers, cfg.Topic, s.deliver)
+	role := "produce"
+	if l.Idempotent {
+		role = "produce-idempotent"
+	}
+
+	input, stop, err := l.start(role, cfg.Brokers, cfg.Topic, s.deliver)
 	s.input, s.stop = json.NewEncoder(input), stop
 	return s, err
 }

@@ -1,4 +1,4 @@
-"""A librdkafka client for librdkafka.go: produce|consume BROKERS TOPIC. It speaks JSON, one object a line."""
+"""A librdkafka client for librdkafka.go: ROLE BROKERS TOPIC. It speaks JSON, one object a line."""
 
 import base64
 import json
@@ -8,7 +8,7 @@ import threading
 from confluent_kafka import Consumer, Producer
 
 role, brokers, topic = sys.argv[1:]
-# Everything else is the default, so the producer has no idempotence and never waits for a response.
+# Everything else is the default, so the plain producer has no idempotence and never waits for a response.
 settings = {"bootstrap.servers": brokers, "reconnect.backoff.max.ms": 500}
 
 
@@ -22,7 +22,8 @@ def decode(text):
 
 
 def produce():
-    producer = Producer(settings)
+    idempotence = {"enable.idempotence": True, "debug": "eos"} if role == "produce-idempotent" else {}
+    producer = Producer(settings | idempotence)
 
     def serve_callbacks():
         while True:
@@ -51,4 +52,4 @@ def consume():
             report(message, message.error())
 
 
-{"produce": produce, "consume": consume}[role]()
+{"produce": produce, "produce-idempotent": produce, "consume": consume}[role]()

@@ -65,7 +65,7 @@ func Start(ctx context.Context, cfg Config) (*Load, error) {
 	for i, library := range libraries {
 		p, err := StartProducer(ProducerConfig{
 			Brokers: cfg.Brokers, Topic: cfg.Topic, Partitions: cfg.Partitions, ID: int32(i),
-			Idempotent: i < cfg.Idempotent,
+			Idempotent: i < cfg.Idempotent || library != nil && library.Idempotent,
 			Rate:       cfg.Rate, Acks: cfg.Acks, Seed: cfg.Seed, Timeout: cfg.Timeout, Interval: cfg.Interval,
 			Keys: cfg.Keys, Options: cfg.Options, Librdkafka: library,
 		})

@@ -1,24 +1,33 @@
 package clients_test
 
 import (
+	"bufio"
 	"context"
+	"errors"
+	"fmt"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/test/faults/interrupted"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-// runTransactionPrograms runs the Java client, which has version 2 of the protocol, and librdkafka, which has version
-// 1.
-func runTransactionPrograms(t *testing.T, addr string, expected func(stdout, stderr string) bool) {
+// transactionPrograms returns the commands for the Java client, which has version 2 of the protocol, and for librdkafka,
+// which has version 1.
+func transactionPrograms(t *testing.T, java, python string) map[string][]string {
 	dir := harness.Clients(t)
-	for name, command := range map[string][]string{
-		"java":       {"java", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", filepath.Join(dir, "java/lib/*"), "java/transactions/Transactions.java"},
-		"librdkafka": {filepath.Join(dir, "python/bin/python"), "-B", "python/transactions_confluent.py"},
-	} {
+	return map[string][]string{
+		"java":       {"java", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", filepath.Join(dir, "java/lib/*"), "java/transactions/" + java},
+		"librdkafka": {filepath.Join(dir, "python/bin/python"), "-B", "python/" + python},
+	}
+}
+
+func runTransactionPrograms(t *testing.T, addr string, expected func(stdout, stderr string) bool) {
+	for name, command := range transactionPrograms(t, "Transactions.java", "transactions_confluent.py") {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
@@ -52,4 +61,45 @@ func TestTransactionsOnTheOldFormatNameTheUpgrade(t *testing.T) {
 	b.Redis.Do("HSET", "korvet:meta", "format", "1")
 	b.Restart()
 	runTransactionPrograms(t, b.Addr, func(stdout, stderr string) bool { return stdout == "" && strings.Contains(stderr, "korvet upgrade") })
+}
+
+func TestApplicationsCarryOnAfterRedisHasLostPartOfATransaction(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a JVM")
+	}
+	t.Parallel()
+	for name, command := range transactionPrograms(t, "Steps.java", "transaction_steps.py") {
+		t.Run(name, func(t *testing.T) {
+			b := harness.Start(t, harness.Options{Own: true, Redis: redistest.Start(t)})
+			interrupted.Test{
+				Seeds: []string{b.Addr}, Client: stepProgram(t, append(command, b.Addr)), Offsets: true,
+				Keep: func() { b.Redis.Do("SAVE") }, Lose: b.Redis.Restart,
+			}.Run(t)
+		})
+	}
+}
+
+// stepProgram starts a program that answers each step with a line. It ends after an error that is not abortable.
+func stepProgram(t *testing.T, command []string) interrupted.Client {
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
+	cmd.Stderr, cmd.SysProcAttr = t.Output(), harness.EndWithParent()
+	input, inputErr := cmd.StdinPipe()
+	output, outputErr := cmd.StdoutPipe()
+	t.Cleanup(func() { cancel(); _ = cmd.Wait() })
+	if err := errors.Join(inputErr, outputErr, cmd.Start()); err != nil {
+		t.Fatal(err)
+	}
+
+	answers := bufio.NewScanner(output)
+	return func(name, step string) error {
+		fmt.Fprintln(input, name, step)
+		if !answers.Scan() {
+			t.Fatalf("%s: the program has ended at %q", name, step)
+		}
+		if answers.Text() != "ok" {
+			return errors.New(answers.Text())
+		}
+		return nil
+	}
 }

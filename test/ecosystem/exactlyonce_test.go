@@ -37,6 +37,26 @@ func TestKafkaStreamsCountsExactlyOnceThroughKills(t *testing.T) {
 	w.checkTable()
 }
 
+// The broker cannot know that this Redis loses nothing, so it interrupts the transaction.
+func TestKafkaStreamsCountsExactlyOnceThroughACrashOfRedis(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a JVM")
+	}
+	t.Parallel()
+	b := harness.Start(t, harness.Options{Own: true})
+	w := newWordCount(worldOf(t, b))
+	w.run(filepath.Join(t.TempDir(), "state"), "-Dprocessing.guarantee=exactly_once_v2")
+	w.awaitOpenTransaction()
+	b.Redis.Restart()
+
+	w.write(scaled(100))
+	w.awaitCommitted(w.app, w.input)
+	w.checkCommitted()
+	if b.Metric("korvet_transaction_interruptions_total") == 0 {
+		t.Error("no transaction was interrupted")
+	}
+}
+
 // With its small batches and a transaction timeout of 10 s, Streams cannot wait for uploads.
 func TestKafkaStreamsCountsExactlyOnceOnSharedTopics(t *testing.T) {
 	if testing.Short() {

@@ -11,22 +11,26 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
 // Disk is an ext4 file system of its own, to inject faults into. It ends with the test.
 type Disk struct {
-	t    testing.TB
-	root string
+	t     testing.TB
+	root  string
+	image string
 }
 
 // NewDisk mounts a sparse file. That needs Linux, root, util-linux and e2fsprogs.
 func NewDisk(t testing.TB, bytes int64) *Disk {
 	t.Helper()
-	d := &Disk{t: t, root: t.TempDir()}
-	image := filepath.Join(t.TempDir(), "image")
+	d := &Disk{t: t, root: t.TempDir(), image: filepath.Join(t.TempDir(), "image")}
 
 	const script = `truncate -s "$0" "$1" && mkfs.ext4 -q -m 0 "$1" && mount -o loop "$1" "$2"`
-	if err := runTool("", "sh", "-c", script, strconv.FormatInt(bytes, 10), image, d.root); err != nil {
+	if err := runTool("", "sh", "-c", script, strconv.FormatInt(bytes, 10), d.image, d.root); err != nil {
 		MissingPrerequisite(t, "cannot mount a file system, which needs root and e2fsprogs: %v", err)
 	}
 	t.Cleanup(func() { d.must(runTool("", "umount", "--lazy", d.root)) })
@@ -35,6 +39,19 @@ func NewDisk(t testing.TB, bytes int64) *Disk {
 
 // DataDir returns a directory on the disk, which may not exist yet.
 func (d *Disk) DataDir() string { return filepath.Join(d.root, "data") }
+
+// LoseUnsynced drops what has not been synced, as a power failure does. No process may be using the disk.
+func (d *Disk) LoseUnsynced() {
+	d.t.Helper()
+	const shutDown, withoutFlush = 0x8004587d, 2 // EXT4_IOC_SHUTDOWN and EXT4_GOING_FLAGS_NOLOGFLUSH
+	root, err := os.Open(d.root)
+	d.must(err)
+	d.must(errors.Join(unix.IoctlSetPointerInt(int(root.Fd()), shutDown, withoutFlush), root.Close()))
+
+	// A killed process releases its files a moment after its locks.
+	redistest.Eventually(d.t, "the disk to be unused", func() bool { return runTool("", "umount", d.root) == nil })
+	d.must(runTool("", "mount", "-o", "loop", d.image, d.root))
+}
 
 // Hang blocks all writes. A process that waits for one cannot be killed, so the hang also ends if the test dies.
 func (d *Disk) Hang() (end func()) {

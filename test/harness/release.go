@@ -18,12 +18,13 @@ const (
 	Format3 = "992d2be0bb29743cb82bd3616bfd0c8b7ebc71a5" // 0.3.0
 	Format4 = "171e94942a8bb8d158f91e946bc8318410da3566" // 0.4.0
 	Format5 = "bb16755042ab1ca5dfaed8139fa4b0a8971c0fe3" // 0.5.0
+	Format6 = "b71c006cd262dabca8f2cdf77402812631719919" // 0.6.0
 
-	LastRelease = Format5
+	LastRelease = Format6
 )
 
 // Releases lists the released commits, oldest first.
-func Releases() []string { return []string{Format1, Format2, Format3, Format4, Format5} }
+func Releases() []string { return []string{Format1, Format2, Format3, Format4, Format5, Format6} }
 
 // ErrNoHistory means that a shallow checkout lacks a released commit.
 var ErrNoHistory = errors.New("not in this checkout: run git fetch --unshallow")

@@ -55,6 +55,9 @@ func requireWholeAfter(t *testing.T, commit string, format int, step func(*insta
 	if format >= 5 {
 		checks = append(checks, in.writeHistory())
 	}
+	if format >= 6 {
+		checks = append(checks, in.writeUnprefixed(), in.writeProtected())
+	}
 	for topic, offset := range in.cold {
 		awaitCold(t, in.admin, offset, topic)
 	}

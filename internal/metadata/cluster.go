@@ -46,7 +46,7 @@ type Cluster struct {
 func newCluster(conn *conn, topics *topicCache, id string, opt Options) *Cluster {
 	c := &Cluster{conn: conn, topics: topics, opt: opt, id: id, changes: make(chan struct{}, 1)}
 	c.nodes.Store(new([]Node))
-	c.members.self, c.members.needsStanding = opt.BrokerID, !opt.NoBroker
+	c.members = newMembership(opt)
 	return c
 }
 
@@ -117,7 +117,7 @@ func (c *Cluster) sendHeartbeat(ctx context.Context, format int) error {
 
 	self := c.self
 	self.Format, self.MaxFormat = format, NewestFormat
-	entry, err := json.Marshal(self)
+	entry, err := json.Marshal(registration{Node: self, Dead: c.deadBrokers()})
 	if err != nil {
 		return fmt.Errorf("encode broker: %w", err)
 	}
@@ -131,7 +131,6 @@ func (c *Cluster) sendHeartbeat(ctx context.Context, format int) error {
 		c.field(), c.self.BootID.String(), string(entry))
 	c.registration.RUnlock() // Leave must not wait for the replicas' confirmation below
 	if err != nil {
-		c.members.interrupted.Store(true)
 		if Refused(err) { // no broker can send one
 			c.renewStanding(requestedAt)
 		}

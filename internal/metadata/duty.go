@@ -26,7 +26,6 @@ func (c *Cluster) stayOffDuty(ctx context.Context) error {
 
 	requestedAt := c.opt.Now()
 	if err := c.deregister(ctx); err != nil {
-		c.members.interrupted.Store(true)
 		return err
 	}
 

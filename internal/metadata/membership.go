@@ -4,95 +4,161 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/redis/rueidis"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 // membership tracks the brokers' heartbeats on this process's monotonic clock, so that a jump of Redis's clock neither
 // declares a live broker dead nor keeps a dead one alive.
 type membership struct {
-	lastRead time.Time // when the broker list was last requested
-	beats    map[int32]heartbeat
-	expired  []expiredNode
+	self     int32
+	isBroker bool          // any other process sends no heartbeats, and so cannot tell outages
+	stale    time.Duration // see Options
 
-	self          int32
-	needsStanding bool      // this process is a broker
-	standing      time.Time // when it was last known to be with the majority
-	excused       time.Time // when Redis last seemed to fail for the other brokers too
+	lastRead  time.Time // when the broker list was last requested
+	beats     map[int32]heartbeat
+	sightings map[int32]sighting
+	outages   outages
 
-	interrupted atomic.Bool // a heartbeat of this broker has failed since the list was read
+	standing time.Time // when this broker was last known to be with the majority
+	excused  time.Time // when Redis last seemed to fail for the other brokers too
+
+	logServers      string // see Options
+	logServersSince time.Time
+}
+
+func newMembership(opt Options) membership {
+	return membership{
+		self: opt.BrokerID, isBroker: !opt.NoBroker, stale: opt.Stale,
+		sightings: map[int32]sighting{},
+		outages:   outages{maxGap: max(opt.Stale/2, opt.Heartbeat*3/2)},
+	}
 }
 
 // MembershipGeneration rises when the set of live brokers changes, and when this broker's heartbeat was so late that
 // the others may have taken it for dead. It also rises when Resuming changes.
 func (c *Cluster) MembershipGeneration() uint64 { return c.generation.Load() }
 
-// heartbeat is a broker's last heartbeat.
-type heartbeat struct {
-	redisMs  int64
-	local    time.Time
-	renewed  bool // this process has also seen an earlier one
-	extended bool // local was moved ahead because Redis was unreachable
+// registration is a broker's entry in korvet:broker:nodes.
+type registration struct {
+	Node
+	// Dead lists the registered brokers that this one has declared dead. Versions before 0.7.0 never set it.
+	Dead []int32 `json:"dead,omitempty"`
 }
 
-// live returns the brokers with a heartbeat within stale. The list was requested at requestedAt and read at redisMs.
-// After a Redis outage, brokers get half of stale to reconnect; otherwise the first to do so would take all partitions.
-func (m *membership) live(nodes []Node, requestedAt time.Time, redisMs int64, stale time.Duration) []Node {
-	interrupted := m.interrupted.Swap(false)
-	beats := make(map[int32]heartbeat, len(nodes))
-	for _, n := range nodes {
+// reading is the content of korvet:broker:nodes at one moment.
+type reading struct {
+	entries     []registration
+	requestedAt time.Time
+	redisMs     int64 // Redis's time
+	server      redisconn.Identity
+}
+
+// age returns the age of a broker's heartbeat on Redis's clock.
+func (r reading) age(n Node) time.Duration {
+	return time.Duration(max(r.redisMs-n.SeenMs, 0)) * time.Millisecond
+}
+
+// heartbeat is a broker's last heartbeat.
+type heartbeat struct {
+	node          Node
+	local         time.Time
+	server        redisconn.Identity // the last one that had it
+	outagesBefore int                // outages.count when it was first read
+	dead          bool               // final, so that an outage revives nobody
+}
+
+// live takes in a reading, and returns the brokers that are not dead, sorted by id.
+func (m *membership) live(r reading) []Node {
+	m.beats = m.heartbeatsIn(r)
+	m.lastRead = r.requestedAt
+
+	// Brokers that are dead already must not count towards the majority, whose heartbeats can then show further deaths.
+	m.standWithBrokers(m.survivors())
+	nodes := m.survivors()
+
+	m.noteSightings()
+	return nodes
+}
+
+func (m *membership) heartbeatsIn(r reading) map[int32]heartbeat {
+	beats := make(map[int32]heartbeat, len(r.entries))
+
+	// A broker whose entry disappears has left, unless a restart or failover of Redis may have lost the entry. Then it
+	// stays until it registers again or its last heartbeat expires.
+	for id, beat := range m.beats {
+		if beat.server != r.server && !beat.dead && id != m.self {
+			beats[id] = beat
+		}
+	}
+
+	for _, entry := range r.entries {
+		n := entry.Node
 		beat, known := m.beats[n.ID]
-		wasLive := known && m.lastRead.Sub(beat.local) <= stale
-		if !known || beat.redisMs != n.SeenMs {
-			age := time.Duration(max(redisMs-n.SeenMs, 0)) * time.Millisecond
-			if known {
-				age = min(age, requestedAt.Sub(m.lastRead))
-			}
-			beat = heartbeat{redisMs: n.SeenMs, local: requestedAt.Add(-age), renewed: known}
+		switch {
+		case !known:
+			beat = heartbeat{local: r.requestedAt.Add(-r.age(n)), outagesBefore: m.outages.count}
+			beat.dead = r.diedEarlier(n, m.stale)
+		case beat.node.SeenMs != n.SeenMs:
+			age := min(r.age(n), r.requestedAt.Sub(m.lastRead))
+			beat = heartbeat{local: r.requestedAt.Add(-age), outagesBefore: m.outages.count}
 		}
-		if interrupted && wasLive && !beat.extended && requestedAt.Sub(beat.local) > stale/2 {
-			beat.local, beat.extended = requestedAt.Add(-stale/2), true
-		}
+		beat.node = n
+		beat.server = r.server
 		beats[n.ID] = beat
 	}
-	m.lastRead, m.beats = requestedAt, beats
-	dead := func(n Node) bool {
-		seen := beats[n.ID].local
-		// If the standing ended at about the same time, it may be this broker that is cut off.
-		missedByMajority := !m.needsStanding || m.standing.Sub(seen) > stale/2
-		return requestedAt.Sub(seen) > stale && missedByMajority
-	}
-	nodes = slices.DeleteFunc(nodes, dead)
-	m.standWithBrokers(nodes)
-	return slices.DeleteFunc(nodes, dead)
+	return beats
 }
+
+// survivors declares the brokers dead that have been silent for too long, and returns the others, sorted by id.
+func (m *membership) survivors() (nodes []Node) {
+	for id, beat := range m.beats {
+		silent := m.lastRead.Sub(beat.local) > m.stale
+		excused := m.isBroker && m.outages.excuse(beat, m.lastRead, m.stale/2)
+		if silent && !excused {
+			beat.dead = true
+			m.beats[id] = beat
+		}
+		if !beat.dead {
+			nodes = append(nodes, beat.node)
+		}
+	}
+	slices.SortFunc(nodes, compareIDs)
+	return nodes
+}
+
+func compareIDs(a, b Node) int { return cmp.Compare(a.ID, b.ID) }
 
 // setNodes stores the live brokers, unless a more recent list has arrived first. This broker counts as live until it
 // hands over, unless it is off duty. Invalid entries are ignored.
 func (c *Cluster) setNodes(requestedAt time.Time, redisMs int64, entries []rueidis.RedisMessage) {
-	var nodes []Node
+	r := reading{requestedAt: requestedAt, redisMs: redisMs, server: redisconn.IdentityOf(c.conn.redis, c.conn.keys.nodes())}
 	for i := range entries {
-		var n Node
-		if json.Unmarshal([]byte(text(entries, i)), &n) == nil {
-			nodes = append(nodes, n)
+		var entry registration
+		err := json.Unmarshal([]byte(text(entries, i)), &entry)
+		if err == nil {
+			r.entries = append(r.entries, entry)
 		}
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if requestedAt.Before(c.members.lastRead) {
 		return
 	}
+
 	previous, registered := c.members.beats[c.self.ID]
 	late := registered && c.opt.Now().Sub(previous.local) > (c.opt.Heartbeat+c.opt.Stale)/2
-	nodes = c.members.live(nodes, requestedAt, redisMs, c.opt.Stale)
+	nodes := c.members.live(r)
 	lacksSelf := !c.handedOver && !c.OffDuty() && !slices.ContainsFunc(nodes, c.isSelf)
 	if len(nodes) == 0 || lacksSelf {
 		nodes = append(nodes, c.self)
+		slices.SortFunc(nodes, compareIDs)
 	}
-	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
-	c.members.noteExpired(c.listed, nodes)
+
 	c.listed = nodes
 	c.publishNodes()
 	if late {

@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"errors"
-	"slices"
 	"testing"
 	"time"
 
@@ -14,7 +13,7 @@ import (
 func TestLivenessIgnoresJumpsOfRedisClock(t *testing.T) {
 	const start, day = 1_800_000_000_000, 86_400_000
 	for _, jump := range []int64{day, -day} {
-		var m membership
+		m := newMembership(Options{NoBroker: true, Stale: 6 * time.Second})
 		for _, step := range []struct {
 			seconds, redisMs, seenMs int64
 			live                     int
@@ -24,26 +23,12 @@ func TestLivenessIgnoresJumpsOfRedisClock(t *testing.T) {
 			{4, start + 4000 + jump, start + 1000, 1},
 			{9, start + 9000 + jump, start + 1000, 0},
 		} {
-			got := m.live([]Node{{ID: 1, SeenMs: step.seenMs}}, time.Unix(step.seconds, 0), step.redisMs, 6*time.Second)
+			entries := []registration{{Node: Node{ID: 1, SeenMs: step.seenMs}}}
+			got := m.live(reading{entries: entries, requestedAt: time.Unix(step.seconds, 0), redisMs: step.redisMs})
 			if len(got) != step.live {
 				t.Errorf("jump of %d ms, after %d s: %d live brokers, want %d", jump, step.seconds, len(got), step.live)
 			}
 		}
-	}
-}
-
-func TestBrokersGetTimeToReturnAfterARedisOutage(t *testing.T) {
-	var m membership
-	nodes := []Node{{ID: 1, SeenMs: 100_000}, {ID: 2, SeenMs: 50_000}} // 2 died before the outage
-	for _, step := range []struct {
-		seconds int64
-		live    int
-	}{{100, 1}, {130, 1}, {132, 1}, {134, 0}} {
-		got := m.live(slices.Clone(nodes), time.Unix(step.seconds, 0), step.seconds*1000, 6*time.Second)
-		if len(got) != step.live {
-			t.Errorf("at %d s: %d live brokers, want %d", step.seconds, len(got), step.live)
-		}
-		m.interrupted.Store(true) // further failures must not keep a dead broker alive
 	}
 }
 

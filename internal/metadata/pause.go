@@ -46,8 +46,8 @@ func (c *Cluster) Resuming() bool {
 	return p.resuming
 }
 
-// watchPauses keeps Resuming and CutOff current until ctx ends. It runs separately from the heartbeat, which can block
-// on Redis.
+// watchPauses keeps Resuming, CutOff and Overdue current until ctx ends. It runs separately from the heartbeat, which
+// can block on Redis.
 func (c *Cluster) watchPauses(ctx context.Context) {
 	c.pauses.mu.Lock()
 	c.pauses.lastRun = c.opt.Now()
@@ -59,6 +59,7 @@ func (c *Cluster) watchPauses(ctx context.Context) {
 			return
 		}
 		c.checkStanding()
+		c.noteLogServers()
 		resuming := c.Resuming()
 		if resuming && !wasResuming {
 			c.conn.log.Warn("this process was paused: it briefly refuses requests of groups and transactions",

@@ -23,7 +23,16 @@ func (c *Cluster) confirmStanding(ctx context.Context, sentAt time.Time) {
 			return
 		}
 	}
-	c.renewStanding(sentAt)
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.members.confirm(sentAt, c.opt.Now())
+}
+
+// confirm takes in that a heartbeat of this broker has reached the Redis that the majority uses.
+func (m *membership) confirm(sentAt, confirmedAt time.Time) {
+	m.renewStanding(sentAt)
+	m.outages.noteHeartbeat(sentAt, confirmedAt)
 }
 
 func (c *Cluster) renewStanding(at time.Time) {
@@ -54,7 +63,7 @@ func (m *membership) standWithBrokers(nodes []Node) {
 	if own.local.Before(at) {
 		at = own.local
 	}
-	m.renewStanding(at)
+	m.confirm(at, at)
 }
 
 // CutOff reports that this broker has lost its standing, and has left its partitions and groups to the others.

@@ -22,8 +22,8 @@ func TestBrokerDropsOthersOnlyWhileItIsWithTheMajority(t *testing.T) {
 		"replicas and a broker died":  {false, []int32{0, 1}, []int32{0, 1}, 120},
 		"only its own heartbeats end": {false, []int32{1, 2}, []int32{0, 1, 2}, 100},
 	} {
-		m := membership{needsStanding: true}
-		nodes := []Node{{ID: 0}, {ID: 1}, {ID: 2}}
+		m := newMembership(Options{Heartbeat: 2 * time.Second, Stale: stale})
+		nodes := []registration{{Node: Node{ID: 0}}, {Node: Node{ID: 1}}, {Node: Node{ID: 2}}}
 		var live []int32
 		for second := int64(100); second <= 120; second += 2 {
 			for i := range nodes {
@@ -31,11 +31,12 @@ func TestBrokerDropsOthersOnlyWhileItIsWithTheMajority(t *testing.T) {
 					nodes[i].SeenMs = second * 1000
 				}
 			}
+			now := time.Unix(second, 0)
 			if second == 100 || c.confirmed {
-				m.renewStanding(time.Unix(second, 0))
+				m.confirm(now, now)
 			}
 			live = nil
-			for _, n := range m.live(slices.Clone(nodes), time.Unix(second, 0), second*1000, stale) {
+			for _, n := range m.live(reading{entries: nodes, requestedAt: now, redisMs: second * 1000}) {
 				live = append(live, n.ID)
 			}
 		}
@@ -86,31 +87,5 @@ func TestABrokerWhoseFirstHeartbeatFailsIsCutOff(t *testing.T) {
 
 	if err == nil || !starting.Cluster.CutOff() {
 		t.Errorf("Join returned %v; cut off: %t", err, starting.Cluster.CutOff())
-	}
-}
-
-func TestOnlyABrokerThatWasSeenRunningAndHasNotLeftExpires(t *testing.T) {
-	const stale = 6 * time.Second
-	var m membership
-	var live []Node
-	for second := int64(99); second <= 120; second++ {
-		nodes := []Node{{ID: 0, SeenMs: second * 1000}, {ID: 1, SeenMs: min(second, 100) * 1000}, {ID: 3, SeenMs: 98_000}}
-		if second < 108 {
-			nodes = append(nodes, Node{ID: 2, SeenMs: second * 1000})
-		}
-		now, before := time.Unix(second, 0), live
-		live = m.live(nodes, now, second*1000, stale)
-		m.noteExpired(before, live)
-
-		var got, want []int32
-		for _, n := range m.recentlyExpired() {
-			got = append(got, n.ID)
-		}
-		if second >= 107 && second < 117 {
-			want = []int32{1}
-		}
-		if !slices.Equal(got, want) {
-			t.Errorf("second %d: %v have expired, want %v", second, got, want)
-		}
 	}
 }

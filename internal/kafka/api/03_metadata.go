@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -30,7 +29,7 @@ func (h *metadataHandler) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Resp
 
 	listed := h.cluster.Listed()
 	reachable := metadata.NodesOn(listed, c.req.Conn.Listener)
-	for _, n := range h.withExpired(c, req, reachable) {
+	for _, n := range h.withAbsent(c, req, reachable) {
 		b := kmsg.NewMetadataResponseBroker()
 		b.NodeID = n.ID
 		b.Host, b.Port = n.Host, n.Port
@@ -56,6 +55,7 @@ func (h *metadataHandler) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Resp
 	if c.version() >= 7 {
 		epochs.fill(c.ctx, h.epochs)
 	}
+	h.hideOverdueLeaders(c, req, resp.Topics)
 	if req.IncludeTopicAuthorizedOperations {
 		for i := range resp.Topics {
 			if resp.Topics[i].ErrorCode == 0 {
@@ -64,22 +64,6 @@ func (h *metadataHandler) metadata(c *call, req *kmsg.MetadataRequest) kmsg.Resp
 		}
 	}
 	return resp
-}
-
-// withExpired adds the brokers that have just been declared dead, for librdkafka's producers and consumers. They can
-// deadlock if one response both drops a broker and moves its partitions. Other libraries, and admin clients, which name
-// no topic, would send requests to such a broker and wait for their timeout.
-func (h *metadataHandler) withExpired(c *call, req *kmsg.MetadataRequest, nodes []metadata.Node) []metadata.Node {
-	if len(req.Topics) == 0 || !c.req.Conn.Librdkafka.Load() {
-		return nodes
-	}
-
-	for _, n := range metadata.NodesOn(h.cluster.Expired(), c.req.Conn.Listener) {
-		if !hasNode(nodes, n.ID) {
-			nodes = append(slices.Clip(nodes), n)
-		}
-	}
-	return nodes
 }
 
 func (h *metadataHandler) metadataTopics(

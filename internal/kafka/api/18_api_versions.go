@@ -28,7 +28,7 @@ func (h *clientHandler) apiVersions(c *call, req *kmsg.ApiVersionsRequest) kmsg.
 		return resp
 	}
 	if librdkafka.MatchString(req.ClientSoftwareName + " " + req.ClientSoftwareVersion) {
-		c.req.Conn.Librdkafka.Store(true)
+		c.req.Conn.Librdkafka.CompareAndSwap(nil, new(librdkafkaRole))
 	}
 	if req.ClientSoftwareName == "apache-kafka-java" {
 		c.req.Conn.Java.Store(true)

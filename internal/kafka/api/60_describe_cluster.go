@@ -20,7 +20,7 @@ func (h *metadataHandler) describeCluster(c *call, req *kmsg.DescribeClusterRequ
 		resp.EndpointType = brokerEndpoints
 		return resp
 	}
-	nodes := metadata.NodesOn(h.cluster.Nodes(), c.req.Conn.Listener)
+	nodes := metadata.NodesOn(h.cluster.Listed(), c.req.Conn.Listener)
 	resp.ClusterID = h.cluster.ID()
 	resp.ControllerID = controllerID(nodes)
 	for _, n := range nodes {

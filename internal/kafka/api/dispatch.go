@@ -29,6 +29,7 @@ func (a *API) Serve(ctx context.Context, req *server.Request, reply func(server.
 		return
 	}
 	c := &call{ctx: ctx, req: req, route: r, base: a.log}
+	c.noteLibrdkafkaRole()
 	if req.Key != keyApiVersions { // it is served before login, when a client must not cause Redis commands
 		if err := a.begin(c); err != nil {
 			reply(nil, err)

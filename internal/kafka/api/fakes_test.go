@@ -403,7 +403,8 @@ func (s *fakeTopics) Delete(_ context.Context, t *metadata.Topic) error {
 
 // fakeCluster is a cluster whose brokers do not change.
 type fakeCluster struct {
-	expired []metadata.Node
+	known   []metadata.KnownNode
+	overdue []int32
 	nodes   []metadata.Node
 	epoch   int32
 }
@@ -466,4 +467,6 @@ func (l *fakeLogs) Producers(_ context.Context, p partition.Ref) ([]partition.Pr
 
 func (c *fakeCluster) Listed() []metadata.Node { return c.Nodes() }
 
-func (c *fakeCluster) Expired() []metadata.Node { return c.expired }
+func (c *fakeCluster) Known() []metadata.KnownNode { return c.known }
+
+func (c *fakeCluster) Overdue() []int32 { return c.overdue }

@@ -40,8 +40,10 @@ type Cluster interface {
 	Nodes() []metadata.Node
 	// Listed returns the brokers that clients should know. It may include one that leads nothing.
 	Listed() []metadata.Node
-	// Expired returns the brokers that have just been declared dead.
-	Expired() []metadata.Node
+	// Known returns the live brokers and those that are dead, stopped or off duty, sorted by id.
+	Known() []metadata.KnownNode
+	// Overdue returns the brokers that have not been heard from since a recent failover of Redis.
+	Overdue() []int32
 	// Revalidate bounds the age of the cached brokers and topics. It waits briefly for the store if they are too old.
 	Revalidate(ctx context.Context)
 	// AwaitPropagation returns once the other brokers see the changes made before the call.

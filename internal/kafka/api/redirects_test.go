@@ -42,18 +42,3 @@ func TestAClientThatKeepsComingToTheWrongBrokerSeesTheLeaderChange(t *testing.T)
 		}
 	}
 }
-
-func TestABrokerThatHasJustExpiredIsListedOnlyForLibrdkafkaWithNamedTopics(t *testing.T) {
-	for software, want := range map[string]int{"librdkafka": 2, "confluent-kafka-go": 2, "ClickHouse": 2, "kgo": 1} {
-		b := newBroker(t, nil)
-		b.cluster.expired = []metadata.Node{{ID: 0, Host: "zero", Port: 9093}}
-		do[*kmsg.ApiVersionsResponse](b, &kmsg.ApiVersionsRequest{ClientSoftwareName: software, ClientSoftwareVersion: "2"}, 3)
-
-		named := b.describeT()
-		all := do[*kmsg.MetadataResponse](b, kmsg.NewPtrMetadataRequest(), 12)
-
-		if len(named.Brokers) != want || len(all.Brokers) != 1 || named.ControllerID != all.ControllerID {
-			t.Errorf("%s with a topic: %+v; without: %+v", software, named, all)
-		}
-	}
-}

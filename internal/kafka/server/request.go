@@ -72,8 +72,8 @@ type ConnInfo struct {
 	Gaps any
 	// Java belongs to the handler too, which sets it if the client says that it is Kafka's own.
 	Java atomic.Bool
-	// Librdkafka belongs to the handler too, which sets it if the client says that it is built on that library.
-	Librdkafka atomic.Bool
+	// Librdkafka belongs to the handler too, which tracks the role of a client that is built on that library.
+	Librdkafka atomic.Value
 	// Misdirected belongs to the handler too, which tracks requests for partitions that other brokers lead.
 	Misdirected sync.Map
 

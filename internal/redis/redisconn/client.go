@@ -135,6 +135,7 @@ func (t *Topology) clientOption(timeout time.Duration) rueidis.ClientOption {
 		// for rueidis's own HELLO and PING
 		Dialer:              net.Dialer{Timeout: o.DialTimeout, KeepAlive: keepAlive},
 		ConnWriteTimeout:    timeout,
+		RetryDelay:          retryDelay,
 		DisableCache:        true,
 		ForceSingleClient:   !o.Cluster,
 		PipelineMultiplex:   -1, // one connection is enough

@@ -73,6 +73,7 @@ type heartbeat struct {
 
 // live takes in a reading, and returns the brokers that are not dead, sorted by id.
 func (m *membership) live(r reading) []Node {
+	m.outages.noteServer(r.server, r.requestedAt)
 	m.beats = m.heartbeatsIn(r)
 	m.lastRead = r.requestedAt
 
@@ -132,10 +133,15 @@ func (m *membership) survivors() (nodes []Node) {
 
 func compareIDs(a, b Node) int { return cmp.Compare(a.ID, b.ID) }
 
+// server identifies the Redis server that holds the heartbeats. mu must not be held.
+func (c *Cluster) server() redisconn.Identity {
+	return redisconn.IdentityOf(c.conn.redis, c.conn.keys.nodes())
+}
+
 // setNodes stores the live brokers, unless a more recent list has arrived first. This broker counts as live until it
 // hands over, unless it is off duty. Invalid entries are ignored.
 func (c *Cluster) setNodes(requestedAt time.Time, redisMs int64, entries []rueidis.RedisMessage) {
-	r := reading{requestedAt: requestedAt, redisMs: redisMs, server: redisconn.IdentityOf(c.conn.redis, c.conn.keys.nodes())}
+	r := reading{requestedAt: requestedAt, redisMs: redisMs, server: c.server()}
 	for i := range entries {
 		var entry registration
 		err := json.Unmarshal([]byte(text(entries, i)), &entry)

@@ -3,12 +3,14 @@ package metadata
 import (
 	"slices"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/redis/redisconn"
 )
 
 // A broker's silence shows that it is dead only if Redis would have taken its heartbeats. Errors do not reveal every
 // outage: a request can wait for a failover and then succeed, and a primary that is cut off takes the writes of one
 // broker. So any gap between this broker's own confirmed heartbeats counts as an outage, as does the time before its
-// first one. See docs/adr/placement.md.
+// first one on each server. See docs/adr/placement.md.
 
 const (
 	// excusedOutages is how many outages can excuse one silence. Without a limit, a Redis that keeps stalling would
@@ -25,6 +27,17 @@ type outages struct {
 	writable time.Time // when the last confirmed heartbeat was sent
 	ended    time.Time // when the last outage ended
 	count    int       // of those that have ended
+
+	server      redisconn.Identity // the one that holds the heartbeats
+	serverSince time.Time
+}
+
+// noteServer begins an outage if the server is new to this process, since others may take longer to find it.
+func (o *outages) noteServer(server redisconn.Identity, now time.Time) {
+	if server != o.server {
+		o.server = server
+		o.serverSince = now
+	}
 }
 
 // noteHeartbeat takes in a heartbeat of this broker that is known to have reached the majority's Redis.
@@ -41,7 +54,8 @@ func (o *outages) noteHeartbeat(sentAt, confirmedAt time.Time) {
 }
 
 func (o *outages) ongoing(now time.Time) bool {
-	return now.Sub(o.writable) > o.maxGap && now.Sub(o.ended) > o.maxGap
+	gap := now.Sub(o.writable) > o.maxGap && now.Sub(o.ended) > o.maxGap
+	return gap || o.ended.Before(o.serverSince)
 }
 
 // excuse reports whether an outage may be why a heartbeat has not been renewed. Brokers get the time grace to reconnect,

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
@@ -65,7 +67,7 @@ func (o *observer) start() {
 func (o *observer) register(id int32, age time.Duration) {
 	o.beats++ // no two heartbeats may have the same time
 	seenMs := time.Now().Add(-age).UnixMilli() + o.beats
-	o.redis.Do("HSET", "korvet:broker:nodes", fmt.Sprint(id), fmt.Sprintf(`{"id":%d,"seen":%d}`, id, seenMs))
+	o.redis.Do("HSET", "korvet:broker:nodes", fmt.Sprint(id), fmt.Sprintf(`{"id":%d,"boot":%q,"seen":%d}`, id, uuid.Nil, seenMs))
 }
 
 func (o *observer) pass(d time.Duration) { o.now = o.now.Add(d) }
@@ -145,6 +147,17 @@ func TestABrokerThatStartsAsAnOutageEndsWaitsForTheOthers(t *testing.T) {
 	o.register(1, time.Minute)
 	o.register(2, time.Minute)
 	o.register(3, 24*time.Hour)
+
+	o.start()
+
+	o.requireTimeToReturn()
+}
+
+func TestHeartbeatsOfItsEarlierProcessDoNotShortenABrokersWait(t *testing.T) {
+	o := newObserver(t)
+	o.register(0, 2*time.Second)
+	o.register(1, 2*time.Second)
+	o.register(2, 5*time.Second)
 
 	o.start()
 

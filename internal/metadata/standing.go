@@ -24,8 +24,10 @@ func (c *Cluster) confirmStanding(ctx context.Context, sentAt time.Time) {
 		}
 	}
 
+	server := c.server()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.members.outages.noteServer(server, sentAt)
 	c.members.confirm(sentAt, c.opt.Now())
 }
 

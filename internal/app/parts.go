@@ -119,6 +119,7 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 	}
 	metadataOptions := p.metadataOptions(schema, listeners)
 	metadataOptions.OffDuty = p.offDuty
+	metadataOptions.LosslessFailover = p.cfg.Redis.Peers.Enabled()
 	metadataOptions.LogServers = func() string { return p.logs.Servers() }
 	p.rewind = p.newRewindWatcher()
 	if p.rewind != nil {

@@ -17,6 +17,7 @@ type membership struct {
 	self     int32
 	isBroker bool          // any other process sends no heartbeats, and so cannot tell outages
 	stale    time.Duration // see Options
+	lossless bool          // see Options.LosslessFailover
 
 	lastRead  time.Time // when the broker list was last requested
 	beats     map[int32]heartbeat
@@ -32,7 +33,7 @@ type membership struct {
 
 func newMembership(opt Options) membership {
 	return membership{
-		self: opt.BrokerID, isBroker: !opt.NoBroker, stale: opt.Stale,
+		self: opt.BrokerID, isBroker: !opt.NoBroker, stale: opt.Stale, lossless: opt.LosslessFailover,
 		sightings: map[int32]sighting{},
 		outages:   outages{maxGap: max(opt.Stale/2, opt.Heartbeat*3/2)},
 	}
@@ -91,7 +92,8 @@ func (m *membership) heartbeatsIn(r reading) map[int32]heartbeat {
 	// A broker whose entry disappears has left, unless a restart or failover of Redis may have lost the entry. Then it
 	// stays until it registers again or its last heartbeat expires.
 	for id, beat := range m.beats {
-		if beat.server != r.server && !beat.dead && id != m.self {
+		mayBeLost := beat.server != r.server && !m.lossless
+		if mayBeLost && !beat.dead && id != m.self {
 			beats[id] = beat
 		}
 	}

@@ -208,3 +208,15 @@ func TestARedisThatKeepsStallingKeepsNoDeadBrokerAlive(t *testing.T) {
 
 	o.requireLive("after four stalls", 0, 1)
 }
+
+func TestAMemberThatStopsWithThePrimaryLeavesAtOnce(t *testing.T) {
+	m := newMembership(Options{Stale: 6 * time.Second, LosslessFailover: true})
+	both := []registration{{Node: Node{ID: 0}}, {Node: Node{ID: 1}}}
+	now := time.Unix(1000, 0)
+	m.live(reading{entries: both, requestedAt: now, server: redisconn.Identity{RunID: "old"}})
+
+	live := m.live(reading{entries: both[:1], requestedAt: now, server: redisconn.Identity{RunID: "new"}})
+	if len(live) != 1 {
+		t.Errorf("the live brokers are %v, want only broker 0", live)
+	}
+}

@@ -43,6 +43,8 @@ type Options struct {
 	CaughtUp func() bool
 	// OffDuty, if set, reports whether this broker should leave its partitions and groups to others.
 	OffDuty func() bool
+	// LosslessFailover says that a new Redis primary has every confirmed heartbeat, as in a replicated cluster.
+	LosslessFailover bool
 	// LogServers, if set, identifies the Redis servers that hold the logs now.
 	LogServers func() string
 

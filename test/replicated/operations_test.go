@@ -15,6 +15,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/peers"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/test/faults/probe"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -27,8 +28,15 @@ func TestAllMachinesRestartInAnyOrder(t *testing.T) {
 	}
 	p.Machines[0].Launch() // it has missed the most
 	p.Machines[1].Launch()
-	p.Machines[0].AwaitReady()
-	p.Machines[1].AwaitReady()
+
+	// The last machine could not deregister, so it keeps its partitions while it may still reconnect.
+	for _, m := range p.Machines[:2] {
+		m.AwaitReady()
+		redistest.Eventually(t, "the partitions to leave the absent broker", func() bool {
+			leaders, err := probe.Broker(m.Addr).Leaders("events")
+			return err == nil && len(leaders) > 0 && !leaders[2]
+		})
+	}
 	recheck(t, p.Seeds()[:2], "events", run)
 	p.Machines[2].Launch()
 	requireNoLoss(t, p)

@@ -109,6 +109,7 @@ func (m *membership) heartbeatsIn(r reading) map[int32]heartbeat {
 			age := min(r.age(n), r.requestedAt.Sub(m.lastRead))
 			beat = heartbeat{local: r.requestedAt.Add(-age), outagesBefore: m.outages.count}
 		}
+		beat.dead = beat.dead || r.missedUpgrade(n, m.stale)
 		beat.node = n
 		beat.server = r.server
 		beats[n.ID] = beat

@@ -220,3 +220,12 @@ func TestAMemberThatStopsWithThePrimaryLeavesAtOnce(t *testing.T) {
 		t.Errorf("the live brokers are %v, want only broker 0", live)
 	}
 }
+
+func TestAStartRevivesNoBrokerThatAnUpgradeHasLeftBehind(t *testing.T) {
+	o := newObserver(t)
+	o.redis.Do("HSET", "korvet:meta", "format", "2")
+	o.register(1, time.Minute)
+
+	o.start()
+	o.requireLive("at the start", 0)
+}

@@ -39,6 +39,7 @@ func (w *workerRole) openBackup() {
 		sources.Messages = p.messages
 	}
 	archive := backup.NewArchive(p.tier.Store, p.tier.NamespaceFolder())
+	p.metrics.BackupEnabled()
 	w.backup = backup.NewWriter(settings, sources, archive, p.metrics, p.log.With(componentKey, "worker"))
 }
 

@@ -18,22 +18,41 @@ func newMetrics(p *process, current func() *parts) *metrics.Metrics {
 		peers = p.peerGauges
 	}
 	return metrics.New(metrics.Options{
-		Version:    o.Version,
-		MaxTopics:  o.Config.Metrics.MaxTopics,
-		Topics:     g.topicNames,
-		Partitions: g.openPartitions,
-		Groups:     g.groups,
-		MaxGroups:  o.Config.Metrics.MaxGroups,
-		Waiting:    g.waitingPartitions,
-		Cache:      g.cacheUsage,
-		RedisUp:    g.redisUp,
-		Peers:      peers,
+		Version:     o.Version,
+		MaxTopics:   o.Config.Metrics.MaxTopics,
+		Topics:      g.topicNames,
+		Partitions:  g.openPartitions,
+		Groups:      g.groups,
+		MaxGroups:   o.Config.Metrics.MaxGroups,
+		Waiting:     g.waitingPartitions,
+		Cache:       g.cacheUsage,
+		RedisUp:     g.redisUp,
+		RedisMemory: g.redisMemory,
+		Peers:       peers,
 	})
 }
 
 func (g gauges) redisUp() bool {
 	p := g.current()
 	return p != nil && p.localStore.Available()
+}
+
+// redisMemory lists the throttle's latest readings, except for primaries that do not report their memory.
+func (g gauges) redisMemory() (list []metrics.RedisMemory) {
+	p := g.current()
+	if p == nil {
+		return nil
+	}
+
+	machines := p.localStore.MachineMemory()
+	for _, u := range p.memory.Usages() {
+		if u.Used > 0 {
+			list = append(list, metrics.RedisMemory{
+				Shard: u.Shard, Used: u.Used, Limit: u.Limit, Machine: machines[u.Shard],
+			})
+		}
+	}
+	return list
 }
 
 // groups lists the groups with their lag.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
@@ -12,16 +13,19 @@ import (
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/segmentevents"
+	"github.com/korvet-io/korvet/internal/storage/topicbucket"
 	"github.com/korvet-io/korvet/internal/storage/worker"
 	"github.com/korvet-io/korvet/internal/storage/worker/activity"
 	"github.com/korvet-io/korvet/internal/storage/worker/compaction"
 	"github.com/korvet-io/korvet/internal/storage/worker/leases"
+	"github.com/korvet-io/korvet/internal/storage/worker/uncopied"
 )
 
 // workerRole holds the storage worker, and the other background work that belongs to its buckets.
 type workerRole struct {
 	parts     *parts
 	storage   *worker.Storage
+	uncopied  *uncopied.Tracker
 	announcer *segmentevents.Announcer // nil without a remote tier
 	peers     *copyPeers               // nil without a remote tier
 	backup    *backup.Writer           // nil: this process never writes the backup
@@ -33,6 +37,7 @@ type workerRole struct {
 func newWorkerRole(p *parts) *workerRole {
 	w := &workerRole{parts: p}
 	w.announcer = w.newAnnouncer()
+	w.uncopied = w.newUncopiedTracker()
 	w.openStorage()
 	w.openBackup()
 	return w
@@ -42,6 +47,7 @@ func newWorkerRole(p *parts) *workerRole {
 func (w *workerRole) run(ctx context.Context) {
 	running := &w.parts.running
 	running.Go(func() { w.storage.Run(ctx) })
+	running.Go(func() { w.uncopied.Run(ctx) })
 	running.Go(func() { w.publishCopyFailures(ctx) })
 	if w.peers != nil {
 		running.Go(func() { w.peers.serve(ctx, w.storage.Copier) })
@@ -74,6 +80,7 @@ func (w *workerRole) openStorage() {
 		Dictionaries: dictionary.RedisStore{Local: p.localStore},
 		Observer:     p.metrics, Log: log, Gone: p.owner.isGone, Compactor: compactor,
 		Copier: copier, Absent: w.absent, Activity: w.activityFeed(), CopyRequests: &w.copyRequests,
+		Statuses: w.uncopied,
 	}
 	if p.tier != nil {
 		d.Provisioner = p.provisioner
@@ -94,6 +101,19 @@ func (w *workerRole) openStorage() {
 		d,
 	)
 	p.metrics.WatchWorker(w.share)
+}
+
+func (w *workerRole) newUncopiedTracker() *uncopied.Tracker {
+	p := w.parts
+	feed := w.activityFeed()
+	feed.Requests = nil // the worker's own feed delivers them
+
+	return uncopied.NewTracker(uncopied.Sources{
+		Namespace: p.cfg.Namespace, Topics: p.store.Topics.All, Activity: feed.Poll,
+		ReadStatuses: p.localStore.ReadStatuses, Now: time.Now,
+		Owns:   func(topic string) bool { return w.storage.Owns(topic) },
+		Leased: func(topic string) bool { return w.storage.Holds(topicbucket.Of(topic)) },
+	})
 }
 
 // name names this start of the worker in leases.
@@ -144,5 +164,9 @@ func (w *workerRole) share() metrics.WorkerShare {
 			})
 		}
 	})
+
+	for _, age := range w.uncopied.Ages() {
+		share.Uncopied = append(share.Uncopied, metrics.Uncopied(age))
+	}
 	return share
 }

@@ -139,7 +139,7 @@ func startChild(ctx context.Context, c *config.Config, o Options) (*redisproc.Pr
 func roomOn(disk *pressure.Disk) func() (redisproc.Room, bool) {
 	return func() (redisproc.Room, bool) {
 		s := disk.Space()
-		return redisproc.Room{Spare: s.Spare(), Most: s.RoomToFree()}, s != pressure.Space{}
+		return redisproc.Room{Spare: s.Spare(), Most: s.RoomToFree()}, s.Free != 0 || s.Reserve != 0
 	}
 }
 

@@ -43,7 +43,8 @@ func newArchive(m *Metrics, maxTopics int) archive {
 		lagSegments: m.gauge("korvet_storage_archive_lag_segments",
 			"Sealed segments that are not yet in the topic's table. Reported by the topic's storage worker.", "topic"),
 		lagOldest: m.gauge("korvet_storage_archive_lag_oldest_seconds",
-			"Time since the last append to the oldest uncopied sealed segment, or 0 if there is none.", "topic"),
+			"Time since the last append to the oldest uncopied sealed segment, or 0 if there is none. For the age of "+
+				"records, use korvet_storage_uncopied_age_seconds.", "topic"),
 		maxTopics: maxTopics,
 	}
 	for _, operation := range []string{"table", "copy", "decode", "commit"} {

@@ -1,11 +1,16 @@
 package metrics
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
 
 // backup describes the backups of the cluster's state that this process writes.
 type backup struct {
 	writes               prometheus.Counter
 	bytes, last, failing prometheus.Gauge
+	success              *prometheus.GaugeVec // has no series unless backups are enabled
 }
 
 func newBackup(m *Metrics) backup {
@@ -16,7 +21,18 @@ func newBackup(m *Metrics) backup {
 		last: gauge("korvet_backup_last_write_timestamp_seconds",
 			"When this process last wrote a backup. An idle cluster writes none."),
 		failing: gauge("korvet_backup_failing", "1 while this process should write the backup and cannot."),
+		success: m.gauge("korvet_backup_last_success_timestamp_seconds",
+			"When this process last wrote the backup or found it up to date, or 0. Every storage worker with backups "+
+				"enabled reports it, but only one writes, so aggregate it with max."),
 	}
+}
+
+// BackupEnabled records that some process of the cluster should write backups.
+func (m *Metrics) BackupEnabled() { m.backup.success.WithLabelValues().Set(0) }
+
+// BackupCurrent records when the backup was up to date.
+func (m *Metrics) BackupCurrent(at time.Time) {
+	m.backup.success.WithLabelValues().Set(float64(at.Unix()))
 }
 
 // BackupWritten records a new backup.

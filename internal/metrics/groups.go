@@ -91,10 +91,6 @@ type groupSeries struct {
 }
 
 func (m *Metrics) addGroups(o Options) {
-	describe := func(name, help string, labels ...string) *prometheus.Desc {
-		m.define("gauge", name, help, labels)
-		return prometheus.NewDesc(name, help, labels, nil)
-	}
 	const redeliveries = "korvet_share_group_redeliveries_total"
 	const redeliveriesHelp = "Deliveries after a record's first, since the share group's start offset was set."
 	partitionLabels := []string{"group", "topic", "partition"}
@@ -102,18 +98,18 @@ func (m *Metrics) addGroups(o Options) {
 	m.registry.MustRegister(&groupSeries{
 		list:    o.Groups,
 		max:     o.MaxGroups,
-		groups:  describe("korvet_groups", "Groups that this broker coordinates, by state.", "state"),
-		members: describe("korvet_group_members", "Members of a group.", "group"),
-		offset: describe("korvet_group_offset", "Committed offset, or a share group's start offset.",
+		groups:  m.describeGauge("korvet_groups", "Groups that this broker coordinates, by state.", "state"),
+		members: m.describeGauge("korvet_group_members", "Members of a group.", "group"),
+		offset: m.describeGauge("korvet_group_offset", "Committed offset, or a share group's start offset.",
 			"group", "topic", "partition"),
-		lag: describe("korvet_group_lag",
+		lag: m.describeGauge("korvet_group_lag",
 			"Log end offset minus committed offset, or 0 if only markers and aborted or removed records remain. "+
 				"Records below the log start do not count, nor do those that a share group has finished.",
 			"group", "topic", "partition"),
-		inFlight: describe("korvet_share_group_in_flight", "Records that a share group's members have acquired.",
+		inFlight: m.describeGauge("korvet_share_group_in_flight", "Records that a share group's members have acquired.",
 			"group", "topic", "partition"),
 		redeliveries: prometheus.NewDesc(redeliveries, redeliveriesHelp, partitionLabels, nil),
-		notShown: describe("korvet_groups_not_shown",
+		notShown: m.describeGauge("korvet_groups_not_shown",
 			"Groups without their own series, because korvet.metrics.max-groups is reached or an invalid UTF-8 name "+
 				"collides with another."),
 	})

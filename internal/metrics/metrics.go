@@ -29,6 +29,8 @@ type Options struct {
 	// RedisUp reports whether the last attempt to reach the Redis that holds the records succeeded. If nil, the metric
 	// is omitted.
 	RedisUp func() bool
+	// RedisMemory lists the primaries without asking Redis. If nil, their metrics are omitted.
+	RedisMemory func() []RedisMemory
 	// Waiting counts the partitions that Redis has lost and that are waiting for the remote tier. It may be nil.
 	Waiting func() int
 	// Peers describes the replicated cluster of which this process is a member. If nil, its metrics are omitted.
@@ -55,6 +57,7 @@ type Metrics struct {
 	live         live
 	clock        clock
 	backup       backup
+	disks        disks
 	logins       logins
 	traffic      trafficHistory
 	topicTraffic topicTraffic
@@ -113,6 +116,7 @@ func New(o Options) *Metrics {
 	m.logins = newLogins(m)
 	m.clock = newClock(m)
 	m.backup = newBackup(m)
+	m.disks = newDisks(m)
 	m.groups = newGroups(m)
 	m.shares = newShares(m)
 	m.transactions = newTransactions(m)
@@ -131,6 +135,9 @@ func New(o Options) *Metrics {
 	}
 	if o.Groups != nil {
 		m.addGroups(o)
+	}
+	if o.RedisMemory != nil {
+		m.addRedisMemory(o.RedisMemory)
 	}
 	if o.Peers != nil {
 		m.addPeers(o.Peers)
@@ -180,6 +187,12 @@ func (m *Metrics) gauge(name, help string, labels ...string) *prometheus.GaugeVe
 	v := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, labels)
 	m.registry.MustRegister(v)
 	return v
+}
+
+// describeGauge defines a gauge whose values a collector supplies at each scrape.
+func (m *Metrics) describeGauge(name, help string, labels ...string) *prometheus.Desc {
+	m.define("gauge", name, help, labels)
+	return prometheus.NewDesc(name, help, labels, nil)
 }
 
 func (m *Metrics) histogram(name, help string, buckets []float64, labels ...string) *prometheus.HistogramVec {

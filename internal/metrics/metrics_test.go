@@ -27,13 +27,14 @@ func scrape(t *testing.T, m *Metrics) string {
 
 func full() Options {
 	return Options{
-		Version:    "1.2.3",
-		MaxTopics:  2,
-		Topics:     func() []string { return nil },
-		Partitions: func() []Partition { return nil },
-		Groups:     func() []Group { return nil },
-		RedisUp:    func() bool { return true },
-		Peers:      func() Peers { return Peers{} },
+		Version:     "1.2.3",
+		MaxTopics:   2,
+		Topics:      func() []string { return nil },
+		Partitions:  func() []Partition { return nil },
+		Groups:      func() []Group { return nil },
+		RedisUp:     func() bool { return true },
+		RedisMemory: func() []RedisMemory { return nil },
+		Peers:       func() Peers { return Peers{} },
 	}
 }
 

@@ -24,18 +24,14 @@ type partitions struct {
 }
 
 func (m *Metrics) addPartitions(o Options) {
-	describe := func(name, help string, labels ...string) *prometheus.Desc {
-		m.define("gauge", name, help, labels)
-		return prometheus.NewDesc(name, help, labels, nil)
-	}
 	m.registry.MustRegister(&partitions{
 		list:      o.Partitions,
 		maxTopics: o.MaxTopics,
-		maxOffset: describe("korvet_broker_max_offset",
+		maxOffset: m.describeGauge("korvet_broker_max_offset",
 			"The last offset of the log; -1 when nothing was ever appended.", "topic", "partition"),
-		logStart: describe("korvet_broker_log_start_offset", "The first offset that may be read.", "topic",
+		logStart: m.describeGauge("korvet_broker_log_start_offset", "The first offset that may be read.", "topic",
 			"partition"),
-		notShownTotal: describe("korvet_broker_partitions_not_shown",
+		notShownTotal: m.describeGauge("korvet_broker_partitions_not_shown",
 			"Open partitions without series of their own, because korvet.metrics.max-topics is reached."),
 	})
 }

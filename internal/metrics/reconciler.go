@@ -14,6 +14,13 @@ import (
 type WorkerShare struct {
 	Buckets  int
 	Backlogs []Backlog
+	Uncopied []Uncopied
+}
+
+// Uncopied describes the oldest record of a tiered topic that is not in its table yet.
+type Uncopied struct {
+	Topic        string
+	Age, Overdue time.Duration
 }
 
 // Backlog describes the records of a shared-layout partition that are not in its table yet.
@@ -32,26 +39,29 @@ type shareCollector struct {
 	source                                 atomic.Pointer[func() WorkerShare]
 	maxTopics                              int
 	buckets, last, offsets, bytes, seconds *prometheus.Desc
+	age, overdue                           *prometheus.Desc
 }
 
 func newShareCollector(m *Metrics, maxTopics int) *shareCollector {
-	describe := func(name, help string, labels ...string) *prometheus.Desc {
-		m.define("gauge", name, help, labels)
-		return prometheus.NewDesc(name, help, labels, nil)
-	}
 	c := &shareCollector{
 		maxTopics: maxTopics,
-		buckets: describe("korvet_storage_worker_buckets",
+		buckets: m.describeGauge("korvet_storage_worker_buckets",
 			"Buckets of topics that this process's storage worker holds. All workers together should hold 64."),
-		last: describe("korvet_storage_last_reconciled_offset",
+		last: m.describeGauge("korvet_storage_last_reconciled_offset",
 			"The last offset of a shared partition that is in its table, or -1. The topic's storage worker updates "+
 				"this and the korvet_storage_reconciler gauges at each tick and round.", "topic", "partition"),
-		offsets: describe("korvet_storage_reconciler_lag_offsets",
+		offsets: m.describeGauge("korvet_storage_reconciler_lag_offsets",
 			"Offsets of a shared topic that are not yet in its table.", "topic"),
-		seconds: describe("korvet_storage_reconciler_lag_seconds",
+		seconds: m.describeGauge("korvet_storage_reconciler_lag_seconds",
 			"Age of a shared topic's oldest unreconciled record, or 0 if there is none.", "topic"),
-		bytes: describe("korvet_storage_reconciler_l0_bytes",
+		bytes: m.describeGauge("korvet_storage_reconciler_l0_bytes",
 			"Bytes of a topic's unreconciled batches in L0 objects.", "topic"),
+		age: m.describeGauge("korvet_storage_uncopied_age_seconds",
+			"Time since the append of a tiered topic's oldest record that is not yet in its table, or 0 if there is "+
+				"none. Reported by the topic's storage worker.", "topic"),
+		overdue: m.describeGauge("korvet_storage_uncopied_overdue_seconds",
+			"The part of korvet_storage_uncopied_age_seconds beyond what the topic's settings allow: the lesser of "+
+				"its target lag and segment.ms, plus remote.copy.lag.ms. 0 if they set no deadline.", "topic"),
 	}
 	m.registry.MustRegister(c)
 	return c
@@ -59,7 +69,7 @@ func newShareCollector(m *Metrics, maxTopics int) *shareCollector {
 
 // Describe implements prometheus.Collector.
 func (c *shareCollector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{c.buckets, c.last, c.offsets, c.seconds, c.bytes} {
+	for _, d := range []*prometheus.Desc{c.buckets, c.last, c.offsets, c.seconds, c.bytes, c.age, c.overdue} {
 		to <- d
 	}
 }
@@ -74,6 +84,12 @@ func (c *shareCollector) Collect(to chan<- prometheus.Metric) {
 		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 	}
 	gauge(c.buckets, float64(share.Buckets))
+
+	for topic, u := range c.oldestByLabel(share.Uncopied) {
+		gauge(c.age, u.Age.Seconds(), topic)
+		gauge(c.overdue, u.Overdue.Seconds(), topic)
+	}
+
 	slices.SortFunc(share.Backlogs, func(a, b Backlog) int { return cmp.Compare(a.Topic, b.Topic) })
 	sums := map[string]Backlog{}
 	for _, b := range share.Backlogs {
@@ -92,4 +108,19 @@ func (c *shareCollector) Collect(to chan<- prometheus.Metric) {
 		gauge(c.seconds, sum.Age.Seconds(), topic)
 		gauge(c.bytes, float64(sum.L0Bytes), topic)
 	}
+}
+
+// oldestByLabel gives the topics beyond MaxTopics one entry, with the greatest of their values.
+func (c *shareCollector) oldestByLabel(topics []Uncopied) map[string]Uncopied {
+	slices.SortFunc(topics, func(a, b Uncopied) int { return cmp.Compare(a.Topic, b.Topic) })
+
+	oldest := map[string]Uncopied{}
+	for i, u := range topics {
+		if i >= c.maxTopics {
+			u.Topic = OtherTopics
+		}
+		known := oldest[u.Topic]
+		oldest[u.Topic] = Uncopied{Age: max(known.Age, u.Age), Overdue: max(known.Overdue, u.Overdue)}
+	}
+	return oldest
 }

@@ -44,6 +44,12 @@ func openFiles(location string) (Store, error) {
 	return files{root: root}, nil
 }
 
+// Directory returns the directory that a location names. ok is false unless it is a valid file: location.
+func Directory(location string) (dir string, ok bool) {
+	dir, err := path(location)
+	return dir, err == nil
+}
+
 // path returns the decoded file name of file:///dir or, as Java writes it, file:/dir.
 func path(location string) (string, error) {
 	p, found := strings.CutPrefix(location, "file:")

@@ -47,6 +47,8 @@ type Settings struct {
 type Observer interface {
 	BackupWritten(bytes int)
 	BackupFailing(failing bool)
+	// BackupCurrent reports that a backup was written, or that nothing had changed.
+	BackupCurrent(at time.Time)
 }
 
 // Writer backs a cluster's state up whenever it changes. Its methods are safe for concurrent use.
@@ -277,6 +279,7 @@ func (w *Writer) report(ctx context.Context, err error) {
 		}
 		w.failures = 0
 		w.observer.BackupFailing(false)
+		w.observer.BackupCurrent(time.Now())
 		if w.failureNoted {
 			err := w.sources.Redis.setFailure(ctx, w.Generation, "")
 			w.failureNoted = err != nil

@@ -36,6 +36,7 @@ type rig struct {
 	failing bool
 	rewound bool
 
+	successes int // rounds after which the backup was up to date
 	unchecked error
 }
 
@@ -43,6 +44,7 @@ func (r *rig) All() []*metadata.Topic              { return r.topics }
 func (r *rig) RefreshTopics(context.Context) error { return nil }
 func (r *rig) ConfigsRevision() string             { return "" }
 func (r *rig) BackupWritten(int)                   { r.writes++ }
+func (r *rig) BackupCurrent(time.Time)             { r.successes++ }
 func (r *rig) BackupFailing(failing bool)          { r.failing = failing }
 
 func newRig(t *testing.T, topics int) *rig {
@@ -265,6 +267,20 @@ func TestStateOfAnEarlierPrimaryIsNotBackedUp(t *testing.T) {
 	r.expect("on the successor, which lacks the change", 0, 0)
 	if r.writer.failures > 0 {
 		t.Errorf("the backup still fails:\n%s", &r.log)
+	}
+}
+
+func TestBackupIsCurrentWhileIdleButNotWhileAChangeIsUnwritten(t *testing.T) {
+	r := newRig(t, 1)
+	r.expect("the first backup", 0, 1)
+	r.expect("an idle cluster", time.Hour, 0)
+
+	r.store.Limit(0, storetest.Before, nil)
+	r.addACL(1)
+	r.expect("a failing store", hashPoll, 0)
+	r.expect("no further change", retryPause, 0)
+	if r.successes != 2 {
+		t.Errorf("the backup was current after %d rounds", r.successes)
 	}
 }
 

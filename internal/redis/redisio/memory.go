@@ -38,6 +38,16 @@ func (c *Client) MemoryOf(ctx context.Context, shard string) (used, limit int64,
 	return m.used, m.limit, err
 }
 
+// MachineMemory returns the bytes of memory of each primary's machine, by address, as MemoryOf last saw them. It sends
+// no request.
+func (c *Client) MachineMemory() map[string]int64 {
+	machines := map[string]int64{}
+	for _, n := range c.allNodes() {
+		machines[n.address] = n.machineMemory.Load()
+	}
+	return machines
+}
+
 func (n *node) memory(ctx context.Context) (memoryUse, error) {
 	v, err := n.commands.value(ctx, resp.AppendCommand(nil, "INFO", "memory"))
 	if err != nil {
@@ -46,6 +56,7 @@ func (n *node) memory(ctx context.Context) (memoryUse, error) {
 	// A field that the server hides counts as 0.
 	used := redisconn.InfoNumber(v.Str, "used_memory")
 	limit := redisconn.InfoNumber(v.Str, "maxmemory")
+	n.machineMemory.Store(redisconn.InfoNumber(v.Str, "total_system_memory"))
 	// AOF and replica buffers do not count towards maxmemory.
 	exempt := redisconn.InfoNumber(v.Str, "mem_not_counted_for_evict")
 	return memoryUse{max(0, used-exempt), limit}, nil

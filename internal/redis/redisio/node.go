@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/korvet-io/korvet/internal/redis/redisconn"
@@ -32,6 +33,8 @@ type node struct {
 	clock    Clock
 	distance distance
 	drained  chan struct{} // signals that a write connection has read its last reply
+
+	machineMemory atomic.Int64 // bytes, at the last reading of the server's memory
 
 	mu           sync.Mutex
 	slots        []slot

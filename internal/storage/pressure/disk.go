@@ -28,7 +28,7 @@ const (
 var ErrDiskFull = errors.New("only the reserve is free")
 
 // Space is one reading of a disk, in bytes. The zero value stands for a disk without a reserve.
-type Space struct{ Free, Reserve int64 }
+type Space struct{ Free, Size, Reserve int64 }
 
 // Low reports whether producers are slowed down.
 func (s Space) Low() bool { return s.Reserve > 0 && s.Spare() < 0 }
@@ -107,7 +107,7 @@ func (d *Disk) spaceLocked() Space {
 	if now := time.Now(); now.Sub(d.readAt) >= diskReadingLasts {
 		d.space, d.readAt = Space{}, now
 		if free, total, err := d.measure(); err == nil {
-			d.space = Space{Free: free, Reserve: min(d.reserve, total/reservePart)}
+			d.space = Space{Free: free, Size: total, Reserve: min(d.reserve, total/reservePart)}
 		}
 	}
 	return d.space

@@ -8,6 +8,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/storage/partition"
+	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/worker/activity"
 	"github.com/korvet-io/korvet/internal/storage/worker/copying"
 	"github.com/korvet-io/korvet/internal/storage/worker/leases"
@@ -63,6 +65,13 @@ type Activity interface {
 	Poll(ctx context.Context) (active []activity.ID, complete bool)
 }
 
+// StatusObserver is told when the worker reads a tiered partition, or changes any. uncopied.Tracker implements it. Its
+// methods are called concurrently, and must not block.
+type StatusObserver interface {
+	StatusRead(ref partition.Ref, status *redisstream.PartitionStatus, began time.Time)
+	StatusChanged(ref partition.Ref)
+}
+
 // Observer receives the worker's metrics. Its methods must not block.
 type Observer interface {
 	WorkerLeads(leads bool)
@@ -105,6 +114,7 @@ type Dependencies struct {
 	TableList   TopicTables
 	Maintainer  Maintainer
 	Provisioner Provisioner
+	Statuses    StatusObserver
 	// Copier copies the sealed segments of topics with remote.storage.enable=true. It is nil without a remote tier.
 	Copier *copying.Copier
 	// Activity lets ticks skip idle partitions. Without it every tick reads all partitions.

@@ -23,7 +23,8 @@ type statusRedis interface {
 // concurrent use.
 type statusReader struct {
 	redis    statusRedis
-	activity Activity // may be nil
+	activity Activity       // may be nil
+	observer StatusObserver // may be nil
 	// verified reports whether a partition was checked against its table, so that copied segments may leave Redis.
 	verified func(partition.Ref) bool
 	now      func() time.Time
@@ -33,6 +34,9 @@ type statusReader struct {
 // markChanged records that this process may have changed a partition.
 func (r *statusReader) markChanged(ref partition.Ref) {
 	r.cache.invalidate(r.now(), activity.IDOf(ref))
+	if r.observer != nil {
+		r.observer.StatusChanged(ref)
+	}
 }
 
 // pollActivity invalidates the cached statuses of the partitions that brokers have reported as active.
@@ -102,6 +106,9 @@ func (r *statusReader) read(ctx context.Context, targets ...*tick.Target) error 
 		t.Status = statuses[i]
 		t.Verified = r.verified(t.Ref)
 		r.cache.store(t, began, done)
+		if r.observer != nil && t.Config.RemoteStorage {
+			r.observer.StatusRead(t.Ref, &t.Status, began)
+		}
 	}
 	return nil
 }

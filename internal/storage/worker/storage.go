@@ -84,7 +84,7 @@ func (s *Storage) buildState(set Settings, d Dependencies) {
 	s.leases.current.Store(&lease{})
 	s.topics = &topicView{Topics: d.Topics, namespace: set.Namespace, leases: s.leases}
 	s.statuses = &statusReader{
-		redis: d.Redis, activity: d.Activity, now: s.clock, cache: newStatusCache(),
+		redis: d.Redis, activity: d.Activity, observer: d.Statuses, now: s.clock, cache: newStatusCache(),
 		verified: func(ref partition.Ref) bool { return s.Copier == nil || s.Copier.Verified(ref) },
 	}
 	s.sizes = &sizeTracker{redis: d.Redis, known: sizes{}}

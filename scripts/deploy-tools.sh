@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Puts helm and promtool in .cache/tools/bin, where a package manager has them.
+# Puts helm, promtool and prometheus in .cache/tools/bin, where a package manager has them.
 # With the argument "kubernetes", it adds the control plane that `make test-long` installs the chart on.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -19,8 +19,10 @@ if [[ ${1:-} == kubernetes ]] && ! command -v kube-apiserver >/dev/null && comma
   ln -sf ../kubernetes/bin/{etcd,kube-apiserver,kube-controller-manager,kube-scheduler} bin
 fi
 # The package is only unpacked, because installing it would start a server.
-if ! command -v promtool >/dev/null && { apt-get download -q promtool || apt-get download -q prometheus; } 2>/dev/null; then
-  dpkg-deb --fsys-tarfile prom*.deb | tar -x --strip-components=3 ./usr/bin/promtool
-  mv promtool bin/ # only a whole file may be found in PATH
-  rm prom*.deb
-fi
+for program in promtool prometheus; do
+  if ! command -v "$program" >/dev/null && { apt-get download -q "$program" || apt-get download -q prometheus; } 2>/dev/null; then
+    dpkg-deb --fsys-tarfile prom*.deb | tar -x --strip-components=3 "./usr/bin/$program"
+    mv "$program" bin/ # only a whole file may be found in PATH
+    rm prom*.deb
+  fi
+done

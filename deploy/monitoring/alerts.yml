@@ -1,4 +1,4 @@
-# For one korvet cluster. With several, add a label matcher for each to the absent() and sum() rules.
+# For one korvet cluster. With several, add a label matcher for each to the absent(), sum() and max() rules.
 groups:
   - name: korvet
     rules:
@@ -16,6 +16,29 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reach Redis."
           description: Run korvet doctor.
+      # Tiering and overflow keep Redis near 60%. Large topics are held back from 91%.
+      - alert: KorvetRedisNearlyFull
+        expr: max by (shard) (korvet_redis_memory_used_bytes / (korvet_redis_memory_limit_bytes > 0)) > 0.8
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Redis at {{ $labels.shard }} uses {{ $value | humanizePercentage }} of its maxmemory."
+          description: Raise maxmemory, tier the largest topics or lower their retention. If they are tiered, check that copying keeps up.
+      - alert: KorvetRedisFillsMachine
+        expr: max by (shard) (korvet_redis_memory_used_bytes / (korvet_redis_memory_machine_bytes > 0) and korvet_redis_memory_limit_bytes == 0) > 0.6
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Redis at {{ $labels.shard }} has no maxmemory, and uses {{ $value | humanizePercentage }} of its machine's memory."
+          description: Lower retention or add memory before the system kills Redis. Then set maxmemory, with the policy noeviction.
+      # This leaves a tenth of the disk until producers are slowed down.
+      - alert: KorvetDiskNearlyFull
+        expr: korvet_disk_free_bytes < 2 * korvet_disk_reserve_bytes + 0.1 * korvet_disk_size_bytes
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of the {{ $labels.directory }} directory of {{ $labels.instance }} has {{ $value | humanize1024 }}B free."
+          description: Enlarge the disk, or trim or delete topics. Never delete Redis's or the tables' files.
       - alert: KorvetRedisRefusesWrites
         expr: rate(korvet_redis_refused_writes_total[2m]) > 0
         for: 3m
@@ -63,6 +86,21 @@ groups:
         annotations:
           summary: "Object store requests fail: {{ $labels.error_type }}."
           description: Run korvet doctor.
+      - alert: KorvetBackupFailing
+        expr: max(korvet_backup_failing) == 1 or time() - max(korvet_backup_last_success_timestamp_seconds) > 120
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup of topics, settings and offsets fails or has stopped."
+          description: Changes since the last backup would be lost with Redis. Run korvet doctor, and give all workers the same store and backup settings.
+      # The threshold is three times the default korvet.storage.worker.tick-interval.
+      - alert: KorvetRecordsNotCopied
+        expr: max by (topic) (korvet_storage_uncopied_overdue_seconds) > 180
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Records of {{ $labels.topic }} were due in its table {{ $value | humanizeDuration }} ago."
+          description: They would be lost with Redis. Run korvet doctor, which gives the reason.
       - alert: KorvetCopyingBehind
         expr: korvet_storage_archive_lag_oldest_seconds > 1800
         for: 10m

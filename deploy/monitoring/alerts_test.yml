@@ -72,3 +72,43 @@ tests:
         eval_time: 2m
         exp_samples:
           - {labels: '{alertname="KorvetMemberDiskUnhealthy"}', value: 1}
+  - name: Redis and the disks fill up after ten minutes
+    interval: 1m
+    input_series:
+      - {series: 'korvet_redis_memory_used_bytes{shard="filling"}', values: 70x9 81x20}
+      - {series: 'korvet_redis_memory_limit_bytes{shard="filling"}', values: 100x30}
+      - {series: 'korvet_redis_memory_used_bytes{shard="burst"}', values: 60x9 90x1 70x18}
+      - {series: 'korvet_redis_memory_limit_bytes{shard="burst"}', values: 100x30}
+      - {series: 'korvet_redis_memory_machine_bytes{shard="burst"}', values: 110x30}
+      - {series: 'korvet_redis_memory_used_bytes{shard="unlimited"}', values: 50x9 61x20}
+      - {series: 'korvet_redis_memory_limit_bytes{shard="unlimited"}', values: 0x30}
+      - {series: 'korvet_redis_memory_machine_bytes{shard="unlimited"}', values: 100x30}
+      - {series: 'korvet_redis_memory_used_bytes{shard="hosted"}', values: 50x30}
+      - {series: 'korvet_redis_memory_limit_bytes{shard="hosted"}', values: 0x30}
+      - {series: 'korvet_redis_memory_machine_bytes{shard="hosted"}', values: 0x30}
+      - {series: 'korvet_disk_free_bytes{directory="data"}', values: 31x9 29x20}
+      - {series: 'korvet_disk_size_bytes{directory="data"}', values: 100x30}
+      - {series: 'korvet_disk_reserve_bytes{directory="data"}', values: 10x30}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 11m, exp_samples: []}
+      - expr: *firing
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="KorvetRedisNearlyFull"}', value: 1}
+          - {labels: '{alertname="KorvetRedisFillsMachine"}', value: 1}
+          - {labels: '{alertname="KorvetDiskNearlyFull"}', value: 1}
+  - name: an overdue topic moves to another worker, and the backup stops without an error
+    interval: 1m
+    input_series:
+      - {series: 'korvet_storage_uncopied_overdue_seconds{instance="a",topic="t"}', values: 0x9 60+60x5 stale}
+      - {series: 'korvet_storage_uncopied_overdue_seconds{instance="b",topic="t"}', values: _x16 420+60x10}
+      - {series: 'korvet_storage_uncopied_overdue_seconds{instance="b",topic="waits-for-ticks"}', values: 120x30}
+      - {series: 'korvet_backup_last_success_timestamp_seconds{instance="a"}', values: 0+60x10 600x20}
+      - {series: 'korvet_backup_last_success_timestamp_seconds{instance="b"}', values: 0x30}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 17m, exp_samples: []}
+      - expr: *firing
+        eval_time: 18m
+        exp_samples:
+          - {labels: '{alertname="KorvetRecordsNotCopied"}', value: 1}
+          - {labels: '{alertname="KorvetBackupFailing"}', value: 1}

@@ -209,6 +209,3 @@ require (
 	golang.org/x/crypto v0.57.0 // indirect
 	golang.org/x/net v0.59.0
 )
-
-// Without this, every start parses definitions that korvet does not use.
-replace github.com/substrait-io/substrait => ./internal/iceberg/nosubstrait

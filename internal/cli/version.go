@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"regexp"
 	"runtime"
 	"runtime/debug"
 
@@ -27,12 +28,19 @@ func versionLine() string {
 	return fmt.Sprintf("korvet %s %s %s/%s\n", version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }
 
+// pseudoVersion matches the end of the version that `go install MODULE@COMMIT` records, and captures the commit.
+var pseudoVersion = regexp.MustCompile(`\d{14}-([0-9a-f]{12})$`)
+
 // version is the release and, where the build knows it, the commit.
 func version() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return release
 	}
+	if match := pseudoVersion.FindStringSubmatch(info.Main.Version); match != nil {
+		return release + "+" + match[1]
+	}
+
 	v := release
 	for _, s := range info.Settings {
 		switch {

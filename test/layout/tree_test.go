@@ -86,3 +86,16 @@ func containsAny(lines []string, path string) bool {
 	}
 	return false
 }
+
+func TestGoModHasNothingThatGoInstallRefuses(t *testing.T) {
+	content, err := os.ReadFile(filepath.Join(root, "go.mod"))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for line := range strings.Lines(string(content)) {
+		if strings.HasPrefix(line, "replace") || strings.HasPrefix(line, "exclude") {
+			t.Errorf("go install MODULE@VERSION refuses this line of go.mod: %s", line)
+		}
+	}
+}

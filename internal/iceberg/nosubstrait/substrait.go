@@ -1,4 +1,5 @@
-// Package substrait replaces the module of Substrait's function definitions with one that defines none.
+// Package substrait replaces the module of Substrait's function definitions with one that defines none. go.work
+// selects it for every build in a checkout.
 //
 // iceberg-go parses all definitions whenever a program starts, which takes most of the time of a short command. It needs
 // them only to filter rows in its own scans, overwrites and deletes. korvet uses none of these, and a row filter would

@@ -5,7 +5,7 @@ services:
   korvet:
     build: {context: .., dockerfile: deploy/Dockerfile}
     depends_on: [redis, s3]
-    restart: on-failure
+    restart: unless-stopped
     ports: ["127.0.0.1:9092:9092", "127.0.0.1:8080:8080"]
     environment:
       KORVET_BROKER_ADVERTISED_HOST: localhost
@@ -15,6 +15,7 @@ services:
       KORVET_CONSOLE_ALLOW_REMOTE: "true" # a published port does not connect from loopback
       KORVET_REDIS_URI: redis://redis:6379
       KORVET_STORAGE_REMOTE_PATH: s3://korvet/tables
+      KORVET_STORAGE_REMOTE_OVERFLOW: "true" # large topics move to the bucket before Redis is full
       KORVET_STORAGE_REMOTE_S3_ENDPOINT: http://s3:7070
       KORVET_STORAGE_REMOTE_S3_PATH_STYLE_ACCESS: "true"
       KORVET_STORAGE_REMOTE_S3_ACCESS_KEY_ID: korvet
@@ -23,10 +24,12 @@ services:
       KORVET_STORAGE_REMOTE_CATALOG_VENDED_ENDPOINT: http://localhost:7070
   redis:
     image: redis:7.2
+    restart: unless-stopped
     command: redis-server --appendonly yes --maxmemory 512mb --maxmemory-policy noeviction
     volumes: ["redis:/data"]
   s3:
     image: versity/versitygw:v1.8.0
+    restart: unless-stopped
     command: posix /buckets
     ports: ["127.0.0.1:7070:7070"]
     environment:

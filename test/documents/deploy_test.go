@@ -74,19 +74,29 @@ func TestThePackageTakesTheGuidesSettingsForAMember(t *testing.T) {
 	}
 }
 
-func TestTheComposeFileHasValidSettings(t *testing.T) {
+func TestComposeRestartsEveryServiceAndOverflows(t *testing.T) {
 	var compose struct {
-		Services map[string]struct{ Environment map[string]string }
+		Services map[string]struct {
+			Restart     string
+			Environment map[string]string
+		}
 	}
 	if err := yaml.Unmarshal([]byte(read(t, deployDir+"compose.yml")), &compose); err != nil {
 		t.Fatal(err)
 	}
+	for name, service := range compose.Services {
+		if service.Restart != "unless-stopped" {
+			t.Errorf("%s has the restart policy %q", name, service.Restart)
+		}
+	}
+
 	var env []string
 	for name, value := range compose.Services["korvet"].Environment {
 		env = append(env, name+"="+value)
 	}
-	if c := mustLoad(t, config.Sources{NoFile: true, Env: env}); c.Storage.Remote.Path != "s3://korvet/tables" {
-		t.Errorf("tables in %q", c.Storage.Remote.Path)
+	c := mustLoad(t, config.Sources{NoFile: true, Env: env})
+	if c.Storage.Remote.Path != "s3://korvet/tables" || !c.Overflows() {
+		t.Errorf("tables in %q, overflow %v", c.Storage.Remote.Path, c.Overflows())
 	}
 }
 

@@ -2,15 +2,15 @@
 FROM golang:1.26-bookworm AS build
 WORKDIR /src
 COPY go.mod go.sum ./
-COPY internal/iceberg/nosubstrait internal/iceberg/nosubstrait
 RUN go mod download
+COPY go.work go.work.sum ./
 COPY cmd cmd
 COPY internal internal
 RUN go build -trimpath -tags disable_grpc_modules -ldflags='-s -w' -o /korvet ./cmd/korvet
 
 FROM debian:bookworm-slim
-# For the members of a replicated cluster, and for a broker that is given no Redis.
-RUN apt-get update && apt-get install -y --no-install-recommends redis-server && rm -r /var/lib/apt/lists/*
+# Redis is for the members of a replicated cluster, and for a broker that is given no Redis.
+RUN apt-get update && apt-get install -y --no-install-recommends redis-server tini && rm -r /var/lib/apt/lists/*
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /korvet /usr/bin/korvet
 RUN useradd --uid 10001 --user-group --create-home --home-dir /var/lib/korvet korvet
@@ -18,9 +18,12 @@ USER 10001:10001
 WORKDIR /var/lib/korvet
 # That Redis keeps its data below HOME.
 ENV HOME=/var/lib/korvet
-# With this, "server --ephemeral" listens on all addresses, so that a published port reaches it.
+# With this, a server answers the health check, and "server --ephemeral" listens on all addresses.
 ENV KORVET_IN_CONTAINER=true
 VOLUME /var/lib/korvet
 EXPOSE 9092 9093 8080
-ENTRYPOINT ["korvet"]
+# The start period leaves Redis time to load its data.
+HEALTHCHECK --interval=10s --start-period=10m CMD ["korvet", "healthcheck"]
+# tini reaps orphans, such as the fork of a Redis that was killed. With -s, it also does so under "docker run --init".
+ENTRYPOINT ["tini", "-s", "--", "korvet"]
 CMD ["server"]

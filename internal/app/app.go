@@ -29,6 +29,8 @@ type Options struct {
 	Out io.Writer
 	// LockDir holds the brokers' lock files. lockDirs has the default.
 	LockDir string
+	// InContainer makes the process answer the health check of korvet's image.
+	InContainer bool
 }
 
 // Broker is a running broker. It starts and stops the components that need no Redis, and then the parts that do. Its

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"github.com/korvet-io/korvet/internal/health/container"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
 	"github.com/korvet-io/korvet/internal/web"
@@ -34,6 +35,22 @@ func (h *httpService) start(a *authentication) {
 			h.fail(err)
 		}
 	})
+
+	if h.opt.InContainer {
+		h.running.Go(func() {
+			if err := h.serveContainerCheck(); err != nil {
+				h.log.Warn("the container's health check cannot reach this process", "error", err)
+			}
+		})
+	}
+}
+
+func (h *httpService) serveContainerCheck() error {
+	socket, err := container.Listen()
+	if err != nil {
+		return err
+	}
+	return h.server.ServeReadiness(socket)
 }
 
 // open adds the other routes.

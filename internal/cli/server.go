@@ -83,7 +83,10 @@ func (e *env) brokerOptions(sources config.Sources) (app.Options, error) {
 	if err != nil {
 		return app.Options{}, err
 	}
-	return app.Options{Config: c, Kafka: c.Kafka(values), Values: values.All(), Version: version(), Log: log, Out: e.err}, nil
+	return app.Options{
+		Config: c, Kafka: c.Kafka(values), Values: values.All(), Version: version(), Log: log, Out: e.err,
+		InContainer: sources.InContainer(),
+	}, nil
 }
 
 // checkFixed returns an error if a flag gives a fixed setting another value.

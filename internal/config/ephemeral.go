@@ -31,7 +31,7 @@ func (s Sources) ephemeralEntries(given []entry) ([]entry, Problems) {
 	var problems Problems
 	for _, e := range given {
 		switch {
-		case namesAddress.MatchString(e.name) && e.origin != "flag" && !s.inContainer():
+		case namesAddress.MatchString(e.name) && e.origin != "flag" && !s.InContainer():
 			s.warnf("%s (%s) is ignored, because --ephemeral takes this address only from a flag", e.shown, e.origin)
 		case !namesStorage.MatchString(e.name) || e.name == "korvet.redis.child-maxmemory":
 			kept = append(kept, e)
@@ -57,7 +57,7 @@ func (s Sources) ephemeralDefaults(given []entry) []entry {
 	set("korvet.broker.rebalance-delay", "0s")
 	set("korvet.broker.group-consumer-assignment-interval-ms", "0")
 	set("korvet.log.level", "warn")
-	if !s.inContainer() {
+	if !s.InContainer() {
 		set("korvet.broker.host", "127.0.0.1")
 		set("korvet.http.host", "127.0.0.1")
 	}
@@ -67,7 +67,8 @@ func (s Sources) ephemeralDefaults(given []entry) []entry {
 	return defaults
 }
 
-func (s Sources) inContainer() bool { return slices.Contains(s.Env, ContainerVariable+"=true") }
+// InContainer reports whether the environment is that of korvet's image.
+func (s Sources) InContainer() bool { return slices.Contains(s.Env, ContainerVariable+"=true") }
 
 // lastText returns the text of the entry that decides a setting, or "".
 func lastText(entries []entry, name string) string {

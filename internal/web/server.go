@@ -15,11 +15,12 @@ const (
 	writeTimeout = 30 * time.Second
 )
 
-// Server serves one listener. Until Open, it answers only the health checks, and other requests wait.
+// Server serves the HTTP port. Until Open, it answers only the health checks, and other requests wait.
 type Server struct {
-	http   *http.Server
-	opened chan struct{}
-	routes http.Handler // set before opened is closed
+	http      *http.Server
+	readiness *http.Server // serves only /readyz
+	opened    chan struct{}
+	routes    http.Handler // set before opened is closed
 }
 
 // New returns a server. Call Serve to start it. starting stands in for Options.NotReady until Open. errorLog receives
@@ -45,6 +46,10 @@ func New(starting func() []string, errorLog *log.Logger) *Server {
 		IdleTimeout:       time.Minute,
 		MaxHeaderBytes:    16 << 10,
 	}
+
+	onlyReadiness := http.NewServeMux()
+	onlyReadiness.Handle("GET /readyz", s.http.Handler)
+	s.readiness = &http.Server{Handler: onlyReadiness, ErrorLog: errorLog, ReadTimeout: readTimeout, WriteTimeout: writeTimeout}
 	return s
 }
 
@@ -73,8 +78,13 @@ func setDeadlines(w http.ResponseWriter, read, write time.Time) {
 }
 
 // Serve serves requests on l until Shutdown or Close, then closes l and returns nil.
-func (s *Server) Serve(l net.Listener) error {
-	if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+func (s *Server) Serve(l net.Listener) error { return serveUntilClosed(s.http, l) }
+
+// ServeReadiness is like Serve, but answers only /readyz. It is for a listener that lacks the protection of the port.
+func (s *Server) ServeReadiness(l net.Listener) error { return serveUntilClosed(s.readiness, l) }
+
+func serveUntilClosed(server *http.Server, l net.Listener) error {
+	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serve http: %w", err)
 	}
 	return nil
@@ -82,12 +92,12 @@ func (s *Server) Serve(l net.Listener) error {
 
 // Shutdown waits for running requests to finish. If ctx ends first, it closes their connections.
 func (s *Server) Shutdown(ctx context.Context) {
-	if s.http.Shutdown(ctx) != nil {
-		s.Close()
-	}
+	_ = s.http.Shutdown(ctx) // Close ends what remains.
+	s.Close()
 }
 
 // Close closes all connections at once.
 func (s *Server) Close() {
 	_ = s.http.Close() // The server is stopping, so an error does not matter.
+	_ = s.readiness.Close()
 }

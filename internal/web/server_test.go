@@ -33,3 +33,17 @@ func TestOnlyHealthChecksAreAnsweredBeforeOpen(t *testing.T) {
 		expect(held, http.StatusOK, "up 1\n")
 	})
 }
+
+func TestTheListenerForReadinessServesNothingElse(t *testing.T) {
+	s := New(nil, nil)
+	metrics := func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "up 1") }
+	s.Open(Options{NotReady: func() []string { return nil }, Metrics: http.HandlerFunc(metrics)})
+
+	for path, want := range map[string]int{"/readyz": http.StatusOK, "/metrics": http.StatusNotFound} {
+		w := httptest.NewRecorder()
+		s.readiness.Handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
+		if w.Code != want {
+			t.Errorf("%s: got %d, want %d", path, w.Code, want)
+		}
+	}
+}

@@ -1,0 +1,28 @@
+package cli
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/korvet-io/korvet/internal/health/container"
+)
+
+func newHealthcheck(e *env) *cobra.Command {
+	return &cobra.Command{
+		Use:     "healthcheck",
+		Short:   "Check that the server in this container is ready",
+		Example: "  docker exec broker korvet healthcheck",
+		Hidden:  true, // It works only in korvet's image.
+		Args:    noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			answer, err := container.Check(cmd.Context())
+			if err != nil {
+				return err
+			}
+
+			_, err = fmt.Fprintln(e.out, answer)
+			return err
+		},
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/korvet-io/korvet/test/harness"
+	"github.com/korvet-io/korvet/test/harness/program"
 )
 
 func TestTheChartsMembersShareTheirMemory(t *testing.T) {
@@ -55,7 +56,7 @@ func TestTheChartRefusesClustersThatCannotWork(t *testing.T) {
 		"korvet.redis.data-dir=/tmp":                       "the chart sets korvet.redis.data-dir",
 		"peers.enabled=true,korvet.redis.uri=redis://mine": "contradicts korvet.redis.uri",
 	} {
-		out, err := exec.Command(deployToolPath(t, "helm"), "template", chart, "--set", values).CombinedOutput()
+		out, err := exec.Command(program.Path(t, "helm"), "template", chart, "--set", values).CombinedOutput()
 		if err == nil || !strings.Contains(string(out), want) {
 			t.Errorf("%s: %v\n%s", values, err, out)
 		}
@@ -114,7 +115,7 @@ func TestTheChartsContainersFormACluster(t *testing.T) {
 			}
 			return cmd
 		}
-		startProgram(t, commands[index]("", args...))
+		program.Start(t, commands[index]("", args...))
 		t.Cleanup(func() {
 			_, err := os.Stat(filepath.Join(root, "data", "data", "redis.json"))
 			if isMember := index < 3; (err == nil) != isMember {
@@ -123,7 +124,7 @@ func TestTheChartsContainersFormACluster(t *testing.T) {
 		})
 	}
 	for _, p := range pods {
-		awaitOK(t, "http://127.0.0.1:"+p.http+"/readyz")
+		program.AwaitOK(t, "http://127.0.0.1:"+p.http+"/readyz")
 	}
 	if out, err := commands[3]("hello\n", "produce", "greetings").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

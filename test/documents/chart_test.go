@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/test/harness/program"
 )
 
 const chart = deployDir + "helm/korvet"
@@ -65,7 +66,7 @@ type rendering struct {
 
 func render(t *testing.T, args ...string) (r rendering) {
 	t.Helper()
-	rendered := deployTool(t, "helm", append([]string{"template", "k", chart, "--namespace", "n"}, args...)...)
+	rendered := program.Run(t, "helm", append([]string{"template", "k", chart, "--namespace", "n"}, args...)...)
 	for manifests := yaml.NewDecoder(bytes.NewReader(rendered)); ; {
 		var m manifest
 		if err := manifests.Decode(&m); err == io.EOF {
@@ -109,7 +110,7 @@ func (r rendering) settings(t *testing.T, index int) *config.Config {
 // renderChart returns the settings and the external Service of the pod with index 2.
 func renderChart(t *testing.T, values string) (*config.Config, manifest) {
 	t.Helper()
-	deployTool(t, "helm", "lint", "--strict", chart, "--set", values)
+	program.Run(t, "helm", "lint", "--strict", chart, "--set", values)
 	r := render(t, "--set", values)
 	return r.settings(t, 2), r.external
 }
@@ -147,7 +148,7 @@ func TestTheChartRefusesExternalAccessThatCannotWork(t *testing.T) {
 		"external.host=kafka":      "must name each broker's load balancer",
 		"external.type=ClusterIP":  "must be LoadBalancer or NodePort",
 	} {
-		out, err := exec.Command(deployToolPath(t, "helm"), "template", chart, "--set", "external.enabled=true,"+values).CombinedOutput()
+		out, err := exec.Command(program.Path(t, "helm"), "template", chart, "--set", "external.enabled=true,"+values).CombinedOutput()
 		if err == nil || !strings.Contains(string(out), want) {
 			t.Errorf("%s: %v\n%s", values, err, out)
 		}

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -14,31 +13,10 @@ import (
 
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/test/harness"
+	"github.com/korvet-io/korvet/test/harness/program"
 )
 
 const deployDir = "../../deploy/"
-
-// deployToolPath finds a program that `make deps` installs.
-func deployToolPath(t *testing.T, name string) string {
-	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil {
-		if path, err = exec.LookPath("../../.cache/tools/bin/" + name); err != nil {
-			harness.MissingPrerequisite(t, "%s is not installed", name)
-		}
-	}
-	return path
-}
-
-// deployTool runs such a program, and returns its output.
-func deployTool(t *testing.T, name string, args ...string) []byte {
-	t.Helper()
-	out, err := exec.Command(deployToolPath(t, name), args...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s %v: %v\n%s", name, args, err, out)
-	}
-	return out
-}
 
 func mustLoad(t *testing.T, sources config.Sources) *config.Config {
 	t.Helper()
@@ -128,6 +106,6 @@ func TestPromtoolAcceptsAlertsAndDashboardQueries(t *testing.T) {
 			queries += fmt.Sprintf("  - {record: panel%d_%d, expr: %q}\n", i, k, strings.ReplaceAll(target.Expr, "$__rate_interval", "1m"))
 		}
 	}
-	deployTool(t, "promtool", "check", "rules", deployDir+"monitoring/alerts.yml", tempFile(t, queries))
-	deployTool(t, "promtool", "test", "rules", deployDir+"monitoring/alerts_test.yml")
+	program.Run(t, "promtool", "check", "rules", deployDir+"monitoring/alerts.yml", tempFile(t, queries))
+	program.Run(t, "promtool", "test", "rules", deployDir+"monitoring/alerts_test.yml")
 }

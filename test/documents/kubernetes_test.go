@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/test/harness/kubernetes"
+	"github.com/korvet-io/korvet/test/harness/program"
 )
 
 // lastChartWithoutPeers is the commit of 0.3.0.
@@ -23,10 +25,10 @@ func TestTheChartOnKubernetes(t *testing.T) {
 	}
 	dir := t.TempDir()
 	archive := filepath.Join(dir, "chart.tar")
-	deployTool(t, "git", "-C", "../..", "archive", "--output", archive, lastChartWithoutPeers, "deploy/helm")
-	deployTool(t, "tar", "-C", dir, "-xf", archive)
+	program.Run(t, "git", "-C", "../..", "archive", "--output", archive, lastChartWithoutPeers, "deploy/helm")
+	program.Run(t, "tar", "-C", dir, "-xf", archive)
 	released := filepath.Join(dir, "deploy/helm/korvet")
-	k := startControlPlane(t)
+	k := &controlPlane{kubernetes.Start(t)}
 
 	t.Run("default values", func(t *testing.T) { checkReplicatedRelease(t, k.newRelease(t)) })
 	t.Run("placement", func(t *testing.T) { checkPlacement(t, k.newRelease(t)) })
@@ -43,7 +45,7 @@ func TestTheChartOnKubernetes(t *testing.T) {
 	})
 	t.Run("a Redis in the environment", func(t *testing.T) {
 		r := k.newRelease(t)
-		k.call(t, http.MethodPost, r.path("secrets"), `{"metadata": {"name": "e"}, "stringData": {"KORVET_REDIS_URI": "redis://mine"}}`, nil)
+		k.Call(t, http.MethodPost, r.path("secrets"), `{"metadata": {"name": "e"}, "stringData": {"KORVET_REDIS_URI": "redis://mine"}}`, nil)
 		r.helm("install", chart, "--set", "environmentSecret=e")
 		checkUsesRedis(t, r, "redis://redis:6379") // which the variable overrides
 	})
@@ -90,9 +92,9 @@ func checkPlacement(t *testing.T, r release) {
 	k.addNode(t, "first")
 	k.addNode(t, "second")
 	r.helm("install", chart, "--set", "peers.volume.storageClass=placed")
-	await(t, func() error {
+	program.Await(t, func() error {
 		var waiting json.RawMessage
-		k.call(t, http.MethodGet, r.path("pods?fieldSelector=spec.nodeName%3D"), "", &waiting)
+		k.Call(t, http.MethodGet, r.path("pods?fieldSelector=spec.nodeName%3D"), "", &waiting)
 		if !strings.Contains(string(waiting), "2 node(s) didn't match pod anti-affinity rules") {
 			return fmt.Errorf("no pod waits for a third node: %s", waiting)
 		}
@@ -105,13 +107,13 @@ func checkPlacement(t *testing.T, r release) {
 
 	const ready = `{"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}`
 	for _, pod := range pods {
-		k.call(t, http.MethodPatch, r.path("pods/"+pod+"/status"), ready, nil)
+		k.Call(t, http.MethodPatch, r.path("pods/"+pod+"/status"), ready, nil)
 	}
 	evict := func(pod string) error {
 		const eviction = `{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": %q}}`
-		return k.try(t, http.MethodPost, r.path("pods/"+pod+"/eviction"), fmt.Sprintf(eviction, pod), nil)
+		return k.Try(t, http.MethodPost, r.path("pods/"+pod+"/eviction"), fmt.Sprintf(eviction, pod), nil)
 	}
-	await(t, func() error { return evict("k-0") })
+	program.Await(t, func() error { return evict("k-0") })
 	if err := evict("k-1"); err == nil || !strings.Contains(err.Error(), "disruption budget") {
 		t.Errorf("a second eviction: %v", err)
 	}
@@ -129,7 +131,7 @@ func checkReplicatedRelease(t *testing.T, r release) {
 		t.Errorf("an upgrade has turned the secret %q into %q, in generation %d", generated, got, r.generation())
 	}
 	edited := base64.StdEncoding.EncodeToString([]byte("the-first-of-two-secrets\nthe-second-of-two-secrets\n"))
-	r.plane.call(t, http.MethodPatch, r.path("secrets/k-peers"), `{"data": {"secret": "`+edited+`"}}`, nil)
+	r.plane.Call(t, http.MethodPatch, r.path("secrets/k-peers"), `{"data": {"secret": "`+edited+`"}}`, nil)
 	r.helm("upgrade", chart, "--set", "replicas=4,image.tag=next")
 	if got := r.data("secrets/k-peers", "secret"); got != edited {
 		t.Errorf("an upgrade has replaced the edited secret with %q", got)

@@ -1,80 +1,13 @@
 package documents
 
 import (
-	"crypto/tls"
-	"fmt"
-	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
-	"sync"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
-
-// patience bounds every wait for a program.
-const patience = 3 * time.Minute
-
-// startProgram runs a server until the test ends or stop is called. A failed test shows the end of its log.
-func startProgram(t *testing.T, cmd *exec.Cmd) (stop func()) {
-	t.Helper()
-	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer log.Close()
-	cmd.Stdout, cmd.Stderr = log, log
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	stop = sync.OnceFunc(func() {
-		_ = cmd.Process.Signal(syscall.SIGTERM)
-		kill := time.AfterFunc(patience, func() { _ = cmd.Process.Kill() })
-		defer kill.Stop()
-		_ = cmd.Wait()
-	})
-	t.Cleanup(func() {
-		stop()
-		if text := read(t, log.Name()); t.Failed() {
-			t.Logf("%s:\n%s", cmd, text[max(0, len(text)-3000):])
-		}
-	})
-	return stop
-}
-
-// await waits until a condition returns nil.
-func await(t *testing.T, condition func() error) {
-	t.Helper()
-	deadline := time.Now().Add(patience)
-	for err := condition(); err != nil; err = condition() {
-		if time.Now().After(deadline) {
-			t.Fatalf("after %v: %v", patience, err)
-		}
-		time.Sleep(200 * time.Millisecond)
-	}
-}
-
-// awaitOK waits until a URL answers with 200. Like a probe of Kubernetes, it accepts any certificate.
-func awaitOK(t *testing.T, url string) {
-	t.Helper()
-	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}
-	client := http.Client{Timeout: 10 * time.Second, Transport: transport}
-	await(t, func() error {
-		response, err := client.Get(url)
-		if err != nil {
-			return err
-		}
-		defer response.Body.Close()
-		if response.StatusCode != http.StatusOK {
-			return fmt.Errorf("%s answers %s", url, response.Status)
-		}
-		return nil
-	})
-}
 
 func freePort(t *testing.T) string { return strconv.Itoa(redistest.FreePort(t)) }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/korvet-io/korvet/test/harness"
+	"github.com/korvet-io/korvet/test/harness/program"
 )
 
 // guideMachine is a home directory with ports of its own.
@@ -39,7 +40,7 @@ func (m *guideMachine) run(t *testing.T, script string) string {
 
 func (m *guideMachine) start(t *testing.T, command string, id int) {
 	t.Helper()
-	m.stop = startProgram(t, m.shell("exec "+strings.Replace(command, "broker.id=0", "broker.id="+strconv.Itoa(id), 1)))
+	m.stop = program.Start(t, m.shell("exec "+strings.Replace(command, "broker.id=0", "broker.id="+strconv.Itoa(id), 1)))
 }
 
 // The page's commands run as written, but for the machines' names and ports.
@@ -70,7 +71,7 @@ func TestReplicatedGuide(t *testing.T) {
 		m.start(t, server, id)
 	}
 	for _, m := range machines {
-		awaitOK(t, "http://127.0.0.1:"+m.http+"/readyz")
+		program.AwaitOK(t, "http://127.0.0.1:"+m.http+"/readyz")
 	}
 
 	a.run(t, steps.Next(t, "openssl req"))
@@ -83,7 +84,7 @@ func TestReplicatedGuide(t *testing.T) {
 		write(t, filepath.Join(m.dir, "korvet.yml"), settings)
 		m.stop()
 		m.start(t, server, id)
-		awaitOK(t, "https://127.0.0.1:"+m.http+"/readyz")
+		program.AwaitOK(t, "https://127.0.0.1:"+m.http+"/readyz")
 	}
 	a.run(t, steps.Next(t, "acls add"))
 	if got := a.run(t, steps.Next(t, "korvet produce")); got != "hello\nsales\n" {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/redis/redisproc"
 )
 
@@ -49,5 +50,8 @@ func isStoppedByDocker() bool {
 	_, podmanErr := os.Stat("/run/.containerenv")
 	inContainer := dockerErr == nil || podmanErr == nil
 	isMain := os.Getpid() == 1 || (inContainer && os.Getppid() == 1)
-	return isMain && os.Getenv("KUBERNETES_SERVICE_HOST") == ""
+
+	// korvet's image has an init of its own, which "docker run --init" puts below a second one.
+	inImage := config.Sources{Env: os.Environ()}.InContainer()
+	return (isMain || inImage) && os.Getenv("KUBERNETES_SERVICE_HOST") == ""
 }

@@ -3,6 +3,8 @@ package datadir
 import (
 	"testing"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/config"
 )
 
 func TestARewriteAtAStopEndsBeforeTheProcessIsKilled(t *testing.T) {
@@ -14,5 +16,15 @@ func TestARewriteAtAStopEndsBeforeTheProcessIsKilled(t *testing.T) {
 
 	if limit := rewriteLimitAtStop("/tmp/"+temporaryPrefix+"1", false); limit != 0 {
 		t.Errorf("a temporary directory gets %v", limit)
+	}
+}
+
+func TestTheImageHasDockersLimitBelowAnyInit(t *testing.T) {
+	t.Setenv(config.ContainerVariable, "true")
+	for kubernetes, want := range map[string]bool{"": true, "10.96.0.1": false} {
+		t.Setenv("KUBERNETES_SERVICE_HOST", kubernetes)
+		if got := isStoppedByDocker(); got != want {
+			t.Errorf("with Kubernetes at %q: got %v, want %v", kubernetes, got, want)
+		}
 	}
 }

@@ -28,7 +28,7 @@ RUNS ?= 3
 
 .PHONY: help
 help: ## list the targets
-	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
+	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 15
 
 .PHONY: build
 build: ## compile bin/korvet
@@ -69,7 +69,7 @@ test-rest: deps ## what test-all adds to test: test-system, foreign clients, S3,
 	scripts/test.sh rest
 
 .PHONY: test-all
-test-all: test test-rest ## every test but the long forms
+test-all: test test-rest ## every test but the long forms and test-deployed
 
 .PHONY: test-race
 test-race: redis ## the race detector on the concurrent packages
@@ -80,6 +80,11 @@ test-long: deps ## the long runs: more and new seeds, more crashes, two minutes 
 	scripts/deploy-tools.sh kubernetes
 	$(NEW_SEED) KORVET_TEST_LONG=1 go test -timeout 180m -p 2 ./...
 	scripts/fuzz.sh 2m
+
+.PHONY: test-deployed
+test-deployed: redis ## the packages, the image, compose and the chart in a virtual machine, with power failures (needs root)
+	scripts/dist.sh linux/amd64 linux/arm64
+	test/deployed/run.sh $(ARGS)
 
 .PHONY: soak
 soak: deps ## seeded faults in a replicated cluster, then over Sentinel and Redis Cluster, RUNS (3) times for SOAK (10m)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# test.sh PART... runs parts of the tests, one after another. quick and rest together run every test once.
+# test.sh PART... runs parts of the tests, one after another. quick and rest together run every test once, but test/deployed.
 #   quick        internal/ and test/layout with -short, except for the packages of system
 #   rest         these parts, whose names `list` prints:
 #     system     with -short, the slow packages: the remote tier, the storage worker, the commands and test/production
@@ -96,7 +96,7 @@ run_skipped() {
 list_rest() {
   echo system
   echo skipped
-  find test -name '*_test.go' | grep -vE '^test/(production|layout)/[^/]+$' | cut -d / -f 2 | sort -u
+  find test -name '*_test.go' | grep -vE '^test/(production|layout|deployed)/[^/]+$' | cut -d / -f 2 | sort -u
 }
 
 # compile fills the caches, so that no test competes with a compiler. go list -export compiles tests without linking them.

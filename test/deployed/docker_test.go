@@ -1,0 +1,70 @@
+package deployed
+
+import (
+	"math/rand"
+	"testing"
+
+	"github.com/korvet-io/korvet/test/harness"
+)
+
+func startDocker(t *testing.T) *guest {
+	g := startGuest(t)
+	g.run("systemctl enable --now docker; docker load --input /payload/images.tar")
+	return g
+}
+
+// startContainer returns when the image's health check has passed.
+func (g *guest) startContainer(arguments string) {
+	g.run("docker run --detach --name broker -p 9092:9092 -p 8080:8080 " + arguments)
+	g.await("docker inspect --format '{{json .State.Health}}' broker | tee /dev/stderr | grep '\"healthy\"'")
+}
+
+func (g *guest) stopContainer() {
+	g.run("docker stop broker")
+	g.expect("docker wait broker", "0")
+	g.run("docker rm broker")
+}
+
+func TestTheImage(t *testing.T) {
+	const confined = "--volume data:/var/lib/korvet --read-only --memory 256m --cap-drop ALL korvet"
+	g := startDocker(t)
+	g.startContainer(confined)
+	job := startJob(t, "trips")
+
+	orphan := g.run("docker exec broker sh -c 'sleep infinity >/dev/null 2>&1 & echo $!'")
+	g.run("docker exec broker sh -c 'kill " + orphan + "'")
+	g.await("docker exec broker test ! -e /proc/" + orphan)
+
+	g.stopContainer()
+	g.startContainer(confined)
+	continueJob(t, job)
+	g.stopContainer()
+
+	g.startContainer("--init korvet server --ephemeral")
+	continueJob(t, startJob(t, "trips"))
+	g.stopContainer()
+}
+
+func TestComposeOverflowsAndReturnsAfterAPowerFailure(t *testing.T) {
+	const compose = "docker compose --file /payload/deploy/compose.yml "
+	g := startDocker(t)
+	g.run("docker tag korvet korvet-korvet; " + compose + "up --wait --no-build --pull never; sync")
+	job := startJob(t, "trips")
+
+	// The guest is too slow to fill 512 MB.
+	g.run(compose + "exec redis redis-cli config set maxmemory 16mb")
+	bulk := &harness.Job{Seeds: job.Seeds, Topic: "bulk", Partitions: 1, Value: incompressible}
+	bulk.Create(t)
+	bulk.Produce(t, 24<<20)
+
+	cutPowerUnderTraffic(g, job)
+	bulk.Verify(t)
+	continueJob(t, job, "AWS_ACCESS_KEY_ID=korvet", "AWS_SECRET_ACCESS_KEY=for-local-use-only")
+	g.expect("docker run --rm --network korvet_default korvet consume trips -b korvet:19092 --offset 7:8 2>/dev/null", `{"n":7}`)
+}
+
+func incompressible(i int) []byte {
+	value := make([]byte, 50_000)
+	rand.New(rand.NewSource(int64(i))).Read(value)
+	return value
+}

@@ -1,0 +1,66 @@
+package deployed
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/test/harness"
+	"github.com/korvet-io/korvet/test/harness/program"
+)
+
+// quickCopies makes the worker write a table's files during the test.
+const quickCopies = "remote.storage.iceberg.target.lag.ms=5000"
+
+func awaitReady(t *testing.T) {
+	t.Helper()
+	await(t, func() error { return program.CheckOK("http://" + httpAddr + "/readyz") })
+}
+
+// startJob creates a topic with a typed table, and produces about a thousand records.
+func startJob(t *testing.T, topic string, settings ...string) *harness.Job {
+	t.Helper()
+	job := &harness.Job{Seeds: []string{kafkaAddr}, Topic: topic, Partitions: 1}
+	job.Value = func(i int) []byte { return fmt.Appendf(nil, `{"n":%d}`, i) }
+	job.Create(t, append(settings, "remote.storage.enable=true", "remote.storage.iceberg.value.format=json")...)
+	job.Produce(t, 9000)
+	return job
+}
+
+// continueJob produces more, and requires every record both from a consumer and from DuckDB, which gets the variables.
+func continueJob(t *testing.T, job *harness.Job, variables ...string) {
+	t.Helper()
+	job.Produce(t, 1000)
+	job.Verify(t)
+
+	query := exec.Command(harness.Binary(t), "sql", "-b", kafkaAddr, "--csv", "SELECT count(*), sum(n) FROM "+job.Topic)
+	query.Env = append(os.Environ(), append(harness.DuckDB(t), variables...)...)
+	out, err := query.CombinedOutput()
+	want := fmt.Sprintf("\n%d,%d", job.Records, job.Records*(job.Records-1)/2)
+	if err != nil || !strings.HasSuffix(strings.TrimSpace(string(out)), want) {
+		t.Errorf("the table %s: got %s (%v), want %s", job.Topic, out, err, want)
+	}
+}
+
+// resumeJob lets a job continue at the end of its log after a power failure. The first `safe` records must have survived.
+func resumeJob(t *testing.T, job *harness.Job, safe int) {
+	t.Helper()
+	admin, err := kadm.NewOptClient(kgo.SeedBrokers(job.Seeds...))
+	must(t, err)
+	defer admin.Close()
+	ends, err := admin.ListEndOffsets(t.Context(), job.Topic)
+	must(t, err)
+	must(t, ends.Error())
+
+	kept := int(ends[job.Topic][0].Offset)
+	t.Logf("%s has kept %d of %d records", job.Topic, kept, job.Records)
+	if kept < safe || kept > job.Records {
+		t.Errorf("%s has %d records, want %d to %d", job.Topic, kept, safe, job.Records)
+	}
+	job.Records = kept
+}

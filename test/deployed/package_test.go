@@ -1,0 +1,106 @@
+package deployed
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/korvet-io/korvet/test/faults/interrupted"
+	"github.com/korvet-io/korvet/test/harness"
+)
+
+// mayBeLost is the time before a power failure whose writes the manual does not promise to keep.
+const mayBeLost = 2 * time.Second
+
+func (g *guest) install(file string) {
+	g.run("DEBIAN_FRONTEND=noninteractive apt-get install -y /payload/" + file)
+}
+
+func TestAnUpgradeOfThePackageKeepsTheDataThroughAReboot(t *testing.T) {
+	g := startGuest(t)
+	g.install("korvet-0.6.0.deb")
+	g.run("systemctl enable --now korvet")
+	awaitReady(t)
+	job := startJob(t, "trips")
+	pid := g.run("systemctl show korvet --property MainPID")
+
+	g.install("korvet.deb")
+	g.expect("systemctl show korvet --property MainPID", pid)
+	job.Produce(t, 1000)
+
+	g.reboot()
+	awaitReady(t)
+	g.run("cmp /proc/$(systemctl show korvet --property MainPID --value)/exe /payload/korvet")
+	continueJob(t, job)
+	g.expect("ps -C redis-server -o user=", "redis")
+}
+
+func TestANewInstallationSurvivesPowerFailures(t *testing.T) {
+	g := startGuest(t)
+	g.install("korvet.deb")
+	g.run("systemctl enable --now korvet; sync")
+	awaitReady(t)
+	jobs := []*harness.Job{startJob(t, "trips"), startJob(t, "copied", quickCopies, "storage.layout=batch")}
+	g.run("sudo -u korvet korvet doctor")
+	g.await("find /var/lib/korvet/tables -name '*.parquet' | grep copied")
+
+	cutPowerUnderTraffic(g, jobs...)
+	cutPowerInTransaction(g)
+	for _, job := range jobs {
+		continueJob(t, job)
+	}
+	g.run("sudo -u korvet korvet tables verify copied")
+	g.expect("redis-cli dbsize", "0") // The distribution's Redis runs too.
+
+	g.run("systemctl stop korvet")
+	g.expect("systemctl show korvet --property Result --value", "success")
+}
+
+// cutPowerUnderTraffic requires that the broker returns unaided, with all but the last records.
+func cutPowerUnderTraffic(g *guest, jobs ...*harness.Job) {
+	safe := map[*harness.Job]int{}
+	for _, job := range jobs {
+		job.Produce(g.t, 9000)
+		safe[job] = job.Records
+	}
+	for began := time.Now(); time.Since(began) < mayBeLost; {
+		for _, job := range jobs {
+			job.Produce(g.t, 100)
+		}
+	}
+
+	g.cutPower()
+	g.boot()
+	awaitReady(g.t)
+	for _, job := range jobs {
+		resumeJob(g.t, job, safe[job])
+	}
+}
+
+// cutPowerInTransaction cuts the power straight after a registration of a schema and the first record of a transaction.
+func cutPowerInTransaction(g *guest) {
+	t := g.t
+	harness.Command(t, "topics", "create", "transfers", "-b", kafkaAddr)
+	producer := interrupted.Franz(t, []string{kafkaAddr})
+	must(t, producer.Play("transfers", "init,begin,send 0 opening,commit"))
+	registry, err := sr.NewClient(sr.URLs("http://" + httpAddr))
+	must(t, err)
+
+	registered, err := registry.CreateSchema(t.Context(), "amounts", sr.Schema{Schema: `"long"`})
+	must(t, err)
+	must(t, producer.Play("transfers", "begin,send 0 debit"))
+	g.cutPower()
+	g.boot()
+	awaitReady(t)
+
+	schema, err := registry.SchemaByID(t.Context(), registered.ID)
+	if err != nil || schema.Schema != `"long"` {
+		t.Errorf("schema %d is %q (%v)", registered.ID, schema.Schema, err)
+	}
+	if producer.Play("transfers", "send 0 credit,commit") == nil {
+		t.Error("the interrupted transaction was committed")
+	}
+	must(t, producer.Play("transfers", "abort,begin,send 0 debit,send 0 credit,commit"))
+	g.expect("korvet consume transfers --from-beginning --exit-at-end 2>/dev/null", "opening\ndebit\ncredit")
+}

@@ -1,0 +1,76 @@
+#!/usr/bin/env bash
+# payload.sh DIR packs what is under test as payload.img, which the guest in DIR mounts at /payload.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+# shellcheck source=scripts/packages.sh
+source scripts/packages.sh
+guest=$1
+payload=$guest/payload
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+# unpack_binary ARCH FILE takes a binary from its archive in dist/.
+unpack_binary() {
+  tar -xzOf dist/korvet_*_linux_"$1".tar.gz --wildcards --no-wildcards-match-slash '*/korvet' >"$2"
+  chmod +x "$2"
+}
+
+# package_release COMMIT VERSION builds the .deb of a release, with that release's own packaging.
+package_release() {
+  local tree=$work/$2 nfpm
+  mkdir -p "$tree/dist/stage/completions"
+  git archive "$1" LICENSE deploy docs | tar -x -C "$tree"
+  cp "$(go run ./test/harness/cmd/prepare "$1")" "$tree/dist/stage/korvet"
+  touch "$tree"/dist/stage/{README.md,THIRD_PARTY_LICENSES,completions/korvet.{bash,zsh,fish}}
+
+  nfpm=$(sed -n 's/^nfpm=//p' scripts/dist.sh)
+  VERSION=$2 ARCH=amd64 go -C "$tree" run "$nfpm" package --config deploy/package/nfpm.yml --target "$payload/korvet-$2.deb"
+}
+
+podman() { command podman --root "$work/store" --runroot "$work/run" --storage-driver vfs --events-backend none "$@"; }
+
+# build_image NAME builds the Dockerfile on standard input.
+build_image() {
+  podman build --quiet --isolation chroot --format docker --layers=false --pull-never --tag "$1" --file - "$work/context"
+  images+=("$1")
+}
+
+# build_images builds the last stage of korvet's image, and stand-ins for the images that would come from a registry.
+build_images() {
+  local images=()
+  mkdir "$work/context"
+  cp "$payload/korvet" "$(go run ./test/harness/cmd/prepare s3)" "$work/context"
+  cp --parents /etc/ssl/certs/ca-certificates.crt "$work/context"
+  podman import --quiet "$guest/bookworm.tar" docker.io/library/debian:bookworm-slim
+
+  build_image docker.io/library/korvet:latest < <(sed -n '/^FROM debian/,$ { s/--from=build //; p }' deploy/Dockerfile)
+  build_image docker.io/library/redis:7.2 <<'EOF'
+FROM korvet
+USER root
+WORKDIR /data
+HEALTHCHECK NONE
+ENTRYPOINT ["sh", "-c", "exec \"$@\" --protected-mode no", "-"]
+EOF
+  build_image docker.io/versity/versitygw:v1.8.0 <<'EOF'
+FROM debian:bookworm-slim
+COPY versitygw /
+ENTRYPOINT ["/versitygw"]
+EOF
+  build_image registry.k8s.io/pause:3.8 <<'EOF'
+FROM debian:bookworm-slim
+ENTRYPOINT ["sleep", "infinity"]
+EOF
+  podman save --quiet --multi-image-archive --output "$payload/images.tar" "${images[@]}"
+}
+
+rm -rf "$payload" "$payload.img"
+mkdir "$payload"
+cp -R deploy "$payload"
+cp dist/korvet_*_amd64.deb "$payload/korvet.deb"
+unpack_binary amd64 "$payload/korvet"
+unpack_binary arm64 "$guest/korvet-arm64"
+package_release b71c006c 0.6.0
+build_images
+install_from_conda_forge "$guest/node" kubernetes-node coredns
+cp "$guest"/node/bin/{kubelet,coredns} "$payload"
+mke2fs -q -t ext4 -O ^has_journal -d "$payload" "$payload.img" 2G

@@ -3,7 +3,6 @@
 package monitoring
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/test/harness"
+	"github.com/korvet-io/korvet/test/harness/program"
 )
 
 // patience exceeds the longest threshold that a test waits for.
@@ -30,26 +30,11 @@ type prometheus struct {
 // startPrometheus returns once all brokers are scraped, and no rule misses their metrics any more.
 func startPrometheus(t *testing.T, brokers ...*harness.Broker) *prometheus {
 	t.Helper()
-	program, err := exec.LookPath("prometheus")
-	if err != nil {
-		program = "../../.cache/tools/bin/prometheus"
-	}
-
 	p := &prometheus{t: t, address: fmt.Sprint("127.0.0.1:", redistest.FreePort(t))}
-	var log bytes.Buffer
-	cmd := exec.CommandContext(t.Context(), program, "--web.listen-address="+p.address,
+	server := exec.Command(program.Path(t, "prometheus"), "--web.listen-address="+p.address,
 		"--config.file="+writeConfig(t, brokers), "--storage.tsdb.path="+t.TempDir(), "--log.level=warn")
-	cmd.Stderr = &log
-	cmd.SysProcAttr = harness.EndWithParent()
-	if err := cmd.Start(); err != nil {
-		harness.MissingPrerequisite(t, "prometheus, which `make deps` installs: %v", err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Wait() // the end of the test has killed it
-		if t.Failed() {
-			t.Logf("prometheus:\n%s", &log)
-		}
-	})
+	server.SysProcAttr = harness.EndWithParent()
+	program.Start(t, server)
 
 	p.await(fmt.Sprint("sum(korvet_broker_up) == ", len(brokers)))
 	p.await(`absent(ALERTS{alertname=~"KorvetNo(Broker|Worker)"})`)

@@ -30,7 +30,7 @@ func (g *guest) join(plane *kubernetes.ControlPlane) {
 	}
 	g.forward(plane.Addr(), g.ssh.Listen, net.Dial)
 
-	g.run("systemctl start containerd; ctr --namespace k8s.io images import /payload/images.tar")
+	g.run("systemctl start containerd; ctr --namespace k8s.io images import /payload/kubernetes.tar")
 	g.run("ctr --namespace k8s.io images tag docker.io/library/korvet:{latest,test}") // A kubelet always pulls "latest".
 	g.run("systemd-run /payload/coredns -conf /etc/Corefile")
 	g.run("systemd-run /payload/kubelet --config /etc/kubelet.json --kubeconfig /etc/kubeconfig --housekeeping-interval 50s --node-ip " + guestIP)

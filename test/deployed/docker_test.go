@@ -7,10 +7,13 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-func startDocker(t *testing.T) *guest {
+// Loading the images takes minutes, so the image and the compose file share a guest.
+func TestTheImageAndComposeUnderDocker(t *testing.T) {
 	g := startGuest(t)
-	g.run("systemctl enable --now docker; docker load --input /payload/images.tar")
-	return g
+	g.run("systemctl enable --now docker; docker load --input /payload/docker.tar")
+
+	checkImage(t, g)
+	checkCompose(t, g)
 }
 
 // startContainer returns when the image's health check has passed.
@@ -25,9 +28,8 @@ func (g *guest) stopContainer() {
 	g.run("docker rm broker")
 }
 
-func TestTheImage(t *testing.T) {
+func checkImage(t *testing.T, g *guest) {
 	const confined = "--volume data:/var/lib/korvet --read-only --memory 256m --cap-drop ALL korvet"
-	g := startDocker(t)
 	g.startContainer(confined)
 	job := startJob(t, "trips")
 
@@ -45,9 +47,9 @@ func TestTheImage(t *testing.T) {
 	g.stopContainer()
 }
 
-func TestComposeOverflowsAndReturnsAfterAPowerFailure(t *testing.T) {
+// checkCompose requires that a full Redis overflows, and that all services return after a power failure.
+func checkCompose(t *testing.T, g *guest) {
 	const compose = "docker compose --file /payload/deploy/compose.yml "
-	g := startDocker(t)
 	g.run("docker tag korvet korvet-korvet; " + compose + "up --wait --no-build --pull never; sync")
 	job := startJob(t, "trips")
 

@@ -55,7 +55,7 @@ func startGuest(t *testing.T) *guest {
 	program.Run(t, "qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", guestFile(t, "disk.img"), g.disk)
 	t.Cleanup(func() {
 		if t.Failed() && g.ssh != nil {
-			logs, _ := g.try("journalctl -n 60; tail -n 30 /var/lib/docker/containers/*/*.log /var/log/pods/*/*/*.log")
+			logs, _ := g.try("journalctl -n 40; tail -n 30 /var/lib/docker/containers/*/*.log /var/log/pods/*/*/*.log")
 			t.Log(logs)
 		}
 		g.cutPower()

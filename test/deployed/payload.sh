@@ -29,38 +29,40 @@ package_release() {
 
 podman() { command podman --root "$work/store" --runroot "$work/run" --storage-driver vfs --events-backend none "$@"; }
 
-# build_image NAME builds the Dockerfile on standard input.
+# build_image NAME builds the Dockerfile on standard input. As with Debian's image, apt's cache stays out of it.
 build_image() {
-  podman build --quiet --isolation chroot --format docker --layers=false --pull-never --tag "$1" --file - "$work/context"
-  images+=("$1")
+  podman build --quiet --isolation chroot --format docker --layers=false --pull-never \
+    --volume "$work/apt:/var/cache/apt" --tag "$1" --file - "$work/context"
 }
 
 # build_images builds the last stage of korvet's image, and stand-ins for the images that would come from a registry.
 build_images() {
-  local images=()
-  mkdir "$work/context"
-  cp "$payload/korvet" "$(go run ./test/harness/cmd/prepare s3)" "$work/context"
+  mkdir "$work/context" "$work/apt"
+  cp "$payload/korvet" "$work/context"
+  strip -o "$work/context/versitygw" "$(go run ./test/harness/cmd/prepare s3)"
   cp --parents /etc/ssl/certs/ca-certificates.crt "$work/context"
   podman import --quiet "$guest/bookworm.tar" docker.io/library/debian:bookworm-slim
 
   build_image docker.io/library/korvet:latest < <(sed -n '/^FROM debian/,$ { s/--from=build //; p }' deploy/Dockerfile)
   build_image docker.io/library/redis:7.2 <<'EOF'
-FROM korvet
-USER root
+FROM debian:bookworm-slim
+RUN apt-get update && apt-get install -y redis-server && rm -r /var/lib/apt/lists/*
 WORKDIR /data
-HEALTHCHECK NONE
 ENTRYPOINT ["sh", "-c", "exec \"$@\" --protected-mode no", "-"]
 EOF
   build_image docker.io/versity/versitygw:v1.8.0 <<'EOF'
 FROM debian:bookworm-slim
-COPY versitygw /
-ENTRYPOINT ["/versitygw"]
+RUN apt-get update && apt-get install -y --no-install-recommends e2fsprogs && rm -r /var/lib/apt/lists/*
+COPY versitygw /usr/local/bin/
+ENTRYPOINT ["versitygw"]
 EOF
   build_image registry.k8s.io/pause:3.8 <<'EOF'
 FROM debian:bookworm-slim
 ENTRYPOINT ["sleep", "infinity"]
 EOF
-  podman save --quiet --multi-image-archive --output "$payload/images.tar" "${images[@]}"
+
+  podman save --quiet --multi-image-archive --output "$payload/docker.tar" korvet redis:7.2 versitygw:v1.8.0
+  podman save --quiet --multi-image-archive --output "$payload/kubernetes.tar" korvet pause:3.8
 }
 
 rm -rf "$payload" "$payload.img"
@@ -73,4 +75,4 @@ package_release b71c006c 0.6.0
 build_images
 install_from_conda_forge "$guest/node" kubernetes-node coredns
 cp "$guest"/node/bin/{kubelet,coredns} "$payload"
-mke2fs -q -t ext4 -O ^has_journal -d "$payload" "$payload.img" 2G
+mke2fs -q -t ext4 -O ^has_journal -d "$payload" "$payload.img" 3G

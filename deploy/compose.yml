@@ -30,6 +30,9 @@ services:
   s3:
     image: versity/versitygw:v1.8.0
     restart: unless-stopped
+    # versitygw does not sync its files, so a power failure would lose records that have already left Redis. With the
+    # attribute S, the file system syncs each write. chattr logs an error on a file system that lacks the attribute.
+    entrypoint: [sh, -c, 'chattr -R +S /buckets/korvet; exec versitygw "$$@"', sh]
     command: posix /buckets
     ports: ["127.0.0.1:7070:7070"]
     environment:

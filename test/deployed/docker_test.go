@@ -55,7 +55,7 @@ func checkCompose(t *testing.T, g *guest) {
 
 	// The guest is too slow to fill 512 MB.
 	g.run(compose + "exec redis redis-cli config set maxmemory 16mb")
-	bulk := &harness.Job{Seeds: job.Seeds, Topic: "bulk", Partitions: 1, Value: incompressible}
+	bulk := &harness.Job{Seeds: job.Seeds, Topic: "bulk", Partitions: 1, Value: incompressible, StallLimit: patience}
 	bulk.Create(t)
 	bulk.Produce(t, 24<<20)
 

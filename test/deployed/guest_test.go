@@ -54,9 +54,8 @@ func startGuest(t *testing.T) *guest {
 	g := &guest{t: t, disk: filepath.Join(t.TempDir(), "disk.qcow2")}
 	program.Run(t, "qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", guestFile(t, "disk.img"), g.disk)
 	t.Cleanup(func() {
-		if t.Failed() && g.ssh != nil {
-			logs, _ := g.try("journalctl -n 40; tail -n 30 /var/lib/docker/containers/*/*.log /var/log/pods/*/*/*.log")
-			t.Log(logs)
+		if t.Failed() {
+			t.Log(g.logs())
 		}
 		g.cutPower()
 	})
@@ -65,12 +64,26 @@ func startGuest(t *testing.T) *guest {
 	return g
 }
 
+func (g *guest) consoleFile() string { return g.disk + ".console" }
+
+// logs returns the last lines of the guest's logs, or its console if it has not booted.
+func (g *guest) logs() string {
+	if g.ssh == nil {
+		console, _ := os.ReadFile(g.consoleFile())
+		return string(console)
+	}
+
+	logs, _ := g.try("journalctl -n 20; tail -n 20 /var/lib/docker/containers/*/*.log /var/log/pods/*/*/*.log 2>/dev/null")
+	return logs
+}
+
 func (g *guest) boot() {
-	const forEmulation = "no_timer_check tsc=reliable cryptomgr.notests init_on_alloc=0 mitigations=off norandmaps"
+	const forEmulation = "no_timer_check tsc=reliable cryptomgr.notests init_on_alloc=0 mitigations=off norandmaps " +
+		"systemd.default_device_timeout_sec=600 systemd.default_timeout_start_sec=600"
 	qemu := exec.Command("qemu-system-x86_64", "-accel", "tcg", "-cpu", "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt", "-m", "2048",
-		"-nodefaults", "-display", "none", "-no-reboot", "-device", "virtio-rng-pci",
+		"-nodefaults", "-display", "none", "-no-reboot", "-device", "virtio-rng-pci", "-serial", "file:"+g.consoleFile(),
 		"-kernel", guestFile(g.t, "vmlinuz"), "-initrd", guestFile(g.t, "initrd.img"),
-		"-append", "root=/dev/vda quiet net.ifnames=0 "+forEmulation,
+		"-append", "root=/dev/vda console=ttyS0 quiet net.ifnames=0 "+forEmulation,
 		"-drive", "if=virtio,cache=unsafe,file="+g.disk, // The host keeps its power, so it need not sync.
 		"-drive", "if=virtio,format=raw,readonly=on,file="+guestFile(g.t, "payload.img"),
 		"-nic", "user,model=virtio-net-pci,restrict=on,ipv6=off,hostfwd=tcp:"+sshAddr+"-"+guestIP+":22")

@@ -25,7 +25,7 @@ func awaitReady(t *testing.T) {
 // startJob creates a topic with a typed table, and produces about a thousand records.
 func startJob(t *testing.T, topic string, settings ...string) *harness.Job {
 	t.Helper()
-	job := &harness.Job{Seeds: []string{kafkaAddr}, Topic: topic, Partitions: 1}
+	job := &harness.Job{Seeds: []string{kafkaAddr}, Topic: topic, Partitions: 1, StallLimit: patience}
 	job.Value = func(i int) []byte { return fmt.Appendf(nil, `{"n":%d}`, i) }
 	job.Create(t, append(settings, "remote.storage.enable=true", "remote.storage.iceberg.value.format=json")...)
 	job.Produce(t, 9000)

@@ -2,6 +2,7 @@ package harness
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -17,8 +18,6 @@ import (
 // a job that moves only at ticks fails.
 const stallLimit = 45 * time.Second
 
-var errStalled = errors.New("no progress for " + stallLimit.String())
-
 // Job sends numbered records through a topic and reads them back. Record i belongs to partition i % Partitions.
 type Job struct {
 	Seeds      []string
@@ -32,6 +31,8 @@ type Job struct {
 	Options []kgo.Opt
 	// Dial, if set, opens the connections of all clients.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// StallLimit, if set, replaces stallLimit. It is for a broker in an emulator.
+	StallLimit time.Duration
 	// Records counts those produced so far.
 	Records int
 }
@@ -43,6 +44,7 @@ type Progress struct {
 	LongestPause time.Duration // between two records
 
 	began    time.Time
+	limit    time.Duration
 	watchdog *time.Timer
 }
 
@@ -50,16 +52,18 @@ type Progress struct {
 func (p *Progress) MBPerSecond() float64 { return float64(p.Bytes) / 1e6 / p.Took.Seconds() }
 
 // watch returns a context that ends when the progress stalls.
-func watch(t testing.TB) (context.Context, *Progress) {
+func (j *Job) watch(t testing.TB) (context.Context, *Progress) {
 	ctx, cancel := context.WithCancelCause(t.Context())
-	return ctx, &Progress{began: time.Now(), watchdog: time.AfterFunc(stallLimit, func() { cancel(errStalled) })}
+	limit := cmp.Or(j.StallLimit, stallLimit)
+	watchdog := time.AfterFunc(limit, func() { cancel(errors.New("no progress for " + limit.String())) })
+	return ctx, &Progress{began: time.Now(), limit: limit, watchdog: watchdog}
 }
 
 func (p *Progress) add(r *kgo.Record) {
 	p.Bytes += int64(len(r.Value))
 	if pause := time.Since(p.began) - p.Took; pause > time.Millisecond {
 		p.Took, p.LongestPause = p.Took+pause, max(p.LongestPause, pause)
-		p.watchdog.Reset(stallLimit)
+		p.watchdog.Reset(p.limit)
 	}
 }
 
@@ -99,7 +103,7 @@ func (j *Job) Produce(t testing.TB, size int64) *Progress {
 		kgo.MaxBufferedRecords(50_000), kgo.MaxBufferedBytes(32 << 20),
 	}, j.Options...)...)
 	defer client.Close()
-	ctx, progress := watch(t)
+	ctx, progress := j.watch(t)
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	acknowledged := func(r *kgo.Record, err error) { // called by one goroutine at a time
@@ -127,7 +131,7 @@ func (j *Job) Verify(t testing.TB) *Progress {
 	t.Helper()
 	client := j.client(t, kgo.ConsumeTopics(j.Topic))
 	defer client.Close()
-	ctx, progress := watch(t)
+	ctx, progress := j.watch(t)
 	next := make([]int64, j.Partitions)
 	for read := 0; read < j.Records; {
 		fetches := client.PollFetches(ctx)

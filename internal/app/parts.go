@@ -135,7 +135,7 @@ func (p *parts) open(ctx context.Context, listeners map[string]metadata.Endpoint
 	if err := p.guards.arm(ctx, p.guards.metadata, p.redis); err != nil {
 		return err
 	}
-	if err := p.checkDefaultLayouts(); err != nil {
+	if err := p.checkDefaults(); err != nil {
 		return err
 	}
 	if err := p.guards.checkMessages(ctx, p.store.Cluster.ID()); err != nil {
@@ -381,8 +381,12 @@ func minReplicas(store *metadata.Store, ref partition.Ref) int {
 	return 1
 }
 
-// checkDefaultLayouts refuses to start with a default layout that the installation's format does not support.
-func (p *parts) checkDefaultLayouts() error {
+// checkDefaults refuses to start with a default that the installation's format does not support.
+func (p *parts) checkDefaults() error {
+	if err := p.store.Require(topicconfig.ColumnPrefixes); err != nil && p.cfg.Storage.Remote.ColumnPrefix != "" {
+		return fmt.Errorf("%s cannot be set yet: %w", config.ColumnPrefixSetting, err)
+	}
+
 	for name, layout := range p.cfg.DefaultLayouts {
 		if err := p.store.Require(topicconfig.Layouts); err != nil {
 			return fmt.Errorf("%s=%s cannot be set yet: %w", name, layout, err)

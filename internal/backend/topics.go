@@ -28,6 +28,9 @@ func topicOptions(c *config.Config) topicconfig.Options {
 	if c.SchemaRegistry.ValidateProduce {
 		o.Defaults[topicconfig.SchemaValidationName] = string(topicconfig.ValidateRegistered)
 	}
+	if prefix := c.Storage.Remote.ColumnPrefix; prefix != "" {
+		o.Defaults[topicconfig.ColumnPrefixName] = prefix
+	}
 	for _, p := range c.Topics {
 		o.Patterns = append(o.Patterns,
 			topicconfig.Pattern{Name: p.Name, AutoCreate: p.AutoCreate, Partitions: p.Partitions, Configs: p.Configs})

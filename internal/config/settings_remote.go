@@ -6,8 +6,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/config/units"
 )
+
+// ColumnPrefixSetting is the name of Remote.ColumnPrefix.
+const ColumnPrefixSetting = "korvet.storage.remote.iceberg.column-prefix"
 
 // Remote holds the settings of the remote tier.
 type Remote struct {
@@ -17,11 +21,12 @@ type Remote struct {
 	Overflow      string // auto, true or false; see Config.Overflows
 	LogPartitions int32  // of __remote_log_metadata
 	S3            S3
-	RowGroupSize  Bytes // before encoding
-	FileSize      Bytes // approximate size of a data file
-	BloomFilter   bool  // on keys
-	CopyMaxBytes  int64 // per second
-	CopyThreads   int   // partitions copied concurrently
+	RowGroupSize  Bytes  // before encoding
+	FileSize      Bytes  // approximate size of a data file
+	BloomFilter   bool   // on keys
+	ColumnPrefix  string // for new tables
+	CopyMaxBytes  int64  // per second
+	CopyThreads   int    // partitions copied concurrently
 	FetchMaxWait  time.Duration
 	IndexCache    Bytes
 	ReadCache     Bytes         // for decoded records, including read-ahead
@@ -105,6 +110,11 @@ func remoteSettings() []setting {
 		{name: group + "iceberg.key-bloom-filter", def: "false",
 			field: func(c *Config) any { return &of(c).BloomFilter },
 			doc:   "Writes a Bloom filter of the keys into each data file, so that a lookup by key can skip files."},
+		{name: ColumnPrefixSetting,
+			field: func(c *Config) any { return &of(c).ColumnPrefix },
+			check: func(v any) string { return topicconfig.CheckColumnPrefix(v.(string)) },
+			doc: "Default `remote.storage.iceberg.column.prefix` for topics that get a table from now on. Existing " +
+				"tables keep their names."},
 		{name: group + "iceberg.json.max-columns", def: "256",
 			field: func(c *Config) any { return &of(c).JSON.Columns }, check: between(0, 2000),
 			doc: "Maximum top-level fields with typed columns per table, in any format. Further fields are only " +

@@ -21,16 +21,21 @@ func checkClusterBy(v string) string {
 		return "Value must be the name of a column"
 	case strings.Contains(v, ","):
 		return "A table can be clustered by only one column"
-	case slices.Contains(unclusterable, strings.ToLower(strings.TrimSpace(v))):
-		return "Value must be key or a typed column. Files are already in order of partition, offset and time"
 	}
 	return ""
 }
 
-// checkClustering refuses clustering for a compacted topic, and in a storage format that older workers may use.
+// checkClustering refuses clustering by a fixed column other than the key, for a compacted topic, and in a storage format
+// that older workers may use.
 func (s *Schema) checkClustering(topic string, own map[string]string) error {
 	if ClusterBy(own) == "" {
 		return nil
+	}
+
+	plain, hasPrefix := strings.CutPrefix(strings.ToLower(ClusterBy(own)), own[ColumnPrefixName])
+	if hasPrefix && slices.Contains(unclusterable, plain) {
+		return s.refuse(topic, own, clusterBy,
+			"Value must be key or a typed column. Files are already in order of partition, offset and time")
 	}
 	if s.compacted(topic, own) {
 		return s.refuse(topic, own, clusterBy, "A topic with %s=compact cannot be clustered", cleanupPolicy)

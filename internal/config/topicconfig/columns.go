@@ -82,6 +82,7 @@ func (s *Schema) resolveColumns(e *Effective, topic string, own map[string]strin
 	e.unwrapChosen = s.isSet(topic, own, valueUnwrap)
 	f.RawValues = format == "raw" && e.remoteColumns == "" && !f.Debezium
 	e.RemoteTypedColumns = !f.RawValues || f.KeySchema || f.Flattened
+	e.columnPrefix, e.prefixChosen = own[ColumnPrefixName]
 	e.schema = s
 }
 

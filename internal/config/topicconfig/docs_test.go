@@ -30,9 +30,10 @@ func TestDocumentationMatchesTheTable(t *testing.T) {
 }
 
 const pinnedSection = "## Pinned settings\n\n" +
-	"korvet pins four defaults on a topic, so that a later change of the server's settings does not affect it: " +
+	"korvet pins five defaults on a topic, so that a later change of the server's settings does not affect it: " +
 	"`storage.compression.type`, `storage.compression.dictionary.enabled`, a `remote.storage.enable` that comes from " +
-	"a pattern or the shared layout, and a tiered topic's `remote.storage.iceberg.target.lag.ms`. They are reported " +
+	"a pattern or the shared layout, and a tiered topic's `remote.storage.iceberg.target.lag.ms` and " +
+	"`remote.storage.iceberg.column.prefix`. They are reported " +
 	"as defaults, and stay when a change omits or deletes them. Backups, tables and " +
 	"[copies](../guides/migrating.md#copying-a-topic) keep their values.\n\n" +
 	"Versions before 0.6.0 did not record who chose a value. On their topics, it counts as pinned if korvet would " +

@@ -27,6 +27,8 @@ var (
 	LargeBatches      = Feature{"batches above 16 MiB", 6}
 	FlattenedEvents   = Feature{"flattened change events", 6}
 	ExpectedColumns   = Feature{"columns before the first record", 6}
+
+	ColumnPrefixes = Feature{"column prefixes", 7}
 )
 
 // SetFormat records the installation's storage format. It is safe for concurrent use.

@@ -61,7 +61,7 @@ type Setting struct {
 	Product      bool   // specific to korvet
 	BrokerName   string // Kafka's broker setting for the default, if any
 	CreationOnly bool   // cannot be altered after creation
-	AtCreation   bool   // a pattern's value is stored at creation; later pattern changes do not apply
+	AtCreation   bool   // a default is stored with the topic, so later changes of it do not apply
 	Effect       Effect
 	Doc          string
 	Choices      []string // if set, the only valid values, or items of a list

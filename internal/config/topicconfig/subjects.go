@@ -101,17 +101,6 @@ func (s *Schema) checkSubjects(topic string, own map[string]string) error {
 	return nil
 }
 
-// checkSubjectRemoval refuses a change that merely leaves a subject out. The table would go on using it, while the
-// registry would no longer protect its versions, and erasure would no longer decode the records.
-func checkSubjectRemoval(own, old map[string]string) error {
-	for _, name := range []string{KeySubject, ValueSubject} {
-		if _, isSet := own[name]; !isSet && old[name] != "" {
-			return fmt.Errorf("%s cannot be removed or omitted: keep it at %s, or set it to an empty value", name, old[name])
-		}
-	}
-	return nil
-}
-
 func checkVersions(list string) string {
 	for _, text := range SplitList(list) {
 		if _, _, ok := parseVersionRange(text); !ok {

@@ -152,6 +152,10 @@ func table() []Setting {
 				"`remote-storage-enabled` sets it at creation. An unsegmented topic gets the default segments."},
 		{Name: clusterBy, Type: String, Default: "", Product: true, Effect: Active, check: checkClusterBy,
 			Doc: "The column by which merges [split the table's files](../guides/table-maintenance.md#clustering)."},
+		{Name: ColumnPrefixName, Type: String, Product: true, AtCreation: true, Effect: Active, check: CheckColumnPrefix,
+			Doc: "A prefix for Kafka's columns, such as `_kafka_`, so that fields such as `timestamp` and `value` " +
+				"[keep their names](../guides/querying.md#fields-named-like-kafkas-columns). Changing it renames the " +
+				"columns of an existing table. To remove a prefix, set an empty value."},
 		{Name: remoteColumns, Type: List, Default: "", Product: true, Effect: Active, check: checkColumns,
 			Doc: "Declares column types for fields and nested paths, as in `price:decimal(10,2),user.id:long`, and " +
 				"turns typed columns on. The [types](column-types.md#declared-types) are `boolean`, `long`, `double`, " +

@@ -29,6 +29,7 @@ func (s *Schema) Create(topic string, given map[string]string) (map[string]strin
 	}
 	s.enableTierIfShared(topic, own, s.value(topic, own, storageLayout))
 	s.defaultTargetLag(topic, own, nil)
+	s.defaultColumnPrefix(topic, own, nil)
 	recordPins(own, given)
 	return own, s.checkConsistency(topic, own, nil)
 }
@@ -84,6 +85,7 @@ func (s *Schema) Alter(topic string, old, wanted map[string]string) (map[string]
 	}
 	s.enableTierIfShared(topic, own, requested)
 	s.defaultTargetLag(topic, own, old)
+	s.defaultColumnPrefix(topic, own, old)
 	recordPins(own, wanted)
 	return own, s.checkConsistency(topic, own, old)
 }
@@ -101,7 +103,10 @@ func (s *Schema) checkConsistency(topic string, own, old map[string]string) erro
 	if err := s.checkProtection(topic, own, old); err != nil {
 		return err
 	}
-	if err := checkSubjectRemoval(own, old); err != nil {
+	if err := checkOmitted(own, old); err != nil {
+		return err
+	}
+	if err := s.checkPrefixFormat(topic, own); err != nil {
 		return err
 	}
 	if err := s.checkColumnFormat(topic, own); err != nil {
@@ -135,6 +140,18 @@ func (s *Schema) checkConsistency(topic string, own, old map[string]string) erro
 			"`remote.storage.enable=true,remote.log.copy.disable=true`. " +
 			"If you want to disable remote storage and delete all remote data, please set " +
 			"`remote.storage.enable=false,remote.log.delete.on.disable=true`.")
+	}
+	return nil
+}
+
+// checkOmitted refuses a change that merely leaves out a setting which the table would go on using. Clients would then
+// be told the wrong prefix. The registry would no longer protect a subject's versions, and erasure would no longer decode
+// the records.
+func checkOmitted(own, old map[string]string) error {
+	for _, name := range []string{KeySubject, ValueSubject, ColumnPrefixName} {
+		if _, isSet := own[name]; !isSet && old[name] != "" {
+			return fmt.Errorf("%s cannot be removed or omitted: keep it at %s, or set it to an empty value", name, old[name])
+		}
 	}
 	return nil
 }

@@ -1,6 +1,9 @@
 package inspect
 
-import "github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+import (
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+)
 
 // Column is a column of a table's current schema.
 type Column struct {
@@ -21,6 +24,14 @@ type Backfill struct {
 	Files int   `json:"files"`
 	Rows  int64 `json:"rows"`
 	Bytes int64 `json:"bytes"`
+}
+
+// Names returns the names of the table's fixed columns.
+func (t *Table) Names() datafile.Names {
+	if t.files == nil {
+		return datafile.Names{}
+	}
+	return t.found.State.Names()
 }
 
 // Columns lists the table's columns in the schema's order.

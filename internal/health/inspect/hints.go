@@ -52,10 +52,7 @@ func (t *Table) Hints() []Hint {
 			continue
 		}
 		if t.hasLostItsName(c) {
-			hints = append(hints, Hint{
-				Message: fmt.Sprintf("the field %q is in the column %s, because another column has its name", c.Field, c.Name),
-				Fix:     "write " + c.Name + " in queries",
-			})
+			hints = append(hints, t.renamedHint(c))
 		}
 		if typeName := t.timeType(c); typeName != "" {
 			times = append(times, c.Name)
@@ -99,6 +96,17 @@ func (t *Table) hasLostItsName(c jsoncolumns.Column) bool {
 	}
 	_, taken := t.found.State.Schema().FindFieldByNameCaseInsensitive(c.Field)
 	return taken && !strings.Contains(c.Field, ".") // with a dot, that is the same value within its struct
+}
+
+func (t *Table) renamedHint(c jsoncolumns.Column) Hint {
+	hint := Hint{
+		Message: fmt.Sprintf("the field %q is in the column %s, because another column has its name", c.Field, c.Name),
+		Fix:     "write " + c.Name + " in queries",
+	}
+	if t.Names().Has(c.Field) {
+		hint.Fix = jsoncolumns.ShadowedCures(t.Topic, []string{c.Name})
+	}
+	return hint
 }
 
 // timeType returns the type to declare for a text column whose bounds are times in a sample of files, or "".

@@ -81,7 +81,11 @@ type sampler struct {
 
 // chooseColumns keeps the schema's order, and leaves out those that exist only while a column changes its type.
 func (s *sampler) chooseColumns() {
-	s.Columns = []string{"partition", "offset", "timestamp", "key"}
+	names := s.table.Names()
+	for _, id := range []int{datafile.PartitionID, datafile.OffsetID, datafile.TimestampID, datafile.KeyID} {
+		s.Columns = append(s.Columns, names.Of(id))
+	}
+
 	byID := map[int]jsoncolumns.Column{}
 	if s.table.files != nil {
 		for _, c := range s.table.found.State.Columns(jsoncolumns.Limits{}).Columns() {
@@ -98,7 +102,7 @@ func (s *sampler) chooseColumns() {
 			s.Columns = append(s.Columns, c.Name)
 		}
 	}
-	s.Columns = append(s.Columns, "value")
+	s.Columns = append(s.Columns, names.Of(datafile.ValueID))
 }
 
 func (s *sampler) newestFiles() (list []*tables.File) {

@@ -27,9 +27,9 @@ type Joiner struct {
 	data []byte // of one row group
 }
 
-// NewJoiner begins a file. It takes those that a Writer has written with the same Typed, KeyBloom and CreatedBy.
+// NewJoiner begins a file. It takes those that a Writer has written with the same columns, KeyBloom and CreatedBy.
 func NewJoiner(dst io.Writer, o Options) *Joiner {
-	return &Joiner{file: newWriter(dst, o, "offset").file}
+	return &Joiner{file: newWriter(dst, o, o.Names.Of(OffsetID)).file}
 }
 
 // Measured returns Summary.Typed of a file with the given typed columns.

@@ -95,12 +95,24 @@ func orderedGroup(first []parquet.Field, typed []Column) *ordered {
 }
 
 // schemaWith returns the schema of a file with the fixed columns followed by typed ones.
-func schemaWith(typed []Column) *parquet.Schema {
-	if len(typed) == 0 {
+func schemaWith(names Names, typed []Column) *parquet.Schema {
+	if len(typed) == 0 && names.Prefix == "" {
 		return schema
 	}
-	return parquet.NewSchema(schema.Name(), orderedGroup(schema.Fields(), typed))
+
+	var fixed []parquet.Field
+	for _, f := range schema.Fields() {
+		fixed = append(fixed, renamedField{f, names.Of(f.ID())})
+	}
+	return parquet.NewSchema(schema.Name(), orderedGroup(fixed, typed))
 }
+
+type renamedField struct {
+	parquet.Field
+	name string
+}
+
+func (f renamedField) Name() string { return f.name }
 
 func (c *Column) optional() parquet.Node { return parquet.FieldID(parquet.Optional(c.parquet()), c.ID) }
 

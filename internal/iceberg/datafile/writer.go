@@ -22,6 +22,8 @@ type Options struct {
 	CreatedBy     string
 	Turns         *Turns   // limits concurrent encoding; nil means no limit
 	Typed         []Column // in addition to the fixed columns
+	// Names must be those of the table if there are typed columns, which may have the plain ones. Readers go by id.
+	Names Names
 }
 
 // Summary holds the statistics of a data file that its manifest entry needs.
@@ -91,7 +93,7 @@ type Writer struct {
 
 // NewWriter begins a data file of one partition.
 func NewWriter(dst io.Writer, partition int32, o Options) *Writer {
-	w := newWriter(dst, o, "offset")
+	w := newWriter(dst, o, o.Names.Of(OffsetID))
 	w.partition = partition
 	return w
 }
@@ -101,9 +103,9 @@ func newWriter(dst io.Writer, o Options, sortedBy string) *Writer {
 		CreatedBy: creator + " version " + o.CreatedBy + "(build )", Codec: &pageCodec{dense: o.Dense}, SortedBy: sortedBy,
 	}
 	if o.KeyBloom {
-		options.Filtered = KeyColumn.Name
+		options.Filtered = o.Names.Of(KeyID)
 	}
-	w := &Writer{options: o, file: pagewriter.New(dst, schemaWith(o.Typed), options), sliceBegan: time.Now()}
+	w := &Writer{options: o, file: pagewriter.New(dst, schemaWith(o.Names, o.Typed), options), sliceBegan: time.Now()}
 	w.columns = w.file.Columns
 	l := layOut(o.Typed)
 	w.typed = l.roots

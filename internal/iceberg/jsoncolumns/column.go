@@ -23,8 +23,9 @@ type Column struct {
 	input  input
 	path   bool // Field is also a path into nested objects
 
-	decoding   *Decoding // of its table; nil for the zero value
-	firstNewID int       // the lowest of its field ids that the table does not have yet, or 0
+	decoding   *Decoding      // of its table; nil for the zero value
+	fixed      datafile.Names // of its table
+	firstNewID int            // the lowest of its field ids that the table does not have yet, or 0
 }
 
 // Source is the part of a record that has a column's field.

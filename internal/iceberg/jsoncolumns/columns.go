@@ -32,6 +32,7 @@ type Set struct {
 	format Format
 	schema int
 	topic  string
+	fixed  datafile.Names
 
 	decoding *Decoding // nil for the zero value
 
@@ -44,19 +45,11 @@ type Set struct {
 	learned map[learnedWriter]bool
 }
 
-// reserved lists the names that typed columns cannot have: the partition field, the fixed columns and engines' metadata
-// columns.
-var reserved = []string{
-	datafile.PartitionField, "partition", "offset", "timestamp", "append_time", "key", "value", "headers",
-	"_file", "_pos", "_deleted", "_spec_id", "_partition", "_row_id", "_last_updated_sequence_number",
-	"_change_type", "_change_ordinal", "_commit_snapshot_id",
-	"file_path", "pos", "filename", "file_row_number", "file_index", "rowid",
-}
-
 // NewSet reads the columns of a table's schema. lastID is the highest column id that the table has ever assigned.
 func NewSet(schema *iceberg.Schema, lastID int, limits Limits) *Set {
 	s := &Set{
 		limits: limits, schema: schema.ID, nextID: lastID + 1, fields: map[field][]int{}, names: map[string]bool{},
+		fixed: FixedNames(schema),
 	}
 	byID := slices.SortedFunc(slices.Values(schema.Fields()), func(a, b iceberg.NestedField) int { return a.ID - b.ID })
 	for _, f := range slices.DeleteFunc(byID, isExpected) {
@@ -83,6 +76,7 @@ func NewSet(schema *iceberg.Schema, lastID int, limits Limits) *Set {
 func (s *Set) insert(c Column) {
 	c.Schema = s.schema
 	c.decoding = s.decoding
+	c.fixed = s.fixed
 	s.fields[c.key()] = append(s.fields[c.key()], len(s.list))
 	s.list = append(s.list, c)
 }

@@ -150,7 +150,7 @@ func (s *Set) filtered(keep func(Column) bool) *Set {
 	defer s.mu.RUnlock()
 	p := &Set{
 		limits: s.limits, format: s.format, schema: s.schema, nextID: s.nextID, version: s.version, topic: s.topic,
-		fields: map[field][]int{}, names: maps.Clone(s.names), decoding: s.decoding,
+		fields: map[field][]int{}, names: maps.Clone(s.names), decoding: s.decoding, fixed: s.fixed,
 	}
 	for _, c := range s.list {
 		if keep(c) {

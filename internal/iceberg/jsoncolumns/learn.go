@@ -1,14 +1,9 @@
 package jsoncolumns
 
 import (
-	"cmp"
 	"iter"
 	"math/bits"
 	"slices"
-	"strconv"
-	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/korvet-io/korvet/internal/jsonscan"
 )
@@ -113,35 +108,4 @@ func (s *Set) meet(n need) {
 	default:
 		s.widen(*c, kindString)
 	}
-}
-
-// plainName reserves the name of a field's primary column: the field's own, prefixed with value_ if that is reserved.
-func (s *Set) plainName(f field) string {
-	name := f.columnName()
-	if slices.Contains(reserved, strings.ToLower(name)) {
-		name = "value_" + name
-	}
-	return s.freeName(name)
-}
-
-// freeName reserves a name, with a number appended if it is in use.
-func (s *Set) freeName(wanted string) string {
-	name := wanted
-	for n := 2; s.names[strings.ToLower(name)] || slices.Contains(reserved, strings.ToLower(name)); n++ {
-		name = wanted + "_" + strconv.Itoa(n)
-	}
-	s.names[strings.ToLower(name)] = true
-	return name
-}
-
-func (f field) columnName() string { return cmp.Or(columnName(f.name), wholeNames[f.source]) }
-
-// columnName replaces all but letters, digits and _ with _, so that no engine needs special quoting.
-func columnName(name string) string {
-	return strings.Map(func(r rune) rune {
-		if r != utf8.RuneError && (r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r) || unicode.IsMark(r)) {
-			return r
-		}
-		return '_'
-	}, name)
 }

@@ -110,6 +110,15 @@ func (s *Shredder) Typed() []datafile.Column {
 	return list
 }
 
+// FileOptions returns the options of a data file with the shredder's columns.
+func (s *Shredder) FileOptions(o datafile.Options) datafile.Options {
+	o.Typed = s.Typed()
+	if len(s.columns) > 0 {
+		o.Names = s.columns[0].fixed
+	}
+	return o
+}
+
 // Split splits a record into cells, which alias it and are valid until the next call. What cannot be decoded gives
 // nulls. If fits is false, another Shredder may hold more of the record after Learn. Split fails only if the record
 // names a schema and the registry cannot be read.

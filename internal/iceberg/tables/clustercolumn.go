@@ -22,10 +22,13 @@ func findClusterColumn(s *State, columns []jsoncolumns.Column, name string) (*cl
 	if s.Compacted() {
 		return nil, errors.New("a table that is or was compacted cannot be clustered")
 	}
-	if strings.EqualFold(name, datafile.KeyColumn.Name) {
+
+	// With a prefix, the name key still means Kafka's column unless a field has it.
+	c := findTyped(columns, name)
+	isPlainKey := c == nil && strings.EqualFold(name, datafile.KeyColumn.Name)
+	if isPlainKey || strings.EqualFold(name, s.Names().Of(datafile.KeyID)) {
 		return &clusterColumn{Column: datafile.KeyColumn}, nil
 	}
-	c := findTyped(columns, name)
 	if c == nil {
 		return nil, fmt.Errorf("the table has no typed column %q", name)
 	}

@@ -21,7 +21,7 @@ const (
 	decodingMark = epochsProperty + "needs-format-6-columns"
 )
 
-// TopicSettings is what Follow needs to know of a table's topic.
+// TopicSettings is what Follow and ApplyPrefix need to know of a table's topic.
 type TopicSettings struct {
 	Config  *topicconfig.Effective
 	Version int64

@@ -53,8 +53,7 @@ func (fw *fileWriter) joinGroup(ctx context.Context, g *mergeGroup, deleted rowS
 		return nil, nil
 	}
 
-	options := r.Options
-	options.Typed = jsoncolumns.NewShredder(r.columns.list).Typed()
+	options := jsoncolumns.NewShredder(r.columns.list).FileOptions(r.Options)
 	if _, known := joinedSummary(g.files, options.Typed); !known {
 		return nil, nil
 	}

@@ -60,7 +60,7 @@ func (fw *fileWriter) newRowWriter(
 	} else if columns.learned != nil {
 		s.Expect(*columns.learned)
 	}
-	o.Typed = s.Typed()
+	o = s.FileOptions(o)
 	w := &typedRows{Writer: datafile.NewWriter(dst, a.Partition, o), ctx: ctx, schemas: fw.schemas, shredder: s}
 	if tallies {
 		a.Tally = &w.tally

@@ -23,31 +23,33 @@ func (c *committer) commitPromotion(ctx context.Context, fence int64, r *rewrite
 		if err := c.checkRewrite(ctx, s, r); err != nil {
 			return err
 		}
-		after, err = c.promote(ctx, s, fence, r.columns)
+
+		fenced := table.NewSetPropertiesUpdate(iceberg.Properties{fenceProperty: strconv.FormatInt(fence, 10)})
+		after, err = c.moveNames(ctx, s, fence, jsoncolumns.Evolve(s.Schema(), r.columns), []table.Update{fenced})
 		return err
 	})
 	return after, err
 }
 
-// promote commits columns whose names moved to other field ids, with a snapshot that takes over every data file.
+// moveNames commits a schema whose names moved to other field ids, with a snapshot that takes over every data file.
 //
 // Iceberg needs only the schema change. ClickHouse, however, resolves a filter by name in the schema of the snapshot
-// that a file's manifest entry names, and would apply it to the retired column. Sequence numbers stay, so deletes apply
-// as before.
-func (c *committer) promote(
-	ctx context.Context, base *State, fence int64, columns []jsoncolumns.Column,
+// that a file's manifest entry names, and would apply it to the column that had the name. Sequence numbers stay, so
+// deletes apply as before.
+func (c *committer) moveNames(
+	ctx context.Context, base *State, fence int64, schema *iceberg.Schema, more []table.Update,
 ) (*State, error) {
-	m, updates, err := base.withSchema(jsoncolumns.Evolve(base.Schema(), columns))
+	m, updates, err := base.withSchema(schema)
 	if err != nil {
 		return nil, err
 	}
-	number := strconv.FormatInt(fence, 10)
-	updates = append(updates, table.NewSetPropertiesUpdate(iceberg.Properties{fenceProperty: number}))
+	updates = append(updates, more...)
 	if m.CurrentSnapshot() == nil {
 		return c.change(ctx, base, updates)
 	}
+
 	s := newSnapshot(m, base.Location()+"/metadata", table.Summary{
-		Operation: table.OpReplace, Properties: iceberg.Properties{fenceProperty: number},
+		Operation: table.OpReplace, Properties: iceberg.Properties{fenceProperty: strconv.FormatInt(fence, 10)},
 	})
 	setTotals(s.Summary.Properties, c.reader.totals(ctx, base))
 	if err := c.takeOverFiles(ctx, m, s); err != nil {

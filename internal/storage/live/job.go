@@ -141,6 +141,10 @@ func (j *job) readTable(ctx context.Context) (err error) {
 	}
 
 	topic := tables.TopicSettings{Config: &j.topic.Config, Version: j.topic.Version, Limits: j.settings.Columns}
+	j.base, err = j.table.ApplyPrefix(ctx, j.base, topic)
+	if err != nil {
+		return err
+	}
 	j.base, err = j.table.Follow(ctx, j.base, topic)
 	return err
 }

@@ -151,7 +151,7 @@ func (e *encoder) encode(ctx context.Context) error {
 func (e *encoder) write(ctx context.Context, shredder *jsoncolumns.Shredder) (err error) {
 	options := e.job.settings.Files
 	if shredder != nil {
-		options.Typed = shredder.Typed()
+		options = shredder.FileOptions(options)
 	}
 	e.out.Reset()
 	e.tally = jsoncolumns.Tally{}

@@ -122,7 +122,9 @@ func (p *Provisioner) create(ctx context.Context, topic *metadata.Topic) error {
 	}
 	table := p.tier.Table(entry)
 	err = CreateTable(ctx, table, topic)
-	if err != nil || !jsoncolumns.Format(topic.Config.ColumnFormat()).Decodes() {
+	_, hasPrefix := topic.Config.ColumnPrefix()
+	changesColumns := hasPrefix || jsoncolumns.Format(topic.Config.ColumnFormat()).Decodes()
+	if err != nil || !changesColumns {
 		return err
 	}
 
@@ -130,6 +132,11 @@ func (p *Provisioner) create(ctx context.Context, topic *metadata.Topic) error {
 	if err != nil {
 		return err
 	}
-	_, err = table.Follow(ctx, state, tables.TopicSettings{Config: &topic.Config, Version: topic.Version, Limits: p.limits})
+	settings := tables.TopicSettings{Config: &topic.Config, Version: topic.Version, Limits: p.limits}
+	state, err = table.ApplyPrefix(ctx, state, settings)
+	if err != nil {
+		return err
+	}
+	_, err = table.Follow(ctx, state, settings)
 	return err
 }

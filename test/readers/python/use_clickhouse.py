@@ -56,7 +56,7 @@ class Engine:
         return self.query(sql).column("offset").to_pylist()
 
     def where(self, table: str, condition: filters.Filter) -> list[tuple[int, int]]:
-        sql = condition.sql(f"korvet.`korvet.{table}`", timestamptz="toDateTime64('{}', 6, 'UTC')", date="toDate32('{}')")
+        sql = condition.sql(f"korvet.`{rows.qualified(table)}`", timestamptz="toDateTime64('{}', 6, 'UTC')", date="toDate32('{}')")
         if "." in condition.column:  # it cannot read a subcolumn from the files of an earlier schema
             column, name = condition.column.split(".")
             sql = sql.replace(f'"{column}"."{name}"', f"identity({column}).{name}")

@@ -55,7 +55,7 @@ class Engine:
         return self.query(f"SELECT {names} FROM korvet.{rows.qualified(table)}").to_pylist(maps_as_pydicts="strict")
 
     def where(self, table: str, condition: filters.Filter) -> list[tuple[int, int]]:
-        return rows.positions(self.query(condition.sql(f"korvet.korvet.{table}", binary="unhex('{}')")))
+        return rows.positions(self.query(condition.sql(f"korvet.{rows.qualified(table)}", binary="unhex('{}')")))
 
     def find(self, table, time):
         return self.connection.execute(f"""SELECT "partition", "offset" FROM korvet.korvet.{table} WHERE "timestamp" = TIMESTAMPTZ '{time}'""").fetchall()

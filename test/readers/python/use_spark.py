@@ -57,7 +57,7 @@ class Engine:
         return self.session.table(f"korvet.{rows.qualified(table)}").select(*columns).toArrow().to_pylist(maps_as_pydicts="strict")
 
     def where(self, table: str, condition: filters.Filter) -> list[tuple[int, int]]:
-        return self.session.sql(condition.sql(f"korvet.korvet.{table}", "`", timestamptz="TIMESTAMP '{}'", uuid="'{}'")).collect()
+        return self.session.sql(condition.sql(f"korvet.{rows.qualified(table)}", "`", timestamptz="TIMESTAMP '{}'", uuid="'{}'")).collect()
 
     def find(self, table, time):
         found = self.session.sql(f"SELECT `partition`, `offset` FROM korvet.korvet.{table} WHERE timestamp = TIMESTAMP '{time}'")

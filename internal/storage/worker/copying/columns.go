@@ -158,9 +158,9 @@ func newColumns(set *jsoncolumns.Set, schemas schema.Source, ahead *valueDecoder
 }
 
 // begin chooses the columns of a new file from the known columns and its first rows.
-func (c *columns) begin(ctx context.Context, v *valueDecoder, rows []datafile.Row) []datafile.Column {
+func (c *columns) begin(ctx context.Context, v *valueDecoder, rows []datafile.Row) {
 	if c == nil {
-		return nil
+		return
 	}
 	c.current = c.set.Shredder()
 	learned := !c.fixed && c.current.Learn(ctx, c.schemas, c.records(ctx, v, rows))
@@ -169,7 +169,14 @@ func (c *columns) begin(ctx context.Context, v *valueDecoder, rows []datafile.Ro
 	}
 	c.next = c.current
 	c.tally = &jsoncolumns.Tally{}
-	return c.current.Typed()
+}
+
+// fileOptions adds the columns of the file that began last to its options.
+func (c *columns) fileOptions(o datafile.Options) datafile.Options {
+	if c == nil {
+		return o
+	}
+	return c.current.FileOptions(o)
 }
 
 // split fills a row's cells from its record. It reports whether the file must end before the row, because the row has a

@@ -149,7 +149,8 @@ func (p *partitionCopy) upload(ctx context.Context, f *fileWriter, location stri
 	read, write := io.Pipe()
 	f.out = &countingWriter{to: bufio.NewWriterSize(write, 64<<10)}
 	options := p.copier.fileOptions()
-	options.Typed = p.values.columns.begin(ctx, p.values, p.reader.buffered())
+	p.values.columns.begin(ctx, p.values, p.reader.buffered())
+	options = p.values.columns.fileOptions(options)
 	f.file = datafile.NewWriter(f.out, p.target.Ref.Partition, options)
 	done := make(chan error, 1)
 	go func() {

@@ -79,13 +79,9 @@ func (m *Maintainer) maintainFiles(
 		return "table", err
 	}
 	settings := m.Settings()
-	if topic.poll { // A subject costs a command to Redis, so idle tables take turns.
-		s, err = table.Follow(ctx, s, tables.TopicSettings{
-			Config: &job.Topic.Config, Version: job.Topic.Version, Limits: settings.Merge.Limits,
-		})
-		if ignoreConflict(err) != nil {
-			return "table", err
-		}
+	s, err = followTopic(ctx, table, s, job.Topic, settings.Merge.Limits, topic.poll)
+	if ignoreConflict(err) != nil {
+		return "table", err
 	}
 
 	fence := job.Fence
@@ -131,6 +127,19 @@ func (m *Maintainer) maintainFiles(
 		return "reclaim", err
 	}
 	return "sweep", m.sweep(ctx, table, fence, settings, topic, job.Topic)
+}
+
+// followTopic applies a topic's settings to its table's columns. A subject costs a command to Redis, so idle tables
+// take turns to poll it.
+func followTopic(
+	ctx context.Context, table Table, s *tables.State, topic *metadata.Topic, limits jsoncolumns.Limits, poll bool,
+) (*tables.State, error) {
+	settings := tables.TopicSettings{Config: &topic.Config, Version: topic.Version, Limits: limits}
+	s, err := table.ApplyPrefix(ctx, s, settings)
+	if err != nil || !poll {
+		return s, err
+	}
+	return table.Follow(ctx, s, settings)
 }
 
 // merge rewrites a bounded number of files: on every tick those that give wrong query results, and small files when a

@@ -35,6 +35,8 @@ type Table interface {
 	Describe(
 		ctx context.Context, base *tables.State, partitions int32, configs map[string]string, version int64,
 	) (*tables.State, error)
+	// ApplyPrefix gives the columns the names that the topic has chosen. It returns base if they have them.
+	ApplyPrefix(ctx context.Context, base *tables.State, topic tables.TopicSettings) (*tables.State, error)
 	// Follow applies the topic's settings and subjects to the table. It returns base if nothing has changed.
 	Follow(ctx context.Context, base *tables.State, topic tables.TopicSettings) (*tables.State, error)
 	Files(ctx context.Context, s *tables.State) (*tables.Files, error)

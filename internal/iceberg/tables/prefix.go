@@ -1,0 +1,91 @@
+package tables
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
+
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+)
+
+const (
+	// prefixVersionProperty is the version of the topic that the table's prefix comes from, so that a process with older
+	// settings does not undo it. The prefix itself is only in the schema.
+	prefixVersionProperty = "korvet.prefix-topic-version"
+	// prefixMark is like columnsMark, for the tables that have had a prefix.
+	prefixMark = epochsProperty + "needs-format-7-prefix"
+)
+
+// Names returns the names of the fixed columns.
+func (s *State) Names() datafile.Names { return jsoncolumns.FixedNames(s.Schema()) }
+
+// ApplyPrefix renames the table's columns if its topic has chosen another prefix. It rewrites manifests, but no data
+// file. Any process may call it, since it changes no row. It returns base if that is up to date, and otherwise the newest
+// state.
+func (t *Table) ApplyPrefix(ctx context.Context, base *State, topic TopicSettings) (*State, error) {
+	if !base.needsPrefix(topic) {
+		return base, nil
+	}
+
+	var after *State
+	err := t.committer.withLatest(ctx, func(s *State) (err error) {
+		after = s
+		if s.needsPrefix(topic) {
+			after, err = t.committer.commitPrefix(ctx, s, topic)
+		}
+		return err
+	})
+	if err != nil {
+		return base, fmt.Errorf("rename the table's columns: %w", err)
+	}
+	return after, nil
+}
+
+func (s *State) needsPrefix(topic TopicSettings) bool {
+	prefix, chosen := topic.Config.ColumnPrefix()
+	if !chosen || s.Deleting() || prefix == s.Names().Prefix {
+		return false
+	}
+	return topic.Version >= s.version.Metadata.Properties().GetInt64(prefixVersionProperty, 0)
+}
+
+func (c *committer) commitPrefix(ctx context.Context, base *State, topic TopicSettings) (*State, error) {
+	prefix, _ := topic.Config.ColumnPrefix()
+	schema := jsoncolumns.WithPrefix(base.Schema(), prefix)
+
+	properties, outdated := renamedProperties(base.version.Metadata, schema)
+	properties[prefixVersionProperty] = strconv.FormatInt(topic.Version, 10)
+	properties[prefixMark] = "korvet 0.6.0 and earlier cannot write this table's columns"
+	var updates []table.Update
+	if len(outdated) > 0 {
+		updates = append(updates, table.NewRemovePropertiesUpdate(outdated))
+	}
+	updates = append(updates, table.NewSetPropertiesUpdate(properties))
+
+	return c.moveNames(ctx, base, base.Fence, schema, updates)
+}
+
+// renamedProperties moves the properties that name a column, such as write.metadata.metrics.column.offset, to its name in
+// a new schema. Engines would otherwise write files without the bounds of offsets.
+func renamedProperties(m table.Metadata, schema *iceberg.Schema) (moved iceberg.Properties, outdated []string) {
+	const separator = ".column."
+	moved = iceberg.Properties{}
+	for name, value := range m.Properties() {
+		setting, column, _ := strings.Cut(name, separator)
+		field, namesColumn := m.CurrentSchema().FindFieldByName(column)
+		if !namesColumn || !strings.HasPrefix(name, "write.") {
+			continue
+		}
+
+		if renamed, _ := schema.FindColumnName(field.ID); renamed != column {
+			moved[setting+separator+renamed] = value
+			outdated = append(outdated, name)
+		}
+	}
+	return moved, outdated
+}

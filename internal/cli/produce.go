@@ -158,6 +158,14 @@ func (f *produceFlags) openProducer(ctx context.Context, topic string) (*produce
 	p := &producer{topic: topic, timeout: f.timeout, destination: d, limit: d.limit()}
 	client.Close()
 	p.client, err = f.connect(ctx, "korvet-produce", p.options(producerCodecs[f.compression])...)
+	if err != nil {
+		return nil, err
+	}
+
+	p.keys, err = f.openKeyPlacer(ctx, p)
+	if err != nil {
+		p.client.Close()
+	}
 	return p, err
 }
 

@@ -51,7 +51,9 @@ func (f *recordInput) define(flags *pflag.FlagSet) {
 	flags.StringArrayVarP(&f.headerFlags, "header", "H", nil,
 		"add the header `name=value` or name:value to every record; repeatable")
 	flags.Int32VarP(&f.partition, "partition", "p", messages.AnyPartition,
-		"partition `number`; -1 chooses by the key, as the Java client does")
+		"partition `number`, or -1 to hash the key as the Java client does "+
+			"(default: where a compacted topic has the key, or else as --format json says, or else -1)")
+	flags.Lookup("partition").DefValue = "0" // Help omits this value, and the text above has the default.
 	flags.BoolVarP(&f.tombstones, "tombstones", "Z", false,
 		"send empty values as null, which deletes their keys from a compacted topic")
 }

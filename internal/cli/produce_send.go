@@ -27,6 +27,7 @@ type producer struct {
 	destination        destination
 	limit              int // the topic's max.message.bytes; 0 if it is unknown
 	chunks             chunker
+	keys               keyPlacer
 	refusal            lastRefusal
 	sent, acked, bytes atomic.Int64
 }
@@ -68,6 +69,9 @@ func (p *producer) run(ctx context.Context, read func(send func(line int, r *kgo
 	p.chunks.client, p.chunks.ctx = p.client, waiting
 	go func() {
 		stopReading(cmp.Or(read(func(line int, r *kgo.Record) error {
+			if err := p.keys.place(reading, r); err != nil {
+				return err
+			}
 			p.makeRoom(reading, messages.Size(r))
 			if reading.Err() == nil {
 				p.send(line, r, fail)

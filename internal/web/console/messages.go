@@ -215,7 +215,12 @@ func produce(q *request, r produceRequest) (p producedRecord, err error) {
 	if err != nil {
 		return p, invalid("%v", err)
 	}
-	warnings := q.unencodedParts(t, record)
+
+	warnings, err := q.placeByKey(t, record)
+	if err != nil {
+		return p, err
+	}
+	warnings = append(warnings, q.unencodedParts(t, record)...)
 	for _, w := range doubtful {
 		warnings = append(warnings, w.Text)
 	}

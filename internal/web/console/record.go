@@ -108,12 +108,17 @@ func produceAgain(q *request, to produceAgainRequest) (p recordPosition, err err
 	} else if t.Name == source {
 		r.Partition = original.Partition
 	}
+
+	warnings, err := q.placeByKey(t, r)
+	if err != nil {
+		return p, err
+	}
 	if err := q.write(r); err != nil {
 		return p, err
 	}
 
-	warning := strings.Join(q.unencodedParts(t, r), "; ")
-	return recordPosition{t.Name, r.Partition, r.Offset, warning}, nil
+	warnings = append(warnings, q.unencodedParts(t, r)...)
+	return recordPosition{t.Name, r.Partition, r.Offset, strings.Join(warnings, "; ")}, nil
 }
 
 // write produces a record of any size. A large one is compressed, since it may have passed max.message.bytes only in

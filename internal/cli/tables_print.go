@@ -333,6 +333,7 @@ func (p tablesPrinter) verified(reports []*inspect.Report) error {
 			}
 			fmt.Fprintf(p.out, "PROBLEM %s: %s\n", place, one.What)
 		}
+		p.splitKeys(r.SplitKeys)
 		if r.More > 0 {
 			fmt.Fprintf(p.out, "and %d more\n", r.More)
 		}
@@ -342,6 +343,22 @@ func (p tablesPrinter) verified(reports []*inspect.Report) error {
 			sizeText(r.Bytes), r.Deleted, r.Compared, count(len(r.Holes), "hole"), count(len(r.Problems), "problem"))
 	}
 	return err
+}
+
+func (p tablesPrinter) splitKeys(split *inspect.SplitKeys) {
+	if split == nil {
+		return
+	}
+
+	for _, example := range split.Examples {
+		key := fmt.Sprintf("%q", example.Key.Text)
+		if example.Key.Hex {
+			key = "0x" + example.Key.Text
+		}
+		fmt.Fprintf(p.out, "  %s is in partitions %v\n", key, example.Partitions)
+	}
+	fmt.Fprintf(p.out, "  Give all producers the same partitioner. Then run this in 'korvet sql' to keep each key's "+
+		"newest row:\n  %s;\n", split.Cure)
 }
 
 // within returns a file's location relative to its table. Java engines write file:/directory for file:///directory.

@@ -17,5 +17,6 @@ func movedKeyFindings(topic *metadata.Topic, t *inspect.Table) []Finding {
 	grown := time.UnixMilli(topic.GrownMs).UTC().Format(time.RFC3339)
 	return []Finding{Check{Area: "columns", Subject: topic.Name}.Warn(
 		"partitions were added at "+grown+", so a key that moved keeps its old row, even if it is updated or deleted",
-		"produce every key again and only then DELETE the rows from before that time, or fill a new topic from the source")}
+		"'korvet tables verify' finds the keys with two rows. To be rid of deleted keys too, let your producers write "+
+			"every key again and only then DELETE the rows from before that time, or fill a new topic from the source")}
 }

@@ -30,6 +30,8 @@ type Report struct {
 	Compacted int64 `json:"compacted,omitempty"`
 	// Compaction is that of the table.
 	Compaction *Compaction `json:"compaction,omitempty"`
+	// SplitKeys has the details of one of the problems, if keys have rows in several partitions.
+	SplitKeys *SplitKeys `json:"split_keys,omitempty"`
 	// More counts problems and holes beyond those that are listed.
 	More int64 `json:"more,omitempty"`
 }
@@ -91,7 +93,7 @@ func (s *Source) Verify(ctx context.Context, t *Table, progress Progress) (*Repo
 			return r, err
 		}
 	}
-	return r, nil
+	return r, s.verifyKeysAcrossPartitions(ctx, t, r)
 }
 
 func (r *Report) problem(p Problem) {

@@ -576,7 +576,7 @@ components:
         offset: {format: int64, type: integer}
         partition: {type: integer}
         topic: {type: string}
-        warning: {description: 'The topic has a subject, but the record is not encoded.', type: string}
+        warning: {description: 'The record lacks the encoding of the topic, or its key may be in another partition.', type: string}
       type: object
     RedisShard:
       properties:

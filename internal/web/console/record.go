@@ -85,7 +85,7 @@ type recordPosition struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Offset    int64  `json:"offset"`
-	Warning   string `json:"warning,omitempty" doc:"The topic has a subject, but the record is not encoded."`
+	Warning   string `json:"warning,omitempty" doc:"The record lacks the encoding of the topic, or its key may be in another partition."`
 }
 
 // produceAgain copies a record's key, value and headers byte for byte. The copy has the current time.

@@ -46,6 +46,7 @@ The exit code is 0 if the erasure is complete, and 3 if the report lists a place
   check          --filter or --search could not have matched, or has narrowly missed some records
   unreadable     records that they cannot read, such as binary ones without a registered schema
   tombstones     their keys, until delete.retention.ms has passed
+  delete-events  the rows inside a compacted topic's delete events, until then or until tombstones replace them
   columns        names of typed columns that contain the text of --search
   refs           tags and branches of the table
   l0             the objects of the shared layout, for about two hours
@@ -60,7 +61,7 @@ The command needs write access to the object store and Redis, with a broker's se
 		Args:        oneTopic,
 		Annotations: settingsAnnotation,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.validate(cmd); err != nil {
+			if err := f.validate(); err != nil {
 				return usageError{err}
 			}
 			return f.run(cmd.Context(), e, args[0])
@@ -68,11 +69,11 @@ The command needs write access to the object store and Redis, with a broker's se
 	}
 	flags := cmd.Flags()
 	f.define(flags)
-	flags.StringVar(&f.records.expression, "filter", "",
-		"check that no record satisfies this `expression`, nor a row inside a change event")
-	flags.StringVar(&f.records.filter.Value, "search", "",
-		"check that no key, value, header or column name contains this `text`")
-	flags.BoolVarP(&f.records.filter.IgnoreCase, "ignore-case", "i", false, "let --search ignore upper and lower case")
+	flags.StringArrayVar(&f.records.expressions, "filter", nil,
+		"check that no record satisfies this `expression`, nor a row inside a change event; repeatable")
+	flags.StringArrayVar(&f.records.texts, "search", nil,
+		"check that no key, value, header or column name contains this `text`; repeatable")
+	flags.BoolVarP(&f.records.ignoreCase, "ignore-case", "i", false, "let --search ignore upper and lower case")
 	flags.DurationVar(&f.options.Grace, "grace", time.Minute,
 		"how long running queries keep their files; at least korvet.storage.remote.metadata-max-age applies")
 	flags.StringSliceVar(&f.options.Accept, "accept", nil,
@@ -82,11 +83,13 @@ The command needs write access to the object store and Redis, with a broker's se
 	return cmd
 }
 
-func (f *eraseFlags) validate(cmd *cobra.Command) error {
-	for _, name := range []string{"filter", "search"} { // as after a shell variable that is not set
-		if flag := cmd.Flag(name); flag.Changed && strings.TrimSpace(flag.Value.String()) == "" {
-			return fmt.Errorf("--%s is empty, so it would check nothing", name)
-		}
+func (f *eraseFlags) validate() error {
+	isBlank := func(text string) bool { return strings.TrimSpace(text) == "" } // as is a shell variable that is not set
+	switch {
+	case slices.ContainsFunc(f.records.expressions, isBlank):
+		return errors.New("--filter is empty, so it would check nothing")
+	case slices.ContainsFunc(f.records.texts, isBlank):
+		return errors.New("--search is empty, so it would check nothing")
 	}
 
 	for _, place := range f.options.Accept {
@@ -127,12 +130,7 @@ func (f *eraseFlags) run(ctx context.Context, e *env, name string) error {
 	decoder := messages.NewDecoder(registry)
 	decoder.UseSubjects(registry, target.Topic.Name, target.Topic.Config.Subjects())
 
-	filter := &f.records.filter
-	f.options.Search = erase.Search{
-		Text: filter.Value, IgnoreCase: filter.IgnoreCase, Expression: filter.Expression,
-		Decoder: decoder,
-	}
-
+	f.options.Searches = f.searches(decoder)
 	report, err := target.Run(ctx, f.options)
 	if err != nil {
 		return err
@@ -145,6 +143,28 @@ func (f *eraseFlags) run(ctx context.Context, e *env, name string) error {
 		return errIncomplete
 	}
 	return nil
+}
+
+// searches returns one search for each value of --filter and --search, so that a misspelt one fails its trial on the
+// deleted rows. A single --filter with a single --search is one search, which passes if either matches.
+func (f *eraseFlags) searches(decoder *messages.Decoder) (all []erase.Search) {
+	for i, condition := range f.records.conditions {
+		name := fmt.Sprintf("--filter number %d", i+1)
+		all = append(all, erase.Search{Name: name, Expression: condition.Expression, Decoder: decoder})
+	}
+	for i, text := range f.records.texts {
+		name := fmt.Sprintf("--search number %d", i+1)
+		all = append(all, erase.Search{Name: name, Text: text, IgnoreCase: f.records.ignoreCase, Decoder: decoder})
+	}
+
+	if len(f.records.conditions) == 1 && len(f.records.texts) == 1 {
+		all[1].Expression = all[0].Expression
+		all = all[1:]
+	}
+	if len(all) == 1 {
+		all[0].Name = "the check"
+	}
+	return all
 }
 
 func printErasure(out io.Writer, r *erase.Report, asJSON bool) error {

@@ -26,6 +26,7 @@ func TestErasureIsNotCompleteWhileBytesRemain(t *testing.T) {
 	var running sync.WaitGroup
 	for topic, scenario := range map[string]func(*erasing){
 		"tombstone": listsATombstone,
+		"repeated":  appliesEveryCheck,
 		"header":    listsAHeader,
 		"column":    listsAColumn,
 		"upload":    listsAnUnfinishedUpload,
@@ -60,6 +61,18 @@ func listsATombstone(x *erasing) {
 	x.requireRemaining(x.erase("--grace", "0", "--filter", byValue), erase.PlaceTombstones)
 	x.requireRemaining(x.erase("--grace", "0", "--filter", byValue, "--search", x.customer), erase.PlaceTombstones)
 	x.requireRemaining(x.erase("--grace", "0", "--filter", `key == "another"`))
+}
+
+func appliesEveryCheck(x *erasing) {
+	x.add(6, true)
+	x.awaitCopied()
+	byValue := fmt.Sprintf("value.customer == %q", x.customer)
+	x.requireRemaining(x.erase("--grace", "0", "--search", x.customer, "--search", "nobody"), erase.PlaceRecords)
+	x.requireRemaining(x.erase("--grace", "0", "--filter", byValue, "--filter", `key == "nobody"`), erase.PlaceRecords)
+
+	x.deleteByPosition()
+	x.requireRemaining(x.erase("--grace", "0", "--search", "misspelt", "--search", x.customer), erase.PlaceCheck)
+	x.requireRemaining(x.erase("--grace", "0", "--search", x.customer[1:], "--search", x.customer))
 }
 
 func listsAHeader(x *erasing) {

@@ -18,24 +18,25 @@ import (
 
 // The places that may hold erased rows after the worker has finished, or while it has not.
 const (
-	PlaceWorker      = "worker"
-	PlaceRecords     = "records"
-	PlaceCheck       = "check"
-	PlaceUnreadable  = "unreadable"
-	PlaceTombstones  = "tombstones"
-	PlaceColumns     = "columns"
-	PlaceRefs        = "refs"
-	PlaceL0          = "l0"
-	PlaceStore       = "store"
-	PlaceRedisFiles  = erasure.PlaceRedisFiles
-	PlaceDeadLetters = "dead-letters"
-	PlaceMirror      = "mirror"
+	PlaceWorker       = "worker"
+	PlaceRecords      = "records"
+	PlaceCheck        = "check"
+	PlaceUnreadable   = "unreadable"
+	PlaceTombstones   = "tombstones"
+	PlaceDeleteEvents = "delete-events"
+	PlaceColumns      = "columns"
+	PlaceRefs         = "refs"
+	PlaceL0           = "l0"
+	PlaceStore        = "store"
+	PlaceRedisFiles   = erasure.PlaceRedisFiles
+	PlaceDeadLetters  = "dead-letters"
+	PlaceMirror       = "mirror"
 )
 
 // Acceptable lists the places that an operator may declare to be dealt with.
 var Acceptable = []string{
-	PlaceRecords, PlaceCheck, PlaceUnreadable, PlaceTombstones, PlaceColumns, PlaceRefs, PlaceL0, PlaceStore,
-	PlaceRedisFiles, PlaceDeadLetters, PlaceMirror,
+	PlaceRecords, PlaceCheck, PlaceUnreadable, PlaceTombstones, PlaceDeleteEvents, PlaceColumns, PlaceRefs, PlaceL0,
+	PlaceStore, PlaceRedisFiles, PlaceDeadLetters, PlaceMirror,
 }
 
 // correctTheCheck is the advice for a search that could not have matched.
@@ -64,8 +65,8 @@ type Report struct {
 	Rewritten   int          `json:"files_rewritten"`
 	Deleted     int          `json:"files_deleted"`
 	RedisFiles  []string     `json:"redis_rewritten"` // the servers whose files on disk were written anew
-	Searched    bool         `json:"searched"`        // the table's records were compared with Options.Search
-	Proven      bool         `json:"search_proven"`   // it has matched where rows were deleted
+	Searched    bool         `json:"searched"`        // the table's records were compared with Options.Searches
+	Proven      bool         `json:"search_proven"`   // each has matched where rows were deleted
 	Remaining   []Remainder  `json:"remaining"`
 }
 
@@ -73,7 +74,7 @@ type Report struct {
 type Options struct {
 	Grace    time.Duration // for running queries
 	Accept   []string      // of Acceptable
-	Search   Search
+	Searches []Search      // none of which may match
 	Progress func(string)
 }
 
@@ -91,7 +92,7 @@ type Target struct {
 // Run requests an erasure and waits for it. If ctx ends first, the worker continues, and the report says how far it is.
 func (t *Target) Run(ctx context.Context, o Options) (*Report, error) {
 	r := &Report{Topic: t.Topic.Name, RedisFiles: []string{}, Remaining: []Remainder{}}
-	places := &survey{Target: t, options: &o, check: newCheck(o.Search), report: r}
+	places := &survey{Target: t, options: &o, checks: newChecks(o.Searches), report: r}
 	proceed, err := places.trySearch(ctx)
 	if !proceed {
 		return r, err
@@ -104,7 +105,7 @@ func (t *Target) Run(ctx context.Context, o Options) (*Report, error) {
 	s, failure := t.Await(ctx, &e, o.Grace, o.Progress)
 
 	// The search reads only the table. If the request has joined an earlier erasure, newer records may not be there yet.
-	if s != nil && !o.Search.isEmpty() && !e.Covers(s, logEnds) {
+	if s != nil && len(o.Searches) > 0 && !e.Covers(s, logEnds) {
 		e, _, err = t.Request(ctx, o.Grace)
 		if err != nil {
 			return nil, err

@@ -14,31 +14,36 @@ import (
 // trySearch reports whether the erasure may begin. With a search that has failed its trial it may not, because it would
 // destroy the only rows on which a corrected search can be tried.
 func (s *survey) trySearch(ctx context.Context) (proceed bool, _ error) {
-	if s.options.Search.isEmpty() {
+	if len(s.checks) == 0 {
 		return true, nil
 	}
 
 	s.options.Progress("trying the search on the deleted rows")
-	result, err := s.try(ctx, s.check)
-	switch {
-	case ctx.Err() != nil:
-		s.add(PlaceWorker, "the command was stopped before it had requested the erasure", repeatForLonger)
-		return false, nil
-	case err != nil:
-		return false, err
+	results := map[trial]int{}
+	for _, c := range s.checks {
+		result, err := s.try(ctx, c)
+		switch {
+		case ctx.Err() != nil:
+			s.add(PlaceWorker, "the command was stopped before it had requested the erasure", repeatForLonger)
+			return false, nil
+		case err != nil:
+			return false, err
+		case result == failed:
+			s.addFailedTrial(c)
+		}
+		results[result]++
 	}
 
-	s.report.Proven = result == passed
-	if result != failed {
-		return true, nil
-	}
+	s.report.Proven = results[passed] == len(s.checks)
+	return results[failed] == 0 || slices.Contains(s.options.Accept, PlaceCheck), nil
+}
 
-	what := "the check matches none of the deleted rows, so it would not find a missed one either"
-	if flaw := s.check.flaw(); flaw != "" {
+func (s *survey) addFailedTrial(c *check) {
+	what := c.Name + " matches none of the deleted rows, so it would not find a missed one either"
+	if flaw := c.flaw(); flaw != "" {
 		what += ": " + flaw
 	}
 	s.add(PlaceCheck, what, correctTheCheck)
-	return slices.Contains(s.options.Accept, PlaceCheck), nil
 }
 
 // checkRecords looks for records that the DELETE could not see, or that were deleted too late for the erasure.
@@ -87,7 +92,7 @@ func (set fileSet) add(files *tables.Files) {
 }
 
 func (s *survey) checkRows(ctx context.Context, files fileSet) error {
-	if s.options.Search.isEmpty() {
+	if len(s.checks) == 0 {
 		s.addUnsearched()
 		return nil
 	}
@@ -102,8 +107,10 @@ func (s *survey) checkRows(ctx context.Context, files fileSet) error {
 	s.addRows(PlaceRecords, &found[matching], "matching rows", "delete them, and repeat the command")
 	s.addRows(PlaceCheck, &found[similar], "rows that have what you seek in another field, spelling or encoding",
 		"look at them, delete the person's and repeat the command; if only others' are left, give --accept "+PlaceCheck)
-	if flaw := s.check.flaw(); flaw != "" {
-		s.add(PlaceCheck, flaw, correctTheCheck)
+	for _, c := range s.checks {
+		if flaw := c.flaw(); flaw != "" {
+			s.add(PlaceCheck, flaw, correctTheCheck)
+		}
 	}
 	if rows := &found[unreadable]; rows.count > 0 {
 		s.add(PlaceUnreadable, rows.describe("rows that are binary, or lack the structure that --filter expects"),
@@ -131,33 +138,9 @@ func (s *survey) addUnsearched() {
 	}
 }
 
-func (s *survey) checkTombstones(ctx context.Context, files fileSet) error {
-	if s.options.Search.readsKeys() {
-		found, err := s.search(ctx, files)
-		switch {
-		case found[matching].count > 0:
-			s.addTombstones(found[matching].describe("matching tombstones"))
-		case found[similar].count > 0:
-			s.addTombstones(found[similar].describe("tombstones with a similar key"))
-		case found[unreadable].count > 0:
-			s.addTombstones(found[unreadable].describe("tombstones whose key cannot be read"))
-		}
-		return err
-	}
-
-	for _, list := range files {
-		if len(list) > 0 {
-			s.addTombstones("tombstones, which a DELETE does not see, may have the keys; " +
-				"--search checks them, as does a --filter that names the key")
-			break
-		}
-	}
-	return nil
-}
-
 // checkColumns looks for typed columns that were named after a person, who was a field's name in some JSON value.
 func (s *survey) checkColumns() error {
-	names, err := s.state.ColumnsNamed(s.options.Search.matchesName)
+	names, err := s.state.ColumnsNamed(s.checks.matchName)
 	if len(names) > 0 {
 		s.add(PlaceColumns, "the table's schema has the text in the columns "+strings.Join(names, ", "),
 			"only with the topic: copy its records to a new one, and delete it")
@@ -165,16 +148,9 @@ func (s *survey) checkColumns() error {
 	return err
 }
 
-func (s *survey) addTombstones(what string) {
-	left := s.add(PlaceTombstones, what, "consumers need them for delete.retention.ms; repeat the command after that")
-	if c := &s.Topic.Config; c.Compact {
-		left.EndsMs = s.erasure.StageMs + c.DeleteRetentionMs + c.DeleteRetentionMs/4 // they expire by the file
-	}
-}
-
 // search sorts the rows of files by their verdict.
 func (s *survey) search(ctx context.Context, files fileSet) (found [verdicts]rowList, _ error) {
-	err := s.scan(ctx, s.check, files, func(v verdict, r *kgo.Record) error {
+	err := s.scan(ctx, s.checks, files, func(v verdict, r *kgo.Record) error {
 		found[v].add(r.Partition, r.Offset)
 		return nil
 	})

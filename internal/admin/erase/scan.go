@@ -55,9 +55,9 @@ func (l *rowList) condition() string {
 	return strings.Join(terms, " OR ")
 }
 
-// scan judges the rows of files, and calls found for those that are not unrelated. It ignores position deletes, since
-// the files still hold the bytes of those rows.
-func (t *Target) scan(ctx context.Context, c *check, files fileSet, found func(verdict, *kgo.Record) error) error {
+// scan judges the rows of files, and calls found for each. It ignores position deletes, since the files still
+// hold the bytes of those rows.
+func (t *Target) scan(ctx context.Context, c checks, files fileSet, found func(verdict, *kgo.Record) error) error {
 	for _, p := range slices.Sorted(maps.Keys(files)) {
 		err := t.Table.Rows(ctx, &tables.Files{}, files[p], func(row *datafile.Row) error {
 			r, err := t.recordOf(p, row)
@@ -66,11 +66,8 @@ func (t *Target) scan(ctx context.Context, c *check, files fileSet, found func(v
 			}
 
 			v, err := c.judge(ctx, r)
-			switch {
-			case err != nil:
+			if err != nil {
 				return fmt.Errorf("offset %d: %w", row.Offset, err)
-			case v == unrelated:
-				return nil
 			}
 			return found(v, r)
 		})
@@ -112,7 +109,7 @@ func (t *Target) try(ctx context.Context, c *check) (trial, error) {
 	result := untried
 	err = tables.Eraser{Table: t.Table}.EachDeletion(ctx, s, func(files map[int32][]tables.File) error {
 		result = failed
-		return t.scan(ctx, c, files, func(v verdict, _ *kgo.Record) error {
+		return t.scan(ctx, checks{c}, files, func(v verdict, _ *kgo.Record) error {
 			if v == matching {
 				return errFound
 			}

@@ -21,7 +21,7 @@ type survey struct {
 	state   *tables.State
 	erasure *tables.Erasure
 	options *Options
-	check   *check
+	checks  checks
 	report  *Report
 }
 

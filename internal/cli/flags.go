@@ -103,6 +103,7 @@ func (e *env) warnAboutNames(kind string, names ...string) {
 // parseTopicConfigs reads --config name=value flags.
 func parseTopicConfigs(flags []string, warn func(string)) (map[string]*string, error) {
 	configs := map[string]*string{}
+	given := newSingleValues(warn)
 	for _, flag := range flags {
 		name, text, ok := strings.Cut(flag, "=")
 		name = units.Trim(name)
@@ -119,6 +120,7 @@ func parseTopicConfigs(flags []string, warn func(string)) (map[string]*string, e
 		if warning := topics.SettingWarning(name, text); warning != "" {
 			warn(warning)
 		}
+		given.add("--config "+name, value)
 		configs[name] = &value
 	}
 	return configs, nil

@@ -33,6 +33,7 @@ const (
 type env struct {
 	vars     []string // environment variables
 	settings []string // --korvet.* flags
+	args     []string // the rest of the command line
 	in       io.Reader
 	out      io.Writer // standard output, with control characters escaped
 	rawOut   io.Writer // standard output as it is
@@ -56,9 +57,12 @@ func (s childStatus) Error() string { return fmt.Sprintf("exit status %d", int(s
 func Run(args, vars []string, in io.Reader, out, stderr io.Writer) int {
 	settings, args := config.SplitFlags(args)
 	checked := &checkedWriter{out: out}
-	root := newRoot(&env{vars: vars, settings: settings, in: in, out: escape.Writer(checked), rawOut: out, err: stderr,
-		serviceFile: serviceFile, httpPort: "8080"})
-	root.SetArgs(protectComments(root, args))
+	e := &env{vars: vars, settings: settings, in: in, out: escape.Writer(checked), rawOut: out, err: stderr,
+		serviceFile: serviceFile, httpPort: "8080"}
+	root := newRoot(e)
+	e.args = protectComments(root, args)
+	root.SetArgs(e.args)
+
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	signals := make(chan os.Signal, 1)
@@ -116,6 +120,7 @@ func newRoot(e *env) *cobra.Command {
 				name, _, _ := strings.Cut(e.settings[0], "=") // the value may be a password
 				return usageError{fmt.Errorf("%s takes no settings: remove %s", cmd.CommandPath(), name)}
 			}
+			e.warnOfRepeatedFlags(cmd.Flags())
 			e.resolveConnections(cmd.Flags())
 			return nil
 		},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -163,33 +164,68 @@ func newSchemasGet(e *env) *cobra.Command {
 func newSchemasDelete(e *env) *cobra.Command {
 	var f schemasFlags
 	cmd := &cobra.Command{
-		Use: "delete SUBJECT", Short: "Delete a subject or one of its versions",
-		Long: `Delete a subject or one of its versions. Consumers can still read the schemas by id,
+		Use: "delete SUBJECT", Short: "Delete a subject or some of its versions",
+		Long: `Delete a subject or some of its versions. Consumers can still read the schemas by id,
 unless --permanent is set.`,
 	}
-	version := cmd.Flags().String("version", "", "delete only this `version`")
+	versions := cmd.Flags().StringArray("version", nil, "delete only this `version`; repeatable")
 	permanent := cmd.Flags().Bool("permanent", false, "also stop serving the schemas by id")
-	return f.bind(e, cmd, 1, 1, func(ctx context.Context, r schemas.Registry, args []string) (err error) {
+	return f.bind(e, cmd, 1, 1, func(ctx context.Context, r schemas.Registry, args []string) error {
 		subject := args[0]
-		number := 0
-		if cmd.Flags().Changed("version") {
-			number, err = parseVersion("--version", *version)
-			if err != nil {
-				return err
-			}
+		numbers, err := versionsToDelete(*versions)
+		if err != nil {
+			return err
 		}
+
 		address, _ := f.registry.url(e, &f.connection) // bind has checked it
 		f.connection.announceAt(e, "registry", address.String())
-		deleted, err := r.Delete(ctx, subject, number, *permanent)
-		if schemas.IsSoftDeleted(err) {
-			return fmt.Errorf("delete from subject %s: already deleted; --permanent also stops serving it by id", subject)
-		} else if err != nil {
+		deleted, err := deleteVersions(ctx, r, subject, numbers, *permanent)
+		if err != nil {
 			return fmt.Errorf("delete from subject %s: %w", subject, err)
 		}
+
 		if f.json {
 			return printJSON(e.out, map[string]any{"subject": subject, "versions": deleted, "permanent": *permanent})
 		}
 		_, err = fmt.Fprintf(e.out, "Deleted %s of subject %s.\n", count(len(deleted), "version"), escape.Line(subject))
 		return err
 	})
+}
+
+// versionsToDelete reads the values of --version. Without any it returns 0, which stands for the whole subject.
+func versionsToDelete(texts []string) (numbers []int, _ error) {
+	if len(texts) == 0 {
+		return []int{0}, nil
+	}
+	for _, text := range texts {
+		number, err := parseVersion("--version", text)
+		if err != nil {
+			return nil, err
+		}
+		numbers = append(numbers, number)
+	}
+
+	slices.Sort(numbers) // schemas.Latest comes first, since another deletion could change what it means.
+	return slices.Compact(numbers), nil
+}
+
+func deleteVersions(ctx context.Context, r schemas.Registry, subject string, numbers []int, permanent bool) ([]int, error) {
+	deleted := []int{}
+	for _, number := range numbers {
+		if slices.Contains(deleted, number) { // It was the latest.
+			continue
+		}
+
+		more, err := r.Delete(ctx, subject, number, permanent)
+		if schemas.IsSoftDeleted(err) {
+			err = errors.New("already deleted; --permanent also stops serving it by id")
+		}
+		if err != nil && len(deleted) > 0 {
+			return nil, fmt.Errorf("version %d, after deleting %v: %w", number, deleted, err)
+		} else if err != nil {
+			return nil, err
+		}
+		deleted = append(deleted, more...)
+	}
+	return deleted, nil
 }

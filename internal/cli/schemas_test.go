@@ -86,6 +86,11 @@ func TestSchemasEncodeAndDecodeRecords(t *testing.T) {
 		exitOK)
 	s.prints("consume prices -e -d -K ="+registry, price+"\n")
 
+	for _, kind := range []string{`"int"`, `"long"`, `"double"`} {
+		s.expect(kind, "schemas register numbers - --type avro"+registry, exitOK)
+	}
+	s.expect("", "schemas delete numbers --version 3 --version latest --version 1 --json"+registry, exitOK, `\[\s*3,\s*1\s*\]`)
+	s.expect("", "schemas delete numbers --permanent"+registry, exitOK)
 	s.expect("", "schemas delete money"+registry, exitError, "referenc")
 	s.expect("", "schemas delete orders-value --version latest --permanent --json"+registry, exitOK, `\[\s*2\s*\]`)
 	s.expect("", "schemas delete orders-value"+registry, exitOK, "Deleted 1 version")

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/internal/security/securitytest"
 )
 
 func TestProduceFindsTheKeysOfACompactedTopic(t *testing.T) {
@@ -32,4 +33,24 @@ func TestProduceFindsTheKeysOfACompactedTopic(t *testing.T) {
 			t.Errorf("%s has %v, want %s", topic, got, want)
 		}
 	}
+}
+
+func TestProduceSaysThatItMayNotLookForAKey(t *testing.T) {
+	t.Parallel()
+	redis := "--korvet.redis.uri=" + redistest.Start(t).URI()
+	for _, user := range []string{"admin", "writer"} {
+		shell{t: t}.expect("a-password", "users create --password-stdin "+user+" "+redis, exitOK)
+	}
+	s, _ := startShell(t, redis, "--korvet.broker.sasl.enabled", "--korvet.broker.acl.enabled",
+		"--korvet.broker.super-users=User:admin")
+	as := " --sasl-password-file " + securitytest.WriteFile(t, "a-password") + " --sasl-username "
+	grant := "acls add --allow-principal User:writer --topic users" + as + "admin --operation "
+	s.expect("", "topics create users -p 2 -c cleanup.policy=compact"+as+"admin", exitOK)
+
+	s.expect("", grant+"write", exitOK)
+	s.expect("a:1", "produce users -K : -p -1"+as+"writer", exitOK, "^produced 1")
+	s.expect("a:2", "produce users -K :"+as+"writer", exitOK, "cannot read the topic's settings", "produced 1")
+
+	s.expect("", grant+"DescribeConfigs", exitOK)
+	s.expect("a:", "produce users -K : -Z"+as+"writer", exitOK, "partitions failed: .*AUTHORIZATION", "produced 1")
 }

@@ -106,8 +106,8 @@ func newTablesVerify(e *env) *cobra.Command {
 		Use:   "verify TOPIC",
 		Short: "Check a topic's table for damaged or missing records",
 		Long: `Read every data file of a topic's table. Check it against the table's metadata, look for missing offsets, and compare
-the records that are still in Redis byte for byte. In a table of latest rows, find the keys that are in several
-partitions. The exit code is 1 if it finds a problem.` + tablesHelp + settingsHelp,
+the records that are still in Redis byte for byte. The exit code is 1 if it finds a problem.
+In a table of latest rows, it also warns of keys that have rows in several partitions.` + tablesHelp + settingsHelp,
 		Example: `  korvet tables verify orders --config korvet.yml --json`,
 		Args:    oneTopic,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -175,7 +175,6 @@ func (f *tablesFlags) verify(ctx context.Context, e *env, s *inspect.Source, nam
 	}
 	reports := []*inspect.Report{}
 	problems := 0
-	advice := "see the report"
 	for _, t := range list {
 		if t.State == inspect.StateNone {
 			return fmt.Errorf("topic %s has no table yet: check that a storage worker is running, and try again later",
@@ -189,15 +188,13 @@ func (f *tablesFlags) verify(ctx context.Context, e *env, s *inspect.Source, nam
 		}
 		reports = append(reports, report)
 		problems += len(report.Problems)
-		if len(report.Problems) > 0 && report.SplitKeys == nil {
-			advice = "see the report, and restore damaged or missing files from a backup"
-		}
 	}
 	if err := (tablesPrinter{out: e.out, json: f.json}).verified(reports); err != nil {
 		return err
 	}
 	if problems > 0 {
-		return fmt.Errorf("found %s: %s", count(problems, "problem"), advice)
+		return fmt.Errorf("found %s: see the report, and restore damaged or missing files from a backup",
+			count(problems, "problem"))
 	}
 	return nil
 }

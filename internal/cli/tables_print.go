@@ -333,7 +333,7 @@ func (p tablesPrinter) verified(reports []*inspect.Report) error {
 			}
 			fmt.Fprintf(p.out, "PROBLEM %s: %s\n", place, one.What)
 		}
-		p.splitKeys(r.SplitKeys)
+		p.splitKeys(r.Table, r.SplitKeys)
 		if r.More > 0 {
 			fmt.Fprintf(p.out, "and %d more\n", r.More)
 		}
@@ -345,11 +345,12 @@ func (p tablesPrinter) verified(reports []*inspect.Report) error {
 	return err
 }
 
-func (p tablesPrinter) splitKeys(split *inspect.SplitKeys) {
+func (p tablesPrinter) splitKeys(table string, split *inspect.SplitKeys) {
 	if split == nil {
 		return
 	}
 
+	fmt.Fprintf(p.out, "WARNING %s: %s with rows in several partitions\n", table, count(int(split.Keys), "key"))
 	for _, example := range split.Examples {
 		key := fmt.Sprintf("%q", example.Key.Text)
 		if example.Key.Hex {

@@ -25,20 +25,22 @@ func TestVerifyFindsKeysInSeveralPartitionsAndItsCureWorks(t *testing.T) {
 	w.awaitCopiedTo(t, "user-plans", map[int32]int64{0: 2, 1: 2})
 
 	verify := []string{"tables", "verify", "user-plans", "--redis-uri", b.Redis.URI(), store}
-	out, _, _ := s.try("", append(verify, "--json")...)
+	out := s.run("", append(verify, "--json")...)
 	var reports []inspect.Report
 	if err := json.Unmarshal([]byte(out), &reports); err != nil || reports[0].SplitKeys == nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 
 	cure := reports[0].SplitKeys.Cure
-	out, _, status := s.try("", verify...)
-	if status != 1 || !strings.Contains(out, `"a" is in partitions [0 1]`) || !strings.Contains(out, cure) {
-		t.Errorf("status %d: %s", status, out)
+	out = s.run("", verify...)
+	if !strings.Contains(out, `"a" is in partitions [0 1]`) || !strings.Contains(out, cure) {
+		t.Errorf("the report lacks the key or the cure: %s", out)
 	}
 
 	s.run("", "sql", cure)
-	s.run("", verify...)
+	if out := s.run("", verify...); strings.Contains(out, "several partitions") {
+		t.Errorf("after the cure: %s", out)
+	}
 	if out := s.run("", "sql", "--csv", `SELECT n FROM korvet."`+reports[0].Table+`" ORDER BY n`); out != "n\n2\n3\n4\n" {
 		t.Errorf("after the cure, the table has %q", out)
 	}

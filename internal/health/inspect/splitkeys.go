@@ -47,7 +47,6 @@ func (s *Source) verifyKeysAcrossPartitions(ctx context.Context, t *Table, r *Re
 
 	split.Cure = deleteOlderRows(s.Settings.Namespace, t)
 	r.SplitKeys = &split
-	r.problem(Problem{Partition: -1, Offset: -1, What: fmt.Sprintf("keys with rows in several partitions: %d", split.Keys)})
 	return nil
 }
 

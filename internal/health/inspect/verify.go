@@ -30,7 +30,7 @@ type Report struct {
 	Compacted int64 `json:"compacted,omitempty"`
 	// Compaction is that of the table.
 	Compaction *Compaction `json:"compaction,omitempty"`
-	// SplitKeys has the details of one of the problems, if keys have rows in several partitions.
+	// SplitKeys is not among the problems, because an application may use a key in several partitions on purpose.
 	SplitKeys *SplitKeys `json:"split_keys,omitempty"`
 	// More counts problems and holes beyond those that are listed.
 	More int64 `json:"more,omitempty"`

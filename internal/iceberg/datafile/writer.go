@@ -16,7 +16,7 @@ import (
 type Options struct {
 	PageBytes     int  // all columns start a new page after this many bytes of keys, values and headers
 	RowGroupBytes int  // likewise for a row group, which is buffered in memory, compressed
-	KeyBloom      bool // write a bloom filter of the keys, with ten bits per row
+	KeyBloom      bool // write a bloom filter of the keys, with ten or twenty bits per row
 	KeyBounds     bool // measure the keys too, as the last of Summary.Typed
 	Dense         bool // typed columns get pages of their own size, and all are compressed at a higher level
 	CreatedBy     string
@@ -104,6 +104,7 @@ func newWriter(dst io.Writer, o Options, sortedBy string) *Writer {
 	}
 	if o.KeyBloom {
 		options.Filtered = o.Names.Of(KeyID)
+		options.Alias = appendKeyAsDuckDBPrints
 	}
 	w := &Writer{options: o, file: pagewriter.New(dst, schemaWith(o.Names, o.Typed), options), sliceBegan: time.Now()}
 	w.columns = w.file.Columns

@@ -19,6 +19,7 @@ type Column struct {
 	maxRepetition byte
 	maxDefinition byte
 	filtered      bool
+	alias         func(dst, value []byte) []byte // see Options.Alias
 
 	page         // the open one
 	lastSize int // of the page before it

@@ -24,6 +24,8 @@ type Options struct {
 	Codec     compress.Codec // of the columns for which the schema names none
 	SortedBy  string         // a top-level column whose values ascend, or ""
 	Filtered  string         // a top-level column of byte arrays that gets bloom filters, or ""
+	// Alias appends another form of a value, which the bloom filters hold too. It may be nil.
+	Alias func(dst, value []byte) []byte
 }
 
 // File writes one Parquet file. It buffers a row group in memory, compressed. It is not safe for concurrent use, and
@@ -51,6 +53,7 @@ func New(dst io.Writer, schema *parquet.Schema, o Options) *File {
 		c := newColumn(leaf, o.Codec)
 		topLevel := len(path) == 1
 		c.filtered = topLevel && o.Filtered != "" && path[0] == o.Filtered
+		c.alias = o.Alias
 		if topLevel && o.SortedBy != "" && path[0] == o.SortedBy {
 			f.sorting = []format.SortingColumn{{ColumnIdx: int32(leaf.ColumnIndex)}}
 		}

@@ -1,6 +1,8 @@
 package pagewriter
 
 import (
+	"bytes"
+
 	"github.com/parquet-go/parquet-go/bloom"
 	"github.com/parquet-go/parquet-go/format"
 )
@@ -10,8 +12,18 @@ const filterBits = 10
 
 // addHashes notes the values of the open page for the bloom filter.
 func (c *Column) addHashes() {
+	var alias []byte
 	for i, end := range c.offsets[1:] {
-		c.hashes = append(c.hashes, bloom.XXH64{}.Sum64(c.values[c.offsets[i]:end]))
+		value := c.values[c.offsets[i]:end]
+		c.hashes = append(c.hashes, bloom.XXH64{}.Sum64(value))
+		if c.alias == nil {
+			continue
+		}
+
+		alias = c.alias(alias[:0], value)
+		if !bytes.Equal(alias, value) {
+			c.hashes = append(c.hashes, bloom.XXH64{}.Sum64(alias))
+		}
 	}
 }
 
@@ -20,7 +32,8 @@ func (c *Column) writeFilter(out *output, meta *format.ColumnMetaData) error {
 	if !c.filtered {
 		return nil
 	}
-	filter := make(bloom.SplitBlockFilter, bloom.NumSplitBlocksOf(meta.NumValues, filterBits))
+	entries := max(meta.NumValues, int64(len(c.hashes)))
+	filter := make(bloom.SplitBlockFilter, bloom.NumSplitBlocksOf(entries, filterBits))
 	filter.InsertBulk(c.hashes)
 	c.hashes = c.hashes[:0]
 

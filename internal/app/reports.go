@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/health/durability"
 	"github.com/korvet-io/korvet/internal/health/freshness"
 	"github.com/korvet-io/korvet/internal/health/inspect"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
@@ -61,6 +63,14 @@ func (r reports) Table(ctx context.Context, access acl.Access, name string) (any
 	return r.inspect(ctx, access, func(s *inspect.Source) (any, error) { return s.Describe(ctx, name) })
 }
 
+func (r reports) Misfits(ctx context.Context, access acl.Access, query string) (any, error) {
+	var q inspect.MisfitQuery
+	if err := json.Unmarshal([]byte(query), &q); err != nil {
+		return nil, fmt.Errorf("read the query: %w", err)
+	}
+	return r.inspect(ctx, access, func(s *inspect.Source) (any, error) { return s.Misfits(ctx, q) })
+}
+
 // inspect calls read with the tables whose topics the caller may read, as the REST catalog requires.
 func (r reports) inspect(ctx context.Context, access acl.Access, read func(*inspect.Source) (any, error)) (any, error) {
 	p := r.parts
@@ -73,7 +83,10 @@ func (r reports) inspect(ctx context.Context, access acl.Access, read func(*insp
 	defer r.tableSlots.Release(1)
 
 	report, err := read(&inspect.Source{
-		Settings: p.tier.Settings, Store: p.tier.Store, Messages: p.localStore,
+		Settings: p.tier.Settings, Store: p.tier.Store, Messages: p.localStore, MaxValueBytes: p.cfg.MaxValueBytes(),
+		Columns: inspect.ColumnRules{
+			Settings: p.store.Schema(), Schemas: p.tier.Schemas, Limits: jsoncolumns.Limits(p.cfg.Storage.Remote.JSON),
+		},
 		Metadata: &metadata.Restorer{Redis: p.redis, Namespace: p.cfg.Namespace, Stale: p.cfg.Broker.StaleAfter},
 		Hides:    func(topic string) bool { return !mayReadTable(access, topic) },
 		StaleReason: func(ctx context.Context, topic string) (*freshness.Reason, error) {

@@ -56,7 +56,7 @@ func (f *topicsFlags) addActions(parent *cobra.Command) {
 		example: "  korvet topics describe orders --all",
 	}, {
 		use: "alter TOPIC...", short: "Change settings or add partitions", selected: &f.alter, names: &f.topics,
-		flags: "topic partitions table config delete-config if-exists dry-run",
+		flags: "topic partitions table config append-config delete-config if-exists dry-run",
 		example: "  korvet topics alter orders --partitions 6 --config max.message.bytes=2MB " +
 			"--delete-config retention.ms",
 	}, {

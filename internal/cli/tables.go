@@ -17,7 +17,7 @@ import (
 // tablesFlags are the flags that the subcommands of korvet tables share.
 type tablesFlags struct {
 	redisFlags
-	broker        connectionFlags // of list and describe
+	broker        connectionFlags // of list, describe and misfits
 	noRedis, json bool
 	timeout       time.Duration
 	status        *progress
@@ -25,13 +25,14 @@ type tablesFlags struct {
 
 func newTables(e *env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "tables list|describe|verify|erase|move",
+		Use:     "tables list|describe|misfits|verify|erase|move",
 		Aliases: []string{"table"},
 		Short:   "List, describe, verify and move Iceberg tables, and erase deleted rows",
 		Args:    noArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newTablesList(e), newTablesDescribe(e), newTablesVerify(e), newTablesErase(e), newTablesMove(e))
+	cmd.AddCommand(newTablesList(e), newTablesDescribe(e), newTablesMisfits(e),
+		newTablesVerify(e), newTablesErase(e), newTablesMove(e))
 	return cmd
 }
 

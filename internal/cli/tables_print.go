@@ -146,6 +146,9 @@ func printNotes(w io.Writer, d *inspect.Description) {
 	for _, u := range d.Unfilled {
 		fmt.Fprintf(w, "\n%s\n  fix: %s\n", u.Message, u.Fix)
 	}
+	for _, n := range d.Notices {
+		fmt.Fprintf(w, "\n%s\n  fix: %s\n", escape.Line(n.Summary()), escape.Line(n.Fix))
+	}
 	for _, h := range d.Hints {
 		fmt.Fprintf(w, "\n%s\n  fix: %s\n", escape.Line(h.Message), escape.Line(h.Fix))
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -25,6 +26,8 @@ type topicsFlags struct {
 	partitions                            int32
 	replicas                              int16
 	configs, deleteConfigs                []string
+	appendConfigs                         []string
+	appended                              map[string]*string // appendConfigs by name
 	ifExists, ifNotExists                 bool
 	all, long, json, dryRun               bool
 	timeout                               time.Duration
@@ -70,6 +73,8 @@ func newTopics(e *env) *cobra.Command {
 	flags.StringVar(&f.table, "table", "",
 		"give the topic a table, with columns from this `kind` of values: json, schema, debezium, debezium-flat, "+
 			"or raw for none")
+	flags.StringArrayVar(&f.appendConfigs, "append-config", nil,
+		"add entries to a setting that is a list, as `name=value`; repeatable")
 	flags.StringArrayVar(&f.deleteConfigs, "delete-config", nil,
 		"`name` of a setting to reset to its default; repeatable")
 	flags.BoolVar(&f.ifExists, "if-exists", false, "do not fail if a topic does not exist")
@@ -112,16 +117,40 @@ func (f *topicsFlags) validate(partitionsSet bool, warn func(string)) (map[strin
 		return nil, errors.New("--table applies only to create and alter")
 	case len(f.deleteConfigs) > 0 && !f.alter:
 		return nil, errors.New("--delete-config applies only to alter")
+	case len(f.appendConfigs) > 0 && !f.alter:
+		return nil, errors.New("--append-config applies only to alter")
 	case partitionsSet && f.partitions < 1:
 		return nil, fmt.Errorf("--partitions must be at least 1, not %d", f.partitions)
-	case f.alter && !partitionsSet && f.table == "" && len(f.configs)+len(f.deleteConfigs) == 0:
-		return nil, errors.New("alter needs --partitions, --table, --config or --delete-config")
+	case f.alter && !partitionsSet && f.table == "" && len(f.configs)+len(f.appendConfigs)+len(f.deleteConfigs) == 0:
+		return nil, errors.New("alter needs --partitions, --table, --config, --append-config or --delete-config")
 	}
 	configs, err := parseTopicConfigs(f.configs, warn)
 	if err != nil {
 		return nil, err
 	}
+	f.appended, err = parseAppended(f.appendConfigs)
+	if err != nil {
+		return nil, err
+	}
 	return f.withTable(configs)
+}
+
+// parseAppended joins the entries for each setting, because a request may name a setting only once.
+func parseAppended(flags []string) (map[string]*string, error) {
+	lists := map[string]*string{}
+	for _, flag := range flags {
+		name, entries, _ := strings.Cut(flag, "=")
+		name = units.Trim(name)
+		if name == "" || entries == "" {
+			return nil, fmt.Errorf("--append-config %s: write it as name=value", flag)
+		}
+
+		if earlier := lists[name]; earlier != nil {
+			entries = *earlier + "," + entries
+		}
+		lists[name] = &entries
+	}
+	return lists, nil
 }
 
 func (f *topicsFlags) run(ctx context.Context, client *kgo.Client, configs map[string]*string, p topicsPrinter) error {
@@ -165,11 +194,14 @@ func (f *topicsFlags) run(ctx context.Context, client *kgo.Client, configs map[s
 	return errors.Join(err, p.describe(list))
 }
 
-// changes combines --config and --delete-config.
+// changes combines --config, --append-config and --delete-config.
 func (f *topicsFlags) changes(configs map[string]*string) []kadm.AlterConfig {
 	var changes []kadm.AlterConfig
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
 		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: configs[name]})
+	}
+	for _, name := range slices.Sorted(maps.Keys(f.appended)) {
+		changes = append(changes, kadm.AlterConfig{Op: kadm.AppendConfig, Name: name, Value: f.appended[name]})
 	}
 	for _, name := range units.SplitEach(f.deleteConfigs, units.SplitList) {
 		changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: name})

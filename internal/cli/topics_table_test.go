@@ -37,6 +37,11 @@ func TestTopicsTableSetsWhatATableNeeds(t *testing.T) {
 		{"alter events -p 3 -c cleanup.policy=compact --dry-run", 0, []string{"keeps its old row"}, "error"},
 		{"create users --table debezium -c cleanup.policy=compact", 0, []string{"created"}, "warning"},
 		{"alter users --partitions 2", 0, []string{"warning: topic users", "keeps its old row"}, "error"},
+		{"alter plain -c remote.storage.iceberg.columns=a:long", 0, []string{"altered"}, "warning"},
+		{"alter plain --append-config remote.storage.iceberg.columns=b:decimal(9,2) " +
+			"--append-config remote.storage.iceberg.columns=c:decimal(8,2)", 0, []string{"altered"}, "warning"},
+		{"describe plain", 0, []string{"columns=a:long,b:decimal(9,2),c:decimal(8,2)"}, "error"},
+		{"alter plain --append-config retention.ms=5", 1, []string{"retention.ms"}, "altered"},
 		{"create other --table avro", 2, []string{"json, schema, debezium, debezium-flat or raw"}, "created"},
 		{"create other --table json --config remote.storage.enable=false", 2, []string{"contradicts"}, "created"},
 		{"--list --table json", 2, []string{"only to create and alter"}, "events"},

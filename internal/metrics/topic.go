@@ -49,8 +49,8 @@ func newTopicSeries(m *Metrics, max int, live func() []string) *topicSeries {
 		storedValueBytes: m.counter("korvet_storage_compressed_value_bytes_total",
 			"Size of values after compression for Redis.", "topic"),
 		unfit: m.counter("korvet_storage_archive_unfit_values_total",
-			"Copied values that no typed column holds: NaN, invalid UTF-8, a mismatch with a declared type, a "+
-				"field beyond the limits, or a record that cannot be decoded. They remain in the value column.",
+			"Copied values that no typed column holds: NaN, invalid UTF-8, text for a missing number, a mismatch with a "+
+				"declared type, a field beyond the limits, or a record that cannot be decoded. They remain in the value column.",
 			"topic"),
 	}
 }

@@ -166,3 +166,24 @@ func TestEnginesFollowNamesThatPassToOtherColumns(t *testing.T) {
 		t.Error(report)
 	}
 }
+
+func TestPrintedConditionsUseTheServersPrefix(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "file://"+t.TempDir(), "", "--korvet.storage.remote.iceberg.column-prefix=_kafka_")
+	s := newShell(t, w.broker)
+	w.createTiered("visits", "remote.storage.iceberg.value.format=json")
+	s.run(`{"partition":0,"offset":1,"who":"ada"}`+"\n"+`{"partition":0,"offset":0,"who":"bob"}`, "produce", "visits")
+	w.awaitEnd("visits", 2)
+
+	erase := []string{"tables", "erase", "visits", "--search", "ada", "--json", "--redis-uri", "redis://" + w.broker.RedisAddr}
+	out, problems, _ := s.try("", append(erase, w.args...)...)
+	var report struct{ Remaining []struct{ Where string } }
+	if err := json.Unmarshal([]byte(out), &report); err != nil || len(report.Remaining) == 0 {
+		t.Fatalf("%v: %s%s", err, out, problems)
+	}
+
+	query := `SELECT who, "offset" FROM korvet.visits WHERE ` + report.Remaining[0].Where
+	if got := s.run("", "sql", "--csv", query); got != "who,offset\nada,1\n" {
+		t.Errorf("%s gave %q", query, got)
+	}
+}

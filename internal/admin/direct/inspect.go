@@ -8,6 +8,7 @@ import (
 	"github.com/korvet-io/korvet/internal/config"
 	"github.com/korvet-io/korvet/internal/health/freshness"
 	"github.com/korvet-io/korvet/internal/health/inspect"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
@@ -17,6 +18,11 @@ import (
 func Inspector(
 	ctx context.Context, c *config.Config, version string, redis bool,
 ) (s *inspect.Source, closeAll func(), err error) {
+	settings, err := backend.TopicSchema(c)
+	if err != nil {
+		return nil, nil, err
+	}
+
 	open := OpenTables
 	if redis {
 		open = OpenStorage
@@ -30,6 +36,9 @@ func Inspector(
 		s.Metadata = o.Metadata(version)
 		s.Messages = o.Messages
 		s.StaleReason = o.staleReason
+		s.Columns = inspect.ColumnRules{
+			Settings: settings, Schemas: o.Schemas(), Limits: jsoncolumns.Limits(c.Storage.Remote.JSON),
+		}
 	}
 	return s, o.Close, nil
 }

@@ -43,6 +43,7 @@ func (d diagnosis) columns(ctx context.Context, s *direct.Storage) (findings []F
 		gaps := t.ColumnGaps(jsoncolumns.Format(topic.Config.ColumnFormat()))
 		findings = append(findings, gapFindings(topic, gaps)...)
 		findings = append(findings, movedKeyFindings(topic, t)...)
+		findings = append(findings, wrongResultFindings(topic, t)...)
 		if topic.Config.RemoteTypedColumns {
 			findings = append(findings, unfilledFindings(t)...)
 		}
@@ -64,6 +65,32 @@ func unfilledFindings(t *inspect.Table) (findings []Finding) {
 	}
 	for _, u := range t.Unfilled() {
 		findings = append(findings, check.Warn(u.Message, u.Fix))
+	}
+	return findings
+}
+
+// wrongResultFindings reports why queries of a table can give other results than its owner expects.
+func wrongResultFindings(topic *metadata.Topic, t *inspect.Table) (findings []Finding) {
+	check := Check{Area: "columns", Subject: topic.Name}
+	for _, n := range t.Notices() {
+		if n.Warning {
+			findings = append(findings, check.Warn(n.Summary(), n.Fix))
+		}
+	}
+
+	c := &topic.Config
+	holdsEvents := c.ColumnFormat().Debezium || c.ColumnFormat().Flattened
+	expires := c.Delete && (c.RetentionMs >= 0 || c.RetentionBytes >= 0)
+	if holdsEvents && c.Compact && expires {
+		findings = append(findings, check.Warn(
+			"retention removes the rows that have not changed lately, although the database still has them",
+			"set cleanup.policy=compact, and let Debezium take a new snapshot"))
+	}
+
+	if prefix, chosen := c.ColumnPrefix(); chosen && t.State == inspect.StateLive && prefix != t.Names().Prefix {
+		findings = append(findings, check.Warn(
+			fmt.Sprintf("the topic's column prefix is %q, but the table's is %q", prefix, t.Names().Prefix),
+			"wait for the storage worker's next tick; if Redis has lost a change of the setting, set it again"))
 	}
 	return findings
 }

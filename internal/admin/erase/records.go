@@ -123,7 +123,7 @@ func (s *survey) checkRows(ctx context.Context, files fileSet) error {
 func (s *survey) addRows(place string, rows *rowList, what, ends string) {
 	if rows.count > 0 {
 		left := s.add(place, rows.describe(what), ends)
-		left.Where = rows.condition()
+		left.Where = rows.condition(s.state.Names())
 	}
 }
 

@@ -43,14 +43,15 @@ func (l *rowList) describe(what string) string {
 }
 
 // condition returns SQL that selects the remembered rows, whatever their format and their columns.
-func (l *rowList) condition() string {
+func (l *rowList) condition(names datafile.Names) string {
 	var terms []string
 	for _, p := range slices.Sorted(maps.Keys(l.offsets)) {
 		var offsets []string
 		for _, offset := range l.offsets[p] {
 			offsets = append(offsets, strconv.FormatInt(offset, 10))
 		}
-		terms = append(terms, fmt.Sprintf(`("partition" = %d AND "offset" IN (%s))`, p, strings.Join(offsets, ", ")))
+		terms = append(terms, fmt.Sprintf("(%q = %d AND %q IN (%s))",
+			names.Of(datafile.PartitionID), p, names.Of(datafile.OffsetID), strings.Join(offsets, ", ")))
 	}
 	return strings.Join(terms, " OR ")
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/korvet-io/korvet/internal/health/freshness"
+	"github.com/korvet-io/korvet/internal/iceberg/notices"
 )
 
 // Description is a table with its snapshots and files.
@@ -17,7 +18,8 @@ type Description struct {
 	Unfilled []Unfilled `json:"unfilled"`
 	Hints    []Hint     `json:"hints"`
 
-	Clustering *Clustering `json:"clustering,omitempty"`
+	Notices    []notices.Notice `json:"notices"`
+	Clustering *Clustering      `json:"clustering,omitempty"`
 }
 
 // Snapshot is a commit to a table.
@@ -47,7 +49,8 @@ func (s *Source) Describe(ctx context.Context, name string) ([]Description, erro
 
 func (t *Table) describe() Description {
 	d := Description{Table: t, History: []Snapshot{}, Data: t.DataFiles(), Columns: t.Columns(),
-		Backfill: t.Backfill(), Unfilled: t.Unfilled(), Hints: t.Hints(), Clustering: t.Clustering()}
+		Backfill: t.Backfill(), Unfilled: t.Unfilled(), Hints: t.Hints(), Clustering: t.Clustering(),
+		Notices: t.Notices()}
 	for _, s := range t.History() {
 		d.History = append(d.History, Snapshot{ID: s.ID, Parent: s.Parent, At: s.AtMs,
 			Operation: s.Operation, Current: s.Current, Own: s.Own, Summary: s.Summary})

@@ -36,6 +36,8 @@ type Source struct {
 	StaleReason func(ctx context.Context, topic string) (*freshness.Reason, error)
 	// Hides reports whether a topic's tables are left out. It may be nil.
 	Hides func(topic string) bool
+	// Columns is needed only by Misfits.
+	Columns ColumnRules
 }
 
 func (s *Source) hides(topic string) bool { return s.Hides != nil && s.Hides(topic) }

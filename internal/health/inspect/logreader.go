@@ -7,27 +7,32 @@ import (
 	"fmt"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/record/compress"
 	"github.com/korvet-io/korvet/internal/storage/l0"
 	"github.com/korvet-io/korvet/internal/storage/redisstream"
 	"github.com/korvet-io/korvet/internal/storage/stored"
 )
 
-// logReader compares a partition's records below the table's end with those in Redis, in offset order.
+// logReader reads a partition's records from Redis in offset order, and compares them with rows.
 type logReader struct {
 	localStore *redisstream.Store
 	objects    *l0.Objects
 	keys       redisstream.Keys
-	from, end  int64 // the first offset that Redis serves, and the table's end
+	from, end  int64 // the range to read; begin narrows it to what Redis serves
 
-	records *stored.Reader // nil before the first read
-	ended   bool           // page is the last one
-	page    []stored.Record
-	arena   stored.Arena // holds the page's bytes
+	records   *stored.Reader // nil before the first read
+	ended     bool           // page is the last one
+	overtaken bool           // some of the range has left Redis
+	page      []stored.Record
+	arena     stored.Arena // holds the page's bytes
 
 	values       stored.ValueDecoder
 	dictionaries map[uint32]*compress.Dictionary
 }
+
+// toStableEnd is the end of a logReader that reads what a read_committed consumer would.
+const toStableEnd = -1
 
 // maxDictionaries bounds the cached dictionaries. A partition seldom has more than two.
 const maxDictionaries = 16
@@ -38,6 +43,10 @@ func (s *Source) openLog(t *Table, p *Part) *logReader {
 	if s.Messages == nil || l == nil || t.topic == nil || l.LocalStart >= p.End {
 		return nil
 	}
+	return s.newLogReader(t, p, l.LocalStart, p.End)
+}
+
+func (s *Source) newLogReader(t *Table, p *Part, from, end int64) *logReader {
 	codec, err := compress.Parse(t.topic.Configs[codecSetting])
 	if err != nil { // the topic uses the server's default, which may be unknown here
 		codec = compress.None
@@ -46,8 +55,8 @@ func (s *Source) openLog(t *Table, p *Part) *logReader {
 		localStore:   s.Messages,
 		objects:      l0.NewObjects(s.Store, s.NamespaceFolder()),
 		keys:         redisstream.NewKeys(s.Namespace, t.Topic, p.Partition),
-		from:         l.LocalStart,
-		end:          p.End,
+		from:         from,
+		end:          end,
 		values:       stored.ValueDecoder{Codec: codec, Limit: s.MaxValueBytes},
 		dictionaries: map[uint32]*compress.Dictionary{},
 	}
@@ -65,6 +74,29 @@ func (l *logReader) skip(ctx context.Context, to int64) (skipped bool, err error
 		}
 		skipped = skipped || !head.Aborted
 		l.page = l.page[1:]
+	}
+}
+
+// each calls do for the remaining records that were not aborted.
+func (l *logReader) each(ctx context.Context, do func(*record.Record) error) error {
+	for {
+		head, err := l.head(ctx)
+		if err != nil || head == nil {
+			return err
+		}
+		l.page = l.page[1:]
+		if head.Aborted {
+			continue
+		}
+
+		r := head.Record
+		r.Value, err = l.value(ctx, head)
+		if err != nil {
+			return err
+		}
+		if err := do(&r); err != nil {
+			return err
+		}
 	}
 }
 
@@ -158,6 +190,7 @@ func (l *logReader) head(ctx context.Context) (*stored.Record, error) {
 		if err != nil && !gone {
 			return nil, err
 		}
+		l.overtaken = l.overtaken || gone
 		l.ended = !more
 	}
 	return &l.page[0], nil
@@ -169,7 +202,13 @@ func (l *logReader) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	l.overtaken = status.LocalStart > max(l.from, status.LogStart)
 	l.from = max(l.from, status.LocalStart)
+	if l.end == toStableEnd {
+		l.end, _ = status.LastStable()
+	}
+
 	span := stored.Range{Keys: l.keys, Status: &status, From: l.from, End: l.end}
 	l.records = stored.NewReader(l.localStore, stored.Resolver{Source: l.objects}, span)
 	l.records.KeepAborted = true

@@ -18,6 +18,9 @@ type Column struct {
 	Role   Role
 	New    bool // not in the table until the next commit
 	Schema int  // id of the schema that its Set was read from
+	// Retyped is set if a record has turned the column into text.
+	Retyped *Retyping
+
 	kind   kind
 	origin origin
 	input  input
@@ -25,6 +28,7 @@ type Column struct {
 
 	decoding   *Decoding      // of its table; nil for the zero value
 	fixed      datafile.Names // of its table
+	rank       int            // orders the columns that one commit adds
 	firstNewID int            // the lowest of its field ids that the table does not have yet, or 0
 }
 

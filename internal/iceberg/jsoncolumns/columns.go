@@ -42,6 +42,7 @@ type Set struct {
 	list    []Column        // by id
 	fields  map[field][]int // positions in list
 	names   map[string]bool // in lower case, because engines ignore case
+	ranks   map[field]int   // see rank
 	learned map[learnedWriter]bool
 }
 
@@ -49,7 +50,7 @@ type Set struct {
 func NewSet(schema *iceberg.Schema, lastID int, limits Limits) *Set {
 	s := &Set{
 		limits: limits, schema: schema.ID, nextID: lastID + 1, fields: map[field][]int{}, names: map[string]bool{},
-		fixed: FixedNames(schema),
+		fixed: FixedNames(schema), ranks: map[field]int{},
 	}
 	byID := slices.SortedFunc(slices.Values(schema.Fields()), func(a, b iceberg.NestedField) int { return a.ID - b.ID })
 	for _, f := range slices.DeleteFunc(byID, isExpected) {
@@ -94,6 +95,7 @@ func (s *Set) SetTopic(name string) { s.topic = name }
 func (s *Set) add(c Column) {
 	c.New, c.firstNewID = true, s.nextID
 	c.Column = withIDs(c.Column, &s.nextID, true)
+	c.rank = s.rank(c.key())
 	s.insert(c)
 	s.version++
 }

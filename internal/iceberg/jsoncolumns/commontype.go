@@ -77,7 +77,7 @@ func promotes(c, wider *datafile.Column) bool {
 
 // overflow widens a decimal of the highest precision to text, because it cannot hold a value. id is the decimal's, within
 // the column of a field. Nothing changes if that column has been replaced already.
-func (s *Set) overflow(f field, id int) {
+func (s *Set) overflow(f field, id int, at Position) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	target := s.target(f)
@@ -88,8 +88,7 @@ func (s *Set) overflow(f field, id int) {
 	c := *target
 	if wider, found := withText(c.Column, id); found {
 		c.setType(wider)
-		c.origin = widened
-		s.replace(c)
+		s.widenFor(at, c)
 	}
 }
 

@@ -151,6 +151,7 @@ func (s *Set) filtered(keep func(Column) bool) *Set {
 	p := &Set{
 		limits: s.limits, format: s.format, schema: s.schema, nextID: s.nextID, version: s.version, topic: s.topic,
 		fields: map[field][]int{}, names: maps.Clone(s.names), decoding: s.decoding, fixed: s.fixed,
+		ranks: maps.Clone(s.ranks),
 	}
 	for _, c := range s.list {
 		if keep(c) {
@@ -163,7 +164,7 @@ func (s *Set) filtered(keep func(Column) bool) *Set {
 }
 
 // Evolve returns a schema whose typed columns are replaced by those of a Set that was read from it. Names keep their
-// positions, and the columns that are still expected come last.
+// positions, new columns follow in the order of their fields, and those that are still expected come last.
 func Evolve(schema *iceberg.Schema, columns []Column) *iceberg.Schema {
 	typed := map[int]bool{}
 	for _, c := range NewSet(schema, 0, Limits{}).list {
@@ -174,7 +175,8 @@ func Evolve(schema *iceberg.Schema, columns []Column) *iceberg.Schema {
 	for i, f := range fields {
 		positions[f.Name] = i
 	}
-	for _, c := range columns {
+	byRank := func(a, b Column) int { return a.rank - b.rank }
+	for _, c := range slices.SortedStableFunc(slices.Values(columns), byRank) {
 		f := iceberg.NestedField{ID: c.ID, Name: c.Name, Type: c.Type(), Doc: c.Comment()}
 		if i, ok := positions[c.Name]; ok {
 			fields[i] = f

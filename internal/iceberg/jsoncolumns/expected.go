@@ -115,7 +115,7 @@ func (s *Set) learnLatest(ctx context.Context, registry schema.Subjects, source 
 	if latest.Type.Kind == datafile.Struct { // MongoDB's documents have no schema.
 		err = s.learnType(ctx, registry, Row, &latest)
 	}
-	s.learnSchema(Operation, operation.Type, history{})
+	s.learnSchema(Operation, &part{Value: operation}, history{})
 	return true, err
 }
 

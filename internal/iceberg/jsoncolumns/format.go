@@ -84,6 +84,7 @@ type part struct {
 	present      bool   // the record has bytes for it
 	absent       bool   // it is the row of an event that has none
 
+	at      Position       // of the record
 	outcome decode.Outcome // of the key or value that it is in
 	writer  *decode.Writer // of its type, if that has a history
 }

@@ -18,7 +18,7 @@ type learnedWriter struct {
 // learnType makes the columns hold a part's type. It fails only if the registry cannot be read.
 func (s *Set) learnType(ctx context.Context, schemas schema.Source, source Source, p *part) error {
 	if p.writer == nil {
-		s.learnSchema(source, p.Type, history{})
+		s.learnSchema(source, p, history{})
 		return nil
 	}
 	key := learnedWriter{source, *p.writer}
@@ -32,7 +32,7 @@ func (s *Set) learnType(ctx context.Context, schemas schema.Source, source Sourc
 	if err != nil {
 		return err
 	}
-	s.learnSchema(source, p.Type, historyOf(source, *p.writer, p.Type, versions))
+	s.learnSchema(source, p, historyOf(source, *p.writer, p.Type, versions))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.learned == nil {
@@ -72,8 +72,8 @@ func historyOf(source Source, writer decode.Writer, own *decode.Type, versions [
 	return h
 }
 
-// learnSchema adds and changes columns so that they hold every value of a writer's type.
-func (s *Set) learnSchema(source Source, t *decode.Type, h history) {
+// learnSchema adds and changes columns so that they hold every value of a part's type.
+func (s *Set) learnSchema(source Source, p *part, h history) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	j := joiner{nameBytes: s.limits.NameBytes, leaves: leavesPerColumn * s.limits.Columns}
@@ -89,7 +89,7 @@ func (s *Set) learnSchema(source Source, t *decode.Type, h history) {
 	}
 
 	_, adds := s.format.adds(source)
-	a := assign(names, levelOf(source), t, h)
+	a := assign(names, levelOf(source), p.Type, h)
 	for i, f := range a.fields {
 		place := a.places[i]
 		j.around = []*decode.Type{a.inline}
@@ -98,7 +98,7 @@ func (s *Set) learnSchema(source Source, t *decode.Type, h history) {
 		}
 		j.changed, j.replaced = false, false
 		if column := a.matched[i]; column >= 0 {
-			s.extend(&j, s.target(keys[column]), f.Type, a.history(i))
+			s.extend(&j, s.target(keys[column]), f.Type, a.history(i), p.at)
 			continue
 		}
 
@@ -155,7 +155,7 @@ func (s *Set) addDecoded(j *joiner, source Source, f decode.Field, h history) (f
 }
 
 // extend lets a column hold a type. It keeps its ids if Iceberg allows that, and is otherwise replaced.
-func (s *Set) extend(j *joiner, target *Column, t *decode.Type, h history) {
+func (s *Set) extend(j *joiner, target *Column, t *decode.Type, h history, at Position) {
 	c := *target
 	j.onlySchemas, j.widened = c.input == schemaOnly, c.origin == widened
 	if c.origin != declared {
@@ -166,8 +166,7 @@ func (s *Set) extend(j *joiner, target *Column, t *decode.Type, h history) {
 	}
 	switch {
 	case j.replaced:
-		c.origin = widened
-		s.replace(c)
+		s.widenFor(at, c)
 	case j.changed:
 		next := s.nextID
 		c.Column = withIDs(c.Column, &s.nextID, false)

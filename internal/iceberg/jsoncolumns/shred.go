@@ -2,8 +2,6 @@ package jsoncolumns
 
 import (
 	"context"
-	"iter"
-	"slices"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 	"github.com/korvet-io/korvet/internal/iceberg/decode"
@@ -17,6 +15,9 @@ const maxBindings = 256
 
 // Shredder splits records into the columns of one data file. It is not safe for concurrent use.
 type Shredder struct {
+	// Partition is that of the next records. The set needs it to say which record has changed a column.
+	Partition int32
+
 	columns []Column
 	objects [sources]map[string]*fieldColumns // for plain JSON; nil if a source has no use for it
 	starts  [sources]fieldColumns             // come before the first member of an object
@@ -34,8 +35,13 @@ type Shredder struct {
 	bindings      [sources]map[writerType]*rootBinding
 	converter     converter
 	cells         []datafile.Cell
-	unfit         int
-	reasons       [sources]Reason // of the last record
+
+	// These describe the last record.
+	at      Position
+	unfit   int
+	reasons [sources]Reason
+	misfits []MisfitValue
+	keyForm uint32
 }
 
 // writerType is a type together with its writer, which may be nil. Two messages of one schema can share a type.
@@ -129,9 +135,11 @@ func (s *Shredder) Split(
 		return nil, false, err
 	}
 	s.begin(len(r.Key) + len(r.Value))
+	s.at = Position{s.Partition, r.Offset}
 	fits = true
 	for source := range sources {
 		p := &s.reader.parts[source]
+		p.at = s.at
 		var b *rootBinding
 		if p.Type != nil {
 			b, err = s.binding(ctx, schemas, source, p)
@@ -143,6 +151,7 @@ func (s *Shredder) Split(
 			fits = s.putPart(source, p, b) && fits
 		}
 	}
+	s.checkEvent(r)
 	return s.cells, fits, nil
 }
 
@@ -155,7 +164,10 @@ func (s *Shredder) Cells(value []byte) (cells []datafile.Cell, fits bool) {
 func (s *Shredder) begin(size int) {
 	clear(s.cells)
 	s.converter.reset(size)
-	s.unfit, s.reasons = 0, [sources]Reason{}
+	s.unfit = 0
+	s.reasons = [sources]Reason{}
+	s.misfits = s.misfits[:0]
+	s.keyForm = 0
 }
 
 // Unfit is how many values of the last record no column holds, not counting nulls. A key or value that cannot be decoded
@@ -172,12 +184,15 @@ func (s *Shredder) putPart(source Source, p *part, b *rootBinding) (fits bool) {
 	var hasColumns, counted bool
 
 	if p.object != nil && s.objects[source] != nil {
+		noted := len(s.misfits)
 		n, objectFits, valid := s.putObject(source, p.object, plain)
 		hasColumns = valid && (plain || len(s.objects[source]) > 0)
 		fits = objectFits
 		counted = valid && follows.plain && (plain || p.Type == nil)
 		if counted {
 			s.unfit += n
+		} else {
+			s.misfits = s.misfits[:noted]
 		}
 	}
 	if p.Type != nil {
@@ -214,6 +229,10 @@ func (s *Shredder) putDecoded(source Source, value decode.Value, r *rootBinding)
 
 	v.lost = 0
 	v.countUnheld(r.unheld, value.Cell)
+	if _, adds := s.format.adds(source); adds && v.lost > 0 {
+		s.note(NoColumn, 0, nil)
+	}
+
 	for i := range r.columns {
 		b, before := &r.columns[i], v.lost
 		if from := b.source.in(value.Cell); b.coerced && from.Valid {
@@ -227,6 +246,9 @@ func (s *Shredder) putDecoded(source Source, value decode.Value, r *rootBinding)
 		if !b.target {
 			v.lost = before
 		}
+		if v.lost > before {
+			s.note(Unconverted, s.columns[b.position].ID, nil)
+		}
 	}
 	if v.exceeded() {
 		s.clear(source)
@@ -238,7 +260,7 @@ func (s *Shredder) putDecoded(source Source, value decode.Value, r *rootBinding)
 // learnOverflow has the set widen a column in which a decimal has just overflowed.
 func (s *Shredder) learnOverflow(c *Column) {
 	if s.set != nil {
-		s.set.overflow(c.key(), s.converter.overflowed)
+		s.set.overflow(c.key(), s.converter.overflowed, s.at)
 	}
 	s.converter.overflowed = 0
 }
@@ -301,67 +323,5 @@ func (s *Shredder) clear(source Source) {
 		if s.columns[i].Source == source {
 			s.cells[i] = datafile.Cell{}
 		}
-	}
-}
-
-// Learn changes the set's columns so that they hold the records, and reports whether the set has changed meanwhile. It
-// stops at a record for which Split would fail. It leaves the cells of Split valid, and does not retain the records.
-func (s *Shredder) Learn(ctx context.Context, schemas schema.Source, records iter.Seq[*record.Record]) bool {
-	if s.set == nil {
-		return false
-	}
-	before := s.set.Version()
-	s.set.learnObjects(func(yield func(Source, []byte) bool) {
-		for r := range records {
-			if s.ahead.read(ctx, schemas, r) != nil {
-				return
-			}
-			for source := range sources {
-				p, follows := &s.ahead.parts[source], s.follows[source]
-				if follows.decoded && p.Type != nil {
-					if _, err := s.binding(ctx, schemas, source, p); err != nil {
-						return
-					}
-				}
-				isPlain := p.object != nil && !s.format.prefersSchema(p)
-				if follows.plain && isPlain && !yield(source, p.object) {
-					return
-				}
-			}
-		}
-	})
-	return s.set.Version() > before
-}
-
-// SplitAndLearn is Split, and has the set learn from a record that does not fit. The cells lack values if the shredder
-// is stale afterwards.
-func (s *Shredder) SplitAndLearn(ctx context.Context, schemas schema.Source, r *record.Record) ([]datafile.Cell, error) {
-	cells, fits, err := s.Split(ctx, schemas, r)
-	if err == nil && !fits {
-		s.Learn(ctx, schemas, slices.Values([]*record.Record{r}))
-	}
-	return cells, err
-}
-
-// Fit changes the columns until they hold the records as well as they can, and reports whether it changed any. One pass
-// of Learn is not enough: a double may not hold what the long before it did, and only Split finds a decimal that
-// overflows. It fails only if the registry cannot be read.
-func (s *Set) Fit(ctx context.Context, schemas schema.Source, records iter.Seq[*record.Record]) (bool, error) {
-	for changed := false; ; changed = true {
-		shredder := s.Shredder()
-		for r := range records {
-			if _, err := shredder.SplitAndLearn(ctx, schemas, r); err != nil {
-				return changed, err
-			}
-			if shredder.Stale() {
-				break
-			}
-		}
-		if !shredder.Stale() {
-			return changed, nil
-		}
-
-		shredder.Learn(ctx, schemas, records)
-		s.forgetWriters()
 	}
 }

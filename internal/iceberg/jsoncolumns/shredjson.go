@@ -16,7 +16,7 @@ type fieldColumns struct {
 	// integers is the kind of variant that takes integers up to 2^53: that of the field's oldest numeric column.
 	integers kind
 	paths    []int // columns of paths that begin with the member's name
-	only     kind  // of the target, if that is the only column and no variant (else neither a string nor a number)
+	only     kind  // of the target, if that is the only column, no variant and not retyped (else kindTyped)
 
 	// next is the member that followed this one last time, and gap the text from this one's value through the colon of
 	// that. Most records repeat an order, and comparing the gap is faster than scanning a name and looking it up.
@@ -46,7 +46,7 @@ func (s *Shredder) index(position int) {
 			f.target = position
 		}
 		f.only = kindTyped
-		if len(f.all) == 1 && c.Role != Variant {
+		if len(f.all) == 1 && c.Role != Variant && c.Retyped == nil {
 			f.only = c.kind
 		}
 		if f.integers == 0 && (c.kind == kindLong || c.kind == kindDouble) {
@@ -114,7 +114,7 @@ func (s *Shredder) putObject(source Source, object []byte, adds bool) (unfit int
 				continue
 			}
 		}
-		if held, fixed := s.putMember(f, raw); !held {
+		if held, fixed := s.putMember(f, raw, adds); !held {
 			getsNoColumn := f == nil && !adds
 			fits = fits && (fixed || getsNoColumn)
 			unfit++
@@ -146,13 +146,17 @@ func (s *Shredder) nextField(source Source, previous *fieldColumns, object []byt
 	return f, next
 }
 
-// putMember fills the cells of one field. If they do not hold the value, fixed reports that no wider column would.
-func (s *Shredder) putMember(f *fieldColumns, raw []byte) (held, fixed bool) {
+// putMember fills the cells of one field. If they do not hold the value, fixed reports that it changes no column.
+func (s *Shredder) putMember(f *fieldColumns, raw []byte, adds bool) (held, fixed bool) {
 	var m member
 	m.parse(raw)
 	if f == nil || len(f.all) == 0 {
+		if adds && m.holders != 0 {
+			s.note(NoColumn, 0, raw)
+		}
 		return m.null(), m.holders == 0
 	}
+
 	for _, i := range f.all {
 		if s.types[i] != nil {
 			s.converter.arena.ReadJSON(s.types[i], raw, &s.cells[i])
@@ -160,13 +164,23 @@ func (s *Shredder) putMember(f *fieldColumns, raw []byte) (held, fixed bool) {
 			s.cells[i] = f.cell(&s.columns[i], &m)
 		}
 	}
-	return m.null() || s.cells[f.target].Valid, m.holders == 0 || s.columns[f.target].fixedType()
+
+	switch c := &s.columns[f.target]; {
+	case m.null():
+	case !s.cells[f.target].Valid:
+		s.noteNull(c, raw)
+		return false, m.holders == 0 || c.staysFor(&m)
+	case c.kind == kindString && !c.fixedType():
+		s.noteText(c, &m)
+	}
+	return true, true
 }
 
 // putPaths fills the cells of the paths into a field, and returns how many values did not convert.
 func (s *Shredder) putPaths(f *fieldColumns, raw []byte) (unfit int) {
 	for _, i := range f.paths {
 		if found := jsonscan.Find(raw, s.columns[i].Field[len(f.name)+1:]); found != nil && !s.putCoerced(i, found) {
+			s.noteNull(&s.columns[i], found)
 			unfit++
 		}
 	}

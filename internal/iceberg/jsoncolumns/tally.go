@@ -45,8 +45,10 @@ const (
 	SchemaRevision = 1
 	// AdaptingRevision is the first one whose columns adapt to records even if the format omits them.
 	AdaptingRevision = 2
+	// MisfitRevision is the first one that counts Misfits. It changed no cells.
+	MisfitRevision = 3
 	// Revision is that of new files.
-	Revision = AdaptingRevision
+	Revision = MisfitRevision
 )
 
 // Tally counts what the typed columns of one data file lack.
@@ -55,6 +57,7 @@ type Tally struct {
 	Unfilled   [Reasons]int64 // keys and values without columns
 	Deletes    int64          // Debezium's delete events
 	Generation int64          // of the Decoding which the records were read with
+	Misfits    Misfits
 	missing    map[schema.ID]int64
 }
 
@@ -99,6 +102,11 @@ func (s *Shredder) Count(t *Tally) {
 	}
 	if s.reader.deletesRow() {
 		t.Deletes++
+	}
+
+	t.Misfits.AddKeyForm(s.keyForm)
+	for _, m := range s.misfits {
+		t.Misfits.Count(m.Misfit, 1)
 	}
 }
 

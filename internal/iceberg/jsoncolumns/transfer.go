@@ -16,13 +16,14 @@ type Portable struct {
 	Topic  string
 
 	Decoding Decoding
+	Retyped  Retypings
 }
 
 // Portable returns the set with its uncommitted changes. base is the schema that it was read from.
 func (s *Set) Portable(base *iceberg.Schema) *Portable {
 	return &Portable{
 		Schema: Evolve(base, s.Columns()), Limits: s.limits, Format: s.format, Topic: s.topic,
-		Decoding: s.decoding.orZero(),
+		Decoding: s.decoding.orZero(), Retyped: RetypingsOf(s.Columns()),
 	}
 }
 
@@ -35,6 +36,7 @@ func (p *Portable) Set() (*Set, error) {
 	s := NewSet(p.Schema, p.Schema.HighestFieldID(), p.Limits)
 	s.SetTopic(p.Topic)
 	s.SetDecoding(p.Decoding)
+	s.SetRetypings(p.Retyped)
 	s.SetFormat(p.Format)
 	return s, nil
 }

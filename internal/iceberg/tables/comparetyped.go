@@ -18,6 +18,7 @@ const typedPartSize = 64
 func typedColumns(m table.Metadata) []jsoncolumns.Column {
 	set := jsoncolumns.NewSet(m.CurrentSchema(), m.LastColumnID(), jsoncolumns.Limits{})
 	set.SetDecoding(decodingOf(m))
+	set.SetRetypings(retypingsOf(m))
 	return jsoncolumns.Without(jsoncolumns.Retired, set.Columns())
 }
 

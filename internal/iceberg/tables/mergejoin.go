@@ -17,7 +17,8 @@ import (
 // must be at least Options.RowGroupBytes / joinedGroupShare.
 const joinedGroupShare = 16
 
-// mayJoin reports whether a rewrite would keep all of a group's rows and cells, and give one file with the given tally.
+// mayJoin reports whether a rewrite would keep all of a group's rows and cells, and give one file with the given tally
+// and the sum of their misfits.
 func (r *MergeRules) mayJoin(g *mergeGroup, deleted rowSets, tally map[int]int64) bool {
 	leastBytes := int64(r.Options.RowGroupBytes / joinedGroupShare)
 	oneFile := g.clusterBy == nil && g.headEnd == 0 && g.bytes < 2*r.TargetBytes
@@ -30,7 +31,7 @@ func (r *MergeRules) mayJoin(g *mergeGroup, deleted rowSets, tally map[int]int64
 	for i := range g.files {
 		f := &g.files[i]
 		keepsRows := f.First >= next && deleted[f.Location].Count() == 0
-		keepsCells := f.Own() && !r.needsRepair(f) && maps.Equal(f.tally(), tally)
+		keepsCells := f.Own() && !r.needsRepair(f) && maps.Equal(withoutMisfits(f.tally()), tally)
 		if !keepsRows || !keepsCells || f.isRun() {
 			return false
 		}
@@ -68,10 +69,17 @@ func (fw *fileWriter) joinGroup(ctx context.Context, g *mergeGroup, deleted rowS
 	if errors.Is(joinErr, datafile.ErrUnjoinable) || errors.Is(classifyReadError(joinErr), ErrRefused) {
 		return nil, nil // an upload whose body fails leaves no object
 	}
-	if err == nil {
-		g.files = joined
+	if err != nil {
+		return []Added{a}, err
 	}
-	return []Added{a}, err
+
+	g.files = joined
+	if r.Typed {
+		for _, f := range joined {
+			addMisfits(&a.Tally.Misfits, f.tally())
+		}
+	}
+	return []Added{a}, nil
 }
 
 // joinFiles writes files as one, and fills in its summary. It returns those that it took before it had to yield.

@@ -60,6 +60,7 @@ func (fw *fileWriter) newRowWriter(
 	} else if columns.learned != nil {
 		s.Expect(*columns.learned)
 	}
+	s.Partition = a.Partition
 	o = s.FileOptions(o)
 	w := &typedRows{Writer: datafile.NewWriter(dst, a.Partition, o), ctx: ctx, schemas: fw.schemas, shredder: s}
 	if tallies {

@@ -37,6 +37,7 @@ type Overlay struct {
 	mixed iceberg.PartitionSpec
 
 	files   *Files                        // of base; nil until they are needed
+	misfits *jsoncolumns.Misfits          // of base; likewise
 	indexed bool                          // the index holds no files of other snapshots
 	removed map[string][]iceberg.DataFile // by data file: it and its delete files
 	trimmed map[string]int64              // by data file: the offset below which its rows are hidden

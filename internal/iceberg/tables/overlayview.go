@@ -39,14 +39,21 @@ func (o *Overlay) View(
 		return nil, err
 	}
 	m := o.base.version.Metadata
+	properties := viewProperties(m)
+	if len(columns) > 0 {
+		if err := o.addWarnings(ctx, properties, added); err != nil {
+			return nil, err
+		}
+	}
+
 	if len(added)+len(o.masks)+len(o.removed) == 0 && schema.ID == m.CurrentSchema().ID {
-		raw, err := o.encodeMetadata(schema, m.CurrentSnapshot())
+		raw, err := o.encodeMetadata(schema, properties, m.CurrentSnapshot())
 		return &View{Location: o.base.MetadataLocation(), Metadata: raw}, err
 	}
 	if err := o.writeMasks(ctx, options); err != nil {
 		return nil, err
 	}
-	w := &viewWriter{overlay: o, schema: schema, turns: options.Turns}
+	w := &viewWriter{overlay: o, schema: schema, properties: properties, turns: options.Turns}
 	view, err := w.write(ctx, o.change(added))
 	if err != nil {
 		return nil, fmt.Errorf("write snapshot: %w", err)
@@ -91,9 +98,10 @@ func (o *Overlay) change(added []*File) *fileChange {
 // viewWriter writes the snapshot of one view.
 type viewWriter struct {
 	snapshotWriter
-	overlay *Overlay
-	schema  *iceberg.Schema
-	turns   *datafile.Turns
+	overlay    *Overlay
+	schema     *iceberg.Schema
+	properties iceberg.Properties
+	turns      *datafile.Turns
 }
 
 func (w *viewWriter) write(ctx context.Context, change *fileChange) (*View, error) {
@@ -125,7 +133,7 @@ func (w *viewWriter) write(ctx context.Context, change *fileChange) (*View, erro
 	}
 	// ClickHouse takes the number at the start of the name for the version.
 	view := &View{Location: fmt.Sprintf("%s/%05d-%s.metadata.json", folder, w.snapshot.SequenceNumber, uuid.New())}
-	view.Metadata, err = o.encodeMetadata(w.schema, w.snapshot)
+	view.Metadata, err = o.encodeMetadata(w.schema, w.properties, w.snapshot)
 	if err != nil {
 		return nil, err
 	}
@@ -187,7 +195,9 @@ func (w *viewWriter) encodeAdded(g *manifestGroup) (manifest iceberg.ManifestFil
 }
 
 // encodeMetadata encodes a view (Iceberg spec, "Table Metadata Fields"). current is nil for an empty table.
-func (o *Overlay) encodeMetadata(schema *iceberg.Schema, current *table.Snapshot) ([]byte, error) {
+func (o *Overlay) encodeMetadata(
+	schema *iceberg.Schema, properties iceberg.Properties, current *table.Snapshot,
+) ([]byte, error) {
 	m := o.base.version.Metadata
 	atMs := m.LastUpdatedMillis() - backdating.Milliseconds()
 	schemas := []*iceberg.Schema{m.CurrentSchema()}
@@ -196,7 +206,7 @@ func (o *Overlay) encodeMetadata(schema *iceberg.Schema, current *table.Snapshot
 	}
 	fields := map[string]any{
 		"format-version": m.Version(), "table-uuid": m.TableUUID(), "location": m.Location(),
-		"last-updated-ms": atMs, "last-sequence-number": m.LastSequenceNumber(), "properties": viewProperties(m),
+		"last-updated-ms": atMs, "last-sequence-number": m.LastSequenceNumber(), "properties": properties,
 		"schemas": schemas, "current-schema-id": schema.ID,
 		"last-column-id":  max(m.LastColumnID(), schema.HighestFieldID()),
 		"partition-specs": append(slices.Clone(m.PartitionSpecs()), o.mixed), "default-spec-id": m.DefaultPartitionSpec(),

@@ -25,7 +25,8 @@ func (c *committer) commitPromotion(ctx context.Context, fence int64, r *rewrite
 		}
 
 		fenced := table.NewSetPropertiesUpdate(iceberg.Properties{fenceProperty: strconv.FormatInt(fence, 10)})
-		after, err = c.moveNames(ctx, s, fence, jsoncolumns.Evolve(s.Schema(), r.columns), []table.Update{fenced})
+		updates := append(s.retypingUpdates(r.columns), fenced)
+		after, err = c.moveNames(ctx, s, fence, jsoncolumns.Evolve(s.Schema(), r.columns), updates)
 		return err
 	})
 	return after, err
@@ -39,11 +40,10 @@ func (c *committer) commitPromotion(ctx context.Context, fence int64, r *rewrite
 func (c *committer) moveNames(
 	ctx context.Context, base *State, fence int64, schema *iceberg.Schema, more []table.Update,
 ) (*State, error) {
-	m, updates, err := base.withSchema(schema)
+	m, updates, err := base.withSchema(schema, more...)
 	if err != nil {
 		return nil, err
 	}
-	updates = append(updates, more...)
 	if m.CurrentSnapshot() == nil {
 		return c.change(ctx, base, updates)
 	}

@@ -67,6 +67,7 @@ func encodeTally(t *jsoncolumns.Tally) map[int]int64 {
 			counts[first+word] = int64(binary.BigEndian.Uint32(id.GUID[4*(word-1):]))
 		}
 	}
+	encodeMisfits(counts, &t.Misfits)
 	return counts
 }
 

@@ -28,6 +28,7 @@ func (s *State) Columns(limits jsoncolumns.Limits) *jsoncolumns.Set {
 	set := jsoncolumns.NewSet(s.version.Metadata.CurrentSchema(), s.version.Metadata.LastColumnID(), limits)
 	set.SetTopic(s.Property(topicProperty))
 	set.SetDecoding(s.Decoding)
+	set.SetRetypings(retypingsOf(s.version.Metadata))
 	return set
 }
 
@@ -79,13 +80,14 @@ func (s *State) withColumns(columns []jsoncolumns.Column) (table.Metadata, []tab
 	if schema.Equals(s.Schema()) {
 		return s.version.Metadata, nil, nil
 	}
-	return s.withSchema(schema)
+	return s.withSchema(schema, s.retypingUpdates(columns)...)
 }
 
 // withSchema returns the state's metadata with another current schema, and the updates that lead there. The
 // library's schema update cannot be used: it chooses the ids, and data files already have them.
-func (s *State) withSchema(schema *iceberg.Schema) (table.Metadata, []table.Update, error) {
+func (s *State) withSchema(schema *iceberg.Schema, more ...table.Update) (table.Metadata, []table.Update, error) {
 	updates := []table.Update{table.NewAddSchemaUpdate(schema), table.NewSetCurrentSchemaUpdate(-1)}
+	updates = append(updates, more...)
 	properties := iceberg.Properties{}
 	columns := jsoncolumns.NewSet(schema, 0, jsoncolumns.Limits{}).Columns()
 	older := typedColumns(s.version.Metadata)

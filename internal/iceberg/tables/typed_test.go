@@ -29,6 +29,7 @@ func putValues(t testing.TB, table *Table, partition int32, from int64, set *jso
 	go func() {
 		f := datafile.NewWriter(w, partition, datafile.Options{
 			PageBytes: 2000, RowGroupBytes: 20_000, CreatedBy: "test", Typed: shredder.Typed(),
+			Names: shredder.FileOptions(datafile.Options{}).Names,
 		})
 		var err error
 		for i, v := range values {

@@ -19,6 +19,7 @@ type Reports interface {
 	Cluster(ctx context.Context, access acl.Access) any
 	Tables(ctx context.Context, access acl.Access) (any, error)
 	Table(ctx context.Context, access acl.Access, name string) (any, error)
+	Misfits(ctx context.Context, access acl.Access, query string) (any, error)
 }
 
 // describeReport responds to a request for a report. It needs the ACLs of the console's pages, not DESCRIBE_CONFIGS.
@@ -44,8 +45,10 @@ func (h *configHandler) encodeReport(c *call, name string) (_ []byte, err error)
 	ctx, cancel := context.WithTimeout(c.ctx, reportwire.Timeout)
 	defer cancel()
 
+	table, isTable := strings.CutPrefix(name, reportwire.TablePrefix)
+	query, isMisfits := strings.CutPrefix(name, reportwire.MisfitsPrefix)
 	var report any
-	switch table, isTable := strings.CutPrefix(name, reportwire.TablePrefix); {
+	switch {
 	case name == reportwire.Cluster:
 		if err := c.require(acl.Describe, acl.Cluster, acl.ClusterName); err != nil {
 			return nil, err
@@ -55,6 +58,8 @@ func (h *configHandler) encodeReport(c *call, name string) (_ []byte, err error)
 		report, err = h.reports.Tables(ctx, c.access)
 	case isTable:
 		report, err = h.reports.Table(ctx, c.access, table)
+	case isMisfits:
+		report, err = h.reports.Misfits(ctx, c.access, query)
 	default:
 		return nil, nil
 	}

@@ -20,6 +20,9 @@ const (
 	Cluster     = prefix + "cluster" // korvet cluster info
 	Tables      = prefix + "tables"  // korvet tables list
 	TablePrefix = prefix + "table."  // korvet tables describe; the name of a topic or table follows
+
+	// MisfitsPrefix is that of korvet tables misfits. An inspect.MisfitQuery follows, in JSON.
+	MisfitsPrefix = prefix + "misfits."
 )
 
 // Timeout is how long a broker works on a report at most.

@@ -47,11 +47,11 @@ func (c *chunk) count(r *record.Record) {
 	c.bytes.Add(int64(len(r.Key) + len(r.Value) + len(r.Headers) + rowBytes))
 }
 
-func (c *chunk) records() iter.Seq[*record.Record] {
-	return func(yield func(*record.Record) bool) {
+func (c *chunk) records() iter.Seq2[int32, *record.Record] {
+	return func(yield func(int32, *record.Record) bool) {
 		for _, r := range c.runs {
 			for i := range r.rows {
-				if !yield(&r.rows[i].Record) {
+				if !yield(r.partition, &r.rows[i].Record) {
 					return
 				}
 			}

@@ -26,7 +26,7 @@ func (j *job) tableColumns() *jsoncolumns.Set {
 }
 
 // learn has the table's columns hold some records. It returns errNewColumns unless they did already.
-func (j *job) learn(ctx context.Context, records iter.Seq[*record.Record]) error {
+func (j *job) learn(ctx context.Context, records iter.Seq2[int32, *record.Record]) error {
 	set := j.tableColumns()
 	changed, err := set.Fit(ctx, j.Tier.Schemas, records)
 	if err != nil || !changed {

@@ -206,8 +206,8 @@ func TestColumnsAreFilledAndWidenedWhateverTheFormatBecomes(t *testing.T) {
 			send(p, `={"price":0.5}`)
 			r.copyAll(p)
 			r.expect("price", "1", "2", "0.5")
-			send(p, `={"price":"n/a"}`)
-			r.expect("price", "1", "2", "0.5", "n/a")
+			send(p, `={"price":"free"}`)
+			r.expect("price", "1", "2", "0.5", "free")
 			r.copyAll(p)
 			if r.columnType("late") != nil {
 				t.Error("a new field got a column")

@@ -77,7 +77,7 @@ func (j *job) upload(ctx context.Context, e *encoder) (p piece, err error) {
 	}
 	added := tables.Added{
 		Partition: c.runs[0].partition, Location: t.overlay.NewDataLocation(), Bytes: int64(e.out.Len()),
-		Summary: e.summary,
+		Summary: e.summary, Tally: &e.tally,
 	}
 	if err := t.store.Put(ctx, added.Location, &e.out); err != nil {
 		return p, err

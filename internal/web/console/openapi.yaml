@@ -446,6 +446,15 @@ components:
         user: {type: string}
         validate_only: {description: 'Only parse and check the request, and change nothing.', type: boolean}
       type: object
+    NoticesNotice:
+      properties:
+        column: {type: string}
+        fix: {type: string}
+        message: {type: string}
+        reason: {type: string}
+        values: {description: 'How many such values the data files have, including deleted rows.', format: int64, type: integer}
+        warning: {description: An ordinary query can give a wrong result., type: boolean}
+      type: object
     OpenTransaction:
       properties:
         age_ms: {format: int64, type: integer}
@@ -702,6 +711,7 @@ components:
         columns: {items: {$ref: '#/components/schemas/InspectColumn'}, type: array}
         hints: {description: Columns that the obvious query would miss or misread., items: {$ref: '#/components/schemas/InspectHint'}, type: array}
         location: {type: string}
+        notices: {description: 'The values that did not fit their columns, by reason.', items: {$ref: '#/components/schemas/NoticesNotice'}, type: array}
         paging: {$ref: '#/components/schemas/Paging'}
         snapshots: {description: Newest first., items: {$ref: '#/components/schemas/Snapshot'}, type: array}
         snippets: {description: Absent if the REST catalog is off., items: {$ref: '#/components/schemas/Snippet'}, type: array}

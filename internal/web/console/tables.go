@@ -15,6 +15,7 @@ import (
 	"github.com/korvet-io/korvet/internal/admin/topics"
 	"github.com/korvet-io/korvet/internal/health/freshness"
 	"github.com/korvet-io/korvet/internal/health/inspect"
+	"github.com/korvet-io/korvet/internal/iceberg/notices"
 	"github.com/korvet-io/korvet/internal/kafka/historywire"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
@@ -140,6 +141,7 @@ type tableDetail struct {
 	Warning   string           `json:"warning,omitempty"`
 
 	Unfilled []inspect.Unfilled `json:"unfilled,omitempty" doc:"The records that got no typed columns, by reason."`
+	Notices  []notices.Notice   `json:"notices,omitempty" doc:"The values that did not fit their columns, by reason."`
 	Hints    []inspect.Hint     `json:"hints,omitempty" doc:"Columns that the obvious query would miss or misread."`
 
 	Clustering *inspect.Clustering `json:"clustering,omitempty" doc:"Absent unless the table is or should be clustered."`
@@ -204,6 +206,7 @@ func getTable(q *request) (*tableDetail, error) {
 		Snippets: q.snippets(t.Name, t.Location), Warning: q.warning(cmp.Or(err, reasonsErr)),
 	}
 	d.Table.Stale = reasons[topic.ID]
+	d.Notices = t.Notices()
 	d.Clustering = t.Clustering()
 	d.Version = t.Version
 	d.Kind = topics.TableKind(&topic.Config)

@@ -122,13 +122,14 @@ func (c *Copier) widenTable(
 
 // columns splits the records of one partition into typed columns. A nil *columns does nothing.
 type columns struct {
-	set     *jsoncolumns.Set
-	schemas schema.Source
-	ahead   *valueDecoder         // decodes records ahead of the writer, to infer columns from them
-	current *jsoncolumns.Shredder // for the columns of the file being written
-	next    *jsoncolumns.Shredder // for all columns known so far
-	tally   *jsoncolumns.Tally    // of the file being written
-	fixed   bool                  // the set is a copy of another worker's, so no row may be written once it has changed
+	set       *jsoncolumns.Set
+	partition int32
+	schemas   schema.Source
+	ahead     *valueDecoder         // decodes records ahead of the writer, to infer columns from them
+	current   *jsoncolumns.Shredder // for the columns of the file being written
+	next      *jsoncolumns.Shredder // for all columns known so far
+	tally     *jsoncolumns.Tally    // of the file being written
+	fixed     bool                  // the set is a copy of another worker's, so no row may be written once it has changed
 }
 
 // errOutgrown means that a record needs a change of columns that are fixed.
@@ -146,15 +147,22 @@ func (c *columns) outgrownBy(ctx context.Context, row *datafile.Row) bool {
 	if c == nil || !c.fixed {
 		return false
 	}
-	c.set.Shredder().Learn(ctx, c.schemas, slices.Values([]*record.Record{&row.Record}))
+	c.shredder().Learn(ctx, c.schemas, slices.Values([]*record.Record{&row.Record}))
 	return c.set.Version() > 0
 }
 
-func newColumns(set *jsoncolumns.Set, schemas schema.Source, ahead *valueDecoder) *columns {
+func newColumns(set *jsoncolumns.Set, partition int32, schemas schema.Source, ahead *valueDecoder) *columns {
 	if set == nil {
 		return nil
 	}
-	return &columns{set: set, schemas: schemas, ahead: ahead}
+	return &columns{set: set, partition: partition, schemas: schemas, ahead: ahead}
+}
+
+// shredder returns one for all columns known so far.
+func (c *columns) shredder() *jsoncolumns.Shredder {
+	s := c.set.Shredder()
+	s.Partition = c.partition
+	return s
 }
 
 // begin chooses the columns of a new file from the known columns and its first rows.
@@ -162,10 +170,10 @@ func (c *columns) begin(ctx context.Context, v *valueDecoder, rows []datafile.Ro
 	if c == nil {
 		return
 	}
-	c.current = c.set.Shredder()
+	c.current = c.shredder()
 	learned := !c.fixed && c.current.Learn(ctx, c.schemas, c.records(ctx, v, rows))
 	if learned {
-		c.current = c.set.Shredder()
+		c.current = c.shredder()
 	}
 	c.next = c.current
 	c.tally = &jsoncolumns.Tally{}
@@ -225,17 +233,21 @@ func (c *columns) fileTally() *jsoncolumns.Tally {
 // outgrown learns from a row that does not fit the current file, and reports whether the next file would hold more of
 // it.
 func (c *columns) outgrown(ctx context.Context, v *valueDecoder, row *datafile.Row, rows []datafile.Row) (bool, error) {
-	if c.current.Learn(ctx, c.schemas, slices.Values([]*record.Record{&row.Record})) {
-		c.current.Learn(ctx, c.schemas, c.records(ctx, v, rows))
+	if c.current.MustLearn() {
+		c.current.Learn(ctx, c.schemas, func(yield func(*record.Record) bool) {
+			if yield(&row.Record) {
+				c.records(ctx, v, rows)(yield)
+			}
+		})
 	}
 	if c.next.Stale() {
-		c.next = c.set.Shredder()
+		c.next = c.shredder()
 	}
 	if c.next == c.current {
 		return false, nil
 	}
 	_, _, err := c.next.Split(ctx, c.schemas, &row.Record)
-	return err == nil && c.next.Unfit() < c.current.Unfit(), err
+	return err == nil && c.next.Lacking() < c.current.Lacking(), err
 }
 
 // records yields rows with decoded values, some of which v has already decoded. It stops at an unreadable one.

@@ -32,7 +32,7 @@ func newValueDecoder(d *Dependencies, r *reader, columns *jsoncolumns.Set) (*val
 	}
 	v := &valueDecoder{redis: d.Redis, reader: r, values: values}
 	ahead := *v
-	v.columns = newColumns(columns, d.Schemas, &ahead)
+	v.columns = newColumns(columns, t.Ref.Partition, d.Schemas, &ahead)
 	return v, nil
 }
 

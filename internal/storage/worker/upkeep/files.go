@@ -120,6 +120,11 @@ func (m *Maintainer) maintainFiles(
 	if err := m.warnOfClusterColumn(ctx, table, s, job, topic); err != nil {
 		return "table", err
 	}
+	if settings.Merge.Typed {
+		if err := m.logWarnings(ctx, table, s, &topic.warnings); err != nil {
+			return "table", err
+		}
+	}
 	if settings.NoDelete || m.now().Sub(topic.stableSince) < stableFor {
 		return "", nil
 	}

@@ -147,6 +147,7 @@ type topicState struct {
 	poll        bool      // this round checks for commits of other processes
 	polled      time.Time // when the last round reached this topic, by the local clock
 
+	warnings                          loggedWarnings
 	trims                             trimState
 	idleMerge                         mergeInput      // see historyMerger
 	nextReclaim, nextSweep, nextMerge time.Time       // when each operation is next due

@@ -22,6 +22,7 @@ import org.apache.avro.io.EncoderFactory;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.apache.kafka.connect.data.SchemaAndValue;
 import org.apache.kafka.connect.json.JsonConverter;
 import org.apache.kafka.connect.source.SourceRecord;
 import org.apache.kafka.connect.storage.SimpleHeaderConverter;
@@ -115,14 +116,11 @@ public final class Capture {
   }
 
   private void send(String name, SourceRecord event) {
-    byte[] key = plain.fromConnectData("", event.keySchema(), event.key());
     try {
-      Map<String, byte[]> values = new HashMap<>();
-      values.put(name + "_avro", event.value() == null ? null : toAvro(name + "_avro-value", event));
-      values.put(name + "_envelope", envelope.fromConnectData("", event.valueSchema(), event.value()));
-      values.put(name + "_plain", plain.fromConnectData("", event.valueSchema(), event.value()));
-      for (Map.Entry<String, byte[]> value : values.entrySet()) {
-        ProducerRecord<byte[], byte[]> record = new ProducerRecord<>(value.getKey(), key, value.getValue());
+      for (String topic : List.of(name + "_avro", name + "_envelope", name + "_plain")) {
+        byte[] key = encode(topic, "key", new SchemaAndValue(event.keySchema(), event.key()));
+        byte[] value = encode(topic, "value", new SchemaAndValue(event.valueSchema(), event.value()));
+        ProducerRecord<byte[], byte[]> record = new ProducerRecord<>(topic, key, value);
         event.headers().forEach(
             h -> record.headers().add(h.key(), headers.fromConnectHeader("", h.key(), h.schema(), h.value())));
         producer.send(record).get();
@@ -132,15 +130,23 @@ public final class Capture {
     }
   }
 
-  private byte[] toAvro(String subject, SourceRecord event) throws IOException, InterruptedException {
-    Schema schema = avro.fromConnectSchema(event.valueSchema());
+  private byte[] encode(String topic, String part, SchemaAndValue data) throws IOException, InterruptedException {
+    if (topic.endsWith("_avro")) {
+      return data.value() == null ? null : toAvro(topic + "-" + part, data);
+    }
+    JsonConverter converter = topic.endsWith("_plain") ? plain : envelope;
+    return converter.fromConnectData("", data.schema(), data.value());
+  }
+
+  private byte[] toAvro(String subject, SchemaAndValue data) throws IOException, InterruptedException {
+    Schema schema = avro.fromConnectSchema(data.schema());
     if (!ids.containsKey(schema)) {
       ids.put(schema, register(subject, schema));
     }
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     out.write(ByteBuffer.allocate(5).put((byte) 0).putInt(ids.get(schema)).array());
     new GenericDatumWriter<>(schema).write(
-        avro.fromConnectData(event.valueSchema(), event.value()), EncoderFactory.get().directBinaryEncoder(out, null));
+        avro.fromConnectData(data.schema(), data.value()), EncoderFactory.get().directBinaryEncoder(out, null));
     return out.toByteArray();
   }
 

@@ -1,0 +1,146 @@
+package inspect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+	"github.com/korvet-io/korvet/internal/iceberg/notices"
+	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/record"
+)
+
+// maxMisfitBytes bounds the text of a listed value.
+const maxMisfitBytes = 80
+
+var errEnoughMisfits = errors.New("the limit is reached")
+
+// misfitScan splits records again, as the storage worker does, because tables store only counts.
+type misfitScan struct {
+	source *Source
+	table  *Table
+	query  MisfitQuery
+	found  []Misfit
+
+	set      *jsoncolumns.Set // learns from the uncopied records; never committed
+	columns  []jsoncolumns.Column
+	shredder *jsoncolumns.Shredder
+}
+
+func newMisfitScan(s *Source, t *Table, set *jsoncolumns.Set, q MisfitQuery) *misfitScan {
+	return &misfitScan{
+		source: s, table: t, query: q, found: []Misfit{}, set: set, columns: set.Columns(), shredder: set.Shredder(),
+	}
+}
+
+func (m *misfitScan) partition(ctx context.Context, p *Part) error {
+	t := m.table
+	start := t.found.State.TableStart(p.Partition)
+	files := slices.DeleteFunc(slices.Clone(t.files.Data[p.Partition]), func(f tables.File) bool { return m.isClean(&f) })
+	err := t.found.Open.Rows(ctx, t.files, files, func(row *datafile.Row) error {
+		if row.Offset < start {
+			return nil
+		}
+		return m.check(ctx, p.Partition, &row.Record)
+	})
+	if err != nil {
+		return err
+	}
+	return m.uncopied(ctx, p)
+}
+
+// isClean reports whether a file's tally shows that it has nothing to list.
+func (m *misfitScan) isClean(f *tables.File) bool {
+	misfits, counted := f.Misfits()
+	for kind := range misfits.Counts {
+		if m.lists(kind) {
+			return false
+		}
+	}
+	for reason, n := range f.Unfilled() {
+		if n > 0 && m.query.wants(explanations[reason].reason) {
+			return false
+		}
+	}
+	return counted && !f.NeedsBackfill(m.columns, m.table.found.State.UntypedUntil())
+}
+
+// lists reports whether the query asks for a kind of value. In a column that was turned into text, the numbers are not
+// the odd values.
+func (m *misfitScan) lists(kind jsoncolumns.Misfit) bool {
+	isRetyped := func(c jsoncolumns.Column) bool { return c.ID == kind.Column && c.Retyped != nil }
+	if kind.Cause.AsText() && slices.ContainsFunc(m.columns, isRetyped) {
+		return false
+	}
+
+	reason, _ := notices.Explain(kind.Cause)
+	return m.query.wants(reason)
+}
+
+// uncopied checks the committed records that follow the table's end.
+func (m *misfitScan) uncopied(ctx context.Context, p *Part) error {
+	if p.Log.Problem != "" {
+		return fmt.Errorf("partition %d: %s", p.Partition, p.Log.Problem)
+	}
+	if p.Log.Lag == 0 {
+		return nil
+	}
+
+	log := m.source.newLogReader(m.table, p, max(p.End, p.Log.Start), toStableEnd)
+	err := log.each(ctx, func(r *record.Record) error { return m.check(ctx, p.Partition, r) })
+	if err == nil && log.overtaken {
+		return fmt.Errorf("records of partition %d have left Redis meanwhile: repeat the command", p.Partition)
+	}
+	return err
+}
+
+func (m *misfitScan) check(ctx context.Context, partition int32, r *record.Record) error {
+	if err := m.split(ctx, partition, r); err != nil {
+		return fmt.Errorf("partition %d, offset %d: %w", partition, r.Offset, err)
+	}
+
+	at := jsoncolumns.Position{Partition: partition, Offset: r.Offset}
+	for _, reason := range m.shredder.Unfilled() {
+		if e := explanations[reason]; m.query.wants(e.reason) {
+			m.found = append(m.found, Misfit{Position: at, Reason: e.reason, Message: e.cause})
+		}
+	}
+	for _, v := range m.shredder.Misfits() {
+		if m.lists(v.Misfit) {
+			column, _ := notices.ColumnName(m.columns, v.Column)
+			reason, message := notices.Explain(v.Cause)
+			m.found = append(m.found, Misfit{at, column, excerpt(v.JSON), reason, message})
+		}
+	}
+
+	if len(m.found) > m.query.Limit {
+		m.found = m.found[:m.query.Limit]
+		return errEnoughMisfits
+	}
+	return ctx.Err()
+}
+
+// split splits a record with the columns that the table will have once it has the record.
+func (m *misfitScan) split(ctx context.Context, partition int32, r *record.Record) error {
+	for {
+		m.shredder.Partition = partition
+		_, err := m.shredder.SplitAndLearn(ctx, m.source.Columns.Schemas, r)
+		if err != nil || !m.shredder.Stale() {
+			return err
+		}
+
+		m.columns = m.set.Columns()
+		m.shredder = m.set.Shredder()
+	}
+}
+
+func excerpt(text []byte) string {
+	if len(text) <= maxMisfitBytes {
+		return string(text)
+	}
+	return strings.ToValidUTF8(string(text[:maxMisfitBytes]), "") + "…"
+}

@@ -1,0 +1,57 @@
+package notices
+
+import (
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+)
+
+// withValues returns a set that has met a field's values one after the other.
+func withValues(field string, values ...string) *jsoncolumns.Set {
+	s := jsoncolumns.NewEmptySet("", jsoncolumns.Limits{Columns: 10, NameBytes: 100})
+	for _, v := range values {
+		s.Learn(slices.Values([][]byte{fmt.Appendf(nil, `{%q:%s}`, field, v)}))
+	}
+	return s
+}
+
+func TestAFieldsNameStaysTextInThePrintedCommand(t *testing.T) {
+	const field = `it's $HOME; "km"`
+	table := Table{Topic: "t", Columns: withValues(field, "1", `"far"`).Columns()}
+
+	_, word, _ := strings.Cut(table.Warnings()[0].Fix, "--append-config ")
+	got, err := exec.Command("sh", "-c", "printf %s "+word).Output()
+
+	if want := declaredColumns + "=" + field + ":long"; err != nil || string(got) != want {
+		t.Errorf("the shell read %q (%v), want %q", got, err, want)
+	}
+}
+
+func TestAnyDeclarationEndsTheWarningAboutText(t *testing.T) {
+	for declared, want := range map[string]int{"": 1, "long": 0, "string": 0} {
+		set := withValues("km", "1", `"far"`).Promoted()
+		set.Declare(map[string]string{"km": declared})
+
+		if got := (&Table{Columns: set.Columns()}).Warnings(); len(got) != want {
+			t.Errorf("declared as %q: %v", declared, got)
+		}
+	}
+}
+
+func TestNumbersInAColumnThatBeganAsTextAreReported(t *testing.T) {
+	table := Table{Columns: withValues("km", `""`).Columns()}
+	for _, step := range []struct {
+		cause jsoncolumns.Cause
+		want  string
+	}{{jsoncolumns.IntegerAsText, "=km:long"}, {jsoncolumns.FractionAsText, "=km:double"}} {
+		table.Misfits.Count(jsoncolumns.Misfit{Cause: step.cause, Column: table.Columns[0].ID}, 1)
+
+		if got := table.Warnings(); len(got) != 1 || !strings.HasSuffix(got[0].Fix, step.want) {
+			t.Errorf("got %v, want %s", got, step.want)
+		}
+	}
+}

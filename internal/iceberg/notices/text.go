@@ -1,0 +1,101 @@
+package notices
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode"
+
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+)
+
+const declaredColumns = "remote.storage.iceberg.columns"
+
+// textNotices reports the columns that a record has turned into text, and the text columns that have got numbers or
+// booleans. A declaration of the field, with any type, ends its notice.
+func (t *Table) textNotices() (list []Notice) {
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		former := t.formerType(c)
+		if former.From == "" || c != t.target(c.Source, c.Field) {
+			continue
+		}
+
+		if settled := t.target(c.Source, c.Field+former.Path); settled == nil || !settled.Declared() {
+			list = append(list, t.textNotice(c, former))
+		}
+	}
+	return list
+}
+
+// target returns the column that a field will have once backfills are done, or nil.
+func (t *Table) target(source jsoncolumns.Source, field string) *jsoncolumns.Column {
+	if pending := find(t.Columns, source, field, jsoncolumns.Pending); pending != nil {
+		return pending
+	}
+	return find(t.Columns, source, field, jsoncolumns.Primary)
+}
+
+// formerType returns the type that a text column would have without its odd values. From is empty if there is none.
+func (t *Table) formerType(c *jsoncolumns.Column) (former jsoncolumns.Retyping) {
+	if c.Retyped != nil {
+		former = *c.Retyped
+	}
+
+	switch {
+	case t.count(jsoncolumns.FractionAsText, c) > 0: // Fractions may have come after a long became text.
+		former.From = "double"
+	case former.From != "":
+	case t.count(jsoncolumns.IntegerAsText, c) > 0:
+		former.From = "long"
+	case t.count(jsoncolumns.BooleanAsText, c) > 0:
+		former.From = "boolean"
+	}
+	return former
+}
+
+func (t *Table) count(cause jsoncolumns.Cause, c *jsoncolumns.Column) int64 {
+	return t.Misfits.Counts[jsoncolumns.Misfit{Cause: cause, Column: c.ID}]
+}
+
+func (t *Table) textNotice(c *jsoncolumns.Column, former jsoncolumns.Retyping) Notice {
+	name, _ := ColumnName(t.Columns, c.ID)
+	n := Notice{Reason: textReason, Column: name, Values: t.count(jsoncolumns.ForcesText, c), Warning: true}
+
+	cause := "an earlier record"
+	if c.Retyped != nil {
+		cause = fmt.Sprintf("the record at offset %d of partition %d", former.Offset, former.Partition)
+	}
+	n.Message = fmt.Sprintf("the column %s%s is text instead of %s, because of %s, so its values compare as text",
+		name, former.Path, former.From, cause)
+
+	field := c.Field + former.Path
+	ofValue := c.Field != "" && c.Source != jsoncolumns.Key
+	if !ofValue || !listable(field) || !former.Declarable() {
+		n.Fix = "convert it in queries, with TRY_CAST"
+		return n
+	}
+
+	result := "undo that"
+	if former.Path != "" {
+		result = "give the field a column of its own"
+	}
+	n.Fix = fmt.Sprintf("declare the field a string to keep the text; to %s, with null for the values that do not convert, "+
+		"run: korvet topics alter %s --append-config %s", result, t.Topic, shellWord(declaredColumns+"="+field+":"+former.From))
+	return n
+}
+
+// listable reports whether a command can name a field in the list of declared columns.
+func listable(field string) bool {
+	unusable := func(r rune) bool { return r == ',' || !unicode.IsPrint(r) }
+	return field == strings.TrimSpace(field) && !strings.ContainsFunc(field, unusable)
+}
+
+var plainWord = regexp.MustCompile(`^[\w.=:-]+$`)
+
+func shellWord(text string) string {
+	if plainWord.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}

@@ -1,0 +1,115 @@
+package readers_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/korvet-io/korvet/test/harness"
+)
+
+// misfits returns what korvet tables misfits gets from the broker, one entry on each line.
+func (s *shell) misfits(b *harness.Broker, topic string, flags ...string) string {
+	s.t.Helper()
+	var found struct {
+		Misfits []struct {
+			Partition, Offset     int
+			Column, Value, Reason string
+		}
+	}
+	out := s.run("", append([]string{"tables", "misfits", topic, "--json", "-b", b.Addr}, flags...)...)
+	if err := json.Unmarshal([]byte(out), &found); err != nil {
+		s.t.Fatal(err)
+	}
+
+	var lines []string
+	for _, m := range found.Misfits {
+		lines = append(lines, fmt.Sprintf("%d:%d %s=%s %s", m.Partition, m.Offset, m.Column, m.Value, m.Reason))
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (s *shell) doctor(b *harness.Broker, settings ...string) string {
+	out, _, _ := s.try("", append([]string{"doctor", "--redis-uri", "redis://" + b.RedisAddr,
+		"--korvet.http.port=" + b.HTTPAddr[strings.LastIndex(b.HTTPAddr, ":")+1:]}, settings...)...)
+	return out
+}
+
+func awaitLogged(t *testing.T, b *harness.Broker, text string) {
+	t.Helper()
+	eventually(t, func() error {
+		if !strings.Contains(b.Logs(), text) {
+			return fmt.Errorf("the log lacks %q", text)
+		}
+		return nil
+	})
+}
+
+func TestOneOddRecordIsReportedAndCanBeUndone(t *testing.T) {
+	t.Parallel()
+	t.Run("copied", func(t *testing.T) {
+		t.Parallel()
+		w := newWorld(t, "file://"+t.TempDir(), "")
+		oddRecords(t, w.broker, w.args, func() {
+			w.setCopying(t, "trips", true)
+			w.awaitCopiedTo(t, "trips", w.stableOffsets(t, "trips"))
+		})
+	})
+	t.Run("default settings", func(t *testing.T) {
+		t.Parallel()
+		args := []string{"--korvet.storage.remote.path=file://" + t.TempDir()}
+		oddRecords(t, harness.Start(t, harness.Options{Own: true, Args: args}), args, func() {})
+	})
+}
+
+func oddRecords(t *testing.T, b *harness.Broker, args []string, settle func()) {
+	s := newShell(t, b)
+	s.run("", "topics", "create", "trips", "--partitions", "2", "--table", "json", "-c", "remote.storage.iceberg.columns=day:date")
+	send := func(values ...string) {
+		s.run(strings.Join(values, "\n"), "produce", "trips", "--partition", "1")
+		settle()
+	}
+	expect := func(row, misfits string) {
+		t.Helper()
+		if got := s.misfits(b, "trips"); got != misfits {
+			t.Errorf("misfits:\n%s\nwant:\n%s", got, misfits)
+		}
+		got := s.run("", "sql", "--csv", "SELECT max(km) AS a, count(km) AS b, typeof(max(day)) AS c FROM trips")
+		if got != "a,b,c\n"+row+",DATE\n" {
+			t.Errorf("the query gave %q, want %s", got, row)
+		}
+	}
+
+	send(`{"km":999}`, `{"km":1000}`)
+	expect("1000,2", "")
+	send(`{"km":""}`, `<km/>`)
+	const missing, notJSON = `1:2 km="" missing` + "\n", "1:3 = not_json"
+	expect("1000,2", missing+notJSON)
+
+	send(`{"km":5}`, `{"km":"far"}`)
+	s.run("", "sql", "FROM trips")
+	expect("far,5", notJSON+"\n"+`1:5 km="far" text`)
+	const report = "the column km is text instead of long, because of the record at offset 5 of partition 1"
+	page := must(http.Get(b.URL("/topics/trips/table")))(t)
+	defer page.Body.Close()
+	diagnosis := s.doctor(b, args...)
+	for _, text := range []string{diagnosis, string(must(io.ReadAll(page.Body))(t)), s.run("", "tables", "describe", "trips", "-b", b.Addr)} {
+		if !strings.Contains(text, report) {
+			t.Fatalf("no report in: %s", text)
+		}
+	}
+	awaitLogged(t, b, report)
+
+	s.run("", strings.Fields(regexp.MustCompile(`run: korvet (.*)`).FindStringSubmatch(diagnosis)[1])...)
+	expect("1000,3", missing+notJSON+"\n"+`1:5 km="far" unconverted`)
+	if got := s.misfits(b, "trips", "--reason", "not_json,unconverted", "--limit", "1"); got != notJSON {
+		t.Errorf("the first of two reasons: %s", got)
+	}
+	if diagnosis := s.doctor(b, args...); strings.Contains(diagnosis, "column km") {
+		t.Errorf("after the cure: %s", diagnosis)
+	}
+}

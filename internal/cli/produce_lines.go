@@ -14,9 +14,12 @@ import (
 	"github.com/korvet-io/korvet/internal/cli/textfile"
 )
 
-// readLines decodes the input by its byte order mark, if it has one, and otherwise leaves the bytes as they are.
+// readLines unpacks gzip and decodes the input by its byte order mark. Otherwise it leaves the bytes as they are.
 func readLines(in io.Reader, checkSize func(int) error, each func(line int, text []byte) error) error {
-	buffered := bufio.NewReader(in)
+	buffered, err := textfile.Unpack(in)
+	if err != nil {
+		return err
+	}
 	first, err := buffered.Peek(1) // waiting for three bytes would hold back a short first line
 	if err == io.EOF {
 		return nil

@@ -16,8 +16,9 @@ import (
 
 // row is a CSV record, and the line on which it begins.
 type row struct {
-	line  int
-	cells []string
+	line         int
+	cells        []string
+	unterminated bool // the input ends without a line end
 }
 
 // cellReader splits CSV into rows of UTF-8 cells, and skips those that are blank.
@@ -60,7 +61,7 @@ func (r *cellReader) next() (row, error) {
 		}
 
 		if filledWidth(cells) > 0 {
-			return row{r.lines.start, cells}, nil
+			return row{line: r.lines.start, cells: cells, unterminated: r.lines.ended}, nil
 		}
 	}
 }

@@ -14,6 +14,8 @@ import (
 // missingValues are what databases, R and spreadsheets write in place of a number.
 var missingValues = []string{"NA", "N/A", "n/a", "#N/A", "NULL", "null", "None", `\N`, "NaN", "nan"}
 
+const missingAdvice = "if it stands for no value, name it with --missing-value"
+
 // booleans are the spellings for a field that is known to be boolean.
 var booleans = map[string]string{
 	"true": "true", "t": "true", "yes": "true", "y": "true", "1": "true",
@@ -34,9 +36,10 @@ var (
 // column converts the cells of one CSV column to JSON.
 type column struct {
 	name    string
-	unnamed bool // its cell in the header is blank
-	isKey   bool // it converts the fields of finished values, and not cells
-	warn    func(kind, text string)
+	unnamed bool   // its cell in the header is blank
+	isKey   bool   // it converts the fields of finished values, and not cells
+	label   []byte // the name in JSON, with its colon
+	sink    Sink
 
 	stated   codec.Kinds // by a schema or a flag; if it is empty, the kind is inferred
 	inferred codec.Kinds // none at first, then Number or Boolean, and Text for good once a cell is anything else
@@ -46,31 +49,35 @@ type column struct {
 	commaIsList  bool // "1,2" does not settle the mark
 	fractions    fractions
 	sawNullAlias bool
+	unit         string      // of the amounts so far
+	dates        *dateColumn // nil unless the cells are converted to dates
 }
 
-// convert returns a cell's JSON, or nil to leave the field out.
-func (c *column) convert(line int, cell string) ([]byte, error) {
+// appendCell appends a cell's JSON, or nothing to leave the field out.
+func (c *column) appendCell(out []byte, line int, cell string) ([]byte, error) {
 	trimmed := strings.TrimSpace(cell)
 	switch {
 	case c.unnamed && trimmed == "":
-		return nil, nil
+		return out, nil
+	case c.dates != nil:
+		return c.appendDate(out, line, cell)
 	case c.stated != 0:
-		return c.convertStated(line, cell)
+		return c.appendStated(out, line, cell)
 	case cell == "":
-		return []byte("null"), nil
+		return append(out, "null"...), nil
 	case c.inferred == codec.Text:
-		return appendString(nil, cell), nil
+		return appendString(out, cell), nil
 	case trimmed == "", c.inferred != 0 && c.isNullAlias(line, trimmed):
-		return []byte("null"), nil
+		return append(out, "null"...), nil
 	}
 
-	value, err := c.infer(trimmed)
+	value, err := c.infer(out, trimmed)
 	if err == nil && c.fractions.areCodes() {
 		err = errVersion
 	}
 	if err != nil {
 		c.becomeText(line, trimmed, err)
-		return appendString(nil, cell), nil
+		return appendString(out, cell), nil
 	}
 	return value, nil
 }
@@ -83,7 +90,7 @@ func (c *column) learn(sample []row, index int) {
 		if text == "" {
 			continue
 		}
-		if _, err := c.infer(text); err != nil {
+		if _, err := c.infer(nil, text); err != nil {
 			if err == errNoNumber && isMostlyNumbers(sample, index) {
 				c.inferred = codec.Number // The user expects numbers, and needs the warning.
 			}
@@ -115,6 +122,9 @@ func (c *column) learnMark(sample []row, index int) {
 	stated := c.mark
 	for _, r := range sample {
 		text := sampleCell(r, index)
+		if c.takesAmounts() {
+			text, _ = cutUnit(text)
+		}
 		if text != "" && !looksNumeric(text) {
 			c.mark = stated
 			return
@@ -136,9 +146,9 @@ func sampleCell(r row, index int) string {
 }
 
 // infer converts a cell that is a number or a boolean like those above it.
-func (c *column) infer(text string) ([]byte, error) {
-	if strings.EqualFold(text, "true") || strings.EqualFold(text, "false") {
-		return []byte(booleans[strings.ToLower(text[:1])]), c.keepKind(codec.Boolean)
+func (c *column) infer(out []byte, text string) ([]byte, error) {
+	if !isDigit(text[0]) && (strings.EqualFold(text, "true") || strings.EqualFold(text, "false")) {
+		return append(out, booleans[strings.ToLower(text[:1])]...), c.keepKind(codec.Boolean)
 	}
 
 	n, err := c.number(text)
@@ -152,7 +162,7 @@ func (c *column) infer(text string) ([]byte, error) {
 	case c.mark != ',':
 		c.fractions.add(n)
 	}
-	return n.json(), c.keepKind(codec.Number)
+	return n.appendJSON(out), c.keepKind(codec.Number)
 }
 
 func (c *column) keepKind(kind codec.Kinds) error {
@@ -168,25 +178,31 @@ func (c *column) becomeText(line int, text string, cause error) {
 	message := fmt.Sprintf("line %d: column %q is text, because %.40q %v", line, c.name, text, cause)
 	if cause == errCode || cause == errVersion {
 		message += "; choose its type with --number-column or --text-column"
+	} else if cause != errAmbiguous && !strings.ContainsAny(text, "0123456789") {
+		message += "; " + missingAdvice
 	}
 	if c.inferred != 0 || cause == errAmbiguous {
-		c.warn("text "+c.name, message)
+		c.sink.Warn("text "+c.name, message)
 	}
+
 	c.inferred = codec.Text
+	if c.sink.BecameText != nil {
+		c.sink.BecameText(c.name, line, text)
+	}
 }
 
 func (c *column) isNullAlias(line int, text string) bool {
-	isAlias := slices.Contains(missingValues, text)
+	isAlias := text != "" && !isDigit(text[0]) && slices.Contains(missingValues, text)
 	if isAlias && !c.sawNullAlias {
 		c.sawNullAlias = true
-		c.warn("null", fmt.Sprintf("line %d: %q is read as a missing value in column %q, and in others that are not text",
+		c.sink.Warn("null", fmt.Sprintf("line %d: %q is read as a missing value in column %q, and in others that are not text",
 			line, text, c.name))
 	}
 	return isAlias
 }
 
 func (c *column) settleMark(text string) {
-	if c.mark != 0 || !strings.ContainsAny(text, ".,") {
+	if c.mark != 0 || (!strings.Contains(text, ".") && !strings.Contains(text, ",")) {
 		return
 	}
 	if mark := evidentMark(text); mark == '.' || !c.commaIsList {
@@ -195,15 +211,16 @@ func (c *column) settleMark(text string) {
 }
 
 // number accepts thousands separators only once the column's own mark is settled, since ids and addresses have groups
-// of three digits too.
+// of three digits too. Amounts with a unit are no ids, so for them the mark that the file suggests is enough.
 func (c *column) number(text string) (number, error) {
 	c.settleMark(text)
 	mark := cmp.Or(c.mark, c.assumedMark)
 	n, ok := parseNumber(text, cmp.Or(mark, '.'))
+	allowsGroups := c.mark != 0 || (c.unit != "" && mark != 0)
 	switch {
 	case !ok && (c.mark != 0 || !looksNumeric(text)):
 		return n, errNoNumber
-	case !ok, n.grouped && c.mark == 0, n.fraction != "" && mark == 0:
+	case !ok, n.grouped && !allowsGroups, n.fraction != "" && mark == 0:
 		return n, errAmbiguous
 	case n.fraction != "":
 		c.mark = mark
@@ -211,8 +228,8 @@ func (c *column) number(text string) (number, error) {
 	return n, nil
 }
 
-// convertStated writes a cell as a kind that the column takes. What fits none is a string, which the schema refuses.
-func (c *column) convertStated(line int, cell string) ([]byte, error) {
+// appendStated writes a cell as a kind that the column takes. What fits none is a string, which the schema refuses.
+func (c *column) appendStated(out []byte, line int, cell string) ([]byte, error) {
 	text := strings.TrimSpace(cell)
 	takesStrings := c.stated.Has(codec.Text | codec.Symbol)
 	isMissing := cell == "" || (text == "" && !c.stated.Has(codec.Text))
@@ -222,35 +239,52 @@ func (c *column) convertStated(line int, cell string) ([]byte, error) {
 
 	switch {
 	case isMissing && c.stated.Has(codec.Null):
-		return []byte("null"), nil
+		return append(out, "null"...), nil
 	case isMissing && !c.stated.Has(codec.Text):
-		return nil, nil // The field gets its default, if it has one.
+		return out, nil // The field gets its default, if it has one.
 	case c.stated.Has(codec.Nested) && isNested(text):
-		return []byte(text), nil
+		return append(out, text...), nil
 	}
 
 	if c.stated.Has(codec.Number) {
-		n, err := c.number(text)
+		n, err := c.statedNumber(line, text)
 		staysText := takesStrings && n.isCode()
 		if err == nil && c.stated.Has(codec.Time) && !c.isKey && n.mayBeSpreadsheetDate() {
-			return nil, fmt.Errorf("column %q: %q %w", c.name, text, errNumericDate)
+			return nil, c.refuse(text, errNumericDate)
 		}
 		if err == nil && !staysText {
-			return n.json(), nil
+			return n.appendJSON(out), nil
 		}
 		isSpecial := text == "NaN" || strings.TrimPrefix(text, "-") == "Infinity"
 		if c.stated&^codec.Null == codec.Number && !isSpecial {
-			return nil, fmt.Errorf("column %q: %.40q %w", c.name, text, err)
+			return nil, c.refuse(text, err)
 		}
 	}
 
 	if c.stated.Has(codec.Boolean) {
 		value := booleans[strings.ToLower(text)]
 		if value != "" && (!takesStrings || value == text) {
-			return []byte(value), nil
+			return append(out, value...), nil
 		}
 	}
-	return appendString(nil, cell), nil
+	return appendString(out, cell), nil
+}
+
+// takesAmounts reports whether a cell such as $5 can only be meant as a number.
+func (c *column) takesAmounts() bool { return c.stated&^codec.Null == codec.Number && !c.isKey }
+
+func (c *column) statedNumber(line int, text string) (number, error) {
+	if c.takesAmounts() {
+		return c.amount(line, text)
+	}
+	return c.number(text)
+}
+
+func (c *column) refuse(text string, cause error) error {
+	if !c.isKey && !strings.ContainsAny(text, "0123456789") {
+		cause = fmt.Errorf("%w; %s", cause, missingAdvice)
+	}
+	return fmt.Errorf("column %q: %.40q %w", c.name, text, cause)
 }
 
 func isNested(text string) bool {

@@ -40,8 +40,8 @@ func TestCSVAsItIsSaved(t *testing.T) {
 		{"a,b\né,1.5\nx,\"2\ny,3\n", same, "error: line 3: a quoted cell"},
 		{"a,b\né,1.5\n5\",\"2\ny,3\n", same, "error: line 3: a quoted cell"},
 		{"a,b\né,1.5\n\xe9,2\n", same, "error: line 3: the input mixes"},
-		{"Report\na;b\n1;2", "", "--skip-lines"},
-		{"Report;\na;b\n1;2", "", "--skip-lines"},
+		{"Report\na;b\n1;2", `3{"a":1,"b":2}`, "--skip-lines"},
+		{"Report;\na;b\n1;2", `3{"a":1,"b":2}`, "--skip-lines"},
 		{"PK\x03\x04", "", "workbook"},
 		{`{"a":1,"b":2}`, "", "--format documents"},
 	} {

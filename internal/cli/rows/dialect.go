@@ -50,14 +50,26 @@ func (d dialect) parseSample(sample []byte, limit int) (rows []row) {
 	return rows
 }
 
-// complete finds what the user has not stated.
-func (d dialect) complete(sample []byte) (_ dialect, err error) {
+// findDialect finds what the user has not stated.
+func (f CSV) findDialect(sample []byte, sink Sink) (d dialect, err error) {
+	d = dialect{delimiter: f.Delimiter, skip: f.SkipLines}
 	if stated := sepLine.FindSubmatch(sample); stated != nil {
 		d.delimiter = cmp.Or(d.delimiter, rune(stated[1][0]))
 		d.skip = max(d.skip, 1)
 	}
+	candidates := string(d.delimiter)
 	if d.delimiter == 0 {
+		candidates = delimiters
 		d.delimiter, err = d.guessDelimiter(sample)
+	}
+
+	if !f.ExactStart && !f.NoHeader {
+		if titled := d.belowTitles(sample, candidates); titled != d {
+			sink.Warn("title", fmt.Sprintf("line %d is taken for the header, and the lines above it are left out; "+
+				"--skip-lines chooses another", titled.skip+1))
+			d = titled
+			err = nil
+		}
 	}
 
 	// The parser would also take a tab for padding, and so drop empty cells.
@@ -67,6 +79,38 @@ func (d dialect) complete(sample []byte) (_ dialect, err error) {
 		d.padded = len(later) > 0 && !slices.ContainsFunc(later, isTight)
 	}
 	return d, err
+}
+
+// belowTitles returns the dialect that skips the file's titles, or d if it has none. It tries each of the candidate
+// delimiters, because a title does not show which one the file has.
+func (d dialect) belowTitles(sample []byte, candidates string) dialect {
+	best := d
+	bestFits := 0
+	plain := d.parseSample(sample, dialectRows)
+	isDivided := len(plain) > 0 && len(plain[0].cells) > 1 && countFits(plain) > len(plain)/2
+	if isDivided {
+		candidates = string(d.delimiter)
+	}
+
+	for _, d.delimiter = range candidates {
+		rows := d.parseSample(sample, dialectRows)
+		titles := countTitles(rows)
+		if fits := countFits(rows[titles:]); titles > 0 && fits > bestFits {
+			best = dialect{delimiter: d.delimiter, skip: rows[titles].line - 1}
+			bestFits = fits
+		}
+	}
+	return best
+}
+
+// countFits counts the rows that have as many cells as the first.
+func countFits(rows []row) (fits int) {
+	for _, r := range rows {
+		if len(r.cells) == len(rows[0].cells) {
+			fits++
+		}
+	}
+	return fits
 }
 
 // guessDelimiter chooses the delimiter that divides the header, and gives the most rows as many cells.
@@ -81,13 +125,7 @@ func (d dialect) guessDelimiter(sample []byte) (rune, error) {
 		}
 
 		width := len(rows[0].cells)
-		fits := 0
-		for _, r := range rows {
-			if len(r.cells) == width {
-				fits++
-			}
-		}
-
+		fits := countFits(rows)
 		isBetter := cmp.Or(cmp.Compare(fits, bestFits), cmp.Compare(width, bestWidth)) > 0
 		if width > 1 && isBetter {
 			best = d.delimiter

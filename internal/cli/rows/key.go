@@ -52,7 +52,7 @@ func (k *Key) Of(value []byte) ([]byte, error) {
 			return text, nil
 		}
 
-		member, err := field.convertStated(0, string(text))
+		member, err := field.appendStated(nil, 0, string(text))
 		if err == nil && member == nil {
 			err = fmt.Errorf("the key's field %q is blank", field.name)
 		}

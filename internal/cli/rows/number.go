@@ -26,7 +26,7 @@ func parseNumber(text string, mark byte) (n number, ok bool) {
 	n.whole, text = cutDigits(text)
 
 	separator, size := utf8.DecodeRuneInString(text)
-	startsGroups := len(n.whole) >= 1 && len(n.whole) <= 3 && n.whole[0] != '0'
+	startsGroups := text != "" && len(n.whole) >= 1 && len(n.whole) <= 3 && n.whole[0] != '0'
 	if startsGroups && separator != rune(mark) && strings.ContainsRune(groupSeparators, separator) {
 		whole := []byte(n.whole)
 		for strings.HasPrefix(text, string(separator)) {
@@ -65,7 +65,7 @@ func cutSign(text string) (sign, rest string) {
 
 func cutDigits(text string) (digits, rest string) {
 	n := 0
-	for n < len(text) && text[n] >= '0' && text[n] <= '9' {
+	for n < len(text) && isDigit(text[n]) {
 		n++
 	}
 	return text[:n], text[n:]
@@ -95,9 +95,9 @@ func looksNumeric(text string) bool {
 	return pointFits || commaFits
 }
 
-// json keeps the digits of the fraction, so that a column which later widens to text shows them as they were written.
-func (n number) json() []byte {
-	out := []byte(strings.TrimPrefix(n.sign, "+"))
+// appendJSON keeps the digits of the fraction, so that a column which later widens to text shows them as written.
+func (n *number) appendJSON(out []byte) []byte {
+	out = append(out, strings.TrimPrefix(n.sign, "+")...)
 	out = append(out, cmp.Or(strings.TrimLeft(n.whole, "0"), "0")...)
 	if n.fraction != "" {
 		out = append(append(out, '.'), n.fraction...)
@@ -107,7 +107,7 @@ func (n number) json() []byte {
 
 // isCode reports whether a numeric column would lose something: the zeros of 007, the plus of a phone number, the
 // spelling of 1E5, or digits. Programs write exponents with a sign or after a fraction, as in 1e-05 and 1.0E10.
-func (n number) isCode() bool {
+func (n *number) isCode() bool {
 	switch {
 	case len(n.whole) > 1 && n.whole[0] == '0':
 		return true
@@ -115,21 +115,23 @@ func (n number) isCode() bool {
 		return !n.fitsDouble()
 	case n.sign == "+", n.exponent != "":
 		return true
+	case len(n.whole) <= maxExactDigits:
+		return false
 	}
 	value, err := strconv.ParseInt(n.whole, 10, 64)
 	return err != nil || value > maxExactInteger
 }
 
 // mayBeSpreadsheetDate recognizes days since 1900, such as 45293, and dates such as 20240102.
-func (n number) mayBeSpreadsheetDate() bool { return len(n.whole) == 5 || len(n.whole) == 8 }
+func (n *number) mayBeSpreadsheetDate() bool { return len(n.whole) == 5 || len(n.whole) == 8 }
 
 // fitsDouble reports whether the nearest double has all of the number's digits.
-func (n number) fitsDouble() bool {
+func (n *number) fitsDouble() bool {
 	if n.exponent == "" && len(n.whole)+len(n.fraction) <= maxExactDigits {
 		return true
 	}
 
-	value, err := strconv.ParseFloat(string(n.json()), 64)
+	value, err := strconv.ParseFloat(string(n.appendJSON(nil)), 64)
 	digits := strings.Trim(n.whole+n.fraction, "0")
 	printsAs := func(precision int) bool {
 		printed, _ := parseNumber(strconv.FormatFloat(value, 'e', precision, 64), '.')

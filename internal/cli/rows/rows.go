@@ -15,6 +15,8 @@ type Sink struct {
 	CheckSize func(bytes int) error
 	// Warn reports an assumption. Warnings of the same kind repeat each other.
 	Warn func(kind, text string)
+	// BecameText names the cell because of which a CSV column is text, also in the rows above it. It may be nil.
+	BecameText func(column string, line int, cell string)
 }
 
 func atLine(line int, err error) error { return fmt.Errorf("line %d: %w", line, err) }
@@ -22,19 +24,25 @@ func atLine(line int, err error) error { return fmt.Errorf("line %d: %w", line, 
 // appendString appends UTF-8 text as a JSON string. Unlike encoding/json, it escapes only what JSON requires.
 func appendString(out []byte, text string) []byte {
 	out = append(out, '"')
+	copied := 0
 	for i := range len(text) {
-		switch c := text[i]; {
-		case c == '"', c == '\\':
-			out = append(out, '\\', c)
+		c := text[i]
+		if c >= ' ' && c != '"' && c != '\\' {
+			continue
+		}
+
+		out = append(out, text[copied:i]...)
+		copied = i + 1
+		switch {
 		case c == '\n':
 			out = append(out, `\n`...)
 		case c < ' ':
 			out = fmt.Appendf(out, `\u%04x`, c)
 		default:
-			out = append(out, c)
+			out = append(out, '\\', c)
 		}
 	}
-	return append(out, '"')
+	return append(append(out, text[copied:]...), '"')
 }
 
 // appendMember adds a member to an object that is still open.

@@ -15,7 +15,9 @@ import (
 	"github.com/korvet-io/korvet/internal/health/durability"
 	"github.com/korvet-io/korvet/internal/health/freshness"
 	"github.com/korvet-io/korvet/internal/health/inspect"
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+	"github.com/korvet-io/korvet/internal/kafka/reportwire"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
@@ -69,6 +71,31 @@ func (r reports) Misfits(ctx context.Context, access acl.Access, query string) (
 		return nil, fmt.Errorf("read the query: %w", err)
 	}
 	return r.inspect(ctx, access, func(s *inspect.Source) (any, error) { return s.Misfits(ctx, q) })
+}
+
+func (r reports) Columns(ctx context.Context, name string) (reportwire.Columns, error) {
+	p := r.parts
+	limits := p.cfg.Storage.Remote.JSON
+	report := reportwire.Columns{MaxColumns: limits.Columns, MaxNameBytes: limits.NameBytes}
+	topic := topicNamed(p.store, name)
+	if topic == nil || p.tier == nil {
+		return report, nil
+	}
+	entry, ok := p.store.Tables.TableOf(topic.ID)
+	if !ok {
+		return report, nil
+	}
+
+	state, err := p.tier.Table(entry).State(ctx)
+	if errors.Is(err, chain.ErrNoTable) {
+		return report, nil
+	} else if err != nil {
+		return report, errors.New(redact.Text(err.Error()))
+	}
+
+	report.Ends = state.Ends
+	report.Schema, err = json.Marshal(state.Schema())
+	return report, err
 }
 
 // inspect calls read with the tables whose topics the caller may read, as the REST catalog requires.

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"strings"
 	"sync"
 	"syscall"
@@ -14,16 +12,17 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/korvet-io/korvet/internal/cli/escape"
+	"github.com/korvet-io/korvet/internal/cli/resume"
 )
 
 type produceFlags struct {
 	connectionFlags
-	input             recordInput
-	encode            encodeFlags
-	file, compression string
-	json              bool
-	timeout           time.Duration
+	input               recordInput
+	encode              encodeFlags
+	files               []string
+	compression, resume string
+	json, dryRun, force bool
+	timeout             time.Duration
 }
 
 var producerCodecs = map[string]kgo.CompressionCodec{
@@ -40,11 +39,15 @@ func newProduce(e *env) *cobra.Command {
 --format json, a record may span lines. A missing topic is created if the broker allows that. The command stops at the
 first error, and exits with 0 only if every record was acknowledged.
 
+Files are checked first, also against the types of the topic's table, and nothing is sent if one is refused. After a
+failure in a pipe or while sending, the command prints the --resume option that continues without duplicates.
+
 With --format csv or --format documents, each row of a CSV or JSON file becomes a JSON object. It is encoded with the
 schema of --subject, or with the topic's own if its table or validation uses one.`,
 		Example: `  echo hello | korvet produce greetings
   korvet produce orders --file orders.txt --key-separator : --header source=import
   korvet produce trips --file trips.csv --format csv --key-field id
+  korvet produce sales -f may.csv -f june.csv.gz --format csv --date-column sold --number-column price --dry-run
   korvet produce trips --file trips.json --format documents
   echo '{"id":7}' | korvet produce orders --subject orders-value
   korvet consume orders --exit-at-end --json | korvet produce orders-copy --format json`,
@@ -67,7 +70,11 @@ schema of --subject, or with the topic's own if its table or validation uses one
 	f.connectionFlags.define(flags)
 	f.input.define(flags)
 	f.encode.define(flags)
-	flags.StringVarP(&f.file, "file", "f", "-", "`file` to read; - is standard input")
+	flags.StringArrayVarP(&f.files, "file", "f", []string{"-"}, "`file` to read; - is standard input; repeatable")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "check the input and show its columns, but send nothing")
+	flags.BoolVar(&f.force, "force", false, "send a file although its values do not fit the types of the table")
+	flags.StringVar(&f.resume, "resume", "",
+		"leave out the records that a failed run has stored; it prints the `point`, which is their number or a file")
 	flags.StringVarP(&f.compression, "compression", "z", "none", "`codec`: none, gzip, snappy, lz4 or zstd")
 	flags.BoolVar(&f.json, "json", false, "print the summary as JSON")
 	flags.DurationVar(&f.timeout, "timeout", time.Minute,
@@ -84,15 +91,16 @@ func (f *produceFlags) validate(changed func(string) bool) error {
 }
 
 func (f *produceFlags) run(ctx context.Context, e *env, topic string) (err error) {
-	in := e.in
-	if f.file != "-" {
-		file, err := os.Open(f.file)
-		if err != nil {
-			return fmt.Errorf("--file: %w", err)
-		}
-		defer file.Close()
-		in = file
+	start, err := resume.Load(f.resume, topic)
+	if err != nil {
+		return usageError{fmt.Errorf("--resume: %w", err)}
 	}
+	inputs, err := openSources(e, f.files)
+	if err != nil {
+		return err
+	}
+	defer inputs.close()
+
 	p, err := f.openProducer(ctx, topic)
 	if err != nil {
 		return err
@@ -107,45 +115,11 @@ func (f *produceFlags) run(ctx context.Context, e *env, topic string) (err error
 	if err != nil {
 		return err
 	}
-	f.input.topicLimit = sync.OnceValue(func() int { return p.findLimit(ctx) })
+	f.input.topicLimit = sync.OnceValue(func() int { return p.findLimit(ctx, !f.dryRun) })
 	f.input.checksColumns = p.destination.hasColumns() && f.input.encoders.Value == nil && !f.input.readsRows() && f.encode.ofTopic.Value.Name == ""
 
-	if isTerminal(in) {
-		fmt.Fprintln(e.err, "Type one record per line. Ctrl-D ends the input.")
-	} else {
-		status := e.startProgress("producing")
-		defer status.stop()
-		status.follow(func() string { return p.summary() + shareRead(in) })
-	}
-	err = p.run(ctx, func(send func(line int, r *kgo.Record) error) error { return f.input.read(in, send) })
-	if err == nil && ctx.Err() != nil && !isTerminal(in) {
-		err = errors.New("interrupted: the rest of the input was not sent")
-	}
-	if err != nil && f.input.readsRows() {
-		err = fmt.Errorf("%w (%s already sent)", err, count(int(p.acked.Load()), "record"))
-	}
-
-	if f.json {
-		return errors.Join(err,
-			printJSON(e.out, map[string]any{"topic": topic, "records": p.acked.Load(), "bytes": p.bytes.Load()}))
-	}
-	fmt.Fprintln(e.err, escape.Line(p.summary()))
-	return err
-}
-
-// shareRead says how much of a file has been read, or returns "" for a stream of unknown size.
-func shareRead(in io.Reader) string {
-	file, ok := in.(*os.File)
-	if !ok {
-		return ""
-	}
-	info, err := file.Stat()
-	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
-		return ""
-	}
-
-	position, _ := file.Seek(0, io.SeekCurrent) // A regular file always has one.
-	return fmt.Sprintf(", %d%% of the file read", 100*position/info.Size())
+	l := fileLoad{produceFlags: f, env: e, producer: p, sources: inputs, start: start, result: produceResult{Topic: topic}}
+	return l.run(ctx)
 }
 
 // openProducer reads the topic's settings, and then connects with the options that depend on them.
@@ -155,7 +129,7 @@ func (f *produceFlags) openProducer(ctx context.Context, topic string) (*produce
 		return nil, err
 	}
 	d := readDestination(ctx, client, topic)
-	p := &producer{topic: topic, timeout: f.timeout, destination: d, limit: d.limit()}
+	p := &producer{topic: topic, timeout: f.timeout, destination: d, limit: d.limit(), ends: readEnds(ctx, client, topic)}
 	client.Close()
 	p.client, err = f.connect(ctx, "korvet-produce", p.options(producerCodecs[f.compression])...)
 	if err != nil {

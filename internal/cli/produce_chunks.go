@@ -19,6 +19,8 @@ const (
 	chunkLinger     = 10 * time.Millisecond
 )
 
+var errNotSent = errors.New("the record was not sent, because an earlier one failed")
+
 // chunker produces to a topic whose max.message.bytes is unknown. kgo needs that limit in advance, and cannot split a
 // batch that the broker finds too large. So the chunker sends one chunk of records at a time, and resends a refused one
 // in halves; only a record that is too large on its own fails. Records keep their order within each partition.
@@ -43,7 +45,7 @@ type pendingRecord struct {
 
 func (p pendingRecord) size() int { return messages.Size(p.record) + recordFraming }
 
-// add queues a record, and blocks while a full chunk is sent. done is not called for the records after a failed one.
+// add queues a record, and blocks while a full chunk is sent. The records after a failed one get errNotSent.
 func (c *chunker) add(r *kgo.Record, done func(error)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -75,7 +77,8 @@ func (c *chunker) sendPending() {
 		}
 		if !c.send(queue[:n]) {
 			c.failed = true
-			return
+			queue = queue[n:]
+			break
 		}
 		var refused []pendingRecord
 		for _, p := range queue[:n] {
@@ -94,6 +97,10 @@ func (c *chunker) sendPending() {
 		if c.limit == 0 {
 			c.limit = maxChunkBytes
 		}
+	}
+
+	for _, p := range queue {
+		p.done(errNotSent)
 	}
 }
 

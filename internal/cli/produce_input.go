@@ -32,16 +32,28 @@ type recordInput struct {
 	hasKey, hasPartition bool
 	headers              []kgo.RecordHeader
 	encoders             messages.Encoders
-	rowKey               *rows.Key    // nil without --key-field
-	topicLimit           func() int   // returns max.message.bytes; may be nil
-	checksColumns        bool         // a value that cannot fill the table still needs a warning
-	warn                 func(string) // may be nil
-	warned               []string     // the kinds of warnings given
+	rowKey               *rows.Key       // nil without --key-field
+	topicLimit           func() int      // returns max.message.bytes; may be nil
+	checksColumns        bool            // a value that cannot fill the table still needs a warning
+	warn                 func(string)    // may be nil
+	warned               map[string]bool // the kinds of warnings given, after their prefixes
+
+	// These belong to the input that is being read.
+	prefix     string               // of warnings
+	textCauses map[string]textCause // by CSV column
+	// inspect sees each record, with its value before encoding. It may be nil.
+	inspect func(line int, r *kgo.Record, text []byte) error
+}
+
+// textCause is the cell because of which a CSV column is text.
+type textCause struct {
+	line int
+	cell string
 }
 
 func (f *recordInput) define(flags *pflag.FlagSet) {
 	flags.StringVar(&f.format, "format", "lines",
-		"input `format`: lines, csv (with a header), documents (JSON objects, or an array of them), "+
+		"input `format`: lines, csv, documents (JSON objects, or an array of them), "+
 			"json (the output of consume --json) or raw (all input is one value)")
 	f.csv.define(flags)
 	flags.StringSliceVar(&f.keyFields, "key-field", nil, "take each key from the CSV columns or JSON fields with these `names`")
@@ -99,20 +111,29 @@ func (f *recordInput) read(in io.Reader, each func(line int, r *kgo.Record) erro
 
 	emit := func(line int, text []byte) error {
 		r, err := f.parse(text)
-		if err == nil {
-			err = f.encode(line, r)
-		}
 		if err != nil {
 			return fmt.Errorf("line %d: %w", line, err)
 		}
-		if warning := units.TimestampWarning(r.Timestamp.UnixMilli()); warning != "" {
-			f.warnOnce("timestamp", fmt.Sprintf("line %d: the timestamp %d %s", line, r.Timestamp.UnixMilli(), warning))
+		plain := r.Value
+		if err := f.encode(line, r); err != nil {
+			return fmt.Errorf("line %d: %w", line, err)
 		}
-		f.warnOfEmptyColumns(line, r)
+
+		f.warnOfTimestamp(line, r)
+		if f.inspect != nil {
+			if err := f.inspect(line, r, plain); err != nil {
+				return err
+			}
+		}
 		return each(line, r)
 	}
 
 	sink := rows.Sink{Row: emit, CheckSize: f.checkSize, Warn: f.warnOnce}
+	f.textCauses = map[string]textCause{}
+	sink.BecameText = func(column string, line int, cell string) {
+		f.textCauses[column] = textCause{line, fmt.Sprintf("%.40s", cell)}
+	}
+
 	switch f.format {
 	case "raw":
 		return f.readWhole(in, emit)
@@ -173,12 +194,26 @@ func (f *recordInput) readWhole(in io.Reader, emit func(line int, text []byte) e
 	}
 }
 
-// warnOnce gives only the first warning of each kind, since the other lines usually have the same.
-func (f *recordInput) warnOnce(kind, text string) {
-	if f.warn != nil && !slices.Contains(f.warned, kind) {
-		f.warned = append(f.warned, kind)
-		f.warn(text)
+func (f *recordInput) warnOfTimestamp(line int, r *kgo.Record) {
+	if r.Timestamp.IsZero() {
+		return
 	}
+	if warning := units.TimestampWarning(r.Timestamp.UnixMilli()); warning != "" {
+		f.warnOnce("timestamp", fmt.Sprintf("line %d: the timestamp %d %s", line, r.Timestamp.UnixMilli(), warning))
+	}
+}
+
+// warnOnce gives only the first warning of each kind in an input, since the other lines usually have the same.
+func (f *recordInput) warnOnce(kind, text string) {
+	if f.warn == nil || f.warned[f.prefix+kind] {
+		return
+	}
+	if f.warned == nil {
+		f.warned = map[string]bool{}
+	}
+
+	f.warned[f.prefix+kind] = true
+	f.warn(f.prefix + text)
 }
 
 // encode applies the schemas of --subject and --key-subject.

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
-	"github.com/korvet-io/korvet/internal/admin/messages"
 )
 
 const (
@@ -58,8 +57,7 @@ func (p *producer) sizeOptions() []kgo.Opt {
 // mayBeTooLarge reports whether a record within the topic's limit can still be refused: for its framing, or by a limit
 // of the broker.
 func (p *producer) mayBeTooLarge(r *kgo.Record) bool {
-	const batchFraming, headerFraming = 128, 10
-	return messages.Size(r)+batchFraming+headerFraming*len(r.Headers) > min(p.limit, ordinaryRecordBytes)
+	return batchBytes(r) > min(p.limit, ordinaryRecordBytes)
 }
 
 // makeRoom keeps batches of small records at an ordinary size on a topic that allows huge ones, so that only a large
@@ -70,16 +68,20 @@ func (p *producer) makeRoom(ctx context.Context, size int) {
 	}
 }
 
-// findLimit returns the topic's max.message.bytes, and creates a missing topic to learn it. If the user may not read
+// findLimit returns the topic's max.message.bytes, and may create a missing topic to learn it. If the user may not read
 // the setting, the broker has to judge each record.
-func (p *producer) findLimit(ctx context.Context) int {
-	if p.limit > 0 {
-		return p.limit
+func (p *producer) findLimit(ctx context.Context, mayCreate bool) int {
+	if p.limit > 0 || !mayCreate {
+		return cmp.Or(p.limit, ordinaryRecordBytes)
 	}
+	return cmp.Or(p.createTopic(ctx).limit(), largestRecordBytes)
+}
 
+// createTopic has the broker create the topic if it is missing, and returns its settings.
+func (p *producer) createTopic(ctx context.Context) destination {
 	request := kmsg.NewPtrMetadataRequest()
 	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &p.topic}}
 	request.AllowAutoTopicCreation = true
 	_, _ = request.RequestWith(ctx, p.client) // Sending the record reports a failure.
-	return cmp.Or(readDestination(ctx, p.client, p.topic).limit(), largestRecordBytes)
+	return readDestination(ctx, p.client, p.topic)
 }

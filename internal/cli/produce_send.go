@@ -15,6 +15,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
 	"github.com/korvet-io/korvet/internal/admin/messages"
+	"github.com/korvet-io/korvet/internal/cli/resume"
 )
 
 const interruptGrace = 3 * time.Second // for records in flight
@@ -30,7 +31,13 @@ type producer struct {
 	keys               keyPlacer
 	refusal            lastRefusal
 	sent, acked, bytes atomic.Int64
+
+	ends   map[int32]int64 // of the partitions, before the first record; nil if they are unknown
+	ledger *resume.Ledger
 }
+
+// sendFunc takes a record with its number in the input.
+type sendFunc func(number int64, at inputLine, r *kgo.Record) error
 
 func (p *producer) options(codec kgo.CompressionCodec) []kgo.Opt {
 	options := []kgo.Opt{
@@ -51,7 +58,7 @@ func (p *producer) summary() string {
 
 // run sends what read yields until the input ends, a record fails or ctx ends, and then waits for the records in
 // flight. read may outlive it, because reading standard input cannot be interrupted.
-func (p *producer) run(ctx context.Context, read func(send func(line int, r *kgo.Record) error) error) error {
+func (p *producer) run(ctx context.Context, read func(sendFunc) error) error {
 	waiting, giveUp := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer giveUp(nil)
 	go func() { giveUp(p.watch(waiting)) }()
@@ -68,13 +75,13 @@ func (p *producer) run(ctx context.Context, read func(send func(line int, r *kgo
 	}
 	p.chunks.client, p.chunks.ctx = p.client, waiting
 	go func() {
-		stopReading(cmp.Or(read(func(line int, r *kgo.Record) error {
+		stopReading(cmp.Or(read(func(number int64, at inputLine, r *kgo.Record) error {
 			if err := p.keys.place(reading, r); err != nil {
 				return err
 			}
 			p.makeRoom(reading, messages.Size(r))
 			if reading.Err() == nil {
-				p.send(line, r, fail)
+				p.send(number, at, r, fail)
 			}
 			return reading.Err()
 		}), io.EOF))
@@ -98,18 +105,28 @@ func (p *producer) run(ctx context.Context, read func(send func(line int, r *kgo
 	return nil
 }
 
-func (p *producer) send(line int, r *kgo.Record, fail func(error)) {
+func (p *producer) send(number int64, at inputLine, r *kgo.Record, fail func(error)) {
 	size := messages.Size(r)
 	if p.limit > 0 && size > p.limit {
 		message := fmt.Sprintf("the record has %d bytes, and the limit is %d", size, p.limit)
-		fail(p.explain(line, kerr.MessageTooLarge, message))
+		fail(p.explain(at, kerr.MessageTooLarge, message))
 		return
 	}
+
 	r.Topic = p.topic
+	if r.Timestamp.IsZero() {
+		r.Timestamp = time.Now()
+	}
+	slot, ok := p.ledger.Begin(number, r)
+	if !ok {
+		return
+	}
+
 	p.sent.Add(1)
 	done := func(err error) {
+		p.ledger.End(slot, r, outcomeOf(err))
 		if err != nil {
-			fail(p.explain(line, err, ""))
+			fail(p.explain(at, err, ""))
 			return
 		}
 		p.bytes.Add(int64(size))
@@ -126,17 +143,22 @@ func (p *producer) send(line int, r *kgo.Record, fail func(error)) {
 	}
 }
 
-func (p *producer) explain(line int, err error, message string) error {
+func (p *producer) explain(at inputLine, err error, message string) error {
 	switch {
 	case errors.Is(err, kerr.InvalidRecord):
 		message = "the broker rejected the record's batch; a compacted topic needs keys, from --key, --key-field or " +
 			"--key-separator, and one that validates schemas needs --subject"
 	case errors.Is(err, kerr.PolicyViolation): // kgo drops the broker's message
 		message = "a policy refuses the record; a mirror topic is read-only until 'korvet migrate --cutover'"
-	case strings.Contains(err.Error(), "invalid record partitioning choice"): // kgo has no error value for it
-		err = errors.New("there is no such partition; --partition -1 chooses one by the key")
+	case isBadPartition(err):
+		err = errNoPartition
 	}
-	return fmt.Errorf("line %d: %w", line, kafkaadmin.TopicError("produce to", p.topic, err, message))
+	return fmt.Errorf("%s: %w", at, kafkaadmin.TopicError("produce to", p.topic, err, message))
+}
+
+// isBadPartition goes by the text, because kgo has no error value for it.
+func isBadPartition(err error) bool {
+	return strings.Contains(err.Error(), "invalid record partitioning choice")
 }
 
 // watch returns an error once records have waited for the timeout without any acknowledgement. An idempotent kgo client

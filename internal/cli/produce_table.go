@@ -36,6 +36,10 @@ func (d destination) limit() int {
 	return min(n, largestRecordBytes)
 }
 
+func (d destination) isCompacted() bool {
+	return slices.Contains(topicconfig.SplitList(d["cleanup.policy"]), "compact")
+}
+
 // table returns a setting of the topic's table, or "" if it has no table.
 func (d destination) table(setting string) string {
 	if d["remote.storage.enable"] != "true" {

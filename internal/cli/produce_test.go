@@ -16,8 +16,8 @@ func TestProduceLoadsFiles(t *testing.T) {
 
 	s.expect("", "topics create plain --table json", exitOK)
 	s.expect("[\n{\"a\": 1}\n]", "produce plain --format documents", exitOK, "^produced 1 record")
-	s.expect("a;b\n007;1,5\n\n8\n9;2", "produce plain --format csv --key-field a", exitError,
-		`line 4: .*\(1 record already sent\)`)
+	s.expect("a;b\n007;1,5\n\n8;;3\n9;2", "produce plain --format csv --key-field a", exitError,
+		`line 4: .*\n.*--resume 1\n`)
 	s.prints("consume plain -e -K =", `={"a":1}`+"\n"+`007={"a":"007","b":1.5}`+"\n")
 
 	s.expect("{}\n"+strings.Repeat("x", 1_048_560)+strings.Repeat("\n{}", 500), "produce plain", exitError,

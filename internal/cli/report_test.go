@@ -67,6 +67,9 @@ func TestReportsFollowTheCallersACLs(t *testing.T) {
 	s.expect("", "tables describe salaries"+ann, exitError, "there is no table")
 	s.expect("", "cluster info"+ann, exitError, "CLUSTER_AUTHORIZATION_FAILED")
 
+	s.expect("", "acls add --allow-principal User:ann --operation describe_configs --topic salaries"+admin, exitOK)
+	s.expect("{}", "produce salaries --dry-run"+ann, exitOK, "not checked against .*ask the broker.*TOPIC_AUTHORIZATION_FAILED")
+
 	s.expect("", "acls add --allow-principal User:ann --operation describe --cluster"+admin, exitOK)
 	for _, line := range []string{"tables list", "cluster info"} {
 		out := s.expect("", line+ann, exitOK, "trips")

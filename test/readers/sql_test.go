@@ -112,6 +112,25 @@ func TestCodesInCSVStayExactInSQL(t *testing.T) {
 	}
 }
 
+func TestConvertedDatesAndAmountsCompareAndSumInSQL(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{Own: true, Args: []string{"--korvet.storage.remote.path=file://" + t.TempDir()}})
+	s := newShell(t, b)
+	s.run("", "topics", "create", "inferred", "--table", "json")
+	s.run("", "topics", "create", "declared", "--table", "json",
+		"--config", "remote.storage.iceberg.columns=sold:timestamp,price:decimal(12,2)")
+
+	const file = "sold,price\n9/30/2023 9:00 AM,$95.00\n10/15/2024 1:00 PM,\"$9,375.50\"\n2/1/2024,($5.25)\n"
+	for _, topic := range []string{"inferred", "declared"} {
+		s.run(file, "produce", topic, "--format", "csv", "--date-column", "sold", "--number-column", "price")
+		got := s.run("", "sql", "--csv",
+			"SELECT sum(price) AS sum, arg_min(price, sold) AS first FROM "+topic+" WHERE sold >= '2024-01-01'")
+		if want := "sum,first\n9370.25,-5.25\n"; got != want {
+			t.Errorf("%s: got\n%swant\n%s", topic, got, want)
+		}
+	}
+}
+
 func TestSQLSaysWhyAStatementFails(t *testing.T) {
 	t.Parallel()
 	b := harness.Start(t, harness.Options{Own: true, Args: []string{

@@ -14,7 +14,8 @@ import (
 	"github.com/korvet-io/korvet/internal/kafka/reportwire"
 )
 
-var errNoReport = errors.New("the broker is not korvet 0.7.0 or later: give its settings with --config instead")
+// ErrNoReport means that the broker does not know a report.
+var ErrNoReport = errors.New("the broker is not korvet 0.7.0 or later: give its settings with --config instead")
 
 // ReadReport decodes one of the reports of package reportwire into result. It asks the brokers that the user has named,
 // so it also works while their advertised addresses are wrong.
@@ -31,7 +32,7 @@ func ReadReport(ctx context.Context, client *kgo.Client, name string, result any
 
 func decodeReport(resp *kmsg.DescribeConfigsResponse, name string, result any) error {
 	if len(resp.Resources) != 1 {
-		return errNoReport
+		return ErrNoReport
 	}
 
 	r := &resp.Resources[0]
@@ -42,7 +43,7 @@ func decodeReport(resp *kmsg.DescribeConfigsResponse, name string, result any) e
 	case err != nil:
 		return &brokerError{operation: "ask the broker", message: message, err: err}
 	case len(r.Configs) != 1 || r.Configs[0].Name != name || r.Configs[0].Value == nil:
-		return errNoReport
+		return ErrNoReport
 	}
 
 	if err := json.Unmarshal([]byte(*r.Configs[0].Value), result); err != nil {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/korvet-io/korvet/internal/cli/escape"
 	"github.com/korvet-io/korvet/internal/schema/codec"
+	"github.com/korvet-io/korvet/internal/shellword"
 )
 
 // Option returns a flag that names a column, as it is typed in a shell. The flags take lists in CSV's syntax.
@@ -14,7 +14,18 @@ func Option(flag, column string) string {
 	if strings.ContainsAny(column, ",\"\n") {
 		column = `"` + strings.ReplaceAll(column, `"`, `""`) + `"`
 	}
-	return flag + " " + escape.Shell(column)
+	return flag + " " + shellword.Quote(column)
+}
+
+// OptionFor says which option keeps a column numeric despite a cell, or returns "" if none does.
+func OptionFor(column, cell string) string {
+	switch {
+	case looksLikeAmount(cell):
+		return Option("--number-column", column) + " reads it as a number"
+	case !strings.ContainsAny(cell, "0123456789"):
+		return missingAdvice
+	}
+	return ""
 }
 
 // advise names the option that converts a column of dates or amounts, which SQL would compare as text.
@@ -63,8 +74,8 @@ func (c *column) adviseOnDates(sample []row, index int) {
 	}
 
 	if example != "" {
-		c.sink.Warn("dates "+c.name, fmt.Sprintf("column %q has dates or times such as %.40q, whose text does not sort "+
-			"by time; %s converts them to ISO 8601%s", c.name, example, Option("--date-column", c.name), order))
+		c.sink.Warn("dates "+c.name, fmt.Sprintf("column %q has dates or times such as %.40q, which stay text and "+
+			"can compare wrongly; %s converts them to ISO 8601%s", c.name, example, Option("--date-column", c.name), order))
 	}
 }
 

@@ -53,6 +53,9 @@ func (f CSV) Read(in io.Reader, sink Sink) error {
 
 	reader := newCellReader(text, d, sink)
 	first, err := reader.next()
+	if errors.Is(err, errQuote) {
+		return fmt.Errorf("%w; the file may need another --delimiter, or --skip-lines", err)
+	}
 	if err != nil {
 		return unlessEOF(err)
 	}

@@ -133,8 +133,10 @@ func (t *table) checkWidth(r row) error {
 		advice = "if the row is data, end it with a delimiter; " + notesAdvice
 	case len(r.cells) <= len(t.columns), filledWidth(r.cells) <= len(t.columns):
 		return nil
+	case t.options.NoHeader:
+		advice += ", or name all columns with --columns"
 	case !t.started:
-		advice += ", or " + skipAdvice
+		advice += fmt.Sprintf("; %s; if it lacks a name, replace it with --skip-lines %d --columns", skipAdvice, r.line-1)
 	}
 	return fmt.Errorf("the number of cells is %d, but %d in the header: %s", len(r.cells), len(t.columns), advice)
 }

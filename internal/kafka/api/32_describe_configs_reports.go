@@ -20,6 +20,7 @@ type Reports interface {
 	Tables(ctx context.Context, access acl.Access) (any, error)
 	Table(ctx context.Context, access acl.Access, name string) (any, error)
 	Misfits(ctx context.Context, access acl.Access, query string) (any, error)
+	Columns(ctx context.Context, topic string) (reportwire.Columns, error)
 }
 
 // describeReport responds to a request for a report. It needs the ACLs of the console's pages, not DESCRIBE_CONFIGS.
@@ -47,6 +48,7 @@ func (h *configHandler) encodeReport(c *call, name string) (_ []byte, err error)
 
 	table, isTable := strings.CutPrefix(name, reportwire.TablePrefix)
 	query, isMisfits := strings.CutPrefix(name, reportwire.MisfitsPrefix)
+	topic, isColumns := strings.CutPrefix(name, reportwire.ColumnsPrefix)
 	var report any
 	switch {
 	case name == reportwire.Cluster:
@@ -60,6 +62,11 @@ func (h *configHandler) encodeReport(c *call, name string) (_ []byte, err error)
 		report, err = h.reports.Table(ctx, c.access, table)
 	case isMisfits:
 		report, err = h.reports.Misfits(ctx, c.access, query)
+	case isColumns:
+		if err := c.require(acl.Read, acl.Topic, topic); err != nil {
+			return nil, err
+		}
+		report, err = h.reports.Columns(ctx, topic)
 	default:
 		return nil, nil
 	}

@@ -7,6 +7,7 @@
 package reportwire
 
 import (
+	"encoding/json"
 	"strings"
 	"time"
 
@@ -23,7 +24,18 @@ const (
 
 	// MisfitsPrefix is that of korvet tables misfits. An inspect.MisfitQuery follows, in JSON.
 	MisfitsPrefix = prefix + "misfits."
+	// ColumnsPrefix is that of Columns, for korvet produce. The name of a topic follows.
+	ColumnsPrefix = prefix + "columns."
 )
+
+// Columns is what decides which columns a topic's next records get. Unlike a table's description, it costs the broker
+// no listing of the store.
+type Columns struct {
+	Schema       json.RawMessage `json:"schema,omitempty"` // as Iceberg writes it; nil before the table exists
+	Ends         map[int32]int64 `json:"ends"`             // by partition, the first offset that is not in the table
+	MaxColumns   int             `json:"max_columns"`
+	MaxNameBytes int             `json:"max_name_bytes"`
+}
 
 // Timeout is how long a broker works on a report at most.
 const Timeout = 5 * time.Minute

@@ -1,0 +1,192 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/cli/escape"
+	"github.com/korvet-io/korvet/internal/cli/rows"
+	"github.com/korvet-io/korvet/internal/cli/tablecheck"
+)
+
+// tableTimeout bounds the wait for a table's types, so that records can be sent while the object store is down.
+const tableTimeout = 15 * time.Second
+
+// checkTally counts what a check has read.
+type checkTally struct {
+	records, unsent int64
+	largest         int // batch of one record, in bytes
+}
+
+// check reads all files, or in a dry run all inputs, and returns the first reason to refuse them.
+func (l *fileLoad) check(ctx context.Context) error {
+	p := l.producer
+	tally, err := l.checkAgainst(ctx, p.destination)
+	if err != nil {
+		return err
+	}
+
+	// A missing topic is created only for input that is readable. The settings that it gets may still refuse that.
+	if len(p.destination) == 0 && tally.records > 0 && !l.dryRun {
+		created := p.createTopic(ctx)
+		if l.compression != "none" {
+			delete(created, "max.message.bytes") // The broker applies it after compression.
+		}
+		isTooLarge := created.limit() > 0 && tally.largest > created.limit()
+		if isTooLarge || created.isCompacted() || created.hasColumns() {
+			if _, err := l.checkAgainst(ctx, created); err != nil {
+				return err
+			}
+		}
+	}
+
+	l.reportCheck(tally)
+	return nil
+}
+
+func (l *fileLoad) checkAgainst(ctx context.Context, d destination) (checkTally, error) {
+	l.openTable(ctx, d)
+	rules := d.rules(time.Now())
+	if l.input.hasPartition || !rules.needsKeys { // In a compacted topic, the key may choose another partition.
+		rules.partitions = len(l.producer.ends)
+	}
+
+	var tally checkTally
+	each := func(line int, r *kgo.Record) error {
+		tally.records++
+		if l.start.Has(tally.records) {
+			return ctx.Err()
+		}
+		tally.unsent++
+		tally.largest = max(tally.largest, batchBytes(r))
+		if err := rules.check(l.producer.topic, r); err != nil {
+			return fmt.Errorf("line %d: %w", line, err)
+		}
+		return ctx.Err()
+	}
+
+	for _, s := range l.sources {
+		if s.isStream() && !l.dryRun {
+			continue
+		}
+		l.watchColumns(ctx, !l.force)
+		err := interruptibly(ctx, func() error { return l.read(s, func() string { return "checking" }, each) })
+		if err != nil {
+			return checkTally{}, err
+		}
+	}
+
+	if l.checksAll() {
+		return tally, l.checkLength(tally.records)
+	}
+	return tally, nil
+}
+
+func (l *fileLoad) checksAll() bool {
+	return l.dryRun || !slices.ContainsFunc(l.sources, (*source).isStream)
+}
+
+// readsTable reports whether the table's existing types are read. That is too slow for a line from echo.
+func (l *fileLoad) readsTable() bool {
+	return l.dryRun || l.input.readsRows() || slices.ContainsFunc(l.sources, (*source).isFile)
+}
+
+// openTable sets l.table. Without a typed table, a dry run shows the columns that one would get.
+func (l *fileLoad) openTable(ctx context.Context, d destination) {
+	topic := tablecheck.Topic{Name: l.producer.topic, Settings: d, Encoders: l.input.encoders}
+	if len(d) == 0 && l.dryRun {
+		l.env.warn("the topic does not exist or you may not read its settings, so its limits and types are not checked")
+	}
+	if !d.hasColumns() && l.dryRun && l.input.readsRows() {
+		format := "json"
+		if topic.Encoders.Value != nil {
+			format = "schema"
+		}
+		l.env.warn("no typed table was found, so the columns are those of a new topic with --table " + format)
+		topic.Settings = destination{"remote.storage.iceberg.value.format": format}
+	} else if !d.hasColumns() {
+		return
+	}
+
+	l.table = tablecheck.New(topic, l.input.warnOnce)
+	if !d.hasColumns() || !l.readsTable() {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, tableTimeout)
+	defer cancel()
+	if err := l.table.ReadExisting(ctx, l.producer.client); err != nil {
+		l.env.warn("the input is not checked against the types that the table already has: " + err.Error())
+	}
+}
+
+// watchColumns has the records of the next input added to the model of the table. A value that harms the table is an
+// error if refuses is set, and otherwise gets a warning.
+func (l *fileLoad) watchColumns(ctx context.Context, refuses bool) {
+	if l.table == nil {
+		return
+	}
+
+	l.input.inspect = func(line int, r *kgo.Record, text []byte) error {
+		l.input.warnOfEmptyColumns(line, r)
+		conflicts, err := l.table.Add(ctx, r, text)
+
+		var refusals []error
+		for _, c := range conflicts {
+			switch {
+			case c.Effect == tablecheck.RetypesNew:
+				l.input.warnOnce("text "+c.Field, l.describeConflict(line, c))
+			case refuses:
+				refusals = append(refusals, errors.New(l.describeConflict(line, c)))
+			default:
+				l.input.warnOnce("conflict "+c.Field, l.describeConflict(line, c))
+			}
+		}
+
+		if len(refusals) > 0 {
+			return fmt.Errorf("%w\nCorrect the input, or send it anyway with --force", errors.Join(refusals...))
+		}
+		return err
+	}
+}
+
+// describeConflict blames the cell that has made a CSV column text, rather than the numbers which became text with it.
+func (l *fileLoad) describeConflict(line int, c tablecheck.Conflict) string {
+	cause, isInferred := l.input.textCauses[c.Field]
+	if !isInferred || c.Effect == tablecheck.IsLost {
+		return fmt.Sprintf("line %d: %s", line, c)
+	}
+
+	c.Value = fmt.Sprintf("%.40q", cause.cell)
+	text := fmt.Sprintf("line %d: %s", cause.line, c)
+	if option := rows.OptionFor(c.Field, cause.cell); option != "" && c.Type != "boolean" {
+		text += "; " + option
+	}
+	return text
+}
+
+func (l *fileLoad) reportCheck(tally checkTally) {
+	if l.table != nil {
+		l.result.Columns = l.table.Columns()
+	}
+
+	out := l.env.err
+	if l.dryRun {
+		out = l.env.out
+		l.result.Checked = &tally.unsent
+	}
+	if !l.json {
+		printLoadColumns(out, l.result.Columns)
+	}
+	if l.table != nil && l.checksAll() {
+		l.table.WarnOfGaps()
+	}
+	if l.dryRun && !l.json {
+		fmt.Fprintf(out, "would produce %s to %s\n", count(int(tally.unsent), "record"), escape.Line(l.producer.topic))
+	}
+}

@@ -1,0 +1,151 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"text/tabwriter"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/cli/escape"
+	"github.com/korvet-io/korvet/internal/cli/resume"
+	"github.com/korvet-io/korvet/internal/cli/tablecheck"
+)
+
+var errLoadInterrupted = errors.New("interrupted")
+
+// fileLoad is one run of korvet produce: it checks the files among its inputs, and then sends all inputs.
+type fileLoad struct {
+	*produceFlags
+	env      *env
+	producer *producer
+	sources  sources
+	status   *progress
+	start    resume.Point
+	table    *tablecheck.Table // nil if the topic has no typed columns
+	result   produceResult
+}
+
+// produceResult is what --json prints.
+type produceResult struct {
+	Bytes   int64               `json:"bytes"`
+	Records int64               `json:"records"`
+	Topic   string              `json:"topic"`
+	Checked *int64              `json:"checked,omitempty"` // records that a dry run would send
+	Columns []tablecheck.Column `json:"columns,omitempty"`
+	Resume  string              `json:"resume,omitempty"`
+}
+
+func (l *fileLoad) run(ctx context.Context) error {
+	l.status = &progress{}
+	if l.isTyped() {
+		fmt.Fprintln(l.env.err, "Type one record per line. Ctrl-D ends the input.")
+	} else {
+		l.status = l.env.startProgress("producing")
+		defer l.status.stop()
+	}
+
+	err := l.settleStart(ctx)
+	if err == nil {
+		err = l.check(ctx)
+	}
+	if err != nil {
+		err = fmt.Errorf("%w (nothing was sent)", err)
+	} else if !l.dryRun {
+		err = l.send(ctx)
+	}
+
+	if l.json {
+		return errors.Join(err, printJSON(l.env.out, l.result))
+	}
+	return err
+}
+
+func (l *fileLoad) isTyped() bool {
+	return slices.ContainsFunc(l.sources, func(s *source) bool { return isTerminal(s.in) })
+}
+
+// read passes on the records of one input. doing is the text of the status line.
+func (l *fileLoad) read(s *source, doing func() string, each func(line int, r *kgo.Record) error) error {
+	l.status.follow(func() string { return doing() + s.shareRead() })
+	l.input.prefix = s.prefix
+	defer func() { l.input.prefix = "" }()
+
+	in, err := s.rewind()
+	if err == nil {
+		err = l.input.read(in, each)
+	}
+	if err != nil {
+		return fmt.Errorf("%s%w", s.prefix, err)
+	}
+	return nil
+}
+
+func (l *fileLoad) send(ctx context.Context) error {
+	p := l.producer
+	p.ledger = resume.NewLedger(l.start, p.ends)
+	err := p.run(ctx, func(send sendFunc) error { return l.readUnsent(ctx, send) })
+	if err == nil && ctx.Err() != nil && !l.isTyped() {
+		err = errors.New("interrupted: the rest of the input was not sent")
+	}
+	if err != nil && !l.isTyped() {
+		err = l.withResumeAdvice(err, p.ledger.Close())
+	}
+
+	l.result.Records = p.acked.Load()
+	l.result.Bytes = p.bytes.Load()
+	if !l.json {
+		fmt.Fprintln(l.env.err, escape.Line(p.summary()))
+	}
+	return err
+}
+
+// readUnsent passes on the records of all inputs that an earlier run has not stored.
+func (l *fileLoad) readUnsent(ctx context.Context, send sendFunc) error {
+	var number int64
+	for _, s := range l.sources {
+		l.input.inspect = nil
+		if s.isStream() {
+			l.watchColumns(ctx, false)
+		}
+
+		err := l.read(s, l.producer.summary, func(line int, r *kgo.Record) error {
+			number++
+			if l.start.Has(number) {
+				return nil
+			}
+			return send(number, inputLine{s, line}, r)
+		})
+		if err != nil {
+			return err
+		}
+		if s.hasChanged() {
+			l.env.warn(fmt.Sprintf("%sthe file has changed during the load; at most its first %d bytes were sent",
+				s.prefix, s.info.Size()))
+		}
+	}
+
+	if l.table != nil && l.readsTable() {
+		l.table.WarnOfGaps()
+	}
+	return l.checkLength(number)
+}
+
+func printLoadColumns(out io.Writer, columns []tablecheck.Column) {
+	if len(columns) == 0 {
+		return
+	}
+
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "FIELD\tSQL NAME\tTYPE")
+	for _, c := range columns {
+		if c.Name == "" {
+			c.Name, c.Type = "-", "no column"
+		}
+		fmt.Fprintf(w, "%.60s\t%s\t%s\n", escape.Line(c.Field), escape.Line(c.Name), escape.Line(c.Type))
+	}
+	_ = w.Flush() // Run reports a failure of standard output.
+}

@@ -1,0 +1,181 @@
+package tablecheck
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+	"github.com/korvet-io/korvet/internal/jsonscan"
+	"github.com/korvet-io/korvet/internal/record"
+)
+
+// Effect is what a value does to a column that cannot hold it.
+type Effect uint8
+
+// The effects.
+const (
+	RetypesNew      Effect = iota // a column of numbers or booleans that the same input has added becomes text
+	RetypesExisting               // one that the table had before becomes text
+	IsLost                        // the value is null, because the column's type is fixed
+)
+
+// Conflict is a value that does not have its column's type.
+type Conflict struct {
+	Effect      Effect
+	Field, Type string
+	Value       string // as JSON
+}
+
+func (c Conflict) String() string {
+	result := "so the column becomes text"
+	switch c.Effect {
+	case RetypesExisting:
+		result = "and turns the column into text in all rows of the table"
+	case IsLost:
+		result = "and is null in the table"
+	}
+	return fmt.Sprintf("column %q: %.60s does not fit the type %s, %s", c.Field, c.Value, c.Type, result)
+}
+
+// Add changes the table as a record will. text is the record's value before it was encoded with a schema.
+func (t *Table) Add(ctx context.Context, r *kgo.Record, text []byte) ([]Conflict, error) {
+	if r.Value == nil || t.isSettledBySchema() {
+		return nil, nil
+	}
+	before := t.columns
+	if t.records == 0 {
+		for _, c := range before {
+			t.existing = append(t.existing, c.Name)
+		}
+	}
+
+	cells, changed, err := t.split(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	hasUnfit := t.shredder.Unfit() > 0
+	if changed || hasUnfit || t.records < sampleRecords { // Only a field that is always null escapes the first two.
+		t.fields.addMembers(text)
+	}
+	t.noteFilled(cells)
+	t.records++
+	t.bytes += len(r.Value)
+
+	var conflicts []Conflict
+	if changed {
+		conflicts = t.retyped(before, cells)
+	}
+	if hasUnfit {
+		conflicts = append(conflicts, t.lost(cells, text)...)
+	}
+	return conflicts, nil
+}
+
+// isSettledBySchema reports whether the first record has shown everything, because its schema gives all types.
+func (t *Table) isSettledBySchema() bool {
+	hasSchema := t.topic.Encoders.Value != nil && t.set.Format().ValueSchema
+	return hasSchema && t.records > 0 && !slices.ContainsFunc(t.columns, jsoncolumns.Column.Declared)
+}
+
+// split returns a record's cells, after changing the columns to hold it.
+func (t *Table) split(ctx context.Context, r *kgo.Record) (cells []datafile.Cell, changed bool, err error) {
+	t.current = record.Record{Key: r.Key, Value: r.Value}
+	cells, fits, err := t.shredder.Split(ctx, t.schemas, &t.current)
+	if err == nil && !fits {
+		t.learn(ctx, t.current)
+	}
+	if err != nil || !t.shredder.Stale() {
+		return cells, false, err
+	}
+
+	t.refresh()
+	cells, _, err = t.shredder.Split(ctx, t.schemas, &t.current)
+	return cells, true, err
+}
+
+func (t *Table) learn(ctx context.Context, r record.Record) {
+	if t.records < sampleRecords {
+		r.Value = t.withoutBlanks(r.Value)
+	}
+	t.shredder.Learn(ctx, t.schemas, slices.Values([]*record.Record{&r}))
+}
+
+// noteFilled notes the columns that get their first value, and warns of those whose field's name means another column.
+func (t *Table) noteFilled(cells []datafile.Cell) {
+	var shadowed []string
+	for i := range cells {
+		if t.filled[i] {
+			continue
+		}
+		c := &t.columns[i]
+		isInSchema := c.FromSchema() && t.topic.Encoders.Value != nil
+		if !cells[i].Valid && !isInSchema {
+			continue
+		}
+
+		t.filled[i] = true
+		isFirst := t.fields.fill(c.Field, t.records+1, t.bytes)
+		if isFirst && jsoncolumns.Shadowed(c.Field, t.topic.prefix()) {
+			shadowed = append(shadowed, c.Field)
+		}
+	}
+
+	if len(shadowed) > 0 {
+		t.warn("shadowed "+shadowed[0], jsoncolumns.ShadowedAdvice(t.topic.Name, shadowed))
+	}
+}
+
+// retyped lists the columns that the last record has turned into text. A schema that does so is no accident.
+func (t *Table) retyped(before []jsoncolumns.Column, cells []datafile.Cell) (conflicts []Conflict) {
+	types := map[string]string{}
+	for _, c := range before {
+		if c.Kind != datafile.String && !c.FromSchema() {
+			types[c.Name] = jsoncolumns.TypeName(c.Type())
+		}
+	}
+
+	for i, c := range t.columns {
+		if c.Kind != datafile.String || types[c.Name] == "" {
+			continue
+		}
+		conflict := Conflict{Field: c.Field, Type: types[c.Name], Value: fmt.Sprintf("%.40q", cells[i].Bytes)}
+		if slices.Contains(t.existing, c.Name) {
+			conflict.Effect = RetypesExisting
+		}
+		conflicts = append(conflicts, conflict)
+	}
+	return conflicts
+}
+
+// lost lists the values of the last record that their declared types reject.
+func (t *Table) lost(cells []datafile.Cell, text []byte) (conflicts []Conflict) {
+	if t.topic.Encoders.Value != nil && !slices.Contains(t.filled, true) && !t.set.Format().Decodes() {
+		return nil // The table cannot read the record at all.
+	}
+
+	for i := range t.columns {
+		c := &t.columns[i]
+		if cells[i].Valid || !c.Declared() || c.Source != jsoncolumns.Value {
+			continue
+		}
+		if value := jsonscan.Find(text, c.Field); !meansMissing(value) {
+			typeName := jsoncolumns.TypeName(c.Type())
+			conflicts = append(conflicts, Conflict{Effect: IsLost, Field: c.Field, Type: typeName, Value: string(value)})
+		}
+	}
+	return conflicts
+}
+
+func meansMissing(value []byte) bool {
+	if jsonscan.IsNull(value) {
+		return true
+	}
+	if value[0] == '"' {
+		value, _ = jsonscan.Unquote(value)
+	}
+	return jsoncolumns.MeansMissing(value)
+}

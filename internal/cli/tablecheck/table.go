@@ -1,0 +1,165 @@
+// Package tablecheck predicts what records will do to their topic's table, with the code that fills the table. See
+// docs/adr/loading-files.md.
+package tablecheck
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/apache/iceberg-go"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/admin/messages"
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
+	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+	"github.com/korvet-io/korvet/internal/kafka/reportwire"
+	"github.com/korvet-io/korvet/internal/record"
+	"github.com/korvet-io/korvet/internal/schema"
+	"github.com/korvet-io/korvet/internal/schema/unprefixed"
+)
+
+const (
+	// Of the records that are not yet in the table, the first sampleBytes and the last sampleRecords are read.
+	sampleBytes   = 2 << 20
+	sampleRecords = 1000
+
+	// The server's default limits apply unless the broker reports its own.
+	defaultColumns   = 256
+	defaultNameBytes = 128
+)
+
+// Topic is where the records go.
+type Topic struct {
+	Name     string
+	Settings map[string]string
+	Encoders messages.Encoders // of the records
+}
+
+func (t Topic) prefix() string { return t.Settings[topicconfig.ColumnPrefixName] }
+
+// Table is a model of a topic's table. It is not safe for concurrent use.
+type Table struct {
+	topic   Topic
+	warn    func(kind, text string)
+	schemas schema.Source
+	limits  jsoncolumns.Limits
+
+	set      *jsoncolumns.Set
+	shredder *jsoncolumns.Shredder
+	columns  []jsoncolumns.Column // of the shredder's cells
+	filled   []bool               // by position in columns: a record has had a value
+
+	existing []string      // the names of the columns before the first record
+	blanks   []string      // the quoted names of fields that may still need a column
+	current  record.Record // is reused for each record
+	fields   fields
+	records  int
+	bytes    int
+}
+
+// New returns a table that has only its declared columns. Warnings of the same kind repeat each other.
+func New(topic Topic, warn func(kind, text string)) *Table {
+	t := &Table{
+		topic: topic, warn: warn, schemas: ownSchemas(topic.Encoders),
+		limits: jsoncolumns.Limits{Columns: defaultColumns, NameBytes: defaultNameBytes},
+	}
+	t.use(jsoncolumns.NewEmptySet(topic.prefix(), t.limits))
+	return t
+}
+
+// use applies the topic's settings to a set of columns, and makes it the table's.
+func (t *Table) use(set *jsoncolumns.Set) {
+	settings, _ := topicconfig.New(topicconfig.Options{RemoteStorage: true}) // Only defaults and patterns can be wrong.
+	config := settings.Effective(t.topic.Name, t.topic.Settings)
+	subjects := config.TableSubjects(topicconfig.Subjects{})
+
+	set.SetTopic(t.topic.Name)
+	set.SetDecoding(jsoncolumns.Decoding{
+		Generation: 1, Flattening: config.Flattening(topicconfig.Flattening{}),
+		Key: versionOf(subjects.Key, t.topic.Encoders.Key), Value: versionOf(subjects.Value, t.topic.Encoders.Value),
+	})
+	set.SetFormat(jsoncolumns.Format(config.ColumnFormat()))
+	set.Declare(config.DeclaredColumns())
+
+	t.set = set
+	t.refresh()
+}
+
+// refresh follows a change of the set. A widened column replaces the narrow one at once, as it will after its backfill.
+func (t *Table) refresh() {
+	t.set = t.set.Promoted()
+	t.shredder = t.set.Shredder()
+	t.columns = jsoncolumns.Without(jsoncolumns.Retired, t.set.Columns())
+	t.filled = make([]bool, len(t.columns))
+}
+
+// ReadExisting adds the columns that the table has, and those that it will get from the records which are not yet copied.
+// A broker that cannot report its columns leaves only the records to go by. Call it before Add.
+func (t *Table) ReadExisting(ctx context.Context, client *kgo.Client) error {
+	var report reportwire.Columns
+	err := kafkaadmin.ReadReport(ctx, client, reportwire.ColumnsPrefix+t.topic.Name, &report)
+	if err == nil {
+		err = t.useReport(report)
+	}
+	if err != nil && !errors.Is(err, kafkaadmin.ErrNoReport) {
+		return err
+	}
+
+	learn := func(r *kgo.Record) error {
+		_, _, err := t.split(ctx, r)
+		return err
+	}
+	query := messages.Query{Topic: t.topic.Name, From: messages.Resume(report.Ends), MaxBytes: sampleBytes}
+	progress, err := messages.Read(ctx, client, query, learn)
+	if err == nil && !progress.AtEnd {
+		query.From = messages.BeforeEnd(sampleRecords)
+		_, err = messages.Read(ctx, client, query, learn)
+	}
+	t.learnBlanks()
+	return err
+}
+
+func (t *Table) useReport(report reportwire.Columns) error {
+	t.limits = jsoncolumns.Limits{Columns: report.MaxColumns, NameBytes: report.MaxNameBytes}
+	if report.Schema == nil {
+		t.use(jsoncolumns.NewEmptySet(t.topic.prefix(), t.limits))
+		return nil
+	}
+
+	current := new(iceberg.Schema)
+	if err := json.Unmarshal(report.Schema, current); err != nil {
+		return fmt.Errorf("decode the table's schema: %w", err)
+	}
+	if jsoncolumns.FixedNames(current).Prefix != t.topic.prefix() { // The worker has yet to apply the setting.
+		current = jsoncolumns.WithPrefix(current, t.topic.prefix())
+	}
+
+	for _, f := range current.Fields() {
+		t.existing = append(t.existing, f.Name)
+	}
+	t.use(jsoncolumns.NewSet(current, current.HighestFieldID(), t.limits))
+	return nil
+}
+
+// ownSchemas finds only the schemas with which the command encodes, so that the check needs no registry.
+type ownSchemas messages.Encoders
+
+func (s ownSchemas) Schema(_ context.Context, id schema.ID) (*schema.Schema, error) {
+	for _, e := range []*messages.Encoder{s.Key, s.Value} {
+		if e != nil && e.ID == id.Number {
+			return e.Schema, nil
+		}
+	}
+	return nil, schema.ErrNotFound
+}
+
+// versionOf returns what reads an encoder's records in a topic that names their subject.
+func versionOf(subject topicconfig.Subject, e *messages.Encoder) unprefixed.Versions {
+	if subject.Name == "" || e == nil {
+		return unprefixed.Versions{}
+	}
+	return unprefixed.Versions{Subject: subject, IDs: []int32{e.ID}}
+}

@@ -29,8 +29,9 @@ const sqlKafkaTimeout = 3 * time.Second
 
 type sqlFlags struct {
 	connectionFlags
-	catalog, file string
-	csv, json     bool
+	catalog                string
+	files                  []string
+	csv, json, spreadsheet bool
 }
 
 func newSQL(e *env) *cobra.Command {
@@ -45,7 +46,7 @@ If the tables are in a directory that you cannot read, the broker serves their f
 DuckDB uses what the catalog vends, its own secrets, or $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY, $AWS_REGION and
 $AWS_ENDPOINT_URL.`,
 		Example: `  korvet sql 'SELECT city, count(*) FROM trips GROUP BY city'
-  korvet sql --profile production --csv --file report.sql`,
+  korvet sql --profile production --spreadsheet --file report.sql > report.csv`,
 		Args: oneQuery,
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd.Context(), e, args) },
 	}
@@ -54,8 +55,10 @@ $AWS_ENDPOINT_URL.`,
 	flags.StringVar(&f.catalog, "catalog", "",
 		"`URL` of a broker's HTTP port (default: $"+config.RegistryVariable+", the profile's schema registry, "+
 			"or port 8080 of the first broker)")
-	flags.StringVarP(&f.file, "file", "f", "", "run the statements in this `file` until one fails; - is standard input")
-	flags.BoolVar(&f.csv, "csv", false, "print CSV")
+	flags.StringArrayVarP(&f.files, "file", "f", nil,
+		"run the statements in this `file` until one fails; - is standard input; repeatable")
+	flags.BoolVar(&f.csv, "csv", false, "print DuckDB's CSV, for programs; for a spreadsheet, use --spreadsheet")
+	flags.BoolVar(&f.spreadsheet, "spreadsheet", false, "print CSV with empty nulls, keys and values as text, and no formulas")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	return cmd
 }
@@ -96,36 +99,59 @@ func oneQuery(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-func (f *sqlFlags) run(ctx context.Context, e *env, args []string) error {
-	session := duckdb.Session{Vars: e.vars, In: e.in, Out: e.rawOut, Err: e.err, Warn: e.warn}
+func (f *sqlFlags) format() (duckdb.Format, error) {
 	switch {
 	case f.csv && f.json:
-		return usageError{errors.New("give --csv or --json, not both")}
-	case len(args) > 0 && f.file != "":
-		return usageError{errors.New("give a query or --file, not both")}
+		return "", errors.New("give --csv or --json, not both")
+	case f.spreadsheet && f.json:
+		return "", errors.New("give --spreadsheet or --json, not both")
+	case f.spreadsheet:
+		return duckdb.Spreadsheet, nil
 	case f.csv:
-		session.Format = duckdb.CSV
+		return duckdb.CSV, nil
 	case f.json:
-		session.Format = duckdb.JSON
+		return duckdb.JSON, nil
+	}
+	return "", nil
+}
+
+func (f *sqlFlags) run(ctx context.Context, e *env, args []string) error {
+	format, err := f.format()
+	if err != nil {
+		return usageError{err}
+	}
+	session := duckdb.Session{
+		Format: format, Vars: e.vars, In: e.in, Out: e.rawOut, Err: e.err, Warn: e.warn,
+		InIsTerminal: isTerminal(e.in), OutIsTerminal: isTerminal(e.rawOut),
 	}
 
-	if len(args) > 0 && namesFile(args[0]) {
-		f.file = args[0]
-	} else if len(args) > 0 {
+	files := slices.DeleteFunc(f.files, func(name string) bool { return name == "" })
+	switch {
+	case len(args) > 0 && len(files) > 0:
+		return usageError{errors.New("give a query or --file, not both")}
+	case len(args) > 0 && namesFile(args[0]):
+		files = args
+	case len(args) > 0:
 		session.Query = args[0]
 	}
-	if f.file != "" && f.file != "-" {
-		file, err := os.Open(f.file)
-		if err != nil {
-			return fmt.Errorf("read statements: %w", err)
+
+	session.Bail = len(files) > 0
+	for _, name := range files {
+		if name != "-" {
+			file, err := os.Open(name)
+			if err != nil {
+				return fmt.Errorf("read statements: %w", err)
+			}
+			defer file.Close()
+			session.Files = append(session.Files, file)
+		} else if len(files) > 1 { // Alone, standard input goes to DuckDB as it does without --file.
+			session.Files = append(session.Files, e.in)
 		}
-		defer file.Close()
-		session.In = file
 	}
 
-	session.Bail = f.file != ""
-	session.InIsTerminal = isTerminal(session.In)
-	session.OutIsTerminal = isTerminal(session.Out)
+	if f.spreadsheet && session.Prompts() {
+		return usageError{errors.New("--spreadsheet needs a query or --file")}
+	}
 	return f.runSession(ctx, e, session)
 }
 

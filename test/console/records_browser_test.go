@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -96,7 +97,23 @@ func (b tab) export(fields ...string) []byte {
 	return data
 }
 
+// checkSpreadsheetCells gives the browser's export the cases of the Go package that has the same rules.
+func checkSpreadsheetCells(b tab) {
+	cases, err := os.ReadFile("../../internal/spreadsheet/testdata/cells.json")
+	check(b.t, err)
+
+	wrong := b.MustEval(`async (cases) => {
+		const { cell } = await import("/static/export.js");
+		return JSON.parse(cases).filter((c) => cell(c.text) !== c.cell);
+	}`, string(cases))
+	if len(wrong.Arr()) > 0 {
+		b.t.Errorf("the export fails the cases %s", wrong)
+	}
+}
+
 func exportMatches(b tab, records []*kgo.Record) {
+	checkSpreadsheetCells(b)
+
 	rows, err := csv.NewReader(bytes.NewReader(b.export("format", "CSV", "limit", "3"))).ReadAll()
 	check(b.t, err)
 	var got []string

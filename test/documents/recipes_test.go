@@ -44,6 +44,46 @@ func TestRecipesGiveTheRightRows(t *testing.T) {
 	}
 }
 
+// recordTypes sends two versions of an Avro type, ids and GUIDs in headers, two Protobuf messages and plain text.
+const recordTypes = `korvet topics create orders --table schema
+register() { korvet schemas register "orders-$1" - --type "$2" <<< "$3"; }
+send() { korvet produce orders --subject "orders-$1" "${@:2}" <<< '{"id":7}'; }
+id='{"name":"id","type":"long"}'
+register a avro '{"type":"record","name":"Cancelled","fields":['$id']}'
+send a
+register a avro '{"type":"record","name":"Cancelled","fields":['$id',{"name":"n","type":"int","default":0}]}'
+send a
+register b avro '{"type":"record","name":"Delivered","fields":['$id']}'
+register c json '{"title":"Paid","type":"object"}'
+send c
+register d protobuf 'syntax = "proto3"; message Packed { int64 id = 1; } message Lost { int64 id = 1; }'
+send d
+send d --message Lost
+korvet produce orders <<< text
+guid=$(curl -s http://localhost:8080/schemas/ids/3 | grep -o '"guid":"[^"]*' | cut -c9- | tr -d -)
+for header in 0000000003 01$guid; do
+  bytes=$(printf "$(sed 's/../\\x&/g' <<< $header)" | base64)
+  korvet produce orders --format json \
+    <<< '{"value":"\u000e","headers":[{"key":"__value_schema_id","value":"'$bytes'","value_encoding":"base64"}]}'
+done
+`
+
+func TestARecipeTellsRecordTypesApart(t *testing.T) {
+	run := runner(t, startWithDuckDB(t))
+	section := regexp.MustCompile("(?s)### Several record types.*?`(curl .*?)`.*?```sql\n(.*?)```")
+	recipe := section.FindStringSubmatch(read(t, "../../docs/guides/schemas.md"))
+	enter := "cd " + t.TempDir() + "\n"
+	if out, err := run(enter + recordTypes + recipe[1]); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+
+	out, err := run(enter + "korvet sql --csv <<'END'\n" + recipe[2] + "END\n")
+	const want = "\nCancelled,NULL,2\nDelivered,NULL,2\nPaid,NULL,1\norders-d,00,1\norders-d,0202,1\nNULL,NULL,1\n"
+	if err != nil || !strings.HasSuffix(out, want) {
+		t.Errorf("got %s%v, want%s", out, err, want)
+	}
+}
+
 // startWithDuckDB starts a broker with default settings, and puts DuckDB on the PATH.
 func startWithDuckDB(t *testing.T) *harness.Broker {
 	for _, variable := range harness.DuckDB(t) {

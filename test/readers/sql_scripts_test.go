@@ -47,10 +47,16 @@ func TestSQLInScripts(t *testing.T) {
 	s.expectCSV(result, "", s.save("my report.sql", query))
 	s.expectCSV(result, "", "--file", s.save("report", utf16))
 	s.expectCSV(result, strings.ReplaceAll(query, "\n", "\r"))
-	s.expectFailure(1, "binary", "sql", s.save("packed.sql", "\x1f\x8b\x08\x00"))
+	s.expectFailure(1, "binary", "sql", s.save("packed.sql", "PK\x03\x04"))
 	s.expectFailure(1, "NUL", "sql", s.save("joined.sql", query+utf16))
 	if out, _, status := s.try("FROM absent;\n"+query, "sql", "--file", "-"); status != 1 || out != "" {
 		t.Errorf("a file went on after an error, with status %d: %s", status, out)
+	}
+
+	first := s.save("first.sql", "SELECT 1 AS a -- no semicolon")
+	s.expectCSV("a\n1\nb\n2\n"+result, "SELECT 2 AS b;", "-f", first, "-f", "-", "-f", s.save("last.sql", utf16))
+	if out, _, status := s.try("FROM absent", "sql", "-f", "-", "-f", first); status != 1 || out != "" {
+		t.Errorf("the next file ran after an error, with status %d: %s", status, out)
 	}
 
 	s.expectFailure(1, "CREATE TEMP VIEW", "sql", "CREATE VIEW v AS FROM trips")

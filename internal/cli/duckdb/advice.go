@@ -1,6 +1,7 @@
 package duckdb
 
 import (
+	"bytes"
 	"fmt"
 	"regexp"
 	"strings"
@@ -13,6 +14,7 @@ var (
 	refusedCreate = regexp.MustCompile(`Error: Create View|do not support creating functions|tables belong to topics|` +
 		`does not support views`)
 	refusedWrite = regexp.MustCompile(`is set to 'read-only' for table "?([a-z0-9_]+)`)
+	strayInName  = regexp.MustCompile(`syntax error at or near "(-"|\.?\d|\.")`)
 	plainName    = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 )
 
@@ -23,6 +25,32 @@ func (t *errorTail) Write(p []byte) (int, error) {
 	t.text = append(t.text, p...)
 	t.text = t.text[max(len(t.text)-keptErrorBytes, 0):]
 	return len(p), nil
+}
+
+// adviseOnQuotes gives the spelling of names that have failed for lack of quotes.
+func (s *Session) adviseOnQuotes(printed []byte, sent *transcript) {
+	script, _ := sent.script()
+	if bytes.Contains(printed, []byte("Parser Error")) {
+		for _, name := range script.KeywordsAsNames() {
+			s.Warn(fmt.Sprintf("%s is a keyword in SQL: as a name, write %s, with the double quotes", name, identifier(name)))
+		}
+	}
+
+	for _, name := range script.UnquotedTopics() {
+		namespace, topic := s.cutNamespace(name)
+		first, _, _ := strings.Cut(name, ".")
+		takenForSchema := bytes.Contains(printed, []byte(identifier(first)+" does not exist"))
+		if !plainName.MatchString(topic) && (takenForSchema || strayInName.Match(printed)) {
+			s.Warn(fmt.Sprintf("for the topic %s, write %s, with the double quotes", topic, namespace+identifier(topic)))
+		}
+	}
+}
+
+// cutNamespace splits a table's name after one of the catalog's namespaces and its dot, if it has one.
+func (s *Session) cutNamespace(name string) (namespace, table string) {
+	copied := regexp.QuoteMeta(strings.TrimSuffix(s.Namespace, liveSuffix))
+	namespace = regexp.MustCompile(`^(?i)(\w+\.)?` + copied + `(` + liveSuffix + `)?\.`).FindString(name)
+	return namespace, name[len(namespace):]
 }
 
 // adviseOnStatements explains the errors that a query written for an ordinary database gets in the live namespace.

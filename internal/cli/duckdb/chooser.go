@@ -28,8 +28,7 @@ func (c *chooser) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 
 	response, err := c.catalog.RoundTrip(r)
-	loadsTable := r.Method == http.MethodGet && path.Base(path.Dir(r.URL.Path)) == "tables"
-	if err != nil || !loadsTable || response.StatusCode != http.StatusOK {
+	if err != nil || !hasTable(r, response) {
 		return response, err
 	}
 	body, err := peekBody(response)
@@ -52,6 +51,11 @@ func (c *chooser) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	c.remote.Store(served.StatusCode == http.StatusOK)
 	return served, nil
+}
+
+// hasTable reports whether a request has loaded a table.
+func hasTable(r *http.Request, response *http.Response) bool {
+	return response.StatusCode == http.StatusOK && r.Method == http.MethodGet && path.Base(path.Dir(r.URL.Path)) == "tables"
 }
 
 // askRemote sends a request to the remote catalog. It repeats a refused read after Catalog.PingKafka.

@@ -16,7 +16,7 @@ var timerCommand = regexp.MustCompile(`(?m)^\.timer\b.*$`)
 func (s *Session) quietInitFile() (*os.File, error) {
 	path := filepath.Join(s.variable("HOME"), ".duckdbrc")
 	text, err := os.ReadFile(path)
-	if err != nil || !filepath.IsAbs(path) || s.OutIsTerminal {
+	if err != nil || !filepath.IsAbs(path) || s.printsToTerminal() {
 		return nil, nil
 	}
 

@@ -28,6 +28,7 @@ type relay struct {
 	server     *http.Server
 	warn       func(string)
 	explain    func(table string) string
+	tables     *tableWarner
 	used       atomic.Bool // DuckDB has sent a request to the catalog
 
 	mu        sync.Mutex      // serializes the calls of warn
@@ -36,15 +37,15 @@ type relay struct {
 }
 
 // startRelay calls warn with the cause of each response that DuckDB reports only by its status, and with what
-// explain says about a missing table.
-func startRelay(c *Catalog, warn func(string), explain func(table string) string) (*relay, error) {
+// explain says about a missing table and tables says about a loaded one.
+func startRelay(c *Catalog, warn func(string), explain func(table string) string, tables *tableWarner) (*relay, error) {
 	listener, err := net.Listen("tcp", net.JoinHostPort(loopback, "0"))
 	if err != nil {
 		return nil, fmt.Errorf("listen for DuckDB: %w", err)
 	}
 	r := &relay{
 		url: "http://" + listener.Addr().String(), token: rand.Text(),
-		warn: warn, explain: explain, explained: map[string]bool{},
+		warn: warn, explain: explain, tables: tables, explained: map[string]bool{},
 	}
 
 	quiet := log.New(io.Discard, "", 0) // the terminal belongs to DuckDB, which reports failed requests
@@ -69,6 +70,9 @@ func (r *relay) catalogProxy(c *Catalog, errorLog *log.Logger) http.Handler {
 			p.Out.Header.Set(endpoint.RelayHeader, p.In.Host)
 		},
 		ModifyResponse: func(response *http.Response) error {
+			if err := r.reportLoadedTable(response); err != nil {
+				return err
+			}
 			r.reportMissingTable(response)
 			return r.reportCause(response)
 		},
@@ -103,6 +107,23 @@ func (r *relay) fileProxy(c *Catalog, errorLog *log.Logger) http.Handler {
 }
 
 func (r *relay) close() { _ = r.server.Close() }
+
+func (r *relay) reportLoadedTable(response *http.Response) error {
+	if !hasTable(response.Request, response) {
+		return nil
+	}
+	body, err := peekBody(response)
+	if err != nil {
+		return err
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, warning := range r.tables.warnings(path.Base(response.Request.URL.Path), body) {
+		r.warn(warning)
+	}
+	return nil
+}
 
 // reportMissingTable explains each missing table once.
 func (r *relay) reportMissingTable(response *http.Response) {

@@ -2,7 +2,7 @@
 package duckdb
 
 import (
-	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -12,8 +12,6 @@ import (
 	"slices"
 	"syscall"
 	"time"
-
-	"github.com/korvet-io/korvet/internal/cli/textfile"
 )
 
 // Format is DuckDB's option for a format of results. The zero value leaves the choice to DuckDB.
@@ -23,6 +21,8 @@ type Format string
 const (
 	CSV  Format = "-csv"
 	JSON Format = "-json"
+	// Spreadsheet is converted to the CSV of package spreadsheet.
+	Spreadsheet Format = "-quote"
 )
 
 // exitPatience bounds the wait for programs that DuckDB has left running with its standard error.
@@ -33,9 +33,10 @@ type Session struct {
 	Program   string
 	Catalog   *Catalog
 	Namespace string // selected at the start
-	Query     string // empty: statements come from In
+	Query     string // empty: statements come from Files, or else from In
+	Files     []io.Reader
 	Format    Format
-	Bail      bool // the first failed statement from In ends the run
+	Bail      bool // the first failed statement from Files or In ends the run
 	// InIsTerminal and OutIsTerminal tell a person from a script.
 	InIsTerminal, OutIsTerminal bool
 	Vars                        []string // the environment
@@ -49,7 +50,8 @@ type Session struct {
 
 // Run returns DuckDB's exit status, which is 128 plus the number of a signal that killed it.
 func (s *Session) Run() (status int, _ error) {
-	relay, err := startRelay(s.Catalog, s.Warn, s.Explain)
+	sent := &transcript{text: []byte(s.Query), partial: s.Prompts()}
+	relay, err := startRelay(s.Catalog, s.Warn, s.Explain, &tableWarner{statements: sent})
 	if err != nil {
 		return 0, err
 	}
@@ -75,65 +77,42 @@ func (s *Session) Run() (status int, _ error) {
 	cmd.Args = append(cmd.Args, s.arguments(proxyLogin+setup)...)
 	cmd.Env = slices.Concat(s.Vars, proxyVars, []string{tokenVariable + "=" + relay.token}) // A variable's last value counts.
 	cmd.WaitDelay = exitPatience
+	return s.runCommand(cmd, relay, sent)
+}
+
+// runCommand connects DuckDB's input and output, runs it, and explains a failure.
+func (s *Session) runCommand(cmd *exec.Cmd, relay *relay, sent *transcript) (int, error) {
 	cmd.Stdout, cmd.Stderr = s.Out, s.Err
-	var printed errorTail
-	if prompts := s.Query == "" && s.InIsTerminal; !prompts {
-		cmd.Stderr = io.MultiWriter(&printed, s.Err)
+	sheet := &sheetWriter{out: s.Out, terminal: s.OutIsTerminal}
+	if s.Format == Spreadsheet {
+		cmd.Stdout = sheet
+		cmd.WaitDelay = 0 // A limit would cut off the last rows for a slow reader, such as a pager.
 	}
+
+	var printed errorTail
+	if !s.Prompts() {
+		cmd.Stderr = io.MultiWriter(&printed, s.Err)
+	} else if s.showsText() {
+		_, _ = io.WriteString(s.Err, promptAdvice)
+	}
+
 	unreadable := make(chan error, 1)
-	if err := s.connectInput(cmd, unreadable); err != nil {
+	if err := s.connectInput(cmd, sent, unreadable); err != nil {
 		return 0, err
 	}
 
-	status, err = runWithSignals(cmd)
+	status, err := runWithSignals(cmd)
+	err = cmp.Or(err, sheet.finish())
 	switch {
 	case len(unreadable) > 0:
 		return 0, <-unreadable
 	case status == 1 && !relay.used.Load():
 		s.adviseOnInstallation()
 	case status != 0:
+		s.adviseOnQuotes(printed.text, sent)
 		s.adviseOnStatements(printed.text)
 	}
 	return status, err
-}
-
-// connectInput decodes a script as it arrives, and sends a failure to unreadable. Input beside a query is data, and stays
-// as it is.
-func (s *Session) connectInput(cmd *exec.Cmd, unreadable chan<- error) error {
-	if s.Query != "" || s.InIsTerminal {
-		cmd.Stdin = s.In
-		return nil
-	}
-
-	pipe, err := cmd.StdinPipe()
-	if err != nil {
-		return err
-	}
-	go func() { // It may outlive DuckDB, because reading standard input cannot be interrupted.
-		script, err := textfile.Decode(s.In)
-		if err == nil {
-			_, err = io.Copy(withoutNUL{pipe}, script)
-		}
-
-		hasExited := errors.Is(err, syscall.EPIPE) || errors.Is(err, os.ErrClosed)
-		if err != nil && !hasExited {
-			unreadable <- fmt.Errorf("read statements: %w", err)
-			// DuckDB runs an unfinished statement when its input ends. An open bracket makes that a syntax error.
-			_, _ = io.WriteString(pipe, "\n( -- the rest cannot be read")
-		}
-		_ = pipe.Close()
-	}()
-	return nil
-}
-
-// withoutNUL refuses a NUL byte, after which DuckDB would silently skip a part of the script.
-type withoutNUL struct{ out io.Writer }
-
-func (w withoutNUL) Write(p []byte) (int, error) {
-	if bytes.IndexByte(p, 0) >= 0 {
-		return 0, errors.New("the input has a NUL byte, so it is binary or changes its encoding: save it as UTF-8")
-	}
-	return w.out.Write(p)
 }
 
 // runWithSignals runs a program and passes this process's stop signals on to it.

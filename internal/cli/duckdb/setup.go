@@ -17,13 +17,20 @@ func (s *Session) arguments(setup string) []string {
 	if s.Format != "" {
 		args = append(args, string(s.Format))
 	}
+	if s.Format == Spreadsheet {
+		args = append(args, sheetOptions()...)
+	}
 	if s.Bail {
 		args = append(args, "-bail")
 	}
-	if s.Query != "" {
-		args = append(args, "-c", s.Query)
+
+	switch {
+	case s.Query == "":
+		return args
+	case s.showsText():
+		return append(args, "-c", s.withTextResults(s.Query))
 	}
-	return args
+	return append(args, "-c", s.Query)
 }
 
 // setup returns the statements that attach the catalog at endpoint and select the namespace.
@@ -46,8 +53,11 @@ func (s *Session) setup(endpoint string) (string, error) {
 	// because DuckDB 2.0 warns that ENDPOINT is now called URI, which 1.5 does not know.
 	return fmt.Sprintf("SET enable_logging = false; INSTALL iceberg; LOAD iceberg; "+
 		"%sATTACH '' AS %s (TYPE iceberg, ENDPOINT %s, TOKEN getenv(%s)); USE %[2]s.%[5]s; SET enable_logging = %t;",
-		store, database, literal(endpoint), literal(tokenVariable), identifier(s.Namespace), s.OutIsTerminal), nil
+		textMacros+store, database, literal(endpoint), literal(tokenVariable), identifier(s.Namespace), s.printsToTerminal()), nil
 }
+
+// printsToTerminal reports whether DuckDB's output reaches a person as it is.
+func (s *Session) printsToTerminal() bool { return s.OutIsTerminal && s.Format != Spreadsheet }
 
 // storeSettings returns the statements for an S3 endpoint in the environment. DuckDB reads AWS's other variables by
 // itself. Its secrets and what the catalog vends take precedence over these settings.

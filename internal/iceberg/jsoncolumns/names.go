@@ -125,9 +125,13 @@ func ShadowedAdvice(topic string, fields []string) string {
 		names = append(names, columnName(f))
 		columns = append(columns, reservedPrefix+columnName(f))
 	}
+	return ShadowedColumnsAdvice(topic, names, columns)
+}
 
+// ShadowedColumnsAdvice is ShadowedAdvice for an existing table: names are Kafka's columns, and columns have the fields.
+func ShadowedColumnsAdvice(topic string, names, columns []string) string {
 	problem := "%s means Kafka's column, not the records' field"
-	if len(fields) > 1 {
+	if len(names) > 1 {
 		problem = "%s mean Kafka's columns, not the records' fields"
 	}
 	return fmt.Sprintf("in the table of %s, "+problem+": %s", topic, strings.Join(names, " and "),

@@ -25,10 +25,10 @@ export function jsonLine(m) {
 
 /**
  * Quotes text, and puts an apostrophe wherever a spreadsheet could see a formula. One that expects semicolons ignores
- * the quotes, and starts a cell after each separator in the text.
+ * the quotes, and starts a cell after each separator in the text. The Go package spreadsheet has the same rules and tests.
  * @param {string | null} text
  */
-const cell = (text) => (text === null ? "" : `"${text.replace(/(^ *|[;\t\r\n])(?=["]?[=+\-@＝＋－＠])/g, "$1'").replaceAll('"', '""')}"`);
+export const cell = (text) => (text === null ? "" : `"${text.replace(/(^ *|[;\t\r\n])(?=["]?[=+\-@＝＋－＠])/g, "$1'").replaceAll('"', '""')}"`);
 
 /** @param {Message} m */
 function csvLine(m) {

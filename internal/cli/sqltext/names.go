@@ -1,0 +1,86 @@
+package sqltext
+
+import (
+	"slices"
+	"strings"
+)
+
+func (s Script) contains(match func(tokens statement, i int) bool) bool {
+	for _, tokens := range s.statements {
+		for i := range tokens {
+			if match(tokens, i) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// RunsOthers reports whether the script runs statements from a file or a string, which may use any name.
+func (s Script) RunsOthers() bool {
+	return s.contains(func(tokens statement, i int) bool {
+		t := tokens[i]
+		readsFile := t.kind == command && strings.HasPrefix(t.text, ".read")
+		return readsFile || (t.is("query query_table") && tokens.at(i+1).is("("))
+	})
+}
+
+// Mentions reports whether any word or string is the given name.
+func (s Script) Mentions(name string) bool {
+	return s.contains(func(tokens statement, i int) bool { return strings.EqualFold(tokens[i].text, name) })
+}
+
+// NamesColumn reports whether a name occurs where it can mean a column, and not as a type, alias, function or keyword.
+func (s Script) NamesColumn(name string) bool {
+	return s.contains(func(tokens statement, i int) bool {
+		t := tokens[i]
+		before, after := tokens.at(i-1), tokens.at(i+1)
+		switch {
+		case !strings.EqualFold(t.text, name) || before.is(":: as primary"):
+			return false
+		case t.kind == quotedName || before.is("."):
+			return true
+		}
+		return t.kind == word && !t.is(reservedWords) && after.kind != constant && !after.is("( by with without")
+	})
+}
+
+// ReadsAllColumns reports whether a statement reads columns without naming them, as * and a FROM without SELECT do.
+func (s Script) ReadsAllColumns() bool {
+	unnamed := s.contains(func(tokens statement, i int) bool {
+		before, t := tokens.at(i-1), tokens[i]
+		switch {
+		case t.is("*"):
+			return before.is("select distinct all , .") || tokens.at(i+1).is("from exclude ,")
+		case t.is("table"):
+			return i == 0 || before.is("(")
+		case t.is("copy"):
+			return i == 0 && !tokens.at(1).is("(")
+		}
+		return t.is("columns summarize pivot unpivot natural")
+	})
+	return unnamed || slices.ContainsFunc(s.statements, statement.hasBareFrom)
+}
+
+// hasBareFrom reports whether a statement, or a part of it in brackets, has more FROM clauses than SELECT clauses.
+func (s statement) hasBareFrom() bool {
+	depth := 0
+	surplus := map[int]int{} // by depth
+	for i, t := range s {
+		inExpression := s.at(i-1).is("distinct") || s.at(i-3).is("extract substring trim")
+		switch {
+		case t.is("("):
+			depth++
+			surplus[depth] = 0
+		case t.is(")") && surplus[depth] > 0:
+			return true
+		case t.is(")"):
+			depth--
+		case t.is("select"):
+			surplus[depth]--
+		case t.is("from") && !inExpression:
+			surplus[depth]++
+		}
+	}
+	return surplus[0] > 0
+}

@@ -139,7 +139,7 @@ func TestTablesInARESTCatalog(t *testing.T) {
 }
 
 // serves tests a table's whole life cycle in the catalog: copying, reads by consumers and an engine, a concurrent
-// writer, a catalog outage, cleanup, recovery after losing Redis, and deletion.
+// writer, a catalog outage, a column prefix, cleanup, recovery after losing Redis, and deletion.
 func (f *externalCatalog) serves(t *testing.T, engine string, s engineSettings) {
 	f.up()
 	t.Cleanup(f.down)
@@ -166,9 +166,14 @@ func (f *externalCatalog) serves(t *testing.T, engine string, s engineSettings) 
 		t.Errorf("%s: %s", engine, d)
 	}
 	f.lacksLiveTables(t, w, s)
+	w.setPrefix(topic, "k_")
 	w.awaitConsumed(t)
 	f.cleaned(t, w, tb, &skew)
 	f.recovered(t, w)
+	w.awaitCopied()
+	if got := e.do(t, "select", object{"table": table, "columns": []string{"k_offset"}}).Selected; len(got) != len(w.produced) {
+		t.Errorf("with a prefix, %s read %d of %d rows", engine, len(got), len(w.produced))
+	}
 	if _, err := w.admin.DeleteTopic(t.Context(), topic); err != nil {
 		t.Fatal(err)
 	}

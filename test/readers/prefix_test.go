@@ -43,14 +43,14 @@ func (n *namesakes) next() *kgo.Record {
 	return &kgo.Record{Topic: namesakesTopic, Key: []byte{byte(i % 5)}, Value: must(json.Marshal(fields))(n.t)}
 }
 
-func (n *namesakes) setPrefix(prefix string) {
+func (w *world) setPrefix(topic, prefix string) {
 	change := []kadm.AlterConfig{{Name: topicconfig.ColumnPrefixName, Value: &prefix}}
-	if err := must(n.admin.AlterTopicConfigs(n.t.Context(), change, namesakesTopic))(n.t)[0].Err; err != nil {
-		n.t.Fatal(err)
+	if err := must(w.admin.AlterTopicConfigs(w.t.Context(), change, topic))(w.t)[0].Err; err != nil {
+		w.t.Fatal(err)
 	}
 
-	eventually(n.t, func() error {
-		if first := n.describe().Columns[0].Name; first != prefix+"partition" {
+	eventually(w.t, func() error {
+		if first := w.describeFiles(topic).Columns[0].Name; first != prefix+"partition" {
 			return fmt.Errorf("the first column is %s", first)
 		}
 		return nil
@@ -62,10 +62,10 @@ type describedFiles struct {
 	Data []struct{ Location string }
 }
 
-func (n *namesakes) describe() describedFiles {
+func (w *world) describeFiles(topic string) describedFiles {
 	var list []describedFiles
-	if err := json.Unmarshal([]byte(n.tables(n.t, "describe", namesakesTopic, "--json")), &list); err != nil {
-		n.t.Fatal(err)
+	if err := json.Unmarshal([]byte(w.tables(w.t, "describe", topic, "--json")), &list); err != nil {
+		w.t.Fatal(err)
 	}
 	return list[0]
 }
@@ -140,21 +140,21 @@ func TestEnginesFollowNamesThatPassToOtherColumns(t *testing.T) {
 	n.copyRecords(10, n.next)
 	n.check("without a prefix", all, "korvet", "")
 
-	files := n.describe().Data
-	n.setPrefix("_kafka_")
+	files := n.describeFiles(namesakesTopic).Data
+	n.setPrefix(namesakesTopic, "_kafka_")
 	n.check("older files", all, "korvet", "_kafka_")
 
 	n.copyRecords(10, n.next)
 	n.check("older and newer files", all, "korvet", "_kafka_")
-	if now := n.describe().Data; files[0].Location == "" || !slices.Equal(now[:len(files)], files) {
+	if now := n.describeFiles(namesakesTopic).Data; files[0].Location == "" || !slices.Equal(now[:len(files)], files) {
 		t.Errorf("the files were %v and are %v", files, now)
 	}
 
-	n.setPrefix("")
+	n.setPrefix(namesakesTopic, "")
 	n.check("prefix removed", all, "korvet", "")
 
 	// With this prefix, a column has the name of the partition field.
-	n.setPrefix("kafka_")
+	n.setPrefix(namesakesTopic, "kafka_")
 	n.deleteByFields(all)
 	all = slices.DeleteFunc(all, func(e *engine) bool { return e.name == "polars" }) // It refuses position deletes.
 	n.check("after deletes", all, "korvet", "kafka_")

@@ -76,11 +76,11 @@ func (t *Table) textNotice(c *jsoncolumns.Column, former jsoncolumns.Retyping) N
 		return n
 	}
 
-	result := "undo that"
+	result := "restore its type"
 	if former.Path != "" {
 		result = "give the field a column of its own"
 	}
-	n.Fix = fmt.Sprintf("declare the field a string to keep the text; to %s, with null for the values that do not convert, "+
+	n.Fix = fmt.Sprintf("to keep the text, declare the field a string; to %s, with null for the values that do not convert, "+
 		"run: korvet topics alter %s --append-config %s", result, t.Topic, shellWord(declaredColumns+"="+field+":"+former.From))
 	return n
 }

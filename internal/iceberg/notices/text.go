@@ -2,11 +2,11 @@ package notices
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode"
 
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
+	"github.com/korvet-io/korvet/internal/shellword"
 )
 
 const declaredColumns = "remote.storage.iceberg.columns"
@@ -80,8 +80,9 @@ func (t *Table) textNotice(c *jsoncolumns.Column, former jsoncolumns.Retyping) N
 	if former.Path != "" {
 		result = "give the field a column of its own"
 	}
+	declaration := shellword.Quote(declaredColumns + "=" + field + ":" + former.From)
 	n.Fix = fmt.Sprintf("to keep the text, declare the field a string; to %s, with null for the values that do not convert, "+
-		"run: korvet topics alter %s --append-config %s", result, t.Topic, shellWord(declaredColumns+"="+field+":"+former.From))
+		"run: korvet topics alter %s --append-config %s", result, t.Topic, declaration)
 	return n
 }
 
@@ -89,13 +90,4 @@ func (t *Table) textNotice(c *jsoncolumns.Column, former jsoncolumns.Retyping) N
 func listable(field string) bool {
 	unusable := func(r rune) bool { return r == ',' || !unicode.IsPrint(r) }
 	return field == strings.TrimSpace(field) && !strings.ContainsFunc(field, unusable)
-}
-
-var plainWord = regexp.MustCompile(`^[\w.=:-]+$`)
-
-func shellWord(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

@@ -30,7 +30,7 @@ func TestHeartbeatsFollowTheFormat(t *testing.T) {
 			t.Errorf("after %v: marker %+v, errors %v, %v; batch layout: %v", step.command, marker, beat, err, refused)
 		}
 	}
-	redis.Do("HSET", "korvet:meta", "format", "7")
+	redis.Do("HSET", "korvet:meta", "format", "8")
 	if err := s.Run(t.Context()); !errors.Is(err, ErrNewerFormat) {
 		t.Errorf("heartbeats ended with %v, want ErrNewerFormat", err)
 	}

@@ -214,7 +214,7 @@ func TestColumnsAreFilledAndWidenedWhateverTheFormatBecomes(t *testing.T) {
 			}
 
 			r.alter(p, asJSON, "remote.storage.iceberg.value.unwrap=none")
-			want := []string{"1 <nil>", "2 1", "0.5 <nil>", "n/a <nil>"}
+			want := []string{"1 <nil>", "2 1", "0.5 <nil>", "free <nil>"}
 			r.expect("price late", want...)
 			r.backfill(p)
 			if n := r.filesWritten(func() { r.expect("price late", want...) }); n > 0 {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -52,9 +53,8 @@ func (l *fileLoad) check(ctx context.Context) error {
 func (l *fileLoad) checkAgainst(ctx context.Context, d destination) (checkTally, error) {
 	l.openTable(ctx, d)
 	rules := d.rules(time.Now())
-	if l.input.hasPartition || !rules.needsKeys { // In a compacted topic, the key may choose another partition.
-		rules.partitions = len(l.producer.ends)
-	}
+	rules.partitions = len(l.producer.ends)
+	rules.routesKeys = l.producer.keys.client != nil && l.producer.hasRecords()
 
 	var tally checkTally
 	each := func(line int, r *kgo.Record) error {
@@ -85,6 +85,11 @@ func (l *fileLoad) checkAgainst(ctx context.Context, d destination) (checkTally,
 		return tally, l.checkLength(tally.records)
 	}
 	return tally, nil
+}
+
+// hasRecords reports whether the topic has ever had a record.
+func (p *producer) hasRecords() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(p.ends)), func(end int64) bool { return end > 0 })
 }
 
 func (l *fileLoad) checksAll() bool {

@@ -54,6 +54,12 @@ func TestARefusedFileSendsNothing(t *testing.T) {
 	s.expect("", "produce t -k k"+fileFlag(t, string(largest.Value)), exitOK)
 	s.expect(string(largest.Value)+"x", "produce t -k k", exitError, "MESSAGE_TOO_LARGE")
 
+	s.expect("", "topics create fewer -p 2 -c cleanup.policy=compact", exitOK)
+	replay := "produce fewer --format json" + fileFlag(t, first+`{"topic":"more","partition":5,"key":"x","value":"v"}`)
+	s.expect("", replay, exitError, "line 2: .*no such partition", "nothing was sent")
+	s.expect("v", "produce fewer -k k", exitOK)
+	s.expect("", replay, exitOK, "produced 2 records")
+
 	s.expect("", "produce new --dry-run"+good, exitOK, "does not exist")
 	s.expect("", "consume new -e", exitError, "no such topic")
 	s.expect("", "produce new"+fileFlag(t, "a\n"+strings.Repeat("x", 2<<20)), exitError, "line 2: .*nothing was sent")

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/admin/kafkaadmin"
+	"github.com/korvet-io/korvet/internal/admin/keyroute"
 	"github.com/korvet-io/korvet/internal/admin/messages"
 )
 
@@ -21,6 +22,7 @@ type recordRules struct {
 	limit      int // max.message.bytes
 	partitions int
 	needsKeys  bool
+	routesKeys bool // a replayed record gets its partition from its key
 
 	now               time.Time
 	beforeMs, afterMs int64 // how far a record's own timestamp may be from now
@@ -36,13 +38,14 @@ func (d destination) rules(now time.Time) recordRules {
 }
 
 func (rules recordRules) check(topic string, r *kgo.Record) error {
+	keepsPartition := !rules.routesKeys || !keyroute.IsReplayed(r, topic)
 	switch {
 	case rules.limit > 0 && batchBytes(r) > rules.limit:
 		return kafkaadmin.TopicError("produce to", topic, kerr.MessageTooLarge, fmt.Sprintf(
 			"the record has %d bytes, or %d with its batch, and the limit is %d", messages.Size(r), batchBytes(r), rules.limit))
 	case rules.needsKeys && r.Key == nil:
 		return errors.New("a compacted topic needs keys, from --key, --key-field or --key-separator")
-	case rules.partitions > 0 && int(r.Partition) >= rules.partitions:
+	case keepsPartition && rules.partitions > 0 && int(r.Partition) >= rules.partitions:
 		return errNoPartition
 	case r.Timestamp.UnixMilli() < 0: // The record has none of its own.
 	case rules.beforeMs > 0 && rules.now.Sub(r.Timestamp).Milliseconds() > rules.beforeMs:

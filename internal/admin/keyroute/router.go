@@ -50,9 +50,8 @@ func newRouter(o Options) *Router {
 // A record keeps a partition that it names, unless it also names another topic, whose partition that is.
 func (t *Router) Route(r *kgo.Record) (copies []*kgo.Record) {
 	found := t.keys.partitions(r.Key)
-	isReplayed := r.Topic != "" && r.Topic != t.Topic
 	switch {
-	case r.Partition != messages.AnyPartition && !isReplayed:
+	case r.Partition != messages.AnyPartition && !IsReplayed(r, t.Topic):
 		t.warnOfOthers(r, found)
 		return nil
 	case len(found) == 0:
@@ -77,8 +76,14 @@ func (t *Router) Route(r *kgo.Record) (copies []*kgo.Record) {
 	return copies
 }
 
+// IsReplayed reports whether a record names another topic than the one that it goes to.
+func IsReplayed(r *kgo.Record, topic string) bool { return r.Topic != "" && r.Topic != topic }
+
 // routeNewKey chooses the partition in which the topic's other producers would update the key.
 func (t *Router) routeNewKey(r *kgo.Record) {
+	if int(r.Partition) >= t.Partitions { // It is replayed from a topic with more partitions.
+		r.Partition = messages.AnyPartition
+	}
 	if t.hashes.keys == 0 { // A copy into an empty topic keeps the partitions of its source.
 		return
 	}

@@ -40,7 +40,8 @@ func TestTopicsTableSetsWhatATableNeeds(t *testing.T) {
 		{"alter plain -c remote.storage.iceberg.columns=a:long", 0, []string{"altered"}, "warning"},
 		{"alter plain --append-config remote.storage.iceberg.columns=b:decimal(9,2) " +
 			"--append-config remote.storage.iceberg.columns=c:decimal(8,2)", 0, []string{"altered"}, "warning"},
-		{"describe plain", 0, []string{"columns=a:long,b:decimal(9,2),c:decimal(8,2)"}, "error"},
+		{"alter plain --append-config remote.storage.iceberg.columns=a:double", 0, []string{"altered"}, "warning"},
+		{"describe plain", 0, []string{"columns=b:decimal(9,2),c:decimal(8,2),a:double"}, "error"},
 		{"alter plain --append-config retention.ms=5", 1, []string{"retention.ms"}, "altered"},
 		{"create other --table avro", 2, []string{"json, schema, debezium, debezium-flat or raw"}, "created"},
 		{"create other --table json --config remote.storage.enable=false", 2, []string{"contradicts"}, "created"},

@@ -104,12 +104,24 @@ func oddRecords(t *testing.T, b *harness.Broker, args []string, settle func()) {
 	}
 	awaitLogged(t, b, report)
 
-	s.run("", strings.Fields(regexp.MustCompile(`run: korvet (.*)`).FindStringSubmatch(diagnosis)[1])...)
+	s.run("", strings.Fields(regexp.MustCompile(`instead: korvet (.*)`).FindStringSubmatch(diagnosis)[1])...)
 	expect("1000,3", missing+notJSON+"\n"+`1:5 km="far" unconverted`)
 	if got := s.misfits(b, "trips", "--reason", "not_json,unconverted", "--limit", "1"); got != notJSON {
 		t.Errorf("the first of two reasons: %s", got)
 	}
 	if diagnosis := s.doctor(b, args...); strings.Contains(diagnosis, "column km") {
 		t.Errorf("after the cure: %s", diagnosis)
+	}
+}
+
+func TestMisfitsOfUncopiedRecordsAreThoseThatTheTableGets(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{Own: true, Args: []string{"--korvet.storage.remote.path=file://" + t.TempDir()}})
+	s := newShell(t, b)
+	s.run("", "topics", "create", "trips", "--table", "json")
+	s.run(`{"km":""}`+"\n"+`{"km":5}`, "produce", "trips")
+
+	if got, want := s.misfits(b, "trips"), `0:0 km="" missing`; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -36,6 +36,8 @@ func (n *namesakes) next() *kgo.Record {
 	fields := object{
 		"partition": fieldPartition, "offset": fieldOffsets + i, "timestamp": time.Date(1900+i, 1, 1, 0, 0, 0, 0, time.UTC),
 		"append_time": i, "key": fmt.Sprint("field ", i%10), "headers": i%2 == 0,
+		// Engines have columns of these names, and some use them to apply deletes.
+		"filename": "a.txt", "file_path": "/a", "pos": -i, "file_row_number": -i, "file_index": -i, "rowid": -i,
 	}
 	if i >= 10 { // The first file has only Kafka's column of this name.
 		fields["value"] = i % 10
@@ -90,6 +92,8 @@ func (n *namesakes) check(step string, all []*engine, namespace, kafka string) {
 		{field + "value", "IS NULL", "long", "", func(i int) bool { return i < 10 }},
 		{field + "key", "=", "string", "field 4", func(i int) bool { return i%10 == 4 }},
 		{field + "headers", "=", "boolean", "true", func(i int) bool { return i%2 == 0 }},
+		{field + "filename", "=", "string", "a.txt", every},
+		{field + "file_row_number", "<", "long", "-4", func(i int) bool { return i > 4 }},
 		{kafka + "timestamp", ">=", "timestamptz", "2020-01-01 00:00:00.000", every},
 		{kafka + "offset", "<", "long", "25", func(i int) bool { return i < 25 }},
 		{kafka + "partition", "=", "long", "0", every},

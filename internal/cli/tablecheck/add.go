@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/decode"
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
 	"github.com/korvet-io/korvet/internal/jsonscan"
 	"github.com/korvet-io/korvet/internal/record"
@@ -62,6 +63,7 @@ func (t *Table) Add(ctx context.Context, r *kgo.Record, text []byte) ([]Conflict
 		t.fields.addMembers(text)
 	}
 	t.noteFilled(cells)
+	t.warnOfBlankStart(changed)
 	t.records++
 	t.bytes += len(r.Value)
 
@@ -177,5 +179,5 @@ func meansMissing(value []byte) bool {
 	if value[0] == '"' {
 		value, _ = jsonscan.Unquote(value)
 	}
-	return jsoncolumns.MeansMissing(value)
+	return decode.MeansMissing(value)
 }

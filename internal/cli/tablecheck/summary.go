@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
-	"github.com/korvet-io/korvet/internal/shellword"
+	"github.com/korvet-io/korvet/internal/iceberg/notices"
 )
 
 const (
@@ -100,8 +100,7 @@ func (t *Table) declaration(fields []string) string {
 		}
 		entries = append(entries, name+":string")
 	}
-	return fmt.Sprintf("declare its type, as in: korvet topics alter %s --append-config %s", t.topic.Name,
-		shellword.Quote(columnsSetting+"="+strings.Join(entries, ",")))
+	return "declare its type, as in: " + notices.DeclareCommand(t.topic.Name, entries...)
 }
 
 // warnOfLate names the new columns whose first value comes long after that of a column to their right.

@@ -16,7 +16,8 @@ func TestColumnsAndWarningsArePredicted(t *testing.T) {
 	large := `{"a":null,"b":"` + strings.Repeat("x", lateBytes) + `"}`
 	for _, c := range []struct{ setting, values, columns, message string }{
 		{"", `{"a-b":null,"c":1} {"a-b":true,"c":1.5} {"c":"NA"}`, "a_b:boolean c:double", ""},
-		{"", `{"a":"","b":"NA"} {"a":5}`, "a:long b:string", ""},
+		{"", `{"a":"","b":"NA"} {"a":5}`, "a:long b:string", "columns=a:double"},
+		{"", strings.Repeat(`{"a":""} `, 2*sampleRecords) + `{"a":true}`, "a:string", "columns=a:boolean"},
 		{"", `{"a":1} {"a":"x"}`, "a:string", `"x" does not fit the type long, so the column becomes text`},
 		{"", `{"a":null,"b":1}`, ": b:long", "--append-config remote.storage.iceberg.columns=a:string"},
 		{"", `{"` + long + `":1}`, ":", "max-name-bytes"},

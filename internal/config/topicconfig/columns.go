@@ -148,13 +148,11 @@ func checkColumns(v string) string {
 	return reason
 }
 
-// parseColumns reads a list of field:type, or gives the reason why it is invalid. A field's name may contain colons.
+// parseColumns reads a list of field:type, or gives the reason why it is invalid.
 func parseColumns(v string) (types map[string]string, reason string) {
 	types = map[string]string{}
 	for _, entry := range SplitList(v) {
-		colon := strings.LastIndexByte(entry, ':')
-		name := strings.TrimSpace(entry[:max(colon, 0)])
-		typ := columnType(strings.ToLower(strings.TrimSpace(entry[colon+1:])))
+		name, typ := splitDeclaration(entry)
 		switch {
 		case name == "" || typ == "":
 			return nil, fmt.Sprintf("%q must be field:type, with one of the types %s, decimal(P,S) and "+
@@ -167,4 +165,21 @@ func parseColumns(v string) (types map[string]string, reason string) {
 		types[name] = typ
 	}
 	return types, ""
+}
+
+// splitDeclaration returns "" for a part that is invalid. A field's name may contain colons.
+func splitDeclaration(entry string) (field, typ string) {
+	colon := strings.LastIndexByte(entry, ':')
+	field = strings.TrimSpace(entry[:max(colon, 0)])
+	return field, columnType(strings.ToLower(strings.TrimSpace(entry[colon+1:])))
+}
+
+// AppendItem adds an item to the list of a setting, which it may modify. A declared type replaces its field's earlier one.
+func AppendItem(setting string, items []string, item string) []string {
+	added, _ := splitDeclaration(item)
+	replaced := func(earlier string) bool {
+		field, _ := splitDeclaration(earlier)
+		return setting == remoteColumns && field == added
+	}
+	return append(slices.DeleteFunc(items, replaced), item)
 }

@@ -94,6 +94,10 @@ func (t *Table) hasLostItsName(c jsoncolumns.Column) bool {
 	if c.Field == "" || strings.EqualFold(c.Field, c.Name) {
 		return false
 	}
+	if jsoncolumns.Shadowed(c.Field, t.Names().Prefix) {
+		return true
+	}
+
 	_, taken := t.found.State.Schema().FindFieldByNameCaseInsensitive(c.Field)
 	return taken && !strings.Contains(c.Field, ".") // with a dot, that is the same value within its struct
 }
@@ -103,7 +107,7 @@ func (t *Table) renamedHint(c jsoncolumns.Column) Hint {
 		Message: fmt.Sprintf("the field %q is in the column %s, because another column has its name", c.Field, c.Name),
 		Fix:     "write " + c.Name + " in queries",
 	}
-	if t.Names().Has(c.Field) {
+	if jsoncolumns.Shadowed(c.Field, t.Names().Prefix) {
 		hint.Fix = jsoncolumns.ShadowedCures(t.Topic, []string{c.Name})
 	}
 	return hint

@@ -102,6 +102,7 @@ func (s *Source) Misfits(ctx context.Context, q MisfitQuery) (*Misfits, error) {
 	}
 
 	scan := newMisfitScan(s, t, set, q)
+	scan.learnUncopied(ctx)
 	for i := 0; i < len(t.Partitions) && err == nil; i++ {
 		err = scan.partition(ctx, &t.Partitions[i])
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -50,7 +51,31 @@ func (m *misfitScan) partition(ctx context.Context, p *Part) error {
 	if err != nil {
 		return err
 	}
-	return m.uncopied(ctx, p)
+	return m.uncopied(ctx, p, func(r *record.Record) error { return m.check(ctx, p.Partition, r) })
+}
+
+// learnUncopied chooses the types of new columns from all uncopied records at once, as a live table does. The scan reads
+// these records again, and reports any failure.
+func (m *misfitScan) learnUncopied(ctx context.Context) {
+	m.shredder.Learn(ctx, m.source.Columns.Schemas, func(yield func(*record.Record) bool) {
+		for _, p := range m.table.Partitions {
+			err := m.uncopied(ctx, &p, func(r *record.Record) error {
+				if !yield(r) {
+					return io.EOF
+				}
+				return nil
+			})
+			if err != nil {
+				return
+			}
+		}
+	})
+	m.useLearned()
+}
+
+func (m *misfitScan) useLearned() {
+	m.columns = m.set.Columns()
+	m.shredder = m.set.Shredder()
 }
 
 // isClean reports whether a file's tally shows that it has nothing to list.
@@ -81,8 +106,8 @@ func (m *misfitScan) lists(kind jsoncolumns.Misfit) bool {
 	return m.query.wants(reason)
 }
 
-// uncopied checks the committed records that follow the table's end.
-func (m *misfitScan) uncopied(ctx context.Context, p *Part) error {
+// uncopied calls do for the committed records that follow the table's end.
+func (m *misfitScan) uncopied(ctx context.Context, p *Part, do func(*record.Record) error) error {
 	if p.Log.Problem != "" {
 		return fmt.Errorf("partition %d: %s", p.Partition, p.Log.Problem)
 	}
@@ -91,7 +116,7 @@ func (m *misfitScan) uncopied(ctx context.Context, p *Part) error {
 	}
 
 	log := m.source.newLogReader(m.table, p, max(p.End, p.Log.Start), toStableEnd)
-	err := log.each(ctx, func(r *record.Record) error { return m.check(ctx, p.Partition, r) })
+	err := log.each(ctx, do)
 	if err == nil && log.overtaken {
 		return fmt.Errorf("records of partition %d have left Redis meanwhile: repeat the command", p.Partition)
 	}
@@ -99,7 +124,7 @@ func (m *misfitScan) uncopied(ctx context.Context, p *Part) error {
 }
 
 func (m *misfitScan) check(ctx context.Context, partition int32, r *record.Record) error {
-	if err := m.split(ctx, partition, r); err != nil {
+	if err := m.split(ctx, r); err != nil {
 		return fmt.Errorf("partition %d, offset %d: %w", partition, r.Offset, err)
 	}
 
@@ -125,16 +150,13 @@ func (m *misfitScan) check(ctx context.Context, partition int32, r *record.Recor
 }
 
 // split splits a record with the columns that the table will have once it has the record.
-func (m *misfitScan) split(ctx context.Context, partition int32, r *record.Record) error {
+func (m *misfitScan) split(ctx context.Context, r *record.Record) error {
 	for {
-		m.shredder.Partition = partition
 		_, err := m.shredder.SplitAndLearn(ctx, m.source.Columns.Schemas, r)
 		if err != nil || !m.shredder.Stale() {
 			return err
 		}
-
-		m.columns = m.set.Columns()
-		m.shredder = m.set.Shredder()
+		m.useLearned()
 	}
 }
 

@@ -60,10 +60,16 @@ func (d *Documents) add(name []byte, v scalar) {
 	}
 }
 
+var missingType = &Type{Kind: datafile.String, Missing: true}
+
 func (d *Documents) value(raw []byte) scalar {
 	if v, ok := extendedScalar(raw); ok {
+		if v.typ == textType && v.cell.Valid && MeansMissing(v.cell.Bytes) {
+			v.typ = missingType
+		}
 		return v
 	}
+
 	from := len(d.text)
 	d.text = appendPlainJSON(d.text, raw, 0)
 	v := scalar{typ: nestedType}
@@ -82,6 +88,8 @@ func (d *Documents) structType() *Type {
 			kind = datafile.Struct
 		case decimalType:
 			kind = datafile.Decimal
+		case missingType:
+			kind = 0
 		}
 		d.shape = binary.AppendUvarint(append(d.shape, byte(kind)), uint64(len(f.name)))
 		d.shape = append(d.shape, f.name...)

@@ -18,6 +18,8 @@ type Type struct {
 	Positional bool
 	// Numeric marks a String that is the text of a decimal for which no Decimal is wide enough.
 	Numeric bool
+	// Missing marks a String of a document whose text MeansMissing.
+	Missing bool
 	// Null marks a String that is always null.
 	Null bool
 	// Branch is set for each type of Avro that is neither null nor a union, also outside a union.

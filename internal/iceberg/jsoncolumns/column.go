@@ -19,7 +19,8 @@ type Column struct {
 	New    bool // not in the table until the next commit
 	Schema int  // id of the schema that its Set was read from
 	// Retyped is set if a record has turned the column into text.
-	Retyped *Retyping
+	Retyped    *Retyping
+	BeganBlank bool // it is text because its first values all meant missing
 
 	kind   kind
 	origin origin

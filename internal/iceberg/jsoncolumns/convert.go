@@ -84,6 +84,19 @@ func (m *member) parseNumber() {
 
 func (m *member) null() bool { return m.raw[0] == 'n' }
 
+// unquoted returns the number or other JSON value that a string holds, or else the value itself.
+func (m *member) unquoted() (inner member) {
+	if m.kind != kindString || !isUnquotedJSON(m.cell.Bytes) {
+		return *m
+	}
+	inner.parse(m.cell.Bytes)
+	return inner
+}
+
+func isUnquotedJSON(text []byte) bool {
+	return len(text) > 0 && len(jsonscan.Value(text)) == len(text) && text[0] != '"'
+}
+
 func (m *member) number() bool { return m.kind == kindLong || m.kind == kindDouble }
 
 func (m *member) smallInteger() bool {
@@ -128,7 +141,7 @@ func (m *member) coerce(k kind) datafile.Cell {
 }
 
 func coerceText(text []byte, k kind) datafile.Cell {
-	if len(text) > 0 && len(jsonscan.Value(text)) == len(text) && text[0] != '"' {
+	if isUnquotedJSON(text) {
 		var inner member
 		inner.parse(text)
 		return inner.coerce(k)

@@ -18,10 +18,11 @@ import (
 
 // This file finds the change events that make a table differ from the database's.
 
+func (r *reader) readsEvents() bool { return r.unwraps || r.decoding.Flattening.On }
+
 // checkEvent notes what is wrong with the last record, if the table holds change events.
 func (s *Shredder) checkEvent(r *record.Record) {
-	holdsEvents := s.reader.unwraps || s.reader.decoding.Flattening.On
-	if !holdsEvents || r.Value == nil || s.reader.deletesRow() {
+	if !s.reader.readsEvents() || r.Value == nil || s.reader.deletesRow() {
 		return
 	}
 	if s.reader.operationIs("t") {

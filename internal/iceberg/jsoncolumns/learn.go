@@ -119,7 +119,7 @@ func (s *Set) canAddColumn(nameBytes int) bool {
 func (s *Set) meet(n need) {
 	switch c := s.target(n.field); {
 	case c == nil && s.canAddColumn(len(n.field.name)):
-		added := Column{Field: n.field.name, Source: n.field.source, Retyped: n.retyping()}
+		added := Column{Field: n.field.name, Source: n.field.source, Retyped: n.retyping(), BeganBlank: n.isBlank()}
 		added.Name = s.plainName(n.field)
 		added.setKind(n.narrowest())
 		s.add(added)
@@ -132,6 +132,10 @@ func (s *Set) meet(n need) {
 	default:
 		text := *c
 		text.setKind(kindString)
+		needsDouble := c.kind == kindLong && n.fraction
 		s.widenFor(n.culprit(c.kind), text)
+		if needsDouble {
+			s.target(n.field).Retyped.From = kindOf[kindDouble].name
+		}
 	}
 }

@@ -158,7 +158,8 @@ func (s *Set) addDecoded(j *joiner, source Source, f decode.Field, h history) (f
 func (s *Set) extend(j *joiner, target *Column, t *decode.Type, h history, at Position) {
 	c := *target
 	j.onlySchemas, j.widened = c.input == schemaOnly, c.origin == widened
-	if c.origin != declared {
+	isNull := t.Missing && nullIfMissing.has(c.kind)
+	if c.origin != declared && !isNull {
 		c.setType(j.join(c.Column, t, h))
 	}
 	if c.input == plainJSON {

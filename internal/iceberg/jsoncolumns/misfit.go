@@ -1,10 +1,13 @@
 package jsoncolumns
 
 import (
-	"bytes"
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
+	"github.com/korvet-io/korvet/internal/iceberg/decode"
+	"github.com/korvet-io/korvet/internal/jsonscan"
 )
 
 // Cause says what is wrong with a value of a record that was read. Tables store its number.
@@ -15,12 +18,13 @@ const (
 	Placeholder    Cause = iota // Debezium has sent its placeholder instead of the value
 	Truncation                  // the record says that the database's table was emptied
 	NoColumn                    // the field is beyond the limits
+	LostNumber                  // a column of numbers cannot hold this one, so it is null
 	IntegerAsText               // a text column holds a number, which therefore compares as text
 	FractionAsText              // likewise, for a number that only a double holds
 	BooleanAsText               // likewise
 	ForcesText                  // the value does not fit the type that its column had before it became text
 	Unconverted                 // the value does not convert to its column's type, so it is null
-	Missing                     // the value is text that MeansMissing, so it is null
+	Missing                     // the value is text that means missing, so it is null
 	Causes                      // one more than the highest cause
 )
 
@@ -102,11 +106,33 @@ func (s *Shredder) note(cause Cause, column int, raw []byte) {
 func (s *Shredder) noteNull(c *Column, raw []byte) {
 	var m member
 	m.parse(raw)
-	if m.missing() {
+
+	// Kafka Connect writes a database's NaN as a string.
+	isNaN := s.reader.readsEvents() && string(raw) == `"NaN"`
+	switch {
+	case m.missing() && !isNaN:
 		s.note(Missing, c.ID, raw)
-	} else {
+	case isNumeric(c.Kind) && jsonscan.IsNumber(m.unquoted().raw):
+		s.note(LostNumber, c.ID, raw)
+	default:
 		s.note(Unconverted, c.ID, raw)
 	}
+}
+
+// noteLost is noteNull for a value that has a schema.
+func (s *Shredder) noteLost(b *columnBinding, from *datafile.Cell) {
+	switch c := &s.columns[b.position]; {
+	case from.Valid && b.from.Kind == datafile.String && !b.from.Numeric && decode.MeansMissing(from.Bytes):
+		s.note(Missing, c.ID, nil)
+	case from.Valid && isNumeric(c.Kind) && isNumeric(b.from.Kind):
+		s.note(LostNumber, c.ID, nil)
+	default:
+		s.note(Unconverted, c.ID, nil)
+	}
+}
+
+func isNumeric(k datafile.Kind) bool {
+	return k == datafile.Int || k == datafile.Long || k == datafile.Float || k == datafile.Double || k == datafile.Decimal
 }
 
 // noteText checks a value of plain JSON in a column that is text although nobody has declared that.
@@ -115,6 +141,9 @@ func (s *Shredder) noteText(c *Column, m *member) {
 	case m.missing():
 	case c.Retyped != nil && class != c.Retyped.class():
 		s.note(ForcesText, c.ID, m.raw)
+		if m.unquoted().kind == kindDouble { // A declaration would convert it.
+			s.note(FractionAsText, c.ID, m.raw)
+		}
 	case class == booleans:
 		s.note(BooleanAsText, c.ID, m.raw)
 	case m.holders.has(kindLong):
@@ -124,24 +153,9 @@ func (s *Shredder) noteText(c *Column, m *member) {
 	}
 }
 
-// missingSpellings are those that spreadsheets, statistics packages, databases and languages write for no value.
-var missingSpellings = []string{
-	"", "-", "--", ".", "?", "na", "n/a", "n.a.", "#n/a", "<na>", "nan", "null", "(null)", "nil", "none", `\n`,
-	"undefined", "missing",
-}
-
-// MeansMissing reports whether text stands for null in a column of numbers or booleans. It ignores case and surrounding
-// spaces.
-func MeansMissing(text []byte) bool {
-	text = bytes.TrimSpace(text)
-	return slices.ContainsFunc(missingSpellings, func(spelling string) bool {
-		return len(text) == len(spelling) && bytes.EqualFold(text, []byte(spelling))
-	})
-}
-
-// nullIfMissing are the inferred kinds that take text that MeansMissing for null.
+// nullIfMissing are the inferred kinds that take text that means missing for null.
 const nullIfMissing = kindSet(1<<kindBool | 1<<kindLong | 1<<kindDouble)
 
 func (m *member) missing() bool {
-	return m.kind == kindString && m.holders != 0 && MeansMissing(m.cell.Bytes)
+	return m.kind == kindString && m.holders != 0 && decode.MeansMissing(m.cell.Bytes)
 }

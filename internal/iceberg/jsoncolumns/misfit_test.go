@@ -66,7 +66,9 @@ func TestAColumnThatBecomesTextNamesTheRecord(t *testing.T) {
 	for batches, want := range map[string]string{
 		`1 2 | 3 "" "far" "near"`:  "long at 4",
 		`1 2 "far"`:                "long at 2",
-		`"far" 1.5`:                "double at 0",
+		`"A" "B" 7`:                "",
+		`1 | "2.5"`:                "double at 1",
+		`"far" 1.5 2`:              "double at 0",
 		`1 | 1.5 | 2 true`:         "double at 3",
 		`true | false 1`:           "boolean at 2",
 		`1 | "12"`:                 "long at 1",
@@ -87,8 +89,8 @@ func TestAColumnThatBecomesTextNamesTheRecord(t *testing.T) {
 		}
 
 		got := ""
-		for _, r := range RetypingsOf(s.Promoted().Columns()) {
-			got += fmt.Sprintf("%s at %d", r.From, r.Offset)
+		if r := s.target(field{Value, "km"}).Retyped; r != nil {
+			got = fmt.Sprintf("%s at %d", r.From, r.Offset)
 			if r.Partition != 3 {
 				t.Errorf("%s: partition %d", batches, r.Partition)
 			}
@@ -114,9 +116,10 @@ func TestASchemaThatMakesANestedFieldTextNamesIt(t *testing.T) {
 }
 
 func TestMisfitsHaveTheirCauses(t *testing.T) {
-	s := NewEmptySet("", Limits{Columns: 3, NameBytes: 10})
+	s := NewEmptySet("", Limits{Columns: 4, NameBytes: 10})
 	s.Declare(map[string]string{"day": "date"})
-	fitLines(t, s, 0, `{"note":"","km":1}`, `{"km":"far"}`)
+	fitLines(t, s, 0, `{"note":"","km":1}`, `{"km":2}`, `{"km":"far"}`)
+	s.Declare(map[string]string{"day": "date", "seats": "long"})
 
 	for value, want := range map[string]map[Misfit]int64{
 		`{"day":"2026-01-02","note":"NA","km":null}`: nil,
@@ -126,7 +129,9 @@ func TestMisfitsHaveTheirCauses(t *testing.T) {
 		`{"note":1.5}`:                               {{FractionAsText, firstID + 1}: 1},
 		`{"km":"far"}`:                               {{ForcesText, firstID + 2}: 1},
 		`{"km":2}`:                                   {{IntegerAsText, firstID + 2}: 1},
-		`{"fourth":1}`:                               {{NoColumn, 0}: 1},
+		`{"km":"2.5"}`:                               {{ForcesText, firstID + 2}: 1, {FractionAsText, firstID + 2}: 1},
+		`{"seats":"2.5"}`:                            {{LostNumber, firstID + 3}: 1},
+		`{"fifth":1}`:                                {{NoColumn, 0}: 1},
 	} {
 		if got := tallied(t, s, "", value).Counts; !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %v, want %v", value, got, want)
@@ -153,6 +158,26 @@ func TestEventsThatMakeATableDifferAreCounted(t *testing.T) {
 		}
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %v, want %v", event, got, want)
+		}
+	}
+}
+
+func TestMissingValuesOfChangeEventsChangeNoColumn(t *testing.T) {
+	for _, c := range []struct {
+		first, later string
+		want         Cause
+	}{
+		{`"{\"km\":1.5}"`, `"{\"km\":\"\"}"`, Missing}, // MongoDB
+		{`{"km":1.5}`, `{"km":"NaN"}`, Unconverted},
+	} {
+		s := NewEmptySet("", defaultLimits)
+		s.SetFormat(Format{Debezium: true})
+		later := `{"op":"c","after":` + c.later + `}`
+		fitLines(t, s, 0, `{"op":"c","after":`+c.first+`}`, later)
+
+		km := s.target(field{Row, "km"})
+		if got := tallied(t, s, "1", later).Counts; km.kind != kindDouble || got[Misfit{c.want, km.ID}] != 1 {
+			t.Errorf("%s: the columns %s have %v", c.later, s, got)
 		}
 	}
 }

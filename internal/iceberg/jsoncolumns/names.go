@@ -18,17 +18,21 @@ import (
 // reservedPrefix goes before the name of a field that no typed column may have.
 const reservedPrefix = "value_"
 
-// metadataNames are those of the partition field and of engines' metadata columns.
-var metadataNames = []string{
-	datafile.PartitionField,
-	"_file", "_pos", "_deleted", "_spec_id", "_partition", "_row_id", "_last_updated_sequence_number",
-	"_change_type", "_change_ordinal", "_commit_snapshot_id",
-	"file_path", "pos", "filename", "file_row_number", "file_index", "rowid",
-}
+var (
+	// icebergNames are those of the partition field and of Iceberg's metadata columns.
+	icebergNames = []string{
+		datafile.PartitionField,
+		"_file", "_pos", "_deleted", "_spec_id", "_partition", "_row_id", "_last_updated_sequence_number",
+		"_change_type", "_change_ordinal", "_commit_snapshot_id",
+	}
+	// engineNames are those of the columns of delete files, and of DuckDB's virtual columns. A table without a prefix has
+	// always avoided them, but engines prefer a real column.
+	engineNames = []string{"file_path", "pos", "filename", "file_row_number", "file_index", "rowid"}
+)
 
 // reserved reports whether no typed column may have a name.
 func reserved(name string, fixed datafile.Names) bool {
-	return fixed.Has(name) || slices.Contains(metadataNames, strings.ToLower(name))
+	return Shadowed(name, fixed.Prefix) || slices.Contains(icebergNames, strings.ToLower(name))
 }
 
 // FixedNames returns the names of a table's fixed columns.
@@ -80,7 +84,7 @@ func WithPrefix(table *iceberg.Schema, prefix string) *iceberg.Schema {
 	after := &Set{fixed: datafile.Names{Prefix: prefix}, names: map[string]bool{}}
 	freed := map[int]string{} // by column id: the field's own name
 	for _, c := range NewSet(table, 0, Limits{}).list {
-		if name := c.key().columnName(); c.Role == Primary && before.Has(name) {
+		if name := c.key().columnName(); c.Role == Primary && Shadowed(name, before.Prefix) {
 			freed[c.ID] = name
 		}
 	}
@@ -92,7 +96,7 @@ func WithPrefix(table *iceberg.Schema, prefix string) *iceberg.Schema {
 		switch f := &fields[i]; {
 		case f.ID <= datafile.HeadersID:
 			f.Name = after.fixed.Of(f.ID)
-		case freed[f.ID] != "" || after.fixed.Has(f.Name):
+		case freed[f.ID] != "" || Shadowed(f.Name, prefix):
 			renamed = append(renamed, f)
 		default:
 			after.names[strings.ToLower(f.Name)] = true
@@ -113,9 +117,14 @@ func NewEmptySet(prefix string, limits Limits) *Set {
 	return s
 }
 
-// Shadowed reports whether a field's name means one of Kafka's columns in a table with the given prefix.
+// Shadowed reports whether a field's name is taken in a table with the given prefix, and would be free with another.
 func Shadowed(field, prefix string) bool {
-	return datafile.Names{Prefix: prefix}.Has(columnName(field))
+	name := strings.ToLower(columnName(field))
+	return datafile.Names{Prefix: prefix}.Has(name) || (prefix == "" && isEngineName(name))
+}
+
+func isEngineName(name string) bool {
+	return slices.Contains(engineNames, strings.ToLower(name))
 }
 
 // ShadowedAdvice is the warning about a topic's Shadowed fields, with both cures.
@@ -131,7 +140,9 @@ func ShadowedAdvice(topic string, fields []string) string {
 // ShadowedColumnsAdvice is ShadowedAdvice for an existing table: names are Kafka's columns, and columns have the fields.
 func ShadowedColumnsAdvice(topic string, names, columns []string) string {
 	problem := "%s means Kafka's column, not the records' field"
-	if len(names) > 1 {
+	if slices.ContainsFunc(names, isEngineName) {
+		problem = "the records' fields cannot be named %s"
+	} else if len(names) > 1 {
 		problem = "%s mean Kafka's columns, not the records' fields"
 	}
 	return fmt.Sprintf("in the table of %s, "+problem+": %s", topic, strings.Join(names, " and "),

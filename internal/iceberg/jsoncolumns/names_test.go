@@ -31,8 +31,8 @@ func TestAPrefixGivesOldAndNewTablesTheSameNames(t *testing.T) {
 	old := committed(fixed(), record)
 	for prefix, want := range map[string]string{
 		"":       "partition offset value value_Value value_append_time k_offset value_pos city",
-		"k_":     "k_partition k_offset k_value Value append_time value_k_offset value_pos city",
-		"value_": "value_partition value_offset value_value Value append_time k_offset value_pos city",
+		"k_":     "k_partition k_offset k_value Value append_time value_k_offset pos city",
+		"value_": "value_partition value_offset value_value Value append_time k_offset pos city",
 	} {
 		renamed := WithPrefix(old, prefix)
 		created := committed(WithPrefix(fixed(), prefix), record)

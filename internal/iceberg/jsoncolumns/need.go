@@ -6,22 +6,22 @@ import "math/bits"
 type need struct {
 	field    field
 	holders  kindSet // the kinds that hold all of them, or take them for null
-	fraction bool    // one is written with a fraction or an exponent
+	fraction bool    // one is written with a fraction or an exponent, perhaps in quotes
 	known    bool    // the field has a column, so limits do not apply
 
 	// These are by class, and leave out text that means missing.
-	seen  [classes]bool
+	count [classes]int
 	first [classes]Position
 }
 
 func newNeed(f field, m *member, at Position) need {
-	n := need{field: f, holders: m.holders, fraction: m.kind == kindDouble}
+	n := need{field: f, holders: m.holders, fraction: m.unquoted().kind == kindDouble}
 	if m.missing() {
 		n.holders |= nullIfMissing
 		return n
 	}
 
-	n.seen[m.class()] = true
+	n.count[m.class()] = 1
 	n.first[m.class()] = at
 	return n
 }
@@ -31,18 +31,21 @@ func (n *need) add(later *need) {
 	n.holders &= later.holders
 	n.fraction = n.fraction || later.fraction
 	for c := range classes {
-		if !n.seen[c] {
-			n.seen[c] = later.seen[c]
+		if n.count[c] == 0 {
 			n.first[c] = later.first[c]
 		}
+		n.count[c] += later.count[c]
 	}
 }
+
+// isBlank reports whether all values are text that means missing.
+func (n *need) isBlank() bool { return n.count == [classes]int{} }
 
 // narrowest returns the kind of a new column. Text that means missing gives a string if there is nothing else: it may be
 // a real value, as NA is in a list of countries.
 func (n *need) narrowest() kind {
 	switch {
-	case n.seen == [classes]bool{}:
+	case n.isBlank():
 		return kindString
 	case n.fraction && n.holders.has(kindDouble):
 		return kindDouble
@@ -53,28 +56,25 @@ func (n *need) narrowest() kind {
 // culprit returns the position of a value that keeps a column from having a kind.
 func (n *need) culprit(k kind) Position {
 	switch {
-	case n.seen[others]:
+	case n.count[others] > 0:
 		return n.first[others]
-	case n.seen[booleans] && k != kindBool:
+	case n.count[booleans] > 0 && k != kindBool:
 		return n.first[booleans]
 	}
 	return n.first[numbers]
 }
 
-// retyping explains a new column that is text although it has numbers or booleans. It returns nil for any other.
+// retyping explains a new column that is text although most of its values are numbers or booleans. It returns nil for any
+// other.
 func (n *need) retyping() *Retyping {
-	var from kind
+	from := kindLong
 	switch {
-	case n.narrowest() != kindString:
+	case n.narrowest() != kindString || max(n.count[numbers], n.count[booleans]) <= n.count[others]:
 		return nil
-	case n.seen[numbers] && n.fraction:
-		from = kindDouble
-	case n.seen[numbers]:
-		from = kindLong
-	case n.seen[booleans]:
+	case n.count[booleans] > n.count[numbers]:
 		from = kindBool
-	default:
-		return nil
+	case n.fraction:
+		from = kindDouble
 	}
 	return &Retyping{Position: n.culprit(from), From: kindOf[from].name}
 }

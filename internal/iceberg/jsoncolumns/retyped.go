@@ -21,15 +21,19 @@ type Retyping struct {
 	Path string `json:"path,omitempty"` // as in ".address.zip", if only a nested field has become text
 }
 
-// Retypings are those of a table, by column id.
+// Retypings are those of a table, by column id. A column that began blank has the zero Retyping.
 type Retypings map[int]*Retyping
 
 // RetypingsOf returns the retypings that a table with these columns must store. A declaration settles one.
 func RetypingsOf(columns []Column) Retypings {
 	all := Retypings{}
 	for _, c := range columns {
-		if c.Retyped != nil && c.Role != Retired && !c.Declared() {
+		switch {
+		case c.Role == Retired || c.Declared():
+		case c.Retyped != nil:
 			all[c.ID] = c.Retyped
+		case c.BeganBlank:
+			all[c.ID] = &Retyping{}
 		}
 	}
 	return all
@@ -38,9 +42,18 @@ func RetypingsOf(columns []Column) Retypings {
 // SetRetypings gives the set those of its table. Call it before any other method.
 func (s *Set) SetRetypings(all Retypings) {
 	for i := range s.list {
-		s.list[i].Retyped = all[s.list[i].ID]
+		c := &s.list[i]
+		if r := all[c.ID]; r != nil && r.From == "" {
+			c.BeganBlank = true
+		} else {
+			c.Retyped = r
+		}
 	}
 }
+
+// BeganAsText reports whether a text column got its type from real text, and has never had another. Numbers in it are
+// then probably codes.
+func (c Column) BeganAsText() bool { return c.Retyped == nil && !c.BeganBlank && c.origin == inferred }
 
 // Declarable reports whether a declaration can restore the former type.
 func (r *Retyping) Declarable() bool {

@@ -247,7 +247,7 @@ func (s *Shredder) putDecoded(source Source, value decode.Value, r *rootBinding)
 			v.lost = before
 		}
 		if v.lost > before {
-			s.note(Unconverted, s.columns[b.position].ID, nil)
+			s.noteLost(b, b.source.in(value.Cell))
 		}
 	}
 	if v.exceeded() {

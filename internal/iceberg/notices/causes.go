@@ -16,10 +16,10 @@ var causes = [jsoncolumns.Causes]struct {
 }{
 	jsoncolumns.Placeholder: {
 		reason: "placeholder", ofRecord: "Debezium's placeholder stands for an unchanged large value", warns: true,
-		message: "Debezium has sent its placeholder instead of large values that an update left unchanged, so rows differ " +
+		message: "Debezium has sent its placeholder instead of large values that an update left unchanged, so rows can differ " +
 			"from the database in COLUMN",
 		fix: "run ALTER TABLE ... REPLICA IDENTITY FULL in PostgreSQL, or use Debezium's ReselectColumnsPostProcessor, and " +
-			"then update those rows or take a new snapshot",
+			"then update those rows or take a new snapshot (this warning stays until a merge drops their earlier versions)",
 	},
 	jsoncolumns.Truncation: {
 		reason: "truncation", ofRecord: "the database's table was truncated", warns: true,
@@ -31,6 +31,11 @@ var causes = [jsoncolumns.Causes]struct {
 		message: "some fields have no column, because there are too many, or their names are empty or too long",
 		fix: "read them from the raw value, or raise korvet.storage.remote.iceberg.json.max-columns or max-name-bytes " +
 			"for later records",
+	},
+	jsoncolumns.LostNumber: {
+		reason: "lost_number", ofRecord: "its column's type cannot hold the number, so it is null", warns: true,
+		message: "numbers that its type cannot hold, such as fractions in a long, are null in COLUMN",
+		fix:     "declare a wider type, such as double, in " + declaredColumns,
 	},
 	jsoncolumns.IntegerAsText:  {reason: textReason, ofRecord: "the number is stored as text"},
 	jsoncolumns.FractionAsText: {reason: textReason, ofRecord: "the number is stored as text"},

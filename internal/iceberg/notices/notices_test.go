@@ -42,7 +42,7 @@ func TestAnyDeclarationEndsTheWarningAboutText(t *testing.T) {
 	}
 }
 
-func TestNumbersInAColumnThatBeganAsTextAreReported(t *testing.T) {
+func TestNumbersInAColumnThatBeganBlankAreReported(t *testing.T) {
 	table := Table{Columns: withValues("km", `""`).Columns()}
 	for _, step := range []struct {
 		cause jsoncolumns.Cause
@@ -53,5 +53,14 @@ func TestNumbersInAColumnThatBeganAsTextAreReported(t *testing.T) {
 		if got := table.Warnings(); len(got) != 1 || !strings.HasSuffix(got[0].Fix, step.want) {
 			t.Errorf("got %v, want %s", got, step.want)
 		}
+	}
+}
+
+func TestNumbersAmongCodesAreNoWarning(t *testing.T) {
+	table := Table{Columns: withValues("zip", `"01234"`, "12345").Columns()}
+	table.Misfits.Count(jsoncolumns.Misfit{Cause: jsoncolumns.IntegerAsText, Column: table.Columns[0].ID}, 1)
+
+	if got := table.Notices(); len(got) != 1 || got[0].Warning {
+		t.Errorf("got %+v", got)
 	}
 }

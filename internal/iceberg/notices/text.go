@@ -60,7 +60,7 @@ func (t *Table) count(cause jsoncolumns.Cause, c *jsoncolumns.Column) int64 {
 
 func (t *Table) textNotice(c *jsoncolumns.Column, former jsoncolumns.Retyping) Notice {
 	name, _ := ColumnName(t.Columns, c.ID)
-	n := Notice{Reason: textReason, Column: name, Values: t.count(jsoncolumns.ForcesText, c), Warning: true}
+	n := Notice{Reason: textReason, Column: name, Values: t.count(jsoncolumns.ForcesText, c), Warning: !c.BeganAsText()}
 
 	cause := "an earlier record"
 	if c.Retyped != nil {
@@ -68,6 +68,9 @@ func (t *Table) textNotice(c *jsoncolumns.Column, former jsoncolumns.Retyping) N
 	}
 	n.Message = fmt.Sprintf("the column %s%s is text instead of %s, because of %s, so its values compare as text",
 		name, former.Path, former.From, cause)
+	if c.BeganAsText() {
+		n.Message = fmt.Sprintf("the text column %s also has numbers or booleans, which compare as text", name)
+	}
 
 	field := c.Field + former.Path
 	ofValue := c.Field != "" && c.Source != jsoncolumns.Key
@@ -76,14 +79,19 @@ func (t *Table) textNotice(c *jsoncolumns.Column, former jsoncolumns.Retyping) N
 		return n
 	}
 
-	result := "restore its type"
+	result := "make it a " + former.From
 	if former.Path != "" {
 		result = "give the field a column of its own"
 	}
-	declaration := shellword.Quote(declaredColumns + "=" + field + ":" + former.From)
-	n.Fix = fmt.Sprintf("to keep the text, declare the field a string; to %s, with null for the values that do not convert, "+
-		"run: korvet topics alter %s --append-config %s", result, t.Topic, declaration)
+	n.Fix = fmt.Sprintf("to %s, with null for all other text, run this command; to keep the text, end it with "+
+		":string instead: %s", result, DeclareCommand(t.Topic, field+":"+former.From))
 	return n
+}
+
+// DeclareCommand returns the command that gives fields their types, from entries such as km:long.
+func DeclareCommand(topic string, entries ...string) string {
+	setting := shellword.Quote(declaredColumns + "=" + strings.Join(entries, ","))
+	return "korvet topics alter " + topic + " --append-config " + setting
 }
 
 // listable reports whether a command can name a field in the list of declared columns.

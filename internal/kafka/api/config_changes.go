@@ -132,7 +132,7 @@ func changeList(t topicconfig.Type, value string, s settingChange) (string, erro
 		has := slices.Contains(items, w)
 		switch {
 		case s.op == kmsg.IncrementalAlterConfigOpAppend && !has:
-			items = append(items, w)
+			items = topicconfig.AppendItem(s.name, items, w)
 		case s.op == kmsg.IncrementalAlterConfigOpSubtract && has:
 			items = slices.DeleteFunc(items, func(have string) bool { return have == w })
 		}

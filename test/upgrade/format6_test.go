@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -43,6 +44,9 @@ func TestFormat6MembersAreUpgradedOneByOneUnderLoad(t *testing.T) {
 	l.exercise(t)
 
 	upgradeMembers(t, cluster, l, func() {})
+	if out := harness.Command(t, append([]string{"upgrade"}, cluster.Settings...)...); !strings.Contains(out, "from 6 to 7") {
+		t.Errorf("korvet upgrade: %s", out)
+	}
 
 	finishWithoutLoss(t, cluster, l)
 }

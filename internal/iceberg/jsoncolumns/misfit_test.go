@@ -66,6 +66,7 @@ func TestAColumnThatBecomesTextNamesTheRecord(t *testing.T) {
 	for batches, want := range map[string]string{
 		`1 2 | 3 "" "far" "near"`:  "long at 4",
 		`1 2 "far"`:                "long at 2",
+		`"" 1 "far"`:               "long at 2",
 		`"A" "B" 7`:                "",
 		`1 | "2.5"`:                "double at 1",
 		`"far" 1.5 2`:              "double at 0",

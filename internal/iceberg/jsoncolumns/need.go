@@ -9,9 +9,10 @@ type need struct {
 	fraction bool    // one is written with a fraction or an exponent, perhaps in quotes
 	known    bool    // the field has a column, so limits do not apply
 
-	// These are by class, and leave out text that means missing.
-	count [classes]int
-	first [classes]Position
+	// These leave out text that means missing.
+	begins class // of the first value
+	count  [classes]int
+	first  [classes]Position
 }
 
 func newNeed(f field, m *member, at Position) need {
@@ -21,8 +22,9 @@ func newNeed(f field, m *member, at Position) need {
 		return n
 	}
 
-	n.count[m.class()] = 1
-	n.first[m.class()] = at
+	n.begins = m.class()
+	n.count[n.begins] = 1
+	n.first[n.begins] = at
 	return n
 }
 
@@ -30,6 +32,10 @@ func newNeed(f field, m *member, at Position) need {
 func (n *need) add(later *need) {
 	n.holders &= later.holders
 	n.fraction = n.fraction || later.fraction
+	if n.isBlank() {
+		n.begins = later.begins
+	}
+
 	for c := range classes {
 		if n.count[c] == 0 {
 			n.first[c] = later.first[c]
@@ -64,12 +70,13 @@ func (n *need) culprit(k kind) Position {
 	return n.first[numbers]
 }
 
-// retyping explains a new column that is text although most of its values are numbers or booleans. It returns nil for any
-// other.
+// retyping explains a new column that is text although its first value, or most of them, are numbers or booleans. It
+// returns nil for any other.
 func (n *need) retyping() *Retyping {
+	isRealText := n.begins == others && n.count[others] >= max(n.count[numbers], n.count[booleans])
 	from := kindLong
 	switch {
-	case n.narrowest() != kindString || max(n.count[numbers], n.count[booleans]) <= n.count[others]:
+	case n.narrowest() != kindString || isRealText:
 		return nil
 	case n.count[booleans] > n.count[numbers]:
 		from = kindBool

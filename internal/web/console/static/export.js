@@ -28,7 +28,8 @@ export function jsonLine(m) {
  * the quotes, and starts a cell after each separator in the text. The Go package spreadsheet has the same rules and tests.
  * @param {string | null} text
  */
-export const cell = (text) => (text === null ? "" : `"${text.replace(/(^ *|[;\t\r\n])(?=["]?[=+\-@＝＋－＠])/g, "$1'").replaceAll('"', '""')}"`);
+export const cell = (text) =>
+  text === null ? "" : `"${text.replace(/(^ *|[;\t\r\n])(?=["]?[=+\-@＝＋－＠])/g, "$1'").replaceAll('"', '""')}"`;
 
 /** @param {Message} m */
 function csvLine(m) {

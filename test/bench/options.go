@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -23,6 +24,9 @@ type options struct {
 	Warmup           int             `json:"warmup"`
 	JVMWarmup        int             `json:"jvm_warmup"`
 	TableRecords     int             `json:"table_records"`
+	QueryRecords     int             `json:"query_records"`
+	QueryTables      []string        `json:"query_tables"`
+	QueryEngines     []string        `json:"query_engines"`
 	RestartRecords   int             `json:"restart_records"`
 	QuietFor         time.Duration   `json:"quiet_for"`
 	OverflowMemory   int             `json:"overflow_memory"`
@@ -50,6 +54,7 @@ type options struct {
 	Profile          string          `json:"profile,omitempty"`
 	ProfileFor       time.Duration   `json:"profile_for,omitempty"`
 	KorvetSettings   []string        `json:"korvet_settings,omitempty"`
+	keepTables       bool            // of the queries measure
 	details          bool            // print every metric
 	out              string          // folder for results and profiles
 	korvet, redis    string          // programs
@@ -66,11 +71,12 @@ var (
 	allMeasures  = append([]string{
 		"start", "joins", "idle", "commits", "transactions", "produce", "cached", "catchup", "tail", "paced", "half",
 		"latency", "share", "stock", "kcat", "worker", "storage", "tier", "table", "restart", "overflow",
+		"queries",
 	}, trafficMeasures...)
 	// onceMeasures have rounds of their own, and are not taken in every scenario.
 	onceMeasures = append([]string{
 		"start", "joins", "idle", "commits", "transactions", "share", "kcat", "worker", "storage", "tier", "table",
-		"restart", "overflow",
+		"restart", "overflow", "queries",
 	}, trafficMeasures...)
 )
 
@@ -80,6 +86,8 @@ const defaultVolume = 200 << 20
 // lists are the flags that hold several values, as text.
 type lists struct {
 	systems, measures, sizes, partitions, producers, records, tailRate, groups, commitParts, settings string
+
+	queryTables, queryEngines string
 }
 
 func parseOptions(args []string) (*options, error) {
@@ -93,6 +101,8 @@ func parseOptions(args []string) (*options, error) {
 		return nil, fmt.Errorf("unexpected argument %q", flags.Arg(0))
 	}
 	o.Systems, o.Measures = strings.Split(l.systems, ","), strings.Split(l.measures, ",")
+	o.QueryTables = strings.Split(l.queryTables, ",")
+	o.QueryEngines = strings.Split(l.queryEngines, ",")
 	o.KorvetSettings = strings.Fields(l.settings)
 	for _, list := range []struct {
 		into *[]int
@@ -184,7 +194,22 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 	flags.StringVar(&o.previous, "previous-program", "", "binary of the system previous (default: built from the history)")
 	flags.StringVar(&o.redis, "redis-program", "", "redis-server (default: from PATH, else valkey-server)")
 	flags.IntVar(&o.ports, "ports", 21700, "first of the loopback ports that are used")
+	defineQueryFlags(flags, o, l)
 	return flags
+}
+
+func defineQueryFlags(flags *flag.FlagSet, o *options, l *lists) {
+	flags.IntVar(&o.QueryRecords, "query-records", 1_000_000, "rows of a table in the queries measure")
+	flags.StringVar(&l.queryTables, "query-tables", strings.Join(queryTableKinds, ","), "tables of the queries measure")
+	flags.StringVar(&l.queryEngines, "query-engines", strings.Join(queryEngines, ","), "engines of the queries measure")
+	flags.BoolVar(&o.keepTables, "keep-tables", false, "keep the tables of the queries measure, and print their folder")
+}
+
+func (o *options) validateQueries() error {
+	if o.QueryRecords < 1000 {
+		return errors.New("query-records must be at least 1000")
+	}
+	return errors.Join(onlyKnown("table", o.QueryTables, queryTableKinds), onlyKnown("engine", o.QueryEngines, queryEngines))
 }
 
 // complete validates the options and fills in dependent defaults.
@@ -211,6 +236,9 @@ func (o *options) complete() error {
 		return err
 	}
 	if err := onlyKnown("aof", []string{o.AOF}, []string{"off", "everysec", "always"}); err != nil {
+		return err
+	}
+	if err := o.validateQueries(); err != nil {
 		return err
 	}
 	if o.GroupMembers < 1 || o.IdleGroups < 1 || o.CommitRate < 1 || o.GroupsFor < time.Second ||

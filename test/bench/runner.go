@@ -207,6 +207,9 @@ func (r *runner) runAll(ctx context.Context) error {
 	if err := r.runTier(ctx); err != nil {
 		return err
 	}
+	if err := r.runQueries(ctx); err != nil {
+		return err
+	}
 	if err := r.compare(ctx, r.systems, r.trafficLoads()...); err != nil {
 		return err
 	}

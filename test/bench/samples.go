@@ -15,12 +15,18 @@ type scenario struct {
 	Producers  int `json:"producers"`
 	Groups     int `json:"groups,omitempty"`
 	Members    int `json:"members,omitempty"` // of one group
+
+	Engine string `json:"engine,omitempty"`
+	Table  string `json:"table,omitempty"`
+	Query  string `json:"query,omitempty"`
 }
 
 func (s scenario) String() string {
 	switch {
 	case s == scenario{}:
 		return "-"
+	case s.Query != "":
+		return fmt.Sprintf("%s, %s table, %s", s.Engine, s.Table, s.Query)
 	case s.Members > 0:
 		return counted(s.Members, "member")
 	case s.Groups > 0 && s.Partitions > 0:
@@ -111,6 +117,9 @@ func (u unit) format(value float64) string {
 	case seconds:
 		return fmt.Sprintf("%.3g s", value)
 	case milliseconds:
+		if value >= 100 {
+			return fmt.Sprintf("%.0f ms", value)
+		}
 		return fmt.Sprintf("%.3g ms", value)
 	case megabytes:
 		return fmt.Sprintf("%.0f MB", value/1e6)
@@ -147,6 +156,7 @@ var metrics = slices.Concat(
 	trafficMetrics(),
 	overflowMetrics(),
 	tableMetrics(),
+	queryMetrics,
 	kcatMetrics(),
 	groupMetrics(),
 	transactionMetrics(),

@@ -70,20 +70,27 @@ func (r *runner) runTable(ctx context.Context) error {
 	}})
 }
 
-func (r *runner) installConnect(ctx context.Context, kafka *system.Kafka) (*system.Connect, error) {
+// install runs the install script of a folder of tests, and returns what it prints.
+func install(ctx context.Context, folder, what string) (string, error) {
 	root, err := harness.ModuleRoot()
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	install := exec.CommandContext(ctx, filepath.Join(root, "test", "ecosystem", "install.sh"), "sink")
-	install.Stderr = os.Stderr
-	classPath, err := install.Output()
+
+	script := exec.CommandContext(ctx, filepath.Join(root, "test", folder, "install.sh"), what)
+	script.Stderr = os.Stderr
+	out, err := script.Output()
+	return strings.TrimSpace(string(out)), err
+}
+
+func (r *runner) installConnect(ctx context.Context, kafka *system.Kafka) (*system.Connect, error) {
+	classPath, err := install(ctx, "ecosystem", "sink")
 	if err != nil {
 		return nil, err
 	}
 
 	port, err := r.freePorts.Take(1)
-	return &system.Connect{Kafka: kafka, ClassPath: strings.TrimSpace(string(classPath)), RESTPort: port}, err
+	return &system.Connect{Kafka: kafka, ClassPath: classPath, RESTPort: port}, err
 }
 
 func (r *runner) writeClicks(events int) (clicks, error) {

@@ -91,6 +91,7 @@ func judge(s *samples) []target {
 	j.batch()
 	j.traffic()
 	j.table()
+	j.queries()
 	j.restarts()
 	j.overflow()
 	j.machines()

@@ -20,6 +20,7 @@ type Default struct {
 	Settings []string // more --korvet.x=y
 	Layout   string   // of its topics; empty for the default
 	Previous bool     // Program is the last release
+	Keep     bool     // Close leaves Dir in place
 
 	broker   *process
 	redisPID int
@@ -75,6 +76,9 @@ func (d *Default) Restart(ctx context.Context, began func()) error {
 func (d *Default) Close() error {
 	err := d.broker.stop()
 	d.broker = nil
+	if d.Keep {
+		return err
+	}
 	return errors.Join(err, os.RemoveAll(d.Dir))
 }
 

@@ -2,6 +2,7 @@ package datafile
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -88,7 +89,7 @@ func (j *Joiner) addGroup(ctx context.Context, from *joinedFile, group *format.R
 		}
 
 		meta := &group.Columns[i].MetaData
-		pages := j.data[meta.DataPageOffset-group.FileOffset:][:meta.TotalCompressedSize]
+		pages := j.data[chunkStart(meta)-group.FileOffset:][:meta.TotalCompressedSize]
 		if err := verifyPages(pages, meta, indexes[i].Offsets.PageLocations); err != nil {
 			return err
 		}
@@ -108,7 +109,7 @@ func groupLength(group *format.RowGroup) (length int64, err error) {
 	var chunks, filters []area
 	for i := range group.Columns {
 		meta := &group.Columns[i].MetaData
-		chunks = append(chunks, area{meta.DataPageOffset, meta.TotalCompressedSize})
+		chunks = append(chunks, area{chunkStart(meta), meta.TotalCompressedSize})
 		if meta.BloomFilterOffset != 0 {
 			filters = append(filters, area{meta.BloomFilterOffset, int64(meta.BloomFilterLength)})
 		}
@@ -123,10 +124,29 @@ func groupLength(group *format.RowGroup) (length int64, err error) {
 	return length, nil
 }
 
-// verifyPages checks that a chunk consists of the pages in its index, and that they are intact.
+// chunkStart returns the position of a chunk's first page, which is its dictionary if it has one.
+func chunkStart(meta *format.ColumnMetaData) int64 {
+	return cmp.Or(meta.DictionaryPageOffset, meta.DataPageOffset)
+}
+
+// verifyPages checks that a chunk consists of its dictionary and the pages in its index, and that they are intact.
 func verifyPages(pages []byte, meta *format.ColumnMetaData, locations []format.PageLocation) error {
 	position := meta.DataPageOffset
 	var values, uncompressed int64
+	if meta.DictionaryPageOffset != 0 {
+		header, _, rest, err := nextPage(pages)
+		if err != nil {
+			return err
+		}
+		size := int64(len(pages) - len(rest))
+		if header.kind != pageDictionary || meta.DictionaryPageOffset+size != position {
+			return fmt.Errorf("%w: the page at %d is not a dictionary", ErrCorrupt, meta.DictionaryPageOffset)
+		}
+
+		pages = rest
+		uncompressed = size - header.stored + header.raw
+	}
+
 	for _, location := range locations {
 		header, _, rest, err := nextPage(pages)
 		if err != nil {

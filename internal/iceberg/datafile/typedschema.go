@@ -132,7 +132,8 @@ func (c *Column) parquet() parquet.Node {
 	case Date:
 		return parquet.Date()
 	case Timestamp, LocalTimestamp:
-		return parquet.TimestampAdjusted(parquet.Microsecond, c.Kind == Timestamp)
+		times := parquet.TimestampAdjusted(parquet.Microsecond, c.Kind == Timestamp)
+		return parquet.Encoded(times, &parquet.DeltaBinaryPacked)
 	case Decimal:
 		return parquet.Decimal(c.Scale, c.Precision, c.decimalType())
 	case UUID:

@@ -3,6 +3,35 @@ package datafile
 // entryBytes is what each cell of a list's or a map's entry adds to the size of a page, besides its bytes.
 const entryBytes = 4
 
+// The dictionaries of a row group share its size as their memory, within these limits for each.
+const minDictionaryBytes, maxDictionaryBytes = 16 << 10, 2 << 20
+
+// chooseEncodings says which typed columns get dictionaries and the bounds of text.
+func (w *Writer) chooseEncodings() {
+	for _, n := range w.leaves {
+		column := w.columns[n.leaf]
+		column.BoundsText = n.Kind == String && n.bounded
+
+		// Engines filter by a dictionary as by bounds, which Trino cannot do for a float that was promoted to double.
+		switch n.physical {
+		case kindInt32, kindInt64, kindDouble, kindBytes:
+			share := w.options.RowGroupBytes / len(w.leaves)
+			column.DictionaryBytes = min(max(share, minDictionaryBytes), maxDictionaryBytes)
+		}
+	}
+}
+
+// addTextBounds completes the summary of a closed file. Taking the bounds from dictionaries saves a comparison per row.
+func (w *Writer) addTextBounds() {
+	for _, n := range w.leaves {
+		least, most := w.columns[n.leaf].TextBounds()
+		if least != nil {
+			w.summary.TypedBounds[n.bounds].addBytes(String, least)
+			w.summary.TypedBounds[n.bounds].addBytes(String, most)
+		}
+	}
+}
+
 // cells buffers a row's typed cells.
 func (w *Writer) cells(cells []Cell) {
 	for i := range w.typed {
@@ -10,9 +39,8 @@ func (w *Writer) cells(cells []Cell) {
 		switch {
 		case i >= len(cells):
 			w.null(n, 0)
-		case n.Kind == String && n.bounded && cells[i].Valid: // the most common cell, without the calls of the others
+		case n.Kind == String && cells[i].Valid: // the most common cell, without the calls of the others
 			text := cells[i].Bytes
-			w.summary.TypedBounds[n.bounds].addBytes(String, text)
 			w.columns[n.leaf].Bytes(0, text)
 			w.page += len(text)
 		default:
@@ -28,7 +56,7 @@ func (w *Writer) cell(n *node, c *Cell, repetition byte) {
 	case !c.Valid:
 		w.null(n, repetition)
 	case !n.Kind.Nested():
-		if n.bounded {
+		if n.bounded && n.Kind != String { // see addTextBounds
 			w.summary.TypedBounds[n.bounds].add(n.Kind, c)
 		}
 		w.primitive(n, c, repetition)

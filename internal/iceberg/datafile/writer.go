@@ -14,11 +14,11 @@ import (
 
 // Options configures a Writer.
 type Options struct {
-	PageBytes     int  // all columns start a new page after this many bytes of keys, values and headers
+	PageBytes     int  // the fixed columns start a new page after this many bytes of rows
 	RowGroupBytes int  // likewise for a row group, which is buffered in memory, compressed
 	KeyBloom      bool // write a bloom filter of the keys, with ten or twenty bits per row
 	KeyBounds     bool // measure the keys too, as the last of Summary.Typed
-	Dense         bool // typed columns get pages of their own size, and all are compressed at a higher level
+	Dense         bool // compress at a higher level
 	CreatedBy     string
 	Turns         *Turns   // limits concurrent encoding; nil means no limit
 	Typed         []Column // in addition to the fixed columns
@@ -64,18 +64,11 @@ func (c *pageCodec) Encode(dst, src []byte) ([]byte, error) {
 	return compress.AppendZstdFast(dst[:0], src), nil
 }
 
-// batchRows is how many rows are written between checks of the size of each column's page.
-const batchRows = 512
-
 // clockBytes is how many bytes of rows are written between checks of whether the time slice is over.
 const clockBytes = 16 << 10
 
-// smallPageBytes is the size of a page that is compressed within a time slice, and so needs no turn. If each column
-// queued for one, all writers would wait together while processors were idle.
-const smallPageBytes = 64 << 10
-
-// Writer writes one data file. Pages of all columns begin at the same rows, so that one row is in one page of each.
-// With Options.Dense, that holds only for the fixed columns.
+// Writer writes one data file. Pages of the fixed columns begin at the same rows, so that one row is in one page of each.
+// Consumers do not read typed columns, whose pages suit query engines instead.
 type Writer struct {
 	options   Options
 	partition int32
@@ -84,8 +77,10 @@ type Writer struct {
 	file      *pagewriter.File
 	columns   []*pagewriter.Column
 	typed     []node
+	leaves    []*node
 	page      int // bytes in the open page
-	rowGroup  int
+	rowGroup  int // bytes in the ended pages of the row group
+	groupRows int
 	summary   Summary
 
 	sliceBegan time.Time
@@ -110,6 +105,8 @@ func newWriter(dst io.Writer, o Options, sortedBy string) *Writer {
 	w.columns = w.file.Columns
 	l := layOut(o.Typed)
 	w.typed = l.roots
+	w.leaves = l.leaves
+	w.chooseEncodings()
 	w.summary.Typed = l.measured
 	if o.KeyBounds {
 		w.summary.Typed = append(w.summary.Typed, KeyColumn)
@@ -142,19 +139,14 @@ func (w *Writer) Write(r *Row) error {
 	w.cells(r.Cells)
 	w.updateSummary(r)
 	w.page += 8
+	w.groupRows++
 
 	// Callers parse each row outside a turn, which takes longer than compressing it.
 	if w.page/clockBytes != before/clockBytes {
 		w.sliceBegan = w.options.Turns.yieldIfDue(w.sliceBegan)
 	}
 
-	if w.page >= w.options.PageBytes {
-		return w.endFullPage()
-	}
-	if w.summary.Rows%batchRows == 0 {
-		return w.endLargePages()
-	}
-	return nil
+	return w.endDuePages()
 }
 
 // optional writes a nullable value, given the definition level of one that is not null.
@@ -207,68 +199,6 @@ func (w *Writer) updateSummary(r *Row) {
 	s.MinAppendMs, s.MaxAppendMs = min(s.MinAppendMs, r.AppendMs), max(s.MaxAppendMs, r.AppendMs)
 }
 
-// endPage ends a column's page. That happens in memory: nothing is written before the row group ends.
-func (w *Writer) endPage(c *pagewriter.Column) (err error) {
-	if c.PageBytes() <= smallPageBytes {
-		w.sliceBegan = w.options.Turns.yieldIfDue(w.sliceBegan)
-		return c.EndPage()
-	}
-
-	w.options.Turns.Do(func() { err = c.EndPage() })
-	return err
-}
-
-func (w *Writer) endPages(columns []*pagewriter.Column) error {
-	for _, c := range columns {
-		if err := w.endPage(c); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// endLargePages ends the pages that are well above the usual size: those of typed columns with Options.Dense, and those
-// of very many small headers or list elements.
-func (w *Writer) endLargePages() error {
-	for _, c := range w.columns {
-		if c.PageBytes() < 2*w.options.PageBytes+64<<10 {
-			continue
-		}
-		if err := w.endPage(c); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// endFullPage ends the aligned pages, and the row group when it is full.
-func (w *Writer) endFullPage() error {
-	w.rowGroup += w.page
-	w.page = 0
-	full := w.rowGroup >= w.options.RowGroupBytes
-	ending := w.columns
-	if w.options.Dense && !full {
-		ending = ending[:fixedLeaves]
-	}
-	if err := w.endPages(ending); err != nil {
-		return err
-	}
-	if err := w.endLargePages(); err != nil {
-		return err
-	}
-	for _, c := range w.columns {
-		c.Shrink()
-	}
-	if !full {
-		return nil
-	}
-	w.rowGroup = 0
-	if err := w.file.EndRowGroup(); err != nil {
-		return fmt.Errorf("write row group: %w", err)
-	}
-	return nil
-}
-
 // Close writes the last rows and the footer. It does not close the destination.
 func (w *Writer) Close() (Summary, error) {
 	if err := w.endPages(w.columns); err != nil {
@@ -280,6 +210,7 @@ func (w *Writer) Close() (Summary, error) {
 	}
 	w.summary.RowGroups = rowGroups
 	w.summary.ColumnSizes = columnSizes(w.file.Footer())
+	w.addTextBounds()
 	for i := range w.summary.TypedBounds {
 		w.summary.TypedBounds[i].close(w.summary.Typed[i].Kind)
 	}

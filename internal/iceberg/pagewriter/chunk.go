@@ -2,6 +2,7 @@ package pagewriter
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"slices"
 
@@ -12,12 +13,13 @@ import (
 // chunk holds a column's ended pages in the open row group, and their statistics.
 type chunk struct {
 	pages     io.ReadWriteSeeker
-	locations []format.PageLocation // relative to the first page
+	locations []format.PageLocation // relative to the first data page
 	meta      format.ColumnMetaData
 	rows      int64
 
 	indexer     parquet.ColumnIndexer // nil unless the column has bounds
 	least, most parquet.Value         // null until a page has a value
+	text        textBounds
 	// How often each level occurs, page after page.
 	repetitionCounts, definitionCounts []int64
 }
@@ -30,7 +32,7 @@ type PageIndex struct {
 
 var chunkBuffers = parquet.NewBufferPool()
 
-// hasBounds reports whether the file has the bounds of columns of a type. Manifests have them anyway. The footer would
+// hasBounds reports whether the pages of columns of a type have bounds. Manifests have them anyway. The footer would
 // hold byte arrays untruncated, and parquet-go compares decimals as unsigned. Trino fails on the bounds of a float
 // column that was later promoted to double (trinodb/trino#30544).
 func hasBounds(k parquet.Kind) bool {
@@ -43,33 +45,48 @@ func (c *Column) addPage(e *encodedPage) error {
 	if k.pages == nil {
 		k.pages = chunkBuffers.GetBuffer()
 	}
-	size := 0
-	for _, part := range [][]byte{e.header.Bytes(), e.repetitions, e.definitions, e.values} {
-		if _, err := k.pages.Write(part); err != nil {
-			return err
-		}
-		size += len(part)
+	offset := k.meta.TotalCompressedSize
+	size, err := e.writeTo(k.pages, &k.meta)
+	if err != nil {
+		return err
 	}
+
 	k.locations = append(k.locations, format.PageLocation{
-		Offset: k.meta.TotalCompressedSize, CompressedPageSize: int32(size), FirstRowIndex: k.rows,
+		Offset: offset, CompressedPageSize: int32(size), FirstRowIndex: k.rows,
 	})
+	k.countPage(format.DataPageV2, e.encoding)
 	k.rows += int64(c.rows())
 	k.meta.NumValues += int64(c.count)
 	k.meta.Statistics.NullCount += int64(c.nulls)
-	k.meta.TotalCompressedSize += int64(size)
-	k.meta.TotalUncompressedSize += int64(size - len(e.values) + len(e.plain))
 	if c.typ.Kind() == parquet.ByteArray {
 		k.meta.SizeStatistics.UnencodedByteArrayDataBytes += int64(len(c.values))
 	}
 	k.repetitionCounts = appendCounts(k.repetitionCounts, c.repetitions, c.maxRepetition)
 	k.definitionCounts = appendCounts(k.definitionCounts, c.definitions, c.maxDefinition)
+
 	if hasBounds(c.typ.Kind()) {
 		c.addBounds()
+	}
+	if c.BoundsText && e.encoding != format.RLEDictionary { // the dictionary gives the bounds of the other pages
+		k.text.addAll(c.pageValues())
 	}
 	if c.filtered {
 		c.addHashes()
 	}
 	return nil
+}
+
+// countPage counts a page by its encoding. Engines skip a chunk by its dictionary only if all data pages use that.
+func (k *chunk) countPage(kind format.PageType, encoding format.Encoding) {
+	for i, counted := range k.meta.EncodingStats {
+		if counted.PageType == kind && counted.Encoding == encoding {
+			k.meta.EncodingStats[i].Count++
+			return
+		}
+	}
+
+	k.meta.EncodingStats = append(k.meta.EncodingStats, format.PageEncodingStats{PageType: kind, Encoding: encoding, Count: 1})
+	k.meta.Encoding = append(k.meta.Encoding, encoding)
 }
 
 // appendCounts appends how often each level occurs, if the column has such levels.
@@ -116,10 +133,19 @@ func (c *Column) addBounds() {
 
 // writeChunk writes the column's pages, which must be at least one, and begins a new chunk.
 func (c *Column) writeChunk(out *output) (format.ColumnMetaData, PageIndex, error) {
+	if err := c.writeDictionary(out); err != nil {
+		return format.ColumnMetaData{}, PageIndex{}, fmt.Errorf("write the dictionary of column %v: %w", c.path, err)
+	}
+	if text := c.chunk.text; text.least != nil {
+		c.text.add(text.least, text.most)
+	}
+
 	meta, index := c.describeChunk(out.position)
 	pages := c.chunk.pages
 	defer chunkBuffers.PutBuffer(pages)
 	c.chunk = chunk{}
+	c.dictionary.reset()
+
 	_, err := pages.Seek(0, io.SeekStart)
 	if err == nil {
 		_, err = io.Copy(out, pages)
@@ -127,7 +153,29 @@ func (c *Column) writeChunk(out *output) (format.ColumnMetaData, PageIndex, erro
 	return meta, index, err
 }
 
-// describeChunk returns the metadata of the chunk, given its position in the file.
+// writeDictionary writes the chunk's dictionary page, if any of its data pages needs one.
+func (c *Column) writeDictionary(out *output) error {
+	if c.dictionary.entries.len() == 0 {
+		return nil
+	}
+
+	e := encodedPages.Get().(*encodedPage)
+	defer e.release()
+	if err := c.encodeDictionary(e); err != nil {
+		return err
+	}
+
+	k := &c.chunk
+	k.meta.DictionaryPageOffset = out.position
+	k.countPage(format.DictionaryPage, format.Plain)
+	if c.BoundsText {
+		k.text.addAll(&c.dictionary.entries)
+	}
+	_, err := e.writeTo(out, &k.meta)
+	return err
+}
+
+// describeChunk returns the metadata of the chunk, given the position of its first data page in the file.
 func (c *Column) describeChunk(position int64) (format.ColumnMetaData, PageIndex) {
 	k := &c.chunk
 	meta := k.meta
@@ -135,14 +183,13 @@ func (c *Column) describeChunk(position int64) (format.ColumnMetaData, PageIndex
 	meta.PathInSchema = c.path
 	meta.Codec = c.codec.CompressionCodec()
 	meta.DataPageOffset = position
-	meta.Encoding = []format.Encoding{c.encoding.Encoding()}
 	if c.maxDefinition > 0 {
 		meta.Encoding = append(meta.Encoding, format.RLE)
-		slices.Sort(meta.Encoding)
 	}
-	meta.EncodingStats = []format.PageEncodingStats{
-		{PageType: format.DataPageV2, Encoding: c.encoding.Encoding(), Count: int32(len(k.locations))},
-	}
+	slices.Sort(meta.Encoding)
+	meta.Encoding = slices.Compact(meta.Encoding)
+
+	k.text.describe(&meta.Statistics)
 	meta.SizeStatistics.RepetitionLevelHistogram = sumCounts(k.repetitionCounts, c.maxRepetition)
 	meta.SizeStatistics.DefinitionLevelHistogram = sumCounts(k.definitionCounts, c.maxDefinition)
 	if !k.least.IsNull() {

@@ -12,6 +12,12 @@ import (
 
 // Column is a leaf of a file's schema. Values must have its physical type, and each comes with its repetition level.
 type Column struct {
+	// DictionaryBytes limits the memory of each chunk's dictionary, and 0 means that chunks have none. It must be 0 for
+	// booleans and byte arrays of a fixed length.
+	DictionaryBytes int
+	// BoundsText gives the chunks of a column of text their bounds. Its pages get none.
+	BoundsText bool
+
 	path          []string
 	typ           parquet.Type
 	encoding      encoding.Encoding
@@ -21,10 +27,17 @@ type Column struct {
 	filtered      bool
 	alias         func(dst, value []byte) []byte // see Options.Alias
 
-	page         // the open one
-	lastSize int // of the page before it
-	chunk    chunk
-	hashes   []uint64 // of the row group's values, if the column is filtered
+	buffers
+	lastSizes [2]int // of the pages before the open one
+	chunk     chunk
+	hashes    []uint64   // of the row group's values, if the column is filtered
+	text      textBounds // of the written chunks
+}
+
+// buffers is the memory of a column that the next file can reuse.
+type buffers struct {
+	page       // the open one
+	dictionary dictionary
 }
 
 // page holds levels and values as parquet-go's encodings take them.
@@ -40,34 +53,36 @@ const (
 	// spareBytes is the capacity that a page's buffers may keep, however little they hold.
 	spareBytes = 64 << 10
 	// maxPooledBytes limits the capacity that a file's buffers keep for the next file.
-	maxPooledBytes = 8 << 20
+	maxPooledBytes = 16 << 20
 )
 
-// pagePool holds the pages of closed files, in the order of their columns. The next file tends to have the same columns,
-// so each finds a buffer of its size.
-var pagePool = sync.Pool{New: func() any { return new([]page) }}
+// bufferPool holds the buffers of closed files, in the order of their columns. The next file tends to have the same
+// columns, so each finds buffers of its size.
+var bufferPool = sync.Pool{New: func() any { return new([]buffers) }}
 
-func takePages(columns []*Column) {
-	pooled := *pagePool.Get().(*[]page)
+func takeBuffers(columns []*Column) {
+	pooled := *bufferPool.Get().(*[]buffers)
 	for i, c := range columns {
 		if i < len(pooled) {
-			c.page = pooled[i]
+			c.buffers = pooled[i]
 		}
 		c.page.reset()
+		c.dictionary.reset()
 	}
 }
 
-func releasePages(columns []*Column) {
-	pages := make([]page, len(columns))
+func releaseBuffers(columns []*Column) {
+	pooled := make([]buffers, len(columns))
 	kept := 0
 	for i, c := range columns {
-		if kept+c.page.capacity() <= maxPooledBytes {
-			kept += c.page.capacity()
-			pages[i] = c.page
+		size := c.page.capacity() + c.dictionary.capacity()
+		if kept+size <= maxPooledBytes {
+			kept += size
+			pooled[i] = c.buffers
 		}
-		c.page = page{}
+		c.buffers = buffers{}
 	}
-	pagePool.Put(&pages)
+	bufferPool.Put(&pooled)
 }
 
 func newColumn(leaf parquet.LeafColumn, codec compress.Codec) *Column {
@@ -99,6 +114,11 @@ func (p *page) capacity() int {
 	return cap(p.repetitions) + cap(p.definitions) + cap(p.values) + 4*cap(p.offsets)
 }
 
+// pageValues returns the open page's numbers or byte arrays of any length.
+func (c *Column) pageValues() *valueList {
+	return &valueList{data: c.values, offsets: c.offsets, width: c.typ.Length() / 8}
+}
+
 // PageBytes returns the size of the open page before encoding. It counts four bytes more for each value or null, so that
 // a page of booleans or nulls is bounded too.
 func (c *Column) PageBytes() int {
@@ -106,10 +126,10 @@ func (c *Column) PageBytes() int {
 	return len(c.repetitions) + definitions + len(c.values) + 4*len(c.offsets) + 4*c.count
 }
 
-// Shrink lets go of buffers that are far larger than the last page needed. Without it, a file's memory would be the sum
-// of each column's largest page.
+// Shrink lets go of buffers that are far larger than the last two pages needed, one of which may be the short end of
+// a row group. Without it, a file's memory would be the sum of each column's largest page.
 func (c *Column) Shrink() {
-	if c.count == 0 && c.page.capacity() > 4*c.lastSize+spareBytes {
+	if c.count == 0 && c.page.capacity() > 4*max(c.lastSizes[0], c.lastSizes[1])+spareBytes {
 		c.page = page{}
 		c.page.reset()
 	}

@@ -43,6 +43,9 @@ func (f *File) CopyRowGroup(group format.RowGroup, indexes []PageIndex, data []b
 	for i, c := range f.Columns {
 		meta := &group.Columns[i].MetaData
 		meta.DataPageOffset += shift
+		if meta.DictionaryPageOffset != 0 {
+			meta.DictionaryPageOffset += shift
+		}
 		if c.filtered {
 			meta.BloomFilterOffset += shift
 		}

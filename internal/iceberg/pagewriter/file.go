@@ -39,7 +39,7 @@ type File struct {
 	indexes []PageIndex // by row group and column
 }
 
-// New begins a file. Its schema must not ask for dictionaries.
+// New begins a file. Its schema must not ask for dictionaries: see Column.DictionaryBytes.
 func New(dst io.Writer, schema *parquet.Schema, o Options) *File {
 	f := &File{out: output{dst: dst}, sorting: []format.SortingColumn{}}
 	f.meta = format.FileMetaData{
@@ -60,7 +60,7 @@ func New(dst io.Writer, schema *parquet.Schema, o Options) *File {
 		f.Columns = append(f.Columns, c)
 		f.meta.ColumnOrders = append(f.meta.ColumnOrders, *c.typ.ColumnOrder())
 	}
-	takePages(f.Columns)
+	takeBuffers(f.Columns)
 	return f
 }
 
@@ -125,7 +125,7 @@ func (f *File) Close() (rowGroups []int64, err error) {
 	if err := f.EndRowGroup(); err != nil {
 		return nil, err
 	}
-	releasePages(f.Columns)
+	releaseBuffers(f.Columns)
 	if err := f.begin(); err != nil {
 		return nil, err
 	}

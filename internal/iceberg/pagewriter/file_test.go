@@ -203,13 +203,13 @@ func TestValuesThatWouldDamageTheFileAreRefused(t *testing.T) {
 	}
 }
 
-func TestShrinkForgetsALargePageAfterASmallOne(t *testing.T) {
+func TestShrinkForgetsALargePageAfterTwoSmallOnes(t *testing.T) {
 	c := twoColumns(io.Discard).Columns[1]
-	for _, size := range []int{1 << 20, 100} {
+	for page, size := range []int{1 << 20, 100, 100} {
 		c.Bytes(0, make([]byte, size))
 		must(t, c.EndPage())
 		c.Shrink()
-		if kept := cap(c.values) >= 1<<20; kept != (size == 1<<20) {
+		if kept := cap(c.values) >= 1<<20; kept != (page < 2) {
 			t.Errorf("after a page of %d bytes, the buffer holds %d", size, cap(c.values))
 		}
 	}

@@ -1,0 +1,144 @@
+package pagewriter
+
+import (
+	"bytes"
+	"hash/maphash"
+	"slices"
+)
+
+const (
+	// minDictionaryValues is the fewest values for which a dictionary saves more than its own page costs.
+	minDictionaryValues = 32
+	// A column counts as unique if its first sampleValues values have fewer than sampleRepeats repeats. Ids and times
+	// are thus given up before a whole page of them has been hashed.
+	sampleValues, sampleRepeats = 1024, 8
+	// entryBytes is the memory of a dictionary's entry besides its value: an offset, and up to four slots.
+	entryBytes = 20
+	// minSlots is the size of an empty hash table, a power of two.
+	minSlots = 256
+)
+
+// The seed is random, so that producers cannot choose values that collide. It has no effect on the file.
+var hashSeed = maphash.MakeSeed()
+
+// valueList holds values of one column, as parquet-go's encodings take them.
+type valueList struct {
+	data    []byte
+	offsets []uint32 // 0, and the end of each value; unused if width is set
+	width   int      // of each number, or 0 for byte arrays
+}
+
+func (l *valueList) len() int {
+	if l.width > 0 {
+		return len(l.data) / l.width
+	}
+	return len(l.offsets) - 1
+}
+
+func (l *valueList) at(i int) []byte {
+	if l.width > 0 {
+		return l.data[i*l.width:][:l.width]
+	}
+	return l.data[l.offsets[i]:l.offsets[i+1]]
+}
+
+// truncate keeps the first n values of a list that has offsets.
+func (l *valueList) truncate(n int) {
+	l.offsets = l.offsets[:n+1]
+	l.data = l.data[:l.offsets[n]]
+}
+
+// dictionary holds the distinct values of one chunk, in the order of their first use. Numbers are compared by their bits,
+// which keeps -0 and each NaN as they are.
+type dictionary struct {
+	entries valueList
+	slots   []int32 // a hash table with linear probing, at most half full: an entry's index + 1, or 0
+	closed  bool    // the chunk's further pages hold their values themselves
+}
+
+func (d *dictionary) reset() {
+	d.entries = valueList{data: d.entries.data[:0], offsets: append(d.entries.offsets[:0], 0)}
+	d.slots = d.slots[:0]
+	d.closed = false
+}
+
+func (d *dictionary) capacity() int {
+	return cap(d.entries.data) + 4*cap(d.entries.offsets) + 4*cap(d.slots)
+}
+
+// encode adds a page's values, and returns their indexes in the memory of dst. It fails if the dictionary would exceed
+// maxBytes of memory, or if less than half of the chunk's first page are repeats. The dictionary then keeps the entries
+// that it had and is closed, because readers expect no page of indexes after a page of values.
+func (d *dictionary) encode(dst []int32, values *valueList, maxBytes int) (indexes []int32, ok bool) {
+	before := d.entries.len()
+	tooFew := before == 0 && values.len() < minDictionaryValues
+	if d.closed || tooFew {
+		d.closed = true
+		return dst, false
+	}
+
+	indexes = slices.Grow(dst[:0], values.len())[:values.len()]
+	if !d.addAll(indexes, values, maxBytes) {
+		d.entries.truncate(before)
+		d.closed = true
+	}
+	return indexes, !d.closed
+}
+
+// addAll sets the index of each value, and reports whether they were within the limits of encode.
+func (d *dictionary) addAll(indexes []int32, values *valueList, maxBytes int) bool {
+	firstPage := d.entries.len() == 0
+	if firstPage {
+		d.rehash(minSlots)
+	}
+
+	for i := range indexes {
+		value := values.at(i)
+		slot := d.find(value)
+		if *slot != 0 {
+			indexes[i] = *slot - 1
+			continue
+		}
+
+		distinct := d.entries.len() + 1
+		full := len(d.entries.data)+len(value)+distinct*entryBytes > maxBytes
+		unique := i >= sampleValues && i-distinct < sampleRepeats
+		fewRepeats := firstPage && (unique || 2*distinct > len(indexes))
+		if full || fewRepeats {
+			return false
+		}
+
+		indexes[i] = int32(distinct - 1)
+		d.insert(slot, value)
+	}
+	return true
+}
+
+// find returns the slot that has a value, or else the empty slot where it belongs.
+func (d *dictionary) find(value []byte) *int32 {
+	mask := uint64(len(d.slots) - 1)
+	for at := maphash.Bytes(hashSeed, value); ; at++ {
+		slot := &d.slots[at&mask]
+		if *slot == 0 || bytes.Equal(d.entries.at(int(*slot-1)), value) {
+			return slot
+		}
+	}
+}
+
+func (d *dictionary) insert(slot *int32, value []byte) {
+	d.entries.data = append(d.entries.data, value...)
+	d.entries.offsets = append(d.entries.offsets, uint32(len(d.entries.data)))
+	*slot = int32(d.entries.len())
+
+	if 2*d.entries.len() > len(d.slots) {
+		d.rehash(2 * len(d.slots))
+	}
+}
+
+func (d *dictionary) rehash(slots int) {
+	d.slots = slices.Grow(d.slots[:0], slots)[:slots]
+	clear(d.slots)
+	for i := range d.entries.len() {
+		*d.find(d.entries.at(i)) = int32(i + 1)
+	}
+}

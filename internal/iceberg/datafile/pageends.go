@@ -15,7 +15,7 @@ const (
 	// batchRows is how many rows are written between checks of the size of each column's page. It divides vectorRows.
 	batchRows = 512
 	// openPages limits the open pages of all typed columns together, in units of Options.PageBytes.
-	openPages = 8
+	openPages = 16
 	// smallPageBytes is the size of a page that is compressed within a time slice, and so needs no turn. If each column
 	// queued for one, all writers would wait together while processors were idle.
 	smallPageBytes = 64 << 10
@@ -30,9 +30,9 @@ func (w *Writer) endDuePages() error {
 		return w.endLargePages()
 	}
 
-	w.rowGroup += w.page
+	// Typed cells repeat the records, so they count toward a row group only by the memory that they take.
 	w.page = 0
-	if w.rowGroup >= w.options.RowGroupBytes {
+	if max(w.rowGroup, w.file.BufferedBytes()) >= w.options.RowGroupBytes {
 		return w.endRowGroup()
 	}
 

@@ -15,7 +15,7 @@ import (
 // Options configures a Writer.
 type Options struct {
 	PageBytes     int  // the fixed columns start a new page after this many bytes of rows
-	RowGroupBytes int  // likewise for a row group, which is buffered in memory, compressed
+	RowGroupBytes int  // limits a row group's records before encoding, and its compressed pages, which are buffered
 	KeyBloom      bool // write a bloom filter of the keys, with ten or twenty bits per row
 	KeyBounds     bool // measure the keys too, as the last of Summary.Typed
 	Dense         bool // compress at a higher level
@@ -79,7 +79,7 @@ type Writer struct {
 	typed     []node
 	leaves    []*node
 	page      int // bytes in the open page
-	rowGroup  int // bytes in the ended pages of the row group
+	rowGroup  int // bytes of records in the open row group
 	groupRows int
 	summary   Summary
 
@@ -136,10 +136,12 @@ func (w *Writer) Write(r *Row) error {
 	if err := w.headers(r.Headers); err != nil {
 		return fmt.Errorf("write row %d: %w", r.Offset, err)
 	}
+	w.page += 8
+	w.rowGroup += w.page - before
+	w.groupRows++
+
 	w.cells(r.Cells)
 	w.updateSummary(r)
-	w.page += 8
-	w.groupRows++
 
 	// Callers parse each row outside a turn, which takes longer than compressing it.
 	if w.page/clockBytes != before/clockBytes {

@@ -64,6 +64,14 @@ func New(dst io.Writer, schema *parquet.Schema, o Options) *File {
 	return f
 }
 
+// BufferedBytes returns the size of the open row group's ended pages.
+func (f *File) BufferedBytes() (bytes int) {
+	for _, c := range f.Columns {
+		bytes += int(c.chunk.meta.TotalCompressedSize)
+	}
+	return bytes
+}
+
 var errRowGroups = errors.New("too many row groups")
 
 // EndRowGroup ends the open pages, and writes the row group unless it is empty. Each column must have the same rows.

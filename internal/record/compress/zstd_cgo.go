@@ -38,13 +38,11 @@ func (d *Dictionary) open() (err error) {
 	return err
 }
 
-func appendZstdFast(dst, block []byte) []byte {
-	dst = slices.Grow(dst, len(block)+len(block)>>8+64)
-	return gozstd.CompressLevel(dst, block, 1)
-}
+// zstdBound is ZSTD_COMPRESSBOUND: with that much room, libzstd writes a frame in place.
+func zstdBound(content []byte) int { return len(content) + len(content)>>8 + 64 }
 
 func appendZstd(dst, value []byte, d *Dictionary) []byte {
-	dst = slices.Grow(dst, len(value)+len(value)>>8+64) // ZSTD_COMPRESSBOUND: so libzstd writes in place
+	dst = slices.Grow(dst, zstdBound(value))
 	if d == nil {
 		return gozstd.CompressLevel(dst, value, zstdLevel)
 	}

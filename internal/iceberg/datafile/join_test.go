@@ -10,19 +10,23 @@ import (
 
 func joinOptions() Options {
 	return Options{
-		PageBytes: 100, RowGroupBytes: 200, KeyBloom: true, CreatedBy: "test",
-		Typed: []Column{{ID: 11, Name: "n", Kind: Long}},
+		PageBytes: 600, RowGroupBytes: 1000, KeyBloom: true, CreatedBy: "test",
+		Typed: []Column{
+			{ID: 11, Name: "n", Kind: Long},
+			{ID: 12, Name: "repeats", Kind: List, Fields: []Column{{ID: 13, Name: "element", Kind: Long}}},
+		},
 	}
 }
 
-// joinRows returns rows of which four fill a row group.
+// joinRows returns rows of which four fill a row group. Their lists get a dictionary.
 func joinRows(n int) []Row {
 	rows := make([]Row, n)
 	for i := range rows {
 		rows[i].Offset = int64(i)
 		rows[i].Key = []byte{byte(i)}
-		rows[i].Value = bytes.Repeat([]byte{byte(i)}, 50)
-		rows[i].Cells = []Cell{{Valid: i%5 > 1, Int: int64(i)}}
+		rows[i].Value = bytes.Repeat([]byte{byte(i)}, 250)
+		repeats := slices.Repeat([]Cell{{Valid: true, Int: int64(i)}}, 16)
+		rows[i].Cells = []Cell{{Valid: i%5 > 1, Int: int64(i)}, {Valid: true, Items: repeats}}
 	}
 	return rows
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // eventFile returns a file of shop events with their typed columns.
-func eventFile(b *testing.B, o Options) *memory {
+func eventFile(b testing.TB, o Options, rows int) *memory {
 	for i, kind := range []Kind{String, Timestamp, String, String, String, String, String, String, Long, Double} {
 		o.Typed = append(o.Typed, Column{ID: 11 + i, Name: fmt.Sprint("c", i), Kind: kind})
 	}
@@ -18,7 +18,7 @@ func eventFile(b *testing.B, o Options) *memory {
 	var out bytes.Buffer
 	var row Row
 	w := NewWriter(&out, 0, o)
-	for e := range shopevents.Generate(400_000) {
+	for e := range shopevents.Generate(rows) {
 		row.Offset++
 		row.Timestamp, row.AppendMs = e.Time.UnixMilli(), e.Time.Unix()/100
 		row.Key, row.Value = []byte(e.Customer), e.AppendJSON(row.Value[:0])
@@ -40,7 +40,7 @@ func eventFile(b *testing.B, o Options) *memory {
 // the blocks of a row group together to catch up. An operation reads every block once.
 func BenchmarkConsumer(b *testing.B) {
 	for _, mebibytes := range []int{16, 48} {
-		m := eventFile(b, Options{PageBytes: DefaultPageBytes, RowGroupBytes: mebibytes << 20})
+		m := eventFile(b, Options{PageBytes: DefaultPageBytes, RowGroupBytes: mebibytes << 20}, 400_000)
 		b.Run(fmt.Sprintf("%dMiB/seek", mebibytes), func(b *testing.B) { readEachBlock(b, m, false) })
 		b.Run(fmt.Sprintf("%dMiB/catch-up", mebibytes), func(b *testing.B) { readEachBlock(b, m, true) })
 	}

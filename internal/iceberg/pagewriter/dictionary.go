@@ -2,7 +2,6 @@ package pagewriter
 
 import (
 	"bytes"
-	"hash/maphash"
 	"slices"
 )
 
@@ -12,14 +11,11 @@ const (
 	// A column counts as unique if its first sampleValues values have fewer than sampleRepeats repeats. Ids and times
 	// are thus given up before a whole page of them has been hashed.
 	sampleValues, sampleRepeats = 1024, 8
-	// entryBytes is the memory of a dictionary's entry besides its value: an offset, and up to four slots.
-	entryBytes = 20
+	// entryBytes is the memory of a dictionary's entry besides its value: an offset, a fingerprint and up to eight slots.
+	entryBytes = 4 + fingerprintBytes + 8*4
 	// minSlots is the size of an empty hash table, a power of two.
 	minSlots = 256
 )
-
-// The seed is random, so that producers cannot choose values that collide. It has no effect on the file.
-var hashSeed = maphash.MakeSeed()
 
 // valueList holds values of one column, as parquet-go's encodings take them.
 type valueList struct {
@@ -51,19 +47,20 @@ func (l *valueList) truncate(n int) {
 // dictionary holds the distinct values of one chunk, in the order of their first use. Numbers are compared by their bits,
 // which keeps -0 and each NaN as they are.
 type dictionary struct {
-	entries valueList
-	slots   []int32 // a hash table with linear probing, at most half full: an entry's index + 1, or 0
-	closed  bool    // the chunk's further pages hold their values themselves
+	entries      valueList
+	fingerprints []fingerprint // of the entries
+	slots        []int32       // a hash table with linear probing, at most a quarter full: an entry's index + 1, or 0
+	closed       bool          // the chunk's further pages hold their values themselves
 }
 
 func (d *dictionary) reset() {
 	d.entries = valueList{data: d.entries.data[:0], offsets: append(d.entries.offsets[:0], 0)}
-	d.slots = d.slots[:0]
+	d.fingerprints = d.fingerprints[:0]
 	d.closed = false
 }
 
 func (d *dictionary) capacity() int {
-	return cap(d.entries.data) + 4*cap(d.entries.offsets) + 4*cap(d.slots)
+	return cap(d.entries.data) + 4*cap(d.entries.offsets) + fingerprintBytes*cap(d.fingerprints) + 4*cap(d.slots)
 }
 
 // encode adds a page's values, and returns their indexes in the memory of dst. It fails if the dictionary would exceed
@@ -78,6 +75,7 @@ func (d *dictionary) encode(dst []int32, values *valueList, maxBytes int) (index
 	}
 
 	indexes = slices.Grow(dst[:0], values.len())[:values.len()]
+	values.data = slices.Grow(values.data, fingerprintBytes)
 	if !d.addAll(indexes, values, maxBytes) {
 		d.entries.truncate(before)
 		d.closed = true
@@ -89,12 +87,13 @@ func (d *dictionary) encode(dst []int32, values *valueList, maxBytes int) (index
 func (d *dictionary) addAll(indexes []int32, values *valueList, maxBytes int) bool {
 	firstPage := d.entries.len() == 0
 	if firstPage {
-		d.rehash(minSlots)
+		d.rehash(max(len(d.slots)/2, minSlots)) // a chunk tends to have as many entries as the one before it
 	}
 
 	for i := range indexes {
 		value := values.at(i)
-		slot := d.find(value)
+		f := fingerprintOf(value)
+		slot := d.find(f, value)
 		if *slot != 0 {
 			indexes[i] = *slot - 1
 			continue
@@ -109,28 +108,37 @@ func (d *dictionary) addAll(indexes []int32, values *valueList, maxBytes int) bo
 		}
 
 		indexes[i] = int32(distinct - 1)
-		d.insert(slot, value)
+		d.insert(slot, f, value)
 	}
 	return true
 }
 
 // find returns the slot that has a value, or else the empty slot where it belongs.
-func (d *dictionary) find(value []byte) *int32 {
+func (d *dictionary) find(f fingerprint, value []byte) *int32 {
 	mask := uint64(len(d.slots) - 1)
-	for at := maphash.Bytes(hashSeed, value); ; at++ {
+	for at := f.hash(); ; at++ {
 		slot := &d.slots[at&mask]
-		if *slot == 0 || bytes.Equal(d.entries.at(int(*slot-1)), value) {
+		if *slot == 0 {
+			return slot
+		}
+
+		entry := int(*slot - 1)
+		if d.fingerprints[entry] != f {
+			continue
+		}
+		if len(value) < fingerprintBytes || bytes.Equal(d.entries.at(entry), value) {
 			return slot
 		}
 	}
 }
 
-func (d *dictionary) insert(slot *int32, value []byte) {
+func (d *dictionary) insert(slot *int32, f fingerprint, value []byte) {
+	d.fingerprints = append(d.fingerprints, f)
 	d.entries.data = append(d.entries.data, value...)
 	d.entries.offsets = append(d.entries.offsets, uint32(len(d.entries.data)))
 	*slot = int32(d.entries.len())
 
-	if 2*d.entries.len() > len(d.slots) {
+	if 4*d.entries.len() > len(d.slots) {
 		d.rehash(2 * len(d.slots))
 	}
 }
@@ -138,7 +146,7 @@ func (d *dictionary) insert(slot *int32, value []byte) {
 func (d *dictionary) rehash(slots int) {
 	d.slots = slices.Grow(d.slots[:0], slots)[:slots]
 	clear(d.slots)
-	for i := range d.entries.len() {
-		*d.find(d.entries.at(i)) = int32(i + 1)
+	for i, f := range d.fingerprints {
+		*d.find(f, d.entries.at(i)) = int32(i + 1)
 	}
 }

@@ -30,6 +30,7 @@ type options struct {
 	RestartRecords   int             `json:"restart_records"`
 	QuietFor         time.Duration   `json:"quiet_for"`
 	OverflowMemory   int             `json:"overflow_memory"`
+	Steady           steadyOptions   `json:"steady"`
 	Records          map[int]int     `json:"records"`
 	TailRate         map[int]int     `json:"tail_rate"`
 	LatencyRate      int             `json:"latency_rate"`
@@ -50,6 +51,7 @@ type options struct {
 	TLS              bool            `json:"tls"`
 	Socket           bool            `json:"socket"`
 	Replicated       bool            `json:"replicated,omitempty"`
+	BrokerLZ4        bool            `json:"broker_lz4,omitempty"`
 	IdleFor          time.Duration   `json:"idle_for"`
 	Profile          string          `json:"profile,omitempty"`
 	ProfileFor       time.Duration   `json:"profile_for,omitempty"`
@@ -71,12 +73,12 @@ var (
 	allMeasures  = append([]string{
 		"start", "joins", "idle", "commits", "transactions", "produce", "cached", "catchup", "tail", "paced", "half",
 		"latency", "share", "stock", "kcat", "worker", "storage", "tier", "table", "restart", "overflow",
-		"queries",
+		"queries", "steady",
 	}, trafficMeasures...)
 	// onceMeasures have rounds of their own, and are not taken in every scenario.
 	onceMeasures = append([]string{
 		"start", "joins", "idle", "commits", "transactions", "share", "kcat", "worker", "storage", "tier", "table",
-		"restart", "overflow", "queries",
+		"restart", "overflow", "queries", "steady",
 	}, trafficMeasures...)
 )
 
@@ -178,7 +180,7 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 	flags.StringVar(&o.AOF, "aof", "off", "append-only file of each Redis: off, everysec, always")
 	flags.StringVar(&o.Profile, "profile", "",
 		"take a CPU profile of korvet's broker during this measure, and measure nothing else: produce, cached, "+
-			"catchup, tail, paced, latency, kcat, joins, idle, commits, share, table, overflow, "+strings.Join(trafficMeasures, ", "))
+			"catchup, tail, paced, latency, kcat, joins, idle, commits, share, table, overflow, steady, "+strings.Join(trafficMeasures, ", "))
 	flags.DurationVar(&o.ProfileFor, "profile-for", 3*time.Second,
 		"how long the profile is taken; the load must last longer (-records)")
 	flags.BoolVar(&o.TLS, "tls", false, "producers and consumers connect over TLS")
@@ -186,6 +188,8 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 	flags.BoolVar(&o.Replicated, "replicated", false,
 		"measure clusters of three with replication factor 3, and their idle memory; supports the measures "+
 			strings.Join(replicatedMeasures, ", "))
+	flags.BoolVar(&o.BrokerLZ4, "broker-lz4", false,
+		"in the traffic measures, also run batch, default-batch and kafka with topics that the brokers compress with lz4")
 	flags.DurationVar(&o.IdleFor, "idle-for", 10*time.Second,
 		"how long a new cluster idles before its memory is read; 0 leaves that out")
 	flags.BoolVar(&o.details, "details", false, "print every metric; the JSON file has them in any case")
@@ -195,6 +199,7 @@ func defineFlags(o *options, l *lists) *flag.FlagSet {
 	flags.StringVar(&o.redis, "redis-program", "", "redis-server (default: from PATH, else valkey-server)")
 	flags.IntVar(&o.ports, "ports", 21700, "first of the loopback ports that are used")
 	defineQueryFlags(flags, o, l)
+	o.Steady.defineFlags(flags)
 	return flags
 }
 
@@ -238,7 +243,7 @@ func (o *options) complete() error {
 	if err := onlyKnown("aof", []string{o.AOF}, []string{"off", "everysec", "always"}); err != nil {
 		return err
 	}
-	if err := o.validateQueries(); err != nil {
+	if err := errors.Join(o.validateQueries(), o.Steady.validate(), o.validateLZ4()); err != nil {
 		return err
 	}
 	if o.GroupMembers < 1 || o.IdleGroups < 1 || o.CommitRate < 1 || o.GroupsFor < time.Second ||

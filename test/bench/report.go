@@ -106,7 +106,7 @@ func (r *runner) printFigures(out io.Writer) {
 // columns returns the systems that were measured, and the pairs of them whose ratios are shown.
 func (r *runner) columns() (systems []string, ratios [][2]string) {
 	for _, shown := range shownSystems {
-		for _, name := range []string{shown, shown + system.PreviousSuffix} {
+		for _, name := range []string{shown, shown + system.LZ4Suffix, shown + system.PreviousSuffix} {
 			if slices.ContainsFunc(r.samples.order, func(of subject) bool { return of.System == name }) {
 				systems = append(systems, name)
 			}
@@ -115,6 +115,7 @@ func (r *runner) columns() (systems []string, ratios [][2]string) {
 
 	for _, pair := range [][2]string{
 		{"korvet", "raw"}, {"korvet", "kafka"}, {"batch", "kafka"}, {"default", "kafka"}, {"default-batch", "kafka"},
+		{"batch-lz4", "kafka"}, {"batch-lz4", "kafka-lz4"}, {"default-batch-lz4", "kafka-lz4"},
 	} {
 		if slices.Contains(systems, pair[0]) && slices.Contains(systems, pair[1]) {
 			ratios = append(ratios, pair)

@@ -210,10 +210,13 @@ func (r *runner) runAll(ctx context.Context) error {
 	if err := r.runQueries(ctx); err != nil {
 		return err
 	}
-	if err := r.compare(ctx, r.systems, r.trafficLoads()...); err != nil {
+	if err := r.compare(ctx, r.trafficSystems(), r.trafficLoads()...); err != nil {
 		return err
 	}
 	if err := r.runScenarios(ctx); err != nil {
+		return err
+	}
+	if err := r.runSteady(ctx); err != nil {
 		return err
 	}
 	return r.runTable(ctx) // last, because it leaves its topic in Kafka

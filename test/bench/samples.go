@@ -155,6 +155,7 @@ var metrics = slices.Concat(
 	},
 	trafficMetrics(),
 	overflowMetrics(),
+	steadyMetrics(),
 	tableMetrics(),
 	queryMetrics,
 	kcatMetrics(),

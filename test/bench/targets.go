@@ -94,6 +94,8 @@ func judge(s *samples) []target {
 	j.queries()
 	j.restarts()
 	j.overflow()
+	j.steady()
+	j.compressing()
 	j.machines()
 	j.kcat()
 	j.groups()

@@ -8,9 +8,9 @@ import (
 	"github.com/korvet-io/korvet/test/bench/load"
 )
 
-// trafficMeasures are the shapes of traffic that applications have, all with JSON events. "-measures traffic" selects
-// them together.
-var trafficMeasures = []string{"lz4", "small", "waiting", "large", "backlog"}
+// trafficMeasures are the shapes of traffic that applications have, all but random with JSON events.
+// "-measures traffic" selects them together.
+var trafficMeasures = []string{"lz4", "small", "waiting", "large", "random", "backlog"}
 
 const (
 	javaBatchBytes   = 16 << 10 // the default batch.size of Java's producer
@@ -25,6 +25,10 @@ var producerShapes = map[string]func(*load.Spec){
 	"large": func(*load.Spec) {},
 	"lz4":   func(s *load.Spec) { s.Codec = "lz4" },
 	"small": func(s *load.Spec) { s.BatchBytes = javaBatchBytes },
+	"random": func(s *load.Spec) {
+		s.JSON = false
+		s.Compressible = 0
+	},
 	"waiting": func(s *load.Spec) {
 		s.Synchronous = true
 		s.Linger = 0
@@ -72,7 +76,7 @@ func (m *measurement) produceAs(ctx context.Context, measure string) error {
 		producerShapes[measure](&spec)
 
 		// A new korvet takes a page fault for each byte until its cache has grown, unlike one that has run for a while.
-		if m.name != "kafka" {
+		if !isKafka(m.system) {
 			if _, err := startClient(ctx, kafkaJob(spec)); err != nil {
 				return err
 			}
@@ -128,6 +132,7 @@ func trafficMetrics() []metric {
 		rateMetrics("small", "batches of 16 KiB, records acknowledged"),
 		rateMetrics("waiting", "producers that wait for each record, records acknowledged"),
 		rateMetrics("large", "large uncompressed batches, records acknowledged"),
+		rateMetrics("random", "large batches of incompressible values, records acknowledged"),
 		rateMetrics("backlog.first", "catching up, records read"),
 		rateMetrics("backlog.second", "catching up after a topic was read and deleted, records read"),
 		rateMetrics("backlog", "catching up after a restart, records read"),

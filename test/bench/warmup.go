@@ -3,7 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
+	"strings"
 
 	"github.com/korvet-io/korvet/test/bench/stats"
 	"github.com/korvet-io/korvet/test/bench/system"
@@ -51,14 +51,24 @@ func (r *runner) compare(ctx context.Context, systems []system.System, loads ...
 	return nil
 }
 
-// warmKafka repeats each workload on Kafka, if it is among the systems, until its CPU time levels off. The workloads
-// take turns, because a new one makes the JVM discard code that it compiled for the others.
-func (r *runner) warmKafka(ctx context.Context, systems []system.System, loads []workload) error {
-	kafka := slices.IndexFunc(systems, func(s system.System) bool { return s.Name() == "kafka" })
-	if kafka < 0 || r.JVMWarmup == 0 {
-		return nil
-	}
+func isKafka(s system.System) bool { return strings.HasPrefix(s.Name(), "kafka") }
 
+// warmKafka warms each Kafka among the systems.
+func (r *runner) warmKafka(ctx context.Context, systems []system.System, loads []workload) error {
+	for _, s := range systems {
+		if !isKafka(s) || r.JVMWarmup == 0 {
+			continue
+		}
+		if err := r.warm(ctx, s, loads); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// warm repeats each workload until Kafka's CPU time levels off. The workloads take turns, because a new one makes the
+// JVM discard code that it compiled for the others.
+func (r *runner) warm(ctx context.Context, kafka system.System, loads []workload) error {
 	window := levelWindow
 	if r.Replicated {
 		window *= system.Machines
@@ -70,7 +80,7 @@ func (r *runner) warmKafka(ctx context.Context, systems []system.System, loads [
 			if levelled(cpu[i], window) {
 				continue
 			}
-			seconds, err := r.cpuFor(ctx, systems[kafka], w)
+			seconds, err := r.cpuFor(ctx, kafka, w)
 			if err != nil {
 				return fmt.Errorf("warm up: %w", err)
 			}
@@ -83,7 +93,7 @@ func (r *runner) warmKafka(ctx context.Context, systems []system.System, loads [
 		if !levelled(cpu[i], window) {
 			verdict = "had not levelled off (-jvm-warmup)"
 		}
-		r.note("%s, %s: Kafka's CPU time %s after %s: %.2f s", w.name, w.shape, verdict,
+		r.note("%s, %s: the CPU time of %s %s after %s: %.2f s", w.name, w.shape, kafka.Name(), verdict,
 			counted(len(cpu[i]), "warm-up round"), cpu[i])
 	}
 	return nil

@@ -122,7 +122,11 @@ func (p *producer) run(ctx context.Context) error {
 		}
 		if p.spec.StampEvery > 0 && i%p.spec.StampEvery == 0 {
 			stamped++
-			p.sendStamped(ctx, stamped > p.spec.Unmeasured)
+			at := time.Now()
+			if p.spec.FromSchedule {
+				at = pace.due(i)
+			}
+			p.sendStamped(ctx, at, stamped > p.spec.Unmeasured)
 			continue
 		}
 		record := p.free.Get().(*kgo.Record)
@@ -142,15 +146,14 @@ func (p *producer) run(ctx context.Context) error {
 }
 
 // sendStamped sends a record whose value holds its send time. A stamp of 0 excludes it from the measurement.
-func (p *producer) sendStamped(ctx context.Context, measured bool) {
-	now := time.Since(clockStart)
-	stamp := now
+func (p *producer) sendStamped(ctx context.Context, at time.Time, measured bool) {
+	stamp := at.Sub(clockStart)
 	if !measured {
 		stamp = 0
 	}
 	record := &kgo.Record{Value: p.content.Stamped(stamp)}
 	p.client.Produce(ctx, record, func(_ *kgo.Record, err error) {
-		took := time.Since(clockStart) - now
+		took := time.Since(at)
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if measured && err == nil {
@@ -184,13 +187,17 @@ type pacer struct {
 
 func newPacer(perSecond float64) pacer { return pacer{start: time.Now(), perSecond: perSecond} }
 
+// due returns when record i should be sent.
+func (p pacer) due(i int) time.Time {
+	return p.start.Add(time.Duration(float64(i) / p.perSecond * float64(time.Second)))
+}
+
 // wait returns when record i is due, or up to a millisecond later: shorter sleeps cost more than they are worth.
 func (p pacer) wait(i int) {
 	if p.perSecond <= 0 {
 		return
 	}
-	due := time.Duration(float64(i) / p.perSecond * float64(time.Second))
-	if ahead := due - time.Since(p.start); ahead > 0 {
+	if ahead := time.Until(p.due(i)); ahead > 0 {
 		time.Sleep(max(ahead, min(time.Millisecond, time.Duration(float64(time.Second)/p.perSecond))))
 	}
 }

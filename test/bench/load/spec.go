@@ -27,20 +27,21 @@ type Spec struct {
 	Producers    int           `json:"producers"`
 	Records      int           `json:"records"` // over all producers
 	RecordSize   int           `json:"record_size"`
-	Compressible float64       `json:"compressible"` // fraction of each value that is words
-	JSON         bool          `json:"json"`         // values are structured JSON instead
-	Keys         int           `json:"keys"`         // different keys; 0: none
-	From         int64         `json:"from"`         // offset that a consumer begins at, in each partition
-	Codec        string        `json:"codec"`        // none, gzip, snappy, lz4, zstd
-	Acks         string        `json:"acks"`         // all (idempotent), 1, 0
-	Linger       time.Duration `json:"linger"`       // franz-go's default is 10 ms
-	Rate         float64       `json:"rate"`         // records/s over all producers, or of a lone consumer; 0: no limit
-	StampEvery   int           `json:"stamp_every"`  // latency sampling interval in records; 0: none
-	Unmeasured   int           `json:"unmeasured"`   // stamped records that each producer sends before latencies count
-	CommitEvery  time.Duration `json:"commit_every"` // makes producers transactional
-	BatchBytes   int32         `json:"batch_bytes"`  // largest batch; 0: franz-go's default
-	Synchronous  bool          `json:"synchronous"`  // a producer waits for each acknowledgement
-	Consumers    int           `json:"consumers"`    // members of a share group
+	Compressible float64       `json:"compressible"`  // fraction of each value that is words
+	JSON         bool          `json:"json"`          // values are structured JSON instead
+	Keys         int           `json:"keys"`          // different keys; 0: none
+	From         int64         `json:"from"`          // offset that a consumer begins at, in each partition
+	Codec        string        `json:"codec"`         // none, gzip, snappy, lz4, zstd
+	Acks         string        `json:"acks"`          // all (idempotent), 1, 0
+	Linger       time.Duration `json:"linger"`        // franz-go's default is 10 ms
+	Rate         float64       `json:"rate"`          // records/s over all producers, or of a lone consumer; 0: no limit
+	StampEvery   int           `json:"stamp_every"`   // latency sampling interval in records; 0: none
+	Unmeasured   int           `json:"unmeasured"`    // stamped records that each producer sends before latencies count
+	FromSchedule bool          `json:"from_schedule"` // latency counts from when Rate makes a record due, even if it is sent late
+	CommitEvery  time.Duration `json:"commit_every"`  // makes producers transactional
+	BatchBytes   int32         `json:"batch_bytes"`   // largest batch; 0: franz-go's default
+	Synchronous  bool          `json:"synchronous"`   // a producer waits for each acknowledgement
+	Consumers    int           `json:"consumers"`     // members of a share group
 }
 
 // Result is what a client process measured.

@@ -26,36 +26,41 @@ func CPUWithChildren(pid int) (float64, error) {
 		if err != nil {
 			return 0, err
 		}
-		running, err := runningChildrenCPU(pid)
+		running, err := children(pid)
 		if err != nil {
 			return 0, err
+		}
+		seconds := 0.0
+		for _, child := range running {
+			seconds += child.own
 		}
 
 		// A child that has ended meanwhile could be counted twice.
 		after, err := readStat(pid)
 		if err != nil || after.endedChildren == before.endedChildren {
-			return after.own + after.endedChildren + running, err
+			return after.own + after.endedChildren + seconds, err
 		}
 	}
 }
 
-// runningChildrenCPU visits all processes, because not every kernel lists a process's children.
-func runningChildrenCPU(parent int) (seconds float64, err error) {
+// children returns the running children by pid. It visits all processes, because not every kernel lists them.
+func children(parent int) (map[int]stat, error) {
 	entries, err := os.ReadDir("/proc")
 	if err != nil {
-		return 0, fmt.Errorf("list processes: %w", err)
+		return nil, fmt.Errorf("list processes: %w", err)
 	}
 
+	found := map[int]stat{}
 	for _, entry := range entries {
 		pid, err := strconv.Atoi(entry.Name())
 		if err != nil {
 			continue
 		}
 		if s, err := readStat(pid); err == nil && s.parent == parent {
-			seconds += s.own
+			found[pid] = s
 		}
 	}
-	return seconds, nil
+	return found, nil
 }
 
 // stat is a process's parent, and CPU times in seconds.

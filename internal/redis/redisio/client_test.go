@@ -234,7 +234,7 @@ func TestReadAllCutsOnlyTheEntriesOfStreamInfo(t *testing.T) {
 			first = entry.Elems[1].Elems[1].Str
 		}
 	})
-	if replies[0].Str != value || replies[2].Str != value || first != value[:streamInfoBytes] {
+	if replies[0].Str != value || replies[2].Str != value || first != value[:StreamInfoBytes] {
 		t.Errorf("values of %d, %d and %d bytes", len(replies[0].Str), len(first), len(replies[2].Str))
 	}
 }

@@ -63,7 +63,7 @@ func (c *Client) Do(ctx context.Context, request []byte) (v resp.Value, err erro
 
 // ReadAll pipelines read-only commands and stores one reply for each in replies. Commands for one node run in order,
 // and a command without a key goes to the same node as the previous one. If any key's slot is not served, the whole
-// call fails. The values of the entries that XINFO STREAM shows are cut after streamInfoBytes.
+// call fails. The values of the entries that XINFO STREAM shows are cut after StreamInfoBytes.
 func (c *Client) ReadAll(ctx context.Context, request []byte, replies []resp.Value) (err error) {
 	if c.opts.Cluster {
 		err = c.followRedirects(ctx, func() error { return c.scatter(ctx, request, replies) })
@@ -76,9 +76,9 @@ func (c *Client) ReadAll(ctx context.Context, request []byte, replies []resp.Val
 	return nil
 }
 
-// streamInfoBytes is enough for the header of a batch, or a reference. Whole entries would be megabytes of garbage for
-// each partition whose status is read.
-const streamInfoBytes = 256
+// StreamInfoBytes is enough for the header of a batch, and to tell that an entry is large. Whole entries would be
+// megabytes of garbage for each partition.
+const StreamInfoBytes = 4 << 10
 
 var streamInfoCommand = []byte("*3\r\n$5\r\nXINFO\r\n$6\r\nSTREAM\r\n")
 
@@ -87,7 +87,7 @@ func (n *node) pipeline(ctx context.Context, request []byte, replies []resp.Valu
 		commands := request
 		for i := 0; err == nil && i < len(replies); i++ {
 			if bytes.HasPrefix(commands, streamInfoCommand) {
-				replies[i], err = r.CutValue(streamInfoBytes)
+				replies[i], err = r.CutValue(StreamInfoBytes)
 			} else {
 				replies[i], err = r.Value()
 			}

@@ -28,11 +28,19 @@ type Gap struct {
 // nor takes its lease. After an error, the gap is what was measured until then.
 func (m *Manager) MeasureGap(ctx context.Context, ref Ref, from int64) (Gap, error) {
 	r := &newPartition(ref, m.env).reader
-	s, err := r.stableSnapshot(ctx)
+	found, err := r.reload(ctx)
 	if err != nil {
 		return Gap{End: from}, err
 	}
+	s, err := r.stableSnapshot(found)
+	if err != nil {
+		return Gap{End: from}, err
+	}
+
 	from = max(from, s.logStart)
+	if found.LargeRecordFollows(from) {
+		return Gap{End: from, RecordFollows: true}, nil
+	}
 	localStart := min(s.localStart(), s.high)
 
 	// Redis comes first, because any record there saves the requests to the object store.
@@ -51,12 +59,8 @@ func (m *Manager) MeasureGap(ctx context.Context, ref Ref, from int64) (Gap, err
 	return local, nil
 }
 
-// stableSnapshot reads the state of the log below its last stable offset from Redis.
-func (r *logReader) stableSnapshot(ctx context.Context) (s snapshot, err error) {
-	found, err := r.reload(ctx)
-	if err != nil {
-		return s, err
-	}
+// stableSnapshot returns the state of the log below its last stable offset.
+func (r *logReader) stableSnapshot(found *redisstream.PartitionStatus) (s snapshot, err error) {
 	if found.TopicID != r.topicID {
 		return s, ErrUnknownPartition
 	}

@@ -64,6 +64,7 @@ func (t *takeover) onConnected(c redisio.Conn, err error) {
 	q := &t.request
 	q.LastEpoch = last.LeaderEpoch
 	q.Tiered = t.env.tiered(t.ref)
+	q.LargeEntries = t.partition.queue.appender.HasLargeEntries()
 	q.MinEnd = last.minEnd()
 	q.NewEpoch = last.ledOnOther(c.Identity())
 	q.UnusedEpoch = t.env.usedEpochs.unusedOn(c.Identity())

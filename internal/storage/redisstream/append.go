@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/korvet-io/korvet/internal/record"
 	"github.com/korvet-io/korvet/internal/redis/redisio"
@@ -94,6 +95,8 @@ type Appender struct {
 	keys  Keys
 	enc   encoder
 	sizes sizeTracker
+	marks markWriter
+	large atomic.Bool // see HasLargeEntries
 
 	// An append's reply can arrive before its last write has returned, and the next append may use another connection.
 	writing sync.Mutex // guards buf
@@ -104,6 +107,12 @@ type Appender struct {
 func NewAppender(keys Keys) *Appender {
 	return &Appender{keys: keys, enc: newEncoder(keys.Stream)}
 }
+
+// largeEntryBytes is the size from which two entries cost a fence more than last_id.lua does.
+const largeEntryBytes = 64 << 10
+
+// HasLargeEntries returns the value for FenceRequest.LargeEntries. It is safe for concurrent use.
+func (ap *Appender) HasLargeEntries() bool { return ap.large.Load() }
 
 // An append is encoded and written in chunks, so that the buffer stays small and Redis can read while the rest is being
 // encoded.
@@ -171,6 +180,7 @@ func (ap *Appender) encode(w io.Writer, a *Append) (err error) {
 	// MULTI has no rollback: Redis runs this HSET even if it has rejected the XADDs of a replaced leader. That is
 	// harmless because the key contains the token, and the successor's fence has moved the state to another key.
 	dst = ap.encodeState(dst, a)
+	ap.large.Store(ap.sizes.after.largest() >= largeEntryBytes)
 	_, err = w.Write(append(dst, "*1\r\n$4\r\nEXEC\r\n"...))
 	ap.buf = dst
 	if cap(dst) > maxKeptBuffer {
@@ -235,7 +245,7 @@ func (ap *Appender) encodeState(dst []byte, a *Append) []byte {
 		}
 		fields = fields[resp.ItemsPerCommand:]
 	}
-	dst = resp.AppendArray(dst, 8+2*len(fields)+2*len(a.Dictionaries))
+	dst = resp.AppendArray(dst, 10+2*len(fields)+2*len(a.Dictionaries))
 	dst = resp.AppendBulk(dst, "HSET")
 	dst = resp.AppendBulk(dst, ap.keys.State(a.Token))
 	dst = resp.AppendBulk(dst, "exp")
@@ -244,6 +254,8 @@ func (ap *Appender) encodeState(dst []byte, a *Append) []byte {
 	dst = resp.AppendBulk(dst, a.Last().String())
 	dst = resp.AppendBulk(dst, SizesField)
 	dst = resp.AppendBulk(dst, ap.sizes.encoded())
+	dst = resp.AppendBulk(dst, entriesField)
+	dst = resp.AppendBulk(dst, ap.marks.add(a, a.entries()))
 	for _, f := range fields {
 		dst = resp.AppendBulk(dst, f.Name)
 		dst = resp.AppendBulk(dst, f.Value)

@@ -46,6 +46,7 @@ func (ap *Appender) sendMarkers(c redisio.Conn, a *Append, done func(error)) {
 	}
 	args = append(args, "exp", strconv.FormatUint(a.Expiry, 10), "last", a.Last().String())
 	args = append(args, SizesField, string(ap.sizes.encoded()))
+	args = append(args, entriesField, string(ap.marks.add(a, len(a.Sources))))
 	for _, f := range a.Fields {
 		args = append(args, f.Name, f.Value)
 	}

@@ -3,6 +3,7 @@ package redisstream
 import (
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"log/slog"
 	"os"
 	"reflect"
@@ -90,7 +91,7 @@ func TestSeveralSourcesAreOneAppend(t *testing.T) {
 	}
 	want := map[string]string{
 		"exp": fmt.Sprint(a.Expiry), "last": a.Last().String(), "p:7": "\x01\x00binary\r\n", "tail": "0 5 9",
-		SizesField: "2-4 5 61 255",
+		SizesField: "2-4 5 61 255", entriesField: fmt.Sprint(token, " ", int64(crc32.ChecksumIEEE([]byte(token)))<<24+5, " 3"),
 	}
 	if state := b.hash(b.keys.State(token)); !reflect.DeepEqual(state, want) {
 		t.Errorf("state %v, want %v", state, want)

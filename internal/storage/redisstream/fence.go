@@ -49,6 +49,8 @@ type FenceRequest struct {
 	Known KnownLog
 	// Repair leaves the missing offsets for the caller to fill instead.
 	Repair bool
+	// LargeEntries makes the fence avoid XINFO STREAM. A partition with few appends is fenced before each of them.
+	LargeEntries bool
 }
 
 // needsRemoteCheck reports whether the fence must wait until the remote tier has been checked. That is so if Redis has
@@ -143,11 +145,17 @@ func fenceWithRetries(c redisio.Conn, keys Keys, q FenceRequest, tries int, done
 	request := resp.AppendCommand(nil, "HMGET", keys.Leader, "token", "owner")
 	request = resp.AppendCommand(request, "HMGET", keys.Segments, "open", "start", "sealed")
 	// The stream is read after the token, so that the script detects a fence in between by the changed token.
-	request = appendStreamInfoQuery(request, keys.Stream)
+	request = appendLastIDQuery(request, keys, q.LargeEntries)
 	request = resp.AppendCommand(request, "HGETALL", keys.Epochs)
 	request = resp.AppendCommand(request, "TIME")
 	sent := q.Clock.Now()
 	redisio.SendPipeline(c, request, 5, func(v []resp.Value, err error) {
+		if err == nil && q.LargeEntries && v[2].Err() != nil { // XINFO tells a missing stream from a refusal
+			q.LargeEntries = false
+			fenceWithRetries(c, keys, q, tries, done)
+			return
+		}
+
 		var info streamInfo
 		for i := range v {
 			if err == nil && i < 2 {

@@ -136,11 +136,11 @@ func FuzzStatusFields(f *testing.F) {
 			return v
 		}
 		var v PartitionStatus
-		if token, err := v.parseLeader(list(topic, owner, epoch, recorded, value)); err == nil && token != recorded {
-			t.Fatalf("token %q instead of %q", token, recorded)
+		if err := v.parseLeader(list(topic, owner, epoch, recorded, value, last)); err == nil && v.token != recorded {
+			t.Fatalf("token %q instead of %q", v.token, recorded)
 		}
-		v, err := parseSecondTrip(v, [4]resp.Value{
-			list(recorded, value, "1"), list("length", "1", "last-generated-id", last),
+		err := v.parseLog(&streamQuery{}, []resp.Value{
+			list(recorded, value, "1", segment), list("length", "1", "last-generated-id", last),
 			list(field, value, "s:"+number, segment), list(leaderEpoch, before),
 		})
 		if err != nil {

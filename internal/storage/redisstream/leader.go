@@ -27,7 +27,7 @@ func (ps *PartitionStatus) Leader() Leader {
 
 // appendLeaderQuery appends the command whose reply parseLeader takes.
 func appendLeaderQuery(request []byte, keys Keys) []byte {
-	return resp.AppendCommand(request, "HMGET", keys.Leader, "topic", "owner", "epoch", "token", assignedField)
+	return resp.AppendCommand(request, "HMGET", keys.Leader, "topic", "owner", "epoch", "token", assignedField, "closed")
 }
 
 // leadersPerRequest bounds one pipeline of Leaders.
@@ -51,12 +51,12 @@ func (s *Store) leaders(ctx context.Context, keys []Keys) ([]Leader, error) {
 		}
 		for _, reply := range replies {
 			var status PartitionStatus
-			token, err := status.parseLeader(reply)
+			err := status.parseLeader(reply)
 			if err != nil {
 				return leaders, err
 			}
 			leader := status.Leader()
-			leader.token = token
+			leader.token = status.token
 			leaders = append(leaders, leader)
 		}
 	}

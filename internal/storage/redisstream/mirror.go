@@ -1,6 +1,7 @@
 package redisstream
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -63,30 +64,19 @@ func (m *mirrorLimits) remove(stream string) {
 // It does nothing if the topic was deleted. It adds no group to a stream that has 500 mirrored groups, or had them
 // within the last minute.
 func (s *Store) Mirror(ctx context.Context, keys Keys, topicID, group string, offset int64) error {
-	open, read, err := s.entriesRead(ctx, keys, offset)
+	status, err := s.mirrorStatus(ctx, keys)
 	if err != nil {
 		return redisio.WrapError("mirror commit", err)
 	}
-	first, found, err := s.Seek(ctx, keys.Stream, offset)
+	at, err := s.entryBefore(ctx, keys.Stream, &status, offset)
 	if err != nil {
 		return redisio.WrapError("mirror commit", err)
 	}
-	to := "+"
-	if found {
-		to = "(" + first.String()
-	}
-	before, found, err := s.findEntry(ctx, "XREVRANGE", keys.Stream, to, "-")
-	if err != nil {
-		return redisio.WrapError("mirror commit", err)
-	}
-	at := ""
-	if found || to != "+" {
-		at = before.String()
-	}
+
 	limit := s.mirrorLimits.limit(keys.Stream, s.now())
 	args := []string{
 		topicID, MirrorPrefix + group, at, MirrorPrefix, strconv.Itoa(limit), strconv.FormatUint(SeqBefore(offset), 10),
-		read, open,
+		status.entriesRead(offset), redisio.Decimal(status.Open),
 	}
 	v, err := s.RunScript(ctx, mirrorScript, []string{keys.Stream, keys.Leader, keys.Segments}, args)
 	if err != nil {
@@ -98,22 +88,68 @@ func (s *Store) Mirror(ctx context.Context, keys Keys, topicID, group string, of
 	return nil
 }
 
-// entriesRead returns the number of the open segment, and how many of the entries ever added to it lie below offset.
-// Redis derives a group's lag from that count. The count is empty before Redis 7, and if holes or batches make it
-// unknown.
-func (s *Store) entriesRead(ctx context.Context, keys Keys, offset int64) (open, read string, err error) {
+// mirrorStatus reads the open segment's number and info. If its entries are large, it reads the whole status, which
+// takes more commands but transfers no entries from the second time on.
+func (s *Store) mirrorStatus(ctx context.Context, keys Keys) (status PartitionStatus, err error) {
+	if s.known.get(keys.Stream) != nil {
+		return s.ReadStatus(ctx, keys)
+	}
+
 	var replies [2]resp.Value
 	request := resp.AppendCommand(nil, "HGET", keys.Segments, "open")
 	if err := s.ReadAll(ctx, appendStreamInfoQuery(request, keys.Stream), replies[:]); err != nil {
-		return "", "", err
+		return status, err
 	}
-	e, err := parseStreamInfo(replies[1])
-	first, end := e.firstOffset, EndOffset(e.last.Seq)
-	amongHoles := first < offset && offset < end && end-first != e.length
-	if err != nil || e.added == 0 || amongHoles {
-		return "", "", err
+	info, err := parseStreamInfo(replies[1])
+	if err != nil {
+		return status, err
 	}
-	return replies[0].Str, redisio.Decimal(e.added - min(max(end-offset, 0), e.length)), nil
+	if info.large {
+		return s.ReadStatus(ctx, keys)
+	}
+
+	status.setStream(&info, resp.Value{})
+	status.Open, err = strconv.ParseInt(cmp.Or(replies[0].Str, "0"), 10, 64)
+	return status, err
+}
+
+// entryBefore returns the id of the open segment's last entry before an offset: 0-0 if there is none, and "" if the
+// segment is empty. It searches only for an offset between the first and the last entry.
+func (s *Store) entryBefore(ctx context.Context, stream string, status *PartitionStatus, offset int64) (string, error) {
+	endsWithRecord := status.leader != nil && status.Last.Seq == status.LastSeq // and not with a foreign entry
+	switch {
+	case status.Length == 0:
+		return "", nil
+	case uint64(offset) <= status.First.Seq:
+		return ID{}.String(), nil
+	case endsWithRecord && uint64(offset) > status.Last.Seq:
+		return status.Last.String(), nil
+	}
+
+	next, hasNext, err := s.Seek(ctx, stream, offset)
+	if err != nil {
+		return "", err
+	}
+	to := "+"
+	if hasNext {
+		to = "(" + next.String()
+	}
+	before, found, err := s.findEntry(ctx, "XREVRANGE", stream, to, "-")
+	if !found && !hasNext {
+		return "", err
+	}
+	return before.String(), err
+}
+
+// entriesRead returns how many of the entries ever added to the open segment lie below offset. Redis derives a group's
+// lag from that count. The count is empty before Redis 7, and if holes or batches make it unknown.
+func (ps *PartitionStatus) entriesRead(offset int64) string {
+	first, end := ps.FirstOffset, EndOffset(ps.Last.Seq)
+	amongHoles := first < offset && offset < end && end-first != ps.Length
+	if ps.added == 0 || amongHoles {
+		return ""
+	}
+	return redisio.Decimal(ps.added - min(max(end-offset, 0), ps.Length))
 }
 
 // Unmirror removes a group's mirror from the open segment. Sealed segments keep theirs.

@@ -22,24 +22,24 @@ func ServerMark(name string, server redisio.Identity) string {
 
 // leaderState is what ReadStatus learns about the last leader.
 type leaderState struct {
-	token, released, sizes string
-	last                   string // id of its last entry
+	released, sizes string
+	last            string // id of its last entry
 }
 
 // parseLeaderState reads the reply to appendStateQuery with the further fields releasedField and SizesField.
-func parseLeaderState(token string, v resp.Value) *leaderState {
-	if len(v.Elems) != 5 {
+func parseLeaderState(v resp.Value) *leaderState {
+	if len(v.Elems) != 6 {
 		return nil
 	}
 	e := v.Elems
-	return &leaderState{token: token, last: e[0].Str, released: e[3].Str, sizes: e[4].Str}
+	return &leaderState{last: e[0].Str, released: e[4].Str, sizes: e[5].Str}
 }
 
 // Released reports that the last leader released the partition on this server, and that the stream still ends where it
 // did. No append can land before the next fence, and no record has been lost. It needs a status from ReadStatus.
 func (ps *PartitionStatus) Released(server redisio.Identity) bool {
 	l := ps.leader
-	if l == nil || l.released != ServerMark(l.token, server) {
+	if l == nil || l.released != ServerMark(ps.token, server) {
 		return false
 	}
 	last, err := ParseID(l.last)
@@ -48,14 +48,14 @@ func (ps *PartitionStatus) Released(server redisio.Identity) bool {
 
 // Unchanged reports whether a released partition still has this status, given boundaries that were read later.
 func (ps *PartitionStatus) Unchanged(b Boundaries) bool {
-	return b.Token == ps.leader.token && b.OpenEntries == ps.Length && b.LogStart == ps.LogStart &&
+	return b.Token == ps.token && b.OpenEntries == ps.Length && b.LogStart == ps.LogStart &&
 		b.LocalStart == ps.LocalStart && b.TieredEnd == ps.TieredEnd && b.FirstDirty == ps.Compaction.FirstDirty
 }
 
 // SameBoundaries is Unchanged for another status of the released partition.
 func (ps *PartitionStatus) SameBoundaries(other *PartitionStatus) bool {
 	return ps.Unchanged(Boundaries{
-		Token: other.leader.token, OpenEntries: other.Length, LogStart: other.LogStart, LocalStart: other.LocalStart,
+		Token: other.token, OpenEntries: other.Length, LogStart: other.LogStart, LocalStart: other.LocalStart,
 		TieredEnd: other.TieredEnd, FirstDirty: other.Compaction.FirstDirty,
 	})
 }
@@ -63,7 +63,7 @@ func (ps *PartitionStatus) SameBoundaries(other *PartitionStatus) bool {
 // Seed fills the cache from a released partition's status that is up to date, which spares the first read a load.
 func (c *SizeCache) Seed(status *PartitionStatus) {
 	c.store(knownSizes{
-		token: status.leader.token, profile: parseSizeProfile(status.leader.sizes), loaded: time.Now(),
+		token: status.token, profile: parseSizeProfile(status.leader.sizes), loaded: time.Now(),
 		compacted: len(status.Compaction.Densities) > 0 || status.Compaction.FirstDirty > 0,
 	})
 }

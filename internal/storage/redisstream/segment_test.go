@@ -434,7 +434,9 @@ func TestStatusOfAMissingPartition(t *testing.T) {
 	}
 	want.lastGenerated = ID{f.Floor, BeforeFirst}
 	want.assigned = Assignment{assignee: assignee("1/a", b.conn.Identity()), topicID: incarnationOne}
-	want.leader = &leaderState{token: token, last: want.lastGenerated.String()}
+	want.token = token
+	want.mark = appendMark{token: token, last: want.lastGenerated}
+	want.leader = &leaderState{last: want.lastGenerated.String()}
 	if v := b.readStatus(); !reflect.DeepEqual(v, want) || f.Epoch != 0 {
 		t.Errorf("an empty partition: %+v, want %+v", v, want)
 	}
@@ -514,7 +516,7 @@ func TestStateScanReturnsProducersAndEveryTimeIndex(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got["t:4"] != "1004" || got["t:7"] != "1002" || got["p:9"] != "state" || got["p:3999"] != "x" ||
-		got[SizesField] == "" || len(got) != 3000+6 {
+		got[SizesField] == "" || len(got) != 3000+7 {
 		t.Errorf("%d fields", len(got))
 	}
 	b.roll(incarnationOne, 1)

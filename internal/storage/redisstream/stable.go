@@ -20,10 +20,10 @@ const (
 	fencedField = "fenced"
 )
 
-// appendStateQuery appends the command that atomically reads the log end and the last stable offset, and then
-// any further fields.
+// appendStateQuery appends the command that atomically reads the log end, the last stable offset and the count of
+// entries, and then any further fields.
 func appendStateQuery(dst []byte, keys Keys, token string, more ...string) []byte {
-	return resp.AppendCommand(dst, append([]string{"HMGET", keys.State(token), "last", StableField, fencedField},
+	return resp.AppendCommand(dst, append([]string{"HMGET", keys.State(token), "last", StableField, fencedField, entriesField},
 		more...)...)
 }
 

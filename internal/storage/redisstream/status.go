@@ -2,6 +2,7 @@ package redisstream
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -55,52 +56,93 @@ type PartitionStatus struct {
 	stable        int64 // see LastStable
 	stableKnown   bool
 	assigned      Assignment
+	token, closed string // fields of the leader hash
+	added         int64  // as in streamInfo
+	large         bool   // as in streamInfo
+	mark          appendMark
 	lastGenerated ID           // the open stream's last generated id
 	leader        *leaderState // only ReadStatus sets it
 }
 
-// ReadStatus reads a partition's state in two round trips. The log ends at the last entry that a leader recorded in the
-// state hash. Later entries are foreign.
+// ReadStatus reads a partition's state in two round trips, or more if its entries are large. The log ends at the last
+// entry that a leader recorded in the state hash. Later entries are foreign.
 func (s *Store) ReadStatus(ctx context.Context, keys Keys) (PartitionStatus, error) {
-	status := PartitionStatus{LastSeq: BeforeFirst}
 	var leader [1]resp.Value
-	err := s.ReadAll(ctx, appendLeaderQuery(nil, keys), leader[:])
+	if err := s.ReadAll(ctx, appendLeaderQuery(nil, keys), leader[:]); err != nil {
+		return PartitionStatus{}, err
+	}
+	begun := PartitionStatus{LastSeq: BeforeFirst}
+	if err := begun.parseLeader(leader[0]); err != nil {
+		return PartitionStatus{}, err
+	}
+
+	queries, err := s.streamQueries(ctx, []Keys{keys}, []string{begun.token})
 	if err != nil {
 		return PartitionStatus{}, err
 	}
-	token, err := status.parseLeader(leader[0])
-	if err != nil {
-		return PartitionStatus{}, err
+	status, err := s.completeStatus(ctx, keys, begun, queries[0])
+	if errors.Is(err, errStreamChanged) {
+		status, err = s.completeStatus(ctx, keys, begun, queries[0])
 	}
-	var request []byte
-	request = appendStateQuery(request, keys, token, releasedField, SizesField)
-	request = appendStreamInfoQuery(request, keys.Stream) // after the state, so that it is at least as new
-	request = resp.AppendCommand(request, "HGETALL", keys.Segments)
-	request = resp.AppendCommand(request, "HGETALL", keys.Epochs)
-	var replies [4]resp.Value
-	if err := s.ReadAll(ctx, request, replies[:]); err != nil {
-		return PartitionStatus{}, err
-	}
-	status.leader = parseLeaderState(token, replies[0])
-	return parseSecondTrip(status, replies)
+	s.known.set(keys.Stream, queries[0].known)
+	return status, err
 }
 
-// parseSecondTrip completes status from the replies of ReadStatus's second round trip.
-func parseSecondTrip(status PartitionStatus, replies [4]resp.Value) (PartitionStatus, error) {
-	for _, reply := range []resp.Value{replies[0], replies[2], replies[3]} {
-		if e, ok := reply.Err().(resp.Error); ok {
-			return status, fmt.Errorf("read partition status: %w", redisio.ParseRefusal(e))
-		}
+// completeStatus reads all that is not in the leader hash.
+func (s *Store) completeStatus(ctx context.Context, keys Keys, status PartitionStatus, q *streamQuery) (PartitionStatus, error) {
+	request := appendStateQuery(nil, keys, status.token, releasedField, SizesField)
+	request = q.appendTo(request, keys.Stream)
+	request = resp.AppendCommand(request, "HGETALL", keys.Segments)
+	request = resp.AppendCommand(request, "HGETALL", keys.Epochs)
+	replies := make([]resp.Value, 3+q.commands())
+	if err := s.ReadAll(ctx, request, replies); err != nil {
+		return PartitionStatus{}, err
 	}
-	info, err := parseStreamInfo(replies[1])
-	if err != nil {
+
+	status.leader = parseLeaderState(replies[0])
+	if err := status.parseLog(q, replies); err != nil {
 		return status, fmt.Errorf("read partition status: %w", err)
 	}
-	status.setStream(&info, replies[0])
-	if err := status.parseRegistry(replies[2]); err != nil {
-		return status, err
+	return status, nil
+}
+
+// parseLog parses the replies for the state, the stream query, the registry and the epochs, in this order.
+func (ps *PartitionStatus) parseLog(q *streamQuery, replies []resp.Value) error {
+	n := len(replies)
+	state := replies[0]
+	stream := replies[1 : n-2]
+	registry := replies[n-2]
+	epochs := replies[n-1]
+	if err := firstRefusal(state, registry, epochs); err != nil {
+		return err
 	}
-	return status, status.parseEpochs(replies[3])
+
+	version := streamVersion{server: q.server, topicID: ps.TopicID, owner: ps.Owner, epoch: ps.Epoch, closed: ps.closed}
+	registry.Pairs(func(field string, value resp.Value) {
+		if field == "open" {
+			version.open = value.Str
+		}
+	})
+	ps.mark = parseAppendMark(state, ps.token)
+	info, err := q.parse(version, ps.mark, stream)
+	if err != nil {
+		return err
+	}
+
+	ps.setStream(&info, state)
+	if err := ps.parseRegistry(registry); err != nil { // after the stream, because it may raise the log end
+		return err
+	}
+	return ps.parseEpochs(epochs)
+}
+
+func firstRefusal(replies ...resp.Value) error {
+	for _, reply := range replies {
+		if refused, ok := reply.Err().(resp.Error); ok {
+			return redisio.ParseRefusal(refused)
+		}
+	}
+	return nil
 }
 
 // setStream sets the open segment's fields and the log end. The log ends at the last entry that a leader recorded in
@@ -115,6 +157,8 @@ func (ps *PartitionStatus) setStream(info *streamInfo, state resp.Value) {
 	recorded, ps.stable, ps.stableKnown = parseState(state)
 	last := info.lastGenerated
 	ps.Exists = info.exists
+	ps.added = info.added
+	ps.large = info.large
 	ps.lastGenerated = last
 	if last == (ID{}) { // 0-0: nothing was ever written
 		return
@@ -125,22 +169,24 @@ func (ps *PartitionStatus) setStream(info *streamInfo, state resp.Value) {
 	ps.LastSeq = last.Seq
 }
 
-// parseLeader parses the leader hash's topic, owner and epochs, and returns its token.
-func (ps *PartitionStatus) parseLeader(f resp.Value) (token string, err error) {
+// parseLeader parses the leader hash's fields.
+func (ps *PartitionStatus) parseLeader(f resp.Value) error {
 	if e, ok := f.Err().(resp.Error); ok {
-		return "", fmt.Errorf("read leader: %w", redisio.ParseRefusal(e))
+		return fmt.Errorf("read leader: %w", redisio.ParseRefusal(e))
 	}
-	if len(f.Elems) != 5 {
-		return "", fmt.Errorf("read leader: %w", resp.ErrProtocol)
+	if len(f.Elems) != 6 {
+		return fmt.Errorf("read leader: %w", resp.ErrProtocol)
 	}
 	ps.TopicID, ps.Owner = f.Elems[0].Str, f.Elems[1].Str
+	ps.token = f.Elems[3].Str
+	ps.closed = f.Elems[5].Str
 	ps.assigned = parseAssignment(f.Elems[4].Str)
 	if !f.Elems[2].Null {
 		epoch, err := strconv.ParseInt(f.Elems[2].Str, 10, 32)
 		if err != nil {
-			return "", fmt.Errorf("read leader: %w", err)
+			return fmt.Errorf("read leader: %w", err)
 		}
 		ps.Epoch = int32(epoch)
 	}
-	return f.Elems[3].Str, nil
+	return nil
 }

@@ -15,15 +15,15 @@ import (
 // other clients in between.
 const keysPerPipeline = 256
 
-// A status's reply includes the partition's first and last entry, and Redis buffers it until it is read. One pipeline
-// therefore reads at most statusBatchSize partitions, whose largest entries add up to at most statusBatchBytes.
+// A status's reply may include the partition's first and last entry, and Redis buffers it until it is read. One
+// pipeline therefore reads at most statusBatchSize partitions, whose largest entries add up to at most statusBatchBytes.
 const (
 	statusBatchSize  = 32
 	statusBatchBytes = 32 << 20
 )
 
-// statusCommands is the number of commands that read one partition's status.
-const statusCommands = 9
+// statusCommands is the number of commands that read one partition's status, besides its streamQuery.
+const statusCommands = 8
 
 // ReadStatuses reads the status of partitions, several per round trip. Unlike ReadStatus, it makes sure that all fields
 // of a status refer to the same open segment. It returns an error if the connection fails. A problem with one
@@ -93,47 +93,88 @@ func statusBatchLength(largestEntries []int) int {
 	return len(largestEntries)
 }
 
-// readStatusBatch reads the status of a few partitions in one pipeline and appends them to all.
+// statusRead is one partition's part of a pipeline.
+type statusRead struct {
+	keys   Keys
+	token  string
+	stream *streamQuery
+	into   *PartitionStatus
+}
+
+// readStatusBatch reads the status of a few partitions and appends them to all.
 func (s *Store) readStatusBatch(
 	ctx context.Context, page []Keys, tokens []string, all []PartitionStatus,
 ) ([]PartitionStatus, error) {
-	var request []byte
-	for i, k := range page {
-		request = resp.AppendCommand(request, "HGET", k.Segments, "open")
-		request = appendLeaderQuery(request, k)
-		request = appendStateQuery(request, k, tokens[i])
-		request = appendStreamInfoQuery(request, k.Stream) // after the state, so that it is at least as new
-		request = resp.AppendCommand(request, "HGETALL", k.Segments)
-		request = resp.AppendCommand(request, "TIME")
-		request = resp.AppendCommand(request, "EXISTS", k.Rewrite)
-		request = resp.AppendCommand(request, "HLEN", k.Dictionaries)
-		request = resp.AppendCommand(request, "HGETALL", k.Epochs) // after the stream, so that they cover its end
-	}
-	clock := s.ClockOf(page[0].Stream)
-	sent := clock.Now()
-	replies := make([]resp.Value, statusCommands*len(page))
-	err := s.ReadAll(ctx, request, replies)
-	// Large entries may have exceeded Redis's output buffer limit. Retry in halves.
-	if half := len(page) / 2; half > 0 && errors.Is(err, redisio.ErrReplyLost) {
-		all, err = s.readStatusBatch(ctx, page[:half], tokens[:half], all)
-		if err == nil {
-			return s.readStatusBatch(ctx, page[half:], tokens[half:], all)
-		}
-	}
+	queries, err := s.streamQueries(ctx, page, tokens)
 	if err != nil {
 		return nil, err
 	}
-	for i := range page {
-		status := parseStatus(replies[statusCommands*i:][:statusCommands])
-		if errors.Is(status.Err, ErrRolled) { // between two of these commands
-			return s.readStatusBatch(ctx, page[i:], tokens[i:], all)
+	statuses := make([]PartitionStatus, len(page))
+	reads := make([]statusRead, len(page))
+	for i, k := range page {
+		reads[i] = statusRead{keys: k, token: tokens[i], stream: queries[i], into: &statuses[i]}
+	}
+
+	for len(reads) > 0 {
+		if err := s.sendStatusReads(ctx, reads); err != nil {
+			return nil, err
 		}
+		reads = slices.DeleteFunc(reads, func(r statusRead) bool {
+			return !errors.Is(r.into.Err, ErrRolled) && !errors.Is(r.into.Err, errStreamChanged)
+		})
+	}
+	return append(all, statuses...), nil
+}
+
+// sendStatusReads sends reads in one pipeline, and stores their statuses.
+func (s *Store) sendStatusReads(ctx context.Context, reads []statusRead) error {
+	var request []byte
+	commands := 0
+	for _, r := range reads {
+		k := r.keys
+		request = resp.AppendCommand(request, "HGET", k.Segments, "open")
+		request = appendLeaderQuery(request, k)
+		request = appendStateQuery(request, k, r.token)
+		request = r.stream.appendTo(request, k.Stream)
+		request = resp.AppendCommand(request, "HGETALL", k.Segments)
+		request = resp.AppendCommand(request, "HGETALL", k.Epochs) // after the stream, so that they cover its end
+		request = resp.AppendCommand(request, "TIME")
+		request = resp.AppendCommand(request, "EXISTS", k.Rewrite)
+		request = resp.AppendCommand(request, "HLEN", k.Dictionaries)
+		commands += statusCommands + r.stream.commands()
+	}
+
+	clock := s.ClockOf(reads[0].keys.Stream)
+	sent := clock.Now()
+	replies := make([]resp.Value, commands)
+	err := s.ReadAll(ctx, request, replies)
+	// Large entries may have exceeded Redis's output buffer limit. Retry in halves.
+	if half := len(reads) / 2; half > 0 && errors.Is(err, redisio.ErrReplyLost) {
+		err = s.sendStatusReads(ctx, reads[:half])
+		if err == nil {
+			return s.sendStatusReads(ctx, reads[half:])
+		}
+	}
+	if err != nil {
+		return err
+	}
+
+	for _, r := range reads {
+		n := statusCommands + r.stream.commands()
+		status := parseStatus(r.stream, replies[:n])
+		replies = replies[n:]
 		if status.Err == nil {
 			status.Now = clock.Filter(status.Now, sent, clock.Now())
 		}
-		all = append(all, status)
+		*r.into = status
+
+		// After a concurrent roll or fence, the replies do not describe one stream.
+		if status.Err != nil || status.token != r.token {
+			r.stream.known = nil
+		}
+		s.known.set(r.keys.Stream, r.stream.known)
 	}
-	return all, nil
+	return nil
 }
 
 // tokensOrEmpty reads each partition's fence token. An unreadable token is left empty, since reading the status reports
@@ -156,46 +197,39 @@ func (s *Store) tokensOrEmpty(ctx context.Context, keys []Keys) ([]string, error
 	return tokens, nil
 }
 
-// parseStatus parses one partition's replies, in the order in which readStatusBatch sends the commands.
-func parseStatus(v []resp.Value) PartitionStatus {
+// parseStatus parses one partition's replies, in the order in which sendStatusReads sends the commands.
+func parseStatus(q *streamQuery, v []resp.Value) PartitionStatus {
 	status := PartitionStatus{LastSeq: BeforeFirst}
-	if err := status.parse(v); err != nil {
+	if err := status.parse(q, v); err != nil {
 		return PartitionStatus{Err: fmt.Errorf("read partition status: %w", err)}
 	}
 	return status
 }
 
-func (ps *PartitionStatus) parse(v []resp.Value) error {
-	if len(v) != statusCommands {
-		return resp.ErrProtocol
-	}
-	for i := range v {
-		if refused, ok := v[i].Err().(resp.Error); ok && i != 3 {
-			return redisio.ParseRefusal(refused)
-		}
-	}
-	if _, err := ps.parseLeader(v[1]); err != nil {
+func (ps *PartitionStatus) parse(q *streamQuery, v []resp.Value) (err error) {
+	n := len(v)
+	open := v[0]
+	leader := v[1]
+	log := v[2 : n-3]
+	now := v[n-3]
+	rewrite := v[n-2]
+	dictionaries := v[n-1]
+	if err := firstRefusal(open, leader, now, rewrite, dictionaries); err != nil {
 		return err
 	}
-	info, err := parseStreamInfo(v[3])
-	if err != nil {
+
+	if err := ps.parseLeader(leader); err != nil {
 		return err
 	}
-	ps.setStream(&info, v[2])
-	ps.Now, err = redisio.ParseTime(v[5])
-	if err != nil {
+	if err := ps.parseLog(q, log); err != nil {
 		return err
 	}
-	ps.HasRewrite = v[6].Int == 1
-	ps.Dictionaries = v[7].Int
-	if err := ps.parseRegistry(v[4]); err != nil {
-		return err
-	}
-	if err := ps.parseEpochs(v[8]); err != nil {
-		return err
-	}
-	if cmp.Or(v[0].Str, "0") != redisio.Decimal(ps.Open) {
+	if cmp.Or(open.Str, "0") != redisio.Decimal(ps.Open) {
 		return ErrRolled
 	}
-	return nil
+
+	ps.HasRewrite = rewrite.Int == 1
+	ps.Dictionaries = dictionaries.Int
+	ps.Now, err = redisio.ParseTime(now)
+	return err
 }

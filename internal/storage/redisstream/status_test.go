@@ -117,16 +117,16 @@ func TestStatusReadDuringARollIsRejected(t *testing.T) {
 	text := func(s string) resp.Value { return resp.Value{Kind: '$', Str: s} }
 	list := func(v ...resp.Value) resp.Value { return resp.Value{Kind: '*', Elems: v} }
 	now := list(text("1"), text("0"))
-	leader := list(text("a"), text("1/b"), text("0"), text("token"), text(""))
+	leader := list(text("a"), text("1/b"), text("0"), text("token"), text(""), text(""))
 	answers := []resp.Value{
-		text("1"), leader, text("5-4"), list(), list(text("open"), text("2")), now,
-		{Kind: ':', Int: 1}, {Kind: ':', Int: 3}, list(),
+		text("1"), leader, text("5-4"), list(), list(text("open"), text("2")), list(), now,
+		{Kind: ':', Int: 1}, {Kind: ':', Int: 3},
 	}
-	if g := parseStatus(answers); !errors.Is(g.Err, ErrRolled) {
+	if g := parseStatus(&streamQuery{}, answers); !errors.Is(g.Err, ErrRolled) {
 		t.Errorf("status with segment 1's number and segment 2's registry: %+v", g)
 	}
 	answers[0] = text("2")
-	if g := parseStatus(answers); g.Err != nil || g.Open != 2 || !g.HasRewrite || g.Dictionaries != 3 || g.Now != 1000 {
+	if g := parseStatus(&streamQuery{}, answers); g.Err != nil || g.Open != 2 || !g.HasRewrite || g.Dictionaries != 3 || g.Now != 1000 {
 		t.Errorf("status of one segment: %+v", g)
 	}
 }
@@ -143,14 +143,14 @@ func FuzzStatus(f *testing.F) {
 	f.Add([]byte(leader + stream + "-WRONGTYPE no\r\n" + clock))
 	f.Add([]byte("-OOM no\r\n"))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		r, v := resp.NewReader(bytes.NewReader(data)), make([]resp.Value, statusCommands)
+		r, v := resp.NewReader(bytes.NewReader(data)), make([]resp.Value, statusCommands+1)
 		for i := range v {
 			var err error
 			if v[i], err = r.Value(); err != nil {
 				return
 			}
 		}
-		if g := parseStatus(v); g.Err != nil && (g.Exists || g.TopicID != "" || len(g.Segments) > 0) {
+		if g := parseStatus(&streamQuery{}, v); g.Err != nil && (g.Exists || g.TopicID != "" || len(g.Segments) > 0) {
 			t.Errorf("a status with an error has other fields: %+v", g)
 		}
 	})

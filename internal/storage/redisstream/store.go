@@ -12,9 +12,10 @@ type Store struct {
 	now          func() time.Time
 	distant      func(key string) bool
 	mirrorLimits mirrorLimits
+	known        *knownStreams
 }
 
 // NewStore returns the local tier in the Redis that client reaches.
 func NewStore(client *redisio.Client) *Store {
-	return &Store{Client: client, now: time.Now, distant: client.Distant}
+	return &Store{Client: client, now: time.Now, distant: client.Distant, known: newKnownStreams()}
 }

@@ -3,6 +3,7 @@ package redisstream
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"strings"
@@ -16,7 +17,7 @@ import (
 // That reply includes the whole first and last entry, and Redis has no cheaper way to get their ids. With two values of
 // 1 MB it takes Redis 0.2 ms as a plain command, but 4 ms or more in Lua, which copies each value several times. So
 // XINFO runs outside of scripts. A script gets the result as arguments, and detects newer entries with an XREVRANGE
-// from there, which is usually empty.
+// from there, which is usually empty. A status, which is read often, avoids XINFO of large entries: see streamQuery.
 type streamInfo struct {
 	exists        bool
 	lastGenerated ID // last-generated-id: no entry has a higher one
@@ -24,10 +25,37 @@ type streamInfo struct {
 	added         int64 // entries ever added; 0 before Redis 7
 	first, last   ID    // of the first and the last entry; zero if the stream is empty
 	firstOffset   int64 // of the first entry
+	large         bool  // the reply had at least largeInfoBytes
+}
+
+// largeInfoBytes is the size from which a reply costs more than the further commands of a probe.
+const largeInfoBytes = redisio.StreamInfoBytes
+
+// textBytes adds up the strings of a reply.
+func textBytes(v resp.Value) int {
+	total := len(v.Str)
+	for _, e := range v.Elems {
+		total += textBytes(e)
+	}
+	return total
 }
 
 func appendStreamInfoQuery(dst []byte, stream string) []byte {
 	return resp.AppendCommand(dst, "XINFO", "STREAM", stream)
+}
+
+//go:embed scripts/last_id.lua
+var lastIDLua string
+
+var lastIDScript = redisio.NewScript(lastIDLua)
+
+// appendLastIDQuery appends a command from whose reply parseStreamInfo takes at least the last generated id. For large
+// entries it is a script that writes, and that fails if there is no stream.
+func appendLastIDQuery(dst []byte, keys Keys, largeEntries bool) []byte {
+	if largeEntries {
+		return append(dst, lastIDScript.Eval([]string{keys.Stream, keys.Leader}, nil)...)
+	}
+	return appendStreamInfoQuery(dst, keys.Stream)
 }
 
 // parseStreamInfo parses the reply to XINFO STREAM. A missing stream is not an error.
@@ -39,6 +67,7 @@ func parseStreamInfo(v resp.Value) (e streamInfo, err error) {
 		return streamInfo{}, redisio.ParseRefusal(refused)
 	}
 	e.exists = true
+	e.large = textBytes(v) >= largeInfoBytes
 	v.Pairs(func(field string, value resp.Value) {
 		id := value.Str
 		if len(value.Elems) > 0 {

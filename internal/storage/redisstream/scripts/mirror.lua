@@ -22,7 +22,7 @@ if id == '' then
   end
 end
 local position = {id}
-if ARGV[7] ~= '' and (redis.call('HGET', KEYS[3], 'open') or '') == ARGV[8] then
+if ARGV[7] ~= '' and (redis.call('HGET', KEYS[3], 'open') or '0') == ARGV[8] then
   position = {id, 'ENTRIESREAD', ARGV[7]}
 end
 -- XPENDING tests whether the group exists. Listing hundreds of groups is slow. A failed XGROUP SETID would count as the

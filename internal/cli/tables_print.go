@@ -182,6 +182,13 @@ func historyLine(h *historywire.History) string {
 	return "history: " + h.String() + " have left the log, and only queries see them\n"
 }
 
+func historyValuesLine(v *inspect.HistoryValues) string {
+	if v == nil {
+		return ""
+	}
+	return fmt.Sprintf("raw values in history: %d dropped, %d kept, %d not checked\n", v.Dropped, v.Kept, v.Unchecked)
+}
+
 // clusteringLines describes a table that is or should be clustered. It is empty for any other.
 func clusteringLines(c *inspect.Clustering) string {
 	switch {
@@ -200,7 +207,8 @@ func (p tablesPrinter) one(d *inspect.Description) error {
 		when(d.UpdatedMs), count(d.Snapshots, "snapshot"), d.Fence)
 	fmt.Fprintf(p.out, "%s, %d rows, %s; %s of deletes\n%s\n", count(d.Files, "data file"), d.Rows, sizeText(d.Bytes),
 		count(d.DeleteFiles, "file"),
-		compactionLine(d.Compaction)+historyLine(d.TableHistory)+clusteringLines(d.Clustering))
+		compactionLine(d.Compaction)+historyLine(d.TableHistory)+historyValuesLine(d.HistoryValues)+
+			clusteringLines(d.Clustering))
 	w := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "PARTITION\tFILES\tROWS\tBYTES\tTABLE\tCOPIED TO\tLOG START\tLOCAL START\t"+
 		"TIERED END\tLOG END\tNOT COPIED")

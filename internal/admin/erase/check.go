@@ -34,13 +34,15 @@ type check struct {
 	fields  []filter.Field // that Expression names
 	seen    []bool         // for each field, whether a record has had it
 	records int            // that were judged, and have a value
+
+	readNames map[string]bool // the results of readsField
 }
 
 func newCheck(s Search) *check {
 	fields := s.Expression.Fields()
 	return &check{
 		Search: s, loose: loosely([]byte(s.Text)), encoded: base64Forms(s.Text),
-		fields: fields, seen: make([]bool, len(fields)),
+		fields: fields, seen: make([]bool, len(fields)), readNames: map[string]bool{},
 	}
 }
 

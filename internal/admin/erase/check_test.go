@@ -113,3 +113,16 @@ func FuzzARecordWithTheTextAlwaysMatches(f *testing.F) {
 		}
 	})
 }
+
+func TestAFilterOnARespelledFieldProvesNothingAboutARowWithoutItsValue(t *testing.T) {
+	for expression, want := range map[string]verdict{
+		`value.who == "ada"`: matching, `value.who == "bob"`: unrelated, `value.state == "x"`: unrelated,
+		`value.who == "ada" && value.at == 1772323200000`: unreadable,
+	} {
+		r := &kgo.Record{Value: []byte(`{"who":"ada","at":"2026-03-01T00:00:00Z"}`)}
+		got, err := checks{checkOf(t, expression, "")}.judgeFields(t.Context(), r, []string{"at"})
+		if got != want || err != nil {
+			t.Errorf("%s: verdict %d, %v; want %d", expression, got, err, want)
+		}
+	}
+}

@@ -114,10 +114,17 @@ func (s *survey) checkRows(ctx context.Context, files fileSet) error {
 	}
 	if rows := &found[unreadable]; rows.count > 0 {
 		s.add(PlaceUnreadable, rows.describe("rows that are binary, or lack the structure that --filter expects"),
-			"use --search for plain text and key_number for a binary number; otherwise check them with a program "+
-				"that can decode them, and give --accept "+PlaceUnreadable)
+			s.unreadableAdvice())
 	}
 	return nil
+}
+
+func (s *survey) unreadableAdvice() string {
+	advice := "use --search for plain text and key_number for a binary number; "
+	if s.state.HasDroppedValues() {
+		advice += "for rows without a raw value, leave times, dates and decimals out of --filter; "
+	}
+	return advice + "otherwise check them with a program that can decode them, and give --accept " + PlaceUnreadable
 }
 
 func (s *survey) addRows(place string, rows *rowList, what, ends string) {
@@ -150,7 +157,7 @@ func (s *survey) checkColumns() error {
 
 // search sorts the rows of files by their verdict.
 func (s *survey) search(ctx context.Context, files fileSet) (found [verdicts]rowList, _ error) {
-	err := s.scan(ctx, s.checks, files, func(v verdict, r *kgo.Record) error {
+	err := s.scan(ctx, s.state, s.checks, files, func(v verdict, r *kgo.Record) error {
 		found[v].add(r.Partition, r.Offset)
 		return nil
 	})

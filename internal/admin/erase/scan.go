@@ -56,17 +56,31 @@ func (l *rowList) condition(names datafile.Names) string {
 	return strings.Join(terms, " OR ")
 }
 
-// scan judges the rows of files, and calls found for each. It ignores position deletes, since the files still
-// hold the bytes of those rows.
-func (t *Target) scan(ctx context.Context, c checks, files fileSet, found func(verdict, *kgo.Record) error) error {
+// scan judges the rows of files of a state or an earlier one, and calls found for each. It ignores position deletes,
+// since the files still hold the bytes of those rows.
+func (t *Target) scan(
+	ctx context.Context, s *tables.State, c checks, files fileSet, found func(verdict, *kgo.Record) error,
+) error {
+	cells := s.StoredCells()
+	var respelled []string
+	if cells.Stored != nil {
+		respelled = cells.Respelled()
+	}
+
 	for _, p := range slices.Sorted(maps.Keys(files)) {
-		err := t.Table.Rows(ctx, &tables.Files{}, files[p], func(row *datafile.Row) error {
+		err := t.Table.RowsWithCells(ctx, &tables.Files{}, files[p], cells, func(row *datafile.Row) error {
 			r, err := t.recordOf(p, row)
 			if err != nil {
 				return err
 			}
 
-			v, err := c.judge(ctx, r)
+			var v verdict
+			if cells.Dropped(row) {
+				r.Value = cells.AppendJSON(nil, row)
+				v, err = c.judgeFields(ctx, r, respelled)
+			} else {
+				v, err = c.judge(ctx, r)
+			}
 			if err != nil {
 				return fmt.Errorf("offset %d: %w", row.Offset, err)
 			}
@@ -110,7 +124,7 @@ func (t *Target) try(ctx context.Context, c *check) (trial, error) {
 	result := untried
 	err = tables.Eraser{Table: t.Table}.EachDeletion(ctx, s, func(files map[int32][]tables.File) error {
 		result = failed
-		return t.scan(ctx, checks{c}, files, func(v verdict, _ *kgo.Record) error {
+		return t.scan(ctx, s, checks{c}, files, func(v verdict, _ *kgo.Record) error {
 			if v == matching {
 				return errFound
 			}

@@ -2,6 +2,7 @@ package erase
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/admin/filter"
 	"github.com/korvet-io/korvet/internal/admin/messages"
+	"github.com/korvet-io/korvet/internal/schema"
 )
 
 // Search describes what must be gone after an erasure. A record matches if it has the text or satisfies the expression.
@@ -49,6 +51,32 @@ func (all checks) judge(ctx context.Context, r *kgo.Record) (highest verdict, _ 
 		highest = max(highest, v)
 	}
 	return highest, nil
+}
+
+// judgeFields is judge for a row whose value was dropped, and whose fields stand in for it as JSON. respelled names those
+// that the record may have had in another form: an expression that reads one proves nothing by not matching.
+func (all checks) judgeFields(ctx context.Context, r *kgo.Record, respelled []string) (verdict, error) {
+	namesSchema := func(h kgo.RecordHeader) bool { return h.Key == schema.Value.Header() }
+	r.Headers = slices.DeleteFunc(r.Headers, namesSchema)
+	v, err := all.judge(ctx, r)
+
+	readsRespelled := func(c *check) bool { return slices.ContainsFunc(respelled, c.readsField) }
+	if slices.ContainsFunc(all, readsRespelled) {
+		v = max(v, unreadable)
+	}
+	return v, err
+}
+
+// readsField reports whether the expression has a path into the value with a step of a name.
+func (c *check) readsField(name string) bool {
+	reads, known := c.readNames[name]
+	if known {
+		return reads
+	}
+
+	step := regexp.MustCompile(`^value.*\W` + regexp.QuoteMeta(name) + `(\W|$)`)
+	c.readNames[name] = slices.ContainsFunc(c.fields, func(f filter.Field) bool { return step.MatchString(f.Name) })
+	return c.readNames[name]
 }
 
 func (all checks) readKeys() bool { return slices.ContainsFunc(all, (*check).readsKeys) }

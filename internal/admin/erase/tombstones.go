@@ -11,7 +11,7 @@ import (
 func (s *survey) checkTombstones(ctx context.Context, files fileSet) error {
 	var tombstones, events [verdicts]rowList
 	hasKeys := false
-	err := s.scan(ctx, s.checks, files, func(v verdict, r *kgo.Record) error {
+	err := s.scan(ctx, s.state, s.checks, files, func(v verdict, r *kgo.Record) error {
 		hasKeys = true
 		if r.Value == nil {
 			tombstones[v].add(r.Partition, r.Offset)

@@ -74,6 +74,7 @@ type Effective struct {
 
 	KeepsHistory     bool  // rows stay in the table after they have left the log
 	TableRetentionMs int64 // for how long after their append, if KeepsHistory
+	wantsDrop        bool  // see DropsValues
 }
 
 // Effective resolves and parses a topic's settings. own holds the topic's overrides. Unknown or invalid ones, written

@@ -29,6 +29,7 @@ var (
 	ExpectedColumns   = Feature{"columns before the first record", 6}
 
 	ColumnPrefixes = Feature{"column prefixes", 7}
+	DroppedValues  = Feature{"tables without raw values", 7}
 )
 
 // SetFormat records the installation's storage format. It is safe for concurrent use.

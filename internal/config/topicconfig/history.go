@@ -29,6 +29,7 @@ func withoutCompaction(inherited []Value) []Value {
 // resolveHistory must follow the resolution of RemoteStorage.
 func (e *Effective) resolveHistory(own map[string]string) {
 	e.KeepsHistory = WantsHistory(own) && e.RemoteStorage && !e.Compact
+	e.wantsDrop = own[HistoryValues] == DropValues
 	if e.KeepsHistory {
 		e.TableRetentionMs, _ = strconv.ParseInt(own[TableRetention], 10, 64) // parsed by the caller
 	}

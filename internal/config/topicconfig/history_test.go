@@ -1,6 +1,7 @@
 package topicconfig
 
 import (
+	"fmt"
 	"maps"
 	"strings"
 	"testing"
@@ -103,6 +104,41 @@ func TestOmittingTheTableRetentionDeletesNoHistory(t *testing.T) {
 	} {
 		if _, err := s.Alter("t", c.old, c.wanted); err != nil {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestDroppingValuesIsRefusedWhereItWouldHaveNoEffect(t *testing.T) {
+	s := schema(t, Options{RemoteStorage: true})
+	valid := map[string]string{
+		remoteStorageEnable: "true", TableRetention: "-1", valueFormat: "schema", HistoryValues: DropValues,
+	}
+	for _, c := range []struct {
+		format            int
+		name, value, want string
+	}{
+		{7, valueFormat, "json", ""},
+		{6, valueFormat, "json", "korvet upgrade"},
+		{7, valueFormat, "raw", "needs typed columns"},
+		{7, valueUnwrap, "debezium", "before and source"},
+		{7, ValueSubject, "orders", "later versions"},
+		{7, TableRetention, likeLog, "outlives its log"},
+		{7, cleanupPolicy, "compact", "compact"},
+	} {
+		s.SetFormat(c.format)
+		wanted := maps.Clone(valid)
+		wanted[c.name] = c.value
+
+		_, err := s.Create("t", wanted)
+		effective := s.Effective("t", wanted)
+		accepted := c.want == ""
+		if (err == nil) != accepted || effective.DropsValues() != accepted || !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%+v: %v", c, err)
+		}
+
+		_, err = s.Alter("t", valid, wanted)
+		if endsHistory := c.name == TableRetention; (err == nil) != (accepted || endsHistory) {
+			t.Errorf("as a change, %+v: %v", c, err)
 		}
 	}
 }

@@ -162,6 +162,10 @@ func table() []Setting {
 				"`string`, `json`, `date`, `decimal(P,S)`, `decimal_bytes(P,S)`, `timestamp`, `timestamp_s` and " +
 				"`timestamp_us`. A declared column is never widened: a value that does not convert is null. Changing " +
 				"a type backfills the table."},
+		{Name: HistoryValues, Type: String, Default: KeepValues, Product: true, Effect: Active,
+			Choices: []string{KeepValues, DropValues},
+			Doc: "`drop` [empties the column `value`](../guides/retention.md#history-without-raw-values) in rows that have " +
+				"left the log, if the typed columns hold all of it. That cannot be undone."},
 		{Name: keyFormat, Type: String, Default: "raw", Product: true, Effect: Active,
 			Choices: []string{"raw", "schema"},
 			Doc: "`schema` also [decodes keys](../guides/schemas.md#columns-from-schemas) with their registered schemas, into the " +

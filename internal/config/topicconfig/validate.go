@@ -130,6 +130,9 @@ func (s *Schema) checkConsistency(topic string, own, old map[string]string) erro
 	if err := s.checkHistory(topic, own, old); err != nil {
 		return err
 	}
+	if err := s.checkHistoryValues(topic, own, old); err != nil {
+		return err
+	}
 	if s.flag(topic, own, remoteStorageEnable) {
 		return s.checkTiered(topic, own)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 
+	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/kafka/historywire"
 	"github.com/korvet-io/korvet/internal/metadata"
@@ -58,6 +59,39 @@ func rowsBetween(files []tables.File, from, to int64) (all historywire.History) 
 			one.OldestMs = f.MinAppendMs + part(f.MaxAppendMs-f.MinAppendMs, first-f.First)
 		}
 		all.Add(one)
+	}
+	return all
+}
+
+// HistoryValues divides the rows of a table's history by what has become of their raw values. Like the history's own
+// count, these are estimates while a file has rows that are deleted or still in the log.
+type HistoryValues struct {
+	Dropped   int64 `json:"dropped" doc:"Rows without their raw value."`
+	Kept      int64 `json:"kept" doc:"Rows whose columns do not hold their whole value, and tombstones."`
+	Unchecked int64 `json:"unchecked" doc:"Rows that maintenance has not checked since their file was written."`
+}
+
+func (t *Table) historyValues() *HistoryValues {
+	s := t.found.State
+	wanted := t.found.About.Configs[topicconfig.HistoryValues] == topicconfig.DropValues
+	if t.files == nil || (!wanted && !s.HasDroppedValues()) {
+		return nil
+	}
+
+	all := &HistoryValues{}
+	for partition, files := range t.files.Data {
+		for i := range files {
+			rows := rowsBetween(files[i:i+1], s.TableStart(partition), s.Starts[partition]).Rows
+			dropped, settled := files[i].DroppedValues()
+			dropped = min(dropped, rows)
+
+			all.Dropped += dropped
+			if settled {
+				all.Kept += rows - dropped
+			} else {
+				all.Unchecked += rows - dropped
+			}
+		}
 	}
 	return all
 }

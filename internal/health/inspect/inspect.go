@@ -65,6 +65,8 @@ type Table struct {
 	Compaction *Compaction `json:"compaction,omitempty"`
 	// TableHistory describes the rows that have left the log. It is nil unless the table keeps them.
 	TableHistory *historywire.History `json:"table_history,omitempty"`
+	// HistoryValues is nil unless the table drops raw values, or has done so.
+	HistoryValues *HistoryValues `json:"history_values,omitempty"`
 	// Stale is set by Describe if the table lacks records that it should have, or that it gets only later.
 	Stale *freshness.Reason `json:"stale,omitempty"`
 
@@ -217,6 +219,7 @@ func (s *Source) table(ctx context.Context, f *remote.Found, known *registry, re
 	t.addCompaction()
 	if h := t.HistoryBefore(math.MaxInt64); !h.Empty() || topicconfig.WantsHistory(f.About.Configs) {
 		t.TableHistory = &h
+		t.HistoryValues = t.historyValues()
 	}
 	return t
 }

@@ -101,7 +101,9 @@ func (l *logReader) each(ctx context.Context, do func(*record.Record) error) err
 }
 
 // compare describes how a row differs from its record in Redis. compared is false if Redis lacks the record.
-func (l *logReader) compare(ctx context.Context, row *datafile.Row) (difference string, compared bool, err error) {
+func (l *logReader) compare(
+	ctx context.Context, row *datafile.Row, ignoreValue bool,
+) (difference string, compared bool, err error) {
 	head, err := l.head(ctx)
 	if err != nil || head == nil || head.Offset != row.Offset {
 		return "", false, err
@@ -121,7 +123,7 @@ func (l *logReader) compare(ctx context.Context, row *datafile.Row) (difference 
 		difference = "append time"
 	case !equalNullable(head.Key, row.Key):
 		difference = "key"
-	case !equalNullable(value, row.Value):
+	case !ignoreValue && !equalNullable(value, row.Value):
 		difference = "value"
 	case !datafile.SameHeaders(head.Headers, row.Headers):
 		difference = "headers"

@@ -30,6 +30,7 @@ type misfitScan struct {
 	set      *jsoncolumns.Set // learns from the uncopied records; never committed
 	columns  []jsoncolumns.Column
 	shredder *jsoncolumns.Shredder
+	cells    tables.StoredCells
 }
 
 func newMisfitScan(s *Source, t *Table, set *jsoncolumns.Set, q MisfitQuery) *misfitScan {
@@ -42,16 +43,17 @@ func (m *misfitScan) partition(ctx context.Context, p *Part) error {
 	t := m.table
 	start := t.found.State.TableStart(p.Partition)
 	files := slices.DeleteFunc(slices.Clone(t.files.Data[p.Partition]), func(f tables.File) bool { return m.isClean(&f) })
-	err := t.found.Open.Rows(ctx, t.files, files, func(row *datafile.Row) error {
+	m.cells = t.found.State.StoredCells()
+	err := t.found.Open.RowsWithCells(ctx, t.files, files, m.cells, func(row *datafile.Row) error {
 		if row.Offset < start {
 			return nil
 		}
-		return m.check(ctx, p.Partition, &row.Record)
+		return m.check(ctx, p.Partition, row)
 	})
 	if err != nil {
 		return err
 	}
-	return m.uncopied(ctx, p, func(r *record.Record) error { return m.check(ctx, p.Partition, r) })
+	return m.uncopied(ctx, p, func(r *record.Record) error { return m.check(ctx, p.Partition, &datafile.Row{Record: *r}) })
 }
 
 // learnUncopied chooses the types of new columns from all uncopied records at once, as a live table does. The scan reads
@@ -123,7 +125,7 @@ func (m *misfitScan) uncopied(ctx context.Context, p *Part, do func(*record.Reco
 	return err
 }
 
-func (m *misfitScan) check(ctx context.Context, partition int32, r *record.Record) error {
+func (m *misfitScan) check(ctx context.Context, partition int32, r *datafile.Row) error {
 	if err := m.split(ctx, r); err != nil {
 		return fmt.Errorf("partition %d, offset %d: %w", partition, r.Offset, err)
 	}
@@ -150,9 +152,9 @@ func (m *misfitScan) check(ctx context.Context, partition int32, r *record.Recor
 }
 
 // split splits a record with the columns that the table will have once it has the record.
-func (m *misfitScan) split(ctx context.Context, r *record.Record) error {
+func (m *misfitScan) split(ctx context.Context, r *datafile.Row) error {
 	for {
-		_, err := m.shredder.SplitAndLearn(ctx, m.source.Columns.Schemas, r)
+		_, err := m.shredder.SplitRow(ctx, m.source.Columns.Schemas, m.cells.Stored, r)
 		if err != nil || !m.shredder.Stale() {
 			return err
 		}

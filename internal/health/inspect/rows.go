@@ -79,10 +79,14 @@ func (r *fileRows) row(ctx context.Context, row *datafile.Row) error {
 		return nil
 	}
 	r.next = row.Offset + 1
+
+	// Redis can still have a record that has left the log, and whose row has lost its value.
+	s := r.table.found.State
+	mayBeDropped := row.HasEmptyValue() && row.Offset < s.Starts[r.part.Partition] && s.HasDroppedValues()
 	if r.log == nil {
 		return nil
 	}
-	what, compared, err := r.log.compare(ctx, row)
+	what, compared, err := r.log.compare(ctx, row, mayBeDropped)
 	if err != nil {
 		return err
 	}

@@ -38,6 +38,9 @@ type Row struct {
 	Cells []Cell
 }
 
+// HasEmptyValue reports whether the row has a value without bytes, which is no tombstone.
+func (r *Row) HasEmptyValue() bool { return r.Value != nil && len(r.Value) == 0 }
+
 // columns is the Parquet schema, with the table's fields and field IDs. Timestamps are in microseconds, the unit that
 // every engine compares exactly. Delta-encoded partitions and offsets take less than a byte per row, so compressing
 // them would cost more than it saves.

@@ -67,13 +67,14 @@ func (c *Column) Bounded() bool {
 
 // Cell is a value of a typed column. The zero Cell is null.
 type Cell struct {
-	Valid bool
-	Lost  bool    // the record has a value here that the cell lacks, such as NaN; files do not store this
-	Int   int64   // an integer, a date or a timestamp; 1 or 0 for a Bool; the low half of an unscaled Decimal
-	High  int64   // the high half of an unscaled Decimal, in two's complement
-	Float float64 // a Double or a Float
-	Bytes []byte  // a String, a Binary or a UUID
-	Items []Cell  // one for each field of a Struct; a List's elements; a Map's keys and values in turn
+	Valid   bool
+	Lost    bool    // the record has a value here that the cell lacks, such as NaN; files do not store this
+	Inexact bool    // the record says more, such as a zone or a repeated key; files do not store this either
+	Int     int64   // an integer, a date or a timestamp; 1 or 0 for a Bool; the low half of an unscaled Decimal
+	High    int64   // the high half of an unscaled Decimal, in two's complement
+	Float   float64 // a Double or a Float
+	Bytes   []byte  // a String, a Binary or a UUID
+	Items   []Cell  // one for each field of a Struct; a List's elements; a Map's keys and values in turn
 }
 
 // MaxCells is the most cells that a row may have, including nested ones.

@@ -154,6 +154,7 @@ func (d *Decoder) Connect(schemaText, payload []byte) Value {
 		return Value{}
 	}
 	d.begin(payload)
+	d.skipped = true // The schema is only in the envelope.
 	d.ReadJSON(t, payload, &d.root)
 	return d.result(t, !d.root.Lost)
 }

@@ -59,6 +59,10 @@ type Decoder struct {
 	lastID   schema.ID
 	connects map[string]*Type // by the text of Connect's schema; nil for an invalid one
 	outcome  Outcome
+
+	// These describe the last result, for Exact.
+	text    []byte // the JSON that it was read from, if any
+	skipped bool   // the data has parts that it lacks
 }
 
 // Outcome says with which schema a key or value was decoded, or why it was not.
@@ -80,6 +84,7 @@ type writer struct {
 	schema   *schema.Schema
 	avro     *avroNode
 	json     *Type
+	title    string // of a JSON Schema
 	messages map[protoreflect.MessageDescriptor]*message
 }
 
@@ -124,6 +129,8 @@ func (d *Decoder) Decode(
 func (d *Decoder) begin(data []byte) {
 	d.Reset(len(data))
 	d.root = datafile.Cell{}
+	d.text = nil
+	d.skipped = false
 }
 
 func (d *Decoder) result(t *Type, ok bool) Value {
@@ -149,7 +156,7 @@ func (d *Decoder) writer(ctx context.Context, schemas schema.Source, id schema.I
 	case s.Format() == schema.Avro:
 		w = &writer{avro: avroCompiler{}.compile(s.Avro())}
 	case s.Format() == schema.JSON:
-		w = &writer{json: compileJSONSchema(s)}
+		w = &writer{json: compileJSONSchema(s), title: s.JSON().Title}
 	default:
 		w = &writer{schema: s, messages: map[protoreflect.MessageDescriptor]*message{}}
 	}
@@ -216,5 +223,6 @@ func uniqueKeys(c *datafile.Cell) {
 			kept += copy(c.Items[kept:], c.Items[i:i+2])
 		}
 	}
+	c.Inexact = kept < len(c.Items)
 	c.Items = c.Items[:kept]
 }

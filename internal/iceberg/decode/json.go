@@ -19,6 +19,7 @@ const maxJSONDepth = MaxNesting + 4
 // document decodes a JSON text into the root.
 func (d *Decoder) document(t *Type, text []byte) bool {
 	raw := jsonscan.Value(text)
+	d.text = raw
 	if raw != nil {
 		d.ReadJSON(t, raw, &d.root)
 	}

@@ -57,7 +57,7 @@ func timestampCell(t time.Time) datafile.Cell {
 	if t.Unix() < MinSeconds || t.Unix() >= EndSeconds {
 		return lost
 	}
-	return datafile.Cell{Valid: true, Int: t.UnixMicro()}
+	return datafile.Cell{Valid: true, Int: t.UnixMicro(), Inexact: t.Nanosecond()%1000 != 0}
 }
 
 func dateCell(days int64) datafile.Cell {
@@ -72,15 +72,23 @@ func uuidCell(text []byte) datafile.Cell {
 	if err != nil {
 		return lost
 	}
-	return datafile.Cell{Valid: true, Bytes: id[:]}
+
+	const usualLength = 36
+	return datafile.Cell{Valid: true, Bytes: id[:], Inexact: len(text) != usualLength}
 }
 
 // ParseTimestamp reads the common forms of ISO 8601. A time without an offset is UTC.
 func ParseTimestamp(text []byte) datafile.Cell {
-	if t, ok := parseTime(text); ok {
-		return timestampCell(t)
+	t, ok := parseTime(text)
+	if !ok {
+		return lost
 	}
-	return lost
+
+	c := timestampCell(t)
+	if _, offset := t.Zone(); offset != 0 {
+		c.Inexact = true
+	}
+	return c
 }
 
 // parseDate reads a date, or a time's date in its own zone.
@@ -89,7 +97,10 @@ func parseDate(text []byte) datafile.Cell {
 	if !ok {
 		return lost
 	}
-	return dateCell(time.Date(t.Year(), t.Month(), t.Day(), 0, 0, 0, 0, time.UTC).Unix() / secondsPerDay)
+
+	c := dateCell(time.Date(t.Year(), t.Month(), t.Day(), 0, 0, 0, 0, time.UTC).Unix() / secondsPerDay)
+	c.Inexact = len(text) > len(time.DateOnly+"Z")
+	return c
 }
 
 // parseTime also accepts the forms that databases and exports print: 2026/01/31 08:00, 2026-01-31 08:00:00 +0100,

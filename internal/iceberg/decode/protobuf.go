@@ -46,10 +46,12 @@ func (d *Decoder) message(
 				return nil, false
 			}
 			data = data[n:]
+			d.skipped = true
 			continue
 		}
 		for _, other := range f.oneof {
 			if other != f.index {
+				d.overwrite(&c.Items[other])
 				c.Items[other] = datafile.Cell{}
 			}
 		}
@@ -59,6 +61,13 @@ func (d *Decoder) message(
 		}
 	}
 	return nil, group == 0
+}
+
+// overwrite notes that a later occurrence replaces what a cell may hold.
+func (d *Decoder) overwrite(c *datafile.Cell) {
+	if c.Valid || c.Lost {
+		d.skipped = true
+	}
 }
 
 // field reads one occurrence of a field.
@@ -80,6 +89,7 @@ func (d *Decoder) field(
 	}
 	switch {
 	case f.message == nil:
+		d.overwrite(c)
 		return f.primitive(data, c)
 	case wire == protowire.StartGroupType:
 		return d.message(f.message, data, c, f.number, depth+1)
@@ -137,12 +147,16 @@ func (f *protoField) set(c *datafile.Cell, v uint64) {
 	switch f.kind {
 	case protoreflect.BoolKind:
 		c.Int = int64(min(v, 1))
+		c.Inexact = v > 1
 	case protoreflect.Int32Kind, protoreflect.Sfixed32Kind:
 		c.Int = int64(int32(v))
+		c.Inexact = exceedsInt32(v)
 	case protoreflect.Uint32Kind, protoreflect.Fixed32Kind:
 		c.Int = int64(uint32(v))
+		c.Inexact = v > math.MaxUint32
 	case protoreflect.Sint32Kind:
 		c.Int = protowire.DecodeZigZag(v & math.MaxUint32)
+		c.Inexact = v > math.MaxUint32
 	case protoreflect.Sint64Kind:
 		c.Int = protowire.DecodeZigZag(v)
 	case protoreflect.FloatKind:
@@ -153,6 +167,7 @@ func (f *protoField) set(c *datafile.Cell, v uint64) {
 		setString(c, c.Bytes)
 	case protoreflect.EnumKind:
 		c.Bytes = f.symbols[int32(v)]
+		c.Inexact = exceedsInt32(v)
 		if c.Bytes == nil {
 			c.Bytes = strconv.AppendInt(nil, int64(int32(v)), 10)
 		}
@@ -160,6 +175,8 @@ func (f *protoField) set(c *datafile.Cell, v uint64) {
 		c.Int = int64(v)
 	}
 }
+
+func exceedsInt32(v uint64) bool { return v > math.MaxUint32 && int64(v) != int64(int32(v)) }
 
 // complete sets the defaults of a message's absent fields, and interprets its maps and well-known types. That waits
 // until the whole record is read, because a message may come in several parts.

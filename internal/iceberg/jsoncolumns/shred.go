@@ -35,6 +35,7 @@ type Shredder struct {
 	bindings      [sources]map[writerType]*rootBinding
 	converter     converter
 	cells         []datafile.Cell
+	carrier       *carrier // nil until a row without a value comes
 
 	// These describe the last record.
 	at      Position

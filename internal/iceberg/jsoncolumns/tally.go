@@ -58,6 +58,8 @@ type Tally struct {
 	Deletes    int64          // Debezium's delete events
 	Generation int64          // of the Decoding which the records were read with
 	Misfits    Misfits
+	Dropped    int64 // rows without their raw value
+	Settled    bool  // every other row must keep its value
 	missing    map[schema.ID]int64
 }
 

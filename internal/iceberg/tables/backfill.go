@@ -127,7 +127,7 @@ func (t *Table) evolve(
 		set = set.Promoted()
 	} else {
 		set = set.Pruned(func(id int) bool {
-			return anyFile(files.Data, func(f *File) bool { return !f.Own() || f.counts(id) })
+			return anyFile(files.Data, func(f *File) bool { return !f.listsColumns() || f.counts(id) })
 		})
 	}
 	if set.Version() == 0 {

@@ -101,7 +101,7 @@ func planClustered(p int32, data []File, all *Files, r *MergeRules) []mergeGroup
 	for group := range Overlapping(data) {
 		span := isSpan(group, r.clusterBy)
 		skipped := r.Skip[group[0].Location]
-		mixed := r.columns.staysUntyped(&group[0]) != r.columns.staysUntyped(&data[from])
+		mixed := r.separates(&group[0], &data[from])
 		if span || skipped || mixed {
 			c.planLoose(data[from:at], true)
 			from = at
@@ -118,7 +118,7 @@ func planClustered(p int32, data []File, all *Files, r *MergeRules) []mergeGroup
 	return c.groups
 }
 
-// planSpan rewrites a span only if it gives wrong query results, or if an engine has deleted rows.
+// planSpan rewrites a span only if it gives wrong query results, if an engine has deleted rows, or to drop its values.
 func (c *clusterPlanner) planSpan(runs []File) {
 	if all := Extent(runs); all.MaxAppendMs > c.Cluster.NowMs-spanMs {
 		c.recentBytes += all.Bytes
@@ -127,7 +127,8 @@ func (c *clusterPlanner) planSpan(runs []File) {
 		appliesDeletes := !c.RepairOnly && c.all.deletedByEngine(&f)
 		return appliesDeletes || c.needsRepair(&f)
 	})
-	if rewrite {
+	dropsValues := !c.RepairOnly && c.stageOf(runs...) == awaitingDrop
+	if rewrite || dropsValues {
 		g := groupOf(runs)
 		g.clusterBy = c.clusterBy
 		c.groups = append(c.groups, g)

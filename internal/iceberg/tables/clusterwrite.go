@@ -86,7 +86,7 @@ func (w *spanWriter) value(ctx context.Context, row *datafile.Row) (datafile.Cel
 	if w.values == nil {
 		return w.by.Shorten(datafile.Cell{Valid: row.Key != nil, Bytes: row.Key}), nil
 	}
-	cells, _, err := w.values.Split(ctx, w.schemas, &row.Record)
+	cells, err := w.values.SplitRow(ctx, w.schemas, w.columns.cells.Stored, row)
 	if err != nil {
 		return datafile.Cell{}, err
 	}

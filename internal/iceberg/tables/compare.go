@@ -29,7 +29,7 @@ type comparison struct {
 
 func newComparison(v *validator, m table.Metadata, was, is map[string]iceberg.ManifestEntry) *comparison {
 	c := &comparison{
-		validator: v, reader: v.reader, spec: m.DefaultPartitionSpec(), columns: typedColumns(m),
+		validator: v, reader: v.reader, spec: m.DefaultPartitionSpec(), columns: comparedColumns(m),
 		added: map[int32][]File{}, removed: map[int32][]File{}, kept: map[int32][]File{},
 		before: map[int32][]Deletes{}, after: map[int32][]Deletes{},
 		addedDeletes: map[int32][]Deletes{}, removedDeletes: map[int32][]Deletes{},

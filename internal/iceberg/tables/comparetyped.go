@@ -22,6 +22,22 @@ func typedColumns(m table.Metadata) []jsoncolumns.Column {
 	return jsoncolumns.Without(jsoncolumns.Retired, set.Columns())
 }
 
+// comparedColumns returns the typed columns that an engine's rewrite must keep. If the table has dropped values, the
+// retired ones follow the others.
+func comparedColumns(m table.Metadata) []jsoncolumns.Column {
+	columns := typedColumns(m)
+	if m.Properties()[valuesMark] == "" {
+		return columns
+	}
+
+	for _, c := range jsoncolumns.NewStored(m.CurrentSchema()).Columns() {
+		if c.Role == jsoncolumns.Retired {
+			columns = append(columns, c)
+		}
+	}
+	return columns
+}
+
 // typedPart is the typed columns of one comparison pass.
 type typedPart struct {
 	columns []jsoncolumns.Column
@@ -42,10 +58,10 @@ func (v *validator) typedParts(ctx context.Context, all []jsoncolumns.Column) (l
 	return list
 }
 
-// stored returns the columns as data files store them.
-func (p *typedPart) stored() []datafile.Column {
-	list := make([]datafile.Column, len(p.columns))
-	for i, c := range p.columns {
+// storedForm returns columns as data files store them.
+func storedForm(columns []jsoncolumns.Column) []datafile.Column {
+	list := make([]datafile.Column, len(columns))
+	for i, c := range columns {
 		list[i] = c.Column
 	}
 	return list
@@ -60,6 +76,13 @@ func (p *typedPart) changedColumn(row, other *datafile.Row) (name string, err er
 		if c.Same(&row.Cells[i], &other.Cells[i]) {
 			continue
 		}
+		if row.HasEmptyValue() && c.Source == jsoncolumns.Value { // The cell may be all that is left of the value.
+			return c.Name, nil
+		}
+		if c.Role == jsoncolumns.Retired {
+			continue
+		}
+
 		if made == nil {
 			made, err = p.derive(&row.Record)
 			if err != nil {

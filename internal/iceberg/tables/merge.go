@@ -49,9 +49,12 @@ type MergeRules struct {
 	Declared map[string]string
 	Format   jsoncolumns.Format
 	Cluster  ClusterRules
+	// DropValues rewrites the files below the log start without the raw values that their typed columns hold.
+	DropValues bool
 
 	clusterBy    *clusterColumn       // nil unless Cluster.Column can be used
 	starts       map[int32]int64      // rows below them are left out
+	drop         *valueDrop           // nil unless values are dropped
 	backfill     []jsoncolumns.Column // the columns that files are checked for
 	untypedUntil Untyped              // see State.UntypedUntil
 	refills      Refills              // further files that are rewritten like those that need a backfill
@@ -127,7 +130,7 @@ func (t *Table) merge(ctx context.Context, s *State, fence int64, r *MergeRules)
 			return s, m, err
 		}
 		set = r.columnsOf(s)
-		s, m, err = t.mergeStep(ctx, s, fence, learningColumns(set), r)
+		s, m, err = t.mergeStep(ctx, s, fence, learningColumns(s, set), r)
 		nothingToDo := m.Files == 0 && set.Version() == 0
 		if err != nil || nothingToDo {
 			return s, m, err
@@ -153,6 +156,7 @@ func (t *Table) mergeStep(
 		r.refills = refillsFor(ctx, base, files, r.Format, t.writer.schemas)
 	}
 	r.columns = columns
+	r.drop = r.newValueDrop(base, columns.list)
 	r.starts = base.TableStarts()
 	r.Skip = withOverlapping(r.Skip, files) // a part of them would give a file that overlaps the rest
 	r.clusterBy = nil
@@ -185,7 +189,7 @@ func (t *Table) mergeStep(
 	if r.admits {
 		threads = len(groups)
 	}
-	change := rewrite{read: files}
+	change := rewrite{read: files, drop: r.drop}
 	change.written, err = t.writer.mergeGroups(ctx, columns, files, groups, r, threads)
 	if err != nil {
 		return nil, Merged{}, err

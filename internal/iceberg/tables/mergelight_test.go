@@ -3,6 +3,8 @@ package tables
 import (
 	"slices"
 	"testing"
+
+	"github.com/korvet-io/korvet/internal/iceberg/datafile"
 )
 
 // simulatedTable applies merge plans to file lists, with a tick a minute and a copy every four, as at the default lag.
@@ -66,7 +68,14 @@ func (s *simulatedTable) apply(g mergeGroup) {
 	if g.headEnd > 0 {
 		merged, first = append(merged, s.write(p, first, g.headEnd)), g.headEnd+1
 	}
-	s.files.Data[p] = slices.Replace(list, at, at+len(g.files), append(merged, s.write(p, first, last))...)
+	rest := s.write(p, first, last)
+	if s.rules.dropsValues(&g) {
+		rest.Location = "00000000000000000000-settled"
+		rest.entry = &packedFile{contents: &fileContents{
+			counted: []int{datafile.ValueID}, nanCounts: map[int]int64{settledID: 1},
+		}}
+	}
+	s.files.Data[p] = slices.Replace(list, at, at+len(g.files), append(merged, rest)...)
 }
 
 // week returns the mean files per partition and the write amplification of the nth week.
@@ -93,6 +102,36 @@ func TestLightPartitionsKeepThreeFilesOverAWeek(t *testing.T) {
 		if files > limit.files || amplification > limit.amplification {
 			t.Errorf("week %d exceeds %+v", n+1, limit)
 		}
+	}
+}
+
+func TestLightPartitionsLoseTheirValuesOverAWeek(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	t.Parallel()
+	const retention = 24 * 60 // minutes
+	s := newSimulatedTable(3)
+	s.rules.drop = &valueDrop{below: map[int32]int64{}}
+	for minute := range week {
+		for p := int32(0); p < simulatedPartitions && minute >= retention; p++ {
+			s.rules.drop.below[p] = s.ends[p][minute-retention]
+		}
+		s.tick(minute)
+	}
+
+	for p, files := range s.files.Data {
+		overdue := func(f File) bool {
+			return s.rules.stageOf(f) != valuesSettled && f.First < s.ends[p][week-2*retention-20]
+		}
+		if len(files) > 8 || slices.ContainsFunc(files, overdue) {
+			t.Fatalf("partition %d has the files %+v", p, files)
+		}
+	}
+	amplification := float64(s.written) / float64(s.copied)
+	t.Logf("write amplification %.1f", amplification)
+	if amplification > 35 {
+		t.Error("that is more than a table takes that keeps its values")
 	}
 }
 

@@ -15,6 +15,7 @@ type mergeGroup struct {
 	headEnd   int64 // the offset after which a second file or span begins; 0 means only by size
 	// clusterBy is set if the new files are runs of that column.
 	clusterBy *clusterColumn
+	cells     StoredCells // that its rows are read with
 }
 
 func (g *mergeGroup) add(f File) {
@@ -92,7 +93,7 @@ func (r *MergeRules) needsRepair(f *File) bool {
 
 func planPartition(p int32, data []File, all *Files, r *MergeRules) (groups []mergeGroup) {
 	g := mergeGroup{partition: p}
-	must := false   // g has overlapping files, runs, deletes of engines or files to refill
+	must := false   // g has overlapping files, runs, deletes of engines, files to refill or values to drop
 	repair := false // g gives wrong query results
 	end := int64(-1)
 	flush := func() {
@@ -121,13 +122,13 @@ func planPartition(p int32, data []File, all *Files, r *MergeRules) (groups []me
 		overlaps := len(g.files) > 0 && f.First <= end
 		deleted := all.deletedByEngine(&f)
 		finished := !r.small(&f) && !deleted
-		mixed := len(g.files) > 0 && r.columns.staysUntyped(&f) != r.columns.staysUntyped(&g.files[0])
+		mixed := len(g.files) > 0 && r.separates(&f, &g.files[0])
 		full := g.bytes >= r.TargetBytes || len(g.files) >= max(maxMergeFiles, r.MinFiles)
 		if !overlaps && (mixed || full || finished) {
 			flush()
 		}
 		g.add(f)
-		must = must || overlaps || deleted || r.refills.Needs(&f) || f.isRun()
+		must = must || overlaps || deleted || r.refills.Needs(&f) || f.isRun() || r.stageOf(f) == awaitingDrop
 		repair = repair || r.needsRepair(&f)
 		end = max(end, f.Last)
 	}

@@ -57,7 +57,7 @@ func (fr *fileReader) mergeRows(ctx context.Context, g *mergeGroup, deleted rowS
 	q.SortBytes = mergeMemory / maxOverlapping(g.files)
 	q.Bytes = min(q.Bytes, q.SortBytes/4)
 	for _, f := range g.files {
-		m.addFile(&f, fr.rows(ctx, &f, deleted[f.Location], q, nil, &m.err))
+		m.addFile(&f, fr.rows(ctx, &f, deleted[f.Location], q, g.cells.columnsFor(&f), &m.err))
 	}
 	return m
 }
@@ -83,10 +83,17 @@ func (m *mergedRows) addFile(f *File, rows iter.Seq[*datafile.Row]) {
 // Rows calls do for the undeleted rows of one partition's files, which must be sorted by first offset. It yields each
 // offset once and in order, even if files overlap. A row is valid until do returns.
 func (t *Table) Rows(ctx context.Context, all *Files, of []File, do func(*datafile.Row) error) error {
+	return t.RowsWithCells(ctx, all, of, StoredCells{}, do)
+}
+
+// RowsWithCells is Rows for a caller that looks at values below the log start, which may have been dropped.
+func (t *Table) RowsWithCells(
+	ctx context.Context, all *Files, of []File, cells StoredCells, do func(*datafile.Row) error,
+) error {
 	if len(of) == 0 {
 		return nil
 	}
-	g := &mergeGroup{partition: of[0].Partition, files: of}
+	g := &mergeGroup{partition: of[0].Partition, files: of, cells: cells}
 	deleted, err := t.reader.deletedRows(ctx, all, g)
 	if err != nil {
 		return err

@@ -46,6 +46,7 @@ type rewrite struct {
 	written []Added
 	columns []jsoncolumns.Column // nil keeps the schema
 	trims   bool                 // rows below the log start were left out
+	drop    *valueDrop           // may be nil
 	blocks  func(*File) bool     // optional: reports a remaining file that makes the change obsolete
 	// base is the state before the files were written. It is needed if an erasure can run at the same time.
 	base *State
@@ -68,7 +69,12 @@ func (c *committer) commitRewrite(ctx context.Context, fence int64, r *rewrite) 
 			e.properties = compactDeletes(s, r.written)
 		}
 		e.data.added, err = uncommittedFiles(r.written, s.version.Metadata)
+		if err != nil {
+			return err
+		}
+
 		e.properties = withRunsMark(e.properties, s, e.data.added)
+		e.properties, err = r.drop.withMarks(e.properties, s, r.written)
 		return err
 	})
 }

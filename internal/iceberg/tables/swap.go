@@ -102,7 +102,7 @@ func (s *swap) check(ctx context.Context, v *validator, columns []jsoncolumns.Co
 func (s *swap) compare(ctx context.Context, fr *fileReader, window int, typed *typedPart) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	read := readOptions{datafile.Request{Bytes: window, Gap: minWindow}, typed.stored()}
+	read := readOptions{datafile.Request{Bytes: window, Gap: minWindow}, storedForm(typed.columns)}
 	added := fr.addedRows(ctx, s.added, &read)
 	removed := fr.removedRows(ctx, s.removed, &read)
 	defer added.stop()

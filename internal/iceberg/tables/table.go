@@ -225,7 +225,7 @@ func (s *State) parseProperty(name, text string) (err error) {
 		offsets[int32(p)], err = strconv.ParseInt(text, 10, 64)
 		return err
 	}
-	isMark := slices.Contains([]string{columnsMark, historyMark, runsMark, decodingMark, prefixMark}, name)
+	isMark := slices.Contains([]string{columnsMark, historyMark, runsMark, decodingMark, prefixMark, valuesMark}, name)
 	if of, ok := strings.CutPrefix(name, epochsProperty); ok && !isMark {
 		p, err := strconv.ParseInt(of, 10, 32)
 		if err != nil {

@@ -17,6 +17,8 @@ const (
 	tallyID      = 2_000_000_000 // the format that the file was written with; a file without it has no tally
 	revisionID   = tallyID + 1   // jsoncolumns.Revision; version 0.4.0 wrote none
 	generationID = tallyID + 2   // of the jsoncolumns.Decoding, unless it is 0
+	droppedID    = tallyID + 10  // the rows without their raw value, unless there are none
+	settledID    = tallyID + 11  // 1 if every other row must keep its value
 	unfilledID   = tallyID + 100 // + reason
 	missingID    = tallyID + 200 // + idWords × index + word
 
@@ -54,6 +56,12 @@ func encodeTally(t *jsoncolumns.Tally) map[int]int64 {
 	counts := map[int]int64{tallyID: formatCode(t.Format), revisionID: jsoncolumns.Revision}
 	if t.Generation > 0 {
 		counts[generationID] = t.Generation
+	}
+	if t.Dropped > 0 {
+		counts[droppedID] = t.Dropped
+	}
+	if t.Settled {
+		counts[settledID] = 1
 	}
 	for reason, n := range t.Unfilled {
 		if n > 0 {

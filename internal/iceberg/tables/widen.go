@@ -61,7 +61,8 @@ func (t *Table) Widen(
 		groups = append(groups, mergeGroup{partition: p, files: list})
 		change.sources = append(change.sources, list...)
 	}
-	if !small(groups) {
+	// This commit removes the replaced columns, which rows without a value still need.
+	if !small(groups) || anyFile(files.Data, base.MayLackValues) {
 		return nil, nil, nil
 	}
 	if lacks, _ := files.LacksValues(base, set.Format()); !lacks && !base.awaitsWidening(set) {
@@ -115,7 +116,7 @@ func (fw *fileWriter) rewritePromoted(
 	for {
 		set = set.Promoted().Pruned(func(int) bool { return false })
 		version := set.Version()
-		written, err := fw.mergeGroups(ctx, learningColumns(set), files, groups,
+		written, err := fw.mergeGroups(ctx, learningColumns(nil, set), files, groups,
 			&MergeRules{TargetBytes: 1 << 60, Options: o}, widenThreads)
 		if err != nil {
 			return nil, nil

@@ -71,7 +71,7 @@ func (fw *fileWriter) mergeGroup(
 		return nil, err
 	}
 
-	if r.joins {
+	if r.joins && !r.dropsValues(g) {
 		written, err = fw.joinGroup(ctx, g, deleted, r)
 		if written != nil || err != nil {
 			return written, err
@@ -87,9 +87,13 @@ func (fw *fileWriter) writeGroup(
 	if !slices.ContainsFunc(g.files, func(f File) bool { return f.Rows == 0 || deleted[f.Location].Count() < f.Rows }) {
 		return nil, nil
 	}
-	if !slices.ContainsFunc(g.files, func(f File) bool { return !columns.staysUntyped(&f) }) {
-		columns = fileColumns{}
+
+	columns = columns.forFiles(g.files)
+	if r.dropsValues(g) {
+		columns.drop = r.drop
 	}
+	g.cells = columns.cells
+
 	if g.clusterBy != nil {
 		return fw.writeSpans(ctx, columns, g, deleted, r)
 	}

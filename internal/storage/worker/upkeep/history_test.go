@@ -11,7 +11,6 @@ import (
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/objstore/storetest"
-	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/storage/partition"
 	"github.com/korvet-io/korvet/internal/storage/remote"
 	"github.com/korvet-io/korvet/internal/storage/worker/tiertest"
@@ -99,20 +98,12 @@ func TestTableRetentionIsSetRaisedLoweredAndEnded(t *testing.T) {
 
 func TestHistoryGetsNewAndWiderColumns(t *testing.T) {
 	r := newNestedRig(t, map[string]string{"retention.ms": "1", tableRetention: "-1"})
-	expire := func() {
-		r.produce(1, 5)
-		redistest.Eventually(t, "the records expire", func() bool {
-			r.ticks(1)
-			return r.part.Status().LogStart == r.part.Next
-		})
-		r.maintain()
-	}
-	expire() // raw values
+	r.addHistory() // raw values
 	r.configure(valueFormat, "schema")
 	r.maintain()
 	r.expectCells()
 	r.version = 1
-	expire()
+	r.addHistory()
 	r.expectCells()
 	r.expectStarts(0, 10)
 }

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/korvet-io/korvet/internal/config/topicconfig"
@@ -46,11 +45,7 @@ func (n *namesakes) next() *kgo.Record {
 }
 
 func (w *world) setPrefix(topic, prefix string) {
-	change := []kadm.AlterConfig{{Name: topicconfig.ColumnPrefixName, Value: &prefix}}
-	if err := must(w.admin.AlterTopicConfigs(w.t.Context(), change, topic))(w.t)[0].Err; err != nil {
-		w.t.Fatal(err)
-	}
-
+	w.configure(topic, topicconfig.ColumnPrefixName, prefix)
 	eventually(w.t, func() error {
 		if first := w.describeFiles(topic).Columns[0].Name; first != prefix+"partition" {
 			return fmt.Errorf("the first column is %s", first)

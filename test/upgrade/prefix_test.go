@@ -12,38 +12,53 @@ import (
 	"github.com/korvet-io/korvet/test/harness"
 )
 
-func TestATableOfFormat6GetsAPrefixAfterTheUpgrade(t *testing.T) {
+func startFormat6(t *testing.T) (*typedTables, harness.Options) {
 	old := oldRelease(t, harness.Format6)
 	in := &typedTables{T: t, tier: "--korvet.storage.remote.path=file://" + t.TempDir()}
 	options := harness.Options{Own: true, Binary: old, Redis: redistest.Start(t), Args: []string{in.tier, fastTicks}}
-	setPrefix := func() kadm.AlterConfigsResponse {
-		change := []kadm.AlterConfig{{Name: topicconfig.ColumnPrefixName, Value: new("k_")}}
-		return must(kadm.NewClient(connect(t, in.broker.Addr)).AlterTopicConfigs(t.Context(), change, "levels"))(t)[0]
+	in.broker = harness.Start(t, options)
+	return in, options
+}
+
+// upgradeFor replaces the binary, and sets a topic setting that must be refused until the format is raised.
+func (tt *typedTables) upgradeFor(topic, name, value string) {
+	set := func() kadm.AlterConfigsResponse {
+		change := []kadm.AlterConfig{{Name: name, Value: &value}}
+		return must(kadm.NewClient(connect(tt.T, tt.broker.Addr)).AlterTopicConfigs(tt.Context(), change, topic))(tt.T)[0]
 	}
 
-	in.broker = harness.Start(t, options)
+	tt.broker.Upgrade()
+	if refusal := set(); !strings.Contains(refusal.ErrMessage, "korvet upgrade") {
+		tt.Fatalf("before korvet upgrade: %+v", refusal)
+	}
+
+	harness.Command(tt.T, "upgrade", "--redis-uri", "redis://"+tt.broker.RedisAddr)
+	if err := set().Err; err != nil {
+		tt.Fatal(err)
+	}
+}
+
+// requireRefusedBy sets the format back, so that the old release runs like a worker that was paused during the upgrade.
+func (tt *typedTables) requireRefusedBy(old harness.Options, topic, mark string) {
+	tt.broker.Stop()
+	old.Redis.Text("HSET", "korvet:meta", "format", "6")
+	tt.broker = harness.Start(tt.T, old)
+	redistest.Eventually(tt.T, "the old release refuses the table", func() bool {
+		return slices.ContainsFunc(strings.Split(tt.broker.Logs(), "\n"), func(line string) bool {
+			return strings.Contains(line, topic) && strings.Contains(line, mark)
+		})
+	})
+}
+
+func TestATableOfFormat6GetsAPrefixAfterTheUpgrade(t *testing.T) {
+	in, old := startFormat6(t)
 	in.create("levels", "remote.storage.iceberg.value.format=json")
 	in.produce("levels", "a", []byte(`{"value":1}`))
 	in.awaitRows("levels", "value_value=int(1)")
 
-	in.broker.Upgrade()
-	if refusal := setPrefix(); !strings.Contains(refusal.ErrMessage, "korvet upgrade") {
-		t.Fatalf("before korvet upgrade: %+v", refusal)
-	}
-	harness.Command(t, "upgrade", "--redis-uri", "redis://"+in.broker.RedisAddr)
-	if err := setPrefix().Err; err != nil {
-		t.Fatal(err)
-	}
+	in.upgradeFor("levels", topicconfig.ColumnPrefixName, "k_")
 	in.produce("levels", "b", []byte(`{"value":2}`))
 	in.awaitRows("levels", "value=int(1); value=int(2)")
 
-	// With the format set back, the old release runs like a worker that was paused during the upgrade.
-	in.broker.Stop()
-	options.Redis.Text("HSET", "korvet:meta", "format", "6")
-	in.broker = harness.Start(t, options)
-	redistest.Eventually(t, "the old release refuses the table", func() bool {
-		return slices.ContainsFunc(strings.Split(in.broker.Logs(), "\n"), func(line string) bool {
-			return strings.Contains(line, "levels") && strings.Contains(line, "needs-format-7-prefix")
-		})
-	})
+	in.requireRefusedBy(old, "levels", "needs-format-7-prefix")
 }

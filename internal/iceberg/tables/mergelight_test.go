@@ -124,7 +124,7 @@ func TestLightPartitionsLoseTheirValuesOverAWeek(t *testing.T) {
 		overdue := func(f File) bool {
 			return s.rules.stageOf(f) != valuesSettled && f.First < s.ends[p][week-2*retention-20]
 		}
-		if len(files) > 8 || slices.ContainsFunc(files, overdue) {
+		if len(files) > s.rules.MinFiles || slices.ContainsFunc(files, overdue) {
 			t.Fatalf("partition %d has the files %+v", p, files)
 		}
 	}

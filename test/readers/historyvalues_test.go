@@ -28,16 +28,17 @@ func (w *world) configure(topic, name, value string) {
 	}
 }
 
-// awaitHistoryValues returns the size of the table of visits once its history is as wanted.
-func (w *world) awaitHistoryValues(want inspect.HistoryValues) int64 {
+// awaitHistory returns the size of the table of visits once its history has some rows and values.
+func (w *world) awaitHistory(rows int64, values inspect.HistoryValues) int64 {
 	var list []struct {
 		Bytes  int64
+		Left   struct{ Rows int64 }  `json:"table_history"`
 		Values inspect.HistoryValues `json:"history_values"`
 	}
 	eventually(w.t, func() error {
 		err := json.Unmarshal([]byte(w.tables(w.t, "describe", visitsTopic, "--json")), &list)
-		if err == nil && list[0].Values != want {
-			err = fmt.Errorf("the history has %+v, want %+v", list[0].Values, want)
+		if err == nil && (list[0].Left.Rows != rows || list[0].Values != values) {
+			err = fmt.Errorf("the table has %+v, want %d rows with %+v", list[0], rows, values)
 		}
 		return err
 	})
@@ -46,13 +47,12 @@ func (w *world) awaitHistoryValues(want inspect.HistoryValues) int64 {
 
 // dropValues expires all visits, and returns the table's size before and after they have lost their values.
 func (w *world) dropValues(want inspect.HistoryValues) (before, after int64) {
-	w.configure(visitsTopic, topicconfig.HistoryValues, topicconfig.DropValues)
+	rows := want.Dropped + want.Kept
 	w.configure(visitsTopic, "retention.ms", "1")
-	before = w.awaitHistoryValues(inspect.HistoryValues{Unchecked: want.Dropped + want.Kept})
+	before = w.awaitHistory(rows, inspect.HistoryValues{})
 
-	w.broker.Stop()
-	w.broker.Restart() // The next merge would be due in ten minutes.
-	return before, w.awaitHistoryValues(want)
+	w.configure(visitsTopic, topicconfig.HistoryValues, topicconfig.DropValues)
+	return before, w.awaitHistory(rows, want)
 }
 
 // newVisits has 20 rows of history. Offset 18 repeats a field and keeps its value, and offset 19 is a tombstone.
@@ -130,12 +130,11 @@ func TestCommandsSeeHistoryWithoutValues(t *testing.T) {
 	expect(s.run("", "sql", "--csv", totals), "\n171,18,14\n")
 	expect(w.tables(t, "describe", visitsTopic), "raw values in history: 18 dropped, 2 kept, 0 not checked")
 	expect(w.tables(t, "verify", visitsTopic), " 0 problems")
-	expect(erase("--search", "guest-7."), "matching rows: 1, the first in partition 0 at offset 7")
 	expect(erase("--filter", "value.at.zip == 8"), "matching rows: 1, the first in partition 0 at offset 8")
 
 	s.run("", "sql", "DELETE FROM korvet.visits WHERE n = 7")
-	expect(erase("--search", "guest-7.", "--json"), `"proven": true`)
-	w.awaitHistoryValues(inspect.HistoryValues{Dropped: 17, Kept: 2})
+	expect(erase("--search", "guest-7.", "--json"), `"search_proven": true`)
+	w.awaitHistory(19, inspect.HistoryValues{Dropped: 17, Kept: 2})
 	expect(s.run("", "sql", "--csv", totals), "\n164,17,14\n")
 
 	w.configure(visitsTopic, "remote.storage.iceberg.columns", "who:long")

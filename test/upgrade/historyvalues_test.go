@@ -24,8 +24,6 @@ func TestAHistoryOfFormat6LosesItsValuesAfterTheUpgrade(t *testing.T) {
 	awaitDescribed("have left the log")
 
 	in.upgradeFor("levels", topicconfig.HistoryValues, topicconfig.DropValues)
-	in.broker.Stop()
-	in.broker.Restart() // The next merge would be due in ten minutes.
 	awaitDescribed("1 dropped")
 	in.awaitRows("levels", "level=int(1)")
 

@@ -89,7 +89,7 @@ func (m *Maintainer) maintainFiles(
 	settings.Merge.Typed = job.Topic.Config.RemoteTypedColumns || s.HasTypedColumns()
 	settings.Merge.Declared = job.Topic.Config.DeclaredColumns()
 	settings.Merge.Format = jsoncolumns.Format(job.Topic.Config.ColumnFormat())
-	settings.Merge.DropValues = job.Topic.Config.DropsValues() && m.checkSettings(s, job.Topic) == nil
+	settings.Merge.DropValues = m.planValueDrop(s, job.Topic, topic)
 	settings.Merge.Cluster = clusterRules(job, s, settings)
 	if c := &job.Topic.Config; c.Delete && c.RetentionBytes >= 0 { // retention removes whole files
 		limit := max(c.RetentionBytes/filesPerRetention, minTargetBytes)

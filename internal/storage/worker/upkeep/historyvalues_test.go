@@ -103,3 +103,15 @@ func TestABrokerWhoseRedisHasForgottenTheLogStartServesNoRowWithoutItsValue(t *t
 	r.maintain()
 	r.expectStarts(0, 5)
 }
+
+func TestSettingsThatAreOlderThanTheTablesDropNoValue(t *testing.T) {
+	r := newDroppingRig(t)
+	forgetful := *r.part.Topic
+	r.configure(topicconfig.HistoryValues, topicconfig.KeepValues)
+	r.addHistory()
+
+	*r.part.Topic = forgetful
+	r.Tick()
+	r.Tick()
+	r.expectDropped(0)
+}

@@ -70,6 +70,8 @@ type orders struct {
 	schema string
 	lacks  []string // the fields that the format has no type for
 	rows   []object
+
+	repeats int // how many rows in turn have the same values; 0 means one
 }
 
 func (o *orders) schemaText(evolved bool) string {
@@ -117,7 +119,7 @@ func order(i int, evolved bool) object {
 // next adds n rows, and returns them as the serializer takes them.
 func (o *orders) next(n int, evolved bool) (inputs []object) {
 	for range n {
-		row := order(len(o.rows), evolved)
+		row := order(len(o.rows)/max(o.repeats, 1), evolved)
 		for _, name := range o.lacks {
 			delete(row, name)
 		}

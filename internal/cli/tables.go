@@ -27,12 +27,12 @@ func newTables(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "tables list|describe|misfits|verify|erase|move",
 		Aliases: []string{"table"},
-		Short:   "List, describe, verify and move Iceberg tables, and erase deleted rows",
+		Short:   "List, describe, verify, rewrite and move Iceberg tables, and erase deleted rows",
 		Args:    noArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newTablesList(e), newTablesDescribe(e), newTablesMisfits(e),
-		newTablesVerify(e), newTablesErase(e), newTablesMove(e))
+		newTablesVerify(e), newTablesRewrite(e), newTablesErase(e), newTablesMove(e))
 	return cmd
 }
 

@@ -208,7 +208,7 @@ func (p tablesPrinter) one(d *inspect.Description) error {
 	fmt.Fprintf(p.out, "%s, %d rows, %s; %s of deletes\n%s\n", count(d.Files, "data file"), d.Rows, sizeText(d.Bytes),
 		count(d.DeleteFiles, "file"),
 		compactionLine(d.Compaction)+historyLine(d.TableHistory)+historyValuesLine(d.HistoryValues)+
-			clusteringLines(d.Clustering))
+			clusteringLines(d.Clustering)+rewriteLine(d.Rewrite))
 	w := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "PARTITION\tFILES\tROWS\tBYTES\tTABLE\tCOPIED TO\tLOG START\tLOCAL START\t"+
 		"TIERED END\tLOG END\tNOT COPIED")

@@ -46,7 +46,7 @@ func TestEnginesReadDictionariesOfEveryType(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "file://"+t.TempDir(), "")
 	o := &orders{topic: "repeats", format: schema.Avro, schema: avroOrders, repeats: 5}
-	w.createTiered(o.topic, "remote.storage.iceberg.value.format=schema")
+	w.createTiered(o.topic, fromSchemas)
 	for _, evolved := range []bool{false, true} {
 		w.copyAsOneFile(o.topic, len(o.rows)+100, func() { w.serializeInPython([]*orders{o}, 100, evolved) })
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/health/freshness"
 	"github.com/korvet-io/korvet/internal/iceberg/notices"
+	"github.com/korvet-io/korvet/internal/iceberg/tables"
 )
 
 // Description is a table with its snapshots and files.
@@ -18,8 +19,9 @@ type Description struct {
 	Unfilled []Unfilled `json:"unfilled"`
 	Hints    []Hint     `json:"hints"`
 
-	Notices    []notices.Notice `json:"notices"`
-	Clustering *Clustering      `json:"clustering,omitempty"`
+	Notices    []notices.Notice   `json:"notices"`
+	Clustering *Clustering        `json:"clustering,omitempty"`
+	Rewrite    tables.Unrewritten `json:"rewrite,omitzero"`
 }
 
 // Snapshot is a commit to a table.
@@ -51,6 +53,10 @@ func (t *Table) describe() Description {
 	d := Description{Table: t, History: []Snapshot{}, Data: t.DataFiles(), Columns: t.Columns(),
 		Backfill: t.Backfill(), Unfilled: t.Unfilled(), Hints: t.Hints(), Clustering: t.Clustering(),
 		Notices: t.Notices()}
+	if t.files != nil {
+		d.Rewrite = t.files.Unrewritten(t.found.State)
+	}
+
 	for _, s := range t.History() {
 		d.History = append(d.History, Snapshot{ID: s.ID, Parent: s.Parent, At: s.AtMs,
 			Operation: s.Operation, Current: s.Current, Own: s.Own, Summary: s.Summary})

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/apache/iceberg-go/table"
@@ -26,27 +24,12 @@ func (s *State) allowsCleanup() bool {
 	return s.version.Metadata.Properties().GetBool(table.GCEnabledKey, true)
 }
 
-// planErasure returns a group for each file up to a sequence number that has rows which readers skip. It includes the
-// files that overlap it, and no other neighbours. A span of runs stays one.
-func planErasure(files *Files, sequence int64, r *MergeRules) (groups []mergeGroup) {
-	needed := func(f File) bool {
+// planErasure returns a group for each file up to a sequence number that has rows which readers skip.
+func planErasure(files *Files, sequence int64, r *MergeRules) []mergeGroup {
+	return planEach(files, r, func(f File) bool {
 		skipsRows := len(files.DeletesOf(&f)) > 0 || f.First < r.starts[f.Partition]
 		return skipsRows && f.Sequence <= sequence
-	}
-
-	for _, p := range slices.Sorted(maps.Keys(files.Data)) {
-		for overlapping := range Overlapping(files.Data[p]) {
-			if !slices.ContainsFunc(overlapping, needed) {
-				continue
-			}
-			g := groupOf(overlapping)
-			if isSpan(overlapping, r.clusterBy) {
-				g.clusterBy = r.clusterBy
-			}
-			groups = append(groups, g)
-		}
-	}
-	return groups
+	})
 }
 
 // BeginRewrites sets the erasure's FileSequence, and removes deleted and superseded records from the hidden files.

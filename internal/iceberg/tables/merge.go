@@ -41,6 +41,8 @@ type MergeRules struct {
 	Admit func(ctx context.Context, bytes int64) (release func(), err error)
 	// Trim names the partitions whose files with rows below the table's start are rewritten for that reason alone.
 	Trim map[int32]bool
+	// RewriteUntil also selects the files up to that sequence number, even with RepairOnly. See Rewriter.
+	RewriteUntil int64
 	// Erase, if set, selects only the files that the erasure must rewrite.
 	Erase *Erasure
 	// Typed says that rows get typed columns, within Limits and with the Declared types by field.
@@ -167,7 +169,8 @@ func (t *Table) mergeStep(
 	if r.Erase != nil {
 		groups = planErasure(files, r.Erase.FileSequence, r)
 	} else {
-		groups = planWithSparse(r.Part.of(base, files), r)
+		part := r.Part.of(base, files)
+		groups = withRewrites(planWithSparse(part, r), part, r)
 	}
 	read, count := int64(0), 0
 	for i, g := range groups {

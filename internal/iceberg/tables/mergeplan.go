@@ -1,6 +1,9 @@
 package tables
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // This file plans merges from a list of files. It makes no requests to the object store.
 
@@ -61,6 +64,24 @@ func planMerge(files *Files, r *MergeRules) (groups []mergeGroup) {
 		groups = append(groups, plan(p, files.Data[p][len(trim.files):], files, r)...)
 	}
 	return append(trims, groups...)
+}
+
+// planEach returns a group for each needed file. It includes the files that overlap it, and no other neighbours. A span
+// of runs stays one.
+func planEach(files *Files, r *MergeRules, needed func(File) bool) (groups []mergeGroup) {
+	for _, p := range slices.Sorted(maps.Keys(files.Data)) {
+		for overlapping := range Overlapping(files.Data[p]) {
+			if !slices.ContainsFunc(overlapping, needed) {
+				continue
+			}
+			g := groupOf(overlapping)
+			if isSpan(overlapping, r.clusterBy) {
+				g.clusterBy = r.clusterBy
+			}
+			groups = append(groups, g)
+		}
+	}
+	return groups
 }
 
 // planTrim groups the files that begin below the log start with those that overlap them. It takes no other neighbours,

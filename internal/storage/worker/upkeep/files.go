@@ -165,6 +165,10 @@ func (m *Maintainer) merge(
 	settings.Merge.Cluster.Paused = noMerge
 	settings.Merge.Skip = topic.unreadable
 	settings.Merge.Trim = topic.trims.due
+	settings.Merge.RewriteUntil = s.RewriteUntil()
+	if paused || settings.DiskLow {
+		settings.Merge.RewriteUntil = 0
+	}
 	if paused {
 		settings.Merge.Trim = nil
 		settings.Merge.Sparse = false

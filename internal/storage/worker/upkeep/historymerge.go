@@ -24,6 +24,7 @@ type mergeInput struct {
 	format       jsoncolumns.Format
 	lightFiles   int
 	generation   int64 // of the table's decoding
+	rewriteUntil int64
 }
 
 // Merge does not look for repairs again while nothing has changed, so that an idle tick's work does not grow with the
@@ -33,7 +34,7 @@ func (h historyMerger) Merge(
 ) (*tables.State, tables.Merged, error) {
 	input := mergeInput{
 		known: true, snapshot: s.Snapshot(), schema: s.Schema().ID, topicVersion: h.topicVersion, format: r.Format,
-		lightFiles: r.MaxLightFiles, generation: s.Decoding.Generation,
+		lightFiles: r.MaxLightFiles, generation: s.Decoding.Generation, rewriteUntil: r.RewriteUntil,
 	}
 	onlyRepairs := r.RepairOnly && len(r.Trim)+len(r.Skip) == 0
 	if onlyRepairs && input == *h.idle {

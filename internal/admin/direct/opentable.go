@@ -1,0 +1,69 @@
+package direct
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/backend"
+	"github.com/korvet-io/korvet/internal/iceberg/chain"
+	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/objstore"
+)
+
+// Table is a topic's table, opened for commits that the storage worker learns of.
+type Table struct {
+	*tables.Table
+	Topic *metadata.Topic
+
+	allTopics []*metadata.Topic // with resolved settings
+}
+
+// OpenTable finds a table by its own name or its topic's. version is that of this program.
+func (s *Storage) OpenTable(ctx context.Context, name, version string) (*Table, error) {
+	if err := s.Follower().Follow(ctx); err != nil {
+		return nil, err
+	}
+
+	restorer := s.Metadata(version)
+	stored, err := restorer.ReadState(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	topics, err := backend.ResolvedTopics(ctx, s.cfg, s.Redis)
+	if err != nil {
+		return nil, err
+	}
+
+	entry, topic := findTable(stored.Tables, topics, name)
+	if topic == nil {
+		return nil, fmt.Errorf("there is no topic with a table named %s: 'korvet tables list' shows the names, "+
+			"and a topic gets one with remote.storage.enable=true", name)
+	}
+
+	c := &chain.Chain{
+		Store: objstore.Exclusive(s.Store, slog.New(slog.DiscardHandler)), Hint: restorer.Hint(s.cfg.Redis.Timeout),
+		Location: entry.Location, TopicID: topic.ID.String(), Now: time.Now,
+	}
+	if s.Settings.Catalog != nil {
+		c.Catalog = s.Settings.Catalog(s.cfg.Namespace, entry.Name)
+	}
+	return &Table{Table: tables.Open(c), Topic: topic, allTopics: topics}, nil
+}
+
+// findTable prefers a topic's name to a table's, which may be the same for another topic.
+func findTable(list []metadata.Table, topics []*metadata.Topic, name string) (metadata.Table, *metadata.Topic) {
+	isTopic := slices.ContainsFunc(topics, func(t *metadata.Topic) bool { return t.Name == name })
+	for _, entry := range list {
+		named := entry.Topic == name || (!isTopic && entry.Name == name)
+		i := slices.IndexFunc(topics, func(t *metadata.Topic) bool { return t.ID == entry.TopicID })
+		if named && i >= 0 {
+			return entry, topics[i]
+		}
+	}
+	return metadata.Table{}, nil
+}

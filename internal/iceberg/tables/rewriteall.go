@@ -1,0 +1,106 @@
+package tables
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+)
+
+// rewriteUntilProperty is the sequence number up to which an operator wants all data files written again. New files get
+// a higher one, so the manifests show the progress, and any worker continues whatever happens to Redis.
+const rewriteUntilProperty = "korvet.rewrite-until"
+
+// RewriteUntil returns the sequence number of the latest request for a rewrite, or 0 if there is none.
+func (s *State) RewriteUntil() int64 {
+	return s.version.Metadata.Properties().GetInt64(rewriteUntilProperty, 0)
+}
+
+// Unrewritten counts the data files that a requested rewrite has yet to replace.
+type Unrewritten struct {
+	Files int   `json:"files"`
+	Bytes int64 `json:"bytes"`
+}
+
+// Unrewritten returns what is left of the rewrite of a state with these files.
+func (f *Files) Unrewritten(s *State) (left Unrewritten) {
+	until := s.RewriteUntil()
+	for file := range f.all() {
+		if file.Sequence <= until {
+			left.Files++
+			left.Bytes += file.Bytes
+		}
+	}
+	return left
+}
+
+// Rewriter asks the storage worker to write all of a table's data files again. Any process may use it.
+type Rewriter struct{ Table *Table }
+
+// Request begins a rewrite of the current files, unless one is running. It returns what there is to do.
+func (x Rewriter) Request(ctx context.Context) (Unrewritten, error) {
+	return x.change(ctx, func(s *State, left Unrewritten) int64 {
+		if left.Files > 0 {
+			return s.RewriteUntil()
+		}
+		return s.version.Metadata.LastSequenceNumber()
+	})
+}
+
+// Cancel ends a running rewrite after the worker's current step. It returns what was left to do.
+func (x Rewriter) Cancel(ctx context.Context) (undone Unrewritten, err error) {
+	_, err = x.change(ctx, func(s *State, left Unrewritten) int64 {
+		undone = left
+		if left.Files == 0 {
+			return s.RewriteUntil()
+		}
+		return 0
+	})
+	return undone, err
+}
+
+// change stores the sequence number that until returns, and returns what is then left to do.
+func (x Rewriter) change(ctx context.Context, until func(*State, Unrewritten) int64) (left Unrewritten, err error) {
+	err = x.Table.WithLatest(ctx, func(s *State) error {
+		files, err := x.Table.Files(ctx, s)
+		if err != nil {
+			return err
+		}
+
+		if wanted := until(s, files.Unrewritten(s)); wanted != s.RewriteUntil() {
+			s, err = x.Table.SetProperties(ctx, s, map[string]string{rewriteUntilProperty: strconv.FormatInt(wanted, 10)})
+			if err != nil {
+				return err
+			}
+		}
+		left = files.Unrewritten(s)
+		return nil
+	})
+	if err != nil {
+		return left, fmt.Errorf("store the request: %w", err)
+	}
+	return left, nil
+}
+
+// withRewrites adds the files of a requested rewrite to a plan. They come last, since a rewrite can take days, and must
+// hold up no repair or merge.
+func withRewrites(groups []mergeGroup, files *Files, r *MergeRules) []mergeGroup {
+	if r.RewriteUntil == 0 {
+		return groups
+	}
+
+	planned := map[string]bool{}
+	for _, g := range groups {
+		for _, f := range g.files {
+			planned[f.Location] = true
+		}
+	}
+
+	taken := func(f File) bool { return planned[f.Location] || r.Skip[f.Location] }
+	for _, g := range planEach(files, r, func(f File) bool { return f.Sequence <= r.RewriteUntil }) {
+		if !slices.ContainsFunc(g.files, taken) {
+			groups = append(groups, g)
+		}
+	}
+	return groups
+}

@@ -1,0 +1,87 @@
+package upgrade
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/format"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/korvet-io/korvet/internal/redis/redistest"
+	"github.com/korvet-io/korvet/test/harness"
+)
+
+// expectDictionaries checks which of a table's data files have a dictionary.
+func (tt *typedTables) expectDictionaries(topic string, want ...bool) {
+	tt.Helper()
+	var got []bool
+	for _, f := range tt.describe(topic).Data {
+		data := must(os.ReadFile(strings.TrimPrefix(f.Location, "file://")))(tt.T)
+		chunks := must(parquet.OpenFile(bytes.NewReader(data), int64(len(data))))(tt.T).Metadata().RowGroups[0].Columns
+		got = append(got, slices.ContainsFunc(chunks, func(c format.ColumnChunk) bool { return c.MetaData.DictionaryPageOffset != 0 }))
+	}
+	if !slices.Equal(got, want) {
+		tt.Fatalf("the files have dictionaries: %v, want %v", got, want)
+	}
+}
+
+// produceBatch sends a value n times in one batch, which is copied to one file.
+func (tt *typedTables) produceBatch(topic, value string, n int) {
+	client := connect(tt.T, tt.broker.Addr, kgo.ManualFlushing())
+	var sent kgo.FirstErrPromise
+	for range n {
+		client.Produce(tt.Context(), &kgo.Record{Topic: topic, Value: []byte(value)}, sent.Promise())
+	}
+	check(tt.T, client.Flush(tt.Context()))
+	check(tt.T, sent.Err())
+}
+
+func TestFilesGetDictionariesOnRequestAndFormat6StillReadsThem(t *testing.T) {
+	const topic, each = "visits", 100
+	old := oldRelease(t, harness.Format6)
+	in := &typedTables{T: t, tier: "--korvet.storage.remote.path=file://" + t.TempDir()}
+	options := harness.Options{Own: true, Binary: old, Redis: redistest.Start(t), Args: []string{in.tier, fastTicks}}
+	rows := func(cells string, n int) string { return strings.Join(slices.Repeat([]string{cells}, n), "; ") }
+
+	in.broker = harness.Start(t, options)
+	in.create(topic, coldSettings+" remote.storage.iceberg.value.format=json")
+	in.produceBatch(topic, `{"city":"Oslo","n":1}`, each)
+	in.awaitRows(topic, rows("city=Oslo n=int(1)", each))
+
+	in.broker.Upgrade()
+	in.produceBatch(topic, `{"city":"Oslo","n":1}`, each)
+	in.awaitRows(topic, rows("city=Oslo n=int(1)", 2*each))
+	in.expectDictionaries(topic, false, true)
+
+	if out := in.command("tables", "rewrite", topic); !strings.Contains(out, "rewrote 2 files") {
+		t.Fatal(out)
+	}
+	in.expectDictionaries(topic, true, true)
+	awaitCold(t, kadm.NewClient(connect(t, in.broker.Addr)), 2*each, topic)
+
+	// The old release serves and verifies the new files, and rewrites them for a wider column.
+	in.broker.Stop()
+	in.broker = harness.Start(t, options)
+	consumed, _ := run(t, old, "consume", topic, "-b", in.broker.Addr, "--from-beginning", "-n", fmt.Sprint(2*each))
+	verified, _ := run(t, old, "tables", "verify", topic, "--redis-uri", in.broker.Redis.URI(), in.tier)
+	if strings.Count(consumed, "Oslo") != 2*each || !strings.Contains(verified, " 0 problems") {
+		t.Fatal(consumed, verified)
+	}
+	in.produceBatch(topic, `{"n":"x"}`, 1)
+	in.awaitRows(topic, rows("city=Oslo n=1", 2*each)+"; n=x")
+
+	// It does not know the request, which waits for a newer worker.
+	in.command("tables", "rewrite", topic, "--no-wait")
+	if out := in.command("tables", "describe", topic); !strings.Contains(out, "korvet tables rewrite has") {
+		t.Error(out)
+	}
+	if out := in.command("tables", "rewrite", topic, "--cancel"); !strings.Contains(out, "the rewrite is cancelled") {
+		t.Error(out)
+	}
+}

@@ -170,6 +170,17 @@ func TestNestedCellsFillTheColumnsThatReplaceThem(t *testing.T) {
 	}
 }
 
+func TestDatesAreRespelledAtAnyDepth(t *testing.T) {
+	r := &registry{}
+	prefix := r.add(t, schema.Avro, avroRecord(`{"name":"n","type":"int"},
+		{"name":"user","type":{"type":"record","name":"U","fields":[{"name":"born","type":{"type":"int","logicalType":"date"}}]}},
+		{"name":"friends","type":{"type":"array","items":"U"}}`))
+	s := learned(t, newSet(Format{ValueSchema: true}), r, &record.Record{Value: avro(prefix, 1, 2, 0)})
+	if got := storedOf(s).Respelled(); !slices.Equal(got, []string{"born", "friends"}) {
+		t.Errorf("the names are %q", got)
+	}
+}
+
 // fieldsOf reads an object with the standard library, without its nulls and with its own numbers as exact fractions.
 func fieldsOf(object []byte) (fields map[string]any, err error) {
 	d := json.NewDecoder(bytes.NewReader(object))

@@ -110,25 +110,28 @@ func (s *Stored) AppendJSON(dst []byte, row *datafile.Row) []byte {
 }
 
 // Respelled returns the names of the fields, at any depth, that AppendJSON may write in another form than their records
-// did, so that a comparison would give another result: times, dates and decimals can be text or numbers.
+// did, so that a comparison would give another result: times, dates and decimals can be text or numbers. Within
+// a list or a map, they go by its name.
 func (s *Stored) Respelled() (names []string) {
-	var visit func(c *datafile.Column, known knownAs)
-	visit = func(c *datafile.Column, known knownAs) {
+	var visit func(c *datafile.Column, known knownAs, inEntry bool)
+	visit = func(c *datafile.Column, known knownAs, inEntry bool) {
 		switch c.Kind {
 		case datafile.Timestamp, datafile.LocalTimestamp, datafile.Date, datafile.Decimal:
 			names = append(names, known.all()...)
 		}
 		for i := range c.Fields {
-			if c.Kind == datafile.Struct {
-				known = namesOf(&c.Fields[i], c.Fields[i].Name)
+			field := &c.Fields[i]
+			if c.Kind == datafile.Struct && !inEntry {
+				visit(field, namesOf(field, field.Name), false)
+			} else {
+				visit(field, known, true)
 			}
-			visit(&c.Fields[i], known)
 		}
 	}
 
 	for i := range s.columns {
 		if c := &s.columns[i]; !c.path {
-			visit(&c.Column, namesOf(&c.Column, c.Field))
+			visit(&c.Column, namesOf(&c.Column, c.Field), false)
 		}
 	}
 	return names

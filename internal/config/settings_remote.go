@@ -103,7 +103,7 @@ func remoteSettings() []setting {
 				"The random backoff is at most 5 s."},
 		{name: group + "iceberg.row-group-size", def: "16MB",
 			field: func(c *Config) any { return &of(c).RowGroupSize }, check: between(64<<10, 1<<30),
-			doc: "Size of a row group before encoding. Each running copy holds one in memory."},
+			doc: "Size of a row group's records before encoding. Each running copy holds one in memory."},
 		{name: group + "iceberg.target-file-size", def: "128MB",
 			field: func(c *Config) any { return &of(c).FileSize }, check: between(64<<10, 1<<40),
 			doc: "Approximate size of a data file. Adjacent segments are combined up to this size."},

@@ -30,14 +30,14 @@ func (w *Writer) endDuePages() error {
 		return w.endLargePages()
 	}
 
-	// Typed cells repeat the records, so they count toward a row group only by the memory that they take.
 	w.page = 0
-	if max(w.rowGroup, w.file.BufferedBytes()) >= w.options.RowGroupBytes {
-		return w.endRowGroup()
-	}
-
 	if err := w.endPages(w.columns[:fixedLeaves]); err != nil {
 		return err
+	}
+
+	// Typed cells repeat the records, so they count toward a row group only by the memory that they take.
+	if max(w.rowGroup, w.file.BufferedBytes()) >= w.options.RowGroupBytes {
+		return w.endRowGroup()
 	}
 	return w.endLargePages()
 }

@@ -15,7 +15,7 @@ import (
 // Options configures a Writer.
 type Options struct {
 	PageBytes     int  // the fixed columns start a new page after this many bytes of rows
-	RowGroupBytes int  // limits a row group's records before encoding, and its compressed pages, which are buffered
+	RowGroupBytes int  // limits a row group's records before encoding, and the memory in which it is buffered
 	KeyBloom      bool // write a bloom filter of the keys, with ten or twenty bits per row
 	KeyBounds     bool // measure the keys too, as the last of Summary.Typed
 	Dense         bool // compress at a higher level

@@ -103,6 +103,15 @@ func newColumn(leaf parquet.LeafColumn, codec compress.Codec) *Column {
 	return c
 }
 
+// grown returns a slice with room for n more elements. It doubles the capacity, whereas append adds a quarter and leaves
+// four times a large page's size as garbage. The few more elements spare a page of 2,048 numbers a doubling in pageValues.
+func grown[T any](s []T, n int) []T {
+	if cap(s)-len(s) >= n {
+		return s
+	}
+	return append(make([]T, 0, max(2*cap(s), len(s)+n)+fingerprintBytes), s...)
+}
+
 func (p *page) reset() {
 	*p = page{
 		repetitions: p.repetitions[:0], definitions: p.definitions[:0], values: p.values[:0],
@@ -114,8 +123,9 @@ func (p *page) capacity() int {
 	return cap(p.repetitions) + cap(p.definitions) + cap(p.values) + 4*cap(p.offsets)
 }
 
-// pageValues returns the open page's numbers or byte arrays of any length.
+// pageValues returns the open page's numbers or byte arrays of any length. Each has the capacity that fingerprintOf needs.
 func (c *Column) pageValues() *valueList {
+	c.values = grown(c.values, fingerprintBytes)
 	return &valueList{data: c.values, offsets: c.offsets, width: c.typ.Length() / 8}
 }
 
@@ -148,7 +158,7 @@ func (c *Column) fillDefinitions() {
 		return
 	}
 
-	levels := c.definitions
+	levels := grown(c.definitions, c.count-len(c.definitions))
 	for len(levels) < c.count {
 		levels = append(levels, c.maxDefinition)
 	}
@@ -180,13 +190,13 @@ func (c *Column) Bool(repetition byte, v bool) {
 // Int32 appends a number.
 func (c *Column) Int32(repetition byte, v int32) {
 	c.addLevel(repetition)
-	c.values = binary.NativeEndian.AppendUint32(c.values, uint32(v))
+	c.values = binary.NativeEndian.AppendUint32(grown(c.values, 4), uint32(v))
 }
 
 // Int64 appends a number.
 func (c *Column) Int64(repetition byte, v int64) {
 	c.addLevel(repetition)
-	c.values = binary.NativeEndian.AppendUint64(c.values, uint64(v))
+	c.values = binary.NativeEndian.AppendUint64(grown(c.values, 8), uint64(v))
 }
 
 // Float appends a number.
@@ -198,12 +208,12 @@ func (c *Column) Double(repetition byte, v float64) { c.Int64(repetition, int64(
 // Bytes appends a copy of a byte array.
 func (c *Column) Bytes(repetition byte, v []byte) {
 	c.addLevel(repetition)
-	c.values = append(c.values, v...)
-	c.offsets = append(c.offsets, uint32(len(c.values)))
+	c.values = append(grown(c.values, len(v)), v...)
+	c.offsets = append(grown(c.offsets, 1), uint32(len(c.values)))
 }
 
 // Fixed appends a copy of a byte array of the column's fixed length.
 func (c *Column) Fixed(repetition byte, v []byte) {
 	c.addLevel(repetition)
-	c.values = append(c.values, v...)
+	c.values = append(grown(c.values, len(v)), v...)
 }

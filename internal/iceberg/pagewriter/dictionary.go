@@ -1,9 +1,6 @@
 package pagewriter
 
-import (
-	"bytes"
-	"slices"
-)
+import "bytes"
 
 const (
 	// minDictionaryValues is the fewest values for which a dictionary saves more than its own page costs.
@@ -11,10 +8,10 @@ const (
 	// A column counts as unique if its first sampleValues values have fewer than sampleRepeats repeats. Ids and times
 	// are thus given up before a whole page of them has been hashed.
 	sampleValues, sampleRepeats = 1024, 8
-	// entryBytes is the memory of a dictionary's entry besides its value: an offset, a fingerprint and up to eight slots.
-	entryBytes = 4 + fingerprintBytes + 8*4
+	// entryBytes is the memory of a dictionary's entry besides its value: an offset, a fingerprint and up to four slots.
+	entryBytes = 4 + fingerprintBytes + 4*4
 	// minSlots is the size of an empty hash table, a power of two.
-	minSlots = 256
+	minSlots = 512
 )
 
 // valueList holds values of one column, as parquet-go's encodings take them.
@@ -49,7 +46,7 @@ func (l *valueList) truncate(n int) {
 type dictionary struct {
 	entries      valueList
 	fingerprints []fingerprint // of the entries
-	slots        []int32       // a hash table with linear probing, at most a quarter full: an entry's index + 1, or 0
+	slots        []int32       // a hash table with linear probing, at most half full: an entry's index + 1, or 0
 	closed       bool          // the chunk's further pages hold their values themselves
 }
 
@@ -58,6 +55,9 @@ func (d *dictionary) reset() {
 	d.fingerprints = d.fingerprints[:0]
 	d.closed = false
 }
+
+// bytes returns the memory of the entries.
+func (d *dictionary) bytes() int { return len(d.entries.data) + entryBytes*d.entries.len() }
 
 func (d *dictionary) capacity() int {
 	return cap(d.entries.data) + 4*cap(d.entries.offsets) + fingerprintBytes*cap(d.fingerprints) + 4*cap(d.slots)
@@ -74,8 +74,7 @@ func (d *dictionary) encode(dst []int32, values *valueList, maxBytes int) (index
 		return dst, false
 	}
 
-	indexes = slices.Grow(dst[:0], values.len())[:values.len()]
-	values.data = slices.Grow(values.data, fingerprintBytes)
+	indexes = grown(dst[:0], values.len())[:values.len()]
 	if !d.addAll(indexes, values, maxBytes) {
 		d.entries.truncate(before)
 		d.closed = true
@@ -100,7 +99,7 @@ func (d *dictionary) addAll(indexes []int32, values *valueList, maxBytes int) bo
 		}
 
 		distinct := d.entries.len() + 1
-		full := len(d.entries.data)+len(value)+distinct*entryBytes > maxBytes
+		full := d.bytes()+len(value)+entryBytes > maxBytes
 		unique := i >= sampleValues && i-distinct < sampleRepeats
 		fewRepeats := firstPage && (unique || 2*distinct > len(indexes))
 		if full || fewRepeats {
@@ -133,18 +132,18 @@ func (d *dictionary) find(f fingerprint, value []byte) *int32 {
 }
 
 func (d *dictionary) insert(slot *int32, f fingerprint, value []byte) {
-	d.fingerprints = append(d.fingerprints, f)
-	d.entries.data = append(d.entries.data, value...)
-	d.entries.offsets = append(d.entries.offsets, uint32(len(d.entries.data)))
+	d.fingerprints = append(grown(d.fingerprints, 1), f)
+	d.entries.data = append(grown(d.entries.data, len(value)), value...)
+	d.entries.offsets = append(grown(d.entries.offsets, 1), uint32(len(d.entries.data)))
 	*slot = int32(d.entries.len())
 
-	if 4*d.entries.len() > len(d.slots) {
+	if 2*d.entries.len() > len(d.slots) {
 		d.rehash(2 * len(d.slots))
 	}
 }
 
 func (d *dictionary) rehash(slots int) {
-	d.slots = slices.Grow(d.slots[:0], slots)[:slots]
+	d.slots = grown(d.slots[:0], slots)[:slots]
 	clear(d.slots)
 	for i, f := range d.fingerprints {
 		*d.find(f, d.entries.at(i)) = int32(i + 1)

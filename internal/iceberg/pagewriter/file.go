@@ -64,10 +64,10 @@ func New(dst io.Writer, schema *parquet.Schema, o Options) *File {
 	return f
 }
 
-// BufferedBytes returns the size of the open row group's ended pages.
+// BufferedBytes returns the memory of the open row group: its ended pages, open pages and dictionaries.
 func (f *File) BufferedBytes() (bytes int) {
 	for _, c := range f.Columns {
-		bytes += int(c.chunk.meta.TotalCompressedSize)
+		bytes += int(c.chunk.meta.TotalCompressedSize) + c.PageBytes() + c.dictionary.bytes()
 	}
 	return bytes
 }

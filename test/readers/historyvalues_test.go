@@ -110,6 +110,20 @@ func TestEnginesReadAndChangeHistoryWithoutValues(t *testing.T) {
 	w.awaitVisits(all, "value", "IS NULL", "binary", "", 19)
 }
 
+// A live table derives the cells of a small table again if its newest records need a wider column.
+func TestALiveTableKeepsTheCellsOfRowsWithoutValues(t *testing.T) {
+	t.Parallel()
+	w := newVisits(t)
+	w.configure(visitsTopic, "retention.ms", "-1")
+	w.setCopying(t, visitsTopic, false)
+	w.send(&kgo.Record{Topic: visitsTopic, Value: []byte(`{"n":0.5,"who":"late"}`)})
+
+	got, _, _ := newShell(t, w.broker).try("", "sql", "--csv", "SELECT count(who) AS guests FROM visits")
+	if got != "guests\n19\n" {
+		t.Errorf("the result is %q", got)
+	}
+}
+
 func TestCommandsSeeHistoryWithoutValues(t *testing.T) {
 	t.Parallel()
 	w := newVisits(t)

@@ -87,6 +87,10 @@ func (o *Overlay) Files(ctx context.Context) (*Files, error) {
 // Small reports whether the base is within the limits of a table that is widened in one commit. It lists the files only
 // after an engine's commit, whose summary may lack totals.
 func (o *Overlay) Small(ctx context.Context) (bool, error) {
+	if o.base.HasDroppedValues() { // Its cells cannot be derived again.
+		return false, nil
+	}
+
 	n := countedTotals(o.base.version.Metadata.CurrentSnapshot())
 	if n == nil {
 		files, err := o.Files(ctx)

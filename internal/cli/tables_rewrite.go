@@ -17,7 +17,8 @@ import (
 const rewriteStallsAfter = 5 * time.Minute
 
 const stalledRewriteAdvice = "a rewrite needs a storage worker of version 0.7.0 or later, and waits while the disk " +
-	"is low or the tier is being moved; the worker's log names any file that it cannot read"
+	"is low or merges are paused; the worker's log names a file that it cannot read or a column that it cannot " +
+	"cluster by; after 'korvet tables move', repeat the command with the new settings"
 
 type rewriteFlags struct {
 	redisFlags

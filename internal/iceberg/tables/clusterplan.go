@@ -118,7 +118,7 @@ func planClustered(p int32, data []File, all *Files, r *MergeRules) []mergeGroup
 	return c.groups
 }
 
-// planSpan rewrites a span only if it gives wrong query results, if an engine has deleted rows, or to drop its values.
+// planSpan rewrites a span only if it gives wrong query results, or if an engine has deleted rows.
 func (c *clusterPlanner) planSpan(runs []File) {
 	if all := Extent(runs); all.MaxAppendMs > c.Cluster.NowMs-spanMs {
 		c.recentBytes += all.Bytes
@@ -127,8 +127,7 @@ func (c *clusterPlanner) planSpan(runs []File) {
 		appliesDeletes := !c.RepairOnly && c.all.deletedByEngine(&f)
 		return appliesDeletes || c.needsRepair(&f)
 	})
-	dropsValues := !c.RepairOnly && c.stageOf(runs...) == awaitingDrop
-	if rewrite || dropsValues {
+	if rewrite {
 		g := groupOf(runs)
 		g.clusterBy = c.clusterBy
 		c.groups = append(c.groups, g)

@@ -51,7 +51,8 @@ type MergeRules struct {
 	Declared map[string]string
 	Format   jsoncolumns.Format
 	Cluster  ClusterRules
-	// DropValues rewrites the files below the log start without the raw values that their typed columns hold.
+	// DropValues rewrites the files below the log start without the raw values that their typed columns hold, even with
+	// RepairOnly.
 	DropValues bool
 
 	clusterBy    *clusterColumn       // nil unless Cluster.Column can be used
@@ -102,7 +103,7 @@ const maxMergeFiles = 2000
 type Merged struct {
 	Files int   // the number of replaced files
 	Bytes int64 // the size of the new files
-	More  bool  // more files need rewriting
+	More  bool  // more files need a repair or a merge
 }
 
 // Merge rewrites a bounded number of files in one snapshot, keeping every record at or above the table's starts. It
@@ -165,24 +166,8 @@ func (t *Table) mergeStep(
 	if r.Cluster.Column != "" {
 		r.clusterBy, _ = findClusterColumn(base, columns.list, r.Cluster.Column) // Files.Clustering has the reason
 	}
-	var groups []mergeGroup
-	if r.Erase != nil {
-		groups = planErasure(files, r.Erase.FileSequence, r)
-	} else {
-		part := r.Part.of(base, files)
-		groups = withRewrites(planWithSparse(part, r), part, r)
-	}
-	read, count := int64(0), 0
-	for i, g := range groups {
-		read += g.bytes
-		tooMuch := read > r.MaxBytes || count >= maxMergeFiles
-		if i > 0 && tooMuch {
-			groups = groups[:i]
-			m.More = true
-			break
-		}
-		count += len(g.files)
-	}
+
+	groups, dueFiles := planStep(base, files, r)
 	if len(groups) == 0 {
 		return base, m, nil
 	}
@@ -212,7 +197,7 @@ func (t *Table) mergeStep(
 		return nil, Merged{}, err
 	}
 	m.Files = len(change.sources)
-	m.More = m.More || m.Files < count
+	m.More = m.Files < dueFiles
 	for _, a := range change.written {
 		m.Bytes += a.Bytes
 	}

@@ -48,7 +48,8 @@ func (s *simulatedTable) tick(minute int) {
 			s.files.Data[p] = slices.DeleteFunc(s.files.Data[p], func(f File) bool { return f.Last < start })
 		}
 	}
-	for _, g := range planMerge(&s.files, &s.rules) {
+	groups := planMerge(&s.files, &s.rules)
+	for _, g := range append(groups, planBacklog(groups, &s.files, &s.rules)...) {
 		s.apply(g)
 	}
 	for p := range int32(simulatedPartitions) {

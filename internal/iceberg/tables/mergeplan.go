@@ -38,6 +38,33 @@ func (g *mergeGroup) skipLargerClasses() {
 	}
 }
 
+// planStep returns the groups for one commit. dueFiles counts the files of the whole plan, without its backlog.
+func planStep(s *State, files *Files, r *MergeRules) (groups []mergeGroup, dueFiles int) {
+	var backlog []mergeGroup
+	if r.Erase != nil {
+		groups = planErasure(files, r.Erase.FileSequence, r)
+	} else {
+		part := r.Part.of(s, files)
+		groups = planWithSparse(part, r)
+		backlog = planBacklog(groups, part, r)
+	}
+	for _, g := range groups {
+		dueFiles += len(g.files)
+	}
+
+	groups = append(groups, backlog...)
+	read, count := int64(0), 0
+	for i, g := range groups {
+		read += g.bytes
+		tooMuch := read > r.MaxBytes || count >= maxMergeFiles
+		if i > 0 && tooMuch {
+			return groups[:i], dueFiles
+		}
+		count += len(g.files)
+	}
+	return groups, dueFiles
+}
+
 // planMerge returns the groups that are worth rewriting: adjacent small files that add up to the target size, many
 // small files of one size class, the newest files of a light partition, files from which engines deleted rows, files
 // whose offset ranges overlap (as an engine's rewrite may leave them), and files that are outdated or need a backfill.
@@ -114,7 +141,7 @@ func (r *MergeRules) needsRepair(f *File) bool {
 
 func planPartition(p int32, data []File, all *Files, r *MergeRules) (groups []mergeGroup) {
 	g := mergeGroup{partition: p}
-	must := false   // g has overlapping files, runs, deletes of engines, files to refill or values to drop
+	must := false   // g has overlapping files, runs, deletes of engines or files to refill
 	repair := false // g gives wrong query results
 	end := int64(-1)
 	flush := func() {
@@ -149,7 +176,7 @@ func planPartition(p int32, data []File, all *Files, r *MergeRules) (groups []me
 			flush()
 		}
 		g.add(f)
-		must = must || overlaps || deleted || r.refills.Needs(&f) || f.isRun() || r.stageOf(f) == awaitingDrop
+		must = must || overlaps || deleted || r.refills.Needs(&f) || f.isRun()
 		repair = repair || r.needsRepair(&f)
 		end = max(end, f.Last)
 	}

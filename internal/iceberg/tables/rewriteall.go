@@ -3,7 +3,6 @@ package tables
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 )
 
@@ -80,27 +79,4 @@ func (x Rewriter) change(ctx context.Context, until func(*State, Unrewritten) in
 		return left, fmt.Errorf("store the request: %w", err)
 	}
 	return left, nil
-}
-
-// withRewrites adds the files of a requested rewrite to a plan. They come last, since a rewrite can take days, and must
-// hold up no repair or merge.
-func withRewrites(groups []mergeGroup, files *Files, r *MergeRules) []mergeGroup {
-	if r.RewriteUntil == 0 {
-		return groups
-	}
-
-	planned := map[string]bool{}
-	for _, g := range groups {
-		for _, f := range g.files {
-			planned[f.Location] = true
-		}
-	}
-
-	taken := func(f File) bool { return planned[f.Location] || r.Skip[f.Location] }
-	for _, g := range planEach(files, r, func(f File) bool { return f.Sequence <= r.RewriteUntil }) {
-		if !slices.ContainsFunc(g.files, taken) {
-			groups = append(groups, g)
-		}
-	}
-	return groups
 }

@@ -89,7 +89,7 @@ func (m *Maintainer) maintainFiles(
 	settings.Merge.Typed = job.Topic.Config.RemoteTypedColumns || s.HasTypedColumns()
 	settings.Merge.Declared = job.Topic.Config.DeclaredColumns()
 	settings.Merge.Format = jsoncolumns.Format(job.Topic.Config.ColumnFormat())
-	settings.Merge.DropValues = m.planValueDrop(s, job.Topic, topic)
+	settings.Merge.DropValues = m.dropsValues(s, job.Topic)
 	settings.Merge.Cluster = clusterRules(job, s, settings)
 	if c := &job.Topic.Config; c.Delete && c.RetentionBytes >= 0 { // retention removes whole files
 		limit := max(c.RetentionBytes/filesPerRetention, minTargetBytes)
@@ -168,6 +168,7 @@ func (m *Maintainer) merge(
 	settings.Merge.RewriteUntil = s.RewriteUntil()
 	if paused || settings.DiskLow {
 		settings.Merge.RewriteUntil = 0
+		settings.Merge.DropValues = false
 	}
 	if paused {
 		settings.Merge.Trim = nil

@@ -34,15 +34,10 @@ func (m *Maintainer) checkSettings(s *tables.State, topic *metadata.Topic) error
 	return topic.CheckHistorySetting(about.Configs, stored)
 }
 
-// planValueDrop reports whether a table's history loses its raw values, and makes a merge due when that begins. Settings
-// that are older than the table's drop nothing, since the topic may have ended it.
-func (m *Maintainer) planValueDrop(s *tables.State, meta *metadata.Topic, topic *topicState) bool {
-	drops := meta.Config.DropsValues() && m.checkSettings(s, meta) == nil
-	if drops && !topic.dropsValues {
-		topic.nextMerge = m.now()
-	}
-	topic.dropsValues = drops
-	return drops
+// dropsValues reports whether a table's history loses its raw values. Settings that are older than the table's drop
+// nothing, since the topic may have ended it.
+func (m *Maintainer) dropsValues(s *tables.State, topic *metadata.Topic) bool {
+	return topic.Config.DropsValues() && m.checkSettings(s, topic) == nil
 }
 
 // keepHistory applies retention to the logs of a table that outlives them, and to the table. It stores both starts in

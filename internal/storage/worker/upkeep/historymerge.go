@@ -25,6 +25,7 @@ type mergeInput struct {
 	lightFiles   int
 	generation   int64 // of the table's decoding
 	rewriteUntil int64
+	dropsValues  bool
 }
 
 // Merge does not look for repairs again while nothing has changed, so that an idle tick's work does not grow with the
@@ -35,6 +36,7 @@ func (h historyMerger) Merge(
 	input := mergeInput{
 		known: true, snapshot: s.Snapshot(), schema: s.Schema().ID, topicVersion: h.topicVersion, format: r.Format,
 		lightFiles: r.MaxLightFiles, generation: s.Decoding.Generation, rewriteUntil: r.RewriteUntil,
+		dropsValues: r.DropValues,
 	}
 	onlyRepairs := r.RepairOnly && len(r.Trim)+len(r.Skip) == 0
 	if onlyRepairs && input == *h.idle {

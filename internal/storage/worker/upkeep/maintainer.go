@@ -151,7 +151,6 @@ type topicState struct {
 	trims                             trimState
 	idleMerge                         mergeInput      // see historyMerger
 	nextReclaim, nextSweep, nextMerge time.Time       // when each operation is next due
-	dropsValues                       bool            // the topic did so at its last turn
 	nextLightMerge                    time.Time       // light partitions are not merged before this time
 	nextRepair                        time.Time       // a failed rewrite is not retried before this time
 	lastMaintained                    time.Time       // when its files were last maintained

@@ -2,6 +2,7 @@ package upkeep_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 )
@@ -66,4 +67,25 @@ func TestARewriteAppliesDeletesUntilItIsCancelled(t *testing.T) {
 	if _, files := r.files(); files.Data[0][0].Rows != 9 {
 		t.Errorf("the first file has %d rows", files.Data[0][0].Rows)
 	}
+}
+
+func TestARewriteNeitherDelaysNorHastensMerges(t *testing.T) {
+	r := newRig(t, nil)
+	r.settings.Merge.MaxBytes = 1
+	r.copySegments(3, 10)
+	r.requestRewrite(3)
+
+	r.settings.DiskLow = true
+	other := r.AddPartition(r.part.Topic)
+	for range r.settings.Merge.MinFiles {
+		other.AddSealed(10, time.Minute, 10)
+		r.ticks(1)
+	}
+
+	// The merge that is due goes first, and the next is not due while the rewrite continues.
+	r.settings.DiskLow = false
+	r.now = r.now.Add(time.Hour)
+	r.expectRewritten(1, 4)
+	r.settings.Merge.MinFiles = 2
+	r.expectRewritten(1, 5)
 }

@@ -142,6 +142,8 @@ func (s *survey) addUnsearched() {
 		s.add(PlaceRecords, "some records were not yet in the table when an engine last changed it, and may match", ends)
 	case s.Topic.Config.ColumnFormat().Debezium:
 		s.add(PlaceRecords, "change events also hold a row's earlier state, which no column shows", ends)
+	case s.state.HasDroppedValues():
+		s.add(PlaceRecords, "a DELETE by the column value misses the rows whose raw values were dropped", ends)
 	}
 }
 

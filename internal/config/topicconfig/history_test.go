@@ -142,3 +142,22 @@ func TestDroppingValuesIsRefusedWhereItWouldHaveNoEffect(t *testing.T) {
 		}
 	}
 }
+
+func TestAProtectedTopicCannotBeginToDropValues(t *testing.T) {
+	s := schema(t, Options{RemoteStorage: true})
+	s.SetFormat(7)
+	keeps := map[string]string{
+		remoteStorageEnable: "true", TableRetention: "-1", valueFormat: "json", DeletionProtection: "true",
+	}
+	drops := maps.Clone(keeps)
+	for _, spelling := range []string{" DROP", DropValues} {
+		drops[HistoryValues] = spelling
+		if _, err := s.Alter("t", keeps, drops); err == nil {
+			t.Errorf("%q is accepted", spelling)
+		}
+	}
+
+	if _, err := s.Alter("t", drops, drops); err != nil {
+		t.Errorf("a topic that already drops values: %v", err)
+	}
+}

@@ -36,6 +36,8 @@ func (s *Schema) checkProtection(topic string, own, old map[string]string) error
 		return errProtectedTable
 	case Tiered(old) && !FollowsSource(old) && s.keepsFewerRows(topic, own, old):
 		return fmt.Errorf("this retention or cleanup policy deletes history from the table, and %w", ErrProtected)
+	case own[HistoryValues] == DropValues && old[HistoryValues] != DropValues:
+		return fmt.Errorf("%s=%s deletes raw values for good, and %w", HistoryValues, DropValues, ErrProtected)
 	}
 	return nil
 }

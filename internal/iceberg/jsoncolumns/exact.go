@@ -104,7 +104,7 @@ func (s *Shredder) holdsDecoded(p *part) bool {
 
 func (s *Shredder) holdsField(b *columnBinding, from *datafile.Cell) bool {
 	if b.coerced && from.Valid {
-		return b.from.Plain() && s.holdsJSON(b.position, decode.Value{Type: b.from, Cell: from}.AppendJSON(nil))
+		return !b.source.isBranch && b.from.Plain() && s.holdsJSON(b.position, decode.Value{Type: b.from, Cell: from}.AppendJSON(nil))
 	}
 	return b.preserved(from, &s.cells[b.position])
 }
@@ -114,6 +114,11 @@ func (s *Shredder) holdsField(b *columnBinding, from *datafile.Cell) bool {
 func (b *binding) preserved(from, to *datafile.Cell) bool {
 	if !from.Valid || !to.Valid {
 		return from.Valid == to.Valid
+	}
+
+	// A union's branch has a column of its name, so an erasure's filter would not find its fields where records have them.
+	if b.source.isBranch {
+		return false
 	}
 
 	switch b.conversion {

@@ -83,8 +83,9 @@ func TestColumnsHoldRecordsWithSchemasOnlyIfNothingIsLost(t *testing.T) {
 			avroRecord(`{"name":"s","type":"string"},{"name":"at","type":{"type":"long","logicalType":"timestamp-nanos"}},
 				{"name":"m","type":{"type":"map","values":"long"}},{"name":"u","type":["null","long","string"]},
 				{"name":"next","type":["null","R"]}`),
-			datum("a", 1000, 1, "k", 1, 0, 2, "x", 0),
+			datum("a", 1000, 1, "k", 1, 0, 0, 0),
 			[]string{
+				datum("a", 0, 0, 2, "x", 0), // a branch of a union
 				datum("a", 1001, 0, 0, 0), datum("\xff", 0, 0, 0, 0), datum("a", 0, 2, "k", 1, "k", 2, 0, 0, 0),
 				datum("a", 0, 0, 0, 0, 0), datum("a", 0, 0, 0, 1, "b", 0, 0, 0, 0),
 			},

@@ -31,7 +31,7 @@ func persistence(f Facts, _ Use) []Finding {
 	case fsync == "everysec":
 		found.Seen = "append-only file, appendfsync everysec: a crash or power cut loses at most two seconds"
 	case fsync == "always":
-		found.Seen = "append-only file, appendfsync always: neither a crash nor a power cut loses anything"
+		found.Seen = "append-only file, appendfsync always: with aof-load-truncated no, a crash or power cut loses nothing"
 	default:
 		found.Seen = "append-only file"
 	}

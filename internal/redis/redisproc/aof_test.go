@@ -59,14 +59,15 @@ var (
 func TestDamagedEndIsCutOffAndKept(t *testing.T) {
 	nested := command("SET", "k", "a record with "+set+set)
 	for name, end := range map[string]string{
-		"none":                     "",
-		"zeros":                    zeros(3 * scanBuffer),
-		"a cut command":            set[:20],
-		"zeros in the last value":  set[:len(set)-5] + zeros(5),
-		"an unfinished MULTI":      command("MULTI") + set + set,
-		"a MULTI and zeros":        command("MULTI") + set + zeros(100),
-		"another file's data":      "\xff\xfe old data\r\n*x\r\n",
-		"a record that looks like": nested[:len(nested)-4] + zeros(50),
+		"none":                      "",
+		"zeros":                     zeros(3 * scanBuffer),
+		"a cut command":             set[:20],
+		"zeros in the last value":   set[:len(set)-5] + zeros(5),
+		"an unfinished MULTI":       command("MULTI") + set + set,
+		"a MULTI and a cut command": command("MULTI") + set + set[:11],
+		"a MULTI and zeros":         command("MULTI") + set + zeros(100),
+		"another file's data":       "\xff\xfe old data\r\n*x\r\n",
+		"a record that looks like":  nested[:len(nested)-4] + zeros(50),
 	} {
 		dir := t.TempDir()
 		path := writeAOF(t, dir, set, intact+end)[1]

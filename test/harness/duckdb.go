@@ -17,3 +17,13 @@ func DuckDB(t testing.TB) []string {
 	home := filepath.Join(install(t, "readers", "cli"), "cli")
 	return []string{"HOME=" + home, "PATH=" + filepath.Join(home, "bin") + string(os.PathListSeparator) + os.Getenv("PATH")}
 }
+
+// InstalledDuckDB returns a value for korvet.sql.duckdb-dir, which the test must not change. With -short it skips the
+// test.
+func InstalledDuckDB(t testing.TB) string {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("needs DuckDB")
+	}
+	return filepath.Join(install(t, "readers", "cli"), "duckdb")
+}

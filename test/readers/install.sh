@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # install.sh engines|cli|data|serializers|spark|trino|rest|debezium: brings the engines that the tests of this folder run, in the versions pinned beside it, and prints the folder they are
 # in as the last line: python/ is a virtual environment, jars/ what Spark loads, trino/ a Trino server, rest/ a REST catalog,
-# debezium/ its engine, postgres a link to PostgreSQL's programs, cli/ a home folder with DuckDB's shell in bin/.
+# debezium/ its engine, postgres a link to PostgreSQL's programs, cli/ a home folder with DuckDB's shell in bin/,
+# duckdb/ a value for korvet.sql.duckdb-dir.
 # Nothing is done when they are there already. The folder is ${KORVET_TEST_CACHE:-${XDG_CACHE_HOME:-~/.cache}/korvet-test}/readers-<hash of the pins>.
 # Programs that the system lacks (python3-venv, java, maven) are installed by apt-get where that is possible.
 set -euo pipefail
@@ -49,6 +50,15 @@ install_cli() {
   echo "SET autoinstall_known_extensions = false; SET custom_extension_repository = '$dir/cli/none';" >"$dir/cli/.duckdbrc"
 }
 
+# The same files, in the layout of `korvet duckdb install`.
+copy_cli() {
+  local folder
+  folder=$dir/duckdb/$("$dir/cli/bin/duckdb" -init /dev/null -list -noheader -c "SELECT version()[2:] || '-' || platform FROM pragma_platform()")
+  rm -rf "$folder"
+  mkdir -p "$folder"
+  cp -RL "$dir/cli/bin/duckdb" "$dir/cli/.duckdb/extensions" "$folder"
+}
+
 install_jars() {
   need mvn maven
   rm -rf "$dir/jars"
@@ -93,7 +103,11 @@ if command -v flock >/dev/null; then flock 9; fi # two test runs at once: the se
 once engines install_engines
 case ${1:-} in
   engines) ;;
-  cli) once "cli-$(sha256sum < "$here/python/cli.txt" | cut -c1-12)" install_cli ;;
+  cli)
+    pin=$(sha256sum < "$here/python/cli.txt" | cut -c1-12)
+    once "cli-$pin" install_cli
+    once "duckdb-$pin" copy_cli
+    ;;
   data) once "data-$(sha256sum < "$here/python/data.txt" | cut -c1-12)" install_data ;;
   serializers) once "serializers-$(sha256sum < "$here/python/serializers.txt" | cut -c1-12)" pip_install serializers.txt ;;
   debezium)

@@ -20,6 +20,7 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
 	"github.com/korvet-io/korvet/internal/storage/remote"
+	"github.com/korvet-io/korvet/internal/web/endpoint"
 	"github.com/korvet-io/korvet/internal/web/tablefiles"
 )
 
@@ -99,7 +100,7 @@ func (c *Catalog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // authenticated checks the bearer token. If none is configured the header is ignored, because some clients then send
 // "Bearer None".
 func (c *Catalog) authenticated(r *http.Request) bool {
-	if c.settings.Token == "" {
+	if c.settings.Token == "" || endpoint.IsQuery(r.Context()) {
 		return true
 	}
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")

@@ -64,9 +64,12 @@ func secretKey(key []byte, keyID string, login Login) string {
 // Vend returns the properties with which an engine reads one table. r is the catalog request that has loaded it, whose
 // caller must have the right to read the topic. Errors other than ErrNotAdmitted are temporary.
 func (s *Server) Vend(r *http.Request, table metadata.Table) (map[string]string, error) {
-	if err := s.settings.Admit(r); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrNotAdmitted, err)
+	if !endpoint.IsQuery(r.Context()) {
+		if err := s.settings.Admit(r); err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrNotAdmitted, err)
+		}
 	}
+
 	principal := security.CallerFrom(r.Context()).Principal
 	login, err := s.settings.Login(principal)
 	if err != nil {
@@ -100,7 +103,7 @@ func (s *Server) Vend(r *http.Request, table metadata.Table) (map[string]string,
 // authenticate returns the grant whose credentials have signed a request. It causes no Redis command.
 func (s *Server) authenticate(r *http.Request) (g grant, _ error) {
 	hasCertificate := r.TLS != nil && len(r.TLS.VerifiedChains) > 0
-	if s.settings.RequireCertificate && !hasCertificate {
+	if s.settings.RequireCertificate && !hasCertificate && !endpoint.IsQuery(r.Context()) {
 		return g, denied("a client certificate is required")
 	}
 	signed, ok := parseSignature(r.Header)

@@ -1,0 +1,119 @@
+// Package install downloads the tested version of DuckDB's shell and its extensions into a folder, and finds them there.
+package install
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/redis/redisproc"
+	"github.com/korvet-io/korvet/internal/shellword"
+)
+
+const (
+	// Version is the version of DuckDB that korvet is tested with.
+	Version = "1.5.5"
+	// SystemDir is the folder for all users. A service can read it inside systemd's sandbox.
+	SystemDir = "/usr/local/lib/korvet/duckdb"
+
+	// firstLoginUID is the lowest user id that Linux distributions give to people.
+	firstLoginUID = 1000
+)
+
+// extensions are those that DuckDB needs to read the tables.
+var extensions = []string{"avro", "httpfs", "iceberg"}
+
+// ErrNotInstalled is wrapped by the errors of Find.
+var ErrNotInstalled = errors.New("DuckDB " + Version + " is not installed")
+
+// Installation has two absolute paths in one folder.
+type Installation struct {
+	Program    string // the shell
+	Extensions string // the value for DuckDB's extension_directory
+}
+
+// Find returns the installation in dir. If dir is empty, it looks in the user's data folder and then in SystemDir. It
+// starts no process, and its error says which command to run.
+func Find(dir string) (Installation, error) {
+	dirs := []string{dir}
+	if dir == "" {
+		dirs = defaultDirs()
+	}
+
+	var obstacle string
+	for _, candidate := range dirs {
+		found, err := findIn(candidate)
+		if err == nil {
+			return found, nil
+		}
+		if !errors.Is(err, fs.ErrNotExist) {
+			obstacle = " (" + err.Error() + ")"
+		}
+	}
+	return Installation{}, fmt.Errorf("%w%s: run `%s`", ErrNotInstalled, obstacle, command(dir, os.Geteuid()))
+}
+
+func findIn(dir string) (Installation, error) {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return Installation{}, err
+	}
+
+	found := at(filepath.Join(dir, folderName()))
+	files := []string{found.Program}
+	for _, name := range extensions {
+		files = append(files, found.extension(name))
+	}
+	for _, file := range files {
+		if _, err := os.Stat(file); err != nil {
+			return Installation{}, err
+		}
+	}
+	return found, nil
+}
+
+func defaultDirs() []string {
+	own, err := redisproc.DefaultDir("duckdb")
+	if err != nil {
+		return []string{SystemDir}
+	}
+	return []string{own, SystemDir}
+}
+
+// command returns what a person must run so that this process, which runs as uid, finds DuckDB in dir.
+func command(dir string, uid int) string {
+	text := "korvet duckdb install"
+	isService := runtime.GOOS == "linux" && uid > 0 && uid < firstLoginUID
+	if isService {
+		text = "sudo " + text
+	}
+	if dir == "" {
+		return text
+	}
+
+	if absolute, err := filepath.Abs(dir); err == nil {
+		dir = absolute
+	}
+	return text + " --dir " + shellword.Quote(dir)
+}
+
+// platform returns DuckDB's name for this system.
+func platform() string {
+	return strings.Replace(runtime.GOOS, "darwin", "osx", 1) + "_" + runtime.GOARCH
+}
+
+// folderName lets several releases of korvet, and machines that share a home folder, use one directory.
+func folderName() string { return Version + "-" + platform() }
+
+func at(folder string) Installation {
+	return Installation{Program: filepath.Join(folder, "duckdb"), Extensions: filepath.Join(folder, "extensions")}
+}
+
+// extension returns the path at which DuckDB looks for an extension.
+func (i Installation) extension(name string) string {
+	return filepath.Join(i.Extensions, "v"+Version, platform(), name+".duckdb_extension")
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/korvet-io/korvet/internal/backend"
 	"github.com/korvet-io/korvet/internal/health/inspect"
 	"github.com/korvet-io/korvet/internal/kafka/relay"
+	"github.com/korvet-io/korvet/internal/query/confine"
 	"github.com/korvet-io/korvet/internal/redis/mailbox"
 	"github.com/korvet-io/korvet/internal/web"
 	"github.com/korvet-io/korvet/internal/web/console"
@@ -33,6 +34,7 @@ func (h *httpService) consoleRoutes(auth *web.Auth) func(*http.ServeMux) {
 		Catalog: c.Storage.Remote.Catalog.Enabled, CatalogToken: c.Storage.Remote.Catalog.Token != "",
 		MaxReads: max(2, int(c.Memory.Budget/budgetPerConsoleRead)), Access: h.access, Cluster: h.console.Load,
 		Log: h.log.With(componentKey, "server"), Registry: c.SchemaRegistry.Enabled,
+		SQL: h.queries, RefuseSQL: func(isLocal bool) error { return refuseSQL(c, confine.Check(), isLocal) },
 	}
 	for _, l := range h.ports.kafka {
 		o.Hosts = append(o.Hosts, l.AdvertisedHost)
@@ -96,6 +98,10 @@ func (h *httpService) runConsole(ctx context.Context, p *parts) {
 			}
 			return peers.Call(ctx, broker, brokerStatusTimeout, topic)
 		},
+	})
+	h.running.Go(func() {
+		<-ctx.Done()
+		h.queries.Close()
 	})
 	h.running.Go(func() {
 		// a single broker reads no mailbox

@@ -56,9 +56,7 @@ type memoryManager struct {
 // adjust runs after each garbage collection, when the live data is known. Whatever needs memory causes one, so the
 // cache need not know its other users.
 func (m *memoryManager) adjust() {
-	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
-	metrics.Read(samples)
-	live := int64(samples[0].Value.Uint64() + samples[1].Value.Uint64())
+	live := liveMemory()
 	if p := m.current(); p != nil && m.cfg.Memory.CacheBorrows {
 		usage := p.logs.CacheUsage()
 		share := int64(m.cfg.Broker.TailCacheBytes)
@@ -76,6 +74,13 @@ func (m *memoryManager) adjust() {
 		m.log.Warn("memory in use exceeds korvet.memory-budget: raise it, or reduce partitions, "+
 			"groups or connections", "bytes", live, "budget", m.budget)
 	}
+}
+
+// liveMemory returns the bytes of the stacks, and of the heap that the last garbage collection has kept.
+func liveMemory() int64 {
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
+	metrics.Read(samples)
+	return int64(samples[0].Value.Uint64() + samples[1].Value.Uint64())
 }
 
 // idleMemory returns how much live data can be added to taken before runtimeLimit would rise.

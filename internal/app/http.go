@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/korvet-io/korvet/internal/health/container"
+	"github.com/korvet-io/korvet/internal/query/engine"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
 	"github.com/korvet-io/korvet/internal/web"
@@ -22,8 +23,9 @@ type httpService struct {
 	current func() *parts // returns nil until Redis was reached
 
 	server       *web.Server
-	catalogGuard *catalogGuard                   // nil unless a standalone worker serves the catalog without a login
-	files        *tablefiles.Server              // nil without a catalog
+	catalogGuard *catalogGuard      // nil unless a standalone worker serves the catalog without a login
+	files        *tablefiles.Server // nil without a catalog
+	queries      *engine.Engine
 	console      atomic.Pointer[console.Cluster] // nil until Redis was reached
 }
 
@@ -59,10 +61,12 @@ func (h *httpService) open(a *authentication) {
 	o := web.Options{
 		NotReady: h.withProgress(h.health.notReady), Notes: h.health.notes,
 		Metrics: h.metrics.Handler(), Profiles: h.cfg.HTTP.Pprof,
-		Access: h.access, Auth: auth, Console: h.consoleRoutes(auth),
+		Access: h.access, Auth: auth,
 		Identify: h.health.identify, Registry: h.schemaAPI(),
 	}
 	h.addCatalog(&o, a)
+	h.queries = h.newQueryEngine(&o)
+	o.Console = h.consoleRoutes(auth)
 	h.server.Open(o)
 }
 

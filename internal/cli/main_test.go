@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/query/confine"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 )
 
@@ -30,6 +31,7 @@ const patience = 3 * time.Minute
 const stopTimeout = time.Minute
 
 func TestMain(m *testing.M) {
+	confine.Enter()
 	if os.Getenv(asKorvet) != "" {
 		os.Exit(Run(os.Args[1:], os.Environ(), os.Stdin, os.Stdout, os.Stderr))
 	}

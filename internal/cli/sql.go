@@ -161,7 +161,7 @@ func (f *sqlFlags) runSession(ctx context.Context, e *env, session duckdb.Sessio
 	if err != nil {
 		return usageError{err}
 	}
-	session.Program, err = duckdb.Find()
+	session.Installation, err = duckdb.Find("")
 	if err != nil {
 		return err
 	}

@@ -27,6 +27,7 @@ type Config struct {
 	ACL          ACL
 	HTTP         HTTP
 	Console      Console
+	SQL          SQL
 	Login        Login
 	Log          Log
 	Metrics      Metrics

@@ -53,7 +53,7 @@ func (c *Config) ChildMemory(machine int64) int64 {
 		return int64(c.Redis.ChildMaxMemory)
 	}
 
-	broker := min(int64(c.MemoryTotal()), limit/4*3) // A share that was set to "unlimited" must leave something.
+	broker := min(c.brokerMemory(), limit/4*3) // A share that was set to "unlimited" must leave something.
 	rest := limit - broker - processOverhead
 	most := limit
 	if c.IsPeer() {
@@ -68,7 +68,7 @@ func (c *Config) ChildMemory(machine int64) int64 {
 // MemoryWarning says why the settings cannot fit into the available memory, or returns "".
 func (c *Config) MemoryWarning(hasChild bool) string {
 	size := func(n int64) string { return formatBytes(wholeMB(n)) }
-	needed := int64(c.MemoryTotal())
+	needed := c.brokerMemory()
 	parts := fmt.Sprintf("%s for the broker (%s)", size(needed), memoryBudgetName)
 
 	if hasChild {

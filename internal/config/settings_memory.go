@@ -47,6 +47,9 @@ var memoryShares = map[string]int64{
 	"korvet.storage.remote.catalog.compare-bytes":                64 << 30,
 	"korvet.storage.shared.cache-bytes":                          1 << 40,
 	"korvet.storage.worker.compaction.memory-bytes":              1 << 40,
+	sqlMemoryName:     1 << 40,
+	sqlResultName:     64 << 20,
+	sqlConcurrentName: 4,
 }
 
 // divideMemory scales every share that was not set explicitly from the default budget to the chosen one.
@@ -68,7 +71,7 @@ func (c *Config) divideMemory(chosen map[string]entry, values *Values) {
 		}
 		field := find(name).field(c)
 		n, format := number(deref(field))
-		text := format(min(scale(n), largest))
+		text := format(min(max(scale(n), 1), largest))
 		_ = assign(field, text) // a formatted value always parses
 		values.put(Value{Name: name, Text: text, Origin: "from " + memoryBudgetName})
 	}

@@ -47,6 +47,7 @@ type Metrics struct {
 	shares       shares
 	transactions transactions
 	access       access
+	querySeconds *prometheus.HistogramVec
 	validated    *prometheus.CounterVec
 	worker       worker
 	compaction   compaction
@@ -129,6 +130,7 @@ func New(o Options) *Metrics {
 	m.archive = newArchive(m, o.MaxTopics)
 	m.upkeep = newUpkeep(m)
 	m.live = newLive(m)
+	m.querySeconds = newQuerySeconds(m)
 	m.topics = newTopicSeries(m, o.MaxTopics, o.Topics)
 	if o.Partitions != nil {
 		m.addPartitions(o)

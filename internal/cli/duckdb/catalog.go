@@ -17,7 +17,6 @@ import (
 )
 
 const (
-	liveSuffix = "_live"
 	// lookupTimeout and maxResponse bound the request for the namespaces.
 	lookupTimeout = 30 * time.Second
 	maxResponse   = 1 << 20
@@ -87,8 +86,8 @@ func (c *Catalog) Namespace(ctx context.Context) (name string, live bool, err er
 		return "", false, fmt.Errorf("open catalog %s: %w", c.URL.Redacted(), err)
 	}
 	for _, name := range names {
-		if slices.Contains(names, name+liveSuffix) {
-			return name + liveSuffix, true, nil
+		if slices.Contains(names, name+endpoint.LiveSuffix) {
+			return name + endpoint.LiveSuffix, true, nil
 		}
 	}
 	return names[0], false, nil

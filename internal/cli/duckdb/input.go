@@ -12,6 +12,9 @@ import (
 	"github.com/korvet-io/korvet/internal/cli/textfile"
 )
 
+// betweenFiles ends the last statement of a file, which may end in a comment or without a semicolon.
+const betweenFiles = "\n;\n"
+
 // Prompts reports whether a person types the statements into DuckDB.
 func (s *Session) Prompts() bool { return s.Query == "" && len(s.Files) == 0 && s.InIsTerminal }
 
@@ -47,8 +50,8 @@ func (s *Session) sendScripts(out io.Writer, sent *transcript) error {
 	}
 
 	for i, file := range s.Files {
-		if i > 0 { // The previous file may end in a comment, or without a semicolon.
-			if _, err := io.WriteString(io.MultiWriter(sent, out), "\n;\n"); err != nil {
+		if i > 0 {
+			if _, err := io.WriteString(io.MultiWriter(sent, out), betweenFiles); err != nil {
 				return err
 			}
 		}

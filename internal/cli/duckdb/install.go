@@ -8,13 +8,13 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/query/install"
 )
 
 const (
-	// testedVersion is the one that test/readers installs.
-	testedVersion = "1.5.5"
-	installAdvice = "install the tested version, " + testedVersion + ", with 'pipx install --force duckdb-cli==" +
-		testedVersion + "' or from https://duckdb.org/install"
+	installAdvice = "install the tested version, " + install.Version + ", with 'pipx install --force duckdb-cli==" +
+		install.Version + "' or from https://duckdb.org/install"
 
 	inspectTimeout = 10 * time.Second
 	// inspectQuery prints one line, which inspected finds among whatever ~/.duckdbrc prints.
@@ -25,13 +25,13 @@ const (
 
 var inspected = regexp.MustCompile(`(?m)^korvet: (v\S+) (\w+)([a-z ]*)$`)
 
-// Find returns the path of the duckdb program. Its error says how to get one.
-func Find() (string, error) {
+// Find returns the duckdb in PATH, which has its own extensions, or else the result of install.Find.
+func Find(dir string) (install.Installation, error) {
 	path, err := exec.LookPath("duckdb")
 	if errors.Is(err, exec.ErrNotFound) {
-		return "", errors.New("found no duckdb in PATH: " + installAdvice)
+		return install.Find(dir)
 	}
-	return path, err
+	return install.Installation{Program: path}, err
 }
 
 // adviseOnInstallation says what to install after DuckDB has failed to attach the catalog. Looking only then keeps a
@@ -56,7 +56,7 @@ func (s *Session) adviseOnInstallation() {
 				`duckdb -c "INSTALL './%[3]s'"`, version, platform, name+".duckdb_extension.gz"))
 		}
 	}
-	if version != "v"+testedVersion {
+	if version != "v"+install.Version {
 		s.Warn("this is DuckDB " + version + "; if it keeps failing, " + installAdvice)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
 // The proxy's login reaches DuckDB in its environment, like the relay's token.
@@ -44,5 +46,5 @@ func (s *Session) proxySettings() (vars []string, statements string) {
 	password, _ := proxy.User.Password()
 	vars = append(vars, proxyUserVariable+"="+proxy.User.Username(), proxyPasswordVariable+"="+password)
 	return vars, fmt.Sprintf("SET http_proxy_username = getenv(%s); SET http_proxy_password = getenv(%s); ",
-		literal(proxyUserVariable), literal(proxyPasswordVariable))
+		sqltext.Literal(proxyUserVariable), sqltext.Literal(proxyPasswordVariable))
 }

@@ -1,15 +1,11 @@
 package duckdb
 
-import "github.com/korvet-io/korvet/internal/cli/sqltext"
-
-// utf8InHex matches the hex digits of valid UTF-8 (RFC 3629, section 4). DuckDB 1.5 has no other safe test: 1.5.0 cannot
-// bind try(decode(b)) within a list comprehension, and decode(b, 'replace') overwrites b.
-const utf8InHex = `([0-7].|(C[2-9A-F]|D.|E0[AB].|ED[89].|(E[1-9A-CEF]|F0[9AB].|F[1-3][89AB].|F48.)[89AB].)[89AB].)*`
+import "github.com/korvet-io/korvet/internal/query/sqltext"
 
 // textMacros defines korvet_text, which decodes a BLOB or the values of headers, and returns other types as they are.
 // A BLOB keeps DuckDB's \xNN notation unless it is UTF-8 that is harmless in a terminal.
 const textMacros = `CREATE OR REPLACE TEMP MACRO korvet_blob_text(b) AS ` +
-	`CASE WHEN NOT regexp_full_match(hex(b), '` + utf8InHex + `') THEN b::VARCHAR WHEN NOT regexp_matches(decode(b), ` +
+	`CASE WHEN NOT regexp_full_match(hex(b), '` + sqltext.UTF8InHex + `') THEN b::VARCHAR WHEN NOT regexp_matches(decode(b), ` +
 	`'[^\P{Cc}\t\r\n]|\r([^\n]|$)|[\x{61c}\x{200e}\x{200f}\x{2028}-\x{202e}\x{2066}-\x{2069}]') ` +
 	`THEN decode(b) ELSE b::VARCHAR END; ` +
 	`CREATE OR REPLACE TEMP MACRO korvet_text(x BLOB) AS korvet_blob_text(x), ` +

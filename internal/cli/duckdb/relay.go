@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/korvet-io/korvet/internal/query/hints"
 	"github.com/korvet-io/korvet/internal/web/endpoint"
 )
 
@@ -28,7 +29,7 @@ type relay struct {
 	server     *http.Server
 	warn       func(string)
 	explain    func(table string) string
-	tables     *tableWarner
+	tables     *hints.Tables
 	used       atomic.Bool // DuckDB has sent a request to the catalog
 
 	mu        sync.Mutex      // serializes the calls of warn
@@ -38,7 +39,7 @@ type relay struct {
 
 // startRelay calls warn with the cause of each response that DuckDB reports only by its status, and with what
 // explain says about a missing table and tables says about a loaded one.
-func startRelay(c *Catalog, warn func(string), explain func(table string) string, tables *tableWarner) (*relay, error) {
+func startRelay(c *Catalog, warn func(string), explain func(table string) string, tables *hints.Tables) (*relay, error) {
 	listener, err := net.Listen("tcp", net.JoinHostPort(loopback, "0"))
 	if err != nil {
 		return nil, fmt.Errorf("listen for DuckDB: %w", err)
@@ -119,7 +120,7 @@ func (r *relay) reportLoadedTable(response *http.Response) error {
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, warning := range r.tables.warnings(path.Base(response.Request.URL.Path), body) {
+	for _, warning := range r.tables.Warnings(path.Base(response.Request.URL.Path), body) {
 		r.warn(warning)
 	}
 	return nil

@@ -12,6 +12,9 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"github.com/korvet-io/korvet/internal/query/hints"
+	"github.com/korvet-io/korvet/internal/query/install"
 )
 
 // Format is DuckDB's option for a format of results. The zero value leaves the choice to DuckDB.
@@ -30,7 +33,8 @@ const exitPatience = 5 * time.Second
 
 // Session is one run of DuckDB.
 type Session struct {
-	Program   string
+	install.Installation // see Find
+
 	Catalog   *Catalog
 	Namespace string // selected at the start
 	Query     string // empty: statements come from Files, or else from In
@@ -51,7 +55,7 @@ type Session struct {
 // Run returns DuckDB's exit status, which is 128 plus the number of a signal that killed it.
 func (s *Session) Run() (status int, _ error) {
 	sent := &transcript{text: []byte(s.Query), partial: s.Prompts()}
-	relay, err := startRelay(s.Catalog, s.Warn, s.Explain, &tableWarner{statements: sent})
+	relay, err := startRelay(s.Catalog, s.Warn, s.Explain, &hints.Tables{Script: sent.script})
 	if err != nil {
 		return 0, err
 	}
@@ -106,7 +110,7 @@ func (s *Session) runCommand(cmd *exec.Cmd, relay *relay, sent *transcript) (int
 	switch {
 	case len(unreadable) > 0:
 		return 0, <-unreadable
-	case status == 1 && !relay.used.Load():
+	case status == 1 && !relay.used.Load() && s.Extensions == "":
 		s.adviseOnInstallation()
 	case status != 0:
 		s.adviseOnQuotes(printed.text, sent)

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/korvet-io/korvet/internal/query/install"
 )
 
 const secret = "the-users-password"
@@ -139,8 +141,8 @@ func TestAProxysLoginStaysOutOfTheArguments(t *testing.T) {
 
 func TestTheAdvisedVersionIsTheTestedOne(t *testing.T) {
 	pinned, err := os.ReadFile("../../../test/readers/python/cli.txt")
-	if err != nil || !strings.Contains(string(pinned), "duckdb-cli=="+testedVersion+"\n") {
-		t.Errorf("the tests do not install DuckDB %s: %s%v", testedVersion, pinned, err)
+	if err != nil || !strings.Contains(string(pinned), "duckdb-cli=="+install.Version+"\n") {
+		t.Errorf("the tests do not install DuckDB %s: %s%v", install.Version, pinned, err)
 	}
 }
 

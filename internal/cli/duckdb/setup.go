@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+
+	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
 // tokenVariable passes the relay's token to DuckDB. Other users can read a command line, but not an environment.
@@ -44,16 +46,17 @@ func (s *Session) setup(endpoint string) (string, error) {
 		store += "SET enable_external_file_cache = false; "
 	}
 
-	database := "k"
-	if strings.EqualFold(strings.TrimSuffix(s.Namespace, liveSuffix), database) { // k.events would be ambiguous
-		database = "korvet"
+	var extensions string
+	if s.Extensions != "" {
+		extensions = "SET extension_directory = " + sqltext.Literal(s.Extensions) + "; "
 	}
 
 	// DuckDB prints its warnings among the results, so they are only for a terminal. They are always off during ATTACH,
 	// because DuckDB 2.0 warns that ENDPOINT is now called URI, which 1.5 does not know.
-	return fmt.Sprintf("SET enable_logging = false; INSTALL iceberg; LOAD iceberg; "+
+	return extensions + fmt.Sprintf("SET enable_logging = false; INSTALL iceberg; LOAD iceberg; "+
 		"%sATTACH '' AS %s (TYPE iceberg, ENDPOINT %s, TOKEN getenv(%s)); USE %[2]s.%[5]s; SET enable_logging = %t;",
-		textMacros+store, database, literal(endpoint), literal(tokenVariable), identifier(s.Namespace), s.printsToTerminal()), nil
+		textMacros+store, sqltext.CatalogAlias(s.copiedNamespace()), sqltext.Literal(endpoint), sqltext.Literal(tokenVariable),
+		sqltext.Identifier(s.Namespace), s.printsToTerminal()), nil
 }
 
 // printsToTerminal reports whether DuckDB's output reaches a person as it is.
@@ -72,7 +75,7 @@ func (s *Session) storeSettings() (string, error) {
 		return "", errors.New("AWS_ENDPOINT_URL must be a URL such as https://store:9000")
 	}
 	return fmt.Sprintf("INSTALL httpfs; LOAD httpfs; SET s3_endpoint = %s; SET s3_url_style = 'path'; "+
-		"SET s3_use_ssl = %t; ", literal(u.Host+strings.TrimRight(u.Path, "/")), u.Scheme == "https"), nil
+		"SET s3_use_ssl = %t; ", sqltext.Literal(u.Host+strings.TrimRight(u.Path, "/")), u.Scheme == "https"), nil
 }
 
 func (s *Session) variable(name string) (value string) {
@@ -83,6 +86,3 @@ func (s *Session) variable(name string) (value string) {
 	}
 	return value
 }
-
-func literal(text string) string    { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
-func identifier(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/korvet-io/korvet/internal/query/sqltext"
 	"github.com/korvet-io/korvet/internal/spreadsheet"
 )
 
@@ -16,7 +17,7 @@ func FuzzSheetWriter(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		var out strings.Builder
 		w := &sheetWriter{out: &out}
-		_, _ = io.Copy(w, iotest.OneByteReader(strings.NewReader(literal(textMark+text)+",NULL,-1\n")))
+		_, _ = io.Copy(w, iotest.OneByteReader(strings.NewReader(sqltext.Literal(textMark+text)+",NULL,-1\n")))
 		want := spreadsheet.FileStart + spreadsheet.Row(spreadsheet.Text(text)) + ",,-1\r\n"
 		if out.String() != want {
 			t.Errorf("got %q, want %q", &out, want)

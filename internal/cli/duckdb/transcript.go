@@ -3,7 +3,7 @@ package duckdb
 import (
 	"sync"
 
-	"github.com/korvet-io/korvet/internal/cli/sqltext"
+	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
 // maxScriptBytes bounds the statements that korvet itself reads. DuckDB takes any amount.

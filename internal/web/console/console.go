@@ -17,6 +17,7 @@ import (
 	"github.com/korvet-io/korvet/internal/health/layoutadvice"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
+	"github.com/korvet-io/korvet/internal/query/engine"
 	"github.com/korvet-io/korvet/internal/schema/registry"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
@@ -43,6 +44,10 @@ type Options struct {
 	CatalogToken bool      // it has a shared token
 	Registry     bool      // the schema registry is served
 	MaxReads     int       // reads of records at a time
+
+	SQL *engine.Engine
+	// RefuseSQL returns why the settings allow a user no queries, or nil.
+	RefuseSQL func(isLocal bool) error
 
 	Access  func(context.Context) (acl.Access, error)
 	Cluster func() *Cluster // returns nil until Redis was reached

@@ -11,13 +11,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/korvet-io/korvet/internal/config/redact"
+	"github.com/korvet-io/korvet/internal/query/result"
 	"github.com/korvet-io/korvet/internal/schema/registry"
 	"github.com/korvet-io/korvet/internal/security/acl"
 )
 
 type apiError struct {
-	Code    int    `json:"code"` // the HTTP status
-	Message string `json:"message"`
+	Code     int              `json:"code"` // the HTTP status
+	Message  string           `json:"message"`
+	Position *result.Position `json:"position,omitempty" doc:"The place of the error in a query."`
 }
 
 func (e *apiError) Error() string { return e.Message }
@@ -28,7 +30,7 @@ type errorResponse struct {
 }
 
 func failure(status int, format string, args ...any) error {
-	return &apiError{status, fmt.Sprintf(format, args...)}
+	return &apiError{Code: status, Message: fmt.Sprintf(format, args...)}
 }
 
 func invalid(format string, args ...any) error {
@@ -40,7 +42,7 @@ func describeError(err error) *apiError {
 	if known, ok := errors.AsType[*apiError](err); ok {
 		return known
 	}
-	e := &apiError{http.StatusServiceUnavailable, redact.Text(err.Error())}
+	e := &apiError{Code: http.StatusServiceUnavailable, Message: redact.Text(err.Error())}
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		e.Code = kafkaStatus(code)
 	} else if refusal, ok := errors.AsType[*registry.Error](err); ok {

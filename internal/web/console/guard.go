@@ -38,11 +38,15 @@ func (c *Console) guard(next http.HandlerFunc) http.HandlerFunc {
 
 func isAPI(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, apiPrefix) }
 
+// isLocal reports whether a request comes from the broker's own machine.
+func isLocal(r *http.Request) bool {
+	return security.CallerFrom(r.Context()).Address.IsLoopback() && !endpoint.IsProxied(r)
+}
+
 func (c *Console) refusal(r *http.Request) string {
 	caller := security.CallerFrom(r.Context())
-	proxied := endpoint.IsProxied(r)
 	switch {
-	case c.opt.Auth == nil && !c.opt.AllowRemote && (proxied || !caller.Address.IsLoopback()):
+	case c.opt.Auth == nil && !c.opt.AllowRemote && !isLocal(r):
 		return "without authentication the console serves only the broker's own machine: enable authentication, " +
 			"use a tunnel, or set korvet.console.allow-remote=true"
 	case !c.allowsHost(r.Host):

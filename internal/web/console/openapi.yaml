@@ -40,6 +40,7 @@ components:
       properties:
         code: {type: integer}
         message: {type: string}
+        position: {allOf: [{$ref: '#/components/schemas/ResultPosition'}], description: The place of the error in a query.}
       type: object
     Broker:
       properties:
@@ -179,6 +180,14 @@ components:
         peers: {allOf: [{$ref: '#/components/schemas/DurabilityPeers'}], description: Only in a replicated cluster.}
         primaries: {items: {$ref: '#/components/schemas/DurabilityPrimary'}, type: array}
         survives: {description: One sentence that says which failures the installation survives., type: string}
+      type: object
+    EngineLimits:
+      properties:
+        concurrent: {type: integer}
+        max_bytes: {description: 'Of a result''s rows, as JSON.', format: int64, type: integer}
+        max_rows: {type: integer}
+        memory_bytes: {description: Of all running queries together., format: int64, type: integer}
+        timeout_ms: {format: int64, type: integer}
       type: object
     ErrorResponse:
       properties:
@@ -621,6 +630,25 @@ components:
         executed: {type: boolean}
         offsets: {items: {$ref: '#/components/schemas/GroupsNewOffset'}, type: array}
       type: object
+    ResultColumn:
+      properties:
+        name: {type: string}
+        type: {description: DuckDB's name for the type., type: string}
+      type: object
+    ResultPosition:
+      properties:
+        column: {description: From 1., type: integer}
+        line: {description: From 1., type: integer}
+        offset: {description: 'In Unicode code points, from 0.', type: integer}
+      type: object
+    ResultTable:
+      properties:
+        columns: {items: {$ref: '#/components/schemas/ResultColumn'}, type: array}
+        elapsed_ms: {format: int64, type: integer}
+        rows: {description: A value for each column. Decimals and integers above 32 bits are strings., items: {items: {}, type: array}, type: array}
+        truncated: {description: A limit has cut the result off. A warning says which., type: boolean}
+        warnings: {items: {type: string}, type: array}
+      type: object
     ResumeRequest:
       properties:
         at: {type: string}
@@ -670,6 +698,19 @@ components:
       properties:
         code: {type: string}
         engine: {type: string}
+      type: object
+    SqlRequest:
+      properties:
+        format: {description: 'json (the default), csv, or spreadsheet for CSV without formulas.', type: string}
+        max_rows: {description: Lowers the broker's limit on rows., nullable: true, type: integer}
+        query: {description: One query in DuckDB's SQL., type: string}
+      type: object
+    SqlStatus:
+      properties:
+        enabled: {type: boolean}
+        limits: {$ref: '#/components/schemas/EngineLimits'}
+        namespace: {description: 'Of the live tables, which a query names without it.', type: string}
+        reason: {description: Why the caller cannot run queries., type: string}
       type: object
     SubjectDetail:
       properties:
@@ -1144,6 +1185,25 @@ paths:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/SettingsPreview'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
       summary: How topic settings would be read, and the records they would delete
+  /sql:
+    get:
+      operationId: getSQL
+      parameters: []
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/SqlStatus'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Whether the caller can run queries, and their limits
+    post:
+      operationId: runSQL
+      parameters: []
+      requestBody:
+        content: {application/json: {schema: {$ref: '#/components/schemas/SqlRequest'}}}
+        description: At most 2.0 MiB.
+        required: true
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/ResultTable'}}, text/csv: {schema: {type: string}}}, description: The result., headers: {Korvet-Truncated: {description: 'With CSV: whether it is cut off.', schema: {type: boolean}}, Korvet-Warning: {description: 'With CSV: one for each warning.', schema: {type: string}}}}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Run one read-only query on the tables; closing the connection stops it
   /subjects:
     get:
       operationId: listSubjects

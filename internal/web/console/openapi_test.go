@@ -2,6 +2,7 @@ package console
 
 import (
 	"bytes"
+	"encoding/json"
 	"flag"
 	"os"
 	"reflect"
@@ -20,6 +21,10 @@ type object = map[string]any
 type schemas map[string]object
 
 func (s schemas) of(t reflect.Type) object {
+	if t == reflect.TypeFor[json.RawMessage]() { // a row of a query's result
+		return object{"type": "array", "items": object{}}
+	}
+
 	switch t.Kind() {
 	case reflect.Pointer:
 		schema := s.of(t.Elem())
@@ -81,6 +86,12 @@ func (s schemas) operation(r route) object {
 	switch r.media {
 	case mediaLines:
 		result = s.content("One object on each line.", "x-ndjson", r.result)
+	case mediaResult:
+		result["content"].(object)[r.media] = object{"schema": object{"type": "string"}}
+		result["headers"] = object{
+			"Korvet-Truncated": object{"description": "With CSV: whether it is cut off.", "schema": object{"type": "boolean"}},
+			"Korvet-Warning":   object{"description": "With CSV: one for each warning.", "schema": object{"type": "string"}},
+		}
 	case mediaBytes:
 		result["content"] = object{r.media: object{"schema": object{"type": "string", "format": "binary"}}}
 	}

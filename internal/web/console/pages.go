@@ -142,7 +142,7 @@ func (c *Console) serveUnknown(w http.ResponseWriter, r *http.Request) {
 func (c *Console) serveNotFound(w http.ResponseWriter, r *http.Request) {
 	v := c.newView(r, "error", "")
 	v.Title = "Page not found"
-	v.Data = &apiError{http.StatusNotFound, "there is no page at " + r.URL.Path}
+	v.Data = &apiError{Code: http.StatusNotFound, Message: "there is no page at " + r.URL.Path}
 	v.access, _ = c.opt.Access(r.Context()) // it only selects the links
 	c.render(w, http.StatusNotFound, v)
 }

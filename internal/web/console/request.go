@@ -53,7 +53,7 @@ type request struct {
 }
 
 func (c *Console) run(w http.ResponseWriter, r *http.Request, op operation) (result any, err error) {
-	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+	ctx, cancel := op.withTimeout(r.Context())
 	defer cancel()
 	q := &request{Cluster: c.opt.Cluster(), opt: &c.opt, ctx: ctx, w: w, http: r, query: r.URL.Query(),
 		surveys: &c.surveys}
@@ -94,6 +94,13 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, op operation) (res
 	return result, q.explain(err)
 }
 
+func (op operation) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	if op.media == mediaResult {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, requestTimeout)
+}
+
 func clientOptions() []kgo.Opt {
 	return append(kafkaadmin.LargeFrames(),
 		kgo.ClientID("korvet-console"), kgo.RequestRetries(4), kgo.MetadataMinAge(250*time.Millisecond),
@@ -104,9 +111,13 @@ func clientOptions() []kgo.Opt {
 // semaphores returns the limits that apply to a request. Tails have a lower one, so that they cannot block all
 // searches.
 func (c *Console) semaphores(q *request, op operation) []chan struct{} {
-	if op.media == "" {
+	follow, _ := strconv.ParseBool(q.query.Get("follow"))
+	switch {
+	case op.media == "":
 		return []chan struct{}{c.operations}
-	} else if follow, _ := strconv.ParseBool(q.query.Get("follow")); follow {
+	case op.media == mediaResult:
+		return nil
+	case follow:
 		return []chan struct{}{c.tails, c.reads}
 	}
 	return []chan struct{}{c.reads}

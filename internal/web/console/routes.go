@@ -27,6 +27,8 @@ type operation struct {
 const (
 	mediaLines = "application/x-ndjson" // one result on each line
 	mediaBytes = "application/octet-stream"
+	// mediaResult is for the result of a query, which is JSON or CSV. The engine limits the time and number of queries.
+	mediaResult = "text/csv"
 )
 
 func streaming[R any](media string, f func(*request) error) operation {
@@ -58,7 +60,7 @@ func routes() []route {
 	read := streaming[messageEvent](mediaLines, readMessages)
 	resume := streaming[messageEvent](mediaLines, resumeMessages)
 	resume.body = reflect.TypeFor[resumeRequest]()
-	return append([]route{
+	return slices.Concat([]route{
 		{"POST", "/session", "logIn", "Start a browser's session, whose cookie then authenticates its requests",
 			anonymous(accepting(logIn)), nil},
 		{"DELETE", "/session", "logOut", "End the session", anonymous(returning(logOut)), nil},
@@ -123,7 +125,7 @@ func routes() []route {
 			"Remove a subject's own level, with its other settings", returning(resetCompatibility), subject},
 		{"PUT", "/compatibility", "setGlobalCompatibility", "Set the level of the subjects that have none",
 			accepting(setGlobalCompatibility), nil},
-	}, adminRoutes(list)...)
+	}, sqlRoutes(), adminRoutes(list))
 }
 
 func (c *Console) serveAPI(route route) http.HandlerFunc {

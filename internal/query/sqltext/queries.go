@@ -5,6 +5,14 @@ import (
 	"strings"
 )
 
+// Statements returns the text of each statement and shell command.
+func (s Script) Statements() (texts []string) {
+	for _, tokens := range s.statements {
+		texts = append(texts, s.source[tokens[0].start:tokens[len(tokens)-1].end])
+	}
+	return texts
+}
+
 // WrapQueries returns the script with text before and after each statement that can be a subquery.
 func (s Script) WrapQueries(before, after string) string {
 	var out strings.Builder

@@ -1,4 +1,4 @@
-package duckdb
+package hints
 
 import (
 	"encoding/json"
@@ -11,6 +11,7 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/jsoncolumns"
 	"github.com/korvet-io/korvet/internal/iceberg/notices"
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/query/sqltext"
 )
 
 // tableMetadata is the part of Iceberg's table metadata that warnings follow from.
@@ -36,23 +37,25 @@ func (t *tableMetadata) shadowed() []jsoncolumns.Column {
 	})
 }
 
-// tableWarner finds the reasons why statements may give other results than their author expects, and returns each only
+// Tables finds the reasons why statements may give other results than their author expects, and returns each only
 // once. It is safe for concurrent use.
-type tableWarner struct {
-	statements *transcript
-	given      sync.Map // of warningKey
+type Tables struct {
+	// Script returns the statements so far, and whether they are all that DuckDB runs.
+	Script func() (_ sqltext.Script, complete bool)
+
+	given sync.Map // of warningKey
 }
 
 type warningKey struct{ topic, column, reason string }
 
 // claim reports whether a warning is new, and remembers it.
-func (w *tableWarner) claim(key warningKey) bool {
+func (w *Tables) claim(key warningKey) bool {
 	_, given := w.given.LoadOrStore(key, true)
 	return !given
 }
 
-// warnings takes the catalog's response to the loading of a table.
-func (w *tableWarner) warnings(name string, response []byte) []string {
+// Warnings takes the catalog's response to the loading of a table.
+func (w *Tables) Warnings(name string, response []byte) []string {
 	var loaded struct{ Metadata tableMetadata }
 	if json.Unmarshal(response, &loaded) != nil {
 		return nil // DuckDB reports a malformed response.
@@ -60,11 +63,11 @@ func (w *tableWarner) warnings(name string, response []byte) []string {
 	return append(w.aboutNames(name, &loaded.Metadata), w.aboutValues(name, &loaded.Metadata)...)
 }
 
-func (w *tableWarner) aboutNames(name string, table *tableMetadata) []string {
+func (w *Tables) aboutNames(name string, table *tableMetadata) []string {
 	var used, meant []string
 	for _, c := range table.shadowed() {
 		kafkaName := metadata.TableName(c.Field) // Kafka's columns are spelled like tables: lower case, with underscores.
-		script, complete := w.statements.script()
+		script, complete := w.Script()
 		applies := !complete || (script.Mentions(name) && script.NamesColumn(kafkaName))
 		if !applies {
 			continue
@@ -83,12 +86,12 @@ func (w *tableWarner) aboutNames(name string, table *tableMetadata) []string {
 	return []string{jsoncolumns.ShadowedColumnsAdvice(table.topic(), used, meant)}
 }
 
-func (w *tableWarner) aboutValues(name string, table *tableMetadata) (warnings []string) {
+func (w *Tables) aboutValues(name string, table *tableMetadata) (warnings []string) {
 	var list []notices.Notice
 	_ = json.Unmarshal([]byte(table.Properties[notices.Property]), &list) // Most tables lack the property.
 
 	for _, n := range list {
-		script, complete := w.statements.script()
+		script, complete := w.Script()
 		readsColumn := n.Column == "" || script.NamesColumn(n.Column) || script.ReadsAllColumns()
 		applies := !complete || (script.Mentions(name) && readsColumn)
 		if !applies {

@@ -1,0 +1,46 @@
+package app
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/korvet-io/korvet/internal/config"
+	"github.com/korvet-io/korvet/internal/query/engine"
+	"github.com/korvet-io/korvet/internal/web"
+)
+
+// newQueryEngine returns the engine for the console's queries, which reads through the catalog in o.
+func (h *httpService) newQueryEngine(o *web.Options) *engine.Engine {
+	s := &h.cfg.SQL
+	budget := int64(h.cfg.MemoryTotal())
+	return engine.New(engine.Settings{
+		Limits: engine.Limits{
+			TimeoutMs: s.Timeout.Milliseconds(), MaxRows: s.MaxRows, MaxBytes: int64(s.MaxBytes),
+			MemoryBytes: int64(s.MemoryBytes), Concurrent: s.MaxConcurrent,
+		},
+		DuckDBDir: s.DuckDBDir, Namespace: h.cfg.Namespace, Catalog: o.RemoteCatalog, Files: h.files,
+		// Queries use the half of the budget above Go's usual soft limit, and give way as that limit rises.
+		Taken:   func() int64 { return runtimeLimit(budget, liveMemory()) - runtimeLimit(budget, 0) },
+		Observe: h.metrics.Query, Log: limitRepeats(h.log.With(componentKey, "server")),
+	})
+}
+
+// refuseSQL returns why the settings allow a user of the console no queries, or nil. unconfined is the result of
+// confine.Check, and isLocal says that the user is on the broker's machine.
+func refuseSQL(c *config.Config, unconfined error, isLocal bool) error {
+	remote := &c.Storage.Remote
+	isTrusted := c.SQL.Enabled == "true" || (isLocal && !c.AuthenticatesHTTP())
+	switch {
+	case c.SQL.Enabled == "false":
+		return errors.New("korvet.sql.enabled is false")
+	case remote.Path == "":
+		return errors.New("the broker has no store for tables: set korvet.storage.remote.path")
+	case !remote.Catalog.Enabled:
+		return errors.New("korvet.storage.remote.catalog.enabled is false")
+	case remote.Catalog.ServeFiles == "false" && c.SQL.Enabled != "true":
+		return errors.New("korvet.storage.remote.catalog.serve-files is false: to allow queries anyway, set korvet.sql.enabled=true")
+	case unconfined != nil && !isTrusted:
+		return fmt.Errorf("%w: if you trust the console's users, set korvet.sql.enabled=true", unconfined)
+	}
+	return nil
+}

@@ -1,0 +1,174 @@
+package engine
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"runtime"
+)
+
+// endLine ends the output of each exchange. No row or error can look like it, because those are JSON.
+const endLine = "end"
+
+// errTooLarge means that a statement has printed more than was allowed. The shell has been stopped.
+var errTooLarge = errors.New("DuckDB's output is too large")
+
+// shell is a running DuckDB shell. One goroutine at a time may exchange statements with it, and any may stop it.
+type shell struct {
+	pid    int
+	input  io.Writer
+	output *bufio.Reader // both standard output and standard error
+
+	life   context.Context
+	stop   context.CancelCauseFunc // kills the process; an exchange then fails with the cause
+	exited chan struct{}
+	exit   error // set before exited is closed
+}
+
+// asData returns an expression for a text. The shell reads commands from its input, so users' text never appears there
+// as it is.
+func asData(text string) string { return "decode(unhex('" + hex.EncodeToString([]byte(text)) + "'))" }
+
+func shellArguments() []string { return []string{"-no-init", "-batch", "-list", "-noheader"} }
+
+// startShell starts a command. The shell must be stopped, even if its process has ended.
+func startShell(cmd *exec.Cmd) (*shell, error) {
+	output, printed, err := os.Pipe() // Wait would close a pipe of cmd's own before the last words are read.
+	if err != nil {
+		return nil, err
+	}
+	defer printed.Close()
+	cmd.Stdout, cmd.Stderr = printed, printed
+
+	s := &shell{output: bufio.NewReaderSize(output, 64<<10), exited: make(chan struct{})}
+	started := make(chan error)
+	go s.runProcess(cmd, started)
+	if err := <-started; err != nil {
+		_ = output.Close()
+		return nil, err
+	}
+
+	s.pid = cmd.Process.Pid
+	s.life, s.stop = context.WithCancelCause(context.Background())
+	context.AfterFunc(s.life, func() {
+		_ = cmd.Process.Kill() // It may have ended.
+		_ = output.Close()
+	})
+	return s, nil
+}
+
+// runProcess keeps its thread, because the process is killed when the thread that has started it ends.
+func (s *shell) runProcess(cmd *exec.Cmd, started chan<- error) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	defer close(s.exited)
+
+	input, err := cmd.StdinPipe()
+	if err == nil {
+		s.input = input
+		err = cmd.Start()
+	}
+	started <- err
+	if err == nil {
+		s.exit = cmd.Wait()
+	}
+}
+
+func (s *shell) isRunning() bool {
+	select {
+	case <-s.exited:
+		return false
+	default:
+		return s.life.Err() == nil
+	}
+}
+
+// exchange runs one line of statements, whose rows must be JSON arrays. After an *exception the shell can be used
+// again, and after any other error it has been stopped. With errTooLarge it returns the rows that fit into maxBytes.
+func (s *shell) exchange(statements string, maxBytes int64) (rows []json.RawMessage, failed error) {
+	// If the shell has ended, its output says why.
+	_, _ = io.WriteString(s.input, statements+"\n.print "+endLine+"\n")
+
+	for {
+		line, err := s.readLine(maxBytes)
+		maxBytes -= int64(len(line)) + 1
+
+		var thrown exception
+		switch {
+		case bytes.HasPrefix(line, []byte("{")) && errors.Is(err, errTooLarge):
+			return nil, s.fail(failure(Invalid, "the query has failed with a very long error: %.500s", line))
+		case err != nil:
+			return rows, s.fail(err)
+		case string(line) == endLine:
+			return rows, failed
+		case len(line) == 0:
+		case line[0] == '[' && json.Valid(line):
+			rows = append(rows, line)
+		case json.Unmarshal(line, &thrown) == nil && thrown.Type != "":
+			failed = &thrown
+		default:
+			return nil, s.fail(fmt.Errorf("DuckDB has failed: %.500s", line))
+		}
+	}
+}
+
+// readLine returns a line without its end. With an error it returns the part that it has read.
+func (s *shell) readLine(maxBytes int64) (line []byte, _ error) {
+	for {
+		part, err := s.output.ReadSlice('\n')
+		line = append(line, bytes.TrimSuffix(part, []byte("\n"))...)
+		switch {
+		case int64(len(line)) > maxBytes && string(line) != endLine:
+			return line, errTooLarge
+		case !errors.Is(err, bufio.ErrBufferFull):
+			return line, err
+		}
+	}
+}
+
+// fail stops the shell, and returns the first reason for its end.
+func (s *shell) fail(err error) error {
+	if errors.Is(err, io.EOF) {
+		<-s.exited
+		err = fmt.Errorf("DuckDB has ended unexpectedly (%v): the machine may be out of memory", s.exit)
+	}
+	s.stop(err)
+	return context.Cause(s.life)
+}
+
+// maxAnswerBytes bounds the output of a statement that is not the user's query.
+const maxAnswerBytes = 1 << 20
+
+// ask runs statements whose rows are arrays of one T each.
+func ask[T any](s *shell, statements string) ([]T, error) {
+	rows, err := s.exchange(statements, maxAnswerBytes)
+	if errors.Is(err, errTooLarge) {
+		return nil, failure(Invalid, "the names and types of the result's columns take more than %d MiB", maxAnswerBytes>>20)
+	} else if err != nil {
+		return nil, err
+	}
+
+	answers := make([]T, len(rows))
+	for i, row := range rows {
+		if err := json.Unmarshal(row, &[]any{&answers[i]}); err != nil {
+			return nil, s.fail(fmt.Errorf("read DuckDB's answer: %w", err))
+		}
+	}
+	return answers, nil
+}
+
+// do runs statements that have no rows and must not fail. If they do, it stops the shell.
+func (s *shell) do(action, statements string) error {
+	_, err := s.exchange(statements, maxAnswerBytes)
+	if thrown, ok := errors.AsType[*exception](err); ok {
+		return s.fail(fmt.Errorf("%s: %s", action, thrown.Error())) // It is not wrapped, as the query is not at fault.
+	}
+	return err
+}

@@ -1,0 +1,66 @@
+package result
+
+import (
+	"bufio"
+	"io"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/spreadsheet"
+)
+
+// WriteCSV writes a header and the rows, for programs. A null is an empty cell, and an empty string has quotes.
+func (t *Table) WriteCSV(w io.Writer) error {
+	out := bufio.NewWriter(w) // Flush returns the first error.
+	line := make([]string, len(t.Columns))
+	for i, column := range t.Columns {
+		line[i] = quoteCSV(column.Name)
+	}
+	_, _ = out.WriteString(strings.Join(line, ",") + "\n")
+
+	for row := range t.Cells() {
+		clear(line)
+		for i, cell := range row {
+			if !cell.IsNull() {
+				line[i] = quoteCSV(cell.Text())
+			}
+		}
+		_, _ = out.WriteString(strings.Join(line, ",") + "\n")
+	}
+	return out.Flush()
+}
+
+// quoteCSV differs from encoding/csv, which cannot quote an empty string.
+func quoteCSV(text string) string {
+	if text != "" && !strings.ContainsAny(text, ",\"\r\n") {
+		return text
+	}
+	return `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
+}
+
+// WriteSpreadsheet writes a header and the rows as CSV that is safe to open in a spreadsheet.
+func (t *Table) WriteSpreadsheet(w io.Writer) error {
+	out := bufio.NewWriter(w) // Flush returns the first error.
+	line := make([]spreadsheet.Cell, len(t.Columns))
+	for i, column := range t.Columns {
+		line[i] = spreadsheet.Text(column.Name)
+	}
+	_, _ = out.WriteString(spreadsheet.FileStart + spreadsheet.Row(line...) + spreadsheet.RowEnd)
+
+	for row := range t.Cells() {
+		for i, cell := range row {
+			line[i] = cell.forSpreadsheet()
+		}
+		_, _ = out.WriteString(spreadsheet.Row(line...) + spreadsheet.RowEnd)
+	}
+	return out.Flush()
+}
+
+func (c Cell) forSpreadsheet() spreadsheet.Cell {
+	switch {
+	case c.IsNull():
+		return spreadsheet.Cell{}
+	case c.isString() && !c.IsNumber:
+		return spreadsheet.Text(c.Text())
+	}
+	return spreadsheet.Literal(c.Text())
+}

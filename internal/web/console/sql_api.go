@@ -1,0 +1,157 @@
+package console
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"reflect"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/config/redact"
+	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/query/engine"
+	"github.com/korvet-io/korvet/internal/query/result"
+)
+
+const (
+	// resultTimeout is how long a client may take to receive a result.
+	resultTimeout = time.Minute
+	// maxWarningHeaderBytes keeps a response's headers within the 4 KiB that proxies allow by default.
+	maxWarningHeaderBytes = 2 << 10
+)
+
+type sqlStatus struct {
+	Enabled   bool          `json:"enabled"`
+	Reason    string        `json:"reason,omitempty" doc:"Why the caller cannot run queries."`
+	Namespace string        `json:"namespace" doc:"Of the live tables, which a query names without it."`
+	Limits    engine.Limits `json:"limits"`
+}
+
+type sqlRequest struct {
+	Query   string `json:"query" doc:"One query in DuckDB's SQL."`
+	Format  string `json:"format" doc:"json (the default), csv, or spreadsheet for CSV without formulas."`
+	MaxRows *int   `json:"max_rows" doc:"Lowers the broker's limit on rows."`
+}
+
+func sqlRoutes() []route {
+	run := streaming[result.Table](mediaResult, runSQL)
+	run.body = reflect.TypeFor[sqlRequest]()
+	return []route{
+		{"GET", "/sql", "getSQL", "Whether the caller can run queries, and their limits", returning(getSQL), nil},
+		{"POST", "/sql", "runSQL", "Run one read-only query on the tables; closing the connection stops it", run, nil},
+	}
+}
+
+func getSQL(q *request) (sqlStatus, error) {
+	status := sqlStatus{Namespace: q.opt.SQL.Namespace(), Limits: q.opt.SQL.Limits()}
+	if err := q.opt.RefuseSQL(isLocal(q.http)); err != nil {
+		status.Reason = err.Error()
+	} else if err := q.opt.SQL.CheckInstalled(); err != nil {
+		status.Reason = err.Error() + " on the broker's machine"
+	}
+	status.Enabled = status.Reason == ""
+	return status, nil
+}
+
+func runSQL(q *request) error {
+	var body sqlRequest
+	if err := q.decodeBody(&body); err != nil {
+		return err
+	}
+	status, err := getSQL(q)
+	switch {
+	case err != nil:
+		return err
+	case !status.Enabled:
+		return failure(http.StatusNotImplemented, "%s", status.Reason)
+	case !slices.Contains([]string{"", "json", "csv", "spreadsheet"}, body.Format):
+		return invalid("format must be json, csv or spreadsheet")
+	case body.MaxRows != nil && *body.MaxRows < 1:
+		return invalid("max_rows must be at least 1")
+	}
+
+	query := engine.Query{Text: body.Query}
+	if body.MaxRows != nil {
+		query.MaxRows = min(*body.MaxRows, status.Limits.MaxRows)
+	}
+
+	// A query may outlast the server's write timeout. Setting a deadline fails only if the client is gone.
+	response := http.NewResponseController(q.w)
+	_ = response.SetWriteDeadline(time.Time{})
+	err = q.opt.SQL.Run(q.ctx, query, func(table *result.Table) {
+		_ = response.SetWriteDeadline(time.Now().Add(resultTimeout))
+		_ = writeResult(q.w, table, body.Format) // The client may be gone.
+	})
+	if failed, ok := errors.AsType[*engine.Error](err); ok {
+		return q.sqlError(failed)
+	}
+	return err
+}
+
+func writeResult(w http.ResponseWriter, table *result.Table, format string) error {
+	switch format {
+	case "csv":
+		setCSVHeaders(w.Header(), table)
+		return table.WriteCSV(w)
+	case "spreadsheet":
+		setCSVHeaders(w.Header(), table)
+		return table.WriteSpreadsheet(w)
+	}
+
+	w.Header().Set("Content-Type", "application/json")
+	encoder := json.NewEncoder(w)
+	encoder.SetEscapeHTML(false) // Escapes could make the result six times its limit.
+	return encoder.Encode(table)
+}
+
+// setCSVHeaders adds what CSV has no place for. The warning about a cut-off is the last one, and must be sent.
+func setCSVHeaders(h http.Header, table *result.Table) {
+	h.Set("Content-Type", "text/csv; charset=utf-8")
+	h.Set("Korvet-Truncated", strconv.FormatBool(table.Truncated))
+
+	room := maxWarningHeaderBytes
+	for _, warning := range slices.Backward(table.Warnings) {
+		escaped := strconv.QuoteToASCII(warning)
+		room -= len(escaped)
+		if room < 0 {
+			h.Add("Korvet-Warning", "the result in JSON has more warnings")
+			return
+		}
+		h.Add("Korvet-Warning", escaped[1:len(escaped)-1])
+	}
+}
+
+func (q *request) sqlError(failed *engine.Error) error {
+	e := &apiError{Code: http.StatusBadRequest, Message: failed.Message, Position: failed.Position}
+	switch failed.Kind {
+	case engine.Denied:
+		e.Code = http.StatusForbidden
+	case engine.Busy:
+		e.Code = http.StatusTooManyRequests
+	case engine.Unavailable, engine.Canceled, engine.Failed:
+		e.Code = http.StatusServiceUnavailable
+		e.Message = redact.Text(e.Message)
+	}
+
+	if topic := q.topicWithoutTable(failed.MissingTable); topic != nil {
+		e.Message = fmt.Sprintf("topic %s has no table: create one on the topic's page, or with "+
+			"`korvet topics alter %[1]s --table json`", topic.Name)
+	}
+	return e
+}
+
+// topicWithoutTable returns a topic that the caller may see and whose table would have this name, or nil.
+func (q *request) topicWithoutTable(name string) *metadata.Topic {
+	if name == "" {
+		return nil
+	}
+	for _, t := range q.Metadata.Topics.All() {
+		if !t.Config.RemoteStorage && metadata.TableName(t.Name) == metadata.TableName(name) && q.access.AllowsTopic(t.Name) {
+			return t
+		}
+	}
+	return nil
+}

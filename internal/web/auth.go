@@ -190,7 +190,8 @@ func rejectConsoleRequest(w http.ResponseWriter, r *http.Request, err error) {
 		_, _ = io.WriteString(w, `{"error":{"code":401,"message":"your session has ended: log in again"}}`+"\n")
 	case r.Method == http.MethodGet && isNavigation(r):
 		w.Header().Set("Cache-Control", "no-store")
-		http.Redirect(w, r, LoginPath+"?next="+url.QueryEscape(r.URL.RequestURI()), http.StatusSeeOther)
+		login := endpoint.PublicPath(r, LoginPath) + "?next=" + url.QueryEscape(r.URL.RequestURI())
+		http.Redirect(w, r, login, http.StatusSeeOther)
 	default:
 		rejectRequest(w, r, err)
 	}

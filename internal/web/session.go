@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/korvet-io/korvet/internal/security"
+	"github.com/korvet-io/korvet/internal/web/endpoint"
 )
 
 // The paths that the console serves without a login.
@@ -81,8 +83,9 @@ func (a *Auth) LogOut(w http.ResponseWriter, r *http.Request) error {
 // setCookie takes the scheme from Origin too, since a proxy may terminate TLS. SameSite=Lax lets links from other sites
 // open pages; the console refuses their other requests.
 func setCookie(w http.ResponseWriter, r *http.Request, name, value string, maxAge int) {
+	path := cmp.Or(endpoint.PublicPath(r, ""), "/")
 	http.SetCookie(w, &http.Cookie{
-		Name: name, Value: value, Path: "/", MaxAge: maxAge, HttpOnly: true, SameSite: http.SameSiteLaxMode,
+		Name: name, Value: value, Path: path, MaxAge: maxAge, HttpOnly: true, SameSite: http.SameSiteLaxMode,
 		Secure: r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https://"),
 	})
 }

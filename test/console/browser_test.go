@@ -20,6 +20,7 @@ type tab struct {
 	*rod.Page
 	t      *testing.T
 	broker *harness.Broker
+	root   string // the URL of the console, without a trailing slash
 }
 
 func openBrowser(t *testing.T, broker *harness.Broker) tab {
@@ -49,10 +50,10 @@ func openBrowser(t *testing.T, broker *harness.Broker) tab {
 		watch()
 	}()
 	t.Cleanup(func() { <-watched })
-	return tab{page.Timeout(8 * time.Minute), t, broker}
+	return tab{page.Timeout(8 * time.Minute), t, broker, broker.URL("")}
 }
 
-func (b tab) visit(path string) { b.MustNavigate(b.broker.URL(path)).MustWaitLoad() }
+func (b tab) visit(path string) { b.MustNavigate(b.root + path).MustWaitLoad() }
 
 // see waits for a visible element that contains a text, also across a navigation.
 func (b tab) see(selector, text string) {

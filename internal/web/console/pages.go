@@ -14,6 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
 	"github.com/korvet-io/korvet/internal/web"
+	"github.com/korvet-io/korvet/internal/web/endpoint"
 )
 
 // page renders the result of an operation with the template of its name.
@@ -115,7 +116,7 @@ func (c *Console) servePage(p page) http.HandlerFunc {
 			return p.run(q)
 		}})
 		if p.name == "overview" && !v.Can("see the cluster") {
-			http.Redirect(w, r, "/topics", http.StatusSeeOther)
+			redirect(w, r, "/topics")
 			return
 		}
 		status := http.StatusOK
@@ -125,7 +126,7 @@ func (c *Console) servePage(p page) http.HandlerFunc {
 			v.Page, v.Data = "error", e
 			status = e.Code
 		}
-		c.render(w, status, v)
+		c.render(w, r, status, v)
 	}
 }
 
@@ -144,10 +145,16 @@ func (c *Console) serveNotFound(w http.ResponseWriter, r *http.Request) {
 	v.Title = "Page not found"
 	v.Data = &apiError{Code: http.StatusNotFound, Message: "there is no page at " + r.URL.Path}
 	v.access, _ = c.opt.Access(r.Context()) // it only selects the links
-	c.render(w, http.StatusNotFound, v)
+	c.render(w, r, http.StatusNotFound, v)
 }
 
-func (c *Console) render(w http.ResponseWriter, status int, v view) {
+func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, v view) {
+	prefix, valid := endpoint.Prefix(r)
+	if !valid {
+		http.Error(w, invalidPrefix, http.StatusBadRequest)
+		return
+	}
+
 	var html bytes.Buffer
 	if err := c.templates[v.Page].Execute(&html, v); err != nil {
 		c.opt.Log.Error("cannot render a console page", "page", v.Page, "error", err)
@@ -156,7 +163,7 @@ func (c *Console) render(w http.ResponseWriter, status int, v view) {
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	_, _ = html.WriteTo(w) // the client may be gone
+	_, _ = w.Write(belowPrefix(html.Bytes(), prefix)) // the client may be gone
 }
 
 type pager struct {

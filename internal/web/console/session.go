@@ -52,8 +52,8 @@ func logOut(q *request) (loggedOut, error) {
 
 func (c *Console) serveLogin(w http.ResponseWriter, r *http.Request) {
 	if c.opt.Auth == nil {
-		http.Redirect(w, r, "/", http.StatusSeeOther)
+		redirect(w, r, "/")
 		return
 	}
-	c.render(w, http.StatusOK, view{Page: "login", Title: "Log in"})
+	c.render(w, r, http.StatusOK, view{Page: "login", Title: "Log in"})
 }

@@ -85,7 +85,7 @@ func (q *request) snippets(table, location string) []snippet {
 	if strings.HasPrefix(location, "file:") { // Even a browser on localhost may be outside the broker's container.
 		catalog = endpoint.RemoteCatalog
 	}
-	uri := endpoint.Origin(q.http).String() + catalog
+	uri := endpoint.Origin(q.http).String() + endpoint.PublicPath(q.http, catalog)
 	namespace := q.Storage.Namespace + "_live"
 	store := storeSetupOf(location)
 	return []snippet{

@@ -21,8 +21,24 @@ export const parse = (text) =>
 /** With this header, a request without a login gets status 401 but no password dialog. */
 export const fromScript = { "X-Korvet-Console": "1" };
 
+/** The path below which a proxy serves the console, or "". */
+const prefix = new URL("..", import.meta.url).pathname.slice(0, -1);
+
+/** This page's path within the console. */
+export const pagePath = location.pathname.slice(prefix.length) || "/";
+
+/**
+ * Returns the URL of a path within the console. A relative one would inherit credentials from the page's address, which
+ * fetch refuses.
+ * @param {string} path begins with a slash
+ */
+export const urlOf = (path) => location.origin + prefix + path;
+
+/** @param {string} path */
+export const goTo = (path) => location.assign(urlOf(path));
+
 /** Opens the login page, which returns to this page. */
-export const askForLogin = () => location.assign(`/login?${new URLSearchParams({ next: location.pathname + location.search })}`);
+export const askForLogin = () => goTo(`/login?${new URLSearchParams({ next: pagePath + location.search })}${location.hash}`);
 
 /**
  * Calls the API, and throws its message if it fails. The cause of the error is the HTTP status.
@@ -34,8 +50,7 @@ export const askForLogin = () => location.assign(`/login?${new URLSearchParams({
 export async function call(method, path, body, signal) {
   const headers = { ...fromScript, "Content-Type": "application/json" };
   const json = typeof body === "string" ? body : JSON.stringify(body);
-  // A relative URL would inherit credentials from the page's address, which fetch refuses.
-  const response = await fetch(`${location.origin}/api/v1${path}`, { method, headers, body: json, signal });
+  const response = await fetch(urlOf(`/api/v1${path}`), { method, headers, body: json, signal });
   if (response.ok) return response;
   throw await errorOf(response);
 }
@@ -53,7 +68,7 @@ export async function errorOf(response) {
  * @param {AbortSignal} [signal]
  */
 export async function read({ at, ...query }, onEvent, signal) {
-  const response = await call("POST", `${location.pathname}/read?${new URLSearchParams(query)}`, { at }, signal);
+  const response = await call("POST", `${pagePath}/read?${new URLSearchParams(query)}`, { at }, signal);
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   for (let rest = ""; ; ) {
     const chunk = await reader?.read();

@@ -1,4 +1,4 @@
-import { call, explain, parse, sleep } from "./api.js";
+import { call, explain, goTo, parse, sleep, urlOf } from "./api.js";
 import { confirmSettings } from "./confirm.js";
 import { count, element, fieldsOf, find, openDialog, optionalNumber, pairs } from "./dom.js";
 import { recordForms } from "./produce.js";
@@ -24,8 +24,11 @@ const actions = {
   ...schemaActions,
   async logIn(path, { user, password }) {
     await call("POST", path, { user, password });
-    const next = URL.parse(new URLSearchParams(location.search).get("next") ?? "/", location.origin);
-    location.replace(next?.origin === location.origin && next.protocol === location.protocol ? next : "/");
+    const next = new URLSearchParams(location.search).get("next") ?? "/";
+    // A browser keeps the fragment, which may hold a shared query, when it is redirected to the login page.
+    const target = URL.parse(urlOf(next) + location.hash)?.href;
+    const isInConsole = target?.startsWith(urlOf("/")) && !next.startsWith("//");
+    location.replace(target && isInConsole ? target : urlOf("/"));
   },
   async createTopic(path, { topic, partitions, layout, table, configs }) {
     const settings = pairs(configs);
@@ -33,7 +36,7 @@ const actions = {
     const body = { topic, table, partitions: optionalNumber(partitions), configs: Object.fromEntries(settings) };
     if (!(await confirmSettings(body.configs))) return;
     const created = await (await call("POST", path, body)).json();
-    location.assign(`${path}/${created.topic}`);
+    goTo(`${path}/${created.topic}`);
   },
   async createTable(path, { table }) {
     await call("PATCH", path, { table });
@@ -43,7 +46,7 @@ const actions = {
       if (topic.table) break;
       await sleep(500);
     }
-    location.assign(`${path}/table`);
+    goTo(`${path}/table`);
   },
   async changeSetting(path, { topic, setting, value, restore }) {
     const configs = { [setting]: restore ? null : value };
@@ -58,7 +61,7 @@ const actions = {
   async deleteTopic(path, { topic }) {
     if (path !== `/topics/${topic.trim()}`) throw new Error("The name does not match.");
     await call("DELETE", path);
-    location.assign("/topics");
+    goTo("/topics");
   },
   ...recordForms,
   async previewReset(path, fields) {
@@ -81,7 +84,7 @@ const actions = {
   },
   async deleteGroup(path) {
     await call("DELETE", path);
-    location.assign("/groups");
+    goTo("/groups");
   },
 };
 

@@ -1,5 +1,5 @@
 // Keeps a page current: periodic updates, filtering while typing, and recovery from an outage.
-import { askForLogin, errorOf, explain, fromScript, sleep } from "./api.js";
+import { askForLogin, errorOf, explain, fromScript, pagePath, sleep, urlOf } from "./api.js";
 import { fieldsOf, find, setQuery } from "./dom.js";
 
 let latest = 0;
@@ -24,7 +24,7 @@ function patch(node, wanted) {
 }
 
 async function load() {
-  const response = await fetch(location.origin + location.pathname + location.search, {
+  const response = await fetch(urlOf(pagePath + location.search), {
     headers: fromScript,
     signal: AbortSignal.timeout(30_000),
   });

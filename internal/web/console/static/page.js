@@ -1,5 +1,5 @@
 // Behaviour of every page: dialogs, the search shortcut, the loading bar and live updates.
-import { call, explain, sleep } from "./api.js";
+import { call, explain, goTo, sleep } from "./api.js";
 import { showRecordCount } from "./confirm.js";
 import { enableArguments, find, openDialog } from "./dom.js";
 import { submit } from "./forms.js";
@@ -32,7 +32,7 @@ addEventListener("click", async ({ target }) => {
 document.getElementById("logout")?.addEventListener("click", async () => {
   try {
     await call("DELETE", "/session");
-    location.assign("/login");
+    goTo("/login");
   } catch (error) {
     find("#stale", HTMLElement).textContent = explain(error);
   }

@@ -1,5 +1,5 @@
 // The forms that write and delete a topic's records.
-import { call, parse } from "./api.js";
+import { call, goTo, parse, urlOf } from "./api.js";
 import { element, find, optionalNumber, pairs } from "./dom.js";
 
 /** @typedef {{topic: string, partition: number, offset: import("./api.js").Int64}} Position */
@@ -33,7 +33,7 @@ const linkTo = ({ topic, partition, offset }) => `/topics/${topic}/messages?part
  */
 function showWarning(record) {
   const link = element("a", "", `partition ${record.partition}, offset ${record.offset}`);
-  link.setAttribute("href", linkTo(record));
+  link.setAttribute("href", urlOf(linkTo(record)));
   const notice = element("p", "notice", "Produced the record to ", link, `, but ${record.warning}.`);
   notice.setAttribute("role", "status");
   const dialog = find("#produce", HTMLDialogElement);
@@ -56,14 +56,14 @@ export const recordForms = {
     const record = parse(await response.text());
     if (record.warning) return showWarning(record);
     if (!show) return location.reload();
-    location.assign(linkTo(record));
+    goTo(linkTo(record));
   },
   async produceAgain(path, { record, topic, partition }) {
     const response = await call("POST", `${path}/${record}/produce`, { topic, partition: optionalNumber(partition) });
     /** @type {Position & {warning?: string}} */
     const copy = parse(await response.text());
     const link = element("a", "", `${copy.topic}, partition ${copy.partition}, offset ${copy.offset}`);
-    link.setAttribute("href", linkTo(copy));
+    link.setAttribute("href", urlOf(linkTo(copy)));
     find("#again", HTMLDialogElement).close();
     const notice = find("#produced", HTMLElement);
     notice.replaceChildren("Produced the record to ", link, copy.warning ? `, but ${copy.warning}.` : ".");

@@ -1,5 +1,5 @@
 // The links and buttons of an open record.
-import { explain, sleep, wholeRecord } from "./api.js";
+import { explain, pagePath, sleep, urlOf, wholeRecord } from "./api.js";
 import { element, openDialog } from "./dom.js";
 import { jsonLine, save } from "./export.js";
 
@@ -37,7 +37,7 @@ export function recordActions(m) {
   const record = `${m.partition}/${m.offset}`;
   const actions = element("p", "block record-actions", link("Link to this record", { href: `?${query}` }));
   actions.append(copyButton("Copy as JSON", m, (whole) => jsonLine(whole).trimEnd()));
-  if (m.value) actions.append(link("Download the value", { href: `/api/v1${location.pathname}/${record}`, download: "" }));
+  if (m.value) actions.append(link("Download the value", { href: urlOf(`/api/v1${pagePath}/${record}`), download: "" }));
   if (document.getElementById("again")) {
     const again = element("button", "link", "Produce again");
     again.onclick = () => openDialog("again", { record });

@@ -1,5 +1,5 @@
 // The forms that register and delete schemas, and set their compatibility.
-import { call, explain } from "./api.js";
+import { call, explain, goTo } from "./api.js";
 import { confirmWarnings } from "./confirm.js";
 import { fieldsOf, find, pairs } from "./dom.js";
 
@@ -46,7 +46,7 @@ export const schemaActions = {
     const { warnings = [] } = await check(name, schema);
     if (!(await confirmWarnings(warnings))) return;
     const { subject, version } = await (await call("POST", named("/subjects/-/versions", name), schema)).json();
-    location.assign(named("/registry/-", subject, { version }));
+    goTo(named("/registry/-", subject, { version }));
   },
   async setCompatibility(_, { subject, level }) {
     const path = subject === undefined ? "/compatibility" : named("/subjects/-/compatibility", subject);
@@ -56,7 +56,7 @@ export const schemaActions = {
   async deleteSchemas(_, { subject, typed, version, permanent = "false" }) {
     if (typed.trim() !== subject.trim()) throw new Error("The name does not match.");
     await call("DELETE", named("/subjects/-", subject, { permanent, ...(version && { version }) }));
-    location.assign(version && permanent === "false" ? named("/registry/-", subject) : "/registry");
+    goTo(version && permanent === "false" ? named("/registry/-", subject) : "/registry");
   },
 };
 

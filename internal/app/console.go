@@ -88,7 +88,7 @@ func (h *httpService) runConsole(ctx context.Context, p *parts) {
 	}
 	h.console.Store(&console.Cluster{
 		Running: ctx, Metadata: p.store, Client: kafka.Client, Full: p.memory.FullSnapshots, Freshness: p.freshness(),
-		ACLs: p.acls, Advice: p.layoutAdvice(), RequestCopy: p.requestCopy,
+		ACLs: p.acls, Advice: p.layoutAdvice(), RequestCopy: p.requestCopy, Live: p.live,
 		Durability: p.durability(),
 		Storage:    inspect.Live{Namespace: h.cfg.Namespace, Messages: p.localStore, Tier: p.tier},
 		Registry:   newRegistry(p, h.cfg.SchemaRegistry.Level()),

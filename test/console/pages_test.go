@@ -112,12 +112,14 @@ func createTable(b tab, a api) {
 	b.visit("/topics/returns")
 	b.click("button", "Create table")
 	b.submit("#table", "table", "JSON columns")
-	// The topic has the default target lag, so only the page's request can cause this copy.
 	b.see("#rows th:nth-child(5)", "value_timestamp")
 	b.see("#rows td:nth-child(6)", "9007199254740993")
 	b.see("#rows td:nth-child(7)", markup)
+	// The topic has the default target lag, so only the page's request can cause this copy.
 	b.see(".summary:not(:has(#first-copy)) .notice", "is in the column value_timestamp")
 	b.see(".notice", "columns=timestamp:timestamp")
+	a.expect(`POST /topics/returns/messages {"value":"{\"note\":\"not copied\"}"}`, 200)
+	b.see("#rows tr:first-child td:nth-child(7)", "not copied")
 	b.click("[data-table=json]", "Change")
 	b.submit("#table", "table", "Debezium")
 	b.see("[data-table=debezium]", "Change")

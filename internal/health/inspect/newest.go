@@ -49,31 +49,53 @@ func (p rowPlace) compare(other rowPlace) int {
 		cmp.Compare(p.offset, other.offset))
 }
 
-// newestPlace is an upper bound for the rows of a file.
-func newestPlace(f *tables.File) rowPlace { return rowPlace{f.MaxAppendMs, f.Partition, f.Last} }
+// candidate is some rows of one partition in one file.
+type candidate struct {
+	location string
+	newest   rowPlace // an upper bound
+	add      func(context.Context) error
+}
 
-// NewestRows reads up to limit rows of a table's current snapshot, without deleted rows and those that are due for
-// deletion. With an error, the sample has the rows that were found until then, and newer ones may be missing.
-func NewestRows(ctx context.Context, store objstore.Store, t *Table, limit int) (*Sample, error) {
-	s := &sampler{table: t, store: &limitedStore{Store: store}, limit: limit}
+// NewestRows reads up to limit rows of a live view of a table's current snapshot or, if view is nil, of that snapshot.
+// It leaves out deleted rows and those that are due for deletion. With an error, the sample has the rows that were found
+// until then, and newer ones may be missing.
+func NewestRows(
+	ctx context.Context, store objstore.Store, t *Table, view *tables.Difference, limit int,
+) (*Sample, error) {
+	s := &sampler{table: t, view: t.orUnchanged(view), store: &limitedStore{Store: store}, limit: limit}
 	s.Rows = []SampledRow{}
 	s.chooseColumns()
-	for _, f := range s.newestFiles() {
-		if len(s.Rows) == limit && newestPlace(f).compare(s.Rows[limit-1].place) < 0 {
+
+	candidates := append(s.copiedCandidates(), s.tailCandidates()...)
+	slices.SortFunc(candidates, func(a, b candidate) int { return b.newest.compare(a.newest) })
+	for _, c := range candidates {
+		if len(s.Rows) == limit && c.newest.compare(s.Rows[limit-1].place) < 0 {
 			break
 		}
-		if err := s.addFile(ctx, f); errors.Is(err, errSampleTooLarge) {
+		if err := c.add(ctx); errors.Is(err, errSampleTooLarge) {
 			return &s.Sample, errSampleTooLarge
 		} else if err != nil {
-			return &s.Sample, fmt.Errorf("read %s: %w", f.Location, err)
+			return &s.Sample, fmt.Errorf("read %s: %w", c.location, err)
 		}
 	}
 	return &s.Sample, nil
 }
 
+// orUnchanged replaces a nil view with one that shows the table as it is.
+func (t *Table) orUnchanged(view *tables.Difference) *tables.Difference {
+	switch {
+	case view != nil:
+		return view
+	case t.files == nil:
+		return &tables.Difference{}
+	}
+	return t.found.State.Unchanged()
+}
+
 type sampler struct {
 	Sample
 	table *Table
+	view  *tables.Difference
 	store objstore.Store
 	limit int
 	typed []datafile.Column
@@ -86,15 +108,9 @@ func (s *sampler) chooseColumns() {
 		s.Columns = append(s.Columns, names.Of(id))
 	}
 
-	byID := map[int]jsoncolumns.Column{}
-	if s.table.files != nil {
-		for _, c := range s.table.found.State.Columns(jsoncolumns.Limits{}).Columns() {
-			byID[c.ID] = c
-		}
-	}
-	for _, listed := range s.table.Columns() {
-		switch c, typed := byID[listed.ID]; {
-		case !typed, c.Role == jsoncolumns.Pending, c.Role == jsoncolumns.Retired:
+	for _, c := range s.view.Columns {
+		switch {
+		case c.Role == jsoncolumns.Pending, c.Role == jsoncolumns.Retired:
 		case len(s.typed) == maxSampledColumns:
 			s.Omitted++
 		default:
@@ -105,19 +121,24 @@ func (s *sampler) chooseColumns() {
 	s.Columns = append(s.Columns, names.Of(datafile.ValueID))
 }
 
-func (s *sampler) newestFiles() (list []*tables.File) {
+func (s *sampler) copiedCandidates() (list []candidate) {
 	if s.table.files == nil {
 		return nil
 	}
 	for partition, files := range s.table.files.Data {
 		start := s.table.found.State.TableStart(partition)
 		for i := range files {
-			if files[i].Last >= start {
-				list = append(list, &files[i])
+			f := &files[i]
+			if f.Last < start || s.view.Removes(f) {
+				continue
 			}
+			list = append(list, candidate{
+				location: f.Location,
+				newest:   rowPlace{f.MaxAppendMs, f.Partition, f.Last},
+				add:      func(ctx context.Context) error { return s.addFile(ctx, f) },
+			})
 		}
 	}
-	slices.SortFunc(list, func(a, b *tables.File) int { return newestPlace(b).compare(newestPlace(a)) })
 	return list
 }
 
@@ -128,6 +149,8 @@ func (s *sampler) addFile(ctx context.Context, f *tables.File) error {
 	if err != nil {
 		return err
 	}
+	deleted = deleted.With(s.view.Hidden(f))
+
 	d, err := datafile.OpenTyped(ctx, src, f.Bytes, s.typed)
 	if err != nil {
 		return err

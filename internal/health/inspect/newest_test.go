@@ -12,7 +12,7 @@ import (
 
 // newestOffsets joins the offsets of the table's newest rows.
 func (w *fixture) newestOffsets(limit int) (string, error) {
-	sample, err := NewestRows(w.Context(), w.source.Store, w.inspectTable(), limit)
+	sample, err := NewestRows(w.Context(), w.source.Store, w.inspectTable(), nil, limit)
 	var offsets []string
 	for _, r := range sample.Rows {
 		offsets = append(offsets, r.Cells[1].Text)
@@ -40,7 +40,7 @@ func TestNewestRowsCrossFilesAndGaps(t *testing.T) {
 	w.expectNewest(2, "899 300")
 	w.expectNewest(4, "899 300 299 298")
 
-	sample, err := NewestRows(t.Context(), w.source.Store, w.inspectTable(), 5)
+	sample, err := NewestRows(t.Context(), w.source.Store, w.inspectTable(), nil, 5)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -87,7 +87,7 @@ func (s *State) explain(m jsoncolumns.Misfits) *notices.Table {
 }
 
 // addWarnings sets notices.Property for a view with some added files, if it has warnings.
-func (o *Overlay) addWarnings(ctx context.Context, properties iceberg.Properties, added []*File) error {
+func (o *Overlay) addWarnings(ctx context.Context, properties iceberg.Properties, added []MixedFile) error {
 	if o.misfits == nil {
 		files, err := o.Files(ctx)
 		if err != nil {

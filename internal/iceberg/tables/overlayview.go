@@ -27,12 +27,14 @@ type View struct {
 	// Location names a metadata file with the same rows and columns, for engines that read it themselves.
 	Location string
 	Metadata []byte
+
+	Difference Difference
 }
 
 // View uploads what an engine needs to read the base's rows that are not hidden and the added files, with some typed
 // columns. If that is the base itself, it writes nothing.
 func (o *Overlay) View(
-	ctx context.Context, added []*File, columns []jsoncolumns.Column, options datafile.Options,
+	ctx context.Context, added []MixedFile, columns []jsoncolumns.Column, options datafile.Options,
 ) (*View, error) {
 	schema, err := o.schemaWith(columns)
 	if err != nil {
@@ -48,7 +50,7 @@ func (o *Overlay) View(
 
 	if len(added)+len(o.masks)+len(o.removed) == 0 && schema.ID == m.CurrentSchema().ID {
 		raw, err := o.encodeMetadata(schema, properties, m.CurrentSnapshot())
-		return &View{Location: o.base.MetadataLocation(), Metadata: raw}, err
+		return &View{Location: o.base.MetadataLocation(), Metadata: raw, Difference: o.difference(nil, columns, schema)}, err
 	}
 	if err := o.writeMasks(ctx, options); err != nil {
 		return nil, err
@@ -58,6 +60,7 @@ func (o *Overlay) View(
 	if err != nil {
 		return nil, fmt.Errorf("write snapshot: %w", err)
 	}
+	view.Difference = o.difference(added, columns, schema)
 	return view, nil
 }
 
@@ -79,7 +82,7 @@ func (o *Overlay) schemaWith(columns []jsoncolumns.Column) (*iceberg.Schema, err
 }
 
 // change lists how a view's files differ from those of the base.
-func (o *Overlay) change(added []*File) *fileChange {
+func (o *Overlay) change(added []MixedFile) *fileChange {
 	c := &fileChange{}
 	for _, f := range added {
 		c.add(f.entry, unsequenced)

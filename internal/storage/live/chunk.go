@@ -59,6 +59,23 @@ func (c *chunk) records() iter.Seq2[int32, *record.Record] {
 	}
 }
 
+// fileRuns returns where each partition's rows are in the chunk's file.
+func (c *chunk) fileRuns() (runs []tables.Run) {
+	var position int64
+	for _, r := range c.runs {
+		if len(r.rows) == 0 {
+			continue
+		}
+
+		last := &r.rows[len(r.rows)-1]
+		end := position + int64(len(r.rows))
+		runs = append(runs,
+			tables.Run{Partition: r.partition, From: position, To: end, Last: last.Offset, MaxAppendMs: last.AppendMs})
+		position = end
+	}
+	return runs
+}
+
 // readChunk reads records that the tail lacks, until it has them all or the chunk is full.
 func (j *job) readChunk(ctx context.Context) (*chunk, error) {
 	c := &chunk{limit: j.settings.chunkBytes()}

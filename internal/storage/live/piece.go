@@ -66,10 +66,10 @@ func (j *job) continuesTail(c *chunk) bool {
 
 // upload stores an encoded chunk, if it has rows.
 func (j *job) upload(ctx context.Context, e *encoder) (p piece, err error) {
-	const perPiece, perColumn, perRun = 2 << 10, 256, 32
+	const perPiece, perColumn, perRun = 2 << 10, 256, 72
 	t, c := j.tail, e.chunk
 	p = piece{
-		bytes: c.bytes.Load(), froms: map[int32]int64{},
+		bytes: c.bytes.Load(), froms: map[int32]int64{}, runs: c.fileRuns(),
 		weight: int64(perPiece + perColumn*len(e.summary.Typed) + perRun*len(c.runs)),
 	}
 	if e.summary.Rows == 0 {

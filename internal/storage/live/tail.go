@@ -74,6 +74,7 @@ type piece struct {
 	id     uint32
 	level  int
 	file   *tables.File    // nil if no record gave a row
+	runs   []tables.Run    // of the file
 	froms  map[int32]int64 // by partition, where it begins
 	bytes  int64           // of its records
 	weight int64
@@ -214,10 +215,10 @@ func (t *tail) dropPieces(keep int) {
 	t.pieces = slices.Delete(t.pieces, keep, len(t.pieces))
 }
 
-func (t *tail) files() (files []*tables.File) {
+func (t *tail) files() (files []tables.MixedFile) {
 	for _, p := range t.pieces {
 		if p.file != nil {
-			files = append(files, p.file)
+			files = append(files, tables.MixedFile{File: p.file, Runs: p.runs})
 		}
 	}
 	return files

@@ -21,6 +21,7 @@ import (
 	"github.com/korvet-io/korvet/internal/schema/registry"
 	"github.com/korvet-io/korvet/internal/security"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/storage/live"
 	"github.com/korvet-io/korvet/internal/storage/pressure"
 	"github.com/korvet-io/korvet/internal/web"
 )
@@ -60,6 +61,7 @@ type Cluster struct {
 	Running    context.Context // ends when the broker stops
 	Metadata   *metadata.Store
 	Storage    inspect.Live
+	Live       *live.Tables // nil without a remote tier
 	Freshness  freshness.Source
 	Durability durability.Source
 	Advice     layoutadvice.Store

@@ -146,7 +146,7 @@ type tableDetail struct {
 
 	Clustering *inspect.Clustering `json:"clustering,omitempty" doc:"Absent unless the table is or should be clustered."`
 
-	Version int64  `json:"-"` // of the metadata; the page reads the rows again when it changes
+	Version string `json:"-"` // see rowsVersion
 	Kind    string `json:"-"` // as in topicChange.Table
 }
 
@@ -168,8 +168,7 @@ type snapshot struct {
 	Deleted   int64  `json:"deleted_rows"`
 }
 
-// tablePage has a new table's records copied at once, so that its rows, columns and hints need not wait for the target
-// lag.
+// tablePage has a new table's records copied at once, so that its sizes and hints need not wait for the target lag.
 func tablePage(q *request) (*tableDetail, error) {
 	d, err := getTable(q)
 	if err != nil || !d.AwaitsFirstCopy() {
@@ -208,7 +207,7 @@ func getTable(q *request) (*tableDetail, error) {
 	d.Table.Stale = reasons[topic.ID]
 	d.Notices = t.Notices()
 	d.Clustering = t.Clustering()
-	d.Version = t.Version
+	d.Version = rowsVersion(t, usage[topic.Name])
 	d.Kind = topics.TableKind(&topic.Config)
 	for _, s := range slices.Backward(t.History()) {
 		added, _ := strconv.ParseInt(s.Summary["added-records"], 10, 64) // absent if 0

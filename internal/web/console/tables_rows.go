@@ -1,8 +1,9 @@
 package console
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"fmt"
 	"net/http"
 
 	"github.com/korvet-io/korvet/internal/health/inspect"
@@ -22,7 +23,7 @@ type tableRows struct {
 	Warning string `json:"warning,omitempty" doc:"Why newer rows may be missing."`
 }
 
-// getRows reads the table's files, not the log, so that it shows what a query would.
+// getRows reads the live table's files, not the log, so that it shows what a query would.
 func getRows(q *request) error {
 	topic, err := q.topic(acl.Read)
 	if err != nil {
@@ -32,19 +33,18 @@ func getRows(q *request) error {
 	if err != nil {
 		return err
 	}
-	table := q.tables([]*metadata.Topic{topic}, requestTimeout-rowsTimeout-detailTimeout)[topic.Name]
-	if table == nil {
-		return errNoTable(topic)
-	} else if table.Problem != "" {
-		return errors.New(table.Problem)
+	table, err := q.liveTable(topic)
+	if err != nil {
+		return err
 	}
+
 	ctx, cancel := context.WithTimeout(q.ctx, rowsTimeout)
 	defer cancel()
-	sample, err := inspect.NewestRows(ctx, q.Storage.Tier.Store, table, int(limit))
+	sample, err := inspect.NewestRows(ctx, q.Storage.Tier.Store, table.Table, table.view, int(limit))
 	if err != nil && len(sample.Rows) == 0 {
 		return err
 	}
-	writeJSON(q.w, http.StatusOK, tableRows{*sample, q.warning(err)})
+	writeJSON(q.w, http.StatusOK, tableRows{*sample, q.warning(cmp.Or(err, table.viewErr))})
 	return nil
 }
 
@@ -53,4 +53,18 @@ func errNoTable(topic *metadata.Topic) error {
 		return failure(http.StatusNotFound, "topic %q has no table yet: a storage worker creates it", topic.Name)
 	}
 	return failure(http.StatusNotFound, "topic %q has no table: set remote.storage.enable=true on it", topic.Name)
+}
+
+// rowsVersion changes whenever a live table's rows may have, which makes its page read them again. It is empty if the
+// partitions were not measured.
+func rowsVersion(t *inspect.Table, usage []inspect.Usage) string {
+	if len(usage) == 0 {
+		return ""
+	}
+
+	var bounds int64
+	for _, u := range usage {
+		bounds += u.Start + u.End
+	}
+	return fmt.Sprint(t.Version, bounds)
 }

@@ -1,4 +1,4 @@
-// The newest rows on a table's page. They are read again when the table has changed.
+// The newest rows on a table's page. They are read again when the table or its topic has changed.
 import { call, explain, isTemporary, sleep } from "./api.js";
 import { count, element, find, visible } from "./dom.js";
 
@@ -28,7 +28,7 @@ function show({ columns, rows, omitted_columns: omitted, warning }) {
   });
   table.replaceChildren(element("thead", "", headings), element("tbody", "", ...body));
   table.hidden = rows.length === 0;
-  const notes = [rows.length ? "By append time. Select a row to see it whole." : "None yet. Records appear here once they are copied."];
+  const notes = [rows.length ? "By append time. Select a row to see it whole." : "None yet."];
   if (omitted) notes.push(`${count(omitted)} more columns are not shown.`);
   if (warning) notes.push(`Newer rows may be missing: ${warning}.`);
   status.textContent = notes.join(" ");
@@ -40,8 +40,11 @@ for (let shown; ; await sleep(1000)) {
   const version = currentVersion();
   if (version === shown || document.hidden || table.contains(document.activeElement)) continue;
   try {
-    show(await (await call("GET", `/tables/${card.dataset.topic}/rows`)).json());
-    shown = version;
+    /** @type {Sample} */
+    const sample = await (await call("GET", `/tables/${card.dataset.topic}/rows`)).json();
+    show(sample);
+    if (version && !sample.warning) shown = version;
+    else await sleep(10_000);
   } catch (error) {
     table.hidden = true;
     status.textContent = `The rows cannot be read: ${explain(error)}`;

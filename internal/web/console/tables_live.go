@@ -1,0 +1,61 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/korvet-io/korvet/internal/health/inspect"
+	"github.com/korvet-io/korvet/internal/iceberg/tables"
+	"github.com/korvet-io/korvet/internal/metadata"
+)
+
+// liveTimeout limits the wait for a live table. After it, the console makes do with the copied rows.
+const liveTimeout = 5 * time.Second
+
+// liveTable is a table together with the records that are not yet copied to it.
+type liveTable struct {
+	*inspect.Table
+	view    *tables.Difference // nil if those records are missing
+	viewErr error              // why they are
+}
+
+// liveTable reads the table of a topic, which the caller must be allowed to read.
+func (q *request) liveTable(topic *metadata.Topic) (*liveTable, error) {
+	if q.Storage.Tier == nil {
+		return nil, errNoTable(topic)
+	}
+	ctx, cancel := context.WithTimeout(q.ctx, liveTimeout)
+	defer cancel()
+
+	for {
+		view, viewErr := q.loadView(ctx, topic)
+		table := q.tables([]*metadata.Topic{topic}, 2*detailTimeout)[topic.Name]
+		switch {
+		case table == nil:
+			return nil, errNoTable(topic)
+		case table.Problem != "":
+			return nil, errors.New(table.Problem)
+		case viewErr != nil:
+			return &liveTable{Table: table, viewErr: viewErr}, nil
+		case view.Difference.Snapshot == table.Snapshot:
+			return &liveTable{Table: table, view: &view.Difference}, nil
+		}
+		// A commit came between the two reads, so the table may have rows that the view adds too.
+	}
+}
+
+func (q *request) loadView(ctx context.Context, topic *metadata.Topic) (*tables.View, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	if err := q.Live.Sync(ctx, topic.Name, func(name string) bool { return name == topic.Name }); err != nil {
+		return nil, err
+	}
+
+	entry, ok := q.Metadata.Tables.TableOf(topic.ID)
+	if !ok {
+		return nil, errNoTable(topic)
+	}
+	return q.Live.Load(ctx, entry)
+}

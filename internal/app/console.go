@@ -78,6 +78,9 @@ func (h *httpService) runConsole(ctx context.Context, p *parts) {
 		if topic == console.SettingsTopic {
 			return console.BrokerStatus{Settings: h.shownSettings()}
 		}
+		if name, ok := console.HistoryTopic(topic); ok {
+			return console.BrokerStatus{History: h.metrics.TopicHistory(name)}
+		}
 		if topics, ok := console.TrafficTopics(topic); ok {
 			return console.BrokerStatus{Topics: h.metrics.TopicTraffic(topics)}
 		}

@@ -15,6 +15,9 @@ const TopicTrafficWindow time.Duration = topicTrafficSamples * TrafficInterval
 type topicTraffic struct {
 	mu     sync.RWMutex
 	topics map[string]*recentTraffic
+
+	historyMu sync.Mutex // separate from mu, for which producers wait
+	history   topicHistory
 }
 
 type recentTraffic struct {
@@ -62,6 +65,15 @@ func (t *topicTraffic) add(topic string, more Traffic) {
 }
 
 func (t *topicTraffic) sample() {
+	interval := t.endInterval()
+
+	t.historyMu.Lock()
+	defer t.historyMu.Unlock()
+	t.history.add(interval)
+}
+
+// endInterval returns the samples of the topics that have had traffic since the last call.
+func (t *topicTraffic) endInterval() (interval []topicSample) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for topic, r := range t.topics {
@@ -69,10 +81,14 @@ func (t *topicTraffic) sample() {
 		r.samples[0] = Traffic{
 			Batches: r.batches.Swap(0), Records: r.records.Swap(0), BytesIn: r.in.Swap(0), BytesOut: r.out.Swap(0),
 		}
+		if s := r.samples[0]; s.BytesIn > 0 || s.BytesOut > 0 {
+			interval = append(interval, topicSample{topic, s.Records, s.BytesIn, s.BytesOut})
+		}
 		if sum := r.sum(); sum.BytesIn == 0 && sum.BytesOut == 0 {
 			delete(t.topics, topic)
 		}
 	}
+	return interval
 }
 
 // TopicTraffic returns what was produced and fetched in the last TopicTrafficWindow, without latencies, for the given

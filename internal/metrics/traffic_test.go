@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"strconv"
 	"testing"
 	"time"
 )
@@ -56,5 +57,27 @@ func TestTopicTrafficCoversItsWindowForEveryTopic(t *testing.T) {
 	}
 	if idle := m.TopicTraffic(nil); len(idle) != 0 {
 		t.Errorf("idle topics are kept: %+v", idle)
+	}
+}
+
+func TestTopicHistoryOutlastsIdlenessAndIsBounded(t *testing.T) {
+	m := New(full())
+	m.Produced("a", 2, 30, 0)
+	m.Fetched("b", 7, 0)
+	for range TrafficSamples {
+		m.topicTraffic.sample()
+	}
+	if h := m.TopicHistory("a"); len(h) != TrafficSamples || h[0].Records != 2 || h[0].BytesOut != 0 || h[1].Records != 0 {
+		t.Errorf("history %+v", h)
+	}
+
+	for range 17 {
+		for topic := range 10_000 {
+			m.topicTraffic.add(strconv.Itoa(topic), Traffic{BytesIn: int64(topic + 1)})
+		}
+		m.topicTraffic.sample()
+	}
+	if h := m.TopicHistory("41"); len(h) != 15 || h[0].BytesIn != 42 {
+		t.Errorf("history among 10,000 busy topics: %+v", h)
 	}
 }

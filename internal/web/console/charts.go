@@ -11,36 +11,58 @@ import (
 
 // chart is drawn in an SVG whose x is the sample's position and whose y runs from 0 at the top to 100.
 type chart struct {
-	Title, Top, Middle string
-	Width              int
-	Lines              []line
-	Readings           map[int]string // by x
+	Title, Note string
+	Top, Middle string
+	Width       int
+	Lines       []line
+	Readings    map[int]string // by x
 }
 
 type line struct{ Name, Latest, Points, Area string }
 
-type series struct {
+type series[P any] struct {
 	name  string
-	value func(trafficPoint) float64
+	value func(P) float64 // NaN if it is unknown
+}
+
+func throughputCharts(points []throughput) []chart {
+	return []chart{
+		newChart("Throughput", points, 1024, func(n float64) string { return formatBytes(n) + "/s" },
+			series[throughput]{"in", func(p throughput) float64 { return p.BytesIn }},
+			series[throughput]{"out", func(p throughput) float64 { return p.BytesOut }}),
+		newChart("Records", points, 1000, func(n float64) string { return formatCount(math.Ceil(n)) + "/s" },
+			series[throughput]{"produced", func(p throughput) float64 { return p.Records }}),
+	}
 }
 
 func trafficCharts(points []trafficPoint) []chart {
+	var rates []throughput
+	for _, p := range points {
+		rates = append(rates, p.throughput)
+	}
+
 	latency := func(ms float64) string {
 		if ms == 0 {
 			return noValue
 		}
 		return formatMillis(ms)
 	}
-	return []chart{
-		newChart("Throughput", points, 1024, func(n float64) string { return formatBytes(n) + "/s" },
-			series{"in", func(p trafficPoint) float64 { return p.BytesIn }},
-			series{"out", func(p trafficPoint) float64 { return p.BytesOut }}),
-		newChart("Records", points, 1000, func(n float64) string { return formatCount(math.Ceil(n)) + "/s" },
-			series{"produced", func(p trafficPoint) float64 { return p.Records }}),
-		newChart("Produce latency", points, 1000, latency,
-			series{"p50", func(p trafficPoint) float64 { return p.P50 }},
-			series{"p99", func(p trafficPoint) float64 { return p.P99 }}),
+	return append(throughputCharts(rates), newChart("Produce latency", points, 1000, latency,
+		series[trafficPoint]{"p50", func(p trafficPoint) float64 { return p.P50 }},
+		series[trafficPoint]{"p99", func(p trafficPoint) float64 { return p.P99 }}))
+}
+
+func lagChart(points []*int64) chart {
+	c := newChart("Lag", points, 1000, formatCount, series[*int64]{"records", func(lag *int64) float64 {
+		if lag == nil {
+			return math.NaN()
+		}
+		return float64(*lag)
+	}})
+	if len(points) < metrics.TrafficSamples {
+		c.Note = "since you opened this group"
 	}
+	return c
 }
 
 // Ago labels the time axis at a fraction of its length.
@@ -49,11 +71,13 @@ func (c chart) Ago(fraction float64) string {
 }
 
 // newChart spans whole minutes, as few as hold the points.
-func newChart(title string, points []trafficPoint, base float64, format func(float64) string, all ...series) chart {
+func newChart[P any](title string, points []P, base float64, format func(float64) string, all ...series[P]) chart {
 	var peak float64
 	for _, s := range all {
 		for _, p := range points {
-			peak = max(peak, s.value(p))
+			if value := s.value(p); value > peak { // false for NaN
+				peak = value
+			}
 		}
 	}
 	top := axisTop(peak, base)
@@ -64,13 +88,25 @@ func newChart(title string, points []trafficPoint, base float64, format func(flo
 	for _, s := range all {
 		l := line{Name: s.name, Latest: noValue}
 		var path strings.Builder
+		var drawn []int
 		for i, p := range points {
-			fmt.Fprintf(&path, "%d,%.1f ", first+i, 100-100*s.value(p)/top)
-			l.Latest = format(s.value(p))
-			c.Readings[first+i] += s.name + " " + l.Latest + "\n"
+			value := s.value(p)
+			if math.IsNaN(value) {
+				l.Latest = noValue
+				continue
+			}
+
+			x := first + i
+			drawn = append(drawn, x)
+			fmt.Fprintf(&path, "%d,%.1f ", x, 100-100*value/top)
+			l.Latest = format(value)
+			c.Readings[x] += s.name + " " + l.Latest + "\n"
 		}
+
 		l.Points = path.String()
-		l.Area = fmt.Sprintf("%s%d,100 %d,100", l.Points, c.Width, first)
+		if len(drawn) > 0 {
+			l.Area = fmt.Sprintf("%s%d,100 %d,100", l.Points, drawn[len(drawn)-1], drawn[0])
+		}
 		c.Lines = append(c.Lines, l)
 	}
 	return c

@@ -99,17 +99,14 @@ type worker struct {
 }
 
 type trafficPoint struct {
-	Records  float64 `json:"records_per_second"`
-	BytesIn  float64 `json:"bytes_in_per_second"`
-	BytesOut float64 `json:"bytes_out_per_second"`
-	P50      float64 `json:"produce_p50_ms"`
-	P99      float64 `json:"produce_p99_ms"`
+	throughput
+	P50 float64 `json:"produce_p50_ms"`
+	P99 float64 `json:"produce_p99_ms"`
 }
 
 func pointOf(t metrics.Traffic) trafficPoint {
-	rate := func(n int64) float64 { return float64(n) / metrics.TrafficInterval.Seconds() }
 	ms := func(q float64) float64 { return float64(t.Quantile(q).Microseconds()) / 1e3 }
-	return trafficPoint{rate(t.Records), rate(t.BytesIn), rate(t.BytesOut), ms(0.5), ms(0.99)}
+	return trafficPoint{throughputOf(t, metrics.TrafficInterval), ms(0.5), ms(0.99)}
 }
 
 func getCluster(q *request) (*overview, error) {

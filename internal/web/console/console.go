@@ -69,7 +69,7 @@ type Cluster struct {
 	Client     func(security.Caller, ...kgo.Opt) (*kgo.Client, error)
 	ACLs       *acl.Authorizer // nil if they are off
 	// Status asks a broker, and fails soon if it does not respond. topic selects the metrics.Report, or is
-	// SettingsTopic or a query for TrafficTopics.
+	// SettingsTopic or a query for TrafficTopics or HistoryTopic.
 	Status func(ctx context.Context, broker int32, topic string) (BrokerStatus, error)
 	// Full returns the reports of the Redis primaries that are full. It does not block.
 	Full func() []*pressure.Snapshot
@@ -84,7 +84,8 @@ type BrokerStatus struct {
 	Settings []BrokerSetting `json:"settings,omitempty"` // only for SettingsTopic
 	metrics.Report
 
-	Topics map[string]metrics.Traffic `json:"topics,omitzero"` // only for TrafficTopics, and then not nil
+	Topics  map[string]metrics.Traffic `json:"topics,omitzero"`  // only for TrafficTopics, and then not nil
+	History []metrics.Traffic          `json:"history,omitzero"` // only for HistoryTopic, and then not nil
 }
 
 // Console is safe for concurrent use.

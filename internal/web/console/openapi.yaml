@@ -337,6 +337,10 @@ components:
         reason: {type: string}
         records: {format: int64, type: integer}
       type: object
+    LagHistory:
+      properties:
+        lag: {description: 'A point every 2 seconds, oldest first; null if it was not measured.', items: {format: int64, nullable: true, type: integer}, type: array}
+      type: object
     LargeTopic:
       properties:
         bytes: {format: int64, type: integer}
@@ -901,13 +905,18 @@ components:
         removed: {format: int64, type: integer}
         to: {format: int64, type: integer}
       type: object
+    TrafficHistory:
+      properties:
+        traffic: {description: 'All brokers together, a point every 2 seconds, oldest first.', items: {$ref: '#/components/schemas/Throughput'}, type: array}
+        warning: {type: string}
+      type: object
     TrafficPoint:
       properties:
         bytes_in_per_second: {type: number}
         bytes_out_per_second: {type: number}
         produce_p50_ms: {type: number}
         produce_p99_ms: {type: number}
-        records_per_second: {type: number}
+        records_per_second: {description: Produced., type: number}
       type: object
     TransactionList:
       properties:
@@ -1102,6 +1111,16 @@ paths:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/GroupDetail'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
       summary: A group, its members and a page of its offsets
+  /groups/{group}/lag:
+    get:
+      operationId: getLag
+      parameters:
+        - {in: path, name: group, required: true, schema: {type: string}}
+        - {description: 'The group''s name if the path has `-`, for names such as `..`.', in: query, name: name, schema: {type: string}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/LagHistory'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Up to five minutes of a group's lag, since the caller first asked
   /groups/{group}/reset:
     post:
       operationId: resetOffsets
@@ -1324,7 +1343,7 @@ paths:
       responses:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/TableRows'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
-      summary: The newest rows in a table's files, as text
+      summary: The newest rows of a live table, as text
   /topics:
     get:
       operationId: listTopics
@@ -1519,6 +1538,15 @@ paths:
         "200": {content: {application/json: {schema: {$ref: '#/components/schemas/TopicSettings'}}}, description: The result.}
         default: {$ref: '#/components/responses/Error'}
       summary: A topic's effective settings
+  /topics/{topic}/traffic:
+    get:
+      operationId: getTraffic
+      parameters:
+        - {in: path, name: topic, required: true, schema: {type: string}}
+      responses:
+        "200": {content: {application/json: {schema: {$ref: '#/components/schemas/TrafficHistory'}}}, description: The result.}
+        default: {$ref: '#/components/responses/Error'}
+      summary: Up to five minutes of a topic's traffic
   /transactions:
     get:
       operationId: listTransactions

@@ -58,6 +58,8 @@ type surveyState struct {
 type surveys struct {
 	mu    sync.Mutex
 	byKey map[string]surveyState
+
+	lags lagWatches
 }
 
 // figures returns a survey's latest result, and repeats the survey if that is due. Without a result, it waits for one.

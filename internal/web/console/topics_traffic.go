@@ -3,6 +3,7 @@ package console
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/metrics"
@@ -31,9 +32,12 @@ func (all topicTraffic) of(topic string) *throughput {
 	if all == nil {
 		return nil
 	}
-	t := all[topic]
-	rate := func(n int64) float64 { return float64(n) / metrics.TopicTrafficWindow.Seconds() }
-	return &throughput{rate(t.Records), rate(t.BytesIn), rate(t.BytesOut)}
+	return new(throughputOf(all[topic], metrics.TopicTrafficWindow))
+}
+
+func throughputOf(t metrics.Traffic, during time.Duration) throughput {
+	rate := func(n int64) float64 { return float64(n) / during.Seconds() }
+	return throughput{rate(t.Records), rate(t.BytesIn), rate(t.BytesOut)}
 }
 
 // traffic asks every broker about some topics, or else about all. Each counts only the partitions that it leads.

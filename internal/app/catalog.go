@@ -57,16 +57,26 @@ func (h *httpService) addCatalog(o *web.Options, a *authentication) {
 	h.files = tablefiles.New(tablefiles.Settings{
 		Tier: h.tier, Revalidate: s.Revalidate, Access: s.Access, Login: policy.login, Admit: policy.admit,
 		RequireCertificate: h.cfg.HTTP.TLS.ClientAuthRequired, MemoryBytes: int64(h.cfg.Memory.Budget) / servedFilesShare,
-		Observe: h.metrics.CatalogRequest, Now: time.Now, Log: log,
+		Observe: h.metrics.CatalogRequest, ShareSecret: h.shareServedSecret, Now: time.Now, Log: log,
 	})
 
 	catalog := restcatalog.New(s, h.tier, log)
 	o.Catalog = restcatalog.Observe(catalog, h.metrics)
 	o.RemoteCatalog = restcatalog.Observe(catalog.Remote(h.files), h.metrics)
-	if h.cfg.Broker.Enabled && r.Catalog.ServeFiles != "false" && strings.HasPrefix(r.Path, "file:") {
+	o.ServedCatalog = restcatalog.Observe(catalog.Served(h.files), h.metrics)
+	if servesFiles(&h.cfg) {
 		o.Files = h.files
 		h.noteOpenFiles()
 	}
+}
+
+func servesFiles(c *config.Config) bool {
+	return c.Broker.Enabled && c.Storage.Remote.Catalog.ServeFiles != "false"
+}
+
+// shareServedSecret implements tablefiles.Settings.ShareSecret.
+func (h *httpService) shareServedSecret(ctx context.Context, proposed string) (string, error) {
+	return metadata.ShareServedSecret(ctx, h.current().redis, h.cfg.Namespace, proposed)
 }
 
 // noteOpenFiles tells an operator who has protected only the Kafka port with a firewall that this is not enough.

@@ -26,12 +26,12 @@ var (
 	errFilesInBrowser = errors.New("without authentication, a browser must name the broker by its IP address")
 	errFilesNoRoute   = errors.New("no Kafka listener would accept it at this address and with this login: " +
 		"see korvet.broker.host and the listeners' authentication")
-	errFilesAfterUpgrade = errors.New("this cluster began without served tables, so it serves only " +
+	errFilesAfterUpgrade = errors.New("this cluster began on a release that did not serve these tables, so it serves only " +
 		"machines that have connected to its Kafka port: to serve all that reach the HTTP port, " +
-		"set korvet.storage.remote.catalog.serve-files=true")
+		"set korvet.storage.remote.catalog.serve-files=always")
 )
 
-// filePolicy decides who gets credentials for the files of a directory's tables, beyond the ACLs. It admits only those
+// filePolicy decides who gets credentials for the files of tables, beyond the ACLs. It admits only those
 // who can also read records from this process, through a Kafka listener or the console.
 type filePolicy struct {
 	cfg       *config.Config
@@ -83,7 +83,10 @@ func (p filePolicy) admit(r *http.Request) error {
 
 // mayBypassFirewall reports whether the operator may rely on a request's machine not reaching the Kafka port.
 func (p filePolicy) mayBypassFirewall(r *http.Request) bool {
-	allowed := p.cfg.Storage.Remote.Catalog.ServeFiles == "true" || p.clients.include(r)
+	remote := &p.cfg.Storage.Remote
+	// In 0.6.0, true had no effect on a bucket, so it is no consent to serve one.
+	consentsForDirectory := remote.Catalog.ServeFiles == "true" && tablefiles.InDirectory(remote.Path)
+	allowed := remote.Catalog.ServeFiles == "always" || consentsForDirectory || p.clients.include(r)
 	return !allowed && !p.alwaysServed(r.Context())
 }
 

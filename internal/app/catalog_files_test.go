@@ -26,6 +26,7 @@ func TestFilesAreServedOnlyToThoseWhoCanReadRecords(t *testing.T) {
 	const anywhere, public, loopback = "0.0.0.0", "192.0.2.1", "127.0.0.1"
 	const sasl, noConsole = "--korvet.broker.sasl.enabled=true", "--korvet.console.enabled=false"
 	const serveFiles = "--korvet.storage.remote.catalog.serve-files="
+	const directory, bucket = "--korvet.storage.remote.path=file:///tier", "--korvet.storage.remote.path=s3://lake/tier"
 	const client, stranger = "192.0.2.8", "192.0.2.9"
 	for name, c := range map[string]struct {
 		kafka, http  string // where Kafka is bound, and where the request has arrived
@@ -51,12 +52,16 @@ func TestFilesAreServedOnlyToThoseWhoCanReadRecords(t *testing.T) {
 		"turned off":                {flags: []string{serveFiles + "false"}, want: errFilesOff},
 		"a worker":                  {flags: []string{"--korvet.broker.enabled=false"}, want: errFilesOfWorker},
 
-		"upgraded":                   {kafka: anywhere, upgraded: true, want: errFilesAfterUpgrade},
-		"upgraded, a Kafka client":   {kafka: anywhere, upgraded: true, from: client},
-		"upgraded, the same machine": {kafka: anywhere, upgraded: true, from: loopback},
-		"upgraded, through a proxy":  {kafka: anywhere, upgraded: true, from: client, header: "Via", want: errFilesAfterUpgrade},
-		"upgraded, a user":           {kafka: anywhere, upgraded: true, flags: []string{sasl}, user: "ann"},
-		"upgraded, turned on":        {kafka: anywhere, upgraded: true, flags: []string{serveFiles + "true"}},
+		"upgraded":                    {kafka: anywhere, upgraded: true, want: errFilesAfterUpgrade},
+		"upgraded, a Kafka client":    {kafka: anywhere, upgraded: true, from: client},
+		"upgraded, the same machine":  {kafka: anywhere, upgraded: true, from: loopback},
+		"upgraded, through a proxy":   {kafka: anywhere, upgraded: true, from: client, header: "Via", want: errFilesAfterUpgrade},
+		"upgraded, a user":            {kafka: anywhere, upgraded: true, flags: []string{sasl}, user: "ann"},
+		"upgraded, turned on":         {kafka: anywhere, upgraded: true, flags: []string{serveFiles + "always", bucket}},
+		"upgraded, true, a directory": {kafka: anywhere, upgraded: true, flags: []string{serveFiles + "true", directory}},
+		"upgraded, true, a bucket": {
+			kafka: anywhere, upgraded: true, flags: []string{serveFiles + "true", bucket}, want: errFilesAfterUpgrade,
+		},
 	} {
 		cfg := load(t, c.flags...)
 		listener := kafkaListener{cfg.Broker.Listeners()[0], boundTo{ip: c.kafka}}

@@ -12,41 +12,66 @@ import (
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/recovery/backup"
 	"github.com/korvet-io/korvet/internal/web/endpoint"
+	"github.com/korvet-io/korvet/internal/web/tablefiles"
 )
 
-// This file keeps an upgrade from opening rows. Before 0.6.0 the HTTP port gave no rows to other machines, so a
-// firewall may protect the Kafka port alone. See docs/adr/served-tables.md#who-gets-credentials.
+// This file keeps an upgrade from opening rows. Before 0.6.0 the HTTP port gave no rows to other machines, and 0.6.0
+// gave none from a bucket, so a firewall may protect the Kafka port alone. See
+// docs/adr/served-tables.md#who-gets-credentials.
+
+// allStoresMark is the content of the file that stands for metadata.ServedAllStores. 0.6.0 has left that file empty.
+const allStoresMark = "all stores\n"
 
 // maxKafkaClients is how many addresses a broker remembers.
 const maxKafkaClients = 10_000
 
-// hasAlwaysServed reports whether the cluster began on a release that serves tables. It is false if that is unknown.
+// hasAlwaysServed reports whether the cluster has served its tables from its first start. It is false if that is
+// unknown. It records the fact in the store, where it outlasts the loss of Redis and a move to a bucket.
 func (p *parts) hasAlwaysServed(ctx context.Context) bool {
-	return p.alwaysServedInStore(ctx) || p.alwaysServedInRedis(ctx)
+	if p.alwaysServed.Load() {
+		return true
+	}
+	needed := metadata.ServedAllStores
+	if tablefiles.InDirectory(p.tier.Path) {
+		needed = metadata.ServedDirectories
+	}
+
+	inStore := p.servedInStore(ctx)
+	if inStore < needed && p.servedInRedis(ctx) < needed {
+		return false
+	}
+	if inStore < metadata.ServedAllStores {
+		if err := p.tier.Store.Put(ctx, p.alwaysServedFile(), strings.NewReader(allStoresMark)); err != nil {
+			p.log.Debug("the next start records in the store that the cluster serves its tables", "error", err)
+		}
+	}
+	p.alwaysServed.Store(true)
+	return true
 }
 
-// saveAlwaysServed copies that fact from Redis to the directory, where it outlasts the loss of Redis.
+// saveAlwaysServed prepares a directory for a move. A bucket is marked on demand, so that it does not hold up the start.
 func (p *parts) saveAlwaysServed(ctx context.Context) {
-	inDirectory := strings.HasPrefix(p.cfg.Storage.Remote.Path, "file:")
-	if !inDirectory || !p.alwaysServedInRedis(ctx) || p.alwaysServedInStore(ctx) {
-		return
-	}
-
-	if err := p.tier.Store.Put(ctx, p.alwaysServedFile(), strings.NewReader("")); err != nil {
-		p.log.Debug("the next start records in the store that the cluster serves its tables", "error", err)
+	if tablefiles.InDirectory(p.cfg.Storage.Remote.Path) {
+		p.hasAlwaysServed(ctx)
 	}
 }
 
-func (p *parts) alwaysServedInRedis(ctx context.Context) bool {
+func (p *parts) servedInRedis(ctx context.Context) metadata.Served {
 	ctx, cancel := context.WithTimeout(ctx, p.cfg.Redis.Timeout)
 	defer cancel()
-	found, err := metadata.ReadInstallation(ctx, p.redis, p.cfg.Namespace)
-	return err == nil && found.AlwaysServed
+	found, _ := metadata.ReadInstallation(ctx, p.redis, p.cfg.Namespace) // It is zero after a failure.
+	return found.AlwaysServed
 }
 
-func (p *parts) alwaysServedInStore(ctx context.Context) bool {
-	_, err := p.tier.Store.Size(ctx, p.alwaysServedFile())
-	return err == nil
+func (p *parts) servedInStore(ctx context.Context) metadata.Served {
+	size, err := p.tier.Store.Size(ctx, p.alwaysServedFile())
+	switch {
+	case err != nil:
+		return metadata.ServedNothing
+	case size == 0:
+		return metadata.ServedDirectories
+	}
+	return metadata.ServedAllStores
 }
 
 // alwaysServedFile lies beside the store's label, so that a move takes it along.

@@ -32,7 +32,8 @@ func (h *httpService) consoleRoutes(auth *web.Auth) func(*http.ServeMux) {
 		Version: h.opt.Version, Auth: auth, AllowRemote: c.Console.AllowRemote,
 		Hosts:   c.Console.Hosts(),
 		Catalog: c.Storage.Remote.Catalog.Enabled, CatalogToken: c.Storage.Remote.Catalog.Token != "",
-		MaxReads: max(2, int(c.Memory.Budget/budgetPerConsoleRead)), Access: h.access, Cluster: h.console.Load,
+		ServesFiles: servesFiles(c),
+		MaxReads:    max(2, int(c.Memory.Budget/budgetPerConsoleRead)), Access: h.access, Cluster: h.console.Load,
 		Log: h.log.With(componentKey, "server"), Registry: c.SchemaRegistry.Enabled,
 		SQL: h.queries, RefuseSQL: func(isLocal bool) error { return refuseSQL(c, confine.Check(), isLocal) },
 	}

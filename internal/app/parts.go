@@ -80,6 +80,8 @@ type parts struct {
 	rewind      *rewind.Watcher
 	tableAhead  atomic.Bool // see restoreSettings
 	live        *live.Tables
+
+	alwaysServed atomic.Bool // hasAlwaysServed has returned true
 }
 
 func newParts(shared *process, objectStore *storeHealth) *parts {

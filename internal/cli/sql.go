@@ -42,9 +42,8 @@ func newSQL(e *env) *cobra.Command {
 		Long: `Run your duckdb on the live tables, which have every committed record of the tiered topics. Without a query
 or --file, DuckDB prompts for statements or reads them from standard input. The exit status is DuckDB's.
 
-If the tables are in a directory that you cannot read, the broker serves their files, and they are read-only. For S3,
-DuckDB uses what the catalog vends, its own secrets, or $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY, $AWS_REGION and
-$AWS_ENDPOINT_URL.`,
+For S3, DuckDB uses what the catalog vends, its own secrets, or $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY, $AWS_REGION
+and $AWS_ENDPOINT_URL. Without keys, or for a directory that you cannot read, the broker serves the files, read-only.`,
 		Example: `  korvet sql 'SELECT city, count(*) FROM trips GROUP BY city'
   korvet sql --profile production --spreadsheet --file report.sql > report.csv`,
 		Args: oneQuery,

@@ -12,7 +12,7 @@ type Catalog struct {
 	Enabled         bool
 	Token           string // shared bearer token; empty means none is required
 	ReadOnly        bool
-	ServeFiles      string // of the tables in a directory: auto, true or false
+	ServeFiles      string // auto, always, true or false
 	MaxRequestBytes Bytes
 	CompareBytes    Bytes // memory for comparing a commit's rows
 	CommitTimeout   time.Duration
@@ -59,9 +59,10 @@ func catalogSettings() []setting {
 				"[authentication](authentication.md#the-http-port), " +
 				"anyone who can reach the HTTP port may use the catalog."},
 		{name: group + "serve-files", def: "auto",
-			field: func(c *Config) any { return &of(c).ServeFiles }, check: oneOf("auto", "true", "false"),
-			doc: "Serves the tables of a directory to [engines on other machines](../guides/querying.md#from-another-machine). " +
-				"With `auto`, a cluster from before 0.6.0 serves only machines that could already read its records."},
+			field: func(c *Config) any { return &of(c).ServeFiles }, check: oneOf("auto", "always", "true", "false"),
+			doc: "Serves the tables' files to [engines without access to the store](../guides/querying.md#from-another-machine). " +
+				"With `auto`, an [upgraded cluster](tables.md#served-files) serves only machines that could already read its " +
+				"records. `always` lifts that rule, `true` lifts it only for a directory, and `false` serves no engine."},
 		{name: group + "read-only", def: "false", field: func(c *Config) any { return &of(c).ReadOnly },
 			doc: "Refuses all engine commits through this broker."},
 		{name: group + "max-request-bytes", def: "4MB",

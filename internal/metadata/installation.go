@@ -25,10 +25,10 @@ var markerSetLua string
 // missing.
 type Installation struct {
 	redisconn.Installation
-	Recovered    bool // korvet recover began this generation
-	ShardMarkers bool // each shard of a Redis Cluster was given a copy of the installation marker
-	ShardLost    bool // some of those copies are missing
-	AlwaysServed bool // the cluster began on a release that serves tables' files; a recovery clears it
+	Recovered    bool   // korvet recover began this generation
+	ShardMarkers bool   // each shard of a Redis Cluster was given a copy of the installation marker
+	ShardLost    bool   // some of those copies are missing
+	AlwaysServed Served // what the release that began the cluster serves; a recovery clears it
 }
 
 // Incomplete reports that Redis is empty, or has an empty shard.
@@ -54,7 +54,8 @@ func ReadInstallation(ctx context.Context, client rueidis.Client, namespace stri
 	i := Installation{Recovered: f["recovered"] != "", ShardMarkers: f["shard_markers"] != "" && isCluster(client)}
 	i.ClusterID, i.Generation = f["cluster_id"], f["generation"]
 	i.Recovering = f["recovering"] != ""
-	i.AlwaysServed = f["always_served"] != ""
+	served, _ := strconv.Atoi(f["always_served"]) // 0 if there is none
+	i.AlwaysServed = Served(served)
 	if i.ShardMarkers && !i.Recovering {
 		shards, _ := redisconn.ReadInstallations(ctx, client, redisconn.ShardMarkerKeys(namespace)...)
 		i.ShardLost = slices.ContainsFunc(shards, func(s redisconn.Installation) bool { return s != i.Installation })

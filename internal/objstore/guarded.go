@@ -23,6 +23,13 @@ func (g guarded) ReadRange(ctx context.Context, location string, p []byte, off i
 	return g.store.ReadRange(ctx, location, p, off)
 }
 
+func (g guarded) OpenRange(ctx context.Context, location string, off, length int64) (io.ReadCloser, error) {
+	if err := g.verify(ctx, false, location); err != nil {
+		return nil, err
+	}
+	return g.store.OpenRange(ctx, location, off, length)
+}
+
 func (g guarded) Read(ctx context.Context, location string) ([]byte, error) {
 	if err := g.verify(ctx, false, location); err != nil {
 		return nil, err

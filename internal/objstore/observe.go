@@ -80,6 +80,17 @@ func (o *observed) ReadRange(ctx context.Context, location string, p []byte, off
 	return err
 }
 
+// OpenRange reports the time until the response begins, because the caller sets the pace from then on.
+func (o *observed) OpenRange(ctx context.Context, location string, off, length int64) (io.ReadCloser, error) {
+	began := o.now()
+	body, err := o.Store.OpenRange(ctx, location, off, length)
+	if err != nil {
+		length = 0
+	}
+	o.report("read", length, began, err)
+	return body, err
+}
+
 func (o *observed) Read(ctx context.Context, location string) ([]byte, error) {
 	began := o.now()
 	data, err := o.Store.Read(ctx, location)

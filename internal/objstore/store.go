@@ -23,6 +23,9 @@ type Store interface {
 	PutIfAbsent(ctx context.Context, location string, body []byte) error
 	// ReadRange fills p, starting at byte off. It returns ErrShort if the object ends earlier.
 	ReadRange(ctx context.Context, location string, p []byte, off int64) error
+	// OpenRange starts one request for a range that lies within an object and is not empty. The reader can fail or end
+	// early, also at the store's timeout, and the caller may then open the rest.
+	OpenRange(ctx context.Context, location string, off, length int64) (io.ReadCloser, error)
 	// Read returns the content of a small object.
 	Read(ctx context.Context, location string) ([]byte, error)
 	// Size returns an object's size in bytes.

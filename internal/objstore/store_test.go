@@ -88,6 +88,14 @@ func noise(n int) []byte {
 	return b
 }
 
+func streamed(t *testing.T, s objstore.Store, location string, off, length int) []byte {
+	body, err := s.OpenRange(t.Context(), location, int64(off), int64(length))
+	must(t, err)
+	data, err := io.ReadAll(body)
+	must(t, errors.Join(err, body.Close()))
+	return data
+}
+
 func TestObjectsAreReadAsTheyWereWritten(t *testing.T) {
 	each(t, func(t *testing.T, s objstore.Store, at string) {
 		for _, n := range []int{0, 1, 1000, 8<<20 - 1, 8 << 20, 8<<20 + 1, 25 << 20} {
@@ -105,6 +113,9 @@ func TestObjectsAreReadAsTheyWereWritten(t *testing.T) {
 				must(t, s.ReadRange(t.Context(), name, p, int64(r[0])))
 				if !bytes.Equal(p, data[r[0]:r[0]+r[1]]) {
 					t.Errorf("%d bytes: range %v differs", n, r)
+				}
+				if len(p) > 0 && !bytes.Equal(p, streamed(t, s, name, r[0], r[1])) {
+					t.Errorf("%d bytes: the stream of range %v differs", n, r)
 				}
 			}
 			for _, off := range []int{1, n, n + 1, n + 1000} {

@@ -54,8 +54,9 @@ func (a *Auth) protect(routes http.Handler) http.Handler {
 	if a != nil {
 		mux.Handle("/livez", routes)
 		mux.Handle("/readyz", routes)
-		mux.HandleFunc("POST "+endpoint.Catalog+"/v1/oauth/tokens", a.serveToken)
-		mux.HandleFunc("POST "+endpoint.RemoteCatalog+"/v1/oauth/tokens", a.serveToken)
+		for _, catalog := range endpoint.Catalogs() {
+			mux.HandleFunc("POST "+catalog+"/v1/oauth/tokens", a.serveToken)
+		}
 		if a.AnonymousMetrics {
 			mux.Handle("/metrics", routes)
 		}

@@ -33,6 +33,8 @@ type Options struct {
 	Catalog http.Handler
 	// RemoteCatalog does the same for /iceberg/remote. It may be nil.
 	RemoteCatalog http.Handler
+	// ServedCatalog does the same for /iceberg/served. It may be nil.
+	ServedCatalog http.Handler
 	// Files serves the requests of S3 clients, and authenticates them itself. It may be nil.
 	Files http.Handler
 	// Registry serves the paths of the schema registry. It may be nil.
@@ -102,6 +104,9 @@ func (o *Options) routes() http.Handler {
 	}
 	if o.Catalog != nil {
 		mux.Handle(endpoint.Catalog+"/", http.StripPrefix(endpoint.Catalog, o.Catalog))
+	}
+	if o.ServedCatalog != nil {
+		mux.Handle(endpoint.ServedCatalog+"/", http.StripPrefix(endpoint.ServedCatalog, o.ServedCatalog))
 	}
 	if o.RemoteCatalog != nil {
 		mux.Handle(endpoint.RemoteCatalog+"/", http.StripPrefix(endpoint.RemoteCatalog, o.RemoteCatalog))

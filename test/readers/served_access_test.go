@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
+	"github.com/korvet-io/korvet/internal/objstore/storetest"
 	"github.com/korvet-io/korvet/internal/redis/redistest"
 	"github.com/korvet-io/korvet/internal/security/securitytest"
 	"github.com/korvet-io/korvet/test/harness"
@@ -39,7 +40,7 @@ func expectResponse(t *testing.T, r *http.Request, status int) ([]byte, error) {
 
 // loadServed loads a live table as a user, until the response has a status.
 func loadServed(t *testing.T, b *harness.Broker, user, table string, status int) (loaded servedTable) {
-	address := b.URL("/iceberg/remote/v1/namespaces/korvet_live/tables/" + table)
+	address := b.URL("/iceberg/served/v1/namespaces/korvet_live/tables/" + table)
 	r := must(http.NewRequestWithContext(t.Context(), http.MethodGet, address, nil))(t)
 	r.SetBasicAuth(user, servedPassword)
 	eventually(t, func() error {
@@ -68,14 +69,22 @@ func (s servedTable) read(t *testing.T, b *harness.Broker, status int) error {
 
 func TestKeysOfAServedTableFollowTheUsersRights(t *testing.T) {
 	t.Parallel()
+	t.Run("directory", func(t *testing.T) { checkServedRights(t, "--korvet.storage.remote.path=file://"+t.TempDir()) })
+	t.Run("bucket", func(t *testing.T) {
+		server := storetest.Start(t)
+		checkServedRights(t, append(harness.S3Settings(server, ""), "--korvet.storage.remote.path="+server.Location()+"/tier")...)
+	})
+}
+
+func checkServedRights(t *testing.T, store ...string) {
 	redis := redistest.Start(t)
 	for _, user := range []string{"admin", "ann", "bob", "eve"} {
 		harness.CreateUser(t, redis, user, servedPassword)
 	}
-	settings := []string{
-		"--korvet.storage.remote.path=file://" + t.TempDir(), "--korvet.broker.sasl.enabled", "--korvet.broker.acl.enabled",
+	settings := slices.Concat(store, []string{
+		"--korvet.broker.sasl.enabled", "--korvet.broker.acl.enabled",
 		"--korvet.broker.super-users=User:admin", "--korvet.console.enabled=false",
-	}
+	})
 	first := harness.Start(t, harness.Options{Own: true, Redis: redis, Args: settings})
 	s := newShell(t, first)
 	login := []string{"--sasl-username=admin", "--sasl-password-file=" + securitytest.WriteFile(t, servedPassword)}
@@ -88,6 +97,10 @@ func TestKeysOfAServedTableFollowTheUsersRights(t *testing.T) {
 		admin("acls add --allow-principal User:" + user + " --operation read --topic Trips")
 		held[user] = loadServed(t, first, user, "trips", http.StatusOK)
 	}
+
+	ann := []string{"--sasl-username=ann", login[1]}
+	s.expectTrips(ann...)
+	s.expectFailure(1, "salaries", append([]string{"sql", "FROM salaries"}, ann...)...)
 
 	other := loadServed(t, first, "admin", "salaries", http.StatusOK)
 	loadServed(t, first, "ann", "salaries", http.StatusNotFound)

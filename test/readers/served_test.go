@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/korvet-io/korvet/internal/objstore/storetest"
 	"github.com/korvet-io/korvet/test/harness"
 )
 
@@ -31,9 +32,9 @@ func hiding(t testing.TB, dir string) []string {
 	return launcher
 }
 
-// servedBy returns the settings of engines that read the tables in a directory through a broker.
+// servedBy returns the settings of engines that read the tables through a broker, and cannot see dir.
 func servedBy(t testing.TB, b *harness.Broker, dir string) engineSettings {
-	return engineSettings{URI: b.URL("/iceberg/remote"), Vended: true, Server: b.URL(""), Launcher: hiding(t, dir)}
+	return engineSettings{URI: b.URL("/iceberg/served"), Vended: true, Server: b.URL(""), Launcher: hiding(t, dir)}
 }
 
 func refusesServedDelete(t *testing.T, e *engine) {
@@ -47,9 +48,23 @@ func refusesServedDelete(t *testing.T, e *engine) {
 func TestEnginesReadADirectoryThroughTheBroker(t *testing.T) {
 	dir := t.TempDir()
 	w := newWorld(t, "file://"+dir, "")
-	all := engines(t, servedBy(t, w.broker, dir))
 	local := newEngine(t, "duckdb", engineSettings{URI: w.uri(), Home: install(t, "engines")})
+	w.readsServedTables(t, engines(t, servedBy(t, w.broker, dir)), local)
+}
 
+// An engine with the bucket's keys writes through /iceberg/remote, as it could with 0.6.0.
+func TestEnginesReadABucketThroughTheBroker(t *testing.T) {
+	const vended = "--korvet.storage.remote.catalog.vended."
+	server := storetest.Start(t)
+	w := newWorld(t, server.Location()+"/tier", "", append(harness.S3Settings(server, ""), vended+"enabled=true",
+		vended+"access-key-id="+storetest.WriterKeyID, vended+"secret-access-key="+storetest.WriterSecret)...)
+
+	direct := engineSettings{URI: w.broker.URL("/iceberg/remote"), Vended: true, Home: install(t, "engines")}
+	w.readsServedTables(t, engines(t, servedBy(t, w.broker, t.TempDir())), newEngine(t, "duckdb", direct))
+}
+
+// readsServedTables compares engines that read through the broker with a local one, which reaches the store itself.
+func (w *world) readsServedTables(t *testing.T, all []*engine, local *engine) {
 	random, latest := rand.New(rand.NewPCG(1, 2)), map[string]*kgo.Record{}
 	change := []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}
 	if err := must(w.admin.AlterTopicConfigs(t.Context(), change, topic))(t)[0].Err; err != nil {

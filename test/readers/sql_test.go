@@ -197,6 +197,7 @@ func TestSQLReadsFromS3(t *testing.T) {
 	for name, c := range map[string]struct{ settings, vars []string }{
 		"vended keys": {settings: []string{vended + "enabled=true", vended + "access-key-id=" + storetest.ReaderKeyID,
 			vended + "secret-access-key=" + storetest.ReaderSecret}},
+		"no keys":           {},
 		"a vended endpoint": {settings: []string{vended + "enabled=true"}, vars: ownKeys},
 		"nothing vended":    {vars: append([]string{"AWS_ENDPOINT_URL=" + server.Endpoint, "AWS_REGION=" + storetest.Region}, ownKeys...)},
 	} {
@@ -207,6 +208,11 @@ func TestSQLReadsFromS3(t *testing.T) {
 			s.fill()
 			s.expectTrips()
 			s.expectTrips("--catalog", b.URL("/iceberg/remote"))
+			s.expectTrips("--catalog", b.URL("/iceberg/served"))
+			if c.settings == nil {
+				other := s.with("AWS_ENDPOINT_URL="+server.Endpoint, "AWS_ACCESS_KEY_ID=other", "AWS_SECRET_ACCESS_KEY=other")
+				other.expectFailure(1, "--catalog "+b.URL("/iceberg/served"), "sql", "FROM trips")
+			}
 		})
 	}
 }

@@ -16,8 +16,8 @@ func (m *machine) createTrips(t *testing.T, korvet string) {
 	stop()
 }
 
-// loadTrips asks a's remote catalog for the table, as an engine does that never uses the Kafka port.
-const loadTrips = "curl -sS http://a:8080/iceberg/remote/v1/namespaces/korvet/tables/trips"
+// loadTrips asks a's served catalog for the table, as an engine does that never uses the Kafka port.
+const loadTrips = "curl -sS http://a:8080/iceberg/served/v1/namespaces/korvet/tables/trips"
 
 func (m *machine) expectOutput(t *testing.T, script, want string) {
 	t.Helper()
@@ -35,10 +35,40 @@ func TestANewClusterServesItsTablesToAnyMachine(t *testing.T) {
 	s.b.expectOutput(t, loadTrips, "s3.secret-access-key")
 }
 
+// useOnlyOnA puts a's tables into a bucket, and takes its keys away from the other machines.
+func (s *site) useOnlyOnA(b bucket) {
+	s.a.env = append(s.a.env, "KORVET_STORAGE_REMOTE_PATH="+b.location+"/tier")
+	for _, m := range []*machine{s.b, s.c, s.laptop} {
+		m.env = append(m.env, "AWS_ACCESS_KEY_ID=", "AWS_SECRET_ACCESS_KEY=", "AZURE_STORAGE_CONNECTION_STRING=")
+	}
+}
+
+func TestEveryStoreIsServedToMachinesWithoutItsKeys(t *testing.T) {
+	eachStore(t, func(t *testing.T, s *site, b bucket) {
+		s.useOnlyOnA(b)
+		s.a.start(t, "korvet server --korvet.broker.advertised-host=a")
+		s.a.awaitReady(t)
+
+		job := s.newJob("trips", s.a)
+		s.a.run(t, "korvet topics create trips --table json --partitions 6")
+		job.Produce(t, 16<<20)
+		s.laptop.checkTable(t, job)
+		s.b.expectOutput(t, loadTrips, "s3.secret-access-key")
+	})
+}
+
 func TestAnUpgradeOpensNoRowsToAMachineThatUsesOnlyHTTP(t *testing.T) {
-	const setting = "korvet.storage.remote.catalog.serve-files=true"
-	s := newSite(t)
-	s.a.createTrips(t, harness.Release(t, harness.Format5))
+	t.Run("directory", func(t *testing.T) { newSite(t).checkUpgrade(t, harness.Format5) })
+	t.Run("bucket", func(t *testing.T) {
+		s := newSite(t)
+		s.useOnlyOnA(startMinIO(t, s))
+		s.checkUpgrade(t, harness.Format6)
+	})
+}
+
+func (s *site) checkUpgrade(t *testing.T, release string) {
+	const setting = "korvet.storage.remote.catalog.serve-files=always"
+	s.a.createTrips(t, harness.Release(t, release))
 
 	stop := s.a.start(t, "korvet server")
 	s.a.awaitReady(t)

@@ -66,7 +66,8 @@ func startSeaweedFS(t *testing.T, s *site) bucket {
 	s.a.start(t, `cp "$(command -v weed)" .
 mount --bind . /tmp
 cd /tmp
-./weed server -dir=. -ip=a -s3 -master.telemetry=false -master.peers=none -master.volumeSizeLimitMB=256 -volume.max=32`)
+./weed server -dir=. -ip=a -volume.port=8081 -s3 \
+	-master.telemetry=false -master.peers=none -master.volumeSizeLimitMB=256 -volume.max=32`)
 	s.a.await(t, createBucket)
 	return b
 }

@@ -35,16 +35,23 @@ type Catalog struct {
 
 // root returns the URL of the HTTP port, with any path that a proxy puts before the broker's own.
 func (c *Catalog) root() *url.URL {
-	prefix, isRemote := strings.CutSuffix(c.URL.Path, endpoint.RemoteCatalog)
-	if !isRemote {
-		prefix = strings.TrimSuffix(prefix, endpoint.Catalog)
-	}
+	prefix, _ := cutCatalog(c.URL.Path)
 	return &url.URL{Scheme: c.URL.Scheme, Host: c.URL.Host, Path: prefix}
+}
+
+// cutCatalog removes the path of any catalog from the end of path.
+func cutCatalog(path string) (prefix string, found bool) {
+	for _, catalog := range endpoint.Catalogs() {
+		if prefix, found := strings.CutSuffix(path, catalog); found {
+			return prefix, true
+		}
+	}
+	return path, false
 }
 
 // CatalogURL adds the catalog's path to the URL of an HTTP port, unless that already names one of the catalogs.
 func CatalogURL(port url.URL) *url.URL {
-	if !strings.HasSuffix(port.Path, endpoint.Catalog) && !strings.HasSuffix(port.Path, endpoint.RemoteCatalog) {
+	if _, found := cutCatalog(port.Path); !found {
 		port.Path += endpoint.Catalog // JoinPath would leave an empty path without its leading slash.
 	}
 	return &port

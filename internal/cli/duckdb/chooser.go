@@ -8,23 +8,30 @@ import (
 	"os"
 	"path"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/korvet-io/korvet/internal/web/endpoint"
 )
 
 // chooser sends DuckDB's requests to the ordinary catalog, where it can also write. Once a table turns out to be in a
-// directory that this user cannot read, it uses the remote catalog instead.
+// store that DuckDB cannot read, it lets the broker serve the files instead.
 type chooser struct {
 	catalog *Catalog
 	warn    func(string)
-	remote  atomic.Bool
+	hasKeys func() bool // whether DuckDB may have its own access to a bucket, which can change during a session
+
+	servedDirectory, servedBucket atomic.Bool
+	warned                        sync.Once
 }
 
 // RoundTrip implements http.RoundTripper for requests below the catalog's URL.
 func (c *chooser) RoundTrip(r *http.Request) (*http.Response, error) {
-	if c.remote.Load() {
-		return c.askRemote(r)
+	switch {
+	case c.servedDirectory.Load():
+		return c.ask(endpoint.RemoteCatalog, r)
+	case c.servedBucket.Load() && !c.hasKeys():
+		return c.ask(endpoint.ServedCatalog, r)
 	}
 
 	response, err := c.catalog.RoundTrip(r)
@@ -35,11 +42,54 @@ func (c *chooser) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !isOutOfReach(body) {
-		return response, nil
+
+	var table struct {
+		Location string `json:"metadata-location"`
+		Config   map[string]string
+	}
+	_ = json.Unmarshal(body, &table) // DuckDB reports a malformed response.
+	name, inDirectory := strings.CutPrefix(table.Location, "file:")
+	needsKeys := !inDirectory && table.Location != "" && table.Config["s3.access-key-id"] == ""
+
+	switch {
+	case inDirectory && isOutOfReach(name):
+		return c.loadFromDirectory(r, response)
+	case needsKeys && !c.hasKeys():
+		return c.loadFromBucket(r, response)
+	}
+	return response, nil
+}
+
+// loadFromBucket keeps the ordinary catalog's response if the broker does not serve the table, because the bucket may
+// need no keys.
+func (c *chooser) loadFromBucket(r *http.Request, ordinary *http.Response) (*http.Response, error) {
+	served, err := c.ask(endpoint.ServedCatalog, r)
+	if err != nil {
+		return nil, err
+	}
+	if served.StatusCode != http.StatusOK {
+		c.explainRefusal(served)
+		return ordinary, nil
 	}
 
-	served, err := c.askRemote(r)
+	c.servedBucket.Store(true)
+	return served, nil
+}
+
+// explainRefusal closes a response of the served catalog. An older broker's 404 needs no warning.
+func (c *chooser) explainRefusal(served *http.Response) {
+	body, _ := peekBody(served)
+	var refusal errorBody
+	_ = json.Unmarshal(body, &refusal) // A proxy's response has no cause.
+
+	if served.StatusCode != http.StatusNotFound && refusal.Error.Message != "" {
+		c.warned.Do(func() { c.warn("DuckDB reads the bucket itself, and may need keys: " + refusal.Error.Message) })
+	}
+}
+
+// loadFromDirectory uses the remote catalog, which a broker of 0.6.0 has too.
+func (c *chooser) loadFromDirectory(r *http.Request, ordinary *http.Response) (*http.Response, error) {
+	served, err := c.ask(endpoint.RemoteCatalog, r)
 	if err != nil {
 		return nil, err
 	}
@@ -47,9 +97,9 @@ func (c *chooser) RoundTrip(r *http.Request) (*http.Response, error) {
 		_ = served.Body.Close()
 		c.warn("the tables are in a directory that cannot be read from here, and the broker does not serve it: " +
 			"upgrade the broker, or run the query on its machine")
-		return response, nil
+		return ordinary, nil
 	}
-	c.remote.Store(served.StatusCode == http.StatusOK)
+	c.servedDirectory.Store(served.StatusCode == http.StatusOK)
 	return served, nil
 }
 
@@ -58,36 +108,27 @@ func hasTable(r *http.Request, response *http.Response) bool {
 	return response.StatusCode == http.StatusOK && r.Method == http.MethodGet && path.Base(path.Dir(r.URL.Path)) == "tables"
 }
 
-// askRemote sends a request to the remote catalog. It repeats a refused read after Catalog.PingKafka.
-func (c *chooser) askRemote(r *http.Request) (*http.Response, error) {
-	response, err := c.catalog.RoundTrip(c.toRemote(r))
+// ask sends a request to the catalog at another path. It repeats a refused read after Catalog.PingKafka.
+func (c *chooser) ask(catalog string, r *http.Request) (*http.Response, error) {
+	response, err := c.catalog.RoundTrip(c.redirect(catalog, r))
 	if err != nil || response.StatusCode != http.StatusForbidden || r.Method != http.MethodGet {
 		return response, err
 	}
 
 	_ = response.Body.Close()
 	c.catalog.PingKafka(r.Context())
-	return c.catalog.RoundTrip(c.toRemote(r))
+	return c.catalog.RoundTrip(c.redirect(catalog, r))
 }
 
-func (c *chooser) toRemote(r *http.Request) *http.Request {
+func (c *chooser) redirect(catalog string, r *http.Request) *http.Request {
 	r = r.Clone(r.Context())
-	r.URL.Path = c.catalog.root().Path + endpoint.RemoteCatalog + strings.TrimPrefix(r.URL.Path, c.catalog.URL.Path)
+	r.URL.Path = c.catalog.root().Path + catalog + strings.TrimPrefix(r.URL.Path, c.catalog.URL.Path)
 	return r
 }
 
 // isOutOfReach reports whether a loaded table's metadata is in a file that this process cannot open. The name of a
 // table's folder is random, so another cluster's directory at the same path does not have that file.
-func isOutOfReach(body []byte) bool {
-	var table struct {
-		Location string `json:"metadata-location"`
-	}
-	_ = json.Unmarshal(body, &table) // DuckDB reports a malformed response.
-	name, isFile := strings.CutPrefix(table.Location, "file:")
-	if !isFile {
-		return false
-	}
-
+func isOutOfReach(name string) bool {
 	file, err := os.Open(path.Clean(name))
 	if err != nil {
 		return true

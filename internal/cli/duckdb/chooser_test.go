@@ -1,6 +1,7 @@
 package duckdb
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"testing/synctest"
 )
 
@@ -30,16 +32,20 @@ func TestRemoteCatalogIsUsedOnlyForFilesOutOfReach(t *testing.T) {
 		remoteStatus int
 		want         string // what two loads cause
 	}{
-		"a readable file":     {"file://" + os.DevNull, 200, "local local"},
-		"a bucket":            {"s3://lake/v1.metadata.json", 200, "local local"},
-		"a missing file":      {missing, 200, "local remote remote"},
-		"an older broker":     {missing, 404, "local remote warning local remote warning"},
-		"an upgraded cluster": {missing, 403, "local remote ping remote remote"},
+		"a readable file":          {"file://" + os.DevNull, 200, "local local"},
+		"a bucket":                 {"s3://lake/v1.metadata.json", 200, "local served served"},
+		"a bucket with keys":       {"s3://own/v1.metadata.json", 200, "local local"},
+		"an older broker's bucket": {"s3://lake/v1.metadata.json", 404, "local served local served"},
+		"an upgraded bucket":       {"gs://lake/v1.metadata.json", 403, "local served ping served served"},
+		"a missing file":           {missing, 200, "local remote remote"},
+		"an older broker":          {missing, 404, "local remote warning local remote warning"},
+		"an upgraded cluster":      {missing, 403, "local remote ping remote remote"},
 	} {
 		var events []string
 		broker := transportFunc(func(r *http.Request) (*http.Response, error) {
-			if r.URL.Path == "/proxy/iceberg/remote/v1/namespaces/n/tables/t" {
-				events = append(events, "remote")
+			base := strings.TrimSuffix(r.URL.Path, "/v1/namespaces/n/tables/t")
+			if other, found := strings.CutPrefix(base, "/proxy/iceberg/"); found {
+				events = append(events, other)
 				return respond(c.remoteStatus, "{}"), nil
 			}
 			events = append(events, "local")
@@ -54,6 +60,7 @@ func TestRemoteCatalogIsUsedOnlyForFilesOutOfReach(t *testing.T) {
 			},
 		}
 		transport := &chooser{catalog: catalog, warn: func(string) { events = append(events, "warning") }}
+		transport.hasKeys = func() bool { return strings.HasPrefix(c.location, "s3://own") }
 
 		for range 2 {
 			load := httptest.NewRequest(http.MethodGet, catalog.URL.String()+"/v1/namespaces/n/tables/t", nil)
@@ -64,6 +71,34 @@ func TestRemoteCatalogIsUsedOnlyForFilesOutOfReach(t *testing.T) {
 		}
 		if got := strings.Join(events, " "); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestDuckDBKeepsItsOwnAccessToABucket(t *testing.T) {
+	const secret = "create or replace temporary secret (TYPE s3, PROVIDER credential_chain);"
+	for _, c := range []struct {
+		query, variable, file string
+		want                  bool
+	}{
+		{query: "SELECT secret, updated FROM t"},
+		{query: "FROM t", variable: "AWS_ENDPOINT_URL=http://store"},
+		{query: "FROM t", variable: "AWS_ACCESS_KEY_ID=a", want: true},
+		{query: "FROM t", file: ".duckdbrc", want: true},
+		{query: "FROM t", file: ".duckdb/stored_secrets/lake.duckdb_secret", want: true},
+		{query: secret + "FROM t", want: true},
+		{query: "SET s3_access_key_id = 'a'; FROM t", want: true},
+		{query: ".read keys.sql", want: true},
+		{query: "DELETE FROM korvet.t", want: true},
+	} {
+		home := t.TempDir()
+		if err := os.CopyFS(home, fstest.MapFS{cmp.Or(c.file, "other"): {Data: []byte(secret)}}); err != nil {
+			t.Fatal(err)
+		}
+
+		s := Session{Query: c.query, Vars: []string{"HOME=" + home, c.variable}}
+		if got := s.usesBucketItself(&transcript{text: []byte(c.query)}); got != c.want {
+			t.Errorf("%+v: got %t", c, got)
 		}
 	}
 }

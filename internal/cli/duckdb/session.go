@@ -55,7 +55,8 @@ type Session struct {
 // Run returns DuckDB's exit status, which is 128 plus the number of a signal that killed it.
 func (s *Session) Run() (status int, _ error) {
 	sent := &transcript{text: []byte(s.Query), partial: s.Prompts()}
-	relay, err := startRelay(s.Catalog, s.Warn, s.Explain, &hints.Tables{Script: sent.script})
+	hasKeys := func() bool { return s.usesBucketItself(sent) }
+	relay, err := startRelay(s.Catalog, s.Warn, s.Explain, &hints.Tables{Script: sent.script}, hasKeys)
 	if err != nil {
 		return 0, err
 	}
@@ -114,6 +115,7 @@ func (s *Session) runCommand(cmd *exec.Cmd, relay *relay, sent *transcript) (int
 		s.adviseOnInstallation()
 	case status != 0:
 		s.adviseOnQuotes(printed.text, sent)
+		s.adviseOnKeys(printed.text)
 		s.adviseOnStatements(printed.text)
 	}
 	return status, err

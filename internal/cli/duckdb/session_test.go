@@ -60,7 +60,7 @@ func TestNamespaceIsTheLiveOne(t *testing.T) {
 func TestRelayLogsInOnlyForItsToken(t *testing.T) {
 	t.Parallel()
 	catalog := newCatalog(t, "the list")
-	r, err := startRelay(catalog, func(cause string) { t.Errorf("warned of %q", cause) }, nil, nil)
+	r, err := startRelay(catalog, func(cause string) { t.Errorf("warned of %q", cause) }, nil, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

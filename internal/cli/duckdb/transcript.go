@@ -1,6 +1,7 @@
 package duckdb
 
 import (
+	"regexp"
 	"sync"
 
 	"github.com/korvet-io/korvet/internal/query/sqltext"
@@ -37,4 +38,11 @@ func (t *transcript) script() (_ sqltext.Script, complete bool) {
 		t.partial = t.partial || t.read.RunsOthers()
 	}
 	return *t.read, !t.partial
+}
+
+// matches reports whether the statements so far contain a pattern.
+func (t *transcript) matches(pattern *regexp.Regexp) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return pattern.Match(t.text)
 }

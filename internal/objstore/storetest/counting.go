@@ -77,6 +77,13 @@ func (c *Counting) ReadRange(ctx context.Context, location string, p []byte, off
 	return err
 }
 
+// OpenRange implements objstore.Store.
+func (c *Counting) OpenRange(ctx context.Context, location string, off, length int64) (io.ReadCloser, error) {
+	body, err := c.Store.OpenRange(ctx, location, off, length)
+	c.record(Request{Operation: "range", Location: location, Off: off, Bytes: int(length)}, err)
+	return body, err
+}
+
 // Read implements objstore.Store.
 func (c *Counting) Read(ctx context.Context, location string) ([]byte, error) {
 	data, err := c.Store.Read(ctx, location)

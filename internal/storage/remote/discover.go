@@ -14,7 +14,7 @@ import (
 	"github.com/korvet-io/korvet/internal/objstore"
 )
 
-// ServedFolder, beside the tables of a directory, holds the key with which brokers sign the credentials for their files.
+// ServedFolder, beside the tables, holds the key with which brokers sign the credentials for their files.
 const ServedFolder = "_served"
 
 // Found is a table that was discovered in a namespace's folder, without Redis.

@@ -43,6 +43,7 @@ type Options struct {
 	Hosts        []string  // allowed in Host, besides localhost and IP addresses
 	Catalog      bool      // the REST catalog is served
 	CatalogToken bool      // it has a shared token
+	ServesFiles  bool      // its engines can read the tables through this process
 	Registry     bool      // the schema registry is served
 	MaxReads     int       // reads of records at a time
 

@@ -133,15 +133,18 @@ func TestSnippetsSetUpS3(t *testing.T) {
 	q := request{Cluster: &Cluster{Storage: inspect.Live{Namespace: "ns"}}, opt: &Options{Catalog: true},
 		http: &http.Request{Host: "localhost:1"}}
 	for i, want := range []string{"CREATE SECRET", "s3.access-key-id", "iceberg-aws-bundle"} {
-		onS3, onDisk := q.snippets("t", "s3://b/t")[i].Code, q.snippets("t", "file:///t")[i].Code
+		q.opt.ServesFiles = false
+		onS3 := q.snippets("t", "s3://b/t")[i].Code
 		if !strings.Contains(onS3, want) || !strings.Contains(onS3, "http://localhost:1/iceberg") ||
 			strings.Contains(onS3, "%!") || !strings.Contains(onS3, "ns_live") {
 			t.Errorf("want %s in:\n%s", want, onS3)
 		}
 
+		q.opt.ServesFiles = true
+		served := q.snippets("t", "s3://b/t")[i].Code
 		needsBundle := want == "iceberg-aws-bundle"
-		if strings.Contains(onDisk, want) != needsBundle || !strings.Contains(onDisk, "http://localhost:1/iceberg/remote") {
-			t.Errorf("want the remote catalog and no keys in:\n%s", onDisk)
+		if strings.Contains(served, want) != needsBundle || !strings.Contains(served, "http://localhost:1/iceberg/served") {
+			t.Errorf("want the served catalog and no keys in:\n%s", served)
 		}
 	}
 }

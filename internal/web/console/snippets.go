@@ -38,8 +38,10 @@ print(table.scan(limit=10).to_arrow())`
 // storeSetup is what each engine needs to read data files.
 type storeSetup struct{ duckDB, pyIceberg, spark string }
 
+// bundle is Spark's package for a cloud.
+const bundle = ",org.apache.iceberg:iceberg-%s-bundle:1.12.0"
+
 func storeSetupOf(location string) storeSetup {
-	const bundle = ",org.apache.iceberg:iceberg-%s-bundle:1.12.0"
 	switch scheme, _, _ := strings.Cut(location, ":"); scheme {
 	case "s3":
 		return storeSetup{
@@ -50,8 +52,6 @@ func storeSetupOf(location string) storeSetup {
     **{"s3.access-key-id": "KEY_ID", "s3.secret-access-key": "SECRET_KEY", "s3.region": "REGION"}`,
 			fmt.Sprintf(bundle, "aws"),
 		}
-	case "file": // The broker serves the directory as a bucket.
-		return storeSetup{spark: fmt.Sprintf(bundle, "aws")}
 	case "gs":
 		return storeSetup{spark: fmt.Sprintf(bundle, "gcp")}
 	case "abfs", "abfss":
@@ -82,12 +82,13 @@ func (q *request) snippets(table, location string) []snippet {
 	}
 
 	catalog := endpoint.Catalog
-	if strings.HasPrefix(location, "file:") { // Even a browser on localhost may be outside the broker's container.
-		catalog = endpoint.RemoteCatalog
+	store := storeSetupOf(location)
+	if q.opt.ServesFiles { // This works without the store's keys, and from outside the broker's container.
+		catalog = endpoint.ServedCatalog
+		store = storeSetup{spark: fmt.Sprintf(bundle, "aws")}
 	}
 	uri := endpoint.Origin(q.http).String() + endpoint.PublicPath(q.http, catalog)
 	namespace := q.Storage.Namespace + "_live"
-	store := storeSetupOf(location)
 	return []snippet{
 		{"DuckDB", fmt.Sprintf(duckDBSnippet, uri, duckDB, namespace, table, store.duckDB)},
 		{"PyIceberg", fmt.Sprintf(pyIcebergSnippet, uri, pyIceberg, namespace, table, store.pyIceberg)},

@@ -14,9 +14,11 @@ import (
 const (
 	// Catalog is the path of the catalog that gives engines the store's own locations.
 	Catalog = "/iceberg"
-	// RemoteCatalog is the path of the catalog for engines that cannot open the broker's directory.
+	// ServedCatalog is the path of the catalog whose engines read the files through the broker, whatever the store.
+	ServedCatalog = Catalog + "/served"
+	// RemoteCatalog is the same as ServedCatalog for a directory, and as Catalog for a bucket.
 	RemoteCatalog = Catalog + "/remote"
-	// Files is the path below which that directory's tables are served. To an S3 client, its first segment is the bucket.
+	// Files is the path below which the tables are served. To an S3 client, its first segment is the bucket.
 	Files = Catalog + "/files/"
 
 	// SignatureScheme begins the Authorization header of an S3 client.
@@ -28,6 +30,9 @@ const (
 	// CauseHeader repeats why a request for a file has failed, because the response to HEAD has no body.
 	CauseHeader = "X-Korvet-Cause"
 )
+
+// Catalogs returns the paths of all catalogs.
+func Catalogs() []string { return []string{Catalog, ServedCatalog, RemoteCatalog} }
 
 // IsForFiles reports whether a request is for a table's file, or is an S3 client's request for the whole bucket.
 func IsForFiles(r *http.Request) bool {

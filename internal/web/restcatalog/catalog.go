@@ -58,7 +58,9 @@ type Catalog struct {
 	token    [sha256.Size]byte
 	config   []byte // Vended as JSON
 	turns    *tables.Turns
-	files    *tablefiles.Server // nil unless this is the remote catalog
+
+	files         *tablefiles.Server // nil in the ordinary catalog
+	servesBuckets bool
 }
 
 // New returns a catalog. tier returns nil until the broker has loaded its tables.

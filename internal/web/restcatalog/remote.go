@@ -8,20 +8,29 @@ import (
 	"net/http"
 
 	"github.com/korvet-io/korvet/internal/metadata"
+	"github.com/korvet-io/korvet/internal/web/endpoint"
 	"github.com/korvet-io/korvet/internal/web/tablefiles"
 )
 
-// Remote returns the catalog for engines on other machines. It sends them to files for the tables in a directory, which
-// they cannot change. For tables in a bucket it is the same as c.
+// Served returns the catalog that sends engines to files, where they can read the tables but not change them.
+func (c *Catalog) Served(files *tablefiles.Server) *Catalog {
+	served := c.Remote(files)
+	served.servesBuckets = true
+	return served
+}
+
+// Remote returns a catalog that is like Served for tables in a directory and for the broker's own queries. Otherwise it
+// is the same as c, because engines use it to write to buckets.
 func (c *Catalog) Remote(files *tablefiles.Server) *Catalog {
 	remote := *c
 	remote.files = files
 	return &remote
 }
 
-// servesFiles reports whether this catalog's engines read a table's files through the broker.
-func (c *Catalog) servesFiles(entry metadata.Table) bool {
-	return c.files != nil && tablefiles.Serves(entry)
+// servesFiles reports whether a request's engine reads a table's files through the broker.
+func (c *Catalog) servesFiles(q *call, entry metadata.Table) bool {
+	anyStore := c.servesBuckets || endpoint.IsQuery(q.r.Context())
+	return c.files != nil && (anyStore || tablefiles.InDirectory(entry.Location))
 }
 
 // writeServedTable responds with translated metadata and new credentials. It sends no ETag, with which an engine would
@@ -42,7 +51,7 @@ func (c *Catalog) writeServedTable(q *call, entry metadata.Table, location strin
 	location, pathErr := mapping.Path(location)
 	raw, err = mapping.Metadata(raw)
 	if err := errors.Join(pathErr, err); err != nil {
-		return badRequest("the table can be read only on the broker's machine: " + err.Error())
+		return badRequest("the table can be read only from its store: " + err.Error())
 	}
 
 	if isRecentJavaClient(q.r) {

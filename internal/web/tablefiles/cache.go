@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// sweepInterval is how long the translation of a deleted file stays in memory. It is not served meanwhile, because
-	// every request opens the source.
-	sweepInterval = 10 * time.Second
+	// sweepInterval is half of the time for which the translation of a deleted file can stay in memory. It is not served
+	// meanwhile, because every request opens the source.
+	sweepInterval = 5 * time.Second
 	// maxIdle is how long an unused translation is kept.
 	maxIdle = 10 * time.Minute
 	// entryBytes is the approximate memory of a cache entry without its path and content.
@@ -40,7 +40,7 @@ type cache struct {
 
 	mu           sync.Mutex
 	translations *lru.Cache[fileID, *translation]
-	outlines     *lru.Cache[fileID, outline]
+	outlines     *lru.Cache[string, outline] // by fileID.path
 }
 
 func newCache(translationBytes, outlineBytes int64, now func() time.Time) *cache {
@@ -51,23 +51,23 @@ func newCache(translationBytes, outlineBytes int64, now func() time.Time) *cache
 			KeepNewest: true, // An engine reads a large file in many ranges.
 			Size:       func(t *translation) int64 { return int64(entryBytes + len(t.id.path) + cap(t.data)) },
 		}),
-		outlines: lru.New[fileID](lru.Options[outline]{
+		outlines: lru.New[string](lru.Options[outline]{
 			MaxBytes: outlineBytes,
 			Size:     func(o outline) int64 { return int64(entryBytes + len(o.id.path)) },
 		}),
 	}
 }
 
-func (c *cache) outline(id fileID) (outline, bool) {
+func (c *cache) outline(path string) (outline, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.outlines.Get(id)
+	return c.outlines.Get(path)
 }
 
 func (c *cache) addOutline(o outline) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.outlines.Add(o.id, o)
+	c.outlines.Add(o.id.path, o)
 }
 
 func (c *cache) translation(id fileID) (*translation, bool) {
@@ -95,12 +95,24 @@ func (c *cache) sweep() {
 	c.mu.Unlock()
 
 	for _, t := range all {
-		_, err := os.Stat(t.id.path)
+		allowed := allowedIdle(t.id)
 
 		c.mu.Lock()
-		if err != nil || c.now().Sub(t.used) > maxIdle {
+		if c.now().Sub(t.used) >= allowed {
 			c.translations.Remove(t.id)
 		}
 		c.mu.Unlock()
 	}
+}
+
+// allowedIdle returns how long a translation is kept after its last use. A bucket charges for each look at a source, so
+// there only a recent use shows that the source exists.
+func allowedIdle(id fileID) time.Duration {
+	if id.inBucket {
+		return sweepInterval
+	}
+	if _, err := os.Stat(id.path); err != nil {
+		return 0
+	}
+	return maxIdle
 }

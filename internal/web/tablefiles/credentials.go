@@ -32,7 +32,7 @@ var ErrNotAdmitted = errors.New("the table's files are not served to this client
 
 var (
 	errStarting     = errors.New("the broker is starting: its tables are not loaded yet")
-	errUnsigned     = denied("sign the request with the credentials that " + endpoint.RemoteCatalog + " sends with a table")
+	errUnsigned     = denied("sign the request with the credentials that " + endpoint.ServedCatalog + " sends with a table")
 	errBadSignature = problem{
 		http.StatusForbidden, "SignatureDoesNotMatch",
 		"the credentials are wrong or revoked, or a proxy has changed the request: load the table again",
@@ -79,6 +79,7 @@ func (s *Server) Vend(r *http.Request, table metadata.Table) (map[string]string,
 	if err != nil {
 		return nil, err
 	}
+	key = s.completeKey(r.Context(), s.settings.Tier(), key)
 
 	encoded, err := json.Marshal(grant{
 		User: principal.Name(), Topic: table.TopicID, Folder: path.Base(table.Location),
@@ -100,7 +101,7 @@ func (s *Server) Vend(r *http.Request, table metadata.Table) (map[string]string,
 	}, nil
 }
 
-// authenticate returns the grant whose credentials have signed a request. It causes no Redis command.
+// authenticate returns the grant whose credentials have signed a request.
 func (s *Server) authenticate(r *http.Request) (g grant, _ error) {
 	hasCertificate := r.TLS != nil && len(r.TLS.VerifiedChains) > 0
 	if s.settings.RequireCertificate && !hasCertificate && !endpoint.IsQuery(r.Context()) {
@@ -125,6 +126,8 @@ func (s *Server) authenticate(r *http.Request) (g grant, _ error) {
 	} else if err != nil {
 		return g, err
 	}
+	key = s.completeKey(r.Context(), tier, key)
+
 	login, err := s.settings.Login(security.User(g.User))
 	if err != nil {
 		return g, err

@@ -2,6 +2,7 @@ package tablefiles
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -16,6 +17,7 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	"github.com/aws/smithy-go/encoding/httpbinding"
 	"github.com/google/uuid"
 
 	"github.com/korvet-io/korvet/internal/iceberg/chain"
@@ -42,6 +44,7 @@ type fixture struct {
 	keys   aws.Credentials
 	now    time.Time
 	stamp  string
+	secret string // as Redis has it
 }
 
 func (f *fixture) Tables() []metadata.Table { return []metadata.Table{f.table} }
@@ -64,13 +67,17 @@ func newFixture(t testing.TB) *fixture {
 // restart replaces the server with one that remembers nothing.
 func (f *fixture) restart(memoryBytes int64) {
 	f.server = New(Settings{
-		Tier:        func() *remote.Tier { return f.tier },
-		Revalidate:  func(context.Context) {},
-		Access:      func(context.Context) (acl.Access, error) { return acl.Access{}, nil },
-		Login:       func(security.Principal) (Login, error) { return Login{Stamp: f.stamp, Lifetime: time.Hour}, nil },
-		Admit:       func(*http.Request) error { return nil },
-		Observe:     func(string, string, time.Duration) {},
-		Now:         func() time.Time { return f.now },
+		Tier:       func() *remote.Tier { return f.tier },
+		Revalidate: func(context.Context) {},
+		Access:     func(context.Context) (acl.Access, error) { return acl.Access{}, nil },
+		Login:      func(security.Principal) (Login, error) { return Login{Stamp: f.stamp, Lifetime: time.Hour}, nil },
+		Admit:      func(*http.Request) error { return nil },
+		Observe:    func(string, string, time.Duration) {},
+		Now:        func() time.Time { return f.now },
+		ShareSecret: func(_ context.Context, proposed string) (string, error) {
+			f.secret = cmp.Or(f.secret, proposed)
+			return f.secret, nil
+		},
 		MemoryBytes: memoryBytes, Log: slog.New(slog.DiscardHandler),
 	})
 }
@@ -88,6 +95,12 @@ func (f *fixture) path(name string) string {
 }
 
 func (f *fixture) write(name string, content []byte) (location string) {
+	if !InDirectory(f.table.Location) {
+		location = f.table.Location + "/" + name
+		must(0, f.tier.Store.Put(f.t.Context(), location, bytes.NewReader(content)))
+		return location
+	}
+
 	must(0, os.MkdirAll(filepath.Dir(f.path(name)), 0o700))
 	must(0, os.WriteFile(f.path(name), content, 0o600))
 	return f.table.Location + "/" + name
@@ -97,7 +110,9 @@ func (f *fixture) write(name string, content []byte) (location string) {
 func (f *fixture) request(method, name string) *http.Request {
 	r := httptest.NewRequest(method, "http://broker:8080/iceberg/files/orders-1/"+name, nil)
 	r.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
-	must(0, v4.NewSigner().SignHTTP(f.t.Context(), f.keys, r, "UNSIGNED-PAYLOAD", "s3", region, f.now))
+	r.URL.RawPath = httpbinding.EscapePath(r.URL.Path, false)
+	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
+	must(0, signer.SignHTTP(f.t.Context(), f.keys, r, "UNSIGNED-PAYLOAD", "s3", region, f.now))
 	return r
 }
 

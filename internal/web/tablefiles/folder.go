@@ -1,48 +1,73 @@
 package tablefiles
 
 import (
+	"context"
 	"fmt"
+	"io"
 	"io/fs"
-	"os"
+	"net/http"
 	"path"
 	"slices"
 	"strings"
-	"syscall"
+	"time"
 
 	"github.com/korvet-io/korvet/internal/iceberg/relocate"
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/objstore"
 )
 
-// folder is a table's directory. Neither .. nor a link leads out of it.
+// folder holds the files of one table.
 type folder struct {
-	root    *os.Root
+	files   storage
 	mapping relocate.Mapping
+}
+
+// storage is a directory or a bucket.
+type storage interface {
+	io.Closer
+	// open returns a regular file, or fs.ErrNotExist. It is safe for concurrent use.
+	open(name string) (file, fileID, error)
+}
+
+// file is an open file of a storage.
+type file interface {
+	io.ReaderAt
+	io.Closer
+	// serve responds with the file as it is. If it returns an error, no response has been written yet.
+	serve(http.ResponseWriter, *http.Request) error
 }
 
 // source is an open file of a table.
 type source struct {
 	folder   *folder
-	file     *os.File
+	file     file
 	location string
 	id       fileID
 }
 
 // fileID identifies a file's content. Files never change, but a restored directory can reuse a metadata file's name.
 type fileID struct {
-	path             string
+	path             string // in a bucket, the location
 	size, modifiedNs int64
+	inBucket         bool
 }
 
-func openFolder(table metadata.Table) (*folder, error) {
-	root, err := os.OpenRoot(strings.TrimPrefix(objstore.Plain(table.Location), "file:"))
-	if err != nil {
-		return nil, err
+func (id fileID) modified() time.Time { return time.Unix(0, id.modifiedNs) }
+
+func (s *Server) openFolder(r *http.Request, table metadata.Table) (_ *folder, err error) {
+	f := &folder{mapping: Mapping(table)}
+	if InDirectory(table.Location) {
+		f.files, err = openDirectory(table.Location)
+		return f, err
 	}
-	return &folder{root: root, mapping: Mapping(table)}, nil
+
+	f.files = &bucket{
+		ctx: context.WithoutCancel(r.Context()), store: s.settings.Tier().Store, location: table.Location,
+		cache: s.translations.cache, streams: r.Method == http.MethodGet,
+	}
+	return f, nil
 }
 
-func (f *folder) close() { _ = f.root.Close() }
+func (f *folder) close() { _ = f.files.Close() }
 func (s *source) close() { _ = s.file.Close() }
 
 // isTableFile reports whether korvet or an engine would give a table's file this name. That excludes unfinished files,
@@ -56,37 +81,33 @@ func isTableFile(name string) bool {
 		slices.Contains([]string{".parquet", ".avro"}, path.Ext(name))
 }
 
-// open opens a regular file by its name in the folder.
+func notFound(name string) error { return &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist} }
+
+// open opens a file by its name in the folder.
 func (f *folder) open(name string) (*source, error) {
-	missing := &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
 	if !isTableFile(name) {
-		return nil, missing
+		return nil, notFound(name)
 	}
 
-	file, err := f.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // Opening a pipe would otherwise block.
+	file, id, err := f.files.open(name)
 	if err != nil {
 		return nil, err
 	}
-	info, err := file.Stat()
-	if err == nil && !info.Mode().IsRegular() {
-		err = missing
-	}
-	if err != nil {
-		_ = file.Close()
-		return nil, err
-	}
-
-	id := fileID{path: path.Join(f.root.Name(), name), size: info.Size(), modifiedNs: info.ModTime().UnixNano()}
 	return &source{folder: f, file: file, location: f.mapping.From + "/" + name, id: id}, nil
 }
 
-// openLocation opens a file that another one refers to.
-func (f *folder) openLocation(location string) (*source, error) {
+// nameOf returns the name of a file that another one refers to.
+func (f *folder) nameOf(location string) (string, error) {
 	served, err := f.mapping.Path(location)
+	return strings.TrimPrefix(served, f.mapping.To+"/"), err
+}
+
+func (f *folder) openLocation(location string) (*source, error) {
+	name, err := f.nameOf(location)
 	if err != nil {
 		return nil, err
 	}
-	return f.open(strings.TrimPrefix(served, f.mapping.To+"/"))
+	return f.open(name)
 }
 
 // maxMetadataBytes bounds a file that is translated in one piece. The store has the same limit.

@@ -36,7 +36,7 @@ func (k *signingKey) load(ctx context.Context, tier *remote.Tier) ([]byte, error
 		return nil, fmt.Errorf("load signing key: %w", err)
 	}
 	if len(key) != keyBytes {
-		return nil, fmt.Errorf("the signing key %s in the tables' directory is damaged: delete it", keyFile)
+		return nil, fmt.Errorf("the signing key %s in the tables' store is damaged: delete it", keyFile)
 	}
 	return k.keep(key), nil
 }

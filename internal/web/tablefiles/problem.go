@@ -24,9 +24,11 @@ func (p problem) Error() string { return p.Message }
 
 func denied(message string) error { return problem{http.StatusForbidden, "AccessDenied", message} }
 
-// unreadable converts the failure to open or translate a file. Unlike status 503, it promises no recovery.
+// unreadable converts the failure to open or translate a file. Only an outage of the store counts as temporary.
 func unreadable(err error) error {
 	switch {
+	case errors.Is(err, errStore):
+		return err
 	case errors.Is(err, fs.ErrNotExist):
 		return problem{http.StatusNotFound, "NoSuchKey", err.Error()}
 	case errors.Is(err, relocate.ErrOutside):

@@ -1,6 +1,5 @@
-// Package tablefiles serves the tables of a directory as a read-only S3 bucket, so that engines on other machines can
-// query them. It translates the paths in their files, and issues and checks the credentials. See
-// docs/adr/served-tables.md.
+// Package tablefiles serves the tables of any store as a read-only S3 bucket, so that engines need no access to that
+// store. It translates the paths in their files, and issues and checks the credentials. See docs/adr/served-tables.md.
 package tablefiles
 
 import (
@@ -24,8 +23,8 @@ import (
 
 // WriteAdvice is the response to every attempt to change a served table. It has no apostrophe, which DuckDB would show
 // as an XML escape.
-const WriteAdvice = "tables in a directory are read-only over the network: run this statement on the machine of " +
-	"the broker, as its user, with the catalog at " + endpoint.Catalog
+const WriteAdvice = "tables that the broker serves are read-only: use the catalog at " + endpoint.Catalog +
+	" with keys for the bucket, or for a directory run this statement on the machine of the broker, as its user"
 
 // Settings configures a Server. Its functions must be safe for concurrent use.
 type Settings struct {
@@ -39,6 +38,8 @@ type Settings struct {
 	Login func(security.Principal) (Login, error)
 	// Admit returns why the caller of a catalog request gets no credentials whatever its ACLs are, or nil.
 	Admit func(*http.Request) error
+	// ShareSecret returns a secret that all brokers have, and that is not in the store. The first proposal becomes it.
+	ShareSecret func(ctx context.Context, proposed string) (string, error)
 	// RequireCertificate refuses requests without a verified client certificate.
 	RequireCertificate bool
 	// MemoryBytes bounds the translated files that are cached or being sent.
@@ -53,6 +54,7 @@ type Settings struct {
 type Server struct {
 	settings     Settings
 	key          signingKey
+	secret       sharedSecret
 	translations *translations
 }
 
@@ -72,9 +74,6 @@ func (s *Server) Run(ctx context.Context) {
 		}
 	}
 }
-
-// Serves reports whether a table is in a directory.
-func Serves(table metadata.Table) bool { return strings.HasPrefix(table.Location, "file:") }
 
 // Mapping returns the translation of a table's paths into those of the bucket.
 func Mapping(table metadata.Table) relocate.Mapping {
@@ -106,7 +105,7 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	folder, err := openFolder(table)
+	folder, err := s.openFolder(r, table)
 	if err != nil {
 		return unreadable(err)
 	}
@@ -117,15 +116,10 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request) error {
 	}
 	defer file.close()
 
-	object, err := s.translations.open(r.Context(), file)
-	if err != nil {
+	w.Header().Set("Content-Type", "application/octet-stream")
+	if err := s.translations.serve(w, r, file); err != nil {
 		return unreadable(err)
 	}
-	defer object.release()
-
-	w.Header().Set("Content-Type", "application/octet-stream")
-	w.Header().Set("ETag", strconv.Quote(object.etag))
-	http.ServeContent(w, r, "", time.Unix(0, file.id.modifiedNs), object.content)
 	return nil
 }
 
@@ -161,7 +155,7 @@ func (s *Server) authorize(r *http.Request) (table metadata.Table, name string, 
 func (s *Server) find(ctx context.Context, topic uuid.UUID, folder string) (metadata.Table, bool) {
 	cached := func() (metadata.Table, bool) {
 		table, found := s.settings.Tier().Registry.TableOf(topic)
-		return table, found && Serves(table) && path.Base(table.Location) == folder
+		return table, found && path.Base(table.Location) == folder
 	}
 	if table, found := cached(); found {
 		return table, true

@@ -5,7 +5,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"io"
+	"net/http"
+	"strconv"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -22,7 +23,8 @@ const maxTranslating = 2
 type translations struct {
 	cache   *cache
 	turns   *semaphore.Weighted
-	flights singleflight.Group // by path; only those who have a turn enter it
+	helpers *semaphore.Weighted
+	flights singleflight.Group // by path; only those who have a turn and their helpers enter it
 
 	// sending counts the bytes of the translations that responses hold, which the cache may have dropped.
 	sending    *semaphore.Weighted
@@ -33,46 +35,42 @@ func newTranslations(memoryBytes int64, now func() time.Time) *translations {
 	quarter := memoryBytes / 4
 	return &translations{
 		cache: newCache(2*quarter, quarter, now), turns: semaphore.NewWeighted(maxTranslating),
-		sending: semaphore.NewWeighted(quarter), maxSending: quarter,
+		helpers: semaphore.NewWeighted(maxHelpers), sending: semaphore.NewWeighted(quarter), maxSending: quarter,
 	}
 }
 
-// object is a file as engines see it.
-type object struct {
-	content io.ReadSeeker
-	etag    string // Its dash tells S3 clients that it is not an MD5 sum.
-	release func()
-}
-
-// open returns the file itself if it holds no paths, and otherwise its translation.
-func (t *translations) open(ctx context.Context, s *source) (object, error) {
+// serve responds with the file itself if it holds no paths, and otherwise with its translation. If it returns an error,
+// no response has been written yet. The dash in an ETag tells S3 clients that it is not an MD5 sum.
+func (t *translations) serve(w http.ResponseWriter, r *http.Request, s *source) error {
 	known, err := t.classify(s)
 	if err != nil {
-		return object{}, err
+		return err
 	}
 	if known.kind == relocate.KindPlain {
-		return object{s.file, fmt.Sprintf("%x-%x", s.id.modifiedNs, s.id.size), func() {}}, nil
+		w.Header().Set("ETag", fmt.Sprintf(`"%x-%x"`, s.id.modifiedNs, s.id.size))
+		return s.file.serve(w, r)
 	}
 
 	// The source's size stands in for that of a translation that has yet to be made. No response takes more than half of
 	// the memory, so that one slow client does not hold up the others.
 	weight := min(max(known.size, s.id.size), t.maxSending/2)
-	if err := t.sending.Acquire(ctx, weight); err != nil {
-		return object{}, err
+	if err := t.sending.Acquire(r.Context(), weight); err != nil {
+		return err
 	}
-	release := func() { t.sending.Release(weight) }
+	defer t.sending.Release(weight)
 
-	translated, err := t.await(ctx, s, known.kind)
+	translated, err := t.await(r.Context(), s, known.kind)
 	if err != nil {
-		release()
-		return object{}, err
+		return err
 	}
-	return object{bytes.NewReader(translated.data), translated.etag, release}, nil
+	w.Header().Set("ETag", strconv.Quote(translated.etag))
+	http.ServeContent(w, r, "", s.id.modified(), bytes.NewReader(translated.data))
+	return nil
 }
 
 // classify returns what is known of a file, which is at least its kind.
 func (t *translations) classify(s *source) (outline, error) {
-	if known, ok := t.cache.outline(s.id); ok {
+	if known, ok := t.cache.outline(s.id.path); ok && known.id == s.id {
 		return known, nil
 	}
 
@@ -123,7 +121,12 @@ func (t *translations) get(s *source, kind relocate.Kind) (*translation, error) 
 
 func (t *translations) translate(s *source, kind relocate.Kind) ([]byte, error) {
 	mapping := s.folder.mapping
-	if kind == relocate.KindPositionDeletes {
+	switch kind {
+	case relocate.KindManifestList:
+		return t.translateParent(s, relocate.KindManifest, mapping.ManifestList)
+	case relocate.KindManifest:
+		return t.translateParent(s, relocate.KindPositionDeletes, mapping.Manifest)
+	case relocate.KindPositionDeletes:
 		var out bytes.Buffer
 		err := mapping.PositionDeletes(&out, s.file, s.id.size)
 		return out.Bytes(), err
@@ -133,40 +136,5 @@ func (t *translations) translate(s *source, kind relocate.Kind) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	switch kind {
-	case relocate.KindManifestList:
-		return mapping.ManifestList(data, t.sizer(s.folder, relocate.KindManifest))
-	case relocate.KindManifest:
-		return mapping.Manifest(data, t.sizer(s.folder, relocate.KindPositionDeletes))
-	default:
-		return mapping.Metadata(data)
-	}
-}
-
-// sizer measures the translations of the files that another refers to. It insists on their kind: a delete file that was
-// served as it is would silently delete nothing, and files that refer to each other would never finish.
-func (t *translations) sizer(f *folder, want relocate.Kind) relocate.Sizer {
-	return func(location string) (int64, error) {
-		s, err := f.openLocation(location)
-		if err != nil {
-			return 0, err
-		}
-		defer s.close()
-
-		known, err := t.classify(s)
-		switch {
-		case err != nil:
-			return 0, err
-		case known.kind != want:
-			return 0, fmt.Errorf("%s is not the kind of file that it is listed as", location)
-		case known.size > 0:
-			return known.size, nil
-		}
-
-		translated, err := t.get(s, want)
-		if err != nil {
-			return 0, err
-		}
-		return int64(len(translated.data)), nil
-	}
+	return mapping.Metadata(data)
 }

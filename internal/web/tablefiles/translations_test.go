@@ -20,8 +20,12 @@ func (f *fixture) expectCached(files int) {
 }
 
 func TestParentsRecordTheLengthsThatAreServed(t *testing.T) {
-	f := newFixture(t)
-	names := f.writeSnapshot("new", 2, 3)
+	t.Run("directory", func(t *testing.T) { checkLengths(t, newFixture(t)) })
+	t.Run("bucket", func(t *testing.T) { checkLengths(t, newBucketFixture(t).fixture) })
+}
+
+func checkLengths(t *testing.T, f *fixture) {
+	names := f.writeSnapshot("new", 2, maxHelpers)
 	f.writeSnapshot("old", 2, 3)
 	list := f.expect(names[len(names)-1], http.StatusOK, "")
 	f.expectCached(len(names)) // The other snapshot was not translated.

@@ -13,6 +13,9 @@ FROM debian:bookworm-slim
 RUN apt-get update && apt-get install -y --no-install-recommends redis-server tini && rm -r /var/lib/apt/lists/*
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /korvet /usr/bin/korvet
+# DuckDB runs SQL. Root installs it below /usr/local, outside the volume. The argument selects a mirror of PyPI.
+ARG PIP_INDEX_URL
+RUN korvet duckdb install
 RUN useradd --uid 10001 --user-group --create-home --home-dir /var/lib/korvet korvet
 USER 10001:10001
 WORKDIR /var/lib/korvet

@@ -2,6 +2,7 @@ package deployed
 
 import (
 	"math/rand"
+	"strconv"
 	"testing"
 
 	"github.com/korvet-io/korvet/test/harness"
@@ -43,7 +44,10 @@ func checkImage(t *testing.T, g *guest) {
 	g.stopContainer()
 
 	g.startContainer("--init korvet server --ephemeral")
-	continueJob(t, startJob(t, "trips"))
+	job = startJob(t, "trips")
+	continueJob(t, job)
+	g.expect("docker exec broker korvet sql --csv 'SELECT count(*) FROM trips' | tail -1", strconv.Itoa(job.Records))
+	countOnBroker(t, job)
 	g.stopContainer()
 }
 

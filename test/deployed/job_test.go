@@ -2,6 +2,8 @@ package deployed
 
 import (
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"strings"
@@ -44,6 +46,20 @@ func continueJob(t *testing.T, job *harness.Job, variables ...string) {
 	want := fmt.Sprintf("\n%d,%d", job.Records, job.Records*(job.Records-1)/2)
 	if err != nil || !strings.HasSuffix(strings.TrimSpace(string(out)), want) {
 		t.Errorf("the table %s: got %s (%v), want %s", job.Topic, out, err, want)
+	}
+}
+
+// countOnBroker requires every record from the broker's own DuckDB.
+func countOnBroker(t *testing.T, job *harness.Job) {
+	t.Helper()
+	query := fmt.Sprintf(`{"query":"SELECT count(*) AS n FROM %s","format":"csv"}`, job.Topic)
+	response, err := http.Post("http://"+httpAddr+"/api/v1/sql", "application/json", strings.NewReader(query))
+	must(t, err)
+	defer func() { _ = response.Body.Close() }()
+
+	body, err := io.ReadAll(response.Body)
+	if err != nil || strings.Join(strings.Fields(string(body)), " ") != fmt.Sprint("n ", job.Records) {
+		t.Errorf("the table %s: got %s (%v), want %d rows", job.Topic, body, err, job.Records)
 	}
 }
 

@@ -45,6 +45,9 @@ func TestANewInstallationSurvivesPowerFailures(t *testing.T) {
 	g.run("sudo -u korvet korvet doctor")
 	g.await("find /var/lib/korvet/tables -name '*.parquet' | grep copied")
 
+	g.run("umask 077; korvet duckdb install --from /payload/wheels")
+	countOnBroker(t, jobs[0])
+
 	cutPowerUnderTraffic(g, jobs...)
 	cutPowerInTransaction(g)
 	for _, job := range jobs {

@@ -6,6 +6,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 source scripts/packages.sh
 guest=$1
 payload=$guest/payload
+index=${PIP_INDEX_URL:-https://pypi.org/simple}
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
@@ -29,10 +30,10 @@ package_release() {
 
 podman() { command podman --root "$work/store" --runroot "$work/run" --storage-driver vfs --events-backend none "$@"; }
 
-# build_image NAME builds the Dockerfile on standard input. As with Debian's image, apt's cache stays out of it.
+# build_image NAME [OPTION...] builds the Dockerfile on standard input. As with Debian's image, apt's cache stays out of it.
 build_image() {
   podman build --quiet --isolation chroot --format docker --layers=false --pull-never \
-    --volume "$work/apt:/var/cache/apt" --tag "$1" --file - "$work/context"
+    --volume "$work/apt:/var/cache/apt" --tag "$@" --file - "$work/context"
 }
 
 # build_images builds the last stage of korvet's image, and stand-ins for the images that would come from a registry.
@@ -43,7 +44,8 @@ build_images() {
   cp --parents /etc/ssl/certs/ca-certificates.crt "$work/context"
   podman import --quiet "$guest/bookworm.tar" docker.io/library/debian:bookworm-slim
 
-  build_image docker.io/library/korvet:latest < <(sed -n '/^FROM debian/,$ { s/--from=build //; p }' deploy/Dockerfile)
+  build_image docker.io/library/korvet:latest --build-arg "PIP_INDEX_URL=$index" \
+    < <(sed -n '/^FROM debian/,$ { s/--from=build //; p }' deploy/Dockerfile)
   build_image docker.io/library/redis:7.2 <<'EOF'
 FROM debian:bookworm-slim
 RUN apt-get update && apt-get install -y redis-server && rm -r /var/lib/apt/lists/*
@@ -71,6 +73,7 @@ cp -R deploy "$payload"
 cp dist/korvet_*_amd64.deb "$payload/korvet.deb"
 unpack_binary amd64 "$payload/korvet"
 unpack_binary arm64 "$guest/korvet-arm64"
+"$payload/korvet" duckdb download --index-url "$index" "$payload/wheels"
 package_release b71c006c 0.6.0
 build_images
 install_from_conda_forge "$guest/node" kubernetes-node coredns

@@ -20,6 +20,7 @@ const (
 	// SystemDir is the folder for all users. A service can read it inside systemd's sandbox.
 	SystemDir = "/usr/local/lib/korvet/duckdb"
 
+	extensionSuffix = ".duckdb_extension"
 	// firstLoginUID is the lowest user id that Linux distributions give to people.
 	firstLoginUID = 1000
 )
@@ -76,6 +77,15 @@ func findIn(dir string) (Installation, error) {
 	return found, nil
 }
 
+// DefaultDir returns the folder to install into. Root installs for all users, unless it has chosen a data directory.
+func DefaultDir() string {
+	hasChosen := os.Getenv("XDG_DATA_HOME") != "" && os.Getenv("SUDO_USER") == ""
+	if os.Geteuid() == 0 && !hasChosen {
+		return SystemDir
+	}
+	return defaultDirs()[0]
+}
+
 func defaultDirs() []string {
 	own, err := redisproc.DefaultDir("duckdb")
 	if err != nil {
@@ -87,18 +97,22 @@ func defaultDirs() []string {
 // command returns what a person must run so that this process, which runs as uid, finds DuckDB in dir.
 func command(dir string, uid int) string {
 	text := "korvet duckdb install"
-	isService := runtime.GOOS == "linux" && uid > 0 && uid < firstLoginUID
-	if isService {
-		text = "sudo " + text
-	}
-	if dir == "" {
-		return text
+	sudo := "sudo "
+	if dir != "" {
+		if absolute, err := filepath.Abs(dir); err == nil {
+			dir = absolute
+		}
+		text += " --dir " + shellword.Quote(dir)
+		if owner := ownerOf(dir); owner != "" {
+			sudo += "-u " + owner + " "
+		}
 	}
 
-	if absolute, err := filepath.Abs(dir); err == nil {
-		dir = absolute
+	isService := runtime.GOOS == "linux" && uid > 0 && uid < firstLoginUID
+	if isService {
+		return sudo + text
 	}
-	return text + " --dir " + shellword.Quote(dir)
+	return text
 }
 
 // platform returns DuckDB's name for this system.
@@ -115,5 +129,5 @@ func at(folder string) Installation {
 
 // extension returns the path at which DuckDB looks for an extension.
 func (i Installation) extension(name string) string {
-	return filepath.Join(i.Extensions, "v"+Version, platform(), name+".duckdb_extension")
+	return filepath.Join(i.Extensions, "v"+Version, platform(), name+extensionSuffix)
 }

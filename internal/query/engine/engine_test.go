@@ -1,0 +1,185 @@
+package engine
+
+import (
+	"context"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/korvet-io/korvet/internal/query/result"
+	"github.com/korvet-io/korvet/internal/redis/redistest"
+)
+
+func TestValuesAreExact(t *testing.T) {
+	e := newEngine(t)
+	for values, want := range map[string]string{
+		`true, -128::INTEGER, 4294967295::UINTEGER, NULL`:                      `[true,-128,4294967295,null]`,
+		`9007199254740993, 18446744073709551615::UBIGINT, sum(1)`:              `["9007199254740993","18446744073709551615","1"]`,
+		`1.50, -0.5::DECIMAL(2,2), 1234567890123456789012345678.0123456789`:    `["1.50","-0.50","1234567890123456789012345678.0123456789"]`,
+		`0.1::FLOAT, 1e100, 'nan'::DOUBLE, -1e999, NULL::DOUBLE`:               `[0.1,1e100,"NaN","-Infinity",null]`,
+		`encode('é"\x41'), '\xFF'::BLOB, ''::BLOB, NULL::BLOB`:                 `["é\"\\x41",{"base64":"/w=="},"",null]`,
+		`'2027-01-02 11:00:00.123+01'::TIMESTAMPTZ, '2027-01-02'::TIMESTAMP`:   `["2027-01-02T10:00:00.123Z","2027-01-02T00:00:00"]`,
+		`'2027-01-02'::DATE, 'infinity'::TIMESTAMP, INTERVAL 1 DAY`:            `["2027-01-02","infinity","1 day"]`,
+		`[[9007199254740993, NULL]], [], [1.0, 2.5]::DECIMAL(2,1)[2]`:          `[[["9007199254740993",null]],[],["1.0","2.5"]]`,
+		`{"a', ""b": {"time": 1.10}, c: NULL}, NULL::STRUCT(a INT), {a: NULL}`: `[{"a', \"b":{"time":"1.10"},"c":null},null,{"a":null}]`,
+		`[{key: 'k', value: '\xFF'::BLOB}, {key: 'l', value: 'v'::BLOB}]`:      `[[{"key":"k","value":{"base64":"/w=="}},{"key":"l","value":"v"}]]`,
+		`MAP {1: [2.5]}, NULL::MAP(INT, INT), (1, '2027-01-02'::TIMESTAMPTZ)`:  `[{"1":["2.5"]},null,[1,"2027-01-02T00:00:00Z"]]`,
+		`['a)'::ENUM('a)', '''')], union_value(a := 1), '{"a":1}'::JSON`:       `[["a)"],"1","{\"a\":1}"]`,
+		"'\n.print end\nend\n' AS a, chr(0) AS a; -- a comment":                `["\n.print end\nend\n","\u0000"]`,
+	} {
+		table, failed := run(t.Context(), e, "SELECT "+values)
+		if len(table.Rows) != 1 || string(table.Rows[0]) != want {
+			t.Errorf("%s: got %s %s, want %s", values, table.Rows, failed.Message, want)
+		}
+	}
+
+	table, _ := run(t.Context(), e, "SELECT 1.5 AS price WHERE false")
+	if len(table.Columns) != 1 || table.Columns[0] != (result.Column{Name: "price", Type: "DECIMAL(2,1)"}) || table.Rows == nil {
+		t.Errorf("an empty result: %+v", table)
+	}
+}
+
+func TestErrorsNameTheirCauseAndPlace(t *testing.T) {
+	e := newEngine(t)
+	for _, c := range []struct {
+		query, message string
+		place          result.Position
+	}{
+		{"SELECT 'é😀',\n FROM FROM", "Parser Error: syntax error", result.Position{Offset: 19, Line: 2, Column: 7}},
+		{"SELECT 'é😀', nothing_here", "Binder Error", result.Position{Offset: 13, Line: 1, Column: 14}},
+		{"SELECT 'é😀', (range || 'x')::INT FROM range(1)", "Conversion Error", result.Position{Offset: 27, Line: 1, Column: 28}},
+		{"FROM  missing", "missing does not exist", result.Position{Offset: 6, Line: 1, Column: 7}},
+		{"FROM my-topic", `write "my-topic"`, result.Position{Offset: 7, Line: 1, Column: 8}},
+		{query: "SELECT 1; SELECT 2", message: "one at a time"},
+		{query: "-- nothing", message: "empty"},
+		{query: "SELECT 1\x00 WHERE false", message: "NUL"},
+		{query: "SELECT 1" + strings.Repeat(" ", MaxQueryBytes), message: "longer than 256 KiB"},
+		{query: "SELECT error(repeat('x', 100000))", message: "very long error"},
+		{query: "SELECT if(range < 9e6, 1, error('late')) FROM range(9000001) WHERE range % 100000 = 0", message: "late"},
+	} {
+		_, failed := run(t.Context(), e, c.query)
+		var place result.Position
+		if failed.Position != nil {
+			place = *failed.Position
+		}
+		if failed.Kind != Invalid || !strings.Contains(failed.Message, c.message) || place != c.place {
+			t.Errorf("%.80q: %+v at %+v, want %q at %+v", c.query, failed, place, c.message, c.place)
+		}
+	}
+}
+
+func TestACutOffResultSaysSo(t *testing.T) {
+	e := newEngine(t)
+	for _, c := range []struct {
+		query   string
+		rows    int
+		warning string
+	}{
+		{"FROM range(1000)", 1000, ""},
+		{"FROM range(1001)", 1000, "the result is cut off after row 1,000 (korvet.sql.max-rows)"},
+		{"FROM range(1e18::BIGINT)", 1000, "the result is cut off after row 1,000 (korvet.sql.max-rows)"},
+		{"SELECT repeat('x', 1019) FROM range(64)", 64, ""},
+		{"SELECT repeat('x', 1019) FROM range(65)", 64, "the result is cut off after row 64, at 64 KiB (korvet.sql.max-bytes)"},
+		{"SELECT repeat('x', 1000000)", 0, "the result is cut off after row 0, at 64 KiB (korvet.sql.max-bytes)"},
+	} {
+		table, failed := run(t.Context(), e, c.query)
+		if len(table.Rows) != c.rows || table.Truncated != (c.warning != "") || strings.Join(table.Warnings, "") != c.warning {
+			t.Errorf("%s: %d rows, truncated %t, %q %s", c.query, len(table.Rows), table.Truncated, table.Warnings, failed.Message)
+		}
+	}
+}
+
+func TestAQueryIsStoppedAtItsTimeout(t *testing.T) {
+	e := newEngine(t, func(s *Settings) { s.TimeoutMs = 1500 })
+	_, failed := run(t.Context(), e, endless)
+	if failed.Kind != Timeout || !strings.Contains(failed.Message, "1.5s (korvet.sql.timeout)") {
+		t.Errorf("%+v", failed)
+	}
+}
+
+func TestMemoryIsLimited(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("memory is measured only on Linux")
+	}
+	var taken int64
+	e := newEngine(t, func(s *Settings) { s.Taken = func() int64 { return taken } })
+
+	for _, query := range []string{
+		"SELECT count(DISTINCT range) FROM range(1e18::BIGINT)",
+		// DuckDB's own limit does not count this string.
+		"SELECT max(hash(repeat('x', 600000000 + range))) FROM range(1e18::BIGINT) WHERE range % 4096 = 0",
+	} {
+		if _, failed := run(t.Context(), e, query); failed.Kind != OutOfMemory || !strings.Contains(failed.Message, "256 MiB") {
+			t.Errorf("%s: %+v", query, failed)
+		}
+	}
+
+	taken = 255 << 20
+	if _, failed := run(t.Context(), e, endless); !strings.Contains(failed.Message, "than the 1.0 MiB") {
+		t.Errorf("while the broker needs the memory: %+v", failed)
+	}
+}
+
+func TestARunningQueryHoldsItsSlotUntilItIsStopped(t *testing.T) {
+	e := newEngine(t, func(s *Settings) { s.Concurrent = 1 })
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+
+	for _, c := range []struct {
+		ctx  context.Context
+		stop func(*session)
+		want Kind
+	}{
+		{ctx, func(*session) {
+			if _, failed := run(t.Context(), e, "SELECT 1"); failed.Kind != Busy {
+				t.Errorf("a second query: %+v", failed)
+			}
+			cancel()
+		}, Canceled},
+		{t.Context(), func(s *session) { check(t, syscall.Kill(s.pid, syscall.SIGKILL)) }, Failed},
+		{t.Context(), func(*session) { e.Close() }, Unavailable},
+	} {
+		ended := make(chan Error)
+		go func() {
+			_, failed := run(c.ctx, e, endless)
+			ended <- failed
+		}()
+		redistest.Eventually(t, "a session starts", func() bool { return len(e.pool.snapshot()) == 1 })
+
+		s := e.pool.snapshot()[0]
+		c.stop(s)
+		<-s.exited
+		if failed := <-ended; failed.Kind != c.want {
+			t.Errorf("%+v, want %s", failed, c.want)
+		}
+	}
+}
+
+func TestAProcessServesOneCallerAndEndsWhenIdle(t *testing.T) {
+	e := newEngine(t)
+	ask := func(user string) []*session {
+		if _, failed := run(as(t, user), e, "FROM secret"); failed.Kind != Denied || failed.Message != "not for "+user {
+			t.Fatalf("%s: %+v", user, failed)
+		}
+		return e.pool.snapshot()
+	}
+
+	first := ask("first")[0]
+	if again := ask("first"); len(again) != 1 || again[0] != first {
+		t.Error("a caller's second query has started another process")
+	}
+	if n := len(ask("second")); n != 2 {
+		t.Errorf("two callers have %d processes", n)
+	}
+
+	sessions := ask("third")
+	<-first.exited
+	if len(sessions) != 2 {
+		t.Errorf("%d processes, above the limit of 2", len(sessions))
+	}
+	for _, s := range sessions {
+		s.idle.Reset(0)
+		<-s.exited
+	}
+}

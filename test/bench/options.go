@@ -27,6 +27,7 @@ type options struct {
 	QueryRecords     int             `json:"query_records"`
 	QueryTables      []string        `json:"query_tables"`
 	QueryEngines     []string        `json:"query_engines"`
+	SQLRecords       int             `json:"sql_records"`
 	RestartRecords   int             `json:"restart_records"`
 	QuietFor         time.Duration   `json:"quiet_for"`
 	OverflowMemory   int             `json:"overflow_memory"`
@@ -73,12 +74,12 @@ var (
 	allMeasures  = append([]string{
 		"start", "joins", "idle", "commits", "transactions", "produce", "cached", "catchup", "tail", "paced", "half",
 		"latency", "share", "stock", "kcat", "worker", "storage", "tier", "table", "restart", "overflow",
-		"queries", "steady",
+		"queries", "sql", "steady",
 	}, trafficMeasures...)
 	// onceMeasures have rounds of their own, and are not taken in every scenario.
 	onceMeasures = append([]string{
 		"start", "joins", "idle", "commits", "transactions", "share", "kcat", "worker", "storage", "tier", "table",
-		"restart", "overflow", "queries", "steady",
+		"restart", "overflow", "queries", "sql", "steady",
 	}, trafficMeasures...)
 )
 
@@ -207,12 +208,13 @@ func defineQueryFlags(flags *flag.FlagSet, o *options, l *lists) {
 	flags.IntVar(&o.QueryRecords, "query-records", 1_000_000, "rows of a table in the queries measure")
 	flags.StringVar(&l.queryTables, "query-tables", strings.Join(queryTableKinds, ","), "tables of the queries measure")
 	flags.StringVar(&l.queryEngines, "query-engines", strings.Join(queryEngines, ","), "engines of the queries measure")
+	flags.IntVar(&o.SQLRecords, "sql-records", 10_000_000, "rows of the large table in the sql measure")
 	flags.BoolVar(&o.keepTables, "keep-tables", false, "keep the tables of the queries measure, and print their folder")
 }
 
 func (o *options) validateQueries() error {
-	if o.QueryRecords < 1000 {
-		return errors.New("query-records must be at least 1000")
+	if min(o.QueryRecords, o.SQLRecords) < 1000 {
+		return errors.New("query-records and sql-records must be at least 1000")
 	}
 	return errors.Join(onlyKnown("table", o.QueryTables, queryTableKinds), onlyKnown("engine", o.QueryEngines, queryEngines))
 }

@@ -216,6 +216,9 @@ func (r *runner) runAll(ctx context.Context) error {
 	if err := r.runScenarios(ctx); err != nil {
 		return err
 	}
+	if err := r.runSQL(ctx); err != nil {
+		return err
+	}
 	if err := r.runSteady(ctx); err != nil {
 		return err
 	}

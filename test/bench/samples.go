@@ -155,6 +155,7 @@ var metrics = slices.Concat(
 	},
 	trafficMetrics(),
 	overflowMetrics(),
+	sqlMetrics,
 	steadyMetrics(),
 	tableMetrics(),
 	queryMetrics,

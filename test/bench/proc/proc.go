@@ -43,6 +43,12 @@ func CPUWithChildren(pid int) (float64, error) {
 	}
 }
 
+// CountChildren returns the number of a process's running children.
+func CountChildren(pid int) (int, error) {
+	running, err := children(pid)
+	return len(running), err
+}
+
 // children returns the running children by pid. It visits all processes, because not every kernel lists them.
 func children(parent int) (map[int]stat, error) {
 	entries, err := os.ReadDir("/proc")

@@ -39,8 +39,10 @@ func newSQL(e *env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "sql [QUERY]",
 		Short: "Query topics with DuckDB",
-		Long: `Run your duckdb on the live tables, which have every committed record of the tiered topics. Without a query
+		Long: `Run DuckDB on the live tables, which have every committed record of the tiered topics. Without a query
 or --file, DuckDB prompts for statements or reads them from standard input. The exit status is DuckDB's.
+
+It uses the duckdb in PATH, or else the one from 'korvet duckdb install'. Without either, the broker runs the queries.
 
 For S3, DuckDB uses what the catalog vends, its own secrets, or $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY, $AWS_REGION
 and $AWS_ENDPOINT_URL. Without keys, or for a directory that you cannot read, the broker serves the files, read-only.`,
@@ -160,10 +162,6 @@ func (f *sqlFlags) runSession(ctx context.Context, e *env, session duckdb.Sessio
 	if err != nil {
 		return usageError{err}
 	}
-	session.Installation, err = duckdb.Find("")
-	if err != nil {
-		return err
-	}
 	if err := f.checkHTTPAddress(ctx, e, session.Catalog.URL, "--catalog", f.catalog); err != nil {
 		return withCatalogAdvice(err)
 	}
@@ -174,6 +172,14 @@ func (f *sqlFlags) runSession(ctx context.Context, e *env, session duckdb.Sessio
 	if !live {
 		e.warn("this catalog has no live tables, so queries lack the records that are not yet copied")
 	}
+
+	onBroker, err := chooseEngine(ctx, e, &session)
+	if err != nil {
+		return err
+	} else if onBroker {
+		return session.RunOnBroker(ctx)
+	}
+
 	session.Namespace = namespace
 	session.Explain = func(table string) string { return f.explainMissing(context.WithoutCancel(ctx), e, table) }
 	status, err := session.Run()

@@ -35,6 +35,7 @@ func TestMainJob(t *testing.T) {
 			const vended = "--korvet.storage.remote.catalog.vended."
 			p := harness.StartProduction(t, harness.Profile{Brokers: s.brokers, Args: []string{
 				vended + "enabled=true", vended + "access-key-id=" + storetest.ReaderKeyID, vended + "secret-access-key=" + storetest.ReaderSecret,
+				"--korvet.sql.duckdb-dir=" + harness.InstalledDuckDB(t),
 			}})
 			job := &harness.Job{Seeds: p.Seeds(), Topic: flightsTopic, Partitions: s.partitions, Value: func(i int) []byte { return values[i%len(values)] }}
 			job.Create(t, "remote.storage.enable=true")
@@ -67,8 +68,8 @@ func flushTable(t *testing.T, b *harness.Broker, job *harness.Job) {
 	})
 }
 
-// checkFilter compares the count and the offset sum of the rows that a condition selects, in DuckDB and ClickHouse.
-// {text} in the condition stands for the value as text.
+// checkFilter compares the count and the offset sum of the rows that a condition selects, in DuckDB, ClickHouse and
+// the broker's query API. {text} in the condition stands for the value as text.
 func checkFilter(t *testing.T, s engineSettings, job *harness.Job, condition string, selects func(record int) bool) {
 	t.Helper()
 	type result struct{ N, Offsets int64 }
@@ -79,6 +80,14 @@ func checkFilter(t *testing.T, s engineSettings, job *harness.Job, condition str
 			want.Offsets += int64(i / job.Partitions)
 		}
 	}
+	const query = `SELECT count(*) AS n, CAST(sum("offset") AS BIGINT) AS offsets FROM {table} WHERE `
+
+	// Without a DuckDB of its own, the command sends the query to the broker.
+	live := strings.NewReplacer("{table}", job.Topic, "{text}", "decode(value)").Replace(query + condition)
+	onBroker := exec.CommandContext(t.Context(), harness.Binary(t), "sql", "--json", "-b", job.Seeds[0], "--catalog", s.URI, live)
+	onBroker.Env = []string{"HOME=" + t.TempDir(), "KORVET_SQL_DUCKDB_DIR=" + t.TempDir()}
+	commands := map[string]*exec.Cmd{"the broker": onBroker}
+
 	settings, err := json.Marshal(s)
 	if err != nil {
 		t.Fatal(err)
@@ -87,12 +96,15 @@ func checkFilter(t *testing.T, s engineSettings, job *harness.Job, condition str
 		"duckdb":     strings.NewReplacer("{table}", "korvet.korvet."+job.Topic, "{text}", "decode(value)"),
 		"clickhouse": strings.NewReplacer("{table}", "korvet.`korvet."+job.Topic+"`", "{text}", "value"),
 	} {
-		sql := dialect.Replace(`SELECT count(*) AS n, CAST(sum("offset") AS BIGINT) AS offsets FROM {table} WHERE ` + condition)
-		cmd := exec.CommandContext(t.Context(), filepath.Join(s.Home, "python", "bin", "python"), "-B", "python/query.py", s.URI, sql, name, string(settings))
+		sql := dialect.Replace(query + condition)
+		commands[name] = exec.CommandContext(t.Context(), filepath.Join(s.Home, "python", "bin", "python"), "-B", "python/query.py", s.URI, sql, name, string(settings))
+	}
+
+	for name, cmd := range commands {
 		out, err := cmd.Output()
 		var got []result
 		if err != nil || json.Unmarshal(out, &got) != nil || len(got) != 1 || got[0] != want {
-			t.Errorf("%s: %.150s: got %s, want %+v; error %v %s", name, sql, out, want, err, errorText(err))
+			t.Errorf("%s: %.150s: got %s, want %+v; error %v %s", name, condition, out, want, err, errorText(err))
 		}
 	}
 }

@@ -93,7 +93,6 @@ func TestSQLQueriesLiveTables(t *testing.T) {
 	}
 	s.expectFailure(1, "miles", "sql", "SELECT miles FROM trips")
 	s.expectFailure(7, "", "sql", ".exit 7")
-	s.with("PATH="+t.TempDir()).expectFailure(1, "https://duckdb.org/install", "sql", "SELECT 1")
 }
 
 func TestCodesInCSVStayExactInSQL(t *testing.T) {

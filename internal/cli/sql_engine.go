@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/korvet-io/korvet/internal/cli/duckdb"
+	"github.com/korvet-io/korvet/internal/query/install"
+)
+
+// chooseEngine gives a session this machine's DuckDB. Without one, it reports that the broker can run the statements,
+// or else offers to install DuckDB.
+func chooseEngine(ctx context.Context, e *env, session *duckdb.Session) (onBroker bool, missing error) {
+	dir := variable(e.vars, duckDBDirVariable)
+	session.Installation, missing = duckdb.Find(dir)
+	if !errors.Is(missing, install.ErrNotInstalled) {
+		return false, missing
+	}
+
+	if !session.Prompts() {
+		refusal := session.Catalog.CheckQueryAPI(ctx)
+		if refusal == nil {
+			return true, nil
+		}
+		missing = fmt.Errorf("%w\nthe broker cannot run the query either: %w", missing, refusal)
+	}
+
+	if !session.InIsTerminal || !isTerminal(e.err) {
+		return false, missing
+	}
+	fmt.Fprintf(e.err, "korvet sql needs DuckDB %s. Download it now? [Y/n] ", install.Version)
+	agreed := readAgreement(ctx, e.in)
+	if !agreed {
+		return false, missing
+	}
+
+	if err := installDuckDB(ctx, e); err != nil {
+		return false, err
+	}
+	session.Installation, missing = duckdb.Find(dir)
+	return false, missing
+}
+
+// readAgreement reads one line from a terminal, where each read returns a line. An empty line means yes.
+func readAgreement(ctx context.Context, terminal io.Reader) bool {
+	agreed := make(chan bool, 1)
+	go func() { // It may outlive ctx, because reading cannot be interrupted.
+		line := make([]byte, 256)
+		n, err := terminal.Read(line)
+		answer := strings.ToLower(strings.TrimSpace(string(line[:n])))
+		agreed <- err == nil && strings.HasPrefix("yes", answer)
+	}()
+
+	select {
+	case yes := <-agreed:
+		return yes
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -18,7 +18,7 @@ func (h *httpService) newQueryEngine(o *web.Options) *engine.Engine {
 			TimeoutMs: s.Timeout.Milliseconds(), MaxRows: s.MaxRows, MaxBytes: int64(s.MaxBytes),
 			MemoryBytes: int64(s.MemoryBytes), Concurrent: s.MaxConcurrent,
 		},
-		DuckDBDir: s.DuckDBDir, Namespace: h.cfg.Namespace, Catalog: o.RemoteCatalog, Files: h.files,
+		DuckDBDir: s.DuckDBDir, Namespace: h.cfg.Namespace, Catalog: o.ServedCatalog, Files: h.files,
 		// Queries use the half of the budget above Go's usual soft limit, and give way as that limit rises.
 		Taken:   func() int64 { return runtimeLimit(budget, liveMemory()) - runtimeLimit(budget, 0) },
 		Observe: h.metrics.Query, Log: limitRepeats(h.log.With(componentKey, "server")),

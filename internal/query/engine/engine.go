@@ -33,7 +33,7 @@ type Settings struct {
 	Limits
 	DuckDBDir string // see install.Find
 	Namespace string // of the copied tables
-	// Catalog serves the paths below endpoint.RemoteCatalog, with that prefix stripped, and Files those below
+	// Catalog serves the paths below endpoint.ServedCatalog, with that prefix stripped, and Files those below
 	// endpoint.Files. Both must apply the rights of the security.Caller in a request's context.
 	Catalog, Files http.Handler
 	// Taken returns how much of MemoryBytes the broker itself needs at present.

@@ -158,7 +158,7 @@ func TestTheRelayPassesOnlyTheReadsOfARunningQuery(t *testing.T) {
 		"another path":   func(q *http.Request) { q.URL.Path = endpoint.Catalog + "/v1/config" },
 	} {
 		r.current.Store(running)
-		request := httptest.NewRequest(http.MethodGet, "http://"+r.address.String()+endpoint.RemoteCatalog+"/v1/config", nil)
+		request := httptest.NewRequest(http.MethodGet, "http://"+r.address.String()+endpoint.ServedCatalog+"/v1/config", nil)
 		request.Header.Set("Authorization", "Bearer "+r.token)
 		change(request)
 

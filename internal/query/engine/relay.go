@@ -48,7 +48,7 @@ func startRelay(catalog, files http.Handler) (*relay, error) {
 
 	r := &relay{
 		address: netip.MustParseAddrPort(listener.Addr().String()), token: rand.Text(),
-		catalog: http.StripPrefix(endpoint.RemoteCatalog, catalog), files: files,
+		catalog: http.StripPrefix(endpoint.ServedCatalog, catalog), files: files,
 	}
 	r.server = &http.Server{Handler: r, ReadHeaderTimeout: time.Minute, MaxHeaderBytes: 16 << 10}
 	go func() { _ = r.server.Serve(listener) }() // until close

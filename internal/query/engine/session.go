@@ -87,7 +87,7 @@ func (s *session) attach(namespace string) error {
 
 	return s.do("attach catalog", fmt.Sprintf(
 		"ATTACH '' AS %s (TYPE iceberg, ENDPOINT 'http://%s%s', TOKEN '%s', READ_ONLY); USE %[1]s.%[5]s; BEGIN;",
-		sqltext.CatalogAlias(namespace), s.relay.address, endpoint.RemoteCatalog, s.relay.token,
+		sqltext.CatalogAlias(namespace), s.relay.address, endpoint.ServedCatalog, s.relay.token,
 		sqltext.Identifier(namespace+endpoint.LiveSuffix)))
 }
 

@@ -118,7 +118,7 @@ func (c *Catalog) commit(q *call, namespace, name string, ch *change) (*tables.S
 			"korvet.storage.remote.catalog.read-only is set: this broker does not accept commits",
 		}
 	}
-	if c.servesFiles(q, entry) {
+	if c.servesFiles(entry) {
 		return nil, problem{http.StatusForbidden, "ForbiddenException", tablefiles.WriteAdvice}
 	}
 

@@ -8,10 +8,8 @@ import (
 	"github.com/korvet-io/korvet/internal/iceberg/tables"
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/security/acl"
+	"github.com/korvet-io/korvet/internal/web/endpoint"
 )
-
-// LiveSuffix follows the catalog's namespace in the name of the namespace with the live tables.
-const LiveSuffix = "_live"
 
 // LiveTables shows tables together with their uncopied records; live.Tables implements it. It is safe for concurrent
 // use.
@@ -28,11 +26,11 @@ func (c *Catalog) namespaces() []string {
 	if c.settings.Live == nil {
 		return []string{c.settings.Namespace}
 	}
-	return []string{c.settings.Namespace, c.settings.Namespace + LiveSuffix}
+	return []string{c.settings.Namespace, c.settings.Namespace + endpoint.LiveSuffix}
 }
 
 func (c *Catalog) isLive(namespace string) bool {
-	return c.settings.Live != nil && strings.EqualFold(dotted(namespace), c.settings.Namespace+LiveSuffix)
+	return c.settings.Live != nil && strings.EqualFold(dotted(namespace), c.settings.Namespace+endpoint.LiveSuffix)
 }
 
 // syncLive lets a request in the live namespace find a table that another broker has just created.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/korvet-io/korvet/internal/metadata"
 	"github.com/korvet-io/korvet/internal/storage/remote"
+	"github.com/korvet-io/korvet/internal/web/endpoint"
 )
 
 // tables returns the remote tier, or a 503 error while the broker is starting.
@@ -35,7 +36,7 @@ func dotted(namespace string) string { return strings.ReplaceAll(namespace, "\x1
 // spelled returns the catalog's spelling of one of its namespaces.
 func (c *Catalog) spelled(namespace string) string {
 	if c.isLive(namespace) {
-		return c.settings.Namespace + LiveSuffix
+		return c.settings.Namespace + endpoint.LiveSuffix
 	}
 	return c.settings.Namespace
 }

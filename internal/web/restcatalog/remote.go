@@ -8,7 +8,6 @@ import (
 	"net/http"
 
 	"github.com/korvet-io/korvet/internal/metadata"
-	"github.com/korvet-io/korvet/internal/web/endpoint"
 	"github.com/korvet-io/korvet/internal/web/tablefiles"
 )
 
@@ -19,18 +18,17 @@ func (c *Catalog) Served(files *tablefiles.Server) *Catalog {
 	return served
 }
 
-// Remote returns a catalog that is like Served for tables in a directory and for the broker's own queries. Otherwise it
-// is the same as c, because engines use it to write to buckets.
+// Remote returns a catalog that is like Served for tables in a directory. For a bucket it is the same as c,
+// because engines use it to write to buckets.
 func (c *Catalog) Remote(files *tablefiles.Server) *Catalog {
 	remote := *c
 	remote.files = files
 	return &remote
 }
 
-// servesFiles reports whether a request's engine reads a table's files through the broker.
-func (c *Catalog) servesFiles(q *call, entry metadata.Table) bool {
-	anyStore := c.servesBuckets || endpoint.IsQuery(q.r.Context())
-	return c.files != nil && (anyStore || tablefiles.InDirectory(entry.Location))
+// servesFiles reports whether this catalog's engines read a table's files through the broker.
+func (c *Catalog) servesFiles(entry metadata.Table) bool {
+	return c.files != nil && (c.servesBuckets || tablefiles.InDirectory(entry.Location))
 }
 
 // writeServedTable responds with translated metadata and new credentials. It sends no ETag, with which an engine would

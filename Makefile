@@ -43,7 +43,7 @@ dist: ## build archives and packages in dist/ (ARGS=linux/amd64 for one platform
 	scripts/dist.sh $(ARGS)
 
 .PHONY: demo
-demo: ## start a Redis, the broker and a stream of events, with a live view (ARGS='--rate 500')
+demo: ## start a Redis, the broker and a stream of events, with a live view and a SQL query (ARGS='--rate 500')
 	@[[ -x bin/korvet-demo ]] || echo 'Compiling the demo. The first build takes about three minutes on two cores.'
 	$(GO_BUILD) -tags=disable_grpc_modules,noclouds,nocatalogs -o bin/korvet-demo ./cmd/korvet
 	bin/korvet-demo demo $(ARGS)

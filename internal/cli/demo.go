@@ -35,7 +35,7 @@ type demoFlags struct {
 	kafkaPort, httpPort int
 	redisURI, dataDir   string
 	layout              string
-	verbose             bool
+	verbose, noDownload bool
 	machines            int
 	machineSettings     []string // given to the process of one machine
 }
@@ -49,6 +49,9 @@ func newDemo(e *env) *cobra.Command {
 A live view shows segments being compressed, copied to an Iceberg table and dropped from Redis. Without a terminal, or
 with --verbose, it prints one line per second. Ctrl-C stops everything, and the next run resumes with the same data.
 Orders also go to the Avro topic "purchases", whose table has nested columns.
+
+The view keeps a SQL query over the events current, and links to it in the console. If DuckDB is missing, the demo
+installs it in the background, as 'korvet duckdb install' does.
 
 With --redis-uri there is no table, and records expire after a minute.
 With --layout shared, batches go to L0 objects in the data directory and Redis holds only references;
@@ -74,6 +77,7 @@ begins empty, and deletes its data unless it fails.`,
 		"`directory` for Redis's data and the table (default: korvet/demo in the user's data directory)")
 	flags.StringVar(&f.layout, "layout", "record", "storage layout of new records: record, batch or shared")
 	flags.BoolVar(&f.verbose, "verbose", false, "print the broker's log instead of the live view")
+	flags.BoolVar(&f.noDownload, "no-download", false, "do not download DuckDB; without it, the view has no SQL result")
 	flags.IntVar(&f.machines, "machines", 1, "3, 5 or 7 for a replicated cluster whose machines are killed in turn")
 	flags.StringArrayVar(&f.machineSettings, machineSettingFlag, nil, "run one machine of --machines with this setting")
 	_ = flags.MarkHidden(machineSettingFlag) // it exists
@@ -144,6 +148,7 @@ func (f *demoFlags) options(e *env) (app.Options, error) {
 		"korvet.storage.local.compression.dictionary.sample-records=500", // so that the dictionary is trained early
 		"korvet.storage.shared.epoch=3s", "korvet.storage.shared.collection-grace=3s",
 		"korvet.storage.shared.inline-bytes=0", // so that L0 objects are visible at any rate
+		duckDBSetting(e),
 	}
 	if f.redisURI != "" {
 		settings = append(settings, "korvet.redis.uri="+f.redisURI, "korvet.broker.id="+demoBroker)
@@ -225,12 +230,13 @@ func (f *demoFlags) stream(ctx context.Context, e *env, broker *app.Broker, c *c
 				endpoints.SQL(), demo.EventsQuery)
 			fmt.Fprintf(e.out, "the Avro topic %s as a table: %s %s\n", demo.PurchasesTopic,
 				endpoints.SQL(), demo.PurchasesQuery)
+			fmt.Fprintln(e.out, "a live query at", demo.QueryLink(endpoints.HTTP))
 		}
 	}
 	tier := demo.NewTierReader(memory.Store(), memory.Client(), c.Namespace, demo.Topic, demo.Partitions)
 	acked, err := demo.Run(ctx, demo.Options{
 		Endpoints: endpoints, Rate: f.rate, Records: f.records, Layout: f.layout, L0Bytes: broker.L0Bytes,
-		Memory: memory.Used, Tier: tier.Read,
+		Memory: memory.Used, Tier: tier.Read, Install: f.installer(e),
 		Terminal: terminal, Out: e.out,
 		Random: rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 0)), Now: time.Now,
 	})

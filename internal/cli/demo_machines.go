@@ -45,7 +45,7 @@ func (f *demoFlags) runCluster(ctx context.Context, e *env) error {
 	}
 	terminal := f.openTerminal(e)
 	result, err := demo.RunCluster(ctx, machines, demo.ClusterOptions{
-		Rate: f.rate, Records: f.records, Layout: f.layout, Terminal: terminal, Out: e.out,
+		Rate: f.rate, Records: f.records, Layout: f.layout, Install: f.installer(e), Terminal: terminal, Out: e.out,
 	})
 	if terminal != nil {
 		terminal.Close()
@@ -58,7 +58,7 @@ func (f *demoFlags) runCluster(ctx context.Context, e *env) error {
 }
 
 func (f *demoFlags) machineCommand(e *env, program string, settings []string) *exec.Cmd {
-	cmd := exec.Command(program, "demo")
+	cmd := exec.Command(program, "demo", "--"+machineSettingFlag+"="+duckDBSetting(e))
 	for _, setting := range settings {
 		cmd.Args = append(cmd.Args, "--"+machineSettingFlag+"="+setting)
 	}

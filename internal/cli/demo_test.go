@@ -15,7 +15,7 @@ import (
 )
 
 func (h home) demo(args ...string) []string {
-	return append([]string{"demo", "--kafka-port", "0", "--http-port", "0", "--data-dir",
+	return append([]string{"demo", "--no-download", "--kafka-port", "0", "--http-port", "0", "--data-dir",
 		filepath.Join(h.dir, "demo")}, args...)
 }
 

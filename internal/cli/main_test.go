@@ -47,8 +47,9 @@ func skipIfShort(t *testing.T) {
 
 // home isolates the commands of one test: they get their own directories and no settings.
 type home struct {
-	t   *testing.T
-	dir string
+	t    *testing.T
+	dir  string
+	vars []string // further variables
 }
 
 func newHome(t *testing.T) home { return home{t: t, dir: t.TempDir()} }
@@ -59,6 +60,7 @@ func (h home) command(args ...string) *exec.Cmd {
 	cmd.Dir = h.dir
 	cmd.Env = []string{asKorvet + "=1", "PATH=" + os.Getenv("PATH"), "HOME=" + h.dir,
 		"XDG_DATA_HOME=" + filepath.Join(h.dir, "data"), "XDG_CACHE_HOME=" + filepath.Join(h.dir, "cache")}
+	cmd.Env = append(cmd.Env, h.vars...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	return cmd
 }

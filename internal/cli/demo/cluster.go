@@ -25,6 +25,7 @@ type ClusterOptions struct {
 	Rate     float64 // records per second; 0 means no limit
 	Records  int64   // after which the demo ends; 0 means no limit
 	Layout   string
+	Install  Installer
 	Terminal *Terminal // if nil, plain lines go to Out
 	Out      io.Writer
 }
@@ -104,6 +105,9 @@ func (r *clusterRun) run(ctx context.Context) error {
 	defer watchers.Wait()
 	defer stopWatching()
 	watchers.Go(func() { r.show(watching) })
+	watchers.Go(func() {
+		r.view.query.run(watching, r.opt.Install, func() bool { return r.traffic.tally().Acknowledged > 0 })
+	})
 	if _, ok := r.awaitAllInSync(ctx); !ok {
 		return ctx.Err()
 	}

@@ -47,7 +47,7 @@ func TestTheClusterViewShowsRolesAndRecords(t *testing.T) {
 	status := peers.Status{Problem: "an election is under way", Members: []peers.MemberStatus{
 		{Role: peers.RolePrimary}, {Role: peers.RoleWaiting}, {Role: peers.RoleFollower},
 	}}
-	screen := strings.Join(strings.Fields(strings.Join(v.lines(status, Tally{Acknowledged: 912, Read: 900}), " ")), " ")
+	screen := strings.Join(strings.Fields(strings.Join(v.lines(status, Tally{Acknowledged: 912, Read: 900}, 24), " ")), " ")
 	for _, want := range []string{
 		"0 killed k:1 http://h:1/ 1 waiting k:2 http://h:2/ 2 follower k:3", "writes wait: an election is under way",
 		"acknowledged 912", "read 900 not yet read 12, read twice 0", "killed machine 0 (primary)",

@@ -3,6 +3,7 @@ package demo
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -19,17 +20,21 @@ type clusterView struct {
 	terminal    *Terminal
 	out         io.Writer
 	started     time.Time
+	query       *liveQuery
 
-	mu     sync.Mutex
-	killed []bool // by id
-	events []string
+	mu      sync.Mutex
+	killed  []bool // by id
+	events  []string
+	printer queryPrinter
 }
 
 func newClusterView(m *Machines, o ClusterOptions) *clusterView {
 	v := &clusterView{kafka: m.kafka, http: m.http, terminal: o.Terminal, out: o.Out, started: time.Now()}
+	v.query = newLiveQuery(m.http...)
 	v.killed = make([]bool, len(m.kafka))
 	if v.terminal == nil {
 		fmt.Fprintf(v.out, "kafka %s, http %s, topic %s\n", strings.Join(m.kafka, ","), strings.Join(m.http, ","), Topic)
+		fmt.Fprintln(v.out, "a live query at", QueryLink(m.http[0]))
 	}
 	v.note(fmt.Sprintf("starting %d machines in %s", len(m.kafka), m.Dir))
 	return v
@@ -70,11 +75,13 @@ func (v *clusterView) show(s peers.Status, t Tally) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.terminal != nil {
-		v.terminal.Show(v.lines(s, t))
+		_, rows := v.terminal.Size()
+		v.terminal.Show(v.lines(s, t, rows))
 		return
 	}
 	fmt.Fprintf(v.out, "%6v roles=%s epoch=%d acknowledged=%d read=%d repeated=%d longest_wait=%s\n", v.elapsed(),
 		strings.Join(v.roles(s), ","), s.ElectionEpoch, t.Acknowledged, t.Read, t.Repeated, withoutSpaces(latency(t.LongestWait)))
+	v.printer.print(v.out, v.query.latest())
 }
 
 // roles returns each machine's role, as the cluster reports it for those that run.
@@ -92,11 +99,10 @@ func (v *clusterView) roles(s peers.Status) (roles []string) {
 	return roles
 }
 
-func (v *clusterView) lines(s peers.Status, t Tally) []string {
+func (v *clusterView) lines(s peers.Status, t Tally, rows int) []string {
 	const row = "  %-8v %-12s %-16s %s"
 	out := []string{
 		fmt.Sprintf("korvet demo  %d machines  topic %s", len(v.kafka), Topic),
-		"",
 		fmt.Sprintf(row, "machine", "role", "kafka", "console"),
 	}
 	for id, role := range v.roles(s) {
@@ -114,6 +120,8 @@ func (v *clusterView) lines(s peers.Status, t Tally) []string {
 			grouped(t.Acknowledged-t.Read), grouped(t.Repeated)),
 		"",
 	)
-	out = append(out, v.events...)
-	return append(out, "", "  Ctrl-C stops everything")
+
+	free := rows - len(out) - queryHeight - 2 // for a blank line and the last one
+	events := v.events[max(0, len(v.events)-max(free, 1)):]
+	return slices.Concat(out, v.query.latest().lines(), []string{""}, events, []string{"  Ctrl-C stops everything"})
 }

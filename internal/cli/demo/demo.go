@@ -29,6 +29,7 @@ const (
 	layoutSetting = "storage.layout"
 	remoteSetting = "remote.storage.enable"
 	lagSetting    = "remote.storage.iceberg.target.lag.ms"
+	formatSetting = "remote.storage.iceberg.value.format"
 	typesSetting  = "remote.storage.iceberg.columns"
 )
 
@@ -51,7 +52,7 @@ func topicSettings(remote bool) map[string]*string {
 		s[remoteSetting] = kadm.StringPtr("true")
 		s[lagSetting] = new(targetLagMs)
 		s[typesSetting] = new("time:timestamp")
-		s["remote.storage.iceberg.value.format"] = kadm.StringPtr("json")
+		s[formatSetting] = kadm.StringPtr("json")
 	}
 	return s
 }
@@ -70,6 +71,7 @@ type Options struct {
 	Memory func(context.Context) (int64, error)
 	// Tier returns the topic's segments. Its Codec is left empty.
 	Tier     func(context.Context) (Tier, error)
+	Install  Installer
 	Terminal *Terminal // if nil, one plain line per second goes to Out
 	Out      io.Writer
 	Random   *rand.Rand
@@ -85,6 +87,7 @@ type run struct {
 	started time.Time
 
 	purchases *purchaseEncoder // nil without a table
+	query     *liveQuery       // nil without a table
 
 	acked, failed atomic.Int64
 	read          consumption
@@ -117,6 +120,10 @@ func Run(ctx context.Context, o Options) (int64, error) {
 	running.Go(func() { r.produce(ctx) })
 	for _, member := range r.members {
 		running.Go(func() { r.consume(ctx, member) })
+	}
+	if o.Endpoints.Catalog != "" {
+		r.query = newLiveQuery(o.Endpoints.HTTP)
+		running.Go(func() { r.query.run(ctx, o.Install, func() bool { return r.acked.Load() > 0 }) })
 	}
 	running.Go(func() { r.show(ctx) })
 	select {

@@ -77,9 +77,9 @@ func TestPercentilesDiscardOldWindows(t *testing.T) {
 func TestFramesFitTheScreen(t *testing.T) {
 	s := Sample{Partitions: []Partition{{End: 1}, {End: 2}, {End: 3, Reader: 2}}, LastEvent: strings.Repeat("é", 300),
 		ratesHistory: []float64{1, 2}}
-	text := frame(lines(Endpoints{Kafka: "localhost:9092"}, s, 12), 40, 12)
+	text := frame(lines(Endpoints{Kafka: "localhost:9092"}, s, 8), 40, 8)
 	drawn := strings.Split(text, "\r\n")
-	if len(drawn) != 12 {
+	if len(drawn) != 8 {
 		t.Errorf("%d lines", len(drawn))
 	}
 	for _, line := range drawn {
@@ -93,7 +93,7 @@ func TestFramesFitTheScreen(t *testing.T) {
 	}
 }
 
-func TestOnlyTheEventExceeds80Columns(t *testing.T) {
+func TestOnlyTheEventAndTheLinkExceed80Columns(t *testing.T) {
 	const place = "127.0.0.1:65535"
 	segment := Segment{Number: 1234, First: 199_999_999, Next: 200_000_000, Values: 1 << 30, Stored: 1 << 29,
 		Bytes: 1 << 29, Age: time.Minute}
@@ -103,9 +103,25 @@ func TestOnlyTheEventExceeds80Columns(t *testing.T) {
 		Committed: 123_456_789, Reader: 2}}, LastEvent: "{}"}
 	for _, line := range lines(Endpoints{Kafka: place, HTTP: place, Redis: place, RedisPort: "65535",
 		Namespace: "korvet", Program: "bin/korvet", Catalog: "http://" + place + "/iceberg"}, s, 40) {
-		if n := utf8.RuneCountInString(line); n > 80 {
+		if n := utf8.RuneCountInString(line); n > 80 && !isLink(line) {
 			t.Errorf("%d columns: %s", n, line)
 		}
+	}
+}
+
+func TestASmallTerminalShowsTheResultAndTheWholeLink(t *testing.T) {
+	const broker = "127.0.0.1:8080"
+	s := Sample{Partitions: make([]Partition, Partitions), Tier: tier()}
+	s.query = queryResult{broker: broker, rows: [][2]string{{"page_view", "1200"}, {"\x1b[2J", "1"}}}
+
+	screen := frame(lines(Endpoints{Catalog: "c"}, s, 24), 80, 24)
+	for _, want := range []string{shownQuery, "1,200", QueryLink(broker), "lag 0", "by retention", "Ctrl-C"} {
+		if !strings.Contains(screen, want) {
+			t.Errorf("%q is not in %q", want, screen)
+		}
+	}
+	if rows := strings.Count(screen, "\n") + 2; rows != 24 || strings.Contains(screen, "\x1b[2J") {
+		t.Errorf("%d rows: %q", rows, screen)
 	}
 }
 

@@ -100,7 +100,7 @@ func (m *Machines) settings(id int) []string {
 		"korvet.broker.host=" + loopback, "korvet.broker.port=" + port(m.kafka[id]),
 		"korvet.http.host=" + loopback, "korvet.http.port=" + port(m.http[id]),
 		"korvet.redis.data-dir=" + m.dataDir(id),
-		tierSetting(m.Dir),                                                 // for what overflows
+		tierSetting(m.Dir),                                                 // for the table
 		"korvet.memory-budget=256MB", "korvet.redis.child-maxmemory=256MB", // they share this machine
 		"korvet.broker.shutdown-timeout=1s", // they stop only when the clients have finished
 	}

@@ -22,6 +22,7 @@ func (r *run) show(ctx context.Context) {
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	previous := Sample{}
+	var printer queryPrinter
 	for {
 		s := r.sample(ctx, previous)
 		switch {
@@ -30,6 +31,7 @@ func (r *run) show(ctx context.Context) {
 			r.opt.Terminal.Show(lines(r.opt.Endpoints, s, rows))
 		case previous.Elapsed > 0: // rates need two samples
 			fmt.Fprintln(r.opt.Out, plain(s))
+			printer.print(r.opt.Out, s.query)
 		}
 		previous = s
 		select {
@@ -76,6 +78,9 @@ func (r *run) sample(ctx context.Context, previous Sample) Sample {
 	}
 	s.Tier.Codec = r.codec
 	s.Tier.L0Bytes = r.opt.L0Bytes()
+	if r.query != nil {
+		s.query = r.query.latest()
+	}
 	r.mu.Lock()
 	s.LastEvent, s.LastProblem = r.lastEvent, r.lastProblem
 	r.mu.Unlock()

@@ -47,16 +47,29 @@ func (t *Terminal) Close() { _, _ = t.file.WriteString("\x1b[?25h\x1b[?1049l") }
 func frame(lines []string, width, height int) string {
 	var out strings.Builder
 	out.WriteString("\x1b[H")
-	for i, line := range lines[:min(len(lines), max(height, 1))] {
+	free := max(height, 1)
+	for i, line := range lines {
+		if free == 0 {
+			break
+		}
+		rows := 1
+		if isLink(line) && width > 0 {
+			rows = min((len(line)+width-1)/width, free)
+		}
+		free -= rows
+
 		if i > 0 {
 			out.WriteString("\r\n")
 		}
-		out.WriteString(cut(escape.Line(line), width))
+		out.WriteString(cut(escape.Line(line), rows*width))
 		out.WriteString("\x1b[K")
 	}
 	out.WriteString("\x1b[J")
 	return out.String()
 }
+
+// isLink reports whether a line is an address. The terminal must wrap it by itself, or it could not be clicked.
+func isLink(line string) bool { return strings.HasPrefix(line, "  http://") }
 
 // cut shortens a line of single-width characters to width.
 func cut(line string, width int) string {

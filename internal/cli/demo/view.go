@@ -32,6 +32,7 @@ type Sample struct {
 	LastEvent    string
 	LastProblem  string
 	ratesHistory []float64
+	query        queryResult
 }
 
 // Partition holds a partition's offset range and the group's position in it.
@@ -55,6 +56,31 @@ func lines(p Endpoints, s Sample, rows int) []string {
 		fmt.Sprintf("  acknowledged  p50 %-9s p99 %-9s redis memory  %s", latency(s.P50), latency(s.P99),
 			memory(s.RedisMemory)),
 		"  " + s.LastEvent,
+	}
+	footer := []string{"  Ctrl-C stops everything"}
+	if s.Failed > 0 || s.LastProblem != "" {
+		footer = append(footer, fmt.Sprintf("  %s records failed: %s", grouped(s.Failed), s.LastProblem))
+	}
+
+	free := rows - len(top) - tierLines - len(footer)
+	query := []string{""}
+	if p.Catalog != "" {
+		query = slices.Concat(query, s.query.lines(), []string{""})
+		free -= queryHeight + 1
+	}
+	free-- // for the blank line after the group
+
+	group := s.groupLines(free)
+	free -= len(group)
+	hints := p.hints(free)
+	free -= len(hints)
+	return slices.Concat(top, group, query, s.Tier.lines(tierLines+free), hints, footer)
+}
+
+// groupLines renders a line for each partition if that fits into height lines, and otherwise one for the group.
+func (s Sample) groupLines(height int) []string {
+	var lag int64
+	out := []string{
 		"",
 		fmt.Sprintf("  group %s  %s", Group, s.GroupState),
 		fmt.Sprintf("  %-9s %11s %11s %11s %10s  %s", "partition", "log start", "log end", "committed",
@@ -65,15 +91,15 @@ func lines(p Endpoints, s Sample, rows int) []string {
 		if one.Reader > 0 {
 			reader = instancePrefix + strconv.Itoa(one.Reader)
 		}
-		top = append(top, fmt.Sprintf("  %-9s %11s %11s %11s %10s  %s", Topic+"-"+strconv.Itoa(i),
+		lag += one.lag()
+		out = append(out, fmt.Sprintf("  %-9s %11s %11s %11s %10s  %s", Topic+"-"+strconv.Itoa(i),
 			grouped(one.Start), grouped(one.End), grouped(one.Committed), grouped(one.lag()), reader))
 	}
-	top = append(top, "")
-	bottom := append(p.hints(rows-len(top)-tierLines), "  Ctrl-C stops everything")
-	if s.Failed > 0 || s.LastProblem != "" {
-		bottom = append(bottom, fmt.Sprintf("  %s records failed: %s", grouped(s.Failed), s.LastProblem))
+
+	if len(out) > height {
+		return []string{out[1] + "  lag " + grouped(lag)}
 	}
-	return slices.Concat(top, s.Tier.lines(rows-len(top)-len(bottom)), bottom)
+	return out
 }
 
 // Queries of the live tables, quoted for a shell.
@@ -85,21 +111,28 @@ const (
 // SQL returns the command that runs a query, which follows it.
 func (p Endpoints) SQL() string { return p.Program + " sql --catalog http://" + p.HTTP }
 
-// hints returns commands to try, as many as fit into height lines with one to spare.
-func (p Endpoints) hints(height int) []string {
-	out := []string{"", fmt.Sprintf("  %s consume %s -b %s --num 5", p.Program, Topic, p.Kafka)}
-	others := [][]string{
-		{fmt.Sprintf("  %s groups describe --all-groups -b %s", p.Program, p.Kafka)},
-		{fmt.Sprintf("  redis-cli -p %s XREVRANGE %s:storage:local:%s:0 + - COUNT 1", p.RedisPort, p.Namespace, Topic)},
+// hints returns commands to try, as many as fit into height lines.
+func (p Endpoints) hints(height int) (out []string) {
+	consume := []string{fmt.Sprintf("  %s consume %s -b %s --num 5", p.Program, Topic, p.Kafka)}
+	groups := []string{fmt.Sprintf("  %s groups describe --all-groups -b %s", p.Program, p.Kafka)}
+	redis := []string{
+		fmt.Sprintf("  redis-cli -p %s XREVRANGE %s:storage:local:%s:0 + - COUNT 1", p.RedisPort, p.Namespace, Topic),
 	}
-	if p.Catalog == "" {
-		return slices.Concat(out, others[0], others[1])
+
+	all := [][]string{consume, groups, redis}
+	if p.Catalog != "" {
+		sql := "  " + p.SQL() + ` \`
+		all = [][]string{
+			consume, {"  tables at " + p.Catalog + " (Iceberg REST catalog)"}, {sql, "    " + EventsQuery}, groups, redis,
+			{"  " + PurchasesTopic + " is an Avro topic, and its table has nested columns:", sql, "    " + PurchasesQuery},
+		}
 	}
-	out = append(out, "  tables at "+p.Catalog+" (Iceberg REST catalog)")
-	query := func(text string) []string { return []string{"  " + p.SQL() + ` \`, "    " + text} }
-	nested := []string{"  " + PurchasesTopic + " is an Avro topic, and its table has nested columns:"}
-	for _, hint := range [][]string{query(EventsQuery), others[0], others[1], append(nested, query(PurchasesQuery)...)} {
-		if len(out)+len(hint) < height {
+
+	if height > 1 {
+		out = append(out, "")
+	}
+	for _, hint := range all {
+		if len(out)+len(hint) <= height {
 			out = append(out, hint...)
 		}
 	}

@@ -136,7 +136,8 @@ func get(ctx context.Context, address string, patience time.Duration, use func(*
 
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
-		return fmt.Errorf("%w %s: %w", ErrUnreachable, request.URL.Host, errors.Unwrap(err))
+		// Only the cause's text is kept, because commands take a network error for a problem of the cluster.
+		return fmt.Errorf("%w %s: %s", ErrUnreachable, request.URL.Host, errors.Unwrap(err).Error())
 	}
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode != http.StatusOK {
